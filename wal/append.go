@@ -24,7 +24,7 @@ type Payload struct {
 }
 
 // SumFrom is the length from which the CRC32C of a part is worth knowing.
-const SumFrom = 32 << 10
+const SumFrom = 8 << 10
 
 // Size is the number of payload bytes.
 func (p Payload) Size() int {

@@ -9,6 +9,7 @@ import (
 	"math"
 
 	"millrace/node/host"
+	"millrace/partition/batch"
 )
 
 // Place says that a part of a payload lies in another file of the data directory, so that the log need not have it as well.
@@ -26,13 +27,22 @@ type Place struct {
 // Refer says that a part of the payload lies in another file.
 func (p *Payload) Refer(from, to int, file string, at int64) {
 	sum, start := uint32(0), 0
-	for _, part := range p.Parts {
+	for i, part := range p.Parts {
 		if end := start + len(part); end > from && start < to {
-			sum = crc32.Update(sum, castagnoli, part[max(from-start, 0):min(to-start, len(part))])
+			sum = p.extend(sum, i, max(from-start, 0), min(to-start, len(part)))
 		}
 		start += len(part)
 	}
 	p.Places = append(p.Places, Place{from, to, file, at, sum})
+}
+
+// extend continues a CRC32C over a range of one part. It reads the range or the rest of the part, whichever is cheaper.
+func (p *Payload) extend(sum uint32, i, from, to int) uint32 {
+	part, inside := p.Parts[i], to-from
+	if i >= len(p.Sums) || inside < len(part)-inside+SumFrom {
+		return crc32.Update(sum, castagnoli, part[from:to])
+	}
+	return batch.JoinSums(sum, batch.InnerSum(part, p.Sums[i], from, to), inside)
 }
 
 // table is what the record of an entry says about a payload that lies elsewhere in part. It follows the entry's data.

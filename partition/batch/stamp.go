@@ -38,30 +38,3 @@ func StampTime(b []byte, logAppendTime bool, maxTimestamp int64) {
 
 // step feeds one byte to a CRC register without the inversions at start and end.
 func step(register uint32, b byte) uint32 { return castagnoli()[byte(register)^b] ^ register>>8 }
-
-// shift is step with n zero bytes: a multiplication by x^(8n) modulo the polynomial, bits reflected.
-func shift(register uint32, n uint64) uint32 {
-	const one = 1 << 31      // x^0
-	power := uint32(1 << 23) // x^8
-	factor := uint32(one)
-	for ; n > 0; n >>= 1 {
-		if n&1 != 0 {
-			factor = multiply(factor, power)
-		}
-		power = multiply(power, power)
-	}
-	return multiply(register, factor)
-}
-
-// multiply multiplies two polynomials over GF(2) modulo Castagnoli's, bits reflected.
-func multiply(a, b uint32) uint32 {
-	const polynomial = 0x82f63b78
-	var product uint32
-	for bit := uint32(1 << 31); bit != 0; bit >>= 1 {
-		if a&bit != 0 {
-			product ^= b
-		}
-		b = b>>1 ^ polynomial&-(b&1)
-	}
-	return product
-}

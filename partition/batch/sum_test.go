@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"bytes"
 	"hash/crc32"
 	"testing"
 
@@ -28,4 +29,30 @@ func TestWholeSum(t *testing.T) {
 	if got, want := WholeSum(b), crc32.Checksum(b, castagnoli()); got != want {
 		t.Errorf("after StampTime: joined %08x, computed %08x", got, want)
 	}
+}
+
+func TestInnerSum(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		b := bytes.Repeat(rapid.SliceOf(rapid.Byte()).Draw(t, "bytes"), rapid.IntRange(1, 100_000).Draw(t, "times"))
+		from := rapid.IntRange(0, len(b)).Draw(t, "from")
+		to := rapid.IntRange(from, len(b)).Draw(t, "to")
+		if got, want := InnerSum(b, crc32.Checksum(b, castagnoli()), from, to), crc32.Checksum(b[from:to], castagnoli()); got != want {
+			t.Errorf("derived %08x, computed %08x", got, want)
+		}
+	})
+}
+
+// BenchmarkJoinSums shows from which length on a known sum is worth joining.
+func BenchmarkJoinSums(b *testing.B) {
+	part := make([]byte, 4<<10+0x123)
+	b.Run("joined", func(b *testing.B) {
+		for sum := uint32(1); b.Loop(); {
+			sum = JoinSums(sum, WholeSum(part), len(part))
+		}
+	})
+	b.Run("read", func(b *testing.B) {
+		for sum := uint32(1); b.Loop(); {
+			sum = crc32.Update(sum, castagnoli(), part)
+		}
+	})
 }
