@@ -17,8 +17,12 @@ const (
 	// lookIdle is how often when next to nothing was, nearlyIdle of a core: looking costs something, too.
 	lookIdle   = time.Second
 	nearlyIdle = 0.01
+	// readyLooks is how many looks after a load come every lookEvery in any case.
+	readyLooks = 600
 	// littleUsed is how much of a core a quiet broker uses at most.
 	littleUsed = 0.35
+	// littleWritten is how many bytes a second it writes at most. Large batches take little CPU, but their writes hold the processor.
+	littleWritten = 128 << 20
 	// calmLooks is how many looks in a row must be quiet.
 	calmLooks = 10
 	// A task that was woken has waited long when it ran only slowWait later. When one of manySlow did, something holds the
@@ -33,6 +37,7 @@ const (
 // look is what happened between two looks.
 type look struct {
 	used        float64 // cores
+	written     float64 // bytes a second
 	woken, slow uint64  // tasks that were woken, and those that had to wait long for a processor
 }
 
@@ -41,11 +46,13 @@ type processors struct {
 	one    bool
 	calm   int // quiet looks in a row
 	needed int // how many there must be, when one processor was too few
+	// ready counts down the looks after a load that come soon however idle the broker is: the next burst is likely to follow.
+	ready int
 }
 
 // next takes what has happened since the last look, and returns whether one processor is to be used until the next one.
 func (p *processors) next(l look) bool {
-	quiet := l.used < littleUsed
+	quiet := l.used < littleUsed && l.written < littleWritten
 	slow := l.slow*manySlow > l.woken
 	switch {
 	case quiet && !(p.one && slow):
@@ -53,13 +60,22 @@ func (p *processors) next(l look) bool {
 	case quiet:
 		p.calm, p.needed = 0, min(max(neededLooks, 2*p.needed), mostNeeded)
 	default:
-		p.calm = 0
+		p.calm, p.ready = 0, readyLooks
 	}
+	p.ready = max(0, p.ready-1)
 	if p.calm > 2*mostNeeded {
 		p.needed = 0
 	}
 	p.one = p.calm > 0 && (p.one || p.calm >= max(calmLooks, p.needed))
 	return p.one
+}
+
+// pause is the time from a look to the next one.
+func (p *processors) pause(l look) time.Duration {
+	if p.one && p.ready == 0 && l.used < nearlyIdle {
+		return lookIdle
+	}
+	return lookEvery
 }
 
 // adaptProcessors looks until stop is closed.
@@ -70,7 +86,7 @@ func adaptProcessors(stop <-chan struct{}) {
 	}
 	var p processors
 	waits := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
-	began, used := time.Now(), cpuTime()
+	began, used, written := time.Now(), cpuTime(), bytesWritten()
 	woken, slow := countWaits(waits)
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
@@ -83,17 +99,13 @@ func adaptProcessors(stop <-chan struct{}) {
 			return
 		case <-tick.C:
 		}
-		now, usedNow := time.Now(), cpuTime()
+		now, usedNow, writtenNow := time.Now(), cpuTime(), bytesWritten()
 		wokenNow, slowNow := countWaits(waits)
-		was := one
-		l := look{(usedNow - used).Seconds() / now.Sub(began).Seconds(), wokenNow - woken, slowNow - slow}
+		was, seconds := one, now.Sub(began).Seconds()
+		l := look{(usedNow - used).Seconds() / seconds, float64(writtenNow-written) / seconds, wokenNow - woken, slowNow - slow}
 		one = p.next(l)
-		if one && l.used < nearlyIdle {
-			tick.Reset(lookIdle)
-		} else {
-			tick.Reset(lookEvery)
-		}
-		began, used, woken, slow = now, usedNow, wokenNow, slowNow
+		tick.Reset(p.pause(l))
+		began, used, written, woken, slow = now, usedNow, writtenNow, wokenNow, slowNow
 		switch {
 		case one && !was:
 			runtime.GOMAXPROCS(1)

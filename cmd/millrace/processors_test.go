@@ -22,6 +22,9 @@ func TestProcessors(t *testing.T) {
 	looks(100, quiet, true)
 	looks(1, busy, false)
 	looks(calmLooks-1, quiet, false)
+	looks(1, quiet, true)
+	looks(100, look{used: 0.2, written: 600e6, woken: 1000}, false) // the disk is the limit
+	looks(calmLooks-1, quiet, false)
 	looks(1, busy, false) // the calm begins anew
 	looks(calmLooks-1, stuck, false)
 	looks(1, stuck, true) // with all processors a long wait has other reasons
@@ -43,6 +46,23 @@ func TestProcessors(t *testing.T) {
 			t.Fatal("never tried again")
 		}
 	}
+}
+
+func TestBurstsAreSeenSoon(t *testing.T) {
+	var p processors
+	idle := func(looks int, want time.Duration) {
+		t.Helper()
+		for range looks {
+			p.next(look{})
+		}
+		if got := p.pause(look{}); got != want {
+			t.Errorf("the next look comes after %v, want %v", got, want)
+		}
+	}
+	idle(calmLooks, lookIdle)
+	p.next(look{used: 1})
+	idle(readyLooks/2, lookEvery)
+	idle(readyLooks/2, lookIdle)
 }
 
 // The runtime's histogram is there, and has what happens in it.
