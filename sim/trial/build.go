@@ -12,10 +12,8 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/level"
-	"millrace/node/shard"
 	"millrace/sim"
 	"millrace/sim/client"
-	"millrace/wal"
 )
 
 // In some plans the brokers of a cluster change while everything else goes on. Some join with empty directories, up to seven in all. Some
@@ -263,60 +261,6 @@ func (x *builder) voted() bool {
 		voters, observers, err := client.Quorum(x.client, at.addr())
 		return err == nil && lostVote(at, slices.Concat(voters, observers)) == ""
 	})
-}
-
-// silent is refused for a directory that was given up: it promises nothing to anybody meanwhile.
-func (x *builder) silent(b *broker) bool {
-	was := b.promises()
-	if !x.refused(b) {
-		return false
-	}
-	for _, is := range b.promises() {
-		i := slices.IndexFunc(was, func(p promise) bool { return p.shard == is.shard })
-		if i < 0 && is.vote == 0 && is.last <= firstEntry {
-			continue // the catalog in its log has given it a replica, which has begun
-		}
-		if i < 0 || is.vote != 0 && is.vote != was[i].vote || is.last > was[i].last {
-			x.t.failf("the data directory of %s was given up, and its log has %+v since: %+v", b.node.Name(), is, was)
-			return false
-		}
-	}
-	return true
-}
-
-// firstEntry is with what each replica of a shard begins.
-const firstEntry = 1
-
-// promise is what a replica has told the others of its shard.
-type promise struct {
-	shard uint64
-	// vote is for another replica, 0 when there is none. last is the last entry as far as the log still tells.
-	vote, last uint64
-}
-
-// promises are those in the log of a node. One that is alone in a shard may do there as it likes.
-func (b *broker) promises() (all []promise) {
-	var files [][]byte
-	for _, name := range b.node.Files() {
-		if isLog(name) && strings.HasSuffix(name, ".wal") {
-			files = append(files, b.node.Contents(name))
-		}
-	}
-	for _, s := range wal.Survey(files) {
-		own, members, err := shard.Recorded(s)
-		if err != nil || len(members) < 2 {
-			continue
-		}
-		p := promise{s.ID, s.HardState.Vote, s.HardState.Commit}
-		if p.vote == own {
-			p.vote = 0
-		}
-		if n := len(s.Entries); n > 0 {
-			p.last = max(p.last, s.Entries[n-1].Index)
-		}
-		all = append(all, p)
-	}
-	return all
 }
 
 // replace takes the disk of a broker, and has the cluster take it in again with an empty one.
