@@ -26,6 +26,8 @@
 // on its way. An append then finds its batch in place. Until a durable checkpoint has them, the write-ahead log refers to their
 // whole blocks. So nothing else is written there, a roll does not cut them off, and Open keeps them (Options.Needed).
 //
+// The write-ahead log refers only to a file that a durable checkpoint names. Stage.Prepare makes that file before the first record.
+//
 // Some of them never commit. The owner says when the write-ahead log refers to nothing behind the end (Stage.Replayed,
 // Stage.Forgotten). The next checkpoint that is durable then cuts them off the rolled segments.
 //

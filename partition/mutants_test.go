@@ -36,6 +36,8 @@ func TestStageMutants(t *testing.T) {
 	mutanttest.Search(t, "large-cut-at-start", 1, func(uint64) error { return stageAndStart() })
 	mutanttest.Search(t, "large-cut-behind-a-hole", 1, func(uint64) error { return skipOne() })
 	mutanttest.Search(t, "large-left-behind", 1, func(uint64) error { return cutLeftover() })
+	mutanttest.Search(t, "large-in-a-file-not-made", preparedSeeds, stageFirst)
+	mutanttest.Search(t, "large-file-without-records-stays", 1, func(uint64) error { return skipFirst() })
 }
 
 // TestSpareMutants plants what the way of one file from a deleted segment to a new one shows.

@@ -15,9 +15,11 @@ type stage struct {
 	// end is the offset behind them.
 	end int64
 	// listed is the segment that the durable checkpoint has as the one being written, listing that of the checkpoint that was
-	// begun last; nil when it had no records.
+	// begun last; nil when it had no file.
 	listed, listing *segment
-	cuts            []*cut
+	// prepared got its file before its first record.
+	prepared *segment
+	cuts     []*cut
 }
 
 // staged is one of them. What its header says up to the checksum tells it from every other one.
@@ -131,7 +133,13 @@ func (t *tail) copyOut(g *segment, b []byte, at int64) bool {
 	return false
 }
 
-// Listed says that a durable checkpoint names the segment being written, with records: so its name is durable, and a start keeps
+// Prepare makes the file of the segment being written. The log is Listed after the next checkpoint then, also without records.
+func (l Stage) Prepare() {
+	l.tail.stage.prepared = l.active
+	l.writer.post(writeOp{kind: makeSegment, seg: l.active})
+}
+
+// Listed says that a durable checkpoint names the segment being written, with a file: so its name is durable, and a start keeps
 // the file.
 func (l Stage) Listed() bool { return l.tail.stage.listed == l.active }
 
@@ -186,7 +194,7 @@ func (l Stage) referred(visit func(*segment)) {
 // beginCuts notes which rolled segments the checkpoint that begins lets go of what lies behind their ends.
 func (l Stage) beginCuts() {
 	l.tail.stage.listing = nil
-	if l.info.Bytes > 0 {
+	if l.info.Bytes > 0 || l.tail.stage.prepared == l.active {
 		l.tail.stage.listing = l.active
 	}
 	for _, c := range l.tail.stage.cuts {
@@ -224,8 +232,11 @@ func (l Stage) Skip(h batch.Header, wall int64) error {
 func (l Stage) jump(end int64) {
 	if l.info.Bytes > 0 {
 		l.Roll()
+		l.active.ref.Release() // it is new and has no file
+	} else {
+		l.Clear()
+		l.doomed = append(l.doomed, l.active) // its file may hold what was staged
 	}
-	l.active.ref.Release() // it is empty and has no file
 	l.end = end
 	l.newActive()
 }

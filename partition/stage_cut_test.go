@@ -21,8 +21,10 @@ type leftover struct {
 }
 
 // lives runs the steps on a node, each after a power cut.
-func lives(steps ...func(host.Host) error) error {
-	w := sim.New(1, sim.Options{})
+func lives(steps ...func(host.Host) error) error { return livesOf(1, steps...) }
+
+func livesOf(seed uint64, steps ...func(host.Host) error) error {
+	w := sim.New(seed, sim.Options{})
 	defer w.Close()
 	n := w.AddNode("n")
 	w.AddNode("control").Boot(func(h host.Host) {
@@ -62,17 +64,22 @@ func (x *leftover) begin(h host.Host) (*partition.Log, error) {
 	if err != nil {
 		return nil, err
 	}
+	return l, x.stage(h, l)
+}
+
+// stage makes two batches durable behind the end.
+func (x *leftover) stage(h host.Host, l *partition.Log) error {
 	s := partition.Stage{Log: l}
 	x.file, x.end = s.File(), x.disk.Segments[0].Bytes
 	for i := range x.staged {
-		x.staged[i] = largeBatch(int64(i) + 1)
+		x.staged[i] = largeBatch(int64(i) + l.End())
 		if _, ok := s.Put(x.staged[i]); !ok {
-			return nil, fmt.Errorf("batch %d is not staged", i+1)
+			return fmt.Errorf("batch %d is not staged", i+1)
 		}
 	}
 	done := host.NewFuture[error](h.Tasks)
 	s.Firm(func(err error) { done.Set(err) })
-	return l, done.Get()
+	return done.Get()
 }
 
 // open opens the partition, as after a start whose write-ahead log refers to the segment.

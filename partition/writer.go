@@ -12,6 +12,8 @@ type writeKind uint8
 const (
 	// writeChunk writes the blocks [from, to) of a chunk, and last, a copy of the block after them, when there is one.
 	writeChunk writeKind = iota
+	// makeSegment makes the file of a segment that has no bytes yet.
+	makeSegment
 	// finishSegment ends a rolled segment: its padding is cut off.
 	finishSegment
 	// syncSegment makes what was written of a segment durable.
@@ -161,6 +163,10 @@ func (w *writer) try(ops []writeOp) error {
 	switch op := &ops[0]; op.kind {
 	case writeChunk:
 		return w.writeChunks(ops)
+	case makeSegment:
+		if _, err := w.file(op.seg); err != nil {
+			return fmt.Errorf("make segment %s: %w", op.seg.name, err)
+		}
 	case syncSegment:
 		return w.sync(op)
 	case barrier:

@@ -4,7 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"hash/crc32"
+	"math/rand/v2"
 	"testing"
+
+	"pgregory.net/rapid"
 
 	"millrace/wal"
 )
@@ -41,4 +44,24 @@ func TestKnownSums(t *testing.T) {
 		}
 		b.Release()
 	}
+}
+
+// TestPlacesFromKnownSums refers to any range of parts whose sums are known.
+func TestPlacesFromKnownSums(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var p wal.Payload
+		random := rand.NewChaCha8([32]byte{})
+		for _, size := range rapid.SliceOfN(rapid.IntRange(0, 4*wal.SumFrom), 1, 4).Draw(t, "sizes") {
+			part, sum := make([]byte, 4*wal.SumFrom-size), uint32(0)
+			if random.Read(part); len(part) >= wal.SumFrom {
+				sum = crc32.Checksum(part, crc32.MakeTable(crc32.Castagnoli))
+			}
+			p.Parts, p.Sums = append(p.Parts, part), append(p.Sums, sum)
+		}
+		from := rapid.IntRange(0, p.Size()).Draw(t, "from")
+		to := p.Size() - rapid.IntRange(0, p.Size()-from).Draw(t, "behind")
+		if p.Refer(from, to, "segment", 0); !p.Places[0].Holds(bytes.Join(p.Parts, nil)[from:to]) {
+			t.Error("the place has another sum than its bytes")
+		}
+	})
 }

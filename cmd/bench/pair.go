@@ -34,6 +34,7 @@ func (pl pairLoad) kind() string {
 var pairLoads = []pairLoad{
 	{"p1k", "produce 1 KiB, 1 partition", 100_000, func(l *load) { l.records = 600_000 }},
 	{"p1k12", "produce 1 KiB, 12 partitions", 100_000, func(l *load) { l.records, l.partitions = 600_000, 12 }},
+	{"p64k", "produce 1 KiB, 64 KiB batches, 12 partitions", 60_000, func(l *load) { l.records, l.batchBytes, l.partitions = 600_000, 66<<10, 12 }},
 	{"p100", "produce 100 B, 6 partitions", 500_000, func(l *load) { l.records, l.size, l.partitions = 3_000_000, 100, 6 }},
 	{"plz4", "produce 1 KiB, lz4, 6 partitions", 60_000, func(l *load) { l.records, l.codec, l.partitions = 600_000, "lz4", 6 }},
 	{"psmall", "produce 1 KiB, 16 KiB batches, no linger, 64 partitions", 20_000, func(l *load) {
@@ -101,7 +102,7 @@ func runPair(ctx context.Context, args []string) error {
 	cluster := flags.Bool("cluster", false, "three brokers each and three replicas of everything; CPU time is that of all three")
 	overTLS := flags.Bool("tls", false, "clients speak TLS; loads are p1k, p1k12, c1k, new (connections) and again (with a session)")
 	rounds := flags.Int("rounds", 5, "rounds that count; one more goes before them")
-	names := flags.String("loads", "", "of p1k, p1k12, p100, plz4, psmall, c1k, lat only these (with --cluster: p1k, p1k12, lat unless said); txn: transactions instead")
+	names := flags.String("loads", "", "of p1k, p1k12, p64k, p100, plz4, psmall, c1k, lat only these (with --cluster: p1k, p1k12, lat unless said); txn: transactions instead")
 	scale := flags.Float64("scale", 1, "multiply the records and seconds of each load by this, for a quick look")
 	stored := flags.Float64("stored", 5, "GB that are stored when the restart of one broker is measured (0: do not measure it)")
 	steady := flags.Duration("steady", 3*time.Second, "how long each produce load goes on at a steady rate, for its latency (0: not at all)")

@@ -25,9 +25,6 @@ const (
 	largeBatch = 64 << 10
 	// leastPlace is which part of it the log leaves to a segment at least.
 	leastPlace = 4
-	// idleLarge is how many times as much must have come while nothing is on its way to the log: then one write is sooner durable than
-	// two side by side.
-	idleLarge = 4
 	// listLarge is after how many times as much a partition whose segment no checkpoint names asks for one.
 	listLarge = 16
 )
@@ -46,6 +43,7 @@ type ahead struct {
 	// noted what the log was told of it.
 	used           bool
 	settled, noted uint64
+	newborn        newborn
 }
 
 // early is what a partition knows of its staged batches.
@@ -214,7 +212,7 @@ func firm(r *replica, s *stored, p *held) {
 	bytes, large := x.bytes, int64(r.o.LargeBatch)
 	x.bytes = 0
 	switch {
-	case bytes < large || len(r.transit.storing) == 0 && bytes < idleLarge*large:
+	case bytes < large:
 	case !p.stage().Listed():
 		if x.doubled += bytes; x.doubled >= listLarge*large && r.o.Checkpoint != nil {
 			x.doubled = 0

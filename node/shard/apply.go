@@ -31,6 +31,7 @@ func (r *replica) apply(entries []*raftpb.Entry) {
 	}
 	r.show()
 	resume(r)
+	prepare(r)
 	if r.leading {
 		applied = r.host.Clock.Now()
 	}

@@ -117,6 +117,7 @@ func (s *partitions) adopt(id partition.ID, base int32, term uint64) error {
 	p := &held{id: id, log: log, standing: standing{base: base}}
 	s.add(p)
 	s.touch(p)
+	s.ahead.born(p, s.o)
 	return nil
 }
 
