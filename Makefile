@@ -140,6 +140,7 @@ else
 	build/bench pair --loads txn --stored 0 --cluster
 	build/bench failover
 	build/bench crowd
+	build/bench move
 endif
 
 clean:

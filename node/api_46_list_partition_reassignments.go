@@ -40,7 +40,7 @@ func (b *Broker) listPartitionReassignments(c *call, q *wire.ListPartitionReassi
 		return a
 	}
 	image := c.newestCatalog()
-	l := listing{set: b.set, image: image, present: b.cluster.present(image), answer: a, told: []ToldMove{}}
+	l := listing{set: b.set, image: image, present: b.cluster.present(image), answer: a, brief: !q.MillraceTell, told: []ToldMove{}}
 	if q.Topics == nil {
 		for _, m := range image.Moves.All {
 			l.add(m)
@@ -71,6 +71,7 @@ type listing struct {
 	image   *catalog.Image
 	present []int32
 	answer  *wire.ListPartitionReassignmentsResponse
+	brief   bool // nobody has asked for told
 	told    []ToldMove
 }
 
@@ -88,6 +89,9 @@ func (l *listing) add(m *catalog.Move) {
 	of.Partitions = append(of.Partitions, wire.ListPartitionReassignmentsResponseOngoingPartitionReassignment{
 		PartitionIndex: m.ID.Index, Replicas: slices.Concat(m.Replicas, removing), AddingReplicas: adding, RemovingReplicas: removing,
 	})
+	if l.brief {
+		return
+	}
 	told := ToldMove{Topic: t.Name, Partition: m.ID.Index, From: m.Was, To: m.Replicas, Begun: m.Begun, Reason: m.Reason, Decided: m.Decided}
 	told.Down = without(m.Replicas, l.present)
 	if missed := without(m.Was, l.present); !m.Decided && len(missed) >= len(m.Was)-len(m.Was)/2 && !leaves(l.image.Fence(m.From)) {

@@ -35,6 +35,7 @@ type moving struct {
 	small   int
 	rate    float64
 	calm    time.Duration
+	settle  time.Duration
 }
 
 // runMove measures what it takes to move partitions between three brokers while records are written, and who notices.
@@ -43,9 +44,10 @@ func runMove(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("move", flag.ExitOnError)
 	what := flags.String("broker", broker.MillraceClusterLine("build/millrace"), "kafka, or the command line of a node")
 	flags.Float64Var(&m.gb, "gb", 1, "GB in the partition that moves to a new broker")
-	flags.IntVar(&m.small, "partitions", 2000, "small partitions that move at once")
+	flags.IntVar(&m.small, "partitions", 20_000, "small partitions that move at once")
 	flags.Float64Var(&m.rate, "rate", 1000, "records a second, acks=all, to partitions that stay")
 	flags.DurationVar(&m.calm, "calm", 10*time.Second, "how long these are measured before anything moves")
+	flags.DurationVar(&m.settle, "settle", 35*time.Second, "how long the brokers are left to write out what was prepared, before that")
 	parent := flags.String("dir", "", "where the brokers keep their data meanwhile (default the temporary directory)")
 	flags.Parse(args) //nolint:errcheck // it exits
 	return onCluster(ctx, *what, *parent, 3, func(c *broker.Cluster) (err error) {
@@ -66,6 +68,10 @@ func (m *moving) run(ctx context.Context) error {
 	still, large := newTrickle(m, stillTopic, m.rate), newTrickle(m, largeTopic, m.rate/10)
 	defer still.end()
 	defer large.end()
+	if err := sleep(ctx, m.settle); err != nil {
+		return err
+	}
+	still.take()
 	if err := sleep(ctx, m.calm); err != nil {
 		return err
 	}
@@ -138,6 +144,9 @@ func (m *moving) prepare(ctx context.Context) error {
 			return fmt.Errorf("create %s: %w", name, err)
 		}
 	}
+	if err := m.fillSmall(ctx); err != nil {
+		return err
+	}
 	l := defaults("produce")
 	l.brokers, l.topic, l.keep, l.records = m.cluster.Brokers(), largeTopic, true, int64(m.gb*1e9)/int64(l.size)
 	r, err := l.run(ctx)
@@ -145,6 +154,20 @@ func (m *moving) prepare(ctx context.Context) error {
 		err = fmt.Errorf("%d records were not acknowledged", r.Failed)
 	}
 	return err
+}
+
+// fillSmall gives each small partition a record, so that it has a file to be copied.
+func (m *moving) fillSmall(ctx context.Context) error {
+	records := make([]*kgo.Record, m.small)
+	for i := range records {
+		records[i] = &kgo.Record{Topic: smallTopic, Partition: int32(i), Value: make([]byte, 1024)}
+	}
+	client, err := kgo.NewClient(kgo.SeedBrokers(m.cluster.Brokers()...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(time.Second))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	return client.ProduceSync(ctx, records...).FirstErr()
 }
 
 // replicas are those of the large partition.
@@ -185,7 +208,8 @@ func (m *moving) reassign(ctx context.Context, topic string, to [][]int32) (time
 		if len(under[topic]) == 0 {
 			return time.Since(began), nil
 		}
-		if err := sleep(ctx, 20*time.Millisecond); err != nil {
+		// A list of thousands is a load of its own, so it is asked for less often.
+		if err := sleep(ctx, 20*time.Millisecond+time.Duration(len(under[topic]))*200*time.Microsecond); err != nil {
 			return 0, fmt.Errorf("%d partitions are still under way: %w", len(under[topic]), err)
 		}
 	}

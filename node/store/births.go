@@ -8,7 +8,6 @@ import (
 	"millrace/node/host"
 	"millrace/node/ordered"
 	"millrace/node/shard"
-	"millrace/partition"
 )
 
 // birthTimeout is how long the catalog may take to hear of births before it is told again.
@@ -66,13 +65,4 @@ func (b *births) command(waiting []birth) (c catalog.BearPartitions) {
 		c.Births[n].Partitions = append(c.Births[n].Partitions, o.id)
 	}
 	return c
-}
-
-// configure gives the partitions of a topic their settings.
-func (r *reconciler) configure(image *catalog.Image, t *catalog.Topic) {
-	settings := r.set.o.Settings(image, t)
-	r.each(t, func(s *shard.Shard, id partition.ID, p *catalog.Partition) {
-		settings.Wants = int(p.Wants)
-		s.Configure(id, settings)
-	})
 }

@@ -36,6 +36,10 @@ type mover struct {
 	to    *shard.Shard
 	term  uint64
 	ended *host.Future[struct{}]
+	// turn is when the next paced moves may begin.
+	turn host.Instant
+	// coming are those of the moves seen last that go to the shard.
+	seen, coming moves
 	// caughtUp is when the log starts of incoming partitions were last compared.
 	caughtUp host.Instant
 	// reclaimed is when strays were last reported, together since when all brokers are here.
@@ -58,8 +62,12 @@ func (m *mover) run() {
 		if len(all) == 0 {
 			return
 		}
-		if !m.pass(image, all) {
-			w.WaitUntil(m.set.host.Clock.Now().Add(movePause))
+		switch {
+		case m.pass(image, all):
+		case m.coming.Len() > manyMoves: // something happens all the time
+			m.set.host.Clock.Sleep(m.pause())
+		default:
+			w.WaitUntil(m.set.host.Clock.Now().Add(m.pause()))
 		}
 	}
 }

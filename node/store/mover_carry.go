@@ -44,9 +44,23 @@ func (m *mover) carry(image *catalog.Image, all []errand) bool {
 		for group := range slices.Chunk(coming, mostSources) {
 			did = m.follow(from, group) || did
 		}
-		for group := range slices.Chunk(fresh, mostSources) {
-			seals, ok := m.ask(from, group, false)
-			did = ok && m.prepare(group, seals, false) || did
+		did = m.begin(image, from, fresh) || did
+	}
+	return did
+}
+
+// begin has partitions made here that are to come.
+func (m *mover) begin(image *catalog.Image, from uint64, all []errand) (did bool) {
+	slowly := paced(image, from)
+	if slowly {
+		all = all[:min(len(all), m.allowed())]
+	}
+	for group := range slices.Chunk(all, mostSources) {
+		seals, ok := m.ask(from, group, false)
+		if ok && m.prepare(group, seals, false) {
+			if did = true; slowly {
+				m.begun(len(group))
+			}
 		}
 	}
 	return did

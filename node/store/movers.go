@@ -21,11 +21,40 @@ type movers struct {
 	led *host.Snapshot[terms]
 }
 
+// inbound are the moves of an image by the shard that they go to. It follows images by their differences, since thousands may wait.
+type inbound struct {
+	all moves
+	to  map[uint64]moves
+}
+
+type moves = ordered.Map[catalog.PartitionID, *catalog.Move]
+
+// of returns the moves into a shard.
+func (n *inbound) of(image *catalog.Image, shard uint64) moves {
+	if n.to == nil {
+		n.to = map[uint64]moves{}
+	}
+	ordered.Diff(n.all, image.Moves, func(id catalog.PartitionID, was, is **catalog.Move) {
+		if was != nil {
+			to := (*was).To
+			if n.to[to] = n.to[to].Delete(id); n.to[to].Len() == 0 {
+				delete(n.to, to)
+			}
+		}
+		if is != nil {
+			n.to[(*is).To] = n.to[(*is).To].Set(id, *is)
+		}
+	})
+	n.all = image.Moves
+	return n.to[shard]
+}
+
 // run is the task.
 func (m *movers) run(w host.Waiter) {
 	m.set.changes.Add(w)
 	m.set.WatchCatalog(w)
 	var running []*mover
+	var coming inbound
 	for !m.set.stopped() {
 		kept := running[:0]
 		for _, r := range running {
@@ -39,6 +68,7 @@ func (m *movers) run(w host.Waiter) {
 		for id, term := range m.led.Load().All {
 			if at, here := m.set.shards.Load().Get(id); here && !runs(running, at) {
 				r := &mover{set: m.set, led: m.led, to: at, term: term, ended: host.NewFuture[struct{}](m.set.host.Tasks)}
+				r.seen, r.coming = image.Moves, coming.of(image, at.ID())
 				if r.leads() && len(r.duties(image)) > 0 { // else it would end at once, again and again
 					r.ended.Watch(w)
 					running = append(running, r)
@@ -67,6 +97,18 @@ type errand struct {
 	from uint64
 }
 
+// see brings the moves into the shard up to an image.
+func (m *mover) see(image *catalog.Image) {
+	ordered.Diff(m.seen, image.Moves, func(id catalog.PartitionID, _, is **catalog.Move) {
+		if is != nil && (*is).To == m.to.ID() {
+			m.coming = m.coming.Set(id, *is)
+		} else {
+			m.coming = m.coming.Delete(id)
+		}
+	})
+	m.seen = image.Moves
+}
+
 // duties are the errands of the shard, in an order that is the same in every run.
 func (m *mover) duties(image *catalog.Image) []errand {
 	var all []errand
@@ -82,16 +124,20 @@ func (m *mover) duties(image *catalog.Image) []errand {
 	for id, place := range m.passages().Passing() {
 		add(catalogID(id), place)
 	}
-	for id, move := range image.Moves.All {
-		if move.To != m.to.ID() {
-			continue
+	m.see(image)
+	waiting := map[uint64]int{} // by the shard that they leave
+	for id, move := range m.coming.All {
+		if !move.Decided && waiting[move.From] >= mostBegun && image.Generation <= 1 {
+			continue // its turn is not the next one
 		}
 		place, held := m.to.Held(partitionOf(id))
 		if held && place.Stage != shard.Open {
 			continue // among those that pass
 		}
 		if !held {
-			place = nil
+			if place = nil; !move.Decided && paced(image, move.From) {
+				waiting[move.From]++
+			}
 		}
 		add(id, place)
 	}

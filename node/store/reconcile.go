@@ -229,7 +229,7 @@ func (r *reconciler) compare(image *catalog.Image) {
 		if was != nil && (is == nil || (*is).ID != (*was).ID) {
 			r.each(*was, func(s *shard.Shard, id partition.ID, _ *catalog.Partition) { r.plan(s, id, nil) })
 		}
-		if is != nil {
+		if is != nil && (was == nil || !r.comparePartitions(image, *was, *is)) {
 			if !all {
 				r.configure(image, *is)
 			}

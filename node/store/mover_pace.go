@@ -1,0 +1,46 @@
+package store
+
+import (
+	"time"
+
+	"millrace/node/catalog"
+)
+
+// Each partition that moves costs a directory, files and syncs, however small it is. Thousands at once would take the processors and
+// the disk from the partitions that stay.
+const (
+	// manyMoves is how many the cluster may have without a pace.
+	manyMoves = 64
+	// mostBegun is how many paced moves into a shard begin at once.
+	mostBegun = 16
+	// beginEvery is the time from one paced move of the cluster to the next.
+	beginEvery = 2 * time.Millisecond
+)
+
+// paced says that the moves out of a shard wait for their turn. Partitions of a fenced shard serve nobody until they have moved.
+func paced(image *catalog.Image, from uint64) bool {
+	return image.Moves.Len() > manyMoves && image.Fence(from) == nil
+}
+
+// allowed is how many paced moves may begin now.
+func (m *mover) allowed() int {
+	if m.set.host.Clock.Now() < m.turn {
+		return 0
+	}
+	return mostBegun
+}
+
+// begun has the next moves wait for so many. Each shard has the share of the cluster's pace that it has of the moves. Chance keeps
+// the turns of shards apart.
+func (m *mover) begun(moves int) {
+	pause := beginEvery * time.Duration(moves*m.seen.Len()/max(1, m.coming.Len()))
+	m.turn = m.set.host.Clock.Now().Add(pause/2 + time.Duration(m.set.host.Random.Uint64("move-pace")%uint64(pause+1)))
+}
+
+// pause is how long the mover waits when nothing could be done, unless something happens.
+func (m *mover) pause() time.Duration {
+	if left := m.turn.Sub(m.set.host.Clock.Now()); left > 0 {
+		return min(left, movePause)
+	}
+	return movePause
+}
