@@ -1,0 +1,189 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/ordered"
+	"millrace/node/shard"
+	"millrace/partition"
+	"millrace/sim"
+)
+
+// TestRulesOfMoves plays the moments of a move that whole runs hardly ever meet.
+func TestRulesOfMoves(t *testing.T) {
+	for name, run := range map[string]func(uint64) error{
+		"a leader with a late catalog": runLateLeader, "a tombstone under way": runTombstoneUnderWay, "many moves": runManyMoves,
+	} {
+		for seed := range uint64(3) {
+			if err := run(seed); err != nil {
+				t.Errorf("%s, seed %d: %v", name, seed, err)
+			}
+		}
+	}
+}
+
+// topicOn makes a topic whose partitions have the same replicas, and a record each.
+func (c *clusterWorld) topicOn(h host.Host, partitions int, replicas ...int32) (*catalog.Topic, error) {
+	r, err := c.change(h, 0, catalog.CreateTopic{ID: catalog.ID{1}, Name: "moving", Assignments: slices.Repeat([][]int32{replicas}, partitions)})
+	if err != nil || r.Error != wire.ErrNone {
+		return nil, fmt.Errorf("create: %v, %w", r, err)
+	}
+	for p := 0; p < partitions && err == nil; p++ {
+		err = c.produce(h, c.sets[0], r.Topic, p, "key-first=value")
+	}
+	return r.Topic, err
+}
+
+// moveFirst asks a node to take the first partitions of a topic.
+func (c *clusterWorld) moveFirst(h host.Host, t *catalog.Topic, partitions, to int) error {
+	move := catalog.MovePartitions{Token: catalog.ID{1}, Reason: "a test"}
+	for p := range int32(partitions) {
+		move.Moves = append(move.Moves, catalog.Reassignment{ID: catalog.PartitionID{Topic: t.ID, Index: p}, Replicas: []int32{int32(to + 1)}})
+	}
+	if r, err := c.change(h, to, move); err != nil || r.Error != wire.ErrNone {
+		return fmt.Errorf("move: %v, %w", r, err)
+	}
+	return nil
+}
+
+// movedLog is the log of a partition in the shard that the catalog of a node names.
+func (c *clusterWorld) movedLog(i int, t *catalog.Topic, p int) *partition.Log {
+	at, _ := c.sets[i].shards.Load().Get(ordered.Int(newest(c.sets[i], t).Partitions[p].Shard))
+	place, _ := at.Held(partition.ID{Topic: t.ID, Index: int32(p)})
+	return place.Log
+}
+
+func (c *clusterWorld) movesEnd(h host.Host, i int) error {
+	return until(h, 2*time.Minute, "all moves end", func() bool { return c.sets[i].Catalog().Moves.Len() == 0 })
+}
+
+// runLateLeader has a node lead a shard that a partition has left, while its catalog still lists the partition there.
+func runLateLeader(seed uint64) error {
+	c := newClusterWorld(seed, 3, clusterLimit)
+	return c.drive(func(h host.Host) error {
+		if err := c.up(h, 0, 1, 2); err != nil {
+			return err
+		}
+		controller := int(c.sets[0].Controller()) - 1
+		first, late := (controller+1)%3, (controller+2)%3
+		t, err := c.topicOn(h, 4, int32(first+1), int32(late+1), int32(controller+1))
+		if err != nil {
+			return err
+		}
+		h.Clock.Sleep(time.Second)
+		old, _ := c.sets[late].shards.Load().Get(ordered.Int(t.Partitions[0].Shard))
+		left := func() bool { _, held := old.Held(partition.ID{Topic: t.ID}); return !held }
+		c.world.Cut(c.nodes[controller], c.nodes[late])
+		if err := errors.Join(c.moveFirst(h, t, 1, controller), until(h, time.Minute, "the partition leaves", left)); err != nil {
+			return err
+		}
+		giver, _ := c.sets[first].shards.Load().Get(ordered.Int(old.ID()))
+		giver.Transfer(int32(late + 1))
+		if err := until(h, time.Minute, "the late node leads", func() bool { return old.Status().Serving }); err != nil {
+			return err
+		}
+		if newest(c.sets[late], t).Partitions[0].Shard != old.ID() {
+			return errors.New("the node that is cut off has heard of the move")
+		}
+		if h.Clock.Sleep(time.Second); !left() {
+			return errors.New("the partition lives in two shards")
+		}
+		return nil
+	})
+}
+
+// runTombstoneUnderWay deletes a key whose value the new shard has copied already. The old one compacts while the rest is copied.
+func runTombstoneUnderWay(seed uint64) error {
+	c := newClusterWorld(seed, 3, 10*time.Minute)
+	c.options = func(_ int, o *Options) {
+		o.FillRate = func(*catalog.Image, partition.ID, int32) int64 { return 8 << 10 }
+		o.Cleaning = func(*catalog.Image) Cleaning { return Cleaning{Every: 300 * time.Millisecond, Threads: 1} }
+		o.Settings = func(*catalog.Image, *catalog.Topic) shard.Settings {
+			s := shard.DefaultSettings()
+			s.Roll.SegmentBytes, s.Retention.RetentionMs = 8<<10, -1
+			s.Compaction = &partition.CompactionConfig{MinDirtyRatio: 0.01, SegmentBytes: 8 << 10}
+			return s
+		}
+	}
+	return c.drive(func(h host.Host) error {
+		if err := c.up(h, 0, 1, 2); err != nil {
+			return err
+		}
+		t, err := c.topicOn(h, 1, 1)
+		keys := 0
+		others := func(n int) {
+			for ; n > 0 && err == nil; n-- {
+				keys++
+				err = c.produce(h, c.sets[0], t, 0, fmt.Sprintf("key-%d=%s", keys, strings.Repeat("x", 3000)))
+			}
+			h.Clock.Sleep(3 * time.Second)
+		}
+		if others(50); err != nil {
+			return err
+		}
+		err = c.moveFirst(h, t, 1, 1)
+		others(0)
+		err = errors.Join(err, c.produce(h, c.sets[0], t, 0, "key-first="))
+		others(5)
+		others(5)
+		if err = errors.Join(err, c.movesEnd(h, 1)); err != nil {
+			return err
+		}
+		got := map[string]string{}
+		err = c.on(h, 1, func(host.Host, *Set) error {
+			return new(cleanWorld).readKeys(c.movedLog(1, t, 0), map[int64]string{}, got)
+		})
+		if _, back := got["key-first"]; err == nil && (back || len(got) != keys) {
+			err = fmt.Errorf("%d keys of %d; the deleted one is back: %v", len(got), keys, back)
+		}
+		return err
+	})
+}
+
+// runManyMoves moves more partitions than begin at once, while the node that takes them loses its power.
+func runManyMoves(seed uint64) error {
+	const partitions = 4 * manyMoves
+	c := newClusterWorld(seed, 3, 10*time.Minute)
+	return c.drive(func(h host.Host) error {
+		if err := c.up(h, 0, 1, 2); err != nil {
+			return err
+		}
+		t, err := c.topicOn(h, partitions, 1)
+		if err == nil {
+			err = c.moveFirst(h, t, partitions, 1)
+		}
+		if err != nil {
+			return err
+		}
+		h.Clock.Sleep(partitions * beginEvery / 4)
+		begun := 0
+		for _, s := range c.sets[1].shards.Load().All {
+			for id := range s.Places() {
+				if id.Topic == t.ID {
+					begun++
+				}
+			}
+		}
+		if begun == 0 || begun > partitions*3/4 {
+			return fmt.Errorf("%d of %d moves have begun in a quarter of their time", begun, partitions)
+		}
+		c.crash(1, sim.Power)
+		if err = c.up(h, 1); err == nil {
+			err = c.movesEnd(h, 1)
+		}
+		for p := 0; p < partitions && err == nil; p++ {
+			if l := c.movedLog(1, t, p); !l.Whole() || l.View().End != 1 {
+				err = fmt.Errorf("partition %d has not got its record", p)
+			}
+		}
+		return err
+	})
+}
