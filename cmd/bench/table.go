@@ -209,11 +209,7 @@ func (p *pair) wantedOfLoads(w io.Writer) {
 			fmt.Fprintf(w, "%s: worse than %s in %s\n", l.name, a.name, strings.Join(missed, ", "))
 		}
 	}
-	aim := ""
-	if all == 7 {
-		aim = " (aim: five of seven)"
-	}
-	fmt.Fprintf(w, "loads at least as good as with %s in throughput, p99 and CPU: %d of %d%s\n", a.name, met, all, aim)
+	fmt.Fprintf(w, "loads at least as good as with %s in throughput, p99 and CPU: %d of %d\n", a.name, met, all)
 }
 
 func aimed(w io.Writer, met bool, format string, args ...any) {
