@@ -1,7 +1,9 @@
 package partition
 
 import (
+	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"millrace/node/host"
 	"millrace/partition/batch"
@@ -141,7 +143,20 @@ func (r *Range) find(offset, stop int64, all bool, maxBytes int, atLeastOne bool
 		return false, nil
 	}
 	r.Bytes, r.Next = int(end-start), next
-	return false, r.fill(start, end)
+	if err := r.fill(start, end); err != nil {
+		return false, err
+	}
+	r.beginWith(first.BaseOffset)
+	return false, nil
+}
+
+// beginWith has the base offset go out that was checked, not a second read of it: a consumer counts from there what to skip.
+func (r *Range) beginWith(base int64) {
+	const width = 8
+	if p := &r.Parts[0]; p.File != nil && p.Len > width {
+		p.Off, p.Len = p.Off+width, p.Len-width
+		r.Parts = slices.Insert(r.Parts, 0, host.Part{Bytes: binary.BigEndian.AppendUint64(nil, uint64(base))})
+	}
 }
 
 // cut finds the last batch boundary that is not above target, from the batch at start on, and the offset there.
@@ -155,7 +170,7 @@ func (x *source) cut(start int64, first *batch.Header, target int64) (int64, int
 		pos, next = int64(e.pos), x.seg.base+int64(e.rel)
 	}
 	for pos < target {
-		h, err := x.header(pos)
+		h, err := x.following(pos, next)
 		if err != nil {
 			return 0, 0, err
 		}

@@ -254,16 +254,25 @@ func (x *source) locate(offset int64) (int64, batch.Header, error) {
 	if err != nil {
 		return 0, batch.Header{}, err
 	}
-	for pos := int64(e.pos); ; {
+	for pos, next := int64(e.pos), x.seg.base+int64(e.rel); ; {
 		if x.info.Sparse && pos == x.size {
 			return pos, batch.Header{}, nil
 		}
-		h, err := x.header(pos)
+		h, err := x.following(pos, next)
 		if err != nil || h.LastOffset() >= offset {
 			return pos, h, err
 		}
-		pos += int64(h.Size())
+		pos, next = pos+int64(h.Size()), h.LastOffset()+1
 	}
+}
+
+// following is header for the batch that follows the offsets below next. No CRC covers a base offset, so no client would notice.
+func (x *source) following(pos, next int64) (batch.Header, error) {
+	h, err := x.header(pos)
+	if err == nil && h.BaseOffset != next && !x.info.Sparse {
+		err = x.corrupt(pos, fmt.Errorf("offset %d stands where %d belongs", h.BaseOffset, next))
+	}
+	return h, err
 }
 
 // scanIndex makes the index entries of a segment's first size bytes anew, and checks every batch on the way.

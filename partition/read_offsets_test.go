@@ -1,0 +1,45 @@
+package partition_test
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"millrace/partition"
+	"millrace/partition/partitiontest"
+)
+
+// TestRottenOffsetIsNotServed flips a bit of a base offset, which no CRC covers, behind one reader and in front of the next.
+func TestRottenOffsetIsNotServed(t *testing.T) {
+	told := false
+	_, s, dir := onMachine(t, partition.Options{CacheBytes: 1, LargestChunk: 4096, Damaged: func(partition.ID, int64, int64) { told = true }})
+	l := create(t, s)
+	defer l.Close()
+	for base := range int64(5) {
+		if err := l.Append(partition.Batch{Bytes: largeBatch(base), Roll: base == 4}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	l.Publish()
+	settle(t, l)
+	r, err := l.Read(2, 1, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Release()
+	f, err := os.OpenFile(filepath.Join(dir, filepath.Dir(partition.Stage{Log: l}.File()), "00000000000000000000.log"), os.O_WRONLY, 0)
+	if err == nil {
+		_, err = f.WriteAt([]byte{3}, int64(2*len(largeBatch(0))+7))
+	}
+	if err = errors.Join(err, f.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := partitiontest.Bytes(r); err != nil || !bytes.Equal(got, largeBatch(2)) {
+		t.Errorf("what is sent is not what was found: %.8x, %v", got, err)
+	}
+	if _, err := l.Read(2, 1, true); !errors.Is(err, partition.ErrCorrupt) || !told {
+		t.Errorf("the next reader gets %v; the node was told: %v", err, told)
+	}
+}
