@@ -78,6 +78,11 @@ func strangersMakeRoom(t *testing.T) error {
 	if !answered(t, known, frame(36, 1, 20)) {
 		return errors.New("the login was refused")
 	}
+	for end := time.Now().Add(time.Minute); s.Numbers.Connections.Load() > 1; time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			return errors.New("who was refused is still counted")
+		}
+	}
 	var silent []net.Conn
 	for range 5 {
 		c := dial(t, s)
