@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/node/catalog"
 	"millrace/partition/batch"
 	"millrace/sim/client"
 )
@@ -38,7 +39,7 @@ func (t *trial) readCompacted(when string) bool {
 
 // compareCompacted reads the segments of compacted topics on all nodes after an orderly stop: at an offset there is the same
 // record wherever there is one, each replica has the last value of each key, and none has let go of a tombstone too early.
-func (t *trial) compareCompacted() bool {
+func (t *trial) compareCompacted(awaited *catalog.Image) bool {
 	for _, topic := range t.compacted {
 		for _, l := range topic.logs {
 			dir := t.oracle.homes.directoryOf(topic.id, l.index)
@@ -54,7 +55,7 @@ func (t *trial) compareCompacted() bool {
 					t.failf("%v: on %s: %w", l, b.node.Name(), err)
 					return false
 				}
-				if there {
+				if there && !t.oracle.homes.movedSince(awaited, topic.id, l.index) {
 					t.judge(l, got, acked, false, b.node.Name())
 					tables[b.node.Name()], names = got, append(names, b.node.Name())
 				}

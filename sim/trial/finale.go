@@ -29,6 +29,7 @@ func (t *trial) finale() {
 	}
 	t.finalMetadata()
 	finalRights(t)
+	awaited := t.oracle.homes.image
 	if len(t.brokers) > 1 && !t.awaitCopies() || !t.oracle.ledger.checkLogs("at the end") {
 		return
 	}
@@ -41,7 +42,7 @@ func (t *trial) finale() {
 		}
 	}
 	list = slices.DeleteFunc(list, func(b *broker) bool { return b.lost != "" }) // some found only now that their log is damaged
-	if len(list) > 1 && !t.compareReplicas() || !t.compareCompacted() {
+	if len(list) > 1 && !t.compareReplicas(awaited) || !t.compareCompacted(awaited) {
 		return
 	}
 	for _, b := range list {

@@ -137,6 +137,18 @@ func (o *homes) directoryOf(topic wire.UUID, index int32) string {
 	return ""
 }
 
+// movedSince says that a partition has changed its shard after an image. The cluster balances also while its brokers are stopped one by
+// one, and a majority decides a move without the replica that was stopped half filled.
+func (o *homes) movedSince(image *catalog.Image, topic wire.UUID, index int32) bool {
+	if image == nil {
+		return false
+	}
+	id := catalog.PartitionID{Topic: catalog.ID(topic), Index: index}
+	_, was, known := image.Partition(id)
+	_, is, exists := o.image.Partition(id)
+	return known && exists && was.Moved != is.Moved
+}
+
 // directoryName is the name of a partition's directory: one that has moved has the number of its move in it.
 func directoryName(id partition.ID, p *catalog.Partition) string {
 	if p.Moved == 0 {

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"millrace/node/catalog"
 	"millrace/partition/batch"
 )
 
@@ -27,8 +28,8 @@ type stored struct {
 }
 
 // compareReplicas reads the segments of all nodes after an orderly stop: what has the same offset has the same bytes, and
-// every replica is whole.
-func (t *trial) compareReplicas() bool {
+// every replica is whole that was awaited.
+func (t *trial) compareReplicas(awaited *catalog.Image) bool {
 	logs := t.partitions()
 	if g := t.oracle.ledger; g != nil && !g.plan.compacts() { // replicas are compacted each at its own time
 		logs = append(logs, g.partitions()...)
@@ -43,6 +44,7 @@ func (t *trial) compareReplicas() bool {
 				return false
 			}
 			if there {
+				r.damaged = r.damaged || t.oracle.homes.movedSince(awaited, l.topic.id, l.index)
 				all = append(all, r)
 			}
 		}
