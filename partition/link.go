@@ -19,7 +19,7 @@ func (f *Fill) Link(from *Log, file SegmentInfo) (bool, error) {
 	}
 	v := from.View()
 	i := slices.IndexFunc(v.rolled, func(r *rolledSegment) bool { return nameOf(&r.info) == nameOf(&file) })
-	if i < 0 {
+	if i < 0 || v.rolled[i].seg.overlong {
 		return false, nil
 	}
 	r := v.rolled[i]

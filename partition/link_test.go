@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"millrace/node/host"
 	"millrace/partition"
 )
 
@@ -48,4 +49,27 @@ func linkEarly(t testing.TB) error {
 		return fmt.Errorf("after the checkpoint, a file is linked: %v, %v", linked, err)
 	}
 	return nil
+}
+
+// TestLinkLeavesWhatIsToBeCut: a rolled segment with staged batches behind its end is copied, since its file will change.
+func TestLinkLeavesWhatIsToBeCut(t *testing.T) {
+	var x leftover
+	err := lives(func(h host.Host) error {
+		from, err := x.begin(h)
+		if err != nil {
+			return err
+		}
+		from.Roll()
+		to, err := partition.Install(partition.NewShared(h, partition.Options{}), "second", from.Manifest())
+		if err = errors.Join(err, x.save(h, from), x.size(h, false)); err != nil {
+			return err
+		}
+		if linked, err := to.StartFill(to.Wanted()[0]).Link(from, x.disk.Segments[0]); linked || err != nil {
+			return fmt.Errorf("the file is linked: %v, %v", linked, err)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Error(err)
+	}
 }

@@ -165,6 +165,7 @@ func (l *Log) Roll() {
 	Stage{l}.Clear()
 	l.finishTail()
 	if l.active.kept(l.end) {
+		l.active.overlong = true
 		l.tail.stage.cuts = append(l.tail.stage.cuts, &cut{seg: l.active, size: l.info.Bytes})
 		l.writer.post(writeOp{kind: cutSpare, seg: l.active})
 	} else {

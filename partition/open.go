@@ -168,6 +168,7 @@ func (l Stage) cutRolled() error {
 		if err != nil || size <= r.info.Bytes {
 			return err
 		}
+		r.seg.overlong = true
 		if l.replays(&r.info) {
 			r.seg.replays = true
 			l.tail.stage.cuts = append(l.tail.stage.cuts, &cut{seg: r.seg, size: r.info.Bytes})

@@ -47,6 +47,9 @@ type segment struct {
 	// may rely on more. Both belong to the log's owner.
 	needed  int64
 	replays bool
+	// overlong says that the file had more than its batches when the segment was published as rolled. It is cut later, perhaps again
+	// after a crash.
+	overlong bool
 	// exists says that the file is there; it belongs to the writer.
 	exists bool
 	writer *writer
