@@ -331,7 +331,11 @@ func (w *writer) cut(g *segment, size int64) error {
 }
 
 func (w *writer) end(g *segment) error {
-	err := w.closeFile(g)
+	var err error
+	if !g.doomed && w.err == nil { // the node stops: who copies the file then finds no old bytes in it
+		err = w.trimSpare(g)
+	}
+	err = errors.Join(err, w.closeFile(g))
 	w.spares.settle(g)
 	if g.doomed {
 		w.shared.removals.Post(removal{seg: g})
