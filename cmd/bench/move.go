@@ -46,7 +46,7 @@ func runMove(ctx context.Context, args []string) error {
 	flags.Float64Var(&m.gb, "gb", 1, "GB in the partition that moves to a new broker")
 	flags.IntVar(&m.small, "partitions", 20_000, "small partitions that move at once")
 	flags.Float64Var(&m.rate, "rate", 1000, "records a second, acks=all, to partitions that stay")
-	flags.DurationVar(&m.calm, "calm", 10*time.Second, "how long these are measured before anything moves")
+	flags.DurationVar(&m.calm, "calm", 40*time.Second, "how long these are measured before anything moves")
 	flags.DurationVar(&m.settle, "settle", 35*time.Second, "how long the brokers are left to write out what was prepared, before that")
 	parent := flags.String("dir", "", "where the brokers keep their data meanwhile (default the temporary directory)")
 	flags.Parse(args) //nolint:errcheck // it exits

@@ -256,6 +256,9 @@ func (p *pair) wanted(w io.Writer) {
 	if x, y := get(a, "lat", p99), get(b, "lat", p99); x > 0 {
 		aim(y <= x, "ack p99 at 2,000 records a second %.2f ms, at most %s's %.2f", y, a.name, x)
 	}
+	if p.nodes > 1 {
+		return // starts are measured of single brokers only
+	}
 	aim(b.moments.startToAck.Milliseconds() < 150, "start to the first acknowledged record %d ms, below 150", b.moments.startToAck.Milliseconds())
 	aim(b.moments.idleMB < 48, "resident memory when idle %.1f MB, below 48", b.moments.idleMB)
 	if p.stored > 0 {
