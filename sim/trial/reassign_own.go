@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/sim"
 )
@@ -39,6 +40,9 @@ func (o *homes) decided(x *place, replicas []int32) bool {
 		return true
 	}
 	id := catalog.PartitionID{Topic: catalog.ID(x.key.topic), Index: x.key.partition}
+	if o.planned(id, replicas) {
+		return true
+	}
 	moved := false
 	for _, r := range image.Reasons.All {
 		i := slices.IndexFunc(r.Moved, func(m catalog.Moved) bool { return m.ID == id })
@@ -52,6 +56,17 @@ func (o *homes) decided(x *place, replicas []int32) bool {
 	}
 	_, p, ok := image.Partition(id)
 	return ok && !moved && slices.Equal(p.Replicas, replicas)
+}
+
+// planned says that a broker lags, and knows a partition as it was placed before it was made. The catalog keeps no reason for a change then.
+func (o *homes) planned(id catalog.PartitionID, replicas []int32) bool {
+	return slices.ContainsFunc(o.trial.brokers, func(b *broker) bool {
+		if !b.up() {
+			return false
+		}
+		_, p, ok := node.Newest(b.running).Partition(id)
+		return ok && p.Unborn && slices.Equal(p.Replicas, replicas)
+	})
 }
 
 // returns says that a cluster that moves partitions by itself may have taken a move back: the others than the first stand in any order then,
