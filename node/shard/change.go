@@ -171,6 +171,9 @@ func applyChange(r *replica, e *raftpb.Entry) error {
 	if len(c.GetContext()) > 0 {
 		members = append(members, readMembers(&sections.Fields{Left: c.GetContext()})...)
 	}
+	if r.leading {
+		r.others.unconfirmed.begin(r.others.members, r.window.last())
+	}
 	r.window.snapshot = nil // raft may want one for the new member at once, which would not have it yet
 	conf := r.node.ApplyConfChange(c)
 	r.window.snapshot = r.snapshot

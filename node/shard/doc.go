@@ -94,7 +94,8 @@
 // that, one at a time. A new member begins as a learner: it has the log and no vote. It starts behind everything that the
 // others have, so that the leader's state is the first that it gets. A replica that was away hears members of which its log does not tell
 // yet, when the node names them (acquaint.go). A learner gets its vote when it is within a second of the leader,
-// and when a majority of the new voters was heard of lately.
+// and when a majority of the new voters was heard of lately. A change is told as through when a majority knows durably that it is
+// committed (change_confirm.go).
 //
 // # Checkpoints and recovery
 //

@@ -54,6 +54,8 @@ type others struct {
 	self    uint64
 	// conf says which of the members vote, once they have changed; nil before, when all do.
 	conf *raftpb.ConfState
+	// unconfirmed belongs to a term of leadership.
+	unconfirmed unconfirmed
 	// list are the others, in the order of members.
 	list []*member
 	// told are replicas of which other brokers have told: see Acquaint.
@@ -218,6 +220,7 @@ func (k *others) rank(shard uint64) int {
 
 // tell notes in a leader's status who is in sync and what is known of each member.
 func (k *others) tell(s *Status, first uint64, now host.Instant) {
+	s.Members = k.confirmed()
 	s.Matches = make([]Match, 0, len(k.members))
 	for _, o := range k.members {
 		m := k.find(o.Replica)

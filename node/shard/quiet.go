@@ -30,6 +30,9 @@ func (r *replica) idle() bool {
 	if !r.serving || r.transferring || r.partitions.missing > 0 || r.applied != last || len(r.transit.storing) > 0 || len(r.admitter.backlog) > 0 || r.reads.pending() || len(r.lagging) > 0 {
 		return false
 	}
+	if r.others.unconfirmed.before != nil {
+		return false
+	}
 	reached := 1
 	for _, m := range r.others.list {
 		if m.suspected {

@@ -190,6 +190,7 @@ func (r *replica) turn() {
 	for !r.dead && r.retired == "" {
 		asked := r.readable() && r.reads.fly(r.node)
 		proposed := r.propose()
+		confirmChange(r)
 		if !r.ready() && !proposed && !asked {
 			break
 		}

@@ -167,6 +167,8 @@ type Status struct {
 	LastTerm uint64
 	// Matches is what the leader knows of each member, in the order of Options.Members; nil elsewhere.
 	Matches []Match
+	// Members are those that no power cut takes back: a change shows here a moment after Shard.Members. It is nil on a follower.
+	Members []Member
 }
 
 // Match is what a leader knows of a member.

@@ -46,6 +46,7 @@ func TestClusterMutantsAreFound(t *testing.T) {
 		{"shard-topic-id-comes-back", func(uint64) error { return createAgain() }, 0},
 		{"change-waits-for-a-lost-answer", runAnswerLost, 0},
 		{"failed-log-unheard", runFailedMark, 0},
+		{"moved-vote-told-early", loseAfterMovedVote, 0},
 	} {
 		mutanttest.Search(t, m.name, 400, func(seed uint64) error { return m.run(m.first + seed) })
 	}

@@ -92,7 +92,7 @@ func (s *Set) ownQuorum() (Quorum, wire.ErrorCode) {
 		return wall - now.Sub(at).Milliseconds()
 	}
 	q := Quorum{Leader: s.o.Node, Term: status.Term, Commit: status.Commit}
-	for _, m := range local.Members() {
+	for _, m := range status.Members {
 		v := Voter{Learner: m.Learner, Node: m.Node, Directory: m.Directory, LastContact: -1, LastCaughtUp: -1}
 		if i := slices.IndexFunc(status.Matches, func(k shard.Match) bool { return k.Replica == m.Replica }); i >= 0 {
 			v.Match, v.LastContact, v.LastCaughtUp = status.Matches[i].Match, ago(status.Matches[i].LastContact), ago(status.Matches[i].CaughtUp)

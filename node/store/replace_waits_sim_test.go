@@ -18,13 +18,7 @@ import (
 // leader. Nobody can take it in then, and nobody has refused it.
 func TestAReplacedBrokerWaitsForTheCatalog(t *testing.T) {
 	for seed := range uint64(4) {
-		c := newClusterWorld(seed, 4, clusterLimit)
-		c.options = func(i int, o *Options) {
-			soon(i, o)
-			if o.Peers = o.Peers[:3]; i == 3 {
-				o.Peers, o.PeerListen = nil, "n4:19100"
-			}
-		}
+		c := newWorldOfFour(seed)
 		if err := c.drive(func(h host.Host) error { return c.replaceLeaderless(h, seed%2 > 0) }); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
@@ -34,20 +28,8 @@ func TestAReplacedBrokerWaitsForTheCatalog(t *testing.T) {
 // replaceLeaderless does so; with forgets, the new directory loses what it was told when it was taken in, and asks again after the others
 // have written its name down.
 func (c *clusterWorld) replaceLeaderless(h host.Host, forgets bool) error {
-	if err := errors.Join(c.up(h, 0, 1, 2), c.joinFourth(h)); err != nil {
+	if err := c.giveThirdUp(h); err != nil {
 		return err
-	}
-	was := c.sets[2].Identity().Directory
-	c.crash(2, sim.Power)
-	c.nodes[2].ReplaceDisk()
-	if err := until(h, time.Minute, "the lost broker is fenced", func() bool {
-		b, ok := c.sets[0].Catalog().Broker(3)
-		return ok && b.Fenced
-	}); err != nil {
-		return err
-	}
-	if r, err := c.change(h, 0, catalog.LoseDirectory{Node: 3, Directory: was}); err != nil || r.Error != wire.ErrNone {
-		return fmt.Errorf("give the directory up: %v %w", r, err)
 	}
 	if err := until(h, time.Minute, "the vote of the lost disk is with the fourth", func() bool { return votes(c.sets[0], 1, 2, 4) }); err != nil {
 		return err

@@ -47,7 +47,7 @@ func SetVoter(s *Set, node int32, directory catalog.ID, vote bool, deadline host
 	why := "the catalog has no leader"
 	for {
 		if m, ok := find(); ok && m.Learner != vote {
-			return wire.ErrNone, ""
+			return awaitVote(s, m, deadline)
 		}
 		if s.host.Clock.Now() >= deadline || s.over() {
 			return wire.ErrRequestTimedOut, why
@@ -57,6 +57,21 @@ func SetVoter(s *Set, node int32, directory catalog.ID, vote bool, deadline host
 		}
 		s.host.Clock.Sleep(retryEvery)
 	}
+}
+
+// awaitVote waits until the catalog's leader tells of a member what this node has applied.
+func awaitVote(s *Set, m shard.Member, deadline host.Instant) (wire.ErrorCode, string) {
+	told := func(v Voter) bool { return v.Node == m.Node && v.Directory == m.Directory && v.Learner == m.Learner }
+	why := awaitVoters(s, deadline, func(voters []Voter) string {
+		if slices.ContainsFunc(voters, told) {
+			return ""
+		}
+		return "a majority of the voters has not confirmed the change yet"
+	})
+	if why != "" {
+		return wire.ErrRequestTimedOut, why
+	}
+	return wire.ErrNone, ""
 }
 
 // ballot counts the votes in the catalog.
