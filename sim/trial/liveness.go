@@ -46,10 +46,25 @@ func (t *trial) liveness() bool {
 				t.failf("liveness: as %s sees it %v after the healing: %s", b.node.Name(), 2*convergence+fills, why)
 				return false
 			}
+			giveUpRetired(t)
 			t.host.Clock.Sleep(50 * time.Millisecond)
 		}
 	}
 	return true
+}
+
+// retires is what a node says of a replica that lacks entries which it had acknowledged.
+const retires = "a replica has lost its log and takes no part in its shard any more"
+
+// giveUpRetired switches such nodes off, where the plan damages segments that hold a part of the write-ahead log. Damage to the last
+// large batches before a crash cannot be told from a write that was cut short.
+func giveUpRetired(t *trial) {
+	for _, b := range t.whole() {
+		if t.plan.large() && t.rots() && b.node.Damaged()+b.node.Misread() > 0 && b.node.Said(retires) > 0 {
+			b.lost = "its log is damaged: it has lost its last large batches"
+			b.node.Crash(sim.Power)
+		}
+	}
 }
 
 // deaf is what a node says that cannot start, since its disk has lost changes of the catalog that it had acknowledged.
