@@ -1,46 +1,58 @@
 package machine
 
-import (
-	"fmt"
-	"os"
-	"path/filepath"
-	"strconv"
-	"strings"
+import "golang.org/x/sys/unix"
 
-	"golang.org/x/sys/unix"
+// Segments are written past the page cache, so their first reader waits for the disk. Who reads much goes on behind it, and the disk can
+// work while the client does. The kernel is asked by way of a mapping: only there it reads into large pages whatever the device is
+// set to, at a quarter of the CPU that fadvise takes. Nothing touches the mapping, so a file that shrinks meanwhile does no harm.
+
+const (
+	// readAheadFrom is the length of a range from which more is read than was asked for.
+	readAheadFrom = 128 << 10
+	// readAheadMost bounds how far that goes behind the range.
+	readAheadMost = 16 << 20
 )
 
-// farAheadFrom is what a device must be set to read ahead for the kernel to be left to itself.
-const farAheadFrom = 1 << 20
+// readingAhead bounds the threads that wait for the disk for this. Who finds none free leaves it to the kernel.
+var readingAhead = make(chan struct{}, 16)
 
-// readsFarAhead says whether the kernel by itself reads far ahead on the device of the directory.
-func readsFarAhead(dir *os.File) bool {
-	var s unix.Stat_t
-	if unix.Fstat(int(dir.Fd()), &s) != nil {
-		return false
+// readAhead has a range that is about to be sent read into the page cache, and as much again behind it. It does not wait. An error only
+// means that the range is read later.
+func (f *file) readAhead(off, length int64) {
+	if length < readAheadFrom {
+		return
 	}
-	device := fmt.Sprintf("%d:%d", unix.Major(uint64(s.Dev)), unix.Minor(uint64(s.Dev)))
-	return deviceReadAhead("/sys/dev/block", device) >= farAheadFrom
+	from := off &^ (largePage - 1)
+	to := (off + length + min(length, readAheadMost) + largePage - 1) &^ (largePage - 1)
+	if f.aheadTo.Load() == to {
+		return
+	}
+	select {
+	case readingAhead <- struct{}{}:
+	default:
+		return
+	}
+	f.aheadTo.Store(to)
+	mapped, err := unix.Mmap(f.fd, from, int(to-from), unix.PROT_READ, unix.MAP_SHARED)
+	if err != nil {
+		<-readingAhead
+		_ = unix.Fadvise(f.fd, from, to-from, unix.FADV_WILLNEED)
+		return
+	}
+	go func() {
+		populate(mapped, unix.Madvise)
+		_ = unix.Munmap(mapped)
+		<-readingAhead
+	}()
 }
 
-// deviceReadAhead is how many bytes the kernel reads ahead on a block device, 0 when that is not known: of a file system
-// without a device of its own, say. A partition is set with its disk, whose directory is above it.
-func deviceReadAhead(devices, device string) int64 {
-	// Not Join alone: it would take the link's name away, not the directory that the link leads to.
-	dir, err := filepath.EvalSymlinks(filepath.Join(devices, device))
-	if err != nil {
-		return 0
+// populate reads what a mapping shows. The first page of each large one brings the rest of it.
+func populate(mapped []byte, madvise func([]byte, int) error) {
+	err := madvise(mapped, unix.MADV_HUGEPAGE)
+	for at := 0; at < len(mapped) && err == nil; at += largePage {
+		err = madvise(mapped[at:at+1], unix.MADV_POPULATE_READ)
 	}
-	for _, disk := range []string{dir, filepath.Dir(dir)} {
-		text, err := os.ReadFile(filepath.Join(disk, "queue", "read_ahead_kb"))
-		if err != nil {
-			continue
-		}
-		kb, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
-		if err != nil {
-			return 0
-		}
-		return kb << 10
+	if err == unix.EINVAL { // a kernel without large pages, or one before 5.14
+		_ = madvise(mapped, unix.MADV_WILLNEED)
 	}
-	return 0
 }

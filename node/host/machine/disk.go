@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 
 	"millrace/node/host"
@@ -115,7 +116,7 @@ func (d *disk) open(name string, flags int, mode host.Mode) (*file, error) {
 		return nil, translate(err)
 	}
 	return &file{
-		f: f, fd: int(f.Fd()), farAhead: v.farAhead,
+		f: f, fd: int(f.Fd()),
 		overwrites:     direct && v.overwrites,
 		syncAfterWrite: mode.Durable && syncAfterWrite, syncAtClose: mode.Direct && !direct && !mode.Durable && !mode.ReadOnly,
 	}, nil
@@ -247,8 +248,9 @@ type file struct {
 	// syncAtClose is for a file that was to be written directly, and is not. Of what the cache cannot write, only who has the
 	// file open is sure to hear.
 	syncAtClose bool
-	farAhead    bool
 	overwrites  bool
+	// aheadTo is the end of what was last read ahead.
+	aheadTo atomic.Int64
 }
 
 func (f *file) ReadAt(p []byte, off int64) (int, error) {

@@ -26,7 +26,7 @@ type volumes struct{}
 
 func (volumes) close() {}
 
-type volume struct{ farAhead, overwrites bool }
+type volume struct{ overwrites bool }
 
 func (*disk) visit(string) error                         { return nil }
 func (*disk) volumeOf(*os.File, string) (*volume, error) { return &volume{}, nil }

@@ -51,12 +51,6 @@ func TestConcurrentSendsOfOneFile(t *testing.T) {
 	defer l.Close()
 	var all sync.WaitGroup
 	for i := range 8 {
-		f := f
-		if i%2 == 1 { // as on a device that the kernel reads far ahead on
-			other := *f.(*file)
-			other.farAhead = !other.farAhead
-			f = &other
-		}
 		off, size := int64(i*100_003), int64(1<<20+i)
 		if i%4 == 3 {
 			size = 1000 // below what sendfile is used for

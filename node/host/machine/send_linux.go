@@ -17,14 +17,6 @@ const sendfileFrom = 16 << 10
 // sendfileMost bounds one call, so that a deadline is looked at now and then.
 const sendfileMost = 1 << 20
 
-// readAheadFrom is the length of a range from which the kernel is told what comes. Segments are not in the page cache when
-// they are read for the first time.
-const readAheadFrom = 128 << 10
-
-// readAhead is how far beyond such a range the kernel is asked to read where it does not go far by itself: who reads much
-// goes on behind it, and the disk works while the client does.
-const readAhead = 4 << 20
-
 // Send puts the parts on the wire. Runs of bytes leave by one sendmsg. It is marked MSG_MORE when a file range
 // follows, so that a header and the start of its records share a segment. File ranges leave by sendfile with an
 // explicit offset: the file's own position, which Go's ReadFrom would move, is shared by all readers of the file.
@@ -95,7 +87,7 @@ func (c *conn) sendFile(p *host.Part) (int64, error) {
 		return 0, fmt.Errorf("send a range of a file that is not of this machine: %T", p.File)
 	}
 	defer runtime.KeepAlive(f)
-	f.advise(p.Off, p.Len)
+	f.readAhead(p.Off, p.Len)
 	var sent int64
 	var failed error
 	off := p.Off
@@ -152,17 +144,4 @@ func (c *conn) copyFile(f *file, off, length int64) (int64, error) {
 		}
 	}
 	return sent, nil
-}
-
-// advise tells the kernel of a range that will be read, and that more will be behind it. What the kernel reads ahead by
-// itself it puts into large pages, which costs half the CPU of what it is asked for; but on most devices as they come it
-// reads no more than 128 KiB ahead. An error only means that it is slower.
-func (f *file) advise(off, length int64) {
-	switch {
-	case length < readAheadFrom:
-	case f.farAhead:
-		_ = unix.Fadvise(f.fd, 0, 0, unix.FADV_SEQUENTIAL) // twice as far as the device is set to
-	default:
-		_ = unix.Fadvise(f.fd, off, length+readAhead, unix.FADV_WILLNEED)
-	}
 }

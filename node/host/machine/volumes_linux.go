@@ -24,8 +24,6 @@ type volume struct {
 	device uint64
 	// dir is a directory on it.
 	dir *os.File
-	// farAhead says that the system by itself reads far ahead of who reads in order.
-	farAhead bool
 	// overwrites says that it writes over what is there; others put what is new elsewhere, or know no direct writes.
 	overwrites bool
 }
@@ -89,7 +87,7 @@ func (d *disk) volume(device uint64, path string) (*volume, error) {
 	if err := d.spares.must(func() (err error) { dir, err = os.Open(path); return err }); err != nil {
 		return nil, err
 	}
-	added := &volume{device: device, dir: dir, farAhead: readsFarAhead(dir), overwrites: overwrites(dir)}
+	added := &volume{device: device, dir: dir, overwrites: overwrites(dir)}
 	v.all = append(v.all, added)
 	return added, nil
 }
