@@ -1,6 +1,7 @@
 package store
 
 import (
+	"iter"
 	"time"
 
 	"millrace/node/catalog"
@@ -14,7 +15,7 @@ const (
 	// mostBegun is how many paced moves into a shard begin at once.
 	mostBegun = 16
 	// beginEvery is the time from one paced move of the cluster to the next.
-	beginEvery = 2 * time.Millisecond
+	beginEvery = 2600 * time.Microsecond
 )
 
 // paced says that the moves out of a shard wait for their turn. Partitions of a fenced shard serve nobody until they have moved.
@@ -43,4 +44,36 @@ func (m *mover) pause() time.Duration {
 		return min(left, movePause)
 	}
 	return movePause
+}
+
+// undecided counts the moves that the catalog has not decided, by the shard that they leave.
+type undecided map[uint64]int
+
+func (u undecided) add(move *catalog.Move, n int) {
+	if !move.Decided {
+		u[move.From] += n
+	}
+}
+
+// first are the counted moves without the undecided ones whose turn is not the next. Those out of a shard are passed over from the moment
+// that later says so. The walk ends when only such are left, since thousands may wait.
+func (u undecided) first(all moves, later func(from uint64) bool) iter.Seq2[catalog.PartitionID, *catalog.Move] {
+	return func(yield func(catalog.PartitionID, *catalog.Move) bool) {
+		left, given := all.Len(), undecided{}
+		for id, move := range all.All {
+			if !move.Decided && later(move.From) {
+				continue
+			}
+			if !yield(id, move) {
+				return
+			}
+			given.add(move, 1)
+			if left--; !move.Decided && later(move.From) {
+				left -= u[move.From] - given[move.From]
+			}
+			if left == 0 {
+				return
+			}
+		}
+	}
 }

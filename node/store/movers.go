@@ -99,9 +99,19 @@ type errand struct {
 
 // see brings the moves into the shard up to an image.
 func (m *mover) see(image *catalog.Image) {
-	ordered.Diff(m.seen, image.Moves, func(id catalog.PartitionID, _, is **catalog.Move) {
+	if m.undecided == nil {
+		m.undecided = undecided{}
+		for _, move := range m.coming.All {
+			m.undecided.add(move, 1)
+		}
+	}
+	ordered.Diff(m.seen, image.Moves, func(id catalog.PartitionID, was, is **catalog.Move) {
+		if was != nil && (*was).To == m.to.ID() {
+			m.undecided.add(*was, -1)
+		}
 		if is != nil && (*is).To == m.to.ID() {
 			m.coming = m.coming.Set(id, *is)
+			m.undecided.add(*is, 1)
 		} else {
 			m.coming = m.coming.Delete(id)
 		}
@@ -126,10 +136,8 @@ func (m *mover) duties(image *catalog.Image) []errand {
 	}
 	m.see(image)
 	waiting := map[uint64]int{} // by the shard that they leave
-	for id, move := range m.coming.All {
-		if !move.Decided && waiting[move.From] >= mostBegun && image.Generation <= 1 {
-			continue // its turn is not the next one
-		}
+	later := func(from uint64) bool { return waiting[from] >= mostBegun && image.Generation <= 1 }
+	for id, move := range m.undecided.first(m.coming, later) {
 		place, held := m.to.Held(partitionOf(id))
 		if held && place.Stage != shard.Open {
 			continue // among those that pass
