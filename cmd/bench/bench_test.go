@@ -49,7 +49,7 @@ func TestTable(t *testing.T) {
 		"p1k: worse than kafka in p99 at a steady rate\n",
 		"lat: worse than kafka in p99\n",
 		"in throughput, p99 and CPU: 0 of 2",
-		"NOT met: ack p99 at 2,000 records a second 9.00 ms, at most kafka's 7.00",
+		"NOT met: lat: ack p99 ms 9.00, at most 0.5 times kafka's 7.00 (ratio 1.29)",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no line %q in\n%s", want, out.String())

@@ -233,35 +233,20 @@ func (p *pair) wantedOverTLS(w io.Writer) {
 
 // wanted says of each aim whether the second broker met it.
 func (p *pair) wanted(w io.Writer) {
-	a, b := p.sides[0], p.sides[1]
+	b := p.sides[1]
 	aim := func(met bool, format string, args ...any) { aimed(w, met, format, args...) }
-	get := func(s *side, load string, of func(result) float64) float64 { return medianOf(s.results[load], of) }
-	speed := func(r result) float64 { return r.MBPerSecond }
-	cpu := func(r result) float64 { return r.CPUSecPerGB }
-	p99 := func(r result) float64 { return r.AckP99 }
-	if x, y := get(a, "p1k", speed), get(b, "p1k", speed); x > 0 {
-		aim(y >= x, "throughput of 1 KiB records %.0f MB/s, at least %s's %.0f", y, a.name, x)
-	}
-	if x, y := get(a, "p1k", cpu), get(b, "p1k", cpu); x > 0 && p.nodes > 1 {
-		aim(y <= x/2, "CPU of all nodes %.2f s/GB, at most half of %s's %.2f (ratio %.2f)", y, a.name, x, y/x)
-		return
-	}
-	if x, y := get(a, "p1k", cpu), get(b, "p1k", cpu); x > 0 {
-		aim(y < x, "broker CPU %.2f s/GB, below %s's %.2f (ratio %.2f, aim 0.7)", y, a.name, x, y/x)
-		if floor, _ := p.floorMedian(floorOf); floor > 0 {
-			direct, _ := p.floorMedian(directOf)
-			aim(y <= 1.4*floor, "broker CPU %.2f s/GB, at most 1.4 times the floor of %.2f (with direct segments %.2f)", y, floor, direct)
-		}
-	}
-	if x, y := get(a, "lat", p99), get(b, "lat", p99); x > 0 {
-		aim(y <= x, "ack p99 at 2,000 records a second %.2f ms, at most %s's %.2f", y, a.name, x)
-	}
+	p.wantedMargins(w)
 	if p.nodes > 1 {
-		return // starts are measured of single brokers only
+		return // the floor and starts are those of single brokers
+	}
+	cpu := medianOf(b.results["p1k"], func(r result) float64 { return r.CPUSecPerGB })
+	if floor, _ := p.floorMedian(floorOf); floor > 0 && cpu > 0 {
+		direct, _ := p.floorMedian(directOf)
+		aim(cpu <= 1.4*floor, "broker CPU %.2f s/GB, at most 1.4 times the floor of %.2f (with direct segments %.2f)", cpu, floor, direct)
 	}
 	aim(b.moments.startToAck.Milliseconds() < 150, "start to the first acknowledged record %d ms, below 150", b.moments.startToAck.Milliseconds())
 	aim(b.moments.idleMB < 48, "resident memory when idle %.1f MB, below 48", b.moments.idleMB)
 	if p.stored > 0 {
-		aim(b.moments.restartToAck.Milliseconds() < 500, "restart with %.3g GB stored %d ms, below 500", p.stored, b.moments.restartToAck.Milliseconds())
+		aim(b.moments.restartToAck.Milliseconds() < 300, "restart with %.3g GB stored %d ms, below 300", p.stored, b.moments.restartToAck.Milliseconds())
 	}
 }
