@@ -13,7 +13,7 @@ import (
 	"millrace/sim"
 )
 
-const movedVoteSeeds = 6
+const movedVoteSeeds = 30
 
 // TestAVoteThatHasMovedStaysThere cuts the power of all in the moment when the leader says that the vote of a lost disk is with another
 // broker. The leader's disk is lost next. Two of three voters are left, and must know that they are.
