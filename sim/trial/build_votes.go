@@ -71,6 +71,9 @@ func (x *builder) vote(b *broker, p *BuildPlan) bool {
 
 // lostVote says which replica of the catalog is in a directory that is gone for good, as a broker knows; "" when none is.
 func lostVote(b *broker, replicas []wire.DescribeQuorumResponseReplicaState) string {
+	if b.running == nil {
+		return "the broker that was asked has ended since"
+	}
 	image := node.Newest(b.running)
 	for _, r := range replicas {
 		if _, gone := image.Gone.Get(catalog.ID(r.ReplicaDirectoryId)); gone {
