@@ -40,10 +40,12 @@ const (
 	sectionMoving     = 7
 )
 
-// encode writes the manifest as a cluster of some level has it.
+// encode writes the manifest as a cluster of some level has it. Changed members and moves prove that the cluster has their level, though
+// this node's directory may not repeat it yet.
 func (m *manifest) encode(at level.Level) []byte {
 	partitions := func(b []byte) []byte { return m.appendPartitions(b, at) }
-	if at < level.Two {
+	moves := slices.ContainsFunc(m.partitions, func(p manifestPartition) bool { return p.moves() })
+	if at < level.Two && len(m.members) == 0 && !moves {
 		return m.appendRecords(partitions([]byte{snapshotOfOne}))
 	}
 	b := sections.Append([]byte{snapshotVersion}, sectionPartitions, partitions)
@@ -51,7 +53,7 @@ func (m *manifest) encode(at level.Level) []byte {
 	if len(m.members) > 0 {
 		b = sections.Append(b, sectionMembers, func(b []byte) []byte { return appendMembers(b, m.members) })
 	}
-	if slices.ContainsFunc(m.partitions, func(p manifestPartition) bool { return p.moves() }) {
+	if moves {
 		b = sections.Append(b, sectionMoving, m.appendMoving)
 	}
 	return b

@@ -346,7 +346,7 @@ func (f *filler) files(j *fillJob, from fillSource) ([]partition.SegmentInfo, er
 	w, at, kind := wanted{shard: from.shard, id: j.id, generation: int64(from.number)}, f.set.Level(), uint8(callFiles)
 	switch {
 	case from.number != 0:
-		kind = callMoving
+		kind, at = callMoving, level.Four // that of moves, which the two directories may reach at different times
 	case at >= level.Two:
 		kind = callSegments
 	}

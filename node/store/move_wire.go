@@ -114,7 +114,7 @@ func (h handler) serveMove(kind uint8, request []byte) ([]host.Part, func(), err
 		if err != nil {
 			return fillAnswer(fillNotHere), nil, nil
 		}
-		return []host.Part{{Bytes: partition.EncodeSegments([]byte{fillVersion, fillGood}, files, h.set.Level())}}, nil, nil
+		return []host.Part{{Bytes: partition.EncodeSegments([]byte{fillVersion, fillGood}, files, level.Four)}}, nil, nil
 	}
 	if kind != callTail {
 		return nil, nil, fmt.Errorf("%w: %d", ErrUnknownCall, kind)
