@@ -22,6 +22,8 @@ type homes struct {
 	members map[uint64]int
 	// rescued are partitions that have left a shard without a majority; see rescued.go.
 	rescued map[partitionKey]bool
+	// left are the moves out of each shard; see homes_epochs.go.
+	left map[uint64][]departure
 }
 
 // home is the shard that has a partition; the zero value stands for one of which no image tells.
@@ -53,6 +55,7 @@ func (o *homes) newest() *catalog.Image {
 			o.members[uint64(id)] = len(s.Members)
 		}
 		o.rescue()
+		o.noteDepartures(was)
 	}
 	return o.image
 }
@@ -96,6 +99,7 @@ func (o *homes) admit(nodes []*survivors) {
 		if n.doubt {
 			continue
 		}
+		o.checkEpochs(n)
 		for _, s := range n.surveys {
 			if s.Fence != 0 || s.Passage.Stage != shard.Open && s.Passage.Stage != shard.Expected {
 				continue

@@ -119,7 +119,8 @@ type seen struct {
 func newOracle(t *trial) *oracle {
 	return &oracle{trial: t, values: make(map[recordID]*sent), leaders: make(map[leadership]int32),
 		named: make(map[naming]int32), epochs: make(map[partitionKey]int32),
-		places: &places{of: make(map[partitionKey]*place), named: make(map[string][]*place), early: make(map[partitionKey][][]int32)}, homes: &homes{trial: t, members: make(map[uint64]int), rescued: make(map[partitionKey]bool)}}
+		places: &places{of: make(map[partitionKey]*place), named: make(map[string][]*place), early: make(map[partitionKey][][]int32)},
+		homes:  &homes{trial: t, members: make(map[uint64]int), rescued: make(map[partitionKey]bool), left: make(map[uint64][]departure)}}
 }
 
 func newTopicState(p TopicPlan, id wire.UUID, partitions int32) *topicState {
