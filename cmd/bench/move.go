@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -188,10 +189,6 @@ func (m *moving) reassign(ctx context.Context, topic string, to [][]int32) (time
 	for p, replicas := range to {
 		q.Assign(topic, int32(p), replicas)
 	}
-	var listed kadm.TopicsSet
-	for p := range to {
-		listed.Add(topic, int32(p))
-	}
 	began := time.Now()
 	answers, err := m.admin.AlterPartitionAssignments(ctx, q)
 	if err == nil {
@@ -200,19 +197,33 @@ func (m *moving) reassign(ctx context.Context, topic string, to [][]int32) (time
 	if err != nil {
 		return 0, err
 	}
-	for {
-		under, err := m.admin.ListPartitionReassignments(ctx, listed)
+	left := make([]int32, len(to))
+	for p := range left {
+		left[p] = int32(p)
+	}
+	// A list of thousands is a load of its own, so the last partition is awaited before the others are asked for.
+	for len(left) > 0 {
+		last, err := m.underWay(ctx, topic, left[len(left)-1:])
+		switch {
+		case err != nil:
+		case len(last) > 0:
+			err = sleep(ctx, 20*time.Millisecond)
+		default:
+			left, err = m.underWay(ctx, topic, left)
+		}
 		if err != nil {
-			return 0, err
-		}
-		if len(under[topic]) == 0 {
-			return time.Since(began), nil
-		}
-		// A list of thousands is a load of its own, so it is asked for less often.
-		if err := sleep(ctx, 20*time.Millisecond+time.Duration(len(under[topic]))*200*time.Microsecond); err != nil {
-			return 0, fmt.Errorf("%d partitions are still under way: %w", len(under[topic]), err)
+			return 0, fmt.Errorf("partitions may still be under way: %w", err)
 		}
 	}
+	return time.Since(began), nil
+}
+
+// underWay are those of some partitions that move, ascending.
+func (m *moving) underWay(ctx context.Context, topic string, partitions []int32) ([]int32, error) {
+	var asked kadm.TopicsSet
+	asked.Add(topic, partitions...)
+	under, err := m.admin.ListPartitionReassignments(ctx, asked)
+	return slices.Sorted(maps.Keys(under[topic])), err
 }
 
 // trickle writes small records at a rate and keeps how long each waited for its acknowledgement, from when it was due.
