@@ -15,6 +15,8 @@ const (
 	pollPressure = time.Second
 	// pollFull is the time between two attempts to free a part of a log that is full.
 	pollFull = 20 * time.Millisecond
+	// gatherFor is the least time from a checkpoint to the next one that can wait.
+	gatherFor = 400 * time.Millisecond
 )
 
 // checkpointer takes all checkpoints of a node, in a task of its own.
@@ -32,6 +34,8 @@ type checkpointer struct {
 	written *host.Counter
 	// stuck is the number of shards that wait because the write-ahead log is full.
 	stuck *host.Counter
+	// gathered counts who has asked for a checkpoint that can wait, since the last one began.
+	gathered *host.Counter
 }
 
 func newCheckpointer(s *Set) *checkpointer {
@@ -39,7 +43,7 @@ func newCheckpointer(s *Set) *checkpointer {
 	return &checkpointer{
 		tasks: s.tasks, o: &s.o, wal: s.wal, shards: s.shards, space: s.space, numbers: s.numbers,
 		asked: host.NewQueue[*host.Future[error]](s.host.Tasks, 1, w), waiter: w,
-		written: host.NewCounter(s.host.Tasks), stuck: host.NewCounter(s.host.Tasks),
+		written: host.NewCounter(s.host.Tasks), stuck: host.NewCounter(s.host.Tasks), gathered: host.NewCounter(s.host.Tasks),
 	}
 }
 
@@ -69,6 +73,13 @@ func (c *checkpointer) full() {
 // soon has a checkpoint taken.
 func (c *checkpointer) soon() { c.asked.Post(nil) }
 
+// shortly has a checkpoint taken within gatherFor, so that one sync of the disk serves many who ask.
+func (c *checkpointer) shortly() {
+	if c.gathered.Add(1) == 1 {
+		c.waiter.Wake()
+	}
+}
+
 // Checkpoint takes a checkpoint of all shards now and waits for it.
 func (s *Set) Checkpoint() error { return s.checkpointer.take(host.Never) }
 
@@ -93,7 +104,11 @@ func (c *checkpointer) run() {
 	last := c.host.Clock.Now()
 	var asked []*host.Future[error]
 	for {
-		c.waiter.WaitUntil(c.host.Clock.Now().Add(pollPressure))
+		next := c.host.Clock.Now().Add(pollPressure)
+		if c.gathered.Load() > 0 {
+			next = last.Add(gatherFor)
+		}
+		c.waiter.WaitUntil(next)
 		stuck := c.stuck.Load()
 		if stuck > 0 { // the log frees its files soon after a checkpoint, and not always all that is hoped for
 			c.stuck.Add(-stuck)
@@ -103,7 +118,8 @@ func (c *checkpointer) run() {
 		if asked, more = c.asked.Drain(asked[:0]); !more {
 			return
 		}
-		due := c.host.Clock.Now().Sub(last) >= c.o.CheckpointEvery || c.wal.Pressure().Full
+		since := c.host.Clock.Now().Sub(last)
+		due := since >= c.o.CheckpointEvery || since >= gatherFor && c.gathered.Load() > 0 || c.wal.Pressure().Full
 		if due || len(asked) > 0 || c.written.Load() >= c.enough() {
 			err := c.takeAll()
 			if err != nil {
@@ -132,6 +148,7 @@ func (c *checkpointer) run() {
 func (c *checkpointer) takeAll() error {
 	began := c.host.Clock.Now()
 	c.written.Add(-c.written.Load())
+	c.gathered.Add(-c.gathered.Load())
 	var captures []*host.Future[*shard.Captured]
 	for _, shard := range c.shards.Load().All {
 		if capture, ok := shard.Capture(); ok {

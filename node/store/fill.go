@@ -105,7 +105,10 @@ func (f *filler) run(w host.Waiter) {
 				ripe = f.attempt(j) || ripe
 			}
 		}
-		if ripe {
+		switch {
+		case ripe && crowded(f.set.Catalog()):
+			f.set.checkpointer.shortly()
+		case ripe:
 			f.set.checkpointer.soon()
 		}
 	}
@@ -164,6 +167,9 @@ func (f *filler) attempt(j *fillJob) bool {
 	now := f.set.host.Clock.Now()
 	if err == nil {
 		j.due, j.delay, j.told = now.Add(fillSoon), fillAgain, false
+		if crowded(f.set.Catalog()) {
+			j.due = j.due.Add(gatherFor)
+		}
 		return true
 	}
 	if !j.told {

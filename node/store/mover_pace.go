@@ -18,9 +18,12 @@ const (
 	beginEvery = 2600 * time.Microsecond
 )
 
+// crowded says that so many partitions move that their cost counts for more than the time that each takes.
+func crowded(image *catalog.Image) bool { return image.Moves.Len() > manyMoves }
+
 // paced says that the moves out of a shard wait for their turn. Partitions of a fenced shard serve nobody until they have moved.
 func paced(image *catalog.Image, from uint64) bool {
-	return image.Moves.Len() > manyMoves && image.Fence(from) == nil
+	return crowded(image) && image.Fence(from) == nil
 }
 
 // allowed is how many paced moves may begin now.
