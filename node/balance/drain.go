@@ -29,7 +29,7 @@ func Drainable(image *catalog.Image, loads []Load, node int32) error {
 	}
 	for _, t := range image.Topics.All {
 		for i := range t.Partitions {
-			if p := &t.Partitions[i]; len(p.Replicas) > len(others) && slices.Contains(p.Replicas, node) {
+			if p := t.Partitions[i]; len(p.Replicas) > len(others) && slices.Contains(p.Replicas, node) {
 				return fmt.Errorf("topic %s has %s, and without broker %d there %s for them",
 					t.Name, counted(len(p.Replicas), "replica"), node, are(len(others)))
 			}

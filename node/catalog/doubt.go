@@ -11,7 +11,7 @@ func Doubt(i *Image) *Image {
 	e := edit{image: &next}
 	for _, t := range i.Topics.All {
 		for index := range t.Partitions {
-			if p := &t.Partitions[index]; p.Moved == 0 && !p.Unborn {
+			if p := t.Partitions[index]; p.Moved == 0 && !p.Unborn {
 				e.partition(PartitionID{t.ID, int32(index)}).Moved = Recovered
 			}
 		}

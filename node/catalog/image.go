@@ -63,9 +63,10 @@ type Image struct {
 
 // Topic is a topic.
 type Topic struct {
-	ID         ID
-	Name       string
-	Partitions []Partition
+	ID   ID
+	Name string
+	// Partitions are shared with other images: a change of one costs a copy of the pointers, however many there are.
+	Partitions []*Partition
 	Configs    Configs
 	// Grows says that nobody has chosen a replication factor: it grows with the cluster up to the default one.
 	Grows bool

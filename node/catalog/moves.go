@@ -108,7 +108,7 @@ func (i *Image) Partition(id PartitionID) (*Topic, *Partition, bool) {
 	if !ok || id.Index < 0 || int(id.Index) >= len(t.Partitions) {
 		return nil, nil, false
 	}
-	return t, &t.Partitions[id.Index], true
+	return t, t.Partitions[id.Index], true
 }
 
 // CheckReplicas says whether a partition can have a list of replicas, in Kafka's words.
@@ -156,7 +156,9 @@ func (e *edit) partition(id PartitionID) *Partition {
 	if id.Index < 0 || int(id.Index) >= len(t.Partitions) {
 		return nil
 	}
-	return &t.Partitions[id.Index]
+	p := *t.Partitions[id.Index]
+	t.Partitions[id.Index] = &p
+	return &p
 }
 
 // done puts the changed topics into the image.

@@ -40,7 +40,7 @@ type placer struct {
 }
 
 // newPlacer prepares the placement of partitions of a topic that has some already.
-func (i *Image) newPlacer(existing []Partition) *placer {
+func (i *Image) newPlacer(existing []*Partition) *placer {
 	p := &placer{
 		image: i, lead: map[int32]int{}, own: map[int32]int{}, load: map[string]int{}, shards: map[string][]uint64{},
 		draining: map[int32]bool{},

@@ -93,7 +93,7 @@ func TestPlacement(t *testing.T) {
 	})
 }
 
-func checkReplicas(t *rapid.T, image *Image, p Partition, replication int, unfenced []int32) {
+func checkReplicas(t *rapid.T, image *Image, p *Partition, replication int, unfenced []int32) {
 	if len(p.Replicas) != replication || len(slices.Compact(slices.Sorted(slices.Values(p.Replicas)))) != replication {
 		t.Fatalf("replicas %v", p.Replicas)
 	}

@@ -3,6 +3,7 @@ package catalog
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"millrace/node/level"
@@ -210,10 +211,14 @@ func (i *Image) getCounters(r *reader) {
 	i.NextShard, i.NextReplica = r.Unsigned(), r.Unsigned()
 }
 
+// usualPartitionBytes is room for a partition of three replicas that has moved.
+const usualPartitionBytes = 16
+
 func (t *Topic) put(w *writer) {
 	w.id(t.ID)
 	w.string(t.Name)
-	putList(w, t.Partitions, func(w *writer, p Partition) {
+	w.b = slices.Grow(w.b, len(t.Partitions)*usualPartitionBytes)
+	putList(w, t.Partitions, func(w *writer, p *Partition) {
 		w.uint(p.Shard)
 		w.nodes(p.Replicas)
 		if w.at >= level.Four {
@@ -234,8 +239,8 @@ func (t *Topic) put(w *writer) {
 // getTopic reads a topic; version is that of its record.
 func getTopic(r *reader, version byte) *Topic {
 	t := &Topic{ID: r.ID(), Name: r.string()}
-	t.Partitions = getList(r, func(r *reader) Partition {
-		p := Partition{Shard: r.Unsigned(), Replicas: r.nodes()}
+	t.Partitions = getList(r, func(r *reader) *Partition {
+		p := &Partition{Shard: r.Unsigned(), Replicas: r.nodes()}
 		if version >= 1 {
 			p.Base, p.Moved, p.Unborn = r.Int32(), r.Unsigned(), r.bool()
 		}

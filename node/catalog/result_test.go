@@ -10,7 +10,7 @@ import (
 // TestResultsTravel sends the result of a command with its topic to another node, at every level.
 func TestResultsTravel(t *testing.T) {
 	for at := level.One; at <= level.Newest; at++ {
-		r := Result{Message: "m", Index: 7, Topic: &Topic{ID: ID{1}, Name: "t", Partitions: []Partition{{Shard: 3, Replicas: []int32{1, 2}}}}}
+		r := Result{Message: "m", Index: 7, Topic: &Topic{ID: ID{1}, Name: "t", Partitions: []*Partition{{Shard: 3, Replicas: []int32{1, 2}}}}}
 		if at >= level.Four {
 			r.Topic.Partitions[0].Base, r.Topic.Grows = 5, true
 		}

@@ -105,7 +105,7 @@ func (i *Image) addLoad(shard uint64, d int32) {
 }
 
 // place appends count new partitions to a topic's, on the replicas that assignments list or on chosen ones.
-func (i *Image) place(existing []Partition, count, replication int, assignments [][]int32) ([]Partition, Result) {
+func (i *Image) place(existing []*Partition, count, replication int, assignments [][]int32) ([]*Partition, Result) {
 	if count < 1 {
 		return nil, refuse(wire.ErrInvalidPartitions, "Number of partitions was set to an invalid non-positive value.")
 	}
@@ -128,7 +128,7 @@ func (i *Image) place(existing []Partition, count, replication int, assignments 
 		if result.Error != wire.ErrNone {
 			return nil, result
 		}
-		partitions = append(partitions, Partition{Shard: placer.put(replicas), Replicas: replicas, Unborn: i.Level() >= level.Four})
+		partitions = append(partitions, &Partition{Shard: placer.put(replicas), Replicas: replicas, Unborn: i.Level() >= level.Four})
 	}
 	return partitions, Result{}
 }

@@ -47,7 +47,7 @@ func (s *Set) Leader(shard uint64) (Leader, bool) {
 // PartitionLeader returns the leader of a partition with its leader epoch, and the replicas in sync in the order of the
 // partition's replicas. ok is false when no leader is known that can be heard, or the partition is not there yet.
 func (s *Set) PartitionLeader(t *catalog.Topic, index int) (node int32, epoch int32, isr []int32, ok bool) {
-	p := &t.Partitions[index]
+	p := t.Partitions[index]
 	leader, ok := s.Leader(p.Shard)
 	epoch = p.LeaderEpoch(leader.Term)
 	if !ok || leader.Offline || p.Unborn || epoch < 0 { // the partition is newer than what was heard of its shard's leader
@@ -72,7 +72,7 @@ func (s *Set) PartitionLeader(t *catalog.Topic, index int) (node int32, epoch in
 
 // LastEpoch returns the newest leader epoch of a partition that this node has heard of, -1 when it has heard of none.
 func (s *Set) LastEpoch(t *catalog.Topic, index int) int32 {
-	p, term := &t.Partitions[index], uint64(0)
+	p, term := t.Partitions[index], uint64(0)
 	id := ordered.Int(p.Shard)
 	if s.cluster != nil {
 		if a, ok := s.cluster.view.Load().leaders.Get(id); ok {

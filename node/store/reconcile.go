@@ -301,7 +301,7 @@ func (r *reconciler) adoptAll(image *catalog.Image) {
 func (r *reconciler) each(t *catalog.Topic, do func(*shard.Shard, partition.ID, *catalog.Partition)) {
 	shards := r.set.shards.Load()
 	for i := range t.Partitions {
-		p := &t.Partitions[i]
+		p := t.Partitions[i]
 		if s, ok := shards.Get(ordered.Int(p.Shard)); ok {
 			do(s, partition.ID{Topic: t.ID, Index: int32(i)}, p)
 		}

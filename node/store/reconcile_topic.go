@@ -26,7 +26,10 @@ func (r *reconciler) comparePartitions(image *catalog.Image, was, is *catalog.To
 		return false
 	}
 	for i := range is.Partitions {
-		old, p := &was.Partitions[i], &is.Partitions[i]
+		old, p := was.Partitions[i], is.Partitions[i]
+		if p == old {
+			continue
+		}
 		if !p.Unborn && !old.Unborn && p.Shard == old.Shard && p.Moved == old.Moved && p.Base == old.Base && p.Wants == old.Wants {
 			continue
 		}

@@ -201,7 +201,7 @@ func leaving(image *catalog.Image, made *catalog.Shard, allowed func(*catalog.To
 	var all []catalog.Reassignment
 	for _, t := range image.Topics.All {
 		for p := range t.Partitions {
-			is := &t.Partitions[p]
+			is := t.Partitions[p]
 			if is.Shard != made.ID || !is.Unborn && !made.Fence.Lets(allowed(t)) {
 				continue
 			}

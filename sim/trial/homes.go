@@ -264,7 +264,7 @@ func (o *homes) leaderless(topic string, b *broker) string {
 	}
 	var text strings.Builder
 	for i := range t.Partitions {
-		p := &t.Partitions[i]
+		p := t.Partitions[i]
 		id := partition.ID{Topic: t.ID, Index: int32(i)}
 		leads := "nobody"
 		if l := o.leader(&catalog.Move{From: p.Shard}, strikesFrom); l != nil {

@@ -16,7 +16,7 @@ func (o *homes) noteDepartures(before *catalog.Image) {
 	}
 	for _, t := range o.image.Topics.All {
 		for i := range t.Partitions {
-			is := &t.Partitions[i]
+			is := t.Partitions[i]
 			if _, was, ok := before.Partition(catalog.PartitionID{Topic: t.ID, Index: int32(i)}); ok && !was.Unborn && is.Moved > was.Moved {
 				o.left[was.Shard] = append(o.left[was.Shard], departure{t.Name, i, was, is})
 			}

@@ -14,7 +14,7 @@ import (
 func (o *homes) rescue() {
 	for _, t := range o.image.Topics.All {
 		for i := range t.Partitions {
-			if p := &t.Partitions[i]; p.Wants > 0 || o.image.Fence(p.Shard) != nil {
+			if p := t.Partitions[i]; p.Wants > 0 || o.image.Fence(p.Shard) != nil {
 				o.rescued[partitionKey{wire.UUID(t.ID), int32(i)}] = true
 			}
 		}
