@@ -73,7 +73,8 @@ func (c *checkpointer) full() {
 // soon has a checkpoint taken.
 func (c *checkpointer) soon() { c.asked.Post(nil) }
 
-// shortly has a checkpoint taken within gatherFor, so that one sync of the disk serves many who ask.
+// shortly has a checkpoint of the partitions taken within gatherFor, so that one sync of the disk serves many who ask. The catalog is
+// left out, since it writes a topic whole when one partition has moved.
 func (c *checkpointer) shortly() {
 	if c.gathered.Add(1) == 1 {
 		c.waiter.Wake()
@@ -102,6 +103,7 @@ func (c *checkpointer) take(deadline host.Instant) error {
 // full, and when somebody asks.
 func (c *checkpointer) run() {
 	last := c.host.Clock.Now()
+	lastOfAll := last
 	var asked []*host.Future[error]
 	for {
 		next := c.host.Clock.Now().Add(pollPressure)
@@ -118,14 +120,16 @@ func (c *checkpointer) run() {
 		if asked, more = c.asked.Drain(asked[:0]); !more {
 			return
 		}
-		since := c.host.Clock.Now().Sub(last)
-		due := since >= c.o.CheckpointEvery || since >= gatherFor && c.gathered.Load() > 0 || c.wal.Pressure().Full
-		if due || len(asked) > 0 || c.written.Load() >= c.enough() {
-			err := c.takeAll()
+		now := c.host.Clock.Now()
+		all := now.Sub(lastOfAll) >= c.o.CheckpointEvery || c.wal.Pressure().Full || len(asked) > 0 || c.written.Load() >= c.enough()
+		if all || now.Sub(last) >= gatherFor && c.gathered.Load() > 0 {
+			err := c.takeOne(all)
 			if err != nil {
 				c.fail(fmt.Errorf("take a checkpoint: %w", err))
 			}
-			last = c.host.Clock.Now()
+			if last = c.host.Clock.Now(); all {
+				lastOfAll = last
+			}
 			for _, f := range asked {
 				if f != nil {
 					f.Set(err)
@@ -143,14 +147,19 @@ func (c *checkpointer) run() {
 	}
 }
 
-// takeAll takes one checkpoint of all shards that changed. The order is what makes it sound: note what was
+// takeOne takes one checkpoint of the shards that changed. The order is what makes it sound: note what was
 // applied, have all of it in the segments, sync them, and only then say so in the write-ahead log.
-func (c *checkpointer) takeAll() error {
+func (c *checkpointer) takeOne(withCatalog bool) error {
 	began := c.host.Clock.Now()
-	c.written.Add(-c.written.Load())
+	if withCatalog {
+		c.written.Add(-c.written.Load())
+	}
 	c.gathered.Add(-c.gathered.Load())
 	var captures []*host.Future[*shard.Captured]
-	for _, shard := range c.shards.Load().All {
+	for id, shard := range c.shards.Load().All {
+		if id == 0 && !withCatalog {
+			continue
+		}
 		if capture, ok := shard.Capture(); ok {
 			captures = append(captures, capture)
 		}
