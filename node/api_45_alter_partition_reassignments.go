@@ -4,14 +4,20 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
 )
 
-// mostMoves bounds the moves of one command of the catalog.
-const mostMoves = 10_000
+// All brokers apply a command of the catalog at the same moment, which holds up their clients.
+const (
+	// mostMoves bounds the moves of one command.
+	mostMoves = 500
+	// betweenMoves is the pause before the next command of the same request.
+	betweenMoves = 25 * time.Millisecond
+)
 
 // noReassignment is what Kafka says of NO_REASSIGNMENT_IN_PROGRESS.
 const noReassignment = "No partition reassignment is in progress."
@@ -56,7 +62,12 @@ func (b *Broker) alterPartitionReassignments(c *call, q *wire.AlterPartitionReas
 	reason = cmp.Or(q.MillraceReason, reason)
 	move := catalog.MovePartitions{Token: b.topics.newID(), Begun: b.host.Clock.Wall().UnixMilli(), Reason: reason}
 	moves, cancelled := r.sorted()
+	// All pauses together take at most a quarter of the request's time.
+	pause := min(betweenMoves, deadline.Sub(b.host.Clock.Now())/time.Duration(4*len(moves)/mostMoves+1))
 	for some := range slices.Chunk(moves, mostMoves) {
+		if move.Moves != nil {
+			b.host.Clock.Sleep(pause)
+		}
 		move.Moves = nil
 		for _, w := range some {
 			move.Moves = append(move.Moves, catalog.Reassignment{ID: w.id, Replicas: w.replicas})

@@ -15,7 +15,7 @@ const (
 	// mostBegun is how many paced moves into a shard begin at once.
 	mostBegun = 16
 	// beginEvery is the time from one paced move of the cluster to the next.
-	beginEvery = 2600 * time.Microsecond
+	beginEvery = 2750 * time.Microsecond
 )
 
 // crowded says that so many partitions move that their cost counts for more than the time that each takes.
