@@ -86,3 +86,29 @@ func TestReassignedPartitionsKeepTheirRecords(t *testing.T) {
 	}
 	produce(t, cl, &kgo.Record{Topic: "t", Value: []byte("7")})
 }
+
+// TestALargeReassignmentIsTakenWhole asks for more moves than one command of the catalog holds. Their broker is down, so that they stay.
+func TestALargeReassignmentIsTakenWhole(t *testing.T) {
+	const partitions = 2*mostMoves + 1
+	nodes := startCluster(t, 3, nil)
+	createIn(t, nodes, "t", partitions, 2)
+	settledTopic(t, nodes, "t")
+	nodes[2].quit()
+	q := wire.NewAlterPartitionReassignmentsRequest()
+	q.TimeoutMs, q.AllowReplicationFactorChange = 20_000, true
+	q.Topics = []wire.AlterPartitionReassignmentsRequestReassignableTopic{{Name: "t"}}
+	for index := range int32(partitions) {
+		q.Topics[0].Partitions = append(q.Topics[0].Partitions,
+			wire.AlterPartitionReassignmentsRequestReassignablePartition{PartitionIndex: index, Replicas: []int32{3}})
+	}
+	r := dialRaw(t, nodes[0].Broker)
+	defer r.conn.Close()
+	for _, p := range ask[*wire.AlterPartitionReassignmentsResponse](r, q, 1).Responses[0].Partitions {
+		if p.ErrorCode != wire.ErrNone {
+			t.Fatalf("partition %d: %v", p.PartitionIndex, p.ErrorCode)
+		}
+	}
+	if told := moving(t, nodes[0].Broker); len(told) != partitions {
+		t.Errorf("%d of %d moves are under way", len(told), partitions)
+	}
+}

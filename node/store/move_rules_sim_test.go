@@ -177,6 +177,13 @@ func runManyMoves(seed uint64) error {
 		}
 		c.crash(1, sim.Power)
 		if err = c.up(h, 1); err == nil {
+			err = c.checkpointsAreShared(h)
+		}
+		if err != nil {
+			return err
+		}
+		c.crash(1, sim.Power) // the checkpoint of the partitions is newer than the catalog's
+		if err = c.up(h, 1); err == nil {
 			err = c.movesEnd(h, 1)
 		}
 		for p := 0; p < partitions && err == nil; p++ {
@@ -186,4 +193,32 @@ func runManyMoves(seed uint64) error {
 		}
 		return err
 	})
+}
+
+// checkpointsAreShared waits until the second node has filled partitions, and returns an error unless many became whole together.
+func (c *clusterWorld) checkpointsAreShared(h host.Host) error {
+	whole := func() (n int) {
+		for _, s := range c.sets[1].shards.Load().All {
+			for _, place := range s.Places() {
+				if place.Log.Whole() {
+					n++
+				}
+			}
+		}
+		return n
+	}
+	checkpoints := func() (n int64) {
+		for _, some := range c.sets[1].numbers.Checkpoints.Load().Buckets {
+			n += some
+		}
+		return n
+	}
+	before, taken := whole(), checkpoints()
+	if err := until(h, time.Minute, "partitions are filled", func() bool { return whole() >= before+manyMoves }); err != nil {
+		return err
+	}
+	if taken = checkpoints() - taken; taken > 2 {
+		return fmt.Errorf("%d checkpoints for %d partitions", taken, whole()-before)
+	}
+	return nil
 }
