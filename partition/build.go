@@ -3,8 +3,8 @@ package partition
 import (
 	"errors"
 	"fmt"
-	"hash/crc32"
 
+	"millrace/node/crc"
 	"millrace/node/host"
 	"millrace/partition/batch"
 )
@@ -87,7 +87,7 @@ func (w *builder) note(h *batch.Header, one []byte) {
 		i.Horizon = horizon
 	}
 	if i.Sparse {
-		i.Sum = crc32.Update(i.Sum, crc32.MakeTable(crc32.Castagnoli), one[:prefix])
+		i.Sum = crc.Update(i.Sum, one[:prefix])
 	}
 }
 

@@ -4,10 +4,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"sort"
 
+	"millrace/node/crc"
 	"millrace/node/host"
 )
 
@@ -62,10 +62,8 @@ func putIndexBlock(b []byte, base int64, n int64, entries []indexEntry) {
 
 // indexChecksum covers the block and the base offset of its segment, without the checksum itself.
 func indexChecksum(b []byte, base int64) uint32 {
-	table := crc32.MakeTable(crc32.Castagnoli)
-	crc := crc32.Checksum(binary.BigEndian.AppendUint64(nil, uint64(base)), table)
-	crc = crc32.Update(crc, table, b[:12])
-	return crc32.Update(crc, table, b[indexBlockHeader:])
+	sum := crc.Checksum(binary.BigEndian.AppendUint64(nil, uint64(base)))
+	return crc.Update(crc.Update(sum, b[:12]), b[indexBlockHeader:])
 }
 
 // indexEntries reads a block; false when it is not block n of this segment, whole.

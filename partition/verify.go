@@ -3,8 +3,8 @@ package partition
 import (
 	"errors"
 	"fmt"
-	"hash/crc32"
 
+	"millrace/node/crc"
 	"millrace/partition/batch"
 )
 
@@ -102,7 +102,7 @@ const prefix = 16
 func (c *course) pass(h *batch.Header, one []byte) {
 	c.next = h.LastOffset() + 1
 	if c.sparse {
-		c.sum = crc32.Update(c.sum, crc32.MakeTable(crc32.Castagnoli), one[:prefix])
+		c.sum = crc.Update(c.sum, one[:prefix])
 	}
 }
 

@@ -4,10 +4,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"math"
 
+	"millrace/node/crc"
 	"millrace/node/host"
 	"millrace/partition/batch"
 )
@@ -40,7 +40,7 @@ func (p *Payload) Refer(from, to int, file string, at int64) {
 func (p *Payload) extend(sum uint32, i, from, to int) uint32 {
 	part, inside := p.Parts[i], to-from
 	if i >= len(p.Sums) || inside < len(part)-inside+SumFrom {
-		return crc32.Update(sum, castagnoli, part[from:to])
+		return crc.Update(sum, part[from:to])
 	}
 	return batch.JoinSums(sum, batch.InnerSum(part, p.Sums[i], from, to), inside)
 }
@@ -201,7 +201,7 @@ func Files(recovered []RecoveredShard) map[string]bool {
 
 // Holds reports whether b is the part.
 func (p *Place) Holds(b []byte) bool {
-	return len(b) == p.To-p.From && crc32.Checksum(b, castagnoli) == p.Sum
+	return len(b) == p.To-p.From && crc.Checksum(b) == p.Sum
 }
 
 // again writes the part once more, as it is, and makes it durable: a process that was killed may have left it in a cache.

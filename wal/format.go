@@ -3,8 +3,8 @@ package wal
 import (
 	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 
+	"millrace/node/crc"
 	"millrace/node/host"
 )
 
@@ -33,8 +33,6 @@ const (
 	kindForget = 6 // the end of a shard
 )
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
 // fileHeader is the first block of a file, durable before the file gets its name.
 type fileHeader struct {
 	directory  [16]byte
@@ -52,7 +50,7 @@ func (h fileHeader) put(block []byte) {
 	le.PutUint64(block[32:], h.generation)
 	le.PutUint64(block[40:], h.number)
 	le.PutUint64(block[48:], uint64(h.size))
-	le.PutUint32(block[60:], crc32.Checksum(block[:60], castagnoli))
+	le.PutUint32(block[60:], crc.Checksum(block[:60]))
 }
 
 // parseFileHeader reads the header of the named file, which must be the one with this number in this directory.
@@ -66,7 +64,7 @@ func parseFileHeader(block []byte, name string, directory [16]byte, number uint6
 	if v := le.Uint32(block[8:]); v > formatVersion {
 		return h, fmt.Errorf("%w: %s has format %d, and this version of Millrace knows formats up to %d: start the version that wrote it, or a newer one", ErrForeign, name, v, formatVersion)
 	}
-	if crc32.Checksum(block[:60], castagnoli) != le.Uint32(block[60:]) || le.Uint32(block[8:]) == 0 {
+	if crc.Checksum(block[:60]) != le.Uint32(block[60:]) || le.Uint32(block[8:]) == 0 {
 		return h, fmt.Errorf("%w: the header of %s has a bad checksum", ErrCorrupt, name)
 	}
 	copy(h.directory[:], block[16:32])
@@ -108,14 +106,14 @@ func (h groupHeader) put(b []byte) {
 	le.PutUint64(b[40:], h.first)
 	le.PutUint64(b[48:], uint64(h.length))
 	le.PutUint32(b[56:], h.open)
-	le.PutUint32(b[60:], crc32.Checksum(b[:60], castagnoli))
+	le.PutUint32(b[60:], crc.Checksum(b[:60]))
 }
 
 // parseGroupHeader returns the header at the offset of a file, or false when what is there was not written there in
 // this use of the file: zeros, records of an earlier use, the inside of a group, a write cut short, damage.
 func parseGroupHeader(b []byte, f fileHeader, offset int64) (groupHeader, bool) {
 	le := binary.LittleEndian
-	if le.Uint32(b) != groupMagic || crc32.Checksum(b[:60], castagnoli) != le.Uint32(b[60:]) {
+	if le.Uint32(b) != groupMagic || crc.Checksum(b[:60]) != le.Uint32(b[60:]) {
 		return groupHeader{}, false
 	}
 	h := groupHeader{
@@ -139,7 +137,7 @@ func (h groupHeader) seed() uint32 {
 	var b [16]byte
 	binary.LittleEndian.PutUint64(b[:], h.generation)
 	binary.LittleEndian.PutUint64(b[8:], h.sequence)
-	return crc32.Checksum(b[:], castagnoli)
+	return crc.Checksum(b[:])
 }
 
 // recordHeader begins a record, at a multiple of recordAlign in the file. Data, padding and payload follow.
@@ -176,8 +174,8 @@ func (h recordHeader) put(b []byte, seed uint32, data []byte) {
 	le.PutUint64(b[24:], h.shard)
 	le.PutUint64(b[32:], h.index)
 	le.PutUint64(b[40:], h.term)
-	sum := crc32.Update(seed, castagnoli, b[4:recordBytes])
-	le.PutUint32(b, crc32.Update(sum, castagnoli, data))
+	sum := crc.Update(seed, b[4:recordBytes])
+	le.PutUint32(b, crc.Update(sum, data))
 }
 
 // parseRecordHeader is the inverse of put; it returns the checksum beside the header.

@@ -123,7 +123,7 @@ func fuzzSign(b []byte) {
 		if binary.LittleEndian.Uint32(b[off:]) != groupMagic {
 			continue
 		}
-		binary.LittleEndian.PutUint32(b[off+60:], crc32.Checksum(b[off:off+60], castagnoli))
+		binary.LittleEndian.PutUint32(b[off+60:], crc32.Checksum(b[off:off+60], crc32.MakeTable(crc32.Castagnoli)))
 		g := groupHeader{generation: binary.LittleEndian.Uint64(b[off+8:]), sequence: binary.LittleEndian.Uint64(b[off+32:])}
 		at := off + groupBytes
 		for range binary.LittleEndian.Uint32(b[off+4:]) {
@@ -135,7 +135,7 @@ func fuzzSign(b []byte) {
 			if end > len(b) {
 				break
 			}
-			h.payloadSum = crc32.Update(g.seed(), castagnoli, b[end-int(h.payload):end])
+			h.payloadSum = crc32.Update(g.seed(), crc32.MakeTable(crc32.Castagnoli), b[end-int(h.payload):end])
 			h.put(b[at:], g.seed(), b[at+recordBytes:at+recordBytes+int(h.data)])
 			at += int(h.size())
 		}

@@ -2,8 +2,8 @@ package wal
 
 import (
 	"fmt"
-	"hash/crc32"
 
+	"millrace/node/crc"
 	"millrace/partition/batch"
 )
 
@@ -59,7 +59,7 @@ func (p *putter) put(h recordHeader, data []byte, parts [][]byte, sums []uint32)
 			h.payloadSum = batch.JoinSums(h.payloadSum, sums[i], len(part))
 			continue
 		}
-		h.payloadSum = crc32.Update(h.payloadSum, castagnoli, part)
+		h.payloadSum = crc.Update(h.payloadSum, part)
 	}
 	h.put(s.head[:], p.seed, data)
 	at := s.size

@@ -3,8 +3,8 @@ package wal
 import (
 	"errors"
 	"fmt"
-	"hash/crc32"
 
+	"millrace/node/crc"
 	"millrace/node/host"
 )
 
@@ -15,7 +15,7 @@ func (c *cursor) fetch(pool *host.Pool, at Location, body bool) (recordHeader, [
 		return recordHeader{}, nil, nil, err
 	}
 	h, want := parseRecordHeader(b)
-	if h.data != at.data || h.payload != at.payload || h.pad != at.pad || h.table != at.table || crc32.Update(at.seed, castagnoli, b[4:]) != want {
+	if h.data != at.data || h.payload != at.payload || h.pad != at.pad || h.table != at.table || crc.Update(at.seed, b[4:]) != want {
 		return h, nil, nil, fmt.Errorf("%w: the record in %s at offset %d has a bad checksum", ErrCorrupt, c.name, at.offset)
 	}
 	var data []byte
@@ -32,7 +32,7 @@ func (c *cursor) fetch(pool *host.Pool, at Location, body bool) (recordHeader, [
 		n := copy(rest, b)
 		rest, offset = rest[n:], offset+int64(n)
 	}
-	if crc32.Update(at.seed, castagnoli, payload.Bytes()) != h.payloadSum {
+	if crc.Update(at.seed, payload.Bytes()) != h.payloadSum {
 		payload.Release()
 		return h, nil, nil, fmt.Errorf("%w: the payload in %s at offset %d has a bad checksum", ErrCorrupt, c.name, at.offset)
 	}

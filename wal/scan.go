@@ -2,9 +2,9 @@ package wal
 
 import (
 	"fmt"
-	"hash/crc32"
 	"io"
 
+	"millrace/node/crc"
 	"millrace/node/host"
 )
 
@@ -81,7 +81,7 @@ func (c *cursor) sum(sum uint32, offset, n int64) (uint32, error) {
 			return 0, err
 		}
 		b = b[:min(int64(len(b)), n)]
-		sum = crc32.Update(sum, castagnoli, b)
+		sum = crc.Update(sum, b)
 		offset += int64(len(b))
 		n -= int64(len(b))
 	}
@@ -182,7 +182,7 @@ func (s *scanner) record(seed uint32, at, end int64, payloads bool) (scanned, bo
 	if b, err = s.part(at, recordBytes+int64(h.data)); err != nil {
 		return scanned{}, false, err
 	}
-	sum := crc32.Update(seed, castagnoli, b[4:])
+	sum := crc.Update(seed, b[4:])
 	if sum != want {
 		return scanned{}, false, nil
 	}
@@ -196,7 +196,7 @@ func (s *scanner) record(seed uint32, at, end int64, payloads bool) (scanned, bo
 		if b, err = s.part(payload, int64(h.payload)); err != nil {
 			return scanned{}, false, err
 		}
-		sum = crc32.Update(seed, castagnoli, b)
+		sum = crc.Update(seed, b)
 		r.value = s.keep(b)
 	case payloads:
 		if sum, err = s.sum(seed, payload, int64(h.payload)); err != nil {

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
-	"hash/crc32"
 	"maps"
 	"slices"
 
+	"millrace/node/crc"
 	"millrace/node/host"
 )
 
@@ -172,8 +172,8 @@ func surveyGroup(b []byte, g groupHeader) *surveyedGroup {
 		}
 		body := b[at+recordBytes:][:h.data]
 		payload := b[at+recordBytes+int64(h.data)+int64(h.pad):][:h.payload]
-		if crc32.Update(crc32.Update(seed, castagnoli, b[at+4:at+recordBytes]), castagnoli, body) != sum ||
-			crc32.Update(seed, castagnoli, payload) != h.payloadSum {
+		if crc.Update(crc.Update(seed, b[at+4:at+recordBytes]), body) != sum ||
+			crc.Update(seed, payload) != h.payloadSum {
 			return torn
 		}
 		r := scanned{recordHeader: h, body: bytes.Clone(body), at: Location{file: g.number, offset: at}}

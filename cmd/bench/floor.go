@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"net"
 	"os"
@@ -13,6 +12,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"millrace/node/crc"
 )
 
 // The floor: what it costs at least to take bytes from a connection and keep them, step by step. A child process sends
@@ -198,14 +199,13 @@ func (k *keeper) take(conn io.Reader, frames int) error {
 	if k.log != nil {
 		out = stage(k.log, logFrames, frames, out, failed)
 	}
-	table := crc32.MakeTable(crc32.Castagnoli)
 	for range frames {
 		b := <-free
 		if _, err := io.ReadFull(conn, b); err != nil {
 			return err
 		}
 		if k.checksum {
-			crc32.Checksum(b, table)
+			crc.Checksum(b)
 		}
 		if k.pages != nil {
 			if _, err := k.pages.Write(b); err != nil {

@@ -20,6 +20,7 @@ var rooms = map[string][]string{
 	"node/access":                 {"node/ordered"},
 	"node/level":                  {},
 	"node/sections":               {},
+	"node/crc":                    {},
 	"node/quota":                  {"node/host", "node/ordered"},
 
 	"partition/batch":         {"node/host"},
@@ -71,8 +72,8 @@ var rooms = map[string][]string{
 	"cmd/...":                   {"cmd/internal...", "net/ports"},
 }
 
-// everywhere lists packages without effects of their own: the names of planted bugs, and the levels of a cluster and the sections of formats.
-var everywhere = []string{"node/host/mutant", "node/level", "node/sections"}
+// everywhere lists packages without effects of their own: the names of planted bugs, the levels of a cluster, the sections of formats, and checksums.
+var everywhere = []string{"node/host/mutant", "node/level", "node/sections", "node/crc"}
 
 // free of the rule above: nothing may import both worlds but these.
 var bothWorlds = []string{"cmd/millrace"}
@@ -88,7 +89,7 @@ var modules = map[string][]string{
 	"github.com/pavlo-v-chernykh/keystore-go/v4": {"node/host/keystore"},
 	"software.sslmate.com/src/go-pkcs12":         {"node/host/keystore"},
 	"github.com/go-jose/go-jose/v4":              {"node/login"},
-	"golang.org/x/sys":                           {"node/host/machine", "cmd..."},
+	"golang.org/x/sys":                           {"node/host/machine", "node/crc", "cmd..."},
 	"golang.org/x/text":                          {"cmd/internal/textfile"},
 	"golang.org/x/tools":                         {"cmd/doorcheck"},
 	"github.com/spf13/cobra":                     {"cmd..."},

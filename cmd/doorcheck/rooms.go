@@ -24,6 +24,7 @@ var levels = map[string]level{
 	"node/ordered":     simulated,
 	"node/level":       simulated,
 	"node/sections":    simulated,
+	"node/crc":         repeatable, // it asks what the processor can do, which changes no result
 	"wal":              simulated,
 	"partition":        simulated,
 	"partition/batch":  simulated,

@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"millrace/node/crc"
 	"millrace/node/host"
 )
 
@@ -156,7 +157,7 @@ func (a *answers) take(f *frame) error {
 	}
 	sum := uint32(0)
 	if f.payload != nil && !f.unsummed {
-		sum = checksum(0, f.payload.Bytes())
+		sum = crc.Update(0, f.payload.Bytes())
 	}
 	if err := f.check(sum); err != nil {
 		return err

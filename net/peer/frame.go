@@ -3,9 +3,9 @@ package peer
 import (
 	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"io"
 
+	"millrace/node/crc"
 	"millrace/node/host"
 	"millrace/partition/batch"
 )
@@ -41,16 +41,12 @@ const (
 	answerBusy = 2
 )
 
-func castagnoli() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) }
-
-func checksum(sum uint32, b []byte) uint32 { return crc32.Update(sum, castagnoli(), b) }
-
 // extend is the CRC32C of what sum covers and a part after it, number i of those that sums may know.
 func extend(sum uint32, part []byte, sums []uint32, i int) uint32 {
 	if len(part) >= joinFrom && i < len(sums) {
 		return batch.JoinSums(sum, sums[i], len(part))
 	}
-	return checksum(sum, part)
+	return crc.Update(sum, part)
 }
 
 // endItem fills in the size of the item that starts at start and ends at the end.
@@ -118,12 +114,12 @@ func (f *framer) end(flags uint32) {
 	le := binary.LittleEndian
 	le.PutUint32(b[0:], uint32(len(b)-headerSize))
 	le.PutUint32(b[4:], uint32(f.bytes))
-	le.PutUint32(b[8:], checksum(0, b[headerSize:]))
+	le.PutUint32(b[8:], crc.Update(0, b[headerSize:]))
 	if flags&flagUnsummed == 0 {
 		le.PutUint32(b[12:], f.sum)
 	}
 	le.PutUint32(b[16:], flags)
-	le.PutUint32(b[20:], checksum(0, b[:20]))
+	le.PutUint32(b[20:], crc.Update(0, b[:20]))
 	f.parts = append(append(f.parts, host.Part{Bytes: b}), f.payload...)
 	f.size += len(b) + f.bytes
 	clear(f.payload)
@@ -217,7 +213,7 @@ func (r *reader) next() (frame, error) {
 	}
 	le := binary.LittleEndian
 	h := r.ahead[r.start : r.start+headerSize]
-	if le.Uint32(h[20:]) != checksum(0, h[:20]) {
+	if le.Uint32(h[20:]) != crc.Update(0, h[:20]) {
 		return f, fmt.Errorf("%w: the checksum of a frame's header is wrong", errMalformed)
 	}
 	head, payload, sum := int64(le.Uint32(h[0:])), int64(le.Uint32(h[4:])), le.Uint32(h[8:])
@@ -241,7 +237,7 @@ func (r *reader) next() (frame, error) {
 		}
 		f.head = f.large.Bytes()
 	}
-	if checksum(0, f.head) != sum {
+	if crc.Update(0, f.head) != sum {
 		f.release()
 		return f, fmt.Errorf("%w: the checksum of a frame's head is wrong", errMalformed)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/node/crc"
 	"millrace/node/host"
 )
 
@@ -285,7 +286,7 @@ func (in *inbound) sendAnswer(f *framer, q *answered) error {
 		f.payload = append(f.payload, p)
 		f.bytes += int(p.Size())
 		if flags == 0 {
-			f.sum = checksum(f.sum, p.Bytes)
+			f.sum = crc.Update(f.sum, p.Bytes)
 		}
 	}
 	f.end(flags)

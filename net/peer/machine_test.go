@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"millrace/net/ports"
+	"millrace/node/crc"
 	"millrace/node/host"
 	"millrace/node/host/machine"
 )
@@ -155,7 +156,7 @@ func BenchmarkAppend(b *testing.B) {
 			h, l, to := pair(b)
 			body := h.Buffers.Get(size)
 			defer body.Release()
-			sum := checksum(0, body.Bytes())
+			sum := crc.Update(0, body.Bytes())
 			m := raftMessage(raftpb.MsgApp, 7, []int{200})
 			b.SetBytes(int64(size))
 			b.ReportAllocs()

@@ -2,17 +2,15 @@ package shard
 
 import (
 	"errors"
-	"hash/crc32"
 
 	"millrace/net/wire"
+	"millrace/node/crc"
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/wal"
 )
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // admitter puts the requests to a leader into entries, or refuses them.
 type admitter struct {
@@ -267,7 +265,7 @@ func (a *admitter) admitCopy(q *request, into *proposal) {
 	into.data = (&record{
 		kind: kindCopy, partition: q.partition, number: q.number, baseOffset: q.batch.BaseOffset, value: q.value, bytes: len(b),
 	}).put(into.data)
-	into.payload.Parts, into.payload.Sums = append(into.payload.Parts, b), append(into.payload.Sums, crc32.Checksum(b, castagnoli))
+	into.payload.Parts, into.payload.Sums = append(into.payload.Parts, b), append(into.payload.Sums, crc.Checksum(b))
 	if q.hold != nil {
 		into.payload.Holds = append(into.payload.Holds, q.hold)
 		q.hold = nil

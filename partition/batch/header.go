@@ -2,7 +2,8 @@ package batch
 
 import (
 	"encoding/binary"
-	"hash/crc32"
+
+	"millrace/node/crc"
 )
 
 const (
@@ -174,7 +175,7 @@ func (h *Header) put(b []byte) {
 }
 
 // Checksum computes the CRC32C of a whole batch, as its header should hold it.
-func Checksum(b []byte) uint32 { return crc32.Checksum(b[attributesAt:], castagnoli()) }
+func Checksum(b []byte) uint32 { return crc.Checksum(b[attributesAt:]) }
 
 // CheckCRC compares the checksum of the one whole batch in b with its header.
 func CheckCRC(b []byte) error {
@@ -187,6 +188,3 @@ func CheckCRC(b []byte) error {
 	}
 	return nil
 }
-
-// castagnoli is the table that hash/crc32 keeps; asking for it costs one atomic load.
-func castagnoli() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) }

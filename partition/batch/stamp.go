@@ -1,6 +1,9 @@
 package batch
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"hash/crc32"
+)
 
 // StampOffset sets base offset and leader epoch in place. Both lie outside the CRC.
 func StampOffset(b []byte, baseOffset int64, leaderEpoch int32) {
@@ -37,4 +40,6 @@ func StampTime(b []byte, logAppendTime bool, maxTimestamp int64) {
 }
 
 // step feeds one byte to a CRC register without the inversions at start and end.
-func step(register uint32, b byte) uint32 { return castagnoli()[byte(register)^b] ^ register>>8 }
+func step(register uint32, b byte) uint32 {
+	return crc32.MakeTable(crc32.Castagnoli)[byte(register)^b] ^ register>>8
+}

@@ -2,13 +2,14 @@ package batch
 
 import (
 	"encoding/binary"
-	"hash/crc32"
+
+	"millrace/node/crc"
 )
 
 // WholeSum is the CRC32C of all bytes of a batch whose CRC has been checked: that of the bytes in front of the
 // attributes, joined with the one that the batch carries. Its cost does not grow with the size.
 func WholeSum(b []byte) uint32 {
-	front := crc32.Checksum(b[:attributesAt], castagnoli())
+	front := crc.Checksum(b[:attributesAt])
 	return JoinSums(front, binary.BigEndian.Uint32(b[crcAt:]), len(b)-attributesAt)
 }
 
@@ -20,8 +21,8 @@ func JoinSums(first, second uint32, length int) uint32 {
 
 // InnerSum is the CRC32C of b[from:to], from that of b. It reads only what lies outside of the range.
 func InnerSum(b []byte, whole uint32, from, to int) uint32 {
-	upToEnd := backward.move(whole^crc32.Checksum(b[to:], castagnoli()), uint64(len(b)-to))
-	return upToEnd ^ shift(crc32.Checksum(b[:from], castagnoli()), uint64(to-from))
+	upToEnd := backward.move(whole^crc.Checksum(b[to:]), uint64(len(b)-to))
+	return upToEnd ^ shift(crc.Checksum(b[:from]), uint64(to-from))
 }
 
 // Polynomials over GF(2) have their bits reflected, and are taken modulo Castagnoli's.

@@ -12,7 +12,7 @@ func TestJoinSums(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a := rapid.SliceOf(rapid.Byte()).Draw(t, "first")
 		b := rapid.SliceOfN(rapid.Byte(), 0, 5000).Draw(t, "second")
-		sum := func(p []byte) uint32 { return crc32.Checksum(p, castagnoli()) }
+		sum := func(p []byte) uint32 { return crc32.Checksum(p, crc32.MakeTable(crc32.Castagnoli)) }
 		if got, want := JoinSums(sum(a), sum(b), len(b)), sum(append(a, b...)); got != want {
 			t.Errorf("joined %08x, computed %08x", got, want)
 		}
@@ -22,11 +22,11 @@ func TestJoinSums(t *testing.T) {
 func TestWholeSum(t *testing.T) {
 	b := foreign(t, None, []Record{{Value: make([]byte, 40<<10)}})
 	StampOffset(b, 1234567, 8)
-	if got, want := WholeSum(b), crc32.Checksum(b, castagnoli()); got != want {
+	if got, want := WholeSum(b), crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)); got != want {
 		t.Errorf("joined %08x, computed %08x", got, want)
 	}
 	StampTime(b, true, 99)
-	if got, want := WholeSum(b), crc32.Checksum(b, castagnoli()); got != want {
+	if got, want := WholeSum(b), crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)); got != want {
 		t.Errorf("after StampTime: joined %08x, computed %08x", got, want)
 	}
 }
@@ -36,7 +36,7 @@ func TestInnerSum(t *testing.T) {
 		b := bytes.Repeat(rapid.SliceOf(rapid.Byte()).Draw(t, "bytes"), rapid.IntRange(1, 100_000).Draw(t, "times"))
 		from := rapid.IntRange(0, len(b)).Draw(t, "from")
 		to := rapid.IntRange(from, len(b)).Draw(t, "to")
-		if got, want := InnerSum(b, crc32.Checksum(b, castagnoli()), from, to), crc32.Checksum(b[from:to], castagnoli()); got != want {
+		if got, want := InnerSum(b, crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)), from, to), crc32.Checksum(b[from:to], crc32.MakeTable(crc32.Castagnoli)); got != want {
 			t.Errorf("derived %08x, computed %08x", got, want)
 		}
 	})
@@ -52,7 +52,7 @@ func BenchmarkJoinSums(b *testing.B) {
 	})
 	b.Run("read", func(b *testing.B) {
 		for sum := uint32(1); b.Loop(); {
-			sum = crc32.Update(sum, castagnoli(), part)
+			sum = crc32.Update(sum, crc32.MakeTable(crc32.Castagnoli), part)
 		}
 	})
 }
