@@ -1,7 +1,7 @@
 package catalog
 
 import (
-	"fmt"
+	"reflect"
 	"testing"
 
 	"millrace/node/level"
@@ -19,7 +19,7 @@ func TestResultsTravel(t *testing.T) {
 		}
 		b := EncodeResult(r, at)
 		got, err := DecodeResult(b)
-		if err != nil || fmt.Sprint(*got.Topic) != fmt.Sprint(*r.Topic) || got.Index != r.Index {
+		if err != nil || !reflect.DeepEqual(got.Topic, r.Topic) || got.Index != r.Index {
 			t.Errorf("level %d: %+v is read as %+v: %v", at, r, got, err)
 		}
 		if want := min(byte(at), 5); b[0] != []byte{0, 0, 0, 0, 1, 2}[want] {
