@@ -78,6 +78,7 @@ var inRoom = []string{
 	"config-login-password-trimmed",
 	"config-login-escapes-stay",
 	"shard-takes-after-refused",
+	"produce-after-refused",
 	"replica-vote-before-synced",
 	"replica-retirement-not-recorded",
 	"fence-forgotten",
