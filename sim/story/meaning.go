@@ -47,6 +47,8 @@ var meanings = []struct {
 		"when moves have ended, nothing is left of a partition where it does not live", "disks fill up with files that nobody needs"}},
 	{regexp.MustCompile(`shows the replicas|has the replicas .* it may have`), Meaning{"M5", classMove,
 		"a partition has the replicas from before a move or those after it, in their order", "tools never see the end of a move, or another one"}},
+	{regexp.MustCompile(`which it has left, is leader epoch`), Meaning{"M6", classMove,
+		"leader epochs of a partition's new shard lie above all that its old shard can reach", "clients keep the old leader and refuse to learn the new one"}},
 	{regexp.MustCompile(`is still on its way to`), Meaning{"D17", classMove,
 		"a minute after nothing breaks any more, every move has ended", "a move hangs until somebody looks after it"}},
 	{regexp.MustCompile(`is torn: `), Meaning{"T1", classDeal,
