@@ -128,7 +128,8 @@ func TestMovesAndFences(t *testing.T) {
 		seeds = 2
 	}
 	fenced := uint64(0)
-	for seed := *fenceFirst; seed < *fenceFirst+seeds; seed++ {
+	// One seed in four shows a fence, so a short run goes on until it has seen one.
+	for seed := *fenceFirst; seed < *fenceFirst+seeds || fenced == 0 && seed < *fenceFirst+*fenceSeeds; seed++ {
 		f := newFencedWorld(seed, 3)
 		f.options = func(_ int, o *Options) { o.SessionTimeout = 700 * time.Millisecond }
 		if err := f.drive(func(h host.Host) error { return f.storm(h, &fenced) }); err != nil {
