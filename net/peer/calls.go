@@ -157,7 +157,7 @@ func (a *answers) take(f *frame) error {
 	}
 	sum := uint32(0)
 	if f.payload != nil && !f.unsummed {
-		sum = crc.Update(0, f.payload.Bytes())
+		sum = crc.Checksum(f.payload.Bytes())
 	}
 	if err := f.check(sum); err != nil {
 		return err

@@ -114,12 +114,12 @@ func (f *framer) end(flags uint32) {
 	le := binary.LittleEndian
 	le.PutUint32(b[0:], uint32(len(b)-headerSize))
 	le.PutUint32(b[4:], uint32(f.bytes))
-	le.PutUint32(b[8:], crc.Update(0, b[headerSize:]))
+	le.PutUint32(b[8:], crc.Checksum(b[headerSize:]))
 	if flags&flagUnsummed == 0 {
 		le.PutUint32(b[12:], f.sum)
 	}
 	le.PutUint32(b[16:], flags)
-	le.PutUint32(b[20:], crc.Update(0, b[:20]))
+	le.PutUint32(b[20:], crc.Checksum(b[:20]))
 	f.parts = append(append(f.parts, host.Part{Bytes: b}), f.payload...)
 	f.size += len(b) + f.bytes
 	clear(f.payload)
@@ -213,7 +213,7 @@ func (r *reader) next() (frame, error) {
 	}
 	le := binary.LittleEndian
 	h := r.ahead[r.start : r.start+headerSize]
-	if le.Uint32(h[20:]) != crc.Update(0, h[:20]) {
+	if le.Uint32(h[20:]) != crc.Checksum(h[:20]) {
 		return f, fmt.Errorf("%w: the checksum of a frame's header is wrong", errMalformed)
 	}
 	head, payload, sum := int64(le.Uint32(h[0:])), int64(le.Uint32(h[4:])), le.Uint32(h[8:])
@@ -237,7 +237,7 @@ func (r *reader) next() (frame, error) {
 		}
 		f.head = f.large.Bytes()
 	}
-	if crc.Update(0, f.head) != sum {
+	if crc.Checksum(f.head) != sum {
 		f.release()
 		return f, fmt.Errorf("%w: the checksum of a frame's head is wrong", errMalformed)
 	}

@@ -74,7 +74,7 @@ func payloads(h host.Host, m *raftpb.Message, sizes []int) []Payload {
 			p.Holds = []*host.Buffer{b}
 			p.Parts = [][]byte{b.Bytes()[:n/2], b.Bytes()[n/2:]}
 			if n%2 == 0 {
-				p.Sums = []uint32{crc.Update(0, p.Parts[0]), crc.Update(0, p.Parts[1])}
+				p.Sums = []uint32{crc.Checksum(p.Parts[0]), crc.Checksum(p.Parts[1])}
 			}
 		}
 		list = append(list, p)
@@ -143,7 +143,7 @@ func whole(m Message) error {
 		if p.Size != sizes[i] || !bytes.Equal(got, pattern(want.Entries[i].GetIndex()+1, sizes[i])) {
 			return fmt.Errorf("payload %d of message %d is wrong: %d bytes for %d", i, m.Shard, len(got), sizes[i])
 		}
-		if len(p.Sums) > 0 && p.Sums[0] != crc.Update(0, got) {
+		if len(p.Sums) > 0 && p.Sums[0] != crc.Checksum(got) {
 			return fmt.Errorf("the sum of payload %d of message %d is wrong", i, m.Shard)
 		}
 	}

@@ -156,7 +156,7 @@ func BenchmarkAppend(b *testing.B) {
 			h, l, to := pair(b)
 			body := h.Buffers.Get(size)
 			defer body.Release()
-			sum := crc.Update(0, body.Bytes())
+			sum := crc.Checksum(body.Bytes())
 			m := raftMessage(raftpb.MsgApp, 7, []int{200})
 			b.SetBytes(int64(size))
 			b.ReportAllocs()

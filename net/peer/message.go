@@ -324,7 +324,7 @@ func (m *Message) cut(hold *host.Buffer, at int, sum uint32) (int, uint32, error
 		c.part[0], c.hold[0] = part, hold
 		p.Parts, p.Holds = c.part[:], c.hold[:]
 		if len(part) >= joinFrom {
-			c.sum[0] = crc.Update(0, part)
+			c.sum[0] = crc.Checksum(part)
 			p.Sums = c.sum[:]
 		}
 		sum = extend(sum, part, p.Sums, 0)
