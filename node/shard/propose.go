@@ -34,9 +34,9 @@ type proposal struct {
 	waits   []waiting
 }
 
-// takes says whether the request fits.
+// takes says whether the request fits. A command begins an entry, because the Machine tells commands apart by their index.
 func (p *proposal) takes(q *request) bool {
-	return p.records == 0 || p.records < mostRecords &&
+	return p.records == 0 || q.kind != kindCommand && p.records < mostRecords &&
 		p.bytes+len(q.batch.Bytes) <= p.most && len(p.data)+len(q.command) <= p.most
 }
 

@@ -40,7 +40,7 @@ type Pending = host.Future[Result]
 type Machine interface {
 	// Apply applies one committed command. It must be a pure function of the state and its arguments; wall is the
 	// leader's wall clock at the proposal, in milliseconds since 1970. The value goes to the proposer's Result. An error
-	// stops the node.
+	// stops the node. Each command has an index of its own, except in entries that earlier releases have proposed.
 	Apply(index uint64, wall int64, command []byte) (any, error)
 	// Publish shows to readers what was applied since the last call.
 	Publish()
