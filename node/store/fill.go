@@ -283,16 +283,17 @@ func (f *filler) pullHole(j *fillJob, log *partition.Log, hole partition.OffsetR
 
 // pullFrom fills a hole from one node, file by file, and returns up to where it came.
 func (f *filler) pullFrom(j *fillJob, log *partition.Log, hole partition.OffsetRange, from fillSource) (int64, error) {
+	files := listing{ask: func() ([]partition.SegmentInfo, error) { return f.files(j, from) }}
 	for hole.Start < hole.End {
-		files, err := f.files(j, from)
+		file, fresh, err := files.at(hole.Start)
 		if err != nil {
 			return hole.Start, err
 		}
-		i := slices.IndexFunc(files, func(s partition.SegmentInfo) bool { return s.Base <= hole.Start && hole.Start < s.End })
-		if i < 0 {
-			return hole.Start, fmt.Errorf("it has not got offset %d", hole.Start)
+		next, err := f.pullFile(j, log, hole, from, file)
+		if !fresh && errors.Is(err, partition.ErrChanged) {
+			files.forget()
+			continue
 		}
-		next, err := f.pullFile(j, log, hole, from, &files[i])
 		if next == hole.Start && err == nil {
 			err = errors.New("nothing came")
 		}

@@ -1,0 +1,37 @@
+package store
+
+import (
+	"slices"
+	"testing"
+
+	"millrace/partition"
+)
+
+// TestSourceIsAskedOnceForItsFiles: with a list for each file, 200 small segments took a minute and a half on a slow link.
+func TestSourceIsAskedOnceForItsFiles(t *testing.T) {
+	var files []partition.SegmentInfo
+	for base := int64(0); base < 1000; base += 10 {
+		if base != 500 {
+			files = append(files, partition.SegmentInfo{Base: base, End: base + 10})
+		}
+	}
+	asked := 0
+	l := listing{ask: func() ([]partition.SegmentInfo, error) { asked++; return slices.Clone(files), nil }}
+	want := func(offset, end int64, questions int) {
+		t.Helper()
+		before := asked
+		file, fresh, err := l.at(offset)
+		if (err != nil) != (end < 0) || err == nil && file.End != end || asked != questions || fresh != (asked > before) {
+			t.Fatalf("offset %d: %+v, fresh %v, %v, after %d questions", offset, file, fresh, err, asked)
+		}
+	}
+	for offset := int64(3); offset < 500; offset += 10 {
+		want(offset, offset+7, 1)
+	}
+	want(505, -1, 2) // a hole of the source may be filled by now
+	files[len(files)-1].End = 1020
+	want(995, 1020, 3)
+	want(0, 10, 3)
+	l.forget()
+	want(0, 10, 4)
+}
