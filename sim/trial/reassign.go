@@ -290,7 +290,7 @@ func (x *place) ends(replicas []int32) bool {
 	})
 }
 
-// listed takes what a broker says of a move. It may be one of an earlier topic of the name.
+// listed takes what a broker says of a move. The list has names only: it may mean an earlier topic of the name, or a later one than metadata has shown.
 func (p *places) listed(t *trial, r client.Reassignment) {
 	for _, x := range p.of { //door:ordered whether there is one
 		if x.topic == r.Topic && x.key.partition == r.Partition && !slices.Contains(p.named[r.Topic], x) {
@@ -298,7 +298,7 @@ func (p *places) listed(t *trial, r client.Reassignment) {
 		}
 	}
 	for _, x := range p.named[r.Topic] {
-		if x.key.partition == r.Partition {
+		if x.key.partition == r.Partition && !t.oracle.homes.deleted(x.key.topic) {
 			x.show(t, r.Target())
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/sim"
@@ -67,6 +68,16 @@ func (o *homes) planned(id catalog.PartitionID, replicas []int32) bool {
 		_, p, ok := node.Newest(b.running).Partition(id)
 		return ok && p.Unborn && slices.Equal(p.Replicas, replicas)
 	})
+}
+
+// deleted says that the catalog does not have a topic any more.
+func (o *homes) deleted(topic wire.UUID) bool {
+	image := o.newest()
+	if image == nil {
+		return false
+	}
+	_, ok := image.TopicByID(topic)
+	return !ok
 }
 
 // returns says that a cluster that moves partitions by itself may have taken a move back: the others than the first stand in any order then,
