@@ -103,6 +103,9 @@ func (c *Compaction) LetsGo() bool { return c.options.Safe > 0 }
 // Expired says that there is something whose delete horizon has passed, so that Options.Safe matters.
 func (c *Compaction) Expired() bool { return c.dirt.Expired }
 
+// Futile says that a run with these options can remove nothing: no record is new, and no tombstone or marker may go.
+func (c *Compaction) Futile(o CompactOptions) bool { return c.dirt.Offsets <= 0 && o.Safe <= 0 }
+
 // Run does the work. After an error there is nothing to take. ErrCorrupt when a segment is damaged, which the log's
 // owner is told of; ErrEnded; other errors are of the disk.
 func (c *Compaction) Run(o CompactOptions) error {

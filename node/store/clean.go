@@ -233,6 +233,10 @@ func (c *cleaner) clean(r *cleanRun, sharing int) {
 	if place, held := r.shard.Held(id); run.Expired() && held && place.Stage == shard.Open {
 		o.Safe = c.safe(r.shard, id)
 	}
+	if run.Futile(o) {
+		run.Abandon()
+		return
+	}
 	if r.err = run.Run(o); r.err == nil {
 		r.err = c.hand(r.shard, id, run)
 	}

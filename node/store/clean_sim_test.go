@@ -57,7 +57,13 @@ func runCompacted(seed uint64) (*cleanWorld, error) {
 	retention := sim.Pick(w.d, int64(0), 500, 3000, 30000)
 	memory := sim.Pick(w.d, int64(0), 24*30)
 	threads := sim.Pick(w.d, 1, 2)
-	c.options = func(_ int, o *Options) {
+	c.options = compacting(retention, memory, threads)
+	return w, c.drive(func(h host.Host) error { return w.run(h) })
+}
+
+// compacting are the options of nodes whose topics are compacted often.
+func compacting(retention, memory int64, threads int) func(int, *Options) {
+	return func(_ int, o *Options) {
 		o.WAL.MaxBytes = 1 << 20
 		o.ScrubEvery, o.ScrubRate = 2*time.Second, 1<<20
 		o.FillRate = func(*catalog.Image, partition.ID, int32) int64 { return 2 << 20 }
@@ -72,7 +78,6 @@ func runCompacted(seed uint64) (*cleanWorld, error) {
 			return s
 		}
 	}
-	return w, c.drive(func(h host.Host) error { return w.run(h) })
 }
 
 func (w *cleanWorld) run(h host.Host) error {
@@ -255,4 +260,38 @@ func (w *cleanWorld) readKeys(l *partition.Log, known map[int64]string, into map
 		}
 	}
 	return nil
+}
+
+// TestCleanerRestsWhileTombstonesWait: while a replica is away no tombstone may go. The others read the whole partition in each round all the same.
+func TestCleanerRestsWhileTombstonesWait(t *testing.T) {
+	c := newClusterWorld(1, 3, 10*time.Minute)
+	w := &cleanWorld{fillWorld: &fillWorld{clusterWorld: c, d: c.world.Draws("filling")}}
+	c.options = compacting(500, 0, 1)
+	did := func() (runs, removed int64) {
+		w.runs, w.removed = 0, 0
+		w.count1(0)
+		return w.runs, w.removed
+	}
+	err := c.drive(func(h host.Host) error {
+		if err := errors.Join(w.up(h, 0, 1, 2), w.makeTopic(h)); err != nil {
+			return err
+		}
+		w.crash(2, sim.Kill)
+		if err := w.keyedLoad(h, 150); err != nil {
+			return err
+		}
+		h.Clock.Sleep(20 * time.Second)
+		runs, removed := did()
+		h.Clock.Sleep(20 * time.Second)
+		if later, _ := did(); later != runs {
+			return fmt.Errorf("%d compactions without anything to do", later-runs)
+		}
+		if err := w.up(h, 2); err != nil {
+			return err
+		}
+		return until(h, time.Minute, "tombstones go", func() bool { _, now := did(); return now > removed })
+	})
+	if err != nil {
+		t.Error(err)
+	}
 }
