@@ -243,8 +243,11 @@ func (r *replica) installSnapshot(s *raftpb.Snapshot) ([]wal.State, error) {
 	}
 	r.record.members, r.record.conf = r.others.members, r.others.conf
 	state = append(state, r.record.next(index, term, index, term))
-	// What was proposed here and is not applied has an unknown fate: nobody is answered.
+	// What was proposed here and is not applied has an unknown fate: nobody is answered, and what follows it must not overtake it.
 	r.window.reset(index, term, func(s *slot) {
+		if len(s.waits) > 0 {
+			r.transit.turned.entry(s.entry)
+		}
 		r.transit.flying.add(-s.payload.Size())
 		s.payload.Release()
 	})
