@@ -44,6 +44,9 @@ func (m *groupMachine) Elect(now coordinator.Now, image *catalog.Image, _ int32)
 	m.image = image
 	m.SetCluster(&groupCluster{image}, true)
 	out := m.output(m.Coordinator.Elect(group.Now(now)))
+	if image.Brokers.Len() > 1 {
+		m.Overlap(shard.Overlap)
+	}
 	return out.And(m.forgetTopics(now, m.missingTopics()))
 }
 

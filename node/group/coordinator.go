@@ -81,7 +81,11 @@ func (c *Coordinator) Elect(now Now) Output {
 	return c.end()
 }
 
-// Resign ends that. Members that wait for others are told to find the new coordinator; requests whose append has no
+// Overlap follows Elect when the last coordinator may answer heartbeats for so long yet, not knowing that it was deposed.
+// Members that talk to it count their sessions from then, so theirs end that much later here.
+func (c *Coordinator) Overlap(d time.Duration) { c.timers.postpone(d) }
+
+// Resign ends a leadership. Members that wait for others are told to find the new coordinator; requests whose append has no
 // fate yet wait on for Committed or Failed.
 func (c *Coordinator) Resign(now Now) Output {
 	c.begin(now)

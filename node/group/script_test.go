@@ -237,6 +237,8 @@ func (s *script) command(line string) {
 		s.w.handle(s.w.c.Resign(s.w.time()))
 	case "elect":
 		s.w.handle(s.w.c.Elect(s.w.time()))
+	case "overlap":
+		s.w.c.Overlap(time.Second)
 	case "restart":
 		if err := s.w.restart(); err != nil {
 			fmt.Fprintln(&s.out, err)

@@ -74,6 +74,16 @@ func (t *timers) schedule(key timerKey, deadline host.Instant) {
 	heap.Push(&t.heap, n)
 }
 
+// postpone moves the timers by which members lose their partitions.
+func (t *timers) postpone(d time.Duration) {
+	for _, n := range t.heap {
+		if kind := n.key.kind; kind == timerMember || kind == timerConsumer || kind == timerRebalance {
+			n.deadline = n.deadline.Add(d)
+		}
+	}
+	heap.Init(&t.heap)
+}
+
 func (t *timers) cancel(key timerKey) {
 	if old := t.byKey[key]; old != nil {
 		heap.Remove(&t.heap, old.index)

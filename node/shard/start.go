@@ -20,6 +20,9 @@ import (
 // TickEvery is the time between two ticks of a shard that is not quiet.
 const TickEvery = 50 * time.Millisecond
 
+// Overlap is how long a leader that is cut off may go on beside its successor: it needs two election timeouts to miss its majority.
+const Overlap = 2 * electionTicks * TickEvery
+
 // Times of raft, in ticks.
 const (
 	electionTicks  = 8
