@@ -243,14 +243,8 @@ func (r *replica) installSnapshot(s *raftpb.Snapshot) ([]wal.State, error) {
 	}
 	r.record.members, r.record.conf = r.others.members, r.others.conf
 	state = append(state, r.record.next(index, term, index, term))
-	// What was proposed here and is not applied has an unknown fate: nobody is answered, and what follows it must not overtake it.
-	r.window.reset(index, term, func(s *slot) {
-		if len(s.waits) > 0 {
-			r.transit.turned.entry(s.entry)
-		}
-		r.transit.flying.add(-s.payload.Size())
-		s.payload.Release()
-	})
+	// What was proposed here and is not applied has an unknown fate: nobody is answered.
+	r.window.reset(index, term, r.transit.drop)
 	r.applied, r.appliedTerm, r.captured, r.compacted, r.safe = index, term, index, index, index
 	r.replay.end()
 	r.partitions.ahead.settled, r.partitions.ahead.replayed = index, min(r.partitions.ahead.replayed, index)

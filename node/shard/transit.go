@@ -77,16 +77,21 @@ func (t *transit) enter(entries []*raftpb.Entry, payloads stash) []wal.Entry {
 	return out
 }
 
-// supersede answers those who wait for an entry that another leader's replaced: it can never be committed.
-func (t *transit) supersede(s *slot) {
+// drop lets go of an entry that will not be applied here. What follows its batches must not overtake them.
+func (t *transit) drop(s *slot) {
 	if len(s.waits) > 0 {
 		t.turned.entry(s.entry)
 	}
+	t.flying.add(-s.payload.Size())
+	s.payload.Release()
+}
+
+// supersede answers those who wait for an entry that another leader's replaced: it can never be committed.
+func (t *transit) supersede(s *slot) {
+	t.drop(s)
 	if s.entry.GetType() == raftpb.EntryNormal && len(s.entry.GetData()) > 0 {
 		t.ahead.superseded = append(t.ahead.superseded, s.entry)
 	}
-	t.flying.add(-s.payload.Size())
-	s.payload.Release()
 	for _, w := range s.waits {
 		w.pending.Set(Result{Error: wire.ErrNotLeaderOrFollower, Message: "another leader has taken over"})
 	}
