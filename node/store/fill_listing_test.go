@@ -7,7 +7,7 @@ import (
 	"millrace/partition"
 )
 
-// TestSourceIsAskedOnceForItsFiles: with a list for each file, 200 small segments took a minute and a half on a slow link.
+// TestSourceIsAskedOnceForItsFiles: a list for each file holds up a fill of many small segments on a slow link.
 func TestSourceIsAskedOnceForItsFiles(t *testing.T) {
 	var files []partition.SegmentInfo
 	for base := int64(0); base < 1000; base += 10 {
