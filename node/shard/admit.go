@@ -24,6 +24,8 @@ type admitter struct {
 	joins      joins
 	// backlog are the requests that wait to be put into entries.
 	backlog []*request
+	// elected is when this replica last became the leader.
+	elected host.Instant
 
 	// Of one round: the leader's term, the tick, the wall clock, and what the disk has room for.
 	term  uint64
@@ -222,7 +224,8 @@ func (a *admitter) admitBatch(q *request, into *proposal) {
 	p := a.partitions.byID[q.partition]
 	given, b := a.leads(p, a.term), &q.batch
 	if b.Idempotent() {
-		if (a.turned.precede(q) || q.next || a.settled(p, b)) && !given.known().Knows(b.ProducerID, b.ProducerEpoch) {
+		known := given.known().Knows(b.ProducerID, b.ProducerEpoch)
+		if (a.turned.precede(q) || q.next) && !known {
 			q.answer(Result{Error: wire.ErrNotLeaderOrFollower, Message: "an earlier batch of this producer was refused and has not come again"})
 			return
 		}
@@ -235,6 +238,10 @@ func (a *admitter) admitBatch(q *request, into *proposal) {
 			a.duplicate(q, into, p, base, timestamp)
 			return
 		}
+		if !known && b.BaseSequence != 0 && a.inherited(p) {
+			q.answer(Result{Error: wire.ErrNotLeaderOrFollower, Message: "the partition has a new leader, and an earlier batch of this producer may still come"})
+			return
+		}
 		if refused, ok := a.opens(q, p, given.known()); !ok {
 			if refused.Error == wire.ErrNotLeaderOrFollower {
 				a.turned.request(q)
@@ -244,19 +251,6 @@ func (a *admitter) admitBatch(q *request, into *proposal) {
 		}
 	}
 	a.place(q, into, p, given.admit(b, nil, p.settings.Roll, a.wall))
-}
-
-// settled says that a batch may come behind one that the shard refused from which the partition came: what that shard turned
-// away is not known here.
-func (a *admitter) settled(p *held, b *batch.Info) bool {
-	if p.settled == 0 {
-		return false
-	}
-	if a.host.Clock.Now().Sub(p.settled) > turnedAwayTime {
-		p.settled = 0
-		return false
-	}
-	return b.BaseSequence != 0
 }
 
 // admitCopy puts batches of another shard into an entry as they are.

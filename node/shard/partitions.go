@@ -15,8 +15,8 @@ type held struct {
 	id  partition.ID
 	log *partition.Log
 	standing
-	// closing says that this replica leads and has proposed the seal. settled is when the partition has arrived here, for as long
-	// as that matters.
+	// closing says that this replica leads and has proposed the seal. settled is when the partition has arrived here; zero if
+	// it has not moved since the start.
 	closing bool
 	settled host.Instant
 	// changed says that it is in partitions.changed, touched that it is in partitions.touched.

@@ -57,7 +57,7 @@ func Start(h host.Host, w *wal.Log, o Options, recovered wal.RecoveredShard, m M
 		host: h, o: &r.o, partitions: r.partitions, others: &r.others, machine: m, flying: &r.transit.flying, turned: turnedAway{clock: h.Clock},
 	}
 	r.transit = transit{
-		clock: h.Clock, turned: &r.admitter.turned, ahead: &r.partitions.ahead, flying: flying{most: int(min(mostFlying, w.Pressure().Limit/flyingShare)), node: o.Numbers.Flying},
+		clock: h.Clock, ahead: &r.partitions.ahead, flying: flying{most: int(min(mostFlying, w.Pressure().Limit/flyingShare)), node: o.Numbers.Flying},
 	}
 	if o.ID == 0 {
 		r.changed = host.NewSnapshot(h.Tasks, &o.Members)

@@ -76,7 +76,8 @@ func (r *replica) follow(rd *raft.Ready) {
 		case !led && r.leading:
 			r.o.Numbers.Won.Add(1)
 			r.partitions.freed = max(r.partitions.freed, r.applied) // by whom is not known after a start
-			r.others.follow(r.window.last(), r.host.Clock.Now(), r.ticks)
+			r.admitter.elected = r.host.Clock.Now()
+			r.others.follow(r.window.last(), r.admitter.elected, r.ticks)
 		}
 		if r.leader != raft.None {
 			r.seeking = seeking{}

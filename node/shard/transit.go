@@ -12,7 +12,6 @@ import (
 type transit struct {
 	clock  host.Clock
 	window *window
-	turned *turnedAway
 	ahead  *ahead
 	// proposed are the entries that raft has accepted and not yet given an index, oldest first. Only during a turn.
 	proposed []*proposal
@@ -77,11 +76,8 @@ func (t *transit) enter(entries []*raftpb.Entry, payloads stash) []wal.Entry {
 	return out
 }
 
-// drop lets go of an entry that will not be applied here. What follows its batches must not overtake them.
+// drop lets go of an entry that will not be applied here.
 func (t *transit) drop(s *slot) {
-	if len(s.waits) > 0 {
-		t.turned.entry(s.entry)
-	}
 	t.flying.add(-s.payload.Size())
 	s.payload.Release()
 }

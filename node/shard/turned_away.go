@@ -3,11 +3,8 @@ package shard
 import (
 	"time"
 
-	"go.etcd.io/raft/v3/raftpb"
-
 	"millrace/node/host"
 	"millrace/partition"
-	"millrace/partition/batch"
 )
 
 // TurnedAway are the batches of idempotent producers that were refused and will come again. K is a producer in a
@@ -87,26 +84,18 @@ func (t *turnedAway) request(q *request) {
 	}
 }
 
-// entry notes the batches of an entry that another leader's replaced: this node may lead again before the producer hears of
-// it.
-func (t *turnedAway) entry(e *raftpb.Entry) {
-	entry, err := readEntry(e.GetData())
-	if err != nil {
-		return
-	}
-	var rec record
-	for more := true; more; {
-		if more, err = entry.next(&rec); err != nil || !more {
-			return
-		}
-		if rec.kind == kindBatch && rec.producerID != batch.NoProducer && rec.baseSequence != batch.NoSequence {
-			t.note(rec.partition, rec.producerID, rec.producerEpoch, rec.baseSequence)
-		}
-	}
-}
-
 // precede says that the batch of a request comes behind one that was refused and has not come again.
 func (t *turnedAway) precede(q *request) bool {
 	key := producerKey{q.partition, q.batch.ProducerID, q.batch.ProducerEpoch}
 	return t.batches.Has(key) && t.batches.Precedes(key, q.batch.BaseSequence, t.clock.Now())
+}
+
+// inherited says that a partition came to this leader less than turnedAwayTime ago, by an election or from another shard. What
+// was refused or dropped before is not known here, so any batch but a producer's first may have overtaken one.
+func (a *admitter) inherited(p *held) bool {
+	since := p.settled
+	if len(a.others.list) > 0 && leaderEpoch(p.base, a.term) > 0 {
+		since = max(since, a.elected)
+	}
+	return since != 0 && a.host.Clock.Now().Sub(since) <= turnedAwayTime
 }

@@ -59,15 +59,6 @@ func TestWhatFollowsASupersededBatchWaitsForIt(t *testing.T) {
 
 func followSuperseded(s *scripted) error {
 	old := s.leader()
-	append := func(n *groupNode, first int32) wire.ErrorCode {
-		return s.ask(n, 2*time.Second, func(shard *Shard) *Pending {
-			b, err := partitiontest.Batch(partitiontest.Producer{ID: 5, First: first}, fmt.Sprint("of sequence ", first))
-			if err != nil {
-				panic(err)
-			}
-			return shard.Append(groupPartition(1), b, nil, -1)
-		})
-	}
 	s.isolate(old, true)
 	replaced := noAnswer
 	old.tell("first batch", func(shard *Shard) {
@@ -79,15 +70,7 @@ func followSuperseded(s *scripted) error {
 			replaced = r.Error
 		}
 	})
-	leads := func(n *groupNode, wanted bool) func() error {
-		return func() error {
-			if l := s.leader(); l == nil || (l == n) != wanted {
-				return errors.New("somebody else leads")
-			}
-			return nil
-		}
-	}
-	if err := s.await("another leader", 10*time.Second, leads(old, false)); err != nil {
+	if err := s.await("another leader", 10*time.Second, s.leads(old, false)); err != nil {
 		return err
 	}
 	other := s.leader()
@@ -98,10 +81,56 @@ func followSuperseded(s *scripted) error {
 		now.tell("transfer", func(shard *Shard) { shard.Transfer(int32(old.index + 1)) })
 	}
 	return errors.Join(err,
-		s.await("the old leader", 5*time.Second, leads(old, true)),
+		s.await("the old leader", 5*time.Second, s.leads(old, true)),
 		s.want("the batch that was replaced", replaced, wire.ErrNotLeaderOrFollower),
-		s.want("what follows it", append(old, 1), wire.ErrNotLeaderOrFollower),
-		s.want("it, again", append(old, 0), wire.ErrNone),
-		s.want("what follows it, again", append(old, 1), wire.ErrNone),
+		s.want("what follows it", s.appendAs(old, 5, 1), wire.ErrNotLeaderOrFollower),
+		s.want("it, again", s.appendAs(old, 5, 0), wire.ErrNone),
+		s.want("what follows it, again", s.appendAs(old, 5, 1), wire.ErrNone),
 		s.await("agreement", 5*time.Second, s.settled))
+}
+
+// TestWhatFollowsABatchOfAnEarlierLeaderWaitsForIt sends the first batch of a producer to a leader that has just given way, and
+// the second one to its successor.
+func TestWhatFollowsABatchOfAnEarlierLeaderWaitsForIt(t *testing.T) {
+	if err := inGroups(nil, followToSuccessor); err != nil {
+		t.Error(err)
+	}
+}
+
+func followToSuccessor(s *scripted) error {
+	old := s.leader()
+	next := s.nodes[(old.index+1)%len(s.nodes)]
+	old.tell("transfer", func(shard *Shard) { shard.Transfer(int32(next.index + 1)) })
+	err := errors.Join(
+		s.await("the successor", 5*time.Second, s.leads(next, true)),
+		s.await("agreement", 5*time.Second, s.settled),
+		s.want("the first batch", s.appendAs(old, 5, 0), wire.ErrNotLeaderOrFollower),
+		s.want("what follows it", s.appendAs(next, 5, 1), wire.ErrNotLeaderOrFollower),
+		s.want("it, again", s.appendAs(next, 5, 0), wire.ErrNone),
+		s.want("what follows it, again", s.appendAs(next, 5, 1), wire.ErrNone))
+	// A producer that the partition has forgotten never sends sequence 0 again.
+	return errors.Join(err, s.await("a forgotten producer", turnedAwayTime+time.Second, func() error {
+		return s.want("its batch", s.appendAs(next, 6, 70), wire.ErrNone)
+	}))
+}
+
+// appendAs appends a batch of an idempotent producer.
+func (s *scripted) appendAs(n *groupNode, producer int64, first int32) wire.ErrorCode {
+	return s.ask(n, 2*time.Second, func(shard *Shard) *Pending {
+		b, err := partitiontest.Batch(partitiontest.Producer{ID: producer, First: first}, fmt.Sprint("of sequence ", first))
+		if err != nil {
+			panic(err)
+		}
+		return shard.Append(groupPartition(1), b, nil, -1)
+	})
+}
+
+// leads is the condition that a node leads, or that another one does.
+func (s *scripted) leads(n *groupNode, wanted bool) func() error {
+	return func() error {
+		if l := s.leader(); l == nil || (l == n) != wanted {
+			return errors.New("somebody else leads")
+		}
+		return nil
+	}
 }

@@ -247,7 +247,7 @@ var planted = []struct{ name, alters string }{
 	{"fetch-full-waits", "node: a fetch that can hold no more waits for its minimum all the same"},
 	{"group-read-unconfirmed", "node: a coordinator answers committed offsets without making sure that it still leads"},
 	{"shard-takes-after-refused", "shard: a batch is taken after an earlier one of its producer was refused for want of replicas or of space"},
-	{"shard-takes-after-superseded", "shard: a batch is taken after an earlier one of its producer was replaced by another leader's"},
+	{"shard-takes-after-superseded", "shard: a new leader takes a batch that overtook one which an earlier leader refused or dropped"},
 	{"shard-topic-id-comes-back", "shard: a topic whose making may have failed is made once more with the same id"},
 	{"change-waits-for-a-lost-answer", "store: a change of the metadata waits to its deadline for an answer that was lost with the leadership"},
 	{"failed-log-unheard", "store: a node goes on without its write-ahead log until it has something to write"},
