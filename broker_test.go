@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace"
+	"millrace/net/ports"
 )
 
 func start(t testing.TB, o millrace.Options) *millrace.Broker {
@@ -142,6 +143,7 @@ func TestErrors(t *testing.T) {
 	b := start(t, millrace.Options{Dir: dir})
 	ended, end := context.WithCancel(t.Context())
 	end()
+	free := ports.For(t, 1)[0]
 	for _, c := range []struct {
 		name    string
 		ctx     context.Context
@@ -153,6 +155,9 @@ func TestErrors(t *testing.T) {
 		{"two brokers", t.Context(), millrace.Options{Peers: []millrace.Peer{{1, "127.0.0.1:1"}, {2, "127.0.0.1:2"}}}, millrace.ErrConfig, "one, three or five"},
 		{"two directories", t.Context(), millrace.Options{Properties: map[string]string{"log.dirs": "a,b"}}, millrace.ErrConfig, "a,b"},
 		{"log.dirs in use", t.Context(), millrace.Options{Properties: map[string]string{"log.dirs": dir}}, millrace.ErrLocked, "in use"},
+		{"two listeners on one port", t.Context(), millrace.Options{Properties: map[string]string{
+			"listeners": "A://" + free + ",B://" + free, "listener.security.protocol.map": "A:PLAINTEXT,B:PLAINTEXT",
+		}}, nil, "in use by the listener A"},
 		{"context ended", ended, millrace.Options{}, context.Canceled, ""},
 		{"wrong config", t.Context(), millrace.Options{Properties: map[string]string{"log.retention.ms": "soon"}}, nil, "log.retention.ms"},
 		{"no certificate", t.Context(), millrace.Options{Certificates: millrace.Certificates{Certificate: "nowhere.pem"}}, os.ErrNotExist, "nowhere.pem"},

@@ -88,11 +88,9 @@ func Start(h host.Host, c Config) (*Broker, error) {
 // tryAddresses fails when an address of this node is taken, before the data directory gets an identity: one that a failed
 // start has made would stand in the way of the next, with other options.
 func (b *Broker) tryAddresses() error {
-	opened, err := openListeners(b.host, b.config.Listeners)
-	if err != nil {
+	if err := tryListeners(b.host, b.config.Listeners); err != nil {
 		return err
 	}
-	closeListeners(opened)
 	if len(b.config.Peers) > 1 {
 		own := b.config.PeerListen
 		for _, p := range b.config.Peers {
@@ -100,11 +98,9 @@ func (b *Broker) tryAddresses() error {
 				own = p.Addr
 			}
 		}
-		l, err := b.host.Transport.Listen(own)
-		if err != nil {
+		if err := host.TryListen(b.host.Transport, own); err != nil {
 			return fmt.Errorf("listen on %s: %w", own, err)
 		}
-		l.Close()
 	}
 	return nil
 }

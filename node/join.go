@@ -104,8 +104,7 @@ func lastPort(b *Broker) []Listener {
 			if known.Name != l.Name || !strings.HasSuffix(l.Listen, ":0") {
 				continue
 			}
-			if free, err := b.host.Transport.Listen(at); err == nil {
-				free.Close()
+			if host.TryListen(b.host.Transport, at) == nil {
 				listeners[i].Listen = at
 			}
 		}

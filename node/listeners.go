@@ -104,27 +104,48 @@ func tellListeners(list []Listener) (listen, advertised string) {
 	return strings.Join(at, ","), strings.Join(told, ",")
 }
 
-// open listens.
-func (l *Listener) open(h host.Host) (host.Listener, error) {
-	t := l.Transport
-	if t == nil {
-		t = h.Transport
+// transport is the listener's own, or that of the host.
+func (l *Listener) transport(h host.Host) host.Transport {
+	if l.Transport == nil {
+		return h.Transport
 	}
-	opened, err := t.Listen(l.Listen)
-	if err != nil {
-		return nil, fmt.Errorf("listen on %s: %w", l.Listen, err)
+	return l.Transport
+}
+
+// tryListeners returns the error that openListeners would return now.
+func tryListeners(h host.Host, list []Listener) error {
+	for i := range list {
+		l := &list[i]
+		if err := host.TryListen(l.transport(h), l.Listen); err != nil {
+			return fmt.Errorf("listen on %s: %w", l.Listen, err)
+		}
+		for _, earlier := range list[:i] {
+			if overlap(earlier.Listen, l.Listen) {
+				return fmt.Errorf("listen on %s: address already in use by the listener %s", l.Listen, earlier.Name)
+			}
+		}
 	}
-	return opened, nil
+	return nil
+}
+
+// overlap says that two addresses have one port, on one host or on all.
+func overlap(a, b string) bool {
+	i, j := strings.LastIndexByte(a, ':'), strings.LastIndexByte(b, ':')
+	if i < 0 || j < 0 || a[i:] != b[j:] || a[i:] == ":0" {
+		return false
+	}
+	all := func(name string) bool { return name == "" || name == "0.0.0.0" || name == "[::]" }
+	return a[:i] == b[:j] || all(a[:i]) || all(b[:j])
 }
 
 // openListeners listens everywhere, or nowhere if one fails.
 func openListeners(h host.Host, list []Listener) ([]host.Listener, error) {
 	var all []host.Listener
 	for i := range list {
-		opened, err := list[i].open(h)
+		opened, err := list[i].transport(h).Listen(list[i].Listen)
 		if err != nil {
 			closeListeners(all)
-			return nil, err
+			return nil, fmt.Errorf("listen on %s: %w", list[i].Listen, err)
 		}
 		all = append(all, opened)
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"millrace/cmd/internal/broker"
+	"millrace/net/ports"
 )
 
 func main() {
@@ -50,12 +50,11 @@ func run(ctx context.Context, dir, what, kafkaConfig string, records int) (*chec
 	if _, err := exec.LookPath("strace"); err != nil {
 		return nil, fmt.Errorf("strace is not installed (apt-get install strace)")
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	port, err := ports.Claim(1) // Kafka's controller takes the next one
 	if err != nil {
 		return nil, err
 	}
-	listen := l.Addr().String()
-	l.Close()
+	listen := ports.Address(port)
 	if what != "kafka" && !strings.Contains(what, "{listen}") {
 		what = broker.MillraceLine(what)
 	}

@@ -17,6 +17,7 @@ import (
 
 	broker "millrace"
 	"millrace/node"
+	"millrace/node/host/machine"
 )
 
 // joinPatience is how long the broker that --join names may take to listen, and then to answer. It may have been started by the line
@@ -124,8 +125,8 @@ func freeAfter(join string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		if l, err := net.Listen("tcp", addr); err == nil {
-			return addr, l.Close()
+		if machine.TryListen(addr) == nil {
+			return addr, nil
 		}
 	}
 	return "", errors.New("no port behind that one is free: choose one with --listen")

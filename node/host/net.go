@@ -36,6 +36,19 @@ type Transport interface {
 	Dial(addr string, deadline Instant) (Conn, error)
 }
 
+// TryListen returns the error that Listen would return now. A transport with a method TryListen finds it without listening.
+// A client that could connect for a moment would take the broker for started, and be refused next.
+func TryListen(t Transport, addr string) error {
+	if own, ok := t.(interface{ TryListen(addr string) error }); ok {
+		return own.TryListen(addr)
+	}
+	l, err := t.Listen(addr)
+	if err != nil {
+		return err
+	}
+	return l.Close()
+}
+
 // Listener accepts connections. Close ends a pending Accept with ErrClosed.
 type Listener interface {
 	Accept() (Conn, error)

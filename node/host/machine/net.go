@@ -25,6 +25,9 @@ func (t *transport) Listen(addr string) (host.Listener, error) {
 	return &listener{clock: t.clock, l: l.(*net.TCPListener)}, nil
 }
 
+// TryListen is host.TryListen for those who have no host yet.
+func TryListen(addr string) error { return host.TryListen(&transport{}, addr) }
+
 func (t *transport) Dial(addr string, deadline host.Instant) (host.Conn, error) {
 	d := net.Dialer{Deadline: t.clock.at(deadline)}
 	c, err := d.Dial("tcp", addr)
