@@ -84,10 +84,27 @@ func nextReform(image *catalog.Image, members []shard.Member, self int32, alive 
 	if len(lost) > 0 {
 		return replaceVoter(image, voters, spare, lost[0], self)
 	}
-	if level, _ := image.Features.Get(ordered.String(VotersChosen)); level > 0 {
+	if votersChosen(image) {
 		return shard.Reform{}, false
 	}
 	return spreadVoters(voters, spare, self)
+}
+
+func votersChosen(image *catalog.Image) bool {
+	level, _ := image.Features.Get(ordered.String(VotersChosen))
+	return level > 0
+}
+
+// successorAway says that a broker without a vote is worth waiting for. One that is fenced may never come back, so it is awaited
+// only where the votes are chosen: there a vote that has gone does not return by itself.
+func successorAway(image *catalog.Image, voters []holder) bool {
+	for _, b := range image.Brokers.All {
+		_, gone := image.Gone.Get(b.Directory)
+		if !gone && (!b.Fenced || votersChosen(image)) && !slices.ContainsFunc(voters, func(v holder) bool { return v.Node == b.Node }) {
+			return true
+		}
+	}
+	return false
 }
 
 // replaceVoter gives the vote of a directory that is gone to another replica. The vote goes without a successor only when its node
@@ -96,7 +113,7 @@ func replaceVoter(image *catalog.Image, voters, spare []holder, lost holder, sel
 	if at := bestSpare(voters, spare, lost.Node); at >= 0 {
 		return shard.Reform{Vote: []uint64{spare[at].Replica}, Leave: []uint64{lost.Replica}}, true
 	}
-	if _, registered := image.Broker(lost.Node); registered {
+	if _, registered := image.Broker(lost.Node); registered || successorAway(image, voters) {
 		return shard.Reform{}, false
 	}
 	change := shard.Reform{Leave: []uint64{lost.Replica}}

@@ -33,6 +33,27 @@ func TestVotesFollowBrokersAway(t *testing.T) {
 	}
 }
 
+// TestAVoteWaitsForABrokerThatRestarts removes one of three voters while a fourth broker is away. One voter would be left, and the loss
+// of its disk would cost the catalog.
+func TestAVoteWaitsForABrokerThatRestarts(t *testing.T) {
+	for _, c := range []struct{ fenced, chosen, waits bool }{{false, false, true}, {true, false, false}, {true, true, true}} {
+		image := &catalog.Image{}
+		var members []shard.Member
+		for n := int32(1); n <= 4; n++ {
+			m := shard.Member{Replica: uint64(n), Node: n, Directory: catalog.ID{byte(n)}, Learner: n == 4}
+			members = append(members, m)
+			image.Brokers = image.Brokers.Set(ordered.Int(n), &catalog.Broker{Node: n, Directory: m.Directory, Fenced: n == 4 && c.fenced})
+		}
+		image.Gone, image.Brokers = image.Gone.Set(members[2].Directory, 3), image.Brokers.Delete(3)
+		if c.chosen {
+			image.Features = image.Features.Set(VotersChosen, 1)
+		}
+		if change, needed := nextReform(image, members, 1, func(n int32) bool { return n <= 2 }); needed == c.waits {
+			t.Errorf("%+v: %+v", c, change)
+		}
+	}
+}
+
 // TestVotesAreCounted counts the votes of three brokers and a fourth without one, after broker 3 was given up.
 func TestVotesAreCounted(t *testing.T) {
 	image := &catalog.Image{}

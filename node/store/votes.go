@@ -8,7 +8,6 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/ordered"
 	"millrace/node/shard"
 )
 
@@ -35,7 +34,7 @@ func SetVoter(s *Set, node int32, directory catalog.ID, vote bool, deadline host
 	case !vote && len(VotingNodes(s)) == 1:
 		return wire.ErrInvalidRequest, fmt.Sprintf("node %d is the only voter", node)
 	}
-	if chosen, _ := s.Catalog().Features.Get(ordered.String(VotersChosen)); chosen == 0 {
+	if !votersChosen(s.Catalog()) {
 		if r := s.Change(catalog.SetFeature{Name: VotersChosen, Level: 1}, deadline); r.Error != wire.ErrNone {
 			return r.Error, r.Message
 		}

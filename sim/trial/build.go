@@ -250,19 +250,6 @@ func (x *builder) refused(b *broker) bool {
 	return x.until(fmt.Sprintf("a refusal of broker %d, since %s", b.id, b.lost), func() bool { return b.refused != nil })
 }
 
-// voted waits until the votes of lost directories are with others: the next loss could cost the catalog its majority.
-func (x *builder) voted() bool {
-	return x.until("votes in the place of lost ones", func() bool {
-		list := x.t.whole()
-		at := list[0]
-		if !at.up() {
-			return false
-		}
-		voters, observers, err := client.Quorum(x.client, at.addr())
-		return err == nil && lostVote(at, slices.Concat(voters, observers)) == ""
-	})
-}
-
 // replace takes the disk of a broker, and has the cluster take it in again with an empty one.
 func (x *builder) replace(b *broker, p *BuildPlan) bool {
 	t := x.t

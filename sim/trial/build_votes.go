@@ -69,6 +69,21 @@ func (x *builder) vote(b *broker, p *BuildPlan) bool {
 	return ok
 }
 
+// voted waits until the votes of lost directories are with others, and until there are three where there are brokers for it: the next
+// loss could cost the catalog its majority.
+func (x *builder) voted() bool {
+	return x.until("votes in the place of lost ones", func() bool {
+		list := x.t.whole()
+		at := list[0]
+		if !at.up() {
+			return false
+		}
+		voters, observers, err := client.Quorum(x.client, at.addr())
+		all := slices.Concat(voters, observers)
+		return err == nil && lostVote(at, all) == "" && (len(voters) >= leastVoters || len(all) < leastVoters)
+	})
+}
+
 // lostVote says which replica of the catalog is in a directory that is gone for good, as a broker knows; "" when none is.
 func lostVote(b *broker, replicas []wire.DescribeQuorumResponseReplicaState) string {
 	if b.running == nil {
