@@ -20,6 +20,7 @@ type admitter struct {
 	others     *others
 	machine    Machine
 	flying     *flying
+	reads      *reads
 	turned     turnedAway
 	joins      joins
 	// backlog are the requests that wait to be put into entries.
@@ -230,7 +231,11 @@ func (a *admitter) admitBatch(q *request, into *proposal) {
 			return
 		}
 		verdict, base, timestamp, err := given.check(b, q.transaction)
-		if err != nil {
+		if err != nil && len(a.others.list) > 0 {
+			a.reads.refuse(q, refusal(err))
+			return
+		}
+		if err != nil { // a lone replica has no successor
 			q.answer(refusal(err))
 			return
 		}

@@ -68,7 +68,7 @@
 //
 // A round of the leader's heartbeats confirms a read by index (reads.go). The answer comes when the index is applied
 // here. A round may be lost, so the read is asked for anew, under a new number. Numbers begin with the incarnation's
-// nonce.
+// nonce. The refusal of a producer's sequence waits for such a round too, since a deposed leader lacks later batches.
 //
 // Raft's clock ticks every 50 ms. After a suspicion (election.go) the followers of the suspected node forget their
 // leader. The survivors campaign one after the other, in an order that begins elsewhere in each shard. A leader whose

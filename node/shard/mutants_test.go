@@ -22,6 +22,7 @@ func TestMutantsAreFound(t *testing.T) {
 		"shard-retention-at-rest":              func() error { return inGroups(restful, retainAtRest) },
 		"shard-takes-after-refused":            func() error { return followRefused(t) },
 		"shard-takes-after-superseded":         func() error { return inGroups(nil, followSuperseded) },
+		"shard-deposed-judges-sequences":       func() error { return inGroups(nil, followToDeposed) },
 		"shard-joins-survive-step-down":        func() error { return inGroups(nil, leadTransactionsAgain) },
 	}
 	for _, m := range mutant.All() {

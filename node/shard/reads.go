@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 
@@ -122,9 +123,36 @@ func (s *reads) answer(applied uint64) {
 		if c.index > applied {
 			return false
 		}
-		answerAll(c.requests, Result{})
+		for _, q := range c.requests {
+			q.answer(*cmp.Or(q.refusal, &Result{}))
+		}
 		return true
 	})
+}
+
+// refuse answers a batch once it is confirmed that this replica leads. A deposed leader lacks what the producer has written
+// since, and its refusal would end the producer.
+func (s *reads) refuse(q *request, refusal Result) {
+	q.drop()
+	q.refusal = &refusal
+	s.asked = append(s.asked, q)
+}
+
+// withdraw sends those whose refusal is not answered to the next leader, whose confirmation would say nothing of this one.
+func (s *reads) withdraw() {
+	refused := func(q *request) bool {
+		if q.refusal != nil {
+			q.answer(Result{Error: wire.ErrNotLeaderOrFollower})
+		}
+		return q.refusal != nil
+	}
+	s.asked = slices.DeleteFunc(s.asked, refused)
+	for _, f := range s.flights {
+		f.requests = slices.DeleteFunc(f.requests, refused)
+	}
+	for i := range s.confirmed {
+		s.confirmed[i].requests = slices.DeleteFunc(s.confirmed[i].requests, refused)
+	}
 }
 
 // end answers everybody when nobody will be answered any more.

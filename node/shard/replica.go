@@ -104,6 +104,8 @@ type request struct {
 	number      uint64
 	last        bool
 	command     []byte
+	// refusal is the answer once it is confirmed that this replica leads; see reads.refuse.
+	refusal *Result
 }
 
 // happen puts the request into the backlog. The shard does not rest then: its clock has to turn until everybody has the

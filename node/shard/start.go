@@ -54,7 +54,7 @@ func Start(h host.Host, w *wal.Log, o Options, recovered wal.RecoveredShard, m M
 	r.partitions = newPartitions(&r.o, h.Tasks)
 	r.record = shardState{replica: o.Replica, members: o.Members}
 	r.admitter = admitter{
-		host: h, o: &r.o, partitions: r.partitions, others: &r.others, machine: m, flying: &r.transit.flying, turned: turnedAway{clock: h.Clock},
+		host: h, o: &r.o, partitions: r.partitions, others: &r.others, machine: m, flying: &r.transit.flying, reads: &r.reads, turned: turnedAway{clock: h.Clock},
 	}
 	r.transit = transit{
 		clock: h.Clock, ahead: &r.partitions.ahead, flying: flying{most: int(min(mostFlying, w.Pressure().Limit/flyingShare)), node: o.Numbers.Flying},

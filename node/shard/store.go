@@ -89,6 +89,7 @@ func (r *replica) follow(rd *raft.Ready) {
 
 // stepDown ends what belongs to a term of leadership. What was proposed keeps waiting for its fate.
 func (r *replica) stepDown() {
+	r.reads.withdraw()
 	r.serving, r.transferring = false, false
 	r.others.unconfirmed = unconfirmed{}
 	r.lagging.abandon()

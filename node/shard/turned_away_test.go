@@ -134,3 +134,20 @@ func (s *scripted) leads(n *groupNode, wanted bool) func() error {
 		return nil
 	}
 }
+
+// TestADeposedLeaderDoesNotJudgeSequences sends a batch to a leader that is cut off and lacks the one before it. Producers end when
+// they are told that the next batch is out of order.
+func TestADeposedLeaderDoesNotJudgeSequences(t *testing.T) {
+	if err := inGroups(nil, followToDeposed); err != nil {
+		t.Error(err)
+	}
+}
+
+func followToDeposed(s *scripted) error {
+	old := s.leader()
+	err := errors.Join(
+		s.want("the first batch", s.appendAs(old, 5, 0), wire.ErrNone),
+		s.want("a gap", s.appendAs(old, 5, 2), wire.ErrOutOfOrderSequenceNumber))
+	s.isolate(old, true)
+	return errors.Join(err, s.want("what may follow a batch of its successor", s.appendAs(old, 5, 2), wire.ErrNotLeaderOrFollower))
+}

@@ -57,6 +57,7 @@ var inRoom = []string{
 	"cache-kept-at-rest",
 	"fetch-full-waits",
 	"shard-takes-after-superseded",
+	"shard-deposed-judges-sequences",
 	"shard-topic-id-comes-back",
 	"change-waits-for-a-lost-answer",
 	"failed-log-unheard",
@@ -369,4 +370,5 @@ var planted = []struct{ name, alters string }{
 	{"checkpoint-past-a-sync", "partition: a checkpoint does not wait for the syncs of segments, and does not hear that one failed"},
 	{"cache-kept-at-rest", "partition: caches give nothing back to a machine that needs memory while nobody writes"},
 	{"outside-pieces-overlap", "host: pieces of memory outside of the heap overlap"},
+	{"shard-deposed-judges-sequences", "shard: a leader refuses a sequence without asking whether it still leads"},
 }
