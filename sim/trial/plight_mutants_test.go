@@ -25,7 +25,7 @@ func TestMutantsInPlights(t *testing.T) {
 		t.Run(m.name, func(t *testing.T) {
 			mutant.Enable(m.name)
 			defer mutant.Enable("")
-			for seed := range uint64(20) {
+			for seed := range uint64(100) { // one seed in ten shows the rarest
 				if r := Run(seed, Options{Plan: inPlight(m.kind, seed, m.nodes)}); r.Err != nil {
 					if t.Logf("seed %d: %.300v", seed, r.Err); !strings.Contains(r.Err.Error(), m.says) {
 						t.Error("another check found it")
