@@ -130,12 +130,12 @@ func tryListeners(h host.Host, list []Listener) error {
 
 // overlap says that two addresses have one port, on one host or on all.
 func overlap(a, b string) bool {
-	i, j := strings.LastIndexByte(a, ':'), strings.LastIndexByte(b, ':')
-	if i < 0 || j < 0 || a[i:] != b[j:] || a[i:] == ":0" {
+	nameA, portA, errA := splitAddress(a)
+	nameB, portB, errB := splitAddress(b)
+	if errA != nil || errB != nil || portA != portB || portA == 0 {
 		return false
 	}
-	all := func(name string) bool { return name == "" || name == "0.0.0.0" || name == "[::]" }
-	return a[:i] == b[:j] || all(a[:i]) || all(b[:j])
+	return nameA == nameB || isWildcard(a) || isWildcard(b)
 }
 
 // openListeners listens everywhere, or nowhere if one fails.
