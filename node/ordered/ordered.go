@@ -56,9 +56,20 @@ func (m Map[K, V]) Get(key K) (value V, ok bool) {
 
 // Set returns the map with the key's value replaced or added.
 func (m Map[K, V]) Set(key K, value V) Map[K, V] {
-	left, _, right := split(m.root, key)
-	middle := &node[K, V]{key: key, value: value, priority: key.Hash(), count: 1}
-	return Map[K, V]{merge(merge(left, middle), right)}
+	return Map[K, V]{insert(m.root, &node[K, V]{key: key, value: value, priority: key.Hash()})}
+}
+
+// insert puts a new node into a tree. Only the path to its place is copied, and what it divides below.
+func insert[K Key[K], V comparable](n, fresh *node[K, V]) *node[K, V] {
+	if n == nil || n.key == fresh.key || above(fresh, n) {
+		fresh.left, _, fresh.right = split(n, fresh.key)
+		fresh.count = 1 + fresh.left.size() + fresh.right.size()
+		return fresh
+	}
+	if fresh.key.Compare(n.key) < 0 {
+		return n.with(insert(n.left, fresh), n.right)
+	}
+	return n.with(n.left, insert(n.right, fresh))
 }
 
 // Delete returns the map without the key.
@@ -66,8 +77,19 @@ func (m Map[K, V]) Delete(key K) Map[K, V] {
 	if _, ok := m.Get(key); !ok {
 		return m
 	}
-	left, _, right := split(m.root, key)
-	return Map[K, V]{merge(left, right)}
+	return Map[K, V]{remove(m.root, key)}
+}
+
+// remove takes a key out of a tree that has it.
+func remove[K Key[K], V comparable](n *node[K, V], key K) *node[K, V] {
+	switch c := key.Compare(n.key); {
+	case c == 0:
+		return merge(n.left, n.right)
+	case c < 0:
+		return n.with(remove(n.left, key), n.right)
+	default:
+		return n.with(n.left, remove(n.right, key))
+	}
 }
 
 // From calls yield for each key not less than start, in order, until yield returns false.
