@@ -40,7 +40,7 @@ type mover struct {
 	turn host.Instant
 	// coming are those of the moves seen last that go to the shard.
 	seen, coming moves
-	undecided    undecided // of coming
+	queues       *queues // of coming
 	// caughtUp is when the log starts of incoming partitions were last compared.
 	caughtUp host.Instant
 	// reclaimed is when strays were last reported, together since when all brokers are here.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"millrace/node/catalog"
+	"millrace/node/ordered"
 )
 
 // Each partition that moves costs a directory, files and syncs, however small it is. Thousands at once would take the processors and
@@ -49,33 +50,47 @@ func (m *mover) pause() time.Duration {
 	return movePause
 }
 
-// undecided counts the moves that the catalog has not decided, by the shard that they leave.
-type undecided map[uint64]int
-
-func (u undecided) add(move *catalog.Move, n int) {
-	if !move.Decided {
-		u[move.From] += n
-	}
+// queues are the moves into a shard. Undecided ones queue by the shard that they leave, since each queue has a progress of its own.
+type queues struct {
+	decided   moves
+	undecided ordered.Map[ordered.Int, moves]
 }
 
-// first are the counted moves without the undecided ones whose turn is not the next. Those out of a shard are passed over from the moment
-// that later says so. The walk ends when only such are left, since thousands may wait.
-func (u undecided) first(all moves, later func(from uint64) bool) iter.Seq2[catalog.PartitionID, *catalog.Move] {
+func (q *queues) add(id catalog.PartitionID, move *catalog.Move) {
+	if move.Decided {
+		q.decided = q.decided.Set(id, move)
+		return
+	}
+	queue, _ := q.undecided.Get(ordered.Int(move.From))
+	q.undecided = q.undecided.Set(ordered.Int(move.From), queue.Set(id, move))
+}
+
+func (q *queues) remove(id catalog.PartitionID, move *catalog.Move) {
+	if move.Decided {
+		q.decided = q.decided.Delete(id)
+		return
+	}
+	queue, _ := q.undecided.Get(ordered.Int(move.From))
+	q.undecided = q.undecided.Set(ordered.Int(move.From), queue.Delete(id))
+}
+
+// first are the moves without the undecided ones whose turn is not the next. A queue is left at the moment that later says so, since
+// thousands may wait in it.
+func (q *queues) first(later func(from uint64) bool) iter.Seq2[catalog.PartitionID, *catalog.Move] {
 	return func(yield func(catalog.PartitionID, *catalog.Move) bool) {
-		left, given := all.Len(), undecided{}
-		for id, move := range all.All {
-			if !move.Decided && later(move.From) {
-				continue
-			}
+		for id, move := range q.decided.All {
 			if !yield(id, move) {
 				return
 			}
-			given.add(move, 1)
-			if left--; !move.Decided && later(move.From) {
-				left -= u[move.From] - given[move.From]
-			}
-			if left == 0 {
-				return
+		}
+		for _, queue := range q.undecided.All {
+			for id, move := range queue.All {
+				if later(move.From) {
+					break
+				}
+				if !yield(id, move) {
+					return
+				}
 			}
 		}
 	}

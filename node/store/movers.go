@@ -99,19 +99,19 @@ type errand struct {
 
 // see brings the moves into the shard up to an image.
 func (m *mover) see(image *catalog.Image) {
-	if m.undecided == nil {
-		m.undecided = undecided{}
-		for _, move := range m.coming.All {
-			m.undecided.add(move, 1)
+	if m.queues == nil {
+		m.queues = &queues{}
+		for id, move := range m.coming.All {
+			m.queues.add(id, move)
 		}
 	}
 	ordered.Diff(m.seen, image.Moves, func(id catalog.PartitionID, was, is **catalog.Move) {
 		if was != nil && (*was).To == m.to.ID() {
-			m.undecided.add(*was, -1)
+			m.queues.remove(id, *was)
 		}
 		if is != nil && (*is).To == m.to.ID() {
 			m.coming = m.coming.Set(id, *is)
-			m.undecided.add(*is, 1)
+			m.queues.add(id, *is)
 		} else {
 			m.coming = m.coming.Delete(id)
 		}
@@ -137,7 +137,8 @@ func (m *mover) duties(image *catalog.Image) []errand {
 	m.see(image)
 	waiting := map[uint64]int{} // by the shard that they leave
 	later := func(from uint64) bool { return waiting[from] >= mostBegun && image.Generation <= 1 }
-	for id, move := range m.undecided.first(m.coming, later) {
+	passing := len(all)
+	for id, move := range m.queues.first(later) {
 		place, held := m.to.Held(partitionOf(id))
 		if held && place.Stage != shard.Open {
 			continue // among those that pass
@@ -149,6 +150,7 @@ func (m *mover) duties(image *catalog.Image) []errand {
 		}
 		add(id, place)
 	}
+	slices.SortFunc(all[passing:], func(a, b errand) int { return a.id.Compare(b.id) }) // so that the queues take turns
 	if image.Generation > 1 {
 		for id, place := range m.to.Places() {
 			if place.Stage == shard.Open && stray(image, catalogID(id), m.to.ID(), place) {
