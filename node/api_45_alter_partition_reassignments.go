@@ -14,7 +14,7 @@ import (
 // All brokers apply a command of the catalog at the same moment, which holds up their clients.
 const (
 	// mostMoves bounds the moves of one command.
-	mostMoves = 500
+	mostMoves = 125
 	// betweenMoves is the pause before the next command of the same request.
 	betweenMoves = 25 * time.Millisecond
 )
