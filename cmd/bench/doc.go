@@ -37,6 +37,9 @@
 // record in 32 has its time taken. A consumer that reads what has long been written has only the times of its fetches;
 // from the append to the delivery is what the latency load measures.
 //
+// Transactions have a second run at a steady rate, too: at full speed the faster broker is measured under more load. Beside the
+// time of a commit stands that of the whole transaction, since a broker may finish a commit while the next transaction waits.
+//
 // Around each latency load pair writes single blocks to the disk itself (disk.go), since an acknowledgement that waits for
 // the disk cannot be faster: what the disk alone took in the same window stands in the table beside it.
 //

@@ -31,8 +31,9 @@ type load struct {
 	rate       float64
 	duration   time.Duration
 	topics     int
-	each       int  // records of a transaction
-	committed  bool // read with read_committed
+	each       int     // records of a transaction
+	pace       float64 // transactions a second of all clients together; 0: as many as go
+	committed  bool    // read with read_committed
 	tls        *tls.Config
 	resume     bool // go on with sessions of TLS
 }
@@ -64,7 +65,7 @@ type result struct {
 	IntendedAckP99 float64 `json:"intendedAckP99ms,omitempty"`
 	RequestP50     float64 `json:"requestP50ms,omitempty"` // of the produce or fetch requests, as the client's connection sees them
 	RequestP99     float64 `json:"requestP99ms,omitempty"`
-	SteadyP50      float64 `json:"steadyP50ms,omitempty"` // the IntendedAck of the same records at a steady rate (pair)
+	SteadyP50      float64 `json:"steadyP50ms,omitempty"` // the IntendedAck, or the Commit, of the same load at a steady rate (pair)
 	SteadyP99      float64 `json:"steadyP99ms,omitempty"`
 	EndToEndP50    float64 `json:"endToEndP50ms,omitempty"`
 	EndToEndP99    float64 `json:"endToEndP99ms,omitempty"`
@@ -88,6 +89,9 @@ type transactionFigures struct {
 	TransactionsPerSecond float64 `json:"transactionsPerSecond,omitempty"`
 	CommitP50             float64 `json:"commitP50ms,omitempty"`
 	CommitP99             float64 `json:"commitP99ms,omitempty"`
+	TransactionP50        float64 `json:"transactionP50ms,omitempty"` // from when it was due to the return of its commit
+	TransactionP99        float64 `json:"transactionP99ms,omitempty"`
+	SteadyTransactionP99  float64 `json:"steadyTransactionP99ms,omitempty"` // at a pace (pair)
 	// Of the same records, read with each isolation level.
 	UncommittedMBPerSecond float64 `json:"readUncommittedMBPerSecond,omitempty"`
 	CommittedMBPerSecond   float64 `json:"readCommittedMBPerSecond,omitempty"`

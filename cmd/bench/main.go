@@ -79,6 +79,7 @@ func runLoad(ctx context.Context, kind string, args []string) error {
 	flags.IntVar(&l.clients, "clients", l.clients, "producers side by side, or who connects")
 	flags.Float64Var(&l.rate, "rate", l.rate, "records per second (steady, latency)")
 	flags.DurationVar(&l.duration, "duration", l.duration, "how long (steady, latency, txn, connect)")
+	flags.Float64Var(&l.pace, "pace", l.pace, "transactions per second of all clients together (txn; 0: as many as go)")
 	flags.IntVar(&l.each, "each", l.each, "records of a transaction (txn, isolation)")
 	flags.IntVar(&l.topics, "topics", l.topics, "how many topics to create (topics)")
 	flags.Parse(args) //nolint:errcheck // it exits

@@ -21,7 +21,7 @@ import (
 // pairLoad is one row of loads, by the name that --loads uses.
 type pairLoad struct {
 	name, title string
-	steady      float64 // records a second of the run at a steady rate after the one at full speed: well below that
+	steady      float64 // records, or transactions, a second of the run at a steady rate after the one at full speed: well below that
 	load        func(*load)
 }
 
@@ -42,12 +42,12 @@ var pairLoads = []pairLoad{
 	}},
 	{"c1k", "consume what p1k wrote", 0, func(l *load) { l.kind, l.records = "consume", 600_000 }},
 	{"lat", "2,000 records of 1 KiB a second", 0, func(l *load) { l.kind, l.duration = "latency", 15*time.Second }},
-	{"txn1", "transactions of 1 record, 1 producer", 0, transactions(1, 1)},
-	{"txn10", "transactions of 10 records, 1 producer", 0, transactions(10, 1)},
-	{"txn1000", "transactions of 1,000 records, 1 producer", 0, transactions(1000, 1)},
-	{"txn1x50", "transactions of 1 record, 50 producers", 0, transactions(1, 50)},
-	{"txn10x50", "transactions of 10 records, 50 producers", 0, transactions(10, 50)},
-	{"txn1000x50", "transactions of 1,000 records, 50 producers", 0, transactions(1000, 50)},
+	{"txn1", "transactions of 1 record, 1 producer", 50, transactions(1, 1)},
+	{"txn10", "transactions of 10 records, 1 producer", 50, transactions(10, 1)},
+	{"txn1000", "transactions of 1,000 records, 1 producer", 50, transactions(1000, 1)},
+	{"txn1x50", "transactions of 1 record, 50 producers", 1000, transactions(1, 50)},
+	{"txn10x50", "transactions of 10 records, 50 producers", 1000, transactions(10, 50)},
+	{"txn1000x50", "transactions of 1,000 records, 50 producers", 150, transactions(1000, 50)},
 	{"txnread", "consume transactions of 1,000 records", 0, func(l *load) { l.kind, l.records, l.each = "isolation", 600_000, 1000 }},
 }
 
@@ -93,6 +93,7 @@ type pair struct {
 	floor  map[string][]cost // nil: it is not measured
 	warm   int64             // bytes of memory that are touched before each run
 	tls    *certificates     // nil: all is plaintext
+	config []string          // of Kafka
 }
 
 func runPair(ctx context.Context, args []string) error {
@@ -101,11 +102,12 @@ func runPair(ctx context.Context, args []string) error {
 	b := flags.String("b", "", "the other (default build/millrace)")
 	cluster := flags.Bool("cluster", false, "three brokers each and three replicas of everything; CPU time is that of all three")
 	overTLS := flags.Bool("tls", false, "clients speak TLS; loads are p1k, p1k12, c1k, new (connections) and again (with a session)")
+	synced := flags.Bool("synced", false, "Kafka syncs each write before it acknowledges, as Millrace does")
 	rounds := flags.Int("rounds", 5, "rounds that count; one more goes before them")
 	names := flags.String("loads", "", "of p1k, p1k12, p64k, p100, plz4, psmall, c1k, lat only these (with --cluster: p1k, p1k12, lat unless said); txn: transactions instead")
 	scale := flags.Float64("scale", 1, "multiply the records and seconds of each load by this, for a quick look")
 	stored := flags.Float64("stored", 5, "GB that are stored when the restart of one broker is measured (0: do not measure it)")
-	steady := flags.Duration("steady", 3*time.Second, "how long each produce load goes on at a steady rate, for its latency (0: not at all)")
+	steady := flags.Duration("steady", 3*time.Second, "how long each load that writes goes on at a steady rate, for its latency (0: not at all)")
 	floor := flags.Bool("floor", true, "measure what the kernel and the disk cost at least, once a round")
 	warm := flags.Float64("warm", 4, "GB of free memory to touch right before each run: a virtual machine may have given it back to its host (0: none)")
 	parent := flags.String("dir", "", "where the brokers keep their data meanwhile (default the temporary directory)")
@@ -113,6 +115,9 @@ func runPair(ctx context.Context, args []string) error {
 
 	p := &pair{rounds: *rounds, scale: *scale, stored: *stored * *scale, nodes: 1, warm: int64(*warm * 1e9)}
 	p.steady = time.Duration(float64(*steady) * p.scale)
+	if p.config = []string{soonDeleted}; *synced {
+		p.config = append(p.config, eachSynced)
+	}
 	if *floor {
 		p.floor = map[string][]cost{}
 	}
@@ -173,7 +178,7 @@ func (p *pair) side(ctx context.Context, what, dir string) (*side, error) {
 		if what == "" {
 			what = broker.MillraceClusterLine("build/millrace")
 		}
-		c, err := broker.ChooseCluster(ctx, what, dir, p.nodes, nil, soonDeleted)
+		c, err := broker.ChooseCluster(ctx, what, dir, p.nodes, nil, p.config...)
 		if err != nil {
 			return nil, err
 		}
@@ -187,7 +192,7 @@ func (p *pair) side(ctx context.Context, what, dir string) (*side, error) {
 	if err != nil {
 		return nil, err
 	}
-	config := []string{soonDeleted}
+	config := slices.Clone(p.config)
 	if p.tls != nil {
 		what, config = p.tls.line(what), append(config, p.tls.settings()...)
 	}
@@ -294,6 +299,9 @@ func (p *pair) round(ctx context.Context, round int) error {
 // would be given back to the device in the middle of another broker's load.
 const soonDeleted = "log.segment.delete.delay.ms=1000"
 
+// eachSynced makes Kafka's acknowledgements mean what Millrace's do.
+const eachSynced = "log.flush.interval.messages=1"
+
 // settled is how long what was deleted last is waited for.
 const settled = 3 * time.Second
 
@@ -337,6 +345,8 @@ func (p *pair) one(ctx context.Context, s *side, pl pairLoad, round int) (result
 		r, err = besideDisk(ctx, l, p.dir)
 	case "produce":
 		r, err = l.withSteady(ctx, p.steadyRate(pl), p.steady)
+	case "txn":
+		r, err = l.withPace(ctx, p.steadyRate(pl), p.steady)
 	default:
 		r, err = l.run(ctx)
 	}

@@ -50,6 +50,11 @@ var figures = map[string][]figure{
 		{"transactions/s", func(r result) float64 { return r.TransactionsPerSecond }},
 		{"commit p50 ms", func(r result) float64 { return r.CommitP50 }},
 		{"commit p99 ms", func(r result) float64 { return r.CommitP99 }},
+		{"whole transaction p50 ms", func(r result) float64 { return r.TransactionP50 }},
+		{"whole transaction p99 ms", func(r result) float64 { return r.TransactionP99 }},
+		{"commit p50 ms, steady", func(r result) float64 { return r.SteadyP50 }},
+		{"commit p99 ms, steady", func(r result) float64 { return r.SteadyP99 }},
+		{"whole transaction p99 ms, steady", func(r result) float64 { return r.SteadyTransactionP99 }},
 		{"broker CPU-s", func(r result) float64 { return r.CPUSec }},
 	},
 	"connect": {
@@ -93,6 +98,9 @@ func (p *pair) print(w io.Writer) {
 	}
 	if p.tls != nil {
 		nodes += ", TLS"
+	}
+	if slices.Contains(p.config, eachSynced) {
+		nodes += ", Kafka syncs each write"
 	}
 	memory := "memory as it was"
 	if p.warm > 0 {
@@ -177,6 +185,7 @@ var aims = map[string][]figure{
 	"txn": {
 		{"transactions a second", func(r result) float64 { return -r.TransactionsPerSecond }},
 		{"p99 of a commit", func(r result) float64 { return r.CommitP99 }},
+		{"p99 of a commit at a steady rate", func(r result) float64 { return r.SteadyP99 }},
 	},
 	"connect": {
 		{"connections a second", func(r result) float64 { return -r.ConnectionsPerSecond }},

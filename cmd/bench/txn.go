@@ -16,6 +16,7 @@ type transactor struct {
 	l      *load
 	pool   [][]byte
 	sent   int
+	turn   int // among the producers of a load
 }
 
 func (l load) transactor(id string) (*transactor, error) {
@@ -57,7 +58,7 @@ func (t *transactor) one(ctx context.Context) (time.Duration, error) {
 }
 
 // transact lets its clients commit transactions side by side for the duration. The first one of each, which finds the coordinator,
-// does not count.
+// does not count. With a pace the clients take turns; without one each goes on at once.
 func (l load) transact(ctx context.Context) (result, error) {
 	all := make([]*transactor, l.clients)
 	for i := range all {
@@ -66,7 +67,7 @@ func (l load) transact(ctx context.Context) (result, error) {
 			return result{}, err
 		}
 		defer t.client.Close()
-		all[i] = t
+		all[i], t.turn = t, i
 	}
 	errs := make(chan error, 2*l.clients)
 	together := func(do func(t *transactor) error) error {
@@ -86,27 +87,66 @@ func (l load) transact(ctx context.Context) (result, error) {
 	if err := together(func(t *transactor) error { _, err := t.one(ctx); return err }); err != nil {
 		return result{}, fmt.Errorf("the first transactions: %w", err)
 	}
-	commits, done := newTimings(), atomic.Int64{}
+	times := &transactionTimes{commit: newTimings(), whole: newTimings()}
 	r := result{}
 	err := l.measured(&r, func() (int64, error) {
-		end := time.Now().Add(l.duration)
-		err := together(func(t *transactor) error {
-			for time.Now().Before(end) {
-				took, err := t.one(ctx)
-				if err != nil {
-					return err
-				}
-				commits.add(took)
-				done.Add(1)
-			}
-			return nil
-		})
-		r.Records = done.Load() * int64(l.each)
+		began := time.Now()
+		err := together(func(t *transactor) error { return t.repeat(ctx, began, times) })
+		r.Records = times.done.Load() * int64(l.each)
 		return r.Records * int64(l.size), err
 	})
-	r.TransactionsPerSecond = float64(done.Load()) / r.Seconds
-	r.CommitP50, r.CommitP99 = commits.ms(50), commits.ms(99)
+	r.TransactionsPerSecond = float64(times.done.Load()) / r.Seconds
+	r.CommitP50, r.CommitP99 = times.commit.ms(50), times.commit.ms(99)
+	r.TransactionP50, r.TransactionP99 = times.whole.ms(50), times.whole.ms(99)
 	return r, err
+}
+
+// transactionTimes are those of all producers of a load.
+type transactionTimes struct {
+	commit *timings
+	whole  *timings // from when the transaction was due to the return of its commit
+	done   atomic.Int64
+}
+
+// repeat commits transactions until the load's duration is over.
+func (t *transactor) repeat(ctx context.Context, began time.Time, times *transactionTimes) error {
+	for n := t.turn; ; n += t.l.clients {
+		due := time.Now()
+		if t.l.pace > 0 {
+			due = began.Add(time.Duration(float64(n) * float64(time.Second) / t.l.pace))
+		}
+		if due.Sub(began) >= t.l.duration {
+			return nil
+		}
+		if wait := time.Until(due); wait > 0 {
+			if err := sleep(ctx, wait); err != nil {
+				return err
+			}
+		}
+		took, err := t.one(ctx)
+		if err != nil {
+			return err
+		}
+		times.commit.add(took)
+		times.whole.add(time.Since(due))
+		times.done.Add(1)
+	}
+}
+
+// withPace runs transactions at full speed, and then at a pace in a topic of their own.
+func (l load) withPace(ctx context.Context, pace float64, length time.Duration) (result, error) {
+	r, err := l.run(ctx)
+	if err != nil || pace == 0 || length == 0 {
+		return r, err
+	}
+	l.topic, l.pace, l.duration = l.topic+"-steady", pace, length
+	syncDisks()
+	s, err := l.run(ctx)
+	if err != nil {
+		return r, err
+	}
+	r.SteadyP50, r.SteadyP99, r.SteadyTransactionP99 = s.CommitP50, s.CommitP99, s.TransactionP99
+	return r, l.deleteTopic(ctx, l.topic)
 }
 
 // isolationRounds is how often the same records are read with each isolation level.
