@@ -93,8 +93,8 @@ func (m *moving) run(ctx context.Context) error {
 		what string
 		to   []int32
 	}{
-		{fmt.Sprintf("%.1f GB to a new broker", m.gb), []int32{replicas[0], other}},
-		{"another leader among the same brokers", []int32{other, replicas[0]}},
+		{"another leader among the same brokers", []int32{replicas[1], replicas[0]}}, // first, while the segment is being written
+		{fmt.Sprintf("%.1f GB to a new broker", m.gb), []int32{replicas[1], other}},
 	}
 	for _, step := range steps {
 		took, err := m.reassign(ctx, largeTopic, [][]int32{step.to})
