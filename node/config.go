@@ -115,6 +115,8 @@ type Config struct {
 	PastDamage bool
 	// SpareBytes is the size from which the file of a deleted segment may be used for a new one; default 16 MiB.
 	SpareBytes int64
+	// LinkBytes is the size from which a broker that keeps a moving partition links the segment being written; default 1 MiB.
+	LinkBytes int64
 	// ReserveHigh and ReserveLow are free bytes of the file system below which produces, and everything but what
 	// frees space, are refused.
 	ReserveHigh, ReserveLow int64

@@ -204,6 +204,7 @@ func (s *settings) storeOptions() store.Options {
 		Settings:        s.shardSettings,
 		CheckpointBytes: c.CheckpointBytes,
 		CheckpointEvery: c.CheckpointInterval,
+		LinkBytes:       c.LinkBytes,
 		RetentionEvery:  c.RetentionInterval,
 		ProducerExpiration: func(image *catalog.Image) time.Duration {
 			return time.Duration(s.layers(image).Int("producer.id.expiration.ms")) * time.Millisecond

@@ -7,6 +7,17 @@ import (
 	"millrace/node/host"
 )
 
+// Linkable says that no segment of at least so many bytes that begins before an offset waits for its roll or for a checkpoint.
+func (v *View) Linkable(end, least int64) bool {
+	counts := func(r *rolledSegment) bool { return r.info.Base < end && r.info.Bytes >= least }
+	return !counts(&v.active) && !slices.ContainsFunc(v.rolled, func(r *rolledSegment) bool { return counts(r) && v.unsettled(r) })
+}
+
+// unsettled says that a rolled segment waits for a checkpoint: recovery may cut it, or its index is not written.
+func (v *View) unsettled(r *rolledSegment) bool {
+	return r.info.Generation == 0 && r.info.Base >= v.onDisk.base || r.from < r.info.Entries
+}
+
 // Link fills the hole, or the front of it, with a segment file of another log on the same disk, which gets a second name: no byte is
 // copied. It returns false when that cannot be, and the fill is as before.
 //
@@ -23,7 +34,7 @@ func (f *Fill) Link(from *Log, file SegmentInfo) (bool, error) {
 		return false, nil
 	}
 	r := v.rolled[i]
-	if r.info.Generation == 0 && r.info.Base >= v.onDisk.base || r.from < r.info.Entries || !r.seg.ref.Acquire() {
+	if v.unsettled(r) || !r.seg.ref.Acquire() {
 		return false, nil
 	}
 	defer r.seg.ref.Release()

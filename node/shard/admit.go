@@ -154,6 +154,8 @@ func (a *admitter) admit(q *request, p *proposal) {
 	case kindCopy:
 		a.admitCopy(q, p)
 		return
+	case kindExpect:
+		a.rollBefore(q, p)
 	case kindSeal:
 		a.partitions.close(q.partition)
 	case kindLogStart:
@@ -176,6 +178,18 @@ func (a *admitter) admit(q *request, p *proposal) {
 		p.waits = append(p.waits, waiting{pending: q.pending, record: p.records, acks: -1})
 	}
 	p.records++
+}
+
+// rollBefore puts a roll before the record that expects a partition elsewhere, if the request asks for it. The admission goes on counting
+// the old segment: that is right if raft refuses the entry, and otherwise only brings the next roll sooner.
+func (a *admitter) rollBefore(q *request, into *proposal) {
+	rollFrom := q.value
+	q.value = 0
+	if p := a.partitions.byID[q.partition]; p != nil && p.lives() && rollFrom > 0 && p.log.Tail().Bytes >= rollFrom {
+		roll := record{kind: kindRoll, partition: q.partition}
+		into.data = roll.put(into.data)
+		into.records++
+	}
 }
 
 // refuse says whether the state of the disk, or of the shard, forbids a request.

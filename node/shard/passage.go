@@ -130,9 +130,9 @@ func (s Passages) Abandon() {
 }
 
 // Expect notes that another shard is to get a partition: from then on no tombstone and no marker of it goes, and its files
-// are served to the members of that shard.
-func (s Passages) Expect(p partition.ID, number uint64) *Pending {
-	return s.pass(kindExpect, p, number)
+// are served to the members of that shard. The segment being written is rolled first if it has rollFrom bytes, never for 0.
+func (s Passages) Expect(p partition.ID, number uint64, rollFrom int64) *Pending {
+	return s.request(&request{kind: kindExpect, partition: p, number: number, value: rollFrom})
 }
 
 // Seal ends a partition: what is appended after that is refused. Requests are refused as soon as this one is admitted.

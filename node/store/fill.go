@@ -284,10 +284,17 @@ func (f *filler) pullHole(j *fillJob, log *partition.Log, hole partition.OffsetR
 // pullFrom fills a hole from one node, file by file, and returns up to where it came.
 func (f *filler) pullFrom(j *fillJob, log *partition.Log, hole partition.OffsetRange, from fillSource) (int64, error) {
 	files := listing{ask: func() ([]partition.SegmentInfo, error) { return f.files(j, from) }}
+	unripe := f.links(from)
 	for hole.Start < hole.End {
 		file, fresh, err := files.at(hole.Start)
 		if err != nil {
 			return hole.Start, err
+		}
+		if unripe && file.Bytes >= f.set.o.LinkBytes {
+			unripe = false
+			f.ripen(j, from, hole.End)
+			files.forget()
+			continue
 		}
 		next, err := f.pullFile(j, log, hole, from, file)
 		if !fresh && errors.Is(err, partition.ErrChanged) {
@@ -309,7 +316,7 @@ func (f *filler) pullFrom(j *fillJob, log *partition.Log, hole partition.OffsetR
 // when the connection breaks; nothing is when the file has changed meanwhile, so that a fill never mixes two files.
 func (f *filler) pullFile(j *fillJob, log *partition.Log, hole partition.OffsetRange, from fillSource, file *partition.SegmentInfo) (int64, error) {
 	fill := log.StartFill(hole)
-	if from.number != 0 && from.node == f.set.o.Node {
+	if f.links(from) {
 		if linked, err := f.link(j, fill, from, file); linked || err != nil {
 			return fill.Next(), err
 		}

@@ -1,10 +1,5 @@
 package store
 
-import (
-	"millrace/node/ordered"
-	"millrace/partition"
-)
-
 // fillSource is a replica from which a hole can be filled: of the partition's shard, or of the one that it leaves.
 type fillSource struct {
 	node  int32
@@ -34,26 +29,4 @@ func (f *filler) sources(j *fillJob) (all []fillSource) {
 		}
 	}
 	return all
-}
-
-// link fills from the shard that a partition leaves on this very node, without copying. false says that this cannot be.
-func (f *filler) link(j *fillJob, fill *partition.Fill, from fillSource, file *partition.SegmentInfo) (bool, error) {
-	leaving, ok := f.set.shards.Load().Get(ordered.Int(from.shard))
-	if !ok {
-		return false, nil
-	}
-	place, ok := leaving.Held(j.id)
-	if !ok {
-		return false, nil
-	}
-	linked, err := fill.Link(place.Log, *file)
-	if !linked || err != nil {
-		return false, err
-	}
-	taken, err := f.hand(j, fill)
-	if err == nil && !taken {
-		err = errRefused
-	}
-	f.set.numbers.Linked.Add(file.Bytes)
-	return true, err
 }

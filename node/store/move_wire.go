@@ -151,7 +151,7 @@ func (h handler) serveSource(request []byte) ([]byte, error) {
 		switch {
 		case !held || !moving || m.Number != q.Number || m.From != from && !stray(image, q.ID, from, place):
 		case place.Stage == shard.Open && place.Number < q.Number:
-			pending = append(pending, shard.Passages{Shard: leaving}.Expect(id, q.Number))
+			pending = append(pending, shard.Passages{Shard: leaving}.Expect(id, q.Number, s.o.rollFrom(m)))
 			fallthrough
 		case place.Stage == shard.Expected && place.Number == q.Number:
 			if q.seal {

@@ -61,6 +61,9 @@ type Options struct {
 	CheckpointBytes int64
 	// CheckpointEvery bounds the time that something dirty waits for a checkpoint; 30 s when 0.
 	CheckpointEvery time.Duration
+	// LinkBytes is the size from which a move rolls a segment and waits for a checkpoint, so that brokers that keep the partition
+	// link its file; 1 MiB when 0. Copying less costs less than that checkpoint.
+	LinkBytes int64
 	// RetentionEvery is log.retention.check.interval.ms; 5 minutes when 0.
 	RetentionEvery time.Duration
 	// ProducerExpiration resolves producer.id.expiration.ms. Nil means a day.
@@ -101,6 +104,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.CheckpointBytes == 0 {
 		o.CheckpointBytes = 64 << 20
+	}
+	if o.LinkBytes == 0 {
+		o.LinkBytes = 1 << 20
 	}
 	if o.CheckpointEvery == 0 {
 		o.CheckpointEvery = 30 * time.Second

@@ -124,3 +124,13 @@ func (b *BrokerPlan) ownProperties() {
 		b.Properties = make(map[string]string)
 	}
 }
+
+// drawLinks has the brokers of some plans roll and link small segments, too, when a partition moves.
+func drawLinks(d *sim.Draws, p *Plan) {
+	if !d.Chance(0.25) {
+		return
+	}
+	for _, b := range p.brokers() {
+		b.LinkBytes = d.Skewed(1, 2<<10)
+	}
+}

@@ -158,6 +158,7 @@ func DrawNodes(seed uint64, nodes int) *Plan {
 	drawKnobs(sim.NewDraws(seed, "plan/knobs"), p)
 	drawLarge(sim.NewDraws(seed, "plan/large"), p)
 	drawSpares(sim.NewDraws(seed, "plan/spares"), p)
+	drawLinks(sim.NewDraws(seed, "plan/links"), p)
 	p.drawLulls(sim.NewDraws(seed, "plan/lulls"))
 	drawUpgrade(sim.NewDraws(seed, "plan/upgrade"), p)
 	drawPlight(sim.NewDraws(seed, "plan/plight"), p)
@@ -242,6 +243,8 @@ type limits struct {
 	LargeBatchBytes int `json:",omitempty"`
 	// SpareBytes is from where on files of deleted segments are used again.
 	SpareBytes int64 `json:",omitempty"`
+	// LinkBytes is from where on a move rolls a segment to link it.
+	LinkBytes int64 `json:",omitempty"`
 }
 
 // brokers are the plans by which brokers are started: one for all, or another one for some.
@@ -260,7 +263,8 @@ func (b *BrokerPlan) config(id, nodes int) node.Config {
 		SmallestChunkBytes: b.SmallestChunkBytes, LargestChunkBytes: b.LargestChunkBytes, IndexInterval: b.IndexInterval,
 		CleanInterval: b.CleanInterval, CleanMemory: b.CleanMemory,
 		SegmentBytes: b.SegmentBytes, RetentionInterval: b.RetentionInterval, ReserveHigh: b.ReserveHigh, ReserveLow: b.ReserveLow,
-		EntryBytes: b.EntryBytes, LargeBatchBytes: b.LargeBatchBytes, SpareBytes: b.SpareBytes, Server: server.Options{InFlightRequests: b.InFlightRequests},
+		EntryBytes: b.EntryBytes, LargeBatchBytes: b.LargeBatchBytes, SpareBytes: b.SpareBytes, LinkBytes: b.LinkBytes,
+		Server: server.Options{InFlightRequests: b.InFlightRequests},
 		Properties: map[string]string{
 			"offsets.topic.num.partitions": fmt.Sprint(b.OffsetsPartitions),
 			balanceConfig:                  "false",
