@@ -343,10 +343,8 @@ func (p *pair) one(ctx context.Context, s *side, pl pairLoad, round int) (result
 	switch l.kind {
 	case "latency":
 		r, err = besideDisk(ctx, l, p.dir)
-	case "produce":
+	case "produce", "txn":
 		r, err = l.withSteady(ctx, p.steadyRate(pl), p.steady)
-	case "txn":
-		r, err = l.withPace(ctx, p.steadyRate(pl), p.steady)
 	default:
 		r, err = l.run(ctx)
 	}

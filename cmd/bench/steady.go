@@ -77,19 +77,28 @@ func (l load) steady(ctx context.Context) (result, error) {
 	return r, err
 }
 
-// withSteady runs a load at full speed, and then its records at a steady rate to a topic of their own.
+// withSteady runs a load at full speed, and then its records or transactions at a steady rate to a topic of their own.
 func (l load) withSteady(ctx context.Context, rate float64, length time.Duration) (result, error) {
 	r, err := l.run(ctx)
 	if err != nil || rate == 0 || length == 0 {
 		return r, err
 	}
-	l.kind, l.topic, l.rate, l.duration = "steady", l.topic+"-steady", rate, length
+	l.topic, l.duration = l.topic+"-steady", length
+	if l.kind == "txn" {
+		l.pace = rate
+	} else {
+		l.kind, l.rate = "steady", rate
+	}
 	syncDisks()
 	s, err := l.run(ctx)
 	if err != nil {
 		return r, err
 	}
 	r.Failed += s.Failed
-	r.SteadyP50, r.SteadyP99 = s.IntendedAckP50, s.IntendedAckP99
+	if l.kind == "txn" {
+		r.SteadyP50, r.SteadyP99, r.SteadyTransactionP99 = s.CommitP50, s.CommitP99, s.TransactionP99
+	} else {
+		r.SteadyP50, r.SteadyP99 = s.IntendedAckP50, s.IntendedAckP99
+	}
 	return r, l.deleteTopic(ctx, l.topic)
 }

@@ -133,22 +133,6 @@ func (t *transactor) repeat(ctx context.Context, began time.Time, times *transac
 	}
 }
 
-// withPace runs transactions at full speed, and then at a pace in a topic of their own.
-func (l load) withPace(ctx context.Context, pace float64, length time.Duration) (result, error) {
-	r, err := l.run(ctx)
-	if err != nil || pace == 0 || length == 0 {
-		return r, err
-	}
-	l.topic, l.pace, l.duration = l.topic+"-steady", pace, length
-	syncDisks()
-	s, err := l.run(ctx)
-	if err != nil {
-		return r, err
-	}
-	r.SteadyP50, r.SteadyP99, r.SteadyTransactionP99 = s.CommitP50, s.CommitP99, s.TransactionP99
-	return r, l.deleteTopic(ctx, l.topic)
-}
-
 // isolationRounds is how often the same records are read with each isolation level.
 const isolationRounds = 4
 
