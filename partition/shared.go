@@ -98,8 +98,9 @@ func NewShared(h host.Host, o Options) *Shared {
 	s.allowed, s.spared, s.retired = host.NewSnapshot(h.Tasks, new(int64)), host.NewCounter(h.Tasks), host.NewCounter(h.Tasks)
 	s.start("segment removal", s.removeAll)
 	for range o.Writers {
-		w := &writer{shared: s, cache: cache{shared: s}, spares: spares{shared: s}, queue: host.NewQueue[writeOp](h.Tasks, 1024, nil),
-			syncer: &syncer{shared: s, queue: host.NewQueue[syncOrder](h.Tasks, 1024, nil)}}
+		w := &writer{shared: s, cache: cache{shared: s}, spares: spares{shared: s},
+			queue:  host.NewQueue[writeOp](h.Tasks, 1024, host.NewGatheringWaiter(h.Tasks)),
+			syncer: &syncer{shared: s, queue: host.NewQueue[syncOrder](h.Tasks, 1024, host.NewGatheringWaiter(h.Tasks))}}
 		s.writers = append(s.writers, w)
 		s.start("segment writer", w.run)
 		s.start("segment syncer", w.syncer.run)

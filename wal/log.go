@@ -127,7 +127,7 @@ type Log struct {
 
 // newLog returns a log without tasks.
 func newLog(h host.Host, o Options) *Log {
-	l := &Log{host: h, o: o, waiter: h.Tasks.NewWaiter()}
+	l := &Log{host: h, o: o, waiter: host.NewGatheringWaiter(h.Tasks)}
 	l.appends = host.NewQueue[Append](h.Tasks, o.Queue, l.waiter)
 	l.events = host.NewQueue[event](h.Tasks, o.Queue, l.waiter)
 	l.view = host.NewSnapshot(h.Tasks, &view{})

@@ -40,7 +40,7 @@ func Start(h host.Host, w *wal.Log, o Options, recovered wal.RecoveredShard, m M
 			id:      o.ID,
 			members: o.Members,
 			host:    h,
-			inbox:   host.NewQueue[event](h.Tasks, inboxSize, nil),
+			inbox:   host.NewQueue[event](h.Tasks, inboxSize, host.NewGatheringWaiter(h.Tasks)),
 			status:  host.NewSnapshot(h.Tasks, &Status{LeaderNode: -1, Quiet: len(o.Members) == 1}),
 			places:  host.NewSnapshot(h.Tasks, &directory{}),
 			passing: host.NewSnapshot(h.Tasks, &directory{}),

@@ -36,6 +36,17 @@ var taskChecks = []check{
 		})
 		return same("woken", w.WaitUntil(h.Clock.Now().Add(10*time.Second)), true)
 	}},
+	{"a gathering waiter is a waiter", func(h host.Host, _ string) error {
+		w := host.NewGatheringWaiter(h.Tasks)
+		w.Wake()
+		w.Wake()
+		w.Wait() // must return
+		if w.WaitUntil(h.Clock.Now().Add(time.Millisecond)) {
+			return fmt.Errorf("two wakes before a wait counted twice")
+		}
+		h.Tasks.Go("waker", w.Wake)
+		return same("woken", w.WaitUntil(h.Clock.Now().Add(10*time.Second)), true)
+	}},
 	{"sleep lasts", func(h host.Host, _ string) error {
 		start := h.Clock.Now()
 		h.Clock.Sleep(3 * time.Millisecond)

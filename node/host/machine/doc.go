@@ -9,6 +9,7 @@
 //     (volumes_linux.go). From Linux 5.8 on syncfs says that something could not be written.
 //   - Memory that is held for long lies in large pages, and how much that may be follows the machine and its control groups
 //     (memory_linux.go).
+//   - A task with a gathering waiter runs behind those that are ready (gather.go).
 //   - Conn.Send chooses between copying and sendfile, with what was measured beside it, and copies what a file system
 //     does not let the kernel send (send_linux.go).
 //   - PeerTransport ends TLS between nodes: what is above the door sees plain bytes and the name in the certificate (tls.go).
