@@ -7,16 +7,20 @@ import (
 	"millrace/node/host"
 )
 
+// keepsOneWake checks that wakes before a wait are kept, and count as one.
+func keepsOneWake(h host.Host, w host.Waiter) error {
+	w.Wake()
+	w.Wake()
+	w.Wait() // must return
+	if w.WaitUntil(h.Clock.Now().Add(time.Millisecond)) {
+		return fmt.Errorf("two wakes before a wait counted twice")
+	}
+	return nil
+}
+
 var taskChecks = []check{
 	{"wake before wait is kept", func(h host.Host, _ string) error {
-		w := h.Tasks.NewWaiter()
-		w.Wake()
-		w.Wake()
-		w.Wait() // must return
-		if w.WaitUntil(h.Clock.Now().Add(time.Millisecond)) {
-			return fmt.Errorf("two wakes before a wait counted twice")
-		}
-		return nil
+		return keepsOneWake(h, h.Tasks.NewWaiter())
 	}},
 	{"wait ends at its deadline", func(h host.Host, _ string) error {
 		w, start := h.Tasks.NewWaiter(), h.Clock.Now()
@@ -38,11 +42,8 @@ var taskChecks = []check{
 	}},
 	{"a gathering waiter is a waiter", func(h host.Host, _ string) error {
 		w := host.NewGatheringWaiter(h.Tasks)
-		w.Wake()
-		w.Wake()
-		w.Wait() // must return
-		if w.WaitUntil(h.Clock.Now().Add(time.Millisecond)) {
-			return fmt.Errorf("two wakes before a wait counted twice")
+		if err := keepsOneWake(h, w); err != nil {
+			return err
 		}
 		h.Tasks.Go("waker", w.Wake)
 		return same("woken", w.WaitUntil(h.Clock.Now().Add(10*time.Second)), true)
