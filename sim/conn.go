@@ -21,7 +21,8 @@ type conn struct {
 	broken        error // host.ErrReset
 
 	inbox        [][]byte
-	ended        bool // the peer has ended its stream
+	received     int64 // bytes that were read
+	ended        bool  // the peer has ended its stream
 	reader       waiter
 	readDeadline int64
 
@@ -67,6 +68,7 @@ func (c *conn) Read(p []byte) (int, error) {
 			default:
 				c.inbox = c.inbox[1:]
 			}
+			c.received += int64(n)
 			c.credit(int64(n))
 			return n, nil
 		}
@@ -81,7 +83,7 @@ func (c *conn) Read(p []byte) (int, error) {
 }
 
 // Send hands the parts to the network, chunk by chunk, as the window allows. Files are read chunk by chunk too, and other
-// tasks run in between.
+// tasks run in between. A chunk of a file stays a reference to it until the peer has read it.
 func (c *conn) Send(parts ...host.Part) (int64, error) {
 	w := c.world
 	if w.options.Sends != nil {
@@ -108,6 +110,8 @@ func (c *conn) Send(parts ...host.Part) (int64, error) {
 				// Who sends a range must keep it: on a machine the peer would wait for bytes that never come.
 				w.Fail(fmt.Errorf("%s to %s: %w", c.inc.node.name, c.remote, err))
 				return total, err
+			} else if !part.Copy {
+				part.File.(*file).refer(c, part.Off+done, chunk)
 			}
 			c.transmit(chunk)
 			total += n

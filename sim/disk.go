@@ -58,6 +58,7 @@ type disk struct {
 	crashes  uint64
 	created  []string
 	linked   bool // some file may have two names
+	buffers  bool // direct I/O goes through the page cache
 	syncs    int
 
 	faults   DiskFaults

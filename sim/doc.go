@@ -36,7 +36,10 @@
 //
 // # The network
 //
-// Bytes arrive late and in chunks, down to single bytes; file ranges are read while they are sent; windows are bounded;
+// File ranges are read while they are sent, and stay references until the peer has read them: truncation and buffered writes
+// change them on their way ([Options.Altered], [Node.SetBufferedDirectIO]).
+//
+// Bytes arrive late and in chunks, down to single bytes; windows are bounded;
 // connections break in the middle of a frame, dials are refused, links clog, and a node that lost its power is silent.
 // Between two nodes there is a link in each direction, which can be cut ([World.Cut]), held back and slow. A cut loses
 // nothing in connections that outlive it, as TCP sends again; credit for a window travels back over the other link, so

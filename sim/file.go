@@ -123,6 +123,9 @@ func (f *file) WriteAt(off int64, parts ...[]byte) error {
 		if misdirected {
 			break
 		}
+		if !f.direct() {
+			f.node.alter(at, at+int64(len(b)), b)
+		}
 		f.node.write(at, b, f.mode.Durable)
 		at += int64(len(b))
 	}
@@ -197,9 +200,6 @@ func (h diskHandle) SyncAll() error {
 	return nil
 }
 
-// Overwrites is true: a connection has copied what it sends.
-func (f *file) Overwrites() bool { return f.mode.Direct }
-
 // Truncate sets the size.
 func (f *file) Truncate(size int64) error {
 	if err := f.check("truncate", size); err != nil {
@@ -215,6 +215,7 @@ func (f *file) Truncate(size int64) error {
 	if size != f.node.size {
 		f.shared()
 	}
+	f.node.alter(size, f.node.size, nil)
 	f.node.truncate(size)
 	f.world().io("truncate", f.name, f.node.id, size, 0)
 	return nil

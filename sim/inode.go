@@ -23,6 +23,8 @@ type inode struct {
 	pending    []change
 	changes    uint64
 
+	references []reference // ranges that connections have sent
+
 	watchers []*CertainFile // they are told what changes of what is certain
 
 	bad    map[int64]bool   // sectors that cannot be read until they are written
@@ -234,6 +236,7 @@ func (f *inode) keep(c change, which func(sector int64) bool) {
 // powerCut decides what survives, and leaves that as what the node will see.
 func (f *inode) powerCut(d *Draws) (torn, lost int) {
 	f.data, f.one = nil, false // it goes
+	f.references = nil         // what has left the machine cannot change
 	f.moves(0)
 	fate := d.Below(5)
 	prefix := d.Below(int64(len(f.pending)) + 1)

@@ -43,6 +43,8 @@ type Options struct {
 	Sends func(from *Node, to string, parts []host.Part)
 	// Shared, if not nil, is told when a node changes a file that has two names.
 	Shared func(n *Node, path string)
+	// Altered, if not nil, is told when a node changes bytes of a file that it has sent and that the peer has not read yet.
+	Altered func(n *Node, path string)
 	// Watch, if not nil, is told what is noted. It must not touch the world.
 	Watch func(Happening)
 }

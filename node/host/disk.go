@@ -73,9 +73,22 @@ type Linker interface {
 
 // Overwriter is a File that can say what writing over its bytes means. Who needs it asks for it, and does without where it is missing.
 type Overwriter interface {
-	// Overwrites says that a direct write replaces bytes where they lie on the disk, which needs no new space. Bytes on their way to
-	// a socket stay as they were.
+	// Overwrites reports that writes through this handle are known to bypass the page cache and to replace bytes where they lie on
+	// the disk, which needs no new space.
 	Overwrites() bool
+}
+
+// Detacher is a File that can prove that no connection refers to its bytes (see Part).
+type Detacher interface {
+	// Detach evicts the file from the page cache and reports whether all of it is gone. A page that a connection refers to cannot
+	// be evicted, whichever process sent it and under whichever name. False may also mean that the system cannot tell.
+	Detach() bool
+}
+
+// Detach reports whether a file that is no longer being sent may be truncated or overwritten. If not, it may only be removed.
+func Detach(f File) bool {
+	d, ok := f.(Detacher)
+	return ok && d.Detach()
 }
 
 // File is an open file. All methods may be called from any task; overlapping writes are the callers' fault.

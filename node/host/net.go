@@ -13,11 +13,17 @@ var (
 )
 
 // Part is a piece of what is sent: bytes, or a range of a file.
+//
+// A file range is sent by reference: the connection refers to the file's cached pages until the peer has read them, which may be
+// long after Send has returned and after the process has ended (sendfile(2)). Until then the range must not be truncated or
+// overwritten with other bytes; see Detacher. Renaming, closing and removing the file are safe.
 type Part struct {
 	Bytes []byte
 	File  File
 	Off   int64
 	Len   int64
+	// Copy sends the file range by value, so that the file may change once Send has returned.
+	Copy bool
 }
 
 // Size is the number of bytes that the part puts on the wire.
@@ -61,7 +67,8 @@ type Listener interface {
 type Conn interface {
 	// Read returns at least one byte, or io.EOF when the peer has ended its stream cleanly.
 	io.Reader
-	// Send sends the parts in order and returns when they have been handed over: bytes may be reused, files unpinned.
+	// Send sends the parts in order and returns when they have been handed over: bytes may be reused, files closed and
+	// removed, but not modified (see Part).
 	// Short sends are errors. The range of a file part must exist; the bytes are read late, while sending.
 	Send(parts ...Part) (int64, error)
 	// SetReadDeadline makes pending and later Reads fail with ErrTimeout after the instant; Never removes it.

@@ -104,13 +104,14 @@ func drawCaches(d *sim.Draws, p *Plan) {
 	}
 }
 
-// drawSpares has files of deleted segments used again in half of the plans.
+// drawSpares has files of deleted segments used again in half of the plans, and gives some plans file systems that forbid it.
 func drawSpares(d *sim.Draws, p *Plan) {
 	for _, b := range p.brokers() {
 		if d.Chance(0.5) {
 			b.SpareBytes = d.Skewed(1, 8<<10)
 		}
 	}
+	p.World.BufferedDirectIO = d.Chance(0.15)
 }
 
 // large says that the write-ahead log may refer to segments.

@@ -68,6 +68,8 @@ type WorldPlan struct {
 	FullDisks int // how often the disk is nearly full for a while
 	Drift     int64
 	Drifts    []int64 `json:",omitempty"` // of the nodes after the first
+	// BufferedDirectIO gives all nodes file systems that accept direct I/O and use the page cache anyway.
+	BufferedDirectIO bool `json:",omitempty"`
 	// Steps bounds the yields of the run; 0 means 30 million.
 	Steps uint64 `json:",omitempty"`
 }

@@ -215,6 +215,7 @@ func plainer(p *Plan) []*Plan {
 		func(p *Plan) { p.Broker.EntryBytes, p.Broker.InFlightRequests, p.Broker.Properties = 0, 0, nil },
 		func(p *Plan) { p.Broker.LargeBatchBytes = 0 },
 		func(p *Plan) { p.Broker.SpareBytes = 0 },
+		func(p *Plan) { p.World.BufferedDirectIO = false },
 		func(p *Plan) { p.Broker.LinkBytes = 0 },
 		func(p *Plan) { p.Other = nil }, func(p *Plan) { p.Lulls = nil }, func(p *Plan) { p.Upgrade = nil }, func(p *Plan) { p.Plight = nil }, func(p *Plan) { p.Beyond = nil })
 	return changed(p, changes)

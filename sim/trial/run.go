@@ -116,7 +116,11 @@ func Run(seed uint64, o Options) Result {
 	var t *trial
 	sends := func(_ *sim.Node, to string, parts []host.Part) { t.outages.answers(to, parts) }
 	shared := func(n *sim.Node, path string) { t.failf("%s changes %s, which another shard has, too", n.Name(), path) }
-	w := sim.New(seed, sim.Options{Sends: sends, Shared: shared, Keep: plan.World.Keep, Priorities: plan.World.Priorities, Changes: plan.World.Changes, Over: plan.World.Over, Spurious: plan.World.Spurious,
+	altered := func(n *sim.Node, path string) {
+		t.failf("%s modifies bytes of %s that it has sent and that are still in a socket", n.Name(), path)
+	}
+	w := sim.New(seed, sim.Options{Sends: sends, Shared: shared, Altered: altered,
+		Keep: plan.World.Keep, Priorities: plan.World.Priorities, Changes: plan.World.Changes, Over: plan.World.Over, Spurious: plan.World.Spurious,
 		Limit: 20 * time.Minute, Steps: cmp.Or(plan.World.Steps, 30e6), Patience: o.Patience, Trace: o.Trace, TraceFrom: o.TraceFrom, Log: o.Log, Watch: o.Tale.watch()})
 	t = &trial{plan: plan, world: w, coders: coders, gone: make(map[string]bool), haunted: make(map[string]bool), ids: make(map[wire.UUID]bool), cuts: make(map[string]int)}
 	t.oracle, t.outages = newOracle(t), newOutages(t, o.looked)
@@ -127,6 +131,7 @@ func Run(seed uint64, o Options) Result {
 	t.tell(o)
 	for i := range plan.Nodes {
 		n := w.AddNode(fmt.Sprintf("n%d", i+1))
+		n.SetBufferedDirectIO(plan.World.BufferedDirectIO)
 		n.Drift = plan.World.Drift
 		if n.Drift != 0 {
 			w.Struck("drift")

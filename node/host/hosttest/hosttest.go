@@ -22,7 +22,7 @@ type World struct {
 
 // Run checks an implementation. fresh is called once per case.
 func Run(t *testing.T, fresh func(t *testing.T) World) {
-	for _, group := range [][]check{taskChecks, memoryChecks, fileChecks, nameChecks, netChecks} {
+	for _, group := range [][]check{taskChecks, memoryChecks, fileChecks, nameChecks, netChecks, sentChecks} {
 		for _, c := range group {
 			t.Run(c.name, func(t *testing.T) {
 				w := fresh(t)

@@ -91,15 +91,25 @@ func (d *disk) Open(name string, mode host.Mode) (host.File, error) {
 	return f, nil
 }
 
+// caching is whether the I/O of an open file goes through the page cache.
+type caching int
+
+const (
+	buffered caching = iota
+	// unconfirmed is a file opened with O_DIRECT on a system that does not report whether the flag has an effect.
+	unconfirmed
+	direct
+)
+
 func (d *disk) open(name string, flags int, mode host.Mode) (*file, error) {
 	path, err := d.path(name)
 	if err != nil {
 		return nil, err
 	}
 	var f *os.File
-	var direct bool
+	var how caching
 	open := func() (err error) {
-		f, direct, err = openFile(path, flags, mode)
+		f, how, err = openFile(path, flags, mode)
 		return err
 	}
 	if mode.ReadOnly {
@@ -117,8 +127,8 @@ func (d *disk) open(name string, flags int, mode host.Mode) (*file, error) {
 	}
 	return &file{
 		f: f, fd: int(f.Fd()),
-		overwrites:     direct && v.overwrites,
-		syncAfterWrite: mode.Durable && syncAfterWrite, syncAtClose: mode.Direct && !direct && !mode.Durable && !mode.ReadOnly,
+		overwrites:     how == direct && v.overwrites,
+		syncAfterWrite: mode.Durable && syncAfterWrite, syncAtClose: mode.Direct && how == buffered && !mode.Durable && !mode.ReadOnly,
 	}, nil
 }
 

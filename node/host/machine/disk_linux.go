@@ -15,23 +15,49 @@ import (
 // syncAfterWrite is not needed here: O_DSYNC does it in the write.
 const syncAfterWrite = false
 
-// openFile opens with the flags that mode asks for. A file system without O_DIRECT refuses it with EINVAL; its cache is
-// used then, which callers cannot tell apart; direct says that it was not.
-func openFile(path string, flags int, mode host.Mode) (f *os.File, direct bool, err error) {
+// openFile opens with the flags that mode asks for. Where direct I/O is not possible the page cache is used, which callers cannot
+// tell apart. A file system without any refuses O_DIRECT with EINVAL.
+func openFile(path string, flags int, mode host.Mode) (*os.File, caching, error) {
 	if mode.Durable {
 		flags |= durableFlag
 	}
 	if mode.Direct {
-		f, err = os.OpenFile(path, flags|unix.O_DIRECT, private)
+		f, err := os.OpenFile(path, flags|unix.O_DIRECT, private)
+		if err == nil {
+			return confirmDirect(f)
+		}
 		if !errors.Is(err, syscall.EINVAL) {
-			return f, true, err
+			return nil, buffered, err
 		}
 		if flags&os.O_EXCL != 0 {
 			os.Remove(path) // some kernels make the file before they refuse the flag
 		}
 	}
-	f, err = os.OpenFile(path, flags, private)
-	return f, false, err
+	f, err := os.OpenFile(path, flags, private)
+	return f, buffered, err
+}
+
+// confirmDirect asks statx(2) what O_DIRECT means for an open file, because opening proves nothing: ext4 accepts the flag and
+// buffers with data=journal or fscrypt, and a device with sectors above host.Align fails every write. Both use the page cache.
+func confirmDirect(f *os.File) (*os.File, caching, error) {
+	var s unix.Statx_t
+	err := again(func() error { return system.statx(int(f.Fd()), "", unix.AT_EMPTY_PATH, unix.STATX_DIOALIGN, &s) })
+	if err != nil || s.Mask&unix.STATX_DIOALIGN == 0 { // before Linux 6.1, or a file system that does not report it
+		return f, unconfirmed, nil
+	}
+	fits := func(alignment uint32) bool { return alignment != 0 && host.Align%alignment == 0 }
+	if fits(s.Dio_offset_align) && fits(s.Dio_mem_align) {
+		return f, direct, nil
+	}
+	flags, err := unix.FcntlInt(f.Fd(), unix.F_GETFL, 0)
+	if err == nil {
+		_, err = unix.FcntlInt(f.Fd(), unix.F_SETFL, flags&^unix.O_DIRECT)
+	}
+	if err != nil {
+		f.Close()
+		return nil, buffered, &os.PathError{Op: "clear O_DIRECT", Path: f.Name(), Err: err}
+	}
+	return f, buffered, nil
 }
 
 // grow gives a new file its size with the space allocated.

@@ -16,9 +16,9 @@ import (
 const syncAfterWrite = true
 
 // openFile knows no direct I/O here.
-func openFile(path string, flags int, _ host.Mode) (f *os.File, direct bool, err error) {
-	f, err = os.OpenFile(path, flags, private)
-	return f, false, err
+func openFile(path string, flags int, _ host.Mode) (*os.File, caching, error) {
+	f, err := os.OpenFile(path, flags, private)
+	return f, buffered, err
 }
 
 // volumes need not be known here: what is synced is synced file by file, and nobody knows the free space.

@@ -88,6 +88,9 @@ func (c *conn) sendFile(p *host.Part) (int64, error) {
 	}
 	defer runtime.KeepAlive(f)
 	f.readAhead(p.Off, p.Len)
+	if p.Copy {
+		return c.copyFile(f, p.Off, p.Len)
+	}
 	var sent int64
 	var failed error
 	off := p.Off
@@ -129,7 +132,7 @@ func (c *conn) sendFile(p *host.Part) (int64, error) {
 // copyBytes is how much of a file goes through memory at once.
 const copyBytes = 256 << 10
 
-// copyFile reads and writes what the file system does not let the kernel send.
+// copyFile sends a range by value, through a buffer of bounded size.
 func (c *conn) copyFile(f *file, off, length int64) (int64, error) {
 	b := make([]byte, min(length, copyBytes))
 	var sent int64

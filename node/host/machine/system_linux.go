@@ -9,7 +9,8 @@ var system = struct {
 	syncfs    func(fd int) error
 	fstatfs   func(fd int, s *unix.Statfs_t) error
 	sendfile  func(out, in int, off *int64, count int) (int, error)
-}{unix.Fallocate, unix.Fdatasync, unix.Syncfs, unix.Fstatfs, unix.Sendfile}
+	statx     func(fd int, path string, flags, mask int, s *unix.Statx_t) error
+}{unix.Fallocate, unix.Fdatasync, unix.Syncfs, unix.Fstatfs, unix.Sendfile, unix.Statx}
 
 // again repeats a system call that a signal has interrupted, as package os does with those that it makes.
 func again(call func() error) error {

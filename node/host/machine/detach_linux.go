@@ -1,0 +1,44 @@
+package machine
+
+import (
+	"os"
+	"runtime"
+	"slices"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// residencyWindow is how much of a file is mapped at once to ask which of its pages are cached.
+const residencyWindow = 256 << 20
+
+// Detach implements host.Detacher. posix_fadvise(2) only attempts the eviction, so mincore(2) decides: truncation and writes can
+// change no page but those in the file's page cache. Neither call depends on the size of the kernel's folios.
+func (f *file) Detach() bool {
+	defer runtime.KeepAlive(f)
+	size, err := f.Size()
+	if err != nil || unix.Fadvise(f.fd, 0, 0, unix.FADV_DONTNEED) != nil {
+		return false
+	}
+	for off := int64(0); off < size; off += residencyWindow {
+		if cached, err := f.cached(off, int(min(size-off, residencyWindow))); cached || err != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// cached reports whether any page of a range is in the page cache.
+func (f *file) cached(off int64, length int) (bool, error) {
+	mapped, err := unix.Mmap(f.fd, off, length, unix.PROT_READ, unix.MAP_SHARED)
+	if err != nil {
+		return false, err
+	}
+	defer unix.Munmap(mapped) //nolint:errcheck // it fails only for a range that is not mapped
+	pages := make([]byte, (length+os.Getpagesize()-1)/os.Getpagesize())
+	_, _, errno := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&mapped[0])), uintptr(length), uintptr(unsafe.Pointer(&pages[0])))
+	if errno != 0 {
+		return false, errno
+	}
+	return slices.ContainsFunc(pages, func(state byte) bool { return state&1 != 0 }), nil
+}
