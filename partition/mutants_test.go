@@ -49,6 +49,13 @@ func TestSpareMutants(t *testing.T) {
 	}
 }
 
+// TestSentMutants plants changes of files that a slow consumer has not read yet.
+func TestSentMutants(t *testing.T) {
+	mutanttest.Search(t, "sent-file-truncated", 1, func(seed uint64) error { return slowConsumer(seed, deleteSegment) })
+	mutanttest.Search(t, "sent-file-recycled", 1, func(seed uint64) error { return slowConsumer(seed, recycleBuffered) })
+	mutanttest.Search(t, "sent-before-checkpoint", 1, func(seed uint64) error { return slowConsumer(seed, restart) })
+}
+
 // TestSyncMutants plants what one failed sync shows.
 func TestSyncMutants(t *testing.T) {
 	mutanttest.Search(t, "checkpoint-past-a-sync", 1, func(uint64) error { return failSync() })

@@ -244,6 +244,8 @@ func (r *Range) fromFile(pos, end int64) error {
 	} else {
 		r.Parts = append(r.Parts, host.Part{File: h.file, Off: pos, Len: end - pos})
 	}
+	// A socket outlives a process that is killed, and the next start truncates what no checkpoint covers.
+	r.Parts[len(r.Parts)-1].Copy = end > r.View.checkpointed(&r.source.info)
 	// A file that is too short would end the connection in the middle of an answer.
 	size, err := h.file.Size()
 	if err != nil {

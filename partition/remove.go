@@ -64,7 +64,8 @@ func (s *Shared) removeLarge(name string) error {
 }
 
 // shrink leaves of a file at most a piece. No checkpoint names it and nobody reads it any more. When the node stops, it
-// does not wait: the rest goes at once.
+// does not wait: the rest goes at once. So does a file that a socket may still refer to, because truncation would zero
+// bytes of a fetch response.
 func (s *Shared) shrink(name string) error {
 	f, err := s.host.Disk.Open(name, host.Mode{})
 	if errors.Is(err, host.ErrNotExist) {
@@ -73,13 +74,14 @@ func (s *Shared) shrink(name string) error {
 	if err != nil {
 		return err
 	}
-	if linker, ok := s.host.Disk.(host.Linker); ok {
-		if names, err := linker.Names(name); err != nil || names > 1 { // another log has it, too
-			return errors.Join(err, f.Close())
-		}
+	if !s.hasOneName(name) {
+		return f.Close()
 	}
 	piece := removedChunks * int64(s.o.LargestChunk)
 	size, err := f.Size()
+	if size <= piece || !host.Detach(f) {
+		return errors.Join(err, f.Close())
+	}
 	for size > piece && err == nil && s.leaving.Load() == 0 {
 		size -= piece
 		if err = f.Truncate(size); err == nil {

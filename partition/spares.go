@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -83,22 +82,27 @@ func (s *Shared) retire(g *segment) bool {
 	return true
 }
 
-// reusable says that a file has one name and its own bytes only, and that writing over them is worth while.
+// reusable reports that a file has one name and its own bytes only, that it is written with direct I/O, and that no socket refers
+// to it.
 func (s *Shared) reusable(g *segment) bool {
 	f, err := s.host.Disk.Open(g.name+logSuffix, host.Mode{Direct: true})
 	if err != nil {
 		return false
 	}
-	over, ok := f.(host.Overwriter)
 	size, err := f.Size()
-	if err = errors.Join(err, f.Close()); err != nil || !ok || !over.Overwrites() || size != g.leaves.bytes {
-		return false
-	}
+	over, ok := f.(host.Overwriter)
+	ok = ok && err == nil && size == g.leaves.bytes && s.hasOneName(g.name+logSuffix)
+	ok = ok && over.Overwrites() && host.Detach(f)
+	return f.Close() == nil && ok
+}
+
+// hasOneName reports that no other log has a hard link to a file.
+func (s *Shared) hasOneName(name string) bool {
 	linker, ok := s.host.Disk.(host.Linker)
 	if !ok {
 		return true
 	}
-	names, err := linker.Names(g.name + logSuffix)
+	names, err := linker.Names(name)
 	return err == nil && names == 1
 }
 

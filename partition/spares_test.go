@@ -56,11 +56,13 @@ type spareLog struct {
 }
 
 // fill appends so many batches of 1000 bytes each, in a new segment.
-func (x *spareLog) fill(count int) error {
+func (x *spareLog) fill(count int) error { return x.extend(count, true) }
+
+func (x *spareLog) extend(count int, roll bool) error {
 	for i := range count {
 		b, err := batch.Encode(nil, batch.Header{BaseOffset: x.End(), ProducerID: batch.NoProducer, ProducerEpoch: -1, BaseSequence: batch.NoSequence},
 			[]batch.Record{{Value: make([]byte, 1000-batch.HeaderSize-9), Timestamp: 1}}, nil)
-		if err = errors.Join(err, x.Append(partition.Batch{Bytes: b, Wall: 1, Roll: i == 0})); err != nil {
+		if err = errors.Join(err, x.Append(partition.Batch{Bytes: b, Wall: 1, Roll: roll && i == 0})); err != nil {
 			return err
 		}
 	}

@@ -28,13 +28,10 @@ func (l *Log) Verify(base, generation int64, pace func(bytes int) bool) error {
 	defer x.close()
 	info := v.segment(i).info
 	x.chunks = nil
-	switch {
-	case info.Generation > 0 || info.Base < v.onDisk.base:
-	case info.Base == v.onDisk.base:
-		x.size = min(x.size, v.onDisk.bytes)
-	default:
+	if info.Generation == 0 && info.Base > v.onDisk.base {
 		return nil
 	}
+	x.size = v.checkpointed(&info)
 	err := x.verify(v, info, pace, nil)
 	if l.left() {
 		return nil // the end may have been in memory only

@@ -41,6 +41,17 @@ type View struct {
 // filePosition is a position in a segment that apply writes.
 type filePosition struct{ base, bytes int64 }
 
+// checkpointed is how many bytes of a segment a durable checkpoint covers. A start may truncate the file to that length.
+func (v *View) checkpointed(i *SegmentInfo) int64 {
+	switch {
+	case i.Generation > 0 || i.Base < v.onDisk.base:
+		return i.Bytes
+	case i.Base == v.onDisk.base:
+		return min(i.Bytes, v.onDisk.bytes)
+	}
+	return 0
+}
+
 // Publish shows everything appended to readers and wakes watchers.
 func (l *Log) Publish() {
 	v := &View{LogStart: l.logStart, End: l.end, LastStable: l.lastStable(), Epochs: l.epochs,
