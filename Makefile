@@ -114,13 +114,15 @@ oracle: build ## six thousand requests to Millrace and to Kafka 4.4.0, the answe
 	$(GO) build -o build/ ./cmd/oracle
 	build/oracle --table docs/oracle.md $(ORACLE)
 
-durability: ## no answer leaves before what it acknowledges is on disk (strace); a broker on a disk that fills up (root)
+durability: ## no answer leaves before what it acknowledges is on disk (strace); fetch responses do not change in their sockets; a broker on a disk that fills up (root)
 	@mkdir -p build
 	$(BUILD) -o build/ ./cmd/millrace
 	$(BUILD) -tags nosync -o build/millrace-nosync ./cmd/millrace
 	$(GO) build -o build/ ./cmd/durability
 	build/durability --broker build/millrace
 	build/durability --broker build/millrace-nosync --expect-violation
+	build/durability --broker build/millrace --unread
+	.ci/on-ext4 data=journal build/durability --broker build/millrace --unread
 	.ci/full-disk
 
 upgrade: build ## clusters under load from the last release of each closed level to this one, back, up again, and finished (the whole history of this repository)

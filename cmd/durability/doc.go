@@ -20,5 +20,8 @@
 //
 // A broker built with the tag nosync, whose syncs do nothing, must fail the check, or the check shows nothing.
 //
+// With --unread it checks the other direction: fetch responses wait in real sockets while their segment is deleted and other
+// records are written, and must arrive unchanged. The data directory is made below TMPDIR, which so chooses the file system.
+//
 // Exit status: 0 as expected, 1 not, 2 the check could not be made.
 package main

@@ -22,11 +22,24 @@ func main() {
 	expect := flag.Bool("expect-violation", false, "succeed when an answer left too early, fail when none did")
 	kafkaConfig := flag.String("kafka-config", "", "a line of Kafka's configuration")
 	keep := flag.Bool("keep", false, "leave the trace in the temporary directory")
+	unread := flag.Bool("unread", false, "check instead that unread fetch responses survive the deletion of their segment")
 	flag.Parse()
 
 	dir, err := os.MkdirTemp("", "millrace-durability-")
 	if err != nil {
 		fail(err)
+	}
+	if *unread {
+		changed, err := checkUnread(context.Background(), dir, *what)
+		os.RemoveAll(dir)
+		if err != nil {
+			fail(err)
+		}
+		if changed > 0 {
+			fmt.Printf("FAILED: %d fetch responses were corrupt\n", changed)
+			os.Exit(1)
+		}
+		return
 	}
 	k, err := run(context.Background(), dir, *what, *kafkaConfig, *records)
 	if *keep {

@@ -73,6 +73,37 @@ func (c *Conn) ReadProduced() (number int32, offset int64, err error) {
 	return number, p.BaseOffset, kerr.ErrorForCode(p.ErrorCode)
 }
 
+// fetchVersion is the newest version of Fetch without tagged fields.
+const fetchVersion = 11
+
+// SendFetch asks for up to maxBytes of a partition from an offset on.
+func (c *Conn) SendFetch(topic string, partition int32, offset int64, maxBytes int32) error {
+	r := kmsg.NewPtrFetchRequest()
+	r.Version, r.MaxBytes = fetchVersion, maxBytes
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.Partition, p.FetchOffset, p.PartitionMaxBytes = partition, offset, maxBytes
+	r.Topics = []kmsg.FetchRequestTopic{{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	_, err := c.conn.Write(c.form.AppendRequest(nil, r, 0))
+	return err
+}
+
+// ReadFetched reads the response to SendFetch, and returns its record batches unchecked.
+func (c *Conn) ReadFetched() ([]byte, error) {
+	_, body, err := c.readAnswer()
+	if err != nil {
+		return nil, err
+	}
+	a := kmsg.FetchResponse{Version: fetchVersion}
+	if err := a.ReadFrom(body); err != nil {
+		return nil, fmt.Errorf("reading the fetch response: %w", err)
+	}
+	if len(a.Topics) != 1 || len(a.Topics[0].Partitions) != 1 {
+		return nil, fmt.Errorf("the fetch response is about %d topics", len(a.Topics))
+	}
+	p := a.Topics[0].Partitions[0]
+	return p.RecordBatches, kerr.ErrorForCode(p.ErrorCode)
+}
+
 func (c *Conn) readAnswer() (int32, []byte, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(c.conn, head[:]); err != nil {
