@@ -6,7 +6,7 @@ import "strings"
 type level int
 
 const (
-	// free packages are the world, or stand outside it: machine, cmd, chaos and everything not listed.
+	// free packages are the world, or stand outside it: machine, cmd, chaos.
 	free level = iota
 	// repeatable packages make the simulated world. They may start goroutines and share memory (the race build does),
 	// but they must neither draw from a generator without a seed nor follow the order of a map.
@@ -17,30 +17,25 @@ const (
 	simulated
 )
 
-// levels is the one list of packages under a rule, by import path without the module's name.
-var levels = map[string]level{
-	"node/host":        door,
-	"node/host/mutant": simulated,
-	"node/ordered":     simulated,
-	"node/level":       simulated,
-	"node/sections":    simulated,
-	"node/crc":         repeatable, // it asks what the processor can do, which changes no result
-	"wal":              simulated,
-	"partition":        simulated,
-	"partition/batch":  simulated,
-	"net/wire":         simulated,
-	"net/server":       simulated,
-	"net/peer":         simulated,
-	"node":             simulated,
-	"node/access":      simulated,
-	"node/shard":       simulated,
-	"node/store":       simulated,
-	"node/catalog":     simulated,
-	"node/group":       simulated,
-	"node/txn":         simulated,
-	"sim":              repeatable,
-	"sim/client":       simulated,
-	"sim/trial":        repeatable,
+// exceptions lists the packages that are not simulated, by import path without the module's name. Every other package of the
+// module is, so that a new one starts under the rule. A name that ends in a slash stands for everything below it.
+var exceptions = map[string]level{
+	"millrace":                    free,
+	"millracetest":                free,
+	"cmd/":                        free,
+	"chaos":                       free,
+	"linearizability":             free,
+	"net/ports":                   free,
+	"node/host":                   door,
+	"node/host/hosttest":          free,
+	"node/host/keystore":          free,
+	"node/host/machine":           free,
+	"node/host/mutant/mutanttest": free,
+	"node/crc":                    repeatable, // it asks what the processor can do, which changes no result
+	"sim":                         repeatable,
+	"sim/examples/":               free,
+	"sim/story":                   free,
+	"sim/trial":                   repeatable,
 }
 
 // module is the name of this module, with the slash that follows it in import paths.
@@ -63,7 +58,15 @@ func levelOf(path string) level {
 	if !ok {
 		return free
 	}
-	return levels[room]
+	if l, ok := exceptions[room]; ok {
+		return l
+	}
+	for i := range room {
+		if l, ok := exceptions[room[:i+1]]; ok && room[i] == '/' {
+			return l
+		}
+	}
+	return simulated
 }
 
 // forbiddenImports names packages that no simulated room may import, with what to use instead. A name that ends in a

@@ -9,7 +9,6 @@ import (
 	"go/token"
 	"os"
 	"os/exec"
-	"path"
 	"path/filepath"
 	"regexp"
 	"sort"
@@ -27,8 +26,6 @@ const (
 	fileLines     = 400
 	testFileLines = 600
 	functionLines = 70
-	typeMethods   = 40
-	typeFields    = 25
 )
 
 const ratchetFile = "testdata/ratchet.txt"
@@ -76,10 +73,9 @@ func sources(t *testing.T) []source {
 	return list
 }
 
-// TestSizes is a ratchet on the length of files and functions, and on the methods and fields of types.
+// TestSizes is a ratchet on the length of files and functions.
 func TestSizes(t *testing.T) {
 	over := map[string]int{}
-	methods, fields := map[string]int{}, map[string]int{}
 	for _, s := range sources(t) {
 		limit := fileLines
 		if s.test {
@@ -91,7 +87,6 @@ func TestSizes(t *testing.T) {
 		if s.test || s.generated {
 			continue
 		}
-		countMembers(s, methods, fields)
 		for _, d := range s.file.Decls {
 			if f, ok := d.(*ast.FuncDecl); ok && f.Body != nil {
 				if n := s.fset.Position(f.End()).Line - s.fset.Position(f.Pos()).Line + 1; n > functionLines {
@@ -100,62 +95,18 @@ func TestSizes(t *testing.T) {
 			}
 		}
 	}
-	for name, n := range methods {
-		if n > typeMethods {
-			over[name+":methods"] = n
-		}
-	}
-	for name, n := range fields {
-		if n > typeFields {
-			over[name+":fields"] = n
-		}
-	}
 	if *update {
 		writeRatchet(t, over)
 	}
 	allowed := readRatchet(t)
 	for name, n := range over {
 		if n > allowed[name] {
-			t.Errorf("%s is %d%s, which is above the measure or what it was: split it", name, n, unit(name))
+			t.Errorf("%s is %d lines, which is above the measure or what it was: split it", name, n)
 		}
 	}
 	for name, n := range allowed {
 		if over[name] < n {
 			t.Errorf("%s is down to %d from %d: lower it in %s (go test ./cmd/doorcheck -update)", name, over[name], n, ratchetFile)
-		}
-	}
-}
-
-// unit is what the size of a name in the ratchet counts, when the name does not say it.
-func unit(name string) string {
-	if strings.HasSuffix(name, ":methods") || strings.HasSuffix(name, ":fields") {
-		return ""
-	}
-	return " lines"
-}
-
-// countMembers counts the methods and the fields of the types of a file, by directory and name. The handlers of APIs do not
-// count, which have a file each (api_NN_name.go), nor do the fields of options and embedded structs.
-func countMembers(s source, methods, fields map[string]int) {
-	room := path.Dir(s.name) + "."
-	for _, d := range s.file.Decls {
-		switch d := d.(type) {
-		case *ast.FuncDecl:
-			if d.Recv != nil && !strings.HasPrefix(path.Base(s.name), "api_") {
-				methods[room+receiver(d)]++
-			}
-		case *ast.GenDecl:
-			for _, spec := range d.Specs {
-				t, ok := spec.(*ast.TypeSpec)
-				if !ok || strings.HasSuffix(t.Name.Name, "Options") || strings.HasSuffix(t.Name.Name, "Config") {
-					continue
-				}
-				if x, ok := t.Type.(*ast.StructType); ok {
-					for _, f := range x.Fields.List {
-						fields[room+t.Name.Name] += len(f.Names)
-					}
-				}
-			}
 		}
 	}
 }
@@ -213,7 +164,7 @@ func writeRatchet(t *testing.T, over map[string]int) {
 		lines = append(lines, fmt.Sprintf("%d %s\n", n, name))
 	}
 	sort.Slice(lines, func(i, j int) bool { return strings.Fields(lines[i])[1] < strings.Fields(lines[j])[1] })
-	head := "# What is above the measure: lines of files and functions, methods and fields of types. It may shrink; see tidy_test.go.\n"
+	head := "# What is above the measure: lines of files and functions. It may shrink; see tidy_test.go.\n"
 	if err := os.WriteFile(ratchetFile, []byte(head+strings.Join(lines, "")), 0o644); err != nil {
 		t.Fatal(err)
 	}

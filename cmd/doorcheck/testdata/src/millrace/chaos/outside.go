@@ -1,5 +1,5 @@
-// Package outside is under no rule.
-package outside
+// Package chaos is under no rule.
+package chaos
 
 import "os"
 

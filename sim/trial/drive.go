@@ -1,0 +1,187 @@
+package trial
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"millrace/sim"
+)
+
+// drive is the driver's task: it follows the plan from the first boot to the last check.
+func (t *trial) drive() {
+	for _, b := range t.brokers {
+		b.boot()
+	}
+	created := false
+	t.host.Tasks.Go("creator", func() {
+		created = t.createTopics()
+		t.changed.Wake()
+	})
+	if !t.await("the creation of topics", func() bool { return created }) {
+		return
+	}
+	for i, a := range t.plan.Actors {
+		t.working++
+		t.host.Tasks.Go(fmt.Sprintf("%s %d", a.Kind, i), func() {
+			t.act(i, a)
+			t.working--
+			t.changed.Wake()
+		})
+	}
+	t.startCompacted()
+	t.oracle.ledger.startAll()
+	startMover(t)
+	startBuilder(t)
+	if t.plan.Upgrade != nil {
+		t.working++
+		t.host.Tasks.Go("upgrader", func() {
+			t.upgrade()
+			t.working--
+			t.changed.Wake()
+		})
+	}
+	t.host.Tasks.Go("disturber", t.disturb)
+	t.startFaults()
+	t.photograph()
+	for i := range t.plan.Crashes {
+		if !t.crash(i) {
+			return
+		}
+	}
+	enough := func() bool {
+		return t.oracle.acked >= t.plan.Target && t.rolls() >= leastRolls && t.checkpoints() >= leastCheckpoints && !t.builder.needsLoad() ||
+			t.oracle.acked > 20*t.plan.Target
+	}
+	if !t.await("the load", enough) {
+		return
+	}
+	t.stop = true
+	t.setFaults(false)
+	if !t.await("the end of the faults", func() bool { return t.faulting == 0 }) || !t.await("the repair", func() bool { return t.working == 0 }) {
+		return
+	}
+	for _, b := range t.brokers { // a crash for whose place nobody came
+		b.node.Disarm()
+		b.arm = nil
+	}
+	running := func() bool {
+		return !slices.ContainsFunc(t.brokers, func(b *broker) bool { return b.lost == "" && !b.node.Running() })
+	}
+	if !t.await("a start after the last crash", running) {
+		return
+	}
+	if t.plan.Beyond != nil {
+		t.beyond()
+		return
+	}
+	t.finale()
+}
+
+// patience is how long nothing may be acknowledged, or a phase may last without an acknowledgement to wait for.
+const patience = 2 * time.Minute
+
+// busy is how many yields may pass meanwhile, ten times those of a usual run, and busyEach how many more for each simulated second: some
+// clients go on reading while a producer waits for a machine that is gone. A task that never pauses has three times as many.
+const (
+	busy     = 8_000_000
+	busyEach = 2_000_000
+)
+
+// await waits for a condition while the brokers are kept running; false when it does not come.
+func (t *trial) await(what string, reached func() bool) bool {
+	last, since, steps := t.oracle.acked, t.host.Clock.Now(), t.world.Steps()
+	for !reached() {
+		t.keepRunning(nil)
+		now := t.host.Clock.Now()
+		if t.oracle.acked != last {
+			last, since, steps = t.oracle.acked, now, t.world.Steps()
+		}
+		if t.world.Steps()-steps > busy+busyEach*uint64(now.Sub(since)/time.Second) {
+			t.failf("no progress: %s waits after %v and %d yields (%d records acknowledged)", what, now.Sub(since), t.world.Steps()-steps, last)
+			return false
+		}
+		if now.Sub(since) > patience {
+			t.failf("no progress: %s waits after %v (%d records acknowledged)", what, patience, last)
+			return false
+		}
+		t.changed.WaitUntil(now.Add(20 * time.Millisecond))
+	}
+	return true
+}
+
+// crash lets one crash of the plan happen. The broker starts again later.
+func (t *trial) crash(i int) bool {
+	c := t.plan.Crashes[i]
+	goal := t.oracle.acked + c.After
+	b := t.brokers[t.aim([]int{c.Node})[0]-1]
+	if b.lost != "" {
+		b = t.whole()[0]
+	}
+	n := b.node
+	switch {
+	case c.AtStart && i > 0 && !n.Running():
+		boots := n.Boots()
+		t.world.Note(armed, i, n.Name(), c.words())
+		if b.arm = &c.At; !t.await("a start", func() bool { return n.Boots() > boots || b.lost != "" }) {
+			return false
+		}
+	default:
+		if !t.await("a crash", func() bool { return t.oracle.acked >= goal }) {
+			return false
+		}
+		t.world.Note(armed, i, n.Name(), c.words())
+		n.Arm(c.At)
+	}
+	for end := t.host.Clock.Now().Add(2 * time.Second); n.Running() && t.host.Clock.Now() < end; {
+		t.host.Clock.Sleep(2 * time.Millisecond)
+		t.keepRunning(b)
+	}
+	n.Disarm()
+	if b.lost != "" {
+		b = t.whole()[0]
+	}
+	for _, x := range t.brokers {
+		if x != b && !c.All {
+			continue
+		}
+		if x.lost != "" { // it stays away, lest it meets others who have forgotten what it was
+			x.node.Crash(sim.Power)
+			if !x.tended {
+				x.lost = "it is gone"
+			}
+			continue
+		}
+		x.node.Crash(c.At.How)
+		t.crashes++
+		x.down = t.host.Clock.Now().Add(c.Down)
+	}
+	return true
+}
+
+// disturb clogs the network, moves the wall clock and fills the disk now and then.
+func (t *trial) disturb() {
+	d := t.world.Draws("disturb")
+	p, n := t.plan.World, t.brokers[0].node
+	var kinds []func()
+	add := func(times int, what func()) {
+		for range times {
+			kinds = append(kinds, what)
+		}
+	}
+	add(p.Clogs, func() { t.world.Clog(t.clients, n, time.Duration(d.Skewed(1_000_000, 400_000_000))) })
+	add(p.WallJumps, func() { t.setWall(n, time.Duration(d.Between(-int64(mostWall), int64(mostWall)))) })
+	add(p.FullDisks, func() {
+		// The reserve is left: what is admitted must fit into it.
+		t.world.Struck("disk nearly full")
+		n.SetCapacity(n.Used() + t.plan.Broker.ReserveHigh + d.Skewed(1<<10, 256<<10))
+		t.host.Clock.Sleep(time.Duration(d.Skewed(10_000_000, 3_000_000_000)))
+		n.SetCapacity(0)
+	})
+	for len(kinds) > 0 && !t.stop {
+		t.host.Clock.Sleep(time.Duration(d.Skewed(1_000_000, 500_000_000)))
+		i := d.Below(int64(len(kinds)))
+		kinds[i]()
+		kinds = append(kinds[:i], kinds[i+1:]...)
+	}
+}
