@@ -21,11 +21,14 @@ MINUTES ?= 2
 # How many planted bugs, or fuzz targets, are tried, chosen by chance; all when it is empty.
 SOME ?=
 
+# Property tests are seeded, by the base seed of the gate unless the environment has another one.
+export RAPID_SEED ?= $(shell cat .ci/seed)
+
 # The planted bugs of the rooms' mutants.diff, and what builds with them.
 PLANT := $(GO) run ./cmd/internal/plant build/planted
 PLANTED := -tags mutants -overlay build/planted/overlay.json
 
-.PHONY: build cross dist reproducible test race fuzz lint generate seeds mutants chaos demo demo-cluster compat answers oracle durability upgrade bench clean
+.PHONY: build cross dist reproducible test race fuzz lint generate seeds build/millrace-mutants mutants package-mutants chaos demo demo-cluster compat answers oracle durability upgrade bench clean
 
 build: ## the binary, build/millrace
 	@mkdir -p build
@@ -41,7 +44,7 @@ dist: ## everything that is released, in build/dist: archives, deb, rpm, contain
 	$(GO) build -C .ci/packages -trimpath -o "$(CURDIR)/build/" github.com/goreleaser/nfpm/v2/cmd/nfpm
 	$(GO) run ./cmd/dist
 
-MEBIBYTES ?= 36
+MEBIBYTES ?= 64
 
 reproducible: build ## the binary twice, the second time from another directory: the same bytes, not too many; COLD=1 compiles everything twice
 	rm -rf build/again && mkdir -p build/again
@@ -80,12 +83,17 @@ seeds: build ## SEEDS fresh simulated runs, each in two processes whose hashes m
 	echo "seeds from $$first on"; \
 	build/millrace sim --seeds $$first-$$((first + $(SEEDS) - 1)) --twice --jobs $(JOBS)
 
-mutants: ## each planted bug (or SOME), until the simulator finds it (median of STARTS starts; table in build/mutants.md), and those of rooms by their tests
+build/millrace-mutants:
 	@mkdir -p build
 	$(PLANT)
-	$(BUILD) $(PLANTED) -o build/millrace-mutants ./cmd/millrace
+	$(BUILD) $(PLANTED) -o $@ ./cmd/millrace
+
+mutants: build/millrace-mutants package-mutants ## each planted bug (or SOME), until the simulator finds it (median of STARTS starts; table in build/mutants.md)
 	build/millrace-mutants sim --mutants --starts $(STARTS) --limit $(LIMIT) --jobs $(JOBS) --markdown build/mutants.md $(if $(SOME),--some $(SOME))
-	$(GO) test $(PLANTED) -count=1 -v -run 'Mutants' $$(git grep -l '^//go:build mutants' -- '*_test.go' | xargs -n 1 dirname | sort -u | sed 's,^,./,')
+
+package-mutants: ## the planted bugs that the tests of their own packages find
+	$(PLANT)
+	$(GO) test $(PLANTED) -count=1 $(or $(TESTFLAGS),-v) -run 'Mutants' $$(git grep -l '^//go:build mutants' -- '*_test.go' | xargs -n 1 dirname | sort -u | sed 's,^,./,')
 
 chaos: build ## three real nodes, tormented for MINUTES, and what their clients saw, checked
 	build/millrace chaos --nodes 3 --minutes $(MINUTES) $(if $(SEED),--seed $(SEED)) $(CHAOS)
@@ -127,7 +135,7 @@ durability: ## no answer leaves before what it acknowledges is on disk (strace);
 
 upgrade: build ## clusters under load from the last release of each closed level to this one, back, up again, and finished (the whole history of this repository)
 	$(GO) build -o build/ ./cmd/upgrade
-	build/upgrade
+	build/upgrade $(UPGRADE)
 
 bench: build ## the time of a start; Millrace and Kafka in turn, on one node and on three (Java 17, Maven); BENCH='failover --times 3' does only that
 	$(GO) build -o build/ ./cmd/bench

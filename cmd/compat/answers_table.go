@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"millrace/cmd/compat/answers"
+	"millrace/cmd/internal/gate"
 	"millrace/net/wire"
 )
 
@@ -54,6 +55,7 @@ func answersVerdict(rows []answers.Row, results [][]answer, page string) error {
 	if err := os.WriteFile(page, b.Bytes(), 0o644); err != nil {
 		return err
 	}
+	gate.Report(gate.Counts{Passed: good, Failed: bad})
 	fmt.Printf("client answers: %d passed, %d failed\n", good, bad)
 	if bad > 0 {
 		return errors.New("a client does not survive an answer")

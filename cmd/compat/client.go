@@ -57,6 +57,8 @@ type client struct {
 	moves bool
 	// kills says that it starts a Millrace of its own, to kill it: it is left out when Kafka is checked.
 	kills bool
+	// rotation names a group of clients of which --rotate checks one.
+	rotation string
 }
 
 // runner runs the checks of a client at a place.

@@ -4,9 +4,9 @@ package main
 var clients = []*client{
 	{name: "situations", needs: "Java 17, Maven and Python 3 with venv", install: installSituations, least: 10, alone: true, kills: true},
 	{name: "java 4.4", needs: "Java 17 and Maven", install: javaHarness("4.4.0", "common", "since28", "since43"), least: 78, moves: true},
-	{name: "java 3.9", needs: "Java 17 and Maven", install: javaHarness("3.9.1", "common", "since28"), least: 67},
-	{name: "java 2.8", needs: "Java 17 and Maven", install: javaHarness("2.8.2", java28...), least: 69, moves: true},
-	{name: "java 2.1", needs: "Java 17 and Maven", install: javaHarness("2.1.1", "common"), least: 62, moves: true},
+	{name: "java 3.9", rotation: "old java", needs: "Java 17 and Maven", install: javaHarness("3.9.1", "common", "since28"), least: 67},
+	{name: "java 2.8", rotation: "old java", needs: "Java 17 and Maven", install: javaHarness("2.8.2", java28...), least: 69, moves: true},
+	{name: "java 2.1", rotation: "old java", needs: "Java 17 and Maven", install: javaHarness("2.1.1", "common"), least: 62, moves: true},
 	// librdkafka waits for ever for the coordinator of a group when its broker left the metadata (its issue 5511): it moves nothing under kills.
 	{name: "confluent-kafka-python", needs: "Python 3 with venv", install: pythonHarness("confluent.py"), least: 66},
 	{name: "kafka-python", needs: "Python 3 with venv", install: pythonHarness("kafkapython.py"), least: 61},
@@ -19,8 +19,8 @@ var clients = []*client{
 	{name: "kafka's tools", needs: "Java 17 and Maven", install: installTools, least: 13, alone: true},
 	{name: "kafka streams", needs: "Java 17 and Maven", install: installStreams, least: 2, alone: true, moves: true},
 	{name: "kafka connect", needs: "Java 17 and Maven", install: installConnect, least: 2, alone: true},
-	{name: "flink", needs: "Java 17 and Maven", install: installFlink, least: 1, alone: true},
-	{name: "spark", needs: "Java 17 and Maven", install: installSpark, least: 1, alone: true},
+	{name: "flink", rotation: "engines", needs: "Java 17 and Maven", install: installFlink, least: 1, alone: true},
+	{name: "spark", rotation: "engines", needs: "Java 17 and Maven", install: installSpark, least: 1, alone: true},
 	{name: "logins", needs: "Java 17, Maven and Python 3 with venv", install: installLogins, least: 13, alone: true, kills: true},
 	{name: "stream processors", needs: "Python 3 with venv", install: installSystems("faust", "quix", "bytewax"), least: 3, alone: true, kills: true},
 }

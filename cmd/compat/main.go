@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"millrace/cmd/internal/broker"
+	"millrace/cmd/internal/gate"
 	"millrace/net/ports"
 )
 
@@ -51,6 +53,8 @@ func run(ctx context.Context) error {
 	ways := flag.String("ways", wayBoth, "how clients come: "+wayPlain+", "+waySecure+" (TLS and a login), "+wayBoth+", or "+wayChance+", one of the two for each")
 	areas := flag.String("areas", "", "areas of checks, with commas between, such as transactions; with --answers, requests and errors, such as Fetch (default all)")
 	page := flag.String("answers", "", "instead, give every error to three clients, and write the table of that to this file")
+	seed := flag.Uint64("seed", rand.Uint64(), "decides the choices of --ways chance and --rotate")
+	rotate := flag.Bool("rotate", false, "of each group of slow or similar clients, check only one")
 	flag.Parse()
 
 	if *page != "" {
@@ -62,6 +66,9 @@ func run(ctx context.Context) error {
 	chosen, err := choose(*names)
 	if err != nil {
 		return err
+	}
+	if *rotate {
+		chosen = rotated(chosen, *seed)
 	}
 	if *what == "kafka" {
 		chosen = slices.DeleteFunc(slices.Clone(chosen), func(c *client) bool { return c.kills })
@@ -86,7 +93,7 @@ func run(ctx context.Context) error {
 		}
 	}
 	began := time.Now()
-	runAll(ctx, *jobs, chosen, runners, places, *ways, reports)
+	runAll(ctx, *jobs, chosen, runners, func(c *client) []*place { return c.places(places, *ways, *seed) }, reports)
 	for _, p := range places {
 		if p.factor > 1 && p.login == nil {
 			runKills(ctx, chosen, runners, p, reports)
@@ -114,6 +121,18 @@ func choose(names string) ([]*client, error) {
 		chosen = append(chosen, clients[i])
 	}
 	return chosen, nil
+}
+
+// rotated keeps one client of each rotation group, and all others.
+func rotated(all []*client, seed uint64) []*client {
+	groups := map[string][]*client{}
+	for _, c := range all {
+		groups[c.rotation] = append(groups[c.rotation], c)
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(c *client) bool {
+		group := groups[c.rotation]
+		return c.rotation != "" && c != group[seed%uint64(len(group))]
+	})
 }
 
 // installAll makes the clients ready, one after the other: they share caches.
@@ -226,14 +245,14 @@ func makeCluster(ctx context.Context, what, dir string, nodes int, login *access
 }
 
 // runAll runs the clients that are ready, some at once. What a client does at one place it does in turn.
-func runAll(ctx context.Context, jobs int, chosen []*client, runners []runner, places []*place, ways string, reports []*report) {
+func runAll(ctx context.Context, jobs int, chosen []*client, runners []runner, places func(*client) []*place, reports []*report) {
 	queue := make(chan int)
 	var wg sync.WaitGroup
 	for range jobs {
 		wg.Go(func() {
 			for i := range queue {
 				began := time.Now()
-				for _, p := range chosen[i].places(places, ways) {
+				for _, p := range places(chosen[i]) {
 					if p.factor == 1 || !chosen[i].alone {
 						runners[i](ctx, p, reports[i])
 					}
@@ -265,6 +284,7 @@ func verdict(reports []*report, table string) error {
 			return err
 		}
 	}
+	gate.Report(gate.Counts{Passed: ok, Failed: bad})
 	fmt.Printf("client checks: %d passed, %d failed\n", ok, bad)
 	if bad > 0 {
 		return errors.New("not every check passed")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 
 	"millrace/cmd/internal/authority"
 	"millrace/cmd/internal/broker"
+	"millrace/cmd/internal/gate"
 	"millrace/net/ports"
 )
 
@@ -160,9 +160,9 @@ const (
 )
 
 // places are where a client is checked: at all places, by the ways that were asked for.
-func (c *client) places(all []*place, ways string) []*place {
+func (c *client) places(all []*place, ways string, seed uint64) []*place {
 	if ways == wayChance {
-		ways = []string{wayPlain, waySecure}[rand.IntN(2)]
+		ways = []string{wayPlain, waySecure}[gate.Pick(seed, c.name, 2)]
 	}
 	var chosen []*place
 	for _, p := range all {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -89,7 +90,7 @@ func (s *session) simCommand() *cobra.Command {
 	fl.BoolVar(&f.mutants, "mutants", false, "plant each known bug in turn and count the seeds until it is found")
 	fl.IntVar(&f.starts, "starts", 1, "with --mutants: how often to begin, at other seeds; the median counts")
 	fl.IntVar(&f.limit, "limit", 2000, "with --mutants: seeds within which a bug must be found")
-	fl.IntVar(&f.some, "some", 0, "with --mutants: search for this many of them, chosen by chance; 0 for all")
+	fl.IntVar(&f.some, "some", 0, "with --mutants: search for this many of them, chosen by --seed or else by chance; 0 for all")
 	fl.StringVar(&f.markdown, "markdown", "", "with --mutants: write what was found as a Markdown table to a file, too")
 	fl.BoolVar(&f.worker, "worker", false, "read seeds from standard input, write results to standard output")
 	fl.BoolVar(&f.tell, "tell", false, "read a plan from standard input, write what happens in it")
@@ -118,6 +119,9 @@ func (s *simulation) sim(c *cobra.Command) error {
 	case s.tell:
 		return simTell(s.in, s.out)
 	case s.mutants:
+		if !c.Flags().Changed("seed") {
+			s.seed = rand.Uint64()
+		}
 		return s.simMutants(c.Context())
 	case s.seeds != "":
 		from, to, err := parseSeeds(s.seeds)

@@ -69,8 +69,8 @@ func (s *simulation) simMutants(ctx context.Context) error {
 // errNoMutants says how to get a binary with planted bugs.
 var errNoMutants = errors.New("this binary holds no planted bugs: `make mutants` builds build/millrace-mutants, which does")
 
-// hunted are the planted bugs to search for: the one that was named, or those that whole runs can show, or some of them by
-// chance.
+// hunted are the planted bugs to search for: the one that was named, or those that whole runs can show, or a sample of them
+// that the seed decides.
 func (f *simFlags) hunted(all []mutant.Mutant) []mutant.Mutant {
 	chosen := slices.DeleteFunc(all, func(m mutant.Mutant) bool {
 		return f.mutant != "" && m.Name != f.mutant || f.mutant == "" && m.Room
@@ -78,7 +78,7 @@ func (f *simFlags) hunted(all []mutant.Mutant) []mutant.Mutant {
 	if f.some <= 0 || f.some >= len(chosen) {
 		return chosen
 	}
-	drawn := rand.Perm(len(chosen))[:f.some]
+	drawn := rand.New(rand.NewPCG(f.seed, 0)).Perm(len(chosen))[:f.some]
 	slices.Sort(drawn)
 	some := make([]mutant.Mutant, 0, f.some)
 	for _, i := range drawn {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"millrace/cmd/internal/broker"
+	"millrace/cmd/internal/gate"
 	"millrace/cmd/internal/kafka"
 	"millrace/net/ports"
 )
@@ -112,6 +113,7 @@ func report(exchanges int, all []difference, meant []*accepted, part bool, took 
 			fmt.Printf("%s | %s | %s: this accepted difference does not occur any more\n", a.api, a.name, a.field)
 		}
 	}
+	gate.Report(gate.Counts{Passed: exchanges, Failed: failures})
 	fmt.Printf("%d exchanges, %d accepted differences, %d failures, %.0f s\n", exchanges, seen, failures, took.Seconds())
 	return failures == 0
 }

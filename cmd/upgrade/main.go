@@ -23,6 +23,7 @@ func command(ctx context.Context) int {
 	data := flag.String("data", "", "make the test data in this directory, and nothing else")
 	limit := flag.Duration("limit", 5*time.Minute, "how long all of it may take")
 	keep := flag.Bool("keep", false, "leave the brokers' data and logs in the temporary directory")
+	seed := flag.Uint64("seed", 0, "only the newest release and one older one, which this number chooses")
 	flag.Parse()
 	ctx, cancel := context.WithTimeout(ctx, *limit)
 	defer cancel()
@@ -40,6 +41,9 @@ func command(ctx context.Context) int {
 		defer os.RemoveAll(dir)
 	}
 	tried := releases
+	if newest := len(releases) - 1; *seed != 0 {
+		tried = []release{releases[*seed%uint64(newest)], releases[newest]}
+	}
 	if *from != "" {
 		tried = slices.DeleteFunc(slices.Clone(releases), func(r release) bool { return r.commit != *from })
 	}

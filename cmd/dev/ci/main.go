@@ -1,0 +1,71 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/signal"
+	"runtime"
+	"strconv"
+	"strings"
+	"syscall"
+)
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	passed, err := run(ctx, os.Args[1:])
+	stop()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "ci:", err)
+		os.Exit(2)
+	}
+	if !passed {
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context, args []string) (bool, error) {
+	explore := len(args) > 0 && args[0] == "explore"
+	if explore {
+		args = args[1:]
+	}
+	o, err := readOptions(explore)
+	if err != nil {
+		return false, err
+	}
+	sections, err := choose(o.sections(), args)
+	if err != nil {
+		return false, err
+	}
+	r := &runner{dir: "build/ci", env: []string{"CI=true", fmt.Sprint("RAPID_SEED=", o.seed)}, keepGoing: explore, out: os.Stdout}
+	if err := os.MkdirAll(r.dir, 0o755); err != nil {
+		return false, err
+	}
+	// The Makefile and millrace chaos have a SEED of their own.
+	os.Unsetenv("SEED")
+	fmt.Println("base seed", o.seed)
+	return r.run(ctx, sections), nil
+}
+
+func readOptions(explore bool) (options, error) {
+	stored, err := os.ReadFile(".ci/seed")
+	base := strings.TrimSpace(string(stored))
+	if explore {
+		base = fmt.Sprint(1_000 + rand.Uint64N(1_000_000))
+	}
+	number := func(name, otherwise string) int {
+		text := os.Getenv(name)
+		if text == "" {
+			text = otherwise
+		}
+		n, bad := strconv.Atoi(text)
+		if bad != nil || n < 1 {
+			err = errors.Join(err, fmt.Errorf("%s is %q, want a positive number", name, text))
+		}
+		return n
+	}
+	o := options{explore: explore, seed: uint64(number("SEED", base)), seeds: number("SEEDS", "1000"), limit: number("LIMIT", "2000"), jobs: runtime.NumCPU()}
+	return o, err
+}

@@ -1,0 +1,103 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+)
+
+// section is a named list of steps that run in order.
+type section struct {
+	name  string
+	steps []step
+	// background sections use all the CPU that they get and depend on no real time. They run at a low priority, beside the other
+	// sections from the first of them on.
+	background bool
+}
+
+// options are everything that decides which cases run.
+type options struct {
+	explore      bool
+	seed         uint64
+	seeds, limit int
+	jobs         int
+}
+
+// seedStride separates the simulator seeds of consecutive base seeds.
+const seedStride = 1_000_000
+
+// sections lists what runs, cheapest first.
+func (o options) sections() []section {
+	list := []section{
+		{name: "lint", steps: commands("make lint")},
+		{name: "install", steps: commands(".ci/install")},
+		{name: "generated", steps: commands("make generate", "git diff --exit-code -- '*.gen.go'")},
+		{name: "package", steps: commands("make reproducible cross")},
+		{name: "importing", steps: commands(".ci/importing")},
+		{name: "test", steps: []step{{command: "make -s test TESTFLAGS='-json -count=1'", read: readTests}}},
+		{name: "dist", steps: commands("make dist", ".ci/packages/try")},
+		{name: "race", steps: []step{{command: "make -s race TESTFLAGS='-json -count=1 -short'", read: readTests}}},
+	}
+	if o.explore {
+		list = append(list, section{name: "fuzz", steps: commands("make fuzz FUZZCOUNT=40000x")},
+			section{name: "chaos", steps: commands(fmt.Sprintf("make chaos MINUTES=2 SEED=%d", o.seed))})
+	}
+	return slices.Concat(list, o.simulated(), o.processes())
+}
+
+// simulated are the sections of the simulator. They have binaries of their own, because the others rebuild build/millrace.
+func (o options) simulated() []section {
+	const build = "CGO_ENABLED=0 go build -trimpath -o build/ci/millrace ./cmd/millrace"
+	first := o.seed * seedStride
+	seeds := func(count int, flags string) step {
+		from := first
+		first += uint64(count)
+		return step{command: fmt.Sprintf("build/ci/millrace sim --json --jobs %d --seeds %d-%d %s", o.jobs, from, first-1, flags), read: readSeeds}
+	}
+	fifth, tenth := (o.seeds+4)/5, (o.seeds+9)/10
+	some := fmt.Sprintf("--some 10 --seed %d", o.seed)
+	if o.explore {
+		some = ""
+	}
+	return []section{
+		{name: "seeds", background: true, steps: []step{{command: build}, seeds(fifth, "--twice"), seeds(4*fifth, "")}},
+		{name: "beyond", background: true, steps: []step{{command: build}, seeds(tenth, "--beyond")}},
+		{name: "mutants", background: true, steps: []step{
+			{command: "make build/millrace-mutants"},
+			{command: fmt.Sprintf("build/millrace-mutants sim --mutants --json --limit %d --jobs %d %s", o.limit, o.jobs, some), read: readMutants},
+			{command: "make -s package-mutants TESTFLAGS=-json", read: readTests},
+		}},
+	}
+}
+
+// processes are the sections with real brokers and clients.
+func (o options) processes() []section {
+	upgrade, compat := fmt.Sprintf("--seed %d", o.seed), fmt.Sprintf("--ways chance --seed %d --rotate", o.seed)
+	if o.explore {
+		upgrade, compat = "", ""
+	}
+	return []section{
+		{name: "durability", steps: commands("make durability")},
+		{name: "upgrade", steps: commands("make upgrade UPGRADE='" + upgrade + "'")},
+		{name: "oracle", steps: []step{{command: "make oracle ORACLE=--table="},
+			{command: "go test -json -count=1 -run TestRefusalsOfARealBroker ./partition/batch", read: readTests, kafka: true}}},
+		{name: "clients", steps: commands("make demo DEMO='--lines 200000 --kills 20'", "make demo-cluster DEMO='--lines 60000 --kills 3'")},
+		{name: "compat", steps: commands("make compat COMPAT='--table= "+compat+"'", "make answers")},
+	}
+}
+
+func commands(lines ...string) (steps []step) {
+	for _, line := range lines {
+		steps = append(steps, step{command: line})
+	}
+	return steps
+}
+
+// choose returns the named sections in their usual order, or all of them.
+func choose(all []section, names []string) ([]section, error) {
+	for _, name := range names {
+		if !slices.ContainsFunc(all, func(s section) bool { return s.name == name }) {
+			return nil, fmt.Errorf("there is no section %q", name)
+		}
+	}
+	return slices.DeleteFunc(all, func(s section) bool { return len(names) > 0 && !slices.Contains(names, s.name) }), nil
+}

@@ -1,0 +1,106 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"millrace/cmd/internal/broker"
+	"millrace/cmd/internal/gate"
+	"millrace/net/ports"
+)
+
+// step is one shell command.
+type step struct {
+	command string
+	// read counts from the command's standard output. Without it the counts are those that the command reports (gate.Report), or
+	// one check.
+	read reader
+	// kafka starts Apache Kafka for the command, at the address in KAFKA_ORACLE.
+	kafka bool
+}
+
+// run runs the command. A failed command always counts at least one failure, and a counted failure is an error.
+func (s step) run(ctx context.Context, env []string, background bool, log io.Writer) (gate.Counts, error) {
+	fmt.Fprintln(log, "$", s.command)
+	counts, err := s.count(ctx, env, background, log)
+	switch {
+	case err != nil:
+		counts.Failed = max(counts.Failed, 1)
+	case counts.Failed > 0:
+		err = fmt.Errorf("%d checks failed", counts.Failed)
+	case counts.Passed == 0 && s.read != nil:
+		counts.Failed, err = 1, errors.New("no check ran")
+	default:
+		counts.Passed = max(counts.Passed, 1)
+	}
+	if err != nil {
+		err = fmt.Errorf("%s: %w", s.command, err)
+	}
+	return counts, err
+}
+
+func (s step) count(ctx context.Context, env []string, background bool, log io.Writer) (gate.Counts, error) {
+	dir, err := os.MkdirTemp("", "millrace-ci-")
+	if err != nil {
+		return gate.Counts{}, err
+	}
+	defer os.RemoveAll(dir)
+	reports := filepath.Join(dir, "counts")
+	args := []string{"bash", "-euo", "pipefail", "-c", s.command}
+	if background {
+		args = append([]string{"nice", "-n", "15"}, args...)
+	}
+	c := exec.CommandContext(ctx, args[0], args[1:]...)
+	c.Env = append(append(os.Environ(), env...), gate.CountsVariable+"="+reports)
+	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	c.Cancel = func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGINT) }
+	c.WaitDelay = 20 * time.Second
+	var out bytes.Buffer
+	if c.Stdout, c.Stderr = log, log; s.read != nil {
+		c.Stdout = &out
+	}
+	if s.kafka {
+		k, err := startKafka(ctx, dir)
+		if err != nil {
+			return gate.Counts{}, err
+		}
+		defer k.Kill() //nolint:errcheck // it may be gone
+		c.Env = append(c.Env, "KAFKA_ORACLE="+k.Listen)
+	}
+	failed := c.Run()
+	if s.read != nil {
+		counts, err := s.read(&out, log)
+		return counts, errors.Join(failed, err)
+	}
+	reported, _ := os.ReadFile(reports) // most commands report nothing
+	counts, err := readReports(bytes.NewReader(reported))
+	return counts, errors.Join(failed, err)
+}
+
+func startKafka(ctx context.Context, dir string) (*broker.Broker, error) {
+	port, err := ports.Claim(1)
+	if err != nil {
+		return nil, err
+	}
+	k, err := broker.Choose(ctx, "kafka", dir, ports.Address(port))
+	if err == nil {
+		err = k.Start(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	ready, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	defer cancel()
+	if err := k.WaitReady(ready); err != nil {
+		return nil, errors.Join(err, k.Kill())
+	}
+	return k, nil
+}
