@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"millrace/node/level"
@@ -18,13 +19,17 @@ type release struct {
 	level  level.Level
 }
 
-// releases has the last one of each level that is closed.
-var releases = []release{{"f96a813", level.One}, {"221a25c", level.Two}, {"ad40617", level.Three}, {"629a70c", level.Four}, {"20edfb8", level.Five}}
+// releases has at least the last one of each level that is closed, oldest first.
+var releases = []release{{"f96a813", level.One}, {"221a25c", level.Two}, {"ad40617", level.Three}, {"629a70c", level.Four},
+	{"20edfb8", level.Five}, {"8f7026e", level.Five}}
 
 // dataOf names the data that a release has left with so many brokers.
 func (r release) dataOf(brokers string) string {
 	if r.level == level.One {
 		return brokers
+	}
+	if i := slices.Index(releases, r); releases[i-1].level == r.level {
+		return brokers + "-" + r.commit
 	}
 	return fmt.Sprintf("%s-level-%d", brokers, r.level)
 }

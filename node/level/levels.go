@@ -12,8 +12,9 @@ const (
 	Three Level = 3
 	Four  Level = 4
 	Five  Level = 5
+	Six   Level = 6
 	// Newest is the highest level that this program can write.
-	Newest = Five
+	Newest = Six
 )
 
 // Feature is the name under which the cluster's level is shown to Kafka's clients.
@@ -39,6 +40,9 @@ var brings = [Newest + 1][]string{
 	Five: {
 		"large batches that reach the disk once",
 		"partitions that survive the loss of a shard's majority",
+	},
+	Six: {
+		"brokers that reach each other through a third one while their link is broken",
 	},
 }
 
