@@ -23,7 +23,7 @@ func (b *Broker) apiVersions(c *call, q *wire.ApiVersionsRequest) wire.Message {
 			a.ErrorCode = code
 			return a
 		}
-		c.client.softwareName, c.client.softwareVersion = q.ClientSoftwareName, q.ClientSoftwareVersion
+		c.client.softwareName, c.client.softwareVersion = shortCopy(q.ClientSoftwareName), shortCopy(q.ClientSoftwareVersion)
 	}
 	a.ApiKeys = b.servedAt[b.set.Level()].ApiKeys()
 	if c.Version >= 3 {
@@ -31,6 +31,9 @@ func (b *Broker) apiVersions(c *call, q *wire.ApiVersionsRequest) wire.Message {
 	}
 	return a
 }
+
+// shortCopy limits what is kept of a string that an unauthenticated client can send.
+func shortCopy(s string) string { return strings.Clone(s[:min(len(s), 255)]) }
 
 // meant says whether this is the broker that the client means, if it names one: by its cluster and its id.
 func (b *Broker) meant(q *wire.ApiVersionsRequest) wire.ErrorCode {

@@ -54,7 +54,7 @@ type Connection struct {
 // inFlight is a request that waits for its answer.
 type inFlight struct {
 	finisher Finisher
-	bytes    int64
+	charge   charge
 }
 
 var (
@@ -130,7 +130,7 @@ func (c *Connection) read() error {
 		finisher, err := s.handler(r)
 		if err != nil {
 			frame.Release()
-			c.refund(charge)
+			c.release(charge)
 			s.Numbers.Malformed.Add(1)
 			return fmt.Errorf("request of API %d version %d: %w", r.Key, r.Version, err)
 		}
@@ -264,7 +264,7 @@ func (c *Connection) writeLoop() {
 				request.finisher.Drop()
 			}
 			request.finisher.Done()
-			c.refund(request.bytes)
+			c.release(request.charge)
 			c.waiting.Add(-1)
 			batch[i] = inFlight{}
 		}

@@ -61,7 +61,7 @@ type Options struct {
 	MaxPerAddress    int   // no bound; of connections from one address
 	// MaxStrangers bounds the connections of clients that are not known yet (see Guard): 4000. The oldest makes room.
 	MaxStrangers int
-	// StrangerBytes bounds what clients that have not logged in have sent of unfinished frames: 67108864.
+	// StrangerBytes limits the frames of unauthenticated clients, from their first byte until their response: 67108864.
 	StrangerBytes int64
 	// BeforeLogin says of an API that it is for clients that have not logged in. Nil: none is.
 	BeforeLogin func(key int16) bool

@@ -63,21 +63,34 @@ func (c *Connection) Known() {
 func (c *Connection) Tokens() { c.tokens = true }
 
 // next reads a frame, by the rules for strangers as long as the client is one.
-func (c *Connection) next() (*host.Buffer, int64, error) {
+func (c *Connection) next() (*host.Buffer, charge, error) {
 	if !c.stranger || c.listener().Guard != Login {
-		return c.readFrame()
+		frame, bytes, err := c.readFrame()
+		return frame, charge{requests: bytes}, err
 	}
 	if c.waiting.Load() >= strangersAhead {
-		return nil, 0, errAhead
+		return nil, charge{}, errAhead
 	}
-	return c.readStranger()
+	frame, bytes, err := c.readStranger()
+	return frame, charge{strangers: bytes}, err
+}
+
+// charge is what a frame has taken until its response is sent: of Server.Requests, or of Options.StrangerBytes. The two are
+// separate so that unauthenticated clients cannot make authenticated ones wait.
+type charge struct{ requests, strangers int64 }
+
+func (c *Connection) release(taken charge) {
+	c.refund(taken.requests)
+	if taken.strangers > 0 {
+		c.server.strangers.Add(-taken.strangers)
+	}
 }
 
 func (c *Connection) listener() *Listener { return &c.server.listeners[c.Listener] }
 
 // readStranger is readFrame for a client that has not logged in. Only requests that belong to a login are read. Their memory
 // grows with what has come, not with what was announced, and all strangers share Options.StrangerBytes.
-func (c *Connection) readStranger() (frame *host.Buffer, charge int64, err error) {
+func (c *Connection) readStranger() (*host.Buffer, int64, error) {
 	s := c.server
 	if err := c.fill(); err != nil {
 		return nil, 0, err
@@ -96,41 +109,37 @@ func (c *Connection) readStranger() (frame *host.Buffer, charge int64, err error
 		s.Numbers.Malformed.Add(1)
 		return nil, 0, fmt.Errorf("request of API %d: %w", key, errStranger)
 	}
-	if frame, err = c.grow(size); err != nil {
-		return nil, 0, err
-	}
-	charge = int64(size) * plainCharge
-	if !s.Requests.takeFrame(charge, c.Closing) {
-		frame.Release()
-		return nil, 0, errDraining
-	}
-	c.charged.Add(charge)
-	return frame, charge, nil
+	return c.grow(size)
 }
 
-// grow reads a frame into memory that doubles each time it is full.
-func (c *Connection) grow(size int) (*host.Buffer, error) {
+// grow reads a frame into memory that doubles each time it is full. The first piece is not charged, so that ordinary
+// authentication works while others have used up the limit.
+func (c *Connection) grow(size int) (_ *host.Buffer, _ int64, err error) {
 	s := c.server
 	deadline := s.host.Clock.Now().Add(s.timeFor(int64(size)))
 	frame := s.host.Buffers.Get(min(size, firstPiece))
 	at := copy(frame.Bytes(), c.ahead[4:c.length])
 	c.length = copy(c.ahead[:], c.ahead[4+at:c.length])
 	taken := int64(0)
-	defer func() { s.strangers.Add(-taken) }()
+	defer func() {
+		if err != nil {
+			s.strangers.Add(-taken)
+		}
+	}()
 	for {
 		have := len(frame.Bytes())
 		if err := c.readRest(frame.Bytes(), at, deadline); err != nil {
 			frame.Release()
-			return nil, err
+			return nil, 0, err
 		}
 		if have == size {
-			return frame, nil
+			return frame, taken, nil
 		}
 		more := min(size, 2*have)
 		taken += int64(more - have)
 		if s.strangers.Add(int64(more-have)) > s.options.StrangerBytes {
 			frame.Release()
-			return nil, errStrangers
+			return nil, 0, errStrangers
 		}
 		larger := s.host.Buffers.Get(more)
 		at = copy(larger.Bytes(), frame.Bytes())

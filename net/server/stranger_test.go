@@ -56,10 +56,38 @@ func TestBeforeTheLogin(t *testing.T) {
 				}
 			}
 		})
+		awaitStrangerBytes(t, s, 0)
 	}
-	if n := s.strangers.Load(); n != 0 {
-		t.Errorf("%d bytes are charged to strangers at the end", n)
+}
+
+func awaitStrangerBytes(t *testing.T, s *Server, want int64) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); s.strangers.Load() != want; time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("%d bytes are charged to unauthenticated clients, want %d", s.strangers.Load(), want)
+		}
 	}
+}
+
+// TestCompleteFramesStayCharged has an unauthenticated client whose large request waits for its response.
+func TestCompleteFramesStayCharged(t *testing.T) {
+	s, _ := startGuarded(t, Options{BeforeLogin: beforeLogin, StrangerBytes: 100 << 10}, Login)
+	waiting := dial(t, s)
+	waiting.Write(frame(1, 1, 90<<10))
+	for end := time.Now().Add(time.Minute); s.Numbers.BytesIn.Load() == 0 && time.Now().Before(end); {
+		time.Sleep(time.Millisecond)
+	}
+	if n := s.Requests.Used(); n != 0 {
+		t.Errorf("it takes %d bytes from authenticated clients, want 0", n)
+	}
+	if answered(t, dial(t, s), frame(18, 1, 90<<10)) {
+		t.Error("a second large request was served, want it refused")
+	}
+	if !answered(t, dial(t, s), frame(36, 1, 200)) {
+		t.Error("a small request was refused, want it served")
+	}
+	waiting.Close()
+	awaitStrangerBytes(t, s, 0)
 }
 
 func TestStrangersMakeRoom(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"crypto/sha512"
 	"encoding/base64"
 	"fmt"
+	"hash"
 	"slices"
 	"strings"
 	"time"
@@ -21,20 +22,38 @@ import (
 //	server   r=CLIENT NONCE SERVER NONCE,s=SALT,i=ITERATIONS
 //	client   c=biws,r=BOTH NONCES,p=PROOF
 //	server   v=SIGNATURE
+//
+// The state between the two messages has a fixed size and refers to no part of the first, since the client is not authenticated.
 type scram struct {
 	mechanism  catalog.Mechanism
 	credential catalog.Credential
 	// who is nil for somebody who does not exist.
-	who                 *Identity
-	name, bare, offered string
-	nonce               string
+	who *Identity
+	// name is the start of the user name, for the log.
+	name string
+	// clientSignature and serverSignature have consumed the first two messages; nil before.
+	clientSignature, serverSignature hash.Hash
+	nonceDigest                      [sha256.Size]byte
+	nonceLength                      int
 }
+
+const (
+	// maxMessage limits a client's message; it leaves room for the longest user name that the protocol can create.
+	maxMessage = 128 << 10
+	// maxNonce limits the client's nonce, which the response repeats. Clients send about 30 bytes.
+	maxNonce = 4 << 10
+	// loggedName is how many bytes of a user name are kept for the log.
+	loggedName = 256
+)
 
 // otherName is told to who wants to act as somebody else than he logs in as.
 const otherName = "Authentication failed: Client requested an authorization id that is different from username"
 
 func (s *scram) Step(w *World, token []byte) ([]byte, *Identity, *Refusal) {
-	if s.offered == "" {
+	if len(token) > maxMessage {
+		return nil, nil, &Refusal{Why: fmt.Sprintf("the client's message is longer than %d bytes", maxMessage)}
+	}
+	if s.clientSignature == nil {
 		answer, refusal := s.first(w, string(token))
 		return answer, nil, refusal
 	}
@@ -56,6 +75,9 @@ func (s *scram) first(w *World, message string) ([]byte, *Refusal) {
 	if !ok || len(fields) < 2 || fields[0].name != "n" || fields[1].name != "r" || !printable(fields[1].value) {
 		return nil, malformed("first message")
 	}
+	if len(fields[1].value) > maxNonce {
+		return nil, &Refusal{Why: fmt.Sprintf("the client's nonce is longer than %d bytes", maxNonce)}
+	}
 	name, ok := saslName(fields[0].value)
 	if !ok {
 		return nil, malformed("user name")
@@ -65,27 +87,37 @@ func (s *scram) first(w *World, message string) ([]byte, *Refusal) {
 			return nil, &Refusal{Told: otherName, Why: otherName}
 		}
 	}
-	s.name, s.bare = name, bare
+	s.name = strings.Clone(name[:min(len(name), loggedName)])
 	s.credential = w.madeUp(name, s.mechanism)
 	if slices.ContainsFunc(fields[2:], func(a attribute) bool { return a.name == "tokenauth" && strings.EqualFold(a.value, "true") }) {
-		s.byToken(w)
+		s.byToken(w, name)
 	} else if u, ok := w.Image.User(name); ok {
 		if c, ok := u.Credential(s.mechanism); ok {
-			s.credential, s.who = *c, &Identity{User: name}
+			s.credential, s.who = *c, &Identity{User: u.Name}
 		}
 	}
 	own := w.Nonce()
 	if own == "" {
 		return nil, &Refusal{Why: "no nonce could be drawn"}
 	}
-	s.nonce = fields[1].value + own
-	s.offered = fmt.Sprintf("r=%s,s=%s,i=%d", s.nonce, base64.StdEncoding.EncodeToString(s.credential.Salt), s.credential.Iterations)
-	return []byte(s.offered), nil
+	nonce := fields[1].value + own
+	s.nonceDigest, s.nonceLength = sha256.Sum256([]byte(nonce)), len(nonce)
+	offered := fmt.Sprintf("r=%s,s=%s,i=%d", nonce, base64.StdEncoding.EncodeToString(s.credential.Salt), s.credential.Iterations)
+	h := hashOf(s.mechanism)
+	s.clientSignature, s.serverSignature = hmac.New(h, s.credential.StoredKey), hmac.New(h, s.credential.ServerKey)
+	s.sign(bare + "," + offered + ",")
+	return []byte(offered), nil
+}
+
+// sign adds a part of the RFC's AuthMessage to both signatures.
+func (s *scram) sign(part string) {
+	s.clientSignature.Write([]byte(part))
+	s.serverSignature.Write([]byte(part))
 }
 
 // byToken takes the name for the id of a delegation token, by which its owner comes.
-func (s *scram) byToken(w *World) {
-	t, ok := w.Image.Tokens.Get(ordered.String(s.name))
+func (s *scram) byToken(w *World, name string) {
+	t, ok := w.Image.Tokens.Get(ordered.String(name))
 	if !ok || w.Now.UnixMilli() >= t.Expires || w.TokenKey == "" || !hmac.Equal(t.Secret, TokenSecret(w.TokenKey, t.ID)) {
 		return
 	}
@@ -110,12 +142,12 @@ func (s *scram) last(message string) ([]byte, *Identity, *Refusal) {
 		return nil, nil, malformed("last message")
 	}
 	// librdkafka 2.0 has its own nonce twice there, and Kafka lets it pass.
-	if !strings.HasSuffix(fields[1].value, s.nonce) {
+	if r := fields[1].value; len(r) < s.nonceLength || sha256.Sum256([]byte(r[len(r)-s.nonceLength:])) != s.nonceDigest {
 		return nil, nil, &Refusal{Why: "the client's last message has another nonce"}
 	}
 	h := hashOf(s.mechanism)
-	said := []byte(s.bare + "," + s.offered + "," + without)
-	key := mac(h, s.credential.StoredKey, said)
+	s.sign(without)
+	key := s.clientSignature.Sum(nil)
 	if len(proof) != len(key) {
 		return nil, nil, malformed("proof")
 	}
@@ -125,7 +157,7 @@ func (s *scram) last(message string) ([]byte, *Identity, *Refusal) {
 	if !hmac.Equal(digest(h, key), s.credential.StoredKey) || s.who == nil {
 		return nil, nil, &Refusal{Why: fmt.Sprintf("wrong password of user %.100q, or he has none for %s", s.name, MechanismName(s.mechanism))}
 	}
-	return []byte("v=" + base64.StdEncoding.EncodeToString(mac(h, s.credential.ServerKey, said))), s.who, nil
+	return []byte("v=" + base64.StdEncoding.EncodeToString(s.serverSignature.Sum(nil))), s.who, nil
 }
 
 // madeUp is a credential for a name that nobody has, or that has none for the mechanism; 0 is any. It stays the same as long
