@@ -98,6 +98,15 @@ func (u *userChange) make(c *call, deadline host.Instant) (wire.ErrorCode, *stri
 	if u.code != wire.ErrNone {
 		return u.code, text(u.why)
 	}
+	if len(u.command.Set) > 0 {
+		image, failed := c.decidingCatalog(deadline)
+		if failed.Error != wire.ErrNone {
+			return failed.Error, text(failed.Message)
+		}
+		if user, ok := image.User(u.command.Name); ok {
+			u.command.Set[0] = login.Supersede(user, u.command.Set[0])
+		}
+	}
 	result := c.change(u.command, deadline, onCluster(access.Alter))
 	return result.Error, text(result.Message)
 }

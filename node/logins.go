@@ -182,7 +182,7 @@ func (l *logins) verify(user string, c *catalog.Credential, password string) boo
 	fmt.Fprintf(m, "%d %s %s", len(user), user, password)
 	mac := m.Sum(nil)
 	h := fnv.New32a()
-	io.WriteString(h, user)
+	fmt.Fprintf(h, "%d %s", c.Mechanism, user)
 	place := l.right[h.Sum32()%rightPasswords]
 	if p := place.Load(); p != nil && p.credential == c && hmac.Equal(p.mac, mac) {
 		return true

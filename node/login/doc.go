@@ -11,7 +11,7 @@
 //	stored key      = H(HMAC(salted password, "Client Key"))
 //	server key      = HMAC(salted password, "Server Key")
 //
-// PLAIN is checked against the same credentials, and against the users of sasl.jaas.config.
+// PLAIN is checked against the credential that was set last, and against the users of sasl.jaas.config.
 //
 // # Who exists
 //

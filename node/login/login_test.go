@@ -235,3 +235,15 @@ func FuzzStep(f *testing.F) {
 		}
 	})
 }
+
+// TestPlainWithCredentialsOfUnknownOrder has credentials as earlier releases stored them, where either may be outdated.
+func TestPlainWithCredentialsOfUnknownOrder(t *testing.T) {
+	for other, want := range map[string]bool{"bob": true, "changed": false} {
+		i := image(t, 1, map[string]catalog.Mechanism{"bob": catalog.SCRAMSHA256})
+		c, _ := NewCredential(catalog.SCRAMSHA512, other, []byte("salt"), 1)
+		i, _ = catalog.Apply(i, i.Index+1, catalog.SetUser{Name: "bob", Set: []catalog.Credential{c}})
+		if got := worldOf(i).passes("bob", "bob"); got != want {
+			t.Errorf("with %q for the other mechanism the password is accepted: %v, want %v", other, got, want)
+		}
+	}
+}

@@ -1,7 +1,6 @@
 package login
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -31,47 +30,9 @@ type Tokens struct {
 type Keys interface {
 	// Load returns the newest that are known, nil when there are none yet.
 	Load() *KeySet
-	// Missing says that a token names a key that is not among them. It does not wait for newer ones.
+	// Missing reports that a token names an unknown key. It may wait for a refresh, so Load is called again afterwards.
 	Missing()
 }
-
-// KeySet is what a JWKS document holds.
-type KeySet struct{ set jose.JSONWebKeySet }
-
-// ParseKeys reads a JWKS document. Keys of kinds that sign no tokens are left out.
-func ParseKeys(document []byte) (*KeySet, error) {
-	var list struct {
-		Keys []json.RawMessage `json:"keys"`
-	}
-	if err := json.Unmarshal(document, &list); err != nil {
-		return nil, fmt.Errorf("it is no JWKS document: %w", err)
-	}
-	s := new(KeySet)
-	for _, one := range list.Keys {
-		var k jose.JSONWebKey
-		if k.UnmarshalJSON(one) == nil && k.Valid() && k.IsPublic() && k.Use != "enc" {
-			s.set.Keys = append(s.set.Keys, k)
-		}
-	}
-	if len(s.set.Keys) == 0 {
-		return nil, errors.New("no public key for signatures is in it")
-	}
-	return s, nil
-}
-
-// find lists the keys that may have signed a token. One that names none is tried with all.
-func (s *KeySet) find(id string) []jose.JSONWebKey {
-	if s == nil || id == "" && len(s.set.Keys) > mostTried {
-		return nil
-	}
-	if id == "" {
-		return s.set.Keys
-	}
-	return s.set.Key(id)
-}
-
-// mostTried is how many keys are tried with a token that names none.
-const mostTried = 8
 
 // signatures are the algorithms of public keys. A list keeps out "none", and a public key taken for a shared secret.
 var signatures = []jose.SignatureAlgorithm{
@@ -93,6 +54,10 @@ func (b *bearer) Step(w *World, message []byte) ([]byte, *Identity, *Refusal) {
 		return nil, nil, malformed("first message")
 	}
 	who, err := w.Tokens.check(token, w.Now)
+	if errors.Is(err, errUnknownKey) {
+		w.Tokens.Keys.Missing()
+		who, err = w.Tokens.check(token, w.Now)
+	}
 	if err != nil {
 		b.refused = err.Error()
 		return []byte(invalidToken), nil, nil
@@ -125,6 +90,8 @@ func bearerToken(message string) (as, token string, ok bool) {
 	return as, token, token != ""
 }
 
+var errUnknownKey = errors.New("the token's key is not in the JWKS")
+
 // check says who a token is of. Errors do not repeat it.
 func (t *Tokens) check(token string, now time.Time) (*Identity, error) {
 	parsed, err := jwt.ParseSigned(token, signatures)
@@ -134,12 +101,14 @@ func (t *Tokens) check(token string, now time.Time) (*Identity, error) {
 	id := parsed.Headers[0].KeyID
 	keys := t.Keys.Load().find(id)
 	if len(keys) == 0 {
-		t.Keys.Missing()
-		return nil, fmt.Errorf("the key %.100q is not known that has signed it", id)
+		return nil, fmt.Errorf("%w: %.100q", errUnknownKey, id)
 	}
 	var known jwt.Claims
 	var all map[string]any
 	if !slices.ContainsFunc(keys, func(k jose.JSONWebKey) bool { return parsed.Claims(k.Key, &known, &all) == nil }) {
+		if id == "" { // it may be signed with a key that is new
+			return nil, fmt.Errorf("%w, or its signature is wrong", errUnknownKey)
+		}
 		return nil, errors.New("its signature is wrong")
 	}
 	user, _ := all[t.Subject].(string)
@@ -148,7 +117,7 @@ func (t *Tokens) check(token string, now time.Time) (*Identity, error) {
 		return nil, errors.New("it has no end (exp)")
 	case known.IssuedAt == nil:
 		return nil, errors.New("it does not say when it was issued (iat)")
-	case user == "":
+	case strings.TrimSpace(user) == "":
 		return nil, fmt.Errorf("it names nobody (%s)", t.Subject)
 	}
 	expected := jwt.Expected{Issuer: t.Issuer, AnyAudience: t.Audiences, Time: now}

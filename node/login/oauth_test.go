@@ -95,6 +95,7 @@ func TestOAuth(t *testing.T) {
 		"of another issuer":             {signed("iss", "https://other"), ""},
 		"without the time of its issue": {signed("iat", nil), ""},
 		"without a subject":             {signed("sub", nil), ""},
+		"with a blank subject":          {signed("sub", " "), ""},
 		"with a number for a subject":   {signed("sub", 5), ""},
 		"of an unknown key":             {i.sign(jose.RS256, i.key, "k2", good()), ""},
 		"signed by a stranger":          {i.sign(jose.ES256, stranger, "k1", good()), ""},
@@ -132,14 +133,6 @@ func TestOAuth(t *testing.T) {
 		_, who, refusal := New(OAuth).Step(w, []byte(message))
 		if (told == "in") != (who != nil) || refusal != nil && refusal.Told != told {
 			t.Errorf("%q: %+v, %+v", message, who, refusal)
-		}
-	}
-}
-
-func TestParseKeys(t *testing.T) {
-	for _, document := range []string{"", "{}", `{"keys":[]}`, `{"keys":[{"kty":"oct","k":"c2VjcmV0"}]}`, `[1]`} {
-		if _, err := ParseKeys([]byte(document)); err == nil {
-			t.Errorf("%q holds keys", document)
 		}
 	}
 }

@@ -46,7 +46,13 @@ func (w *World) passes(user, password string) bool {
 		c := w.madeUp(user, 0)
 		return w.Verify(user, &c, password) && false
 	}
-	return w.Verify(user, &u.Credentials[0], password)
+	credentials := latest(u)
+	for i := range credentials {
+		if !w.Verify(user, &credentials[i], password) {
+			return false
+		}
+	}
+	return len(credentials) > 0
 }
 
 // same compares in a time that tells neither the length nor the beginning.
