@@ -2,6 +2,9 @@ module millrace
 
 go 1.26.0
 
+// Java accepts certificates with a negative serial number, and some CAs have one.
+godebug x509negativeserial=1
+
 require (
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
 	github.com/anishathalye/porcupine v1.3.1

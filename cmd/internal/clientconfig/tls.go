@@ -5,13 +5,10 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/base64"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"net"
 	"os"
-	"regexp"
 	"strings"
 	"time"
 
@@ -64,7 +61,14 @@ func transport(p map[string]string) (*tls.Config, error) {
 		return nil, errors.New("ssl.keystore: a client's certificate needs its key, which is missing")
 	}
 	// What a broker says it accepts may be shorter than what it does: always send it, as Java does.
-	t.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own.Certificate, nil }
+	t.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		for i := range own.Keys {
+			if request.SupportsCertificate(&own.Keys[i]) == nil {
+				return &own.Keys[i], nil
+			}
+		}
+		return own.Certificate, nil
+	}
 	return t, nil
 }
 
@@ -87,7 +91,7 @@ func acceptAnyName(t *tls.Config) {
 // store reads what the settings with a prefix name: a file, or PEM in the settings themselves; nil when there is neither.
 func store(p map[string]string, prefix string) (*keystore.Store, error) {
 	s := keystore.Source{Location: p[prefix+".location"], Certificates: p[prefix+".certificates"], Type: p[prefix+".type"], Password: p[prefix+".password"]}
-	if prefix == "ssl.keystore" {
+	if s.Trust = prefix == "ssl.truststore"; !s.Trust {
 		s.Certificates, s.Key, s.KeyPassword = p["ssl.keystore.certificate.chain"], p["ssl.keystore.key"], p["ssl.key.password"]
 		for name, to := range map[string]*string{"ssl.certificate.location": &s.Certificates, "ssl.key.location": &s.Key} { // librdkafka has two files
 			if file := p[name]; file != "" {
@@ -106,7 +110,7 @@ func store(p map[string]string, prefix string) (*keystore.Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", prefix, err)
 	}
-	read, err := s.Read(inLines(content))
+	read, err := s.Read(content)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", prefix, err)
 	}
@@ -120,21 +124,6 @@ func load(file string) ([]byte, error) {
 		return raw, err
 	}
 	return textfile.Decode(raw)
-}
-
-// block finds PEM blocks without headers.
-var block = regexp.MustCompile(`-----BEGIN ([A-Z0-9 ]+)-----([A-Za-z0-9+/=\s]*)-----END [A-Z0-9 ]+-----`)
-
-// inLines gives PEM the line ends that it has to have. Settings in one line have spaces, which Kafka takes, too.
-func inLines(content []byte) []byte {
-	return block.ReplaceAllFunc(content, func(b []byte) []byte {
-		m := block.FindSubmatch(b)
-		der, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(string(m[2])), ""))
-		if err != nil {
-			return b // whoever reads it says so
-		}
-		return pem.EncodeToMemory(&pem.Block{Type: string(m[1]), Bytes: der})
-	})
 }
 
 // dialer connects with TLS, and gives the server's name to a configuration that has none.

@@ -8,6 +8,7 @@ import (
 	"crypto/sha1"
 	"crypto/sha256"
 	"crypto/sha512"
+	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"fmt"
@@ -16,18 +17,19 @@ import (
 
 // The structure of an encrypted key (RFC 5958) with a password-based scheme (PBES2, RFC 8018).
 type (
+	algorithm    = pkix.AlgorithmIdentifier
 	encryptedKey struct {
-		Scheme pkix.AlgorithmIdentifier
+		Scheme algorithm
 		Data   []byte
 	}
 	scheme2 struct {
-		Derivation, Cipher pkix.AlgorithmIdentifier
+		Derivation, Cipher algorithm
 	}
 	derivation struct {
 		Salt       []byte
 		Iterations int
-		KeyLength  int                      `asn1:"optional"`
-		PRF        pkix.AlgorithmIdentifier `asn1:"optional"`
+		KeyLength  int       `asn1:"optional"`
+		PRF        algorithm `asn1:"optional"`
 	}
 )
 
@@ -40,6 +42,7 @@ const (
 var hashes = map[string]func() hash.Hash{
 	"":                    sha1.New, // the default
 	"1.2.840.113549.2.7":  sha1.New,
+	"1.2.840.113549.2.8":  sha256.New224,
 	"1.2.840.113549.2.9":  sha256.New,
 	"1.2.840.113549.2.10": sha512.New384,
 	"1.2.840.113549.2.11": sha512.New,
@@ -59,25 +62,61 @@ var ciphers = map[string]struct {
 // mostIterations bounds the time that a key may cost: some seconds.
 const mostIterations = 20_000_000
 
-// decrypt returns the PKCS8 key in an encrypted one.
-func decrypt(der []byte, password string) ([]byte, error) {
-	var key encryptedKey
+// decryptKey reads an encrypted PKCS8 key.
+func decryptKey(der []byte, password string) (any, error) {
+	var encrypted encryptedKey
+	if _, err := asn1.Unmarshal(der, &encrypted); err != nil {
+		return nil, err
+	}
+	plain, err := decryptData(encrypted.Scheme, encrypted.Data, password)
+	if err != nil {
+		return nil, err
+	}
+	key, err := x509.ParsePKCS8PrivateKey(plain)
+	if err != nil {
+		return nil, errWrongPassword
+	}
+	return key, nil
+}
+
+func decryptData(scheme algorithm, data []byte, password string) ([]byte, error) {
+	derive := pbes2
+	switch id := scheme.Algorithm.String(); id {
+	case oidPBES2:
+	case oidMD5DES, oidSHA1TripleDES:
+		derive = pbes1
+	default:
+		return nil, fmt.Errorf("its encryption (%s) is not supported; convert it with `openssl pkcs8 -topk8 -v2 aes-256-cbc`", id)
+	}
+	block, iv, err := derive(scheme, password)
+	if err != nil {
+		return nil, err
+	}
+	size := block.BlockSize()
+	if len(iv) != size || len(data) == 0 || len(data)%size != 0 {
+		return nil, errWrongPassword
+	}
+	plain := make([]byte, len(data))
+	cipher.NewCBCDecrypter(block, iv).CryptBlocks(plain, data)
+	padding := int(plain[len(plain)-1])
+	if padding < 1 || padding > size {
+		return nil, errWrongPassword
+	}
+	return plain[:len(plain)-padding], nil
+}
+
+// pbes2 derives the cipher and its initialization vector.
+func pbes2(scheme algorithm, password string) (cipher.Block, []byte, error) {
 	var s scheme2
 	var d derivation
-	if _, err := asn1.Unmarshal(der, &key); err != nil {
-		return nil, err
-	}
-	if id := key.Scheme.Algorithm.String(); id != oidPBES2 {
-		return nil, fmt.Errorf("it is encrypted in a way that is not known here (%s); convert it with `openssl pkcs8 -topk8 -v2 aes-256-cbc`", id)
-	}
-	if _, err := asn1.Unmarshal(key.Scheme.Parameters.FullBytes, &s); err != nil {
-		return nil, err
+	if _, err := asn1.Unmarshal(scheme.Parameters.FullBytes, &s); err != nil {
+		return nil, nil, err
 	}
 	if id := s.Derivation.Algorithm.String(); id != oidPBKDF2 {
-		return nil, fmt.Errorf("its key is derived in a way that is not known here (%s); convert it with `openssl pkcs8 -topk8`", id)
+		return nil, nil, fmt.Errorf("its key is derived in a way that is not known here (%s); convert it with `openssl pkcs8 -topk8`", id)
 	}
 	if _, err := asn1.Unmarshal(s.Derivation.Parameters.FullBytes, &d); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	prf := ""
 	if len(d.PRF.Algorithm) > 0 {
@@ -86,29 +125,19 @@ func decrypt(der []byte, password string) ([]byte, error) {
 	with, known := ciphers[s.Cipher.Algorithm.String()]
 	digest := hashes[prf]
 	if !known || digest == nil || d.Iterations < 1 || d.Iterations > mostIterations {
-		return nil, fmt.Errorf("cipher %v with %d rounds of %s is not known here; convert the key with `openssl pkcs8 -topk8`", s.Cipher.Algorithm, d.Iterations, prf)
+		return nil, nil, fmt.Errorf("cipher %v with %d rounds of %s is not known here; convert the key with `openssl pkcs8 -topk8`", s.Cipher.Algorithm, d.Iterations, prf)
 	}
 	secret, err := pbkdf2.Key(digest, password, d.Salt, d.Iterations, with.length)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	block, err := with.cipher(secret)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	var iv []byte
 	if _, err := asn1.Unmarshal(s.Cipher.Parameters.FullBytes, &iv); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	size := block.BlockSize()
-	if len(iv) != size || len(key.Data) == 0 || len(key.Data)%size != 0 {
-		return nil, errWrongPassword
-	}
-	plain := make([]byte, len(key.Data))
-	cipher.NewCBCDecrypter(block, iv).CryptBlocks(plain, key.Data)
-	padding := int(plain[len(plain)-1])
-	if padding < 1 || padding > size {
-		return nil, errWrongPassword
-	}
-	return plain[:len(plain)-padding], nil
+	return block, iv, nil
 }

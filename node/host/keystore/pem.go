@@ -4,29 +4,41 @@ import (
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/base64"
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
+	"strings"
 )
 
+// pemBlock matches a label, headers and base64. Like Kafka's, it needs no line breaks: a properties file joins continued lines.
+var pemBlock = regexp.MustCompile(`-BEGIN\s*([A-Z0-9 ]+?)\s*-+\s*((?:[\w-]+:[^\r\n]*[\r\n]\s*)*)([A-Za-z0-9+/=\s]*)-+END`)
+
 // readPEM reads a key with its chain, or certificates alone, in any order.
-func readPEM(content []byte, password string) (Store, error) {
+func (s Source) readPEM(content []byte) (Store, error) {
 	var key any
 	var chain []*x509.Certificate
-	for {
-		var b *pem.Block
-		if b, content = pem.Decode(content); b == nil {
-			break
+	for _, m := range pemBlock.FindAllStringSubmatch(string(content), -1) {
+		label, headers := m[1], m[2]
+		isCertificate := label == "CERTIFICATE" || label == "X509 CERTIFICATE"
+		if !isCertificate && (s.Trust || !strings.HasSuffix(label, "PRIVATE KEY")) {
+			continue
 		}
-		if b.Type == "CERTIFICATE" {
-			c, err := x509.ParseCertificate(b.Bytes)
+		der, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(strings.Join(strings.Fields(m[3]), ""), "="))
+		if err != nil {
+			return Store{}, fmt.Errorf("%s: %w", label, err)
+		}
+		if isCertificate {
+			c, err := x509.ParseCertificate(der)
 			if err != nil {
 				return Store{}, fmt.Errorf("certificate %d: %w", len(chain)+1, err)
 			}
 			chain = append(chain, c)
 			continue
 		}
-		private, err := readKey(b, password)
+		private, err := readKey(label, headers, der, s.KeyPassword)
 		if err != nil {
 			return Store{}, err
 		}
@@ -43,43 +55,41 @@ func readPEM(content []byte, password string) (Store, error) {
 		}
 		return Store{Trusted: chain}, nil
 	}
-	return withKey(key, chain)
+	var out Store
+	err := out.addKey(key, chain)
+	return out, err
 }
 
 // readKey reads a private key, nil when the block holds something else.
-func readKey(b *pem.Block, password string) (any, error) {
-	switch b.Type {
+func readKey(label, headers string, der []byte, password string) (any, error) {
+	switch label {
 	case "PRIVATE KEY":
-		return x509.ParsePKCS8PrivateKey(b.Bytes)
+		return x509.ParsePKCS8PrivateKey(der)
 	case "ENCRYPTED PRIVATE KEY":
 		if password == "" {
 			return nil, errors.New("the key is encrypted, and ssl.key.password does not say with what")
 		}
-		plain, err := decrypt(b.Bytes, password)
+		key, err := decryptKey(der, password)
 		if err != nil {
 			return nil, fmt.Errorf("the encrypted key: %w", err)
 		}
-		key, err := x509.ParsePKCS8PrivateKey(plain)
-		if err != nil {
-			return nil, errWrongPassword
-		}
 		return key, nil
 	case "RSA PRIVATE KEY", "EC PRIVATE KEY":
-		if b.Headers["DEK-Info"] != "" {
+		if strings.Contains(headers, "DEK-Info") {
 			return nil, errors.New("the key is encrypted in the old way; convert it with `openssl pkcs8 -topk8`")
 		}
-		if b.Type == "RSA PRIVATE KEY" {
-			return x509.ParsePKCS1PrivateKey(b.Bytes)
+		if label == "RSA PRIVATE KEY" {
+			return x509.ParsePKCS1PrivateKey(der)
 		}
-		return x509.ParseECPrivateKey(b.Bytes)
+		return x509.ParseECPrivateKey(der)
 	}
 	return nil, nil
 }
 
 var errWrongPassword = errors.New("the password is wrong, or the content is damaged")
 
-// withKey puts a key and its chain together: the certificate of the key first, then those that signed it, in order.
-func withKey(key any, chain []*x509.Certificate) (Store, error) {
+// addKey puts a key and its chain together: the certificate of the key first, then those that signed it, in order.
+func (s *Store) addKey(key any, chain []*x509.Certificate) error {
 	var text []byte
 	certificate := func(c *x509.Certificate) {
 		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)
@@ -89,13 +99,17 @@ func withKey(key any, chain []*x509.Certificate) (Store, error) {
 	}
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
-		return Store{}, fmt.Errorf("the key: %w", err)
+		return fmt.Errorf("the key: %w", err)
 	}
 	pair, err := tls.X509KeyPair(text, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
 	if err != nil {
-		return Store{}, fmt.Errorf("the key and its certificate: %w", err)
+		return fmt.Errorf("the key and its certificate: %w", err)
 	}
-	return Store{Certificate: &pair}, nil
+	if s.Certificate == nil {
+		s.Certificate = &pair
+	}
+	s.Keys = append(s.Keys, pair)
+	return nil
 }
 
 // inOrder sorts a chain from the certificate of the key to the authority. What does not belong to it stays behind.
@@ -114,7 +128,10 @@ func inOrder(key any, chain []*x509.Certificate) []*x509.Certificate {
 	if !take(func(c *x509.Certificate) bool { return fits(key, c) }) {
 		return chain // the error says so
 	}
-	for take(func(c *x509.Certificate) bool { return string(c.RawSubject) == string(sorted[len(sorted)-1].RawIssuer) }) {
+	for take(func(c *x509.Certificate) bool {
+		last := sorted[len(sorted)-1]
+		return string(c.RawSubject) == string(last.RawIssuer) && !slices.ContainsFunc(sorted, c.Equal)
+	}) {
 	}
 	return sorted
 }
