@@ -3,7 +3,9 @@ package config
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -23,7 +25,14 @@ var jaasFlags = []string{"required", "requisite", "sufficient", "optional"}
 // ParseJAAS reads a value of sasl.jaas.config as Kafka does: `CLASS required NAME="VALUE" ...;`. No error holds a value, since
 // it may be a password.
 func ParseJAAS(text string) ([]LoginModule, error) {
-	words := jaasWords{rest: text}
+	all, err := parseJAAS(jaasWords{rest: text})
+	if err != nil {
+		return parseJAAS(jaasWords{rest: text, literal: true})
+	}
+	return all, nil
+}
+
+func parseJAAS(words jaasWords) ([]LoginModule, error) {
 	var all []LoginModule
 	for {
 		class, end, err := words.next()
@@ -54,7 +63,26 @@ type jaasWord struct {
 	sign byte
 }
 
-type jaasWords struct{ rest string }
+type jaasWords struct {
+	rest string
+	// literal reads what Kafka rejects and earlier releases accepted: a slash in an unquoted value, and a line break in a quoted one.
+	literal bool
+}
+
+// skip passes over white space and comments. As in Java's StreamTokenizer, a single slash also starts a line comment.
+func (w *jaasWords) skip() {
+	for {
+		w.rest = strings.TrimLeftFunc(w.rest, func(r rune) bool { return r <= ' ' })
+		switch {
+		case strings.HasPrefix(w.rest, "/*"):
+			_, w.rest, _ = strings.Cut(w.rest[2:], "*/")
+		case strings.HasPrefix(w.rest, "/") && !w.literal:
+			w.rest = strings.TrimLeftFunc(w.rest, func(r rune) bool { return r != '\n' && r != '\r' })
+		default:
+			return
+		}
+	}
+}
 
 // options reads what follows a class, up to the semicolon.
 func (w *jaasWords) options(m *LoginModule) error {
@@ -107,7 +135,7 @@ func noValue(name, last string) error {
 
 // next returns the next word; end says that there is none.
 func (w *jaasWords) next() (word jaasWord, end bool, err error) {
-	w.rest = strings.TrimLeft(w.rest, " \t\r\n\f")
+	w.skip()
 	if w.rest == "" {
 		return jaasWord{}, true, nil
 	}
@@ -119,7 +147,7 @@ func (w *jaasWords) next() (word jaasWord, end bool, err error) {
 		text, err := w.quoted(c)
 		return jaasWord{text: text}, false, err
 	}
-	n := strings.IndexAny(w.rest, " \t\r\n\f=;\"'")
+	n := strings.IndexFunc(w.rest, func(r rune) bool { return r <= ' ' || strings.ContainsRune(`=;"'`, r) || r == '/' && !w.literal })
 	if n < 0 {
 		n = len(w.rest)
 	}
@@ -127,14 +155,19 @@ func (w *jaasWords) next() (word jaasWord, end bool, err error) {
 	return word, false, nil
 }
 
-// quoted reads a text up to its closing quote. A backslash stands before a quote, another backslash, or a letter of Java's.
+// quoted reads a text up to its closing quote or, as Java does, the end of the line. Escapes are Java's.
 func (w *jaasWords) quoted(quote byte) (string, error) {
 	var b strings.Builder
 	for i := 1; i < len(w.rest); i++ {
 		switch c := w.rest[i]; {
-		case c == quote:
+		case c == quote, !w.literal && (c == '\n' || c == '\r'):
 			w.rest = w.rest[i+1:]
 			return b.String(), nil
+		case c == '\\' && jaasOctal.MatchString(w.rest[i+1:]):
+			digits := jaasOctal.FindString(w.rest[i+1:])
+			code, _ := strconv.ParseUint(digits, 8, 8)
+			b.WriteRune(rune(code))
+			i += len(digits)
 		case c == '\\' && i+1 < len(w.rest):
 			i++
 			b.WriteString(jaasEscapes.Replace(w.rest[i : i+1]))
@@ -145,10 +178,12 @@ func (w *jaasWords) quoted(quote byte) (string, error) {
 	return "", errors.New("a closing quote is missing")
 }
 
+var jaasOctal = regexp.MustCompile(`^(?:[0-3][0-7]{2}|[0-7]{1,2})`)
+
 // jaasEscapes are the letters that mean something else behind a backslash.
 var jaasEscapes = strings.NewReplacer("n", "\n", "t", "\t", "r", "\r", "f", "\f", "b", "\b", "a", "\a", "v", "\v")
 
 // QuoteJAAS writes a value for sasl.jaas.config.
 func QuoteJAAS(value string) string {
-	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(value) + `"`
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`).Replace(value) + `"`
 }

@@ -31,6 +31,23 @@ func TestParseJAAS(t *testing.T) {
 	}
 }
 
+// TestJAASSyntax has comments and escapes as Kafka 4.4.0 reads them, and values that only earlier releases of Millrace accepted.
+func TestJAASSyntax(t *testing.T) {
+	for text, want := range map[string]map[string]string{
+		"/* a;\n */ a.B required // x=y;\n p=\"1\" /* q=2 */ r=s/**/; // end": {"p": "1", "r": "s"},
+		"a.B required / x=y;\n p=a;":                                          {"p": "a"},
+		`a.B required p="\101\7\477\8";`:                                      {"p": "A\a'78"},
+		"a.B\x01required p=\"abc\n;":                                          {"p": "abc"},
+		`a.B required p="/*x*/" q='//';`:                                      {"p": "/*x*/", "q": "//"},
+		`a.B required p=a/b q=/etc/x;`:                                        {"p": "a/b", "q": "/etc/x"},
+		"a.B required p=\"a\nb\";":                                            {"p": "a\nb"},
+	} {
+		if got, err := ParseJAAS(text); err != nil || len(got) != 1 || !maps.Equal(got[0].Options, want) {
+			t.Errorf("%q: got %q, %v, want %q", text, got, err, want)
+		}
+	}
+}
+
 // TestJAASErrors have no part of a password.
 func TestJAASErrors(t *testing.T) {
 	for text, words := range map[string]string{

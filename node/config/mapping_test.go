@@ -27,3 +27,16 @@ func TestMappingIsKafkas(t *testing.T) {
 		}
 	}
 }
+
+// TestMappingThatWouldDiffer has rules to which Go's libraries give another meaning than Java's.
+func TestMappingThatWouldDiffer(t *testing.T) {
+	for _, text := range []string{`RULE:CN=([a-z&&[^b]]+)/$1/`, `RULE:CN=([a[0-9]]+)/$1/`} {
+		if _, err := ParseMapping(text); err == nil {
+			t.Errorf("%s was accepted, want an error", text)
+		}
+	}
+	rules, _ := ParseMapping(`RULE:^CN=(.*)$/$1/L`)
+	if got, _ := rules.User("CN=ADM\u0130N"); got != "admi\u0307n" {
+		t.Errorf("got %q, want %q", got, "admi\u0307n")
+	}
+}
