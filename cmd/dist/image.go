@@ -35,11 +35,7 @@ func (d *dist) image(p platform) error {
 	if err != nil {
 		return err
 	}
-	entries, err := imageEntries(p, d.version, d.date, []entry{
-		{name: "data/", mode: 0o755, owner: imageUser},
-		{name: "licences.txt", mode: 0o644, data: licences},
-		{name: "millrace", mode: 0o755, data: binary},
-	})
+	entries, err := imageEntries(p, d.version, d.date, imageFiles(binary, licences))
 	if err != nil {
 		return err
 	}
@@ -48,6 +44,15 @@ func (d *dist) image(p platform) error {
 		return err
 	}
 	return errors.Join(writeTar(out, entries, d.date), out.Close())
+}
+
+// imageFiles are what a container sees.
+func imageFiles(binary, licences []byte) []entry {
+	return append(rootEntries(),
+		entry{name: "data/", mode: 0o755, owner: imageUser},
+		entry{name: "licences.txt", mode: 0o644, data: licences},
+		entry{name: "millrace", mode: 0o755, data: binary},
+	)
 }
 
 // imageEntries are the files of an image whose only layer has the given ones.

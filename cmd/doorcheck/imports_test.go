@@ -89,6 +89,7 @@ var modules = map[string][]string{
 	"github.com/pavlo-v-chernykh/keystore-go/v4": {"node/host/keystore"},
 	"software.sslmate.com/src/go-pkcs12":         {"node/host/keystore"},
 	"github.com/go-jose/go-jose/v4":              {"node/login"},
+	"golang.org/x/crypto/x509roots/fallback":     {"cmd/dist"},
 	"golang.org/x/sys":                           {"node/host/machine", "node/crc", "cmd..."},
 	"golang.org/x/text":                          {"cmd/internal/textfile"},
 	"golang.org/x/tools":                         {"cmd/doorcheck"},

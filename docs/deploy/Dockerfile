@@ -1,4 +1,4 @@
-# An image with the binary and nothing else. From the repository's root:
+# An image with the binary and the public CAs, which verify an OAuth server. From the repository's root:
 #   docker build -f docs/deploy/Dockerfile -t millrace .
 FROM golang:1.26 AS build
 WORKDIR /src
@@ -9,6 +9,7 @@ RUN make build && mkdir -p /empty/data && chown -R 65532:65532 /empty/data
 
 FROM scratch
 COPY --from=build /src/build/millrace /millrace
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build --chown=65532:65532 /empty/data /data
 USER 65532:65532
 VOLUME /data
