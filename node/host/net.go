@@ -83,6 +83,10 @@ type Conn interface {
 	Close() error
 }
 
+// EmptyIdentity is the Identity of a client whose certificate has an empty subject. Unlike one without a certificate, it is not
+// anonymous.
+const EmptyIdentity = "\x00"
+
 // Resetter is a Conn that can end in such a way that the peer sees a reset, not a clean end. Who needs it asks for it, and closes where
 // it is missing.
 type Resetter interface{ Reset() error }

@@ -1,12 +1,14 @@
 package machine
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"io"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"millrace/node/host"
@@ -23,8 +25,12 @@ type ClientTLS struct {
 	Oldest, Newest uint16
 	// Suites are those of TLS 1.2; none means Go's choice.
 	Suites []uint16
-	// Read reads a file; nil is os.ReadFile.
+	// Read reads a file; nil reads from the file system.
 	Read func(name string) ([]byte, error)
+	// KeepSubject and KeepAltNames make TLSTransport.Prepare refuse a certificate that lacks these names of the one in use.
+	KeepSubject, KeepAltNames bool
+
+	noTickets bool
 }
 
 // ClientCertificate is whether clients are asked for a certificate, as ssl.client.auth says it.
@@ -41,12 +47,35 @@ const (
 // The files are looked at again while clients come: a change needs no restart, and one that cannot be used changes nothing.
 // h must be of this package.
 func ClientTransport(h host.Host, o ClientTLS) (host.Transport, error) {
+	t, err := newClientTransport(h)
+	if err != nil {
+		return nil, err
+	}
+	return t, t.use(o)
+}
+
+// TLSTransport is a ClientTransport whose settings can be replaced while it listens.
+type TLSTransport interface {
+	host.Transport
+	// Prepare loads the stores. Connections that are accepted after commit use them; open ones are not affected.
+	Prepare(o ClientTLS) (commit func(), err error)
+}
+
+// NewTLSTransport returns a transport without certificates. It must not accept connections before the first commit.
+func NewTLSTransport(h host.Host) (TLSTransport, error) {
+	t, err := newClientTransport(h)
+	if err != nil {
+		return nil, err
+	}
+	return t, nil
+}
+
+func newClientTransport(h host.Host) (*clientTransport, error) {
 	inner, ok := h.Transport.(*transport)
 	if !ok {
 		return nil, errors.New("TLS needs the transport of this machine")
 	}
-	r, err := newReloading(o, h.Log)
-	return &clientTransport{transport: inner, reloading: r}, err
+	return &clientTransport{transport: inner, reloading: &reloading{log: h.Log}}, nil
 }
 
 type clientTransport struct {
@@ -77,9 +106,15 @@ func (l *clientListener) Accept() (host.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := l.transport.newTLS(c, func(c *x509.Certificate) string { return keystore.Name(c.RawSubject) }, func(c net.Conn) *tls.Conn {
-		return tls.Server(&greeted{Conn: c}, l.transport.current())
+	config, raw := l.transport.current(), &greeted{limit: pendingLimit}
+	if config.ClientAuth != tls.NoClientCert {
+		raw.limit += certificateLimit
+	}
+	s := l.transport.newTLS(c, subject, func(c net.Conn) *tls.Conn {
+		raw.Conn = c
+		return tls.Server(raw, config)
 	})
+	s.pending = &raw.pending
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), clientHandshake)
 		defer cancel()
@@ -91,6 +126,10 @@ func (l *clientListener) Accept() (host.Conn, error) {
 	return s, nil
 }
 
+func subject(c *x509.Certificate) string {
+	return cmp.Or(keystore.Name(c.RawSubject), host.EmptyIdentity)
+}
+
 func (t *clientTransport) complain(remote, listen string, err error) {
 	switch {
 	case errors.Is(err, errPlaintext):
@@ -100,17 +139,35 @@ func (t *clientTransport) complain(remote, listen string, err error) {
 	}
 }
 
-var errPlaintext = errors.New("the client does not speak TLS")
+var (
+	errPlaintext = errors.New("the client does not speak TLS")
+	errPending   = errors.New("the client's TLS handshake messages are too large")
+)
+
+// crypto/tls buffers handshake messages of up to 256 KiB, also after the handshake, and before a client has authenticated.
+const (
+	// pendingLimit is how much a client may send without any application data coming of it: a handshake, and the largest record.
+	pendingLimit = 24 << 10
+	// certificateLimit is added for a client's certificate chain; it is Java's limit for a handshake message.
+	certificateLimit = 32 << 10
+)
 
 // greeted looks at the first byte of a client. One that speaks plaintext must not be answered: old Java clients take an alert
-// of TLS for a length, and run out of memory (KAFKA-4090).
+// of TLS for a length, and run out of memory (KAFKA-4090). It also enforces pendingLimit.
 type greeted struct {
 	net.Conn
 	known bool
+	// pending counts the bytes read since tlsConn.Read last returned data.
+	pending atomic.Int64
+	limit   int64
 }
 
 func (c *greeted) Read(p []byte) (int, error) {
+	if c.pending.Load() >= c.limit {
+		return 0, errPending
+	}
 	n, err := c.Conn.Read(p)
+	c.pending.Add(int64(n))
 	if n > 0 && !c.known {
 		const handshake = 22
 		if c.known = true; p[0] != handshake {

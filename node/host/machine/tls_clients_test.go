@@ -1,12 +1,14 @@
 package machine
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"io"
 	"log/slog"
 	"net"
+	"net/http"
 	"os"
 	"strings"
 	"testing"
@@ -175,5 +177,88 @@ func TestCertificatesAreTakenOver(t *testing.T) {
 	join(t, file, next.Key, next.Certificate)
 	if got := shown(); got != "node-2" {
 		t.Errorf("with a new file %s is shown", got)
+	}
+}
+
+// TestHTTPSWithSessionTickets has a client that offers session tickets, as curl and Python do.
+func TestHTTPSWithSessionTickets(t *testing.T) {
+	s := newSigner(t)
+	f, both := s.node("node-1"), s.dir+"/both"
+	join(t, both, f.Key, f.Certificate)
+	config, err := HTTPS(ClientTLS{Own: keystore.Source{Location: both}}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, err := tls.Listen("tcp", "127.0.0.1:0", config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := &http.Server{Handler: http.NotFoundHandler()}
+	go server.Serve(l)
+	defer server.Close()
+	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
+		client := http.Client{Transport: &http.Transport{DisableKeepAlives: true,
+			TLSClientConfig: &tls.Config{InsecureSkipVerify: true, MaxVersion: version, ClientSessionCache: tls.NewLRUClientSessionCache(1)}}}
+		for range 2 {
+			response, err := client.Get("https://" + l.Addr().String())
+			if err != nil {
+				t.Fatalf("%s: %v, want a response", tls.VersionName(version), err)
+			}
+			response.Body.Close()
+		}
+	}
+}
+
+// TestLargeHandshakeIsRefused sends most of a ClientHello of 64 KiB, which crypto/tls would keep.
+func TestLargeHandshakeIsRefused(t *testing.T) {
+	h := newHost(t)
+	log := make(lines, 100)
+	h.Log = slog.New(slog.NewTextHandler(log, nil))
+	l, err := clientsOf(t, h, newSigner(t), "node-1").Listen("127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	identities(l)
+	c, err := net.Dial("tcp", l.Addr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	record := append([]byte{22, 3, 1, 0x40, 0, 1, 0, 0xff, 0xff}, make([]byte, 16<<10-4)...)
+	c.Write(bytes.Repeat(record, 4)[:4*len(record)-1])
+	if line := <-log; !strings.Contains(line, errPending.Error()) {
+		t.Errorf("the log has %q, want %q", line, errPending)
+	}
+}
+
+// TestBulkDataPassesTheHandshakeLimit sends full records right behind the handshake.
+func TestBulkDataPassesTheHandshakeLimit(t *testing.T) {
+	s := newSigner(t)
+	f, both := s.node("node-1"), s.dir+"/both"
+	join(t, both, f.Key, f.Certificate)
+	transport, err := ClientTransport(newHost(t), ClientTLS{Own: keystore.Source{Location: both}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, err := transport.Listen("127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	const size = 4 << 20
+	go func() {
+		if c, err := tls.Dial("tcp", l.Addr(), &tls.Config{InsecureSkipVerify: true, DynamicRecordSizingDisabled: true}); err == nil {
+			c.Write(make([]byte, size))
+			c.Close()
+		}
+	}()
+	c, err := l.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if n, err := io.ReadFull(c, make([]byte, size)); err != nil {
+		t.Errorf("read %d bytes, then %v; want %d", n, err, size)
 	}
 }

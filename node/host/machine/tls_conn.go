@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync/atomic"
 
 	"millrace/node/host"
 )
@@ -20,6 +21,8 @@ type tlsConn struct {
 	// identify says who shows a certificate.
 	identify func(*x509.Certificate) string
 	buffers  *host.Pool
+	// pending, if not nil, is greeted.pending.
+	pending *atomic.Int64
 }
 
 func (t *transport) newTLS(c host.Conn, identify func(*x509.Certificate) string, wrap func(net.Conn) *tls.Conn) *tlsConn {
@@ -31,6 +34,9 @@ func (t *transport) newTLS(c host.Conn, identify func(*x509.Certificate) string,
 // here knows its own length.
 func (c *tlsConn) Read(p []byte) (int, error) {
 	n, err := c.tls.Read(p)
+	if n > 0 && c.pending != nil {
+		c.pending.Store(0)
+	}
 	if err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF) {
 		return n, io.EOF
 	}

@@ -3,21 +3,18 @@ package machine
 import (
 	"bytes"
 	"crypto/tls"
-	"crypto/x509"
-	"fmt"
 	"log/slog"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"millrace/node/host/keystore"
 )
 
 // HTTPS is the configuration of a server of HTTP over TLS, whose files are looked at again while clients come.
 func HTTPS(o ClientTLS, log *slog.Logger) (*tls.Config, error) {
-	r, err := newReloading(o, log)
-	if err != nil {
+	// crypto/tls takes the ticket keys from the outer configuration, and fails the handshake if only that has tickets disabled.
+	o.noTickets = true
+	r := &reloading{log: log}
+	if err := r.use(o); err != nil {
 		return nil, err
 	}
 	return &tls.Config{SessionTicketsDisabled: true, MinVersion: tls.VersionTLS12,
@@ -26,24 +23,52 @@ func HTTPS(o ClientTLS, log *slog.Logger) (*tls.Config, error) {
 
 // reloading is a configuration of TLS that follows its files.
 type reloading struct {
-	options ClientTLS
-	log     *slog.Logger
+	log *slog.Logger
 	// config is what the next client meets. Each is made anew, since sessions that were begun under another one must not go on.
 	config  atomic.Pointer[tls.Config]
 	expires atomic.Int64 // of the certificate, in seconds since 1970
 
 	looking sync.Mutex // of who looks at the files
+	options ClientTLS
 	looked  time.Time
 	seen    [2][]byte // what was read last, good or not
 	ending  complaint
 }
 
-func newReloading(o ClientTLS, log *slog.Logger) (*reloading, error) {
-	if o.Read == nil {
-		o.Read = os.ReadFile
+// Prepare implements TLSTransport.
+func (r *reloading) Prepare(o ClientTLS) (commit func(), err error) {
+	content, err := o.contents()
+	if err != nil {
+		return nil, err
 	}
-	r := &reloading{options: o, log: log}
-	return r, r.load()
+	c, err := o.config(content, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	if old := r.config.Load(); old != nil {
+		if err := o.checkNames(old.Certificates[0].Leaf, c.Certificates[0].Leaf); err != nil {
+			return nil, err
+		}
+	}
+	return func() {
+		r.looking.Lock()
+		defer r.looking.Unlock()
+		r.options, r.seen, r.looked = o, content, time.Now()
+		r.publish(c)
+	}, nil
+}
+
+func (r *reloading) use(o ClientTLS) error {
+	commit, err := r.Prepare(o)
+	if err == nil {
+		commit()
+	}
+	return err
+}
+
+func (r *reloading) publish(c *tls.Config) {
+	r.config.Store(c)
+	r.expires.Store(c.Certificates[0].Leaf.NotAfter.Unix())
 }
 
 // lookEvery is the time between two looks at the files.
@@ -55,57 +80,16 @@ const soon = 14 * 24 * time.Hour
 // load reads the files, and takes them over when they fit together.
 func (r *reloading) load() error {
 	r.looked = time.Now()
-	var seen [2][]byte
-	for i, s := range []keystore.Source{r.options.Own, r.options.Authorities} {
-		var err error
-		if seen[i], err = s.Bytes(r.options.Read); err != nil {
-			return fmt.Errorf("read the certificates for clients: %w", err)
-		}
-	}
-	if r.seen[0] != nil && bytes.Equal(seen[0], r.seen[0]) && bytes.Equal(seen[1], r.seen[1]) {
-		return nil
+	seen, err := r.options.contents()
+	if err != nil || bytes.Equal(seen[0], r.seen[0]) && bytes.Equal(seen[1], r.seen[1]) {
+		return err
 	}
 	r.seen = seen
 	c, err := r.options.config(seen, time.Now())
-	if err != nil {
-		return err
+	if err == nil {
+		r.publish(c)
 	}
-	r.config.Store(c)
-	r.expires.Store(c.Certificates[0].Leaf.NotAfter.Unix())
-	return nil
-}
-
-// config makes the configuration of TLS from the content of the two sources.
-func (o *ClientTLS) config(content [2][]byte, now time.Time) (*tls.Config, error) {
-	own, err := o.Own.Read(content[0])
-	if err != nil {
-		return nil, fmt.Errorf("the certificate for clients: %w", err)
-	}
-	if own.Certificate == nil {
-		return nil, fmt.Errorf("%s holds no key for the broker's certificate", o.Own.Location)
-	}
-	if end := own.Certificate.Leaf.NotAfter; now.After(end) {
-		return nil, fmt.Errorf("the certificate for clients in %s has expired on %s", o.Own.Location, end.Format(time.DateOnly))
-	}
-	c := &tls.Config{Certificates: []tls.Certificate{*own.Certificate}, MinVersion: max(o.Oldest, tls.VersionTLS12), MaxVersion: o.Newest, CipherSuites: o.Suites}
-	if o.Ask == NoCertificate {
-		return c, nil
-	}
-	authorities, err := o.Authorities.Read(content[1])
-	if err != nil {
-		return nil, fmt.Errorf("the authorities of clients: %w", err)
-	}
-	if len(authorities.Trusted) == 0 {
-		return nil, fmt.Errorf("%s holds no certificate of an authority for clients", o.Authorities.Location)
-	}
-	c.ClientAuth, c.ClientCAs = tls.VerifyClientCertIfGiven, x509.NewCertPool()
-	if o.Ask == CertificateRequired {
-		c.ClientAuth = tls.RequireAndVerifyClientCert
-	}
-	for _, a := range authorities.Trusted {
-		c.ClientCAs.AddCert(a)
-	}
-	return c, nil
+	return err
 }
 
 // current is the configuration for the next client. Who comes after a while looks at the files, and nobody waits for that.
