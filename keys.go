@@ -1,6 +1,8 @@
 package millrace
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -8,102 +10,229 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"millrace/node/config"
+	"millrace/node/host/machine"
 	"millrace/node/login"
 )
 
-// keyFile keeps the keys of an issuer of tokens fresh, from a file or an HTTPS address. It implements login.Keys.
-type keyFile struct {
-	at      *url.URL
-	refresh time.Duration
-	client  *http.Client
-	log     *slog.Logger
+// jwks keeps the keys of a token issuer current, from a file or an HTTPS URL. It implements login.Keys and node.KeyRefresher.
+type jwks struct {
+	at       *url.URL
+	settings *config.OAuthTokens
+	client   *http.Client
+	log      *slog.Logger
+	keys     atomic.Pointer[login.KeySet]
 
-	keys   atomic.Pointer[login.KeySet]
-	asked  atomic.Int64 // when they were last asked for, in nanoseconds of the wall clock
-	asking atomic.Bool
+	ctx    context.Context
+	cancel context.CancelFunc
+	ended  sync.WaitGroup
+	// wanted wakes the goroutine for a fetch that Missing has asked for.
+	wanted chan struct{}
+
+	mu sync.Mutex
+	// next is closed after a fetch that was asked for and has not begun, running after the one under way; nil without one.
+	next, running chan struct{}
+	// refilled is when the allowance of fetches for unknown keys is complete again.
+	refilled time.Time
+
+	// Of the goroutine that fetches.
+	document []byte
+	failures int
+	warned   time.Time
 }
 
 const (
-	// missingEvery is the time between two fetches for tokens with unknown keys. Anybody can send such tokens.
+	// Anybody can send tokens with unknown keys. They cause missingBurst fetches at once, and then one per missingEvery,
+	// or per refresh interval if that is shorter.
+	missingBurst = 3
 	missingEvery = 10 * time.Second
-	// mostKeyBytes bounds the document.
-	mostKeyBytes = 1 << 20
+	// minInterval keeps the smallest settings from causing a busy loop.
+	minInterval = 50 * time.Millisecond
+	// fileInterval is the longest time between two reads of a file.
+	fileInterval = time.Second
+	fetchTimeout = 10 * time.Second
+	warnEvery    = time.Minute
+	maxDocument  = 1 << 20
 )
 
-// keyClient fetches from the address that the operator has named, and from no other.
-func keyClient() *http.Client {
-	return &http.Client{Timeout: 10 * time.Second, CheckRedirect: func(*http.Request, []*http.Request) error {
-		return errors.New("it is somewhere else now, and only the configured address is asked")
-	}}
-}
-
-// openKeys reads the keys for the first time. A file must be there. An address may answer later, as clients may come later.
-func openKeys(at string, refresh time.Duration, client *http.Client, log *slog.Logger) (*keyFile, error) {
-	u, err := url.Parse(at)
+// openKeys reads the keys for the first time. A file must exist, while a server may come up later.
+func openKeys(settings *config.OAuthTokens, log *slog.Logger) (*jwks, error) {
+	at, err := url.Parse(settings.Keys)
 	if err != nil {
 		return nil, err
 	}
-	f := &keyFile{at: u, refresh: refresh, client: client, log: log}
-	if err := f.fetch(); err != nil && u.Scheme == "file" {
+	k := &jwks{at: at, settings: settings, log: log.With("jwks", at.Redacted()), wanted: make(chan struct{}, 1)}
+	if at.Scheme != "file" {
+		if k.client, err = keyClient(settings.Client); err != nil {
+			return nil, fmt.Errorf("the ssl options of sasl.jaas.config: %w", err)
+		}
+	}
+	k.ctx, k.cancel = context.WithCancel(context.Background())
+	if err := k.fetch(); err != nil && at.Scheme == "file" {
+		k.cancel()
+		return nil, fmt.Errorf("the keys for tokens from %s: %w", at.Redacted(), err)
+	}
+	return k, nil
+}
+
+// keyClient fetches from the configured URL and from no other.
+func keyClient(settings config.TLS) (*http.Client, error) {
+	options, err := clientTLS(settings)
+	if err != nil {
 		return nil, err
 	}
-	return f, nil
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, ForceAttemptHTTP2: true}
+	if transport.TLSClientConfig, err = machine.DialTLS(options); err != nil {
+		return nil, err
+	}
+	return &http.Client{Transport: transport, Timeout: fetchTimeout, CheckRedirect: func(*http.Request, []*http.Request) error {
+		return errors.New("redirects are not followed")
+	}}, nil
+}
+
+// Start implements node.KeyRefresher.
+func (k *jwks) Start() { k.ended.Go(k.run) }
+
+// Stop implements node.KeyRefresher.
+func (k *jwks) Stop() {
+	k.cancel()
+	k.ended.Wait()
 }
 
 // Load implements login.Keys.
-func (f *keyFile) Load() *login.KeySet {
-	f.askAfter(f.refresh)
-	return f.keys.Load()
-}
+func (k *jwks) Load() *login.KeySet { return k.keys.Load() }
 
-// Missing implements login.Keys.
-func (f *keyFile) Missing() { f.askAfter(missingEvery) }
-
-// askAfter fetches in the background, unless that was tried lately.
-func (f *keyFile) askAfter(pause time.Duration) {
-	if time.Since(time.Unix(0, f.asked.Load())).Abs() < pause || !f.asking.CompareAndSwap(false, true) {
-		return
-	}
-	go func() {
-		defer f.asking.Store(false)
-		f.fetch()
-	}()
-}
-
-// fetch takes new keys over. If it fails the old ones stay.
-func (f *keyFile) fetch() error {
-	f.asked.Store(time.Now().UnixNano())
-	document, err := f.read()
-	if err == nil {
-		var keys *login.KeySet
-		if keys, err = login.ParseKeys(document); err == nil {
-			f.keys.Store(keys)
-			return nil
+// Missing implements login.Keys. Within the rate limit it waits for a fetch that begins after the call, so that the first
+// token with a new key is accepted.
+func (k *jwks) Missing() {
+	every := min(missingEvery, max(k.settings.Refresh, minInterval))
+	k.mu.Lock()
+	if now := time.Now(); k.next == nil && k.refilled.Sub(now) <= (missingBurst-1)*every {
+		k.refilled = now.Add(max(k.refilled.Sub(now), 0) + every)
+		k.next = make(chan struct{})
+		select {
+		case k.wanted <- struct{}{}:
+		default:
 		}
 	}
-	err = fmt.Errorf("the keys for tokens from %s: %w", f.at.Redacted(), err)
-	f.log.Warn("keys for tokens are not renewed", "error", err)
+	fetched := k.next
+	if fetched == nil {
+		fetched = k.running
+	}
+	k.mu.Unlock()
+	if fetched != nil {
+		select {
+		case <-fetched:
+		case <-k.ctx.Done():
+		}
+	}
+}
+
+func (k *jwks) run() {
+	for {
+		select {
+		case <-k.ctx.Done():
+			return
+		case <-k.wanted:
+		case <-time.After(k.interval()):
+		}
+		k.mu.Lock()
+		k.running, k.next = k.next, nil
+		k.mu.Unlock()
+		_ = k.fetch() // logged, and retried
+		k.mu.Lock()
+		if k.running != nil {
+			close(k.running)
+			k.running = nil
+		}
+		k.mu.Unlock()
+	}
+}
+
+// interval is the time until the next regular fetch.
+func (k *jwks) interval() time.Duration {
+	wait := k.settings.Refresh
+	if k.at.Scheme == "file" {
+		wait = min(wait, fileInterval)
+	}
+	if k.failures > 0 {
+		backoff := max(k.settings.Backoff, minInterval)
+		for i := 1; i < k.failures && backoff < k.settings.MaxBackoff; i++ {
+			backoff *= 2
+		}
+		wait = min(wait, backoff, max(k.settings.MaxBackoff, k.settings.Backoff))
+	}
+	return max(wait, minInterval)
+}
+
+// fetch replaces the keys. If it fails the previous ones stay.
+func (k *jwks) fetch() error {
+	document, err := k.read()
+	if err == nil && (k.document == nil || !bytes.Equal(document, k.document)) {
+		err = k.replace(document)
+	}
+	if err == nil {
+		k.failures = 0
+		return nil
+	}
+	if k.failures++; time.Since(k.warned) >= warnEvery && k.ctx.Err() == nil {
+		k.warned = time.Now()
+		k.log.Warn("the JWKS cannot be refreshed; the previous keys stay in use", "error", err)
+	}
 	return err
 }
 
-func (f *keyFile) read() ([]byte, error) {
-	if f.at.Scheme == "file" {
-		return os.ReadFile(f.at.Path)
+func (k *jwks) replace(document []byte) error {
+	keys, err := login.ParseKeys(document)
+	if err != nil {
+		return err
 	}
-	r, err := f.client.Get(f.at.String())
+	k.document = document
+	k.keys.Store(keys)
+	const maxLogged = 20
+	dropped := keys.Dropped()
+	for _, d := range dropped[:min(len(dropped), maxLogged)] {
+		k.log.Warn("a key of the JWKS is dropped", "kid", fmt.Sprintf("%.100s", d.ID), "reason", d.Reason)
+	}
+	if keys.Len() == 0 {
+		k.log.Warn("the JWKS has no usable key, so every token is refused")
+	}
+	k.log.Debug("JWKS loaded", "keys", keys.Len(), "dropped", len(dropped))
+	return nil
+}
+
+func (k *jwks) read() ([]byte, error) {
+	body, err := k.open()
 	if err != nil {
 		return nil, err
 	}
-	defer r.Body.Close()
-	if r.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("it answers %s", r.Status)
-	}
-	document, err := io.ReadAll(io.LimitReader(r.Body, mostKeyBytes+1))
-	if err == nil && len(document) > mostKeyBytes {
-		err = fmt.Errorf("the document is larger than %d bytes", mostKeyBytes)
+	defer body.Close()
+	document, err := io.ReadAll(io.LimitReader(body, maxDocument+1))
+	if err == nil && len(document) > maxDocument {
+		err = fmt.Errorf("the document is larger than %d bytes", maxDocument)
 	}
 	return document, err
+}
+
+func (k *jwks) open() (io.ReadCloser, error) {
+	if k.at.Scheme == "file" {
+		return os.Open(k.at.Path)
+	}
+	request, err := http.NewRequestWithContext(k.ctx, http.MethodGet, k.at.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+	response, err := k.client.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	if response.StatusCode != http.StatusOK {
+		response.Body.Close()
+		return nil, fmt.Errorf("the server responds with %s", response.Status)
+	}
+	return response.Body, nil
 }

@@ -1,17 +1,25 @@
 package millrace
 
 import (
+	"bytes"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/tls"
+	"encoding/binary"
 	"encoding/json"
+	"encoding/pem"
+	"errors"
+	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -20,7 +28,10 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
+
+	"millrace/node/config"
 )
 
 // newKey makes a key with its JWKS document.
@@ -52,56 +63,189 @@ func signToken(t *testing.T, key *ecdsa.PrivateKey, id, user string) string {
 	return token
 }
 
-// TestKeysAreFetched has a provider on this machine that changes its key, goes away, and sends others elsewhere.
-func TestKeysAreFetched(t *testing.T) {
-	var fetched atomic.Int64
-	var answer atomic.Pointer[http.HandlerFunc]
-	say := func(f http.HandlerFunc) { answer.Store(&f) }
-	s := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fetched.Add(1); (*answer.Load())(w, r) }))
-	defer s.Close()
-	client := s.Client()
-	client.CheckRedirect = keyClient().CheckRedirect
-	log := slog.New(slog.DiscardHandler)
-	say(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) })
-	f, err := openKeys(s.URL, time.Hour, client, log)
-	if err != nil || f.Load() != nil {
-		t.Fatalf("a provider that is down at the start: %v", err)
+// issuer is an HTTPS server of a JWKS, whose certificate only the JAAS options trust.
+type issuer struct {
+	*httptest.Server
+	fetches atomic.Int64
+	handler atomic.Pointer[http.HandlerFunc]
+	log     syncBuffer
+}
+
+type syncBuffer struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (b *syncBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(p)
+}
+
+func (b *syncBuffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.String()
+}
+
+func newIssuer(t *testing.T, document []byte) *issuer {
+	i := &issuer{}
+	i.publish(document)
+	i.Server = httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		i.fetches.Add(1)
+		(*i.handler.Load())(w, r)
+	}))
+	t.Cleanup(i.Close)
+	return i
+}
+
+func (i *issuer) respond(f http.HandlerFunc) { i.handler.Store(&f) }
+
+func (i *issuer) publish(document []byte) {
+	i.respond(func(w http.ResponseWriter, _ *http.Request) { w.Write(document) })
+}
+
+// awaitRefresh returns when a fetch that began after the call has ended, without any client having asked for it.
+func (i *issuer) awaitRefresh(t *testing.T) {
+	t.Helper()
+	end := time.Now().Add(time.Minute)
+	for want := i.fetches.Load() + 2; i.fetches.Load() < want; time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatal("the JWKS is not fetched, want a refresh by the timer")
+		}
 	}
-	for range 10_000 {
-		f.Missing()
+}
+
+func (i *issuer) broker(t *testing.T, refreshMs string) *Broker {
+	t.Helper()
+	ca := filepath.Join(t.TempDir(), "ca.pem")
+	if err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: i.Certificate().Raw}), 0o600); err != nil {
+		t.Fatal(err)
 	}
-	if n := fetched.Load(); n != 1 {
-		t.Errorf("%d fetches for tokens with unknown keys", n)
+	const own = "listener.name.sasl_plaintext.oauthbearer.sasl."
+	b, err := Start(t.Context(), Options{Dir: t.TempDir(), Log: slog.New(slog.NewTextHandler(&i.log, nil)), Properties: map[string]string{
+		"listeners": "SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms": "OAUTHBEARER",
+		"sasl.oauthbearer.expected.issuer": "tests", "sasl.oauthbearer.expected.audience": "another",
+		own + "oauthbearer.expected.audience": "millrace", own + "oauthbearer.jwks.endpoint.url": i.URL, own + "oauthbearer.jwks.endpoint.refresh.ms": refreshMs,
+		own + "jaas.config": "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required ssl.truststore.location=" + config.QuoteJAAS(ca) + ";",
+	}})
+	if err != nil {
+		t.Fatal(err)
 	}
-	later := func() { f.asked.Add(-int64(missingEvery)) }
-	await := func(what string, n int64, is func() bool) {
+	t.Cleanup(func() { b.Close() })
+	return b
+}
+
+// accepts makes exactly one attempt to authenticate with a token.
+func accepts(t *testing.T, b *Broker, token string) bool {
+	t.Helper()
+	c, err := net.Dial("tcp", b.Addr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	ask := func(request kmsg.Request) []byte {
+		request.SetVersion(1)
+		c.Write(new(kmsg.RequestFormatter).AppendRequest(nil, request, 1))
+		var size uint32
+		binary.Read(c, binary.BigEndian, &size)
+		frame := make([]byte, max(size, 4))
+		if _, err := io.ReadFull(c, frame); err != nil {
+			t.Fatal(err)
+		}
+		return frame[4:]
+	}
+	ask(&kmsg.SASLHandshakeRequest{Mechanism: "OAUTHBEARER"})
+	response := kmsg.SASLAuthenticateResponse{Version: 1}
+	if err := response.ReadFrom(ask(&kmsg.SASLAuthenticateRequest{SASLAuthBytes: []byte("n,,\x01auth=Bearer " + token + "\x01\x01")})); err != nil {
+		t.Fatal(err)
+	}
+	return response.ErrorCode == 0 && len(response.SASLAuthBytes) == 0
+}
+
+func TestJWKSIsRefreshedByATimer(t *testing.T) {
+	key, document := newKey(t, "k1")
+	_, other := newKey(t, "k2")
+	i := newIssuer(t, document)
+	b, token := i.broker(t, "1"), signToken(t, key, "k1", "bob")
+	expect := func(when string, want bool) {
 		t.Helper()
-		for end := time.Now().Add(10 * time.Second); (fetched.Load() < n || f.asking.Load() || !is()) && time.Now().Before(end); {
-			time.Sleep(time.Millisecond)
-		}
-		if !is() {
-			t.Error(what)
+		i.awaitRefresh(t)
+		if got := accepts(t, b, token); got != want {
+			t.Errorf("%s the token is accepted: %v, want %v", when, got, want)
 		}
 	}
-	_, document := newKey(t, "k1")
-	say(func(w http.ResponseWriter, _ *http.Request) { w.Write(document) })
-	later()
-	f.Missing()
-	await("no keys came", 2, func() bool { return f.Load() != nil })
-	old := f.Load()
-	for n, bad := range []http.HandlerFunc{
-		func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, s.URL+"/other", http.StatusFound) },
-		func(w http.ResponseWriter, _ *http.Request) { w.Write(make([]byte, mostKeyBytes+1)) },
-		func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("{}")) },
+	for when, failure := range map[string]http.HandlerFunc{
+		"after an error":      func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) },
+		"after an empty body": func(http.ResponseWriter, *http.Request) {},
+		"after too large a body": func(w http.ResponseWriter, _ *http.Request) {
+			w.Write(append(other, bytes.Repeat([]byte(" "), maxDocument)...))
+		},
+		"after an object without keys": func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("{}")) },
+		"after a redirect": func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/other" {
+				t.Error("a redirect was followed")
+			}
+			http.Redirect(w, r, "/other", http.StatusFound)
+		},
 	} {
-		say(bad)
-		later()
-		f.Missing()
-		await("the old keys are gone", int64(3+n), func() bool { return f.Load() == old })
+		i.respond(failure)
+		expect(when, true)
 	}
-	if n := fetched.Load(); n != 5 {
-		t.Errorf("%d fetches: a redirect was followed", n)
+	for _, withdrawn := range []string{string(other), `{"keys":[]}`, `{"keys":[{"kid":"k1","kty":"oct"}]}`} {
+		i.publish([]byte(withdrawn))
+		expect("with "+withdrawn, false)
+		i.publish(document)
+		expect("with its key published again", true)
 	}
+	if got := strings.Count(i.log.String(), "kid=k1"); got != 1 {
+		t.Errorf("the dropped key is logged %d times, want once:\n%s", got, i.log.String())
+	}
+}
+
+func TestJWKSIsRefreshedForAnUnknownKey(t *testing.T) {
+	_, old := newKey(t, "k1")
+	key, document := newKey(t, "k2")
+	i := newIssuer(t, old)
+	b, began := i.broker(t, "3600000"), time.Now()
+	i.publish(document)
+	if !accepts(t, b, signToken(t, key, "k2", "bob")) {
+		t.Error("the first token with a new key was refused, want it accepted")
+	}
+	for range 50 {
+		if accepts(t, b, signToken(t, key, "unknown", "bob")) {
+			t.Fatal("a token with an unknown key was accepted")
+		}
+	}
+	if got, limit := i.fetches.Load(), 1+missingBurst+int64(time.Since(began)/missingEvery); got > limit {
+		t.Errorf("%d fetches, want at most %d", got, limit)
+	}
+}
+
+// TestJWKSServerIsVerified has no JAAS options, so the system's CAs decide.
+func TestJWKSServerIsVerified(t *testing.T) {
+	_, document := newKey(t, "k1")
+	settings, err := config.Listener{Name: "A"}.SASL(map[string]string{
+		"sasl.enabled.mechanisms": "OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url": newIssuer(t, document).URL,
+		"sasl.oauthbearer.expected.issuer": "tests", "sasl.oauthbearer.expected.audience": "millrace",
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	k, err := openKeys(settings.OAuth, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer k.Stop()
+	if err := k.fetch(); !errors.As(err, new(*tls.CertificateVerificationError)) || k.Load() != nil {
+		t.Errorf("got %v, want the server's certificate rejected", err)
+	}
+}
+
+func TestJWKSIsRetriedAfterAFailure(t *testing.T) {
+	i := newIssuer(t, nil)
+	i.broker(t, "3600000")
+	i.awaitRefresh(t)
 }
 
 // TestClientsLogInByToken has a broker with the keys in a file.

@@ -3,6 +3,7 @@ package millrace
 import (
 	"crypto/tls"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 
@@ -27,6 +28,8 @@ func (o *Options) listeners(h host.Host) ([]node.Listener, error) {
 	if o.Listen != "" || !slices.ContainsFunc(configured, own) {
 		return nil, nil
 	}
+	kept := *o
+	kept.Properties = maps.Clone(o.Properties) // the caller may reuse its map
 	var list []node.Listener
 	for _, l := range configured {
 		n := node.Listener{Name: l.Name, Protocol: l.Protocol, Listen: l.Listen, Advertise: l.Advertise}
@@ -35,21 +38,16 @@ func (o *Options) listeners(h host.Host) ([]node.Listener, error) {
 			if err != nil {
 				return fail(err)
 			}
-			options, err := clientTLS(settings)
-			if err == nil {
-				err = o.apart(options)
-			}
-			if err == nil {
-				n.Transport, err = machine.ClientTransport(h, options)
-			}
+			transport, err := machine.NewTLSTransport(h)
 			if err != nil {
 				return fail(fmt.Errorf("the listener %s: %w", l.Name, err))
 			}
+			n.Transport, n.Stores = transport, &storeLoader{&kept, l, transport}
 			n.Mapping = settings.Mapping
 		}
 		if l.Protocol.Login() {
 			if n.SASL, err = l.SASL(o.Properties); err == nil && n.SASL.OAuth != nil {
-				n.Keys, err = openKeys(n.SASL.OAuth.Keys, n.SASL.OAuth.Refresh, keyClient(), h.Log)
+				n.Keys, err = openKeys(n.SASL.OAuth, h.Log)
 			}
 			if err != nil {
 				return fail(err)
@@ -58,6 +56,31 @@ func (o *Options) listeners(h host.Host) ([]node.Listener, error) {
 		list = append(list, n)
 	}
 	return list, nil
+}
+
+// storeLoader implements node.StoreLoader.
+type storeLoader struct {
+	options   *Options
+	listener  config.Listener
+	transport machine.TLSTransport
+}
+
+func (s *storeLoader) Prepare(dynamic map[string]string, compare bool) (commit func(), err error) {
+	properties := maps.Clone(s.options.Properties)
+	maps.Copy(properties, dynamic)
+	settings, err := s.listener.TLS(properties)
+	if err != nil {
+		return nil, err
+	}
+	options, err := clientTLS(settings)
+	if err != nil {
+		return nil, err
+	}
+	options.KeepSubject, options.KeepAltNames = compare && !settings.AllowDNChanges, compare && !settings.AllowSANChanges
+	if commit, err = s.transport.Prepare(options); err != nil {
+		return nil, err
+	}
+	return commit, s.options.apart(options)
 }
 
 // apart refuses an authority that signs the certificates of brokers as well as those of clients: a client could join as a broker.
@@ -94,6 +117,7 @@ func clientTLS(s config.TLS) (machine.ClientTLS, error) {
 		return keystore.Source{Location: c.Location, Certificates: c.Chain, Key: c.Key, Type: c.Type, Password: c.Password, KeyPassword: c.KeyPassword}
 	}
 	o := machine.ClientTLS{Own: source(s.Own), Authorities: source(s.Authorities), Oldest: tls.VersionTLS12, Newest: tls.VersionTLS13}
+	o.Authorities.Trust = true
 	switch s.ClientAuth {
 	case "requested":
 		o.Ask = machine.CertificateRequested

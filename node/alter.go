@@ -81,10 +81,16 @@ func (b *Broker) alter(c *call, kind int8, name string, full bool, changes []alt
 	if code, why := b.balancer.checkDrain(image, command, c.changeDeadline(0)); code != wire.ErrNone {
 		return code, why
 	}
+	if err := b.stores.check(image, after, command); err != nil {
+		return wire.ErrInvalidRequest, err.Error()
+	}
 	if validate {
 		return wire.ErrNone, ""
 	}
 	result = c.change(command, c.changeDeadline(0), onConfigsOf(command.Type, name, access.AlterConfigs))
+	if result.Error == wire.ErrNone {
+		b.stores.changed(command)
+	}
 	return result.Error, result.Message
 }
 
@@ -178,10 +184,13 @@ func checkAlteration(kind catalog.ResourceType, was catalog.Configs, change alte
 		if k = config.BrokerKey(change.name); k == nil {
 			k = config.ForeignKey(change.name)
 		}
+		if k == nil {
+			k = config.StoreKey(change.name)
+		}
 		if k == nil { // kept and told, as in Kafka, where it may be meant for a plugin
 			k = &config.Key{Name: change.name, Kind: config.String}
 		}
-		if k.Fixed {
+		if k.Fixed || config.StaticSecurity(change.name) {
 			return done, wire.ErrInvalidRequest, fmt.Sprintf("Cannot update these configs dynamically: [%s]", change.name)
 		}
 	}

@@ -38,6 +38,7 @@ type Broker struct {
 	auditor      *auditor
 	readiness    *readiness
 	logins       *logins
+	stores       *listenerStores
 	balancer     *balancer
 }
 
@@ -58,6 +59,9 @@ func Start(h host.Host, c Config) (*Broker, error) {
 		return nil, fmt.Errorf("table of routes: %w", err)
 	}
 	if b.logins, err = newLogins(h, b.config.Listeners); err != nil {
+		return nil, err
+	}
+	if b.stores, err = loadStores(h, &b.config); err != nil {
 		return nil, err
 	}
 	if err := b.tryAddresses(); err != nil {
@@ -115,6 +119,11 @@ func (b *Broker) serve() error {
 		closeListeners(opened)
 		return err
 	}
+	if err := b.stores.start(b.set, b.config.NodeID); err != nil {
+		closeListeners(opened)
+		return err
+	}
+	eachRefresher(b.config.Listeners, KeyRefresher.Start)
 	b.auditor = startAuditor(b.host, &b.config)
 	b.producers = startProducerIDs(b)
 	b.sessions = startSessionSlots(b.host, int(b.layers(b.set.Catalog()).Int("max.incremental.fetch.session.cache.slots")))
@@ -224,7 +233,9 @@ func (b *Broker) Stop() error {
 
 // Close is Stop without step 1, for when the whole cluster ends.
 func (b *Broker) Close() error {
+	eachRefresher(b.config.Listeners, KeyRefresher.Stop) // first, since connections may wait for keys
 	b.server.Stop(b.host.Clock.Now().Add(10 * time.Second))
+	b.stores.stop()
 	b.balancer.stop()
 	b.transactions.stop()
 	b.groups.stop()

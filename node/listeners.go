@@ -32,6 +32,22 @@ type Listener struct {
 	SASL config.SASL
 	// Keys are those of the issuer of bearer tokens. A listener with OAUTHBEARER needs them.
 	Keys login.Keys
+	// Stores, if not nil, loads the certificates of Transport: at the start, and when dynamic configs change them.
+	Stores StoreLoader
+}
+
+// KeyRefresher is login.Keys that refresh themselves in the background while the broker serves.
+type KeyRefresher interface {
+	Start()
+	Stop()
+}
+
+func eachRefresher(listeners []Listener, do func(KeyRefresher)) {
+	for _, l := range listeners {
+		if r, ok := l.Keys.(KeyRefresher); ok {
+			do(r)
+		}
+	}
 }
 
 // defaultListener is the name of the listener that Config.Listen means.
@@ -205,7 +221,7 @@ func (b *Broker) clientBy(c *server.Connection) (*client, error) {
 	if l.Protocol != config.SSL {
 		return clientOf(c), nil
 	}
-	user, err := l.Mapping.User(c.Identity)
+	user, err := l.Mapping.User(strings.TrimPrefix(c.Identity, host.EmptyIdentity))
 	if err != nil {
 		b.host.Log.Warn("a client is sent away", "remote", c.RemoteAddr, "name", c.Identity, "error", err)
 		return nil, err

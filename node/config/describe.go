@@ -93,6 +93,9 @@ func (l Layers) others() []string {
 func (l Layers) describeOther(name string) Entry {
 	k := ForeignKey(name)
 	if k == nil {
+		k = StoreKey(name)
+	}
+	if k == nil {
 		k = &Key{Name: name, Null: true, Fixed: true, Doc: "Not a config that is known."}
 	}
 	e := Entry{Key: k, Settings: l.settings(k)}

@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,46 +31,6 @@ type SASL struct {
 	OAuth *OAuthTokens
 }
 
-// OAuthTokens are the sasl.oauthbearer settings of a broker.
-type OAuthTokens struct {
-	// Keys is where the issuer's keys are: a file:// or https:// address.
-	Keys string
-	// Refresh is how old they may become.
-	Refresh         time.Duration
-	Issuer, Subject string
-	Audiences       []string
-	Skew            time.Duration
-}
-
-// tokens reads the settings for OAUTHBEARER. Kafka only warns without issuer and audience, and then takes tokens that were meant
-// for another service.
-func (l Listener) tokens(properties map[string]string) (*OAuthTokens, error) {
-	get := func(name string) string {
-		v, _ := l.Setting(properties, "sasl.oauthbearer."+name)
-		return strings.TrimSpace(v)
-	}
-	number := func(name string, unit time.Duration) time.Duration {
-		n, _ := strconv.ParseInt(get(name), 10, 64)
-		return time.Duration(min(max(n, 0), int64(longestSession/unit))) * unit
-	}
-	t := &OAuthTokens{
-		Keys: get("jwks.endpoint.url"), Refresh: number("jwks.endpoint.refresh.ms", time.Millisecond), Issuer: get("expected.issuer"),
-		Subject: get("sub.claim.name"), Audiences: split(get("expected.audience")), Skew: number("clock.skew.seconds", time.Second),
-	}
-	at, err := url.Parse(t.Keys)
-	switch {
-	case t.Keys == "":
-		return nil, fmt.Errorf("OAUTHBEARER needs sasl.oauthbearer.jwks.endpoint.url, where the issuer's keys are")
-	case err != nil || at.Scheme != "file" && (at.Scheme != "https" || at.Host == ""):
-		return nil, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.url must begin with https:// or file://, since whoever changes the keys on their way can log in as anybody")
-	case t.Issuer == "":
-		return nil, fmt.Errorf("OAUTHBEARER needs sasl.oauthbearer.expected.issuer, or tokens of others would do")
-	case len(t.Audiences) == 0:
-		return nil, fmt.Errorf("OAUTHBEARER needs sasl.oauthbearer.expected.audience, or tokens for other services would do")
-	}
-	return t, nil
-}
-
 // mechanismSetting is a setting of a listener for one mechanism. The most precise name wins, as in Kafka; those without the
 // mechanism's name hold for all.
 func (l Listener) mechanismSetting(properties map[string]string, mechanism, name string) string {
@@ -85,12 +44,8 @@ func (l Listener) mechanismSetting(properties map[string]string, mechanism, name
 }
 
 // withoutMechanism is the name of a setting that may begin with a mechanism's.
-func withoutMechanism(setting string) string {
-	for _, m := range mechanisms {
-		if rest, ok := strings.CutPrefix(setting, strings.ToLower(m)+"."); ok {
-			return rest
-		}
-	}
+func withoutMechanism(name string) string {
+	_, setting := cutMechanism(name)
 	return setting
 }
 
@@ -132,6 +87,9 @@ func (l Listener) SASL(properties map[string]string) (SASL, error) {
 			continue
 		}
 		module, err := serverModule(text)
+		if err == nil && m == OAuth {
+			err = s.OAuth.readOptions(module.Options)
+		}
 		if err != nil {
 			return fail("sasl.jaas.config: %v", err)
 		}

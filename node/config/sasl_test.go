@@ -2,6 +2,7 @@ package config
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -54,6 +55,76 @@ func TestServerModule(t *testing.T) {
 	for text, ok := range map[string]bool{good: true, good + good: false, `com.example.Module required user_bob="secret";`: false, "": false} {
 		if _, err := serverModule(text); (err == nil) != ok || err != nil && strings.Contains(err.Error(), "secret") {
 			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
+const oauthListener = `
+listeners=IN://:1
+listener.security.protocol.map=IN:SASL_SSL
+ssl.keystore.location=a
+sasl.enabled.mechanisms=PLAIN,OAUTHBEARER
+sasl.oauthbearer.jwks.endpoint.url=file:///general
+sasl.oauthbearer.expected.issuer=general
+sasl.oauthbearer.expected.audience=general
+`
+
+const oauthModule = "listener.name.in.oauthbearer.sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required "
+
+// TestOAuthSettingsWithPrefixes sets every honoured sasl.oauthbearer setting under every prefix that Kafka reads.
+func TestOAuthSettingsWithPrefixes(t *testing.T) {
+	values := map[string]string{
+		"jwks.endpoint.url": "https://own/keys", "expected.issuer": "own", "expected.audience": "a, b", "sub.claim.name": "email",
+		"clock.skew.seconds": "1", "jwks.endpoint.refresh.ms": "2", "jwks.endpoint.retry.backoff.ms": "3", "jwks.endpoint.retry.backoff.max.ms": "4",
+	}
+	for _, name := range honoured {
+		if short, ok := strings.CutPrefix(name, "sasl.oauthbearer."); ok && values[short] == "" {
+			t.Errorf("%s is not tested", name)
+		}
+	}
+	for _, prefix := range []string{"listener.name.in.oauthbearer.", "listener.name.in.", "oauthbearer."} {
+		properties, _ := ParseProperties([]byte(oauthListener + oauthModule + `ssl.truststore.location="/ca.pem" unsecuredLoginStringClaim_sub="x";`))
+		for name, value := range values {
+			properties[prefix+"sasl.oauthbearer."+name] = value
+		}
+		if err := CheckSecurity(properties); err != nil {
+			t.Fatal(err)
+		}
+		s, _ := Listener{Name: "IN", Protocol: SASLSSL}.SASL(properties)
+		want := OAuthTokens{
+			Keys: "https://own/keys", Issuer: "own", Audiences: []string{"a", "b"}, Subject: "email", Skew: time.Second,
+			Refresh: 2 * time.Millisecond, Backoff: 3 * time.Millisecond, MaxBackoff: 4 * time.Millisecond,
+			Client: TLS{Authorities: Certificates{Location: "/ca.pem"}, Protocols: []string{"TLSv1.2", "TLSv1.3"}},
+		}
+		if !reflect.DeepEqual(*s.OAuth, want) {
+			t.Errorf("with %s: got %+v, want %+v", prefix, *s.OAuth, want)
+		}
+	}
+}
+
+// TestSettingsWithoutEffectAreRefused expects the error to name the setting.
+func TestSettingsWithoutEffectAreRefused(t *testing.T) {
+	for line, want := range map[string]string{
+		"listener.name.in.plain.ssl.client.auth=required":                       "plain.ssl.client.auth",
+		"listener.name.in.plain.sasl.enabled.mechanisms=PLAIN":                  "plain.sasl.enabled.mechanisms",
+		"listener.name.in.plain.sasl.oauthbearer.expected.audience=a":           "plain.sasl.oauthbearer.expected.audience",
+		"listener.name.in.super.users=User:a":                                   "in.super.users",
+		"listener.name.in.allow.everyone.if.no.acl.found=false":                 "in.allow.everyone",
+		"listener.name.in.delegation.token.secret.key=a":                        "in.delegation.token.secret.key",
+		"listener.name.in.connection.failed.authentication.delay.ms=5000":       "in.connection.failed",
+		"oauthbearer.sasl.oauthbearer.clock.skew.seconds=x":                     "clock.skew.seconds",
+		"listener.name.in.oauthbearer.sasl.oauthbearer.jwt.validator.class=a.B": "jwt.validator.class",
+		"listener.name.in.ssl.enabled.protocols=TLSv1.1":                        "ssl.enabled.protocols",
+		"listener.name.in.ssl.enabled.protocols=TLSv1.2,TLSv1.1,TLSv1":          "",
+		"ssl.provider=BCFIPS":                                "ssl.provider",
+		"listener.name.in.ssl.trustmanager.algorithm=Spiffe": "ssl.trustmanager.algorithm",
+		oauthModule + `unsecuredValidatorRequiredScope="a";`: "unsecuredValidatorRequiredScope",
+		oauthModule + `ssl.engine.factory.class="a.B";`:      "ssl.engine.factory.class",
+		"ssl.trustmanager.algorithm=PKIX\nssl.protocol=TLSv1.3\nlistener.name.in.oauthbearer.sasl.login.callback.handler.class=a.B": "",
+	} {
+		properties, _ := ParseProperties([]byte(oauthListener + line))
+		if err := CheckSecurity(properties); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want an error with %q", line, err, want)
 		}
 	}
 }

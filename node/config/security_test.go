@@ -86,6 +86,7 @@ func TestCheckSecurity(t *testing.T) {
 		{"listeners=SASL_PLAINTEXT://:1\nsasl.enabled.mechanisms=OAUTHBEARER\nsasl.oauthbearer.jwks.endpoint.url=file:///keys\nsasl.oauthbearer.expected.issuer=a\nsasl.oauthbearer.expected.audience=b" +
 			"\nlistener.name.sasl_plaintext.oauthbearer.sasl.server.callback.handler.class=org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler", nil},
 		{"listeners=SASL_PLAINTEXT://:1\nsasl.enabled.mechanisms=PLAIN\nlistener.name.sasl_plaintext.plain.connections.max.reauth.ms=1", nil},
+		{"listeners=SASL_PLAINTEXT://:1\nsasl.enabled.mechanisms=PLAIN\nplain.sasl.server.callback.handler.class=a.B", []string{"plain.sasl.server.callback.handler.class=a.B"}},
 		{"listeners=SSL://:9092\nlistener.security.protocol.map=SSL:PLAINTEXT", nil},
 		{"create.topic.policy.class.name=a.B", nil},
 		{"listeners=SSL://:1\nssl.keystore.location=b\ncreate.topic.policy.class.name=a.B", []string{"create.topic.policy.class.name=a.B"}},

@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 )
 
@@ -31,7 +30,7 @@ func (l Listener) said(properties map[string]string, name string) string {
 }
 
 // prefix is what the names of a listener's own settings begin with.
-func (l Listener) prefix() string { return "listener.name." + strings.ToLower(l.Name) + "." }
+func (l Listener) prefix() string { return listenerPrefix + strings.ToLower(l.Name) + "." }
 
 // Certificates say where certificates come from.
 type Certificates struct {
@@ -47,10 +46,12 @@ type TLS struct {
 	ClientAuth        string
 	Protocols, Suites []string
 	Mapping           Mapping
+	// AllowDNChanges and AllowSANChanges let a dynamic change of the key store change these names of the certificate.
+	AllowDNChanges, AllowSANChanges bool
 }
 
-// TLS reads the ssl settings of a listener that speaks TLS.
-func (l Listener) TLS(properties map[string]string) (TLS, error) {
+// stores reads the settings that servers and clients have in common.
+func (l Listener) stores(properties map[string]string) (TLS, error) {
 	get := func(name string) string {
 		v, _ := l.Setting(properties, name)
 		return v
@@ -69,20 +70,30 @@ func (l Listener) TLS(properties map[string]string) (TLS, error) {
 			Type: kind("ssl.truststore.type"), Password: get("ssl.truststore.password")},
 		Protocols: split(get("ssl.enabled.protocols")), Suites: split(get("ssl.cipher.suites")),
 	}
-	fail := func(format string, args ...any) (TLS, error) {
-		return TLS{}, fmt.Errorf("the listener %s: %s", l.Name, fmt.Sprintf(format, args...))
-	}
-	var own bool
-	if t.ClientAuth, own = l.Setting(properties, "ssl.client.auth"); l.Protocol == SASLSSL && !own {
-		t.ClientAuth = "none" // as in Kafka
-	}
 	for _, s := range []struct {
 		which, stands string
 		c             Certificates
 	}{{"keystore", "ssl.keystore.key", t.Own}, {"truststore", "ssl.truststore.certificates", t.Authorities}} {
 		if s.c.Location != "" && s.c.Chain+s.c.Key != "" {
-			return fail("ssl.%s.location and %s are both set; one of them is enough", s.which, s.stands)
+			return TLS{}, fmt.Errorf("ssl.%s.location and %s are both set; one of them is enough", s.which, s.stands)
 		}
+	}
+	t.AllowDNChanges, t.AllowSANChanges = get("ssl.allow.dn.changes") == "true", get("ssl.allow.san.changes") == "true"
+	return t, nil
+}
+
+// TLS reads the ssl settings of a listener that speaks TLS.
+func (l Listener) TLS(properties map[string]string) (TLS, error) {
+	fail := func(format string, args ...any) (TLS, error) {
+		return TLS{}, fmt.Errorf("the listener %s: %s", l.Name, fmt.Sprintf(format, args...))
+	}
+	t, err := l.stores(properties)
+	if err != nil {
+		return fail("%v", err)
+	}
+	var own bool
+	if t.ClientAuth, own = l.Setting(properties, "ssl.client.auth"); l.Protocol == SASLSSL && !own {
+		t.ClientAuth = "none" // as in Kafka
 	}
 	switch {
 	case t.Own == Certificates{}, t.Own.Location == "" && (t.Own.Key == "" || t.Own.Chain == ""):
@@ -90,48 +101,9 @@ func (l Listener) TLS(properties map[string]string) (TLS, error) {
 	case t.ClientAuth != "none" && t.Authorities.Location == "" && t.Authorities.Chain == "":
 		return fail("ssl.client.auth=%s needs to know who signs the certificates of clients: ssl.truststore.location", t.ClientAuth)
 	}
-	rules := get("ssl.principal.mapping.rules")
-	var err error
+	rules, _ := l.Setting(properties, "ssl.principal.mapping.rules")
 	if t.Mapping, err = ParseMapping(rules); err != nil {
 		return fail("ssl.principal.mapping.rules: %v", err)
 	}
 	return t, nil
-}
-
-// checkListenerSettings looks at the settings of single listeners, whose names CheckProperties does not know.
-func checkListenerSettings(properties map[string]string, listeners []Listener) error {
-	for _, name := range sortedNames(properties) {
-		rest, ok := strings.CutPrefix(name, "listener.name.")
-		if !ok {
-			continue
-		}
-		of, setting, _ := strings.Cut(rest, ".")
-		setting = withoutMechanism(setting)
-		if err := checkPlugin(name, setting, properties[name]); err != nil {
-			return err
-		}
-		if !slices.ContainsFunc(listeners, func(l Listener) bool { return strings.EqualFold(l.Name, of) }) {
-			return fmt.Errorf("%s: there is no listener %s", name, of)
-		}
-		if of != strings.ToLower(of) {
-			return fmt.Errorf("%s: the name of the listener has to be in small letters there", name)
-		}
-		if k := BrokerKey(setting); k != nil {
-			if _, err := k.Canonical(properties[name]); err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-			continue
-		}
-		if !Security(setting) && ForeignKey(setting) == nil {
-			return fmt.Errorf("%s: there is no config %s%s", name, setting, didYouMean(setting))
-		}
-	}
-	return nil
-}
-
-func didYouMean(name string) string {
-	if meant := Nearest(name, append(Names(brokerKeys), guarding...)); meant != "" {
-		return "; did you mean " + meant + "?"
-	}
-	return ""
 }

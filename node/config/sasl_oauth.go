@@ -1,0 +1,88 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// OAuthTokens are the sasl.oauthbearer settings of a listener.
+type OAuthTokens struct {
+	// Keys is the URL of the issuer's JWKS: file:// or https://.
+	Keys string
+	// Refresh is the time between two fetches of the JWKS.
+	Refresh         time.Duration
+	Issuer, Subject string
+	Audiences       []string
+	Skew            time.Duration
+	// Backoff is the wait after a failed fetch, which doubles up to MaxBackoff.
+	Backoff, MaxBackoff time.Duration
+	// Client is how an https:// URL is fetched: the ssl options of sasl.jaas.config.
+	Client TLS
+}
+
+// tokens reads the settings for OAUTHBEARER. Kafka only warns without issuer and audience, and then accepts tokens that were meant
+// for another service.
+func (l Listener) tokens(properties map[string]string) (*OAuthTokens, error) {
+	get := func(name string) string {
+		name = "sasl.oauthbearer." + name
+		return cmp.Or(l.mechanismSetting(properties, OAuth, name), BrokerKey(name).Default)
+	}
+	number := func(name string, unit time.Duration) time.Duration {
+		n, _ := strconv.ParseInt(get(name), 10, 64)
+		return time.Duration(min(max(n, 0), int64(longestSession/unit))) * unit
+	}
+	t := &OAuthTokens{
+		Keys: get("jwks.endpoint.url"), Refresh: number("jwks.endpoint.refresh.ms", time.Millisecond), Issuer: get("expected.issuer"),
+		Subject: get("sub.claim.name"), Audiences: split(get("expected.audience")), Skew: number("clock.skew.seconds", time.Second),
+		Backoff: number("jwks.endpoint.retry.backoff.ms", time.Millisecond), MaxBackoff: number("jwks.endpoint.retry.backoff.max.ms", time.Millisecond),
+	}
+	at, err := url.Parse(t.Keys)
+	switch {
+	case t.Keys == "":
+		return nil, fmt.Errorf("OAUTHBEARER needs sasl.oauthbearer.jwks.endpoint.url, where the issuer's keys are")
+	case err != nil || at.Scheme != "file" && (at.Scheme != "https" || at.Host == ""):
+		return nil, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.url must begin with https:// or file://, since whoever changes the keys on their way can log in as anybody")
+	case t.Issuer == "":
+		return nil, fmt.Errorf("OAUTHBEARER needs sasl.oauthbearer.expected.issuer, or tokens of others would do")
+	case len(t.Audiences) == 0:
+		return nil, fmt.Errorf("OAUTHBEARER needs sasl.oauthbearer.expected.audience, or tokens for other services would do")
+	}
+	return t, t.readOptions(nil)
+}
+
+// jaasClientTLS reads the ssl options of an OAuthBearerLoginModule, which are for the connection to the OAuth server.
+func jaasClientTLS(options map[string]string) (TLS, error) {
+	for _, name := range sortedNames(options) {
+		var err error
+		switch {
+		case !strings.HasPrefix(name, "ssl."), slices.Contains(storeSettings, name), name == "ssl.cipher.suites":
+		case name == "ssl.endpoint.identification.algorithm": // the host name is always verified, in Kafka too
+		case name == "ssl.enabled.protocols":
+			_, err = BrokerKey(name).Canonical(options[name])
+		case javaDefaults[name] != nil:
+			err = checkJavaDefault(name, name, options[name])
+		default:
+			err = fmt.Errorf("the option %s is not supported", name)
+		}
+		if err != nil {
+			return TLS{}, err
+		}
+	}
+	return Listener{}.stores(options)
+}
+
+// readOptions takes over the options of the listener's OAuthBearerLoginModule.
+func (t *OAuthTokens) readOptions(options map[string]string) (err error) {
+	for _, name := range sortedNames(options) {
+		if strings.HasPrefix(name, "unsecuredValidator") {
+			return fmt.Errorf("the option %s is not supported: it is for unsigned tokens, which are never accepted", name)
+		}
+	}
+	t.Client, err = jaasClientTLS(options)
+	return err
+}
