@@ -9,10 +9,12 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
 	"millrace/cmd/internal/textfile"
+	"millrace/node/config"
 	"millrace/node/host/keystore"
 )
 
@@ -24,7 +26,12 @@ func transport(p map[string]string) (*tls.Config, error) {
 	t := &tls.Config{MinVersion: tls.VersionTLS12}
 	if list := p["ssl.enabled.protocols"]; list != "" {
 		t.MinVersion, t.MaxVersion = 0, 0
-		for name := range strings.SplitSeq(list, ",") {
+		names := strings.Split(list, ",")
+		obsolete := func(name string) bool { return config.ObsoleteTLS(strings.TrimSpace(name)) }
+		if current := slices.DeleteFunc(slices.Clone(names), obsolete); len(current) > 0 {
+			names = current
+		}
+		for _, name := range names {
 			v := versions[strings.TrimSpace(name)]
 			if v == 0 {
 				return nil, fmt.Errorf("ssl.enabled.protocols=%s: there are TLSv1.2 and TLSv1.3", list)

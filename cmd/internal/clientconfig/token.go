@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -75,7 +76,14 @@ func tokenSource(p, options map[string]string) (func(context.Context) (string, e
 	if scope := first(p["sasl.oauthbearer.scope"], options["scope"]); scope != "" {
 		form.Set("scope", scope)
 	}
-	return func(ctx context.Context) (string, error) { return fetchToken(ctx, at, id, secret, form) }, nil
+	// As in Kafka, the ssl options of the login module are for the connection to the OAuth server.
+	server := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
+	options = maps.Clone(options)
+	delete(options, "ssl.endpoint.identification.algorithm") // its host name is always verified
+	if server.TLSClientConfig, err = transport(options); err != nil {
+		return nil, fmt.Errorf("sasl.jaas.config: %w", err)
+	}
+	return func(ctx context.Context) (string, error) { return fetchToken(ctx, server, at, id, secret, form) }, nil
 }
 
 func first(values ...string) string {
@@ -88,7 +96,7 @@ func first(values ...string) string {
 }
 
 // fetchToken asks an OAuth server by the client's credentials. They go to the address that was named and nowhere else.
-func fetchToken(ctx context.Context, at *url.URL, id, secret string, form url.Values) (string, error) {
+func fetchToken(ctx context.Context, server http.RoundTripper, at *url.URL, id, secret string, form url.Values) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, tokenTime)
 	defer cancel()
 	q, err := http.NewRequestWithContext(ctx, http.MethodPost, at.String(), strings.NewReader(form.Encode()))
@@ -97,7 +105,7 @@ func fetchToken(ctx context.Context, at *url.URL, id, secret string, form url.Va
 	}
 	q.SetBasicAuth(url.QueryEscape(id), url.QueryEscape(secret))
 	q.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	client := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	client := http.Client{Transport: server, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	a, err := client.Do(q)
 	if err != nil {
 		return "", err
