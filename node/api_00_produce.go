@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -161,9 +162,9 @@ func (p *producing) append(part *produced, topic *catalog.Topic, settings *confi
 	part.log = at.Log
 	info, err := b.validators.validate(p.call.ending, records, batch.Options{
 		Topic: topic.Name, Partition: part.index, Version: p.call.Version, Now: b.host.Clock.Wall().UnixMilli(),
-		MaxBytes: settings.MaxMessageBytes, MaxRecord: settings.MaxRecordBytes, SegmentBytes: int(settings.SegmentBytes), Compacted: settings.Compact,
-		LogAppendTime: settings.LogAppendTime, BeforeMax: settings.TimestampBeforeMs, AfterMax: settings.TimestampAfterMs,
-		Compression: storedCodec(settings.Compression),
+		MaxBytes: max(settings.MaxMessageBytes, 1), MaxRecord: settings.MaxRecordBytes, SegmentBytes: int(settings.SegmentBytes), Compacted: settings.Compact,
+		LogAppendTime: settings.LogAppendTime, Compression: storedCodec(settings.Compression), Level: settings.Level,
+		BeforeMax: cmp.Or(settings.TimestampBeforeMs, batch.NoTolerance), AfterMax: cmp.Or(settings.TimestampAfterMs, batch.NoTolerance),
 	})
 	joined, open := p.joins[at.ID]
 	switch {

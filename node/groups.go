@@ -2,7 +2,6 @@ package node
 
 import (
 	"cmp"
-	"time"
 
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -156,6 +155,5 @@ func awaitGroup[R group.Response](c *call, f *host.Future[group.Response], r gro
 // groupDeadline is how long a write of a coordinator is waited for: offsets.commit.timeout.ms.
 func (c *call) groupDeadline() host.Instant {
 	b := c.broker
-	ms := b.layers(b.set.Catalog()).Int("offsets.commit.timeout.ms")
-	return c.now().Add(time.Duration(ms) * time.Millisecond)
+	return c.now().Add(b.layers(b.set.Catalog()).Duration("offsets.commit.timeout.ms"))
 }

@@ -1,9 +1,6 @@
 package node
 
 import (
-	"strings"
-	"time"
-
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/coordinator"
@@ -41,6 +38,7 @@ func (m *groupMachine) Apply(h *batch.Header, r *batch.Record) error {
 }
 
 func (m *groupMachine) Elect(now coordinator.Now, image *catalog.Image, _ int32) groupOutput {
+	m.Reconfigure(m.groups.broker.groupConfig(image))
 	m.image = image
 	m.SetCluster(&groupCluster{image}, true)
 	out := m.output(m.Coordinator.Elect(group.Now(now)))
@@ -56,6 +54,9 @@ func (m *groupMachine) Resign(now coordinator.Now) groupOutput {
 
 // Follow removes the offsets of topics that were deleted since the last look.
 func (m *groupMachine) Follow(now coordinator.Now, image *catalog.Image) groupOutput {
+	if b := m.groups.broker; b.reconfigured(m.image, image) {
+		m.Reconfigure(b.groupConfig(image))
+	}
 	names := deletedTopics(m.image, image)
 	m.SetCluster(&groupCluster{image}, createdTopics(m.image, image))
 	m.image = image
@@ -130,23 +131,27 @@ func (m *groupMachine) forgetTopics(now coordinator.Now, names []string) groupOu
 // groupConfig is what the broker's configs say about groups.
 func (s *settings) groupConfig(image *catalog.Image) group.Config {
 	layers := s.layers(image)
-	ms := func(name string) time.Duration { return time.Duration(layers.Int(name)) * time.Millisecond }
+	ms := layers.Duration
 	c := group.DefaultConfig()
 	c.MinSessionTimeout = ms("group.min.session.timeout.ms")
 	c.MaxSessionTimeout = ms("group.max.session.timeout.ms")
-	c.InitialRebalanceDelay = ms("group.initial.rebalance.delay.ms")
+	c.InitialRebalanceDelay = max(ms("group.initial.rebalance.delay.ms"), 0)
+	c.NewMemberJoinTimeout = max(c.NewMemberJoinTimeout, 2*c.InitialRebalanceDelay) // the first member must outlast the delay
 	c.MaxSize = int(layers.Int("group.max.size"))
 	c.OffsetMetadataMaxBytes = int(layers.Int("offset.metadata.max.bytes"))
-	c.OffsetsRetention = time.Duration(layers.Int("offsets.retention.minutes")) * time.Minute
+	c.OffsetsRetention = layers.Duration("offsets.retention.minutes")
 	c.OffsetsRetentionInterval = ms("offsets.retention.check.interval.ms")
 	bounds := func(of string) group.Bounds {
 		return group.Bounds{Default: ms("group.consumer." + of), Min: ms("group.consumer.min." + of), Max: ms("group.consumer.max." + of)}
 	}
 	c.ConsumerSession = bounds("session.timeout.ms")
 	c.ConsumerHeartbeat = bounds("heartbeat.interval.ms")
+	if c.ConsumerHeartbeat.Default >= c.ConsumerSession.Default { // refused at the first start only
+		c.ConsumerHeartbeat.Default = c.ConsumerSession.Default / 3
+	}
 	c.ConsumerAssignment = bounds("assignment.interval.ms")
 	c.ConsumerMaxSize = int(layers.Int("group.consumer.max.size"))
-	c.ConsumerAssignors = strings.Split(layers.String("group.consumer.assignors"), ",")
+	c.ConsumerAssignors = layers.Assignors()
 	c.ConsumerPatternRefresh = ms("group.consumer.regex.refresh.interval.ms")
 	policy := layers.String("group.consumer.migration.policy")
 	c.ConsumerUpgrade = policy == "bidirectional" || policy == "upgrade"

@@ -258,7 +258,7 @@ func guarded(listeners []Listener, properties map[string]string, opened []host.L
 // idleTime is a connections.max.idle.ms. As in Kafka, one below zero never ends.
 func idleTime(ms int64) time.Duration {
 	if ms < 0 {
-		ms = maxMillis
+		return config.Forever
 	}
-	return time.Duration(min(ms, maxMillis)) * time.Millisecond
+	return config.Duration(ms, time.Millisecond)
 }

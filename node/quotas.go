@@ -44,7 +44,7 @@ func startQuotas(h host.Host, set *store.Set, static config.Values) *quotas {
 	l := config.Layers{Static: static}
 	windows := func(prefix string) quota.Windows {
 		return quota.Windows{
-			Num: int(l.Int(prefix + "quota.window.num")), Size: time.Duration(l.Int(prefix+"quota.window.size.seconds")) * time.Second,
+			Num: int(l.Int(prefix + "quota.window.num")), Size: l.Duration(prefix + "quota.window.size.seconds"),
 		}
 	}
 	q := &quotas{

@@ -185,6 +185,16 @@ func (s *settings) layers(image *catalog.Image) config.Layers {
 	}
 }
 
+// reconfigured reports whether the dynamic configs of this broker, or of all brokers, differ between two images.
+func (s *settings) reconfigured(before, after *catalog.Image) bool {
+	differs := func(resource ordered.String) bool {
+		was, _ := before.Resources.Get(resource)
+		is, _ := after.Resources.Get(resource)
+		return was != is
+	}
+	return differs(s.brokerResource) || differs(s.clusterResource)
+}
+
 // topicConfig computes what is in force for a topic.
 func (s *settings) topicConfig(image *catalog.Image, t *catalog.Topic) config.Topic {
 	return s.layers(image).Topic(t.Configs)
@@ -207,13 +217,13 @@ func (s *settings) storeOptions() store.Options {
 		LinkBytes:       c.LinkBytes,
 		RetentionEvery:  c.RetentionInterval,
 		ProducerExpiration: func(image *catalog.Image) time.Duration {
-			return time.Duration(s.layers(image).Int("producer.id.expiration.ms")) * time.Millisecond
+			return s.layers(image).Duration("producer.id.expiration.ms")
 		},
 		ReserveHigh: c.ReserveHigh, ReserveLow: c.ReserveLow, EntryBytes: c.EntryBytes, LargeBatch: c.LargeBatchBytes,
 		FillRate: s.fillRate, ScrubEvery: c.ScrubInterval, ScrubRate: c.ScrubRate,
 		PeerListen: c.PeerListen, PeerHost: c.peerHost(), PeerAdvertise: c.PeerAdvertise, Secret: c.Secret, PeerTransport: c.PeerTransport, Cancel: c.Cancel,
-		SessionTimeout: time.Duration(static.Int("broker.session.timeout.ms")) * time.Millisecond,
-		PreferredEvery: time.Duration(static.Int("leader.imbalance.check.interval.seconds")) * time.Second,
+		SessionTimeout: static.Duration("broker.session.timeout.ms"),
+		PreferredEvery: static.Duration("leader.imbalance.check.interval.seconds"),
 	}
 	o.Cleaning, o.PastDamage = s.cleaning, c.PastDamage
 	if !static.Bool("auto.leader.rebalance.enable") {
@@ -223,7 +233,7 @@ func (s *settings) storeOptions() store.Options {
 		o.Peers = append(o.Peers, peer.Address{Node: p.Node, Addr: p.Addr})
 	}
 	if o.RetentionEvery == 0 {
-		o.RetentionEvery = time.Duration(static.Int("log.retention.check.interval.ms")) * time.Millisecond
+		o.RetentionEvery = static.Duration("log.retention.check.interval.ms")
 	}
 	return o
 }
@@ -233,7 +243,7 @@ func (s *settings) cleaning(image *catalog.Image) store.Cleaning {
 	l := s.layers(image)
 	c := store.Cleaning{Every: s.config.CleanInterval, Memory: s.config.CleanMemory, Threads: int(l.Int("log.cleaner.threads"))}
 	if c.Every == 0 {
-		c.Every = time.Duration(l.Int("log.cleaner.backoff.ms")) * time.Millisecond
+		c.Every = l.Duration("log.cleaner.backoff.ms")
 	}
 	if c.Memory == 0 {
 		c.Memory = l.Int("log.cleaner.dedupe.buffer.size")
@@ -242,7 +252,7 @@ func (s *settings) cleaning(image *catalog.Image) store.Cleaning {
 		c.Every = -1
 	}
 	if rate, err := strconv.ParseFloat(l.String("log.cleaner.io.max.bytes.per.second"), 64); err == nil && rate < math.MaxInt64 {
-		c.Rate = max(int64(rate), 1)
+		c.Rate = int64(max(rate, 1))
 	}
 	return c
 }
@@ -251,7 +261,7 @@ func (s *settings) cleaning(image *catalog.Image) store.Cleaning {
 func (s *settings) shardSettings(image *catalog.Image, t *catalog.Topic) shard.Settings {
 	c := s.topicConfig(image, t)
 	out := shard.Settings{
-		Roll:      partition.RollConfig{SegmentBytes: c.SegmentBytes, SegmentMs: c.SegmentMs, IndexBytes: c.IndexBytes},
+		Roll:      partition.RollConfig{SegmentBytes: c.SegmentBytes, SegmentMs: c.SegmentMs, JitterMs: c.SegmentJitterMs, IndexBytes: c.IndexBytes},
 		Retention: partition.RetentionConfig{RetentionMs: -1, RetentionBytes: -1},
 		MinInSync: c.MinInsyncReplicas,
 		Internal:  isInternal(t.Name), LossAllowed: c.Unclean,

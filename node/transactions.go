@@ -207,8 +207,7 @@ func (b *Broker) ensureTransactionsTopic(c *call) wire.ErrorCode {
 
 // config is what the broker's configs say about transactions.
 func (t *transactions) config(image *catalog.Image) txn.Config {
-	layers := t.broker.layers(image)
-	ms := func(name string) time.Duration { return time.Duration(layers.Int(name)) * time.Millisecond }
+	ms := t.broker.layers(image).Duration
 	c := txn.DefaultConfig()
 	c.MaxTimeout, c.Expiration = ms("transaction.max.timeout.ms"), ms("transactional.id.expiration.ms")
 	c.Sweep = ms("transaction.remove.expired.transaction.cleanup.interval.ms")

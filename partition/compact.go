@@ -328,7 +328,7 @@ func (c *Compaction) filterBatch(dst []byte, h *batch.Header, one []byte, coders
 	clean := h.LastOffset() < c.dirt.From
 	horizon, has := h.Horizon()
 	passed := clean && has && horizon <= c.wall && h.LastOffset() < c.options.Safe
-	f := batch.Filter{Horizon: c.wall + c.config.DeleteRetentionMs, Renew: !clean}
+	f := batch.Filter{Horizon: c.config.horizon(c.wall), Renew: !clean}
 	if last, known := c.last[h.ProducerID]; known && h.Idempotent() {
 		f.Empty = last == h.LastOffset()
 	}

@@ -15,6 +15,13 @@ type CompactionConfig struct {
 	SegmentBytes int64
 }
 
+// horizon is the delete horizon of a tombstone that is compacted at the given time. It saturates at a century from then: the horizon
+// becomes the batch's base timestamp, from which clients compute the timestamps of its records, some of them in floating point.
+func (c *CompactionConfig) horizon(wall int64) int64 {
+	const century = 100 * 365 * 24 * 3600 * 1000
+	return wall + min(c.DeleteRetentionMs, century)
+}
+
 // Dirt is how much of a log waits for compaction.
 type Dirt struct {
 	// Clean is the size of what is compacted, Dirty of what can be now, both in bytes; Offsets of the latter.

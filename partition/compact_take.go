@@ -30,7 +30,7 @@ func (l *Log) TakeCompaction(c *Compaction) bool {
 	}
 	c.outputs = nil
 	l.fills = fills
-	marks := addMark(l.marks, c.end, c.wall+c.config.DeleteRetentionMs, c.wall)
+	marks := addMark(l.marks, c.end, c.config.horizon(c.wall), c.wall)
 	l.taken = &takenCompaction{marks: marks}
 	l.dirty = true
 	l.Publish()

@@ -1,6 +1,10 @@
 package partition
 
-import "math"
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"math"
+)
 
 const (
 	// maxSegmentBytes bounds a segment file, since positions in the index have 32 bits; Kafka's segment.bytes has 31.
@@ -15,6 +19,19 @@ type RollConfig struct {
 	SegmentBytes int64
 	SegmentMs    int64
 	IndexBytes   int64
+	// JitterMs is segment.jitter.ms. Jittered applies it.
+	JitterMs int64
+}
+
+// Jittered returns the settings of one partition: SegmentMs is shortened by a share of JitterMs that follows from the partition's id, so
+// that partitions roll at different times and every leader of one partition decides alike.
+func (c RollConfig) Jittered(id ID) RollConfig {
+	if most := min(c.JitterMs, c.SegmentMs); most > 0 {
+		share := float64(crc32.ChecksumIEEE(binary.BigEndian.AppendUint32(id.Topic[:], uint32(id.Index)))) / (1 << 32)
+		c.SegmentMs = max(c.SegmentMs-int64(share*float64(most)), 1)
+	}
+	c.JitterMs = 0
+	return c
 }
 
 // RetentionConfig are the topic's settings for retention; negative values mean no limit.

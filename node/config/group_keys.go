@@ -1,8 +1,10 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
+	"strings"
 )
 
 // GroupKey returns the group config of that name, nil if it means nothing here.
@@ -19,6 +21,21 @@ var groupKeys = []Key{
 		check: atLeast(1), Doc: "How often members of the consumer group are told to send heartbeats."},
 	{Name: "consumer.session.timeout.ms", Kind: Int, Default: "45000", Brokers: from("group.consumer.session.timeout.ms"),
 		check: atLeast(1), Doc: "How long a member of the consumer group may be silent."},
+}
+
+// assignorClasses are the class names by which Kafka also knows its built-in assignors.
+var assignorClasses = strings.NewReplacer(
+	"org.apache.kafka.coordinator.group.assignor.UniformAssignor", "uniform",
+	"org.apache.kafka.coordinator.group.assignor.RangeAssignor", "range")
+
+func knownAssignors(k *Key, value string) (string, string) {
+	return oneOf("uniform", "range")(k, assignorClasses.Replace(value))
+}
+
+// Assignors are the short names in group.consumer.assignors. An empty list, which a first start refuses, stands for the default.
+func (l Layers) Assignors() []string {
+	const name = "group.consumer.assignors"
+	return split(assignorClasses.Replace(cmp.Or(l.String(name), BrokerKey(name).Default)))
 }
 
 // DescribeGroup lists a group's configs, by name. names chooses some; nil is all.

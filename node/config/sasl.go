@@ -105,7 +105,7 @@ func (l Listener) SASL(properties map[string]string) (SASL, error) {
 }
 
 // longestSession keeps sums of times from overflowing.
-const longestSession = 100 * 365 * 24 * time.Hour
+const longestSession = Forever
 
 // plainModule is the class whose options hold users of PLAIN.
 const plainModule = "org.apache.kafka.common.security.plain.PlainLoginModule"

@@ -96,7 +96,7 @@ var topicKeys = []Key{
 	{Name: "segment.bytes", Kind: Int, Default: "1073741824", Brokers: from("log.segment.bytes"), check: between(1048576, math.MaxInt32),
 		Doc: "The size at which a segment is closed and the next one begins. Retention works on whole segments."},
 	{Name: "segment.index.bytes", Kind: Int, Default: "10485760", Brokers: from("log.index.size.max.bytes"), check: atLeast(4),
-		Doc: "The largest size of a segment's offset index." + noEffect},
+		Doc: "The size of a segment's offset index, counted as in Kafka, at which the segment is closed."},
 	{Name: "segment.jitter.ms", Kind: Long, Default: "0", check: atLeast(0),
 		Brokers: []fallback{{"log.roll.jitter.ms", 1}, {"log.roll.jitter.hours", 3_600_000}},
 		Doc:     "How much earlier than segment.ms a segment may be closed, so that partitions do not all do it at once."},

@@ -30,6 +30,9 @@ type Config struct {
 	ConsumerDowngrade      bool          // … and a consumer group a classic one
 }
 
+// Reconfigure replaces the configuration of a running coordinator. Timers that run keep their deadlines.
+func (c *Coordinator) Reconfigure(config Config) { *c.config = config }
+
 // Bounds are a time and what it may be at least and at most.
 type Bounds struct{ Default, Min, Max time.Duration }
 

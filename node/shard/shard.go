@@ -297,7 +297,10 @@ func (s *Shard) Drop(p partition.ID) *Pending {
 }
 
 // Configure sets the settings of a partition for later requests. It may come before the partition is adopted.
-func (s *Shard) Configure(p partition.ID, c Settings) { s.inbox.Post(&configure{p, c}) }
+func (s *Shard) Configure(p partition.ID, c Settings) {
+	c.Roll = c.Roll.Jittered(p)
+	s.inbox.Post(&configure{p, c})
+}
 
 func (s *Shard) request(q *request) *Pending {
 	q.pending = host.NewFuture[Result](s.host.Tasks)

@@ -262,7 +262,7 @@ func (c *cleaner) settle(r *cleanRun) {
 		return
 	}
 	c.did.Failed.Add(1)
-	c.failed[id] = s.host.Clock.Now().Add(min(cleanAgain, 20*c.config().Every))
+	c.failed[id] = s.host.Clock.Now().Add(20 * min(cleanAgain/20, c.config().Every))
 	s.host.Log.Warn("a partition could not be compacted", "partition", id, "reason", r.err)
 }
 

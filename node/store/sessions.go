@@ -8,8 +8,9 @@ import (
 )
 
 const (
-	// beatEvery is how often a broker tells the catalog's leader that it lives.
-	beatEvery = 500 * time.Millisecond
+	// A broker sends three heartbeats to the catalog's leader in a session timeout, at intervals between these two.
+	fastestBeat = 25 * time.Millisecond
+	slowestBeat = 500 * time.Millisecond
 	// fenceAgain is how long the catalog's leader waits for a change that it has proposed, before it proposes it again.
 	fenceAgain = time.Second
 )
@@ -65,7 +66,7 @@ func (s *sessions) run(w host.Waiter) {
 		if now < next {
 			continue
 		}
-		next = now.Add(beatEvery)
+		next = now.Add(min(max(s.set.o.SessionTimeout/3, fastestBeat), slowestBeat))
 		if leads {
 			s.check(now)
 		} else {
@@ -114,6 +115,15 @@ func (s *sessions) hear(b beat) {
 	}
 }
 
+// timeout is how long a broker may be silent. One that is connected gets time for three heartbeats at the slowest interval, since its
+// own session timeout, from which it derives the interval, may be longer than this node's.
+func (s *sessions) timeout(node int32) time.Duration {
+	if s.set.Alive(node) {
+		return max(s.set.o.SessionTimeout, 3*slowestBeat)
+	}
+	return s.set.o.SessionTimeout
+}
+
 // check proposes what follows for each broker. It costs about the number of brokers.
 func (s *sessions) check(now host.Instant) {
 	kept := make(map[int32]*session, len(s.brokers)) // without those that are no longer registered
@@ -130,8 +140,8 @@ func (s *sessions) check(now host.Instant) {
 			known.heard, known.beaten = now, s.set.leaving.Load() == 0
 		}
 		silent := now.Sub(known.heard)
-		fence := !b.Fenced && silent > s.set.o.SessionTimeout
-		unfence := b.Fenced && known.beaten && silent < 3*beatEvery
+		fence := !b.Fenced && silent > s.timeout(int32(node))
+		unfence := b.Fenced && known.beaten && silent < min(3*slowestBeat, s.timeout(int32(node)))
 		if !fence && !unfence || known.asked != 0 && now.Sub(known.asked) < fenceAgain {
 			continue
 		}

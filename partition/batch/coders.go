@@ -40,12 +40,10 @@ type Coders struct {
 	alone      bool // what was decompressed last was one frame with nothing behind it, where that was looked at
 	source     bytes.Reader
 	gzipReader *gzip.Reader
-	gzipWriter *gzip.Writer
 	lz4Reader  *lz4.Reader
-	lz4Writer  *lz4.Writer
 	zstdReader *zstd.Decoder
 	zstdStream *zstd.Decoder
-	zstdWriter *zstd.Encoder
+	writers    compressors
 }
 
 // NewCoders returns coders that make each codec when it is first needed.
@@ -225,37 +223,26 @@ func (c *Coders) compress(dst []byte, codec Codec, src []byte) ([]byte, error) {
 		return append(dst, src...), nil
 	case Gzip:
 		out := bytes.NewBuffer(dst)
-		if c.gzipWriter == nil {
-			c.gzipWriter = gzip.NewWriter(out)
-		} else {
-			c.gzipWriter.Reset(out)
+		w, err := c.writers.gzipTo(out)
+		if err != nil {
+			return nil, err
 		}
-		return finish(out, c.gzipWriter, src)
+		return finish(out, w, src)
 	case Snappy:
 		return append(dst, xerial.Encode(nil, src)...), nil
 	case LZ4:
 		out := bytes.NewBuffer(dst)
-		if c.lz4Writer == nil {
-			c.lz4Writer = lz4.NewWriter(out)
-			// Independent blocks of 64 KiB without a content checksum: what every Kafka client reads.
-			if err := c.lz4Writer.Apply(lz4.ConcurrencyOption(1), lz4.BlockSizeOption(lz4.Block64Kb),
-				lz4.ChecksumOption(false)); err != nil {
-				return nil, err
-			}
-		} else {
-			c.lz4Writer.Reset(out)
+		w, err := c.writers.lz4To(out)
+		if err != nil {
+			return nil, err
 		}
-		return finish(out, c.lz4Writer, src)
+		return finish(out, w, src)
 	case Zstd:
-		if c.zstdWriter == nil {
-			w, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true),
-				zstd.WithWindowSize(1<<20), zstd.WithEncoderCRC(false))
-			if err != nil {
-				return nil, err
-			}
-			c.zstdWriter = w
+		w, err := c.writers.zstdEncoder()
+		if err != nil {
+			return nil, err
 		}
-		return c.zstdWriter.EncodeAll(src, dst), nil
+		return w.EncodeAll(src, dst), nil
 	}
 	return nil, errMalformed
 }

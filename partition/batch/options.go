@@ -8,6 +8,9 @@ const MaxRecordErrors = 100
 // Producer as Options.Compression keeps the codec that the producer chose.
 const Producer Codec = 0xff
 
+// NoTolerance as Options.BeforeMax or AfterMax refuses every timestamp on that side of Options.Now.
+const NoTolerance = -1
+
 // Options are the rules of a topic for what is produced to it.
 type Options struct {
 	// Topic and Partition are what refusals of records name.
@@ -25,10 +28,12 @@ type Options struct {
 	Compacted bool
 	// LogAppendTime is message.timestamp.type=LogAppendTime.
 	LogAppendTime bool
-	// BeforeMax and AfterMax are message.timestamp.before.max.ms and after.max.ms; 0 means no bound.
+	// BeforeMax and AfterMax are message.timestamp.before.max.ms and after.max.ms; 0 means no bound, NoTolerance 0 ms.
 	BeforeMax, AfterMax int64
 	// Compression is compression.type: Producer, or the codec into which other batches are recompressed.
 	Compression Codec
+	// Level is the compression level of that codec, as Kafka numbers it; 0 means the default.
+	Level int
 	// MaxDecompressed bounds the records of one batch after decompression, in bytes; 0 means DefaultMaxDecompressed.
 	MaxDecompressed int
 	// Room is how many bytes decompressed records may take this time; 0 means as many as MaxDecompressed allows. A batch
@@ -64,11 +69,11 @@ func (o *Options) room() int {
 // window is the range of timestamps that are accepted.
 func (o *Options) window() (earliest, latest int64) {
 	earliest, latest = math.MinInt64, math.MaxInt64
-	if o.BeforeMax > 0 {
-		earliest = o.Now - o.BeforeMax
+	if o.BeforeMax != 0 {
+		earliest = o.Now - max(o.BeforeMax, 0)
 	}
-	if o.AfterMax > 0 && o.AfterMax < math.MaxInt64-o.Now {
-		latest = o.Now + o.AfterMax
+	if o.AfterMax != 0 && o.AfterMax < math.MaxInt64-o.Now {
+		latest = o.Now + max(o.AfterMax, 0)
 	}
 	return earliest, latest
 }

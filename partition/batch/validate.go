@@ -216,7 +216,12 @@ func (o *Options) rewrite(i *Info, body []byte, renumber bool) *Error {
 		body = out
 	}
 	h.Attributes = h.Attributes&^codecMask | int16(o.target(&h))
+	if o.Coders == nil {
+		o.Coders = NewCoders()
+	}
+	o.Coders.writers.level = o.Level
 	b, err := seal(nil, h, body, o.Coders)
+	o.Coders.writers.level = 0
 	if err != nil {
 		return refuse(InvalidRecord, "the records of a batch cannot be compressed: %v", err)
 	}
