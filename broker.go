@@ -47,15 +47,18 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+	secrets, err := o.resolveProviders()
+	if err != nil {
+		return nil, err
+	}
 	b := &Broker{}
 	if o.Dir == "" {
-		var err error
 		if o.Dir, err = b.chooseDir(o.Properties); err != nil {
 			return nil, err
 		}
 	}
 	if err := b.start(ctx, o); err != nil {
-		return nil, errors.Join(err, b.removeTemporary())
+		return nil, errors.Join(secrets.Hide(err), b.removeTemporary())
 	}
 	return b, nil
 }

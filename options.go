@@ -19,7 +19,7 @@ type Options struct {
 	// came. It is needed where something between them and the broker translates addresses.
 	Advertise string
 	// Properties are broker configs under Kafka's names, as in a server.properties file. Topics take their defaults from
-	// them: that of retention.ms is log.retention.ms.
+	// them: that of retention.ms is log.retention.ms. Values may refer to files and to the environment through config.providers.
 	Properties map[string]string
 	// Log takes what the broker has to say. Nil discards it.
 	Log *slog.Logger

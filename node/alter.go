@@ -75,7 +75,7 @@ func (b *Broker) alter(c *call, kind int8, name string, full bool, changes []alt
 	if result.Error != wire.ErrNone {
 		return result.Error, result.Message
 	}
-	if err := b.checkTogether(after, command.Type, name); err != nil {
+	if err := b.checkTogether(image, after, command.Type, name); err != nil {
 		return wire.ErrInvalidConfig, err.Error()
 	}
 	if code, why := b.balancer.checkDrain(image, command, c.changeDeadline(0)); code != wire.ErrNone {
@@ -95,12 +95,16 @@ func (b *Broker) alter(c *call, kind int8, name string, full bool, changes []alt
 }
 
 // checkTogether says what is wrong with all configs of a resource as they would be.
-func (s *settings) checkTogether(after *catalog.Image, kind catalog.ResourceType, name string) error {
+func (s *settings) checkTogether(before, after *catalog.Image, kind catalog.ResourceType, name string) error {
 	switch kind {
 	case catalog.ResourceTopic:
 		return s.layers(after).CheckTopic(after.Configs(kind, name))
 	case catalog.ResourceGroup:
 		return s.layers(after).CheckGroup(after.Configs(kind, name))
+	case catalog.ResourceBroker:
+		if s.layers(before).CheckTopic(config.Map(nil)) == nil { // an old conflict must not block other changes
+			return s.layers(after).CheckTopic(config.Map(nil))
+		}
 	}
 	return nil
 }
@@ -197,6 +201,9 @@ func checkAlteration(kind catalog.ResourceType, was catalog.Configs, change alte
 	if change.value == nil {
 		return done, wire.ErrInvalidRequest, "Null value not supported for : " + change.name
 	}
+	if why := refusedAtRuntime(kind, change); why != "" {
+		return done, invalid, why
+	}
 	var current *string
 	if v, ok := was.Get(change.name); ok {
 		current = &v
@@ -214,6 +221,17 @@ func checkAlteration(kind catalog.ResourceType, was catalog.Configs, change alte
 		done.Value = *value
 	}
 	return done, wire.ErrNone, ""
+}
+
+// refusedAtRuntime says why a value that Kafka would act on cannot be set for a broker, "" when it can.
+func refusedAtRuntime(kind catalog.ResourceType, change alteration) string {
+	switch {
+	case kind != catalog.ResourceBroker || change.op == config.Subtract:
+		return ""
+	case config.KafkaName(change.name) && config.HasReference(*change.value):
+		return change.name + ": config.providers are asked at the start only; give the value itself"
+	}
+	return config.Unsupported(change.name, *change.value)
 }
 
 // checkMetrics checks a value of a subscription to client metrics.

@@ -64,9 +64,12 @@ func (c *Config) properties(h host.Host) (config.Map, error) {
 			}
 			c.Peers = append(c.Peers, p)
 		}
-		if c.PeerListen == "" {
-			c.PeerListen, _ = listener(known["listeners"], known["controller.listener.names"])
+		if own := config.ControllerAddresses("listeners", known); c.PeerListen == "" && known["controller.listener.names"] != "" && len(own) > 0 {
+			c.PeerListen = own[0]
 		}
+	}
+	if err := c.checkFirstStart(h, known); err != nil {
+		return nil, err
 	}
 	if err := c.checkCluster(); err != nil {
 		return nil, err
@@ -103,7 +106,8 @@ func warnIgnored(h host.Host, names []string) {
 		switch {
 		case config.Security(name):
 			security = append(security, name)
-		case config.ForeignKey(name) != nil:
+		case name == "log.dir": // read where the data directory is chosen
+		case config.KafkaName(name):
 			kafkas = append(kafkas, name)
 		default:
 			others = append(others, name)
@@ -118,16 +122,6 @@ func warnIgnored(h host.Host, names []string) {
 	if len(others) > 0 {
 		h.Log.Warn("configs that are not known are ignored", "names", strings.Join(others, " "))
 	}
-}
-
-// listener is the address of the first listener of that name in a list.
-func listener(listeners, name string) (string, bool) {
-	for l := range strings.SplitSeq(listeners, ",") {
-		if addr, ok := strings.CutPrefix(strings.TrimSpace(l), name+"://"); ok && name != "" {
-			return addr, true
-		}
-	}
-	return "", false
 }
 
 // splitAddress takes "host:port" apart.

@@ -47,13 +47,47 @@ What is set at runtime is part of the cluster's metadata: it is there after a re
 - An unknown topic config is an error, and so is a value of the wrong type or out of bounds, or an unknown flag. The message has the nearest known name.
 - ` + "`remote.storage.enable=true`" + ` is refused: there is no tiered storage.
 - ` + "`flush.messages` and `flush.ms`" + ` are accepted and have no effect: every acknowledged record is on disk already.
-- Kafka's broker configs that mean nothing here (threads, buffers, tiered storage ...) are ignored, and so are unknown names. A warning names them once, at the
-  start. The broker does not start when an unknown name is a typing error away from a known one, or a known one in capitals.
-- It does not start either when a listener with TLS or a login is to be guarded by what is not here: a class of Java, the mechanism ` + "`GSSAPI`" + `, a value
-  that ` + "`config.providers`" + ` would find. Without such a listener these settings guard nothing, and a warning names them.
-- The properties file may have a byte-order mark, be UTF-16, and end its lines as Windows does.
+- Kafka's broker configs that mean nothing here (threads, buffers ...) are ignored, and so are unknown names. A warning names them once, at the
+  start. The broker does not start when an unknown name is a typing error away from a known one, or a known one in capitals. ` + "`--override`" + ` takes
+  Kafka's names and those that are in the file.
+- It does not start either when a listener with TLS or SASL depends on what is not here: a Java class, or the mechanism ` + "`GSSAPI`" + `.
+- The properties file has the syntax of ` + "`java.util.Properties`" + `. It may be UTF-8 or ISO 8859-1, have a byte-order mark, be UTF-16, and end its lines as
+  Windows does.
+- A duration of more than 100 years counts as 100 years, so the largest number of a type means "never".
 - At runtime any broker config can be set that Kafka lets set. Names that mean nothing here, or to nobody, are kept and shown, as in Kafka, without effect.
+  ` + "`cordoned.log.dirs`" + `, a ` + "`principal.builder.class`" + ` and references to config providers are refused.
 - Environment variables that begin with MILLRACE_ and name neither a flag nor a config are ignored. Kubernetes sets such.
+
+## Starting from a Kafka broker's file
+
+Kafka's file for a single node starts as it is. The settings below would give a new broker another topology, durability or security than they give
+Kafka, or cannot work, so they stop its first start. A broker that already has a data directory starts, and logs a warning for each.
+
+| setting | what to do |
+|---|---|
+| ` + "`controller.quorum.bootstrap.servers`" + ` that names other nodes | write ` + "`controller.quorum.voters=ID@HOST:PORT,...`" + ` on one, three or five nodes; start further brokers with ` + "`--join`" + ` |
+| ` + "`zookeeper.connect`" + `, other than one local server beside a broker id of 0 or 1 | the same |
+| ` + "`process.roles=controller`" + ` | there are no dedicated KRaft controllers: make brokers the voters, with ` + "`broker,controller`" + ` |
+| ` + "`process.roles=broker`" + ` without ` + "`--join`" + ` or ` + "`--peers`" + ` | the same, or join a running cluster |
+| ` + "`inter.broker.listener.name`" + ` or ` + "`security.inter.broker.protocol`" + ` with TLS or SASL, in a cluster | give ` + "`--peer-certificate`" + `; for SASL_PLAINTEXT ` + "`--secret-file`" + ` is enough |
+| ` + "`create.topic.policy.class.name`" + `, ` + "`alter.config.policy.class.name`" + `, ` + "`client.quota.callback.class`" + `, a custom ` + "`principal.builder.class`" + ` | remove it; use ACLs and quotas |
+| ` + "`metadata.log.dir`" + ` outside of the data directory, ` + "`remote.log.storage.system.enable=true`" + ` | remove it |
+| ` + "`cordoned.log.dirs`" + ` | use ` + "`millrace broker drain`" + ` |
+| a minimum above its maximum; a consumer heartbeat interval that is not below the session timeout; ` + "`broker.id`" + ` that differs from ` + "`node.id`" + ` | correct one of the two |
+| more than 100,000 partitions as a default, ` + "`connections.max.idle.ms=0`" + `, a negative ` + "`offset.metadata.max.bytes`" + `, no ` + "`group.consumer.assignors`" + ` | correct it |
+
+## Config providers
+
+Kafka's three config providers are built in. They keep secrets out of the properties file, and are asked once, at the start.
+
+| ` + "`config.providers.NAME.class`" + `, in ` + "`org.apache.kafka.common.config.provider`" + ` | reference | value | ` + "`config.providers.NAME.param.`" + ` |
+|---|---|---|---|
+| ` + "`FileConfigProvider`" + ` | ` + "`${NAME:/path/to/file:KEY}`" + ` | a key of a properties file | ` + "`allowed.paths`" + ` |
+| ` + "`DirectoryConfigProvider`" + ` | ` + "`${NAME:/path/to/directory:FILE}`" + ` | the content of a file | ` + "`allowed.paths`" + ` |
+| ` + "`EnvVarConfigProvider`" + ` | ` + "`${NAME:VARIABLE}`" + ` | an environment variable | ` + "`allowlist.pattern`" + ` |
+
+` + "`config.providers`" + ` lists the names. A reference that cannot be resolved stops the start. Passwords appear neither in logs nor in
+` + "`millrace config describe`" + `; other configs are described with their resolved values, as in Kafka.
 
 `
 

@@ -44,11 +44,11 @@ func (o *startOptions) takeSecure(properties map[string]string) ([]catalog.User,
 		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, nodeProperties), err)
 	}
 	for name, value := range own {
-		if file := strings.HasSuffix(name, ".location") || strings.HasSuffix(name, ".file"); file && value != "" && !filepath.IsAbs(value) {
+		if file := strings.HasSuffix(name, ".location") || strings.HasSuffix(name, ".file"); file && value != "" && !config.HasReference(value) && !filepath.IsAbs(value) {
 			value = filepath.Join(dir, value)
 		}
 		if other, there := properties[name]; there && other != value {
-			return nil, fmt.Errorf("%s has one value in %s and another one elsewhere: say it once", name, filepath.Join(dir, nodeProperties))
+			return nil, fmt.Errorf("%s has one value in %s and another one in %s: remove one of them", name, filepath.Join(dir, nodeProperties), o.origin(name))
 		}
 		properties[name] = value
 	}

@@ -19,9 +19,12 @@ func (o startOptions) chooseData(properties map[string]string) (string, error) {
 	if err != nil || before == dir || !holdsData(before) {
 		return dir, nil
 	}
+	why := "the file's byte-order mark, or its UTF-16, hid that setting from it"
+	if config.HasReference(before) {
+		why = "an earlier release did not ask config.providers"
+	}
 	return "", fmt.Errorf("%s says log.dirs=%s, where there is no data, but the broker has kept its data in %s: "+
-		"the file's byte-order mark, or its UTF-16, hid that setting from it. Say --data %s to go on with the data, or --data %s to begin anew",
-		o.config, dir, fullPath(before), before, dir)
+		"%s. Say --data %s to go on with the data, or --data %s to begin anew", o.config, dir, fullPath(before), why, before, dir)
 }
 
 // misspelledData says where the data is when log.dirs has not counted, since it was written otherwise: whoever only mends
@@ -57,7 +60,7 @@ func (o startOptions) plainDirectory() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	properties, err := config.ParseProperties(text)
+	properties, err := config.ParseBrokerProperties(text)
 	if err != nil {
 		properties = map[string]string{} // none of a file in UTF-16
 	}

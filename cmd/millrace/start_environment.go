@@ -37,7 +37,7 @@ func environment(flags *pflag.FlagSet, variables []string) (map[string]string, e
 			if err := flags.Set(f.Name, value); err != nil {
 				return nil, fmt.Errorf("%s: %w", name, err)
 			}
-		case config.BrokerKey(key) != nil || config.ForeignKey(key) != nil || config.Security(key):
+		case key != "port" && config.KafkaName(key): // Kubernetes sets MILLRACE_PORT
 			configs[key] = value
 		default:
 			if _, _, err := config.CheckProperties(map[string]string{key: value}); err != nil {

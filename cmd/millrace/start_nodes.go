@@ -110,7 +110,7 @@ func startNode(ctx context.Context, p setup, log *slog.Logger) (*startedNode, er
 		if ctx.Err() != nil {
 			return nil, errCancelled
 		}
-		return nil, explainStart(err, p)
+		return nil, explainStart(p.secrets.Hide(err), p)
 	}
 	n.id = n.broker.Node().NodeID()
 	w.started(n.broker.Node())
@@ -179,6 +179,9 @@ func taken(err error) bool { return strings.Contains(err.Error(), "address alrea
 func explainStart(err error, p setup) error {
 	f := &failure{exit: exitFailed, message: err.Error()}
 	switch {
+	case errors.Is(err, node.ErrFirstStart):
+		f.exit, f.message = exitUsage, strings.TrimPrefix(err.Error(), node.ErrConfig.Error()+": ")
+		f.hint = "docs/configuration.md says what to change in a Kafka broker's file"
 	case errors.Is(err, node.ErrConfig):
 		f.exit, f.message = exitUsage, strings.TrimPrefix(err.Error(), node.ErrConfig.Error()+": ")
 		f.hint = "see `millrace start --help`: --node-id, --peers, --listen, --advertise, --secret-file"

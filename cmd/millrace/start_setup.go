@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -37,6 +36,8 @@ type setup struct {
 	after string
 	// users can log in to a new cluster from its first moment on.
 	users []catalog.User
+	// secrets came from config providers, and are kept out of errors.
+	secrets config.Secrets
 	// audit takes the lines of the audit; nil without one.
 	audit func(line []byte)
 }
@@ -52,20 +53,11 @@ func (o startOptions) setups() ([]setup, error) {
 	if o.nodes != 1 {
 		o.listenGiven = true // the ports of the nodes are made of it
 	}
-	properties, err := o.properties()
+	resolved, users, err := o.configure()
 	if err != nil {
 		return fail("%w", err)
 	}
-	users, err := o.takeSecure(properties)
-	if err != nil {
-		return fail("%w", err)
-	}
-	if err := config.CheckSecurity(properties); err != nil {
-		return fail("%w", err)
-	}
-	if o.data, err = o.chooseData(properties); err != nil {
-		return fail("%w", err)
-	}
+	properties := resolved.Properties
 	if !o.listenGiven && properties["listeners"] != "" {
 		o.listen = "" // the node finds it there
 	} else if !o.listenGiven && o.join != "" {
@@ -73,7 +65,7 @@ func (o startOptions) setups() ([]setup, error) {
 			return fail("--join %s: %w", o.join, err)
 		}
 	}
-	one := setup{data: o.data, http: o.http, httpAsked: o.httpGiven, httpOpen: o.httpOpen, profiles: o.pprof, pastDamage: o.pastDamage, users: users,
+	one := setup{data: o.data, http: o.http, httpAsked: o.httpGiven, httpOpen: o.httpOpen, profiles: o.pprof, pastDamage: o.pastDamage, users: users, secrets: resolved.Secrets,
 		// Without a secret every program on this machine could join, and have all that clients have to log in for.
 		joinable: properties["authorizer.class.name"] == "" || o.certificates.Key != "" || o.secretFile != "" || properties["millrace.secret.file"] != ""}
 	one.config = broker.Options{
@@ -165,52 +157,6 @@ func portAfter(addr string, n int) (string, error) {
 		return "", fmt.Errorf("there is no port %d", p)
 	}
 	return net.JoinHostPort(name, strconv.FormatUint(p, 10)), nil
-}
-
-// properties puts broker configs together: those of the command line win over those of the environment, which win over
-// those of the properties file.
-func (o startOptions) properties() (map[string]string, error) {
-	properties := map[string]string{}
-	if o.config != "" {
-		text, err := textfile.Load(o.config)
-		if err != nil {
-			return nil, fmt.Errorf("--config: %w", err)
-		}
-		if properties, err = config.ParseProperties(text); err != nil {
-			return nil, fmt.Errorf("--config %s: %w", o.config, err)
-		}
-		if _, _, err := config.CheckProperties(properties); err != nil {
-			return nil, fmt.Errorf("--config %s: %w%s", o.config, err, o.misspelledData(properties))
-		}
-	}
-	if err := o.layer(properties); err != nil {
-		return nil, err
-	}
-	_, _, err := config.CheckProperties(properties)
-	return properties, err
-}
-
-// layer puts the broker configs of the environment and of the command line over those of the properties file.
-func (o startOptions) layer(properties map[string]string) error {
-	maps.Copy(properties, o.variables)
-	for _, override := range o.overrides {
-		name, value, ok := strings.Cut(override, "=")
-		name = strings.TrimSpace(name)
-		if !ok {
-			return fmt.Errorf("--override %s: not NAME=VALUE", override)
-		}
-		if config.BrokerKey(name) == nil && config.ForeignKey(name) == nil && !config.Security(name) {
-			if _, _, err := config.CheckProperties(map[string]string{name: value}); err != nil {
-				return fmt.Errorf("--override %s: %w", name, err) // the value may be a password
-			}
-			if meant := config.Nearest(name, config.Names(config.BrokerKeys())); meant != "" {
-				return fmt.Errorf("--override %s: there is no broker config of that name; did you mean %s?", name, meant)
-			}
-			return fmt.Errorf("--override %s: there is no broker config of that name; see `millrace config names broker`", name)
-		}
-		properties[name] = value
-	}
-	return nil
 }
 
 // leastSecret is how short a secret may be: what a person can guess is none.

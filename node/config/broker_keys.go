@@ -90,7 +90,7 @@ var generalKeys = []Key{
 		Doc: "The most that a group may have for consumer.session.timeout.ms."},
 	{Name: "group.consumer.max.size", Kind: Int, Default: "2147483647", Fixed: true, check: atLeast(1),
 		Doc: "The most members that a consumer group may have."},
-	{Name: "group.consumer.migration.policy", Kind: String, Default: "bidirectional", Fixed: true,
+	{Name: "group.consumer.migration.policy", Kind: String, Default: "bidirectional", Fixed: true, anyCase: true,
 		check: oneOf("bidirectional", "upgrade", "downgrade", "disabled"),
 		Doc:   "Whether groups that have members may change from the classic to the consumer protocol (upgrade), back (downgrade), both or neither."},
 	{Name: "group.consumer.min.assignment.interval.ms", Kind: Int, Default: "0", Fixed: true, check: atLeast(0),

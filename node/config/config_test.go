@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestTablesAreSortedAndTheirDefaultsValid(t *testing.T) {
@@ -125,6 +126,10 @@ func TestPropertiesAsJava(t *testing.T) {
 		"a=b\\\r\n\r\nc=d":        {"a": "b", "c": "d"},
 		"a=b\\\n  # c=d\r\re=f":   {"a": "b# c=d", "e": "f"},
 		"a=\\uD83D\\uDE00\\u0041": {"a": "😀A"},
+		"\\\n#a=b\nc=d":           {"c": "d"},
+		"a=\\uD83D\\u0041":        {"a": "\uFFFDA"},
+		"a\t= :b \nc\\ d e\nf\\":  {"a": ":b ", "c d": "e", "f": ""},
+		"# c\\\na=b\\\\\nc=d":     {"a": `b\`, "c": "d"},
 		"# K\xf6ln\na=b":          {"a": "b"},
 	} {
 		if got, err := ParseProperties([]byte(text)); err != nil || !maps.Equal(got, want) {
@@ -133,6 +138,53 @@ func TestPropertiesAsJava(t *testing.T) {
 	}
 	if _, err := ParseProperties([]byte("a=b\nbroker.rack=K\xf6ln")); err == nil || !strings.Contains(err.Error(), "line 2") {
 		t.Errorf("a value in a code page: %v", err)
+	}
+}
+
+func TestBrokerPropertiesInLatin1(t *testing.T) {
+	got, err := ParseBrokerProperties([]byte("a=K\xf6ln\nb=Köln"))
+	if want := map[string]string{"a": "Köln", "b": "Köln"}; err != nil || !maps.Equal(got, want) {
+		t.Errorf("got %q, %v, want %q", got, err, want)
+	}
+}
+
+// TestValuesAsKafka reads values in the forms that Kafka's ConfigDef takes.
+func TestValuesAsKafka(t *testing.T) {
+	const uniform = "org.apache.kafka.coordinator.group.assignor.UniformAssignor"
+	for _, c := range []struct{ name, value, want string }{
+		{"delete.topic.enable", "False \t", "false"},
+		{"num.partitions", "+03\x00", "3"},
+		{"log.cleaner.min.cleanable.ratio", "0.25d", "0.25"},
+		{"log.cleaner.io.max.bytes.per.second", "1E6F", "1E6"},
+		{"log.cleaner.io.max.bytes.per.second", "Infinity", "Infinity"},
+		{"log.cleanup.policy", " compact ,\tdelete ", "compact,delete"},
+		{"group.consumer.migration.policy", "DISABLED", "disabled"},
+		{"group.consumer.assignors", "range, " + uniform, "range," + uniform},
+	} {
+		if got, err := BrokerKey(c.name).Canonical(c.value); err != nil || got != c.want {
+			t.Errorf("%s=%q: got %q, %v, want %q", c.name, c.value, got, err, c.want)
+		}
+	}
+	got := Layers{Static: Map{"group.consumer.assignors": "range," + uniform}}.Assignors()
+	if want := []string{"range", "uniform"}; !slices.Equal(got, want) {
+		t.Errorf("got the assignors %q, want %q", got, want)
+	}
+}
+
+func TestDurationsSaturate(t *testing.T) {
+	for _, c := range []struct {
+		name, value string
+		want        time.Duration
+	}{
+		{"offsets.retention.minutes", "2", 2 * time.Minute},
+		{"offsets.retention.minutes", "2147483647", Forever},
+		{"leader.imbalance.check.interval.seconds", maxLong, Forever},
+		{"log.cleaner.backoff.ms", maxLong, Forever},
+		{"log.retention.hours", "-2147483648", -Forever},
+	} {
+		if got := (Layers{Static: Map{c.name: c.value}}).Duration(c.name); got != c.want {
+			t.Errorf("%s=%s: got %v, want %v", c.name, c.value, got, c.want)
+		}
 	}
 }
 

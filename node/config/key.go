@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
 // Kind is the type of a config's value, with the numbers that DescribeConfigs uses.
@@ -47,6 +48,8 @@ type Key struct {
 	// Doc is what the config is for, in one or two sentences.
 	Doc   string
 	check check
+	// anyCase says that Kafka takes the value in upper and lower case.
+	anyCase bool
 }
 
 // BrokerNames lists the broker configs to which a topic's or group's config falls back, the finest first.
@@ -82,7 +85,7 @@ func (k *Key) Sensitive() bool { return k.Kind == Password || k.Kind == 0 }
 // Canonical checks a value and returns it in the form in which it is kept: trimmed, lists without spaces and doubles.
 func (k *Key) Canonical(value string) (string, error) {
 	refuse := func(shown, why string) (string, error) { return "", &Invalid{k.Name, shown, why} }
-	trimmed := strings.TrimSpace(value)
+	trimmed := trim(value)
 	switch k.Kind {
 	case Boolean:
 		switch {
@@ -101,12 +104,18 @@ func (k *Key) Canonical(value string) (string, error) {
 		}
 		trimmed = strconv.FormatInt(n, 10)
 	case Double:
+		if n := len(trimmed) - 1; n > 0 && strings.ContainsRune("dDfF", rune(trimmed[n])) && strings.ContainsRune(".0123456789", rune(trimmed[n-1])) {
+			trimmed = trimmed[:n] // Java's suffix for the type
+		}
 		f, err := strconv.ParseFloat(trimmed, 64)
 		if err != nil || math.IsNaN(f) {
 			return refuse(value, "Not a number of type DOUBLE")
 		}
 	case List:
 		trimmed = strings.Join(split(trimmed), ",")
+	}
+	if k.anyCase {
+		trimmed = strings.ToLower(trimmed)
 	}
 	if k.check != nil {
 		if shown, why := k.check(k, trimmed); why != "" {
@@ -116,11 +125,16 @@ func (k *Key) Canonical(value string) (string, error) {
 	return trimmed, nil
 }
 
+// trim removes white space and, as Java does, control characters from both ends.
+func trim(s string) string {
+	return strings.TrimFunc(s, func(r rune) bool { return r <= ' ' || unicode.IsSpace(r) })
+}
+
 // split takes a list apart: trimmed, without empty and repeated elements.
 func split(list string) []string {
 	var parts []string
 	for part := range strings.SplitSeq(list, ",") {
-		if part = strings.TrimSpace(part); part != "" && !slices.Contains(parts, part) {
+		if part = trim(part); part != "" && !slices.Contains(parts, part) {
 			parts = append(parts, part)
 		}
 	}

@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -12,19 +13,23 @@ import (
 // ParseProperties reads a file of names and values in the form of Java's properties, in which Kafka's configuration is
 // written: a line is name=value, name:value or "name value"; # and ! begin comments; a backslash at the end joins
 // lines; \n, \t, \r, \f, \\, \uXXXX and a backslash before any other character are known. The last of equal names wins.
-func ParseProperties(text []byte) (map[string]string, error) {
+func ParseProperties(text []byte) (map[string]string, error) { return parseProperties(text, false) }
+
+// ParseBrokerProperties is ParseProperties for a broker's file. A property that is not UTF-8 is read as ISO 8859-1, as Kafka reads it.
+func ParseBrokerProperties(text []byte) (map[string]string, error) {
+	return parseProperties(text, true)
+}
+
+func parseProperties(text []byte, latin1 bool) (map[string]string, error) {
 	values := make(map[string]string)
 	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)), "\n")
 	for i := 0; i < len(lines); i++ {
-		line := strings.TrimLeft(lines[i], " \t\f")
-		if line == "" || line[0] == '#' || line[0] == '!' {
+		var line string
+		if line, i = logicalLine(lines, i); line == "" {
 			continue
 		}
-		for continued(line) {
-			line = line[:len(line)-1]
-			if i++; i < len(lines) {
-				line += strings.TrimLeft(lines[i], " \t\f")
-			}
+		if latin1 && !utf8.ValidString(line) {
+			line = fromLatin1(line)
 		}
 		name, value := cutProperty(line)
 		key, err := unescape(name)
@@ -39,6 +44,30 @@ func ParseProperties(text []byte) (map[string]string, error) {
 		}
 	}
 	return values, nil
+}
+
+// logicalLine joins the line at index i with those that continue it, and returns the index of the last. A comment is empty.
+func logicalLine(lines []string, i int) (string, int) {
+	var joined strings.Builder
+	for ; i < len(lines); i++ {
+		line := strings.TrimLeft(lines[i], " \t\f")
+		if joined.Len() == 0 && (strings.HasPrefix(line, "#") || strings.HasPrefix(line, "!")) {
+			return "", i
+		}
+		if !continued(line) {
+			return joined.String() + line, i
+		}
+		joined.WriteString(line[:len(line)-1])
+	}
+	return joined.String(), i - 1
+}
+
+func fromLatin1(text string) string {
+	var b strings.Builder
+	for _, c := range []byte(text) {
+		b.WriteRune(rune(c))
+	}
+	return b.String()
 }
 
 // continued tells if a line ends in an odd number of backslashes.
@@ -96,7 +125,7 @@ func unescape(s string) (string, error) {
 			r := rune(n)
 			i += 4
 			if utf16.IsSurrogate(r) && i+7 <= len(s) && s[i+1:i+3] == `\u` { // a character in two halves
-				if low, err := strconv.ParseUint(s[i+3:i+7], 16, 16); err == nil {
+				if low, err := strconv.ParseUint(s[i+3:i+7], 16, 16); err == nil && utf16.DecodeRune(r, rune(low)) != utf8.RuneError {
 					r = utf16.DecodeRune(r, rune(low))
 					i += 6
 				}
@@ -117,7 +146,7 @@ func CheckProperties(values map[string]string) (known map[string]string, unknown
 	for _, name := range sortedNames(values) {
 		k := BrokerKey(name)
 		if k == nil {
-			if ForeignKey(name) == nil {
+			if ForeignKey(name) == nil && !slices.Contains(unlistedNames, name) {
 				if meant := cmp.Or(Spelled(name), mistyped(name, brokerKeys)); meant != "" {
 					return nil, nil, fmt.Errorf("there is no config %q; did you mean %s?", name, meant)
 				}

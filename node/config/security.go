@@ -134,16 +134,14 @@ func checkPlugin(name, setting, value string) error {
 	return nil
 }
 
-// checkProviders refuses a value that one of config.providers is to find. The text in its place would be a password that anybody
-// can guess.
+// checkProviders refuses properties that have not been through ResolveProviders. The reference would be a password that anybody can guess.
 func checkProviders(properties map[string]string) error {
 	if strings.TrimSpace(properties["config.providers"]) == "" {
 		return nil
 	}
 	for _, name := range sortedNames(properties) {
 		if Security(name) && strings.Contains(properties[name], "${") {
-			return fmt.Errorf("%s: its value is to come from config.providers=%s, which are classes of Java and cannot run here: give the value itself, "+
-				"in the file or in the environment", name, properties["config.providers"])
+			return fmt.Errorf("%s: its value is to come from config.providers=%s, and has not been resolved", name, properties["config.providers"])
 		}
 	}
 	return nil

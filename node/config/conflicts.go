@@ -1,0 +1,85 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Unsupported says why a setting of Kafka's cannot be ignored, "" when it can: the operator relies on something that would not happen.
+func Unsupported(name, value string) string {
+	value = strings.TrimSpace(value)
+	if value == "" {
+		return ""
+	}
+	switch name {
+	case "alter.config.policy.class.name", "create.topic.policy.class.name", "client.quota.callback.class", "principal.builder.class":
+		if !slices.Contains(builtIn, value) {
+			return fmt.Sprintf("%s=%s: Java classes cannot run here, so its rules would not be enforced; remove it", name, value)
+		}
+	case "cordoned.log.dirs":
+		return fmt.Sprintf("%s=%s: the directory would still get new partitions; remove it, and use `millrace broker drain`", name, value)
+	case "remote.log.storage.system.enable":
+		if !strings.EqualFold(value, "false") {
+			return fmt.Sprintf("%s=%s: there is no tiered storage, so all data would be on local disks only; remove it", name, value)
+		}
+	}
+	return ""
+}
+
+// Conflicts lists the broker configs that are within their own limits and still cannot work, most of them in view of another one.
+func (l Layers) Conflicts() []string {
+	var found []string
+	atMost := func(low, high, otherwise string) {
+		if l.Int(low) > l.Int(high) {
+			found = append(found, fmt.Sprintf("%s=%d is above %s=%d: %s", low, l.Int(low), high, l.Int(high), otherwise))
+		}
+	}
+	atMost("group.min.session.timeout.ms", "group.max.session.timeout.ms", "no member could join a group")
+	const heartbeat, session = "group.consumer.heartbeat.interval.ms", "group.consumer.session.timeout.ms"
+	if l.Int(heartbeat) >= l.Int(session) {
+		found = append(found, fmt.Sprintf("%s=%d is not below %s=%d: members would expire between their heartbeats",
+			heartbeat, l.Int(heartbeat), session, l.Int(session)))
+	}
+	for _, of := range []string{"assignment.interval.ms", "heartbeat.interval.ms", "session.timeout.ms"} {
+		atMost("group.consumer.min."+of, "group.consumer.max."+of, "no value would be valid for a group")
+	}
+	if err := l.CheckTopic(Map(nil)); err != nil {
+		atMost("log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", "records would be due for compaction before it is allowed")
+	}
+	if l.String("group.consumer.assignors") == "" {
+		found = append(found, "group.consumer.assignors is empty: consumer groups need an assignor")
+	}
+	if n := l.Int("offset.metadata.max.bytes"); n < 0 {
+		found = append(found, fmt.Sprintf("offset.metadata.max.bytes=%d: no offset could be committed", n))
+	}
+	if l.Int("connections.max.idle.ms") == 0 {
+		found = append(found, "connections.max.idle.ms=0: every connection would be closed at once; -1 keeps idle connections open")
+	}
+	return found
+}
+
+// ControllerAddresses are the "host:port" of the controller listeners in a property: listeners or advertised.listeners.
+func ControllerAddresses(property string, properties map[string]string) []string {
+	all, _ := addresses(property, properties)
+	var list []string
+	for _, l := range all {
+		if betweenBrokers(l.Name, properties) {
+			list = append(list, l.Listen)
+		}
+	}
+	return list
+}
+
+// InterBrokerProtocol is the protocol over which Kafka would replicate with these properties, and the setting that says so.
+func InterBrokerProtocol(properties map[string]string) (p Protocol, setting string) {
+	setting, mapping := "inter.broker.listener.name", properties["listener.security.protocol.map"]
+	if strings.TrimSpace(properties[setting]) == "" {
+		setting, mapping = "security.inter.broker.protocol", ""
+	}
+	p, _ = protocolOf(strings.ToUpper(strings.TrimSpace(properties[setting])), mapping) // Plaintext when it is not set
+	return p, setting
+}
+
+// SplitList returns the elements of a config of kind List.
+func SplitList(value string) []string { return split(value) }

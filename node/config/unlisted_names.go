@@ -1,0 +1,29 @@
+package config
+
+import (
+	"slices"
+	"strings"
+)
+
+// KafkaName reports whether a name is a broker config here or in Kafka. That includes those that the documentation of Kafka 4.4.0 does
+// not list: internal ones, those of earlier releases, and the settings of providers and plugins.
+func KafkaName(name string) bool {
+	return BrokerKey(name) != nil || ForeignKey(name) != nil || Security(name) || slices.Contains(unlistedNames, name) ||
+		slices.ContainsFunc(unlistedPrefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+}
+
+var unlistedPrefixes = []string{
+	"config.providers.", "group.share.", "group.streams.", "internal.", "kafka.", "metrics.context.", "metrics.jmx.", "password.encoder.",
+	"remote.log.", "rlmm.config.", "rsm.config.", "share.", "unstable.", "zookeeper.",
+}
+
+var unlistedNames = []string{
+	"advertised.host.name", "advertised.port", "auto.include.jmx.reporter", "broker.id.generation.enable", "control.plane.listener.name",
+	"controlled.shutdown.max.retries", "controlled.shutdown.retry.backoff.ms", "controller.performance.always.log.threshold.ms",
+	"controller.performance.sample.period.ms", "delegation.token.master.key", "eligible.leader.replicas.enable",
+	"group.consumer.assignor.offload.enable", "group.coordinator.new.enable", "host.name", "inter.broker.protocol.version",
+	"leader.imbalance.per.broker.percentage", "log.initial.task.delay.ms", "log.message.downconversion.enable", "log.message.format.version",
+	"log.message.timestamp.difference.max.ms", "metadata.log.segment.min.bytes", "offsets.commit.required.acks", "port",
+	"producer.id.expiration.check.interval.ms", "quota.consumer.default", "quota.producer.default", "reserved.broker.max.id",
+	"server.max.startup.time.ms", "unclean.leader.election.interval.ms",
+}
