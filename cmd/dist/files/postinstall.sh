@@ -4,7 +4,7 @@ set -e
 getent group millrace >/dev/null || groupadd --system millrace
 getent passwd millrace >/dev/null || useradd --system --gid millrace --home-dir /var/lib/millrace --no-create-home \
 	--shell /usr/sbin/nologin --comment "Millrace broker" millrace
-install -d -o millrace -g millrace -m 0750 /var/lib/millrace
+install -d -o millrace -g millrace -m 0750 /var/lib/millrace /var/log/millrace
 
 if [ ! -d /run/systemd/system ]; then
 	echo "systemd does not run here. To start the broker by hand:"
@@ -13,8 +13,9 @@ if [ ! -d /run/systemd/system ]; then
 fi
 systemctl daemon-reload
 case "$1" in
-configure) # Debian's servers start when they are installed
-	if [ -z "$2" ]; then
+configure) # Debian's servers start when they are installed, and again after a removal that has disabled them
+	if [ -z "$2" ] || [ -e /etc/millrace/.enable-on-install ]; then
+		rm -f /etc/millrace/.enable-on-install
 		systemctl enable --now millrace.service
 	else
 		systemctl try-restart millrace.service

@@ -2,6 +2,10 @@
 # After a removal. The data stays, also when the configuration is purged: nobody else has it.
 set -e
 [ ! -d /run/systemd/system ] || systemctl daemon-reload
+if [ "$1" = purge ]; then
+	rm -f /etc/millrace/.enable-on-install
+	rmdir /etc/millrace /var/log/millrace 2>/dev/null || true
+fi
 if [ "$1" = purge ] && [ -d /var/lib/millrace ]; then
 	rmdir /var/lib/millrace 2>/dev/null || echo "The data of the broker stays in /var/lib/millrace."
 fi
