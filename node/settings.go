@@ -56,17 +56,8 @@ func (c *Config) properties(h host.Host) (config.Map, error) {
 	if c.Machine == "" {
 		c.Machine = known["broker.machine"]
 	}
-	if voters := known["controller.quorum.voters"]; voters != "" && len(c.Peers) == 0 {
-		for v := range strings.SplitSeq(voters, ",") {
-			p, err := ParsePeer(v)
-			if err != nil {
-				return nil, fmt.Errorf("%w: controller.quorum.voters: %w", ErrConfig, err)
-			}
-			c.Peers = append(c.Peers, p)
-		}
-		if own := config.ControllerAddresses("listeners", known); c.PeerListen == "" && known["controller.listener.names"] != "" && len(own) > 0 {
-			c.PeerListen = own[0]
-		}
+	if err := c.takeVoters(known); err != nil {
+		return nil, err
 	}
 	if err := c.checkFirstStart(h, known); err != nil {
 		return nil, err
@@ -97,6 +88,24 @@ func (c *Config) properties(h host.Host) (config.Map, error) {
 		known["log.segment.bytes"] = strconv.FormatInt(c.SegmentBytes, 10)
 	}
 	return config.Map(known), nil
+}
+
+// takeVoters fills Peers and PeerListen from controller.quorum.voters and the controller listener, unless Peers are given.
+func (c *Config) takeVoters(known map[string]string) error {
+	if len(c.Peers) > 0 {
+		return nil
+	}
+	for _, v := range config.SplitList(known["controller.quorum.voters"]) {
+		p, err := ParsePeer(v)
+		if err != nil {
+			return fmt.Errorf("%w: controller.quorum.voters: %w", ErrConfig, err)
+		}
+		c.Peers = append(c.Peers, p)
+	}
+	if own := config.ControllerAddresses("listeners", known); len(c.Peers) > 0 && known["controller.listener.names"] != "" && len(own) > 0 {
+		c.PeerListen = cmp.Or(c.PeerListen, own[0])
+	}
+	return nil
 }
 
 // warnIgnored says, once, which properties are ignored.
