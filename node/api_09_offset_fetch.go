@@ -14,7 +14,7 @@ import (
 // fields; 7 may ask for stable offsets only; 8 asks for many groups; 9 names the member; 10 names topics by id: all of a
 // group's offsets then leaves out topics that no longer exist.
 func (b *Broker) offsetFetch(c *call, q *wire.OffsetFetchRequest) wire.Message {
-	image := b.set.Catalog()
+	image := c.newestCatalog() // a topic may have been deleted and created again through another broker
 	a := wire.NewOffsetFetchResponse()
 	if c.Version < 8 {
 		r := &group.OffsetFetchRequest{GroupID: q.GroupId, All: q.Topics == nil, RequireStable: q.RequireStable, MemberEpoch: -1}

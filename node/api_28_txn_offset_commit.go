@@ -16,11 +16,11 @@ import (
 // txnOffsetCommit stores offsets that count when a transaction commits.
 //
 // Versions: 3 says of which member they are; 4 knows the error that only aborts a transaction; 5 makes the offsets part of the
-// transaction by itself; 6 names topics by id.
+// transaction by itself; 6 names topics by id, and knows GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH.
 func (b *Broker) txnOffsetCommit(c *call, q *wire.TxnOffsetCommitRequest) wire.Message {
 	a := wire.NewTxnOffsetCommitResponse()
 	r := &group.OffsetCommitRequest{GroupID: q.GroupId, Generation: q.GenerationIdOrMemberEpoch, MemberID: q.MemberId, InstanceID: orEmpty(q.GroupInstanceId),
-		Retention: -1, GroupIDNotFound: true, Transaction: &group.Transaction{ProducerID: q.ProducerId, Epoch: q.ProducerEpoch}}
+		Retention: -1, GroupIDNotFound: c.Version >= 6, Transaction: &group.Transaction{ProducerID: q.ProducerId, Epoch: q.ProducerEpoch}}
 	if c.Version < 3 {
 		r.Generation = -1
 	}

@@ -14,12 +14,13 @@ import (
 type groupMachine struct {
 	groups *groups
 	*group.Coordinator
-	image *catalog.Image // the last one whose deleted topics were looked for
-	own   uint64         // tag of the last request of its own
+	image  *catalog.Image // the last one whose deleted topics were looked for
+	own    uint64         // tag of the last request of its own
+	report coordinator.Report
 }
 
-func (g *groups) newMachine(image *catalog.Image, _ coordinator.Report) coordinator.Machine[group.Request, group.Response] {
-	return &groupMachine{groups: g, Coordinator: group.New(g.broker.groupConfig(image), g.broker.host.Random), own: ownTags}
+func (g *groups) newMachine(image *catalog.Image, report coordinator.Report) coordinator.Machine[group.Request, group.Response] {
+	return &groupMachine{groups: g, Coordinator: group.New(g.broker.groupConfig(image), g.broker.host.Random), own: ownTags, report: report}
 }
 
 // ownTags is above all tags of requests that somebody waits for.
@@ -45,7 +46,10 @@ func (m *groupMachine) Elect(now coordinator.Now, image *catalog.Image, _ int32)
 	if image.Brokers.Len() > 1 {
 		m.Overlap(shard.Overlap)
 	}
-	return out.And(m.forgetTopics(now, m.missingTopics()))
+	if m.CheckTopics() {
+		m.readCatalog()
+	}
+	return out
 }
 
 func (m *groupMachine) Resign(now coordinator.Now) groupOutput {
@@ -60,15 +64,24 @@ func (m *groupMachine) Follow(now coordinator.Now, image *catalog.Image) groupOu
 	names := deletedTopics(m.image, image)
 	m.SetCluster(&groupCluster{image}, createdTopics(m.image, image))
 	m.image = image
-	return m.forgetTopics(now, names)
+	if len(names) == 0 {
+		return groupOutput{}
+	}
+	return m.forgetTopics(now, &group.TopicsDeletedRequest{Topics: names})
 }
 
 func (m *groupMachine) Step(now coordinator.Now, tag uint64, r group.Request) groupOutput {
 	return m.output(m.Coordinator.Step(group.Now(now), group.Input{Tag: tag, Request: r}))
 }
 
-// Reported is never called: groups ask nobody for anything.
-func (m *groupMachine) Reported(coordinator.Now, any) groupOutput { return groupOutput{} }
+// Reported takes the outcome of readCatalog. Follow has seen the image that was read, or a newer one, by now.
+func (m *groupMachine) Reported(now coordinator.Now, current any) groupOutput {
+	if !current.(bool) {
+		m.readCatalog()
+		return groupOutput{}
+	}
+	return m.forgetTopics(now, &group.TopicsDeletedRequest{Current: true})
+}
 
 func (m *groupMachine) Deadline() host.Instant { return m.Coordinator.Deadline() }
 
@@ -109,23 +122,18 @@ func (m *groupMachine) output(from group.Output) groupOutput {
 	return out
 }
 
-// missingTopics are those that have offsets and no longer exist: they were deleted while nobody coordinated.
-func (m *groupMachine) missingTopics() []string {
-	var names []string
-	for _, name := range m.Topics() {
-		if _, ok := m.image.Topic(name); !ok {
-			names = append(names, name)
-		}
-	}
-	return names
+// readCatalog brings this node's catalog up to date, in a task of its own, and reports whether that succeeded.
+func (m *groupMachine) readCatalog() {
+	b, report := m.groups.broker, m.report
+	b.host.Tasks.Go("node.group-topics", func() {
+		_, code := b.cluster.ReadCatalog(b.host.Clock.Now().Add(freshRead))
+		report(code == wire.ErrNone)
+	})
 }
 
-func (m *groupMachine) forgetTopics(now coordinator.Now, names []string) groupOutput {
-	if len(names) == 0 {
-		return groupOutput{}
-	}
+func (m *groupMachine) forgetTopics(now coordinator.Now, r *group.TopicsDeletedRequest) groupOutput {
 	m.own++
-	return m.Step(now, m.own, &group.TopicsDeletedRequest{Topics: names})
+	return m.Step(now, m.own, r)
 }
 
 // groupConfig is what the broker's configs say about groups.

@@ -38,7 +38,7 @@ func (noCluster) GroupConfig(_, _ string) (int64, bool) { return 0, false }
 // SetCluster tells the coordinator of a new version of the metadata; created says whether topics came to be since the
 // last one that it was told of. Groups look at it with their members' next heartbeats.
 func (c *Coordinator) SetCluster(cluster Cluster, created bool) {
-	c.consumers.cluster = cluster
+	c.consumers.cluster, c.topics.cluster = cluster, cluster
 	if created {
 		c.consumers.topicsVersion = cluster.Version()
 	}

@@ -11,6 +11,7 @@ type offsets struct {
 	journal  *journal
 	groups   *groups
 	classics *classicProtocol
+	topics   *topicCheck
 }
 
 // commit handles OffsetCommit. The offsets are visible, and the request is answered, when they are applied.
@@ -33,7 +34,13 @@ func (o *offsets) commit(tag uint64, r *OffsetCommitRequest) {
 	var records []Record
 	for _, t := range r.Topics {
 		errors := TopicErrors{Topic: t.Topic, TopicID: t.TopicID}
+		// The topic may have been deleted since the broker looked it up; its offsets must not replace those of a successor.
+		deleted := o.topics.missing(t.TopicID)
 		for _, p := range t.Partitions {
+			if deleted {
+				errors.Partitions = append(errors.Partitions, PartitionError{p.Partition, wire.ErrUnknownTopicOrPartition})
+				continue
+			}
 			code := wire.ErrNone
 			if allowed != nil && utf16Length(p.Metadata) <= o.config.OffsetMetadataMaxBytes {
 				if code := allowed(t, p.Partition); code != wire.ErrNone {
@@ -78,40 +85,10 @@ func (o *offsets) endTransaction(tag uint64, r *EndTransactionRequest) {
 		failed:    func(code ErrorCode) { o.reply(tag, &EndTransactionResponse{Error: code}) }})
 }
 
-// checkTransaction says whether offsets may be committed in a transaction. Old clients do not say of which member they are:
-// one transactional id for each partition keeps them apart.
-func (o *offsets) checkTransaction(g *classic, r *OffsetCommitRequest) ErrorCode {
-	outsider := r.Generation < 0 && r.MemberID == "" && r.InstanceID == ""
-	if consumers := o.groups.consumer[r.GroupID]; consumers != nil {
-		switch m := consumers.members[r.MemberID]; {
-		case outsider:
-			return wire.ErrNone
-		case m == nil:
-			return wire.ErrUnknownMemberId
-		case m.epoch != r.Generation:
-			return wire.ErrIllegalGeneration
-		}
-		return wire.ErrNone
-	}
-	switch {
-	case outsider || g == nil && r.Generation < 0:
-		return wire.ErrNone
-	case g == nil:
-		return wire.ErrIllegalGeneration
-	}
-	if code := g.verify(r.MemberID, r.InstanceID); code != wire.ErrNone {
-		return code
-	}
-	if r.Generation != g.generation {
-		return wire.ErrIllegalGeneration
-	}
-	return wire.ErrNone
-}
-
-// mayCommit says whether the offsets may be committed now, and of which partitions.
+// mayCommit decides for OffsetCommit and TxnOffsetCommit whether the offsets may be committed now, and of which partitions.
 func (o *offsets) mayCommit(g *classic, r *OffsetCommitRequest) (allowed func(CommitTopic, int32) ErrorCode, code ErrorCode) {
-	if r.Transaction != nil {
-		return nil, o.checkTransaction(g, r)
+	if r.Transaction != nil && r.outsider() {
+		return nil, wire.ErrNone // old clients name no member; one transactional id for each partition fences them
 	}
 	if consumers := o.groups.consumer[r.GroupID]; consumers != nil {
 		return consumers.checkCommit(r)
@@ -119,8 +96,13 @@ func (o *offsets) mayCommit(g *classic, r *OffsetCommitRequest) (allowed func(Co
 	return nil, checkCommit(g, r)
 }
 
+// outsider reports whether the request names no member.
+func (r *OffsetCommitRequest) outsider() bool {
+	return r.Generation < 0 && r.MemberID == "" && r.InstanceID == ""
+}
+
 // checkCommit of a consumer group lets a member commit that knows an older epoch than the group only for partitions that
-// it had at that epoch and still has: it may have missed the answer that told it of the new epoch, or not be there yet.
+// it had at that epoch and still has: it may have missed the answer that told it of the new epoch, or not be there yet (KIP-1251).
 func (g *consumerGroup) checkCommit(r *OffsetCommitRequest) (func(CommitTopic, int32) ErrorCode, ErrorCode) {
 	if r.Generation < 0 && g.empty() {
 		return nil, wire.ErrNone
@@ -130,7 +112,7 @@ func (g *consumerGroup) checkCommit(r *OffsetCommitRequest) (func(CommitTopic, i
 	switch {
 	case m == nil:
 		return nil, wire.ErrUnknownMemberId
-	case m.classic != nil:
+	case m.classic != nil, !r.GroupIDNotFound && r.Transaction != nil:
 		stale = wire.ErrIllegalGeneration
 	case !r.GroupIDNotFound:
 		return nil, wire.ErrUnsupportedVersion
@@ -156,7 +138,6 @@ func (g *consumerGroup) checkCommit(r *OffsetCommitRequest) (func(CommitTopic, i
 
 // checkCommit says whether this member, or somebody outside of the group, may commit now.
 func checkCommit(g *classic, r *OffsetCommitRequest) ErrorCode {
-	outsider := r.Generation < 0 && r.MemberID == "" && r.InstanceID == ""
 	switch {
 	case g == nil && r.Generation < 0:
 		return wire.ErrNone // a group that only commits offsets comes into being
@@ -166,7 +147,7 @@ func checkCommit(g *classic, r *OffsetCommitRequest) ErrorCode {
 		return wire.ErrIllegalGeneration
 	case g.state == empty && r.Generation < 0:
 		return wire.ErrNone
-	case outsider:
+	case r.outsider():
 		return wire.ErrUnknownMemberId // its commits would fight with the members'
 	}
 	if code := g.verify(r.MemberID, r.InstanceID); code != wire.ErrNone {
@@ -175,7 +156,7 @@ func checkCommit(g *classic, r *OffsetCommitRequest) ErrorCode {
 	switch {
 	case r.Generation != g.generation:
 		return wire.ErrIllegalGeneration
-	case g.state == completingRebalance:
+	case g.state == completingRebalance && r.Transaction == nil:
 		return wire.ErrRebalanceInProgress
 	}
 	return wire.ErrNone

@@ -16,6 +16,7 @@ type Coordinator struct {
 	config  *Config
 	timers  *timers
 	journal *journal
+	topics  *topicCheck
 
 	// The rest is the leader's.
 	history       *history
@@ -31,7 +32,8 @@ type Coordinator struct {
 // New returns the coordinator of an empty log. random makes member ids. The configuration must be valid.
 func New(config Config, random host.Random) *Coordinator {
 	call, ids := &call{}, memberIDs{random}
-	c := &Coordinator{call: call, config: &config, timers: newTimers(call), journal: newJournal(call), history: newHistory(call)}
+	c := &Coordinator{call: call, config: &config, timers: newTimers(call), journal: newJournal(call), history: newHistory(call),
+		topics: &topicCheck{}}
 	c.groups = newGroups(call, c.journal, c.history)
 	c.classics = &classicProtocol{call: call, config: &config, ids: ids, timers: c.timers, journal: c.journal,
 		history: c.history, groups: c.groups}
@@ -39,9 +41,9 @@ func New(config Config, random host.Random) *Coordinator {
 	c.consumers = &consumerProtocol{call: call, config: &config, ids: ids, timers: c.timers, journal: c.journal,
 		history: c.history, groups: c.groups, classics: c.classics, operations: c.operations, cluster: noCluster{}}
 	c.operations.evaluate = c.consumers.evaluate
-	c.offsets = &offsets{call: call, config: &config, journal: c.journal, groups: c.groups, classics: c.classics}
+	c.offsets = &offsets{call: call, config: &config, journal: c.journal, groups: c.groups, classics: c.classics, topics: c.topics}
 	c.deletions = &deletions{call: call, config: &config, journal: c.journal, history: c.history, groups: c.groups,
-		operations: c.operations, classics: c.classics}
+		operations: c.operations, classics: c.classics, topics: c.topics}
 	return c
 }
 

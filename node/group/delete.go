@@ -18,6 +18,7 @@ type deletions struct {
 	groups     *groups
 	operations *operations
 	classics   *classicProtocol
+	topics     *topicCheck
 }
 
 // deleteOffsets handles OffsetDelete.
@@ -115,29 +116,6 @@ func (d *deletions) deleteGroups(tag uint64, r *DeleteRequest) {
 			func() { d.groups.deleted(id); wait.done() },
 			func(code ErrorCode) { out.Groups[i].Error = code; wait.done() })
 	}
-	wait.done()
-}
-
-// deleteTopics removes the offsets of topics that are gone.
-func (d *deletions) deleteTopics(tag uint64, r *TopicsDeletedRequest) {
-	gone := map[string]bool{}
-	for _, t := range r.Topics {
-		gone[t] = true
-	}
-	var keys []offsetKey
-	for _, id := range d.journal.image.groupIDs() {
-		keys = append(keys, d.journal.image.offsets.keys(id)...)
-		keys = append(keys, d.journal.image.pendingKeys(id)...)
-	}
-	keys = sortKeys(append(keys, d.journal.offsets(nil)...))
-	keys = slices.DeleteFunc(keys, func(k offsetKey) bool { return !gone[k.topic] })
-	out := &TopicsDeletedResponse{}
-	wait := &gathering{open: 1, answer: func() { d.reply(tag, out) }}
-	b := tombstones{journal: d.journal, groups: d.groups, wait: wait, failed: func(code ErrorCode) { out.Error = code }}
-	for _, k := range keys {
-		b.add(k.group, offsetTombstone(k))
-	}
-	b.flush()
 	wait.done()
 }
 

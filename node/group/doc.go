@@ -25,6 +25,7 @@
 //	classicProtocol    members of classic groups: join, sync, heartbeat, leave
 //	operations         the queue of each consumer group's operations
 //	groups             the live groups by id
+//	topicCheck         which offsets belong to deleted topics, by topic id
 //	history            why the last rebalances of each group began
 //	journal            the image, and the appends whose fate is open
 //	timers             the deadlines of members and rebalances
@@ -36,6 +37,7 @@
 //	c.SetCluster(cluster, created)                                                   // and whenever the metadata changes
 //	for each record of the partition's log { c.Apply(offset, producer, record) }     // replay; every replica
 //	out := c.Elect(now)                                                              // this replica leads
+//	if c.CheckTopics() { … }                                                         // confirm deletions with current metadata
 //
 //	out = c.Step(now, group.Input{Tag: 7, Request: &group.SyncRequest{…}})           // a request came
 //	out = c.Expire(now)                                                              // c.Deadline() is reached

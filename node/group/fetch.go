@@ -27,6 +27,9 @@ func (o *offsets) fetched(r *OffsetFetchRequest) *OffsetFetchResponse {
 	if r.All {
 		topics = nil
 		for _, k := range o.journal.image.offsets.keys(r.GroupID) {
+			if v, _ := o.journal.image.offsets.get(k); o.topics.deleted(v.topicID) {
+				continue
+			}
 			if n := len(topics); n == 0 || topics[n-1].Topic != k.topic {
 				topics = append(topics, FetchTopic{Topic: k.topic})
 			}
@@ -38,7 +41,11 @@ func (o *offsets) fetched(r *OffsetFetchRequest) *OffsetFetchResponse {
 	for _, t := range topics {
 		ft := FetchedTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
-			ft.Partitions = append(ft.Partitions, o.fetchedOne(offsetKey{r.GroupID, t.Topic, p}, r.RequireStable))
+			k := offsetKey{r.GroupID, t.Topic, p}
+			if v, _ := o.journal.image.offsets.get(k); o.topics.undecided(v.topicID) {
+				return &OffsetFetchResponse{Error: wire.ErrCoordinatorLoadInProgress}
+			}
+			ft.Partitions = append(ft.Partitions, o.fetchedOne(k, r.RequireStable))
 		}
 		out.Topics = append(out.Topics, ft)
 	}
@@ -69,7 +76,7 @@ func (o *offsets) fetchedOne(k offsetKey, requireStable bool) FetchedPartition {
 		return none
 	}
 	v, ok := o.journal.image.offsets.get(k)
-	if !ok {
+	if !ok || o.topics.deleted(v.topicID) {
 		return none
 	}
 	return FetchedPartition{Partition: k.partition, Offset: v.offset, LeaderEpoch: v.leaderEpoch, Metadata: v.metadata}

@@ -81,10 +81,10 @@ func (f *inFlight) fail(token uint64) (flight, bool) {
 // touches says whether an open append concerns the group.
 func (f *inFlight) touches(groupID string) bool { return f.perGroup[groupID] > 0 }
 
-// offsets returns the keys of the offsets that open appends store for a group; of all groups when groupID is nil.
-func (f *inFlight) offsets(groupID *string) []offsetKey {
+// offsets returns the keys of the offsets that open appends store for a group.
+func (f *inFlight) offsets(groupID string) []offsetKey {
 	var keys []offsetKey
-	if groupID != nil && !f.touches(*groupID) {
+	if !f.touches(groupID) {
 		return nil
 	}
 	for _, a := range f.flights {
@@ -92,8 +92,7 @@ func (f *inFlight) offsets(groupID *string) []offsetKey {
 			if r.Value == nil {
 				continue
 			}
-			if key, err := decodeKey(r.Key); err == nil && key.kind == keyOffset &&
-				(groupID == nil || key.offset.group == *groupID) {
+			if key, err := decodeKey(r.Key); err == nil && key.kind == keyOffset && key.offset.group == groupID {
 				keys = append(keys, key.offset)
 			}
 		}

@@ -12,7 +12,8 @@ type OffsetCommitRequest struct {
 	// Retention is how long to keep them, version 2 to 4 only; negative means the broker's rule.
 	Retention time.Duration
 	// GroupIDNotFound is set from version 9 on: an unknown group is named so, not as an illegal generation. Members of the
-	// consumer protocol must use those versions; their Generation is their member epoch.
+	// consumer protocol must use those versions; their Generation is their member epoch. In a transaction it is set from version 6
+	// on; older versions get ILLEGAL_GENERATION for a stale member epoch.
 	GroupIDNotFound bool
 	// Transaction is set for offsets that count when a transaction commits (TxnOffsetCommit, API key 28).
 	Transaction *Transaction
@@ -129,7 +130,11 @@ type OffsetDeleteResponse struct {
 
 // TopicsDeletedRequest removes, in all groups, the offsets of topics that no longer exist. It comes from the broker.
 type TopicsDeletedRequest struct {
+	// Topics are names under which a topic was deleted. Offsets that carry the id of a newer topic of that name stay.
 	Topics []string
+	// Current says that the last SetCluster had metadata that was read after the election. The offsets of all topics that it lacks
+	// are removed.
+	Current bool
 }
 
 // TopicsDeletedResponse says that the removal is applied, or why it was not.

@@ -53,6 +53,6 @@ func (j *journal) apply(token uint64, baseOffset int64) (flight, bool) {
 func (j *journal) offsetsOf(groupID string) []offsetKey {
 	keys := j.image.offsets.keys(groupID)
 	keys = append(keys, j.image.pendingKeys(groupID)...)
-	keys = append(keys, j.offsets(&groupID)...)
+	keys = append(keys, j.offsets(groupID)...)
 	return sortKeys(keys)
 }

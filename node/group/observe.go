@@ -55,6 +55,9 @@ func (c *Coordinator) observe(r *ObserveRequest) *ObserveResponse {
 			out.Offsets = c.offsetsOf(out.Offsets, id, r.Most)
 		}
 	}
+	if len(out.Offsets) < r.Most {
+		return out
+	}
 	for _, topics := range c.journal.image.offsets { //door:ordered they are only counted
 		for _, partitions := range topics {
 			out.Omitted += len(partitions)
@@ -70,8 +73,9 @@ func (c *Coordinator) offsetsOf(list []StoredOffset, groupID string, most int) [
 		if len(list) >= most {
 			break
 		}
-		v, _ := c.journal.image.offsets.get(k)
-		list = append(list, StoredOffset{groupID, k.topic, k.partition, v.offset})
+		if v, _ := c.journal.image.offsets.get(k); !c.topics.missing(v.topicID) {
+			list = append(list, StoredOffset{groupID, k.topic, k.partition, v.offset})
+		}
 	}
 	return list
 }
