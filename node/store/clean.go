@@ -58,7 +58,7 @@ type cleaner struct {
 	failed map[partition.ID]host.Instant
 	// wished are partitions on which another replica waits before it lets go of tombstones.
 	wished map[partition.ID]bool
-	// checkpoint says that a checkpoint would make something that was compacted, or can be then, count.
+	// checkpoint says that a checkpoint would make something that was compacted count.
 	checkpoint bool
 	// configs are the settings of the topics of image, as far as they were asked for.
 	configs map[catalog.ID]shard.Settings
@@ -116,6 +116,9 @@ func (c *cleaner) cleanAll() {
 			delete(c.failed, id)
 		}
 	}
+	if c.awaitsCheckpoint() && c.set.checkpointer.take(host.Never) != nil {
+		return // the node stops
+	}
 	c.checkpoint = false
 	for !c.set.stopped() {
 		runs := c.choose()
@@ -127,6 +130,20 @@ func (c *cleaner) cleanAll() {
 	if clear(c.wished); c.checkpoint {
 		c.set.checkpointer.soon()
 	}
+}
+
+// awaitsCheckpoint reports whether a compacted partition has a closed segment that no checkpoint covers. Compaction cannot read
+// such a segment, nor tell whether it makes the partition due, so a round takes the checkpoint first.
+func (c *cleaner) awaitsCheckpoint() bool {
+	image, wall := c.set.Catalog(), c.set.host.Clock.Wall().UnixMilli()
+	for _, shard := range c.set.shards.Load().All {
+		for _, place := range shard.Places() {
+			if config := c.settingsOf(image, place.Log.ID().Topic).Compaction; config != nil && place.Log.View().Dirt(*config, wall).Waiting > 0 {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // filthiest is the partition that is due for compaction and has the largest share of what is new.
@@ -149,7 +166,6 @@ func (c *cleaner) filthiest() (best *shard.Shard, log *partition.Log, found bool
 				continue
 			}
 			dirt := place.Log.View().Dirt(*config, wall)
-			c.checkpoint = c.checkpoint || dirt.WantsCheckpoint(*config)
 			if (dirt.Due || c.wished[id] && dirt.Offsets > 0) && dirt.Ratio() > most {
 				best, log, most, found = shard, place.Log, dirt.Ratio(), true
 			}
