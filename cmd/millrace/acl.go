@@ -122,7 +122,7 @@ func (s aclCommands) printEntries(done string, entries []access.Entry) error {
 		return s.printJSON(map[string]any{done: shownEntries(entries)})
 	}
 	for i := range entries {
-		if _, err := fmt.Fprintf(s.out, "%s: %s\n", done, sentence(&entries[i])); err != nil {
+		if _, err := printf(s.out, "%s: %s\n", done, sentence(&entries[i])); err != nil {
 			return err
 		}
 	}
@@ -205,7 +205,7 @@ func (s aclCommands) printList(all []access.Entry) error {
 	fmt.Fprintln(w, "PRINCIPAL\tPERMISSION\tOPERATION\tRESOURCE\tHOST")
 	for i := range all {
 		e := &all[i]
-		fmt.Fprintf(w, "%s\t%s\t%v\t%s\t%s\n", printable(e.Principal), permission(e), e.Operation, printable(patternOf(e).String()), e.Host)
+		printf(w, "%s\t%s\t%v\t%s\t%s\n", printable(e.Principal), permission(e), e.Operation, printable(patternOf(e).String()), e.Host)
 	}
 	return w.Flush()
 }

@@ -209,10 +209,10 @@ func (s aclCommands) printJudged(j judge, asked []access.Entry, told bool) error
 		if !a.Allowed && !told {
 			a.sentence += ", unless super.users of the brokers names this user, which they do not tell"
 		}
-		fmt.Fprintf(s.out, "%s\n  %s\n", a.sentence, a.Reason)
+		printf(s.out, "%s\n  %s\n", a.sentence, a.Reason)
 	}
 	for i := range never {
-		fmt.Fprintf(s.out, "this entry can never match: %s\n  %v\n", sentence(&never[i]), never[i].Check())
+		printf(s.out, "this entry can never match: %s\n  %v\n", sentence(&never[i]), never[i].Check())
 	}
 	return nil
 }

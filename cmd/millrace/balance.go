@@ -105,10 +105,10 @@ func (s balanceCommands) printBalance(told *node.ToldBalance) error {
 			state = "silent"
 		}
 		if !b.Answers {
-			fmt.Fprintf(w, "  %d\t%s\t%s\t%s\t\t\t%d\t%d\t\n", b.Node, b.Rack, b.Machine, state, b.Partitions, b.Leads)
+			printf(w, "  %d\t%s\t%s\t%s\t\t\t%d\t%d\t\n", b.Node, b.Rack, b.Machine, state, b.Partitions, b.Leads)
 			continue
 		}
-		fmt.Fprintf(w, "  %d\t%s\t%s\t%s\t%d %%\t%s\t%d\t%d\t%s/s\n", b.Node, b.Rack, b.Machine, state,
+		printf(w, "  %d\t%s\t%s\t%s\t%d %%\t%s\t%d\t%d\t%s/s\n", b.Node, b.Rack, b.Machine, state,
 			100*(b.Total-b.Free)/max(b.Total, 1), byteWords(b.Bytes), b.Partitions, b.Leads, byteWords(b.Traffic))
 	}
 	if err := w.Flush(); err != nil {
@@ -118,17 +118,17 @@ func (s balanceCommands) printBalance(told *node.ToldBalance) error {
 	case told.Leader < 0:
 		fmt.Fprintln(s.out, "the broker that balances did not answer")
 	case told.Off != "":
-		fmt.Fprintf(s.out, "nothing is moved by itself: %s\n", told.Off)
+		printf(s.out, "nothing is moved by itself: %s\n", told.Off)
 	}
 	if told.Leader >= 0 {
-		fmt.Fprintf(s.out, "%s under way, %d to begin now, %d later\n", count(told.Moving, "move"), len(told.Next), told.Later)
+		printf(s.out, "%s under way, %d to begin now, %d later\n", count(told.Moving, "move"), len(told.Next), told.Later)
 	}
 	for _, why := range told.Stuck {
-		fmt.Fprintf(s.out, "cannot move: %s\n", why)
+		printf(s.out, "cannot move: %s\n", why)
 	}
 	const some = 5
 	for _, r := range told.Reasons[:min(some, len(told.Reasons))] {
-		fmt.Fprintf(s.out, "%s moved %s: %s\n", ago(r.Begun), count(r.Partitions, "partition"), r.Reason)
+		printf(s.out, "%s moved %s: %s\n", ago(r.Begun), count(r.Partitions, "partition"), r.Reason)
 	}
 	return nil
 }
@@ -151,11 +151,11 @@ func (s balanceCommands) plan() *cobra.Command {
 					return &failure{exit: exitTimeout, message: "the broker that balances did not answer", hint: "try again"}
 				}
 				for _, m := range told.Next {
-					fmt.Fprintf(s.out, "%s-%d: %s instead of %s: %s\n", m.Topic, m.Partition, nodeList(m.Replicas), nodeList(m.Was), m.Reason)
+					printf(s.out, "%s-%d: %s instead of %s: %s\n", m.Topic, m.Partition, nodeList(m.Replicas), nodeList(m.Was), m.Reason)
 				}
-				fmt.Fprintf(s.out, "%s to begin now, %d later\n", count(len(told.Next), "move"), told.Later)
+				printf(s.out, "%s to begin now, %d later\n", count(len(told.Next), "move"), told.Later)
 				for _, why := range told.Stuck {
-					fmt.Fprintf(s.out, "cannot move: %s\n", why)
+					printf(s.out, "cannot move: %s\n", why)
 				}
 				return nil
 			})
@@ -242,14 +242,14 @@ func (s balanceCommands) explainMoves(ctx context.Context, client *kgo.Client, t
 		return s.printJSON(map[string]any{"topic": topic, "partition": index, "reasons": told.Reasons})
 	}
 	if len(told.Reasons) == 0 {
-		fmt.Fprintf(s.out, "%s-%d has not been moved, as far as the cluster remembers\n", topic, index)
+		printf(s.out, "%s-%d has not been moved, as far as the cluster remembers\n", topic, index)
 	}
 	for _, r := range told.Reasons {
 		state := ""
 		if r.Moving {
 			state = " (under way)"
 		}
-		fmt.Fprintf(s.out, "%s from %s to %s%s: %s\n", ago(r.Begun), nodeList(r.Moved.Was), nodeList(r.Moved.Replicas), state, r.Reason)
+		printf(s.out, "%s from %s to %s%s: %s\n", ago(r.Begun), nodeList(r.Moved.Was), nodeList(r.Moved.Replicas), state, r.Reason)
 	}
 	return nil
 }

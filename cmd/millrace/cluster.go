@@ -197,32 +197,32 @@ func (d *describedCluster) askQuorum(ctx context.Context, client *kgo.Client) er
 }
 
 func (s *session) printCluster(d *describedCluster) error {
-	fmt.Fprintf(s.out, "cluster %s, %s, controller %d\n", d.ID, count(len(d.Brokers), "broker"), d.Controller)
+	printf(s.out, "cluster %s, %s, controller %d\n", d.ID, count(len(d.Brokers), "broker"), d.Controller)
 	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "  BROKER\tADDRESS\tRACK\tSTATE\tLEADS\tREPLICAS\tIN SYNC")
 	for _, b := range d.Brokers {
-		fmt.Fprintf(w, "  %d\t%s:%d\t%s\t%s\t%d\t%d\t%d\n", b.ID, b.Host, b.Port, b.Rack, b.state(), b.Leads, b.Replicas, b.InSync)
+		printf(w, "  %d\t%s:%d\t%s\t%s\t%d\t%d\t%d\n", b.ID, b.Host, b.Port, b.Rack, b.state(), b.Leads, b.Replicas, b.InSync)
 	}
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.out, "%s, %d without a leader, %d with replicas that are not in sync\n", count(d.Partitions, "partition"), d.Leaderless, d.UnderReplicated)
+	printf(s.out, "%s, %d without a leader, %d with replicas that are not in sync\n", count(d.Partitions, "partition"), d.Leaderless, d.UnderReplicated)
 	d.Level.print(s.out)
 	if d.Quorum == nil {
 		return nil
 	}
 	if d.Quorum.Leader < 0 {
-		fmt.Fprintf(s.out, "metadata has no leader: most of its %d replicas must be running and reach each other\n", len(d.Quorum.Voters))
+		printf(s.out, "metadata has no leader: most of its %d replicas must be running and reach each other\n", len(d.Quorum.Voters))
 		fmt.Fprintln(w, "  NODE\tLAST HEARD OF")
 		for _, v := range d.Quorum.Voters {
-			fmt.Fprintf(w, "  %d\t%s\n", v.Node, ago(v.LastHeard))
+			printf(w, "  %d\t%s\n", v.Node, ago(v.LastHeard))
 		}
 		return w.Flush()
 	}
-	fmt.Fprintf(s.out, "metadata led by %d in epoch %d, committed to %d\n", d.Quorum.Leader, d.Quorum.Epoch, d.Quorum.Committed)
+	printf(s.out, "metadata led by %d in epoch %d, committed to %d\n", d.Quorum.Leader, d.Quorum.Epoch, d.Quorum.Committed)
 	fmt.Fprintln(w, "  NODE\tEND\tBEHIND\tLAST HEARD OF\tLAST CAUGHT UP")
 	for _, v := range d.Quorum.Voters {
-		fmt.Fprintf(w, "  %d\t%d\t%d\t%s\t%s\n", v.Node, v.End, max(d.Quorum.Committed-v.End, 0), ago(v.LastHeard), ago(v.LastCaughtUp))
+		printf(w, "  %d\t%d\t%d\t%s\t%s\n", v.Node, v.End, max(d.Quorum.Committed-v.End, 0), ago(v.LastHeard), ago(v.LastCaughtUp))
 	}
 	return w.Flush()
 }

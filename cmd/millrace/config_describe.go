@@ -143,7 +143,7 @@ func (s *session) printConfigs(r configResource, configs []describedConfig, all 
 	fmt.Fprintln(w, "CONFIG\tVALUE\tTYPE\tSOURCE")
 	for i := range configs {
 		d := &configs[i]
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", d.Name, d.shown(), strings.ToLower(d.Type), sourceWords(d))
+		printf(w, "%s\t%s\t%s\t%s\n", d.Name, d.shown(), strings.ToLower(d.Type), sourceWords(d))
 	}
 	return w.Flush()
 }
@@ -241,7 +241,7 @@ func (s *session) printConfigList(list []describedResource) error {
 	fmt.Fprintln(w, "KIND\tNAME\tCONFIG\tVALUE")
 	for _, r := range list {
 		for i := range r.Configs {
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", r.Kind, r.Name, r.Configs[i].Name, r.Configs[i].shown())
+			printf(w, "%s\t%s\t%s\t%s\n", r.Kind, r.Name, r.Configs[i].Name, r.Configs[i].shown())
 		}
 	}
 	return w.Flush()
@@ -275,7 +275,7 @@ func (s *session) printConfigNames(keys []config.Key) error {
 		if !n.Dynamic {
 			when = ", only at the start"
 		}
-		fmt.Fprintf(s.out, "%s\n  %s, default %s%s\n  %s\n", n.Name, strings.ToLower(n.Type), d.shown(), when, n.Documentation)
+		printf(s.out, "%s\n  %s, default %s%s\n  %s\n", n.Name, strings.ToLower(n.Type), d.shown(), when, n.Documentation)
 	}
 	return nil
 }

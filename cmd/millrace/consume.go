@@ -115,7 +115,8 @@ func (s *session) consume(ctx context.Context, o consumeOptions) error {
 	if err != nil {
 		return err
 	}
-	c := &consumer{s: s, o: o, out: bufio.NewWriterSize(s.out, 1<<16)}
+	o.print.terminal = isTerminal(s.out)
+	c := &consumer{s: s, o: o, out: bufio.NewWriterSize(unescaped(s.out), 1<<16)}
 	partitions, err := c.look(ctx, kadm.NewClient(contact))
 	contact.Close()
 	if err != nil {

@@ -55,12 +55,13 @@ type onGroup struct {
 	err   error
 }
 
-func (e onGroup) Error() string { return fmt.Sprintf("group %s: %v", e.group, e.err) }
+func (e onGroup) Error() string { return fmt.Sprintf("group %s: %v", oneLine(e.group), e.err) }
 func (e onGroup) Unwrap() error { return e.err }
 
 // explainGroup words the error codes of groups; nil when the code says nothing special about one.
 func explainGroup(group string, code *kerr.Error) *failure {
 	f := &failure{exit: exitRefused, kafka: code.Message}
+	group = oneLine(group)
 	switch {
 	case errors.Is(code, kerr.GroupIDNotFound):
 		f.exit, f.message = exitNotFound, "group "+group+" does not exist"
@@ -147,7 +148,7 @@ func (s *session) printGroups(groups []listedGroup) error {
 	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "GROUP\tTYPE\tSTATE\tPROTOCOL\tCOORDINATOR")
 	for _, g := range groups {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\n", g.Group, g.Type, g.State, orDash(g.Protocol), g.Coordinator)
+		printf(w, "%s\t%s\t%s\t%s\t%d\n", g.Group, g.Type, g.State, orDash(g.Protocol), g.Coordinator)
 	}
 	return w.Flush()
 }
@@ -190,7 +191,7 @@ func (s *session) printDeletedGroups(answers kadm.DeleteGroupResponses, names []
 		case err == nil:
 			deleted = append(deleted, name)
 			if !s.json {
-				fmt.Fprintf(s.out, "deleted group %s\n", name)
+				printf(s.out, "deleted group %s\n", name)
 			}
 		case errors.Is(err, kerr.GroupIDNotFound) && ifExists:
 			s.note("group %s does not exist", name)

@@ -141,21 +141,21 @@ func (s *session) printDescribedGroups(groups []describedGroup, members bool) er
 }
 
 func (s *session) printGroupHead(g *describedGroup) {
-	fmt.Fprintf(s.out, "group %s, %s, %s, %s, coordinator %d", g.Group, g.Type, g.State, count(len(g.Members), "member"), g.Coordinator)
+	printf(s.out, "group %s, %s, %s, %s, coordinator %d", g.Group, g.Type, g.State, count(len(g.Members), "member"), g.Coordinator)
 	if g.Assignor != "" {
-		fmt.Fprintf(s.out, ", assignor %s", g.Assignor)
+		printf(s.out, ", assignor %s", g.Assignor)
 	}
 	if g.Epoch != nil {
 		word := "epoch"
 		if g.Type == "classic" {
 			word = "generation"
 		}
-		fmt.Fprintf(s.out, ", %s %d", word, *g.Epoch)
+		printf(s.out, ", %s %d", word, *g.Epoch)
 	}
-	fmt.Fprintf(s.out, ", %s behind\n", count(int(g.Lag), "record"))
+	printf(s.out, ", %s behind\n", count(int(g.Lag), "record"))
 	if len(g.Rebalances) > 0 {
 		last := g.Rebalances[0]
-		fmt.Fprintf(s.out, "last rebalance %s, to %d: %s\n", ago(last.At.UnixMilli()), last.Epoch, last.Reason)
+		printf(s.out, "last rebalance %s, to %d: %s\n", ago(last.At.UnixMilli()), last.Epoch, last.Reason)
 	}
 }
 
@@ -171,7 +171,7 @@ func (s *session) printGroupPartitions(g *describedGroup) error {
 		if p.Behind != nil {
 			behind = seconds(*p.Behind)
 		}
-		fmt.Fprintf(w, "  %s\t%d\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", p.Topic, p.Partition, offsetOrDash(p.Committed), offsetOrDash(p.End),
+		printf(w, "  %s\t%d\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", p.Topic, p.Partition, offsetOrDash(p.Committed), offsetOrDash(p.End),
 			offsetOrDash(p.Lag), behind, orDash(p.Member), orDash(p.Client), orDash(p.Host), p.Error)
 	}
 	return w.Flush()
@@ -185,7 +185,7 @@ func (s *session) printGroupMembers(g *describedGroup) error {
 		if m.Epoch != nil {
 			epoch = fmt.Sprint(*m.Epoch)
 		}
-		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\t%s\t%s\t\n", m.Member, orDash(m.Instance), m.Client, m.Host, epoch, orDash(partitionsText(m.Assigned)))
+		printf(w, "  %s\t%s\t%s\t%s\t%s\t%s\t\n", m.Member, orDash(m.Instance), m.Client, m.Host, epoch, orDash(partitionsText(m.Assigned)))
 	}
 	return w.Flush()
 }

@@ -88,28 +88,28 @@ var stateWords = map[string]string{
 
 func (s *session) printExplained(g *describedGroup) {
 	t := g.Told
-	fmt.Fprintf(s.out, "group %s is a %s group, %s with %s", g.Group, g.Type, g.State, count(len(g.Members), "member"))
+	printf(s.out, "group %s is a %s group, %s with %s", g.Group, g.Type, g.State, count(len(g.Members), "member"))
 	if words := stateWords[g.Type+" "+g.State]; words != "" {
-		fmt.Fprintf(s.out, ": %s", words)
+		printf(s.out, ": %s", words)
 	}
 	fmt.Fprintln(s.out)
 	if t.StateSince > 0 {
-		fmt.Fprintf(s.out, "in this state since %s (%s)\n", clock(t.StateSince), ago(t.StateSince))
+		printf(s.out, "in this state since %s (%s)\n", clock(t.StateSince), ago(t.StateSince))
 	}
 	for _, w := range t.Waiting {
-		fmt.Fprintf(s.out, "  waits for member %s (client %s at %s): %s\n", w.Member, orDash(w.Client), orDash(w.Host), w.What)
+		printf(s.out, "  waits for member %s (client %s at %s): %s\n", w.Member, orDash(w.Client), orDash(w.Host), w.What)
 	}
 	if n := t.MoreWaiting; n > 0 {
-		fmt.Fprintf(s.out, "  and for %d more\n", n)
+		printf(s.out, "  and for %d more\n", n)
 	}
 	since := fmt.Sprintf("since broker %d coordinates it, %s (%s)", g.Coordinator, clock(t.CoordinatedSince), ago(t.CoordinatedSince))
 	if len(t.Rebalances) == 0 {
-		fmt.Fprintf(s.out, "no rebalance %s\n", since)
+		printf(s.out, "no rebalance %s\n", since)
 	} else {
-		fmt.Fprintf(s.out, "the last rebalances, newest first, %s:\n", since)
+		printf(s.out, "the last rebalances, newest first, %s:\n", since)
 	}
 	for _, r := range t.Rebalances {
-		fmt.Fprintf(s.out, "  %s  to %d: %s\n", clock(r.At), r.Epoch, r.Reason)
+		printf(s.out, "  %s  to %d: %s\n", clock(r.At), r.Epoch, r.Reason)
 	}
 	s.explainLag(g)
 }
@@ -131,7 +131,7 @@ func (s *session) explainLag(g *describedGroup) {
 		if worst.Seconds >= 0 {
 			behind = ", " + seconds(worst.Seconds) + " old"
 		}
-		fmt.Fprintf(s.out, "%s not committed; the oldest is offset %d of %s-%d%s\n", count(int(g.Lag), "record"), max(worst.Committed, worst.Start),
+		printf(s.out, "%s not committed; the oldest is offset %d of %s-%d%s\n", count(int(g.Lag), "record"), max(worst.Committed, worst.Start),
 			worst.Topic, worst.Partition, behind)
 	}
 }

@@ -250,7 +250,7 @@ func (s *session) printReset(o *resetOptions, plan []resetOffset, active bool) e
 	}
 	if o.export {
 		for _, r := range plan {
-			fmt.Fprintf(s.out, "%s,%d,%d\n", r.Topic, r.Partition, r.New)
+			printf(s.out, "%s,%d,%d\n", r.Topic, r.Partition, r.New)
 		}
 	} else {
 		w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
@@ -260,7 +260,7 @@ func (s *session) printReset(o *resetOptions, plan []resetOffset, active bool) e
 			if r.Moved {
 				note = "outside of the partition"
 			}
-			fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%s\t%d\t%s\n", r.Topic, r.Partition, r.Start, r.End, offsetOrDash(r.Current), r.New, note)
+			printf(w, "%s\t%d\t%d\t%d\t%s\t%d\t%s\n", r.Topic, r.Partition, r.Start, r.End, offsetOrDash(r.Current), r.New, note)
 		}
 		if err := w.Flush(); err != nil {
 			return err
@@ -341,7 +341,7 @@ func (s *session) deleteOffsets(ctx context.Context, k groupClient, group string
 		return failed
 	}
 	for _, d := range done {
-		fmt.Fprintf(s.out, "deleted the offset of group %s in %s-%d\n", group, d.Topic, d.Partition)
+		printf(s.out, "deleted the offset of group %s in %s-%d\n", group, d.Topic, d.Partition)
 	}
 	return failed
 }

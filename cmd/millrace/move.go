@@ -103,7 +103,7 @@ func (s moveCommands) list() *cobra.Command {
 				fmt.Fprintln(w, "TOPIC\tPARTITION\tFROM\tTO\tBEGUN\tSTATE\tWHY")
 				for i := range moves {
 					m := &moves[i]
-					fmt.Fprintf(w, "%s\t%d\t%v\t%v\t%s\t%s\t%s\n", m.Topic, m.Partition, m.From, m.To, ago(m.Begun), moveState(m), orDash(m.Reason))
+					printf(w, "%s\t%d\t%v\t%v\t%s\t%s\t%s\n", m.Topic, m.Partition, m.From, m.To, ago(m.Begun), moveState(m), orDash(m.Reason))
 				}
 				return w.Flush()
 			})
@@ -207,7 +207,7 @@ func (s moveCommands) cancelMoves(ctx context.Context, k groupClient, args []str
 		return firstRefusal(refused)
 	}
 	for _, m := range cancelled {
-		fmt.Fprintf(s.out, "%s stays on %s%s\n", place{m.Topic, m.Partition}, brokerWords(m.From), map[bool]string{true: " (not cancelled yet: --dry-run)"}[dry])
+		printf(s.out, "%s stays on %s%s\n", place{m.Topic, m.Partition}, brokerWords(m.From), map[bool]string{true: " (not cancelled yet: --dry-run)"}[dry])
 	}
 	return firstRefusal(refused)
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -65,7 +64,9 @@ func (s moveCommands) explainMove(ctx context.Context, k groupClient, topic stri
 	if s.json {
 		return s.printJSON(map[string]any{"topic": topic, "partition": partition, "replicas": p.Replicas, "leader": p.Leader, "move": move, "text": text})
 	}
-	fmt.Fprintln(s.out, strings.Join(text, "\n"))
+	for _, line := range text {
+		printf(s.out, "%s\n", line)
+	}
 	return nil
 }
 

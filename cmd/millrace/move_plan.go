@@ -172,12 +172,12 @@ func (s moveCommands) printPlan(plan *movePlan) error {
 			total += m.Bytes
 			what = byteWords(m.Bytes)
 		}
-		fmt.Fprintf(w, "%s\t%d\t%v\t%v\t%s\n", m.Topic, m.Partition, m.From, m.Replicas, what)
+		printf(w, "%s\t%d\t%v\t%v\t%s\n", m.Topic, m.Partition, m.From, m.Replicas, what)
 	}
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.out, "%s to change, %d of them with copies to make, %s in all\n", count(len(plan.Partitions), "partition"), copied, byteWords(total))
+	printf(s.out, "%s to change, %d of them with copies to make, %s in all\n", count(len(plan.Partitions), "partition"), copied, byteWords(total))
 	return nil
 }
 

@@ -17,6 +17,8 @@ import (
 // printOptions say how consume shows a record.
 type printOptions struct {
 	format string // "text", "json", or a line with verbs
+	// terminal says that a person reads the output. Programs get the exact bytes.
+	terminal bool
 }
 
 func (o *printOptions) validate() error {
@@ -39,10 +41,18 @@ func (o *printOptions) validate() error {
 	return nil
 }
 
+// shown is a part of a record as it is printed: on a terminal, with control characters escaped.
+func (o *printOptions) shown(data []byte) []byte {
+	if !o.terminal {
+		return data
+	}
+	return []byte(escape(string(data), "\n\t"))
+}
+
 func (o *printOptions) record(w *bufio.Writer, r *kgo.Record) error {
 	switch o.format {
 	case "text":
-		w.Write(r.Value)
+		w.Write(o.shown(r.Value))
 	case "raw":
 		_, err := w.Write(r.Value)
 		return err
@@ -55,7 +65,7 @@ func (o *printOptions) record(w *bufio.Writer, r *kgo.Record) error {
 		if err != nil {
 			return err
 		}
-		w.Write(data)
+		w.Write(o.shown(data))
 	default:
 		o.verbs(w, r)
 	}
@@ -81,9 +91,9 @@ func (o *printOptions) verbs(w *bufio.Writer, r *kgo.Record) {
 		case 'T':
 			w.WriteString(strconv.FormatInt(r.Timestamp.UnixMilli(), 10))
 		case 'k':
-			w.Write(r.Key)
+			w.Write(o.shown(r.Key))
 		case 'v', 's':
-			w.Write(r.Value)
+			w.Write(o.shown(r.Value))
 		case 'K':
 			w.WriteString(strconv.Itoa(lengthOf(r.Key)))
 		case 'S':
@@ -93,7 +103,7 @@ func (o *printOptions) verbs(w *bufio.Writer, r *kgo.Record) {
 				if j > 0 {
 					w.WriteByte(',')
 				}
-				w.WriteString(h.Key + "=" + string(h.Value))
+				w.Write(o.shown(append([]byte(h.Key+"="), h.Value...)))
 			}
 		case '%':
 			w.WriteByte('%')

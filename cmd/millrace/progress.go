@@ -44,12 +44,12 @@ func (s *session) progress(w work) (stop func()) {
 			select {
 			case <-ended:
 				s.showing.Store(false)
-				fmt.Fprint(s.err, clearLine)
+				fmt.Fprint(unescaped(s.err), clearLine)
 				return
 			case <-tick.C:
 			}
 			now, passed := w.done.Load(), time.Since(began)
-			fmt.Fprint(s.err, clearLine+progressLine(passed, w.what, now, now-last, w.share(passed)))
+			fmt.Fprint(unescaped(s.err), clearLine+progressLine(passed, w.what, now, now-last, w.share(passed)))
 			last = now
 		}
 	}()
@@ -76,6 +76,9 @@ func progressLine(passed time.Duration, what string, done, lately int64, share f
 
 // isTerminal says whether a person may be at the other end of an input or an output.
 func isTerminal(end any) bool {
+	if w, ok := end.(textWriter); ok {
+		end = w.raw
+	}
 	f, ok := end.(*os.File)
 	if !ok {
 		return false

@@ -188,7 +188,7 @@ func (s quotaCommands) alter(ctx context.Context, entity kadm.ClientQuotaEntity,
 		if s.json {
 			return s.printJSON(map[string]any{done: shownQuotas([]kadm.DescribedClientQuota{{Entity: entity, Values: values}})})
 		}
-		fmt.Fprintf(s.out, "%s %s of %s\n", done, count(len(ops), "quota"), entityWords(entity))
+		printf(s.out, "%s %s of %s\n", done, count(len(ops), "quota"), entityWords(entity))
 		return nil
 	})
 }
@@ -264,7 +264,7 @@ func (s quotaCommands) list() *cobra.Command {
 				w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
 				fmt.Fprintln(w, "FOR\tQUOTAS")
 				for _, q := range all {
-					fmt.Fprintf(w, "%s\t%s\n", entityWords(q.Entity), quotaWords(q.Values))
+					printf(w, "%s\t%s\n", entityWords(q.Entity), quotaWords(q.Values))
 				}
 				return w.Flush()
 			})

@@ -32,6 +32,7 @@ type session struct {
 
 // run executes one command line and returns its exit code.
 func run(ctx context.Context, args []string, st streams) int {
+	st = st.escaped()
 	s := &session{streams: st}
 	root := s.rootCommand()
 	root.SetArgs(args)
@@ -163,7 +164,7 @@ func (s *session) printJSON(v any) error {
 // note writes a line for people to standard error, unless JSON was asked for.
 func (s *session) note(format string, args ...any) {
 	if s.showing.Load() {
-		format = clearLine + format
+		fmt.Fprint(unescaped(s.err), clearLine)
 	}
 	if !s.json {
 		fmt.Fprintf(s.err, format+"\n", args...)

@@ -93,7 +93,7 @@ func (s secureCommands) checkPort(ctx context.Context, at string) error {
 		return s.printJSON(p)
 	}
 	if p.User != "" {
-		fmt.Fprintf(s.out, "%s gets in\n", p.User)
+		printf(s.out, "%s gets in\n", p.User)
 	} else if p.Login {
 		s.note("give --client-config FILE to try a login")
 	}
@@ -181,12 +181,12 @@ func (p *checkedPort) protocol() string {
 }
 
 func (p *checkedPort) print(w io.Writer) {
-	fmt.Fprintf(w, "%s speaks %s", p.Address, p.protocol())
+	printf(w, "%s speaks %s", p.Address, p.protocol())
 	if p.TLS != "" {
-		fmt.Fprintf(w, " (TLS %s)\n  certificate for %s, signed by %s, until %s", p.TLS, strings.Join(p.Certificate.Hosts, ", "), printable(p.Certificate.Issuer), dayOf(p.leaf.NotAfter))
+		printf(w, " (TLS %s)\n  certificate for %s, signed by %s, until %s", p.TLS, strings.Join(p.Certificate.Hosts, ", "), printable(p.Certificate.Issuer), dayOf(p.leaf.NotAfter))
 	}
 	if p.Login {
-		fmt.Fprintf(w, "\n  logins by %s", strings.Join(p.Mechanisms, ", "))
+		printf(w, "\n  logins by %s", strings.Join(p.Mechanisms, ", "))
 	}
 	fmt.Fprintln(w)
 }

@@ -115,9 +115,9 @@ func (s *simulation) sim(c *cobra.Command) error {
 	}
 	switch {
 	case s.worker:
-		return simWorker(s.in, s.out, s.drawing)
+		return simWorker(s.in, unescaped(s.out), s.drawing)
 	case s.tell:
-		return simTell(s.in, s.out)
+		return simTell(s.in, unescaped(s.out))
 	case s.mutants:
 		if !c.Flags().Changed("seed") {
 			s.seed = rand.Uint64()

@@ -122,7 +122,7 @@ func (s *simulation) why(ctx context.Context, arg, html string) error {
 	if s.json {
 		return s.printJSON(map[string]any{"verdict": v, "tale": tale})
 	}
-	return story.Page(s.out, tale, v)
+	return story.Page(unescaped(s.out), tale, v)
 }
 
 func sizeOf(p *trial.Plan) story.Size {

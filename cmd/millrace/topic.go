@@ -96,9 +96,9 @@ func (s *session) printCreated(answers kadm.CreateTopicResponses, names []string
 		switch {
 		case s.json:
 		case existed:
-			fmt.Fprintf(s.out, "topic %s exists already\n", name)
+			printf(s.out, "topic %s exists already\n", name)
 		default:
-			fmt.Fprintf(s.out, "created topic %s with %s\n", name, count(int(t.Partitions), "partition"))
+			printf(s.out, "created topic %s with %s\n", name, count(int(t.Partitions), "partition"))
 		}
 	}
 	if s.json {
@@ -158,7 +158,7 @@ func (s *session) printTopics(topics kadm.TopicDetails) error {
 	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "TOPIC\tPARTITIONS\tREPLICAS")
 	for _, t := range all {
-		fmt.Fprintf(w, "%s\t%d\t%d\n", t.Name, t.Partitions, t.ReplicationFactor)
+		printf(w, "%s\t%d\t%d\n", t.Name, t.Partitions, t.ReplicationFactor)
 	}
 	return w.Flush()
 }
@@ -193,7 +193,7 @@ func (s *session) printDeleted(answers kadm.DeleteTopicResponses, names []string
 		case r.Err == nil:
 			deleted = append(deleted, name)
 			if !s.json {
-				fmt.Fprintf(s.out, "deleted topic %s\n", name)
+				printf(s.out, "deleted topic %s\n", name)
 			}
 		case errors.Is(r.Err, kerr.UnknownTopicOrPartition) && ifExists:
 			s.note("topic %s does not exist", name)

@@ -133,14 +133,14 @@ func (s *session) printDescribed(topics []describedTopic) error {
 		if i > 0 {
 			fmt.Fprintln(s.out)
 		}
-		fmt.Fprintf(s.out, "topic %s, %s, id %s\n", t.Name, count(len(t.Partitions), "partition"), t.ID)
+		printf(s.out, "topic %s, %s, id %s\n", t.Name, count(len(t.Partitions), "partition"), t.ID)
 		for _, name := range sortedKeys(t.Configs) {
-			fmt.Fprintf(s.out, "  %s=%s\n", name, t.Configs[name])
+			printf(s.out, "  %s=%s\n", name, t.Configs[name])
 		}
 		w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(w, "  PARTITION\tLEADER\tEPOCH\tREPLICAS\tISR\tSTART\tEND\t")
 		for _, p := range t.Partitions {
-			fmt.Fprintf(w, "  %d\t%s\t%d\t%v\t%v\t%s\t%s\t%s\n", p.Partition, offsetOrDash(int64(p.Leader)), p.LeaderEpoch, p.Replicas, p.ISR,
+			printf(w, "  %d\t%s\t%d\t%v\t%v\t%s\t%s\t%s\n", p.Partition, offsetOrDash(int64(p.Leader)), p.LeaderEpoch, p.Replicas, p.ISR,
 				offsetOrDash(p.LogStart), offsetOrDash(p.LogEnd), p.Error)
 		}
 		if err := w.Flush(); err != nil {

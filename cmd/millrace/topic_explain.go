@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -25,7 +26,8 @@ func (s *session) topicExplainCommand() *cobra.Command {
 		Short: "Tell why the record at an offset is there, still there, or no longer there",
 		Long: "Tell what is at an offset of a partition: the record and its batch, whether a later record has its key and why it is\n" +
 			"there all the same, or what removed it: retention, DeleteRecords or compaction. Every replica compacts by itself, so\n" +
-			"each is asked. Up to 256 MiB of the log behind the offset are read for a later record.",
+			"each is asked. Up to 256 MiB of the log behind the offset are read for a later record. It needs DESCRIBE on the cluster\n" +
+			"and READ on the topic.",
 		Example: "  millrace topic explain customers 0 4711",
 		Args:    cobra.ExactArgs(3),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -69,7 +71,9 @@ func (s *session) explainOffset(ctx context.Context, client *kgo.Client, topic s
 	replicas := []explainedOffset{}
 	for _, broker := range p.Replicas {
 		r := explainedOffset{Broker: broker, Leader: broker == p.Leader}
-		if r.Explanation, err = askExplanation(ctx, client, broker, topic, index, offset); err != nil {
+		if r.Explanation, err = askExplanation(ctx, client, broker, topic, index, offset); errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
+			return onTopic{topic: topic, err: err}
+		} else if err != nil {
 			r.Error = err.Error()
 		} else {
 			r.Text = explainText(r.Explanation)
@@ -118,7 +122,10 @@ func askBeyond(ctx context.Context, client *kgo.Client, broker int32, topics []k
 // askExplanation asks one broker.
 func askExplanation(ctx context.Context, client *kgo.Client, broker int32, topic string, index int32, offset int64) (*partition.Explanation, error) {
 	asked := []kmsg.DescribeLogDirsRequestTopic{{Topic: topic, Partitions: []int32{index}}}
-	_, text, err := askBeyond(ctx, client, broker, asked, binary.BigEndian.AppendUint64(nil, uint64(offset)))
+	dirs, text, err := askBeyond(ctx, client, broker, asked, binary.BigEndian.AppendUint64(nil, uint64(offset)))
+	if err == nil {
+		err = kerr.ErrorForCode(dirs.ErrorCode)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -216,6 +223,8 @@ func waits(e *partition.Explanation) string {
 		return "it cannot be compacted yet: " + c.Held
 	case c.Due:
 		return "compaction is due and comes soon"
+	case c.MinRatio < 0: // the user may not see the topic's configs
+		return fmt.Sprintf("%.0f %% of %d bytes are new, which is below min.cleanable.dirty.ratio", 100*c.Ratio, c.Total)
 	}
 	return fmt.Sprintf("%.0f %% of %d bytes are new; compaction begins above %.0f %% (min.cleanable.dirty.ratio)", 100*c.Ratio, c.Total, 100*c.MinRatio)
 }

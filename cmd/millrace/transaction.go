@@ -188,7 +188,7 @@ func (s transactionCommands) printList(all []transaction) error {
 		for _, list := range t.Partitions {
 			n += len(list)
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%d\t%d\n", printable(t.ID), t.State, t.age(), n, t.ProducerID, t.Epoch, t.Coordinator)
+		printf(w, "%s\t%s\t%s\t%d\t%d\t%d\t%d\n", printable(t.ID), t.State, t.age(), n, t.ProducerID, t.Epoch, t.Coordinator)
 	}
 	return w.Flush()
 }
@@ -226,12 +226,12 @@ func noID(c *cobra.Command) error {
 }
 
 func (s transactionCommands) printOne(t *transaction) {
-	fmt.Fprintf(s.out, "transactional id %s, %s, producer %d, epoch %d, coordinator %d\n", printable(t.ID), t.State, t.ProducerID, t.Epoch, t.Coordinator)
+	printf(s.out, "transactional id %s, %s, producer %d, epoch %d, coordinator %d\n", printable(t.ID), t.State, t.ProducerID, t.Epoch, t.Coordinator)
 	if t.OpenSeconds == nil {
 		return
 	}
-	fmt.Fprintf(s.out, "  began %s (%s ago); %s\n", clock(t.Started.UnixMilli()), t.age(), t.fate())
-	fmt.Fprintf(s.out, "  partitions: %s\n", orDash(partitionsText(t.Partitions)))
+	printf(s.out, "  began %s (%s ago); %s\n", clock(t.Started.UnixMilli()), t.age(), t.fate())
+	printf(s.out, "  partitions: %s\n", orDash(partitionsText(t.Partitions)))
 }
 
 // fate says what ends an open transaction.

@@ -56,7 +56,7 @@ func (s transactionCommands) abortID(ctx context.Context, k groupClient, id stri
 	if s.json {
 		return s.printJSON(map[string]any{"aborted": t})
 	}
-	fmt.Fprintf(s.out, "aborted the transaction of %s, open for %s, in %s\n", printable(id), t.age(), partitionsText(t.Partitions))
+	printf(s.out, "aborted the transaction of %s, open for %s, in %s\n", printable(id), t.age(), partitionsText(t.Partitions))
 	return nil
 }
 
@@ -123,6 +123,6 @@ func (s transactionCommands) abortHolder(ctx context.Context, k groupClient, top
 	if s.json {
 		return s.printJSON(map[string]any{"aborted": h})
 	}
-	fmt.Fprintf(s.out, "aborted the hanging transaction of producer %d in %s\n", h.ProducerID, h.name())
+	printf(s.out, "aborted the hanging transaction of producer %d in %s\n", h.ProducerID, h.name())
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/internal/textfile"
 )
@@ -269,15 +270,20 @@ func (s userCommands) list() *cobra.Command {
 }
 
 func (s userCommands) remove() *cobra.Command {
-	return &cobra.Command{
+	var force bool
+	c := &cobra.Command{
 		Use:        "delete NAME",
 		SuggestFor: []string{"remove", "rm"},
 		Short:      "Delete a user, who cannot log in again",
 		Long:       "Delete a user, who cannot log in again. The user's access entries stay: `millrace acl remove NAME --all` removes them.",
 		Args:       cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			return s.admin(c.Context(), func(ctx context.Context, a *kadm.Client) error {
+			return s.ask(c.Context(), func(ctx context.Context, cl *kgo.Client) error {
+				a := kadm.NewClient(cl)
 				all, err := users(ctx, a, args[0])
+				if err == nil && !force {
+					err = s.checkLockout(ctx, cl, args[0])
+				}
 				if err != nil {
 					return err
 				}
@@ -298,4 +304,6 @@ func (s userCommands) remove() *cobra.Command {
 			})
 		},
 	}
+	c.Flags().BoolVar(&force, "force", false, "delete the user of this command even if no other administrator is known")
+	return c
 }

@@ -69,6 +69,7 @@ func (w *web) serve(p setup) {
 	if w == nil {
 		return
 	}
+	p.profiles = p.profiles && !w.guard.noProfiles
 	w.setup = p
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(rw http.ResponseWriter, r *http.Request) { webIndex(rw, r, p.profiles) })

@@ -25,10 +25,12 @@ type webGuard struct {
 	tls *tls.Config
 	// logins are digests of NAME:PASSWORD; nil means that nobody is asked.
 	logins [][sha256.Size]byte
+	// noProfiles overrides --pprof where TLS is the only protection.
+	noProfiles bool
 }
 
 // guardOf reads what the properties say about the HTTP side. Once clients must say who they are, an address that other machines
-// reach needs a guard, too.
+// reach needs a login, too. A keystore encrypts but authenticates nobody: alone it is accepted with a warning, except in strict mode.
 func guardOf(p setup, log *slog.Logger) (*webGuard, error) {
 	fail := func(err error) (*webGuard, error) { return nil, usageError{err, "millrace start"} }
 	g := &webGuard{}
@@ -45,10 +47,20 @@ func guardOf(p setup, log *slog.Logger) (*webGuard, error) {
 			return fail(fmt.Errorf("millrace.http.keystore.location: %w", err))
 		}
 	}
-	if g.tls == nil && g.logins == nil && !p.httpOpen && !loopback(p.http) && config.AsksClients(p.config.Properties) {
-		return fail(fmt.Errorf("--http %s: other machines reach this address, and it would tell everybody of topics, groups and clients, who have "+
-			"to log in to see them: give it a login (millrace.http.login.file) or certificates (millrace.http.keystore.location), "+
-			"keep it on 127.0.0.1, or say --http-open", p.http))
+	if g.logins != nil || p.httpOpen || loopback(p.http) {
+		return g, nil
+	}
+	const remedy = "set millrace.http.login.file, keep the address on 127.0.0.1, or accept that with --http-open"
+	if config.Strict(p.config.Properties) || g.tls == nil && config.AsksClients(p.config.Properties) {
+		return fail(fmt.Errorf("--http %s: other machines reach this address, and without authentication it shows everybody the names of topics, "+
+			"groups and clients (millrace.http.keystore.location only encrypts): %s", p.http, remedy))
+	}
+	if g.tls != nil {
+		g.noProfiles = true
+		log.Warn("the HTTP address has TLS but no authentication, so metrics are open to everybody who reaches it: "+remedy, "address", p.http)
+		if p.profiles {
+			log.Warn("--pprof is off, since the HTTP address has no authentication: "+remedy, "address", p.http)
+		}
 	}
 	return g, nil
 }

@@ -4,7 +4,9 @@ import (
 	"crypto/tls"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -75,5 +77,31 @@ func TestWebNeedsGuard(t *testing.T) {
 		if (err != nil) != c.refused {
 			t.Errorf("%v: %v", c, err)
 		}
+	}
+}
+
+// TestKeystoreIsNoAccessControl has HTTPS without a login file on an address for everybody.
+func TestKeystoreIsNoAccessControl(t *testing.T) {
+	p := setup{http: "0.0.0.0:0", profiles: true, config: broker.Options{Properties: map[string]string{"listeners": "SASL_SSL://127.0.0.1:9092",
+		"millrace.http.keystore.location": "../../node/host/keystore/testdata/server.pem"}}}
+	var log strings.Builder
+	guard, err := guardOf(p, slog.New(slog.NewTextHandler(&log, nil)))
+	if err != nil || !strings.Contains(log.String(), "no authentication") {
+		t.Fatalf("error %v and log %q, want a warning", err, log.String())
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := &web{guard: *guard, listener: l}
+	w.serve(p)
+	defer w.close()
+	got := httptest.NewRecorder()
+	if w.server.Handler.ServeHTTP(got, httptest.NewRequest("GET", "/debug/pprof/", nil)); got.Code != http.StatusNotFound {
+		t.Errorf("pprof responds with %d, want 404", got.Code)
+	}
+	p.config.Properties["millrace.security"] = "strict"
+	if _, err := guardOf(p, slog.New(slog.DiscardHandler)); err == nil {
+		t.Error("strict mode accepts it")
 	}
 }

@@ -117,6 +117,11 @@ func AsksClients(properties map[string]string) bool {
 	})
 }
 
+// Strict reports whether millrace.security turns security warnings into errors.
+func Strict(properties map[string]string) bool {
+	return strings.EqualFold(strings.TrimSpace(properties["millrace.security"]), "strict")
+}
+
 // builtIn are the classes of Kafka's own whose rules are the ones here.
 var builtIn = []string{
 	"org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
