@@ -1,7 +1,9 @@
 package millrace
 
 import (
+	"bytes"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"maps"
 	"os"
@@ -92,18 +94,24 @@ func (o *Options) apart(c machine.ClientTLS) error {
 	if o.Certificates.Authority == "" || c.Ask == machine.NoCertificate {
 		return nil
 	}
-	var sides [2]keystore.Store
-	for i, s := range []keystore.Source{{Location: o.Certificates.Authority}, c.Authorities} {
-		content, err := s.Bytes(read)
-		if err == nil {
-			sides[i], err = s.Read(content)
-		}
-		if err != nil {
-			return err
-		}
+	content, err := c.Authorities.Bytes(read)
+	if err != nil {
+		return err
 	}
-	for _, a := range sides[0].Trusted {
-		if slices.ContainsFunc(sides[1].Trusted, a.Equal) {
+	clients, err := c.Authorities.Read(content)
+	if err != nil {
+		return err
+	}
+	authority, err := read(o.Certificates.Authority)
+	if err != nil {
+		return err
+	}
+	own, _ := read(o.Certificates.Certificate) // the peer transport reports an unreadable certificate
+	for _, a := range machine.PeerIssuers(authority, own) {
+		sameKey := func(c *x509.Certificate) bool {
+			return bytes.Equal(c.RawSubjectPublicKeyInfo, a.RawSubjectPublicKeyInfo)
+		}
+		if slices.ContainsFunc(clients.Trusted, sameKey) {
 			return fmt.Errorf("%s is the authority of the brokers' certificates and of the clients' too, and with it any client could join as a broker: "+
 				"make another one for clients", keystore.Name(a.RawSubject))
 		}

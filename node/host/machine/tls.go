@@ -59,14 +59,8 @@ func PeerTransportFrom(h host.Host, files Certificates, read func(name string) (
 	server.ClientAuth, server.ClientCAs = tls.RequireAndVerifyClientCert, authority
 	// The usual check wants the host name in the certificate. Here the chain counts and, above, the name of the node.
 	client.InsecureSkipVerify = true
-	client.VerifyConnection = func(s tls.ConnectionState) error {
-		o := x509.VerifyOptions{Roots: authority, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}
-		for _, c := range s.PeerCertificates[1:] {
-			o.Intermediates.AddCert(c)
-		}
-		_, err := s.PeerCertificates[0].Verify(o)
-		return err
-	}
+	issuers := &peerIssuers{authority, PeerIssuers(pem[2], pem[0])}
+	client.VerifyConnection, server.VerifyConnection = issuers.verify, issuers.verify
 	return &tlsTransport{inner, server, client}, nil
 }
 
