@@ -210,6 +210,7 @@ func (c *call) clusterOperations() int32 {
 
 // change changes the catalog for a client that has one of several rights at that very moment.
 func (c *call) change(command catalog.Command, deadline host.Instant, any ...need) catalog.Result {
+	defer c.endWait(c.beginWait())
 	before := c.broker.set.Catalog()
 	if c.free() {
 		result := c.broker.set.Change(command, deadline)

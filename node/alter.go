@@ -78,7 +78,9 @@ func (b *Broker) alter(c *call, kind int8, name string, full bool, changes []alt
 	if err := b.checkTogether(image, after, command.Type, name); err != nil {
 		return wire.ErrInvalidConfig, err.Error()
 	}
-	if code, why := b.balancer.checkDrain(image, command, c.changeDeadline(0)); code != wire.ErrNone {
+	began := c.beginWait()
+	code, why := b.balancer.checkDrain(image, command, c.changeDeadline(0))
+	if c.endWait(began); code != wire.ErrNone {
 		return code, why
 	}
 	if err := b.stores.check(image, after, command); err != nil {

@@ -160,7 +160,7 @@ func (p *producing) append(part *produced, topic *catalog.Topic, settings *confi
 		return
 	}
 	part.log = at.Log
-	info, err := b.validators.validate(p.call.ending, records, batch.Options{
+	info, err := b.validators.validate(p.call.ending, &p.call.waited, records, batch.Options{
 		Topic: topic.Name, Partition: part.index, Version: p.call.Version, Now: b.host.Clock.Wall().UnixMilli(),
 		MaxBytes: max(settings.MaxMessageBytes, 1), MaxRecord: settings.MaxRecordBytes, SegmentBytes: int(settings.SegmentBytes), Compacted: settings.Compact,
 		LogAppendTime: settings.LogAppendTime, Compression: storedCodec(settings.Compression), Level: settings.Level,
@@ -192,6 +192,7 @@ func (p *producing) append(part *produced, topic *catalog.Topic, settings *confi
 	}
 	acks := p.acks
 	part.bytes, part.count, part.traffic = len(info.Bytes), info.LastOffsetDelta+1, at.Traffic
+	defer p.call.endWait(p.call.beginWait()) // the shard's queue may be full
 	if open && info.Transactional() {
 		joined.transaction.Next = p.call.client.followsTurnedAway(key, &info.Header, p.call.Arrived)
 		part.pending = at.Shard.AppendTransactional(at.ID, info, hold, acks, joined.transaction)

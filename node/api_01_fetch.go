@@ -205,7 +205,7 @@ func (f *fetchRun) run(list []*fetchPartition) {
 		}
 	}
 	f.confirm()
-	defer f.call.waits(f.call.now())
+	defer f.call.endWait(f.call.beginWait())
 	for !f.enough() {
 		f.refresh()
 		if f.enough() || f.call.ending() {

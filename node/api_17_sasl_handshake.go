@@ -25,6 +25,7 @@ func saslHandshake(b *Broker, c *call, q *wire.SaslHandshakeRequest) func() wire
 	a.Mechanisms = l.sasl.Mechanisms
 	if !slices.Contains(a.Mechanisms, q.Mechanism) {
 		a.ErrorCode = wire.ErrUnsupportedSaslMechanism
+		b.loginFailed(c.Connection, q.Mechanism, "the listener does not enable the mechanism "+q.Mechanism)
 		return c.sendsAway(a)
 	}
 	l.exchange = login.New(q.Mechanism)

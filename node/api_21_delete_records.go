@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"time"
 
 	"millrace/net/wire"
@@ -39,8 +40,10 @@ func (b *Broker) deleteRecords(c *call, q *wire.DeleteRecordsRequest) wire.Messa
 	}
 	for i := range a.Topics {
 		for j := range a.Topics[i].Partitions {
-			if pending[0] != nil {
-				awaitDelete(c, pending[0], deadline, &a.Topics[i].Partitions[j])
+			if r := &a.Topics[i].Partitions[j]; pending[0] != nil {
+				if awaitDelete(c, pending[0], deadline, r); r.ErrorCode == wire.ErrNone {
+					c.audit(onTopic(access.Delete, a.Topics[i].Name), fmt.Sprintf("records of partition %d deleted below offset %d", r.PartitionIndex, r.LowWatermark))
+				}
 			}
 			pending = pending[1:]
 		}

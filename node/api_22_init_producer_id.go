@@ -22,7 +22,7 @@ func (b *Broker) initProducerID(c *call, q *wire.InitProducerIdRequest) wire.Mes
 	case q.TransactionalId != nil && !c.may(onTransactions(access.Write, *q.TransactionalId)):
 		a.ErrorCode = wire.ErrTransactionalIdAuthorizationFailed
 		return a
-	case q.TransactionalId == nil && !c.may(onCluster(access.IdempotentWrite)) && !c.mayAny(access.Write, access.Topic):
+	case q.TransactionalId == nil && !c.mayAny(access.Write, access.Topic) && !c.may(onCluster(access.IdempotentWrite)): // may audits, so it is last
 		a.ErrorCode = wire.ErrClusterAuthorizationFailed
 		return a
 	case q.TransactionalId != nil && b.transactional():

@@ -25,7 +25,7 @@ func writeTxnMarkers(b *Broker, c *call, q *wire.WriteTxnMarkersRequest) wire.Me
 			continue // Kafka does not mention it
 		}
 		answer := wire.WriteTxnMarkersResponseWritableTxnMarkerResult{ProducerId: m.ProducerId}
-		by := markerByHand{b, m, deadline, nil}
+		by := markerByHand{c, m, deadline, nil}
 		for _, t := range m.Topics {
 			told := wire.WriteTxnMarkersResponseWritableTxnMarkerTopicResult{Name: t.Name}
 			for _, index := range t.PartitionIndexes {
@@ -45,7 +45,7 @@ func writeTxnMarkers(b *Broker, c *call, q *wire.WriteTxnMarkersRequest) wire.Me
 
 // markerByHand is a marker that somebody asks for, in several partitions.
 type markerByHand struct {
-	broker   *Broker
+	call     *call
 	asked    *wire.WriteTxnMarkersRequestWritableTxnMarker
 	deadline host.Instant
 	// aborted is what the coordinators said, which are asked once.
@@ -54,7 +54,7 @@ type markerByHand struct {
 
 // end ends the transaction in one partition.
 func (m *markerByHand) end(name string, index int32) wire.ErrorCode {
-	b, q := m.broker, m.asked
+	b, q := m.call.broker, m.asked
 	topic, ok := b.set.Catalog().Topic(name)
 	if !ok || index < 0 || int(index) >= len(topic.Partitions) {
 		return wire.ErrUnknownTopicOrPartition
@@ -62,6 +62,7 @@ func (m *markerByHand) end(name string, index int32) wire.ErrorCode {
 	if _, code := b.cluster.Lookup(topic.ID, index); code != wire.ErrNone {
 		return code
 	}
+	defer m.call.endWait(m.call.beginWait())
 	if m.aborted == nil {
 		a := b.transactions.abort(&abortCall{ProducerID: q.ProducerId, Epoch: q.ProducerEpoch, Look: q.TransactionResult}, m.deadline)
 		m.aborted = &a

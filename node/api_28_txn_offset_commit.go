@@ -110,6 +110,7 @@ func (c *call) placeOffsets(q *wire.TxnOffsetCommitRequest, a *wire.TxnOffsetCom
 
 // joinOffsets makes sure that the partition of the group is in the transaction.
 func (c *call) joinOffsets(q *wire.TxnOffsetCommitRequest) (shard.Transaction, wire.ErrorCode) {
+	defer c.endWait(c.beginWait())
 	b := c.broker
 	groups := b.groups.service.Current()
 	if groups.Len() == 0 || !b.transactional() {

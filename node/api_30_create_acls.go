@@ -49,7 +49,7 @@ func createACLs(b *Broker, c *call, q *wire.CreateAclsRequest) wire.Message {
 func (c *call) changeAccess(command catalog.SetACLs) catalog.Result {
 	result := c.change(command, c.changeDeadline(0), onCluster(access.Alter))
 	if result.Error == wire.ErrNone {
-		settle(c.broker, result.Index, c.now().Add(settleTime))
+		c.blocked(func() { settle(c.broker, result.Index, c.now().Add(settleTime)) })
 	}
 	return result
 }

@@ -40,7 +40,7 @@ func (b *Broker) describeLogDirs(c *call, q *wire.DescribeLogDirsRequest) wire.M
 		}
 	}
 	a.Results = append(a.Results, r)
-	a.MillraceExplained = b.explain(q)
+	a.MillraceExplained, a.ErrorCode = b.explain(c, q)
 	return a
 }
 

@@ -45,7 +45,7 @@ func (b *Broker) createPartitions(c *call, q *wire.CreatePartitionsRequest) wire
 			}
 			if result.Error == wire.ErrNone && !q.ValidateOnly {
 				if result = c.change(command, deadline, onTopic(access.Alter, t.Name)); result.Error == wire.ErrNone {
-					b.set.AwaitTopic(result.Topic, deadline)
+					c.blocked(func() { b.set.AwaitTopic(result.Topic, deadline) })
 				}
 			}
 			r.ErrorCode, r.ErrorMessage = result.Error, text(result.Message)

@@ -130,6 +130,7 @@ func (e *electing) elect(t *catalog.Topic, index int) (wire.ErrorCode, string) {
 	case !slices.Contains(e.present, preferred):
 		return wire.ErrPreferredLeaderNotAvailable, preferredUnavailable
 	}
+	defer e.call.endWait(e.call.beginWait())
 	code, why := e.broker.cluster.ElectPreferred(t, index, e.deadline)
 	switch code {
 	case wire.ErrElectionNotNeeded: // it came to lead meanwhile

@@ -59,14 +59,14 @@ func (b *Broker) alterPartitionReassignments(c *call, q *wire.AlterPartitionReas
 	if c.who != nil && c.who.User() != access.Anonymous {
 		reason = "asked for by " + c.who.User()
 	}
-	reason = cmp.Or(q.MillraceReason, reason)
+	reason = cmp.Or(beginning(q.MillraceReason), reason)
 	move := catalog.MovePartitions{Token: b.topics.newID(), Begun: b.host.Clock.Wall().UnixMilli(), Reason: reason}
 	moves, cancelled := r.sorted()
 	// All pauses together take at most a quarter of the request's time.
 	pause := min(betweenMoves, deadline.Sub(b.host.Clock.Now())/time.Duration(4*len(moves)/mostMoves+1))
 	for some := range slices.Chunk(moves, mostMoves) {
 		if move.Moves != nil {
-			b.host.Clock.Sleep(pause)
+			c.blocked(func() { b.host.Clock.Sleep(pause) })
 		}
 		move.Moves = nil
 		for _, w := range some {

@@ -42,7 +42,9 @@ func (b *Broker) describeQuorum(c *call, q *wire.DescribeQuorumRequest) wire.Mes
 // describeCatalog fills in the one partition that there is, and where its voters are. Kafka's ends are the offset after the
 // last record.
 func (b *Broker) describeCatalog(c *call, a *wire.DescribeQuorumResponse, d *wire.DescribeQuorumResponsePartitionData) {
+	began := c.beginWait()
 	q, code := b.cluster.Quorum(c.now().Add(5 * time.Second))
+	c.endWait(began)
 	if code != wire.ErrNone {
 		d.ErrorCode, d.LeaderId = wire.ErrNotLeaderOrFollower, -1
 		d.ErrorMessage = text("The catalog has no leader at the moment.")

@@ -28,7 +28,7 @@ func (b *Broker) updateFeatures(c *call, q *wire.UpdateFeaturesRequest) wire.Mes
 		}
 		why := checkFeature(image, b.cluster.controller(), u.Feature, u.MaxVersionLevel, kind)
 		if why == "" && u.Feature == level.Feature {
-			why = checkPrograms(b.set, image, level.Level(u.MaxVersionLevel), deadline)
+			c.blocked(func() { why = checkPrograms(b.set, image, level.Level(u.MaxVersionLevel), deadline) })
 		}
 		if why != "" {
 			a.ErrorCode = wire.ErrInvalidUpdateVersion
@@ -55,6 +55,7 @@ func (b *Broker) updateFeatures(c *call, q *wire.UpdateFeaturesRequest) wire.Mes
 
 // finalize gives a feature a level.
 func (c *call) finalize(feature string, to int16, deadline host.Instant) catalog.Result {
+	defer c.endWait(c.beginWait())
 	if feature == level.Feature {
 		before := c.broker.set.Catalog()
 		result := c.broker.set.Raise(level.Level(to), deadline) // there are no entries yet that could have changed

@@ -12,6 +12,7 @@ import (
 // unregisterBroker forgets a broker that has gone for good (KIP-500), so that it is neither listed nor chosen for replicas.
 // One that is alive is refused, since it would register again at once. The answer comes when others decide in its place.
 func (b *Broker) unregisterBroker(c *call, q *wire.UnregisterBrokerRequest) wire.Message {
+	defer c.endWait(c.beginWait())
 	a := wire.NewUnregisterBrokerResponse()
 	if a.ErrorCode, a.ErrorMessage = c.deniedCluster(access.Alter); a.ErrorCode != wire.ErrNone {
 		return a

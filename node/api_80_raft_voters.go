@@ -27,6 +27,7 @@ func removeRaftVoter(b *Broker, c *call, q *wire.RemoveRaftVoterRequest) wire.Me
 }
 
 func setVoter(b *Broker, c *call, cluster *string, node int32, directory wire.UUID, vote bool, deadline host.Instant) (wire.ErrorCode, *string) {
+	defer c.endWait(c.beginWait())
 	if code, message := c.deniedCluster(access.Alter); code != wire.ErrNone {
 		return code, message
 	}
@@ -34,6 +35,13 @@ func setVoter(b *Broker, c *call, cluster *string, node int32, directory wire.UU
 		return wire.ErrInconsistentClusterId, text(fmt.Sprintf("the cluster is %s, not %s", own, *cluster))
 	}
 	code, message := store.SetVoter(b.set, node, catalog.ID(directory), vote, deadline)
+	if code == wire.ErrNone {
+		change := "voter %d removed from the controller quorum"
+		if vote {
+			change = "voter %d added to the controller quorum"
+		}
+		c.audit(onCluster(access.Alter), fmt.Sprintf(change, node))
+	}
 	return code, text(message)
 }
 

@@ -12,7 +12,7 @@ import (
 // AuditLine says who has changed what, or who was refused. Fields may be added; none changes its meaning.
 type AuditLine struct {
 	Time     string `json:"time"`  // RFC 3339, UTC
-	Event    string `json:"event"` // changed, or refused
+	Event    string `json:"event"` // changed, refused, or authentication-failed
 	Node     int32  `json:"node"`
 	User     string `json:"user"`
 	Host     string `json:"host"`
@@ -26,6 +26,9 @@ type AuditLine struct {
 	Entry string `json:"entry,omitempty"`
 	// Change says what was changed. It never holds a secret.
 	Change string `json:"change,omitempty"`
+	// Mechanism and Reason describe failed authentication. Reason names the user that the client claimed to be, if it came that far.
+	Mechanism string `json:"mechanism,omitempty"`
+	Reason    string `json:"reason,omitempty"`
 	// Times is how often more the same was refused since the last such line.
 	Times int `json:"times,omitempty"`
 }
@@ -35,7 +38,12 @@ const (
 	sameRefusals = time.Minute
 	// mostRefusals bounds how many refusals are told apart. Further ones are told without the resource.
 	mostRefusals = 10_000
+	// mostLoginFailures is lower, so that unauthenticated clients cannot use up the room for refusals. Further failures are
+	// counted by mechanism alone.
+	mostLoginFailures = 1000
 )
+
+const eventLoginFailed = "authentication-failed"
 
 // auditor writes the lines. Nil is one that nobody has asked for.
 type auditor struct {
@@ -94,6 +102,9 @@ func (a *auditor) take(l AuditLine) {
 	}
 	key := l
 	key.Time = ""
+	if l.Event == eventLoginFailed && len(a.seen) >= mostLoginFailures && a.seen[key] == nil {
+		key.Host, key.Reason = "", ""
+	}
 	if len(a.seen) >= mostRefusals && a.seen[key] == nil {
 		key.Resource, key.Entry, key.ClientID = "", "", ""
 	}

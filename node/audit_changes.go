@@ -12,13 +12,19 @@ import (
 
 // changed notes a change of the catalog that a client has made. before is an image from before it.
 func (c *call) changed(before *catalog.Image, command catalog.Command, result catalog.Result) {
+	if c.broker.auditor != nil && !c.own && result.Error == 0 {
+		c.audit(describeChange(before, command, result))
+	}
+}
+
+// audit notes a change that a client has made with a permission.
+func (c *call) audit(n need, change string) {
 	a := c.broker.auditor
-	if a == nil || c.own || result.Error != 0 {
+	if a == nil || c.own {
 		return
 	}
-	n, what := describeChange(before, command, result)
 	l := a.line(c, "changed", n)
-	l.Change = what
+	l.Change = change
 	a.lines.Put(l)
 }
 

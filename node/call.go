@@ -37,6 +37,7 @@ type call struct {
 	// it waited for something else, times when what it put into the log came how far.
 	begun, ready host.Instant
 	waited       time.Duration
+	waitDepth    int
 	times        shard.Times
 	throttling   throttling
 }
@@ -79,7 +80,7 @@ func waitFor[T any](c *call, f *host.Future[T], deadline host.Instant, giveUp fu
 		return v, true
 	}
 	f.Watch(c.waiter)
-	defer c.waits(c.now())
+	defer c.endWait(c.beginWait())
 	waitUntil(c.waiter, deadline, giveUp, func() bool {
 		_, set := f.Try()
 		return set
@@ -101,8 +102,26 @@ func waitUntil(w host.Waiter, deadline host.Instant, giveUp, done func() bool) b
 	return true
 }
 
-// waits counts the time since an instant as waited.
-func (c *call) waits(since host.Instant) { c.waited += c.now().Sub(since) }
+// beginWait and endWait enclose everything in which a handler blocks on other tasks, the disk's sync or other nodes, so that
+// request_percentage and the metrics do not count it as work. Waits may nest.
+//
+//	defer c.endWait(c.beginWait())
+func (c *call) beginWait() host.Instant {
+	c.waitDepth++
+	return c.now()
+}
+
+func (c *call) endWait(began host.Instant) {
+	if c.waitDepth--; c.waitDepth == 0 {
+		c.waited += c.now().Sub(began)
+	}
+}
+
+// blocked runs f as a wait.
+func (c *call) blocked(f func()) {
+	defer c.endWait(c.beginWait())
+	f()
+}
 
 // Finish answers the call. It runs in the write task.
 func (c *call) Finish(w host.Waiter) server.Response {

@@ -18,6 +18,7 @@ type client struct {
 	// Of the write task, which runs the handlers.
 	softwareName, softwareVersion string
 	session                       *sessionSlot // that was used last
+	throttledFetches              int          // in a row, for the fetch quota
 	scratch                       [256]byte    // short answers are put together here
 }
 

@@ -76,6 +76,7 @@ const findLeader = 500 * time.Millisecond
 // awaitLeader is leadership that waits until somebody leads, or until the deadline. A partition that is on its way to other brokers
 // is led where the catalog says by then.
 func (c *call) awaitLeader(t *catalog.Topic, index int, deadline host.Instant) leadership {
+	defer c.endWait(c.beginWait())
 	b := c.broker
 	b.cluster.Watch(c.waiter)
 	defer b.cluster.Unwatch(c.waiter)
@@ -112,6 +113,7 @@ const freshRead = time.Second
 func (c *call) newestCatalog() *catalog.Image {
 	b := c.broker
 	if !b.alone() {
+		defer c.endWait(c.beginWait())
 		image, code := b.cluster.ReadCatalog(c.now().Add(freshRead))
 		if code == wire.ErrNone {
 			return image
@@ -127,6 +129,7 @@ func (c *call) decidingCatalog(deadline host.Instant) (*catalog.Image, catalog.R
 	if b.alone() {
 		return b.set.Catalog(), catalog.Result{}
 	}
+	defer c.endWait(c.beginWait())
 	image, code := b.cluster.ReadCatalog(deadline)
 	if code != wire.ErrNone {
 		return nil, catalog.Result{Error: code, Message: "the leader of the catalog did not answer in time"}

@@ -23,7 +23,8 @@
 // A handler runs in the connection's write task, one at a time per connection, after the requests before it were answered.
 // So it may wait, and what it reads is at least as new as every answer that the client has seen. It waits for a future with
 // await or outlast, for a state with waitUntil (call.go). It gives up when c.ending() says so: the client has gone, or the node
-// is stopping. A handler returns nil when nothing is to be answered.
+// is stopping. Any other wait goes between c.beginWait and c.endWait, or the client's
+// request quota pays for it. A handler returns nil when nothing is to be answered.
 //
 // Produce alone has two stages. Its begin runs in the read task and puts the batches in line in their shards, so that
 // pipelined produces overlap. Its finish waits for their fate in the write task.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 
 	"millrace/net/wire"
+	"millrace/node/access"
 )
 
 // ToldSpace is what DescribeLogDirs tells about the disk beyond Kafka's protocol.
@@ -19,21 +20,40 @@ const AskBalance = 2
 // explain answers what DescribeLogDirs was asked beyond Kafka's protocol, by a tagged field. One of a single byte asks for a
 // ToldSpace, or, when it is AskBalance, for a ToldBalance: with the reasons for the one partition that is named, or with everything. One of 8 bytes is an offset, and asks why there is a record at it in the one partition that is named, or none: the
 // answer is a partition.Explanation. Both are JSON.
-func (b *Broker) explain(q *wire.DescribeLogDirsRequest) []byte {
+//
+// The caller has checked DESCRIBE on the cluster, which covers topic names, sizes and replicas. Offsets of a topic need DESCRIBE on
+// it, records READ, and its configs DESCRIBE_CONFIGS.
+func (b *Broker) explain(c *call, q *wire.DescribeLogDirsRequest) ([]byte, wire.ErrorCode) {
 	if len(q.MillraceExplain) == 1 {
-		var told any = ToldSpace{Full: !b.set.Space().Produce}
-		if q.MillraceExplain[0] == AskBalance {
-			told = b.balancer.explain(q.Topics)
-		}
-		text, err := json.Marshal(told)
-		if err != nil {
-			return nil
-		}
-		return text
+		return b.explainBroker(c, q), wire.ErrNone
 	}
 	if len(q.MillraceExplain) != 8 || len(q.Topics) != 1 || len(q.Topics[0].Partitions) != 1 {
+		return nil, wire.ErrNone
+	}
+	if code := c.denied(onTopic(access.Read, q.Topics[0].Topic)); code != wire.ErrNone {
+		return nil, code
+	}
+	return b.explainOffset(c, q), wire.ErrNone
+}
+
+func (b *Broker) explainBroker(c *call, q *wire.DescribeLogDirsRequest) []byte {
+	var told any = ToldSpace{Full: !b.set.Space().Produce}
+	if q.MillraceExplain[0] == AskBalance {
+		var balance ToldBalance
+		c.blocked(func() { balance = b.balancer.explain(q.Topics) })
+		if balance.Left != nil && !c.sees(onTopic(access.Describe, q.Topics[0].Topic)) {
+			balance.Left = nil
+		}
+		told = balance
+	}
+	text, err := json.Marshal(told)
+	if err != nil {
 		return nil
 	}
+	return text
+}
+
+func (b *Broker) explainOffset(c *call, q *wire.DescribeLogDirsRequest) []byte {
 	image := b.set.Catalog()
 	topic, ok := image.Topic(q.Topics[0].Topic)
 	if !ok {
@@ -48,6 +68,9 @@ func (b *Broker) explain(q *wire.DescribeLogDirsRequest) []byte {
 	if err != nil {
 		b.host.Log.Warn("an offset cannot be explained", "partition", at.ID, "offset", offset, "reason", err)
 		return nil
+	}
+	if e.Compaction != nil && !c.sees(onTopic(access.DescribeConfigs, topic.Name)) {
+		e.Compaction.MinRatio, e.Compaction.DeleteRetentionMs = -1, -1
 	}
 	text, err := json.Marshal(e)
 	if err != nil {

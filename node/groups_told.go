@@ -2,6 +2,7 @@ package node
 
 import (
 	"encoding/json"
+	"slices"
 	"time"
 
 	"millrace/net/wire"
@@ -77,12 +78,18 @@ func (c *call) tell(groupID string) []byte {
 	for _, e := range story.Rebalances {
 		told.Rebalances = append(told.Rebalances, ToldRebalance{e.WallMillis, e.Epoch, e.Reason})
 	}
+	hidden := func(topic string) bool { return !c.sees(onTopic(access.Describe, topic)) }
 	for _, w := range story.Waiting {
+		if slices.ContainsFunc(w.Topics, hidden) {
+			w.What = "it must give back partitions"
+		}
 		told.Waiting = append(told.Waiting, ToldWaiter{w.MemberID, w.ClientID, w.ClientHost, w.What})
 	}
 	m := lagMeter{broker: c.broker}
-	for _, l := range m.measure(story.Offsets, c.now().Add(tellTime)) {
-		if !c.sees(onTopic(access.Describe, l.Topic)) {
+	var lags []groupLag
+	c.blocked(func() { lags = m.measure(story.Offsets, c.now().Add(tellTime)) })
+	for _, l := range lags {
+		if hidden(l.Topic) {
 			continue
 		}
 		told.Lag = append(told.Lag, ToldLag{l.Topic, l.Partition, l.Offset, l.start, l.end, l.lag(), l.seconds})

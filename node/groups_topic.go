@@ -41,6 +41,7 @@ func (g *groups) joins(c *call, groupID string) {
 // ensureCoordinators makes the topic that coordinators keep their state in if there is none, and waits until requests find them,
 // which is soon after it exists.
 func ensureCoordinators[Q, A any](c *call, s *coordinator.Service[Q, A], create catalog.CreateTopic) wire.ErrorCode {
+	defer c.endWait(c.beginWait())
 	b, deadline := c.broker, c.now().Add(10*time.Second)
 	topic, code := b.ensureInternalTopic(create, deadline)
 	if code != wire.ErrNone || !b.set.AwaitTopic(topic, deadline) {

@@ -223,7 +223,7 @@ func (b *Broker) clientBy(c *server.Connection) (*client, error) {
 	}
 	user, err := l.Mapping.User(strings.TrimPrefix(c.Identity, host.EmptyIdentity))
 	if err != nil {
-		b.host.Log.Warn("a client is sent away", "remote", c.RemoteAddr, "name", c.Identity, "error", err)
+		b.loginFailed(c, mechanismCertificate, "the certificate of "+c.Identity+": "+err.Error())
 		return nil, err
 	}
 	k := clientOf(c)

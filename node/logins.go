@@ -93,7 +93,7 @@ func step(b *Broker, c *server.Connection, k *client, token []byte) stepped {
 	switch {
 	case refusal != nil:
 		a.failed = true
-		b.host.Log.Info("a client could not log in", "remote", c.RemoteAddr, "mechanism", a.mechanism, "reason", refusal.Why)
+		b.loginFailed(c, a.mechanism, refusal.Why)
 		if refusal.Told == "" {
 			refusal.Told = fmt.Sprintf("Authentication failed during %s due to invalid credentials with SASL mechanism %s", a.attempt(), a.mechanism)
 		}

@@ -58,6 +58,7 @@ type metrics struct {
 	produced, fetched             *host.Counter // bytes of record batches
 	producedBatches, fetchedParts *host.Counter
 	sessionEvictions              *host.Counter
+	loginFailures                 *loginFailures
 }
 
 // lastError is the highest error code that is counted on its own.
@@ -67,7 +68,7 @@ func newMetrics(tasks host.Tasks) *metrics {
 	counter := func() *host.Counter { return host.NewCounter(tasks) }
 	m := &metrics{
 		tasks: tasks, produced: counter(), fetched: counter(), producedBatches: counter(), fetchedParts: counter(),
-		sessionEvictions: counter(),
+		sessionEvictions: counter(), loginFailures: newLoginFailures(tasks),
 	}
 	for range lastError + 2 {
 		m.errors = append(m.errors, counter())
@@ -91,7 +92,7 @@ func (b *Broker) Metrics() []Metric {
 		b.metrics.requestMetrics(), b.metrics.trafficMetrics(&overview), connectionMetrics(b.server, b.sessions), certificateMetrics(b.config.Listeners),
 		clusterMetrics(b.set, &overview), peerMetrics(b.set), levelMetrics(image.Level(), b.set.Knows(b.config.NodeID, 0)),
 		storageMetrics(b.set, &overview), diskMetrics(b.host.Disk), memoryMetrics(b.set, b.server, b.host.Buffers),
-		b.quotas.metrics(), b.groups.groupMetrics(), b.transactions.metrics(&overview),
+		b.metrics.loginFailures.metrics(), b.quotas.metrics(), b.groups.groupMetrics(), b.transactions.metrics(&overview),
 	)
 	slices.SortStableFunc(list, func(a, b Metric) int { return cmp.Compare(a.Name, b.Name) })
 	return list

@@ -15,7 +15,6 @@ import (
 type quotas struct {
 	host   host.Host
 	set    *store.Set
-	rates  quota.Windows
 	visits *host.Queue[visit]
 
 	// accounts is how many clients have one; paused counts those that were paused, by kind and by level of the entity.
@@ -26,18 +25,18 @@ type quotas struct {
 // pauses are how often somebody was paused, and for how long, in nanoseconds.
 type pauses struct{ times, time *host.Counter }
 
-// visit is a question to the book: may this be used, or else, how long is the pause for it.
+// visit is a question to the book. It runs in the book's task.
 type visit struct {
 	limit  quota.Limit
-	amount float64
-	// asks says that what does not pass will not happen.
-	asks   bool
+	ask    func(book *quota.Book, now host.Instant) verdict
 	answer *host.Future[verdict]
 }
 
 type verdict struct {
 	passes bool
 	pause  time.Duration
+	// size is the result of fetchSize.
+	size float64
 }
 
 func startQuotas(h host.Host, set *store.Set, static config.Values) *quotas {
@@ -48,14 +47,14 @@ func startQuotas(h host.Host, set *store.Set, static config.Values) *quotas {
 		}
 	}
 	q := &quotas{
-		host: h, set: set, rates: windows(""), visits: host.NewQueue[visit](h.Tasks, 256, nil), accounts: host.NewCounter(h.Tasks),
+		host: h, set: set, visits: host.NewQueue[visit](h.Tasks, 256, nil), accounts: host.NewCounter(h.Tasks),
 	}
 	for kind := range q.paused {
 		for level := range q.paused[kind] {
 			q.paused[kind][level] = pauses{host.NewCounter(h.Tasks), host.NewCounter(h.Tasks)}
 		}
 	}
-	book := quota.NewBook(q.rates, windows("controller."))
+	book := quota.NewBook(windows(""), windows("controller."))
 	h.Tasks.Go("node.quotas", func() { q.run(book) })
 	return q
 }
@@ -69,12 +68,7 @@ func (q *quotas) run(book *quota.Book) {
 		visits, more = q.visits.Take(visits[:0])
 		for _, v := range visits {
 			now := q.host.Clock.Now()
-			answer := verdict{passes: true}
-			if v.asks {
-				answer.passes, answer.pause = book.Try(now, v.limit, v.amount)
-			} else {
-				answer.pause = book.Charge(now, v.limit, v.amount)
-			}
+			answer := v.ask(book, now)
 			v.answer.Set(answer)
 			if answer.pause == 0 {
 				continue
@@ -96,13 +90,24 @@ func (q *quotas) run(book *quota.Book) {
 // tellPauses is the time between two lines in the log about paused clients.
 const tellPauses = time.Minute
 
-// ask waits for the book. It answers at once, since its task waits for nothing.
-func (q *quotas) ask(l quota.Limit, amount float64, asks bool) verdict {
+// visit waits for the book. It answers at once, since its task waits for nothing.
+func (q *quotas) visit(l quota.Limit, ask func(*quota.Book, host.Instant) verdict) verdict {
 	f := host.NewFuture[verdict](q.host.Tasks)
-	if !q.visits.Put(visit{limit: l, amount: amount, asks: asks, answer: f}) {
+	if !q.visits.Put(visit{limit: l, ask: ask, answer: f}) {
 		return verdict{passes: true} // the node stops
 	}
 	return f.Get()
+}
+
+// ask charges an amount and returns the pause for it. With refusable, an amount that does not pass is not charged.
+func (q *quotas) ask(l quota.Limit, amount float64, refusable bool) verdict {
+	return q.visit(l, func(book *quota.Book, now host.Instant) (v verdict) {
+		if !refusable {
+			return verdict{passes: true, pause: book.Charge(now, l, amount)}
+		}
+		v.passes, v.pause = book.Try(now, l, amount)
+		return v
+	})
 }
 
 // hold says for how long a new connection from an address is held before it is closed, for connection_creation_rate.
@@ -117,9 +122,10 @@ func (q *quotas) hold(remote string) time.Duration {
 	return 0
 }
 
-// most is the largest answer to a fetch that a limit lets pass without a pause.
-func (q *quotas) most(l quota.Limit) int64 {
-	return int64(min(max(l.Rate*(time.Duration(q.rates.Num-1)*q.rates.Size).Seconds(), 1), math.MaxInt32))
+// fetchSize is how many bytes a fetch under a limit should read at most.
+func (q *quotas) fetchSize(l quota.Limit) int64 {
+	v := q.visit(l, func(book *quota.Book, now host.Instant) verdict { return verdict{size: book.FetchSize(now, l)} })
+	return int64(min(max(v.size, 1), math.MaxInt32))
 }
 
 // metrics tell who is paused by the kind of entry, and never by name.

@@ -61,6 +61,7 @@ type recovery struct {
 }
 
 func (r *recovery) run(timeoutMs int32) ToldRecovery {
+	defer r.call.endWait(r.call.beginWait())
 	told := ToldRecovery{Shards: []ToldStranded{}}
 	b, deadline := r.broker, r.call.changeDeadline(timeoutMs)
 	image, failed := r.call.decidingCatalog(deadline)
@@ -157,6 +158,7 @@ func byWhom(c *call) string {
 
 // electUnclean has a partition without a leader led by what is left of it, when its topic allows that acknowledged records are lost.
 func (e *electing) electUnclean(t *catalog.Topic, index int) (wire.ErrorCode, string) {
+	defer e.call.endWait(e.call.beginWait())
 	b := e.broker
 	switch at := e.image.Level(); {
 	case at < level.Five:

@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"millrace/node/config"
@@ -25,13 +26,10 @@ func (c *Config) risks() []Risk {
 	set := func(name string) string { return strings.TrimSpace(c.Properties[name]) }
 	decides := set("authorizer.class.name") != ""
 	var list []Risk
-	asks := false
 	for _, l := range c.Listeners {
 		settings := config.Listener{Name: l.Name, Protocol: l.Protocol}
-		certificate, _ := settings.Setting(c.Properties, "ssl.client.auth")
 		mechanisms, _ := settings.Setting(c.Properties, "sasl.enabled.mechanisms")
-		known := l.Protocol.Login() || l.Protocol == config.SSL && certificate == "required"
-		asks = asks || known
+		known := c.authenticatesOn(l)
 		if isLoopback(l.Listen) {
 			continue
 		}
@@ -48,18 +46,59 @@ func (c *Config) risks() []Risk {
 			list = append(list, Risk{l.Name, l.Listen, message})
 		}
 	}
-	if asks && !decides {
+	if c.authenticates() && !decides {
 		list = append(list, Risk{Message: "every client that logs in may do everything, since there is no authorizer: set authorizer.class.name"})
 	}
 	if decides && strings.EqualFold(set("allow.everyone.if.no.acl.found"), "true") {
 		list = append(list, Risk{Message: "everybody may use what no access entry names, since allow.everyone.if.no.acl.found is set"})
 	}
-	return list
+	return append(list, c.peerRisks()...)
+}
+
+// authenticatesOn reports whether clients of a listener must authenticate.
+func (c *Config) authenticatesOn(l Listener) bool {
+	certificate, _ := config.Listener{Name: l.Name, Protocol: l.Protocol}.Setting(c.Properties, "ssl.client.auth")
+	return l.Protocol.Login() || l.Protocol == config.SSL && certificate == "required"
+}
+
+// authenticates reports whether clients of any listener must.
+func (c *Config) authenticates() bool { return slices.ContainsFunc(c.Listeners, c.authenticatesOn) }
+
+// peersBypassAuthentication reports whether a program could get as a broker what clients must authenticate for.
+func (c *Config) peersBypassAuthentication() bool {
+	return len(c.Secret) == 0 && c.PeerTransport == nil && c.authenticates()
+}
+
+// peerRisks are those of the links between brokers.
+func (c *Config) peerRisks() []Risk {
+	if c.peersBypassAuthentication() && (len(c.Peers) > 1 || c.Join != nil) {
+		return []Risk{{Message: "clients must authenticate but brokers need not, so any program on this machine can read and write everything " +
+			"through the peer port: use --secret-file or --peer-certificate"}}
+	}
+	if c.PeerTransport != nil || len(c.Secret) == 0 { // without a secret, links stay on this machine
+		return nil
+	}
+	addresses := []string{c.PeerListen, c.PeerAdvertise}
+	if len(c.Peers) > 1 {
+		for _, p := range c.Peers {
+			addresses = append(addresses, p.Addr)
+		}
+	}
+	if c.Join != nil && c.PeerListen == "" { // it listens on the interface that leads to the cluster
+		addresses = append(addresses, c.peerHost()+":0")
+	}
+	for _, addr := range addresses {
+		if addr != "" && !isLoopback(addr) {
+			return []Risk{{Message: "peer links between brokers are not encrypted (" + addr + "), so records and credentials can be read and changed " +
+				"on the network: use --peer-certificate, --peer-key and --peer-authority"}}
+		}
+	}
+	return nil
 }
 
 // checkStrict refuses a configuration with risks when millrace.security=strict asks for that.
 func (c *Config) checkStrict() error {
-	if !strings.EqualFold(strings.TrimSpace(c.Properties["millrace.security"]), "strict") {
+	if !config.Strict(c.Properties) {
 		return nil
 	}
 	var all []string

@@ -2,10 +2,15 @@ package node
 
 import (
 	"errors"
+	"log/slog"
 	"strings"
 	"testing"
 
+	"millrace/net/peer"
 	"millrace/node/config"
+	"millrace/node/host"
+	"millrace/node/host/machine"
+	"millrace/node/store"
 )
 
 // TestRisks says for each configuration what is told of it, and that the strict profile refuses just those.
@@ -55,6 +60,49 @@ func TestRisks(t *testing.T) {
 		properties["millrace.security"] = "strict"
 		if err := all.checkStrict(); errors.Is(err, ErrConfig) != (len(c.told) > 0) {
 			t.Errorf("%v by the strict profile: %v", c, err)
+		}
+	}
+}
+
+func TestPeerRisks(t *testing.T) {
+	here := []Peer{{1, "127.0.0.1:1"}, {2, "127.0.0.1:2"}, {3, "127.0.0.1:3"}}
+	spread := []Peer{{1, "10.0.0.1:1"}, {2, "10.0.0.2:1"}, {3, "10.0.0.3:1"}}
+	key, certificates := []byte("a secret"), struct{ host.Transport }{}
+	for name, c := range map[string]struct {
+		Config
+		want string
+	}{
+		"alone":                    {Config{PeerListen: "127.0.0.1:1"}, ""},
+		"alone, open to joins":     {Config{PeerListen: ":1", Secret: key}, "not encrypted"},
+		"one machine":              {Config{Peers: here, Secret: key}, ""},
+		"one machine, no secret":   {Config{Peers: here}, "brokers need not"},
+		"several machines":         {Config{Peers: spread, Secret: key}, "not encrypted"},
+		"several machines and TLS": {Config{Peers: spread, PeerTransport: certificates}, ""},
+	} {
+		c.Listeners = []Listener{{Name: "A", Protocol: config.SASLSSL, Listen: "10.0.0.1:9092"}}
+		c.Properties = map[string]string{"authorizer.class.name": config.StandardAuthorizer, "millrace.security": "strict"}
+		if err := c.checkStrict(); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: %v, want %q", name, err, c.want)
+		}
+	}
+}
+
+// TestJoinNeedsSecretWhereClientsAuthenticate has SASL and no authorizer.
+func TestJoinNeedsSecretWhereClientsAuthenticate(t *testing.T) {
+	for _, key := range []string{"", "a secret"} {
+		first := loginConfig(t)
+		first.Joinable, first.Secret = true, []byte(key)
+		b, _ := startBroker(t, t.TempDir(), first)
+		h, wait, err := machine.New(machine.Options{Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = store.Join(h, store.JoinOptions{Node: 2, Secret: first.Secret, Through: func() ([]peer.Address, error) {
+			return []peer.Address{{Node: 1, Addr: store.PeerAddress(b.set)}}, nil
+		}})
+		wait()
+		if refused := err != nil && strings.Contains(err.Error(), "must authenticate"); refused != (key == "") || !refused && err != nil {
+			t.Errorf("with the secret %q: %v; want a refusal only without one", key, err)
 		}
 	}
 }

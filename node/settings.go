@@ -228,6 +228,7 @@ func (s *settings) storeOptions() store.Options {
 		SessionTimeout: static.Duration("broker.session.timeout.ms"),
 		PreferredEvery: static.Duration("leader.imbalance.check.interval.seconds"),
 	}
+	o.RefuseJoins = c.peersBypassAuthentication()
 	o.Cleaning, o.PastDamage = s.cleaning, c.PastDamage
 	if !static.Bool("auto.leader.rebalance.enable") {
 		o.PreferredEvery = -1

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"millrace/net/wire"
+	"millrace/node/host"
 	"millrace/node/quota"
 )
 
@@ -14,7 +15,7 @@ type throttling struct {
 	// pause is how long the client is told to pause; rest how long the connection takes nothing after the answer. They differ
 	// for a produce, whose pause began when it was read.
 	pause, rest time.Duration
-	// worked is the time that the read task has spent on the call.
+	// worked is the time that the read task has spent on the call, without its waits.
 	worked time.Duration
 }
 
@@ -34,7 +35,7 @@ func (q *quotas) limit(c *call, kind quota.Kind) (quota.Limit, bool) {
 func (q *quotas) begin(c *call) {
 	if _, timed := q.limit(c, quota.Request); timed {
 		began := c.now()
-		defer func() { c.throttling.worked = c.now().Sub(began) }()
+		defer func() { c.throttling.worked = c.now().Sub(began) - c.waited }()
 	}
 	c.finish = c.route.begin(c.broker, c, c.message)
 }
@@ -43,6 +44,7 @@ func (q *quotas) begin(c *call) {
 // waits.
 func (q *quotas) chargeProduce(c *call) {
 	if l, ok := q.limit(c, quota.Produce); ok {
+		defer c.endWait(c.beginWait())
 		c.throttling.pause = q.ask(l, float64(len(c.Frame.Bytes())+4), false).pause
 		c.Connection.Pause(c.throttling.pause)
 	}
@@ -51,7 +53,8 @@ func (q *quotas) chargeProduce(c *call) {
 // mostFetched is how many bytes a fetch may answer.
 func (q *quotas) mostFetched(c *call) int64 {
 	if l, ok := q.limit(c, quota.Fetch); ok {
-		return q.most(l)
+		defer c.endWait(c.beginWait())
+		return q.fetchSize(l)
 	}
 	return math.MaxInt64
 }
@@ -62,7 +65,15 @@ func (q *quotas) mayFetch(c *call, bytes int64) bool {
 	if !ok || bytes == 0 {
 		return true
 	}
-	v := q.ask(l, float64(bytes), true)
+	defer c.endWait(c.beginWait())
+	throttled := c.client.throttledFetches
+	v := q.visit(l, func(book *quota.Book, now host.Instant) (v verdict) {
+		v.passes, v.pause = book.TryFetch(now, l, float64(bytes), throttled)
+		return v
+	})
+	if c.client.throttledFetches++; v.passes {
+		c.client.throttledFetches = 0
+	}
 	c.throttling.throttle(v.pause)
 	return v.passes
 }
@@ -98,6 +109,7 @@ func (q *quotas) mayChange(c *call, partitions int, strictFrom int16) bool {
 	if !ok || partitions <= 0 {
 		return true
 	}
+	defer c.endWait(c.beginWait())
 	v := q.ask(l, float64(partitions), c.Version >= strictFrom)
 	c.throttling.throttle(v.pause)
 	return v.passes

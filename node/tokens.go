@@ -85,6 +85,7 @@ func (c *call) ownToken(secret []byte, now int64) (t catalog.Token, ended bool, 
 
 // changeToken changes a token for who has the right to.
 func (c *call) changeToken(command catalog.SetToken) wire.ErrorCode {
+	defer c.endWait(c.beginWait())
 	before := c.broker.set.Catalog()
 	result := c.broker.set.Change(command, c.changeDeadline(0))
 	c.changed(before, command, result)

@@ -131,6 +131,7 @@ func (m *topics) awaitBrokers(replication int16, deadline host.Instant) {
 
 // create makes a topic for a client and waits until its partitions can be used.
 func (m *topics) create(c *call, t catalog.CreateTopic, deadline host.Instant) catalog.Result {
+	defer c.endWait(c.beginWait())
 	t.ID = m.newID()
 	m.awaitBrokers(t.Replication, min(deadline, m.host.Clock.Now().Add(5*time.Second)))
 	result := c.change(t, deadline, mayCreate(t.Name)...)
@@ -165,6 +166,7 @@ func (m *topics) createUsed(c *call, image *catalog.Image, name string, deadline
 		if !ok {
 			return catalog.Result{Error: wire.ErrUnknownTopicOrPartition}
 		}
+		defer c.endWait(c.beginWait())
 		return catalog.Result{Topic: m.await(topic, deadline)}
 	}
 	return result

@@ -39,7 +39,9 @@ func (b *Broker) joinBatches(p *producing) map[partition.ID]joinedBatch {
 			if err != nil || code != wire.ErrNone || !h.Transactional() {
 				continue // what is wrong with it is said later
 			}
+			began := p.call.beginWait()
 			ticket, ok := at.Shard.Ticket(at.ID, h.ProducerID, h.ProducerEpoch).GetUntil(deadline)
+			p.call.endWait(began)
 			one := joinedBatch{transaction: shard.Transaction{Ticket: ticket, Begins: client >= 2}}
 			if !ok {
 				one.code = wire.ErrNotLeaderOrFollower
@@ -53,6 +55,7 @@ func (b *Broker) joinBatches(p *producing) map[partition.ID]joinedBatch {
 	if len(asked) == 0 {
 		return joins
 	}
+	defer p.call.endWait(p.call.beginWait())
 	answer := b.joinTransaction(join, deadline)
 	for _, id := range asked {
 		one := joins[id]

@@ -54,21 +54,24 @@ func newValidators(h host.Host) *validators {
 // errEnding is what a batch gets whose connection ends while it waits for its turn: it may come again elsewhere.
 var errEnding = &batch.Error{Code: batch.NotLeaderOrFollower, Message: "the connection ends"}
 
-// validate runs batch.Validate, off the connection's own task when it is much work. It waits for its turn until giveUp says so.
-func (v *validators) validate(giveUp func() bool, records []byte, o batch.Options) (info batch.Info, err error) {
+// validate runs batch.Validate, off the connection's own task when it is much work. It waits for its turn until giveUp says so,
+// and adds the time that it waited, for its turn or for a core, to waited.
+func (v *validators) validate(giveUp func() bool, waited *time.Duration, records []byte, o batch.Options) (info batch.Info, err error) {
 	if !batch.NeedsCompute(records, o) {
 		return batch.Validate(records, o)
 	}
-	if info, err = v.list[0].try(v.host.Tasks, records, o); !errors.Is(err, batch.ErrRoom) {
+	if info, err = v.list[0].try(v.host, waited, records, o); !errors.Is(err, batch.ErrRoom) {
 		return info, err
 	}
 	v.large.Add(1)
 	for i := 1; i < len(v.list) && errors.Is(err, batch.ErrRoom); i++ {
-		if !v.list[i].enter(v.host.Clock, giveUp) {
+		began := v.host.Clock.Now()
+		entered := v.list[i].enter(v.host.Clock, giveUp)
+		if *waited += v.host.Clock.Now().Sub(began); !entered {
 			err = errEnding
 			break
 		}
-		info, err = v.list[i].try(v.host.Tasks, records, o)
+		info, err = v.list[i].try(v.host, waited, records, o)
 		v.list[i].taken.Add(-1)
 	}
 	if v.large.Add(-1) == 0 {
@@ -92,9 +95,11 @@ func (r *validator) enter(clock host.Clock, giveUp func() bool) bool {
 }
 
 // try validates a batch if it is small enough. The coders are taken when a core is there, so that there are no more of them than cores.
-func (r *validator) try(tasks host.Tasks, records []byte, o batch.Options) (info batch.Info, err error) {
+func (r *validator) try(h host.Host, waited *time.Duration, records []byte, o batch.Options) (info batch.Info, err error) {
 	o.Room = r.bytes
-	tasks.Compute("node.validate", len(records), func() {
+	began := h.Clock.Now()
+	h.Tasks.Compute("node.validate", len(records), func() {
+		*waited += h.Clock.Now().Sub(began)
 		o.Coders = r.coders.Get()
 		info, err = batch.Validate(records, o)
 		r.coders.Put(o.Coders)

@@ -48,7 +48,7 @@ func TestBombsShareValidators(t *testing.T) {
 		for i := range left {
 			h.Tasks.Go("client", func() {
 				at := i % len(sizes)
-				_, err := r.validate(func() bool { return false }, append([]byte(nil), bombs[at]...), batch.Options{MaxDecompressed: 64 << 10, Compression: batch.Producer})
+				_, err := r.validate(func() bool { return false }, new(time.Duration), append([]byte(nil), bombs[at]...), batch.Options{MaxDecompressed: 64 << 10, Compression: batch.Producer})
 				var e *batch.Error
 				switch {
 				case want[at] == 0 && err != nil, want[at] != 0 && (!errors.As(err, &e) || e.Code != want[at] || errors.Is(err, batch.ErrRoom)):
@@ -59,7 +59,7 @@ func TestBombsShareValidators(t *testing.T) {
 						t.Errorf("%d batches are still counted", n)
 					}
 					before := made[2]
-					_, _ = r.validate(func() bool { return false }, append([]byte(nil), bombs[3]...), batch.Options{MaxDecompressed: 64 << 10, Compression: batch.Producer})
+					_, _ = r.validate(func() bool { return false }, new(time.Duration), append([]byte(nil), bombs[3]...), batch.Options{MaxDecompressed: 64 << 10, Compression: batch.Producer})
 					if made[2] != before+1 {
 						t.Error("the memory of the largest room was kept")
 					}
@@ -87,7 +87,7 @@ func TestWhoWaitsForAValidatorLeavesWithItsConnection(t *testing.T) {
 		r := smallValidators(h, &made)
 		r.list[2].taken.Add(1)
 		end := h.Clock.Now().Add(time.Second)
-		_, err := r.validate(func() bool { return h.Clock.Now() > end }, b, batch.Options{Compression: batch.Producer})
+		_, err := r.validate(func() bool { return h.Clock.Now() > end }, new(time.Duration), b, batch.Options{Compression: batch.Producer})
 		if !errors.Is(err, errEnding) || made[2] != 0 || r.list[1].taken.Load() != 0 || r.large.Load() != 0 {
 			t.Errorf("%v, coders made: %v", err, made)
 		}

@@ -33,6 +33,8 @@ type StoryResponse struct {
 type Waiting struct {
 	MemberID, ClientID, ClientHost string
 	What                           string
+	// Topics are those that What names, so that the broker can authorize them.
+	Topics []string
 }
 
 func (*StoryRequest) request()   {}
@@ -55,11 +57,15 @@ func (c *Coordinator) story(r *StoryRequest) *StoryResponse {
 	return out
 }
 
+func waitingFor(id, client, host, what string, topics []string) Waiting {
+	return Waiting{shorten(id, maxNamed), shorten(client, maxNamed), shorten(strings.TrimPrefix(host, "/"), maxNamed), what, topics}
+}
+
 // waiting lists the members that a classic group waits for.
 func (g *classic) waiting(timers *timers) []Waiting {
 	var out []Waiting
 	note := func(m *member, what string) {
-		out = append(out, Waiting{shorten(m.id, maxNamed), shorten(m.clientID, maxNamed), shorten(strings.TrimPrefix(m.clientHost, "/"), maxNamed), what})
+		out = append(out, waitingFor(m.id, m.clientID, m.clientHost, what, nil))
 	}
 	switch g.state {
 	case preparingRebalance:
@@ -100,11 +106,13 @@ func (g *consumerGroup) waiting(timers *timers, cluster Cluster) []Waiting {
 	for _, id := range sortedKeys(g.members) {
 		m := g.members[id]
 		what := ""
+		var topics []string
 		switch {
 		case m.epoch == awayEpoch:
 			what = "it is static and away; its partitions wait for it until its session ends"
 		case m.state == memberUnrevoked:
-			what = fmt.Sprintf("it must give back %s", partitionNames(cluster, m.revoking.partitions()))
+			what, topics = partitionNames(cluster, m.revoking.partitions())
+			what = "it must give back " + what
 			if left, ok := timers.left(timerKey{timerRebalance, g.id, id}); ok {
 				what += fmt.Sprintf("; it has %v left", left)
 			}
@@ -114,25 +122,25 @@ func (g *consumerGroup) waiting(timers *timers, cluster Cluster) []Waiting {
 			what = fmt.Sprintf("with its next heartbeat it will hear of epoch %d, it knows %d", g.assignmentEpoch, m.epoch)
 		}
 		if what != "" {
-			out = append(out, Waiting{shorten(m.id, maxNamed), shorten(m.clientID, maxNamed), shorten(strings.TrimPrefix(m.clientHost, "/"), maxNamed), what})
+			out = append(out, waitingFor(m.id, m.clientID, m.clientHost, what, topics))
 		}
 	}
 	return out
 }
 
-// partitionNames words partitions, a few of them.
-func partitionNames(cluster Cluster, list partitions) string {
+// partitionNames words partitions, a few of them, and returns the topics that it names.
+func partitionNames(cluster Cluster, list partitions) (text string, topics []string) {
 	const most = 5
 	var words []string
 	for _, p := range list[:min(len(list), most)] {
 		name := "a deleted topic"
 		if t, ok := cluster.TopicByID(p.topic); ok {
-			name = t.Name
+			name, topics = t.Name, append(topics, t.Name)
 		}
 		words = append(words, fmt.Sprintf("%s-%d", name, p.index))
 	}
 	if n := len(list) - most; n > 0 {
 		words = append(words, fmt.Sprintf("and %d more", n))
 	}
-	return strings.Join(words, ", ")
+	return strings.Join(words, ", "), topics
 }

@@ -70,18 +70,28 @@ func (m *measure) lastUse() int {
 // theirs at once. That is Kafka's rule. Kafka forgets a window when it has passed, even if it was overdrawn, and large
 // requests or many connections get more than the quota by that. So a debt of more than all windows hold is paid, too.
 func (m *measure) pause(w Windows, more, rate float64) time.Duration {
-	var over time.Duration
+	sum, over := m.rated(w)
+	return max(longer(sum+more, rate, over), longer(m.debt+more, rate, w.whole()))
+}
+
+// left is how much can be used now without a pause; it is negative when the quota is overdrawn.
+func (m *measure) left(w Windows, rate float64) float64 {
+	sum, over := m.rated(w)
+	return min(rate*over.Seconds()-sum, rate*w.whole().Seconds()-m.debt)
+}
+
+// rated returns the use that counts, and the time over which its rate is taken.
+func (m *measure) rated(w Windows) (sum float64, over time.Duration) {
 	if len(m.samples) > 0 {
 		over = m.at.Sub(m.samples[0].start)
 	}
 	if missing := w.Num - 1 - int(over/w.Size); missing > 0 {
 		over += time.Duration(missing) * w.Size
 	}
-	sum := more
 	for _, s := range m.samples {
 		sum += s.sum
 	}
-	return max(longer(sum, rate, over), longer(m.debt+more, rate, w.whole()))
+	return sum, over
 }
 
 // untilIdle is how long it takes until nothing counts any more.

@@ -356,6 +356,8 @@ func (s company) take(q *application, directory catalog.ID, guest bool) (*admiss
 			"start it again with --advertise HOST:PORT", mute)}, nil
 	case q.Knows < image.Level():
 		return &admission{Refused: fmt.Sprintf("the cluster is at level %d, and this release knows levels up to %d only: use a newer one", image.Level(), q.Knows)}, nil
+	case s.o.RefuseJoins && !slices.ContainsFunc(image.Controllers, admitted):
+		return &admission{Refused: "clients of this cluster must authenticate, so brokers must too: start all of them with --secret-file or --peer-certificate"}, nil
 	case len(s.o.Secret) == 0 && s.o.PeerTransport == nil && !peer.Loopback(q.Peer):
 		return &admission{Refused: fmt.Sprintf("the new node listens for others on %s, beyond this machine, and the cluster has neither a secret nor certificates", q.Peer)}, nil
 	}
