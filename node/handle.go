@@ -23,6 +23,7 @@ func (b *Broker) handle(r server.Request) (server.Finisher, error) {
 	}
 	client, err := b.clientBy(r.Connection)
 	if err != nil {
+		b.loginFailed(r.Connection, mechanismCertificate, "the certificate of "+r.Connection.Identity+": "+err.Error())
 		return nil, err
 	}
 	if client.login != nil {

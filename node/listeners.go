@@ -223,7 +223,6 @@ func (b *Broker) clientBy(c *server.Connection) (*client, error) {
 	}
 	user, err := l.Mapping.User(strings.TrimPrefix(c.Identity, host.EmptyIdentity))
 	if err != nil {
-		b.loginFailed(c, mechanismCertificate, "the certificate of "+c.Identity+": "+err.Error())
 		return nil, err
 	}
 	k := clientOf(c)
