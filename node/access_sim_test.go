@@ -130,6 +130,9 @@ func (x *rightsRun) change() error {
 	}
 	if add != nil || remove != nil {
 		x.versions = append(x.versions, rightsVersion{next, x.world.Now(), always})
+		// One broker may hear of the change late, though soon enough to be waited for.
+		slow := x.below(len(x.brokers))
+		x.world.Clog(x.brokers[slow], x.brokers[(slow+1)%len(x.brokers)], time.Duration(x.below(100))*time.Millisecond)
 		if err := x.eventually("change an entry", func() error { return x.send(add, remove) }); err != nil {
 			return err
 		}
