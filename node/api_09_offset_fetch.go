@@ -1,6 +1,8 @@
 package node
 
 import (
+	"slices"
+
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -14,7 +16,36 @@ import (
 // fields; 7 may ask for stable offsets only; 8 asks for many groups; 9 names the member; 10 names topics by id: all of a
 // group's offsets then leaves out topics that no longer exist.
 func (b *Broker) offsetFetch(c *call, q *wire.OffsetFetchRequest) wire.Message {
-	image := c.newestCatalog() // a topic may have been deleted and created again through another broker
+	image := b.set.Catalog()
+	a := c.fetchOffsets(image, q)
+	if !hasOffsets(a) {
+		return a
+	}
+	// A topic may have been deleted and created again through another broker a moment ago.
+	if newest := c.newestCatalog(); len(deletedTopics(image, newest)) > 0 {
+		return c.fetchOffsets(newest, q)
+	}
+	return a
+}
+
+// hasOffsets reports whether a response holds a committed offset.
+func hasOffsets(a *wire.OffsetFetchResponse) bool {
+	for _, t := range a.Topics {
+		if slices.ContainsFunc(t.Partitions, func(p wire.OffsetFetchResponsePartition) bool { return p.CommittedOffset >= 0 }) {
+			return true
+		}
+	}
+	for _, g := range a.Groups {
+		for _, t := range g.Topics {
+			if slices.ContainsFunc(t.Partitions, func(p wire.OffsetFetchResponsePartitions) bool { return p.CommittedOffset >= 0 }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (c *call) fetchOffsets(image *catalog.Image, q *wire.OffsetFetchRequest) *wire.OffsetFetchResponse {
 	a := wire.NewOffsetFetchResponse()
 	if c.Version < 8 {
 		r := &group.OffsetFetchRequest{GroupID: q.GroupId, All: q.Topics == nil, RequireStable: q.RequireStable, MemberEpoch: -1}
