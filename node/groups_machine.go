@@ -44,7 +44,7 @@ func (m *groupMachine) Elect(now coordinator.Now, image *catalog.Image, _ int32)
 	m.SetCluster(&groupCluster{image}, true)
 	out := m.output(m.Coordinator.Elect(group.Now(now)))
 	if image.Brokers.Len() > 1 {
-		m.Overlap(shard.Overlap)
+		m.Overlap(m.groups.broker.set.Overlap())
 	}
 	if m.CheckTopics() {
 		m.readCatalog()

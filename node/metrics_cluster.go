@@ -50,10 +50,15 @@ func peerMetrics(set *store.Set) []Metric {
 	limit := Metric{Name: "millrace_peer_queue_limit_bytes", Help: "Bound of the bytes that wait to be sent to a node, by stream.", Kind: MetricGauge}
 	sent := Metric{Name: "millrace_peer_sent_bytes_total", Help: "Bytes sent to a node, by stream.", Kind: MetricCounter}
 	dials := Metric{Name: "millrace_peer_connections_total", Help: "Connections made to a node, by stream.", Kind: MetricCounter}
+	roundTrip := Metric{Name: "millrace_peer_round_trip_seconds", Help: "Round trip to a node, from which election timeouts are derived.", Kind: MetricGauge}
+	relayed := Metric{Name: "millrace_peer_relayed", Help: "1 while the link to a node is broken and its traffic goes through a third one.", Kind: MetricGauge}
 	if links := set.Links(); links != nil {
 		for _, p := range links.Numbers() {
 			peer := strconv.Itoa(int(p.Node))
-			up.Samples = append(up.Samples, Sample{Labels: [][2]string{{"peer", peer}}, Value: flag(set.Alive(p.Node))})
+			node := [][2]string{{"peer", peer}}
+			up.Samples = append(up.Samples, Sample{Labels: node, Value: flag(set.Alive(p.Node))})
+			roundTrip.Samples = append(roundTrip.Samples, Sample{Labels: node, Value: p.RoundTrip.Seconds()})
+			relayed.Samples = append(relayed.Samples, Sample{Labels: node, Value: flag(p.Relayed)})
 			for _, s := range p.Streams {
 				labels := [][2]string{{"peer", peer}, {"stream", s.Name}}
 				waiting.Samples = append(waiting.Samples, Sample{Labels: labels, Value: float64(s.Queued)})
@@ -63,5 +68,5 @@ func peerMetrics(set *store.Set) []Metric {
 			}
 		}
 	}
-	return []Metric{up, waiting, limit, sent, dials}
+	return []Metric{up, roundTrip, relayed, waiting, limit, sent, dials}
 }

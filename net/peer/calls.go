@@ -118,6 +118,7 @@ func (a *answers) run() {
 		}
 	}
 	a.over.Add(1)
+	a.conn.Close() // the sender may be blocked in a full window
 	a.s.waiter.Wake()
 	a.calls.Close()
 	a.learn()

@@ -22,6 +22,8 @@
 //	peer-serve    one for each call that is being served; peer-answer sends their answers, one for each connection
 //	peer-send     one for each stream to a peer: dials, then queue → frames → Conn.Send
 //	peer-answers  one for each connection that was dialled: reads answers and wakes who waits for them
+//	peer-route    one for each peer: chooses between the direct link and a relay; peer-relay forwards for others
+//	peer-measure  one for each peer: estimates the round trip
 //	peer-keeper   knows all connections; asks Handler.Admit; decides who is up
 //
 // Links.Send puts a message into the queue of a stream and returns. The queue is bounded by bytes; what does not fit,
@@ -35,12 +37,19 @@
 //
 // A node is up while both control connections with it stand (its own and the one dialled to it) and it is heard: a
 // sender that has been silent for Options.Ping sends a ping. A node is down when nothing came on its control
-// connection for Options.Silence. TCP loses nothing, so what counts is the difference between the two: more pings
+// connection for Options.Silence and two round trips. TCP loses nothing, so what counts is the difference between the two: more pings
 // would only keep processors awake. When either control connection ends, the node is down at once. Up and Down
 // alternate. A node that stays silent for five times Silence loses all connections, so that they are dialled anew:
 // one that is dead at the other end only would be believed in for a quarter of an hour otherwise. A silent node is
 // doubted for a sixteenth of Silence first: when this process itself did not run for a while, what came in the
 // meantime is still to be read.
+//
+// # Relays
+//
+// When a peer is down, a third node reaches it, and a direct dial fails, its three streams are dialled through that node instead
+// (route.go, tunnel.go). Everything then works as on a direct link: raft, notes and calls. The direct link is tried every two
+// seconds, and takes over as soon as it works. A relay forwards bytes between two authenticated connections, and vouches for the
+// node at each end. There is at most one relay on a route.
 //
 // # Who is let in
 //
@@ -76,13 +85,15 @@
 //	     6  begin    dialler → listener  nothing; frames follow
 //	     7  old copy either side         HMAC(secret, "millrace peer old copy\0" + opening + reply), 32 bytes, and text: a
 //	                                     refusal that makes its reader stop, so that it must come from a node of the cluster
+//	     8  tunnel   dialler → listener  after begin on stream 3, since level 6: the nodes at the two ends, 4 bytes each
+//	     9  open     listener → dialler  nothing; the handshake of the two ends follows
 //
 // The HMACs are over whole messages, from the magic on. A greeting:
 //
 //	offset  size
 //	     0     2  version: the newest that the dialler speaks; in a reply the one that the listener has chosen
 //	     2     2  the oldest version that the sender speaks
-//	     4     1  stream: 0 control, 1 append, 2 bulk
+//	     4     1  stream: 0 control, 1 append, 2 bulk, 3 tunnel
 //	     5     1  length of the cluster's id, at most 64
 //	     6     2  0
 //	     8     4  node

@@ -18,6 +18,7 @@ type (
 		id       uint64
 		conn     host.Conn
 		outbound bool
+		to       *peer
 	}
 	greeted struct {
 		id       uint64
@@ -39,7 +40,7 @@ type (
 )
 
 func (e opened) happen(k *keeper) {
-	k.conns = append(k.conns, &tracked{id: e.id, conn: e.conn, outbound: e.outbound})
+	k.conns = append(k.conns, &tracked{id: e.id, conn: e.conn, outbound: e.outbound, to: e.to})
 	if k.closing {
 		e.conn.Close()
 		return
@@ -84,7 +85,7 @@ func (e *greeted) happen(k *keeper) {
 	c := k.tracked(e.id)
 	c.node, c.hello, c.outbound, c.stream = n, e.hello, e.outbound, e.stream
 	e.result.Set(verdict{n.vitals, nil})
-	if !e.outbound {
+	if !e.outbound && e.stream != streamTunnel {
 		for _, s := range k.senders {
 			if s.node == n.id {
 				s.kick()
@@ -118,6 +119,12 @@ func (e joined) happen(k *keeper) {
 		} else {
 			n.in = c
 			k.hear(n)
+			// The node is heard again, but by a relay: what was dialled to it directly is probably dead without knowing it.
+			if _, relayed := c.conn.(*tunnel); relayed {
+				if p := k.l.peer(n.id); p != nil && p.via.Load() == nil {
+					rerouted{p}.happen(k)
+				}
+			}
 		}
 	}
 	k.judge(n)
@@ -125,6 +132,9 @@ func (e joined) happen(k *keeper) {
 
 func (e ended) happen(k *keeper) {
 	c := k.tracked(e.id)
+	if c == nil { // a tunnel is closed by each of its users
+		return
+	}
 	k.conns = slices.DeleteFunc(k.conns, func(o *tracked) bool { return o == c })
 	k.forget(c)
 	if c.node != nil {
@@ -195,6 +205,8 @@ func (e peers) happen(k *keeper) {
 				k.senders = append(k.senders, s)
 				k.l.start("peer-send", s.run)
 			}
+			k.l.start("peer-route", (&router{l: k.l, peer: p}).run)
+			k.l.start("peer-measure", func() { k.l.measure(p) })
 			continue
 		}
 		p := old[i]
@@ -218,6 +230,7 @@ func (k *keeper) dismiss(p *peer) {
 		s.stop.Add(1)
 		s.queue.Close()
 	}
+	p.setUp(false)
 	k.senders = slices.DeleteFunc(k.senders, func(s *sender) bool { return s.peer == p })
 	for _, c := range k.conns {
 		if c.outbound && c.node != nil && c.node.id == p.node {

@@ -10,8 +10,7 @@ import (
 )
 
 const (
-	dialTimeout      = 500 * time.Millisecond
-	handshakeTimeout = 2 * time.Second
+	handshakeTimeout = 5 * time.Second
 	// maxReason bounds the text of a refusal.
 	maxReason = 512
 )
@@ -127,8 +126,8 @@ func (l *Links) newGreeting(s stream, target int32, v uint16) (*greeting, error)
 }
 
 // greet is the dialler's side of the handshake.
-func (l *Links) greet(c host.Conn, id uint64, node int32, s stream) error {
-	l.deadlines(c, l.host.Clock.Now().Add(handshakeTimeout))
+func (l *Links) greet(c host.Conn, id uint64, node int32, s stream, deadline host.Instant) error {
+	l.deadlines(c, deadline)
 	mine, err := l.newGreeting(s, node, version)
 	if err != nil {
 		return err
@@ -232,7 +231,7 @@ func (l *Links) examine(c host.Conn, id uint64, theirs *greeting, opening []byte
 // away says that an error is no more than the absence of a peer.
 func away(err error) bool {
 	return errors.Is(err, host.ErrRefused) || errors.Is(err, host.ErrReset) || errors.Is(err, host.ErrTimeout) || errors.Is(err, host.ErrClosed) ||
-		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, errNoTunnel)
 }
 
 // complain says that there is no connection with a node, if it is known, and why.

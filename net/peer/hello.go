@@ -23,6 +23,8 @@ const (
 	noteRefusal = 5
 	noteBegin   = 6
 	noteOldCopy = 7
+	noteTunnel  = 8
+	noteOpen    = 9
 )
 
 const (
@@ -99,7 +101,7 @@ func decodeGreeting(b []byte) (g greeting, err error) {
 	}
 	g.target = int32(le.Uint32(b[12:]))
 	g.nonce = [nonceSize]byte(b[56:])
-	if g.stream >= streams {
+	if g.stream > streamTunnel {
 		return g, fmt.Errorf("%w: stream %d", errMalformed, g.stream)
 	}
 	return g, nil
@@ -169,8 +171,11 @@ func contradicts(h Hello, self int32, dialled *int32, certified bool, identity s
 		return fmt.Errorf("the address of node %d is that of node %d", *dialled, h.Node)
 	case certified && identity == "":
 		return fmt.Errorf("node %d has no certificate", h.Node)
-	case identity != "" && identity != fmt.Sprintf("node-%d", max(h.Node, ^h.Node)): // a guest has the complement of its id
+	case identity != "" && identity != certificateName(max(h.Node, ^h.Node)): // a guest has the complement of its id
 		return fmt.Errorf("the certificate is that of %q, not of node-%d", identity, h.Node)
 	}
 	return nil
 }
+
+// certificateName is the name in a node's certificate.
+func certificateName(node int32) string { return fmt.Sprintf("node-%d", node) }

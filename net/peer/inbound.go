@@ -49,7 +49,7 @@ type answered struct {
 
 // receive is the task of a connection that was accepted.
 func (l *Links) receive(c host.Conn) {
-	id := l.track(c, false)
+	id := l.track(c, false, nil)
 	h, s, v, err := l.welcome(c, id)
 	l.strange.Add(-1)
 	if err != nil {
@@ -63,6 +63,10 @@ func (l *Links) receive(c host.Conn) {
 			l.events.Post(refused{who, err})
 		} else {
 			l.complain(h.Node, who, err)
+		}
+	} else if _, nested := c.(*tunnel); s == streamTunnel {
+		if !nested {
+			l.brokenBy(h.Node, l.serveTunnel(c, id, h))
 		}
 	} else {
 		l.events.Post(joined{id})
@@ -219,7 +223,9 @@ func (in *inbound) call(i *item) error {
 
 func (in *inbound) serve(kind uint8, request []byte, q answered) {
 	var err error
-	q.parts, q.done, err = in.l.handler.Serve(in.node, kind, request)
+	if kind != callEcho {
+		q.parts, q.done, err = in.l.handler.Serve(in.node, kind, request)
+	}
 	if err != nil {
 		q.status, q.text, q.parts = answerFail, err.Error(), nil
 		q.text = q.text[:min(len(q.text), maxErrorText)]

@@ -47,6 +47,7 @@ type tracked struct {
 	id       uint64
 	conn     host.Conn
 	node     *node // nil before the handshake has said so
+	to       *peer // for whose stream it was dialled, if it was
 	hello    Hello
 	outbound bool
 	stream   stream
@@ -94,10 +95,13 @@ const (
 // look finds who has fallen silent, and returns when to look again.
 func (k *keeper) look(now host.Instant) (due host.Instant) {
 	due = host.Never
-	silence := k.l.options.Silence
 	for _, n := range k.nodes {
 		if !slices.ContainsFunc(k.conns, func(c *tracked) bool { return c.node == n && !c.dropped }) {
 			continue
+		}
+		silence := k.l.options.Silence
+		if p := k.l.peer(n.id); p != nil { // TCP takes that long to send a lost packet again
+			silence += 2 * p.roundTrip()
 		}
 		last := max(n.excused, min(host.Instant(n.vitals.heard.Load()), now))
 		end := last.Add(silence)
@@ -167,6 +171,9 @@ func (k *keeper) judge(n *node) {
 		return
 	}
 	n.up = up
+	if p := k.l.peer(n.id); p != nil {
+		p.setUp(up)
+	}
 	if up {
 		k.l.host.Log.Info("peer is up", "peer", n.id, "boots", n.in.hello.Boots)
 		k.l.handler.Up(n.id, n.in.hello)

@@ -16,6 +16,8 @@ const (
 	streamAppend
 	streamBulk
 	streams
+	// streamTunnel is none of a peer's streams: it carries one of them through a relay.
+	streamTunnel = streams
 )
 
 // Links are a node's connections to its peers. All methods may be called from any task.
@@ -49,6 +51,12 @@ func (o Options) withDefaults(h host.Host) Options {
 	or(&o.MaxFrameBytes, 128<<20)
 	or(&o.Calls, 64)
 	or(&o.BulkCalls, 8)
+	if o.Relay == nil {
+		o.Relay = func() bool { return false }
+	}
+	if o.Measured == nil {
+		o.Measured = func(int32, time.Duration) {}
+	}
 	if o.Transport == nil {
 		o.Transport = h.Transport
 	}
@@ -110,10 +118,10 @@ func (l *Links) start(name string, run func()) bool {
 	return true
 }
 
-// track makes a connection known to the keeper, which closes it when everything ends.
-func (l *Links) track(c host.Conn, outbound bool) uint64 {
+// track makes a connection known to the keeper, which closes it when everything ends. to is the peer for whose stream it was dialled.
+func (l *Links) track(c host.Conn, outbound bool, to *peer) uint64 {
 	id := uint64(l.numbers.Add(1))
-	l.events.Post(opened{id, c, outbound})
+	l.events.Post(opened{id, c, outbound, to})
 	return id
 }
 

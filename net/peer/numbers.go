@@ -1,9 +1,14 @@
 package peer
 
+import "time"
+
 // Numbers are what the links to one node count.
 type Numbers struct {
 	Node    int32
 	Streams []StreamNumbers
+	// RoundTrip is the latest estimate. Relayed says that the node is dialled through another one.
+	RoundTrip time.Duration
+	Relayed   bool
 }
 
 // StreamNumbers are those of one stream.
@@ -19,7 +24,7 @@ type StreamNumbers struct {
 func (l *Links) Numbers() []Numbers {
 	var all []Numbers
 	for _, p := range *l.table.Load() {
-		n := Numbers{Node: p.node}
+		n := Numbers{Node: p.node, RoundTrip: p.roundTrip(), Relayed: p.via.Load() != nil}
 		for _, s := range p.streams {
 			n.Streams = append(n.Streams, StreamNumbers{
 				Name: s.stream.name(), Queued: s.bytes.Load(), Limit: s.limit, Sent: s.sent.Load(), Connections: s.begun.Load(),

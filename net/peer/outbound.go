@@ -14,6 +14,27 @@ type peer struct {
 	node    int32
 	addr    *host.Snapshot[string]
 	streams [streams]*sender
+	// via is the relay through which it is dialled, nil for none. Only its router stores it.
+	via *host.Snapshot[peer]
+	// up is 1 while the keeper takes it for up. Its router and the task that measures are woken when that changes.
+	up                 *host.Counter
+	routing, measuring host.Waiter
+	// measured is its round trip, in nanoseconds.
+	measured *host.Counter
+}
+
+// dismissed reports that the peer's tasks are to end.
+func (p *peer) dismissed() bool { return p.streams[streamControl].stop.Load() != 0 }
+
+// setUp notes whether the peer is up.
+func (p *peer) setUp(up bool) {
+	if was := p.up.Load(); up {
+		p.up.Add(1 - was)
+	} else {
+		p.up.Add(-was)
+	}
+	p.routing.Wake()
+	p.measuring.Wake()
 }
 
 // outgoing waits to be sent: a raft message, a note or a call.
@@ -52,7 +73,8 @@ type sender struct {
 
 func newPeer(l *Links, a Address) *peer {
 	t := l.host.Tasks
-	p := &peer{node: a.Node, addr: host.NewSnapshot(t, &a.Addr)}
+	p := &peer{node: a.Node, addr: host.NewSnapshot(t, &a.Addr), via: host.NewSnapshot[peer](t, nil),
+		up: host.NewCounter(t), routing: t.NewWaiter(), measuring: t.NewWaiter(), measured: host.NewCounter(t)}
 	for i := range p.streams {
 		s := &sender{
 			l: l, peer: p, node: a.Node, stream: stream(i), limit: int64(l.options.SmallQueueBytes), waiter: t.NewWaiter(),
@@ -113,6 +135,10 @@ const (
 	patientDials = 6
 )
 
+// dialTimeouts are used in turn. A short one finds a node soon after a partition has healed; a long one finds a distant node whose
+// round trip is not known yet.
+var dialTimeouts = [...]time.Duration{500 * time.Millisecond, 500 * time.Millisecond, 2 * time.Second}
+
 // run is the task of a stream.
 func (s *sender) run() {
 	pause := shortPause
@@ -154,13 +180,14 @@ func (s *sender) rest() {
 func (s *sender) connect() (begun bool, err error) {
 	l := s.l
 	addr := *s.peer.addr.Load()
-	c, err := l.options.Transport.Dial(addr, l.host.Clock.Now().Add(dialTimeout))
+	timeout := dialTimeouts[s.failed%len(dialTimeouts)] + 4*s.peer.roundTrip()
+	c, err := l.dial(s.peer, timeout)
 	if err != nil {
 		s.lament(addr, err)
 		return false, err
 	}
-	id := l.track(c, true)
-	err = l.greet(c, id, s.node, s.stream)
+	id := l.track(c, true, s.peer)
+	err = l.greet(c, id, s.node, s.stream, l.host.Clock.Now().Add(min(4*timeout, handshakeTimeout+timeout)))
 	if err == nil {
 		begun, s.failed = true, 0
 		err = s.serve(c, id)

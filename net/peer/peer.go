@@ -60,7 +60,7 @@ type Handler interface {
 	// Receive takes a raft message. The Parts of a payload lie in its Holds, which the callee retains if it keeps the
 	// bytes; the rest of the message is the callee's.
 	Receive(from int32, m Message)
-	// Serve answers a call, in a task of its own. request is only for the time of the call. done, if not nil, is called
+	// Serve answers a call, in a task of its own. Kind 0 belongs to the links. request is only for the time of the call. done, if not nil, is called
 	// when the parts have been sent or given up, and releases what they need. The text of an error goes to the caller.
 	Serve(from int32, kind uint8, request []byte) (parts []host.Part, done func(), err error)
 	// Told takes a note, which is only for the time of the call.
@@ -91,6 +91,11 @@ type Options struct {
 	// nothing before it is Down.
 	Ping    time.Duration // 100 ms
 	Silence time.Duration // 400 ms
+
+	// Relay reports whether a peer whose link is broken may be dialled through a third node; nil means never. Measured, if not nil, is
+	// told the round trip to a peer about once a second. Twice that is added to Silence.
+	Relay    func() bool
+	Measured func(node int32, roundTrip time.Duration)
 
 	// QueueBytes bounds what waits for one peer in the append stream, and SmallQueueBytes what waits in each of the
 	// others.

@@ -70,7 +70,10 @@
 // here. A round may be lost, so the read is asked for anew, under a new number. Numbers begin with the incarnation's
 // nonce. The refusal of a producer's sequence waits for such a round too, since a deposed leader lacks later batches.
 //
-// Raft's clock ticks every 50 ms. After a suspicion (election.go) the followers of the suspected node forget their
+// A leader has at most 32 MiB on their way to a follower (flow.go).
+//
+// Raft's clock ticks every 50 ms, or every half round trip if that is longer, and more slowly after terms that did not last
+// (pace.go). After a suspicion (election.go) the followers of the suspected node forget their
 // leader. The survivors campaign one after the other, in an order that begins elsewhere in each shard. A leader whose
 // write-ahead log has not answered for 30 ticks hands over.
 //

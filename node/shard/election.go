@@ -32,7 +32,7 @@ type seeking struct {
 type tick struct{}
 
 func (tick) happen(r *replica) {
-	if r.dead || r.retired != "" || r.alone() {
+	if r.dead || r.retired != "" || r.alone() || !r.tickCounts() {
 		return
 	}
 	r.ticks++

@@ -68,6 +68,9 @@ func (e *received) happen(r *replica) {
 	r.window.veiled = false
 	if m.GetType() == raftpb.MsgAppResp && r.leading {
 		r.answered = true
+		if !m.GetReject() && m.GetTerm() == from.flow.term {
+			r.acknowledged(&from.flow, m.GetIndex())
+		}
 	}
 }
 

@@ -17,6 +17,7 @@ func TestMutantsAreFound(t *testing.T) {
 	scripts := map[string]func() error{
 		"replica-lost-snapshot-not-sent-again": func() error { return inGroups(smallLog, loseSnapshot) },
 		"replica-retirement-not-recorded":      func() error { return inGroups(nil, loseLog) },
+		"window-never-probed":                  func() error { return inGroups(smallWindow, fillWindow) },
 		"fence-forgotten":                      func() error { return inGroups(nil, keepPromise) },
 		"shard-cut-off-leader-rests":           func() error { return inGroups(restful, cutOffAtRest) },
 		"shard-retention-at-rest":              func() error { return inGroups(restful, retainAtRest) },

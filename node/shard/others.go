@@ -28,6 +28,7 @@ type member struct {
 	contact     host.Instant
 	contactTick int
 
+	flow  flow
 	match uint64
 	state tracker.StateType
 	// caughtUp is when it last had all that the leader had. target is the leader's last entry as of targetAt, which is

@@ -39,6 +39,7 @@ type replica struct {
 	// answered says that a follower has acknowledged something in this turn.
 	answered bool
 	seeking  seeking
+	pace     pace
 	replay   replay
 	// applied is the index of the last applied entry, appliedTerm its term.
 	applied, appliedTerm uint64
@@ -62,6 +63,8 @@ type role struct {
 	leading bool
 	// serving is set when the first entry of the term is applied.
 	serving bool
+	// deposed is when it last stepped down.
+	deposed host.Instant
 	// transferring says that the leadership is being moved: requests wait.
 	transferring bool
 }
@@ -251,7 +254,7 @@ func (r *replica) publishStatus() {
 func (r *replica) publishProgress() {
 	s := &Status{
 		Term: r.term, Leader: r.leader, LeaderNode: r.others.node(r.leader), Serving: r.serving, Quiet: r.resting,
-		Stopped: r.stopped, Retired: r.retired,
+		Stopped: r.stopped, Deposed: r.deposed, Retired: r.retired,
 		Applied: r.applied, Commit: max(r.window.hard.Commit, r.applied), Last: r.window.last(),
 	}
 	s.LastTerm, _ = r.window.Term(s.Last)

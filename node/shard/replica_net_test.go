@@ -24,7 +24,7 @@ func (p *groupPeers) Send(_ uint64, node int32, m *raftpb.Message, payloads []Ca
 		return false
 	}
 	g.sent[m.GetType()]++
-	if g.swallowed != raftpb.MsgHup && m.GetType() == g.swallowed {
+	if g.swallowed != raftpb.MsgHup && m.GetType() == g.swallowed || g.loses != nil && g.loses(to, m, payloads) {
 		return true
 	}
 	var bytes [][]byte

@@ -44,6 +44,8 @@ type group struct {
 	sent map[raftpb.MessageType]int
 	// swallowed is the type of messages that are taken and never arrive; the zero value, MsgHup, is none.
 	swallowed raftpb.MessageType
+	// loses, if not nil, does the same with the messages that it chooses.
+	loses func(to *groupNode, m *raftpb.Message, payloads []Carried) bool
 }
 
 type groupOptions struct {
@@ -58,6 +60,8 @@ type groupOptions struct {
 	founders int
 	// large is how many times as large the producer's values are, which are then written to segments at once.
 	large int
+	// entryBytes is Options.EntryBytes.
+	entryBytes int
 }
 
 const groupPartitions = 2
@@ -193,7 +197,7 @@ func (n *groupNode) run(h host.Host) error {
 	}
 	shared := partition.NewShared(h, partition.Options{SmallestChunk: 4 << 10, LargestChunk: 16 << 10, Needed: wal.Files(recovered)})
 	options.Replica, options.Preferred, options.Partitions = n.g.members[n.index].Replica, n.g.o.preferred && n.index == 0, shared
-	options.Peers, options.MaxLag = &groupPeers{n, n.node.Boots()}, n.g.o.lag
+	options.Peers, options.MaxLag, options.EntryBytes = &groupPeers{n, n.node.Boots()}, n.g.o.lag, n.g.o.entryBytes
 	options.Fail = func(err error) { n.g.fail("node %d: %w", n.index+1, err) }
 	s, err := Start(h, w, options, own, nil)
 	if err != nil {

@@ -142,7 +142,9 @@ func DefaultSettings() Settings {
 
 // Status is what a shard says of itself. It never changes.
 type Status struct {
-	Term uint64
+	// Deposed is when this replica last stopped leading, 0 if it never did.
+	Deposed host.Instant
+	Term    uint64
 	// Leader is the replica number of the leader, 0 when none is known.
 	Leader uint64
 	// LeaderNode is the leader's node, -1 when none is known.

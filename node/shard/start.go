@@ -21,14 +21,13 @@ import (
 const TickEvery = 50 * time.Millisecond
 
 // Overlap is how long a leader that is cut off may go on beside its successor: it needs two election timeouts to miss its majority.
+// Between distant nodes it is Stretch times as long.
 const Overlap = 2 * electionTicks * TickEvery
 
 // Times of raft, in ticks.
 const (
 	electionTicks  = 8
 	heartbeatTicks = 1
-	// inflightMessages bounds the entries under way to a follower: one entry a message, of Options.EntryBytes at most.
-	inflightMessages = 64
 )
 
 // Start starts a shard from what the write-ahead log recovered of it; a shard that the log does not know begins empty.

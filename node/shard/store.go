@@ -65,6 +65,7 @@ func (r *replica) follow(rd *raft.Ready) {
 	}
 	if r.term != term {
 		r.reads.sent = 0
+		r.pace.newTerm(r.host.Clock.Now(), r.leader != raft.None)
 	}
 	if s := rd.SoftState; s != nil {
 		led := r.leading
@@ -90,8 +91,11 @@ func (r *replica) follow(rd *raft.Ready) {
 // stepDown ends what belongs to a term of leadership. What was proposed keeps waiting for its fate.
 func (r *replica) stepDown() {
 	r.reads.withdraw()
-	r.serving, r.transferring = false, false
+	r.serving, r.transferring, r.deposed = false, false, r.host.Clock.Now()
 	r.others.unconfirmed = unconfirmed{}
+	for _, m := range r.others.list {
+		m.flow = flow{}
+	}
 	r.lagging.abandon()
 	for p := range r.partitions.all {
 		p.admission = admission{}
@@ -213,25 +217,34 @@ func (r *replica) deliver(messages []*raftpb.Message) {
 	}
 }
 
-// send hands a message with the payloads of its entries to the peers.
+// send hands a message to the peers, an append as the follower's window allows.
 func (r *replica) send(m *raftpb.Message) {
-	if r.o.Peers == nil {
-		return
+	switch {
+	case r.o.Peers == nil:
+	case m.GetType() == raftpb.MsgApp:
+		r.sendAppend(m)
+	default:
+		r.transmit(m)
 	}
+}
+
+// transmit hands a message with the payloads of its entries to the peers, and returns their size. Raft is told when it is dropped.
+func (r *replica) transmit(m *raftpb.Message) (bytes int, ok bool) {
 	var carried []Carried
 	switch m.GetType() {
 	case raftpb.MsgApp:
 		if r.withholds(m) {
 			r.node.ReportUnreachable(m.GetTo())
-			return
+			return 0, false
 		}
 		for _, e := range m.GetEntries() {
 			c, ok := r.window.carried(e)
 			if !ok { // another leader's entry is there by now, or it was let go of
 				r.node.ReportUnreachable(m.GetTo())
-				return
+				return 0, false
 			}
 			carried = append(carried, c)
+			bytes += len(e.GetData()) + max(c.Payload.Size(), c.At.Size())
 		}
 	case raftpb.MsgAppResp:
 		if r.partitions.missing > 0 {
@@ -243,7 +256,7 @@ func (r *replica) send(m *raftpb.Message) {
 		}
 	}
 	if r.o.Peers.Send(r.id, r.others.node(m.GetTo()), m, carried) {
-		return
+		return bytes, true
 	}
 	switch m.GetType() {
 	case raftpb.MsgApp:
@@ -251,4 +264,5 @@ func (r *replica) send(m *raftpb.Message) {
 	case raftpb.MsgSnap:
 		r.node.ReportSnapshot(m.GetTo(), raft.SnapshotFailure)
 	}
+	return 0, false
 }

@@ -11,8 +11,13 @@ import (
 	"millrace/node/ordered"
 )
 
-// announceEvery is how often a node repeats what it leads.
-const announceEvery = time.Second
+const (
+	// announceEvery is how often a node repeats what it leads.
+	announceEvery = time.Second
+	// lapseAfter is after how many such rounds an announcement that was not repeated counts no more. A node does not announce that it
+	// has stepped down or restarted, and without a majority no successor does.
+	lapseAfter = 3
+)
 
 // cluster is what a node knows of the others: who can be heard, and who leads what. One task owns it (tend); everybody
 // reads its view.
@@ -34,6 +39,8 @@ type cluster struct {
 	now      view
 	refusals map[int32]string // by node; never ranged over for effect
 	met      map[uint64]int   // how many members shards had when they were told who is silent
+	// unheard counts the rounds since the leader of a shard was announced last.
+	unheard  map[uint64]int
 	sequence uint64
 	leaving  bool
 	full     bool
@@ -46,6 +53,8 @@ type view struct {
 	// gone is when the others fell silent.
 	gone    ordered.Map[ordered.Int, host.Instant]
 	leaders ordered.Map[ordered.Int, *announced]
+	// stretches has shard.Stretch for the nodes that have been distant.
+	stretches ordered.Map[ordered.Int, int]
 }
 
 // presence is a node that can be heard.
@@ -72,7 +81,7 @@ func newCluster(s *Set, w, met host.Waiter, self *Identity) *cluster {
 		set: s, inbox: host.NewQueue[clusterEvent](s.host.Tasks, 1, w),
 		self: host.NewSnapshot(s.host.Tasks, self), view: host.NewSnapshot(s.host.Tasks, &view{}),
 		refused: host.NewFuture[string](s.host.Tasks), missed: host.NewFuture[string](s.host.Tasks), strangers: newStrangers(s.host.Tasks, met),
-		refusals: map[int32]string{}, met: map[uint64]int{},
+		refusals: map[int32]string{}, met: map[uint64]int{}, unheard: map[uint64]int{},
 	}
 }
 
@@ -125,6 +134,7 @@ func (c *cluster) tend(w host.Waiter) {
 		now := c.set.host.Clock.Now()
 		if now >= next {
 			changed = c.own()
+			c.expire()
 			next = now.Add(announceEvery)
 		}
 		if len(changed) > 0 {
@@ -156,6 +166,9 @@ func (c *cluster) look() []*announced {
 				}
 				if p.full {
 					s.SetFull(node, true)
+				}
+				if n, ok := c.now.stretches.Get(ordered.Int(node)); ok {
+					s.SetStretch(node, n)
 				}
 			}
 		}
@@ -191,6 +204,22 @@ func (c *cluster) own() []*announced {
 	return all
 }
 
+// expire marks the leaders that have stopped announcing themselves as offline. It counts rounds, not time, so that a pause of this
+// process expires nothing.
+func (c *cluster) expire() {
+	for id, a := range c.now.leaders.All {
+		if a.Node < 0 || a.Node == c.set.o.Node || a.Offline {
+			continue
+		}
+		if c.unheard[uint64(id)]++; c.unheard[uint64(id)] > lapseAfter {
+			lapsed := *a
+			lapsed.Offline = true
+			c.now.leaders = c.now.leaders.Set(id, &lapsed)
+			delete(c.unheard, uint64(id))
+		}
+	}
+}
+
 // tell tells all nodes.
 func (c *cluster) tell(what []*announced) {
 	note := encodeLeaders(c.leaving, c.full, what)
@@ -217,7 +246,12 @@ func (t told) hear(c *cluster) {
 	}
 	for _, is := range t.leaders {
 		is.Node = t.from
-		if was, known := c.now.leaders.Get(ordered.Int(is.Shard)); known && !is.newer(was) {
+		was, known := c.now.leaders.Get(ordered.Int(is.Shard))
+		repeated := known && is.Node == was.Node && is.Term == was.Term && is.sequence == was.sequence
+		if repeated || !known || is.newer(was) {
+			delete(c.unheard, is.Shard)
+		}
+		if known && !is.newer(was) && !(repeated && was.Offline) {
 			continue
 		}
 		c.now.leaders = c.now.leaders.Set(ordered.Int(is.Shard), is)

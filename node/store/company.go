@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"millrace/net/peer"
 	"millrace/net/wire"
@@ -73,6 +74,8 @@ func (s company) startLinks() error {
 	o := peer.Options{
 		Self: s.identity.hello(), Listen: listen, Peers: s.peerList(), Secret: s.o.Secret,
 		Transport: s.o.PeerTransport, Certified: s.o.PeerTransport != nil,
+		Relay:    func() bool { return s.Level() >= level.Six },
+		Measured: func(node int32, roundTrip time.Duration) { s.cluster.measured(node, roundTrip) },
 	}
 	var err error
 	if last := s.lastAddress(); port == "0" && last != "" && s.o.PeerAdvertise == "" {

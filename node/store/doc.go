@@ -19,6 +19,7 @@
 //	cluster       owns what is known of the other nodes: who can be heard, who leads what
 //	sessions      heartbeats of this broker; on the catalog's leader, fencing
 //	preferred     gives leadership back to preferred leaders
+//	relieve       takes leadership from fenced brokers
 //	strangers     asks about brokers that the catalog here does not know yet (strangers.go)
 //
 // The image of the catalog may be behind. So the reconciler drops a partition that the image does not know only when
@@ -62,7 +63,7 @@
 //
 // Nodes announce by themselves what they lead, not by the catalog. They do so every
 // second, and when a leader, the replicas in sync or the nodes that can be heard change. The highest term wins, and within it
-// the last word of the leader. The catalog has the base of each partition's leader epochs, so everybody knows those, too.
+// the last word of the leader. An announcement that is not repeated for three seconds lapses. The catalog has the base of each partition's leader epochs, so everybody knows those, too.
 //
 // A change of the catalog goes to the node that leads it. The answer comes when its index is applied at the node that
 // asked ([Set.Change]). A try with an unknown outcome is repeated when a second decision of the command does nothing.

@@ -17,7 +17,7 @@ type Leader struct {
 	Term uint64
 	// InSync are the nodes whose replicas are in sync, in order of node ids.
 	InSync []int32
-	// Offline says that the leader cannot be heard: another one will follow.
+	// Offline says that the leader cannot be heard, or no longer says that it leads: another one will follow.
 	Offline bool
 }
 
@@ -40,7 +40,7 @@ func (s *Set) Leader(shard uint64) (Leader, bool) {
 	if !known || announced.Node < 0 || announced.Node == s.o.Node { // it leads no more, and nobody else does yet
 		return Leader{}, false
 	}
-	announced.Offline = !s.Alive(announced.Node)
+	announced.Offline = announced.Offline || !s.Alive(announced.Node)
 	return announced, true
 }
 

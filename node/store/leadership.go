@@ -41,8 +41,10 @@ type leadership struct {
 // prefer gives the leadership of shards that another node should lead to that one, when it is there, in sync and
 // not about to stop. It is repeated now and then, so that leadership goes back after a node has returned.
 func (l *leadership) prefer(image *catalog.Image) {
+	fenced := fencedBrokers(image)
 	for id, shard := range l.shards.Load().All {
-		if made, ok := image.Shard(uint64(id)); ok && made.Preferred != l.self && !l.full(made.Preferred) && l.may(shard, made.Preferred, settled) {
+		made, ok := image.Shard(uint64(id))
+		if ok && made.Preferred != l.self && !slices.Contains(fenced, made.Preferred) && !l.full(made.Preferred) && l.may(shard, made.Preferred, settled) {
 			l.host.Log.Info("leadership goes back to the preferred node", "shard", uint64(id), "node", made.Preferred)
 			shard.Transfer(made.Preferred)
 		}
@@ -168,10 +170,8 @@ func (s *Set) ElectPreferred(t *catalog.Topic, index int, deadline host.Instant)
 			return wire.ErrPreferredLeaderNotAvailable, fmt.Sprintf("node %d is not in sync", preferred)
 		case ok && ask && leader.Node == s.o.Node:
 			transfer(s.shards, id, preferred)
-		case ok && ask: // an error is seen by what does not happen
-			if answer, err := s.links.Call(leader.Node, callTransfer, encodeTransfer(id, preferred), s.host.Clock.Now().Add(electAgain)); err == nil {
-				answer.Release()
-			}
+		case ok && ask:
+			s.askTransfer(leader.Node, id, preferred)
 		}
 		if s.host.Clock.Now() >= deadline || s.over() {
 			return wire.ErrRequestTimedOut, "the preferred leader did not take over in time"

@@ -21,6 +21,7 @@ func (s *Set) Level() level.Level { return *s.level.Load() }
 // followLevel is the task that makes the directory follow the catalog's level.
 func (s *Set) followLevel(w host.Waiter) {
 	s.WatchCatalog(w)
+	s.changes.Add(w) // a change of the catalog's members is none of its image
 	identity := s.identity
 	for !s.stopped() {
 		image := s.Catalog()

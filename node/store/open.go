@@ -153,6 +153,7 @@ func (s *Set) startTasks() {
 	s.task("voters", companyOf(s).keepVoters)
 	s.task("renew", companyOf(s).renewShards)
 	s.task("rescue", companyOf(s).rescueShards)
+	s.task("relieve", s.relieveFenced)
 	s.task("ticker", (&ticker{s.tasks, s.shards, s.changes}).run)
 	if s.o.PreferredEvery > 0 {
 		s.every("preferred", s.o.PreferredEvery, func() { s.leadership.prefer(s.Catalog()) })

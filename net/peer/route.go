@@ -1,0 +1,133 @@
+package peer
+
+import (
+	"slices"
+	"time"
+
+	"millrace/node/host"
+)
+
+const (
+	// A peer that is down is looked for through relays after firstSearch, then less and less often, down to every searchEvery. That is
+	// also how often the direct link to a relayed peer is tried.
+	firstSearch = 100 * time.Millisecond
+	searchEvery = 2 * time.Second
+	// relaysPerSearch bounds the handshakes that a dead peer costs in a large cluster.
+	relaysPerSearch = 3
+	// probeRoundTrips is how many round trips a hop may take, with TCP's and TLS's handshakes.
+	probeRoundTrips = 8
+)
+
+// router is the task that decides whether a peer is dialled directly or through a relay. The direct link is preferred.
+type router struct {
+	l    *Links
+	peer *peer
+	// turn rotates through the possible relays.
+	turn int
+}
+
+// relays reports that the node can serve as a relay, or be the destination of one: it is up on a direct link.
+func (p *peer) relays() bool { return p.up.Load() != 0 && p.via.Load() == nil }
+
+func (r *router) run() {
+	p, pause := r.peer, firstSearch
+	for !p.dismissed() {
+		if p.relays() {
+			pause = firstSearch
+			p.routing.Wait()
+			continue
+		}
+		up, until := p.up.Load(), r.l.host.Clock.Now().Add(pause)
+		for !p.dismissed() && p.up.Load() == up && p.routing.WaitUntil(until) {
+		}
+		if p.up.Load() != up {
+			if pause = firstSearch; up == 0 {
+				pause = searchEvery
+			}
+			continue
+		}
+		if pause = min(2*pause, searchEvery); !p.dismissed() && r.l.options.Relay() {
+			r.choose()
+		}
+	}
+}
+
+// choose looks for the best route, and switches to it.
+func (r *router) choose() {
+	p := r.peer
+	was := p.via.Load()
+	next := was
+	if p.up.Load() == 0 {
+		next = r.findRelay(was)
+	}
+	if next != nil && r.probe(p) { // last, so that a peer which has just started is not relayed
+		next = nil
+	}
+	if next == was {
+		return
+	}
+	if next == nil {
+		r.l.host.Log.Info("peer is dialled directly again", "peer", p.node)
+	} else {
+		r.l.host.Log.Warn("the link with a peer is broken; its traffic is relayed", "peer", p.node, "relay", next.node)
+	}
+	p.via.Store(next)
+	r.l.events.Post(rerouted{p})
+}
+
+// findRelay returns a node through which the peer answers, or nil. The one in use is tried first.
+func (r *router) findRelay(current *peer) *peer {
+	others := slices.DeleteFunc(slices.Clone(*r.l.table.Load()), func(o *peer) bool { return o == r.peer || !o.relays() })
+	if slices.Contains(others, current) && r.probe(current) {
+		return current
+	}
+	for range min(len(others), relaysPerSearch) {
+		r.turn++
+		if relay := others[r.turn%len(others)]; relay != current && r.probe(relay) {
+			return relay
+		}
+	}
+	return nil
+}
+
+// probe reports whether the peer can be reached through hop, which may be the peer itself.
+func (r *router) probe(hop *peer) bool {
+	limit := r.l.options.Silence + probeRoundTrips*hop.roundTrip()
+	if hop != r.peer {
+		limit += r.l.options.Silence + probeRoundTrips*max(hop.roundTrip(), r.peer.roundTrip())
+	}
+	t, err := r.l.openTunnel(hop, r.l.self.Load().Node, r.peer.node, r.l.host.Clock.Now().Add(limit))
+	if err == nil {
+		t.Close()
+	}
+	return err == nil
+}
+
+// dial connects to the peer by its route.
+func (l *Links) dial(p *peer, timeout time.Duration) (host.Conn, error) {
+	relay := p.via.Load()
+	if relay == nil {
+		return l.options.Transport.Dial(*p.addr.Load(), l.host.Clock.Now().Add(timeout))
+	}
+	t, err := l.openTunnel(relay, l.self.Load().Node, p.node, l.host.Clock.Now().Add(handshakeTimeout+timeout))
+	if err != nil {
+		return nil, err
+	}
+	return t, nil
+}
+
+// rerouted closes the connections that were dialled to a peer by a route that has changed or is in doubt. Those from the peer are
+// its router's matter.
+type rerouted struct{ peer *peer }
+
+func (e rerouted) happen(k *keeper) {
+	for _, c := range k.conns {
+		if c.to == e.peer {
+			k.drop(c)
+		}
+	}
+	n := k.node(e.peer.node)
+	n.excused = k.l.host.Clock.Now()
+	k.judge(n)
+	e.peer.streams[streamControl].kick()
+}

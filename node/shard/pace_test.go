@@ -1,0 +1,41 @@
+package shard
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"millrace/sim"
+)
+
+func TestStretch(t *testing.T) {
+	for roundTrip, want := range map[time.Duration]int{0: 1, 100 * time.Millisecond: 1, 150 * time.Millisecond: 2, 500 * time.Millisecond: 5} {
+		if got := Stretch(roundTrip); got != want {
+			t.Errorf("Stretch(%v) = %d, want %d", roundTrip, got, want)
+		}
+	}
+}
+
+// TestElectionsBackOff makes a vote take longer than any election timeout, as a slow disk does, which no round trip shows.
+func TestElectionsBackOff(t *testing.T) {
+	err := inGroups(nil, func(s *scripted) error {
+		s.loses = func(to *groupNode, m *raftpb.Message, _ []Carried) bool {
+			if m.GetType() == raftpb.MsgVoteResp {
+				s.world.After(1200*time.Millisecond, func() { to.tell("deliver", func(shard *Shard) { shard.Receive(m, nil) }) })
+			}
+			return m.GetType() == raftpb.MsgVoteResp
+		}
+		s.leader().crash(sim.Kill)
+		return s.await("a new leader", 30*time.Second, func() error {
+			if s.leader() == nil {
+				return errors.New("there is none")
+			}
+			return nil
+		})
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
