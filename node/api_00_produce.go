@@ -22,7 +22,7 @@ import (
 // the records at fault; 9 has tagged fields; 10 tells the leader after NOT_LEADER_OR_FOLLOWER, and where it is; 13 names
 // topics by id. acks=0 is not answered, and a batch that is refused closes the connection, as in Kafka; acks=1 is answered
 // when the batches are durable here, acks=-1 when they are applied, which is after they are durable on a majority. What
-// became of a batch that has not been committed when the time is over is not known: REQUEST_TIMED_OUT.
+// became of a batch that has not been committed when the time is over, or when the leadership is lost, is not known: REQUEST_TIMED_OUT.
 //
 // Transactional batches join their transaction first, see joinBatches. Below the level that has transactions they are refused
 // with INVALID_TXN_STATE, which is what Kafka says to a batch outside a transaction. In a request without a transactional id
@@ -69,7 +69,6 @@ type producing struct {
 	leaders  leaders
 	joins    map[partition.ID]joinedBatch // what the batches of a transaction need
 	denied   wire.ErrorCode               // the error of all batches when the client may not use the transactional id
-	leaderBy host.Instant                 // until when the answer waits for new leaders; 0: nobody has asked yet
 }
 
 // produced is one partition of the request: refused, or pending.
@@ -77,6 +76,7 @@ type produced struct {
 	topic   *catalog.Topic
 	index   int32
 	log     *partition.Log // nil when there is none
+	shard   *shard.Shard
 	pending *shard.Pending
 	code    wire.ErrorCode
 	message string
@@ -159,7 +159,7 @@ func (p *producing) append(part *produced, topic *catalog.Topic, settings *confi
 		part.code = code
 		return
 	}
-	part.log = at.Log
+	part.log, part.shard = at.Log, at.Shard
 	info, err := b.validators.validate(p.call.ending, &p.call.waited, records, batch.Options{
 		Topic: topic.Name, Partition: part.index, Version: p.call.Version, Now: b.host.Clock.Wall().UnixMilli(),
 		MaxBytes: max(settings.MaxMessageBytes, 1), MaxRecord: settings.MaxRecordBytes, SegmentBytes: int(settings.SegmentBytes), Compacted: settings.Compact,
@@ -244,92 +244,4 @@ func storedCodec(name string) batch.Codec {
 		return batch.Zstd
 	}
 	return batch.Producer
-}
-
-// finish waits for what was put in line and answers.
-func (p *producing) finish() wire.Message {
-	b := p.call.broker
-	answers := make([]wire.ProduceResponsePartitionProduceResponse, len(p.parts))
-	next := 0
-	for i := range p.topics {
-		n := len(p.request.TopicData[i].PartitionData)
-		p.topics[i].PartitionResponses = answers[next : next+n : next+n]
-		next += n
-	}
-	for i := range p.parts {
-		part, a := &p.parts[i], &answers[i]
-		a.SetDefaults()
-		a.Index, a.BaseOffset = part.index, -1
-		if part.pending != nil && p.acks != 0 {
-			result, ok := outlast(p.call, part.pending, p.deadline)
-			if !ok {
-				result.Error = wire.ErrRequestTimedOut
-			}
-			p.call.times = later(p.call.times, result.Times)
-			if part.code, part.message = result.Error, result.Message; part.code == wire.ErrNone {
-				a.BaseOffset, a.LogAppendTimeMs, a.LogStartOffset = result.BaseOffset, result.LogAppendTime, result.LogStart
-			}
-		}
-		if part.code != wire.ErrNone {
-			p.describe(part, a)
-			b.metrics.failed(part.code)
-			p.call.hangUp = p.call.hangUp || p.acks == 0
-		} else {
-			b.metrics.produced.Add(int64(part.bytes))
-			b.metrics.producedBatches.Add(1)
-			part.traffic.BytesIn.Add(int64(part.bytes))
-			part.traffic.RecordsIn.Add(int64(part.count))
-		}
-	}
-	if p.acks == 0 {
-		return nil
-	}
-	a := wire.NewProduceResponse()
-	a.Responses = p.topics
-	for _, e := range p.leaders {
-		a.NodeEndpoints = append(a.NodeEndpoints, wire.ProduceResponseNodeEndpoint{
-			NodeId: e.node, Host: e.host, Port: e.port, Rack: text(e.rack),
-		})
-	}
-	return a
-}
-
-// ofTheLog says of an error that Kafka answers the log's start with it: what is neither a matter of the partition's place
-// nor of the batch as bytes.
-func (p *producing) ofTheLog(code wire.ErrorCode) bool {
-	switch code {
-	case wire.ErrUnknownTopicOrPartition, wire.ErrUnknownTopicId, wire.ErrNotLeaderOrFollower, wire.ErrMessageTooLarge,
-		wire.ErrRecordListTooLarge, wire.ErrCorruptMessage, wire.ErrKafkaStorageError, wire.ErrRequestTimedOut,
-		wire.ErrTransactionalIdAuthorizationFailed, wire.ErrUnsupportedForMessageFormat:
-		return false
-	}
-	return true
-}
-
-// describe fills in what was wrong.
-func (p *producing) describe(part *produced, a *wire.ProduceResponsePartitionProduceResponse) {
-	a.ErrorCode = part.code
-	if part.message != "" {
-		a.ErrorMessage = &part.message
-	}
-	if part.log != nil && p.ofTheLog(part.code) {
-		a.LogStartOffset = part.log.View().LogStart
-	}
-	for i := range part.records {
-		a.RecordErrors = append(a.RecordErrors, wire.ProduceResponseBatchIndexAndErrorMessage{
-			BatchIndex: part.records[i].Index, BatchIndexErrorMessage: &part.records[i].Message,
-		})
-	}
-	if part.code == wire.ErrNotLeaderOrFollower && p.call.Version >= 10 {
-		if p.leaderBy == 0 {
-			p.leaderBy = p.call.now().Add(findLeader)
-		}
-		image := p.call.broker.set.Catalog()
-		l := p.call.awaitLeader(part.topic, int(part.index), p.leaderBy)
-		if p.leaders.add(p.call, image, l.leader) {
-			a.CurrentLeader = wire.ProduceResponseLeaderIdAndEpoch{LeaderId: l.leader, LeaderEpoch: l.epoch}
-		} else {
-			a.ErrorMessage = text(needsMajority)
-		}
-	}
 }

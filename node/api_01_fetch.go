@@ -38,6 +38,7 @@ func (b *Broker) fetch(c *call, q *wire.FetchRequest) wire.Message {
 	f.minBytes = min(int64(q.MinBytes), f.maxBytes)
 	f.run(list)
 	f.judgeAgain()
+	f.leaveStandIn()
 	switch known := session != nil && q.SessionEpoch > initialEpoch; {
 	case b.quotas.mayFetch(c, f.bytes):
 		f.answer(a, session, known)
@@ -162,6 +163,8 @@ type fetchItem struct {
 	at    store.Partition
 	leads bool           // this node led the partition when it was found
 	log   *partition.Log // nil when there is none to wait for
+	// standIn says that nobody led the partition then, as far as this node heard.
+	standIn bool
 	// view is the state of the log when it was read last.
 	view   *partition.View
 	ranges []*partition.Range

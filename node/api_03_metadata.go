@@ -55,6 +55,9 @@ func (b *Broker) metadata(c *call, q *wire.MetadataRequest) wire.Message {
 			}
 		}
 	}
+	if d.offline && q.Topics != nil {
+		c.unavailable()
+	}
 	c.withoutListener(image, a.Topics)
 	for _, e := range c.endpoints(image) {
 		if e.fenced && e.node != b.config.NodeID {
@@ -157,6 +160,8 @@ type metadataRun struct {
 	broker  *Broker
 	call    *call
 	present []int32
+	// offline says that a partition of the response has neither a leader nor a stand-in.
+	offline bool
 }
 
 // topic is one topic of the answer.
@@ -167,8 +172,12 @@ func (d *metadataRun) topic(t *catalog.Topic) wire.MetadataResponseTopic {
 	for i := range t.Partitions {
 		l := d.broker.cluster.leadership(d.present, t, i)
 		if node := standIn(d.present, t.Partitions[i].Replicas); l.leader < 0 && node >= 0 {
+			if other := d.call.elsewhere(d.broker.set.Catalog(), d.present, t.Partitions[i].Replicas); other >= 0 {
+				node = other
+			}
 			l.leader, l.epoch, l.inSync, l.code = node, d.broker.cluster.LastEpoch(t, i), nil, wire.ErrNone
 		}
+		d.offline = d.offline || l.leader < 0
 		p := &a.Partitions[i]
 		p.SetDefaults()
 		p.PartitionIndex, p.ErrorCode, p.LeaderId, p.LeaderEpoch = int32(i), l.code, l.leader, l.epoch

@@ -52,12 +52,14 @@ func (b *Broker) findCoordinator(c *call, q *wire.FindCoordinatorRequest) wire.M
 			return f
 		}
 		if code != wire.ErrNone {
+			c.unavailable()
 			return f
 		}
 		e, ok := c.coordinator(image, present, q.KeyType, key)
 		if f.NodeId, f.Host, f.Port = e.node, e.host, e.port; !ok {
 			f.ErrorCode, f.NodeId, f.Port = wire.ErrCoordinatorNotAvailable, -1, -1
 			f.ErrorMessage = text(noCoordinator)
+			c.unavailable()
 		}
 		return f
 	}

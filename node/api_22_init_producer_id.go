@@ -35,9 +35,15 @@ func (b *Broker) initProducerID(c *call, q *wire.InitProducerIdRequest) wire.Mes
 		a.ErrorCode = wire.ErrUnsupportedVersion
 		return a
 	}
-	id := b.producers.take(c, c.now().Add(10*time.Second))
+	wait, majority := 10*time.Second, b.cluster.majority()
+	if !majority { // another broker may have one
+		wait = strandedAfter
+	}
+	id := b.producers.take(c, c.now().Add(wait))
 	if a.ErrorCode = id.err; id.err == wire.ErrNone {
 		a.ProducerId, a.ProducerEpoch = id.id, 0
+	} else if !majority {
+		c.last = true
 	}
 	return a
 }

@@ -19,7 +19,8 @@ type client struct {
 	softwareName, softwareVersion string
 	session                       *sessionSlot // that was used last
 	throttledFetches              int          // in a row, for the fetch quota
-	scratch                       [256]byte    // short answers are put together here
+	stranded                      stranded
+	scratch                       [256]byte // short answers are put together here
 }
 
 // cachedConfig is right as long as what it was computed from is the same: images share what did not change.

@@ -63,7 +63,7 @@ func (f *fetchRun) find(item *fetchItem) {
 	if item.code = checkEpoch(want.leaderEpoch, at.LeaderEpoch); item.code != wire.ErrNone && !leaderless {
 		return
 	}
-	item.code = wire.ErrNone
+	item.code, item.standIn = wire.ErrNone, leaderless
 	if f.follower {
 		item.code = wire.ErrNotLeaderOrFollower // replicas of this cluster do not fetch by this API
 		return

@@ -19,6 +19,7 @@ import (
 //	OffsetForLeaderEpoch  that nothing was cut off, which is true of all that consumers ever saw
 //
 // Everything else needs a majority and says so: producing, groups and their offsets, the end of a log, changes of metadata.
+// stranded.go says how clients find a majority that this broker does not hear.
 
 // needsMajority is what is said to who asks a partition without a leader for what only a leader can do.
 const needsMajority = "the partition has no leader: this needs a majority of its replicas; what was committed can be read meanwhile"

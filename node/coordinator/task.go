@@ -59,6 +59,9 @@ func newTask[Q, A any](s *Service[Q, A], topic catalog.ID, index int32) *task[Q,
 const (
 	unledPause  = 2 * time.Second
 	unreadPause = time.Second
+	// fatePatience is how long requests wait for the fate of their appends after the leadership has ended. After a transfer it is
+	// known within a few round trips; a broker that is cut off does not learn it.
+	fatePatience = 500 * time.Millisecond
 )
 
 func (t *task[Q, A]) run() {
@@ -90,7 +93,7 @@ func (t *task[Q, A]) run() {
 // refuseUntil tells who comes that the coordinator is not here, until the deadline or, with early, until its partition is
 // led here; false when the node stops. Requests of an earlier leadership whose append is open get their answer here.
 func (t *task[Q, A]) refuseUntil(deadline host.Instant, early bool) bool {
-	for {
+	for giveUp := t.host.Clock.Now().Add(fatePatience); ; {
 		if _, code := t.cluster.Lookup(t.topic, t.index); early && code == wire.ErrNone {
 			return true
 		}
@@ -101,7 +104,11 @@ func (t *task[Q, A]) refuseUntil(deadline host.Instant, early bool) bool {
 		if len(arrived) > 0 {
 			continue // the wake may have been for the inbox's end, too
 		}
-		if !more || !t.waiter.WaitUntil(deadline) {
+		if more && len(t.calls) > 0 && giveUp < deadline {
+			if !t.waiter.WaitUntil(giveUp) {
+				t.abandon()
+			}
+		} else if !more || !t.waiter.WaitUntil(deadline) {
 			return more
 		}
 	}
@@ -150,7 +157,7 @@ func (t *task[Q, A]) leads() bool {
 }
 
 // lead answers requests until the leadership ends, or, returning false, until the node stops. What waits for the log then
-// waits on, until its fate is known or its caller gives it up.
+// waits on, until its fate is known or fatePatience has passed.
 func (t *task[Q, A]) lead() bool {
 	t.at.Shard.Watch(t.waiter)
 	defer t.at.Shard.Unwatch(t.waiter)
