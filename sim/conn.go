@@ -131,6 +131,9 @@ func (c *conn) stateAfterSend() error {
 	return nil
 }
 
+// distantWindow is the least window on a link with a latency.
+const distantWindow = 4 << 20
+
 // room waits until something may be sent and returns how much of want it is this time.
 func (c *conn) room(want int64) (int64, error) {
 	w := c.world
@@ -140,7 +143,11 @@ func (c *conn) room(want int64) (int64, error) {
 			return 0, err
 		}
 		// Less than a quarter of the window is waited with, as TCP does: otherwise who once sent single bytes goes on so.
-		if free := c.window - c.unread; free > 0 && (free >= want || 4*free >= c.window) {
+		window := c.window
+		if c.out.latency > 0 { // TCP grows its window with the round trip
+			window = max(window, distantWindow)
+		}
+		if free := window - c.unread; free > 0 && (free >= want || 4*free >= window) {
 			n := min(want, free)
 			if c.small && c.draws.Chance(0.3) {
 				n = min(n, c.draws.Skewed(1, 64))

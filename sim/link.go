@@ -10,6 +10,7 @@ type link struct {
 	clogged int64  // nothing is sent on before
 	slow    int64  // up to which time it is slow
 	most    int64  // how much longer a chunk takes then, at most
+	latency int64  // that every chunk takes longer
 	draws   Draws
 }
 
@@ -59,9 +60,9 @@ func (l *link) again(c *conn, what func()) {
 // delay is how much longer a chunk takes while the link is slow.
 func (l *link) delay() int64 {
 	if l.slow <= l.world.now {
-		return 0
+		return l.latency
 	}
-	return l.draws.Below(l.most)
+	return l.latency + l.draws.Below(l.most)
 }
 
 // reaches waits until a node could reach another one and get an answer, or until last, and returns when that is.
@@ -127,6 +128,11 @@ func (w *World) SlowLink(from, to *Node, most, d time.Duration) {
 	l := w.network.link(from.name, to.name)
 	l.slow, l.most = w.now+int64(d), int64(most)
 	w.fault("slow link")
+}
+
+// SetLatency makes everything that a node sends to another one take so much longer, from now on.
+func (w *World) SetLatency(from, to *Node, d time.Duration) {
+	w.network.link(from.name, to.name).latency = int64(d)
 }
 
 // between lists the connections between two nodes that are open for both, by the ends that a holds.

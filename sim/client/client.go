@@ -47,6 +47,8 @@ type Options struct {
 	// Login is who the client is; nil where it need not say so. It logs in again before the session ends, unless it Overstays.
 	Login     *Login
 	Overstays bool
+	// Roams asks another broker for metadata when the last one has closed the connection, as Java and librdkafka do.
+	Roams bool
 	// Violated is told what a broker must never do.
 	Violated func(error)
 }
@@ -233,6 +235,9 @@ func (c *Client) Refresh(topics ...string) error {
 	m.Topics = []wire.MetadataRequestTopic{}
 	for _, name := range topics {
 		m.Topics = append(m.Topics, wire.MetadataRequestTopic{Name: &name})
+	}
+	if x := c.conns[c.Any()]; c.o.Roams && x != nil && !x.alive() {
+		c.turn++
 	}
 	named := func(string, wire.UUID, int32, int32, int32) {}
 	if c.o.Leaders != nil {

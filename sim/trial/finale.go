@@ -20,7 +20,7 @@ func (t *trial) finale() {
 	if len(t.brokers) > 1 && !t.liveness() {
 		return
 	}
-	if !endure(t) {
+	if !endure(t) || !t.outlast() {
 		return
 	}
 	t.healed = true

@@ -39,6 +39,8 @@ type Plan struct {
 	Faults []FaultPlan `json:",omitempty"`
 	// Plight, if not nil, comes when the load is over; see plight.go.
 	Plight *PlightPlan `json:",omitempty"`
+	// Lasting, if not nil, comes after that; see lasting.go.
+	Lasting *LastingPlan `json:",omitempty"`
 	// Upgrade, if not nil, is an upgrade of the cluster; see upgrade.go.
 	Upgrade *UpgradePlan `json:",omitempty"`
 	// Reseed, if not nil, lets everything that the world draws from a time on be drawn anew.
@@ -170,6 +172,7 @@ func DrawNodes(seed uint64, nodes int) *Plan {
 	drawBalance(sim.NewDraws(seed, "plan/balance"), p)
 	drawSomeMoves(p)
 	drawSomeBuilds(p)
+	drawLasting(sim.NewDraws(seed, "plan/lasting"), p)
 	return p
 }
 

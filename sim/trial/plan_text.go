@@ -3,6 +3,7 @@ package trial
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 )
 
@@ -46,7 +47,7 @@ func ReadPlan(b []byte) (*Plan, error) {
 			return nil, fmt.Errorf("read plan: %w", err)
 		}
 	}
-	if err := p.Plight.check(p.Nodes); err != nil {
+	if err := errors.Join(p.Plight.check(p.Nodes), p.Lasting.check(p.Nodes)); err != nil {
 		return nil, fmt.Errorf("read plan: %w", err)
 	}
 	return p, nil

@@ -17,7 +17,7 @@ func Kinds() []string {
 		"refused", "reset", "reset of a pair", "half-open", "cut", "clog", "clog one way", "slow link", "slow chunk", "reader stands still",
 		"repeated after a lost answer", "wall clock forward", "wall clock back", "drift", "leader transfer", "topic created",
 		"topic deleted", "partition added", "nearly full disk under groups", "nearly full follower", "repairing leader", "majority lost",
-		"move asked for", "move cancelled",
+		"move asked for", "move cancelled", lastingLink, lastingOneWay, lastingIsolated, lastingDead, lastingDistant,
 	}
 }
 

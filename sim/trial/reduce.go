@@ -98,6 +98,9 @@ func (p *Plan) shrinkTo(n int) {
 	if p.Plight.check(n) != nil {
 		p.Plight = nil
 	}
+	if p.Lasting.check(n) != nil {
+		p.Lasting = nil
+	}
 	p.World.Drifts = p.World.Drifts[:min(len(p.World.Drifts), n-1)]
 	there := func(ids []int) []int { return slices.DeleteFunc(ids, func(id int) bool { return id > n }) }
 	for i := range p.Faults {
@@ -217,6 +220,7 @@ func plainer(p *Plan) []*Plan {
 		func(p *Plan) { p.Broker.SpareBytes = 0 },
 		func(p *Plan) { p.World.BufferedDirectIO = false },
 		func(p *Plan) { p.Broker.LinkBytes = 0 },
+		func(p *Plan) { p.Lasting = nil },
 		func(p *Plan) { p.Other = nil }, func(p *Plan) { p.Lulls = nil }, func(p *Plan) { p.Upgrade = nil }, func(p *Plan) { p.Plight = nil }, func(p *Plan) { p.Beyond = nil })
 	return changed(p, changes)
 }

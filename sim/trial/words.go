@@ -153,6 +153,9 @@ func (p *Plan) faultWords() []string {
 	for _, f := range p.Faults {
 		all = append(all, f.words())
 	}
+	if p.Lasting != nil {
+		all = append(all, "in the end "+p.Lasting.words())
+	}
 	if p.Plight != nil {
 		all = append(all, "in the end "+p.Plight.words())
 	}

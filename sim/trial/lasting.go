@@ -1,0 +1,216 @@
+package trial
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"millrace/node"
+	"millrace/sim"
+)
+
+// Liveness under a lasting fault. When everything else has healed, one fault begins and stays. A majority can still talk, directly or
+// through a third broker, so every operation of a client that reaches all brokers must complete within a bound.
+
+// The kinds of LastingPlan.
+const (
+	lastingLink     = "broken link"
+	lastingOneWay   = "one-way link"
+	lastingIsolated = "isolated broker"
+	lastingDead     = "dead broker"
+	// lastingDistant puts all brokers far apart, and then ends one.
+	lastingDistant = "distant brokers"
+)
+
+var lastingKinds = []string{lastingLink, lastingOneWay, lastingIsolated, lastingDead, lastingDistant}
+
+const (
+	// lastingBound is how long an operation may take on a local network, with the back-off of its client.
+	lastingBound = 4 * time.Second
+	// lastingRoundTrips is how many round trips it may take besides: ten for a failover, and those of a transaction.
+	lastingRoundTrips = 22
+)
+
+// LastingPlan is one lasting fault.
+type LastingPlan struct {
+	Kind string
+	// Node is the broker that it strikes, Other the one at the far end of a link.
+	Node, Other int
+	How         sim.End       // of a broker that ends
+	RoundTrip   time.Duration `json:",omitempty"`
+}
+
+func (p *LastingPlan) check(nodes int) error {
+	if p != nil && (!slices.Contains(lastingKinds, p.Kind) || nodes < 3 || min(p.Node, p.Other) < 1 || max(p.Node, p.Other) > nodes || p.Node == p.Other) {
+		return fmt.Errorf("there is no lasting fault %q of nodes %d and %d of %d", p.Kind, p.Node, p.Other, nodes)
+	}
+	return nil
+}
+
+func (p *LastingPlan) words() string {
+	switch p.Kind {
+	case lastingLink:
+		return fmt.Sprintf("the link between %s and %s stays broken", nodeName(p.Node), nodeName(p.Other))
+	case lastingOneWay:
+		return fmt.Sprintf("nothing from %s reaches %s any more", nodeName(p.Node), nodeName(p.Other))
+	case lastingIsolated:
+		return fmt.Sprintf("%s stays cut off from the other brokers", nodeName(p.Node))
+	case lastingDead:
+		return fmt.Sprintf("%s stays down", nodeName(p.Node))
+	}
+	return fmt.Sprintf("%s stays down in a cluster with a round trip of %v", nodeName(p.Node), p.RoundTrip)
+}
+
+// drawLasting gives a lasting fault to some plans of clusters whose brokers stay the same.
+func drawLasting(d *sim.Draws, p *Plan) {
+	if p.Nodes < 3 || !d.Chance(0.2) {
+		return
+	}
+	x := &LastingPlan{Kind: sim.Pick(d, lastingKinds...), Node: 1 + int(d.Below(int64(p.Nodes))), How: sim.Pick(d, sim.Kill, sim.Power)}
+	x.Other = (x.Node+int(d.Below(int64(p.Nodes-1))))%p.Nodes + 1
+	if x.Kind == lastingDistant {
+		x.RoundTrip = time.Duration(d.Between(100, 500)) * time.Millisecond
+	}
+	p.lasts(x)
+}
+
+// lasts gives the plan a lasting fault, and makes the rest of it fit.
+func (p *Plan) lasts(x *LastingPlan) {
+	p.Lasting = x
+	for _, b := range p.brokers() {
+		b.ownProperties()
+		b.Properties["transaction.state.log.num.partitions"] = "2"
+	}
+}
+
+// lasting is the phase of a lasting fault.
+type lasting struct {
+	t      *trial
+	plan   *LastingPlan
+	victim *broker
+	probes []*probe
+	// bound is what an operation may take now. over ends the probes.
+	bound   time.Duration
+	over    bool
+	working int
+}
+
+// outlast carries out the lasting fault of the plan, if it has one; false when the trial has failed.
+func (t *trial) outlast() bool {
+	p := t.plan.Lasting
+	if p == nil || len(t.plan.Builds) > 0 || len(t.whole()) < len(t.brokers) {
+		return true
+	}
+	x := &lasting{t: t, plan: p, victim: t.brokers[p.Node-1], bound: convergence}
+	t.world.Note("plan: %s", p.words())
+	if !x.startProbes() || !x.everyProbeCompletes() {
+		return false
+	}
+	if p.RoundTrip > 0 {
+		x.eachLink(func(a, b *broker) { t.world.SetLatency(a.node, b.node, p.RoundTrip/2) })
+		if t.host.Clock.Sleep(3 * time.Second); !x.everyProbeCompletes() {
+			return false
+		}
+	}
+	x.bound = lastingBound + lastingRoundTrips*p.RoundTrip
+	x.strike()
+	t.host.Clock.Sleep(x.session() + 2*time.Second) // the fault may show only when the broker is fenced
+	if !x.everyProbeCompletes() {
+		return false
+	}
+	x.bound = convergence
+	x.heal()
+	return x.stopProbes() && t.liveness()
+}
+
+// session is the longest broker.session.timeout.ms of the plan.
+func (x *lasting) session() (longest time.Duration) {
+	for _, b := range x.t.plan.brokers() {
+		longest = max(longest, b.SessionTimeout)
+	}
+	return longest
+}
+
+func (x *lasting) eachLink(visit func(a, b *broker)) {
+	for _, a := range x.t.brokers {
+		for _, b := range x.t.brokers {
+			if a != b {
+				visit(a, b)
+			}
+		}
+	}
+}
+
+func (x *lasting) strike() {
+	t, other := x.t, x.t.brokers[x.plan.Other-1]
+	t.world.Struck(x.plan.Kind)
+	for _, p := range x.probes {
+		p.began, p.exempt = t.host.Clock.Now(), x.lacksMajority(p)
+	}
+	switch x.plan.Kind {
+	case lastingLink:
+		t.world.Cut(other.node, x.victim.node)
+		fallthrough
+	case lastingOneWay:
+		t.world.Cut(x.victim.node, other.node)
+	case lastingIsolated:
+		x.eachLink(func(a, b *broker) {
+			if a == x.victim || b == x.victim {
+				t.world.Cut(a.node, b.node)
+			}
+		})
+	default:
+		x.victim.node.Crash(x.plan.How)
+		t.crashes++
+	}
+}
+
+// lacksMajority reports that earlier faults have left a topic of the probe with so few replicas that it needs the victim.
+func (x *lasting) lacksMajority(p *probe) bool {
+	if x.plan.Kind == lastingLink || x.plan.Kind == lastingOneWay {
+		return false
+	}
+	topic, ok := node.Newest(x.victim.running).Topic(p.needs)
+	if !ok {
+		return false
+	}
+	for _, partition := range topic.Partitions {
+		if len(partition.Replicas) < 3 && slices.Contains(partition.Replicas, int32(x.victim.id)) {
+			return true
+		}
+	}
+	return false
+}
+
+func (x *lasting) heal() {
+	x.eachLink(func(a, b *broker) {
+		x.t.world.Heal(a.node, b.node)
+		x.t.world.SetLatency(a.node, b.node, 0)
+	})
+	x.victim.boot()
+}
+
+// everyProbeCompletes waits until each probe has begun and completed an operation.
+func (x *lasting) everyProbeCompletes() bool {
+	clock := x.t.host.Clock
+	since := clock.Now()
+	for slices.ContainsFunc(x.probes, func(p *probe) bool { return !p.exempt && p.completed < since }) {
+		for _, p := range x.probes {
+			if !x.inTime(p) {
+				return false
+			}
+		}
+		clock.Sleep(50 * time.Millisecond)
+	}
+	return true
+}
+
+// inTime fails the trial when the operation of a probe has taken too long.
+func (x *lasting) inTime(p *probe) bool {
+	took, bound := x.t.host.Clock.Now().Sub(p.began), x.bound+p.grace
+	if took > bound && !p.exempt {
+		x.t.failf("liveness: %s: %s took %v, want at most %v (last error: %v)", x.plan.words(), p.name, took, bound, p.err)
+		return false
+	}
+	return true
+}

@@ -1,0 +1,188 @@
+package trial
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/host"
+	"millrace/sim"
+	"millrace/sim/client"
+)
+
+// The topics of the probes. They have a partition for each broker, and are deleted afterwards.
+const (
+	probedTopic     = "lasting"
+	probedPairTopic = "lasting-pairs" // with two replicas
+)
+
+// probe is a client that repeats one kind of operation during a lasting fault. It waits for responses as long as Java's clients do, so a
+// broker that holds a request shows.
+type probe struct {
+	name string
+	// needs is the internal topic that it depends on, exempt says that this has lost its majority.
+	needs  string
+	exempt bool
+	// grace is added to the bound.
+	grace time.Duration
+	// began is when the current operation did, completed when the last one that has ended began.
+	began, completed host.Instant
+	err              error
+}
+
+func (x *lasting) newClient(name string, first int) *client.Client {
+	t := x.t
+	o := client.Options{Name: name, Timeout: 30 * time.Second, Coders: t.coders, Roams: true, Violated: func(err error) { t.failf("%s: %w", name, err) }}
+	if x.plan.How == sim.Power && (x.plan.Kind == lastingDead || x.plan.Kind == lastingDistant) {
+		o.Timeout = time.Second + 4*x.plan.RoundTrip // a machine without power closes no connection
+	}
+	for i := range t.brokers {
+		o.Brokers = append(o.Brokers, t.brokers[(i+first)%len(t.brokers)].node.Name()+":9092")
+	}
+	return client.New(t.host, o)
+}
+
+// topics returns the topics of the probes with their replication factors.
+func (x *lasting) topics() []TopicPlan {
+	list := []TopicPlan{{Name: probedTopic, Replicas: 3}}
+	if x.plan.Kind != lastingDistant {
+		list = append(list, TopicPlan{Name: probedPairTopic, Replicas: 2})
+	}
+	return list
+}
+
+// admin repeats a change of a probe's topic until it is made, by this attempt or by an earlier one.
+func (x *lasting) admin(made wire.ErrorCode, change func(c *client.Client, topic TopicPlan) error) bool {
+	c := x.newClient("lasting admin", 0)
+	defer c.Close()
+	for _, topic := range x.topics() {
+		err := c.Retry(x.t.host.Clock.Now().Add(convergence), func() error { return change(c, topic) })
+		if err != nil && !client.IsCode(err, made) {
+			x.t.failf("liveness: change the topic %s: %w", topic.Name, err)
+			return false
+		}
+	}
+	return true
+}
+
+func (x *lasting) startProbes() bool {
+	partitions := int32(len(x.t.brokers))
+	if !x.admin(wire.ErrTopicAlreadyExists, func(c *client.Client, topic TopicPlan) error {
+		c.SetReplicas(topic.Replicas)
+		return c.CreateTopic(topic.Name, partitions)
+	}) {
+		return false
+	}
+	for _, topic := range x.topics() {
+		for i := range partitions {
+			p := &probe{name: fmt.Sprintf("a produce and fetch of %s-%d", topic.Name, i)}
+			if topic.Replicas == 2 && (x.plan.Kind == lastingDead || x.plan.Kind == lastingIsolated) {
+				p.grace = x.session() + 2*lastingBound // the survivor goes on alone when the other one is fenced
+			}
+			x.start(p, func(c *client.Client) func() error { return x.produceAndFetch(c, topic.Name, i) })
+		}
+	}
+	x.start(&probe{name: "an offset commit", needs: "__consumer_offsets"}, func(c *client.Client) func() error {
+		return func() error { return c.CommitOffset("lasting", probedTopic, 0, 0, "") }
+	})
+	x.start(&probe{name: "a transaction", needs: "__transaction_state"}, x.transact)
+	return true
+}
+
+// start runs a probe. Its operation is tried until it succeeds.
+func (x *lasting) start(p *probe, prepare func(*client.Client) func() error) {
+	clock, first := x.t.host.Clock, len(x.probes)
+	p.began = clock.Now()
+	x.probes = append(x.probes, p)
+	x.working++
+	x.t.host.Tasks.Go(p.name, func() {
+		c := x.newClient(p.name, first)
+		attempt := prepare(c)
+		for !x.over {
+			began := clock.Now()
+			for p.began = began; ; clock.Sleep(50 * time.Millisecond) {
+				if p.err = attempt(); p.err == nil || !x.inTime(p) {
+					break
+				}
+				c.Turn()
+			}
+			x.inTime(p)
+			p.began, p.completed = clock.Now(), began
+			clock.Sleep(300 * time.Millisecond)
+		}
+		c.Close()
+		x.working--
+	})
+}
+
+func (x *lasting) stopProbes() bool {
+	x.over = true
+	for _, p := range x.probes {
+		p.began, p.exempt = x.t.host.Clock.Now(), false
+	}
+	return x.t.await("the end of the probes", func() bool { return x.working == 0 }) &&
+		x.admin(wire.ErrUnknownTopicOrPartition, func(c *client.Client, topic TopicPlan) error { return c.DeleteTopic(topic.Name) })
+}
+
+func (x *lasting) batch(topic string, partition int32) *client.Batch {
+	now := x.t.host.Clock.Wall()
+	return &client.Batch{Topic: topic, Partition: partition, Records: []client.Record{{Value: fmt.Append(nil, now.UnixNano()), Timestamp: now.UnixMilli()}}}
+}
+
+// produceAndFetch writes a record, and reads it back.
+func (x *lasting) produceAndFetch(c *client.Client, topic string, partition int32) func() error {
+	producer := client.NewProducer(c, client.ProducerOptions{Acks: -1, Delivery: convergence})
+	var written *client.Batch
+	return func() error {
+		if written == nil {
+			b := x.batch(topic, partition)
+			for producer.Send(b); producer.Pump(); {
+			}
+			if b.Outcome != client.Acked {
+				return fmt.Errorf("produce: %v: %w", b.Outcome, errors.Join(b.Err, c.Refresh(topic)))
+			}
+			written = b
+		}
+		f := client.NewFetcher(c, client.FetchOptions{MaxWait: 100 * time.Millisecond, MinBytes: 1, MaxBytes: 1 << 10, PartitionMaxBytes: 1 << 10})
+		f.Add(&client.Position{Topic: topic, Partition: partition, Offset: written.Offset})
+		got, err := f.Poll()
+		if len(got) == 0 || len(got[0].Records) == 0 {
+			return fmt.Errorf("fetch offset %d: no record: %w", written.Offset, errors.Join(err, c.Refresh(topic)))
+		}
+		if r, want := got[0].Records[0], written.Records[0].Value; !bytes.Equal(r.Value, want) {
+			x.t.failf("liveness: offset %d of %s-%d: got %q, want %q", r.Offset, topic, partition, r.Value, want)
+		}
+		written = nil
+		return nil
+	}
+}
+
+// transact commits a record in each partition. A transaction begins only when the markers of the one before it are written.
+func (x *lasting) transact(c *client.Client) func() error {
+	var tx *client.Transactor
+	return func() (err error) {
+		if tx == nil {
+			tx = client.NewTransactor(c, client.TransactorOptions{ID: "lasting", Library: client.JavaSecond, Timeout: time.Minute,
+				Patience: convergence, Producer: client.ProducerOptions{Delivery: convergence}})
+			err = tx.Init()
+		}
+		if err == nil {
+			tx.Begin()
+		}
+		for i := 0; i < len(x.t.brokers) && err == nil; i++ {
+			err = tx.Send(x.batch(probedTopic, int32(i)))
+		}
+		if err == nil {
+			err = tx.Flush()
+		}
+		if err == nil {
+			err = tx.End(true)
+		}
+		if err != nil {
+			tx = nil
+		}
+		return err
+	}
+}

@@ -1,0 +1,35 @@
+package trial
+
+import (
+	"testing"
+	"time"
+
+	"millrace/sim"
+)
+
+// withLasting is a plan of three brokers that ends with a lasting fault. The seed chooses the victim and the other end of the link.
+func withLasting(kind string, seed uint64) *Plan {
+	p := DrawNodes(seed, 3)
+	p.Builds, p.Faults, p.Plight = nil, nil, nil
+	x := &LastingPlan{Kind: kind, Node: 1 + int(seed%3), Other: 1 + int((seed+1+seed/3%2)%3), How: sim.Kill}
+	if kind == lastingDistant {
+		x.RoundTrip = 500 * time.Millisecond
+	}
+	p.lasts(x)
+	return p
+}
+
+// TestLastingFaults strikes each broker with each kind.
+func TestLastingFaults(t *testing.T) {
+	seeds := uint64(3)
+	if testing.Short() {
+		seeds = 1
+	}
+	for _, kind := range lastingKinds {
+		for seed := range seeds {
+			if r := Run(seed, Options{Plan: withLasting(kind, seed)}); r.Err != nil || r.Fired[kind] != 1 {
+				t.Errorf("%s, seed %d: struck %d times, want once; error: %.600v", kind, seed, r.Fired[kind], r.Err)
+			}
+		}
+	}
+}
