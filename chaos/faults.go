@@ -210,6 +210,10 @@ func (f fault) change(node, nodes int, on bool) func(from, to int, c *condition)
 			c.stopThere = on
 		case f.Kind == deaf && peers, f.Kind == mute && peers:
 			c.stopBack = on
+		case f.Kind == oneWay && from == node && to == other:
+			c.stopThere = on
+		case f.Kind == oneWay && from == other && to == node:
+			c.stopBack = on
 		case f.Kind == cut && peers, f.Kind == hangUp && clients:
 			c.cut = on
 		case f.Kind == slow && peers, f.Kind == lag && clients:

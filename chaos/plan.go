@@ -17,6 +17,7 @@ const (
 	deaf    = "deaf"    // nothing comes from the others
 	mute    = "mute"    // nothing goes to the others
 	severed = "severed" // nothing comes or goes between the node and one other
+	oneWay  = "one-way" // nothing goes from the node to one other; only as a lasting fault
 	rot     = "rot"     // SIGTERM, some bytes of its segments change, and a start
 
 	slow      = "slow"      // the node's links to the others are slow

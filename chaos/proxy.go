@@ -66,6 +66,7 @@ type condition struct {
 	stopThere bool // bytes wait, as when packets are lost
 	stopBack  bool
 	delay     time.Duration // of every byte
+	latency   time.Duration // likewise, for the whole run
 	rate      int           // bytes a second in each direction; 0 is unbounded
 	closed    bool
 }
@@ -208,7 +209,7 @@ func (k *link) copy(to, from *net.TCPConn, stopped func(*condition) bool) {
 func (k *link) currentDelay() time.Duration {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.delay
+	return k.delay + k.latency
 }
 
 // hold returns when the chunk may go on.

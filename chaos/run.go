@@ -36,6 +36,10 @@ type Options struct {
 	Bulk int
 	// Calm leaves all faults out.
 	Calm bool
+	// Lasting, one of LastingFaults, replaces the seeded faults by one that stays until the end.
+	Lasting string
+	// RoundTrip is added between all nodes, from their start until the faults end.
+	RoundTrip time.Duration
 	// Growth has the cluster change meanwhile, if there is any.
 	Growth *Growth
 	// Hostile adds clients that mean no good.
@@ -81,6 +85,7 @@ func Run(ctx context.Context, o Options) (*Summary, error) {
 			n.Kill() //nolint:errcheck // one that is gone is gone
 		}
 	}()
+	r.Network.setRoundTrip(o.RoundTrip)
 	if err := r.start(ctx); err != nil {
 		return nil, err
 	}
@@ -204,7 +209,9 @@ func (r *runner) work(ctx context.Context) error {
 		others.run("group", func() error { return r.group.members(read, rand.New(rand.NewPCG(r.Seed, 1<<40+i))) })
 	}
 	evil.run("watch", func() error { return r.evil.watch(faults) })
-	if !r.Calm {
+	if r.Lasting != "" {
+		evil.run("fault", func() error { return r.evil.outlast(faults, r.Lasting, r.Seed) })
+	} else if !r.Calm {
 		for _, t := range tracks(r.Seed, len(r.Nodes), len(r.all())-len(r.Nodes)) {
 			evil.run("faults", func() error { return r.evil.follow(faults, t) })
 		}

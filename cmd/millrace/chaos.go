@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,6 +34,9 @@ type chaosFlags struct {
 	grow    bool
 	keep    bool
 	logs    string
+	// lasting is one of chaos.LastingFaults, or empty.
+	lasting   string
+	roundTrip time.Duration
 }
 
 func (s *session) chaosCommand() *cobra.Command {
@@ -55,7 +59,15 @@ func (s *session) chaosCommand() *cobra.Command {
 			if f.nodes < 1 || f.nodes > 5 {
 				return usageError{fmt.Errorf("--nodes %d: 1 to 5", f.nodes), c.CommandPath()}
 			}
+			if f.lasting != "" && (!slices.Contains(chaos.LastingFaults, f.lasting) || f.nodes < 3 || f.calm) {
+				return usageError{fmt.Errorf("--lasting takes one of %s, three or more nodes, and no --calm", strings.Join(chaos.LastingFaults, ", ")), c.CommandPath()}
+			}
+			if f.roundTrip < 0 {
+				return usageError{fmt.Errorf("--round-trip %v is negative", f.roundTrip), c.CommandPath()}
+			}
 			switch changed := c.Flags().Changed("grow"); {
+			case f.lasting != "" && !changed:
+				f.grow = false
 			case f.nodes == 3 && f.against == "":
 			case changed && f.grow:
 				return usageError{errors.New("--grow takes three nodes of this binary"), c.CommandPath()}
@@ -74,6 +86,8 @@ func (s *session) chaosCommand() *cobra.Command {
 	fl.Float64Var(&f.rate, "rate", 60, "small records a second of each of three producers")
 	fl.IntVar(&f.bulk, "bulk", 1_000_000, "bytes a second of large records; 0: none")
 	fl.BoolVar(&f.calm, "calm", false, "no faults")
+	fl.StringVar(&f.lasting, "lasting", "", "instead of many faults, one that strikes a leader and stays: "+strings.Join(chaos.LastingFaults, ", "))
+	fl.DurationVar(&f.roundTrip, "round-trip", 0, "latency between the nodes, there and back")
 	fl.BoolVar(&f.hostile, "hostile", false, "clients beside the load that send garbage, floods and bombs, stop in the middle, and do not read")
 	fl.BoolVar(&f.grow, "grow", true, "brokers join, leave and are replaced, and partitions move; with three nodes of this binary")
 	fl.BoolVar(&f.keep, "keep", false, "keep data, logs and history of a clean run, too")
@@ -101,7 +115,8 @@ func (s *session) chaos(ctx context.Context, f *chaosFlags) error {
 		return err
 	}
 	o := chaos.Options{Network: network, Bootstrap: cluster.Brokers(), Seed: f.seed, Duration: time.Duration(f.minutes * float64(time.Minute)),
-		Rate: f.rate, Bulk: f.bulk, Calm: f.calm, Hostile: f.hostile, Dir: dir, Say: func(line string) { s.note("%s", line) }}
+		Rate: f.rate, Bulk: f.bulk, Calm: f.calm, Lasting: f.lasting, RoundTrip: f.roundTrip,
+		Hostile: f.hostile, Dir: dir, Say: func(line string) { s.note("%s", line) }}
 	for _, b := range cluster.Nodes {
 		o.Nodes = append(o.Nodes, b)
 		if strings.Contains(line, "{rack}") || line == "kafka" {
