@@ -108,6 +108,8 @@ type Config struct {
 	CleanMemory   int64
 	// EntryBytes bounds what of the log is replicated at once, but for a single batch, which may be larger.
 	EntryBytes int
+	// SnapshotChunkBytes is the size of the chunks in which the state of a shard is sent to a replica; default 256 KiB.
+	SnapshotChunkBytes int
 	// LargeBatchBytes is the size from which a batch is written to its segment at once instead of to the log first; default 64 KiB.
 	LargeBatchBytes int
 	// PastDamage gives up damaged records of groups and transactions that no other replica has: some may have an older state. Without

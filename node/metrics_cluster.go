@@ -32,6 +32,8 @@ func clusterMetrics(set *store.Set, o *store.Overview) []Metric {
 		count("millrace_elections_total", "Elections of shards that were asked for out of turn here.", MetricCounter, n.Campaigns),
 		count("millrace_replicas_retired_total", "Replicas here that found out that they had lost their log.", MetricCounter, n.Retired),
 		count("millrace_snapshots_installed_total", "Snapshots of leaders that replicas here went on with.", MetricCounter, n.Snapshots),
+		number("millrace_producer_state_entries", "Producer-partition pairs that the replicas here remember.", float64(set.ProducerEntries())),
+		count("millrace_producer_state_evictions_total", "Producer-partition pairs that were evicted here because of millrace.producer.state.max.entries.", MetricCounter, n.Evicted),
 	}
 	lag := Metric{
 		Name: "millrace_replica_lag_entries", Kind: MetricGauge,

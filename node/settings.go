@@ -222,6 +222,8 @@ func (s *settings) storeOptions() store.Options {
 		ProducerExpiration: func(image *catalog.Image) time.Duration {
 			return s.layers(image).Duration("producer.id.expiration.ms")
 		},
+		ProducerExpirationEvery: static.Duration("producer.id.expiration.check.interval.ms"),
+		MaxProducerEntries:      static.Int("millrace.producer.state.max.entries"), SnapshotChunk: c.SnapshotChunkBytes,
 		ReserveHigh: c.ReserveHigh, ReserveLow: c.ReserveLow, EntryBytes: c.EntryBytes, LargeBatch: c.LargeBatchBytes,
 		FillRate: s.fillRate, ScrubEvery: c.ScrubInterval, ScrubRate: c.ScrubRate,
 		PeerListen: c.PeerListen, PeerHost: c.peerHost(), PeerAdvertise: c.PeerAdvertise, Secret: c.Secret, PeerTransport: c.PeerTransport, Cancel: c.Cancel,

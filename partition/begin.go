@@ -19,7 +19,7 @@ func (l *Log) BeginCheckpoint() *PendingCheckpoint {
 		l.taken.begun = true
 	}
 	l.letGoOfDamaged()
-	p.checkpoint = l.describe()
+	p.checkpoint, p.producers = l.describe(), l.producers.Image()
 	l.writer.post(writeOp{kind: barrier, done: p.written})
 	l.condemn()
 	Stage{l}.beginCuts()
@@ -29,10 +29,10 @@ func (l *Log) BeginCheckpoint() *PendingCheckpoint {
 	return p
 }
 
-// describe is the log as it is, with the fills that the checkpoint begun last has.
+// describe is the log as it is but for its producers, with the fills that the checkpoint begun last has.
 func (l *Log) describe() Checkpoint {
 	c := Checkpoint{ID: l.id, LogStart: l.logStart, End: l.end, LastStable: l.lastStable(), Epochs: slices.Clone(l.epochs),
-		Segments: l.planned(true), Generations: l.generations.Load(), Marks: l.marks, Producers: l.producers.Encode(nil),
+		Segments: l.planned(true), Generations: l.generations.Load(), Marks: l.marks,
 		Aborted: l.plannedAborted()}
 	if l.taken != nil && l.taken.begun {
 		c.Marks = l.taken.marks

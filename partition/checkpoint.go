@@ -126,6 +126,7 @@ func (s *SegmentInfo) vacant() bool { return s.Bytes == 0 && s.End > s.Base }
 // PendingCheckpoint is a checkpoint whose bytes are on their way to the disk.
 type PendingCheckpoint struct {
 	checkpoint Checkpoint
+	producers  ProducersImage // encoded by Wait, outside the owner's task
 	written    *host.Future[error]
 }
 
@@ -135,5 +136,7 @@ func (p *PendingCheckpoint) Wait() (Checkpoint, error) {
 	if err := p.written.Get(); err != nil {
 		return Checkpoint{}, fmt.Errorf("checkpoint %v: %w", p.checkpoint.ID, err)
 	}
-	return p.checkpoint, nil
+	c := p.checkpoint
+	c.Producers = p.producers.Encode(nil)
+	return c, nil
 }

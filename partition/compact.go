@@ -86,7 +86,7 @@ func (l *Log) BeginCompaction(c CompactionConfig, wall int64) *Compaction {
 	if l.closed || l.dropped || l.taken != nil || d.Offsets <= 0 && !d.Expired {
 		return nil
 	}
-	run := &Compaction{log: l, view: v, dirt: d, config: c, wall: wall, end: d.To, last: l.producers.lastOffsets(),
+	run := &Compaction{log: l, view: v, dirt: d, config: c, wall: wall, end: d.To, last: l.producers.Image().lastOffsets(),
 		open: map[int64]bool{}}
 	for _, r := range v.rolled {
 		if r.info.End > v.LogStart && r.info.Base < d.To {

@@ -27,7 +27,14 @@ type Manifest struct {
 
 // Manifest describes the log with everything appended. Only the owner calls it.
 func (l *Log) Manifest() Manifest {
-	return Manifest{ID: l.id, LogStart: l.logStart, End: l.end, LastStable: l.lastStable(), Epochs: l.epochs, Producers: l.producers.Encode(nil)}
+	m, producers := l.ManifestImage()
+	m.Producers = producers.Encode(nil)
+	return m
+}
+
+// ManifestImage is Manifest with the producers apart and not encoded yet, which another task can do.
+func (l *Log) ManifestImage() (Manifest, ProducersImage) {
+	return Manifest{ID: l.id, LogStart: l.logStart, End: l.end, LastStable: l.lastStable(), Epochs: slices.Clone(l.epochs)}, l.producers.Image()
 }
 
 // Encode appends the manifest as a cluster of some level has it, with its format version, to b.
@@ -197,4 +204,8 @@ func (l *Log) take(m Manifest) error {
 
 // Record describes the log right after Install, for the append to the write-ahead log that makes it durable: it names
 // nothing that is not durable already.
-func (l *Log) Record() Checkpoint { return l.describe() }
+func (l *Log) Record() Checkpoint {
+	c := l.describe()
+	c.Producers = l.producers.Encode(nil)
+	return c
+}

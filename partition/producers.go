@@ -67,7 +67,13 @@ type producer struct {
 // pure state machine and belongs to one task.
 type Producers struct {
 	parent *Producers
-	known  map[int64]*producer
+	// known are the producers that were updated lately; they hide their entries in pages. A fork has no pages.
+	known map[int64]*producer
+	pages []producerPage
+	// count is the number of producers in known or pages; a fork does not keep it.
+	count int
+	// shrinkAt is above how many producers of its own a fork shrinks next, if that is more than forkKept.
+	shrinkAt int
 	// swept is the entry time of the last search for expired producers.
 	swept int64
 }
@@ -78,6 +84,9 @@ func NewProducers() *Producers { return &Producers{known: map[int64]*producer{}}
 func (p *Producers) find(id int64) *producer {
 	for ; p != nil; p = p.parent {
 		if e := p.known[id]; e != nil {
+			return e
+		}
+		if e := findPacked(p.pages, id); e != nil {
 			return e
 		}
 	}
@@ -133,10 +142,10 @@ func (p *Producers) Check(s Sequence) (v Verdict, base, timestamp int64, err err
 }
 
 // lastOffsets are the last offsets of the last batches of all producers.
-func (p *Producers) lastOffsets() map[int64]int64 {
-	last := make(map[int64]int64, len(p.known))
-	for _, id := range p.sorted() {
-		batches := p.known[id].batches
+func (m ProducersImage) lastOffsets() map[int64]int64 {
+	last := make(map[int64]int64, m.count)
+	for id, e := range m.all {
+		batches := e.batches
 		if n := len(batches); n > 0 {
 			b := &batches[n-1]
 			last[id] = b.base + int64((b.last-b.first)&math.MaxInt32)
@@ -194,8 +203,16 @@ func (p *Producers) End(id int64, epoch int16, coordinatorEpoch int32, wall int6
 // replace sets what is known of a producer.
 func (p *Producers) replace(id int64, next *producer) Undo {
 	u := Undo{id: id, was: p.known[id], done: true}
+	if p.parent == nil && u.was == nil {
+		if len(p.known) >= mostUnpacked {
+			p.pack()
+		}
+		if u.was = findPacked(p.pages, id); u.was == nil {
+			p.count++
+		}
+	}
 	p.known[id] = next
-	if p.parent != nil && len(p.known) > forkKept {
+	if p.parent != nil && len(p.known) > max(forkKept, p.shrinkAt) {
 		p.shrink(id)
 	}
 	return u
@@ -205,6 +222,8 @@ func (p *Producers) replace(id int64, next *producer) Undo {
 func (p *Producers) Undo(u Undo) {
 	switch {
 	case !u.done:
+	case u.was == nil && p.parent == nil:
+		p.remove(u.id)
 	case u.was == nil:
 		delete(p.known, u.id)
 	default:
@@ -217,6 +236,9 @@ func (p *Producers) Undo(u Undo) {
 // appended, in the same order.
 func (p *Producers) Fork() *Producers { return &Producers{parent: p, known: map[int64]*producer{}} }
 
+// Shrink makes a fork forget what its parent knows as well.
+func (p *Producers) Shrink() { p.shrink(batch.NoProducer) }
+
 // shrink forgets what the parent knows as well, except one producer.
 func (p *Producers) shrink(except int64) {
 	//door:ordered each is decided by itself, from what does not change here
@@ -225,6 +247,7 @@ func (p *Producers) shrink(except int64) {
 			delete(p.known, id)
 		}
 	}
+	p.shrinkAt = 2 * len(p.known)
 }
 
 // same says that two tables know the same of a producer.
@@ -241,17 +264,18 @@ func (p *Producers) Expire(wall, expiration int64) {
 		return
 	}
 	p.swept = wall
-	for id, e := range p.known {
-		if wall-e.wall >= expiration && e.transactionStart < 0 {
-			delete(p.known, id)
-		}
-	}
+	p.Evict(wall - expiration)
 }
 
 // Len is the number of known producers, without those of the parent of a fork.
-func (p *Producers) Len() int { return len(p.known) }
+func (p *Producers) Len() int {
+	if p.parent != nil {
+		return len(p.known)
+	}
+	return p.count
+}
 
-// sorted returns the producer ids in order.
+// sorted returns the ids of known in order.
 func (p *Producers) sorted() []int64 {
 	ids := make([]int64, 0, len(p.known))
 	for id := range p.known {

@@ -3,6 +3,7 @@ package partition
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"millrace/partition/batch"
 )
@@ -11,53 +12,70 @@ import (
 const producersVersion = 0
 
 // Encode appends the table with its format version to b. A fork cannot be encoded: it would be half a table.
-func (p *Producers) Encode(b []byte) []byte {
-	if p.parent != nil {
-		panic("partition: a fork of a producer table is not encoded")
+func (p *Producers) Encode(b []byte) []byte { return p.Image().Encode(b) }
+
+// Size is an upper limit of the bytes that Encode appends, and close to them.
+func (m ProducersImage) Size() int {
+	size := 1 + 2*binary.MaxVarintLen64
+	for i := range m.pages {
+		size += len(m.pages[i].data)
 	}
-	b = append(b, producersVersion)
-	b = binary.AppendVarint(b, p.swept)
-	ids := p.sorted()
-	b = binary.AppendUvarint(b, uint64(len(ids)))
-	for _, id := range ids {
-		e := p.known[id]
-		b = binary.AppendVarint(b, id)
-		b = binary.AppendVarint(b, int64(e.epoch))
-		b = binary.AppendVarint(b, int64(e.coordinatorEpoch))
-		b = binary.AppendVarint(b, e.transactionStart)
-		b = binary.AppendVarint(b, e.wall)
-		b = binary.AppendUvarint(b, uint64(len(e.batches)))
-		for _, a := range e.batches {
-			b = binary.AppendVarint(b, int64(a.first))
-			b = binary.AppendVarint(b, int64(a.last))
-			b = binary.AppendVarint(b, a.base)
-			b = binary.AppendVarint(b, a.timestamp)
-		}
+	return size
+}
+
+// Encode appends the table with its format version to b.
+func (m ProducersImage) Encode(b []byte) []byte {
+	b = append(slices.Grow(b, m.Size()), producersVersion)
+	b = binary.AppendVarint(b, m.swept)
+	b = binary.AppendUvarint(b, uint64(m.count))
+	for i := range m.pages {
+		b = append(b, m.pages[i].data...)
 	}
 	return b
 }
 
-// DecodeProducers reads what Encode wrote.
+func appendProducer(b []byte, id int64, e *producer) []byte {
+	b = appendSigned(b, id, int64(e.epoch), int64(e.coordinatorEpoch), e.transactionStart, e.wall)
+	b = binary.AppendUvarint(b, uint64(len(e.batches)))
+	for _, a := range e.batches {
+		b = appendSigned(b, int64(a.first), int64(a.last), a.base, a.timestamp)
+	}
+	return b
+}
+
+// producer reads what appendProducer wrote into e, reusing the memory of its batches, and returns the id.
+func (f *fields) producer(e *producer) int64 {
+	id := f.Signed()
+	*e = producer{epoch: int16(f.Signed()), coordinatorEpoch: int32(f.Signed()), transactionStart: f.Signed(), wall: f.Signed(), batches: e.batches[:0]}
+	for range f.Count(4) {
+		e.batches = append(e.batches, appended{int32(f.Signed()), int32(f.Signed()), f.Signed(), f.Signed()})
+	}
+	return id
+}
+
+// DecodeProducers reads what Encode wrote. The result does not refer to b.
 func DecodeProducers(b []byte) (*Producers, error) {
 	f := fieldsOf(b)
 	if v := f.Byte(); v != producersVersion || f.Bad {
 		return nil, fmt.Errorf("decode producers: format version %d is not known", v)
 	}
 	p := NewProducers()
-	p.swept = f.Signed()
-	for range f.Count(6) {
-		id := f.Signed()
-		e := &producer{epoch: int16(f.Signed()), coordinatorEpoch: int32(f.Signed()), transactionStart: f.Signed(), wall: f.Signed()}
-		for range f.Count(4) {
-			e.batches = append(e.batches, appended{int32(f.Signed()), int32(f.Signed()), f.Signed(), f.Signed()})
+	p.swept, p.count = f.Signed(), f.Count(6)
+	var w pageWriter
+	var e producer
+	last := int64(batch.NoProducer)
+	for range p.count {
+		id := f.producer(&e)
+		if f.Bad = f.Bad || id <= last || len(e.batches) > rememberedBatches; f.Bad {
+			break
 		}
-		if id <= batch.NoProducer || p.known[id] != nil || len(e.batches) > rememberedBatches {
-			f.Bad = true
-		}
-		p.known[id] = e
+		w.add(id, &e)
+		last = id
 	}
 	if f.Bad || len(f.Left) != 0 {
 		return nil, fmt.Errorf("decode producers: %w", ErrCorrupt)
 	}
+	w.flush()
+	p.pages = w.pages
 	return p, nil
 }

@@ -18,17 +18,24 @@ type ProducerState struct {
 
 // List returns all known producers, by id.
 func (p *Producers) List() []ProducerState {
-	list := make([]ProducerState, 0, len(p.known))
-	for _, id := range p.sorted() {
-		list = append(list, p.Of(id))
+	list := make([]ProducerState, 0, p.Len())
+	if p.parent != nil {
+		for _, id := range p.sorted() {
+			list = append(list, p.Of(id))
+		}
+		return list
+	}
+	for id, e := range p.Image().all {
+		list = append(list, stateOf(id, e))
 	}
 	return list
 }
 
 // Of is what is known of a producer; one that is not known has epoch -1.
-func (p *Producers) Of(id int64) ProducerState {
+func (p *Producers) Of(id int64) ProducerState { return stateOf(id, p.find(id)) }
+
+func stateOf(id int64, e *producer) ProducerState {
 	s := ProducerState{ID: id, Epoch: -1, LastSequence: batch.NoSequence, LastTimestamp: -1, CoordinatorEpoch: -1, TransactionStart: -1}
-	e := p.find(id)
 	if e == nil {
 		return s
 	}

@@ -187,7 +187,7 @@ func TestProducersRoundTrip(t *testing.T) {
 	}
 	b := p.Encode(nil)
 	q, err := DecodeProducers(b)
-	if err != nil || !reflect.DeepEqual(p, q) {
+	if err != nil || !reflect.DeepEqual(p.List(), q.List()) || !reflect.DeepEqual(b, q.Encode(nil)) {
 		t.Fatal(err)
 	}
 	for n := range b {

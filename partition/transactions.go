@@ -21,8 +21,8 @@ type openTransaction struct{ first, producer int64 }
 
 // openTransactions are those of the producers of a table, by their first offset.
 func (p *Producers) openTransactions() (open []openTransaction) {
-	for _, id := range p.sorted() {
-		if first := p.known[id].transactionStart; first >= 0 {
+	for id, e := range p.Image().all {
+		if first := e.transactionStart; first >= 0 {
 			open = append(open, openTransaction{first, id})
 		}
 	}

@@ -24,6 +24,6 @@ var unlistedNames = []string{
 	"group.consumer.assignor.offload.enable", "group.coordinator.new.enable", "host.name", "inter.broker.protocol.version",
 	"leader.imbalance.per.broker.percentage", "log.initial.task.delay.ms", "log.message.downconversion.enable", "log.message.format.version",
 	"log.message.timestamp.difference.max.ms", "metadata.log.segment.min.bytes", "offsets.commit.required.acks", "port",
-	"producer.id.expiration.check.interval.ms", "quota.consumer.default", "quota.producer.default", "reserved.broker.max.id",
+	"quota.consumer.default", "quota.producer.default", "reserved.broker.max.id",
 	"server.max.startup.time.ms", "unclean.leader.election.interval.ms",
 }

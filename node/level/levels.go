@@ -42,6 +42,8 @@ var brings = [Newest + 1][]string{
 		"partitions that survive the loss of a shard's majority",
 	},
 	Six: {
+		"replicas that catch up from snapshots of any size",
+		"a limit on producer state",
 		"brokers that reach each other through a third one while their link is broken",
 	},
 }

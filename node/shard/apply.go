@@ -71,6 +71,7 @@ func (r *replica) show() {
 		p.touched = false
 		if !p.gone {
 			p.log.Publish()
+			r.partitions.countProducers(p)
 			if !p.missing && !p.passage.comes() && !p.log.Whole() { // the end of its last segment could not be read
 				r.noteHoles(p)
 			}
@@ -145,13 +146,8 @@ func (r *replica) applyRecord(e *raftpb.Entry, wall int64, rec *record, bytes *c
 	switch rec.kind {
 	case kindAdopt:
 		return r.partitions.adopt(rec.partition, rec.base(e.GetTerm()), e.GetTerm())
-	case kindExpire:
-		for p := range r.partitions.all {
-			if p.log.Producers().Len() > 0 {
-				p.log.Producers().Expire(wall, rec.value)
-				r.partitions.touch(p)
-			}
-		}
+	case kindExpire, kindEvict:
+		r.forgetProducers(rec, wall)
 		return nil
 	case kindCommand:
 		value, err := r.machine.Apply(e.GetIndex(), wall, rec.command)

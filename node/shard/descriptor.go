@@ -27,7 +27,8 @@ const (
 	kindSettle  = 20
 	kindRelease = 21
 	kindLeave   = 22
-	newestKind  = kindLeave
+	kindEvict   = 23 // since level 6
+	newestKind  = kindEvict
 
 	askReadIndex = 255 // a request that becomes no record
 )
@@ -82,6 +83,7 @@ type record struct {
 	// command is the bytes for the Machine, or a manifest; they lie in the entry.
 	command []byte
 	// number is that of the move that the record belongs to, last says that a manifest is that of the sealed partition.
+	// Of an eviction, number is the cutoff.
 	number uint64
 	last   bool
 }

@@ -62,7 +62,7 @@ func (tick) happen(r *replica) {
 		r.transferring = false
 	}
 	r.measure()
-	r.others.retrySnapshots(r.node, r.leading, r.ticks)
+	r.tickSnapshots()
 	r.yieldLead()
 	r.abdicate()
 	r.publishProgress()
@@ -149,7 +149,7 @@ func (h heard) happen(r *replica) {
 	if r.leading {
 		// A connection may have taken a snapshot after the node was gone, and before anybody saw that it had broken. If it is
 		// on the way after all, the second one is ignored.
-		r.node.ReportSnapshot(m.Replica, raft.SnapshotFailure)
+		r.snapshotReconnected(m)
 	}
 	r.measure()
 }
@@ -163,7 +163,7 @@ func (u unreachable) happen(r *replica) {
 	}
 	r.wake(nil)
 	r.node.ReportUnreachable(m.Replica)
-	r.node.ReportSnapshot(m.Replica, raft.SnapshotFailure) // if it waits for one
+	r.snapshotInterrupted(m)
 }
 
 type campaign struct{}

@@ -33,7 +33,7 @@ func (e *received) happen(r *replica) {
 		return
 	}
 	from := r.others.hears(e.m.GetFrom())
-	if from == nil || e.m.GetTo() != r.o.Replica {
+	if from == nil || e.m.GetTo() != r.o.Replica || r.chunkAcknowledged(e.m) {
 		release(e.payloads)
 		return
 	}
@@ -54,7 +54,7 @@ func (e *received) happen(r *replica) {
 		return
 	}
 	if m.GetType() == raftpb.MsgSnap {
-		r.snapshotArrived(m)
+		r.snapshotMessage(m)
 		return
 	}
 	for i, entry := range m.GetEntries() {
@@ -83,7 +83,7 @@ func (r *replica) check(e *received) (*raftpb.Message, error) {
 	}
 	switch m.GetType() {
 	case raftpb.MsgVote, raftpb.MsgVoteResp, raftpb.MsgPreVote, raftpb.MsgPreVoteResp, raftpb.MsgTimeoutNow:
-	case raftpb.MsgSnap: // see snapshotArrived
+	case raftpb.MsgSnap: // see snapshotMessage
 	case raftpb.MsgApp:
 		return m, checkAppend(e, r.id == 0)
 	case raftpb.MsgAppResp:

@@ -30,6 +30,23 @@ type manifest struct {
 type manifestPartition struct {
 	standing
 	partition.Manifest
+	// producers stands in for Manifest.Producers until the leader encodes the snapshot.
+	producers *partition.ProducersImage
+}
+
+// size is about the length of the encoded manifest, and seldom less.
+func (m *manifest) size() int {
+	size := 256
+	for i := range m.partitions {
+		p := &m.partitions[i]
+		if size += 128 + 16*len(p.Epochs) + len(p.Producers); p.producers != nil {
+			size += p.producers.Size()
+		}
+	}
+	for _, s := range m.records {
+		size += len(s.Key) + len(s.Value) + 8
+	}
+	return size
 }
 
 // Sections of a snapshot's data.
@@ -45,10 +62,11 @@ const (
 func (m *manifest) encode(at level.Level) []byte {
 	partitions := func(b []byte) []byte { return m.appendPartitions(b, at) }
 	moves := slices.ContainsFunc(m.partitions, func(p manifestPartition) bool { return p.moves() })
+	b := make([]byte, 0, m.size())
 	if at < level.Two && len(m.members) == 0 && !moves {
-		return m.appendRecords(partitions([]byte{snapshotOfOne}))
+		return m.appendRecords(partitions(append(b, snapshotOfOne)))
 	}
-	b := sections.Append([]byte{snapshotVersion}, sectionPartitions, partitions)
+	b = sections.Append(append(b, snapshotVersion), sectionPartitions, partitions)
 	b = sections.Append(b, sectionRecords, m.appendRecords)
 	if len(m.members) > 0 {
 		b = sections.Append(b, sectionMembers, func(b []byte) []byte { return appendMembers(b, m.members) })
@@ -83,8 +101,12 @@ func (m *manifest) takeMoving(f *sections.Fields) {
 
 func (m *manifest) appendPartitions(b []byte, at level.Level) []byte {
 	b = binary.AppendUvarint(b, uint64(len(m.partitions)))
-	for i := range m.partitions {
-		p := &m.partitions[i]
+	var scratch []byte
+	for _, p := range m.partitions {
+		if p.producers != nil {
+			scratch = p.producers.Encode(scratch[:0])
+			p.Producers = scratch
+		}
 		b = binary.AppendVarint(b, int64(p.base))
 		b = sections.AppendSized(b, func(b []byte) []byte { return p.Encode(b, at) })
 	}

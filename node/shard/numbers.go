@@ -37,6 +37,8 @@ type Numbers struct {
 	// Snapshots counts those that were installed here, Filled the bytes that came from other nodes to close holes,
 	// Linked those of partitions that changed their shard without being copied.
 	Snapshots, Filled, Linked *host.Counter
+	// Evicted counts the producer-partition pairs that were forgotten because of the limit on producer state.
+	Evicted *host.Counter
 	// Scrubbed counts the bytes that were read to be checked, Damaged the segments found damaged.
 	Scrubbed, Damaged *host.Counter
 }
@@ -47,6 +49,6 @@ func NewNumbers(tasks host.Tasks) *Numbers {
 	return &Numbers{
 		Won: counter(), Lost: counter(), Campaigns: counter(), Retired: counter(), LogFull: counter(), Flying: counter(),
 		Checkpoints: host.NewHistogram(tasks), Syncs: host.NewHistogram(tasks),
-		Snapshots: counter(), Filled: counter(), Linked: counter(), Scrubbed: counter(), Damaged: counter(),
+		Snapshots: counter(), Filled: counter(), Linked: counter(), Evicted: counter(), Scrubbed: counter(), Damaged: counter(),
 	}
 }

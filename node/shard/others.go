@@ -41,8 +41,6 @@ type member struct {
 	// starved says that entries are kept from it because its disk is full, stateTick is when it last got the state instead.
 	starved   bool
 	stateTick int
-	// snapshotTick is the tick when it last did not wait for a snapshot.
-	snapshotTick int
 }
 
 // awaitsSnapshot says that it was sent a snapshot and has not acknowledged it.
@@ -65,8 +63,6 @@ type others struct {
 	own uint64
 	// maxLag is Options.MaxLag.
 	maxLag time.Duration
-	// snapshotBytes is the size of the last snapshot that was made for one of them.
-	snapshotBytes int
 	// warned is when a bad message was last logged.
 	warned host.Instant
 }
@@ -238,16 +234,4 @@ func (k *others) tell(s *Status, first uint64, now host.Instant) {
 		})
 	}
 	slices.Sort(s.InSync)
-}
-
-// retrySnapshots makes raft send a snapshot again that a follower does not acknowledge: it may have been lost.
-func (k *others) retrySnapshots(node *raft.RawNode, leading bool, tick int) {
-	for _, m := range k.list {
-		if !leading || !m.awaitsSnapshot() {
-			m.snapshotTick = tick
-		} else if tick-m.snapshotTick > min(snapshotPatience*(1+k.snapshotBytes>>20), snapshotPatienceMost) {
-			m.snapshotTick = tick
-			node.ReportSnapshot(m.Replica, raft.SnapshotFailure)
-		}
-	}
 }

@@ -26,6 +26,8 @@ type held struct {
 	settings  Settings
 	admission admission
 	early     early
+	// producers is its part of partitions.producerEntries.
+	producers int
 }
 
 // partitions are the partitions that live in a shard: which there are, what readers find, and what the next checkpoint must
@@ -44,6 +46,8 @@ type partitions struct {
 	missing int
 	// freed is the index of the last entry that deleted something.
 	freed uint64
+	// producerEntries counts the producers of all partitions.
+	producerEntries *host.Counter
 
 	// directory is what readers are to find; moved says that it differs from what they do find.
 	directory directory
@@ -61,7 +65,7 @@ type partitions struct {
 }
 
 func newPartitions(o *Options, tasks host.Tasks) *partitions {
-	return &partitions{o: o, tasks: tasks, byID: map[partition.ID]*held{}, settings: map[partition.ID]Settings{}}
+	return &partitions{o: o, tasks: tasks, byID: map[partition.ID]*held{}, settings: map[partition.ID]Settings{}, producerEntries: host.NewCounter(tasks)}
 }
 
 // all visits the partitions in the order of adoption. It may drop those that it has visited.
@@ -126,6 +130,7 @@ func (s *partitions) add(p *held) {
 	p.settings = s.settings[p.id]
 	s.byID[p.id] = p
 	s.order = append(s.order, p)
+	s.countProducers(p)
 	s.directory = s.directory.Set(p.id, &Place{Traffic: newTraffic(s.tasks)})
 	s.tell(p)
 }
@@ -146,6 +151,7 @@ func (s *partitions) tell(p *held) {
 // drop removes a partition. Its files stay until a checkpoint that does not name it is durable.
 func (s *partitions) drop(p *held) {
 	p.gone = true
+	s.countProducers(p)
 	p.early.recent = false
 	s.cool(p)
 	p.log.Drop()
@@ -241,7 +247,8 @@ func (s *partitions) capture(out *Captured) {
 func (s *partitions) manifests() []manifestPartition {
 	var list []manifestPartition
 	for p := range s.all {
-		list = append(list, manifestPartition{p.standing, p.log.Manifest()})
+		m, producers := p.log.ManifestImage()
+		list = append(list, manifestPartition{p.standing, m, &producers})
 	}
 	return list
 }

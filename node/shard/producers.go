@@ -16,3 +16,71 @@ func (s *Shard) Producers(id partition.ID) *host.Future[[]partition.ProducerStat
 	})
 	return answer
 }
+
+// ProducerEntries is the number of producer-partition pairs that this replica remembers.
+func (s *Shard) ProducerEntries() int64 { return s.producerEntries.Load() }
+
+// countProducers brings ProducerEntries up to date with a partition.
+func (s *partitions) countProducers(p *held) {
+	n := 0
+	if !p.gone {
+		n = p.log.Producers().Len()
+	}
+	if n != p.producers {
+		s.producerEntries.Add(int64(n - p.producers))
+		p.producers = n
+	}
+}
+
+// ProducerImages returns the producers of all partitions, for partition.EvictionCutoff. false says that the shard has stopped.
+func (s *Shard) ProducerImages() (*host.Future[[]partition.ProducersImage], bool) {
+	return ask(s, func(r *replica) (images []partition.ProducersImage) {
+		for p := range r.partitions.all {
+			images = append(images, p.log.Producers().Image())
+		}
+		return images
+	})
+}
+
+// EvictProducers makes all replicas forget the producers without an open transaction that have been idle since cutoff, in
+// milliseconds since 1970. The cluster must have level 6.
+func (s *Shard) EvictProducers(cutoff int64) *Pending {
+	return s.request(&request{kind: kindEvict, number: uint64(cutoff)})
+}
+
+// ExpireProducers makes a leader propose that producers be forgotten that have been idle for expiration milliseconds, if there are any.
+func (s *Shard) ExpireProducers(expiration int64) {
+	ask(s, func(r *replica) (proposed bool) {
+		if r.dead || !r.serving {
+			return false
+		}
+		cutoff := r.host.Clock.Wall().UnixMilli() - expiration
+		for p := range r.partitions.all {
+			if p.log.Producers().IdleSince(cutoff) {
+				(&request{kind: kindExpire, value: expiration}).happen(r)
+				return true
+			}
+		}
+		return false
+	})
+}
+
+// forgetProducers applies an expiry or an eviction to all partitions.
+func (r *replica) forgetProducers(rec *record, wall int64) {
+	for p := range r.partitions.all {
+		table := p.log.Producers()
+		if table.Len() == 0 {
+			continue
+		}
+		if fork := p.admission.producers; fork != nil {
+			fork.Shrink() // or it would keep for ever what the table forgets now
+		}
+		if rec.kind == kindExpire {
+			table.Expire(wall, rec.value)
+			r.partitions.touch(p)
+		} else if n := table.Evict(int64(rec.number)); n > 0 {
+			r.o.Numbers.Evicted.Add(int64(n))
+			r.partitions.touch(p)
+		}
+	}
+}

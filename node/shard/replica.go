@@ -47,6 +47,9 @@ type replica struct {
 	checkpoints
 	// arriving is a snapshot that waits for a checkpoint; nil when there is none.
 	arriving *arriving
+	// receiver collects the chunks of a snapshot, nil when none is on its way here; sends are those on their way from here.
+	receiver *snapshotReceiver
+	sends    snapshotSends
 	// nudged says that the write-ahead log is full, and that a nudge comes when it may not be any more.
 	nudged bool
 
@@ -201,6 +204,7 @@ func (r *replica) turn() {
 		}
 	}
 	r.stash.clear()
+	r.sends.latest = nil
 	if r.retired != "" {
 		r.refuseAll("the replica has lost its log")
 	}
@@ -230,6 +234,7 @@ func (r *replica) end() {
 	}
 	r.serving, r.leading, r.stopped = false, false, true
 	r.publishStatus()
+	r.sends.wait()
 	r.ended.Set(struct{}{})
 }
 

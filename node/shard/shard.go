@@ -88,6 +88,8 @@ type Options struct {
 	EntryBytes int
 	// LargeBatch is the size from which a batch is written to its segment at once; 64 KiB when 0.
 	LargeBatch int
+	// SnapshotChunk is the size of the chunks in which a snapshot is sent; 256 KiB when 0.
+	SnapshotChunk int
 	// Wrote is told how many bytes are handed to the write-ahead log, about; it may be nil.
 	Wrote func(bytes int)
 	// Full is told that requests wait because the write-ahead log is full. Checkpoints must free a part of it, and a nudge
@@ -228,6 +230,8 @@ type Shard struct {
 	passing *host.Snapshot[directory]
 	changes *host.Watchers
 	ended   *host.Future[struct{}]
+	// producerEntries is that of the partitions.
+	producerEntries *host.Counter
 	// unread is the size of the payloads of messages in the inbox.
 	unread *host.Counter
 }

@@ -3,7 +3,6 @@ package shard
 import (
 	"fmt"
 
-	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
 	"millrace/node/level"
@@ -11,38 +10,6 @@ import (
 	"millrace/partition/batch"
 	"millrace/wal"
 )
-
-const (
-	// mostSnapshot bounds a snapshot's data in bytes: it travels as one message.
-	mostSnapshot = 64 << 20
-	// A snapshot that a follower has not acknowledged is sent again after snapshotPatience ticks, and as many more for each
-	// MiB of it, but at most after snapshotPatienceMost.
-	snapshotPatience     = 40
-	snapshotPatienceMost = 200
-)
-
-// snapshot makes a snapshot of the shard as it is applied, for a follower that is behind the window. What comes behind
-// it is in the window; the records of the partitions are filled in by the follower.
-func (r *replica) snapshot() (*raftpb.Snapshot, error) {
-	m := manifest{partitions: r.partitions.manifests()}
-	if r.others.conf != nil {
-		m.members = r.others.members
-	}
-	if r.machine != nil {
-		m.records = r.machine.Records()
-	}
-	data := m.encode(r.o.level())
-	if len(data) > mostSnapshot {
-		r.host.Log.Error("a replica cannot catch up: the state of its shard is too large for one message", "shard", r.id, "bytes", len(data))
-		return nil, raft.ErrSnapshotTemporarilyUnavailable
-	}
-	index, term := r.applied, r.appliedTerm
-	r.others.snapshotBytes = len(data)
-	r.host.Log.Info("a replica is too far behind and gets the state without the records", "shard", r.id, "entry", index, "bytes", len(data))
-	return &raftpb.Snapshot{Data: data, Metadata: &raftpb.SnapshotMetadata{
-		Index: &index, Term: &term, ConfState: r.others.confState(),
-	}}, nil
-}
 
 // arriving is a snapshot that waits for a checkpoint.
 type arriving struct {
@@ -62,15 +29,20 @@ func checkSnapshot(m *raftpb.Message, knows level.Level) (*manifest, error) {
 	return decodeManifest(m.GetSnapshot().GetData(), knows)
 }
 
-// snapshotArrived takes a MsgSnap. It makes the write-ahead log forget everything before it, and a replica with holes
+// needless reports whether raft would install nothing of a MsgSnap, whatever its data is.
+func (r *replica) needless(m *raftpb.Message) bool {
+	meta := m.GetSnapshot().GetMetadata()
+	term, err := r.window.Term(meta.GetIndex())
+	return m.GetTerm() < r.term || meta.GetIndex() <= r.applied || err == nil && term == meta.GetTerm()
+}
+
+// snapshotArrived takes a whole snapshot. It makes the write-ahead log forget everything before it, and a replica with holes
 // counts for raft's majority, so nothing that this replica has may be forgotten: three replicas could do so one after the
 // other. What is logged and agrees with the manifest is applied first, and raft hears of the snapshot when a checkpoint
 // holds everything.
 func (r *replica) snapshotArrived(m *raftpb.Message) {
-	meta := m.GetSnapshot().GetMetadata()
-	term, err := r.window.Term(meta.GetIndex())
-	if m.GetTerm() < r.term || meta.GetIndex() <= r.applied || err == nil && term == meta.GetTerm() {
-		_ = r.node.Step(m) // there is nothing to install: raft answers
+	if r.needless(m) {
+		_ = r.node.Step(m) // raft answers
 		return
 	}
 	manifest, err := checkSnapshot(m, r.o.Knows)

@@ -51,6 +51,7 @@ func Start(h host.Host, w *wal.Log, o Options, recovered wal.RecoveredShard, m M
 		replay: replay{log: w},
 	}
 	r.partitions = newPartitions(&r.o, h.Tasks)
+	r.producerEntries = r.partitions.producerEntries
 	r.record = shardState{replica: o.Replica, members: o.Members}
 	r.admitter = admitter{
 		host: h, o: &r.o, partitions: r.partitions, others: &r.others, machine: m, flying: &r.transit.flying, reads: &r.reads, turned: turnedAway{clock: h.Clock},
@@ -109,7 +110,7 @@ func (o Options) withDefaults(h host.Host) Options {
 		o.Numbers = NewNumbers(h.Tasks)
 	}
 	o.EntryBytes, o.Knows = cmp.Or(o.EntryBytes, entryBytes), cmp.Or(o.Knows, level.Newest)
-	o.LargeBatch = cmp.Or(o.LargeBatch, largeBatch)
+	o.LargeBatch, o.SnapshotChunk = cmp.Or(o.LargeBatch, largeBatch), cmp.Or(max(o.SnapshotChunk, 0), snapshotChunk)
 	return o
 }
 

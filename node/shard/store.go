@@ -246,6 +246,9 @@ func (r *replica) transmit(m *raftpb.Message) (bytes int, ok bool) {
 			carried = append(carried, c)
 			bytes += len(e.GetData()) + max(c.Payload.Size(), c.At.Size())
 		}
+	case raftpb.MsgSnap:
+		r.sendSnapshot(m)
+		return
 	case raftpb.MsgAppResp:
 		if r.partitions.missing > 0 {
 			m.Context = []byte{sayFilling}
@@ -258,11 +261,8 @@ func (r *replica) transmit(m *raftpb.Message) (bytes int, ok bool) {
 	if r.o.Peers.Send(r.id, r.others.node(m.GetTo()), m, carried) {
 		return bytes, true
 	}
-	switch m.GetType() {
-	case raftpb.MsgApp:
+	if m.GetType() == raftpb.MsgApp {
 		r.node.ReportUnreachable(m.GetTo())
-	case raftpb.MsgSnap:
-		r.node.ReportSnapshot(m.GetTo(), raft.SnapshotFailure)
 	}
 	return 0, false
 }

@@ -33,6 +33,8 @@ type window struct {
 	memory, bytes uint64
 	// veiled makes raft believe that the entries are gone, so that it sends a snapshot instead.
 	veiled bool
+	// extended allows the window more memory while a snapshot is on its way: the follower needs the entries behind it.
+	extended bool
 }
 
 // slot is one entry with what belongs to it.
@@ -93,11 +95,15 @@ func (w *window) sums() (memory, bytes uint64) {
 // excess is the last index that must be forgotten so that the rest takes no more memory than it may.
 func (w *window) excess() uint64 {
 	memory, _ := w.sums()
-	if memory-w.memory <= mostMemory {
+	limit := uint64(mostMemory)
+	if w.extended {
+		limit *= 4
+	}
+	if memory-w.memory <= limit {
 		return 0
 	}
 	slots := w.slots[w.head:]
-	n := sort.Search(len(slots), func(i int) bool { return memory-slots[i].memory <= mostMemory })
+	n := sort.Search(len(slots), func(i int) bool { return memory-slots[i].memory <= limit })
 	return w.first + uint64(n)
 }
 

@@ -34,8 +34,12 @@ func newMetadata(tasks host.Tasks, state []wal.State, knows level.Level) (*metad
 }
 
 // Records implements Machine.
-func (m *metadata) Records() []wal.State {
-	return catalogStates(catalog.Records(catalog.Empty(), m.image))
+func (m *metadata) Records() []wal.State { return m.Image()() }
+
+// Image implements Imager.
+func (m *metadata) Image() func() []wal.State {
+	image := m.image
+	return func() []wal.State { return catalogStates(catalog.Records(catalog.Empty(), image)) }
 }
 
 // Install implements Machine.

@@ -70,6 +70,10 @@ type Options struct {
 	RetentionEvery time.Duration
 	// ProducerExpiration resolves producer.id.expiration.ms. Nil means a day.
 	ProducerExpiration func(*catalog.Image) time.Duration
+	// ProducerExpirationEvery is producer.id.expiration.check.interval.ms; 10 minutes when 0.
+	ProducerExpirationEvery time.Duration
+	// MaxProducerEntries limits the producer-partition pairs that the node remembers; no limit unless it is positive.
+	MaxProducerEntries int64
 	// FillRate bounds in bytes per second how fast this node pulls what a partition lacks from another node, -1 for its own
 	// files; no bound when it is not positive. It is asked for each piece, so that it can change meanwhile. Nil means 100 MiB.
 	FillRate func(image *catalog.Image, id partition.ID, from int32) int64
@@ -84,6 +88,8 @@ type Options struct {
 	PastDamage bool
 	// EntryBytes bounds a raft entry with more than one batch; a mebibyte when 0.
 	EntryBytes int
+	// SnapshotChunk is the size of the chunks in which snapshots are sent; 256 KiB when 0.
+	SnapshotChunk int
 	// LargeBatch is the size from which a batch is written to its segment at once; 64 KiB when 0.
 	LargeBatch int
 	// ReserveHigh is the free space in bytes below which produces are refused, ReserveLow that below which only what
@@ -127,6 +133,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.RetentionEvery == 0 {
 		o.RetentionEvery = 5 * time.Minute
+	}
+	if o.ProducerExpirationEvery == 0 {
+		o.ProducerExpirationEvery = 10 * time.Minute
 	}
 	if o.ProducerExpiration == nil {
 		o.ProducerExpiration = func(*catalog.Image) time.Duration { return partition.ProducerExpiration * time.Millisecond }

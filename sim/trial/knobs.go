@@ -10,6 +10,21 @@ import (
 	"millrace/sim/client"
 )
 
+// limits are 0 where brokers go by their defaults.
+type limits struct {
+	// EntryBytes bounds a raft entry, InFlightRequests those of one connection.
+	EntryBytes       int `json:",omitempty"`
+	InFlightRequests int `json:",omitempty"`
+	// LargeBatchBytes is from where on batches are written to their segments at once.
+	LargeBatchBytes int `json:",omitempty"`
+	// SpareBytes is from where on files of deleted segments are used again.
+	SpareBytes int64 `json:",omitempty"`
+	// LinkBytes is from where on a move rolls a segment to link it.
+	LinkBytes int64 `json:",omitempty"`
+	// SnapshotChunkBytes is the size of the chunks of a snapshot.
+	SnapshotChunkBytes int `json:",omitempty"`
+}
+
 // drawRetries lets some of the plain producers send again what was refused.
 func drawRetries(d *sim.Draws, p *Plan) {
 	for i := range p.Actors {
@@ -133,5 +148,14 @@ func drawLinks(d *sim.Draws, p *Plan) {
 	}
 	for _, b := range p.brokers() {
 		b.LinkBytes = d.Skewed(1, 2<<10)
+	}
+}
+
+// drawSnapshotChunks has the snapshots of most plans sent in many chunks, so that faults meet transfers half done.
+func drawSnapshotChunks(d *sim.Draws, p *Plan) {
+	for _, b := range p.brokers() {
+		if d.Chance(0.8) {
+			b.SnapshotChunkBytes = int(d.Skewed(32, 1<<10))
+		}
 	}
 }

@@ -163,6 +163,7 @@ func DrawNodes(seed uint64, nodes int) *Plan {
 	drawLarge(sim.NewDraws(seed, "plan/large"), p)
 	drawSpares(sim.NewDraws(seed, "plan/spares"), p)
 	drawLinks(sim.NewDraws(seed, "plan/links"), p)
+	drawSnapshotChunks(sim.NewDraws(seed, "plan/snapshot-chunks"), p)
 	p.drawLulls(sim.NewDraws(seed, "plan/lulls"))
 	drawUpgrade(sim.NewDraws(seed, "plan/upgrade"), p)
 	drawPlight(sim.NewDraws(seed, "plan/plight"), p)
@@ -239,19 +240,6 @@ type BrokerPlan struct {
 	Properties map[string]string `json:",omitempty"`
 }
 
-// limits are 0 where brokers go by their defaults.
-type limits struct {
-	// EntryBytes bounds a raft entry, InFlightRequests those of one connection.
-	EntryBytes       int `json:",omitempty"`
-	InFlightRequests int `json:",omitempty"`
-	// LargeBatchBytes is from where on batches are written to their segments at once.
-	LargeBatchBytes int `json:",omitempty"`
-	// SpareBytes is from where on files of deleted segments are used again.
-	SpareBytes int64 `json:",omitempty"`
-	// LinkBytes is from where on a move rolls a segment to link it.
-	LinkBytes int64 `json:",omitempty"`
-}
-
 // brokers are the plans by which brokers are started: one for all, or another one for some.
 func (p *Plan) brokers() []*BrokerPlan {
 	if p.Other == nil {
@@ -269,7 +257,7 @@ func (b *BrokerPlan) config(id, nodes int) node.Config {
 		CleanInterval: b.CleanInterval, CleanMemory: b.CleanMemory,
 		SegmentBytes: b.SegmentBytes, RetentionInterval: b.RetentionInterval, ReserveHigh: b.ReserveHigh, ReserveLow: b.ReserveLow,
 		EntryBytes: b.EntryBytes, LargeBatchBytes: b.LargeBatchBytes, SpareBytes: b.SpareBytes, LinkBytes: b.LinkBytes,
-		Server: server.Options{InFlightRequests: b.InFlightRequests},
+		Server: server.Options{InFlightRequests: b.InFlightRequests}, SnapshotChunkBytes: b.SnapshotChunkBytes,
 		Properties: map[string]string{
 			"offsets.topic.num.partitions": fmt.Sprint(b.OffsetsPartitions),
 			balanceConfig:                  "false",

@@ -221,6 +221,7 @@ func plainer(p *Plan) []*Plan {
 		func(p *Plan) { p.World.BufferedDirectIO = false },
 		func(p *Plan) { p.Broker.LinkBytes = 0 },
 		func(p *Plan) { p.Lasting = nil },
+		func(p *Plan) { p.Broker.SnapshotChunkBytes = 0 },
 		func(p *Plan) { p.Other = nil }, func(p *Plan) { p.Lulls = nil }, func(p *Plan) { p.Upgrade = nil }, func(p *Plan) { p.Plight = nil }, func(p *Plan) { p.Beyond = nil })
 	return changed(p, changes)
 }

@@ -1,0 +1,110 @@
+package shard
+
+import (
+	"fmt"
+	"slices"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"millrace/node/host"
+	"millrace/node/level"
+	"millrace/wal"
+)
+
+// mostSnapshot limits a snapshot's data below level 6, where it travels as one message.
+const mostSnapshot = 64 << 20
+
+// Imager is a Machine whose records can be encoded outside the shard's task.
+type Imager interface {
+	// Image returns a function that any task may call for what Records returns now.
+	Image() func() []wal.State
+}
+
+// snapshotImage is the state of a shard as of one applied entry.
+type snapshotImage struct {
+	index   uint64
+	chunked bool
+	// encode makes the data, in another task; nil once that has begun. size is an estimate of its length.
+	encode func() []byte
+	size   int
+	// data is nil until it is encoded.
+	data []byte
+}
+
+// snapshot captures the shard as it is applied, for a follower that is behind the window. It copies no producer state, and
+// raft's snapshot has no data: see sendSnapshot. What comes behind it is in the window; the records of the partitions are
+// filled in by the follower.
+func (r *replica) snapshot() (*raftpb.Snapshot, error) {
+	m, at := manifest{partitions: r.partitions.manifests()}, r.o.level()
+	if r.others.conf != nil {
+		m.members = slices.Clone(r.others.members)
+	}
+	var records func() []wal.State
+	if imager, ok := r.machine.(Imager); ok {
+		records = imager.Image()
+	} else if r.machine != nil {
+		m.records = r.machine.Records()
+	}
+	index, term := r.applied, r.appliedTerm
+	r.sends.latest = &snapshotImage{index: index, chunked: at >= level.Six, size: m.size(), encode: func() []byte {
+		if records != nil {
+			m.records = records()
+		}
+		return m.encode(at)
+	}}
+	return &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{Index: &index, Term: &term, ConfState: r.others.confState()}}, nil
+}
+
+// encodeSnapshot starts the task that encodes an image, unless that has happened.
+func (r *replica) encodeSnapshot(image *snapshotImage) {
+	encode, size := image.encode, image.size
+	if encode == nil {
+		return
+	}
+	image.encode = nil
+	ended := host.NewFuture[struct{}](r.host.Tasks)
+	r.sends.encoders = append(slices.DeleteFunc(r.sends.encoders, func(f *host.Future[struct{}]) bool {
+		_, over := f.Try()
+		return over
+	}), ended)
+	s := r.Shard
+	s.host.Tasks.Go(fmt.Sprintf("shard-%d-snapshot", s.id), func() {
+		var data []byte
+		s.host.Tasks.Compute("snapshot", size, func() { data = encode() })
+		s.inbox.Post(snapshotEncoded{image, data})
+		ended.Set(struct{}{})
+	})
+}
+
+// snapshotEncoded brings the data of an image back to the shard's task.
+type snapshotEncoded struct {
+	image *snapshotImage
+	data  []byte
+}
+
+func (e snapshotEncoded) happen(r *replica) {
+	if r.dead || r.retired != "" {
+		return
+	}
+	e.image.data = e.data
+	for _, s := range r.sends.to {
+		switch {
+		case s != r.senderTo(s.replica) || s.transfer == nil || s.transfer.image != e.image:
+		case !e.image.chunked && len(e.data) > mostSnapshot:
+			r.host.Log.Error("a replica cannot catch up: the state of its shard is too large for one message", "shard", r.id,
+				"bytes", len(e.data), "reason", level.Refusal(level.Six, r.o.level()))
+			s.transfer, s.due = nil, r.ticks+snapshotPatienceMost
+		default:
+			r.host.Log.Info("a replica is too far behind and gets the state without the records", "shard", r.id,
+				"node", r.others.node(s.replica), "entry", e.image.index, "bytes", len(e.data))
+			s.resume(r)
+		}
+	}
+}
+
+// wait waits for the tasks that encode images.
+func (s *snapshotSends) wait() {
+	for _, ended := range s.encoders {
+		ended.Get()
+	}
+}

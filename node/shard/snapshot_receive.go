@@ -1,0 +1,124 @@
+package shard
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"millrace/node/level"
+)
+
+// The contexts of a chunk and of its acknowledgement, drawn in the package comment.
+const (
+	chunkHeadSize = 24
+	chunkAckSize  = 17
+	chunkAckTag   = 'S'
+)
+
+// chunkHead says which part of which snapshot a MsgSnap has. Ids grow within a leader's term.
+type chunkHead struct{ id, offset, total uint64 }
+
+func (h chunkHead) encode() []byte {
+	le := binary.LittleEndian
+	return le.AppendUint64(le.AppendUint64(le.AppendUint64(make([]byte, 0, chunkHeadSize), h.id), h.offset), h.total)
+}
+
+// chunkHeadOf reads the context of a MsgSnap; false says that it is malformed.
+func chunkHeadOf(m *raftpb.Message) (chunkHead, bool) {
+	c, le := m.GetContext(), binary.LittleEndian
+	if len(c) != chunkHeadSize {
+		return chunkHead{}, false
+	}
+	h := chunkHead{le.Uint64(c), le.Uint64(c[8:]), le.Uint64(c[16:])}
+	return h, h.total > 0 && h.offset <= h.total && uint64(len(m.GetSnapshot().GetData())) <= h.total-h.offset
+}
+
+// snapshotReceiver collects the chunks of one snapshot in memory. After a restart the leader begins again.
+type snapshotReceiver struct {
+	term, id, index, total uint64
+	// received is the length of data, also after that has been handed on.
+	received uint64
+	data     []byte
+	// early are chunks that have overtaken others.
+	early []earlyChunk
+}
+
+type earlyChunk struct {
+	offset uint64
+	data   []byte
+}
+
+// snapshotMessage takes a MsgSnap, which is a whole snapshot or a chunk of one.
+func (r *replica) snapshotMessage(m *raftpb.Message) {
+	r.ready() // the window must be raft's log: raft would install a chunk that it has a use for
+	if r.dead {
+		return
+	}
+	if len(m.GetContext()) == 0 || r.needless(m) {
+		r.snapshotArrived(m)
+		return
+	}
+	h, ok := chunkHeadOf(m)
+	if !ok || r.o.Knows < level.Six {
+		r.host.Log.Warn("a snapshot was dropped", "shard", r.id, "reason", "its chunk is of a newer release, or corrupt")
+		return
+	}
+	in := r.receiver
+	if in == nil || m.GetTerm() > in.term || m.GetTerm() == in.term && h.id > in.id {
+		in = &snapshotReceiver{term: m.GetTerm(), id: h.id, index: m.GetSnapshot().GetMetadata().GetIndex(), total: h.total}
+		r.receiver = in
+	}
+	switch {
+	case m.GetTerm() != in.term || h.id != in.id || h.total != in.total: // of a transfer that was given up
+	case in.received < in.total:
+		in.add(h.offset, m.GetSnapshot().GetData())
+		r.acknowledgeChunks(m, in)
+		if data := in.data; in.received == in.total {
+			in.data, in.early = nil, nil
+			r.snapshotArrived(withSnapshotData(m, nil, data))
+		}
+	case r.arriving != nil: // else it was refused, and the leader is to give up
+		r.acknowledgeChunks(m, in)
+		r.tryInstall()
+	}
+}
+
+// add takes a chunk, and those that waited for it.
+func (in *snapshotReceiver) add(offset uint64, data []byte) {
+	if offset < in.received || len(data) == 0 || slices.ContainsFunc(in.early, func(c earlyChunk) bool { return c.offset == offset }) {
+		return
+	}
+	if len(in.early) == 2*chunksInFlight {
+		in.early = slices.Delete(in.early, 0, 1)
+	}
+	in.early = append(in.early, earlyChunk{offset, data})
+	for {
+		i := slices.IndexFunc(in.early, func(c earlyChunk) bool { return c.offset == in.received })
+		if i < 0 {
+			return
+		}
+		next := in.early[i].data
+		if need := len(in.data) + len(next); need > cap(in.data) { // memory follows what has come, not what is announced
+			in.data = append(make([]byte, 0, min(in.total, 4*uint64(need))), in.data...)
+		}
+		in.data = append(in.data, next...)
+		in.received += uint64(len(next))
+		in.early = slices.Delete(in.early, i, i+1)
+	}
+}
+
+func (r *replica) acknowledgeChunks(m *raftpb.Message, in *snapshotReceiver) {
+	le := binary.LittleEndian
+	r.send(&raftpb.Message{
+		Type: raftpb.MsgHeartbeatResp.Enum(), To: m.From, From: m.To, Term: m.Term,
+		Context: le.AppendUint64(le.AppendUint64([]byte{chunkAckTag}, in.id), in.received),
+	})
+}
+
+// dropStaleChunks frees the chunks of a snapshot that will not be completed or is not needed.
+func (r *replica) dropStaleChunks() {
+	if in := r.receiver; in != nil && (in.term < r.term || in.index <= r.applied) {
+		r.receiver = nil
+	}
+}

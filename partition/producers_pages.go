@@ -1,0 +1,261 @@
+package partition
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+	"slices"
+	"sort"
+)
+
+const (
+	// pageProducers is the most producers in a page. A lookup decodes half a page on average.
+	pageProducers = 24
+	// mostUnpacked is how many recently updated producers a table keeps decoded.
+	mostUnpacked = 128
+)
+
+// producerPage holds producers with adjacent ids in the format of an encoded table, which takes 30 to 90 bytes for each. Neither
+// a page nor a list of pages ever changes, so a ProducersImage shares them with its table.
+type producerPage struct {
+	first int64
+	// oldest is the earliest entry time of the producers that have no open transaction.
+	oldest int64
+	data   []byte
+}
+
+// each decodes the producers in order until visit returns false. Each is decoded into e.
+func (g *producerPage) each(e *producer, visit func(id int64) bool) {
+	for f := fieldsOf(g.data); len(f.Left) > 0; {
+		if !visit(f.producer(e)) {
+			return
+		}
+	}
+}
+
+// pageOf is the index of the page that has an id or would get it.
+func pageOf(pages []producerPage, id int64) int {
+	return max(0, sort.Search(len(pages), func(i int) bool { return pages[i].first > id })-1)
+}
+
+// findPacked decodes a producer from its page; nil when there is none.
+func findPacked(pages []producerPage, id int64) *producer {
+	if len(pages) == 0 {
+		return nil
+	}
+	for b := pages[pageOf(pages, id)].data; len(b) > 0; {
+		at, _ := binary.Varint(b)
+		if at > id {
+			break
+		}
+		if at == id {
+			e, f := &producer{}, fieldsOf(b)
+			f.producer(e)
+			return e
+		}
+		b = skipVarints(b, 5)
+		b = skipVarints(b[1:], 4*int(b[0])) // the number of batches takes one byte
+	}
+	return nil
+}
+
+func skipVarints(b []byte, n int) []byte {
+	i := 0
+	for ; n > 0; i++ {
+		n -= int(^b[i] >> 7)
+	}
+	return b[i:]
+}
+
+// pageWriter makes pages of producers that are added in the order of their ids.
+type pageWriter struct {
+	pages []producerPage
+	// next is the page being filled, with count producers; its data is scratch space.
+	next  producerPage
+	count int
+	// most is the size at which a page is closed; pageProducers when 0.
+	most int
+}
+
+func (w *pageWriter) add(id int64, e *producer) {
+	if w.count == 0 {
+		w.next = producerPage{first: id, oldest: math.MaxInt64, data: w.next.data[:0]}
+	}
+	if e.transactionStart < 0 {
+		w.next.oldest = min(w.next.oldest, e.wall)
+	}
+	w.next.data = appendProducer(w.next.data, id, e)
+	if w.count++; w.count == pageProducers || w.count == w.most {
+		w.flush()
+	}
+}
+
+func (w *pageWriter) flush() {
+	if w.count > 0 {
+		w.pages = append(w.pages, producerPage{w.next.first, w.next.oldest, bytes.Clone(w.next.data)})
+		w.count = 0
+	}
+}
+
+// pack moves the recently updated producers into the pages. It rewrites only the pages that they belong to.
+func (p *Producers) pack() {
+	if p.parent != nil {
+		panic("partition: a fork of a producer table is not packed")
+	}
+	if len(p.known) == 0 {
+		return
+	}
+	ids, old := p.sorted(), p.pages
+	if len(old) == 0 {
+		old = []producerPage{{}}
+	}
+	w := pageWriter{pages: make([]producerPage, 0, len(old)+1+len(ids)/8)}
+	var e producer
+	for len(ids) > 0 {
+		i, n := pageOf(old, ids[0]), len(ids)
+		if i+1 < len(old) {
+			n, _ = slices.BinarySearch(ids, old[i+1].first)
+		}
+		w.pages = append(w.pages, old[:i]...)
+		p.merge(&w, &old[i], ids[:n], &e)
+		ids, old = ids[n:], old[i+1:]
+	}
+	p.pages, p.known = append(w.pages, old...), map[int64]*producer{}
+}
+
+// merge writes a page with the recently updated producers that belong to it. One that overflows is split evenly.
+func (p *Producers) merge(w *pageWriter, page *producerPage, ids []int64, e *producer) {
+	total := len(ids)
+	page.each(e, func(id int64) bool {
+		if p.known[id] == nil {
+			total++
+		}
+		return true
+	})
+	pages := (total + pageProducers - 1) / pageProducers
+	w.most = (total + pages - 1) / pages
+	page.each(e, func(id int64) bool {
+		for ; len(ids) > 0 && ids[0] <= id; ids = ids[1:] {
+			w.add(ids[0], p.known[ids[0]])
+		}
+		if p.known[id] == nil {
+			w.add(id, e)
+		}
+		return true
+	})
+	for _, id := range ids {
+		w.add(id, p.known[id])
+	}
+	w.flush()
+}
+
+// remove forgets one producer that is known.
+func (p *Producers) remove(id int64) {
+	p.pack()
+	i := pageOf(p.pages, id)
+	var w pageWriter
+	var e producer
+	p.pages[i].each(&e, func(other int64) bool {
+		if other != id {
+			w.add(other, &e)
+		}
+		return true
+	})
+	w.flush()
+	p.pages, p.count = slices.Concat(p.pages[:i], w.pages, p.pages[i+1:]), p.count-1
+}
+
+// Evict forgets the producers without an open transaction whose last entry time is cutoff or earlier, and returns their number.
+func (p *Producers) Evict(cutoff int64) int {
+	if !p.IdleSince(cutoff) {
+		return 0
+	}
+	before := p.count
+	var w pageWriter
+	var e producer
+	for _, page := range p.pages {
+		if page.oldest > cutoff && (w.count == 0 || w.count >= pageProducers/2) { // a small remainder joins the next page
+			w.flush()
+			w.pages = append(w.pages, page)
+			continue
+		}
+		page.each(&e, func(id int64) bool {
+			if e.idleSince(cutoff) {
+				p.count--
+			} else {
+				w.add(id, &e)
+			}
+			return true
+		})
+		if page.oldest > cutoff {
+			w.flush()
+		}
+	}
+	w.flush()
+	p.pages = w.pages
+	return before - p.count
+}
+
+func (e *producer) idleSince(cutoff int64) bool { return e.wall <= cutoff && e.transactionStart < 0 }
+
+// IdleSince reports whether Evict would forget a producer.
+func (p *Producers) IdleSince(cutoff int64) bool {
+	p.pack()
+	return slices.ContainsFunc(p.pages, func(g producerPage) bool { return g.oldest <= cutoff && g.oldest != math.MaxInt64 })
+}
+
+// ProducersImage is a table of producers as of one moment. It never changes, and any task may read it.
+type ProducersImage struct {
+	pages []producerPage
+	count int
+	swept int64
+}
+
+// Image returns the table as it is now, at a cost that does not depend on the number of producers that were not updated lately.
+// A fork has no image: it would be half a table.
+func (p *Producers) Image() ProducersImage {
+	p.pack()
+	return ProducersImage{p.pages, p.count, p.swept}
+}
+
+// Len is the number of producers.
+func (m ProducersImage) Len() int { return m.count }
+
+// all visits the producers by id. What it passes is valid during the call only.
+func (m ProducersImage) all(visit func(int64, *producer) bool) {
+	var e producer
+	for i, more := 0, true; more && i < len(m.pages); i++ {
+		m.pages[i].each(&e, func(id int64) bool {
+			more = visit(id, &e)
+			return more
+		})
+	}
+}
+
+// EvictionCutoff returns the entry time up to which producers must be evicted from all the tables for about keep of them to
+// remain, the most recently active ones. false says that nothing can or need be evicted. Large tables are sampled.
+func EvictionCutoff(tables []ProducersImage, keep int) (cutoff int64, ok bool) {
+	const mostSamples = 1 << 16
+	total := 0
+	for _, m := range tables {
+		total += m.count
+	}
+	stride, seen := total/mostSamples+1, 0
+	var walls []int64
+	for _, m := range tables {
+		for _, e := range m.all {
+			if e.transactionStart >= 0 {
+				continue
+			}
+			if seen%stride == 0 {
+				walls = append(walls, e.wall)
+			}
+			seen++
+		}
+	}
+	if total <= keep || len(walls) == 0 {
+		return 0, false
+	}
+	slices.Sort(walls)
+	return walls[min((total-keep-1)/stride, len(walls)-1)], true
+}
