@@ -24,7 +24,9 @@ type Compaction struct {
 	dirt   Dirt
 	config CompactionConfig
 	// last holds the last offset of the last batch of each producer that is remembered.
-	last map[int64]int64
+	// Run makes it from producers, outside the owner's task.
+	last      map[int64]int64
+	producers ProducersImage
 	// wall is the time of the run.
 	wall    int64
 	options CompactOptions
@@ -86,7 +88,7 @@ func (l *Log) BeginCompaction(c CompactionConfig, wall int64) *Compaction {
 	if l.closed || l.dropped || l.taken != nil || d.Offsets <= 0 && !d.Expired {
 		return nil
 	}
-	run := &Compaction{log: l, view: v, dirt: d, config: c, wall: wall, end: d.To, last: l.producers.Image().lastOffsets(),
+	run := &Compaction{log: l, view: v, dirt: d, config: c, wall: wall, end: d.To, producers: l.producers.Image(),
 		open: map[int64]bool{}}
 	for _, r := range v.rolled {
 		if r.info.End > v.LogStart && r.info.Base < d.To {
@@ -109,7 +111,7 @@ func (c *Compaction) Futile(o CompactOptions) bool { return c.dirt.Offsets <= 0 
 // Run does the work. After an error there is nothing to take. ErrCorrupt when a segment is damaged, which the log's
 // owner is told of; ErrEnded; other errors are of the disk.
 func (c *Compaction) Run(o CompactOptions) error {
-	c.options = o
+	c.options, c.last = o, c.producers.lastOffsets()
 	err := c.run()
 	if c.log.left() {
 		err = ErrDropped

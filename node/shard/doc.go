@@ -21,6 +21,8 @@
 //	window       raft's view of the log
 //	reads        reads by index
 //	lagging      batches that are applied and wait for more copies
+//	sends        snapshots on their way to followers
+//	receiver     the chunks of a snapshot on its way here
 //	arriving     a snapshot that waits for a checkpoint
 //
 // # The way of a batch
@@ -58,7 +60,7 @@
 //   - The others keep up to a quarter of it, since one of them may lead next. When all had everything at the time that
 //     the shard went to rest, they keep what came later.
 //   - Above that a last piece is kept. Nothing is when the log is full, or when this shard keeps its oldest file.
-//   - Descriptors take eight mebibytes at most.
+//   - Descriptors take eight mebibytes at most, and four times that while a snapshot is on its way.
 //
 // A follower behind the window gets a snapshot (snapshot.go) and is filled.
 //
@@ -116,6 +118,12 @@
 //
 // A follower behind the window gets a raft snapshot that is only a manifest. It has the ends, epochs and producers of
 // each partition, and all records of the catalog.
+//
+// The shard's task only captures immutable images of that state; another task encodes them (snapshot_image.go). The leader
+// sends the data in chunks, at most eight of them unacknowledged (snapshot_send.go), and the follower joins them in memory
+// (snapshot_receive.go). A stalled transfer is resumed from the last acknowledged byte. One that stays stalled, or ends behind the
+// window, is given up, and raft may ask for another after a back-off of up to 200 ticks. Below level 6 the data is one
+// message, with the same back-off.
 //
 // A snapshot makes the follower's write-ahead log forget what is before it, and a replica with holes counts for raft's
 // majority. Three replicas could so forget the last copy, one after the other, of something that lay in their logs
@@ -177,6 +185,8 @@
 //	prepare (17)   flag 1: the partition is sealed | partition.Manifest
 //	copy (18)      base offset i64 | offset behind it i64 | bytes u32 | 0 u32; the batches follow in the payload
 //	settle (20)    epoch base i32 | 0 u32
+//	evict (23)     since level 6, for all partitions. In place of a move's number: the entry time i64 up to which idle
+//	               producers without an open transaction are forgotten
 //
 // State records of a shard in the write-ahead log:
 //
@@ -196,7 +206,13 @@
 // The epoch base of a partition is its first leader epoch minus the term of the entry that adopted it; its leader epoch is
 // epoch base + term. A first leader epoch of -1 is the term itself, so that the base is 0. The catalog has the base, too.
 //
-// The data of a raft snapshot (MsgSnap), at most 64 MiB:
+// Since level 6 a MsgSnap has the snapshot's metadata, a chunk of its data, and a context. Without a context it has all data,
+// at most 64 MiB. A chunk is acknowledged in the context of a MsgHeartbeatResp that raft never sees. Little endian:
+//
+//	chunk            id of the transfer u64, growing within a term | offset u64 | bytes of all data u64
+//	acknowledgement  'S' | id of the transfer u64 | bytes received without a gap u64
+//
+// The data of a raft snapshot:
 //
 //	level 1       version u8 (0) | partitions: count u, { epoch base z | partition.Manifest b } ... |
 //	              records of the Machine: count u, { key b | value b } ...

@@ -14,8 +14,14 @@ import (
 // sees. (Those that show in the shards of a node are planted by package store.)
 func TestMutantsAreFound(t *testing.T) {
 	const seeds = 300
+	undisturbed := func() error {
+		return inGroups(smallChunks, func(s *scripted) error { return returnToChunks(s, func(*scripted, *groupNode) {}) })
+	}
 	scripts := map[string]func() error{
 		"replica-lost-snapshot-not-sent-again": func() error { return inGroups(smallLog, loseSnapshot) },
+		"replica-snapshot-in-one-message":      undisturbed,
+		"replica-chunks-in-order-of-arrival":   undisturbed,
+		"replica-eviction-not-in-checkpoint":   func() error { return inGroups(smallLog, evictHalf) },
 		"replica-retirement-not-recorded":      func() error { return inGroups(nil, loseLog) },
 		"window-never-probed":                  func() error { return inGroups(smallWindow, fillWindow) },
 		"fence-forgotten":                      func() error { return inGroups(nil, keepPromise) },

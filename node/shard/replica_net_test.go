@@ -20,7 +20,7 @@ type groupPeers struct {
 func (p *groupPeers) Send(_ uint64, node int32, m *raftpb.Message, payloads []Carried) bool {
 	g := p.n.g
 	to := g.nodes[node-1]
-	if p.n.suspected[to.index] {
+	if most := g.o.mostSnapshotMessage; p.n.suspected[to.index] || most > 0 && len(m.GetSnapshot().GetData()) > most {
 		return false
 	}
 	g.sent[m.GetType()]++

@@ -9,6 +9,7 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/host"
+	"millrace/node/level"
 	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/partition/partitiontest"
@@ -46,6 +47,8 @@ type group struct {
 	swallowed raftpb.MessageType
 	// loses, if not nil, does the same with the messages that it chooses.
 	loses func(to *groupNode, m *raftpb.Message, payloads []Carried) bool
+	// unfilled says that replicas may have holes, which nothing fills here.
+	unfilled bool
 }
 
 type groupOptions struct {
@@ -62,6 +65,10 @@ type groupOptions struct {
 	large int
 	// entryBytes is Options.EntryBytes.
 	entryBytes int
+	// snapshotChunk is Options.SnapshotChunk. The network refuses a MsgSnap with more data than mostSnapshotMessage, unless that is 0.
+	snapshotChunk, mostSnapshotMessage int
+	// level is the cluster's; the newest when 0.
+	level level.Level
 }
 
 const groupPartitions = 2
@@ -195,6 +202,9 @@ func (n *groupNode) run(h host.Host) error {
 	if n.g.o.large > 0 {
 		options.LargeBatch = 500
 	}
+	if options.SnapshotChunk = n.g.o.snapshotChunk; n.g.o.level != 0 {
+		options.Level = host.NewSnapshot(h.Tasks, &n.g.o.level)
+	}
 	shared := partition.NewShared(h, partition.Options{SmallestChunk: 4 << 10, LargestChunk: 16 << 10, Needed: wal.Files(recovered)})
 	options.Replica, options.Preferred, options.Partitions = n.g.members[n.index].Replica, n.g.o.preferred && n.index == 0, shared
 	options.Peers, options.MaxLag, options.EntryBytes = &groupPeers{n, n.node.Boots()}, n.g.o.lag, n.g.o.entryBytes
@@ -299,7 +309,7 @@ func (n *groupNode) audit() error {
 	}
 	for i := range groupPartitions {
 		place, ok := n.shard.Held(groupPartition(i))
-		if !ok {
+		if !ok || n.g.unfilled && !place.Log.Whole() {
 			continue
 		}
 		log := place.Log

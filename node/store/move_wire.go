@@ -25,6 +25,8 @@ const (
 
 	// mostSources bounds the partitions of one call, whose answer has all their producers.
 	mostSources = 64
+	// sealsBytes is the size from which a response takes no further manifest. The mover asks for the rest again.
+	sealsBytes = 8 << 20
 	// tailBytes is how much one call for batches asks for.
 	tailBytes = 1 << 20
 	// moveCall is how long a call may take, moveEntry how long the shard that answers may take for its entries.
@@ -164,8 +166,11 @@ func (h handler) serveSource(request []byte) ([]byte, error) {
 			return nil, errNotReady
 		}
 	}
-	seals := make([]shard.Seal, len(all))
+	seals, size := make([]shard.Seal, len(all)), 0
 	for i, q := range all {
+		if size >= sealsBytes {
+			break
+		}
 		asked, ok := shard.Passages{Shard: leaving}.Sealing(partitionOf(q.ID))
 		if !ok {
 			return nil, errNotReady
@@ -175,17 +180,20 @@ func (h handler) serveSource(request []byte) ([]byte, error) {
 			return nil, errNotReady
 		}
 		if is.Number == q.Number && (is.Stage == shard.Expected || is.Stage == shard.Sealed) {
-			seals[i] = is
+			seals[i], size = is, size+len(is.Manifest.Producers)
 		}
 	}
 	return encodeSeals(seals, s.Level()), nil
 }
 
-// encodeSeals writes what partitions are like; those that are open do not leave.
+// encodeSeals writes what partitions are like; those that are open do not leave, or do not fit.
 func encodeSeals(seals []shard.Seal, at level.Level) []byte {
 	b := binary.AppendUvarint([]byte{noteVersion}, uint64(len(seals)))
 	for i := range seals {
 		is := &seals[i]
+		if len(b) >= sealsBytes {
+			is = &shard.Seal{}
+		}
 		if b = append(b, byte(is.Stage)); is.Stage == shard.Open {
 			continue
 		}
