@@ -63,7 +63,7 @@ func backoff(ticks, attempts int) int { return min(ticks<<min(attempts, 8), snap
 // senderTo returns the sender to a follower in this term of leadership, nil when there is none.
 func (r *replica) senderTo(replica uint64) *snapshotSender {
 	for _, s := range r.sends.to {
-		if s.replica == replica && s.term == r.term && r.leading {
+		if s.replica == replica && s.term == r.term && r.leading && r.retired == "" {
 			return s
 		}
 	}
@@ -171,8 +171,8 @@ func (r *replica) chunkAcknowledged(m *raftpb.Message) bool {
 		return true
 	}
 	switch t, n := s.transfer, int(received); {
-	case n == 0 && t.acked > 0: // it has restarted
-		t.acked = 0
+	case n < t.acked && (n == 0 || t.resends > 0): // it has restarted; otherwise this one was overtaken
+		t.acked = n
 		s.resume(r)
 	case n > t.acked || n == len(t.image.data): // with everything it may wait long for its checkpoint
 		t.acked, t.sent, t.resends, s.due = n, max(t.sent, n), 0, r.ticks+snapshotPatience
@@ -195,7 +195,16 @@ func (r *replica) tickSnapshots() {
 		m := r.others.find(s.replica)
 		return !r.leading || s.term != r.term || m == nil || !m.awaitsSnapshot() && m.match+1 >= r.window.first
 	})
-	r.window.extended = len(r.sends.to) > 0
+	r.window.extended = r.window.extended && r.leading && slices.ContainsFunc(r.others.list, r.needsExtension)
+}
+
+// needsExtension reports whether a follower is getting a snapshot, or has yet to get entries that the window would forget without
+// its extension.
+func (r *replica) needsExtension(m *member) bool {
+	if s := r.senderTo(m.Replica); s != nil && s.transfer != nil {
+		return true
+	}
+	return !m.suspected && m.match+1 >= r.window.first && m.match < r.window.beyond(mostMemory)
 }
 
 func (s *snapshotSender) tick(r *replica, m *member) {

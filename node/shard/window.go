@@ -94,11 +94,15 @@ func (w *window) sums() (memory, bytes uint64) {
 
 // excess is the last index that must be forgotten so that the rest takes no more memory than it may.
 func (w *window) excess() uint64 {
-	memory, _ := w.sums()
-	limit := uint64(mostMemory)
 	if w.extended {
-		limit *= 4
+		return w.beyond(4 * mostMemory)
 	}
+	return w.beyond(mostMemory)
+}
+
+// beyond is the last index that must be forgotten so that the rest takes at most limit bytes of memory.
+func (w *window) beyond(limit uint64) uint64 {
+	memory, _ := w.sums()
 	if memory-w.memory <= limit {
 		return 0
 	}
