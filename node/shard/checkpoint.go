@@ -182,6 +182,7 @@ func (r *replica) compactable() uint64 {
 		}
 	}
 	switch share := p.Limit / 4; {
+	case r.leading && r.window.extended && !p.Full && p.Bytes <= 3*share: // else the snapshot on its way would be in vain
 	case p.Full || p.Bytes > 2*share && slices.Contains(p.Oldest, r.id):
 		keep = r.applied
 	case p.Bytes > 2*share || p.Bytes > share && !r.leading:

@@ -56,7 +56,7 @@
 // entry is applied. A follower that asks later is served from the write-ahead log. Entries stay in the window for slow
 // followers, as long as the write-ahead log is not too long:
 //
-//   - The leader keeps what any member lacks, up to half of the log's bound.
+//   - The leader keeps what any member lacks, up to half of the log's bound; three quarters while a snapshot is on its way.
 //   - The others keep up to a quarter of it, since one of them may lead next. When all had everything at the time that
 //     the shard went to rest, they keep what came later.
 //   - Above that a last piece is kept. Nothing is when the log is full, or when this shard keeps its oldest file.

@@ -217,7 +217,7 @@ func (s *snapshotSender) tick(r *replica, m *member) {
 	case m.match >= t.image.index: // installed, but the log has moved on meanwhile
 		s.giveUp(r)
 	case t.image.data == nil || r.ticks < s.due:
-	case t.resends >= mostResends || t.stale(r):
+	case t.resends >= mostResends || t.acked == 0 && t.stale(r):
 		s.giveUp(r)
 	default:
 		t.resends++
