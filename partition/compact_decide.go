@@ -39,11 +39,6 @@ type Dirt struct {
 	Held string
 }
 
-// WantsCheckpoint says that compaction would be due if a checkpoint had what is closed.
-func (d *Dirt) WantsCheckpoint(c CompactionConfig) bool {
-	return d.Waiting > 0 && float64(d.Dirty+d.Waiting)/float64(d.Clean+d.Dirty+d.Waiting) > c.MinDirtyRatio
-}
-
 // Ratio is the share of what can be compacted in all that is, by which logs are chosen.
 func (d *Dirt) Ratio() float64 {
 	if d.Clean+d.Dirty == 0 {
