@@ -196,6 +196,9 @@ func TestDynamicSecurityConfigsAreRefused(t *testing.T) {
 		outPrefix + "max.connections=1":                                           "dynamically",
 		"plain.sasl.jaas.config=x":                                                "dynamically",
 		"principal.builder.class=a.B":                                             "dynamically",
+		"super.users=User:alice":                                                  "dynamically",
+		"allow.everyone.if.no.acl.found=true":                                     "dynamically",
+		"authorizer.class.name=":                                                  "dynamically",
 		"ssl.protocol=TLSv1.3":                                                    "dynamically",
 	} {
 		name, _, _ := strings.Cut(change, "=")
