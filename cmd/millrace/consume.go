@@ -111,13 +111,19 @@ type consumer struct {
 }
 
 func (s *session) consume(ctx context.Context, o consumeOptions) error {
+	s.timeout = o.timeout
 	contact, err := s.client(ctx)
 	if err != nil {
 		return err
 	}
 	o.print.terminal = isTerminal(s.out)
 	c := &consumer{s: s, o: o, out: bufio.NewWriterSize(unescaped(s.out), 1<<16)}
-	partitions, err := c.look(ctx, kadm.NewClient(contact))
+	looking, cancel := ctx, context.CancelFunc(func() {})
+	if o.timeout > 0 {
+		looking, cancel = context.WithTimeout(ctx, max(o.timeout, s.contactLimit()))
+	}
+	partitions, err := c.look(looking, kadm.NewClient(contact))
+	cancel()
 	contact.Close()
 	if err != nil {
 		return err

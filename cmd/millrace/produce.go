@@ -38,9 +38,6 @@ type produceOptions struct {
 	text, dropCR, lastEnds bool
 }
 
-// oldRetries is how often a record with a timestamp of its own is tried again.
-const oldRetries = 30
-
 // lineBytesMax bounds a line of input: nothing larger would pass a broker's defaults by far.
 const lineBytesMax = 64 << 20
 
@@ -128,9 +125,7 @@ func (o *produceOptions) clientOptions(idempotentGiven bool) ([]kgo.Opt, error) 
 		kgo.AllowAutoTopicCreation(),
 		kgo.BrokerMaxWriteBytes(100 << 20), kgo.UnknownTopicRetries(2),
 	}
-	if o.timestamp != 0 || o.format == "json" { // the client would count the time from the record's own timestamp
-		opts = append(opts, kgo.RecordRetries(oldRetries))
-	} else {
+	if o.timestamp == 0 && o.format != "json" { // the client would count the time from the record's own timestamp
 		opts = append(opts, kgo.RecordDeliveryTimeout(o.timeout))
 	}
 	if !o.idempotent || !all {
@@ -205,13 +200,17 @@ type tally struct {
 	failed     int
 	first      error
 	// line is the first one that was not acknowledged, or could not be read; 0 when all were.
-	line int
+	line    int
+	waiting outstanding
+	// ended means that no more records are sent; expired, that some were given up without knowing whether they are written.
+	ended, expired bool
 }
 
 func (t *tally) acknowledge(line int, r *kgo.Record, err error) {
 	defer t.open.Done()
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.waiting.answer(line)
 	if err != nil {
 		t.failed++
 		t.stuck(line)
@@ -247,6 +246,7 @@ func (t *tally) broken() error {
 }
 
 func (s *session) produce(ctx context.Context, o produceOptions, values []string, opts []kgo.Opt) error {
+	s.timeout = o.timeout
 	largest, err := s.largestBatch(ctx, o.topic)
 	if err != nil {
 		return err
@@ -260,19 +260,19 @@ func (s *session) produce(ctx context.Context, o produceOptions, values []string
 	if err != nil {
 		return err
 	}
-	defer c.Close()
 	t := &tally{partitions: map[int32]*producedPartition{}, blind: o.acks == "0"}
 	stop := func() {}
 	if !input.typed {
 		stop = s.progress(work{what: "record", done: &t.done, share: input.share})
 	}
-	inputErr := produceAll(ctx, c, &o, input.next, t)
-	flushErr := c.Flush(ctx)
-	if flushErr != nil {
-		c.Close() // which answers what is left
-	}
+	sent := make(chan error, 1) // after a timeout nobody waits for the input, which may stay open
+	go func() { sent <- cmp.Or(produceAll(ctx, c, &o, input.next, t), c.Flush(ctx)) }()
+	err = t.await(sent, o.timeout)
+	c.Close() // which answers what is left
 	t.open.Wait()
 	stop()
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	if !input.lines {
 		t.line = 0
 	}
@@ -281,17 +281,23 @@ func (s *session) produce(ctx context.Context, o produceOptions, values []string
 	}
 	if t.first != nil {
 		s.note("%s not acknowledged", count(t.failed, "record"))
-		inputErr = s.explainProduce(ctx, c, &o, t.first)
+		err = s.explainProduce(ctx, &o, t.first)
+	}
+	if t.expired {
+		s.note("records that were already sent may still be written")
 	}
 	if t.line > 0 {
 		s.note("%s", t.progressText())
 	}
-	return cmp.Or(inputErr, flushErr)
+	return err
 }
 
 // progressText says which lines are written, and where to go on.
 func (t *tally) progressText() string {
 	acknowledged := int(t.done.Load())
+	if acknowledged == 0 && t.expired {
+		return "nothing was acknowledged"
+	}
 	if acknowledged == 0 {
 		return "nothing was written"
 	}
@@ -326,7 +332,9 @@ func produceAll(ctx context.Context, c *kgo.Client, o *produceOptions, next func
 			return stuck(err)
 		}
 		number := line
-		t.open.Add(1)
+		if !t.begin() {
+			return nil
+		}
 		c.Produce(ctx, r, func(r *kgo.Record, err error) { t.acknowledge(number, r, err) })
 	}
 	line++

@@ -15,9 +15,14 @@ import (
 )
 
 // explainProduce finds the cause of an error that the client words in its own way.
-func (s *session) explainProduce(ctx context.Context, c *kgo.Client, o *produceOptions, err error) error {
-	asking, cancel := context.WithTimeout(ctx, contactTime)
+func (s *session) explainProduce(ctx context.Context, o *produceOptions, err error) error {
+	asking, cancel := context.WithTimeout(ctx, s.asideTime())
 	defer cancel()
+	c, contactErr := s.client(asking, kgo.RequestTimeoutOverhead(s.asideTime()))
+	if contactErr != nil {
+		return onTopic{topic: o.topic, err: err}
+	}
+	defer c.Close()
 	if o.partition >= 0 {
 		topics, listErr := kadm.NewClient(c).ListTopicsWithInternal(asking, o.topic)
 		if d := topics[o.topic]; listErr == nil && d.Err == nil {
@@ -26,7 +31,7 @@ func (s *session) explainProduce(ctx context.Context, c *kgo.Client, o *produceO
 			}
 		}
 	}
-	if full := fullDisk(asking, c); full != nil && (errors.Is(err, kgo.ErrRecordTimeout) || errors.Is(err, kgo.ErrRecordRetries) || errors.Is(err, kerr.KafkaStorageError)) {
+	if full := fullDisk(asking, c); full != nil && (errors.Is(err, kgo.ErrRecordTimeout) || errors.Is(err, kerr.KafkaStorageError)) {
 		return full
 	}
 	return onTopic{topic: o.topic, err: err}

@@ -116,7 +116,7 @@ func (s *session) largestBatch(ctx context.Context, topic string) (int32, error)
 		return 0, err
 	}
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(ctx, contactTime)
+	ctx, cancel := context.WithTimeout(ctx, s.asideTime())
 	defer cancel()
 	configs, err := kadm.NewClient(c).DescribeTopicConfigs(ctx, topic)
 	if err != nil {

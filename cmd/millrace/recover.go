@@ -16,6 +16,9 @@ import (
 	"millrace/node"
 )
 
+// recoveryTime is the default of --timeout for recovering partitions.
+const recoveryTime = time.Minute
+
 // recoverCommands are those of `millrace recover`: what is left to do when too many disks are lost.
 type recoverCommands struct{ *session }
 
@@ -46,11 +49,14 @@ func (s recoverCommands) partitions() *cobra.Command {
 				return usageError{errors.New("--lost says which brokers never come back; --dry-run alone tells what stands still now"), c.CommandPath()}
 			}
 			asked.Do = !dry
+			if !c.Flags().Changed("timeout") { // the flags of all commands share one variable, which has the default of the last
+				s.timeout = recoveryTime
+			}
 			return s.ask(c.Context(), func(ctx context.Context, client *kgo.Client) error { return s.recoverPartitions(ctx, client, asked) })
 		},
 	}
 	s.clientFlags(c)
-	c.Flags().DurationVar(&s.timeout, "timeout", time.Minute, "how long to wait until the partitions have leaders")
+	c.Flags().DurationVar(&s.timeout, "timeout", recoveryTime, "how long to wait until the partitions have leaders")
 	c.Flags().Int32SliceVar(&asked.Lost, "lost", nil, "brokers whose disks are lost, comma separated")
 	c.Flags().BoolVar(&dry, "dry-run", false, "only tell what would be lost")
 	return c
