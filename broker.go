@@ -79,7 +79,10 @@ func (b *Broker) chooseDir(properties map[string]string) (dir string, err error)
 }
 
 func (b *Broker) start(ctx context.Context, o Options) (err error) {
-	if b.host, b.wait, err = machine.New(machine.Options{Dir: o.Dir, Log: o.Log}); err != nil {
+	if o.Memory == 0 {
+		o.Memory = machine.MemoryLimit()
+	}
+	if b.host, b.wait, err = machine.New(machine.Options{Dir: o.Dir, Log: o.Log, FreeMemory: node.PoolBytes(o.Memory)}); err != nil {
 		return err
 	}
 	defer func() {
@@ -111,7 +114,7 @@ func (o *Options) node(h host.Host) (node.Config, error) {
 		return node.Config{}, err
 	}
 	c := node.Config{
-		Listen: o.Listen, Advertise: o.Advertise, DataDir: dir, Properties: o.Properties, Files: o.Files,
+		Listen: o.Listen, Advertise: o.Advertise, DataDir: dir, Properties: o.Properties, Files: o.Files, Memory: max(o.Memory, 0),
 		NodeID: o.NodeID, Rack: o.Rack, Machine: o.Machine, PeerListen: o.PeerListen, PeerAdvertise: o.PeerAdvertise, Secret: o.Secret,
 	}
 	if c.Listen == "" && o.Properties["listeners"] == "" {

@@ -25,6 +25,9 @@ type Options struct {
 	Log *slog.Logger
 	// Files bounds the file descriptors that the broker uses. Default: as many as the process may open.
 	Files int
+	// Memory is how many bytes the broker may use: its memory budgets are derived from it, unless Properties set them. Default: the
+	// limit of the process's cgroup, if there is one. Negative: no limit. The broker never changes the Go runtime's memory limit.
+	Memory int64
 
 	// NodeID is the broker's id, 1 by default. A data directory belongs to the id that it was made with.
 	NodeID int32

@@ -52,7 +52,7 @@ func Start(h host.Host, c Config) (*Broker, error) {
 		return nil, err
 	}
 	b := &Broker{settings: newSettings(c, static), host: h}
-	b.validators = newValidators(h)
+	b.validators = newValidators(h, b.budgets)
 	b.metrics = newMetrics(h.Tasks)
 	b.started = host.NewFuture[struct{}](h.Tasks)
 	if err := b.setRoutes(routes()); err != nil {

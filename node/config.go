@@ -74,6 +74,8 @@ type Config struct {
 	// Files is how many file descriptors the node may use; 0 is no bound that is known. Connections are refused before they
 	// are used up.
 	Files int
+	// Memory is how many bytes the node may use; 0 is no limit. The defaults of all memory budgets are derived from it.
+	Memory int64
 	// Server bounds connections and requests. Properties that name the same things win.
 	Server server.Options
 

@@ -164,6 +164,8 @@ type settings struct {
 	rules *access.Rules
 	// fetchMaxBytes is fetch.max.bytes.
 	fetchMaxBytes int64
+	// budgets are the defaults that follow from Config.Memory.
+	budgets memoryBudgets
 	// rackAware says that consumers are sent to replicas in their rack.
 	rackAware bool
 }
@@ -171,7 +173,7 @@ type settings struct {
 func newSettings(c Config, static config.Map) *settings {
 	layers := config.Layers{Static: static}
 	return &settings{
-		config: c, static: static, rules: rulesOf(c.Properties),
+		config: c, static: static, rules: rulesOf(c.Properties), budgets: budgetsFor(c.Memory),
 		brokerResource:  catalog.ResourceKey(catalog.ResourceBroker, strconv.Itoa(int(c.NodeID))),
 		clusterResource: catalog.ResourceKey(catalog.ResourceBroker, ""),
 		fetchMaxBytes:   layers.Int("fetch.max.bytes"),
@@ -230,6 +232,7 @@ func (s *settings) storeOptions() store.Options {
 		SessionTimeout: static.Duration("broker.session.timeout.ms"),
 		PreferredEvery: static.Duration("leader.imbalance.check.interval.seconds"),
 	}
+	s.budgets.limitStore(&o)
 	o.RefuseJoins = c.peersBypassAuthentication()
 	o.Cleaning, o.PastDamage = s.cleaning, c.PastDamage
 	if !static.Bool("auto.leader.rebalance.enable") {
@@ -250,6 +253,9 @@ func (s *settings) cleaning(image *catalog.Image) store.Cleaning {
 	c := store.Cleaning{Every: s.config.CleanInterval, Memory: s.config.CleanMemory, Threads: int(l.Int("log.cleaner.threads"))}
 	if c.Every == 0 {
 		c.Every = l.Duration("log.cleaner.backoff.ms")
+	}
+	if c.Memory == 0 && !l.Set("log.cleaner.dedupe.buffer.size") {
+		c.Memory = s.budgets.compaction
 	}
 	if c.Memory == 0 {
 		c.Memory = l.Int("log.cleaner.dedupe.buffer.size")
@@ -296,6 +302,7 @@ func (b *Broker) serverOptions() server.Options {
 	if n := static.Int("queued.max.request.bytes"); n > 0 {
 		o.InFlightBytes = n
 	}
+	b.budgets.limitServer(&o)
 	o.Bounds = func() server.Bounds { return b.connectionBounds(b.set.Catalog()) }
 	o.Hold = b.quotas.hold
 	o.AcceptRate = func() int64 { return b.layers(b.set.Catalog()).Int("max.connection.creation.rate") }

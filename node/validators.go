@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -17,7 +18,7 @@ import (
 // figure where a topic's batches are written anew.
 //
 // While somebody uses the two large ones, their memory is used again and again: there is no garbage that a collector would let
-// grow beside it. Then it is given back.
+// grow beside it. Then it is given back. Under a memory limit all three take fewer batches at a time, and the last smaller ones.
 type validators struct {
 	host  host.Host
 	list  [3]validator
@@ -39,15 +40,20 @@ const (
 	turnPatience = 2 * time.Millisecond
 )
 
-func newValidators(h host.Host) *validators {
+func newValidators(h host.Host, b memoryBudgets) *validators {
+	largest := int(cmp.Or(b.decompressed, batch.DefaultMaxDecompressed))
 	large := func(bytes int, most int64) validator {
 		fresh := func() *batch.Coders { return batch.NewLargeCoders(bytes) }
 		return validator{bytes: bytes, most: most, taken: host.NewCounter(h.Tasks), coders: host.NewSpares(h.Tasks, int(most), fresh)}
 	}
+	first := validator{bytes: smallBatch, most: b.validations, coders: batch.NewSpareCoders(h.Tasks, int(min(cmp.Or(b.validations, 8), 8)))}
+	if first.most > 0 {
+		first.taken = host.NewCounter(h.Tasks)
+	}
 	return &validators{host: h, large: host.NewCounter(h.Tasks), list: [...]validator{
-		{bytes: smallBatch, coders: batch.NewSpareCoders(h.Tasks, 8)},
-		large(middleBatch, 4),
-		large(batch.DefaultMaxDecompressed, 1),
+		first,
+		large(middleBatch, max(int64(largest/middleBatch/2), 1)),
+		large(largest, 1),
 	}}
 }
 
@@ -60,19 +66,13 @@ func (v *validators) validate(giveUp func() bool, waited *time.Duration, records
 	if !batch.NeedsCompute(records, o) {
 		return batch.Validate(records, o)
 	}
-	if info, err = v.list[0].try(v.host, waited, records, o); !errors.Is(err, batch.ErrRoom) {
+	o.MaxDecompressed = cmp.Or(o.MaxDecompressed, v.list[len(v.list)-1].bytes)
+	if info, err = v.list[0].inTurn(v.host, giveUp, waited, records, o); !errors.Is(err, batch.ErrRoom) {
 		return info, err
 	}
 	v.large.Add(1)
 	for i := 1; i < len(v.list) && errors.Is(err, batch.ErrRoom); i++ {
-		began := v.host.Clock.Now()
-		entered := v.list[i].enter(v.host.Clock, giveUp)
-		if *waited += v.host.Clock.Now().Sub(began); !entered {
-			err = errEnding
-			break
-		}
-		info, err = v.list[i].try(v.host, waited, records, o)
-		v.list[i].taken.Add(-1)
+		info, err = v.list[i].inTurn(v.host, giveUp, waited, records, o)
 	}
 	if v.large.Add(-1) == 0 {
 		for i := 1; i < len(v.list); i++ {
@@ -80,6 +80,19 @@ func (v *validators) validate(giveUp func() bool, waited *time.Duration, records
 		}
 	}
 	return info, err
+}
+
+// inTurn is try, after waiting for the batch's turn if this validator takes only so many at a time.
+func (r *validator) inTurn(h host.Host, giveUp func() bool, waited *time.Duration, records []byte, o batch.Options) (batch.Info, error) {
+	if r.most > 0 {
+		began := h.Clock.Now()
+		entered := r.enter(h.Clock, giveUp)
+		if *waited += h.Clock.Now().Sub(began); !entered {
+			return batch.Info{}, errEnding
+		}
+		defer r.taken.Add(-1)
+	}
+	return r.try(h, waited, records, o)
 }
 
 // enter waits for the turn of a batch.

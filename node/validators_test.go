@@ -22,7 +22,7 @@ func bomb(t *testing.T, n int) []byte {
 
 // smallValidators are validators for batches of some KB, and how many coders they have made.
 func smallValidators(h host.Host, made *[3]int) *validators {
-	r := newValidators(h)
+	r := newValidators(h, memoryBudgets{})
 	for i := range r.list {
 		v := &r.list[i]
 		v.bytes = []int{1 << 10, 8 << 10, 64 << 10}[i]
@@ -104,7 +104,7 @@ func TestLargeValidatorsTakeFewBatches(t *testing.T) {
 	w := sim.New(1, sim.Options{Limit: time.Minute})
 	left, inside, most := 30, int64(0), int64(0)
 	w.AddNode("n").Boot(func(h host.Host) {
-		r := &newValidators(h).list[1]
+		r := &newValidators(h, memoryBudgets{}).list[1]
 		for i := range left {
 			h.Tasks.Go("client", func() {
 				h.Clock.Sleep(time.Duration(i%7) * time.Millisecond)

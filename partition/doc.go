@@ -15,7 +15,7 @@
 // from chunks that double from 4 KiB up to 1 MiB while a log fills them.
 //
 // A full chunk belongs to the writer, which keeps it after the write. The oldest chunks of the node go when all hold more than
-// 64 MiB, or while consumers lag, than the machine has to spare (room.go). Large ones lie outside of the heap, in large pages. A
+// 64 MiB (less under a memory limit), or while consumers lag, than the machine has to spare (room.go). Large ones lie outside of the heap, in large pages. A
 // reader acquires a chunk (host.Ref). When that fails, its bytes are in the file: a chunk is given up only after its write.
 //
 // A checkpoint also writes the chunk that is not full, its last block as a padded copy. That block is written again when

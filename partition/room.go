@@ -1,12 +1,13 @@
 package partition
 
 import (
+	"math"
 	"time"
 
 	"millrace/node/host"
 )
 
-// leastCache is what the writers' caches may hold on any machine, and the bound of the small chunks among them.
+// leastCache is what the writers' caches may hold on any machine without a memory limit, and the bound of the small chunks among them.
 const leastCache = 64 << 20
 
 // lookAtMemory is how long others may wait for memory that the caches hold.
@@ -16,6 +17,8 @@ const lookAtMemory = time.Second
 type room struct {
 	// fixed is the bound that the options give, 0 for none.
 	fixed int64
+	// most limits a bound that is not fixed.
+	most int64
 	// memory is nil when the bound never changes.
 	memory host.Memory
 	bound  *host.Snapshot[int64]
@@ -27,12 +30,15 @@ type room struct {
 	closing *host.Future[struct{}]
 }
 
-func newRoom(h host.Host, fixed int64) *room {
-	r := &room{fixed: fixed, small: host.NewCounter(h.Tasks), large: host.NewCounter(h.Tasks), missed: host.NewCounter(h.Tasks),
+func newRoom(h host.Host, fixed, most int64) *room {
+	if most <= 0 {
+		most = math.MaxInt64
+	}
+	r := &room{fixed: fixed, most: most, small: host.NewCounter(h.Tasks), large: host.NewCounter(h.Tasks), missed: host.NewCounter(h.Tasks),
 		written: host.NewCounter(h.Tasks), closing: host.NewFuture[struct{}](h.Tasks)}
 	first := fixed
 	if fixed == 0 {
-		first = leastCache
+		first = min(leastCache, most)
 		r.memory, _ = h.Tasks.(host.Memory)
 	}
 	r.bound = host.NewSnapshot(h.Tasks, &first)
@@ -48,7 +54,7 @@ func (r *room) held() int64 { return r.small.Load() + r.large.Load() }
 // next is the bound when the machine has so much to spare. Memory that is touched for the first time costs as much as all the rest of a
 // produce, so the caches grow only while somebody lags: who reads a moment too late, while others write.
 func (r *room) next(spare int64, lags bool) int64 {
-	if lags {
+	if spare = min(spare, r.most); lags {
 		return spare
 	}
 	return min(spare, max(leastCache, r.held()))
@@ -62,7 +68,7 @@ func (s *Shared) follow() {
 	r.closing.Watch(w)
 	var missed, written int64
 	for {
-		held, bound := r.held(), int64(leastCache)
+		held, bound := r.held(), min(leastCache, r.most)
 		lags := r.missed.Load() > missed && r.written.Load() > written
 		missed, written = r.missed.Load(), r.written.Load()
 		if spare, known := r.memory.Room(held); known {

@@ -15,6 +15,8 @@ type Options struct {
 	// CacheBytes bounds the memory of recently written chunks that serve reads. By default it is 64 MiB, and while
 	// consumers lag, what the machine has to spare.
 	CacheBytes int64
+	// CacheLimit, if positive, is what the cache does not exceed by default, whatever the machine has to spare.
+	CacheLimit int64
 	// QueueBytes bounds what waits to be written to segments; Append waits above it. The default is 32 MiB.
 	QueueBytes int64
 	// TailBytes bounds the memory in which partitions collect what is not written yet: when it is used up, they do with
@@ -23,6 +25,8 @@ type Options struct {
 	// SmallestChunk and LargestChunk bound the memory in which a partition collects its tail; powers of two from 4096
 	// to 4 MiB. The defaults are 4 KiB and 1 MiB.
 	SmallestChunk, LargestChunk int
+	// PressedChunk is the largest chunk while TailBytes is used up, a power of two; the default is 64 KiB.
+	PressedChunk int
 	// IndexInterval is the least distance in bytes between index entries; the default is 4096.
 	IndexInterval int
 	// OpenFiles bounds the segments kept open for reading; the default is 1000. OpenWriters is the same for each writer:
@@ -58,6 +62,7 @@ func (o *Options) fill() {
 	set64(&o.SpareBytes, 16<<20)
 	set(&o.SmallestChunk, host.Align)
 	set(&o.LargestChunk, 1<<20)
+	set(&o.PressedChunk, 64<<10)
 	set(&o.IndexInterval, defaultIndexInterval)
 	set(&o.OpenFiles, 1000)
 	set(&o.OpenWriters, 250)
@@ -91,7 +96,7 @@ func NewShared(h host.Host, o Options) *Shared {
 	o.fill()
 	s := &Shared{host: h, o: o, coders: batch.NewSpareCoders(h.Tasks, 4), queued: host.NewCounter(h.Tasks),
 		tails: host.NewCounter(h.Tasks), failed: host.NewFuture[error](h.Tasks)}
-	s.room = newRoom(h, o.CacheBytes)
+	s.room = newRoom(h, o.CacheBytes, o.CacheLimit)
 	s.files = &files{shared: s, queue: host.NewQueue[filesOp](h.Tasks, 1024, nil)}
 	s.start("segment files", s.files.run)
 	s.removals, s.leaving = host.NewQueue[removal](h.Tasks, 1024, nil), host.NewCounter(h.Tasks)

@@ -6,9 +6,6 @@ import (
 	"millrace/node/host"
 )
 
-// pressedChunk is the largest chunk while the memory for tails is used up.
-const pressedChunk = 64 << 10
-
 // tail is the end of a log in memory. It belongs to the log's owner.
 type tail struct {
 	// pos is the length of the active segment, with what is only in memory.
@@ -104,7 +101,7 @@ func (l *Log) makeChunk(at int64, incoming int) *chunk {
 	t, o := &l.tail, &l.shared.o
 	size := min(max(t.next, powerCeil(incoming), o.SmallestChunk), o.LargestChunk)
 	if l.shared.tails.Load()+int64(size) > o.TailBytes {
-		size = min(size, max(pressedChunk, o.SmallestChunk))
+		size = min(size, max(o.PressedChunk, o.SmallestChunk))
 	}
 	t.next = min(2*size, o.LargestChunk)
 	c := newChunk(l.shared.host, l.active, at, size)

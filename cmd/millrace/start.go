@@ -12,6 +12,7 @@ import (
 
 	broker "millrace"
 	"millrace/node/host"
+	"millrace/node/host/machine"
 )
 
 // startOptions are the flags of `millrace start`.
@@ -115,6 +116,7 @@ func (s *session) start(ctx context.Context, o startOptions) error {
 	if err != nil {
 		return err
 	}
+	limitMemory(machine.MemoryLimit(), setups, log)
 	if o.join != "" {
 		setups[0].join = joins(ctx, s, o.join)
 		if !o.listenGiven {

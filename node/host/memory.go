@@ -19,7 +19,7 @@ type Memory interface {
 }
 
 const (
-	// idleRegions is how many regions are kept for the next use.
+	// idleRegions is how many regions are kept for the next use, at most.
 	idleRegions = 16
 	// mostPieces is into how many pieces a region is cut at most. Smaller ones are left to the heap: few of them would hold much.
 	mostPieces = 32
@@ -43,6 +43,8 @@ type regions struct {
 	// some have free pieces of a class, and idle ones are not cut.
 	some [largestClass + 1][]*region
 	idle [][]byte
+	// mostIdle limits the length of idle.
+	mostIdle int
 	// kept is how many bytes nobody has.
 	kept int64
 }
@@ -52,7 +54,14 @@ func newRegions(tasks Tasks) *regions {
 	if !ok {
 		return nil
 	}
-	return &regions{memory: memory, class: bits.Len(uint(memory.RegionBytes())) - 1}
+	return &regions{memory: memory, mostIdle: idleRegions, class: bits.Len(uint(memory.RegionBytes())) - 1}
+}
+
+// KeepOutside lowers how many bytes of unused regions outside the heap the pool keeps. It is called before the pool is used.
+func (p *Pool) KeepOutside(bytes int64) {
+	if r := p.regions; r != nil {
+		r.mostIdle = int(min(bytes>>r.class, idleRegions))
+	}
 }
 
 // fits says that memory of a class comes from regions.
@@ -123,7 +132,7 @@ func (r *regions) give(g *region, offset int) {
 	var gone []byte
 	if len(g.free) == len(g.mem)>>g.class {
 		r.forget(g)
-		if len(r.idle) < idleRegions {
+		if len(r.idle) < r.mostIdle {
 			r.idle = append(r.idle, g.mem)
 		} else {
 			gone = g.mem

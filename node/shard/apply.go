@@ -52,7 +52,7 @@ func (r *replica) apply(entries []*raftpb.Entry) {
 	if r.alone() {
 		r.window.forget(r.applied)
 	} else {
-		r.window.forget(min(r.applied, r.window.excess()))
+		r.window.forget(min(r.applied, r.window.excess(r.limits.window())))
 	}
 	if r.applied >= r.replay.last {
 		r.replay.end()

@@ -39,7 +39,7 @@ func (s *Shard) Receive(m *raftpb.Message, payloads []wal.Payload) {
 	for _, p := range payloads {
 		size += p.Size()
 	}
-	if s.unread.Load()+int64(size) > mostUnread || s.inbox.Len() > mostMessages {
+	if unread := s.unread.Load(); unread > 0 && size > 0 && unread+int64(size) > s.limits.unread() || s.inbox.Len() > mostMessages {
 		return
 	}
 	for _, p := range payloads {

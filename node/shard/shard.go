@@ -90,6 +90,8 @@ type Options struct {
 	LargeBatch int
 	// SnapshotChunk is the size of the chunks in which a snapshot is sent; 256 KiB when 0.
 	SnapshotChunk int
+	// Limits are those of memory.
+	Limits Limits
 	// Wrote is told how many bytes are handed to the write-ahead log, about; it may be nil.
 	Wrote func(bytes int)
 	// Full is told that requests wait because the write-ahead log is full. Checkpoints must free a part of it, and a nudge
@@ -234,6 +236,7 @@ type Shard struct {
 	producerEntries *host.Counter
 	// unread is the size of the payloads of messages in the inbox.
 	unread *host.Counter
+	limits Limits
 }
 
 // Members are all replicas of the shard, this one too. Only those of the catalog change.

@@ -38,6 +38,7 @@ func Start(h host.Host, w *wal.Log, o Options, recovered wal.RecoveredShard, m M
 		Shard: &Shard{
 			id:      o.ID,
 			members: o.Members,
+			limits:  o.Limits,
 			host:    h,
 			inbox:   host.NewQueue[event](h.Tasks, inboxSize, host.NewGatheringWaiter(h.Tasks)),
 			status:  host.NewSnapshot(h.Tasks, &Status{LeaderNode: -1, Quiet: len(o.Members) == 1}),
@@ -57,7 +58,7 @@ func Start(h host.Host, w *wal.Log, o Options, recovered wal.RecoveredShard, m M
 		host: h, o: &r.o, partitions: r.partitions, others: &r.others, machine: m, flying: &r.transit.flying, reads: &r.reads, turned: turnedAway{clock: h.Clock},
 	}
 	r.transit = transit{
-		clock: h.Clock, ahead: &r.partitions.ahead, flying: flying{most: int(min(mostFlying, w.Pressure().Limit/flyingShare)), node: o.Numbers.Flying},
+		clock: h.Clock, ahead: &r.partitions.ahead, flying: flying{most: int(min(o.Limits.flying(), w.Pressure().Limit/flyingShare)), node: o.Numbers.Flying},
 	}
 	if o.ID == 0 {
 		r.changed = host.NewSnapshot(h.Tasks, &o.Members)

@@ -93,11 +93,11 @@ func (w *window) sums() (memory, bytes uint64) {
 }
 
 // excess is the last index that must be forgotten so that the rest takes no more memory than it may.
-func (w *window) excess() uint64 {
+func (w *window) excess(most uint64) uint64 {
 	if w.extended {
-		return w.beyond(4 * mostMemory)
+		return w.beyond(4 * most)
 	}
-	return w.beyond(mostMemory)
+	return w.beyond(most)
 }
 
 // beyond is the last index that must be forgotten so that the rest takes at most limit bytes of memory.

@@ -72,7 +72,7 @@ func (s company) startLinks() error {
 		return fmt.Errorf("the address for peers, %s, has no port", listen)
 	}
 	o := peer.Options{
-		Self: s.identity.hello(), Listen: listen, Peers: s.peerList(), Secret: s.o.Secret,
+		Self: s.identity.hello(), Listen: listen, Peers: s.peerList(), Secret: s.o.Secret, QueueBytes: s.o.PeerQueueBytes,
 		Transport: s.o.PeerTransport, Certified: s.o.PeerTransport != nil,
 		Relay:    func() bool { return s.Level() >= level.Six },
 		Measured: func(node int32, roundTrip time.Duration) { s.cluster.measured(node, roundTrip) },

@@ -90,6 +90,9 @@ type Options struct {
 	EntryBytes int
 	// SnapshotChunk is the size of the chunks in which snapshots are sent; 256 KiB when 0.
 	SnapshotChunk int
+	// ShardLimits limit the memory of each shard, PeerQueueBytes what waits to be sent to one peer; the defaults when 0.
+	ShardLimits    shard.Limits
+	PeerQueueBytes int
 	// LargeBatch is the size from which a batch is written to its segment at once; 64 KiB when 0.
 	LargeBatch int
 	// ReserveHigh is the free space in bytes below which produces are refused, ReserveLow that below which only what

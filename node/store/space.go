@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"fmt"
 	"sort"
 	"time"
@@ -180,7 +181,7 @@ func fitLog(disk host.Disk, o wal.Options) (wal.Options, error) {
 	}
 	o.FileSize = max(most/logFiles&^(host.Align-1), leastFile)
 	o.MaxBytes = max(most, 4*o.FileSize)
-	if o.GroupBytes == 0 && o.FileSize/4 < wholeGroup { // else a group may need a file of its own, larger than the others
+	if o.FileSize/4 < cmp.Or(int64(o.GroupBytes), wholeGroup) { // else a group may need a file of its own, larger than the others
 		o.GroupBytes = int(o.FileSize / 4)
 	}
 	return o, nil

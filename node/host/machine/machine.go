@@ -22,7 +22,7 @@ type Options struct {
 	Dir string
 	// Log takes the node's log; nil discards it.
 	Log *slog.Logger
-	// FreeMemory bounds the free bytes that the buffer pool keeps; 0 means 128 MiB.
+	// FreeMemory bounds the free bytes that the buffer pool keeps; 0 means 128 MiB. A quarter as much is kept outside the heap.
 	FreeMemory int64
 	// Poison overwrites released buffers; for tests.
 	Poison bool
@@ -49,6 +49,7 @@ func New(o Options) (h host.Host, wait func(), err error) {
 	c := &clock{start: time.Now()}
 	t := &tasks{clock: c, compute: make(chan struct{}, runtime.GOMAXPROCS(0))}
 	buffers := host.NewPool(t, free, o.Poison)
+	buffers.KeepOutside(free / 4)
 	return host.Host{
 		Clock:     c,
 		Tasks:     t,

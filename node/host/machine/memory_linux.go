@@ -2,7 +2,6 @@ package machine
 
 import (
 	"os"
-	"path"
 	"strconv"
 	"strings"
 	"unsafe"
@@ -39,46 +38,15 @@ func memoryOf(read func(name string) ([]byte, error)) (memory, bool) {
 		return memory{}, false
 	}
 	m := memory{total << 10, free << 10}
-	groups, _ := read("/proc/self/cgroup") //nolint:errcheck // a kernel without control groups has no limits
-	for line := range strings.Lines(string(groups)) {
-		number, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
-		controllers, group, _ := strings.Cut(rest, ":")
-		if number == "0" && controllers == "" {
-			m.limit(read, "/sys/fs/cgroup", group, "memory.max", "memory.current", "inactive_file")
-		} else if controllers == "memory" {
-			m.limit(read, "/sys/fs/cgroup/memory", group, "memory.limit_in_bytes", "memory.usage_in_bytes", "total_inactive_file")
+	machine := m.total
+	for _, g := range cgroups(read) {
+		if limit, ok := g.limit(read); ok && limit < machine {
+			if used, ok := g.used(read); ok {
+				m.total, m.free = min(m.total, limit), min(m.free, max(0, limit-used))
+			}
 		}
 	}
 	return m, true
-}
-
-// limit goes by the limits of a group and of those above it. In a container, the group's name may be that outside: what is mounted is
-// then the group itself.
-func (m *memory) limit(read func(name string) ([]byte, error), mount, group, most, used, files string) {
-	for {
-		dir := path.Join(mount, group)
-		if limit, ok := number(read, path.Join(dir, most)); ok && limit < m.total {
-			if now, ok := number(read, path.Join(dir, used)); ok {
-				stat, _ := read(path.Join(dir, "memory.stat")) //nolint:errcheck // without it there are no files
-				cached, _ := field(stat, files)
-				m.total, m.free = limit, min(m.free, max(0, limit-now+cached))
-			}
-		}
-		if group == "/" || group == "." || group == "" {
-			return
-		}
-		group = path.Dir(group)
-	}
-}
-
-// number reads a file that holds a number; false when there is none, such as "max".
-func number(read func(name string) ([]byte, error), name string) (int64, bool) {
-	text, err := read(name)
-	if err != nil {
-		return 0, false
-	}
-	n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
-	return n, err == nil
 }
 
 // field is the number behind a name at the start of a line.

@@ -1,0 +1,17 @@
+package shard
+
+import "cmp"
+
+// Limits are the memory limits of one replica of a shard, in bytes. Zero values mean the defaults.
+type Limits struct {
+	// Flying limits the payloads of entries that are proposed and not applied.
+	Flying int64
+	// Unread limits the payloads of received messages that the shard has not looked at. A larger message may wait alone.
+	Unread int64
+	// Window limits the descriptors of applied entries that are kept for slow followers.
+	Window int64
+}
+
+func (l Limits) flying() int64  { return cmp.Or(l.Flying, mostFlying) }
+func (l Limits) unread() int64  { return cmp.Or(l.Unread, mostUnread) }
+func (l Limits) window() uint64 { return uint64(cmp.Or(l.Window, mostMemory)) }
