@@ -188,7 +188,7 @@ func TestRuntimeRefusals(t *testing.T) {
 		for _, c := range [][3]string{
 			{"log.cleaner.min.compaction.lag.ms", "2000", "max.compaction.lag.ms"},
 			{"cordoned.log.dirs", "*", "millrace broker drain"},
-			{"listener.name.a.plain.sasl.jaas.config", "${file:/secrets:jaas}", "config.providers"},
+			{"listener.name.a.ssl.keystore.password", "${file:/secrets:password}", "config.providers"},
 		} {
 			err := x.tryAlter(catalog.ResourceBroker, "1", c[0], c[1])
 			x.want(err != nil && strings.Contains(err.Error(), c[2]), "%s=%s: got %v, want an error with %q", c[0], c[1], err, c[2])
