@@ -204,7 +204,7 @@ func (r *replica) needsExtension(m *member) bool {
 	if s := r.senderTo(m.Replica); s != nil && s.transfer != nil {
 		return true
 	}
-	return !m.suspected && m.match+1 >= r.window.first && m.match < r.window.beyond(mostMemory)
+	return !m.suspected && m.match+1 >= r.window.first && m.match < r.window.beyond(r.o.Limits.window())
 }
 
 func (s *snapshotSender) tick(r *replica, m *member) {
