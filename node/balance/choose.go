@@ -56,15 +56,21 @@ func (p *fleet) source(was []int32) *broker {
 	return nil
 }
 
-// move plans a move if the windows have room for it.
-func (p *planner) move(q *part, replicas []int32, reason string) bool {
+// fit reports whether the windows have room for a move.
+func (p *planner) fit(q *part, replicas []int32) bool {
 	cost := fill(q.bytes)
 	for _, node := range p.filled(q.shard, replicas) {
 		if p.broker(node).into+cost > mostInto {
 			return false
 		}
 	}
-	if b := p.source(q.replicas); b == nil || b.from+cost > mostFrom {
+	b := p.source(q.replicas)
+	return b != nil && b.from+cost <= mostFrom
+}
+
+// move plans a move if the windows have room for it.
+func (p *planner) move(q *part, replicas []int32, reason string) bool {
+	if !p.fit(q, replicas) {
 		return false
 	}
 	p.count(q, q.shard, q.replicas, replicas)
@@ -84,7 +90,9 @@ func (p *planner) move(q *part, replicas []int32, reason string) bool {
 // add gives a broker a replica, or takes one, by the sign.
 func (b *broker) add(q *part, leads bool, sign int) {
 	b.weight += int64(sign) * q.weight()
+	q.spread.replicas[b.index] += sign
 	if leads {
+		q.spread.leads[b.index] += sign
 		b.leads += sign
 		b.traffic += int64(sign) * q.traffic
 	}
@@ -121,24 +129,6 @@ func (p *fleet) domains(nodes []int32) (machines, racks int) {
 		machines, racks = machines+machine, racks+rack
 	}
 	return machines, racks
-}
-
-// known says that some nodes are part of a member set of a size.
-func (p *planner) known(nodes []int32, size int) bool {
-	return slices.ContainsFunc(p.sets, func(set []int32) bool {
-		return len(set) == size && !slices.ContainsFunc(nodes, func(n int32) bool { return !slices.Contains(set, n) })
-	})
-}
-
-// many says that there are enough member sets of a size.
-func (p *planner) many(size int) bool {
-	n := 0
-	for _, set := range p.sets {
-		if len(set) == size {
-			n++
-		}
-	}
-	return n >= mostSets*len(p.brokers)
 }
 
 // candidate is a broker for one more replica.
@@ -199,27 +189,34 @@ func (p *planner) complete(q *part, stay []int32, size int) []int32 {
 	return p.led(q, nodes)
 }
 
-// led puts the broker first that is to lead: as until now, unless that one cannot, or leads more than another does.
+// led puts the broker first that is to lead: one in a preferred rack, with the fewest leaders of the topic, and then of all
+// topics. The present leader stays unless another is better by the first two, or by more than one partition in the last.
 func (p *planner) led(q *part, nodes []int32) []int32 {
-	best := -1
-	for i, node := range nodes {
+	var best *broker
+	for _, node := range nodes {
 		b := p.broker(node)
-		if b == nil || !b.counts {
-			continue
-		}
-		if best < 0 || b.leads+own(q, node) < p.broker(nodes[best]).leads+own(q, nodes[best]) {
-			best = i
+		if b != nil && b.counts && (best == nil || cmp.Or(compareLeaders(q, b, best), cmp.Compare(b.leads+own(q, node), best.leads+own(q, best.Node))) < 0) {
+			best = b
 		}
 	}
-	if i := slices.Index(nodes, q.replicas[0]); i >= 0 && p.broker(q.replicas[0]).counts && best >= 0 {
-		if p.broker(q.replicas[0]).leads <= p.broker(nodes[best]).leads+1 {
-			best = i
-		}
-	}
-	if best <= 0 {
+	if best == nil {
 		return nodes
 	}
-	return slices.Concat(nodes[best:best+1], nodes[:best], nodes[best+1:])
+	if was := p.broker(q.replicas[0]); slices.Contains(nodes, q.replicas[0]) && was.counts && compareLeaders(q, was, best) == 0 && was.leads <= best.leads+1 {
+		best = was
+	}
+	return leadBy(nodes, best.Node)
+}
+
+// compareLeaders is negative when a is the better leader for a partition, by rack and then by the leaders of its topic.
+func compareLeaders(q *part, a, b *broker) int {
+	switch {
+	case a.preferred && !b.preferred:
+		return -1
+	case b.preferred && !a.preferred:
+		return 1
+	}
+	return cmp.Compare(q.spread.leads[a.index]+own(q, a.Node), q.spread.leads[b.index]+own(q, b.Node))
 }
 
 // own is what a partition counts among those that a node leads.

@@ -13,8 +13,11 @@ import (
 const off = 20
 
 // steady says that a partition may be moved without need: it is whole and has not moved lately.
-func (p *planner) steady(q *part) bool {
-	if q.moving || q.resting || !p.up(q.replicas) {
+func (p *planner) steady(q *part) bool { return !q.resting && p.movable(q) }
+
+// movable is steady for moves that do not depend on measurements. Those cannot oscillate, so they only wait after a client's move.
+func (p *planner) movable(q *part) bool {
+	if q.moving || q.pinned || !p.up(q.replicas) {
 		return false
 	}
 	for _, node := range q.replicas {
@@ -46,7 +49,7 @@ func band(fair, little int64) (least, most int64) {
 func (p *fleet) leads() (fair, least, most int64) {
 	var all, n int64
 	for i := range p.brokers {
-		if b := &p.brokers[i]; b.counts {
+		if b := &p.brokers[i]; b.counts && b.preferred {
 			all, n = all+int64(b.leads), n+1
 		}
 	}
@@ -58,7 +61,9 @@ func (p *fleet) leads() (fair, least, most int64) {
 // spreadLeaders has other replicas lead where a broker leads too many partitions, or too few. No data moves.
 func (p *planner) spreadLeaders() {
 	_, least, most := p.leads()
-	if !slices.ContainsFunc(p.brokers, func(b broker) bool { return b.counts && (int64(b.leads) < least || int64(b.leads) > most) }) {
+	if !slices.ContainsFunc(p.brokers, func(b broker) bool {
+		return b.counts && b.preferred && (int64(b.leads) < least || int64(b.leads) > most)
+	}) {
 		return
 	}
 	for i := range p.parts {
@@ -66,13 +71,14 @@ func (p *planner) spreadLeaders() {
 		if len(q.replicas) < 2 || !p.steady(q) {
 			continue
 		}
-		from, to := p.broker(q.replicas[0]), p.broker(q.replicas[1])
-		for _, node := range q.replicas[2:] {
-			if b := p.broker(node); b.leads < to.leads {
+		from := p.broker(q.replicas[0])
+		var to *broker
+		for _, node := range q.replicas[1:] {
+			if b := p.broker(node); compareLeaders(q, b, from) <= 0 && (to == nil || b.leads < to.leads) {
 				to = b
 			}
 		}
-		if to.leads+2 > from.leads || int64(from.leads) <= most && int64(to.leads) >= least {
+		if to == nil || to.leads+2 > from.leads || int64(from.leads) <= most && int64(to.leads) >= least {
 			continue
 		}
 		p.move(q, leadBy(q.replicas, to.Node), fmt.Sprintf("broker %d led %d partitions, broker %d only %d", from.Node, from.had.leads, to.Node, to.had.leads))
@@ -96,7 +102,8 @@ func (p *planner) spreadBytes() {
 		for _, node := range q.replicas {
 			from, stay := p.broker(node), without(q.replicas, node)
 			to := p.next(stay, q.replicas, q.bytes, len(q.replicas), true)
-			if to.broker == nil || !gains(q.weight(), from, to.broker) || p.worse(q, &to) {
+			if to.broker == nil || !gains(q.weight(), from, to.broker) || p.worse(q, &to) || p.leavesRacks(q, from, to.broker) ||
+				!p.large(q) && !p.keepsSpread(q, from, to.broker) {
 				continue
 			}
 			if p.move(q, p.led(q, append(stay, to.Node)), p.differ(from, to.broker)) {
@@ -159,55 +166,4 @@ func size(bytes int64) string {
 		bytes >>= 10
 	}
 	return fmt.Sprintf("%d TiB", bytes)
-}
-
-// busy is the traffic of a broker, in bytes a second, below which it does not matter how it is spread.
-const busy = 1 << 20
-
-// spreadTraffic has others lead what makes a broker serve more than its part: another replica, or else a broker that gets the data,
-// if that is less than what it takes off in the hour for which the partition stays there at least.
-func (p *planner) spreadTraffic() {
-	var all, n int64
-	for i := range p.brokers {
-		if b := &p.brokers[i]; b.counts {
-			all, n = all+b.traffic, n+1
-		}
-	}
-	_, most := band(all/max(n, 1), busy)
-	if !slices.ContainsFunc(p.brokers, func(b broker) bool { return b.counts && b.traffic > most }) {
-		return
-	}
-	_, leastLeads, mostLeads := p.leads()
-	for _, q := range p.by(func(q *part) int64 { return q.traffic }) {
-		if q.traffic < busy/100 {
-			break
-		}
-		from := p.broker(q.replicas[0])
-		if from == nil || from.traffic <= most || int64(from.leads) <= leastLeads || !p.steady(q) {
-			continue
-		}
-		var to *broker
-		for _, node := range q.replicas[1:] {
-			if b := p.broker(node); to == nil || b.traffic < to.traffic {
-				to = b
-			}
-		}
-		takes := func(b *broker) bool {
-			return b != nil && b.traffic+q.traffic < from.traffic && int64(b.leads) < mostLeads
-		}
-		replicas := q.replicas
-		if !takes(to) {
-			next := p.next(q.replicas[1:], q.replicas, q.bytes, len(q.replicas), true)
-			if to = next.broker; !takes(to) || q.bytes > q.traffic*int64(rest.Seconds()) || p.worse(q, &next) || !keeps(q.weight(), from, to) {
-				continue
-			}
-			replicas = append(without(q.replicas, from.Node), to.Node)
-		}
-		p.move(q, leadBy(replicas, to.Node), fmt.Sprintf("broker %d served %s a second, broker %d only %s", from.Node, size(from.had.traffic), to.Node, size(to.had.traffic)))
-	}
-}
-
-// keeps says that a move leaves both brokers near to their parts of the bytes.
-func keeps(weight int64, from, to *broker) bool {
-	return from.weight-weight >= from.fair-from.fair*off/200 && to.weight+weight <= to.fair+to.fair*off/200
 }

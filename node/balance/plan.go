@@ -73,6 +73,12 @@ type broker struct {
 	*catalog.Broker
 	// up says that the broker is there, counts that it has its part of the load, open that it gets data.
 	up, counts, open, draining bool
+	// index is the broker's position in the fleet.
+	index int
+	// preferred says that it is in a rack that should have the leaders. All are when no rack is named.
+	preferred bool
+	// share is its disk's part of all disks that count.
+	share float64
 	// lost says that others take its place, after it was silent for so long.
 	lost   bool
 	silent time.Duration
@@ -103,8 +109,10 @@ type part struct {
 	shard          uint64
 	replicas       []int32
 	bytes, traffic int64
-	// moving says that it is under way, resting that it has moved lately.
-	moving, resting bool
+	// moving says that it is under way, resting that it has moved lately, pinned that a client has asked for that move.
+	moving, resting, pinned bool
+	// spread is shared by the partitions of the topic.
+	spread *spread
 	// wants is catalog.Partition.Wants.
 	wants int32
 }
@@ -113,8 +121,10 @@ func (q *part) weight() int64 { return q.bytes + overhead }
 
 type planner struct {
 	fleet
-	image *catalog.Image
-	parts []part
+	image   *catalog.Image
+	options Options
+	parts   []part
+	topics  []spread
 	// sets are the known member sets.
 	sets  [][]int32
 	stuck []stuck
@@ -127,26 +137,42 @@ type fleet struct {
 	nodes   []int32 // in order
 	// named says that there are racks or machines.
 	named bool
+	// average is the weight of all replicas, divided by the brokers.
+	average int64
+}
+
+// Options are what an operator can ask of a plan.
+type Options struct {
+	// LeaderRacks are the racks that should have the leaders; empty for all.
+	LeaderRacks []string
+	// Released is a catalog index: moves up to it no longer keep their partitions in place for an hour.
+	Released uint64
 }
 
 // Plan says what to move now. Loads are those of all registered brokers; one that is not among them gets nothing. Now is the
 // wall clock in milliseconds since 1970, as in catalog.Move.
+func (o Options) Plan(image *catalog.Image, loads []Load, now int64) Planned {
+	return o.plan(image, loads, now, (*planner).restore, (*planner).grow, (*planner).regrow, (*planner).mourn, (*planner).drain,
+		(*planner).relieve, (*planner).spreadTopicReplicas, (*planner).preferRacks, (*planner).spreadTopicLeaders,
+		(*planner).spreadLeaders, (*planner).spreadBytes, (*planner).spreadTraffic)
+}
+
+// Plan is [Options.Plan] with the default options.
 func Plan(image *catalog.Image, loads []Load, now int64) Planned {
-	return plan(image, loads, now, (*planner).restore, (*planner).grow, (*planner).regrow, (*planner).mourn, (*planner).drain,
-		(*planner).relieve, (*planner).spreadLeaders, (*planner).spreadBytes, (*planner).spreadTraffic)
+	return Options{}.Plan(image, loads, now)
 }
 
 // Regrow is what is left of Plan while balancing is paused: the cluster gives back what it took by itself.
 func Regrow(image *catalog.Image, loads []Load, now int64) Planned {
-	return plan(image, loads, now, (*planner).regrow)
+	return Options{}.plan(image, loads, now, (*planner).regrow)
 }
 
 // plan takes the reasons to move something one after the other.
-func plan(image *catalog.Image, loads []Load, now int64, reasons ...func(*planner)) Planned {
+func (o Options) plan(image *catalog.Image, loads []Load, now int64, reasons ...func(*planner)) Planned {
 	if image.Level() < level.Four || image.Brokers.Len() < 2 {
 		return Planned{}
 	}
-	p := &planner{image: image}
+	p := &planner{image: image, options: o}
 	p.addBrokers(loads)
 	first := p.addParts()
 	p.addLoads(loads, first)
@@ -182,7 +208,8 @@ func (p *planner) cannot(why string) {
 func (p *planner) addBrokers(loads []Load) {
 	silent := 0
 	for node, b := range p.image.Brokers.All {
-		is := broker{Broker: b, draining: catalog.Draining(p.image, int32(node))}
+		is := broker{Broker: b, draining: catalog.Draining(p.image, int32(node)), index: len(p.brokers)}
+		is.preferred = len(p.options.LeaderRacks) == 0 || slices.Contains(p.options.LeaderRacks, b.Rack)
 		i := slices.IndexFunc(loads, func(l Load) bool { return l.Node == int32(node) })
 		if i >= 0 && loads[i].Silent == 0 && !b.Fenced {
 			is.up, is.total, is.used = true, loads[i].Total, loads[i].Total-loads[i].Free
@@ -220,13 +247,16 @@ func (p *planner) addParts() map[catalog.ID]int {
 	for _, t := range p.image.Topics.All {
 		all += len(t.Partitions)
 	}
-	p.parts = make([]part, 0, all)
+	p.parts, p.topics = make([]part, 0, all), make([]spread, 0, p.image.Topics.Len())
 	for _, t := range p.image.Topics.All {
 		first[t.ID] = len(p.parts)
+		p.topics = append(p.topics, spread{
+			parts: p.parts[len(p.parts) : len(p.parts)+len(t.Partitions)], leads: make([]int, len(p.brokers)), replicas: make([]int, len(p.brokers)),
+		})
 		for i := range t.Partitions {
 			p.parts = append(p.parts, part{
 				id: catalog.PartitionID{Topic: t.ID, Index: int32(i)}, topic: t, shard: t.Partitions[i].Shard, replicas: t.Partitions[i].Replicas,
-				wants: t.Partitions[i].Wants,
+				wants: t.Partitions[i].Wants, spread: &p.topics[len(p.topics)-1],
 			})
 		}
 	}
@@ -273,12 +303,13 @@ func (p *planner) addMoves(first map[catalog.ID]int, now int64) {
 		p.count(q, m.From, m.Was, m.Replicas)
 	}
 	for _, r := range p.image.Reasons.All {
-		if now-r.Begun >= rest.Milliseconds() {
+		if now-r.Begun >= rest.Milliseconds() || r.Number <= p.options.Released {
 			continue
 		}
+		pinned := !automatic(r.Text)
 		for _, m := range r.Moved {
 			if q := p.find(first, m.ID); q != nil {
-				q.resting = true
+				q.resting, q.pinned = true, pinned
 			}
 		}
 	}
@@ -311,6 +342,7 @@ func (p *planner) weigh() {
 			weight += q.weight()
 		}
 	}
+	p.average = weight / int64(len(p.brokers))
 	for i := range p.brokers {
 		if b := &p.brokers[i]; b.counts {
 			total += max(b.total>>20, 1)
@@ -319,6 +351,7 @@ func (p *planner) weigh() {
 	for i := range p.brokers {
 		b := &p.brokers[i]
 		if b.counts {
+			b.share = float64(max(b.total>>20, 1)) / float64(total)
 			b.fair = int64(float64(weight) * float64(max(b.total>>20, 1)) / float64(total))
 		}
 		b.open = b.counts && b.room(0)
@@ -339,36 +372,3 @@ func (p *fleet) ease(b *broker, bytes int64) bool {
 
 // relieved says that the disk is not nearly full, or will not be when what leaves is gone.
 func (b *broker) relieved() bool { return b.used-b.leaving <= b.total/100*full }
-
-// addSets notes the sets of those that are placed now, and of those that exist.
-func (p *planner) addSets() {
-	sizes := make([]bool, max(Factor, len(p.brokers))+1)
-	sizes[Factor] = true
-	for _, s := range p.image.Shards.All {
-		if s.Partitions == 0 {
-			continue
-		}
-		nodes := make([]int32, len(s.Members)) // in order
-		for i, m := range s.Members {
-			nodes[i] = m.Node
-		}
-		p.addSet(nodes)
-		if len(nodes) < len(sizes) {
-			sizes[len(nodes)] = true
-		}
-	}
-	for size, is := range sizes {
-		if !is {
-			continue
-		}
-		for _, set := range catalog.MemberSets(p.image, size) {
-			p.addSet(set)
-		}
-	}
-}
-
-func (p *planner) addSet(nodes []int32) {
-	if !slices.ContainsFunc(p.sets, func(known []int32) bool { return slices.Equal(known, nodes) }) {
-		p.sets = append(p.sets, nodes)
-	}
-}

@@ -22,6 +22,7 @@ type world struct {
 	data, traffic map[catalog.PartitionID]int64
 	silent        map[int32]time.Duration
 	token         byte
+	options       Options
 }
 
 func newWorld(t interface{ Fatalf(string, ...any) }) *world {
@@ -94,7 +95,7 @@ func (w *world) loads() []Load {
 	return loads
 }
 
-func (w *world) plan() Planned { return Plan(w.image, w.loads(), w.now) }
+func (w *world) plan() Planned { return w.options.Plan(w.image, w.loads(), w.now) }
 
 func (w *world) propose(moves []Move) {
 	for len(moves) > 0 {

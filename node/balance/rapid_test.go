@@ -3,6 +3,7 @@ package balance
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -51,7 +52,21 @@ func drawWorld(t *rapid.T) *world {
 			w.must(catalog.FenceBroker{Node: int32(node), Epoch: must(w.image.Broker(int32(node))).Epoch, Fenced: true})
 		}
 	}
+	if racks > 0 && rapid.Bool().Draw(t, "leader racks") {
+		w.options.LeaderRacks = []string{"r1"}
+	}
 	return w
+}
+
+// assignment is the replicas of all partitions as text.
+func (w *world) assignment() string {
+	var b strings.Builder
+	for _, t := range w.image.Topics.All {
+		for _, p := range t.Partitions {
+			fmt.Fprint(&b, p.Replicas)
+		}
+	}
+	return b.String()
 }
 
 func must[T any](v T, _ bool) T { return v }
@@ -61,7 +76,8 @@ func must[T any](v T, _ bool) T { return v }
 func TestPlan(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorld(t)
-		moved := map[catalog.PartitionID]int64{}
+		moved, seen := map[catalog.PartitionID]int64{}, map[string]bool{}
+		slow := rapid.Bool().Draw(t, "slow") // every round takes so long that nothing rests
 		for round := 0; ; round++ {
 			if round > 500 {
 				t.Fatalf("no end: %+v", w.plan())
@@ -86,6 +102,14 @@ func TestPlan(t *testing.T) {
 			}
 			w.propose(p.Moves)
 			w.finish()
+			state := w.assignment()
+			if seen[state] {
+				t.Fatalf("round %d returns to an earlier assignment, by %v", round, p.Moves)
+			}
+			seen[state] = true
+			if slow {
+				w.now += rest.Milliseconds()
+			}
 		}
 	})
 }
@@ -140,7 +164,12 @@ func checkMove(t *rapid.T, w *world, m Move, moved map[catalog.PartitionID]int64
 	if !needed && (after < machines || after == machines && racksAfter < racks) {
 		t.Fatalf("%v becomes %v: %d machines after %d, %d racks after %d", was.Replicas, m.Replicas, after, machines, racksAfter, racks)
 	}
-	if last, ok := moved[m.ID]; ok && !needed && after == machines && racksAfter == racks && w.now-last < rest.Milliseconds() {
+	if !automatic(m.Reason) {
+		t.Fatalf("the reason %q is taken for a client's", m.Reason)
+	}
+	// Spreading a topic and preferring racks do not depend on measurements, and do not wait.
+	prompt := strings.Contains(m.Reason, " were uneven: ") || strings.Contains(m.Reason, "preferred rack")
+	if last, ok := moved[m.ID]; ok && !needed && !prompt && after == machines && racksAfter == racks && w.now-last < rest.Milliseconds() {
 		t.Fatalf("%v moves again after %d ms: %s", m.ID, w.now-last, m.Reason)
 	}
 	moved[m.ID] = w.now

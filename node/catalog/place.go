@@ -28,6 +28,8 @@ type placer struct {
 	image *Image
 	// lead is how many partitions a broker is to lead, in the cluster and of this topic. Read by key only.
 	lead, own map[int32]int
+	// held is how many replicas of this topic a broker has. It stays empty below level 6, whose programs place without it.
+	held map[int32]int
 	// sets are the member sets for one replication factor: see copysets. spare are those of the brokers that are not
 	// fenced, for leaders who have none in sets.
 	sets, spare [][]int32
@@ -43,7 +45,7 @@ type placer struct {
 func (i *Image) newPlacer(existing []*Partition) *placer {
 	p := &placer{
 		image: i, lead: map[int32]int{}, own: map[int32]int{}, load: map[string]int{}, shards: map[string][]uint64{},
-		draining: map[int32]bool{},
+		draining: map[int32]bool{}, held: map[int32]int{},
 	}
 	for node := range i.Brokers.All {
 		p.draining[int32(node)] = Draining(i, int32(node))
@@ -59,9 +61,28 @@ func (i *Image) newPlacer(existing []*Partition) *placer {
 		p.shards[key] = append(p.shards[key], s.ID)
 	}
 	for _, e := range existing {
-		p.own[e.Replicas[0]]++
+		p.count(e.Replicas)
 	}
 	return p
+}
+
+// count notes a partition of the topic.
+func (p *placer) count(replicas []int32) {
+	p.own[replicas[0]]++
+	if p.image.Level() >= level.Six {
+		for _, node := range replicas {
+			p.held[node]++
+		}
+	}
+}
+
+// holds counts the replicas of the topic in a set.
+func (p *placer) holds(set []int32) int {
+	n := 0
+	for _, node := range set {
+		n += p.held[node]
+	}
+	return n
 }
 
 // setKey names a set of nodes, in order of their ids.
@@ -112,14 +133,16 @@ func (p *placer) choose(replication int) ([]int32, Result) {
 	return inOrder(best, leader, p.own[leader]), Result{}
 }
 
-// best returns the set with a leader that has the fewest fenced brokers, among those the one with the fewest partitions.
+// best returns the set with a leader that has the fewest fenced brokers, among those the one with the fewest replicas of the
+// topic, and then with the fewest partitions.
 func (p *placer) best(sets [][]int32, leader int32) []int32 {
 	var best []int32
 	for _, set := range sets {
 		if !slices.Contains(set, leader) {
 			continue
 		}
-		if best == nil || cmp.Or(cmp.Compare(p.fenced(set), p.fenced(best)), cmp.Compare(p.load[setKey(set)], p.load[setKey(best)])) < 0 {
+		if best == nil || cmp.Or(cmp.Compare(p.fenced(set), p.fenced(best)), cmp.Compare(p.holds(set), p.holds(best)),
+			cmp.Compare(p.load[setKey(set)], p.load[setKey(best)])) < 0 {
 			best = set
 		}
 	}
@@ -234,7 +257,7 @@ func (p *placer) put(replicas []int32) uint64 {
 	}
 	p.image.addLoad(best.ID, 1)
 	p.lead[replicas[0]]++
-	p.own[replicas[0]]++
+	p.count(replicas)
 	p.load[setKey(nodes)]++
 	return best.ID
 }
