@@ -25,7 +25,7 @@ const noReassignment = "No partition reassignment is in progress."
 // alterPartitionReassignments moves partitions to other replicas, or cancels that for those without a list (KIP-455). It answers
 // when the catalog has the moves; they go on by themselves.
 //
-// Versions: 1 can ask that the number of replicas stays (KIP-860).
+// Versions: 1 can ask that the number of replicas stays (KIP-860). A tagged field starts the balancer instead.
 func (b *Broker) alterPartitionReassignments(c *call, q *wire.AlterPartitionReassignmentsRequest) wire.Message {
 	a := wire.NewAlterPartitionReassignmentsResponse()
 	a.AllowReplicationFactorChange = q.AllowReplicationFactorChange
@@ -44,6 +44,10 @@ func (b *Broker) alterPartitionReassignments(c *call, q *wire.AlterPartitionReas
 		return a
 	}
 	deadline := c.changeDeadline(q.TimeoutMs)
+	if q.MillraceBalance != 0 {
+		b.balancer.answerNow(c, q, a, deadline)
+		return a
+	}
 	image, failed := c.decidingCatalog(deadline)
 	if failed.Error != wire.ErrNone {
 		refuseReassignments(a, failed.Error, text(failed.Message))

@@ -8,7 +8,8 @@ import (
 
 // describeCluster lists the brokers (KIP-700).
 //
-// Versions: 1 asks for brokers or controllers; this listener is the brokers'. 2 can list fenced brokers too.
+// Versions: 1 asks for brokers or controllers; this listener is the brokers'. 2 can list fenced brokers too. A tagged field
+// asks for the cluster's health.
 func (b *Broker) describeCluster(c *call, q *wire.DescribeClusterRequest) wire.Message {
 	a := wire.NewDescribeClusterResponse()
 	const brokers, controllers = 1, 2
@@ -32,6 +33,9 @@ func (b *Broker) describeCluster(c *call, q *wire.DescribeClusterRequest) wire.M
 		a.Brokers = append(a.Brokers, wire.DescribeClusterResponseBroker{
 			BrokerId: e.node, Host: e.host, Port: e.port, Rack: text(e.rack), IsFenced: e.fenced,
 		})
+	}
+	if q.MillraceIncludeHealth {
+		b.describeHealth(c, a)
 	}
 	if q.IncludeClusterAuthorizedOperations {
 		a.ClusterAuthorizedOperations = c.clusterOperations()

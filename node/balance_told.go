@@ -74,6 +74,8 @@ type ToldReason struct {
 // balanceQuestion asks the balancing node. Drain is a broker to be drained, if it is not -1.
 type balanceQuestion struct {
 	Drain int32 `json:"drain"`
+	// Now is BalanceNow or BalanceDryRun, from level 6 on; otherwise 0.
+	Now int8 `json:"now,omitempty"`
 }
 
 // explainBalance answers who has asked by AskBalance.
@@ -132,7 +134,8 @@ func (t *balancer) told(q *balanceQuestion) ToldBalance {
 		return told
 	}
 	loads := t.survey.Load().loads
-	if len(loads) < image.Brokers.Len() { // this node has just begun to lead, or a broker has just come
+	returned := func(l balance.Load) bool { return l.Silent > 0 && b.set.Alive(l.Node) }
+	if len(loads) < image.Brokers.Len() || slices.ContainsFunc(loads, returned) { // this node has just begun to lead, or a broker has just come
 		loads = t.loads(image)
 	}
 	if q.Drain >= 0 {
@@ -142,7 +145,15 @@ func (t *balancer) told(q *balanceQuestion) ToldBalance {
 		return told
 	}
 	told.addBrokers(image, loads)
-	p := balance.Plan(image, loads, b.host.Clock.Wall().UnixMilli())
+	options := t.options(image)
+	if q.Now != 0 {
+		options.Released = image.Index
+	}
+	p := options.Plan(image, loads, b.host.Clock.Wall().UnixMilli())
+	if q.Now == BalanceNow && told.Off == "" {
+		t.requested.Store(&balanceRequest{image.Index})
+		t.requests.Wake()
+	}
 	told.Later, told.Stuck = p.Later, append(told.Stuck, p.Stuck...)
 	for _, m := range p.Moves {
 		if topic, was, ok := image.Partition(m.ID); ok {

@@ -38,13 +38,16 @@ type balancer struct {
 	stopping, ended *host.Future[struct{}]
 	// survey is the last one; it has no loads while another node leads.
 	survey *host.Snapshot[survey]
+	// requested is the last request to balance now; requests wakes the task for it.
+	requested *host.Snapshot[balanceRequest]
+	requests  *host.Watchers
 
 	// The rest belongs to the task. There is when a broker was seen last; both are read by key only.
 	there  map[int32]host.Instant
 	meters map[int32]*balance.Meters
 	// empty are the shards without partitions, and since when. Read by key only.
 	empty map[uint64]host.Instant
-	// planned are the moves that were under way at the last plan, more says that others waited for them.
+	// planned are the moves that were under way at the last plan, more says that their end may allow others.
 	planned ordered.Map[catalog.PartitionID, *catalog.Move]
 	more    bool
 }
@@ -59,6 +62,7 @@ func startBalancer(b *Broker) *balancer {
 	t := &balancer{
 		broker: b, stopping: host.NewFuture[struct{}](b.host.Tasks), ended: host.NewFuture[struct{}](b.host.Tasks),
 		survey: host.NewSnapshot(b.host.Tasks, &survey{}), there: map[int32]host.Instant{}, meters: map[int32]*balance.Meters{},
+		requested: host.NewSnapshot(b.host.Tasks, &balanceRequest{}), requests: host.NewWatchers(b.host.Tasks),
 	}
 	b.host.Tasks.Go("node.balancer", t.run)
 	return t
@@ -79,8 +83,10 @@ func (t *balancer) run() {
 	t.stopping.Watch(w)
 	b.set.WatchCatalog(w)
 	defer b.set.UnwatchCatalog(w)
+	t.requests.Add(w)
+	defer t.requests.Remove(w)
 	var surveyAt, planAt host.Instant
-	seen := b.set.Catalog()
+	seen, served := b.set.Catalog(), t.requested.Load()
 	for !t.over() {
 		now, image := b.host.Clock.Now(), b.set.Catalog()
 		if !balances(image) {
@@ -89,6 +95,12 @@ func (t *balancer) run() {
 		}
 		if image.Brokers != seen.Brokers || image.Resources != seen.Resources { // a broker has come, or is to be drained
 			surveyAt = min(surveyAt, now.Add(planEvery))
+		}
+		if image.Topics.Len() > seen.Topics.Len() && len(t.options(image).LeaderRacks) > 0 { // placement ignores the preferred racks
+			surveyAt = min(surveyAt, now.Add(planEvery))
+		}
+		if request := t.requested.Load(); request != served {
+			served, surveyAt = request, now
 		}
 		seen = image
 		fresh := now >= surveyAt
@@ -239,12 +251,12 @@ func (t *balancer) plan() {
 	if code != wire.ErrNone {
 		return
 	}
-	wall, plan := b.host.Clock.Wall().UnixMilli(), balance.Plan
+	wall, plan := b.host.Clock.Wall().UnixMilli(), t.options(image).Plan
 	if !b.layers(image).Bool(BalanceConfig) {
 		plan = balance.Regrow
 	}
 	p := plan(image, t.survey.Load().loads, wall)
-	t.more, t.planned = len(p.Moves)+p.Later > 0, image.Moves
+	t.more, t.planned = len(p.Moves)+p.Later+image.Moves.Len() > 0, image.Moves
 	for _, c := range byReason(p.Moves) {
 		if t.over() {
 			return

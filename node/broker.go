@@ -79,7 +79,7 @@ func Start(h host.Host, c Config) (*Broker, error) {
 	b.opened = b.set
 	b.cluster = view{b.set, b.settings}
 	b.topics = &topics{host: h, set: b.set, settings: b.settings}
-	b.readiness = &readiness{settings: b.settings, set: b.set, caughtUp: host.NewCounter(h.Tasks)}
+	b.readiness = newReadiness(b)
 	tellLevel(b.set, c.NodeID, h.Log)
 	tellUsers(b.set.Catalog(), c.Users, h.Log)
 	if err := b.serve(); err != nil {

@@ -57,6 +57,7 @@ var dynamicCases = map[string]dynamicCase{
 	"unclean.leader.election.enable":          {nodes: 3, run: obeysUncleanElection},
 
 	"balance.enable":                      {nodes: 3, run: obeysBalance},
+	"balance.leader.racks":                {nodes: 3, replicas: 3, run: obeysLeaderRacks},
 	"broker.drain":                        {nodes: 3, run: obeysDrain},
 	"follower.replication.throttled.rate": {nodes: 3, run: obeysThrottle("follower", true)},
 	"leader.replication.throttled.rate":   {nodes: 3, run: obeysThrottle("leader", true)},

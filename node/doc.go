@@ -10,7 +10,7 @@
 //	transactions   finds the coordinators of transactions and brings markers (transactions*.go)
 //	sessionSlots   the fetch sessions of all connections (fetch_slots.go)
 //	metrics        what the node counts itself (metrics*.go)
-//	readiness      whether clients should be sent here (ready.go)
+//	readiness      whether clients should be sent here (ready.go); health.go judges the whole cluster
 //	auditor        tells who changed what and who was refused (audit*.go)
 //
 // # The way of a request

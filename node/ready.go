@@ -3,7 +3,10 @@ package node
 import (
 	"fmt"
 	"strings"
+	"time"
 
+	"millrace/node/balance"
+	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/store"
 )
@@ -47,6 +50,24 @@ type readiness struct {
 	set      *store.Set
 	// caughtUp is not zero once the node has had all that the leaders of its partitions had.
 	caughtUp *host.Counter
+	host     host.Host
+	// lagging is when a probe first saw the node out of sync with a leader.
+	lagging *host.Snapshot[lag]
+}
+
+// lag is a period in which a node is out of sync.
+type lag struct {
+	active bool
+	since  host.Instant
+}
+
+// lagGrace is how long a node that had caught up may be out of sync and stay ready: every election empties the ISR for a moment.
+const lagGrace = 3 * time.Second
+
+func newReadiness(b *Broker) *readiness {
+	return &readiness{
+		settings: b.settings, set: b.set, host: b.host, caughtUp: host.NewCounter(b.host.Tasks), lagging: host.NewSnapshot(b.host.Tasks, &lag{}),
+	}
 }
 
 // Ready reports that clients should be sent here.
@@ -56,10 +77,11 @@ func (b *Broker) Ready() bool { return ReadyBy(b.Conditions()) }
 //
 //   - its data directory has not failed, and it is not about to stop,
 //   - it knows who leads the catalog, and is not fenced,
-//   - it has once since its start had everything that the leaders of its partitions had.
+//   - it has once since its start had every replica and the vote that the cluster expects of it, all in sync,
+//   - it has not fallen behind a leader since, and none of its replicas has lost its log.
 //
-// Whoever restarts the nodes of a cluster one by one, by their readiness, therefore never has two that are behind. A node
-// that falls behind later stays ready, and so does one whose disk is full, since reads go on. Both are told.
+// So while all nodes are ready, one may stop. The failure of other nodes does not make this one unready as long as the catalog
+// has a leader, and neither does a full disk, since reads go on. Both are reported.
 func (b *Broker) Conditions() []Condition {
 	return append(b.readiness.conditions(), certificateConditions(b.config.Listeners, b.host.Clock.Wall())...)
 }
@@ -85,11 +107,7 @@ func (r *readiness) conditions() []Condition {
 	if standing.Fenced {
 		list[3].Message = "the cluster takes this node for dead"
 	}
-	caughtUp := Condition{
-		Name: "caught up", Met: standing.Behind == 0, Told: r.hasCaughtUp(standing.Behind == 0),
-		Message: fmt.Sprintf("%d of %d shards in sync", standing.Shards-standing.Behind-standing.Retired, standing.Shards),
-	}
-	retired := Condition{Name: "whole", Met: standing.Retired == 0, Told: true, Message: "no replica here has lost its log"}
+	retired := Condition{Name: "whole", Met: standing.Retired == 0, Told: standing.Retired == 0, Message: "no replica here has lost its log"}
 	if standing.Retired > 0 {
 		retired.Message = fmt.Sprintf("%d shards have lost their log here, and are only on the other nodes", standing.Retired)
 	}
@@ -97,7 +115,53 @@ func (r *readiness) conditions() []Condition {
 	if !space.Produce {
 		room.Message = "the disk is nearly full: produces are refused"
 	}
-	return append(list, caughtUp, retired, room)
+	return append(list, r.caughtUpCondition(standing), retired, room)
+}
+
+// caughtUpCondition compares what the node holds with what the catalog expects of it. The shards that run here do not show that:
+// a node with an empty disk runs none.
+func (r *readiness) caughtUpCondition(standing store.Standing) Condition {
+	image := r.set.Catalog()
+	backlog := r.set.Backlog(image)
+	missing := backlog.Partitions + r.awaitedReplicas(image)
+	c := Condition{
+		Name: "caught up", Met: standing.Behind == 0 && missing == 0 && !backlog.Vote,
+		Message: fmt.Sprintf("%d of %d shards in sync", standing.Shards-standing.Behind-standing.Retired, standing.Shards),
+	}
+	if missing > 0 {
+		c.Message += fmt.Sprintf("; %d partitions are still being replicated", missing)
+	}
+	if backlog.Vote {
+		c.Message += "; the node is not yet a voter of the metadata quorum"
+	}
+	lagging := r.lagsForLong(standing.Lagging > 0)
+	c.Told = r.hasCaughtUp(c.Met) && !lagging
+	return c
+}
+
+// awaitedReplicas counts the partitions that have too few replicas and can get one on this node.
+func (r *readiness) awaitedReplicas(image *catalog.Image) int {
+	if !balances(image) {
+		return 0
+	}
+	n := balance.Awaited(image, r.settings.config.NodeID, r.settings.layers(image).Bool(BalanceConfig))
+	if n == 0 {
+		return 0
+	}
+	if usage, err := r.host.Disk.Usage(); err == nil && !balance.HasRoom(usage.Total, usage.Free) {
+		return 0
+	}
+	return n
+}
+
+// lagsForLong reports whether all probes for lagGrace have seen the node out of sync.
+func (r *readiness) lagsForLong(lagging bool) bool {
+	was, now := r.lagging.Load(), r.host.Clock.Now()
+	if was.active != lagging {
+		r.lagging.Store(&lag{lagging, now})
+		return false
+	}
+	return lagging && now.Sub(was.since) >= lagGrace
 }
 
 // silentPeers names the other nodes of which nothing is heard, behind what they are missed for.

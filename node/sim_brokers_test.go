@@ -16,16 +16,18 @@ import (
 type simBrokers struct {
 	world   *sim.World
 	brokers []*sim.Node
+	started map[int]*node.Broker // by index in brokers
 	listens []string
 	config  node.Config // of each, but for who and where it is
 	h       host.Host   // the client's
 	c       *client.Client
+	racks   bool // from its next start on, each broker is in a rack of its own
 }
 
 // newSimBrokers makes a world with so many brokers, which begin as they are configured. It may last so long.
 func newSimBrokers(seed uint64, limit time.Duration, nodes int, c node.Config) *simBrokers {
 	w := sim.New(seed, sim.Options{Limit: limit})
-	x := &simBrokers{world: w, config: c}
+	x := &simBrokers{world: w, config: c, started: map[int]*node.Broker{}}
 	for i := range nodes {
 		name := fmt.Sprint("n", i+1)
 		x.brokers, x.listens = append(x.brokers, w.AddNode(name)), append(x.listens, name+":9092")
@@ -70,6 +72,9 @@ func (x *simBrokers) driveFrom(name string, timeout time.Duration, run func() er
 func (x *simBrokers) configOf(i int) node.Config {
 	c := x.config
 	c.Listen, c.NodeID = x.listens[i], int32(i+1)
+	if x.racks {
+		c.Rack = fmt.Sprint("r", i+1)
+	}
 	if len(x.brokers) > 1 {
 		c.Secret = []byte("a secret")
 		for k := range x.brokers {
@@ -82,9 +87,11 @@ func (x *simBrokers) configOf(i int) node.Config {
 func (x *simBrokers) boot(i int) {
 	c := x.configOf(i)
 	x.brokers[i].Boot(func(h host.Host) {
-		if _, err := node.Start(h, c); err != nil {
+		b, err := node.Start(h, c)
+		if err != nil {
 			x.world.Fail(fmt.Errorf("start: %w", err))
 		}
+		x.started[i] = b
 	})
 }
 

@@ -3,7 +3,8 @@ package main
 import "fmt"
 
 // extensions are tagged fields of Millrace's own. Whoever does not know a tag skips it; the broker answers one only to who
-// has asked with one. The tag is far above those that Kafka gives, which count from 0.
+// has asked with one. The tag is far above those that Kafka gives, which count from 0. A second field of the same message
+// gets the next tag, so the order of its fields here never changes.
 var extensions = []struct {
 	message, structure string // no structure: the message itself
 	field              schemaField
@@ -13,6 +14,10 @@ var extensions = []struct {
 	{"DescribeLogDirsRequest", "", schemaField{Name: "MillraceExplain", Type: "bytes"}},
 	{"DescribeLogDirsResponse", "", schemaField{Name: "MillraceExplained", Type: "bytes"}},
 	{"AlterPartitionReassignmentsRequest", "", schemaField{Name: "MillraceReason", Type: "string"}},
+	{"AlterPartitionReassignmentsRequest", "", schemaField{Name: "MillraceBalance", Type: "int8", Default: []byte("0")}},
+	{"AlterPartitionReassignmentsResponse", "", schemaField{Name: "MillraceBalance", Type: "bytes"}},
+	{"DescribeClusterRequest", "", schemaField{Name: "MillraceIncludeHealth", Type: "bool", Default: []byte("false")}},
+	{"DescribeClusterResponse", "", schemaField{Name: "MillraceHealth", Type: "bytes"}},
 	{"ListPartitionReassignmentsRequest", "", schemaField{Name: "MillraceTell", Type: "bool", Default: []byte("false")}},
 	{"ListPartitionReassignmentsResponse", "", schemaField{Name: "MillraceTold", Type: "bytes"}},
 	{"ElectLeadersRequest", "", schemaField{Name: "MillraceRecover", Type: "bytes"}},
@@ -25,12 +30,14 @@ const extensionTag = 19794 // "MR"
 
 // extend adds them to the schemas, in the versions that have tagged fields.
 func extend(schemas map[string]schema) error {
+	used := map[string]int{}
 	for _, e := range extensions {
 		s, ok := schemas[e.message]
 		if !ok {
 			return fmt.Errorf("no schema of %s", e.message)
 		}
-		tag := extensionTag
+		tag := extensionTag + used[e.message]
+		used[e.message]++
 		e.field.Tag, e.field.Tagged, e.field.Versions = &tag, s.Flexible, s.Flexible
 		if e.structure == "" {
 			s.Fields = append(s.Fields, e.field)

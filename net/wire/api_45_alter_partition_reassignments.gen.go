@@ -8,6 +8,7 @@ type AlterPartitionReassignmentsRequest struct {
 	AllowReplicationFactorChange bool // versions 1+
 	Topics                       []AlterPartitionReassignmentsRequestReassignableTopic
 	MillraceReason               string // tag 19794
+	MillraceBalance              int8   // tag 19795
 }
 
 // NewAlterPartitionReassignmentsRequest returns one with the schema's defaults.
@@ -39,6 +40,9 @@ func (m *AlterPartitionReassignmentsRequest) Decode(r *Reader, version int16) {
 		case tag == 19794:
 			m.MillraceReason = r.String()
 			r.endTagged(outer)
+		case tag == 19795:
+			m.MillraceBalance = r.Int8()
+			r.endTagged(outer)
 		default:
 			r.skipToEnd(outer)
 		}
@@ -57,10 +61,18 @@ func (m *AlterPartitionReassignmentsRequest) Encode(w *Writer, version int16) {
 	if m.MillraceReason != "" {
 		n++
 	}
+	if m.MillraceBalance != 0 {
+		n++
+	}
 	w.taggedCount(n)
 	if m.MillraceReason != "" {
 		at := w.beginTagged(19794)
 		w.String(m.MillraceReason)
+		w.endTagged(at)
+	}
+	if m.MillraceBalance != 0 {
+		at := w.beginTagged(19795)
+		w.Int8(m.MillraceBalance)
 		w.endTagged(at)
 	}
 }
@@ -130,6 +142,7 @@ type AlterPartitionReassignmentsResponse struct {
 	ErrorCode                    ErrorCode
 	ErrorMessage                 *string // nullable
 	Responses                    []AlterPartitionReassignmentsResponseReassignableTopicResponse
+	MillraceBalance              []byte // tag 19794
 }
 
 // NewAlterPartitionReassignmentsResponse returns one with the schema's defaults.
@@ -161,7 +174,15 @@ func (m *AlterPartitionReassignmentsResponse) Decode(r *Reader, version int16) {
 	m.ErrorCode = r.ErrorCode()
 	m.ErrorMessage = r.NullableString(true)
 	m.Responses = decodeArray[AlterPartitionReassignmentsResponseReassignableTopicResponse](r, version, 3, false)
-	r.skipTagged()
+	for n := r.taggedCount(); n > 0 && r.err == nil; n-- {
+		switch tag, outer := r.beginTagged(); {
+		case tag == 19794:
+			m.MillraceBalance = r.Bytes(false)
+			r.endTagged(outer)
+		default:
+			r.skipToEnd(outer)
+		}
+	}
 }
 
 // Encode appends that version to w; fields that it lacks are left out.
@@ -174,7 +195,16 @@ func (m *AlterPartitionReassignmentsResponse) Encode(w *Writer, version int16) {
 	w.ErrorCode(m.ErrorCode)
 	w.NullableString(m.ErrorMessage, true)
 	encodeArray(w, version, m.Responses, false)
-	w.noTagged()
+	n := 0
+	if len(m.MillraceBalance) > 0 {
+		n++
+	}
+	w.taggedCount(n)
+	if len(m.MillraceBalance) > 0 {
+		at := w.beginTagged(19794)
+		w.Bytes(m.MillraceBalance, false)
+		w.endTagged(at)
+	}
 }
 
 // AlterPartitionReassignmentsResponseReassignableTopicResponse is a part of AlterPartitionReassignmentsResponse.

@@ -9,6 +9,7 @@ type DescribeClusterRequest struct {
 	IncludeClusterAuthorizedOperations bool
 	EndpointType                       int8 // versions 1+
 	IncludeFencedBrokers               bool // versions 2+
+	MillraceIncludeHealth              bool // tag 19794
 }
 
 // NewDescribeClusterRequest returns one with the schema's defaults.
@@ -37,7 +38,15 @@ func (m *DescribeClusterRequest) Decode(r *Reader, version int16) {
 	if version == 2 {
 		m.IncludeFencedBrokers = r.Bool()
 	}
-	r.skipTagged()
+	for n := r.taggedCount(); n > 0 && r.err == nil; n-- {
+		switch tag, outer := r.beginTagged(); {
+		case tag == 19794:
+			m.MillraceIncludeHealth = r.Bool()
+			r.endTagged(outer)
+		default:
+			r.skipToEnd(outer)
+		}
+	}
 }
 
 // Encode appends that version to w; fields that it lacks are left out.
@@ -50,7 +59,16 @@ func (m *DescribeClusterRequest) Encode(w *Writer, version int16) {
 	if version == 2 {
 		w.Bool(m.IncludeFencedBrokers)
 	}
-	w.noTagged()
+	n := 0
+	if m.MillraceIncludeHealth {
+		n++
+	}
+	w.taggedCount(n)
+	if m.MillraceIncludeHealth {
+		at := w.beginTagged(19794)
+		w.Bool(m.MillraceIncludeHealth)
+		w.endTagged(at)
+	}
 }
 
 // DescribeClusterResponse is version 0-2 of the DescribeCluster response.
@@ -63,6 +81,7 @@ type DescribeClusterResponse struct {
 	ControllerId                int32
 	Brokers                     []DescribeClusterResponseBroker
 	ClusterAuthorizedOperations int32
+	MillraceHealth              []byte // tag 19794
 }
 
 // NewDescribeClusterResponse returns one with the schema's defaults.
@@ -97,7 +116,15 @@ func (m *DescribeClusterResponse) Decode(r *Reader, version int16) {
 	m.ControllerId = r.Int32()
 	m.Brokers = decodeArray[DescribeClusterResponseBroker](r, version, 11, false)
 	m.ClusterAuthorizedOperations = r.Int32()
-	r.skipTagged()
+	for n := r.taggedCount(); n > 0 && r.err == nil; n-- {
+		switch tag, outer := r.beginTagged(); {
+		case tag == 19794:
+			m.MillraceHealth = r.Bytes(false)
+			r.endTagged(outer)
+		default:
+			r.skipToEnd(outer)
+		}
+	}
 }
 
 // Encode appends that version to w; fields that it lacks are left out.
@@ -113,7 +140,16 @@ func (m *DescribeClusterResponse) Encode(w *Writer, version int16) {
 	w.Int32(m.ControllerId)
 	encodeArray(w, version, m.Brokers, false)
 	w.Int32(m.ClusterAuthorizedOperations)
-	w.noTagged()
+	n := 0
+	if len(m.MillraceHealth) > 0 {
+		n++
+	}
+	w.taggedCount(n)
+	if len(m.MillraceHealth) > 0 {
+		at := w.beginTagged(19794)
+		w.Bytes(m.MillraceHealth, false)
+		w.endTagged(at)
+	}
 }
 
 // DescribeClusterResponseBroker is a part of DescribeClusterResponse.

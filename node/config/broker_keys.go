@@ -46,6 +46,8 @@ var generalKeys = []Key{
 		Doc: "Whether leadership goes back to the preferred leader of a partition, its first replica, when that is there again."},
 	{Name: "balance.enable", Kind: Boolean, Default: "true",
 		Doc: "Whether the cluster moves partitions by itself: off brokers that drain or are lost, and to where there is less."},
+	{Name: "balance.leader.racks", Kind: List, Default: "",
+		Doc: "The racks in which the balancer puts the preferred leader of every partition that has a replica there. Empty: all racks. Set it for the whole cluster."},
 	{Name: "broker.drain", Kind: Boolean, Default: "false",
 		Doc: "Whether this broker gets no new partitions and loses those that it has. millrace broker drain sets it."},
 	{Name: "broker.id", Kind: Int, Default: "-1", Fixed: true, Doc: "The older name of node.id."},

@@ -44,6 +44,7 @@ var brings = [Newest + 1][]string{
 	Six: {
 		"replicas that catch up from snapshots of any size",
 		"a limit on producer state",
+		"balancing on request, and new topics whose replicas are spread evenly",
 		"brokers that reach each other through a third one while their link is broken",
 	},
 }

@@ -135,7 +135,7 @@ func (s *Set) addShard(out *Overview, shard *shard.Shard) *seen {
 	}
 	if !at.heard {
 		out.Leaderless++
-	} else if !slices.Contains(leader.InSync, s.o.Node) {
+	} else if !s.follows(leader) {
 		out.Behind++
 	}
 	if status.Serving {
@@ -193,6 +193,18 @@ type Standing struct {
 	// Behind are the shards here in which this node is not in sync, or for which no leader is known; Retired those whose
 	// log is lost here. Shards without partitions do not count: those may have lost their other members for good.
 	Shards, Behind, Retired int
+	// Lagging are those of Behind that have a leader: this node is the problem, not the others.
+	Lagging int
+}
+
+// follows reports whether this node is in sync with a leader. A replica of the catalog without a vote is never in the ISR; it
+// is in sync when it has applied what it knows to be committed.
+func (s *Set) follows(leader Leader) bool {
+	if leader.Shard == 0 && !slices.ContainsFunc(s.catalog.Members(), func(m shard.Member) bool { return m.Node == s.o.Node && !m.Learner }) {
+		status := s.catalog.Status()
+		return status.Applied >= status.Commit
+	}
+	return slices.Contains(leader.InSync, s.o.Node)
 }
 
 // Standing looks at the node's part in the cluster.
@@ -215,8 +227,11 @@ func (s *Set) Standing() Standing {
 			out.Retired++
 			continue
 		}
-		if leader, ok := s.Leader(uint64(id)); !ok || leader.Offline || !slices.Contains(leader.InSync, s.o.Node) {
+		if leader, ok := s.Leader(uint64(id)); !ok || leader.Offline {
 			out.Behind++
+		} else if !s.follows(leader) {
+			out.Behind++
+			out.Lagging++
 		}
 	}
 	return out

@@ -1,0 +1,140 @@
+package store
+
+import (
+	"slices"
+
+	"millrace/node/catalog"
+	"millrace/node/ordered"
+	"millrace/node/shard"
+	"millrace/partition"
+)
+
+// Redundancy is the state of the replicas of a partition, or of the catalog's voters, as this node sees it.
+type Redundancy struct {
+	// Members is the number of replicas, including lost ones. A write needs a majority of them.
+	Members int
+	// Running are the nodes that take part with the data directory of their replica. InSync are those of them that have all
+	// records and are not shutting down; there are none without a leader.
+	Running, InSync []int32
+	// Led says that there is a leader.
+	Led bool
+}
+
+// BrokerState is what this node knows about a broker.
+type BrokerState struct {
+	// Up says that it is heard and not fenced, Stopping that it has begun to shut down, Full that its disk rejects produces.
+	Up, Stopping, Full bool
+}
+
+// BrokerState looks at one broker.
+func (s *Set) BrokerState(b *catalog.Broker) BrokerState {
+	state := BrokerState{Up: !b.Fenced && s.Alive(b.Node)}
+	if b.Node == s.o.Node {
+		state.Stopping, state.Full = s.leaving.Load() > 0, !s.Space().Produce
+	} else if s.cluster != nil {
+		if p, ok := s.cluster.view.Load().alive.Get(ordered.Int(b.Node)); ok {
+			state.Stopping, state.Full = p.leaving, p.full
+		}
+	}
+	return state
+}
+
+// ShardRedundancy looks at a shard of the image; shard 0 is the catalog.
+func (s *Set) ShardRedundancy(image *catalog.Image, id uint64) Redundancy {
+	var members []catalog.Member
+	leader, known := s.Leader(id)
+	r := Redundancy{Led: known && !leader.Offline}
+	if id == 0 {
+		for _, m := range s.catalog.Members() {
+			if !m.Learner {
+				members = append(members, catalog.Member{Node: m.Node, Directory: m.Directory})
+			}
+		}
+	} else if listed, ok := image.Shard(id); ok {
+		members, r.Led = listed.Members, r.Led && listed.Fence == nil
+	}
+	r.Members = len(members)
+	for _, m := range members {
+		b, ok := image.Broker(m.Node)
+		if !ok || b.Directory != m.Directory || !s.Alive(m.Node) {
+			continue
+		}
+		r.Running = append(r.Running, m.Node)
+		if state := s.BrokerState(b); r.Led && state.Up && !state.Stopping && slices.Contains(leader.InSync, m.Node) {
+			r.InSync = append(r.InSync, m.Node)
+		}
+	}
+	return r
+}
+
+// VotersChanging reports whether the voters of the catalog are about to change, as after a broker has joined or was replaced.
+func (s *Set) VotersChanging(image *catalog.Image) bool {
+	change := s.pendingReform(image)
+	return len(change.Vote) > 0
+}
+
+func (s *Set) pendingReform(image *catalog.Image) shard.Reform {
+	if s.cluster == nil {
+		return shard.Reform{}
+	}
+	change, _ := nextReform(image, s.catalog.Members(), s.Controller(), s.Alive)
+	return change
+}
+
+// Backlog is what the catalog expects of this node that it does not have yet.
+type Backlog struct {
+	// Partitions are assigned to this node, and their records are not all here. Those without another replica to copy from do not count.
+	Partitions int
+	// Vote says that the node is to become a voter of the catalog.
+	Vote bool
+}
+
+// Backlog compares the node with the image. The work grows with the number of partitions.
+func (s *Set) Backlog(image *catalog.Image) Backlog {
+	var out Backlog
+	own, ok := image.Broker(s.o.Node)
+	if !ok {
+		return out
+	}
+	votes := s.pendingReform(image).Vote
+	out.Vote = slices.ContainsFunc(s.catalog.Members(), func(m shard.Member) bool { return m.Node == own.Node && slices.Contains(votes, m.Replica) })
+	for _, t := range image.Topics.All {
+		for i, p := range t.Partitions {
+			if len(p.Replicas) > 1 && !p.Unborn && slices.Contains(p.Replicas, own.Node) && s.lacks(image, own, catalog.PartitionID{Topic: t.ID, Index: int32(i)}, p) {
+				out.Partitions++
+			}
+		}
+	}
+	return out
+}
+
+// lacks reports whether this node has yet to copy a partition that is assigned to it.
+func (s *Set) lacks(image *catalog.Image, own *catalog.Broker, id catalog.PartitionID, p *catalog.Partition) bool {
+	listed, ok := image.Shard(p.Shard)
+	if !ok {
+		return false
+	}
+	if listed.Fence != nil {
+		return listed.Fence.Clean // otherwise it waits for an operator
+	}
+	if _, member := listed.Member(own.Node, own.Directory); !member {
+		return slices.ContainsFunc(listed.Members, func(m catalog.Member) bool { return !replaced(image, m.Directory) })
+	}
+	local, ok := s.shards.Load().Get(ordered.Int(p.Shard))
+	if !ok || Refilling(image, id, own) {
+		return true
+	}
+	place, ok := local.Held(partition.ID{Topic: id.Topic, Index: id.Index})
+	return !ok || place.Comes() || !place.Log.Whole()
+}
+
+// Refilling reports whether a partition is moving because a broker has lost its disk. The ISR of the new shard can list that
+// broker for a moment before it reports its holes; the end of the move proves that it has none.
+func Refilling(image *catalog.Image, id catalog.PartitionID, b *catalog.Broker) bool {
+	m, ok := image.Moves.Get(id)
+	if !ok {
+		return false
+	}
+	from, ok := image.Shard(m.From)
+	return ok && slices.ContainsFunc(from.Members, func(was catalog.Member) bool { return was.Node == b.Node && was.Directory != b.Directory })
+}
