@@ -27,13 +27,13 @@ func (s balanceCommands) family() *cobra.Command {
 		SuggestFor: []string{"rebalance"},
 		Short:      "See how the cluster spreads partitions over the brokers by itself, and pause that",
 		Long: "The cluster moves partitions by itself: to new brokers, off brokers that drain or are lost, off full disks, and where\n" +
-			"one broker has over 20 % more than another. It does so slowly, and says why.",
+			"one broker has over 20 % more than another. It spreads the leaders and replicas of each topic first, and says why it moves.",
 		Example: "  millrace balance status\n  millrace balance explain orders-7\n  millrace balance pause",
 	}
 	family(c)
 	pause := s.turn("pause", "Move nothing until `balance resume`; what is under way goes on", "paused: partitions stay where they are", true)
 	resume := s.turn("resume", "Move partitions again", "partitions are moved again", false)
-	for _, sub := range []*cobra.Command{s.status(), s.plan(), pause, resume, s.explain()} {
+	for _, sub := range []*cobra.Command{s.status(), s.plan(), s.now(), pause, resume, s.explain()} {
 		s.clientFlags(sub)
 		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for the broker's answer")
 		c.AddCommand(sub)
@@ -150,16 +150,20 @@ func (s balanceCommands) plan() *cobra.Command {
 				if told.Leader < 0 {
 					return &failure{exit: exitTimeout, message: "the broker that balances did not answer", hint: "try again"}
 				}
-				for _, m := range told.Next {
-					printf(s.out, "%s-%d: %s instead of %s: %s\n", m.Topic, m.Partition, nodeList(m.Replicas), nodeList(m.Was), m.Reason)
-				}
-				printf(s.out, "%s to begin now, %d later\n", count(len(told.Next), "move"), told.Later)
-				for _, why := range told.Stuck {
-					printf(s.out, "cannot move: %s\n", why)
-				}
+				s.printPlan(told)
 				return nil
 			})
 		},
+	}
+}
+
+func (s balanceCommands) printPlan(told *node.ToldBalance) {
+	for _, m := range told.Next {
+		fmt.Fprintf(s.out, "%s-%d: %s instead of %s: %s\n", m.Topic, m.Partition, nodeList(m.Replicas), nodeList(m.Was), m.Reason)
+	}
+	fmt.Fprintf(s.out, "%s to begin now, %d later\n", count(len(told.Next), "move"), told.Later)
+	for _, why := range told.Stuck {
+		fmt.Fprintf(s.out, "cannot move: %s\n", why)
 	}
 }
 

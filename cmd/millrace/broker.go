@@ -12,10 +12,10 @@ type brokerCommands struct{ *session }
 func (s brokerCommands) family() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "broker",
-		Short: "Empty a broker, take it out of a cluster, or replace its lost disk",
+		Short: "Check whether a broker can stop, empty it, remove it, or replace its lost disk",
 	}
 	family(c)
-	for _, sub := range []*cobra.Command{s.drain(), s.remove(), s.replace()} {
+	for _, sub := range []*cobra.Command{s.canStop(), s.drain(), s.remove(), s.replace()} {
 		s.clientFlags(sub)
 		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for the broker's answer")
 		c.AddCommand(sub)

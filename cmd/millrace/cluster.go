@@ -16,10 +16,10 @@ import (
 func (s *session) clusterCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "cluster",
-		Short: "Look at the brokers of a cluster, and finish its upgrade",
+		Short: "Look at the brokers of a cluster, check its health, and finish its upgrade",
 	}
 	family(c)
-	for _, sub := range []*cobra.Command{s.clusterDescribeCommand(), s.clusterUpgradeCommand()} {
+	for _, sub := range []*cobra.Command{s.clusterDescribeCommand(), s.clusterHealthCommand(), s.clusterUpgradeCommand()} {
 		s.clientFlags(sub)
 		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for the broker's answer")
 		c.AddCommand(sub)

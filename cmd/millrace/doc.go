@@ -22,7 +22,7 @@
 // line); what went wrong goes to standard error, with a sentence that says what to do. The exit code says the kind:
 //
 //	0  done
-//	1  failed in a way not listed here
+//	1  failed in a way not listed here, or the answer of `cluster health` or `broker can-stop` is no
 //	2  the command line is wrong
 //	3  no broker answers
 //	4  the topic (or partition, group or transactional id) does not exist

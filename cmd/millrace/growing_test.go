@@ -60,7 +60,7 @@ func TestGrowingTour(t *testing.T) {
 }
 
 // showsState are the commands that are repeated.
-var showsState = regexp.MustCompile(`^millrace (cluster describe|balance (status|explain)|move list|topic describe)`)
+var showsState = regexp.MustCompile(`^millrace (cluster (describe|health)|balance (status|explain)|move list|topic describe)`)
 
 // typeStep types a command and waits until it has printed what the page has.
 func typeStep(t *testing.T, out *written, in io.Writer, number int, step tourStep) {

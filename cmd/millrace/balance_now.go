@@ -1,0 +1,110 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace/node"
+)
+
+func (s balanceCommands) now() *cobra.Command {
+	var dry, wait bool
+	c := &cobra.Command{
+		Use:   "now",
+		Short: "Balance at once, including partitions that have moved within the last hour",
+		Long: "Balance at once, including partitions that have moved within the last hour, whether by hand or automatically. The command\n" +
+			"prints the first moves; the cluster begins the others as those end. It is refused while balancing is paused.",
+		Example: "  millrace balance now --dry-run\n  millrace balance now --wait",
+		Args:    cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if wait && dry {
+				return usageError{errors.New("--wait waits for moves, and --dry-run begins none"), c.CommandPath()}
+			}
+			var told *node.ToldBalance
+			err := s.ask(c.Context(), func(ctx context.Context, client *kgo.Client) (err error) {
+				told, err = s.requestBalance(ctx, client, dry)
+				return err
+			})
+			if err != nil {
+				return err
+			}
+			if !s.json {
+				s.printPlan(told)
+			}
+			if wait {
+				err = s.awaitBalanced(c)
+			}
+			if err != nil || !s.json {
+				return err
+			}
+			return s.printJSON(map[string]any{"moves": told.Next, "later": told.Later, "stuck": told.Stuck, "dryRun": dry, "done": wait})
+		},
+	}
+	c.Flags().BoolVar(&dry, "dry-run", false, "only show the first moves")
+	c.Flags().BoolVar(&wait, "wait", false, "wait until nothing moves any more: without a limit, or for as long as --timeout says if that is given")
+	return c
+}
+
+// requestBalance has the controller plan at once, and returns the plan.
+func (s balanceCommands) requestBalance(ctx context.Context, client *kgo.Client, dry bool) (*node.ToldBalance, error) {
+	mode := byte(node.BalanceNow)
+	if dry {
+		mode = node.BalanceDryRun
+	}
+	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	q.TimeoutMillis = int32(min(s.timeout.Milliseconds(), int64(q.TimeoutMillis)))
+	q.UnknownTags.Set(node.BalanceTag, []byte{mode})
+	a, err := q.RequestWith(ctx, client)
+	if err == nil {
+		err = kerr.ErrorForCode(a.ErrorCode)
+	}
+	if errors.Is(err, kerr.UnsupportedVersion) && a != nil && a.ErrorMessage != nil {
+		return nil, &failure{exit: exitRefused, kafka: kerr.UnsupportedVersion.Message, message: *a.ErrorMessage}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("starting the balancer: %w", err)
+	}
+	told := new(node.ToldBalance)
+	if !taggedJSON(&a.UnknownTags, told) {
+		return nil, &failure{exit: exitRefused, message: "the broker cannot balance on request", hint: "it runs an older release"}
+	}
+	if !dry && len(told.Brokers) > 1 && told.Off != "" {
+		return nil, balancingOff(told)
+	}
+	return told, nil
+}
+
+func balancingOff(told *node.ToldBalance) error {
+	return &failure{exit: exitRefused, message: "nothing is moved: " + told.Off, hint: "`millrace balance resume` ends a pause"}
+}
+
+// awaitBalanced waits until nothing moves and nothing is planned.
+func (s balanceCommands) awaitBalanced(c *cobra.Command) error {
+	done := false
+	err := s.poll(c, true, func(ctx context.Context, client *kgo.Client) (bool, error) {
+		told, _, err := askBalance(ctx, client)
+		if err != nil {
+			return false, err
+		}
+		done = told.Leader >= 0 && told.Moving+told.Later+len(told.Next) == 0
+		if !done && told.Off != "" {
+			return false, balancingOff(told)
+		}
+		return done, nil
+	})
+	switch {
+	case err != nil:
+		return err
+	case !done:
+		return checkFailed(true, "partitions are still moving", "they go on; see `millrace move list`")
+	case !s.json:
+		fmt.Fprintln(s.out, "nothing is left to move")
+	}
+	return nil
+}

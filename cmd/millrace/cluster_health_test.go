@@ -1,0 +1,155 @@
+//go:build unix
+
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"millrace/net/ports"
+	"millrace/node"
+)
+
+// processCluster is three brokers as processes, with addresses for a fourth.
+type processCluster struct {
+	t                  *testing.T
+	dir                string
+	peer, listen, http []string
+	brokers            [4]*process
+}
+
+func startProcessCluster(t *testing.T) *processCluster {
+	at := ports.For(t, 11)
+	c := &processCluster{t: t, dir: t.TempDir(), peer: at[:3], listen: at[3:7], http: at[7:]}
+	for id := 1; id <= 3; id++ {
+		c.start(id)
+	}
+	c.must("cluster health --wait --timeout 2m")
+	return c
+}
+
+func (c *processCluster) data(id int) string { return filepath.Join(c.dir, fmt.Sprint(id)) }
+
+func (c *processCluster) start(id int) {
+	how := fmt.Sprintf("--peers=1@%s,2@%s,3@%s", c.peer[0], c.peer[1], c.peer[2])
+	if id > 3 {
+		how = "--join=" + c.listen[0]
+	}
+	c.brokers[id-1] = startProcess(c.t, nil, "start", "--node-id", fmt.Sprint(id), how, "--listen", c.listen[id-1], "--http", c.http[id-1], "--data", c.data(id))
+}
+
+func (c *processCluster) stop(id int, signal os.Signal) {
+	c.brokers[id-1].Process.Signal(signal)
+	c.brokers[id-1].Wait()
+}
+
+func (c *processCluster) args(line string) []string {
+	return append(strings.Fields(line), "--brokers="+strings.Join(c.listen[:3], ","))
+}
+
+func (c *processCluster) want(line string, code int, text string) string {
+	c.t.Helper()
+	r := millrace("", c.args(line)...)
+	if r.code != code || !strings.Contains(r.out+r.err, text) {
+		c.t.Fatalf("millrace %s: got %+v, want exit code %d and %q", line, r, code, text)
+	}
+	return r.out
+}
+
+func (c *processCluster) must(line string) string { c.t.Helper(); return c.want(line, exitDone, "") }
+
+func (c *processCluster) awaitReady(id int) {
+	c.t.Helper()
+	eventually(c.t, fmt.Sprintf("broker %d is ready", id), func() bool {
+		text := readyz(c.t, c.http[id-1])
+		return strings.Contains(text, "ok  caught up") && !strings.Contains(text, "NO ")
+	})
+}
+
+// TestRollingRestart follows the procedure in docs/operations.md.
+func TestRollingRestart(t *testing.T) {
+	c := startProcessCluster(t)
+	c.must("topic create orders --partitions 6 --config min.insync.replicas=2")
+	for id := 1; id <= 3; id++ {
+		c.want(fmt.Sprint("broker can-stop --wait --timeout 2m ", id), exitDone, fmt.Sprintf("broker %d can stop", id))
+		c.stop(id, syscall.SIGTERM)
+		if r := millrace("a\n", c.args("produce orders")...); r.code != exitDone {
+			t.Fatalf("produce without broker %d: got %+v, want exit code 0", id, r)
+		}
+		c.want("cluster health", exitFailed, fmt.Sprintf("broker %d is down", id))
+		c.want(fmt.Sprint("broker can-stop --allow-downtime ", id%3+1), exitFailed, "metadata quorum")
+		c.start(id)
+		c.want("cluster health --wait --timeout 2m", exitDone, "healthy: 3 brokers up, 6 partitions in sync")
+		c.awaitReady(id)
+	}
+	if got := c.must("consume orders --from-beginning --count 3"); got != "a\na\na\n" {
+		t.Errorf("got the records %q, want three", got)
+	}
+	c.must("topic create single --partitions 3 --replication-factor 1")
+	c.must("cluster health --wait --timeout 2m")
+	c.want("broker can-stop 1", exitFailed, "1 partition: the only replica is on this broker (single-")
+	c.want("broker can-stop 1 --allow-downtime --json", exitDone, `"canStop":true`)
+	c.want("broker can-stop 1 --wait --timeout 1s", exitTimeout, "")
+	c.want("broker can-stop 9 --wait", exitNotFound, "there is no broker 9")
+	c.want("broker can-stop x", exitUsage, "is not the id of a broker")
+}
+
+// TestReplacedBrokerIsNotReady throttles the copy to a broker with a new disk.
+func TestReplacedBrokerIsNotReady(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it waits until a dead broker is fenced")
+	}
+	c := startProcessCluster(t)
+	c.must("topic create orders --partitions 3")
+	c.must("bench produce --topic orders --records 20000")
+	c.must("move throttle 1KB orders")
+	c.stop(3, syscall.SIGKILL)
+	if err := os.RemoveAll(c.data(3)); err != nil {
+		t.Fatal(err)
+	}
+	c.must("broker replace 3 --timeout 2m")
+	c.start(3)
+	eventually(t, "only the partitions are missing", func() bool {
+		if text := readyz(t, c.http[2]); text != "" && !strings.Contains(text, "NO ") {
+			t.Fatalf("got\n%swant a broker that is not ready", text)
+		}
+		var h node.Health
+		r := millrace("", c.args("cluster health --json")...)
+		return json.Unmarshal([]byte(r.out), &h) == nil && len(h.Problems) == 1 && h.Problems[0].Partitions == 3 &&
+			strings.Contains(readyz(t, c.http[2]), "3 partitions are still being replicated")
+	})
+	c.want("broker can-stop 2", exitFailed, "3 partitions: no majority")
+	c.must("move throttle off orders")
+	c.awaitReady(3)
+	c.must("broker can-stop 2 --wait --timeout 2m")
+}
+
+// TestFourthBrokerAndBalanceNow adds a broker without a vote, and takes back an uneven assignment that was made by hand.
+func TestFourthBrokerAndBalanceNow(t *testing.T) {
+	c := startProcessCluster(t)
+	c.must("topic create orders --partitions 4")
+	c.must("balance pause")
+	c.start(4)
+	c.awaitReady(4)
+	c.must("move start orders --to 2,3,4 --exactly --wait")
+	c.want("balance now", exitRefused, "paused")
+	c.must("balance resume")
+	c.want("balance plan", exitDone, "0 moves to begin now")
+	c.want("balance now --dry-run", exitDone, "of topic orders were uneven")
+	c.want("balance plan", exitDone, "0 moves to begin now")
+	c.want("balance now --wait --timeout 2m", exitDone, "nothing is left to move")
+	var told node.ToldBalance
+	if err := json.Unmarshal([]byte(c.must("balance status --json")), &told); err != nil || len(told.Brokers) != 4 {
+		t.Fatalf("got %+v and %v, want four brokers", told, err)
+	}
+	for _, b := range told.Brokers {
+		if b.Leads != 1 || b.Partitions != 3 {
+			t.Errorf("broker %d leads %d of its %d partitions, want 1 of 3", b.Node, b.Leads, b.Partitions)
+		}
+	}
+}
