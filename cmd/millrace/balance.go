@@ -159,11 +159,11 @@ func (s balanceCommands) plan() *cobra.Command {
 
 func (s balanceCommands) printPlan(told *node.ToldBalance) {
 	for _, m := range told.Next {
-		fmt.Fprintf(s.out, "%s-%d: %s instead of %s: %s\n", m.Topic, m.Partition, nodeList(m.Replicas), nodeList(m.Was), m.Reason)
+		printf(s.out, "%s-%d: %s instead of %s: %s\n", m.Topic, m.Partition, nodeList(m.Replicas), nodeList(m.Was), m.Reason)
 	}
-	fmt.Fprintf(s.out, "%s to begin now, %d later\n", count(len(told.Next), "move"), told.Later)
+	printf(s.out, "%s to begin now, %d later\n", count(len(told.Next), "move"), told.Later)
 	for _, why := range told.Stuck {
-		fmt.Fprintf(s.out, "cannot move: %s\n", why)
+		printf(s.out, "cannot move: %s\n", why)
 	}
 }
 

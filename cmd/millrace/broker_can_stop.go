@@ -76,7 +76,7 @@ func (s brokerCommands) printStopCheck(check stopCheck, waited bool) error {
 			return err
 		}
 	case check.CanStop:
-		fmt.Fprintf(s.out, "broker %d can stop\n", check.Broker)
+		printf(s.out, "broker %d can stop\n", check.Broker)
 	default:
 		s.printProblems(check.Blockers)
 	}

@@ -41,7 +41,7 @@ func (s *session) clusterHealthCommand() *cobra.Command {
 			case s.json:
 				err = s.printJSON(h)
 			case h.Healthy:
-				fmt.Fprintf(s.out, "healthy: %s up, %s in sync, %d moving\n", count(len(h.Brokers), "broker"), count(h.Partitions, "partition"), h.Moving)
+				printf(s.out, "healthy: %s up, %s in sync, %d moving\n", count(len(h.Brokers), "broker"), count(h.Partitions, "partition"), h.Moving)
 			default:
 				s.printProblems(h.Problems)
 			}
