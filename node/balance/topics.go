@@ -59,6 +59,9 @@ func (p *planner) large(q *part) bool { return q.bytes > overhead && q.weight()*
 func (p *planner) spreadTopicReplicas() {
 	for i := range p.topics {
 		t := &p.topics[i]
+		if t.assigned() {
+			continue
+		}
 		e := p.evenness(t)
 		for n := range t.parts {
 			q := &t.parts[n]
@@ -143,7 +146,7 @@ func (p *planner) preferRacks() {
 // over. No data moves.
 func (p *planner) spreadTopicLeaders() {
 	for i := range p.topics {
-		for p.evenLeaders(&p.topics[i]) {
+		for !p.topics[i].assigned() && p.evenLeaders(&p.topics[i]) {
 		}
 	}
 }
@@ -227,3 +230,6 @@ func (p *planner) handovers(t *spread, leader *broker) []handover {
 	}
 	return list
 }
+
+// assigned reports that a client has chosen how the topic is spread.
+func (t *spread) assigned() bool { return len(t.parts) > 0 && t.parts[0].topic.Assigned }

@@ -129,6 +129,18 @@ func TestLeaderChain(t *testing.T) {
 	}
 }
 
+func TestExplicitAssignmentStays(t *testing.T) {
+	w := newWorld(t)
+	w.must(catalog.Raise{Level: level.Six, FirstProducerID: catalog.DrawProducerIDs(1)})
+	for node := int32(1); node <= 3; node++ {
+		w.broker(node, "", "", 100<<30)
+	}
+	w.must(catalog.CreateTopic{ID: catalog.ID{1}, Name: "t", Assignments: [][]int32{{1, 2}, {1, 2}, {1, 2}}})
+	if p := (Options{}).plan(w.image, w.loads(), w.now, (*planner).spreadTopicReplicas, (*planner).spreadTopicLeaders); len(p.Moves) != 0 {
+		t.Errorf("got %v, want no move", p.Moves)
+	}
+}
+
 func TestLeaderRacks(t *testing.T) {
 	w := newWorld(t)
 	for node := int32(1); node <= 3; node++ {

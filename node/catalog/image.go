@@ -70,6 +70,8 @@ type Topic struct {
 	Configs    Configs
 	// Grows says that nobody has chosen a replication factor: it grows with the cluster up to the default one.
 	Grows bool
+	// Assigned says that the topic was created with an explicit replica assignment, at level 6 or later.
+	Assigned bool
 }
 
 // Partition says where a partition lives.

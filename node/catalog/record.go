@@ -21,6 +21,8 @@ type Record struct {
 // still read.
 func recordVersion(kind string, at level.Level) byte {
 	switch {
+	case kind == "topic" && at >= level.Six:
+		return 3
 	case kind == "topic" && at >= level.Five:
 		return 2
 	case kind == "shard" && at >= level.Five:
@@ -234,6 +236,9 @@ func (t *Topic) put(w *writer) {
 	if w.at >= level.Four {
 		w.bool(t.Grows)
 	}
+	if w.at >= level.Six {
+		w.bool(t.Assigned)
+	}
 }
 
 // getTopic reads a topic; version is that of its record.
@@ -251,6 +256,7 @@ func getTopic(r *reader, version byte) *Topic {
 	})
 	t.Configs = r.configs()
 	t.Grows = version >= 1 && r.bool()
+	t.Assigned = version >= 3 && r.bool()
 	return t
 }
 

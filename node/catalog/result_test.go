@@ -17,12 +17,13 @@ func TestResultsTravel(t *testing.T) {
 		if at >= level.Five {
 			r.Topic.Partitions[0].Wants = 3
 		}
+		r.Topic.Assigned = at >= level.Six
 		b := EncodeResult(r, at)
 		got, err := DecodeResult(b)
 		if err != nil || !reflect.DeepEqual(got.Topic, r.Topic) || got.Index != r.Index {
 			t.Errorf("level %d: %+v is read as %+v: %v", at, r, got, err)
 		}
-		if want := min(byte(at), 5); b[0] != []byte{0, 0, 0, 0, 1, 2}[want] {
+		if want := min(byte(at), 6); b[0] != []byte{0, 0, 0, 0, 1, 2, 3}[want] {
 			t.Errorf("level %d: version %d", at, b[0])
 		}
 	}

@@ -29,7 +29,7 @@ func (i *Image) createTopic(c CreateTopic) Result {
 	if len(c.Assignments) > 0 {
 		count = len(c.Assignments)
 	}
-	t := &Topic{ID: c.ID, Name: c.Name, Configs: c.Configs, Grows: c.Grows}
+	t := &Topic{ID: c.ID, Name: c.Name, Configs: c.Configs, Grows: c.Grows, Assigned: len(c.Assignments) > 0 && i.Level() >= level.Six}
 	partitions, result := i.place(nil, count, int(c.Replication), c.Assignments)
 	if result.Error != wire.ErrNone {
 		return result
