@@ -88,8 +88,9 @@ func (c *call) awaitLeader(t *catalog.Topic, index int, deadline host.Instant) l
 		if now, ok := image.TopicByID(t.ID); ok && index < len(now.Partitions) {
 			t = now
 		}
-		l = b.cluster.leadership(b.cluster.present(image), t, index)
-		return l.leader >= 0 || b.alone()
+		present := b.cluster.present(image)
+		l = b.cluster.leadership(present, t, index)
+		return l.leader >= 0 || b.alone() || standIn(present, t.Partitions[index].Replicas) >= 0 // no election can be heard of
 	})
 	return l
 }
