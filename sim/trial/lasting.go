@@ -29,6 +29,8 @@ const (
 	lastingBound = 4 * time.Second
 	// lastingRoundTrips is how many round trips it may take besides: ten for a failover, and those of a transaction.
 	lastingRoundTrips = 22
+	// lastingTimeouts is how often its client may ask a machine without power: for metadata, a coordinator, and partitions.
+	lastingTimeouts = 4
 )
 
 // LastingPlan is one lasting fault.
@@ -45,6 +47,14 @@ func (p *LastingPlan) check(nodes int) error {
 		return fmt.Errorf("there is no lasting fault %q of nodes %d and %d of %d", p.Kind, p.Node, p.Other, nodes)
 	}
 	return nil
+}
+
+// blindTimeout is the short request timeout of clients when a machine loses its power, which closes no connection; else 0.
+func (p *LastingPlan) blindTimeout() time.Duration {
+	if p.How != sim.Power || p.Kind != lastingDead && p.Kind != lastingDistant {
+		return 0
+	}
+	return time.Second + 4*p.RoundTrip
 }
 
 func (p *LastingPlan) words() string {
@@ -112,7 +122,7 @@ func (t *trial) outlast() bool {
 			return false
 		}
 	}
-	x.bound = lastingBound + lastingRoundTrips*p.RoundTrip
+	x.bound = lastingBound + lastingRoundTrips*p.RoundTrip + lastingTimeouts*p.blindTimeout()
 	x.strike()
 	t.host.Clock.Sleep(x.session() + 2*time.Second) // the fault may show only when the broker is fenced
 	if !x.everyProbeCompletes() {

@@ -2,13 +2,13 @@ package trial
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
 
 	"millrace/net/wire"
 	"millrace/node/host"
-	"millrace/sim"
 	"millrace/sim/client"
 )
 
@@ -34,10 +34,7 @@ type probe struct {
 
 func (x *lasting) newClient(name string, first int) *client.Client {
 	t := x.t
-	o := client.Options{Name: name, Timeout: 30 * time.Second, Coders: t.coders, Roams: true, Violated: func(err error) { t.failf("%s: %w", name, err) }}
-	if x.plan.How == sim.Power && (x.plan.Kind == lastingDead || x.plan.Kind == lastingDistant) {
-		o.Timeout = time.Second + 4*x.plan.RoundTrip // a machine without power closes no connection
-	}
+	o := client.Options{Name: name, Timeout: cmp.Or(x.plan.blindTimeout(), 30*time.Second), Coders: t.coders, Roams: true, Violated: func(err error) { t.failf("%s: %w", name, err) }}
 	for i := range t.brokers {
 		o.Brokers = append(o.Brokers, t.brokers[(i+first)%len(t.brokers)].node.Name()+":9092")
 	}
@@ -98,7 +95,7 @@ func (x *lasting) start(p *probe, prepare func(*client.Client) func() error) {
 	x.probes = append(x.probes, p)
 	x.working++
 	x.t.host.Tasks.Go(p.name, func() {
-		c := x.newClient(p.name, first)
+		c, draws := x.newClient(p.name, first), x.t.world.Draws(p.name)
 		attempt := prepare(c)
 		for !x.over {
 			began := clock.Now()
@@ -106,7 +103,9 @@ func (x *lasting) start(p *probe, prepare func(*client.Client) func() error) {
 				if p.err = attempt(); p.err == nil || !x.inTime(p) {
 					break
 				}
-				c.Turn()
+				for range draws.Below(int64(len(x.t.brokers))) { // any broker is asked next
+					c.Turn()
+				}
 			}
 			x.inTime(p)
 			p.began, p.completed = clock.Now(), began
