@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"millrace/node"
+	"millrace/node/level"
 	"millrace/sim"
 )
 
@@ -112,6 +113,9 @@ func (t *trial) outlast() bool {
 		return true
 	}
 	x := &lasting{t: t, plan: p, victim: t.brokers[p.Node-1], bound: convergence}
+	if node.Newest(x.victim.running).Level() < level.Six { // an upgrade that was not finished leaves the cluster without relays
+		return true
+	}
 	t.world.Note("plan: %s", p.words())
 	if !x.startProbes() || !x.everyProbeCompletes() {
 		return false
