@@ -88,9 +88,8 @@ func (c *call) awaitLeader(t *catalog.Topic, index int, deadline host.Instant) l
 		if now, ok := image.TopicByID(t.ID); ok && index < len(now.Partitions) {
 			t = now
 		}
-		present := b.cluster.present(image)
-		l = b.cluster.leadership(present, t, index)
-		return l.leader >= 0 || b.alone() || standIn(present, t.Partitions[index].Replicas) >= 0 // no election can be heard of
+		l = b.cluster.leadership(b.cluster.present(image), t, index)
+		return l.leader >= 0 || b.alone()
 	})
 	return l
 }
