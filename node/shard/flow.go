@@ -8,6 +8,9 @@ const (
 	inflightMessages   = 4096
 	inflightEntries    = 32
 	leastInflightBytes = 64 << 10
+	// firstMessages is the window after a loss. Each acknowledged message widens it by one, as in TCP's slow start, so that a follower
+	// which keeps rejecting is not sent thousands of entries each time.
+	firstMessages = 64
 )
 
 // flow is a leader's send window for one follower. Appends that do not fit are held back, in order, while raft takes them for sent.
@@ -16,6 +19,7 @@ type flow struct {
 	term, last uint64
 	sent       []sentAppend
 	bytes      int
+	widened    int
 	held       []*raftpb.Message
 }
 
@@ -53,14 +57,14 @@ func (r *replica) sendAppend(m *raftpb.Message) {
 func (r *replica) acknowledged(f *flow, index uint64) {
 	for len(f.sent) > 0 && f.sent[0].index <= index {
 		f.bytes -= f.sent[0].bytes
-		f.sent = f.sent[1:]
+		f.sent, f.widened = f.sent[1:], min(f.widened+1, inflightMessages)
 	}
 	r.release(f)
 }
 
 // release sends held appends while the window has room.
 func (r *replica) release(f *flow) {
-	for len(f.held) > 0 && f.bytes < max(inflightEntries*r.o.EntryBytes, leastInflightBytes) {
+	for len(f.held) > 0 && len(f.sent) < firstMessages+f.widened && f.bytes < max(inflightEntries*r.o.EntryBytes, leastInflightBytes) {
 		m := f.held[0]
 		if f.held[0] = nil; len(f.held) == 1 {
 			f.held = f.held[:0]

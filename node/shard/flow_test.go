@@ -26,6 +26,12 @@ func fillWindow(s *scripted) error {
 	const valueBytes, entries = 300, 250
 	leader, far := s.leader(), s.follower(nil)
 	sent, bytes := 0, 0
+	s.slow = 50 * time.Microsecond // in order, as on a connection
+	for range entries {            // the window widens
+		if code := s.append(leader, -1, time.Second); code != wire.ErrNone {
+			return fmt.Errorf("got error %d, want none", code)
+		}
+	}
 	s.loses = func(to *groupNode, m *raftpb.Message, payloads []Carried) bool {
 		if to != far || m.GetType() != raftpb.MsgApp {
 			return false
