@@ -43,6 +43,8 @@ var meanings = []struct {
 		"a data directory that was given up acknowledges nothing and votes for nobody", "it lacks what it once promised, or what came since: acknowledged records can be lost"}},
 	{regexp.MustCompile(`which another shard has, too`), Meaning{"M4", classMove,
 		"files that two shards share are never changed", "a shard loses what it holds because another one cuts or overwrites it"}},
+	{regexp.MustCompile(`that are still in a socket`), Meaning{"D4", classLoss,
+		"a file range that was sent stays as it is until the peer has read it", "consumers receive zeros or other records, without an error"}},
 	{regexp.MustCompile(`moves have left something on`), Meaning{"M2", classMove,
 		"when moves have ended, nothing is left of a partition where it does not live", "disks fill up with files that nobody needs"}},
 	{regexp.MustCompile(`shows the replicas|has the replicas .* it may have`), Meaning{"M5", classMove,
