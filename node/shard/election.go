@@ -11,6 +11,8 @@ const (
 	votingTicks = 4
 	// mostSeeks is how often a replica campaigns after a suspicion before it goes back to raft's own timeouts.
 	mostSeeks = 20
+	// lastWords is after how many ticks of silence a leader whose node is suspected is forgotten once more.
+	lastWords = 2
 	// stuckTicks is after how many ticks without an answer of the write-ahead log a leader gives up.
 	stuckTicks = 30
 	// silence is after how many ticks without a word from the leader it is asked to speak: a message of its that was late
@@ -45,6 +47,9 @@ func (tick) happen(r *replica) {
 	r.node.Tick()
 	if m := r.others.hears(r.leader); m != nil && r.ticks-m.contactTick == silence {
 		r.say(raftpb.MsgHeartbeatResp, r.leader, r.term, sayWake)
+	}
+	if m := r.others.find(r.leader); m != nil && m.suspected && r.ticks-m.contactTick == lastWords {
+		suspect(m.Node).happen(r) // an append that was on its way when its node died has made it the leader again
 	}
 	if r.leader == raft.None && r.ticks%electionTicks == 0 && r.others.learns() {
 		for _, m := range r.others.list { // who has a vote campaigns, which wakes the others
@@ -87,6 +92,13 @@ func (r *replica) seek() {
 	}
 	r.o.Numbers.Campaigns.Add(1)
 	_ = r.node.Campaign()
+}
+
+// granted postpones this replica's campaign after it has supported another one's, which it would otherwise split or depose.
+func (r *replica) granted() {
+	if s := &r.seeking; s.left > 0 && !s.soon && r.rank() > 0 {
+		s.in = max(s.in, votingTicks+1)
+	}
 }
 
 // rank is this replica's turn to campaign. One whose partitions are not whole lets the others go first.

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -29,6 +30,43 @@ func TestElectionsBackOff(t *testing.T) {
 		}
 		s.leader().crash(sim.Kill)
 		return s.await("a new leader", 30*time.Second, func() error {
+			if s.leader() == nil {
+				return errors.New("there is none")
+			}
+			return nil
+		})
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// TestLateAppendDoesNotDelayFailover delivers a message of the dead leader after its followers have heard of its death.
+func TestLateAppendDoesNotDelayFailover(t *testing.T) {
+	err := inGroups(nil, func(s *scripted) error {
+		old, held := s.leader(), map[*groupNode]*raftpb.Message{}
+		s.slow = 50 * time.Microsecond
+		s.loses = func(to *groupNode, m *raftpb.Message, _ []Carried) bool {
+			if m.GetType() == raftpb.MsgApp && len(m.GetEntries()) == 0 {
+				held[to] = m
+			}
+			return false
+		}
+		s.append(old, -1, time.Second)
+		s.h.Clock.Sleep(10 * time.Millisecond)
+		s.loses = nil
+		if old.crash(sim.Power); len(held) != 2 {
+			return fmt.Errorf("got empty appends for %d followers, want 2", len(held))
+		}
+		for _, n := range s.nodes {
+			if m := held[n]; m != nil {
+				n.tell("late", func(shard *Shard) {
+					shard.Suspect(int32(old.index + 1))
+					shard.Receive(m, nil)
+				})
+			}
+		}
+		return s.await("a new leader", 6*TickEvery, func() error {
 			if s.leader() == nil {
 				return errors.New("there is none")
 			}

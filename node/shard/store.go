@@ -249,6 +249,10 @@ func (r *replica) transmit(m *raftpb.Message) (bytes int, ok bool) {
 	case raftpb.MsgSnap:
 		r.sendSnapshot(m)
 		return
+	case raftpb.MsgPreVoteResp, raftpb.MsgVoteResp:
+		if !m.GetReject() {
+			r.granted()
+		}
 	case raftpb.MsgAppResp:
 		if r.partitions.missing > 0 {
 			m.Context = []byte{sayFilling}
