@@ -13,8 +13,8 @@ import (
 // TestMutantsAreFound plants the bugs of the rule; the comparison with the model must find each.
 func TestMutantsAreFound(t *testing.T) {
 	for _, name := range []string{"deny-after-allow", "prefix-length-forgotten"} {
-		mutanttest.Search(t, name, 20, func(uint64) error {
-			return mutanttest.Failure(func(t testing.TB) { rapid.Check(t, decideAsModel) })
+		mutanttest.Search(t, name, 20, func(seed uint64) error {
+			return mutanttest.PropertyFailure(seed, func(t testing.TB) { rapid.Check(t, decideAsModel) })
 		})
 	}
 }

@@ -31,6 +31,6 @@ func TestMutantsAreFound(t *testing.T) {
 
 		"group-transaction-generation-ignored": script("transactions"),
 	} {
-		mutanttest.Search(t, name, 20, func(uint64) error { return mutanttest.Failure(test) })
+		mutanttest.Search(t, name, 20, func(seed uint64) error { return mutanttest.PropertyFailure(seed, test) })
 	}
 }

@@ -13,7 +13,7 @@ import (
 func TestMutantsInLastingFaults(t *testing.T) {
 	for name, kind := range map[string]string{
 		"announcement-never-lapses":    lastingDead,
-		"peer-never-relayed":           lastingLink,
+		"broken-link-not-relayed":      lastingLink,
 		"deposed-leader-holds-produce": lastingIsolated,
 		"election-timeouts-fixed":      lastingDistant,
 	} {

@@ -3,6 +3,7 @@ package mutanttest
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"testing"
 
@@ -36,6 +37,18 @@ func Failure(test func(testing.TB)) (err error) {
 		return errors.New(p.why)
 	}
 	return nil
+}
+
+// PropertyFailure is Failure for a property test, which draws its cases from the seed. With the seed of the environment every attempt
+// of a Search would draw the same ones.
+func PropertyFailure(seed uint64, test func(testing.TB)) error {
+	if f := flag.Lookup("rapid.seed"); f != nil {
+		defer f.Value.Set(f.Value.String()) //nolint:errcheck // it had that value
+		if err := f.Value.Set(fmt.Sprint((seed + 1) << 32)); err != nil {
+			panic(err)
+		}
+	}
+	return Failure(test)
 }
 
 // probe is a test that ends at its first fatal failure by a panic.
