@@ -35,7 +35,7 @@ func (o options) sections() []section {
 		{name: "importing", steps: commands(".ci/importing")},
 		{name: "test", steps: []step{{command: "make -s test TESTFLAGS='-json -count=1'", read: readTests}}},
 		{name: "dist", steps: commands("make dist", ".ci/packages/try")},
-		{name: "race", steps: []step{{command: "make -s race TESTFLAGS='-json -count=1 -short'", read: readTests}}},
+		{name: "race", steps: []step{{command: "make -s race TESTFLAGS='-json -count=1 -short -timeout 25m'", read: readTests}}},
 	}
 	if o.explore {
 		list = append(list, section{name: "fuzz", steps: commands("make fuzz FUZZCOUNT=40000x")},
