@@ -42,7 +42,7 @@ cross: ## the binary for macOS and Windows (a sync for each file, no direct I/O,
 dist: ## everything that is released, in build/dist: archives, deb, rpm, container images, SHA256SUMS
 	@mkdir -p build
 	$(GO) build -C .ci/packages -trimpath -o "$(CURDIR)/build/" github.com/goreleaser/nfpm/v2/cmd/nfpm
-	$(GO) run ./cmd/dist
+	$(GO) run ./cmd/dev/dist
 
 MEBIBYTES ?= 64
 
@@ -71,7 +71,7 @@ lint: ## gofmt, vet, the rule of the door, staticcheck
 	$(GO) vet -tags nosync ./node/host/machine/
 	$(PLANT)
 	$(GO) vet $(PLANTED) ./...
-	$(GO) run ./cmd/doorcheck ./...
+	$(GO) run ./cmd/dev/hostcheck ./...
 	$(GO) build -C .ci/tools -o "$(CURDIR)/build/" honnef.co/go/tools/cmd/staticcheck
 	build/staticcheck ./...
 
@@ -101,32 +101,32 @@ chaos: build ## three real nodes, tormented for MINUTES, and what their clients 
 # ---- with other software -------------------------------------------------------------------------------------------
 
 demo: build ## Go's source through real clients, with kills (kcat, Java 17, Maven)
-	$(GO) build -o build/ ./cmd/demo
+	$(GO) build -o build/ ./cmd/dev/demo
 	build/demo $(DEMO)
 
 demo-cluster: build ## the same on three nodes that are killed and restarted in turn, with sarama, too
-	$(GO) build -o build/ ./cmd/demo
+	$(GO) build -o build/ ./cmd/dev/demo
 	$(GO) build -C .ci/tools -o "$(CURDIR)/build/" ./sarama
 	build/demo --nodes 3 --clients franz-go,kcat,java,sarama --phases kills,rolling $(DEMO)
 
 compat: build ## every Kafka client, and the table in docs/compatibility.md (Java 17, Maven, Python 3 with venv, Node with npm, kcat)
-	$(GO) build -o build/ ./cmd/compat
+	$(GO) build -o build/ ./cmd/dev/compat
 	build/compat --table docs/compatibility.md $(COMPAT)
-	$(GO) run ./cmd/protocolpage
+	$(GO) run ./cmd/dev/protocolpage
 
 answers: build ## every error that clients can get, given to three of them, and the table in docs/answers.md (Java 17, Maven, Python 3 with venv)
-	$(GO) build -o build/ ./cmd/compat
+	$(GO) build -o build/ ./cmd/dev/compat
 	build/compat --answers docs/answers.md
 
 oracle: build ## six thousand requests to Millrace and to Kafka 4.4.0, the answers compared field by field, and the table in docs/oracle.md (Java 17, Maven); ORACLE='--only fetch'
-	$(GO) build -o build/ ./cmd/oracle
+	$(GO) build -o build/ ./cmd/dev/oracle
 	build/oracle --table docs/oracle.md $(ORACLE)
 
 durability: ## no answer leaves before what it acknowledges is on disk (strace); fetch responses do not change in their sockets; a broker on a disk that fills up (root)
 	@mkdir -p build
 	$(BUILD) -o build/ ./cmd/millrace
 	$(BUILD) -tags nosync -o build/millrace-nosync ./cmd/millrace
-	$(GO) build -o build/ ./cmd/durability
+	$(GO) build -o build/ ./cmd/dev/durability
 	build/durability --broker build/millrace
 	build/durability --broker build/millrace-nosync --expect-violation
 	build/durability --broker build/millrace --unread
@@ -134,11 +134,11 @@ durability: ## no answer leaves before what it acknowledges is on disk (strace);
 	.ci/full-disk
 
 upgrade: build ## clusters under load from the last release of each closed level to this one, back, up again, and finished (the whole history of this repository)
-	$(GO) build -o build/ ./cmd/upgrade
+	$(GO) build -o build/ ./cmd/dev/upgrade
 	build/upgrade $(UPGRADE)
 
 bench: build ## the time of a start; Millrace and Kafka in turn, on one node and on three (Java 17, Maven); BENCH='failover --times 3' does only that
-	$(GO) build -o build/ ./cmd/bench
+	$(GO) build -o build/ ./cmd/dev/bench
 ifdef BENCH
 	build/bench $(BENCH)
 else

@@ -6,7 +6,7 @@ import (
 	"millrace/net/wire"
 )
 
-// What follows holds answers to what Apache Kafka 4.3.1 gave to the same requests; cmd/oracle asks both.
+// What follows holds answers to what Apache Kafka 4.3.1 gave to the same requests; cmd/dev/oracle asks both.
 
 func TestRefusalsAreKafkas(t *testing.T) {
 	b := newBroker(t)

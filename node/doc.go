@@ -76,4 +76,4 @@
 // that does not hear the catalog goes on with the entries that it has.
 package node
 
-//go:generate go run millrace/cmd/protocolpage -root ..
+//go:generate go run millrace/cmd/dev/protocolpage -root ..

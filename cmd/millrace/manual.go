@@ -15,7 +15,7 @@ import (
 )
 
 // A binary with the tag manual writes the manual pages and completions of the commands into the directory that it is given,
-// and does nothing else. cmd/dist builds it; the released binary holds none of it.
+// and does nothing else. cmd/dev/dist builds it; the released binary holds none of it.
 func init() {
 	if len(os.Args) != 2 {
 		fmt.Fprintln(os.Stderr, "give the directory for manual pages and completions")

@@ -31,7 +31,7 @@
 //
 // # Messages
 //
-// The structs in *.gen.go are written by cmd/wiregen from the schemas in
+// The structs in *.gen.go are written by cmd/dev/wiregen from the schemas in
 // Kafka's jars. A message M is a struct M with the schema's field names; a
 // struct X nested in it is M+X, where X first loses a prefix that repeats the
 // message or its API: FetchRequest has FetchRequestTopic (FetchTopic in the
@@ -69,4 +69,4 @@
 // ranges are compared with what a running Kafka 4.4.0 advertised.
 package wire
 
-//go:generate go run millrace/cmd/wiregen
+//go:generate go run millrace/cmd/dev/wiregen

@@ -20,4 +20,4 @@
 // docs/configuration.md is made from the tables.
 package config
 
-//go:generate go run millrace/cmd/configpage -o ../../docs/configuration.md
+//go:generate go run millrace/cmd/dev/configpage -o ../../docs/configuration.md

@@ -1,6 +1,6 @@
-// Package compat has the checks of the Go clients, which cmd/compat runs: what a client must be able to do is Client, and
+// Package compat has the checks of the Go clients, which cmd/dev/compat runs: what a client must be able to do is Client, and
 // each client has a program of its own that does it with that client. How a program is called and what it prints is told
-// at the function harness of cmd/compat; the rule of the records is in its rule.go.
+// at the function harness of cmd/dev/compat; the rule of the records is in its rule.go.
 package compat
 
 import (

@@ -12,7 +12,7 @@ type Login struct {
 	TLS            *tls.Config
 }
 
-// GivenLogin is what the environment says; nil is a connection in plaintext. See cmd/compat/secure.go.
+// GivenLogin is what the environment says; nil is a connection in plaintext. See cmd/dev/compat/secure.go.
 func GivenLogin() *Login {
 	if os.Getenv("COMPAT_MECHANISM") == "" {
 		return nil

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// The rule of the records, see rule.go of cmd/compat.
+// The rule of the records, see rule.go of cmd/dev/compat.
 const (
 	count      = 300
 	partitions = 3

@@ -34,7 +34,7 @@ type Transactions struct {
 	Move func(s *Setting, m Moving) error
 }
 
-// Moving says what is to be moved, see transactions.go of cmd/compat: two records for each order, with its offset.
+// Moving says what is to be moved, see transactions.go of cmd/dev/compat: two records for each order, with its offset.
 type Moving struct {
 	Orders, To, Group string
 	Count             int

@@ -1,0 +1,28 @@
+package main
+
+import (
+	"context"
+	"os/exec"
+	"path/filepath"
+)
+
+// installSystems makes some of ecosystem/run.py ready: other people's systems, run against a broker that is killed halfway.
+func installSystems(names ...string) func(context.Context) (runner, error) {
+	return func(ctx context.Context) (runner, error) {
+		venv, err := installed("ecosystem", func(dir string) error {
+			if err := do(ctx, dir, "python3", "-m", "venv", "."); err != nil {
+				return err
+			}
+			return do(ctx, dir, filepath.Join("bin", "pip"), "install", "--quiet", "-r", "requirements.txt")
+		}, nil, "ecosystem/requirements.txt")
+		if err != nil {
+			return nil, err
+		}
+		return func(ctx context.Context, p *place, r *report) {
+			harness(func(ctx context.Context, _ ...string) *exec.Cmd {
+				line := append([]string{filepath.Join("cmd", "dev", "compat", "ecosystem", "run.py"), "--millrace", p.binary, "--count", "2000"}, names...)
+				return exec.CommandContext(ctx, filepath.Join(venv, "bin", "python"), line...)
+			})(ctx, p, r)
+		}, nil
+	}
+}

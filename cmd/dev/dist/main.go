@@ -1,0 +1,231 @@
+package main
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"flag"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"strings"
+	"time"
+
+	"millrace/cmd/internal/release"
+)
+
+// platform is a system that binaries are made for.
+type platform struct{ system, processor string }
+
+var platforms = []platform{{"linux", "amd64"}, {"linux", "arm64"}, {"darwin", "arm64"}, {"windows", "amd64"}}
+
+// dist is one run.
+type dist struct {
+	out     string // where the results go
+	work    string // what they are made of, below out until the end
+	nfpm    string // the tool that makes packages
+	version string
+	date    time.Time // of the commit: every file bears it
+}
+
+func main() {
+	d := &dist{}
+	binary := flag.String("binary", "", "make only a deb for this system, of that binary")
+	licencesTo := flag.String("licences", "", "only write the licences of the binary's modules into this file")
+	flag.StringVar(&d.out, "o", filepath.Join("build", "dist"), "directory for the results; its contents are replaced")
+	flag.StringVar(&d.nfpm, "nfpm", filepath.Join("build", "nfpm"), "the packager")
+	flag.StringVar(&d.version, "version", release.Version, "number of the release")
+	flag.Parse()
+	var err error
+	if *licencesTo != "" {
+		err = writeLicences(*licencesTo)
+	} else {
+		err = d.run(*binary)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "dist:", err)
+		os.Exit(1)
+	}
+}
+
+func (d *dist) run(binary string) error {
+	seconds, err := output("git", "log", "-1", "--format=%ct")
+	if err != nil {
+		return err
+	}
+	unix, err := strconv.ParseInt(strings.TrimSpace(seconds), 10, 64)
+	if err != nil {
+		return err
+	}
+	d.date = time.Unix(unix, 0).UTC()
+	os.Setenv("SOURCE_DATE_EPOCH", strconv.FormatInt(unix, 10))
+	d.work = filepath.Join(d.out, "work")
+	if err := errors.Join(os.RemoveAll(d.out), os.MkdirAll(d.work, 0o755)); err != nil {
+		return err
+	}
+	if err := d.manual(); err != nil {
+		return fmt.Errorf("manual pages: %w", err)
+	}
+	if binary != "" {
+		here := platform{"linux", runtime.GOARCH}
+		if err := copyFile(binary, d.binary(here)); err != nil {
+			return err
+		}
+		return errors.Join(d.packages(here, "deb"), os.RemoveAll(d.work))
+	}
+	for _, p := range platforms {
+		if err := d.make(p); err != nil {
+			return fmt.Errorf("%s/%s: %w", p.system, p.processor, err)
+		}
+	}
+	return errors.Join(os.RemoveAll(d.work), d.sums())
+}
+
+// make builds the binary for a platform, and everything that holds it.
+func (d *dist) make(p platform) error {
+	build := exec.Command("go", "build", "-trimpath", "-buildvcs=auto", "-ldflags=-w", "-o", d.binary(p), "./cmd/millrace")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+p.system, "GOARCH="+p.processor)
+	if err := run(build); err != nil {
+		return err
+	}
+	if err := d.archive(p); err != nil || p.system != "linux" {
+		return err
+	}
+	return errors.Join(d.packages(p, "deb", "rpm"), d.image(p))
+}
+
+// binary is where the binary for a platform lies.
+func (d *dist) binary(p platform) string {
+	name := filepath.Join(d.work, p.system+"-"+p.processor, "millrace")
+	if p.system == "windows" {
+		name += ".exe"
+	}
+	return name
+}
+
+// result is the name of a file that holds the binary for a platform.
+func (d *dist) result(p platform, ending string) string {
+	return filepath.Join(d.out, fmt.Sprintf("millrace-%s-%s-%s%s", d.version, p.system, p.processor, ending))
+}
+
+// manual has the commands write their pages and completions.
+func (d *dist) manual() error {
+	writer := filepath.Join(d.work, "manual")
+	if err := run(exec.Command("go", "build", "-trimpath", "-tags", "manual", "-o", writer, "./cmd/millrace")); err != nil {
+		return err
+	}
+	return run(exec.Command(writer, d.work))
+}
+
+// packages has nfpm make packages. Files bear the date of the commit.
+func (d *dist) packages(p platform, formats ...string) error {
+	if err := d.stage(d.binary(p), filepath.Join(d.work, "package", "millrace")); err != nil {
+		return err
+	}
+	for _, name := range []string{"cmd/dev/dist/files", "docs/deploy/millrace.service", "cmd/millrace/licences.txt", "CHANGELOG.md"} {
+		if err := d.stage(name, filepath.Join(d.work, "package", filepath.Base(name))); err != nil {
+			return err
+		}
+	}
+	if err := d.dated(d.work); err != nil {
+		return err
+	}
+	nfpm, err := filepath.Abs(d.nfpm)
+	if err != nil {
+		return err
+	}
+	description, err := filepath.Abs(filepath.Join("cmd", "dev", "dist", "nfpm.yaml"))
+	if err != nil {
+		return err
+	}
+	target, err := filepath.Abs(d.out)
+	if err != nil {
+		return err
+	}
+	for _, format := range formats {
+		c := exec.Command(nfpm, "package", "--config", description, "--packager", format, "--target", target)
+		c.Dir = d.work
+		c.Env = append(os.Environ(), "VERSION="+d.version, "PROCESSOR="+p.processor)
+		if err := run(c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stage copies a file, or the files of a directory.
+func (d *dist) stage(from, to string) error {
+	return filepath.WalkDir(from, func(name string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		below, err := filepath.Rel(from, name)
+		if err != nil {
+			return err
+		}
+		return copyFile(name, filepath.Join(to, below))
+	})
+}
+
+// dated gives all files below a directory the date of the commit.
+func (d *dist) dated(dir string) error {
+	return filepath.WalkDir(dir, func(name string, _ fs.DirEntry, err error) error {
+		return cmp.Or(err, os.Chtimes(name, d.date, d.date))
+	})
+}
+
+// sums writes SHA256SUMS.
+func (d *dist) sums() error {
+	files, err := os.ReadDir(d.out)
+	if err != nil {
+		return err
+	}
+	var list strings.Builder
+	for _, f := range files {
+		b, err := os.ReadFile(filepath.Join(d.out, f.Name()))
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(&list, "%x  %s\n", sha256.Sum256(b), f.Name())
+	}
+	return os.WriteFile(filepath.Join(d.out, "SHA256SUMS"), []byte(list.String()), 0o644)
+}
+
+func run(c *exec.Cmd) error {
+	c.Stdout, c.Stderr = os.Stdout, os.Stderr
+	if err := c.Run(); err != nil {
+		return fmt.Errorf("%s: %w", strings.Join(c.Args, " "), err)
+	}
+	return nil
+}
+
+func output(name string, args ...string) (string, error) {
+	out, err := exec.Command(name, args...).Output()
+	if err != nil {
+		return "", fmt.Errorf("%s %s: %w", name, strings.Join(args, " "), err)
+	}
+	return string(out), nil
+}
+
+func copyFile(from, to string) error {
+	b, err := os.ReadFile(from)
+	if err != nil {
+		return err
+	}
+	info, err := os.Stat(from)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
+		return err
+	}
+	mode := os.FileMode(0o644)
+	if info.Mode()&0o100 != 0 {
+		mode = 0o755
+	}
+	return errors.Join(os.WriteFile(to, b, mode), os.Chmod(to, mode))
+}

@@ -1,0 +1,97 @@
+// Command protocolpage writes docs/protocol.md from the broker's table of routes, and the README's status from that table and
+// the last run of all clients. A test says when one of them is older.
+package main
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"millrace/net/wire"
+	"millrace/node"
+)
+
+func main() {
+	root := flag.String("root", ".", "the directory of the module")
+	flag.Parse()
+	if err := write(*root); err != nil {
+		fmt.Fprintln(os.Stderr, "protocolpage:", err)
+		os.Exit(1)
+	}
+}
+
+func write(root string) error {
+	if err := os.WriteFile(filepath.Join(root, "docs/protocol.md"), []byte(page(node.Served(), wire.APIs())), 0o644); err != nil {
+		return err
+	}
+	text, err := readme(root)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(root, "README.md"), []byte(text), 0o644)
+}
+
+// readme is the README as it should be.
+func readme(root string) (string, error) {
+	text, err := os.ReadFile(filepath.Join(root, "README.md"))
+	if err != nil {
+		return "", err
+	}
+	clients, err := os.ReadFile(filepath.Join(root, "docs/compatibility.md"))
+	if err != nil {
+		return "", err
+	}
+	return withStatus(string(text), status(node.Served(), string(clients)))
+}
+
+const introduction = `# Kafka's protocol
+
+<!-- Written by cmd/dev/protocolpage from the table in node/routes.go: do not edit. ` + "`go generate ./node`" + ` writes it again. -->
+
+What every broker of a cluster answers, with the versions that it takes. A client and a broker agree on the newest that both know.
+
+| Kafka's APIs | |
+|---|---|
+`
+
+// page is the whole page, about what is served of all that Kafka has.
+func page(served, all []wire.API) string {
+	var b strings.Builder
+	b.WriteString(introduction)
+	left := slices.Clone(served)
+	for _, g := range groups {
+		var names []string
+		for _, name := range strings.Fields(g.apis) {
+			if i := slices.IndexFunc(left, func(a wire.API) bool { return a.Name == name }); i >= 0 {
+				names = append(names, versions(left[i]))
+				left = slices.Delete(left, i, i+1)
+			}
+		}
+		if len(names) > 0 {
+			fmt.Fprintf(&b, "| %s | %s |\n", strings.Join(names, ", "), g.about)
+		}
+	}
+	for _, a := range left {
+		fmt.Fprintf(&b, "| %s | |\n", versions(a))
+	}
+	b.WriteString("\nTopics without a replication factor of their own get three replicas, or as many as there are brokers.\n")
+	var missing []string
+	for _, a := range all {
+		if !slices.ContainsFunc(served, func(s wire.API) bool { return s.Key == a.Key }) {
+			missing = append(missing, a.Name)
+		}
+	}
+	fmt.Fprintf(&b, "\n## Not served\n\nThese APIs of Kafka's are not advertised, and clients say so when they need one:\n%s.\n", strings.Join(missing, ", "))
+	return b.String()
+}
+
+// versions is an API with what is served of it, as in "Fetch 4–18".
+func versions(a wire.API) string {
+	if a.Min == a.Max {
+		return fmt.Sprintf("%s %d", a.Name, a.Min)
+	}
+	return fmt.Sprintf("%s %d–%d", a.Name, a.Min, a.Max)
+}
