@@ -114,13 +114,13 @@ compat: build ## every Kafka client, and the table in docs/compatibility.md (Jav
 	build/compat --table docs/compatibility.md $(COMPAT)
 	$(GO) run ./cmd/dev/protocolpage
 
-answers: build ## every error that clients can get, given to three of them, and the table in docs/answers.md (Java 17, Maven, Python 3 with venv)
+answers: build ## every error that clients can get, given to three of them, and the table in docs/internals/client-errors.md (Java 17, Maven, Python 3 with venv)
 	$(GO) build -o build/ ./cmd/dev/compat
-	build/compat --answers docs/answers.md
+	build/compat --answers docs/internals/client-errors.md
 
-oracle: build ## six thousand requests to Millrace and to Kafka 4.4.0, the answers compared field by field, and the table in docs/oracle.md (Java 17, Maven); ORACLE='--only fetch'
+oracle: build ## six thousand requests to Millrace and to Kafka 4.4.0, the answers compared field by field, and the table in docs/internals/oracle.md (Java 17, Maven); ORACLE='--only fetch'
 	$(GO) build -o build/ ./cmd/dev/oracle
-	build/oracle --table docs/oracle.md $(ORACLE)
+	build/oracle --table docs/internals/oracle.md $(ORACLE)
 
 durability: ## no answer leaves before what it acknowledges is on disk (strace); fetch responses do not change in their sockets; a broker on a disk that fills up (root)
 	@mkdir -p build

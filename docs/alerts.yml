@@ -98,13 +98,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partitions on {{ $labels.instance }} have lacked records for an hour"
-          action: "The log says why; a partition without another replica needs its file from a copy (docs/disks.md)."
+          action: "The log says why; a partition without another replica needs its file from a copy (docs/recovering.md)."
       - alert: MillraceReplicaRetired
         expr: millrace_shards{state="retired"} > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} replicas on {{ $labels.instance }} have lost their log and take no part any more"
-          action: "The cluster goes on with the other replicas and stands one failure less: see docs/disks.md."
+          action: "The cluster goes on with the other replicas and stands one failure less: see docs/recovering.md."
       - alert: MillraceScrubStopped
         expr: increase(millrace_scrubbed_bytes_total[3d]) == 0 and millrace_segment_bytes offset 3d > 0
         for: 1h

@@ -4,7 +4,7 @@
 //
 // [Verify] checks a whole history: directly, with one pass for each question (does an offset ever hold two records,
 // say), and then by the search below. A history is JSON lines, one [Operation] each; [Write] and [Read] them;
-// docs/history.md describes the lines for those who write them in another language. The constants name what can be
+// docs/internals/history-format.md describes the lines for those who write them in another language. The constants name what can be
 // found; the names are Jepsen's where it has one.
 //
 // Three kinds of objects have a model: the log of a partition ([Produce], [End]; [Fetch] and [Final] say what it

@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-// TestHistoryPage: the example of docs/history.md can be read and holds nothing wrong, and the page names every kind of
+// TestHistoryPage: the example of docs/internals/history-format.md can be read and holds nothing wrong, and the page names every kind of
 // operation and of violation.
 func TestHistoryPage(t *testing.T) {
-	text, err := os.ReadFile("../docs/history.md")
+	text, err := os.ReadFile("../docs/internals/history-format.md")
 	if err != nil {
 		t.Fatal(err)
 	}

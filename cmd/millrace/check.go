@@ -18,7 +18,7 @@ func (s *session) checkCommand() *cobra.Command {
 		Short: "Check the history of a cluster's clients",
 		Long: "Reads a history (one operation a line, as JSON; - reads standard input) and checks it: nothing acknowledged is\n" +
 			"lost, doubled or out of order, readers see one log, and produces and looks at the end are linearizable.\n" +
-			"`millrace sim --history FILE` and `millrace chaos --keep` write histories; docs/history.md describes them. They can\n" +
+			"`millrace sim --history FILE` and `millrace chaos --keep` write histories; docs/internals/history-format.md describes them. They can\n" +
 			"come from any Kafka cluster.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error { return s.check(args[0], o) },

@@ -186,7 +186,7 @@ func explainStart(err error, p setup) error {
 		f.exit, f.message = exitUsage, strings.TrimPrefix(err.Error(), node.ErrConfig.Error()+": ")
 		f.hint = "see `millrace start --help`: --node-id, --peers, --listen, --advertise, --secret-file"
 		if p.config.Properties["listeners"] != "" {
-			f.hint = "listeners are given by the properties; docs/listeners.md and docs/security.md have some that fit together"
+			f.hint = "listeners are given by the properties; docs/listeners.md and docs/authentication.md have some that fit together"
 		}
 	case errors.Is(err, host.ErrLocked):
 		f.hint = "another broker runs on " + p.data + "; stop it, or give this one its own directory with --data"

@@ -103,7 +103,7 @@
 // what to do, and nothing is deleted. Those of coordinators are given up when Options.PastDamage says so: a file without
 // records closes the hole.
 //
-// Two losses cannot be filled, and docs/disks.md says what to do:
+// Two losses cannot be filled, and docs/recovering.md says what to do:
 //
 //   - A write-ahead log with damage in its middle (see wal): the node does not start, since it cannot tell which shards
 //     lost something.

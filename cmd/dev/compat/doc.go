@@ -3,7 +3,7 @@
 //	compat --table docs/compatibility.md      every client, against build/millrace, and the table of the run
 //	compat --clients "java 4.4,kafkajs"       only these
 //	compat --broker kafka                     against Apache Kafka, to check the checks
-//	compat --answers docs/answers.md          every error that clients can get, at three of them
+//	compat --answers docs/internals/client-errors.md          every error that clients can get, at three of them
 //	compat --install                          only fetch and build what the clients need
 //
 // It starts a broker, and a cluster of three, and writes topics for the clients to read. Then each client's harness does
