@@ -64,7 +64,7 @@ func run(ctx context.Context) (bool, error) {
 	began := time.Now()
 	var kafkas, ours []exchange
 	for _, guarded := range []bool{false, true} {
-		subjects, err := o.play(ctx, suites, guarded)
+		subjects, err := o.playAndConfirm(ctx, suites, guarded)
 		if err != nil {
 			return false, err
 		}
@@ -81,8 +81,32 @@ func run(ctx context.Context) (bool, error) {
 	return ok, err
 }
 
-// play starts both brokers, plays the suites that are for such ones, and ends them.
-func (o *options) play(ctx context.Context, suites []suite, guarded bool) ([]*subject, error) {
+// playAndConfirm plays the suites, and asks a second Kafka if the first differs from Millrace. Kafka applies metadata asynchronously,
+// so on a busy machine a response can predate the change before it. Millrace gets no second attempt: its first responses count.
+func (o *options) playAndConfirm(ctx context.Context, suites []suite, guarded bool) ([]*subject, error) {
+	now := time.Now()
+	first, err := o.play(ctx, suites, guarded, now)
+	if err != nil || o.kafkaAt != "" || o.ourAt != "" {
+		return first, err
+	}
+	// A list of its own, because split counts what it has seen.
+	meant, err := parseAccepted(acceptedText)
+	if err != nil {
+		return nil, err
+	}
+	if all, err := compare(first[0].exchanges, first[1].exchanges); err == nil && len(split(all, meant)) == 0 {
+		return first, nil
+	}
+	fmt.Println("the responses differ; confirming Kafka's with a second broker")
+	second, err := o.play(ctx, suites, guarded, now)
+	if err != nil {
+		return nil, err
+	}
+	return []*subject{second[0], first[1]}, nil
+}
+
+// play starts both brokers, plays the suites that are for such ones, and ends them. now is the scripts' $now.
+func (o *options) play(ctx context.Context, suites []suite, guarded bool, now time.Time) ([]*subject, error) {
 	suites = slices.DeleteFunc(slices.Clone(suites), func(s suite) bool { return strings.HasPrefix(s.name, guardedSuites) != guarded })
 	if len(suites) == 0 {
 		return []*subject{{}, {}}, nil
@@ -90,7 +114,7 @@ func (o *options) play(ctx context.Context, suites []suite, guarded bool) ([]*su
 	if guarded && (o.kafkaAt != "" || o.ourAt != "") {
 		return nil, errors.New("suites of rights need brokers that are started for them: choose others with --only")
 	}
-	subjects, end, err := startBoth(ctx, o, guarded)
+	subjects, end, err := startBoth(ctx, o, guarded, now)
 	defer end()
 	if err != nil {
 		return nil, err
@@ -161,7 +185,7 @@ var settings = []string{
 var openSettings = []string{"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT"}
 
 // startBoth starts Kafka and Millrace, and returns what ends them.
-func startBoth(ctx context.Context, o *options, guarded bool) (subjects []*subject, end func(), err error) {
+func startBoth(ctx context.Context, o *options, guarded bool, now time.Time) (subjects []*subject, end func(), err error) {
 	dir, err := os.MkdirTemp("", "millrace-oracle-")
 	if err != nil {
 		return nil, func() {}, err
@@ -181,7 +205,6 @@ func startBoth(ctx context.Context, o *options, guarded bool) (subjects []*subje
 	if err != nil {
 		return nil, end, err
 	}
-	now := time.Now()
 	for _, b := range []*broker.Broker{kafkaBroker, millrace} {
 		s := &subject{name: b.Name, addr: b.Listen, secure: b.Secure, now: now}
 		if o.trace {

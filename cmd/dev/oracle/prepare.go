@@ -60,6 +60,27 @@ func (s *subject) topicReady(name string, partitions int) (bool, error) {
 			}
 		}
 	}
+	return s.leads(name, partitions)
+}
+
+// leads reports whether the broker serves all partitions of a topic. Kafka names a leader in Metadata before that leader has
+// opened the log, and returns NOT_LEADER_OR_FOLLOWER meanwhile.
+func (s *subject) leads(name string, partitions int) (bool, error) {
+	topic := wire.ListOffsetsRequestTopic{Name: name}
+	for i := range int32(partitions) {
+		topic.Partitions = append(topic.Partitions, wire.ListOffsetsRequestPartition{PartitionIndex: i, CurrentLeaderEpoch: -1, Timestamp: -1})
+	}
+	m, err := s.call(&wire.ListOffsetsRequest{ReplicaId: -1, Topics: []wire.ListOffsetsRequestTopic{topic}}, 7)
+	if err != nil {
+		return false, err
+	}
+	for _, t := range m.(*wire.ListOffsetsResponse).Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode != wire.ErrNone {
+				return false, nil
+			}
+		}
+	}
 	return true, nil
 }
 
