@@ -28,7 +28,7 @@ export RAPID_SEED ?= $(shell cat .ci/seed)
 PLANT := $(GO) run ./cmd/internal/plant build/planted
 PLANTED := -tags mutants -overlay build/planted/overlay.json
 
-.PHONY: build cross dist reproducible test race fuzz lint generate seeds build/millrace-mutants mutants package-mutants chaos demo demo-cluster compat answers oracle durability upgrade bench clean
+.PHONY: build cross dist reproducible test race fuzz lint generate seeds build/millrace-mutants mutants package-mutants chaos demo demo-cluster compat answers oracle durability upgrade bench figures clean
 
 build: ## the binary, build/millrace
 	@mkdir -p build
@@ -152,6 +152,13 @@ else
 	build/bench crowd
 	build/bench move
 endif
+
+figures: build ## the tables of docs/performance.md (Java 17, Maven)
+	$(GO) build -o build/ ./cmd/dev/bench
+	build/bench pair --rounds 2 --warm 2
+	build/bench pair --cluster --rounds 2 --warm 1 --steady 0 --loads p1k12 --floor=false
+	build/bench failover --times 3 --how kill
+	build/bench failover --times 3 --how kill --broker kafka
 
 clean:
 	rm -rf build
