@@ -39,7 +39,9 @@ func run(ctx context.Context, args []string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	r := &runner{dir: "build/ci", env: []string{"CI=true", fmt.Sprint("RAPID_SEED=", o.seed)}, keepGoing: explore, out: os.Stdout}
+	// Binaries are built with -trimpath. Vet and tests get it, too, or every package would be compiled twice.
+	env := []string{"CI=true", fmt.Sprint("RAPID_SEED=", o.seed), "GOFLAGS=" + strings.TrimSpace(os.Getenv("GOFLAGS")+" -trimpath")}
+	r := &runner{dir: "build/ci", env: env, keepGoing: explore, out: os.Stdout}
 	if err := os.MkdirAll(r.dir, 0o755); err != nil {
 		return false, err
 	}

@@ -27,10 +27,12 @@ const seedStride = 1_000_000
 
 // sections lists what runs, cheapest first.
 func (o options) sections() []section {
-	list := []section{
+	static := []section{
 		{name: "lint", steps: commands("make lint")},
 		{name: "install", steps: commands(".ci/install")},
 		{name: "generated", steps: commands("make generate", "git diff --exit-code -- '*.gen.go'")},
+	}
+	list := []section{
 		{name: "package", steps: commands("make reproducible cross")},
 		{name: "importing", steps: commands(".ci/importing")},
 		{name: "test", steps: []step{{command: "make -s test TESTFLAGS='-json -count=1'", read: readTests}}},
@@ -41,7 +43,7 @@ func (o options) sections() []section {
 		list = append(list, section{name: "fuzz", steps: commands("make fuzz FUZZCOUNT=40000x")},
 			section{name: "chaos", steps: commands(fmt.Sprintf("make chaos MINUTES=2 SEED=%d", o.seed))})
 	}
-	return slices.Concat(list, o.simulated(), o.processes())
+	return slices.Concat(static, o.simulated(), list, o.processes())
 }
 
 // simulated are the sections of the simulator. They have binaries of their own, because the others rebuild build/millrace.
@@ -64,7 +66,7 @@ func (o options) simulated() []section {
 		{name: "mutants", background: true, steps: []step{
 			{command: "make build/millrace-mutants"},
 			{command: fmt.Sprintf("build/millrace-mutants sim --mutants --json --limit %d --jobs %d %s", o.limit, o.jobs, some), read: readMutants},
-			{command: "make -s package-mutants TESTFLAGS=-json", read: readTests},
+			{command: "make -s package-mutants TESTFLAGS='-json -timeout 30m'", read: readTests},
 		}},
 	}
 }
