@@ -1,4 +1,4 @@
-# An image with the binary and the public CAs, which verify an OAuth server. From the repository's root:
+# An image with the binary and the public CA certificates, which verify an OAuth server. Build it from the repository root:
 #   docker build -f docs/deploy/Dockerfile -t millrace .
 FROM golang:1.26 AS build
 WORKDIR /src

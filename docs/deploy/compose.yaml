@@ -1,7 +1,7 @@
-# Three brokers on one machine, for trying things out. From the repository's root:
+# Three brokers on one machine, for experiments. From the repository root:
 #   head -c 32 /dev/urandom | base64 > docs/deploy/secret
 #   docker compose -f docs/deploy/compose.yaml up --build
-# Clients on this machine use localhost:19092,localhost:19093,localhost:19094; docker compose stop waits for orderly stops.
+# Clients on this machine use localhost:19092,localhost:19093,localhost:19094; docker compose stop waits for a graceful shutdown.
 name: millrace
 
 x-broker: &broker

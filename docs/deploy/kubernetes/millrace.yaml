@@ -1,12 +1,13 @@
-# Three brokers for clients inside the cluster. The image is an archive that `make dist` writes; nobody publishes it. Bring it to
-# your registry, and name it below as it is called there:
+# Three brokers for clients inside the Kubernetes cluster. The image is not published; `make dist` writes it as an archive.
+# Push it to your registry and change the image name below:
 #   skopeo copy oci-archive:build/dist/millrace-0.1.0-linux-amd64-image.tar docker://registry.example/millrace:0.1.0
-# or onto the nodes themselves (`ctr -n k8s.io images import FILE`, `kind load image-archive FILE`), and leave its name as it is.
-# Then make the secret, and the brokers:
+# Or import it on the nodes (`ctr -n k8s.io images import FILE`, `kind load image-archive FILE`) and keep the name.
+# Then create the secret and the brokers:
 #   kubectl create secret generic millrace-peers --from-literal=secret="$(head -c 32 /dev/urandom | base64)"
 #   kubectl apply -f docs/deploy/kubernetes/millrace.yaml
-# Bootstrap address: millrace:9092, from other namespaces millrace.NAMESPACE:9092. A pod's ordinal is its node id, and its volume belongs to that id for good: never
-# delete the volume of a broker that you want back.
+# The bootstrap address is millrace:9092, or millrace.NAMESPACE:9092 from other namespaces.
+# A pod's ordinal is its node ID, and its volume belongs to that ID permanently. A broker whose volume is deleted
+# cannot rejoin until it is replaced (docs/recovering.md).
 apiVersion: v1
 kind: Service
 metadata: {name: millrace, labels: {app: millrace}}
@@ -15,7 +16,7 @@ spec:
   ports: [{name: kafka, port: 9092}]
 ---
 apiVersion: v1
-kind: Service # names for the pods; also while they are not ready, since the first start needs all three
+kind: Service # DNS names for the pods, published before they are ready because the first start needs all three
 metadata: {name: millrace-brokers, labels: {app: millrace}}
 spec:
   clusterIP: None
@@ -24,7 +25,7 @@ spec:
   ports: [{name: kafka, port: 9092}, {name: peers, port: 9192}, {name: http, port: 9644}]
 ---
 apiVersion: policy/v1
-kind: PodDisruptionBudget # a majority stays up while nodes are drained
+kind: PodDisruptionBudget # keeps a quorum while Kubernetes nodes are drained
 metadata: {name: millrace}
 spec:
   maxUnavailable: 1
@@ -35,9 +36,9 @@ kind: StatefulSet
 metadata: {name: millrace, labels: {app: millrace}}
 spec:
   serviceName: millrace-brokers
-  replicas: 3 # three or five, with as many entries in --peers; not to be changed later
-  podManagementPolicy: Parallel # the first start needs all of them at once
-  updateStrategy: {type: RollingUpdate} # the next one when the last is ready, which it is when it has caught up
+  replicas: 3 # three or five, matching --peers; do not change it later
+  podManagementPolicy: Parallel # the first start needs all brokers at once
+  updateStrategy: {type: RollingUpdate} # waits for each pod to be ready, which means caught up
   selector: {matchLabels: {app: millrace}}
   template:
     metadata:
@@ -60,7 +61,7 @@ spec:
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
           args:
             - start
-            - --node-id=$(ORDINAL) # ids from 0 on
+            - --node-id=$(ORDINAL) # IDs start at 0
             - --peers=0@millrace-0.millrace-brokers:9192,1@millrace-1.millrace-brokers:9192,2@millrace-2.millrace-brokers:9192
             - --peer-listen=0.0.0.0:9192
             - --secret-file=/etc/millrace/secret
