@@ -24,7 +24,7 @@ SOME ?=
 # Property tests are seeded, by the base seed of the gate unless the environment has another one.
 export RAPID_SEED ?= $(shell cat .ci/seed)
 
-# The planted bugs of the rooms' mutants.diff, and what builds with them.
+# The planted bugs of the packages' mutants.diff, and what builds with them.
 PLANT := $(GO) run ./cmd/internal/plant build/planted
 PLANTED := -tags mutants -overlay build/planted/overlay.json
 
@@ -65,7 +65,7 @@ race: ## the same under the race detector
 fuzz: ## each fuzz target (or SOME) for FUZZCOUNT executions
 	.ci/fuzz $(FUZZCOUNT) $(SOME)
 
-lint: ## gofmt, vet, the rule of the door, staticcheck
+lint: ## gofmt, vet, the host interface rule, staticcheck
 	@bad=$$(git ls-files -co --exclude-standard '*.go' | while read -r f; do [ ! -f "$$f" ] || echo "$$f"; done | xargs gofmt -l); if [ -n "$$bad" ]; then echo "not formatted:"; echo "$$bad"; exit 1; fi
 	$(GO) vet ./...
 	$(GO) vet -tags nosync ./node/host/machine/
@@ -95,7 +95,7 @@ package-mutants: ## the planted bugs that the tests of their own packages find
 	$(PLANT)
 	$(GO) test $(PLANTED) -count=1 $(or $(TESTFLAGS),-v) -run 'Mutants' $$(git grep -l '^//go:build mutants' -- '*_test.go' | xargs -n 1 dirname | sort -u | sed 's,^,./,')
 
-chaos: build ## three real nodes, tormented for MINUTES, and what their clients saw, checked
+chaos: build ## three real nodes, with faults for MINUTES; checks what their clients saw
 	build/millrace chaos --nodes 3 --minutes $(MINUTES) $(if $(SEED),--seed $(SEED)) $(CHAOS)
 
 # ---- with other software -------------------------------------------------------------------------------------------
@@ -118,11 +118,11 @@ answers: build ## every error that clients can get, given to three of them, and 
 	$(GO) build -o build/ ./cmd/dev/compat
 	build/compat --answers docs/internals/client-errors.md
 
-oracle: build ## six thousand requests to Millrace and to Kafka 4.4.0, the answers compared field by field, and the table in docs/internals/oracle.md (Java 17, Maven); ORACLE='--only fetch'
+oracle: build ## six thousand requests to Millrace and to Kafka 4.4.0, the responses compared field by field, and the table in docs/internals/oracle.md (Java 17, Maven); ORACLE='--only fetch'
 	$(GO) build -o build/ ./cmd/dev/oracle
 	build/oracle --table docs/internals/oracle.md $(ORACLE)
 
-durability: ## no answer leaves before what it acknowledges is on disk (strace); fetch responses do not change in their sockets; a broker on a disk that fills up (root)
+durability: ## no response leaves before what it acknowledges is on disk (strace); fetch responses do not change in their sockets; a broker on a disk that fills up (root)
 	@mkdir -p build
 	$(BUILD) -o build/ ./cmd/millrace
 	$(BUILD) -tags nosync -o build/millrace-nosync ./cmd/millrace
