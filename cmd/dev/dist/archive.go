@@ -21,19 +21,32 @@ type entry struct {
 	owner int // of user and group
 }
 
-// archive writes the archive for a platform: a folder with the binary, its manual, completions, licences and examples.
-func (d *dist) archive(p platform) error {
-	files := []struct{ from, to string }{
+// source is a file or directory to ship, and its path in the archive or package.
+type source struct{ from, to string }
+
+// documents are the same in every archive and in /usr/share/doc/millrace. They keep the
+// repository's layout, so that relative links between the pages work.
+var documents = []source{
+	{"README.md", "README.md"},
+	{"CHANGELOG.md", "CHANGELOG.md"},
+	{"CONTRIBUTING.md", "CONTRIBUTING.md"},
+	{"docs", "docs"},
+	{"cmd/millrace/licences.txt", "licences.txt"},
+}
+
+// archiveEntries returns the contents of a platform's archive: one folder with the binary,
+// the manual, man pages, completions, licences and example configuration.
+func (d *dist) archiveEntries(p platform) ([]entry, error) {
+	files := append([]source{
 		{d.binary(p), filepath.Base(d.binary(p))},
-		{"README.md", "README.md"}, {"CHANGELOG.md", "CHANGELOG.md"}, {"cmd/millrace/licences.txt", "licences.txt"},
 		{"cmd/dev/dist/files/server.properties", "server.properties"},
 		{filepath.Join(d.work, "completions"), "completions"},
-	}
+	}, documents...)
 	if p.system != "windows" {
-		files = append(files, struct{ from, to string }{filepath.Join(d.work, "man"), "man/man1"})
+		files = append(files, source{filepath.Join(d.work, "man"), "man/man1"})
 	}
 	if p.system == "linux" {
-		files = append(files, struct{ from, to string }{"docs/deploy/millrace.service", "millrace.service"})
+		files = append(files, source{"docs/deploy/millrace.service", "millrace.service"})
 	}
 	folder := path.Base(filepath.ToSlash(d.result(p, "")))
 	var entries []entry
@@ -55,8 +68,17 @@ func (d *dist) archive(p platform) error {
 			return err
 		})
 		if err != nil {
-			return err
+			return nil, err
 		}
+	}
+	return entries, nil
+}
+
+// archive writes a platform's archive: zip for Windows, tar.gz for the others.
+func (d *dist) archive(p platform) error {
+	entries, err := d.archiveEntries(p)
+	if err != nil {
+		return err
 	}
 	write, ending := writeTarGzip, ".tar.gz"
 	if p.system == "windows" {

@@ -1,10 +1,16 @@
-// Command dist makes what is released, into build/dist: archives for Linux, macOS and Windows, packages for Debian's and Red
-// Hat's families, container images, and SHA256SUMS. The same commit gives the same bytes.
+// Command dist builds the release artifacts in build/dist: archives for Linux, macOS and Windows,
+// deb and rpm packages, container images, and SHA256SUMS. The output is reproducible: the same
+// commit gives the same bytes.
 //
-// main.go says what is made. Binaries are those of `make build`; manual pages and completions are written by the commands
-// themselves (cmd/millrace/manual.go). archive.go writes tar.gz and zip, image.go an OCI image without any daemon;
-// nfpm.yaml, read by the tool in .ci/packages, describes deb and rpm, whose scripts lie in files. licences.go collects the licences
-// that the binary carries.
+// Binaries are built as by `make build`. Man pages and shell completions are generated from the
+// command definitions. Archives and packages include the manual (docs/).
 //
-// With --binary and --version only a deb of that binary is made: the test of upgrades needs one of an older release.
+//	main.go      the list of platforms, and staging for the packages
+//	archive.go   tar.gz and zip, and the list of shipped documents
+//	image.go     an OCI image, written without a container daemon
+//	licences.go  the licences of the modules in the binary
+//	nfpm.yaml    the deb and the rpm, built by the nfpm in .ci/packages; their scripts are in files/
+//
+// With --binary and --version, dist builds only a deb of the given binary. The package upgrade test
+// uses this to package an older release.
 package main

@@ -112,7 +112,7 @@ func (d *dist) result(p platform, ending string) string {
 	return filepath.Join(d.out, fmt.Sprintf("millrace-%s-%s-%s%s", d.version, p.system, p.processor, ending))
 }
 
-// manual has the commands write their pages and completions.
+// manual generates the man pages and shell completions.
 func (d *dist) manual() error {
 	writer := filepath.Join(d.work, "manual")
 	if err := run(exec.Command("go", "build", "-trimpath", "-tags", "manual", "-o", writer, "./cmd/millrace")); err != nil {
@@ -121,17 +121,27 @@ func (d *dist) manual() error {
 	return run(exec.Command(writer, d.work))
 }
 
-// packages has nfpm make packages. Files bear the date of the commit.
-func (d *dist) packages(p platform, formats ...string) error {
-	if err := d.stage(d.binary(p), filepath.Join(d.work, "package", "millrace")); err != nil {
-		return err
+// stagePackage lays out the files that nfpm.yaml refers to, with the date of the commit.
+func (d *dist) stagePackage(p platform) error {
+	files := []source{
+		{d.binary(p), "millrace"},
+		{"cmd/dev/dist/files", "files"},
+		{"docs/deploy/millrace.service", "millrace.service"},
 	}
-	for _, name := range []string{"cmd/dev/dist/files", "docs/deploy/millrace.service", "cmd/millrace/licences.txt", "CHANGELOG.md"} {
-		if err := d.stage(name, filepath.Join(d.work, "package", filepath.Base(name))); err != nil {
+	for _, doc := range documents {
+		files = append(files, source{doc.from, filepath.Join("doc", doc.to)})
+	}
+	for _, f := range files {
+		if err := d.stage(f.from, filepath.Join(d.work, "package", f.to)); err != nil {
 			return err
 		}
 	}
-	if err := d.dated(d.work); err != nil {
+	return d.dated(d.work)
+}
+
+// packages builds Linux packages in the given formats with nfpm.
+func (d *dist) packages(p platform, formats ...string) error {
+	if err := d.stagePackage(p); err != nil {
 		return err
 	}
 	nfpm, err := filepath.Abs(d.nfpm)

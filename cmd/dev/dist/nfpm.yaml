@@ -1,4 +1,4 @@
-# What a deb and an rpm hold. cmd/dev/dist lays the files out below its work directory, and gives VERSION and PROCESSOR.
+# The contents of the deb and the rpm. cmd/dev/dist stages the files in its work directory and sets VERSION and PROCESSOR.
 name: millrace
 arch: ${PROCESSOR}
 platform: linux
@@ -8,7 +8,7 @@ priority: optional
 maintainer: The Millrace developers <millrace@localhost>
 description: |
   Distributed log that speaks the Kafka protocol
-  One static binary: broker, command line and simulator. What it acknowledges is on disk.
+  One static binary: broker, command line and simulator. Acknowledged records are on disk.
 license: see /usr/share/doc/millrace/licences.txt
 rpm:
   buildhost: millrace
@@ -28,5 +28,4 @@ contents:
   - {src: completions/millrace.bash, dst: /usr/share/bash-completion/completions/millrace}
   - {src: completions/_millrace, dst: /usr/share/zsh/site-functions/_millrace}
   - {src: completions/millrace.fish, dst: /usr/share/fish/vendor_completions.d/millrace.fish}
-  - {src: package/licences.txt, dst: /usr/share/doc/millrace/licences.txt}
-  - {src: package/CHANGELOG.md, dst: /usr/share/doc/millrace/CHANGELOG.md}
+  - {src: package/doc/, dst: /usr/share/doc/millrace/, type: tree}

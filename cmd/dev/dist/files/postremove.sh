@@ -1,5 +1,5 @@
 #!/bin/sh
-# After a removal. The data stays, also when the configuration is purged: nobody else has it.
+# After a removal. The data stays, even on a purge: it may be the only copy.
 set -e
 [ ! -d /run/systemd/system ] || systemctl daemon-reload
 if [ "$1" = purge ]; then
