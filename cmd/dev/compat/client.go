@@ -42,9 +42,19 @@ func (p *place) brokers() string {
 // reference begins the names of the topics that the tool writes at each place, one for each codec.
 const reference = "reference"
 
+// kind groups the clients in the generated page.
+type kind int
+
+const (
+	library  kind = iota // a client library; libraries share their checks
+	system               // a tool or stream processor that is built on a client
+	scenario             // a suite that drives several clients
+)
+
 // client is one client to be checked.
 type client struct {
 	name string
+	kind kind
 	// needs is what it takes to run, in words for people.
 	needs string
 	// install makes it ready to run, and returns how to run it.
@@ -77,6 +87,7 @@ type result struct{ place, area, name, status, detail string }
 // report takes the results of one client.
 type report struct {
 	client string
+	kind   kind
 
 	mu      sync.Mutex
 	version string
@@ -177,7 +188,7 @@ func harness(command func(ctx context.Context, args ...string) *exec.Cmd) runner
 				continue
 			}
 			r.check(ctx, p, "records", "written "+w[2], func(ctx context.Context) (string, error) {
-				return "read by franz-go, compressed as it was asked for", readRule(ctx, p.at, w[1], w[2], w[3] == "nullheaders")
+				return "read by franz-go, with the requested compression", readRule(ctx, p.at, w[1], w[2], w[3] == "nullheaders")
 			})
 		}
 	}

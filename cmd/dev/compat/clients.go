@@ -2,8 +2,8 @@ package main
 
 // clients are all that are checked, those that take longest first.
 var clients = []*client{
-	{name: "situations", needs: "Java 17, Maven and Python 3 with venv", install: installSituations, least: 10, alone: true, kills: true},
-	{name: "java 4.4", needs: "Java 17 and Maven", install: javaHarness("4.4.0", "common", "since28", "since43"), least: 78, moves: true},
+	{name: "edge cases", kind: scenario, needs: "Java 17, Maven and Python 3 with venv", install: installSituations, least: 10, alone: true, kills: true},
+	{name: "java 4.4", needs: "Java 17 and Maven", install: javaHarness("4.4.0", java44...), least: 78, moves: true},
 	{name: "java 3.9", rotation: "old java", needs: "Java 17 and Maven", install: javaHarness("3.9.1", "common", "since28"), least: 67},
 	{name: "java 2.8", rotation: "old java", needs: "Java 17 and Maven", install: javaHarness("2.8.2", java28...), least: 69, moves: true},
 	{name: "java 2.1", rotation: "old java", needs: "Java 17 and Maven", install: javaHarness("2.1.1", "common"), least: 62, moves: true},
@@ -16,11 +16,12 @@ var clients = []*client{
 	{name: "sarama", needs: "Go", install: goHarness("sarama"), least: 60, moves: true},
 	{name: "kafka-go", needs: "Go", install: goHarness("kafka-go"), least: 43},
 	{name: "kcat", needs: "kcat", install: installKcat, least: 32},
-	{name: "kafka's tools", needs: "Java 17 and Maven", install: installTools, least: 13, alone: true},
-	{name: "kafka streams", needs: "Java 17 and Maven", install: installStreams, least: 2, alone: true, moves: true},
-	{name: "kafka connect", needs: "Java 17 and Maven", install: installConnect, least: 2, alone: true},
-	{name: "flink", rotation: "engines", needs: "Java 17 and Maven", install: installFlink, least: 1, alone: true},
-	{name: "spark", rotation: "engines", needs: "Java 17 and Maven", install: installSpark, least: 1, alone: true},
-	{name: "logins", needs: "Java 17, Maven and Python 3 with venv", install: installLogins, least: 13, alone: true, kills: true},
-	{name: "stream processors", needs: "Python 3 with venv", install: installSystems("faust", "quix", "bytewax"), least: 3, alone: true, kills: true},
+	{name: "kafka's tools", kind: system, needs: "Java 17 and Maven", install: installTools, least: 13, alone: true},
+	{name: "kafka streams", kind: system, needs: "Java 17 and Maven", install: installStreams, least: 2, alone: true, moves: true},
+	{name: "kafka connect", kind: system, needs: "Java 17 and Maven", install: installConnect, least: 2, alone: true},
+	{name: "flink", kind: system, rotation: "engines", needs: "Java 17 and Maven", install: installFlink, least: 1, alone: true},
+	{name: "spark", kind: system, rotation: "engines", needs: "Java 17 and Maven", install: installSpark, least: 1, alone: true},
+	{name: "authentication", kind: scenario, needs: "Java 17, Maven and Python 3 with venv", install: installLogins, least: 13, alone: true, kills: true},
+	{name: "stream processors", kind: system, needs: "Python 3 with venv", install: installSystems("faust", "quix", "bytewax"), least: 3, alone: true, kills: true},
+	{name: "quick starts", kind: scenario, needs: "Java 17, Maven, Python 3 with venv, Node 18 with npm and kcat", install: installQuickStarts, least: 7, alone: true, kills: true},
 }

@@ -5,6 +5,6 @@ type exception struct{ client, area, name, says, reason string }
 
 // exceptions are all of them; each is in the table.
 var exceptions = []exception{
-	{"kafkajs", "records", "write lz4", "failed the validation", "lz4js does not say that its blocks are independent, so Java clients cannot read them; " +
-		"Kafka refuses them, too"},
+	{"kafkajs", "records", "write lz4", "failed the validation", "lz4js does not mark its blocks as independent, so Java clients cannot read them; " +
+		"Kafka rejects them too"},
 }

@@ -106,6 +106,9 @@ func javaHarness(version string, folders ...string) func(context.Context) (runne
 	}
 }
 
+// java44 are the folders for the newest client.
+var java44 = []string{"common", "since28", "since43"}
+
 // java28 are the folders for the client that is also asked to log in.
 var java28 = []string{"common", "since28", "login"}
 
@@ -175,14 +178,19 @@ func pythonHarness(script string) func(context.Context) (runner, error) {
 	}
 }
 
-// pythonClient returns how a script of python/ is run with the clients that it needs.
-func pythonClient(ctx context.Context, script string) (func(context.Context, ...string) *exec.Cmd, error) {
-	venv, err := installed("python", func(dir string) error {
+// pythonEnvironment returns a virtual environment with the Python clients.
+func pythonEnvironment(ctx context.Context) (string, error) {
+	return installed("python", func(dir string) error {
 		if err := do(ctx, dir, "python3", "-m", "venv", "."); err != nil {
 			return err
 		}
 		return do(ctx, dir, filepath.Join("bin", "pip"), "install", "--quiet", "-r", "requirements.txt")
 	}, nil, "python/requirements.txt")
+}
+
+// pythonClient returns a function that runs a script of python/ in that environment.
+func pythonClient(ctx context.Context, script string) (func(context.Context, ...string) *exec.Cmd, error) {
+	venv, err := pythonEnvironment(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -195,11 +203,16 @@ func pythonClient(ctx context.Context, script string) (func(context.Context, ...
 	}, nil
 }
 
-// nodeHarness is the harness in js/.
-func nodeHarness(ctx context.Context) (runner, error) {
-	dir, err := installed("js", func(dir string) error {
+// nodeModules returns a directory with the files of js/ and their node_modules.
+func nodeModules(ctx context.Context) (string, error) {
+	return installed("js", func(dir string) error {
 		return do(ctx, dir, "npm", "ci", "--silent", "--no-audit", "--no-fund")
 	}, nil, "js")
+}
+
+// nodeHarness is the harness in js/.
+func nodeHarness(ctx context.Context) (runner, error) {
+	dir, err := nodeModules(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -72,11 +72,11 @@ func installLogins(ctx context.Context) (runner, error) {
 			defer l.broker.Kill() //nolint:errcheck // it may have ended
 		}
 		if err != nil {
-			r.add(p, "login", "start", failed, err.Error())
+			r.add(p, "authentication", "start", failed, err.Error())
 			return
 		}
 		for _, c := range loginCases {
-			r.check(ctx, p, "login", c.name, func(ctx context.Context) (string, error) { return l.check(ctx, &c) })
+			r.check(ctx, p, "authentication", c.name, func(ctx context.Context) (string, error) { return l.check(ctx, &c) })
 		}
 	}, nil
 }
@@ -178,9 +178,9 @@ func (l *logins) check(ctx context.Context, c *loginCase) (string, error) {
 		wrong = errors.Join(wrong, l.millrace(ctx, c.after...))
 	}
 	if c.java == "" {
-		return "three clients get in with the files of `secure client`", wrong
+		return "three clients authenticate with the files from `secure client`", wrong
 	}
-	return "three clients say so", wrong
+	return "three clients report the error", wrong
 }
 
 // certificate lets bob come by a certificate instead of a password.

@@ -51,11 +51,11 @@ var loginCases = []loginCase{
 		return nil
 	}, java: "SaslAuthenticationException: " + wrongPassword, librdkafka: "SASL authentication error: " + wrongPassword,
 		franz: "SASL_AUTHENTICATION_FAILED: SASL Authentication failed.: " + wrongPassword},
-	{name: "expired certificate of the client", change: func(l *logins, f *loginFiles) error { return l.certificate(f, time.Now().Add(-time.Minute)) },
+	{name: "expired client certificate", change: func(l *logins, f *loginFiles) error { return l.certificate(f, time.Now().Add(-time.Minute)) },
 		java: "Received fatal alert: certificate_expired", librdkafka: "ssl/tls alert certificate expired", franz: "remote error: tls: expired certificate"},
-	{name: "expired certificate of the broker", change: (*logins).expired,
+	{name: "expired broker certificate", change: (*logins).expired,
 		java: "CertificateExpiredException", librdkafka: "certificate verify failed", franz: "certificate has expired"},
-	{name: "revoked right", before: []string{"acl", "remove", "bob", "--all"}, after: []string{"acl", "allow", "bob", "produce", loginTopic},
+	{name: "revoked ACL", before: []string{"acl", "remove", "bob", "--all"}, after: []string{"acl", "allow", "bob", "produce", loginTopic},
 		change: func(*logins, *loginFiles) error { return nil },
 		java:   "TopicAuthorizationException: Not authorized to access topics: [orders]", librdkafka: "Topic authorization failed", franz: "TOPIC_AUTHORIZATION_FAILED"},
 	{name: "deleted user", before: []string{"user", "delete", "bob"}, change: func(*logins, *loginFiles) error { return nil },
@@ -63,21 +63,21 @@ var loginCases = []loginCase{
 		franz: "SASL_AUTHENTICATION_FAILED: SASL Authentication failed.: " + wrongPassword},
 }
 
-// writeRefusals lists what users read whose client does not get in. Each text is in what the client said in the run.
+// writeRefusals lists the errors of rejected clients. The run has found each text in the client's output.
 func writeRefusals(b *bytes.Buffer, reports []*report) {
 	said := map[string]bool{}
 	for _, r := range reports {
 		for _, x := range r.results {
-			said[x.name] = said[x.name] || x.area == "login" && x.status == passed
+			said[x.name] = said[x.name] || x.area == "authentication" && x.status == passed
 		}
 	}
 	if !slices.ContainsFunc(loginCases, func(c loginCase) bool { return c.java != "" && said[c.name] }) {
 		return
 	}
-	b.WriteString("\n## What clients say when they are refused\n\n| | Java | librdkafka | franz-go |\n|---|---|---|---|\n")
+	b.WriteString("\n## Authentication and authorization errors in clients\n\n| cause | Java | librdkafka | franz-go |\n|---|---|---|---|\n")
 	for _, c := range loginCases {
 		if c.java != "" && said[c.name] {
-			fmt.Fprintf(b, "| %s | %s | %s | %s |\n", c.name, cell(c.java), cell(cmp.Or(c.librdkafka, "has no such tokens")), cell(c.franz))
+			fmt.Fprintf(b, "| %s | %s | %s | %s |\n", c.name, cell(c.java), cell(cmp.Or(c.librdkafka, "does not support delegation tokens")), cell(c.franz))
 		}
 	}
 }

@@ -140,7 +140,7 @@ func installAll(ctx context.Context, chosen []*client) ([]*report, []runner) {
 	var reports []*report
 	var runners []runner
 	for _, c := range chosen {
-		r := &report{client: c.name}
+		r := &report{client: c.name, kind: c.kind}
 		run, err := c.install(ctx)
 		if err != nil {
 			r.add(&place{name: "not run"}, "harness", "install", failed, fmt.Sprintf("%v (it needs %s)", err, c.needs))
@@ -152,7 +152,7 @@ func installAll(ctx context.Context, chosen []*client) ([]*report, []runner) {
 
 // Areas of checks.
 var (
-	everything = []string{"records", "idempotent", "groups", "kip-848", "offsets", "admin", "compacted", "transactions", "tools", "situations", "login"}
+	everything = []string{"records", "idempotent", "groups", "kip-848", "offsets", "admin", "compacted", "transactions", "tools", "edge cases", "authentication", quickStartArea}
 	clustered  = []string{"records", "groups", "kip-848", "offsets", "transactions"}
 )
 

@@ -3,27 +3,65 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 )
 
-// column is the letter of a client in the matrix of checks.
-func column(i int) string { return string(rune('a' + i)) }
+const matrixLegend = `
+## Checks of client libraries
 
-// checkRow is one check and how it came out for each client.
+A cell says where the check passed: **1** against one broker, **3** against three; **s** means over TLS with SASL. An empty cell was not
+checked. A description is that of the first client that ran the check.
+`
+
+// checkRow is one check, with its outcome for each client.
 type checkRow struct {
 	area, name, detail string
 	cells              []string
 }
 
-// writeMatrix writes one line for each check and one column for each client: where it passed, or what became of it.
-func writeMatrix(b *bytes.Buffer, reports []*report) {
-	b.WriteString("\n## Checks\n\n1: passed with one broker, 3: with three; s: over TLS, after a login. What a check did is told of the first client that has it.\n\n| check | |")
-	for i := range reports {
-		b.WriteString(" " + column(i) + " |")
+// writeMatrices writes the outcome of every check. The client libraries share their checks, and get
+// one table per area with a column per library. Every other suite gets a table of its own.
+func writeMatrices(b *bytes.Buffer, reports []*report) {
+	libraries := ofKind(reports, library)
+	rows := checkRows(libraries)
+	b.WriteString(matrixLegend)
+	var areas []string
+	for _, row := range rows {
+		if !slices.Contains(areas, row.area) {
+			areas = append(areas, row.area)
+		}
 	}
-	b.WriteString("\n|---|---|" + strings.Repeat("---|", len(reports)) + "\n")
-	for _, row := range checkRows(reports) {
-		fmt.Fprintf(b, "| %s: %s | %s | %s |\n", row.area, row.name, cell(row.detail), strings.Join(row.cells, " | "))
+	slices.Sort(areas)
+	for _, area := range areas {
+		writeMatrix(b, area, libraries, slices.DeleteFunc(slices.Clone(rows), func(row *checkRow) bool { return row.area != area }))
+	}
+	b.WriteString("\n## Checks of tools, stream processors and scenarios\n")
+	for _, r := range slices.Concat(ofKind(reports, system), ofKind(reports, scenario)) {
+		fmt.Fprintf(b, "\n### %s\n\n| check | brokers | description |\n|---|---|---|\n", r.client)
+		for _, row := range checkRows([]*report{r}) {
+			fmt.Fprintf(b, "| %s | %s | %s |\n", row.name, row.cells[0], cell(row.detail))
+		}
+	}
+}
+
+// writeMatrix writes the table of one area, without the clients that have no check in it.
+func writeMatrix(b *bytes.Buffer, area string, reports []*report, rows []*checkRow) {
+	var columns []int
+	fmt.Fprintf(b, "\n### %s\n\n| check |", area)
+	for i, r := range reports {
+		if slices.ContainsFunc(rows, func(row *checkRow) bool { return row.cells[i] != "" }) {
+			columns = append(columns, i)
+			fmt.Fprintf(b, " %s |", r.client)
+		}
+	}
+	b.WriteString(" description |\n|---|---|" + strings.Repeat("---|", len(columns)) + "\n")
+	for _, row := range rows {
+		fmt.Fprintf(b, "| %s |", row.name)
+		for _, i := range columns {
+			fmt.Fprintf(b, " %s |", row.cells[i])
+		}
+		fmt.Fprintf(b, " %s |\n", cell(row.detail))
 	}
 }
 
@@ -44,7 +82,7 @@ func checkRows(reports []*report) []*checkRow {
 	return rows
 }
 
-// outcome is a check in its cell.
+// outcome formats a result for its cell.
 func outcome(x result) string {
 	brokers := "1"
 	if strings.HasPrefix(x.place, "three nodes") {

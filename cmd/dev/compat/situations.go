@@ -39,7 +39,7 @@ func installSituations(ctx context.Context) (runner, error) {
 	return func(ctx context.Context, p *place, r *report) {
 		r.is("Java 4.4.0, librdkafka, franz-go")
 		if err := (&situations{p: p, r: r}).run(ctx); err != nil {
-			r.add(p, "situations", "run", failed, err.Error())
+			r.add(p, "edge cases", "run", failed, err.Error())
 		}
 	}, nil
 }
@@ -65,7 +65,7 @@ func (s *situations) run(ctx context.Context) (err error) {
 		{"fetch.min.bytes near the limit", s.minimum}, {"lz4 with linked blocks", s.linkedBlocks}, {"fetch session over two connections", s.session},
 		{"group without its last offset", s.lastOffset}, {"settings at runtime", s.settings}, {"static member joins twice", s.joinsTwice},
 	} {
-		s.r.check(ctx, s.p, "situations", c.name, c.run)
+		s.r.check(ctx, s.p, "edge cases", c.name, c.run)
 	}
 	return s.lone(ctx)
 }
@@ -153,7 +153,7 @@ func (s *situations) lone(ctx context.Context) error {
 	if err := s.cluster(ctx); err != nil {
 		return fmt.Errorf("three brokers: %w", err)
 	}
-	s.r.check(ctx, s.p, "situations", "group older than offsets are kept", offsetsStay)
+	s.r.check(ctx, s.p, "edge cases", "group older than the offset retention", offsetsStay)
 	return nil
 }
 
@@ -187,16 +187,16 @@ func (s *situations) cluster(ctx context.Context) error {
 			return err
 		}
 	}
-	s.onFullDisk(ctx, "one of three disks nearly full", "all clients write, read and commit; the broker comes back when there is room", full, func(ctx context.Context) error {
+	s.onFullDisk(ctx, "one of three disks nearly full", "all clients write, read and commit; the broker rejoins when space is freed", full, func(ctx context.Context) error {
 		return s.everybody(ctx, at, "follower", "classic")
 	})
-	s.r.check(ctx, s.p, "situations", "no majority", func(ctx context.Context) (string, error) {
+	s.r.check(ctx, s.p, "edge cases", "no majority", func(ctx context.Context) (string, error) {
 		if err := s.inSync(ctx, at, 3); err != nil {
 			return "", err
 		}
 		c.Nodes[0].Kill() //nolint:errcheck // the clients tell
 		c.Nodes[2].Kill() //nolint:errcheck // the same
-		return "consumers without a group read everything from the broker that is left", s.everybody(ctx, at, "alone", "read")
+		return "consumers without a group read everything from the surviving broker", s.everybody(ctx, at, "alone", "read")
 	})
 	return nil
 }

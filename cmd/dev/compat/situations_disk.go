@@ -42,10 +42,10 @@ const leftOnDisk = 100 << 20
 // onFullDisk takes nearly all of the small file system, and checks something once the broker on it has seen that.
 func (s *situations) onFullDisk(ctx context.Context, name, detail string, b *broker.Broker, then func(context.Context) error) {
 	if s.small == "" {
-		s.r.add(s.p, "situations", name, accepted, "not tried here: a small file system takes root and a loop device")
+		s.r.add(s.p, "edge cases", name, accepted, "not tried here: a small file system takes root and a loop device")
 		return
 	}
-	s.r.check(ctx, s.p, "situations", name, func(ctx context.Context) (string, error) {
+	s.r.check(ctx, s.p, "edge cases", name, func(ctx context.Context) (string, error) {
 		out, err := exec.CommandContext(ctx, "df", "--output=avail", "--block-size=1", s.small).Output()
 		if err != nil {
 			return "", err
@@ -114,6 +114,6 @@ func (s *situations) live(ctx context.Context, at []string) (func(context.Contex
 		if err == nil && offset != 1 {
 			err = fmt.Errorf("%d is committed, not 1", offset)
 		}
-		return "its offset stays, however long ago it was committed", err
+		return "an active group keeps its offset, however old the commit", err
 	}, nil
 }

@@ -39,7 +39,7 @@ var oneRecord = []byte("\x16\x00\x00\x00\x01\x0avalue\x00")
 // linkedBlocks sends a batch that Java's consumers could not read.
 func (s *situations) linkedBlocks(ctx context.Context) (string, error) {
 	const topic = "situation-lz4"
-	return "refused with an error, where the same records in independent blocks are taken", s.with(ctx, topic, func(c *kgo.Client, id [16]byte) error {
+	return "rejected, while the same records in independent blocks are accepted", s.with(ctx, topic, func(c *kgo.Client, id [16]byte) error {
 		send := func(frame []byte) error {
 			body := binary.LittleEndian.AppendUint32(slices.Clone(frame), uint32(len(oneRecord))|1<<31) // a block as it is
 			now := time.Now().UnixMilli()
@@ -72,7 +72,7 @@ func (s *situations) linkedBlocks(ctx context.Context) (string, error) {
 // session begins a fetch session on one connection and goes on with it on another one.
 func (s *situations) session(ctx context.Context) (string, error) {
 	const topic = "situation-session"
-	return "begun on one connection, it goes on over another one", s.with(ctx, topic, func(first *kgo.Client, id [16]byte) error {
+	return "a session opened on one connection continues on another", s.with(ctx, topic, func(first *kgo.Client, id [16]byte) error {
 		q := kmsg.NewPtrFetchRequest()
 		q.MaxWaitMillis, q.MinBytes, q.MaxBytes, q.SessionEpoch = 100, 0, 1<<20, 0
 		t, p := kmsg.NewFetchRequestTopic(), kmsg.NewFetchRequestTopicPartition()
@@ -101,7 +101,7 @@ func (s *situations) session(ctx context.Context) (string, error) {
 // lastOffset deletes the only offset of a group, and then the group.
 func (s *situations) lastOffset(ctx context.Context) (string, error) {
 	const name = "situation-group"
-	return "a group can be deleted after its last offset was", s.with(ctx, name, func(c *kgo.Client, _ [16]byte) error {
+	return "a group can be deleted after its last offset was deleted", s.with(ctx, name, func(c *kgo.Client, _ [16]byte) error {
 		admin := kadm.NewClient(c)
 		var offsets kadm.Offsets
 		offsets.AddOffset(name, 0, 0, -1)
@@ -123,7 +123,7 @@ func (s *situations) lastOffset(ctx context.Context) (string, error) {
 func (s *situations) settings(ctx context.Context) (string, error) {
 	values := map[string]string{"log.cleaner.backoff.ms": "300", "log.cleaner.dedupe.buffer.size": "67108864", "log.cleaner.io.max.bytes.per.second": "100000000",
 		"log.cleaner.threads": "2", "max.connections": "5000", "max.connections.per.ip": "4000", "max.connections.per.ip.overrides": "127.0.0.9:10"}
-	return "seven settings of the cleaner and of connections are set, described and reset", onCluster(s.p, func(c *cluster) error {
+	return "seven dynamic configs for compaction and connections are set, described and reset", onCluster(s.p, func(c *cluster) error {
 		admin := kadm.NewClient(c)
 		alter := func(op kadm.IncrementalOp) error {
 			var all []kadm.AlterConfig
@@ -159,10 +159,10 @@ func (s *situations) settings(ctx context.Context) (string, error) {
 	})
 }
 
-// joinsTwice lets a static member of a consumer group join again with its own id, as one does whose first answer was lost.
+// joinsTwice lets a static member of a consumer group join again with its own id, as one does whose first response was lost.
 func (s *situations) joinsTwice(ctx context.Context) (string, error) {
 	const topic = "situation-static"
-	return "a static member (KIP-848) whose first answer was lost gets its partitions", s.with(ctx, topic, func(c *kgo.Client, _ [16]byte) error {
+	return "a static member (KIP-848) whose first response was lost gets its partitions", s.with(ctx, topic, func(c *kgo.Client, _ [16]byte) error {
 		instance := "instance"
 		q := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 		q.Group, q.MemberID, q.InstanceID, q.RebalanceTimeoutMillis = topic, "AAAAAAAAAAAAAAAAAAAAAA", &instance, 10_000

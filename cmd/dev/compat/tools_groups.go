@@ -63,7 +63,7 @@ func (s *suite) offsetsTopic(ctx context.Context) (string, error) {
 	committed := func(p, offset int) string {
 		return fmt.Sprintf(`"group":"%s","topic":"%s","partition":%d\}\}.*"data":\{"offset":%d,.*"metadata":""`, g, t, p, offset)
 	}
-	return "what a group has committed, and its members and generation, as Kafka's formatters tell it", steps(
+	return "a group's committed offsets, members and generation, as printed by Kafka's formatters", steps(
 		s.step(ctx, "", class, words("--from-beginning --max-messages 300 --timeout-ms 20000 --command-property client.id=console --topic "+t+" --group "+g)),
 		s.step(ctx, "", class, read("OffsetsMessageFormatter"), committed(0, 100), committed(1, 100), committed(2, 100)),
 		s.step(ctx, "", class, read("GroupMetadataMessageFormatter"),
