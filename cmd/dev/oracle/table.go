@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-// The table stands between these in the file that it is written to.
+// These markers enclose the generated tables in the page.
 const tableBegins, tableEnds = "<!-- written by make oracle -->\n", "<!-- end -->\n"
 
-// asked is what was compared of one API.
+// asked counts the comparisons of one API.
 type asked struct {
 	cases     map[string]bool
 	versions  map[int16]bool
@@ -20,7 +20,7 @@ type asked struct {
 	accepted  int
 }
 
-// table says what was compared, API by API, and what was accepted.
+// table formats the coverage of each API and the accepted differences.
 func table(exchanges []exchange, meant []*accepted) string {
 	apis := map[string]*asked{}
 	for _, x := range exchanges {
@@ -48,7 +48,7 @@ func table(exchanges []exchange, meant []*accepted) string {
 		fmt.Fprintf(&b, "| %s | %s | %d | %d | %d |\n", name, ranges(slices.Sorted(maps.Keys(a.versions))), len(a.cases), a.exchanges, a.accepted)
 	}
 	fmt.Fprintf(&b, "| all | | %d | %d | %d |\n\n", cases, len(exchanges), seen)
-	b.WriteString("| accepted | case | field | reason |\n|---|---|---|---|\n")
+	b.WriteString("### Accepted differences\n\n| API | case | field | reason |\n|---|---|---|---|\n")
 	for _, m := range meant {
 		fmt.Fprintf(&b, "| %s | %s | `%s` | %s |\n", m.api, m.name, m.field, m.reason)
 	}
@@ -73,7 +73,7 @@ func ranges(numbers []int16) string {
 	return strings.Join(parts, ", ")
 }
 
-// writeTable puts the table into a file, between the marks.
+// writeTable replaces the text between the markers of a file.
 func writeTable(file, text string) error {
 	old, err := os.ReadFile(file)
 	if err != nil {

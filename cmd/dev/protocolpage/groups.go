@@ -1,27 +1,27 @@
 package main
 
-// groups say what is worth knowing of APIs that belong together. An API that is served and stands in none gets a line of its own.
+// groups are related APIs, with a note for the page. A supported API that is in no group gets a row of its own.
 var groups = []struct{ apis, about string }{
-	{"Produce", "durable before the acknowledgement, in a cluster on a majority; `min.insync.replicas`; who leads is told to who asked another " +
-		"(KIP-951); none, gzip, snappy, lz4, zstd; idempotent producers. Advertised from 0, because librdkafka looks for that; 0–2 are refused, as in Kafka"},
-	{"Fetch", "sessions, long polls, topic ids; from any replica, and the nearest by rack (KIP-392); records leave by sendfile or from memory, never copied"},
-	{"ListOffsets OffsetForLeaderEpoch", "all special timestamps; never from a leader that has been replaced"},
-	{"Metadata DescribeTopicPartitions DescribeCluster ApiVersions", "with auto-creation of topics"},
-	{"CreateTopics DeleteTopics CreatePartitions DeleteRecords", "also with replicas chosen by hand"},
-	{"ElectLeaders DescribeQuorum UpdateFeatures UnregisterBroker", "unclean elections where the topic has `unclean.leader.election.enable`"},
-	{"DescribeConfigs AlterConfigs IncrementalAlterConfigs ListConfigResources DescribeLogDirs", "every topic config of Kafka's, and the broker configs " +
-		"that mean something here: [configuration.md](configuration.md); retention by time and size, compaction, and both"},
+	{"Produce", "records are on disk before the acknowledgement, with `acks=all` on a majority of replicas; `min.insync.replicas`; leader hints " +
+		"(KIP-951); none, gzip, snappy, lz4, zstd; idempotent producers. Advertised from version 0, which librdkafka looks for; 0–2 are rejected, as in Kafka"},
+	{"Fetch", "fetch sessions, long polling, topic ids; fetching from any replica, and from the nearest by rack (KIP-392); zero-copy, by sendfile or from memory"},
+	{"ListOffsets OffsetForLeaderEpoch", "all special timestamps; never served by a deposed leader"},
+	{"Metadata DescribeTopicPartitions DescribeCluster ApiVersions", "with automatic topic creation"},
+	{"CreateTopics DeleteTopics CreatePartitions DeleteRecords", "including explicit replica assignments"},
+	{"ElectLeaders DescribeQuorum UpdateFeatures UnregisterBroker", "unclean elections for topics with `unclean.leader.election.enable`"},
+	{"DescribeConfigs AlterConfigs IncrementalAlterConfigs ListConfigResources DescribeLogDirs", "all of Kafka's topic configs, and the broker configs " +
+		"that apply to Millrace: [configuration.md](configuration.md); retention by time and size, compaction, or both"},
 	{"FindCoordinator JoinGroup SyncGroup Heartbeat LeaveGroup OffsetCommit OffsetFetch OffsetDelete DescribeGroups ListGroups DeleteGroups",
-		"classic consumer groups, on `__consumer_offsets` in Kafka's record formats"},
-	{"ConsumerGroupHeartbeat ConsumerGroupDescribe", "consumer groups of KIP-848"},
-	{"InitProducerId DescribeProducers", "idempotent producers, and transactional ones"},
-	{"AddPartitionsToTxn AddOffsetsToTxn TxnOffsetCommit EndTxn WriteTxnMarkers DescribeTransactions ListTransactions", "transactions of KIP-98 and KIP-890, from level 2 of the cluster on"},
-	{"AlterUserScramCredentials DescribeUserScramCredentials", "users and their SCRAM credentials, from level 3 of the cluster on"},
-	{"DescribeClientQuotas AlterClientQuotas", "quotas of users, client ids and addresses, from level 3 of the cluster on"},
-	{"DescribeAcls CreateAcls DeleteAcls", "access entries by the rules of Kafka's StandardAuthorizer, from level 3 of the cluster on; hosts can be networks, and one that could never match is refused"},
-	{"SaslHandshake SaslAuthenticate", "logins by PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER; sessions end and are begun anew (KIP-368)"},
-	{"CreateDelegationToken RenewDelegationToken ExpireDelegationToken DescribeDelegationToken", "delegation tokens, from level 3 of the cluster on, where delegation.token.secret.key is set"},
-	{"AddRaftVoter RemoveRaftVoter", "which brokers decide about metadata, from level 4 of the cluster on; all of them have it"},
-	{"AlterPartitionReassignments ListPartitionReassignments", "moves of partitions to other brokers, from level 4 of the cluster on"},
-	{"AlterReplicaLogDirs", "a broker has one directory, where all replicas are: other ones are not found"},
+		"classic consumer groups, stored in `__consumer_offsets` in Kafka's record formats"},
+	{"ConsumerGroupHeartbeat ConsumerGroupDescribe", "the consumer group protocol (KIP-848)"},
+	{"InitProducerId DescribeProducers", "idempotent and transactional producers"},
+	{"AddPartitionsToTxn AddOffsetsToTxn TxnOffsetCommit EndTxn WriteTxnMarkers DescribeTransactions ListTransactions", "transactions (KIP-98, KIP-890); feature level 2"},
+	{"AlterUserScramCredentials DescribeUserScramCredentials", "users and their SCRAM credentials; feature level 3"},
+	{"DescribeClientQuotas AlterClientQuotas", "quotas for users, client ids and IP addresses; feature level 3"},
+	{"DescribeAcls CreateAcls DeleteAcls", "ACLs with the rules of Kafka's StandardAuthorizer; a host may be a CIDR network, and one that could never match is rejected; feature level 3"},
+	{"SaslHandshake SaslAuthenticate", "SASL authentication with PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER; re-authentication (KIP-368)"},
+	{"CreateDelegationToken RenewDelegationToken ExpireDelegationToken DescribeDelegationToken", "delegation tokens, if `delegation.token.secret.key` is set; feature level 3"},
+	{"AddRaftVoter RemoveRaftVoter", "changes to the controller quorum; every broker has the metadata, voter or not; feature level 4"},
+	{"AlterPartitionReassignments ListPartitionReassignments", "partition reassignment; feature level 4"},
+	{"AlterReplicaLogDirs", "a broker has one log directory; any other is reported as not found"},
 }

@@ -47,13 +47,14 @@ func readme(root string) (string, error) {
 	return withStatus(string(text), status(node.Served(), string(clients)))
 }
 
-const introduction = `# Kafka's protocol
+const introduction = `# Kafka protocol support
 
 <!-- Written by cmd/dev/protocolpage from the table in node/routes.go: do not edit. ` + "`go generate ./node`" + ` writes it again. -->
 
-What every broker of a cluster answers, with the versions that it takes. A client and a broker agree on the newest that both know.
+The Kafka APIs and versions that every broker supports. A client uses the newest version that both sides know. Some APIs need a minimum
+[feature level](concepts.md#feature-levels); a new cluster starts at the highest.
 
-| Kafka's APIs | |
+| APIs and versions | notes |
 |---|---|
 `
 
@@ -77,14 +78,14 @@ func page(served, all []wire.API) string {
 	for _, a := range left {
 		fmt.Fprintf(&b, "| %s | |\n", versions(a))
 	}
-	b.WriteString("\nTopics without a replication factor of their own get three replicas, or as many as there are brokers.\n")
+	b.WriteString("\nWhere responses differ from Kafka's on purpose, the [list of differences](coming-from-kafka.md#differences-from-kafka) says so.\n")
 	var missing []string
 	for _, a := range all {
 		if !slices.ContainsFunc(served, func(s wire.API) bool { return s.Key == a.Key }) {
 			missing = append(missing, a.Name)
 		}
 	}
-	fmt.Fprintf(&b, "\n## Not served\n\nThese APIs of Kafka's are not advertised, and clients say so when they need one:\n%s.\n", strings.Join(missing, ", "))
+	fmt.Fprintf(&b, "\n## Not supported\n\nThese APIs are not advertised. A client that needs one reports that the broker does not support it:\n%s.\n", strings.Join(missing, ", "))
 	return b.String()
 }
 
