@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	statusBegins = "<!-- Status: written by `go generate ./node` from node/routes.go and docs/compatibility.md. -->\n"
+	statusBegins = "<!-- Status: written by `go generate ./node` from the supported APIs and docs/compatibility.md. -->\n"
 	statusEnds   = "<!-- End of the status. -->\n"
 )
 
