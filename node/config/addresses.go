@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// AddressBounds reads max.connections.per.ip.overrides: "address:count,address:count".
+// AddressBounds parses max.connections.per.ip.overrides: "address:count,address:count".
 func AddressBounds(list string) (map[string]int, error) {
 	bounds := make(map[string]int)
 	for entry := range strings.SplitSeq(list, ",") {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Op is what IncrementalAlterConfigs does to one config, with the protocol's numbers.
+// Op is an IncrementalAlterConfigs operation, numbered as in the protocol.
 type Op int8
 
 // The operations.
@@ -17,7 +17,7 @@ const (
 	Subtract Op = 3
 )
 
-// String is Kafka's name of the operation.
+// String returns Kafka's name for the operation.
 func (o Op) String() string {
 	names := [...]string{"SET", "DELETE", "APPEND", "SUBTRACT"}
 	if o < 0 || int(o) >= len(names) {
@@ -26,8 +26,8 @@ func (o Op) String() string {
 	return names[o]
 }
 
-// Alter applies an operation to a config that has the value current, nil when it is not set. It returns the new
-// canonical value, nil when the config is no longer set. k is nil for a name that is not known: only Delete works then.
+// Alter applies an operation to a config's current value, which is nil if unset. It returns the new canonical
+// value, or nil if the config becomes unset. k is nil for an unknown name, which supports only Delete.
 func (k *Key) Alter(op Op, current *string, value string) (*string, error) {
 	if op == Delete {
 		return nil, nil

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// CheckTopic says what is wrong with a topic's configs as a whole.
+// CheckTopic validates the combination of a topic's configs.
 func (l Layers) CheckTopic(overrides Values) error {
 	number := func(name string) int64 {
 		s, _ := l.topic(TopicKey(name), overrides)

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// Unsupported says why a setting of Kafka's cannot be ignored, "" when it can: the operator relies on something that would not happen.
+// Unsupported returns why a Kafka setting cannot be ignored, because the operator relies on behavior that
+// Millrace lacks. It returns "" if the setting can be ignored.
 func Unsupported(name, value string) string {
 	value = strings.TrimSpace(value)
 	if value == "" {
@@ -15,30 +16,31 @@ func Unsupported(name, value string) string {
 	switch name {
 	case "alter.config.policy.class.name", "create.topic.policy.class.name", "client.quota.callback.class", "principal.builder.class":
 		if !slices.Contains(builtIn, value) {
-			return fmt.Sprintf("%s=%s: Java classes cannot run here, so its rules would not be enforced; remove it", name, value)
+			return fmt.Sprintf("%s=%s: Java classes are not supported, so its rules would not be enforced; remove it", name, value)
 		}
 	case "cordoned.log.dirs":
-		return fmt.Sprintf("%s=%s: the directory would still get new partitions; remove it, and use `millrace broker drain`", name, value)
+		return fmt.Sprintf("%s=%s is not supported: the directory would still get new partitions; remove it and use `millrace broker drain`", name, value)
 	case "remote.log.storage.system.enable":
 		if !strings.EqualFold(value, "false") {
-			return fmt.Sprintf("%s=%s: there is no tiered storage, so all data would be on local disks only; remove it", name, value)
+			return fmt.Sprintf("%s=%s: tiered storage is not supported, so all data would stay on local disks; remove it", name, value)
 		}
 	}
 	return ""
 }
 
-// Conflicts lists the broker configs that are within their own limits and still cannot work, most of them in view of another one.
+// Conflicts describes the broker configs that are within their own limits but cannot work, usually because of
+// another config.
 func (l Layers) Conflicts() []string {
 	var found []string
 	atMost := func(low, high, otherwise string) {
 		if l.Int(low) > l.Int(high) {
-			found = append(found, fmt.Sprintf("%s=%d is above %s=%d: %s", low, l.Int(low), high, l.Int(high), otherwise))
+			found = append(found, fmt.Sprintf("%s=%d is greater than %s=%d: %s", low, l.Int(low), high, l.Int(high), otherwise))
 		}
 	}
 	atMost("group.min.session.timeout.ms", "group.max.session.timeout.ms", "no member could join a group")
 	const heartbeat, session = "group.consumer.heartbeat.interval.ms", "group.consumer.session.timeout.ms"
 	if l.Int(heartbeat) >= l.Int(session) {
-		found = append(found, fmt.Sprintf("%s=%d is not below %s=%d: members would expire between their heartbeats",
+		found = append(found, fmt.Sprintf("%s=%d must be less than %s=%d: members would expire between heartbeats",
 			heartbeat, l.Int(heartbeat), session, l.Int(session)))
 	}
 	for _, of := range []string{"assignment.interval.ms", "heartbeat.interval.ms", "session.timeout.ms"} {
@@ -59,7 +61,8 @@ func (l Layers) Conflicts() []string {
 	return found
 }
 
-// ControllerAddresses are the "host:port" of the controller listeners in a property: listeners or advertised.listeners.
+// ControllerAddresses returns the "host:port" of the controller listeners in a property, which is listeners
+// or advertised.listeners.
 func ControllerAddresses(property string, properties map[string]string) []string {
 	all, _ := addresses(property, properties)
 	var list []string
@@ -71,7 +74,8 @@ func ControllerAddresses(property string, properties map[string]string) []string
 	return list
 }
 
-// InterBrokerProtocol is the protocol over which Kafka would replicate with these properties, and the setting that says so.
+// InterBrokerProtocol returns the security protocol that Kafka would replicate over with these properties,
+// and the setting that selects it.
 func InterBrokerProtocol(properties map[string]string) (p Protocol, setting string) {
 	setting, mapping := "inter.broker.listener.name", properties["listener.security.protocol.map"]
 	if strings.TrimSpace(properties[setting]) == "" {

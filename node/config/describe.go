@@ -2,17 +2,18 @@ package config
 
 import "slices"
 
-// Entry is what DescribeConfigs says of one config.
+// Entry is the DescribeConfigs result for one config.
 type Entry struct {
 	Key *Key
-	// Value is nil when the config has none, or may hold a secret: see Key.Sensitive.
+	// Value is nil if the config has no value or is sensitive; see Key.Sensitive.
 	Value  *string
 	Source Source
-	// Settings are all places where it has a value, what is in force first.
+	// Settings lists every source that has a value, the effective one first.
 	Settings []Setting
 }
 
-// DescribeTopic lists a topic's configs, by name. names chooses some; nil is all. Unknown names are left out.
+// DescribeTopic returns a topic's configs, sorted by name. names selects a subset, or all if nil. Unknown
+// names are omitted.
 func (l Layers) DescribeTopic(overrides Values, names []string) []Entry {
 	var list []Entry
 	for i := range topicKeys {
@@ -36,9 +37,9 @@ func (l Layers) DescribeTopic(overrides Values, names []string) []Entry {
 	return list
 }
 
-// DescribeBroker lists the broker's configs, by name. names chooses some; nil is all. With onlyCluster, what was set
-// for all brokers is listed and nothing else. Kafka's configs that mean nothing here, and names that nobody knows, are
-// listed when they were set dynamically.
+// DescribeBroker returns the broker's configs, sorted by name. names selects a subset, or all if nil. With
+// onlyCluster it returns only the cluster-wide dynamic configs. Unused Kafka configs and unknown names are
+// included if they were set dynamically.
 func (l Layers) DescribeBroker(names []string, onlyCluster bool) []Entry {
 	if onlyCluster {
 		l.Broker, l.Static = nil, nil
@@ -96,7 +97,7 @@ func (l Layers) describeOther(name string) Entry {
 		k = StoreKey(name)
 	}
 	if k == nil {
-		k = &Key{Name: name, Null: true, Fixed: true, Doc: "Not a config that is known."}
+		k = &Key{Name: name, Null: true, Fixed: true, Doc: "Unknown config."}
 	}
 	e := Entry{Key: k, Settings: l.settings(k)}
 	e.Value, e.Source = &e.Settings[0].Value, e.Settings[0].Source

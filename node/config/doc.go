@@ -1,23 +1,24 @@
-// Package config knows the configs of topics and brokers under Kafka's names: their types, defaults, bounds and what
-// they are for, where a value comes from, and what is in force.
+// Package config defines topic and broker configs under Kafka's names: their types, defaults, limits and
+// descriptions, their sources, and their effective values.
 //
-// # Where a value comes from
+// # Precedence
 //
-// A topic's config is the first of these that there is: set for the topic, for this broker, for all brokers, in the
-// properties file, the default. Broker configs have names of their own: segment.bytes of a topic falls back to
-// log.segment.bytes, and retention.ms to log.retention.ms, log.retention.minutes and log.retention.hours, of which
-// the finer wins.
+// A topic config takes the first value that is set, in this order: for the topic, for this broker,
+// cluster-wide, in the properties file, the default. Broker configs have their own names: a topic's
+// segment.bytes falls back to log.segment.bytes, and retention.ms to log.retention.ms, log.retention.minutes
+// and log.retention.hours, where the finer unit takes precedence.
 //
-// Everything here is a pure function of [Layers] and the topic's own settings. [Layers.Topic] gives the typed values by
-// which a partition is kept; [Layers.DescribeTopic] and [Layers.DescribeBroker] answer DescribeConfigs.
+// Everything here is a pure function of [Layers] and the topic's own settings. [Layers.Topic] returns the
+// typed values that govern a partition. [Layers.DescribeTopic] and [Layers.DescribeBroker] serve
+// DescribeConfigs.
 //
-// # What has an effect
+// # Configs without effect
 //
-// A config that is accepted but changes nothing here says so in its documentation. Kafka's broker configs that mean nothing
-// here are known by name only ([ForeignKey]): they are ignored when a broker starts, and kept and told when they are set at
-// runtime. Topic configs that are not known are refused.
+// A config that is accepted but has no effect says so in its description. Kafka broker configs that do not
+// apply to Millrace are known by name only ([ForeignKey]): they are ignored at startup, and stored and
+// described if set at runtime. Unknown topic configs are rejected.
 //
-// docs/configuration.md is made from the tables.
+// docs/configuration.md is generated from the tables in this package.
 package config
 
 //go:generate go run millrace/cmd/dev/configpage -o ../../docs/configuration.md

@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// Forever is the longest duration that a config stands for. Kafka has no value for "never" in most configs, so operators write the
-// largest number of the type, which time.Duration cannot hold. A century leaves room to add it to a time, or to double it.
+// Forever is the longest duration that a config can represent. Most Kafka configs have no value for "never",
+// so operators use the type's maximum, which overflows time.Duration. A century can safely be added to a time
+// or doubled.
 const Forever = 100 * 365 * 24 * time.Hour
 
 // Duration converts a number of units. The result saturates at Forever, in both directions.
@@ -15,7 +16,8 @@ func Duration(n int64, unit time.Duration) time.Duration {
 	return time.Duration(min(max(n, -most), most)) * unit
 }
 
-// Duration is a broker config whose name ends in its unit: ms, seconds, minutes or hours. It saturates at Forever.
+// Duration returns a broker config whose name ends in its unit: ms, seconds, minutes or hours. It saturates
+// at Forever.
 func (l Layers) Duration(name string) time.Duration {
 	switch name[strings.LastIndexByte(name, '.')+1:] {
 	case "ms":

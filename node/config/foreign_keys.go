@@ -1,7 +1,7 @@
 package config
 
-// ForeignKey returns the broker config of that name that Kafka has and that means nothing here, nil if it is not one. It
-// can be set, and is told like others, but has no effect.
+// ForeignKey returns the named Kafka broker config that Millrace does not use, or nil if there is none. Such
+// a config can be set and described, but has no effect.
 func ForeignKey(name string) *Key {
 	if BrokerKey(name) != nil {
 		return nil

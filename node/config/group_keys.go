@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// GroupKey returns the group config of that name, nil if it means nothing here.
+// GroupKey returns the named group config, or nil if Millrace does not use it.
 func GroupKey(name string) *Key { return find(groupKeys, name) }
 
 // GroupKeys returns all group configs, by name.
@@ -16,11 +16,11 @@ func GroupKeys() []Key { return groupKeys }
 // groupKeys is sorted by name and never changes.
 var groupKeys = []Key{
 	{Name: "consumer.assignment.interval.ms", Kind: Int, Default: "1000", Brokers: from("group.consumer.assignment.interval.ms"),
-		check: atLeast(0), Doc: "How long a target assignment of the consumer group lasts at least before the next one is computed."},
+		check: atLeast(0), Doc: "Minimum time between two computations of the group's target assignment."},
 	{Name: "consumer.heartbeat.interval.ms", Kind: Int, Default: "5000", Brokers: from("group.consumer.heartbeat.interval.ms"),
-		check: atLeast(1), Doc: "How often members of the consumer group are told to send heartbeats."},
+		check: atLeast(1), Doc: "Heartbeat interval given to the members of the group."},
 	{Name: "consumer.session.timeout.ms", Kind: Int, Default: "45000", Brokers: from("group.consumer.session.timeout.ms"),
-		check: atLeast(1), Doc: "How long a member of the consumer group may be silent."},
+		check: atLeast(1), Doc: "Session timeout of the group's members: the time without a heartbeat after which a member is removed."},
 }
 
 // assignorClasses are the class names by which Kafka also knows its built-in assignors.
@@ -32,13 +32,14 @@ func knownAssignors(k *Key, value string) (string, string) {
 	return oneOf("uniform", "range")(k, assignorClasses.Replace(value))
 }
 
-// Assignors are the short names in group.consumer.assignors. An empty list, which a first start refuses, stands for the default.
+// Assignors returns the short names in group.consumer.assignors. An empty list, which a first start rejects,
+// means the default.
 func (l Layers) Assignors() []string {
 	const name = "group.consumer.assignors"
 	return split(assignorClasses.Replace(cmp.Or(l.String(name), BrokerKey(name).Default)))
 }
 
-// DescribeGroup lists a group's configs, by name. names chooses some; nil is all.
+// DescribeGroup returns a group's configs, sorted by name. names selects a subset, or all if nil.
 func (l Layers) DescribeGroup(overrides Values, names []string) []Entry {
 	var list []Entry
 	for i := range groupKeys {
@@ -57,8 +58,8 @@ func (l Layers) DescribeGroup(overrides Values, names []string) []Entry {
 	return list
 }
 
-// CheckGroup says what is wrong with a group's configs as a whole: each must be within the broker's bounds, and a session
-// must be longer than the time between heartbeats.
+// CheckGroup validates the combination of a group's configs: each must be within the broker's limits, and the
+// session timeout must exceed the heartbeat interval.
 func (l Layers) CheckGroup(overrides Values) error {
 	value := func(k *Key) int64 {
 		if own, ok := overrides.Get(k.Name); ok {

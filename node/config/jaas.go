@@ -9,21 +9,21 @@ import (
 	"strings"
 )
 
-// LoginModule is an entry of sasl.jaas.config: a class of Kafka's, and what it is told.
+// LoginModule is an entry in sasl.jaas.config: a Kafka class and its options.
 type LoginModule struct {
 	// Class is the full name of the Java class.
 	Class   string
 	Options map[string]string
 }
 
-// Name is the class without its package, such as ScramLoginModule.
+// Name returns the class name without its package, such as ScramLoginModule.
 func (m LoginModule) Name() string { return m.Class[strings.LastIndexByte(m.Class, '.')+1:] }
 
 // jaasFlags may stand behind the class. With a single module they make no difference.
 var jaasFlags = []string{"required", "requisite", "sufficient", "optional"}
 
-// ParseJAAS reads a value of sasl.jaas.config as Kafka does: `CLASS required NAME="VALUE" ...;`. No error holds a value, since
-// it may be a password.
+// ParseJAAS parses sasl.jaas.config as Kafka does: `CLASS required NAME="VALUE" ...;`. Errors never include a
+// value, because it may be a password.
 func ParseJAAS(text string) ([]LoginModule, error) {
 	all, err := parseJAAS(jaasWords{rest: text})
 	if err != nil {
@@ -40,16 +40,16 @@ func parseJAAS(words jaasWords) ([]LoginModule, error) {
 		case err != nil:
 			return nil, err
 		case end && len(all) == 0:
-			return nil, errors.New("it names no login module")
+			return nil, errors.New("no login module specified")
 		case end:
 			return all, nil
 		}
 		m := LoginModule{Class: class.text, Options: map[string]string{}}
 		if class.sign != 0 {
-			return nil, fmt.Errorf("a login module is missing in front of %q", class.sign)
+			return nil, fmt.Errorf("missing login module before %q", class.sign)
 		}
 		if err := words.options(&m); err != nil && len(all) > 0 { // the class may be the rest of a password with a semicolon
-			return nil, fmt.Errorf("behind the first semicolon: %w", err)
+			return nil, fmt.Errorf("after the first semicolon: %w", err)
 		} else if err != nil {
 			return nil, fmt.Errorf("%s: %w", m.Name(), err)
 		}
@@ -91,7 +91,7 @@ func (w *jaasWords) options(m *LoginModule) error {
 		return err
 	}
 	if known := strings.ToLower(flag.text); end || flag.sign != 0 || !slices.Contains(jaasFlags, known) {
-		return errors.New("the word \"required\" must follow the class")
+		return errors.New("the control flag \"required\" must follow the login module class")
 	}
 	last := ""
 	for {
@@ -100,11 +100,11 @@ func (w *jaasWords) options(m *LoginModule) error {
 		case err != nil:
 			return err
 		case end:
-			return errors.New("a semicolon is missing at the end")
+			return errors.New("missing terminating semicolon")
 		case name.sign == ';':
 			return nil
 		case name.sign != 0:
-			return errors.New("a name is missing in front of =")
+			return errors.New("missing option name before =")
 		}
 		equals, end, err := w.next()
 		if err == nil && (end || equals.sign != '=') {
@@ -130,7 +130,7 @@ func noValue(name, last string) error {
 	if last == "" {
 		return fmt.Errorf("option %s has no value", name)
 	}
-	return fmt.Errorf("behind the value of %s stands no option with a value: quotes belong around a value, and a backslash before each quote in it", last)
+	return fmt.Errorf("expected name=value after the value of %s: enclose each value in quotes, and escape quotes inside it with a backslash", last)
 }
 
 // next returns the next word; end says that there is none.
@@ -175,7 +175,7 @@ func (w *jaasWords) quoted(quote byte) (string, error) {
 			b.WriteByte(c)
 		}
 	}
-	return "", errors.New("a closing quote is missing")
+	return "", errors.New("missing closing quote")
 }
 
 var jaasOctal = regexp.MustCompile(`^(?:[0-3][0-7]{2}|[0-7]{1,2})`)
@@ -183,7 +183,7 @@ var jaasOctal = regexp.MustCompile(`^(?:[0-3][0-7]{2}|[0-7]{1,2})`)
 // jaasEscapes are the letters that mean something else behind a backslash.
 var jaasEscapes = strings.NewReplacer("n", "\n", "t", "\t", "r", "\r", "f", "\f", "b", "\b", "a", "\a", "v", "\v")
 
-// QuoteJAAS writes a value for sasl.jaas.config.
+// QuoteJAAS quotes a value for sasl.jaas.config.
 func QuoteJAAS(value string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`).Replace(value) + `"`
 }

@@ -60,11 +60,11 @@ func TestJAASErrors(t *testing.T) {
 		`a.B required password=;`:     "password has no value",
 		`; a.B required`:              "missing",
 
-		`a.B required username=x password=correct geh;`: "behind the value of password",
+		`a.B required username=x password=correct geh;`: "after the value of password",
 		`a.B required password="a"geh";`:                "closing quote",
-		`a.B required password=a"geh" b;`:               "behind the value of password",
-		`a.B required password=a geh=;`:                 "behind the value of password",
-		`a.B required password=a;geh b;`:                "behind the first semicolon",
+		`a.B required password=a"geh" b;`:               "after the value of password",
+		`a.B required password=a geh=;`:                 "after the value of password",
+		`a.B required password=a;geh b;`:                "after the first semicolon",
 	} {
 		_, err := ParseJAAS(text)
 		if err == nil || !strings.Contains(err.Error(), words) || strings.Contains(err.Error(), "geh") {

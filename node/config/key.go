@@ -25,7 +25,7 @@ const (
 	Password Kind = 9
 )
 
-// String is Kafka's name of the kind.
+// String returns Kafka's name for the type.
 func (k Kind) String() string {
 	names := [...]string{"UNKNOWN", "BOOLEAN", "STRING", "INT", "SHORT", "LONG", "DOUBLE", "LIST", "CLASS", "PASSWORD"}
 	if k < 0 || int(k) >= len(names) {
@@ -34,25 +34,25 @@ func (k Kind) String() string {
 	return names[k]
 }
 
-// Key is one config.
+// Key is the definition of a config.
 type Key struct {
 	Name string
 	Kind Kind
-	// Default is the value if nothing is set; Null says that there is none.
+	// Default is the default value, unless Null is set.
 	Default string
 	Null    bool
-	// Brokers are the names of the broker configs to which a topic's config falls back, the finest first.
+	// Brokers are the broker configs that a topic config falls back to, finest unit first.
 	Brokers []fallback
-	// Fixed says of a broker config that it can only be set in the properties file.
+	// Fixed marks a static broker config, which cannot be changed at runtime.
 	Fixed bool
-	// Doc is what the config is for, in one or two sentences.
+	// Doc describes the config in one or two sentences.
 	Doc   string
 	check check
 	// anyCase says that Kafka takes the value in upper and lower case.
 	anyCase bool
 }
 
-// BrokerNames lists the broker configs to which a topic's or group's config falls back, the finest first.
+// BrokerNames returns the broker configs that a topic or group config falls back to, finest unit first.
 func (k *Key) BrokerNames() []string {
 	var names []string
 	for _, f := range k.Brokers {
@@ -67,7 +67,7 @@ type fallback struct {
 	factor int64
 }
 
-// Invalid says why a value was refused. Its text is what Kafka's clients show.
+// Invalid is the error for a rejected value. Kafka clients display its text.
 type Invalid struct {
 	Name, Value, Why string
 }
@@ -79,10 +79,12 @@ func (e *Invalid) Error() string {
 	return fmt.Sprintf("Invalid value %s for configuration %s: %s", e.Value, e.Name, e.Why)
 }
 
-// Sensitive says that the value is not told to anybody: a password, or a config of which nobody knows what it holds.
+// Sensitive reports whether the value must never be disclosed: it is a password, or belongs to an unknown
+// config.
 func (k *Key) Sensitive() bool { return k.Kind == Password || k.Kind == 0 }
 
-// Canonical checks a value and returns it in the form in which it is kept: trimmed, lists without spaces and doubles.
+// Canonical validates a value and returns its stored form: trimmed, and for lists without spaces or
+// duplicates.
 func (k *Key) Canonical(value string) (string, error) {
 	refuse := func(shown, why string) (string, error) { return "", &Invalid{k.Name, shown, why} }
 	trimmed := trim(value)

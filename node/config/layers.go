@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// Source says where a value comes from, with the numbers that DescribeConfigs uses.
+// Source is the source of a config value, numbered as in DescribeConfigs.
 type Source int8
 
 // The sources of values, DescribeConfigs versions 1 and later.
@@ -19,7 +19,7 @@ const (
 	GroupSource   Source = 8 // set for a group
 )
 
-// String is Kafka's name of the source.
+// String returns Kafka's name for the source.
 func (s Source) String() string {
 	names := map[Source]string{
 		TopicSource: "DYNAMIC_TOPIC_CONFIG", BrokerSource: "DYNAMIC_BROKER_CONFIG", ClusterSource: "DYNAMIC_DEFAULT_BROKER_CONFIG",
@@ -35,14 +35,14 @@ type Values interface {
 	Get(name string) (string, bool)
 }
 
-// Lister is Values that can tell all names that are set, sorted. Layers whose values are no listers show no names that
-// are not known.
+// Lister is a Values that can list its names, sorted. Unknown names are described only for layers that
+// implement it.
 type Lister interface {
 	Values
 	Names() []string
 }
 
-// Map is Values in a map, which is only read.
+// Map implements Values with a read-only map.
 type Map map[string]string
 
 // Get implements Values.
@@ -51,12 +51,12 @@ func (m Map) Get(name string) (string, bool) { v, ok := m[name]; return v, ok }
 // Names implements Lister.
 func (m Map) Names() []string { return sortedNames(m) }
 
-// Layers are the settings of a broker from which what is in force is computed. Nil is an empty layer.
+// Layers holds the sources from which a broker's effective configs are computed. A nil layer is empty.
 type Layers struct {
 	Broker, Cluster, Static Values
 }
 
-// Setting is one place where a config has a value.
+// Setting is a config's value in one source.
 type Setting struct {
 	Name   string
 	Value  string
@@ -128,26 +128,26 @@ func (l Layers) value(name string) (s Setting, ok bool) {
 	return list[0], true
 }
 
-// Set says that a broker config has another value than its default.
+// Set reports whether a broker config overrides its default.
 func (l Layers) Set(name string) bool {
 	s, ok := l.value(name)
 	return ok && s.Source != DefaultSource
 }
 
-// Int is a broker config of a numeric kind; 0 when it has no value.
+// Int returns a numeric broker config, or 0 if it has no value.
 func (l Layers) Int(name string) int64 {
 	s, _ := l.value(name)
 	n, _ := strconv.ParseInt(s.Value, 10, 64)
 	return n
 }
 
-// Bool is a broker config of kind Boolean.
+// Bool returns a Boolean broker config.
 func (l Layers) Bool(name string) bool {
 	s, _ := l.value(name)
 	return s.Value == "true"
 }
 
-// String is a broker config of any kind; "" when it has no value.
+// String returns a broker config of any type, or "" if it has no value.
 func (l Layers) String(name string) string {
 	s, _ := l.value(name)
 	return s.Value

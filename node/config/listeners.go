@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Protocol is how clients speak on a listener, numbered like Kafka's SecurityProtocol.
+// Protocol is a listener's security protocol, numbered like Kafka's SecurityProtocol.
 type Protocol int8
 
 // The protocols of listeners.
@@ -19,26 +19,26 @@ const (
 
 var protocols = [...]string{Plaintext: "PLAINTEXT", SSL: "SSL", SASLPlaintext: "SASL_PLAINTEXT", SASLSSL: "SASL_SSL"}
 
-// String is Kafka's name of the protocol.
+// String returns Kafka's name for the protocol.
 func (p Protocol) String() string { return protocols[p] }
 
-// TLS says that connections are encrypted.
+// TLS reports whether connections are encrypted.
 func (p Protocol) TLS() bool { return p == SSL || p == SASLSSL }
 
-// Login says that clients have to log in by SASL.
+// Login reports whether clients must authenticate with SASL.
 func (p Protocol) Login() bool { return p == SASLPlaintext || p == SASLSSL }
 
-// Listener is an address where clients come in, as `listeners` and `advertised.listeners` say it.
+// Listener is a client listener, as defined by `listeners` and `advertised.listeners`.
 type Listener struct {
-	// Name is in capital letters.
+	// Name is in uppercase.
 	Name     string
 	Protocol Protocol
-	// Listen is the "host:port" to listen on. Advertise is the one that clients are told, "" when nothing says it.
+	// Listen is the "host:port" to listen on. Advertise is the address advertised to clients, or "" if unset.
 	Listen, Advertise string
 }
 
-// Listeners reads the listeners for clients from a broker's properties: those that controller.listener.names does not name.
-// None means that the properties have no say.
+// Listeners returns the client listeners in a broker's properties: those not in controller.listener.names. An
+// empty result means that the properties define none.
 func Listeners(properties map[string]string) ([]Listener, error) {
 	advertised, err := addresses("advertised.listeners", properties)
 	if err != nil {
@@ -63,13 +63,13 @@ func Listeners(properties map[string]string) ([]Listener, error) {
 	}
 	for _, a := range advertised {
 		if len(all) > 0 && !betweenBrokers(a.Name, properties) && !slices.ContainsFunc(list, func(l Listener) bool { return l.Name == a.Name }) {
-			return nil, fmt.Errorf("advertised.listeners names %s, which is none of the listeners for clients", a.Name)
+			return nil, fmt.Errorf("advertised.listeners names %s, which is not a client listener", a.Name)
 		}
 	}
 	return list, nil
 }
 
-// Advertised is what advertised.listeners says of a listener, "" when it does not.
+// Advertised returns a listener's address in advertised.listeners, or "" if it has none.
 func Advertised(properties map[string]string, name string) string {
 	list, _ := addresses("advertised.listeners", properties)
 	for _, l := range list {
@@ -99,7 +99,7 @@ func addresses(property string, properties map[string]string) ([]Listener, error
 			return nil, fmt.Errorf("%s=%s: %q is not NAME://HOST:PORT", property, properties[property], text)
 		}
 		if slices.ContainsFunc(list, func(l Listener) bool { return l.Name == name }) {
-			return nil, fmt.Errorf("%s=%s: each listener must have a different name, and %s is there twice", property, properties[property], name)
+			return nil, fmt.Errorf("%s=%s: each listener must have a different name, but %s appears twice", property, properties[property], name)
 		}
 		list = append(list, Listener{Name: name, Listen: strings.TrimSpace(addr)})
 	}
@@ -119,7 +119,7 @@ func protocolOf(name, mapping string) (Protocol, error) {
 		return Protocol(i), nil
 	}
 	if protocol != name {
-		return 0, fmt.Errorf("listener.security.protocol.map: %s is no protocol; those of listeners are %s", protocol, strings.Join(protocols[:], ", "))
+		return 0, fmt.Errorf("listener.security.protocol.map: unknown security protocol %s; supported protocols are %s", protocol, strings.Join(protocols[:], ", "))
 	}
-	return 0, fmt.Errorf("no security protocol is defined for the listener %s: add %s:PROTOCOL to listener.security.protocol.map", name, name)
+	return 0, fmt.Errorf("no security protocol is defined for listener %s: add %s:PROTOCOL to listener.security.protocol.map", name, name)
 }

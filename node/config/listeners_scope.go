@@ -29,7 +29,7 @@ func checkJavaDefault(name, setting, value string) error {
 	known, selects := javaDefaults[setting]
 	value = strings.TrimSpace(value)
 	if selects && value != "" && !slices.ContainsFunc(known, func(k string) bool { return strings.EqualFold(k, value) }) {
-		return fmt.Errorf("%s=%s is not supported; it can be one of %s", name, value, strings.Join(known, ", "))
+		return fmt.Errorf("%s=%s is not supported; supported values are %s", name, value, strings.Join(known, ", "))
 	}
 	return nil
 }
@@ -77,15 +77,15 @@ func checkListenerSettings(properties map[string]string, listeners []Listener) e
 		case !scoped && mechanism == "":
 			continue
 		case scoped && !slices.ContainsFunc(listeners, func(l Listener) bool { return strings.EqualFold(l.Name, listener) }):
-			return fmt.Errorf("%s: there is no listener %s", name, listener)
+			return fmt.Errorf("%s: unknown listener %s", name, listener)
 		case listener != strings.ToLower(listener):
-			return fmt.Errorf("%s: the name of the listener has to be in small letters there", name)
+			return fmt.Errorf("%s: the listener name must be lowercase in this prefix", name)
 		case k == nil && !Security(setting) && ForeignKey(setting) == nil:
-			return fmt.Errorf("%s: there is no config %s%s", name, setting, didYouMean(setting))
+			return fmt.Errorf("%s: unknown config %s%s", name, setting, didYouMean(setting))
 		case slices.Contains(brokerWide, setting):
 			return fmt.Errorf("%s would have no effect: %s applies to the whole broker and takes no prefix", name, setting)
 		case mechanism != "" && !perMechanism(mechanism, setting):
-			return fmt.Errorf("%s would have no effect: %s is not a setting of the mechanism %s", name, setting, mechanism)
+			return fmt.Errorf("%s would have no effect: %s is not a setting of the SASL mechanism %s", name, setting, mechanism)
 		case k != nil:
 			if _, err := k.Canonical(properties[name]); err != nil {
 				return fmt.Errorf("%s: %w", name, err)
@@ -117,7 +117,7 @@ func (l Listener) StoreNames() []string {
 	return names
 }
 
-// StoreKey is the key of a name from Listener.StoreNames, nil for any other name.
+// StoreKey returns the key for a name from Listener.StoreNames, or nil for any other name.
 func StoreKey(name string) *Key {
 	rest, scoped := strings.CutPrefix(name, listenerPrefix)
 	_, setting, _ := strings.Cut(rest, ".")
@@ -128,7 +128,7 @@ func StoreKey(name string) *Key {
 	return &Key{Name: name, Kind: k.Kind, Null: true, Doc: k.Doc}
 }
 
-// StaticSecurity reports whether a name is a listener or security setting that only the start of a broker reads.
+// StaticSecurity reports whether a name is a listener or security setting that is read only at startup.
 func StaticSecurity(name string) bool {
 	_, setting := cutMechanism(name)
 	return StoreKey(name) == nil && (Security(setting) || strings.HasPrefix(setting, "ssl.") || strings.HasPrefix(setting, "sasl."))

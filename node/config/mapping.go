@@ -8,7 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// Mapping are the rules that turn the name in a client's certificate into a user name (ssl.principal.mapping.rules).
+// Mapping is the list of rules that map a client certificate's distinguished name to a user name
+// (ssl.principal.mapping.rules).
 type Mapping []rule
 
 type rule struct {
@@ -26,8 +27,8 @@ type piece struct {
 	group int
 }
 
-// ErrNoRule says that no rule matches a name: its client is refused.
-var ErrNoRule = errors.New("no rule of ssl.principal.mapping.rules fits the name")
+// ErrNoRule means that no rule matches a name, so its client is rejected.
+var ErrNoRule = errors.New("no rule in ssl.principal.mapping.rules matches the distinguished name")
 
 // ruleForm is one rule, which may be empty, with its comma. A slash in a pattern is written \/.
 var ruleForm = regexp.MustCompile(`^\s*(DEFAULT|RULE:((?:\\.|[^\\/])*)/((?:\\.|[^\\/])*)/([LU]?)|)\s*(?:,|$)`)
@@ -58,14 +59,14 @@ func ParseMapping(text string) (Mapping, error) {
 
 func newRule(pattern, replacement, flag string) (r rule, err error) {
 	fail := func(err error) (rule, error) {
-		return rule{}, fmt.Errorf("the pattern %s: %w (lookaround, backreferences and possessive quantifiers are not supported)", pattern, err)
+		return rule{}, fmt.Errorf("pattern %s: %w (lookaround, backreferences and possessive quantifiers are not supported)", pattern, err)
 	}
 	plain, err := regexp.Compile(pattern)
 	if err != nil {
 		return fail(err)
 	}
 	if combinesClasses(pattern) {
-		return rule{}, fmt.Errorf(`the pattern %s: unions and intersections of character classes are not supported; write a literal [ as \[`, pattern)
+		return rule{}, fmt.Errorf(`pattern %s: unions and intersections of character classes are not supported; write a literal [ as \[`, pattern)
 	}
 	var errs [3]error
 	r.whole, errs[0] = regexp.Compile(`\A(?:` + pattern + `)\z`)
@@ -75,7 +76,7 @@ func newRule(pattern, replacement, flag string) (r rule, err error) {
 		return fail(err)
 	}
 	if r.replacement, err = parseReplacement(replacement, plain); err != nil {
-		return rule{}, fmt.Errorf("the replacement %s: %w", replacement, err)
+		return rule{}, fmt.Errorf("replacement %s: %w", replacement, err)
 	}
 	// Java maps these two letters to two characters. Go would lower İ to a plain i, and so give one user's name to another.
 	switch flag {
@@ -118,16 +119,16 @@ func parseReplacement(text string, pattern *regexp.Regexp) ([]piece, error) {
 		case strings.HasPrefix(text, "{"):
 			name, rest, closed := strings.Cut(text[1:], "}")
 			if p.group, text = pattern.SubexpIndex(name), rest; !closed || p.group < 0 {
-				return nil, fmt.Errorf("${%s names no group (?<NAME>...) of the pattern", name)
+				return nil, fmt.Errorf("${%s does not refer to a named group (?<NAME>...) in the pattern", name)
 			}
 		case !digit():
-			return nil, errors.New(`$ must be followed by a group's number or {NAME}; write a literal $ as \$`)
+			return nil, errors.New(`$ must be followed by a group number or {NAME}; write a literal $ as \$`)
 		case int(text[0]-'0') <= groups:
 			for p.group = 0; digit() && 10*p.group+int(text[0]-'0') <= groups; text = text[1:] {
 				p.group = 10*p.group + int(text[0]-'0')
 			}
 		case groups == 0: // with other groups, Kafka keeps the reference as text
-			return nil, errors.New("it refers to a group, and the pattern has none")
+			return nil, errors.New("it refers to a capture group, but the pattern has none")
 		}
 		pieces = append(pieces, p)
 	}
@@ -167,7 +168,7 @@ func (r *rule) replaceAll(name string) string {
 	return b.String() + name[copied:]
 }
 
-// User is the name that the first matching rule gives.
+// User returns the user name from the first matching rule.
 func (m Mapping) User(name string) (string, error) {
 	for _, r := range m {
 		if r.whole == nil {

@@ -6,19 +6,19 @@ import (
 	"strings"
 )
 
-// MetricsKey returns the config of subscriptions to client metrics (KIP-714) of that name, nil if there is none.
+// MetricsKey returns the named client metrics subscription config (KIP-714), or nil if there is none.
 func MetricsKey(name string) *Key { return find(metricsKeys, name) }
 
 // MetricsKeys returns all configs of subscriptions to client metrics, by name.
 func MetricsKeys() []Key { return metricsKeys }
 
-const noMetrics = " Subscriptions are kept and told; clients are asked for nothing, since nothing here takes their metrics."
+const noMetrics = " Subscriptions are stored and can be described, but the broker does not collect client metrics."
 
 // metricsKeys is sorted by name and never changes.
 var metricsKeys = []Key{
-	{Name: "interval.ms", Kind: Int, Default: "300000", Doc: "How often clients send their metrics." + noMetrics},
-	{Name: "match", Kind: List, Default: "", Doc: "Which clients send metrics, as a list of selector=pattern." + noMetrics},
-	{Name: "metrics", Kind: List, Default: "", Doc: "Which metrics are sent, by the beginnings of their names." + noMetrics},
+	{Name: "interval.ms", Kind: Int, Default: "300000", Doc: "Interval at which clients push their metrics." + noMetrics},
+	{Name: "match", Kind: List, Default: "", Doc: "Clients that the subscription applies to, as a list of selector=pattern." + noMetrics},
+	{Name: "metrics", Kind: List, Default: "", Doc: "Name prefixes of the subscribed metrics." + noMetrics},
 }
 
 // selectors are what a match of client metrics can look at.
@@ -27,7 +27,7 @@ var selectors = map[string]bool{
 	"client_software_version": true, "client_source_address": true, "client_source_port": true,
 }
 
-// CheckMetrics says what is wrong with a value for a subscription to client metrics.
+// CheckMetrics validates a config value of a client metrics subscription.
 func CheckMetrics(name, value string) error {
 	switch name {
 	case "interval.ms":
@@ -50,7 +50,8 @@ func CheckMetrics(name, value string) error {
 	return nil
 }
 
-// DescribeMetrics lists the configs of a subscription to client metrics, by name. names chooses some; nil is all.
+// DescribeMetrics returns the configs of a client metrics subscription, sorted by name. names selects a
+// subset, or all if nil.
 func DescribeMetrics(overrides Values, names []string) []Entry {
 	var list []Entry
 	for i := range metricsKeys {

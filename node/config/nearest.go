@@ -8,8 +8,8 @@ import (
 // typo is how many letters a name may be off to be taken for a mistyped one.
 const typo = 2
 
-// Nearest returns the name among those given that is most like an unknown one, "" when none is: a few letters off, or
-// with the same first part.
+// Nearest returns the name most similar to an unknown one: a few letters apart, or with the same first
+// component. It returns "" if none is similar.
 func Nearest(unknown string, names []string) string {
 	best, least := "", 0
 	for _, name := range names {
@@ -39,8 +39,8 @@ func commonStart(a, b string) int {
 	return n
 }
 
-// Spelled returns the name of Kafka's that an unknown one is in other letters: in capitals, with _ or - for its dots, or
-// with characters that nobody sees. "" when there is none.
+// Spelled returns the Kafka config name that an unknown name is a variant of: in uppercase, with _ or - for
+// dots, or with invisible characters. It returns "" if there is none.
 func Spelled(unknown string) string {
 	if strings.HasPrefix(unknown, "listener.name.") { // names of listeners and mechanisms are in it, which may have _ and -
 		return ""
@@ -63,7 +63,7 @@ func Spelled(unknown string) string {
 // mistyped returns the config that a name is a typing error away from, "" if there is none.
 func mistyped(unknown string, keys []Key) string { return Mistyped(unknown, Names(keys)) }
 
-// Mistyped returns the name that an unknown one is a typing error away from, "" if there is none.
+// Mistyped returns the name that an unknown one is a typo of, or "" if there is none.
 func Mistyped(unknown string, names []string) string {
 	for _, name := range names {
 		if distance(unknown, name) <= typo {

@@ -10,9 +10,10 @@ import (
 	"unicode/utf8"
 )
 
-// ParseProperties reads a file of names and values in the form of Java's properties, in which Kafka's configuration is
-// written: a line is name=value, name:value or "name value"; # and ! begin comments; a backslash at the end joins
-// lines; \n, \t, \r, \f, \\, \uXXXX and a backslash before any other character are known. The last of equal names wins.
+// ParseProperties parses a Java properties file, the format of Kafka's configuration. A line is name=value,
+// name:value or "name value"; # and ! begin comments; a trailing backslash continues the line. The escapes
+// are \n, \t, \r, \f, \\, \uXXXX, and a backslash before any other character. If a name is repeated, the last
+// value wins.
 func ParseProperties(text []byte) (map[string]string, error) { return parseProperties(text, false) }
 
 // ParseBrokerProperties is ParseProperties for a broker's file. A property that is not UTF-8 is read as ISO 8859-1, as Kafka reads it.
@@ -40,7 +41,7 @@ func parseProperties(text []byte, latin1 bool) (map[string]string, error) {
 			return nil, fmt.Errorf("property %q: %w", name, err)
 		}
 		if !utf8.ValidString(line) {
-			return nil, fmt.Errorf("property %q on line %d is not UTF-8, and nothing says which code page it is of: save the file as UTF-8", key, i+1)
+			return nil, fmt.Errorf("property %q on line %d is not valid UTF-8 and its encoding is unknown: save the file as UTF-8", key, i+1)
 		}
 	}
 	return values, nil
@@ -138,9 +139,9 @@ func unescape(s string) (string, error) {
 	return b.String(), nil
 }
 
-// CheckProperties returns what a properties file sets, in canonical form, and the names in it that mean nothing here,
-// sorted: Kafka's (see ForeignKey), or nobody's, which may be a plugin's. A known name with a value that cannot be is an
-// error, and so is a name that is a typing error away from a known one, or differs from one only in how it is written.
+// CheckProperties returns the known properties in canonical form, and the sorted names that Millrace does not
+// use: Kafka's (see ForeignKey) and unknown ones, which may belong to a plugin. It is an error if a known
+// name has an invalid value, or if a name is a typo or a spelling variant of a known one.
 func CheckProperties(values map[string]string) (known map[string]string, unknown []string, err error) {
 	known = make(map[string]string)
 	for _, name := range sortedNames(values) {
@@ -148,7 +149,7 @@ func CheckProperties(values map[string]string) (known map[string]string, unknown
 		if k == nil {
 			if ForeignKey(name) == nil && !slices.Contains(unlistedNames, name) {
 				if meant := cmp.Or(Spelled(name), mistyped(name, brokerKeys)); meant != "" {
-					return nil, nil, fmt.Errorf("there is no config %q; did you mean %s?", name, meant)
+					return nil, nil, fmt.Errorf("unknown config %q; did you mean %s?", name, meant)
 				}
 			}
 			unknown = append(unknown, name)

@@ -11,13 +11,14 @@ import (
 	"strings"
 )
 
-// Sources are where config providers find values. The caller supplies them, since this package does no I/O.
+// Sources gives config providers access to their values. The caller supplies it, because this package does no
+// I/O.
 type Sources struct {
 	ReadFile  func(name string) ([]byte, error)
 	LookupEnv func(name string) (string, bool)
 }
 
-// The classes of Kafka's own config providers, which are built in here.
+// The classes of Kafka's config providers, which are built in.
 const (
 	fileProvider      = "org.apache.kafka.common.config.provider.FileConfigProvider"
 	directoryProvider = "org.apache.kafka.common.config.provider.DirectoryConfigProvider"
@@ -29,20 +30,22 @@ const providersConfig = "config.providers"
 // reference matches ${PROVIDER:KEY} and ${PROVIDER:PATH:KEY}.
 var reference = regexp.MustCompile(`\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}`)
 
-// HasReference reports whether a value has the form of a reference to a config provider in it.
+// HasReference reports whether a value contains something that looks like a config provider reference.
 func HasReference(value string) bool { return reference.MatchString(value) }
 
-// Resolved are properties in which the references to config providers are replaced by their values.
+// Resolved holds properties whose config provider references have been replaced with their values.
 type Resolved struct {
-	// Properties lack the providers' own settings, so that a value is never resolved twice.
+	// Properties omits the providers' own settings, so that a value is never resolved twice.
 	Properties map[string]string
 	Secrets    Secrets
-	// Unused says why a reference could not be resolved in a setting that has no effect. It stops a first start only.
+	// Unused is the error from resolving a reference in a setting that has no effect. It prevents only a
+	// first start.
 	Unused error
 }
 
-// ResolveProviders replaces each reference to one of config.providers. One that cannot be resolved is an error. Kafka keeps its text
-// instead, which makes a password that anybody can guess. Settings of Kafka's plugins, which nothing reads here, are left alone.
+// ResolveProviders replaces each reference to one of config.providers. An unresolvable reference is an error;
+// Kafka keeps its text instead, which yields a guessable password. Settings of Kafka plugins, which Millrace
+// does not read, are left unchanged.
 func ResolveProviders(properties map[string]string, from Sources) (Resolved, error) {
 	r := Resolved{Properties: maps.Clone(properties)}
 	var failed, unknown []string
@@ -110,7 +113,7 @@ func provide(properties map[string]string, provider, location, key string, from 
 	case envProvider:
 		restriction = prefix + ".param.allowlist.pattern"
 	default:
-		return "", fmt.Errorf("%s.class=%s: Java classes cannot run here; the providers are %s, %s and %s", prefix, class, fileProvider, directoryProvider, envProvider)
+		return "", fmt.Errorf("%s.class=%s: Java classes are not supported; the built-in config providers are %s, %s and %s", prefix, class, fileProvider, directoryProvider, envProvider)
 	}
 	allowed, restricted := properties[restriction]
 	if class == envProvider {
@@ -122,13 +125,13 @@ func provide(properties map[string]string, provider, location, key string, from 
 	file := location
 	if class == directoryProvider {
 		if strings.ContainsAny(key, `/\`) {
-			return "", errors.New("the key must be the name of a file in the directory itself")
+			return "", errors.New("the key must name a file directly in the directory")
 		}
 		file += "/" + key
 	}
 	switch {
 	case location == "":
-		return "", errors.New("the path is missing: write ${PROVIDER:PATH:KEY}")
+		return "", errors.New("missing path: write ${PROVIDER:PATH:KEY}")
 	case restricted && !slices.ContainsFunc(split(allowed), func(dir string) bool { return within(file, dir) }):
 		return "", fmt.Errorf("the path is outside of %s", restriction)
 	}
@@ -138,11 +141,11 @@ func provide(properties map[string]string, provider, location, key string, from 
 	}
 	values, err := ParseProperties(text)
 	if err != nil { // which may quote a secret
-		return "", errors.New("the file is not a properties file in UTF-8")
+		return "", errors.New("the file is not a UTF-8 properties file")
 	}
 	value, ok := values[key]
 	if !ok {
-		return "", errors.New("the file has no such key")
+		return "", errors.New("key not found in the file")
 	}
 	return value, nil
 }
@@ -153,7 +156,7 @@ func provideVariable(location, name, pattern, restriction string, from Sources) 
 	case err != nil:
 		return "", fmt.Errorf("%s: %w", restriction, err)
 	case location != "":
-		return "", errors.New("an environment variable has no path: write ${PROVIDER:NAME}")
+		return "", errors.New("a reference to an environment variable takes no path: write ${PROVIDER:NAME}")
 	case !allowed.MatchString(name):
 		return "", fmt.Errorf("the name does not match %s", restriction)
 	}
@@ -178,7 +181,7 @@ type Secrets []string
 // shortestSecret is the length below which a value is not hidden: it would be found in every sentence.
 const shortestSecret = 4
 
-// Hide returns err with the secrets taken out of its text.
+// Hide returns err with the secrets redacted from its text.
 func (s Secrets) Hide(err error) error {
 	if err == nil {
 		return nil

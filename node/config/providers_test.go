@@ -50,10 +50,10 @@ func TestProvidersResolve(t *testing.T) {
 func TestProvidersRefuse(t *testing.T) {
 	for text, want := range map[string]string{
 		"broker.rack=${file:/s/none:rack}":                                            "does not exist",
-		"broker.rack=${file:/s/a.properties:none}":                                    "no such key",
-		"broker.rack=${file:/s/broken:a}":                                             "not a properties file",
-		"broker.rack=${file:rack}":                                                    "the path is missing",
-		"broker.rack=${dir:/s:../etc/x}":                                              "in the directory itself",
+		"broker.rack=${file:/s/a.properties:none}":                                    "key not found",
+		"broker.rack=${file:/s/broken:a}":                                             "not a UTF-8 properties file",
+		"broker.rack=${file:rack}":                                                    "missing path",
+		"broker.rack=${dir:/s:../etc/x}":                                              "directly in the directory",
 		"broker.rack=${env:NONE}":                                                     "not set",
 		"broker.rack=${vault:a:b}":                                                    "a.Vault",
 		"log.dir=${env:NONE}":                                                         "not set",

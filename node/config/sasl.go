@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// The mechanisms by which clients can log in.
+// The supported SASL mechanisms.
 const (
 	Plain       = "PLAIN"
 	ScramSHA256 = "SCRAM-SHA-256"
@@ -18,16 +18,16 @@ const (
 
 var mechanisms = []string{Plain, ScramSHA256, ScramSHA512, OAuth}
 
-// SASL is what the settings of a listener say about logins.
+// SASL is a listener's authentication configuration.
 type SASL struct {
 	Mechanisms []string
-	// Users are the passwords that sasl.jaas.config gives for PLAIN, by user.
+	// Users maps the PLAIN users in sasl.jaas.config to their passwords.
 	Users map[string]string
-	// Sessions are how long a login by a mechanism holds at most; none for ever.
+	// Sessions is the maximum session lifetime by mechanism; a missing entry means unlimited.
 	Sessions map[string]time.Duration
-	// ReceiveBytes bounds what a client can send before it has logged in.
+	// ReceiveBytes limits what a client can send before it has authenticated.
 	ReceiveBytes int
-	// OAuth says which tokens are taken; nil when OAUTHBEARER is not enabled.
+	// OAuth configures token validation; nil if OAUTHBEARER is not enabled.
 	OAuth *OAuthTokens
 }
 
@@ -49,18 +49,18 @@ func withoutMechanism(name string) string {
 	return setting
 }
 
-// SASL reads the sasl settings of a listener where clients log in.
+// SASL reads the sasl settings of a SASL listener.
 func (l Listener) SASL(properties map[string]string) (SASL, error) {
 	get := func(name string) string {
 		v, _ := l.Setting(properties, name)
 		return v
 	}
 	fail := func(format string, args ...any) (SASL, error) {
-		return SASL{}, fmt.Errorf("the listener %s: %s", l.Name, fmt.Sprintf(format, args...))
+		return SASL{}, fmt.Errorf("listener %s: %s", l.Name, fmt.Sprintf(format, args...))
 	}
 	s := SASL{Mechanisms: split(get("sasl.enabled.mechanisms")), Users: map[string]string{}, Sessions: map[string]time.Duration{}}
 	if len(s.Mechanisms) == 0 {
-		return fail("sasl.enabled.mechanisms is not set, so nobody could log in; this broker knows %s", strings.Join(mechanisms, ", "))
+		return fail("sasl.enabled.mechanisms is not set, so no client could authenticate; supported mechanisms are %s", strings.Join(mechanisms, ", "))
 	}
 	s.ReceiveBytes, _ = strconv.Atoi(get("sasl.server.max.receive.size"))
 	if slices.Contains(s.Mechanisms, OAuth) {
@@ -71,12 +71,12 @@ func (l Listener) SASL(properties map[string]string) (SASL, error) {
 	}
 	for _, m := range s.Mechanisms {
 		if !slices.Contains(mechanisms, m) {
-			return fail("sasl.enabled.mechanisms: %s is none that this broker knows; it has %s", m, strings.Join(mechanisms, ", "))
+			return fail("sasl.enabled.mechanisms: unsupported mechanism %s; supported mechanisms are %s", m, strings.Join(mechanisms, ", "))
 		}
 		if text := l.mechanismSetting(properties, m, "connections.max.reauth.ms"); text != "" {
 			ms, err := strconv.ParseInt(text, 10, 64)
 			if err != nil {
-				return fail("connections.max.reauth.ms: %q is no number", text)
+				return fail("connections.max.reauth.ms: %q is not a number", text)
 			}
 			if ms > 0 {
 				s.Sessions[m] = time.Duration(min(ms, int64(longestSession/time.Millisecond))) * time.Millisecond
@@ -121,9 +121,9 @@ func serverModule(text string) (LoginModule, error) {
 	case err != nil:
 		return LoginModule{}, err
 	case len(all) != 1:
-		return LoginModule{}, fmt.Errorf("there must be one login module, and there are %d", len(all))
+		return LoginModule{}, fmt.Errorf("expected exactly one login module, found %d", len(all))
 	case !slices.Contains(loginModules, all[0].Class):
-		return LoginModule{}, fmt.Errorf("%q is no login module that is known here", all[0].Class)
+		return LoginModule{}, fmt.Errorf("unsupported login module %q", all[0].Class)
 	}
 	return all[0], nil
 }

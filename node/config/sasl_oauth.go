@@ -21,7 +21,7 @@ type OAuthTokens struct {
 	Skew            time.Duration
 	// Backoff is the wait after a failed fetch, which doubles up to MaxBackoff.
 	Backoff, MaxBackoff time.Duration
-	// Client is how an https:// URL is fetched: the ssl options of sasl.jaas.config.
+	// Client configures TLS for fetching an https:// URL, from the ssl options in sasl.jaas.config.
 	Client TLS
 }
 
@@ -44,13 +44,13 @@ func (l Listener) tokens(properties map[string]string) (*OAuthTokens, error) {
 	at, err := url.Parse(t.Keys)
 	switch {
 	case t.Keys == "":
-		return nil, fmt.Errorf("OAUTHBEARER needs sasl.oauthbearer.jwks.endpoint.url, where the issuer's keys are")
+		return nil, fmt.Errorf("OAUTHBEARER requires sasl.oauthbearer.jwks.endpoint.url, the URL of the issuer's keys")
 	case err != nil || at.Scheme != "file" && (at.Scheme != "https" || at.Host == ""):
-		return nil, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.url must begin with https:// or file://, since whoever changes the keys on their way can log in as anybody")
+		return nil, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.url must begin with https:// or file://; an attacker who modifies the keys in transit could authenticate as any user")
 	case t.Issuer == "":
-		return nil, fmt.Errorf("OAUTHBEARER needs sasl.oauthbearer.expected.issuer, or tokens of others would do")
+		return nil, fmt.Errorf("OAUTHBEARER requires sasl.oauthbearer.expected.issuer; otherwise tokens from other issuers would be accepted")
 	case len(t.Audiences) == 0:
-		return nil, fmt.Errorf("OAUTHBEARER needs sasl.oauthbearer.expected.audience, or tokens for other services would do")
+		return nil, fmt.Errorf("OAUTHBEARER requires sasl.oauthbearer.expected.audience; otherwise tokens for other services would be accepted")
 	}
 	return t, t.readOptions(nil)
 }
@@ -67,7 +67,7 @@ func jaasClientTLS(options map[string]string) (TLS, error) {
 		case javaDefaults[name] != nil:
 			err = checkJavaDefault(name, name, options[name])
 		default:
-			err = fmt.Errorf("the option %s is not supported", name)
+			err = fmt.Errorf("option %s is not supported", name)
 		}
 		if err != nil {
 			return TLS{}, err
@@ -80,7 +80,7 @@ func jaasClientTLS(options map[string]string) (TLS, error) {
 func (t *OAuthTokens) readOptions(options map[string]string) (err error) {
 	for _, name := range sortedNames(options) {
 		if strings.HasPrefix(name, "unsecuredValidator") {
-			return fmt.Errorf("the option %s is not supported: it is for unsigned tokens, which are never accepted", name)
+			return fmt.Errorf("option %s is not supported: it applies to unsigned tokens, which are never accepted", name)
 		}
 	}
 	t.Client, err = jaasClientTLS(options)

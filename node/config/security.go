@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// The security settings of Kafka's, each in one of five lists. A test fails on one that is in none.
+// Kafka's security settings, each in one of five lists. A test fails if one is in none.
 var (
 	// honoured settings do here what they do in Kafka.
 	honoured = []string{
@@ -39,7 +39,7 @@ var (
 
 	// harmless settings are of a client's side, of connections between brokers, or of Java's libraries.
 	harmless = []string{
-		"delegation.token.expiry.check.interval.ms", // tokens that have ended are not taken, whoever has looked
+		"delegation.token.expiry.check.interval.ms", // expired tokens are rejected without a periodic check
 		"sasl.client.callback.handler.class", "sasl.kerberos.kinit.cmd", "sasl.kerberos.min.time.before.relogin",
 		"sasl.kerberos.ticket.renew.jitter", "sasl.kerberos.ticket.renew.window.factor", "sasl.login.callback.handler.class",
 		"sasl.login.class", "sasl.login.connect.timeout.ms", "sasl.login.read.timeout.ms", "sasl.login.refresh.buffer.seconds",
@@ -64,7 +64,7 @@ func decides(properties map[string]string) bool {
 	return strings.TrimSpace(properties["authorizer.class.name"]) != ""
 }
 
-// Security says that a setting of Kafka's is about who may come in and what they may do.
+// Security reports whether a Kafka setting concerns authentication or authorization.
 func Security(name string) bool {
 	return strings.HasPrefix(name, "listener.name.") || slices.ContainsFunc([][]string{honoured, plugins, deciding, guarding, harmless},
 		func(list []string) bool { return slices.Contains(list, name) })
@@ -88,8 +88,8 @@ func (l Listener) heeds(setting string) bool {
 	return l.Protocol.Login()
 }
 
-// Unheard lists what has no effect: the names that CheckProperties does not know, but for settings that a listener heeds, and
-// settings of listeners that none heeds.
+// Unheard lists the settings without effect: the names unknown to CheckProperties, except those that a
+// listener uses, and listener settings that no listener uses.
 func Unheard(properties map[string]string, unknown []string) []string {
 	listeners, _ := Listeners(properties)
 	var names []string
@@ -108,7 +108,7 @@ func Unheard(properties map[string]string, unknown []string) []string {
 	return names
 }
 
-// AsksClients says that some listener lets in only who says who he is.
+// AsksClients reports whether any listener requires authentication.
 func AsksClients(properties map[string]string) bool {
 	listeners, _ := Listeners(properties)
 	return slices.ContainsFunc(listeners, func(l Listener) bool {
@@ -134,7 +134,7 @@ var builtIn = []string{
 // checkPlugin refuses a class that would have to run here.
 func checkPlugin(name, setting, value string) error {
 	if value = strings.TrimSpace(value); slices.Contains(plugins, setting) && value != "" && !slices.Contains(builtIn, value) {
-		return fmt.Errorf("%s=%s: it names a class of Java, which cannot run here, and clients would be let in without it", name, value)
+		return fmt.Errorf("%s=%s: Java classes are not supported, and clients would be admitted without this one", name, value)
 	}
 	return nil
 }
@@ -146,22 +146,22 @@ func checkProviders(properties map[string]string) error {
 	}
 	for _, name := range sortedNames(properties) {
 		if Security(name) && strings.Contains(properties[name], "${") {
-			return fmt.Errorf("%s: its value is to come from config.providers=%s, and has not been resolved", name, properties["config.providers"])
+			return fmt.Errorf("%s: unresolved reference to config.providers=%s", name, properties["config.providers"])
 		}
 	}
 	return nil
 }
 
-// CheckSecurity refuses properties that ask for what this broker has not: without it, the port that they mean to guard
-// would be open to everybody.
+// CheckSecurity rejects properties that need an unsupported security feature. Ignoring them would leave open
+// the port that they are meant to protect.
 func CheckSecurity(properties map[string]string) error {
 	if users := strings.Trim(properties["super.users"], "; \t"); users != "" && !decides(properties) {
-		return fmt.Errorf("super.users=%s: without an authorizer everybody may do everything. Set authorizer.class.name=%s, or remove the super users",
+		return fmt.Errorf("super.users=%s: without an authorizer all operations are allowed; set authorizer.class.name=%s, or remove super.users",
 			users, StandardAuthorizer)
 	}
 	for user := range strings.SplitSeq(properties["super.users"], ";") {
 		if user = strings.TrimSpace(user); user != "" && !strings.Contains(user, ":") {
-			return fmt.Errorf("super.users: nobody is called %s; did you mean User:%s?", user, user)
+			return fmt.Errorf("super.users: %s is not a principal; did you mean User:%s?", user, user)
 		}
 	}
 	listeners, err := Listeners(properties)
@@ -219,8 +219,8 @@ func checkBetweenBrokers(properties map[string]string) error {
 			continue
 		}
 		if p, err := protocolOf(l.Name, properties["listener.security.protocol.map"]); err == nil && p != Plaintext {
-			return fmt.Errorf("the listener %s is for the other brokers, and its protocol is %v: connections between brokers are encrypted "+
-				"by --peer-certificate, not by ssl settings; map it to PLAINTEXT", l.Name, p)
+			return fmt.Errorf("inter-broker listener %s has protocol %v: TLS between brokers is configured with --peer-certificate, not with ssl "+
+				"settings; map the listener to PLAINTEXT", l.Name, p)
 		}
 	}
 	return nil
@@ -244,7 +244,7 @@ func checkTLS(properties map[string]string, listeners []Listener) error {
 		}
 	}
 	if asked != "" && asked != "none" && !heard && unheard != "" {
-		return fmt.Errorf("ssl.client.auth=%s has no effect on listeners that speak SASL_SSL, in Kafka neither: say listener.name.%s.ssl.client.auth",
+		return fmt.Errorf("ssl.client.auth=%s has no effect on SASL_SSL listeners, as in Kafka: set listener.name.%s.ssl.client.auth",
 			asked, strings.ToLower(unheard))
 	}
 	return nil

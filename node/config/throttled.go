@@ -5,7 +5,8 @@ import (
 	"strconv"
 )
 
-// The configs by which tools slow moves of partitions down: rates of brokers, and the replicas of topics that they are for.
+// The configs with which tools throttle reassignments: the brokers' rates, and the topics' lists of throttled
+// replicas.
 const (
 	FollowerRate       = "follower.replication.throttled.rate"
 	LeaderRate         = "leader.replication.throttled.rate"
@@ -14,10 +15,11 @@ const (
 	ThrottledLeaders   = "leader.replication.throttled.replicas"
 )
 
-// MoveRates are the broker configs that tools set while they move partitions.
+// MoveRates are the broker configs that tools set during a reassignment.
 var MoveRates = []string{FollowerRate, LeaderRate, DirectoryRate}
 
-// Throttled says whether one of the two lists of a topic's configs has the replica of a partition on a broker.
+// Throttled reports whether one of a topic's two throttled-replica lists contains a partition's replica on a
+// broker.
 func Throttled(topic Values, list string, partition, broker int32) bool {
 	value, ok := topic.Get(list)
 	if !ok || value == "" {

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Setting is a listener's: listener.name.<name>.<setting> wins over the general one. The value is canonical when it is that of
-// a known config.
+// Setting returns a listener's setting; listener.name.<name>.<setting> overrides the general one. The value
+// of a known config is canonical.
 func (l Listener) Setting(properties map[string]string, name string) (value string, own bool) {
 	_, own = properties[l.prefix()+name]
 	value = l.said(properties, name)
@@ -32,14 +32,14 @@ func (l Listener) said(properties map[string]string, name string) string {
 // prefix is what the names of a listener's own settings begin with.
 func (l Listener) prefix() string { return listenerPrefix + strings.ToLower(l.Name) + "." }
 
-// Certificates say where certificates come from.
+// Certificates specifies a key store or trust store.
 type Certificates struct {
-	// Location is a file; without one Chain and Key hold PEM themselves.
+	// Location is a file name. If it is empty, Chain and Key hold inline PEM.
 	Location, Chain, Key        string
 	Type, Password, KeyPassword string
 }
 
-// TLS is what the ssl settings of a listener say.
+// TLS is a listener's TLS configuration.
 type TLS struct {
 	Own, Authorities Certificates
 	// ClientAuth is none, requested or required.
@@ -75,17 +75,17 @@ func (l Listener) stores(properties map[string]string) (TLS, error) {
 		c             Certificates
 	}{{"keystore", "ssl.keystore.key", t.Own}, {"truststore", "ssl.truststore.certificates", t.Authorities}} {
 		if s.c.Location != "" && s.c.Chain+s.c.Key != "" {
-			return TLS{}, fmt.Errorf("ssl.%s.location and %s are both set; one of them is enough", s.which, s.stands)
+			return TLS{}, fmt.Errorf("ssl.%s.location and %s are both set; set only one", s.which, s.stands)
 		}
 	}
 	t.AllowDNChanges, t.AllowSANChanges = get("ssl.allow.dn.changes") == "true", get("ssl.allow.san.changes") == "true"
 	return t, nil
 }
 
-// TLS reads the ssl settings of a listener that speaks TLS.
+// TLS reads the ssl settings of a TLS listener.
 func (l Listener) TLS(properties map[string]string) (TLS, error) {
 	fail := func(format string, args ...any) (TLS, error) {
-		return TLS{}, fmt.Errorf("the listener %s: %s", l.Name, fmt.Sprintf(format, args...))
+		return TLS{}, fmt.Errorf("listener %s: %s", l.Name, fmt.Sprintf(format, args...))
 	}
 	t, err := l.stores(properties)
 	if err != nil {
@@ -97,9 +97,9 @@ func (l Listener) TLS(properties map[string]string) (TLS, error) {
 	}
 	switch {
 	case t.Own == Certificates{}, t.Own.Location == "" && (t.Own.Key == "" || t.Own.Chain == ""):
-		return fail("%v needs a certificate: ssl.keystore.location names a file with the key and the certificates, PEM say", l.Protocol)
+		return fail("%v requires a certificate: set ssl.keystore.location to a file, such as PEM, with the private key and certificate chain", l.Protocol)
 	case t.ClientAuth != "none" && t.Authorities.Location == "" && t.Authorities.Chain == "":
-		return fail("ssl.client.auth=%s needs to know who signs the certificates of clients: ssl.truststore.location", t.ClientAuth)
+		return fail("ssl.client.auth=%s requires the CA certificates that sign client certificates: set ssl.truststore.location", t.ClientAuth)
 	}
 	rules, _ := l.Setting(properties, "ssl.principal.mapping.rules")
 	if t.Mapping, err = ParseMapping(rules); err != nil {

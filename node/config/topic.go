@@ -5,7 +5,8 @@ import (
 	"strconv"
 )
 
-// Topic is what is in force for a topic, typed. Times are in milliseconds, sizes in bytes, -1 is no bound.
+// Topic is a topic's effective configuration. Times are in milliseconds, sizes are in bytes, and -1 means no
+// limit.
 type Topic struct {
 	Compact, Delete   bool
 	RetentionMs       int64
@@ -23,14 +24,14 @@ type Topic struct {
 	Compression       string
 	Level             int
 	MinInsyncReplicas int
-	// Unclean says that a partition may go on without acknowledged records when nobody has them.
+	// Unclean permits a partition to resume without acknowledged records that no replica has.
 	Unclean bool
 	// MinDirtyRatio and the times of compaction matter when Compact is set.
 	MinDirtyRatio                         float64
 	MinLagMs, MaxLagMs, DeleteRetentionMs int64
 }
 
-// Topic computes what is in force for a topic with these settings of its own.
+// Topic computes the effective configuration of a topic with the given overrides.
 func (l Layers) Topic(overrides Values) Topic {
 	text := func(name string) string {
 		s, _ := l.topic(TopicKey(name), overrides)

@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// KafkaName reports whether a name is a broker config here or in Kafka. That includes those that the documentation of Kafka 4.4.0 does
-// not list: internal ones, those of earlier releases, and the settings of providers and plugins.
+// KafkaName reports whether a name is a broker config in Millrace or Kafka. That includes names missing from
+// the Kafka 4.4.0 documentation: internal configs, those of earlier releases, and the settings of providers
+// and plugins.
 func KafkaName(name string) bool {
 	return BrokerKey(name) != nil || ForeignKey(name) != nil || Security(name) || slices.Contains(unlistedNames, name) ||
 		slices.ContainsFunc(unlistedPrefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })

@@ -12,6 +12,6 @@ func TestThePageIsUpToDate(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(got) != page() {
-		t.Error("docs/configuration.md is older than node/config: run go generate ./node/config")
+		t.Error("docs/configuration.md is out of date: run go generate ./node/config")
 	}
 }
