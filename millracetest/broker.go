@@ -11,8 +11,8 @@ import (
 	"millrace/node/host"
 )
 
-// Broker is a broker for one test. Its methods fail the test when they cannot do what they say; only the test's own
-// goroutine may call them.
+// Broker is a broker for one test. Its methods fail the test on error, and must be called from the test's own
+// goroutine.
 type Broker struct {
 	t       testing.TB
 	options millrace.Options
@@ -22,8 +22,8 @@ type Broker struct {
 	life   *life
 }
 
-// New starts a broker that ends with the test. Options change how it runs, such as its Properties. What it warns of is in
-// the test's log.
+// New starts a broker that stops when the test ends. The options modify its settings, such as Properties. The
+// broker's warnings go to the test log.
 func New(t testing.TB, options ...func(*millrace.Options)) *Broker {
 	t.Helper()
 	b := &Broker{t: t, options: millrace.Options{Properties: map[string]string{}}}
@@ -59,30 +59,30 @@ var quick = map[string]string{
 	"offsets.topic.num.partitions":     "1",
 }
 
-// Addr is the HOST:PORT for clients. It stays the same when the broker is killed and started again.
+// Addr returns the HOST:PORT for clients. It does not change when the broker is killed and restarted.
 func (b *Broker) Addr() string { return b.options.Listen }
 
-// Topic makes a topic. Configs are NAME=VALUE, such as "cleanup.policy=compact".
+// Topic creates a topic. Each config has the form NAME=VALUE, such as "cleanup.policy=compact".
 func (b *Broker) Topic(name string, partitions int32, configs ...string) {
 	b.t.Helper()
 	if b.broker == nil {
-		b.t.Fatalf("make topic %s: the broker is killed", name)
+		b.t.Fatalf("create topic %s: the broker was killed", name)
 	}
 	topic := millrace.Topic{Name: name, Partitions: partitions, Configs: map[string]string{}}
 	for _, c := range configs {
 		key, value, ok := strings.Cut(c, "=")
 		if !ok {
-			b.t.Fatalf("make topic %s: %q is not NAME=VALUE", name, c)
+			b.t.Fatalf("create topic %s: %q is not NAME=VALUE", name, c)
 		}
 		topic.Configs[key] = value
 	}
 	if err := b.broker.CreateTopic(topic); err != nil {
-		b.t.Fatalf("make topic %s: %v", name, err)
+		b.t.Fatalf("create topic %s: %v", name, err)
 	}
 }
 
-// Kill ends the broker as kill -9 does: connections break, clients are refused, and nothing more is written. It does
-// nothing to a broker that is killed already.
+// Kill stops the broker as kill -9 would: connections break, new ones are refused, and nothing more is
+// written. It does nothing if the broker is already killed.
 func (b *Broker) Kill() {
 	if b.broker == nil {
 		return
@@ -93,7 +93,8 @@ func (b *Broker) Kill() {
 	b.broker = nil
 }
 
-// Start starts the broker again after Kill, with its data and at its address. It does nothing to a broker that runs.
+// Start restarts the broker after Kill, with the same data and address. It does nothing if the broker is
+// running.
 func (b *Broker) Start() {
 	b.t.Helper()
 	if b.broker != nil {

@@ -1,4 +1,5 @@
-// Package millracetest gives a test a Kafka broker of its own: in milliseconds, without containers, gone with the test.
+// Package millracetest runs an in-process Kafka-compatible broker for a test. It starts in milliseconds,
+// needs no container, and stops when the test ends.
 //
 //	func TestOrders(t *testing.T) {
 //		broker := millracetest.New(t)
@@ -10,9 +11,10 @@
 //		...
 //	}
 //
-// It is the broker that runs in production, not an imitation. Faults happen when the test says so: connections break, are
-// refused or slow, and the broker dies and comes back with everything that it had acknowledged.
+// It is the production broker, not a mock. The test injects faults on demand: it can break, refuse or slow
+// down connections, and kill and restart the broker, which keeps everything that it acknowledged.
 //
-// Three things differ, for speed. Nothing is synced to the disk, so the data outlives Kill but no power cut. A consumer
-// group assigns partitions as soon as its first member is there. And committed offsets are kept in a single partition.
+// Three things differ from production, for speed. Nothing is fsynced, so data survives Kill but not a power
+// failure. A consumer group assigns partitions as soon as its first member joins. Committed offsets are
+// stored in a single partition.
 package millracetest

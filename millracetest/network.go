@@ -9,13 +9,14 @@ import (
 	"millrace/node/host"
 )
 
-// Disconnect breaks every open connection. Clients may come again at once.
+// Disconnect breaks every open connection. Clients can reconnect immediately.
 func (b *Broker) Disconnect() { b.faults.disconnect() }
 
-// Refuse refuses new connections until Accept. Those that are open stay; Disconnect breaks them.
+// Refuse refuses new connections until Accept is called. Open connections are unaffected; use Disconnect to
+// break them.
 func (b *Broker) Refuse() { b.faults.refuse(true) }
 
-// Accept ends Refuse.
+// Accept resumes accepting connections after Refuse.
 func (b *Broker) Accept() {
 	b.t.Helper()
 	if err := b.faults.refuse(false); err != nil {
@@ -23,7 +24,7 @@ func (b *Broker) Accept() {
 	}
 }
 
-// Slow makes every answer come so much later, until it is called with 0.
+// Slow delays every response by the given duration. Slow(0) removes the delay.
 func (b *Broker) Slow(by time.Duration) { b.faults.Slow(by) }
 
 // faults is what the network between the broker and its clients does.

@@ -12,8 +12,8 @@ const (
 	largestClass  = 26 // 64 MiB: a request with a batch for each of many partitions is as large as all of them
 )
 
-// Pool hands out aligned memory and takes it back. It keeps up to a bound of free bytes; what is above it is left to the
-// garbage collector. A pool may be used from any task.
+// Pool allocates and recycles aligned buffers. It retains free memory up to a limit and leaves the rest to
+// the garbage collector. Any task may use a Pool.
 type Pool struct {
 	tasks  Tasks
 	mu     sync.Mutex
@@ -27,13 +27,14 @@ type Pool struct {
 	regions *regions
 }
 
-// NewPool returns a pool that keeps at most bound free bytes. poison overwrites what is given back, so that a use after
-// the last Release shows; for tests and the simulator.
+// NewPool returns a pool that retains at most bound free bytes. If poison is set, released buffers are
+// overwritten to expose use after the last Release, for tests and the simulator.
 func NewPool(tasks Tasks, bound int64, poison bool) *Pool {
 	return &Pool{tasks: tasks, bound: bound, poison: poison, regions: newRegions(tasks)}
 }
 
-// Buffer is counted memory, aligned to Align. It starts with one hold. After the last Release nobody may touch it.
+// Buffer is reference-counted memory, aligned to Align. It starts with one reference, and must not be used
+// after the last Release.
 type Buffer struct {
 	pool  *Pool
 	mem   []byte
@@ -45,7 +46,7 @@ type Buffer struct {
 	offset int
 }
 
-// Get returns a buffer whose Bytes are n long with undefined contents.
+// Get returns a buffer of length n with undefined contents.
 func (p *Pool) Get(n int) *Buffer {
 	p.tasks.Yield()
 	class := max(smallestClass, bits.Len(uint(max(n, 1)-1)))
@@ -74,8 +75,9 @@ func (p *Pool) Get(n int) *Buffer {
 	return b
 }
 
-// GetOutside is Get for much memory that is held for long. It lies outside of the heap, where there is such and unless it is small:
-// the garbage collector would else let the heap become a multiple of it.
+// GetOutside is like Get, for large, long-lived allocations. Unless the buffer is small, it is allocated
+// off-heap if the host supports that, because the garbage collector would let the heap grow to a multiple of
+// it.
 func (p *Pool) GetOutside(n int) *Buffer {
 	class := max(smallestClass, bits.Len(uint(max(n, 1)-1)))
 	if !p.regions.fits(class) {
@@ -94,10 +96,10 @@ func (p *Pool) GetOutside(n int) *Buffer {
 	return b
 }
 
-// Out is the number of bytes handed out and not yet given back.
+// Out returns the number of bytes allocated and not yet released.
 func (p *Pool) Out() int64 { return p.out.Load() }
 
-// Kept is the number of free bytes that the pool keeps.
+// Kept returns the number of free bytes that the pool retains.
 func (p *Pool) Kept() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -110,10 +112,10 @@ func (p *Pool) Kept() int64 {
 	return kept
 }
 
-// Handed is the number of buffers ever handed out.
+// Handed returns the total number of buffers that the pool has handed out.
 func (p *Pool) Handed() int64 { return p.handed.Load() }
 
-// Trim leaves all free memory to the garbage collector and to the system.
+// Trim releases all free memory to the garbage collector and the operating system.
 func (p *Pool) Trim() {
 	p.mu.Lock()
 	for i := range p.free {
@@ -126,19 +128,20 @@ func (p *Pool) Trim() {
 	}
 }
 
-// Bytes is the buffer's memory, as long as was asked for.
+// Bytes returns the buffer's memory, with the requested length.
 func (b *Buffer) Bytes() []byte { return b.data }
 
-// Cap is the number of bytes that Resize may use, at least what was asked for.
+// Cap returns the maximum length for Resize, which is at least the requested length.
 func (b *Buffer) Cap() int { return len(b.mem) }
 
-// Outside says that the memory lies outside of the heap.
+// Outside reports whether the buffer is off-heap.
 func (b *Buffer) Outside() bool { return b.region != nil }
 
-// Resize changes the length of Bytes, up to Cap, keeping the contents. Only while there is one holder.
+// Resize changes the length of Bytes, up to Cap, and preserves the contents. The caller must hold the only
+// reference.
 func (b *Buffer) Resize(n int) { b.data = b.mem[:n] }
 
-// Retain holds the buffer once more. The caller must hold it already.
+// Retain adds a reference. The caller must already hold one.
 func (b *Buffer) Retain() *Buffer {
 	if b.count.Add(1) < 2 {
 		panic("host: Buffer retained after its last release")
@@ -146,7 +149,7 @@ func (b *Buffer) Retain() *Buffer {
 	return b
 }
 
-// Release gives up one hold; the last one gives the memory back.
+// Release drops a reference. The last Release returns the memory to the pool.
 func (b *Buffer) Release() {
 	b.pool.tasks.Yield()
 	n := b.count.Add(-1)

@@ -11,13 +11,14 @@ type Future[T any] struct {
 	waiting []Waiter
 }
 
-// NewFuture returns a future that is not set.
+// NewFuture returns an unset future.
 func NewFuture[T any](tasks Tasks) *Future[T] { return &Future[T]{tasks: tasks} }
 
-// Done returns a future that is set already.
+// Done returns a future that is already set to v.
 func Done[T any](tasks Tasks, v T) *Future[T] { return &Future[T]{tasks: tasks, value: v, set: true} }
 
-// Set gives the future its value and wakes who waits. Only the first Set counts; it returns whether this was the first.
+// Set sets the value and wakes all waiters. Only the first call has an effect; Set reports whether this was
+// the first.
 func (f *Future[T]) Set(v T) bool {
 	f.tasks.Yield()
 	f.mu.Lock()
@@ -35,7 +36,7 @@ func (f *Future[T]) Set(v T) bool {
 	return true
 }
 
-// Try returns the value if there is one.
+// Try returns the value without blocking, and reports whether it is set.
 func (f *Future[T]) Try() (T, bool) {
 	f.tasks.Yield()
 	f.mu.Lock()
@@ -43,7 +44,7 @@ func (f *Future[T]) Try() (T, bool) {
 	return f.value, f.set
 }
 
-// Watch wakes w when the future is set, or at once if it is.
+// Watch wakes w when the future is set, or immediately if it already is.
 func (f *Future[T]) Watch(w Waiter) {
 	f.tasks.Yield()
 	f.mu.Lock()
@@ -57,7 +58,7 @@ func (f *Future[T]) Watch(w Waiter) {
 	}
 }
 
-// Unwatch ends a Watch. Whoever watches a future that outlives the wait calls it.
+// Unwatch cancels a Watch. It must be called if the future outlives the wait.
 func (f *Future[T]) Unwatch(w Waiter) {
 	f.tasks.Yield()
 	f.mu.Lock()
@@ -72,13 +73,13 @@ func (f *Future[T]) Unwatch(w Waiter) {
 	}
 }
 
-// Get waits for the value.
+// Get blocks until the value is set and returns it.
 func (f *Future[T]) Get() T {
 	v, _ := f.GetUntil(Never)
 	return v
 }
 
-// GetUntil waits for the value until the deadline; false says that it did not come.
+// GetUntil is like Get, but returns false if the deadline passes first.
 func (f *Future[T]) GetUntil(deadline Instant) (T, bool) {
 	if v, ok := f.Try(); ok {
 		return v, true

@@ -1,14 +1,16 @@
 package host
 
-// Gatherer is a Tasks that can let a woken task run behind the others. Who needs it calls NewGatheringWaiter.
+// Gatherer is an optional interface of a Tasks that can schedule a woken task after the other runnable tasks.
+// Use it through NewGatheringWaiter.
 type Gatherer interface {
 	NewGatheringWaiter() Waiter
 }
 
-// NewGatheringWaiter returns a waiter for a task whose turn costs about as much for one request as for many. After a wake the
-// tasks that are ready run first, so their requests share the turn. No task that is not ready is waited for.
+// NewGatheringWaiter returns a waiter for a task that processes many requests at about the cost of one. After
+// a wake, runnable tasks run first, so that their requests are batched. It never waits for a task that is not
+// runnable.
 //
-// The simulator needs nothing for it: there a woken task may run behind any other.
+// The simulator needs no support for this, because it may already schedule a woken task after any other.
 func NewGatheringWaiter(tasks Tasks) Waiter {
 	if g, ok := tasks.(Gatherer); ok {
 		return g.NewGatheringWaiter()

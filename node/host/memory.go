@@ -5,16 +5,18 @@ import (
 	"sync"
 )
 
-// Memory is a Tasks that knows the memory of its machine. Who needs it asks for it, and does without where it is missing.
+// Memory is an optional interface of a Tasks that manages the machine's memory. Callers must work without it.
 type Memory interface {
-	// Room is how many bytes somebody may hold that could be read from a disk again, who holds so many now. It changes from one
-	// moment to the next. false: it cannot be known.
+	// Room returns the budget in bytes for cached data that could be reread from disk, given that the caller
+	// currently holds held bytes. The budget can change at any time. known is false if it cannot be
+	// determined.
 	Room(held int64) (bytes int64, known bool)
-	// Map gives a region of memory outside of the heap, aligned to Align, with undefined contents; nil when there is none.
+	// Map returns an off-heap region, aligned to Align and with undefined contents, or nil if none is
+	// available.
 	Map() []byte
-	// Unmap gives back what Map gave.
+	// Unmap releases a region returned by Map.
 	Unmap(region []byte)
-	// RegionBytes is the size of each region, a power of two.
+	// RegionBytes returns the size of each region, a power of two.
 	RegionBytes() int
 }
 
@@ -57,7 +59,8 @@ func newRegions(tasks Tasks) *regions {
 	return &regions{memory: memory, mostIdle: idleRegions, class: bits.Len(uint(memory.RegionBytes())) - 1}
 }
 
-// KeepOutside lowers how many bytes of unused regions outside the heap the pool keeps. It is called before the pool is used.
+// KeepOutside lowers the limit on the bytes of unused off-heap regions that the pool retains. It must be
+// called before the pool is used.
 func (p *Pool) KeepOutside(bytes int64) {
 	if r := p.regions; r != nil {
 		r.mostIdle = int(min(bytes>>r.class, idleRegions))

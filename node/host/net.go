@@ -5,18 +5,19 @@ import (
 	"io"
 )
 
-// Errors of a Conn. They are wrapped; use errors.Is.
+// Errors returned by a Conn. They are wrapped; use errors.Is.
 var (
-	ErrTimeout = errors.New("deadline passed")
+	ErrTimeout = errors.New("deadline exceeded")
 	ErrReset   = errors.New("connection lost")
 	ErrRefused = errors.New("connection refused")
 )
 
-// Part is a piece of what is sent: bytes, or a range of a file.
+// Part is one piece of data to send: a byte slice or a file range.
 //
-// A file range is sent by reference: the connection refers to the file's cached pages until the peer has read them, which may be
-// long after Send has returned and after the process has ended (sendfile(2)). Until then the range must not be truncated or
-// overwritten with other bytes; see Detacher. Renaming, closing and removing the file are safe.
+// A file range is sent by reference (sendfile(2)): the connection refers to the file's cached pages until the
+// peer has read them, which can be long after Send returns or the process exits. Until then the range must
+// not be truncated or overwritten with different bytes; see Detacher. Renaming, closing and removing the file
+// are safe.
 type Part struct {
 	Bytes []byte
 	File  File
@@ -26,7 +27,7 @@ type Part struct {
 	Copy bool
 }
 
-// Size is the number of bytes that the part puts on the wire.
+// Size returns the number of bytes that the part puts on the wire.
 func (p Part) Size() int64 {
 	if p.File != nil {
 		return p.Len
@@ -34,16 +35,17 @@ func (p Part) Size() int64 {
 	return int64(len(p.Bytes))
 }
 
-// Transport makes connections.
+// Transport listens for and dials connections.
 type Transport interface {
 	// Listen opens a listener. Port 0 chooses a free port; see Listener.Addr.
 	Listen(addr string) (Listener, error)
-	// Dial connects, or fails at the deadline with ErrTimeout, or with ErrRefused.
+	// Dial connects to addr. It returns ErrTimeout at the deadline, or ErrRefused.
 	Dial(addr string, deadline Instant) (Conn, error)
 }
 
-// TryListen returns the error that Listen would return now. A transport with a method TryListen finds it without listening.
-// A client that could connect for a moment would take the broker for started, and be refused next.
+// TryListen returns the error that Listen would return now. If the transport has a TryListen method, it does
+// so without listening: a client that could connect briefly would assume that the broker had started, and
+// then be refused.
 func TryListen(t Transport, addr string) error {
 	if own, ok := t.(interface{ TryListen(addr string) error }); ok {
 		return own.TryListen(addr)
@@ -55,38 +57,40 @@ func TryListen(t Transport, addr string) error {
 	return l.Close()
 }
 
-// Listener accepts connections. Close ends a pending Accept with ErrClosed.
+// Listener accepts connections. Close makes a pending Accept return ErrClosed.
 type Listener interface {
 	Accept() (Conn, error)
 	Addr() string
 	Close() error
 }
 
-// Conn is a reliable ordered stream of bytes. One task may read while another sends; Close may come from any task and
-// ends both with ErrClosed.
+// Conn is a reliable, ordered byte stream. One task may read while another sends. Any task may call Close,
+// which makes both return ErrClosed.
 type Conn interface {
 	// Read returns at least one byte, or io.EOF when the peer has ended its stream cleanly.
 	io.Reader
-	// Send sends the parts in order and returns when they have been handed over: bytes may be reused, files closed and
-	// removed, but not modified (see Part).
-	// Short sends are errors. The range of a file part must exist; the bytes are read late, while sending.
+	// Send sends the parts in order. Once it returns, byte slices may be reused and files may be closed or
+	// removed, but not modified (see Part). A short send is an error. The range of a file part must exist; it
+	// is read lazily during the send.
 	Send(parts ...Part) (int64, error)
-	// SetReadDeadline makes pending and later Reads fail with ErrTimeout after the instant; Never removes it.
+	// SetReadDeadline makes pending and future Reads fail with ErrTimeout after the given instant. Never
+	// clears the deadline.
 	SetReadDeadline(Instant)
-	// SetSendDeadline is the same for Send. After a Send that timed out the stream is broken and must be closed.
+	// SetSendDeadline does the same for Send. After a Send times out, the stream is broken and must be
+	// closed.
 	SetSendDeadline(Instant)
-	// LocalAddr and RemoteAddr are "host:port". LocalAddr is the address that the client dialled.
+	// LocalAddr and RemoteAddr return "host:port". LocalAddr is the address that the client dialed.
 	LocalAddr() string
 	RemoteAddr() string
-	// Identity names the authenticated peer, "" when nobody asked.
+	// Identity returns the name of the authenticated peer, or "" if the peer was not authenticated.
 	Identity() string
 	Close() error
 }
 
-// EmptyIdentity is the Identity of a client whose certificate has an empty subject. Unlike one without a certificate, it is not
-// anonymous.
+// EmptyIdentity is the Identity of a client whose certificate has an empty subject. Unlike a client without a
+// certificate, it is not anonymous.
 const EmptyIdentity = "\x00"
 
-// Resetter is a Conn that can end in such a way that the peer sees a reset, not a clean end. Who needs it asks for it, and closes where
-// it is missing.
+// Resetter is an optional interface of a Conn that can abort the connection, so that the peer sees a reset
+// instead of EOF. Callers fall back to Close.
 type Resetter interface{ Reset() error }

@@ -2,9 +2,9 @@ package host
 
 import "sync"
 
-// Queue carries values from many tasks to one. It is bounded: Put waits while it is full. The consumer takes all that
-// waits at once, so work groups itself under load. A queue may wake a Waiter of the consumer's own, so that one task can
-// wait for several queues and a deadline.
+// Queue is a bounded multi-producer, single-consumer queue. Put blocks while it is full. The consumer takes
+// all queued values at once, so work is batched under load. A queue can wake the consumer's own Waiter, so
+// that one task can wait for several queues and a deadline.
 type Queue[T any] struct {
 	tasks    Tasks
 	mu       sync.Mutex
@@ -15,8 +15,8 @@ type Queue[T any] struct {
 	waiting  []Waiter
 }
 
-// NewQueue returns a queue that holds up to capacity values. consumer is the waiter of the one task that takes; nil
-// makes one.
+// NewQueue returns a queue that holds up to capacity values. consumer is the consuming task's waiter; if nil,
+// the queue creates one.
 func NewQueue[T any](tasks Tasks, capacity int, consumer Waiter) *Queue[T] {
 	if consumer == nil {
 		consumer = tasks.NewWaiter()
@@ -24,7 +24,7 @@ func NewQueue[T any](tasks Tasks, capacity int, consumer Waiter) *Queue[T] {
 	return &Queue[T]{tasks: tasks, capacity: capacity, consumer: consumer}
 }
 
-// Put appends v, waiting while the queue is full. It returns false when the queue is closed.
+// Put appends v, blocking while the queue is full. It returns false if the queue is closed.
 func (q *Queue[T]) Put(v T) bool {
 	var w Waiter
 	for {
@@ -52,8 +52,8 @@ func (q *Queue[T]) Put(v T) bool {
 	}
 }
 
-// Post appends v even when the queue is full. It never waits, and is meant for what is bounded elsewhere: completions,
-// ticks, answers. It returns false when the queue is closed.
+// Post appends v even if the queue is full, and never blocks. It is for values that are limited elsewhere,
+// such as completions, ticks and responses. It returns false if the queue is closed.
 func (q *Queue[T]) Post(v T) bool {
 	q.tasks.Yield()
 	q.mu.Lock()
@@ -67,7 +67,7 @@ func (q *Queue[T]) Post(v T) bool {
 	return true
 }
 
-// TryPut appends v and returns true, or returns false at once when the queue is full or closed.
+// TryPut appends v without blocking. It returns false if the queue is full or closed.
 func (q *Queue[T]) TryPut(v T) bool {
 	q.tasks.Yield()
 	q.mu.Lock()
@@ -81,7 +81,8 @@ func (q *Queue[T]) TryPut(v T) bool {
 	return true
 }
 
-// Drain takes what waits, without blocking, appended to into. more is false when the queue is closed and empty.
+// Drain removes all queued values and appends them to into, without blocking. more is false if the queue is
+// closed and empty.
 func (q *Queue[T]) Drain(into []T) (got []T, more bool) {
 	q.tasks.Yield()
 	q.mu.Lock()
@@ -98,8 +99,8 @@ func (q *Queue[T]) Drain(into []T) (got []T, more bool) {
 	return got, more
 }
 
-// Take waits until something is there and takes all of it, appended to into. It returns false when the queue is closed
-// and empty. Only for consumers that wait for nothing else.
+// Take blocks until the queue has values, then removes them all and appends them to into. It returns false if
+// the queue is closed and empty. It is only for consumers that wait for nothing else.
 func (q *Queue[T]) Take(into []T) ([]T, bool) {
 	for {
 		got, more := q.Drain(into)
@@ -110,7 +111,7 @@ func (q *Queue[T]) Take(into []T) ([]T, bool) {
 	}
 }
 
-// Len is the number of values that wait.
+// Len returns the number of queued values.
 func (q *Queue[T]) Len() int {
 	q.tasks.Yield()
 	q.mu.Lock()
@@ -118,7 +119,7 @@ func (q *Queue[T]) Len() int {
 	return len(q.items)
 }
 
-// Close refuses further values and wakes everybody. What was put before can still be taken.
+// Close rejects further values and wakes all waiters. Values already queued can still be taken.
 func (q *Queue[T]) Close() {
 	q.tasks.Yield()
 	q.mu.Lock()

@@ -11,7 +11,7 @@ type Snapshot[T any] struct {
 	value atomic.Pointer[T]
 }
 
-// NewSnapshot returns a snapshot that holds v. What v points to must never change again.
+// NewSnapshot returns a snapshot that holds v. The value that v points to must not be modified afterwards.
 func NewSnapshot[T any](tasks Tasks, v *T) *Snapshot[T] {
 	s := &Snapshot[T]{tasks: tasks}
 	s.value.Store(v)
@@ -24,16 +24,16 @@ func (s *Snapshot[T]) Load() *T {
 	return s.value.Load()
 }
 
-// Peek is Load for who watches from outside: no other task gets a turn.
+// Peek is like Load but does not yield, for observers outside the node.
 func (s *Snapshot[T]) Peek() *T { return s.value.Load() }
 
-// Store publishes v. Only the writer calls it.
+// Store publishes v. Only the writer may call it.
 func (s *Snapshot[T]) Store(v *T) {
 	s.tasks.Yield()
 	s.value.Store(v)
 }
 
-// Counter is a number that any task may change and read: a total or a level.
+// Counter is an integer that any task may update and read, used as a total or a gauge.
 type Counter struct {
 	tasks Tasks
 	value atomic.Int64
@@ -57,7 +57,7 @@ func (c *Counter) Load() int64 {
 // HistogramBuckets is the number of buckets of a Histogram; bucket i counts values v with 2^(i-1) <= v < 2^i.
 const HistogramBuckets = 64
 
-// Histogram counts values in buckets of powers of two.
+// Histogram counts values in power-of-two buckets.
 type Histogram struct {
 	tasks   Tasks
 	sum     atomic.Int64
@@ -77,7 +77,7 @@ func (h *Histogram) Observe(v int64) {
 	h.buckets[bits.Len64(uint64(v))].Add(1)
 }
 
-// HistogramCounts is what a histogram held at about one moment.
+// HistogramCounts is an approximate point-in-time copy of a histogram.
 type HistogramCounts struct {
 	Sum     int64
 	Buckets [HistogramBuckets]int64
@@ -94,22 +94,23 @@ func (h *Histogram) Load() HistogramCounts {
 	return c
 }
 
-// Ref is a counted lifetime. It starts at one, held by its owner; readers acquire it only while it lives.
+// Ref is a reference count. It starts at one, held by its owner, and can be acquired only while it is
+// nonzero.
 type Ref struct {
 	tasks Tasks
 	count atomic.Int64
 	end   func()
 }
 
-// NewRef returns a ref held once. end runs in the task whose Release brings the count to zero.
+// NewRef returns a Ref with a count of one. end runs in the task whose Release brings the count to zero.
 func NewRef(tasks Tasks, end func()) *Ref {
 	r := &Ref{tasks: tasks, end: end}
 	r.count.Store(1)
 	return r
 }
 
-// Acquire holds the ref once more, or returns false when it has ended. A load of a pointer followed by Acquire is safe;
-// a load followed by use is not: the owner may have let go between the two.
+// Acquire adds a reference, or returns false if the count has reached zero. After loading a shared pointer,
+// call Acquire before using it: the owner may have released it since the load.
 func (r *Ref) Acquire() bool {
 	r.tasks.Yield()
 	for {
@@ -123,7 +124,7 @@ func (r *Ref) Acquire() bool {
 	}
 }
 
-// Release gives up one hold.
+// Release drops a reference.
 func (r *Ref) Release() {
 	r.tasks.Yield()
 	n := r.count.Add(-1)

@@ -2,9 +2,9 @@ package host
 
 import "sync"
 
-// Watchers is a set of waiters that any task may join and leave and any task may wake: who waits for a log to grow, for
-// an image to change. A watcher first joins, then looks at what it waits for, then waits; so it cannot miss a change
-// that is published before Wake.
+// Watchers is a set of waiters for an event, such as a log growing or an image changing. Any task may add,
+// remove or wake. A watcher adds itself, checks its condition and then waits, so it cannot miss a change that
+// is published before Wake.
 type Watchers struct {
 	tasks   Tasks
 	mu      sync.Mutex
@@ -14,7 +14,7 @@ type Watchers struct {
 // NewWatchers returns an empty set.
 func NewWatchers(tasks Tasks) *Watchers { return &Watchers{tasks: tasks} }
 
-// Add joins w. A waiter that joins twice must leave twice.
+// Add adds w. A waiter that is added twice must be removed twice.
 func (s *Watchers) Add(w Waiter) {
 	s.tasks.Yield()
 	s.mu.Lock()
@@ -22,7 +22,7 @@ func (s *Watchers) Add(w Waiter) {
 	s.mu.Unlock()
 }
 
-// Remove makes w leave; nothing happens when it is not in the set. A wake that is under way may still reach it.
+// Remove removes w, if present. A concurrent Wake may still wake it.
 func (s *Watchers) Remove(w Waiter) {
 	s.tasks.Yield()
 	s.mu.Lock()
@@ -38,7 +38,7 @@ func (s *Watchers) Remove(w Waiter) {
 	s.mu.Unlock()
 }
 
-// Wake wakes everybody in the set, in the order in which they joined. They stay in it.
+// Wake wakes all waiters in the order in which they were added. They remain in the set.
 func (s *Watchers) Wake() {
 	s.tasks.Yield()
 	s.mu.Lock()
@@ -53,8 +53,8 @@ func (s *Watchers) Wake() {
 	}
 }
 
-// Spares keeps values that are costly to make, such as codecs, between uses. Any task may take and give back; a value
-// belongs to the task that took it. What Get returns must not depend on its earlier uses.
+// Spares is a free list of values that are expensive to create, such as codecs. Any task may call Get and
+// Put; a value belongs to the task that got it. A value's behavior must not depend on its earlier uses.
 type Spares[T any] struct {
 	tasks Tasks
 	mu    sync.Mutex
@@ -63,12 +63,12 @@ type Spares[T any] struct {
 	fresh func() T
 }
 
-// NewSpares returns an empty store that keeps up to bound values and makes new ones with fresh.
+// NewSpares returns an empty free list that retains up to bound values and creates new ones with fresh.
 func NewSpares[T any](tasks Tasks, bound int, fresh func() T) *Spares[T] {
 	return &Spares[T]{tasks: tasks, bound: bound, fresh: fresh}
 }
 
-// Get takes a spare value, or makes one.
+// Get returns a spare value, or creates one.
 func (s *Spares[T]) Get() T {
 	s.tasks.Yield()
 	s.mu.Lock()
@@ -84,7 +84,7 @@ func (s *Spares[T]) Get() T {
 	return s.fresh()
 }
 
-// Put gives v back. The caller must not use it any more.
+// Put returns v to the list. The caller must not use it afterwards.
 func (s *Spares[T]) Put(v T) {
 	s.tasks.Yield()
 	s.mu.Lock()
@@ -94,7 +94,7 @@ func (s *Spares[T]) Put(v T) {
 	s.mu.Unlock()
 }
 
-// Trim leaves all spare values to the garbage collector.
+// Trim releases all spare values to the garbage collector.
 func (s *Spares[T]) Trim() {
 	s.tasks.Yield()
 	s.mu.Lock()

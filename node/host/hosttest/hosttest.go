@@ -1,5 +1,3 @@
-// Package hosttest is the contract of node/host as tests. Every implementation runs all of it, so that what the
-// simulator promises is what the machine does.
 package hosttest
 
 import (

@@ -86,7 +86,7 @@ func decryptData(scheme algorithm, data []byte, password string) ([]byte, error)
 	case oidMD5DES, oidSHA1TripleDES:
 		derive = pbes1
 	default:
-		return nil, fmt.Errorf("its encryption (%s) is not supported; convert it with `openssl pkcs8 -topk8 -v2 aes-256-cbc`", id)
+		return nil, fmt.Errorf("unsupported key encryption (%s); convert the key with `openssl pkcs8 -topk8 -v2 aes-256-cbc`", id)
 	}
 	block, iv, err := derive(scheme, password)
 	if err != nil {
@@ -113,7 +113,7 @@ func pbes2(scheme algorithm, password string) (cipher.Block, []byte, error) {
 		return nil, nil, err
 	}
 	if id := s.Derivation.Algorithm.String(); id != oidPBKDF2 {
-		return nil, nil, fmt.Errorf("its key is derived in a way that is not known here (%s); convert it with `openssl pkcs8 -topk8`", id)
+		return nil, nil, fmt.Errorf("unsupported key derivation function (%s); convert the key with `openssl pkcs8 -topk8`", id)
 	}
 	if _, err := asn1.Unmarshal(s.Derivation.Parameters.FullBytes, &d); err != nil {
 		return nil, nil, err
@@ -125,7 +125,7 @@ func pbes2(scheme algorithm, password string) (cipher.Block, []byte, error) {
 	with, known := ciphers[s.Cipher.Algorithm.String()]
 	digest := hashes[prf]
 	if !known || digest == nil || d.Iterations < 1 || d.Iterations > mostIterations {
-		return nil, nil, fmt.Errorf("cipher %v with %d rounds of %s is not known here; convert the key with `openssl pkcs8 -topk8`", s.Cipher.Algorithm, d.Iterations, prf)
+		return nil, nil, fmt.Errorf("unsupported cipher %v with %d iterations of %s; convert the key with `openssl pkcs8 -topk8`", s.Cipher.Algorithm, d.Iterations, prf)
 	}
 	secret, err := pbkdf2.Key(digest, password, d.Salt, d.Iterations, with.length)
 	if err != nil {

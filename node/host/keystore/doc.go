@@ -1,7 +1,8 @@
-// Package keystore reads the certificates and keys that Kafka's ssl settings name: PEM, PKCS12 and JKS. It also writes the
-// names in certificates as Java does, since access entries and mapping rules are compared with those.
+// Package keystore reads the certificates and keys that Kafka's ssl settings refer to, in PEM, PKCS12 and JKS
+// format. It also formats distinguished names as Java does, because ACLs and principal mapping rules are
+// matched against them.
 //
 //	Source (settings) → Read → Store{Certificate, Trusted}
 //
-// The kind of a store is seen from its content. PEM is the one to choose; the others are for moving in.
+// The format of a store is detected from its content. PEM is preferred; the others ease migration from Kafka.
 package keystore

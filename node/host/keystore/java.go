@@ -20,7 +20,7 @@ func (s Source) readJKS(content []byte) (Store, error) {
 	var out Store
 	for _, alias := range store.Aliases() {
 		if err := s.readJKSEntry(store, alias, &out); err != nil {
-			return Store{}, fmt.Errorf("the entry %q: %w", alias, err)
+			return Store{}, fmt.Errorf("entry %q: %w", alias, err)
 		}
 	}
 	return out, nil

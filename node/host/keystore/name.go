@@ -18,8 +18,9 @@ type attribute struct {
 	Value asn1.RawValue
 }
 
-// Name writes a distinguished name, as a certificate's RawSubject has it, like Java's X500Principal.getName: that is what
-// principals of Kafka's clients and ssl.principal.mapping.rules are made for. "" is an empty name, or a damaged one.
+// Name formats a DER distinguished name, such as a certificate's RawSubject, like Java's
+// X500Principal.getName, which Kafka principals and ssl.principal.mapping.rules assume. It returns "" for an
+// empty or malformed name.
 func Name(subject []byte) string {
 	var sets []asn1.RawValue
 	if rest, err := asn1.Unmarshal(subject, &sets); err != nil || len(rest) > 0 {

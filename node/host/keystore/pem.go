@@ -43,7 +43,7 @@ func (s Source) readPEM(content []byte) (Store, error) {
 			return Store{}, err
 		}
 		if private != nil && key != nil {
-			return Store{}, errors.New("it holds two keys")
+			return Store{}, errors.New("more than one private key found")
 		}
 		if private != nil {
 			key = private
@@ -51,7 +51,7 @@ func (s Source) readPEM(content []byte) (Store, error) {
 	}
 	if key == nil {
 		if len(chain) == 0 {
-			return Store{}, errors.New("it holds no certificate")
+			return Store{}, errors.New("no certificate found")
 		}
 		return Store{Trusted: chain}, nil
 	}
@@ -67,16 +67,16 @@ func readKey(label, headers string, der []byte, password string) (any, error) {
 		return x509.ParsePKCS8PrivateKey(der)
 	case "ENCRYPTED PRIVATE KEY":
 		if password == "" {
-			return nil, errors.New("the key is encrypted, and ssl.key.password does not say with what")
+			return nil, errors.New("the private key is encrypted, but ssl.key.password is not set")
 		}
 		key, err := decryptKey(der, password)
 		if err != nil {
-			return nil, fmt.Errorf("the encrypted key: %w", err)
+			return nil, fmt.Errorf("encrypted private key: %w", err)
 		}
 		return key, nil
 	case "RSA PRIVATE KEY", "EC PRIVATE KEY":
 		if strings.Contains(headers, "DEK-Info") {
-			return nil, errors.New("the key is encrypted in the old way; convert it with `openssl pkcs8 -topk8`")
+			return nil, errors.New("the private key uses legacy PEM encryption; convert it with `openssl pkcs8 -topk8`")
 		}
 		if label == "RSA PRIVATE KEY" {
 			return x509.ParsePKCS1PrivateKey(der)
@@ -86,7 +86,7 @@ func readKey(label, headers string, der []byte, password string) (any, error) {
 	return nil, nil
 }
 
-var errWrongPassword = errors.New("the password is wrong, or the content is damaged")
+var errWrongPassword = errors.New("wrong password or corrupt content")
 
 // addKey puts a key and its chain together: the certificate of the key first, then those that signed it, in order.
 func (s *Store) addKey(key any, chain []*x509.Certificate) error {
@@ -99,11 +99,11 @@ func (s *Store) addKey(key any, chain []*x509.Certificate) error {
 	}
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
-		return fmt.Errorf("the key: %w", err)
+		return fmt.Errorf("private key: %w", err)
 	}
 	pair, err := tls.X509KeyPair(text, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
 	if err != nil {
-		return fmt.Errorf("the key and its certificate: %w", err)
+		return fmt.Errorf("private key and certificate: %w", err)
 	}
 	if s.Certificate == nil {
 		s.Certificate = &pair
@@ -112,7 +112,7 @@ func (s *Store) addKey(key any, chain []*x509.Certificate) error {
 	return nil
 }
 
-// inOrder sorts a chain from the certificate of the key to the authority. What does not belong to it stays behind.
+// inOrder sorts a chain from the key's certificate to the CA. Unrelated certificates go last.
 func inOrder(key any, chain []*x509.Certificate) []*x509.Certificate {
 	rest := append([]*x509.Certificate(nil), chain...)
 	var sorted []*x509.Certificate

@@ -72,7 +72,7 @@ func (s Source) readPKCS12(content []byte) (Store, error) {
 		return Store{Trusted: trusted}, nil
 	}
 	if strings.Contains(chainErr.Error(), "exactly one key bag") {
-		return Store{}, errors.New("it has several keys and is encrypted with RC2; convert it with `keytool -importkeystore` of Java 17 or later")
+		return Store{}, errors.New("the store has several keys and is encrypted with RC2; convert it with `keytool -importkeystore` of Java 17 or later")
 	}
 	return Store{}, chainErr
 }
@@ -146,7 +146,7 @@ func (s Source) readBags(bags []safeBag) (Store, error) {
 		}
 	}
 	if len(keys) == 0 && len(out.Trusted) == 0 && len(certificates) > 0 {
-		return Store{}, errors.New("none of its certificates is marked as trusted; add them with `keytool -importcert`, or use PEM")
+		return Store{}, errors.New("no certificate is marked as trusted; add them with `keytool -importcert`, or use PEM")
 	}
 	return out, nil
 }

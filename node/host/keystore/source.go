@@ -9,42 +9,43 @@ import (
 	"strings"
 )
 
-// Source says where certificates come from, as ssl.keystore.* or ssl.truststore.* say it.
+// Source specifies a key store or trust store, like ssl.keystore.* or ssl.truststore.*.
 type Source struct {
-	// Location is a file. Without one, Certificates and Key hold PEM themselves.
+	// Location is a file name. If it is empty, Certificates and Key hold inline PEM.
 	Location          string
 	Certificates, Key string
-	// Type is the kind that the settings name, "" when they name none. It must not contradict the content, except that JKS and
-	// PKCS12 stand for each other, as in Java.
+	// Type is the configured format, or "". It must match the content, except that JKS and PKCS12 are
+	// interchangeable, as in Java.
 	Type string
-	// Password opens the store, KeyPassword the key in it; "" is the same as Password.
+	// Password is the store's password. KeyPassword is the key's password, and defaults to Password.
 	Password, KeyPassword string
-	// Trust reads the source as a trust store: keys are not opened. As in Java, a PKCS12 or JKS store then trusts the certificate
-	// of each key beside its trusted entries, but not the rest of the key's chain.
+	// Trust reads the source as a trust store, without decrypting keys. As in Java, a PKCS12 or JKS store
+	// then trusts each key's certificate in addition to its trusted entries, but not the rest of the key's
+	// chain.
 	Trust bool
 }
 
-// Empty says that nothing is named.
+// Empty reports whether no store is configured.
 func (s Source) Empty() bool { return s.Location == "" && s.Certificates == "" && s.Key == "" }
 
-// Store is what a source holds.
+// Store is the content of a source.
 type Store struct {
 	// Certificate is the first key with its chain, nil when there is no key.
 	Certificate *tls.Certificate
 	// Keys are all keys with their chains.
 	Keys []tls.Certificate
-	// Trusted are the certificates beside it.
+	// Trusted are the store's other certificates.
 	Trusted []*x509.Certificate
 }
 
-// Kinds of stores, as ssl.keystore.type names them.
+// The store formats, named as in ssl.keystore.type.
 const (
 	kindPEM    = "PEM"
 	kindPKCS12 = "PKCS12"
 	kindJKS    = "JKS"
 )
 
-// Bytes are the content of the source, by which a change is seen.
+// Bytes returns the raw content of the source, by which changes are detected.
 func (s Source) Bytes(read func(name string) ([]byte, error)) ([]byte, error) {
 	if s.Location != "" {
 		return read(s.Location)
@@ -52,11 +53,11 @@ func (s Source) Bytes(read func(name string) ([]byte, error)) ([]byte, error) {
 	return []byte(s.Key + "\n" + s.Certificates), nil
 }
 
-// Read takes the content of the source apart.
+// Read parses the content of the source.
 func (s Source) Read(content []byte) (Store, error) {
 	kind := kindOf(content)
 	if s.Type != "" && !strings.EqualFold(s.Type, kind) && !(isJavas(s.Type) && isJavas(kind)) {
-		return Store{}, fmt.Errorf("%s is %s, and the settings say that its type is %s", s.name(), kind, s.Type)
+		return Store{}, fmt.Errorf("%s is %s, but its configured type is %s", s.name(), kind, s.Type)
 	}
 	var store Store
 	var err error
@@ -68,7 +69,7 @@ func (s Source) Read(content []byte) (Store, error) {
 	case kindJKS:
 		store, err = s.readJKS(content)
 	default:
-		err = errors.New("it is neither PEM nor PKCS12 nor JKS")
+		err = errors.New("unknown format: expected PEM, PKCS12 or JKS")
 	}
 	if err != nil {
 		return Store{}, fmt.Errorf("%s: %w", s.name(), err)
@@ -84,7 +85,7 @@ func (s Source) name() string {
 	if s.Location != "" {
 		return s.Location
 	}
-	return "the certificates in the settings"
+	return "the inline PEM value"
 }
 
 // kindOf tells the kinds apart by how they begin.
@@ -97,5 +98,5 @@ func kindOf(content []byte) string {
 	case bytes.HasPrefix(content, []byte{0x30}):
 		return kindPKCS12
 	}
-	return "of no known kind"
+	return "in an unknown format"
 }

@@ -2,9 +2,11 @@ package machine
 
 import "golang.org/x/sys/unix"
 
-// Segments are written past the page cache, so their first reader waits for the disk. Who reads much goes on behind it, and the disk can
-// work while the client does. The kernel is asked by way of a mapping: only there it reads into large pages whatever the device is
-// set to, at a quarter of the CPU that fadvise takes. Nothing touches the mapping, so a file that shrinks meanwhile does no harm.
+// Segments are written with direct I/O, so their first reader waits for the disk. A large read is usually
+// followed by the next range, which the disk can prefetch while the client works. The prefetch is requested
+// through a mapping, because only then does the kernel read into huge pages regardless of the device's
+// settings, for a quarter of the CPU that fadvise takes. The mapping is never accessed, so a file that
+// shrinks meanwhile is harmless.
 
 const (
 	// readAheadFrom is the length of a range from which more is read than was asked for.
@@ -13,7 +15,7 @@ const (
 	readAheadMost = 16 << 20
 )
 
-// readingAhead bounds the threads that wait for the disk for this. Who finds none free leaves it to the kernel.
+// readingAhead limits the threads that wait for readahead. If none is free, readahead is left to the kernel.
 var readingAhead = make(chan struct{}, 16)
 
 // readAhead has a range that is about to be sent read into the page cache, and as much again behind it. It does not wait. An error only

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// MemoryLimit is the lowest memory limit of this process's cgroup and its parents, in bytes; 0 if none is below the machine's memory.
+// MemoryLimit returns the lowest memory limit of this process's cgroup and its parents, in bytes, or 0 if
+// none is below the machine's memory.
 func MemoryLimit() int64 { return memoryLimit(os.ReadFile) }
 
 func memoryLimit(read func(name string) ([]byte, error)) int64 {

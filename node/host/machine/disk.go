@@ -37,12 +37,12 @@ func (d *disk) close() {
 // path refuses names that would leave the data directory.
 func (d *disk) path(name string) (string, error) {
 	if name != "" && !filepath.IsLocal(filepath.FromSlash(name)) {
-		return "", fmt.Errorf("%q is not a name inside the data directory", name)
+		return "", fmt.Errorf("%q is not a path inside the data directory", name)
 	}
 	return filepath.Join(d.root, filepath.FromSlash(name)), nil
 }
 
-// translate adds the door's error to the system's, so that callers need not know the system.
+// translate wraps a system error with the matching host error, so that callers are independent of the system.
 func translate(err error) error {
 	var kind error
 	switch {

@@ -1,16 +1,19 @@
-// Package machine is the real world behind the door: goroutines, files, TCP, TLS. It implements node/host for one
-// data directory. Only this package, cmd and chaos use the go statement, os, net, syscall and time.Now.
+// Package machine is the production implementation of the host interface (node/host) for one data directory,
+// using goroutines, files, TCP and TLS. Simulated packages leave the go statement, os, net, syscall and
+// time.Now to it.
 //
-// What it adds to the operating system is little and lies here so that it is chosen in one place:
+// It is a thin layer over the operating system that keeps these choices in one place:
 //
-//   - Direct and Durable files are O_DIRECT and O_DSYNC; a file system that refuses O_DIRECT is used through its cache,
-//     and such a file is synced before it is closed (disk_linux.go). Elsewhere than on Linux, Durable is a write followed by a sync (disk_other.go).
-//   - SyncAll is syncfs of every file system that the data directory lies on, and Usage that of the fullest one
-//     (volumes_linux.go). From Linux 5.8 on syncfs says that something could not be written.
-//   - Memory that is held for long lies in large pages, and how much that may be follows the machine and its control groups
+//   - Direct and Durable files use O_DIRECT and O_DSYNC. On a file system that rejects O_DIRECT, a file goes
+//     through the page cache and is fsynced before it is closed (disk_linux.go). On systems other than Linux,
+//     a Durable write is a write followed by an fsync (disk_other.go).
+//   - SyncAll calls syncfs on every file system under the data directory, and Usage reports the fullest one
+//     (volumes_linux.go). syncfs reports write errors since Linux 5.8.
+//   - Long-lived memory uses huge pages, and its budget follows the machine's memory and cgroup limits
 //     (memory_linux.go).
-//   - A task with a gathering waiter runs behind those that are ready (gather.go).
-//   - Conn.Send chooses between copying and sendfile, with what was measured beside it, and copies what a file system
-//     does not let the kernel send (send_linux.go).
-//   - PeerTransport ends TLS between nodes: what is above the door sees plain bytes and the name in the certificate (tls.go).
+//   - A task with a gathering waiter runs after the tasks that are already runnable (gather.go).
+//   - Conn.Send chooses between copying and sendfile, and copies if the file system does not support
+//     sendfile. send_linux.go has the measurements behind the choice.
+//   - PeerTransport terminates TLS between nodes. Its users see plaintext and the name in the peer's
+//     certificate (tls.go).
 package machine

@@ -2,5 +2,5 @@
 
 package machine
 
-// FileLimit is how many file descriptors the process may have open; 0 when that is not known.
+// FileLimit returns the process's limit on open file descriptors, or 0 if it is unknown.
 func FileLimit() int { return 0 }

@@ -4,7 +4,7 @@ package machine
 
 import "syscall"
 
-// FileLimit is how many file descriptors the process may have open; 0 when that is not known.
+// FileLimit returns the process's limit on open file descriptors, or 0 if it is unknown.
 func FileLimit() int {
 	var l syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &l); err != nil {

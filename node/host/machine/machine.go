@@ -16,23 +16,24 @@ import (
 	"millrace/node/host"
 )
 
-// Options configure a machine. The zero value works but for Dir.
+// Options configures a machine. Only Dir is required.
 type Options struct {
-	// Dir is the data directory. It is made if missing.
+	// Dir is the data directory. It is created if missing.
 	Dir string
-	// Log takes the node's log; nil discards it.
+	// Log receives the node's log; nil discards it.
 	Log *slog.Logger
-	// FreeMemory bounds the free bytes that the buffer pool keeps; 0 means 128 MiB. A quarter as much is kept outside the heap.
+	// FreeMemory limits the free bytes that the buffer pool retains; 0 means 128 MiB. A quarter as much is
+	// retained off-heap.
 	FreeMemory int64
 	// Poison overwrites released buffers; for tests.
 	Poison bool
 }
 
-// New returns the world of one node on this machine. wait returns when all tasks that were started have ended, and gives
-// back what the data directory held open.
+// New returns the Host of one node on this machine. wait blocks until all started tasks have ended, and then
+// closes the data directory's handles.
 func New(o Options) (h host.Host, wait func(), err error) {
 	if err := makeDataDir(o.Dir); err != nil {
-		return host.Host{}, nil, fmt.Errorf("make the data directory: %w", err)
+		return host.Host{}, nil, fmt.Errorf("create the data directory: %w", err)
 	}
 	log := o.Log
 	if log == nil {

@@ -2,5 +2,5 @@
 
 package machine
 
-// MemoryLimit is 0: only Linux has cgroups.
+// MemoryLimit returns 0, because only Linux has cgroups.
 func MemoryLimit() int64 { return 0 }

@@ -25,7 +25,7 @@ func (t *transport) Listen(addr string) (host.Listener, error) {
 	return &listener{clock: t.clock, l: l.(*net.TCPListener)}, nil
 }
 
-// TryListen is host.TryListen for those who have no host yet.
+// TryListen is host.TryListen for callers that have no Host yet.
 func TryListen(addr string) error { return host.TryListen(&transport{}, addr) }
 
 func (t *transport) Dial(addr string, deadline host.Instant) (host.Conn, error) {
@@ -63,7 +63,7 @@ func newConn(c *clock, tcp *net.TCPConn) (host.Conn, error) {
 	raw, err := tcp.SyscallConn()
 	if err != nil {
 		tcp.Close()
-		return nil, fmt.Errorf("reach the socket: %w", err)
+		return nil, fmt.Errorf("access the socket: %w", err)
 	}
 	return &conn{clock: c, c: tcp, raw: raw}, nil
 }

@@ -84,7 +84,7 @@ func (c *conn) sendBytes(slices [][]byte, flags int) (int64, error) {
 func (c *conn) sendFile(p *host.Part) (int64, error) {
 	f, ok := p.File.(*file)
 	if !ok {
-		return 0, fmt.Errorf("send a range of a file that is not of this machine: %T", p.File)
+		return 0, fmt.Errorf("send a file range: file type %T does not belong to package machine", p.File)
 	}
 	defer runtime.KeepAlive(f)
 	f.readAhead(p.Off, p.Len)
@@ -107,10 +107,10 @@ func (c *conn) sendFile(p *host.Part) (int64, error) {
 					refused = true
 					return true
 				case err != nil:
-					failed = fmt.Errorf("send a range of a file: %w", translateNet(err))
+					failed = fmt.Errorf("send a file range: %w", translateNet(err))
 					return true
 				case n == 0:
-					failed = fmt.Errorf("send a range of a file: %w", io.ErrUnexpectedEOF)
+					failed = fmt.Errorf("send a file range: %w", io.ErrUnexpectedEOF)
 					return true
 				default:
 					sent += int64(n)
@@ -139,7 +139,7 @@ func (c *conn) copyFile(f *file, off, length int64) (int64, error) {
 	for sent < length {
 		b = b[:min(length-sent, copyBytes)]
 		if n, err := f.ReadAt(b, off+sent); n < len(b) {
-			return sent, fmt.Errorf("read a range of a file to send: %w", err)
+			return sent, fmt.Errorf("read a file range to send: %w", err)
 		}
 		n, err := c.sendBytes([][]byte{b}, 0)
 		if sent += n; err != nil {

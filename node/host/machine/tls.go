@@ -14,45 +14,45 @@ import (
 	"millrace/node/host"
 )
 
-// Certificates name the files with which a node shows its peers who it is: PEM, as openssl and others write them.
+// Certificates names the PEM files with which a node authenticates to its peers.
 type Certificates struct {
-	// Certificate and Key are the node's own. The certificate names the node, "node-<id>", as a DNS name or as its
-	// common name. It is good for both roles of TLS, server and client.
+	// Certificate and Key are the node's own. The certificate must have "node-<id>" as a DNS name or as its
+	// common name, and must be valid for both server and client authentication.
 	Certificate, Key string
-	// Authority has the certificates of who signs those of the nodes.
+	// Authority holds the certificates of the CAs that sign node certificates.
 	Authority string
 }
 
-// PeerTransport is a transport over TLS 1.3 in which both ends show a certificate that the authority has signed. Conn's
-// Identity is the name in it. The host names of addresses do not matter: who is dialled proves to be a node, and which.
-// The files are read once. h must be of this package.
+// PeerTransport returns a transport with mutual TLS 1.3, in which both ends present a certificate signed by
+// the CA. Conn.Identity is the name in the peer's certificate. Host names in addresses are not verified; the
+// certificate identifies the node instead. The files are read once. h must come from New.
 func PeerTransport(h host.Host, files Certificates) (host.Transport, error) {
 	return PeerTransportFrom(h, files, os.ReadFile)
 }
 
-// PeerTransportFrom is PeerTransport for certificates that read reads, by their names.
+// PeerTransportFrom is like PeerTransport, but reads the named files with read.
 func PeerTransportFrom(h host.Host, files Certificates, read func(name string) ([]byte, error)) (host.Transport, error) {
 	inner, ok := h.Transport.(*transport)
 	if !ok {
-		return nil, errors.New("certificates need the transport of this machine")
+		return nil, errors.New("peer TLS requires the transport of package machine")
 	}
 	var pem [3][]byte
 	for i, name := range []string{files.Certificate, files.Key, files.Authority} {
 		var err error
 		if pem[i], err = read(name); err != nil {
-			return nil, fmt.Errorf("read the certificates for peers: %w", err)
+			return nil, fmt.Errorf("read the peer certificates: %w", err)
 		}
 	}
 	own, err := tls.X509KeyPair(pem[0], pem[1])
 	if err != nil {
-		return nil, fmt.Errorf("the certificate %s and the key %s for peers: %w", files.Certificate, files.Key, err)
+		return nil, fmt.Errorf("load peer certificate %s and key %s: %w", files.Certificate, files.Key, err)
 	}
 	authority := x509.NewCertPool()
 	if !authority.AppendCertsFromPEM(pem[2]) {
-		return nil, fmt.Errorf("%s holds no certificate", files.Authority)
+		return nil, fmt.Errorf("%s contains no certificate", files.Authority)
 	}
 	if nodeName(own.Leaf) == "" {
-		return nil, fmt.Errorf("the certificate %s does not name a node: its DNS name or common name must be node-<id>", files.Certificate)
+		return nil, fmt.Errorf("certificate %s does not identify a node: its DNS name or common name must be node-<id>", files.Certificate)
 	}
 	common := tls.Config{Certificates: []tls.Certificate{own}, MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true}
 	server, client := common.Clone(), common.Clone()
@@ -104,7 +104,7 @@ func (t *tlsTransport) Dial(addr string, deadline host.Instant) (host.Conn, erro
 		if errors.Is(err, context.DeadlineExceeded) {
 			err = fmt.Errorf("%w (%w)", err, host.ErrTimeout)
 		}
-		return nil, fmt.Errorf("handshake of TLS with %s: %w", addr, translateNet(err))
+		return nil, fmt.Errorf("TLS handshake with %s: %w", addr, translateNet(err))
 	}
 	return s, nil
 }

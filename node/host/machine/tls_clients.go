@@ -15,37 +15,39 @@ import (
 	"millrace/node/host/keystore"
 )
 
-// ClientTLS says how clients are spoken to over TLS.
+// ClientTLS configures TLS for client connections.
 type ClientTLS struct {
-	// Own holds the certificate that clients see, with its key. Authorities have signed those of clients.
+	// Own is the key store with the broker's certificate and key. Authorities is the trust store with the CAs
+	// of client certificates.
 	Own, Authorities keystore.Source
-	// Ask is whether clients are asked for a certificate.
+	// Ask specifies whether client certificates are requested.
 	Ask ClientCertificate
-	// Oldest and Newest bound the version of TLS; 0 is no bound but 1.2.
+	// Oldest and Newest limit the TLS version. 0 means no limit other than the minimum of TLS 1.2.
 	Oldest, Newest uint16
-	// Suites are those of TLS 1.2; none means Go's choice.
+	// Suites lists the TLS 1.2 cipher suites; empty means Go's defaults.
 	Suites []uint16
 	// Read reads a file; nil reads from the file system.
 	Read func(name string) ([]byte, error)
-	// KeepSubject and KeepAltNames make TLSTransport.Prepare refuse a certificate that lacks these names of the one in use.
+	// KeepSubject and KeepAltNames make TLSTransport.Prepare reject a certificate that lacks the current
+	// one's subject or subject alternative names.
 	KeepSubject, KeepAltNames bool
 
 	noTickets bool
 }
 
-// ClientCertificate is whether clients are asked for a certificate, as ssl.client.auth says it.
+// ClientCertificate specifies whether client certificates are requested, like ssl.client.auth.
 type ClientCertificate int
 
-// The ways to ask.
+// The client authentication modes.
 const (
 	NoCertificate ClientCertificate = iota
 	CertificateRequested
 	CertificateRequired
 )
 
-// ClientTransport listens for clients over TLS. Conn's Identity is the name in the client's certificate, as Java writes it.
-// The files are looked at again while clients come: a change needs no restart, and one that cannot be used changes nothing.
-// h must be of this package.
+// ClientTransport returns a transport that accepts clients over TLS. Conn.Identity is the distinguished name
+// in the client's certificate, formatted as in Java. The files are checked for changes as clients connect, so
+// rotation needs no restart; invalid files leave the current certificates in use. h must come from New.
 func ClientTransport(h host.Host, o ClientTLS) (host.Transport, error) {
 	t, err := newClientTransport(h)
 	if err != nil {
@@ -57,7 +59,7 @@ func ClientTransport(h host.Host, o ClientTLS) (host.Transport, error) {
 // TLSTransport is a ClientTransport whose settings can be replaced while it listens.
 type TLSTransport interface {
 	host.Transport
-	// Prepare loads the stores. Connections that are accepted after commit use them; open ones are not affected.
+	// Prepare loads the stores. Connections accepted after commit use them; open connections are unaffected.
 	Prepare(o ClientTLS) (commit func(), err error)
 }
 
@@ -73,7 +75,7 @@ func NewTLSTransport(h host.Host) (TLSTransport, error) {
 func newClientTransport(h host.Host) (*clientTransport, error) {
 	inner, ok := h.Transport.(*transport)
 	if !ok {
-		return nil, errors.New("TLS needs the transport of this machine")
+		return nil, errors.New("TLS requires the transport of package machine")
 	}
 	return &clientTransport{transport: inner, reloading: &reloading{log: h.Log}}, nil
 }
@@ -133,14 +135,14 @@ func subject(c *x509.Certificate) string {
 func (t *clientTransport) complain(remote, listen string, err error) {
 	switch {
 	case errors.Is(err, errPlaintext):
-		t.plain.say(t.log, complainEvery, "a client speaks plaintext to a TLS listener: it needs security.protocol=SSL or SASL_SSL", "remote", remote, "listen", listen)
+		t.plain.say(t.log, complainEvery, "plaintext client on a TLS listener; the client needs security.protocol=SSL or SASL_SSL", "remote", remote, "listen", listen)
 	case !errors.Is(err, net.ErrClosed) && !errors.Is(err, io.EOF): // who only looks whether the port is open is no news
-		t.failed.say(t.log, complainEvery, "the TLS handshake with a client failed", "remote", remote, "listen", listen, "error", err)
+		t.failed.say(t.log, complainEvery, "client TLS handshake failed", "remote", remote, "listen", listen, "error", err)
 	}
 }
 
 var (
-	errPlaintext = errors.New("the client does not speak TLS")
+	errPlaintext = errors.New("the client does not use TLS")
 	errPending   = errors.New("the client's TLS handshake messages are too large")
 )
 

@@ -132,7 +132,7 @@ func TestPlaintextIsNotAnswered(t *testing.T) {
 		t.Errorf("%d bytes and %v are the answer", n, err)
 	}
 	<-who
-	if line := <-log; !strings.Contains(line, "speaks plaintext") {
+	if line := <-log; !strings.Contains(line, "plaintext client") {
 		t.Errorf("the log: %s", line)
 	}
 }

@@ -17,7 +17,8 @@ type peerIssuers struct {
 	allowed []*x509.Certificate
 }
 
-// PeerIssuers returns the CAs whose certificates count as brokers', given the PEM of the peer CA file and of a broker's certificate.
+// PeerIssuers returns the CAs whose certificates identify brokers, given the PEM contents of the peer CA file
+// and of a broker's certificate.
 func PeerIssuers(authority, certificate []byte) []*x509.Certificate {
 	issuers := certificatesIn(authority)
 	if chain := certificatesIn(certificate); len(chain) > 1 {

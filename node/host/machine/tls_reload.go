@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// HTTPS is the configuration of a server of HTTP over TLS, whose files are looked at again while clients come.
+// HTTPS returns the TLS configuration of an HTTP server. Its files are checked for changes as clients
+// connect.
 func HTTPS(o ClientTLS, log *slog.Logger) (*tls.Config, error) {
 	// crypto/tls takes the ticket keys from the outer configuration, and fails the handshake if only that has tickets disabled.
 	o.noTickets = true
@@ -92,19 +93,20 @@ func (r *reloading) load() error {
 	return err
 }
 
-// current is the configuration for the next client. Who comes after a while looks at the files, and nobody waits for that.
+// current returns the configuration for the next client. The first client after an interval checks the files;
+// other clients do not wait for it.
 func (r *reloading) current() *tls.Config {
 	if r.looking.TryLock() {
 		defer r.looking.Unlock()
 		if time.Since(r.looked) >= lookEvery {
 			before := r.config.Load()
 			if err := r.load(); err != nil {
-				r.log.Warn("new certificates for clients cannot be used, the old ones stay", "error", err)
+				r.log.Warn("failed to reload TLS certificates; keeping the current ones", "error", err)
 			} else if r.config.Load() != before {
-				r.log.Info("new certificates for clients are in use")
+				r.log.Info("reloaded TLS certificates")
 			}
 			if left := time.Until(r.Expires()); left < soon {
-				r.ending.say(r.log, time.Hour, "the certificate for clients ends soon", "file", r.options.Own.Location, "end", r.Expires())
+				r.ending.say(r.log, time.Hour, "TLS certificate expires soon", "file", r.options.Own.Location, "end", r.Expires())
 			}
 		}
 	}

@@ -65,14 +65,14 @@ func (o *ClientTLS) config(content [2][]byte, now time.Time) (*tls.Config, error
 func (o *ClientTLS) keys(content []byte, now time.Time) ([]tls.Certificate, error) {
 	own, err := o.Own.Read(content)
 	if err != nil {
-		return nil, fmt.Errorf("the key store: %w", err)
+		return nil, fmt.Errorf("key store: %w", err)
 	}
 	if own.Certificate == nil {
-		return nil, fmt.Errorf("%s holds no key for the broker's certificate", o.Own.Location)
+		return nil, fmt.Errorf("%s contains no private key for the broker's certificate", o.Own.Location)
 	}
 	valid := slices.DeleteFunc(own.Keys, func(c tls.Certificate) bool { return now.After(c.Leaf.NotAfter) })
 	if len(valid) == 0 {
-		return nil, fmt.Errorf("the certificate in %s has expired on %s", o.Own.Location, own.Certificate.Leaf.NotAfter.Format(time.DateOnly))
+		return nil, fmt.Errorf("the certificate in %s expired on %s", o.Own.Location, own.Certificate.Leaf.NotAfter.Format(time.DateOnly))
 	}
 	return valid, nil
 }
@@ -82,10 +82,10 @@ func (o *ClientTLS) trusted(content []byte) (*x509.CertPool, error) {
 	source.Trust = true
 	store, err := source.Read(content)
 	if err != nil {
-		return nil, fmt.Errorf("the trust store: %w", err)
+		return nil, fmt.Errorf("trust store: %w", err)
 	}
 	if len(store.Trusted) == 0 {
-		return nil, fmt.Errorf("%s holds no trusted certificate", source.Location)
+		return nil, fmt.Errorf("%s contains no trusted certificate", source.Location)
 	}
 	pool := x509.NewCertPool()
 	for _, c := range store.Trusted {
@@ -94,8 +94,8 @@ func (o *ClientTLS) trusted(content []byte) (*x509.CertPool, error) {
 	return pool, nil
 }
 
-// DialTLS is the configuration with which the broker itself connects to a server. Both stores are optional: without a trust
-// store the system's CAs are trusted.
+// DialTLS returns the TLS configuration for the broker's outgoing connections. Both stores are optional;
+// without a trust store, the system's CAs are trusted.
 func DialTLS(o ClientTLS) (*tls.Config, error) {
 	content, err := o.contents()
 	c := &tls.Config{MinVersion: max(o.Oldest, tls.VersionTLS12), MaxVersion: o.Newest, CipherSuites: o.Suites}
@@ -111,12 +111,12 @@ func DialTLS(o ClientTLS) (*tls.Config, error) {
 // checkNames refuses a certificate that clients would no longer accept for this broker, as Kafka does.
 func (o *ClientTLS) checkNames(old, next *x509.Certificate) error {
 	if was, is := keystore.Name(old.RawSubject), keystore.Name(next.RawSubject); o.KeepSubject && !strings.EqualFold(was, is) {
-		return fmt.Errorf("the certificate's subject would change from %q to %q, which needs ssl.allow.dn.changes=true", was, is)
+		return fmt.Errorf("the certificate's subject would change from %q to %q, which requires ssl.allow.dn.changes=true", was, is)
 	}
 	kept := altNames(next)
 	for _, name := range altNames(old) {
 		if o.KeepAltNames && !slices.Contains(kept, name) {
-			return fmt.Errorf("the certificate would lose the subject alternative name %q, which needs ssl.allow.san.changes=true", name)
+			return fmt.Errorf("the certificate would lose the subject alternative name %q, which requires ssl.allow.san.changes=true", name)
 		}
 	}
 	return nil

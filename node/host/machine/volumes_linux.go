@@ -54,7 +54,7 @@ func (v *volumes) find(device uint64) *volume {
 func (d *disk) volumeOf(f *os.File, path string) (*volume, error) {
 	var s unix.Stat_t
 	if err := again(func() error { return unix.Fstat(int(f.Fd()), &s) }); err != nil {
-		return nil, fmt.Errorf("ask for the file system of %s: %w", path, err)
+		return nil, fmt.Errorf("identify the file system of %s: %w", path, err)
 	}
 	return d.volume(s.Dev, path)
 }
@@ -63,7 +63,7 @@ func (d *disk) volumeOf(f *os.File, path string) (*volume, error) {
 func (d *disk) visit(path string) error {
 	var s unix.Stat_t
 	if err := again(func() error { return unix.Stat(path, &s) }); err != nil {
-		return fmt.Errorf("ask for the file system of %s: %w", path, err)
+		return fmt.Errorf("identify the file system of %s: %w", path, err)
 	}
 	_, err := d.volume(s.Dev, path)
 	return err
@@ -107,7 +107,7 @@ func (d *disk) Usage() (host.Usage, error) {
 	for i, v := range d.volumes.list() {
 		var s unix.Statfs_t
 		if err := again(func() error { return system.fstatfs(int(v.dir.Fd()), &s) }); err != nil {
-			return host.Usage{}, fmt.Errorf("ask the file system for its free space: %w", err)
+			return host.Usage{}, fmt.Errorf("query free disk space: %w", err)
 		}
 		runtime.KeepAlive(v)
 		unit := s.Frsize

@@ -1,19 +1,22 @@
-// Package mutant names the planted bugs by which the power of the tests to detect is measured.
+// Package mutant lists the planted bugs (mutants) that measure how well the tests detect faults.
 //
-// A planted bug alters one decision of production code. It is no part of that code: the file mutants.diff of each room
-// holds the old and the new text, and the new text asks On for its name. `make mutants` has cmd/internal/plant write the
-// changed files, and builds with them through an overlay. That one build holds all bugs; at most one is enabled at a time.
+// A planted bug alters one decision in production code without being part of that code. Each package's
+// mutants.diff holds the original and the altered lines, and the altered lines call On with the bug's name.
+// `make mutants` runs cmd/internal/plant to write the altered files and builds them through an overlay. That
+// build contains all bugs, and at most one is enabled at a time.
 //
-// A bug must be found by history, durable state or liveness, never by an assertion inside what it alters.
+// A bug must be detected through the history, durable state or liveness, never by an assertion in the code
+// that it alters.
 package mutant
 
 // Mutant is one planted bug.
 type Mutant struct {
 	Name string
-	// Alters says in one sentence which decision is wrong.
+	// Alters describes the bug in one sentence.
 	Alters string
-	// Room says that the tests of its room find it, and that whole simulated runs are not searched for it.
+	// Room reports whether the bug is found by its package's tests instead of by full simulation runs.
 	Room bool
-	// Moves says that it takes partitions that move, or brokers that come and go, which few runs have unless they are told to.
+	// Moves reports whether the bug needs reassignments or membership changes, which few runs have by
+	// default.
 	Moves bool
 }

@@ -1,14 +1,14 @@
 package mutant
 
-// Built says whether the build holds the planted bugs: the overlay of `make mutants` makes it true.
+// Built reports whether the build contains the planted bugs. The overlay of `make mutants` makes it true.
 const Built = false
 
 var enabled string
 
-// Enable turns one planted bug on, or none by "". It is called before any task starts.
+// Enable enables one planted bug, or none if name is "". It must be called before any task starts.
 func Enable(name string) {
 	if !Built {
-		panic("mutant: this build holds no planted bugs; `make mutants` shows how to build one that does")
+		panic("mutant: this build has no planted bugs; see `make mutants` for how to build one that does")
 	}
 	enabled = name
 }
