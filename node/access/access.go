@@ -1,32 +1,15 @@
-// Package access decides what a client may do to which resources, by the rules of Kafka's StandardAuthorizer.
-//
-//	Who      who a request comes from
-//	Entry    one access entry: it allows or denies an operation
-//	Entries  a set of them, in which those about a resource are found quickly
-//	Decide   whether something is allowed, and which entry says so
-//
-// # The rule
-//
-// A super user may do everything. Entries are about a resource when they have its literal name or [Anything], or a prefix
-// of its name. Of these, the entries speak whose principal is one's own or [Everybody], whose host holds the client's
-// address, and whose operation is the same or ALL. One that denies wins over all that allow.
-//
-// Allowing READ, WRITE, DELETE or ALTER allows DESCRIBE, and allowing ALTER_CONFIGS allows DESCRIBE_CONFIGS. Denying
-// implies nothing.
-//
-// Other than Kafka, hosts can be networks, and an entry whose host can never match is refused.
 package access
 
 import "fmt"
 
-// Resource is a kind of resource, numbered like Kafka's ResourceType.
+// Resource is a resource type, numbered like Kafka's ResourceType.
 type Resource int8
 
-// The kinds of resources.
+// The resource types.
 const (
 	Topic           Resource = 2
 	Group           Resource = 3
-	Cluster         Resource = 4 // there is one of them
+	Cluster         Resource = 4 // a singleton
 	TransactionalID Resource = 5
 	DelegationToken Resource = 6
 	User            Resource = 7
@@ -36,7 +19,7 @@ var resourceNames = map[Resource]string{
 	Topic: "TOPIC", Group: "GROUP", Cluster: "CLUSTER", TransactionalID: "TRANSACTIONAL_ID", DelegationToken: "DELEGATION_TOKEN", User: "USER",
 }
 
-// String is Kafka's name of the kind.
+// String returns Kafka's name for the resource type.
 func (r Resource) String() string {
 	if name, ok := resourceNames[r]; ok {
 		return name
@@ -44,12 +27,12 @@ func (r Resource) String() string {
 	return fmt.Sprintf("resource type %d", int8(r))
 }
 
-// Operation is what is done to a resource, numbered like Kafka's AclOperation.
+// Operation is an operation on a resource, numbered like Kafka's AclOperation.
 type Operation int8
 
 // The operations.
 const (
-	All             Operation = 2 // stands for every operation in access entries
+	All             Operation = 2 // in an ACL, matches every operation
 	Read            Operation = 3
 	Write           Operation = 4
 	Create          Operation = 5
@@ -72,7 +55,7 @@ var operationNames = [...]string{
 	TwoPhaseCommit: "TWO_PHASE_COMMIT",
 }
 
-// String is Kafka's name of the operation.
+// String returns Kafka's name for the operation.
 func (o Operation) String() string {
 	if o >= 0 && int(o) < len(operationNames) && operationNames[o] != "" {
 		return operationNames[o]

@@ -6,35 +6,35 @@ import (
 	"strings"
 )
 
-// Rules are what is configured about rights on the broker itself.
+// Rules is the broker's static authorization configuration.
 type Rules struct {
-	// SuperUsers are principals that may do everything, whatever entries say.
+	// SuperUsers are the principals that are allowed every operation, regardless of ACLs.
 	SuperUsers []string
-	// Lenient lets everybody do everything to resources that no entry touches: allow.everyone.if.no.acl.found.
+	// Lenient allows all operations on resources without ACLs (allow.everyone.if.no.acl.found).
 	Lenient bool
 }
 
-// Reason says why something is allowed or denied.
+// Reason explains an authorization decision.
 type Reason int8
 
 // The reasons.
 const (
-	NoEntrySpeaks  Reason = iota // denied: no entry is about it
-	EntryDecides                 // the entry of the decision allows or denies it
-	SuperUser                    // allowed: it is a super user
-	NoEntryTouches               // allowed: there is no entry for the resource, and the rules are lenient
+	NoEntrySpeaks  Reason = iota // denied: no ACL applies
+	EntryDecides                 // the decision's ACL allows or denies it
+	SuperUser                    // allowed: the principal is a super user
+	NoEntryTouches               // allowed: the resource has no ACLs, and Rules.Lenient is set
 )
 
-// Decision is whether something is allowed, and why.
+// Decision is the result of an authorization check.
 type Decision struct {
 	Allowed bool
 	Reason  Reason
-	// Entry is the one that decides, when one does.
+	// Entry is the deciding ACL, if there is one.
 	Entry Entry
 }
 
-// Decide says whether somebody may do something to a resource, by the rules of Kafka's StandardAuthorizer: an entry that
-// denies wins over all that allow, however general it is. Of several such entries the most precise one is named.
+// Decide authorizes an operation on a resource, by the rules of Kafka's StandardAuthorizer: a deny ACL
+// overrides all allow ACLs, however broad it is. If several ACLs apply, the most specific is returned.
 func Decide(r *Rules, entries Entries, who *Who, to Operation, on Resource, name string) Decision {
 	if r.super(who) {
 		return Decision{Allowed: true, Reason: SuperUser}
@@ -63,7 +63,7 @@ func (r *Rules) super(who *Who) bool {
 	return slices.ContainsFunc(who.Principals, func(p string) bool { return slices.Contains(r.SuperUsers, p) })
 }
 
-// each calls yield for the principals whose entries are about somebody, until it returns false.
+// each calls yield for the principals whose ACLs apply to a client, until yield returns false.
 func each(who *Who, yield func(principal string) bool) {
 	for _, p := range who.Principals {
 		if p != Everybody && !yield(p) {
@@ -80,8 +80,8 @@ func (e Entries) touch(on Resource, name string) bool {
 	return found
 }
 
-// DecideAny says whether there is any name, of a resource that exists or not, that somebody may do something to. As in
-// Kafka, a pattern that allows counts unless one that denies covers it.
+// DecideAny authorizes an operation on at least one resource of a type, whether or not it exists. As in
+// Kafka, an allow pattern counts unless a deny pattern covers it.
 func DecideAny(r *Rules, entries Entries, who *Who, to Operation, on Resource) Decision {
 	// Kafka tries a name first, for super users and lenient rules.
 	if d := Decide(r, entries, who, to, on, "hardcode"); d.Allowed {

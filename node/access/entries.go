@@ -7,8 +7,8 @@ import (
 	"millrace/node/ordered"
 )
 
-// Entries is a set of entries in which those that are about a resource are found quickly. It is immutable and shares what
-// did not change with the set that it was made from. The zero value is empty.
+// Entries is an immutable set of ACLs, indexed by resource. It shares unchanged data with the set that it was
+// derived from. The zero value is empty.
 type Entries struct {
 	// all has the host of each entry as a network.
 	all ordered.Map[Entry, netip.Prefix]
@@ -16,7 +16,7 @@ type Entries struct {
 	patterns ordered.Map[Entry, int]
 }
 
-// Of is the set of some entries.
+// Of returns the set of the given ACLs.
 func Of(list ...Entry) Entries {
 	var e Entries
 	for _, one := range list {
@@ -25,7 +25,7 @@ func Of(list ...Entry) Entries {
 	return e
 }
 
-// With adds an entry. One whose host can never match is kept, and never matches.
+// With returns the set with an ACL added. An ACL with an invalid host is kept but never matches.
 func (e Entries) With(one Entry) Entries {
 	if e.Has(one) {
 		return e
@@ -41,7 +41,7 @@ func (e Entries) With(one Entry) Entries {
 // nowhere is a network that no client is in.
 var nowhere = netip.MustParsePrefix("0.0.0.0/32")
 
-// Without removes an entry.
+// Without returns the set with an ACL removed.
 func (e Entries) Without(one Entry) Entries {
 	if !e.Has(one) {
 		return e
@@ -53,10 +53,10 @@ func (e Entries) Without(one Entry) Entries {
 	return next
 }
 
-// Has says whether an entry is there.
+// Has reports whether the set contains an ACL.
 func (e Entries) Has(one Entry) bool { _, ok := e.all.Get(one); return ok }
 
-// Len is the number of entries.
+// Len returns the number of ACLs.
 func (e Entries) Len() int { return e.all.Len() }
 
 // All calls yield for each entry in order until yield returns false.

@@ -9,16 +9,16 @@ import (
 	"millrace/node/ordered"
 )
 
-// Pattern says which names an entry means, numbered like Kafka's PatternType.
+// Pattern is an ACL's resource pattern type, numbered like Kafka's PatternType.
 type Pattern int8
 
 // The patterns.
 const (
-	Literal  Pattern = 3 // the name itself; "*" means all
-	Prefixed Pattern = 4 // names that begin with it; "*" means those that begin with a star
+	Literal  Pattern = 3 // the exact name; "*" matches all
+	Prefixed Pattern = 4 // names with this prefix; "*" is not a wildcard here
 )
 
-// String is Kafka's name of the pattern.
+// String returns Kafka's name for the pattern type.
 func (p Pattern) String() string {
 	switch p {
 	case Literal:
@@ -30,29 +30,29 @@ func (p Pattern) String() string {
 }
 
 const (
-	// Anything is the literal name that means every resource of a kind.
+	// Anything is the literal name that matches every resource of a type.
 	Anything = "*"
-	// Everybody is the principal that means every user.
+	// Everybody is the wildcard principal.
 	Everybody = "User:*"
-	// Anywhere is the host that means every address.
+	// Anywhere is the wildcard host.
 	Anywhere = "*"
-	// ClusterName is the only name that a cluster has.
+	// ClusterName is the only valid name of the cluster resource.
 	ClusterName = "kafka-cluster"
 )
 
-// Entry allows or denies an operation on resources to somebody.
+// Entry is an ACL: it allows or denies a principal an operation on resources.
 type Entry struct {
 	Resource  Resource
 	Pattern   Pattern
 	Name      string
 	Principal string
-	// Host is an address, a network like 10.0.0.0/8, or Anywhere.
+	// Host is an IP address, a CIDR range such as 10.0.0.0/8, or Anywhere.
 	Host      string
 	Operation Operation
 	Allow     bool
 }
 
-// String is the entry as a sentence.
+// String formats the ACL as a sentence.
 func (e Entry) String() string {
 	verb, host, name := "denies", "", e.Name
 	if e.Allow {
@@ -67,8 +67,8 @@ func (e Entry) String() string {
 	return fmt.Sprintf("%s %s%s %v on %v %s", verb, e.Principal, host, e.Operation, e.Resource, name)
 }
 
-// Compare orders entries by kind of resource, principal, pattern and name. Names of prefixes come in falling order, so that
-// those that a name begins with stand behind it.
+// Compare orders ACLs by resource type, principal, pattern type and name. Prefixes sort in descending order,
+// so that all prefixes of a name come after it.
 func (e Entry) Compare(f Entry) int {
 	switch {
 	case e.Resource != f.Resource:
@@ -96,7 +96,7 @@ func allowing(allow bool) int8 {
 	return 0
 }
 
-// Hash spreads entries for package ordered.
+// Hash implements ordered.Key.
 func (e Entry) Hash() uint64 {
 	h := uint64(e.Resource)<<24 | uint64(e.Pattern)<<16 | uint64(e.Operation)<<8 | uint64(allowing(e.Allow))
 	for _, s := range [...]string{e.Name, e.Principal, e.Host} {
@@ -105,8 +105,8 @@ func (e Entry) Hash() uint64 {
 	return h
 }
 
-// speaks says whether an allowing or denying entry is about an operation. Who may change or read something may see it; who
-// is denied that may see it all the same.
+// speaks reports whether an ACL applies to an operation. Allowing a change or a read implies describing;
+// denying it does not deny describing.
 func (e *Entry) speaks(to Operation) bool {
 	switch {
 	case e.Operation == to, e.Operation == All:
@@ -128,25 +128,25 @@ func network(host string) (netip.Prefix, error) {
 	if err != nil {
 		a, err := netip.ParseAddr(host)
 		if err != nil || a.Zone() != "" {
-			return p, fmt.Errorf("host %q is no address, no network like 10.0.0.0/8 and not *: it would never match", host)
+			return p, fmt.Errorf("host %q is not an IP address, a CIDR range such as 10.0.0.0/8, or *: it would never match", host)
 		}
 		return netip.PrefixFrom(a.Unmap(), a.Unmap().BitLen()), nil
 	}
 	if a := p.Addr(); a.Is4In6() { // clients are known by the IPv4 address
 		if p.Bits() < 96 {
-			return p, fmt.Errorf("host %q mixes addresses of IPv4 and IPv6: it would never match", host)
+			return p, fmt.Errorf("host %q mixes IPv4 and IPv6 addresses: it would never match", host)
 		}
 		p = netip.PrefixFrom(a.Unmap(), p.Bits()-96)
 	}
 	return p.Masked(), nil
 }
 
-// Fault is what is wrong with an entry, in Kafka's words.
+// Fault is an ACL validation error, with Kafka's message.
 type Fault string
 
 func (f Fault) Error() string { return string(f) }
 
-// Check says what is wrong with an entry that somebody wants to make, in Kafka's words. What could never hold is refused.
+// Check validates a new ACL, using Kafka's messages. It rejects an ACL that could never match.
 func (e *Entry) Check() error {
 	switch {
 	case resourceNames[e.Resource] == "":

@@ -2,15 +2,15 @@ package access
 
 import "strings"
 
-// What filters have instead of a kind, a pattern or an operation.
+// Wildcards for a filter's resource type, pattern type and operation.
 const (
 	AnyResource  Resource  = 1
 	AnyPattern   Pattern   = 1
-	Match        Pattern   = 2 // entries that are about a resource of the name, whatever their pattern
+	Match        Pattern   = 2 // ACLs of any pattern type that match a resource with this name
 	AnyOperation Operation = 1
 )
 
-// Filter says which entries somebody asks for, as DescribeAcls does. Nil is any.
+// Filter selects ACLs, as in DescribeAcls. A nil field matches anything.
 type Filter struct {
 	Resource              Resource
 	Pattern               Pattern
@@ -19,7 +19,7 @@ type Filter struct {
 	Allow                 *bool
 }
 
-// Matches says whether an entry is asked for.
+// Matches reports whether the filter selects an ACL.
 func (f *Filter) Matches(e *Entry) bool {
 	is := func(want *string, have string) bool { return want == nil || *want == have }
 	switch {

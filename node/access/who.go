@@ -5,23 +5,23 @@ import (
 	"strings"
 )
 
-// Anonymous is the principal of a client that nobody asked who it is.
+// Anonymous is the principal of an unauthenticated client.
 const Anonymous = "User:ANONYMOUS"
 
-// Who says who a request comes from. It is immutable; a login makes another one.
+// Who identifies the client of a request. It is immutable; authentication creates a new one.
 type Who struct {
-	// Principals are the names by which access entries may mean the client: "User:bob" first, then those of its groups.
+	// Principals are the names that ACLs can match: the user ("User:bob") first, then its groups.
 	Principals []string
-	// Host is the client's address without its port. IPv4 in the form of IPv6 is written as IPv4.
+	// Host is the client's address without the port. IPv4-mapped IPv6 addresses are written as IPv4.
 	Host string
-	// Token is the id of the delegation token by which the client came, "" for one who came by himself.
+	// Token is the ID of the delegation token that the client authenticated with, or "".
 	Token string
 }
 
-// Unknown is who has not said its name, from an address "host:port".
+// Unknown returns the anonymous identity of a client at "host:port".
 func Unknown(remote string) *Who { return &Who{Principals: []string{Anonymous}, Host: HostOf(remote)} }
 
-// User is the first principal, or Anonymous for nobody.
+// User returns the first principal, or Anonymous if there is none.
 func (w *Who) User() string {
 	if w == nil {
 		return Anonymous
@@ -35,7 +35,7 @@ func (w *Who) address() netip.Addr {
 	return a.WithZone("")
 }
 
-// HostOf is the host of an address "host:port", as access entries and quotas name it.
+// HostOf returns the host of "host:port" in the form that ACLs and quotas use.
 func HostOf(remote string) string {
 	name := remote
 	if i := strings.LastIndexByte(remote, ':'); i >= 0 {
@@ -47,7 +47,7 @@ func HostOf(remote string) string {
 	return name
 }
 
-// Address is an IP address as HostOf writes it; false when it is none.
+// Address formats an IP address as HostOf does. ok is false if text is not an IP address.
 func Address(text string) (host string, ok bool) {
 	ip, err := netip.ParseAddr(text)
 	return ip.Unmap().String(), err == nil

@@ -6,9 +6,9 @@ import (
 	"millrace/node/catalog"
 )
 
-// Awaited counts the partitions without a replica on a node that have too few replicas and are going to get more: those that
-// lost some with their majority, and, with growing, those for which nobody chose a replication factor. It is 0 while a broker
-// is fenced, because the plan may then wait for any time.
+// Awaited counts the under-replicated partitions that will get more replicas and have none on the node: those
+// that lost replicas with their quorum and, if growing is set, those without an explicit replication factor.
+// It is 0 while a broker is fenced, because the plan may then be delayed indefinitely.
 func Awaited(image *catalog.Image, node int32, growing bool) int {
 	brokers := 0
 	for _, b := range image.Brokers.All {
@@ -37,5 +37,5 @@ func Awaited(image *catalog.Image, node int32, growing bool) int {
 	return n
 }
 
-// HasRoom reports whether a disk is given new replicas.
+// HasRoom reports whether a disk has enough free space for new replicas.
 func HasRoom(total, free int64) bool { return left(total, free) >= 0 }

@@ -56,7 +56,7 @@ func (p *fleet) source(was []int32) *broker {
 	return nil
 }
 
-// fit reports whether the windows have room for a move.
+// fit reports whether the concurrency limits allow a reassignment.
 func (p *planner) fit(q *part, replicas []int32) bool {
 	cost := fill(q.bytes)
 	for _, node := range p.filled(q.shard, replicas) {
@@ -68,7 +68,7 @@ func (p *planner) fit(q *part, replicas []int32) bool {
 	return b != nil && b.from+cost <= mostFrom
 }
 
-// move plans a move if the windows have room for it.
+// move plans a reassignment if the concurrency limits allow it.
 func (p *planner) move(q *part, replicas []int32, reason string) bool {
 	if !p.fit(q, replicas) {
 		return false
@@ -150,9 +150,9 @@ const strange = 200
 // mostSets is how many member sets of a size there may be for each broker, before data stays where it is rather than make another.
 const mostSets = 3
 
-// next finds a broker for one more replica of a partition beside those that stay, until there are size of them. With strict it
-// must be in a known member set with them when there are many, and its disk must have room with ease: the move is not needed. No
-// broker is in the answer when there is none.
+// next selects a broker for one more replica of a partition, in addition to stay, towards a total of size.
+// With strict, which is for optional reassignments, the broker must have ample free space and, if there are
+// many, share a known member set with them. The result has no broker if none qualifies.
 func (p *planner) next(stay, not []int32, bytes int64, size int, strict bool) (best candidate) {
 	eased := strict
 	strict = strict && p.many(size)

@@ -1,37 +1,40 @@
-// Package balance decides which partitions are to live on other brokers. [Plan] is a pure function of the catalog and of
-// what the brokers tell of themselves. Whoever leads the catalog calls it now and then and proposes the moves; the catalog
-// and the shards do the rest.
+// Package balance plans partition reassignments. [Plan] is a pure function of the cluster metadata and the
+// brokers' load reports. The controller (the catalog's leader) calls it periodically and proposes the
+// reassignments, which the catalog and the shards carry out.
 //
-// The first reason that holds for a partition moves it:
+// A partition is reassigned for the first reason that applies:
 //
-//	missing    a replica stands on a broker that is gone, or two share a machine or rack without need
-//	growing    nobody has chosen a replication factor, and there are enough brokers for three now
-//	draining   a broker is to lose what it has
-//	full       a broker's disk is used by more than 80 %
+//	missing    a replica is on a lost broker, or two needlessly share a machine or rack
+//	growing    no replication factor was specified, and there are now enough brokers for three
+//	draining   a broker is being decommissioned
+//	full       a broker's disk is more than 80% full
 //	topic      a topic's replicas or leaders are uneven, or a leader is outside the preferred racks
-//	leaders    a broker leads over 20 % more or less than the others
-//	bytes      a broker holds over 20 % more or less than its disk's part of everything
-//	traffic    a broker serves over 20 % more than the others
+//	leaders    a broker leads over 20% more or fewer partitions than the others
+//	bytes      a broker stores over 20% more or less than its disk's share of the total
+//	traffic    a broker serves over 20% more traffic than the others
 //
-// The last three, full disks, and replicas that share a machine or rack leave partitions alone that have moved within the hour:
-// somebody may have put them there. For the sake of an even load a move must bring more than it copies, by what
-// brokers are nearer to their part afterwards. Leadership goes to another replica before data goes to another broker.
+// The last three reasons, full disks, and replicas that share a machine or rack skip partitions that were
+// reassigned within the last hour, because an operator may have placed them. A reassignment for load must
+// gain more than it copies, where the gain is how much closer the brokers come to their shares. Leadership
+// transfers are preferred to moving data.
 //
-// Topics are spread without that wait, unless a client has moved the partition. Plans converge because a later reason never
-// makes a move that an earlier one would undo: leaders change for load only where the topic stays as even, or in pairs. The
-// exception is a large partition, for which the bytes have the last word and the topic yields.
+// Topics are spread without that delay, unless a client reassigned the partition. Plans converge because a
+// later reason never makes a reassignment that an earlier one would undo: leaders change for load only if the
+// topic stays as even, or in pairs. The exception is a large partition, for which byte balance overrides
+// topic balance.
 //
-// A broker that comes back without its data directory gets its replicas again from package store: at once, also while balancing
-// is paused.
+// Package store restores the replicas of a broker that returns without its data directory. It does so
+// immediately, even while balancing is paused.
 //
-// # The window
+// # Concurrency limit
 //
-// Two fills go into a broker at once, and four out of one. A partition of 128 MiB or more is a fill, a small one a part of one:
-// hundreds of small ones are under way together. Each move that ends makes room for the next one. A broker that is silent counts
-// for nobody else.
+// A broker receives at most two transfers (fills) at a time and sends at most four. A partition of 128 MiB or
+// more counts as one transfer and a smaller one as a fraction, so hundreds of small partitions can be in
+// flight together. Each completed reassignment frees capacity for the next. An unreachable broker does not
+// count against the others' limits.
 //
 // # Member sets
 //
-// Data goes to sets of brokers that partitions are placed on anyway (catalog.MemberSets), or that exist already, as long as one
-// fits. So the loss of a few brokers still hits few partitions.
+// If possible, data goes to a set of brokers that placement uses anyway (catalog.MemberSets) or that already
+// exists. This keeps the number of partitions affected by the loss of a few brokers small.
 package balance

@@ -7,7 +7,8 @@ import (
 	"millrace/node/catalog"
 )
 
-// Drainable says why a broker cannot lose all that it has: the others are too few, or have no room. Nil when it can.
+// Drainable returns an error if a broker cannot be drained, because the other brokers are too few or lack
+// free space.
 func Drainable(image *catalog.Image, loads []Load, node int32) error {
 	var others []int32
 	var held, room int64
@@ -36,7 +37,7 @@ func Drainable(image *catalog.Image, loads []Load, node int32) error {
 		}
 	}
 	if held > room {
-		return fmt.Errorf("broker %d holds %s, and the others have room for %s", node, size(held), size(room))
+		return fmt.Errorf("broker %d holds %s, but the other brokers have free space for only %s", node, size(held), size(room))
 	}
 	return nil
 }

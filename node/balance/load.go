@@ -12,9 +12,9 @@ import (
 // loadVersion begins the encoding of a load.
 const loadVersion = 1
 
-var errLoad = errors.New("balance: a broker's load cannot be read")
+var errLoad = errors.New("balance: malformed broker load report")
 
-// Encode writes what a broker tells of itself, but for its node and silence, which the asker knows:
+// Encode encodes a load report without Node and Silent, which the requester knows:
 //
 //	version byte | total z | free z | topics: (id 16 | partitions: (index z | bytes z | traffic z) ...) ...
 func (l *Load) Encode() []byte {
@@ -29,7 +29,7 @@ func (l *Load) Encode() []byte {
 	return b
 }
 
-// Decode reads what Encode wrote.
+// Decode is the inverse of Load.Encode.
 func Decode(b []byte) (Load, error) {
 	f := sections.Fields{Left: b}
 	if f.Byte() != loadVersion {
@@ -51,8 +51,8 @@ func Decode(b []byte) (Load, error) {
 	return l, nil
 }
 
-// Meters turn the bytes that a broker has counted into bytes a second, smoothed so that short bursts move nothing. The zero value
-// is ready.
+// Meters converts a broker's byte counters into rates, smoothed so that short bursts cause no reassignments.
+// The zero value is ready to use.
 type Meters struct {
 	of map[catalog.PartitionID]meter
 	at time.Duration
@@ -66,7 +66,8 @@ type meter struct {
 // smooth is how long a change of the rate takes to be seen for the most part.
 const smooth = 5 * time.Minute
 
-// Rate replaces the counts in a load by rates. Now is any clock that goes on. What is new, or counts from 0 again, has no rate yet.
+// Rate replaces the counters in a load with rates. now can come from any monotonic clock. A new or reset
+// counter has no rate yet.
 func (m *Meters) Rate(l *Load, now time.Duration) {
 	next := make(map[catalog.PartitionID]meter, len(m.of))
 	passed := (now - m.at).Seconds()

@@ -47,11 +47,11 @@ func (p *planner) replace(q *part, leaves func(int32) bool, reason string) {
 	stay := slices.DeleteFunc(slices.Clone(q.replicas), leaves)
 	switch {
 	case !p.able(q.shard):
-		p.cannot(reason + ", and most replicas are lost")
+		p.cannot(reason + ", and a majority of the replicas is lost")
 	case !p.up(stay):
-		p.cannot(reason + ", but another of the replicas is silent, too")
+		p.cannot(reason + ", but another replica is also unreachable")
 	default:
-		p.need(q, p.complete(q, stay, len(q.replicas)), reason, reason+", but no other broker has room")
+		p.need(q, p.complete(q, stay, len(q.replicas)), reason, reason+", but no other broker has enough free space")
 	}
 }
 
@@ -115,7 +115,7 @@ func (p *planner) grow() {
 				continue
 			}
 			stay := slices.DeleteFunc(slices.Clone(q.replicas), func(n int32) bool { return p.broker(n).draining })
-			p.need(q, p.complete(q, stay, Factor), reason, reason+", but not three with room")
+			p.need(q, p.complete(q, stay, Factor), reason, reason+", but fewer than three have enough free space")
 		}
 	}
 }
@@ -147,7 +147,7 @@ func (p *planner) mourn() {
 	for i := range p.parts {
 		q := &p.parts[i]
 		if node, all := lost[q.shard]; all && !q.moving && p.up(q.replicas) {
-			p.cannot(fmt.Sprintf("broker %d has another data directory than before, and most replicas are lost", node))
+			p.cannot(fmt.Sprintf("broker %d has a different data directory than before, and a majority of the replicas is lost", node))
 		}
 	}
 }
@@ -167,7 +167,7 @@ func (p *planner) drain() {
 	}
 }
 
-// relieve moves the largest partitions off disks that are nearly full, to those that have clearly more room.
+// relieve moves the largest partitions off nearly full disks, to disks with clearly more free space.
 func (p *planner) relieve() {
 	for i := range p.brokers {
 		b := &p.brokers[i]

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// Factor is how many replicas topics get for which nobody has chosen.
+	// Factor is the replication factor of topics without an explicit one.
 	Factor = catalog.Grown
 	// rest is how long a partition that has moved is left alone by moves that are not needed.
 	rest = time.Hour
@@ -29,42 +29,42 @@ const (
 	overhead = 1 << 20
 )
 
-// Load is what a broker tells of itself.
+// Load is a broker's load report.
 type Load struct {
 	Node int32
-	// Silent is for how long the broker was not heard of; 0 when it has answered.
+	// Silent is how long the broker has been unreachable; 0 if it responded.
 	Silent time.Duration
-	// Total and Free are the bytes of the file system.
+	// Total and Free are the file system's capacity and free space, in bytes.
 	Total, Free int64
 	Topics      []TopicLoad
 }
 
-// TopicLoad is what a broker holds of a topic.
+// TopicLoad is a broker's load for one topic.
 type TopicLoad struct {
 	Topic      catalog.ID
 	Partitions []PartitionLoad
 }
 
-// PartitionLoad is that of a partition: the size of its segments, and the bytes a second that this broker takes from producers and
-// gives to consumers.
+// PartitionLoad is a broker's load for one partition: the size of its segments, and its produce and fetch
+// traffic in bytes per second.
 type PartitionLoad struct {
 	Index          int32
 	Bytes, Traffic int64
 }
 
-// Move is a partition that is to get other replicas, or another leader.
+// Move is a planned reassignment or leader change of a partition.
 type Move struct {
 	catalog.Reassignment
-	// Reason is a sentence with the numbers of the moment.
+	// Reason explains the move, with the figures at the time of planning.
 	Reason string
 }
 
-// Planned is what is to be done.
+// Planned is the result of planning.
 type Planned struct {
 	Moves []Move
-	// Later counts moves that are needed and wait until others have ended.
+	// Later counts the reassignments that must wait for others to finish.
 	Later int
-	// Stuck says what should move and cannot.
+	// Stuck describes the reassignments that are needed but impossible.
 	Stuck []string
 }
 
@@ -141,16 +141,16 @@ type fleet struct {
 	average int64
 }
 
-// Options are what an operator can ask of a plan.
+// Options are the operator's settings for a plan.
 type Options struct {
-	// LeaderRacks are the racks that should have the leaders; empty for all.
+	// LeaderRacks are the preferred racks for leaders; empty means all.
 	LeaderRacks []string
-	// Released is a catalog index: moves up to it no longer keep their partitions in place for an hour.
+	// Released is a catalog index. Reassignments up to it no longer pin their partitions for an hour.
 	Released uint64
 }
 
-// Plan says what to move now. Loads are those of all registered brokers; one that is not among them gets nothing. Now is the
-// wall clock in milliseconds since 1970, as in catalog.Move.
+// Plan returns the reassignments to start now. loads should cover all registered brokers; a broker without
+// one receives nothing. now is the wall clock in Unix milliseconds, as in catalog.Move.
 func (o Options) Plan(image *catalog.Image, loads []Load, now int64) Planned {
 	return o.plan(image, loads, now, (*planner).restore, (*planner).grow, (*planner).regrow, (*planner).mourn, (*planner).drain,
 		(*planner).relieve, (*planner).spreadTopicReplicas, (*planner).preferRacks, (*planner).spreadTopicLeaders,
@@ -162,7 +162,8 @@ func Plan(image *catalog.Image, loads []Load, now int64) Planned {
 	return Options{}.Plan(image, loads, now)
 }
 
-// Regrow is what is left of Plan while balancing is paused: the cluster gives back what it took by itself.
+// Regrow is the part of Plan that runs while balancing is paused: it restores replicas that the cluster
+// itself removed.
 func Regrow(image *catalog.Image, loads []Load, now int64) Planned {
 	return Options{}.plan(image, loads, now, (*planner).regrow)
 }
@@ -358,7 +359,7 @@ func (p *planner) weigh() {
 	}
 }
 
-// room says whether a broker can take so many bytes more that must go somewhere.
+// room reports whether a broker has space for a required reassignment of the given size.
 func (b *broker) room(bytes int64) bool { return bytes <= left(b.total, b.total-b.used) }
 
 // left is how much can still come to a disk.

@@ -267,7 +267,7 @@ func TestLostDirectory(t *testing.T) {
 	}
 	w.must(catalog.RegisterBroker{Node: 2, Directory: catalog.ID{99}, Lanes: 2})
 	p := w.plan()
-	if want := "broker 2 has another data directory than before, and most replicas are lost: 1 partition"; len(p.Moves)+p.Later > 0 || !slices.Equal(p.Stuck, []string{want}) {
+	if want := "broker 2 has a different data directory than before, and a majority of the replicas is lost: 1 partition"; len(p.Moves)+p.Later > 0 || !slices.Equal(p.Stuck, []string{want}) {
 		t.Fatalf("%+v", p)
 	}
 }

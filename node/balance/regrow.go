@@ -16,7 +16,7 @@ func (p *planner) regrow() {
 			continue
 		}
 		reason := fmt.Sprintf("it had %d replicas before most of them were lost", q.wants)
-		p.need(q, p.complete(q, q.replicas, int(q.wants)), reason, reason+", but there are not as many brokers with room")
+		p.need(q, p.complete(q, q.replicas, int(q.wants)), reason, reason+", but too few brokers have enough free space")
 	}
 }
 

@@ -6,27 +6,27 @@ import (
 	"millrace/node/level"
 )
 
-// SetACLs removes and adds access entries. Entries that are not there, or are there already, are no errors.
+// SetACLs removes and adds ACLs. Removing a missing ACL or adding an existing one is not an error.
 type SetACLs struct {
 	Add    []ACL
 	Remove []ID
 }
 
-// ACL is an access entry with its id, by which it is removed: an entry that is made again is another one.
+// ACL is an access control entry with the ID by which it is removed. A recreated entry gets a new ID.
 type ACL struct {
 	ID ID
 	access.Entry
 }
 
-// Checked is a command that is refused if access entries have changed since it was allowed. A broker decides on its own
-// image, which may be old.
+// Checked wraps a command that is rejected if the ACLs changed after it was authorized. A broker authorizes
+// against its own image, which may be stale.
 type Checked struct {
-	// Access is that of the image on which it was allowed.
+	// Access is Image.Access of the image that authorized the command.
 	Access  uint64
 	Command Command
 }
 
-// AccessChanged is the error of a Checked command that has to be checked again. No other command has it.
+// AccessChanged is the error of a Checked command that must be authorized again. No other command returns it.
 const AccessChanged = wire.ErrClusterAuthorizationFailed
 
 func (i *Image) setACLs(c SetACLs) Result {
@@ -37,7 +37,7 @@ func (i *Image) setACLs(c SetACLs) Result {
 	}
 	for _, a := range c.Add {
 		if a.ID == (ID{}) {
-			return refuse(wire.ErrInvalidRequest, "an access entry needs an id")
+			return refuse(wire.ErrInvalidRequest, "an ACL requires an ID")
 		}
 		if _, taken := i.ACLs.Get(a.ID); !taken && !i.Entries.Has(a.Entry) {
 			i.addACL(a)

@@ -10,9 +10,9 @@ import (
 	"millrace/node/ordered"
 )
 
-// Apply decides a command: it returns the next image and the proposer's result. It is a pure function; index is the raft
-// index of the command. A command that is refused changes nothing but the image's Index. Apply on a published image, with
-// the new one thrown away, is how a request is validated without being made.
+// Apply applies a command and returns the next image and the proposer's result. It is a pure function; index
+// is the command's Raft index. A rejected command changes only the image's Index. To validate a request
+// without executing it, apply it to a published image and discard the new one.
 func Apply(image *Image, index uint64, c Command) (*Image, Result) {
 	next := *image
 	next.Index = index
@@ -48,7 +48,7 @@ func Apply(image *Image, index uint64, c Command) (*Image, Result) {
 		if c.Access == image.Access {
 			return Apply(image, index, c.Command)
 		}
-		result = refuse(AccessChanged, "access entries have changed meanwhile")
+		result = refuse(AccessChanged, "ACLs were changed concurrently")
 	case SetUser:
 		result = next.setUser(c)
 	case SetToken:
@@ -74,7 +74,7 @@ func Apply(image *Image, index uint64, c Command) (*Image, Result) {
 	case DecideFence:
 		result = c.decide(&next)
 	default:
-		panic(fmt.Sprintf("catalog: command of type %T has no meaning", c))
+		panic(fmt.Sprintf("catalog: unhandled command type %T", c))
 	}
 	if result.Error != wire.ErrNone {
 		next = *image
@@ -93,7 +93,7 @@ func (i *Image) format(c Format) Result {
 		return Result{}
 	}
 	if i.ClusterID != "" {
-		return refuse(wire.ErrInvalidRequest, "there is a cluster already, with id %s", i.ClusterID)
+		return refuse(wire.ErrInvalidRequest, "the cluster already exists, with ID %s", i.ClusterID)
 	}
 	i.ClusterID, i.Controllers = c.ClusterID, c.Controllers
 	for _, m := range c.Controllers {
@@ -112,7 +112,7 @@ func (i *Image) raise(c Raise) Result {
 	was := i.Level()
 	switch {
 	case c.Level < was:
-		return refuse(wire.ErrInvalidUpdateVersion, "the cluster is at level %d, which never falls", was)
+		return refuse(wire.ErrInvalidUpdateVersion, "the cluster is at feature level %d, which cannot be lowered", was)
 	case c.Level == was: // an earlier try
 		return Result{}
 	}
@@ -136,16 +136,16 @@ func (i *Image) registerBroker(c RegisterBroker) Result {
 	was, ok := i.Broker(c.Node)
 	if ok && was.Directory != c.Directory {
 		return refuse(wire.ErrDuplicateBrokerRegistration,
-			"node %d is registered with data directory %s; %s is another one", c.Node, was.Directory, c.Directory)
+			"node %d is registered with data directory %s, but has another one, %s", c.Node, was.Directory, c.Directory)
 	}
 	if c.Boots > 0 && ok {
 		switch {
 		case c.Boots < was.Boots:
 			return refuse(wire.ErrDuplicateBrokerRegistration,
-				"the data directory of node %d is an old copy: it has been started %d times, but the cluster has seen start %d", c.Node, c.Boots, was.Boots)
+				"the data directory of node %d is an old copy: it has been started %d times, but the cluster has recorded start %d", c.Node, c.Boots, was.Boots)
 		case c.Boots == was.Boots && c.Incarnation != was.Incarnation:
 			return refuse(wire.ErrDuplicateBrokerRegistration,
-				"the data directory of node %d is a copy: another process runs on the original", c.Node)
+				"the data directory of node %d is a copy: another process is running on the original", c.Node)
 		}
 	}
 	b := &Broker{
@@ -165,7 +165,7 @@ func (i *Image) fenceBroker(c FenceBroker) Result {
 	case !ok:
 		return refuse(wire.ErrBrokerIdNotRegistered, "broker %d is not registered", c.Node)
 	case was.Epoch != c.Epoch:
-		return refuse(wire.ErrStaleBrokerEpoch, "broker %d has registered anew since", c.Node)
+		return refuse(wire.ErrStaleBrokerEpoch, "broker %d has since registered again", c.Node)
 	case was.Fenced == c.Fenced:
 		return Result{BrokerEpoch: was.Epoch}
 	}
@@ -181,7 +181,7 @@ func (i *Image) unregisterBroker(c UnregisterBroker) Result {
 	case !ok:
 		return refuse(wire.ErrBrokerIdNotRegistered, "broker %d is not registered", c.Node)
 	case !was.Fenced:
-		return refuse(wire.ErrInvalidRequest, "broker %d is alive: stop it first, and try again when it is fenced", c.Node)
+		return refuse(wire.ErrInvalidRequest, "broker %d is alive: stop it first, and retry once it is fenced", c.Node)
 	}
 	if result := needed(i, was); result.Error != wire.ErrNone {
 		return result
@@ -211,7 +211,7 @@ func (i *Image) setFeature(c SetFeature) Result {
 	return Result{}
 }
 
-// ResourceKey is the key of a resource in Image.Resources.
+// ResourceKey returns the key of a resource in Image.Resources.
 func ResourceKey(kind ResourceType, name string) ordered.String {
 	return ordered.String(fmt.Sprintf("%d/%s", kind, name))
 }
@@ -232,7 +232,7 @@ func (i *Image) setConfigs(c SetConfigs) Result {
 	}
 	was, ok := i.Topic(c.Name)
 	if !ok {
-		return refuse(wire.ErrUnknownTopicOrPartition, "there is no topic %q", c.Name)
+		return refuse(wire.ErrUnknownTopicOrPartition, "topic %q does not exist", c.Name)
 	}
 	t := *was
 	t.Configs = configs

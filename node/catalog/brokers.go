@@ -9,18 +9,18 @@ import (
 	"millrace/node/ordered"
 )
 
-// AdmitBroker takes a broker with an empty data directory into the cluster, before it has registered. It gets the number of its
-// replica of the catalog. The same directory again gets the same answer.
+// AdmitBroker admits a broker with an empty data directory to the cluster, before it registers, and assigns
+// its catalog replica number. It is idempotent for the same directory.
 type AdmitBroker struct {
-	// Node is the id that it asks for; -1 gives it one that was never used.
+	// Node is the requested node ID; -1 assigns one that was never used.
 	Node      int32
 	Directory ID
-	// Peer is where it listens for other brokers.
+	// Peer is the broker's inter-broker address.
 	Peer string
 }
 
-// LoseDirectory says that a broker's data directory is gone for good: it never belongs to the cluster again. The broker can come
-// back with another one.
+// LoseDirectory declares a broker's data directory permanently lost, so that it can never rejoin the cluster.
+// The broker can return with a new directory.
 type LoseDirectory struct {
 	Node      int32
 	Directory ID
@@ -52,14 +52,14 @@ func (c AdmitBroker) admit(i *Image) Result {
 	case at >= 0 && (node < 0 || node == i.Controllers[at].Node): // an earlier try, which may have listened elsewhere
 		node = i.Controllers[at].Node
 	case at >= 0:
-		return refuse(wire.ErrDuplicateBrokerRegistration, "data directory %s is that of node %d", c.Directory, i.Controllers[at].Node)
+		return refuse(wire.ErrDuplicateBrokerRegistration, "data directory %s belongs to node %d", c.Directory, i.Controllers[at].Node)
 	case node < 0:
 		node = unusedNode(i)
 	}
 	was, known := i.Broker(node)
 	if known && was.Directory != c.Directory {
 		if _, gone := i.Gone.Get(was.Directory); !gone {
-			return refuse(wire.ErrDuplicateBrokerRegistration, "node %d is a broker of the cluster with the data directory %s, and %s is another one",
+			return refuse(wire.ErrDuplicateBrokerRegistration, "node %d is already registered as a broker with data directory %s, but has another one, %s",
 				node, was.Directory, c.Directory)
 		}
 		known = false
@@ -93,7 +93,8 @@ func givenUp(i *Image, directory ID) Result {
 	return Result{}
 }
 
-// GivenUp words the refusal of a directory and its node.
+// GivenUp is the format of the error for a lost directory and its node. Peers recognize its text, so it must
+// not change.
 const GivenUp = "data directory %s of node %d was given up and never belongs to the cluster again: start with an empty one"
 
 // unusedNode is a node id that no broker has ever had.
@@ -123,14 +124,14 @@ func (c LoseDirectory) lose(i *Image) Result {
 	case b.Directory != c.Directory:
 		return refuse(wire.ErrInvalidRequest, "the data directory of broker %d is %s, not %s", c.Node, b.Directory, c.Directory)
 	case !b.Fenced:
-		return refuse(wire.ErrInvalidRequest, "broker %d is alive: stop it first, and try again when it is fenced", c.Node)
+		return refuse(wire.ErrInvalidRequest, "broker %d is alive: stop it first, and retry once it is fenced", c.Node)
 	}
 	i.Gone = i.Gone.Set(b.Directory, b.Node)
 	i.Controllers = slices.DeleteFunc(slices.Clone(i.Controllers), func(m Member) bool { return m.Directory == b.Directory })
 	return Result{}
 }
 
-// Holds counts the partitions that a broker has a replica of, or is to get one of.
+// Holds counts the partitions that have a replica on a broker or are being reassigned to it.
 func Holds(i *Image, node int32) int {
 	n := 0
 	for _, t := range i.Topics.All {
@@ -151,7 +152,7 @@ func Holds(i *Image, node int32) int {
 // needed refuses to forget a broker that has replicas, from level 4 on, when they can be moved.
 func needed(i *Image, b *Broker) Result {
 	if n := Holds(i, b.Node); n > 0 && i.Level() >= level.Four {
-		return refuse(wire.ErrInvalidRequest, "broker %d still has replicas of %d partitions: move them to other brokers first", b.Node, n)
+		return refuse(wire.ErrInvalidRequest, "broker %d still has replicas of %d partitions: reassign them to other brokers first", b.Node, n)
 	}
 	return Result{}
 }

@@ -49,8 +49,8 @@ func TestBrokersComeAndGo(t *testing.T) {
 	if b, _ := i.Broker(2); b == nil || b.Peer != "b:2" || !b.Fenced || b.Directory != (ID{2}) {
 		t.Fatalf("the new broker: %+v", b)
 	}
-	decide(t, &i, AdmitBroker{Node: 2, Directory: ID{9}}, "node 2 is a broker of the cluster with the data directory")
-	decide(t, &i, AdmitBroker{Node: 3, Directory: ID{2}}, "is that of node 2")
+	decide(t, &i, AdmitBroker{Node: 2, Directory: ID{9}}, "node 2 is already registered as a broker with data directory")
+	decide(t, &i, AdmitBroker{Node: 3, Directory: ID{2}}, "belongs to node 2")
 	decide(t, &i, RegisterBroker{Node: 2, Directory: ID{2}, Boots: 1, Peer: "b:2"}, "")
 	decide(t, &i, CreateTopic{ID: ID{5}, Name: "t", Assignments: [][]int32{{1, 2}, {2, 1}}}, "")
 

@@ -6,7 +6,7 @@ import (
 	"millrace/node/level"
 )
 
-// The kinds of commands, as they are encoded. Numbers are never given twice.
+// The encoded command kinds. Numbers are never reused.
 const (
 	kindFormat              = 1
 	kindRegisterBroker      = 2
@@ -52,8 +52,8 @@ func commandLevel(kind byte) level.Level {
 	return level.One
 }
 
-// LevelOf is the level of the cluster that a command needs, so that no older program meets it. Raise is what brings that
-// level, and needs none.
+// LevelOf returns the feature level that a command requires, so that no older release encounters it. Raise
+// itself requires none.
 func LevelOf(c Command) level.Level {
 	if _, raises := c.(Raise); raises {
 		return level.One
@@ -78,7 +78,7 @@ func commandVersion(kind byte, knows level.Level) byte {
 	return 0
 }
 
-// Encode returns a command's bytes as a cluster of some level has them. DecodeCommand reads them.
+// Encode encodes a command in the format of a feature level. DecodeCommand is its inverse.
 func Encode(c Command, at level.Level) []byte {
 	switch c := c.(type) {
 	case Format:
@@ -93,16 +93,16 @@ func Encode(c Command, at level.Level) []byte {
 	return w.b
 }
 
-// DecodeCommand reads a command as a program does that knows a level. An error means that the bytes are corrupt, or were
-// written by a newer release.
+// DecodeCommand decodes a command as a release that supports the given level would. An error means that the
+// bytes are corrupt or were written by a newer release.
 func DecodeCommand(b []byte, knows level.Level) (Command, error) {
 	r := readerOf(b)
 	kind, version := r.Byte(), r.Byte()
 	if commandLevel(kind) > knows {
-		return nil, fmt.Errorf("catalog: command of kind %d, which this release does not know", kind)
+		return nil, fmt.Errorf("catalog: command kind %d is unknown to this release", kind)
 	}
 	if newest := commandVersion(kind, knows); version > newest && !r.Bad {
-		return nil, fmt.Errorf("catalog: command %d has version %d, newer than this release knows (%d)", kind, version, newest)
+		return nil, fmt.Errorf("catalog: command %d has version %d, but this release supports up to %d", kind, version, newest)
 	}
 	var c Command
 	switch kind {
@@ -160,7 +160,7 @@ func DecodeCommand(b []byte, knows level.Level) (Command, error) {
 		c = getLoseDirectory(r)
 	default:
 		if c = getMoveCommand(kind, r); c == nil {
-			return nil, fmt.Errorf("catalog: command of kind %d, which this release does not know", kind)
+			return nil, fmt.Errorf("catalog: command kind %d is unknown to this release", kind)
 		}
 	}
 	return c, r.done("command")

@@ -1,48 +1,56 @@
-// Package catalog is the cluster's metadata as a pure replicated state machine: brokers, topics with their ids,
-// partitions and placements, configs, shards with their replica numbers, producer-id blocks, feature levels.
+// Package catalog holds the cluster metadata as a pure replicated state machine: brokers, topics with their
+// IDs, partitions and placements, configs, shards with their replica numbers, producer ID blocks and feature
+// levels.
 //
-// It is shard 0: the same raft group code as the shards of partitions, with the data inside the entries. Three types carry
-// all of it:
+// The catalog is shard 0. It runs on the same Raft code as the shards of partitions, with its data inside the
+// entries. Its voters are the controller quorum, and its leader is the controller. There are three main
+// types:
 //
-//	Command   a change that somebody proposes; encoded into an entry
-//	Image     one version of the metadata: immutable, versioned by raft index, readable by any task
-//	Record    a keyed piece of a checkpoint; one for each topic, broker, shard, resource, feature
+//	Command   a proposed change, encoded into an entry
+//	Image     one version of the metadata: immutable, versioned by Raft index, readable by any task
+//	Record    a keyed part of a checkpoint; one per topic, broker, shard, resource and feature
 //
-// [Apply] makes the next image from the last one and a committed command, and the proposer's [Result]. Everything
-// that can be refused is decided there, so two requests for one topic name cannot both win. A request is validated by
-// applying it to the published image and throwing the outcome away. Apply reads no clock and draws no ids: what is
-// random is in the command. Images share what did not change (package ordered), so an image costs what changed.
+// [Apply] derives the next image and the proposer's [Result] from the previous image and a committed command.
+// All validation happens there, so two requests for the same topic name cannot both succeed. A request is
+// validated by applying it to the published image and discarding the outcome. Apply reads no clock and
+// generates no IDs: anything random is part of the command. Images share unchanged data (package ordered), so
+// the cost of an image is proportional to the change.
 //
-// [Records] compares the images of two checkpoints, so a checkpoint costs what changed, too; [Restore] is its inverse.
+// [Records] compares the images of two checkpoints, so checkpoints are incremental too. [Restore] is its
+// inverse.
 //
 // # Brokers
 //
-// A broker registers at each start, with its data directory and the number of starts of that. Another directory, an older
-// number, or the same number in another incarnation is refused: it must be a wiped disk, an old copy, a clone. A broker that
-// was not heard of is fenced by a command of the catalog's leader: it is not shown to clients, and gets partitions only when
-// there are not enough others. A registration or a heartbeat takes that back.
+// A broker registers at each start with the ID of its data directory and that directory's start count. A
+// different directory, a lower count, or the same count from another incarnation is rejected, because it
+// means a wiped disk, an old copy or a clone. The controller fences a broker whose heartbeats stop. A fenced
+// broker is hidden from clients and gets partitions only if there are too few other brokers. A registration
+// or heartbeat unfences it.
 //
 // # Placement
 //
-// A partition is placed on a list of replicas, and lives in a shard: a raft group over exactly that set of nodes that the
-// first of them should lead. A broker says how many shards of one set it wants to lead (its lanes, so that more than one
-// core can work); the catalog makes them as partitions need them, and puts a partition into the one with the fewest.
-// Shard ids and replica numbers are issued once and never again.
+// A partition has a list of replicas and belongs to a shard: a Raft group over exactly those nodes, whose
+// preferred leader is the first. Each broker declares how many shards it wants to lead per set of nodes (its
+// lanes, which let it use several cores). The catalog creates shards on demand and puts a partition into the
+// one with the fewest. Shard IDs and replica numbers are never reused.
 //
-// The leader of a new partition is the broker that leads the fewest of its topic, then the fewest of all. The others
-// come from few sets (copysets): the brokers stand in a ring in which racks and machines alternate. The set of a place is the
-// broker there and the next ones on other machines and in other racks; machines are below racks, and matter more. A broker that
-// drains (the config [DrainConfig], from level 4 on) gets no new partitions. The loss of a few nodes therefore seldom hits all replicas of
-// anything. Each broker shares its partitions with about twice as many others as there are replicas.
+// The leader of a new partition is the broker that leads the fewest partitions of the topic, then the fewest
+// overall. The followers come from a small number of copysets. The brokers form a ring in which racks and
+// machines alternate, and the copyset of a position is the broker there plus the next brokers on other
+// machines and in other racks. Machines are nested in racks and take priority. The loss of a few nodes
+// therefore rarely affects all replicas of a partition. Each broker shares partitions with about twice as
+// many brokers as there are replicas. A draining broker (the config [DrainConfig], from feature level 4) gets
+// no new partitions.
 //
 // # Users
 //
-// The catalog keeps no passwords: of each there are the two keys of SCRAM, which check a login. A new cluster can have users
-// from its first command on.
+// The catalog stores no passwords, only the two SCRAM keys derived from each, which suffice for
+// authentication. The first command of a new cluster can include users.
 //
 // # Formats
 //
-// All numbers are varints as in encoding/binary (u unsigned, z zigzag), strings and lists are preceded by a u count.
+// All numbers are varints as in encoding/binary (u unsigned, z zigzag). Strings and lists are preceded by a u
+// count.
 //
 //	command   kind byte | version byte | fields of the command in the order of its struct
 //	record    version byte | fields
@@ -67,13 +75,15 @@
 //	reason/<index>             index u | begun z | text | moved: (topic 16 | index z | was: z ... | replicas: z ...) ...
 //	acl/<id>                   id 16 | resource z | pattern z | name | principal | host | operation z | allows byte
 //
-// From level 5 on a topic's record (version 2) also has how many replicas each partition wants, and a shard's its fence (version 1).
+// From level 5, a topic record (version 2) also holds each partition's desired replica count, and a shard
+// record (version 1) holds its fence.
 //
-// Versions are 0 but for these, and those of the commands Format (1: with controllers; 2: with level and first producer id;
-// 3: with login secret and users), Raise (1: with the login secret) and RegisterBroker (1: with boots). Version 2 of the image and of
-// Format, and the command Raise, are written from level 2 on; version 3, users, tokens, access entries and quotas from level 3 on. See package level.
-// Result has a format of its own, for nodes that forward commands: see EncodeResult.
+// All other versions are 0, except for the commands Format (1: controllers; 2: level and first producer ID;
+// 3: login secret and users), Raise (1: login secret) and RegisterBroker (1: boots). Version 2 of the image
+// and of Format, and the command Raise, are written from level 2. Version 3, users, tokens, ACLs and quotas
+// are written from level 3. See package level. Result has its own format, for nodes that forward commands;
+// see EncodeResult.
 //
-// A kind or version that this release does not know stops the node: it must not guess what others decided. The cluster's
-// level keeps newer nodes from writing what older ones cannot read.
+// A kind or version unknown to this release stops the node, which must not guess what the others decided. The
+// feature level keeps newer nodes from writing what older ones cannot read.
 package catalog

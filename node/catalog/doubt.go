@@ -1,11 +1,12 @@
 package catalog
 
-// Recovered is the Moved of partitions that were born where they live, as far as a catalog knows that was made anew from one of its
-// replicas. They may have moved since, in changes that are lost. So nobody makes them there as empty ones. No move has this number: the
-// first commands make the cluster.
+// Recovered is the value of Partition.Moved for partitions that were never reassigned according to a catalog
+// rebuilt from one of its replicas. They may have been reassigned by changes that were lost, so they must not
+// be created empty in that shard. No reassignment has this number, because the first commands create the
+// cluster.
 const Recovered = 1
 
-// Doubt marks all partitions of a catalog that is made anew.
+// Doubt marks the partitions of a rebuilt catalog; see Recovered.
 func Doubt(i *Image) *Image {
 	next := *i
 	e := edit{image: &next}

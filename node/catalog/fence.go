@@ -7,66 +7,69 @@ import (
 	"millrace/node/ordered"
 )
 
-// FenceShard ends a shard that has lost its majority. Its members promise never to take part in it again, and its partitions leave
-// it. The same command again changes nothing, but that it may allow more.
+// FenceShard retires a shard that has lost its quorum. Its members promise never to participate in it again,
+// and its partitions move to other shards. Repeating the command can only permit more loss.
 type FenceShard struct {
 	Shard uint64
-	// Begun is the proposer's wall clock in ms since 1970, Reason says who wanted it and why.
+	// Begun is the proposer's wall clock in Unix milliseconds. Reason records the initiator and the cause.
 	Begun  int64
 	Reason string
 	Allows Loss
 }
 
-// Loss says which partitions of a fenced shard may leave it though acknowledged records may be missing.
+// Loss specifies which partitions may leave a fenced shard even if acknowledged records may be missing.
 type Loss uint8
 
-// What may be lost.
+// The data loss policies.
 const (
-	// LoseNothing lets nothing leave before promises and files prove that nothing is missing.
+	// LoseNothing lets partitions leave only once promises and files prove that nothing is missing.
 	LoseNothing Loss = iota
-	// LoseWhereAllowed is for topics whose configuration allows it.
+	// LoseWhereAllowed permits loss in topics whose configuration allows it.
 	LoseWhereAllowed
-	// LoseAnywhere is for all.
+	// LoseAnywhere permits loss in all topics.
 	LoseAnywhere
 )
 
-// DecideFence names the replica of a fenced shard whose log counts.
+// DecideFence selects the replica of a fenced shard whose log is authoritative.
 type DecideFence struct {
 	Shard uint64
-	// Number is that of the fence.
+	// Number identifies the fence.
 	Number uint64
 	Source uint64
-	// Clean says that nothing is missing. Otherwise Lost says what may be.
+	// Clean reports that nothing is missing. Otherwise Lost describes what may be.
 	Clean bool
 	Lost  string
 }
 
-// Fence is the end of a shard.
+// Fence is the state of a shard that is being retired.
 type Fence struct {
-	// Number is the index of the command that began it.
+	// Number is the index of the command that fenced the shard.
 	Number uint64
 	Begun  int64
 	Reason string
 	Allows Loss
-	// Source is the replica whose log counts, 0 before it is known. Clean says that nothing is missing there; Lost says what may be.
+	// Source is the replica whose log is authoritative, or 0 until it is selected. Clean reports that nothing
+	// is missing from it; Lost describes what may be.
 	Source uint64
 	Clean  bool
 	Lost   string
-	// Tried are earlier sources, whose logs turned out not to be the best.
+	// Tried lists earlier sources whose logs turned out not to be the best.
 	Tried []uint64
 }
 
-// Lets says whether a partition may leave a fenced shard now. allowed is what its topic's configuration says about losses.
+// Lets reports whether a partition may leave a fenced shard now. allowed is whether its topic's configuration
+// permits data loss.
 func (f *Fence) Lets(allowed bool) bool {
 	return f.Source != 0 && (f.Clean || f.Allows == LoseAnywhere || f.Allows == LoseWhereAllowed && allowed)
 }
 
-// Serves says that a replica that has promised has nothing but what the log that counts has, so that its files may be used.
+// Serves reports whether a replica that has promised holds only data that is in the authoritative log, so
+// that its files may be used.
 func (f *Fence) Serves(replica uint64) bool {
 	return replica == f.Source || !slices.Contains(f.Tried, replica)
 }
 
-// Fence returns the end of a shard; nil when it goes on, or is not there.
+// Fence returns a shard's fence, or nil if the shard is not fenced or does not exist.
 func (i *Image) Fence(shard uint64) *Fence {
 	if s, ok := i.Shard(shard); ok {
 		return s.Fence
@@ -74,10 +77,10 @@ func (i *Image) Fence(shard uint64) *Fence {
 	return nil
 }
 
-// Cancellable says that a partition can stay where it is.
+// Cancellable reports whether a reassignment can still be canceled.
 func Cancellable(i *Image, m *Move) bool { return !m.Decided && i.Fence(m.From) == nil }
 
-// Present are the members of a shard whose brokers are there with their directories.
+// Present returns the members of a shard whose brokers are up with their original directories.
 func (i *Image) Present(s *Shard) []Member {
 	return slices.DeleteFunc(slices.Clone(s.Members), func(m Member) bool {
 		b, ok := i.Broker(m.Node)
@@ -88,7 +91,7 @@ func (i *Image) Present(s *Shard) []Member {
 func (c FenceShard) fence(i *Image) Result {
 	was, ok := i.Shard(c.Shard)
 	if !ok {
-		return refuse(wire.ErrInvalidRequest, "there is no shard %d", c.Shard)
+		return refuse(wire.ErrInvalidRequest, "shard %d does not exist", c.Shard)
 	}
 	f := Fence{Number: i.Index, Begun: c.Begun, Reason: c.Reason, Allows: c.Allows}
 	if was.Fence != nil {

@@ -9,20 +9,21 @@ import (
 	"millrace/node/quota"
 )
 
-// Image is one version of the cluster's metadata. It is immutable, with everything that it points to, and may be read by
-// any number of tasks.
+// Image is one version of the cluster metadata. It and everything that it points to are immutable, so any
+// number of tasks may read it.
 type Image struct {
 	// Index is the raft index of the last command applied.
 	Index uint64
 	// ClusterID is Kafka's cluster id; empty until Format is applied.
 	ClusterID string
-	// Generation counts how often the cluster was made anew from one of its replicas, from 1 on; 0 before level 2. Together
-	// with ClusterID it names what may own things outside of the cluster.
+	// Generation starts at 1 and increases each time the cluster is rebuilt from one of its replicas; it is 0
+	// below level 2. Together with ClusterID it identifies the owner of resources outside the cluster.
 	Generation uint64
-	// Controllers are the replicas of the catalog, shard 0, in order of node ids: those of the beginning, and those that were
-	// admitted since. Raft knows who of them takes part. There are none in a cluster of one node that an older release has made.
+	// Controllers are the replicas of the catalog (shard 0), sorted by node ID: the founding members and
+	// those admitted since. Raft tracks which of them participate. It is empty in a single-node cluster
+	// created by an older release.
 	Controllers []Member
-	// Gone are data directories that never belong to the cluster again, with the nodes whose they were.
+	// Gone maps data directories that can never rejoin the cluster to their former nodes.
 	Gone ordered.Map[ID, int32]
 	// Topics by name.
 	Topics ordered.Map[ordered.String, *Topic]
@@ -30,27 +31,29 @@ type Image struct {
 	Brokers ordered.Map[ordered.Int, *Broker]
 	// Shards by shard id. The catalog itself, shard 0, is not listed.
 	Shards ordered.Map[ordered.Int, *Shard]
-	// Moves are the partitions on their way from one shard to another.
+	// Moves are the reassignments in progress.
 	Moves ordered.Map[PartitionID, *Move]
-	// Reasons are those of the last moves, by the index of the command.
+	// Reasons are the reasons for recent reassignments, by command index.
 	Reasons ordered.Map[ordered.Int, *Reason]
 	// Resources holds the configs of everything but topics, by the key that ResourceKey gives.
 	Resources ordered.Map[ordered.String, *Resource]
 	// Features holds the finalized feature levels by name.
 	Features ordered.Map[ordered.String, int16]
-	// Quotas are those of clients and addresses.
+	// Quotas holds the quotas of clients and IP addresses.
 	Quotas quota.Table
-	// ACLs are the access entries by id, Entries the same by what they are about. Access is the index of their last change.
+	// ACLs holds the ACLs by ID, and Entries the same ACLs by resource. Access is the index of their last
+	// change.
 	ACLs    ordered.Map[ID, *ACL]
 	Entries access.Entries
 	Access  uint64
-	// LoginSecret is random and the same on all brokers, which answer with it as if unknown users existed. Zero before level 3.
+	// LoginSecret is a random value shared by all brokers, from which they derive plausible responses for
+	// unknown users. It is zero below level 3.
 	LoginSecret [32]byte
-	// Users are those who can log in by a password, by name.
+	// Users are the users with password credentials, by name.
 	Users ordered.Map[ordered.String, *User]
 	// Tokens are delegation tokens, by id.
 	Tokens ordered.Map[ordered.String, *Token]
-	// NextProducerID is the first producer id not given to a broker.
+	// NextProducerID is the first producer ID not yet allocated to a broker.
 	NextProducerID int64
 	// NextShard and NextReplica are the next numbers to issue; neither is ever used twice.
 	NextShard, NextReplica uint64
@@ -61,32 +64,36 @@ type Image struct {
 	byMetric ordered.Map[ordered.String, *Topic]
 }
 
-// Topic is a topic.
+// Topic is the metadata of a topic.
 type Topic struct {
 	ID   ID
 	Name string
-	// Partitions are shared with other images: a change of one costs a copy of the pointers, however many there are.
+	// Partitions are shared with other images, so changing one copies only the pointers.
 	Partitions []*Partition
 	Configs    Configs
-	// Grows says that nobody has chosen a replication factor: it grows with the cluster up to the default one.
+	// Grows reports that the topic has no explicit replication factor, so it grows with the cluster up to the
+	// default.
 	Grows bool
-	// Assigned says that the topic was created with an explicit replica assignment, at level 6 or later.
+	// Assigned reports that the topic was created with an explicit replica assignment, at level 6 or later.
 	Assigned bool
 }
 
-// Partition says where a partition lives.
+// Partition is the placement of a partition.
 type Partition struct {
 	// Shard is the raft group that replicates it.
 	Shard uint64
 	// Replicas are node ids in the order that Kafka shows, the preferred leader first.
 	Replicas []int32
-	// Base is what leader epochs begin from: leader epoch = Base + term of the shard.
+	// Base is the offset of the partition's leader epochs: leader epoch = Base + the shard's term.
 	Base int32
-	// Moved is the number of the move that brought the partition into its shard; 0 when it was born there.
+	// Moved is the number of the reassignment that brought the partition into its shard, or 0 if it was
+	// created there.
 	Moved uint64
-	// Unborn says that Base is not known yet: the leader of the shard tells it, and has the partition made then.
+	// Unborn reports that Base is not known yet. The shard's leader reports it and then creates the
+	// partition.
 	Unborn bool
-	// Wants is how many replicas the partition had before it left a fenced shard with fewer; 0 when it has as many as it should.
+	// Wants is the partition's replica count before it left a fenced shard with fewer replicas, or 0 if it is
+	// fully replicated.
 	Wants int32
 }
 
@@ -99,18 +106,19 @@ type Broker struct {
 	Incarnation, Directory ID
 	Rack                   string
 	Listeners              []Listener
-	// Lanes is the number of shards of one member set that the node wants to lead.
+	// Lanes is the number of shards per member set that the node wants to lead.
 	Lanes int32
-	// Boots is how often the node had been started with this directory; 0 when an older release has registered it.
+	// Boots counts the node's starts with this directory; 0 if an older release registered it.
 	Boots uint64
-	// Machine names what the broker shares with others below the rack, so that they fail together; empty when it shares
-	// nothing. Peer is the address on which it talks to other brokers; empty when an older release has registered it.
+	// Machine is the broker's failure domain below the rack; empty if it shares none. Peer is its
+	// inter-broker address; empty if an older release registered it.
 	Machine, Peer string
-	// Fenced says that the broker was not heard of for too long: it is not shown to clients and gets no new partitions.
+	// Fenced reports that the broker's session has expired. It is hidden from clients and gets no new
+	// partitions.
 	Fenced bool
 }
 
-// Listener is an address that a broker announces.
+// Listener is an advertised listener of a broker.
 type Listener struct {
 	// Name is the listener's name, Protocol Kafka's number of its security protocol (0 PLAINTEXT, 1 SSL, ...).
 	Name     string
@@ -122,12 +130,12 @@ type Listener struct {
 // Shard is a raft group that replicates partitions. Its members never change.
 type Shard struct {
 	ID uint64
-	// Preferred is the node that should lead.
+	// Preferred is the preferred leader.
 	Preferred int32
 	Members   []Member
-	// Partitions is how many partitions live in it, with those that are on their way in or out.
+	// Partitions counts the shard's partitions, including incoming and outgoing ones.
 	Partitions int32
-	// Fence is the end of a shard that has lost its majority; nil while it goes on.
+	// Fence is set once the shard has been fenced after losing its quorum.
 	Fence *Fence
 }
 
@@ -140,7 +148,8 @@ type Member struct {
 	Generation uint32
 }
 
-// Resource holds the configs of a broker, of the cluster's default (type broker, empty name), of a group, ....
+// Resource holds the configs of a resource other than a topic: a broker, the cluster default (type broker,
+// empty name), a group, and so on.
 type Resource struct {
 	Type    ResourceType
 	Name    string
@@ -162,7 +171,7 @@ const (
 // Empty returns the image of a cluster that has not been formatted.
 func Empty() *Image { return &Image{NextShard: 1, NextReplica: 2} }
 
-// Level is the cluster's level.
+// Level returns the cluster's feature level.
 func (i *Image) Level() level.Level {
 	if l, ok := i.Features.Get(level.Feature); ok {
 		return level.Level(l)
@@ -182,7 +191,7 @@ func (i *Image) Broker(node int32) (*Broker, bool) { return i.Brokers.Get(ordere
 // Shard finds a shard.
 func (i *Image) Shard(id uint64) (*Shard, bool) { return i.Shards.Get(ordered.Int(id)) }
 
-// Configs returns the configs that were set on a resource; none when it has none.
+// Configs returns the configs that are set on a resource, if any.
 func (i *Image) Configs(kind ResourceType, name string) Configs {
 	if kind == ResourceTopic {
 		if t, ok := i.Topic(name); ok {
@@ -208,7 +217,7 @@ func (s *Shard) Member(node int32, directory ID) (Member, bool) {
 // Config is a name and its value.
 type Config struct{ Name, Value string }
 
-// Configs are what was set on a resource, sorted by name. Immutable.
+// Configs is an immutable list of the configs set on a resource, sorted by name.
 type Configs []Config
 
 // Get returns the value that was set for a name.
@@ -220,7 +229,7 @@ func (c Configs) Get(name string) (string, bool) {
 	return c[i].Value, true
 }
 
-// Names lists what is set, sorted.
+// Names returns the sorted names of the configs.
 func (c Configs) Names() []string {
 	names := make([]string, len(c))
 	for i := range c {

@@ -1,6 +1,6 @@
 package catalog
 
-// IsInternal says that only coordinators write to a topic: they keep their state in it.
+// IsInternal reports whether a topic holds coordinator state, which only coordinators may write.
 func IsInternal(name string) bool {
 	switch name {
 	case "__consumer_offsets", "__transaction_state", "__share_group_state":

@@ -10,10 +10,10 @@ import (
 	"millrace/node/ordered"
 )
 
-// DrainConfig is the broker config that says that a broker is to lose all of its replicas.
+// DrainConfig is the broker config that marks a broker as draining.
 const DrainConfig = "broker.drain"
 
-// Draining says that a broker gets no new partitions and is to lose those that it has.
+// Draining reports whether a broker is draining: it gets no new partitions, and its replicas are reassigned.
 func Draining(i *Image, node int32) bool {
 	if i.Level() < level.Four { // older programs place without looking
 		return false
@@ -171,8 +171,8 @@ func inOrder(set []int32, leader int32, turn int) []int32 {
 	return replicas
 }
 
-// MemberSets are the few sets of nodes on which partitions with a replication factor are placed; nodes that are fenced or
-// draining are in none. Each set is in order of the node ids.
+// MemberSets returns the copysets on which partitions with a given replication factor are placed. They
+// exclude fenced and draining nodes. Each set is sorted by node ID.
 func MemberSets(i *Image, replication int) [][]int32 { return copysets(i, false, replication) }
 
 // copysets are the member sets (with fenced brokers or without) for a replication factor: few, so that the loss of so many
@@ -190,7 +190,7 @@ func copysets(image *Image, fenced bool, size int) [][]int32 {
 		var set []int32
 		racks, machines := map[string]bool{}, map[string]bool{}
 		taken := make([]bool, len(ring))
-		for _, less := range []int{2, 1, 0} { // first other racks and machines, then other machines, then whoever is there
+		for _, less := range []int{2, 1, 0} { // prefer other racks and machines, then other machines, then any broker
 			for n := range ring {
 				at := (start + n) % len(ring)
 				b := ring[at]

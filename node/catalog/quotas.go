@@ -9,14 +9,14 @@ import (
 	"millrace/node/quota"
 )
 
-// SetQuotas changes quotas of clients and addresses, all of them at once.
+// SetQuotas atomically changes quotas of clients and IP addresses.
 type SetQuotas struct{ Changes []QuotaChange }
 
 // QuotaChange is one change of a SetQuotas.
 type QuotaChange struct {
 	Entity quota.Entity
 	Key    string
-	// Remove takes the quota away; there need not be one. Else Rate is the new value.
+	// Remove deletes the quota, if it exists. Otherwise Rate is the new value.
 	Remove bool
 	Rate   float64
 }

@@ -2,13 +2,13 @@ package catalog
 
 import "millrace/node/ordered"
 
-// The last reasons why partitions were moved are kept: so many commands, and so many partitions.
+// Limits on the retained reassignment reasons, in commands and in partitions.
 const (
 	mostReasons = 1000
 	mostMoved   = 20_000
 )
 
-// Reason says why partitions were moved: for people who ask, and so that nothing moves too often.
+// Reason records why partitions were reassigned, for operators and to limit how often a partition moves.
 type Reason struct {
 	// Number is the index of the command, Begun the proposer's wall clock in ms since 1970.
 	Number uint64
@@ -17,13 +17,13 @@ type Reason struct {
 	Moved  []Moved
 }
 
-// Moved is a partition that was to get other replicas, or another leader.
+// Moved is a partition for which a reassignment or leader change was requested.
 type Moved struct {
 	ID            PartitionID
 	Was, Replicas []int32
 }
 
-// Current says whether all members of a shard have the directories that their nodes have now.
+// Current reports whether all members of a shard are on their nodes' current data directories.
 func Current(i *Image, shard uint64) bool { return i.current(shard) }
 
 // remember keeps the reason of a command, and forgets the oldest ones when there are too many.

@@ -11,7 +11,7 @@ import (
 	"millrace/node/quota"
 )
 
-// Record is one keyed piece of a checkpoint. A nil Value deletes.
+// Record is one keyed part of a checkpoint. A nil Value is a deletion.
 type Record struct {
 	Key   string
 	Value []byte
@@ -52,10 +52,10 @@ func recordLevel(kind string) level.Level {
 	return level.One
 }
 
-var errUnknownKind = errors.New("this release does not know its kind")
+var errUnknownKind = errors.New("record kind is unknown to this release")
 
-// Records returns what turns the checkpoint of one image into that of a later one; the checkpoint of Empty has no
-// records. A change of one topic is one record.
+// Records returns the difference between the checkpoints of two images. The checkpoint of Empty has no
+// records, and a change to one topic is one record.
 func Records(before, after *Image) []Record {
 	var records []Record
 	emit := func(key string, absent bool, put func(*writer)) {
@@ -111,12 +111,13 @@ func Records(before, after *Image) []Record {
 	return records
 }
 
-// Restore builds the image of a checkpoint from all of its records, in any order, as a program does that knows a level.
+// Restore builds an image from all records of a checkpoint, in any order, as a release that supports the
+// given level would.
 func Restore(records []Record, knows level.Level) (*Image, error) {
 	image := Empty()
 	for _, record := range records {
 		if err := image.restore(record, knows); err != nil {
-			return nil, fmt.Errorf("catalog: restore the checkpoint record %q: %w", record.Key, err)
+			return nil, fmt.Errorf("catalog: restore checkpoint record %q: %w", record.Key, err)
 		}
 	}
 	return image, nil
@@ -127,7 +128,7 @@ func (i *Image) restore(record Record, knows level.Level) error {
 	kind, name, _ := strings.Cut(record.Key, "/")
 	version := r.Byte()
 	if newest := recordVersion(kind, knows); version > newest && !r.Bad {
-		return fmt.Errorf("its version %d is newer than this release knows (%d)", version, newest)
+		return fmt.Errorf("record has version %d, but this release supports up to %d", version, newest)
 	}
 	if recordLevel(kind) > knows {
 		return errUnknownKind
@@ -213,7 +214,7 @@ func (i *Image) getCounters(r *reader) {
 	i.NextShard, i.NextReplica = r.Unsigned(), r.Unsigned()
 }
 
-// usualPartitionBytes is room for a partition of three replicas that has moved.
+// usualPartitionBytes is the encoded size of a reassigned partition with three replicas.
 const usualPartitionBytes = 16
 
 func (t *Topic) put(w *writer) {

@@ -10,7 +10,7 @@ import (
 // resultVersion is that of a result as a cluster of some level has it: the version of the topic's record in it.
 func resultVersion(at level.Level) byte { return recordVersion("topic", at) }
 
-// EncodeResult returns a result's bytes, which DecodeResult reads: the answer to a node that had its command forwarded.
+// EncodeResult encodes the result of a forwarded command for the node that forwarded it. DecodeResult is its inverse.
 //
 //	version byte (0; 1 since level 4; 2 since level 5) | error z | message | index u | producer id z | broker epoch z | topic byte: 1 a topic's record of that version follows
 func EncodeResult(r Result, at level.Level) []byte {
@@ -28,12 +28,12 @@ func EncodeResult(r Result, at level.Level) []byte {
 	return w.b
 }
 
-// DecodeResult reads a result.
+// DecodeResult is the inverse of EncodeResult.
 func DecodeResult(b []byte) (Result, error) {
 	r := readerOf(b)
 	version := r.Byte()
 	if newest := resultVersion(level.Newest); version > newest && !r.Bad {
-		return Result{}, fmt.Errorf("catalog: result of version %d, newer than this release knows (%d)", version, newest)
+		return Result{}, fmt.Errorf("catalog: result has version %d, but this release supports up to %d", version, newest)
 	}
 	out := Result{
 		Error: wire.ErrorCode(r.int16()), Message: r.string(), Index: r.Unsigned(), ProducerID: r.Signed(), BrokerEpoch: r.Signed(),

@@ -7,24 +7,25 @@ import (
 	"millrace/node/ordered"
 )
 
-// Token is a delegation token (KIP-48): who has it can log in as its owner. Principals are written like "User:bob", times are
-// milliseconds of the wall clock.
+// Token is a delegation token (KIP-48), whose holder authenticates as its owner. Principals have the form
+// "User:bob", and times are Unix milliseconds.
 type Token struct {
 	ID               string
 	Owner, Requester string
 	Renewers         []string
-	// Issued is when it was made, Expires when it ends unless somebody renews it, Greatest when it ends in any case.
+	// Issued is the issue time, Expires the expiry time unless the token is renewed, and Greatest the end of
+	// its maximum lifetime.
 	Issued, Greatest, Expires int64
-	// Secret is what its holder shows. Credentials are those that it has as a password.
+	// Secret is the value that the holder presents. Credentials are derived from it as from a password.
 	Secret      []byte
 	Credentials []Credential
 }
 
-// SetToken makes a token, or changes or removes one that is there.
+// SetToken creates, updates or removes a token.
 type SetToken struct {
 	Token       Token
 	New, Remove bool
-	// Now is the proposer's wall clock. Tokens that ended long ago are forgotten by it.
+	// Now is the proposer's wall clock, by which long-expired tokens are removed.
 	Now int64
 }
 
@@ -44,7 +45,7 @@ func (i *Image) TokenOf(secret []byte) (*Token, bool) {
 func (i *Image) setToken(c SetToken) Result {
 	id := ordered.String(c.Token.ID)
 	if _, ok := i.Tokens.Get(id); ok == c.New {
-		return refuse(wire.ErrDelegationTokenNotFound, "there is no such token any more")
+		return refuse(wire.ErrDelegationTokenNotFound, "the delegation token no longer exists")
 	}
 	for _, t := range i.Tokens.All {
 		if t.Expires < c.Now-forgetTokens {

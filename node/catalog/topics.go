@@ -9,7 +9,7 @@ import (
 	"millrace/node/ordered"
 )
 
-// MaxPartitions bounds the partitions of one topic, so that one command stays small.
+// MaxPartitions limits the partitions of one topic, so that a command stays small.
 const MaxPartitions = 100_000
 
 func (i *Image) createTopic(c CreateTopic) Result {
@@ -23,7 +23,7 @@ func (i *Image) createTopic(c CreateTopic) Result {
 		return refuse(wire.ErrInvalidTopicException, "Topic '%s' collides with existing topic: %s", c.Name, other.Name)
 	}
 	if _, ok := i.byID.Get(c.ID); ok || c.ID == (ID{}) {
-		return refuse(wire.ErrInvalidRequest, "topic id %s is taken", c.ID)
+		return refuse(wire.ErrInvalidRequest, "topic ID %s is already in use", c.ID)
 	}
 	count := int(c.Partitions)
 	if len(c.Assignments) > 0 {

@@ -17,14 +17,15 @@ const (
 	SCRAMSHA512 Mechanism = 2
 )
 
-// Credential is what the cluster keeps of a password, for one mechanism. It checks a login, and nobody can log in with it.
+// Credential is the stored form of a password for one mechanism. It can verify an authentication but cannot
+// be used to authenticate.
 type Credential struct {
 	Mechanism                  Mechanism
 	Iterations                 int32
 	Salt, StoredKey, ServerKey []byte
 }
 
-// User is somebody who can log in, with a credential for each of some mechanisms, by their numbers.
+// User is a user with one credential per mechanism, ordered by mechanism number.
 type User struct {
 	Name        string
 	Credentials []Credential
@@ -39,8 +40,8 @@ func (u *User) Credential(m Mechanism) (*Credential, bool) {
 	return &u.Credentials[i], true
 }
 
-// SetUser gives a user credentials, each in the place of the one for its mechanism, and takes others away. A user without
-// any is gone. A credential that is to be taken away and is not there refuses all of it.
+// SetUser adds or replaces a user's credentials by mechanism, and removes others. A user without credentials
+// is deleted. Removing a credential that does not exist rejects the whole command.
 type SetUser struct {
 	Name   string
 	Set    []Credential

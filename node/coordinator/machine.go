@@ -8,25 +8,26 @@ import (
 	"millrace/partition/batch"
 )
 
-// Machine is the state machine of one partition. Q is the type of its requests, A that of its answers. It belongs to one
-// task and does no I/O. Each output is handled whole before the next call.
+// Machine is the state machine of one partition, with request type Q and response type A. It is owned by one
+// task and does no I/O. Each output is handled completely before the next call.
 type Machine[Q, A any] interface {
 	// Apply applies a record of the log, or of a control batch.
 	Apply(h *batch.Header, r *batch.Record) error
-	// Elect makes the machine answer; epoch is the partition's leader epoch.
+	// Elect makes the machine start serving; epoch is the partition's leader epoch.
 	Elect(now Now, image *catalog.Image, epoch int32) Output[A]
-	// Resign ends that.
+	// Resign makes the machine stop serving.
 	Resign(now Now) Output[A]
-	// Follow tells the newest metadata.
+	// Follow passes the latest metadata.
 	Follow(now Now, image *catalog.Image) Output[A]
-	// Step handles a request. Its tag is not zero and comes back with the answer.
+	// Step handles a request. Its tag is nonzero and is returned with the response.
 	Step(now Now, tag uint64, request Q) Output[A]
-	// Reported handles what was handed to Report.
+	// Reported handles a result that was passed to Report.
 	Reported(now Now, report any) Output[A]
-	// Deadline is when Expire is called next.
+	// Deadline returns the time of the next call to Expire.
 	Deadline() host.Instant
 	Expire(now Now) Output[A]
-	// Committed says that an append is applied, from this offset on; Failed that it never will be, and why.
+	// Committed reports that an append was applied at baseOffset. Failed reports that it never will be, and
+	// why.
 	Committed(now Now, token uint64, baseOffset int64) Output[A]
 	Failed(now Now, token uint64, code wire.ErrorCode) Output[A]
 }
@@ -37,19 +38,19 @@ type Now struct {
 	WallMillis int64 // milliseconds since 1970
 }
 
-// Output is what a machine wants done.
+// Output is the work that a machine requests from its caller.
 type Output[A any] struct {
 	Replies []Reply[A]
 	// Appends go to the partition in this order, each as one batch.
 	Appends []Append
 }
 
-// And is the output of two calls, one after the other.
+// And concatenates the outputs of two calls.
 func (o Output[A]) And(next Output[A]) Output[A] {
 	return Output[A]{Replies: append(o.Replies, next.Replies...), Appends: append(o.Appends, next.Appends...)}
 }
 
-// Reply answers the request with this tag. Those that nobody waits for are dropped.
+// Reply is the response to the request with this tag. It is dropped if no caller is waiting.
 type Reply[A any] struct {
 	Tag    uint64
 	Answer A
@@ -59,33 +60,35 @@ type Reply[A any] struct {
 type Append struct {
 	Token   uint64
 	Records []batch.Record // keys and values; the rest is filled in
-	// Transaction is that of the records, nil outside of transactions. Marker ends one, without records.
+	// Transaction is the records' transaction, or nil outside of transactions. Marker ends a transaction and
+	// has no records.
 	Transaction *Transaction
 	Marker      *shard.Marker
 }
 
-// Transaction is that of a producer.
+// Transaction identifies a producer's transaction.
 type Transaction struct {
 	ProducerID int64
 	Epoch      int16
 	shard.Transaction
 }
 
-// Report hands a result to the machine that asked for it. It does not wait, and any task may call it.
+// Report passes a result to the machine that requested it. It does not block, and any task may call it.
 type Report func(result any)
 
-// Kind is what differs between the coordinators of two topics.
+// Kind describes one type of coordinator.
 type Kind[Q, A any] struct {
-	// Name is that of the tasks and in the log: "group".
+	// Name is used in task names and logs, such as "group".
 	Name string
 	// Topic is the internal topic.
 	Topic string
 	// New returns the machine of an empty partition.
 	New func(image *catalog.Image, report Report) Machine[Q, A]
-	// Refusal answers a request with an error alone.
+	// Refusal returns a response that has only an error code.
 	Refusal func(request Q, code wire.ErrorCode) A
-	// Prove says of an answer that only a node may give that certainly leads. The others are right, or harmless, even when this node
-	// was deposed and does not know it. Nil: all answers are.
+	// Prove reports whether a response requires confirmed leadership. Other responses are correct or harmless
+	// even from a leader that was deposed without knowing it. If Prove is nil, no response requires
+	// confirmation.
 	Prove func(answer A) bool
 	// MaxMessageBytes is the topic's max.message.bytes.
 	MaxMessageBytes func(image *catalog.Image, topic *catalog.Topic) int

@@ -6,8 +6,8 @@ import (
 	"millrace/node/host"
 )
 
-// Partitions are the coordinators of one topic, by partition. Their number does not follow the topic's, since what they
-// hold would then be looked for in partitions that it was not stored in.
+// Partitions holds the coordinators of one topic, by partition. Their number does not grow with the topic,
+// because keys would then map to partitions other than those that store them.
 type Partitions[Q, A any] struct {
 	topic   catalog.ID
 	tasks   host.Tasks
@@ -32,13 +32,13 @@ type arrival[Q, A any] struct {
 	life    uint64
 }
 
-// Topic is the topic's id.
+// Topic returns the topic's ID.
 func (p *Partitions[Q, A]) Topic() catalog.ID { return p.topic }
 
-// Len is the number of partitions; 0 when there is no topic.
+// Len returns the number of partitions, or 0 if the topic does not exist.
 func (p *Partitions[Q, A]) Len() int { return len(p.list) }
 
-// Ask puts a request to the coordinator of a partition.
+// Ask sends a request to the coordinator of a partition.
 func (p *Partitions[Q, A]) Ask(index int32, request Q) *host.Future[A] {
 	answer := host.NewFuture[A](p.tasks)
 	if !p.list[index].inbox.Put(arrival[Q, A]{request: request, answer: answer}) {

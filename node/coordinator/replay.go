@@ -33,8 +33,8 @@ func replay(m applier, log *partitionlog.Log) error {
 	return nil
 }
 
-// ender aborts transactions that have ended though no marker says so: it was among records that were given up as damaged. Their
-// offsets would never count, nor let others count, or would with the producer's next transaction.
+// ender aborts transactions whose markers were among records discarded as corrupt. Otherwise their offsets
+// would never take effect and would block others, or would take effect with the producer's next transaction.
 type ender struct {
 	applier
 	open map[int64]openTransaction // by producer
@@ -82,7 +82,7 @@ func replayBatches(m applier, all []byte, from int64, coders *batch.Coders) erro
 	for len(all) > 0 {
 		h, err := batch.Parse(all)
 		if err == nil && h.Size() > len(all) {
-			err = errors.New("a batch is cut short")
+			err = errors.New("truncated batch")
 		}
 		if err != nil {
 			return err

@@ -9,14 +9,14 @@ import (
 	"millrace/node/store"
 )
 
-// Cluster is what coordinators see of the node: the metadata, and the partitions that are led here.
+// Cluster is the coordinators' view of the node: the metadata, and the partitions that it leads.
 type Cluster interface {
 	Catalog() *catalog.Image
 	WatchCatalog(w host.Waiter)
 	UnwatchCatalog(w host.Waiter)
 	// Lookup finds a partition that this node leads.
 	Lookup(topic [16]byte, index int32) (store.Partition, wire.ErrorCode)
-	// Watch wakes w when what is led here may have changed.
+	// Watch wakes w when the set of partitions that this node leads may have changed.
 	Watch(w host.Waiter)
 	Unwatch(w host.Waiter)
 }
@@ -46,13 +46,13 @@ func Start[Q, A any](h host.Host, cluster Cluster, kind Kind[Q, A]) *Service[Q, 
 	return s
 }
 
-// Stop ends the coordinators for good.
+// Stop stops the coordinators permanently.
 func (s *Service[Q, A]) Stop() {
 	s.stopping.Set(struct{}{})
 	s.ended.Get()
 }
 
-// Current returns the coordinators of the topic that exists; it has no partitions when there is none.
+// Current returns the coordinators of the existing topic. It has no partitions if the topic does not exist.
 func (s *Service[Q, A]) Current() *Partitions[Q, A] { return s.current.Load() }
 
 // Watch wakes w when Current changes, until Unwatch.

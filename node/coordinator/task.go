@@ -54,8 +54,8 @@ func newTask[Q, A any](s *Service[Q, A], topic catalog.ID, index int32) *task[Q,
 		}}
 }
 
-// unledPause is how long the task waits before it looks again whether its partition is led here, unless the service wakes it
-// because it is; unreadPause how long before it tries again to read one that it could not read.
+// unledPause is the interval at which the task rechecks whether this node leads its partition, unless the
+// service wakes it earlier. unreadPause is the backoff before it retries a partition that it could not read.
 const (
 	unledPause  = 2 * time.Second
 	unreadPause = time.Second
@@ -75,7 +75,7 @@ func (t *task[Q, A]) run() {
 			case err != nil:
 				if t.told != err.Error() {
 					t.told = err.Error()
-					t.host.Log.Error("a coordinator cannot load its partition, and tries again", "topic", t.kind.Topic, "partition", t.index, "error", err)
+					t.host.Log.Error("coordinator failed to load its partition; retrying", "topic", t.kind.Topic, "partition", t.index, "error", err)
 				}
 				pause, early = unreadPause, false
 			case began && !t.lead():
@@ -232,7 +232,7 @@ func (t *task[Q, A]) handle(out Output[A]) {
 		info, err := encode(a.Records, a.Transaction, t.host.Clock.Wall().UnixMilli(), t.maxBytes)
 		if err != nil {
 			open.code = err.code
-			t.host.Log.Error("a batch of a coordinator is refused", "topic", t.kind.Topic, "partition", t.index,
+			t.host.Log.Error("coordinator batch was rejected", "topic", t.kind.Topic, "partition", t.index,
 				"records", len(a.Records), "error", err)
 		} else {
 			open.pending = t.append(info, a.Transaction)

@@ -2,10 +2,10 @@ package crc
 
 import "hash/crc32"
 
-// Checksum is the CRC32C of b.
+// Checksum returns the CRC32C of b.
 func Checksum(b []byte) uint32 { return Update(0, b) }
 
-// Update is the CRC32C of what sum covers, followed by b.
+// Update returns the CRC32C of the data covered by sum, followed by b.
 func Update(sum uint32, b []byte) uint32 {
 	sum, b = foldFront(sum, b)
 	return crc32.Update(sum, crc32.MakeTable(crc32.Castagnoli), b)

@@ -1,5 +1,6 @@
-// Package crc computes the CRC32C of records, which is the largest cost of a large batch outside of the kernel.
+// Package crc computes the CRC32C of records, the largest user-space cost of a large batch.
 //
-// The sums are those of hash/crc32 with Castagnoli's table on every machine. Processors with AVX-512 and VPCLMULQDQ fold long
-// inputs by carry-less multiplication, which hash/crc32 does for IEEE's polynomial only (docs/decisions/0001).
+// On every machine the checksums equal those of hash/crc32 with the Castagnoli table. On processors with
+// AVX-512 and VPCLMULQDQ, long inputs are folded by carry-less multiplication, which hash/crc32 does only for
+// the IEEE polynomial (docs/decisions/0001).
 package crc

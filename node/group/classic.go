@@ -78,8 +78,8 @@ type classic struct {
 	pending      map[string]struct{} // member ids that were given out and have not joined
 	awaiting     int                 // members whose JoinGroup waits
 	offered      map[string]int      // how many members offer a protocol
-	// initialRemaining is how much longer the delay of the initial rebalance may be extended, and newMember whether
-	// somebody came during the current delay.
+	// initialRemaining is how much longer the initial rebalance delay may be extended. newMember reports
+	// whether a member joined during the current delay.
 	initialRemaining time.Duration
 	newMember        bool
 	// topics are those that the members subscribe to; nil when the coordinator cannot tell.
@@ -123,7 +123,7 @@ func (g *classic) add(m *member, protocolType string) {
 // remove takes a member out, whose requests must be answered already. The oldest of the others succeeds a leader.
 func (g *classic) remove(m *member) {
 	if m.joinTag != 0 || m.syncTag != 0 {
-		panic("group: a member is removed while its request waits")
+		panic("group: member removed with a request pending")
 	}
 	g.members = slices.DeleteFunc(g.members, func(o *member) bool { return o == m })
 	delete(g.byID, m.id)

@@ -7,19 +7,19 @@ import (
 	"millrace/net/wire"
 )
 
-// Cluster is what the coordinator sees of the cluster's metadata: one version of it, that never changes.
+// Cluster is an immutable version of the cluster metadata, as the coordinator sees it.
 type Cluster interface {
-	// Version grows from one version to the next.
+	// Version increases with each version.
 	Version() int64
 	Topic(name string) (Topic, bool)
 	TopicByID(id [16]byte) (Topic, bool)
-	// TopicNames calls f with the names of all topics, sorted, until it says false.
+	// TopicNames calls f for each topic name in sorted order, until f returns false.
 	TopicNames(f func(name string) bool)
 	// GroupConfig returns a config that was set for a group, in milliseconds.
 	GroupConfig(groupID, name string) (ms int64, ok bool)
 }
 
-// Topic is a topic.
+// Topic is the metadata of a topic.
 type Topic struct {
 	ID         [16]byte
 	Name       string
@@ -35,8 +35,8 @@ func (noCluster) TopicByID([16]byte) (Topic, bool)      { return Topic{}, false 
 func (noCluster) TopicNames(func(string) bool)          {}
 func (noCluster) GroupConfig(_, _ string) (int64, bool) { return 0, false }
 
-// SetCluster tells the coordinator of a new version of the metadata; created says whether topics came to be since the
-// last one that it was told of. Groups look at it with their members' next heartbeats.
+// SetCluster passes a new version of the metadata. created reports whether topics were created since the
+// previous version. Groups pick up the change with their members' next heartbeats.
 func (c *Coordinator) SetCluster(cluster Cluster, created bool) {
 	c.consumers.cluster, c.topics.cluster = cluster, cluster
 	if created {

@@ -136,7 +136,7 @@ func (g *consumerGroup) checkCommit(r *OffsetCommitRequest) (func(CommitTopic, i
 	}, wire.ErrNone
 }
 
-// checkCommit says whether this member, or somebody outside of the group, may commit now.
+// checkCommit validates an offset commit from a member or from a client outside the group.
 func checkCommit(g *classic, r *OffsetCommitRequest) ErrorCode {
 	switch {
 	case g == nil && r.Generation < 0:

@@ -115,8 +115,8 @@ type classicMember struct {
 	protocols      []Protocol
 }
 
-// leavingEpoch and awayEpoch are epochs by which a member says that it leaves, for good or, if it is static, to come
-// back; joiningEpoch that it comes.
+// leavingEpoch and awayEpoch are the epochs with which a member leaves, permanently or (if static)
+// temporarily. joiningEpoch is the epoch with which it joins.
 const (
 	leavingEpoch = -1
 	awayEpoch    = -2

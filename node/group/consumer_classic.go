@@ -101,7 +101,8 @@ func (r *JoinRequest) timeout() time.Duration {
 	return r.RebalanceTimeout
 }
 
-// acceptsClassic says whether somebody with these protocols fits with the members of the classic protocol.
+// acceptsClassic reports whether a member with these protocols is compatible with the group's
+// classic-protocol members.
 func (g *consumerGroup) acceptsClassic(protocolType string, protocols []Protocol) bool {
 	if protocolType != typeConsumer {
 		return false

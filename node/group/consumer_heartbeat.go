@@ -56,7 +56,8 @@ func (r *ConsumerHeartbeatRequest) wishes(m *consumerMember) {
 	if r.Assignor != nil {
 		m.assignor = r.Assignor
 	}
-	// Who joins says everything. A static member that was replaced may have subscribed in the other way.
+	// A joining member sends all fields. A replaced static member may have used the other kind of
+	// subscription.
 	joins := r.MemberEpoch == joiningEpoch
 	if joins || r.TopicNames != nil {
 		m.names = sortedNames(r.TopicNames)
@@ -159,7 +160,7 @@ func (h *heartbeat) write(fill func(w *writer)) *refusal {
 			err = h.g.apply(key, r.Value)
 		}
 		if err != nil {
-			panic("group: a record of our own cannot be applied: " + err.Error())
+			panic("group: cannot apply a record of this coordinator: " + err.Error())
 		}
 	}
 	h.records = append(h.records, w.records...)

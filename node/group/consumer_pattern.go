@@ -77,7 +77,7 @@ func (h *heartbeat) updatePattern(member, updated *consumerMember) (patternChang
 	return change, nil
 }
 
-// Bounds of regular expressions: of one's program, and of a program's steps through the names of all topics.
+// Limits on regular expressions: the size of one program, and its steps across all topic names.
 const (
 	maxPatternInstructions = 20_000
 	maxPatternSteps        = 2_000_000_000

@@ -8,9 +8,10 @@ import (
 	"millrace/node/host"
 )
 
-// Coordinator coordinates the groups of one partition of __consumer_offsets. It belongs to one task.
+// Coordinator coordinates the groups of one partition of __consumer_offsets. It is owned by one task.
 //
-// It hands each request to the part that knows it, and tells the parts what became of the log and of the leadership.
+// It dispatches each request to a component, and notifies the components of append outcomes and leadership
+// changes.
 type Coordinator struct {
 	*call
 	config  *Config
@@ -29,7 +30,7 @@ type Coordinator struct {
 	electedMillis int64
 }
 
-// New returns the coordinator of an empty log. random makes member ids. The configuration must be valid.
+// New returns the coordinator of an empty log. random generates member IDs. The configuration must be valid.
 func New(config Config, random host.Random) *Coordinator {
 	call, ids := &call{}, memberIDs{random}
 	c := &Coordinator{call: call, config: &config, timers: newTimers(call), journal: newJournal(call), history: newHistory(call),
@@ -47,7 +48,7 @@ func New(config Config, random host.Random) *Coordinator {
 	return c
 }
 
-// Producer says who wrote a record of the log. Outside of transactions it is NoProducer.
+// Producer identifies the writer of a record. Outside of transactions it is NoProducer.
 type Producer struct {
 	ID            int64
 	Transactional bool
@@ -56,9 +57,9 @@ type Producer struct {
 // NoProducer is the producer of records that belong to no transaction.
 var NoProducer = Producer{ID: -1}
 
-// Apply applies one record of the log, at this offset, to the image. Keys of types that this package does not know are
-// skipped. An error means that the record is damaged; the image is then unchanged. Offsets of a transactional producer
-// count from ApplyMarker on.
+// Apply applies the record at an offset to the image, skipping keys of unknown types. An error means that the
+// record is corrupt, and leaves the image unchanged. A transactional producer's offsets take effect at
+// ApplyMarker.
 func (c *Coordinator) Apply(offset int64, producer Producer, record Record) error {
 	return c.journal.image.apply(offset, producer, record)
 }
@@ -68,8 +69,9 @@ func (c *Coordinator) ApplyMarker(producerID int64, commit bool) {
 	c.journal.image.endTransaction(producerID, commit)
 }
 
-// Elect makes this replica the one that answers. The whole log up to here must be applied, so that an append of an
-// earlier leadership that is still open has failed. Members of stored groups get a full session timeout from now.
+// Elect makes this replica the active coordinator. The whole log must be applied by then, so any append still
+// pending from an earlier leadership has failed. Members of stored groups get a full session timeout from
+// now.
 func (c *Coordinator) Elect(now Now) Output {
 	c.begin(now)
 	for _, a := range c.journal.takeFlights() {
@@ -83,12 +85,13 @@ func (c *Coordinator) Elect(now Now) Output {
 	return c.end()
 }
 
-// Overlap follows Elect when the last coordinator may answer heartbeats for so long yet, not knowing that it was deposed.
-// Members that talk to it count their sessions from then, so theirs end that much later here.
+// Overlap is called after Elect if the previous coordinator, unaware that it was deposed, may respond to
+// heartbeats for another d. Its members count their sessions from those responses, so their sessions are
+// extended by d.
 func (c *Coordinator) Overlap(d time.Duration) { c.timers.postpone(d) }
 
-// Resign ends a leadership. Members that wait for others are told to find the new coordinator; requests whose append has no
-// fate yet wait on for Committed or Failed.
+// Resign ends the leadership. Members that are waiting for others are told to find the new coordinator.
+// Requests with a pending append keep waiting for Committed or Failed.
 func (c *Coordinator) Resign(now Now) Output {
 	c.begin(now)
 	c.groups.elected = false
@@ -103,7 +106,7 @@ func (c *Coordinator) Resign(now Now) Output {
 	return c.end()
 }
 
-// Elected says whether the coordinator answers requests itself, or NOT_COORDINATOR to all of them.
+// Elected reports whether the coordinator serves requests. If not, it responds with NOT_COORDINATOR.
 func (c *Coordinator) Elected() bool { return c.groups.elected }
 
 // Step handles one request.
@@ -157,7 +160,7 @@ func (c *Coordinator) Step(now Now, in Input) Output {
 	return c.end()
 }
 
-// Deadline is when Expire should be called next; Never when no timer runs.
+// Deadline returns when Expire should be called next, or Never if no timer is running.
 func (c *Coordinator) Deadline() host.Instant { return c.timers.next() }
 
 // Expire fires the timers that are due.
@@ -196,7 +199,8 @@ func (c *Coordinator) fire(key timerKey) {
 	c.classics.expire(g, key)
 }
 
-// Committed says that the append is applied; its first record has this offset. It applies the records to the image.
+// Committed reports that an append was applied with its first record at baseOffset, and applies its records
+// to the image.
 func (c *Coordinator) Committed(now Now, token uint64, baseOffset int64) Output {
 	c.begin(now)
 	a, ok := c.journal.apply(token, baseOffset)
@@ -213,7 +217,7 @@ func (c *Coordinator) Committed(now Now, token uint64, baseOffset int64) Output 
 	return c.end()
 }
 
-// Failed says that the append is definitely not in the log and will never be; code is what the partition said.
+// Failed reports that an append is not in the log and never will be. code is the partition's error.
 func (c *Coordinator) Failed(now Now, token uint64, code ErrorCode) Output {
 	c.begin(now)
 	a, ok := c.journal.fail(token)

@@ -2,7 +2,7 @@ package group
 
 import "millrace/net/wire"
 
-// ErrorCode is Kafka's.
+// ErrorCode is a Kafka error code.
 type ErrorCode = wire.ErrorCode
 
 // fromAppend translates the error of an append to the partition into what a member of a group may be told: a client

@@ -52,7 +52,7 @@ func (o *offsets) fetched(r *OffsetFetchRequest) *OffsetFetchResponse {
 	return out
 }
 
-// checkFetch says whether the member that asks is one, at its epoch. Who does not say who asks may ask.
+// checkFetch validates the requesting member and its epoch. A request that names no member is allowed.
 func (g *consumerGroup) checkFetch(r *OffsetFetchRequest) ErrorCode {
 	if r.MemberID == nil && r.MemberEpoch < 0 {
 		return wire.ErrNone

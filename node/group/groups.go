@@ -48,8 +48,8 @@ func (s *groups) forgetUnused(g *classic) {
 	}
 }
 
-// deleted forgets what is known of a classic group whose tombstone is applied. The group lives on when somebody joined after
-// its deletion was ordered.
+// deleted drops the state of a classic group whose tombstone was applied. The group survives if a member
+// joined after the deletion was requested.
 func (s *groups) deleted(id string) {
 	g := s.classic[id]
 	if g == nil || g.state != empty || len(g.pending) > 0 || s.journal.storesGroup(id) {

@@ -6,20 +6,21 @@ import (
 	"strings"
 )
 
-// Bounds of what is remembered of each group.
+// Limits on each group's rebalance history.
 const (
 	keptRebalances = 10
 	keptCauses     = 3 // of one rebalance; the others are counted
 )
 
-// Rebalance is one that began: of a classic group, to this generation, of a consumer group, to this group epoch.
+// Rebalance describes a started rebalance. Epoch is the new generation of a classic group, or the new group
+// epoch of a consumer group.
 type Rebalance struct {
 	WallMillis int64
 	Epoch      int32
 	Reason     string
 }
 
-// Begun is a rebalance that a call began, for the broker to count and to log.
+// Begun is a rebalance that a call started, for the broker's metrics and log.
 type Begun struct {
 	GroupID string
 	Type    string // "classic", "consumer"

@@ -8,20 +8,21 @@ type Now struct {
 	WallMillis int64 // milliseconds since 1970
 }
 
-// Input is one request. Tag comes back with its reply; it is not zero and no other waiting request has it.
+// Input is one request. Tag is returned with its reply, and must be nonzero and unique among pending
+// requests.
 type Input struct {
 	Tag     uint64
 	Request Request
 }
 
-// Request is one of the request types of this package, as a pointer. The coordinator keeps no reference to byte slices
-// of a request after the call; strings it may keep.
+// Request is a pointer to one of this package's request types. The coordinator may retain a request's strings
+// after the call, but not its byte slices.
 type Request interface{ request() }
 
-// Response is one of the response types of this package, as a pointer. Byte slices in it must not be changed.
+// Response is a pointer to one of this package's response types. Its byte slices must not be modified.
 type Response interface{ response() }
 
-// Reply is the answer to the request with this tag. The type of its response goes with the type of the request.
+// Reply is the response to the request with this tag. The response type corresponds to the request type.
 type Reply struct {
 	Tag      uint64
 	Response Response
@@ -33,25 +34,26 @@ type Record struct {
 	Value []byte
 }
 
-// Append is a batch to append to the partition, all or nothing. Its fate is told by Committed or Failed.
+// Append is a batch to append atomically to the partition. Its outcome is reported by Committed or Failed.
 type Append struct {
 	Token   uint64
 	Records []Record
-	// Transaction is that of the records, nil outside of transactions. Marker is set for the end of one.
+	// Transaction is the records' transaction, or nil outside of transactions. Marker is set for the end of a
+	// transaction.
 	Transaction *Transaction
 	Marker      any
 }
 
-// Output is what a call wants done.
+// Output is the work that a call requests from its caller.
 type Output struct {
 	Appends []Append
 	Replies []Reply
-	// Begun are the rebalances that the call began.
+	// Begun lists the rebalances that the call started.
 	Begun []Begun
 }
 
-// ErrorResponse returns the response to r that says only this error, in the place where Kafka puts it. The coordinator
-// uses it, and callers that refuse a request before it reaches one.
+// ErrorResponse returns a response to r with only this error, in the field where Kafka puts it. It is also
+// for callers that reject a request before it reaches a coordinator.
 func ErrorResponse(r Request, code ErrorCode) Response {
 	switch r := r.(type) {
 	case *JoinRequest:

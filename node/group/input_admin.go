@@ -1,9 +1,10 @@
 package group
 
-// DescribeRequest asks about groups (DescribeGroups, API key 15).
+// DescribeRequest describes groups (DescribeGroups, API key 15).
 type DescribeRequest struct {
 	GroupIDs []string
-	// GroupIDNotFound is set from version 6 on: an unknown group is an error; before, it is a group in state Dead.
+	// GroupIDNotFound is set from version 6, where an unknown group is an error instead of a group in state
+	// Dead.
 	GroupIDNotFound bool
 }
 
@@ -12,7 +13,7 @@ type DescribeResponse struct {
 	Groups []Description
 }
 
-// Description tells about one group. ProtocolName and the members' metadata are there only while it is Stable.
+// Description describes one group. ProtocolName and the members' metadata are set only while it is Stable.
 type Description struct {
 	Error        ErrorCode
 	ErrorMessage string // empty: none
@@ -23,7 +24,7 @@ type Description struct {
 	Members      []DescribedMember
 }
 
-// DescribedMember tells about one member.
+// DescribedMember describes one member.
 type DescribedMember struct {
 	MemberID   string
 	InstanceID string // empty: dynamic
@@ -33,8 +34,8 @@ type DescribedMember struct {
 	Assignment []byte
 }
 
-// ListRequest asks for all groups of this coordinator (ListGroups, API key 16). Empty filters let all pass; names are
-// compared without regard to case.
+// ListRequest lists this coordinator's groups (ListGroups, API key 16). An empty filter matches everything,
+// and names are case-insensitive.
 type ListRequest struct {
 	States []string
 	Types  []string
@@ -46,7 +47,7 @@ type ListResponse struct {
 	Groups []ListedGroup
 }
 
-// ListedGroup tells about one group.
+// ListedGroup describes one group.
 type ListedGroup struct {
 	GroupID      string
 	ProtocolType string // empty: a group that only commits offsets
@@ -64,7 +65,7 @@ type DeleteResponse struct {
 	Groups []DeletedGroup
 }
 
-// DeletedGroup is what became of one group.
+// DeletedGroup is the result for one group.
 type DeletedGroup struct {
 	GroupID string
 	Error   ErrorCode

@@ -1,44 +1,45 @@
 package group
 
-// ConsumerHeartbeatRequest is a member's report and its wishes (ConsumerGroupHeartbeat, API key 68). A nil pointer or
-// slice is what the request left out: it means that nothing has changed.
+// ConsumerHeartbeatRequest carries a member's state and subscription (ConsumerGroupHeartbeat, API key 68). A
+// nil pointer or slice is an omitted field, which means unchanged.
 type ConsumerHeartbeatRequest struct {
 	GroupID            string
 	MemberID           string
 	MemberEpoch        int32 // 0: joins; -1: leaves; -2: a static member leaves and will be back
 	InstanceID         *string
 	RackID             *string
-	RebalanceTimeoutMs int32 // -1: not said
+	RebalanceTimeoutMs int32 // -1: unchanged
 	TopicNames         []string
-	TopicPattern       *string // a regular expression in RE2's syntax; empty: none any more
+	TopicPattern       *string // a regular expression in RE2 syntax; empty removes it
 	Assignor           *string
-	Owned              []TopicPartitions // what it has
+	Owned              []TopicPartitions // the partitions that the member owns
 	ClientID           string
 	ClientHost         string // as Kafka stores it, "/192.0.2.1"
-	// RequireMemberID is set from version 1 on: members make their ids themselves.
+	// RequireMemberID is set from version 1, where members generate their own IDs.
 	RequireMemberID bool
-	// Visible says which topics regular expressions may match when this request has them looked at; nil: all.
+	// Visible selects the topics that regular expressions may match if this request triggers their
+	// evaluation; nil means all.
 	Visible func(name string) bool
 }
 
-// ConsumerHeartbeatResponse tells a member what to do. On an error the rest is empty.
+// ConsumerHeartbeatResponse is the response to a heartbeat. On an error the other fields are empty.
 type ConsumerHeartbeatResponse struct {
 	Error               ErrorCode
 	ErrorMessage        string // empty: none
 	MemberID            string
 	MemberEpoch         int32
 	HeartbeatIntervalMs int32
-	// Assigned says that Assignment is told: all that the member shall have from now on.
+	// Assigned reports that Assignment is set to the member's complete new assignment.
 	Assigned   bool
 	Assignment []TopicPartitions
 }
 
-// ConsumerDescribeRequest asks about one group (ConsumerGroupDescribe, API key 69).
+// ConsumerDescribeRequest describes one group (ConsumerGroupDescribe, API key 69).
 type ConsumerDescribeRequest struct {
 	GroupID string
 }
 
-// ConsumerDescribeResponse tells about a group.
+// ConsumerDescribeResponse describes a group.
 type ConsumerDescribeResponse struct {
 	Error           ErrorCode
 	ErrorMessage    string // empty: none
@@ -50,7 +51,7 @@ type ConsumerDescribeResponse struct {
 	Members         []DescribedConsumer // sorted by id
 }
 
-// DescribedConsumer tells about a member.
+// DescribedConsumer describes a member.
 type DescribedConsumer struct {
 	MemberID     string
 	InstanceID   *string
@@ -60,9 +61,9 @@ type DescribedConsumer struct {
 	ClientHost   string
 	TopicNames   []string
 	TopicPattern *string
-	Assignment   []TopicPartitions // what it has or has not given back yet; of topics that exist
-	Target       []TopicPartitions // what it shall have; of topics that exist
-	Classic      bool              // it speaks the classic protocol
+	Assignment   []TopicPartitions // owned or not yet revoked; existing topics only
+	Target       []TopicPartitions // the target assignment; existing topics only
+	Classic      bool              // the member uses the classic protocol
 }
 
 func (*ConsumerHeartbeatRequest) request()   {}

@@ -2,36 +2,38 @@ package group
 
 import "time"
 
-// Protocol is one way to assign partitions that a member offers, with what it says to the leader about itself.
+// Protocol is an assignor that a member supports, with the member's metadata for the leader.
 type Protocol struct {
 	Name     string
 	Metadata []byte
 }
 
-// JoinRequest asks to be in the next generation (JoinGroup, API key 11).
+// JoinRequest joins the next generation (JoinGroup, API key 11).
 type JoinRequest struct {
 	GroupID      string
-	MemberID     string // empty: the coordinator gives one
+	MemberID     string // empty: the coordinator assigns one
 	InstanceID   string // group.instance.id of a static member; empty: dynamic
 	ClientID     string
 	ClientHost   string // as Kafka stores it, "/192.0.2.1"
 	ProtocolType string
 	Protocols    []Protocol // in order of preference
-	// SessionTimeout is how long the member may be silent.
+	// SessionTimeout is the maximum time between the member's heartbeats.
 	SessionTimeout time.Duration
-	// RebalanceTimeout is how long it may take to rejoin; negative (version 0 has none) means the session timeout. So does
-	// zero, which is what a client sends that never set it (KafkaJS below its consumer): Kafka 4.3.1 throws such a member out
-	// before it can ask for its assignment.
+	// RebalanceTimeout is the time that the member may take to rejoin. A negative value (version 0 has none)
+	// means the session timeout. So does zero, which clients send if they never set it (KafkaJS below its
+	// consumer API); Kafka 4.3.1 removes such a member before it can request its assignment.
 	RebalanceTimeout time.Duration
-	// RequireMemberID is set from version 4 on: a dynamic member without an id is told one and joins again with it.
+	// RequireMemberID is set from version 4, where a dynamic member without an ID is given one and must
+	// rejoin with it.
 	RequireMemberID bool
-	// CanSkipAssignment is set from version 9 on: a static leader that comes back may be told to skip assigning.
+	// CanSkipAssignment is set from version 9, where a returning static leader can be told to skip the
+	// assignment.
 	CanSkipAssignment bool
-	// Reason is what the client says about why it joins, from version 8 on.
+	// Reason is the client's reason for joining, from version 8.
 	Reason string
 }
 
-// JoinResponse answers when the next generation is formed. On an error Generation is -1.
+// JoinResponse is sent once the next generation is formed. On an error Generation is -1.
 type JoinResponse struct {
 	Error          ErrorCode
 	MemberID       string
@@ -50,18 +52,19 @@ type JoinedMember struct {
 	Metadata   []byte // for the chosen protocol
 }
 
-// SyncRequest asks for one's assignment and, from the leader, brings everybody's (SyncGroup, API key 14).
+// SyncRequest requests a member's assignment. The leader's request carries all assignments (SyncGroup, API
+// key 14).
 type SyncRequest struct {
 	GroupID      string
 	Generation   int32
 	MemberID     string
 	InstanceID   string // empty: none
-	ProtocolType string // empty: not said (before version 5)
-	ProtocolName string // empty: not said (before version 5)
+	ProtocolType string // empty: not sent (before version 5)
+	ProtocolName string // empty: not sent (before version 5)
 	Assignments  []Assignment
 }
 
-// Assignment is what the leader gives to one member.
+// Assignment is the leader's assignment for one member.
 type Assignment struct {
 	MemberID   string
 	Assignment []byte
@@ -75,7 +78,7 @@ type SyncResponse struct {
 	Assignment   []byte
 }
 
-// HeartbeatRequest says that the member lives (Heartbeat, API key 12).
+// HeartbeatRequest keeps a member's session alive (Heartbeat, API key 12).
 type HeartbeatRequest struct {
 	GroupID    string
 	Generation int32
@@ -83,12 +86,12 @@ type HeartbeatRequest struct {
 	InstanceID string // empty: none
 }
 
-// HeartbeatResponse says whether the generation still stands.
+// HeartbeatResponse reports whether the generation is still current.
 type HeartbeatResponse struct {
 	Error ErrorCode
 }
 
-// LeaveRequest takes members out of a group (LeaveGroup, API key 13; before version 3 one member).
+// LeaveRequest removes members from a group (LeaveGroup, API key 13; only one member before version 3).
 type LeaveRequest struct {
 	GroupID string
 	Members []LeavingMember
@@ -98,7 +101,7 @@ type LeaveRequest struct {
 type LeavingMember struct {
 	MemberID   string
 	InstanceID string // empty: none
-	// Reason is what the client says about why it leaves, from version 5 on.
+	// Reason is the client's reason for leaving, from version 5.
 	Reason string
 }
 
@@ -108,7 +111,7 @@ type LeaveResponse struct {
 	Members []LeftMember
 }
 
-// LeftMember is what became of one member.
+// LeftMember is the result for one member.
 type LeftMember struct {
 	MemberID   string
 	InstanceID string

@@ -6,36 +6,39 @@ import "time"
 // turned topic ids into names.
 type OffsetCommitRequest struct {
 	GroupID    string
-	Generation int32  // -1: a consumer that assigns itself, or an admin client
+	Generation int32  // -1: a consumer with manual assignment, or an admin client
 	MemberID   string // empty: as above
 	InstanceID string // empty: none
-	// Retention is how long to keep them, version 2 to 4 only; negative means the broker's rule.
+	// Retention is the offsets' retention time, in versions 2 to 4 only. A negative value selects the
+	// broker's default.
 	Retention time.Duration
-	// GroupIDNotFound is set from version 9 on: an unknown group is named so, not as an illegal generation. Members of the
-	// consumer protocol must use those versions; their Generation is their member epoch. In a transaction it is set from version 6
-	// on; older versions get ILLEGAL_GENERATION for a stale member epoch.
+	// GroupIDNotFound is set from version 9, where an unknown group is reported as such instead of as an
+	// illegal generation. Consumer-protocol members must use those versions, and their Generation is their
+	// member epoch. In a transaction it is set from version 6; older versions get ILLEGAL_GENERATION for a
+	// stale member epoch.
 	GroupIDNotFound bool
-	// Transaction is set for offsets that count when a transaction commits (TxnOffsetCommit, API key 28).
+	// Transaction is set for offsets that take effect when a transaction commits (TxnOffsetCommit, API key
+	// 28).
 	Transaction *Transaction
 	Topics      []CommitTopic
 }
 
-// Transaction is that of a producer. Handle comes back with the append: what the caller needs for it.
+// Transaction identifies a producer's transaction. Handle is the caller's own data, returned with the append.
 type Transaction struct {
 	ProducerID int64
 	Epoch      int16
 	Handle     any
 }
 
-// EndTransactionRequest ends a producer's transaction in this partition: its offsets count, or are dropped. Marker comes back
-// with the append, which has no records.
+// EndTransactionRequest ends a producer's transaction in this partition, committing or discarding its
+// offsets. Marker is returned with the append, which has no records.
 type EndTransactionRequest struct {
 	ProducerID int64
 	Commit     bool
 	Marker     any
 }
 
-// EndTransactionResponse answers it.
+// EndTransactionResponse is the response to an EndTransactionRequest.
 type EndTransactionResponse struct{ Error ErrorCode }
 
 func (*EndTransactionRequest) request()   {}
@@ -74,17 +77,17 @@ type PartitionError struct {
 	Error     ErrorCode
 }
 
-// OffsetFetchRequest asks for committed offsets of one group (OffsetFetch, API key 9; one of its groups).
+// OffsetFetchRequest fetches the committed offsets of one group in an OffsetFetch request (API key 9).
 type OffsetFetchRequest struct {
 	GroupID string
-	// All asks for everything the group has committed; Topics is ignored.
+	// All selects all of the group's committed offsets; Topics is ignored.
 	All    bool
 	Topics []FetchTopic
-	// RequireStable wants no answer for partitions that an open transaction has pending commits for, and waits for
-	// commits that are being written.
+	// RequireStable withholds the offsets of partitions with pending commits in an open transaction, and
+	// waits for commits that are being written.
 	RequireStable bool
-	// MemberID and MemberEpoch are of the member that asks, from version 9 on. nil and a negative epoch say nothing, and
-	// only with both is nobody checked.
+	// MemberID and MemberEpoch identify the requesting member, from version 9. The member is validated unless
+	// MemberID is nil and the epoch is negative.
 	MemberID    *string
 	MemberEpoch int32
 }
@@ -130,14 +133,14 @@ type OffsetDeleteResponse struct {
 
 // TopicsDeletedRequest removes, in all groups, the offsets of topics that no longer exist. It comes from the broker.
 type TopicsDeletedRequest struct {
-	// Topics are names under which a topic was deleted. Offsets that carry the id of a newer topic of that name stay.
+	// Topics are the names of deleted topics. Offsets with the ID of a newer topic of the same name are kept.
 	Topics []string
-	// Current says that the last SetCluster had metadata that was read after the election. The offsets of all topics that it lacks
-	// are removed.
+	// Current reports that the metadata of the last SetCluster was read after the election. The offsets of
+	// all topics missing from it are removed.
 	Current bool
 }
 
-// TopicsDeletedResponse says that the removal is applied, or why it was not.
+// TopicsDeletedResponse reports that the removal was applied, or why it was not.
 type TopicsDeletedResponse struct {
 	Error ErrorCode
 }

@@ -7,7 +7,8 @@ import (
 	"millrace/net/wire"
 )
 
-// maxString is how long a string of the protocol can be. A client id must be shorter, since member ids begin with it.
+// maxString is the maximum length of a protocol string. A client ID must be shorter, because member IDs begin
+// with it.
 const (
 	maxClientID = 32000
 	maxString   = 1<<15 - 1
@@ -81,7 +82,7 @@ func distinct(protocols []Protocol) []Protocol {
 	return out
 }
 
-// turnAway forgets somebody that the full group does not take.
+// turnAway removes a member that the full group rejects.
 func (c *classicProtocol) turnAway(g *classic, memberID string) {
 	if m := g.byID[memberID]; m != nil {
 		c.removeMember(g, m, wire.ErrGroupMaxSizeReached)
@@ -91,7 +92,7 @@ func (c *classicProtocol) turnAway(g *classic, memberID string) {
 	c.maybeCompleteJoin(g)
 }
 
-// joinKnown handles the JoinGroup of somebody that has a member id.
+// joinKnown handles a JoinGroup that has a member ID.
 func (c *classicProtocol) joinKnown(tag uint64, r *JoinRequest, g *classic, protocols []Protocol) {
 	if _, ok := g.pending[r.MemberID]; ok && r.InstanceID == "" {
 		c.addMember(tag, r, g, r.MemberID, protocols)
@@ -188,8 +189,8 @@ func (c *classicProtocol) session(g *classic, m *member) {
 
 func memberTimer(g *classic, id string) timerKey { return timerKey{timerMember, g.id, id} }
 
-// expireMember removes somebody that was silent for too long. Who waits for an answer of ours is not silent, except for
-// its first generation, for which there is a bound.
+// expireMember removes a member whose session has expired. A member with a pending request does not expire,
+// except while it waits for its first generation, which has its own timeout.
 func (c *classicProtocol) expireMember(g *classic, id string) {
 	defer c.groups.forgetUnused(g)
 	if c.removePending(g, id) {

@@ -43,7 +43,7 @@ func (j *journal) apply(token uint64, baseOffset int64) (flight, bool) {
 	}
 	for i, r := range f.records {
 		if err := j.image.apply(baseOffset+int64(i), producer, r); err != nil {
-			panic(fmt.Sprintf("group: a record of our own cannot be applied: %v", err))
+			panic(fmt.Sprintf("group: cannot apply a record of this coordinator: %v", err))
 		}
 	}
 	return f, true

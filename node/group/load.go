@@ -43,7 +43,7 @@ func (c *Coordinator) reload(id string, code ErrorCode) {
 func (c *classicProtocol) load(g *classic, value []byte) {
 	v, err := decodeGroup(value)
 	if err != nil {
-		panic("group: a stored group that was readable when it was applied no longer is: " + err.Error())
+		panic("group: cannot decode a stored group that was valid when applied: " + err.Error())
 	}
 	for _, mv := range v.Members {
 		m := &member{
@@ -65,7 +65,7 @@ func (c *classicProtocol) load(g *classic, value []byte) {
 			m.rebalanceTimeout = m.sessionTimeout
 		}
 		if g.byID[m.id] != nil {
-			continue // only a damaged record says this
+			continue // only a corrupt record has this
 		}
 		g.add(m, v.ProtocolType)
 		c.session(g, m)

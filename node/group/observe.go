@@ -1,12 +1,12 @@
 package group
 
-// ObserveRequest asks for what metrics tell of all groups of a coordinator: how many there are, and which offsets they
-// have committed, so that the broker can find out how far behind they are. Most bounds the offsets.
+// ObserveRequest collects metrics for all of a coordinator's groups: their counts, and their committed
+// offsets, from which the broker computes consumer lag. Most limits the number of offsets.
 type ObserveRequest struct {
 	Most int
 }
 
-// ObserveResponse tells it.
+// ObserveResponse is the response to an ObserveRequest.
 type ObserveResponse struct {
 	Error  ErrorCode
 	Counts []Counted
@@ -15,7 +15,7 @@ type ObserveResponse struct {
 	Omitted int
 }
 
-// Counted is how many groups of a type are in a state.
+// Counted is the number of groups with a given type and state.
 type Counted struct {
 	Type, State string
 	Groups      int

@@ -139,14 +139,15 @@ func (o *operations) carryOut(groupID string, q *queue) evaluated {
 	return b
 }
 
-// accept applies a record to the leader's group. Records of other kinds are followed by whoever made them.
+// accept applies a record to the leader's group. Records of other kinds are tracked by the code that created
+// them.
 func (o *operations) accept(r Record) {
 	key, err := decodeKey(r.Key)
 	if err == nil && key.kind >= keyConsumerGroup {
 		err = applyConsumer(o.groups.consumer, key, r.Value)
 	}
 	if err != nil {
-		panic("group: a record of our own cannot be applied: " + err.Error())
+		panic("group: cannot apply a record of this coordinator: " + err.Error())
 	}
 }
 

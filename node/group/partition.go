@@ -2,8 +2,9 @@ package group
 
 import "unicode/utf16"
 
-// PartitionOf returns the partition of __consumer_offsets that coordinates a group: the hash that Java's String has,
-// over UTF-16 code units, made positive, modulo the number of partitions. Kafka's tools compute it too, so it is fixed.
+// PartitionOf returns the partition of __consumer_offsets that coordinates a group: Java's String.hashCode
+// over UTF-16 code units, made positive, modulo the number of partitions. Kafka's tools compute it too, so it
+// must not change.
 func PartitionOf(groupID string, partitions int32) int32 {
 	var hash int32
 	for _, r := range groupID {

@@ -6,8 +6,8 @@ import (
 	"millrace/net/wire"
 )
 
-// rebalanceOrComplete starts a rebalance if none gathers members; if one does, it may be complete now. cause says why, empty
-// when somebody comes that the rebalance waits for.
+// rebalanceOrComplete starts a rebalance unless one is in its join phase, which may now be complete. cause is
+// the reason, or empty if the rebalance was waiting for this member.
 func (c *classicProtocol) rebalanceOrComplete(g *classic, cause string) {
 	if g.state != preparingRebalance {
 		c.prepareRebalance(g, cause)
@@ -26,8 +26,8 @@ func (c *classicProtocol) maybeCompleteJoin(g *classic) {
 	}
 }
 
-// maybeCompleteGathering is maybeCompleteJoin for when somebody has gone: then an initial rebalance is not delayed
-// either, which matters when nobody is left.
+// maybeCompleteGathering is maybeCompleteJoin after a member has left. It also skips the initial rebalance
+// delay, which matters when no members remain.
 func (c *classicProtocol) maybeCompleteGathering(g *classic) {
 	if g.state == preparingRebalance && g.allJoined() {
 		c.completeJoin(g)
@@ -60,8 +60,8 @@ func (c *classicProtocol) prepareRebalance(g *classic, cause string) {
 	}
 }
 
-// expireInitialJoin ends the delay of an initial rebalance, or extends it when somebody came meanwhile, up to the
-// rebalance timeout in all.
+// expireInitialJoin ends the initial rebalance delay, or extends it if a member joined in the meantime, up to
+// the rebalance timeout in total.
 func (c *classicProtocol) expireInitialJoin(g *classic) {
 	if !g.newMember || g.initialRemaining == 0 {
 		c.completeJoin(g)

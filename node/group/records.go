@@ -73,7 +73,7 @@ func decodeKey(b []byte) (recordKey, error) {
 	r := wire.NewReader(b)
 	version := r.Int16()
 	if err := r.Err(); err != nil {
-		return recordKey{}, fmt.Errorf("a key of __consumer_offsets: %w", err)
+		return recordKey{}, fmt.Errorf("decode __consumer_offsets key: %w", err)
 	}
 	var key recordKey
 	switch version {
@@ -93,7 +93,7 @@ func decodeKey(b []byte) (recordKey, error) {
 	}
 	r.ExpectEnd()
 	if err := r.Err(); err != nil {
-		return recordKey{}, fmt.Errorf("a key of __consumer_offsets of version %d: %w", version, err)
+		return recordKey{}, fmt.Errorf("decode __consumer_offsets key version %d: %w", version, err)
 	}
 	return key, nil
 }
@@ -103,12 +103,12 @@ func decodeValue(what string, b []byte, highest int16, decode func(r *wire.Reade
 	r := wire.NewReader(b)
 	version := r.Int16()
 	if r.Err() == nil && (version < 0 || version > highest) {
-		return fmt.Errorf("%s of __consumer_offsets has version %d, known are 0 to %d", what, version, highest)
+		return fmt.Errorf("%s record in __consumer_offsets has version %d; supported versions are 0 to %d", what, version, highest)
 	}
 	decode(r, version)
 	r.ExpectEnd()
 	if err := r.Err(); err != nil {
-		return fmt.Errorf("%s of __consumer_offsets of version %d: %w", what, version, err)
+		return fmt.Errorf("decode %s record in __consumer_offsets, version %d: %w", what, version, err)
 	}
 	return nil
 }
@@ -169,7 +169,7 @@ func offsetRecord(k offsetKey, v committed) (Record, error) {
 func offsetTombstone(k offsetKey) Record {
 	key, err := encodeOffsetKey(k)
 	if err != nil {
-		panic(fmt.Sprintf("group: the key of a stored offset does not fit: %v", err))
+		panic(fmt.Sprintf("group: cannot encode the key of a stored offset: %v", err))
 	}
 	return Record{Key: key}
 }
@@ -177,7 +177,7 @@ func offsetTombstone(k offsetKey) Record {
 func groupTombstone(groupID string) Record {
 	key, err := encode(groupKeyVersion, 0, &wire.GroupMetadataKey{Group: groupID})
 	if err != nil {
-		panic(fmt.Sprintf("group: the key of a stored group does not fit: %v", err))
+		panic(fmt.Sprintf("group: cannot encode the key of a stored group: %v", err))
 	}
 	return Record{Key: key}
 }

@@ -8,28 +8,28 @@ import (
 // Bounds of what is told of one group.
 const toldWaiters = 20
 
-// StoryRequest asks why a group is as it is. The broker's own: Kafka's protocol has no place for it.
+// StoryRequest requests the diagnostics of a group. It is not part of the Kafka protocol.
 type StoryRequest struct {
 	GroupID string
 }
 
-// StoryResponse tells it. A group that does not exist has no Type.
+// StoryResponse holds the diagnostics of a group. Type is empty if the group does not exist.
 type StoryResponse struct {
 	Error ErrorCode
 	Type  string // "classic", "consumer"
 	State string
-	// StateMillis is since when it is in that state, 0 when that is not known, as of consumer groups, whose states follow from
-	// their members'; CoordinatedMillis is since when this coordinator is its.
+	// StateMillis is when the group entered its state. It is 0 if unknown, as for consumer groups, whose
+	// state is derived from their members. CoordinatedMillis is when this coordinator was elected.
 	StateMillis, CoordinatedMillis int64
 	Epoch                          int32       // the generation of a classic group
 	Rebalances                     []Rebalance // newest first
-	// Waiting are members that the group waits for, at most 20; MoreWaiting are the others.
+	// Waiting lists up to 20 members that the group is waiting for. MoreWaiting counts the rest.
 	Waiting     []Waiting
 	MoreWaiting int
 	Offsets     []StoredOffset
 }
 
-// Waiting is a member that a group waits for, and what it should do.
+// Waiting is a member that a group is waiting for, and the action expected of it.
 type Waiting struct {
 	MemberID, ClientID, ClientHost string
 	What                           string
@@ -71,20 +71,20 @@ func (g *classic) waiting(timers *timers) []Waiting {
 	case preparingRebalance:
 		for _, m := range g.members {
 			if m.joinTag == 0 {
-				note(m, "it must join again; "+g.left(timers, timerJoin)+", then the group goes on without it")
+				note(m, "it must rejoin; "+g.left(timers, timerJoin)+", then it is removed from the group")
 			}
 		}
 		for _, id := range sortedKeys(g.pending) {
-			out = append(out, Waiting{MemberID: shorten(id, maxNamed), What: "it was given this id and must join with it"})
+			out = append(out, Waiting{MemberID: shorten(id, maxNamed), What: "it was given this member ID and must join with it"})
 		}
 	case completingRebalance:
 		for _, m := range g.members {
 			switch {
 			case !m.syncDue && m.syncTag != 0:
 			case m.id == g.leader:
-				note(m, "it leads and must say who reads what; "+g.left(timers, timerSync))
+				note(m, "it is the leader and must send the assignment; "+g.left(timers, timerSync))
 			case m.syncDue:
-				note(m, "it must ask what to read; "+g.left(timers, timerSync))
+				note(m, "it must send SyncGroup to get its assignment; "+g.left(timers, timerSync))
 			}
 		}
 	}
@@ -95,7 +95,7 @@ func (g *classic) waiting(timers *timers) []Waiting {
 func (g *classic) left(timers *timers, kind timerKind) string {
 	left, ok := timers.left(timerKey{kind: kind, group: g.id})
 	if !ok {
-		return "it has time until its session ends"
+		return "it has until its session expires"
 	}
 	return fmt.Sprintf("it has %v left", left)
 }
@@ -109,17 +109,17 @@ func (g *consumerGroup) waiting(timers *timers, cluster Cluster) []Waiting {
 		var topics []string
 		switch {
 		case m.epoch == awayEpoch:
-			what = "it is static and away; its partitions wait for it until its session ends"
+			what = "it is a static member that has left; its partitions are reserved until its session expires"
 		case m.state == memberUnrevoked:
 			what, topics = partitionNames(cluster, m.revoking.partitions())
-			what = "it must give back " + what
+			what = "it must revoke " + what
 			if left, ok := timers.left(timerKey{timerRebalance, g.id, id}); ok {
 				what += fmt.Sprintf("; it has %v left", left)
 			}
 		case m.state == memberUnreleased:
-			what = "it lacks partitions that others have not given back"
+			what = "it is waiting for partitions that other members have not revoked"
 		case m.epoch < g.assignmentEpoch:
-			what = fmt.Sprintf("with its next heartbeat it will hear of epoch %d, it knows %d", g.assignmentEpoch, m.epoch)
+			what = fmt.Sprintf("its next heartbeat will move it to epoch %d from %d", g.assignmentEpoch, m.epoch)
 		}
 		if what != "" {
 			out = append(out, waitingFor(m.id, m.clientID, m.clientHost, what, topics))

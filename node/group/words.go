@@ -6,13 +6,13 @@ import (
 	"unicode"
 )
 
-// Bounds of a text that a member may have made.
+// Limits on text that a member may have supplied.
 const (
 	maxCause = 300 // bytes
 	maxNamed = 80  // bytes of a name
 )
 
-// shorten cuts a text that somebody else made, so that little of it is kept, and takes out what a terminal would obey.
+// shorten truncates client-supplied text to limit memory use, and replaces terminal control characters.
 func shorten(text string, most int) string {
 	short := text[:min(len(text), most)]
 	short = strings.Map(func(r rune) rune {

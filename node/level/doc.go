@@ -1,19 +1,22 @@
-// Package level names the levels of a cluster: the formats and abilities that all of its programs know.
+// Package level defines the cluster's feature levels: the formats and features that all of its brokers
+// support.
 //
-// A release reads every format since level 1, and writes those of the cluster's level, never its newest. So each node can
-// be upgraded by itself, and taken back to the release before, until somebody finishes the upgrade. Level rises by the
-// command Raise of the catalog only (`millrace cluster upgrade --finish`), never by itself, and never falls.
+// A release reads every format since level 1, and writes the formats of the cluster's level rather than its
+// newest. Each node can therefore be upgraded separately, and rolled back to the previous release until the
+// upgrade is finished. Only the catalog command Raise (`millrace cluster upgrade --finish`) raises the level.
+// It never rises automatically and is never lowered.
 //
-// The catalog holds the level as the feature "millrace.version"; a cluster without a record of it is at level 1. The
-// file "meta" of each data directory repeats it, durably before the node writes anything of that level. An older
-// program therefore refuses the directory before it reads the log.
+// The catalog stores the level as the feature "millrace.version"; a cluster without that record is at level
+// 1. The file "meta" in each data directory repeats the level, and is durable before the node writes anything
+// in that level's formats. An older release therefore rejects the directory before reading the log.
 //
-// # How to use it
+// # Usage
 //
-// Code that writes a format of a later level, or offers something that older programs cannot follow, asks first:
+// Code that writes a format of a later level, or offers a feature that older releases do not support, checks
+// the level first:
 //
-//	if set.Level() < level.Two { ... the bytes of level 1, or an error that names the finish ... }
+//	if set.Level() < level.Two { ... the level 1 format, or an error that says how to finish the upgrade ... }
 //
-// Readers take both. A pure state machine asks its image (catalog.Image.Level). What a level brings is listed in
-// levels.go, from where operators are told what waits for them.
+// Readers accept both formats. A pure state machine checks its image (catalog.Image.Level). levels.go lists
+// the features of each level, which are shown to operators while an upgrade is unfinished.
 package level

@@ -2,10 +2,10 @@ package level
 
 import "fmt"
 
-// Level is a level of the cluster.
+// Level is a cluster feature level.
 type Level int16
 
-// The levels. Numbers are never given twice; CONTRIBUTING.md names the first commit of each.
+// The levels. Numbers are never reused; CONTRIBUTING.md names the first commit of each.
 const (
 	One   Level = 1
 	Two   Level = 2
@@ -13,11 +13,11 @@ const (
 	Four  Level = 4
 	Five  Level = 5
 	Six   Level = 6
-	// Newest is the highest level that this program can write.
+	// Newest is the highest level that this release can write.
 	Newest = Six
 )
 
-// Feature is the name under which the cluster's level is shown to Kafka's clients.
+// Feature is the name under which Kafka clients see the feature level.
 const Feature = "millrace.version"
 
 // Finish is the command that raises the level.
@@ -27,29 +27,29 @@ const Finish = "millrace cluster upgrade --finish"
 var brings = [Newest + 1][]string{
 	Two: {
 		"transactions",
-		"producer ids that no other cluster gives",
-		"checkpoints and manifests that leave room for what later releases add",
+		"producer IDs that are unique across clusters",
+		"extensible checkpoint and manifest formats",
 	},
 	Three: {
-		"users, access control lists and quotas",
+		"users, ACLs and quotas",
 	},
 	Four: {
-		"partitions that move to other brokers while they serve",
-		"brokers that join, leave and are replaced",
+		"online partition reassignment",
+		"adding, decommissioning and replacing brokers",
 	},
 	Five: {
-		"large batches that reach the disk once",
-		"partitions that survive the loss of a shard's majority",
+		"large batches written to disk only once",
+		"partition recovery after a shard loses its quorum",
 	},
 	Six: {
-		"replicas that catch up from snapshots of any size",
+		"replica catch-up from snapshots of any size",
 		"a limit on producer state",
-		"balancing on request, and new topics whose replicas are spread evenly",
-		"brokers that reach each other through a third one while their link is broken",
+		"on-demand balancing, and even replica placement for new topics",
+		"relaying between brokers through a third broker while their link is down",
 	},
 }
 
-// Waiting lists what a cluster at a level gets when its upgrade is finished with this program.
+// Waiting lists the features that a cluster at a level gains when its upgrade to this release is finished.
 func Waiting(at Level) []string {
 	var list []string
 	for l := max(at, One) + 1; l <= Newest; l++ {
@@ -58,7 +58,7 @@ func Waiting(at Level) []string {
 	return list
 }
 
-// Refusal words why something cannot be done yet that needs a later level.
+// Refusal returns the error message for an operation that requires a higher level.
 func Refusal(needs, at Level) string {
-	return fmt.Sprintf("this needs level %d of the cluster, which is at %d: once every broker runs this release, finish the upgrade with `%s`", needs, at, Finish)
+	return fmt.Sprintf("this requires feature level %d, but the cluster is at level %d: once every broker runs this release, finish the upgrade with `%s`", needs, at, Finish)
 }

@@ -1,20 +1,21 @@
-// Package login checks who somebody is: the server's side of SASL mechanisms, as pure state machines.
+// Package login implements authentication: the server side of the SASL mechanisms, as pure state machines.
 //
-// An [Exchange] takes one token of the client after the other, and ends with an [Identity] or a [Refusal]. What it looks
-// things up in is a [World], which a broker hands in: clocks, nonces and keys come from there.
+// An [Exchange] consumes the client's tokens one at a time and ends with an [Identity] or a [Refusal]. The
+// broker supplies a [World], which provides clocks, nonces and keys.
 //
 // # Passwords
 //
-// Passwords are not kept. A [catalog.Credential] holds the two keys that SCRAM (RFC 5802) derives from one:
+// Passwords are not stored. A [catalog.Credential] holds the two keys that SCRAM (RFC 5802) derives from a
+// password:
 //
 //	salted password = PBKDF2(password, salt, iterations)
 //	stored key      = H(HMAC(salted password, "Client Key"))
 //	server key      = HMAC(salted password, "Server Key")
 //
-// PLAIN is checked against the credential that was set last, and against the users of sasl.jaas.config.
+// PLAIN is verified against the most recently set credential, and against the users in sasl.jaas.config.
 //
-// # Who exists
+// # User enumeration
 //
-// Somebody who does not exist is answered like a wrong password: SCRAM gives him a salt of his own, which stays the same,
-// and PLAIN takes as long for him. Both look like those of a user who exists.
+// An unknown user gets the same response as a wrong password. SCRAM returns a stable salt specific to that
+// name, and PLAIN takes the same time, so neither reveals whether the user exists.
 package login

@@ -6,22 +6,22 @@ import (
 	"millrace/node/catalog"
 )
 
-// Exchange is one login by one mechanism. It belongs to one connection.
+// Exchange is one SASL authentication with one mechanism. It is owned by one connection.
 type Exchange interface {
-	// Step takes the client's next token. The exchange has ended when there is an identity or a refusal.
+	// Step processes the client's next token. The exchange ends when it returns an identity or a refusal.
 	Step(w *World, token []byte) (answer []byte, who *Identity, refusal *Refusal)
 }
 
-// Identity is who has logged in.
+// Identity is an authenticated user.
 type Identity struct {
 	User string
-	// Expires is when the credential ends by the wall clock; zero: never.
+	// Expires is the wall-clock expiry of the credential; zero means never.
 	Expires time.Time
-	// Token is the id of the delegation token by which the user came, "" for one who came by himself.
+	// Token is the ID of the delegation token that the user authenticated with, or "".
 	Token string
 }
 
-// Refuse is an exchange that refuses whatever comes, with these words.
+// Refuse returns an exchange that rejects every client with the given message.
 func Refuse(told string) Exchange { return refusing(told) }
 
 type refusing string
@@ -30,32 +30,33 @@ func (r refusing) Step(*World, []byte) ([]byte, *Identity, *Refusal) {
 	return nil, nil, &Refusal{Told: string(r), Why: string(r)}
 }
 
-// Refusal is why somebody is not let in.
+// Refusal is an authentication failure.
 type Refusal struct {
-	// Told is what the client hears. Empty: the same words for all reasons, since others would tell who exists.
+	// Told is the message for the client. If it is empty, a generic message is used, so as not to reveal
+	// which users exist.
 	Told string
-	// Why is for the broker's log. It names no secrets.
+	// Why is the reason for the broker's log. It contains no secrets.
 	Why string
 }
 
-// World is what an exchange looks things up in.
+// World supplies the credentials, clock and randomness of an exchange.
 type World struct {
 	Image *catalog.Image
-	// Static are the passwords of sasl.jaas.config, by user.
+	// Static maps the users in sasl.jaas.config to their passwords.
 	Static map[string]string
-	// Tokens are the bearer tokens that are taken; nil where OAUTHBEARER is not enabled.
+	// Tokens configures the validation of bearer tokens; nil if OAUTHBEARER is not enabled.
 	Tokens *Tokens
-	// TokenKey is the secret key of delegation tokens; without it none is taken.
+	// TokenKey is the secret key for delegation tokens. If it is empty, none is accepted.
 	TokenKey string
 	// Now is the wall clock.
 	Now time.Time
-	// Nonce draws printable characters without a comma, which nobody can guess.
+	// Nonce returns an unpredictable string of printable characters without a comma.
 	Nonce func() string
-	// Verify is Matches, for who wants to remember what was right.
+	// Verify does the work of Matches, and may cache successful results.
 	Verify func(user string, c *catalog.Credential, password string) bool
 }
 
-// New begins an exchange, nil when the mechanism is not known.
+// New starts an exchange, or returns nil if the mechanism is unknown.
 func New(mechanism string) Exchange {
 	switch mechanism {
 	case Plain:

@@ -79,7 +79,7 @@ func (k jwk) publicKey() (key jose.JSONWebKey, err error) {
 	case !slices.Contains([]string{"RSA", "EC", "OKP"}, k.Type):
 		return key, fmt.Errorf("key type %.20q is not supported", k.Type)
 	case k.Use == "enc", k.Operations != nil && !slices.Contains(k.Operations, "verify"):
-		return key, errors.New("it is not meant for verifying signatures")
+		return key, errors.New("not a signature verification key")
 	}
 	for _, field := range []*string{&k.N, &k.E, &k.X, &k.Y} {
 		if *field, err = canonicalBase64(*field, coordinateBytes[k.Curve]); err != nil {
@@ -94,7 +94,7 @@ func (k jwk) publicKey() (key jose.JSONWebKey, err error) {
 		return key, err
 	}
 	if !key.Valid() {
-		return key, errors.New("it is not a valid public key")
+		return key, errors.New("invalid public key")
 	}
 	return key, nil
 }

@@ -18,7 +18,7 @@ const (
 	SCRAMSHA512 = "SCRAM-SHA-512"
 )
 
-// MechanismName is Kafka's name of a SCRAM mechanism, "" when there is none of that number.
+// MechanismName returns Kafka's name for a SCRAM mechanism, or "" if it is unknown.
 func MechanismName(m catalog.Mechanism) string {
 	switch m {
 	case catalog.SCRAMSHA256:
@@ -29,7 +29,7 @@ func MechanismName(m catalog.Mechanism) string {
 	return ""
 }
 
-// The iterations that a new credential can have, as in Kafka.
+// The limits on the iteration count of a new credential, as in Kafka.
 const (
 	LeastIterations = 4096
 	MostIterations  = 16384
@@ -57,10 +57,10 @@ func digest(h func() hash.Hash, b []byte) []byte {
 	return d.Sum(nil)
 }
 
-// NewCredential makes the credential for a password. It takes about a microsecond for five iterations.
+// NewCredential derives the credential for a password. It takes about a microsecond per five iterations.
 func NewCredential(m catalog.Mechanism, password string, salt []byte, iterations int) (catalog.Credential, error) {
 	if MechanismName(m) == "" {
-		return catalog.Credential{}, fmt.Errorf("there is no SCRAM mechanism of number %d", m)
+		return catalog.Credential{}, fmt.Errorf("unknown SCRAM mechanism %d", m)
 	}
 	salted, err := saltPassword(m, password, salt, iterations)
 	if err != nil {
@@ -74,8 +74,8 @@ func saltPassword(m catalog.Mechanism, password string, salt []byte, iterations 
 	return pbkdf2.Key(h, password, salt, iterations, h().Size())
 }
 
-// FromSalted makes the credential for a salted password, which clients send instead of the password. It is as good as one,
-// and not kept.
+// FromSalted derives the credential from a salted password, which clients send instead of the password. The
+// salted password is as sensitive as the password, and is not stored.
 func FromSalted(m catalog.Mechanism, salted, salt []byte, iterations int) catalog.Credential {
 	h := hashOf(m)
 	return catalog.Credential{

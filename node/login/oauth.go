@@ -14,7 +14,7 @@ import (
 // OAuth is the mechanism OAUTHBEARER.
 const OAuth = "OAUTHBEARER"
 
-// Tokens says which bearer tokens are taken: those that one issuer has signed for this broker.
+// Tokens specifies the accepted bearer tokens: those that one issuer has signed for this broker.
 type Tokens struct {
 	Keys Keys
 	// Issuer and one of Audiences must be in the token.
@@ -22,13 +22,13 @@ type Tokens struct {
 	Audiences []string
 	// Subject is the claim that holds the user's name.
 	Subject string
-	// Skew is how far the clocks of issuer and broker may be apart.
+	// Skew is the allowed clock skew between issuer and broker.
 	Skew time.Duration
 }
 
-// Keys are those by which an issuer signs.
+// Keys provides an issuer's signature keys.
 type Keys interface {
-	// Load returns the newest that are known, nil when there are none yet.
+	// Load returns the latest known keys, or nil if there are none yet.
 	Load() *KeySet
 	// Missing reports that a token names an unknown key. It may wait for a refresh, so Load is called again afterwards.
 	Missing()
@@ -39,8 +39,8 @@ var signatures = []jose.SignatureAlgorithm{
 	jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA,
 }
 
-// bearer is OAUTHBEARER (RFC 7628). A token that is refused is answered by invalidToken; the client then says one byte, and
-// hears that the login has failed. Java's clients expect it in that order.
+// bearer is OAUTHBEARER (RFC 7628). A rejected token gets the response invalidToken; the client then sends
+// one byte and receives the authentication failure. Java clients expect that order.
 type bearer struct{ refused string }
 
 const invalidToken = `{"status":"invalid_token"}`
@@ -96,7 +96,7 @@ var errUnknownKey = errors.New("the token's key is not in the JWKS")
 func (t *Tokens) check(token string, now time.Time) (*Identity, error) {
 	parsed, err := jwt.ParseSigned(token, signatures)
 	if err != nil {
-		return nil, errors.New("it is no signed token, or signed by an algorithm that is not taken")
+		return nil, errors.New("the token is unsigned or uses an unsupported signature algorithm")
 	}
 	id := parsed.Headers[0].KeyID
 	keys := t.Keys.Load().find(id)
@@ -107,22 +107,22 @@ func (t *Tokens) check(token string, now time.Time) (*Identity, error) {
 	var all map[string]any
 	if !slices.ContainsFunc(keys, func(k jose.JSONWebKey) bool { return parsed.Claims(k.Key, &known, &all) == nil }) {
 		if id == "" { // it may be signed with a key that is new
-			return nil, fmt.Errorf("%w, or its signature is wrong", errUnknownKey)
+			return nil, fmt.Errorf("%w, or its signature is invalid", errUnknownKey)
 		}
-		return nil, errors.New("its signature is wrong")
+		return nil, errors.New("invalid token signature")
 	}
 	user, _ := all[t.Subject].(string)
 	switch {
 	case known.Expiry == nil:
-		return nil, errors.New("it has no end (exp)")
+		return nil, errors.New("the token has no expiration time (exp)")
 	case known.IssuedAt == nil:
-		return nil, errors.New("it does not say when it was issued (iat)")
+		return nil, errors.New("the token has no issue time (iat)")
 	case strings.TrimSpace(user) == "":
-		return nil, fmt.Errorf("it names nobody (%s)", t.Subject)
+		return nil, fmt.Errorf("the token has no subject (%s)", t.Subject)
 	}
 	expected := jwt.Expected{Issuer: t.Issuer, AnyAudience: t.Audiences, Time: now}
 	if err := known.ValidateWithLeeway(expected, t.Skew); err != nil {
-		return nil, fmt.Errorf("it is not for here, or not for now: %w", err)
+		return nil, fmt.Errorf("invalid token claims: %w", err)
 	}
 	// The skew is added, or a token that is taken by it would end before its first request.
 	return &Identity{User: user, Expires: known.Expiry.Time().Add(t.Skew)}, nil

@@ -61,7 +61,8 @@ func same(a, b string) bool {
 	return hmac.Equal(x[:], y[:])
 }
 
-// Matches says whether a credential is that of a password. It takes as long as the credential has iterations.
+// Matches reports whether a credential was derived from a password. Its cost is proportional to the
+// credential's iteration count.
 func Matches(c *catalog.Credential, password string) bool {
 	made, err := NewCredential(c.Mechanism, password, c.Salt, int(c.Iterations))
 	return err == nil && hmac.Equal(made.StoredKey, c.StoredKey)

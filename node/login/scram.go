@@ -27,7 +27,7 @@ import (
 type scram struct {
 	mechanism  catalog.Mechanism
 	credential catalog.Credential
-	// who is nil for somebody who does not exist.
+	// who is nil if the user does not exist.
 	who *Identity
 	// name is the start of the user name, for the log.
 	name string
@@ -38,7 +38,7 @@ type scram struct {
 }
 
 const (
-	// maxMessage limits a client's message; it leaves room for the longest user name that the protocol can create.
+	// maxMessage limits a client's message. It allows for the longest user name that the protocol can create.
 	maxMessage = 128 << 10
 	// maxNonce limits the client's nonce, which the response repeats. Clients send about 30 bytes.
 	maxNonce = 4 << 10
@@ -46,7 +46,7 @@ const (
 	loggedName = 256
 )
 
-// otherName is told to who wants to act as somebody else than he logs in as.
+// otherName is the error for a client whose authorization ID differs from its user name.
 const otherName = "Authentication failed: Client requested an authorization id that is different from username"
 
 func (s *scram) Step(w *World, token []byte) ([]byte, *Identity, *Refusal) {
@@ -98,7 +98,7 @@ func (s *scram) first(w *World, message string) ([]byte, *Refusal) {
 	}
 	own := w.Nonce()
 	if own == "" {
-		return nil, &Refusal{Why: "no nonce could be drawn"}
+		return nil, &Refusal{Why: "failed to generate a nonce"}
 	}
 	nonce := fields[1].value + own
 	s.nonceDigest, s.nonceLength = sha256.Sum256([]byte(nonce)), len(nonce)
@@ -127,23 +127,23 @@ func (s *scram) byToken(w *World, name string) {
 	}
 }
 
-// TokenSecret is the secret of a delegation token, as Kafka makes it.
+// TokenSecret derives the secret (HMAC) of a delegation token as Kafka does.
 func TokenSecret(key, id string) []byte { return mac(sha512.New, []byte(key), []byte(id)) }
 
 func (s *scram) last(message string) ([]byte, *Identity, *Refusal) {
 	at := strings.LastIndex(message, ",p=")
 	if at < 0 {
-		return nil, nil, malformed("last message")
+		return nil, nil, malformed("final message")
 	}
 	without := message[:at]
 	proof, err := base64.StdEncoding.DecodeString(message[at+len(",p="):])
 	fields, ok := attributes(without)
 	if err != nil || !ok || len(fields) < 2 || fields[0].name != "c" || fields[1].name != "r" {
-		return nil, nil, malformed("last message")
+		return nil, nil, malformed("final message")
 	}
 	// librdkafka 2.0 has its own nonce twice there, and Kafka lets it pass.
 	if r := fields[1].value; len(r) < s.nonceLength || sha256.Sum256([]byte(r[len(r)-s.nonceLength:])) != s.nonceDigest {
-		return nil, nil, &Refusal{Why: "the client's last message has another nonce"}
+		return nil, nil, &Refusal{Why: "nonce mismatch in the client's final message"}
 	}
 	h := hashOf(s.mechanism)
 	s.sign(without)
@@ -155,7 +155,7 @@ func (s *scram) last(message string) ([]byte, *Identity, *Refusal) {
 		key[i] ^= proof[i]
 	}
 	if !hmac.Equal(digest(h, key), s.credential.StoredKey) || s.who == nil {
-		return nil, nil, &Refusal{Why: fmt.Sprintf("wrong password of user %.100q, or he has none for %s", s.name, MechanismName(s.mechanism))}
+		return nil, nil, &Refusal{Why: fmt.Sprintf("wrong password for user %.100q, or the user has no %s credential", s.name, MechanismName(s.mechanism))}
 	}
 	return []byte("v=" + base64.StdEncoding.EncodeToString(s.serverSignature.Sum(nil))), s.who, nil
 }

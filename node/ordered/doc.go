@@ -1,10 +1,10 @@
-// Package ordered is a persistent ordered map: a treap whose nodes are never changed after they are made.
+// Package ordered is a persistent ordered map: a treap with immutable nodes.
 //
-// [Map.Set] and [Map.Delete] return a new map that shares all but the path to the key with the old one. A task may
-// publish a map in a host.Snapshot after every change and go on changing its own: a change costs O(log n), however
-// many keys there are. The shape depends on the set of keys only, since a node's priority is a hash of its key. Two
-// replicas that hold the same keys hold the same tree.
+// [Map.Set] and [Map.Delete] return a new map that shares everything except the path to the key with the old
+// one. A change costs O(log n), so a task can publish a map in a host.Snapshot after every change and keep
+// updating its own. A node's priority is a hash of its key, so the shape depends only on the set of keys: two
+// replicas with the same keys have the same tree.
 //
-// [Diff] walks two versions of a map and skips what they share; reconcilers use it to see what a new image changed
-// without looking at all of it.
+// [Diff] walks two versions of a map and skips shared subtrees. Reconcilers use it to find the changes in a
+// new image without scanning all of it.
 package ordered

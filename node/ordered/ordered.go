@@ -1,6 +1,6 @@
 package ordered
 
-// Key is what a map is ordered by.
+// Key is the constraint on a map's keys.
 type Key[K any] interface {
 	comparable
 	// Compare orders keys: negative when the receiver comes first, 0 when equal.
@@ -9,8 +9,8 @@ type Key[K any] interface {
 	Hash() uint64
 }
 
-// Map is an immutable ordered map. The zero value is empty. It may be read by any number of tasks. Values are compared
-// with ==; they are numbers, or pointers to what never changes.
+// Map is an immutable ordered map that any number of tasks may read. The zero value is empty. Values are
+// compared with ==, so they should be numbers or pointers to immutable data.
 type Map[K Key[K], V comparable] struct{ root *node[K, V] }
 
 type node[K Key[K], V comparable] struct {

@@ -6,12 +6,12 @@ import (
 	"millrace/node/host"
 )
 
-// Book keeps what everybody under a quota has used lately. It belongs to one task, which says what time it is.
+// Book tracks the recent usage of all clients with a quota. It is owned by one task, which supplies the time.
 type Book struct {
 	// Rates are for bytes, requests and connections, Changes for changes of metadata.
 	rates, changes Windows
 	accounts       map[owner]*account
-	// room is for accounts of their own, in bytes; taken is what they have.
+	// room is the memory budget for individual accounts, in bytes; taken is their current size.
 	room, taken int
 	swept       host.Instant
 }
@@ -24,7 +24,8 @@ func NewBook(rates, changes Windows) *Book {
 	return &Book{rates: rates, changes: changes, accounts: make(map[owner]*account), room: mostRoom}
 }
 
-// owner is who shares an account. When there is no room for another one, all that come new under an entity share its rest.
+// owner identifies the clients that share an account. Once the memory budget is used up, all new clients
+// under an entity share one overflow account.
 type owner struct {
 	kind           Kind
 	user, clientID string
@@ -40,10 +41,10 @@ type account struct {
 	rate float64
 }
 
-// Accounts is how many there are.
+// Accounts returns the number of usage accounts.
 func (b *Book) Accounts() int { return len(b.accounts) }
 
-// Charge counts what was used, whatever the limit is, and returns how long to pause for it.
+// Charge records usage regardless of the limit, and returns the throttle time.
 func (b *Book) Charge(now host.Instant, l Limit, amount float64) time.Duration {
 	a := b.account(now, l)
 	if l.Kind == Mutation {
@@ -58,9 +59,10 @@ func (b *Book) Charge(now host.Instant, l Limit, amount float64) time.Duration {
 	return pause
 }
 
-// Try counts a use if it is within the limit; else it is not to happen, and the answer is how long to pause. Who has used
-// nothing may use something that is larger than the limit allows at all, and pause afterwards: it would never pass else. A
-// change of metadata passes unless those before it have overdrawn.
+// Try records usage if it is within the limit. Otherwise the operation must not proceed, and Try returns the
+// throttle time. A client with no recorded usage may exceed the whole limit and is throttled afterwards,
+// because it could otherwise never proceed. A metadata change passes unless earlier ones have overdrawn the
+// quota.
 func (b *Book) Try(now host.Instant, l Limit, amount float64) (passes bool, pause time.Duration) {
 	a := b.account(now, l)
 	if l.Kind == Mutation {

@@ -8,30 +8,30 @@ import (
 	"millrace/node/ordered"
 )
 
-// Entity says whom an entry is for: a user, a client id, both together, or an address.
+// Entity is the subject of a quota entry: a user, a client ID, both, or an IP address.
 type Entity struct{ User, ClientID, Address Whom }
 
-// Whom is one part of an entity.
+// Whom is one component of an entity.
 type Whom struct {
 	Scope Scope
 	// Name is empty unless the scope is Named.
 	Name string
 }
 
-// Scope says how a part of an entity is meant.
+// Scope specifies what a component of an entity matches.
 type Scope uint8
 
 // The scopes. Numbers are part of the catalog's format.
 const (
-	Any     Scope = 0 // the entity does not speak of it
+	Any     Scope = 0 // the entity does not have this component
 	Default Scope = 1 // all that have no entry of their own
 	Named   Scope = 2
 )
 
-// Name is one user, client id or address.
+// Name returns the component for one user, client ID or address.
 func Name(name string) Whom { return Whom{Named, name} }
 
-// Everybody is the default of a part.
+// Everybody is the default component.
 var Everybody = Whom{Scope: Default}
 
 // Compare implements ordered.Key.
@@ -46,7 +46,7 @@ func (w Whom) compare(v Whom) int {
 // Hash implements ordered.Key.
 func (e Entity) Hash() uint64 { return ordered.String(e.String()).Hash() }
 
-// String names the entity in a way that no other one has: "user=bob client-id=<default>".
+// String returns a unique name for the entity, such as "user=bob client-id=<default>".
 func (e Entity) String() string {
 	var parts []string
 	for _, p := range []struct {
@@ -63,13 +63,13 @@ func (e Entity) String() string {
 	return strings.Join(parts, " ")
 }
 
-// Level tells the kinds of entities apart, without anybody's name.
+// Level is the type of an entity: its scopes without the names.
 type Level int
 
-// Levels is how many there are.
+// Levels is the number of levels.
 const Levels = 27
 
-// Level is the kind of the entity.
+// Level returns the entity's type.
 func (e Entity) Level() Level { return Level(e.User.Scope + 3*e.ClientID.Scope + 9*e.Address.Scope) }
 
 // String names the level: "user", "default client-id", "user, default client-id".
@@ -87,7 +87,7 @@ func (l Level) String() string {
 	return strings.Join(parts, ", ")
 }
 
-// Valid reports that there can be entries for the entity.
+// Valid reports whether the entity can have an entry.
 func (e Entity) Valid() bool {
 	for _, w := range []Whom{e.User, e.ClientID, e.Address} {
 		if w.Scope > Named || (w.Scope == Named) != (w.Name != "") {
@@ -98,7 +98,7 @@ func (e Entity) Valid() bool {
 	return client != (e.Address.Scope != Any)
 }
 
-// Entry is what is set for an entity. It is immutable.
+// Entry holds the quotas of an entity. It is immutable.
 type Entry struct {
 	Entity Entity
 	// Values are sorted by key; there is at least one.
@@ -107,7 +107,7 @@ type Entry struct {
 
 // Value is one quota.
 type Value struct {
-	// Key is Kafka's name: that of a Kind.
+	// Key is Kafka's name for a Kind.
 	Key  string
 	Rate float64
 }

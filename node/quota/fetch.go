@@ -9,15 +9,16 @@ import (
 // Consumers that share a quota compete for it. A fetch is all or nothing, so without the two rules below a consumer with a
 // backlog, whose responses are large, never fits beside one that keeps using a part of the quota.
 
-// FetchSize returns how many bytes a fetch should read at most: what the quota has left, but at least one window's worth, so
-// that an exhausted quota leads to few long pauses and not to many tiny responses.
+// FetchSize returns the maximum bytes that a fetch should read: the remaining quota, but at least one
+// window's worth, so that an exhausted quota causes a few long pauses rather than many tiny responses.
 func (b *Book) FetchSize(now host.Instant, l Limit) float64 {
 	return max(b.account(now, l).measure.left(b.rates, l.Rate), l.Rate*b.rates.Size.Seconds())
 }
 
-// TryFetch is Try for a consumer whose previous fetches were throttled so many times in a row. One that has waited may overdraw
-// the quota, unless it is already overdrawn by a window for each time that it waited. So every consumer gets its turn, however
-// large its batches are, and the pauses that follow pay for the excess.
+// TryFetch is like Try for a consumer; throttled is the number of its consecutive throttled fetches. A
+// consumer that has waited may overdraw the quota, unless it is already overdrawn by one window per wait.
+// Every consumer therefore makes progress, however large its batches, and later throttling pays for the
+// excess.
 func (b *Book) TryFetch(now host.Instant, l Limit, amount float64, throttled int) (passes bool, pause time.Duration) {
 	if m := &b.account(now, l).measure; m.pause(b.rates, 0, l.Rate) < min(time.Duration(throttled)*b.rates.Size, longest) {
 		m.add(b.rates, amount)

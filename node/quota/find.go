@@ -2,16 +2,16 @@ package quota
 
 import "slices"
 
-// Kind is what a quota bounds.
+// Kind is the resource that a quota limits.
 type Kind uint8
 
 // The kinds of quotas.
 const (
-	Produce     Kind = iota // bytes of produces a second
-	Fetch                   // bytes of records fetched a second
-	Request                 // time of one core, in percent
-	Mutation                // partitions made or deleted a second
-	Connections             // new connections a second
+	Produce     Kind = iota // produced bytes per second
+	Fetch                   // fetched record bytes per second
+	Request                 // percent of one core's time
+	Mutation                // partitions created or deleted per second
+	Connections             // new connections per second
 	Kinds
 )
 
@@ -21,22 +21,22 @@ var keys = [Kinds]string{
 	Mutation: "controller_mutation_rate", Connections: "connection_creation_rate",
 }
 
-// String is Kafka's name of the kind.
+// String returns Kafka's name for the kind.
 func (k Kind) String() string { return keys[k] }
 
-// Limit is the quota that holds for somebody, and with whom he shares it.
+// Limit is the quota that applies to a client, and the scope in which it is shared.
 type Limit struct {
 	Kind Kind
-	// Entity is whose entry holds.
+	// Entity is the entity whose entry applies.
 	Entity Entity
 	Rate   float64
-	// User and ClientID tell apart who has a measure of his own under the entry. One that is empty does not count: all clients
-	// of a user share what is set for the user, and all users of a client id what is set for that.
+	// User and ClientID select the usage account under the entry. An empty one is ignored: all clients of a
+	// user share a user quota, and all users of a client ID share a client ID quota.
 	User, ClientID string
 }
 
-// Find returns what holds for a user and a client id. Of the entries that have a quota of the kind the most precise one
-// counts, in Kafka's order.
+// Find returns the quota for a user and client ID: the most specific entry with a quota of that kind, in
+// Kafka's order.
 func Find(t Table, kind Kind, user, clientID string) (Limit, bool) {
 	if t.Len() == 0 {
 		return Limit{}, false
@@ -65,7 +65,7 @@ func Find(t Table, kind Kind, user, clientID string) (Limit, bool) {
 	return Limit{}, false
 }
 
-// FindAddress returns what holds for new connections from an address. Each address has a measure of its own.
+// FindAddress returns the connection rate quota for an IP address. Each address is measured separately.
 func FindAddress(t Table, address string) (Limit, bool) {
 	if t.Len() == 0 {
 		return Limit{}, false
@@ -86,7 +86,7 @@ func rateOf(t Table, e Entity, kind Kind) (float64, bool) {
 	return entry.Get(keys[kind])
 }
 
-// KindOf finds the kind of Kafka's name.
+// KindOf returns the kind with the given Kafka name.
 func KindOf(key string) (Kind, bool) {
 	i := slices.Index(keys[:], key)
 	return Kind(i), i >= 0

@@ -6,8 +6,8 @@ import (
 	"millrace/node/host"
 )
 
-// Windows says over what time a rate is taken, as Kafka's quota.window.num and quota.window.size.seconds do: over the
-// present window and the Num-1 before it.
+// Windows is the period over which a rate is measured, like Kafka's quota.window.num and
+// quota.window.size.seconds: the current window and the Num-1 before it.
 type Windows struct {
 	Num  int
 	Size time.Duration
@@ -22,7 +22,7 @@ type sample struct {
 	sum         float64
 }
 
-// measure is what somebody has used lately.
+// measure is an account's recent usage.
 type measure struct {
 	// samples are those of the last windows, in order of time; windows without use have none.
 	samples []sample

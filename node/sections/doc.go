@@ -1,10 +1,10 @@
-// Package sections is how formats since level 2 leave room for what comes.
+// Package sections implements the extensible encoding that formats use since feature level 2.
 //
-// A format is a list of sections in ascending order of their tags:
+// A format is a list of sections in ascending tag order:
 //
 //	tag u | length u | bytes
 //
-// A release adds a tag instead of another version of the format. One that does not know a tag refuses it when it is odd, since
-// the rest would be wrong without it, and skips it when it is even. Tags are never given twice. A section that would be
-// empty is left out.
+// A release adds a tag instead of a new format version. A reader rejects an unknown odd tag, because the rest
+// would be wrong without that section, and skips an unknown even tag. Tags are never reused. Empty sections
+// are omitted.
 package sections

@@ -2,18 +2,18 @@ package sections
 
 import "encoding/binary"
 
-// Fields reads the fields of a format one after the other. After the first one that is not there Bad is set, and all
-// further ones are zero.
+// Fields reads the fields of a format sequentially. After the first missing field, Bad is set and all reads
+// return zero.
 type Fields struct {
-	// Left are the bytes that are not read yet.
+	// Left holds the unread bytes.
 	Left []byte
 	Bad  bool
 }
 
-// Fail sets Bad: what was read makes no sense.
+// Fail sets Bad, for a value that is invalid.
 func (f *Fields) Fail() { f.Left, f.Bad = nil, true }
 
-// Whole says that every field was there and no bytes are left.
+// Whole reports whether every field was present and no bytes remain.
 func (f *Fields) Whole() bool { return !f.Bad && len(f.Left) == 0 }
 
 // Unsigned reads a varint.
@@ -47,8 +47,8 @@ func (f *Fields) Int32() int32 {
 	return int32(v)
 }
 
-// Count reads the number of items that follow, each of at least so many bytes. A number that cannot be true is refused
-// before memory is taken for it.
+// Count reads the number of following items, each of which has at least least bytes. An impossible count is
+// rejected before memory is allocated for it.
 func (f *Fields) Count(least int) int {
 	n := f.Unsigned()
 	if n > uint64(len(f.Left)/least) {
@@ -58,7 +58,7 @@ func (f *Fields) Count(least int) int {
 	return int(n)
 }
 
-// Bytes reads n bytes, which are part of what is read from.
+// Bytes reads n bytes. The result aliases the input.
 func (f *Fields) Bytes(n int) []byte {
 	if n < 0 || n > len(f.Left) {
 		f.Fail()

@@ -9,11 +9,11 @@ import (
 // Errors of Read.
 var (
 	ErrMalformed = errors.New("malformed sections")
-	// ErrUnknown is a section that this release does not know and must not skip.
-	ErrUnknown = errors.New("a newer release wrote a section that this one does not know")
+	// ErrUnknown means that a section is unknown to this release and must not be skipped.
+	ErrUnknown = errors.New("unknown section written by a newer release")
 )
 
-// Append appends a section with what put appends; nothing when that is nothing.
+// Append appends a section whose body is written by put. An empty section is omitted.
 func Append(b []byte, tag uint64, put func([]byte) []byte) []byte {
 	begin := len(b)
 	b = binary.AppendUvarint(b, tag)
@@ -24,7 +24,7 @@ func Append(b []byte, tag uint64, put func([]byte) []byte) []byte {
 	return b
 }
 
-// AppendSized appends what put appends, with its length (u) in front.
+// AppendSized appends the bytes written by put, preceded by their length (u).
 func AppendSized(b []byte, put func([]byte) []byte) []byte {
 	b = append(b, 0) // most lengths take one byte
 	body := len(b)
@@ -42,7 +42,7 @@ func AppendSized(b []byte, put func([]byte) []byte) []byte {
 	return b
 }
 
-// Read hands each section of b to take, which returns false for a tag that it does not know. The bytes are part of b.
+// Read passes each section of b to take, which returns false for an unknown tag. The bodies alias b.
 func Read(b []byte, take func(tag uint64, body []byte) bool) error {
 	for last := uint64(0); len(b) > 0; {
 		tag, n := binary.Uvarint(b)
@@ -55,7 +55,7 @@ func Read(b []byte, take func(tag uint64, body []byte) bool) error {
 		}
 		body := b[n+m:][:size:size]
 		if !take(tag, body) && tag%2 == 1 {
-			return fmt.Errorf("%w: number %d", ErrUnknown, tag)
+			return fmt.Errorf("%w: tag %d", ErrUnknown, tag)
 		}
 		b, last = b[n+m+int(size):], tag
 	}

@@ -86,8 +86,8 @@ func (c *Coordinator) Apply(key, value []byte) error {
 	return err
 }
 
-// Elect makes this replica the one that answers. Open transactions keep what is left of their timeout by the wall clock;
-// decided ones are carried out.
+// Elect makes this replica the active coordinator. Open transactions keep the rest of their timeout, by the
+// wall clock, and decided ones are completed.
 func (c *Coordinator) Elect(now Now, leaderEpoch int32) Output {
 	c.begin(now)
 	c.elected, c.epoch, c.sweep = true, leaderEpoch, now.Instant.Add(c.config.Sweep)
@@ -104,7 +104,7 @@ func (c *Coordinator) Elect(now Now, leaderEpoch int32) Output {
 	return c.end()
 }
 
-// Resign ends that. Requests whose append has no fate yet wait on for Committed or Failed.
+// Resign ends the leadership. Requests with a pending append keep waiting for Committed or Failed.
 func (c *Coordinator) Resign(now Now) Output {
 	c.begin(now)
 	c.elected = false
@@ -137,7 +137,7 @@ func (c *Coordinator) Step(now Now, tag uint64, r Request) Output {
 	return c.end()
 }
 
-// Committed says that an append is applied.
+// Committed reports that an append was applied.
 func (c *Coordinator) Committed(now Now, token uint64) Output {
 	c.begin(now)
 	f, ok := c.land(token)
@@ -183,7 +183,7 @@ func (c *Coordinator) land(token uint64) (flight, bool) {
 	return f, true
 }
 
-// Marked says that a partition has the marker of a transaction, or can never have it.
+// Marked reports that a partition has a transaction's marker, or never can have it.
 func (c *Coordinator) Marked(now Now, m Mark, p Partition) Output {
 	c.begin(now)
 	r := c.known[m.ID]
@@ -196,7 +196,7 @@ func (c *Coordinator) Marked(now Now, m Mark, p Partition) Output {
 	return c.end()
 }
 
-// Supplied brings a producer id, or says why there is none.
+// Supplied delivers a requested producer ID, or an error.
 func (c *Coordinator) Supplied(now Now, id int64, code wire.ErrorCode) Output {
 	c.begin(now)
 	c.wanted--
@@ -211,7 +211,7 @@ func (c *Coordinator) Supplied(now Now, id int64, code wire.ErrorCode) Output {
 	return c.end()
 }
 
-// Deadline is when Expire is called next.
+// Deadline returns the time of the next call to Expire.
 func (c *Coordinator) Deadline() host.Instant {
 	if !c.elected {
 		return host.Never
@@ -232,7 +232,7 @@ func (c *Coordinator) Deadline() host.Instant {
 	return next
 }
 
-// Expire does what is due.
+// Expire handles the timeouts that are due.
 func (c *Coordinator) Expire(now Now) Output {
 	c.begin(now)
 	for _, id := range slices.Sorted(maps.Keys(c.live)) {
@@ -325,7 +325,7 @@ func (c *Coordinator) append(id string, next *record, tag uint64, reply Response
 	if next == nil {
 		key, err := encodeKey(id)
 		if err != nil {
-			panic("txn: the key of a stored transactional id does not fit: " + err.Error())
+			panic("txn: cannot encode the key of a stored transactional ID: " + err.Error())
 		}
 		a.Records = []Record{{Key: key}}
 	} else {

@@ -1,13 +1,14 @@
-// Package txn is the transaction coordinator: which producer id and epoch a transactional id has, which partitions its
-// transaction has touched, and whether that commits or aborts. It is a pure state machine, like package group: time comes in
-// with every call; records, answers and the work for others go out.
+// Package txn is the transaction coordinator. It tracks the producer ID and epoch of each transactional ID,
+// the partitions in its transaction, and whether that transaction commits or aborts. Like package group, it
+// is a pure state machine: each call takes the time, and returns records, responses and work for the caller.
 //
-// # Where its state lives
+// # State
 //
-// Each transactional id is one record of the internal topic __transaction_state, in Kafka's formats (records.go). There is one
-// [Coordinator] per partition of it; package group's PartitionOf says which.
+// Each transactional ID is one record in the internal topic __transaction_state, in Kafka's formats
+// (records.go). Each partition of that topic has one [Coordinator]; PartitionOf in package group selects the
+// partition.
 //
-// # A transaction
+// # Transaction states
 //
 //	       a partition joins          EndTxn, or the timeout            each partition has its marker
 //	Empty ───────────────────► Ongoing ───────────────────► Prepare… ────────────────────────────────► Complete…
@@ -15,10 +16,10 @@
 //	  │                           └───────────────────────── a partition joins ───────────────────────────┘  │
 //	  └──────────────────────────────────────── InitProducerId ──────────────────────────────────────────────┘
 //
-// It is decided when the record with Prepare… is applied. Everything after that carries the decision out and can be repeated:
-// a new coordinator sends the markers of all partitions again.
+// A transaction is decided when its Prepare… record is applied. Every later step only carries out the
+// decision and is idempotent: a new coordinator resends the markers to all partitions.
 //
-// # The flow
+// # Usage
 //
 //	c := txn.New(config)
 //	for each record of the partition's log { c.Apply(key, value) }
@@ -26,24 +27,26 @@
 //
 //	out = c.Step(now, tag, request) · c.Expire(now) · c.Committed(now, token) · c.Failed(now, token, code)
 //	out = c.Marked(now, mark, partition)     a partition has a marker, or is gone
-//	out = c.Supplied(now, id, code)          a producer id that was asked for
+//	out = c.Supplied(now, id, code)          a requested producer ID
 //
-// Each returns an [Output]: Appends and Replies as in package group; Marks, to be written to partitions until each has one;
-// WantIDs, how many producer ids to ask for.
+// Each call returns an [Output]. Appends and Replies are as in package group. Marks are markers to write,
+// with retries, until each partition has one. WantIDs is the number of producer IDs to request.
 //
-// What is known of a transactional id changes only when a record is applied. It has one open append at a time. Requests that
-// come meanwhile, or while markers are written, wait for a bounded time, and are then told CONCURRENT_TRANSACTIONS.
+// The state of a transactional ID changes only when a record is applied, and it has at most one pending
+// append. Requests that arrive during an append, or while markers are being written, wait for a limited time
+// and then fail with CONCURRENT_TRANSACTIONS.
 //
 // # Late requests
 //
-// In the first version of the protocol nothing in a request tells the transactions of an epoch apart: a late EndTxn would end
-// the next one. But a client speaks on a new connection only after it has given up the old one. So what comes from a connection
-// that is older than the newest on which this producer has spoken here is not heard, and that connection is closed.
+// In version 1 of the transaction protocol, requests do not distinguish the transactions of one epoch, so a
+// late EndTxn would end the next transaction. However, a client uses a new connection only after abandoning
+// the old one. The coordinator therefore ignores a request from a connection older than the newest one that
+// this producer has used here, and that connection is closed.
 //
 // # Epochs
 //
-// A producer id's epoch rises with each InitProducerId, with each end by a client that speaks the second version of the
-// protocol (KIP-890), and when a transaction is ended for its producer. What comes with an older epoch is refused here and in
-// the partitions. The last epoch is never given out: it is for the markers of the last transaction, after which a new producer
-// id begins with epoch 0.
+// A producer's epoch is bumped by each InitProducerId, at the end of each transaction with protocol version 2
+// (KIP-890), and when the coordinator ends a transaction on the producer's behalf. The coordinator and the
+// partitions reject requests with an older epoch. The highest epoch is never issued: it is reserved for the
+// markers of the last transaction, after which a new producer ID starts at epoch 0.
 package txn

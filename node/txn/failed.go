@@ -9,7 +9,7 @@ import (
 // refusedPause is how long the coordinator waits when the log has refused what it did by itself: mostly it would refuse a moment later, too.
 const refusedPause = 100 * time.Millisecond
 
-// Failed says that an append is definitely not in the log and never will be.
+// Failed reports that an append is not in the log and never will be.
 func (c *Coordinator) Failed(now Now, token uint64, code wire.ErrorCode) Output {
 	c.begin(now)
 	f, ok := c.land(token)

@@ -13,7 +13,7 @@ func (c *Coordinator) finish(id string, r *record) {
 	}
 	first, err := done.encode(id)
 	if err != nil {
-		panic("txn: the key of a stored transactional id does not fit: " + err.Error())
+		panic("txn: cannot encode the key of a stored transactional ID: " + err.Error())
 	}
 	batch := &c.out.Appends[len(c.out.Appends)-1]
 	batch.Records = append([]Record{first}, batch.Records...)

@@ -7,19 +7,20 @@ import (
 	"millrace/node/host"
 )
 
-// Config are the broker's settings for transactions.
+// Config holds the broker's transaction settings.
 type Config struct {
 	// MaxTimeout is transaction.max.timeout.ms, Expiration transactional.id.expiration.ms.
 	MaxTimeout, Expiration time.Duration
-	// Patience is how long a request waits for what is under way before it is answered CONCURRENT_TRANSACTIONS.
+	// Patience is how long a request waits for a pending operation before it fails with
+	// CONCURRENT_TRANSACTIONS.
 	Patience time.Duration
-	// Sweep is the time between two searches for transactional ids that have expired.
+	// Sweep is the interval between scans for expired transactional IDs.
 	Sweep time.Duration
-	// LastEpoch is never given to a client: another producer id takes over before.
+	// LastEpoch is never issued to a client; a new producer ID replaces the old one first.
 	LastEpoch int16
 }
 
-// DefaultConfig is Kafka's.
+// DefaultConfig returns Kafka's defaults.
 func DefaultConfig() Config {
 	return Config{MaxTimeout: 15 * time.Minute, Expiration: 7 * 24 * time.Hour, Patience: time.Second, Sweep: time.Hour, LastEpoch: lastEpoch}
 }
@@ -33,32 +34,32 @@ type Now struct {
 // Request is one of InitRequest, JoinRequest and EndRequest, or of those in look.go and observe.go.
 type Request interface{ transactionalID() string }
 
-// InitRequest asks for a producer id and an epoch, which end what the transactional id has under way.
+// InitRequest requests a producer ID and epoch, and ends any ongoing transaction of the transactional ID.
 type InitRequest struct {
 	ID      string
 	Timeout time.Duration
-	// ProducerID and Epoch are those that the producer has; -1 for a new instance.
+	// ProducerID and Epoch are the producer's current values; -1 for a new instance.
 	ProducerID int64
 	Epoch      int16
-	// Connection is that of the client: a later one has a higher number.
+	// Connection numbers the client's connection; later connections have higher numbers.
 	Connection int64
 }
 
-// JoinRequest adds partitions to the transaction, which begins with them.
+// JoinRequest adds partitions to the transaction, starting it if necessary.
 type JoinRequest struct {
 	ID         string
 	ProducerID int64
 	Epoch      int16
 	Partitions []Partition
-	// Verify only asks whether they were added.
+	// Verify only checks whether the partitions were added.
 	Verify bool
-	// Client is 2 when the client speaks the second version of the protocol.
+	// Client is 2 if the client uses version 2 of the transaction protocol.
 	Client     int16
 	Connection int64 // 0 when the leader of a partition asks
 }
 
-// EndRequest decides the transaction. NETWORK_EXCEPTION says that a request comes late, from a connection that the client has given
-// up.
+// EndRequest commits or aborts the transaction. NETWORK_EXCEPTION means that a request arrived late, on a
+// connection that the client has abandoned.
 type EndRequest struct {
 	ID         string
 	ProducerID int64
@@ -72,21 +73,22 @@ func (r *InitRequest) transactionalID() string { return r.ID }
 func (r *JoinRequest) transactionalID() string { return r.ID }
 func (r *EndRequest) transactionalID() string  { return r.ID }
 
-// Response answers a request. ProducerID and Epoch are those with which the producer goes on, after InitRequest and EndRequest.
+// Response is the response to any request. After InitRequest and EndRequest, ProducerID and Epoch are the
+// values that the producer continues with.
 type Response struct {
 	Error      wire.ErrorCode
 	ProducerID int64
 	Epoch      int16
-	// Number is that of the transaction after JoinRequest, see Mark.
+	// Number is the transaction's number after JoinRequest; see Mark.
 	Number int64
-	// Found is what DescribeRequest and ListRequest ask for.
+	// Found is the result of DescribeRequest and ListRequest.
 	Found []Transaction `json:",omitempty"`
-	// Observed answers ObserveRequest.
+	// Observed is the result of ObserveRequest.
 	Observed *Observed `json:"-"`
 }
 
-// Final says that whoever gets the answer acts on what is known here, and does not ask again: a producer ends, or a marker is
-// written. A coordinator that was deposed may not know enough to say that.
+// Final reports whether the recipient acts on the response without retrying: a producer stops, or a marker is
+// written. A deposed coordinator may be too stale to give such a response.
 func (r Response) Final() bool {
 	switch r.Error {
 	case wire.ErrNone:
@@ -98,28 +100,29 @@ func (r Response) Final() bool {
 	return true
 }
 
-// Refusal is an answer with an error alone.
+// Refusal returns a response that has only an error code.
 func Refusal(_ Request, code wire.ErrorCode) Response {
 	return Response{Error: code, ProducerID: -1, Epoch: -1}
 }
 
-// Unknown is the answer when no open transaction is known; a marker that somebody writes alone has that number.
+// Unknown returns the response for when no open transaction is known. A standalone marker gets the given
+// number.
 func Unknown(number int64) Response {
 	return Response{Error: wire.ErrTransactionalIdNotFound, ProducerID: -1, Epoch: -1, Number: number}
 }
 
-// Output is what a call wants done.
+// Output is the work that a call requests from its caller.
 type Output struct {
 	Replies []Reply
 	Appends []Append
 	Marks   []Mark
-	// WantIDs is how many more producer ids to ask for. Each is answered by Supplied.
+	// WantIDs is the number of additional producer IDs to request. Each is delivered by Supplied.
 	WantIDs int
 	// Ended are the transactions that were decided, for metrics.
 	Ended []Ending
 }
 
-// Reply answers the request with this tag.
+// Reply is the response to the request with this tag.
 type Reply struct {
 	Tag      uint64
 	Response Response
@@ -134,17 +137,18 @@ type Append struct {
 	Records []Record
 }
 
-// Mark is the end of a transaction, to be written to each of these partitions until it has it.
+// Mark is a transaction marker, to be written to each of the partitions with retries until it succeeds.
 type Mark struct {
 	ID         string
 	ProducerID int64
-	// Epoch is that of the marker, in which the producer goes on.
+	// Epoch is the marker's epoch, with which the producer continues.
 	Epoch  int16
 	Commit bool
-	// CoordinatorEpoch is the leader epoch of the coordinator's partition. A partition refuses markers of an older one.
+	// CoordinatorEpoch is the leader epoch of the coordinator's partition. Partitions reject markers with an
+	// older one.
 	CoordinatorEpoch int32
-	// Number tells the transactions of an epoch apart: a later one has a higher number. Raised says that Epoch is higher than
-	// that of the transaction.
+	// Number orders the transactions within an epoch. Raised reports that Epoch is higher than the
+	// transaction's epoch.
 	Number     int64
 	Raised     bool
 	Partitions []Partition

@@ -9,19 +9,19 @@ import (
 	"millrace/net/wire"
 )
 
-// DescribeRequest asks for what is known of a transactional id.
+// DescribeRequest requests the state of a transactional ID.
 type DescribeRequest struct{ ID string }
 
-// ListRequest asks for the transactional ids that Wanted says yes to.
+// ListRequest lists the transactional IDs for which Wanted returns true.
 type ListRequest struct{ Wanted func(*Transaction) bool }
 
-// AbortRequest ends the open transaction of a producer id for its producer, as a timeout does, and is answered when its
-// partitions have their markers. TRANSACTIONAL_ID_NOT_FOUND says that none is open here with this epoch; Number is then what
-// the marker has that somebody writes alone.
+// AbortRequest aborts a producer ID's open transaction, as a timeout would, and gets its response once all
+// partitions have their markers. TRANSACTIONAL_ID_NOT_FOUND means that no transaction is open here with this
+// epoch; Number is then the number for a standalone marker.
 type AbortRequest struct {
 	ProducerID int64
 	Epoch      int16
-	// Look only asks: INVALID_TXN_STATE says that one is open.
+	// Look only checks: INVALID_TXN_STATE means that a transaction is open.
 	Look bool
 
 	id    string
@@ -33,7 +33,7 @@ func (r *DescribeRequest) transactionalID() string { return r.ID }
 func (r *ListRequest) transactionalID() string     { return "" }
 func (r *AbortRequest) transactionalID() string    { return r.id }
 
-// Transaction is what is known of a transactional id. Partitions are those of the present transaction.
+// Transaction is the state of a transactional ID. Partitions are those of the current transaction.
 type Transaction struct {
 	ID            string
 	State         State

@@ -1,17 +1,17 @@
 package txn
 
-// ObserveRequest asks what is under way, for metrics.
+// ObserveRequest collects the coordinator's metrics.
 type ObserveRequest struct{}
 
 func (*ObserveRequest) transactionalID() string { return "" }
 
-// Observed is what is under way.
+// Observed holds the coordinator's metrics.
 type Observed struct {
 	// States counts the transactional ids in each state.
 	States [CompleteAbort + 1]int
-	// Oldest is when the open transaction began that began first, in milliseconds since 1970; -1 when none is open.
+	// Oldest is the start time of the oldest open transaction in Unix milliseconds, or -1 if none is open.
 	Oldest int64
-	// Unmarked are the markers that partitions lack of decided transactions.
+	// Unmarked counts the markers of decided transactions that are not written yet.
 	Unmarked int
 }
 
@@ -30,10 +30,11 @@ func (c *Coordinator) observe() *Observed {
 	return o
 }
 
-// Ending says how a transaction was decided.
+// Ending is the outcome of a transaction.
 type Ending uint8
 
-// The endings. TimedOut and Fenced are aborted by the coordinator: for its timeout, or since another instance began.
+// The outcomes. TimedOut and Fenced are aborts by the coordinator, after a timeout or because another
+// producer instance started.
 const (
 	Committed Ending = iota
 	Aborted

@@ -8,7 +8,7 @@ import (
 	"millrace/net/wire"
 )
 
-// State is where a transaction stands, in Kafka's numbers.
+// State is a transaction's state, numbered as in Kafka.
 type State int8
 
 // The states.
@@ -23,7 +23,7 @@ const (
 
 var stateNames = [...]string{"Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"}
 
-// String is Kafka's name of a state.
+// String returns Kafka's name for the state.
 func (s State) String() string {
 	if s < 0 || int(s) >= len(stateNames) {
 		return "Unknown"
@@ -34,7 +34,7 @@ func (s State) String() string {
 // preparing says that the transaction is decided and its markers are being written.
 func (s State) preparing() bool { return s == PrepareCommit || s == PrepareAbort }
 
-// Partition is one that a transaction has touched.
+// Partition is a partition in a transaction.
 type Partition struct {
 	Topic string
 	Index int32
@@ -109,7 +109,7 @@ func decodeKey(b []byte) (string, bool, error) {
 	m.Decode(r, keyVersion)
 	r.ExpectEnd()
 	if err := r.Err(); err != nil {
-		return "", false, fmt.Errorf("a key of __transaction_state: %w", err)
+		return "", false, fmt.Errorf("decode __transaction_state key: %w", err)
 	}
 	return m.TransactionalId, true, nil
 }
@@ -118,19 +118,19 @@ func decodeValue(b []byte) (*record, error) {
 	r := wire.NewReader(b)
 	version := r.Int16()
 	if r.Err() == nil && (version < 0 || version > valueVersion) {
-		return nil, fmt.Errorf("a transaction of __transaction_state has version %d, known are 0 and 1", version)
+		return nil, fmt.Errorf("__transaction_state record has version %d; supported versions are 0 and 1", version)
 	}
 	var v wire.TransactionLogValue
 	v.Decode(r, version)
 	r.ExpectEnd()
 	if err := r.Err(); err != nil {
-		return nil, fmt.Errorf("a transaction of __transaction_state of version %d: %w", version, err)
+		return nil, fmt.Errorf("decode __transaction_state record version %d: %w", version, err)
 	}
 	out := &record{producer: v.ProducerId, epoch: v.ProducerEpoch, lastEpoch: v.MillraceLastEpoch, previous: v.PreviousProducerId,
 		next: v.NextProducerId, client: v.ClientTransactionVersion, timeout: v.TransactionTimeoutMs, state: State(v.TransactionStatus),
 		updated: v.TransactionLastUpdateTimestampMs, startedMilli: v.TransactionStartTimestampMs}
 	if out.state < Empty || out.state > CompleteAbort {
-		return nil, fmt.Errorf("a transaction of __transaction_state has the unknown state %d", out.state)
+		return nil, fmt.Errorf("__transaction_state record has unknown state %d", out.state)
 	}
 	for _, t := range v.TransactionPartitions {
 		for _, i := range t.PartitionIds {
