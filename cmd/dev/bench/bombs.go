@@ -31,11 +31,11 @@ var bombs = []struct {
 func runBombs(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("bombs", flag.ExitOnError)
 	what := flags.String("broker", broker.MillraceLine("build/millrace"), "kafka, or a command line with {data} and {listen}")
-	connections := flags.Int("connections", 128, "how many connections send bombs")
-	each := flags.Int("each", 4, "how many each of them sends for each codec")
-	codec := flags.String("codec", "", "only this one")
-	most := flags.Float64("most", 1000, "fail when the broker needs more MB of memory than this")
-	dir := flags.String("dir", os.TempDir(), "where the broker keeps its data meanwhile")
+	connections := flags.Int("connections", 128, "number of connections that send decompression bombs")
+	each := flags.Int("each", 4, "bombs per connection and codec")
+	codec := flags.String("codec", "", "test only this codec")
+	most := flags.Float64("most", 1000, "fail if the broker uses more than this many MB of memory")
+	dir := flags.String("dir", os.TempDir(), "directory for the broker's data")
 	flags.Parse(args) //nolint:errcheck // it exits
 	b, end, err := startAlone(ctx, *what, *dir)
 	if err != nil {
@@ -65,12 +65,12 @@ func runBombs(ctx context.Context, args []string) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", kind.name, err)
 		}
-		fmt.Printf("%-6s %d bombs of %d KB that hold %d MB over %d connections: refused in %.1f s, resident %.0f MB at most, longest wait of another's record %d ms\n",
+		fmt.Printf("%-6s %d bombs of %d KB that expand to %d MB over %d connections: rejected in %.1f s, resident %.0f MB at most, longest latency of another client %d ms\n",
 			kind.name, *connections**each, len(bomb)>>10, kind.mb, *connections, time.Since(began).Seconds(), peak, longest.Milliseconds())
 		largest = max(largest, peak)
 	}
 	if largest > *most {
-		return fmt.Errorf("%.0f MB are more than %.0f", largest, *most)
+		return fmt.Errorf("%.0f MB exceeds the limit of %.0f", largest, *most)
 	}
 	return nil
 }
@@ -106,7 +106,7 @@ func sendBombs(ctx context.Context, addr string, bomb []byte, each int) error {
 	}
 	for range each {
 		if _, _, err := c.ReadProduced(); !errors.Is(err, kerr.MessageTooLarge) && !errors.Is(err, kerr.InvalidRecord) {
-			return fmt.Errorf("a bomb was answered with: %w", err)
+			return fmt.Errorf("unexpected response to a bomb: %w", err)
 		}
 	}
 	return nil

@@ -32,7 +32,7 @@ func onCluster(ctx context.Context, what, parent string, nodes int, measure func
 	}
 	if err := measure(c); err != nil {
 		for _, b := range c.Nodes {
-			fmt.Fprintf(os.Stderr, "the end of what %s printed:\n%s\n", b.Name, b.LogTail())
+			fmt.Fprintf(os.Stderr, "last output of %s:\n%s\n", b.Name, b.LogTail())
 		}
 		return err
 	}

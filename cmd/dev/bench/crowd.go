@@ -35,11 +35,11 @@ func runCrowd(ctx context.Context, args []string) error {
 	what := flags.String("broker", broker.MillraceClusterLine("build/millrace"), "kafka, or the command line of a node")
 	nodes := flags.Int("nodes", 3, "nodes of the cluster")
 	flags.IntVar(&c.topics, "topics", 2000, "topics")
-	flags.IntVar(&c.partitions, "partitions", 10, "partitions of each")
+	flags.IntVar(&c.partitions, "partitions", 10, "partitions per topic")
 	flags.IntVar(&c.replicas, "replication", 3, "replicas of each partition")
 	flags.IntVar(&c.batch, "batch", 100, "topics in one CreateTopics request")
-	flags.DurationVar(&c.idle, "idle", 30*time.Second, "how long the idle cluster is watched")
-	parent := flags.String("dir", "", "where the brokers keep their data meanwhile (default the temporary directory)")
+	flags.DurationVar(&c.idle, "idle", 30*time.Second, "duration of the idle measurement")
+	parent := flags.String("dir", "", "directory for the brokers' data (default the temporary directory)")
 	flags.Parse(args) //nolint:errcheck // it exits
 	return onCluster(ctx, *what, *parent, *nodes, func(cluster *broker.Cluster) error {
 		c.cluster = cluster
@@ -150,7 +150,7 @@ func (c *crowd) awaitLed(ctx context.Context, dead int) error {
 			if led == c.topics*c.partitions {
 				return nil
 			}
-			err = fmt.Errorf("%d of %d partitions are led", led, c.topics*c.partitions)
+			err = fmt.Errorf("%d of %d partitions have a leader", led, c.topics*c.partitions)
 		}
 		if sleep(ctx, 5*time.Millisecond) != nil {
 			return err

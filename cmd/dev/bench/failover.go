@@ -66,14 +66,14 @@ func runFailover(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("failover", flag.ExitOnError)
 	what := flags.String("broker", broker.MillraceClusterLine("build/millrace"), "kafka, or the command line of a node")
 	nodes := flags.Int("nodes", 3, "nodes of the cluster")
-	hows := flags.String("how", "kill,stop,restart", "what befalls the leader: kill (-9), stop (-STOP), restart (in order)")
-	flags.IntVar(&f.times, "times", 10, "how often each")
-	flags.Float64Var(&f.rate, "rate", 1000, "records a second")
-	flags.IntVar(&f.size, "size", 1024, "bytes of a record")
-	flags.DurationVar(&f.patience, "patience", 500*time.Millisecond, "how long the client waits for an answer before it asks elsewhere")
-	flags.IntVar(&f.inflight, "inflight", 1, "requests of the client that wait for answers at most; franz-go tries each again at a broker that does not answer")
-	parent := flags.String("dir", "", "where the brokers keep their data meanwhile (default the temporary directory)")
-	keep := flags.Bool("keep", false, "leave data and logs there")
+	hows := flags.String("how", "kill,stop,restart", "faults to inject into the leader: kill (-9), stop (-STOP), restart (graceful)")
+	flags.IntVar(&f.times, "times", 10, "repetitions of each fault")
+	flags.Float64Var(&f.rate, "rate", 1000, "records per second")
+	flags.IntVar(&f.size, "size", 1024, "record size in bytes")
+	flags.DurationVar(&f.patience, "patience", 500*time.Millisecond, "request timeout after which the client tries another broker")
+	flags.IntVar(&f.inflight, "inflight", 1, "maximum in-flight requests; franz-go retries each on an unresponsive broker")
+	parent := flags.String("dir", "", "directory for the brokers' data (default the temporary directory)")
+	keep := flags.Bool("keep", false, "keep the data and logs")
 	flags.Parse(args) //nolint:errcheck // it exits
 	f.hows = strings.Split(*hows, ",")
 	for _, h := range f.hows {
@@ -86,7 +86,7 @@ func runFailover(ctx context.Context, args []string) error {
 		return err
 	}
 	if *keep {
-		progress("everything in %s", dir)
+		progress("data and logs are in %s", dir)
 	} else {
 		defer os.RemoveAll(dir)
 	}
@@ -96,7 +96,7 @@ func runFailover(ctx context.Context, args []string) error {
 	defer f.cluster.Kill()
 	if err := f.run(ctx, *nodes); err != nil {
 		for _, b := range f.cluster.Nodes {
-			fmt.Fprintf(os.Stderr, "the end of what %s printed:\n%s\n", b.Name, b.LogTail())
+			fmt.Fprintf(os.Stderr, "last output of %s:\n%s\n", b.Name, b.LogTail())
 		}
 		return err
 	}
@@ -154,7 +154,7 @@ func (f *failover) series(ctx context.Context, how string) error {
 	fmt.Printf("%s: %s of the leader at %.0f records a second: longest gap between acknowledgements, median of %d: %.0f ms (%.0f to %.0f); another leader named after %.0f ms (%.0f to %.0f); %d lost, %d doubled\n",
 		f.cluster.Name, how, f.rate, f.times, median(gaps), slices.Min(gaps), slices.Max(gaps), median(named), slices.Min(named), slices.Max(named), lost, doubled)
 	if lost+doubled > 0 {
-		return fmt.Errorf("%d records lost, %d doubled", lost, doubled)
+		return fmt.Errorf("%d records lost, %d duplicated", lost, doubled)
 	}
 	return nil
 }

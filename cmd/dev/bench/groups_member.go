@@ -136,7 +136,7 @@ func (g *benchGroup) unsettled(members, partitions int) string {
 		}
 		epoch = m.epoch
 		if len(m.owned) < partitions/members || len(m.owned) > (partitions+members-1)/members {
-			return "a member has not its share"
+			return "a member lacks its share of partitions"
 		}
 		for _, p := range m.owned {
 			owners[p]++
@@ -304,7 +304,7 @@ func (m *benchMember) join() (*kmsg.JoinGroupResponse, error) {
 // assign gives the partitions to the members in turn.
 func (m *benchMember) assign(joined *kmsg.JoinGroupResponse) ([]kmsg.SyncGroupRequestGroupAssignment, error) {
 	if len(joined.Members) == 0 {
-		return nil, errors.New("the leader is not told who the members are")
+		return nil, errors.New("the leader did not receive the member list")
 	}
 	ids := make([]string, len(joined.Members))
 	for i := range joined.Members {

@@ -19,9 +19,9 @@ import (
 func runIdle(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("idle", flag.ExitOnError)
 	what := flags.String("broker", broker.MillraceLine("build/millrace"), "kafka, or a command line with {data} and {listen}")
-	count := flags.Int("connections", 10_000, "how many connections; both ends need a file descriptor each")
-	most := flags.Float64("most", 200, "fail when the broker needs more MB of memory than this")
-	dir := flags.String("dir", os.TempDir(), "where the broker keeps its data meanwhile")
+	count := flags.Int("connections", 10_000, "number of connections; each needs a file descriptor at both ends")
+	most := flags.Float64("most", 200, "fail if the broker uses more than this many MB of memory")
+	dir := flags.String("dir", os.TempDir(), "directory for the broker's data")
 	flags.Parse(args) //nolint:errcheck // it exits
 	b, end, err := startAlone(ctx, *what, *dir)
 	if err != nil {
@@ -48,7 +48,7 @@ func runIdle(ctx context.Context, args []string) error {
 	fmt.Printf("%d connections opened in %.1f s: resident %.0f -> %.0f MB, %.1f KB a connection\n",
 		*count, opened.Seconds(), before, after, (after-before)*1024/float64(*count))
 	if after > *most {
-		return fmt.Errorf("%.0f MB are more than %.0f", after, *most)
+		return fmt.Errorf("%.0f MB exceeds the limit of %.0f", after, *most)
 	}
 	return nil
 }

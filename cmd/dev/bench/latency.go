@@ -94,7 +94,7 @@ func (l load) latency(ctx context.Context) (result, error) {
 	}
 	r.Failed = p.failed
 	if lost := r.Records - p.failed - p.received; lost != 0 {
-		return r, fmt.Errorf("%d records acknowledged, %d came out", r.Records-p.failed, p.received)
+		return r, fmt.Errorf("%d records acknowledged, %d consumed", r.Records-p.failed, p.received)
 	}
 	r.acks(p.ack)
 	r.IntendedAckP99 = p.intendedAck.ms(99)

@@ -124,7 +124,7 @@ func (l load) run(ctx context.Context) (result, error) {
 	case "connect":
 		return l.connect(ctx)
 	}
-	return result{}, fmt.Errorf("there is no load %q", l.kind)
+	return result{}, fmt.Errorf("unknown workload %q", l.kind)
 }
 
 // measured runs fn and fills in what the broker's processes used meanwhile for the given number of bytes.
@@ -170,7 +170,7 @@ var codecs = map[string]kgo.CompressionCodec{
 func (l load) producerOptions() ([]kgo.Opt, error) {
 	codec, ok := codecs[l.codec]
 	if !ok {
-		return nil, fmt.Errorf("there is no codec %q", l.codec)
+		return nil, fmt.Errorf("unknown codec %q", l.codec)
 	}
 	opts := append(l.clientOptions(), kgo.DefaultProduceTopic(l.topic), kgo.ProducerBatchCompression(codec),
 		kgo.ProducerBatchMaxBytes(int32(l.batchBytes)), kgo.ProducerLinger(l.linger), kgo.MaxBufferedRecords(200_000),

@@ -22,7 +22,7 @@ func main() {
 
 func dispatch(ctx context.Context, args []string) error {
 	if len(args) == 0 {
-		return fmt.Errorf("what? produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, groups, move, quota or start")
+		return fmt.Errorf("missing command: want produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, groups, move, quota or start")
 	}
 	switch name, rest := args[0], args[1:]; name {
 	case "produce", "steady", "consume", "latency", "topics", "txn", "isolation", "connect":
@@ -54,7 +54,7 @@ func dispatch(ctx context.Context, args []string) error {
 		}
 		return sendFrames(rest[0], frames)
 	default:
-		return fmt.Errorf("%s? produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, groups, move, quota or start", name)
+		return fmt.Errorf("unknown command %s: want produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, groups, move, quota or start", name)
 	}
 }
 
@@ -62,10 +62,10 @@ func dispatch(ctx context.Context, args []string) error {
 func runLoad(ctx context.Context, kind string, args []string) error {
 	l := defaults(kind)
 	flags := flag.NewFlagSet(kind, flag.ExitOnError)
-	brokers := flags.String("brokers", strings.Join(l.brokers, ","), "brokers to ask first")
-	authority := flags.String("authority", "", "file with the certificate of who signed the broker's: clients speak TLS")
-	flags.BoolVar(&l.resume, "resume", false, "go on with sessions of TLS (connect)")
-	pids := flags.String("pids", "", "ids of the broker's processes, whose CPU time and memory count")
+	brokers := flags.String("brokers", strings.Join(l.brokers, ","), "bootstrap brokers")
+	authority := flags.String("authority", "", "CA certificate file that verifies the broker; enables TLS")
+	flags.BoolVar(&l.resume, "resume", false, "resume TLS sessions (connect)")
+	pids := flags.String("pids", "", "PIDs of the broker's processes, for CPU time and memory")
 	flags.StringVar(&l.topic, "topic", l.topic, "topic; created unless -keep")
 	flags.BoolVar(&l.keep, "keep", false, "use the topic as it is")
 	flags.IntVar(&l.partitions, "partitions", l.partitions, "partitions of the topic")
@@ -74,12 +74,12 @@ func runLoad(ctx context.Context, kind string, args []string) error {
 	flags.IntVar(&l.size, "size", l.size, "bytes of a record's value")
 	flags.StringVar(&l.codec, "codec", l.codec, "none, gzip, snappy, lz4 or zstd")
 	flags.StringVar(&l.acks, "acks", l.acks, "all, 1 or 0")
-	flags.IntVar(&l.batchBytes, "batch", l.batchBytes, "bytes of a batch at most")
+	flags.IntVar(&l.batchBytes, "batch", l.batchBytes, "maximum batch size in bytes")
 	flags.DurationVar(&l.linger, "linger", l.linger, "how long a batch may wait to fill")
-	flags.IntVar(&l.clients, "clients", l.clients, "producers side by side, or who connects")
+	flags.IntVar(&l.clients, "clients", l.clients, "number of concurrent producers or connecting clients")
 	flags.Float64Var(&l.rate, "rate", l.rate, "records per second (steady, latency)")
-	flags.DurationVar(&l.duration, "duration", l.duration, "how long (steady, latency, txn, connect)")
-	flags.Float64Var(&l.pace, "pace", l.pace, "transactions per second of all clients together (txn; 0: as many as go)")
+	flags.DurationVar(&l.duration, "duration", l.duration, "duration of the run (steady, latency, txn, connect)")
+	flags.Float64Var(&l.pace, "pace", l.pace, "transactions per second across all clients (txn; 0: unlimited)")
 	flags.IntVar(&l.each, "each", l.each, "records of a transaction (txn, isolation)")
 	flags.IntVar(&l.topics, "topics", l.topics, "how many topics to create (topics)")
 	flags.Parse(args) //nolint:errcheck // it exits

@@ -44,12 +44,12 @@ func runMove(ctx context.Context, args []string) error {
 	m := &moving{}
 	flags := flag.NewFlagSet("move", flag.ExitOnError)
 	what := flags.String("broker", broker.MillraceClusterLine("build/millrace"), "kafka, or the command line of a node")
-	flags.Float64Var(&m.gb, "gb", 1, "GB in the partition that moves to a new broker")
-	flags.IntVar(&m.small, "partitions", 20_000, "small partitions that move at once")
+	flags.Float64Var(&m.gb, "gb", 1, "GB in the partition that is reassigned to a new broker")
+	flags.IntVar(&m.small, "partitions", 20_000, "number of small partitions reassigned at once")
 	flags.Float64Var(&m.rate, "rate", 1000, "records a second, acks=all, to partitions that stay")
-	flags.DurationVar(&m.calm, "calm", 40*time.Second, "how long these are measured before anything moves")
-	flags.DurationVar(&m.settle, "settle", 35*time.Second, "how long the brokers are left to write out what was prepared, before that")
-	parent := flags.String("dir", "", "where the brokers keep their data meanwhile (default the temporary directory)")
+	flags.DurationVar(&m.calm, "calm", 40*time.Second, "duration of the baseline measurement before any reassignment")
+	flags.DurationVar(&m.settle, "settle", 35*time.Second, "time for the brokers to flush the prepared data before the baseline")
+	parent := flags.String("dir", "", "directory for the brokers' data (default the temporary directory)")
 	flags.Parse(args) //nolint:errcheck // it exits
 	return onCluster(ctx, *what, *parent, 3, func(c *broker.Cluster) (err error) {
 		m.cluster = c
@@ -180,7 +180,7 @@ func (m *moving) replicas(ctx context.Context) ([]int32, error) {
 	if r := d.Topics[largeTopic].Partitions[0].Replicas; len(r) == 2 {
 		return r, nil
 	}
-	return nil, fmt.Errorf("%s is not there yet", largeTopic)
+	return nil, fmt.Errorf("%s does not exist yet", largeTopic)
 }
 
 // reassign moves the partitions of a topic and returns how long it took until none of them was under way.
@@ -212,7 +212,7 @@ func (m *moving) reassign(ctx context.Context, topic string, to [][]int32) (time
 			left, err = m.underWay(ctx, topic, left)
 		}
 		if err != nil {
-			return 0, fmt.Errorf("partitions may still be under way: %w", err)
+			return 0, fmt.Errorf("reassignments may still be in progress: %w", err)
 		}
 	}
 	return time.Since(began), nil

@@ -98,19 +98,19 @@ type pair struct {
 
 func runPair(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("pair", flag.ExitOnError)
-	a := flags.String("a", "kafka", "the one broker: kafka, or a command line with {data} and {listen}")
-	b := flags.String("b", "", "the other (default build/millrace)")
+	a := flags.String("a", "kafka", "first broker: kafka, or a command line with {data} and {listen}")
+	b := flags.String("b", "", "second broker (default build/millrace)")
 	cluster := flags.Bool("cluster", false, "three brokers each and three replicas of everything; CPU time is that of all three")
-	overTLS := flags.Bool("tls", false, "clients speak TLS; loads are p1k, p1k12, c1k, new (connections) and again (with a session)")
+	overTLS := flags.Bool("tls", false, "clients use TLS; loads are p1k, p1k12, c1k, new (connections) and again (resumed sessions)")
 	synced := flags.Bool("synced", false, "Kafka syncs each write before it acknowledges, as Millrace does")
-	rounds := flags.Int("rounds", 5, "rounds that count; one more goes before them")
-	names := flags.String("loads", "", "of p1k, p1k12, p64k, p100, plz4, psmall, c1k, lat only these (with --cluster: p1k, p1k12, lat unless said); txn: transactions instead")
+	rounds := flags.Int("rounds", 5, "measured rounds, after one warm-up round")
+	names := flags.String("loads", "", "loads to run, of p1k, p1k12, p64k, p100, plz4, psmall, c1k, lat (default with --cluster: p1k, p1k12, lat); txn runs the transaction loads instead")
 	scale := flags.Float64("scale", 1, "multiply the records and seconds of each load by this, for a quick look")
 	stored := flags.Float64("stored", 5, "GB that are stored when the restart of one broker is measured (0: do not measure it)")
-	steady := flags.Duration("steady", 3*time.Second, "how long each load that writes goes on at a steady rate, for its latency (0: not at all)")
-	floor := flags.Bool("floor", true, "measure what the kernel and the disk cost at least, once a round")
+	steady := flags.Duration("steady", 3*time.Second, "duration of the steady-rate latency run of each produce load (0: skip it)")
+	floor := flags.Bool("floor", true, "measure the minimum cost of the kernel and the disk, once per round")
 	warm := flags.Float64("warm", 4, "GB of free memory to touch right before each run: a virtual machine may have given it back to its host (0: none)")
-	parent := flags.String("dir", "", "where the brokers keep their data meanwhile (default the temporary directory)")
+	parent := flags.String("dir", "", "directory for the brokers' data (default the temporary directory)")
 	flags.Parse(args) //nolint:errcheck // it exits
 
 	p := &pair{rounds: *rounds, scale: *scale, stored: *stored * *scale, nodes: 1, warm: int64(*warm * 1e9)}

@@ -75,13 +75,13 @@ type quotaRun struct {
 func runQuota(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("quota", flag.ExitOnError)
 	ours := flags.String("broker", broker.MillraceLine("build/millrace"), "a command line with {data} and {listen}")
-	theirs := flags.String("other", "kafka", "what it is compared with; the same form")
+	theirs := flags.String("other", "kafka", "broker to compare with, in the same form")
 	rates := flags.String("rates", "50000,500000", "bytes a second that clients may produce, and fetch")
-	only := flags.String("entry", "", "only this kind of entry")
-	dir := flags.String("dir", os.TempDir(), "where the brokers keep their data meanwhile")
+	only := flags.String("entry", "", "test only this kind of quota entity")
+	dir := flags.String("dir", os.TempDir(), "directory for the brokers' data")
 	r := quotaRun{}
-	flags.DurationVar(&r.duration, "duration", 25*time.Second, "how long they do so under each kind of entry")
-	flags.Float64Var(&r.apart, "apart", 3, "fail when one is ahead of the other by what the quota gives in so many seconds")
+	flags.DurationVar(&r.duration, "duration", 25*time.Second, "duration of the run for each kind of quota entity")
+	flags.Float64Var(&r.apart, "apart", 3, "fail if the brokers differ by more than this many seconds' worth of quota")
 	flags.Parse(args) //nolint:errcheck // it exits
 	for text := range strings.SplitSeq(*rates, ",") {
 		rate, err := strconv.ParseFloat(text, 64)

@@ -15,8 +15,8 @@ import (
 // runStart starts brokers in this process, each twice: in an empty directory, and again on what it left there.
 func runStart(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("start", flag.ExitOnError)
-	times := flags.Int("times", 20, "how many brokers")
-	parent := flags.String("dir", os.TempDir(), "where the brokers keep their data meanwhile")
+	times := flags.Int("times", 20, "number of brokers to start")
+	parent := flags.String("dir", os.TempDir(), "directory for the brokers' data")
 	flags.Parse(args) //nolint:errcheck // it exits
 	dir, err := os.MkdirTemp(*parent, "bench-start-")
 	if err != nil {

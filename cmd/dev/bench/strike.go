@@ -70,7 +70,7 @@ func (s *strike) run(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.failed != nil {
-		return fmt.Errorf("the producer gave up a record: %w", s.failed)
+		return fmt.Errorf("the producer failed a record: %w", s.failed)
 	}
 	if uint64(len(s.acked)) != sent {
 		return fmt.Errorf("%d records sent, %d acknowledged", sent, len(s.acked))
@@ -176,7 +176,7 @@ func (s *strike) awaitOther(ctx context.Context, leader int32) (time.Duration, e
 	for time.Since(s.struck) < giveUp {
 		answer, err := c.SeedBrokers()[0].Request(ctx, asked)
 		if err != nil {
-			return 0, fmt.Errorf("asking %s who leads: %w", other.Name, err)
+			return 0, fmt.Errorf("asking %s for the leader: %w", other.Name, err)
 		}
 		m := answer.(*kmsg.MetadataResponse)
 		if len(m.Topics) == 1 && len(m.Topics[0].Partitions) == 1 {
@@ -188,7 +188,7 @@ func (s *strike) awaitOther(ctx context.Context, leader int32) (time.Duration, e
 			return 0, err
 		}
 	}
-	return 0, fmt.Errorf("%s names no other leader for %v", other.Name, giveUp)
+	return 0, fmt.Errorf("%s reported no new leader for %v", other.Name, giveUp)
 }
 
 // end is where the log ends.
@@ -199,7 +199,7 @@ func (s *strike) end(ctx context.Context) (int64, error) {
 	}
 	o, ok := ends.Lookup(failoverTopic, 0)
 	if !ok || o.Err != nil {
-		return 0, fmt.Errorf("asking where the log ends: %v", o.Err)
+		return 0, fmt.Errorf("listing the end offset: %v", o.Err)
 	}
 	return o.Offset, nil
 }

@@ -57,7 +57,7 @@ func makeCertificates(dir string) (*certificates, error) {
 func trusting(pem []byte) (*tls.Config, error) {
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(pem) {
-		return nil, errors.New("the file of the authority holds no certificate")
+		return nil, errors.New("the CA file contains no certificate")
 	}
 	return &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}, nil
 }
@@ -95,7 +95,7 @@ func (c *certificates) secure(b *broker.Broker) error {
 // connect opens connections one after the other in each client: the handshake, one request, one answer, the end.
 func (l load) connect(ctx context.Context) (result, error) {
 	if l.tls == nil {
-		return result{}, errors.New("new connections are counted over TLS: -authority says who signed the broker's certificate")
+		return result{}, errors.New("new connections are measured over TLS: set -authority to the CA certificate file")
 	}
 	var r result
 	opened := make([]int64, l.clients)
@@ -150,7 +150,7 @@ func connectOnce(ctx context.Context, addr string, config *tls.Config) (resumed 
 	c := dialled.(*tls.Conn)
 	defer c.Close()
 	if err := versions(c); err != nil { // tickets for later sessions come before the answer
-		return false, fmt.Errorf("the first answer over TLS: %w", err)
+		return false, fmt.Errorf("first response over TLS: %w", err)
 	}
 	return c.ConnectionState().DidResume, nil
 }

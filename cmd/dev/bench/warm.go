@@ -25,7 +25,7 @@ func warmMemory(most int64) (float64, error) {
 		}
 		cost = (ownCPU() - before) / (float64(length) / 1e9)
 		if err := unix.Munmap(m); err != nil {
-			return 0, fmt.Errorf("let go of memory: %w", err)
+			return 0, fmt.Errorf("release memory: %w", err)
 		}
 	}
 	return cost, nil

@@ -42,7 +42,7 @@ func openClients(ctx context.Context, names []string, hold buffered) ([]client, 
 		case "sarama":
 			path, err := exec.LookPath(saramaPath)
 			if err != nil {
-				return nil, errors.New("build/sarama is not there (make build/sarama), or leave it out with --clients")
+				return nil, errors.New("build/sarama is missing (make build/sarama), or leave it out with --clients")
 			}
 			all = append(all, &saramaTool{path})
 		case "java":
@@ -52,7 +52,7 @@ func openClients(ctx context.Context, names []string, hold buffered) ([]client, 
 			}
 			all = append(all, &java{jars, hold})
 		default:
-			return nil, fmt.Errorf("there is no client %q: franz-go, kcat, java, sarama", n)
+			return nil, fmt.Errorf("unknown client %q: want franz-go, kcat, java or sarama", n)
 		}
 	}
 	return all, nil

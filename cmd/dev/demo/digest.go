@@ -55,16 +55,16 @@ func (d *digest) difference(got *digest) string {
 		want, have := d.keys[key], got.keys[key]
 		switch {
 		case have == nil:
-			return fmt.Sprintf("nothing of %s came out, it has %d lines", key, want.records)
+			return fmt.Sprintf("no lines of %s were consumed, want %d", key, want.records)
 		case have.records != want.records:
-			return fmt.Sprintf("%d lines of %s came out, it has %d", have.records, key, want.records)
+			return fmt.Sprintf("%d lines of %s were consumed, want %d", have.records, key, want.records)
 		case string(have.chain.Sum(nil)) != string(want.chain.Sum(nil)):
-			return fmt.Sprintf("the lines of %s came out changed or in another order", key)
+			return fmt.Sprintf("the lines of %s were modified or reordered", key)
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(got.keys)) {
 		if d.keys[key] == nil {
-			return fmt.Sprintf("%d records came out under the key %q, which never went in", got.keys[key].records, key)
+			return fmt.Sprintf("%d records were consumed with key %q, which was never produced", got.keys[key].records, key)
 		}
 	}
 	return ""

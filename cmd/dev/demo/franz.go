@@ -148,7 +148,7 @@ func leaders(ctx context.Context, at, topic string) ([]int, error) {
 	for i := range led {
 		p, ok := m.Topics[topic].Partitions[int32(i)]
 		if !ok || p.Err != nil || p.Leader < 1 || len(p.ISR) < len(p.Replicas) {
-			return nil, fmt.Errorf("partition %d of %s is led by %d, in sync are %v of %v (%v)", i, topic, p.Leader, p.ISR, p.Replicas, p.Err)
+			return nil, fmt.Errorf("partition %d of %s has leader %d and ISR %v of replicas %v (%v)", i, topic, p.Leader, p.ISR, p.Replicas, p.Err)
 		}
 		led[i] = int(p.Leader)
 	}

@@ -103,11 +103,11 @@ func (d *demo) strikeRepeatedly(ctx context.Context, b blow, topic string, lines
 		if len(d.cluster.Nodes) > 1 { // the others go on without it
 			lines.open(gate)
 			if err := lines.waitFed(ctx, min(k*part+part*3/4, d.want.records)); err != nil {
-				return fmt.Errorf("waiting for the others to go on after %s %d: %w", b.name, k, err)
+				return fmt.Errorf("waiting for the other nodes to make progress after %s %d: %w", b.name, k, err)
 			}
 		}
 		if err := d.start(ctx, victim); err != nil {
-			return fmt.Errorf("starting again after %s %d: %w", b.name, k, err)
+			return fmt.Errorf("restarting after %s %d: %w", b.name, k, err)
 		}
 		fmt.Printf("%s %d of %s: %d records given to the client, %d of them not seen in the log; listening again after %.2f s\n",
 			b.name, k, victim.Name, fed, fed-inLog, time.Since(dead).Seconds())
@@ -133,7 +133,7 @@ func (d *demo) victim(ctx context.Context, topic string, k int) (*broker.Broker,
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("waiting for the cluster to be whole: %w", err)
+			return nil, fmt.Errorf("waiting for all replicas to be in sync: %w", err)
 		case <-time.After(100 * time.Millisecond):
 		}
 	}

@@ -65,7 +65,7 @@ func addLines(out io.Reader, d *digest) error {
 	for lines.Scan() {
 		key, value, ok := bytes.Cut(lines.Bytes(), []byte{keyEnd})
 		if !ok {
-			return fmt.Errorf("a line without a key came out: %.80q", lines.Bytes())
+			return fmt.Errorf("consumed a line without a key: %.80q", lines.Bytes())
 		}
 		d.add(string(key), value)
 	}

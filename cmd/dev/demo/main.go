@@ -40,15 +40,15 @@ func main() {
 
 func run(ctx context.Context) error {
 	what := flag.String("broker", "", "command line of the broker, with {data} and {listen}, or kafka (default build/millrace)")
-	nodes := flag.Int("nodes", 1, "nodes of a cluster, with a replica of everything on each; the command line then also has {node}, {peers} and {advertise}")
-	listen := flag.String("listen", "", "address of a broker that is alone (default a free port of 127.0.0.1)")
+	nodes := flag.Int("nodes", 1, "number of nodes, each with a replica of every partition; the command line then also has {node}, {peers} and {advertise}")
+	listen := flag.String("listen", "", "address of a single broker (default a free port on 127.0.0.1)")
 	names := flag.String("clients", "franz-go,kcat,java", "clients to use, of franz-go, kcat, java, sarama")
-	lines := flag.Int("lines", 0, "load only so many lines (0: all)")
-	kills := flag.Int("kills", 20, "how often to strike the broker under each producer")
-	phases := flag.String("phases", "quiet,kills", "what to do: quiet, kills (-9), rolling (restarts in order)")
-	only := flag.String("producers", "", "of the clients, let only these produce (default all)")
-	keep := flag.Bool("keep", false, "leave the broker's data in the temporary directory")
-	ready := flag.Duration("ready", time.Minute, "how long a start of the broker may take")
+	lines := flag.Int("lines", 0, "maximum number of lines to produce (0: all)")
+	kills := flag.Int("kills", 20, "number of kills or restarts per producer")
+	phases := flag.String("phases", "quiet,kills", "phases to run: quiet, kills (-9), rolling (graceful restarts)")
+	only := flag.String("producers", "", "clients that produce (default all)")
+	keep := flag.Bool("keep", false, "keep the broker's data in the temporary directory")
+	ready := flag.Duration("ready", time.Minute, "timeout for a broker to start")
 	flag.Parse()
 
 	dir, err := os.MkdirTemp("", "millrace-demo-")
@@ -81,12 +81,12 @@ func run(ctx context.Context) error {
 	for _, phase := range strings.Split(*phases, ",") {
 		if err := d.phase(ctx, phase); err != nil {
 			for _, b := range d.cluster.Nodes {
-				err = fmt.Errorf("%w\nthe end of what %s printed:\n%s", err, b.Name, b.LogTail())
+				err = fmt.Errorf("%w\nlast output of %s:\n%s", err, b.Name, b.LogTail())
 			}
 			return err
 		}
 	}
-	fmt.Println("everything that went in came out, once and in order")
+	fmt.Println("every record was consumed exactly once and in order")
 	return nil
 }
 
@@ -145,7 +145,7 @@ func (d *demo) start(ctx context.Context, b *broker.Broker) error {
 func (d *demo) phase(ctx context.Context, phase string) error {
 	b, strike := blows[phase]
 	if phase != "quiet" && !strike {
-		return fmt.Errorf("there is no phase %q: quiet, kills, rolling", phase)
+		return fmt.Errorf("unknown phase %q: want quiet, kills or rolling", phase)
 	}
 	for i, producer := range d.clients {
 		if len(d.only) > 0 && !slices.Contains(d.only, producer.name()) {
@@ -171,7 +171,7 @@ func (d *demo) phase(ctx context.Context, phase string) error {
 		}
 		fmt.Printf("%s: %s wrote %d records in %.1f s; the log holds %d\n", phase, producer.version(), d.want.records, time.Since(began).Seconds(), n)
 		if n != d.want.records {
-			return fmt.Errorf("%s: the log holds %d records, %d went in by %s", phase, n, d.want.records, producer.name())
+			return fmt.Errorf("%s: the log holds %d records, but %d were produced by %s", phase, n, d.want.records, producer.name())
 		}
 		readers := append(append([]client{}, d.clients[i+1:]...), d.clients[:i]...)
 		if len(readers) == 0 {

@@ -28,7 +28,7 @@ type source struct {
 func goSource(ctx context.Context, lines int) (*source, error) {
 	out, err := exec.CommandContext(ctx, "go", "env", "GOROOT").Output()
 	if err != nil {
-		return nil, fmt.Errorf("asking go for its source: %w", err)
+		return nil, fmt.Errorf("locating the Go source: %w", err)
 	}
 	s := &source{root: filepath.Join(strings.TrimSpace(string(out)), "src"), lines: lines}
 	err = filepath.WalkDir(s.root, func(path string, d fs.DirEntry, err error) error {

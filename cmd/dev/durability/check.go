@@ -175,12 +175,12 @@ func (k *check) send(c *call, socket string, data []byte) {
 
 func (k *check) judge(c *call, record int) {
 	if k.answered[record] {
-		k.violate("record %d was answered twice, the second time at line %d of the trace", record, c.line)
+		k.violate("record %d was acknowledged twice, the second time at line %d of the trace", record, c.line)
 	}
 	k.answered[record] = true
 	for end := range 2 {
 		if why := k.files.missing(mark(2*record + end)); why != "" {
-			k.violate("the answer to record %d left at line %d of the trace, but %s", record, c.line, why)
+			k.violate("the response for record %d was sent at line %d of the trace, but %s", record, c.line, why)
 			return
 		}
 	}

@@ -1,27 +1,30 @@
-// Command durability shows that no answer to a produce leaves the broker before what it acknowledges is on disk.
+// Command durability verifies that the broker sends no produce response before the acknowledged records are
+// on disk.
 //
 //	durability --broker build/millrace
 //	durability --broker build/millrace-nosync --expect-violation
 //
-// Killing a process keeps the kernel's page cache and so proves nothing about a power cut. Here the broker runs under
-// strace, which sees each system call begin and end. A producer sends records that carry a mark of their own at both
-// ends, over several connections with several requests in flight, with acks=1 and acks=all, in sizes from a hundred
-// bytes to most of a megabyte. From the trace then follows for each answer, at the moment when the call that sends it
-// begins, whether
+// Killing a process preserves the kernel's page cache, so it proves nothing about a power failure. This
+// command instead runs the broker under strace, which records the start and end of each system call. A
+// producer sends records with a unique marker at both ends, over several connections with several requests in
+// flight, with acks=1 and acks=all, in sizes from 100 bytes to almost a megabyte. For each response, at the
+// start of the system call that sends it, the trace must show one of:
 //
-//   - a write that returned before held the mark, into a file opened with O_DSYNC or O_SYNC (or by pwritev2 with
-//     RWF_DSYNC or RWF_SYNC); or
-//   - a write that returned before held the mark, and after it an fsync or fdatasync of the file, or a syncfs, began and
-//     returned without an error;
+//   - a completed write that contained the marker, to a file opened with O_DSYNC or O_SYNC (or by pwritev2
+//     with RWF_DSYNC or RWF_SYNC); or
+//   - a completed write that contained the marker, followed by a successful fsync or fdatasync of the file,
+//     or a syncfs, that started after it.
 //
-// and whether the names on the way to that file, as far as the trace saw them made, were synced in their directories.
-// Nothing of the broker's own is known here: neither where its log lies nor what it looks like, only that it holds the
-// records' bytes as they came.
+// Every component of the file's path that was created during the trace must also have been synced in its
+// directory. The check assumes nothing about the location or format of the broker's log, only that it
+// contains the records' bytes unchanged.
 //
-// A broker built with the tag nosync, whose syncs do nothing, must fail the check, or the check shows nothing.
+// A broker built with the tag nosync, whose syncs are no-ops, must fail the check; otherwise the check proves
+// nothing.
 //
-// With --unread it checks the other direction: fetch responses wait in real sockets while their segment is deleted and other
-// records are written, and must arrive unchanged. The data directory is made below TMPDIR, which so chooses the file system.
+// With --unread it checks the read path: fetch responses wait in real sockets while their segment is deleted
+// and other records are written, and must arrive unchanged. The data directory is created under TMPDIR, which
+// therefore selects the file system.
 //
-// Exit status: 0 as expected, 1 not, 2 the check could not be made.
+// Exit status: 0 for the expected result, 1 for an unexpected one, 2 if the check could not run.
 package main

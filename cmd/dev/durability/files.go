@@ -143,7 +143,7 @@ func (f *files) missing(m mark) string {
 	}
 	for at := d.path; at != "/" && at != "."; at = path.Dir(at) {
 		if line, ok := f.unnamed[at]; ok {
-			return "its bytes are on disk, but the directory of " + at + ", made at line " + itoa(line) + " of the trace, was not synced since"
+			return "its bytes are on disk, but the directory of " + at + ", created at line " + itoa(line) + " of the trace, was not synced since"
 		}
 	}
 	return ""

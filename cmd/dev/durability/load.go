@@ -75,7 +75,7 @@ func loadOne(ctx context.Context, at string, n, records int) error {
 		for i := range window {
 			number, _, err := c.ReadProduced()
 			if err == nil && int(number) != answerNumbers+i {
-				err = fmt.Errorf("answer %d came when %d was due", int(number)-answerNumbers, i)
+				err = fmt.Errorf("got response %d, want %d", int(number)-answerNumbers, i)
 			}
 			if err != nil {
 				answers <- fmt.Errorf("record %d: %w", i, err)

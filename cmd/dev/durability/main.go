@@ -17,11 +17,11 @@ import (
 )
 
 func main() {
-	what := flag.String("broker", "build/millrace", "binary of Millrace, a command line with {data} and {listen}, or kafka")
-	records := flag.Int("records", 300, "how many records to send")
-	expect := flag.Bool("expect-violation", false, "succeed when an answer left too early, fail when none did")
+	what := flag.String("broker", "build/millrace", "Millrace binary, a command line with {data} and {listen}, or kafka")
+	records := flag.Int("records", 300, "number of records to send")
+	expect := flag.Bool("expect-violation", false, "succeed if a response was sent too early, fail if none was")
 	kafkaConfig := flag.String("kafka-config", "", "a line of Kafka's configuration")
-	keep := flag.Bool("keep", false, "leave the trace in the temporary directory")
+	keep := flag.Bool("keep", false, "keep the trace in the temporary directory")
 	unread := flag.Bool("unread", false, "check instead that unread fetch responses survive the deletion of their segment")
 	flag.Parse()
 
@@ -123,7 +123,7 @@ func killChildren(strace int) error {
 	id := strconv.Itoa(strace)
 	data, err := os.ReadFile(filepath.Join("/proc", id, "task", id, "children"))
 	if err != nil {
-		return fmt.Errorf("looking for the broker below strace: %w", err)
+		return fmt.Errorf("finding the broker process under strace: %w", err)
 	}
 	for _, child := range bytes.Fields(data) {
 		pid, err := strconv.Atoi(string(child))
@@ -135,7 +135,7 @@ func killChildren(strace int) error {
 			return err
 		}
 		if err := p.Kill(); err != nil {
-			return fmt.Errorf("killing the broker below strace: %w", err)
+			return fmt.Errorf("killing the broker process under strace: %w", err)
 		}
 	}
 	return nil
@@ -143,10 +143,10 @@ func killChildren(strace int) error {
 
 // report prints what was found and returns the exit status.
 func (k *check) report(expectViolation bool) int {
-	fmt.Printf("%d records sent, %d answers seen; marks on disk by a synchronous write %d, by a sync after the write %d\n",
+	fmt.Printf("%d records sent, %d responses seen; %d markers made durable by a synchronous write, %d by a later sync\n",
 		k.records, len(k.answered), k.files.bySynchronousWrite, k.files.bySync)
 	if len(k.answered) != k.records {
-		fmt.Printf("%d answers are not in the trace: the check says nothing\n", k.records-len(k.answered))
+		fmt.Printf("%d responses are missing from the trace: the check is inconclusive\n", k.records-len(k.answered))
 		return 2
 	}
 	for i, v := range k.violations {
@@ -158,15 +158,15 @@ func (k *check) report(expectViolation bool) int {
 	}
 	switch {
 	case expectViolation && len(k.violations) > 0:
-		fmt.Printf("passed: %d answers left too early, as expected of this build\n", len(k.violations))
+		fmt.Printf("passed: %d responses were sent too early, as expected of this build\n", len(k.violations))
 		return 0
 	case expectViolation:
 		fmt.Println("FAILED: this build does not sync, and the check did not notice")
 		return 1
 	case len(k.violations) > 0:
-		fmt.Printf("FAILED: %d answers left before what they acknowledge was on disk\n", len(k.violations))
+		fmt.Printf("FAILED: %d responses were sent before their records were on disk\n", len(k.violations))
 		return 1
 	}
-	fmt.Println("passed: each answer left after what it acknowledges was on disk")
+	fmt.Println("passed: every response was sent after its records were on disk")
 	return 0
 }

@@ -64,7 +64,7 @@ func readLine(n int, text string, pending map[int]*call, v visitor) error {
 	thread, err := strconv.Atoi(id)
 	switch {
 	case err != nil:
-		return fmt.Errorf("what does this mean: %.200s", text)
+		return fmt.Errorf("cannot parse: %.200s", text)
 	case strings.HasPrefix(rest, "+++ "), strings.HasPrefix(rest, "--- "), strings.HasPrefix(rest, "????"), strings.HasSuffix(rest, "<detached ...>"):
 		return nil // a thread ended, a signal came, or strace left it
 	}
@@ -75,11 +75,11 @@ func readLine(n int, text string, pending map[int]*call, v visitor) error {
 		}
 		c := pending[thread]
 		if !ok || c == nil || c.name != name {
-			return fmt.Errorf("%s ends but did not begin", name)
+			return fmt.Errorf("%s resumed without having started", name)
 		}
 		args, result, ok := cutResult(more)
 		if !ok {
-			return fmt.Errorf("what does this mean: %.200s", text)
+			return fmt.Errorf("cannot parse: %.200s", text)
 		}
 		delete(pending, thread)
 		c.line, c.args, c.result = n, c.args+args, result
@@ -87,7 +87,7 @@ func readLine(n int, text string, pending map[int]*call, v visitor) error {
 	}
 	name, args, ok := strings.Cut(rest, "(")
 	if !ok {
-		return fmt.Errorf("what does this mean: %.200s", text)
+		return fmt.Errorf("cannot parse: %.200s", text)
 	}
 	c := &call{line: n, thread: thread, name: name}
 	if c.args, ok = strings.CutSuffix(args, " <unfinished ...>"); ok {
@@ -95,7 +95,7 @@ func readLine(n int, text string, pending map[int]*call, v visitor) error {
 		return v.begin(c)
 	}
 	if c.args, c.result, ok = cutResult(args); !ok {
-		return fmt.Errorf("what does this mean: %.200s", text)
+		return fmt.Errorf("cannot parse: %.200s", text)
 	}
 	if err := v.begin(c); err != nil {
 		return err
@@ -139,7 +139,7 @@ func joined(args string) ([]byte, error) {
 		}
 		text, after, ok := strings.Cut(rest, `"`)
 		if !ok || strings.HasPrefix(after, "...") {
-			return nil, fmt.Errorf("strace cut a string after %d bytes", len(text)/4)
+			return nil, fmt.Errorf("strace truncated a string after %d bytes", len(text)/4)
 		}
 		data = unhex(data, text)
 		args = after

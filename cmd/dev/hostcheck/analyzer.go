@@ -11,28 +11,28 @@ import (
 	"golang.org/x/tools/go/analysis"
 )
 
-// Analyzer is the check of one package; see the package comment.
+// Analyzer checks one package; see the package comment.
 var Analyzer = &analysis.Analyzer{
 	Name: "hostcheck",
-	Doc:  "reports code in simulated packages that sees the world past node/host",
+	Doc:  "reports code in simulated packages that bypasses the host interface",
 	Run:  run,
 }
 
-// checker holds what the check of one package has found so far.
+// checker holds the state of one package's check.
 type checker struct {
 	pass   *analysis.Pass
 	level  level
-	inTest bool // the file at hand is a test
-	// excuses are the //door:ordered comments of the file at hand, by the line that they excuse.
-	excuses map[int]*excuse
-	// sorted holds the names of map iterators whose result is sorted at once.
+	inTest bool // the current file is a test
+	// suppressions are the //door:ordered directives of the current file, by the line that they apply to.
+	suppressions map[int]*suppression
+	// sorted holds the map iterators that are passed directly to slices.Sorted.
 	sorted map[*ast.Ident]bool
 	// following gives, for a statement of a block, the statements after it.
 	following map[ast.Stmt][]ast.Stmt
 }
 
-// excuse is one //door:ordered comment.
-type excuse struct {
+// suppression is one //door:ordered directive.
+type suppression struct {
 	pos  token.Pos
 	used bool
 }
@@ -52,7 +52,7 @@ func (c *checker) file(f *ast.File) {
 	c.inTest = strings.HasSuffix(c.pass.Fset.Position(f.FileStart).Filename, "_test.go")
 	c.sorted = map[*ast.Ident]bool{}
 	c.following = map[ast.Stmt][]ast.Stmt{}
-	c.readExcuses(f)
+	c.readSuppressions(f)
 	if !c.inTest {
 		for _, imp := range f.Imports {
 			path, err := strconv.Unquote(imp.Path.Value)
@@ -68,10 +68,10 @@ func (c *checker) file(f *ast.File) {
 		c.node(n)
 		return true
 	})
-	for _, e := range c.excuses {
+	for _, e := range c.suppressions {
 		if !e.used && !c.inTest {
-			e.used = true // it stands under two lines
-			c.pass.Reportf(e.pos, "//door:ordered excuses nothing: no map is iterated here in a way that needs it")
+			e.used = true // it is registered for two lines; report it once
+			c.pass.Reportf(e.pos, "unused //door:ordered directive: no order-dependent map iteration here")
 		}
 	}
 }
@@ -103,7 +103,7 @@ func (c *checker) node(n ast.Node) {
 	case *ast.SendStmt:
 		c.report(n, "channel operation in a simulated package: use host.Queue or host.Future")
 	case *ast.SelectStmt:
-		c.report(n, "select in a simulated package: wait on one host.Waiter, then look at each source")
+		c.report(n, "select in a simulated package: wait on one host.Waiter, then check each source")
 	case *ast.UnaryExpr:
 		if n.Op == token.ARROW {
 			c.report(n, "channel operation in a simulated package: use host.Queue or host.Future")
@@ -126,7 +126,7 @@ func (c *checker) rangeStmt(n *ast.RangeStmt) {
 			return
 		}
 		if why := c.orderMatters(n); why != "" {
-			c.orderReport(n, "the order of this map could change what happens (%s): sort the keys, or say //door:ordered and why it cannot", why)
+			c.orderReport(n, "map iteration order could affect behavior (%s): sort the keys, or add //door:ordered with a reason", why)
 		}
 	}
 }
@@ -143,10 +143,10 @@ func (c *checker) remember(list []ast.Stmt) {
 
 const directive = "//door:ordered"
 
-// readExcuses finds the //door:ordered comments of a file and the lines that they stand for: their own when code
-// stands before them, else the next line that is not a comment.
-func (c *checker) readExcuses(f *ast.File) {
-	c.excuses = map[int]*excuse{}
+// readSuppressions finds a file's //door:ordered directives and the lines that they apply to: their own if it has
+// code, otherwise the next line that is not a comment.
+func (c *checker) readSuppressions(f *ast.File) {
+	c.suppressions = map[int]*suppression{}
 	for _, g := range f.Comments {
 		for _, com := range g.List {
 			rest, ok := strings.CutPrefix(com.Text, directive)
@@ -155,19 +155,19 @@ func (c *checker) readExcuses(f *ast.File) {
 			}
 			rest, _, _ = strings.Cut(rest, "//")
 			if !strings.HasPrefix(rest, " ") || len(strings.Fields(rest)) < 2 {
-				c.pass.Reportf(com.Pos(), "//door:ordered needs its reason: say why the order of the map cannot change what happens")
+				c.pass.Reportf(com.Pos(), "//door:ordered needs a reason: explain why the iteration order does not matter")
 				continue
 			}
-			e := &excuse{pos: com.Pos()}
-			c.excuses[c.line(com.Pos())] = e
-			c.excuses[c.line(g.End())+1] = e
+			e := &suppression{pos: com.Pos()}
+			c.suppressions[c.line(com.Pos())] = e
+			c.suppressions[c.line(g.End())+1] = e
 		}
 	}
 }
 
-// orderReport reports unless a //door:ordered comment stands on the line or above it.
+// orderReport reports a finding unless a //door:ordered directive applies to its line.
 func (c *checker) orderReport(n ast.Node, format string, args ...any) {
-	if e := c.excuses[c.line(n.Pos())]; e != nil {
+	if e := c.suppressions[c.line(n.Pos())]; e != nil {
 		e.used = true
 		return
 	}

@@ -5,27 +5,27 @@ import (
 	"go/types"
 )
 
-// forbiddenNames lists package-level names that reach past the door in packages that are otherwise welcome,
-// with what to use instead.
+// forbiddenNames lists package-level names that bypass the host interface in otherwise allowed packages, with
+// their replacements.
 var forbiddenNames = map[string]map[string]string{
 	"time": {
-		"Now":          "host.Clock has Now and Wall",
+		"Now":          "use host.Clock.Now or host.Clock.Wall",
 		"Since":        "subtract instants of host.Clock",
 		"Until":        "subtract instants of host.Clock",
-		"Sleep":        "host.Clock has Sleep",
-		"After":        "wait on a host.Waiter until an instant",
-		"AfterFunc":    "wait on a host.Waiter until an instant",
-		"Tick":         "wait on a host.Waiter until an instant",
-		"NewTimer":     "wait on a host.Waiter until an instant",
-		"NewTicker":    "wait on a host.Waiter until an instant",
-		"Local":        "the zone differs between machines: use time.UTC",
-		"LoadLocation": "zones come from the machine's files: use time.UTC",
+		"Sleep":        "use host.Clock.Sleep",
+		"After":        "use host.Waiter.WaitUntil",
+		"AfterFunc":    "use host.Waiter.WaitUntil",
+		"Tick":         "use host.Waiter.WaitUntil",
+		"NewTimer":     "use host.Waiter.WaitUntil",
+		"NewTicker":    "use host.Waiter.WaitUntil",
+		"Local":        "the time zone differs between machines: use time.UTC",
+		"LoadLocation": "time zones are read from the machine's files: use time.UTC",
 	},
 	"context": {
-		"WithTimeout":       "wait on a host.Waiter until an instant",
-		"WithTimeoutCause":  "wait on a host.Waiter until an instant",
-		"WithDeadline":      "wait on a host.Waiter until an instant",
-		"WithDeadlineCause": "wait on a host.Waiter until an instant",
+		"WithTimeout":       "use host.Waiter.WaitUntil",
+		"WithTimeoutCause":  "use host.Waiter.WaitUntil",
+		"WithDeadline":      "use host.Waiter.WaitUntil",
+		"WithDeadlineCause": "use host.Waiter.WaitUntil",
 		"AfterFunc":         "it starts a goroutine: use host.Tasks",
 	},
 	"iter": {
@@ -33,23 +33,23 @@ var forbiddenNames = map[string]map[string]string{
 		"Pull2": "it starts a coroutine: use host.Tasks",
 	},
 	"log/slog": {
-		"Default": "the host carries the logger", "SetDefault": "the host carries the logger",
-		"Debug": "the host carries the logger", "DebugContext": "the host carries the logger",
-		"Info": "the host carries the logger", "InfoContext": "the host carries the logger",
-		"Warn": "the host carries the logger", "WarnContext": "the host carries the logger",
-		"Error": "the host carries the logger", "ErrorContext": "the host carries the logger",
-		"Log": "the host carries the logger", "LogAttrs": "the host carries the logger",
+		"Default": "use the logger in host.Host", "SetDefault": "use the logger in host.Host",
+		"Debug": "use the logger in host.Host", "DebugContext": "use the logger in host.Host",
+		"Info": "use the logger in host.Host", "InfoContext": "use the logger in host.Host",
+		"Warn": "use the logger in host.Host", "WarnContext": "use the logger in host.Host",
+		"Error": "use the logger in host.Host", "ErrorContext": "use the logger in host.Host",
+		"Log": "use the logger in host.Host", "LogAttrs": "use the logger in host.Host",
 	},
 	"fmt": {
-		"Print": "the host carries the logger", "Println": "the host carries the logger", "Printf": "the host carries the logger",
-		"Scan": "the world is reached through node/host", "Scanln": "the world is reached through node/host", "Scanf": "the world is reached through node/host",
+		"Print": "use the logger in host.Host", "Println": "use the logger in host.Host", "Printf": "use the logger in host.Host",
+		"Scan": "use the host interface (node/host)", "Scanln": "use the host interface (node/host)", "Scanf": "use the host interface (node/host)",
 	},
 }
 
 // seededRandom lists what math/rand and math/rand/v2 offer besides their global generators.
 var seededRandom = map[string]bool{"New": true, "NewSource": true, "NewZipf": true, "NewPCG": true, "NewChaCha8": true}
 
-// mapOrder lists functions that hand out a map in its own order.
+// mapOrder lists functions that expose map iteration order.
 var mapOrder = map[string]map[string]bool{
 	"maps": {"Keys": true, "Values": true, "All": true},
 }
@@ -62,7 +62,7 @@ func (c *checker) name(id *ast.Ident) {
 	}
 	if b, ok := obj.(*types.Builtin); ok {
 		if b.Name() == "recover" && c.level >= door && !c.inTest {
-			c.report(id, "recover in a simulated package: a killed task must unwind, and a panic is the node's death")
+			c.report(id, "recover in a simulated package: a killed task must unwind, and a panic must crash the node")
 		}
 		if b.Name() == "close" && c.level >= door && !c.inTest {
 			c.report(id, "channel operation in a simulated package: use host.Queue or host.Future")
@@ -77,12 +77,12 @@ func (c *checker) name(id *ast.Ident) {
 	switch path {
 	case "math/rand", "math/rand/v2":
 		if _, isFunc := obj.(*types.Func); isFunc && !seededRandom[obj.Name()] {
-			c.report(id, "%s.%s draws from a generator without a seed: use the host's", path, obj.Name())
+			c.report(id, "%s.%s uses the unseeded global generator: use host.Random", path, obj.Name())
 		}
 		return
 	case "maps":
 		if mapOrder[path][obj.Name()] && !c.inTest && !c.sorted[id] {
-			c.orderReport(id, "%s.%s follows the map's order: sort it at once with slices.Sorted", path, obj.Name())
+			c.orderReport(id, "%s.%s depends on map iteration order: pass it directly to slices.Sorted", path, obj.Name())
 		}
 		return
 	}
@@ -97,7 +97,7 @@ func (c *checker) method(id *ast.Ident, obj types.Object) {
 		return
 	}
 	if obj.Pkg().Path() == "reflect" && (obj.Name() == "MapKeys" || obj.Name() == "MapRange") {
-		c.orderReport(id, "reflect's %s follows the map's order", obj.Name())
+		c.orderReport(id, "reflect's %s depends on map iteration order", obj.Name())
 	}
 }
 

@@ -1,31 +1,30 @@
-// Command hostcheck refuses code in simulated packages that sees the world past the door.
+// Command hostcheck reports code in simulated packages that bypasses the host interface.
 //
 //	hostcheck [packages]        default ./...
 //
-// The simulator can only promise "same seed, same run" when everything that a room does passes through node/host:
-// a goroutine that the scheduler did not start, a clock that it did not turn or a map that iterates in an order of
-// its own makes a run that cannot be repeated, and one such place spoils every seed. hostcheck reports in simulated
-// packages (the list is in rooms.go):
+// A seed reproduces a run only if simulated code uses node/host for everything nondeterministic. One
+// goroutine outside the scheduler, one real clock or one order-dependent map iteration makes every seed
+// unrepeatable. In simulated packages (all except those listed in rooms.go), hostcheck reports:
 //
-//   - go statements, channel types and operations, select, recover;
-//   - imports that reach past the door: sync, os, net, syscall, crypto/rand, runtime and their like;
-//   - functions that do so in packages that are otherwise welcome: time.Now, the global generators of math/rand,
-//     iter.Pull, the timers of context, the default logger of log/slog;
-//   - iteration over a map, by range or by maps.Keys and maps.Values, where the order could change what happens.
+//   - go statements, channel types and operations, select and recover;
+//   - imports that bypass the host interface, such as sync, os, net, syscall, crypto/rand and runtime;
+//   - functions that bypass it in otherwise allowed packages: time.Now, the global generators of math/rand,
+//     iter.Pull, the timers of context, and the default logger of log/slog;
+//   - map iteration, by range or by maps.Keys and maps.Values, whose order could affect behavior.
 //
-// A loop over a map is accepted when its body is plainly the same in every order (maprange.go says which bodies are),
-// or when a comment on it or on the line above says why the order does not matter:
+// A loop over a map is accepted if its body is evidently order-independent (see maprange.go), or if a
+// directive on the same or the preceding line explains why the order does not matter:
 //
-//	//door:ordered each partition is closed by itself, and closing has no effect that another sees
+//	//door:ordered each partition is closed independently of the others
 //	for _, p := range partitions {
 //
-// The reason is obligatory, and a comment that excuses nothing is reported as well, so that none outlives its loop.
+// The reason is required. An unused directive is also reported, so that none outlives its loop.
 //
-// The analyzer has the form of golang.org/x/tools/go/analysis. The driver here is a small one of our own over
-// "go list -export": the drivers of x/tools want modules that nothing else in this repository needs.
+// The analyzer follows golang.org/x/tools/go/analysis. Its driver is a small wrapper around "go list
+// -export", because the x/tools drivers need modules that nothing else in this repository uses.
 //
-// The package's tests hold the repository to the rest of the house rules: which room may import which (imports_test.go)
-// and the measures of the code itself (tidy_test.go).
+// This package's tests enforce the repository's other structural rules: the allowed imports between packages
+// (imports_test.go) and the size limits (tidy_test.go).
 //
-// Exit status: 0 nothing found, 1 findings, 2 the packages could not be loaded.
+// Exit status: 0 for no findings, 1 for findings, 2 if the packages could not be loaded.
 package main

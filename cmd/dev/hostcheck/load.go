@@ -53,13 +53,13 @@ func goList(dir string, args ...string) ([]*listed, error) {
 		if err := d.Decode(p); errors.Is(err, io.EOF) {
 			return list, nil
 		} else if err != nil {
-			return nil, fmt.Errorf("reading what go list printed: %w", err)
+			return nil, fmt.Errorf("parsing the output of go list: %w", err)
 		}
 		list = append(list, p)
 	}
 }
 
-// finding is one report, with its place resolved.
+// finding is one diagnostic with its resolved position.
 type finding struct {
 	Position token.Position
 	Message  string
@@ -67,8 +67,8 @@ type finding struct {
 
 func (f finding) String() string { return fmt.Sprintf("%s: %s", f.Position, f.Message) }
 
-// checkPackages loads the packages that the patterns name, with their tests, and runs the analyzer on each that is
-// under a rule.
+// checkPackages loads the packages that match the patterns, with their tests, and runs the analyzer on each
+// that is not exempt.
 func checkPackages(dir string, patterns ...string) ([]finding, error) {
 	list, err := goList(dir, append([]string{"-export", "-deps", "-test"}, patterns...)...)
 	if err != nil {
@@ -96,7 +96,7 @@ func checkPackages(dir string, patterns ...string) ([]finding, error) {
 				path = mapped
 			}
 			if exports[path] == "" {
-				return nil, fmt.Errorf("no export data of %s", path)
+				return nil, fmt.Errorf("no export data for %s", path)
 			}
 			return os.Open(exports[path])
 		}
@@ -130,7 +130,7 @@ func checkFiles(path string, names []string, lookup importer.Lookup) ([]finding,
 	plain, _, _ := strings.Cut(path, " ")
 	pkg, err := conf.Check(plain, fset, files, info)
 	if err != nil {
-		return nil, fmt.Errorf("checking the types of %s: %w", path, err)
+		return nil, fmt.Errorf("type-checking %s: %w", path, err)
 	}
 	var found []finding
 	pass := &analysis.Pass{

@@ -7,41 +7,41 @@ import (
 	"go/types"
 )
 
-// A loop over a map is the same in every order when each statement of its body is one of
+// A loop over a map is order-independent if each statement of its body is one of
 //
 //	delete(m, e)                     m[k] = e where k is the loop's key
 //	x++   x += e   x |= e …          on integers
 //	x = max(x, e)   x = min(x, e)    x = constant, always the same one
 //	s = append(s, e)                 when s is sorted next
-//	v := e                           a name of the body's own
+//	v := e                           a variable local to the body
 //	if e { … } else { … }            of such statements; continue
 //	return constants                 always the same, in a body that otherwise changes nothing
 //
-// where no e calls anything but pure functions, nor reads what the body assigns. The rule is syntactic and strict: what
-// it does not know, it refuses.
+// where e calls only pure functions and reads no variable that the body assigns. The rule is syntactic and conservative:
+// it rejects everything else.
 
-// bodyRule judges the body of one loop.
+// bodyRule checks the body of one loop.
 type bodyRule struct {
 	c    *checker
 	loop *ast.RangeStmt
 	key  types.Object
-	// assigned are the variables that the body changes, found before the judging.
+	// assigned are the variables that the body modifies, collected before the check.
 	assigned map[types.Object]bool
 	// constants are the values that plain assignments give, which must agree.
 	constants map[types.Object]constant.Value
 	appended  map[types.Object]bool
-	effects   bool // something besides returning is done
+	effects   bool // the body has effects other than returning
 	returns   *ast.ReturnStmt
 }
 
-// orderMatters says why the order could change what the loop does, or "" when it plainly cannot.
+// orderMatters returns why iteration order could affect the loop, or "" if it evidently cannot.
 func (c *checker) orderMatters(loop *ast.RangeStmt) string {
 	if loop.Key == nil && loop.Value == nil {
-		return "" // as many rounds, each the same
+		return "" // every iteration is identical
 	}
 	b := &bodyRule{c: c, loop: loop, assigned: map[types.Object]bool{}, constants: map[types.Object]constant.Value{}, appended: map[types.Object]bool{}}
 	if loop.Tok == token.ASSIGN {
-		return "the loop's variables outlive it"
+		return "the loop variables outlive the loop"
 	}
 	if id, ok := loop.Key.(*ast.Ident); ok {
 		b.key = c.pass.TypesInfo.Defs[id]
@@ -51,11 +51,11 @@ func (c *checker) orderMatters(loop *ast.RangeStmt) string {
 		return why
 	}
 	if b.returns != nil && b.effects {
-		return "it returns in the middle of changes"
+		return "it both returns and modifies state"
 	}
 	for obj := range b.appended {
 		if !b.sortedNext(obj) {
-			return "what is appended to " + obj.Name() + " is not sorted next"
+			return "the slice " + obj.Name() + " is not sorted right after the loop"
 		}
 	}
 	return ""
@@ -132,7 +132,7 @@ func (b *bodyRule) statement(s ast.Stmt) string {
 		if s.Tok == token.CONTINUE && s.Label == nil {
 			return ""
 		}
-		return s.Tok.String() + " takes what comes first"
+		return s.Tok.String() + " depends on the first element visited"
 	case *ast.IfStmt:
 		return b.ifStatement(s)
 	case *ast.IncDecStmt:
@@ -142,17 +142,17 @@ func (b *bodyRule) statement(s ast.Stmt) string {
 		if call, ok := s.X.(*ast.CallExpr); ok && b.builtin(call.Fun) == "delete" {
 			b.effects = true
 			if obj := b.root(call.Args[0]); obj != nil && obj == b.root(b.loop.X) && !b.isKey(call.Args[1]) {
-				return "it deletes what it may not have met yet"
+				return "it deletes keys that it may not have visited"
 			}
 			return b.pure(call.Args[1])
 		}
-		return "it calls"
+		return "it calls a function"
 	case *ast.ReturnStmt:
 		return b.returnStatement(s)
 	case *ast.AssignStmt:
 		return b.assignment(s)
 	}
-	return "its body is not plain"
+	return "its body has an unsupported statement"
 }
 
 func (b *bodyRule) ifStatement(s *ast.IfStmt) string {
@@ -170,19 +170,20 @@ func (b *bodyRule) ifStatement(s *ast.IfStmt) string {
 	return b.statement(s.Else)
 }
 
-// returnStatement accepts the answer to "is there any?": whichever element is met first, the same is returned.
+// returnStatement accepts an existence check, which returns the same values whichever element is visited
+// first.
 func (b *bodyRule) returnStatement(s *ast.ReturnStmt) string {
 	for _, r := range s.Results {
 		tv := b.c.pass.TypesInfo.Types[r]
 		if tv.Value == nil && !tv.IsNil() {
-			return "what it returns depends on what comes first"
+			return "the return value depends on the first element visited"
 		}
 	}
 	if b.returns != nil {
 		for i, r := range s.Results {
 			x, y := b.c.pass.TypesInfo.Types[r], b.c.pass.TypesInfo.Types[b.returns.Results[i]]
 			if x.IsNil() != y.IsNil() || !x.IsNil() && !constant.Compare(x.Value, token.EQL, y.Value) {
-				return "which return is met first depends on the order"
+				return "its return statements have different values"
 			}
 		}
 	}
@@ -196,7 +197,7 @@ func (b *bodyRule) assignment(s *ast.AssignStmt) string {
 	}
 	b.effects = true
 	if len(s.Lhs) != 1 || len(s.Rhs) != 1 {
-		return "it assigns several at once"
+		return "it has a multiple assignment"
 	}
 	left, right := s.Lhs[0], s.Rhs[0]
 	switch s.Tok {
@@ -221,7 +222,7 @@ func (b *bodyRule) assignment(s *ast.AssignStmt) string {
 	if call, ok := ast.Unparen(right).(*ast.CallExpr); ok {
 		return b.accumulate(left, call)
 	}
-	return "what is assigned last depends on the order"
+	return "the last assignment depends on the order"
 }
 
 // accumulate accepts x = max(x, e), x = min(x, e) and s = append(s, e…).
@@ -229,7 +230,7 @@ func (b *bodyRule) accumulate(left ast.Expr, call *ast.CallExpr) string {
 	obj := b.root(left)
 	name := b.builtin(call.Fun)
 	if obj == nil || name == "" || len(call.Args) == 0 || types.ExprString(call.Args[0]) != types.ExprString(left) {
-		return "what is assigned last depends on the order"
+		return "the last assignment depends on the order"
 	}
 	switch name {
 	case "max", "min":
@@ -238,11 +239,11 @@ func (b *bodyRule) accumulate(left ast.Expr, call *ast.CallExpr) string {
 		}
 	case "append":
 		if !isIdent(left) {
-			return "what is appended to is not plain"
+			return "the append target is not a simple variable"
 		}
 		b.appended[obj] = true
 	default:
-		return "what is assigned last depends on the order"
+		return "the last assignment depends on the order"
 	}
 	return b.pure(call.Args[1:]...)
 }
@@ -250,7 +251,7 @@ func (b *bodyRule) accumulate(left ast.Expr, call *ast.CallExpr) string {
 // constant accepts plain assignments of one constant to a variable.
 func (b *bodyRule) constant(obj types.Object, v constant.Value) string {
 	if old, ok := b.constants[obj]; ok && !constant.Compare(old, token.EQL, v) {
-		return "which constant is assigned last depends on the order"
+		return "it assigns different constants to one variable"
 	}
 	b.constants[obj] = v
 	return ""

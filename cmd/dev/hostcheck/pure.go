@@ -6,11 +6,11 @@ import (
 	"go/types"
 )
 
-// target checks the left side of an operation that is the same in every order only on integers.
+// target checks the left side of an operation that is order-independent only on integers.
 func (b *bodyRule) target(e ast.Expr, integer bool) string {
 	t, ok := b.c.pass.TypesInfo.TypeOf(e).Underlying().(*types.Basic)
 	if integer && (!ok || t.Info()&types.IsInteger == 0) {
-		return "only on integers is this operation the same in every order"
+		return "this operation is order-independent only on integers"
 	}
 	return b.indexes(e)
 }
@@ -31,7 +31,7 @@ func (b *bodyRule) indexes(e ast.Expr) string {
 		case *ast.StarExpr:
 			e = x.X
 		default:
-			return "what it changes is not plain"
+			return "the assignment target is too complex"
 		}
 	}
 }
@@ -50,17 +50,17 @@ func (b *bodyRule) pure(list ...ast.Expr) string {
 			switch n := n.(type) {
 			case *ast.CallExpr:
 				if !b.pureCall(n) {
-					why = "it calls"
+					why = "it calls a function"
 				}
 			case *ast.FuncLit:
-				why = "it makes a function"
+				why = "it has a function literal"
 			case *ast.UnaryExpr:
 				if n.Op == token.ARROW {
-					why = "it receives"
+					why = "it receives from a channel"
 				}
 			case *ast.Ident:
 				if obj := b.c.pass.TypesInfo.Uses[n]; obj != nil && b.assigned[obj] {
-					why = "it reads " + obj.Name() + ", which it also changes"
+					why = "it reads " + obj.Name() + ", which it also modifies"
 				}
 			}
 			return true

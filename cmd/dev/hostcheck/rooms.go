@@ -2,18 +2,20 @@ package main
 
 import "strings"
 
-// level says how much of the world a package may touch by itself.
+// level is the strictness of the rules for a package.
 type level int
 
 const (
-	// free packages are the world, or stand outside it: machine, cmd, chaos.
+	// free packages are not checked. They implement the host interface or run outside the simulator: machine,
+	// cmd, chaos.
 	free level = iota
-	// repeatable packages make the simulated world. They may start goroutines and share memory (the race build does),
-	// but they must neither draw from a generator without a seed nor follow the order of a map.
+	// repeatable packages implement the simulator. They may start goroutines and share memory (the race build
+	// does), but must not use an unseeded generator or depend on map iteration order.
 	repeatable
-	// door is node/host: it implements the types that tasks share, so it may use sync, and nothing more.
+	// door is node/host, the host interface. It implements the types that tasks share, so it may also import
+	// sync.
 	door
-	// simulated packages see the world through node/host only.
+	// simulated packages access their environment only through the host interface.
 	simulated
 )
 
@@ -41,8 +43,9 @@ var exceptions = map[string]level{
 // module is the name of this module, with the slash that follows it in import paths.
 const module = "millrace/"
 
-// roomOf is the path of a package within this module, and whether it is of this module. The root package keeps its name.
-func roomOf(path string) (room string, inside bool) {
+// roomOf returns a package's path within this module, and whether it belongs to this module. The root package
+// keeps its name.
+func roomOf(path string) (pkg string, inside bool) {
 	if path+"/" == module {
 		return path, true
 	}
@@ -54,44 +57,44 @@ func roomOf(path string) (room string, inside bool) {
 func levelOf(path string) level {
 	path, _, _ = strings.Cut(path, " ")
 	path = strings.TrimSuffix(path, "_test")
-	room, ok := roomOf(path)
+	pkg, ok := roomOf(path)
 	if !ok {
 		return free
 	}
-	if l, ok := exceptions[room]; ok {
+	if l, ok := exceptions[pkg]; ok {
 		return l
 	}
-	for i := range room {
-		if l, ok := exceptions[room[:i+1]]; ok && room[i] == '/' {
+	for i := range pkg {
+		if l, ok := exceptions[pkg[:i+1]]; ok && pkg[i] == '/' {
 			return l
 		}
 	}
 	return simulated
 }
 
-// forbiddenImports names packages that no simulated room may import, with what to use instead. A name that ends in a
-// slash stands for everything below it.
+// forbiddenImports lists the packages that simulated packages may not import, with their replacements. A name
+// that ends in a slash matches everything below it.
 var forbiddenImports = map[string]string{
-	"sync":          "tasks share only through the types of node/host",
-	"sync/":         "tasks share only through the types of node/host",
-	"os":            "files are reached through host.Disk",
-	"os/":           "the world is reached through node/host",
-	"io/ioutil":     "files are reached through host.Disk",
+	"sync":          "share state through the types of node/host",
+	"sync/":         "share state through the types of node/host",
+	"os":            "use host.Disk",
+	"os/":           "use the host interface (node/host)",
+	"io/ioutil":     "use host.Disk",
 	"path/filepath": "host.Disk takes slash-separated names: use path",
-	"embed":         "files are reached through host.Disk",
-	"net":           "connections are reached through host.Transport",
-	"net/":          "connections are reached through host.Transport",
-	"syscall":       "the world is reached through node/host",
-	"crypto/rand":   "secure randomness comes from the host",
+	"embed":         "use host.Disk",
+	"net":           "use host.Transport",
+	"net/":          "use host.Transport",
+	"syscall":       "use the host interface (node/host)",
+	"crypto/rand":   "use host.Host.Secure",
 	"hash/maphash":  "its seed differs in every process: use a keyed hash with a seed from the host",
-	"runtime":       "what the runtime says differs between runs",
-	"runtime/":      "what the runtime says differs between runs",
-	"log":           "the host carries the logger",
-	"unique":        "its order and lifetime are the garbage collector's",
-	"weak":          "its lifetime is the garbage collector's",
-	"plugin":        "the world is reached through node/host",
+	"runtime":       "its results differ between runs",
+	"runtime/":      "its results differ between runs",
+	"log":           "use the logger in host.Host",
+	"unique":        "its order and lifetime depend on the garbage collector",
+	"weak":          "its lifetime depends on the garbage collector",
+	"plugin":        "use the host interface (node/host)",
 
-	"golang.org/x/sys/": "the world is reached through node/host",
+	"golang.org/x/sys/": "use the host interface (node/host)",
 }
 
 // allowedImports are exceptions to the prefixes of forbiddenImports: they only compute.
@@ -100,15 +103,15 @@ var allowedImports = map[string]bool{
 	"net/url":   true,
 }
 
-// doorImports may be imported by node/host although they are forbidden in the rooms.
-var doorImports = map[string]bool{
+// hostImports may be imported by node/host although simulated packages may not.
+var hostImports = map[string]bool{
 	"sync":        true,
 	"sync/atomic": true,
 }
 
 // importRefused returns why a package of the given level may not import path, or "".
 func importRefused(l level, path string) string {
-	if l < door || allowedImports[path] || l == door && doorImports[path] {
+	if l < door || allowedImports[path] || l == door && hostImports[path] {
 		return ""
 	}
 	if why, ok := forbiddenImports[path]; ok {

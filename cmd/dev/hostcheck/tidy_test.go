@@ -18,10 +18,10 @@ import (
 	"unicode/utf8"
 )
 
-var update = flag.Bool("update", false, "write testdata/ratchet.txt anew")
+var update = flag.Bool("update", false, "rewrite testdata/ratchet.txt")
 
-// The measures of the house. What was above them when they came, or has a reason to be, stands with its size in
-// testdata/ratchet.txt: it may shrink, but neither grow nor be joined by others.
+// The size limits. Existing or justified exceptions are listed with their sizes in testdata/ratchet.txt. They may
+// shrink but not grow, and no new ones may be added.
 const (
 	fileLines     = 400
 	testFileLines = 600
@@ -101,7 +101,7 @@ func TestSizes(t *testing.T) {
 	allowed := readRatchet(t)
 	for name, n := range over {
 		if n > allowed[name] {
-			t.Errorf("%s is %d lines, which is above the measure or what it was: split it", name, n)
+			t.Errorf("%s is %d lines, above the limit or its recorded size: split it", name, n)
 		}
 	}
 	for name, n := range allowed {
@@ -150,7 +150,7 @@ func readRatchet(t *testing.T) map[string]int {
 		}
 		n, err := strconv.Atoi(fields[0])
 		if err != nil || len(fields) != 2 {
-			t.Fatalf("%s: what does %q mean?", ratchetFile, line)
+			t.Fatalf("%s: cannot parse %q", ratchetFile, line)
 		}
 		allowed[fields[1]] = n
 	}
@@ -164,7 +164,7 @@ func writeRatchet(t *testing.T, over map[string]int) {
 		lines = append(lines, fmt.Sprintf("%d %s\n", n, name))
 	}
 	sort.Slice(lines, func(i, j int) bool { return strings.Fields(lines[i])[1] < strings.Fields(lines[j])[1] })
-	head := "# What is above the measure: lines of files and functions. It may shrink; see tidy_test.go.\n"
+	head := "# Files and functions above the size limits, in lines. They may only shrink; see tidy_test.go.\n"
 	if err := os.WriteFile(ratchetFile, []byte(head+strings.Join(lines, "")), 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -226,7 +226,7 @@ func undocumented(d ast.Decl) []string {
 	return nil
 }
 
-// conventional methods are told by the interface that they implement.
+// conventional methods are documented by the interface that they implement.
 func conventional(d *ast.FuncDecl) bool {
 	switch d.Name.Name {
 	case "Error", "String", "Unwrap", "Len", "Less", "Swap", "GoString", "LogValue":

@@ -80,14 +80,14 @@ func readTopic(ctx context.Context, admin *kadm.Client, brokers []string, t kadm
 		err = starts.Error()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("list the starts: %w", err)
+		return nil, fmt.Errorf("list the start offsets: %w", err)
 	}
 	ends, err := admin.ListEndOffsets(ctx, t.Topic)
 	if err == nil {
 		err = ends.Error()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("list the ends: %w", err)
+		return nil, fmt.Errorf("list the end offsets: %w", err)
 	}
 	all := kadm.TopicsSet{}
 	all.Add(t.Topic, t.Partitions.Numbers()...)
@@ -184,7 +184,7 @@ func (c *contents) differences(now *contents) (list []string) {
 		was, is := c.Topics[name], now.Topics[name]
 		switch {
 		case is == nil:
-			say("topic %s is gone", name)
+			say("topic %s is missing", name)
 			continue
 		case is.ID != was.ID || !maps.Equal(is.Configs, was.Configs) || len(is.Partitions) != len(was.Partitions):
 			say("topic %s was %s %v with %d partitions, and is %s %v with %d", name, was.ID, was.Configs, len(was.Partitions),
@@ -207,7 +207,7 @@ func (c *contents) differences(now *contents) (list []string) {
 
 func (p *part) differences(now *part) (list []string) {
 	if p.Start != now.Start || p.End != now.End {
-		list = append(list, fmt.Sprintf("it was from %d to %d, and is from %d to %d", p.Start, p.End, now.Start, now.End))
+		list = append(list, fmt.Sprintf("its offsets were %d to %d, and are %d to %d", p.Start, p.End, now.Start, now.End))
 	}
 	same := func(a, b record) bool {
 		return a.Offset == b.Offset && a.Timestamp == b.Timestamp && string(a.Key) == string(b.Key) && string(a.Value) == string(b.Value) &&
@@ -218,7 +218,7 @@ func (p *part) differences(now *part) (list []string) {
 		for at < min(len(p.Records), len(now.Records)) && same(p.Records[at], now.Records[at]) {
 			at++
 		}
-		list = append(list, fmt.Sprintf("of %d records %d are there, and number %d differs", len(p.Records), len(now.Records), at+1))
+		list = append(list, fmt.Sprintf("it had %d records and has %d; record %d differs", len(p.Records), len(now.Records), at+1))
 	}
 	if !slices.Equal(p.Producers, now.Producers) {
 		list = append(list, fmt.Sprintf("its producers were %v, and are %v", p.Producers, now.Producers))

@@ -137,7 +137,7 @@ func damage(data string) error {
 			return os.WriteFile(name, b, 0o644)
 		}
 	}
-	return errors.New("there is no segment to damage")
+	return errors.New("no segment to corrupt")
 }
 
 // pack writes the data directories below dir, one for each broker, into an archive. Zeros take next to nothing there.

@@ -102,7 +102,7 @@ func transact(ctx context.Context, brokers []string) error {
 			session.Produce(ctx, &kgo.Record{Topic: "accounts", Key: fmt.Append(nil, "transfer ", i), Value: fmt.Append(nil, "committed ", end)}, nil)
 		}
 		if done, err := session.End(ctx, end); err != nil || done != bool(end) {
-			return fmt.Errorf("a transaction should end with commit %v, and has with %v: %w", end, done, err)
+			return fmt.Errorf("transaction: want commit=%v, got %v: %w", end, done, err)
 		}
 	}
 	return nil
@@ -206,12 +206,12 @@ func unsettled(ctx context.Context, admin *kadm.Client, brokers int) error {
 		return err
 	}
 	if len(m.Brokers) < brokers {
-		return fmt.Errorf("%d of %d brokers are there", len(m.Brokers), brokers)
+		return fmt.Errorf("%d of %d brokers are up", len(m.Brokers), brokers)
 	}
 	for _, t := range m.Topics {
 		for _, p := range t.Partitions {
 			if p.Leader < 0 || len(p.ISR) < len(p.Replicas) {
-				return fmt.Errorf("partition %d of %s is led by %d, in sync are %v of %v", p.Partition, t.Topic, p.Leader, p.ISR, p.Replicas)
+				return fmt.Errorf("partition %d of %s has leader %d and ISR %v of replicas %v", p.Partition, t.Topic, p.Leader, p.ISR, p.Replicas)
 			}
 		}
 	}

@@ -18,12 +18,12 @@ func main() {
 }
 
 func command(ctx context.Context) int {
-	binary := flag.String("binary", "build/millrace", "this release")
-	from := flag.String("from", "", "only this release (default: the last of each level)")
-	data := flag.String("data", "", "make the test data in this directory, and nothing else")
-	limit := flag.Duration("limit", 5*time.Minute, "how long all of it may take")
-	keep := flag.Bool("keep", false, "leave the brokers' data and logs in the temporary directory")
-	seed := flag.Uint64("seed", 0, "only the newest release and one older one, which this number chooses")
+	binary := flag.String("binary", "build/millrace", "binary of this release")
+	from := flag.String("from", "", "test only this release (default: the last of each feature level)")
+	data := flag.String("data", "", "only generate the test data, in this directory")
+	limit := flag.Duration("limit", 5*time.Minute, "overall timeout")
+	keep := flag.Bool("keep", false, "keep the brokers' data and logs in the temporary directory")
+	seed := flag.Uint64("seed", 0, "test only the newest release and one older one, selected by this seed")
 	flag.Parse()
 	ctx, cancel := context.WithTimeout(ctx, *limit)
 	defer cancel()

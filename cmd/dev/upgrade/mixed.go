@@ -73,7 +73,7 @@ func upgradeCluster(ctx context.Context, r release, old, binary, dir string) err
 	if m.levels {
 		err = m.refusesOld(ctx)
 	} else if err = m.restart(ctx, 2, m.old); err == nil {
-		fmt.Println("the old release goes on with the directory, since the level is the same")
+		fmt.Println("the old release accepts the directory, since the feature level is unchanged")
 	}
 	if err != nil {
 		return err
@@ -150,15 +150,15 @@ func (m *mixed) refusesOld(ctx context.Context) error {
 		return err
 	}
 	if err := b.Wait(30 * time.Second); err != nil {
-		return fmt.Errorf("the old release opens a directory of the new level: %w", err)
+		return fmt.Errorf("the old release opened a directory of the new feature level: %w", err)
 	}
 	if tail := b.LogTail(); !strings.Contains(tail, "use the release that wrote it, or a newer one") {
-		return fmt.Errorf("the old release does not say why it refuses:\n%s", tail)
+		return fmt.Errorf("the old release does not explain why it rejects the directory:\n%s", tail)
 	}
 	if after, err := os.ReadFile(filepath.Join(b.Data, "meta")); err != nil || string(after) != string(before) {
-		return fmt.Errorf("the old release has changed the directory: %w", err)
+		return fmt.Errorf("the old release modified the directory: %w", err)
 	}
-	fmt.Println("the old release refuses the directory, with a reason")
+	fmt.Println("the old release rejects the directory with an explanation")
 	return m.startAgain(ctx, 2)
 }
 
@@ -182,11 +182,11 @@ func (m *mixed) compare(ctx context.Context, want *contents, l *load) error {
 	list := want.differences(now)
 	written := now.Topics[loadTopic]
 	if written == nil {
-		return errors.New("the topic of the load is gone")
+		return errors.New("the workload's topic is missing")
 	}
 	list = append(list, l.differences(written)...)
 	if len(list) > 0 {
-		return fmt.Errorf("not all is as it was:\n%s", strings.Join(list, "\n"))
+		return fmt.Errorf("the contents changed:\n%s", strings.Join(list, "\n"))
 	}
 	fmt.Printf("%d records written before and %d during the upgrade are at their offsets, as are the configs and committed offsets\n", want.count(), len(l.acknowledged))
 	return nil
@@ -274,7 +274,7 @@ func (l *load) differences(t *topic) (list []string) {
 	}
 	for value, n := range found {
 		if n > 1 {
-			list = append(list, fmt.Sprintf("%q is there %d times", value, n))
+			list = append(list, fmt.Sprintf("%q appears %d times", value, n))
 		}
 	}
 	return list

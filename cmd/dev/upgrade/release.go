@@ -53,7 +53,7 @@ func buildOld(ctx context.Context, commit, dir string) (string, error) {
 		return "", fmt.Errorf("the old release is built from the repository's history: %w", err)
 	}
 	if _, err := run(ctx, root, "git", "cat-file", "-e", commit+"^{commit}"); err != nil {
-		return "", fmt.Errorf("commit %s is not in this clone, whose history is cut off: `git fetch --unshallow` gets the rest", commit)
+		return "", fmt.Errorf("commit %s is not in this shallow clone: run `git fetch --unshallow`", commit)
 	}
 	source, binary := filepath.Join(dir, "old"), filepath.Join(dir, "millrace-"+commit)
 	if err := os.MkdirAll(source, 0o755); err != nil {

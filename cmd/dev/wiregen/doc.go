@@ -1,20 +1,18 @@
-// Command wiregen writes net/wire's message codec from the message schemas
-// that Apache Kafka ships inside its jars.
+// Command wiregen generates the message codec in net/wire from the message schemas that Apache Kafka ships in
+// its jars.
 //
-// A schema is a JSON file (with // comments) that names a message's fields and
-// says for each in which versions it is present, in which it may be null, and
-// whether it is a tagged field. The schemas are read when `go generate` runs
-// and are not kept here; no text of theirs is copied, only names, numbers and
-// types. What is generated:
+// A schema is a JSON file (with // comments) that lists a message's fields, with the versions in which each
+// is present, nullable or tagged. The schemas are read by `go generate` and are not stored in this
+// repository. Only names, numbers and types are copied from them, no text. The generated files are:
 //
-//   - api_NN_name.gen.go: the request and the response of one API;
-//   - records.gen.go: the keys and values of coordinators' records, and the
-//     blobs that members of consumer groups exchange;
-//   - table.gen.go: keys, names, version ranges and constructors.
+//   - api_NN_name.gen.go: the request and response of one API;
+//   - records.gen.go: the keys and values of coordinator records, and the embedded messages that consumer
+//     group members exchange;
+//   - table.gen.go: API keys, names, version ranges and constructors.
 //
-// The files of this command, in the order a reader needs them: schema.go (the
-// JSON as it is), extend.go (the fields that Millrace adds), model.go (messages with Go names and version ranges
-// resolved), structs.go, decode.go, encode.go and table.go (text), main.go.
+// The source files, in reading order: schema.go (the raw JSON), extend.go (the fields that Millrace adds),
+// model.go (messages with Go names and resolved version ranges), structs.go, decode.go, encode.go and
+// table.go (code generation), and main.go.
 //
 // Usage:
 //

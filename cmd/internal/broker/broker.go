@@ -1,5 +1,3 @@
-// Package broker runs a broker as a process: Millrace, Apache Kafka, or any command line that speaks their protocol. The
-// tools that measure and torment brokers share it.
 package broker
 
 import (
@@ -136,7 +134,7 @@ func (b *Broker) Start(ctx context.Context) error {
 // StartArgs starts the process by another command line than its own, such as its own under a tracer.
 func (b *Broker) StartArgs(args []string) error {
 	if b.proc != nil {
-		return fmt.Errorf("%s runs already", b.Name)
+		return fmt.Errorf("%s is already running", b.Name)
 	}
 	log, err := os.OpenFile(b.Log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
@@ -166,7 +164,7 @@ func (b *Broker) WaitReady(ctx context.Context) error {
 		select {
 		case err := <-b.exited:
 			b.proc = nil
-			return fmt.Errorf("%s ended before it was ready: %v\n%s", b.Name, err, b.LogTail())
+			return fmt.Errorf("%s exited before it was ready: %v\n%s", b.Name, err, b.LogTail())
 		case <-ctx.Done():
 			return fmt.Errorf("%s is not ready: %w\n%s", b.Name, ctx.Err(), b.LogTail())
 		case <-time.After(2 * time.Millisecond):
@@ -185,7 +183,7 @@ func (b *Broker) Pid() int {
 // Signal sends a signal to the process, such as SIGSTOP.
 func (b *Broker) Signal(sig syscall.Signal) error {
 	if b.proc == nil {
-		return fmt.Errorf("%s does not run", b.Name)
+		return fmt.Errorf("%s is not running", b.Name)
 	}
 	return b.proc.Process.Signal(sig)
 }
@@ -217,11 +215,11 @@ func (b *Broker) end(sig syscall.Signal) error {
 	select {
 	case err := <-b.exited:
 		b.proc = nil
-		return fmt.Errorf("%s ended by itself: %v\n%s", b.Name, err, b.LogTail())
+		return fmt.Errorf("%s exited unexpectedly: %v\n%s", b.Name, err, b.LogTail())
 	default:
 	}
 	if err := b.proc.Process.Signal(sig); err != nil && !errors.Is(err, os.ErrProcessDone) {
-		return fmt.Errorf("ending %s: %w", b.Name, err)
+		return fmt.Errorf("stopping %s: %w", b.Name, err)
 	}
 	select {
 	case <-b.exited:
@@ -229,7 +227,7 @@ func (b *Broker) end(sig syscall.Signal) error {
 		b.proc.Process.Kill() //nolint:errcheck // it may be gone by now
 		<-b.exited
 		b.proc = nil
-		return fmt.Errorf("%s did not end within 30 s of %v\n%s", b.Name, sig, b.LogTail())
+		return fmt.Errorf("%s did not exit within 30 s of %v\n%s", b.Name, sig, b.LogTail())
 	}
 	b.proc = nil
 	return nil
@@ -245,14 +243,14 @@ func (b *Broker) Wait(limit time.Duration) error {
 		b.proc = nil
 		return nil
 	case <-time.After(limit):
-		return fmt.Errorf("%s has not ended in %v", b.Name, limit)
+		return fmt.Errorf("%s did not exit within %v", b.Name, limit)
 	}
 }
 
 // Wipe removes the broker's data. The process must not run.
 func (b *Broker) Wipe() error {
 	if b.proc != nil {
-		return fmt.Errorf("%s still runs", b.Name)
+		return fmt.Errorf("%s is still running", b.Name)
 	}
 	return os.RemoveAll(b.Data)
 }

@@ -1,8 +1,3 @@
-// Package kafka gets Apache Kafka's published jars with Maven, by a pom of our own, and runs what is in them: the broker
-// that figures are paired with, and the console tools that stand for Java clients.
-//
-// The jars are kept outside the repository, in the user's cache directory, and fetched once. Java 17 and Maven must be
-// installed; what is missing is said.
 package kafka
 
 import (
@@ -39,7 +34,7 @@ func Fetch(ctx context.Context) (*Jars, error) {
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
-		return nil, fmt.Errorf("looking for a place to keep Kafka's jars: %w", err)
+		return nil, fmt.Errorf("finding the cache directory for Kafka's jars: %w", err)
 	}
 	j := &Jars{filepath.Join(cache, "millrace", "kafka-"+Version)}
 	done := filepath.Join(j.dir, "complete")

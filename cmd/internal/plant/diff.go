@@ -47,16 +47,16 @@ func parse(text string) (map[string][]change, error) {
 		case strings.HasPrefix(l, "--- "):
 			name = strings.TrimSpace(l[4:])
 			if _, again := files[name]; again || name == "" {
-				return nil, fmt.Errorf("line %d: %q begins twice, or has no name", i+1, l)
+				return nil, fmt.Errorf("line %d: file header %q is repeated or has no name", i+1, l)
 			}
 			files[name] = nil
 		case name == "": // a comment
 		case l == "@@":
 			files[name] = append(files[name], change{line: i + 1})
 		case len(files[name]) == 0:
-			return nil, fmt.Errorf("line %d: %q stands before the first @@ of %s", i+1, l, name)
+			return nil, fmt.Errorf("line %d: %q precedes the first @@ of %s", i+1, l, name)
 		case l != "" && !strings.ContainsRune(" -+", rune(l[0])):
-			return nil, fmt.Errorf("line %d: %q begins with none of space, - and +", i+1, l)
+			return nil, fmt.Errorf("line %d: %q does not begin with a space, - or +", i+1, l)
 		default:
 			c := &files[name][len(files[name])-1]
 			c.lines = append(c.lines, l)
@@ -120,7 +120,7 @@ func find(lines, old []string) (int, error) {
 		}
 	}
 	if len(old) == 0 || times != 1 {
-		return 0, fmt.Errorf("the old text is in the file %d times instead of once:\n%s", times, strings.Join(old, "\n"))
+		return 0, fmt.Errorf("the old text occurs %d times in the file, want once:\n%s", times, strings.Join(old, "\n"))
 	}
 	return found, nil
 }

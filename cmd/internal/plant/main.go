@@ -1,10 +1,3 @@
-// Command plant writes the source with all planted bugs in it, each behind its name, and an overlay by which a build takes
-// it in place of the real one:
-//
-//	go run ./cmd/internal/plant build/planted
-//	go build -tags mutants -overlay build/planted/overlay.json ./cmd/millrace
-//
-// The files mutants.diff of the rooms hold the bugs; diffName describes their form.
 package main
 
 import (

@@ -108,11 +108,11 @@ func TestApply(t *testing.T) {
 		{diff: "said before\n--- f\n@@\n b\n-c\n+x\n+y\n b\n@@\n b\n d\n+z\n", want: "a\nb\nx\ny\nb\nd\nz\n"},
 		{diff: "--- f\n@@\n-b\n+x\n", fails: "2 times"},
 		{diff: "--- f\n@@\n-e\n+x\n", fails: "0 times"},
-		{diff: "--- f\n@@\n+x\n", fails: "instead of once"},
+		{diff: "--- f\n@@\n+x\n", fails: "want once"},
 		{diff: "--- f\n@@\n-a\n@@\n-a\n", fails: "two changes"},
-		{diff: "--- f\na\n", fails: "before the first"},
-		{diff: "--- f\n@@\nx\n", fails: "begins with none"},
-		{diff: "--- f\n@@\n a\n--- f\n", fails: "twice"},
+		{diff: "--- f\na\n", fails: "precedes the first"},
+		{diff: "--- f\n@@\nx\n", fails: "does not begin with"},
+		{diff: "--- f\n@@\n a\n--- f\n", fails: "is repeated"},
 	} {
 		files, err := parse(c.diff)
 		got := ""

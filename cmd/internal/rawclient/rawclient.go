@@ -1,6 +1,3 @@
-// Package rawclient speaks as little of Kafka's protocol as it takes to produce: one connection, requests that the caller
-// numbers, answers as they come. Tools use it where a real client's retries, batching and waiting would hide what they
-// look for.
 package rawclient
 
 import (
@@ -64,10 +61,10 @@ func (c *Conn) ReadProduced() (number int32, offset int64, err error) {
 	var a kmsg.ProduceResponse
 	a.Version = produceVersion
 	if err := a.ReadFrom(body[1:]); err != nil { // an empty set of tags ends the header
-		return number, -1, fmt.Errorf("reading the answer to produce: %w", err)
+		return number, -1, fmt.Errorf("reading the produce response: %w", err)
 	}
 	if len(a.Topics) != 1 || len(a.Topics[0].Partitions) != 1 {
-		return number, -1, fmt.Errorf("the answer to produce is about %d topics", len(a.Topics))
+		return number, -1, fmt.Errorf("the produce response has %d topics", len(a.Topics))
 	}
 	p := a.Topics[0].Partitions[0]
 	return number, p.BaseOffset, kerr.ErrorForCode(p.ErrorCode)
@@ -98,7 +95,7 @@ func (c *Conn) ReadFetched() ([]byte, error) {
 		return nil, fmt.Errorf("reading the fetch response: %w", err)
 	}
 	if len(a.Topics) != 1 || len(a.Topics[0].Partitions) != 1 {
-		return nil, fmt.Errorf("the fetch response is about %d topics", len(a.Topics))
+		return nil, fmt.Errorf("the fetch response has %d topics", len(a.Topics))
 	}
 	p := a.Topics[0].Partitions[0]
 	return p.RecordBatches, kerr.ErrorForCode(p.ErrorCode)
@@ -111,7 +108,7 @@ func (c *Conn) readAnswer() (int32, []byte, error) {
 	}
 	size := binary.BigEndian.Uint32(head[:])
 	if size < 5 || size > 64<<20 {
-		return 0, nil, fmt.Errorf("an answer of %d bytes", size)
+		return 0, nil, fmt.Errorf("invalid response size %d", size)
 	}
 	frame := make([]byte, size)
 	if _, err := io.ReadFull(c.conn, frame); err != nil {
@@ -173,10 +170,10 @@ func (c *Conn) CreateTopic(topic string, partitions int32) error {
 	var a kmsg.CreateTopicsResponse
 	a.Version = createVersion
 	if err := a.ReadFrom(body[1:]); err != nil {
-		return fmt.Errorf("reading the answer to create topics: %w", err)
+		return fmt.Errorf("reading the create topics response: %w", err)
 	}
 	if len(a.Topics) != 1 {
-		return fmt.Errorf("the answer to create topics is about %d topics", len(a.Topics))
+		return fmt.Errorf("the create topics response has %d topics", len(a.Topics))
 	}
 	if err := kerr.ErrorForCode(a.Topics[0].ErrorCode); err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 		return err

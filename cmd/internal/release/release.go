@@ -1,4 +1,3 @@
-// Package release holds the number of the release, which the binary, the packages and the image carry.
 package release
 
 // Version is the release that this tree becomes. Its number stands nowhere else.

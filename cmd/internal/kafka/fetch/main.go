@@ -1,4 +1,3 @@
-// Command fetch gets Kafka's jars, unless this user has them, and prints the directory that holds them.
 package main
 
 import (

@@ -67,7 +67,7 @@ func refused(m table, f func(string)) (string, float64) {
 		f(k)
 	}
 	last, sum, text := "", 0.0, ""
-	for k, v := range m { // want "what is assigned last"
+	for k, v := range m { // want "the last assignment"
 		_ = v
 		last = k
 	}
@@ -78,41 +78,41 @@ func refused(m table, f func(string)) (string, float64) {
 		text += k
 	}
 	var keys []string
-	for k := range m { // want "keys is not sorted next"
+	for k := range m { // want "keys is not sorted right after"
 		keys = append(keys, k)
 	}
 	f(keys[0])
 	var values []int
-	for _, v := range m { // want "values is not sorted next"
+	for _, v := range m { // want "values is not sorted right after"
 		values = append(values, v)
 	}
 	sort.Slice(values, func(i, j int) bool { return values[i]/10 < values[j]/10 })
-	for k := range m { // want "break takes what comes first"
+	for k := range m { // want "break depends on the first element"
 		last = "x"
 		_ = k
 		break
 	}
 	n := 0
-	for _, v := range m { // want "it reads n, which it also changes"
+	for _, v := range m { // want "it reads n, which it also modifies"
 		if n < 3 {
 			n += v
 		}
 	}
-	for k := range m { // want "deletes what it may not have met yet"
+	for k := range m { // want "deletes keys that it may not have visited"
 		delete(m, k+"x")
 	}
 	return last + text, sum
 }
 
 func first(m table) string {
-	for k := range m { // want "what it returns depends"
+	for k := range m { // want "the return value depends"
 		return k
 	}
 	return ""
 }
 
 func either(m table) int {
-	for _, v := range m { // want "which return is met first"
+	for _, v := range m { // want "return statements have different values"
 		if v > 1 {
 			return 1
 		}
@@ -124,11 +124,11 @@ func either(m table) int {
 }
 
 func iterators(m table) {
-	for k := range maps.Keys(m) { // want "maps.Keys follows the map's order"
+	for k := range maps.Keys(m) { // want "maps.Keys depends on map iteration order"
 		println(k)
 	}
-	_ = slices.Collect(maps.Values(m)) // want "maps.Values follows"
-	_ = reflect.ValueOf(m).MapKeys()   // want "reflect's MapKeys follows"
+	_ = slices.Collect(maps.Values(m)) // want "maps.Values depends on"
+	_ = reflect.ValueOf(m).MapKeys()   // want "reflect's MapKeys depends on"
 }
 
 func excused(m table, f func(string)) {
@@ -144,11 +144,11 @@ func excused(m table, f func(string)) {
 	for k := range m {
 		f(k)
 	}
-	//door:ordered // want "needs its reason"
+	//door:ordered // want "needs a reason"
 	for k := range m { // want "it calls"
 		f(k)
 	}
-	//door:ordered nothing to see // want "excuses nothing"
+	//door:ordered nothing to see // want "no order-dependent map iteration"
 	for i := range 3 {
 		_ = i
 	}

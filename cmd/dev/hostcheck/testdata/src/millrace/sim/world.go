@@ -10,8 +10,8 @@ import (
 func run(m map[string]int, wg *sync.WaitGroup) {
 	go wg.Wait()
 	_ = time.Now()
-	_ = rand.Int()     // want "math/rand.Int draws"
-	for k := range m { // want "the order of this map"
+	_ = rand.Int()     // want "math/rand.Int uses"
+	for k := range m { // want "map iteration order could affect"
 		println(k)
 	}
 }

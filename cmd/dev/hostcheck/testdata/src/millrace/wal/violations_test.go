@@ -15,5 +15,5 @@ func TestFiles(t *testing.T) {
 		os.Remove(k)
 	}
 	_ = time.Now()
-	_ = rand.Intn(3) // want "math/rand.Intn draws"
+	_ = rand.Intn(3) // want "math/rand.Intn uses"
 }

@@ -1,4 +1,4 @@
-// Package wal reaches past the door in every way that is forbidden.
+// Package wal bypasses the host interface in every forbidden way.
 package wal
 
 import (
@@ -42,7 +42,7 @@ func tasks(in inbox) {
 }
 
 func clocks(ctx context.Context) time.Duration {
-	start := time.Now()     // want "time.Now in a simulated package: host.Clock has Now and Wall"
+	start := time.Now()     // want "time.Now in a simulated package: use host.Clock.Now or host.Clock.Wall"
 	time.Sleep(time.Second) // want "time.Sleep"
 	f := time.AfterFunc     // want "time.AfterFunc"
 	_ = f
@@ -56,5 +56,5 @@ func draws() int {
 	r := rand.New(rand.NewSource(1))
 	v2 := randv2.New(randv2.NewPCG(1, 2))
 	slog.Info("drawn")                                            // want "log/slog.Info"
-	return r.Intn(4) + v2.IntN(4) + rand.Intn(4) + randv2.IntN(4) // want "math/rand.Intn draws" "math/rand/v2.IntN draws"
+	return r.Intn(4) + v2.IntN(4) + rand.Intn(4) + randv2.IntN(4) // want "math/rand.Intn uses" "math/rand/v2.IntN uses"
 }

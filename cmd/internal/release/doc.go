@@ -1,0 +1,2 @@
+// Package release holds the version number of the binary, the packages and the container image.
+package release
