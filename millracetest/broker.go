@@ -17,9 +17,9 @@ type Broker struct {
 	t       testing.TB
 	options millrace.Options
 	faults  faults
-	// broker and life are those of the last Start; broker is nil after Kill.
-	broker *millrace.Broker
-	life   *life
+	// broker and incarnation are those of the last Start; broker is nil after Kill.
+	broker      *millrace.Broker
+	incarnation *incarnation
 }
 
 // New starts a broker that stops when the test ends. The options modify its settings, such as Properties. The
@@ -88,7 +88,7 @@ func (b *Broker) Kill() {
 		return
 	}
 	b.faults.end()
-	b.life.end()
+	b.incarnation.end()
 	_ = b.broker.Close() // it cannot write what it wants to; what counts is that nothing of it runs any more
 	b.broker = nil
 }
@@ -100,13 +100,13 @@ func (b *Broker) Start() {
 	if b.broker != nil {
 		return
 	}
-	b.life = &life{}
+	b.incarnation = &incarnation{}
 	o := b.options
-	o.Log = slog.New(&lifeLog{o.Log.Handler(), b.life})
+	o.Log = slog.New(&incarnationLog{o.Log.Handler(), b.incarnation})
 	o.Tune = func(c *node.Config, h *host.Host) {
 		c.WALFileBytes, c.WALFirstBytes, c.WALMaxBytes = 4<<20, 256<<10, 64<<20
 		c.ReserveHigh, c.ReserveLow = 64<<20, 32<<20 // the disks of build machines are often nearly full
-		h.Disk = &disk{h.Disk, b.life}
+		h.Disk = &disk{h.Disk, b.incarnation}
 		h.Transport = &transport{h.Transport, &b.faults}
 		if b.options.Tune != nil {
 			b.options.Tune(c, h)

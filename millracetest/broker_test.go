@@ -14,9 +14,9 @@ import (
 	"millrace"
 )
 
-// TestEndOfLife looks at the data directory between the end of a life and that of the broker, which would like to write a
+// TestEndOfIncarnation looks at the data directory between the end of an incarnation and that of the broker, which would like to write a
 // checkpoint.
-func TestEndOfLife(t *testing.T) {
+func TestEndOfIncarnation(t *testing.T) {
 	b := New(t)
 	b.Topic("log", 2)
 	c, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.DefaultProduceTopic("log"))
@@ -28,7 +28,7 @@ func TestEndOfLife(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.faults.end()
-	b.life.end()
+	b.incarnation.end()
 	killed := contents(t, b.options.Dir)
 	b.broker.Close()
 	for name, sum := range contents(t, b.options.Dir) {

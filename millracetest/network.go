@@ -32,7 +32,7 @@ type faults struct {
 	mu       sync.Mutex
 	delay    time.Duration
 	refusing bool
-	listener *listener // of the present life
+	listener *listener // of the present incarnation
 	open     []*conn
 }
 
@@ -68,7 +68,7 @@ func (f *faults) refuse(refusing bool) error {
 	return f.listener.open(!refusing)
 }
 
-// end breaks every connection and takes no new ones for the rest of the life.
+// end breaks every connection and takes no new ones for the rest of the incarnation.
 func (f *faults) end() {
 	f.mu.Lock()
 	f.listener.Close()

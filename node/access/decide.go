@@ -43,7 +43,7 @@ func Decide(r *Rules, entries Entries, who *Who, to Operation, on Resource, name
 	from := who.address()
 	each(who, func(principal string) bool {
 		touching(entries.all, principal, on, name, func(e *Entry, network netip.Prefix) bool {
-			if !e.speaks(to) || network.IsValid() && !network.Contains(from) {
+			if !e.appliesTo(to) || network.IsValid() && !network.Contains(from) {
 				return true
 			}
 			if d.Reason != EntryDecides || !e.Allow {

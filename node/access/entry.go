@@ -105,9 +105,9 @@ func (e Entry) Hash() uint64 {
 	return h
 }
 
-// speaks reports whether an ACL applies to an operation. Allowing a change or a read implies describing;
+// appliesTo reports whether an ACL applies to an operation. Allowing a change or a read implies describing;
 // denying it does not deny describing.
-func (e *Entry) speaks(to Operation) bool {
+func (e *Entry) appliesTo(to Operation) bool {
 	switch {
 	case e.Operation == to, e.Operation == All:
 		return true

@@ -31,7 +31,7 @@
 // without waiting for an append to be rejected.
 //
 // A deposed leader may not know that it was deposed. Responses for which [Kind] requires it therefore wait
-// until a quorum confirms the leadership (proof.go).
+// until a quorum confirms the leadership (confirm.go).
 //
 // # External work
 //

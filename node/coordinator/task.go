@@ -54,11 +54,11 @@ func newTask[Q, A any](s *Service[Q, A], topic catalog.ID, index int32) *task[Q,
 		}}
 }
 
-// unledPause is the interval at which the task rechecks whether this node leads its partition, unless the
-// service wakes it earlier. unreadPause is the backoff before it retries a partition that it could not read.
+// followerPause is the interval at which the task rechecks whether this node leads its partition, unless the
+// service wakes it earlier. replayBackoff is the backoff before it retries a partition that it could not read.
 const (
-	unledPause  = 2 * time.Second
-	unreadPause = time.Second
+	followerPause = 2 * time.Second
+	replayBackoff = time.Second
 	// fatePatience is how long requests wait for the fate of their appends after the leadership has ended. After a transfer it is
 	// known within a few round trips; a broker that is cut off does not learn it.
 	fatePatience = 500 * time.Millisecond
@@ -69,7 +69,7 @@ func (t *task[Q, A]) run() {
 	t.cluster.WatchCatalog(t.waiter)
 	defer t.cluster.UnwatchCatalog(t.waiter)
 	for {
-		pause, early := unledPause, true
+		pause, early := followerPause, true
 		if at, code := t.cluster.Lookup(t.topic, t.index); code == wire.ErrNone {
 			switch began, err := t.begin(at); {
 			case err != nil:
@@ -77,7 +77,7 @@ func (t *task[Q, A]) run() {
 					t.told = err.Error()
 					t.host.Log.Error("coordinator failed to load its partition; retrying", "topic", t.kind.Topic, "partition", t.index, "error", err)
 				}
-				pause, early = unreadPause, false
+				pause, early = replayBackoff, false
 			case began && !t.lead():
 				return
 			case began:

@@ -48,7 +48,7 @@ func (c *consumerProtocol) fence(g *consumerGroup, members []*consumerMember, re
 	if c.canDowngrade(g, members) {
 		return c.downgrade(g, members, reply)
 	}
-	cause := members[0].called() + why
+	cause := members[0].label() + why
 	if n := len(members) - 1; n > 0 {
 		cause += fmt.Sprintf(", and so did %d more", n)
 	}

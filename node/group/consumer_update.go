@@ -21,16 +21,16 @@ func (h *heartbeat) update(member, updated *consumerMember) (*consumerMember, *r
 		return nil, refused
 	}
 	bump := resubscribed || pattern == patternResolved || h.classic && pattern != patternSame
-	h.cause = updated.called() + " subscribes otherwise"
+	h.cause = updated.label() + " subscribes otherwise"
 	names := h.c.config.ConsumerAssignors
 	if !h.classic && g.preferredAssignor(names, nil, nil) != g.preferredAssignor(names, member, updated) {
 		if !bump {
-			h.cause = updated.called() + " decides for another assignor"
+			h.cause = updated.label() + " decides for another assignor"
 		}
 		bump = true
 	}
 	if g.members[member.id] == nil {
-		h.cause = updated.called() + " joined"
+		h.cause = updated.label() + " joined"
 	}
 	resubscribed = resubscribed || pattern != patternSame
 	epoch := g.epoch

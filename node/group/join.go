@@ -31,7 +31,7 @@ func (c *classicProtocol) join(tag uint64, r *JoinRequest) {
 	defer c.groups.forgetUnused(g)
 	if !g.hasRoom(r.MemberID, c.config.MaxSize) {
 		c.reply(tag, &JoinResponse{Error: wire.ErrGroupMaxSizeReached, Generation: -1})
-		c.turnAway(g, r.MemberID)
+		c.rejectMember(g, r.MemberID)
 		return
 	}
 	protocols := distinct(r.Protocols)
@@ -82,8 +82,8 @@ func distinct(protocols []Protocol) []Protocol {
 	return out
 }
 
-// turnAway removes a member that the full group rejects.
-func (c *classicProtocol) turnAway(g *classic, memberID string) {
+// rejectMember removes a member that the full group rejects.
+func (c *classicProtocol) rejectMember(g *classic, memberID string) {
 	if m := g.byID[memberID]; m != nil {
 		c.removeMember(g, m, wire.ErrGroupMaxSizeReached)
 	} else {
@@ -133,7 +133,7 @@ func rejoins(g *classic, m *member, same bool, said string) string {
 			what = ", the leader," + what
 		}
 	}
-	return saying(m.called()+what, said)
+	return withReason(m.label()+what, said)
 }
 
 // addMember takes in a new member, which then waits for the next generation.
@@ -153,7 +153,7 @@ func (c *classicProtocol) addMember(tag uint64, r *JoinRequest, g *classic, id s
 	g.add(m, r.ProtocolType)
 	c.awaitJoin(g, m, tag)
 	c.timers.start(memberTimer(g, m.id), c.config.NewMemberJoinTimeout)
-	c.rebalanceOrComplete(g, saying(m.called()+" joined", r.Reason))
+	c.rebalanceOrComplete(g, withReason(m.label()+" joined", r.Reason))
 }
 
 func (m *member) setTimeouts(r *JoinRequest) {
@@ -202,7 +202,7 @@ func (c *classicProtocol) expireMember(g *classic, id string) {
 		return
 	}
 	c.removeMember(g, m, wire.ErrUnknownMemberId)
-	cause := fmt.Sprintf("%s was silent for its session timeout of %v", m.called(), m.sessionTimeout)
+	cause := fmt.Sprintf("%s was silent for its session timeout of %v", m.label(), m.sessionTimeout)
 	switch g.state {
 	case stable, completingRebalance:
 		c.rebalanceOrComplete(g, cause)

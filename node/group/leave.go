@@ -57,5 +57,5 @@ func (c *classicProtocol) leaveOne(g *classic, l LeavingMember) (code ErrorCode,
 	}
 	m := g.byID[id]
 	c.removeMember(g, m, wire.ErrUnknownMemberId)
-	return wire.ErrNone, saying(m.called()+" left", l.Reason)
+	return wire.ErrNone, withReason(m.label()+" left", l.Reason)
 }

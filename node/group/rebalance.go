@@ -83,7 +83,7 @@ func (c *classicProtocol) completeJoin(g *classic) {
 	c.timers.cancel(timerKey{kind: timerInitialJoin, group: g.id})
 	for _, m := range g.absent() {
 		c.removeMember(g, m, wire.ErrUnknownMemberId)
-		c.history.note(g.id, typeClassic, g.generation+1, m.called()+" did not join again in time")
+		c.history.note(g.id, typeClassic, g.generation+1, m.label()+" did not join again in time")
 	}
 	if len(g.members) == 0 {
 		c.becomeEmpty(g)
@@ -147,7 +147,7 @@ func (c *classicProtocol) expireSync(g *classic) {
 	}
 	for _, m := range late {
 		c.removeMember(g, m, wire.ErrUnknownMemberId)
-		c.history.note(g.id, typeClassic, g.generation+1, m.called()+" did not ask in time what to read")
+		c.history.note(g.id, typeClassic, g.generation+1, m.label()+" did not ask in time what to read")
 	}
 	c.prepareRebalance(g, "")
 }

@@ -16,10 +16,10 @@ func (c *classicProtocol) replaceStatic(tag uint64, r *JoinRequest, g *classic, 
 	c.session(g, m)
 	switch {
 	case g.state == completingRebalance:
-		c.prepareRebalance(g, saying(m.called()+" came back", r.Reason))
+		c.prepareRebalance(g, withReason(m.label()+" came back", r.Reason))
 		return
 	case g.state == stable && g.choose() != g.protocolName:
-		c.rebalanceOrComplete(g, saying(m.called()+" came back with other assignors", r.Reason))
+		c.rebalanceOrComplete(g, withReason(m.label()+" came back with other assignors", r.Reason))
 		return
 	case g.state != stable:
 		c.maybeCompleteJoin(g)
@@ -32,7 +32,7 @@ func (c *classicProtocol) replaceStatic(tag uint64, r *JoinRequest, g *classic, 
 		case m.joinTag != tag || g.state != stable:
 			return // answered meanwhile, or a rebalance will answer and store
 		case !alone:
-			c.prepareRebalance(g, m.called()+" came back") // which answers and stores
+			c.prepareRebalance(g, m.label()+" came back") // which answers and stores
 			return
 		}
 		c.answerJoin(g, m, &JoinResponse{Error: code, Generation: g.generation, Leader: leaderBefore,

@@ -31,7 +31,7 @@ type Now struct {
 	WallMillis int64
 }
 
-// Request is one of InitRequest, JoinRequest and EndRequest, or of those in look.go and observe.go.
+// Request is one of InitRequest, JoinRequest and EndRequest, or of those in admin.go and observe.go.
 type Request interface{ transactionalID() string }
 
 // InitRequest requests a producer ID and epoch, and ends any ongoing transaction of the transactional ID.

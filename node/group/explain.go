@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Bounds of what is told of one group.
-const toldWaiters = 20
+// maxWaiting limits the members listed in a group's diagnostics.
+const maxWaiting = 20
 
 // StoryRequest requests the diagnostics of a group. It is not part of the Kafka protocol.
 type StoryRequest struct {
@@ -51,7 +51,7 @@ func (c *Coordinator) story(r *StoryRequest) *StoryResponse {
 		out.Type, out.State, out.Epoch = typeConsumer, g.stateName(), g.epoch
 		waiting = g.waiting(c.timers, c.consumers.cluster)
 	}
-	out.Waiting = waiting[:min(len(waiting), toldWaiters)]
+	out.Waiting = waiting[:min(len(waiting), maxWaiting)]
 	out.MoreWaiting = len(waiting) - len(out.Waiting)
 	out.Offsets = c.offsetsOf(nil, r.GroupID, maxStoryOffsets)
 	return out

@@ -57,7 +57,7 @@ func TestStoriesAreBounded(t *testing.T) {
 	var told *StoryResponse
 	w.seen = func(_ uint64, _ Request, a Response) { told, _ = a.(*StoryResponse) }
 	w.ask(&StoryRequest{GroupID: "g"})
-	if told == nil || len(told.Rebalances) != keptRebalances || len(told.Waiting) > toldWaiters {
+	if told == nil || len(told.Rebalances) != keptRebalances || len(told.Waiting) > maxWaiting {
 		t.Fatalf("%+v", told)
 	}
 	for _, r := range told.Rebalances {

@@ -27,8 +27,8 @@ func shorten(text string, most int) string {
 	return short
 }
 
-// called is how a member is named in a cause.
-func called(id, instance, client, host string) string {
+// label names a member in the cause of a rebalance.
+func label(id, instance, client, host string) string {
 	text := "member " + shorten(id, maxNamed)
 	if instance != "" {
 		text = "static member " + shorten(instance, maxNamed)
@@ -36,12 +36,12 @@ func called(id, instance, client, host string) string {
 	return fmt.Sprintf("%s (client %s at %s)", text, shorten(client, maxNamed), shorten(strings.TrimPrefix(host, "/"), maxNamed))
 }
 
-func (m *member) called() string { return called(m.id, m.instanceID, m.clientID, m.clientHost) }
+func (m *member) label() string { return label(m.id, m.instanceID, m.clientID, m.clientHost) }
 
-func (m *consumerMember) called() string { return called(m.id, m.instance(), m.clientID, m.clientHost) }
+func (m *consumerMember) label() string { return label(m.id, m.instance(), m.clientID, m.clientHost) }
 
-// saying adds what a client said about why.
-func saying(cause, said string) string {
+// withReason appends the reason that a client sent.
+func withReason(cause, said string) string {
 	if said == "" {
 		return cause
 	}
