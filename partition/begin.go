@@ -22,7 +22,7 @@ func (l *Log) BeginCheckpoint() *PendingCheckpoint {
 	p.checkpoint, p.producers = l.describe(), l.producers.Image()
 	l.writer.post(writeOp{kind: barrier, done: p.written})
 	l.condemn()
-	Stage{l}.beginCuts()
+	l.beginCuts()
 	l.beginning = filePosition{l.info.Base, l.info.Bytes}
 	l.settled, l.settledBase = l.flushed, l.info.Base
 	l.dirty = false

@@ -120,7 +120,7 @@ func (l *Log) Append(b Batch) error {
 	if b.Roll || l.info.Bytes+size > maxSegmentBytes || h.LastOffset()-l.info.Base > 1<<31-1 {
 		l.Roll()
 	}
-	here := Stage{l}.take(b.Bytes)
+	here := l.takeStaged(b.Bytes)
 	if !here {
 		l.resume(len(b.Bytes))
 	}
@@ -162,7 +162,7 @@ func (l *Log) Roll() {
 	if l.info.Bytes == 0 {
 		return
 	}
-	Stage{l}.Clear()
+	l.ClearStaged()
 	l.finishTail()
 	if l.active.kept(l.end) {
 		l.active.overlong = true
@@ -322,7 +322,7 @@ func (l *Log) Checkpointed() {
 		return
 	}
 	l.onDisk = l.beginning
-	Stage{l}.endCuts()
+	l.endCuts()
 	l.settle()
 	replaced := l.settleFills()
 	l.Publish()

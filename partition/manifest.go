@@ -182,7 +182,7 @@ func (l *Log) Install(m Manifest, kept bool) error {
 		return fmt.Errorf("install a manifest of %v from %d to %d, the log holds %d to %d", m.ID, m.LogStart, m.End, l.logStart, l.end)
 	}
 	if m.End > l.end {
-		Stage{l}.jump(m.End)
+		l.jump(m.End)
 	}
 	return l.take(m)
 }

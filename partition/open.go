@@ -90,7 +90,7 @@ func open(s *Shared, dir string, c Checkpoint) (*Log, error) {
 		l.damaged = append(l.damaged, l.reopen(i))
 	}
 	l.setRolled(rolled)
-	if err := (Stage{l}).cutRolled(); err != nil {
+	if err := l.cutRolled(); err != nil {
 		return nil, err
 	}
 	if err := l.openActive(found[nameOf(&l.info)]); err != nil {
@@ -138,7 +138,7 @@ func (l *Log) openActive(exists bool) error {
 		l.newActive()
 		return nil
 	}
-	replays := exists && Stage{l}.replays(&l.info)
+	replays := exists && l.replays(&l.info)
 	if !replays && exists {
 		if err := l.truncate(size, &l.info); err != nil {
 			return err
@@ -154,12 +154,12 @@ func (l *Log) openActive(exists bool) error {
 }
 
 // replays says that the write-ahead log refers to what a segment's file has behind the checkpoint's position.
-func (l Stage) replays(i *SegmentInfo) bool {
+func (l *Log) replays(i *SegmentInfo) bool {
 	return l.shared.o.Needed[segmentName(l.dir, i.Base, i.Generation)+logSuffix]
 }
 
 // cutRolled does again what a crash has undone or prevented: the last rolled segments may still have something behind their ends.
-func (l Stage) cutRolled() error {
+func (l *Log) cutRolled() error {
 	for _, r := range slices.Backward(l.rolled) {
 		if r.info.vacant() {
 			return nil

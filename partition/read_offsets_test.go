@@ -29,7 +29,7 @@ func TestRottenOffsetIsNotServed(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer r.Release()
-	f, err := os.OpenFile(filepath.Join(dir, filepath.Dir(partition.Stage{Log: l}.File()), "00000000000000000000.log"), os.O_WRONLY, 0)
+	f, err := os.OpenFile(filepath.Join(dir, filepath.Dir(l.SegmentFile()), "00000000000000000000.log"), os.O_WRONLY, 0)
 	if err == nil {
 		_, err = f.WriteAt([]byte{3}, int64(2*len(largeBatch(0))+7))
 	}

@@ -13,7 +13,7 @@ import (
 //
 // After an error nothing may be used that do has made of them. Whether the offsets of a compacted segment are right is known at its
 // end. ErrCorrupt; ErrMissing in a hole; ErrDropped; what do returned.
-func Replay(l *Log, offset int64, do func(batches []byte) error) error {
+func (l *Log) Replay(offset int64, do func(batches []byte) error) error {
 	for end := l.view.Load().End; offset < end; {
 		v := l.view.Load()
 		offset = max(offset, v.LogStart)

@@ -14,7 +14,7 @@ import (
 
 // replayed are the base offsets that Replay hands out.
 func replayed(l *partition.Log, offset int64) (bases []int64, err error) {
-	err = partition.Replay(l, offset, func(b []byte) error {
+	err = l.Replay(offset, func(b []byte) error {
 		return batch.Batches(b, func(h *batch.Header, _ []byte) error {
 			bases = append(bases, h.BaseOffset)
 			return nil
@@ -60,7 +60,7 @@ func TestReplay(t *testing.T) {
 		}
 	}
 	failure := errors.New("enough")
-	if err := partition.Replay(l, 0, func([]byte) error { return failure }); !errors.Is(err, failure) {
+	if err := l.Replay(0, func([]byte) error { return failure }); !errors.Is(err, failure) {
 		t.Error(err)
 	}
 	if !l.MarkDamaged(6, 0) {

@@ -9,7 +9,7 @@ import (
 )
 
 // stage is what of the segment being written lies behind the end of the log: batches that may be committed soon. Readers do not
-// see them, and the next Append finds them in place. They are in memory, and their whole blocks in the file once Firm is done.
+// see them, and the next Append finds them in place. They are in memory, and their whole blocks in the file once SyncStaged is done.
 type stage struct {
 	batches []staged
 	// end is the offset behind them.
@@ -37,15 +37,12 @@ type cut struct {
 	begun bool
 }
 
-// Stage is what the owner of a log does with batches that may be committed soon.
-type Stage struct{ *Log }
-
-// Put puts a batch behind the end of the log and behind what is staged there already, and returns its position in the segment.
+// Stage puts a batch behind the end of the log and behind what is staged there already, and returns its position in the segment.
 // false says that it does not belong there, or that the segment has no room for it. Whoever stages a batch appends it next, or
-// calls Clear.
+// calls ClearStaged.
 //
 // When another batch takes its place, nothing must be staged before the write-ahead log has durably forgotten the first one.
-func (l Stage) Put(b []byte) (int64, bool) {
+func (l *Log) Stage(b []byte) (int64, bool) {
 	h, err := batch.Parse(b)
 	end := l.end
 	if len(l.tail.stage.batches) > 0 {
@@ -69,22 +66,22 @@ func (l Stage) Put(b []byte) (int64, bool) {
 	return at, true
 }
 
-// take reports whether a batch that is appended is the next one that was staged. If it is another one, nothing is staged from
+// takeStaged reports whether a batch that is appended is the next one that was staged. If it is another one, nothing is staged from
 // then on.
-func (l Stage) take(b []byte) bool {
+func (l *Log) takeStaged(b []byte) bool {
 	if len(l.tail.stage.batches) == 0 {
 		return false
 	}
 	if next := &l.tail.stage.batches[0]; next.size != len(b) || !bytes.Equal(next.mark[:], b[:stagedMark]) {
-		l.Clear()
+		l.ClearStaged()
 		return false
 	}
 	l.tail.stage.batches = l.tail.stage.batches[1:]
 	return true
 }
 
-// Clear forgets what is staged. Its bytes stay in the file until others are appended there.
-func (l Stage) Clear() {
+// ClearStaged forgets what is staged. Its bytes stay in the file until others are appended there.
+func (l *Log) ClearStaged() {
 	if len(l.tail.stage.batches) == 0 {
 		return
 	}
@@ -133,22 +130,22 @@ func (t *tail) copyOut(g *segment, b []byte, at int64) bool {
 	return false
 }
 
-// Prepare makes the file of the segment being written. The log is Listed after the next checkpoint then, also without records.
-func (l Stage) Prepare() {
+// PrepareSegment makes the file of the segment being written. The log is SegmentListed after the next checkpoint then, also without records.
+func (l *Log) PrepareSegment() {
 	l.tail.stage.prepared = l.active
 	l.writer.post(writeOp{kind: makeSegment, seg: l.active})
 }
 
-// Listed says that a durable checkpoint names the segment being written, with a file: so its name is durable, and a start keeps
+// SegmentListed says that a durable checkpoint names the segment being written, with a file: so its name is durable, and a start keeps
 // the file.
-func (l Stage) Listed() bool { return l.tail.stage.listed == l.active }
+func (l *Log) SegmentListed() bool { return l.tail.stage.listed == l.active }
 
-// File is the name of the segment being written.
-func (l Stage) File() string { return l.active.name + logSuffix }
+// SegmentFile is the name of the segment being written.
+func (l *Log) SegmentFile() string { return l.active.name + logSuffix }
 
-// Firm makes what is staged durable in its segment, up to the whole block that it returns. done is called from another task. The
-// log must be Listed. The file keeps what was made durable until a checkpoint that has it is durable.
-func (l Stage) Firm(done func(error)) int64 {
+// SyncStaged makes what is staged durable in its segment, up to the whole block that it returns. done is called from another task. The
+// log must be SegmentListed. The file keeps what was made durable until a checkpoint that has it is durable.
+func (l *Log) SyncStaged(done func(error)) int64 {
 	t := &l.tail
 	l.active.needed = max(l.active.needed, l.tail.stage.end)
 	if t.chunk != nil && blockFloor(t.used) > t.written {
@@ -168,20 +165,20 @@ func (l Stage) Firm(done func(error)) int64 {
 func (g *segment) kept(end int64) bool { return g.replays || g.needed > end }
 
 // Replayed says that what the write-ahead log had at the last start is appended, or will never be.
-func (l Stage) Replayed() {
+func (l *Log) Replayed() {
 	l.referred(func(g *segment) { g.replays = false })
 }
 
-// Forgotten says that the write-ahead log refers to nothing that is not appended, or will not once the next checkpoint is durable.
-func (l Stage) Forgotten() {
+// ReleaseStaged says that the write-ahead log refers to nothing that is not appended, or will not once the next checkpoint is durable.
+func (l *Log) ReleaseStaged() {
 	l.referred(func(g *segment) { g.needed = min(g.needed, l.end) })
 }
 
-// Waits says that files wait for the next checkpoint to lose what they have too much.
-func (l Stage) Waits() bool { return len(l.tail.stage.cuts)+len(l.doomed) > 0 }
+// AwaitsCheckpoint says that files wait for the next checkpoint to lose what they have too much.
+func (l *Log) AwaitsCheckpoint() bool { return len(l.tail.stage.cuts)+len(l.doomed) > 0 }
 
 // referred visits the segments that the write-ahead log may refer to.
-func (l Stage) referred(visit func(*segment)) {
+func (l *Log) referred(visit func(*segment)) {
 	visit(l.active)
 	for _, g := range l.doomed {
 		visit(g)
@@ -192,7 +189,7 @@ func (l Stage) referred(visit func(*segment)) {
 }
 
 // beginCuts notes which rolled segments the checkpoint that begins lets go of what lies behind their ends.
-func (l Stage) beginCuts() {
+func (l *Log) beginCuts() {
 	l.tail.stage.listing = nil
 	if l.info.Bytes > 0 || l.tail.stage.prepared == l.active {
 		l.tail.stage.listing = l.active
@@ -203,7 +200,7 @@ func (l Stage) beginCuts() {
 }
 
 // endCuts cuts them.
-func (l Stage) endCuts() {
+func (l *Log) endCuts() {
 	l.tail.stage.listed = l.tail.stage.listing
 	l.tail.stage.cuts = slices.DeleteFunc(l.tail.stage.cuts, func(c *cut) bool {
 		here := func(r *rolledSegment) bool { return r.seg == c.seg }
@@ -215,11 +212,11 @@ func (l Stage) endCuts() {
 }
 
 // Skip puts a hole where a committed batch belongs whose bytes are lost here. Its header is what is known of it.
-func (l Stage) Skip(h batch.Header, wall int64) error {
+func (l *Log) Skip(h batch.Header, wall int64) error {
 	if h.BaseOffset != l.end || h.LastOffsetDelta < 0 || l.closed || l.dropped {
 		return fmt.Errorf("skip offset %d of %v, which ends at %d", h.BaseOffset, l.id, l.end)
 	}
-	l.Clear()
+	l.ClearStaged()
 	l.jump(h.LastOffset() + 1)
 	l.startEpoch(h.LeaderEpoch, h.BaseOffset)
 	l.follow(&h, &Batch{Wall: wall})
@@ -229,12 +226,12 @@ func (l Stage) Skip(h batch.Header, wall int64) error {
 }
 
 // jump has the log go on at a later offset, in a segment of its own: what lies between is missing.
-func (l Stage) jump(end int64) {
+func (l *Log) jump(end int64) {
 	if l.info.Bytes > 0 {
 		l.Roll()
 		l.active.ref.Release() // it is new and has no file
 	} else {
-		l.Clear()
+		l.ClearStaged()
 		l.doomed = append(l.doomed, l.active) // its file may hold what was staged
 	}
 	l.end = end

@@ -69,16 +69,15 @@ func (x *leftover) begin(h host.Host) (*partition.Log, error) {
 
 // stage makes two batches durable behind the end.
 func (x *leftover) stage(h host.Host, l *partition.Log) error {
-	s := partition.Stage{Log: l}
-	x.file, x.end = s.File(), x.disk.Segments[0].Bytes
+	x.file, x.end = l.SegmentFile(), x.disk.Segments[0].Bytes
 	for i := range x.staged {
 		x.staged[i] = largeBatch(int64(i) + l.End())
-		if _, ok := s.Put(x.staged[i]); !ok {
+		if _, ok := l.Stage(x.staged[i]); !ok {
 			return fmt.Errorf("batch %d is not staged", i+1)
 		}
 	}
 	done := host.NewFuture[error](h.Tasks)
-	s.Firm(func(err error) { done.Set(err) })
+	l.SyncStaged(func(err error) { done.Set(err) })
 	return done.Get()
 }
 
@@ -116,7 +115,7 @@ func (x *leftover) size(h host.Host, cut bool) error {
 func (x *leftover) jump(l *partition.Log) error {
 	m := l.Manifest()
 	m.End++
-	partition.Stage{Log: l}.Clear()
+	l.ClearStaged()
 	return l.Install(m, false)
 }
 
@@ -137,7 +136,7 @@ func cutLeftover() error {
 		if err == nil {
 			err = x.size(h, false) // the write-ahead log has not forgotten it yet
 		}
-		partition.Stage{Log: l}.Forgotten()
+		l.ReleaseStaged()
 		if err == nil {
 			err = x.save(h, l)
 		}
@@ -190,9 +189,8 @@ func skipOne() error {
 		if err != nil {
 			return err
 		}
-		s := partition.Stage{Log: l}
 		damaged, _ := batch.Parse(x.staged[0])
-		if err = s.Skip(damaged, 1); err == nil {
+		if err = l.Skip(damaged, 1); err == nil {
 			err = x.save(h, l)
 		}
 		if err == nil {
@@ -201,8 +199,8 @@ func skipOne() error {
 		if err == nil {
 			err = l.Append(partition.Batch{Bytes: x.staged[1]})
 		}
-		s.Replayed()
-		s.Forgotten()
+		l.Replayed()
+		l.ReleaseStaged()
 		if err == nil {
 			err = x.save(h, l)
 		}

@@ -36,7 +36,7 @@ func (m *model) next(h host.Host, l *partition.Log) entry {
 	}
 	if m.d.Chance(0.1) { // another leader's takes its place, and the write-ahead log has forgotten the staged ones
 		if m.d.Chance(0.5) {
-			partition.Stage{Log: l}.Clear()
+			l.ClearStaged()
 		}
 		m.staging = staging{replaced: m.replaced + 1, held: m.held}
 		return m.newBatch(h)
@@ -48,7 +48,6 @@ func (m *model) next(h host.Host, l *partition.Log) entry {
 
 // stage stages some batches, and has them made durable now and then.
 func (m *model) stage(l *partition.Log) {
-	s := partition.Stage{Log: l}
 	for range m.d.Between(1, 5) {
 		base := m.end
 		if n := len(m.ahead); n > 0 {
@@ -63,7 +62,7 @@ func (m *model) stage(l *partition.Log) {
 		}
 		header := batch.Header{BaseOffset: base, LeaderEpoch: b.epoch, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1}
 		b.bytes, _ = batch.Encode(nil, header, records, nil)
-		at, ok := s.Put(b.bytes)
+		at, ok := l.Stage(b.bytes)
 		if !ok {
 			if len(m.ahead) == 0 {
 				m.fail("a batch at %d cannot be staged", base)
@@ -72,12 +71,12 @@ func (m *model) stage(l *partition.Log) {
 		}
 		m.ahead, m.at = append(m.ahead, entry{batch: b}), append(m.at, at)
 	}
-	if !s.Listed() || m.d.Chance(0.3) {
+	if !l.SegmentListed() || m.d.Chance(0.3) {
 		return
 	}
 	var all []firm
 	life, replaced := m.crashes, m.replaced
-	to := s.Firm(func(err error) {
+	to := l.SyncStaged(func(err error) {
 		if err != nil && !errors.Is(err, partition.ErrDropped) {
 			m.fail("firm: %w", err)
 		}
@@ -89,7 +88,7 @@ func (m *model) stage(l *partition.Log) {
 	for i, e := range m.ahead { // whole blocks of one batch: others may come to nothing, or begin a segment
 		from, b := (m.at[i]+host.Align-1)&^(host.Align-1), e.batch.bytes
 		if end := min((m.at[i]+int64(len(b)))&^(host.Align-1), to); from < end {
-			all = append(all, firm{s.File(), from, b[from-m.at[i] : end-m.at[i]], e.batch.next})
+			all = append(all, firm{l.SegmentFile(), from, b[from-m.at[i] : end-m.at[i]], e.batch.next})
 		}
 	}
 }

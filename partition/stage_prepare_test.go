@@ -20,11 +20,10 @@ func (x *leftover) prepare(h host.Host) error {
 	if err != nil {
 		return err
 	}
-	s := partition.Stage{Log: l}
-	if s.Prepare(); s.Listed() {
+	if l.PrepareSegment(); l.SegmentListed() {
 		return errors.New("the segment is listed before a checkpoint")
 	}
-	if err := x.save(h, l); err != nil || !s.Listed() {
+	if err := x.save(h, l); err != nil || !l.SegmentListed() {
 		return errors.Join(err, errors.New("the segment is not listed after a checkpoint"))
 	}
 	return x.stage(h, l)
@@ -75,17 +74,16 @@ func skipFirst() error {
 		if err != nil {
 			return err
 		}
-		s := partition.Stage{Log: l}
 		stays := func() error {
 			err := x.save(h, l)
 			h.Clock.Sleep(time.Second)
 			return errors.Join(err, x.holdsFirst(h))
 		}
 		damaged, _ := batch.Parse(x.staged[0])
-		if err := errors.Join(s.Skip(damaged, 1), stays(), l.Append(partition.Batch{Bytes: x.staged[1]})); err != nil {
+		if err := errors.Join(l.Skip(damaged, 1), stays(), l.Append(partition.Batch{Bytes: x.staged[1]})); err != nil {
 			return err
 		}
-		s.Replayed()
+		l.Replayed()
 		if err := stays(); !errors.Is(err, host.ErrNotExist) {
 			return fmt.Errorf("the file that nobody needs is not gone: %v", err)
 		}

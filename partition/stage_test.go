@@ -48,13 +48,12 @@ func stageAndStart() error {
 			return err
 		}
 		l.Checkpointed()
-		s := partition.Stage{Log: l}
-		if !s.Listed() {
+		if !l.SegmentListed() {
 			return fmt.Errorf("a segment that a durable checkpoint names is not listed")
 		}
-		at, _ = s.Put(large)
+		at, _ = l.Stage(large)
 		done := host.NewFuture[error](h.Tasks)
-		file, end = s.File(), s.Firm(func(err error) { done.Set(err) })
+		file, end = l.SegmentFile(), l.SyncStaged(func(err error) { done.Set(err) })
 		return done.Get()
 	}
 	again := func(h host.Host) error {

@@ -31,13 +31,12 @@ func failSync() error {
 			return
 		}
 		b, _ := batch.Encode(nil, batch.Header{ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1}, []batch.Record{{Timestamp: 1, Value: make([]byte, 20000)}}, nil)
-		s := partition.Stage{Log: l}
-		if _, ok := s.Put(b); !ok {
+		if _, ok := l.Stage(b); !ok {
 			w.Fail(errors.New("the batch is not staged"))
 		}
 		n.SetDiskFaults(sim.DiskFaults{Sync: 1})
 		synced := host.NewFuture[error](h.Tasks)
-		s.Firm(func(err error) { synced.Set(err) })
+		l.SyncStaged(func(err error) { synced.Set(err) })
 		_, err = l.BeginCheckpoint().Wait()
 		if told := synced.Get(); err == nil || told == nil {
 			w.Fail(fmt.Errorf("a sync failed, and the checkpoint is told %v, the log %v", err, told))

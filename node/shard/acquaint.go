@@ -2,7 +2,7 @@ package shard
 
 // Acquaint tells the catalog's shard of replicas that came while this one was away, and of which its log does not tell yet. One of them may
 // lead. They count for nothing else.
-func Acquaint(s *Shard, all []Member) { s.inbox.Post(acquaint(all)) }
+func (s *Shard) Acquaint(all []Member) { s.inbox.Post(acquaint(all)) }
 
 type acquaint []Member
 

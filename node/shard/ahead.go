@@ -7,7 +7,6 @@ import (
 
 	"millrace/node/host"
 	"millrace/node/level"
-	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/wal"
 )
@@ -60,8 +59,6 @@ type early struct {
 	doubled int64
 }
 
-func (p *held) stage() partition.Stage { return partition.Stage{Log: p.log} }
-
 // run is a part of an entry's payload that lies in one piece in a segment.
 type run struct {
 	entry    *wal.Entry
@@ -71,7 +68,7 @@ type run struct {
 }
 
 // stage writes large batches to their segments, and has the log refer to them there.
-func stage(r *replica, s *stored) {
+func (r *replica) stage(s *stored) {
 	a := &r.partitions.ahead
 	if len(s.entries) == 0 {
 		return
@@ -91,7 +88,7 @@ func stage(r *replica, s *stored) {
 		runs[i].held.early.bytes += int64(runs[i].to - runs[i].from)
 	}
 	for i := range runs {
-		firm(r, s, runs[i].held)
+		r.syncStaged(s, runs[i].held)
 	}
 	for i := range runs {
 		runs[i].refer(int64(r.o.LargeBatch / leastPlace))
@@ -105,7 +102,7 @@ func stage(r *replica, s *stored) {
 func (a *ahead) replace(s *partitions, index uint64) {
 	for _, e := range a.superseded {
 		s.batchesOf(e.GetData(), func(p *held, rec *record) {
-			p.stage().Clear()
+			p.log.ClearStaged()
 			p.early.last = min(p.early.last, index)
 			a.stall(p, index)
 		})
@@ -197,7 +194,7 @@ func (s *partitions) stageBatch(p *held, rec *record, b []byte, index uint64) (i
 		return 0, false
 	}
 	if !rec.roll && rec.kind == kindBatch {
-		if at, ok := p.stage().Put(b); ok {
+		if at, ok := p.log.Stage(b); ok {
 			x.last = index
 			return at, true
 		}
@@ -206,14 +203,14 @@ func (s *partitions) stageBatch(p *held, rec *record, b []byte, index uint64) (i
 	return 0, false
 }
 
-// firm has the segment of a partition made durable, when enough was staged for it.
-func firm(r *replica, s *stored, p *held) {
+// syncStaged has the segment of a partition made durable, when enough was staged for it.
+func (r *replica) syncStaged(s *stored, p *held) {
 	x := &p.early
 	bytes, large := x.bytes, int64(r.o.LargeBatch)
 	x.bytes = 0
 	switch {
 	case bytes < large:
-	case !p.stage().Listed():
+	case !p.log.SegmentListed():
 		if x.doubled += bytes; x.doubled >= listLarge*large && r.o.Checkpoint != nil {
 			x.doubled = 0
 			r.o.Checkpoint()
@@ -221,7 +218,7 @@ func firm(r *replica, s *stored, p *held) {
 	default:
 		r.partitions.ahead.used = true
 		s.open++
-		x.firm = p.stage().Firm(func(err error) { r.inbox.Post(landed{s, err}) })
+		x.firm = p.log.SyncStaged(func(err error) { r.inbox.Post(landed{s, err}) })
 	}
 }
 
@@ -232,11 +229,11 @@ func (x *run) refer(least int64) {
 	if to-from < max(least, host.Align) {
 		return
 	}
-	x.entry.Payload.Refer(x.from+int(from-x.at), x.from+int(to-x.at), x.held.stage().File(), from)
+	x.entry.Payload.Refer(x.from+int(from-x.at), x.from+int(to-x.at), x.held.log.SegmentFile(), from)
 }
 
-// resume stages again what has come for partitions that are stalled no more.
-func resume(r *replica) {
+// resumeStaging stages again what has come for partitions that are stalled no more.
+func (r *replica) resumeStaging() {
 	s := r.partitions
 	if len(s.ahead.stalled) == 0 {
 		return
@@ -251,13 +248,13 @@ func resume(r *replica) {
 		default:
 			p.early.stalled = 0
 			s.changeWaiting(p)
-			restage(r, p)
+			r.restage(p)
 		}
 	}
 }
 
 // restage stages the batches of a partition that are on their way, until one cannot be.
-func restage(r *replica, p *held) {
+func (r *replica) restage(p *held) {
 	for index := max(r.applied+1, r.window.first); index <= r.window.last() && p.early.large && p.early.stalled == 0; index++ {
 		slot := r.window.slot(index)
 		if slot.entry.GetType() != raftpb.EntryNormal || len(slot.entry.GetData()) == 0 {
@@ -294,20 +291,20 @@ func (s *partitions) letGo(applied uint64) {
 	if a := &s.ahead; a.replayed > 0 && a.replayed <= applied {
 		a.replayed = 0
 		for p := range s.all {
-			p.stage().Replayed()
+			p.log.Replayed()
 			s.changeWaiting(p)
 		}
 	}
 	for _, p := range s.changed {
 		if !p.gone && p.early.last <= applied {
-			p.stage().Forgotten()
+			p.log.ReleaseStaged()
 		}
 	}
 }
 
 // changeWaiting has the next checkpoint capture a partition some of whose files were kept for the write-ahead log.
 func (s *partitions) changeWaiting(p *held) {
-	if p.stage().Waits() {
+	if p.log.AwaitsCheckpoint() {
 		s.change(p)
 	}
 }
@@ -338,7 +335,7 @@ func (a *ahead) hardState(hard wal.HardState) *wal.HardState {
 }
 
 // noteSettled tells an idle log what it does not know yet.
-func noteSettled(r *replica) {
+func (r *replica) noteSettled() {
 	if a := &r.partitions.ahead; a.used && a.noted < a.settled && len(r.transit.storing) == 0 {
 		r.wal.Submit(wal.Append{Shard: r.id, HardState: a.hardState(r.window.hard)})
 	}
@@ -363,11 +360,11 @@ func (s *partitions) skip(rec *record, term uint64, wall int64) error {
 	if rec.transactional {
 		h.Attributes = batch.TransactionalBit
 	}
-	return p.stage().Skip(h, wall)
+	return p.log.Skip(h, wall)
 }
 
-// Gone says that the payload of an entry cannot be read any more: followers that lack it get the state of the shard.
-func Gone(s *Shard, index uint64) { s.inbox.Post(gone(index)) }
+// PayloadGone says that the payload of an entry cannot be read any more: followers that lack it get the state of the shard.
+func (s *Shard) PayloadGone(index uint64) { s.inbox.Post(gone(index)) }
 
 type gone uint64
 

@@ -31,8 +31,8 @@ func (a *ahead) born(p *held, o *Options) {
 	}
 }
 
-// prepare has a checkpoint name the segments of new partitions.
-func prepare(r *replica) {
+// prepareSegments has a checkpoint name the segments of new partitions.
+func (r *replica) prepareSegments() {
 	n := &r.partitions.ahead.newborn
 	if len(n.list) == 0 {
 		return
@@ -44,7 +44,7 @@ func prepare(r *replica) {
 	for _, p := range n.list {
 		if n.left > 0 && !p.gone {
 			n.left--
-			p.stage().Prepare()
+			p.log.PrepareSegment()
 		}
 	}
 	n.list = nil

@@ -30,8 +30,8 @@ func (r *replica) apply(entries []*raftpb.Entry) {
 		r.applied, r.appliedTerm = e.GetIndex(), e.GetTerm()
 	}
 	r.show()
-	resume(r)
-	prepare(r)
+	r.resumeStaging()
+	r.prepareSegments()
 	if r.leading {
 		applied = r.host.Clock.Now()
 	}
@@ -90,7 +90,7 @@ func (r *replica) show() {
 // applyEntry applies one entry. It reads nothing but the entry and the state that earlier entries made.
 func (r *replica) applyEntry(e *raftpb.Entry) error {
 	if e.GetType() != raftpb.EntryNormal {
-		return applyChange(r, e)
+		return r.applyChange(e)
 	}
 	if len(e.GetData()) == 0 { // the first entry of a term
 		return nil
@@ -155,7 +155,7 @@ func (r *replica) applyRecord(e *raftpb.Entry, wall int64, rec *record, bytes *c
 		return err
 	}
 	if rec.kind >= headed {
-		return applyPassage(r, e, wall, rec, bytes)
+		return r.applyPassage(e, wall, rec, bytes)
 	}
 	p := r.partitions.byID[rec.partition]
 	if rec.kind == kindBatch {

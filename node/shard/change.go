@@ -32,10 +32,10 @@ type Reform struct {
 // Reform proposes a change of the members, on the catalog's leader. The answer is why it does not, or empty: then it comes, or gets
 // lost with the leadership. false says that the shard has stopped.
 func (s *Shard) Reform(change Reform) (*host.Future[string], bool) {
-	return ask(s, func(r *replica) string { return reform(r, &change) })
+	return ask(s, func(r *replica) string { return r.reform(&change) })
 }
 
-func reform(r *replica, c *Reform) string {
+func (r *replica) reform(c *Reform) string {
 	if r.dead || !r.serving || r.transferring || r.id != 0 {
 		return "this replica does not lead"
 	}
@@ -162,7 +162,7 @@ func readChange(data []byte) (*raftpb.ConfChangeV2, error) {
 }
 
 // applyChange applies an entry that changes the members.
-func applyChange(r *replica, e *raftpb.Entry) error {
+func (r *replica) applyChange(e *raftpb.Entry) error {
 	c, err := readChange(e.GetData())
 	if err != nil {
 		return err
@@ -178,7 +178,7 @@ func applyChange(r *replica, e *raftpb.Entry) error {
 	conf := r.node.ApplyConfChange(c)
 	r.window.snapshot = r.snapshot
 	alone := r.alone()
-	setMembers(r, members, conf)
+	r.setMembers(members, conf)
 	if alone != r.alone() {
 		r.idleTicks, r.resting = 0, r.alone()
 	}
@@ -188,7 +188,7 @@ func applyChange(r *replica, e *raftpb.Entry) error {
 
 // setMembers makes those the members that raft names, of all that are known. Who has just joined has heard of none, and keeps those
 // that it was told of.
-func setMembers(r *replica, known []Member, conf *raftpb.ConfState) {
+func (r *replica) setMembers(known []Member, conf *raftpb.ConfState) {
 	all := slices.Concat(conf.GetVoters(), conf.GetLearners(), conf.GetVotersOutgoing())
 	members := slices.DeleteFunc(slices.Clone(known), func(m Member) bool { return len(all) > 0 && !slices.Contains(all, m.Replica) })
 	markLearners(members, conf)

@@ -22,7 +22,7 @@ func (u *unconfirmed) begin(members []Member, last uint64) {
 }
 
 // confirmChange takes the next step towards the confirmation of a change.
-func confirmChange(r *replica) {
+func (r *replica) confirmChange() {
 	u := &r.others.unconfirmed
 	switch {
 	case u.before == nil || r.others.joint(): // raft proposes the second half by itself

@@ -4,18 +4,15 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// Fences are what happens to a replica when the catalog has fenced its shard.
-type Fences struct{ *Shard }
-
 // fenced is why a replica takes no part in a fenced shard any more.
 const fenced = "the shard lost its majority, and the catalog has fenced it"
 
-// Promise makes the replica promise that it neither votes, appends nor acknowledges in this shard again, in this life or a later one.
+// PromiseFence makes the replica promise that it neither votes, appends nor acknowledges in this shard again, in this life or a later one.
 // Status has the number of the fence when that is durable. A replica that has lost its log cannot promise.
-func (s Fences) Promise(number uint64) { s.inbox.Post(promise(number)) }
+func (s *Shard) PromiseFence(number uint64) { s.inbox.Post(promise(number)) }
 
-// Finish applies all that is logged here: the catalog has decided that this log counts.
-func (s Fences) Finish() { s.inbox.Post(finish{}) }
+// FinishFenced applies all that is logged here: the catalog has decided that this log counts.
+func (s *Shard) FinishFenced() { s.inbox.Post(finish{}) }
 
 type promise uint64
 
@@ -25,7 +22,7 @@ func (number promise) happen(r *replica) {
 	}
 	r.host.Log.Info("the catalog has fenced a shard, in which this replica takes no part any more", "shard", r.id, "last entry", r.window.last())
 	r.arriving = nil // who had all that it shows has promised, too, or is lost
-	abstain(r, fenced, uint64(number))
+	r.abstain(fenced, uint64(number))
 }
 
 type finish struct{}

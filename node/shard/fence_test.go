@@ -16,7 +16,7 @@ func TestPromiseIsKept(t *testing.T) { inGroup(t, nil, keepPromise) }
 func keepPromise(s *scripted) error {
 	const number = 7
 	promised := s.follower(nil)
-	promised.tell("fence", func(shard *Shard) { Fences{shard}.Promise(number) })
+	promised.tell("fence", func(shard *Shard) { shard.PromiseFence(number) })
 	fenced := func() error {
 		if promised.shard == nil || promised.shard.status.Load().Fence != number {
 			return errors.New("the replica has not promised")
@@ -81,7 +81,7 @@ func TestFencedLogIsApplied(t *testing.T) {
 			return errors.New("it is visible before it is committed")
 		}
 		for range 2 {
-			leader.tell("fence", func(shard *Shard) { Fences{shard}.Promise(3) })
+			leader.tell("fence", func(shard *Shard) { shard.PromiseFence(3) })
 			if err := s.await("the promise", 5*time.Second, func() error {
 				if leader.shard == nil || leader.shard.status.Load().Fence != 3 {
 					return errors.New("there is none")
@@ -90,7 +90,7 @@ func TestFencedLogIsApplied(t *testing.T) {
 			}); err != nil {
 				return err
 			}
-			leader.tell("finish", func(shard *Shard) { Fences{shard}.Finish() })
+			leader.tell("finish", func(shard *Shard) { shard.FinishFenced() })
 			if err := s.await("all of the log", 5*time.Second, func() error {
 				if end() != was+1 {
 					return fmt.Errorf("it ends at %d, and was at %d", end(), was)

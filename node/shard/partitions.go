@@ -291,7 +291,7 @@ func (s *partitions) installOne(p *manifestPartition) (*held, error) {
 		have = &held{id: p.ID, log: log, standing: p.standing}
 		s.add(have)
 	} else {
-		have.stage().Clear()
+		have.log.ClearStaged()
 		have.early.last = 0 // the write-ahead log forgets it with this
 		if err := have.log.Install(p.Manifest, false); err != nil {
 			return nil, err

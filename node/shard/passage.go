@@ -97,11 +97,8 @@ type Seal struct {
 	LeaderEpoch int32
 }
 
-// Passages brings the partitions of a shard in and out.
-type Passages struct{ *Shard }
-
 // Bear makes an empty partition whose leader epoch is base + term. One that is here already is left alone.
-func (s Passages) Bear(p partition.ID, base int32) *Pending {
+func (s *Shard) Bear(p partition.ID, base int32) *Pending {
 	if base == 0 { // as older releases read it
 		return s.Adopt(p, -1)
 	}
@@ -109,15 +106,15 @@ func (s Passages) Bear(p partition.ID, base int32) *Pending {
 }
 
 // Empty asks whether a shard has no partitions, and a durable checkpoint says so. false says that the shard has stopped.
-func (s Passages) Empty() (*host.Future[bool], bool) {
-	return ask(s.Shard, func(r *replica) bool {
+func (s *Shard) Empty() (*host.Future[bool], bool) {
+	return ask(s, func(r *replica) bool {
 		return !r.dead && len(r.partitions.byID) == 0 && !r.partitions.unsaved() && r.capturing == 0
 	})
 }
 
 // Abandon drops what this replica still has, without the others. It is for a shard that nobody needs any more.
-func (s Passages) Abandon() {
-	ask(s.Shard, func(r *replica) struct{} {
+func (s *Shard) Abandon() {
+	ask(s, func(r *replica) struct{} {
 		if !r.dead {
 			for p := range r.partitions.all {
 				r.partitions.drop(p)
@@ -131,31 +128,31 @@ func (s Passages) Abandon() {
 
 // Expect notes that another shard is to get a partition: from then on no tombstone and no marker of it goes, and its files
 // are served to the members of that shard. The segment being written is rolled first if it has rollFrom bytes, never for 0.
-func (s Passages) Expect(p partition.ID, number uint64, rollFrom int64) *Pending {
+func (s *Shard) Expect(p partition.ID, number uint64, rollFrom int64) *Pending {
 	return s.request(&request{kind: kindExpect, partition: p, number: number, value: rollFrom})
 }
 
 // Seal ends a partition: what is appended after that is refused. Requests are refused as soon as this one is admitted.
-func (s Passages) Seal(p partition.ID, number uint64) *Pending { return s.pass(kindSeal, p, number) }
+func (s *Shard) Seal(p partition.ID, number uint64) *Pending { return s.pass(kindSeal, p, number) }
 
 // Release makes a partition that was expected elsewhere, or sealed, what it was before.
-func (s Passages) Release(p partition.ID, number uint64) *Pending {
+func (s *Shard) Release(p partition.ID, number uint64) *Pending {
 	return s.pass(kindRelease, p, number)
 }
 
 // Leave drops a partition that lives elsewhere, or is on its way in and will not arrive.
-func (s Passages) Leave(p partition.ID, number uint64) *Pending {
+func (s *Shard) Leave(p partition.ID, number uint64) *Pending {
 	return s.pass(kindLeave, p, number)
 }
 
 // Settle opens a partition that has arrived. Its leader epoch is base + term.
-func (s Passages) Settle(p partition.ID, number uint64, base int32) *Pending {
+func (s *Shard) Settle(p partition.ID, number uint64, base int32) *Pending {
 	return s.request(&request{kind: kindSettle, partition: p, number: number, value: int64(base)})
 }
 
 // Prepare makes an incoming partition what a manifest says; its records are filled in by each replica. The last manifest is
 // that of the sealed partition.
-func (s Passages) Prepare(m *partition.Manifest, number uint64, last bool) *Pending {
+func (s *Shard) Prepare(m *partition.Manifest, number uint64, last bool) *Pending {
 	return s.request(&request{
 		kind: kindPrepare, partition: m.ID, number: number, last: last,
 		command: m.Encode(nil, level.Four),
@@ -164,7 +161,7 @@ func (s Passages) Prepare(m *partition.Manifest, number uint64, last bool) *Pend
 
 // Copy appends batches as they are to an incoming partition, if they begin at its end: those from offset start to end. It
 // retains hold until it is done with them.
-func (s Passages) Copy(p partition.ID, number uint64, start, end int64, batches []byte, hold *host.Buffer) *Pending {
+func (s *Shard) Copy(p partition.ID, number uint64, start, end int64, batches []byte, hold *host.Buffer) *Pending {
 	if hold != nil {
 		hold.Retain()
 	}
@@ -173,13 +170,13 @@ func (s Passages) Copy(p partition.ID, number uint64, start, end int64, batches 
 	return s.request(&request{kind: kindCopy, partition: p, number: number, batch: b, value: end, hold: hold})
 }
 
-func (s Passages) pass(kind uint8, p partition.ID, number uint64) *Pending {
+func (s *Shard) pass(kind uint8, p partition.ID, number uint64) *Pending {
 	return s.request(&request{kind: kind, partition: p, number: number})
 }
 
 // Sealing asks what a partition is like now. false says that the shard has stopped.
-func (s Passages) Sealing(id partition.ID) (*host.Future[Seal], bool) {
-	return ask(s.Shard, func(r *replica) Seal {
+func (s *Shard) Sealing(id partition.ID) (*host.Future[Seal], bool) {
+	return ask(s, func(r *replica) Seal {
 		p := r.partitions.byID[id]
 		if r.dead || p == nil {
 			return Seal{}
@@ -189,7 +186,7 @@ func (s Passages) Sealing(id partition.ID) (*host.Future[Seal], bool) {
 }
 
 // Passing are the partitions that are on their way into the shard or out of it, in an order that is the same in every run.
-func (s Passages) Passing() iter.Seq2[partition.ID, *Place] { return s.passing.Load().All }
+func (s *Shard) Passing() iter.Seq2[partition.ID, *Place] { return s.passing.Load().All }
 
 // lives says that a partition takes requests here.
 func (p *held) lives() bool { return !p.closing && p.passage.lives() }
@@ -213,7 +210,7 @@ func (s *partitions) reopen() {
 }
 
 // applyPassage applies a record of a move, with the bytes that belong to it.
-func applyPassage(r *replica, e *raftpb.Entry, wall int64, rec *record, bytes *cursor) error {
+func (r *replica) applyPassage(e *raftpb.Entry, wall int64, rec *record, bytes *cursor) error {
 	var b []byte
 	if rec.carries() {
 		var err error

@@ -198,7 +198,7 @@ func (r *replica) turn() {
 	for !r.dead && r.retired == "" {
 		asked := r.readable() && r.reads.fly(r.node)
 		proposed := r.propose()
-		confirmChange(r)
+		r.confirmChange()
 		if !r.ready() && !proposed && !asked {
 			break
 		}

@@ -15,11 +15,11 @@ func (r *replica) retire(reason string) {
 	r.o.Numbers.Retired.Add(1)
 	r.host.Log.Error("a replica has lost its log and takes no part in its shard any more", "shard", r.id, "reason", reason,
 		"remedy", "replace this broker while the others are in sync: see `millrace broker replace`")
-	abstain(r, reason, 0)
+	r.abstain(reason, 0)
 }
 
 // abstain is how a replica's part ends, because of a fence when there is a number.
-func abstain(r *replica, reason string, fence uint64) {
+func (r *replica) abstain(reason string, fence uint64) {
 	if r.leading {
 		r.leading, r.leader = false, raft.None
 		r.stepDown()

@@ -22,8 +22,8 @@ func askSealed(t *testing.T) error {
 	if _, _, code := s.Lookup(id); code != wire.ErrNone {
 		return fmt.Errorf("before the seal: %v", code)
 	}
-	done(t, h, Passages{s}.Expect(id, 5, 0))
-	done(t, h, Passages{s}.Seal(id, 5))
+	done(t, h, s.Expect(id, 5, 0))
+	done(t, h, s.Seal(id, 5))
 	if r := s.DeleteRecords(id, -1).Get(); r.Error != wire.ErrNotLeaderOrFollower {
 		return fmt.Errorf("records of a sealed partition are deleted: %v", r.Error)
 	}

@@ -211,7 +211,7 @@ func (r *replica) installSnapshot(s *raftpb.Snapshot) ([]wal.State, error) {
 		state = append(state, more...)
 	}
 	if m.members != nil && r.id == 0 {
-		setMembers(r, m.members, s.GetMetadata().GetConfState())
+		r.setMembers(m.members, s.GetMetadata().GetConfState())
 	}
 	r.record.members, r.record.conf = r.others.members, r.others.conf
 	state = append(state, r.record.next(index, term, index, term))

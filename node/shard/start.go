@@ -135,7 +135,7 @@ func (r *replica) recover(recovered wal.RecoveredShard) (bool, error) {
 			state.replica, state.members, r.o.Replica, r.o.Members)
 	}
 	if state.conf != nil {
-		setMembers(r, state.members, state.conf)
+		r.setMembers(state.members, state.conf)
 		r.resting = r.alone()
 	}
 	if recovered.Compact != state.compact {

@@ -123,7 +123,7 @@ func (r *replica) store(m *raftpb.Message, entries []wal.Entry, state []wal.Stat
 		return
 	}
 	s := &stored{entries: entries, then: m.GetResponses(), tick: r.ticks, open: 1}
-	stage(r, s)
+	r.stage(s)
 	r.transit.storing = append(r.transit.storing, s)
 	if r.o.Wrote != nil {
 		n := 0
@@ -167,7 +167,7 @@ func (l landed) happen(r *replica) {
 		r.durable(s)
 		r.deliver(s.then)
 	}
-	noteSettled(r)
+	r.noteSettled()
 }
 
 // durable answers acks=1 and notes where the payloads lie.

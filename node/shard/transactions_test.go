@@ -81,12 +81,12 @@ func TestTransactionsOfAPartitionThatCameBack(t *testing.T) {
 		return s.AppendTransactional(id, firstOf(7, 0), nil, -1, Transaction{Ticket: ticket, Number: 10}).Get().Error
 	}
 	before := s.Ticket(id, 7, 0).Get()
-	done(t, h, Passages{s}.Seal(id, 5))
-	sealed, _ := Passages{s}.Sealing(id)
+	done(t, h, s.Seal(id, 5))
+	sealed, _ := s.Sealing(id)
 	manifest := sealed.Get().Manifest
-	done(t, h, Passages{s}.Leave(id, 5))
-	done(t, h, Passages{s}.Prepare(&manifest, 6, true))
-	done(t, h, Passages{s}.Settle(id, 6, 0))
+	done(t, h, s.Leave(id, 5))
+	done(t, h, s.Prepare(&manifest, 6, true))
+	done(t, h, s.Settle(id, 6, 0))
 	if code := opens(before); code != wire.ErrInvalidTxnState {
 		t.Errorf("a ticket from before the move: %v", code)
 	}

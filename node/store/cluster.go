@@ -32,8 +32,6 @@ type cluster struct {
 	refused *host.Future[string]
 	// missed is set when some of them, whose catalogs may be behind, miss the disk that this node had: see founding.missed.
 	missed *host.Future[string]
-	// strangers are nodes that the catalog here does not know yet.
-	strangers strangers
 
 	// The rest belongs to the task.
 	now      view
@@ -75,12 +73,12 @@ type announced struct {
 // clusterEvent is something that the task hears; hear runs in it.
 type clusterEvent interface{ hear(c *cluster) }
 
-// newCluster prepares the task whose waiter is w; met is that of the one which asks about strangers.
-func newCluster(s *Set, w, met host.Waiter, self *Identity) *cluster {
+// newCluster prepares the task whose waiter is w.
+func newCluster(s *Set, w host.Waiter, self *Identity) *cluster {
 	return &cluster{
 		set: s, inbox: host.NewQueue[clusterEvent](s.host.Tasks, 1, w),
 		self: host.NewSnapshot(s.host.Tasks, self), view: host.NewSnapshot(s.host.Tasks, &view{}),
-		refused: host.NewFuture[string](s.host.Tasks), missed: host.NewFuture[string](s.host.Tasks), strangers: newStrangers(s.host.Tasks, met),
+		refused: host.NewFuture[string](s.host.Tasks), missed: host.NewFuture[string](s.host.Tasks),
 		refusals: map[int32]string{}, met: map[uint64]int{}, unheard: map[uint64]int{},
 	}
 }
@@ -89,17 +87,18 @@ func newCluster(s *Set, w, met host.Waiter, self *Identity) *cluster {
 func (s *Set) startCluster() error {
 	identity := s.identity
 	w, beats, met := s.host.Tasks.NewWaiter(), s.host.Tasks.NewWaiter(), s.host.Tasks.NewWaiter()
-	s.cluster = newCluster(s, w, met, &identity)
+	s.cluster = newCluster(s, w, &identity)
+	s.membership.strangers = newStrangers(s.host.Tasks, met)
 	s.leadership = &leadership{tasks: s.tasks, self: s.o.Node, shards: s.shards, changes: s.changes, others: s.cluster.view,
 		leave: func() { s.cluster.inbox.Post(leave{}) }}
 	s.space.changed = func(full bool) { s.cluster.inbox.Post(fullDisk{full}) }
 	s.beats = host.NewQueue[beat](s.host.Tasks, 1, beats)
-	if err := companyOf(s).startLinks(); err != nil {
+	if err := s.membership.startLinks(); err != nil {
 		return err
 	}
 	s.taskOf("cluster", w, s.cluster.tend)
 	s.taskOf("sessions", beats, func(w host.Waiter) { newSessions(s).run(w) })
-	s.taskOf("strangers", met, companyOf(s).meetStrangers)
+	s.taskOf("strangers", met, s.membership.meetStrangers)
 	return nil
 }
 
@@ -120,7 +119,7 @@ func (c *cluster) tend(w host.Waiter) {
 	var events []clusterEvent
 	next := c.set.host.Clock.Now()
 	for !c.set.stopped() {
-		if Alone(c.set) {
+		if c.set.Alone() {
 			w.Wait()
 		} else {
 			w.WaitUntil(next)

@@ -2,7 +2,6 @@ package store
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -21,13 +20,17 @@ import (
 // The other brokers of a cluster: whether there are any, who holds the catalog, and where they listen. The catalog says so. What a
 // node was started with, and what its data directory remembers, is where it looks before it has the catalog.
 
-// company is a set as its part that deals with the other brokers sees it.
-type company struct{ *Set }
-
-func companyOf(s *Set) company { return company{s} }
+// membership tracks the brokers of the cluster and their peer addresses, and admits new brokers.
+type membership struct {
+	set *Set
+	// address is this node's advertised peer address. It is empty until startLinks has run.
+	address string
+	// strangers are the peers that the local catalog does not list yet. startCluster initializes it.
+	strangers strangers
+}
 
 // Alone says that no other node belongs to the cluster.
-func Alone(s *Set) bool {
+func (s *Set) Alone() bool {
 	if s.cluster == nil {
 		return true
 	}
@@ -36,7 +39,7 @@ func Alone(s *Set) bool {
 }
 
 // linked says whether this node talks to others, or lets them come.
-func (s company) linked() bool {
+func (s *Set) linked() bool {
 	return !s.o.alone() || s.o.PeerListen != "" || s.identity.Replica != 0
 }
 
@@ -61,7 +64,8 @@ func catalogReplica(i *Identity, own wal.RecoveredShard) (replica uint64, member
 
 // startLinks begins to listen for other nodes and to dial those that are known. A free port is the same one after a restart, unless
 // somebody else has taken it.
-func (s company) startLinks() error {
+func (m *membership) startLinks() error {
+	s := m.set
 	listen, given := s.o.PeerListen, ""
 	if i := slices.IndexFunc(s.o.Peers, func(p peer.Address) bool { return p.Node == s.o.Node }); i >= 0 {
 		given = s.o.Peers[i].Addr
@@ -72,29 +76,29 @@ func (s company) startLinks() error {
 		return fmt.Errorf("the address for peers, %s, has no port", listen)
 	}
 	o := peer.Options{
-		Self: s.identity.hello(), Listen: listen, Peers: s.peerList(), Secret: s.o.Secret, QueueBytes: s.o.PeerQueueBytes,
+		Self: s.identity.hello(), Listen: listen, Peers: m.peerList(), Secret: s.o.Secret, QueueBytes: s.o.PeerQueueBytes,
 		Transport: s.o.PeerTransport, Certified: s.o.PeerTransport != nil,
 		Relay:    func() bool { return s.Level() >= level.Six },
 		Measured: func(node int32, roundTrip time.Duration) { s.cluster.measured(node, roundTrip) },
 	}
 	var err error
-	if last := s.lastAddress(); port == "0" && last != "" && s.o.PeerAdvertise == "" {
+	if last := m.lastAddress(); port == "0" && last != "" && s.o.PeerAdvertise == "" {
 		name, port, _ := cutPort(last)
 		if listen != anyPort {
 			name, _, _ = cutPort(listen)
 		}
 		o.Listen = name + ":" + port
-		if s.links, err = peer.Start(s.host, o, handler{s.Set}); err != nil {
+		if s.links, err = peer.Start(s.host, o, handler{s}); err != nil {
 			s.host.Log.Warn("the other brokers reached this one at an address that it cannot have again; they will be told another one", "address", last, "error", err)
 			o.Listen = listen
 		}
 	}
 	if s.links == nil {
-		if s.links, err = peer.Start(s.host, o, handler{s.Set}); err != nil {
+		if s.links, err = peer.Start(s.host, o, handler{s}); err != nil {
 			return err
 		}
 	}
-	s.peerAddress = cmp.Or(s.o.PeerAdvertise, given, reachable(s.links.Addr(), s.o.PeerHost))
+	m.address = cmp.Or(s.o.PeerAdvertise, given, reachable(s.links.Addr(), s.o.PeerHost))
 	return nil
 }
 
@@ -102,7 +106,8 @@ func (s company) startLinks() error {
 const anyPort = "127.0.0.1:0"
 
 // lastAddress is where the others reached this node before it was started.
-func (s company) lastAddress() string {
+func (m *membership) lastAddress() string {
+	s := m.set
 	if own, ok := s.Catalog().Broker(s.o.Node); ok && own.Peer != "" {
 		return own.Peer
 	}
@@ -133,26 +138,26 @@ func cutPort(addr string) (name, port string, ok bool) {
 }
 
 // PeerList is where the nodes of the cluster listen for each other; none when nobody can join a lone one.
-func PeerList(s *Set) []peer.Address {
+func (s *Set) PeerList() []peer.Address {
 	if s.cluster == nil {
 		return nil
 	}
-	return companyOf(s).everyone()
+	return s.membership.everyone()
 }
 
 // everyone is peerList with this node.
-func (s company) everyone() []peer.Address {
-	list := s.peerList()
-	own := slices.IndexFunc(list, func(p peer.Address) bool { return p.Node == s.o.Node })
+func (m *membership) everyone() []peer.Address {
+	list := m.peerList()
+	own := slices.IndexFunc(list, func(p peer.Address) bool { return p.Node == m.set.o.Node })
 	if own < 0 {
-		return append(list, peer.Address{Node: s.o.Node, Addr: s.peerAddress})
+		return append(list, peer.Address{Node: m.set.o.Node, Addr: m.address})
 	}
-	list[own].Addr = cmp.Or(s.o.PeerAdvertise, list[own].Addr)
+	list[own].Addr = cmp.Or(m.set.o.PeerAdvertise, list[own].Addr)
 	return list
 }
 
 // VotingNodes are those whose majority changes the catalog.
-func VotingNodes(s *Set) []int32 {
+func (s *Set) VotingNodes() []int32 {
 	var nodes []int32
 	for _, m := range s.catalog.Members() {
 		if !m.Learner {
@@ -163,11 +168,12 @@ func VotingNodes(s *Set) []int32 {
 }
 
 // PeerAddress is where the other brokers reach this one; empty when they cannot.
-func PeerAddress(s *Set) string { return s.peerAddress }
+func (s *Set) PeerAddress() string { return s.membership.address }
 
 // peerList is where all nodes of the cluster listen, as far as this one knows. The addresses that it was started with hold for the
 // directories that the cluster knew then.
-func (s company) peerList() []peer.Address {
+func (m *membership) peerList() []peer.Address {
+	s := m.set
 	image, list := s.Catalog(), slices.Clone(s.o.Peers)
 	find := func(node int32) int {
 		return slices.IndexFunc(list, func(p peer.Address) bool { return p.Node == node })
@@ -189,7 +195,7 @@ func (s company) peerList() []peer.Address {
 			list[at].Addr = b.Peer
 		}
 	}
-	for _, p := range s.cluster.strangers.told.Load().addresses(image) {
+	for _, p := range m.strangers.told.Load().addresses(image) {
 		if at := find(p.Node); at >= 0 {
 			list[at] = p
 		} else {
@@ -213,17 +219,18 @@ func wasHere(image *catalog.Image, node int32) bool {
 }
 
 // followPeers is the task that lets the links follow the catalog, and that tells the catalog where this node listens.
-func (s company) followPeers(w host.Waiter) {
+func (m *membership) followPeers(w host.Waiter) {
+	s := m.set
 	s.WatchCatalog(w)
-	list := s.peerList()
+	list := m.peerList()
 	s.links.SetPeers(list) // a broker may have joined since the links began
 	var heardOf []shard.Member
 	for !s.stopped() {
-		if now := s.heardOf(); !slices.Equal(now, heardOf) {
+		if now := m.heardOf(); !slices.Equal(now, heardOf) {
 			heardOf = now
-			shard.Acquaint(s.catalog, now)
+			s.catalog.Acquaint(now)
 		}
-		now := s.peerList()
+		now := m.peerList()
 		for _, p := range list { // one that is unregistered may come back, unless its directory is gone for good
 			if !slices.ContainsFunc(now, func(o peer.Address) bool { return o.Node == p.Node }) && !wasHere(s.Catalog(), p.Node) {
 				now = append(now, p)
@@ -233,20 +240,21 @@ func (s company) followPeers(w host.Waiter) {
 			list = now
 			s.links.SetPeers(now)
 		}
-		s.tellPeer()
+		m.tellPeer()
 		w.Wait()
 	}
 }
 
 // tellPeer registers this node once more when the catalog does not say where it listens: at level 3 it could not.
-func (s company) tellPeer() {
+func (m *membership) tellPeer() {
+	s := m.set
 	own, ok := s.Catalog().Broker(s.o.Node)
-	if !ok || own.Fenced || own.Peer != "" || s.Catalog().Level() < level.Four || own.Incarnation != s.identity.Incarnation || s.peerAddress == "" {
+	if !ok || own.Fenced || own.Peer != "" || s.Catalog().Level() < level.Four || own.Incarnation != s.identity.Incarnation || m.address == "" {
 		return
 	}
 	r := s.Change(catalog.RegisterBroker{
 		Node: own.Node, Incarnation: own.Incarnation, Directory: own.Directory, Rack: own.Rack, Listeners: own.Listeners, Lanes: own.Lanes,
-		Boots: own.Boots, Machine: own.Machine, Peer: s.peerAddress,
+		Boots: own.Boots, Machine: own.Machine, Peer: m.address,
 	}, s.host.Clock.Now().Add(servedFor))
 	if r.Error != wire.ErrNone {
 		s.host.Log.Warn("the catalog has not heard where this node listens for others", "error", r.Error, "reason", r.Message)
@@ -254,31 +262,31 @@ func (s company) tellPeer() {
 }
 
 // awaitCompany waits while the cluster is this node.
-func (s company) awaitCompany(w host.Waiter) {
-	if !Alone(s.Set) {
+func (s *Set) awaitCompany(w host.Waiter) {
+	if !s.Alone() {
 		return
 	}
 	s.WatchCatalog(w)
 	defer s.UnwatchCatalog(w)
-	for Alone(s.Set) && !s.stopped() {
+	for s.Alone() && !s.stopped() {
 		w.Wait()
 	}
 }
 
 // remember notes in the identity who holds the catalog and where the nodes listen, for the next start; false says that it knows. Who
 // has not changed since the cluster was formed needs no notes.
-func (s company) remember(i *Identity) bool {
-	all := s.catalog.Members()
+func (m *membership) remember(i *Identity) bool {
+	all := m.set.catalog.Members()
 	members, own := newestMembers(all), uint64(0)
-	for _, m := range all {
-		if m.Node == i.Node && m.Directory == i.Directory {
-			own = m.Replica
+	for _, c := range all {
+		if c.Node == i.Node && c.Directory == i.Directory {
+			own = c.Replica
 		}
 	}
 	if own == 0 || slices.Equal(members, i.Controllers) {
 		return false
 	}
-	i.Controllers, i.Replica, i.Peers = members, own, s.everyone()
+	i.Controllers, i.Replica, i.Peers = members, own, m.everyone()
 	return true
 }
 
@@ -296,75 +304,6 @@ func newestMembers(all []shard.Member) []catalog.Member {
 	}
 	slices.SortFunc(members, func(a, b catalog.Member) int { return cmp.Compare(a.Node, b.Node) })
 	return members
-}
-
-// admit decides whether a node is let in. It is a pure function.
-func admit(self *Identity, peers []int32, image *catalog.Image, hello peer.Hello) error {
-	registered, known := image.Broker(hello.Node)
-	member, founder := self.controller(hello.Node)
-	if i := slices.IndexFunc(image.Controllers, func(m catalog.Member) bool { return m.Node == hello.Node }); i >= 0 {
-		member, founder = image.Controllers[i], true
-	}
-	switch {
-	case self.formed() && hello.Node < 0: // it can ask to be taken in, and nothing else
-		return nil
-	case !known && !founder && !slices.Contains(peers, hello.Node) && (!self.formed() || hello.Cluster != self.ClusterID):
-		return fmt.Errorf("node %d is not among the peers %s with which node %d was started", hello.Node, listNodes(peers), self.Node)
-	case !self.formed():
-		return nil
-	case hello.Cluster != "" && hello.Cluster != self.ClusterID:
-		return fmt.Errorf("node %d belongs to cluster %s, node %d to cluster %s: check the list of peers and the data directories",
-			hello.Node, hello.Cluster, self.Node, self.ClusterID)
-	}
-	if node, gone := image.Gone.Get(hello.Directory); gone {
-		return fmt.Errorf(catalog.GivenUp, catalog.ID(hello.Directory), node)
-	}
-	directory := member.Directory
-	if known {
-		directory = registered.Directory
-	}
-	switch {
-	case directory == hello.Directory:
-	case hello.Cluster == "" && known && replaced(image, directory): // it asks to be taken in, with the peers that it always had
-		return nil
-	case hello.Cluster != "": // the catalog has admitted it, and this node will hear so
-		return fmt.Errorf("node %d %s", hello.Node, peer.NotYet)
-	case !known && !founder:
-		return errors.New(notMember(hello.Node, self.ClusterID, self.nodes()))
-	default:
-		return errors.New(wiped(hello.Node, self.ClusterID, directory))
-	}
-	if known && registered.Boots > 0 {
-		return copied(registered, hello)
-	}
-	return nil
-}
-
-// replaced says that the directory of a broker is gone for good, so that it can come back with another one.
-func replaced(image *catalog.Image, directory catalog.ID) bool {
-	_, gone := image.Gone.Get(directory)
-	return gone
-}
-
-// goneForGood ends the refusal of a directory that was given up.
-var goneForGood = catalog.GivenUp[strings.LastIndex(catalog.GivenUp, "%d")+len("%d"):]
-
-// notMember is the sentence for an empty node that was started with the peers of a cluster that does not know it.
-func notMember(node int32, cluster string, nodes []int32) string {
-	return fmt.Sprintf("node %d is not a member of cluster %s, which consists of the nodes %s: let it join with `millrace start --join HOST:PORT`",
-		node, cluster, listNodes(nodes))
-}
-
-// copied says whether a node comes with an old copy of its data directory, or with a clone.
-func copied(b *catalog.Broker, hello peer.Hello) error {
-	switch {
-	case hello.Boots < b.Boots:
-		return peer.OldCopyError(fmt.Sprintf("the data directory of node %d is an old copy, or a copy of it was started meanwhile: this is its start %d, "+
-			"but the cluster has seen start %d; %s", hello.Node, hello.Boots, b.Boots, peer.AdviceOnCopies))
-	case hello.Boots == b.Boots && b.Incarnation != catalog.ID{} && hello.Incarnation != b.Incarnation:
-		return fmt.Errorf("the data directory of node %d is a copy, and another process runs on the original: stop one of the two, and delete its copy", hello.Node)
-	}
-	return nil
 }
 
 // memberNodes are the nodes of a shard's replicas, in order.

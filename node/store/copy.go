@@ -15,7 +15,7 @@ type Copy struct {
 }
 
 // CopyIn finds it.
-func CopyIn(s *Set, shard uint64, id partition.ID) (Copy, bool) {
+func (s *Set) CopyIn(shard uint64, id partition.ID) (Copy, bool) {
 	at, ok := s.shards.Load().Get(ordered.Int(shard))
 	if !ok {
 		return Copy{}, false

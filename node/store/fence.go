@@ -15,9 +15,6 @@ import (
 // A shard that has lost its majority is fenced by the catalog. Its replicas that are left promise never to take part in it again. The
 // catalog then names the one whose log counts, and partitions leave from there as if they were sealed. Package doc says when.
 
-// remains is a set as what is left of shards sees it.
-type remains struct{ *Set }
-
 // remnant is what one member of such a shard has of it.
 type remnant struct {
 	node    int32
@@ -59,13 +56,13 @@ func judge(members int, fence uint64, left []remnant) (best remnant, clean bool)
 }
 
 // ownReplica is the number of this node's replica of a shard; 0 when it has none.
-func (s remains) ownReplica(made *catalog.Shard) uint64 {
+func (s *Set) ownReplica(made *catalog.Shard) uint64 {
 	m, _ := made.Member(s.o.Node, s.identity.Directory)
 	return m.Replica
 }
 
 // giver is the node from which partitions leave a shard: that of its leader, or where the log of a fenced one counts.
-func (s remains) giver(from uint64) (int32, bool) {
+func (s *Set) giver(from uint64) (int32, bool) {
 	if made, ok := s.Catalog().Shard(from); ok && made.Fence != nil {
 		i := slices.IndexFunc(made.Members, func(m catalog.Member) bool { return m.Replica == made.Fence.Source })
 		if i < 0 || !s.Alive(made.Members[i].Node) {
@@ -79,7 +76,7 @@ func (s remains) giver(from uint64) (int32, bool) {
 
 // gives says whether another shard may use the files of a partition here. Before the move is expected compaction may have removed
 // tombstones whose records the other shard has. In a fenced shard nothing is compacted.
-func (s remains) gives(leaving *shard.Shard, place *shard.Place, number uint64) bool {
+func (s *Set) gives(leaving *shard.Shard, place *shard.Place, number uint64) bool {
 	if made, ok := s.Catalog().Shard(leaving.ID()); ok && made.Fence != nil && leaving.Status().Fence != 0 {
 		return made.Fence.Serves(s.ownReplica(made))
 	}
@@ -87,13 +84,13 @@ func (s remains) gives(leaving *shard.Shard, place *shard.Place, number uint64) 
 }
 
 // spoilt says that a replica here of a fenced shard has other records than the one whose log counts.
-func (s remains) spoilt(id uint64) bool {
+func (s *Set) spoilt(id uint64) bool {
 	made, ok := s.Catalog().Shard(id)
 	return ok && made.Fence != nil && !made.Fence.Serves(s.ownReplica(made))
 }
 
 // sealsOfFenced tells what partitions are like that leave a fenced shard whose log counts here.
-func (s remains) sealsOfFenced(made *catalog.Shard, leaving *shard.Shard, all []source, deadline host.Instant) ([]shard.Seal, error) {
+func (s *Set) sealsOfFenced(made *catalog.Shard, leaving *shard.Shard, all []source, deadline host.Instant) ([]shard.Seal, error) {
 	status, image := leaving.Status(), s.Catalog()
 	if s.ownReplica(made) != made.Fence.Source || status.Fence == 0 || status.Applied < status.Last {
 		return nil, errNotReady
@@ -105,7 +102,7 @@ func (s remains) sealsOfFenced(made *catalog.Shard, leaving *shard.Shard, all []
 		if !ok || !moves || m.Number != q.Number || p.Shard != made.ID || !made.Fence.Lets(s.o.Settings(image, t).LossAllowed) {
 			continue
 		}
-		asked, ok := shard.Passages{Shard: leaving}.Sealing(partitionOf(q.ID))
+		asked, ok := leaving.Sealing(partitionOf(q.ID))
 		if !ok {
 			return nil, errNotReady
 		}
@@ -127,7 +124,7 @@ func (s remains) sealsOfFenced(made *catalog.Shard, leaving *shard.Shard, all []
 }
 
 // remnant is what this node has of a shard.
-func (s remains) remnant(id uint64) (r remnant, here bool) {
+func (s *Set) remnant(id uint64) (r remnant, here bool) {
 	image := s.Catalog()
 	made, known := image.Shard(id)
 	left, runs := s.shards.Load().Get(ordered.Int(id))
@@ -174,9 +171,9 @@ func (r *reconciler) followFences(image *catalog.Image) {
 		}
 		switch status := s.Status(); {
 		case status.Retired == "":
-			shard.Fences{Shard: s}.Promise(made.Fence.Number)
-		case status.Fence != 0 && made.Fence.Source == remains{r.set}.ownReplica(made) && status.Applied < status.Last:
-			shard.Fences{Shard: s}.Finish()
+			s.PromiseFence(made.Fence.Number)
+		case status.Fence != 0 && made.Fence.Source == r.set.ownReplica(made) && status.Applied < status.Last:
+			s.FinishFenced()
 		default:
 			continue
 		}

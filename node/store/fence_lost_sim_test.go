@@ -93,9 +93,9 @@ func (l *lostWorld) lose(h host.Host) error {
 // accept accepts the loss of whatever is lost, and returns what is said of it.
 func (l *lostWorld) accept(h host.Host, allows catalog.Loss) (found []Stranded, err error) {
 	err = l.on(h, 4, func(h host.Host, s *Set) error {
-		found = FindStranded(s, nil, deadline(h))
+		found = s.FindStranded(nil, deadline(h))
 		for _, at := range found {
-			if r := s.Change(AcceptLoss(s, at.Shard, allows, "a test"), deadline(h)); r.Error != wire.ErrNone {
+			if r := s.Change(s.AcceptLoss(at.Shard, allows, "a test"), deadline(h)); r.Error != wire.ErrNone {
 				return fmt.Errorf("accept: %v", r)
 			}
 		}

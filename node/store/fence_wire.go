@@ -22,7 +22,7 @@ func (h handler) serveRemnant(request []byte) ([]byte, error) {
 	if err := f.done(); err != nil {
 		return nil, err
 	}
-	r, here := remains{h.set}.remnant(id)
+	r, here := h.set.remnant(id)
 	if !here {
 		return nil, errNotHere
 	}
@@ -62,7 +62,7 @@ func decodeRemnant(b []byte) (r remnant, err error) {
 }
 
 // remnants asks members of a shard what they have of it. all says that everybody has answered.
-func (s remains) remnants(id uint64, members []catalog.Member, deadline host.Instant) (left []remnant, all bool) {
+func (s *Set) remnants(id uint64, members []catalog.Member, deadline host.Instant) (left []remnant, all bool) {
 	request := binary.AppendUvarint([]byte{noteVersion}, id)
 	for _, m := range members {
 		answer, err := s.callAny(m.Node, callRemnant, request, deadline)

@@ -161,7 +161,7 @@ func (f *filler) attempt(j *fillJob) bool {
 		}
 		err = f.pullHole(j, l.Log, hole)
 	}
-	if err != nil && !f.set.stopped() && (f.passes(j) || j.delay > giveUpAfter && (remains{f.set}).accepts(j.shard, j.id)) {
+	if err != nil && !f.set.stopped() && (f.passes(j) || j.delay > giveUpAfter && f.set.accepts(j.shard, j.id)) {
 		err = f.giveUp(j, l)
 	}
 	now := f.set.host.Clock.Now()

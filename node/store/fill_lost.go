@@ -14,7 +14,7 @@ const giveUpAfter = 6 * time.Second
 
 // accepts says that a partition may go on without records that nobody has: its shard is fenced, the log that counts is here, and somebody
 // has accepted the loss.
-func (s remains) accepts(of *shard.Shard, id partition.ID) bool {
+func (s *Set) accepts(of *shard.Shard, id partition.ID) bool {
 	image := s.Catalog()
 	made, ok := image.Shard(of.ID())
 	if !ok || made.Fence == nil || made.Fence.Source != s.ownReplica(made) {

@@ -13,8 +13,8 @@ type fillSource struct {
 func (f *filler) sources(j *fillJob) (all []fillSource) {
 	image := f.set.Catalog()
 	if m, moving := image.Moves.Get(catalogID(j.id)); moving && m.To == j.shard.ID() {
-		from := origin(f.set, image, m)
-		for _, node := range nodesWith(f.set, image, from) {
+		from := f.set.origin(image, m)
+		for _, node := range f.set.nodesWith(image, from) {
 			s := fillSource{node, from, m.Number}
 			if node == f.set.o.Node {
 				all = append([]fillSource{s}, all...)

@@ -226,7 +226,7 @@ func (s *Set) form() error {
 		join, members, err := f.decide()
 		identity, undecided := s.identity, error(nil)
 		if err != nil {
-			if undecided, err = companyOf(s).comeBack(&identity, &f, err); err != nil {
+			if undecided, err = s.membership.comeBack(&identity, &f, err); err != nil {
 				return err
 			}
 		}

@@ -29,12 +29,12 @@ const (
 //
 // A command that the cluster's level does not have is refused: UNSUPPORTED_VERSION.
 func (s *Set) Change(c catalog.Command, deadline host.Instant) catalog.Result {
-	return ChangeIf(s, c, nil, deadline)
+	return s.ChangeIf(c, nil, deadline)
 }
 
 // ChangeIf is Change for a command that access entries must allow. It is decided only by a catalog with the very entries that
 // allowed it; when they have changed meanwhile, allowed is asked again. Otherwise the answer is catalog.AccessChanged.
-func ChangeIf(s *Set, c catalog.Command, allowed func(*catalog.Image) bool, deadline host.Instant) catalog.Result {
+func (s *Set) ChangeIf(c catalog.Command, allowed func(*catalog.Image) bool, deadline host.Instant) catalog.Result {
 	if refused := s.refuseLevel(c); refused != nil {
 		return *refused
 	}
@@ -147,7 +147,7 @@ func repeatable(c catalog.Command) bool {
 // try proposes once, here or at the node that leads the catalog.
 func (c *change) try() (catalog.Result, fate) {
 	s := c.set
-	if status := s.catalog.Status(); status.Serving || Alone(s) {
+	if status := s.catalog.Status(); status.Serving || s.Alone() {
 		result, ok := c.propose(status.Term)
 		switch {
 		case !ok:

@@ -135,9 +135,10 @@ func (i *Identity) admitted(a *admission, addr string) (err error) {
 // comeBack asks the nodes that belong to a cluster to take this one in again, whose directory was given up there. It is started with
 // the peers that it always had. What they said of themselves may be old, so why, which follows from it, holds only when the catalog
 // refuses the node too, or when there is nobody to ask. As long as the catalog cannot decide, undecided says what is in the way.
-func (s company) comeBack(identity *Identity, f *founding, why error) (undecided, refused error) {
+func (m *membership) comeBack(identity *Identity, f *founding, why error) (undecided, refused error) {
+	s := m.set
 	question, err := json.Marshal(application{
-		Version: introductionVersion, Node: identity.Node, Directory: identity.Directory.String(), Peer: s.peerAddress, Knows: s.o.Knows,
+		Version: introductionVersion, Node: identity.Node, Directory: identity.Directory.String(), Peer: m.address, Knows: s.o.Knows,
 	})
 	if err != nil {
 		return nil, why
@@ -157,7 +158,7 @@ func (s company) comeBack(identity *Identity, f *founding, why error) (undecided
 			if err != nil {
 				return nil, fmt.Errorf("%w; asked to take it in, the cluster answers: %w", why, err)
 			}
-			return nil, identity.admitted(told, s.peerAddress)
+			return nil, identity.admitted(told, m.address)
 		case f.joins(a) != nil && !strings.Contains(err.Error(), unknownCall): // releases before level 4 take nobody in
 			undecided = err
 		}
@@ -318,7 +319,7 @@ func (h handler) serveAdmit(from int32, question []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read an application: %w", err)
 	}
-	a, err := companyOf(h.set).take(&q, directory, guest(from))
+	a, err := h.set.membership.take(&q, directory, guest(from))
 	if err != nil {
 		return nil, err
 	}
@@ -326,7 +327,8 @@ func (h handler) serveAdmit(from int32, question []byte) ([]byte, error) {
 }
 
 // take decides about a guest, or about a node that comes back. An error is for now only.
-func (s company) take(q *application, directory catalog.ID, guest bool) (*admission, error) {
+func (m *membership) take(q *application, directory catalog.ID, guest bool) (*admission, error) {
+	s := m.set
 	if _, ready := s.shards.Load().Get(0); !ready {
 		return nil, errors.New("this node is just starting")
 	}
@@ -349,7 +351,7 @@ func (s company) take(q *application, directory catalog.ID, guest bool) (*admiss
 			}
 		}
 	}
-	admitted := func(m catalog.Member) bool { return m.Directory == directory }
+	admitted := func(c catalog.Member) bool { return c.Directory == directory }
 	switch image := s.Catalog(); {
 	case mute >= 0 && !slices.ContainsFunc(image.Controllers, admitted):
 		return &admission{Refused: fmt.Sprintf("clients would not find broker %d by the others, since it listens on all addresses of its machine: "+
@@ -373,21 +375,21 @@ func (s company) take(q *application, directory catalog.ID, guest bool) (*admiss
 		return nil, fmt.Errorf("%v: %s", r.Error, r.Message)
 	}
 	image := s.Catalog()
-	i := slices.IndexFunc(image.Controllers, func(m catalog.Member) bool { return m.Directory == directory })
+	i := slices.IndexFunc(image.Controllers, func(c catalog.Member) bool { return c.Directory == directory })
 	if i < 0 { // given up again
 		return nil, errors.New("the broker was admitted and removed again")
 	}
 	own := image.Controllers[i]
 	return &admission{
 		Node: own.Node, Replica: own.Replica, Cluster: image.ClusterID, Generation: image.Generation, Level: image.Level(),
-		Controllers: controllersToMeta(s.holders(own)), Peers: peersToMeta(s.everyone()),
+		Controllers: controllersToMeta(m.holders(own)), Peers: peersToMeta(m.everyone()),
 	}, nil
 }
 
 // holders are the replicas of the catalog with a new one, by node.
-func (s company) holders(own catalog.Member) []catalog.Member {
-	members := newestMembers(s.catalog.Members())
-	i := slices.IndexFunc(members, func(m catalog.Member) bool { return m.Node >= own.Node })
+func (m *membership) holders(own catalog.Member) []catalog.Member {
+	members := newestMembers(m.set.catalog.Members())
+	i := slices.IndexFunc(members, func(c catalog.Member) bool { return c.Node >= own.Node })
 	if i < 0 {
 		return append(members, own)
 	}

@@ -68,7 +68,7 @@ func (g *growing) through() []peer.Address {
 	var list []peer.Address
 	for i, s := range g.sets {
 		if s != nil {
-			list = append(list, peer.Address{Node: g.ids[i], Addr: PeerAddress(s)})
+			list = append(list, peer.Address{Node: g.ids[i], Addr: s.PeerAddress()})
 		}
 	}
 	return list

@@ -84,7 +84,7 @@ func (l *leadership) may(shard *shard.Shard, node int32, there time.Duration) bo
 // it. The catalog fences the node, so that clients look elsewhere. StepDown returns when this node leads nothing any more
 // that others could lead, or at the deadline.
 func (s *Set) StepDown(deadline host.Instant) {
-	if Alone(s) {
+	if s.Alone() {
 		return
 	}
 	s.leaving.Add(1)

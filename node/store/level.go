@@ -29,7 +29,7 @@ func (s *Set) followLevel(w host.Waiter) {
 		if raised {
 			identity.Level, identity.Generation = image.Level(), image.Generation
 		}
-		if companyOf(s).remember(&identity) || raised {
+		if s.membership.remember(&identity) || raised {
 			if err := writeMeta(s.host.Disk, identity); err != nil {
 				s.fail(err)
 				return

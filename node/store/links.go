@@ -50,8 +50,8 @@ type handler struct{ set *Set }
 
 // Admit implements peer.Handler.
 func (h handler) Admit(hello peer.Hello) error {
-	c := h.set.cluster
-	return c.strangers.admit(hello, admit(c.self.Load(), h.set.o.peerNodes(), h.set.Catalog(), hello))
+	s := h.set
+	return s.membership.strangers.admit(hello, admit(s.cluster.self.Load(), s.o.peerNodes(), s.Catalog(), hello))
 }
 
 // Receive implements peer.Handler. Messages for shards that do not run here are dropped: they start when the catalog says
@@ -66,7 +66,7 @@ func (h handler) Receive(from int32, m peer.Message) {
 	}
 	known := slices.ContainsFunc(to.Members(), speaks)
 	if !known && m.Shard == 0 { // the leader may have come while this node was away
-		known = slices.ContainsFunc(companyOf(h.set).heardOf(), speaks)
+		known = slices.ContainsFunc(h.set.membership.heardOf(), speaks)
 	}
 	if !known { // a node speaks for its own replicas only
 		return
@@ -171,7 +171,7 @@ func (h handler) Down(node int32) { h.set.cluster.inbox.Post(down{node}) }
 func (c carrier) load(id, index uint64, at wal.Location) (*host.Buffer, error) {
 	b, err := c.set.wal.ReadPayload(at)
 	if s, ok := c.set.shards.Load().Get(ordered.Int(id)); ok && err != nil && at.Elsewhere() {
-		shard.Gone(s, index)
+		s.PayloadGone(index)
 	}
 	return b, err
 }

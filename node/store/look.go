@@ -8,14 +8,14 @@ import (
 )
 
 // Newest is Set.Catalog for who watches from outside: no task gets a turn.
-func Newest(s *Set) *catalog.Image { return s.metadata.published.Peek() }
+func (s *Set) Newest() *catalog.Image { return s.metadata.published.Peek() }
 
 // Look is what a partition is like in one of the shards here, for who watches from outside. leads says that this node leads the
 // shard; the place is nil where there is none.
-func Look(s *Set, in uint64, id partition.ID) (place *shard.Place, leads bool) {
+func (s *Set) Look(in uint64, id partition.ID) (place *shard.Place, leads bool) {
 	at, ok := s.shards.Peek().Get(ordered.Int(in))
 	if !ok {
 		return nil, false
 	}
-	return shard.Look(at, id)
+	return at.Look(id)
 }

@@ -108,7 +108,7 @@ func (h handler) serveMove(kind uint8, request []byte) ([]host.Part, func(), err
 		return fillAnswer(fillNotHere), nil, nil
 	}
 	place, ok := leaving.Held(w.id)
-	if !ok || !(remains{h.set}).gives(leaving, place, uint64(w.generation)) {
+	if !ok || !h.set.gives(leaving, place, uint64(w.generation)) {
 		return fillAnswer(fillNotHere), nil, nil
 	}
 	if kind == callMoving {
@@ -139,7 +139,7 @@ func (h handler) serveSource(request []byte) ([]byte, error) {
 	leaving, ok := s.shards.Load().Get(ordered.Int(from))
 	image, deadline := s.Catalog(), s.host.Clock.Now().Add(moveEntry)
 	if made, listed := image.Shard(from); ok && listed && made.Fence != nil {
-		seals, err := remains{s}.sealsOfFenced(made, leaving, all, deadline)
+		seals, err := s.sealsOfFenced(made, leaving, all, deadline)
 		return encodeSeals(seals, s.Level()), err
 	}
 	if !ok || !leaving.Status().Serving {
@@ -153,11 +153,11 @@ func (h handler) serveSource(request []byte) ([]byte, error) {
 		switch {
 		case !held || !moving || m.Number != q.Number || m.From != from && !stray(image, q.ID, from, place):
 		case place.Stage == shard.Open && place.Number < q.Number:
-			pending = append(pending, shard.Passages{Shard: leaving}.Expect(id, q.Number, s.o.rollFrom(m)))
+			pending = append(pending, leaving.Expect(id, q.Number, s.o.rollFrom(m)))
 			fallthrough
 		case place.Stage == shard.Expected && place.Number == q.Number:
 			if q.seal {
-				pending = append(pending, shard.Passages{Shard: leaving}.Seal(id, q.Number))
+				pending = append(pending, leaving.Seal(id, q.Number))
 			}
 		}
 	}
@@ -171,7 +171,7 @@ func (h handler) serveSource(request []byte) ([]byte, error) {
 		if size >= sealsBytes {
 			break
 		}
-		asked, ok := shard.Passages{Shard: leaving}.Sealing(partitionOf(q.ID))
+		asked, ok := leaving.Sealing(partitionOf(q.ID))
 		if !ok {
 			return nil, errNotReady
 		}

@@ -103,9 +103,9 @@ func (m *mover) pass(image *catalog.Image, all []errand) bool {
 			if _, p, ok := image.Partition(e.id); ok && doubtful(image, p, e.place) && !m.complete(image) {
 				continue
 			}
-			pending = append(pending, m.passages().Release(id, e.place.Number))
+			pending = append(pending, m.to.Release(id, e.place.Number))
 		case letGo:
-			pending = append(pending, m.passages().Leave(id, e.place.Number))
+			pending = append(pending, m.to.Leave(id, e.place.Number))
 		case drop:
 			pending = append(pending, m.to.Drop(id))
 		case settle:
@@ -119,9 +119,6 @@ func (m *mover) pass(image *catalog.Image, all []errand) bool {
 	did = m.finish(settled) || did
 	return m.carry(image, carried) || did
 }
-
-// passages are those of the shard.
-func (m *mover) passages() shard.Passages { return shard.Passages{Shard: m.to} }
 
 // await waits for requests to the shard; false when one of them has failed.
 func (m *mover) await(pending []*shard.Pending) bool {
@@ -218,7 +215,7 @@ func (m *mover) held(all []errand) []copies {
 
 // ask asks the old shard's leader about partitions, and has those sealed of which seal says so.
 func (m *mover) ask(from uint64, all []errand, seal bool) ([]shard.Seal, bool) {
-	giver, known := remains{m.set}.giver(from)
+	giver, known := m.set.giver(from)
 	if !known {
 		return nil, false
 	}
@@ -244,7 +241,7 @@ func (m *mover) ask(from uint64, all []errand, seal bool) ([]shard.Seal, bool) {
 
 // tail reads batches of a partition that leaves, from an offset on.
 func (m *mover) tail(from uint64, e errand, offset int64) (*host.Buffer, []byte, error) {
-	giver, known := remains{m.set}.giver(from)
+	giver, known := m.set.giver(from)
 	if !known {
 		return nil, nil, errNotReady
 	}
@@ -266,7 +263,7 @@ func (m *mover) prepare(all []errand, seals []shard.Seal, last bool) bool {
 	var pending []*shard.Pending
 	for i := range all {
 		if stage := seals[i].Stage; stage == shard.Sealed || stage == shard.Expected && !last {
-			pending = append(pending, m.passages().Prepare(&seals[i].Manifest, all[i].move.Number, last))
+			pending = append(pending, m.to.Prepare(&seals[i].Manifest, all[i].move.Number, last))
 		}
 	}
 	return len(pending) > 0 && m.await(pending)

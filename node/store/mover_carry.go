@@ -134,7 +134,7 @@ func (m *mover) settle(all []errand) bool {
 		settings := m.set.o.Settings(image, t)
 		settings.Wants = int(p.Wants)
 		m.to.Configure(id, settings)
-		pending = append(pending, m.passages().Settle(id, place.Number, p.Base))
+		pending = append(pending, m.to.Settle(id, place.Number, p.Base))
 	}
 	return len(pending) > 0 && m.await(pending)
 }
@@ -177,7 +177,7 @@ func (m *mover) copy(from uint64, e errand, end int64, most int) (reached bool, 
 			b.Release()
 			return false, errNotReady
 		}
-		pending := m.passages().Copy(id, e.move.Number, at, next, batches, b)
+		pending := m.to.Copy(id, e.move.Number, at, next, batches, b)
 		b.Release()
 		if r, ok := awaitUntil(m.set.tasks, pending, m.set.host.Clock.Now().Add(moveCall)); !ok || r.Error != wire.ErrNone {
 			return false, errNotReady

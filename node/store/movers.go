@@ -126,12 +126,12 @@ func (m *mover) duties(image *catalog.Image) []errand {
 		if d := next(image, id, m.to.ID(), place); d != rest {
 			e := errand{id: id, duty: d, place: place}
 			if e.move, _ = image.Moves.Get(id); d == carry {
-				e.from = origin(m.set, image, e.move)
+				e.from = m.set.origin(image, e.move)
 			}
 			all = append(all, e)
 		}
 	}
-	for id, place := range m.passages().Passing() {
+	for id, place := range m.to.Passing() {
 		add(catalogID(id), place)
 	}
 	m.see(image)

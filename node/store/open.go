@@ -28,7 +28,7 @@ func Open(h host.Host, o Options) (*Set, error) {
 		leaving: host.NewCounter(h.Tasks),
 		numbers: shard.NewNumbers(h.Tasks),
 	}
-	s.space = newSpace(s.tasks, &s.o, s.numbers)
+	s.space, s.membership = newSpace(s.tasks, &s.o, s.numbers), &membership{set: s}
 	if err := s.open(); err != nil {
 		s.abandon()
 		return nil, err
@@ -71,7 +71,7 @@ func (s *Set) open() error {
 	if s.metadata, err = newMetadata(s.host.Tasks, own.State, s.o.Knows); err != nil {
 		return err
 	}
-	if companyOf(s).linked() {
+	if s.linked() {
 		if err := s.startCluster(); err != nil {
 			return fmt.Errorf("listen for peers: %w", err)
 		}
@@ -126,7 +126,7 @@ func (s *Set) awaitReady() error {
 	s.movers = &movers{s, host.NewSnapshot(s.host.Tasks, &terms{})}
 	s.task("movers", s.movers.run)
 	s.task("reconciler", func(w host.Waiter) { newReconciler(s, w, ready).run() })
-	return awaitCatalog(s, ready)
+	return s.awaitCatalog(ready)
 }
 
 // startTasks starts what runs beside the shards.
@@ -151,10 +151,10 @@ func (s *Set) startTasks() {
 	if s.cluster == nil {
 		return
 	}
-	s.task("peers", companyOf(s).followPeers)
-	s.task("voters", companyOf(s).keepVoters)
-	s.task("renew", companyOf(s).renewShards)
-	s.task("rescue", companyOf(s).rescueShards)
+	s.task("peers", s.membership.followPeers)
+	s.task("voters", s.keepVoters)
+	s.task("renew", s.renewShards)
+	s.task("rescue", s.rescueShards)
 	s.task("relieve", s.relieveFenced)
 	s.task("ticker", (&ticker{s.tasks, s.shards, s.changes}).run)
 	if s.o.PreferredEvery > 0 {

@@ -115,7 +115,7 @@ func (r *reconciler) pass() error {
 	}
 	r.advance()
 	r.prove()
-	if r.proven && image.ClusterID != "" && (!Alone(r.set) || r.settled()) {
+	if r.proven && image.ClusterID != "" && (!r.set.Alone() || r.settled()) {
 		r.ready.Set(nil)
 	}
 	return nil
@@ -392,7 +392,7 @@ func (r *reconciler) advanceStep(s *step) bool {
 	if s.drop {
 		s.pending = s.shard.Drop(s.partition)
 	} else {
-		s.pending = shard.Passages{Shard: s.shard}.Bear(s.partition, s.base)
+		s.pending = s.shard.Bear(s.partition, s.base)
 	}
 	s.pending.Watch(r.waiter)
 	return false

@@ -20,7 +20,7 @@ type Stranded struct {
 }
 
 // FindStranded lists the shards that have too few members without the brokers that are silent, and those that are said to be lost.
-func FindStranded(s *Set, lost []int32, deadline host.Instant) []Stranded {
+func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 	image := s.Catalog()
 	byShard := map[uint64]int{}
 	var all []Stranded
@@ -35,7 +35,7 @@ func FindStranded(s *Set, lost []int32, deadline host.Instant) []Stranded {
 				at.Missing = append(at.Missing, m.Node)
 			}
 		}
-		left, _ := remains{s}.remnants(made.ID, there, deadline)
+		left, _ := s.remnants(made.ID, there, deadline)
 		fence := uint64(1)
 		for i := range left { // as if all of them had promised
 			left[i].fence = fence
@@ -43,7 +43,7 @@ func FindStranded(s *Set, lost []int32, deadline host.Instant) []Stranded {
 		if best, clean := judge(len(made.Members), fence, left); best.replica != 0 {
 			at.Best, at.Clean = best.node, clean
 			if !clean {
-				at.Lost = remains{s}.lost(image, at.Missing, made.ID, best)
+				at.Lost = s.lost(image, at.Missing, made.ID, best)
 			}
 		}
 		byShard[made.ID] = len(all)
@@ -63,7 +63,7 @@ func FindStranded(s *Set, lost []int32, deadline host.Instant) []Stranded {
 }
 
 // AcceptLoss is the command that lets the partitions of a shard go on without what only lost brokers had.
-func AcceptLoss(s *Set, shard uint64, allows catalog.Loss, who string) catalog.Command {
+func (s *Set) AcceptLoss(shard uint64, allows catalog.Loss, who string) catalog.Command {
 	image := s.Catalog()
 	reason := who
 	if made, ok := image.Shard(shard); ok {

@@ -10,7 +10,7 @@ import (
 
 // Register announces this start of the node in the catalog, and waits until that is done. It takes a majority of the nodes, so it may last
 // long. It fails when the catalog refuses, when the node cannot go on, and when [Options.Cancel] is set.
-func Register(s *Set, c catalog.RegisterBroker) error {
+func (s *Set) Register(c catalog.RegisterBroker) error {
 	answer := host.NewFuture[error](s.host.Tasks)
 	s.host.Tasks.Go("register", func() {
 		r := s.Change(c, host.Never)
@@ -23,12 +23,12 @@ func Register(s *Set, c catalog.RegisterBroker) error {
 			answer.Set(fmt.Errorf("%v: %s", r.Error, r.Message))
 		}
 	})
-	return awaitCatalog(s, answer)
+	return s.awaitCatalog(answer)
 }
 
 // awaitCatalog waits for something that a start needs of the catalog, and says so now and then. It gives up only when the node has failed
 // or was told to stop.
-func awaitCatalog(s *Set, answer *host.Future[error]) error {
+func (s *Set) awaitCatalog(answer *host.Future[error]) error {
 	w := s.host.Tasks.NewWaiter()
 	answer.Watch(w)
 	s.failed.Watch(w)

@@ -35,7 +35,7 @@ func (c *clusterWorld) registerAlone(h host.Host, cancelled bool) error {
 	s, done := c.sets[0], host.NewFuture[error](c.hosts[0].Tasks)
 	id := s.Identity()
 	c.nodes[0].Go("start", func() {
-		done.Set(Register(s, catalog.RegisterBroker{Node: id.Node, Directory: id.Directory, Incarnation: id.Incarnation, Boots: id.Boots, Lanes: 3}))
+		done.Set(s.Register(catalog.RegisterBroker{Node: id.Node, Directory: id.Directory, Incarnation: id.Incarnation, Boots: id.Boots, Lanes: 3}))
 	})
 	h.Clock.Sleep(3 * time.Minute)
 	if err, ended := done.Try(); ended {

@@ -86,12 +86,12 @@ func (r *reconciler) remove(x *removal) bool {
 			return false
 		}
 		if r.set.host.Clock.Now().Sub(x.began) >= abandonAfter {
-			shard.Passages{Shard: x.shard}.Abandon()
+			x.shard.Abandon()
 		}
 		r.set.checkpointer.soon() // files go with the next one
 	}
 	var runs bool
 	x.asked = r.set.host.Clock.Now()
-	x.idle, runs = shard.Passages{Shard: x.shard}.Empty()
+	x.idle, runs = x.shard.Empty()
 	return !runs
 }

@@ -20,7 +20,7 @@ const (
 )
 
 // renewShards is the task that does that.
-func (s company) renewShards(w host.Waiter) {
+func (s *Set) renewShards(w host.Waiter) {
 	s.WatchCatalog(w)
 	s.changes.Add(w)
 	for !s.stopped() {

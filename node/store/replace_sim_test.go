@@ -80,7 +80,7 @@ func (c *clusterWorld) replace(h host.Host, lost int) error {
 	err := until(h, 2*time.Minute, "the vote and all replicas are those of the new directory", func() bool {
 		for _, s := range c.sets {
 			members := s.catalog.Members()
-			if len(members) != 3 || len(VotingNodes(s)) != 3 {
+			if len(members) != 3 || len(s.VotingNodes()) != 3 {
 				return false
 			}
 			for _, m := range members {

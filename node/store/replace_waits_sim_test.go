@@ -119,7 +119,7 @@ func (c *clusterWorld) replaceUnheard(h host.Host) error {
 
 // votes says whether the catalog's voters are those nodes.
 func votes(s *Set, nodes ...int32) bool {
-	have := VotingNodes(s)
+	have := s.VotingNodes()
 	for _, n := range nodes {
 		found := false
 		for _, v := range have {

@@ -24,7 +24,7 @@ const (
 // rescuer brings the partitions of shards that have lost their majority to those brokers that are left. It works while this node leads
 // the catalog.
 type rescuer struct {
-	company
+	set *Set
 	// leads is since when it does.
 	leads host.Instant
 	// told are the fences about which the log has a line; read by key only.
@@ -32,10 +32,10 @@ type rescuer struct {
 }
 
 // rescueShards is the task.
-func (s company) rescueShards(w host.Waiter) {
+func (s *Set) rescueShards(w host.Waiter) {
 	s.WatchCatalog(w)
 	s.changes.Add(w)
-	r := rescuer{company: s, told: map[uint64]bool{}}
+	r := rescuer{set: s, told: map[uint64]bool{}}
 	var seen *catalog.Image
 	again := time.Duration(0)
 	for !s.stopped() {
@@ -91,10 +91,10 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 		}
 	}
 	if ended > 0 {
-		r.host.Log.Warn("shards have lost their majority; their partitions go on with the replicas that are left", "shards", ended)
+		r.set.host.Log.Warn("shards have lost their majority; their partitions go on with the replicas that are left", "shards", ended)
 	}
 	if len(empty.Shards) > 0 {
-		r.Change(empty, r.host.Clock.Now().Add(servedFor))
+		r.set.Change(empty, r.set.host.Clock.Now().Add(servedFor))
 		soon(rescueSoon)
 	}
 	for _, made := range fenced {
@@ -112,13 +112,13 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 
 // over says that nobody leads a shard, and that this node has led the catalog for long enough to know who is silent.
 func (r *rescuer) over(made *catalog.Shard) bool {
-	leader, known := r.Leader(made.ID)
-	return (!known || leader.Offline) && r.host.Clock.Now().Sub(r.leads) >= r.o.SessionTimeout
+	leader, known := r.set.Leader(made.ID)
+	return (!known || leader.Offline) && r.set.host.Clock.Now().Sub(r.leads) >= r.set.o.SessionTimeout
 }
 
 // fence ends a shard.
 func (r *rescuer) fence(made *catalog.Shard) catalog.Result {
-	return r.Change(AcceptLoss(r.Set, made.ID, catalog.LoseNothing, ""), r.host.Clock.Now().Add(servedFor))
+	return r.set.Change(r.set.AcceptLoss(made.ID, catalog.LoseNothing, ""), r.set.host.Clock.Now().Add(servedFor))
 }
 
 // lossReason says why a shard ends.
@@ -133,27 +133,27 @@ func lossReason(image *catalog.Image, made *catalog.Shard, who string) string {
 // decide names the replica of a fenced shard whose log counts, and returns whether it did.
 func (r *rescuer) decide(image *catalog.Image, made *catalog.Shard) bool {
 	there := image.Present(made)
-	left, all := remains{r.Set}.remnants(made.ID, there, r.host.Clock.Now().Add(moveCall))
+	left, all := r.set.remnants(made.ID, there, r.set.host.Clock.Now().Add(moveCall))
 	best, clean := judge(len(made.Members), made.Fence.Number, left)
 	promised := all && !slices.ContainsFunc(left, func(l remnant) bool { return l.fence == 0 && !l.lost })
 	c := catalog.DecideFence{Shard: made.ID, Number: made.Fence.Number, Source: best.replica, Clean: clean}
 	switch {
 	case clean:
 	case best.replica != 0 && promised && made.Fence.Allows != catalog.LoseNothing && made.Fence.Source == 0:
-		c.Lost = remains{r.Set}.lost(image, missing(image, made), made.ID, best)
+		c.Lost = r.set.lost(image, missing(image, made), made.ID, best)
 	default:
 		if promised && !r.told[made.Fence.Number] {
 			r.told[made.Fence.Number] = true
-			r.host.Log.Warn("partitions wait for brokers that may have acknowledged records of theirs: start them, or see `millrace recover partitions`",
+			r.set.host.Log.Warn("partitions wait for brokers that may have acknowledged records of theirs: start them, or see `millrace recover partitions`",
 				"shard", made.ID, "brokers", listNodes(missing(image, made)))
 		}
 		return false
 	}
-	return changed(r.Change(c, r.host.Clock.Now().Add(servedFor)))
+	return changed(r.set.Change(c, r.set.host.Clock.Now().Add(servedFor)))
 }
 
 // lost says what may be missing when the log of one member counts.
-func (s remains) lost(image *catalog.Image, missing []int32, shard uint64, best remnant) string {
+func (s *Set) lost(image *catalog.Image, missing []int32, shard uint64, best remnant) string {
 	text := fmt.Sprintf("what only %s had", brokers(missing))
 	if leader, known := s.Leader(shard); known && slices.Contains(missing, leader.Node) {
 		if slices.Contains(leader.InSync, best.node) {
@@ -178,18 +178,18 @@ func (s remains) lost(image *catalog.Image, missing []int32, shard uint64, best 
 // others.
 func (r *rescuer) leave(image *catalog.Image, fenced []*catalog.Shard) {
 	for _, made := range fenced {
-		c := catalog.MovePartitions{Begun: r.host.Clock.Wall().UnixMilli(), Reason: "most replicas of its shard are lost: " + made.Fence.Reason}
+		c := catalog.MovePartitions{Begun: r.set.host.Clock.Wall().UnixMilli(), Reason: "most replicas of its shard are lost: " + made.Fence.Reason}
 		if made.Fence.Lost != "" {
 			c.Reason += "; lost may be " + made.Fence.Lost
 		}
-		if c.Moves = leaving(image, made, func(t *catalog.Topic) bool { return r.o.Settings(image, t).LossAllowed }, rescueAtOnce); len(c.Moves) == 0 {
+		if c.Moves = leaving(image, made, func(t *catalog.Topic) bool { return r.set.o.Settings(image, t).LossAllowed }, rescueAtOnce); len(c.Moves) == 0 {
 			continue
 		}
-		if !r.draw(c.Token[:]) {
+		if !r.set.draw(c.Token[:]) {
 			return
 		}
-		if result := r.Change(c, r.host.Clock.Now().Add(servedFor)); !changed(result) {
-			r.host.Log.Warn("partitions do not leave a fenced shard yet", "shard", made.ID, "error", result.Error, "reason", result.Message)
+		if result := r.set.Change(c, r.set.host.Clock.Now().Add(servedFor)); !changed(result) {
+			r.set.host.Log.Warn("partitions do not leave a fenced shard yet", "shard", made.ID, "error", result.Error, "reason", result.Message)
 		}
 	}
 }

@@ -53,7 +53,7 @@ func (s *sessions) run(w host.Waiter) {
 	var beats []beat
 	next := s.set.host.Clock.Now()
 	for !s.set.stopped() {
-		companyOf(s.set).awaitCompany(w)
+		s.set.awaitCompany(w)
 		w.WaitUntil(next)
 		beats, _ = s.set.beats.Drain(beats[:0])
 		now := s.set.host.Clock.Now()

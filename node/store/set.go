@@ -176,8 +176,8 @@ type Set struct {
 	cluster    *cluster
 	beats      *host.Queue[beat]
 	leadership *leadership
-	// peerAddress is where the other nodes reach this one.
-	peerAddress string
+	// membership is never nil.
+	membership *membership
 
 	fillers  fillers
 	births   *births

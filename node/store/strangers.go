@@ -52,11 +52,11 @@ func (s *strangers) admit(hello peer.Hello, refusal error) error {
 }
 
 // heardOf are the replicas of the catalog that raft may not know here yet: brokers are admitted first, and others may have told of more.
-func (s company) heardOf() []shard.Member {
+func (m *membership) heardOf() []shard.Member {
 	var all []shard.Member
-	for _, m := range slices.Concat(s.Catalog().Controllers, s.cluster.strangers.told.Load().members) {
-		is := shard.Member{Replica: m.Replica, Node: m.Node, Directory: m.Directory}
-		if _, gone := s.Catalog().Gone.Get(m.Directory); !gone && !slices.Contains(all, is) {
+	for _, c := range slices.Concat(m.set.Catalog().Controllers, m.strangers.told.Load().members) {
+		is := shard.Member{Replica: c.Replica, Node: c.Node, Directory: c.Directory}
+		if _, gone := m.set.Catalog().Gone.Get(c.Directory); !gone && !slices.Contains(all, is) {
 			all = append(all, is)
 		}
 	}
@@ -77,13 +77,13 @@ func (h *hearsay) addresses(image *catalog.Image) []peer.Address {
 }
 
 // meetStrangers is the task that asks about them.
-func (s company) meetStrangers(w host.Waiter) {
+func (m *membership) meetStrangers(w host.Waiter) {
 	since := map[catalog.ID]host.Instant{}
 	var refused []catalog.ID
-	for !s.stopped() {
+	for !m.set.stopped() {
 		w.Wait()
-		refused, _ = s.cluster.strangers.refused.Drain(refused[:0])
-		now, lasts := s.host.Clock.Now(), false
+		refused, _ = m.strangers.refused.Drain(refused[:0])
+		now, lasts := m.set.host.Clock.Now(), false
 		for _, directory := range refused {
 			first, again := since[directory]
 			if !again {
@@ -91,17 +91,18 @@ func (s company) meetStrangers(w host.Waiter) {
 			}
 			lasts = lasts || again && now.Sub(first) >= strangeFor
 		}
-		if lasts && s.askAround() {
+		if lasts && m.askAround() {
 			clear(since)
 		}
 	}
 }
 
 // askAround asks the other brokers who belongs to the cluster, and believes it; false says that nobody has answered.
-func (s company) askAround() bool {
-	through := slices.DeleteFunc(s.peerList(), func(p peer.Address) bool { return p.Node == s.o.Node })
+func (m *membership) askAround() bool {
+	s := m.set
+	through := slices.DeleteFunc(m.peerList(), func(p peer.Address) bool { return p.Node == s.o.Node })
 	o := JoinOptions{Secret: s.o.Secret, Transport: s.o.PeerTransport, Cancel: s.stopping, Knows: s.o.Knows}
-	a, err := apply(s.host, s.cluster.self.Load(), &o, through, s.peerAddress, s.host.Clock.Now().Add(askAboutFor))
+	a, err := apply(s.host, s.cluster.self.Load(), &o, through, m.address, s.host.Clock.Now().Add(askAboutFor))
 	if err != nil {
 		s.host.Log.Info("a broker came while this one was away, and nobody tells of it yet", "reason", err)
 		return false
@@ -114,7 +115,7 @@ func (s company) askAround() bool {
 	for _, p := range a.Peers {
 		told.peers = append(told.peers, peer.Address{Node: p.Node, Addr: p.Address})
 	}
-	s.cluster.strangers.told.Store(told)
+	m.strangers.told.Store(told)
 	s.metadata.changes.Wake() // for followPeers
 	s.host.Log.Info("brokers came while this one was away", "cluster", listNodes(nodesOf(told.members)))
 	return true

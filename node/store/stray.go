@@ -54,7 +54,7 @@ func doubtful(image *catalog.Image, p *catalog.Partition, place *shard.Place) bo
 
 // origin is the shard from which a partition moves: the one that the catalog names, or one in which it is a stray. The new shard is on the same
 // nodes then, so that each of them finds it.
-func origin(s *Set, image *catalog.Image, m *catalog.Move) uint64 {
+func (s *Set) origin(image *catalog.Image, m *catalog.Move) uint64 {
 	if image.Generation <= 1 {
 		return m.From
 	}
@@ -82,7 +82,7 @@ func mayHave(image *catalog.Image, made *catalog.Shard) bool {
 }
 
 // nodesWith are the nodes of a shard, which the catalog may not have.
-func nodesWith(s *Set, image *catalog.Image, id uint64) []int32 {
+func (s *Set) nodesWith(image *catalog.Image, id uint64) []int32 {
 	if made, ok := image.Shard(id); ok {
 		return nodesOf(made.Members)
 	}
@@ -108,7 +108,7 @@ func (m *mover) reclaim(image *catalog.Image, all []errand) bool {
 	if len(there) <= len(m.to.Members())/2 {
 		return false
 	}
-	nodes := slices.DeleteFunc(nodesWith(m.set, image, m.to.ID()), func(n int32) bool { _, ok := image.Broker(n); return !ok })
+	nodes := slices.DeleteFunc(m.set.nodesWith(image, m.to.ID()), func(n int32) bool { _, ok := image.Broker(n); return !ok })
 	slices.SortStableFunc(nodes, func(a, b int32) int { return cmp.Compare(slices.Index(there, b), slices.Index(there, a)) })
 	for _, e := range all[:min(len(all), renewAtOnce)] {
 		_, p, _ := image.Partition(e.id)
@@ -164,7 +164,7 @@ func (m *mover) complete(image *catalog.Image) bool {
 
 // LeftOf says whether this node should lead a partition and has not got it, since the catalog has lost that it moved or was deleted, and
 // where the records end that this node has by such a move; nil when it has none.
-func LeftOf(s *Set, id catalog.PartitionID) (missing bool, end *int64) {
+func (s *Set) LeftOf(id catalog.PartitionID) (missing bool, end *int64) {
 	image := s.Catalog()
 	_, p, ok := image.Partition(id)
 	if !ok || image.Generation <= 1 || p.Moved == 0 {

@@ -91,7 +91,7 @@ func (c *clusterWorld) loseMove(h host.Host, from, to []int32, seen bool) error 
 		return fmt.Errorf("node 3: %w", err)
 	}
 	h.Clock.Sleep(15 * time.Second)
-	_, end := LeftOf(c.sets[2], catalog.PartitionID{Topic: r.Topic.ID})
+	_, end := c.sets[2].LeftOf(catalog.PartitionID{Topic: r.Topic.ID})
 	told := end != nil && *end == 2
 	if err := c.neverEmpty(r.Topic, 2); err != nil {
 		return fmt.Errorf("without node 2: %w", err)

@@ -86,7 +86,7 @@ func (c *clusterWorld) goOnAlone(h host.Host, wiped bool) error {
 	}
 	if err := until(h, 2*time.Minute, "three vote again", func() bool {
 		for _, s := range c.sets {
-			if len(VotingNodes(s)) != 3 {
+			if len(s.VotingNodes()) != 3 {
 				return false
 			}
 		}
@@ -125,8 +125,8 @@ func (c *clusterWorld) loseOthers(h host.Host, directories []catalog.ID) error {
 		c.nodes[i+1].ReplaceDisk()
 	}
 	err := c.on(h, 0, func(h host.Host, s *Set) error {
-		for _, at := range FindStranded(s, nil, deadline(h)) {
-			if r := s.Change(AcceptLoss(s, at.Shard, catalog.LoseAnywhere, "a test"), deadline(h)); r.Error != wire.ErrNone {
+		for _, at := range s.FindStranded(nil, deadline(h)) {
+			if r := s.Change(s.AcceptLoss(at.Shard, catalog.LoseAnywhere, "a test"), deadline(h)); r.Error != wire.ErrNone {
 				return fmt.Errorf("accept: %v", r)
 			}
 		}

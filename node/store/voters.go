@@ -20,7 +20,7 @@ const reformEvery = 500 * time.Millisecond
 const VotersChosen = "millrace.voters.chosen"
 
 // keepVoters is the task that does that.
-func (s company) keepVoters(w host.Waiter) {
+func (s *Set) keepVoters(w host.Waiter) {
 	s.WatchCatalog(w)
 	s.changes.Add(w)
 	refused := ""

@@ -14,7 +14,7 @@ import (
 // SetVoter gives a replica of the catalog a vote, or takes it away, because somebody has said so. From then on nobody else chooses
 // voters. It returns when that is through. Errors: DUPLICATE_VOTER, VOTER_NOT_FOUND, INVALID_REQUEST when nobody would be left,
 // REQUEST_TIMED_OUT.
-func SetVoter(s *Set, node int32, directory catalog.ID, vote bool, deadline host.Instant) (wire.ErrorCode, string) {
+func (s *Set) SetVoter(node int32, directory catalog.ID, vote bool, deadline host.Instant) (wire.ErrorCode, string) {
 	find := func() (shard.Member, bool) {
 		members := s.catalog.Members()
 		i := slices.IndexFunc(members, func(m shard.Member) bool { return m.Node == node && m.Directory == directory })
@@ -31,7 +31,7 @@ func SetVoter(s *Set, node int32, directory catalog.ID, vote bool, deadline host
 		return wire.ErrDuplicateVoter, fmt.Sprintf("node %d is a voter already", node)
 	case !vote && m.Learner:
 		return wire.ErrVoterNotFound, fmt.Sprintf("node %d is no voter", node)
-	case !vote && len(VotingNodes(s)) == 1:
+	case !vote && len(s.VotingNodes()) == 1:
 		return wire.ErrInvalidRequest, fmt.Sprintf("node %d is the only voter", node)
 	}
 	if !votersChosen(s.Catalog()) {
@@ -46,12 +46,12 @@ func SetVoter(s *Set, node int32, directory catalog.ID, vote bool, deadline host
 	why := "the catalog has no leader"
 	for {
 		if m, ok := find(); ok && m.Learner != vote {
-			return awaitVote(s, m, deadline)
+			return s.awaitVote(m, deadline)
 		}
 		if s.host.Clock.Now() >= deadline || s.over() {
 			return wire.ErrRequestTimedOut, why
 		}
-		if said, ok := companyOf(s).askReform(change, deadline); ok && said != "" {
+		if said, ok := s.askReform(change, deadline); ok && said != "" {
 			why = said
 		}
 		s.host.Clock.Sleep(retryEvery)
@@ -59,9 +59,9 @@ func SetVoter(s *Set, node int32, directory catalog.ID, vote bool, deadline host
 }
 
 // awaitVote waits until the catalog's leader tells of a member what this node has applied.
-func awaitVote(s *Set, m shard.Member, deadline host.Instant) (wire.ErrorCode, string) {
+func (s *Set) awaitVote(m shard.Member, deadline host.Instant) (wire.ErrorCode, string) {
 	told := func(v Voter) bool { return v.Node == m.Node && v.Directory == m.Directory && v.Learner == m.Learner }
-	why := awaitVoters(s, deadline, func(voters []Voter) string {
+	why := s.awaitVoters(deadline, func(voters []Voter) string {
 		if slices.ContainsFunc(voters, told) {
 			return ""
 		}
@@ -116,8 +116,8 @@ func (b ballot) words() string {
 
 // SpareVote waits until nobody needs the vote of a broker whose directory is to be given up for good. If that does not come, the answer says
 // what is in the way: without a majority nobody could ever decide again.
-func SpareVote(s *Set, node int32, deadline host.Instant) string {
-	return awaitVoters(s, deadline, func(voters []Voter) string {
+func (s *Set) SpareVote(node int32, deadline host.Instant) string {
+	return s.awaitVoters(deadline, func(voters []Voter) string {
 		b := count(s.Catalog(), voters, node, s.Alive)
 		votes := slices.ContainsFunc(voters, func(v Voter) bool { return v.Node == node && !v.Learner })
 		if !votes || b.there > b.votes/2 {
@@ -129,8 +129,8 @@ func SpareVote(s *Set, node int32, deadline host.Instant) string {
 
 // AwaitVotes waits until the votes of directories that were given up are with others, as far as there are others. Before that the loss of
 // another broker could leave too few who decide. The answer says so when it does not come.
-func AwaitVotes(s *Set, deadline host.Instant) string {
-	return awaitVoters(s, deadline, func(voters []Voter) string {
+func (s *Set) AwaitVotes(deadline host.Instant) string {
+	return s.awaitVoters(deadline, func(voters []Voter) string {
 		if b := count(s.Catalog(), voters, -1, s.Alive); b.moves {
 			return "there are " + b.words()
 		}
@@ -139,7 +139,7 @@ func AwaitVotes(s *Set, deadline host.Instant) string {
 }
 
 // awaitVoters asks who has a vote until nothing is wrong with that any more, or returns what is.
-func awaitVoters(s *Set, deadline host.Instant, wrong func([]Voter) string) string {
+func (s *Set) awaitVoters(deadline host.Instant, wrong func([]Voter) string) string {
 	why := "nobody tells who has a vote on the cluster's metadata"
 	for !s.over() {
 		if q, code := s.Quorum(deadline); code == wire.ErrNone {
@@ -156,7 +156,7 @@ func awaitVoters(s *Set, deadline host.Instant, wrong func([]Voter) string) stri
 }
 
 // askReform asks the catalog's leader for a change of the voters; the answer is why it does not.
-func (s company) askReform(change shard.Reform, deadline host.Instant) (string, bool) {
+func (s *Set) askReform(change shard.Reform, deadline host.Instant) (string, bool) {
 	leader := s.Controller()
 	if leader < 0 {
 		return "", false
@@ -172,7 +172,7 @@ func (s company) askReform(change shard.Reform, deadline host.Instant) (string, 
 	return string(answer.Bytes()), true
 }
 
-func (s company) reform(change shard.Reform, deadline host.Instant) (string, bool) {
+func (s *Set) reform(change shard.Reform, deadline host.Instant) (string, bool) {
 	own, here := s.shards.Load().Get(0)
 	if !here {
 		return "", false
@@ -210,7 +210,7 @@ func (h handler) serveReform(question []byte) ([]byte, error) {
 	if err := f.done(); err != nil {
 		return nil, err
 	}
-	said, ok := companyOf(h.set).reform(change, h.set.host.Clock.Now().Add(servedFor))
+	said, ok := h.set.reform(change, h.set.host.Clock.Now().Add(servedFor))
 	if !ok {
 		return nil, errNote
 	}

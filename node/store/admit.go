@@ -1,0 +1,80 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"millrace/net/peer"
+	"millrace/node/catalog"
+)
+
+// admit decides whether a node is let in. It is a pure function.
+func admit(self *Identity, peers []int32, image *catalog.Image, hello peer.Hello) error {
+	registered, known := image.Broker(hello.Node)
+	member, founder := self.controller(hello.Node)
+	if i := slices.IndexFunc(image.Controllers, func(m catalog.Member) bool { return m.Node == hello.Node }); i >= 0 {
+		member, founder = image.Controllers[i], true
+	}
+	switch {
+	case self.formed() && hello.Node < 0: // it can ask to be taken in, and nothing else
+		return nil
+	case !known && !founder && !slices.Contains(peers, hello.Node) && (!self.formed() || hello.Cluster != self.ClusterID):
+		return fmt.Errorf("node %d is not among the peers %s with which node %d was started", hello.Node, listNodes(peers), self.Node)
+	case !self.formed():
+		return nil
+	case hello.Cluster != "" && hello.Cluster != self.ClusterID:
+		return fmt.Errorf("node %d belongs to cluster %s, node %d to cluster %s: check the list of peers and the data directories",
+			hello.Node, hello.Cluster, self.Node, self.ClusterID)
+	}
+	if node, gone := image.Gone.Get(hello.Directory); gone {
+		return fmt.Errorf(catalog.GivenUp, catalog.ID(hello.Directory), node)
+	}
+	directory := member.Directory
+	if known {
+		directory = registered.Directory
+	}
+	switch {
+	case directory == hello.Directory:
+	case hello.Cluster == "" && known && replaced(image, directory): // it asks to be taken in, with the peers that it always had
+		return nil
+	case hello.Cluster != "": // the catalog has admitted it, and this node will hear so
+		return fmt.Errorf("node %d %s", hello.Node, peer.NotYet)
+	case !known && !founder:
+		return errors.New(notMember(hello.Node, self.ClusterID, self.nodes()))
+	default:
+		return errors.New(wiped(hello.Node, self.ClusterID, directory))
+	}
+	if known && registered.Boots > 0 {
+		return copied(registered, hello)
+	}
+	return nil
+}
+
+// replaced says that the directory of a broker is gone for good, so that it can come back with another one.
+func replaced(image *catalog.Image, directory catalog.ID) bool {
+	_, gone := image.Gone.Get(directory)
+	return gone
+}
+
+// goneForGood ends the refusal of a directory that was given up.
+var goneForGood = catalog.GivenUp[strings.LastIndex(catalog.GivenUp, "%d")+len("%d"):]
+
+// notMember is the sentence for an empty node that was started with the peers of a cluster that does not know it.
+func notMember(node int32, cluster string, nodes []int32) string {
+	return fmt.Sprintf("node %d is not a member of cluster %s, which consists of the nodes %s: let it join with `millrace start --join HOST:PORT`",
+		node, cluster, listNodes(nodes))
+}
+
+// copied says whether a node comes with an old copy of its data directory, or with a clone.
+func copied(b *catalog.Broker, hello peer.Hello) error {
+	switch {
+	case hello.Boots < b.Boots:
+		return peer.OldCopyError(fmt.Sprintf("the data directory of node %d is an old copy, or a copy of it was started meanwhile: this is its start %d, "+
+			"but the cluster has seen start %d; %s", hello.Node, hello.Boots, b.Boots, peer.AdviceOnCopies))
+	case hello.Boots == b.Boots && b.Incarnation != catalog.ID{} && hello.Incarnation != b.Incarnation:
+		return fmt.Errorf("the data directory of node %d is a copy, and another process runs on the original: stop one of the two, and delete its copy", hello.Node)
+	}
+	return nil
+}
