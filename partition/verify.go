@@ -28,7 +28,7 @@ func (l *Log) Verify(base, generation int64, pace func(bytes int) bool) error {
 	defer x.close()
 	info := v.segment(i).info
 	x.chunks = nil
-	if info.Generation == 0 && info.Base > v.onDisk.base {
+	if v.afterCheckpoint(&info) {
 		return nil
 	}
 	x.size = v.checkpointed(&info)

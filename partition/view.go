@@ -44,12 +44,17 @@ type filePosition struct{ base, bytes int64 }
 // checkpointed is how many bytes of a segment a durable checkpoint covers. A start may truncate the file to that length.
 func (v *View) checkpointed(i *SegmentInfo) int64 {
 	switch {
-	case i.Generation > 0 || i.Base < v.onDisk.base:
-		return i.Bytes
-	case i.Base == v.onDisk.base:
+	case v.afterCheckpoint(i):
+		return 0
+	case i.Generation == 0 && i.Base == v.onDisk.base:
 		return min(i.Bytes, v.onDisk.bytes)
 	}
-	return 0
+	return i.Bytes
+}
+
+// afterCheckpoint reports whether apply began a segment after the last durable checkpoint.
+func (v *View) afterCheckpoint(i *SegmentInfo) bool {
+	return i.Generation == 0 && i.Base > v.onDisk.base
 }
 
 // Publish shows everything appended to readers and wakes watchers.

@@ -43,7 +43,7 @@ func (r *replica) sendAppend(m *raftpb.Message) {
 	f.last = m.GetIndex() + uint64(len(m.GetEntries()))
 	if len(m.GetEntries()) > 0 {
 		f.held = append(f.held, m)
-		r.release(f)
+		r.sendHeld(f)
 		return
 	}
 	// An empty append carries the commit index, and finds out whether appends were lost. It must continue what was really sent.
@@ -59,11 +59,11 @@ func (r *replica) acknowledged(f *flow, index uint64) {
 		f.bytes -= f.sent[0].bytes
 		f.sent, f.widened = f.sent[1:], min(f.widened+1, inflightMessages)
 	}
-	r.release(f)
+	r.sendHeld(f)
 }
 
-// release sends held appends while the window has room.
-func (r *replica) release(f *flow) {
+// sendHeld sends held appends while the window has room.
+func (r *replica) sendHeld(f *flow) {
 	for len(f.held) > 0 && len(f.sent) < firstMessages+f.widened && f.bytes < max(inflightEntries*r.o.EntryBytes, leastInflightBytes) {
 		m := f.held[0]
 		if f.held[0] = nil; len(f.held) == 1 {

@@ -247,13 +247,13 @@ func (t told) hear(c *cluster) {
 		is.Node = t.from
 		was, known := c.now.leaders.Get(ordered.Int(is.Shard))
 		repeated := known && is.Node == was.Node && is.Term == was.Term && is.sequence == was.sequence
-		if repeated || !known || is.newer(was) {
+		fresh := !known || is.newer(was)
+		if fresh || repeated {
 			delete(c.unheard, is.Shard)
 		}
-		if known && !is.newer(was) && !(repeated && was.Offline) {
-			continue
+		if fresh || repeated && was.Offline {
+			c.now.leaders = c.now.leaders.Set(ordered.Int(is.Shard), is)
 		}
-		c.now.leaders = c.now.leaders.Set(ordered.Int(is.Shard), is)
 	}
 }
 
