@@ -18,7 +18,7 @@ func (l *Log) BeginCheckpoint() *PendingCheckpoint {
 	if l.taken != nil {
 		l.taken.begun = true
 	}
-	l.letGoOfDamaged()
+	l.releaseCorrupt()
 	p.checkpoint, p.producers = l.describe(), l.producers.Image()
 	l.writer.post(writeOp{kind: barrier, done: p.written})
 	l.condemn()

@@ -21,22 +21,22 @@ func (c *cache) add(one *chunk) bool {
 	p.chunks = append(p.chunks, one)
 	p.bytes += int64(len(one.mem))
 	all.Add(int64(len(one.mem)))
-	c.shared.room.written.Add(int64(len(one.mem)))
+	c.shared.cacheBudget.written.Add(int64(len(one.mem)))
 	return c.trim()
 }
 
 // pile is where a chunk belongs, and what all writers have there.
 func (c *cache) pile(one *chunk) (*pile, *host.Counter) {
 	if one.buf.Outside() {
-		return &c.large, c.shared.room.large
+		return &c.large, c.shared.cacheBudget.large
 	}
-	return &c.small, c.shared.room.small
+	return &c.small, c.shared.cacheBudget.small
 }
 
 // trim gives up the oldest chunks while the caches of the node are too large, down to this one's share. It returns false when the
 // others must give up something.
 func (c *cache) trim() bool {
-	r, writers := c.shared.room, int64(len(c.shared.writers))
+	r, writers := c.shared.cacheBudget, int64(len(c.shared.writers))
 	bound := r.limit()
 	small := min(bound, max(leastCache, r.fixed))
 	done := c.small.trim(r.small, small, small/writers)

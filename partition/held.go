@@ -85,7 +85,7 @@ func (v *View) infos() []SegmentInfo {
 // Whole says that nothing between log start and end is missing, in what is published.
 func (l *Log) Whole() bool { return l.view.Load().Whole }
 
-func (l *Log) isWhole() bool {
+func (l *Log) isComplete() bool {
 	n := len(l.rolled)
 	return !l.gaps && l.firstBase() <= l.logStart && (n == 0 || l.rolled[n-1].info.End == l.info.Base)
 }
@@ -121,8 +121,8 @@ func (t *tail) forget(g *segment) {
 	t.chunks = slices.DeleteFunc(slices.Clone(t.chunks), func(c *chunk) bool { return c.seg == g })
 }
 
-// letGoOfDamaged dooms the damaged files whose range other files hold, or that the log start has passed.
-func (l *Log) letGoOfDamaged() {
+// releaseCorrupt dooms the damaged files whose range other files hold, or that the log start has passed.
+func (l *Log) releaseCorrupt() {
 	if len(l.damaged) == 0 {
 		return
 	}

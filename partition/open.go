@@ -83,7 +83,7 @@ func open(s *Shared, dir string, c Checkpoint) (*Log, error) {
 			r.aborted = abortedIn(c.Aborted, &i)
 			rolled = append(rolled, r)
 		} else {
-			l.lose(r, "its file is missing")
+			l.markLost(r, "its file is missing")
 		}
 	}
 	for _, i := range c.Damaged {
@@ -113,8 +113,8 @@ func (l *Log) reopen(i SegmentInfo) *rolledSegment {
 	return &rolledSegment{seg: g, info: i, from: i.Entries}
 }
 
-// lose notes that a segment is damaged. What it should hold was acknowledged, so this is never silent.
-func (l *Log) lose(r *rolledSegment, why string) {
+// markLost notes that a segment is damaged. What it should hold was acknowledged, so this is never silent.
+func (l *Log) markLost(r *rolledSegment, why string) {
 	l.damaged = append(l.damaged, r)
 	l.regress++
 	l.dirty = true
@@ -134,7 +134,7 @@ func (l *Log) openActive(exists bool) error {
 	}
 	if size < l.info.Bytes {
 		why := fmt.Sprintf("it has %d bytes instead of %d", size, l.info.Bytes)
-		l.lose(l.reopen(l.info), why)
+		l.markLost(l.reopen(l.info), why)
 		l.newActive()
 		return nil
 	}

@@ -233,7 +233,7 @@ func (r *Range) copyLast(pos, end int64) error {
 
 func (r *Range) fromFile(pos, end int64) error {
 	if !r.source.rolled {
-		r.source.shared.room.missed.Add(end - pos)
+		r.source.shared.cacheBudget.missed.Add(end - pos)
 	}
 	h, err := r.source.file(false)
 	if err != nil {

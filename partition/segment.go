@@ -43,7 +43,7 @@ type segment struct {
 	// doubtful is how much of the file is from an earlier life of the node: it may have rotted while nobody looked, and is
 	// checked before it is read the first time.
 	doubtful int64
-	// needed is the offset up to which the write-ahead log may rely on the file: see Firm. replays says that since the last start it
+	// needed is the offset up to which the write-ahead log may rely on the file: see SyncStaged. replays says that since the last start it
 	// may rely on more. Both belong to the log's owner.
 	needed  int64
 	replays bool

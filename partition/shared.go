@@ -72,12 +72,12 @@ func (o *Options) fill() {
 // Shared is what all partitions of a node have in common: the segment writers with the cache of tails, the open files.
 // Its methods may be called from any task.
 type Shared struct {
-	host    host.Host
-	o       Options
-	coders  *host.Spares[*batch.Coders]
-	writers []*writer
-	files   *files
-	room    *room
+	host        host.Host
+	o           Options
+	coders      *host.Spares[*batch.Coders]
+	writers     []*writer
+	files       *files
+	cacheBudget *cacheBudget
 	// removals waits for the task that deletes files.
 	removals *host.Queue[removal]
 	// leaving is not 0 once Close was called.
@@ -96,7 +96,7 @@ func NewShared(h host.Host, o Options) *Shared {
 	o.fill()
 	s := &Shared{host: h, o: o, coders: batch.NewSpareCoders(h.Tasks, 4), queued: host.NewCounter(h.Tasks),
 		tails: host.NewCounter(h.Tasks), failed: host.NewFuture[error](h.Tasks)}
-	s.room = newRoom(h, o.CacheBytes, o.CacheLimit)
+	s.cacheBudget = newCacheBudget(h, o.CacheBytes, o.CacheLimit)
 	s.files = &files{shared: s, queue: host.NewQueue[filesOp](h.Tasks, 1024, nil)}
 	s.start("segment files", s.files.run)
 	s.removals, s.leaving = host.NewQueue[removal](h.Tasks, 1024, nil), host.NewCounter(h.Tasks)
@@ -110,7 +110,7 @@ func NewShared(h host.Host, o Options) *Shared {
 		s.start("segment writer", w.run)
 		s.start("segment syncer", w.syncer.run)
 	}
-	if s.room.memory != nil {
+	if s.cacheBudget.memory != nil {
 		s.start("cache room", s.follow)
 	}
 	return s
@@ -138,7 +138,7 @@ func (s *Shared) Failed() *host.Future[error] { return s.failed }
 // When it returns nothing touches the disk any more, so the data directory may be unlocked.
 func (s *Shared) Close() {
 	s.leaving.Add(1)
-	s.room.closing.Set(struct{}{})
+	s.cacheBudget.closing.Set(struct{}{})
 	for _, w := range s.writers {
 		w.queue.Close()
 	}

@@ -92,7 +92,7 @@ func (l *Log) resume(incoming int) {
 	}
 	t.pos, t.flushed = 0, 0
 	t.forget(l.active)
-	l.lose(&rolledSegment{seg: l.active, info: l.info, entries: l.entries, from: l.entriesFrom}, err.Error())
+	l.markLost(&rolledSegment{seg: l.active, info: l.info, entries: l.entries, from: l.entriesFrom}, err.Error())
 	l.newActive()
 }
 

@@ -62,7 +62,7 @@ func (l *Log) Publish() {
 	v := &View{LogStart: l.logStart, End: l.end, LastStable: l.lastStable(), Epochs: l.epochs,
 		MaxTimestamp: max(l.rolledTime, l.info.MaxTimestamp), Bytes: l.rolledBytes + l.info.Bytes,
 		rolled: l.rolled, chunks: l.tail.chunks, onDisk: l.onDisk,
-		active: rolledSegment{seg: l.active, info: l.info, entries: l.entries, from: l.entriesFrom, aborted: l.aborted}, Whole: l.isWhole(),
+		active: rolledSegment{seg: l.active, info: l.info, entries: l.entries, from: l.entriesFrom, aborted: l.aborted}, Whole: l.isComplete(),
 		Marks: l.marks, Compacting: l.taken != nil, regress: l.regress, damaged: len(l.damaged) > 0}
 	l.view.Store(v)
 	l.watchers.Wake()

@@ -226,7 +226,7 @@ func (r *reading) trim() error {
 			if e.Index <= s.record.hard.Settled || len(e.Payload.Places) == 0 {
 				continue
 			}
-			whole, err := r.whole(e.At)
+			whole, err := r.payloadComplete(e.At)
 			if err != nil {
 				return err
 			}
@@ -241,8 +241,8 @@ func (r *reading) trim() error {
 	return nil
 }
 
-// whole reports whether the payload at a location, parts of which lie elsewhere, can be read. Then it is durable.
-func (r *reading) whole(at Location) (bool, error) {
+// payloadComplete reports whether the payload at a location, parts of which lie elsewhere, can be read. Then it is durable.
+func (r *reading) payloadComplete(at Location) (bool, error) {
 	f := r.w.open.find(at.file)
 	r.scanner.reset(f.handle, f.name, f.header.size)
 	_, data, here, err := r.scanner.fetch(r.w.host.Buffers, at, true)

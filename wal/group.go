@@ -9,10 +9,10 @@ import (
 
 // write puts the group together, shard records first, and sends it on its way to the disk.
 func (w *writer) write() error {
-	f := w.flight()
+	f := w.nextWrite()
 	w.staging = &f.staging
 	header := groupHeader{
-		open:       uint32(len(w.flights)),
+		open:       uint32(len(w.pending)),
 		generation: w.tail.header.generation,
 		number:     w.tail.header.number,
 		offset:     w.used,
@@ -36,7 +36,7 @@ func (w *writer) write() error {
 	w.used += w.staging.size
 	w.written++
 	w.unmarked = p.matters
-	w.launch(f)
+	w.startWrite(f)
 	return nil
 }
 

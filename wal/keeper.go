@@ -48,11 +48,11 @@ type order struct {
 
 // event is what the keeper answers, or a group that has come to the disk.
 type event struct {
-	ready  *file
-	landed *flight
-	copied []copied // the answer to copy, possibly empty
-	short  bool     // there is no space for the next file
-	err    error
+	ready   *file
+	written *groupWrite
+	copied  []copied // the answer to copy, possibly empty
+	short   bool     // there is no space for the next file
+	err     error
 }
 
 // copied is a live record of a file that is to be freed.
@@ -151,7 +151,7 @@ func (k *keeper) prepare(size, least int64) (*file, error) {
 		return nil, err
 	}
 	header := fileHeader{directory: k.o.Directory, number: k.number + 1, size: s.size}
-	if header.generation, err = draw(k.host); err != nil {
+	if header.generation, err = newGeneration(k.host); err != nil {
 		return nil, err
 	}
 	block := k.host.Buffers.Get(headerBlock)
@@ -184,8 +184,8 @@ func (k *keeper) file(header fileHeader, name string, handle host.File) *file {
 	return f
 }
 
-// draw returns a generation.
-func draw(h host.Host) (uint64, error) {
+// newGeneration returns a generation.
+func newGeneration(h host.Host) (uint64, error) {
 	var b [8]byte
 	if _, err := h.Secure.Read(b[:]); err != nil {
 		return 0, fmt.Errorf("wal: drawing a generation: %w", err)

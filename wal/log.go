@@ -92,7 +92,7 @@ func (o Options) withDefaults() (Options, error) {
 		return o, fmt.Errorf("wal: FirstFileSize %d is not a multiple of %d of at least %d", o.FirstFileSize, host.Align, smallestFile)
 	case o.MaxBytes < 4*o.FileSize:
 		return o, fmt.Errorf("wal: MaxBytes %d is less than four files of %d", o.MaxBytes, o.FileSize)
-	case o.GroupBytes < 0 || o.MarkAfter < 0 || o.Queue < 0 || o.Abreast < 0 || o.Abreast > mostAbreast:
+	case o.GroupBytes < 0 || o.MarkAfter < 0 || o.Queue < 0 || o.Abreast < 0 || o.Abreast > inFlightLimit:
 		return o, errors.New("wal: an option is out of range")
 	}
 	return o, nil
@@ -103,24 +103,24 @@ const smallestFile = 4 * host.Align
 
 // Log is the write-ahead log of a data directory. Its methods may be called from any task.
 type Log struct {
-	host     host.Host
-	o        Options
-	waiter   host.Waiter // of the writer
-	appends  *host.Queue[Append]
-	events   *host.Queue[event]
-	keeper   *host.Queue[order]
-	view     *host.Snapshot[view]
-	pressure *host.Snapshot[Pressure]
-	abreast  *host.Snapshot[int]
-	wrote    *host.Counter // bytes
-	usable   *host.Counter // bytes of files that can be used
-	writes   *host.Histogram
-	groups   *host.Histogram
-	shared   *host.Histogram // appends in a group
-	hurry    *host.Counter
-	stopping *host.Counter
-	broken   *host.Future[error]
-	ended    *host.Future[error]
+	host        host.Host
+	o           Options
+	waiter      host.Waiter // of the writer
+	appends     *host.Queue[Append]
+	events      *host.Queue[event]
+	keeper      *host.Queue[order]
+	view        *host.Snapshot[view]
+	pressure    *host.Snapshot[Pressure]
+	maxInFlight *host.Snapshot[int]
+	wrote       *host.Counter // bytes
+	usable      *host.Counter // bytes of files that can be used
+	writes      *host.Histogram
+	groups      *host.Histogram
+	shared      *host.Histogram // appends in a group
+	hurry       *host.Counter
+	stopping    *host.Counter
+	broken      *host.Future[error]
+	ended       *host.Future[error]
 
 	keeperEnded *host.Future[error]
 }
@@ -132,7 +132,7 @@ func newLog(h host.Host, o Options) *Log {
 	l.events = host.NewQueue[event](h.Tasks, o.Queue, l.waiter)
 	l.view = host.NewSnapshot(h.Tasks, &view{})
 	l.pressure = host.NewSnapshot(h.Tasks, &Pressure{Limit: o.MaxBytes})
-	l.abreast = host.NewSnapshot(h.Tasks, &o.Abreast)
+	l.maxInFlight = host.NewSnapshot(h.Tasks, &o.Abreast)
 	l.wrote, l.usable, l.hurry, l.stopping = host.NewCounter(h.Tasks), host.NewCounter(h.Tasks), host.NewCounter(h.Tasks), host.NewCounter(h.Tasks)
 	l.writes, l.groups, l.shared = host.NewHistogram(h.Tasks), host.NewHistogram(h.Tasks), host.NewHistogram(h.Tasks)
 	l.broken, l.ended, l.keeperEnded = host.NewFuture[error](h.Tasks), host.NewFuture[error](h.Tasks), host.NewFuture[error](h.Tasks)
@@ -158,8 +158,8 @@ func (l *Log) Submit(a Append) bool {
 
 // Widen sets how many groups may be on their way to the disk side by side: see Options.Abreast.
 func (l *Log) Widen(abreast int) {
-	abreast = min(max(abreast, 1), mostAbreast)
-	l.abreast.Store(&abreast)
+	abreast = min(max(abreast, 1), inFlightLimit)
+	l.maxInFlight.Store(&abreast)
 }
 
 // Pressure tells who makes the log long.

@@ -256,7 +256,7 @@ func (r *reading) group(offset int64) (int64, error) {
 // proven reports whether one of the next groups says that this one was durable.
 func (r *reading) proven(g groupHeader) (bool, error) {
 	next := g
-	for range mostAbreast {
+	for range inFlightLimit {
 		after, found, err := r.scanner.groupAt(next.offset + roundUp(next.length))
 		if err != nil || !found || after.sequence != next.sequence+1 {
 			return false, err

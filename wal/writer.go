@@ -13,7 +13,7 @@ type writer struct {
 	*Log
 	ledger  *ledger
 	staging *staging // of the group that is being put together
-	air
+	inFlight
 
 	backlog []Append // taken from the queue, not yet written; a bare one alone may wait
 	took    []event
@@ -61,28 +61,28 @@ func (w *writer) run() {
 		}
 		w.commit()
 	}
-	w.land()
+	w.awaitWrites()
 	w.finish()
 }
 
 // collect takes what has come. It returns false when nothing more will.
 func (w *writer) collect() bool {
-	w.happened()
+	w.handleEvents()
 	more := true
 	if len(w.backlog) < w.o.Queue { // else those who submit wait
 		w.backlog, more = w.appends.Drain(w.backlog)
 	}
-	if !more && len(w.backlog) == 0 && !w.unmarked && len(w.dirty) == 0 && len(w.flights) == 0 {
+	if !more && len(w.backlog) == 0 && !w.unmarked && len(w.dirty) == 0 && len(w.pending) == 0 {
 		return false
 	}
 	if !more {
-		w.closing, w.deadline = true, 0 // no reason to wait for company
+		w.closing, w.deadline = true, 0 // no reason to wait for more appends
 	}
 	return true
 }
 
-// happened takes what the keeper has done.
-func (w *writer) happened() {
+// handleEvents takes what the keeper has done.
+func (w *writer) handleEvents() {
 	w.took, _ = w.events.Drain(w.took[:0])
 	for _, e := range w.took {
 		switch {
@@ -92,8 +92,8 @@ func (w *writer) happened() {
 			}
 		case e.ready != nil:
 			w.ready, w.asked, w.short = e.ready, 0, false
-		case e.landed != nil:
-			w.landed(e.landed)
+		case e.written != nil:
+			w.complete(e.written)
 		case e.short:
 			w.short = true
 		default:
@@ -106,7 +106,7 @@ func (w *writer) happened() {
 
 // due reports whether a group should be written now.
 func (w *writer) due() bool {
-	if len(w.flights) > 0 && !w.joins() {
+	if len(w.pending) > 0 && !w.canStartWrite() {
 		return false
 	}
 	if w.move != nil && w.move.arrived && !w.closing {
@@ -117,7 +117,7 @@ func (w *writer) due() bool {
 			return true
 		}
 	}
-	if len(w.flights) > 0 {
+	if len(w.pending) > 0 {
 		return false // what is left is for an idle log
 	}
 	if len(w.backlog) == 0 && len(w.dirty) == 0 && len(w.freed) == 0 && !w.unmarked {
@@ -192,7 +192,7 @@ func (w *writer) room() error {
 	}
 	w.hurry.Add(1)
 	defer w.hurry.Add(-1)
-	if w.land(); w.failed != nil { // the first group of a file proves that all before it are durable
+	if w.awaitWrites(); w.failed != nil { // the first group of a file proves that all before it are durable
 		return w.failed
 	}
 	for {
@@ -211,7 +211,7 @@ func (w *writer) room() error {
 			w.ask(need)
 		}
 		w.waiter.Wait()
-		if w.happened(); w.failed != nil {
+		if w.handleEvents(); w.failed != nil {
 			return w.failed
 		}
 		if w.short && w.stopping.Load() > 0 {
@@ -282,7 +282,7 @@ func (w *writer) finish() {
 	} else {
 		err = ErrClosed
 	}
-	w.ground()
+	w.stopWorkers()
 	w.appends.Close()
 	for more := true; more; {
 		w.backlog, more = w.appends.Drain(w.backlog)
@@ -296,7 +296,7 @@ func (w *writer) finish() {
 	}
 	w.keeper.Close()
 	keeperErr := w.keeperEnded.Get()
-	w.happened()
+	w.handleEvents()
 	for i := range w.copied {
 		w.copied[i].payload.Release()
 	}

@@ -197,8 +197,8 @@ func (l *Links) brokenBy(node int32, err error) {
 	}
 }
 
-// hear notes that something came from a node. Only the task that reads its control stream calls it.
-func (l *Links) hear(node int32, v *vitals) {
+// markAlive notes that something came from a node. Only the task that reads its control stream calls it.
+func (l *Links) markAlive(node int32, v *vitals) {
 	v.heard.Add(int64(l.host.Clock.Now()) - v.heard.Load())
 	if v.quiet.Load() != 0 {
 		l.events.Post(heard{node})

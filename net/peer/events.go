@@ -10,7 +10,7 @@ import (
 )
 
 // event is something that the keeper hears of; happen runs in its task.
-type event interface{ happen(k *keeper) }
+type event interface{ handle(k *keeper) }
 
 // The events. Connections are named by a number of their own.
 type (
@@ -39,28 +39,28 @@ type (
 	stopped struct{}
 )
 
-func (e opened) happen(k *keeper) {
+func (e opened) handle(k *keeper) {
 	k.conns = append(k.conns, &tracked{id: e.id, conn: e.conn, outbound: e.outbound, to: e.to})
 	if k.closing {
 		e.conn.Close()
 		return
 	}
 	// A peer needs a moment to prove who it is. Whoever only holds a place has had it for longer than that.
-	strangers, oldest := 0, (*tracked)(nil)
+	pending, oldest := 0, (*tracked)(nil)
 	for _, c := range k.conns {
 		if c.node != nil || c.outbound || c.dropped {
 			continue
 		}
-		if strangers++; oldest == nil {
+		if pending++; oldest == nil {
 			oldest = c
 		}
 	}
-	if strangers > patientStrangers {
+	if pending > unauthenticatedSoftLimit {
 		k.drop(oldest)
 	}
 }
 
-func (e *greeted) happen(k *keeper) {
+func (e *greeted) handle(k *keeper) {
 	if k.closing {
 		e.result.Set(verdict{err: host.ErrClosed})
 		return
@@ -101,7 +101,7 @@ func (k *keeper) succeeds(n *node, h Hello) bool {
 }
 
 // A connection joins when both sides have let each other in. It replaces the one of its kind that was there before.
-func (e joined) happen(k *keeper) {
+func (e joined) handle(k *keeper) {
 	c := k.tracked(e.id)
 	n := c.node
 	if k.closing || c.dropped { // among the reasons: a newer incarnation has come meanwhile
@@ -118,19 +118,19 @@ func (e joined) happen(k *keeper) {
 			n.out = c
 		} else {
 			n.in = c
-			k.hear(n)
+			k.markAlive(n)
 			// The node is heard again, but by a relay: what was dialled to it directly is probably dead without knowing it.
 			if _, relayed := c.conn.(*tunnel); relayed {
 				if p := k.l.peer(n.id); p != nil && p.via.Load() == nil {
-					rerouted{p}.happen(k)
+					rerouted{p}.handle(k)
 				}
 			}
 		}
 	}
-	k.judge(n)
+	k.updateStatus(n)
 }
 
-func (e ended) happen(k *keeper) {
+func (e ended) handle(k *keeper) {
 	c := k.tracked(e.id)
 	if c == nil { // a tunnel is closed by each of its users
 		return
@@ -138,20 +138,20 @@ func (e ended) happen(k *keeper) {
 	k.conns = slices.DeleteFunc(k.conns, func(o *tracked) bool { return o == c })
 	k.forget(c)
 	if c.node != nil {
-		k.judge(c.node)
+		k.updateStatus(c.node)
 	}
 }
 
-func (e heard) happen(k *keeper) {
+func (e heard) handle(k *keeper) {
 	n := k.node(e.node)
 	if n.in != nil {
-		k.hear(n)
-		k.judge(n)
+		k.markAlive(n)
+		k.updateStatus(n)
 	}
 }
 
-// hear notes that a node is not silent.
-func (k *keeper) hear(n *node) {
+// markAlive notes that a node is not silent.
+func (k *keeper) markAlive(n *node) {
 	n.excused, n.doubted = k.l.host.Clock.Now(), host.Never
 	n.vitals.quiet.Add(-n.vitals.quiet.Load())
 }
@@ -159,7 +159,7 @@ func (k *keeper) hear(n *node) {
 // complaintEvery is how often the same refusal is logged.
 const complaintEvery = 30 * time.Second
 
-func (e refused) happen(k *keeper) {
+func (e refused) handle(k *keeper) {
 	now := k.l.host.Clock.Now()
 	text := e.err.Error()
 	if away(e.err) {
@@ -169,7 +169,7 @@ func (e refused) happen(k *keeper) {
 	if again = again && was.text == text; again && now.Sub(was.at) < complaintEvery {
 		return
 	}
-	if len(k.complains) > 1000 { // strangers have as many addresses as they like
+	if len(k.complains) > 1000 { // unauthenticated peers can use any number of addresses
 		clear(k.complains)
 	}
 	k.complains[e.who] = complaint{text, now}
@@ -187,7 +187,7 @@ func (e refused) happen(k *keeper) {
 	k.l.host.Log.Warn("no connection with a peer", "peer", e.who, "reason", e.err)
 }
 
-func (e peers) happen(k *keeper) {
+func (e peers) handle(k *keeper) {
 	if k.closing {
 		return
 	}
@@ -235,12 +235,12 @@ func (k *keeper) dismiss(p *peer) {
 	for _, c := range k.conns {
 		if c.outbound && c.node != nil && c.node.id == p.node {
 			k.drop(c)
-			k.judge(c.node)
+			k.updateStatus(c.node)
 		}
 	}
 }
 
-func (e stop) happen(k *keeper) {
+func (e stop) handle(k *keeper) {
 	if k.closing {
 		return
 	}
@@ -257,4 +257,4 @@ func (e stop) happen(k *keeper) {
 	k.l.running.Release()
 }
 
-func (e stopped) happen(k *keeper) { k.done = true }
+func (e stopped) handle(k *keeper) { k.done = true }

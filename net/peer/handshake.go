@@ -47,15 +47,15 @@ type oldCopyRefusal struct {
 
 func (e *oldCopyRefusal) Unwrap() error { return e.refusedError }
 
-// tell sends a message before frames begin.
-func tell(c host.Conn, kind uint8, rest []byte) ([]byte, error) {
+// writeHandshake sends a message before frames begin.
+func writeHandshake(c host.Conn, kind uint8, rest []byte) ([]byte, error) {
 	b := envelope(kind, rest)
 	_, err := c.Send(host.Part{Bytes: b})
 	return b, err
 }
 
-// hear reads a message before frames begin, not a byte more, and wants it to be of a kind. A refusal is an error.
-func hear(c host.Conn, want uint8) ([]byte, error) {
+// readHandshake reads a message before frames begin, not a byte more, and wants it to be of a kind. A refusal is an error.
+func readHandshake(c host.Conn, want uint8) ([]byte, error) {
 	b := make([]byte, envelopeSize, 256)
 	if _, err := io.ReadFull(c, b); err != nil {
 		return nil, err
@@ -85,7 +85,7 @@ func hear(c host.Conn, want uint8) ([]byte, error) {
 
 // refuse tells the peer why, if it listens.
 func refuse(c host.Conn, why error) {
-	_, _ = tell(c, noteRefusal, reason(why))
+	_, _ = writeHandshake(c, noteRefusal, reason(why))
 }
 
 func reason(why error) []byte {
@@ -100,7 +100,7 @@ func (l *Links) refuseProven(c host.Conn, why error, opening, reply []byte) {
 		refuse(c, why)
 		return
 	}
-	_, _ = tell(c, noteOldCopy, append(proof(l.options.Secret, roleOldCopy, opening, reply), reason(why)...))
+	_, _ = writeHandshake(c, noteOldCopy, append(proof(l.options.Secret, roleOldCopy, opening, reply), reason(why)...))
 }
 
 // verified is an error of hear, but for a refusal that says without proof that this node's directory is an old copy: that
@@ -125,18 +125,18 @@ func (l *Links) newGreeting(s stream, target int32, v uint16) (*greeting, error)
 	return g, nil
 }
 
-// greet is the dialler's side of the handshake.
-func (l *Links) greet(c host.Conn, id uint64, node int32, s stream, deadline host.Instant) error {
+// dialHandshake is the dialler's side of the handshake.
+func (l *Links) dialHandshake(c host.Conn, id uint64, node int32, s stream, deadline host.Instant) error {
 	l.deadlines(c, deadline)
 	mine, err := l.newGreeting(s, node, version)
 	if err != nil {
 		return err
 	}
-	opening, err := tell(c, noteOpening, mine.encode())
+	opening, err := writeHandshake(c, noteOpening, mine.encode())
 	if err != nil {
 		return err
 	}
-	reply, err := hear(c, noteReply)
+	reply, err := readHandshake(c, noteReply)
 	if err != nil {
 		return err
 	}
@@ -147,10 +147,10 @@ func (l *Links) greet(c host.Conn, id uint64, node int32, s stream, deadline hos
 	if theirs.version < oldest || theirs.version > version || theirs.stream != s {
 		return fmt.Errorf("%w: reply with version %d, stream %d", errMalformed, theirs.version, theirs.stream)
 	}
-	if _, err := tell(c, noteProof, proof(l.options.Secret, roleDialer, opening, reply)); err != nil {
+	if _, err := writeHandshake(c, noteProof, proof(l.options.Secret, roleDialer, opening, reply)); err != nil {
 		return err
 	}
-	verdict, err := hear(c, noteVerdict)
+	verdict, err := readHandshake(c, noteVerdict)
 	if err != nil {
 		return l.verified(err, opening, reply)
 	}
@@ -161,18 +161,18 @@ func (l *Links) greet(c host.Conn, id uint64, node int32, s stream, deadline hos
 		l.refuseProven(c, err, opening, reply)
 		return fmt.Errorf("%w: %w", errNotAdmitted, err)
 	}
-	if _, err := tell(c, noteBegin, nil); err != nil {
+	if _, err := writeHandshake(c, noteBegin, nil); err != nil {
 		return err
 	}
 	l.deadlines(c, host.Never)
 	return nil
 }
 
-// welcome is the listener's side of the handshake. The vitals are nil unless the peer has proven who it is and was
+// acceptHandshake is the listener's side of the handshake. The vitals are nil unless the peer has proven who it is and was
 // admitted.
-func (l *Links) welcome(c host.Conn, id uint64) (Hello, stream, *vitals, error) {
+func (l *Links) acceptHandshake(c host.Conn, id uint64) (Hello, stream, *vitals, error) {
 	l.deadlines(c, l.host.Clock.Now().Add(handshakeTimeout))
-	opening, err := hear(c, noteOpening)
+	opening, err := readHandshake(c, noteOpening)
 	if err != nil {
 		return Hello{}, 0, nil, err
 	}
@@ -182,7 +182,7 @@ func (l *Links) welcome(c host.Conn, id uint64) (Hello, stream, *vitals, error) 
 	}
 	v, reply, err := l.examine(c, id, &theirs, opening)
 	if err == nil {
-		_, err = hear(c, noteBegin)
+		_, err = readHandshake(c, noteBegin)
 		err = l.verified(err, opening, reply)
 	}
 	l.deadlines(c, host.Never)
@@ -200,11 +200,11 @@ func (l *Links) examine(c host.Conn, id uint64, theirs *greeting, opening []byte
 	if err != nil {
 		return nil, nil, err
 	}
-	reply, err = tell(c, noteReply, mine.encode())
+	reply, err = writeHandshake(c, noteReply, mine.encode())
 	if err != nil {
 		return nil, nil, err
 	}
-	got, err := hear(c, noteProof)
+	got, err := readHandshake(c, noteProof)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -222,7 +222,7 @@ func (l *Links) examine(c host.Conn, id uint64, theirs *greeting, opening []byte
 		l.refuseProven(c, err, opening, reply)
 		return nil, nil, err
 	}
-	if _, err = tell(c, noteVerdict, proof(l.options.Secret, roleListener, opening, reply)); err != nil {
+	if _, err = writeHandshake(c, noteVerdict, proof(l.options.Secret, roleListener, opening, reply)); err != nil {
 		return nil, nil, err
 	}
 	return v, reply, nil

@@ -50,8 +50,8 @@ type answered struct {
 // receive is the task of a connection that was accepted.
 func (l *Links) receive(c host.Conn) {
 	id := l.track(c, false, nil)
-	h, s, v, err := l.welcome(c, id)
-	l.strange.Add(-1)
+	h, s, v, err := l.acceptHandshake(c, id)
+	l.unauthenticated.Add(-1)
 	if err != nil {
 		who := c.RemoteAddr()
 		if h.Node != 0 {
@@ -91,7 +91,7 @@ func (in *inbound) run() error {
 			return err
 		}
 		if in.stream == streamControl {
-			in.l.hear(in.node, in.vitals)
+			in.l.markAlive(in.node, in.vitals)
 		}
 		err = in.open(&f)
 		if err == nil {

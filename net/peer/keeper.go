@@ -65,7 +65,7 @@ func (k *keeper) run() {
 	for !k.done {
 		batch, _ = k.l.events.Drain(batch[:0])
 		for i, e := range batch {
-			e.happen(k)
+			e.handle(k)
 			batch[i] = nil
 		}
 		if len(batch) > 0 {
@@ -117,7 +117,7 @@ func (k *keeper) look(now host.Instant) (due host.Instant) {
 			default:
 				n.vitals.quiet.Add(1)
 				k.l.host.Log.Warn("peer is silent", "peer", n.id)
-				k.judge(n)
+				k.updateStatus(n)
 			}
 		}
 		if n.in == nil {
@@ -142,7 +142,7 @@ func (k *keeper) abandon(n *node, h *Hello) {
 			k.drop(c)
 		}
 	}
-	k.judge(n)
+	k.updateStatus(n)
 }
 
 // drop closes a connection. Its tasks find out and report its end.
@@ -164,8 +164,8 @@ func (k *keeper) forget(c *tracked) {
 	}
 }
 
-// judge tells the handler when a node has become up or down.
-func (k *keeper) judge(n *node) {
+// updateStatus tells the handler when a node has become up or down.
+func (k *keeper) updateStatus(n *node) {
 	up := n.in != nil && n.out != nil && n.vitals.quiet.Load() == 0
 	if up == n.up || k.closing {
 		return

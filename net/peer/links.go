@@ -22,25 +22,25 @@ const (
 
 // Links are a node's connections to its peers. All methods may be called from any task.
 type Links struct {
-	host    host.Host
-	options Options
-	handler Handler
-	addr    string
-	self    *host.Snapshot[Hello]
-	table   *host.Snapshot[[]*peer]
-	events  *host.Queue[event]
-	keeping host.Waiter // the keeper's
-	running *host.Ref   // held by every task but the keeper
-	ended   *host.Future[struct{}]
-	numbers *host.Counter // of connections, as names
-	strange *host.Counter // connections that have not proven who they are
+	host            host.Host
+	options         Options
+	handler         Handler
+	addr            string
+	self            *host.Snapshot[Hello]
+	table           *host.Snapshot[[]*peer]
+	events          *host.Queue[event]
+	keeping         host.Waiter // the keeper's
+	running         *host.Ref   // held by every task but the keeper
+	ended           *host.Future[struct{}]
+	numbers         *host.Counter // of connections, as names
+	unauthenticated *host.Counter // connections that have not proven who they are
 }
 
 // Connections that have not proven who they are: of more than patientStrangers the oldest one is closed for every new
 // one, and more than maxStrangers are not let in at all.
 const (
-	patientStrangers = 128
-	maxStrangers     = 512
+	unauthenticatedSoftLimit = 128
+	unauthenticatedHardLimit = 512
 )
 
 func (o Options) withDefaults(h host.Host) Options {
@@ -83,12 +83,12 @@ func Start(h host.Host, o Options, handler Handler) (*Links, error) {
 	t := h.Tasks
 	l := &Links{
 		host: h, options: o, handler: handler,
-		self:    host.NewSnapshot(t, &o.Self),
-		table:   host.NewSnapshot(t, new([]*peer)),
-		keeping: t.NewWaiter(),
-		ended:   host.NewFuture[struct{}](t),
-		numbers: host.NewCounter(t),
-		strange: host.NewCounter(t),
+		self:            host.NewSnapshot(t, &o.Self),
+		table:           host.NewSnapshot(t, new([]*peer)),
+		keeping:         t.NewWaiter(),
+		ended:           host.NewFuture[struct{}](t),
+		numbers:         host.NewCounter(t),
+		unauthenticated: host.NewCounter(t),
 	}
 	l.events = host.NewQueue[event](t, 1<<30, l.keeping)
 	l.running = host.NewRef(t, func() { l.events.Post(stopped{}) })
@@ -154,8 +154,8 @@ func (l *Links) accept(listener host.Listener) {
 			l.host.Clock.Sleep(100 * time.Millisecond)
 			continue
 		}
-		if l.strange.Add(1) > maxStrangers {
-			l.strange.Add(-1)
+		if l.unauthenticated.Add(1) > unauthenticatedHardLimit {
+			l.unauthenticated.Add(-1)
 			c.Close()
 			continue
 		}

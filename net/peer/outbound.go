@@ -151,7 +151,7 @@ func (s *sender) run() {
 				pause = shortPause
 			} else if _, refused := errors.AsType[refusedError](err); refused || errors.Is(err, errNotAdmitted) {
 				s.clear()
-				s.rest()
+				s.backOff()
 				continue
 			}
 			if err != nil && !errors.Is(err, host.ErrClosed) {
@@ -168,8 +168,8 @@ func (s *sender) run() {
 	s.clear()
 }
 
-// rest waits before a node is dialled again that has refused, or was refused.
-func (s *sender) rest() {
+// backOff waits before a node is dialled again that has refused, or was refused.
+func (s *sender) backOff() {
 	until := s.l.host.Clock.Now().Add(longPause + time.Duration(s.l.host.Random.Uint64("peer-pause")%uint64(longPause/4)))
 	for s.stop.Load() == 0 && s.waiter.WaitUntil(until) {
 		s.clear()
@@ -183,24 +183,24 @@ func (s *sender) connect() (begun bool, err error) {
 	timeout := dialTimeouts[s.failed%len(dialTimeouts)] + 4*s.peer.roundTrip()
 	c, err := l.dial(s.peer, timeout)
 	if err != nil {
-		s.lament(addr, err)
+		s.reportDialFailure(addr, err)
 		return false, err
 	}
 	id := l.track(c, true, s.peer)
-	err = l.greet(c, id, s.node, s.stream, l.host.Clock.Now().Add(min(4*timeout, handshakeTimeout+timeout)))
+	err = l.dialHandshake(c, id, s.node, s.stream, l.host.Clock.Now().Add(min(4*timeout, handshakeTimeout+timeout)))
 	if err == nil {
 		begun, s.failed = true, 0
 		err = s.serve(c, id)
 	} else {
-		s.lament(addr, err)
+		s.reportDialFailure(addr, err)
 	}
 	c.Close()
 	l.events.Post(ended{id})
 	return begun, err
 }
 
-// lament says why there is no connection; that nobody is there, only when it lasts.
-func (s *sender) lament(addr string, err error) {
+// reportDialFailure says why there is no connection; that nobody is there, only when it lasts.
+func (s *sender) reportDialFailure(addr string, err error) {
 	if s.failed++; s.stop.Load() == 0 && (s.failed > patientDials || !away(err)) {
 		s.l.complain(s.node, addr, err)
 	}

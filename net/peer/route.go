@@ -120,7 +120,7 @@ func (l *Links) dial(p *peer, timeout time.Duration) (host.Conn, error) {
 // its router's matter.
 type rerouted struct{ peer *peer }
 
-func (e rerouted) happen(k *keeper) {
+func (e rerouted) handle(k *keeper) {
 	for _, c := range k.conns {
 		if c.to == e.peer {
 			k.drop(c)
@@ -128,6 +128,6 @@ func (e rerouted) happen(k *keeper) {
 	}
 	n := k.node(e.peer.node)
 	n.excused = k.l.host.Clock.Now()
-	k.judge(n)
+	k.updateStatus(n)
 	e.peer.streams[streamControl].kick()
 }

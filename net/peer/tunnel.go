@@ -41,12 +41,12 @@ func (l *Links) openTunnel(hop *peer, from, to int32, deadline host.Instant) (*t
 		return nil, fmt.Errorf("%w: %w", errNoTunnel, err)
 	}
 	t := &tunnel{Conn: c, l: l, id: l.track(c, true, nil), far: to}
-	if err = l.greet(c, t.id, hop.node, streamTunnel, deadline); err == nil {
+	if err = l.dialHandshake(c, t.id, hop.node, streamTunnel, deadline); err == nil {
 		l.deadlines(c, deadline)
-		_, err = tell(c, noteTunnel, binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(nil, uint32(from)), uint32(to)))
+		_, err = writeHandshake(c, noteTunnel, binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(nil, uint32(from)), uint32(to)))
 	}
 	if err == nil {
-		_, err = hear(c, noteOpen)
+		_, err = readHandshake(c, noteOpen)
 	}
 	if err != nil {
 		t.Close()
@@ -60,7 +60,7 @@ func (l *Links) openTunnel(hop *peer, from, to int32, deadline host.Instant) (*t
 func (l *Links) serveTunnel(c host.Conn, id uint64, dialler Hello) error {
 	deadline := l.host.Clock.Now().Add(handshakeTimeout)
 	l.deadlines(c, deadline)
-	request, err := hear(c, noteTunnel)
+	request, err := readHandshake(c, noteTunnel)
 	if err != nil {
 		return err
 	}
@@ -70,10 +70,10 @@ func (l *Links) serveTunnel(c host.Conn, id uint64, dialler Hello) error {
 	}
 	from, to := int32(binary.LittleEndian.Uint32(request[envelopeSize:])), int32(binary.LittleEndian.Uint32(request[envelopeSize+4:]))
 	if to == self.Node {
-		if _, err := tell(c, noteOpen, nil); err != nil || from == dialler.Node {
+		if _, err := writeHandshake(c, noteOpen, nil); err != nil || from == dialler.Node {
 			return err
 		}
-		l.strange.Add(1)
+		l.unauthenticated.Add(1)
 		l.receive(&tunnel{Conn: c, l: l, id: id, far: from})
 		return nil
 	}
@@ -88,7 +88,7 @@ func (l *Links) serveTunnel(c host.Conn, id uint64, dialler Hello) error {
 		return nil
 	}
 	defer onward.Close()
-	if _, err := tell(c, noteOpen, nil); err != nil {
+	if _, err := writeHandshake(c, noteOpen, nil); err != nil {
 		return err
 	}
 	l.deadlines(c, host.Never) // the keeper closes the connections of a silent node

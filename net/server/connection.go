@@ -44,11 +44,11 @@ type Connection struct {
 
 	// Of the read task.
 	heard bool // a frame has come
-	// stranger says that the client is not known yet, tokens that its frames have no header: see Guard.
-	stranger, tokens bool
-	ahead            [4096]byte // bytes read and not yet part of a frame: a small request arrives with one read
-	length           int
-	held             host.Instant // until when the Handler wants no further request
+	// unauthenticated says that the client is not known yet, tokens that its frames have no header: see Guard.
+	unauthenticated, tokens bool
+	ahead                   [4096]byte // bytes read and not yet part of a frame: a small request arrives with one read
+	length                  int
+	held                    host.Instant // until when the Handler wants no further request
 }
 
 // inFlight is a request that waits for its answer.
@@ -70,7 +70,7 @@ func newConnection(s *Server, id int64, conn host.Conn, listener int) *Connectio
 		waiting: host.NewCounter(s.host.Tasks),
 		closing: host.NewCounter(s.host.Tasks),
 	}
-	c.stranger = c.listener().Guard != Open
+	c.unauthenticated = c.listener().Guard != Open
 	counter := func() *host.Counter { return host.NewCounter(s.host.Tasks) }
 	c.charged, c.answering, c.receiving, c.sending, c.throttled = counter(), counter(), counter(), counter(), counter()
 	c.share.budget = s.Answers
@@ -167,7 +167,7 @@ func (c *Connection) readFrame() (frame *host.Buffer, charge int64, err error) {
 	if err := c.fill(); err != nil {
 		return nil, 0, err
 	}
-	if err := c.rest(); err != nil {
+	if err := c.awaitThrottle(); err != nil {
 		return nil, 0, err
 	}
 	size := int64(int32(binary.BigEndian.Uint32(c.ahead[:])))
@@ -226,7 +226,7 @@ func (c *Connection) fill() error {
 			}
 		}
 		timeout := c.listener().IdleTimeout
-		if c.length > 0 || c.stranger {
+		if c.length > 0 || c.unauthenticated {
 			timeout = s.options.StallTimeout
 		}
 		c.conn.SetReadDeadline(s.host.Clock.Now().Add(timeout))

@@ -20,11 +20,11 @@ func (c *Connection) throttle(d time.Duration) {
 	}
 }
 
-// restPiece is how soon a pause sees that the connection ends.
-const restPiece = 250 * time.Millisecond
+// throttlePoll is how soon a pause sees that the connection ends.
+const throttlePoll = 250 * time.Millisecond
 
-// rest waits until a pause is over. The size of the next frame may have been read by then, but nothing of it was taken.
-func (c *Connection) rest() error {
+// awaitThrottle waits until a pause is over. The size of the next frame may have been read by then, but nothing of it was taken.
+func (c *Connection) awaitThrottle() error {
 	for {
 		until := max(c.held, host.Instant(c.throttled.Load()))
 		if until == 0 {
@@ -37,7 +37,7 @@ func (c *Connection) rest() error {
 		case c.Closing():
 			return errDraining
 		}
-		c.server.host.Clock.Sleep(min(left, restPiece))
+		c.server.host.Clock.Sleep(min(left, throttlePoll))
 	}
 }
 

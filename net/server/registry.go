@@ -23,11 +23,11 @@ type event struct {
 // those that hold memory which others wait for.
 type registry struct {
 	*Server
-	open    map[int64]*Connection
-	from    map[string]int // open connections by the client's address without its port
-	last    int64          // id
-	strange strangers
-	by      map[int]int // open connections by listener
+	open            map[int64]*Connection
+	from            map[string]int // open connections by the client's address without its port
+	last            int64          // id
+	unauthenticated unauthenticatedConns
+	by              map[int]int // open connections by listener
 	// accepting is how many accept tasks run. Without any, nothing is opened any more.
 	accepting int
 	stopping  bool
@@ -48,11 +48,11 @@ func (r *registry) run() {
 			case e.closed != nil:
 				delete(r.open, e.closed.id)
 				r.by[e.closed.Listener]--
-				delete(r.strange.open, e.closed.id)
+				delete(r.unauthenticated.open, e.closed.id)
 				r.leave(addressOf(e.closed.RemoteAddr))
 				r.Numbers.Connections.Add(-1)
 			case e.known != nil:
-				delete(r.strange.open, e.known.id)
+				delete(r.unauthenticated.open, e.known.id)
 			case e.accepted:
 				r.accepting--
 			case e.stop:
@@ -87,7 +87,7 @@ func (r *registry) admit(conn host.Conn, listener int) {
 	case r.stopping:
 		reset(conn)
 		return
-	case len(r.open) >= bounds.MaxConnections && !r.makeRoom():
+	case len(r.open) >= bounds.MaxConnections && !r.evictUnauthenticated():
 		r.refuse(conn, r.Numbers.Refused, "there are too many")
 		return
 	case r.by[listener] >= r.listeners[listener].MaxConnections:
@@ -103,19 +103,19 @@ func (r *registry) admit(conn host.Conn, listener int) {
 	r.from[from]++
 	r.by[listener]++
 	r.Numbers.Connections.Add(1)
-	if c.stranger {
-		if len(r.strange.open) >= r.options.MaxStrangers {
-			r.makeRoom()
+	if c.unauthenticated {
+		if len(r.unauthenticated.open) >= r.options.MaxStrangers {
+			r.evictUnauthenticated()
 		}
-		r.strange.add(c)
+		r.unauthenticated.add(c)
 	}
 	r.host.Tasks.Go("server.read", c.readLoop)
 	r.host.Tasks.Go("server.write", c.writeLoop)
 }
 
-// makeRoom closes the connection that has been there for the longest without its client being known. False when all are known.
-func (r *registry) makeRoom() bool {
-	c := r.strange.oldest()
+// evictUnauthenticated closes the connection that has been there for the longest without its client being known. False when all are known.
+func (r *registry) evictUnauthenticated() bool {
+	c := r.unauthenticated.oldest()
 	if c == nil {
 		return false
 	}

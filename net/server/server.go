@@ -122,14 +122,14 @@ func orInt[T ~int | ~int64](v *T, def T) {
 
 // Server accepts connections on one or several listeners. Its methods may be called from any task.
 type Server struct {
-	host      host.Host
-	options   Options
-	handler   Handler
-	listeners []Listener
-	events    *host.Queue[event]
-	stopped   *host.Future[struct{}]
-	pace      pace
-	strangers *host.Counter // bytes of Options.StrangerBytes
+	host                 host.Host
+	options              Options
+	handler              Handler
+	listeners            []Listener
+	events               *host.Queue[event]
+	stopped              *host.Future[struct{}]
+	pace                 pace
+	unauthenticatedBytes *host.Counter // bytes of Options.StrangerBytes
 	// Requests bounds the frames in flight, Answers what answers hold in memory until they have been sent.
 	Requests, Answers *Budget
 	Numbers           Numbers
@@ -158,7 +158,7 @@ func Start(h host.Host, listeners []Listener, o Options, handler Handler) *Serve
 	o = o.withDefaults()
 	counter := func() *host.Counter { return host.NewCounter(h.Tasks) }
 	s := &Server{
-		host: h, options: o, handler: handler, listeners: slices.Clone(listeners), pace: pace{counter()}, strangers: counter(),
+		host: h, options: o, handler: handler, listeners: slices.Clone(listeners), pace: pace{counter()}, unauthenticatedBytes: counter(),
 		events:  host.NewQueue[event](h.Tasks, 1024, nil),
 		stopped: host.NewFuture[struct{}](h.Tasks),
 		Numbers: Numbers{
@@ -169,7 +169,7 @@ func Start(h host.Host, listeners []Listener, o Options, handler Handler) *Serve
 	}
 	tight := func() { s.events.Post(event{tight: true}) }
 	s.Requests, s.Answers = newBudget(h, o.InFlightBytes, tight), newBudget(h, o.AnswerBytes, tight)
-	r := &registry{Server: s, open: map[int64]*Connection{}, from: map[string]int{}, by: map[int]int{}, strange: strangers{open: map[int64]*Connection{}}, accepting: len(listeners)}
+	r := &registry{Server: s, open: map[int64]*Connection{}, from: map[string]int{}, by: map[int]int{}, unauthenticated: unauthenticatedConns{open: map[int64]*Connection{}}, accepting: len(listeners)}
 	h.Tasks.Go("server.registry", r.run)
 	for i := range listeners {
 		l := &s.listeners[i]

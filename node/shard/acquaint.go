@@ -6,21 +6,21 @@ func (s *Shard) Acquaint(all []Member) { s.inbox.Post(acquaint(all)) }
 
 type acquaint []Member
 
-func (a acquaint) happen(r *replica) {
-	r.others.told = nil
+func (a acquaint) handle(r *replica) {
+	r.others.discovered = nil
 	for _, m := range a {
 		if m.Replica != r.o.Replica {
-			r.others.told = append(r.others.told, &member{Member: m, contactTick: r.ticks})
+			r.others.discovered = append(r.others.discovered, &member{Member: m, contactTick: r.ticks})
 		}
 	}
 }
 
-// hears finds another replica by its number, also one that is not a member as far as the log says.
-func (k *others) hears(replica uint64) *member {
+// lookup finds another replica by its number, also one that is not a member as far as the log says.
+func (k *others) lookup(replica uint64) *member {
 	if m := k.find(replica); m != nil {
 		return m
 	}
-	for _, m := range k.told {
+	for _, m := range k.discovered {
 		if m.Replica == replica {
 			return m
 		}
@@ -30,7 +30,7 @@ func (k *others) hears(replica uint64) *member {
 
 // node is where a replica lives, -1 when nobody has told.
 func (k *others) node(replica uint64) int32 {
-	if m := k.hears(replica); m != nil {
+	if m := k.lookup(replica); m != nil {
 		return m.Node
 	}
 	return nodeOf(k.members, replica)

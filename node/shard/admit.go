@@ -39,7 +39,7 @@ type admitter struct {
 
 // placed is a batch that was admitted to a partition.
 type placed struct {
-	p *held
+	p *hostedPartition
 	admitted
 }
 
@@ -227,7 +227,7 @@ func (a *admitter) refuse(q *request) (Result, bool) {
 }
 
 // leads returns the admission of a partition in the leader's term.
-func (a *admitter) leads(p *held, term uint64) *admission {
+func (a *admitter) leads(p *hostedPartition, term uint64) *admission {
 	if p.admission.term != term {
 		p.admission = admission{term: term, next: p.log.End(), tail: p.log.Tail(), applied: p.log.Producers()}
 	}
@@ -291,7 +291,7 @@ func (a *admitter) admitCopy(q *request, into *proposal) {
 
 // place puts an admitted batch into an entry, which takes over the hold on its bytes, and lets the request wait there for
 // what its acks asks for.
-func (a *admitter) place(q *request, into *proposal, p *held, d admitted) {
+func (a *admitter) place(q *request, into *proposal, p *hostedPartition, d admitted) {
 	b, base := &q.batch, d.next
 	a.done = append(a.done, placed{p, d})
 	epoch := leaderEpoch(p.base, a.term)
@@ -335,7 +335,7 @@ func (a *admitter) place(q *request, into *proposal, p *held, d admitted) {
 }
 
 // opens says whether a batch may open its transaction here, unless it is open or the batch belongs to none.
-func (a *admitter) opens(q *request, p *held, known *partition.Producers) (Result, bool) {
+func (a *admitter) opens(q *request, p *hostedPartition, known *partition.Producers) (Result, bool) {
 	b := &q.batch
 	if !b.Transactional() || known.OpenIn(b.ProducerID, b.ProducerEpoch) {
 		return Result{}, true
@@ -344,7 +344,7 @@ func (a *admitter) opens(q *request, p *held, known *partition.Producers) (Resul
 }
 
 // duplicate answers a batch that was appended before with where it was; when the original is not applied, after it is.
-func (a *admitter) duplicate(q *request, into *proposal, p *held, base, timestamp int64) {
+func (a *admitter) duplicate(q *request, into *proposal, p *hostedPartition, base, timestamp int64) {
 	result := Result{BaseOffset: base, LogAppendTime: timestamp, LogStart: p.log.View().LogStart}
 	if base < p.log.End() || q.acks == 0 {
 		q.answer(result)

@@ -33,7 +33,7 @@ type ahead struct {
 	// large is how many partitions had large batches lately.
 	large int
 	// stalled are the partitions that wait for an entry to be applied.
-	stalled []*held
+	stalled []*hostedPartition
 	// superseded are entries that others have replaced in this turn.
 	superseded []*raftpb.Entry
 	// replayed is the last entry that the write-ahead log had at the start, until it is applied.
@@ -42,7 +42,7 @@ type ahead struct {
 	// noted what the log was told of it.
 	used           bool
 	settled, noted uint64
-	newborn        newborn
+	created        createdPartitions
 }
 
 // early is what a partition knows of its staged batches.
@@ -54,7 +54,7 @@ type early struct {
 	// last is the entry behind which the write-ahead log has nothing that was staged.
 	last uint64
 	// bytes are those that a call of stage has staged, firm is how much of the segment it makes durable.
-	bytes, firm int64
+	bytes, synced int64
 	// doubled are those that were written twice since no checkpoint names the segment.
 	doubled int64
 }
@@ -62,7 +62,7 @@ type early struct {
 // run is a part of an entry's payload that lies in one piece in a segment.
 type run struct {
 	entry    *wal.Entry
-	held     *held
+	held     *hostedPartition
 	from, to int
 	at       int64
 }
@@ -94,14 +94,14 @@ func (r *replica) stage(s *stored) {
 		runs[i].refer(int64(r.o.LargeBatch / leastPlace))
 	}
 	for i := range runs {
-		runs[i].held.early.firm = 0
+		runs[i].held.early.synced = 0
 	}
 }
 
 // replace notes that entries from an index on take the place of others, whose batches may lie in segments.
 func (a *ahead) replace(s *partitions, index uint64) {
 	for _, e := range a.superseded {
-		s.batchesOf(e.GetData(), func(p *held, rec *record) {
+		s.batchesOf(e.GetData(), func(p *hostedPartition, rec *record) {
 			p.log.ClearStaged()
 			p.early.last = min(p.early.last, index)
 			a.stall(p, index)
@@ -112,7 +112,7 @@ func (a *ahead) replace(s *partitions, index uint64) {
 	a.settled, a.replayed = min(a.settled, index-1), min(a.replayed, index)
 }
 
-func (a *ahead) stall(p *held, index uint64) {
+func (a *ahead) stall(p *hostedPartition, index uint64) {
 	if p.early.stalled == 0 {
 		a.stalled = append(a.stalled, p)
 	}
@@ -120,7 +120,7 @@ func (a *ahead) stall(p *held, index uint64) {
 }
 
 // batchesOf visits the partitions that the records of an entry speak of and that are here.
-func (s *partitions) batchesOf(data []byte, visit func(*held, *record)) {
+func (s *partitions) batchesOf(data []byte, visit func(*hostedPartition, *record)) {
 	entry, err := readEntry(data)
 	var rec record
 	for more := err == nil; more; {
@@ -182,7 +182,7 @@ func (s *partitions) stageEntry(runs []run, e *wal.Entry) []run {
 }
 
 // stageBatch stages a batch, unless its partition has small ones only, or is stalled.
-func (s *partitions) stageBatch(p *held, rec *record, b []byte, index uint64) (int64, bool) {
+func (s *partitions) stageBatch(p *hostedPartition, rec *record, b []byte, index uint64) (int64, bool) {
 	x := &p.early
 	if rec.bytes >= s.o.LargeBatch && rec.kind == kindBatch {
 		if x.recent = true; !x.large {
@@ -204,7 +204,7 @@ func (s *partitions) stageBatch(p *held, rec *record, b []byte, index uint64) (i
 }
 
 // syncStaged has the segment of a partition made durable, when enough was staged for it.
-func (r *replica) syncStaged(s *stored, p *held) {
+func (r *replica) syncStaged(s *stored, p *hostedPartition) {
 	x := &p.early
 	bytes, large := x.bytes, int64(r.o.LargeBatch)
 	x.bytes = 0
@@ -218,14 +218,14 @@ func (r *replica) syncStaged(s *stored, p *held) {
 	default:
 		r.partitions.ahead.used = true
 		s.open++
-		x.firm = p.log.SyncStaged(func(err error) { r.inbox.Post(landed{s, err}) })
+		x.synced = p.log.SyncStaged(func(err error) { r.inbox.Post(writeDone{s, err}) })
 	}
 }
 
 // refer has the log refer to the segment for the whole blocks of a run.
 func (x *run) refer(least int64) {
 	from := (x.at + host.Align - 1) &^ (host.Align - 1)
-	to := min(x.at+int64(x.to-x.from), x.held.early.firm)
+	to := min(x.at+int64(x.to-x.from), x.held.early.synced)
 	if to-from < max(least, host.Align) {
 		return
 	}
@@ -254,7 +254,7 @@ func (r *replica) resumeStaging() {
 }
 
 // restage stages the batches of a partition that are on their way, until one cannot be.
-func (r *replica) restage(p *held) {
+func (r *replica) restage(p *hostedPartition) {
 	for index := max(r.applied+1, r.window.first); index <= r.window.last() && p.early.large && p.early.stalled == 0; index++ {
 		slot := r.window.slot(index)
 		if slot.entry.GetType() != raftpb.EntryNormal || len(slot.entry.GetData()) == 0 {
@@ -303,14 +303,14 @@ func (s *partitions) letGo(applied uint64) {
 }
 
 // changeWaiting has the next checkpoint capture a partition some of whose files were kept for the write-ahead log.
-func (s *partitions) changeWaiting(p *held) {
+func (s *partitions) changeWaiting(p *hostedPartition) {
 	if p.log.AwaitsCheckpoint() {
 		s.change(p)
 	}
 }
 
 // cool forgets that a partition gets large batches when none came since the last capture.
-func (s *partitions) cool(p *held) {
+func (s *partitions) cool(p *hostedPartition) {
 	if p.early.large && !p.early.recent {
 		p.early.large = false
 		s.ahead.large--
@@ -368,7 +368,7 @@ func (s *Shard) PayloadGone(index uint64) { s.inbox.Post(gone(index)) }
 
 type gone uint64
 
-func (g gone) happen(r *replica) {
+func (g gone) handle(r *replica) {
 	if !r.dead {
 		r.window.forget(min(uint64(g), r.applied))
 	}

@@ -16,24 +16,24 @@ const (
 	prepareWithin = time.Second
 )
 
-// newborn are the partitions that the entries being applied have made.
-type newborn struct {
-	list []*held
+// createdPartitions are the partitions that the entries being applied have made.
+type createdPartitions struct {
+	list []*hostedPartition
 	// left more may be prepared until renewed.
 	left    int
 	renewed host.Instant
 }
 
-// born notes a new partition where large batches are expected: some have come, or smaller ones than usual count as large.
-func (a *ahead) born(p *held, o *Options) {
+// noteCreated notes a new partition where large batches are expected: some have come, or smaller ones than usual count as large.
+func (a *ahead) noteCreated(p *hostedPartition, o *Options) {
 	if a.used || o.LargeBatch < largeBatch && o.level() >= level.Five {
-		a.newborn.list = append(a.newborn.list, p)
+		a.created.list = append(a.created.list, p)
 	}
 }
 
 // prepareSegments has a checkpoint name the segments of new partitions.
 func (r *replica) prepareSegments() {
-	n := &r.partitions.ahead.newborn
+	n := &r.partitions.ahead.created
 	if len(n.list) == 0 {
 		return
 	}

@@ -72,7 +72,7 @@ func (r *replica) show() {
 		if !p.gone {
 			p.log.Publish()
 			r.partitions.countProducers(p)
-			if !p.missing && !p.passage.comes() && !p.log.Whole() { // the end of its last segment could not be read
+			if !p.missing && !p.migration.comes() && !p.log.Whole() { // the end of its last segment could not be read
 				r.noteHoles(p)
 			}
 		}
@@ -155,7 +155,7 @@ func (r *replica) applyRecord(e *raftpb.Entry, wall int64, rec *record, bytes *c
 		return err
 	}
 	if rec.kind >= headed {
-		return r.applyPassage(e, wall, rec, bytes)
+		return r.applyMigration(e, wall, rec, bytes)
 	}
 	p := r.partitions.byID[rec.partition]
 	if rec.kind == kindBatch {
@@ -187,7 +187,7 @@ func (r *replica) applyRecord(e *raftpb.Entry, wall int64, rec *record, bytes *c
 			return err
 		}
 		result.LogStart = p.log.View().LogStart
-		r.noteWhole(p)
+		r.noteComplete(p)
 	case kindRoll:
 		p.log.Roll()
 	}

@@ -8,7 +8,7 @@ type question[T any] struct {
 	answer *host.Future[T]
 }
 
-func (q *question[T]) happen(r *replica) { q.answer.Set(q.ask(r)) }
+func (q *question[T]) handle(r *replica) { q.answer.Set(q.ask(r)) }
 
 // ask asks a shard. false says that it has stopped; when it stops or fails later, the answer may never come.
 func ask[T any](s *Shard, what func(*replica) T) (*host.Future[T], bool) {

@@ -32,10 +32,10 @@ type Reform struct {
 // Reform proposes a change of the members, on the catalog's leader. The answer is why it does not, or empty: then it comes, or gets
 // lost with the leadership. false says that the shard has stopped.
 func (s *Shard) Reform(change Reform) (*host.Future[string], bool) {
-	return ask(s, func(r *replica) string { return r.reform(&change) })
+	return ask(s, func(r *replica) string { return r.proposeConfChange(&change) })
 }
 
-func (r *replica) reform(c *Reform) string {
+func (r *replica) proposeConfChange(c *Reform) string {
 	if r.dead || !r.serving || r.transferring || r.id != 0 {
 		return "this replica does not lead"
 	}
@@ -180,7 +180,7 @@ func (r *replica) applyChange(e *raftpb.Entry) error {
 	alone := r.alone()
 	r.setMembers(members, conf)
 	if alone != r.alone() {
-		r.idleTicks, r.resting = 0, r.alone()
+		r.idleTicks, r.quiesced = 0, r.alone()
 	}
 	r.publishStatus()
 	return nil

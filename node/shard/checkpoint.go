@@ -96,7 +96,7 @@ type Captured struct {
 	conf        *raftpb.ConfState // see others
 	state       []wal.State
 	partitions  []capturedPartition
-	dropped     []*held
+	dropped     []*hostedPartition
 	// installed is set when the checkpoint is durable.
 	installed *host.Future[struct{}]
 	// level is the one whose formats the records have.
@@ -105,7 +105,7 @@ type Captured struct {
 
 type capturedPartition struct {
 	standing
-	held    *held
+	held    *hostedPartition
 	id      partition.ID
 	pending *partition.PendingCheckpoint
 }
@@ -125,12 +125,12 @@ func (r *partitionRecord) encode(at level.Level) wal.State {
 	}
 	b := binary.AppendVarint([]byte{version}, int64(r.base))
 	if version == movedVersion {
-		b = putPassage(b, r.home, r.passage)
+		b = putMigration(b, r.home, r.migration)
 	}
 	return wal.State{Key: statePartition + r.ID.String(), Value: r.Checkpoint.Encode(b, at)}
 }
 
-func (c *capture) happen(r *replica) {
+func (c *capture) handle(r *replica) {
 	if r.dead {
 		return
 	}
@@ -200,7 +200,7 @@ func (c *Captured) Install() *host.Future[struct{}] {
 // install makes a checkpoint durable that was collected and synced.
 type install struct{ *Captured }
 
-func (c install) happen(r *replica) {
+func (c install) handle(r *replica) {
 	if r.dead {
 		return
 	}
@@ -227,7 +227,7 @@ type installed struct {
 	err     error
 }
 
-func (c installed) happen(r *replica) {
+func (c installed) handle(r *replica) {
 	if r.dead {
 		return
 	}
@@ -238,7 +238,7 @@ func (c installed) happen(r *replica) {
 	for _, p := range c.partitions {
 		if !p.held.gone {
 			p.held.log.Checkpointed()
-			r.noteWhole(p.held)
+			r.noteComplete(p.held)
 		}
 	}
 	for _, p := range c.dropped {
@@ -270,7 +270,7 @@ func decodePartition(s wal.State, knows level.Level) (r partitionRecord, err err
 	}
 	r.base = f.Int32()
 	if version == movedVersion {
-		r.home, r.passage = takePassage(&f)
+		r.home, r.migration = takeMigration(&f)
 	}
 	if f.Bad {
 		return fail(fmt.Errorf("it is damaged"))

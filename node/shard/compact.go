@@ -10,7 +10,7 @@ import (
 func (s *Shard) BeginCompaction(id partition.ID, wall int64) (*host.Future[*partition.Compaction], bool) {
 	return ask(s, func(r *replica) *partition.Compaction {
 		p := r.partitions.byID[id]
-		if r.dead || p == nil || p.settings.Compaction == nil || p.passage.comes() {
+		if r.dead || p == nil || p.settings.Compaction == nil || p.migration.comes() {
 			return nil
 		}
 		return p.log.BeginCompaction(*p.settings.Compaction, wall)
@@ -20,8 +20,8 @@ func (s *Shard) BeginCompaction(id partition.ID, wall int64) (*host.Future[*part
 // TakeCompaction hands a finished compaction to its partition; the answer is whether it was taken. false says that the
 // shard has stopped: then the run is still the caller's.
 func (s *Shard) TakeCompaction(id partition.ID, run *partition.Compaction) (*host.Future[bool], bool) {
-	return s.hand(id, run, func(p *held) bool {
-		if p.passage.Stage != Open && run.LetsGo() { // another shard may have the records, and not the tombstones
+	return s.hand(id, run, func(p *hostedPartition) bool {
+		if p.migration.Stage != Open && run.LetsGo() { // another shard may have the records, and not the tombstones
 			run.Abandon()
 			return false
 		}
@@ -32,11 +32,11 @@ func (s *Shard) TakeCompaction(id partition.ID, run *partition.Compaction) (*hos
 // TakeFill hands a finished fill to its partition; the answer is whether it was wanted. false says that the shard has
 // stopped: then the fill is still the caller's.
 func (s *Shard) TakeFill(id partition.ID, fill *partition.Fill) (*host.Future[bool], bool) {
-	return s.hand(id, fill, func(p *held) bool { return p.log.Take(fill) })
+	return s.hand(id, fill, func(p *hostedPartition) bool { return p.log.Take(fill) })
 }
 
 // hand hands files to their partition, which takes them or not. Without it they are abandoned.
-func (s *Shard) hand(id partition.ID, files interface{ Abandon() }, take func(*held) bool) (*host.Future[bool], bool) {
+func (s *Shard) hand(id partition.ID, files interface{ Abandon() }, take func(*hostedPartition) bool) (*host.Future[bool], bool) {
 	return ask(s, func(r *replica) bool {
 		p := r.partitions.byID[id]
 		if r.dead || p == nil {
@@ -46,7 +46,7 @@ func (s *Shard) hand(id partition.ID, files interface{ Abandon() }, take func(*h
 		taken := take(p)
 		if taken {
 			r.partitions.change(p)
-			r.noteWhole(p)
+			r.noteComplete(p)
 		}
 		return taken
 	})

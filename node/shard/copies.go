@@ -50,7 +50,7 @@ func tooFewAfterAppend(result Result) Result {
 
 // copiesOf is how many durable copies an acks=all batch of a partition needs, when that is more than the majority that
 // commits it; otherwise 0.
-func (k *others) copiesOf(p *held) int {
+func (k *others) copiesOf(p *hostedPartition) int {
 	if need := k.minInSync(p); need > k.majority() {
 		return need
 	}
@@ -58,6 +58,6 @@ func (k *others) copiesOf(p *held) int {
 }
 
 // minInSync is min.insync.replicas of a partition, as far as there are members, or should be.
-func (k *others) minInSync(p *held) int {
+func (k *others) minInSync(p *hostedPartition) int {
 	return min(p.settings.MinInSync, max(len(k.members), p.settings.Wants))
 }

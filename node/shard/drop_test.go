@@ -9,7 +9,7 @@ import (
 // dropMost drops every partition but each tenth while it visits all, as a snapshot does that lists few of them.
 type dropMost struct{ visited chan int }
 
-func (e dropMost) happen(r *replica) {
+func (e dropMost) handle(r *replica) {
 	n := 0
 	for p := range r.partitions.all {
 		if n++; n%10 != 0 {

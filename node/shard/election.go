@@ -33,27 +33,27 @@ type seeking struct {
 // tick is a tick of raft's clock.
 type tick struct{}
 
-func (tick) happen(r *replica) {
+func (tick) handle(r *replica) {
 	if r.dead || r.retired != "" || r.alone() || !r.tickCounts() {
 		return
 	}
 	r.ticks++
-	if r.resting {
+	if r.quiesced {
 		return
 	}
-	if r.rest() {
+	if r.quiesce() {
 		return
 	}
 	r.node.Tick()
-	if m := r.others.hears(r.leader); m != nil && r.ticks-m.contactTick == silence {
-		r.say(raftpb.MsgHeartbeatResp, r.leader, r.term, sayWake)
+	if m := r.others.lookup(r.leader); m != nil && r.ticks-m.contactTick == silence {
+		r.signal(raftpb.MsgHeartbeatResp, r.leader, r.term, signalWake)
 	}
 	if m := r.others.find(r.leader); m != nil && m.suspected && r.ticks-m.contactTick == lastWords {
-		suspect(m.Node).happen(r) // an append that was on its way when its node died has made it the leader again
+		suspect(m.Node).handle(r) // an append that was on its way when its node died has made it the leader again
 	}
 	if r.leader == raft.None && r.ticks%electionTicks == 0 && r.others.learns() {
 		for _, m := range r.others.list { // who has a vote campaigns, which wakes the others
-			r.say(raftpb.MsgHeartbeatResp, m.Replica, r.term, sayWake)
+			r.signal(raftpb.MsgHeartbeatResp, m.Replica, r.term, signalWake)
 		}
 	}
 	r.reads.tick()
@@ -69,7 +69,7 @@ func (tick) happen(r *replica) {
 	r.measure()
 	r.tickSnapshots()
 	r.yieldLead()
-	r.abdicate()
+	r.transferIfStalled()
 	r.publishProgress()
 }
 
@@ -124,7 +124,7 @@ func (r *replica) measure() {
 
 type suspect int32
 
-func (s suspect) happen(r *replica) {
+func (s suspect) handle(r *replica) {
 	m := r.others.on(int32(s))
 	if r.dead || m == nil {
 		return
@@ -151,7 +151,7 @@ func (s suspect) happen(r *replica) {
 
 type heard int32
 
-func (h heard) happen(r *replica) {
+func (h heard) handle(r *replica) {
 	m := r.others.on(int32(h))
 	if r.dead || m == nil {
 		return
@@ -168,7 +168,7 @@ func (h heard) happen(r *replica) {
 
 type unreachable int32
 
-func (u unreachable) happen(r *replica) {
+func (u unreachable) handle(r *replica) {
 	m := r.others.on(int32(u))
 	if r.dead || m == nil || !r.leading {
 		return
@@ -180,7 +180,7 @@ func (u unreachable) happen(r *replica) {
 
 type campaign struct{}
 
-func (campaign) happen(r *replica) {
+func (campaign) handle(r *replica) {
 	if r.dead || r.retired != "" {
 		return
 	}
@@ -191,7 +191,7 @@ func (campaign) happen(r *replica) {
 
 type transfer int32
 
-func (t transfer) happen(r *replica) { r.handOver(int32(t)) }
+func (t transfer) handle(r *replica) { r.handOver(int32(t)) }
 
 // handOver moves the leadership to the replica on a node, or with -1 to the best one.
 func (r *replica) handOver(node int32) {
@@ -213,9 +213,9 @@ func (r *replica) handOver(node int32) {
 	r.node.TransferLeader(to.Replica)
 }
 
-// abdicate hands the leadership over when this node's disk has not answered for long: nothing is applied here before it
+// transferIfStalled hands the leadership over when this node's disk has not answered for long: nothing is applied here before it
 // is durable here, whatever the others have.
-func (r *replica) abdicate() {
+func (r *replica) transferIfStalled() {
 	if len(r.transit.storing) == 0 || !r.serving || r.transferring || r.ticks-r.transit.storing[0].tick < stuckTicks {
 		return
 	}

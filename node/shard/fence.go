@@ -16,18 +16,18 @@ func (s *Shard) FinishFenced() { s.inbox.Post(finish{}) }
 
 type promise uint64
 
-func (number promise) happen(r *replica) {
+func (number promise) handle(r *replica) {
 	if r.dead || r.retired != "" {
 		return
 	}
 	r.host.Log.Info("the catalog has fenced a shard, in which this replica takes no part any more", "shard", r.id, "last entry", r.window.last())
 	r.arriving = nil // who had all that it shows has promised, too, or is lost
-	r.abstain(fenced, uint64(number))
+	r.withdraw(fenced, uint64(number))
 }
 
 type finish struct{}
 
-func (finish) happen(r *replica) {
+func (finish) handle(r *replica) {
 	if r.dead || r.status.Load().Fence == 0 || r.applied >= r.window.last() {
 		return
 	}

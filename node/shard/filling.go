@@ -16,7 +16,7 @@ func (r *replica) countHoles() {
 }
 
 // noteHoles looks at one partition that has changed.
-func (r *replica) noteHoles(p *held) {
+func (r *replica) noteHoles(p *hostedPartition) {
 	was := r.partitions.missing
 	if r.partitions.look(p) {
 		r.fills(was)
@@ -33,7 +33,7 @@ func (r *replica) noteHoles(p *held) {
 // ticks.
 func (r *replica) yieldLead() {
 	if r.partitions.missing > 0 && r.serving && !r.transferring && r.ticks%electionTicks == 0 {
-		transfer(-1).happen(r)
+		transfer(-1).handle(r)
 	}
 }
 
@@ -61,13 +61,13 @@ func (s *Shard) Lacks(id partition.ID) (*host.Future[Lack], bool) {
 		if r.dead || p == nil {
 			return Lack{}
 		}
-		r.noteWhole(p)
+		r.noteComplete(p)
 		return Lack{Log: p.log, Whole: p.log.Whole(), Wanted: p.log.Wanted(), Damaged: p.log.Damaged()}
 	})
 }
 
-// noteWhole is noteHoles without asking to be filled.
-func (r *replica) noteWhole(p *held) {
+// noteComplete is noteHoles without asking to be filled.
+func (r *replica) noteComplete(p *hostedPartition) {
 	if p.missing && p.log.Whole() {
 		r.noteHoles(p)
 	}
@@ -75,16 +75,16 @@ func (r *replica) noteWhole(p *held) {
 
 // MarkDamaged says that a segment was checked and is damaged: it is not read any more, and its partition is to be filled.
 func (s *Shard) MarkDamaged(id partition.ID, base, generation int64) {
-	s.inbox.Post(foundDamage{id, base, generation})
+	s.inbox.Post(corruptSegment{id, base, generation})
 }
 
-// foundDamage says that a segment was checked and is damaged.
-type foundDamage struct {
+// corruptSegment says that a segment was checked and is damaged.
+type corruptSegment struct {
 	id               partition.ID
 	base, generation int64
 }
 
-func (f foundDamage) happen(r *replica) {
+func (f corruptSegment) handle(r *replica) {
 	p := r.partitions.byID[f.id]
 	if r.dead || p == nil || !p.log.MarkDamaged(f.base, f.generation) {
 		return

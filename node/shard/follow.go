@@ -24,7 +24,7 @@ type stashed struct {
 	payload     wal.Payload
 }
 
-func (e *received) happen(r *replica) {
+func (e *received) handle(r *replica) {
 	if e.size > 0 {
 		r.unread.Add(int64(-e.size))
 	}
@@ -32,7 +32,7 @@ func (e *received) happen(r *replica) {
 		release(e.payloads)
 		return
 	}
-	from := r.others.hears(e.m.GetFrom())
+	from := r.others.lookup(e.m.GetFrom())
 	if from == nil || e.m.GetTo() != r.o.Replica || r.chunkAcknowledged(e.m) {
 		release(e.payloads)
 		return
@@ -50,7 +50,7 @@ func (e *received) happen(r *replica) {
 	if m.GetType() == raftpb.MsgAppResp {
 		from.filling = len(m.GetContext()) > 0
 	}
-	if r.hush(m) {
+	if r.handleQuiesce(m) {
 		return
 	}
 	if m.GetType() == raftpb.MsgSnap {
@@ -63,9 +63,9 @@ func (e *received) happen(r *replica) {
 		}
 	}
 	// An error means that raft has no use for the message.
-	r.window.veiled = r.owesState(from, m)
+	r.window.hidden = r.owesState(from, m)
 	_ = r.node.Step(m)
-	r.window.veiled = false
+	r.window.hidden = false
 	if m.GetType() == raftpb.MsgAppResp && r.leading {
 		r.answered = true
 		if !m.GetReject() && m.GetTerm() == from.flow.term {

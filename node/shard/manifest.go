@@ -81,7 +81,7 @@ func (m *manifest) appendMoving(b []byte) []byte {
 	moving, count := []byte(nil), 0
 	for i := range m.partitions {
 		if p := &m.partitions[i]; p.moves() {
-			moving, count = putPassage(binary.AppendUvarint(moving, uint64(i)), p.home, p.passage), count+1
+			moving, count = putMigration(binary.AppendUvarint(moving, uint64(i)), p.home, p.migration), count+1
 		}
 	}
 	return append(binary.AppendUvarint(b, uint64(count)), moving...)
@@ -90,12 +90,12 @@ func (m *manifest) appendMoving(b []byte) []byte {
 func (m *manifest) takeMoving(f *sections.Fields) {
 	for range f.Count(4) {
 		i := f.Unsigned()
-		home, passage := takePassage(f)
+		home, passage := takeMigration(f)
 		if i >= uint64(len(m.partitions)) {
 			f.Fail()
 			return
 		}
-		m.partitions[i].home, m.partitions[i].passage = home, passage
+		m.partitions[i].home, m.partitions[i].migration = home, passage
 	}
 }
 

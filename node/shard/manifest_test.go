@@ -8,7 +8,7 @@ import (
 
 // TestASnapshotIsWholeAtEveryLevel: a node whose directory has not followed the catalog's level yet may lead what needs that level.
 func TestASnapshotIsWholeAtEveryLevel(t *testing.T) {
-	moving := standing{base: 7, home: 3, passage: Passage{Sealed, 5}}
+	moving := standing{base: 7, home: 3, migration: Passage{Sealed, 5}}
 	for at := level.One; at <= level.Newest; at++ {
 		changed := manifest{members: []Member{{Replica: 1, Node: 1}, {Replica: 42, Node: 6}}}
 		if m, err := decodeManifest(changed.encode(at), level.Newest); err != nil || len(m.members) != 2 {

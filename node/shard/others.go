@@ -57,8 +57,8 @@ type others struct {
 	unconfirmed unconfirmed
 	// list are the others, in the order of members.
 	list []*member
-	// told are replicas of which other brokers have told: see Acquaint.
-	told []*member
+	// discovered are replicas of which other brokers have told: see Acquaint.
+	discovered []*member
 	// own is the index up to which this replica's log is durable, as its raft counts it when it leads.
 	own uint64
 	// maxLag is Options.MaxLag.
@@ -215,8 +215,8 @@ func (k *others) rank(shard uint64) int {
 	return rank
 }
 
-// tell notes in a leader's status who is in sync and what is known of each member.
-func (k *others) tell(s *Status, first uint64, now host.Instant) {
+// fillStatus notes in a leader's status who is in sync and what is known of each member.
+func (k *others) fillStatus(s *Status, first uint64, now host.Instant) {
 	s.Members = k.confirmed()
 	s.Matches = make([]Match, 0, len(k.members))
 	for _, o := range k.members {

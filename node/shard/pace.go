@@ -39,7 +39,7 @@ type stretched struct {
 	n    int
 }
 
-func (e stretched) happen(r *replica) {
+func (e stretched) handle(r *replica) {
 	if r.pace.stretches == nil {
 		r.pace.stretches = map[int32]int{}
 	}

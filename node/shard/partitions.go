@@ -10,8 +10,8 @@ import (
 	"millrace/wal"
 )
 
-// held is a partition that lives in the shard.
-type held struct {
+// hostedPartition is a partition that lives in the shard.
+type hostedPartition struct {
 	id  partition.ID
 	log *partition.Log
 	standing
@@ -36,9 +36,9 @@ type partitions struct {
 	o     *Options
 	tasks host.Tasks
 
-	byID map[partition.ID]*held // never ranged over: see order
+	byID map[partition.ID]*hostedPartition // never ranged over: see order
 	// order are the partitions in the order of adoption; dropped ones leave holes, which are counted.
-	order []*held
+	order []*hostedPartition
 	holes int
 	// settings are those of the catalog, which may come before the partition.
 	settings map[partition.ID]Settings
@@ -55,21 +55,21 @@ type partitions struct {
 	// passing are those of the directory that are on their way into the shard or out of it.
 	passing directory
 	// touched are the partitions that are changed by the entries being applied.
-	touched []*held
+	touched []*hostedPartition
 	// changed are the partitions to be captured by the next checkpoint; dropped those whose records it deletes.
-	changed, dropped []*held
+	changed, dropped []*hostedPartition
 	// quiet were captured by the last checkpoint; those that do not change until the next give back the memory of their
 	// tail.
-	quiet []*held
+	quiet []*hostedPartition
 	ahead ahead
 }
 
 func newPartitions(o *Options, tasks host.Tasks) *partitions {
-	return &partitions{o: o, tasks: tasks, byID: map[partition.ID]*held{}, settings: map[partition.ID]Settings{}, producerEntries: host.NewCounter(tasks)}
+	return &partitions{o: o, tasks: tasks, byID: map[partition.ID]*hostedPartition{}, settings: map[partition.ID]Settings{}, producerEntries: host.NewCounter(tasks)}
 }
 
 // all visits the partitions in the order of adoption. It may drop those that it has visited.
-func (s *partitions) all(visit func(*held) bool) {
+func (s *partitions) all(visit func(*hostedPartition) bool) {
 	for _, p := range s.order {
 		if p != nil && !visit(p) {
 			return
@@ -100,7 +100,7 @@ func (s *partitions) open(state []wal.State) error {
 		if err != nil {
 			return fmt.Errorf("open partition %s: %w", r.ID, err)
 		}
-		p := &held{id: r.ID, log: log, standing: r.standing}
+		p := &hostedPartition{id: r.ID, log: log, standing: r.standing}
 		s.add(p)
 		if log.Dirty() { // a file is missing
 			s.change(p)
@@ -118,29 +118,29 @@ func (s *partitions) adopt(id partition.ID, base int32, term uint64) error {
 	if err != nil {
 		return err
 	}
-	p := &held{id: id, log: log, standing: standing{base: base}}
+	p := &hostedPartition{id: id, log: log, standing: standing{base: base}}
 	s.add(p)
 	s.touch(p)
-	s.ahead.born(p, s.o)
+	s.ahead.noteCreated(p, s.o)
 	return nil
 }
 
 // add lists a partition.
-func (s *partitions) add(p *held) {
+func (s *partitions) add(p *hostedPartition) {
 	p.settings = s.settings[p.id]
 	s.byID[p.id] = p
 	s.order = append(s.order, p)
 	s.countProducers(p)
 	s.directory = s.directory.Set(p.id, &Place{Traffic: newTraffic(s.tasks)})
-	s.tell(p)
+	s.updatePlace(p)
 }
 
-// tell notes for readers what a partition is like now.
-func (s *partitions) tell(p *held) {
+// updatePlace notes for readers what a partition is like now.
+func (s *partitions) updatePlace(p *hostedPartition) {
 	was, _ := s.directory.Get(p.id)
-	is := &Place{Log: p.log, Traffic: was.Traffic, Passage: p.passage, base: p.base, closing: p.closing}
+	is := &Place{Log: p.log, Traffic: was.Traffic, Passage: p.migration, base: p.base, closing: p.closing}
 	s.directory = s.directory.Set(p.id, is)
-	if p.passage.Stage == Open && !p.closing {
+	if p.migration.Stage == Open && !p.closing {
 		s.passing = s.passing.Delete(p.id)
 	} else {
 		s.passing = s.passing.Set(p.id, is)
@@ -149,7 +149,7 @@ func (s *partitions) tell(p *held) {
 }
 
 // drop removes a partition. Its files stay until a checkpoint that does not name it is durable.
-func (s *partitions) drop(p *held) {
+func (s *partitions) drop(p *hostedPartition) {
 	p.gone = true
 	s.countProducers(p)
 	p.early.recent = false
@@ -162,7 +162,7 @@ func (s *partitions) drop(p *held) {
 	s.holes++
 	if s.holes > 64 && s.holes*2 > len(s.order) {
 		// A new list: a snapshot drops partitions while it visits all.
-		s.order = slices.DeleteFunc(slices.Clone(s.order), func(p *held) bool { return p == nil })
+		s.order = slices.DeleteFunc(slices.Clone(s.order), func(p *hostedPartition) bool { return p == nil })
 		s.holes = 0
 	}
 	s.dropped = append(s.dropped, p)
@@ -170,7 +170,7 @@ func (s *partitions) drop(p *held) {
 }
 
 // touch notes that an entry changes a partition.
-func (s *partitions) touch(p *held) {
+func (s *partitions) touch(p *hostedPartition) {
 	if !p.touched {
 		p.touched = true
 		s.touched = append(s.touched, p)
@@ -179,7 +179,7 @@ func (s *partitions) touch(p *held) {
 }
 
 // change notes that the next checkpoint must capture a partition.
-func (s *partitions) change(p *held) {
+func (s *partitions) change(p *hostedPartition) {
 	if !p.changed {
 		p.changed = true
 		s.changed = append(s.changed, p)
@@ -187,8 +187,8 @@ func (s *partitions) change(p *held) {
 }
 
 // look counts a partition that lacks records, or does so no more. It returns whether that is new.
-func (s *partitions) look(p *held) bool {
-	missing := !p.gone && !p.passage.comes() && !p.log.Whole()
+func (s *partitions) look(p *hostedPartition) bool {
+	missing := !p.gone && !p.migration.comes() && !p.log.Whole()
 	if missing == p.missing {
 		return false
 	}
@@ -277,7 +277,7 @@ func (s *partitions) install(m *manifest) ([]wal.State, error) {
 	return state, nil
 }
 
-func (s *partitions) installOne(p *manifestPartition) (*held, error) {
+func (s *partitions) installOne(p *manifestPartition) (*hostedPartition, error) {
 	have := s.byID[p.ID]
 	if have != nil && have.home != p.home { // it has left and come back
 		s.drop(have)
@@ -288,7 +288,7 @@ func (s *partitions) installOne(p *manifestPartition) (*held, error) {
 		if err != nil {
 			return nil, err
 		}
-		have = &held{id: p.ID, log: log, standing: p.standing}
+		have = &hostedPartition{id: p.ID, log: log, standing: p.standing}
 		s.add(have)
 	} else {
 		have.log.ClearStaged()
@@ -299,7 +299,7 @@ func (s *partitions) installOne(p *manifestPartition) (*held, error) {
 	}
 	if have.standing != p.standing {
 		have.standing = p.standing
-		s.tell(have)
+		s.updatePlace(have)
 	}
 	return have, nil
 }

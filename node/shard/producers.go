@@ -21,7 +21,7 @@ func (s *Shard) Producers(id partition.ID) *host.Future[[]partition.ProducerStat
 func (s *Shard) ProducerEntries() int64 { return s.producerEntries.Load() }
 
 // countProducers brings ProducerEntries up to date with a partition.
-func (s *partitions) countProducers(p *held) {
+func (s *partitions) countProducers(p *hostedPartition) {
 	n := 0
 	if !p.gone {
 		n = p.log.Producers().Len()
@@ -57,7 +57,7 @@ func (s *Shard) ExpireProducers(expiration int64) {
 		cutoff := r.host.Clock.Wall().UnixMilli() - expiration
 		for p := range r.partitions.all {
 			if p.log.Producers().IdleSince(cutoff) {
-				(&request{kind: kindExpire, value: expiration}).happen(r)
+				(&request{kind: kindExpire, value: expiration}).handle(r)
 				return true
 			}
 		}

@@ -13,7 +13,7 @@ import (
 )
 
 // event is something that happens to a shard; happen runs in its task.
-type event interface{ happen(r *replica) }
+type event interface{ handle(r *replica) }
 
 // inboxSize is how many requests may wait in the inbox before whoever brings one waits, too.
 const inboxSize = 4096
@@ -76,7 +76,7 @@ type role struct {
 type clock struct {
 	// ticks counts the ticks, idleTicks those since a leader had something to do.
 	ticks, idleTicks int
-	resting          bool
+	quiesced         bool
 	// safe is up to where everybody was known to have everything when the shard went to rest.
 	safe uint64
 }
@@ -114,9 +114,9 @@ type request struct {
 	refusal *Result
 }
 
-// happen puts the request into the backlog. The shard does not rest then: its clock has to turn until everybody has the
+// handle puts the request into the backlog. The shard does not rest then: its clock has to turn until everybody has the
 // entry, and followers that are sent one expect heartbeats from then on.
-func (q *request) happen(r *replica) {
+func (q *request) handle(r *replica) {
 	if r.dead {
 		q.drop()
 		return
@@ -164,7 +164,7 @@ type configure struct {
 	settings  Settings
 }
 
-func (c *configure) happen(r *replica) { r.partitions.configure(c.partition, c.settings) }
+func (c *configure) handle(r *replica) { r.partitions.configure(c.partition, c.settings) }
 
 // nudge makes the task look again at what waits.
 type nudge struct{}
@@ -172,7 +172,7 @@ type nudge struct{}
 // Nudge has the shard look again whether the write-ahead log has space for what waits.
 func (s *Shard) Nudge() { s.inbox.Post(nudge{}) }
 
-func (nudge) happen(r *replica) { r.nudged = false }
+func (nudge) handle(r *replica) { r.nudged = false }
 
 // run is the task.
 func (r *replica) run() {
@@ -183,7 +183,7 @@ func (r *replica) run() {
 			break
 		}
 		for i, e := range events {
-			e.happen(r)
+			e.handle(r)
 			events[i] = nil
 		}
 		if !r.dead {
@@ -258,14 +258,14 @@ func (r *replica) publishStatus() {
 // publishProgress publishes what changes all the time, without waking anybody.
 func (r *replica) publishProgress() {
 	s := &Status{
-		Term: r.term, Leader: r.leader, LeaderNode: r.others.node(r.leader), Serving: r.serving, Quiet: r.resting,
+		Term: r.term, Leader: r.leader, LeaderNode: r.others.node(r.leader), Serving: r.serving, Quiet: r.quiesced,
 		Stopped: r.stopped, Deposed: r.deposed, Retired: r.retired,
 		Applied: r.applied, Commit: max(r.window.hard.Commit, r.applied), Last: r.window.last(),
 	}
 	s.LastTerm, _ = r.window.Term(s.Last)
 	s.Fence = r.record.fence // nothing is published before that is durable: see abstain
 	if r.leading {
-		r.others.tell(s, r.window.first, r.host.Clock.Now())
+		r.others.fillStatus(s, r.window.first, r.host.Clock.Now())
 	}
 	r.status.Store(s)
 }

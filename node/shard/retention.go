@@ -10,7 +10,7 @@ type retain struct {
 	expiration int64
 }
 
-func (e retain) happen(r *replica) {
+func (e retain) handle(r *replica) {
 	if r.dead || !r.serving {
 		return
 	}
@@ -32,5 +32,5 @@ func (e retain) happen(r *replica) {
 
 // ask has the shard propose something.
 func (retain) ask(r *replica, q *request) {
-	q.happen(r)
+	q.handle(r)
 }

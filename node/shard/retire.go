@@ -15,11 +15,11 @@ func (r *replica) retire(reason string) {
 	r.o.Numbers.Retired.Add(1)
 	r.host.Log.Error("a replica has lost its log and takes no part in its shard any more", "shard", r.id, "reason", reason,
 		"remedy", "replace this broker while the others are in sync: see `millrace broker replace`")
-	r.abstain(reason, 0)
+	r.withdraw(reason, 0)
 }
 
-// abstain is how a replica's part ends, because of a fence when there is a number.
-func (r *replica) abstain(reason string, fence uint64) {
+// withdraw is how a replica's part ends, because of a fence when there is a number.
+func (r *replica) withdraw(reason string, fence uint64) {
 	if r.leading {
 		r.leading, r.leader = false, raft.None
 		r.stepDown()
@@ -41,7 +41,7 @@ func (r *replica) abstain(reason string, fence uint64) {
 // retirement is the write-ahead log's answer: the record of a replica that has retired is durable.
 type retirement struct{ err error }
 
-func (e retirement) happen(r *replica) {
+func (e retirement) handle(r *replica) {
 	if r.dead {
 		return
 	}
@@ -53,7 +53,7 @@ func (e retirement) happen(r *replica) {
 }
 
 func (r *replica) publishRetired() {
-	r.resting = true
+	r.quiesced = true
 	r.publishStatus()
 }
 

@@ -132,7 +132,7 @@ func (a *arriving) applyEntry(here *partitions, payloads *replay, s *slot) error
 				err = here.adopt(rec.partition, m.base, term)
 			}
 		case kindPrepare, kindCopy, kindSettle:
-			err = a.pass(here, &rec, &bytes, entry.wall)
+			err = a.applyMigration(here, &rec, &bytes, entry.wall)
 		case kindBatch:
 			var b []byte
 			if b, err = bytes.take(rec.bytes); err == nil {
@@ -145,8 +145,8 @@ func (a *arriving) applyEntry(here *partitions, payloads *replay, s *slot) error
 	}
 }
 
-// pass applies what is logged here of a move, as far as the manifest shows that it came to pass.
-func (a *arriving) pass(here *partitions, rec *record, bytes *cursor, wall int64) error {
+// applyMigration applies what is logged here of a move, as far as the manifest shows that it came to pass.
+func (a *arriving) applyMigration(here *partitions, rec *record, bytes *cursor, wall int64) error {
 	var b []byte
 	if rec.carries() {
 		var err error
@@ -163,7 +163,7 @@ func (a *arriving) pass(here *partitions, rec *record, bytes *cursor, wall int64
 	case rec.kind == kindSettle && int32(rec.value) != m.base:
 		return nil
 	}
-	return here.applyPassage(rec, b, wall)
+	return here.applyMigration(rec, b, wall)
 }
 
 // epochOfBatch is the leader epoch of the batch that b begins with.

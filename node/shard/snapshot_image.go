@@ -82,7 +82,7 @@ type snapshotEncoded struct {
 	data  []byte
 }
 
-func (e snapshotEncoded) happen(r *replica) {
+func (e snapshotEncoded) handle(r *replica) {
 	if r.dead || r.retired != "" {
 		return
 	}

@@ -62,7 +62,7 @@ type fullDisk struct {
 	full bool
 }
 
-func (e fullDisk) happen(r *replica) {
+func (e fullDisk) handle(r *replica) {
 	if m := r.others.on(e.node); m != nil {
 		m.full = e.full
 	}

@@ -63,7 +63,7 @@ func Start(h host.Host, w *wal.Log, o Options, recovered wal.RecoveredShard, m M
 	if o.ID == 0 {
 		r.changed = host.NewSnapshot(h.Tasks, &o.Members)
 	}
-	r.resting = r.alone()
+	r.quiesced = r.alone()
 	r.reads.nonce = h.Random.Uint64("shard-reads")
 	created, err := r.recover(recovered)
 	if err != nil {
@@ -136,7 +136,7 @@ func (r *replica) recover(recovered wal.RecoveredShard) (bool, error) {
 	}
 	if state.conf != nil {
 		r.setMembers(state.members, state.conf)
-		r.resting = r.alone()
+		r.quiesced = r.alone()
 	}
 	if recovered.Compact != state.compact {
 		return false, fmt.Errorf("its record says that it is compacted up to entry %d, but the write-ahead log begins after %d",

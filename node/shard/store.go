@@ -132,7 +132,7 @@ func (r *replica) store(m *raftpb.Message, entries []wal.Entry, state []wal.Stat
 		}
 		r.o.Wrote(n)
 	}
-	done := func(err error) { r.inbox.Post(landed{s, err}) }
+	done := func(err error) { r.inbox.Post(writeDone{s, err}) }
 	if !r.wal.Submit(wal.Append{
 		Shard: r.id, HardState: r.partitions.ahead.hardState(hard), Entries: s.entries, State: state, Compact: m.GetSnapshot().GetMetadata().GetIndex(),
 		Cut: !raft.IsEmptySnap(m.GetSnapshot()) && r.o.level() >= level.Five, Done: done,
@@ -144,13 +144,13 @@ func (r *replica) store(m *raftpb.Message, entries []wal.Entry, state []wal.Stat
 // entryOverhead is about what an entry takes in the write-ahead log besides data and payload.
 const entryOverhead = 64
 
-// landed says that an append is durable in the write-ahead log, or what was staged for it in one segment.
-type landed struct {
+// writeDone says that an append is durable in the write-ahead log, or what was staged for it in one segment.
+type writeDone struct {
 	s   *stored
 	err error
 }
 
-func (l landed) happen(r *replica) {
+func (l writeDone) handle(r *replica) {
 	if r.dead {
 		return
 	}
@@ -255,7 +255,7 @@ func (r *replica) transmit(m *raftpb.Message) (bytes int, ok bool) {
 		}
 	case raftpb.MsgAppResp:
 		if r.partitions.missing > 0 {
-			m.Context = []byte{sayFilling}
+			m.Context = []byte{signalIncomplete}
 		}
 	case raftpb.MsgHeartbeat:
 		if c := m.GetContext(); len(c) == 8 {

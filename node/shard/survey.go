@@ -112,7 +112,7 @@ func surveyStates(s wal.RecoveredShard) *surveyed {
 		}
 		if r, err := decodePartition(state, level.Newest); err == nil {
 			k.surveys = append(k.surveys, &Survey{
-				Shard: s.ID, Partition: r.ID, Start: r.LogStart, End: r.End, Applied: s.Compact, EpochBase: r.base, Passage: r.passage,
+				Shard: s.ID, Partition: r.ID, Start: r.LogStart, End: r.End, Applied: s.Compact, EpochBase: r.base, Passage: r.migration,
 				Directory: directoryName(r.ID.String(), r.home), Fence: k.fence, Epochs: r.Epochs,
 			})
 		}
@@ -151,7 +151,7 @@ func (k *surveyed) add(s wal.RecoveredShard, e wal.Entry) {
 		i := slices.IndexFunc(k.surveys, func(x *Survey) bool { return x.Partition == r.partition })
 		switch {
 		case r.kind >= headed:
-			k.pass(s, i, &r)
+			k.addMigration(s, i, &r)
 			continue
 		case r.kind == kindDrop && i >= 0:
 			k.surveys = slices.Delete(k.surveys, i, i+1)

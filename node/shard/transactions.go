@@ -54,7 +54,7 @@ type joinKey struct {
 	producer  int64
 }
 
-func (p *held) joinKey(producer int64) joinKey { return joinKey{p.id, p.home, producer} }
+func (p *hostedPartition) joinKey(producer int64) joinKey { return joinKey{p.id, p.home, producer} }
 
 // joined is what this leader knows of a producer's transaction in its term, beside the log.
 type joined struct {

@@ -92,7 +92,7 @@ func (t *turnedAway) precede(q *request) bool {
 
 // inherited says that a partition came to this leader less than turnedAwayTime ago, by an election or from another shard. What
 // was refused or dropped before is not known here, so any batch but a producer's first may have overtaken one.
-func (a *admitter) inherited(p *held) bool {
+func (a *admitter) inherited(p *hostedPartition) bool {
 	since := p.settled
 	if len(a.others.list) > 0 && leaderEpoch(p.base, a.term) > 0 {
 		since = max(since, a.elected)

@@ -31,8 +31,8 @@ type window struct {
 	before uint64
 	// memory and bytes are those of the entry before the first.
 	memory, bytes uint64
-	// veiled makes raft believe that the entries are gone, so that it sends a snapshot instead.
-	veiled bool
+	// hidden makes raft believe that the entries are gone, so that it sends a snapshot instead.
+	hidden bool
 	// extended allows the window more memory while a snapshot is on its way: the follower needs the entries behind it.
 	extended bool
 }
@@ -164,7 +164,7 @@ func (w *window) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
 // Entries implements raft.Storage.
 func (w *window) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	switch {
-	case lo < w.first || w.veiled:
+	case lo < w.first || w.hidden:
 		return nil, raft.ErrCompacted
 	case hi > w.last()+1:
 		return nil, raft.ErrUnavailable
@@ -185,7 +185,7 @@ func (w *window) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 // Term implements raft.Storage.
 func (w *window) Term(i uint64) (uint64, error) {
 	switch {
-	case w.veiled:
+	case w.hidden:
 		return 0, raft.ErrCompacted
 	case i+1 == w.first:
 		return w.before, nil

@@ -44,7 +44,7 @@ func admit(self *Identity, peers []int32, image *catalog.Image, hello peer.Hello
 	case !known && !founder:
 		return errors.New(notMember(hello.Node, self.ClusterID, self.nodes()))
 	default:
-		return errors.New(wiped(hello.Node, self.ClusterID, directory))
+		return errors.New(wrongDirectory(hello.Node, self.ClusterID, directory))
 	}
 	if known && registered.Boots > 0 {
 		return copied(registered, hello)

@@ -146,8 +146,8 @@ func (c *cleaner) awaitsCheckpoint() bool {
 	return false
 }
 
-// filthiest is the partition that is due for compaction and has the largest share of what is new.
-func (c *cleaner) filthiest() (best *shard.Shard, log *partition.Log, found bool) {
+// dirtiest is the partition that is due for compaction and has the largest share of what is new.
+func (c *cleaner) dirtiest() (best *shard.Shard, log *partition.Log, found bool) {
 	wall, now := c.set.host.Clock.Wall().UnixMilli(), c.set.host.Clock.Now()
 	image, most := c.set.Catalog(), float64(-1)
 	space := c.set.Space() // it needs space before it frees some: those that grow all the same go first
@@ -203,7 +203,7 @@ type cleanRun struct {
 func (c *cleaner) choose() []*cleanRun {
 	var runs []*cleanRun
 	for cleaning := c.config(); len(runs) < cleaning.Threads; {
-		shard, log, ok := c.filthiest()
+		shard, log, ok := c.dirtiest()
 		if !ok {
 			break
 		}

@@ -71,7 +71,7 @@ type announced struct {
 }
 
 // clusterEvent is something that the task hears; hear runs in it.
-type clusterEvent interface{ hear(c *cluster) }
+type clusterEvent interface{ handle(c *cluster) }
 
 // newCluster prepares the task whose waiter is w.
 func newCluster(s *Set, w host.Waiter, self *Identity) *cluster {
@@ -88,7 +88,7 @@ func (s *Set) startCluster() error {
 	identity := s.identity
 	w, beats, met := s.host.Tasks.NewWaiter(), s.host.Tasks.NewWaiter(), s.host.Tasks.NewWaiter()
 	s.cluster = newCluster(s, w, &identity)
-	s.membership.strangers = newStrangers(s.host.Tasks, met)
+	s.membership.discovery = newDiscovery(s.host.Tasks, met)
 	s.leadership = &leadership{tasks: s.tasks, self: s.o.Node, shards: s.shards, changes: s.changes, others: s.cluster.view,
 		leave: func() { s.cluster.inbox.Post(leave{}) }}
 	s.space.changed = func(full bool) { s.cluster.inbox.Post(fullDisk{full}) }
@@ -96,9 +96,9 @@ func (s *Set) startCluster() error {
 	if err := s.membership.startLinks(); err != nil {
 		return err
 	}
-	s.taskOf("cluster", w, s.cluster.tend)
+	s.taskOf("cluster", w, s.cluster.run)
 	s.taskOf("sessions", beats, func(w host.Waiter) { newSessions(s).run(w) })
-	s.taskOf("strangers", met, s.membership.meetStrangers)
+	s.taskOf("strangers", met, s.membership.runDiscovery)
 	return nil
 }
 
@@ -113,8 +113,8 @@ func (c *cluster) formed(identity Identity) {
 	c.set.links.SetSelf(identity.hello())
 }
 
-// tend is the task.
-func (c *cluster) tend(w host.Waiter) {
+// run is the task.
+func (c *cluster) run(w host.Waiter) {
 	c.set.changes.Add(w)
 	var events []clusterEvent
 	next := c.set.host.Clock.Now()
@@ -126,7 +126,7 @@ func (c *cluster) tend(w host.Waiter) {
 		}
 		events, _ = c.inbox.Drain(events[:0])
 		for i, e := range events {
-			e.hear(c)
+			e.handle(c)
 			events[i] = nil
 		}
 		changed := c.look()
@@ -137,7 +137,7 @@ func (c *cluster) tend(w host.Waiter) {
 			next = now.Add(announceEvery)
 		}
 		if len(changed) > 0 {
-			c.tell(changed)
+			c.announce(changed)
 		}
 		c.publish()
 	}
@@ -219,26 +219,26 @@ func (c *cluster) expire() {
 	}
 }
 
-// tell tells all nodes.
-func (c *cluster) tell(what []*announced) {
+// announce tells all nodes.
+func (c *cluster) announce(what []*announced) {
 	note := encodeLeaders(c.leaving, c.full, what)
 	for node := range c.now.alive.All {
 		c.set.links.Tell(int32(node), noteLeaders, note)
 	}
 }
 
-// told is a note of another node about the shards that it leads.
-type told struct {
+// leaderReport is a note of another node about the shards that it leads.
+type leaderReport struct {
 	from    int32
 	leaving bool
 	full    bool
 	leaders []*announced
 }
 
-func (t told) hear(c *cluster) {
+func (t leaderReport) handle(c *cluster) {
 	if p, alive := c.now.alive.Get(ordered.Int(t.from)); alive && (p.leaving != t.leaving || p.full != t.full) {
 		if p.full != t.full {
-			c.tellShards(t.from, t.full)
+			c.setPeerFull(t.from, t.full)
 		}
 		p.leaving, p.full = t.leaving, t.full
 		c.now.alive = c.now.alive.Set(ordered.Int(t.from), p)
@@ -265,25 +265,25 @@ func (a *announced) newer(was *announced) bool {
 	return a.Node == was.Node && a.sequence > was.sequence
 }
 
-// up says that a node can be heard.
-type up struct{ node int32 }
+// peerUp says that a node can be heard.
+type peerUp struct{ node int32 }
 
-func (u up) hear(c *cluster) {
+func (u peerUp) handle(c *cluster) {
 	c.now.alive = c.now.alive.Set(ordered.Int(u.node), presence{since: c.set.host.Clock.Now()})
 	c.now.gone = c.now.gone.Delete(ordered.Int(u.node))
 	delete(c.refusals, u.node)
 	for _, s := range c.set.shards.Load().All {
 		s.Heard(u.node)
 	}
-	c.tellShards(u.node, false) // until it says otherwise
+	c.setPeerFull(u.node, false) // until it says otherwise
 	c.set.links.Tell(u.node, noteLeaders, encodeLeaders(c.leaving, c.full, c.own()))
 	c.set.host.Log.Info("a peer is there", "peer", u.node)
 }
 
-// down says that a node cannot be heard any more.
-type down struct{ node int32 }
+// peerDown says that a node cannot be heard any more.
+type peerDown struct{ node int32 }
 
-func (d down) hear(c *cluster) {
+func (d peerDown) handle(c *cluster) {
 	c.now.alive = c.now.alive.Delete(ordered.Int(d.node))
 	c.now.gone = c.now.gone.Set(ordered.Int(d.node), c.set.host.Clock.Now())
 	for _, s := range c.set.shards.Load().All {
@@ -293,14 +293,14 @@ func (d down) hear(c *cluster) {
 	c.set.host.Log.Warn("a peer is silent", "peer", d.node)
 }
 
-// shutOut says that a node did not let this one in.
-type shutOut struct {
+// peerRejected says that a node did not let this one in.
+type peerRejected struct {
 	node    int32
 	reason  string
 	oldCopy bool
 }
 
-func (r shutOut) hear(c *cluster) {
+func (r peerRejected) handle(c *cluster) {
 	if strings.HasSuffix(r.reason, peer.NotYet) { // the links warn when that lasts
 		return
 	}
@@ -327,7 +327,7 @@ func (r shutOut) hear(c *cluster) {
 // leave says that the node is about to stop, so that nobody hands leadership to it.
 type leave struct{}
 
-func (leave) hear(c *cluster) {
+func (leave) handle(c *cluster) {
 	c.leaving = true
-	c.tell(c.own())
+	c.announce(c.own())
 }

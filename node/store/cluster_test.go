@@ -133,7 +133,7 @@ func TestNotes(t *testing.T) {
 		decodeBeat(garbage)
 		decodeQuorum(garbage)
 		decodeIntroduction(garbage)
-		decodeFate(garbage)
+		decodeOutcome(garbage)
 	})
 	q := Quorum{Term: 3, Commit: 9, Voters: []Voter{{Node: 2, Directory: catalog.ID{5}, Match: 8, LastContact: -1, LastCaughtUp: 77}}}
 	if got, err := decodeQuorum(encodeQuorum(q)); err != nil || !reflect.DeepEqual(got, q) {

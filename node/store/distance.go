@@ -7,8 +7,8 @@ import (
 	"millrace/node/shard"
 )
 
-// distant says that the round trip to a node has changed by enough to change the timeouts of shards.
-type distant struct {
+// stretchChanged says that the round trip to a node has changed by enough to change the timeouts of shards.
+type stretchChanged struct {
 	node    int32
 	stretch int
 }
@@ -17,11 +17,11 @@ type distant struct {
 func (c *cluster) measured(node int32, roundTrip time.Duration) {
 	was, _ := c.view.Load().stretches.Get(ordered.Int(node))
 	if is := shard.Stretch(roundTrip); is != max(was, 1) {
-		c.inbox.Post(distant{node, is})
+		c.inbox.Post(stretchChanged{node, is})
 	}
 }
 
-func (d distant) hear(c *cluster) {
+func (d stretchChanged) handle(c *cluster) {
 	c.now.stretches = c.now.stretches.Set(ordered.Int(d.node), d.stretch)
 	for _, s := range c.set.shards.Load().All {
 		s.SetStretch(d.node, d.stretch)

@@ -34,16 +34,16 @@ type gap struct {
 	offsets int64
 }
 
-// outnumbered says whether a shard has lost its majority, and whether those that are there can prove that nothing is missing: each
+// quorumLost says whether a shard has lost its majority, and whether those that are there can prove that nothing is missing: each
 // acknowledged entry is in the logs of a majority, and so in that of one of them.
-func outnumbered(members, there int) (lost, provable bool) {
+func quorumLost(members, there int) (lost, provable bool) {
 	majority := members/2 + 1
 	return there < majority, there > members-majority
 }
 
-// judge finds the member of a fenced shard whose log counts, and says whether nothing can be missing there. It is the only place that
+// bestRemnant finds the member of a fenced shard whose log counts, and says whether nothing can be missing there. It is the only place that
 // does, and a pure function. Only those count that have promised: of the others nobody knows what they will yet acknowledge.
-func judge(members int, fence uint64, left []remnant) (best remnant, clean bool) {
+func bestRemnant(members int, fence uint64, left []remnant) (best remnant, clean bool) {
 	promised := slices.DeleteFunc(slices.Clone(left), func(r remnant) bool { return r.fence != fence || r.lost })
 	if len(promised) == 0 {
 		return remnant{}, false
@@ -51,7 +51,7 @@ func judge(members int, fence uint64, left []remnant) (best remnant, clean bool)
 	best = slices.MaxFunc(promised, func(a, b remnant) int {
 		return cmp.Or(cmp.Compare(a.term, b.term), cmp.Compare(a.index, b.index), cmp.Compare(len(b.gaps), len(a.gaps)), cmp.Compare(b.node, a.node))
 	})
-	_, provable := outnumbered(members, len(promised))
+	_, provable := quorumLost(members, len(promised))
 	return best, provable && len(best.gaps) == 0 // it is being filled from the others
 }
 
@@ -61,8 +61,8 @@ func (s *Set) ownReplica(made *catalog.Shard) uint64 {
 	return m.Replica
 }
 
-// giver is the node from which partitions leave a shard: that of its leader, or where the log of a fenced one counts.
-func (s *Set) giver(from uint64) (int32, bool) {
+// sourceNode is the node from which partitions leave a shard: that of its leader, or where the log of a fenced one counts.
+func (s *Set) sourceNode(from uint64) (int32, bool) {
 	if made, ok := s.Catalog().Shard(from); ok && made.Fence != nil {
 		i := slices.IndexFunc(made.Members, func(m catalog.Member) bool { return m.Replica == made.Fence.Source })
 		if i < 0 || !s.Alive(made.Members[i].Node) {
@@ -74,17 +74,17 @@ func (s *Set) giver(from uint64) (int32, bool) {
 	return leader.Node, known && !leader.Offline
 }
 
-// gives says whether another shard may use the files of a partition here. Before the move is expected compaction may have removed
+// servesFiles says whether another shard may use the files of a partition here. Before the move is expected compaction may have removed
 // tombstones whose records the other shard has. In a fenced shard nothing is compacted.
-func (s *Set) gives(leaving *shard.Shard, place *shard.Place, number uint64) bool {
+func (s *Set) servesFiles(leaving *shard.Shard, place *shard.Place, number uint64) bool {
 	if made, ok := s.Catalog().Shard(leaving.ID()); ok && made.Fence != nil && leaving.Status().Fence != 0 {
 		return made.Fence.Serves(s.ownReplica(made))
 	}
 	return (place.Stage == shard.Expected || place.Stage == shard.Sealed) && place.Number == number
 }
 
-// spoilt says that a replica here of a fenced shard has other records than the one whose log counts.
-func (s *Set) spoilt(id uint64) bool {
+// diverged says that a replica here of a fenced shard has other records than the one whose log counts.
+func (s *Set) diverged(id uint64) bool {
 	made, ok := s.Catalog().Shard(id)
 	return ok && made.Fence != nil && !made.Fence.Serves(s.ownReplica(made))
 }

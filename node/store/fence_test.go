@@ -49,7 +49,7 @@ func judgeAll() error {
 		{"two of five", 5, []remnant{at(1, 3, 9), at(2, 3, 9)}, 11, false},
 		{"three of five", 5, []remnant{at(1, 3, 9), at(2, 3, 9), at(5, 3, 9)}, 11, true},
 	} {
-		best, clean := judge(c.members, fence, c.left)
+		best, clean := bestRemnant(c.members, fence, c.left)
 		if best.replica != c.source || clean != c.clean {
 			failed = append(failed, fmt.Errorf("%s: replica %d, clean %v", c.what, best.replica, clean))
 		}

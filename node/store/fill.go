@@ -161,8 +161,8 @@ func (f *filler) attempt(j *fillJob) bool {
 		}
 		err = f.pullHole(j, l.Log, hole)
 	}
-	if err != nil && !f.set.stopped() && (f.passes(j) || j.delay > giveUpAfter && f.set.accepts(j.shard, j.id)) {
-		err = f.giveUp(j, l)
+	if err != nil && !f.set.stopped() && (f.passes(j) || j.delay > discardAfter && f.set.lossAccepted(j.shard, j.id)) {
+		err = f.discardMissing(j, l)
 	}
 	now := f.set.host.Clock.Now()
 	if err == nil {
@@ -174,7 +174,7 @@ func (f *filler) attempt(j *fillJob) bool {
 	}
 	if !j.told {
 		j.told = true
-		f.tell(j, l, err)
+		f.logStalled(j, l, err)
 	}
 	j.due = now.Add(j.delay)
 	j.delay = min(2*j.delay, fillRarely)
@@ -204,8 +204,8 @@ func (f *filler) again(j *fillJob, l shard.Lack) (shard.Lack, bool) {
 	return l, true
 }
 
-// tell says once why a partition stays as it is, and what can be done.
-func (f *filler) tell(j *fillJob, l shard.Lack, err error) {
+// logStalled says once why a partition stays as it is, and what can be done.
+func (f *filler) logStalled(j *fillJob, l shard.Lack, err error) {
 	lives := f.lives(j)
 	if !lives && len(f.sources(j)) == 0 {
 		return // it goes elsewhere by now
@@ -292,7 +292,7 @@ func (f *filler) pullFrom(j *fillJob, log *partition.Log, hole partition.OffsetR
 		}
 		if unripe && file.Bytes >= f.set.o.LinkBytes {
 			unripe = false
-			f.ripen(j, from, hole.End)
+			f.awaitLinkable(j, from, hole.End)
 			files.forget()
 			continue
 		}
@@ -330,7 +330,7 @@ func (f *filler) pullFile(j *fillJob, log *partition.Log, hole partition.OffsetR
 		position, more, failed = f.pullPiece(j, fill, from, file, position)
 	}
 	if failed == nil && !fill.Agrees(*file) {
-		f.doubt(j, from, file)
+		f.reportCorrupt(j, from, file)
 		fill.Abandon()
 		return hole.Start, fmt.Errorf("the offsets in its segment %d do not check: %w", file.Base, partition.ErrCorrupt)
 	}

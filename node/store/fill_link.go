@@ -36,8 +36,8 @@ func (f *filler) leaving(j *fillJob, from fillSource) (*shard.Place, bool) {
 	return at.Held(j.id)
 }
 
-// ripen waits until the source's large files before an offset are rolled and in a checkpoint. What does not get there soon is copied.
-func (f *filler) ripen(j *fillJob, from fillSource, end int64) {
+// awaitLinkable waits until the source's large files before an offset are rolled and in a checkpoint. What does not get there soon is copied.
+func (f *filler) awaitLinkable(j *fillJob, from fillSource, end int64) {
 	if f.set.Catalog().Fence(from.shard) != nil { // it applies nothing any more
 		return
 	}

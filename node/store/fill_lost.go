@@ -8,13 +8,13 @@ import (
 	"millrace/partition"
 )
 
-// giveUpAfter is the pause between two attempts from which on nobody is expected to have what a partition lacks, when its loss is
+// discardAfter is the pause between two attempts from which on nobody is expected to have what a partition lacks, when its loss is
 // accepted. It is reached after a dozen seconds.
-const giveUpAfter = 6 * time.Second
+const discardAfter = 6 * time.Second
 
-// accepts says that a partition may go on without records that nobody has: its shard is fenced, the log that counts is here, and somebody
+// lossAccepted says that a partition may go on without records that nobody has: its shard is fenced, the log that counts is here, and somebody
 // has accepted the loss.
-func (s *Set) accepts(of *shard.Shard, id partition.ID) bool {
+func (s *Set) lossAccepted(of *shard.Shard, id partition.ID) bool {
 	image := s.Catalog()
 	made, ok := image.Shard(of.ID())
 	if !ok || made.Fence == nil || made.Fence.Source != s.ownReplica(made) {
@@ -41,8 +41,8 @@ func (f *filler) passes(j *fillJob) bool {
 	return f.set.o.PastDamage && !j.unsearched && f.coordinated(j) != "" && f.lives(j) && len(j.shard.Members()) == 1 && len(f.sources(j)) == 0
 }
 
-// giveUp closes the holes of a partition with nothing: readers pass over them, as over what compaction has removed.
-func (f *filler) giveUp(j *fillJob, l shard.Lack) error {
+// discardMissing closes the holes of a partition with nothing: readers pass over them, as over what compaction has removed.
+func (f *filler) discardMissing(j *fillJob, l shard.Lack) error {
 	for _, hole := range l.Wanted {
 		fill := l.Log.StartFill(hole)
 		fill.Source(partition.SegmentInfo{Base: hole.Start, End: hole.End, Sparse: true})

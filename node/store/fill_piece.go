@@ -37,7 +37,7 @@ func (f *filler) pullPiece(j *fillJob, fill *partition.Fill, from fillSource, fi
 		more, err := fill.Write(part)
 		if err != nil {
 			if errors.Is(err, partition.ErrCorrupt) {
-				f.doubt(j, from, file)
+				f.reportCorrupt(j, from, file)
 			}
 			return position, false, err
 		}
@@ -50,8 +50,8 @@ func (f *filler) pullPiece(j *fillJob, fill *partition.Fill, from fillSource, fi
 	}
 }
 
-// doubt tells another node that a file of it is damaged, which it does not know.
-func (f *filler) doubt(j *fillJob, from fillSource, file *partition.SegmentInfo) {
+// reportCorrupt tells another node that a file of it is damaged, which it does not know.
+func (f *filler) reportCorrupt(j *fillJob, from fillSource, file *partition.SegmentInfo) {
 	w := wanted{shard: from.shard, id: j.id, base: file.Base, generation: file.Generation}
 	if b, err := f.set.callAny(from.node, callDoubtful, w.encode(), f.set.host.Clock.Now().Add(fillCall)); err == nil {
 		b.Release()

@@ -76,7 +76,7 @@ func (h handler) serveFill(kind uint8, request []byte) ([]host.Part, func(), err
 		return fillAnswer(fillNotHere), nil, nil
 	}
 	place, ok := shard.Held(w.id)
-	if !ok || s.spoilt(w.shard) {
+	if !ok || s.diverged(w.shard) {
 		return fillAnswer(fillNotHere), nil, nil
 	}
 	log := place.Log

@@ -193,7 +193,7 @@ func (f *founding) joins(a introduced) error {
 		}
 		return errors.New(notMember(f.self.Node, a.cluster, nodes))
 	case a.controllers[i].Directory != f.self.Directory:
-		return errors.New(wiped(f.self.Node, a.cluster, a.controllers[i].Directory))
+		return errors.New(wrongDirectory(f.self.Node, a.cluster, a.controllers[i].Directory))
 	case a.controllers[i].Replica > uint64(len(f.peers)): // the answer to its application was lost
 		return fmt.Errorf("node %d was taken in by cluster %s, and has to ask again for what it was told", f.self.Node, a.cluster)
 	}
@@ -203,8 +203,8 @@ func (f *founding) joins(a introduced) error {
 // replaceCommand gives a node up with its disk, so that it can come back with an empty one.
 const replaceCommand = "millrace broker replace"
 
-// wiped is the sentence for a node that comes with another data directory than the cluster knows.
-func wiped(node int32, cluster string, known catalog.ID) string {
+// wrongDirectory is the sentence for a node that comes with another data directory than the cluster knows.
+func wrongDirectory(node int32, cluster string, known catalog.ID) string {
 	return fmt.Sprintf("node %d is a member of cluster %s with the data directory %s, and this one is another: "+
 		"start it with the directory that it had, or restore that, since it may have acknowledged what this one does not have; "+
 		"if the disk is lost, the cluster takes this one in its place with `%s %d`", node, cluster, known, replaceCommand, node)
@@ -226,7 +226,7 @@ func (s *Set) form() error {
 		join, members, err := f.decide()
 		identity, undecided := s.identity, error(nil)
 		if err != nil {
-			if undecided, err = s.membership.comeBack(&identity, &f, err); err != nil {
+			if undecided, err = s.membership.rejoin(&identity, &f, err); err != nil {
 				return err
 			}
 		}

@@ -70,12 +70,12 @@ func (s *Set) ChangeIf(c catalog.Command, allowed func(*catalog.Image) bool, dea
 	}
 }
 
-// fate is what is known of a try.
-type fate int
+// outcome is what is known of a try.
+type outcome int
 
 const (
 	// failed: certainly not decided, and never will be.
-	failed fate = iota
+	failed outcome = iota
 	// unknown: decided, or may be later.
 	unknown
 	// decided: by the catalog.
@@ -145,7 +145,7 @@ func repeatable(c catalog.Command) bool {
 }
 
 // try proposes once, here or at the node that leads the catalog.
-func (c *change) try() (catalog.Result, fate) {
+func (c *change) try() (catalog.Result, outcome) {
 	s := c.set
 	if status := s.catalog.Status(); status.Serving || s.Alone() {
 		result, ok := c.propose(status.Term)
@@ -171,7 +171,7 @@ func (c *change) try() (catalog.Result, fate) {
 		return catalog.Result{}, unknown
 	}
 	defer answer.Release()
-	return decodeFate(answer.Bytes())
+	return decodeOutcome(answer.Bytes())
 }
 
 // propose proposes here and waits for the fate; false says that it is not known. A node that led in a term, and does not any more, may
@@ -197,7 +197,7 @@ func (c *change) finish(result catalog.Result) catalog.Result {
 		return catalog.Result{Error: wire.ErrRequestTimedOut, Message: "the change was made, but this node has not seen it yet"}
 	}
 	if c.repeated && result.Error != wire.ErrNone {
-		result = c.forgive(result, image)
+		result = c.resolveRetry(result, image)
 	}
 	if result.Topic != nil {
 		if t, ok := image.TopicByID(result.Topic.ID); ok {
@@ -207,8 +207,8 @@ func (c *change) finish(result catalog.Result) catalog.Result {
 	return result
 }
 
-// forgive turns the refusal of a repeated command into success when it was refused because it had been done.
-func (c *change) forgive(result catalog.Result, image *catalog.Image) catalog.Result {
+// resolveRetry turns the refusal of a repeated command into success when it was refused because it had been done.
+func (c *change) resolveRetry(result catalog.Result, image *catalog.Image) catalog.Result {
 	switch command := c.command.(type) {
 	case catalog.CreateTopic:
 		if t, ok := image.Topic(command.Name); ok && result.Error == wire.ErrTopicAlreadyExists && slices.Contains(c.earlier, t.ID) {
@@ -274,7 +274,7 @@ func (h handler) servePropose(command []byte) ([]byte, error) {
 	return append([]byte{answerDecided}, catalog.EncodeResult(result.Value.(catalog.Result), at)...), nil
 }
 
-func decodeFate(b []byte) (catalog.Result, fate) {
+func decodeOutcome(b []byte) (catalog.Result, outcome) {
 	switch {
 	case len(b) == 1 && b[0] == answerFailed:
 		return catalog.Result{}, failed

@@ -53,7 +53,7 @@ func tryAgain(h host.Host) error {
 	for id, done := range map[catalog.ID]bool{first.ID: true, {9}: false} {
 		image := catalog.Empty()
 		image.Topics = image.Topics.Set(ordered.String("t"), &catalog.Topic{ID: id, Name: "t"})
-		if got := c.forgive(refused, image); (got.Error == wire.ErrNone && got.Topic.ID == id) != done {
+		if got := c.resolveRetry(refused, image); (got.Error == wire.ErrNone && got.Topic.ID == id) != done {
 			return fmt.Errorf("%x is there: %+v", id, got)
 		}
 	}

@@ -184,7 +184,7 @@ func identify(h host.Host, o Options, names []string) (Identity, error) {
 			return Identity{}, err
 		}
 		identity = Identity{Node: o.Node, Level: level.One}
-		identity.Directory, err = drawID(h)
+		identity.Directory, err = newID(h)
 	}
 	if identity.Node < 0 { // it has asked a cluster in vain to be taken in
 		identity.Node = o.Node
@@ -203,7 +203,7 @@ func identify(h host.Host, o Options, names []string) (Identity, error) {
 	if err := checkPeers(&identity, o); err != nil {
 		return Identity{}, err
 	}
-	if identity.Incarnation, err = drawID(h); err != nil {
+	if identity.Incarnation, err = newID(h); err != nil {
 		return Identity{}, err
 	}
 	if o.alone() && !identity.formed() {
@@ -218,7 +218,7 @@ func identify(h host.Host, o Options, names []string) (Identity, error) {
 // found makes the identity that of a new cluster, which begins at a level.
 func (i *Identity) found(h host.Host, clusterID string, controllers []catalog.Member, at level.Level) error {
 	if clusterID == "" {
-		id, err := drawID(h)
+		id, err := newID(h)
 		if err != nil {
 			return err
 		}
@@ -235,7 +235,7 @@ func (i *Identity) found(h host.Host, clusterID string, controllers []catalog.Me
 	return nil
 }
 
-func drawID(h host.Host) (id catalog.ID, err error) {
+func newID(h host.Host) (id catalog.ID, err error) {
 	if _, err := io.ReadFull(h.Secure, id[:]); err != nil {
 		return id, fmt.Errorf("draw an id: %w", err)
 	}

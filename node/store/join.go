@@ -44,8 +44,8 @@ type JoinOptions struct {
 	Knows     level.Level
 }
 
-// application is what a guest asks, as JSON.
-type application struct {
+// joinRequest is what a guest asks, as JSON.
+type joinRequest struct {
 	Version   int         `json:"version"`
 	Node      int32       `json:"node"`
 	Directory string      `json:"directory"`
@@ -53,8 +53,8 @@ type application struct {
 	Knows     level.Level `json:"knows"`
 }
 
-// admission is the answer.
-type admission struct {
+// joinResponse is the answer.
+type joinResponse struct {
 	// Refused says why the node cannot join; then the rest is empty.
 	Refused     string           `json:"refused,omitempty"`
 	Node        int32            `json:"node"`
@@ -103,7 +103,7 @@ func Join(h host.Host, o JoinOptions) (int32, error) {
 	if len(o.Secret) == 0 && o.Transport == nil && !peer.Loopback(addr) {
 		return 0, fmt.Errorf("the address for peers, %s, can be reached from other machines: give all nodes one secret, or certificates", addr)
 	}
-	a, err := apply(h, &identity, &o, through, addr, host.Never)
+	a, err := requestJoin(h, &identity, &o, through, addr, host.Never)
 	if err != nil {
 		return 0, err
 	}
@@ -118,7 +118,7 @@ func Join(h host.Host, o JoinOptions) (int32, error) {
 }
 
 // admitted makes the identity that of a broker that was taken in, which the others reach at an address.
-func (i *Identity) admitted(a *admission, addr string) (err error) {
+func (i *Identity) admitted(a *joinResponse, addr string) (err error) {
 	if i.Controllers, err = controllersFromMeta(a.Controllers); err != nil {
 		return fmt.Errorf("join the cluster: %w", err)
 	}
@@ -132,12 +132,12 @@ func (i *Identity) admitted(a *admission, addr string) (err error) {
 	return nil
 }
 
-// comeBack asks the nodes that belong to a cluster to take this one in again, whose directory was given up there. It is started with
+// rejoin asks the nodes that belong to a cluster to take this one in again, whose directory was given up there. It is started with
 // the peers that it always had. What they said of themselves may be old, so why, which follows from it, holds only when the catalog
 // refuses the node too, or when there is nobody to ask. As long as the catalog cannot decide, undecided says what is in the way.
-func (m *membership) comeBack(identity *Identity, f *founding, why error) (undecided, refused error) {
+func (m *membership) rejoin(identity *Identity, f *founding, why error) (undecided, refused error) {
 	s := m.set
-	question, err := json.Marshal(application{
+	question, err := json.Marshal(joinRequest{
 		Version: introductionVersion, Node: identity.Node, Directory: identity.Directory.String(), Peer: m.address, Knows: s.o.Knows,
 	})
 	if err != nil {
@@ -154,7 +154,7 @@ func (m *membership) comeBack(identity *Identity, f *founding, why error) (undec
 		answer, err := s.links.Call(node, callAdmit, question, s.host.Clock.Now().Add(2*servedFor))
 		switch {
 		case err == nil:
-			told, err := readAdmission(node, answer)
+			told, err := readJoinResponse(node, answer)
 			if err != nil {
 				return nil, fmt.Errorf("%w; asked to take it in, the cluster answers: %w", why, err)
 			}
@@ -169,10 +169,10 @@ func (m *membership) comeBack(identity *Identity, f *founding, why error) (undec
 	return undecided, nil
 }
 
-// readAdmission takes what a node answers to an application. A refusal is an error.
-func readAdmission(node int32, answer *host.Buffer) (*admission, error) {
+// readJoinResponse takes what a node answers to an application. A refusal is an error.
+func readJoinResponse(node int32, answer *host.Buffer) (*joinResponse, error) {
 	defer answer.Release()
-	a := new(admission)
+	a := new(joinResponse)
 	if err := json.Unmarshal(answer.Bytes(), a); err != nil {
 		return nil, fmt.Errorf("read the answer of node %d: %w", node, err)
 	}
@@ -200,7 +200,7 @@ func openGuest(h host.Host, node int32) (Identity, io.Closer, error) {
 	if errors.Is(err, host.ErrNotExist) {
 		if err = onlyOurs(names); err == nil {
 			identity = Identity{Node: node, Level: level.One}
-			identity.Directory, err = drawID(h)
+			identity.Directory, err = newID(h)
 		}
 	}
 	switch {
@@ -215,7 +215,7 @@ func openGuest(h host.Host, node int32) (Identity, io.Closer, error) {
 	if err != nil {
 		return identity, lock, err
 	}
-	identity.Incarnation, err = drawID(h)
+	identity.Incarnation, err = newID(h)
 	return identity, lock, err
 }
 
@@ -228,11 +228,11 @@ func guestNode(i *Identity) int32 {
 	return -int32(binary.LittleEndian.Uint32(sum[:])>>2) - 1<<30
 }
 
-// apply asks the brokers in turn until one answers, or until the deadline.
-func apply(h host.Host, identity *Identity, o *JoinOptions, through []peer.Address, addr string, deadline host.Instant) (*admission, error) {
+// requestJoin asks the brokers in turn until one answers, or until the deadline.
+func requestJoin(h host.Host, identity *Identity, o *JoinOptions, through []peer.Address, addr string, deadline host.Instant) (*joinResponse, error) {
 	self := identity.hello()
 	self.Node = guestNode(identity)
-	g := &visitor{reason: host.NewSnapshot(h.Tasks, new(string))}
+	g := &joinHandler{reason: host.NewSnapshot(h.Tasks, new(string))}
 	links, err := peer.Start(h, peer.Options{
 		Self: self, Peers: through, Secret: o.Secret, Transport: o.Transport, Certified: o.Transport != nil,
 	}, g)
@@ -240,7 +240,7 @@ func apply(h host.Host, identity *Identity, o *JoinOptions, through []peer.Addre
 		return nil, err
 	}
 	defer links.Close()
-	question, err := json.Marshal(application{Version: introductionVersion, Node: identity.Node, Directory: identity.Directory.String(), Peer: addr, Knows: o.Knows})
+	question, err := json.Marshal(joinRequest{Version: introductionVersion, Node: identity.Node, Directory: identity.Directory.String(), Peer: addr, Knows: o.Knows})
 	if err != nil {
 		return nil, fmt.Errorf("ask to join: %w", err)
 	}
@@ -261,7 +261,7 @@ func apply(h host.Host, identity *Identity, o *JoinOptions, through []peer.Addre
 				}
 				continue
 			}
-			return readAdmission(p.Node, answer)
+			return readJoinResponse(p.Node, answer)
 		}
 		if reason := *g.reason.Load(); reason != "" {
 			return nil, fmt.Errorf("the cluster does not let this node join: %s", reason)
@@ -280,38 +280,38 @@ func apply(h host.Host, identity *Identity, o *JoinOptions, through []peer.Addre
 	return nil, errors.New(lately)
 }
 
-// visitor is what the links of a guest call.
-type visitor struct{ reason *host.Snapshot[string] }
+// joinHandler is what the links of a guest call.
+type joinHandler struct{ reason *host.Snapshot[string] }
 
 // Admit implements peer.Handler.
-func (*visitor) Admit(peer.Hello) error { return nil }
+func (*joinHandler) Admit(peer.Hello) error { return nil }
 
 // Refused implements peer.Handler.
-func (v *visitor) Refused(_ int32, reason string, _ bool) { v.reason.Store(&reason) }
+func (v *joinHandler) Refused(_ int32, reason string, _ bool) { v.reason.Store(&reason) }
 
 // Receive implements peer.Handler.
-func (*visitor) Receive(int32, peer.Message) {}
+func (*joinHandler) Receive(int32, peer.Message) {}
 
 // Serve implements peer.Handler.
-func (*visitor) Serve(int32, uint8, []byte) ([]host.Part, func(), error) {
+func (*joinHandler) Serve(int32, uint8, []byte) ([]host.Part, func(), error) {
 	return nil, nil, ErrUnknownCall
 }
 
 // Told implements peer.Handler.
-func (*visitor) Told(int32, uint8, []byte) {}
+func (*joinHandler) Told(int32, uint8, []byte) {}
 
 // Dropped implements peer.Handler.
-func (*visitor) Dropped(int32, uint64, *raftpb.Message) {}
+func (*joinHandler) Dropped(int32, uint64, *raftpb.Message) {}
 
 // Up implements peer.Handler.
-func (*visitor) Up(int32, peer.Hello) {}
+func (*joinHandler) Up(int32, peer.Hello) {}
 
 // Down implements peer.Handler.
-func (*visitor) Down(int32) {}
+func (*joinHandler) Down(int32) {}
 
 // serveAdmit takes a guest in, or says why not.
 func (h handler) serveAdmit(from int32, question []byte) ([]byte, error) {
-	var q application
+	var q joinRequest
 	if err := json.Unmarshal(question, &q); err != nil {
 		return nil, fmt.Errorf("read an application: %w", err)
 	}
@@ -319,15 +319,15 @@ func (h handler) serveAdmit(from int32, question []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read an application: %w", err)
 	}
-	a, err := h.set.membership.take(&q, directory, guest(from))
+	a, err := h.set.membership.admitBroker(&q, directory, guest(from))
 	if err != nil {
 		return nil, err
 	}
 	return json.Marshal(a)
 }
 
-// take decides about a guest, or about a node that comes back. An error is for now only.
-func (m *membership) take(q *application, directory catalog.ID, guest bool) (*admission, error) {
+// admitBroker decides about a guest, or about a node that comes back. An error is for now only.
+func (m *membership) admitBroker(q *joinRequest, directory catalog.ID, guest bool) (*joinResponse, error) {
 	s := m.set
 	if _, ready := s.shards.Load().Get(0); !ready {
 		return nil, errors.New("this node is just starting")
@@ -336,11 +336,11 @@ func (m *membership) take(q *application, directory catalog.ID, guest bool) (*ad
 		return nil, errors.New("the catalog has no leader at the moment")
 	}
 	if refused := s.refuseLevel(catalog.AdmitBroker{}); refused != nil {
-		return &admission{Refused: refused.Message}, nil
+		return &joinResponse{Refused: refused.Message}, nil
 	}
 	if !guest { // its link may be from before this node knew of a cluster
 		if err := admit(s.cluster.self.Load(), s.o.peerNodes(), s.Catalog(), peer.Hello{Node: q.Node, Directory: directory, Boots: math.MaxUint64}); err != nil {
-			return &admission{Refused: err.Error()}, nil
+			return &joinResponse{Refused: err.Error()}, nil
 		}
 	}
 	mute := int32(-1)
@@ -354,14 +354,14 @@ func (m *membership) take(q *application, directory catalog.ID, guest bool) (*ad
 	admitted := func(c catalog.Member) bool { return c.Directory == directory }
 	switch image := s.Catalog(); {
 	case mute >= 0 && !slices.ContainsFunc(image.Controllers, admitted):
-		return &admission{Refused: fmt.Sprintf("clients would not find broker %d by the others, since it listens on all addresses of its machine: "+
+		return &joinResponse{Refused: fmt.Sprintf("clients would not find broker %d by the others, since it listens on all addresses of its machine: "+
 			"start it again with --advertise HOST:PORT", mute)}, nil
 	case q.Knows < image.Level():
-		return &admission{Refused: fmt.Sprintf("the cluster is at level %d, and this release knows levels up to %d only: use a newer one", image.Level(), q.Knows)}, nil
+		return &joinResponse{Refused: fmt.Sprintf("the cluster is at level %d, and this release knows levels up to %d only: use a newer one", image.Level(), q.Knows)}, nil
 	case s.o.RefuseJoins && !slices.ContainsFunc(image.Controllers, admitted):
-		return &admission{Refused: "clients of this cluster must authenticate, so brokers must too: start all of them with --secret-file or --peer-certificate"}, nil
+		return &joinResponse{Refused: "clients of this cluster must authenticate, so brokers must too: start all of them with --secret-file or --peer-certificate"}, nil
 	case len(s.o.Secret) == 0 && s.o.PeerTransport == nil && !peer.Loopback(q.Peer):
-		return &admission{Refused: fmt.Sprintf("the new node listens for others on %s, beyond this machine, and the cluster has neither a secret nor certificates", q.Peer)}, nil
+		return &joinResponse{Refused: fmt.Sprintf("the new node listens for others on %s, beyond this machine, and the cluster has neither a secret nor certificates", q.Peer)}, nil
 	}
 	r := s.Change(catalog.AdmitBroker{Node: q.Node, Directory: directory, Peer: q.Peer}, s.host.Clock.Now().Add(servedFor))
 	switch r.Error {
@@ -370,7 +370,7 @@ func (m *membership) take(q *application, directory catalog.ID, guest bool) (*ad
 		if q.Node >= 0 {
 			r.Message += fmt.Sprintf("; if the disk of node %d is lost, see `%s %d`", q.Node, replaceCommand, q.Node)
 		}
-		return &admission{Refused: r.Message}, nil
+		return &joinResponse{Refused: r.Message}, nil
 	default:
 		return nil, fmt.Errorf("%v: %s", r.Error, r.Message)
 	}
@@ -380,14 +380,14 @@ func (m *membership) take(q *application, directory catalog.ID, guest bool) (*ad
 		return nil, errors.New("the broker was admitted and removed again")
 	}
 	own := image.Controllers[i]
-	return &admission{
+	return &joinResponse{
 		Node: own.Node, Replica: own.Replica, Cluster: image.ClusterID, Generation: image.Generation, Level: image.Level(),
-		Controllers: controllersToMeta(m.holders(own)), Peers: peersToMeta(m.everyone()),
+		Controllers: controllersToMeta(m.replicasWith(own)), Peers: peersToMeta(m.allPeers()),
 	}, nil
 }
 
-// holders are the replicas of the catalog with a new one, by node.
-func (m *membership) holders(own catalog.Member) []catalog.Member {
+// replicasWith are the replicas of the catalog with a new one, by node.
+func (m *membership) replicasWith(own catalog.Member) []catalog.Member {
 	members := newestMembers(m.set.catalog.Members())
 	i := slices.IndexFunc(members, func(c catalog.Member) bool { return c.Node >= own.Node })
 	if i < 0 {

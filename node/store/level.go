@@ -29,7 +29,7 @@ func (s *Set) followLevel(w host.Waiter) {
 		if raised {
 			identity.Level, identity.Generation = image.Level(), image.Generation
 		}
-		if s.membership.remember(&identity) || raised {
+		if s.membership.updateIdentity(&identity) || raised {
 			if err := writeMeta(s.host.Disk, identity); err != nil {
 				s.fail(err)
 				return
@@ -38,16 +38,16 @@ func (s *Set) followLevel(w host.Waiter) {
 		if raised {
 			at := identity.Level
 			s.level.Store(&at)
-			s.wal.Widen(abreast(at))
+			s.wal.Widen(walMaxInFlight(at))
 			s.host.Log.Info("the cluster's upgrade is finished: programs of the release before can no longer open this directory", "level", int(identity.Level))
 		}
 		w.Wait()
 	}
 }
 
-// abreast is how many groups of the write-ahead log may be on their way to the disk side by side. Programs of earlier levels take
+// walMaxInFlight is how many groups of the write-ahead log may be on their way to the disk side by side. Programs of earlier levels take
 // what a crash leaves of several for damage.
-func abreast(at level.Level) int {
+func walMaxInFlight(at level.Level) int {
 	if at < level.Five {
 		return 1
 	}
@@ -62,8 +62,8 @@ func (s *Set) refuseLevel(c catalog.Command) *catalog.Result {
 	return nil
 }
 
-// drawRaise makes the command that finishes an upgrade.
-func drawRaise(h host.Host, to level.Level) (catalog.Raise, error) {
+// newRaise makes the command that finishes an upgrade.
+func newRaise(h host.Host, to level.Level) (catalog.Raise, error) {
 	var random [8]byte
 	if _, err := io.ReadFull(h.Secure, random[:]); err != nil {
 		return catalog.Raise{}, fmt.Errorf("draw the first producer id: %w", err)
@@ -79,7 +79,7 @@ func drawRaise(h host.Host, to level.Level) (catalog.Raise, error) {
 
 // Raise finishes an upgrade for the whole cluster. The caller has seen that all programs know the level: see Knows.
 func (s *Set) Raise(to level.Level, deadline host.Instant) catalog.Result {
-	c, err := drawRaise(s.host, to)
+	c, err := newRaise(s.host, to)
 	if err != nil {
 		return catalog.Result{Error: wire.ErrUnknownServerError, Message: err.Error()}
 	}

@@ -16,19 +16,19 @@ import (
 
 // The kinds of calls between nodes. Numbers are never given twice. Those from callFill on are of filling.
 const (
-	callIntroduce = 1  // formation: an introduction for an introduction
-	callPropose   = 2  // a command for the catalog's leader: see forward.go
-	callTransfer  = 3  // a shard to be handed to the node that asks
-	callQuorum    = 4  // what the catalog's leader knows of its replicas
-	callAdopted   = 5  // whether the partitions of a topic are there: see await.go
-	callPositions = 6  // where partitions start and end: see positions.go
-	callLevel     = 7  // the newest level that the program knows: see level.go
-	callAdmit     = 8  // an empty node to be taken in: see join.go
-	callReform    = 9  // votes of the catalog to be given and taken: see votes.go
-	callMoves     = 16 // those from here on are of moves: see move_wire.go
-	callMovesEnd  = 24
-	callFill      = 32
-	callFillEnd   = 40
+	callIntroduce  = 1  // formation: an introduction for an introduction
+	callPropose    = 2  // a command for the catalog's leader: see forward.go
+	callTransfer   = 3  // a shard to be handed to the node that asks
+	callQuorum     = 4  // what the catalog's leader knows of its replicas
+	callAdopted    = 5  // whether the partitions of a topic are there: see await.go
+	callPositions  = 6  // where partitions start and end: see positions.go
+	callLevel      = 7  // the newest level that the program knows: see level.go
+	callAdmit      = 8  // an empty node to be taken in: see join.go
+	callConfChange = 9  // votes of the catalog to be given and taken: see votes.go
+	callMoves      = 16 // those from here on are of moves: see move_wire.go
+	callMovesEnd   = 24
+	callFill       = 32
+	callFillEnd    = 40
 	// FirstCall is the first kind that SetOptions.Serve answers.
 	FirstCall = 64
 )
@@ -51,7 +51,7 @@ type handler struct{ set *Set }
 // Admit implements peer.Handler.
 func (h handler) Admit(hello peer.Hello) error {
 	s := h.set
-	return s.membership.strangers.admit(hello, admit(s.cluster.self.Load(), s.o.peerNodes(), s.Catalog(), hello))
+	return s.membership.discovery.admit(hello, admit(s.cluster.self.Load(), s.o.peerNodes(), s.Catalog(), hello))
 }
 
 // Receive implements peer.Handler. Messages for shards that do not run here are dropped: they start when the catalog says
@@ -66,7 +66,7 @@ func (h handler) Receive(from int32, m peer.Message) {
 	}
 	known := slices.ContainsFunc(to.Members(), speaks)
 	if !known && m.Shard == 0 { // the leader may have come while this node was away
-		known = slices.ContainsFunc(h.set.membership.heardOf(), speaks)
+		known = slices.ContainsFunc(h.set.membership.knownReplicas(), speaks)
 	}
 	if !known { // a node speaks for its own replicas only
 		return
@@ -110,8 +110,8 @@ func (h handler) Serve(from int32, kind uint8, request []byte) ([]host.Part, fun
 	case kind == callPositions:
 		answer, err := h.servePositions(request)
 		return []host.Part{{Bytes: answer}}, nil, err
-	case kind == callReform:
-		answer, err := h.serveReform(request)
+	case kind == callConfChange:
+		answer, err := h.serveConfChange(request)
 		return []host.Part{{Bytes: answer}}, nil, err
 	case kind == callLevel:
 		return []host.Part{{Bytes: h.serveLevel()}}, nil, nil
@@ -132,7 +132,7 @@ func (h handler) Told(from int32, kind uint8, note []byte) {
 	var err error
 	switch kind {
 	case noteLeaders:
-		var t told
+		var t leaderReport
 		if t.leaving, t.full, t.leaders, err = decodeLeaders(note); err == nil {
 			t.from = from
 			h.set.cluster.inbox.Post(t)
@@ -158,14 +158,14 @@ func (h handler) Dropped(to int32, shard uint64, m *raftpb.Message) {
 
 // Refused is called when a peer does not let this node in.
 func (h handler) Refused(node int32, reason string, oldCopy bool) {
-	h.set.cluster.inbox.Post(shutOut{node, reason, oldCopy})
+	h.set.cluster.inbox.Post(peerRejected{node, reason, oldCopy})
 }
 
 // Up implements peer.Handler.
-func (h handler) Up(node int32, _ peer.Hello) { h.set.cluster.inbox.Post(up{node}) }
+func (h handler) Up(node int32, _ peer.Hello) { h.set.cluster.inbox.Post(peerUp{node}) }
 
 // Down implements peer.Handler.
-func (h handler) Down(node int32) { h.set.cluster.inbox.Post(down{node}) }
+func (h handler) Down(node int32) { h.set.cluster.inbox.Post(peerDown{node}) }
 
 // load reads the payload of an entry for a follower. Parts that lay in a segment may be gone with it.
 func (c carrier) load(id, index uint64, at wal.Location) (*host.Buffer, error) {

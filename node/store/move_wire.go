@@ -108,7 +108,7 @@ func (h handler) serveMove(kind uint8, request []byte) ([]host.Part, func(), err
 		return fillAnswer(fillNotHere), nil, nil
 	}
 	place, ok := leaving.Held(w.id)
-	if !ok || !h.set.gives(leaving, place, uint64(w.generation)) {
+	if !ok || !h.set.servesFiles(leaving, place, uint64(w.generation)) {
 		return fillAnswer(fillNotHere), nil, nil
 	}
 	if kind == callMoving {

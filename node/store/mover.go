@@ -81,10 +81,10 @@ func (m *mover) leads() bool {
 }
 
 // pass does what can be done now, and returns whether that was anything.
-func (m *mover) pass(image *catalog.Image, all []errand) bool {
+func (m *mover) pass(image *catalog.Image, all []moveStep) bool {
 	did := false
 	var pending []*shard.Pending
-	var carried, settled, given, strays []errand
+	var carried, settled, given, strays []moveStep
 	var again catalog.DecideMoves
 	for _, e := range all {
 		id := partitionOf(e.id)
@@ -131,7 +131,7 @@ func (m *mover) await(pending []*shard.Pending) bool {
 }
 
 // finish tells the catalog of partitions whose new replicas are whole. One that was there before does not hold a move up.
-func (m *mover) finish(all []errand) bool {
+func (m *mover) finish(all []moveStep) bool {
 	var done []catalog.Numbered
 	for some := range slices.Chunk(all, mostSources) {
 		have := m.held(some)
@@ -182,7 +182,7 @@ func (c copies) enough(arrived bool) bool {
 }
 
 // held asks the members of the shard what they have of partitions.
-func (m *mover) held(all []errand) []copies {
+func (m *mover) held(all []moveStep) []copies {
 	members := m.to.Members()
 	lost := make([]bool, len(members))
 	out := make([]copies, len(all))
@@ -214,8 +214,8 @@ func (m *mover) held(all []errand) []copies {
 }
 
 // ask asks the old shard's leader about partitions, and has those sealed of which seal says so.
-func (m *mover) ask(from uint64, all []errand, seal bool) ([]shard.Seal, bool) {
-	giver, known := m.set.giver(from)
+func (m *mover) ask(from uint64, all []moveStep, seal bool) ([]shard.Seal, bool) {
+	giver, known := m.set.sourceNode(from)
 	if !known {
 		return nil, false
 	}
@@ -240,8 +240,8 @@ func (m *mover) ask(from uint64, all []errand, seal bool) ([]shard.Seal, bool) {
 }
 
 // tail reads batches of a partition that leaves, from an offset on.
-func (m *mover) tail(from uint64, e errand, offset int64) (*host.Buffer, []byte, error) {
-	giver, known := m.set.giver(from)
+func (m *mover) tail(from uint64, e moveStep, offset int64) (*host.Buffer, []byte, error) {
+	giver, known := m.set.sourceNode(from)
 	if !known {
 		return nil, nil, errNotReady
 	}
@@ -259,7 +259,7 @@ func (m *mover) tail(from uint64, e errand, offset int64) (*host.Buffer, []byte,
 }
 
 // prepare makes partitions here what the manifests say.
-func (m *mover) prepare(all []errand, seals []shard.Seal, last bool) bool {
+func (m *mover) prepare(all []moveStep, seals []shard.Seal, last bool) bool {
 	var pending []*shard.Pending
 	for i := range all {
 		if stage := seals[i].Stage; stage == shard.Sealed || stage == shard.Expected && !last {

@@ -17,11 +17,11 @@ import (
 //  4. The catalog decides.
 //
 // It returns whether anything was done.
-func (m *mover) carry(image *catalog.Image, all []errand) bool {
+func (m *mover) carry(image *catalog.Image, all []moveStep) bool {
 	did, incoming := false, 0
 	for len(all) > 0 {
 		from := all[0].from
-		var fresh, coming, arrived, others []errand
+		var fresh, coming, arrived, others []moveStep
 		for _, e := range all {
 			switch {
 			case e.from != from:
@@ -50,7 +50,7 @@ func (m *mover) carry(image *catalog.Image, all []errand) bool {
 }
 
 // begin has partitions made here that are to come.
-func (m *mover) begin(image *catalog.Image, from uint64, all []errand) (did bool) {
+func (m *mover) begin(image *catalog.Image, from uint64, all []moveStep) (did bool) {
 	slowly := paced(image, from)
 	if slowly {
 		all = all[:min(len(all), m.allowed())]
@@ -67,8 +67,8 @@ func (m *mover) begin(image *catalog.Image, from uint64, all []errand) (did bool
 }
 
 // follow goes on with partitions that are being filled.
-func (m *mover) follow(from uint64, all []errand) bool {
-	var ready, filling []errand
+func (m *mover) follow(from uint64, all []moveStep) bool {
+	var ready, filling []moveStep
 	for i, have := range m.held(all) {
 		if have.enough(false) {
 			ready = append(ready, all[i])
@@ -84,7 +84,7 @@ func (m *mover) follow(from uint64, all []errand) bool {
 		return false
 	}
 	// The tails are followed first, so that writes stand still for the last of them only.
-	var near []errand
+	var near []moveStep
 	did := false
 	for i, e := range ready {
 		if seals[i].Stage == shard.Open {
@@ -121,7 +121,7 @@ func (m *mover) follow(from uint64, all []errand) bool {
 }
 
 // settle opens those partitions that the catalog has given to the shard.
-func (m *mover) settle(all []errand) bool {
+func (m *mover) settle(all []moveStep) bool {
 	image := m.set.Catalog()
 	var pending []*shard.Pending
 	for _, e := range all {
@@ -141,7 +141,7 @@ func (m *mover) settle(all []errand) bool {
 
 // catchUp moves the log start of partitions that are being filled where the old shard has moved its own: nobody has the records
 // before it any more.
-func (m *mover) catchUp(from uint64, all []errand) bool {
+func (m *mover) catchUp(from uint64, all []moveStep) bool {
 	now := m.set.host.Clock.Now()
 	if now < m.caughtUp.Add(catchUpEvery) {
 		return false
@@ -161,7 +161,7 @@ func (m *mover) catchUp(from uint64, all []errand) bool {
 }
 
 // copy appends what a partition has in its old shard to what is here, up to an offset. reached says that it is near enough.
-func (m *mover) copy(from uint64, e errand, end int64, most int) (reached bool, err error) {
+func (m *mover) copy(from uint64, e moveStep, end int64, most int) (reached bool, err error) {
 	id := partitionOf(e.id)
 	for n := 0; ; n++ {
 		at := m.end(id)
@@ -202,12 +202,12 @@ func behind(batches []byte, start int64) int64 {
 }
 
 // decide asks the catalog for partitions that have arrived, when a majority here has everything.
-func (m *mover) decide(from uint64, all []errand) bool {
+func (m *mover) decide(from uint64, all []moveStep) bool {
 	seals, ok := m.ask(from, all, true)
 	return ok && m.decideSealed(all, seals)
 }
 
-func (m *mover) decideSealed(all []errand, seals []shard.Seal) bool {
+func (m *mover) decideSealed(all []moveStep, seals []shard.Seal) bool {
 	for range mostLooks {
 		var c catalog.DecideMoves
 		for i, have := range m.held(all) {

@@ -87,8 +87,8 @@ func runs(running []*mover, at *shard.Shard) bool {
 	return slices.ContainsFunc(running, func(m *mover) bool { return m.to == at })
 }
 
-// errand is a partition with what is to be done for it.
-type errand struct {
+// moveStep is a partition with what is to be done for it.
+type moveStep struct {
 	id    catalog.PartitionID
 	duty  duty
 	place *shard.Place // nil when it is not here
@@ -120,11 +120,11 @@ func (m *mover) see(image *catalog.Image) {
 }
 
 // duties are the errands of the shard, in an order that is the same in every run.
-func (m *mover) duties(image *catalog.Image) []errand {
-	var all []errand
+func (m *mover) duties(image *catalog.Image) []moveStep {
+	var all []moveStep
 	add := func(id catalog.PartitionID, place *shard.Place) {
-		if d := next(image, id, m.to.ID(), place); d != rest {
-			e := errand{id: id, duty: d, place: place}
+		if d := next(image, id, m.to.ID(), place); d != noDuty {
+			e := moveStep{id: id, duty: d, place: place}
 			if e.move, _ = image.Moves.Get(id); d == carry {
 				e.from = m.set.origin(image, e.move)
 			}
@@ -150,7 +150,7 @@ func (m *mover) duties(image *catalog.Image) []errand {
 		}
 		add(id, place)
 	}
-	slices.SortFunc(all[passing:], func(a, b errand) int { return a.id.Compare(b.id) }) // so that the queues take turns
+	slices.SortFunc(all[passing:], func(a, b moveStep) int { return a.id.Compare(b.id) }) // so that the queues take turns
 	if image.Generation > 1 {
 		for id, place := range m.to.Places() {
 			if place.Stage == shard.Open && stray(image, catalogID(id), m.to.ID(), place) {

@@ -9,8 +9,8 @@ import (
 type duty uint8
 
 const (
-	// rest: nothing, or nothing until the catalog or another shard has done something.
-	rest duty = iota
+	// noDuty: nothing, or nothing until the catalog or another shard has done something.
+	noDuty duty = iota
 	// carry: bring the partition here, step by step, until the catalog decides.
 	carry
 	// settle: open a partition that the catalog has given to this shard.
@@ -37,7 +37,7 @@ func next(image *catalog.Image, id catalog.PartitionID, own uint64, place *shard
 	m, moving := image.Moves.Get(id)
 	if !exists {
 		if place == nil || place.Number > image.Index {
-			return rest
+			return noDuty
 		}
 		return drop
 	}
@@ -45,10 +45,10 @@ func next(image *catalog.Image, id catalog.PartitionID, own uint64, place *shard
 		if moving && m.To == own && !m.Decided {
 			return carry
 		}
-		return rest
+		return noDuty
 	}
 	if place.Stage != shard.Open && place.Number > image.Index {
-		return rest // the catalog has not shown it here yet, which does not mean that it is over
+		return noDuty // the catalog has not shown it here yet, which does not mean that it is over
 	}
 	this := moving && m.Number == place.Number
 	switch place.Stage {
@@ -58,7 +58,7 @@ func next(image *catalog.Image, id catalog.PartitionID, own uint64, place *shard
 			return carry
 		case p.Shard == own && p.Moved == place.Number:
 			if place.Stage == shard.Incoming { // nobody decides before the partition has arrived
-				return rest
+				return noDuty
 			}
 			return settle
 		}
@@ -66,18 +66,18 @@ func next(image *catalog.Image, id catalog.PartitionID, own uint64, place *shard
 	case shard.Expected, shard.Sealed:
 		switch {
 		case this && m.From == own:
-			return rest
+			return noDuty
 		case this && m.To != own && image.Generation > 1: // it leaves as a stray
-			return rest
+			return noDuty
 		case p.Shard == own && moving && m.Reason == reclaimed: // from another shard, which has more
-			return rest
+			return noDuty
 		case p.Shard == own:
 			return release
 		case !stray(image, id, own, place):
 		case remembered(image, place.Number): // and cancelled
 			return release
 		default:
-			return rest
+			return noDuty
 		}
 		return letGo
 	}
@@ -90,5 +90,5 @@ func next(image *catalog.Image, id catalog.PartitionID, own uint64, place *shard
 	case m.Number == place.Number:
 		return affirm
 	}
-	return rest
+	return noDuty
 }

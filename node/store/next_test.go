@@ -61,7 +61,7 @@ func judgeNext(t testing.TB) {
 				continue // no move comes from where it goes
 			}
 			what := fmt.Sprintf("%s, place %+v: duty %d", name, place, got)
-			if place != nil && place.Number > image.Index && place.Stage != shard.Open && got != rest {
+			if place != nil && place.Number > image.Index && place.Stage != shard.Open && got != noDuty {
 				t.Errorf("%s: acts on a move that the image does not show yet", what)
 			}
 			switch got {
@@ -92,7 +92,7 @@ func judgeNext(t testing.TB) {
 				if !owns || !under || !m.Decided {
 					t.Errorf("%s: finishes what is not decided", what)
 				}
-			case rest: // something must go on somewhere
+			case noDuty: // something must go on somewhere
 				decided := owns && place != nil && place.Stage == shard.Incoming && p.Moved == place.Number // cannot be
 				if place != nil && !decided && place.Stage != shard.Open && place.Number <= image.Index && !(under && m.Number == place.Number && m.From == own) {
 					t.Errorf("%s: nobody ends this", what)

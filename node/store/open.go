@@ -50,7 +50,7 @@ func (s *Set) open() error {
 	if err != nil {
 		return err
 	}
-	o.Directory, o.Existing, o.Abreast = s.identity.Directory, s.identity.Used, abreast(s.identity.Level)
+	o.Directory, o.Existing, o.Abreast = s.identity.Directory, s.identity.Used, walMaxInFlight(s.identity.Level)
 	var recovered []wal.RecoveredShard
 	if s.wal, recovered, err = wal.Open(s.host, o); err != nil {
 		return fmt.Errorf("open the write-ahead log: %w", err)
@@ -61,7 +61,7 @@ func (s *Set) open() error {
 	s.partitions = partition.NewShared(s.host, po)
 	s.space.wal, s.space.partitions = s.wal, s.partitions
 	s.task("writers", s.watchWriters)
-	if err := removeStrangers(s.host.Disk, s.partitions, recovered); err != nil {
+	if err := removeOrphans(s.host.Disk, s.partitions, recovered); err != nil {
 		return err
 	}
 	own, recovered, err := splitRecovered(&s.identity, recovered)
@@ -121,8 +121,8 @@ func splitRecovered(identity *Identity, recovered []wal.RecoveredShard) (own wal
 func (s *Set) awaitReady() error {
 	ready := host.NewFuture[error](s.host.Tasks)
 	bears := s.host.Tasks.NewWaiter()
-	s.births = &births{s, host.NewQueue[birth](s.host.Tasks, 1, bears)}
-	s.taskOf("births", bears, s.births.run)
+	s.creator = &creator{s, host.NewQueue[newPartition](s.host.Tasks, 1, bears)}
+	s.taskOf("births", bears, s.creator.run)
 	s.movers = &movers{s, host.NewSnapshot(s.host.Tasks, &terms{})}
 	s.task("movers", s.movers.run)
 	s.task("reconciler", func(w host.Waiter) { newReconciler(s, w, ready).run() })
@@ -242,9 +242,9 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 	}
 }
 
-// removeStrangers deletes the directories of partitions that no checkpoint names: they were adopted after the last one,
+// removeOrphans deletes the directories of partitions that no checkpoint names: they were adopted after the last one,
 // and are made again when their entries are applied.
-func removeStrangers(disk host.Disk, partitions *partition.Shared, recovered []wal.RecoveredShard) error {
+func removeOrphans(disk host.Disk, partitions *partition.Shared, recovered []wal.RecoveredShard) error {
 	known := map[string]bool{}
 	for _, r := range recovered {
 		for name := range shard.Directories(r) {

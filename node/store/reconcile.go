@@ -185,7 +185,7 @@ func (r *reconciler) makeCluster(image *catalog.Image) error {
 		return errors.New("make the cluster with its first users: " + level.Refusal(level.Three, identity.Level))
 	}
 	if r.proven && r.set.catalog.Status().Serving {
-		raise, err := drawRaise(r.set.host, identity.Level)
+		raise, err := newRaise(r.set.host, identity.Level)
 		if err != nil {
 			return err
 		}
@@ -247,7 +247,7 @@ func (r *reconciler) look() {
 		case !status.Serving:
 			delete(r.led, id)
 			delete(r.taken, id)
-			r.tell(id, 0)
+			r.publishTerm(id, 0)
 		case r.led[id] != status.Term && r.taken[id] != status.Term:
 			r.taken[id], r.proof = status.Term, nil // a proof on its way may be older than this sight
 		}
@@ -264,7 +264,7 @@ func (r *reconciler) takeOver(image *catalog.Image) {
 	for id, s := range r.set.shards.Load().All {
 		if term, fresh := r.taken[id]; fresh && s.Status().Term == term {
 			r.led[id] = term
-			r.tell(id, term)
+			r.publishTerm(id, term)
 			for id, place := range s.Places() {
 				if _, _, exists := image.Partition(catalogID(id)); !exists && place.Stage == shard.Open {
 					r.plan(s, id, nil)
@@ -274,11 +274,11 @@ func (r *reconciler) takeOver(image *catalog.Image) {
 	}
 	clear(r.taken)
 	r.adoptAll(image)
-	r.tellLost(image)
+	r.logLost(image)
 }
 
-// tell tells the movers in which term a shard is led from here, if it is.
-func (r *reconciler) tell(id ordered.Int, term uint64) {
+// publishTerm tells the movers in which term a shard is led from here, if it is.
+func (r *reconciler) publishTerm(id ordered.Int, term uint64) {
 	led := *r.set.movers.led.Load()
 	if was, _ := led.Get(id); was == term {
 		return
@@ -318,7 +318,7 @@ func (r *reconciler) plan(s *shard.Shard, id partition.ID, is *catalog.Partition
 	n := &step{partition: id, shard: s, drop: is == nil, term: status.Term}
 	if is != nil {
 		if is.Unborn {
-			r.set.births.orders.Post(birth{s, status.Term, catalogID(id)})
+			r.set.creator.orders.Post(newPartition{s, status.Term, catalogID(id)})
 			return
 		}
 		if is.Moved != 0 { // it comes with its records: see movers
@@ -392,7 +392,7 @@ func (r *reconciler) advanceStep(s *step) bool {
 	if s.drop {
 		s.pending = s.shard.Drop(s.partition)
 	} else {
-		s.pending = s.shard.Bear(s.partition, s.base)
+		s.pending = s.shard.CreatePartition(s.partition, s.base)
 	}
 	s.pending.Watch(r.waiter)
 	return false

@@ -26,7 +26,7 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 	var all []Stranded
 	for _, made := range image.Shards.All {
 		there := slices.DeleteFunc(image.Present(made), func(m catalog.Member) bool { return slices.Contains(lost, m.Node) })
-		if few, _ := outnumbered(len(made.Members), len(there)); made.Partitions == 0 || !few {
+		if few, _ := quorumLost(len(made.Members), len(there)); made.Partitions == 0 || !few {
 			continue
 		}
 		at := Stranded{Shard: made.ID, Best: -1}
@@ -40,10 +40,10 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 		for i := range left { // as if all of them had promised
 			left[i].fence = fence
 		}
-		if best, clean := judge(len(made.Members), fence, left); best.replica != 0 {
+		if best, clean := bestRemnant(len(made.Members), fence, left); best.replica != 0 {
 			at.Best, at.Clean = best.node, clean
 			if !clean {
-				at.Lost = s.lost(image, at.Missing, made.ID, best)
+				at.Lost = s.describeLoss(image, at.Missing, made.ID, best)
 			}
 		}
 		byShard[made.ID] = len(all)

@@ -69,15 +69,15 @@ func (s *Set) ShardRedundancy(image *catalog.Image, id uint64) Redundancy {
 
 // VotersChanging reports whether the voters of the catalog are about to change, as after a broker has joined or was replaced.
 func (s *Set) VotersChanging(image *catalog.Image) bool {
-	change := s.pendingReform(image)
+	change := s.pendingConfChange(image)
 	return len(change.Vote) > 0
 }
 
-func (s *Set) pendingReform(image *catalog.Image) shard.Reform {
+func (s *Set) pendingConfChange(image *catalog.Image) shard.Reform {
 	if s.cluster == nil {
 		return shard.Reform{}
 	}
-	change, _ := nextReform(image, s.catalog.Members(), s.Controller(), s.Alive)
+	change, _ := nextConfChange(image, s.catalog.Members(), s.Controller(), s.Alive)
 	return change
 }
 
@@ -96,7 +96,7 @@ func (s *Set) Backlog(image *catalog.Image) Backlog {
 	if !ok {
 		return out
 	}
-	votes := s.pendingReform(image).Vote
+	votes := s.pendingConfChange(image).Vote
 	out.Vote = slices.ContainsFunc(s.catalog.Members(), func(m shard.Member) bool { return m.Node == own.Node && slices.Contains(votes, m.Replica) })
 	for _, t := range image.Topics.All {
 		for i, p := range t.Partitions {

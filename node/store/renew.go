@@ -35,7 +35,7 @@ func (s *Set) renewShards(w host.Waiter) {
 			continue
 		}
 		c.Reason = fmt.Sprintf("a broker has lost its disk, and %d partitions have replicas there", len(c.Moves))
-		if !s.draw(c.Token[:]) {
+		if !s.newToken(c.Token[:]) {
 			return
 		}
 		if r := s.Change(c, s.host.Clock.Now().Add(servedFor)); r.Error != wire.ErrNone {

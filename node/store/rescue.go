@@ -17,8 +17,8 @@ const (
 	rescueLater = time.Second
 	// rescueAtOnce bounds the partitions that leave fenced shards at a time.
 	rescueAtOnce = 1000
-	// mostTold bounds the partitions that a reason names.
-	mostTold = 5
+	// maxNamed bounds the partitions that a reason names.
+	maxNamed = 5
 )
 
 // rescuer brings the partitions of shards that have lost their majority to those brokers that are left. It works while this node leads
@@ -79,7 +79,7 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 		case made.Fence != nil:
 			fenced = append(fenced, made)
 		case made.Partitions > 0:
-			lost, provable := outnumbered(len(made.Members), len(image.Present(made)))
+			lost, provable := quorumLost(len(made.Members), len(image.Present(made)))
 			if !lost || mayHave(image, made) {
 				continue
 			}
@@ -134,13 +134,13 @@ func lossReason(image *catalog.Image, made *catalog.Shard, who string) string {
 func (r *rescuer) decide(image *catalog.Image, made *catalog.Shard) bool {
 	there := image.Present(made)
 	left, all := r.set.remnants(made.ID, there, r.set.host.Clock.Now().Add(moveCall))
-	best, clean := judge(len(made.Members), made.Fence.Number, left)
+	best, clean := bestRemnant(len(made.Members), made.Fence.Number, left)
 	promised := all && !slices.ContainsFunc(left, func(l remnant) bool { return l.fence == 0 && !l.lost })
 	c := catalog.DecideFence{Shard: made.ID, Number: made.Fence.Number, Source: best.replica, Clean: clean}
 	switch {
 	case clean:
 	case best.replica != 0 && promised && made.Fence.Allows != catalog.LoseNothing && made.Fence.Source == 0:
-		c.Lost = r.set.lost(image, missing(image, made), made.ID, best)
+		c.Lost = r.set.describeLoss(image, missing(image, made), made.ID, best)
 	default:
 		if promised && !r.told[made.Fence.Number] {
 			r.told[made.Fence.Number] = true
@@ -152,8 +152,8 @@ func (r *rescuer) decide(image *catalog.Image, made *catalog.Shard) bool {
 	return changed(r.set.Change(c, r.set.host.Clock.Now().Add(servedFor)))
 }
 
-// lost says what may be missing when the log of one member counts.
-func (s *Set) lost(image *catalog.Image, missing []int32, shard uint64, best remnant) string {
+// describeLoss says what may be missing when the log of one member counts.
+func (s *Set) describeLoss(image *catalog.Image, missing []int32, shard uint64, best remnant) string {
 	text := fmt.Sprintf("what only %s had", brokers(missing))
 	if leader, known := s.Leader(shard); known && slices.Contains(missing, leader.Node) {
 		if slices.Contains(leader.InSync, best.node) {
@@ -163,7 +163,7 @@ func (s *Set) lost(image *catalog.Image, missing []int32, shard uint64, best rem
 		}
 	}
 	for i, g := range best.gaps {
-		if i == mostTold {
+		if i == maxNamed {
 			text += fmt.Sprintf(", and of %d more partitions", len(best.gaps)-i)
 			break
 		}
@@ -185,7 +185,7 @@ func (r *rescuer) leave(image *catalog.Image, fenced []*catalog.Shard) {
 		if c.Moves = leaving(image, made, func(t *catalog.Topic) bool { return r.set.o.Settings(image, t).LossAllowed }, rescueAtOnce); len(c.Moves) == 0 {
 			continue
 		}
-		if !r.set.draw(c.Token[:]) {
+		if !r.set.newToken(c.Token[:]) {
 			return
 		}
 		if result := r.set.Change(c, r.set.host.Clock.Now().Add(servedFor)); !changed(result) {

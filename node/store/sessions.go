@@ -53,14 +53,14 @@ func (s *sessions) run(w host.Waiter) {
 	var beats []beat
 	next := s.set.host.Clock.Now()
 	for !s.set.stopped() {
-		s.set.awaitCompany(w)
+		s.set.awaitPeers(w)
 		w.WaitUntil(next)
 		beats, _ = s.set.beats.Drain(beats[:0])
 		now := s.set.host.Clock.Now()
 		leads := s.lead(now)
 		if leads {
 			for _, b := range beats {
-				s.hear(b)
+				s.recordHeartbeat(b)
 			}
 		}
 		if now < next {
@@ -108,8 +108,8 @@ func (s *sessions) beat() {
 	s.set.links.Tell(leader, noteHeartbeat, encodeBeat(beat{epoch: own.Epoch, incarnation: own.Incarnation}))
 }
 
-// hear notes a heartbeat.
-func (s *sessions) hear(b beat) {
+// recordHeartbeat notes a heartbeat.
+func (s *sessions) recordHeartbeat(b beat) {
 	if known := s.brokers[b.node]; known != nil && known.epoch == b.epoch {
 		known.heard, known.beaten = max(known.heard, b.at), true
 	}

@@ -180,7 +180,7 @@ type Set struct {
 	membership *membership
 
 	fillers  fillers
-	births   *births
+	creator  *creator
 	movers   *movers
 	scrubber *scrubber
 	cleaner  *cleaner

@@ -78,7 +78,7 @@ func (s *space) look() {
 	free := func(more int64) int64 { return usage.Free + reserved - max(before.with(more), after.with(more)) }
 	was := *s.now.Load()
 	is := decideSpace(free(0), usage.Total, s.o.ReserveHigh, s.o.ReserveLow)
-	is.Coordinate = is.Grow || !before.given && usage.Free-max(before.segments(), after.segments()) >= leastRoom(usage.Total)
+	is.Coordinate = is.Grow || !before.given && usage.Free-max(before.segments(), after.segments()) >= minInternalSpace(usage.Total)
 	s.partitions.AllowSpares(max(free(0)-2*highMark(usage.Total, s.o.ReserveHigh), 0) / spareShare)
 	s.allowance.Set(mostMore(free, highMark(usage.Total, s.o.ReserveHigh)), left)
 	if is == was {
@@ -128,9 +128,9 @@ func (p pledges) with(more int64) int64 {
 // segments is what is on its way into segments.
 func (p pledges) segments() int64 { return p.queued + p.flying }
 
-// leastRoom is how much must be free for internal topics to grow. The write-ahead log makes its files small then, and
+// minInternalSpace is how much must be free for internal topics to grow. The write-ahead log makes its files small then, and
 // checkpoints free them.
-func leastRoom(total int64) int64 { return min(32<<20, total/64) }
+func minInternalSpace(total int64) int64 { return min(32<<20, total/64) }
 
 // mostMore is how many bytes more can be admitted so that at least high stay free; it is negative when too little is.
 func mostMore(free func(more int64) int64, high int64) int64 {
@@ -190,13 +190,13 @@ func fitLog(disk host.Disk, o wal.Options) (wal.Options, error) {
 // fullDisk says that this node's disk is nearly full, or has space again.
 type fullDisk struct{ full bool }
 
-func (e fullDisk) hear(c *cluster) {
+func (e fullDisk) handle(c *cluster) {
 	c.full = e.full
-	c.tell(c.own())
+	c.announce(c.own())
 }
 
-// tellShards says it to all shards.
-func (c *cluster) tellShards(node int32, full bool) {
+// setPeerFull says it to all shards.
+func (c *cluster) setPeerFull(node int32, full bool) {
 	for _, s := range c.set.shards.Load().All {
 		s.SetFull(node, full)
 	}

@@ -96,7 +96,7 @@ func (s *Set) nodesWith(image *catalog.Image, id uint64) []int32 {
 }
 
 // reclaim has the catalog move strays of this shard, unless they move already to where they are found.
-func (m *mover) reclaim(image *catalog.Image, all []errand) bool {
+func (m *mover) reclaim(image *catalog.Image, all []moveStep) bool {
 	now := m.set.host.Clock.Now()
 	if len(all) == 0 || m.reclaimed != 0 && now < m.reclaimed.Add(renewEvery) {
 		return false
@@ -124,7 +124,7 @@ func (m *mover) reclaim(image *catalog.Image, all []errand) bool {
 	if len(c.Moves) == 0 {
 		return false
 	}
-	if !m.set.draw(c.Token[:]) {
+	if !m.set.newToken(c.Token[:]) {
 		return false
 	}
 	m.set.host.Log.Warn("partitions are here by moves that the metadata has lost; they are moved to where it knows them", "shard", m.to.ID(), "partitions", len(c.Moves))
@@ -132,7 +132,7 @@ func (m *mover) reclaim(image *catalog.Image, all []errand) bool {
 }
 
 // livesOn says that the shard that the catalog names has gone on with a partition: what is there counts.
-func (m *mover) livesOn(owner uint64, e errand) bool {
+func (m *mover) livesOn(owner uint64, e moveStep) bool {
 	leader, known := m.set.Leader(owner)
 	if !known || leader.Offline {
 		return false
@@ -182,9 +182,9 @@ func (s *Set) LeftOf(id catalog.PartitionID) (missing bool, end *int64) {
 	return missing, end
 }
 
-// tellLost names partitions that the catalog has in shards that are led from here, and that are not there. They have moved or were deleted in
+// logLost names partitions that the catalog has in shards that are led from here, and that are not there. They have moved or were deleted in
 // changes that are lost.
-func (r *reconciler) tellLost(image *catalog.Image) {
+func (r *reconciler) logLost(image *catalog.Image) {
 	if image.Generation <= 1 {
 		return
 	}
@@ -196,7 +196,7 @@ func (r *reconciler) tellLost(image *catalog.Image) {
 			if _, leads := r.led[ordered.Int(s.ID())]; held || !leads || p.Moved == 0 {
 				return
 			}
-			if lost++; lost <= mostTold {
+			if lost++; lost <= maxNamed {
 				names = append(names, fmt.Sprintf("%s-%d", t.Name, id.Index))
 			}
 		})

@@ -34,8 +34,8 @@ func (t *tasks) fail(err error) {
 	}
 }
 
-// draw fills a token, which tells a request from its repetition. False says that the node cannot go on.
-func (t *tasks) draw(token []byte) bool {
+// newToken fills a token, which tells a request from its repetition. False says that the node cannot go on.
+func (t *tasks) newToken(token []byte) bool {
 	if _, err := io.ReadFull(t.host.Secure, token); err != nil {
 		t.fail(fmt.Errorf("draw a token: %w", err))
 		return false

@@ -13,8 +13,8 @@ import (
 // Who holds the catalog. Every broker has a replica of it. Those with a vote decide: one, three or five, as many as there are brokers
 // for, in different racks. The catalog's leader asks raft for one change after the other until that is so.
 
-// reformEvery is how often the leader tries again what could not be done.
-const reformEvery = 500 * time.Millisecond
+// confChangeEvery is how often the leader tries again what could not be done.
+const confChangeEvery = 500 * time.Millisecond
 
 // VotersChosen is the feature that says that somebody has chosen the voters. Then only those are replaced whose directories are gone.
 const VotersChosen = "millrace.voters.chosen"
@@ -30,7 +30,7 @@ func (s *Set) keepVoters(w host.Waiter) {
 			w.Wait()
 			continue
 		}
-		change, needed := nextReform(s.Catalog(), own.Members(), s.o.Node, s.Alive)
+		change, needed := nextConfChange(s.Catalog(), own.Members(), s.o.Node, s.Alive)
 		if !needed {
 			w.Wait()
 			continue
@@ -43,7 +43,7 @@ func (s *Set) keepVoters(w host.Waiter) {
 			s.host.Log.Info("the replicas of the catalog do not change yet", "reason", why)
 			refused = why
 		}
-		s.host.Clock.Sleep(reformEvery)
+		s.host.Clock.Sleep(confChangeEvery)
 	}
 }
 
@@ -55,8 +55,8 @@ type holder struct {
 	rack       string
 }
 
-// nextReform is the next change that the replicas of the catalog need; false when they are as they should be. It is a pure function.
-func nextReform(image *catalog.Image, members []shard.Member, self int32, alive func(int32) bool) (shard.Reform, bool) {
+// nextConfChange is the next change that the replicas of the catalog need; false when they are as they should be. It is a pure function.
+func nextConfChange(image *catalog.Image, members []shard.Member, self int32, alive func(int32) bool) (shard.Reform, bool) {
 	for _, m := range image.Controllers {
 		if !slices.ContainsFunc(members, func(is shard.Member) bool { return is.Replica == m.Replica }) && m.Node != self && alive(m.Node) {
 			return shard.Reform{Learn: []shard.Member{{Replica: m.Replica, Node: m.Node, Directory: m.Directory}}}, true

@@ -23,11 +23,11 @@ func TestVotesFollowBrokersAway(t *testing.T) {
 		}
 		image.Brokers = image.Brokers.Set(ordered.Int(n), &catalog.Broker{Node: n, Directory: m.Directory, Fenced: n == 5})
 	}
-	change, needed := nextReform(image, members, 1, func(n int32) bool { return n <= 3 })
+	change, needed := nextConfChange(image, members, 1, func(n int32) bool { return n <= 3 })
 	if !needed || !slices.Equal(change.Leave, []uint64{4}) || !slices.Equal(change.Rest, []uint64{5}) || change.Vote != nil {
 		t.Errorf("%+v", change)
 	}
-	change, needed = nextReform(image, members, 1, func(int32) bool { return true })
+	change, needed = nextConfChange(image, members, 1, func(int32) bool { return true })
 	if !needed || len(change.Rest) != 1 || change.Rest[0] == 1 {
 		t.Errorf("when all are there: %+v", change)
 	}
@@ -48,7 +48,7 @@ func TestAVoteWaitsForABrokerThatRestarts(t *testing.T) {
 		if c.chosen {
 			image.Features = image.Features.Set(VotersChosen, 1)
 		}
-		if change, needed := nextReform(image, members, 1, func(n int32) bool { return n <= 2 }); needed == c.waits {
+		if change, needed := nextConfChange(image, members, 1, func(n int32) bool { return n <= 2 }); needed == c.waits {
 			t.Errorf("%+v: %+v", c, change)
 		}
 	}
@@ -64,18 +64,18 @@ func TestVotesAreCounted(t *testing.T) {
 		image.Brokers = image.Brokers.Set(ordered.Int(n), &catalog.Broker{Node: n, Directory: v.Directory})
 	}
 	all := func(int32) bool { return true }
-	if b := count(image, voters, 3, all); b.votes != 3 || b.there != 2 || b.moves {
+	if b := count(image, voters, 3, all); b.votes != 3 || b.available != 2 || b.moves {
 		t.Errorf("without broker 3: %+v", b)
 	}
 	image.Gone = image.Gone.Set(voters[2].Directory, 3)
-	if b := count(image, voters, -1, all); b.there != 2 || !b.moves {
+	if b := count(image, voters, -1, all); b.available != 2 || !b.moves {
 		t.Errorf("its vote goes to broker 4: %+v", b)
 	}
 	if b := count(image, voters, -1, func(n int32) bool { return n != 4 }); b.moves {
 		t.Errorf("its vote waits for a new disk: %+v", b)
 	}
 	want := "1 of 3 votes on the cluster's metadata, and 2 are needed; the vote of broker 3, which was given up, has not moved yet"
-	if got := count(image, voters, 2, all).words(); got != want {
+	if got := count(image, voters, 2, all).summary(); got != want {
 		t.Errorf("without broker 2, too: %s", got)
 	}
 	image.Brokers = image.Brokers.Delete(ordered.Int(3))

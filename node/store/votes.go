@@ -51,7 +51,7 @@ func (s *Set) SetVoter(node int32, directory catalog.ID, vote bool, deadline hos
 		if s.host.Clock.Now() >= deadline || s.over() {
 			return wire.ErrRequestTimedOut, why
 		}
-		if said, ok := s.askReform(change, deadline); ok && said != "" {
+		if said, ok := s.requestConfChange(change, deadline); ok && said != "" {
 			why = said
 		}
 		s.host.Clock.Sleep(retryEvery)
@@ -73,10 +73,10 @@ func (s *Set) awaitVote(m shard.Member, deadline host.Instant) (wire.ErrorCode, 
 	return wire.ErrNone, ""
 }
 
-// ballot counts the votes in the catalog.
-type ballot struct {
+// voteCount counts the votes in the catalog.
+type voteCount struct {
 	// votes is how many there are, there how many of them can be given now and later.
-	votes, there int
+	votes, available int
 	// gone are the nodes whose votes are with directories that never come back.
 	gone []int32
 	// moves says that those votes are about to go to others, or away.
@@ -84,7 +84,7 @@ type ballot struct {
 }
 
 // count counts votes. That of one node does not count as there; -1 is for none.
-func count(image *catalog.Image, voters []Voter, without int32, alive func(int32) bool) (b ballot) {
+func count(image *catalog.Image, voters []Voter, without int32, alive func(int32) bool) (b voteCount) {
 	left, spare := false, false
 	for _, v := range voters {
 		_, gone := image.Gone.Get(v.Directory)
@@ -97,7 +97,7 @@ func count(image *catalog.Image, voters []Voter, without int32, alive func(int32
 		case gone:
 			b.gone, left = append(b.gone, v.Node), left || !registered
 		case here && v.Node != without:
-			b.there++
+			b.available++
 		}
 		b.votes++
 	}
@@ -105,9 +105,9 @@ func count(image *catalog.Image, voters []Voter, without int32, alive func(int32
 	return b
 }
 
-// words say how many votes are there and how many it takes.
-func (b ballot) words() string {
-	text := fmt.Sprintf("%d of %d votes on the cluster's metadata, and %d are needed", b.there, b.votes, b.votes/2+1)
+// summary say how many votes are there and how many it takes.
+func (b voteCount) summary() string {
+	text := fmt.Sprintf("%d of %d votes on the cluster's metadata, and %d are needed", b.available, b.votes, b.votes/2+1)
 	if len(b.gone) > 0 {
 		text += fmt.Sprintf("; the vote of %s, which was given up, has not moved yet", brokers(b.gone))
 	}
@@ -120,10 +120,10 @@ func (s *Set) SpareVote(node int32, deadline host.Instant) string {
 	return s.awaitVoters(deadline, func(voters []Voter) string {
 		b := count(s.Catalog(), voters, node, s.Alive)
 		votes := slices.ContainsFunc(voters, func(v Voter) bool { return v.Node == node && !v.Learner })
-		if !votes || b.there > b.votes/2 {
+		if !votes || b.available > b.votes/2 {
 			return ""
 		}
-		return fmt.Sprintf("without broker %d there would be %s", node, b.words())
+		return fmt.Sprintf("without broker %d there would be %s", node, b.summary())
 	})
 }
 
@@ -132,7 +132,7 @@ func (s *Set) SpareVote(node int32, deadline host.Instant) string {
 func (s *Set) AwaitVotes(deadline host.Instant) string {
 	return s.awaitVoters(deadline, func(voters []Voter) string {
 		if b := count(s.Catalog(), voters, -1, s.Alive); b.moves {
-			return "there are " + b.words()
+			return "there are " + b.summary()
 		}
 		return ""
 	})
@@ -155,16 +155,16 @@ func (s *Set) awaitVoters(deadline host.Instant, wrong func([]Voter) string) str
 	return why
 }
 
-// askReform asks the catalog's leader for a change of the voters; the answer is why it does not.
-func (s *Set) askReform(change shard.Reform, deadline host.Instant) (string, bool) {
+// requestConfChange asks the catalog's leader for a change of the voters; the answer is why it does not.
+func (s *Set) requestConfChange(change shard.Reform, deadline host.Instant) (string, bool) {
 	leader := s.Controller()
 	if leader < 0 {
 		return "", false
 	}
 	if leader == s.o.Node {
-		return s.reform(change, deadline)
+		return s.proposeConfChange(change, deadline)
 	}
-	answer, err := s.links.Call(leader, callReform, encodeReform(change), deadline)
+	answer, err := s.links.Call(leader, callConfChange, encodeConfChange(change), deadline)
 	if err != nil {
 		return "", false
 	}
@@ -172,7 +172,7 @@ func (s *Set) askReform(change shard.Reform, deadline host.Instant) (string, boo
 	return string(answer.Bytes()), true
 }
 
-func (s *Set) reform(change shard.Reform, deadline host.Instant) (string, bool) {
+func (s *Set) proposeConfChange(change shard.Reform, deadline host.Instant) (string, bool) {
 	own, here := s.shards.Load().Get(0)
 	if !here {
 		return "", false
@@ -184,8 +184,8 @@ func (s *Set) reform(change shard.Reform, deadline host.Instant) (string, bool) 
 	return awaitUntil(s.tasks, answer, deadline)
 }
 
-// encodeReform writes the question of callReform: who gets a vote and who loses it.
-func encodeReform(change shard.Reform) []byte {
+// encodeConfChange writes the question of callReform: who gets a vote and who loses it.
+func encodeConfChange(change shard.Reform) []byte {
 	b := []byte{noteVersion}
 	for _, list := range [][]uint64{change.Vote, change.Rest} {
 		b = binary.AppendUvarint(b, uint64(len(list)))
@@ -196,7 +196,7 @@ func encodeReform(change shard.Reform) []byte {
 	return b
 }
 
-func (h handler) serveReform(question []byte) ([]byte, error) {
+func (h handler) serveConfChange(question []byte) ([]byte, error) {
 	f := fieldsOf(question)
 	if f.Byte() != noteVersion {
 		return nil, errNote
@@ -210,7 +210,7 @@ func (h handler) serveReform(question []byte) ([]byte, error) {
 	if err := f.done(); err != nil {
 		return nil, err
 	}
-	said, ok := h.set.reform(change, h.set.host.Clock.Now().Add(servedFor))
+	said, ok := h.set.proposeConfChange(change, h.set.host.Clock.Now().Add(servedFor))
 	if !ok {
 		return nil, errNote
 	}

@@ -10,26 +10,26 @@ import (
 	"millrace/node/shard"
 )
 
-// birthTimeout is how long the catalog may take to hear of births before it is told again.
-const birthTimeout = 2 * time.Second
+// createTimeout is how long the catalog may take to hear of births before it is told again.
+const createTimeout = 2 * time.Second
 
-// births tells the catalog where the leader epochs of new partitions begin: with 0 in the term in which their shard is led
+// creator tells the catalog where the leader epochs of new partitions begin: with 0 in the term in which their shard is led
 // from here. Nobody can name their leader before the catalog knows, so all brokers tell clients the same epoch.
-type births struct {
+type creator struct {
 	set    *Set
-	orders *host.Queue[birth]
+	orders *host.Queue[newPartition]
 }
 
-// birth is a partition that the catalog has made in a shard that is led from here in a term.
-type birth struct {
+// newPartition is a partition that the catalog has made in a shard that is led from here in a term.
+type newPartition struct {
 	shard *shard.Shard
 	term  uint64
 	id    catalog.PartitionID
 }
 
 // run is the task. Its waiter is woken by orders and when the set stops.
-func (b *births) run(w host.Waiter) {
-	var waiting []birth
+func (b *creator) run(w host.Waiter) {
+	var waiting []newPartition
 	for !b.set.stopped() {
 		if len(waiting) == 0 {
 			w.Wait()
@@ -38,7 +38,7 @@ func (b *births) run(w host.Waiter) {
 		}
 		waiting, _ = b.orders.Drain(waiting)
 		if c := b.command(waiting); len(c.Births) > 0 {
-			if result := b.set.Change(c, b.set.host.Clock.Now().Add(birthTimeout)); result.Error != wire.ErrNone {
+			if result := b.set.Change(c, b.set.host.Clock.Now().Add(createTimeout)); result.Error != wire.ErrNone {
 				b.set.host.Log.Warn("the catalog has not heard of new partitions yet, trying again", "error", result.Error, "reason", result.Message)
 				continue
 			}
@@ -49,7 +49,7 @@ func (b *births) run(w host.Waiter) {
 }
 
 // command collects the births in shards that are still led in the same term.
-func (b *births) command(waiting []birth) (c catalog.BearPartitions) {
+func (b *creator) command(waiting []newPartition) (c catalog.BearPartitions) {
 	at := map[ordered.Int]int{}
 	for _, o := range waiting {
 		status, id := o.shard.Status(), ordered.Int(o.shard.ID())

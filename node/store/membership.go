@@ -25,8 +25,8 @@ type membership struct {
 	set *Set
 	// address is this node's advertised peer address. It is empty until startLinks has run.
 	address string
-	// strangers are the peers that the local catalog does not list yet. startCluster initializes it.
-	strangers strangers
+	// discovery are the peers that the local catalog does not list yet. startCluster initializes it.
+	discovery discovery
 }
 
 // Alone says that no other node belongs to the cluster.
@@ -142,11 +142,11 @@ func (s *Set) PeerList() []peer.Address {
 	if s.cluster == nil {
 		return nil
 	}
-	return s.membership.everyone()
+	return s.membership.allPeers()
 }
 
-// everyone is peerList with this node.
-func (m *membership) everyone() []peer.Address {
+// allPeers is peerList with this node.
+func (m *membership) allPeers() []peer.Address {
 	list := m.peerList()
 	own := slices.IndexFunc(list, func(p peer.Address) bool { return p.Node == m.set.o.Node })
 	if own < 0 {
@@ -195,7 +195,7 @@ func (m *membership) peerList() []peer.Address {
 			list[at].Addr = b.Peer
 		}
 	}
-	for _, p := range m.strangers.told.Load().addresses(image) {
+	for _, p := range m.discovery.reported.Load().addresses(image) {
 		if at := find(p.Node); at >= 0 {
 			list[at] = p
 		} else {
@@ -226,7 +226,7 @@ func (m *membership) followPeers(w host.Waiter) {
 	s.links.SetPeers(list) // a broker may have joined since the links began
 	var heardOf []shard.Member
 	for !s.stopped() {
-		if now := m.heardOf(); !slices.Equal(now, heardOf) {
+		if now := m.knownReplicas(); !slices.Equal(now, heardOf) {
 			heardOf = now
 			s.catalog.Acquaint(now)
 		}
@@ -240,13 +240,13 @@ func (m *membership) followPeers(w host.Waiter) {
 			list = now
 			s.links.SetPeers(now)
 		}
-		m.tellPeer()
+		m.registerAddress()
 		w.Wait()
 	}
 }
 
-// tellPeer registers this node once more when the catalog does not say where it listens: at level 3 it could not.
-func (m *membership) tellPeer() {
+// registerAddress registers this node once more when the catalog does not say where it listens: at level 3 it could not.
+func (m *membership) registerAddress() {
 	s := m.set
 	own, ok := s.Catalog().Broker(s.o.Node)
 	if !ok || own.Fenced || own.Peer != "" || s.Catalog().Level() < level.Four || own.Incarnation != s.identity.Incarnation || m.address == "" {
@@ -261,8 +261,8 @@ func (m *membership) tellPeer() {
 	}
 }
 
-// awaitCompany waits while the cluster is this node.
-func (s *Set) awaitCompany(w host.Waiter) {
+// awaitPeers waits while the cluster is this node.
+func (s *Set) awaitPeers(w host.Waiter) {
 	if !s.Alone() {
 		return
 	}
@@ -273,9 +273,9 @@ func (s *Set) awaitCompany(w host.Waiter) {
 	}
 }
 
-// remember notes in the identity who holds the catalog and where the nodes listen, for the next start; false says that it knows. Who
+// updateIdentity notes in the identity who holds the catalog and where the nodes listen, for the next start; false says that it knows. Who
 // has not changed since the cluster was formed needs no notes.
-func (m *membership) remember(i *Identity) bool {
+func (m *membership) updateIdentity(i *Identity) bool {
 	all := m.set.catalog.Members()
 	members, own := newestMembers(all), uint64(0)
 	for _, c := range all {
@@ -286,7 +286,7 @@ func (m *membership) remember(i *Identity) bool {
 	if own == 0 || slices.Equal(members, i.Controllers) {
 		return false
 	}
-	i.Controllers, i.Replica, i.Peers = members, own, m.everyone()
+	i.Controllers, i.Replica, i.Peers = members, own, m.allPeers()
 	return true
 }
 

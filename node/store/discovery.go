@@ -18,43 +18,43 @@ import (
 // strangeFor is how long a stranger is refused before the others are asked: mostly the catalog tells of it first. askAboutFor is how long
 // they are asked.
 const (
-	strangeFor  = 2 * time.Second
-	askAboutFor = 5 * time.Second
+	discoverAfter    = 2 * time.Second
+	discoveryTimeout = 5 * time.Second
 )
 
-// strangers is what a node knows of them.
-type strangers struct {
-	// refused brings the directories of those that were not let in.
-	refused *host.Queue[catalog.ID]
-	told    *host.Snapshot[hearsay]
+// discovery is what a node knows of them.
+type discovery struct {
+	// rejected brings the directories of those that were not let in.
+	rejected *host.Queue[catalog.ID]
+	reported *host.Snapshot[reportedMembers]
 }
 
-// hearsay is what other brokers have said: the replicas of the catalog, and where nodes listen. It never changes.
-type hearsay struct {
+// reportedMembers is what other brokers have said: the replicas of the catalog, and where nodes listen. It never changes.
+type reportedMembers struct {
 	members []catalog.Member
 	peers   []peer.Address
 }
 
-func newStrangers(t host.Tasks, w host.Waiter) strangers {
-	return strangers{host.NewQueue[catalog.ID](t, 1, w), host.NewSnapshot(t, &hearsay{})}
+func newDiscovery(t host.Tasks, w host.Waiter) discovery {
+	return discovery{host.NewQueue[catalog.ID](t, 1, w), host.NewSnapshot(t, &reportedMembers{})}
 }
 
 // admit lets a node in after all that the catalog here does not know yet, when others have told of it.
-func (s *strangers) admit(hello peer.Hello, refusal error) error {
+func (s *discovery) admit(hello peer.Hello, refusal error) error {
 	if refusal == nil || !strings.HasSuffix(refusal.Error(), peer.NotYet) {
 		return refusal
 	}
-	if slices.ContainsFunc(s.told.Load().members, func(m catalog.Member) bool { return m.Node == hello.Node && m.Directory == hello.Directory }) {
+	if slices.ContainsFunc(s.reported.Load().members, func(m catalog.Member) bool { return m.Node == hello.Node && m.Directory == hello.Directory }) {
 		return nil
 	}
-	s.refused.Post(hello.Directory)
+	s.rejected.Post(hello.Directory)
 	return refusal
 }
 
-// heardOf are the replicas of the catalog that raft may not know here yet: brokers are admitted first, and others may have told of more.
-func (m *membership) heardOf() []shard.Member {
+// knownReplicas are the replicas of the catalog that raft may not know here yet: brokers are admitted first, and others may have told of more.
+func (m *membership) knownReplicas() []shard.Member {
 	var all []shard.Member
-	for _, c := range slices.Concat(m.set.Catalog().Controllers, m.strangers.told.Load().members) {
+	for _, c := range slices.Concat(m.set.Catalog().Controllers, m.discovery.reported.Load().members) {
 		is := shard.Member{Replica: c.Replica, Node: c.Node, Directory: c.Directory}
 		if _, gone := m.set.Catalog().Gone.Get(c.Directory); !gone && !slices.Contains(all, is) {
 			all = append(all, is)
@@ -64,7 +64,7 @@ func (m *membership) heardOf() []shard.Member {
 }
 
 // addresses are where nodes listen whose directories the catalog here does not know.
-func (h *hearsay) addresses(image *catalog.Image) []peer.Address {
+func (h *reportedMembers) addresses(image *catalog.Image) []peer.Address {
 	return slices.DeleteFunc(slices.Clone(h.peers), func(p peer.Address) bool {
 		i := slices.IndexFunc(h.members, func(m catalog.Member) bool { return m.Node == p.Node })
 		if i < 0 {
@@ -76,38 +76,38 @@ func (h *hearsay) addresses(image *catalog.Image) []peer.Address {
 	})
 }
 
-// meetStrangers is the task that asks about them.
-func (m *membership) meetStrangers(w host.Waiter) {
+// runDiscovery is the task that asks about them.
+func (m *membership) runDiscovery(w host.Waiter) {
 	since := map[catalog.ID]host.Instant{}
 	var refused []catalog.ID
 	for !m.set.stopped() {
 		w.Wait()
-		refused, _ = m.strangers.refused.Drain(refused[:0])
+		refused, _ = m.discovery.rejected.Drain(refused[:0])
 		now, lasts := m.set.host.Clock.Now(), false
 		for _, directory := range refused {
 			first, again := since[directory]
 			if !again {
 				since[directory] = now
 			}
-			lasts = lasts || again && now.Sub(first) >= strangeFor
+			lasts = lasts || again && now.Sub(first) >= discoverAfter
 		}
-		if lasts && m.askAround() {
+		if lasts && m.discover() {
 			clear(since)
 		}
 	}
 }
 
-// askAround asks the other brokers who belongs to the cluster, and believes it; false says that nobody has answered.
-func (m *membership) askAround() bool {
+// discover asks the other brokers who belongs to the cluster, and believes it; false says that nobody has answered.
+func (m *membership) discover() bool {
 	s := m.set
 	through := slices.DeleteFunc(m.peerList(), func(p peer.Address) bool { return p.Node == s.o.Node })
 	o := JoinOptions{Secret: s.o.Secret, Transport: s.o.PeerTransport, Cancel: s.stopping, Knows: s.o.Knows}
-	a, err := apply(s.host, s.cluster.self.Load(), &o, through, m.address, s.host.Clock.Now().Add(askAboutFor))
+	a, err := requestJoin(s.host, s.cluster.self.Load(), &o, through, m.address, s.host.Clock.Now().Add(discoveryTimeout))
 	if err != nil {
 		s.host.Log.Info("a broker came while this one was away, and nobody tells of it yet", "reason", err)
 		return false
 	}
-	told := &hearsay{}
+	told := &reportedMembers{}
 	if told.members, err = controllersFromMeta(a.Controllers); err != nil {
 		s.host.Log.Warn("the answer of a broker cannot be read", "error", err)
 		return false
@@ -115,7 +115,7 @@ func (m *membership) askAround() bool {
 	for _, p := range a.Peers {
 		told.peers = append(told.peers, peer.Address{Node: p.Node, Addr: p.Address})
 	}
-	m.strangers.told.Store(told)
+	m.discovery.reported.Store(told)
 	s.metadata.changes.Wake() // for followPeers
 	s.host.Log.Info("brokers came while this one was away", "cluster", listNodes(nodesOf(told.members)))
 	return true

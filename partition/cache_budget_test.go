@@ -13,7 +13,7 @@ func TestCachesGrowForWhoLags(t *testing.T) {
 	defer w.Close()
 	w.AddNode("n").Boot(func(h host.Host) {
 		defer w.Stop()
-		r := newRoom(h, 0, 0)
+		r := newCacheBudget(h, 0, 0)
 		for _, c := range []struct {
 			held, spare int64
 			lags        bool
@@ -30,7 +30,7 @@ func TestCachesGrowForWhoLags(t *testing.T) {
 				t.Errorf("%+v: %d", c, got)
 			}
 		}
-		r = newRoom(h, 0, 32<<20)
+		r = newCacheBudget(h, 0, 32<<20)
 		if first, lagging := r.limit(), r.next(4<<30, true); first != 32<<20 || lagging != 32<<20 {
 			t.Errorf("with a limit of 32 MiB the cache may hold %d bytes at first, and %d for lagging consumers", first, lagging)
 		}

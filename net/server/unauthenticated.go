@@ -38,22 +38,22 @@ const Token int16 = -1
 
 const (
 	defaultLoginBytes = 512 << 10
-	// strangersAhead is how many requests a stranger may have unanswered. Clients wait for each answer.
-	strangersAhead = 4
+	// maxUnauthenticatedRequests is how many requests a stranger may have unanswered. Clients wait for each answer.
+	maxUnauthenticatedRequests = 4
 	// firstPiece is the memory with which a stranger's frame begins.
 	firstPiece = 4 << 10
 )
 
 var (
-	errStranger  = errors.New("it is not for who has not logged in")
-	errStrangers = errors.New("too much is being sent by clients that have not logged in")
-	errAhead     = errors.New("requests come before those before them were answered, and without a login")
+	errNotAuthenticated        = errors.New("it is not for who has not logged in")
+	errUnauthenticatedBytes    = errors.New("too much is being sent by clients that have not logged in")
+	errUnauthenticatedRequests = errors.New("requests come before those before them were answered, and without a login")
 )
 
 // Known says that the client has logged in. It is for the Handler: the next frame is read as one of who is known.
 func (c *Connection) Known() {
-	if c.stranger {
-		c.stranger, c.tokens = false, false
+	if c.unauthenticated {
+		c.unauthenticated, c.tokens = false, false
 		c.server.events.Post(event{known: c})
 	}
 }
@@ -64,33 +64,33 @@ func (c *Connection) Tokens() { c.tokens = true }
 
 // next reads a frame, by the rules for strangers as long as the client is one.
 func (c *Connection) next() (*host.Buffer, charge, error) {
-	if !c.stranger || c.listener().Guard != Login {
+	if !c.unauthenticated || c.listener().Guard != Login {
 		frame, bytes, err := c.readFrame()
 		return frame, charge{requests: bytes}, err
 	}
-	if c.waiting.Load() >= strangersAhead {
-		return nil, charge{}, errAhead
+	if c.waiting.Load() >= maxUnauthenticatedRequests {
+		return nil, charge{}, errUnauthenticatedRequests
 	}
-	frame, bytes, err := c.readStranger()
-	return frame, charge{strangers: bytes}, err
+	frame, bytes, err := c.readUnauthenticated()
+	return frame, charge{unauthenticated: bytes}, err
 }
 
 // charge is what a frame has taken until its response is sent: of Server.Requests, or of Options.StrangerBytes. The two are
 // separate so that unauthenticated clients cannot make authenticated ones wait.
-type charge struct{ requests, strangers int64 }
+type charge struct{ requests, unauthenticated int64 }
 
 func (c *Connection) release(taken charge) {
 	c.refund(taken.requests)
-	if taken.strangers > 0 {
-		c.server.strangers.Add(-taken.strangers)
+	if taken.unauthenticated > 0 {
+		c.server.unauthenticatedBytes.Add(-taken.unauthenticated)
 	}
 }
 
 func (c *Connection) listener() *Listener { return &c.server.listeners[c.Listener] }
 
-// readStranger is readFrame for a client that has not logged in. Only requests that belong to a login are read. Their memory
+// readUnauthenticated is readFrame for a client that has not logged in. Only requests that belong to a login are read. Their memory
 // grows with what has come, not with what was announced, and all strangers share Options.StrangerBytes.
-func (c *Connection) readStranger() (*host.Buffer, int64, error) {
+func (c *Connection) readUnauthenticated() (*host.Buffer, int64, error) {
 	s := c.server
 	if err := c.fill(); err != nil {
 		return nil, 0, err
@@ -107,7 +107,7 @@ func (c *Connection) readStranger() (*host.Buffer, int64, error) {
 	key := int16(binary.BigEndian.Uint16(c.ahead[4:]))
 	if !c.tokens && (s.options.BeforeLogin == nil || !s.options.BeforeLogin(key)) {
 		s.Numbers.Malformed.Add(1)
-		return nil, 0, fmt.Errorf("request of API %d: %w", key, errStranger)
+		return nil, 0, fmt.Errorf("request of API %d: %w", key, errNotAuthenticated)
 	}
 	return c.grow(size)
 }
@@ -123,7 +123,7 @@ func (c *Connection) grow(size int) (_ *host.Buffer, _ int64, err error) {
 	taken := int64(0)
 	defer func() {
 		if err != nil {
-			s.strangers.Add(-taken)
+			s.unauthenticatedBytes.Add(-taken)
 		}
 	}()
 	for {
@@ -137,9 +137,9 @@ func (c *Connection) grow(size int) (_ *host.Buffer, _ int64, err error) {
 		}
 		more := min(size, 2*have)
 		taken += int64(more - have)
-		if s.strangers.Add(int64(more-have)) > s.options.StrangerBytes {
+		if s.unauthenticatedBytes.Add(int64(more-have)) > s.options.StrangerBytes {
 			frame.Release()
-			return nil, 0, errStrangers
+			return nil, 0, errUnauthenticatedBytes
 		}
 		larger := s.host.Buffers.Get(more)
 		at = copy(larger.Bytes(), frame.Bytes())
@@ -148,13 +148,13 @@ func (c *Connection) grow(size int) (_ *host.Buffer, _ int64, err error) {
 	}
 }
 
-// strangers are the connections of who is not known yet, in the order in which they came.
-type strangers struct {
+// unauthenticatedConns are the connections of who is not known yet, in the order in which they came.
+type unauthenticatedConns struct {
 	open  map[int64]*Connection
 	queue []*Connection
 }
 
-func (r *strangers) add(c *Connection) {
+func (r *unauthenticatedConns) add(c *Connection) {
 	if len(r.queue) > 2*len(r.open)+100 { // most have become known, or gone
 		kept := r.queue[:0]
 		for _, q := range r.queue {
@@ -170,7 +170,7 @@ func (r *strangers) add(c *Connection) {
 }
 
 // oldest takes the one out that has been there for the longest, nil when there is none.
-func (r *strangers) oldest() *Connection {
+func (r *unauthenticatedConns) oldest() *Connection {
 	for len(r.queue) > 0 {
 		c := r.queue[0]
 		r.queue[0] = nil

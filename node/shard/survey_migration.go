@@ -10,8 +10,8 @@ import (
 // SurveyCopy are offsets whose batches an entry brings from another shard.
 type SurveyCopy struct{ Start, End int64 }
 
-// pass takes a record of a move.
-func (k *surveyed) pass(s wal.RecoveredShard, i int, r *record) {
+// addMigration takes a record of a move.
+func (k *surveyed) addMigration(s wal.RecoveredShard, i int, r *record) {
 	if r.kind == kindPrepare {
 		to := prepared(r)
 		m, _ := partition.DecodeManifest(r.command) //nolint:errcheck // of one that cannot be read, nothing is known

@@ -44,12 +44,12 @@ type standing struct {
 	// base is the epoch base: leader epoch = base + term.
 	base int32
 	// home is the number of the move that brought it here, 0 when it was born here: it names the directory.
-	home    uint64
-	passage Passage
+	home      uint64
+	migration Passage
 }
 
 // moves says that the partition has moved, or is about to.
-func (s standing) moves() bool { return s.home != 0 || s.passage != Passage{} }
+func (s standing) moves() bool { return s.home != 0 || s.migration != Passage{} }
 
 // leaves says that the partition is here and another shard is to get it, or has it.
 func (p Passage) leaves() bool { return p.Stage == Expected || p.Stage == Sealed }
@@ -97,8 +97,8 @@ type Seal struct {
 	LeaderEpoch int32
 }
 
-// Bear makes an empty partition whose leader epoch is base + term. One that is here already is left alone.
-func (s *Shard) Bear(p partition.ID, base int32) *Pending {
+// CreatePartition makes an empty partition whose leader epoch is base + term. One that is here already is left alone.
+func (s *Shard) CreatePartition(p partition.ID, base int32) *Pending {
 	if base == 0 { // as older releases read it
 		return s.Adopt(p, -1)
 	}
@@ -133,16 +133,18 @@ func (s *Shard) Expect(p partition.ID, number uint64, rollFrom int64) *Pending {
 }
 
 // Seal ends a partition: what is appended after that is refused. Requests are refused as soon as this one is admitted.
-func (s *Shard) Seal(p partition.ID, number uint64) *Pending { return s.pass(kindSeal, p, number) }
+func (s *Shard) Seal(p partition.ID, number uint64) *Pending {
+	return s.requestMigration(kindSeal, p, number)
+}
 
 // Release makes a partition that was expected elsewhere, or sealed, what it was before.
 func (s *Shard) Release(p partition.ID, number uint64) *Pending {
-	return s.pass(kindRelease, p, number)
+	return s.requestMigration(kindRelease, p, number)
 }
 
 // Leave drops a partition that lives elsewhere, or is on its way in and will not arrive.
 func (s *Shard) Leave(p partition.ID, number uint64) *Pending {
-	return s.pass(kindLeave, p, number)
+	return s.requestMigration(kindLeave, p, number)
 }
 
 // Settle opens a partition that has arrived. Its leader epoch is base + term.
@@ -170,7 +172,7 @@ func (s *Shard) Copy(p partition.ID, number uint64, start, end int64, batches []
 	return s.request(&request{kind: kindCopy, partition: p, number: number, batch: b, value: end, hold: hold})
 }
 
-func (s *Shard) pass(kind uint8, p partition.ID, number uint64) *Pending {
+func (s *Shard) requestMigration(kind uint8, p partition.ID, number uint64) *Pending {
 	return s.request(&request{kind: kind, partition: p, number: number})
 }
 
@@ -181,7 +183,7 @@ func (s *Shard) Sealing(id partition.ID) (*host.Future[Seal], bool) {
 		if r.dead || p == nil {
 			return Seal{}
 		}
-		return Seal{Passage: p.passage, Manifest: p.log.Manifest(), LeaderEpoch: leaderEpoch(p.base, r.term)}
+		return Seal{Passage: p.migration, Manifest: p.log.Manifest(), LeaderEpoch: leaderEpoch(p.base, r.term)}
 	})
 }
 
@@ -189,13 +191,13 @@ func (s *Shard) Sealing(id partition.ID) (*host.Future[Seal], bool) {
 func (s *Shard) Passing() iter.Seq2[partition.ID, *Place] { return s.passing.Load().All }
 
 // lives says that a partition takes requests here.
-func (p *held) lives() bool { return !p.closing && p.passage.lives() }
+func (p *hostedPartition) lives() bool { return !p.closing && p.migration.lives() }
 
 // close refuses requests to a partition whose seal is proposed.
 func (s *partitions) close(id partition.ID) {
 	if p := s.byID[id]; p != nil && !p.closing && p.lives() {
 		p.closing = true
-		s.tell(p)
+		s.updatePlace(p)
 	}
 }
 
@@ -204,13 +206,13 @@ func (s *partitions) reopen() {
 	for id := range s.passing.All {
 		if p := s.byID[id]; p != nil && p.closing {
 			p.closing = false
-			s.tell(p)
+			s.updatePlace(p)
 		}
 	}
 }
 
-// applyPassage applies a record of a move, with the bytes that belong to it.
-func (r *replica) applyPassage(e *raftpb.Entry, wall int64, rec *record, bytes *cursor) error {
+// applyMigration applies a record of a move, with the bytes that belong to it.
+func (r *replica) applyMigration(e *raftpb.Entry, wall int64, rec *record, bytes *cursor) error {
 	var b []byte
 	if rec.carries() {
 		var err error
@@ -219,7 +221,7 @@ func (r *replica) applyPassage(e *raftpb.Entry, wall int64, rec *record, bytes *
 		}
 	}
 	was := r.partitions.byID[rec.partition]
-	if err := r.partitions.applyPassage(rec, b, wall); err != nil {
+	if err := r.partitions.applyMigration(rec, b, wall); err != nil {
 		return err
 	}
 	is := r.partitions.byID[rec.partition]
@@ -228,7 +230,7 @@ func (r *replica) applyPassage(e *raftpb.Entry, wall int64, rec *record, bytes *
 		r.partitions.frees(e.GetIndex())
 		r.noteHoles(was)
 	case is != nil && rec.kind != kindCopy:
-		if rec.kind == kindSettle && is.passage.Stage == Open {
+		if rec.kind == kindSettle && is.migration.Stage == Open {
 			is.settled = r.host.Clock.Now()
 		}
 		r.noteHoles(is)
@@ -236,14 +238,14 @@ func (r *replica) applyPassage(e *raftpb.Entry, wall int64, rec *record, bytes *
 	return nil
 }
 
-// applyPassage applies a record of a move. It reads nothing but the record and the state.
-func (s *partitions) applyPassage(rec *record, b []byte, wall int64) error {
+// applyMigration applies a record of a move. It reads nothing but the record and the state.
+func (s *partitions) applyMigration(rec *record, b []byte, wall int64) error {
 	p := s.byID[rec.partition]
 	switch rec.kind {
 	case kindPrepare:
 		return s.prepare(rec, p)
 	case kindCopy:
-		if p == nil || p.passage != (Passage{Incoming, rec.number}) {
+		if p == nil || p.migration != (Passage{Incoming, rec.number}) {
 			return nil
 		}
 		return s.copy(p, b, wall)
@@ -251,7 +253,7 @@ func (s *partitions) applyPassage(rec *record, b []byte, wall int64) error {
 	if p == nil {
 		return nil
 	}
-	to, does := p.passage.after(rec)
+	to, does := p.migration.after(rec)
 	switch {
 	case !does:
 		return nil
@@ -266,14 +268,14 @@ func (s *partitions) applyPassage(rec *record, b []byte, wall int64) error {
 }
 
 // enter changes the stage of a partition.
-func (s *partitions) enter(p *held, to Passage) {
-	p.passage, p.closing = to, false
+func (s *partitions) enter(p *hostedPartition, to Passage) {
+	p.migration, p.closing = to, false
 	s.touch(p)
-	s.tell(p)
+	s.updatePlace(p)
 }
 
 // prepare makes a partition what a manifest says that another shard has sent.
-func (s *partitions) prepare(rec *record, p *held) error {
+func (s *partitions) prepare(rec *record, p *hostedPartition) error {
 	m, err := partition.DecodeManifest(rec.command)
 	if err != nil {
 		return err
@@ -288,11 +290,11 @@ func (s *partitions) prepare(rec *record, p *held) error {
 		if err != nil {
 			return err
 		}
-		p = &held{id: m.ID, log: log, standing: standing{home: rec.number, passage: to}}
+		p = &hostedPartition{id: m.ID, log: log, standing: standing{home: rec.number, migration: to}}
 		s.add(p)
 		s.touch(p)
 		return nil
-	case p.passage != Passage{Incoming, rec.number} || m.End < p.log.End() || m.LogStart < p.log.View().LogStart:
+	case p.migration != Passage{Incoming, rec.number} || m.End < p.log.End() || m.LogStart < p.log.View().LogStart:
 		return nil // late
 	}
 	if err := p.log.Install(m, true); err != nil {
@@ -303,7 +305,7 @@ func (s *partitions) prepare(rec *record, p *held) error {
 }
 
 // copy appends batches as they are, as far as they follow each other.
-func (s *partitions) copy(p *held, b []byte, wall int64) error {
+func (s *partitions) copy(p *hostedPartition, b []byte, wall int64) error {
 	s.touch(p)
 	for len(b) > 0 {
 		h, err := batch.Parse(b)
@@ -326,14 +328,14 @@ func (s *partitions) copy(p *held, b []byte, wall int64) error {
 	return nil
 }
 
-// putPassage appends where a partition's files are and how far it is on its way.
-func putPassage(b []byte, home uint64, p Passage) []byte {
+// putMigration appends where a partition's files are and how far it is on its way.
+func putMigration(b []byte, home uint64, p Passage) []byte {
 	b = binary.AppendUvarint(b, home)
 	b = append(b, byte(p.Stage))
 	return binary.AppendUvarint(b, p.Number)
 }
 
-func takePassage(f *sections.Fields) (home uint64, p Passage) {
+func takeMigration(f *sections.Fields) (home uint64, p Passage) {
 	home = f.Unsigned()
 	if p.Stage = Stage(f.Byte()); p.Stage > Arrived {
 		f.Fail()

@@ -5,21 +5,21 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// restAfter is after how many idle ticks a leader lets its shard rest.
-const restAfter = 6
+// quiesceAfter is after how many idle ticks a leader lets its shard rest.
+const quiesceAfter = 6
 
 // Contexts of heartbeats and their answers that raft never sees.
 const (
-	// sayRest in a heartbeat: the shard is idle, everybody has everything up to the commit index, no heartbeats follow.
-	sayRest = 1
-	// sayRestBehind is sayRest while somebody who is suspected lacks entries.
-	sayRestBehind = 2
-	// sayWake in an answer: somebody needs a leader that sends heartbeats.
-	sayWake = 3
-	// sayWhole in an answer: all partitions of the replica are whole now.
-	sayWhole = 4
-	// sayFilling in an acknowledgement or an answer: some are not.
-	sayFilling = 5
+	// signalQuiesce in a heartbeat: the shard is idle, everybody has everything up to the commit index, no heartbeats follow.
+	signalQuiesce = 1
+	// signalQuiesceBehind is sayRest while somebody who is suspected lacks entries.
+	signalQuiesceBehind = 2
+	// signalWake in an answer: somebody needs a leader that sends heartbeats.
+	signalWake = 3
+	// signalComplete in an answer: all partitions of the replica are whole now.
+	signalComplete = 4
+	// signalIncomplete in an acknowledgement or an answer: some are not.
+	signalIncomplete = 5
 )
 
 // idle says that nothing is to be done in a shard that this replica leads. Who reaches no majority any more is not idle: its
@@ -38,7 +38,7 @@ func (r *replica) idle() bool {
 		if m.suspected {
 			continue
 		}
-		if m.match != last || r.ticks-m.contactTick > restAfter {
+		if m.match != last || r.ticks-m.contactTick > quiesceAfter {
 			return false
 		}
 		if !m.Learner {
@@ -48,33 +48,33 @@ func (r *replica) idle() bool {
 	return reached >= r.others.majority()
 }
 
-// rest stops heartbeats and ticks when the leader has been idle for some time; it returns whether it did.
-func (r *replica) rest() bool {
+// quiesce stops heartbeats and ticks when the leader has been idle for some time; it returns whether it did.
+func (r *replica) quiesce() bool {
 	if !r.idle() {
 		r.idleTicks = 0
 		return false
 	}
-	if r.idleTicks++; r.idleTicks < restAfter {
+	if r.idleTicks++; r.idleTicks < quiesceAfter {
 		return false
 	}
-	r.resting = true
-	say := byte(sayRest)
+	r.quiesced = true
+	say := byte(signalQuiesce)
 	for _, m := range r.others.list {
 		if m.match != r.applied {
-			say = sayRestBehind
+			say = signalQuiesceBehind
 		}
 	}
 	for _, m := range r.others.list {
 		if !m.suspected {
-			r.say(raftpb.MsgHeartbeat, m.Replica, r.term, say)
+			r.signal(raftpb.MsgHeartbeat, m.Replica, r.term, say)
 		}
 	}
 	r.publishProgress()
 	return true
 }
 
-// say sends a heartbeat, or an answer to one, that is for this package and not for raft.
-func (r *replica) say(kind raftpb.MessageType, to, term uint64, what byte) {
+// signal sends a heartbeat, or an answer to one, that is for this package and not for raft.
+func (r *replica) signal(kind raftpb.MessageType, to, term uint64, what byte) {
 	commit := r.applied
 	m := &raftpb.Message{Type: kind.Enum(), To: &to, From: &r.o.Replica, Term: &term, Context: []byte{what}}
 	if kind == raftpb.MsgHeartbeat {
@@ -83,21 +83,21 @@ func (r *replica) say(kind raftpb.MessageType, to, term uint64, what byte) {
 	r.send(m)
 }
 
-// hush looks at a message for what concerns rest. It returns true when the message is not for raft.
-func (r *replica) hush(m *raftpb.Message) bool {
+// handleQuiesce looks at a message for what concerns rest. It returns true when the message is not for raft.
+func (r *replica) handleQuiesce(m *raftpb.Message) bool {
 	own := len(m.GetContext()) == 1
 	switch {
 	case own && m.GetType() == raftpb.MsgHeartbeat:
-		r.restWith(m)
+		r.quiesceFollower(m)
 		return true
 	case own && m.GetType() == raftpb.MsgHeartbeatResp:
-		if m.GetTerm() < r.term && m.GetContext()[0] == sayWake && r.others.hears(m.GetFrom()).Learner {
+		if m.GetTerm() < r.term && m.GetContext()[0] == signalWake && r.others.lookup(m.GetFrom()).Learner {
 			r.wake(m) // it has just started, and does not campaign
 		}
 		if m.GetTerm() == r.term {
 			r.wake(m)
-			if what := m.GetContext()[0]; what == sayWhole || what == sayFilling {
-				r.others.hears(m.GetFrom()).filling = what == sayFilling
+			if what := m.GetContext()[0]; what == signalComplete || what == signalIncomplete {
+				r.others.lookup(m.GetFrom()).filling = what == signalIncomplete
 				r.measure()
 			}
 		}
@@ -110,17 +110,17 @@ func (r *replica) hush(m *raftpb.Message) bool {
 	return false
 }
 
-// restWith does what a leader says that rests, if this replica is where the leader thinks it is.
-func (r *replica) restWith(m *raftpb.Message) {
+// quiesceFollower does what a leader says that rests, if this replica is where the leader thinks it is.
+func (r *replica) quiesceFollower(m *raftpb.Message) {
 	plain := &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), To: m.To, From: m.From, Term: m.Term, Commit: m.Commit}
 	_ = r.node.Step(plain)
 	known := m.GetTerm() == r.term && m.GetFrom() == r.leader && r.window.last() == m.GetCommit() && len(r.stash) == 0
 	if !known || r.reads.pending() {
-		r.say(raftpb.MsgHeartbeatResp, m.GetFrom(), m.GetTerm(), sayWake)
+		r.signal(raftpb.MsgHeartbeatResp, m.GetFrom(), m.GetTerm(), signalWake)
 		return
 	}
-	r.resting = true
-	if m.GetContext()[0] == sayRest {
+	r.quiesced = true
+	if m.GetContext()[0] == signalQuiesce {
 		r.safe = m.GetCommit()
 	}
 	r.publishProgress()
@@ -133,23 +133,23 @@ func (r *replica) fills(was int) {
 	if (was > 0) == missing || r.leading || r.leader == raft.None {
 		return
 	}
-	what := byte(sayWhole)
+	what := byte(signalComplete)
 	if missing {
-		what = sayFilling
+		what = signalIncomplete
 	}
-	r.say(raftpb.MsgHeartbeatResp, r.leader, r.term, what)
+	r.signal(raftpb.MsgHeartbeatResp, r.leader, r.term, what)
 }
 
 // wake begins to tick again, because of a message if m is not nil. Unless it came from the leader, the leader is told,
 // whose heartbeats the others need then.
 func (r *replica) wake(m *raftpb.Message) {
 	r.idleTicks = 0
-	if !r.resting || r.alone() || r.retired != "" {
+	if !r.quiesced || r.alone() || r.retired != "" {
 		return
 	}
-	r.resting = false
+	r.quiesced = false
 	r.publishStatus() // who ticks may sleep while all shards rest, and looks at the status when it is woken
 	if !r.leading && r.leader != raft.None && (m == nil || m.GetFrom() != r.leader) {
-		r.say(raftpb.MsgHeartbeatResp, r.leader, r.term, sayWake)
+		r.signal(raftpb.MsgHeartbeatResp, r.leader, r.term, signalWake)
 	}
 }

@@ -13,8 +13,8 @@ const leastCache = 64 << 20
 // lookAtMemory is how long others may wait for memory that the caches hold.
 const lookAtMemory = time.Second
 
-// room is how much the writers' caches may hold: what the options say, or what the machine has to spare.
-type room struct {
+// cacheBudget is how much the writers' caches may hold: what the options say, or what the machine has to spare.
+type cacheBudget struct {
 	// fixed is the bound that the options give, 0 for none.
 	fixed int64
 	// most limits a bound that is not fixed.
@@ -30,11 +30,11 @@ type room struct {
 	closing *host.Future[struct{}]
 }
 
-func newRoom(h host.Host, fixed, most int64) *room {
+func newCacheBudget(h host.Host, fixed, most int64) *cacheBudget {
 	if most <= 0 {
 		most = math.MaxInt64
 	}
-	r := &room{fixed: fixed, most: most, small: host.NewCounter(h.Tasks), large: host.NewCounter(h.Tasks), missed: host.NewCounter(h.Tasks),
+	r := &cacheBudget{fixed: fixed, most: most, small: host.NewCounter(h.Tasks), large: host.NewCounter(h.Tasks), missed: host.NewCounter(h.Tasks),
 		written: host.NewCounter(h.Tasks), closing: host.NewFuture[struct{}](h.Tasks)}
 	first := fixed
 	if fixed == 0 {
@@ -46,14 +46,14 @@ func newRoom(h host.Host, fixed, most int64) *room {
 }
 
 // limit is the bound of all caches.
-func (r *room) limit() int64 { return *r.bound.Load() }
+func (r *cacheBudget) limit() int64 { return *r.bound.Load() }
 
 // held is what all caches hold.
-func (r *room) held() int64 { return r.small.Load() + r.large.Load() }
+func (r *cacheBudget) held() int64 { return r.small.Load() + r.large.Load() }
 
 // next is the bound when the machine has so much to spare. Memory that is touched for the first time costs as much as all the rest of a
 // produce, so the caches grow only while somebody lags: who reads a moment too late, while others write.
-func (r *room) next(spare int64, lags bool) int64 {
+func (r *cacheBudget) next(spare int64, lags bool) int64 {
 	if spare = min(spare, r.most); lags {
 		return spare
 	}
@@ -64,7 +64,7 @@ func (r *room) next(spare int64, lags bool) int64 {
 // nobody writes. What they hold of deleted segments stays until then, or until it is the oldest: memory that is used again costs
 // nothing, and to give it back and ask for it anew costs as much as all the rest of a produce.
 func (s *Shared) follow() {
-	r, w := s.room, s.host.Tasks.NewWaiter()
+	r, w := s.cacheBudget, s.host.Tasks.NewWaiter()
 	r.closing.Watch(w)
 	var missed, written int64
 	for {

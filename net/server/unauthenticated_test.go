@@ -56,15 +56,15 @@ func TestBeforeTheLogin(t *testing.T) {
 				}
 			}
 		})
-		awaitStrangerBytes(t, s, 0)
+		awaitUnauthenticatedBytes(t, s, 0)
 	}
 }
 
-func awaitStrangerBytes(t *testing.T, s *Server, want int64) {
+func awaitUnauthenticatedBytes(t *testing.T, s *Server, want int64) {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); s.strangers.Load() != want; time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(time.Minute); s.unauthenticatedBytes.Load() != want; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("%d bytes are charged to unauthenticated clients, want %d", s.strangers.Load(), want)
+			t.Fatalf("%d bytes are charged to unauthenticated clients, want %d", s.unauthenticatedBytes.Load(), want)
 		}
 	}
 }
@@ -87,7 +87,7 @@ func TestCompleteFramesStayCharged(t *testing.T) {
 		t.Error("a small request was refused, want it served")
 	}
 	waiting.Close()
-	awaitStrangerBytes(t, s, 0)
+	awaitUnauthenticatedBytes(t, s, 0)
 }
 
 func TestStrangersMakeRoom(t *testing.T) {
