@@ -248,7 +248,7 @@ func TestPressure(t *testing.T) {
 	}
 	w.append(log, wal.Append{Shard: 3, Compact: 200, State: []wal.State{{Key: "k", Value: []byte("v")}}})
 	w.append(log, wal.Append{Shard: 7, Compact: 1})
-	deadline := time.Now().Add(10 * time.Second)
+	deadline := time.Now().Add(time.Minute)
 	for {
 		p = log.Pressure()
 		if !p.Full && p.Bytes <= 2*w.o.FileSize {

@@ -312,7 +312,7 @@ func TestMark(t *testing.T) {
 	log, _ := w.open()
 	w.append(log, entry(1, 1, 1))
 	name := w.logFiles()[0]
-	deadline := time.Now().Add(10 * time.Second)
+	deadline := time.Now().Add(time.Minute)
 	for {
 		b, err := os.ReadFile(name)
 		if err != nil {

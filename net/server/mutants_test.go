@@ -14,7 +14,7 @@ func TestStrangerMutants(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			mutant.Enable(name)
 			defer mutant.Enable("")
-			err := strangersMakeRoom(t)
+			err := evictUnauthenticated()
 			if err == nil {
 				t.Fatal("nobody noticed")
 			}

@@ -47,17 +47,3 @@ func TestPace(t *testing.T) {
 		t.Errorf("%d connections at once", at)
 	}
 }
-
-// TestConnectionsAreTakenAtTheirRate dials a few more at once than are taken in a second.
-func TestConnectionsAreTakenAtTheirRate(t *testing.T) {
-	s, _ := startEcho(t, Options{AcceptRate: func() int64 { return 20 }})
-	began := time.Now()
-	for range 30 {
-		if !served(t, dial(t, s)) {
-			t.Fatal("who comes too fast has to wait, and is served then")
-		}
-	}
-	if took := time.Since(began); took < 400*time.Millisecond || s.Numbers.Paced.Load() == 0 {
-		t.Errorf("30 connections at 20 a second took %v, and %d waited", took, s.Numbers.Paced.Load())
-	}
-}

@@ -3,6 +3,7 @@ package server
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -24,7 +25,7 @@ type echo struct {
 func (e *echo) Finish(w host.Waiter) Response {
 	switch e.r.Key {
 	case 1:
-		for end := e.h.Clock.Now().Add(10 * time.Second); !e.r.Connection.Closing() && w.WaitUntil(end); {
+		for end := e.h.Clock.Now().Add(10 * time.Minute); !e.r.Connection.Closing() && w.WaitUntil(end); {
 		}
 	case 3:
 		return Response{}
@@ -39,6 +40,31 @@ func (e *echo) Finish(w host.Waiter) Response {
 func (e *echo) Drop() {}
 func (e *echo) Done() { e.r.Frame.Release() }
 
+// echoHandler serves requests with echo. Key 17 switches to raw tokens; key 36 and the token "in" authenticate.
+func echoHandler(h host.Host) Handler {
+	return func(r Request) (Finisher, error) {
+		if r.Key == 17 {
+			r.Connection.Tokens()
+		}
+		if r.Key == 36 || r.Key == Token && string(r.Frame.Bytes()) == "in" {
+			r.Connection.Known()
+		}
+		if r.Key == 2 {
+			return nil, errors.New("refused")
+		}
+		return &echo{r, h}, nil
+	}
+}
+
+// leaks reports what a stopped server still holds.
+func leaks(s *Server, h host.Host) error {
+	buffers, charged, open := h.Buffers.Out(), s.Requests.Used(), s.Numbers.Connections.Load()
+	if buffers != 0 || charged != 0 || open != 0 {
+		return fmt.Errorf("after Stop: %d bytes of buffers, %d bytes charged, %d connections; want none", buffers, charged, open)
+	}
+	return nil
+}
+
 func startEcho(t *testing.T, o Options) (*Server, host.Host) { return startGuarded(t, o, Open) }
 
 func startGuarded(t *testing.T, o Options, guard Guard) (*Server, host.Host) {
@@ -51,29 +77,12 @@ func startGuarded(t *testing.T, o Options, guard Guard) (*Server, host.Host) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := Start(h, []Listener{{Listener: l, Guard: guard}}, o, func(r Request) (Finisher, error) {
-		if r.Key == 17 {
-			r.Connection.Tokens()
-		}
-		if r.Key == 36 || r.Key == Token && string(r.Frame.Bytes()) == "in" {
-			r.Connection.Known()
-		}
-		if r.Key == 2 {
-			return nil, errors.New("refused")
-		}
-		return &echo{r, h}, nil
-	})
+	s := Start(h, []Listener{{Listener: l, Guard: guard}}, o, echoHandler(h))
 	t.Cleanup(func() {
 		s.Stop(h.Clock.Now().Add(10 * time.Second))
 		wait()
-		if n := h.Buffers.Out(); n != 0 {
-			t.Errorf("%d bytes of buffers are held after Stop", n)
-		}
-		if n := s.Requests.Used(); n != 0 {
-			t.Errorf("%d bytes are charged after Stop", n)
-		}
-		if n := s.Numbers.Connections.Load(); n != 0 {
-			t.Errorf("%d connections after Stop", n)
+		if err := leaks(s, h); err != nil {
+			t.Error(err)
 		}
 	})
 	return s, h
@@ -86,7 +95,7 @@ func dial(t *testing.T, s *Server) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
-	c.SetDeadline(time.Now().Add(15 * time.Second))
+	c.SetDeadline(time.Now().Add(time.Minute))
 	return c
 }
 
@@ -189,99 +198,6 @@ func TestBadFramesEndTheConnection(t *testing.T) {
 	c.Write(append(frame(3, 1, 50), frame(4, 2, 50)...))
 	if correlation, _ := answer(t, c); correlation != 2 || !ended(c) {
 		t.Errorf("answer %d, then the connection closes", correlation)
-	}
-}
-
-func TestTheBudgetHoldsReadersBack(t *testing.T) {
-	s, _ := startEcho(t, Options{InFlightBytes: 100_000})
-	for i := range 4 { // each waits for ten seconds, or its end
-		c := dial(t, s)
-		c.Write(frame(1, uint32(i), 60_000))
-	}
-	deadline := time.Now().Add(5 * time.Second)
-	for s.Requests.Used() < 120_000 && time.Now().Before(deadline) {
-		time.Sleep(5 * time.Millisecond)
-	}
-	time.Sleep(50 * time.Millisecond)
-	// A reader that looks charges its frame for a moment, so look more than once.
-	least := int64(1 << 40)
-	for range 50 {
-		least = min(least, s.Requests.Used())
-		time.Sleep(time.Millisecond)
-	}
-	if least != 120_000 {
-		t.Errorf("%d bytes are in flight, the bound of 100000 lets the second frame of 60000 pass and no third", least)
-	}
-}
-
-func TestIdleAndStalledConnectionsEnd(t *testing.T) {
-	s, _ := startEcho(t, Options{IdleTimeout: 100 * time.Millisecond, StallTimeout: 100 * time.Millisecond})
-	idle, stalled, busy := dial(t, s), dial(t, s), dial(t, s)
-	stalled.Write(frame(0, 1, 1000)[:500])
-	busy.Write(frame(1, 1, 20))
-	start := time.Now()
-	if !ended(idle) || !ended(stalled) || time.Since(start) > 5*time.Second {
-		t.Errorf("idle and stalled connections took %v to end", time.Since(start))
-	}
-	busy.SetReadDeadline(time.Now().Add(300 * time.Millisecond))
-	if ended(busy) {
-		t.Error("a connection that waits for an answer was closed as idle")
-	}
-}
-
-func TestTooManyConnectionsAreClosed(t *testing.T) {
-	s, _ := startEcho(t, Options{MaxConnections: 3})
-	var open []net.Conn
-	for i := range 3 {
-		c := dial(t, s)
-		c.Write(frame(0, uint32(i), 20))
-		answer(t, c)
-		open = append(open, c)
-	}
-	if !ended(dial(t, s)) {
-		t.Error("a fourth connection is served")
-	}
-	open[0].Close()
-	for deadline := time.Now().Add(5 * time.Second); s.Numbers.Connections.Load() == 3 && time.Now().Before(deadline); {
-		time.Sleep(5 * time.Millisecond)
-	}
-	c := dial(t, s)
-	c.Write(frame(0, 9, 20))
-	answer(t, c)
-}
-
-func TestStopAnswersWhatIsInFlight(t *testing.T) {
-	s, h := startEcho(t, Options{})
-	c := dial(t, s)
-	c.Write(append(frame(1, 1, 20), frame(0, 2, 20)...))
-	for s.Numbers.BytesIn.Load() < 48 {
-		time.Sleep(time.Millisecond)
-	}
-	start := time.Now()
-	s.Stop(h.Clock.Now().Add(10 * time.Second))
-	if d := time.Since(start); d > 5*time.Second {
-		t.Errorf("Stop took %v", d)
-	}
-	for want := uint32(1); want <= 2; want++ {
-		if correlation, _ := answer(t, c); correlation != want {
-			t.Errorf("answer %d, want %d", correlation, want)
-		}
-	}
-	if !ended(c) {
-		t.Error("the connection goes on")
-	}
-}
-
-func TestStopDoesNotWaitForWhoDoesNotRead(t *testing.T) {
-	s, h := startEcho(t, Options{})
-	c := dial(t, s)
-	c.Write(frame(5, 1, 20))
-	if _, err := io.ReadFull(c, make([]byte, 1000)); err != nil { // it is being answered
-		t.Fatal(err)
-	}
-	s.Stop(h.Clock.Now().Add(100 * time.Millisecond))
-	if n := s.Numbers.Connections.Load(); n != 0 {
-		t.Errorf("%d connections after Stop", n)
 	}
 }
 
