@@ -48,7 +48,7 @@ func (w *builder) write(b []byte) error {
 		w.seg.exists = true
 		if w.file, err = w.log.shared.host.Disk.Create(w.seg.name+logSuffix, 0, host.Mode{}); err != nil {
 			w.abandon()
-			return fmt.Errorf("make segment %s: %w", w.seg.name, err)
+			return fmt.Errorf("create segment %s: %w", w.seg.name, err)
 		}
 	}
 	err := w.file.WriteAt(w.info.Bytes, b)

@@ -238,7 +238,7 @@ func DecodeCheckpoint(b []byte) (Checkpoint, error) {
 	c := Checkpoint{Generations: 1}
 	version := f.Byte()
 	if version > checkpointVersion || f.Bad {
-		return Checkpoint{}, fmt.Errorf("decode a partition's checkpoint: format version %d is not known", version)
+		return Checkpoint{}, fmt.Errorf("decode partition checkpoint: unknown format version %d", version)
 	}
 	c.ID = f.id()
 	if version == checkpointVersion {
@@ -247,7 +247,7 @@ func DecodeCheckpoint(b []byte) (Checkpoint, error) {
 		c.decodeOlder(&f, version)
 	}
 	if f.Bad || len(f.Left) != 0 || !c.sound() {
-		return Checkpoint{}, f.failure("a partition's checkpoint")
+		return Checkpoint{}, f.failure("partition checkpoint")
 	}
 	return c, nil
 }
@@ -306,7 +306,7 @@ func DecodeSegments(b []byte, at level.Level) ([]SegmentInfo, error) {
 		f.Bad = f.Bad || !segments[i].sound()
 	}
 	if f.Bad || len(f.Left) > 0 {
-		return nil, f.failure("a list of segments")
+		return nil, f.failure("segment list")
 	}
 	return segments, nil
 }

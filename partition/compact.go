@@ -75,10 +75,10 @@ type CompactStats struct {
 }
 
 // ErrEnded is returned by a compaction that was told to end.
-var ErrEnded = errors.New("the compaction was ended")
+var ErrEnded = errors.New("compaction was cancelled")
 
 // errFull ends the first reading.
-var errFull = errors.New("the map of keys is full")
+var errFull = errors.New("the key map is full")
 
 // BeginCompaction prepares a run over what Dirt says; nil when there is nothing to do. Only the owner calls it. The caller
 // ends it with TakeCompaction, by the owner, or with Abandon.

@@ -115,7 +115,7 @@ func (w *groupWriter) flush() error {
 		return ErrEnded
 	}
 	if w.out.info.Bytes+int64(len(w.pending)) > maxSegmentBytes {
-		return fmt.Errorf("segment %s becomes too large", w.out.seg.name)
+		return fmt.Errorf("segment %s exceeds the maximum size", w.out.seg.name)
 	}
 	if err := w.out.write(w.pending); err != nil {
 		return err

@@ -78,7 +78,7 @@ func (f *Fill) Agrees(s SegmentInfo) bool {
 func (f *Fill) Write(b []byte) (more bool, err error) {
 	n, next, err := f.check(b)
 	if err != nil {
-		return false, fmt.Errorf("fill %v at offset %d: %w", f.log.id, f.Next(), err)
+		return false, fmt.Errorf("repair %v at offset %d: %w", f.log.id, f.Next(), err)
 	}
 	if n == 0 {
 		err := f.Reach(next)
@@ -87,7 +87,7 @@ func (f *Fill) Write(b []byte) (more bool, err error) {
 	if err := f.put(b[:n]); err != nil {
 		f.abandon()
 		f.next = -1
-		return false, fmt.Errorf("fill %v: %w", f.log.id, err)
+		return false, fmt.Errorf("repair %v: %w", f.log.id, err)
 	}
 	f.next, f.info.End = next, next
 	return !f.Full(), nil
@@ -118,15 +118,15 @@ func (f *Fill) check(b []byte) (n int, next int64, err error) {
 		case err != nil:
 			return 0, 0, fmt.Errorf("%w: %w", ErrCorrupt, err)
 		case h.Size() > len(b)-n:
-			return 0, 0, fmt.Errorf("a batch of %d bytes was cut off: %w", h.Size(), ErrCorrupt)
+			return 0, 0, fmt.Errorf("truncated batch of %d bytes: %w", h.Size(), ErrCorrupt)
 		case f.misplaced(&h, next):
 			return 0, 0, fmt.Errorf("a batch has offsets %d to %d: %w", h.BaseOffset, h.LastOffset(), ErrCorrupt)
 		case h.LastOffset() >= f.hole.End:
-			return 0, 0, fmt.Errorf("a batch has offsets %d to %d, the hole ends at %d: %w", h.BaseOffset, h.LastOffset(), f.hole.End, ErrCorrupt)
+			return 0, 0, fmt.Errorf("a batch has offsets %d to %d, but the gap ends at %d: %w", h.BaseOffset, h.LastOffset(), f.hole.End, ErrCorrupt)
 		case !f.epochs.mayBe(&h):
 			return 0, 0, fmt.Errorf("a batch at offset %d has leader epoch %d: %w", h.BaseOffset, h.LeaderEpoch, ErrCorrupt)
 		case f.info.Bytes+int64(n+h.Size()) > maxSegmentBytes:
-			return 0, 0, fmt.Errorf("a segment becomes too large")
+			return 0, 0, fmt.Errorf("segment exceeds the maximum size")
 		}
 		if err := batch.CheckCRC(b[n : n+h.Size()]); err != nil {
 			return 0, 0, fmt.Errorf("%w: %w", ErrCorrupt, err)

@@ -101,17 +101,17 @@ func (s *Shared) writeIndex(g *segment, w indexWrite, size int64) error {
 		if err == nil && len(have) >= within {
 			entries = append(have[:within:within], w.entries...)
 		} else {
-			s.host.Log.Warn("an index is bad and is made again", "segment", g.name)
+			s.host.Log.Warn("index is invalid; rebuilding it", "segment", g.name)
 			if block, entries, err = 0, nil, nil; err == nil {
 				entries, err = s.scanIndex(g, size)
 			}
 			if errors.Is(err, ErrCorrupt) || errors.Is(err, ErrDropped) {
-				s.host.Log.Warn("an index cannot be made again", "segment", g.name, "error", err)
+				s.host.Log.Warn("cannot rebuild an index", "segment", g.name, "error", err)
 				return file.Close() // the segment is damaged: a reader or the scrub finds out
 			}
 			if err != nil {
 				file.Close()
-				return fmt.Errorf("make index of segment %s again: %w", g.name, err)
+				return fmt.Errorf("rebuild index of segment %s: %w", g.name, err)
 			}
 		}
 	}
@@ -139,7 +139,7 @@ func putIndex(file host.File, base, block int64, entries []indexEntry) error {
 	return file.WriteAt(block*indexBlock, b)
 }
 
-var errBadIndex = errors.New("bad index")
+var errBadIndex = errors.New("invalid index")
 
 func readIndexBlock(file host.File, base, block int64) ([]indexEntry, error) {
 	var b [indexBlock]byte

@@ -53,7 +53,7 @@ func (f *Fill) Link(from *Log, file SegmentInfo) (bool, error) {
 	if err != nil {
 		f.Abandon()
 		f.next, f.info = -1, SegmentInfo{}
-		f.log.shared.host.Log.Info("a segment cannot be linked, and is copied", "segment", r.seg.name, "reason", fmt.Sprint(err))
+		f.log.shared.host.Log.Info("cannot hard-link a segment; copying it", "segment", r.seg.name, "reason", fmt.Sprint(err))
 		return false, nil
 	}
 	return true, nil

@@ -106,7 +106,7 @@ func (l *Log) Append(b Batch) error {
 		err = ErrDropped
 	case err != nil:
 	case h.Size() != len(b.Bytes):
-		err = fmt.Errorf("a batch of %d bytes says that it has %d", len(b.Bytes), h.Size())
+		err = fmt.Errorf("a batch of %d bytes declares a size of %d", len(b.Bytes), h.Size())
 	case h.BaseOffset != l.end:
 		err = fmt.Errorf("a batch begins at offset %d, the log ends at %d", h.BaseOffset, l.end)
 	case h.LastOffsetDelta < 0:

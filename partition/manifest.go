@@ -62,7 +62,7 @@ func DecodeManifest(b []byte) (Manifest, error) {
 	var m Manifest
 	version := f.Byte()
 	if version > manifestVersion || f.Bad {
-		return m, fmt.Errorf("decode a partition's manifest: format version %d is not known", version)
+		return m, fmt.Errorf("decode partition manifest: unknown format version %d", version)
 	}
 	m.ID = f.id()
 	if version == manifestVersion {
@@ -76,7 +76,7 @@ func DecodeManifest(b []byte) (Manifest, error) {
 		sound = sound && e.Start <= m.End && (i == 0 || e.Start >= m.Epochs[i-1].Start && e.Epoch > m.Epochs[i-1].Epoch)
 	}
 	if f.Bad || len(f.Left) != 0 || !sound {
-		return Manifest{}, f.failure("a partition's manifest")
+		return Manifest{}, f.failure("partition manifest")
 	}
 	return m, nil
 }
@@ -131,7 +131,7 @@ func (l *Log) keepLeftovers(m Manifest) error {
 	for _, name := range names {
 		base, generation, suffix, ok := parseName(name)
 		if !ok {
-			return fmt.Errorf("%s/%s is not a file of a partition: move it away", l.dir, name)
+			return fmt.Errorf("%s/%s is not a partition file: move it out of the data directory", l.dir, name)
 		}
 		// Only what apply wrote: it may not be written over by what this log will apply.
 		if suffix == logSuffix && generation == 0 && base < m.End {

@@ -61,7 +61,7 @@ func Open(s *Shared, dir string, c Checkpoint) (*Log, error) {
 
 func open(s *Shared, dir string, c Checkpoint) (*Log, error) {
 	if !c.sound() {
-		return nil, fmt.Errorf("its checkpoint makes no sense: %w", ErrCorrupt)
+		return nil, fmt.Errorf("invalid checkpoint: %w", ErrCorrupt)
 	}
 	l := newLog(s, dir, c.ID)
 	l.logStart, l.end, l.epochs, l.marks = c.LogStart, c.End, slices.Clone(c.Epochs), slices.Clone(c.Marks)
@@ -118,7 +118,7 @@ func (l *Log) markLost(r *rolledSegment, why string) {
 	l.damaged = append(l.damaged, r)
 	l.regress++
 	l.dirty = true
-	l.shared.host.Log.Error("a segment is damaged and its records are not served until they are here again",
+	l.shared.host.Log.Error("segment is corrupt; its records are unavailable until it is repaired",
 		"file", r.seg.name+logSuffix, "from", r.info.Base, "to", r.info.End, "reason", why)
 }
 
@@ -205,7 +205,7 @@ func (l *Log) sweep(c *Checkpoint) (found map[fileID]bool, err error) {
 		id := fileID{base, generation}
 		switch {
 		case !ok:
-			return nil, fmt.Errorf("%s/%s is not a file of a partition: move it away", l.dir, name)
+			return nil, fmt.Errorf("%s/%s is not a partition file: move it out of the data directory", l.dir, name)
 		case !known[id]:
 			if err := l.shared.remove(l.dir + "/" + name); err != nil {
 				return nil, err

@@ -57,7 +57,7 @@ func (f *fields) producer(e *producer) int64 {
 func DecodeProducers(b []byte) (*Producers, error) {
 	f := fieldsOf(b)
 	if v := f.Byte(); v != producersVersion || f.Bad {
-		return nil, fmt.Errorf("decode producers: format version %d is not known", v)
+		return nil, fmt.Errorf("decode producers: unknown format version %d", v)
 	}
 	p := NewProducers()
 	p.swept, p.count = f.Signed(), f.Count(6)

@@ -48,7 +48,7 @@ func (s *Shared) removeAll() {
 			}
 			if err != nil {
 				// The space is not free, and nothing else is wrong: the next start deletes what no checkpoint names.
-				s.host.Log.Error("files cannot be deleted", "error", err)
+				s.host.Log.Error("cannot delete segment files", "error", err)
 			}
 		}
 		clear(todo)
@@ -106,7 +106,7 @@ func (s *Shared) RemoveDir(dir string) error {
 	err := s.emptyDir(dir)
 	if err == nil {
 		if err = s.host.Disk.Remove(dir); err != nil && !errors.Is(err, host.ErrNotExist) && !errors.Is(err, host.ErrIO) {
-			s.host.Log.Warn("the directory of a partition that is gone stays, empty", "directory", dir, "reason", err) // a mount, say
+			s.host.Log.Warn("cannot remove the empty directory of a deleted partition", "directory", dir, "reason", err) // a mount, say
 			return nil
 		}
 	}
@@ -123,7 +123,7 @@ func (s *Shared) emptyDir(dir string) error {
 	}
 	for _, name := range names {
 		if strings.HasSuffix(name, "/") {
-			return fmt.Errorf("%s holds a directory %s that is not Millrace's", dir, name)
+			return fmt.Errorf("%s contains the unexpected directory %s", dir, name)
 		}
 		if err := s.remove(dir + "/" + name); err != nil {
 			return err

@@ -128,7 +128,7 @@ func (s *Shared) start(name string, run func()) {
 // fail ends all writing.
 func (s *Shared) fail(err error) {
 	s.failed.Set(err)
-	s.host.Log.Error("segments can no longer be written", "error", err)
+	s.host.Log.Error("segment write failed", "error", err)
 }
 
 // Failed is set when a segment cannot be written: the node must stop.

@@ -226,7 +226,7 @@ func (x *source) lookup(yes before) (indexEntry, error) {
 	e, found, err := x.findInFile(yes)
 	if err != nil {
 		// The index is only a help: without it, the scan begins at the start.
-		x.shared.host.Log.Warn("an index cannot be used", "segment", x.seg.name, "error", err)
+		x.shared.host.Log.Warn("cannot use an index", "segment", x.seg.name, "error", err)
 		if x.rolled {
 			x.shared.repairIndex(x.seg, x.size)
 		}
@@ -270,7 +270,7 @@ func (x *source) locate(offset int64) (int64, batch.Header, error) {
 func (x *source) following(pos, next int64) (batch.Header, error) {
 	h, err := x.header(pos)
 	if err == nil && h.BaseOffset != next && !x.info.Sparse {
-		err = x.corrupt(pos, fmt.Errorf("offset %d stands where %d belongs", h.BaseOffset, next))
+		err = x.corrupt(pos, fmt.Errorf("found offset %d, expected %d", h.BaseOffset, next))
 	}
 	return h, err
 }
@@ -314,7 +314,7 @@ func latestOf(h *batch.Header) int64 {
 func (s *Shared) repairIndex(g *segment, size int64) {
 	entries, err := s.scanIndex(g, size)
 	if err != nil {
-		s.host.Log.Warn("an index cannot be made again", "segment", g.name, "error", err)
+		s.host.Log.Warn("cannot rebuild an index", "segment", g.name, "error", err)
 		return
 	}
 	done := host.NewFuture[error](s.host.Tasks)

@@ -77,7 +77,7 @@ func (s *Shared) retire(g *segment) bool {
 		return true
 	}
 	if err = s.removeLarge(one.name); err != nil { // the node stops: the next start deletes it
-		s.host.Log.Error("files cannot be deleted", "error", err)
+		s.host.Log.Error("cannot delete segment files", "error", err)
 	}
 	return true
 }
@@ -198,7 +198,7 @@ func (w *writer) trimSpare(g *segment) error {
 		return nil
 	}
 	if err := w.cut(g, w.spares.begun[i].pos); err != nil {
-		return fmt.Errorf("cut the old end off segment %s: %w", g.name, err)
+		return fmt.Errorf("truncate recycled segment %s: %w", g.name, err)
 	}
 	return nil
 }

@@ -55,7 +55,7 @@ func (l *Log) OffsetForTime(ts int64) (Position, bool, error) {
 			continue
 		}
 		if err != nil {
-			err = fmt.Errorf("look for time %d in %v: %w", ts, l.id, err)
+			err = fmt.Errorf("search for timestamp %d in %v: %w", ts, l.id, err)
 		}
 		return p, found, err
 	}
@@ -156,7 +156,7 @@ func (l *Log) MaxTimestamp() (Position, bool, error) {
 			return Position{}, false, nil
 		}
 		if !v.Whole {
-			return Position{}, false, fmt.Errorf("look for the greatest time of %v: %w", l.id, ErrMissing)
+			return Position{}, false, fmt.Errorf("search for the maximum timestamp of %v: %w", l.id, ErrMissing)
 		}
 		p, found, again, err := l.search(v, v.MaxTimestamp)
 		if !again && !found && err == nil {
@@ -170,7 +170,7 @@ func (l *Log) MaxTimestamp() (Position, bool, error) {
 			continue
 		}
 		if err != nil {
-			err = fmt.Errorf("look for the greatest time of %v: %w", l.id, err)
+			err = fmt.Errorf("search for the maximum timestamp of %v: %w", l.id, err)
 		}
 		return p, found, err
 	}

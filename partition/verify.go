@@ -109,7 +109,7 @@ func (c *course) finished(info *SegmentInfo) error {
 	case !c.sparse && c.next != info.End || c.next > info.End:
 		return fmt.Errorf("it ends at offset %d instead of %d: %w", c.next, info.End, ErrCorrupt)
 	case c.sparse && c.sum != info.Sum:
-		return fmt.Errorf("the offsets of its batches do not check: %w", ErrCorrupt)
+		return fmt.Errorf("offset checksum mismatch: %w", ErrCorrupt)
 	}
 	return nil
 }
@@ -192,7 +192,7 @@ func (x *source) checkPiece(v *View, from, to int64, memory ...*chunk) error {
 	return nil
 }
 
-var errEpoch = errors.New("its leader epoch is not that of its offsets")
+var errEpoch = errors.New("its leader epoch does not match its offsets")
 
 // sound checks the whole batches at the start of b, the first of which is the next one of a walk, and returns how many
 // bytes are sound. A batch that is cut off at the end of b is no error, unless it is the first.
@@ -219,7 +219,7 @@ func (v *View) sound(b []byte, c *course) (int, error) {
 		at += h.Size()
 	}
 	if at == 0 {
-		return 0, errors.New("it is cut off")
+		return 0, errors.New("it is truncated")
 	}
 	return at, nil
 }

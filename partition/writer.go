@@ -165,7 +165,7 @@ func (w *writer) try(ops []writeOp) error {
 		return w.writeChunks(ops)
 	case makeSegment:
 		if _, err := w.file(op.seg); err != nil {
-			return fmt.Errorf("make segment %s: %w", op.seg.name, err)
+			return fmt.Errorf("create segment %s: %w", op.seg.name, err)
 		}
 	case syncSegment:
 		return w.sync(op)

@@ -211,7 +211,7 @@ func (p *Place) again(disk host.Disk, b []byte) error {
 		err = errors.Join(f.WriteAt(p.At, b), f.Sync(), f.Close())
 	}
 	if err != nil {
-		return fmt.Errorf("wal: making a payload in %s durable: %w", p.File, err)
+		return fmt.Errorf("wal: syncing a payload in %s: %w", p.File, err)
 	}
 	return nil
 }

@@ -160,8 +160,8 @@ func TestDamage(t *testing.T) {
 		{"last group header torn", func(b []byte, at []int) []byte { b[at[2]+20]++; return b }, 2, nil, ""},
 		{"last group half written", func(b []byte, at []int) []byte { clear(b[at[2]+4096 : at[2]+8192]); return b }, 2, nil, ""},
 		{"padding of the last group", func(b []byte, at []int) []byte { b[at[2]+8191]++; return b }, 3, nil, ""},
-		{"middle group", func(b []byte, at []int) []byte { b[at[1]+64+48+3]++; return b }, 0, wal.ErrCorrupt, "offset 12288, and a good one behind it at offset 20480"},
-		{"middle group header", func(b []byte, at []int) []byte { clear(b[at[1] : at[1]+64]); return b }, 0, wal.ErrCorrupt, "bad group"},
+		{"middle group", func(b []byte, at []int) []byte { b[at[1]+64+48+3]++; return b }, 0, wal.ErrCorrupt, "offset 12288, followed by a valid one at offset 20480"},
+		{"middle group header", func(b []byte, at []int) []byte { clear(b[at[1] : at[1]+64]); return b }, 0, wal.ErrCorrupt, "corrupt group"},
 		{"first group", func(b []byte, at []int) []byte { b[at[0]+100]++; return b }, 0, wal.ErrCorrupt, "offset 4096"},
 		{"all groups", func(b []byte, at []int) []byte { clear(b[4096:]); return b }, 0, nil, ""},
 		{"header checksum", func(b []byte, at []int) []byte { b[50]++; return b }, 0, wal.ErrCorrupt, "0000000000000001.wal has a bad checksum"},
@@ -177,7 +177,7 @@ func TestDamage(t *testing.T) {
 			copy(b[at[0]:], b[at[1]:at[2]])
 			copy(b[at[1]:], g)
 			return b
-		}, 0, wal.ErrCorrupt, "bad group"},
+		}, 0, wal.ErrCorrupt, "corrupt group"},
 		{"group repeated", func(b []byte, at []int) []byte {
 			copy(b[at[2]+8192:], b[at[2]:at[2]+8192])
 			return b

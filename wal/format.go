@@ -62,7 +62,7 @@ func parseFileHeader(block []byte, name string, directory [16]byte, number uint6
 	}
 	// The version comes first: a newer one may keep its checksum elsewhere.
 	if v := le.Uint32(block[8:]); v > formatVersion {
-		return h, fmt.Errorf("%w: %s has format %d, and this version of Millrace knows formats up to %d: start the version that wrote it, or a newer one", ErrForeign, name, v, formatVersion)
+		return h, fmt.Errorf("%w: %s has format %d, but this release supports formats up to %d only: use the release that wrote it, or a newer one", ErrForeign, name, v, formatVersion)
 	}
 	if crc.Checksum(block[:60]) != le.Uint32(block[60:]) || le.Uint32(block[8:]) == 0 {
 		return h, fmt.Errorf("%w: the header of %s has a bad checksum", ErrCorrupt, name)
@@ -72,10 +72,10 @@ func parseFileHeader(block []byte, name string, directory [16]byte, number uint6
 	h.number = le.Uint64(block[40:])
 	h.size = int64(le.Uint64(block[48:]))
 	if h.directory != directory {
-		return h, fmt.Errorf("%w: %s belongs to data directory %x, and this one is %x: put the right directory back", ErrForeign, name, h.directory, directory)
+		return h, fmt.Errorf("%w: %s belongs to data directory %x, not to %x: restore the right directory", ErrForeign, name, h.directory, directory)
 	}
 	if h.number != number || h.size < smallestFile || h.size%host.Align != 0 {
-		return h, fmt.Errorf("%w: the header of %s says that it is file %d of %d bytes", ErrCorrupt, name, h.number, h.size)
+		return h, fmt.Errorf("%w: the header of %s declares file number %d and %d bytes", ErrCorrupt, name, h.number, h.size)
 	}
 	return h, nil
 }

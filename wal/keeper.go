@@ -99,7 +99,7 @@ func (k *keeper) run() {
 		f, err := k.prepare(wanted, least)
 		if errors.Is(err, host.ErrNoSpace) {
 			// Checkpoints and retention may make room.
-			k.host.Log.Error("no space for the next file of the write-ahead log", slog.Int64("bytes", wanted), slog.Any("error", err))
+			k.host.Log.Error("no space for the next WAL file; retrying", slog.Int64("bytes", wanted), slog.Any("error", err))
 			k.events.Post(event{short: true})
 			deadline = k.host.Clock.Now().Add(retryAfter)
 			continue
@@ -164,10 +164,10 @@ func (k *keeper) prepare(size, least int64) (*file, error) {
 	}
 	name := fileName(k.o.Dir, header.number, logSuffix)
 	if err := k.host.Disk.Rename(s.name, name); err != nil {
-		return nil, fmt.Errorf("wal: naming %s: %w", name, err)
+		return nil, fmt.Errorf("wal: renaming to %s: %w", name, err)
 	}
 	if err := k.host.Disk.SyncDir(k.o.Dir); err != nil {
-		return nil, fmt.Errorf("wal: making the name of %s durable: %w", name, err)
+		return nil, fmt.Errorf("wal: syncing the directory of %s: %w", name, err)
 	}
 	k.number++
 	return k.file(header, name, s.handle), nil
@@ -188,7 +188,7 @@ func (k *keeper) file(header fileHeader, name string, handle host.File) *file {
 func newGeneration(h host.Host) (uint64, error) {
 	var b [8]byte
 	if _, err := h.Secure.Read(b[:]); err != nil {
-		return 0, fmt.Errorf("wal: drawing a generation: %w", err)
+		return 0, fmt.Errorf("wal: generating a file generation: %w", err)
 	}
 	return uint64(b[0]) | uint64(b[1])<<8 | uint64(b[2])<<16 | uint64(b[3])<<24 |
 		uint64(b[4])<<32 | uint64(b[5])<<40 | uint64(b[6])<<48 | uint64(b[7])<<56, nil
@@ -230,7 +230,7 @@ func (k *keeper) spare(size, least int64) (spare, error) {
 	size = k.fit(size, least)
 	s := spare{name: fileName(k.o.Dir, k.number+1, spareSuffix), size: size}
 	if err := k.create(&s); err != nil {
-		return s, fmt.Errorf("wal: making %s of %d bytes: %w", s.name, size, err)
+		return s, fmt.Errorf("wal: creating %s of %d bytes: %w", s.name, size, err)
 	}
 	return s, nil
 }
@@ -314,7 +314,7 @@ func (k *keeper) keep(s spare) {
 func (k *keeper) remove(s spare) {
 	s.handle.Close()
 	if err := k.host.Disk.Remove(s.name); err != nil {
-		k.host.Log.Warn("removing a spare file of the write-ahead log", slog.String("file", s.name), slog.Any("error", err))
+		k.host.Log.Warn("cannot remove a spare WAL file", slog.String("file", s.name), slog.Any("error", err))
 	}
 }
 

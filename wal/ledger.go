@@ -87,7 +87,7 @@ func (l *ledger) book(number uint64) *book {
 // check says whether an append may follow what the shard has. It looks only at what recovery relies on.
 func (l *ledger) check(a *Append) error {
 	if a.Forget && (a.HardState != nil || len(a.Entries) > 0 || len(a.State) > 0 || a.Compact > 0) {
-		return fmt.Errorf("wal: shard %d: an append that forgets the shard has more in it", a.Shard)
+		return fmt.Errorf("wal: shard %d: an append with Forget has other fields set", a.Shard)
 	}
 	for i := range a.State {
 		if s := &a.State[i]; len(s.Key) > MaxKey || len(s.Value) > MaxRecord {

@@ -14,9 +14,9 @@ var (
 	ErrClosed = errors.New("the write-ahead log is closed")
 	// ErrCorrupt says that the log is damaged where it cannot be a write cut short by a crash, so that acknowledged
 	// records may be missing. The log is not opened.
-	ErrCorrupt = errors.New("the write-ahead log is damaged")
+	ErrCorrupt = errors.New("the write-ahead log is corrupt")
 	// ErrForeign says that a file belongs to another data directory or was written by a newer version.
-	ErrForeign = errors.New("the write-ahead log cannot be used here")
+	ErrForeign = errors.New("the write-ahead log is incompatible with this data directory or release")
 	// ErrGone says that what was to be read is not in the log any more.
 	ErrGone = errors.New("no longer in the write-ahead log")
 )

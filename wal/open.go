@@ -73,19 +73,19 @@ func (w *writer) load(k *keeper) (*reading, []RecoveredShard, error) {
 // list returns the numbers of the log's files, ascending, and gives the spare ones to the keeper.
 func (w *writer) list(k *keeper) ([]uint64, error) {
 	if err := w.host.Disk.Mkdir(w.o.Dir); err != nil {
-		return nil, fmt.Errorf("wal: making %s: %w", w.o.Dir, err)
+		return nil, fmt.Errorf("wal: creating %s: %w", w.o.Dir, err)
 	}
 	parent := path.Dir(w.o.Dir)
 	if parent == "." {
 		parent = ""
 	}
 	if err := w.host.Disk.SyncDir(parent); err != nil {
-		return nil, fmt.Errorf("wal: making the name of %s durable: %w", w.o.Dir, err)
+		return nil, fmt.Errorf("wal: syncing the directory of %s: %w", w.o.Dir, err)
 	}
 	// A process that was killed may have left names that are not durable: a spare file that would be a log file again
 	// after a power cut must not be written.
 	if err := w.host.Disk.SyncDir(w.o.Dir); err != nil {
-		return nil, fmt.Errorf("wal: making the names in %s durable: %w", w.o.Dir, err)
+		return nil, fmt.Errorf("wal: syncing directory %s: %w", w.o.Dir, err)
 	}
 	names, err := w.host.Disk.List(w.o.Dir)
 	if err != nil {
@@ -115,7 +115,7 @@ func (w *writer) addSpare(k *keeper, name string) error {
 	size, err := f.Size()
 	if err != nil {
 		f.Close()
-		return fmt.Errorf("wal: asking for the size of %s: %w", name, err)
+		return fmt.Errorf("wal: getting the size of %s: %w", name, err)
 	}
 	k.keep(spare{name: name, size: size, handle: f, found: true})
 	return nil
@@ -194,7 +194,7 @@ func (r *reading) open(name string, number uint64) (*file, error) {
 	size, err := handle.Size()
 	if err != nil {
 		handle.Close()
-		return nil, fmt.Errorf("wal: asking for the size of %s: %w", name, err)
+		return nil, fmt.Errorf("wal: getting the size of %s: %w", name, err)
 	}
 	if size < headerBlock {
 		handle.Close()
@@ -207,7 +207,7 @@ func (r *reading) open(name string, number uint64) (*file, error) {
 	}
 	header, err := parseFileHeader(block, name, r.w.o.Directory, number)
 	if err == nil && header.size != size {
-		err = fmt.Errorf("%w: %s has %d bytes, and was made with %d", ErrCorrupt, name, size, header.size)
+		err = fmt.Errorf("%w: %s has %d bytes, but was created with %d", ErrCorrupt, name, size, header.size)
 	}
 	if err != nil {
 		handle.Close()
@@ -291,7 +291,7 @@ func (r *reading) checkRests() error {
 			return err
 		}
 		if found {
-			return fmt.Errorf("%w: %s has a bad group at offset %d, and a good one behind it at offset %d: acknowledged records are lost, take them from a replica or a backup", ErrCorrupt, rest.file.name, rest.offset, later)
+			return fmt.Errorf("%w: %s has a corrupt group at offset %d, followed by a valid one at offset %d: acknowledged records are lost, restore them from a replica or a backup", ErrCorrupt, rest.file.name, rest.offset, later)
 		}
 	}
 	return nil
@@ -309,7 +309,7 @@ func (r *reading) finish() ([]RecoveredShard, error) {
 	w.written = r.sequence
 	if r.last != nil {
 		if r.oldest > r.first {
-			return nil, fmt.Errorf("%w: %s is missing or has no good group", ErrCorrupt, fileName(w.o.Dir, r.first, logSuffix))
+			return nil, fmt.Errorf("%w: %s is missing or has no valid group", ErrCorrupt, fileName(w.o.Dir, r.first, logSuffix))
 		}
 		if err := r.settle(); err != nil {
 			return nil, err
@@ -323,7 +323,7 @@ func (r *reading) finish() ([]RecoveredShard, error) {
 		return nil, err
 	}
 	if len(w.open) > 0 {
-		w.host.Log.Info("write-ahead log recovered", slog.Int("files", len(w.open)), slog.Uint64("groups to", r.sequence),
+		w.host.Log.Info("WAL recovered", slog.Int("files", len(w.open)), slog.Uint64("groups to", r.sequence),
 			slog.String("end", r.endName), slog.Int64("offset", r.endOffset))
 	}
 	if r.last == nil {
@@ -354,7 +354,7 @@ func (r *reading) again(f *file, g groupHeader) error {
 		return fmt.Errorf("wal: reading the last groups of %s: %w", f.name, err)
 	}
 	if err := f.handle.WriteAt(g.offset, group.Bytes()); err != nil {
-		return fmt.Errorf("wal: writing the last groups of %s again: %w", f.name, err)
+		return fmt.Errorf("wal: rewriting the last groups of %s: %w", f.name, err)
 	}
 	return nil
 }

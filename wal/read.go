@@ -83,7 +83,7 @@ func (r *Reader) ReadPayload(at Location) (*host.Buffer, error) {
 	defer payload.Release()
 	t, ok := parseTable(data[len(data)-int(at.table):], at.payload)
 	if !ok {
-		return nil, fmt.Errorf("%w: the record in %s at offset %d says nothing sensible of its payload", ErrCorrupt, f.name, at.offset)
+		return nil, fmt.Errorf("%w: the record in %s at offset %d has an invalid payload table", ErrCorrupt, f.name, at.offset)
 	}
 	return t.gather(r.log.host, payload.Bytes())
 }

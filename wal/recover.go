@@ -79,7 +79,7 @@ func (r *recovery) record(rec *scanned) error {
 		delete(s.states, string(rec.body))
 		s.listed = nil
 	default:
-		return fmt.Errorf("%w: it has records of kind %d, which this version of Millrace does not know", ErrForeign, rec.kind)
+		return fmt.Errorf("%w: it has records of kind %d, which this release does not support", ErrForeign, rec.kind)
 	}
 	return nil
 }
@@ -144,7 +144,7 @@ func (s *recovering) whole(id uint64) error {
 		front := make([]Entry, 0, len(s.copies)+len(s.entries))
 		for _, index := range slices.Sorted(maps.Keys(s.copies)) {
 			if len(s.entries) > 0 && index >= s.entries[0].Index {
-				return fmt.Errorf("%w: shard %d: copied entry %d lies behind the log's end", ErrCorrupt, id, index)
+				return fmt.Errorf("%w: shard %d: copied entry %d is beyond the end of the log", ErrCorrupt, id, index)
 			}
 			front = append(front, s.copies[index])
 		}

@@ -277,7 +277,7 @@ func (w *writer) releaseGroup() {
 func (w *writer) finish() {
 	err := w.failed
 	if err != nil {
-		w.host.Log.Error("the write-ahead log has failed; the node must stop", slog.Any("error", err))
+		w.host.Log.Error("WAL failed; the node must stop", slog.Any("error", err))
 		w.broken.Set(err)
 	} else {
 		err = ErrClosed

@@ -154,7 +154,7 @@ func (a *answers) take(f *frame) error {
 		return nil
 	}
 	if len(f.head) < answerSize || f.head[0] != itemAnswer || uint64(binary.LittleEndian.Uint32(f.head[4:])) != uint64(len(f.head)) {
-		return fmt.Errorf("%w: this is no answer", errMalformed)
+		return fmt.Errorf("%w: expected a response", errMalformed)
 	}
 	sum := uint32(0)
 	if f.payload != nil && !f.unsummed {
@@ -167,7 +167,7 @@ func (a *answers) take(f *frame) error {
 	id := binary.LittleEndian.Uint64(f.head[itemSize:])
 	c := a.open[id]
 	if c == nil {
-		return fmt.Errorf("%w: answer to a call that was not made", errMalformed)
+		return fmt.Errorf("%w: response to an unknown request", errMalformed)
 	}
 	delete(a.open, id)
 	var r reply
@@ -182,7 +182,7 @@ func (a *answers) take(f *frame) error {
 	case answerBusy:
 		r.err = ErrBusy
 	default:
-		return fmt.Errorf("%w: answer of kind %d", errMalformed, status)
+		return fmt.Errorf("%w: response with status %d", errMalformed, status)
 	}
 	if !c.answer.Set(r) && r.body != nil {
 		r.body.Release()
@@ -193,7 +193,7 @@ func (a *answers) take(f *frame) error {
 // brokenBy logs an end of a connection that is not an ordinary one.
 func (l *Links) brokenBy(node int32, err error) {
 	if err != io.EOF {
-		l.host.Log.Debug("connection with a peer ends", "peer", node, "error", err)
+		l.host.Log.Debug("peer connection closed", "peer", node, "error", err)
 	}
 }
 

@@ -177,14 +177,14 @@ func (e refused) handle(k *keeper) {
 		return
 	}
 	if away(e.err) {
-		k.l.host.Log.Info("peer cannot be reached", "peer", e.who, "reason", e.err)
+		k.l.host.Log.Info("cannot connect to peer", "peer", e.who, "reason", e.err)
 		return
 	}
 	if strings.HasSuffix(text, NotYet) && !again {
-		k.l.host.Log.Info("no connection with a peer yet", "peer", e.who, "reason", e.err)
+		k.l.host.Log.Info("peer handshake failed: membership not propagated yet", "peer", e.who, "reason", e.err)
 		return
 	}
-	k.l.host.Log.Warn("no connection with a peer", "peer", e.who, "reason", e.err)
+	k.l.host.Log.Warn("peer connection failed", "peer", e.who, "reason", e.err)
 }
 
 func (e peers) handle(k *keeper) {

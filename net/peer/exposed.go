@@ -10,11 +10,11 @@ import (
 // machine reach. It returns nil when all of them are loopback addresses.
 func Exposed(listen string, peers []Address) error {
 	if listen != "" && !Loopback(listen) {
-		return fmt.Errorf("the address for peers, %s, can be reached from other machines: give all nodes one secret, or certificates", listen)
+		return fmt.Errorf("peer address %s is reachable from other machines: configure a cluster secret or peer certificates on all nodes", listen)
 	}
 	for _, p := range peers {
 		if !Loopback(p.Addr) {
-			return fmt.Errorf("peer %d at %s is on another machine: give all nodes one secret, or certificates", p.Node, p.Addr)
+			return fmt.Errorf("peer %d at %s is on another machine: configure a cluster secret or peer certificates on all nodes", p.Node, p.Addr)
 		}
 	}
 	return nil

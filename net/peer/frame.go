@@ -214,7 +214,7 @@ func (r *reader) next() (frame, error) {
 	le := binary.LittleEndian
 	h := r.ahead[r.start : r.start+headerSize]
 	if le.Uint32(h[20:]) != crc.Checksum(h[:20]) {
-		return f, fmt.Errorf("%w: the checksum of a frame's header is wrong", errMalformed)
+		return f, fmt.Errorf("%w: frame header checksum mismatch", errMalformed)
 	}
 	head, payload, sum := int64(le.Uint32(h[0:])), int64(le.Uint32(h[4:])), le.Uint32(h[8:])
 	flags := le.Uint32(h[16:])
@@ -239,7 +239,7 @@ func (r *reader) next() (frame, error) {
 	}
 	if crc.Checksum(f.head) != sum {
 		f.release()
-		return f, fmt.Errorf("%w: the checksum of a frame's head is wrong", errMalformed)
+		return f, fmt.Errorf("%w: frame head checksum mismatch", errMalformed)
 	}
 	if payload > 0 {
 		if f.payload, err = r.take(int(payload)); err != nil {
@@ -255,5 +255,5 @@ func (f *frame) check(sum uint32) error {
 	if f.unsummed || sum == f.sum {
 		return nil
 	}
-	return fmt.Errorf("%w: the checksum of a frame's payload is wrong", errMalformed)
+	return fmt.Errorf("%w: frame payload checksum mismatch", errMalformed)
 }

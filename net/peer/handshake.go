@@ -16,14 +16,14 @@ const (
 )
 
 var (
-	errNotAdmitted = errors.New("this node refuses")
+	errNotAdmitted = errors.New("rejected by this node")
 	errSecret      = errors.New("the cluster secrets of the two nodes differ")
 )
 
 // refusedError is the reason for which a peer refused.
 type refusedError string
 
-func (e refusedError) Error() string { return "the peer refuses: " + string(e) }
+func (e refusedError) Error() string { return "rejected by the peer: " + string(e) }
 
 // AdviceOnCopies says what to do with two copies of a data directory when nobody can tell which one is the original. The number
 // of starts does not tell: somebody may have started a copy that was made while the original ran.
@@ -75,12 +75,12 @@ func readHandshake(c host.Conn, want uint8) ([]byte, error) {
 		return nil, refusedError(b[envelopeSize:])
 	case noteOldCopy:
 		if size < proofSize {
-			return nil, fmt.Errorf("%w: refusal of %d bytes", errMalformed, size)
+			return nil, fmt.Errorf("%w: rejection of %d bytes", errMalformed, size)
 		}
 		rest := b[envelopeSize:]
 		return nil, &oldCopyRefusal{refusedError(rest[proofSize:]), rest[:proofSize]}
 	}
-	return nil, fmt.Errorf("%w: message %d when %d was due", errMalformed, kind, want)
+	return nil, fmt.Errorf("%w: got message kind %d, expected %d", errMalformed, kind, want)
 }
 
 // refuse tells the peer why, if it listens.
@@ -120,7 +120,7 @@ func (l *Links) deadlines(c host.Conn, t host.Instant) {
 func (l *Links) newGreeting(s stream, target int32, v uint16) (*greeting, error) {
 	g := &greeting{version: v, oldest: oldest, stream: s, hello: *l.self.Load(), target: target}
 	if _, err := io.ReadFull(l.host.Secure, g.nonce[:]); err != nil {
-		return nil, fmt.Errorf("draw a nonce: %w", err)
+		return nil, fmt.Errorf("generate a nonce: %w", err)
 	}
 	return g, nil
 }

@@ -65,7 +65,7 @@ func openEnvelope(b []byte) (kind uint8, size int, err error) {
 	size = int(binary.LittleEndian.Uint16(b[6:]))
 	switch {
 	case [4]byte(b[:4]) != magic:
-		return 0, 0, fmt.Errorf("%w: this is not a node of Millrace", errMalformed)
+		return 0, 0, fmt.Errorf("%w: the peer is not a Millrace node", errMalformed)
 	case b[5] != 0 || size > maxEnvelope:
 		return 0, 0, fmt.Errorf("%w: message before authentication", errMalformed)
 	}

@@ -17,7 +17,7 @@ func TestExposed(t *testing.T) {
 			t.Errorf("a peer at %s: %v", addr, err)
 		}
 	}
-	if _, err := Start(newHost(t), Options{Listen: "0.0.0.0:0"}, nil); err == nil || !strings.Contains(err.Error(), "one secret") {
+	if _, err := Start(newHost(t), Options{Listen: "0.0.0.0:0"}, nil); err == nil || !strings.Contains(err.Error(), "cluster secret") {
 		t.Errorf("a listener for everybody without a secret: %v", err)
 	}
 }

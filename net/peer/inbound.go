@@ -130,7 +130,7 @@ func (in *inbound) open(f *frame) error {
 		rest = rest[size:]
 	}
 	if f.payload != nil && at != len(f.payload.Bytes()) || f.unsummed {
-		return fmt.Errorf("%w: a frame's payload is longer than its messages say", errMalformed)
+		return fmt.Errorf("%w: the frame payload is longer than its messages declare", errMalformed)
 	}
 	return f.check(sum)
 }
@@ -152,7 +152,7 @@ func (in *inbound) item(b []byte) error {
 		for i.kind = itemMessage; len(c.b) > 0; {
 			i.message = c.beat()
 			if c.short {
-				return fmt.Errorf("%w: pack of heartbeats", errMalformed)
+				return fmt.Errorf("%w: heartbeat batch", errMalformed)
 			}
 			in.items = append(in.items, i)
 		}
@@ -190,7 +190,7 @@ func (in *inbound) deliver() error {
 	return nil
 }
 
-var errFlood = errors.New("the peer asks and does not read the answers")
+var errFlood = errors.New("the peer sends requests but does not read the responses")
 
 // call has a call served by a task of its own, or refuses it.
 func (in *inbound) call(i *item) error {

@@ -116,7 +116,7 @@ func (k *keeper) look(now host.Instant) (due host.Instant) {
 				end = n.doubted
 			default:
 				n.vitals.quiet.Add(1)
-				k.l.host.Log.Warn("peer is silent", "peer", n.id)
+				k.l.host.Log.Warn("peer heartbeat timed out", "peer", n.id)
 				k.updateStatus(n)
 			}
 		}

@@ -73,7 +73,7 @@ func or[T ~int | ~int64](v *T, def T) {
 func Start(h host.Host, o Options, handler Handler) (*Links, error) {
 	o = o.withDefaults(h)
 	if len(o.Self.Cluster) > maxCluster {
-		return nil, fmt.Errorf("the cluster's id is longer than %d bytes", maxCluster)
+		return nil, fmt.Errorf("the cluster id is longer than %d bytes", maxCluster)
 	}
 	if len(o.Secret) == 0 && !o.Certified {
 		if err := Exposed(o.Listen, o.Peers); err != nil {
@@ -150,7 +150,7 @@ func (l *Links) accept(listener host.Listener) {
 		case errors.Is(err, host.ErrClosed):
 			return
 		case err != nil:
-			l.host.Log.Error("accept a peer", "error", err)
+			l.host.Log.Error("cannot accept a peer connection", "error", err)
 			l.host.Clock.Sleep(100 * time.Millisecond)
 			continue
 		}

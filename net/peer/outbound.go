@@ -155,7 +155,7 @@ func (s *sender) run() {
 				continue
 			}
 			if err != nil && !errors.Is(err, host.ErrClosed) {
-				s.l.host.Log.Debug("link to a peer", "peer", s.node, "stream", s.stream, "error", err)
+				s.l.host.Log.Debug("peer link failed", "peer", s.node, "stream", s.stream, "error", err)
 			}
 			until = s.l.host.Clock.Now().Add(pause/2 + time.Duration(s.l.host.Random.Uint64("peer-pause")%uint64(pause/2)))
 			pause = min(2*pause, longPause)
@@ -294,7 +294,7 @@ func (l *Links) Send(node int32, m Message) bool {
 		size += m.Payloads[i].Size
 	}
 	if size > l.options.MaxFrameBytes {
-		l.host.Log.Error("a message is larger than a frame may be", "peer", node, "shard", m.Shard, "bytes", size)
+		l.host.Log.Error("dropped a peer message that exceeds the frame size limit", "peer", node, "shard", m.Shard, "bytes", size)
 		return false
 	}
 	return p.streams[s].put(outgoing{message: m, size: size})

@@ -83,7 +83,7 @@ func (s *sender) left(c *call) time.Duration {
 func (s *sender) addMessage(o *outgoing) {
 	m := &o.message
 	if err := s.load(m); err != nil {
-		s.l.host.Log.Warn("a payload for a peer cannot be read", "peer", s.node, "shard", m.Shard, "error", err)
+		s.l.host.Log.Warn("cannot read an entry payload for a peer", "peer", s.node, "shard", m.Shard, "error", err)
 		s.l.handler.Dropped(s.node, m.Shard, m.Raft)
 		m.Raft = nil
 		return
@@ -104,7 +104,7 @@ func (s *sender) load(m *Message) error {
 		b, err := p.Load()
 		if err == nil && len(b.Bytes()) != p.Size {
 			b.Release()
-			err = errors.New("it has another length")
+			err = errors.New("unexpected payload length")
 		}
 		if err != nil {
 			p.Size, p.Parts, p.Sums = 0, nil, nil

@@ -114,11 +114,11 @@ var (
 	// ErrNotConnected: there is no connection; the peer has not seen the call.
 	ErrNotConnected = errors.New("not connected")
 	// ErrBusy: too many calls; the peer has not served this one.
-	ErrBusy = errors.New("too many calls at once")
+	ErrBusy = errors.New("too many concurrent requests")
 	// ErrLost: the connection ended before the answer; the call may have been served.
-	ErrLost = errors.New("connection lost before the answer")
+	ErrLost = errors.New("connection lost before the response")
 	// ErrLate: the deadline passed; the call may be served.
-	ErrLate = errors.New("no answer in time")
+	ErrLate = errors.New("request timed out")
 	// ErrServed: the peer's Handler returned an error; its text follows.
-	ErrServed = errors.New("peer answers")
+	ErrServed = errors.New("peer returned an error")
 )

@@ -67,9 +67,9 @@ func (r *router) choose() {
 		return
 	}
 	if next == nil {
-		r.l.host.Log.Info("peer is dialled directly again", "peer", p.node)
+		r.l.host.Log.Info("direct link to peer restored", "peer", p.node)
 	} else {
-		r.l.host.Log.Warn("the link with a peer is broken; its traffic is relayed", "peer", p.node, "relay", next.node)
+		r.l.host.Log.Warn("direct link to peer failed; relaying through another node", "peer", p.node, "relay", next.node)
 	}
 	p.via.Store(next)
 	r.l.events.Post(rerouted{p})

@@ -66,7 +66,7 @@ func (l *Links) serveTunnel(c host.Conn, id uint64, dialler Hello) error {
 	}
 	self := l.self.Load()
 	if len(request) != envelopeSize+8 || dialler.Node < 0 || dialler.Cluster == "" || dialler.Cluster != self.Cluster {
-		return fmt.Errorf("%w: request for a tunnel", errMalformed)
+		return fmt.Errorf("%w: tunnel request", errMalformed)
 	}
 	from, to := int32(binary.LittleEndian.Uint32(request[envelopeSize:])), int32(binary.LittleEndian.Uint32(request[envelopeSize+4:]))
 	if to == self.Node {

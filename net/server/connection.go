@@ -99,7 +99,7 @@ func (c *Connection) drain() {
 func (c *Connection) readLoop() {
 	err := c.read()
 	if err != io.EOF && !errors.Is(err, errDraining) {
-		c.server.host.Log.Debug("connection ends", "remote", c.RemoteAddr, "error", err)
+		c.server.host.Log.Debug("client connection closed", "remote", c.RemoteAddr, "error", err)
 	}
 	c.stopped = c.Closing()
 	c.closing.Add(1)
@@ -296,7 +296,7 @@ func reset(c host.Conn) {
 	c.Close()
 }
 
-var errAnswered = errors.New("closed after the answer")
+var errAnswered = errors.New("closed after the response")
 
 // heavy is the weight from which an answer waits for memory.
 const heavy = 64 << 10

@@ -88,13 +88,13 @@ func (r *registry) admit(conn host.Conn, listener int) {
 		reset(conn)
 		return
 	case len(r.open) >= bounds.MaxConnections && !r.evictUnauthenticated():
-		r.refuse(conn, r.Numbers.Refused, "there are too many")
+		r.refuse(conn, r.Numbers.Refused, "connection limit reached")
 		return
 	case r.by[listener] >= r.listeners[listener].MaxConnections:
-		r.refuse(conn, r.Numbers.Refused, "there are too many by its listener")
+		r.refuse(conn, r.Numbers.Refused, "connection limit of the listener reached")
 		return
 	case r.from[from] >= limit:
-		r.refuse(conn, r.Numbers.RefusedAddress, "there are too many from its address")
+		r.refuse(conn, r.Numbers.RefusedAddress, "connection limit of the client address reached")
 		return
 	}
 	r.last++
@@ -131,7 +131,7 @@ func (r *registry) refuse(conn host.Conn, counter *host.Counter, why string) {
 	counter.Add(1)
 	if now := r.host.Clock.Now(); r.warned == 0 || now.Sub(r.warned) >= complainEvery {
 		r.warned = now
-		r.host.Log.Warn("a connection is refused", "remote", conn.RemoteAddr(), "reason", why, "open", len(r.open))
+		r.host.Log.Warn("rejected a client connection", "remote", conn.RemoteAddr(), "reason", why, "open", len(r.open))
 	}
 	conn.Close()
 }
@@ -171,7 +171,7 @@ func (r *registry) relieve() {
 	r.Numbers.Relieved.Add(1)
 	if r.complained == 0 || now.Sub(r.complained) >= complainEvery {
 		r.complained = now
-		r.host.Log.Warn("a client that neither sends nor takes what it began is given up, since others wait for its memory",
+		r.host.Log.Warn("closing a stalled client connection to free memory for other clients",
 			"remote", worst.RemoteAddr, "bytes", most)
 	}
 	worst.conn.Close()

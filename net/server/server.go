@@ -231,7 +231,7 @@ func (s *Server) accept(listener int) {
 		s.Numbers.AcceptFailed.Add(1)
 		if now := s.host.Clock.Now(); warned == 0 || now.Sub(warned) >= complainEvery {
 			warned = now
-			s.host.Log.Warn("connections cannot be accepted now", "error", err)
+			s.host.Log.Warn("cannot accept client connections; retrying", "error", err)
 		}
 		s.host.Clock.Sleep(pause)
 		pause = min(2*pause, longestPause)

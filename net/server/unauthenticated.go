@@ -45,9 +45,9 @@ const (
 )
 
 var (
-	errNotAuthenticated        = errors.New("it is not for who has not logged in")
-	errUnauthenticatedBytes    = errors.New("too much is being sent by clients that have not logged in")
-	errUnauthenticatedRequests = errors.New("requests come before those before them were answered, and without a login")
+	errNotAuthenticated        = errors.New("not allowed before authentication")
+	errUnauthenticatedBytes    = errors.New("memory limit for unauthenticated clients reached")
+	errUnauthenticatedRequests = errors.New("too many pipelined requests before authentication")
 )
 
 // Known says that the client has logged in. It is for the Handler: the next frame is read as one of who is known.
@@ -102,7 +102,7 @@ func (c *Connection) readUnauthenticated() (*host.Buffer, int64, error) {
 	}
 	if size < least || size > most {
 		s.Numbers.Malformed.Add(1)
-		return nil, 0, fmt.Errorf("%w before the login: %d", errFrameSize, size)
+		return nil, 0, fmt.Errorf("%w before authentication: %d", errFrameSize, size)
 	}
 	key := int16(binary.BigEndian.Uint16(c.ahead[4:]))
 	if !c.tokens && (s.options.BeforeLogin == nil || !s.options.BeforeLogin(key)) {

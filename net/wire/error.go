@@ -34,7 +34,7 @@ func (c ErrorCode) Message() string {
 	if message := c.info().message; message != "" {
 		return message
 	}
-	return "error code " + strconv.Itoa(int(c)) + " is not one of Kafka 4.4's"
+	return "error code " + strconv.Itoa(int(c)) + " is unknown to Kafka 4.4"
 }
 
 // Retriable tells if Kafka's clients try again by themselves.

@@ -48,7 +48,7 @@ func (id UUID) IsZero() bool { return id == UUID{} }
 func ParseUUID(s string) (id UUID, err error) {
 	b, err := base64.RawURLEncoding.DecodeString(s)
 	if err != nil || len(b) != len(id) {
-		return id, fmt.Errorf("%q is no id: expected 22 characters of base64url", s)
+		return id, fmt.Errorf("%q is not a valid id: expected 22 characters of base64url", s)
 	}
 	return UUID(b), nil
 }

@@ -24,13 +24,13 @@ func NewServed(ranges ...Range) (Served, error) {
 	for i, r := range sorted {
 		api, ok := Lookup(r.Key)
 		if !ok {
-			return Served{}, fmt.Errorf("key %d is no API of a Kafka broker", r.Key)
+			return Served{}, fmt.Errorf("key %d is not a Kafka broker API", r.Key)
 		}
 		if r.Min < api.Min || r.Max > api.Max || r.Min > r.Max {
 			return Served{}, fmt.Errorf("%s %d-%d: Kafka has %d-%d", api.Name, r.Min, r.Max, api.Min, api.Max)
 		}
 		if i > 0 && sorted[i-1].Key == r.Key {
-			return Served{}, fmt.Errorf("%s is stated twice", api.Name)
+			return Served{}, fmt.Errorf("%s is listed twice", api.Name)
 		}
 	}
 	return Served{sorted}, nil

@@ -56,7 +56,7 @@ func (w *Writer) splice(part host.Part) {
 		return
 	}
 	if w.whole {
-		w.fail("a file where bytes must be in one piece")
+		w.fail("a file range where contiguous bytes are required")
 		return
 	}
 	w.cut()

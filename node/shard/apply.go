@@ -103,7 +103,7 @@ func (r *replica) applyEntry(e *raftpb.Entry) error {
 	bytes, err := r.replay.payload(s)
 	missing := err != nil && lost(s, err)
 	if missing {
-		r.host.Log.Error("records are lost here that were on their way to their segments", "shard", r.id, "entry", e.GetIndex(), "reason", err)
+		r.host.Log.Error("local replica lost records that were being written to their segments", "shard", r.id, "entry", e.GetIndex(), "reason", err)
 	} else if err != nil {
 		return err
 	}
@@ -241,7 +241,7 @@ func (c *cursor) take(n int) ([]byte, error) {
 		c.parts = [][]byte{slices.Concat(c.parts...)}
 	}
 	if len(c.parts) == 0 || len(c.parts[0]) < n {
-		return nil, fmt.Errorf("%w: the payload is shorter than its descriptors say", errMalformed)
+		return nil, fmt.Errorf("%w: the payload is shorter than its descriptors specify", errMalformed)
 	}
 	b := c.parts[0][:n:n]
 	c.parts[0] = c.parts[0][n:]

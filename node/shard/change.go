@@ -54,7 +54,7 @@ func (r *replica) proposeConfChange(c *Reform) string {
 	if err := r.node.Step(m); err != nil {
 		return err.Error()
 	}
-	r.host.Log.Info("the replicas of the catalog change", "new", len(c.Learn), "get a vote", c.Vote, "lose it", c.Rest, "leave", c.Leave)
+	r.host.Log.Info("changing the controller quorum", "new", len(c.Learn), "get a vote", c.Vote, "lose it", c.Rest, "leave", c.Leave)
 	return ""
 }
 
@@ -149,14 +149,14 @@ func (k *others) confState() *raftpb.ConfState {
 func readChange(data []byte) (*raftpb.ConfChangeV2, error) {
 	c := &raftpb.ConfChangeV2{}
 	if err := proto.Unmarshal(data, c); err != nil {
-		return nil, fmt.Errorf("%w: a change of the members: %w", errMalformed, err)
+		return nil, fmt.Errorf("%w: membership change: %w", errMalformed, err)
 	}
 	f := sections.Fields{Left: c.GetContext()}
 	if len(c.GetContext()) > 0 {
 		readMembers(&f)
 	}
 	if !f.Whole() {
-		return nil, fmt.Errorf("%w: a change of the members", errMalformed)
+		return nil, fmt.Errorf("%w: membership change", errMalformed)
 	}
 	return c, nil
 }

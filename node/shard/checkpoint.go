@@ -158,7 +158,7 @@ func (c *Captured) Collect() error {
 	for _, p := range c.partitions {
 		checkpoint, err := p.pending.Wait()
 		if err != nil {
-			return fmt.Errorf("write out partition %s: %w", p.id, err)
+			return fmt.Errorf("flush partition %s: %w", p.id, err)
 		}
 		record := partitionRecord{p.standing, checkpoint}
 		c.state = append(c.state, record.encode(c.level))
@@ -266,23 +266,23 @@ func decodePartition(s wal.State, knows level.Level) (r partitionRecord, err err
 	f := sections.Fields{Left: s.Value}
 	version := f.Byte()
 	if f.Bad || version > movedVersion || version == movedVersion && knows < level.Four {
-		return fail(fmt.Errorf("it is of a newer release, or damaged"))
+		return fail(fmt.Errorf("corrupt, or written by a newer release"))
 	}
 	r.base = f.Int32()
 	if version == movedVersion {
 		r.home, r.migration = takeMigration(&f)
 	}
 	if f.Bad {
-		return fail(fmt.Errorf("it is damaged"))
+		return fail(fmt.Errorf("corrupt record"))
 	}
 	if of := partition.LevelOf(f.Left); of > knows {
-		return fail(fmt.Errorf("it is of level %d, newer than this release knows (%d)", of, knows))
+		return fail(fmt.Errorf("it has feature level %d, but this release supports levels up to %d only", of, knows))
 	}
 	if r.Checkpoint, err = partition.DecodeCheckpoint(f.Left); err != nil {
 		return fail(err)
 	}
 	if strings.TrimPrefix(s.Key, statePartition) != r.ID.String() {
-		return fail(fmt.Errorf("it is of partition %s", r.ID))
+		return fail(fmt.Errorf("it belongs to partition %s", r.ID))
 	}
 	return r, nil
 }

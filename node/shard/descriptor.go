@@ -167,9 +167,9 @@ type entryReader struct {
 func readEntry(data []byte) (entryReader, error) {
 	switch {
 	case len(data) < entryHeaderSize:
-		return entryReader{}, fmt.Errorf("%w: %d bytes are less than a header", errMalformed, len(data))
+		return entryReader{}, fmt.Errorf("%w: %d bytes are too short for a header", errMalformed, len(data))
 	case data[0] != entryVersion:
-		return entryReader{}, fmt.Errorf("entry of version %d, newer than this release knows (%d)", data[0], entryVersion)
+		return entryReader{}, fmt.Errorf("entry version %d is from a newer release; this one supports up to %d", data[0], entryVersion)
 	}
 	return entryReader{
 		wall:  int64(binary.LittleEndian.Uint64(data[8:])),
@@ -192,7 +192,7 @@ func (e *entryReader) next(r *record) (bool, error) {
 		return false, fmt.Errorf("%w: %d records are missing", errMalformed, e.left)
 	}
 	if b[0] > newestKind {
-		return false, fmt.Errorf("a record of kind %d, which this release does not know: a newer one wrote it", b[0])
+		return false, fmt.Errorf("unknown record kind %d, written by a newer release", b[0])
 	}
 	e.left--
 	e.bytes = b[size:]

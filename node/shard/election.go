@@ -219,6 +219,6 @@ func (r *replica) transferIfStalled() {
 	if len(r.transit.storing) == 0 || !r.serving || r.transferring || r.ticks-r.transit.storing[0].tick < stuckTicks {
 		return
 	}
-	r.host.Log.Warn("the write-ahead log does not get on, another replica is to lead", "shard", r.id)
+	r.host.Log.Warn("WAL write stalled; transferring leadership", "shard", r.id)
 	r.handOver(-1)
 }

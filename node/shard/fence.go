@@ -20,7 +20,7 @@ func (number promise) handle(r *replica) {
 	if r.dead || r.retired != "" {
 		return
 	}
-	r.host.Log.Info("the catalog has fenced a shard, in which this replica takes no part any more", "shard", r.id, "last entry", r.window.last())
+	r.host.Log.Info("shard was fenced; replica stops participating", "shard", r.id, "last entry", r.window.last())
 	r.arriving = nil // who had all that it shows has promised, too, or is lost
 	r.withdraw(fenced, uint64(number))
 }

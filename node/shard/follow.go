@@ -42,7 +42,7 @@ func (e *received) handle(r *replica) {
 		release(e.payloads)
 		if now := r.host.Clock.Now(); r.others.warned == 0 || now.Sub(r.others.warned) > time.Second {
 			r.others.warned = now
-			r.host.Log.Warn("a message of a peer was dropped", "shard", r.id, "node", from.Node, "reason", err)
+			r.host.Log.Warn("dropped an invalid Raft message", "shard", r.id, "node", from.Node, "reason", err)
 		}
 		return
 	}
@@ -79,7 +79,7 @@ func (e *received) handle(r *replica) {
 func (r *replica) check(e *received) (*raftpb.Message, error) {
 	m := e.m
 	if len(e.payloads) > 0 && m.GetType() != raftpb.MsgApp {
-		return nil, fmt.Errorf("a %s has no payloads", m.GetType())
+		return nil, fmt.Errorf("unexpected payload in %s", m.GetType())
 	}
 	switch m.GetType() {
 	case raftpb.MsgVote, raftpb.MsgVoteResp, raftpb.MsgPreVote, raftpb.MsgPreVoteResp, raftpb.MsgTimeoutNow:
@@ -88,7 +88,7 @@ func (r *replica) check(e *received) (*raftpb.Message, error) {
 		return m, checkAppend(e, r.id == 0)
 	case raftpb.MsgAppResp:
 		if r.leading && m.GetTerm() == r.term && !m.GetReject() && m.GetIndex() > r.window.last() {
-			return nil, fmt.Errorf("it acknowledges entry %d, the last one is %d", m.GetIndex(), r.window.last())
+			return nil, fmt.Errorf("acknowledgement of entry %d, but the last entry is %d", m.GetIndex(), r.window.last())
 		}
 	case raftpb.MsgHeartbeat:
 		if !r.has(m.GetCommit()) && m.GetTerm() >= r.term {
@@ -101,14 +101,14 @@ func (r *replica) check(e *received) (*raftpb.Message, error) {
 		case len(c) == 0 || len(c) == 1:
 		case m.GetTerm() < r.term: // late: raft passes over it
 		case len(c) != 8 || binary.LittleEndian.Uint64(c) > r.reads.sent:
-			return nil, fmt.Errorf("it confirms a read that nobody asked for")
+			return nil, fmt.Errorf("confirmation of a read that was not requested")
 		}
 	case raftpb.MsgReadIndex, raftpb.MsgReadIndexResp:
 		if len(m.GetEntries()) != 1 || len(m.GetEntries()[0].GetData()) != readContextSize {
-			return nil, fmt.Errorf("a %s without the context of a read", m.GetType())
+			return nil, fmt.Errorf("%s without a read context", m.GetType())
 		}
 	default:
-		return nil, fmt.Errorf("a %s is not known", m.GetType())
+		return nil, fmt.Errorf("unknown message type %s", m.GetType())
 	}
 	return m, nil
 }
@@ -135,7 +135,7 @@ func checkAppend(e *received, changes bool) error {
 		case entry.GetIndex() != index || entry.GetTerm() < term || entry.GetTerm() > e.m.GetTerm() || entry.GetTerm() == 0:
 			return fmt.Errorf("entry %d of term %d follows entry %d of term %d", entry.GetIndex(), entry.GetTerm(), index-1, term)
 		case entry.GetType() == raftpb.EntryConfChange || entry.GetType() != raftpb.EntryNormal && !changes:
-			return fmt.Errorf("entry %d changes the members, which nothing does", index)
+			return fmt.Errorf("entry %d is an unsupported membership change", index)
 		}
 		term = entry.GetTerm()
 		promised, err := promises(entry)
@@ -143,7 +143,7 @@ func checkAppend(e *received, changes bool) error {
 			return fmt.Errorf("entry %d: %w", index, err)
 		}
 		if size := e.payloads[i].Size(); size != promised {
-			return fmt.Errorf("entry %d promises a payload of %d bytes and comes with %d", index, promised, size)
+			return fmt.Errorf("entry %d declares a payload of %d bytes but has %d", index, promised, size)
 		}
 	}
 	return nil

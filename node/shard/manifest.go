@@ -127,7 +127,7 @@ func (m *manifest) appendRecords(b []byte) []byte {
 // decodeManifest reads what encode wrote; it takes memory only for what is there.
 func decodeManifest(b []byte, knows level.Level) (*manifest, error) {
 	if len(b) == 0 || b[0] > snapshotVersion || b[0] > snapshotOfOne && knows < level.Two {
-		return nil, fmt.Errorf("a snapshot is of a newer release, or damaged")
+		return nil, fmt.Errorf("snapshot is corrupt, or was written by a newer release")
 	}
 	m := &manifest{}
 	if b[0] == snapshotOfOne {
@@ -185,7 +185,7 @@ func (m *manifest) takeRecords(f *sections.Fields) {
 // damaged returns an error unless all was there and nothing is left.
 func damaged(f *sections.Fields) error {
 	if !f.Whole() {
-		return fmt.Errorf("a snapshot is damaged")
+		return fmt.Errorf("snapshot is corrupt")
 	}
 	return nil
 }

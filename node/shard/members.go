@@ -86,7 +86,7 @@ func encodeShard(s shardState) []byte {
 func Recorded(recovered wal.RecoveredShard) (replica uint64, members []Member, err error) {
 	i := slices.IndexFunc(recovered.State, func(state wal.State) bool { return state.Key == stateShard })
 	if i < 0 {
-		return 0, nil, fmt.Errorf("the write-ahead log has no record of shard %d: it is damaged, restore the data directory from a backup", recovered.ID)
+		return 0, nil, fmt.Errorf("the write-ahead log is corrupt (no record of shard %d): restore the data directory from a backup", recovered.ID)
 	}
 	state, err := decodeShard(recovered.State[i].Value)
 	if err != nil {
@@ -99,7 +99,7 @@ func Recorded(recovered wal.RecoveredShard) (replica uint64, members []Member, e
 // checkpoint is compacted.
 func decodeShard(b []byte) (s shardState, err error) {
 	if len(b) == 0 || b[0] > fencedVersion {
-		return s, fmt.Errorf("the record %q is of a newer release, or damaged", stateShard)
+		return s, fmt.Errorf("record %q is corrupt, or was written by a newer release", stateShard)
 	}
 	version, f := b[0], sections.Fields{Left: b[1:]}
 	s.replica = f.Unsigned()
@@ -126,7 +126,7 @@ func decodeShard(b []byte) (s shardState, err error) {
 		s.retired = string(f.Bytes(len(f.Left)))
 	}
 	if !f.Whole() || s.compact > s.index || (version == retiredVersion || version == fencedVersion) && s.retired == "" {
-		err = fmt.Errorf("the record %q is damaged", stateShard)
+		err = fmt.Errorf("record %q is corrupt", stateShard)
 	}
 	return s, err
 }

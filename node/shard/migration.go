@@ -313,7 +313,7 @@ func (s *partitions) copy(p *hostedPartition, b []byte, wall int64) error {
 			return err
 		}
 		if h.Size() > len(b) {
-			return fmt.Errorf("%w: a batch of %d bytes was cut off", errMalformed, h.Size())
+			return fmt.Errorf("%w: truncated batch of %d bytes", errMalformed, h.Size())
 		}
 		if h.BaseOffset > p.log.End() {
 			return nil

@@ -47,7 +47,7 @@ func (r *replica) snapshotArrived(m *raftpb.Message) {
 	}
 	manifest, err := checkSnapshot(m, r.o.Knows)
 	if err != nil {
-		r.host.Log.Warn("a snapshot was dropped", "shard", r.id, "reason", err)
+		r.host.Log.Warn("dropped an invalid snapshot", "shard", r.id, "reason", err)
 		return
 	}
 	r.arriving = &arriving{m: m, manifests: make(map[partition.ID]*manifestPartition, len(manifest.partitions))}
@@ -66,7 +66,7 @@ func (r *replica) tryInstall() {
 	}
 	r.ready()
 	if err := a.apply(r); err != nil {
-		r.fail(fmt.Errorf("apply what a snapshot shows to be committed: %w", err))
+		r.fail(fmt.Errorf("apply entries committed by a snapshot: %w", err))
 		return
 	}
 	if r.capturing > 0 || r.unsaved() {
@@ -190,7 +190,7 @@ func (a *arriving) append(here *partitions, rec *record, term uint64, b []byte, 
 func (r *replica) installSnapshot(s *raftpb.Snapshot) ([]wal.State, error) {
 	index, term := s.GetMetadata().GetIndex(), s.GetMetadata().GetTerm()
 	if r.capturing > 0 || r.unsaved() {
-		return nil, fmt.Errorf("a snapshot comes before what is here is in a checkpoint")
+		return nil, fmt.Errorf("snapshot arrived before the local state was checkpointed")
 	}
 	m, err := decodeManifest(s.GetData(), r.o.Knows)
 	if err != nil {
@@ -224,7 +224,7 @@ func (r *replica) installSnapshot(s *raftpb.Snapshot) ([]wal.State, error) {
 	r.reads.answer(r.applied)
 	r.countHoles()
 	r.o.Numbers.Snapshots.Add(1)
-	r.host.Log.Info("a replica goes on with the state of its leader and fills what it lacks",
+	r.host.Log.Info("installed a snapshot from the leader; fetching missing records",
 		"shard", r.id, "entry", index, "partitions not whole", r.partitions.missing)
 	return state, nil
 }

@@ -91,11 +91,11 @@ func (e snapshotEncoded) handle(r *replica) {
 		switch {
 		case s != r.senderTo(s.replica) || s.transfer == nil || s.transfer.image != e.image:
 		case !e.image.chunked && len(e.data) > mostSnapshot:
-			r.host.Log.Error("a replica cannot catch up: the state of its shard is too large for one message", "shard", r.id,
+			r.host.Log.Error("replica cannot catch up: the snapshot is too large for one message", "shard", r.id,
 				"bytes", len(e.data), "reason", level.Refusal(level.Six, r.o.level()))
 			s.transfer, s.due = nil, r.ticks+snapshotPatienceMost
 		default:
-			r.host.Log.Info("a replica is too far behind and gets the state without the records", "shard", r.id,
+			r.host.Log.Info("replica is too far behind; sending a snapshot", "shard", r.id,
 				"node", r.others.node(s.replica), "entry", e.image.index, "bytes", len(e.data))
 			s.resume(r)
 		}

@@ -61,7 +61,7 @@ func (r *replica) snapshotMessage(m *raftpb.Message) {
 	}
 	h, ok := chunkHeadOf(m)
 	if !ok || r.o.Knows < level.Six {
-		r.host.Log.Warn("a snapshot was dropped", "shard", r.id, "reason", "its chunk is of a newer release, or corrupt")
+		r.host.Log.Warn("dropped an invalid snapshot", "shard", r.id, "reason", "the chunk is corrupt, or from a newer release")
 		return
 	}
 	in := r.receiver

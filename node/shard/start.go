@@ -131,7 +131,7 @@ func (r *replica) recover(recovered wal.RecoveredShard) (bool, error) {
 		return false, err
 	}
 	if state.replica != r.o.Replica || state.conf == nil && !sameMembers(state.members, r.o.Members) {
-		return false, fmt.Errorf("the write-ahead log has replica %d of %v, the catalog says replica %d of %v",
+		return false, fmt.Errorf("the write-ahead log has replica %d of %v, but the cluster metadata has replica %d of %v",
 			state.replica, state.members, r.o.Replica, r.o.Members)
 	}
 	if state.conf != nil {
@@ -139,7 +139,7 @@ func (r *replica) recover(recovered wal.RecoveredShard) (bool, error) {
 		r.quiesced = r.alone()
 	}
 	if recovered.Compact != state.compact {
-		return false, fmt.Errorf("its record says that it is compacted up to entry %d, but the write-ahead log begins after %d",
+		return false, fmt.Errorf("the shard record is compacted up to entry %d, but the write-ahead log begins after entry %d",
 			state.compact, recovered.Compact)
 	}
 	r.record, r.retired = state, state.retired

@@ -94,7 +94,7 @@ func (c *checkpointer) take(deadline host.Instant) error {
 	if _, failed := c.failed.Try(); !ok && (failed || c.stopped()) {
 		return c.reason()
 	} else if !ok {
-		return errors.New("a checkpoint took too long")
+		return errors.New("checkpoint timed out")
 	}
 	return err
 }

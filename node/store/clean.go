@@ -279,7 +279,7 @@ func (c *cleaner) settle(r *cleanRun) {
 	}
 	c.did.Failed.Add(1)
 	c.failed[id] = s.host.Clock.Now().Add(20 * min(cleanAgain/20, c.config().Every))
-	s.host.Log.Warn("a partition could not be compacted", "partition", id, "reason", r.err)
+	s.host.Log.Warn("log compaction failed", "partition", id, "reason", r.err)
 }
 
 // count tells what a run did.
@@ -290,7 +290,7 @@ func (c *cleaner) count(id partition.ID, did partition.CompactStats, took time.D
 	k.Written.Add(did.Written)
 	k.Records.Add(did.Records)
 	k.Removed.Add(did.Records - did.Kept)
-	c.set.host.Log.Info("a partition was compacted", "partition", id, "from", did.From, "to", did.To, "records", did.Records,
+	c.set.host.Log.Info("log compaction finished", "partition", id, "from", did.From, "to", did.To, "records", did.Records,
 		"kept", did.Kept, "bytes read", did.Read, "bytes written", did.Written, "took", took.Round(time.Millisecond))
 	c.checkpoint = true
 }
@@ -307,7 +307,7 @@ func (c *cleaner) hand(shard *shard.Shard, id partition.ID, run *partition.Compa
 	case !ok:
 		return partition.ErrEnded
 	case !taken:
-		return errors.New("the log has changed meanwhile")
+		return errors.New("the log changed during compaction")
 	}
 	return nil
 }
@@ -335,7 +335,7 @@ func (c *cleaner) safe(shard *shard.Shard, id partition.ID) int64 {
 // ask asks another replica how far it is compacted, and which life of its log says so.
 func (c *cleaner) ask(shard *shard.Shard, id partition.ID, node int32) (settled, life int64, err error) {
 	if c.set.links == nil || node < 0 {
-		return 0, 0, errors.New("it cannot be reached")
+		return 0, 0, errors.New("the replica is unreachable")
 	}
 	w := wanted{shard: shard.ID(), id: id}
 	b, err := c.set.links.Call(node, callSettled, w.encode(), c.set.host.Clock.Now().Add(cleanCall))
@@ -349,7 +349,7 @@ func (c *cleaner) ask(shard *shard.Shard, id partition.ID, node int32) (settled,
 	}
 	f := fieldsOf(answer)
 	if settled, life = f.Signed(), f.Signed(); f.done() != nil {
-		return 0, 0, fmt.Errorf("its answer makes no sense")
+		return 0, 0, fmt.Errorf("malformed response")
 	}
 	return settled, life, nil
 }

@@ -175,13 +175,13 @@ func (c *cluster) look() []*announced {
 		was, known := c.now.leaders.Get(id)
 		switch {
 		case !status.Serving && known && was.Node == self:
-			c.set.host.Log.Info("this node no longer leads a shard", "shard", uint64(id), "term", was.Term)
+			c.set.host.Log.Info("lost shard leadership", "shard", uint64(id), "term", was.Term)
 			c.now.leaders = c.now.leaders.Set(id, &announced{Leader: Leader{Node: -1, Term: was.Term}, sequence: was.sequence})
 		case !status.Serving || known && was.Term > status.Term:
 		case known && was.Node == self && was.Term == status.Term && slices.Equal(was.InSync, status.InSync):
 		default:
 			if !known || was.Node != self || was.Term != status.Term {
-				c.set.host.Log.Info("this node leads a shard", "shard", uint64(id), "term", status.Term, "in sync", listNodes(status.InSync))
+				c.set.host.Log.Info("became shard leader", "shard", uint64(id), "term", status.Term, "in sync", listNodes(status.InSync))
 			}
 			c.sequence++
 			is := &announced{Leader: Leader{Shard: uint64(id), Node: self, Term: status.Term, InSync: status.InSync}, sequence: c.sequence}
@@ -277,7 +277,7 @@ func (u peerUp) handle(c *cluster) {
 	}
 	c.setPeerFull(u.node, false) // until it says otherwise
 	c.set.links.Tell(u.node, noteLeaders, encodeLeaders(c.leaving, c.full, c.own()))
-	c.set.host.Log.Info("a peer is there", "peer", u.node)
+	c.set.host.Log.Info("peer is reachable", "peer", u.node)
 }
 
 // peerDown says that a node cannot be heard any more.
@@ -290,7 +290,7 @@ func (d peerDown) handle(c *cluster) {
 		s.Suspect(d.node)
 		s.Unreachable(d.node)
 	}
-	c.set.host.Log.Warn("a peer is silent", "peer", d.node)
+	c.set.host.Log.Warn("peer is unreachable", "peer", d.node)
 }
 
 // peerRejected says that a node did not let this one in.
@@ -305,7 +305,7 @@ func (r peerRejected) handle(c *cluster) {
 		return
 	}
 	if c.refusals[r.node] != r.reason {
-		c.set.host.Log.Warn("a peer does not let this node in", "peer", r.node, "reason", r.reason)
+		c.set.host.Log.Warn("peer rejected this node", "peer", r.node, "reason", r.reason)
 	}
 	c.refusals[r.node] = r.reason
 	self := c.self.Load()
@@ -319,7 +319,7 @@ func (r peerRejected) handle(c *cluster) {
 	if !self.formed() || r.oldCopy || strings.HasSuffix(r.reason, goneForGood) || len(c.refusals) > len(self.Controllers)/2 {
 		c.refused.Set(r.reason)
 		if self.formed() {
-			c.set.fail(fmt.Errorf("the other nodes do not let this one in: %s", r.reason))
+			c.set.fail(fmt.Errorf("the cluster rejected this node: %s", r.reason))
 		}
 	}
 }

@@ -46,7 +46,7 @@ func TestFounding(t *testing.T) {
 		{"one is formed", 2, []introduced{formed(1)}, "join"},
 		{"the founder was wiped", 1, []introduced{empty(2), with(formed(3), func(i *introduced) { i.controllers[0].Directory = catalog.ID{9} })}, "error: is a member of cluster c with the data directory"},
 		{"not a member", 3, []introduced{with(formed(1), func(i *introduced) { i.controllers = i.controllers[:2] })}, "error: is not a member"},
-		{"other peers", 1, []introduced{with(empty(2), func(i *introduced) { i.peers = []int32{1, 2, 4} })}, "error: started with the peers 1, 2, 4"},
+		{"other peers", 1, []introduced{with(empty(2), func(i *introduced) { i.peers = []int32{1, 2, 4} })}, "error: started with peers 1, 2, 4"},
 		{"another node's address", 1, []introduced{with(empty(3), func(i *introduced) { i.node = 2 })}, "error: correct the list"},
 	} {
 		f := founding{self: Identity{Node: c.self, Directory: catalog.ID{byte(c.self)}}, peers: peers, answers: map[int32]introduced{}}
@@ -201,7 +201,7 @@ func TestOldDirectories(t *testing.T) {
 	}
 	several := smallOptions()
 	several.Peers = []peer.Address{{Node: 1, Addr: "127.0.0.1:1"}, {Node: 2, Addr: "127.0.0.1:2"}, {Node: 3, Addr: "127.0.0.1:3"}}
-	if _, err := Open(newMachine(t, dir), several); err == nil || !strings.Contains(err.Error(), "a cluster of its own") {
+	if _, err := Open(newMachine(t, dir), several); err == nil || !strings.Contains(err.Error(), "a single-node cluster") {
 		t.Errorf("with peers: %v", err)
 	}
 	several.Peers = several.Peers[:2]

@@ -39,7 +39,7 @@ func (b *creator) run(w host.Waiter) {
 		waiting, _ = b.orders.Drain(waiting)
 		if c := b.command(waiting); len(c.Births) > 0 {
 			if result := b.set.Change(c, b.set.host.Clock.Now().Add(createTimeout)); result.Error != wire.ErrNone {
-				b.set.host.Log.Warn("the catalog has not heard of new partitions yet, trying again", "error", result.Error, "reason", result.Message)
+				b.set.host.Log.Warn("failed to register new partitions with the controller; retrying", "error", result.Error, "reason", result.Message)
 				continue
 			}
 		}

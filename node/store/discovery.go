@@ -104,12 +104,12 @@ func (m *membership) discover() bool {
 	o := JoinOptions{Secret: s.o.Secret, Transport: s.o.PeerTransport, Cancel: s.stopping, Knows: s.o.Knows}
 	a, err := requestJoin(s.host, s.cluster.self.Load(), &o, through, m.address, s.host.Clock.Now().Add(discoveryTimeout))
 	if err != nil {
-		s.host.Log.Info("a broker came while this one was away, and nobody tells of it yet", "reason", err)
+		s.host.Log.Info("cannot discover brokers that joined while this node was offline; retrying", "reason", err)
 		return false
 	}
 	told := &reportedMembers{}
 	if told.members, err = controllersFromMeta(a.Controllers); err != nil {
-		s.host.Log.Warn("the answer of a broker cannot be read", "error", err)
+		s.host.Log.Warn("cannot decode the membership response of a broker", "error", err)
 		return false
 	}
 	for _, p := range a.Peers {
@@ -117,6 +117,6 @@ func (m *membership) discover() bool {
 	}
 	m.discovery.reported.Store(told)
 	s.metadata.changes.Wake() // for followPeers
-	s.host.Log.Info("brokers came while this one was away", "cluster", listNodes(nodesOf(told.members)))
+	s.host.Log.Info("discovered brokers that joined while this node was offline", "cluster", listNodes(nodesOf(told.members)))
 	return true
 }

@@ -57,7 +57,7 @@ func failMark(h host.Host, n *sim.Node) error {
 	} else if !errors.Is(err, host.ErrIO) {
 		return fmt.Errorf("the node has failed for another reason: %w", err)
 	}
-	if n.Said("the write-ahead log has failed; the node must stop") != 1 {
+	if n.Said("WAL failed; the node must stop") != 1 {
 		return errors.New("something else has failed first")
 	}
 	return nil

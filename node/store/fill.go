@@ -27,7 +27,7 @@ const (
 )
 
 // errRefused says that a piece does not fit what is here: the log start has passed it, or its batches overlap others.
-var errRefused = errors.New("what it has does not fit to what is here")
+var errRefused = errors.New("the fetched data does not fit the local log")
 
 // fillOrder asks for a partition to be made whole.
 type fillOrder struct {
@@ -211,17 +211,17 @@ func (f *filler) logStalled(j *fillJob, l shard.Lack, err error) {
 		return // it goes elsewhere by now
 	}
 	if !lives || len(j.shard.Members()) > 1 {
-		f.set.host.Log.Warn("a partition is not whole and cannot be filled now", "partition", j.id, "missing", l.Wanted, "reason", err)
+		f.set.host.Log.Warn("partition is missing records and cannot be repaired yet; retrying", "partition", j.id, "missing", l.Wanted, "reason", err)
 		return
 	}
 	if topic := f.coordinated(j); topic != "" {
-		f.set.host.Log.Error("a coordinator waits for records that are damaged or gone and have no other replica: "+
-			"put their file back from a copy and start again, or start once with --past-damage to go on without them; then "+afterLoss,
+		f.set.host.Log.Error("coordinator is blocked by corrupt or missing records that have no other replica: "+
+			"restore the segment file from a backup and restart, or start once with --past-damage to discard them; then "+afterLoss,
 			"topic", topic, "partition", j.id.Index, "missing", l.Wanted)
 		return
 	}
-	f.set.host.Log.Error("records of a partition without another replica are damaged or gone: "+
-		"put their file back from a copy and start again, or give them up by deleting the records before the end of the gap (kafka-delete-records)",
+	f.set.host.Log.Error("partition has corrupt or missing records and no other replica: "+
+		"restore the segment file from a backup and restart, or discard them by deleting the records up to the end of the gap (kafka-delete-records)",
 		"partition", j.id, "missing", l.Wanted)
 }
 
@@ -233,13 +233,13 @@ func (f *filler) salvage(j *fillJob, l shard.Lack) error {
 		if j.salvaged[file] {
 			continue
 		}
-		f.set.host.Log.Warn("a damaged file is searched for what is sound in it", "file", d.Name(), "from", info.Base, "to", info.End)
+		f.set.host.Log.Warn("salvaging valid batches from a corrupt segment", "file", d.Name(), "from", info.Base, "to", info.End)
 		err := d.Salvage(l.Wanted, func(bytes int) bool { return f.pace(j.id, -1, bytes) }, func(fill *partition.Fill) error {
 			_, err := f.hand(j, fill) // one that is not wanted does no harm
 			return err
 		})
 		if err != nil && !f.set.stopped() {
-			f.set.host.Log.Warn("a damaged file cannot be searched to its end", "file", d.Name(), "error", err)
+			f.set.host.Log.Warn("salvage of a corrupt segment is incomplete", "file", d.Name(), "error", err)
 			j.unsearched = true
 		}
 		j.salvaged[file] = true
@@ -302,7 +302,7 @@ func (f *filler) pullFrom(j *fillJob, log *partition.Log, hole partition.OffsetR
 			continue
 		}
 		if next == hole.Start && err == nil {
-			err = errors.New("nothing came")
+			err = errors.New("no data received")
 		}
 		hole.Start = next
 		if err != nil {
@@ -332,7 +332,7 @@ func (f *filler) pullFile(j *fillJob, log *partition.Log, hole partition.OffsetR
 	if failed == nil && !fill.Agrees(*file) {
 		f.reportCorrupt(j, from, file)
 		fill.Abandon()
-		return hole.Start, fmt.Errorf("the offsets in its segment %d do not check: %w", file.Base, partition.ErrCorrupt)
+		return hole.Start, fmt.Errorf("offset checksum mismatch in its segment %d: %w", file.Base, partition.ErrCorrupt)
 	}
 	if failed == nil && file.Sparse {
 		failed = fill.Reach(file.End)

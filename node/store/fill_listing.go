@@ -23,7 +23,7 @@ func (l *listing) at(offset int64) (file *partition.SegmentInfo, fresh bool, err
 	}
 	i, ok := l.find(offset)
 	if !ok {
-		return nil, true, fmt.Errorf("it has not got offset %d", offset)
+		return nil, true, fmt.Errorf("the source does not have offset %d", offset)
 	}
 	return &l.files[i], true, nil
 }

@@ -25,7 +25,7 @@ func (s *Set) lossAccepted(of *shard.Shard, id partition.ID) bool {
 }
 
 // afterLoss is what it means that a coordinator has lost records.
-const afterLoss = "groups may have older committed offsets and read records again, and transactions that were open may need `millrace transaction abort`"
+const afterLoss = "consumer groups may revert to older committed offsets and reprocess records, and open transactions may need `millrace transaction abort`"
 
 // coordinated is the topic of a partition that only a coordinator writes, "" of another one.
 func (f *filler) coordinated(j *fillJob) string {
@@ -57,11 +57,11 @@ func (f *filler) discardMissing(j *fillJob, l shard.Lack) error {
 			return err
 		}
 		if topic := f.coordinated(j); topic != "" {
-			f.set.host.Log.Error("a coordinator goes on without records that were damaged or gone: "+afterLoss,
+			f.set.host.Log.Error("coordinator discarded corrupt or missing records: "+afterLoss,
 				"topic", topic, "partition", j.id.Index, "from", hole.Start, "up to", hole.End)
 			continue
 		}
-		f.set.host.Log.Error("records are lost: no broker that is left has them", "partition", j.id, "from", hole.Start, "up to", hole.End)
+		f.set.host.Log.Error("records lost: no remaining broker has them", "partition", j.id, "from", hole.Start, "up to", hole.End)
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func (f *filler) pullPiece(j *fillJob, fill *partition.Fill, from fillSource, fi
 	}
 	at, n := binary.Varint(answer)
 	if ended := file.Sparse && at == file.Bytes; n <= 0 || position >= 0 && at != position || len(answer) == n && !ended {
-		return position, false, errors.New("its answer makes no sense")
+		return position, false, errors.New("malformed response")
 	}
 	batches := answer[n:]
 	if !f.set.space.allowance.Take(len(batches)) {

@@ -125,13 +125,13 @@ func serveRange(log *partition.Log, w *wanted, damaged *scrubber) ([]host.Part, 
 func readFillAnswer(b []byte) ([]byte, error) {
 	switch {
 	case len(b) < 2 || b[0] != fillVersion:
-		return nil, fmt.Errorf("an answer about filling is of another release")
+		return nil, fmt.Errorf("unsupported version of a repair response")
 	case b[1] == fillNotHere:
 		return nil, errNotHere
 	case b[1] == fillChanged:
 		return nil, partition.ErrChanged
 	case b[1] != fillGood:
-		return nil, fmt.Errorf("an answer about filling has the status %d", b[1])
+		return nil, fmt.Errorf("unknown status %d in a repair response", b[1])
 	}
 	return b[2:], nil
 }

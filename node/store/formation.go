@@ -52,18 +52,18 @@ func checkPeers(identity *Identity, o Options) error {
 	case identity.Replica != 0: // its nodes come and go: the peers are only where to look first
 		return nil
 	case len(o.Peers) > 0 && !slices.ContainsFunc(o.Peers, func(p peer.Address) bool { return p.Node == o.Node }):
-		return fmt.Errorf("the peers %s do not name this node, %d: list all nodes of the cluster, this one too", listNodes(nodes), o.Node)
+		return fmt.Errorf("the peer list (%s) does not include this node, %d: list all nodes of the cluster", listNodes(nodes), o.Node)
 	case len(slices.Compact(slices.Clone(nodes))) != n:
-		return fmt.Errorf("the peers %s name a node twice: every node needs an id of its own", listNodes(nodes))
+		return fmt.Errorf("the peer list (%s) has a node twice: node ids must be unique", listNodes(nodes))
 	case n%2 == 0 || n > mostControllers:
-		return fmt.Errorf("%d peers: a cluster is made of 1, 3, 5 or 7 nodes", n)
+		return fmt.Errorf("%d peers: a new cluster must have 1, 3, 5 or 7 nodes", n)
 	case !identity.formed() || slices.Equal(nodes, identity.nodes()):
 		return nil
 	case len(identity.Controllers) == 1:
-		return fmt.Errorf("the data directory is a cluster of its own, of node %d alone, and cannot become part of one of the nodes %s: start it without peers, or choose an empty directory",
+		return fmt.Errorf("the data directory belongs to a single-node cluster (node %d) and cannot join a cluster of nodes %s: start it without peers, or use an empty directory",
 			identity.Node, listNodes(nodes))
 	}
-	return fmt.Errorf("the cluster was formed of the nodes %s, but the peers are %s: name the same nodes; their addresses may change, but nodes cannot be added or replaced this way",
+	return fmt.Errorf("the cluster was formed with nodes %s, but the peer list has %s: list the same nodes; the peer list can change addresses, but cannot add or replace nodes",
 		listNodes(identity.nodes()), listNodes(nodes))
 }
 
@@ -106,7 +106,7 @@ func introduce(identity *Identity, o *Options) []byte {
 	}
 	b, err := json.Marshal(i)
 	if err != nil {
-		panic(fmt.Sprintf("shard: introduction: %v", err))
+		panic(fmt.Sprintf("store: encode bootstrap message: %v", err))
 	}
 	return b
 }
@@ -160,9 +160,9 @@ func (f *founding) decide() (join *introduced, found []catalog.Member, err error
 		case !ok:
 			continue
 		case a.node != node:
-			return nil, nil, fmt.Errorf("the address of node %d in the list of peers is that of node %d: correct the list", node, a.node)
+			return nil, nil, fmt.Errorf("the address of node %d in the peer list belongs to node %d: correct the list", node, a.node)
 		case !slices.Equal(a.peers, f.peers):
-			return nil, nil, fmt.Errorf("node %d was started with the peers %s, this one with %s: start all with the same nodes",
+			return nil, nil, fmt.Errorf("node %d was started with peers %s, this node with %s: start all nodes with the same peer list",
 				node, listNodes(a.peers), listNodes(f.peers))
 		case len(a.controllers) > 0:
 			if err := f.joins(a); err != nil {
@@ -195,7 +195,7 @@ func (f *founding) joins(a introduced) error {
 	case a.controllers[i].Directory != f.self.Directory:
 		return errors.New(wrongDirectory(f.self.Node, a.cluster, a.controllers[i].Directory))
 	case a.controllers[i].Replica > uint64(len(f.peers)): // the answer to its application was lost
-		return fmt.Errorf("node %d was taken in by cluster %s, and has to ask again for what it was told", f.self.Node, a.cluster)
+		return fmt.Errorf("node %d was admitted to cluster %s, but must repeat its join request", f.self.Node, a.cluster)
 	}
 	return nil
 }
@@ -219,7 +219,7 @@ func (s *Set) form() error {
 		defer s.o.Cancel.Unwatch(w)
 	}
 	s.cluster.refused.Watch(w)
-	s.host.Log.Info("this node belongs to no cluster yet, and waits for all of its peers", "peers", listNodes(f.peers))
+	s.host.Log.Info("waiting for all peers to form a new cluster", "peers", listNodes(f.peers))
 	remind := s.host.Clock.Now().Add(remindEvery)
 	for {
 		f.ask(s)
@@ -232,7 +232,7 @@ func (s *Set) form() error {
 		}
 		switch {
 		case join != nil && s.o.ClusterID != "" && s.o.ClusterID != join.cluster:
-			return fmt.Errorf("the other nodes belong to cluster %s, not to %s: start all with the same cluster id", join.cluster, s.o.ClusterID)
+			return fmt.Errorf("the other nodes belong to cluster %s, not to %s: start all nodes with the same cluster id", join.cluster, s.o.ClusterID)
 		case join != nil:
 			identity.ClusterID, identity.Controllers = join.cluster, join.controllers
 			identity.Level, identity.Generation = join.level, join.generation
@@ -249,7 +249,7 @@ func (s *Set) form() error {
 			s.identity = identity
 			s.level.Store(&identity.Level)
 			s.cluster.formed(identity)
-			s.host.Log.Info("this node belongs to a cluster", "cluster", identity.ClusterID, "nodes", listNodes(identity.nodes()), "founder", members != nil)
+			s.host.Log.Info("cluster formed", "cluster", identity.ClusterID, "nodes", listNodes(identity.nodes()), "founder", members != nil)
 			return nil
 		}
 		if now := s.host.Clock.Now(); now >= remind {
@@ -294,10 +294,10 @@ func (f *founding) level(knows level.Level) level.Level {
 // remind says what the start waits for.
 func (f *founding) remind(log *slog.Logger, undecided error) {
 	if undecided != nil {
-		log.Warn("still waiting for the cluster to take this node in again", "reason", undecided)
+		log.Warn("still waiting for the cluster to readmit this node", "reason", undecided)
 		return
 	}
-	log.Warn("still waiting for peers to form the cluster: all of them must be running", "silent", listNodes(f.silent()))
+	log.Warn("still waiting for peers to form the cluster; all of them must be running", "silent", listNodes(f.silent()))
 }
 
 // silent are the peers without an answer.
@@ -323,7 +323,7 @@ func (f *founding) ask(s *Set) {
 		i, err := decodeIntroduction(answer.Bytes())
 		answer.Release()
 		if err != nil {
-			s.host.Log.Warn("a peer could not be understood", "peer", node, "error", err)
+			s.host.Log.Warn("cannot decode the bootstrap response of a peer", "peer", node, "error", err)
 			continue
 		}
 		f.answers[node] = i

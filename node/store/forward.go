@@ -124,7 +124,7 @@ func (c *change) renew() error {
 	}
 	c.earlier = append(c.earlier, create.ID)
 	if _, err := io.ReadFull(c.set.host.Secure, create.ID[:]); err != nil {
-		return fmt.Errorf("draw a topic id: %w", err)
+		return fmt.Errorf("generate a topic id: %w", err)
 	}
 	c.command = create
 	return nil

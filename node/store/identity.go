@@ -163,14 +163,14 @@ func lockDirectory(h host.Host) ([]string, io.Closer, error) {
 }
 
 func inUse(err error) error {
-	return fmt.Errorf("the data directory is in use by another process: stop that one, or give this one a directory of its own (%w)", err)
+	return fmt.Errorf("the data directory is in use by another process: stop that process, or use a different directory (%w)", err)
 }
 
 // onlyOurs says whether a directory without an identity can be given one.
 func onlyOurs(names []string) error {
 	for _, name := range names {
 		if name != lockName && name != metaTemporary && name != "lost+found/" {
-			return fmt.Errorf("the data directory has no file %q but holds %q, so it is not Millrace's: choose an empty directory", metaName, name)
+			return fmt.Errorf("the data directory has no file %q but contains %q, so it is not a Millrace data directory: use an empty directory", metaName, name)
 		}
 	}
 	return nil
@@ -193,7 +193,7 @@ func identify(h host.Host, o Options, names []string) (Identity, error) {
 	case err != nil:
 		return Identity{}, err
 	case identity.Level > o.Knows:
-		return Identity{}, fmt.Errorf("the data directory belongs to a cluster of level %d, and this release knows levels up to %d only: "+
+		return Identity{}, fmt.Errorf("the data directory is at feature level %d, but this release supports levels up to %d only: "+
 			"use the release that wrote it, or a newer one", identity.Level, o.Knows)
 	case identity.Node != o.Node:
 		return Identity{}, fmt.Errorf("the data directory belongs to node %d, but this is node %d: use the right directory or the right node id", identity.Node, o.Node)
@@ -237,7 +237,7 @@ func (i *Identity) found(h host.Host, clusterID string, controllers []catalog.Me
 
 func newID(h host.Host) (id catalog.ID, err error) {
 	if _, err := io.ReadFull(h.Secure, id[:]); err != nil {
-		return id, fmt.Errorf("draw an id: %w", err)
+		return id, fmt.Errorf("generate an id: %w", err)
 	}
 	return id, nil
 }
@@ -258,14 +258,14 @@ func readMeta(d host.Disk) (Identity, error) {
 	}
 	var m meta
 	if err := json.Unmarshal(b, &m); err != nil {
-		return Identity{}, fmt.Errorf("the file %q in the data directory is damaged (%v): restore it from a backup", metaName, err)
+		return Identity{}, fmt.Errorf("file %q in the data directory is corrupt (%v): restore it from a backup", metaName, err)
 	}
 	if m.Format < 1 || m.Format > directoryFormat {
-		return Identity{}, fmt.Errorf("the data directory has format %d, and this release knows formats up to %d only: use the release that wrote it, or a newer one", m.Format, directoryFormat)
+		return Identity{}, fmt.Errorf("the data directory has format %d, but this release supports formats up to %d only: use the release that wrote it, or a newer one", m.Format, directoryFormat)
 	}
 	id, err := catalog.ParseID(m.Directory)
 	if err != nil {
-		return Identity{}, fmt.Errorf("the file %q in the data directory is damaged: directory.id: %w", metaName, err)
+		return Identity{}, fmt.Errorf("file %q in the data directory is corrupt: directory.id: %w", metaName, err)
 	}
 	identity := Identity{
 		ClusterID: m.ClusterID, Node: m.Node, Directory: id, Boots: m.Boots, Used: m.Used,
@@ -279,7 +279,7 @@ func readMeta(d host.Disk) (Identity, error) {
 		return identity, nil
 	}
 	if identity.Controllers, err = controllersFromMeta(m.Controllers); err != nil {
-		return Identity{}, fmt.Errorf("the file %q in the data directory is damaged: %w", metaName, err)
+		return Identity{}, fmt.Errorf("file %q in the data directory is corrupt: %w", metaName, err)
 	}
 	return identity, nil
 }

@@ -101,7 +101,7 @@ func Join(h host.Host, o JoinOptions) (int32, error) {
 	addr := cmp.Or(o.Advertise, reachable(listener.Addr(), o.Host))
 	listener.Close()
 	if len(o.Secret) == 0 && o.Transport == nil && !peer.Loopback(addr) {
-		return 0, fmt.Errorf("the address for peers, %s, can be reached from other machines: give all nodes one secret, or certificates", addr)
+		return 0, fmt.Errorf("peer address %s is reachable from other machines: configure a cluster secret or peer certificates on all nodes", addr)
 	}
 	a, err := requestJoin(h, &identity, &o, through, addr, host.Never)
 	if err != nil {
@@ -113,7 +113,7 @@ func Join(h host.Host, o JoinOptions) (int32, error) {
 	if err := writeMeta(h.Disk, identity); err != nil {
 		return 0, err
 	}
-	h.Log.Info("this node has been admitted to a cluster", "cluster", a.Cluster, "node", a.Node)
+	h.Log.Info("joined the cluster", "cluster", a.Cluster, "node", a.Node)
 	return a.Node, nil
 }
 
@@ -156,7 +156,7 @@ func (m *membership) rejoin(identity *Identity, f *founding, why error) (undecid
 		case err == nil:
 			told, err := readJoinResponse(node, answer)
 			if err != nil {
-				return nil, fmt.Errorf("%w; asked to take it in, the cluster answers: %w", why, err)
+				return nil, fmt.Errorf("%w; asked to readmit the node, the cluster answers: %w", why, err)
 			}
 			return nil, identity.admitted(told, m.address)
 		case f.joins(a) != nil && !strings.Contains(err.Error(), unknownCall): // releases before level 4 take nobody in
@@ -174,7 +174,7 @@ func readJoinResponse(node int32, answer *host.Buffer) (*joinResponse, error) {
 	defer answer.Release()
 	a := new(joinResponse)
 	if err := json.Unmarshal(answer.Bytes(), a); err != nil {
-		return nil, fmt.Errorf("read the answer of node %d: %w", node, err)
+		return nil, fmt.Errorf("decode the response of node %d: %w", node, err)
 	}
 	if a.Refused != "" {
 		return nil, errors.New(a.Refused)
@@ -242,7 +242,7 @@ func requestJoin(h host.Host, identity *Identity, o *JoinOptions, through []peer
 	defer links.Close()
 	question, err := json.Marshal(joinRequest{Version: introductionVersion, Node: identity.Node, Directory: identity.Directory.String(), Peer: addr, Knows: o.Knows})
 	if err != nil {
-		return nil, fmt.Errorf("ask to join: %w", err)
+		return nil, fmt.Errorf("encode join request: %w", err)
 	}
 	w := h.Tasks.NewWaiter()
 	if o.Cancel != nil {
@@ -250,25 +250,25 @@ func requestJoin(h host.Host, identity *Identity, o *JoinOptions, through []peer
 		defer o.Cancel.Unwatch(w)
 	}
 	// Two that join at the same moment are let in one after the other. So an error is worth a warning only when it lasts.
-	lately := "no broker answers"
+	lately := "no broker responded"
 	for remind := h.Clock.Now().Add(remindEvery); h.Clock.Now() < deadline; {
 		for _, p := range through {
 			answer, err := links.Call(p.Node, callAdmit, question, min(deadline, h.Clock.Now().Add(2*servedFor)))
 			if err != nil {
 				if errors.Is(err, peer.ErrServed) {
 					lately = fmt.Sprintf("broker %d: %v", p.Node, err)
-					h.Log.Info("a broker cannot take this node in yet, trying again", "broker", p.Node, "reason", err)
+					h.Log.Info("broker cannot admit this node yet; retrying", "broker", p.Node, "reason", err)
 				}
 				continue
 			}
 			return readJoinResponse(p.Node, answer)
 		}
 		if reason := *g.reason.Load(); reason != "" {
-			return nil, fmt.Errorf("the cluster does not let this node join: %s", reason)
+			return nil, fmt.Errorf("the cluster rejected the join request: %s", reason)
 		}
 		if now := h.Clock.Now(); now >= remind {
 			remind = now.Add(remindEvery)
-			h.Log.Warn("still waiting for a broker that lets this node join", "peers", through, "reason", lately)
+			h.Log.Warn("still waiting for a broker to admit this node", "peers", through, "reason", lately)
 		}
 		w.WaitUntil(h.Clock.Now().Add(askEvery))
 		if o.Cancel != nil {

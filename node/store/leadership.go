@@ -45,7 +45,7 @@ func (l *leadership) prefer(image *catalog.Image) {
 	for id, shard := range l.shards.Load().All {
 		made, ok := image.Shard(uint64(id))
 		if ok && made.Preferred != l.self && !slices.Contains(fenced, made.Preferred) && !l.full(made.Preferred) && l.may(shard, made.Preferred, settled) {
-			l.host.Log.Info("leadership goes back to the preferred node", "shard", uint64(id), "node", made.Preferred)
+			l.host.Log.Info("transferring leadership to the preferred leader", "shard", uint64(id), "node", made.Preferred)
 			shard.Transfer(made.Preferred)
 		}
 	}
@@ -56,7 +56,7 @@ func (l *leadership) moveAway() {
 	for id, shard := range l.shards.Load().All {
 		for _, node := range shard.Status().InSync {
 			if id != 0 && node != l.self && !l.full(node) && l.may(shard, node, time.Second) {
-				l.host.Log.Info("leadership goes to a node whose disk has room", "shard", uint64(id), "node", node)
+				l.host.Log.Info("disk nearly full; transferring leadership", "shard", uint64(id), "node", node)
 				shard.Transfer(node)
 				break
 			}

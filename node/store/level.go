@@ -39,7 +39,7 @@ func (s *Set) followLevel(w host.Waiter) {
 			at := identity.Level
 			s.level.Store(&at)
 			s.wal.Widen(walMaxInFlight(at))
-			s.host.Log.Info("the cluster's upgrade is finished: programs of the release before can no longer open this directory", "level", int(identity.Level))
+			s.host.Log.Info("feature level raised; older releases can no longer open this data directory", "level", int(identity.Level))
 		}
 		w.Wait()
 	}
@@ -66,12 +66,12 @@ func (s *Set) refuseLevel(c catalog.Command) *catalog.Result {
 func newRaise(h host.Host, to level.Level) (catalog.Raise, error) {
 	var random [8]byte
 	if _, err := io.ReadFull(h.Secure, random[:]); err != nil {
-		return catalog.Raise{}, fmt.Errorf("draw the first producer id: %w", err)
+		return catalog.Raise{}, fmt.Errorf("generate the first producer id: %w", err)
 	}
 	c := catalog.Raise{Level: to, FirstProducerID: catalog.DrawProducerIDs(binary.LittleEndian.Uint64(random[:]))}
 	if to >= level.Three {
 		if _, err := io.ReadFull(h.Secure, c.LoginSecret[:]); err != nil {
-			return c, fmt.Errorf("draw the secret of logins: %w", err)
+			return c, fmt.Errorf("generate the authentication secret: %w", err)
 		}
 	}
 	return c, nil

@@ -98,5 +98,5 @@ func (c *clusterWorld) upgrade(h host.Host) error {
 	}
 	c.crash(2, sim.Kill)
 	knows[2] = level.One
-	return c.refusedStart(h, 2, fmt.Sprintf("belongs to a cluster of level %d", level.Newest))
+	return c.refusedStart(h, 2, fmt.Sprintf("is at feature level %d", level.Newest))
 }

@@ -145,7 +145,7 @@ func (h handler) Told(from int32, kind uint8, note []byte) {
 		}
 	}
 	if err != nil {
-		h.set.host.Log.Warn("a note of a peer cannot be read", "peer", from, "kind", kind, "error", err)
+		h.set.host.Log.Warn("cannot decode a peer message", "peer", from, "kind", kind, "error", err)
 	}
 }
 

@@ -73,7 +73,7 @@ func (m *membership) startLinks() error {
 	listen = cmp.Or(listen, given, anyPort)
 	_, port, ok := cutPort(listen)
 	if !ok {
-		return fmt.Errorf("the address for peers, %s, has no port", listen)
+		return fmt.Errorf("peer address %s has no port", listen)
 	}
 	o := peer.Options{
 		Self: s.identity.hello(), Listen: listen, Peers: m.peerList(), Secret: s.o.Secret, QueueBytes: s.o.PeerQueueBytes,
@@ -89,7 +89,7 @@ func (m *membership) startLinks() error {
 		}
 		o.Listen = name + ":" + port
 		if s.links, err = peer.Start(s.host, o, handler{s}); err != nil {
-			s.host.Log.Warn("the other brokers reached this one at an address that it cannot have again; they will be told another one", "address", last, "error", err)
+			s.host.Log.Warn("cannot listen on the previous peer address; advertising a new one", "address", last, "error", err)
 			o.Listen = listen
 		}
 	}
@@ -257,7 +257,7 @@ func (m *membership) registerAddress() {
 		Boots: own.Boots, Machine: own.Machine, Peer: m.address,
 	}, s.host.Clock.Now().Add(servedFor))
 	if r.Error != wire.ErrNone {
-		s.host.Log.Warn("the catalog has not heard where this node listens for others", "error", r.Error, "reason", r.Message)
+		s.host.Log.Warn("failed to register the peer address with the controller", "error", r.Error, "reason", r.Message)
 	}
 }
 

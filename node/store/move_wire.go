@@ -276,7 +276,7 @@ func (s *Set) callAny(node int32, kind uint8, request []byte, deadline host.Inst
 		if p.File != nil {
 			if n, err = p.File.ReadAt(into[:p.Len], p.Off); int64(n) < p.Len && err != nil && !errors.Is(err, io.EOF) || int64(n) < p.Len {
 				b.Release()
-				return nil, fmt.Errorf("read what is here: %w", err)
+				return nil, fmt.Errorf("read local segment: %w", err)
 			}
 		}
 		into = into[n:]

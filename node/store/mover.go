@@ -230,7 +230,7 @@ func (m *mover) ask(from uint64, all []moveStep, seal bool) ([]shard.Seal, bool)
 	defer answer.Release()
 	seals, err := decodeSeals(answer.Bytes(), len(all))
 	if err != nil {
-		m.set.host.Log.Warn("what another shard says of partitions that move cannot be read", "shard", from, "error", err)
+		m.set.host.Log.Warn("cannot decode the reassignment response of the source shard", "shard", from, "error", err)
 		return nil, false
 	}
 	for i := range seals { // the manifest outlives the answer

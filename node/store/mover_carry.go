@@ -114,7 +114,7 @@ func (m *mover) follow(from uint64, all []moveStep) bool {
 	}
 	if m.decideSealed(near, seals) {
 		m.settle(near)
-		m.set.host.Log.Info("partitions have moved to a shard that is led from here", "shard", m.to.ID(), "partitions", len(near),
+		m.set.host.Log.Info("reassigned partitions switched to this shard", "shard", m.to.ID(), "partitions", len(near),
 			"writes stood still", m.set.host.Clock.Now().Sub(sealed))
 	}
 	return true

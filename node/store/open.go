@@ -44,7 +44,7 @@ func (s *Set) open() error {
 	at := s.identity.Level
 	s.level = host.NewSnapshot(s.host.Tasks, &at)
 	if err := s.host.Disk.Mkdir(shard.PartitionsDir); err != nil {
-		return fmt.Errorf("make the directory of partitions: %w", err)
+		return fmt.Errorf("create the partitions directory: %w", err)
 	}
 	o, err := fitLog(s.host.Disk, s.o.WAL)
 	if err != nil {
@@ -112,7 +112,7 @@ func splitRecovered(identity *Identity, recovered []wal.RecoveredShard) (own wal
 		return own, nil, nil
 	}
 	if recovered[0].ID != 0 || !identity.formed() {
-		return own, nil, errors.New("the write-ahead log has shards but no catalog: it is damaged, restore the data directory from a backup")
+		return own, nil, errors.New("the write-ahead log is corrupt (it has shards but no cluster metadata): restore the data directory from a backup")
 	}
 	return recovered[0], recovered[1:], nil
 }
@@ -261,7 +261,7 @@ func removeOrphans(disk host.Disk, partitions *partition.Shared, recovered []wal
 			continue
 		}
 		if err := partitions.RemoveDir(shard.PartitionsDir + "/" + dir); err != nil {
-			return fmt.Errorf("remove what is left of a partition: %w", err)
+			return fmt.Errorf("remove an orphaned partition directory: %w", err)
 		}
 	}
 	return nil

@@ -82,7 +82,7 @@ func (r *reconciler) run() {
 	r.set.metadata.changes.Add(r.waiter)
 	for !r.set.stopped() {
 		if err := r.pass(); err != nil {
-			r.set.fail(fmt.Errorf("follow the catalog: %w", err))
+			r.set.fail(fmt.Errorf("apply cluster metadata: %w", err))
 			r.ready.Set(err)
 			return
 		}
@@ -167,7 +167,7 @@ func (r *reconciler) makeCluster(image *catalog.Image) error {
 	identity := &r.set.identity
 	if image.ClusterID != "" {
 		if image.ClusterID != identity.ClusterID {
-			return fmt.Errorf("the catalog is of cluster %s, but the data directory of cluster %s", image.ClusterID, identity.ClusterID)
+			return fmt.Errorf("the metadata belongs to cluster %s, but the data directory to cluster %s", image.ClusterID, identity.ClusterID)
 		}
 		return nil
 	}
@@ -178,11 +178,11 @@ func (r *reconciler) makeCluster(image *catalog.Image) error {
 		}
 		r.format = nil
 		if result.Error != wire.ErrNone && result.Error != wire.ErrNotLeaderOrFollower {
-			return errors.New("make the cluster: " + result.Message)
+			return errors.New("bootstrap the cluster: " + result.Message)
 		}
 	}
 	if len(r.set.o.Users) > 0 && identity.Level < level.Three {
-		return errors.New("make the cluster with its first users: " + level.Refusal(level.Three, identity.Level))
+		return errors.New("bootstrap the cluster with its initial users: " + level.Refusal(level.Three, identity.Level))
 	}
 	if r.proven && r.set.catalog.Status().Serving {
 		raise, err := newRaise(r.set.host, identity.Level)
@@ -373,7 +373,7 @@ func (r *reconciler) advanceStep(s *step) bool {
 			return true
 		}
 		if result.Error != wire.ErrNotLeaderOrFollower {
-			r.set.host.Log.Warn("a partition could not be changed, trying again", "partition", s.partition, "drop", s.drop, "error", result.Error)
+			r.set.host.Log.Warn("failed to create or delete a partition; retrying", "partition", s.partition, "drop", s.drop, "error", result.Error)
 		}
 		return s.obsolete
 	}

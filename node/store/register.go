@@ -51,9 +51,9 @@ func (s *Set) awaitCatalog(answer *host.Future[error]) error {
 		}
 		if now >= remind {
 			if retired != "" {
-				s.host.Log.Error("this node has lost a part of the catalog and cannot serve clients: see `millrace broker replace`; its copies of partitions go on", "reason", retired)
+				s.host.Log.Error("this node lost part of the cluster metadata log and cannot serve clients; its partition replicas keep running: see `millrace broker replace`", "reason", retired)
 			} else {
-				s.host.Log.Warn("still waiting for the catalog: a majority of the nodes must be running", "controller", s.Controller())
+				s.host.Log.Warn("still waiting for the controller quorum; a majority of the voters must be running", "controller", s.Controller())
 			}
 			remind = now.Add(remindEvery)
 		}

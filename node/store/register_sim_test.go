@@ -41,7 +41,7 @@ func (c *clusterWorld) registerAlone(h host.Host, cancelled bool) error {
 	if err, ended := done.Try(); ended {
 		return fmt.Errorf("it did not go on trying: %w", err)
 	}
-	if c.nodes[0].Said("still waiting for the catalog: a majority of the nodes must be running") < 10 {
+	if c.nodes[0].Said("still waiting for the controller quorum; a majority of the voters must be running") < 10 {
 		return errors.New("the log does not say what the node waits for")
 	}
 	if cancelled {

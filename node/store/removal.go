@@ -63,7 +63,7 @@ func (r *reconciler) remove(x *removal) bool {
 			return true // the node stops
 		}
 		x.shard.Stop()
-		r.set.host.Log.Info("a shard that the catalog does not need any more has ended", "shard", x.shard.ID())
+		r.set.host.Log.Info("stopped a shard that was removed from the cluster metadata", "shard", x.shard.ID())
 		forgotten := func(err error) {
 			if err != nil && !errors.Is(err, wal.ErrClosed) {
 				r.set.fail(err)

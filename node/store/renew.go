@@ -39,7 +39,7 @@ func (s *Set) renewShards(w host.Waiter) {
 			return
 		}
 		if r := s.Change(c, s.host.Clock.Now().Add(servedFor)); r.Error != wire.ErrNone {
-			s.host.Log.Warn("partitions of a lost disk are not moved yet", "error", r.Error, "reason", r.Message)
+			s.host.Log.Warn("failed to reassign the partitions of a lost disk; retrying", "error", r.Error, "reason", r.Message)
 		}
 		s.host.Clock.Sleep(renewEvery)
 	}

@@ -91,7 +91,7 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 		}
 	}
 	if ended > 0 {
-		r.set.host.Log.Warn("shards have lost their majority; their partitions go on with the replicas that are left", "shards", ended)
+		r.set.host.Log.Warn("shards lost their quorum; recovering their partitions from the remaining replicas", "shards", ended)
 	}
 	if len(empty.Shards) > 0 {
 		r.set.Change(empty, r.set.host.Clock.Now().Add(servedFor))
@@ -144,7 +144,7 @@ func (r *rescuer) decide(image *catalog.Image, made *catalog.Shard) bool {
 	default:
 		if promised && !r.told[made.Fence.Number] {
 			r.told[made.Fence.Number] = true
-			r.set.host.Log.Warn("partitions wait for brokers that may have acknowledged records of theirs: start them, or see `millrace recover partitions`",
+			r.set.host.Log.Warn("partitions are offline until brokers that may hold acknowledged records return: start them, or see `millrace recover partitions`",
 				"shard", made.ID, "brokers", listNodes(missing(image, made)))
 		}
 		return false
@@ -189,7 +189,7 @@ func (r *rescuer) leave(image *catalog.Image, fenced []*catalog.Shard) {
 			return
 		}
 		if result := r.set.Change(c, r.set.host.Clock.Now().Add(servedFor)); !changed(result) {
-			r.set.host.Log.Warn("partitions do not leave a fenced shard yet", "shard", made.ID, "error", result.Error, "reason", result.Message)
+			r.set.host.Log.Warn("failed to reassign partitions off a fenced shard; retrying", "shard", made.ID, "error", result.Error, "reason", result.Message)
 		}
 	}
 }

@@ -19,7 +19,7 @@ func wantedReserve(total int64) int64 { return min(128<<20, total/32) &^ (host.A
 func useReserve(h host.Host) error {
 	usage, err := h.Disk.Usage()
 	if err != nil {
-		return fmt.Errorf("ask for the free space of the data directory: %w", err)
+		return fmt.Errorf("get free space of the data directory: %w", err)
 	}
 	if usage.Free >= wantedReserve(usage.Total) {
 		return nil
@@ -29,9 +29,9 @@ func useReserve(h host.Host) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("make use of the reserve: %w", err)
+		return fmt.Errorf("release the reserve file: %w", err)
 	}
-	h.Log.Warn("the disk is full: the room that was reserved for a start is used", "free MiB", usage.Free>>20)
+	h.Log.Warn("the disk is full; released the reserve file to start", "free MiB", usage.Free>>20)
 	return nil
 }
 
@@ -59,7 +59,7 @@ func (s *space) keepReserve() {
 		}
 	}
 	if err != nil {
-		s.host.Log.Warn("no room can be reserved for a start on a full disk", "reason", err)
+		s.host.Log.Warn("cannot create the reserve file for starting on a full disk", "reason", err)
 		return
 	}
 	s.reserved.Add(size)

@@ -107,7 +107,7 @@ func (c *scrubber) checkAll() {
 			}
 		}
 	}
-	c.set.host.Log.Info("everything that is held was checked", "damaged segments", found, "took", c.set.host.Clock.Now().Sub(began).Round(time.Second))
+	c.set.host.Log.Info("scrub finished", "damaged segments", found, "took", c.set.host.Clock.Now().Sub(began).Round(time.Second))
 }
 
 // verify checks a segment and takes it away from readers when it is damaged, which returns false.
@@ -120,11 +120,11 @@ func (c *scrubber) verify(shard *shard.Shard, log *partition.Log, base, generati
 		return true
 	}
 	if !errors.Is(err, partition.ErrCorrupt) {
-		c.set.host.Log.Warn("a segment cannot be checked", "error", err)
+		c.set.host.Log.Warn("cannot verify a segment", "error", err)
 		return true
 	}
 	c.set.numbers.Damaged.Add(1)
-	c.set.host.Log.Error("a segment is damaged: it is not served any more, and is filled from what is sound in it and from the other replicas", "error", err)
+	c.set.host.Log.Error("segment is corrupt; taking it offline and repairing it from its valid batches and other replicas", "error", err)
 	shard.MarkDamaged(log.ID(), base, generation)
 	return false
 }

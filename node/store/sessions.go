@@ -147,9 +147,9 @@ func (s *sessions) check(now host.Instant) {
 		}
 		known.asked = now
 		if fence {
-			s.set.host.Log.Warn("a broker is fenced: it was not heard of for a session timeout", "broker", int32(node))
+			s.set.host.Log.Warn("fencing broker: no heartbeat within the session timeout", "broker", int32(node))
 		} else {
-			s.set.host.Log.Info("a broker is heard of again and no longer fenced", "broker", int32(node))
+			s.set.host.Log.Info("unfencing broker: heartbeats resumed", "broker", int32(node))
 		}
 		s.set.catalog.Propose(catalog.Encode(catalog.FenceBroker{Node: int32(node), Epoch: b.Epoch, Fenced: fence}, s.set.Catalog().Level()))
 	}

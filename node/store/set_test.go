@@ -241,7 +241,7 @@ func TestDirectoriesAreGuarded(t *testing.T) {
 	if err := newMachine(t, foreign).Disk.Mkdir("photos"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(newMachine(t, foreign), smallOptions()); err == nil || !strings.Contains(err.Error(), "not Millrace's") {
+	if _, err := Open(newMachine(t, foreign), smallOptions()); err == nil || !strings.Contains(err.Error(), "not a Millrace data directory") {
 		t.Errorf("a foreign directory: %v", err)
 	}
 }

@@ -362,11 +362,11 @@ func (c *clusterWorld) refusals(h host.Host) error {
 		wrong(i, o)
 		o.Peers = append(o.Peers[:2:2], peer.Address{Node: 4, Addr: "n4:19100"})
 	}
-	if err := c.refusedStart(h, 0, "formed of the nodes 1, 2, 3"); err != nil {
+	if err := c.refusedStart(h, 0, "formed with nodes 1, 2, 3"); err != nil {
 		return fmt.Errorf("other peers: %w", err)
 	}
 	c.options = func(i int, o *Options) { wrong(i, o); o.Peers = nil }
-	if err := c.refusedStart(h, 0, "formed of the nodes 1, 2, 3"); err != nil {
+	if err := c.refusedStart(h, 0, "formed with nodes 1, 2, 3"); err != nil {
 		return fmt.Errorf("no peers: %w", err)
 	}
 	c.options = wrong

@@ -70,7 +70,7 @@ func (s *space) look() {
 	left, before := s.allowance.Left(), s.pledges()
 	usage, err := s.host.Disk.Usage()
 	if err != nil {
-		s.fail(fmt.Errorf("ask for the free space of the data directory: %w", err))
+		s.fail(fmt.Errorf("get free space of the data directory: %w", err))
 		return
 	}
 	after := s.pledges() // what came to the disk meanwhile is in one of them, whether the free space is without it or not
@@ -91,13 +91,13 @@ func (s *space) look() {
 	mebibytes := usage.Free >> 20
 	switch {
 	case !is.Coordinate:
-		s.host.Log.Error("the disk is full: consumer groups cannot commit, and only deletions are accepted, until there is room; delete topics or records, shorten their retention, or enlarge the disk", "free MiB", mebibytes)
+		s.host.Log.Error("the disk is full: rejecting produce requests, offset commits and the creation of topics; delete topics or records, shorten retention, or enlarge the disk", "free MiB", mebibytes)
 	case !is.Grow:
-		s.host.Log.Error("the disk is nearly full: only deletions are accepted until there is room; delete topics or records, shorten their retention, or enlarge the disk", "free MiB", mebibytes)
+		s.host.Log.Error("the disk is nearly full: rejecting produce requests and the creation of topics and partitions; delete topics or records, shorten retention, or enlarge the disk", "free MiB", mebibytes)
 	case !is.Produce:
-		s.host.Log.Error("the disk is nearly full: produce requests are refused until there is room; delete topics or records, shorten their retention, or enlarge the disk", "free MiB", mebibytes)
+		s.host.Log.Error("the disk is nearly full: rejecting produce requests; delete topics or records, shorten retention, or enlarge the disk", "free MiB", mebibytes)
 	default:
-		s.host.Log.Info("the disk has room again", "free MiB", mebibytes)
+		s.host.Log.Info("disk space recovered; accepting writes", "free MiB", mebibytes)
 	}
 }
 
@@ -173,7 +173,7 @@ func fitLog(disk host.Disk, o wal.Options) (wal.Options, error) {
 	}
 	usage, err := disk.Usage()
 	if err != nil {
-		return o, fmt.Errorf("ask for the size of the data directory's file system: %w", err)
+		return o, fmt.Errorf("get the file system size of the data directory: %w", err)
 	}
 	most := usage.Total / logShare
 	if most >= 1<<30 { // its own default

@@ -45,9 +45,9 @@ func (d *stopped) open(h host.Host, o wal.Options, names []string) (err error) {
 	case err != nil:
 		return err
 	case !d.identity.formed() || !d.identity.Used:
-		return errors.New("the data directory has no data of a cluster yet")
+		return errors.New("the data directory has no cluster data yet")
 	case d.identity.Level > level.Newest:
-		return fmt.Errorf("the data directory belongs to a cluster of level %d, and this release knows levels up to %d only", d.identity.Level, level.Newest)
+		return fmt.Errorf("the data directory is at feature level %d, but this release supports levels up to %d only", d.identity.Level, level.Newest)
 	}
 	if o, err = fitLog(h.Disk, o); err != nil {
 		return err

@@ -127,7 +127,7 @@ func (m *mover) reclaim(image *catalog.Image, all []moveStep) bool {
 	if !m.set.newToken(c.Token[:]) {
 		return false
 	}
-	m.set.host.Log.Warn("partitions are here by moves that the metadata has lost; they are moved to where it knows them", "shard", m.to.ID(), "partitions", len(c.Moves))
+	m.set.host.Log.Warn("found partitions whose reassignment was lost in a metadata recovery; reassigning them again", "shard", m.to.ID(), "partitions", len(c.Moves))
 	return m.change(c)
 }
 
@@ -202,7 +202,7 @@ func (r *reconciler) logLost(image *catalog.Image) {
 		})
 	}
 	if lost > 0 {
-		r.set.host.Log.Warn("the metadata has partitions here that have moved or were deleted in changes that are lost; they have no leader: see `millrace move explain`",
+		r.set.host.Log.Warn("partitions have no leader because their reassignment or deletion was lost in a metadata recovery: see `millrace move explain`",
 			"partitions", lost, "among them", strings.Join(names, ", "))
 	}
 }

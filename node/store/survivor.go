@@ -37,7 +37,7 @@ func RecoverCatalog(h host.Host, o wal.Options, alone bool) (left CatalogLeft, e
 	defer func() { err = errors.Join(err, d.close()) }()
 	identity := &d.identity
 	if identity.Level < level.Four {
-		return left, fmt.Errorf("the cluster is at level %d, and only from level %d on can controllers change: restore a majority of them", identity.Level, level.Four)
+		return left, fmt.Errorf("the cluster is at feature level %d, but changing the controller quorum requires level %d: restore a majority of the voters", identity.Level, level.Four)
 	}
 	s, err := shard.ReadSurvivor(d.catalog)
 	if err != nil {
@@ -53,7 +53,7 @@ func RecoverCatalog(h host.Host, o wal.Options, alone bool) (left CatalogLeft, e
 		return left, nil
 	}
 	if len(left.Voters) == 1 && left.Voters[0] == left.Node {
-		return left, fmt.Errorf("broker %d decides alone already: start it", left.Node)
+		return left, fmt.Errorf("broker %d is already the only voter: start it", left.Node)
 	}
 	return left, goOnAlone(h, d, s)
 }

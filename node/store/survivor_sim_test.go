@@ -66,7 +66,7 @@ func (c *clusterWorld) goOnAlone(h host.Host, wiped bool) error {
 	if _, err := c.rescue(h, 0, true); err != nil {
 		return err
 	}
-	if _, err := c.rescue(h, 0, true); err == nil || !strings.Contains(err.Error(), "decides alone already") {
+	if _, err := c.rescue(h, 0, true); err == nil || !strings.Contains(err.Error(), "already the only voter") {
 		return fmt.Errorf("the same again: %w", err)
 	}
 	if err := c.up(h, 0); err != nil {

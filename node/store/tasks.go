@@ -30,14 +30,14 @@ func (t *tasks) Failed() *host.Future[error] { return t.failed }
 // fail notes the first reason why the node cannot go on.
 func (t *tasks) fail(err error) {
 	if err != nil && !errors.Is(err, errStopped) && t.failed.Set(err) {
-		t.host.Log.Error("the node cannot go on and must be restarted", "reason", err)
+		t.host.Log.Error("fatal error; the node must be restarted", "reason", err)
 	}
 }
 
 // newToken fills a token, which tells a request from its repetition. False says that the node cannot go on.
 func (t *tasks) newToken(token []byte) bool {
 	if _, err := io.ReadFull(t.host.Secure, token); err != nil {
-		t.fail(fmt.Errorf("draw a token: %w", err))
+		t.fail(fmt.Errorf("generate a request token: %w", err))
 		return false
 	}
 	return true

@@ -40,7 +40,7 @@ func (s *Set) keepVoters(w host.Waiter) {
 			return
 		}
 		if why, ok := awaitUntil(s.tasks, answer, s.host.Clock.Now().Add(servedFor)); ok && why != "" && why != refused {
-			s.host.Log.Info("the replicas of the catalog do not change yet", "reason", why)
+			s.host.Log.Info("controller quorum change postponed", "reason", why)
 			refused = why
 		}
 		s.host.Clock.Sleep(confChangeEvery)
