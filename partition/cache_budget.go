@@ -13,7 +13,7 @@ const leastCache = 64 << 20
 // lookAtMemory is how long others may wait for memory that the caches hold.
 const lookAtMemory = time.Second
 
-// cacheBudget is how much the writers' caches may hold: what the options say, or what the machine has to spare.
+// cacheBudget limits the writers' caches, to a configured size or to the machine's spare memory.
 type cacheBudget struct {
 	// fixed is the bound that the options give, 0 for none.
 	fixed int64

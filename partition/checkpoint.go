@@ -123,7 +123,7 @@ func (s *SegmentInfo) sound() bool {
 // vacant says that a segment holds offsets and no records: compaction removed all of them. It has no file.
 func (s *SegmentInfo) vacant() bool { return s.Bytes == 0 && s.End > s.Base }
 
-// PendingCheckpoint is a checkpoint whose bytes are on their way to the disk.
+// PendingCheckpoint is a checkpoint whose segment writes are in flight.
 type PendingCheckpoint struct {
 	checkpoint Checkpoint
 	producers  ProducersImage // encoded by Wait, outside the owner's task

@@ -1,42 +1,45 @@
-// Package partition is the log of one partition: segment files that have nothing but Kafka record batches, and all that
-// helps to find, keep and delete them.
+// Package partition implements the log of one partition: segment files that contain only Kafka record batches, with
+// their indexes, producer state, retention and compaction.
 //
-// A [Log] is fed with committed batches only, in their order, by the one task that owns it. It is never truncated while it
-// serves. Everything it does is a function of what it is fed: it reads neither clock nor configuration. The decisions that
-// need those are pure functions, whose results the leader puts into a raft entry: when to roll (Tail.RollNeeded), what
-// retention deletes (Log.RetentionStart), whether a sequence number is right (Producers.Check).
+// A [Log] receives only committed batches, in order, from the one task that owns it. It is never truncated while it
+// serves. Its state is a function of that input: it reads neither clock nor configuration. Decisions that need those
+// are pure functions, whose results the leader puts into a Raft entry: when to roll (Tail.RollNeeded), what retention
+// deletes (Log.RetentionStart), and whether a sequence number is valid (Producers.Check).
 //
-// # The way of a byte
+// # The data path
 //
 //	Append ── copies into ──► chunk (aligned memory, counted) ──► writer task ──► segment file, O_DIRECT, whole blocks
 //	Publish ─ stores ───────► View (immutable) ──► Read: parts of chunks still in memory, else file ranges (sendfile)
 //
-// The page cache is the largest cost of a produce, so segments are written past it, in whole 4096-byte blocks. They come
-// from chunks that double from 4 KiB up to 1 MiB while a log fills them.
+// The page cache is the largest cost of a produce, so segments are written with direct I/O, in whole 4096-byte blocks.
+// They are written from chunks, whose size doubles from 4 KiB up to 1 MiB while a log keeps filling them.
 //
-// A full chunk belongs to the writer, which keeps it after the write. The oldest chunks of the node go when all hold more than
-// 64 MiB (less under a memory limit), or while consumers lag, than the machine has to spare (room.go). Large ones lie outside of the heap, in large pages. A
-// reader acquires a chunk (host.Ref). When that fails, its bytes are in the file: a chunk is given up only after its write.
+// A full chunk belongs to the writer, which caches it after the write. The node's oldest chunks are evicted when the
+// cache exceeds 64 MiB (less under a memory limit) or, while consumers lag, the machine's spare memory
+// (cache_budget.go). Large chunks are allocated off-heap, in huge pages. A reader acquires a chunk (host.Ref); if that
+// fails, the bytes are in the file, because a chunk is evicted only after its write.
 //
-// A checkpoint also writes the chunk that is not full, its last block as a padded copy. That block is written again when
-// it has grown, so a block in a file only ever gains bytes. It is never sent from the file while it may grow. A direct
-// write cannot throw out a page that is on its way to a socket, and the page would stay in the cache, stale.
+// A checkpoint also writes the partial chunk, with a padded copy of its last block. That block is rewritten when it has
+// grown, so a block in a file only ever gains bytes. It is never sent from the file while it may still grow: a direct
+// write cannot invalidate a page that is queued on a socket, and the stale page would stay in the page cache.
 //
-// Large batches are staged (Stage): they are put behind the end of the log, and made durable in the segment, while their entry is
-// on its way. An append then finds its batch in place. Until a durable checkpoint has them, the write-ahead log refers to their
-// whole blocks. So nothing else is written there, a roll does not cut them off, and Open keeps them (Options.Needed).
+// Large batches are staged ([Log.Stage]): they are placed after the end of the log, and synced to the segment, while
+// their entry is being replicated. Append then finds the batch in place. Until a durable checkpoint covers them, the
+// write-ahead log (WAL) refers to their whole blocks. Nothing else is written there, a roll does not truncate them, and
+// Open preserves them (Options.Needed).
 //
-// The write-ahead log refers only to a file that a durable checkpoint names. Stage.Prepare makes that file before the first record.
+// The WAL refers only to files that a durable checkpoint names. [Log.PrepareSegment] creates such a file before the
+// first record.
 //
-// Some of them never commit. The owner says when the write-ahead log refers to nothing behind the end (Stage.Replayed,
-// Stage.Forgotten). The next checkpoint that is durable then cuts them off the rolled segments.
+// Some staged batches never commit. The owner reports when the WAL no longer refers to anything after the end
+// ([Log.Replayed], [Log.ReleaseStaged]), and the next durable checkpoint truncates them from the rolled segments.
 //
-// The files task opens files for reading on demand, and keeps a bounded number open. A Ref pins a segment. The owner first
-// publishes a view without the segment, then lets go. A reader that loses the race looks at the new view.
+// The files task opens files for reading on demand, and limits how many are open. A Ref pins a segment. The owner first
+// publishes a view without the segment, then releases it. A reader that loses the race retries with the new view.
 //
-// # What is durable when
+// # Durability
 //
-// Nothing here syncs. A checkpoint has these steps:
+// Ordinary appends are not synced. A checkpoint has these steps:
 //
 //	BeginCheckpoint   by the owner
 //	Wait              until all writes are done
@@ -44,86 +47,89 @@
 //	                  the encoded Checkpoint is durable in the write-ahead log
 //	Checkpointed      by the owner
 //
-// Until then the raft entries after the previous checkpoint are kept and applied again.
+// Until then the Raft entries after the previous checkpoint are retained, and reapplied after a crash.
 //
-// Open truncates the last segment to the checkpoint's position, unless the write-ahead log refers to what is behind it, and
-// deletes later segments, since there may be holes. That needs no sync, as another crash repeats it. A file that is missing or too short there is damaged (see Holes).
+// Open truncates the last segment to the checkpoint's position, unless the WAL refers to the bytes after it, and
+// deletes later segments, which may have holes. This needs no fsync, because recovery repeats it after another crash. A
+// file that is missing or too short counts as corrupt (see Holes).
 //
-// Only Checkpointed deletes files: when no durable checkpoint needs them, and after their last reader. Large ones go piece
-// by piece, since a file system that discards what is freed would hold up the log's durable writes.
+// Only Checkpointed deletes files: when no durable checkpoint needs them, and after their last reader. Large files are
+// deleted in pieces, because a file system that discards freed blocks would stall the WAL's synchronous writes.
 //
-// The file of a large segment that is deleted may become that of a new one (Options.SpareDir), since writing over old bytes changes no
-// metadata of the file system. Everything in it lies below the new segment's first offset, so no reader takes it for a record.
+// The file of a large deleted segment may be recycled for a new one (Options.SpareDir), since overwriting changes no
+// file system metadata. All offsets in it are below the new segment's base offset, so no reader mistakes them for
+// records.
 //
-// The first write of a segment makes its file and its directory entry. It comes before the SyncAll of the first checkpoint
+// The first write to a segment creates its file and directory entry. It precedes the SyncAll of the first checkpoint
 // that names the segment.
 //
 // # Holes
 //
 // A replica holds the offsets of its segments. A hole is a gap between two segments, or between the log start and the
-// first one. A log without holes is whole. A read in a hole is ErrMissing, and so is a search by time whose answer could
-// lie in one.
+// first segment. A log without holes is complete (Whole). A read in a hole returns ErrMissing, and so does a timestamp
+// search whose result could lie in one.
 //
-// Damage makes holes, and so does a manifest (Install). That is the state of a log that is ahead, without its records;
-// apply goes on behind it.
+// Holes result from corruption and from installing a manifest (Install), which is the state of a more advanced log
+// without its records; apply continues after it. A fill closes a hole:
 //
-//	Fill        a segment file of its own beside those of apply, with a generation of its own in its name, written by
-//	            another task. Every batch is checked first: CRC, leader epoch, and offsets without a gap unless its
-//	            source is sparse (the CRC covers neither epoch nor offsets)
-//	Take        the owner accepts it, unless something of its range is held: a fill never replaces what apply wrote
-//	checkpoint  the next one to begin names it. When that is durable the fill is part of the log, readers see it, and it
-//	            counts for Whole; not before, since a crash would open the hole again
+//	Fill        another task writes a separate segment file, with its own generation in its name. Every batch is
+//	            verified first: its CRC, and, since the CRC covers neither, its leader epoch and that its offsets are
+//	            contiguous (unless the source is sparse)
+//	Take        the owner accepts it, unless it overlaps held offsets: a fill never replaces what apply wrote
+//	checkpoint  the next one to begin names it. Once that is durable the fill is part of the log, visible to readers, and
+//	            counts for Whole; not earlier, since a crash would reopen the hole
 //
-// Other nodes pull from Files and ReadFile: whole batches of one file, from a position. Base offset and generation name the
-// file. One that another file has replaced is ErrChanged, so a fill never mixes two files. Holes are not listed, so they
-// cannot spread.
+// Other nodes fetch with Files and ReadFile, which returns whole batches of one file from a position. Base offset and
+// generation identify the file. A file that was replaced returns ErrChanged, so a fill never mixes two files. Holes are
+// not listed, so they cannot spread.
 //
-// MarkDamaged marks a segment with something bad in it. Verify finds that, or a reader, or a start that opens the segment
-// or continues its last block. Nothing of the segment is held from then on. The file is kept, and checkpoints list it,
-// until other files hold all of its range. Salvage copies what is sound in it. So nothing is lost when all replicas rot at
-// different offsets. Files of an earlier life of the node are checked when they are read the first time.
+// MarkDamaged marks a segment as corrupt. Verify detects corruption, as do readers and a start that opens the segment
+// or continues its last block. From then on no offset of the segment counts as held. The file is kept, and listed in
+// checkpoints, until other files cover its whole range. Salvage copies its valid batches, so nothing is lost if all
+// replicas are corrupt at different offsets. Files written before the last start are verified on their first read.
 //
-// filling_model_test.go is all this on paper, with the rules that it needs and what goes wrong without each.
+// filling_model_test.go is a model of this protocol, with the rules that it needs and the failure that each prevents.
 //
 // # Compaction
 //
-// A Compaction is a run over the rolled segments that a durable checkpoint has. It is local to the replica, and changes no
-// record, only which ones are there.
+// A Compaction is one run over the rolled segments that a durable checkpoint covers. It is local to the replica, and
+// only removes records; it never changes one.
 //
 //	BeginCompaction   by the owner
-//	Run               in any task: reads what is new for the last offset of each key, with a bounded map of keys, then makes
-//	                  new files of everything up to there, in Compute
+//	Run               in any task: scans the dirty part for the last offset of each key, with a key map of limited size,
+//	                  then rewrites everything up to there into new files, in Compute
 //	TakeCompaction    by the owner
 //	checkpoint        the next one names the new files
-//	Checkpointed      the new files replace the old ones, all at once; the old ones are deleted after their last reader
+//	Checkpointed      the new files atomically replace the old ones, which are deleted after their last reader
 //
 // A crash before that leaves files that Open deletes.
 //
 // The rules are Kafka's:
 //
-//   - A record goes when a later one has its key. A record without a key goes.
-//   - A batch that changes keeps offsets, leader epoch, producer, sequence and codec.
-//   - A tombstone gets a delete horizon when it is compacted the first time, instead of the base timestamp (attributes bit
-//     6). It goes when that has passed.
-//   - The last batch of a producer that is remembered stays, without records.
-//   - Records of aborted transactions go. A marker goes after a horizon of its own, when nothing of its transaction is left.
+//   - A record is removed if a later one has the same key, or if it has no key.
+//   - A rewritten batch keeps its offsets, leader epoch, producer, sequence and codec.
+//   - The first compaction of a tombstone stores a delete horizon in place of the base timestamp (attributes bit 6).
+//     The tombstone is removed once the horizon has passed.
+//   - The last batch of a known producer is kept, without records.
+//   - Records of aborted transactions are removed. A marker is removed after its own horizon, once nothing of its
+//     transaction remains.
 //
-// One rule is not Kafka's: a replica lets go of a tombstone only below Options.Safe. The others must be compacted up to
-// there, too, and have kept their tombstones for as long (View.Settled). docs/decisions/0006 says why.
+// One rule is not Kafka's: a replica removes a tombstone only below Options.Safe. The other replicas must also be
+// compacted up to there, and have kept their tombstones as long (View.Settled). docs/decisions/0006 gives the reasons.
 //
-// A compacted segment is sparse: its batches have gaps between their offsets, in front of the first and behind the last. It
-// may be vacant: a range of offsets without a file. A read in a gap is answered with what comes next.
+// A compacted segment is sparse: there may be offset gaps between its batches, before the first and after the last. It
+// may be vacant: an offset range without a file. A read in a gap returns the next batch.
 //
-// No CRC covers offsets. In other segments offsets without gaps check each other. The checkpoint has a checksum
-// of a sparse one, over the first 16 bytes of all its batches. The segment is checked as a whole.
+// No batch CRC covers offsets. In other segments, contiguity verifies them. For a sparse segment the checkpoint stores
+// a checksum over the first 16 bytes of all its batches, and the segment is verified as a whole.
 //
-// Marks say how far the log is compacted, with the latest delete horizons. A fill that brings offsets below a mark moves it
-// back.
+// Marks record how far the log is compacted, with the latest delete horizons. A fill that adds offsets below a mark
+// moves the mark back.
 //
 // # Files
 //
-// A partition has a directory <topic id in hex>-<index>, with two files for each segment. They are named by the base
-// offset, and by the generation when it is not 0 (00000000000000001234-7.log):
+// A partition has a directory <topic id in hex>-<index>, with two files per segment. They are named by the base offset,
+// and by the generation if it is not 0 (00000000000000001234-7.log):
 //
 //	00000000000000001234.log     batches one after the other (see package batch); nothing else
 //	00000000000000001234.index   blocks of 4096 bytes, each:
@@ -133,28 +139,29 @@
 //	     8  number of entries, up to 255    2
 //	    10  zero                            2
 //	    12  CRC32C of the segment's base offset (8 bytes) and the block without this field
-//	    16  entries of 16 bytes: base offset of a batch less the segment's (4), its position (4), the greatest
-//	        timestamp of all batches in front of it (8)
+//	    16  entries of 16 bytes: base offset of a batch minus the segment's (4), its position (4), the greatest
+//	        timestamp of all batches before it (8)
 //
-// An entry is made for a batch that begins at least max(4096, position/8192) bytes behind the last one: at most some
-// 40,000 for a segment of 1 GiB. Entries are written at checkpoints and rolls; the checkpoint says how many are valid. The
-// index is derived: one that is missing or does not check is made again from the segment, whose CRCs are checked then.
+// A batch gets an index entry if it begins at least max(4096, position/8192) bytes after the last indexed one: at most
+// about 40,000 entries for a segment of 1 GiB. Entries are written at checkpoints and rolls, and the checkpoint records
+// how many are valid. A missing or invalid index is rebuilt from the segment, whose CRCs are verified in the process.
 //
 // # Transactions
 //
-// A transactional batch opens its producer's transaction, and a marker ends it. The producer table knows which are open.
-// The last stable offset is the first offset of the oldest open one, or the end. Readers with read_committed stop there.
+// A transactional batch opens its producer's transaction, and a marker ends it. The producer table tracks the open
+// ones. The last stable offset is the first offset of the oldest open transaction, or the log end; read_committed
+// consumers stop there.
 //
-// A marker says in a record header where its transaction began in the partition (batch.EndMarker). So each segment tells
-// which aborted transactions end in it, also one that was filled, salvaged or compacted. View.Aborted finds those of an
-// answer. Compaction removes their records, which replace no others.
+// A marker has a record header with the first offset of its transaction in the partition (batch.EndMarker). Each
+// segment therefore identifies the aborted transactions that end in it, even if it was filled, salvaged or compacted.
+// View.Aborted returns those of a fetch response. Compaction removes their records, which supersede no others.
 //
-// A hole may hide a marker. A log that serves although it has one refuses committed reads in front of it (ErrMissing).
+// A hole may hide a marker. A log that serves despite a hole rejects committed reads before it (ErrMissing).
 //
 // # Encodings
 //
-// Since level 2 of the cluster, checkpoints, manifests and descriptions of segments are sections (package sections). A later
-// release adds a section instead of a version. z is zigzag, u unsigned.
+// Since feature level 2, checkpoints, manifests and segment descriptions consist of tagged sections (package sections),
+// so that a later release can add a section instead of a version. z is a zigzag varint, u an unsigned one.
 //
 //	checkpoint   3 | topic id 16 | index z | u bytes of sections
 //	manifest     1 | topic id 16 | index z | u bytes of sections
@@ -167,14 +174,14 @@
 //	 9 damaged     u × segment
 //	11 compacted   u × mark { offset z, delete horizon z }
 //	13 producers   as below
-//	15 aborted     u × transaction { producer id z, marker less the marker before z, marker less first offset z,
-//	               last stable offset behind the marker less the marker z }
+//	15 aborted     u × transaction { producer id z, marker minus the marker before z, marker minus first offset z,
+//	               last stable offset after the marker minus the marker z }
 //	of a segment:
 //	 1 file        base z, offsets z, bytes z, index entries z, max timestamp z, first timestamp z, first wall z, last wall z,
 //	               position of the last index entry z, generation z, flags z (1 sparse, 2 transactional), checksum z,
 //	               earliest delete horizon z
 //
-// At level 1 the fields have no tags, and segments are their fields only:
+// At level 1 the fields have no tags, and a segment is only its fields:
 //
 //	checkpoint, version 2   bounds without the generation, held, epochs, segments, damaged, generation, compacted, u bytes of
 //	                        producers
@@ -188,10 +195,10 @@
 //	u × { id z, epoch z, coordinator epoch z, first offset of the open transaction z (-1), entry time z,
 //	      u × { first sequence z, last sequence z, base offset z, max timestamp z } }
 //
-// # If you change something here
+// # Tests
 //
-// model_test.go plays random operations, readers and power cuts in the simulated world against a list; mutants_test.go
-// (tag mutants) says how soon it finds planted bugs. compact_sim_test.go does the same for compaction, with consumers that
-// keep the last value of each key. transactions_model_test.go reads transactions as two client libraries do. Races are
-// for machine_test.go with -race.
+// model_test.go runs random operations, readers and power failures in the simulator against a list as the model;
+// mutants_test.go (tag mutants) measures how quickly it finds planted bugs. compact_sim_test.go does the same for
+// compaction, with consumers that keep the last value of each key. transactions_model_test.go reads transactions as two
+// client libraries do. machine_test.go, with -race, covers data races.
 package partition

@@ -66,7 +66,8 @@ func (f *Fill) Reach(offset int64) error {
 	return nil
 }
 
-// Agrees says whether what came can be what the source has: when all of a sparse file came, the offsets in it check.
+// Agrees reports whether the received data matches the source: the offset checksum of a completely received sparse file must
+// match.
 func (f *Fill) Agrees(s SegmentInfo) bool {
 	return !s.Sparse || f.info.Bytes != s.Bytes || f.info.Sum == s.Sum
 }
@@ -214,7 +215,7 @@ func (l *Log) overlaps(s SegmentInfo) bool {
 	return false
 }
 
-// Wanted are the holes that no fill waits to close. Only the owner calls it.
+// Wanted returns the holes for which no fill is pending. Only the owner calls it.
 func (l *Log) Wanted() []OffsetRange {
 	return holesIn(l.logStart, l.end, heldBy(l.planned(false)))
 }

@@ -82,7 +82,7 @@ func (v *View) infos() []SegmentInfo {
 	return out
 }
 
-// Whole says that nothing between log start and end is missing, in what is published.
+// Whole reports whether the published log has every offset between its start and its end.
 func (l *Log) Whole() bool { return l.view.Load().Whole }
 
 func (l *Log) isComplete() bool {
@@ -90,9 +90,8 @@ func (l *Log) isComplete() bool {
 	return !l.gaps && l.firstBase() <= l.logStart && (n == 0 || l.rolled[n-1].info.End == l.info.Base)
 }
 
-// MarkDamaged takes a segment away from readers in which something bad was found, and says whether there is such a
-// segment. Its range becomes a hole. The file is kept until other files hold all of its range, since its good part
-// may be the last copy.
+// MarkDamaged hides a corrupt segment from readers, and reports whether the segment exists. Its range becomes a hole. The file
+// is kept until other files cover the whole range, since its valid batches may be the last copy.
 func (l *Log) MarkDamaged(base, generation int64) bool {
 	if l.dropped || l.closed {
 		return false

@@ -344,7 +344,7 @@ func (l *Log) files() []*segment {
 	return out
 }
 
-// Watch wakes w whenever something is published, until Unwatch. First watch, then read, then wait.
+// Watch wakes w whenever something is published, until Unwatch. Call it before reading, so that no change is missed.
 func (l *Log) Watch(w host.Waiter) { l.watchers.Add(w) }
 
 // Unwatch ends Watch.

@@ -15,7 +15,7 @@ const (
 	manifestOfOne   = 0
 )
 
-// Manifest is what a replica must know of a partition to go on without its records: they are filled in later.
+// Manifest is the state of a partition without its records, from which a replica can continue while it fetches them.
 type Manifest struct {
 	ID                        ID
 	LogStart, End, LastStable int64

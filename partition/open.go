@@ -113,7 +113,7 @@ func (l *Log) reopen(i SegmentInfo) *rolledSegment {
 	return &rolledSegment{seg: g, info: i, from: i.Entries}
 }
 
-// markLost notes that a segment is damaged. What it should hold was acknowledged, so this is never silent.
+// markLost records a segment as corrupt. It held acknowledged records, so this is always logged.
 func (l *Log) markLost(r *rolledSegment, why string) {
 	l.damaged = append(l.damaged, r)
 	l.regress++

@@ -8,13 +8,13 @@ import (
 	"millrace/partition/batch"
 )
 
-// Damage is a damaged file of a log, pinned. What is sound in it can be salvaged. It belongs to one task.
+// Damage is a pinned corrupt file whose valid batches can be salvaged. It belongs to one task.
 type Damage struct {
 	log *Log
 	r   *rolledSegment
 }
 
-// Damaged are the damaged files of the log, each to be released. Only the owner calls it.
+// Damaged returns the corrupt files of the log, each of which must be released. Only the owner calls it.
 func (l *Log) Damaged() []*Damage {
 	var out []*Damage
 	for _, r := range l.damaged {
@@ -51,8 +51,8 @@ type salvage struct {
 	sure int64
 }
 
-// Salvage copies what is sound in the file and lies in the wanted holes into fills, each of which is finished and given
-// to done. pace is called before each piece with its size; false ends the work. It may be called from any task.
+// Salvage copies the valid batches that lie in the wanted holes into fills, each of which is finished and passed to done. pace
+// is called with the size of each piece before it is read; false ends the work. Any task may call it.
 func (d *Damage) Salvage(wanted []OffsetRange, pace func(bytes int) bool, done func(*Fill) error) error {
 	l := d.log
 	d.r.seg.ref.Acquire() // it is pinned, so this cannot fail; the source lets go of it

@@ -37,11 +37,10 @@ type cut struct {
 	begun bool
 }
 
-// Stage puts a batch behind the end of the log and behind what is staged there already, and returns its position in the segment.
-// false says that it does not belong there, or that the segment has no room for it. Whoever stages a batch appends it next, or
-// calls ClearStaged.
-//
-// When another batch takes its place, nothing must be staged before the write-ahead log has durably forgotten the first one.
+// Stage places a batch that may soon be committed after the end of the log and any batches already staged, and returns its
+// position in the segment. It returns false if the batch does not follow them or does not fit. The caller must later Append the
+// staged batches in order, or call ClearStaged. A different batch may be staged at the same position only after the WAL has
+// durably dropped the first.
 func (l *Log) Stage(b []byte) (int64, bool) {
 	h, err := batch.Parse(b)
 	end := l.end
@@ -80,7 +79,7 @@ func (l *Log) takeStaged(b []byte) bool {
 	return true
 }
 
-// ClearStaged forgets what is staged. Its bytes stay in the file until others are appended there.
+// ClearStaged discards the staged batches. Their bytes stay in the file until they are overwritten.
 func (l *Log) ClearStaged() {
 	if len(l.tail.stage.batches) == 0 {
 		return
@@ -130,21 +129,22 @@ func (t *tail) copyOut(g *segment, b []byte, at int64) bool {
 	return false
 }
 
-// PrepareSegment makes the file of the segment being written. The log is SegmentListed after the next checkpoint then, also without records.
+// PrepareSegment creates the file of the active segment, so that SegmentListed holds after the next checkpoint even without
+// records.
 func (l *Log) PrepareSegment() {
 	l.tail.stage.prepared = l.active
 	l.writer.post(writeOp{kind: makeSegment, seg: l.active})
 }
 
-// SegmentListed says that a durable checkpoint names the segment being written, with a file: so its name is durable, and a start keeps
-// the file.
+// SegmentListed reports whether a durable checkpoint names the active segment and its file, so that the name is durable and
+// Open keeps the file.
 func (l *Log) SegmentListed() bool { return l.tail.stage.listed == l.active }
 
-// SegmentFile is the name of the segment being written.
+// SegmentFile returns the file name of the active segment.
 func (l *Log) SegmentFile() string { return l.active.name + logSuffix }
 
-// SyncStaged makes what is staged durable in its segment, up to the whole block that it returns. done is called from another task. The
-// log must be SegmentListed. The file keeps what was made durable until a checkpoint that has it is durable.
+// SyncStaged makes the staged batches durable up to the returned position, a block boundary. done is called from another task.
+// SegmentListed must hold. The file keeps these bytes until a durable checkpoint covers them.
 func (l *Log) SyncStaged(done func(error)) int64 {
 	t := &l.tail
 	l.active.needed = max(l.active.needed, l.tail.stage.end)
@@ -164,17 +164,18 @@ func (l *Log) SyncStaged(done func(error)) int64 {
 // kept says that the write-ahead log may refer to what the segment's file has behind the end of the log.
 func (g *segment) kept(end int64) bool { return g.replays || g.needed > end }
 
-// Replayed says that what the write-ahead log had at the last start is appended, or will never be.
+// Replayed reports that the entries recovered from the WAL have been appended, or never will be.
 func (l *Log) Replayed() {
 	l.referred(func(g *segment) { g.replays = false })
 }
 
-// ReleaseStaged says that the write-ahead log refers to nothing that is not appended, or will not once the next checkpoint is durable.
+// ReleaseStaged reports that the WAL refers to nothing after the end of the log, or will not once the next checkpoint is
+// durable.
 func (l *Log) ReleaseStaged() {
 	l.referred(func(g *segment) { g.needed = min(g.needed, l.end) })
 }
 
-// AwaitsCheckpoint says that files wait for the next checkpoint to lose what they have too much.
+// AwaitsCheckpoint reports whether files wait for the next checkpoint to be truncated or deleted.
 func (l *Log) AwaitsCheckpoint() bool { return len(l.tail.stage.cuts)+len(l.doomed) > 0 }
 
 // referred visits the segments that the write-ahead log may refer to.
@@ -211,7 +212,7 @@ func (l *Log) endCuts() {
 	})
 }
 
-// Skip puts a hole where a committed batch belongs whose bytes are lost here. Its header is what is known of it.
+// Skip leaves a hole for a committed batch whose bytes were lost locally. h has the header fields that are known.
 func (l *Log) Skip(h batch.Header, wall int64) error {
 	if h.BaseOffset != l.end || h.LastOffsetDelta < 0 || l.closed || l.dropped {
 		return fmt.Errorf("skip offset %d of %v, which ends at %d", h.BaseOffset, l.id, l.end)

@@ -11,10 +11,10 @@ import (
 // scrubStep is about how much is checked at once.
 const scrubStep = 256 << 10
 
-// Verify reads one segment file, as far as a durable checkpoint has it, and checks every batch in it: CRC, offsets without
-// a gap, leader epoch. It does not look at what is in memory: what is on the disk counts. Nil when all is sound or the
-// segment is not part of the log any more; ErrCorrupt when it is damaged; another error when that cannot be told. pace is
-// called before each piece with its size; false ends the check. Any task may call it.
+// Verify reads one segment file from disk, as far as a durable checkpoint covers it, and verifies each batch's CRC, offset
+// contiguity and leader epoch. It ignores the cache. It returns nil if the segment is valid or no longer part of the log,
+// ErrCorrupt if it is corrupt, and another error if that cannot be determined. pace is called with the size of each piece
+// before it is read; false ends the check. Any task may call it.
 func (l *Log) Verify(base, generation int64, pace func(bytes int) bool) error {
 	v := l.view.Load()
 	i := v.segmentAt(base)

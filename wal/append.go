@@ -97,7 +97,7 @@ type Append struct {
 	Done func(error)
 }
 
-// bare reports whether the append may wait for company.
+// bare reports whether the append may wait for the next group.
 func (a *Append) bare() bool {
 	return a.Done == nil && a.HardState != nil && len(a.Entries) == 0 && len(a.State) == 0 && a.Compact == 0 && !a.Forget
 }

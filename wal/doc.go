@@ -1,23 +1,23 @@
-// Package wal is the write-ahead log of a data directory. Raft entries, hard states and checkpoints of all shards are one
-// stream of preallocated, recycled files. Whatever waits is written by one synchronous write.
+// Package wal is the write-ahead log of a data directory. The Raft entries, hard states and checkpoints of all shards
+// form one stream of preallocated, recycled files. Pending appends are group-committed by a single synchronous write.
 //
 // # Tasks
 //
-// The writer puts all appends that wait into one group, in aligned memory that is used again. A pilot writes the group with one
-// write to a Direct and Durable file. Since level 5 several pilots write side by side (Options.Abreast). The writer calls the
-// appends' Done when the group and all before it are durable.
+// The writer assembles all pending appends into one group, in aligned, reused memory. A write worker writes the group
+// with one call to a file opened Direct and Durable. Since feature level 5 several workers may write concurrently
+// (Options.Abreast). The writer calls an append's Done when its group and all earlier groups are durable.
 //
-// The keeper makes and recycles files, and reads what is to be copied, so that the writer does nothing but write. The
-// ledger says what is still needed and where it lies; it belongs to the writer. Readers see a published view.
+// The keeper creates and recycles files, and reads the records that must be copied, so that the writer only writes. The
+// ledger, owned by the writer, tracks the live records and their locations. Readers use a published view.
 //
 // # Files
 //
-//	wal/0000000000000007.wal    a file of the log; its header and its name are durable before it is used
-//	wal/0000000000000003.spare  a file whose contents mean nothing, to be used again
+//	wal/0000000000000007.wal    a log file; its header and its name are durable before it is used
+//	wal/0000000000000003.spare  a file kept for reuse; its contents are meaningless
 //
-// Numbers only grow; they are the order of the log. A file begins with a header in a block of 4096 bytes. Groups follow,
-// each at a multiple of 4096. Behind the last group are zeros, the rest of a write that was cut short, or an earlier use
-// of the file. All numbers are little-endian. "crc" is CRC-32C.
+// File numbers only grow, and define the order of the log. A file begins with a header in a block of 4096 bytes. Groups
+// follow, each at a multiple of 4096. After the last group come zeros, the remains of a torn write, or data from an
+// earlier use of the file. All numbers are little-endian. "crc" is CRC-32C.
 //
 //	file header                           group header, 64 bytes                record header, 48 bytes
 //	 0  8 "MRWALOG" 0                      0  4 "MRWG"                           0  4 crc, from the seed on, of bytes 4
@@ -29,71 +29,76 @@
 //	48  8 file size                       40  8 oldest file that is needed      17  1 raft's entry type
 //	56  4 0                               48  8 bytes from here to the end of   18  2 bytes between data and payload
 //	60  4 crc of bytes 0 to 59                  the last record                 20  4 bytes of a table at the end of data
-//	64    zeros to 4096                   56  4 groups before it on their way   24  8 shard
+//	64    zeros to 4096                   56  4 earlier groups still in flight  24  8 shard
 //	                                      60  4 crc of bytes 0 to 59            32  8 index
 //	                                      64    records, zeros to 4096          40  8 term
 //	                                                                            48    data, padding, payload, zeros to 8
 //
-// The generation is a random number, drawn for each use of a file. The seed of a group is the crc of its generation
-// and sequence (16 bytes). Bytes of an earlier use of the file, or of another group, therefore never check. Nobody
-// can make a payload that looks like a group. Sequence numbers have no gaps over all files.
+// The generation is a random number, generated for each use of a file. The seed of a group is the crc of its generation
+// and sequence number (16 bytes). Bytes from an earlier use of the file, or from another group, therefore never pass
+// the checksum, and a client cannot craft a payload that looks like a group. Sequence numbers are contiguous across
+// files.
 //
 //	kind                  index, term  data                                   payload
 //	1 shard               0, 0         term, vote, commit, compact: 4×8;      -
 //	                                   settled: 8, when it is not 0;
-//	                                   then cut: 8, behind which entries are void
+//	                                   then cut: 8, after which entries are void
 //	2 entry               its own      raft's bytes                           record batches
 //	3 entry, copied       its own      raft's bytes                           record batches
 //	4 keyed record        0, 0         key                                    value
 //	5 keyed record ends   0, 0         key                                    -
 //	6 shard ends          0, 0         -                                      -
 //
-// An entry's payload may lie elsewhere in part (Place). Then a table follows its data, and the record's payload is the rest:
+// Parts of an entry's payload may be stored in other files ([Place]). A table then follows the entry's data, and the
+// record's payload is the remainder:
 //
 //	payload bytes u32 | places: count u16, { from u32 | to u32 | position in the file u64 | crc u32 | name: length u16, bytes } ...
 //
-// In a group, copies come first, then the shard records of all appends, then the rest in the order of submission. An
-// entry supersedes all entries of its shard with its index or a larger one; a copy supersedes nothing.
+// Within a group, copies come first, then the shard records of all appends, then the rest in submission order. An entry
+// supersedes all entries of its shard with the same or a higher index; a copy supersedes nothing.
 //
-// # What is durable when
+// # Durability
 //
-// A group is durable when its write and those before it have returned. An append lies in one group, so it is recovered whole or
-// not at all. Only entries whose payloads were not durable elsewhere are left out, with all behind them (HardState.Settled).
+// A group is durable when its write and all earlier writes have returned. An append lies in one group, so it is
+// recovered atomically. The one exception is an entry whose external payload was not durable: it is dropped with all
+// later entries of its shard (HardState.Settled).
 //
-// A file gets its name, durably, after its header. It loses its name, durably, when a group is durable that does not need
-// it and all older files have lost theirs.
+// A file is durably renamed to its log name after its header is written. It is durably renamed to a spare once a group
+// that does not need it is durable and all older files have been retired.
 //
-// The mark is an empty group. It follows a group that somebody relies on and that is the last one for a while.
+// A mark is an empty group. It is written when the log has been idle for a while after a group that a caller relies on.
 //
-// After a failed write or sync nothing is tried again: the log fails, its files keep their names, and the node must stop.
-// A start writes the last groups once more, as they are: an earlier start may have failed to sync them, and could still read them.
+// A failed write or fsync is never retried: the log fails, its files keep their names, and the node must stop. Open
+// rewrites the last groups unchanged, because an earlier process may have failed to sync them while they remained
+// readable.
 //
 // # Recovery
 //
-// Recovery reads the groups of all files in their order. A group counts if its header and records check, and, when no
-// group follows it, its payloads too; payloads of other groups are checked when they are read. Where the groups of a file
-// end, one of three things was there:
+// Recovery reads the groups of all files in order. A group is valid if the checksums of its header and records match,
+// and, for the last group, those of its payloads too. Payloads of other groups are verified when they are read. What
+// follows the last valid group of a file is one of:
 //
-//   - nothing, or an earlier use of the file;
-//   - a write that a crash has cut short: nobody was told that it is durable, so it is dropped;
-//   - a group that was durable and has been damaged since.
+//   - nothing, or data from an earlier use of the file;
+//   - a write torn by a crash, which was never acknowledged and is dropped;
+//   - a group that was durable and has since been corrupted.
 //
-// A group says how many before it were not known to be durable when it was written; at the beginning of a file there are none.
-// A later group that says of a bad one that it was durable therefore proves damage. The log is refused then, with the position of the damage. Damage to the very last group looks like a cut
-// write as long as no mark follows it, which takes MarkAfter. Files that the last group does not need may be damaged or
-// missing: a failed sync can leave any of them.
+// Each group records how many of its predecessors were not yet known to be durable when it was written; at the start of
+// a file there are none. A later group that shows an invalid one to have been durable thus proves corruption, and Open
+// fails with its position. Corruption of the very last group is indistinguishable from a torn write until a mark
+// follows it, after MarkAfter. Files that the last group does not need may be corrupt or missing: a failed fsync can
+// leave any subset of them.
 //
-// After recovery the log goes on in another file with a generation of its own, so the cut write stays dead.
+// After recovery the log continues in another file with a new generation, so a torn write can never become valid.
 //
 // # Size
 //
-// A file is freed when nothing in it is needed. Entries are needed until their shard compacts them (Append.Compact),
-// after a checkpoint; Pressure names the shards that keep the oldest file. Shard records and keyed records live until
-// they are replaced. They are copied to the end of the log when nothing else is left of the oldest file. Entries are
-// copied only when the log comes near MaxBytes.
+// A file is freed when it has no live records. Entries are live until their shard compacts them (Append.Compact) after
+// a checkpoint; Pressure lists the shards that pin the oldest file. Shard records and keyed records are live until they
+// are replaced, and are copied to the end of the log when nothing else in the oldest file is live. Entries are copied
+// only when the log approaches MaxBytes.
 //
-// MaxBytes does not stop appends: who admits new work asks Pressure. The files on the disk may be larger in all: the next
-// file is made ahead, and there are spare ones. A file of a larger size than usual replaces a spare one. Pressure.Growth
-// foretells how much of the disk the log may need yet. A disk without space for the next file stops the log until there
-// is some.
+// MaxBytes does not block appends: callers apply backpressure by consulting Pressure. The files on disk may exceed it,
+// since the next file is created ahead of time and there are spares. An oversized file replaces a spare.
+// Pressure.Growth predicts how much more disk space the log may need. If there is no space for the next file, the log
+// stalls until there is.
 package wal

@@ -12,9 +12,9 @@ import (
 	"millrace/partition/batch"
 )
 
-// Place says that a part of a payload lies in another file of the data directory, so that the log need not have it as well.
-// Whoever appends the entry writes that part and makes it durable, and relies on the entry only then: see HardState.Settled.
-// The file must keep it until the entry is compacted or superseded; later readers get ErrGone or ErrCorrupt.
+// Place locates a part of a payload in another file of the data directory, so that the log need not store it too. The caller
+// writes and syncs that part, and relies on the entry only after that: see HardState.Settled. The file must keep the part until
+// the entry is compacted or superseded; later readers get ErrGone or ErrCorrupt.
 type Place struct {
 	// From and To are where the part begins and ends in the payload.
 	From, To int
@@ -241,7 +241,7 @@ func (r *reading) trim() error {
 	return nil
 }
 
-// payloadComplete reports whether the payload at a location, parts of which lie elsewhere, can be read. Then it is durable.
+// payloadComplete reports whether a payload with external parts can be read, and if so makes those parts durable.
 func (r *reading) payloadComplete(at Location) (bool, error) {
 	f := r.w.open.find(at.file)
 	r.scanner.reset(f.handle, f.name, f.header.size)

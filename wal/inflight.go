@@ -6,18 +6,18 @@ import (
 	"millrace/node/host"
 )
 
-// inFlightLimit bounds Options.Abreast. Recovery looks so many groups ahead for a proof that one was durable.
+// inFlightLimit is the maximum of Options.Abreast. Recovery looks that many groups ahead for proof that a group was durable.
 const inFlightLimit = 8
 
-// inFlight is what is on its way to the disk: groups in their order, each written by a pilot. The writer lands them in that
-// order, since an acknowledgement needs all groups before its own.
+// inFlight holds the groups that are being written, in log order, each by a worker. The writer completes them in that order,
+// because an acknowledgement requires all earlier groups to be durable.
 type inFlight struct {
 	pending []*groupWrite
 	workers []*writeWorker
 	idle    []*writeWorker
 }
 
-// groupWrite is a group on its way to the disk.
+// groupWrite is the write of one group.
 type groupWrite struct {
 	worker  *writeWorker
 	staging staging
@@ -36,14 +36,14 @@ type groupWrite struct {
 	err          error
 }
 
-// writeWorker is a task that writes one group at a time, with the memory in which it was put together.
+// writeWorker is a task that writes one group at a time, and owns the memory in which it is assembled.
 type writeWorker struct {
 	write  groupWrite
 	orders *host.Queue[*groupWrite]
 	ended  *host.Future[struct{}]
 }
 
-// nextWrite returns the memory for the next group.
+// nextWrite returns the memory for the next group, starting a worker if none is idle.
 func (w *writer) nextWrite() *groupWrite {
 	if n := len(w.idle); n > 0 {
 		p := w.idle[n-1]
@@ -75,7 +75,7 @@ func (f *groupWrite) write(clock host.Clock) {
 	f.ended = clock.Now()
 }
 
-// startWrite has a group written: by the writer itself when only one may be on its way.
+// startWrite hands a group to its worker, or writes it inline if only one may be in flight.
 func (w *writer) startWrite(f *groupWrite) {
 	w.pending = append(w.pending, f)
 	if *w.maxInFlight.Load() > 1 {
@@ -86,10 +86,10 @@ func (w *writer) startWrite(f *groupWrite) {
 	w.complete(f)
 }
 
-// canStartWrite reports whether another group may be written beside those on their way.
+// canStartWrite reports whether another group may be in flight.
 func (w *writer) canStartWrite() bool { return len(w.pending) < *w.maxInFlight.Load() }
 
-// copying reports whether copies of records are on their way.
+// copying reports whether a group with copied records is in flight.
 func (w *writer) copying() bool {
 	for _, f := range w.pending {
 		if f.copies {
@@ -99,7 +99,7 @@ func (w *writer) copying() bool {
 	return false
 }
 
-// wake is when the writer has something to do though nothing happens.
+// wake returns when the writer must run even without an event.
 func (w *writer) wake() host.Instant {
 	if len(w.pending) > 0 {
 		return host.Never
@@ -107,7 +107,7 @@ func (w *writer) wake() host.Instant {
 	return w.deadline
 }
 
-// complete takes a group that was written, and answers for all those that are durable with all before them.
+// complete records a finished write, and acknowledges every group that is now durable along with its predecessors.
 func (w *writer) complete(f *groupWrite) {
 	f.done = true
 	for len(w.pending) > 0 && w.pending[0].done && w.failed == nil {
@@ -121,7 +121,7 @@ func (w *writer) complete(f *groupWrite) {
 	}
 }
 
-// durable answers those who waited for a group, and does what it made possible.
+// durable acknowledges the appends of a group and frees the files that it made obsolete.
 func (w *writer) durable(f *groupWrite) {
 	w.writes.Observe(int64(f.ended.Sub(f.began)))
 	w.groups.Observe(f.staging.size)
@@ -138,7 +138,7 @@ func (w *writer) durable(f *groupWrite) {
 	w.publish()
 }
 
-// recycle keeps the memory of a group for the next one, or what a small one needs when the log is idle.
+// recycle keeps the memory of a group for the next one, or only enough for a small group if the log is idle.
 func (w *writer) recycle(f *groupWrite) {
 	f.staging.shrink(w.o.GroupBytes/f.staging.chunk + 1)
 	if !f.matters {
@@ -148,7 +148,7 @@ func (w *writer) recycle(f *groupWrite) {
 	w.idle = append(w.idle, f.worker)
 }
 
-// awaitWrites waits until nothing is on its way, or the log has failed.
+// awaitWrites waits until no group is in flight or the log has failed.
 func (w *writer) awaitWrites() {
 	for len(w.pending) > 0 && w.failed == nil {
 		w.waiter.Wait()
@@ -156,7 +156,7 @@ func (w *writer) awaitWrites() {
 	}
 }
 
-// stopWorkers ends the pilots and answers for the groups that a failure has left in the air.
+// stopWorkers stops the workers and fails the groups that are still in flight.
 func (w *writer) stopWorkers() {
 	for _, p := range w.workers {
 		p.orders.Close()

@@ -46,7 +46,7 @@ type order struct {
 	from    *file
 }
 
-// event is what the keeper answers, or a group that has come to the disk.
+// event is a result of the keeper, or a finished group write.
 type event struct {
 	ready   *file
 	written *groupWrite

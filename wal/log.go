@@ -12,8 +12,7 @@ import (
 var (
 	// ErrClosed says that the log was closed before the append was written.
 	ErrClosed = errors.New("the write-ahead log is closed")
-	// ErrCorrupt says that the log is damaged where it cannot be a write cut short by a crash, so that acknowledged
-	// records may be missing. The log is not opened.
+	// ErrCorrupt reports corruption that cannot be a torn write, so acknowledged records may be missing. Open fails.
 	ErrCorrupt = errors.New("the write-ahead log is corrupt")
 	// ErrForeign says that a file belongs to another data directory or was written by a newer version.
 	ErrForeign = errors.New("the write-ahead log is incompatible with this data directory or release")
@@ -52,8 +51,8 @@ type Options struct {
 	// MarkAfter is how long the log is idle until it writes a mark. Behind a mark, damage to the last group is told
 	// from a write cut short. Default 100 ms.
 	MarkAfter time.Duration
-	// Abreast is how many groups may be on their way to the disk side by side. Default 1, which is all that releases before
-	// level 5 can read; see Log.Widen.
+	// Abreast is the maximum number of groups in flight. Default 1, the only value that releases below level 5 can recover from;
+	// see Log.Widen.
 	Abreast int
 	// Queue is how many appends may wait before Submit blocks. Default 4096. Their bytes are bounded by whoever
 	// admits them.
@@ -156,13 +155,13 @@ func (l *Log) Submit(a Append) bool {
 	return false
 }
 
-// Widen sets how many groups may be on their way to the disk side by side: see Options.Abreast.
+// Widen sets how many groups may be in flight: see Options.Abreast.
 func (l *Log) Widen(abreast int) {
 	abreast = min(max(abreast, 1), inFlightLimit)
 	l.maxInFlight.Store(&abreast)
 }
 
-// Pressure tells who makes the log long.
+// Pressure describes the size of the log, for backpressure.
 type Pressure struct {
 	// Written is the number of bytes written since Open, with padding.
 	Written int64
@@ -179,7 +178,7 @@ type Pressure struct {
 	Oldest []uint64
 }
 
-// Pressure returns how long the log is and who keeps it long.
+// Pressure returns the size of the log and the shards that pin its oldest file.
 func (l *Log) Pressure() Pressure {
 	p := *l.pressure.Load()
 	p.Written, p.Usable, p.FileSize = l.wrote.Load(), l.usable.Load(), l.o.FileSize

@@ -8,7 +8,7 @@ import (
 	"millrace/node/host"
 )
 
-// writer is the task that puts groups together and answers for them, in their order. It owns the ledger and the end of the log.
+// writer is the task that assembles groups and acknowledges them in order. It owns the ledger and the end of the log.
 type writer struct {
 	*Log
 	ledger  *ledger
@@ -81,7 +81,7 @@ func (w *writer) collect() bool {
 	return true
 }
 
-// handleEvents takes what the keeper has done.
+// handleEvents processes the results of the keeper and the write workers.
 func (w *writer) handleEvents() {
 	w.took, _ = w.events.Drain(w.took[:0])
 	for _, e := range w.took {

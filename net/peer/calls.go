@@ -197,7 +197,7 @@ func (l *Links) brokenBy(node int32, err error) {
 	}
 }
 
-// markAlive notes that something came from a node. Only the task that reads its control stream calls it.
+// markAlive records that a frame arrived from a node. Only the task that reads its control stream calls it.
 func (l *Links) markAlive(node int32, v *vitals) {
 	v.heard.Add(int64(l.host.Clock.Now()) - v.heard.Load())
 	if v.quiet.Load() != 0 {

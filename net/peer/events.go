@@ -9,7 +9,7 @@ import (
 	"millrace/node/host"
 )
 
-// event is something that the keeper hears of; happen runs in its task.
+// event is an input of the keeper's task, in which handle runs.
 type event interface{ handle(k *keeper) }
 
 // The events. Connections are named by a number of their own.
@@ -150,7 +150,7 @@ func (e heard) handle(k *keeper) {
 	}
 }
 
-// markAlive notes that a node is not silent.
+// markAlive records that a node has sent something.
 func (k *keeper) markAlive(n *node) {
 	n.excused, n.doubted = k.l.host.Clock.Now(), host.Never
 	n.vitals.quiet.Add(-n.vitals.quiet.Load())

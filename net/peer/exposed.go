@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// Exposed returns why the links must not begin without a secret or certificates: an address that others than this
-// machine reach. It returns nil when all of them are loopback addresses.
+// Exposed returns an error if any address is not a loopback address, in which case the links require a secret or certificates.
 func Exposed(listen string, peers []Address) error {
 	if listen != "" && !Loopback(listen) {
 		return fmt.Errorf("peer address %s is reachable from other machines: configure a cluster secret or peer certificates on all nodes", listen)

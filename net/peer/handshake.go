@@ -25,8 +25,8 @@ type refusedError string
 
 func (e refusedError) Error() string { return "rejected by the peer: " + string(e) }
 
-// AdviceOnCopies says what to do with two copies of a data directory when nobody can tell which one is the original. The number
-// of starts does not tell: somebody may have started a copy that was made while the original ran.
+// AdviceOnCopies is the remedy for two copies of a data directory when the original cannot be identified. The boot count does
+// not identify it: a copy made while the original ran may have been started since.
 const AdviceOnCopies = "stop both, go on with the one that acknowledged last, started again until it counts more starts than the other, " +
 	"and delete the other: it lacks what was acknowledged since they parted"
 
@@ -36,7 +36,8 @@ type OldCopyError string
 
 func (e OldCopyError) Error() string { return string(e) }
 
-// NotYet ends the reason of a refusal that holds for a moment only: the node was admitted to the cluster, and this one has not heard so.
+// NotYet is the suffix of a temporary rejection: the peer was admitted to the cluster, but this node has not learned that yet.
+// Other releases match on the text, so it must not change.
 const NotYet = "is not known here yet"
 
 // oldCopyRefusal is the refusal of an old copy as it came: a proof, and the reason.
@@ -47,14 +48,14 @@ type oldCopyRefusal struct {
 
 func (e *oldCopyRefusal) Unwrap() error { return e.refusedError }
 
-// writeHandshake sends a message before frames begin.
+// writeHandshake sends a handshake message and returns its bytes.
 func writeHandshake(c host.Conn, kind uint8, rest []byte) ([]byte, error) {
 	b := envelope(kind, rest)
 	_, err := c.Send(host.Part{Bytes: b})
 	return b, err
 }
 
-// readHandshake reads a message before frames begin, not a byte more, and wants it to be of a kind. A refusal is an error.
+// readHandshake reads exactly one handshake message, which must be of the wanted kind. A rejection is returned as an error.
 func readHandshake(c host.Conn, want uint8) ([]byte, error) {
 	b := make([]byte, envelopeSize, 256)
 	if _, err := io.ReadFull(c, b); err != nil {
@@ -168,8 +169,7 @@ func (l *Links) dialHandshake(c host.Conn, id uint64, node int32, s stream, dead
 	return nil
 }
 
-// acceptHandshake is the listener's side of the handshake. The vitals are nil unless the peer has proven who it is and was
-// admitted.
+// acceptHandshake is the listener's side of the handshake. The vitals are nil unless the peer was authenticated and admitted.
 func (l *Links) acceptHandshake(c host.Conn, id uint64) (Hello, stream, *vitals, error) {
 	l.deadlines(c, l.host.Clock.Now().Add(handshakeTimeout))
 	opening, err := readHandshake(c, noteOpening)

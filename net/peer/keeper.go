@@ -18,7 +18,7 @@ type verdict struct {
 	err    error
 }
 
-// keeper is the one task that knows all connections. It decides who is let in, and who is up.
+// keeper is the task that tracks all connections. It decides which peers are admitted and which are up.
 type keeper struct {
 	l         *Links
 	listener  host.Listener
@@ -164,7 +164,7 @@ func (k *keeper) forget(c *tracked) {
 	}
 }
 
-// updateStatus tells the handler when a node has become up or down.
+// updateStatus calls the handler when a node goes up or down.
 func (k *keeper) updateStatus(n *node) {
 	up := n.in != nil && n.out != nil && n.vitals.quiet.Load() == 0
 	if up == n.up || k.closing {

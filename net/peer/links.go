@@ -36,8 +36,8 @@ type Links struct {
 	unauthenticated *host.Counter // connections that have not proven who they are
 }
 
-// Connections that have not proven who they are: of more than patientStrangers the oldest one is closed for every new
-// one, and more than maxStrangers are not let in at all.
+// Above unauthenticatedSoftLimit, each new unauthenticated connection closes the oldest. Above unauthenticatedHardLimit, new
+// ones are rejected.
 const (
 	unauthenticatedSoftLimit = 128
 	unauthenticatedHardLimit = 512

@@ -2,7 +2,7 @@ package peer
 
 import "time"
 
-// Numbers are what the links to one node count.
+// Numbers are the metrics of the links to one node.
 type Numbers struct {
 	Node    int32
 	Streams []StreamNumbers

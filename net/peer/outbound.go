@@ -168,7 +168,7 @@ func (s *sender) run() {
 	s.clear()
 }
 
-// backOff waits before a node is dialled again that has refused, or was refused.
+// backOff waits before redialling after either side rejected the other.
 func (s *sender) backOff() {
 	until := s.l.host.Clock.Now().Add(longPause + time.Duration(s.l.host.Random.Uint64("peer-pause")%uint64(longPause/4)))
 	for s.stop.Load() == 0 && s.waiter.WaitUntil(until) {
@@ -199,7 +199,7 @@ func (s *sender) connect() (begun bool, err error) {
 	return begun, err
 }
 
-// reportDialFailure says why there is no connection; that nobody is there, only when it lasts.
+// reportDialFailure reports a failed connection attempt; an unreachable peer only after several in a row.
 func (s *sender) reportDialFailure(addr string, err error) {
 	if s.failed++; s.stop.Load() == 0 && (s.failed > patientDials || !away(err)) {
 		s.l.complain(s.node, addr, err)

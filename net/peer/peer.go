@@ -9,7 +9,7 @@ import (
 	"millrace/node/host"
 )
 
-// Hello is who a node says it is when a connection begins.
+// Hello is the identity that a node claims in the handshake.
 type Hello struct {
 	// Cluster is the cluster's id, "" while the node belongs to none.
 	Cluster string
@@ -41,14 +41,14 @@ type Payload struct {
 	Load func() (*host.Buffer, error)
 }
 
-// Address is where a node listens for its peers.
+// Address is a node's peer address.
 type Address struct {
 	Node int32
 	Addr string
 }
 
-// Handler is what the links work for. Its methods run in the links' tasks and must not block long, but for Serve. Those
-// of one node's stream are called one after the other; those of different streams and nodes at the same time.
+// Handler receives the traffic and events of Links. Its methods run in the links' tasks and, except for Serve, must not block
+// for long. Calls for one stream of one node are sequential; others are concurrent.
 type Handler interface {
 	// Admit returns nil to let a node in, or the reason to refuse it, which the peer is told. It is asked about peers that dial
 	// and about peers that were dialled.

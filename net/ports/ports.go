@@ -1,9 +1,9 @@
-// Package ports finds ports on which brokers of tests and tools can listen later.
+// Package ports reserves ports for the brokers that tests and tools start later.
 //
-// A port that was free a moment ago may be chosen by two tests at once, or go to an outgoing connection while its broker is down.
-// So the ports of this package lie below those that Linux gives to outgoing connections. The process holds each of them until it
-// ends, by a socket for UDP with the same number: no other process that asks this package gets the port, and neither does a later
-// call.
+// A port that was free a moment ago may be chosen by two tests at once, or be taken by an outgoing connection while its
+// broker is down. This package therefore picks ports below Linux's ephemeral range, and reserves each until the process
+// exits by binding a UDP socket with the same number. Neither a later call nor another process that uses this package
+// gets the same port.
 package ports
 
 import (

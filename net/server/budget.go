@@ -9,8 +9,7 @@ import (
 	"millrace/node/host"
 )
 
-// Budget bounds the bytes that all connections together hold in memory for one purpose. Its methods may be called from any
-// task.
+// Budget limits the memory that all connections together hold for one purpose. Its methods may be called from any task.
 type Budget struct {
 	clock host.Clock
 	used  *host.Counter

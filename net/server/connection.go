@@ -44,7 +44,7 @@ type Connection struct {
 
 	// Of the read task.
 	heard bool // a frame has come
-	// unauthenticated says that the client is not known yet, tokens that its frames have no header: see Guard.
+	// unauthenticated is true until Known; tokens is true while frames have no header. See Guard.
 	unauthenticated, tokens bool
 	ahead                   [4096]byte // bytes read and not yet part of a frame: a small request arrives with one read
 	length                  int

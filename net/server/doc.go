@@ -1,62 +1,64 @@
-// Package server keeps client connections: it reads request frames, bounds what is in flight, and answers in order.
+// Package server manages client connections: it reads request frames, limits the memory in flight, and responds in
+// order.
 //
-// # One connection, two tasks
+// # Tasks
 //
 // Each connection has a read task and a write task.
 //
 //	read task:   frame → Handler(Request) → queue of Finishers → next frame
-//	write task:  Finisher.Finish → Conn.Send(parts) → Response.Release → release of the frame
+//	write task:  Finisher.Finish → Conn.Send(parts) → Finisher.Done → release of the frame
 //
-// The Handler runs in the read task, in the order of arrival. It only does what fixes that order: a produce puts its
-// batches in line. What waits, a long poll or an acknowledgement, waits in Finish, in the write task. Pipelined
-// produces therefore overlap. The answers of one connection leave in the order of its requests, and a slow one delays
-// only later ones of its connection.
+// The Handler runs in the read task, in arrival order. It does only the work that must be ordered, such as enqueuing
+// the batches of a produce. Anything that waits, such as a long poll or an acknowledgement, waits in Finish, in the
+// write task, so pipelined produces overlap. A connection's responses are sent in request order, and a slow one delays
+// only later responses on the same connection.
 //
-// # A frame
+// # Frames
 //
 //	+----------------+----------------+----------------+----------------------+------
 //	| size, 4 bytes  | key, 2 bytes   | version, 2 b.  | correlation, 4 bytes | rest of header, body
 //	+----------------+----------------+----------------+----------------------+------
 //	                 |<-------------------- size bytes: Request.Frame --------------->
 //
-// All numbers are big-endian. The bytes after the size are read once, into one counted [host.Buffer] as long as the
-// frame; who wants to keep a part of it (a batch on its way to the log) retains the buffer. A size below 8 or above
-// Options.MaxFrameBytes closes the connection before anything is allocated.
+// All numbers are big-endian. The bytes after the size are read once, into a reference-counted [host.Buffer] of the
+// frame's length; code that keeps part of it, such as a batch on the write path, retains the buffer. A size below 8 or
+// above Options.MaxFrameBytes closes the connection before anything is allocated.
 //
-// # Bounds
+// # Memory limits and backpressure
 //
-// The frames of all connections together may hold Options.InFlightBytes: above that nobody reads on until something
-// is answered (a single frame may go over the bound, so that a large one is never starved; small ones, up to a 256th
-// of it, have an eighth more for themselves: unfinished large ones do not stop them). Requests that are decoded into
-// something larger than they are count plainCharge times, and have a smaller bound of their own (Options.Bulky,
-// MaxPlainBytes). One connection may have Options.InFlightRequests requests waiting, and as many that were taken to
-// be answered.
+// The frames of all connections together may hold Options.InFlightBytes; above that, reading pauses until a response
+// frees memory. A single frame may exceed the limit, so that large frames do not starve. Small frames, up to 1/256 of
+// the limit, have an extra eighth reserved for them, so that unfinished large frames do not block them. Requests that
+// expand when decoded are charged plainCharge times their size, and have a lower size limit (Options.Bulky,
+// MaxPlainBytes). A connection may have Options.InFlightRequests requests queued, and as many again dequeued by its
+// write task.
 //
-// What answers hold in memory until the client has taken them is bounded by Options.AnswerBytes. An answer that is known to
-// be large (Weighed) waits for memory. A Finisher that can do with less reserves what there is ([Share]).
+// Options.AnswerBytes limits the memory of responses that clients have not read yet. A response known to be large
+// ([Weighed]) waits for memory. A Finisher that can return less reserves what is available ([Share]).
 //
-// When somebody waits for either, the registry looks for connections that have paused for Options.Patience in the
-// middle of a frame or an answer. It closes the one that holds most: memory is for those who use it. After
-// Options.StallTimeout a frame is given up that stops arriving, or comes slower than 64 KiB a second. So is an answer
-// that is not taken; a connection without requests after Options.IdleTimeout. An idle connection holds no buffer but
-// 4 KiB.
+// When either limit makes a task wait, the registry looks for connections that have stalled for Options.Patience in the
+// middle of a request or response, and closes the one that holds the most memory. A request or response also times out
+// if it stalls for Options.StallTimeout or moves slower than 64 KiB/s, and a connection without requests after
+// Options.IdleTimeout. An idle connection holds only a 4 KiB buffer.
 //
-// # Clients that are not known
+// # Unauthenticated clients
 //
-// A listener says how its clients become known ([Guard]). Until then a client has Options.StallTimeout between its frames, and
-// all such clients have Options.MaxStrangers connections together: the oldest makes room for the next. One that has to log in
-// may send only what belongs to that (Options.BeforeLogin), in frames of at most Listener.LoginBytes. The memory for such a frame
-// doubles with what has come, and is bounded for all of them together by Options.StrangerBytes. Version 0 of SaslHandshake is
-// followed by bare tokens, which have no header ([Connection.Tokens]).
+// A listener's [Guard] determines when a client counts as authenticated. Until then it may pause for at most
+// Options.StallTimeout between frames, and all such clients together may have Options.MaxStrangers connections; beyond
+// that the oldest is closed. A client that must authenticate with SASL may send only the requests that this needs
+// (Options.BeforeLogin), in frames of at most Listener.LoginBytes. The buffer for such a frame doubles as data arrives,
+// and Options.StrangerBytes limits these buffers in total. Version 0 of SaslHandshake is followed by raw tokens without
+// a header ([Connection.Tokens]).
 //
 // # Quotas
 //
-// A quota pauses a connection: Response.Throttle and Connection.Pause say for how long no further request is taken. What
-// was taken before is answered. Connections that come too fast for Options.Hold are held without a word, and then closed.
+// A quota throttles a connection: Response.Throttle and Connection.Pause set how long no further request is read.
+// Requests that were already read still get their responses. Connections that exceed a rate (Options.Hold) are held
+// silently and then closed.
 //
-// # Doors
+// # Connection limits
 //
-// The registry lets in Options.MaxConnections connections, and MaxPerAddress from one address. With
-// Options.AcceptRate it takes only so many in a second, a second's worth of them at once. Accepting goes on after it has
-// failed, a little later each time: file descriptors may be short.
+// The registry admits Options.MaxConnections connections in total, and MaxPerAddress per address. Options.AcceptRate
+// limits the connections accepted per second, with a burst of one second's worth. A failed accept is retried with
+// back-off, since file descriptors may be temporarily exhausted.
 package server

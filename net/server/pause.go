@@ -20,10 +20,11 @@ func (c *Connection) throttle(d time.Duration) {
 	}
 }
 
-// throttlePoll is how soon a pause sees that the connection ends.
+// throttlePoll is how often a throttled connection checks whether it is closing.
 const throttlePoll = 250 * time.Millisecond
 
-// awaitThrottle waits until a pause is over. The size of the next frame may have been read by then, but nothing of it was taken.
+// awaitThrottle waits until a throttle has ended. The size of the next frame may have been read, but no memory is charged for
+// it.
 func (c *Connection) awaitThrottle() error {
 	for {
 		until := max(c.held, host.Instant(c.throttled.Load()))

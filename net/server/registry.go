@@ -19,8 +19,8 @@ type event struct {
 	tight    bool // a budget is used up
 }
 
-// registry is the task that knows the open connections: it lets new ones in, ends all when the server stops, and gives up
-// those that hold memory which others wait for.
+// registry is the task that tracks the open connections. It admits new ones, closes all when the server stops, and closes
+// stalled ones that hold memory which others wait for.
 type registry struct {
 	*Server
 	open            map[int64]*Connection
@@ -113,7 +113,7 @@ func (r *registry) admit(conn host.Conn, listener int) {
 	r.host.Tasks.Go("server.write", c.writeLoop)
 }
 
-// evictUnauthenticated closes the connection that has been there for the longest without its client being known. False when all are known.
+// evictUnauthenticated closes the oldest unauthenticated connection. It returns false if there is none.
 func (r *registry) evictUnauthenticated() bool {
 	c := r.unauthenticated.oldest()
 	if c == nil {

@@ -36,8 +36,8 @@ type Response struct {
 	Throttle time.Duration
 }
 
-// Weighed is a Finisher that knows beforehand about how much memory its answer will take. One that takes much waits until
-// the budget of answers is not used up.
+// Weighed is a Finisher that can estimate the memory of its response. A large response waits until the response budget is not
+// exhausted.
 type Weighed interface{ Weight() int64 }
 
 // Request is one request as it came.
@@ -51,7 +51,7 @@ type Request struct {
 	Connection *Connection
 }
 
-// Options bound a server. The zero value of a field means its default.
+// Options are the limits of a server. The zero value of a field means its default.
 type Options struct {
 	MaxFrameBytes    int   // 104857600, Kafka's socket.request.max.bytes
 	InFlightBytes    int64 // 268435456 over all connections
@@ -59,11 +59,11 @@ type Options struct {
 	AnswerBytes      int64 // 268435456 of answers in memory, over all connections
 	MaxConnections   int   // 100000; more are closed at once
 	MaxPerAddress    int   // no bound; of connections from one address
-	// MaxStrangers bounds the connections of clients that are not known yet (see Guard): 4000. The oldest makes room.
+	// MaxStrangers limits the unauthenticated connections (see Guard): 4000. Beyond that the oldest is closed.
 	MaxStrangers int
 	// StrangerBytes limits the frames of unauthenticated clients, from their first byte until their response: 67108864.
 	StrangerBytes int64
-	// BeforeLogin says of an API that it is for clients that have not logged in. Nil: none is.
+	// BeforeLogin reports whether an API is allowed before authentication. Nil allows none.
 	BeforeLogin func(key int16) bool
 	// PerAddress are bounds for single addresses, instead of MaxPerAddress.
 	PerAddress map[string]int
@@ -85,7 +85,7 @@ type Options struct {
 	Closed func(*Connection)
 }
 
-// Bounds are how many connections are let in, as in Options.
+// Bounds are the connection limits, as in Options.
 type Bounds struct {
 	MaxConnections, MaxPerAddress int
 	PerAddress                    map[string]int
@@ -135,7 +135,7 @@ type Server struct {
 	Numbers           Numbers
 }
 
-// Numbers are what a server counts, for the metrics.
+// Numbers are the metrics of a server.
 type Numbers struct {
 	Connections *host.Counter // open now
 	Accepted    *host.Counter

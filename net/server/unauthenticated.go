@@ -9,11 +9,11 @@ import (
 	"millrace/node/host"
 )
 
-// Listener is an address where a server lets clients in.
+// Listener is an address on which a server accepts clients.
 type Listener struct {
 	host.Listener
 	Guard Guard
-	// LoginBytes bounds the frames of who has not logged in; 0 is 524288, Kafka's sasl.server.max.receive.size.
+	// LoginBytes limits the frames of unauthenticated clients; 0 means 524288, Kafka's sasl.server.max.receive.size.
 	LoginBytes int
 	// MaxConnections, AcceptRate and IdleTimeout are bounds of this listener beside those of Options; 0 is none of its own.
 	MaxConnections int
@@ -23,14 +23,14 @@ type Listener struct {
 	pace pace
 }
 
-// Guard is how a client of a listener becomes known. Until then it is a stranger, whose memory and time are short.
+// Guard determines when a client of a listener counts as authenticated. Until then its memory and time are tightly limited.
 type Guard int8
 
-// The ways to become known.
+// The guards.
 const (
-	Open      Guard = iota // everybody is, as soon as he has come
-	Handshake              // by the first frame, which follows the handshake of TLS
-	Login                  // when the handler says so: Connection.Known
+	Open      Guard = iota // on connect
+	Handshake              // at the first frame, which follows the TLS handshake
+	Login                  // when the handler calls Connection.Known
 )
 
 // Token is the Request.Key of a frame that has no header: see Connection.Tokens.
@@ -38,9 +38,9 @@ const Token int16 = -1
 
 const (
 	defaultLoginBytes = 512 << 10
-	// maxUnauthenticatedRequests is how many requests a stranger may have unanswered. Clients wait for each answer.
+	// maxUnauthenticatedRequests limits the pipelined requests of an unauthenticated client. Real clients wait for each response.
 	maxUnauthenticatedRequests = 4
-	// firstPiece is the memory with which a stranger's frame begins.
+	// firstPiece is the initial buffer size for a frame of an unauthenticated client.
 	firstPiece = 4 << 10
 )
 
@@ -50,7 +50,7 @@ var (
 	errUnauthenticatedRequests = errors.New("too many pipelined requests before authentication")
 )
 
-// Known says that the client has logged in. It is for the Handler: the next frame is read as one of who is known.
+// Known marks the client as authenticated, from the next frame on. It is for the Handler.
 func (c *Connection) Known() {
 	if c.unauthenticated {
 		c.unauthenticated, c.tokens = false, false
@@ -62,7 +62,7 @@ func (c *Connection) Known() {
 // They come to the Handler as requests with the key Token.
 func (c *Connection) Tokens() { c.tokens = true }
 
-// next reads a frame, by the rules for strangers as long as the client is one.
+// next reads a frame, under the limits for unauthenticated clients if they apply.
 func (c *Connection) next() (*host.Buffer, charge, error) {
 	if !c.unauthenticated || c.listener().Guard != Login {
 		frame, bytes, err := c.readFrame()
@@ -88,8 +88,8 @@ func (c *Connection) release(taken charge) {
 
 func (c *Connection) listener() *Listener { return &c.server.listeners[c.Listener] }
 
-// readUnauthenticated is readFrame for a client that has not logged in. Only requests that belong to a login are read. Their memory
-// grows with what has come, not with what was announced, and all strangers share Options.StrangerBytes.
+// readUnauthenticated is readFrame for an unauthenticated client. It reads only the requests that authentication needs. Their
+// memory grows with the bytes received, not with the declared size, and counts against Options.StrangerBytes.
 func (c *Connection) readUnauthenticated() (*host.Buffer, int64, error) {
 	s := c.server
 	if err := c.fill(); err != nil {
@@ -148,7 +148,7 @@ func (c *Connection) grow(size int) (_ *host.Buffer, _ int64, err error) {
 	}
 }
 
-// unauthenticatedConns are the connections of who is not known yet, in the order in which they came.
+// unauthenticatedConns are the unauthenticated connections, oldest first.
 type unauthenticatedConns struct {
 	open  map[int64]*Connection
 	queue []*Connection

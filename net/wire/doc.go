@@ -1,6 +1,6 @@
-// Package wire is Kafka's protocol as bytes: frames, headers and messages. It
+// Package wire encodes and decodes Kafka's frames, headers and messages. It
 // has every request and response that an Apache Kafka 4.4.0 broker serves to
-// clients, in every version. Served says which of them a broker implements.
+// clients, in every version. Served lists which of them a broker implements.
 //
 // # Frames
 //
@@ -36,36 +36,36 @@
 // struct X nested in it is M+X, where X first loses a prefix that repeats the
 // message or its API: FetchRequest has FetchRequestTopic (FetchTopic in the
 // schema) and FetchRequestReplicaState. NewM gives the schema's defaults; a
-// literal does not, and where a default is not Go's zero value that shows:
-// start a FetchResponsePartitionData with its constructor, or the client is
-// told that the leader is broker 0.
+// literal does not, which matters where a default is not Go's zero value:
+// start a FetchResponsePartitionData with its constructor, or the client will
+// see broker 0 as the leader.
 //
 // A nullable string or structure is a pointer, null is nil. An array is a
 // slice, null is nil and empty is not. A field that a version lacks is left
 // out by Encode, also if it is set, and has its default after Decode.
 //
-// Reading: a Reader takes fields off a frame, with one sticky error. Byte
+// Decoding: a Reader consumes the fields of a frame, with one sticky error. Byte
 // fields, the records of a Produce request among them, alias the frame. Unknown
-// tagged fields are passed over and not kept.
+// tagged fields are skipped and discarded.
 //
-// Writing: a Writer makes parts (host.Part). The records of a response are of
-// type Records, bytes or ranges of files; those and large byte fields become
+// Encoding: a Writer produces parts (host.Part). The records of a response are of
+// type Records, bytes or file ranges; those and large byte fields become
 // parts of their own and are not copied. EncodeResponse returns a frame that
-// Conn.Send takes as it is.
+// can be passed directly to Conn.Send.
 //
-// # Bad input
+// # Malformed input
 //
-// Anything can come in a frame. A count is believed only if the bytes left could hold that many elements of the
+// Frames are untrusted. A count is accepted only if the remaining bytes could hold that many elements of the
 // smallest size; the first allocation of an array is at most 1,000 elements; loops end at the first error. So a frame
-// costs time and memory in proportion to its size, which package server bounds. The decoder is stricter than
-// Kafka's: a length below -1 is not taken for null, a varint has at most 32 bits, and a tagged field must fill its
-// size; it is more lenient in that a known tag in a version that lacks it is passed over. As in Kafka, bytes after a
-// request are ignored, any bool but 0 is true, and bytes that are no UTF-8 become U+FFFD.
+// costs time and memory in proportion to its size, which package server limits. The decoder is stricter than
+// Kafka's: a length below -1 is not treated as null, a varint has at most 32 bits, and a tagged field must fill its
+// size; it is more lenient in that a known tag in a version that lacks it is skipped. As in Kafka, bytes after a
+// request are ignored, any bool but 0 is true, and invalid UTF-8 becomes U+FFFD.
 //
 // # Tests
 //
 // The oracle is franz-go's codec (kmsg, in tests only): for every API and
-// version random values go both ways and back with the same bytes. Version
+// version random values round-trip in both directions to the same bytes. Version
 // ranges are compared with what a running Kafka 4.4.0 advertised.
 package wire
 

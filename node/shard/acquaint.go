@@ -1,7 +1,7 @@
 package shard
 
-// Acquaint tells the catalog's shard of replicas that came while this one was away, and of which its log does not tell yet. One of them may
-// lead. They count for nothing else.
+// Acquaint informs the catalog's shard of replicas that joined while this one was offline and that its log does not list yet.
+// One of them may be the leader. Their messages are accepted; they count for nothing else.
 func (s *Shard) Acquaint(all []Member) { s.inbox.Post(acquaint(all)) }
 
 type acquaint []Member
@@ -15,7 +15,7 @@ func (a acquaint) handle(r *replica) {
 	}
 }
 
-// lookup finds another replica by its number, also one that is not a member as far as the log says.
+// lookup finds another replica by its number, including discovered ones that the log does not list.
 func (k *others) lookup(replica uint64) *member {
 	if m := k.find(replica); m != nil {
 		return m

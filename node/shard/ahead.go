@@ -53,7 +53,7 @@ type early struct {
 	stalled uint64
 	// last is the entry behind which the write-ahead log has nothing that was staged.
 	last uint64
-	// bytes are those that a call of stage has staged, firm is how much of the segment it makes durable.
+	// bytes counts what one call of stage has staged; synced is the segment position up to which it makes them durable.
 	bytes, synced int64
 	// doubled are those that were written twice since no checkpoint names the segment.
 	doubled int64
@@ -203,7 +203,7 @@ func (s *partitions) stageBatch(p *hostedPartition, rec *record, b []byte, index
 	return 0, false
 }
 
-// syncStaged has the segment of a partition made durable, when enough was staged for it.
+// syncStaged syncs the segment of a partition if enough was staged for it.
 func (r *replica) syncStaged(s *stored, p *hostedPartition) {
 	x := &p.early
 	bytes, large := x.bytes, int64(r.o.LargeBatch)
@@ -232,7 +232,7 @@ func (x *run) refer(least int64) {
 	x.entry.Payload.Refer(x.from+int(from-x.at), x.from+int(to-x.at), x.held.log.SegmentFile(), from)
 }
 
-// resumeStaging stages again what has come for partitions that are stalled no more.
+// resumeStaging stages the pending batches of partitions that are no longer stalled.
 func (r *replica) resumeStaging() {
 	s := r.partitions
 	if len(s.ahead.stalled) == 0 {
@@ -363,7 +363,7 @@ func (s *partitions) skip(rec *record, term uint64, wall int64) error {
 	return p.log.Skip(h, wall)
 }
 
-// PayloadGone says that the payload of an entry cannot be read any more: followers that lack it get the state of the shard.
+// PayloadGone reports that the payload of an entry can no longer be read. Followers that lack it get a snapshot.
 func (s *Shard) PayloadGone(index uint64) { s.inbox.Post(gone(index)) }
 
 type gone uint64

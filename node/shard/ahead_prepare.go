@@ -16,7 +16,7 @@ const (
 	prepareWithin = time.Second
 )
 
-// createdPartitions are the partitions that the entries being applied have made.
+// createdPartitions are the partitions created by the entries being applied.
 type createdPartitions struct {
 	list []*hostedPartition
 	// left more may be prepared until renewed.

@@ -20,17 +20,16 @@ import (
 // mostLag is how old a learner's last sight of the whole log may be when it gets a vote.
 const mostLag = time.Second
 
-// Reform is a change of the members of the catalog. With more than one change of votes, both the old voters and the new ones
-// decide until it is through.
+// Reform is a configuration change of the catalog's Raft group. Changing more than one voter uses joint consensus.
 type Reform struct {
 	// Learn are new members without a vote.
 	Learn []Member
-	// Vote are the replicas that get a vote, Rest those that lose theirs and go on learning, Leave those that go.
+	// Vote are promoted to voters, Rest are demoted to learners, and Leave are removed.
 	Vote, Rest, Leave []uint64
 }
 
-// Reform proposes a change of the members, on the catalog's leader. The answer is why it does not, or empty: then it comes, or gets
-// lost with the leadership. false says that the shard has stopped.
+// Reform proposes a configuration change on the catalog's leader. The future yields the reason for a rejection, or "" if the
+// change was proposed; it may still be lost with the leadership. false means that the shard has stopped.
 func (s *Shard) Reform(change Reform) (*host.Future[string], bool) {
 	return ask(s, func(r *replica) string { return r.proposeConfChange(&change) })
 }

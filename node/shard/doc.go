@@ -1,157 +1,165 @@
-// Package shard runs one raft group that replicates many partitions. Package store runs all shards of a node.
+// Package shard runs one Raft group that replicates many partitions. Package store runs all shards of a node.
 //
-// # One task
+// # Concurrency
 //
-// A [Shard] is one raft group (etcd's RawNode with asynchronous storage writes), one task and one inbox. Requests,
-// answers of the write-ahead log, messages of peers and captures for a checkpoint are events in the inbox. Nothing
-// else touches the state, so there are no locks. In each turn the task takes all events, packs the waiting requests
-// into entries and steps raft. What raft wants stored goes to the write-ahead log, whose answer is again an event.
+// A [Shard] is one Raft group (etcd's RawNode with asynchronous storage writes), one task and one inbox. Requests, WAL
+// completions, peer messages and checkpoint captures are events in the inbox. Nothing else touches the state, so there
+// are no locks. In each turn the task drains the inbox, packs the waiting requests into entries and steps Raft. What
+// Raft wants stored goes to the write-ahead log (WAL), whose completion is another event.
 //
-// Large batches are written once (ahead.go): the segment has them, and the log says where. The append is durable when both are.
+// Large batches are written only once (ahead.go): they go to their segment, and the WAL records the position. The
+// append is durable when both writes are.
 //
 // An entry's Data is a list of descriptors. The batches travel beside it as a wal.Payload, by reference, from the
-// frame they arrived in to the log and to the segment. An entry has at most a mebibyte of payload, or one batch.
+// request frame to the WAL and the segment. An entry has at most 1 MiB of payload, or a single batch.
 //
-// The state is a replica. It asks these types, each with fields of its own:
+// The task's state is a replica, which delegates to these types:
 //
-//	partitions   which partitions there are, what readers find, what the next checkpoint must capture
-//	others       the other replicas: who is in sync, who has which entries, whose disk is full
-//	admitter     the requests that wait, and their offsets and entries, or why they are refused
-//	transit      the entries on their way into the write-ahead log
-//	window       raft's view of the log
-//	reads        reads by index
-//	lagging      batches that are applied and wait for more copies
-//	sends        snapshots on their way to followers
-//	receiver     the chunks of a snapshot on its way here
-//	arriving     a snapshot that waits for a checkpoint
+//	partitions   the hosted partitions, their published directory, and what the next checkpoint must capture
+//	others       the other replicas: ISR membership, progress, full disks
+//	admitter     waiting requests: assigns offsets and builds entries, or rejects them
+//	transit      entries that are being written to the WAL
+//	window       Raft's view of the log
+//	reads        read index requests
+//	lagging      applied batches that wait for more durable copies
+//	sends        outgoing snapshots
+//	receiver     the chunks of an incoming snapshot
+//	arriving     a received snapshot that waits for a checkpoint
 //
-// # The way of a batch
+// # The write path
 //
-//	Append      the request goes into the inbox; the caller keeps a Pending
+//	Append      puts the request into the inbox; the caller gets a Pending
 //	admit       only while serving: checks the producer's sequence against the appended state, assigns the base offset,
-//	            stamps offset and leader epoch into the bytes, decides whether a segment rolls. The wall clock and the
-//	            topic's settings are read here and nowhere later
-//	propose     one MsgProp with all entries; if raft refuses, what was admitted is undone and answered with an error
-//	store       wal.Append, and at the same time messages to the followers; acks=1 is answered when it is durable here
-//	apply       committed, so durable on a majority, and durable here: the batch goes to the partition's log, readers see
-//	            it, acks=all is answered, unless min.insync.replicas asks for more durable copies than the majority
+//	            stamps offset and leader epoch into the bytes, and decides whether the segment rolls. The wall clock
+//	            and the topic's settings are read here and never later
+//	propose     one MsgProp with all entries; if Raft rejects it, admission is undone and the requests fail
+//	store       wal.Append, concurrently with the messages to the followers; acks=1 completes when it is durable locally
+//	apply       committed (durable on a majority) and durable locally: the batch goes to the partition's log and becomes
+//	            visible; acks=all completes, unless min.insync.replicas requires more durable copies than the majority
 //
-// The appended state of a partition is its next offset, tail segment and producers (admission.go). It belongs to one
-// term of leadership. It is made from the applied state, which is complete when the first entry of the term is
+// The appended state of a partition is its next offset, tail segment and producer table (admission.go). It is valid for
+// one leadership term, and is derived from the applied state, which is complete once the first entry of the term is
 // applied. The shard does not serve before that. Apply is a pure function of the entry: it reads neither clock nor
 // settings nor the catalog.
 //
-// The index and term of its entry identify a pending request. Applied in that term, it has succeeded. Superseded by
-// another leader's entry, it never will: NOT_LEADER_OR_FOLLOWER. Until this replica sees one of the two, there is no
-// answer, also after it has stopped leading. Requests that were not proposed by then are refused.
+// A pending request is identified by the index and term of its entry. It succeeds if that entry is applied. If another
+// leader's entry supersedes it, it never will, and fails with NOT_LEADER_OR_FOLLOWER. It stays pending until this
+// replica sees one of the two outcomes, even after the replica has lost leadership. Requests not yet proposed by then
+// are rejected.
 //
-// # Replicas
+// # Replication
 //
-// A message of a peer is an event ([Shard.Receive]). Raft gets a MsgApp only when each entry has the payload that its
-// descriptors promise. The payloads lie in the stash, by index and term, until raft hands out the entries to be
-// stored. It does so in the same turn; what is left in the stash then was not taken. A follower's answer waits for the
-// write-ahead log, as raft says (the responses of MsgStorageAppend).
+// A peer message is an event ([Shard.Receive]). A MsgApp reaches Raft only if each entry has the payload that its
+// descriptors declare. The payloads wait in the stash, keyed by index and term, until Raft hands out the entries for
+// storage. Raft does so in the same turn; whatever then remains in the stash was not accepted. A follower's response
+// waits for the WAL, as Raft requires (the responses of MsgStorageAppend).
 //
-// The window (window.go) is raft's view of the log, in memory, without payloads. Payloads are in memory until their
-// entry is applied. A follower that asks later is served from the write-ahead log. Entries stay in the window for slow
-// followers, as long as the write-ahead log is not too long:
+// The window (window.go) is Raft's in-memory view of the log, without payloads. A payload stays in memory until its
+// entry is applied; after that a follower is served from the WAL. Entries are retained for slow followers while the WAL
+// is small enough:
 //
-//   - The leader keeps what any member lacks, up to half of the log's bound; three quarters while a snapshot is on its way.
-//   - The others keep up to a quarter of it, since one of them may lead next. When all had everything at the time that
-//     the shard went to rest, they keep what came later.
-//   - Above that a last piece is kept. Nothing is when the log is full, or when this shard keeps its oldest file.
-//   - Descriptors take eight mebibytes at most, and four times that while a snapshot is on its way.
+//   - The leader retains what any member lacks, up to half of the WAL's size limit, or three quarters during a snapshot
+//     transfer.
+//   - Followers retain up to a quarter of the limit, since one of them may lead next. If all replicas were caught up
+//     when the shard quiesced, they retain only later entries.
+//   - Above these limits only a short tail is retained, and nothing if the WAL is full or this shard pins its oldest
+//     file.
+//   - Descriptors take at most 8 MiB, or four times that during a snapshot transfer.
 //
-// A follower behind the window gets a snapshot (snapshot.go) and is filled.
+// A follower behind the window gets a snapshot (snapshot.go) and then fetches the missing records.
 //
-// A replica in sync has lately had all that the leader had (Options.MaxLag). It was heard of, is not suspected, and all
-// of its partitions are whole (others.go). With too few in sync, admission answers NOT_ENOUGH_REPLICAS.
-// A committed batch that waits for more copies gets NOT_ENOUGH_REPLICAS_AFTER_APPEND.
+// A replica is in sync if it was caught up within Options.MaxLag, has responded recently, is not suspected, and all of
+// its partitions are complete (others.go). With too few in-sync replicas, admission fails with NOT_ENOUGH_REPLICAS, and
+// a committed batch that waits for more copies with NOT_ENOUGH_REPLICAS_AFTER_APPEND.
 //
-// A round of the leader's heartbeats confirms a read by index (reads.go). The answer comes when the index is applied
-// here. A round may be lost, so the read is asked for anew, under a new number. Numbers begin with the incarnation's
-// nonce. The refusal of a producer's sequence waits for such a round too, since a deposed leader lacks later batches.
+// A read index is confirmed by a round of heartbeats (reads.go), and completes when the index is applied locally. A
+// round may be lost, so the read is retried under a new number. Numbers are prefixed with the incarnation's nonce. The
+// rejection of a producer's sequence also waits for such a round, because a deposed leader lacks later batches.
 //
-// A leader has at most 32 MiB on their way to a follower (flow.go).
+// A leader has at most 32 MiB in flight to a follower (flow.go).
 //
-// Raft's clock ticks every 50 ms, or every half round trip if that is longer, and more slowly after terms that did not last
-// (pace.go). After a suspicion (election.go) the followers of the suspected node forget their
-// leader. The survivors campaign one after the other, in an order that begins elsewhere in each shard. A leader whose
-// write-ahead log has not answered for 30 ticks hands over.
+// # Elections and quiescence
 //
-// A leader that has been idle for six ticks rests (quiet.go): it says so to the followers, and nobody ticks any more.
-// Requests, suspicions and messages wake a replica. A replica that wakes without its leader's doing, or hears nothing
-// from it, asks the leader to wake, too. Contexts of one byte carry this. Raft never sees them:
+// Raft's clock ticks every 50 ms, or every half round trip if that is longer, and backs off after short-lived terms
+// (pace.go). When a node is suspected (election.go), the followers of its shards forget their leader and campaign one
+// after the other, in an order that is rotated per shard. A leader whose WAL has not completed a write for 30 ticks
+// transfers leadership.
 //
-//	heartbeat         1 rest, everybody has everything | 2 rest, somebody who is suspected does not
-//	its answer        3 wake | 4 this replica's partitions are whole | 5 some are not
-//	acknowledgement   5 some of this replica's partitions are not whole
+// A leader that has been idle for six ticks quiesces the shard (quiesce.go): it notifies the followers, and all
+// replicas stop ticking. Requests, suspicions and messages wake a replica. A replica that was not woken by its leader,
+// or hears nothing from it, asks the leader to wake up too. These signals are one-byte message contexts, which Raft
+// never sees:
 //
-// A replica retires when it learns that it has lost entries which it acknowledged. It takes no part in its shard any
-// more.
+//	heartbeat           1 quiesce, all replicas are caught up | 2 quiesce, a suspected replica is behind
+//	heartbeat response  3 wake up | 4 this replica's partitions are complete | 5 some are incomplete
+//	append response     5 some of this replica's partitions are incomplete
 //
-// When the catalog fences a shard that has lost its majority, its replicas end their part in the same way (fence.go). The one whose
-// log counts applies it to its end. Then its partitions are as if they were sealed.
+// A replica retires when it learns that it has lost entries which it acknowledged. It never participates in its shard
+// again.
 //
-// # Members
+// When the catalog fences a shard that has lost its quorum, the replicas withdraw in the same way (fence.go). The
+// replica with the authoritative log applies it to the end; its partitions then behave as if they were sealed.
 //
-// The members of a shard never change, but for those of shard 0, the catalog (change.go). Raft's configuration changes do
-// that, one at a time. A new member begins as a learner: it has the log and no vote. It starts behind everything that the
-// others have, so that the leader's state is the first that it gets. A replica that was away hears members of which its log does not tell
-// yet, when the node names them (acquaint.go). A learner gets its vote when it is within a second of the leader,
-// and when a majority of the new voters was heard of lately. A change is told as through when a majority knows durably that it is
+// # Membership changes
+//
+// Only shard 0, the catalog, changes its members (change.go), by Raft configuration changes, one at a time. A new
+// member starts as a learner. Its log starts behind everything that the others have, so the first thing it receives is
+// the leader's snapshot. A replica that was offline accepts messages from members that its log does not list yet, if
+// the node names them (acquaint.go). A learner is promoted when it is within a second of the leader and a majority of
+// the new voters has responded recently. A change is reported as complete once a majority knows durably that it is
 // committed (change_confirm.go).
 //
 // # Checkpoints and recovery
 //
-// Produces go on during a checkpoint, which has three steps:
+// Produces continue during a checkpoint, which has three steps:
 //
-//	capture   the shard's task notes the applied index and what changed since the last checkpoint
-//	collect   the checkpointer waits until the segments have all of it, and syncs the disk once for all shards
-//	install   each shard appends the records to the write-ahead log
+//	capture   the shard's task records the applied index and the changes since the last checkpoint
+//	collect   the checkpointer waits until the segments have all of that, and syncs the disk once for all shards
+//	install   each shard appends its state records to the WAL
 //
-// The log may then forget the entries up to that index, or to an earlier one that followers still need. Files that the
-// earlier checkpoint named are deleted only when the new one is durable. Recovery opens partitions as their checkpoints
-// say. Raft commits and applies again what came after.
+// The WAL may then discard the entries up to that index, or up to an earlier one if followers still need them. Files of
+// the previous checkpoint are deleted only when the new one is durable. Recovery opens partitions at their checkpoints,
+// and Raft commits and reapplies the later entries.
 //
 // # Snapshots
 //
-// A follower behind the window gets a raft snapshot that is only a manifest. It has the ends, epochs and producers of
-// each partition, and all records of the catalog.
+// A Raft snapshot is only a manifest: the offset bounds, epochs and producers of each partition, and all records of the
+// catalog.
 //
-// The shard's task only captures immutable images of that state; another task encodes them (snapshot_image.go). The leader
-// sends the data in chunks, at most eight of them unacknowledged (snapshot_send.go), and the follower joins them in memory
-// (snapshot_receive.go). A stalled transfer is resumed from the last acknowledged byte. One that stays stalled, or ends behind the
-// window, is given up, and raft may ask for another after a back-off of up to 200 ticks. Below level 6 the data is one
-// message, with the same back-off.
+// The shard's task only captures immutable images of that state; another task encodes them (snapshot_image.go). The
+// leader sends the data in chunks, at most eight of them unacknowledged (snapshot_send.go), and the follower
+// reassembles them in memory (snapshot_receive.go). A stalled transfer resumes at the last acknowledged byte. A
+// transfer that stays stalled, or ends behind the window, is abandoned, and Raft may request another after a back-off
+// of up to 200 ticks. Below feature level 6 the data is a single message, with the same back-off.
 //
-// A snapshot makes the follower's write-ahead log forget what is before it, and a replica with holes counts for raft's
-// majority. Three replicas could so forget the last copy, one after the other, of something that lay in their logs
-// only. So nothing is forgotten:
+// A snapshot discards the follower's earlier WAL entries, and a replica with holes still counts toward Raft's majority.
+// Three replicas could thus, one after the other, discard the last copy of records that existed only in their WALs. To
+// prevent that:
 //
-//  1. snapshotArrived keeps the message from raft.
-//  2. What is logged here and agrees with the manifest, by offset and leader epoch, is applied.
-//  3. A checkpoint captures everything. Only then raft sees the message.
-//  4. installSnapshot makes the manifest the state in memory. The records, the compaction and the hard state are one
-//     append to the write-ahead log.
+//  1. snapshotArrived withholds the message from Raft.
+//  2. Local entries that agree with the manifest, by offset and leader epoch, are applied.
+//  3. A checkpoint captures everything. Only then does Raft see the message.
+//  4. installSnapshot makes the manifest the in-memory state. The state records, the compaction point and the hard
+//     state go to the WAL in one append.
 //
 // Segments that apply writes from then on lie behind a hole.
 //
-// A replica with a partition that is not whole is not in sync, which its acknowledgements say. It is last to campaign,
-// and yields when it leads. Lookup of such a partition answers LEADER_NOT_AVAILABLE. In sync is per shard: one partition
-// that is not whole takes the replica out of the ISR of all partitions of the shard. A filler asks [Shard.Lacks] and
-// brings [Shard.TakeFill].
+// A replica with an incomplete partition is not in sync, and says so in its append responses. It campaigns last, and
+// transfers leadership if it leads. Lookup of such a partition returns LEADER_NOT_AVAILABLE. The ISR is per shard: one
+// incomplete partition removes the replica from the ISR of all partitions of the shard. A filler calls [Shard.Lacks]
+// and delivers files with [Shard.TakeFill].
 //
-// # Moves
+// # Migration
 //
-// A partition moves from one shard to another as the catalog says (package store drives it). Its stage in each shard is part
-// of the state that entries make:
+// A reassignment moves a partition from one shard to another, as the catalog directs; package store drives it. The
+// partition's stage in each shard is replicated state:
 //
 //	old shard   Open ─ expect ─► Expected ─ seal ─► Sealed ─ leave ─► gone      release leads back to Open
 //	new shard   gone ─ prepare ─► Incoming ─ copy ... ─ the last prepare ─► Arrived ─ settle ─► Open
 //
-// Every record carries the number of its move; what belongs to another one does nothing. An incoming partition does not take
-// its replica out of sync. Its files lie in a directory of their own, named by the move that brought it: its home.
+// Every record carries the number of its move, and records of another move are ignored. An incoming partition does not
+// take its replica out of the ISR. Its files are in a directory of their own, named after the move that brought it: its
+// home.
 //
 // # Formats
 //
@@ -162,7 +170,7 @@
 //	 8  wall clock of the leader i64, ms since 1970
 //	16  records, one after the other
 //
-// Every record begins with kind u8 | flags u8 | and has the length that its kind says:
+// Every record begins with kind u8 | flags u8, and its kind determines its length:
 //
 //	batch (kind 1, 64 bytes; its bytes follow those of the batches before it in the payload)
 //	 0  1 | flags: 1 roll before it, since level 5 4 transactional | producer epoch i16 | partition i32 | topic id 16
@@ -173,51 +181,53 @@
 //	drop (kind 3, 24 bytes)        3 | 0 | 0 u16 | partition i32 | topic id 16
 //	log start (kind 4, 32 bytes)   4 | 0 | 0 u16 | partition i32 | topic id 16 | offset i64
 //	roll (kind 5, 24 bytes)        5 | 0 | 0 u16 | partition i32 | topic id 16
-//	expire (kind 6, 12 bytes)      6 | 0 | 0 u16 | producers idle for longer than i64 ms are forgotten, in all partitions
+//	expire (kind 6, 12 bytes)      6 | 0 | 0 u16 | producers idle for longer than i64 ms are removed, in all partitions
 //	command (kind 7, 8 + n bytes)  7 | 0 | 0 u16 | n u32 | n bytes for the Machine
 //
-// Kinds from 16 on begin with a common head of 40 bytes. Those of moves are written from level 4 on.
+// Kinds from 16 on begin with a common head of 40 bytes. Migration records are written from feature level 4 on.
 //
 //	0  kind | flags | 0 u16 | bytes of the record, with this head u32
 //	8  partition i32 | 0 u32 | topic id 16 | number of the move that it belongs to u64
 //
 //	expect (16) | seal (19) | release (21) | leave (22)
 //	prepare (17)   flag 1: the partition is sealed | partition.Manifest
-//	copy (18)      base offset i64 | offset behind it i64 | bytes u32 | 0 u32; the batches follow in the payload
+//	copy (18)      base offset i64 | end offset i64 | bytes u32 | 0 u32; the batches follow in the payload
 //	settle (20)    epoch base i32 | 0 u32
 //	evict (23)     since level 6, for all partitions. In place of a move's number: the entry time i64 up to which idle
-//	               producers without an open transaction are forgotten
+//	               producers without an open transaction are removed
 //
-// State records of a shard in the write-ahead log:
+// State records of a shard in the WAL (u is an unsigned varint, z a zigzag varint, b a length-prefixed byte string):
 //
 //	"shard"            version u8 (1) | replica number u | members: count u, { replica number u, node z, directory id 16 } ... |
 //	                   index u | term u | index u and term u up to which the log is compacted
 //	                   version 0: of members only the numbers; compacted up to the checkpoint's index
 //	                   version 2: of a replica that has retired; the reason follows, to the end
-//	                   version 3: of the catalog once its members have changed: behind them raft's ConfState, which is the numbers of
+//	                   version 3: of the catalog once its members have changed: followed by Raft's ConfState, which is the numbers of
 //	                   voters, learners, outgoing voters, next learners: each count u, replica number u ... | auto leave u8;
 //	                   the reason as in version 2, which may be empty
 //	                   version 4: of a replica of a fenced shard: as version 2, with the number of the fence u before the reason
 //	"partition/<id>"   version u8 (0) | epoch base z | partition.Checkpoint
-//	                   version 1, of a partition that has moved or is on its way: epoch base z | home u | stage u8 | number
+//	                   version 1, of a partition that has moved or is moving: epoch base z | home u | stage u8 | number
 //	                   of the move u | partition.Checkpoint
 //	"catalog/<key>"    a catalog.Record
 //
-// The epoch base of a partition is its first leader epoch minus the term of the entry that adopted it; its leader epoch is
-// epoch base + term. A first leader epoch of -1 is the term itself, so that the base is 0. The catalog has the base, too.
+// The epoch base of a partition is its first leader epoch minus the term of the entry that adopted it; its leader epoch
+// is epoch base + term. A first leader epoch of -1 stands for the term itself, which makes the base 0. The catalog also
+// stores the base.
 //
-// Since level 6 a MsgSnap has the snapshot's metadata, a chunk of its data, and a context. Without a context it has all data,
-// at most 64 MiB. A chunk is acknowledged in the context of a MsgHeartbeatResp that raft never sees. Little endian:
+// Since level 6 a MsgSnap has the snapshot's metadata, a chunk of its data, and a context. Without a context it has all
+// data, at most 64 MiB. A chunk is acknowledged in the context of a MsgHeartbeatResp that Raft never sees. Little
+// endian:
 //
 //	chunk            id of the transfer u64, growing within a term | offset u64 | bytes of all data u64
 //	acknowledgement  'S' | id of the transfer u64 | bytes received without a gap u64
 //
-// The data of a raft snapshot:
+// The data of a Raft snapshot:
 //
 //	level 1       version u8 (0) | partitions: count u, { epoch base z | partition.Manifest b } ... |
 //	              records of the Machine: count u, { key b | value b } ...
 //	since level 2 version u8 (1) | sections (package sections): 1 partitions, 3 records of the Machine,
 //	              5 the members of the catalog, once they have changed: count u, { replica number u, node z, directory id 16 } ...
-//	              7 of partitions that have moved or are on their way: count u, { place among the partitions u | home u |
+//	              7 of partitions that have moved or are moving: count u, { position among the partitions u | home u |
 //	              stage u8 | number of the move u } ...
 package shard

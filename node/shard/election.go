@@ -213,8 +213,8 @@ func (r *replica) handOver(node int32) {
 	r.node.TransferLeader(to.Replica)
 }
 
-// transferIfStalled hands the leadership over when this node's disk has not answered for long: nothing is applied here before it
-// is durable here, whatever the others have.
+// transferIfStalled transfers leadership when the WAL has not completed a write for stuckTicks. A leader applies nothing before
+// it is durable locally, even if the followers have it.
 func (r *replica) transferIfStalled() {
 	if len(r.transit.storing) == 0 || !r.serving || r.transferring || r.ticks-r.transit.storing[0].tick < stuckTicks {
 		return

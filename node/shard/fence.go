@@ -7,11 +7,11 @@ import (
 // fenced is why a replica takes no part in a fenced shard any more.
 const fenced = "the shard lost its majority, and the catalog has fenced it"
 
-// PromiseFence makes the replica promise that it neither votes, appends nor acknowledges in this shard again, in this life or a later one.
-// Status has the number of the fence when that is durable. A replica that has lost its log cannot promise.
+// PromiseFence makes the replica promise never to vote, append or acknowledge in this shard again, even after a restart. Status
+// shows the fence number once that is durable. A replica that has lost its log cannot promise.
 func (s *Shard) PromiseFence(number uint64) { s.inbox.Post(promise(number)) }
 
-// FinishFenced applies all that is logged here: the catalog has decided that this log counts.
+// FinishFenced applies the whole local log, after the catalog has made this replica authoritative.
 func (s *Shard) FinishFenced() { s.inbox.Post(finish{}) }
 
 type promise uint64

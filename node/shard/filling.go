@@ -37,7 +37,7 @@ func (r *replica) yieldLead() {
 	}
 }
 
-// Lack is what a partition lacks. Whoever gets it calls Release, also when it is whole.
+// Lack describes the missing records of a partition. The receiver must call Release, even if nothing is missing.
 type Lack struct {
 	// Log is nil when the partition is not here.
 	Log *partition.Log
@@ -73,12 +73,12 @@ func (r *replica) noteComplete(p *hostedPartition) {
 	}
 }
 
-// MarkDamaged says that a segment was checked and is damaged: it is not read any more, and its partition is to be filled.
+// MarkDamaged reports a segment as corrupt: it is no longer read, and its partition is repaired.
 func (s *Shard) MarkDamaged(id partition.ID, base, generation int64) {
 	s.inbox.Post(corruptSegment{id, base, generation})
 }
 
-// corruptSegment says that a segment was checked and is damaged.
+// corruptSegment is the event of MarkDamaged.
 type corruptSegment struct {
 	id               partition.ID
 	base, generation int64

@@ -62,7 +62,7 @@ func (r *replica) acknowledged(f *flow, index uint64) {
 	r.sendHeld(f)
 }
 
-// sendHeld sends held appends while the window has room.
+// sendHeld sends held appends while the send window allows.
 func (r *replica) sendHeld(f *flow) {
 	for len(f.held) > 0 && len(f.sent) < firstMessages+f.widened && f.bytes < max(inflightEntries*r.o.EntryBytes, leastInflightBytes) {
 		m := f.held[0]

@@ -2,8 +2,8 @@ package shard
 
 import "millrace/partition"
 
-// Look is what a partition is like in a shard for who watches from outside: no task gets a turn. leads says that this replica leads
-// the shard; the place is nil where there is none.
+// Look returns a partition's place, or nil, and whether this replica leads. It is for observers outside the node's tasks, and
+// does not yield.
 func (s *Shard) Look(id partition.ID) (place *Place, leads bool) {
 	place, _ = s.places.Peek().Get(id)
 	return place, s.status.Peek().Serving

@@ -14,32 +14,31 @@ import (
 	"millrace/partition/batch"
 )
 
-// Stage is how far a partition is on its way into a shard or out of it.
+// Stage is the progress of a partition's migration into or out of a shard.
 type Stage uint8
 
 // The stages of a passage.
 const (
-	// Open partitions live here.
+	// Open partitions are owned by this shard.
 	Open Stage = iota
-	// Expected ones live here, and another shard is to get them: their tombstones wait.
+	// Expected partitions are owned by this shard and are about to move; compaction keeps their tombstones.
 	Expected
-	// Sealed ones have an end for ever. The catalog has decided, or will, where they live.
+	// Sealed partitions accept no more appends. The catalog has decided, or will decide, their owner.
 	Sealed
-	// Incoming ones live elsewhere and are being filled.
+	// Incoming partitions are owned by another shard and are being copied.
 	Incoming
-	// Arrived ones have everything up to where they were sealed, but for what this replica is still filling.
+	// Arrived partitions have everything up to the seal, except for holes that this replica is still filling.
 	Arrived
 )
 
-// Passage is the state of a partition that moves, or has moved, between shards. Entries of a move with another number do
-// nothing.
+// Passage is the migration state of a partition. Entries of a move with another number are ignored.
 type Passage struct {
 	Stage Stage
 	// Number is that of the move; of an open partition that of the last one.
 	Number uint64
 }
 
-// standing is how a partition stands in a shard, beside its log.
+// standing is a partition's replicated state in a shard, apart from its log.
 type standing struct {
 	// base is the epoch base: leader epoch = base + term.
 	base int32
@@ -89,7 +88,7 @@ func prepared(rec *record) Passage {
 	return Passage{Incoming, rec.number}
 }
 
-// Seal is what a sealed partition, or one that is to be sealed, is like now.
+// Seal describes a partition that is sealed or about to be.
 type Seal struct {
 	Passage
 	// Manifest has everything but the records. LeaderEpoch is the newest that clients may have heard of.
@@ -97,7 +96,7 @@ type Seal struct {
 	LeaderEpoch int32
 }
 
-// CreatePartition makes an empty partition whose leader epoch is base + term. One that is here already is left alone.
+// CreatePartition creates an empty partition whose leader epoch is base + term. An existing partition is left unchanged.
 func (s *Shard) CreatePartition(p partition.ID, base int32) *Pending {
 	if base == 0 { // as older releases read it
 		return s.Adopt(p, -1)
@@ -112,7 +111,7 @@ func (s *Shard) Empty() (*host.Future[bool], bool) {
 	})
 }
 
-// Abandon drops what this replica still has, without the others. It is for a shard that nobody needs any more.
+// Abandon drops this replica's partitions without replicating that. It is for a shard that is no longer needed.
 func (s *Shard) Abandon() {
 	ask(s, func(r *replica) struct{} {
 		if !r.dead {
@@ -176,7 +175,7 @@ func (s *Shard) requestMigration(kind uint8, p partition.ID, number uint64) *Pen
 	return s.request(&request{kind: kind, partition: p, number: number})
 }
 
-// Sealing asks what a partition is like now. false says that the shard has stopped.
+// Sealing returns the current state of a migrating partition. false means that the shard has stopped.
 func (s *Shard) Sealing(id partition.ID) (*host.Future[Seal], bool) {
 	return ask(s, func(r *replica) Seal {
 		p := r.partitions.byID[id]
@@ -187,7 +186,7 @@ func (s *Shard) Sealing(id partition.ID) (*host.Future[Seal], bool) {
 	})
 }
 
-// Passing are the partitions that are on their way into the shard or out of it, in an order that is the same in every run.
+// Passing returns the partitions that are migrating into or out of the shard, in a deterministic order.
 func (s *Shard) Passing() iter.Seq2[partition.ID, *Place] { return s.passing.Load().All }
 
 // lives says that a partition takes requests here.

@@ -2,8 +2,7 @@ package shard
 
 import "millrace/node/host"
 
-// Times are the moments at which a request passed the stages on its way; one that it did not come to, or that nobody
-// looked at, is zero.
+// Times records when a request passed each stage of the write path. A stage that was not reached or not measured is zero.
 type Times struct {
 	// Proposed is when the request became part of an entry, Durable when the entry was durable here. Committed is when it
 	// was known to be durable on a majority, Applied when readers could see it.
@@ -22,7 +21,7 @@ func newTraffic(tasks host.Tasks) *Traffic {
 	}
 }
 
-// Numbers are what the shards of a node count together.
+// Numbers are the metrics of all shards of a node.
 type Numbers struct {
 	// Won and Lost count the leaderships that began and ended here, Campaigns the elections that replicas here asked for.
 	Won, Lost, Campaigns *host.Counter

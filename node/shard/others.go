@@ -57,7 +57,7 @@ type others struct {
 	unconfirmed unconfirmed
 	// list are the others, in the order of members.
 	list []*member
-	// discovered are replicas of which other brokers have told: see Acquaint.
+	// discovered are the replicas that other brokers have reported: see Shard.Acquaint.
 	discovered []*member
 	// own is the index up to which this replica's log is durable, as its raft counts it when it leads.
 	own uint64
@@ -215,7 +215,7 @@ func (k *others) rank(shard uint64) int {
 	return rank
 }
 
-// fillStatus notes in a leader's status who is in sync and what is known of each member.
+// fillStatus adds the ISR and each member's progress to a leader's status.
 func (k *others) fillStatus(s *Status, first uint64, now host.Instant) {
 	s.Members = k.confirmed()
 	s.Matches = make([]Match, 0, len(k.members))

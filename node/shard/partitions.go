@@ -10,7 +10,7 @@ import (
 	"millrace/wal"
 )
 
-// hostedPartition is a partition that lives in the shard.
+// hostedPartition is a partition that this replica hosts.
 type hostedPartition struct {
 	id  partition.ID
 	log *partition.Log
@@ -135,7 +135,7 @@ func (s *partitions) add(p *hostedPartition) {
 	s.updatePlace(p)
 }
 
-// updatePlace notes for readers what a partition is like now.
+// updatePlace updates the directory entry that readers will see for a partition.
 func (s *partitions) updatePlace(p *hostedPartition) {
 	was, _ := s.directory.Get(p.id)
 	is := &Place{Log: p.log, Traffic: was.Traffic, Passage: p.migration, base: p.base, closing: p.closing}

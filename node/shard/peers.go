@@ -61,10 +61,10 @@ func release(payloads []wal.Payload) {
 // Tick advances raft's clock. It is to be called every TickEvery while Status.Quiet is false.
 func (s *Shard) Tick() { s.inbox.Post(tick{}) }
 
-// Suspect says that a node seems to be dead: when it led, the others elect a new leader at once.
+// Suspect reports that a node seems to be down. If it was the leader, an election starts immediately.
 func (s *Shard) Suspect(node int32) { s.inbox.Post(suspect(node)) }
 
-// Heard says that a node that was suspected, or never heard of, is there.
+// Heard reports that a node is reachable.
 func (s *Shard) Heard(node int32) { s.inbox.Post(heard(node)) }
 
 // Unreachable says that messages to a node were dropped.

@@ -5,26 +5,26 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// quiesceAfter is after how many idle ticks a leader lets its shard rest.
+// quiesceAfter is the number of idle ticks after which a leader quiesces its shard.
 const quiesceAfter = 6
 
 // Contexts of heartbeats and their answers that raft never sees.
 const (
-	// signalQuiesce in a heartbeat: the shard is idle, everybody has everything up to the commit index, no heartbeats follow.
+	// signalQuiesce in a heartbeat: the shard is idle, all replicas have the log up to the commit index, and no heartbeats follow.
 	signalQuiesce = 1
-	// signalQuiesceBehind is sayRest while somebody who is suspected lacks entries.
+	// signalQuiesceBehind is signalQuiesce while a suspected replica lacks entries.
 	signalQuiesceBehind = 2
-	// signalWake in an answer: somebody needs a leader that sends heartbeats.
+	// signalWake in a heartbeat response: the sender needs heartbeats from the leader.
 	signalWake = 3
-	// signalComplete in an answer: all partitions of the replica are whole now.
+	// signalComplete in a heartbeat response: all partitions of the replica are complete now.
 	signalComplete = 4
-	// signalIncomplete in an acknowledgement or an answer: some are not.
+	// signalIncomplete in an append or heartbeat response: some are not.
 	signalIncomplete = 5
 )
 
-// idle says that nothing is to be done in a shard that this replica leads. Who reaches no majority any more is not idle: its
-// clock has to turn until it sees that it leads no longer, for what it answers meanwhile without asking the others, as
-// heartbeats of groups, is that of a coordinator that may have a successor.
+// idle reports whether this replica leads and has nothing to do. A leader without a reachable quorum is not idle: it must keep
+// ticking until it steps down, because what it serves without consulting the others, such as group heartbeats, may meanwhile
+// have a new coordinator.
 func (r *replica) idle() bool {
 	last := r.window.last()
 	if !r.serving || r.transferring || r.partitions.missing > 0 || r.applied != last || len(r.transit.storing) > 0 || len(r.admitter.backlog) > 0 || r.reads.pending() || len(r.lagging) > 0 {
@@ -48,7 +48,7 @@ func (r *replica) idle() bool {
 	return reached >= r.others.majority()
 }
 
-// quiesce stops heartbeats and ticks when the leader has been idle for some time; it returns whether it did.
+// quiesce stops heartbeats and ticks once the leader has been idle for long enough, and reports whether it did.
 func (r *replica) quiesce() bool {
 	if !r.idle() {
 		r.idleTicks = 0
@@ -73,7 +73,7 @@ func (r *replica) quiesce() bool {
 	return true
 }
 
-// signal sends a heartbeat, or an answer to one, that is for this package and not for raft.
+// signal sends a heartbeat or heartbeat response that is meant for this package and hidden from Raft.
 func (r *replica) signal(kind raftpb.MessageType, to, term uint64, what byte) {
 	commit := r.applied
 	m := &raftpb.Message{Type: kind.Enum(), To: &to, From: &r.o.Replica, Term: &term, Context: []byte{what}}
@@ -83,7 +83,7 @@ func (r *replica) signal(kind raftpb.MessageType, to, term uint64, what byte) {
 	r.send(m)
 }
 
-// handleQuiesce looks at a message for what concerns rest. It returns true when the message is not for raft.
+// handleQuiesce processes the quiescence signals of a message. It returns true if Raft must not see the message.
 func (r *replica) handleQuiesce(m *raftpb.Message) bool {
 	own := len(m.GetContext()) == 1
 	switch {
@@ -110,7 +110,7 @@ func (r *replica) handleQuiesce(m *raftpb.Message) bool {
 	return false
 }
 
-// quiesceFollower does what a leader says that rests, if this replica is where the leader thinks it is.
+// quiesceFollower obeys the leader's quiesce signal if this replica's log is where the leader assumes.
 func (r *replica) quiesceFollower(m *raftpb.Message) {
 	plain := &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), To: m.To, From: m.From, Term: m.Term, Commit: m.Commit}
 	_ = r.node.Step(plain)

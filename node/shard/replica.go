@@ -12,7 +12,7 @@ import (
 	"millrace/wal"
 )
 
-// event is something that happens to a shard; happen runs in its task.
+// event is an input of the shard's task, in which handle runs.
 type event interface{ handle(r *replica) }
 
 // inboxSize is how many requests may wait in the inbox before whoever brings one waits, too.
@@ -72,7 +72,7 @@ type role struct {
 	transferring bool
 }
 
-// clock is raft's clock, which stands while the shard rests.
+// clock is Raft's clock, which stops while the shard is quiesced.
 type clock struct {
 	// ticks counts the ticks, idleTicks those since a leader had something to do.
 	ticks, idleTicks int
@@ -114,8 +114,8 @@ type request struct {
 	refusal *Result
 }
 
-// handle puts the request into the backlog. The shard does not rest then: its clock has to turn until everybody has the
-// entry, and followers that are sent one expect heartbeats from then on.
+// handle adds the request to the backlog and wakes the shard: its clock must tick until all replicas have the entry, and
+// followers that receive one expect heartbeats from then on.
 func (q *request) handle(r *replica) {
 	if r.dead {
 		q.drop()

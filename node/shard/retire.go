@@ -18,7 +18,7 @@ func (r *replica) retire(reason string) {
 	r.withdraw(reason, 0)
 }
 
-// withdraw is how a replica's part ends, because of a fence when there is a number.
+// withdraw ends this replica's participation in the shard. fence is the number of the fence that causes it, or 0.
 func (r *replica) withdraw(reason string, fence uint64) {
 	if r.leading {
 		r.leading, r.leader = false, raft.None

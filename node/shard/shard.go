@@ -14,7 +14,7 @@ import (
 	"millrace/wal"
 )
 
-// Result is what became of a request to a shard.
+// Result is the outcome of a request to a shard.
 type Result struct {
 	// Error is Kafka's error code; a definite error means that the request never becomes visible later.
 	Error wire.ErrorCode
@@ -32,8 +32,8 @@ type Result struct {
 	Times Times
 }
 
-// Pending is a result that comes when the request's fate is known. It may never come: when the node stops, or loses its
-// leadership and does not hear what became of the entry. Wait with a deadline.
+// Pending is the future result of a request. It may never be set, if the node stops or loses leadership without learning the
+// entry's outcome, so wait with a deadline.
 type Pending = host.Future[Result]
 
 // Machine is the state that a shard of commands replicates: the catalog. Its methods are called by the shard's task.
@@ -144,7 +144,7 @@ func DefaultSettings() Settings {
 	}
 }
 
-// Status is what a shard says of itself. It never changes.
+// Status is an immutable snapshot of a shard's state.
 type Status struct {
 	// Deposed is when this replica last stopped leading, 0 if it never did.
 	Deposed host.Instant
@@ -177,7 +177,7 @@ type Status struct {
 	Members []Member
 }
 
-// Match is what a leader knows of a member.
+// Match is a leader's view of one member's progress.
 type Match struct {
 	Replica uint64
 	Node    int32
@@ -194,7 +194,7 @@ type Match struct {
 // directory is the partitions of a shard as readers find them.
 type directory = ordered.Map[partition.ID, *Place]
 
-// Place is a partition as readers find it: its log and its counters.
+// Place is a partition as readers see it: its log and its counters.
 type Place struct {
 	Log *partition.Log
 	// Traffic is for whoever writes or reads for clients to count in.
@@ -207,10 +207,10 @@ type Place struct {
 	closing bool
 }
 
-// Lives says that the partition takes requests here, as far as a place can tell.
+// Lives reports whether the partition accepts requests in this shard.
 func (p *Place) Lives() bool { return !p.closing && p.lives() }
 
-// Comes says that the partition is on its way here, so that what is here says nothing of its ends.
+// Comes reports whether the partition is migrating into this shard, so that its local offsets are not authoritative.
 func (p *Place) Comes() bool { return p.comes() }
 
 // LeaderEpoch is Kafka's leader epoch of the partition in a term of its shard.
@@ -253,7 +253,8 @@ func (s *Shard) ID() uint64 { return s.id }
 // Status returns the current status.
 func (s *Shard) Status() *Status { return s.status.Load() }
 
-// Watch wakes w whenever the status or the set of partitions changes, until Unwatch. First watch, then look, then wait.
+// Watch wakes w whenever the status or the set of partitions changes, until Unwatch. Call it before reading the state, so that
+// no change is missed.
 func (s *Shard) Watch(w host.Waiter) { s.changes.Add(w) }
 
 // Unwatch ends Watch.
@@ -319,8 +320,8 @@ func (s *Shard) request(q *request) *Pending {
 	return q.pending
 }
 
-// Lookup finds a partition that the shard serves, and its leader epoch. One that is not whole is not led from here, unless
-// there is nobody else: then what is there is served.
+// Lookup returns a partition that the shard serves, and its leader epoch. An incomplete partition is served only if there is no
+// other replica.
 func (s *Shard) Lookup(p partition.ID) (*Place, int32, wire.ErrorCode) {
 	status := s.status.Load()
 	if !status.Serving {

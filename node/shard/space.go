@@ -2,7 +2,7 @@ package shard
 
 import "millrace/node/host"
 
-// Space says what the free space of the disk allows.
+// Space lists the kinds of writes that the free disk space allows.
 type Space struct {
 	// Produce says that batches may be appended.
 	Produce bool
@@ -12,8 +12,8 @@ type Space struct {
 	Grow bool
 }
 
-// Allowance is how many bytes may be appended until the next look at the free space. A disk can fill up in less time than
-// passes between two looks.
+// Allowance is the number of bytes that may be appended before the next check of free space. A disk can fill up between two
+// periodic checks.
 type Allowance struct {
 	left *host.Counter
 	// asked is not zero once a look was asked for; waiter is who looks.

@@ -144,7 +144,7 @@ func (r *replica) store(m *raftpb.Message, entries []wal.Entry, state []wal.Stat
 // entryOverhead is about what an entry takes in the write-ahead log besides data and payload.
 const entryOverhead = 64
 
-// writeDone says that an append is durable in the write-ahead log, or what was staged for it in one segment.
+// writeDone reports that an append is durable in the WAL, or that its staged batches are durable in one segment.
 type writeDone struct {
 	s   *stored
 	err error

@@ -10,8 +10,7 @@ import (
 	"millrace/wal"
 )
 
-// Survey is what the records of a write-ahead log say about one partition on one node: for reports about a disk that
-// nobody may touch.
+// Survey describes one partition as a node's WAL records it. It is for inspecting a disk without modifying it.
 type Survey struct {
 	Shard     uint64
 	Partition partition.ID
@@ -54,7 +53,7 @@ func SurveyOf(shards []wal.RecoveredShard) []Survey {
 	return all
 }
 
-// Surveyor is SurveyOf for who looks at the same log again and again.
+// Surveyor is an incremental SurveyOf, for inspecting the same log repeatedly.
 type Surveyor struct{ shards map[uint64]*surveyed }
 
 // surveyed is what was last seen of a shard.

@@ -10,8 +10,8 @@ import (
 	"millrace/wal"
 )
 
-// Survivor is a replica of the catalog that is to go on alone, since most of those with a vote are lost. It is read and changed while
-// its node does not run.
+// Survivor is a catalog replica that is to become the only voter after the quorum was lost. It is read and modified while its
+// node is stopped.
 type Survivor struct {
 	Replica uint64
 	Members []Member

@@ -10,7 +10,7 @@ import (
 	"millrace/node/catalog"
 )
 
-// admit decides whether a node is let in. It is a pure function.
+// admit returns the reason to reject a peer's handshake, or nil. It is a pure function.
 func admit(self *Identity, peers []int32, image *catalog.Image, hello peer.Hello) error {
 	registered, known := image.Broker(hello.Node)
 	member, founder := self.controller(hello.Node)
@@ -52,22 +52,22 @@ func admit(self *Identity, peers []int32, image *catalog.Image, hello peer.Hello
 	return nil
 }
 
-// replaced says that the directory of a broker is gone for good, so that it can come back with another one.
+// replaced reports whether a data directory was declared lost, so that its broker may rejoin with a new one.
 func replaced(image *catalog.Image, directory catalog.ID) bool {
 	_, gone := image.Gone.Get(directory)
 	return gone
 }
 
-// goneForGood ends the refusal of a directory that was given up.
+// goneForGood is the suffix that identifies the rejection of a directory that was declared lost.
 var goneForGood = catalog.GivenUp[strings.LastIndex(catalog.GivenUp, "%d")+len("%d"):]
 
-// notMember is the sentence for an empty node that was started with the peers of a cluster that does not know it.
+// notMember is the error text for an empty node that was started with the peers of a cluster it is not part of.
 func notMember(node int32, cluster string, nodes []int32) string {
 	return fmt.Sprintf("node %d is not a member of cluster %s, which consists of the nodes %s: let it join with `millrace start --join HOST:PORT`",
 		node, cluster, listNodes(nodes))
 }
 
-// copied says whether a node comes with an old copy of its data directory, or with a clone.
+// copied returns an error if a node runs on an old copy or a clone of its data directory.
 func copied(b *catalog.Broker, hello peer.Hello) error {
 	switch {
 	case hello.Boots < b.Boots:

@@ -23,7 +23,7 @@ const (
 	cleanWishes = 1024
 )
 
-// Cleaning says how topics are compacted.
+// Cleaning configures log compaction.
 type Cleaning struct {
 	// Every is log.cleaner.backoff.ms: how often it is looked for what is due; 15 s when 0, never when it is negative at the
 	// node's start.
@@ -36,7 +36,7 @@ type Cleaning struct {
 	Threads int
 }
 
-// Cleaned counts what compaction has done since the node started.
+// Cleaned counts the work of compaction since the node started.
 type Cleaned struct {
 	// Runs counts compactions; Failed those that came to nothing.
 	Runs, Failed *host.Counter
@@ -44,7 +44,7 @@ type Cleaned struct {
 	Read, Written, Records, Removed *host.Counter
 }
 
-// Cleaned are the counters of compaction.
+// Cleaned returns the compaction counters.
 func (s *Set) Cleaned() Cleaned { return s.cleaner.did }
 
 // cleaner is the task that compacts the partitions of a node, the dirtiest first. Only its own methods that say so run in
@@ -146,7 +146,7 @@ func (c *cleaner) awaitsCheckpoint() bool {
 	return false
 }
 
-// dirtiest is the partition that is due for compaction and has the largest share of what is new.
+// dirtiest returns the partition with the highest dirty ratio among those due for compaction.
 func (c *cleaner) dirtiest() (best *shard.Shard, log *partition.Log, found bool) {
 	wall, now := c.set.host.Clock.Wall().UnixMilli(), c.set.host.Clock.Now()
 	image, most := c.set.Catalog(), float64(-1)
@@ -362,7 +362,7 @@ func (c *cleaner) answer(log *partition.Log) []host.Part {
 	return []host.Part{{Bytes: binary.AppendVarint(b, v.Life())}}
 }
 
-// Dirt says what compaction has to do in a partition that is here; false when it is not, or its topic is not compacted.
+// Dirt returns the pending compaction work of a local partition; false if it is not hosted here or not compacted.
 func (s *Set) Dirt(id partition.ID) (partition.Dirt, bool) {
 	topic, ok := s.Catalog().TopicByID(id.Topic)
 	if !ok || id.Index < 0 || int(id.Index) >= len(topic.Partitions) {

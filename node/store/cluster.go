@@ -19,18 +19,17 @@ const (
 	lapseAfter = 3
 )
 
-// cluster is what a node knows of the others: who can be heard, and who leads what. One task owns it (tend); everybody
-// reads its view.
+// cluster tracks which nodes are reachable and which shards they lead. One task owns it (run); other tasks read its view.
 type cluster struct {
 	set *Set
-	// inbox brings what the links and the set have to say to the task.
+	// inbox receives events from the links and the set.
 	inbox *host.Queue[clusterEvent]
 	// self is the node's identity as handlers of the links see it.
 	self *host.Snapshot[Identity]
 	view *host.Snapshot[view]
-	// refused is set when the other nodes do not let this one in, with their reason.
+	// refused is set to the reason when the cluster rejects this node.
 	refused *host.Future[string]
-	// missed is set when some of them, whose catalogs may be behind, miss the disk that this node had: see founding.missed.
+	// missed is set when some peers, whose catalogs may be stale, expect this node's previous disk: see founding.missed.
 	missed *host.Future[string]
 
 	// The rest belongs to the task.
@@ -44,7 +43,7 @@ type cluster struct {
 	full     bool
 }
 
-// view is what the task publishes. It never changes.
+// view is the immutable state that the cluster task publishes.
 type view struct {
 	// alive are the nodes that can be heard, leaving those among them that are about to stop.
 	alive ordered.Map[ordered.Int, presence]
@@ -55,7 +54,7 @@ type view struct {
 	stretches ordered.Map[ordered.Int, int]
 }
 
-// presence is a node that can be heard.
+// presence describes a reachable node.
 type presence struct {
 	// since is when it was heard first.
 	since   host.Instant
@@ -70,7 +69,7 @@ type announced struct {
 	sequence uint64
 }
 
-// clusterEvent is something that the task hears; hear runs in it.
+// clusterEvent is an input of the cluster task, in which handle runs.
 type clusterEvent interface{ handle(c *cluster) }
 
 // newCluster prepares the task whose waiter is w.
@@ -219,7 +218,7 @@ func (c *cluster) expire() {
 	}
 }
 
-// announce tells all nodes.
+// announce sends leader announcements to all reachable nodes.
 func (c *cluster) announce(what []*announced) {
 	note := encodeLeaders(c.leaving, c.full, what)
 	for node := range c.now.alive.All {
@@ -227,7 +226,7 @@ func (c *cluster) announce(what []*announced) {
 	}
 }
 
-// leaderReport is a note of another node about the shards that it leads.
+// leaderReport is another node's announcement of the shards that it leads.
 type leaderReport struct {
 	from    int32
 	leaving bool
@@ -257,7 +256,7 @@ func (t leaderReport) handle(c *cluster) {
 	}
 }
 
-// newer says whether an announcement replaces another: the highest term wins, and within one the last word of its leader.
+// newer reports whether a replaces was: the higher term wins, and within a term the leader's later announcement.
 func (a *announced) newer(was *announced) bool {
 	if a.Term != was.Term {
 		return a.Term > was.Term
@@ -265,7 +264,7 @@ func (a *announced) newer(was *announced) bool {
 	return a.Node == was.Node && a.sequence > was.sequence
 }
 
-// peerUp says that a node can be heard.
+// peerUp reports that a node is reachable.
 type peerUp struct{ node int32 }
 
 func (u peerUp) handle(c *cluster) {
@@ -280,7 +279,7 @@ func (u peerUp) handle(c *cluster) {
 	c.set.host.Log.Info("peer is reachable", "peer", u.node)
 }
 
-// peerDown says that a node cannot be heard any more.
+// peerDown reports that a node is no longer reachable.
 type peerDown struct{ node int32 }
 
 func (d peerDown) handle(c *cluster) {
@@ -293,7 +292,7 @@ func (d peerDown) handle(c *cluster) {
 	c.set.host.Log.Warn("peer is unreachable", "peer", d.node)
 }
 
-// peerRejected says that a node did not let this one in.
+// peerRejected reports that a peer rejected this node's handshake.
 type peerRejected struct {
 	node    int32
 	reason  string
@@ -324,7 +323,7 @@ func (r peerRejected) handle(c *cluster) {
 	}
 }
 
-// leave says that the node is about to stop, so that nobody hands leadership to it.
+// leave announces that this node is shutting down, so that no leadership is transferred to it.
 type leave struct{}
 
 func (leave) handle(c *cluster) {

@@ -7,14 +7,14 @@ import (
 	"millrace/partition"
 )
 
-// Copy is what this node has of a partition in one shard. A partition that moves may be in two.
+// Copy describes this node's replica of a partition in one shard. During a reassignment there may be two.
 type Copy struct {
 	Bytes int64 `json:"bytes"`
-	// Whole says that nothing between its start and its end is missing.
+	// Whole reports that no offset between log start and log end is missing.
 	Whole bool `json:"whole"`
 }
 
-// CopyIn finds it.
+// CopyIn returns this node's replica of a partition in a shard.
 func (s *Set) CopyIn(shard uint64, id partition.ID) (Copy, bool) {
 	at, ok := s.shards.Load().Get(ordered.Int(shard))
 	if !ok {

@@ -10,17 +10,17 @@ import (
 	"millrace/node/shard"
 )
 
-// createTimeout is how long the catalog may take to hear of births before it is told again.
+// createTimeout limits one attempt to register new partitions.
 const createTimeout = 2 * time.Second
 
-// creator tells the catalog where the leader epochs of new partitions begin: with 0 in the term in which their shard is led
-// from here. Nobody can name their leader before the catalog knows, so all brokers tell clients the same epoch.
+// creator registers the epoch base of new partitions in the catalog, so that their leader epoch is 0 in the term in which this
+// node leads their shard. A partition has no leader before that, so all brokers report the same epoch to clients.
 type creator struct {
 	set    *Set
 	orders *host.Queue[newPartition]
 }
 
-// newPartition is a partition that the catalog has made in a shard that is led from here in a term.
+// newPartition is a partition that awaits its epoch base, in a shard that this node leads in term.
 type newPartition struct {
 	shard *shard.Shard
 	term  uint64
@@ -48,7 +48,7 @@ func (b *creator) run(w host.Waiter) {
 	}
 }
 
-// command collects the births in shards that are still led in the same term.
+// command builds the command for the partitions whose shard is still led in the same term.
 func (b *creator) command(waiting []newPartition) (c catalog.BearPartitions) {
 	at := map[ordered.Int]int{}
 	for _, o := range waiting {

@@ -11,25 +11,27 @@ import (
 	"millrace/node/shard"
 )
 
-// Strangers are brokers that came while this one was away. The catalog tells of them, but its leader may be one, and nobody listens to
-// a stranger. So a node that goes on refusing one asks the other brokers who is there, as one that joins does. They name all replicas of
-// the catalog with their addresses. That holds until the catalog here says the same.
+// Brokers may join while this one is offline. The catalog lists them, but its leader may be one of them, and unknown peers are
+// rejected. A node that keeps rejecting one therefore sends a join request to the other brokers, whose response lists all
+// catalog replicas with their addresses. That list holds until the local catalog has caught up.
 
 // strangeFor is how long a stranger is refused before the others are asked: mostly the catalog tells of it first. askAboutFor is how long
 // they are asked.
 const (
+	// discoverAfter is how long an unknown peer is rejected before discovery starts; usually the catalog catches up first.
+	// discoveryTimeout limits one attempt.
 	discoverAfter    = 2 * time.Second
 	discoveryTimeout = 5 * time.Second
 )
 
-// discovery is what a node knows of them.
+// discovery tracks brokers that the local catalog does not list yet.
 type discovery struct {
-	// rejected brings the directories of those that were not let in.
+	// rejected receives the directory ids of peers that were rejected as unknown.
 	rejected *host.Queue[catalog.ID]
 	reported *host.Snapshot[reportedMembers]
 }
 
-// reportedMembers is what other brokers have said: the replicas of the catalog, and where nodes listen. It never changes.
+// reportedMembers are the catalog replicas and peer addresses that another broker reported. It is immutable.
 type reportedMembers struct {
 	members []catalog.Member
 	peers   []peer.Address
@@ -39,7 +41,7 @@ func newDiscovery(t host.Tasks, w host.Waiter) discovery {
 	return discovery{host.NewQueue[catalog.ID](t, 1, w), host.NewSnapshot(t, &reportedMembers{})}
 }
 
-// admit lets a node in after all that the catalog here does not know yet, when others have told of it.
+// admit overrides the rejection of an unknown peer if another broker has reported it as a member.
 func (s *discovery) admit(hello peer.Hello, refusal error) error {
 	if refusal == nil || !strings.HasSuffix(refusal.Error(), peer.NotYet) {
 		return refusal
@@ -51,7 +53,7 @@ func (s *discovery) admit(hello peer.Hello, refusal error) error {
 	return refusal
 }
 
-// knownReplicas are the replicas of the catalog that raft may not know here yet: brokers are admitted first, and others may have told of more.
+// knownReplicas returns catalog replicas that the local Raft configuration may lack: admitted brokers and discovered ones.
 func (m *membership) knownReplicas() []shard.Member {
 	var all []shard.Member
 	for _, c := range slices.Concat(m.set.Catalog().Controllers, m.discovery.reported.Load().members) {
@@ -63,7 +65,7 @@ func (m *membership) knownReplicas() []shard.Member {
 	return all
 }
 
-// addresses are where nodes listen whose directories the catalog here does not know.
+// addresses returns the addresses of nodes whose data directory the local catalog does not list.
 func (h *reportedMembers) addresses(image *catalog.Image) []peer.Address {
 	return slices.DeleteFunc(slices.Clone(h.peers), func(p peer.Address) bool {
 		i := slices.IndexFunc(h.members, func(m catalog.Member) bool { return m.Node == p.Node })
@@ -76,7 +78,7 @@ func (h *reportedMembers) addresses(image *catalog.Image) []peer.Address {
 	})
 }
 
-// runDiscovery is the task that asks about them.
+// runDiscovery is the task that starts discovery when an unknown peer keeps being rejected.
 func (m *membership) runDiscovery(w host.Waiter) {
 	since := map[catalog.ID]host.Instant{}
 	var refused []catalog.ID
@@ -97,7 +99,7 @@ func (m *membership) runDiscovery(w host.Waiter) {
 	}
 }
 
-// discover asks the other brokers who belongs to the cluster, and believes it; false says that nobody has answered.
+// discover fetches the member list from another broker and reports whether it succeeded.
 func (m *membership) discover() bool {
 	s := m.set
 	through := slices.DeleteFunc(m.peerList(), func(p peer.Address) bool { return p.Node == s.o.Node })

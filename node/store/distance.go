@@ -28,7 +28,7 @@ func (d stretchChanged) handle(c *cluster) {
 	}
 }
 
-// Overlap is how long a leader that is cut off may go on beside its successor on this node.
+// Overlap returns how long an isolated leader may keep serving after its successor was elected.
 func (s *Set) Overlap() time.Duration {
 	stretch := 1
 	if s.cluster != nil {

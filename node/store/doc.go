@@ -1,173 +1,187 @@
-// Package store runs all shards of a node. A [Set] opens the data directory and forms the cluster with the other nodes.
-// It starts a shard.Shard for each replica that the catalog gives this node.
+// Package store runs all shards of a node. A [Set] opens the data directory, forms the cluster with the other nodes,
+// and starts a shard.Shard for each replica that the catalog (the cluster metadata, replicated by shard 0) assigns to
+// this node. The leader of shard 0 is the active controller.
 //
-// # The shards of a node
+// # Tasks
 //
 // These tasks run beside those of the shards:
 //
-//	checkpointer  takes the checkpoints of all shards
-//	reconciler    makes the shards follow the catalog: starts them on every member, gives partitions their settings, has
-//	              the shards that are led from here adopt and drop partitions
-//	births        tells the catalog where the leader epochs of new partitions begin
-//	movers        bring partitions into the shards that are led from here, and let go of what has left (movers.go)
-//	ticker        turns raft's clock for the shards that are not at rest
-//	space         watches the free space of the disk
-//	writers       ends the node when segments or the write-ahead log can no longer be written, also while nobody writes
+//	checkpointer  checkpoints all shards
+//	reconciler    applies the catalog to the shards: starts them on every member, configures their partitions, and
+//	              creates and drops partitions in the shards that this node leads
+//	births        registers the first leader epoch of new partitions in the catalog (creator.go)
+//	movers        move partitions into the shards that this node leads, and drop those that have left (movers.go)
+//	ticker        ticks the Raft clock of the shards that are not quiesced
+//	space         monitors free disk space
+//	writers       stops the node when segments or the WAL can no longer be written, even if the node is idle
 //	cleaner       compacts partitions (clean.go)
-//	filler        makes partitions whole (fill.go)
-//	scrub         reads everything and checks it (scrub.go)
-//	cluster       owns what is known of the other nodes: who can be heard, who leads what
-//	sessions      heartbeats of this broker; on the catalog's leader, fencing
-//	preferred     gives leadership back to preferred leaders
+//	filler        repairs partitions that are missing records (fill.go)
+//	scrub         reads and verifies all segments (scrub.go)
+//	cluster       tracks which nodes are reachable and which shards they lead
+//	sessions      sends this broker's heartbeats; on the active controller, fences brokers
+//	preferred     returns leadership to preferred leaders
 //	relieve       takes leadership from fenced brokers
-//	strangers     asks about brokers that the catalog here does not know yet (strangers.go)
+//	strangers     discovers brokers that the local catalog does not list yet (discovery.go)
 //
-// The image of the catalog may be behind. So the reconciler drops a partition that the image does not know only when
-// the image is proven to be current: by a read index that began after the partition was seen.
+// The local catalog image may be stale. The reconciler therefore drops a partition that is absent from the image only
+// after a read index, started after the partition was seen, has proven the image current.
 //
-// # Clusters
+// # Membership
 //
-// All nodes of a cluster have the catalog: shard 0. Raft knows who of them votes, and the shard's record repeats it. The lists in the
-// file "meta" and in the image of the catalog say where to look for them.
+// Every node has a replica of the catalog. Raft's configuration determines the voters, and the shard record persists
+// it. The lists in the file "meta" and in the catalog image supply their addresses.
 //
-// The first nodes get there by formation (formation.go). A node that belongs to no cluster asks every peer who it is:
+// The initial nodes bootstrap the cluster (formation.go). A node without a cluster asks every peer for its identity:
 //
-//   - When all have said that they belong to none either, the node with the lowest id founds. It draws the cluster id,
-//     and writes it into its meta with the node and directory ids of all.
-//   - The others find a formed node that lists them, write that into theirs, and start their replica.
+//   - When all peers report that they have no cluster either, the node with the lowest id creates one. It generates the
+//     cluster id and writes it to its meta file, with the node and directory ids of all peers.
+//   - The others find a bootstrapped node that lists them, copy that to their own meta file, and start their replica.
 //
-// Every step is one durable write. A node that was interrupted finds it again by asking. Nothing is founded as long as
-// a peer is silent, or tells of a cluster that knows this node with another directory: a node whose disk was wiped never
-// votes again.
+// Each step is one durable write, and an interrupted node resumes by asking again. No cluster is created while a peer
+// is unreachable, or reports a cluster that knows this node with a different directory: a node whose disk was wiped
+// never votes again.
 //
-// A broker whose directory was given up comes back with the peers that it always had. What they say of themselves may be old, so the
-// catalog decides about it, and the start waits until that has a leader.
+// A broker whose directory was declared lost restarts with its original peer list. The peers' responses may be stale,
+// so the catalog decides whether to readmit it, and startup waits for an active controller.
 //
-// Later ones join (join.go). An empty node asks any other one to be taken in, as a guest that can do nothing else:
+// Later nodes join (join.go). An empty node connects to any broker as a guest, which may send only join requests:
 //
-//   - The catalog admits its data directory, and gives it the number of its replica. The same directory gets the same answer again.
-//   - The node writes cluster, number and the others' addresses into its meta. Raft hears of it only after that.
-//   - The catalog's leader takes it in as a learner, once it can be heard. Its first state of the catalog comes from there.
+//   - The catalog admits its data directory and assigns its replica number. The request is idempotent per directory.
+//   - The node writes the cluster id, the replica number and the peer addresses to its meta file. Only then does it
+//     talk to Raft.
+//   - Once the node is reachable, the active controller adds it as a learner and sends it its first catalog state.
 //
-// A broker that was away may meet a catalog's leader that came meanwhile, and of which only that one could tell. It asks any other broker
-// who is there, as a new one does, and listens to the leader (strangers.go).
+// A broker that was offline may find that the active controller joined in the meantime, and only that controller could
+// replicate the news. The broker then gets the member list from any other broker, with a join request, and accepts the
+// controller (discovery.go).
 //
-// The leader also gives votes (voters.go): to one, three or five replicas, in different racks. A directory that was given up never
-// comes back: the catalog notes it for ever. Its broker joins with another one, and gets the vote by a joint change. Its partitions move
-// to shards with the new directory (renew.go).
+// The active controller also chooses the voters (voters.go): one, three or five replicas, in different racks. A
+// directory that was declared lost never returns; the catalog records it permanently. Its broker joins with a new
+// directory and regains the vote through joint consensus. Its partitions are reassigned to shards that include the new
+// directory (renew.go).
 //
-// A node without others lets them come when it has an address for them. Its tasks for others sleep until the catalog shows one.
+// A single node accepts joins if it has a peer address. Its cluster tasks sleep until the catalog lists a second node.
 //
-// Meta counts the starts of a node, durably, before anybody hears of the start. An old copy of a directory has fewer
-// starts than the catalog has seen. A clone has as many, in another incarnation. Neither is let in (links.go, admit).
+// The meta file has a boot count, which is durable before the node contacts a peer. An old copy of a directory has a
+// lower count than the catalog has seen; a clone has the same count and a different incarnation. Both are rejected
+// (admit.go).
 //
-// Nodes announce by themselves what they lead, not by the catalog. They do so every
-// second, and when a leader, the replicas in sync or the nodes that can be heard change. The highest term wins, and within it
-// the last word of the leader. An announcement that is not repeated for three seconds lapses. The catalog has the base of each partition's leader epochs, so everybody knows those, too.
+// # Leaders, metadata changes and broker sessions
 //
-// A change of the catalog goes to the node that leads it. The answer comes when its index is applied at the node that
-// asked ([Set.Change]). A try with an unknown outcome is repeated when a second decision of the command does nothing.
+// Nodes announce their leaderships directly, not through the catalog: every second, and whenever a leader, an ISR or
+// the set of reachable nodes changes. The highest term wins, and within a term the leader's latest announcement. An
+// announcement expires if it is not repeated for three seconds. The catalog stores the epoch base of each partition, so
+// every node can derive leader epochs.
 //
-// The catalog's leader fences brokers of which it has not heard for a session timeout. A leader that has just begun
-// gives all of them a whole timeout.
+// A metadata change is forwarded to the active controller, and returns when the requesting node has applied its index
+// ([Set.Change]). An attempt with an unknown outcome is retried if the command is idempotent.
 //
-// # Moves
+// The active controller fences a broker that sent no heartbeat for a session timeout. A new controller grants every
+// broker a full timeout.
 //
-// Only the catalog decides where a partition lives. The leader of the shard that gets it does the rest (mover_carry.go): it has the
-// replicas filled from the old shard, follows the tail through its own log, has the old shard seal the partition, and asks for the
-// decision. What a leader does next follows from the catalog and from what its shard has: [next] is the only place that says so. It acts
-// only on an image that is proven to be newer than the sight of its leadership.
+// # Reassignment
 //
-// A replica that both shards have on one node gets the segments by a second name. A shard without partitions ends when the catalog has
-// removed it (removal.go).
+// Only the catalog decides which shard owns a partition. The leader of the destination shard does the rest
+// (mover_carry.go): it has its replicas copy the records from the source shard, replicates the tail through its own
+// log, has the source seal the partition, and asks the catalog for the decision. A leader's next step is a function of
+// the catalog and of its shard's state, and [next] is the only place that computes it. It acts only on an image that is
+// proven to be newer than its observation of the leadership.
 //
-// # Fences
+// A node that has a replica in both shards hard-links the segments. An empty shard stops once the catalog has removed
+// it (removal.go).
 //
-// A shard that has lost its majority is fenced by the catalog, from level 5 on (rescue.go). Its replicas that are left promise never to
-// take part in it again. The best of their logs counts, and is filled from the others. Its partitions leave as if they were sealed, for
-// shards of the replicas that are left.
+// # Quorum loss
 //
-// Acknowledged entries are in the logs of a majority. So nothing is missing when more replicas have promised than a minority has, and when
-// the best log has no holes: [judge] decides that. For two replicas one is enough, and the fence comes by itself after the
-// session timeout. Otherwise the partitions wait for their other brokers, or for somebody who accepts the loss.
+// From feature level 5 on, the catalog fences a shard that has lost its quorum (rescue.go). Its remaining replicas
+// promise never to participate in it again. The best of their logs becomes authoritative and is repaired from the
+// others. The partitions then move, as if sealed, to new shards of the remaining replicas.
 //
-// # Filling
+// Every acknowledged entry is in the logs of a majority. Nothing is lost, therefore, if more replicas have promised
+// than a minority has and the best log has no holes; [bestRemnant] decides that. Of two replicas one suffices, and the
+// shard is fenced automatically after the session timeout. Otherwise the partitions stay offline until their other
+// brokers return or an operator accepts the loss.
 //
-// A filler asks a shard what a partition lacks. It copies what is sound in damaged files, and pulls the rest from any
-// member that has it. The shard takes the finished files and counts them with the next checkpoint. Package shard says
-// what a replica with a partition that is not whole may do meanwhile.
+// # Repair
 //
-// Damage is found by a reader, by the check before the first read after a start, and by another node that got bad
-// bytes. The scrub finds the rest: it reads everything once a day. A damaged segment is verified, taken away from
-// readers, salvaged and filled. Without another replica its bad batches stay missing: reads of them fail, the log says
-// what to do, and nothing is deleted. Those of coordinators are given up when Options.PastDamage says so: a file without
-// records closes the hole.
+// A filler asks a shard which offsets a partition lacks. It salvages the valid batches of corrupt files and fetches the
+// rest from any member that has it. The shard accepts the finished files, which count as held from the next checkpoint
+// on. Package shard describes what a replica with an incomplete partition may do meanwhile.
 //
-// Two losses cannot be filled, and docs/recovering.md says what to do:
+// Corruption is detected by readers, by the check before the first read after a start, and by a peer that received bad
+// bytes. The scrub, which reads everything once a day, finds the rest. A corrupt segment is verified, hidden from
+// readers, salvaged and repaired. Without another replica its bad batches stay missing: reads of them fail, a log line
+// names the remedy, and nothing is deleted. With Options.PastDamage, missing records of coordinators are discarded: a
+// file without records closes the hole.
 //
-//   - A write-ahead log with damage in its middle (see wal): the node does not start, since it cannot tell which shards
-//     lost something.
-//   - A wiped disk: the other nodes refuse the node.
+// Two kinds of loss cannot be repaired in place (see docs/recovering.md):
 //
-// Then the directory is given up, and the broker comes back with an empty one.
+//   - Corruption in the middle of the WAL (see package wal). The node does not start, because it cannot tell which
+//     shards lost entries.
+//   - A wiped disk. The other nodes reject the node.
 //
-// # Lost moves
+// In both cases the directory is declared lost, and the broker rejoins with an empty one.
 //
-// The catalog can be made anew from one replica, which may lack the last moves (RecoverCatalog). Partitions that it has are then never made
-// empty. A shard that it does not know, or that has a partition without its knowledge, has it moved from there (stray.go).
+// # Lost reassignments
+//
+// [RecoverCatalog] rebuilds the catalog from one replica, which may lack the latest reassignments. Partitions in a
+// recovered catalog are never recreated empty. If a partition is found in a shard that the catalog does not know, or
+// does not name as its owner, it is reassigned from there (stray.go).
 //
 // # Compaction
 //
-// The cleaner compacts the dirtiest partition first, on every replica for itself (see package partition). Before
-// tombstones go that are old enough, it asks the other members how far they are compacted (call 35). It asks twice: all
-// must be so at one moment. A member that is asked compacts soon. docs/decisions/0006 says why.
+// The cleaner compacts the dirtiest partition first, on each replica independently (see package partition). Before it
+// removes expired tombstones, it asks the other members how far they are compacted (call 35). It asks twice, because
+// the condition must hold for all of them at one instant. A member that is asked compacts soon. docs/decisions/0006
+// gives the reasons.
 //
 // # Formats
 //
-// The formats of a shard stand in package shard.
+// Package shard describes the formats of a shard.
 //
-// The file "meta" in a data directory, JSON. Format 1 had neither boots nor controllers and is read as a cluster of one:
+// The file "meta" in a data directory is JSON. Format 1 had neither boots nor controllers, and is read as a single-node
+// cluster:
 //
 //	{"format": 3, "cluster.id": "", "node.id": 1, "directory.id": "...", "boots": 3,
 //	 "controllers": [{"node.id": 1, "directory.id": "...", "replica": 1}, ...], "used": true, "level": 2, "generation": 1}
 //
-// Once the members of the catalog have changed, it also has "replica": 4, the number of its own, and where all nodes listen:
-// "peers": [{"node.id": 1, "address": "10.0.0.1:9192"}, ...].
+// Once the catalog's membership has changed, the file also has this node's replica number, "replica": 4, and all peer
+// addresses: "peers": [{"node.id": 1, "address": "10.0.0.1:9192"}, ...].
 //
-// Up to level 1 of the cluster it is written in format 2, without level and generation.
+// At feature level 1 it is written in format 2, without level and generation.
 //
-// What nodes tell and ask each other by way of net/peer (u and z are varints, see above; a string of bytes is b):
+// Notes (one-way messages) and calls (RPCs) between nodes, carried by net/peer. u is an unsigned varint, z a zigzag
+// varint, b a length-prefixed byte string:
 //
-//	note 1, leaders       version u8 (0) | flags u8: 1 the node is about to stop, 2 its disk is nearly full | count u,
+//	note 1, leaders       version u8 (0) | flags u8: 1 the node is shutting down, 2 its disk is nearly full | count u,
 //	                      shard u | term u | sequence u | in sync: count u, node z ...
 //	note 2, heartbeat     version u8 (0) | broker epoch z | incarnation 16
 //	call 1, introduction  JSON both ways: version (1), node, directory, peers, cluster, controllers as in meta
-//	call 2, propose       a catalog.Command; answer: 0 not decided and never will be | 1 unknown | 2 and a catalog.Result
-//	call 3, transfer      version u8 (0) | shard u | node z that is to lead; the answer is empty
-//	call 4, quorum        empty; answer: version u8 (0) | term u | commit u | count u,
+//	call 2, propose       a catalog.Command; response: 0 not decided and never will be | 1 unknown | 2 and a catalog.Result
+//	call 3, transfer      version u8 (0) | shard u | node z that is to lead; the response is empty
+//	call 4, quorum        empty; response: version u8 (0) | term u | commit u | count u,
 //	                      node z | directory 16 | match u | last contact z | last caught up z, ms since 1970;
 //	                      in version 1, with learners, each ends with u8: 1 it has no vote
-//	call 5, adopted       version u8 (0) | topic id 16; answer: 1 its partitions led from there are there | 0 not in time
-//	call 7, level         empty; answer: version u8 (0) | newest level that the program knows u
+//	call 5, adopted       version u8 (0) | topic id 16; response: 1 the partitions that the node leads exist | 0 timed out
+//	call 7, level         empty; response: version u8 (0) | highest supported feature level u
 //	call 8, join          JSON both ways: version (1), node (-1: any), directory, peer, knows; refused, or node, replica, cluster,
 //	                      generation, level, controllers and peers as in meta
-//	call 9, votes         version u8 (0) | replicas that get a vote: count u, number u ... | those that lose it, likewise; answer: why not,
+//	call 9, votes         version u8 (0) | replicas that get a vote: count u, number u ... | those that lose it, likewise; response: the reason for a rejection,
 //	                      as text, or nothing
 //	call 16, source       version u8 (0) | the shard that partitions leave u | count u, { topic id 16 | index z | number of the move u |
-//	                      1 to seal it u8 } ...; answer: version u8 (0) | count u, { shard.Stage u8; unless it is 0: leader epoch z |
+//	                      1 to seal it u8 } ...; response: version u8 (0) | count u, { shard.Stage u8; unless it is 0: leader epoch z |
 //	                      partition.Manifest b } ...
-//	call 17, held         as call 16, with the shard that they enter; answer for each: shard.Stage u8 (255: not here) | 1 when whole u8
-//	call 18, tail         as call 33, with the number of the move as generation; answer: status, whole batches from the offset on
+//	call 17, held         as call 16, with the shard that they enter; response for each: shard.Stage u8 (255: not here) | 1 when complete u8
+//	call 18, tail         as call 33, with the number of the move as generation; response: status, whole batches from the offset on
 //	call 19, moving       as call 36, with the number of the move as generation
-//	call 20, remnant      version u8 (0) | shard u; answer: version u8 (0) | replica u | fence that it has promised to respect u |
+//	call 20, remnant      version u8 (0) | shard u; response: version u8 (0) | replica u | fence that it has promised to obey u |
 //	                      1 when it has lost its log u8 | term and index of the last entry, both u | partitions that lack records:
 //	                      count u, { topic id 16 | index z | missing offsets z } ...
-//	call 32, files        version u8 (1) | shard u | topic id 16 | index z | five times 0 z; answer: status, count u, segments as in
+//	call 32, files        version u8 (1) | shard u | topic id 16 | index z | five times 0 z; response: status, count u, segments as in
 //	                      a partition's checkpoint
 //	call 33, range        version u8 (1) | shard u | topic id 16 | index z | base z | generation z | position z (-1: of the batch that
-//	                      holds the offset) | offset z | bytes z; answer: status, position z, whole batches
-//	call 34, doubtful     as call 33: what came of that file was bad; answer: status
-//	call 35, settled      as call 32; answer: status, settled offset z | life of the log z
+//	                      holds the offset) | offset z | bytes z; response: status, position z, whole batches
+//	call 34, doubtful     as call 33: the data received from that file was corrupt; response: status
+//	call 35, settled      as call 32; response: status, settled offset z | incarnation of the log z
 //	call 36, segments     call 32 since level 2: the segments are sections
-//	                      status: version u8 (1) | 0 good, 1 the partition is not here, 2 the file has changed
+//	                      status: version u8 (1) | 0 ok, 1 the partition is not here, 2 the file has changed
 package store

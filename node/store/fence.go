@@ -12,10 +12,11 @@ import (
 	"millrace/partition"
 )
 
-// A shard that has lost its majority is fenced by the catalog. Its replicas that are left promise never to take part in it again. The
-// catalog then names the one whose log counts, and partitions leave from there as if they were sealed. Package doc says when.
+// The catalog fences a shard that has lost its quorum. Its remaining replicas promise never to participate in it again. The
+// catalog then names the authoritative replica, from which the partitions move as if they were sealed. See "Quorum loss" in the
+// package comment.
 
-// remnant is what one member of such a shard has of it.
+// remnant describes one member's replica of a shard that has lost its quorum.
 type remnant struct {
 	node    int32
 	replica uint64
@@ -34,15 +35,16 @@ type gap struct {
 	offsets int64
 }
 
-// quorumLost says whether a shard has lost its majority, and whether those that are there can prove that nothing is missing: each
-// acknowledged entry is in the logs of a majority, and so in that of one of them.
+// quorumLost reports whether a shard has lost its quorum, and whether the remaining members can prove that nothing is missing:
+// every acknowledged entry is in the logs of a majority, and so in one of theirs.
 func quorumLost(members, there int) (lost, provable bool) {
 	majority := members/2 + 1
 	return there < majority, there > members-majority
 }
 
-// bestRemnant finds the member of a fenced shard whose log counts, and says whether nothing can be missing there. It is the only place that
-// does, and a pure function. Only those count that have promised: of the others nobody knows what they will yet acknowledge.
+// bestRemnant picks the authoritative replica of a fenced shard, and reports whether it provably has all acknowledged records.
+// It is a pure function and the only place that decides this. Only replicas that have promised to obey the fence count; the
+// others might still acknowledge entries.
 func bestRemnant(members int, fence uint64, left []remnant) (best remnant, clean bool) {
 	promised := slices.DeleteFunc(slices.Clone(left), func(r remnant) bool { return r.fence != fence || r.lost })
 	if len(promised) == 0 {
@@ -61,7 +63,7 @@ func (s *Set) ownReplica(made *catalog.Shard) uint64 {
 	return m.Replica
 }
 
-// sourceNode is the node from which partitions leave a shard: that of its leader, or where the log of a fenced one counts.
+// sourceNode returns the node that serves partitions leaving a shard: its leader, or the authoritative replica if it is fenced.
 func (s *Set) sourceNode(from uint64) (int32, bool) {
 	if made, ok := s.Catalog().Shard(from); ok && made.Fence != nil {
 		i := slices.IndexFunc(made.Members, func(m catalog.Member) bool { return m.Replica == made.Fence.Source })
@@ -74,8 +76,8 @@ func (s *Set) sourceNode(from uint64) (int32, bool) {
 	return leader.Node, known && !leader.Offline
 }
 
-// servesFiles says whether another shard may use the files of a partition here. Before the move is expected compaction may have removed
-// tombstones whose records the other shard has. In a fenced shard nothing is compacted.
+// servesFiles reports whether another shard may copy the local files of a partition. Before the move is expected, compaction
+// may have removed tombstones whose records the other shard has. Nothing is compacted in a fenced shard.
 func (s *Set) servesFiles(leaving *shard.Shard, place *shard.Place, number uint64) bool {
 	if made, ok := s.Catalog().Shard(leaving.ID()); ok && made.Fence != nil && leaving.Status().Fence != 0 {
 		return made.Fence.Serves(s.ownReplica(made))
@@ -83,7 +85,7 @@ func (s *Set) servesFiles(leaving *shard.Shard, place *shard.Place, number uint6
 	return (place.Stage == shard.Expected || place.Stage == shard.Sealed) && place.Number == number
 }
 
-// diverged says that a replica here of a fenced shard has other records than the one whose log counts.
+// diverged reports whether the local replica of a fenced shard may differ from the authoritative one.
 func (s *Set) diverged(id uint64) bool {
 	made, ok := s.Catalog().Shard(id)
 	return ok && made.Fence != nil && !made.Fence.Serves(s.ownReplica(made))

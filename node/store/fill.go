@@ -43,7 +43,7 @@ type fillKey struct {
 
 func (o fillOrder) key() fillKey { return fillKey{o.shard.ID(), o.id} }
 
-// fillJob is a partition that is not whole.
+// fillJob is an incomplete partition under repair.
 type fillJob struct {
 	fillOrder
 	due   host.Instant
@@ -58,7 +58,7 @@ type fillJob struct {
 	told bool
 }
 
-// filler is a task that makes partitions whole, one after the other.
+// filler is a task that repairs incomplete partitions, one at a time.
 type filler struct {
 	set    *Set
 	waiter host.Waiter // woken by orders
@@ -204,7 +204,7 @@ func (f *filler) again(j *fillJob, l shard.Lack) (shard.Lack, bool) {
 	return l, true
 }
 
-// logStalled says once why a partition stays as it is, and what can be done.
+// logStalled logs why a partition cannot be repaired, and the remedy.
 func (f *filler) logStalled(j *fillJob, l shard.Lack, err error) {
 	lives := f.lives(j)
 	if !lives && len(f.sources(j)) == 0 {

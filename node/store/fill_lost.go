@@ -12,8 +12,8 @@ import (
 // accepted. It is reached after a dozen seconds.
 const discardAfter = 6 * time.Second
 
-// lossAccepted says that a partition may go on without records that nobody has: its shard is fenced, the log that counts is here, and somebody
-// has accepted the loss.
+// lossAccepted reports whether a partition may continue without records that no replica has: its shard is fenced, the
+// authoritative replica is local, and the loss was accepted.
 func (s *Set) lossAccepted(of *shard.Shard, id partition.ID) bool {
 	image := s.Catalog()
 	made, ok := image.Shard(of.ID())
@@ -41,7 +41,7 @@ func (f *filler) passes(j *fillJob) bool {
 	return f.set.o.PastDamage && !j.unsearched && f.coordinated(j) != "" && f.lives(j) && len(j.shard.Members()) == 1 && len(f.sources(j)) == 0
 }
 
-// discardMissing closes the holes of a partition with nothing: readers pass over them, as over what compaction has removed.
+// discardMissing closes the holes of a partition with empty ranges, which readers skip like compacted ones.
 func (f *filler) discardMissing(j *fillJob, l shard.Lack) error {
 	for _, hole := range l.Wanted {
 		fill := l.Log.StartFill(hole)

@@ -50,7 +50,7 @@ func (f *filler) pullPiece(j *fillJob, fill *partition.Fill, from fillSource, fi
 	}
 }
 
-// reportCorrupt tells another node that a file of it is damaged, which it does not know.
+// reportCorrupt informs another node that one of its files returned corrupt data.
 func (f *filler) reportCorrupt(j *fillJob, from fillSource, file *partition.SegmentInfo) {
 	w := wanted{shard: from.shard, id: j.id, base: file.Base, generation: file.Generation}
 	if b, err := f.set.callAny(from.node, callDoubtful, w.encode(), f.set.host.Clock.Now().Add(fillCall)); err == nil {

@@ -76,7 +76,7 @@ func listNodes(nodes []int32) string {
 	return strings.Join(words, ", ")
 }
 
-// introduction is what a node says of itself while clusters are formed: question and answer of a call. As JSON.
+// introduction is the JSON request and response with which nodes identify themselves during bootstrap.
 type introduction struct {
 	Version   int    `json:"version"`
 	Node      int32  `json:"node"`
@@ -139,7 +139,7 @@ func decodeIntroduction(b []byte) (introduced, error) {
 	return out, err
 }
 
-// founding is what an empty node knows about the others. The decision is pure; the flow is form.
+// founding is an empty node's knowledge of its peers during bootstrap. decide is pure; Set.form drives it.
 type founding struct {
 	self    Identity
 	peers   []int32
@@ -203,7 +203,7 @@ func (f *founding) joins(a introduced) error {
 // replaceCommand gives a node up with its disk, so that it can come back with an empty one.
 const replaceCommand = "millrace broker replace"
 
-// wrongDirectory is the sentence for a node that comes with another data directory than the cluster knows.
+// wrongDirectory is the error text for a node whose data directory is not the registered one.
 func wrongDirectory(node int32, cluster string, known catalog.ID) string {
 	return fmt.Sprintf("node %d is a member of cluster %s with the data directory %s, and this one is another: "+
 		"start it with the directory that it had, or restore that, since it may have acknowledged what this one does not have; "+

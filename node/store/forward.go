@@ -22,18 +22,16 @@ const (
 	retryAfter = 50 * time.Millisecond
 )
 
-// Change proposes a change of the metadata, wherever the catalog is led from, and waits until its outcome can be seen in
-// this node's image. A try that certainly failed is repeated, and so is one with an unknown outcome when that cannot do
-// harm: then the command may have been decided by an earlier try, and counts as done. An outcome unknown at the end, or
-// not visible here, is REQUEST_TIMED_OUT.
-//
-// A command that the cluster's level does not have is refused: UNSUPPORTED_VERSION.
+// Change proposes a metadata change to the active controller, and waits until this node's image shows the outcome. An attempt
+// that definitely failed is retried. So is one with an unknown outcome if the command is idempotent; success of an earlier
+// attempt then counts as success. If the outcome stays unknown, or is not applied locally in time, the error is
+// REQUEST_TIMED_OUT. A command above the cluster's feature level fails with UNSUPPORTED_VERSION.
 func (s *Set) Change(c catalog.Command, deadline host.Instant) catalog.Result {
 	return s.ChangeIf(c, nil, deadline)
 }
 
-// ChangeIf is Change for a command that access entries must allow. It is decided only by a catalog with the very entries that
-// allowed it; when they have changed meanwhile, allowed is asked again. Otherwise the answer is catalog.AccessChanged.
+// ChangeIf is Change for a command that requires authorization. The command takes effect only if the ACLs are still those that
+// allowed it; if they have changed, allowed is called again. If it denies the command, the result is catalog.AccessChanged.
 func (s *Set) ChangeIf(c catalog.Command, allowed func(*catalog.Image) bool, deadline host.Instant) catalog.Result {
 	if refused := s.refuseLevel(c); refused != nil {
 		return *refused

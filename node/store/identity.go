@@ -24,7 +24,7 @@ const (
 	largestMeta      = 1 << 16
 )
 
-// Identity is what the file "meta" in a data directory says.
+// Identity is the content of the file "meta" in a data directory.
 type Identity struct {
 	// ClusterID is Kafka's cluster id, 22 characters of base64; empty until the cluster is formed.
 	ClusterID string

@@ -22,11 +22,11 @@ import (
 	"millrace/node/level"
 )
 
-// Joining. A node with an empty directory asks any broker to be taken in, as a guest that can do nothing else. The catalog admits its
-// directory and gives it the number of its replica. The node writes all that into its file "meta", and starts like one that has been
-// there before: raft hears of it only then.
+// A node with an empty directory sends a join request to any broker, as a guest that may do nothing else. The catalog admits
+// its directory and assigns its replica number. The node writes that to its meta file and then starts like an existing member;
+// only then does it talk to Raft.
 
-// JoinOptions say how a node joins a cluster that is there.
+// JoinOptions configure how a node joins an existing cluster.
 type JoinOptions struct {
 	// Node is the node id; -1 lets the cluster give one.
 	Node int32
@@ -44,7 +44,7 @@ type JoinOptions struct {
 	Knows     level.Level
 }
 
-// joinRequest is what a guest asks, as JSON.
+// joinRequest is the JSON request of a node that wants to join.
 type joinRequest struct {
 	Version   int         `json:"version"`
 	Node      int32       `json:"node"`
@@ -53,7 +53,7 @@ type joinRequest struct {
 	Knows     level.Level `json:"knows"`
 }
 
-// joinResponse is the answer.
+// joinResponse is the JSON response to a joinRequest.
 type joinResponse struct {
 	// Refused says why the node cannot join; then the rest is empty.
 	Refused     string           `json:"refused,omitempty"`
@@ -72,8 +72,8 @@ func NodeOf(d host.Disk) (int32, bool) {
 	return identity.Node, err == nil && identity.Node >= 0
 }
 
-// Join makes a data directory that of a new broker of a cluster, and returns its node id. Open starts it then. A directory that belongs
-// to a cluster already stays as it is.
+// Join registers a data directory as a new broker of a cluster and returns its node id; Open then starts it. A directory that
+// already belongs to a cluster is left unchanged.
 func Join(h host.Host, o JoinOptions) (int32, error) {
 	o.Knows = cmp.Or(o.Knows, level.Newest)
 	identity, lock, err := openGuest(h, o.Node)
@@ -132,9 +132,10 @@ func (i *Identity) admitted(a *joinResponse, addr string) (err error) {
 	return nil
 }
 
-// rejoin asks the nodes that belong to a cluster to take this one in again, whose directory was given up there. It is started with
-// the peers that it always had. What they said of themselves may be old, so why, which follows from it, holds only when the catalog
-// refuses the node too, or when there is nobody to ask. As long as the catalog cannot decide, undecided says what is in the way.
+// rejoin asks the bootstrapped peers to readmit this node, whose previous directory was declared lost and which restarts with
+// its original peer list. The peers' bootstrap responses may be stale, so the error why, which was derived from them, stands
+// only if the catalog also rejects the node or there is no peer to ask. While the catalog cannot decide, undecided gives the
+// reason.
 func (m *membership) rejoin(identity *Identity, f *founding, why error) (undecided, refused error) {
 	s := m.set
 	question, err := json.Marshal(joinRequest{
@@ -228,7 +229,7 @@ func guestNode(i *Identity) int32 {
 	return -int32(binary.LittleEndian.Uint32(sum[:])>>2) - 1<<30
 }
 
-// requestJoin asks the brokers in turn until one answers, or until the deadline.
+// requestJoin sends a join request to each broker in turn, until one responds or the deadline passes.
 func requestJoin(h host.Host, identity *Identity, o *JoinOptions, through []peer.Address, addr string, deadline host.Instant) (*joinResponse, error) {
 	self := identity.hello()
 	self.Node = guestNode(identity)
@@ -280,7 +281,7 @@ func requestJoin(h host.Host, identity *Identity, o *JoinOptions, through []peer
 	return nil, errors.New(lately)
 }
 
-// joinHandler is what the links of a guest call.
+// joinHandler is the peer.Handler of a joining node.
 type joinHandler struct{ reason *host.Snapshot[string] }
 
 // Admit implements peer.Handler.
@@ -326,7 +327,7 @@ func (h handler) serveAdmit(from int32, question []byte) ([]byte, error) {
 	return json.Marshal(a)
 }
 
-// admitBroker decides about a guest, or about a node that comes back. An error is for now only.
+// admitBroker decides a join request of a new or returning node. An error is temporary; a rejection is part of the response.
 func (m *membership) admitBroker(q *joinRequest, directory catalog.ID, guest bool) (*joinResponse, error) {
 	s := m.set
 	if _, ready := s.shards.Load().Get(0); !ready {
@@ -386,7 +387,7 @@ func (m *membership) admitBroker(q *joinRequest, directory catalog.ID, guest boo
 	}, nil
 }
 
-// replicasWith are the replicas of the catalog with a new one, by node.
+// replicasWith returns the catalog's replicas including own, sorted by node.
 func (m *membership) replicasWith(own catalog.Member) []catalog.Member {
 	members := newestMembers(m.set.catalog.Members())
 	i := slices.IndexFunc(members, func(c catalog.Member) bool { return c.Node >= own.Node })

@@ -9,7 +9,7 @@ import (
 	"millrace/partition"
 )
 
-// Leader is who leads a shard, as it was announced. It never changes.
+// Leader is the announced leader of a shard. It is immutable.
 type Leader struct {
 	Shard uint64
 	// Node leads in Term.
@@ -17,11 +17,11 @@ type Leader struct {
 	Term uint64
 	// InSync are the nodes whose replicas are in sync, in order of node ids.
 	InSync []int32
-	// Offline says that the leader cannot be heard, or no longer says that it leads: another one will follow.
+	// Offline reports that the leader is unreachable or has stopped announcing itself.
 	Offline bool
 }
 
-// Leader returns who leads a shard as far as this node has heard: the announcement of the highest term.
+// Leader returns the leader of a shard according to the announcement with the highest term.
 func (s *Set) Leader(shard uint64) (Leader, bool) {
 	var announced Leader
 	known := false
@@ -113,7 +113,7 @@ func (s *Set) Follow(topic [16]byte, index int32) (Partition, wire.ErrorCode) {
 	return Partition{ID: id, Log: found.Log, Shard: shard, LeaderEpoch: found.LeaderEpoch(shard.Status().Term), Traffic: found.Traffic}, wire.ErrNone
 }
 
-// Controller is the node that leads the catalog, -1 when none is known.
+// Controller returns the active controller, or -1 if none is known.
 func (s *Set) Controller() int32 {
 	if leader, ok := s.Leader(0); ok && !leader.Offline {
 		return leader.Node
@@ -121,7 +121,7 @@ func (s *Set) Controller() int32 {
 	return -1
 }
 
-// Alive says whether a node has been heard of lately; this node is alive.
+// Alive reports whether a node is reachable. This node always is.
 func (s *Set) Alive(node int32) bool {
 	if node == s.o.Node {
 		return true

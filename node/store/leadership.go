@@ -80,9 +80,8 @@ func (l *leadership) may(shard *shard.Shard, node int32, there time.Duration) bo
 	return alive && !p.leaving && l.host.Clock.Now().Sub(p.since) >= there
 }
 
-// StepDown prepares the stop of this node. It moves the leadership of all shards away, as far as other replicas can take
-// it. The catalog fences the node, so that clients look elsewhere. StepDown returns when this node leads nothing any more
-// that others could lead, or at the deadline.
+// StepDown prepares a graceful shutdown. It transfers every leadership that another replica can take, and has the catalog fence
+// this node so that clients go elsewhere. It returns when no transferable leadership is left, or at the deadline.
 func (s *Set) StepDown(deadline host.Instant) {
 	if s.Alone() {
 		return

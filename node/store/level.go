@@ -14,8 +14,8 @@ import (
 	"millrace/node/level"
 )
 
-// Level is the level of formats and abilities that this node may use. It rises when the catalog says so and the data
-// directory repeats it, which is durable before anything of the new level is written.
+// Level returns the feature level that this node may use. It rises once the catalog has raised it and the meta file has
+// recorded that durably, before anything is written in the new formats.
 func (s *Set) Level() level.Level { return *s.level.Load() }
 
 // followLevel is the task that makes the directory follow the catalog's level.
@@ -45,8 +45,8 @@ func (s *Set) followLevel(w host.Waiter) {
 	}
 }
 
-// walMaxInFlight is how many groups of the write-ahead log may be on their way to the disk side by side. Programs of earlier levels take
-// what a crash leaves of several for damage.
+// walMaxInFlight returns how many WAL groups may be written concurrently. Releases below level 5 would mistake what a crash
+// leaves of concurrent writes for corruption.
 func walMaxInFlight(at level.Level) int {
 	if at < level.Five {
 		return 1
@@ -77,7 +77,7 @@ func newRaise(h host.Host, to level.Level) (catalog.Raise, error) {
 	return c, nil
 }
 
-// Raise finishes an upgrade for the whole cluster. The caller has seen that all programs know the level: see Knows.
+// Raise raises the cluster's feature level. The caller must have checked with Knows that all brokers support it.
 func (s *Set) Raise(to level.Level, deadline host.Instant) catalog.Result {
 	c, err := newRaise(s.host, to)
 	if err != nil {
@@ -89,7 +89,7 @@ func (s *Set) Raise(to level.Level, deadline host.Instant) catalog.Result {
 // askLevelTimeout is how long one broker may take to say which level it knows.
 const askLevelTimeout = 2 * time.Second
 
-// Knows asks a broker for the newest level that its program knows; 0 when it does not answer.
+// Knows returns the highest feature level that a broker supports, or 0 if it does not respond.
 func (s *Set) Knows(node int32, deadline host.Instant) level.Level {
 	if node == s.o.Node {
 		return s.o.Knows

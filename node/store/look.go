@@ -7,11 +7,11 @@ import (
 	"millrace/partition"
 )
 
-// Newest is Set.Catalog for who watches from outside: no task gets a turn.
+// Newest is Catalog for observers outside the node's tasks: it does not yield.
 func (s *Set) Newest() *catalog.Image { return s.metadata.published.Peek() }
 
-// Look is what a partition is like in one of the shards here, for who watches from outside. leads says that this node leads the
-// shard; the place is nil where there is none.
+// Look returns a partition's place in a local shard, or nil, and whether this node leads the shard. It is for observers outside
+// the node's tasks, and does not yield.
 func (s *Set) Look(in uint64, id partition.ID) (place *shard.Place, leads bool) {
 	at, ok := s.shards.Peek().Get(ordered.Int(in))
 	if !ok {

@@ -17,8 +17,8 @@ import (
 	"millrace/wal"
 )
 
-// The other brokers of a cluster: whether there are any, who holds the catalog, and where they listen. The catalog says so. What a
-// node was started with, and what its data directory remembers, is where it looks before it has the catalog.
+// The catalog is the authority on members and their addresses. The configured peers and the meta file are used until the node
+// has it.
 
 // membership tracks the brokers of the cluster and their peer addresses, and admits new brokers.
 type membership struct {
@@ -29,7 +29,7 @@ type membership struct {
 	discovery discovery
 }
 
-// Alone says that no other node belongs to the cluster.
+// Alone reports whether this node is the only member of its cluster.
 func (s *Set) Alone() bool {
 	if s.cluster == nil {
 		return true
@@ -38,13 +38,13 @@ func (s *Set) Alone() bool {
 	return ok && len(own.Members()) <= 1 && s.Catalog().Brokers.Len() <= 1
 }
 
-// linked says whether this node talks to others, or lets them come.
+// linked reports whether this node has peers or accepts joins.
 func (s *Set) linked() bool {
 	return !s.o.alone() || s.o.PeerListen != "" || s.identity.Replica != 0
 }
 
-// catalogReplica is this node's replica of the catalog and all replicas that it knows; joins says that it is a new one, which
-// others have to bring up.
+// catalogReplica returns this node's replica number in the catalog shard and all known members. joins is true for a new
+// replica, which gets its first state from the leader.
 func catalogReplica(i *Identity, own wal.RecoveredShard) (replica uint64, members []shard.Member, joins bool, err error) {
 	if len(own.State) > 0 {
 		replica, members, err = shard.Recorded(own)
@@ -62,8 +62,8 @@ func catalogReplica(i *Identity, own wal.RecoveredShard) (replica uint64, member
 	return self.Replica, members, i.Replica != 0, nil
 }
 
-// startLinks begins to listen for other nodes and to dial those that are known. A free port is the same one after a restart, unless
-// somebody else has taken it.
+// startLinks starts listening for peers and dialling the known ones. An automatically chosen port is reused after a restart if
+// it is still free.
 func (m *membership) startLinks() error {
 	s := m.set
 	listen, given := s.o.PeerListen, ""
@@ -102,10 +102,10 @@ func (m *membership) startLinks() error {
 	return nil
 }
 
-// anyPort is where a node listens for others that nobody has told where to.
+// anyPort is the peer listen address when none is configured.
 const anyPort = "127.0.0.1:0"
 
-// lastAddress is where the others reached this node before it was started.
+// lastAddress returns the peer address that this node advertised before the restart.
 func (m *membership) lastAddress() string {
 	s := m.set
 	if own, ok := s.Catalog().Broker(s.o.Node); ok && own.Peer != "" {
@@ -117,7 +117,7 @@ func (m *membership) lastAddress() string {
 	return ""
 }
 
-// reachable is where others reach a listener. One on all addresses of a machine is reached by the name that the machine has.
+// reachable returns the address to advertise for a listener: a wildcard address is replaced by the machine's name.
 func reachable(addr, name string) string {
 	at, port, _ := cutPort(addr)
 	if ip, err := netip.ParseAddr(strings.Trim(at, "[]")); name == "" || at != "" && (err != nil || !ip.IsUnspecified()) {
@@ -137,7 +137,7 @@ func cutPort(addr string) (name, port string, ok bool) {
 	return addr[:i], addr[i+1:], true
 }
 
-// PeerList is where the nodes of the cluster listen for each other; none when nobody can join a lone one.
+// PeerList returns the peer addresses of all nodes, or nil for a single node that accepts no joins.
 func (s *Set) PeerList() []peer.Address {
 	if s.cluster == nil {
 		return nil
@@ -145,7 +145,7 @@ func (s *Set) PeerList() []peer.Address {
 	return s.membership.allPeers()
 }
 
-// allPeers is peerList with this node.
+// allPeers is peerList including this node.
 func (m *membership) allPeers() []peer.Address {
 	list := m.peerList()
 	own := slices.IndexFunc(list, func(p peer.Address) bool { return p.Node == m.set.o.Node })
@@ -156,7 +156,7 @@ func (m *membership) allPeers() []peer.Address {
 	return list
 }
 
-// VotingNodes are those whose majority changes the catalog.
+// VotingNodes returns the voters of the controller quorum.
 func (s *Set) VotingNodes() []int32 {
 	var nodes []int32
 	for _, m := range s.catalog.Members() {
@@ -167,11 +167,11 @@ func (s *Set) VotingNodes() []int32 {
 	return nodes
 }
 
-// PeerAddress is where the other brokers reach this one; empty when they cannot.
+// PeerAddress returns this node's advertised peer address, or "" if it has none.
 func (s *Set) PeerAddress() string { return s.membership.address }
 
-// peerList is where all nodes of the cluster listen, as far as this one knows. The addresses that it was started with hold for the
-// directories that the cluster knew then.
+// peerList returns the known peer addresses. A configured address takes precedence as long as the node still has the data
+// directory that was known at startup.
 func (m *membership) peerList() []peer.Address {
 	s := m.set
 	image, list := s.Catalog(), slices.Clone(s.o.Peers)
@@ -208,7 +208,7 @@ func (m *membership) peerList() []peer.Address {
 	})
 }
 
-// wasHere says whether a node has been a broker whose directory is gone for good.
+// wasHere reports whether a data directory of the node was declared lost.
 func wasHere(image *catalog.Image, node int32) bool {
 	for _, was := range image.Gone.All {
 		if was == node {
@@ -218,7 +218,7 @@ func wasHere(image *catalog.Image, node int32) bool {
 	return false
 }
 
-// followPeers is the task that lets the links follow the catalog, and that tells the catalog where this node listens.
+// followPeers is the task that updates the links from the catalog and registers this node's peer address.
 func (m *membership) followPeers(w host.Waiter) {
 	s := m.set
 	s.WatchCatalog(w)
@@ -245,7 +245,7 @@ func (m *membership) followPeers(w host.Waiter) {
 	}
 }
 
-// registerAddress registers this node once more when the catalog does not say where it listens: at level 3 it could not.
+// registerAddress registers this node again if the catalog lacks its peer address, which level 3 could not store.
 func (m *membership) registerAddress() {
 	s := m.set
 	own, ok := s.Catalog().Broker(s.o.Node)
@@ -261,7 +261,7 @@ func (m *membership) registerAddress() {
 	}
 }
 
-// awaitPeers waits while the cluster is this node.
+// awaitPeers blocks while this node is alone.
 func (s *Set) awaitPeers(w host.Waiter) {
 	if !s.Alone() {
 		return
@@ -273,8 +273,8 @@ func (s *Set) awaitPeers(w host.Waiter) {
 	}
 }
 
-// updateIdentity notes in the identity who holds the catalog and where the nodes listen, for the next start; false says that it knows. Who
-// has not changed since the cluster was formed needs no notes.
+// updateIdentity copies the catalog's members and their addresses into the identity, for the next start, and reports whether it
+// changed anything. The initial membership needs no update.
 func (m *membership) updateIdentity(i *Identity) bool {
 	all := m.set.catalog.Members()
 	members, own := newestMembers(all), uint64(0)
@@ -290,7 +290,8 @@ func (m *membership) updateIdentity(i *Identity) bool {
 	return true
 }
 
-// newestMembers are replicas of the catalog, one for each node, in their order: a node whose disk is replaced has two for a while.
+// newestMembers returns the newest catalog replica of each node, sorted by node. A node has two while its disk is being
+// replaced.
 func newestMembers(all []shard.Member) []catalog.Member {
 	var members []catalog.Member
 	for _, m := range all {
@@ -306,7 +307,7 @@ func newestMembers(all []shard.Member) []catalog.Member {
 	return members
 }
 
-// memberNodes are the nodes of a shard's replicas, in order.
+// memberNodes returns the sorted nodes of a shard's replicas.
 func memberNodes(s *shard.Shard) []int32 {
 	var nodes []int32
 	for _, m := range s.Members() {
@@ -316,5 +317,5 @@ func memberNodes(s *shard.Shard) []int32 {
 	return slices.Compact(nodes)
 }
 
-// guest says that a node belongs to the cluster no more than to ask to be taken in.
+// guest reports whether a node id is that of a non-member, which may send only join requests.
 func guest(node int32) bool { return node < 0 }

@@ -87,7 +87,7 @@ func runs(running []*mover, at *shard.Shard) bool {
 	return slices.ContainsFunc(running, func(m *mover) bool { return m.to == at })
 }
 
-// moveStep is a partition with what is to be done for it.
+// moveStep is a partition with its next reassignment step.
 type moveStep struct {
 	id    catalog.PartitionID
 	duty  duty

@@ -182,7 +182,7 @@ func (v *Overview) addPartition(at *seen, p *shard.Place, t *TopicTraffic) {
 	t.RecordsOut += p.Traffic.RecordsOut.Load()
 }
 
-// Standing says whether this node can do its part now.
+// Standing describes this node's readiness.
 type Standing struct {
 	// Controller is the node that leads the catalog, -1 when none can be heard.
 	Controller int32
@@ -207,7 +207,7 @@ func (s *Set) follows(leader Leader) bool {
 	return slices.Contains(leader.InSync, s.o.Node)
 }
 
-// Standing looks at the node's part in the cluster.
+// Standing returns this node's readiness.
 func (s *Set) Standing() Standing {
 	out := Standing{Controller: s.Controller(), Leaving: s.leaving.Load() > 0 || s.stopped()}
 	image := s.Catalog()

@@ -11,7 +11,7 @@ import (
 	"millrace/node/shard"
 )
 
-// Quorum is what the catalog's leader knows of the catalog's replicas.
+// Quorum is the active controller's view of the catalog's replicas.
 type Quorum struct {
 	Leader int32
 	Term   uint64

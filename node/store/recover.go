@@ -7,7 +7,7 @@ import (
 	"millrace/node/host"
 )
 
-// Stranded is a shard with partitions that has lost its majority.
+// Stranded is a shard with partitions that has lost its quorum.
 type Stranded struct {
 	Shard      uint64
 	Partitions []catalog.PartitionID
@@ -19,7 +19,7 @@ type Stranded struct {
 	Lost  string
 }
 
-// FindStranded lists the shards that have too few members without the brokers that are silent, and those that are said to be lost.
+// FindStranded lists the shards that lack a quorum without the unreachable brokers and those in lost.
 func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 	image := s.Catalog()
 	byShard := map[uint64]int{}
@@ -62,7 +62,7 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 	return slices.DeleteFunc(all, func(at Stranded) bool { return len(at.Partitions) == 0 })
 }
 
-// AcceptLoss is the command that lets the partitions of a shard go on without what only lost brokers had.
+// AcceptLoss returns the command that recovers the partitions of a shard without the records that only lost brokers had.
 func (s *Set) AcceptLoss(shard uint64, allows catalog.Loss, who string) catalog.Command {
 	image := s.Catalog()
 	reason := who

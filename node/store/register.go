@@ -8,8 +8,8 @@ import (
 	"millrace/node/host"
 )
 
-// Register announces this start of the node in the catalog, and waits until that is done. It takes a majority of the nodes, so it may last
-// long. It fails when the catalog refuses, when the node cannot go on, and when [Options.Cancel] is set.
+// Register registers this incarnation of the node in the catalog. It needs the controller quorum, and may block for long. It
+// fails if the catalog rejects the node, the node fails, or [Options.Cancel] is set.
 func (s *Set) Register(c catalog.RegisterBroker) error {
 	answer := host.NewFuture[error](s.host.Tasks)
 	s.host.Tasks.Go("register", func() {

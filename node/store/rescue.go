@@ -21,8 +21,8 @@ const (
 	maxNamed = 5
 )
 
-// rescuer brings the partitions of shards that have lost their majority to those brokers that are left. It works while this node leads
-// the catalog.
+// rescuer reassigns the partitions of shards that have lost their quorum to the remaining replicas. It runs on the active
+// controller.
 type rescuer struct {
 	set *Set
 	// leads is since when it does.
@@ -152,7 +152,7 @@ func (r *rescuer) decide(image *catalog.Image, made *catalog.Shard) bool {
 	return changed(r.set.Change(c, r.set.host.Clock.Now().Add(servedFor)))
 }
 
-// describeLoss says what may be missing when the log of one member counts.
+// describeLoss describes what may be lost if best becomes authoritative.
 func (s *Set) describeLoss(image *catalog.Image, missing []int32, shard uint64, best remnant) string {
 	text := fmt.Sprintf("what only %s had", brokers(missing))
 	if leader, known := s.Leader(shard); known && slices.Contains(missing, leader.Node) {

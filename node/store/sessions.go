@@ -24,8 +24,8 @@ type beat struct {
 	at          host.Instant
 }
 
-// sessions tells the catalog's leader that this broker lives, and, while this node leads the catalog, fences brokers that
-// were not heard of for a session timeout, and takes back those that are heard again.
+// sessions sends this broker's heartbeats to the active controller. On the active controller it fences brokers whose session
+// has timed out, and unfences those whose heartbeats resume.
 type sessions struct {
 	set *Set
 	// term is the one in which this node has begun to lead the catalog, 0 when it does not.
@@ -108,7 +108,7 @@ func (s *sessions) beat() {
 	s.set.links.Tell(leader, noteHeartbeat, encodeBeat(beat{epoch: own.Epoch, incarnation: own.Incarnation}))
 }
 
-// recordHeartbeat notes a heartbeat.
+// recordHeartbeat extends a broker's session.
 func (s *sessions) recordHeartbeat(b beat) {
 	if known := s.brokers[b.node]; known != nil && known.epoch == b.epoch {
 		known.heard, known.beaten = max(known.heard, b.at), true

@@ -187,7 +187,7 @@ type Set struct {
 	numbers  *shard.Numbers
 }
 
-// Identity is what the data directory says of itself.
+// Identity returns the identity of the data directory.
 func (s *Set) Identity() Identity { return s.identity }
 
 // WAL is the node's write-ahead log, for its numbers.
@@ -199,13 +199,14 @@ func (s *Set) Space() shard.Space { return *s.space.now.Load() }
 // Catalog returns the newest image applied here.
 func (s *Set) Catalog() *catalog.Image { return s.metadata.published.Load() }
 
-// WatchCatalog wakes w whenever a new image is published, until UnwatchCatalog. First watch, then look, then wait.
+// WatchCatalog wakes w whenever a new image is published, until UnwatchCatalog. Call it before reading the image, so that no
+// change is missed.
 func (s *Set) WatchCatalog(w host.Waiter) { s.metadata.changes.Add(w) }
 
 // UnwatchCatalog ends WatchCatalog.
 func (s *Set) UnwatchCatalog(w host.Waiter) { s.metadata.changes.Remove(w) }
 
-// Partition is a partition as one found it.
+// Partition is the result of a partition lookup.
 type Partition struct {
 	ID  partition.ID
 	Log *partition.Log

@@ -195,7 +195,7 @@ func (e fullDisk) handle(c *cluster) {
 	c.announce(c.own())
 }
 
-// setPeerFull says it to all shards.
+// setPeerFull informs all shards whether a node's disk is nearly full.
 func (c *cluster) setPeerFull(node int32, full bool) {
 	for _, s := range c.set.shards.Load().All {
 		s.SetFull(node, full)

@@ -69,7 +69,7 @@ func (d *stopped) close() error {
 	return errors.Join(err, d.lock.Close())
 }
 
-// LeftPartition is what the data directory of a node that does not run has of a partition.
+// LeftPartition describes a partition in the data directory of a stopped node.
 type LeftPartition struct {
 	Topic catalog.ID
 	// Name is what the topic was called when the node ran last; empty when it was deleted.
@@ -117,8 +117,8 @@ func ReadLeft(h host.Host, o wal.Options) (node int32, all []LeftPartition, err 
 	return d.identity.Node, all, nil
 }
 
-// Parted is where a partition of the directory goes another way than the cluster's: what lies behind it is only here. The cluster has said
-// of the newest epoch here which epoch it has at most, and where that ends; -1 when it has none so old.
+// Parted returns the offset at which the partition diverges from the cluster's; later records exist only in this directory.
+// epoch and end are the cluster's OffsetForLeaderEpoch response for the newest local epoch, -1 if it has none that old.
 func (p *LeftPartition) Parted(epoch int32, end int64) int64 {
 	own := p.End
 	for i := len(p.Epochs) - 1; i >= 0 && p.Epochs[i].Epoch > epoch; i-- {

@@ -162,8 +162,8 @@ func (m *mover) complete(image *catalog.Image) bool {
 	return now.Sub(m.together) >= abandonAfter
 }
 
-// LeftOf says whether this node should lead a partition and has not got it, since the catalog has lost that it moved or was deleted, and
-// where the records end that this node has by such a move; nil when it has none.
+// LeftOf examines a partition after a metadata recovery. missing reports that this node should lead it but does not have it,
+// because its reassignment or deletion was lost. end is the log end of a local replica that a lost reassignment left, or nil.
 func (s *Set) LeftOf(id catalog.PartitionID) (missing bool, end *int64) {
 	image := s.Catalog()
 	_, p, ok := image.Partition(id)

@@ -11,7 +11,7 @@ import (
 	"millrace/wal"
 )
 
-// CatalogLeft is what a data directory has of the cluster's metadata.
+// CatalogLeft describes the cluster metadata in a data directory.
 type CatalogLeft struct {
 	ClusterID string `json:"cluster"`
 	Node      int32  `json:"broker"`
@@ -27,8 +27,8 @@ type CatalogLeft struct {
 // numbersAhead is how many numbers of shards, replicas and producers are passed over, which lost controllers may have given.
 const numbersAhead = 1 << 20
 
-// RecoverCatalog tells what the data directory of a node that does not run has of the metadata. With alone its replica goes on as the only
-// one with a vote, so that the node can start without the others.
+// RecoverCatalog describes the cluster metadata in the data directory of a stopped node. With alone it also makes that replica
+// the only voter, so that the node can start without the others.
 func RecoverCatalog(h host.Host, o wal.Options, alone bool) (left CatalogLeft, err error) {
 	d, err := openStopped(h, o)
 	if err != nil {

@@ -10,16 +10,18 @@ import (
 	"millrace/node/shard"
 )
 
-// Who holds the catalog. Every broker has a replica of it. Those with a vote decide: one, three or five, as many as there are brokers
-// for, in different racks. The catalog's leader asks raft for one change after the other until that is so.
+// Every broker has a replica of the catalog. One, three or five of them, as many as the cluster allows and in different racks,
+// are the voters of the controller quorum. The active controller proposes one configuration change after the other until that
+// holds.
 
 // confChangeEvery is how often the leader tries again what could not be done.
 const confChangeEvery = 500 * time.Millisecond
 
-// VotersChosen is the feature that says that somebody has chosen the voters. Then only those are replaced whose directories are gone.
+// VotersChosen is the feature that marks the voters as chosen by an operator. Only voters whose directories are lost are then
+// replaced automatically.
 const VotersChosen = "millrace.voters.chosen"
 
-// keepVoters is the task that does that.
+// keepVoters is the task that maintains the controller quorum.
 func (s *Set) keepVoters(w host.Waiter) {
 	s.WatchCatalog(w)
 	s.changes.Add(w)
@@ -55,7 +57,7 @@ type holder struct {
 	rack       string
 }
 
-// nextConfChange is the next change that the replicas of the catalog need; false when they are as they should be. It is a pure function.
+// nextConfChange returns the next membership change that the catalog needs, or false if there is none. It is a pure function.
 func nextConfChange(image *catalog.Image, members []shard.Member, self int32, alive func(int32) bool) (shard.Reform, bool) {
 	for _, m := range image.Controllers {
 		if !slices.ContainsFunc(members, func(is shard.Member) bool { return is.Replica == m.Replica }) && m.Node != self && alive(m.Node) {

@@ -11,8 +11,8 @@ import (
 	"millrace/node/shard"
 )
 
-// SetVoter gives a replica of the catalog a vote, or takes it away, because somebody has said so. From then on nobody else chooses
-// voters. It returns when that is through. Errors: DUPLICATE_VOTER, VOTER_NOT_FOUND, INVALID_REQUEST when nobody would be left,
+// SetVoter promotes a catalog replica to voter, or demotes it, at an operator's request, and turns automatic voter selection
+// off. It returns when the change is complete. Errors: DUPLICATE_VOTER, VOTER_NOT_FOUND, INVALID_REQUEST for the last voter,
 // REQUEST_TIMED_OUT.
 func (s *Set) SetVoter(node int32, directory catalog.ID, vote bool, deadline host.Instant) (wire.ErrorCode, string) {
 	find := func() (shard.Member, bool) {
@@ -73,9 +73,9 @@ func (s *Set) awaitVote(m shard.Member, deadline host.Instant) (wire.ErrorCode, 
 	return wire.ErrNone, ""
 }
 
-// voteCount counts the votes in the catalog.
+// voteCount summarizes the controller quorum.
 type voteCount struct {
-	// votes is how many there are, there how many of them can be given now and later.
+	// votes is the number of voters, available the number of those that can vote now and later.
 	votes, available int
 	// gone are the nodes whose votes are with directories that never come back.
 	gone []int32
@@ -105,7 +105,7 @@ func count(image *catalog.Image, voters []Voter, without int32, alive func(int32
 	return b
 }
 
-// summary say how many votes are there and how many it takes.
+// summary describes how many voters are available and how many are needed.
 func (b voteCount) summary() string {
 	text := fmt.Sprintf("%d of %d votes on the cluster's metadata, and %d are needed", b.available, b.votes, b.votes/2+1)
 	if len(b.gone) > 0 {
@@ -114,8 +114,8 @@ func (b voteCount) summary() string {
 	return text
 }
 
-// SpareVote waits until nobody needs the vote of a broker whose directory is to be given up for good. If that does not come, the answer says
-// what is in the way: without a majority nobody could ever decide again.
+// SpareVote waits until the quorum can do without the vote of a broker whose directory is to be declared lost; losing the
+// quorum that way would be permanent. It returns "" on success, and otherwise the obstacle.
 func (s *Set) SpareVote(node int32, deadline host.Instant) string {
 	return s.awaitVoters(deadline, func(voters []Voter) string {
 		b := count(s.Catalog(), voters, node, s.Alive)
@@ -127,8 +127,8 @@ func (s *Set) SpareVote(node int32, deadline host.Instant) string {
 	})
 }
 
-// AwaitVotes waits until the votes of directories that were given up are with others, as far as there are others. Before that the loss of
-// another broker could leave too few who decide. The answer says so when it does not come.
+// AwaitVotes waits until the votes of lost directories have moved to other replicas, if there are any. Until then, losing
+// another broker could cost the quorum. It returns "" on success, and otherwise the obstacle.
 func (s *Set) AwaitVotes(deadline host.Instant) string {
 	return s.awaitVoters(deadline, func(voters []Voter) string {
 		if b := count(s.Catalog(), voters, -1, s.Alive); b.moves {
@@ -155,7 +155,7 @@ func (s *Set) awaitVoters(deadline host.Instant, wrong func([]Voter) string) str
 	return why
 }
 
-// requestConfChange asks the catalog's leader for a change of the voters; the answer is why it does not.
+// requestConfChange asks the active controller for a change of the voters, and returns the reason if it declines.
 func (s *Set) requestConfChange(change shard.Reform, deadline host.Instant) (string, bool) {
 	leader := s.Controller()
 	if leader < 0 {

@@ -2,8 +2,8 @@ package store
 
 import "millrace/node/host"
 
-// Watch wakes w whenever a shard's status or partitions, who leads, or who is alive changes, until Unwatch. First watch,
-// then look, then wait.
+// Watch wakes w whenever a shard's status, partitions or leader, or the set of reachable nodes changes, until Unwatch. Call it
+// before reading the state, so that no change is missed.
 func (s *Set) Watch(w host.Waiter) { s.changes.Add(w) }
 
 // Unwatch ends Watch.

@@ -1,13 +1,13 @@
-// Package batch is a Kafka record batch of format 2 as bytes: its header, the checks on what producers send, its records.
+// Package batch parses, validates and rewrites Kafka record batches of format 2.
 //
-// A batch travels through Millrace as the producer sent it. It is read from the socket once, checked where it lies
-// (Validate), given its offset and leader epoch in place (StampOffset), and written; nothing here copies an uncompressed
-// batch. Only compression.type, and records that number themselves wrongly, make a new one (Info.Rewritten).
+// A batch passes through Millrace as the producer sent it. It is read from the socket once, validated in place
+// (Validate), stamped with its offset and leader epoch (StampOffset), and written; this package never copies an
+// uncompressed batch. Only compression.type and incorrect offset deltas cause a batch to be rebuilt (Info.Rewritten).
 //
 // # Layout
 //
-// All numbers are big endian. The CRC32C covers everything from the attributes on, so that offset and epoch can be
-// stamped without touching it.
+// All numbers are big endian. The CRC32C covers everything from the attributes on, so offset and epoch can be stamped
+// without recomputing it.
 //
 //	 0  base offset        8   of the first record; stamped
 //	 8  length             4   of everything after this field
@@ -29,19 +29,20 @@
 //	         key length varint (-1: null) | key | value length varint (-1: null) | value |
 //	         headers varint | { key length varint | key | value length varint (-1: null) | value }
 //
-// Varints are zigzag, seven bits a byte, lowest first.
+// Varints are zigzag-encoded, seven bits per byte, least significant first.
 //
-// # Rules for producers
+// # Validation
 //
-// Validate follows Apache Kafka 4.3, in its order: one whole batch of format 2 with a known codec (zstd from Produce
-// 7), base offset 0 and a right CRC; at most max.message.bytes; count and last offset delta agree; no control batch;
-// a sequence with a producer id; then every record: its structure, a key where the topic is compacted, its timestamp.
-// Codes are Kafka's. Where Kafka answers UNKNOWN_SERVER_ERROR (a payload that does not decompress, an unknown codec),
-// the answer here is INVALID_RECORD or UNSUPPORTED_COMPRESSION_TYPE.
+// Validate follows Apache Kafka 4.3, in the same order: exactly one complete batch of format 2 with a known codec (zstd
+// from Produce version 7), base offset 0 and a valid CRC; at most max.message.bytes; count and last offset delta agree;
+// no control batch; a sequence number if there is a producer id; then, for every record, its structure, a key if the
+// topic is compacted, and its timestamp. The error codes are Kafka's, except that where Kafka returns
+// UNKNOWN_SERVER_ERROR (a payload that does not decompress, an unknown codec), Validate returns INVALID_RECORD or
+// UNSUPPORTED_COMPRESSION_TYPE.
 //
-// Compressed records are decompressed whole under a bound (MaxDecompressed, MESSAGE_TOO_LARGE above it, on which
-// clients split a batch); memory grows with what is there, never with what a frame claims. A batch gets little at
-// first (Room), and more when it asks (ErrRoom). Offset deltas that are not 0, 1, 2… are corrected, as Kafka does for
-// compressed batches; a greatest timestamp that is not true is corrected as well. Both changes of timestamp fields
-// correct the CRC by what changed (StampTime), since CRC is linear: no scan.
+// Compressed records are decompressed completely, up to MaxDecompressed. Above that limit the error is
+// MESSAGE_TOO_LARGE, which makes clients split the batch. Memory grows with the actual output, never with the size that
+// a frame declares: a batch gets a small buffer first (Room), and a larger one on request (ErrRoom). Offset deltas
+// other than 0, 1, 2… are corrected, as Kafka does for compressed batches, and so is an incorrect max timestamp. Since
+// a CRC is linear, both changes to timestamp fields update it incrementally (StampTime), without a scan.
 package batch

@@ -1,4 +1,4 @@
-// Package partitiontest has what the tests of several rooms need to write to partitions and to read them.
+// Package partitiontest has helpers with which the tests of several packages write and read partitions.
 package partitiontest
 
 import (
