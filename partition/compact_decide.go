@@ -82,10 +82,10 @@ func (v *View) Dirt(c CompactionConfig, wall int64) Dirt {
 	case v.Dropped:
 		return d
 	case v.Compacting:
-		d.Held = "it was compacted, and the new files take their place at the next checkpoint"
+		d.Held = "it was compacted; the new segments replace the old ones at the next checkpoint"
 		return d
 	case !v.Whole:
-		d.Held = "records are missing here and are being filled in"
+		d.Held = "the replica is missing records and is being repaired"
 		return d
 	}
 	oldest := int64(math.MaxInt64)
@@ -122,7 +122,7 @@ func (v *View) Dirt(c CompactionConfig, wall int64) Dirt {
 	return d
 }
 
-const heldByCheckpoint = "no checkpoint has it yet"
+const heldByCheckpoint = "it is not covered by a checkpoint yet"
 
 // held says why a segment cannot be compacted yet.
 func (v *View) held(s *SegmentInfo, c CompactionConfig, wall int64) string {

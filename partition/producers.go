@@ -132,7 +132,7 @@ func (p *Producers) Check(s Sequence) (v Verdict, base, timestamp int64, err err
 		next = batch.AddSequence(last, 1)
 	}
 	if !s.Transactional && e.transactionStart >= 0 {
-		return Accept, 0, 0, refuse(batch.InvalidTxnState, "producer %d has a transaction open, and the batch does not belong to it", s.ProducerID)
+		return Accept, 0, 0, refuse(batch.InvalidTxnState, "producer %d has an open transaction, and the batch does not belong to it", s.ProducerID)
 	}
 	if s.First != next {
 		return Accept, 0, 0, refuse(batch.OutOfOrderSequenceNumber,

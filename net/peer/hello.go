@@ -111,7 +111,7 @@ func decodeGreeting(b []byte) (g greeting, err error) {
 func agree(g *greeting) (uint16, error) {
 	v := min(g.version, version)
 	if v < g.oldest || v < oldest {
-		return 0, fmt.Errorf("node %d speaks versions %d to %d of the protocol between nodes, this one %d to %d",
+		return 0, fmt.Errorf("node %d supports peer protocol versions %d to %d, this node %d to %d",
 			g.hello.Node, g.oldest, g.version, oldest, version)
 	}
 	return v, nil
@@ -151,13 +151,13 @@ func (k *known) refusal(h Hello) error {
 	switch was := k.hello; {
 	case !k.seen:
 	case h.Directory != was.Directory && k.connected:
-		return fmt.Errorf("node %d is here already with another data directory (%x, not %x): two nodes have one id", h.Node, was.Directory, h.Directory)
+		return fmt.Errorf("node %d is already connected with another data directory (%x, not %x): two nodes have the same id", h.Node, was.Directory, h.Directory)
 	case h.Directory != was.Directory:
 	case h.Boots < was.Boots:
-		return OldCopyError(fmt.Sprintf("node %d is on its start %d of data directory %x, which was seen on start %d: this is an old copy of the directory, "+
-			"or a copy of it was started meanwhile; %s", h.Node, h.Boots, h.Directory, was.Boots, AdviceOnCopies))
+		return OldCopyError(fmt.Sprintf("node %d has boot count %d on data directory %x, but %d was seen before: this is an old copy of the directory, "+
+			"or a copy of it was started since; %s", h.Node, h.Boots, h.Directory, was.Boots, AdviceOnCopies))
 	case h.Boots == was.Boots && h.Incarnation != was.Incarnation:
-		return fmt.Errorf("node %d runs twice on copies of data directory %x (start %d): stop one of the two and delete its copy", h.Node, h.Directory, h.Boots)
+		return fmt.Errorf("node %d runs twice on copies of data directory %x (boot count %d): stop one of the two and delete its directory", h.Node, h.Directory, h.Boots)
 	}
 	return nil
 }
@@ -166,13 +166,13 @@ func (k *known) refusal(h Hello) error {
 func contradicts(h Hello, self int32, dialled *int32, certified bool, identity string) error {
 	switch {
 	case h.Node == self:
-		return fmt.Errorf("the peer says that it is node %d, as this one", h.Node)
+		return fmt.Errorf("the peer has the same node id as this node, %d", h.Node)
 	case dialled != nil && h.Node != *dialled:
-		return fmt.Errorf("the address of node %d is that of node %d", *dialled, h.Node)
+		return fmt.Errorf("the address of node %d belongs to node %d", *dialled, h.Node)
 	case certified && identity == "":
 		return fmt.Errorf("node %d has no certificate", h.Node)
 	case identity != "" && identity != certificateName(max(h.Node, ^h.Node)): // a guest has the complement of its id
-		return fmt.Errorf("the certificate is that of %q, not of node-%d", identity, h.Node)
+		return fmt.Errorf("the certificate is for %q, not for node-%d", identity, h.Node)
 	}
 	return nil
 }

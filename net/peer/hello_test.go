@@ -41,7 +41,7 @@ func TestRefusals(t *testing.T) {
 		{"old copy", known{base, true, false}, change(func(h *Hello) { h.Boots, h.Incarnation = 6, [16]byte{6} }), "old copy"},
 		{"runs twice", known{base, true, false}, change(func(h *Hello) { h.Incarnation = [16]byte{6} }), "runs twice"},
 		{"other disk", known{base, true, false}, change(func(h *Hello) { h.Directory, h.Boots = [16]byte{2}, 1 }), ""},
-		{"other disk at the same time", known{base, true, true}, change(func(h *Hello) { h.Directory, h.Boots = [16]byte{2}, 1 }), "two nodes have one id"},
+		{"other disk at the same time", known{base, true, true}, change(func(h *Hello) { h.Directory, h.Boots = [16]byte{2}, 1 }), "two nodes have the same id"},
 	} {
 		err := c.k.refusal(c.h)
 		if (err == nil) != (c.why == "") || err != nil && !strings.Contains(err.Error(), c.why) {
@@ -58,8 +58,8 @@ func TestRefusals(t *testing.T) {
 		why       string
 	}{
 		{"nothing against it", 1, nil, false, "", ""},
-		{"this node", 2, nil, false, "", "as this one"},
-		{"other address", 1, &three, false, "", "that of node 2"},
+		{"this node", 2, nil, false, "", "same node id as this node"},
+		{"other address", 1, &three, false, "", "belongs to node 2"},
 		{"certificate", 1, nil, true, "node-2", ""},
 		{"certificate of another", 1, nil, false, "node-21", "certificate"},
 		{"no certificate", 1, nil, true, "", "no certificate"},

@@ -273,7 +273,7 @@ func (in *inbound) sendAnswer(f *framer, q *answered) error {
 	now := in.l.host.Clock.Now()
 	if now >= q.deadline {
 		// Nobody waits any more, but the caller counts it as open until it hears of it.
-		q.status, q.text, q.parts = answerFail, "served too late", nil
+		q.status, q.text, q.parts = answerFail, "deadline exceeded", nil
 	}
 	size, flags := int64(0), uint32(0)
 	for _, p := range q.parts {
@@ -282,7 +282,7 @@ func (in *inbound) sendAnswer(f *framer, q *answered) error {
 		}
 	}
 	if size > int64(in.l.options.MaxFrameBytes-answerSize) {
-		q.status, q.text, q.parts, flags = answerFail, fmt.Sprintf("an answer of %d bytes is larger than a frame may be", size), nil, 0
+		q.status, q.text, q.parts, flags = answerFail, fmt.Sprintf("a response of %d bytes exceeds the frame size limit", size), nil, 0
 	}
 	f.heads = appendAnswer(f.begin(answerSize+len(q.text)), q.status, q.id, q.text)
 	for _, p := range q.parts {

@@ -50,7 +50,7 @@ func (a *admission) check(b *batch.Info, of *Transaction) (v partition.Verdict, 
 			return partition.Accept, 0, 0, nil
 		case of.Begins && known < 0 && b.BaseSequence != 0:
 			return partition.Accept, 0, 0, &batch.Error{Code: batch.OutOfOrderSequenceNumber,
-				Message: fmt.Sprintf("producer %d is not known here and begins with sequence %d", b.ProducerID, b.BaseSequence)}
+				Message: fmt.Sprintf("unknown producer %d starts at sequence %d", b.ProducerID, b.BaseSequence)}
 		}
 	}
 	return a.known().Check(partition.SequenceOf(&b.Header))

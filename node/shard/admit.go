@@ -195,16 +195,16 @@ func (a *admitter) rollBefore(q *request, into *proposal) {
 // refuse says whether the state of the disk, or of the shard, forbids a request.
 func (a *admitter) refuse(q *request) (Result, bool) {
 	space := a.space
-	const full = "the disk is nearly full: make room, or delete records or topics"
+	const full = "the disk is nearly full: free disk space, or delete records or topics"
 	switch q.kind {
 	case kindBatch, kindLogStart, kindRoll:
 		if p := a.partitions.byID[q.partition]; p == nil {
 			return Result{Error: wire.ErrUnknownTopicOrPartition}, true
 		} else if !p.lives() {
-			return Result{Error: wire.ErrNotLeaderOrFollower, Message: "the partition is on its way to another shard"}, true
+			return Result{Error: wire.ErrNotLeaderOrFollower, Message: "the partition is being reassigned"}, true
 		}
 		if q.kind == kindBatch && q.acks == -1 && a.others.minInSync(a.partitions.byID[q.partition]) > a.others.inSync() {
-			return Result{Error: wire.ErrNotEnoughReplicas, Message: "there are fewer replicas in sync than min.insync.replicas asks for"}, true
+			return Result{Error: wire.ErrNotEnoughReplicas, Message: "there are fewer in-sync replicas than min.insync.replicas requires"}, true
 		}
 		if q.marker != nil {
 			return Result{}, false // what waits for the end of a transaction holds more space than the marker needs
@@ -216,7 +216,7 @@ func (a *admitter) refuse(q *request) (Result, bool) {
 			return Result{Error: wire.ErrKafkaStorageError, Message: full}, true
 		}
 		if q.kind == kindBatch && a.others.full(a.tick) {
-			return Result{Error: wire.ErrKafkaStorageError, Message: "the disks of so many replicas are nearly full that no majority is left: make room there, or delete records or topics"}, true
+			return Result{Error: wire.ErrKafkaStorageError, Message: "the disks of too many replicas are nearly full to reach a quorum: free disk space there, or delete records or topics"}, true
 		}
 	case kindCommand: // an adoption follows from one that had room: a start, which waits for it, must not fail
 		if !space.Grow && !a.machine.Frees(q.command, space.Coordinate) {
@@ -241,7 +241,7 @@ func (a *admitter) admitBatch(q *request, into *proposal) {
 	if b.Idempotent() {
 		known := given.known().Knows(b.ProducerID, b.ProducerEpoch)
 		if (a.turned.precede(q) || q.next) && !known {
-			q.answer(Result{Error: wire.ErrNotLeaderOrFollower, Message: "an earlier batch of this producer was refused and has not come again"})
+			q.answer(Result{Error: wire.ErrNotLeaderOrFollower, Message: "an earlier batch of this producer was rejected and has not been retried"})
 			return
 		}
 		verdict, base, timestamp, err := given.check(b, q.transaction)
@@ -258,7 +258,7 @@ func (a *admitter) admitBatch(q *request, into *proposal) {
 			return
 		}
 		if !known && b.BaseSequence != 0 && a.inherited(p) {
-			q.answer(Result{Error: wire.ErrNotLeaderOrFollower, Message: "the partition has a new leader, and an earlier batch of this producer may still come"})
+			q.answer(Result{Error: wire.ErrNotLeaderOrFollower, Message: "the partition has a new leader, and an earlier batch of this producer may still be in flight"})
 			return
 		}
 		if refused, ok := a.opens(q, p, given.known()); !ok {

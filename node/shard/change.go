@@ -36,7 +36,7 @@ func (s *Shard) Reform(change Reform) (*host.Future[string], bool) {
 
 func (r *replica) proposeConfChange(c *Reform) string {
 	if r.dead || !r.serving || r.transferring || r.id != 0 {
-		return "this replica does not lead"
+		return "this replica is not the leader"
 	}
 	r.wake(nil)
 	r.measure()
@@ -82,11 +82,11 @@ func (c *Reform) raft() *raftpb.ConfChangeV2 {
 // vote afterwards was heard of lately: otherwise nothing would be committed any more.
 func (k *others) allows(c *Reform, last uint64, now host.Instant, tick int) string {
 	if k.joint() {
-		return "another change of the members is under way"
+		return "another membership change is in progress"
 	}
 	for _, m := range c.Learn {
 		if k.find(m.Replica) != nil || m.Replica == k.self {
-			return fmt.Sprintf("replica %d is a member already", m.Replica)
+			return fmt.Sprintf("replica %d is already a member", m.Replica)
 		}
 	}
 	voters, heard := 0, 0
@@ -95,10 +95,10 @@ func (k *others) allows(c *Reform, last uint64, now host.Instant, tick int) stri
 		other := k.find(m.Replica)
 		if slices.Contains(c.Vote, m.Replica) {
 			if !m.Learner {
-				return fmt.Sprintf("node %d has a vote already", m.Node)
+				return fmt.Sprintf("node %d is already a voter", m.Node)
 			}
 			if other.match < last && now.Sub(other.caughtUp) > mostLag || other.match == 0 {
-				return fmt.Sprintf("node %d has not got the whole catalog yet", m.Node)
+				return fmt.Sprintf("node %d has not caught up with the cluster metadata yet", m.Node)
 			}
 			votes = true
 		}
@@ -115,7 +115,7 @@ func (k *others) allows(c *Reform, last uint64, now host.Instant, tick int) stri
 		}
 	}
 	if heard <= voters/2 {
-		return fmt.Sprintf("of %d voters that there would be, only %d can be heard", voters, heard)
+		return fmt.Sprintf("the new quorum would have %d voters, of which only %d are reachable", voters, heard)
 	}
 	return ""
 }

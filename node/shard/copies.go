@@ -44,7 +44,7 @@ func (l *lagging) abandon() {
 
 func tooFewAfterAppend(result Result) Result {
 	result.Error = wire.ErrNotEnoughReplicasAfterAppend
-	result.Message = "the batch is committed, but there are not as many copies in sync as min.insync.replicas asks for"
+	result.Message = "the batch is committed, but there are fewer in-sync replicas than min.insync.replicas requires"
 	return result
 }
 

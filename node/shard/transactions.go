@@ -144,7 +144,7 @@ func (s *joins) open(key joinKey, epoch int16, t *Transaction) (Result, bool) {
 	}
 	switch j := s.known[key]; {
 	case t.Ticket.term != s.term:
-		return Result{Error: wire.ErrNotLeaderOrFollower, Message: "the transaction joined the partition at another leader"}, false
+		return Result{Error: wire.ErrNotLeaderOrFollower, Message: "the partition was added to the transaction under a different leader"}, false
 	case t.Ticket.number != 0 && t.Ticket.number == j.ticket && j.ended.before(epoch, t.Number):
 		s.known[key] = joined{number: t.Number}
 	default:
@@ -177,10 +177,10 @@ func (a *admitter) admitMarker(q *request, into *proposal) {
 	state := given.known().Of(m.ProducerID)
 	switch {
 	case state.Epoch > m.Epoch, state.Epoch == m.Epoch && state.TransactionStart >= 0 && (m.Raised || j.number > m.Number):
-		q.answer(Result{Error: wire.ErrInvalidProducerEpoch, Message: "the marker is of an earlier transaction"})
+		q.answer(Result{Error: wire.ErrInvalidProducerEpoch, Message: "the marker belongs to an earlier transaction"})
 		return
 	case state.CoordinatorEpoch > m.CoordinatorEpoch:
-		q.answer(Result{Error: wire.ErrTransactionCoordinatorFenced, Message: "a newer coordinator has ended transactions here"})
+		q.answer(Result{Error: wire.ErrTransactionCoordinatorFenced, Message: "a newer transaction coordinator has written markers to this partition"})
 		return
 	case state.Epoch == m.Epoch && state.TransactionStart < 0 && state.CoordinatorEpoch == m.CoordinatorEpoch:
 		joins.pass(key, m)

@@ -21,11 +21,11 @@ func admit(self *Identity, peers []int32, image *catalog.Image, hello peer.Hello
 	case self.formed() && hello.Node < 0: // it can ask to be taken in, and nothing else
 		return nil
 	case !known && !founder && !slices.Contains(peers, hello.Node) && (!self.formed() || hello.Cluster != self.ClusterID):
-		return fmt.Errorf("node %d is not among the peers %s with which node %d was started", hello.Node, listNodes(peers), self.Node)
+		return fmt.Errorf("node %d is not in the peer list (%s) of node %d", hello.Node, listNodes(peers), self.Node)
 	case !self.formed():
 		return nil
 	case hello.Cluster != "" && hello.Cluster != self.ClusterID:
-		return fmt.Errorf("node %d belongs to cluster %s, node %d to cluster %s: check the list of peers and the data directories",
+		return fmt.Errorf("node %d belongs to cluster %s, node %d to cluster %s: check the peer list and the data directories",
 			hello.Node, hello.Cluster, self.Node, self.ClusterID)
 	}
 	if node, gone := image.Gone.Get(hello.Directory); gone {
@@ -63,7 +63,7 @@ var goneForGood = catalog.GivenUp[strings.LastIndex(catalog.GivenUp, "%d")+len("
 
 // notMember is the error text for an empty node that was started with the peers of a cluster it is not part of.
 func notMember(node int32, cluster string, nodes []int32) string {
-	return fmt.Sprintf("node %d is not a member of cluster %s, which consists of the nodes %s: let it join with `millrace start --join HOST:PORT`",
+	return fmt.Sprintf("node %d is not a member of cluster %s (nodes %s): add it with `millrace start --join HOST:PORT`",
 		node, cluster, listNodes(nodes))
 }
 
@@ -71,10 +71,10 @@ func notMember(node int32, cluster string, nodes []int32) string {
 func copied(b *catalog.Broker, hello peer.Hello) error {
 	switch {
 	case hello.Boots < b.Boots:
-		return peer.OldCopyError(fmt.Sprintf("the data directory of node %d is an old copy, or a copy of it was started meanwhile: this is its start %d, "+
-			"but the cluster has seen start %d; %s", hello.Node, hello.Boots, b.Boots, peer.AdviceOnCopies))
+		return peer.OldCopyError(fmt.Sprintf("the data directory of node %d is an old copy, or a copy of it was started since: its boot count is %d, "+
+			"but the cluster has seen %d; %s", hello.Node, hello.Boots, b.Boots, peer.AdviceOnCopies))
 	case hello.Boots == b.Boots && b.Incarnation != catalog.ID{} && hello.Incarnation != b.Incarnation:
-		return fmt.Errorf("the data directory of node %d is a copy, and another process runs on the original: stop one of the two, and delete its copy", hello.Node)
+		return fmt.Errorf("the data directory of node %d is a copy, and another process runs on the original: stop one of the two and delete its directory", hello.Node)
 	}
 	return nil
 }

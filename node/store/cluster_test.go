@@ -44,7 +44,7 @@ func TestFounding(t *testing.T) {
 		{"all are empty", 1, []introduced{empty(2), empty(3)}, "found"},
 		{"not the lowest", 2, []introduced{empty(1), empty(3)}, "wait"},
 		{"one is formed", 2, []introduced{formed(1)}, "join"},
-		{"the founder was wiped", 1, []introduced{empty(2), with(formed(3), func(i *introduced) { i.controllers[0].Directory = catalog.ID{9} })}, "error: is a member of cluster c with the data directory"},
+		{"the founder was wiped", 1, []introduced{empty(2), with(formed(3), func(i *introduced) { i.controllers[0].Directory = catalog.ID{9} })}, "error: is registered in cluster c with data directory"},
 		{"not a member", 3, []introduced{with(formed(1), func(i *introduced) { i.controllers = i.controllers[:2] })}, "error: is not a member"},
 		{"other peers", 1, []introduced{with(empty(2), func(i *introduced) { i.peers = []int32{1, 2, 4} })}, "error: started with peers 1, 2, 4"},
 		{"another node's address", 1, []introduced{with(empty(3), func(i *introduced) { i.node = 2 })}, "error: correct the list"},
@@ -91,11 +91,11 @@ func TestAdmission(t *testing.T) {
 		{"the registered one", self, peer.Hello{Cluster: "c", Node: 2, Directory: [16]byte{2}, Incarnation: [16]byte{7}, Boots: 5}, ""},
 		{"a member that has not heard yet", self, peer.Hello{Node: 3, Directory: [16]byte{3}, Boots: 1}, ""},
 		{"another cluster", self, peer.Hello{Cluster: "d", Node: 2, Directory: [16]byte{2}, Boots: 6}, "belongs to cluster d"},
-		{"a wiped disk", self, peer.Hello{Node: 2, Directory: [16]byte{8}, Boots: 1}, "this one is another"},
+		{"a wiped disk", self, peer.Hello{Node: 2, Directory: [16]byte{8}, Boots: 1}, "started with another"},
 		{"an old copy", self, peer.Hello{Cluster: "c", Node: 2, Directory: [16]byte{2}, Incarnation: [16]byte{9}, Boots: 4}, "is an old copy"},
 		{"a clone", self, peer.Hello{Cluster: "c", Node: 2, Directory: [16]byte{2}, Incarnation: [16]byte{9}, Boots: 5}, "is a copy"},
 		{"no member", self, peer.Hello{Node: 4, Directory: [16]byte{4}, Boots: 1}, "is not a member"},
-		{"a stranger", self, peer.Hello{Node: 5, Directory: [16]byte{5}, Boots: 1}, "is not among the peers"},
+		{"a stranger", self, peer.Hello{Node: 5, Directory: [16]byte{5}, Boots: 1}, "is not in the peer list"},
 		{"anybody, before there is a cluster", &Identity{Node: 1}, peer.Hello{Cluster: "c", Node: 2, Directory: [16]byte{2}, Boots: 6}, ""},
 	} {
 		err := admit(c.self, peers, image, c.hello)

@@ -31,7 +31,7 @@ const (
 	fillChanged = 2 // the file has changed: ask for the list again
 )
 
-var errNotHere = errors.New("the partition is not there")
+var errNotHere = errors.New("partition not found")
 
 // wanted is a question of filling: a partition, and for a range where it lies.
 type wanted struct {
@@ -53,13 +53,13 @@ func (w *wanted) encode() []byte {
 func decodeWanted(b []byte) (wanted, error) {
 	var w wanted
 	if len(b) == 0 || b[0] != fillVersion {
-		return w, fmt.Errorf("a question of filling is of another release")
+		return w, fmt.Errorf("unsupported version of a repair request")
 	}
 	f := fieldsOf(b[1:])
 	w.shard, w.id.Topic, w.id.Index = f.Unsigned(), f.ID(), f.Int32()
 	w.base, w.generation, w.position, w.offset, w.bytes = f.Signed(), f.Signed(), f.Signed(), f.Signed(), f.Signed()
 	if f.done() != nil {
-		return w, fmt.Errorf("a question of filling is damaged")
+		return w, fmt.Errorf("malformed repair request")
 	}
 	return w, nil
 }

@@ -125,15 +125,15 @@ type introduced struct {
 func decodeIntroduction(b []byte) (introduced, error) {
 	var i introduction
 	if err := json.Unmarshal(b, &i); err != nil {
-		return introduced{}, fmt.Errorf("read an introduction: %w", err)
+		return introduced{}, fmt.Errorf("decode bootstrap message: %w", err)
 	}
 	if i.Version != introductionVersion {
-		return introduced{}, fmt.Errorf("an introduction of version %d: this release knows %d only", i.Version, introductionVersion)
+		return introduced{}, fmt.Errorf("unsupported bootstrap message version %d: this release supports only %d", i.Version, introductionVersion)
 	}
 	out := introduced{node: i.Node, peers: i.Peers, cluster: i.Cluster, level: max(i.Level, level.One), generation: i.Generation}
 	var err error
 	if out.directory, err = catalog.ParseID(i.Directory); err != nil {
-		return introduced{}, fmt.Errorf("read an introduction: %w", err)
+		return introduced{}, fmt.Errorf("decode bootstrap message: %w", err)
 	}
 	out.controllers, err = controllersFromMeta(i.Controllers)
 	return out, err
@@ -205,9 +205,9 @@ const replaceCommand = "millrace broker replace"
 
 // wrongDirectory is the error text for a node whose data directory is not the registered one.
 func wrongDirectory(node int32, cluster string, known catalog.ID) string {
-	return fmt.Sprintf("node %d is a member of cluster %s with the data directory %s, and this one is another: "+
-		"start it with the directory that it had, or restore that, since it may have acknowledged what this one does not have; "+
-		"if the disk is lost, the cluster takes this one in its place with `%s %d`", node, cluster, known, replaceCommand, node)
+	return fmt.Sprintf("node %d is registered in cluster %s with data directory %s, but was started with another: "+
+		"start it with its original directory or restore that, because it may hold acknowledged records; "+
+		"if the disk is lost, replace it with `%s %d`", node, cluster, known, replaceCommand, node)
 }
 
 // form waits until the node belongs to a cluster, and makes that durable.

@@ -55,14 +55,14 @@ func (s *Set) ChangeIf(c catalog.Command, allowed func(*catalog.Image) bool, dea
 		case fate == decided:
 			return change.finish(result)
 		case fate == unknown && !repeatable(c):
-			return catalog.Result{Error: wire.ErrRequestTimedOut, Message: "the catalog's leader was lost before it answered"}
+			return catalog.Result{Error: wire.ErrRequestTimedOut, Message: "the active controller was lost before it responded"}
 		case fate == unknown:
 			if err := change.renew(); err != nil {
-				return catalog.Result{Error: wire.ErrRequestTimedOut, Message: "the catalog's leader was lost before it answered"}
+				return catalog.Result{Error: wire.ErrRequestTimedOut, Message: "the active controller was lost before it responded"}
 			}
 		}
 		if now := s.host.Clock.Now(); now >= deadline || s.over() {
-			return catalog.Result{Error: wire.ErrRequestTimedOut, Message: "the catalog did not answer in time"}
+			return catalog.Result{Error: wire.ErrRequestTimedOut, Message: "timed out waiting for the controller"}
 		}
 		change.waiter.WaitUntil(min(deadline, s.host.Clock.Now().Add(retryAfter)))
 	}
@@ -192,7 +192,7 @@ func (c *change) propose(term uint64) (shard.Result, bool) {
 func (c *change) finish(result catalog.Result) catalog.Result {
 	image, ok := c.await(result.Index)
 	if !ok {
-		return catalog.Result{Error: wire.ErrRequestTimedOut, Message: "the change was made, but this node has not seen it yet"}
+		return catalog.Result{Error: wire.ErrRequestTimedOut, Message: "the change was committed, but this broker has not applied it yet"}
 	}
 	if c.repeated && result.Error != wire.ErrNone {
 		result = c.resolveRetry(result, image)

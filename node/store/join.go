@@ -314,11 +314,11 @@ func (*joinHandler) Down(int32) {}
 func (h handler) serveAdmit(from int32, question []byte) ([]byte, error) {
 	var q joinRequest
 	if err := json.Unmarshal(question, &q); err != nil {
-		return nil, fmt.Errorf("read an application: %w", err)
+		return nil, fmt.Errorf("decode join request: %w", err)
 	}
 	directory, err := catalog.ParseID(q.Directory)
 	if err != nil {
-		return nil, fmt.Errorf("read an application: %w", err)
+		return nil, fmt.Errorf("decode join request: %w", err)
 	}
 	a, err := h.set.membership.admitBroker(&q, directory, guest(from))
 	if err != nil {
@@ -331,10 +331,10 @@ func (h handler) serveAdmit(from int32, question []byte) ([]byte, error) {
 func (m *membership) admitBroker(q *joinRequest, directory catalog.ID, guest bool) (*joinResponse, error) {
 	s := m.set
 	if _, ready := s.shards.Load().Get(0); !ready {
-		return nil, errors.New("this node is just starting")
+		return nil, errors.New("this node is still starting")
 	}
 	if _, code := s.ReadCatalog(s.host.Clock.Now().Add(servedFor)); code != wire.ErrNone { // what this node has may be old
-		return nil, errors.New("the catalog has no leader at the moment")
+		return nil, errors.New("no active controller")
 	}
 	if refused := s.refuseLevel(catalog.AdmitBroker{}); refused != nil {
 		return &joinResponse{Refused: refused.Message}, nil
@@ -355,14 +355,14 @@ func (m *membership) admitBroker(q *joinRequest, directory catalog.ID, guest boo
 	admitted := func(c catalog.Member) bool { return c.Directory == directory }
 	switch image := s.Catalog(); {
 	case mute >= 0 && !slices.ContainsFunc(image.Controllers, admitted):
-		return &joinResponse{Refused: fmt.Sprintf("clients would not find broker %d by the others, since it listens on all addresses of its machine: "+
-			"start it again with --advertise HOST:PORT", mute)}, nil
+		return &joinResponse{Refused: fmt.Sprintf("broker %d advertises a wildcard address, which clients of the other brokers cannot connect to: "+
+			"restart it with --advertise HOST:PORT", mute)}, nil
 	case q.Knows < image.Level():
-		return &joinResponse{Refused: fmt.Sprintf("the cluster is at level %d, and this release knows levels up to %d only: use a newer one", image.Level(), q.Knows)}, nil
+		return &joinResponse{Refused: fmt.Sprintf("the cluster is at feature level %d, but this release supports levels up to %d only: use a newer release", image.Level(), q.Knows)}, nil
 	case s.o.RefuseJoins && !slices.ContainsFunc(image.Controllers, admitted):
 		return &joinResponse{Refused: "clients of this cluster must authenticate, so brokers must too: start all of them with --secret-file or --peer-certificate"}, nil
 	case len(s.o.Secret) == 0 && s.o.PeerTransport == nil && !peer.Loopback(q.Peer):
-		return &joinResponse{Refused: fmt.Sprintf("the new node listens for others on %s, beyond this machine, and the cluster has neither a secret nor certificates", q.Peer)}, nil
+		return &joinResponse{Refused: fmt.Sprintf("the peer address of the new node, %s, is not a loopback address, and the cluster has neither a secret nor certificates", q.Peer)}, nil
 	}
 	r := s.Change(catalog.AdmitBroker{Node: q.Node, Directory: directory, Peer: q.Peer}, s.host.Clock.Now().Add(servedFor))
 	switch r.Error {

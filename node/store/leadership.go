@@ -162,7 +162,7 @@ func (s *Set) ElectPreferred(t *catalog.Topic, index int, deadline host.Instant)
 		}
 		switch {
 		case ok && leader.Node == preferred && first:
-			return wire.ErrElectionNotNeeded, fmt.Sprintf("node %d leads the partition already", preferred)
+			return wire.ErrElectionNotNeeded, fmt.Sprintf("node %d is already the leader of the partition", preferred)
 		case ok && leader.Node == preferred:
 			return wire.ErrNone, ""
 		case ok && (!slices.Contains(leader.InSync, preferred) || !s.Alive(preferred)):

@@ -88,7 +88,7 @@ func (h handler) Serve(from int32, kind uint8, request []byte) ([]host.Part, fun
 		answer, err := h.serveAdmit(from, request)
 		return []host.Part{{Bytes: answer}}, nil, err
 	case guest(from):
-		return nil, nil, errors.New("a guest can only ask to be taken in")
+		return nil, nil, errors.New("a node outside the cluster may send only join requests")
 	case kind == callIntroduce:
 		if _, err := decodeIntroduction(request); err != nil {
 			return nil, nil, err

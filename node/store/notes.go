@@ -10,7 +10,7 @@ import (
 // noteVersion begins every note between nodes.
 const noteVersion = 0
 
-var errNote = errors.New("malformed, or of a newer release")
+var errNote = errors.New("malformed message, or one from a newer release")
 
 // fields reads a note, an answer or a question.
 type fields struct{ sections.Fields }

@@ -345,7 +345,7 @@ func (c *clusterWorld) refusals(h host.Host) error {
 	}
 
 	c.nodes[2].ReplaceDisk()
-	if err := c.refusedStart(h, 2, "is a member of cluster "+cluster+" with the data directory"); err != nil {
+	if err := c.refusedStart(h, 2, "is registered in cluster "+cluster+" with data directory"); err != nil {
 		return fmt.Errorf("a wiped disk: %w", err)
 	}
 

@@ -74,7 +74,7 @@ func TestVotesAreCounted(t *testing.T) {
 	if b := count(image, voters, -1, func(n int32) bool { return n != 4 }); b.moves {
 		t.Errorf("its vote waits for a new disk: %+v", b)
 	}
-	want := "1 of 3 votes on the cluster's metadata, and 2 are needed; the vote of broker 3, which was given up, has not moved yet"
+	want := "1 of 3 controller quorum voters available, and 2 are needed; the vote of broker 3, whose disk was declared lost, has not been transferred yet"
 	if got := count(image, voters, 2, all).summary(); got != want {
 		t.Errorf("without broker 2, too: %s", got)
 	}

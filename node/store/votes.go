@@ -26,11 +26,11 @@ func (s *Set) SetVoter(node int32, directory catalog.ID, vote bool, deadline hos
 	m, ok := find()
 	switch {
 	case !ok:
-		return wire.ErrVoterNotFound, fmt.Sprintf("node %d with the data directory %s has no replica of the catalog", node, directory)
+		return wire.ErrVoterNotFound, fmt.Sprintf("node %d with data directory %s has no replica of the cluster metadata", node, directory)
 	case vote && !m.Learner:
-		return wire.ErrDuplicateVoter, fmt.Sprintf("node %d is a voter already", node)
+		return wire.ErrDuplicateVoter, fmt.Sprintf("node %d is already a voter", node)
 	case !vote && m.Learner:
-		return wire.ErrVoterNotFound, fmt.Sprintf("node %d is no voter", node)
+		return wire.ErrVoterNotFound, fmt.Sprintf("node %d is not a voter", node)
 	case !vote && len(s.VotingNodes()) == 1:
 		return wire.ErrInvalidRequest, fmt.Sprintf("node %d is the only voter", node)
 	}
@@ -43,7 +43,7 @@ func (s *Set) SetVoter(node int32, directory catalog.ID, vote bool, deadline hos
 	if !vote {
 		change = shard.Reform{Rest: []uint64{m.Replica}}
 	}
-	why := "the catalog has no leader"
+	why := "no active controller"
 	for {
 		if m, ok := find(); ok && m.Learner != vote {
 			return s.awaitVote(m, deadline)
@@ -107,9 +107,9 @@ func count(image *catalog.Image, voters []Voter, without int32, alive func(int32
 
 // summary describes how many voters are available and how many are needed.
 func (b voteCount) summary() string {
-	text := fmt.Sprintf("%d of %d votes on the cluster's metadata, and %d are needed", b.available, b.votes, b.votes/2+1)
+	text := fmt.Sprintf("%d of %d controller quorum voters available, and %d are needed", b.available, b.votes, b.votes/2+1)
 	if len(b.gone) > 0 {
-		text += fmt.Sprintf("; the vote of %s, which was given up, has not moved yet", brokers(b.gone))
+		text += fmt.Sprintf("; the vote of %s, whose disk was declared lost, has not been transferred yet", brokers(b.gone))
 	}
 	return text
 }
@@ -140,7 +140,7 @@ func (s *Set) AwaitVotes(deadline host.Instant) string {
 
 // awaitVoters asks who has a vote until nothing is wrong with that any more, or returns what is.
 func (s *Set) awaitVoters(deadline host.Instant, wrong func([]Voter) string) string {
-	why := "nobody tells who has a vote on the cluster's metadata"
+	why := "the state of the controller quorum is unavailable"
 	for !s.over() {
 		if q, code := s.Quorum(deadline); code == wire.ErrNone {
 			if why = wrong(q.Voters); why == "" {

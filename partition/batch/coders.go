@@ -25,7 +25,7 @@ const (
 const snappyRatio = 22
 
 var (
-	errTooLarge  = errors.New("more bytes than allowed")
+	errTooLarge  = errors.New("size limit exceeded")
 	errMalformed = errors.New("malformed")
 )
 

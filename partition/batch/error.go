@@ -46,7 +46,7 @@ type Error struct {
 // ErrRoom says that the records of a batch, decompressed, do not fit into Options.Room.
 var ErrRoom error = errRoom
 
-var errRoom = refuse(MessageTooLarge, "the records of a batch need more room when decompressed")
+var errRoom = refuse(MessageTooLarge, "the decompression buffer is too small for the batch")
 
 func (e *Error) Error() string { return e.Message }
 

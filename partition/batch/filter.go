@@ -44,7 +44,7 @@ func opened(b []byte, c *Coders) (Header, []byte, error) {
 		return h, nil, err
 	}
 	if h.Size() != len(b) {
-		return h, nil, refuse(CorruptMessage, "a batch of %d bytes says that it has %d", len(b), h.Size())
+		return h, nil, refuse(CorruptMessage, "a batch of %d bytes declares a size of %d", len(b), h.Size())
 	}
 	if h.Count == 0 {
 		return h, nil, nil
@@ -209,7 +209,7 @@ func Batches(b []byte, do func(h *Header, one []byte) error) error {
 	for len(b) > 0 {
 		h, err := Parse(b)
 		if err == nil && h.Size() > len(b) {
-			err = refuse(CorruptMessage, "a batch of %d bytes was cut off", h.Size())
+			err = refuse(CorruptMessage, "truncated batch of %d bytes", h.Size())
 		}
 		if err != nil {
 			return err

@@ -12,9 +12,9 @@ import (
 // program. So what the Java client cannot read is refused, as Kafka refuses it, and what is not one frame is encoded anew.
 
 var (
-	errLinked     = errors.New("the blocks of the LZ4 frame depend on each other, which Java clients cannot read: turn that off where the producer sets up LZ4")
+	errLinked     = errors.New("the LZ4 frame has dependent blocks, which Java clients cannot read: configure the producer for independent blocks")
 	errLZ4Frame   = errors.New("an LZ4 frame must come first, version 1 and without a dictionary: Java clients read nothing else")
-	errS2         = errors.New("the blocks are compressed by S2, which only looks like snappy")
+	errS2         = errors.New("the blocks are compressed with S2, which is not compatible with snappy")
 	errZstdWindow = fmt.Errorf("the zstd frame has a window above %d MiB, which Java clients do not read", javaWindow>>20)
 )
 

@@ -124,7 +124,7 @@ func Parse(b []byte) (Header, error) {
 		return h, refuse(CorruptMessage, "a batch has format version %d, expected %d", h.Magic, Magic)
 	}
 	if h.Length < HeaderSize-Overhead {
-		return h, refuse(CorruptMessage, "a batch says that it has %d bytes, less than its header", int64(h.Length)+Overhead)
+		return h, refuse(CorruptMessage, "a batch declares a size of %d bytes, less than its header", int64(h.Length)+Overhead)
 	}
 	return h, nil
 }

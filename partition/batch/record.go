@@ -234,7 +234,7 @@ func Read(b []byte, c *Coders, limit int) (*Records, error) {
 		return nil, err
 	}
 	if h.Size() != len(b) {
-		return nil, refuse(CorruptMessage, "a batch of %d bytes says that it has %d", len(b), h.Size())
+		return nil, refuse(CorruptMessage, "a batch of %d bytes declares a size of %d", len(b), h.Size())
 	}
 	o := Options{MaxDecompressed: limit, Coders: c}
 	body, refused := o.open(&h, b[HeaderSize:])

@@ -66,7 +66,7 @@ func (o *Options) one(b []byte) (Header, []byte, *Error) {
 		return Header{}, nil, refused
 	}
 	if size == 0 {
-		return Header{}, nil, refuseEarly(InvalidRecord, "a partition in a produce request needs a whole record batch")
+		return Header{}, nil, refuseEarly(InvalidRecord, "a partition in a produce request needs a complete record batch")
 	}
 	if m := b[magicAt]; m != Magic {
 		return Header{}, nil, refuseEarly(InvalidRecord, "a record batch has format version %d, only %d is accepted", m, Magic)
@@ -133,7 +133,7 @@ func (o *Options) checkHeader(h *Header, b []byte) *Error {
 		return refuse(InvalidRecord, "a record batch has the last offset delta %d", h.LastOffsetDelta)
 	}
 	if h.Count <= 0 {
-		return refuse(InvalidRecord, "a record batch says that it has %d records", h.Count)
+		return refuse(InvalidRecord, "a record batch declares %d records", h.Count)
 	}
 	if int64(h.LastOffsetDelta)+1 != int64(h.Count) {
 		return refuse(InvalidRecord, "a record batch of %d records has the last offset delta %d", h.Count, h.LastOffsetDelta)

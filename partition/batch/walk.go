@@ -36,7 +36,7 @@ func (w *walk) records(body []byte) *Error {
 	at := 0
 	for n := int32(0); n < h.Count; n++ {
 		if at >= len(body) {
-			return refuse(InvalidRecord, "a record batch says that it has %d records, it has %d", h.Count, n)
+			return refuse(InvalidRecord, "a record batch declares %d records but has %d", h.Count, n)
 		}
 		next := f.parse(body, at)
 		if next == bad {
@@ -66,7 +66,7 @@ func (w *walk) records(body []byte) *Error {
 		}
 	}
 	if at != len(body) {
-		return refuse(InvalidRecord, "a record batch says that it has %d records, it has more", h.Count)
+		return refuse(InvalidRecord, "a record batch declares %d records but has more", h.Count)
 	}
 	return w.result()
 }
