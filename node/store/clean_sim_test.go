@@ -28,10 +28,7 @@ var (
 // end all replicas have the same record at an offset that they have, and the same last value of each key: the one that was
 // acknowledged. Tombstones are gone where everybody has heard of them, and bring no value back.
 func TestCompactedReplicas(t *testing.T) {
-	seeds := *cleanSeeds
-	if testing.Short() {
-		seeds = 2
-	}
+	seeds := seedCount(*cleanSeeds, 1)
 	runs, removed := int64(0), int64(0)
 	for seed := *cleanFirst; seed < *cleanFirst+seeds; seed++ {
 		w, err := runCompacted(seed)

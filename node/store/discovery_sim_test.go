@@ -17,7 +17,7 @@ import (
 // TestAStrangerLeads takes brokers in while another one is away, and has one of them lead the catalog. Who was away comes back: the only
 // one that could tell it of the new ones is one of them.
 func TestAStrangerLeads(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range seedCount(12, 2) {
 		if err := runStrangerLeads(seed); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}

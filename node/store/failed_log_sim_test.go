@@ -14,7 +14,7 @@ import (
 // TestAFailedLogEndsAnIdleNode breaks the disk of a node after its last write. The write-ahead log marks its end then, for which nobody
 // waits. The node must say that it cannot go on before somebody writes again.
 func TestAFailedLogEndsAnIdleNode(t *testing.T) {
-	for seed := range uint64(5) {
+	for seed := range seedCount(5, 1) {
 		if err := runFailedMark(seed); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}

@@ -143,7 +143,7 @@ func (l *lostWorld) read(t *catalog.Topic, p int) (all []string, err error) {
 // TestLossIsAccepted loses two of three replicas. Partitions wait until somebody accepts that; then they go on with what the third
 // replica had, and pass over what nobody has.
 func TestLossIsAccepted(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range seedCount(4, 1) {
 		if err := runLost(seed, func(l *lostWorld, h host.Host) error { return l.goOn(h, seed%2 == 1) }); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
@@ -236,7 +236,7 @@ func (l *lostWorld) goOn(h host.Host, holes bool) error {
 // TestLossWhereTopicsAllowIt loses two of three replicas for topics of which one allows losses. The other one waits in the same shards, and
 // has everything when a lost broker is back.
 func TestLossWhereTopicsAllowIt(t *testing.T) {
-	for seed := range uint64(3) {
+	for seed := range seedCount(3, 1) {
 		if err := runLost(seed, (*lostWorld).goOnWhereAllowed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}

@@ -69,11 +69,7 @@ func (f *fencedWorld) fences() (n int) {
 // TestTwoReplicasSurviveTheLossOfOne kills one of two replicas. The other one goes on alone after the session timeout, with all that
 // was acknowledged. The lost one comes back and finds the shard fenced.
 func TestTwoReplicasSurviveTheLossOfOne(t *testing.T) {
-	seeds := uint64(20)
-	if testing.Short() {
-		seeds = 3
-	}
-	for seed := range seeds {
+	for seed := range seedCount(20, 1) {
 		f := newFencedWorld(seed, 3)
 		if err := f.drive(f.loseOneOfTwo); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
@@ -123,10 +119,7 @@ func (f *fencedWorld) loseOneOfTwo(h host.Host) error {
 // TestMovesAndFences moves partitions to and fro while brokers are away for longer than their sessions last: shards are fenced before,
 // during and after moves into them and out of them. Nothing that was acknowledged is lost.
 func TestMovesAndFences(t *testing.T) {
-	seeds := *fenceSeeds
-	if testing.Short() {
-		seeds = 2
-	}
+	seeds := seedCount(*fenceSeeds, 1)
 	fenced := uint64(0)
 	// One seed in four shows a fence, so a short run goes on until it has seen one.
 	for seed := *fenceFirst; seed < *fenceFirst+seeds || fenced == 0 && seed < *fenceFirst+*fenceSeeds; seed++ {

@@ -15,7 +15,7 @@ import (
 // missing, and the filler has no work; it must let go of the damaged file all the same. Held, the file stayed on the disk
 // for as long as the node lived, one for each time that this happened, and its directory after its topic.
 func TestDamageBelowTheLogStart(t *testing.T) {
-	for seed := range uint64(3) {
+	for seed := range seedCount(3, 1) {
 		if err := runPassed(seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}

@@ -25,10 +25,7 @@ import (
 // or has rot in its segments, while log starts move. In the end all replicas hold the same bytes, and those are what was
 // acknowledged.
 func TestFilling(t *testing.T) {
-	seeds := *fillSeeds
-	if testing.Short() {
-		seeds = 3
-	}
+	seeds := seedCount(*fillSeeds, 1)
 	for seed := *fillFirst; seed < *fillFirst+seeds; seed++ {
 		if err := runFilling(seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)

@@ -16,7 +16,7 @@ import (
 // TestAChangeWhoseAnswerIsLost cuts the catalog's leader off while it registers. When it is back, the others have let go of the entries
 // that it lacks, and the state that it gets does not tell what became of its proposal. It must ask again.
 func TestAChangeWhoseAnswerIsLost(t *testing.T) {
-	for seed := range uint64(5) {
+	for seed := range seedCount(5, 1) {
 		if err := runAnswerLost(seed); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}

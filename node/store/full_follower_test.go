@@ -17,11 +17,7 @@ import (
 // TestFullFollower has the disk of one of three nodes nearly full, while a group commits and others write more than would fit
 // there.
 func TestFullFollower(t *testing.T) {
-	seeds := uint64(6)
-	if testing.Short() {
-		seeds = 1
-	}
-	for seed := range seeds {
+	for seed := range seedCount(6, 1) {
 		if err := runFullFollower(seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}

@@ -144,3 +144,12 @@ func (s *Set) shardOf(id partition.ID) (*shard.Shard, bool) {
 	}
 	return s.shards.Load().Get(ordered.Int(p.Shard))
 }
+
+// seedCount returns how many seeds a simulated test runs: all, or few with -short. The race build uses -short, and gains little
+// from more seeds, because the simulator runs one task at a time.
+func seedCount(all, few uint64) uint64 {
+	if testing.Short() {
+		return min(all, few)
+	}
+	return all
+}

@@ -181,11 +181,7 @@ func (g *growing) append(h host.Host, s *Set, t *catalog.Topic, p int, value str
 
 // TestOneBecomesThree lets a lone broker grow to three by two that join, and then lose the first.
 func TestOneBecomesThree(t *testing.T) {
-	seeds := uint64(20)
-	if testing.Short() {
-		seeds = 4
-	}
-	for seed := range seeds {
+	for seed := range seedCount(20, 2) {
 		g := newGrowing(seed, 3)
 		if err := g.drive(g.oneToThree); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)

@@ -14,7 +14,7 @@ import (
 
 // TestUpgrade takes a cluster from programs that know level 1 to newer ones, back, and up again, and finishes.
 func TestUpgrade(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range seedCount(4, 1) {
 		c := newClusterWorld(seed, 3, clusterLimit)
 		if err := c.drive(func(h host.Host) error { return c.upgrade(h) }); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)

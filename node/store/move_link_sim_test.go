@@ -13,7 +13,7 @@ import (
 
 // TestAnotherOrderCopiesNothing moves a partition whose last records no checkpoint has, in the segment being written and before it.
 func TestAnotherOrderCopiesNothing(t *testing.T) {
-	for seed := range uint64(10) {
+	for seed := range seedCount(10, 2) {
 		m := &movingWorld{clusterWorld: newClusterWorld(seed, 3, clusterLimit)}
 		m.draws = m.world.Draws("moves")
 		m.options = func(_ int, o *Options) { o.LinkBytes, o.CheckpointEvery = 1, time.Hour }

@@ -22,7 +22,7 @@ func TestRulesOfMoves(t *testing.T) {
 	for name, run := range map[string]func(uint64) error{
 		"a leader with a late catalog": runLateLeader, "a tombstone under way": runTombstoneUnderWay, "many moves": runManyMoves,
 	} {
-		for seed := range uint64(3) {
+		for seed := range seedCount(3, 1) {
 			if err := run(seed); err != nil {
 				t.Errorf("%s, seed %d: %v", name, seed, err)
 			}

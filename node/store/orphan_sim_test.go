@@ -18,7 +18,7 @@ import (
 // TestWhatIsLeftOfAShardGoes empties a broker and stops it for good as soon as the catalog says that it is empty. The shard that the
 // partition has left cannot decide anything any more. What it still holds on another broker goes all the same.
 func TestWhatIsLeftOfAShardGoes(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range seedCount(6, 1) {
 		c := newClusterWorld(seed, 3, clusterLimit)
 		if err := c.drive(c.orphaned); err != nil {
 			t.Errorf("seed %d: %v", seed, err)

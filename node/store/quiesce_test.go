@@ -14,7 +14,7 @@ import (
 // TestRestsAgain lets a cluster become idle again and again, and gives it one batch each time: its clocks turn then, so
 // that it soon rests again, and nobody takes a leader for dead whose clock stands.
 func TestRestsAgain(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range seedCount(4, 1) {
 		c := newClusterWorld(seed, 3, clusterLimit)
 		if err := c.drive(func(h host.Host) error { return c.restAgain(h) }); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)

@@ -13,7 +13,7 @@ import (
 
 // TestRegisteringTakesAsLongAsItTakes registers a node whose majority is away for minutes, and another time until it is told to stop.
 func TestRegisteringTakesAsLongAsItTakes(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range seedCount(4, 1) {
 		c := newClusterWorld(seed, 3, clusterLimit)
 		if err := c.drive(func(h host.Host) error { return c.registerAlone(h, seed%2 > 0) }); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)

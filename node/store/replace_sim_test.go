@@ -15,11 +15,7 @@ import (
 // TestALostDiskIsReplaced wipes the disk of one of three nodes that were formed together. It is refused, given up, and taken in again,
 // with its vote and all of its partitions.
 func TestALostDiskIsReplaced(t *testing.T) {
-	seeds := uint64(12)
-	if testing.Short() {
-		seeds = 2
-	}
-	for seed := range seeds {
+	for seed := range seedCount(12, 1) {
 		c := newClusterWorld(seed, 3, clusterLimit)
 		if err := c.drive(func(h host.Host) error { return c.replace(h, int(seed%3)) }); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)

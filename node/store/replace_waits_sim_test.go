@@ -17,7 +17,7 @@ import (
 // TestAReplacedBrokerWaitsForTheCatalog starts a broker with an empty disk in the place of one that was given up, while the catalog has no
 // leader. Nobody can take it in then, and nobody has refused it.
 func TestAReplacedBrokerWaitsForTheCatalog(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range seedCount(4, 1) {
 		c := newWorldOfFour(seed)
 		if err := c.drive(func(h host.Host) error { return c.replaceLeaderless(h, seed%2 > 0) }); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
@@ -73,7 +73,7 @@ func (c *clusterWorld) replaceLeaderless(h host.Host, forgets bool) error {
 // TestAReplacedBrokerMeetsOneThatHasNotHeard starts a broker with an empty disk where only one can be reached that was cut off when the old
 // disk was given up. That one says that the disk is missed, and the others are there a moment later.
 func TestAReplacedBrokerMeetsOneThatHasNotHeard(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range seedCount(4, 1) {
 		c := newClusterWorld(seed, 5, clusterLimit)
 		c.options = soon
 		if err := c.drive(c.replaceUnheard); err != nil {
@@ -162,7 +162,7 @@ func (c *clusterWorld) joinFourth(h host.Host) error {
 // TestALostFounderIsNotTakenIn takes the disk of a founder that has not heard yet that there is a cluster. It comes back while another one
 // has not heard so either, and lets it in. The catalog has nobody's word that the old disk is gone for good.
 func TestALostFounderIsNotTakenIn(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range seedCount(4, 1) {
 		c := newClusterWorld(seed, 3, clusterLimit)
 		if err := c.drive(c.loseFounder); err != nil {
 			t.Errorf("seed %d: %v", seed, err)

@@ -24,7 +24,7 @@ func reserveOptions() Options {
 // TestStartOnADiskThatSomethingElseFilled kills a node under load on a disk without a byte left. It must start, have everything,
 // and make room when a topic is deleted, however often it is killed meanwhile.
 func TestStartOnADiskThatSomethingElseFilled(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range seedCount(20, 2) {
 		if err := runReserve(seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}

@@ -112,11 +112,7 @@ func until(h host.Host, limit time.Duration, what string, holds func() bool) err
 
 // TestFormation starts three nodes in any order, with crashes in the middle, and waits for one cluster that works.
 func TestFormation(t *testing.T) {
-	seeds := uint64(40)
-	if testing.Short() {
-		seeds = 5
-	}
-	for seed := range seeds {
+	for seed := range seedCount(40, 2) {
 		if err := runFormation(seed); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
@@ -300,7 +296,7 @@ func (c *clusterWorld) refusedStart(h host.Host, i int, sentence string) error {
 
 // TestRefusals starts nodes that must not be part of the cluster.
 func TestRefusals(t *testing.T) {
-	for seed := range uint64(5) {
+	for seed := range seedCount(5, 1) {
 		c := newClusterWorld(seed, 3, clusterLimit)
 		err := c.drive(func(h host.Host) error { return c.refusals(h) })
 		if err != nil {

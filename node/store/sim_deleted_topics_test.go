@@ -15,7 +15,7 @@ import (
 // TestDeletedTopicsLeaveNothing has the power fail just after a topic was deleted, when its partitions are not dropped:
 // the next life drops them, also those that its shards find in the write-ahead log only after the catalog serves.
 func TestDeletedTopicsLeaveNothing(t *testing.T) {
-	for seed := range uint64(40) {
+	for seed := range seedCount(40, 2) {
 		w := sim.New(seed, sim.Options{})
 		n := w.AddNode("n")
 		n.Boot(func(h host.Host) {

@@ -87,7 +87,7 @@ func soon(_ int, o *Options) { o.SessionTimeout, o.PreferredEvery = 3*time.Secon
 
 // TestFailover kills the node that leads the catalog, brings it back, and stops one in order.
 func TestFailover(t *testing.T) {
-	for seed := range uint64(8) {
+	for seed := range seedCount(8, 1) {
 		c := newClusterWorld(seed, 3, clusterLimit)
 		c.options = soon
 		if err := c.drive(func(h host.Host) error { return c.failover(h) }); err != nil {

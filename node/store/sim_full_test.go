@@ -23,7 +23,7 @@ func fullOptions() Options {
 
 // TestFullDisk fills a disk until produces are refused, loses power there or not, makes room, and goes on.
 func TestFullDisk(t *testing.T) {
-	for seed := range uint64(10) {
+	for seed := range seedCount(10, 1) {
 		w := sim.New(seed, sim.Options{Limit: 30 * time.Minute})
 		n := w.AddNode("n")
 		n.SetCapacity(4 << 20)

@@ -18,7 +18,7 @@ import (
 // TestTopicsComeAndGo creates a topic, produces to it and deletes it again and again, under the same name, with crashes at
 // any time. In the end the disk holds the directories of the partitions that the catalog has, and no others.
 func TestTopicsComeAndGo(t *testing.T) {
-	for seed := range uint64(3) {
+	for seed := range seedCount(3, 1) {
 		w := sim.New(seed, sim.Options{Limit: 10 * time.Minute})
 		n := w.AddNode("n")
 		d := w.Draws("test")

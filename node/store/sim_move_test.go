@@ -19,10 +19,7 @@ import (
 
 // TestMoves moves partitions to and fro while values are written, without crashes and with them.
 func TestMoves(t *testing.T) {
-	seeds := uint64(40)
-	if testing.Short() {
-		seeds = 4
-	}
+	seeds := seedCount(40, 1)
 	linked := int64(0)
 	first, _ := strconv.Atoi(os.Getenv("SEED"))
 	for seed := uint64(first); seed < seeds; seed++ {

@@ -18,11 +18,7 @@ import (
 // the free space. The node must refuse in time, with what is admitted and not written yet counted, and go on when there is
 // room again, by itself.
 func TestADiskThatFillsFasterThanItIsLookedAt(t *testing.T) {
-	seeds := uint64(30)
-	if testing.Short() {
-		seeds = 3
-	}
-	for seed := range seeds {
+	for seed := range seedCount(30, 1) {
 		w := sim.New(seed, sim.Options{Limit: 30 * time.Minute})
 		n := w.AddNode("n")
 		n.SetCapacity(8 << 20)

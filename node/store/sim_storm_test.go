@@ -46,10 +46,7 @@ var (
 
 // TestStorm runs clusters through storms.
 func TestStorm(t *testing.T) {
-	first, seeds := *stormFirst, *stormSeeds
-	if testing.Short() {
-		seeds = 3
-	}
+	first, seeds := *stormFirst, seedCount(*stormSeeds, 1)
 	for seed := first; seed < first+seeds; seed++ {
 		if err := runStorm(seed); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)

@@ -36,11 +36,7 @@ type life struct {
 const simLives = 4
 
 func TestLivesAndDeaths(t *testing.T) {
-	seeds := uint64(30)
-	if testing.Short() {
-		seeds = 5
-	}
-	for seed := range seeds {
+	for seed := range seedCount(30, 2) {
 		if err := runLife(seed); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}

@@ -15,7 +15,7 @@ import (
 // TestEmptyShardsKeepNobodyBack deletes a topic of two replicas and loses one of them. The other node starts again, and lacks nothing
 // that anybody needs.
 func TestEmptyShardsKeepNobodyBack(t *testing.T) {
-	for seed := range uint64(2) {
+	for seed := range seedCount(2, 1) {
 		c := newClusterWorld(seed, 3, clusterLimit)
 		if err := c.drive(c.emptied); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)

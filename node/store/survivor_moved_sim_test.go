@@ -20,7 +20,7 @@ import (
 // TestLostMoves has a partition move while broker 1 is down, and then broker 1 go on alone with the metadata: nobody knows any more where the
 // partition lives. It never begins anew, and is found with all records.
 func TestLostMoves(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range seedCount(4, 1) {
 		if err := runLostMove(seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
@@ -29,7 +29,7 @@ func TestLostMoves(t *testing.T) {
 
 // TestLostDecisions has broker 1 know that the partition moves, and not that it has arrived. The catalog hears of that again.
 func TestLostDecisions(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range seedCount(4, 1) {
 		if err := runLostDecision(seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
@@ -121,10 +121,7 @@ func (c *clusterWorld) loseMove(h host.Host, from, to []int32, seen bool) error 
 // TestLostMoments stops broker 1 at any moment around a move, and the others a little later. Broker 1 goes on alone, and the others come
 // back with their disks: every acknowledged value is there.
 func TestLostMoments(t *testing.T) {
-	seeds := uint64(60)
-	if testing.Short() {
-		seeds = 2
-	}
+	seeds := seedCount(60, 1)
 	first, _ := strconv.Atoi(os.Getenv("SEED"))
 	for seed := uint64(first); seed < uint64(first)+seeds; seed++ {
 		if err := runLostMoment(seed); err != nil {

@@ -16,7 +16,7 @@ import (
 // TestOneControllerGoesOn loses two of three controllers. The third one decides alone from then on, and gets company by the others: with
 // empty disks, or with those that they had.
 func TestOneControllerGoesOn(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range seedCount(6, 1) {
 		c := newClusterWorld(seed, 3, clusterLimit)
 		c.options = soon
 		if err := c.drive(func(h host.Host) error { return c.goOnAlone(h, seed%2 == 0) }); err != nil {

@@ -154,7 +154,7 @@ func (x *txnShard) run() error {
 
 // TestTransactions takes a partition through transactions of one producer, with what comes late.
 func TestTransactions(t *testing.T) {
-	for seed := range uint64(10) {
+	for seed := range seedCount(10, 2) {
 		if err := runTransactionSteps(seed); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}

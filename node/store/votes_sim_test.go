@@ -18,7 +18,7 @@ const movedVoteSeeds = 30
 // TestAVoteThatHasMovedStaysThere cuts the power of all in the moment when the leader says that the vote of a lost disk is with another
 // broker. The leader's disk is lost next. Two of three voters are left, and must know that they are.
 func TestAVoteThatHasMovedStaysThere(t *testing.T) {
-	for seed := range uint64(movedVoteSeeds) {
+	for seed := range seedCount(movedVoteSeeds, 2) {
 		if err := loseAfterMovedVote(seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
