@@ -1,4 +1,5 @@
-// Package mutanttest shows that the tests of a room notice its planted bugs. It needs a build that holds them: `make mutants`.
+// Package mutanttest verifies that the tests of a package detect its planted bugs. It needs a build that contains them:
+// `make package-mutants`.
 package mutanttest
 
 import (
@@ -10,19 +11,31 @@ import (
 	"millrace/node/host/mutant"
 )
 
-// Search plants a bug in a test of its own, which fails unless one of the first seeds shows the bug: find says how it was noticed.
+// Search enables a planted bug in a subtest, which fails unless one of the first seeds detects it. A seed detects the bug
+// when find returns an error with the bug, and none in a control run without it.
 func Search(t *testing.T, name string, seeds uint64, find func(seed uint64) error) {
 	t.Run(name, func(t *testing.T) {
-		mutant.Enable(name)
-		defer mutant.Enable("")
 		for seed := range seeds {
-			if err := find(seed); err != nil {
-				t.Logf("found by seed %d: %.300v", seed, err)
-				return
+			err := With(name, func() error { return find(seed) })
+			if err == nil {
+				continue
 			}
+			if control := find(seed); control != nil {
+				t.Logf("seed %d also fails without the bug: %.300v", seed, control)
+				continue
+			}
+			t.Logf("found by seed %d: %.300v", seed, err)
+			return
 		}
 		t.Errorf("not found in %d seeds", seeds)
 	})
+}
+
+// With calls run while the named bug is enabled.
+func With(name string, run func() error) error {
+	mutant.Enable(name)
+	defer mutant.Enable("")
+	return run()
 }
 
 // Failure runs a test and returns why it fails, or nil.
@@ -51,7 +64,7 @@ func PropertyFailure(seed uint64, test func(testing.TB)) error {
 	return Failure(test)
 }
 
-// probe is a test that ends at its first fatal failure by a panic.
+// probe is a testing.TB that records failures, and panics at the first fatal one.
 type probe struct {
 	testing.TB
 	why string
