@@ -14,34 +14,16 @@ import (
 	"millrace/sim/client"
 )
 
-// act is the task of one actor.
-func (t *trial) act(i int, a ActorPlan) {
-	name := fmt.Sprintf("%s-%d", a.Kind, i)
-	d := t.world.Draws("actor/" + name)
-	switch a.Kind {
-	case "producer":
-		t.produce(name, d, a)
-	case "consumer":
-		t.consume(i, name, d, a)
-	case "admin":
-		t.administer(i, name, d, a)
-	case kindMetadata:
-		t.tellMetadata(i, name, d, a)
-	case kindRights:
-		changeRights(t, name, d, a)
-	case "looker":
-		t.look(i, name, d, a)
-	case "offsets":
-		t.commitOffsets(name, d, a)
-	case kindForgetter:
-		t.beForgetter(i, name, d, a)
-	case kindMember:
-		t.beMember(i, name, d, a)
-	case kindZombie:
-		t.beZombie(i, name, d, a)
-	case kindWatcher:
-		t.watch(i, name, d, a)
-	}
+// basicClients is the workload of every run: producers, consumers and administrators on the plan's topics.
+type basicClients struct {
+	noHooks
+	t *trial
+}
+
+func newBasicClients(t *trial) workload { return &basicClients{t: t} }
+
+func (w *basicClients) actor(kind string) actorFunc {
+	return map[string]actorFunc{"producer": w.produce, "consumer": w.consume, "admin": w.administer, "looker": w.look, "offsets": w.commitOffsets}[kind]
 }
 
 // rest lets an actor pause, for the time of its plan on average, and through a lull; true when there was one.
@@ -49,8 +31,10 @@ func (t *trial) rest(d *sim.Draws, a ActorPlan) bool {
 	if a.Pause > 0 {
 		t.host.Clock.Sleep(time.Duration(d.Below(2 * int64(a.Pause))))
 	}
-	if t.builder.lingers() {
-		t.host.Clock.Sleep(lingering)
+	for _, w := range t.workloads {
+		if pause := w.extraPause(); pause > 0 {
+			t.host.Clock.Sleep(pause)
+		}
 	}
 	return t.lull(a)
 }
@@ -153,7 +137,8 @@ func (t *trial) makeBatch(p *producerState, l *partitionLog, d *sim.Draws, a Act
 const mostUnheard = 10
 
 // produce is a producer's task.
-func (t *trial) produce(name string, d *sim.Draws, a ActorPlan) {
+func (w *basicClients) produce(_ int, name string, d *sim.Draws, a ActorPlan) {
+	t := w.t
 	c := t.newClient(name, a)
 	defer c.Close()
 	producer, p, under := t.newProducer(c, &a)
@@ -178,7 +163,8 @@ func (t *trial) produce(name string, d *sim.Draws, a ActorPlan) {
 }
 
 // consume is a consumer's task.
-func (t *trial) consume(i int, name string, d *sim.Draws, a ActorPlan) {
+func (w *basicClients) consume(i int, name string, d *sim.Draws, a ActorPlan) {
+	t := w.t
 	o := client.FetchOptions{Rack: a.Rack, Sessions: a.Sessions, MaxWait: time.Duration(d.Skewed(1, 500)) * time.Millisecond,
 		MinBytes: int32(d.Skewed(1, 1000)), MaxBytes: int32(a.Bytes), PartitionMaxBytes: int32(d.Skewed(100, 1<<20))}
 	c := t.newClient(name, a)

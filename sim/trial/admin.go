@@ -31,7 +31,7 @@ func (t *trial) createTopic(c *client.Client, p TopicPlan) (*topicState, error) 
 	}
 	err = c.Retry(deadline, func() error {
 		err := c.Refresh(p.Name)
-		if info := c.Topic(p.Name); err == nil && info != nil && len(t.brokers) > 1 && t.ids[info.ID] {
+		if info := c.Topic(p.Name); err == nil && info != nil && len(t.brokers) > 1 && t.names.ids[info.ID] {
 			return fmt.Errorf("metadata still has the topic %v", info.ID)
 		}
 		return err
@@ -43,7 +43,7 @@ func (t *trial) createTopic(c *client.Client, p TopicPlan) (*topicState, error) 
 	if info == nil || len(info.Partitions) != int(p.Partitions) || info.ID.IsZero() {
 		return nil, fmt.Errorf("metadata says %+v", info)
 	}
-	t.ids[info.ID], t.oracle.latest = true, p.Name
+	t.names.ids[info.ID], t.oracle.latest = true, p.Name
 	return newTopicState(p, info.ID, p.Partitions), nil
 }
 
@@ -52,7 +52,7 @@ func (t *trial) createTopic(c *client.Client, p TopicPlan) (*topicState, error) 
 func (t *trial) haunt(name, what string, err error) {
 	t.world.Note("admin: %s topic %s: %v", what, name, err)
 	if len(t.brokers) > 1 && (errors.Is(err, client.ErrUnanswered) || client.IsCode(err, wire.ErrRequestTimedOut)) {
-		t.haunted[name] = true
+		t.names.uncertain[name] = true
 	}
 }
 
@@ -72,7 +72,8 @@ func (t *trial) allStopping(err error) error {
 }
 
 // administer is the admin's task.
-func (t *trial) administer(who int, name string, d *sim.Draws, a ActorPlan) {
+func (w *basicClients) administer(who int, name string, d *sim.Draws, a ActorPlan) {
+	t := w.t
 	c := t.newClient(name, a)
 	defer c.Close()
 	for life := 0; !t.stop; {
@@ -80,13 +81,13 @@ func (t *trial) administer(who int, name string, d *sim.Draws, a ActorPlan) {
 		l := s.logs[d.Below(int64(s.partitions))]
 		switch d.Below(8) {
 		case 0, 1:
-			t.deleteRecords(c, l, d)
+			w.deleteRecords(c, l, d)
 		case 2:
-			t.addPartition(c, s)
+			w.addPartition(c, s)
 		case 3:
 			if life < 3 {
 				life++
-				t.churn(c, fmt.Sprintf("churn-%s", name), d, a)
+				w.churn(c, fmt.Sprintf("churn-%s", name), d, a)
 			}
 		case 4:
 			bytes := fmt.Sprint(d.Skewed(1<<20, 2<<20))
@@ -106,7 +107,8 @@ func (t *trial) check(where, what string, err error) {
 }
 
 // deleteRecords moves the log start of a topic that allows it.
-func (t *trial) deleteRecords(c *client.Client, l *partitionLog, d *sim.Draws) {
+func (w *basicClients) deleteRecords(c *client.Client, l *partitionLog, d *sim.Draws) {
+	t := w.t
 	if !l.topic.plan.Empties || l.high == 0 {
 		return
 	}
@@ -131,7 +133,8 @@ func (t *trial) deleteRecords(c *client.Client, l *partitionLog, d *sim.Draws) {
 }
 
 // addPartition makes a topic grow.
-func (t *trial) addPartition(c *client.Client, s *topicState) {
+func (w *basicClients) addPartition(c *client.Client, s *topicState) {
+	t := w.t
 	if s.partitions >= 5 {
 		return
 	}
@@ -176,7 +179,8 @@ func (t *trial) lookAtEnds(who int, c *client.Client, l *partitionLog) {
 
 // look is the task of a client that asks for leaders and ends of partitions all the time, of the leaders that it knows until they
 // refuse.
-func (t *trial) look(who int, name string, d *sim.Draws, a ActorPlan) {
+func (w *basicClients) look(who int, name string, d *sim.Draws, a ActorPlan) {
+	t := w.t
 	c := t.newClient(name, a)
 	defer c.Close()
 	for ; !t.stop; t.rest(d, a) {
@@ -187,7 +191,7 @@ func (t *trial) look(who int, name string, d *sim.Draws, a ActorPlan) {
 			t.check(l.String(), "metadata", c.Refresh(l.topic.plan.Name))
 		}
 		if d.Chance(0.3) {
-			t.probe(c, l, t.brokers[d.Below(int64(len(t.brokers)))])
+			w.probe(c, l, t.brokers[d.Below(int64(len(t.brokers)))])
 		}
 		t.lookAtEnds(who, c, l)
 	}
@@ -195,21 +199,22 @@ func (t *trial) look(who int, name string, d *sim.Draws, a ActorPlan) {
 
 // probe asks a broker, whether it leads or not, for what comes behind everything that anybody has seen. It may know less, but
 // it may not say that there is no such offset.
-func (t *trial) probe(c *client.Client, l *partitionLog, b *broker) {
+func (w *basicClients) probe(c *client.Client, l *partitionLog, b *broker) {
 	offset := l.high
 	code, err := c.FetchFrom(b.node.Name()+":9092", l.topic.plan.Name, l.index, offset)
 	if err == nil && code == wire.ErrOffsetOutOfRange && offset >= l.mayStart && !l.limitless {
-		t.failf("%v: fetch at %d is out of range for %s, although the log ended there before", l, offset, b.node.Name())
+		w.t.failf("%v: fetch at %d is out of range for %s, although the log ended there before", l, offset, b.node.Name())
 	}
 }
 
 // churn makes a topic, fills it, deletes it, and makes another one of the same name, which must be empty.
-func (t *trial) churn(c *client.Client, name string, d *sim.Draws, a ActorPlan) {
-	for t.haunted[name] {
+func (w *basicClients) churn(c *client.Client, name string, d *sim.Draws, a ActorPlan) {
+	t := w.t
+	for t.names.uncertain[name] {
 		name += "-again"
 	}
 	plan := TopicPlan{Name: name, Partitions: int32(d.Between(1, 2)), Replicas: t.topics[0].plan.Replicas}
-	delete(t.gone, name)
+	delete(t.names.deleted, name)
 	first, err := t.createTopic(c, plan)
 	if err != nil {
 		if !tolerable(err) {
@@ -217,7 +222,7 @@ func (t *trial) churn(c *client.Client, name string, d *sim.Draws, a ActorPlan) 
 		}
 		return
 	}
-	t.fill(c, first, d)
+	w.fill(c, first, d)
 	deleted := false
 	err = c.Retry(t.host.Clock.Now().Add(patience), func() error {
 		err := c.DeleteTopic(name)
@@ -232,17 +237,17 @@ func (t *trial) churn(c *client.Client, name string, d *sim.Draws, a ActorPlan) 
 		}
 		return err
 	})
-	if err != nil && !t.haunted[name] {
+	if err != nil && !t.names.uncertain[name] {
 		t.failf("delete topic %s: %w", name, err)
 	}
-	if err != nil || t.haunted[name] {
+	if err != nil || t.names.uncertain[name] {
 		return
 	}
-	if err := t.vanished(c, name); err != nil {
+	if err := w.vanished(c, name); err != nil {
 		t.failf("topic %s was deleted and is in the metadata: %w", name, err)
 	}
 	second, err := t.createTopic(c, plan)
-	if t.haunted[name] {
+	if t.names.uncertain[name] {
 		return
 	}
 	if err != nil {
@@ -252,7 +257,7 @@ func (t *trial) churn(c *client.Client, name string, d *sim.Draws, a ActorPlan) 
 	if second.id == first.id {
 		t.failf("topic %s was deleted and made again with the same id", name)
 	}
-	t.startsEmpty(c, second)
+	w.startsEmpty(c, second)
 	err = c.Retry(t.host.Clock.Now().Add(patience), func() error {
 		err := c.DeleteTopic(name)
 		t.struckIf(err == nil, "topic deleted")
@@ -266,14 +271,14 @@ func (t *trial) churn(c *client.Client, name string, d *sim.Draws, a ActorPlan) 
 		t.failf("delete topic %s again: %w", name, err)
 		return
 	}
-	t.gone[name] = !t.haunted[name]
+	t.names.deleted[name] = !t.names.uncertain[name]
 }
 
 // fill produces a few batches to a topic.
-func (t *trial) fill(c *client.Client, made *topicState, d *sim.Draws) {
-	producer, p, under := t.newProducer(c, &ActorPlan{Idempotent: true, Acks: -1})
+func (w *basicClients) fill(c *client.Client, made *topicState, d *sim.Draws) {
+	producer, p, under := w.t.newProducer(c, &ActorPlan{Idempotent: true, Acks: -1})
 	for range d.Between(1, 10) {
-		b, x := t.makeBatch(p, made.logs[d.Below(int64(made.partitions))], d, ActorPlan{Records: 5, Bytes: 300})
+		b, x := w.t.makeBatch(p, made.logs[d.Below(int64(made.partitions))], d, ActorPlan{Records: 5, Bytes: 300})
 		under[b] = x
 		producer.Send(b)
 	}
@@ -282,7 +287,8 @@ func (t *trial) fill(c *client.Client, made *topicState, d *sim.Draws) {
 }
 
 // startsEmpty looks whether a topic that was just made has no records.
-func (t *trial) startsEmpty(c *client.Client, made *topicState) {
+func (w *basicClients) startsEmpty(c *client.Client, made *topicState) {
+	t := w.t
 	for _, l := range made.logs[:made.partitions] {
 		err := c.Retry(t.host.Clock.Now().Add(patience), func() error {
 			end, _, err := c.ListOffset(made.plan.Name, l.index, client.Latest)
@@ -301,21 +307,22 @@ func (t *trial) startsEmpty(c *client.Client, made *topicState) {
 }
 
 // vanished looks whether a deleted topic is not in the metadata. A broker of several may hear of it later.
-func (t *trial) vanished(c *client.Client, name string) error {
+func (w *basicClients) vanished(c *client.Client, name string) error {
 	look := func() error {
 		if err := c.Refresh(name); err == nil {
 			return errors.New("it is there")
 		}
 		return nil
 	}
-	if len(t.brokers) == 1 {
+	if len(w.t.brokers) == 1 {
 		return look()
 	}
-	return c.Retry(t.host.Clock.Now().Add(patience), look)
+	return c.Retry(w.t.host.Clock.Now().Add(patience), look)
 }
 
 // commitOffsets is the task of a group without members that commits offsets and looks whether they stay.
-func (t *trial) commitOffsets(name string, d *sim.Draws, a ActorPlan) {
+func (w *basicClients) commitOffsets(_ int, name string, d *sim.Draws, a ActorPlan) {
+	t := w.t
 	c := t.newClient(name, a)
 	defer c.Close()
 	may := map[int64]bool{-1: true} // what the committed offset may be
@@ -332,23 +339,23 @@ func (t *trial) commitOffsets(name string, d *sim.Draws, a ActorPlan) {
 			}
 			continue
 		}
-		t.checkOffset(c, group, l, may)
+		w.checkOffset(c, group, l, may)
 	}
 	// The last word: after the repair it must be readable.
-	err := c.Retry(t.host.Clock.Now().Add(patience), func() error { return t.checkOffset(c, group, l, may) })
+	err := c.Retry(t.host.Clock.Now().Add(patience), func() error { return w.checkOffset(c, group, l, may) })
 	if err != nil {
 		t.failf("%s: fetch offset: %w", group, err)
 	}
 }
 
 // checkOffset looks at a committed offset. One that was committed without an answer may still come later.
-func (t *trial) checkOffset(c *client.Client, group string, l *partitionLog, may map[int64]bool) error {
+func (w *basicClients) checkOffset(c *client.Client, group string, l *partitionLog, may map[int64]bool) error {
 	offset, metadata, err := c.FetchOffset(group, l.topic.plan.Name, l.index)
-	if t.check(group, "fetch offset", err); err != nil {
+	if w.t.check(group, "fetch offset", err); err != nil {
 		return err
 	}
 	if !may[offset] || offset >= 0 && metadata != fmt.Sprint("m", offset) {
-		t.failf("%s: the committed offset is %d (%q), it may be %v", group, offset, metadata, may)
+		w.t.failf("%s: the committed offset is %d (%q), it may be %v", group, offset, metadata, may)
 	}
 	return nil
 }

@@ -65,7 +65,11 @@ func DrawBeyond(seed uint64, nodes int) *Plan {
 	return p
 }
 
-func (b *BeyondPlan) check(nodes int) error {
+func validateBeyond(p *Plan) error {
+	b, nodes := p.Beyond, p.Nodes
+	if b == nil {
+		return nil
+	}
 	if !slices.Contains([]string{beyondWipe, beyondStale, beyondLose, beyondRot}, b.Kind) {
 		return fmt.Errorf("there is no loss %q", b.Kind)
 	}
@@ -77,10 +81,30 @@ func (b *BeyondPlan) check(nodes int) error {
 	return nil
 }
 
-// photograph copies what is synced on the disks of the victims in the middle of the load.
-func (t *trial) photograph() {
+// majorityLoss is the workload of a BeyondPlan.
+type majorityLoss struct {
+	noHooks
+	t *trial
+}
+
+func newMajorityLoss(t *trial) workload {
+	if t.plan.Beyond == nil {
+		return nil
+	}
+	return &majorityLoss{t: t}
+}
+
+// at injects the loss and ends the run, since the later phases need a cluster that can heal.
+func (w *majorityLoss) at(phase) bool {
+	w.beyond()
+	return false
+}
+
+// start copies what is synced on the disks of the victims in the middle of the load.
+func (w *majorityLoss) start() {
+	t := w.t
 	b := t.plan.Beyond
-	if b == nil || b.Kind != beyondStale {
+	if b.Kind != beyondStale {
 		return
 	}
 	t.host.Tasks.Go("photographer", func() {
@@ -95,22 +119,23 @@ func (t *trial) photograph() {
 }
 
 // beyond lets the loss of the plan come and looks at what is said afterwards.
-func (t *trial) beyond() {
+func (w *majorityLoss) beyond() {
+	t := w.t
 	plan := t.plan.Beyond
-	replicas := t.placements()
+	replicas := w.placements()
 	if replicas == nil {
 		return
 	}
-	if plan.Kind == beyondStale && !t.startAgain(plan.Victims) {
+	if plan.Kind == beyondStale && !w.startAgain(plan.Victims) {
 		return
 	}
 	for _, b := range t.brokers {
 		b.node.Crash(sim.Power)
 		t.crashes++
 	}
-	back := t.loseMajority(plan)
+	back := w.loseMajority(plan)
 	t.world.Struck("beyond repair: " + plan.Kind)
-	t.wait(t.host.Clock.Now().Add(plan.Alone))
+	w.wait(t.host.Clock.Now().Add(plan.Alone))
 	for _, b := range back {
 		b.down = t.host.Clock.Now()
 	}
@@ -127,11 +152,12 @@ func (t *trial) beyond() {
 		}
 		return whole > len(replicas[l])/2
 	}
-	t.tryEverything(sound)
+	w.tryEverything(sound)
 }
 
 // startAgain starts the victims twice more: an old copy is known by the number of its starts.
-func (t *trial) startAgain(victims []int) bool {
+func (w *majorityLoss) startAgain(victims []int) bool {
+	t := w.t
 	for range 2 {
 		for _, id := range victims {
 			b := t.brokers[id-1]
@@ -141,17 +167,17 @@ func (t *trial) startAgain(victims []int) bool {
 			if !t.await("a start", b.up) {
 				return false
 			}
-			t.wait(t.host.Clock.Now().Add(time.Second)) // in which the others hear of it
+			w.wait(t.host.Clock.Now().Add(time.Second)) // in which the others hear of it
 		}
 	}
 	return true
 }
 
 // loseMajority takes from the victims what the plan says, and returns those that come back later.
-func (t *trial) loseMajority(plan *BeyondPlan) (back []*broker) {
-	damaged := t.damagedSegment(plan)
+func (w *majorityLoss) loseMajority(plan *BeyondPlan) (back []*broker) {
+	damaged := w.damagedSegment(plan)
 	for _, id := range plan.Victims {
-		b := t.brokers[id-1]
+		b := w.t.brokers[id-1]
 		switch plan.Kind {
 		case beyondWipe:
 			b.node.ReplaceDisk()
@@ -168,7 +194,7 @@ func (t *trial) loseMajority(plan *BeyondPlan) (back []*broker) {
 			continue
 		case beyondRot:
 			for range 3 {
-				t.world.Note("rot: %s: %s", b.node.Name(), b.node.Rot(func(p string) bool { return strings.HasSuffix(p, damaged) }))
+				w.t.world.Note("rot: %s: %s", b.node.Name(), b.node.Rot(func(p string) bool { return strings.HasSuffix(p, damaged) }))
 			}
 			continue
 		}
@@ -179,7 +205,8 @@ func (t *trial) loseMajority(plan *BeyondPlan) (back []*broker) {
 }
 
 // damagedSegment is the segment that all victims lose: one that every one of them has.
-func (t *trial) damagedSegment(plan *BeyondPlan) string {
+func (w *majorityLoss) damagedSegment(plan *BeyondPlan) string {
+	t := w.t
 	d := t.world.Draws("beyond")
 	var common []string
 	for _, name := range t.brokers[plan.Victims[0]-1].node.Files() {
@@ -197,7 +224,8 @@ func (t *trial) damagedSegment(plan *BeyondPlan) string {
 }
 
 // placements are the replicas of the partitions of the load.
-func (t *trial) placements() map[*partitionLog][]int32 {
+func (w *majorityLoss) placements() map[*partitionLog][]int32 {
+	t := w.t
 	c := t.newClient("placements", ActorPlan{})
 	defer c.Close()
 	placed := make(map[*partitionLog][]int32)
@@ -214,7 +242,8 @@ func (t *trial) placements() map[*partitionLog][]int32 {
 }
 
 // wait keeps the brokers running that are not lost, until a time.
-func (t *trial) wait(until host.Instant) {
+func (w *majorityLoss) wait(until host.Instant) {
+	t := w.t
 	for now := t.host.Clock.Now(); now < until; now = t.host.Clock.Now() {
 		t.keepRunning(nil)
 		t.changed.WaitUntil(min(until, now.Add(20*time.Millisecond)))
@@ -226,7 +255,8 @@ const afterwards = 15 * time.Second
 
 // tryEverything reads, asks and produces, and lets nothing pass that is wrong. Where it is not sound, nothing may be
 // acknowledged by all.
-func (t *trial) tryEverything(sound func(*partitionLog) bool) {
+func (w *majorityLoss) tryEverything(sound func(*partitionLog) bool) {
+	t := w.t
 	end := t.host.Clock.Now().Add(afterwards)
 	left := 2
 	t.host.Tasks.Go("reader beyond", func() {
@@ -246,12 +276,12 @@ func (t *trial) tryEverything(sound func(*partitionLog) bool) {
 		t.changed.Wake()
 	})
 	t.host.Tasks.Go("producer beyond", func() {
-		t.produceBeyond(end, sound)
+		w.produceBeyond(end, sound)
 		left--
 		t.changed.Wake()
 	})
 	for left > 0 {
-		t.wait(t.host.Clock.Now().Add(100 * time.Millisecond))
+		w.wait(t.host.Clock.Now().Add(100 * time.Millisecond))
 	}
 	for _, b := range t.brokers {
 		if b.lost != "" && b.refused != nil {
@@ -260,7 +290,8 @@ func (t *trial) tryEverything(sound func(*partitionLog) bool) {
 	}
 }
 
-func (t *trial) produceBeyond(end host.Instant, sound func(*partitionLog) bool) {
+func (w *majorityLoss) produceBeyond(end host.Instant, sound func(*partitionLog) bool) {
+	t := w.t
 	c := t.newClient("producer-beyond", ActorPlan{})
 	defer c.Close()
 	d := t.world.Draws("producer-beyond")

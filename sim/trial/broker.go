@@ -32,7 +32,6 @@ type broker struct {
 	// joins says that the broker was started with --join, named that it has its id from there. leaves says that it is to be removed, tended
 	// that the operator looks after it while it is lost.
 	joins, named, leaves, tended bool
-	knows                        level.Level // by the running program, in a plan with an upgrade
 	// refused is why the node, that has another disk than it should have, did not start.
 	refused error
 }
@@ -46,9 +45,9 @@ func (b *broker) boot() {
 	b.running = nil
 	b.node.Boot(func(h host.Host) {
 		c := b.config()
-		c.Level = b.program()
-		if x := b.trial.plan.Transactions; x != nil {
-			c.LastEpoch = x.LastEpoch
+		c.Level = level.Newest
+		for _, w := range b.trial.workloads {
+			w.configure(b, &c)
 		}
 		running, err := node.Start(h, c)
 		if err != nil {
@@ -157,8 +156,8 @@ func (t *trial) states() string {
 	for _, b := range t.brokers {
 		s += b.state() + "\n"
 	}
-	if t.builder != nil && t.builder.works {
-		s += "the operator waits for " + t.builder.doing + "; " + t.builder.stuck + "\n"
+	for _, w := range t.workloads {
+		s += w.status()
 	}
 	return s
 }
@@ -171,7 +170,6 @@ func (t *trial) keepRunning(except *broker) {
 		}
 		now := t.host.Clock.Now()
 		if b.down == 0 { // it ended by itself
-			t.restarts++
 			b.down = now.Add(20 * time.Millisecond)
 		}
 		if now >= b.down {

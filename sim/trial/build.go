@@ -22,6 +22,7 @@ import (
 
 // builder is the operator.
 type builder struct {
+	noHooks
 	t      *trial
 	client *client.Client
 	works  bool
@@ -33,32 +34,41 @@ type builder struct {
 	fills time.Duration
 }
 
-// startBuilder starts the operator of the plan, if it has one.
-func startBuilder(t *trial) {
+func newBuilder(t *trial) workload {
 	if len(t.plan.Builds) == 0 {
-		return
+		return nil
 	}
-	x := &builder{t: t, works: true}
-	t.builder = x
-	t.working++
-	t.host.Tasks.Go("builder", func() {
-		x.client = t.newClient("builder", ActorPlan{Timeout: 6 * time.Second})
+	return &builder{t: t}
+}
+
+func (x *builder) start() {
+	x.works = true
+	x.t.spawn("builder", func() {
+		x.client = x.t.newClient("builder", ActorPlan{Timeout: 6 * time.Second})
 		x.run()
 		x.client.Close()
 		x.works = false
-		t.working--
-		t.changed.Wake()
 	})
 }
 
-// lingers says that the load goes on for the operator only.
-func (x *builder) lingers() bool {
-	return x != nil && x.works && !x.t.stop && x.t.oracle.acked >= x.t.plan.Target
+func (x *builder) status() string {
+	if !x.works {
+		return ""
+	}
+	return "the operator waits for " + x.doing + "; " + x.stuck + "\n"
+}
+
+// extraPause slows the load down while it continues only for the membership changes.
+func (x *builder) extraPause() time.Duration {
+	if x.works && !x.t.stop && x.t.oracle.acked >= x.t.plan.Target {
+		return lingering
+	}
+	return 0
 }
 
 // needsLoad says that the load is to go on.
 func (x *builder) needsLoad() bool {
-	if x == nil || !x.works {
+	if !x.works {
 		return false
 	}
 	if x.since == 0 {

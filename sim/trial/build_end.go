@@ -52,12 +52,10 @@ func (o *homes) lostOn(id int) string {
 	return ""
 }
 
-// buildsEnd waits until every broker sees the cluster as the operator has made it: nothing is on a broker that is drained, and those that
+// converge waits until every broker sees the cluster as the operator has made it: nothing is on a broker that is drained, and those that
 // were removed are neither listed nor have a replica of the catalog.
-func buildsEnd(t *trial, fills time.Duration) bool {
-	if len(t.plan.Builds) == 0 {
-		return true
-	}
+func (x *builder) converge(fills time.Duration) bool {
+	t := x.t
 	deadline := t.host.Clock.Now().Add(convergence + fills)
 	for _, b := range t.whole() {
 		c := t.newClient("look at the brokers", ActorPlan{First: b.id - 1})

@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -45,8 +46,8 @@ const (
 )
 
 // drawSomeBuilds gives some plans changes of the brokers.
-func drawSomeBuilds(p *Plan) {
-	if sim.NewDraws(p.Seed, "plan/builds").Chance(buildsShare) {
+func drawSomeBuilds(d *sim.Draws, p *Plan) {
+	if d.Chance(buildsShare) {
 		p.Build()
 	}
 }
@@ -151,6 +152,13 @@ func (p *Plan) fitBuilds(d *sim.Draws, total int) {
 	p.balance()
 }
 
+func validateBuilds(p *Plan) (err error) {
+	for _, b := range p.Builds {
+		err = cmp.Or(err, b.check(p.Nodes))
+	}
+	return err
+}
+
 func (b *BuildPlan) check(nodes int) error {
 	if !slices.Contains([]string{buildJoin, buildRemove, buildReplace, buildVote}, b.Kind) || nodes == 1 || b.Node < 0 || b.Node > mostBrokers {
 		return fmt.Errorf("there is no change %q of broker %d of %d", b.Kind, b.Node, nodes)
@@ -161,6 +169,13 @@ func (b *BuildPlan) check(nodes int) error {
 // fewerBuilds leaves changes of the brokers out.
 func fewerBuilds(p *Plan) []*Plan {
 	return without(p, len(p.Builds), func(c *Plan, from, to int) { c.Builds = slices.Delete(c.Builds, from, to) })
+}
+
+func describeBuilds(p *Plan) (lines []string) {
+	for _, b := range p.Builds {
+		lines = append(lines, b.words())
+	}
+	return lines
 }
 
 // words describes a change of the brokers.

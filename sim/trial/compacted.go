@@ -1,10 +1,8 @@
 package trial
 
 import (
-	"encoding/hex"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"millrace/net/wire"
@@ -46,16 +44,34 @@ type kept struct {
 
 func (l *compactedLog) String() string { return fmt.Sprintf("%s-%d", l.topic.plan.Name, l.index) }
 
-// ofCompacted says that a file belongs to a partition of a compacted topic.
-func (t *trial) ofCompacted(path string) bool {
-	if g := t.oracle.ledger; g.holds(path) {
-		return g.plan.compacts()
-	}
-	return slices.ContainsFunc(t.compacted, func(c *compactedTopic) bool { return strings.Contains(path, hex.EncodeToString(c.id[:])+"-") })
+// compaction is the workload of compacted topics: producers of keyed records, and consumers that rebuild a table from them.
+type compaction struct {
+	noHooks
+	t      *trial
+	topics []*compactedTopic
+	tables int // rebuilt so far
 }
 
-// createCompacted makes the compacted topics of the plan.
-func (t *trial) createCompacted(c *client.Client) bool {
+func newCompaction(t *trial) workload { return &compaction{t: t} }
+
+func (w *compaction) ownTopics() (list []ownTopic) {
+	for _, topic := range w.topics {
+		list = append(list, ownTopic{topicState: topic.topicState, compacted: true})
+	}
+	return list
+}
+
+func (w *compaction) at(p phase) bool { return p != phaseStopped || w.compareCompacted() }
+
+func (w *compaction) coverage(counts map[string]int) {
+	if w.tables > 0 {
+		counts["(tables) made of compacted topics"] = w.tables
+	}
+}
+
+// createTopics makes the compacted topics of the plan.
+func (w *compaction) createTopics(c *client.Client) bool {
+	t := w.t
 	for _, p := range t.plan.Compacted {
 		state, err := t.createTopic(c, TopicPlan{Name: p.Name, Partitions: p.Partitions, Replicas: p.Replicas, Configs: p.configs()})
 		if err != nil {
@@ -67,34 +83,30 @@ func (t *trial) createCompacted(c *client.Client) bool {
 			topic.logs = append(topic.logs, &compactedLog{topic: topic, index: i, keys: make(map[string][]*kept),
 				records: make(map[recordID]*kept), offsets: make(map[int64]*kept)})
 		}
-		t.compacted = append(t.compacted, topic)
+		w.topics = append(w.topics, topic)
 	}
 	return true
 }
 
-// startCompacted starts the actors of compacted topics.
-func (t *trial) startCompacted() {
-	for _, topic := range t.compacted {
+// start starts the actors of compacted topics.
+func (w *compaction) start() {
+	for _, topic := range w.topics {
 		start := func(kind string, i int, act func(name string, d *sim.Draws)) {
 			name := fmt.Sprintf("%s-%s-%d", kind, topic.plan.Name, i)
-			t.working++
-			t.host.Tasks.Go(name, func() {
-				act(name, t.world.Draws("actor/"+name))
-				t.working--
-				t.changed.Wake()
-			})
+			w.t.spawn(name, func() { act(name, w.t.world.Draws("actor/"+name)) })
 		}
 		for i, a := range topic.plan.Keepers {
-			start("keeper", i, func(name string, d *sim.Draws) { t.keep(topic, name, d, a) })
+			start("keeper", i, func(name string, d *sim.Draws) { w.keep(topic, name, d, a) })
 		}
 		for i, a := range topic.plan.Rebuilders {
-			start("rebuilder", i, func(name string, d *sim.Draws) { t.rebuild(topic, name, d, a) })
+			start("rebuilder", i, func(name string, d *sim.Draws) { w.rebuild(topic, name, d, a) })
 		}
 	}
 }
 
 // keep is a keeper's task.
-func (t *trial) keep(topic *compactedTopic, name string, d *sim.Draws, a ActorPlan) {
+func (w *compaction) keep(topic *compactedTopic, name string, d *sim.Draws, a ActorPlan) {
+	t := w.t
 	c := t.newClient(name, a)
 	defer c.Close()
 	t.sequence++
@@ -104,7 +116,7 @@ func (t *trial) keep(topic *compactedTopic, name string, d *sim.Draws, a ActorPl
 	a.Idempotent = true
 	producer := client.NewProducer(c, client.ProducerOptions{Idempotent: true, Acks: -1, Delivery: delivery,
 		Done: func(b *client.Batch) {
-			t.keptDone(topic, b)
+			w.keptDone(topic, b)
 			t.checkCodec(&a, b)
 		}})
 	for !t.stop {
@@ -148,28 +160,28 @@ func (topic *compactedTopic) idOf(key []byte, timestamp int64) recordID {
 }
 
 // keptDone takes the outcome of a keeper's batch.
-func (t *trial) keptDone(topic *compactedTopic, b *client.Batch) {
+func (w *compaction) keptDone(topic *compactedTopic, b *client.Batch) {
 	l := topic.logs[b.Partition]
-	t.world.Note("compacted: %v: batch of %d records %v at %d: %v", l, len(b.Records), b.Outcome, b.Offset, b.Err)
+	w.t.world.Note("compacted: %v: batch of %d records %v at %d: %v", l, len(b.Records), b.Outcome, b.Offset, b.Err)
 	for i, r := range b.Records {
 		k := l.records[topic.idOf(r.Key, r.Timestamp)]
 		switch {
 		case b.Outcome == client.Refused && k.offset >= 0:
-			t.failf("%v: record %v was refused (%v) and is at offset %d", l, k.id, b.Err, k.offset)
+			w.t.failf("%v: record %v was refused (%v) and is at offset %d", l, k.id, b.Err, k.offset)
 		case b.Outcome == client.Acked && b.Offset >= 0:
-			t.placeKept(l, k, b.Offset+int64(i), "acknowledged")
+			w.placeKept(l, k, b.Offset+int64(i), "acknowledged")
 		}
 	}
 }
 
 // placeKept notes where a record is: there and nowhere else, for ever.
-func (t *trial) placeKept(l *compactedLog, k *kept, offset int64, how string) {
+func (w *compaction) placeKept(l *compactedLog, k *kept, offset int64, how string) {
 	have := l.offsets[offset]
 	switch {
 	case have != nil && have != k:
-		t.failf("%v: offset %d holds record %v, and now %v (%s)", l, offset, have.id, k.id, how)
+		w.t.failf("%v: offset %d holds record %v, and now %v (%s)", l, offset, have.id, k.id, how)
 	case k.offset >= 0 && k.offset != offset:
-		t.failf("%v: record %v is at offset %d and at %d (%s)", l, k.id, k.offset, offset, how)
+		w.t.failf("%v: record %v is at offset %d and at %d (%s)", l, k.id, k.offset, offset, how)
 	}
 	l.offsets[offset], k.offset = k, offset
 }
@@ -197,7 +209,8 @@ type table struct {
 }
 
 // add takes a record that was read.
-func (t *trial) add(l *compactedLog, into *table, offset int64, key []byte, at int64, text string, null bool) {
+func (w *compaction) add(l *compactedLog, into *table, offset int64, key []byte, at int64, text string, null bool) {
+	t := w.t
 	k := l.records[l.topic.idOf(key, at)]
 	switch {
 	case k == nil || k.key != string(key) || k.value != text || k.tombstone != null:
@@ -210,7 +223,7 @@ func (t *trial) add(l *compactedLog, into *table, offset int64, key []byte, at i
 		t.failf("%v: offset %d comes where %d is the least", l, offset, into.next)
 		return
 	}
-	t.placeKept(l, k, offset, "read")
+	w.placeKept(l, k, offset, "read")
 	if was := into.last[k.key]; was != nil && was.id.count > k.id.count {
 		t.failf("%v: offset %d has record %v of key %s, behind %v", l, offset, k.id, k.key, was.id)
 	}
@@ -220,7 +233,7 @@ func (t *trial) add(l *compactedLog, into *table, offset int64, key []byte, at i
 // judge compares a table with what had been acknowledged when the reader began. It must have a record of each key that is
 // at least as new, unless the key was deleted: then it may have none, and with late an older one, whose tombstone it has
 // come too late for.
-func (t *trial) judge(l *compactedLog, got *table, acked map[string]*kept, late bool, who string) {
+func (w *compaction) judge(l *compactedLog, got *table, acked map[string]*kept, late bool, who string) {
 	if l.topic.plan.Deletes {
 		return // anything may be gone
 	}
@@ -239,20 +252,21 @@ func (t *trial) judge(l *compactedLog, got *table, acked map[string]*kept, late 
 		if have != nil {
 			was = fmt.Sprintf("record %v at offset %d", have.id, have.offset)
 		}
-		t.failf("%v: %s has %s of key %s, whose record %v (tombstone: %v) at offset %d was acknowledged before", l, who, was, key,
+		w.t.failf("%v: %s has %s of key %s, whose record %v (tombstone: %v) at offset %d was acknowledged before", l, who, was, key,
 			want.id, want.tombstone, want.offset)
 	}
 }
 
 // rebuild is the task of a reader that makes a table of a partition again and again.
-func (t *trial) rebuild(topic *compactedTopic, name string, d *sim.Draws, a ActorPlan) {
+func (w *compaction) rebuild(topic *compactedTopic, name string, d *sim.Draws, a ActorPlan) {
+	t := w.t
 	c := t.newClient(name, a)
 	defer c.Close()
 	for !t.stop {
 		l := topic.logs[d.Below(int64(len(topic.logs)))]
 		o := client.FetchOptions{Sessions: a.Sessions, MaxWait: time.Duration(d.Skewed(1, 200)) * time.Millisecond, MinBytes: 1,
 			MaxBytes: int32(a.Bytes), PartitionMaxBytes: int32(d.Skewed(100, 1<<20))}
-		t.rebuildOnce(c, l, o, name, func() bool {
+		w.rebuildOnce(c, l, o, name, func() bool {
 			t.rest(d, a)
 			return !t.stop
 		})
@@ -262,7 +276,8 @@ func (t *trial) rebuild(topic *compactedTopic, name string, d *sim.Draws, a Acto
 
 // rebuildOnce reads a partition from its start to its end; goOn is called between two polls. False when it did not come
 // to the end.
-func (t *trial) rebuildOnce(c *client.Client, l *compactedLog, o client.FetchOptions, who string, goOn func() bool) bool {
+func (w *compaction) rebuildOnce(c *client.Client, l *compactedLog, o client.FetchOptions, who string, goOn func() bool) bool {
+	t := w.t
 	acked, began := l.acknowledged(), t.host.Clock.Now()
 	start, _, err := c.ListOffset(l.topic.plan.Name, l.index, client.Earliest)
 	if err != nil {
@@ -275,7 +290,7 @@ func (t *trial) rebuildOnce(c *client.Client, l *compactedLog, o client.FetchOpt
 	f.Add(p)
 	got := &table{last: make(map[string]*kept)}
 	for end := int64(-1); ; {
-		nothing, ok := t.readKept(c, f, l, got)
+		nothing, ok := w.readKept(c, f, l, got)
 		if !ok || !goOn() {
 			return false
 		}
@@ -294,14 +309,15 @@ func (t *trial) rebuildOnce(c *client.Client, l *compactedLog, o client.FetchOpt
 	}
 	took := t.host.Clock.Now().Sub(began)
 	late := t.plan.wallMoves() || took+took/20+50*time.Millisecond > l.topic.plan.DeleteRetention
-	t.judge(l, got, acked, late, fmt.Sprintf("%s, which read it in %v,", who, took))
-	t.tables++
+	w.judge(l, got, acked, late, fmt.Sprintf("%s, which read it in %v,", who, took))
+	w.tables++
 	return true
 }
 
 // readKept fetches once. nothing says that nothing came although the log could be read; not ok that the reader must begin
 // anew.
-func (t *trial) readKept(c *client.Client, f *client.Fetcher, l *compactedLog, into *table) (nothing, ok bool) {
+func (w *compaction) readKept(c *client.Client, f *client.Fetcher, l *compactedLog, into *table) (nothing, ok bool) {
+	t := w.t
 	deliveries, err := f.Poll()
 	if err != nil {
 		t.host.Clock.Sleep(5 * time.Millisecond)
@@ -311,7 +327,7 @@ func (t *trial) readKept(c *client.Client, f *client.Fetcher, l *compactedLog, i
 		switch {
 		case d.Code == wire.ErrNone:
 			for _, r := range d.Records {
-				t.add(l, into, r.Offset, r.Key, r.Timestamp, string(r.Value), r.Value == nil)
+				w.add(l, into, r.Offset, r.Key, r.Timestamp, string(r.Value), r.Value == nil)
 			}
 			nothing = d.To == d.From
 			if d.Position.Start > l.start {

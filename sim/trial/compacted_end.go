@@ -11,22 +11,22 @@ import (
 	"strings"
 	"time"
 
-	"millrace/node/catalog"
 	"millrace/partition/batch"
 	"millrace/sim/client"
 )
 
 func sortedKeys(m map[string]*kept) []string { return slices.Sorted(maps.Keys(m)) }
 
-// readCompacted reads the compacted topics at the end.
-func (t *trial) readCompacted(when string) bool {
+// readBack reads the compacted topics at the end.
+func (w *compaction) readBack(when string) bool {
+	t := w.t
 	c := t.newClient("tables "+when, ActorPlan{})
 	defer c.Close()
 	deadline := t.host.Clock.Now().Add(patience)
-	for _, topic := range t.compacted {
+	for _, topic := range w.topics {
 		for _, l := range topic.logs {
 			o := client.FetchOptions{MaxWait: 10 * time.Millisecond, MinBytes: 1, MaxBytes: 8 << 20, PartitionMaxBytes: 1 << 20}
-			for !t.rebuildOnce(c, l, o, "who reads "+when, func() bool { return t.host.Clock.Now() < deadline }) {
+			for !w.rebuildOnce(c, l, o, "who reads "+when, func() bool { return t.host.Clock.Now() < deadline }) {
 				if t.host.Clock.Now() > deadline {
 					t.failf("%s: %v cannot be read to its end", when, l)
 					return false
@@ -39,8 +39,9 @@ func (t *trial) readCompacted(when string) bool {
 
 // compareCompacted reads the segments of compacted topics on all nodes after an orderly stop: at an offset there is the same
 // record wherever there is one, each replica has the last value of each key, and none has let go of a tombstone too early.
-func (t *trial) compareCompacted(awaited *catalog.Image) bool {
-	for _, topic := range t.compacted {
+func (w *compaction) compareCompacted() bool {
+	t := w.t
+	for _, topic := range w.topics {
 		for _, l := range topic.logs {
 			dir := t.oracle.homes.directoryOf(topic.id, l.index)
 			acked := l.acknowledged()
@@ -50,17 +51,17 @@ func (t *trial) compareCompacted(awaited *catalog.Image) bool {
 				if b.node.Damaged() > 0 {
 					continue // what it keeps of damaged files may be anything
 				}
-				got, there, err := t.readReplica(b, l, dir)
+				got, there, err := w.readReplica(b, l, dir)
 				if err != nil {
 					t.failf("%v: on %s: %w", l, b.node.Name(), err)
 					return false
 				}
-				if there && !t.oracle.homes.movedSince(awaited, topic.id, l.index) {
-					t.judge(l, got, acked, false, b.node.Name())
+				if there && !t.oracle.homes.movedSince(t.awaited, topic.id, l.index) {
+					w.judge(l, got, acked, false, b.node.Name())
 					tables[b.node.Name()], names = got, append(names, b.node.Name())
 				}
 			}
-			t.compareTombstones(l, names, tables)
+			w.compareTombstones(l, names, tables)
 		}
 	}
 	return true
@@ -68,7 +69,7 @@ func (t *trial) compareCompacted(awaited *catalog.Image) bool {
 
 // compareTombstones checks that what one replica holds of a key no other one has let go of together with the tombstone: filled
 // from there, it would have the key for ever.
-func (t *trial) compareTombstones(l *compactedLog, names []string, tables map[string]*table) {
+func (w *compaction) compareTombstones(l *compactedLog, names []string, tables map[string]*table) {
 	if l.topic.plan.Deletes {
 		return // what lies below the log start may be gone on one and not yet on another
 	}
@@ -77,7 +78,7 @@ func (t *trial) compareTombstones(l *compactedLog, names []string, tables map[st
 		for _, key := range sortedKeys(held) {
 			for _, other := range names {
 				if last := tables[other].last[key]; last == nil || last.offset < held[key].offset {
-					t.failf("%v: %s has a value of key %s at offset %d, and %s nothing of the key from there on: its tombstone is gone too early",
+					w.t.failf("%v: %s has a value of key %s at offset %d, and %s nothing of the key from there on: its tombstone is gone too early",
 						l, holder, key, held[key].offset, other)
 				}
 			}
@@ -89,21 +90,21 @@ var errCut = errors.New("a batch is cut off")
 
 // readReplica reads the records in the segments of one of the node's directories. A record may be in two files: in one that
 // was compacted, and in what was made of it.
-func (t *trial) readReplica(b *broker, l *compactedLog, dir string) (got *table, there bool, err error) {
+func (w *compaction) readReplica(b *broker, l *compactedLog, dir string) (got *table, there bool, err error) {
 	found := make(map[int64]batch.Record)
 	for _, name := range b.node.Files() {
 		if !strings.Contains(name, dir+"/") || !isSegment(name) {
 			continue
 		}
 		there = true
-		if err := t.readSegment(b.node.Contents(name), found); err != nil {
+		if err := w.readSegment(b.node.Contents(name), found); err != nil {
 			return nil, true, fmt.Errorf("%s: %w", path.Base(name), err)
 		}
 	}
 	got = &table{last: make(map[string]*kept), values: make(map[string]*kept)}
 	for _, offset := range slices.Sorted(maps.Keys(found)) {
 		r := found[offset]
-		t.add(l, got, offset, r.Key, r.Timestamp, string(r.Value), r.Value == nil)
+		w.add(l, got, offset, r.Key, r.Timestamp, string(r.Value), r.Value == nil)
 		if k := got.last[string(r.Key)]; k != nil && !k.tombstone {
 			got.values[k.key] = k
 		}
@@ -112,7 +113,7 @@ func (t *trial) readReplica(b *broker, l *compactedLog, dir string) (got *table,
 }
 
 // readSegment adds the records of a segment.
-func (t *trial) readSegment(data []byte, into map[int64]batch.Record) error {
+func (w *compaction) readSegment(data []byte, into map[int64]batch.Record) error {
 	for len(data) >= batch.HeaderSize {
 		size := int(binary.BigEndian.Uint32(data[8:]))
 		if size == 0 {
@@ -126,7 +127,7 @@ func (t *trial) readSegment(data []byte, into map[int64]batch.Record) error {
 		if crc32.Checksum(one[21:], castagnoli) != binary.BigEndian.Uint32(one[17:]) {
 			return fmt.Errorf("the batch at %d does not check", binary.BigEndian.Uint64(one))
 		}
-		records, err := batch.Read(one, t.coders, 0)
+		records, err := batch.Read(one, w.t.coders, 0)
 		if err != nil {
 			return err
 		}

@@ -11,7 +11,7 @@ import (
 func (t *trial) awaitCopies() bool {
 	deadline := t.host.Clock.Now().Add(convergence + fillTime(t.whole(), t.plan.Broker.FillRate))
 	for _, b := range t.whole() {
-		for _, l := range append(t.partitions(), t.oracle.ledger.partitions()...) {
+		for _, l := range t.trackedPartitions(true) {
 			for b.running != nil {
 				end := b.running.HeldTo(wire.UUID(l.topic.id), l.index)
 				whole := l.mayLack(t, b) || b.running.Whole(wire.UUID(l.topic.id), l.index)

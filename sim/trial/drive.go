@@ -1,7 +1,6 @@
 package trial
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -21,37 +20,18 @@ func (t *trial) drive() {
 	if !t.await("the creation of topics", func() bool { return created }) {
 		return
 	}
-	for i, a := range t.plan.Actors {
-		t.working++
-		t.host.Tasks.Go(fmt.Sprintf("%s %d", a.Kind, i), func() {
-			t.act(i, a)
-			t.working--
-			t.changed.Wake()
-		})
+	t.startActors()
+	for _, w := range t.workloads {
+		w.start()
 	}
-	t.startCompacted()
-	t.oracle.ledger.startAll()
-	startMover(t)
-	startBuilder(t)
-	if t.plan.Upgrade != nil {
-		t.working++
-		t.host.Tasks.Go("upgrader", func() {
-			t.upgrade()
-			t.working--
-			t.changed.Wake()
-		})
-	}
-	t.host.Tasks.Go("disturber", t.disturb)
-	t.startFaults()
-	t.photograph()
 	for i := range t.plan.Crashes {
 		if !t.crash(i) {
 			return
 		}
 	}
 	enough := func() bool {
-		return t.oracle.acked >= t.plan.Target && t.rolls() >= leastRolls && t.checkpoints() >= leastCheckpoints && !t.builder.needsLoad() ||
-			t.oracle.acked > 20*t.plan.Target
+		return t.oracle.acked >= t.plan.Target && t.rolls() >= leastRolls && t.checkpoints() >= leastCheckpoints &&
+			!slices.ContainsFunc(t.workloads, workload.needsLoad) || t.oracle.acked > 20*t.plan.Target
 	}
 	if !t.await("the load", enough) {
 		return
@@ -71,11 +51,9 @@ func (t *trial) drive() {
 	if !t.await("a start after the last crash", running) {
 		return
 	}
-	if t.plan.Beyond != nil {
-		t.beyond()
-		return
+	if t.enter(phaseRepaired) {
+		t.finale()
 	}
-	t.finale()
 }
 
 // patience is how long nothing may be acknowledged, or a phase may last without an acknowledgement to wait for.
@@ -157,31 +135,4 @@ func (t *trial) crash(i int) bool {
 		x.down = t.host.Clock.Now().Add(c.Down)
 	}
 	return true
-}
-
-// disturb clogs the network, moves the wall clock and fills the disk now and then.
-func (t *trial) disturb() {
-	d := t.world.Draws("disturb")
-	p, n := t.plan.World, t.brokers[0].node
-	var kinds []func()
-	add := func(times int, what func()) {
-		for range times {
-			kinds = append(kinds, what)
-		}
-	}
-	add(p.Clogs, func() { t.world.Clog(t.clients, n, time.Duration(d.Skewed(1_000_000, 400_000_000))) })
-	add(p.WallJumps, func() { t.setWall(n, time.Duration(d.Between(-int64(mostWall), int64(mostWall)))) })
-	add(p.FullDisks, func() {
-		// The reserve is left: what is admitted must fit into it.
-		t.world.Struck("disk nearly full")
-		n.SetCapacity(n.Used() + t.plan.Broker.ReserveHigh + d.Skewed(1<<10, 256<<10))
-		t.host.Clock.Sleep(time.Duration(d.Skewed(10_000_000, 3_000_000_000)))
-		n.SetCapacity(0)
-	})
-	for len(kinds) > 0 && !t.stop {
-		t.host.Clock.Sleep(time.Duration(d.Skewed(1_000_000, 500_000_000)))
-		i := d.Below(int64(len(kinds)))
-		kinds[i]()
-		kinds = append(kinds[:i], kinds[i+1:]...)
-	}
 }

@@ -9,12 +9,23 @@ import (
 	"millrace/sim"
 )
 
-// startFaults starts a task for each fault of the plan. They end when the load does.
-func (t *trial) startFaults() {
+// faultInjector is the workload of Plan.Faults, and of the occasional faults of Plan.World.
+type faultInjector struct {
+	noHooks
+	t    *trial
+	cuts map[string]int // by link: the number of faults that cut it
+}
+
+func newFaultInjector(t *trial) workload { return &faultInjector{t: t, cuts: make(map[string]int)} }
+
+// start starts a task for each fault of the plan. They end when the load does.
+func (w *faultInjector) start() {
+	t := w.t
+	t.host.Tasks.Go("disturber", w.disturb)
 	for i, f := range t.plan.Faults {
 		t.faulting++
 		t.host.Tasks.Go(fmt.Sprintf("fault %d: %s", i, f.Kind), func() {
-			t.strike(i, f)
+			w.strike(i, f)
 			t.world.Note(faultOver, i)
 			t.faulting--
 			t.changed.Wake()
@@ -35,14 +46,15 @@ func (t *trial) rests(d time.Duration, reached func() bool) bool {
 }
 
 // strike waits for the time of a fault, lets it come and ends it.
-func (t *trial) strike(i int, f FaultPlan) {
+func (w *faultInjector) strike(i int, f FaultPlan) {
+	t := w.t
 	if f.Kind == faultStale {
 		b := t.brokers[f.From[0]-1]
 		b.image, b.copied = b.node.CopyDisk(), b.node.Boots()
 	}
 	if f.Kind == faultStaleRead {
 		b := t.brokers[f.From[0]-1]
-		b.disk.Remember, b.disk.Only = true, t.silent(f)
+		b.disk.Remember, b.disk.Only = true, w.silent(f)
 		b.node.SetDiskFaults(b.disk)
 	}
 	if !t.rests(f.Within, func() bool { return t.oracle.acked >= f.After }) {
@@ -52,12 +64,12 @@ func (t *trial) strike(i int, f FaultPlan) {
 	t.world.Note(faultBegins, i, f.words())
 	switch {
 	case f.network():
-		t.disconnect(f)
+		w.disconnect(f)
 	case f.lossy():
-		t.damage(f)
+		w.damage(f)
 	default:
 		for _, id := range f.From {
-			t.disturbNode(f, t.brokers[id-1])
+			w.disturbNode(f, t.brokers[id-1])
 		}
 	}
 }
@@ -88,24 +100,25 @@ func (t *trial) leader() int {
 }
 
 // machine is a node by its number in the plan.
-func (t *trial) machine(id int) *sim.Node {
+func (w *faultInjector) machine(id int) *sim.Node {
 	if id == 0 {
-		return t.clients
+		return w.t.clients
 	}
-	return t.brokers[id-1].node
+	return w.t.brokers[id-1].node
 }
 
 // disconnect is a fault between nodes.
-func (t *trial) disconnect(f FaultPlan) {
+func (w *faultInjector) disconnect(f FaultPlan) {
+	t := w.t
 	clog := t.world.ClogWay
 	if f.Kind == faultClog && f.Both {
 		clog, f.Both = t.world.Clog, false
 	}
-	t.eachLink(f, func(a, b *sim.Node) {
+	w.eachLink(f, func(a, b *sim.Node) {
 		switch f.Kind {
 		case faultCut:
 			name := a.Name() + ">" + b.Name()
-			if t.cuts[name]++; t.cuts[name] == 1 {
+			if w.cuts[name]++; w.cuts[name] == 1 {
 				t.world.Cut(a, b)
 			}
 		case faultClog:
@@ -122,31 +135,32 @@ func (t *trial) disconnect(f FaultPlan) {
 		return
 	}
 	t.rests(f.For, nil)
-	t.eachLink(f, func(a, b *sim.Node) {
+	w.eachLink(f, func(a, b *sim.Node) {
 		name := a.Name() + ">" + b.Name()
-		if t.cuts[name]--; t.cuts[name] == 0 {
+		if w.cuts[name]--; w.cuts[name] == 0 {
 			t.world.Heal(a, b)
 		}
 	})
 }
 
 // eachLink runs what for every link that a fault strikes.
-func (t *trial) eachLink(f FaultPlan, what func(a, b *sim.Node)) {
+func (w *faultInjector) eachLink(f FaultPlan, what func(a, b *sim.Node)) {
 	for _, from := range f.From {
 		for _, to := range f.To {
 			if from == to {
 				continue
 			}
-			what(t.machine(from), t.machine(to))
+			what(w.machine(from), w.machine(to))
 			if f.Both {
-				what(t.machine(to), t.machine(from))
+				what(w.machine(to), w.machine(from))
 			}
 		}
 	}
 }
 
 // disturbNode is a fault of one node that takes nothing away for good.
-func (t *trial) disturbNode(f FaultPlan, b *broker) {
+func (w *faultInjector) disturbNode(f FaultPlan, b *broker) {
+	t := w.t
 	n := b.node
 	switch f.Kind {
 	case faultPause:
@@ -154,13 +168,13 @@ func (t *trial) disturbNode(f FaultPlan, b *broker) {
 			n.Pause(f.For)
 		}
 	case faultWall:
-		t.setWall(n, f.Delay)
+		w.setWall(n, f.Delay)
 	case faultStuckDisk:
 		n.StickDisk(f.For)
 	case faultSlowDisk:
-		t.withDisk(b, f.For, func(x *sim.DiskFaults) { x.Times = f.Times }, func(x *sim.DiskFaults) { x.Times = 0 })
+		w.withDisk(b, f.For, func(x *sim.DiskFaults) { x.Times = f.Times }, func(x *sim.DiskFaults) { x.Times = 0 })
 	case faultDiskError:
-		t.withDisk(b, f.For, func(x *sim.DiskFaults) { x.Write, x.Sync = f.Rate, f.Rate },
+		w.withDisk(b, f.For, func(x *sim.DiskFaults) { x.Write, x.Sync = f.Rate, f.Rate },
 			func(x *sim.DiskFaults) { x.Write, x.Sync = 0, 0 })
 	case faultFullDisk:
 		// The reserve is left: what is admitted must fit into it.
@@ -173,9 +187,9 @@ func (t *trial) disturbNode(f FaultPlan, b *broker) {
 		t.rests(f.For, nil)
 		n.SetCapacity(0)
 	case faultRestart:
-		t.restart(b, f.For)
+		w.restart(b, f.For)
 	case faultTransfer:
-		t.transfer(f)
+		w.transfer(f)
 	case faultLoop:
 		t.world.Struck("crash loop")
 		for range f.Times {
@@ -191,7 +205,8 @@ func (t *trial) disturbNode(f FaultPlan, b *broker) {
 }
 
 // restart stops a broker in order, under load, and starts it again later. Others may end it meanwhile.
-func (t *trial) restart(b *broker, down time.Duration) {
+func (w *faultInjector) restart(b *broker, down time.Duration) {
+	t := w.t
 	if !b.up() || b.stopping {
 		return
 	}
@@ -219,7 +234,8 @@ func (t *trial) restart(b *broker, down time.Duration) {
 }
 
 // transfer moves the leadership of some partition from whoever leads it, again and again.
-func (t *trial) transfer(f FaultPlan) {
+func (w *faultInjector) transfer(f FaultPlan) {
+	t := w.t
 	d := t.world.Draws("transfer")
 	for range f.Times {
 		if logs := t.partitions(); len(logs) > 0 {
@@ -242,10 +258,10 @@ func (t *trial) transfer(f FaultPlan) {
 }
 
 // withDisk lets a disk be faulty for a time.
-func (t *trial) withDisk(b *broker, d time.Duration, on, off func(x *sim.DiskFaults)) {
+func (w *faultInjector) withDisk(b *broker, d time.Duration, on, off func(x *sim.DiskFaults)) {
 	on(&b.disk)
 	b.node.SetDiskFaults(b.disk)
-	t.rests(d, nil)
+	w.t.rests(d, nil)
 	off(&b.disk)
 	b.node.SetDiskFaults(b.disk)
 }
@@ -255,81 +271,13 @@ func isSegment(path string) bool { return strings.HasSuffix(path, ".log") }
 
 func isLog(path string) bool { return strings.HasPrefix(path, "wal/") }
 
-// damage takes from a node what others must have.
-func (t *trial) damage(f FaultPlan) {
-	b := t.brokers[f.From[0]-1]
-	match, silent := f.match(), t.silent(f)
-	switch f.Kind {
-	case faultRot:
-		for range f.Times {
-			t.world.Note("rot: %s: %s", b.node.Name(), b.node.Rot(silent))
-		}
-	case faultBad:
-		for range f.Times {
-			t.world.Note("bad sector: %s: %s", b.node.Name(), b.node.BadSector(match))
-		}
-	case faultRotOnRead:
-		t.withDisk(b, f.For, func(x *sim.DiskFaults) { x.Rot, x.Only = f.Rate, silent },
-			func(x *sim.DiskFaults) { x.Rot, x.Only = 0, nil })
-	case faultMisdirect:
-		t.withDisk(b, f.For, func(x *sim.DiskFaults) { x.Misdirect, x.Only = f.Rate, silent },
-			func(x *sim.DiskFaults) { x.Misdirect, x.Only = 0, nil })
-	case faultStaleRead:
-		t.withDisk(b, f.For, func(x *sim.DiskFaults) { x.Stale = f.Rate }, func(x *sim.DiskFaults) { x.Stale = 0 })
-	case faultLying:
-		t.lie(b, f, silent)
-	case faultWipe:
-		b.node.Crash(sim.Power)
-		t.crashes++
-		b.node.ReplaceDisk()
-		b.lost, b.down = wiped, t.host.Clock.Now().Add(f.For)
-	case faultStale:
-		t.goBack(b, f.For)
-	case faultLose:
-		b.node.Crash(sim.Power)
-		t.crashes++
-		b.lost = "it is gone"
-		t.world.Struck("node lost for good")
-	}
-}
-
-// match says which files a fault strikes.
-func (f FaultPlan) match() func(path string) bool {
-	if f.Files == "wal" {
-		return isLog
-	}
-	return isSegment
-}
-
-// silent says which files a fault strikes that changes something without an error. The checksum of a batch is not over its
-// base offset. In a log without gaps a wrong one shows; in a compacted one only to whoever has the checksum of the segment's
-// offsets, which readers have not. So those are spared.
-func (t *trial) silent(f FaultPlan) func(path string) bool {
-	match := f.match()
-	return func(path string) bool { return match(path) && !t.ofCompacted(path) }
-}
-
-// lie lets a drive lie for a time and then cuts the power, so that it comes out.
-func (t *trial) lie(b *broker, f FaultPlan, silent func(string) bool) {
-	b.disk.Lie, b.disk.Only = f.Rate, silent
-	b.node.SetDiskFaults(b.disk)
-	t.rests(f.For, nil)
-	running := b.node.Running()
-	if b.node.Crash(sim.Power); running {
-		t.crashes++
-		b.down = t.host.Clock.Now().Add(time.Millisecond)
-	}
-	b.disk.Lie, b.disk.Only = 0, nil
-	b.node.SetDiskFaults(b.disk)
-	b.node.DriveFlushes()
-}
-
 // mostWall is how far a wall clock is off at most. Topics take timestamps that are off by an hour, and records have theirs from a
 // client up to a second away, whose clock drifts.
 const mostWall = 58 * time.Minute
 
 // setWall lets a wall clock jump.
-func (t *trial) setWall(n *sim.Node, to time.Duration) {
+func (w *faultInjector) setWall(n *sim.Node, to time.Duration) {
+	t := w.t
 	if to > n.WallOffset {
 		t.world.Struck("wall clock forward")
 	} else {
@@ -339,59 +287,30 @@ func (t *trial) setWall(n *sim.Node, to time.Duration) {
 	n.WallOffset = to
 }
 
-// goBack gives a node the old copy of its disk and starts it. The others know an old copy by the number of its starts, so
-// there must have been more since, and all others must have heard of the last one and go on running: who asks for more
-// asks for the impossible, since a majority of nodes that know nothing newer cannot tell.
-func (t *trial) goBack(b *broker, down time.Duration) {
-	steady := func() string {
-		s := ""
-		for _, x := range t.brokers {
-			if x != b {
-				s += fmt.Sprint(x.node.Boots(), x.up() && !x.stopping, " ")
-			}
-		}
-		return s
-	}
-	for b.node.Boots() < b.copied+2 {
-		boots := b.node.Boots()
-		b.node.Crash(sim.Power)
-		t.crashes++
-		b.down = t.host.Clock.Now().Add(time.Millisecond)
-		if !t.rests(time.Minute, func() bool { return b.node.Boots() > boots && b.up() }) {
-			return
+// disturb clogs the network, moves the wall clock and fills the disk now and then.
+func (w *faultInjector) disturb() {
+	t := w.t
+	d := t.world.Draws("disturb")
+	p, n := t.plan.World, t.brokers[0].node
+	var kinds []func()
+	add := func(times int, what func()) {
+		for range times {
+			kinds = append(kinds, what)
 		}
 	}
-	was := steady()
-	if !t.rests(time.Second, nil) || !b.up() || steady() != was || strings.Contains(was, "false") || !t.known(b) {
-		return
+	add(p.Clogs, func() { t.world.Clog(t.clients, n, time.Duration(d.Skewed(1_000_000, 400_000_000))) })
+	add(p.WallJumps, func() { w.setWall(n, time.Duration(d.Between(-int64(mostWall), int64(mostWall)))) })
+	add(p.FullDisks, func() {
+		// The reserve is left: what is admitted must fit into it.
+		t.world.Struck("disk nearly full")
+		n.SetCapacity(n.Used() + t.plan.Broker.ReserveHigh + d.Skewed(1<<10, 256<<10))
+		t.host.Clock.Sleep(time.Duration(d.Skewed(10_000_000, 3_000_000_000)))
+		n.SetCapacity(0)
+	})
+	for len(kinds) > 0 && !t.stop {
+		t.host.Clock.Sleep(time.Duration(d.Skewed(1_000_000, 500_000_000)))
+		i := d.Below(int64(len(kinds)))
+		kinds[i]()
+		kinds = append(kinds[:i], kinds[i+1:]...)
 	}
-	b.node.Crash(sim.Power)
-	t.crashes++
-	b.node.RestoreDisk(b.image)
-	b.lost, b.down = stale, t.host.Clock.Now().Add(down)
-	for b.refused == nil && t.rests(5*time.Millisecond, nil) {
-		if steady() != was {
-			b.node.Crash(sim.Power)
-			b.lost = "it had an old copy of its disk, and is gone"
-			return
-		}
-	}
-}
-
-// known says that all others know how often a node has been started.
-func (t *trial) known(b *broker) bool {
-	return !slices.ContainsFunc(t.brokers, func(x *broker) bool { return x != b && !b.running.Reached(int32(x.id)) })
-}
-
-// damagesLog says that the plan damages the write-ahead log of a node.
-func (t *trial) damagesLog() bool {
-	return slices.ContainsFunc(t.plan.Faults, func(f FaultPlan) bool { return f.Files == "wal" })
-}
-
-// rots says that the plan damages what is read, so that a client's checksum may be what finds it.
-func (t *trial) rots() bool {
-	if b := t.plan.Beyond; b != nil && b.Kind == beyondRot {
-		return true
-	}
-	return slices.ContainsFunc(t.plan.Faults, func(f FaultPlan) bool { return f.Files == "segments" })
 }

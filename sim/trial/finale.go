@@ -13,6 +13,12 @@ import (
 	"millrace/sim/client"
 )
 
+// The two final reads. These texts are part of client ids, and so of the trace hash.
+const (
+	atTheEnd     = "at the end"
+	afterRestart = "after a stop and another start"
+)
+
 // finale waits until the cluster is whole, reads everything, stops the brokers in order, compares the replicas, and reads
 // everything again after another start.
 func (t *trial) finale() {
@@ -20,17 +26,15 @@ func (t *trial) finale() {
 	if len(t.brokers) > 1 && !t.liveness() {
 		return
 	}
-	if !endure(t) || !t.outlast() {
+	if !t.enter(phaseStable) {
 		return
 	}
 	t.healed = true
-	if !t.readEverything("at the end") {
+	if !t.readEverything(atTheEnd) || !t.enter(phaseHealed) {
 		return
 	}
-	t.finalMetadata()
-	finalRights(t)
-	awaited := t.oracle.homes.image
-	if len(t.brokers) > 1 && !t.awaitCopies() || !t.oracle.ledger.checkLogs("at the end") {
+	t.awaited = t.oracle.homes.image
+	if len(t.brokers) > 1 && !t.awaitCopies() || !t.enter(phaseReplicated) {
 		return
 	}
 	list := t.whole()
@@ -42,7 +46,7 @@ func (t *trial) finale() {
 		}
 	}
 	list = slices.DeleteFunc(list, func(b *broker) bool { return b.lost != "" }) // some found only now that their log is damaged
-	if len(list) > 1 && !t.compareReplicas(awaited) || !t.compareCompacted(awaited) {
+	if len(list) > 1 && !t.compareReplicas() || !t.enter(phaseStopped) {
 		return
 	}
 	for _, b := range list {
@@ -51,16 +55,15 @@ func (t *trial) finale() {
 	for _, b := range list {
 		b.boot()
 	}
-	const again = "after a stop and another start"
-	if t.readEverything(again) && t.oracle.ledger != nil && t.awaitCopies() {
-		t.oracle.ledger.checkLogs(again)
+	if t.readEverything(afterRestart) {
+		t.enter(phaseRestarted)
 	}
 }
 
 // checkGone looks whether deleted topics have stayed away.
 func (t *trial) checkGone(c *client.Client, when string, deadline host.Instant) {
-	for _, name := range slices.Sorted(maps.Keys(t.gone)) {
-		if !t.gone[name] {
+	for _, name := range slices.Sorted(maps.Keys(t.names.deleted)) {
+		if !t.names.deleted[name] {
 			continue
 		}
 		err := c.Retry(deadline, func() error {
@@ -134,7 +137,7 @@ func (t *trial) readEverything(when string) bool {
 			return false
 		}
 	}
-	return t.readCompacted(when) && t.oracle.ledger.readAll(when)
+	return all(t.workloads, func(w workload) bool { return w.readBack(when) })
 }
 
 // checkEpochs asks for every epoch of which a record is known, and for one that nobody had, where it ended.

@@ -51,10 +51,11 @@ type forgetter struct {
 }
 
 // beForgetter is its task.
-func (t *trial) beForgetter(i int, name string, d *sim.Draws, a ActorPlan) {
+func (w *consumerGroups) beForgetter(i int, name string, d *sim.Draws, a ActorPlan) {
+	t := w.t
 	c := t.newClient(name, a)
 	defer c.Close()
-	x := &forgetter{t: t, g: t.group(groupForgotten), c: c, actor: i}
+	x := &forgetter{t: t, g: w.group(groupForgotten), c: c, actor: i}
 	s := t.topics[0]
 	for ; !t.stop; t.rest(d, a) {
 		p := client.TopicPartition{Topic: s.plan.Name, Partition: int32(d.Below(int64(min(s.partitions, 2))))}

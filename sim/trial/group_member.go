@@ -18,12 +18,13 @@ const (
 )
 
 // beMember is the task of a member of a group.
-func (t *trial) beMember(i int, name string, d *sim.Draws, a ActorPlan) {
-	g := t.group(a.Member.Group)
+func (w *consumerGroups) beMember(i int, name string, d *sim.Draws, a ActorPlan) {
+	t := w.t
+	g := w.group(a.Member.Group)
 	x := &memberState{group: g, actor: i, plan: a.Member}
 	g.members = append(g.members, x)
-	t.members++
-	defer func() { t.members-- }()
+	w.members++
+	defer func() { w.members-- }()
 	for !x.retired && !g.settled {
 		x.live(fmt.Sprint(name, "-", x.life), d, a)
 		x.life++

@@ -18,7 +18,7 @@ func (g *groupState) settles(x *memberState) bool {
 	}
 	down := slices.ContainsFunc(t.whole(), func(b *broker) bool { return !b.up() })
 	now := t.host.Clock.Now()
-	if t.working > t.members || t.faulting > 0 || down {
+	if t.working > g.workload.members || t.faulting > 0 || down {
 		g.since = 0
 		return false
 	}
@@ -143,17 +143,17 @@ func (g *groupState) described(x *memberState) string {
 const groupStates = " Empty PreparingRebalance CompletingRebalance Stable Dead Assigning Reconciling "
 
 // describe looks at what a broker says of a group.
-func (t *trial) describe(c *client.Client, g *groupState, addr string) {
+func (w *consumerGroups) describe(c *client.Client, g *groupState, addr string) {
 	state, ids, err := c.DescribeGroup(addr, g.name)
 	if client.IsCode(err, wire.ErrGroupIdNotFound) {
 		return
 	}
-	t.check(g.name, "describe group", err)
+	w.t.check(g.name, "describe group", err)
 	if err != nil {
 		return
 	}
 	slices.Sort(ids)
 	if !strings.Contains(groupStates, " "+state+" ") || len(slices.Compact(slices.Clone(ids))) != len(ids) {
-		t.failf("group %s: described as %s, with the members %v", g.name, state, ids)
+		w.t.failf("group %s: described as %s, with the members %v", g.name, state, ids)
 	}
 }

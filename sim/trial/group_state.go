@@ -13,6 +13,21 @@ import (
 	"millrace/sim/client"
 )
 
+// consumerGroups is the workload of group members, of zombies that resend their requests, and of clients that inspect or
+// delete committed offsets.
+type consumerGroups struct {
+	noHooks
+	t       *trial
+	groups  []*groupState
+	members int // running tasks of members
+}
+
+func newConsumerGroups(t *trial) workload { return &consumerGroups{t: t} }
+
+func (w *consumerGroups) actor(kind string) actorFunc {
+	return map[string]actorFunc{kindMember: w.beMember, kindZombie: w.beZombie, kindWatcher: w.watch, kindForgetter: w.beForgetter}[kind]
+}
+
 // groupState is what is known of a group with members. Held against it:
 //
 //	a partition belongs to one member at a time: to who was told so, until it gave the partition back, or was silent for
@@ -23,9 +38,10 @@ import (
 //	committed offsets are registers (linearizability)
 //	when nothing breaks any more, all partitions have owners who read them to their ends (group_settle.go)
 type groupState struct {
-	t       *trial
-	name    string
-	members []*memberState
+	t        *trial
+	workload *consumerGroups
+	name     string
+	members  []*memberState
 	// newest is the newest generation of which a member has got its assignment.
 	newest  int32
 	kept    bool                            // a commit was acknowledged
@@ -57,18 +73,18 @@ func (x *memberState) String() string {
 }
 
 // group is the state of a group by name.
-func (t *trial) group(name string) *groupState {
-	i := slices.IndexFunc(t.groups, func(g *groupState) bool { return g.name == name })
+func (w *consumerGroups) group(name string) *groupState {
+	i := slices.IndexFunc(w.groups, func(g *groupState) bool { return g.name == name })
 	if i < 0 {
-		i = len(t.groups)
-		t.groups = append(t.groups, &groupState{t: t, name: name, read: make(map[client.TopicPartition]int64), reached: make(map[string]int)})
+		i = len(w.groups)
+		w.groups = append(w.groups, &groupState{t: w.t, workload: w, name: name, read: make(map[client.TopicPartition]int64), reached: make(map[string]int)})
 	}
-	return t.groups[i]
+	return w.groups[i]
 }
 
-// groupsReached counts what the groups have met.
-func (t *trial) groupsReached(counts map[string]int) {
-	for _, g := range t.groups {
+// coverage counts what the groups have met.
+func (w *consumerGroups) coverage(counts map[string]int) {
+	for _, g := range w.groups {
 		counts["(groups) "+strings.TrimPrefix(g.name, "members-")]++
 		for what, n := range g.reached {
 			counts["(groups) "+what] += n

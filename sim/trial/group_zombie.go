@@ -37,20 +37,21 @@ func (g *groupState) remember(x *memberState, q wire.Message) {
 
 // beZombie is the task of a client that says again what others have said, as a network does that delivers late or twice
 // what was sent over connections that have ended.
-func (t *trial) beZombie(i int, name string, d *sim.Draws, a ActorPlan) {
+func (w *consumerGroups) beZombie(i int, name string, d *sim.Draws, a ActorPlan) {
+	t := w.t
 	c := t.newClient(name, a)
 	c.Least(wire.KeyOffsetCommit, 9) // which members of the consumer protocol need
 	c.Least(wire.KeyProduce, 7)      // which has all codecs
 	defer c.Close()
 	for n := 0; !t.stop; t.rest(d, a) {
-		if len(t.acked) > 0 && d.Chance(0.4) {
-			t.produceAgain(c, t.acked[d.Below(int64(len(t.acked)))])
+		if len(t.oracle.recent) > 0 && d.Chance(0.4) {
+			w.produceAgain(c, t.oracle.recent[d.Below(int64(len(t.oracle.recent)))])
 			continue
 		}
-		if len(t.groups) == 0 {
+		if len(w.groups) == 0 {
 			continue
 		}
-		g := t.groups[d.Below(int64(len(t.groups)))]
+		g := w.groups[d.Below(int64(len(w.groups)))]
 		if len(g.said) == 0 {
 			continue
 		}
@@ -162,10 +163,11 @@ func (g *groupState) reportAgain(c *client.Client, old oldRequest, q *wire.Consu
 
 // watch is the task of one who looks at a group from outside: at its committed offsets, which it asks of any broker, and at
 // what is said of it.
-func (t *trial) watch(i int, name string, d *sim.Draws, a ActorPlan) {
+func (w *consumerGroups) watch(i int, name string, d *sim.Draws, a ActorPlan) {
+	t := w.t
 	c := t.newClient(name, a)
 	defer c.Close()
-	g := t.group(a.Member.Group)
+	g := w.group(a.Member.Group)
 	for ; !t.stop; t.rest(d, a) {
 		l := t.partitions()
 		if len(l) == 0 {
@@ -174,7 +176,7 @@ func (t *trial) watch(i int, name string, d *sim.Draws, a ActorPlan) {
 		addr := t.brokers[d.Below(int64(len(t.brokers)))].node.Name() + ":9092"
 		switch d.Below(4) {
 		case 0:
-			t.describe(c, g, addr)
+			w.describe(c, g, addr)
 		default:
 			log := l[d.Below(int64(len(l)))]
 			if c.Topic(log.topic.plan.Name) == nil {
@@ -199,14 +201,15 @@ func (t *trial) remember(p *producerState, b *client.Batch) {
 	if b.Outcome != client.Acked || !p.idempotent || t.log(client.TopicPartition{Topic: b.Topic, Partition: b.Partition}) == nil {
 		return
 	}
-	if len(t.acked) == remembered {
-		t.acked = t.acked[remembered/2:]
+	if len(t.oracle.recent) == remembered {
+		t.oracle.recent = t.oracle.recent[remembered/2:]
 	}
-	t.acked = append(t.acked, b)
+	t.oracle.recent = append(t.oracle.recent, b)
 }
 
 // produceAgain repeats a batch that was acknowledged, which must be recognised for as long as its producer is known.
-func (t *trial) produceAgain(c *client.Client, b *client.Batch) {
+func (w *consumerGroups) produceAgain(c *client.Client, b *client.Batch) {
+	t := w.t
 	offset, err := c.ProduceAgain(b)
 	t.world.Note("oracle: %s-%d: the batch at %d again: %d, %v", b.Topic, b.Partition, b.Offset, offset, err)
 	switch {

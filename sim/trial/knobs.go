@@ -52,6 +52,17 @@ func drawRules(d *sim.Draws, p *Plan) {
 	}
 }
 
+// drawTuning draws broker settings and idle periods, each from a random stream of its own.
+func drawTuning(_ *sim.Draws, p *Plan) {
+	p.drawOther(sim.NewDraws(p.Seed, "plan/other"))
+	drawKnobs(sim.NewDraws(p.Seed, "plan/knobs"), p)
+	drawLarge(sim.NewDraws(p.Seed, "plan/large"), p)
+	drawSpares(sim.NewDraws(p.Seed, "plan/spares"), p)
+	drawLinks(sim.NewDraws(p.Seed, "plan/links"), p)
+	drawSnapshotChunks(sim.NewDraws(p.Seed, "plan/snapshot-chunks"), p)
+	p.drawLulls(sim.NewDraws(p.Seed, "plan/lulls"))
+}
+
 // drawKnobs draws limits and times that have a default in the rest of the plans.
 func drawKnobs(d *sim.Draws, p *Plan) {
 	for _, b := range p.brokers() {

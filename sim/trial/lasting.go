@@ -43,6 +43,8 @@ type LastingPlan struct {
 	RoundTrip   time.Duration `json:",omitempty"`
 }
 
+func validateLasting(p *Plan) error { return p.Lasting.check(p.Nodes) }
+
 func (p *LastingPlan) check(nodes int) error {
 	if p != nil && (!slices.Contains(lastingKinds, p.Kind) || nodes < 3 || min(p.Node, p.Other) < 1 || max(p.Node, p.Other) > nodes || p.Node == p.Other) {
 		return fmt.Errorf("there is no lasting fault %q of nodes %d and %d of %d", p.Kind, p.Node, p.Other, nodes)
@@ -96,6 +98,7 @@ func (p *Plan) lasts(x *LastingPlan) {
 
 // lasting is the phase of a lasting fault.
 type lasting struct {
+	noHooks
 	t      *trial
 	plan   *LastingPlan
 	victim *broker
@@ -106,13 +109,20 @@ type lasting struct {
 	working int
 }
 
-// outlast carries out the lasting fault of the plan, if it has one; false when the trial has failed.
-func (t *trial) outlast() bool {
-	p := t.plan.Lasting
-	if p == nil || len(t.plan.Builds) > 0 || len(t.whole()) < len(t.brokers) {
+func newLasting(t *trial) workload {
+	if t.plan.Lasting == nil || len(t.plan.Builds) > 0 {
+		return nil
+	}
+	return &lasting{t: t, plan: t.plan.Lasting, bound: convergence}
+}
+
+// at injects the fault into a stable cluster that has lost no broker, and heals it.
+func (x *lasting) at(now phase) bool {
+	t, p := x.t, x.plan
+	if now != phaseStable || len(t.whole()) < len(t.brokers) {
 		return true
 	}
-	x := &lasting{t: t, plan: p, victim: t.brokers[p.Node-1], bound: convergence}
+	x.victim = t.brokers[p.Node-1]
 	if node.Newest(x.victim.running).Level() < level.Six { // an upgrade that was not finished leaves the cluster without relays
 		return true
 	}

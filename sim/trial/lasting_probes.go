@@ -78,18 +78,18 @@ func (x *lasting) startProbes() bool {
 			if topic.Replicas == 2 && (x.plan.Kind == lastingDead || x.plan.Kind == lastingIsolated) {
 				p.grace = x.session() + 2*lastingBound // the survivor goes on alone when the other one is fenced
 			}
-			x.start(p, func(c *client.Client) func() error { return x.produceAndFetch(c, topic.Name, i) })
+			x.startProbe(p, func(c *client.Client) func() error { return x.produceAndFetch(c, topic.Name, i) })
 		}
 	}
-	x.start(&probe{name: "an offset commit", needs: "__consumer_offsets"}, func(c *client.Client) func() error {
+	x.startProbe(&probe{name: "an offset commit", needs: "__consumer_offsets"}, func(c *client.Client) func() error {
 		return func() error { return c.CommitOffset("lasting", probedTopic, 0, 0, "") }
 	})
-	x.start(&probe{name: "a transaction", needs: "__transaction_state"}, x.transact)
+	x.startProbe(&probe{name: "a transaction", needs: "__transaction_state"}, x.transact)
 	return true
 }
 
-// start runs a probe. Its operation is tried until it succeeds.
-func (x *lasting) start(p *probe, prepare func(*client.Client) func() error) {
+// startProbe runs a probe. Its operation is tried until it succeeds.
+func (x *lasting) startProbe(p *probe, prepare func(*client.Client) func() error) {
 	clock, first := x.t.host.Clock, len(x.probes)
 	p.began = clock.Now()
 	x.probes = append(x.probes, p)

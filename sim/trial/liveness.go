@@ -36,8 +36,10 @@ func (t *trial) liveness() bool {
 		t.awaitScrubs()
 	}
 	fills := fillTime(t.whole(), t.plan.Broker.FillRate)
-	if !buildsEnd(t, fills) || !movesEnd(t, fills) {
-		return false
+	for _, w := range slices.Backward(t.workloads) {
+		if !w.converge(fills) {
+			return false
+		}
 	}
 	for _, b := range t.whole() {
 		why := ""
@@ -160,11 +162,8 @@ func (t *trial) unwhole(b *broker) string {
 	c := t.newClient("look", ActorPlan{First: b.id - 1})
 	defer c.Close()
 	topics := slices.Clone(t.topics)
-	for _, c := range t.compacted {
-		topics = append(topics, c.topicState)
-	}
-	if g := t.oracle.ledger; g != nil {
-		topics = append(topics, g.topic)
+	for _, s := range t.ownTopics() {
+		topics = append(topics, s.topicState)
 	}
 	for _, s := range topics {
 		if err := c.Refresh(s.plan.Name); err != nil {

@@ -42,9 +42,28 @@ func drawMetadata(d *sim.Draws, p *Plan) {
 	}
 }
 
+// topicChanges is the workload of these administrators.
+type topicChanges struct {
+	noHooks
+	t     *trial
+	names []string // of the topics that belong to one administrator each
+}
+
+func newTopicChanges(t *trial) workload {
+	if !t.plan.hasActor(kindMetadata) {
+		return nil
+	}
+	return &topicChanges{t: t}
+}
+
+func (w *topicChanges) actor(kind string) actorFunc {
+	return map[string]actorFunc{kindMetadata: w.run}[kind]
+}
+
 // metadataActor is one administrator.
 type metadataActor struct {
 	trial    *trial
+	workload *topicChanges
 	who      int
 	client   *client.Client
 	unknowns int
@@ -59,12 +78,13 @@ func metadataName(i int64) string { return fmt.Sprint("metadata-", i) }
 func (x *metadataActor) rename() {
 	x.names++
 	x.own = fmt.Sprintf("metadata-%d-%d", x.who, x.names)
-	x.trial.metadata = append(x.trial.metadata, x.own)
+	x.workload.names = append(x.workload.names, x.own)
 }
 
-// tellMetadata is the task of an actor.
-func (t *trial) tellMetadata(i int, name string, d *sim.Draws, a ActorPlan) {
-	x := &metadataActor{trial: t, who: i, client: t.newClient(name, a)}
+// run is the task of an actor.
+func (w *topicChanges) run(i int, name string, d *sim.Draws, a ActorPlan) {
+	t := w.t
+	x := &metadataActor{trial: t, workload: w, who: i, client: t.newClient(name, a)}
 	defer x.client.Close()
 	x.client.SetReplicas(t.topics[0].plan.Replicas)
 	if len(t.brokers) > 1 {
@@ -75,7 +95,7 @@ func (t *trial) tellMetadata(i int, name string, d *sim.Draws, a ActorPlan) {
 		if len(t.brokers) == 1 {
 			topic = seen
 		} else {
-			seen = t.metadata[d.Below(int64(len(t.metadata)))]
+			seen = w.names[d.Below(int64(len(w.names)))]
 		}
 		switch d.Below(6) {
 		case 0, 1:
@@ -207,26 +227,25 @@ func (t *trial) configLog() string { return "config of " + t.topics[0].plan.Name
 
 func (b *broker) addr() string { return b.node.Name() + ":9092" }
 
-// finalMetadata lets every broker say what there is, when nothing breaks any more and each has had the time to hear of it.
-func (t *trial) finalMetadata() {
-	x := &metadataActor{trial: t, who: 99, client: t.newClient("metadata at the end", ActorPlan{})}
-	defer x.client.Close()
-	for i := range t.plan.Actors {
-		if t.plan.Actors[i].Kind != kindMetadata {
-			continue
-		}
-		t.host.Clock.Sleep(settling)
-		for _, b := range t.whole() {
-			for n := range int64(metadataNames) {
-				x.look(b, metadataName(n))
-			}
-			for _, name := range t.metadata {
-				x.look(b, name)
-			}
-			x.get(b)
-		}
-		return
+// at adds every broker's view to the history, once the cluster has healed and the metadata has had time to propagate.
+func (w *topicChanges) at(p phase) bool {
+	if p != phaseHealed {
+		return true
 	}
+	t := w.t
+	x := &metadataActor{trial: t, workload: w, who: 99, client: t.newClient("metadata at the end", ActorPlan{})}
+	defer x.client.Close()
+	t.host.Clock.Sleep(settling)
+	for _, b := range t.whole() {
+		for n := range int64(metadataNames) {
+			x.look(b, metadataName(n))
+		}
+		for _, name := range w.names {
+			x.look(b, name)
+		}
+		x.get(b)
+	}
+	return true
 }
 
 // settling is how long a broker may take to hear of what was changed, when nothing breaks.

@@ -21,7 +21,7 @@ type oracle struct {
 	reads   int
 	values  map[recordID]*sent
 	history []linearizability.Operation
-	ledger  *ledger              // of transactions, nil without
+	recent  []*client.Batch      // acknowledged batches of idempotent producers, for zombies to resend
 	leaders map[leadership]int32 // who led a partition in an epoch
 	named   map[naming]int32     // the highest epoch that each start of each node has named
 	epochs  map[partitionKey]int32

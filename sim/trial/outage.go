@@ -37,6 +37,8 @@ type outages struct {
 	looked func(t *trial, x *look)
 	// elsewhere counts the logs that were seen to refer to a segment in their last entry.
 	elsewhere int
+	// compared counts the acknowledgements at which the disks were inspected.
+	compared int
 }
 
 // look is what a power cut of all nodes would leave at some moment.
@@ -86,7 +88,7 @@ func (o *outages) answers(to string, parts []host.Part) {
 	if o.trial.lost {
 		return
 	}
-	o.trial.looked++
+	o.compared++
 	all := o.look()
 	o.prove(all)
 	o.looks[id], o.kept = all, append(o.kept, id)

@@ -3,6 +3,7 @@ package trial
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"millrace/net/server"
@@ -154,26 +155,11 @@ func DrawNodes(seed uint64, nodes int) *Plan {
 	p.drawChanges(sim.NewDraws(seed, "plan/changes"))
 	drawRetries(sim.NewDraws(seed, "plan/retries"), p)
 	drawRules(sim.NewDraws(seed, "plan/rules"), p)
-	drawGroups(sim.NewDraws(seed, "plan/groups"), p)
-	drawCompacted(sim.NewDraws(seed, "plan/compacted"), p)
-	drawMetadata(sim.NewDraws(seed, "plan/metadata"), p)
-	drawForgetters(sim.NewDraws(seed, "plan/forgetters"), p)
-	p.drawOther(sim.NewDraws(seed, "plan/other"))
-	drawKnobs(sim.NewDraws(seed, "plan/knobs"), p)
-	drawLarge(sim.NewDraws(seed, "plan/large"), p)
-	drawSpares(sim.NewDraws(seed, "plan/spares"), p)
-	drawLinks(sim.NewDraws(seed, "plan/links"), p)
-	drawSnapshotChunks(sim.NewDraws(seed, "plan/snapshot-chunks"), p)
-	p.drawLulls(sim.NewDraws(seed, "plan/lulls"))
-	drawUpgrade(sim.NewDraws(seed, "plan/upgrade"), p)
-	drawPlight(sim.NewDraws(seed, "plan/plight"), p)
-	drawSomeTransactions(p)
-	drawCaches(sim.NewDraws(seed, "plan/caches"), p)
-	drawRights(sim.NewDraws(seed, "plan/rights"), p)
-	drawBalance(sim.NewDraws(seed, "plan/balance"), p)
-	drawSomeMoves(p)
-	drawSomeBuilds(p)
-	drawLasting(sim.NewDraws(seed, "plan/lasting"), p)
+	for _, kind := range workloadTypes() {
+		if kind.draw != nil {
+			kind.draw(sim.NewDraws(seed, "plan/"+kind.name), p)
+		}
+	}
 	return p
 }
 
@@ -388,4 +374,8 @@ func drawCrashes(d *sim.Draws, target int) []CrashPlan {
 		crashes[i] = c
 	}
 	return crashes
+}
+
+func (p *Plan) hasActor(kind string) bool {
+	return slices.ContainsFunc(p.Actors, func(a ActorPlan) bool { return a.Kind == kind })
 }

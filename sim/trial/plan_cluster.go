@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -58,6 +59,13 @@ type FaultPlan struct {
 	Rate  float64       `json:",omitempty"`
 	// Files says what is damaged: segments, or wal.
 	Files string `json:",omitempty"`
+}
+
+func validateFaults(p *Plan) (err error) {
+	for _, f := range p.Faults {
+		err = cmp.Or(err, f.check(p.Nodes))
+	}
+	return err
 }
 
 func (f FaultPlan) check(nodes int) error {

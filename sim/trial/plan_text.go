@@ -3,7 +3,6 @@ package trial
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 )
 
@@ -32,23 +31,13 @@ func ReadPlan(b []byte) (*Plan, error) {
 			return nil, fmt.Errorf("read plan: a crash of node %d of %d", c.Node, p.Nodes)
 		}
 	}
-	if p.Beyond != nil {
-		if err := p.Beyond.check(p.Nodes); err != nil {
+	for _, kind := range workloadTypes() {
+		if kind.validate == nil {
+			continue
+		}
+		if err := kind.validate(p); err != nil {
 			return nil, fmt.Errorf("read plan: %w", err)
 		}
-	}
-	for _, f := range p.Faults {
-		if err := f.check(p.Nodes); err != nil {
-			return nil, fmt.Errorf("read plan: %w", err)
-		}
-	}
-	for i := range p.Builds {
-		if err := p.Builds[i].check(p.Nodes); err != nil {
-			return nil, fmt.Errorf("read plan: %w", err)
-		}
-	}
-	if err := errors.Join(p.Plight.check(p.Nodes), p.Lasting.check(p.Nodes)); err != nil {
-		return nil, fmt.Errorf("read plan: %w", err)
 	}
 	return p, nil
 }

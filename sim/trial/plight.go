@@ -37,6 +37,8 @@ type PlightPlan struct {
 	How         sim.End // of the nodes that go
 }
 
+func validatePlight(p *Plan) error { return p.Plight.check(p.Nodes) }
+
 func (p *PlightPlan) check(nodes int) error {
 	if p == nil {
 		return nil
@@ -93,6 +95,7 @@ func (f FaultPlan) costsNode() bool {
 
 // plight is one that is endured.
 type plight struct {
+	noHooks
 	t       *trial
 	plan    *PlightPlan
 	client  *client.Client
@@ -103,12 +106,20 @@ type plight struct {
 	working int
 }
 
-// endure carries out the plight of the plan, if it has one; false when the trial has failed.
-func endure(t *trial) bool {
-	if t.plan.Plight == nil || len(t.whole()) < len(t.brokers) {
+func newPlight(t *trial) workload {
+	if t.plan.Plight == nil {
+		return nil
+	}
+	return &plight{t: t, plan: t.plan.Plight}
+}
+
+// at runs the scenario in a stable cluster that has lost no broker.
+func (x *plight) at(p phase) bool {
+	t := x.t
+	if p != phaseStable || len(t.whole()) < len(t.brokers) {
 		return true
 	}
-	x := &plight{t: t, plan: t.plan.Plight, client: t.newClient("plight", ActorPlan{})}
+	x.client = t.newClient("plight", ActorPlan{})
 	defer x.client.Close()
 	t.world.Note("plan: %s", x.plan.words())
 	var ok bool
@@ -116,7 +127,7 @@ func endure(t *trial) bool {
 		return false
 	}
 	t.topics = append(t.topics, x.topic) // whose records must be there in the end
-	x.start("producer in a plight", x.produce)
+	x.spawn("producer in a plight", x.produce)
 	x.follow("early", x.plan.Early)
 	if !x.goOn("before the plight") {
 		return false
@@ -147,7 +158,7 @@ func (x *plight) create(name string, configs ...string) (*topicState, bool) {
 	return s, err == nil
 }
 
-func (x *plight) start(name string, task func(name string)) {
+func (x *plight) spawn(name string, task func(name string)) {
 	x.working++
 	x.t.host.Tasks.Go(name, func() {
 		task(name)
@@ -199,10 +210,10 @@ func (x *plight) follow(name, protocol string) {
 	if protocol == client.Eager {
 		m.Assignor = "range"
 	}
-	g := x.t.group(m.Group)
+	g := workloadOf[*consumerGroups](x.t).group(m.Group)
 	s := &memberState{group: g, actor: 1000 + len(x.members), plan: m}
 	g.members, x.members = append(g.members, s), append(x.members, s)
-	x.start("member of "+name, func(name string) { x.beMember(s, name) })
+	x.spawn("member of "+name, func(name string) { x.beMember(s, name) })
 }
 
 // beMember is the member's task.

@@ -39,18 +39,12 @@ func (t *trial) reached() map[string]int {
 			}
 		}
 	}
-	r["(acknowledgements) compared with what a power cut would leave"] = t.looked
+	r["(acknowledgements) compared with what a power cut would leave"] = t.outages.compared
 	if t.outages != nil && t.outages.elsewhere > 0 {
 		r["(logs) seen to end with a batch that lies in a segment"] = t.outages.elsewhere
 	}
-	if t.tables > 0 {
-		r["(tables) made of compacted topics"] = t.tables
-	}
-	t.groupsReached(r)
-	if g := t.oracle.ledger; g != nil {
-		for what, n := range g.reached {
-			r["(transactions) "+what] += n
-		}
+	for _, w := range t.workloads {
+		w.coverage(r)
 	}
 	epochs := make(map[partitionKey]int)
 	for k := range t.oracle.leaders {

@@ -25,23 +25,23 @@ import (
 
 // mover is the operator.
 type mover struct {
+	noHooks
 	t      *trial
 	client *client.Client
 	places *places
 }
 
-// startMover starts the operator of the plan, if it has one.
-func startMover(t *trial) {
-	if len(t.plan.Moves) == 0 {
+// newMover returns a workload for every plan, since a cluster also reassigns partitions by itself.
+func newMover(t *trial) workload { return &mover{t: t, places: t.oracle.places} }
+
+func (m *mover) start() {
+	if len(m.t.plan.Moves) == 0 {
 		return
 	}
-	t.working++
-	t.host.Tasks.Go("mover", func() {
-		m := &mover{t: t, client: t.newClient("mover", ActorPlan{}), places: t.oracle.places}
+	m.t.spawn("mover", func() {
+		m.client = m.t.newClient("mover", ActorPlan{})
 		m.run()
 		m.client.Close()
-		t.working--
-		t.changed.Wake()
 	})
 }
 

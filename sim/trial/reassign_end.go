@@ -11,9 +11,10 @@ import (
 	"millrace/sim/client"
 )
 
-// movesEnd waits until all moves have ended, as every broker sees it, and compares where partitions are with what was asked for.
+// converge waits until all moves have ended, as every broker sees it, and compares where partitions are with what was asked for.
 // One to a node that is lost need not end.
-func movesEnd(t *trial, fills time.Duration) bool {
+func (m *mover) converge(fills time.Duration) bool {
+	t := m.t
 	if x, replicas := t.oracle.places.doubted(t); x != nil {
 		t.failf("%v: metadata shows the replicas %v, on which neither a client nor the cluster has decided: %v", x, replicas, x.shown)
 		return false

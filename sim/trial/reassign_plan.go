@@ -42,8 +42,8 @@ const (
 const movesShare = 0.2
 
 // drawSomeMoves gives some plans moves.
-func drawSomeMoves(p *Plan) {
-	if sim.NewDraws(p.Seed, "plan/moves").Chance(movesShare) {
+func drawSomeMoves(d *sim.Draws, p *Plan) {
+	if d.Chance(movesShare) {
 		p.Move()
 	}
 }
@@ -130,6 +130,13 @@ func plainerMoves(p *Plan) (changes []func(*Plan)) {
 		}, func(p *Plan) { p.Moves[i].Strike = nil })
 	}
 	return changes
+}
+
+func describeMoves(p *Plan) (lines []string) {
+	for _, m := range p.Moves {
+		lines = append(lines, m.words())
+	}
+	return lines
 }
 
 // words describes a move.

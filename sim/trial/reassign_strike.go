@@ -117,7 +117,7 @@ func (m *mover) hit(b *broker, p *StrikePlan) {
 		if leads := t.oracle.homes.leader(nil, strikesCatalog); p.What == strikeStale && leads != nil && leads != b {
 			f.From, f.To, f.Both = []int{leads.id}, []int{b.id}, false
 		}
-		t.disconnect(f)
+		workloadOf[*faultInjector](t).disconnect(f)
 	}
 }
 

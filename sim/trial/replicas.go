@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"millrace/node/catalog"
 	"millrace/partition/batch"
 )
 
@@ -29,12 +28,8 @@ type stored struct {
 
 // compareReplicas reads the segments of all nodes after an orderly stop: what has the same offset has the same bytes, and
 // every replica is whole that was awaited.
-func (t *trial) compareReplicas(awaited *catalog.Image) bool {
-	logs := t.partitions()
-	if g := t.oracle.ledger; g != nil && !g.plan.compacts() { // replicas are compacted each at its own time
-		logs = append(logs, g.partitions()...)
-	}
-	for _, l := range logs {
+func (t *trial) compareReplicas() bool {
+	for _, l := range t.trackedPartitions(false) { // each replica compacts at its own time
 		dir := t.oracle.homes.directoryOf(l.topic.id, l.index)
 		var all []replica
 		for _, b := range t.whole() {
@@ -44,7 +39,7 @@ func (t *trial) compareReplicas(awaited *catalog.Image) bool {
 				return false
 			}
 			if there {
-				r.damaged = r.damaged || t.oracle.homes.movedSince(awaited, l.topic.id, l.index)
+				r.damaged = r.damaged || t.oracle.homes.movedSince(t.awaited, l.topic.id, l.index)
 				all = append(all, r)
 			}
 		}

@@ -2,7 +2,6 @@ package trial
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"millrace/net/wire"
@@ -44,8 +43,21 @@ func addRights(d *sim.Draws, p *Plan) {
 	p.Actors = append(p.Actors, ActorPlan{Kind: kindRights, Pause: time.Duration(d.Skewed(1, 200)) * time.Millisecond, First: int(d.Below(int64(p.Nodes)))})
 }
 
-func hasRights(p *Plan) bool {
-	return slices.ContainsFunc(p.Actors, func(a ActorPlan) bool { return a.Kind == kindRights })
+// aclChanges is the workload of these actors.
+type aclChanges struct {
+	noHooks
+	t *trial
+}
+
+func newACLChanges(t *trial) workload {
+	if !t.plan.hasActor(kindRights) {
+		return nil
+	}
+	return &aclChanges{t: t}
+}
+
+func (w *aclChanges) actor(kind string) actorFunc {
+	return map[string]actorFunc{kindRights: w.run}[kind]
 }
 
 // rightsActor is one such actor.
@@ -68,8 +80,9 @@ type rightsActor struct {
 // rightsSession is a fetch session with one broker.
 type rightsSession struct{ id, epoch int32 }
 
-// changeRights is the task of an actor.
-func changeRights(t *trial, name string, d *sim.Draws, a ActorPlan) {
+// run is the task of an actor.
+func (w *aclChanges) run(_ int, name string, d *sim.Draws, a ActorPlan) {
+	t := w.t
 	x := newRights(t, name, d, a)
 	defer x.client.Close()
 	for n := 0; !t.stop && n < rightsRounds && (x.topic != "" || x.topics < rightsNames); n++ {
@@ -317,11 +330,12 @@ func (x *rightsActor) read() {
 	}
 }
 
-// finalRights changes rights when nothing breaks any more: each change holds on every broker when it is answered.
-func finalRights(t *trial) {
-	if !hasRights(t.plan) {
-		return
+// at changes rights when nothing breaks any more: each change holds on every broker when it is answered.
+func (w *aclChanges) at(p phase) bool {
+	if p != phaseHealed {
+		return true
 	}
+	t := w.t
 	x := newRights(t, "rights-end", t.world.Draws("rights at the end"), ActorPlan{})
 	defer x.client.Close()
 	x.settled = true
@@ -343,4 +357,5 @@ func finalRights(t *trial) {
 	if x.topic == "" {
 		t.failf("%s: no right can be changed although nothing breaks", x.name)
 	}
+	return x.topic != ""
 }

@@ -22,7 +22,7 @@ func TestMutantsOfRightsAreFound(t *testing.T) {
 			defer mutant.Enable("")
 			for seed := range uint64(40) {
 				p := DrawNodes(seed, m.nodes)
-				if p.Upgrade = nil; !hasRights(p) {
+				if p.Upgrade = nil; !p.hasActor(kindRights) {
 					addRights(sim.NewDraws(seed, "rights"), p)
 				}
 				r := Run(seed, Options{Plan: p})

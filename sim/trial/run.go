@@ -8,11 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"millrace/net/wire"
+	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/partition/batch"
 	"millrace/sim"
-	"millrace/sim/client"
 )
 
 // What a trial must have reached to count.
@@ -64,41 +63,32 @@ type Result struct {
 	Answered int
 }
 
-// trial is the state of a run.
+// trial is the state of a run that all workloads share.
 type trial struct {
-	plan    *Plan
-	world   *sim.World
-	brokers []*broker
-	oracle  *oracle
-	coders  *batch.Coders
-	host    host.Host // of the clients' node
-	clients *sim.Node
-
-	stop      bool // the load shall end
-	working   int  // actors that have not ended
-	members   int  // those of them that are members of groups
-	groups    []*groupState
-	compacted []*compactedTopic
-	tables    int             // that readers made of compacted topics
-	acked     []*client.Batch // of idempotent producers, for the zombie
-	changed   host.Waiter
-	topics    []*topicState
-	gone      map[string]bool    // topics that must not be there
-	haunted   map[string]bool    // topics that requests without an answer may still make or delete
-	ids       map[wire.UUID]bool // of all topics that were made
-	sequence  uint64             // numbers producers
-	upgrading bool               // no older program is started any more
-	restarts  int                // starts after the process had ended by itself
-	crashes   int                // of the plan
-	faulting  int                // faults that have not ended
-	cuts      map[string]int     // how many faults cut a link
-	lost      bool               // more than can be repaired is lost
-	healed    bool               // nothing breaks any more, and long enough
+	plan      *Plan
+	world     *sim.World
+	brokers   []*broker
+	workloads []workload
+	oracle    *oracle
 	outages   *outages
-	metadata  []string // names of topics that one administrator changes
-	waves     waves
-	builder   *builder
-	looked    int // answers at which the disks were looked at
+	coders    *batch.Coders
+	host      host.Host // of the clients' node
+	clients   *sim.Node
+
+	topics   []*topicState
+	names    topicNames
+	sequence uint64 // numbers producers
+	waves    waves
+
+	changed  host.Waiter // wakes the driver
+	stop     bool        // the load must end
+	working  int         // running tasks of the load
+	faulting int         // active faults
+	crashes  int         // injected so far
+	lost     bool        // more data is lost than can be repaired
+	healed   bool        // no fault will follow, and the cluster has recovered
+	// awaited is the cluster metadata at the time when the run began to wait for replicas before the final shutdown.
+	awaited *catalog.Image
 }
 
 // coders are kept from run to run: making them costs more than a run. What they give does not depend on earlier uses.
@@ -121,8 +111,9 @@ func Run(seed uint64, o Options) Result {
 	w := sim.New(seed, sim.Options{Sends: sends, Shared: shared, Altered: altered,
 		Keep: plan.World.Keep, Priorities: plan.World.Priorities, Changes: plan.World.Changes, Over: plan.World.Over, Spurious: plan.World.Spurious,
 		Limit: 20 * time.Minute, Steps: cmp.Or(plan.World.Steps, 30e6), Patience: o.Patience, Trace: o.Trace, TraceFrom: o.TraceFrom, Log: o.Log, Watch: o.Tale.watch()})
-	t = &trial{plan: plan, world: w, coders: coders, gone: make(map[string]bool), haunted: make(map[string]bool), ids: make(map[wire.UUID]bool), cuts: make(map[string]int)}
+	t = &trial{plan: plan, world: w, coders: coders, names: newTopicNames()}
 	t.oracle, t.outages = newOracle(t), newOutages(t, o.looked)
+	t.workloads = newWorkloads(t)
 	t.setFaults(true)
 	if plan.Reseed != nil {
 		w.Reseed(plan.Reseed.At, plan.Reseed.Number)

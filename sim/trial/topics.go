@@ -1,8 +1,23 @@
 package trial
 
 import (
+	"encoding/hex"
 	"slices"
+	"strings"
+
+	"millrace/net/wire"
 )
+
+// topicNames is what the clients know about the topics that they have created and deleted.
+type topicNames struct {
+	deleted   map[string]bool    // must not exist
+	uncertain map[string]bool    // a request without a response may still create or delete them
+	ids       map[wire.UUID]bool // of all topics ever created
+}
+
+func newTopicNames() topicNames {
+	return topicNames{deleted: make(map[string]bool), uncertain: make(map[string]bool), ids: make(map[wire.UUID]bool)}
+}
 
 // createTopics makes the topics of the plan, whatever breaks meanwhile.
 func (t *trial) createTopics() bool {
@@ -16,7 +31,7 @@ func (t *trial) createTopics() bool {
 		}
 		t.topics = append(t.topics, state)
 	}
-	return t.createCompacted(c) && t.oracle.createMoves(c)
+	return all(t.workloads, func(w workload) bool { return w.createTopics(c) })
 }
 
 // partitions lists the partitions of the topics of the load.
@@ -26,4 +41,22 @@ func (t *trial) partitions() []*partitionLog {
 		all = append(all, s.logs[:s.partitions]...)
 	}
 	return slices.Clip(all)
+}
+
+// trackedPartitions adds to partitions those of the workloads' tracked topics; of compacted ones only if asked to.
+func (t *trial) trackedPartitions(compacted bool) []*partitionLog {
+	list := t.partitions()
+	for _, s := range t.ownTopics() {
+		if s.tracked && (compacted || !s.compacted) {
+			list = append(list, s.logs[:s.partitions]...)
+		}
+	}
+	return list
+}
+
+// ofCompacted reports whether a file belongs to a partition of a compacted topic.
+func (t *trial) ofCompacted(path string) bool {
+	return slices.ContainsFunc(t.ownTopics(), func(s ownTopic) bool {
+		return s.compacted && strings.Contains(path, hex.EncodeToString(s.id[:])+"-")
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"millrace/node"
 	"millrace/node/host"
 	"millrace/sim/client"
 )
@@ -22,6 +23,7 @@ import (
 //	T11 when nothing breaks any more, every transaction is decided in time
 //	T12 what was refused is nowhere
 type ledger struct {
+	noHooks
 	t      *trial
 	plan   *TransactionsPlan
 	topic  *topicState
@@ -99,22 +101,26 @@ type move struct {
 	seen   int   // times, at the end
 }
 
-// createMoves makes the topic of the plan.
-func (o *oracle) createMoves(c *client.Client) bool {
-	t, p := o.trial, o.trial.plan.Transactions
-	if p == nil {
-		return true
+func newLedger(t *trial) workload {
+	if t.plan.Transactions == nil {
+		return nil
 	}
+	return &ledger{t: t, plan: t.plan.Transactions, owners: make(map[string]*owner), reached: make(map[string]int)}
+}
+
+func (g *ledger) configure(_ *broker, c *node.Config) { c.LastEpoch = g.plan.LastEpoch }
+
+func (g *ledger) createTopics(c *client.Client) bool {
+	t, p := g.t, g.plan
 	state, err := t.createTopic(c, TopicPlan{Name: movesTopic, Partitions: p.Partitions, Replicas: p.Replicas, Configs: p.Configs})
 	if err != nil {
 		t.failf("create topic %s: %w", movesTopic, err)
 		return false
 	}
-	g := &ledger{t: t, plan: p, topic: state, owners: make(map[string]*owner), reached: make(map[string]int)}
+	g.topic = state
 	for _, l := range state.logs[:p.Partitions] {
 		g.logs = append(g.logs, &movesLog{partitionLog: l, moves: make(map[int64]*move), stable: make(map[string]int64), keys: make(map[string][]*move)})
 	}
-	o.ledger = g
 	if p.Group != "" {
 		state, err := t.createTopic(c, TopicPlan{Name: ordersTopic, Partitions: int32(len(p.Transactors)), Replicas: p.Replicas})
 		if err != nil {
@@ -126,44 +132,48 @@ func (o *oracle) createMoves(c *client.Client) bool {
 	return true
 }
 
-// startAll starts those who have transactions, and who read them.
-func (g *ledger) startAll() {
-	if g == nil {
-		return
-	}
+// start starts the transactional producers and the consumers.
+func (g *ledger) start() {
 	for i, p := range g.plan.Transactors {
-		g.start(fmt.Sprint("transactor-", i), func(name string) { g.transact(name, p) })
+		g.spawn(fmt.Sprint("transactor-", i), func(name string) { g.transact(name, p) })
 	}
 	if g.orders != nil {
-		g.start("orderer", func(name string) { g.placeOrders(name, g.plan.Orderer) })
+		g.spawn("orderer", func(name string) { g.placeOrders(name, g.plan.Orderer) })
 	}
 	if g.plan.Zombie.Kind != "" {
-		g.start("zombie of transactors", func(name string) { g.haunt(name, g.plan.Zombie) })
+		g.spawn("zombie of transactors", func(name string) { g.haunt(name, g.plan.Zombie) })
 	}
 	if g.plan.Passer.Kind != "" {
-		g.start("passer", func(name string) { g.pass(name, g.plan.Passer) })
+		g.spawn("passer", func(name string) { g.pass(name, g.plan.Passer) })
 	}
 	for i, a := range g.plan.Readers {
-		g.start(fmt.Sprint("moves-reader-", i), func(name string) { g.follow(name, a, !g.plan.Plain[i]) })
+		g.spawn(fmt.Sprint("moves-reader-", i), func(name string) { g.follow(name, a, !g.plan.Plain[i]) })
 	}
 }
 
-// start starts an actor, for whom the trial waits.
-func (g *ledger) start(name string, act func(name string)) {
-	g.t.working++
-	g.t.host.Tasks.Go(name, func() {
-		act(name)
-		g.t.working--
-		g.t.changed.Wake()
-	})
-}
+func (g *ledger) spawn(name string, act func(name string)) { g.t.spawn(name, func() { act(name) }) }
 
-// partitions are the partitions of the topic, none without transactions.
-func (g *ledger) partitions() []*partitionLog {
-	if g == nil {
+func (g *ledger) ownTopics() []ownTopic {
+	if g.topic == nil {
 		return nil
 	}
-	return g.topic.logs[:g.topic.partitions]
+	return []ownTopic{{topicState: g.topic, compacted: g.plan.compacts(), tracked: true}}
+}
+
+func (g *ledger) at(p phase) bool {
+	switch p {
+	case phaseReplicated:
+		return g.checkLogs(atTheEnd)
+	case phaseRestarted:
+		return g.t.awaitCopies() && g.checkLogs(afterRestart)
+	}
+	return true
+}
+
+func (g *ledger) coverage(counts map[string]int) {
+	for what, n := range g.reached {
+		counts["(transactions) "+what] += n
+	}
 }
 
 // placeMove notes where a record is: there and nowhere else, for ever.

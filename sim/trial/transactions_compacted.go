@@ -1,10 +1,8 @@
 package trial
 
 import (
-	"encoding/hex"
 	"fmt"
 	"slices"
-	"strings"
 
 	"millrace/net/wire"
 	"millrace/partition/batch"
@@ -28,11 +26,6 @@ func (x *TransactionsPlan) drawCompaction(d *sim.Draws) {
 
 // compacts says that the topic is compacted.
 func (x *TransactionsPlan) compacts() bool { return slices.Contains(x.Configs, "compact") }
-
-// holds says that a file belongs to the topic.
-func (g *ledger) holds(path string) bool {
-	return g != nil && strings.Contains(path, hex.EncodeToString(g.topic.id[:])+"-")
-}
 
 // keyOf gives a record its key, nil when the topic needs none.
 func (g *ledger) keyOf(m *move, d *sim.Draws) []byte {

@@ -11,12 +11,9 @@ import (
 // slack is how much longer than its timeout an open transaction may take to be decided when nothing breaks any more.
 const slack = 10 * time.Second
 
-// readAll reads the topic of transactions at the end: everything is decided by then, and each transaction is there whole or not
+// readBack reads the topic of transactions at the end: everything is decided by then, and each transaction is there whole or not
 // at all.
-func (g *ledger) readAll(when string) bool {
-	if g == nil {
-		return true
-	}
+func (g *ledger) readBack(when string) bool {
 	t := g.t
 	for _, d := range g.deals {
 		for _, m := range d.moves {

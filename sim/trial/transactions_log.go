@@ -44,9 +44,6 @@ type ended struct {
 
 // checkLogs asks every replica. It must hold all that there is.
 func (g *ledger) checkLogs(when string) bool {
-	if g == nil {
-		return true
-	}
 	c := g.t.newClient("walker "+when, ActorPlan{})
 	defer c.Close()
 	d := g.t.world.Draws("walker " + when)

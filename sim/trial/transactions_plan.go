@@ -59,8 +59,8 @@ func DrawTransactions(seed uint64, nodes int) *Plan {
 }
 
 // drawSomeTransactions gives some plans transactions.
-func drawSomeTransactions(p *Plan) {
-	if sim.NewDraws(p.Seed, "plan/transactions").Chance(0.1) {
+func drawSomeTransactions(d *sim.Draws, p *Plan) {
+	if d.Chance(0.1) {
 		p.Transactions = drawTransactions(sim.NewDraws(p.Seed, "transactions"), p)
 	}
 }

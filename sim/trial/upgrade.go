@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/node"
 	"millrace/node/level"
 	"millrace/sim"
 )
@@ -25,22 +26,35 @@ func drawUpgrade(d *sim.Draws, p *Plan) {
 	}
 }
 
-// program is the newest level that the program of the next start knows.
-func (b *broker) program() level.Level {
-	t := b.trial
-	if b.knows = level.Newest; t.plan.Upgrade == nil || t.upgrading {
-		return b.knows
+// upgrade is the workload of a rolling upgrade.
+type upgrade struct {
+	noHooks
+	t      *trial
+	begun  bool                // no older release is started any more
+	levels map[int]level.Level // by broker: the highest that its last start supported
+}
+
+func newUpgrade(t *trial) workload {
+	if t.plan.Upgrade == nil {
+		return nil
 	}
-	// The first broker is an old one until a start has succeeded, so that the cluster is formed at its level.
+	return &upgrade{t: t, levels: make(map[int]level.Level)}
+}
+
+// configure chooses the release of a start, as the highest feature level that it supports.
+func (w *upgrade) configure(b *broker, c *node.Config) {
+	t := w.t
+	// The first broker runs the old release until a start has succeeded, so that the cluster forms at the old level.
 	formed := slices.ContainsFunc(t.brokers, func(b *broker) bool { return b.started })
-	if b.id == 1 && !formed || t.world.Draws(fmt.Sprintf("program/%d/%d", b.id, b.node.Boots())).Chance(0.5) {
-		b.knows = max(t.plan.Upgrade.From, level.One)
+	if !w.begun && (b.id == 1 && !formed || t.world.Draws(fmt.Sprintf("program/%d/%d", b.id, b.node.Boots())).Chance(0.5)) {
+		c.Level = max(t.plan.Upgrade.From, level.One)
 	}
-	if b.knows < level.Newest {
+	if w.levels[b.id] = c.Level; c.Level < level.Newest {
 		t.world.Struck("start of an older program")
 	}
-	return b.knows
 }
+
+func (w *upgrade) start() { w.t.spawn("upgrader", w.run) }
 
 // upgradedTo says that the cluster has come to a level, or will have begun there.
 func upgradedTo(t *trial, to level.Level) bool {
@@ -49,14 +63,15 @@ func upgradedTo(t *trial, to level.Level) bool {
 
 const upgraded = "upgrade finished"
 
-// upgrade is the operator: it restarts what still runs an old program, and finishes.
-func (t *trial) upgrade() {
+// run is the operator: it restarts what still runs an old program, and finishes.
+func (w *upgrade) run() {
+	t := w.t
 	for t.oracle.acked < t.plan.Upgrade.After && !t.stop {
 		t.host.Clock.Sleep(5 * time.Millisecond)
 	}
-	t.upgrading = true
+	w.begun = true
 	for _, b := range t.brokers {
-		if b.knows < level.Newest && b.node.Running() && b.lost == "" {
+		if w.levels[b.id] < level.Newest && b.node.Running() && b.lost == "" {
 			b.node.Crash(sim.Kill)
 			t.host.Clock.Sleep(50 * time.Millisecond)
 		}

@@ -225,11 +225,10 @@ func (p *Plan) setting() []string {
 		}
 		all = append(all, s)
 	}
-	for _, m := range p.Moves {
-		all = append(all, m.words())
-	}
-	for i := range p.Builds {
-		all = append(all, p.Builds[i].words())
+	for _, kind := range workloadTypes() {
+		if kind.describe != nil {
+			all = append(all, kind.describe(p)...)
+		}
 	}
 	if slow := p.World.slowness(); len(slow) > 0 {
 		all = append(all, strings.Join(slow, "; "))
