@@ -21,12 +21,8 @@ func withLasting(kind string, seed uint64) *Plan {
 
 // TestLastingFaults strikes each broker with each kind.
 func TestLastingFaults(t *testing.T) {
-	seeds := uint64(3)
-	if testing.Short() {
-		seeds = 1
-	}
-	for _, kind := range lastingKinds {
-		for seed := range seeds {
+	for _, kind := range lastingKinds[:sample(uint64(len(lastingKinds)), 1)] {
+		for seed := range sample(3, 1) {
 			if r := Run(seed, Options{Plan: withLasting(kind, seed)}); r.Err != nil || r.Fired[kind] != 1 {
 				t.Errorf("%s, seed %d: struck %d times, want once; error: %.600v", kind, seed, r.Fired[kind], r.Err)
 			}

@@ -19,7 +19,7 @@ import (
 // other; and what is proved by having been proved before with what is there.
 func TestLooks(t *testing.T) {
 	looks, grown, damaged := 0, 0, 0
-	for seed := range uint64(10) {
+	for seed := range sample(10, 1) {
 		nodes := []int{1, 3, 3, 5}[seed%4]
 		number := 0
 		compare := func(tr *trial, x *look) {
@@ -56,7 +56,7 @@ func TestLooks(t *testing.T) {
 		}
 	}
 	t.Logf("%d looks compared, %d with a damaged node, %d batches that an earlier look had found", looks, damaged, grown)
-	if looks < 300 || grown == 0 || damaged == 0 {
+	if looks < int(sample(300, 20)) || grown == 0 || damaged == 0 && !testing.Short() {
 		t.Errorf("only %d looks, %d with a damaged node, %d batches that an earlier look had found", looks, damaged, grown)
 	}
 }

@@ -24,6 +24,9 @@ func TestPlights(t *testing.T) {
 		{plightFull, 1, "nearly full disk under groups"}, {plightFull, 3, "nearly full follower"},
 		{plightRepair, 3, "repairing leader"}, {plightMinority, 3, "majority lost"},
 	} {
+		if testing.Short() && x.nodes > 1 {
+			continue
+		}
 		r := Run(1, Options{Plan: inPlight(x.kind, 1, x.nodes)})
 		if r.Err != nil || r.Fired[x.strikes] == 0 {
 			t.Errorf("%d nodes, %s: %d times, %v", x.nodes, x.kind, r.Fired[x.strikes], r.Err)

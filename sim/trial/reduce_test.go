@@ -4,7 +4,7 @@ import "testing"
 
 // TestReductionsMakePlansSmaller: every reduction is another plan that can be read, and each fault is left out alone once.
 func TestReductionsMakePlansSmaller(t *testing.T) {
-	for seed := range uint64(40) {
+	for seed := range sample(40, 2) {
 		p := DrawNodes(seed, []int{1, 3, 5}[seed%3])
 		was := p.String()
 		alone := 0

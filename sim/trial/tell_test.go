@@ -17,7 +17,7 @@ import (
 
 // TestTellingChangesNothing: a run that is told of, and whose disks are looked at, goes the same way.
 func TestTellingChangesNothing(t *testing.T) {
-	for _, nodes := range []int{1, 3} {
+	for _, nodes := range []int{1, 3}[:sample(2, 1)] {
 		x := &Teller{}
 		for i := range time.Duration(50) {
 			x.Looks = append(x.Looks, i*37*time.Millisecond)
@@ -65,7 +65,7 @@ func checkLooks(t *testing.T, tale *story.Tale) {
 
 // TestReseeding: what comes before the time stays as it was, what comes after it does not.
 func TestReseeding(t *testing.T) {
-	p := DrawNodes(5, 3)
+	p := DrawNodes(5, int(sample(3, 1)))
 	var plain, other strings.Builder
 	a := Run(5, Options{Plan: p, Trace: &plain})
 	b := Run(5, Options{Plan: p.Reseeded(ReseedPlan{At: 300 * time.Millisecond, Number: 1}), Trace: &other})

@@ -6,9 +6,20 @@ import (
 	"testing"
 )
 
+// sample returns the number of cases that a test runs, which is smaller under -short. The race detector uses -short: it makes
+// runs many times slower, and finds little in a simulator that runs one task at a time.
+//
+// No test here can be parallel, because a process has one sim.World at a time.
+func sample(full, short uint64) uint64 {
+	if testing.Short() {
+		return short
+	}
+	return full
+}
+
 // TestSeeds runs a few seeds; .ci/run runs many. SIM_SEEDS sets how many, SIM_NODES with how many nodes.
 func TestSeeds(t *testing.T) {
-	n, nodes := 12, 0
+	n, nodes := int(sample(12, 1)), 0
 	if s := os.Getenv("SIM_NODES"); s != "" {
 		var err error
 		if nodes, err = strconv.Atoi(s); err != nil {
@@ -30,8 +41,9 @@ func TestSeeds(t *testing.T) {
 
 // TestSameSeedSameRun compares two runs of a seed in one process, which share what a process keeps.
 func TestSameSeedSameRun(t *testing.T) {
-	for seed := range uint64(4) {
-		a, b := Run(seed, Options{}), Run(seed, Options{})
+	for seed := range sample(4, 1) {
+		nodes := int(sample(0, 1)) // 0 is drawn from the seed
+		a, b := Run(seed, Options{Plan: DrawNodes(seed, nodes)}), Run(seed, Options{Plan: DrawNodes(seed, nodes)})
 		if a.Hash != b.Hash || a.Events != b.Events || a.Acked != b.Acked {
 			t.Errorf("seed %d: hash %x after %d events, then %x after %d", seed, a.Hash, a.Events, b.Hash, b.Events)
 		}
