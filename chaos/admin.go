@@ -161,13 +161,13 @@ func (t *topics) check(ctx context.Context) error {
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("asking for all topics: %w", err)
+		return fmt.Errorf("list topics: %w", err)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(t.there)) {
 		if d, listed := list[name]; (listed && d.Err == nil) != t.there[name] {
-			t.complain("topic %s: acknowledged %v, and there %v", name, map[bool]string{true: "as created", false: "as deleted"}[t.there[name]], listed)
+			t.complain("topic %s: acknowledged %v, but exists: %v", name, map[bool]string{true: "as created", false: "as deleted"}[t.there[name]], listed)
 		}
 	}
 	for _, name := range t.names {

@@ -49,7 +49,7 @@ func checkCommits(list []committed) []string {
 func (c committed) String() string {
 	what := "the commit of"
 	if c.Look {
-		what = "a look at"
+		what = "an offset fetch of"
 	}
 	return fmt.Sprintf("%s %d from %d to %d", what, c.Offset, c.Call, c.Return)
 }

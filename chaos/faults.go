@@ -171,12 +171,12 @@ func (e *evil) strike(node int, f fault) (mend func() error, err error) {
 		return func() error { return e.start(node) }, p.Kill()
 	case restart:
 		if err := p.Stop(); err != nil {
-			e.complain("node %d did not stop in order: %v", node, err)
+			e.complain("node %d did not shut down gracefully: %v", node, err)
 		}
 		return func() error { return nil }, e.start(node)
 	case rot:
 		if err := p.Stop(); err != nil {
-			e.complain("node %d did not stop in order: %v", node, err)
+			e.complain("node %d did not shut down gracefully: %v", node, err)
 		}
 		what, err := spoil(e.data[node-1], f.Draw)
 		if err != nil {
@@ -244,7 +244,7 @@ func (e *evil) watch(ctx context.Context) error {
 			if !p.Ended() || !e.takeOne(i+1) {
 				continue
 			}
-			e.complain("node %d ended by itself; the end of what it printed:\n%s", i+1, p.LogTail())
+			e.complain("node %d exited unexpectedly; its last output:\n%s", i+1, p.LogTail())
 			p.Kill() //nolint:errcheck // it is gone; this makes room for a start
 			err := e.start(i + 1)
 			e.give(i + 1)

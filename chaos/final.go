@@ -95,7 +95,7 @@ func (l *load) final(ctx context.Context, node int, rack string) (share, held in
 func heldBy(ctx context.Context, admin *kadm.Client, node int, bytes map[string]int) (int, error) {
 	m, err := admin.Metadata(ctx, logTopic, bulkTopic)
 	if err != nil {
-		return 0, fmt.Errorf("asking where the logs live: %w", err)
+		return 0, fmt.Errorf("look up the partitions' replicas: %w", err)
 	}
 	here, all := 0, 0
 	m.Topics.EachPartition(func(p kadm.PartitionDetail) {
@@ -118,7 +118,7 @@ func (l *load) ends(ctx context.Context, admin *kadm.Client) (map[string]*lin.Op
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("asking where the logs start: %w", err)
+		return nil, fmt.Errorf("list start offsets: %w", err)
 	}
 	err = patiently(ctx, func() (err error) {
 		if ends, err = admin.ListEndOffsets(ctx, logTopic, bulkTopic); err == nil {
@@ -127,7 +127,7 @@ func (l *load) ends(ctx context.Context, admin *kadm.Client) (map[string]*lin.Op
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("asking where the logs end: %w", err)
+		return nil, fmt.Errorf("list end offsets: %w", err)
 	}
 	finals := map[string]*lin.Operation{}
 	ends.Each(func(o kadm.ListedOffset) {

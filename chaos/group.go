@@ -100,7 +100,7 @@ func (m *member) begin(assigned map[string][]int32) {
 func (m *member) took(call int64, fetches kgo.Fetches) {
 	fetches.EachError(func(topic string, partition int32, err error) {
 		if !passing(err) && !outOfGroup(err) {
-			m.complain("member of the group, %s: %v", logName(topic, partition), err)
+			m.complain("group member, %s: %v", logName(topic, partition), err)
 		}
 	})
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
@@ -169,7 +169,7 @@ func (g *group) look(ctx context.Context, every time.Duration) error {
 	admin := kadm.NewClient(c)
 	for ctx.Err() == nil {
 		if _, err := g.lookOnce(ctx, admin); err != nil && !passing(err) && !errors.Is(err, kerr.GroupIDNotFound) {
-			g.complain("asking for committed offsets: %v", err)
+			g.complain("fetch committed offsets: %v", err)
 		}
 		wait(ctx, every)
 	}
@@ -211,7 +211,7 @@ func (g *group) drain(ctx context.Context) error {
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("asking for the ends that the group must reach: %w", err)
+		return fmt.Errorf("list the end offsets that the group must reach: %w", err)
 	}
 	life, stop := context.WithCancel(ctx)
 	defer stop()

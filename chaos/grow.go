@@ -140,7 +140,7 @@ func (g *grower) persist(ctx context.Context, what string, fn func() error) erro
 		}
 		if last := lastLine(err.Error()); last != said {
 			said = last
-			g.say("%s, not yet: %s", what, last)
+			g.say("%s, retrying: %s", what, last)
 		}
 		wait(ctx, time.Second)
 	}
@@ -159,7 +159,7 @@ func lastLine(text string) string {
 // enter starts a broker with an empty directory until it is let in. A founding one has its peers, the others ask one that is there.
 func (g *grower) enter(ctx context.Context, node int) error {
 	try := 0
-	return g.persist(ctx, fmt.Sprintf("node %d enters", node), func() error {
+	return g.persist(ctx, fmt.Sprintf("joining node %d", node), func() error {
 		p := g.nodes[node-1]
 		if s, ok := p.(Spare); ok && node > g.fixed {
 			s.JoinAt(g.load.bootstrap[(node+try)%len(g.load.bootstrap)])
@@ -173,7 +173,7 @@ func (g *grower) enter(ctx context.Context, node int) error {
 		}
 		if err != nil {
 			if text := err.Error(); strings.Contains(text, "panic") || strings.Contains(text, "fatal error") {
-				g.complain("node %d broke down when it entered: %s", node, text)
+				g.complain("node %d crashed while joining: %s", node, text)
 			}
 			p.Kill() //nolint:errcheck // it may have ended
 		}
@@ -200,7 +200,7 @@ func (g *grower) retire(ctx context.Context, node int) error {
 		return err
 	}
 	if err := g.nodes[node-1].Stop(); err != nil {
-		g.complain("node %d did not stop in order: %v", node, err)
+		g.complain("node %d did not shut down gracefully: %v", node, err)
 	}
 	g.free()
 	if err := g.persist(ctx, "removing node "+id, func() error { return g.Tool(ctx, "broker", "remove", id) }); err != nil {
@@ -230,7 +230,7 @@ func (g *grower) replace(ctx context.Context, node int) error {
 		return err
 	}
 	id := fmt.Sprint(node)
-	g.say("node %d: its data is gone", node)
+	g.say("node %d: data wiped", node)
 	if err := g.persist(ctx, "replacing node "+id, func() error { return g.Tool(ctx, "broker", "replace", id) }); err != nil {
 		return err
 	}
@@ -276,7 +276,7 @@ func (g *grower) rest(ctx context.Context) error {
 			return nil
 		}
 		if ctx.Err() != nil {
-			return fmt.Errorf("partitions of %d topics still move (%w)", moves, errors.Join(err, ctx.Err()))
+			return fmt.Errorf("partitions of %d topics are still being reassigned (%w)", moves, errors.Join(err, ctx.Err()))
 		}
 		wait(ctx, 100*time.Millisecond)
 	}
@@ -299,7 +299,7 @@ func (g *grower) move(ctx context.Context) error {
 		err := g.moveSome(ctx, admin, r)
 		g.still.Unlock()
 		if err != nil && !passing(err) {
-			g.complain("moving partitions: %v", err)
+			g.complain("reassigning partitions: %v", err)
 		}
 	}
 }
@@ -334,7 +334,7 @@ func (g *grower) moveSome(ctx context.Context, admin *kadm.Client, r *rand.Rand)
 		case errors.Is(a.Err, kerr.NoReassignmentInProgress), errors.Is(a.Err, kerr.InvalidReplicaAssignment), passing(a.Err):
 			g.count("moves refused", 1)
 		default:
-			g.complain("moving %s: %v %s", logName(a.Topic, a.Partition), a.Err, a.ErrMessage)
+			g.complain("reassigning %s: %v %s", logName(a.Topic, a.Partition), a.Err, a.ErrMessage)
 		}
 	})
 	return nil

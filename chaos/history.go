@@ -58,7 +58,7 @@ type complaint struct {
 func (c complaint) String() string {
 	s := fmt.Sprintf("at %.3f s: %s", c.at.Seconds(), c.what)
 	if c.times > 1 {
-		s += fmt.Sprintf(" (and %d times more)", c.times-1)
+		s += fmt.Sprintf(" (repeated %d times)", c.times-1)
 	}
 	return s
 }

@@ -202,11 +202,11 @@ func (h *hostile) bombs(ctx context.Context, addr string) error {
 		a := kmsg.NewPtrProduceResponse()
 		a.Version = q.Version
 		if len(answer) < 5 || a.ReadFrom(answer[5:]) != nil || len(a.Topics) != 1 || len(a.Topics[0].Partitions) != 1 {
-			return fmt.Errorf("an answer of %d bytes that is none", len(answer))
+			return fmt.Errorf("a malformed response of %d bytes", len(answer))
 		}
 		switch code := a.Topics[0].Partitions[0].ErrorCode; {
 		case code == 0:
-			h.complain("a bomb, or a batch with a wrong checksum, was appended to partition %d", i)
+			h.complain("a decompression bomb, or a batch with a wrong checksum, was appended to partition %d", i)
 		case kerr.ErrorForCode(code) == kerr.MessageTooLarge:
 			h.count("bombs refused", 1)
 		}
@@ -242,7 +242,7 @@ func readFrame(c net.Conn) ([]byte, error) {
 	}
 	n := binary.BigEndian.Uint32(size[:])
 	if n > 64<<20 {
-		return nil, fmt.Errorf("an answer of %d bytes", n)
+		return nil, fmt.Errorf("a response of %d bytes", n)
 	}
 	b := make([]byte, n)
 	_, err := io.ReadFull(c, b)

@@ -93,7 +93,7 @@ func (l *load) produceOne(ctx context.Context, c *kgo.Client, k kindOfLoad, id i
 		if err != nil {
 			op.Unknown = true
 			if !errors.Is(err, context.Canceled) && !errors.Is(err, context.DeadlineExceeded) {
-				l.complain("producer %d gave up a record of %s: %v", id, op.Log, err)
+				l.complain("producer %d failed to deliver a record to %s: %v", id, op.Log, err)
 			}
 		} else {
 			op.Offset = r.Offset

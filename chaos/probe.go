@@ -27,7 +27,7 @@ func (l *load) probe(ctx context.Context, every time.Duration) error {
 			err = ends.Error()
 		}
 		if err != nil && !passing(err) {
-			l.complain("asking for the ends: %v", err)
+			l.complain("list end offsets: %v", err)
 		}
 		ends.Each(func(o kadm.ListedOffset) {
 			if o.Err == nil {

@@ -26,7 +26,7 @@ func spoil(dir string, draw uint64) (string, error) {
 		return err != nil || info.Size() == 0
 	})
 	if len(files) == 0 {
-		return "there is nothing yet that could rot", nil
+		return "no file to corrupt yet", nil
 	}
 	name := files[r.IntN(len(files))]
 	f, err := os.OpenFile(name, os.O_RDWR, 0)
@@ -50,5 +50,5 @@ func spoil(dir string, draw uint64) (string, error) {
 		}
 		at = append(at, off)
 	}
-	return fmt.Sprintf("bytes %d of %s, of %d bytes, have changed", at, name, info.Size()), f.Close()
+	return fmt.Sprintf("corrupted position %d of %s (%d bytes)", at, name, info.Size()), f.Close()
 }

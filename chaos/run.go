@@ -152,7 +152,7 @@ func (r *runner) start(ctx context.Context) error {
 			break
 		}
 		if wait(ctx, 50*time.Millisecond); ctx.Err() != nil {
-			return fmt.Errorf("the nodes do not find each other: %d of %d (%v)", len(m.Brokers), len(r.Nodes), err)
+			return fmt.Errorf("the cluster did not form: %d of %d brokers (%v)", len(m.Brokers), len(r.Nodes), err)
 		}
 	}
 	for topic, partitions := range map[string]int32{logTopic: logPartitions, bulkTopic: bulkPartitions} {
@@ -199,11 +199,11 @@ func (r *runner) work(ctx context.Context) error {
 	}
 	others.run("consumer", func() error { return r.consume(read, logTopic) })
 	others.run("consumer", func() error { return r.consume(read, logTopic, bulkTopic) })
-	others.run("reader of ends", func() error { return r.probe(read, 100*time.Millisecond) })
+	others.run("end offset probe", func() error { return r.probe(read, 100*time.Millisecond) })
 	for i := range r.all() {
-		others.run("reader of a node's ends", func() error { return r.probeNode(read, i+1, 100*time.Millisecond) })
+		others.run("end offset probe of one node", func() error { return r.probeNode(read, i+1, 100*time.Millisecond) })
 	}
-	others.run("reader of commits", func() error { return r.group.look(read, 200*time.Millisecond) })
+	others.run("committed offset probe", func() error { return r.group.look(read, 200*time.Millisecond) })
 	others.run("administrator", func() error { return r.topics.work(produce, 2*time.Second) })
 	for i := range uint64(2) {
 		others.run("group", func() error { return r.group.members(read, rand.New(rand.NewPCG(r.Seed, 1<<40+i))) })
@@ -223,20 +223,20 @@ func (r *runner) work(ctx context.Context) error {
 	if r.grower != nil {
 		patience, giveUpGrowing := context.WithTimeout(ctx, r.Duration+growTime)
 		defer giveUpGrowing()
-		growth.run("changes of the cluster", func() error { return r.grower.change(faults, patience) })
-		growth.run("moves of partitions", func() error { return r.grower.move(faults) })
+		growth.run("membership changes", func() error { return r.grower.change(faults, patience) })
+		growth.run("reassignments", func() error { return r.grower.move(faults) })
 	}
 	evil.all.Wait()
 	<-faults.Done()
 	r.Network.heal()
-	r.say("everything is healed")
+	r.say("all faults healed")
 	growth.all.Wait()
 	wait(ctx, 2*time.Second)
 	endProduce()
 	late := time.AfterFunc(flushTime, giveUp)
 	producers.all.Wait()
 	late.Stop()
-	r.say("all producers have ended: %d of %d records acknowledged", r.acks.Load(), r.sent.Load())
+	r.say("all producers finished: %d of %d records acknowledged", r.acks.Load(), r.sent.Load())
 	r.end(ctx)
 	endRead()
 	others.all.Wait()
@@ -246,7 +246,7 @@ func (r *runner) work(ctx context.Context) error {
 // end waits until all is whole and reads everything.
 func (r *runner) end(ctx context.Context) {
 	if n := r.sent.Load() - r.acks.Load(); n > 0 {
-		r.complain("%d records were not acknowledged within %v after everything was healed", n, flushTime)
+		r.complain("%d records were not acknowledged within %v after the last fault", n, flushTime)
 	}
 	step := func(what string, limit time.Duration, fn func(context.Context) error) {
 		sctx, cancel := context.WithTimeout(ctx, limit)
@@ -260,14 +260,14 @@ func (r *runner) end(ctx context.Context) {
 	}
 	for i, n := range r.all() {
 		if n.Ended() {
-			r.complain("node %d ended by itself; the end of what it printed:\n%s", i+1, n.LogTail())
+			r.complain("node %d exited unexpectedly; its last output:\n%s", i+1, n.LogTail())
 		}
 	}
 	if r.grower != nil {
-		step("until nothing moved any more", wholeTime, r.grower.rest)
+		step("waiting for reassignments", wholeTime, r.grower.rest)
 	}
-	step("until all replicas were in sync", wholeTime, r.whole)
-	step("until the group had committed everything", wholeTime, r.group.drain)
+	step("waiting for in-sync replicas", wholeTime, r.whole)
+	step("waiting for zero consumer lag", wholeTime, r.group.drain)
 	step("comparing the topics", time.Minute, r.topics.check)
 	for i := range r.all() {
 		if r.grower != nil && !r.grower.in[i+1] {
@@ -280,7 +280,7 @@ func (r *runner) end(ctx context.Context) {
 		step(fmt.Sprintf("reading all logs from node %d", i+1), finalTime, func(ctx context.Context) error {
 			share, held, err := r.final(ctx, i+1, rack)
 			if err == nil && rack != "" && share < held/2 {
-				r.complain("node %d has rack %s and replicas of %d %% of everything, but only %d %% of what a consumer of that rack read came from it", i+1, rack, held, share)
+				r.complain("node %d in rack %s holds %d %% of the data, but served only %d %% of the reads from that rack", i+1, rack, held, share)
 			}
 			return err
 		})
@@ -310,7 +310,7 @@ func whole(ctx context.Context, admin *kadm.Client) error {
 			return nil
 		}
 		if wait(ctx, 100*time.Millisecond); ctx.Err() != nil {
-			return fmt.Errorf("not whole: %d partitions, such as %s (%v)", len(missing), strings.Join(missing[:min(5, len(missing))], ", "), err)
+			return fmt.Errorf("%d partitions are offline or under-replicated, such as %s (%v)", len(missing), strings.Join(missing[:min(5, len(missing))], ", "), err)
 		}
 	}
 }

@@ -44,7 +44,7 @@ func (s *Summary) Print(w io.Writer) {
 	}
 	fmt.Fprintf(w, "seed %d, %.0f s: %d faults (%s)\n", s.Seed, s.Seconds, n, list(s.Faults))
 	fmt.Fprintf(w, "%d of %d records acknowledged, %.0f MB; %s\n", s.Acknowledged, s.Sent, float64(s.Bytes)/1e6, list(s.Counts))
-	fmt.Fprintf(w, "longest gap between acknowledgements: %d ms; of one log: %d ms (%s, from %s on)\n", s.LongestGap, s.LongestOfOne, s.GapLog, s.GapAt)
+	fmt.Fprintf(w, "longest gap between acknowledgements: %d ms; in one partition: %d ms (%s, at %s)\n", s.LongestGap, s.LongestOfOne, s.GapLog, s.GapAt)
 	const most = 30
 	for _, v := range s.Violations[:min(most, len(s.Violations))] {
 		fmt.Fprintf(w, "VIOLATION %s\n", v)

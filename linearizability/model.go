@@ -15,7 +15,7 @@ import (
 const patience = 10 * time.Second
 
 // ErrUnknown says that no answer was found in time. It counts as a failure.
-var ErrUnknown = errors.New("no answer in time")
+var ErrUnknown = errors.New("linearizability check timed out")
 
 // state is a partition's log: where it ends, and a hash over everything in it.
 type state struct {

@@ -43,7 +43,7 @@ func (l *log) verifyOffsets(list []*Operation, limit int) {
 		}
 		if op.Kind == Commit {
 			if commits[op.value()] != nil {
-				l.report(Malformed, "%s writes what %s has written", op, commits[op.value()])
+				l.report(Malformed, "%s writes the same value as %s", op, commits[op.value()])
 				return
 			}
 			commits[op.value()] = op
@@ -62,9 +62,9 @@ func (l *log) verifyOffsets(list []*Operation, limit int) {
 		v := op.value()
 		switch by := commits[v]; {
 		case by == nil:
-			l.report(NeverSent, "%s has what nobody committed", op)
+			l.report(NeverSent, "%s returns a value that was never committed", op)
 		case by.Refused:
-			l.report(AbortedRead, "%s has what %s was refused", op, by)
+			l.report(AbortedRead, "%s returns the value of a refused commit, %s", op, by)
 		case op.Return < by.Call:
 			l.report(NeverSent, "%s was committed later, by %s", op, by)
 		}
@@ -100,7 +100,7 @@ func (l *log) verifyOffsets(list []*Operation, limit int) {
 	case porcupine.Unknown:
 		l.report(NoAnswer, "%d operations", len(known))
 	case porcupine.Illegal:
-		l.report(NotLinearizable, "%d commits and looks", len(known))
+		l.report(NotLinearizable, "%d commits and reads", len(known))
 	}
 }
 
@@ -179,5 +179,5 @@ func (op *Operation) describeOffset(when string) string {
 	case Commit:
 		return fmt.Sprintf("client %d's commit of %d (%d) %s", op.Client, op.Offset, op.value(), when)
 	}
-	return fmt.Sprintf("client %d's look at the committed offset (%d, %d) %s", op.Client, op.Offset, op.value(), when)
+	return fmt.Sprintf("client %d's read of the committed offset (%d, %d) %s", op.Client, op.Offset, op.value(), when)
 }

@@ -118,7 +118,7 @@ func (op *Operation) String() string {
 	case Create, Delete, Describe:
 		return fmt.Sprintf("client %d's %s of the topic (%d) %s", op.Client, op.Kind, op.value(), when)
 	case End:
-		return fmt.Sprintf("client %d's look at the end (%d) %s", op.Client, op.Offset, when)
+		return fmt.Sprintf("client %d's read of the end offset (%d) %s", op.Client, op.Offset, when)
 	case Fetch, Final:
 		return fmt.Sprintf("client %d's %s of offsets %d to %d, %s", op.Client, op.Kind, op.Offset, op.proves(), when)
 	}
@@ -139,7 +139,7 @@ func (op *Operation) check() error {
 	case Produce, End, Fetch, Final, Commit, Committed, Forget, Create, Delete, Describe, Decide:
 		return nil
 	}
-	return fmt.Errorf("client %d, log %s: there is no kind of operation %q", op.Client, op.Log, op.Kind)
+	return fmt.Errorf("client %d, log %s: unknown kind of operation %q", op.Client, op.Log, op.Kind)
 }
 
 // Resolve settles unknown operations by the final log: find returns the offset of a record, if it is there. Those that

@@ -68,7 +68,7 @@ func (l *log) verifyTopic(list []*Operation, limit int) {
 		case id == 0:
 			nameless = min(nameless, op.Call)
 		case made[id] != nil:
-			l.report(Duplicate, "%s has the id that %s has", op, made[id])
+			l.report(Duplicate, "%s has the same id as %s", op, made[id])
 		default:
 			made[id] = op
 		}
@@ -77,7 +77,7 @@ func (l *log) verifyTopic(list []*Operation, limit int) {
 	for _, op := range list {
 		if id := op.value(); op.Kind == Describe && id != 0 {
 			if by := made[id]; (by == nil || op.Return < by.Call) && op.Return < nameless {
-				l.report(NeverSent, "%s shows an id that nobody made by then", op)
+				l.report(NeverSent, "%s shows an id that had not been created yet", op)
 			}
 		}
 		end := op.Return

@@ -27,7 +27,7 @@ func (t *transaction) refusal() string {
 	if t.aborted {
 		return "which was aborted"
 	}
-	return "which nobody has committed"
+	return "which was never committed"
 }
 
 // reading is a record as a reader of committed ones met it.
@@ -122,9 +122,9 @@ func (x *transactions) read(l *log, op *Operation, known []int64) {
 		case t.asked == math.MaxInt64:
 			l.report(AbortedRead, "%s has record %d at offset %d, of transaction %s, %s", op, r, op.at(i), t.name, t.refusal())
 		case op.Transaction == t.name:
-			l.report(PrecommittedRead, "%s has record %d at offset %d, of transaction %s, within which it was made itself", op, r, op.at(i), t.name)
+			l.report(PrecommittedRead, "%s has record %d at offset %d, of transaction %s, from inside that transaction", op, r, op.at(i), t.name)
 		case op.Return < t.asked:
-			l.report(PrecommittedRead, "%s has record %d at offset %d, of transaction %s, whose commit was asked for at %d", op, r, op.at(i), t.name, t.asked)
+			l.report(PrecommittedRead, "%s has record %d at offset %d, of transaction %s, whose commit was requested at %d", op, r, op.at(i), t.name, t.asked)
 		default:
 			t.given = cmp.Or(t.given, &reading{op, r, op.at(i)})
 		}
@@ -154,14 +154,14 @@ func (x *transactions) judge(history []Operation) []Violation {
 		switch t := x.list[name]; {
 		case t.passed == nil:
 		case t.given != nil:
-			x.log.report(TornTransaction, "transaction %s was read in part: a reader got %s, and one passed by %s", name, t.given, t.passed)
+			x.log.report(TornTransaction, "transaction %s was read in part: a consumer received %s, and one skipped %s", name, t.given, t.passed)
 		case t.committed:
-			x.log.report(LostWrite, "transaction %s was committed, and a reader passed by %s", name, t.passed)
+			x.log.report(LostWrite, "transaction %s was committed, but a consumer skipped %s", name, t.passed)
 		}
 	}
 	x.findCycles(history)
 	x.cycles(x.wrote, func(circle string) {
-		x.log.report(WriteCycle, "each of these committed transactions has a record right behind one of the transaction before it: %s", circle)
+		x.log.report(WriteCycle, "each of these committed transactions has a record directly after one of the previous transaction: %s", circle)
 	})
 	return x.log.violations
 }

@@ -264,9 +264,9 @@ func (l *log) checkSeen(list []*Operation) {
 			switch {
 			case seen[r] || at < from:
 			case l.final == nil && at < to:
-				l.report(LostWrite, "record %d of %s was polled by nobody, and offset %d was", r, op, to-1)
+				l.report(LostWrite, "record %d of %s was never polled, but offset %d was", r, op, to-1)
 			case l.final == nil || at >= l.final.Offset:
-				l.report(Unseen, "record %d of %s was polled by nobody", r, op)
+				l.report(Unseen, "record %d of %s was never polled", r, op)
 			}
 		}
 	}
@@ -280,7 +280,7 @@ func (l *log) checkAcks(list []*Operation) {
 	for _, op := range list {
 		for _, r := range op.Records {
 			if _, there := l.where[r]; acked(op) && !there {
-				l.report(LostWrite, "record %d of %s is not there", r, op)
+				l.report(LostWrite, "record %d of %s is missing", r, op)
 			}
 		}
 	}
@@ -306,9 +306,9 @@ func (l *log) checkOrder(list []*Operation) {
 			switch {
 			case !ok || at > before.offset:
 			case before.op == op:
-				l.report(IntNonmonotonicSend, "%s has a record at %d behind one at %d", op, at, before.offset)
+				l.report(IntNonmonotonicSend, "%s has a record at %d after one at %d", op, at, before.offset)
 			default:
-				l.report(NonmonotonicSend, "%s is at %d, what its client sent before (%s) at %d", op, at, before.op, before.offset)
+				l.report(NonmonotonicSend, "%s is at %d, but its client's earlier produce (%s) is at %d", op, at, before.op, before.offset)
 			}
 			clients[op.Client] = last{at, op}
 		}

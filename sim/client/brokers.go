@@ -78,7 +78,7 @@ func Quorum(c *Client, addr string) (voters, observers []wire.DescribeQuorumResp
 			return p.CurrentVoters, p.Observers, described(p.ErrorCode, p.ErrorMessage)
 		}
 	}
-	return nil, nil, &Violation{"DescribeQuorum: no answer for the partition"}
+	return nil, nil, &Violation{"DescribeQuorum: no response for the partition"}
 }
 
 // Vote asks the broker at an address to give a replica of the catalog a vote, or to take it away.

@@ -175,7 +175,7 @@ func (x *conn) answer(call *Call) (wire.Message, error) {
 	}
 	n, err := wire.ResponseFrameSize(prefix[:], frameLimit)
 	if err != nil {
-		return nil, &Violation{fmt.Sprintf("answer to %s: %v", wire.Name(call.key), err)}
+		return nil, &Violation{fmt.Sprintf("response to %s: %v", wire.Name(call.key), err)}
 	}
 	frame := make([]byte, n)
 	for rest := frame; len(rest) > 0; {
@@ -195,7 +195,7 @@ func (x *conn) answer(call *Call) (wire.Message, error) {
 		err = fmt.Errorf("correlation id %d instead of %d", correlation, call.correlation)
 	}
 	if err != nil {
-		return nil, &Violation{fmt.Sprintf("answer to %s version %d: %v", wire.Name(call.key), version, err)}
+		return nil, &Violation{fmt.Sprintf("response to %s version %d: %v", wire.Name(call.key), version, err)}
 	}
 	return m, nil
 }

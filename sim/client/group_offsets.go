@@ -83,7 +83,7 @@ func commitCode(a *wire.OffsetCommitResponse, p TopicPartition, id wire.UUID) er
 			}
 		}
 	}
-	return &Violation{"OffsetCommit: no answer for " + p.String()}
+	return &Violation{"OffsetCommit: no response for " + p.String()}
 }
 
 // Repeat sends a commit of a member again over another connection, to whom it says coordinates, as it is but for the

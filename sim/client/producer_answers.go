@@ -93,7 +93,7 @@ func (p *Producer) settle(r *request, answer Answer) {
 	for _, b := range r.batches {
 		part := find(response, b)
 		if part == nil {
-			p.c.violated(&Violation{fmt.Sprintf("Produce: no answer for %s-%d", b.Topic, b.Partition)})
+			p.c.violated(&Violation{fmt.Sprintf("Produce: no response for %s-%d", b.Topic, b.Partition)})
 			p.unanswered([]*Batch{b}, ErrUnanswered)
 			continue
 		}

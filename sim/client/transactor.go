@@ -162,7 +162,7 @@ func (x *Transactor) join(l lane) error {
 				return p.PartitionErrorCode
 			}
 		}
-		x.c.violated(&Violation{"AddPartitionsToTxn: no answer for the partition"})
+		x.c.violated(&Violation{"AddPartitionsToTxn: no response for the partition"})
 		return wire.ErrUnknownServerError
 	})
 	x.joined[l] = err == nil

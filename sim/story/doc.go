@@ -1,7 +1,6 @@
-// Package story tells a run of a simulated world: what a person must know who reads of a failure for the first time. A
-// [Tale] is what was taken down; [Page] is the story on one page of text, [HTML] the same as a picture with lanes for
-// nodes, clients, disks and links.
+// Package story writes the failure report of `millrace sim why`. A [Tale] is the recording of a run, [Page] renders it as
+// one page of text, and [HTML] as a timeline with lanes for nodes, clients, disks and links.
 //
-// A story begins with what is wrong and what that means ([Explain]). It names the faults that matter, the moment that
-// decided, the first bad event, and what each replica held then.
+// A report starts with the violated check and its impact ([Explain]). It then lists the relevant faults, the moment that
+// determined the outcome, the first bad event, and the state of each replica at that point.
 package story

@@ -282,7 +282,7 @@ func (c *chart) y(offset int64) float64 {
 }
 
 func (d *drawing) chart(t *Tale, c *chart) {
-	high := line{Class: "high", Title: "end of the log, as brokers say"}
+	high := line{Class: "high", Title: "log end offset reported by brokers"}
 	for i := range t.Events {
 		e := &t.Events[i]
 		if e.Log != c.Log {
@@ -299,7 +299,7 @@ func (d *drawing) chart(t *Tale, c *chart) {
 	}
 	c.Lines = append(c.Lines, high)
 	for i := range t.Nodes {
-		l := line{Class: fmt.Sprintf("node%d", i%5), Title: fmt.Sprintf("what n%d holds durably", i+1)}
+		l := line{Class: fmt.Sprintf("node%d", i%5), Title: fmt.Sprintf("durable on n%d", i+1)}
 		for j := range t.Looks {
 			for k := range t.Looks[j].Replicas {
 				r := &t.Looks[j].Replicas[k]

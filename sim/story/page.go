@@ -77,7 +77,7 @@ func Page(w io.Writer, t *Tale, v *Verdict) error {
 	p.moment()
 	p.replicas()
 	p.course()
-	_, err := fmt.Fprintf(w, "\nAGAIN\n  %s\n", v.Command)
+	_, err := fmt.Fprintf(w, "\nREPRODUCE\n  %s\n", v.Command)
 	return err
 }
 
@@ -92,35 +92,35 @@ func firstLine(text string) string {
 
 func (p *page) wrong() {
 	m := Explain(p.t.Failure)
-	p.line("WHAT IS WRONG")
+	p.line("FAILURE")
 	for _, l := range wrap(firstLine(p.t.Failure), 110) {
 		p.line("  %s", l)
 	}
 	if m.Rule != "" {
-		p.line("  Check %s fell: %s.", m.Check, m.Rule)
-		p.line("  That means: %s.", m.Means)
+		p.line("  Check %s failed: %s.", m.Check, m.Rule)
+		p.line("  Impact: %s.", m.Means)
 	}
 }
 
 func (p *page) world() {
-	p.line("\nWHERE")
+	p.line("\nSETUP")
 	b, a := p.v.Before, p.v.After
-	p.line("  The plan that failed had %v. After %d runs in %v there are %v left:", b, p.v.Runs, p.v.Took.Round(time.Second), a)
+	p.line("  The original plan had %v. Shrinking (%d runs, %v) left %v:", b, p.v.Runs, p.v.Took.Round(time.Second), a)
 	for _, s := range p.t.Setting {
 		p.line("    %s", s)
 	}
 }
 
 func (p *page) faults() {
-	p.line("\nTHE FAULTS THAT MATTER")
+	p.line("\nRELEVANT FAULTS")
 	if len(p.t.Faults)+len(p.t.Weather) == 0 {
-		p.line("  none: it goes wrong without any")
+		p.line("  none: the plan fails without faults")
 	}
 	for _, text := range p.t.Weather {
-		p.line("  *  all the time: %s", text)
+		p.line("  *  throughout: %s", text)
 	}
 	for i, text := range p.t.Faults {
-		when := "did not come"
+		when := "not triggered"
 		for _, e := range p.t.Events {
 			if e.Fault == i+1 && e.Kind == Fault {
 				when = "at" + at(e.At)
@@ -149,9 +149,9 @@ func (p *page) endAfter(armed Event) *Event {
 }
 
 func (p *page) moment() {
-	p.line("\nWHEN IT WENT WRONG")
+	p.line("\nPOINT OF FAILURE")
 	if len(p.v.Odds) > 0 {
-		p.line("  With everything drawn anew from a time on, the failure comes again in")
+		p.line("  Share of runs that still fail when reseeded at a given time:")
 		odds := p.v.Odds
 		if len(odds) > 9 { // around the rise
 			from, _, _ := p.v.Decided()
@@ -166,12 +166,12 @@ func (p *page) moment() {
 	from, to, ok := p.v.Decided()
 	switch {
 	case ok && from == 0:
-		p.line("  It was decided before%s.", at(to))
+		p.line("  The outcome was determined before%s.", at(to))
 	case ok:
-		p.line("  It was decided between%s and%s.", at(from), at(to))
+		p.line("  The outcome was determined between%s and%s.", at(from), at(to))
 		p.events(p.t.near(from, to, p.log), 12)
 	case len(p.v.Odds) > 0 && p.v.Odds[0].share() >= 0.7:
-		p.line("  No moment decides it: it comes whatever is drawn.")
+		p.line("  The failure does not depend on the schedule.")
 	}
 	if Explain(p.t.Failure).Class == classProgress {
 		p.standstill()
@@ -182,12 +182,12 @@ func (p *page) moment() {
 		return
 	}
 	s := p.t.about()
-	p.line("  %s offset %d was promised or shown at%s.", p.log, s.offset, at(x.witness.At))
+	p.line("  %s offset %d was acknowledged or read at%s.", p.log, s.offset, at(x.witness.At))
 	if x.before == nil {
-		p.line("  The first bad event: at that moment %s of %d replicas held it durably%s.", count(len(x.has)), x.replicas, names(x.has))
+		p.line("  First bad event: at that moment %s of %d replicas held it durably%s.", count(len(x.has)), x.replicas, names(x.has))
 		return
 	}
-	p.line("  The first bad event: until%s it was durable on %d of %d replicas%s; from%s on%s.", at(x.before.At), len(x.had), x.replicas, names(x.had),
+	p.line("  First bad event: until%s it was durable on %d of %d replicas%s; at%s%s.", at(x.before.At), len(x.had), x.replicas, names(x.had),
 		at(x.after.At), " on "+count(len(x.has))+names(x.has))
 	p.events(p.t.near(x.before.At, x.after.At, p.log), 8)
 }
@@ -196,7 +196,7 @@ func (p *page) moment() {
 func (p *page) standstill() {
 	for _, e := range slices.Backward(p.t.Events) {
 		if e.Kind == Ack {
-			p.line("  The last acknowledgement came at%s; after it nothing more.", at(e.At))
+			p.line("  The last acknowledgement was at%s.", at(e.At))
 			p.events(p.t.near(e.At, e.At+5*time.Second, ""), 8)
 			return
 		}
@@ -234,11 +234,11 @@ func (p *page) replicas() {
 		}
 	}
 	for i, look := range looks {
-		what := "THEN"
+		what := "AT THAT POINT"
 		if i == len(looks)-1 {
 			what = "AT THE END"
 		}
-		p.line("\nWHAT EACH REPLICA HELD %s (%s)", what, strings.TrimSpace(at(look.At)))
+		p.line("\nREPLICA STATE %s (%s)", what, strings.TrimSpace(at(look.At)))
 		shown := 0
 		for j := range look.Replicas {
 			r := &look.Replicas[j]
@@ -259,7 +259,7 @@ func (p *page) replicas() {
 
 // course tells what happened, from shortly before the witness to the violation.
 func (p *page) course() {
-	p.line("\nTHE COURSE OF IT")
+	p.line("\nTIMELINE")
 	from := time.Duration(0)
 	s := p.t.about()
 	if w := p.t.witness(s); w != nil {

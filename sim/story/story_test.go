@@ -63,9 +63,9 @@ func TestPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"offset 5 holds record 1:5, and now 2:1", "Check D1 fell", "1. n1 loses its power (at", "0.200000 s)", "all the time: 1 % of syncs fail",
-		"9 faults, 5 clients, 2 topics and 3 nodes", "It was decided between  0.195000 s and  0.201000 s.",
-		"until  0.110000 s it was durable on 2 of 3 replicas (n1, n2); from  0.200000 s on on 1 (n1)",
+		"offset 5 holds record 1:5, and now 2:1", "Check D1 failed", "1. n1 loses its power (at", "0.200000 s)", "throughout: 1 % of syncs fail",
+		"9 faults, 5 clients, 2 topics and 3 nodes", "The outcome was determined between  0.195000 s and  0.201000 s.",
+		"until  0.110000 s it was durable on 2 of 3 replicas (n1, n2); at  0.200000 s on 1 (n1)",
 		"holds 0-2 of epoch 1 (segments), 3-5 of epoch 1 (write-ahead log, NOT SYNCED)", "VIOLATION: t0-0", "millrace sim --plan p",
 	} {
 		if !strings.Contains(b.String(), want) {
@@ -148,9 +148,9 @@ func TestHTMLInABrowser(t *testing.T) {
 func TestExplain(t *testing.T) {
 	for failure, check := range map[string]string{
 		"t0-1: offset 26 holds record 2:13, and now 1:64 (read)":                                             "D1",
-		"no progress: the load waits after 2m0s (1 records acknowledged)":                                    "D17",
+		"no progress: still waiting for the load after 2m0s (1 records acknowledged)":                        "D17",
 		"t0-0/abc: lost: record 12 is not there":                                                             "D1, D2",
-		"t0-0: ListOffsets(latest) says that the log ends at 45, 47 was seen before":                         "D5",
+		"t0-0: ListOffsets(latest) reports that the log ends at 45, 47 was seen before":                      "D5",
 		"n2: task shard 1 panicked: index out of range":                                                      "process",
 		"group-offsets-3: the committed offset is 3 (\"m3\"), it may be map[4:true]":                         "D13",
 		"n1, start 3: start: wal: it is corrupt":                                                             "process",

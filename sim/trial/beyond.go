@@ -75,7 +75,7 @@ func validateBeyond(p *Plan) error {
 	}
 	for _, id := range b.Victims {
 		if id < 1 || id > nodes {
-			return fmt.Errorf("loss %q strikes node %d of %d", b.Kind, id, nodes)
+			return fmt.Errorf("loss %q targets node %d of %d", b.Kind, id, nodes)
 		}
 	}
 	return nil

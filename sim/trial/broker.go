@@ -55,7 +55,7 @@ func (b *broker) boot() {
 			return
 		}
 		if b.lost != "" {
-			b.trial.failf("%s takes part under its old name although %s", b.node.Name(), b.lost)
+			b.trial.failf("%s rejoined with its old identity although %s", b.node.Name(), b.lost)
 			return
 		}
 		b.running, b.h, b.started = running, h, true
@@ -113,7 +113,7 @@ func (b *broker) end(err error) {
 	case b.lost != "":
 		b.refused = err // a node without its disk may only refuse
 	case b.node.Damaged() > 0 && (t.damagesLog() || t.lost):
-		b.lost = fmt.Sprintf("its log is damaged: %v", err)
+		b.lost = fmt.Sprintf("its WAL is corrupt: %v", err)
 	case b.tended && strings.Contains(err.Error(), " another") && !strings.Contains(err.Error(), "the cluster answers"):
 		// those that it can reach have not heard yet that the old disk was given up; the catalog itself has
 		t.world.Struck("start once more with an empty disk")
@@ -188,7 +188,7 @@ const (
 	wiped   = "its disk was replaced"
 	stale   = "its disk was replaced by an old copy"
 	removed = "it was removed from the cluster"
-	givenUp = "its disk was given up"
+	givenUp = "its disk was declared lost"
 )
 
 // whole lists the brokers that have not lost anything.
@@ -229,7 +229,7 @@ func (b *broker) stop() bool {
 	t.host.Clock.Sleep(time.Second) // tasks that were woken at the end may still be on their way out
 	for _, leak := range b.node.Leaks() {
 		if leak != "task "+watchTask {
-			t.failf("%s: left behind after an orderly stop: %s", b.node.Name(), leak)
+			t.failf("%s: leaked after a graceful shutdown: %s", b.node.Name(), leak)
 			return false
 		}
 	}

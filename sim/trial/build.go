@@ -127,7 +127,7 @@ func (x *builder) until(what string, reached func() bool) bool {
 			x.fills = fillTime(t.whole(), t.plan.Broker.FillRate)
 		}
 		if now.Sub(calm) > convergence+x.fills {
-			t.failf("liveness: the brokers change: %v after the healing still no sign of %s; %s", convergence+x.fills, what, x.stuck)
+			t.failf("liveness: membership change: %v after the last fault, still waiting for %s; %s", convergence+x.fills, what, x.stuck)
 			return false
 		}
 		t.host.Clock.Sleep(buildLook)
@@ -138,7 +138,7 @@ func (x *builder) until(what string, reached func() bool) bool {
 // ask repeats a request to brokers other than the one that it is about, until one has decided.
 func (x *builder) ask(what string, about *broker, first int, send func(addr string) error) (decision error, ok bool) {
 	t := x.t
-	ok = x.until("an answer to "+what, func() bool {
+	ok = x.until("a response to "+what, func() bool {
 		list := slices.DeleteFunc(t.whole(), func(b *broker) bool { return b == about || !b.up() })
 		if len(list) == 0 {
 			return false
@@ -245,7 +245,7 @@ func (x *builder) drain(b *broker, first int) (drained, ok bool) {
 
 // giveUp says that the directory of a broker that is stopped is gone, as soon as the others have missed it.
 func (x *builder) giveUp(b *broker, first int, gone int8) (decision error, ok bool) {
-	return x.ask(fmt.Sprintf("give broker %d up", b.id), b, first, func(addr string) error {
+	return x.ask(fmt.Sprintf("unregister broker %d", b.id), b, first, func(addr string) error {
 		err := client.Unregister(x.client, addr, int32(b.id), gone)
 		if err != nil && strings.Contains(err.Error(), "is alive: stop it first") {
 			return wire.ErrRequestTimedOut
@@ -257,7 +257,7 @@ func (x *builder) giveUp(b *broker, first int, gone int8) (decision error, ok bo
 // refused starts a broker that has no place any more, until it has said so.
 func (x *builder) refused(b *broker) bool {
 	b.refused, b.down = nil, x.t.host.Clock.Now()
-	return x.until(fmt.Sprintf("a refusal of broker %d, since %s", b.id, b.lost), func() bool { return b.refused != nil })
+	return x.until(fmt.Sprintf("broker %d to refuse to start, since %s", b.id, b.lost), func() bool { return b.refused != nil })
 }
 
 // replace takes the disk of a broker, and has the cluster take it in again with an empty one.
@@ -271,11 +271,11 @@ func (x *builder) replace(b *broker, p *BuildPlan) bool {
 	if b.lost = wiped; p.Returns && !x.refused(b) {
 		return false
 	}
-	b.lost = "its disk is to be given up"
+	b.lost = "its disk is about to be declared lost"
 	b.node.Crash(sim.Kill)
 	if decision, ok := x.giveUp(b, p.First, node.GoneForReplace); !ok || decision != nil {
 		if ok {
-			t.failf("the disk of a broker that is gone is not given up: %w", decision)
+			t.failf("the disk of a lost broker cannot be declared lost: %w", decision)
 		}
 		return false
 	}
@@ -293,7 +293,7 @@ func (x *builder) replace(b *broker, p *BuildPlan) bool {
 	}
 	b.tended = false
 	t.world.Struck("broker replaced")
-	return x.voted() && x.until("replicas in the place of those on a lost disk", func() bool {
+	return x.voted() && x.until("replacements for the replicas on a lost disk", func() bool {
 		x.stuck = t.oracle.homes.lostOn(b.id)
 		return x.stuck == ""
 	})

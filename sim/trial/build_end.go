@@ -62,7 +62,7 @@ func (x *builder) converge(fills time.Duration) bool {
 		defer c.Close()
 		for why := unbuilt(t, c, b); why != "" && b.lost == ""; why = unbuilt(t, c, b) {
 			if t.host.Clock.Now() > deadline {
-				t.failf("liveness: as %s sees the brokers %v after the healing: %s", b.node.Name(), convergence+fills, why)
+				t.failf("liveness: membership according to %s, %v after the last fault: %s", b.node.Name(), convergence+fills, why)
 				return false
 			}
 			t.host.Clock.Sleep(50 * time.Millisecond)
@@ -76,7 +76,7 @@ func unbuilt(t *trial, c *client.Client, b *broker) string {
 	image := node.Newest(b.running)
 	voters, observers, err := client.Quorum(c, b.addr())
 	if err != nil {
-		return fmt.Sprintf("the replicas of the catalog: %v", err)
+		return fmt.Sprintf("describe the quorum: %v", err)
 	}
 	if why := lostVote(b, slices.Concat(voters, observers)); why != "" {
 		return why
@@ -86,7 +86,7 @@ func unbuilt(t *trial, c *client.Client, b *broker) string {
 		return fmt.Sprintf("the list of brokers: %v", err)
 	}
 	if chosen, _ := image.Features.Get(ordered.String(store.VotersChosen)); chosen == 0 && len(voters)%2 == 0 {
-		return fmt.Sprintf("the catalog has %d voters", len(voters))
+		return fmt.Sprintf("the controller quorum has %d voters", len(voters))
 	}
 	for _, x := range t.brokers {
 		r, registered := image.Broker(int32(x.id))

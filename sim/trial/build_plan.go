@@ -189,12 +189,12 @@ func (b *BuildPlan) words() string {
 			text += ", and started again"
 		}
 	case buildVote:
-		text = fmt.Sprintf("%s gets a vote in the catalog, or loses it, %s", nodeName(b.Node), when)
+		text = fmt.Sprintf("%s joins or leaves the controller quorum %s", nodeName(b.Node), when)
 	case buildReplace:
 		text = fmt.Sprintf("%s loses its disk %s and comes back with an empty one", nodeName(b.Node), when)
 	}
 	if b.At != nil {
-		text += fmt.Sprintf("; its first start ends: %v", *b.At)
+		text += fmt.Sprintf("; it crashes during its first start: %v", *b.At)
 	}
 	return text
 }

@@ -26,7 +26,7 @@ func (x *builder) silent(b *broker) bool {
 			continue // the catalog in its log has given it a replica, which has begun
 		}
 		if i < 0 || is.vote != 0 && is.vote != was[i].vote || is.last > was[i].last {
-			x.t.failf("the data directory of %s was given up, and its log has %+v since: %+v", b.node.Name(), is, was)
+			x.t.failf("the data directory of %s was declared lost, but its WAL has advanced to %+v from %+v", b.node.Name(), is, was)
 			return false
 		}
 	}

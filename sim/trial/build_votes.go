@@ -37,7 +37,7 @@ func (x *builder) vote(b *broker, p *BuildPlan) bool {
 		}
 		return i >= 0 || j >= 0
 	}
-	if !x.until(fmt.Sprintf("a replica of the catalog on broker %d", b.id), look) {
+	if !x.until(fmt.Sprintf("a metadata replica on broker %d", b.id), look) {
 		return false
 	}
 	if votes && left <= leastVoters {
@@ -72,7 +72,7 @@ func (x *builder) vote(b *broker, p *BuildPlan) bool {
 // voted waits until the votes of lost directories are with others, and until there are three where there are brokers for it: the next
 // loss could cost the catalog its majority.
 func (x *builder) voted() bool {
-	return x.until("votes in the place of lost ones", func() bool {
+	return x.until("replacements for lost voters", func() bool {
 		list := x.t.whole()
 		at := list[0]
 		if !at.up() {
@@ -87,12 +87,12 @@ func (x *builder) voted() bool {
 // lostVote says which replica of the catalog is in a directory that is gone for good, as a broker knows; "" when none is.
 func lostVote(b *broker, replicas []wire.DescribeQuorumResponseReplicaState) string {
 	if b.running == nil {
-		return "the broker that was asked has ended since"
+		return "the queried broker has exited"
 	}
 	image := node.Newest(b.running)
 	for _, r := range replicas {
 		if _, gone := image.Gone.Get(catalog.ID(r.ReplicaDirectoryId)); gone {
-			return fmt.Sprintf("a directory of broker %d that is gone has a replica of the catalog", r.ReplicaId)
+			return fmt.Sprintf("a lost directory of broker %d is still a metadata replica", r.ReplicaId)
 		}
 	}
 	return ""

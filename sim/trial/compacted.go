@@ -214,13 +214,13 @@ func (w *compaction) add(l *compactedLog, into *table, offset int64, key []byte,
 	k := l.records[l.topic.idOf(key, at)]
 	switch {
 	case k == nil || k.key != string(key) || k.value != text || k.tombstone != null:
-		t.failf("%v: offset %d holds what nobody sent: key %q, value %.60q, time %d", l, offset, key, text, at)
+		t.failf("%v: offset %d holds a record that was never sent: key %q, value %.60q, time %d", l, offset, key, text, at)
 		return
 	case k.batch.Outcome == client.Refused:
 		t.failf("%v: offset %d holds record %v, which was refused: %v", l, offset, k.id, k.batch.Err)
 		return
 	case offset < into.next:
-		t.failf("%v: offset %d comes where %d is the least", l, offset, into.next)
+		t.failf("%v: offset %d is below the expected minimum %d", l, offset, into.next)
 		return
 	}
 	w.placeKept(l, k, offset, "read")

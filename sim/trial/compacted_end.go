@@ -26,7 +26,7 @@ func (w *compaction) readBack(when string) bool {
 	for _, topic := range w.topics {
 		for _, l := range topic.logs {
 			o := client.FetchOptions{MaxWait: 10 * time.Millisecond, MinBytes: 1, MaxBytes: 8 << 20, PartitionMaxBytes: 1 << 20}
-			for !w.rebuildOnce(c, l, o, "who reads "+when, func() bool { return t.host.Clock.Now() < deadline }) {
+			for !w.rebuildOnce(c, l, o, "the reader "+when, func() bool { return t.host.Clock.Now() < deadline }) {
 				if t.host.Clock.Now() > deadline {
 					t.failf("%s: %v cannot be read to its end", when, l)
 					return false
@@ -78,7 +78,7 @@ func (w *compaction) compareTombstones(l *compactedLog, names []string, tables m
 		for _, key := range sortedKeys(held) {
 			for _, other := range names {
 				if last := tables[other].last[key]; last == nil || last.offset < held[key].offset {
-					w.t.failf("%v: %s has a value of key %s at offset %d, and %s nothing of the key from there on: its tombstone is gone too early",
+					w.t.failf("%v: %s has a value of key %s at offset %d, and %s nothing of the key from there on: its tombstone was removed too early",
 						l, holder, key, held[key].offset, other)
 				}
 			}
@@ -86,7 +86,7 @@ func (w *compaction) compareTombstones(l *compactedLog, names []string, tables m
 	}
 }
 
-var errCut = errors.New("a batch is cut off")
+var errCut = errors.New("a batch is truncated")
 
 // readReplica reads the records in the segments of one of the node's directories. A record may be in two files: in one that
 // was compacted, and in what was made of it.
@@ -125,7 +125,7 @@ func (w *compaction) readSegment(data []byte, into map[int64]batch.Record) error
 		one := data[:size]
 		data = data[size:]
 		if crc32.Checksum(one[21:], castagnoli) != binary.BigEndian.Uint32(one[17:]) {
-			return fmt.Errorf("the batch at %d does not check", binary.BigEndian.Uint64(one))
+			return fmt.Errorf("the batch at %d has a wrong checksum", binary.BigEndian.Uint64(one))
 		}
 		records, err := batch.Read(one, w.t.coders, 0)
 		if err != nil {

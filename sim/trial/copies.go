@@ -19,7 +19,7 @@ func (t *trial) awaitCopies() bool {
 					break
 				}
 				if t.host.Clock.Now() > deadline {
-					t.failf("liveness: %v: %s has applied up to %d of %d, whole: %v, %v after everything was healed", l, b.node.Name(), end, l.high, whole, convergence)
+					t.failf("liveness: %v: %s has applied up to %d of %d, complete: %v, %v after the last fault", l, b.node.Name(), end, l.high, whole, convergence)
 					return false
 				}
 				t.host.Clock.Sleep(10 * time.Millisecond)

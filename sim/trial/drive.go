@@ -38,7 +38,7 @@ func (t *trial) drive() {
 	}
 	t.stop = true
 	t.setFaults(false)
-	if !t.await("the end of the faults", func() bool { return t.faulting == 0 }) || !t.await("the repair", func() bool { return t.working == 0 }) {
+	if !t.await("the end of the faults", func() bool { return t.faulting == 0 }) || !t.await("the clients to finish", func() bool { return t.working == 0 }) {
 		return
 	}
 	for _, b := range t.brokers { // a crash for whose place nobody came
@@ -48,7 +48,7 @@ func (t *trial) drive() {
 	running := func() bool {
 		return !slices.ContainsFunc(t.brokers, func(b *broker) bool { return b.lost == "" && !b.node.Running() })
 	}
-	if !t.await("a start after the last crash", running) {
+	if !t.await("a restart after the last crash", running) {
 		return
 	}
 	if t.enter(phaseRepaired) {
@@ -76,11 +76,11 @@ func (t *trial) await(what string, reached func() bool) bool {
 			last, since, steps = t.oracle.acked, now, t.world.Steps()
 		}
 		if t.world.Steps()-steps > busy+busyEach*uint64(now.Sub(since)/time.Second) {
-			t.failf("no progress: %s waits after %v and %d yields (%d records acknowledged)", what, now.Sub(since), t.world.Steps()-steps, last)
+			t.failf("no progress: still waiting for %s after %v and %d yields (%d records acknowledged)", what, now.Sub(since), t.world.Steps()-steps, last)
 			return false
 		}
 		if now.Sub(since) > patience {
-			t.failf("no progress: %s waits after %v (%d records acknowledged)", what, patience, last)
+			t.failf("no progress: still waiting for %s after %v (%d records acknowledged)", what, patience, last)
 			return false
 		}
 		t.changed.WaitUntil(now.Add(20 * time.Millisecond))

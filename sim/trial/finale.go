@@ -162,14 +162,14 @@ func (t *trial) checkEpochs(c *client.Client, l *partitionLog) error {
 			}
 			t.world.Note("oracle: %v: epoch %d: %d ended at %d", l, epoch, found, end)
 			if end == math.MaxInt64 {
-				return errors.New("whoever answered knows of no leader, and of nothing that was cut off")
+				return errors.New("the broker knows no leader and no truncation")
 			}
 			start, _, err := c.ListOffset(l.topic.plan.Name, l.index, client.Earliest)
 			if err != nil || start > last[epoch] {
 				return err // its records went meanwhile, and what was known of it
 			}
 			if found != epoch || end <= last[epoch] || i+1 < len(epochs) && end > first[epochs[i+1]] {
-				t.failf("%v: epoch %d, whose last record is at %d: the broker says that epoch %d ended at %d", l, epoch, last[epoch], found, end)
+				t.failf("%v: epoch %d, whose last record is at %d: the broker reports that epoch %d ended at %d", l, epoch, last[epoch], found, end)
 			}
 			return nil
 		})

@@ -78,7 +78,7 @@ func (w *consumerGroups) beForgetter(i int, name string, d *sim.Draws, a ActorPl
 	}
 	err := c.Retry(t.host.Clock.Now().Add(patience), func() error { return x.look(client.TopicPartition{Topic: s.plan.Name}) })
 	if err != nil {
-		t.failf("group %s: look at the end: %w", groupForgotten, err)
+		t.failf("group %s: final offset fetch: %w", groupForgotten, err)
 	}
 }
 

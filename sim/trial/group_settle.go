@@ -37,7 +37,7 @@ func (g *groupState) settles(x *memberState) bool {
 		t.world.Note("oracle: group %s has settled", g.name)
 		t.changed.Wake()
 	case now.Sub(g.since) > convergence:
-		t.failf("liveness: group %s has not settled %v after the healing: %s%s", g.name, convergence, why, g.states())
+		t.failf("liveness: group %s has not settled %v after the last fault: %s%s", g.name, convergence, why, g.states())
 	}
 	return g.settled
 }
@@ -51,7 +51,7 @@ func (g *groupState) states() string {
 		case x.retired:
 			s += " is gone"
 		case !x.m.Joined:
-			s += " is not in"
+			s += " has not joined"
 		default:
 			s += fmt.Sprintf(" has %v", x.m.Owned)
 		}
@@ -70,7 +70,7 @@ func (g *groupState) unsettled() string {
 	live := g.live()
 	for _, x := range live {
 		if x.m == nil || !x.m.Joined {
-			return fmt.Sprintf("%v is not in", x)
+			return fmt.Sprintf("%v has not joined", x)
 		}
 	}
 	for _, s := range g.t.topics {
@@ -89,7 +89,7 @@ func (g *groupState) unsettled() string {
 			}
 			switch {
 			case wanted && owner == nil:
-				return fmt.Sprintf("%v belongs to nobody", p)
+				return fmt.Sprintf("%v has no owner", p)
 			case owner != nil:
 				if why := owner.behind(p, s.logs[i]); why != "" {
 					return why

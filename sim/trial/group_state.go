@@ -185,10 +185,10 @@ func (x *memberState) commit(list []*client.Commit) {
 		}
 		g.kept = true
 		if o := owners[i]; o != nil && !x.pretends() {
-			g.t.failf("group %s: a commit of %v for %v was acknowledged, and %v had it", g.name, x, c.TopicPartition, o)
+			g.t.failf("group %s: a commit of %v for %v was acknowledged while %v owned it", g.name, x, c.TopicPartition, o)
 		}
 		if generation < newest && g.classic() {
-			g.t.failf("group %s: a commit of %v for %v was acknowledged in generation %d, after %d was told", g.name, x, c.TopicPartition, generation, newest)
+			g.t.failf("group %s: a commit of %v for %v was acknowledged in generation %d, after generation %d was announced", g.name, x, c.TopicPartition, generation, newest)
 		}
 	}
 }

@@ -110,10 +110,10 @@ func (g *groupState) commitAgain(c *client.Client, actor, n int, old oldRequest,
 			continue
 		}
 		if o := owners[i]; o != nil && superseded && !old.member.pretends() {
-			g.t.failf("group %s: an old commit of %q in %d for %v was acknowledged, and %v had it", g.name, old.id, old.generation, x.TopicPartition, o)
+			g.t.failf("group %s: an old commit of %q in %d for %v was acknowledged while %v owned it", g.name, old.id, old.generation, x.TopicPartition, o)
 		}
 		if old.generation < newest && g.classic() {
-			g.t.failf("group %s: an old commit of %q for %v was acknowledged in generation %d, after %d was told", g.name, old.id, x.TopicPartition, old.generation, newest)
+			g.t.failf("group %s: an old commit of %q for %v was acknowledged in generation %d, after generation %d was announced", g.name, old.id, x.TopicPartition, old.generation, newest)
 		}
 	}
 }
@@ -134,7 +134,7 @@ func (g *groupState) beatAgain(c *client.Client, old oldRequest, q *wire.Heartbe
 	g.met("repeated heartbeat", code.Err())
 	// Whoever says so need not know that it coordinates no longer.
 	if code == wire.ErrNone && q.GenerationId < newest && g.classic() && len(g.t.brokers) == 1 {
-		g.t.failf("group %s: a heartbeat of %q in generation %d was taken, after %d was told", g.name, old.id, q.GenerationId, newest)
+		g.t.failf("group %s: a heartbeat of %q in generation %d was accepted, after generation %d was announced", g.name, old.id, q.GenerationId, newest)
 	}
 }
 
@@ -157,7 +157,7 @@ func (g *groupState) reportAgain(c *client.Client, old oldRequest, q *wire.Consu
 	g.t.checkMember(old.member, "repeated heartbeat", code.Err())
 	g.met("repeated heartbeat", code.Err())
 	if code == wire.ErrNone {
-		g.t.failf("group %s: a heartbeat of %q with epoch %d was taken, %d was told", g.name, old.id, q.MemberEpoch, x.m.Generation)
+		g.t.failf("group %s: a heartbeat of %q with epoch %d was accepted, after epoch %d was announced", g.name, old.id, q.MemberEpoch, x.m.Generation)
 	}
 }
 

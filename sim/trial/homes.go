@@ -109,7 +109,7 @@ func (o *homes) admit(nodes []*survivors) {
 				continue
 			}
 			if other, ok := owns[s.Partition]; ok && other != s.Shard {
-				o.trial.failf("partition %s lives in shard %d by the logs of %v, and in shard %d by those of %v:%s",
+				o.trial.failf("partition %s is active in shard %d according to the WALs of %v, and in shard %d according to those of %v:%s",
 					s.Partition, other, open[stay{s.Partition, other}], s.Shard, open[at], stages(nodes, s.Partition))
 			}
 			owns[s.Partition] = s.Shard

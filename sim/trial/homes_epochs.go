@@ -30,7 +30,7 @@ func (o *homes) checkEpochs(n *survivors) {
 	for _, s := range n.surveys {
 		for _, d := range o.left[s.Shard] {
 			if stale, least := d.was.LeaderEpoch(s.HardState.Term), d.is.LeaderEpoch(1); stale >= least {
-				o.trial.failf("%s-%d: term %d of shard %d, which it has left, is leader epoch %d by an old catalog; those of shard %d begin with %d",
+				o.trial.failf("%s-%d: term %d of shard %d, which it has left, is leader epoch %d in stale metadata; those of shard %d begin with %d",
 					d.topic, d.index, s.HardState.Term, s.Shard, stale, d.is.Shard, least)
 			}
 		}

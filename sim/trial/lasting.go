@@ -65,7 +65,7 @@ func (p *LastingPlan) words() string {
 	case lastingLink:
 		return fmt.Sprintf("the link between %s and %s stays broken", nodeName(p.Node), nodeName(p.Other))
 	case lastingOneWay:
-		return fmt.Sprintf("nothing from %s reaches %s any more", nodeName(p.Node), nodeName(p.Other))
+		return fmt.Sprintf("the link from %s to %s stays broken", nodeName(p.Node), nodeName(p.Other))
 	case lastingIsolated:
 		return fmt.Sprintf("%s stays cut off from the other brokers", nodeName(p.Node))
 	case lastingDead:

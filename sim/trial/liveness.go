@@ -21,7 +21,7 @@ func (t *trial) liveness() bool {
 	up := func() bool { return !slices.ContainsFunc(t.whole(), func(b *broker) bool { return !b.up() }) }
 	for !up() {
 		if t.host.Clock.Now() > deadline {
-			t.failf("liveness: not every broker has come up %v after the healing", convergence)
+			t.failf("liveness: not every broker has come up %v after the last fault", convergence)
 			return false
 		}
 		t.keepRunning(nil)
@@ -45,7 +45,7 @@ func (t *trial) liveness() bool {
 		why := ""
 		for why = t.unwhole(b); why != "" && b.lost == ""; why = t.unwhole(b) { // it may find only now that its log is damaged
 			if t.host.Clock.Now() > deadline.Add(convergence+fills) {
-				t.failf("liveness: as %s sees it %v after the healing: %s", b.node.Name(), 2*convergence+fills, why)
+				t.failf("liveness: according to %s, %v after the last fault: %s", b.node.Name(), 2*convergence+fills, why)
 				return false
 			}
 			giveUpRetired(t)
@@ -63,7 +63,7 @@ const retires = "a replica has lost its log and takes no part in its shard any m
 func giveUpRetired(t *trial) {
 	for _, b := range t.whole() {
 		if t.plan.large() && t.rots() && b.node.Damaged()+b.node.Misread() > 0 && b.node.Said(retires) > 0 {
-			b.lost = "its log is damaged: it has lost its last large batches"
+			b.lost = "its WAL is corrupt: the last large batches are lost"
 			b.node.Crash(sim.Power)
 		}
 	}
@@ -76,7 +76,7 @@ const deaf = "this node has lost a part of the catalog and cannot serve clients:
 func giveUpDeaf(t *trial) {
 	for _, b := range t.whole() {
 		if !b.up() && b.node.Damaged() > 0 && t.damagesLog() && b.node.Said(deaf) > 0 {
-			b.lost = "its log is damaged: it has lost a part of the catalog"
+			b.lost = "its WAL is corrupt: part of the cluster metadata is lost"
 			b.node.Crash(sim.Power)
 		}
 	}
@@ -150,7 +150,7 @@ func (t *trial) everyPartitionTakes(c *client.Client) bool {
 	}
 	for _, b := range batches {
 		if b.Outcome != client.Acked {
-			t.failf("liveness: %s-%d took no produce within %v after the healing: %v, %v", b.Topic, b.Partition, convergence, b.Outcome, b.Err)
+			t.failf("liveness: %s-%d accepted no produce within %v after the last fault: %v, %v", b.Topic, b.Partition, convergence, b.Outcome, b.Err)
 			return false
 		}
 	}

@@ -54,7 +54,7 @@ func (t *trial) lull(a ActorPlan) bool {
 		t.waves.until = now.Add(t.plan.Lulls[t.waves.begun].For)
 		t.waves.begun++
 		t.world.Reach("(load) a lull")
-		t.world.Note("oracle: nobody asks for anything until %v", t.waves.until)
+		t.world.Note("oracle: clients are idle until %v", t.waves.until)
 	}
 	rest := t.waves.until.Sub(now)
 	if a.Kind == kindMember {

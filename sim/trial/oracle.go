@@ -209,7 +209,7 @@ func (o *oracle) asked(addr string) func(topic string, id wire.UUID, partition, 
 		}
 		k := naming{who, id, partition}
 		if was, known := before[k]; known && epoch < was {
-			o.trial.failf("%s-%d: %s names leader epoch %d, it named %d before", topic, partition, who, epoch, was)
+			o.trial.failf("%s-%d: %s reports leader epoch %d, after reporting %d", topic, partition, who, epoch, was)
 		}
 		o.named[k] = max(epoch, o.named[k])
 	}
@@ -285,16 +285,16 @@ func (o *oracle) watermarks(l *partitionLog, b bounds, high, start int64, firm b
 		firm = true
 	}
 	if high >= 0 && high < b.high && firm {
-		o.trial.failf("%v: %s says that the log ends at %d, %d was seen before", l, what, high, b.high)
+		o.trial.failf("%v: %s reports that the log ends at %d, %d was seen before", l, what, high, b.high)
 	}
 	if start >= 0 && start < b.start && firm {
-		o.trial.failf("%v: %s says that the log starts at %d, %d was seen before", l, what, start, b.start)
+		o.trial.failf("%v: %s reports that the log starts at %d, %d was seen before", l, what, start, b.start)
 	}
 	if high >= 0 && start > high {
-		o.trial.failf("%v: %s says that the log starts at %d and ends at %d", l, what, start, high)
+		o.trial.failf("%v: %s reports that the log starts at %d and ends at %d", l, what, start, high)
 	}
 	if !l.limitless && start > l.mayStart {
-		o.trial.failf("%v: %s says that the log starts at %d, nothing may have moved it beyond %d", l, what, start, l.mayStart)
+		o.trial.failf("%v: %s reports that the log starts at %d, nothing may have moved it beyond %d", l, what, start, l.mayStart)
 	}
 	l.high, l.start = max(l.high, high), max(l.start, start)
 }
@@ -325,7 +325,7 @@ func (o *oracle) read(l *partitionLog, d client.Delivery) {
 			o.trial.failf("%v: offset %d where %d was expected", l, r.Offset, d.From+int64(i))
 			return
 		case !ok || s == nil || s.log != l || s.hash != linearizability.Hash(r.Key, r.Value):
-			o.trial.failf("%v: offset %d holds what nobody sent there: key %q, value %.60q", l, r.Offset, r.Key, r.Value)
+			o.trial.failf("%v: offset %d holds a record that was never sent there: key %q, value %.60q", l, r.Offset, r.Key, r.Value)
 			return
 		case s.batch.Outcome == client.Refused:
 			o.trial.failf("%v: offset %d holds record %v, which was refused: %v", l, r.Offset, id, s.batch.Err)

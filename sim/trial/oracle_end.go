@@ -73,7 +73,7 @@ func (o *oracle) checkBatch(l *partitionLog, b *client.Batch, start int64) {
 			first = s.offset - int64(i)
 		}
 		if s.offset-int64(i) != first {
-			o.trial.failf("%v: the batch of record %v is not in one piece", l, id)
+			o.trial.failf("%v: the batch of record %v is not contiguous", l, id)
 		}
 		there++
 	}

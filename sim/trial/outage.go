@@ -168,7 +168,7 @@ func (o *outages) check(l *partitionLog, b *client.Batch, all *look, when string
 		fmt.Fprintf(&text, "\n  %s", node[i].words(b.Offset))
 	}
 	id, _ := parseValue(b.Records[0].Value)
-	o.trial.failf("%v: offsets %d to %d (record %v and %d more), %s with acks=all, would be left on %d of %d replicas if all nodes lost their power now:%s",
+	o.trial.failf("%v: offsets %d to %d (record %v and %d more), %s with acks=all, would survive on %d of %d replicas if all nodes lost power now:%s",
 		l, b.Offset, b.Offset+int64(len(b.Records))-1, id, len(b.Records)-1, when, have, replicas, text.String())
 }
 
@@ -219,7 +219,7 @@ func (r *remains) words(offset int64) string {
 		text += fmt.Sprintf("; at %d a batch of %d records with checksum %08x", offset, k.next-offset, k.crc)
 	}
 	if r.doubt {
-		text += "; damaged, so that it counts as having it"
+		text += "; corrupted by a fault, so counted as a holder"
 	}
 	return r.node + ": " + text
 }

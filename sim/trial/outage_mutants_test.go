@@ -19,7 +19,7 @@ func TestMutantsLeaveTooLittle(t *testing.T) {
 			defer mutant.Enable("")
 			for seed := range uint64(5) {
 				r := Run(seed, Options{Plan: DrawNodes(seed, 3)})
-				if r.Err != nil && strings.Contains(r.Err.Error(), "if all nodes lost their power now") {
+				if r.Err != nil && strings.Contains(r.Err.Error(), "if all nodes lost power now") {
 					t.Logf("%.300v", r.Err)
 					return
 				}

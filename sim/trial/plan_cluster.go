@@ -70,11 +70,11 @@ func validateFaults(p *Plan) (err error) {
 
 func (f FaultPlan) check(nodes int) error {
 	if len(f.From) == 0 {
-		return fmt.Errorf("fault %q strikes nobody", f.Kind)
+		return fmt.Errorf("fault %q has no target", f.Kind)
 	}
 	for _, n := range slices.Concat(f.From, f.To) {
 		if n < theLeader || n > nodes || n == 0 && !f.network() || n == theLeader && f.lossy() {
-			return fmt.Errorf("fault %q strikes node %d of %d", f.Kind, n, nodes)
+			return fmt.Errorf("fault %q targets node %d of %d", f.Kind, n, nodes)
 		}
 	}
 	if !slices.Contains(faultKinds, f.Kind) {

@@ -44,7 +44,7 @@ func (p *PlightPlan) check(nodes int) error {
 		return nil
 	}
 	if !slices.Contains(plightKinds, p.Kind) || p.Node < 1 || p.Node > nodes || nodes == 1 && p.Kind != plightFull {
-		return fmt.Errorf("there is no plight %q of node %d of %d", p.Kind, p.Node, nodes)
+		return fmt.Errorf("there is no degraded mode %q of node %d of %d", p.Kind, p.Node, nodes)
 	}
 	return nil
 }
@@ -52,11 +52,11 @@ func (p *PlightPlan) check(nodes int) error {
 func (p *PlightPlan) words() string {
 	switch p.Kind {
 	case plightRepair:
-		return "a leader cannot read one of its segments while it is read"
+		return "a leader cannot read a segment that is being consumed"
 	case plightMinority:
 		return fmt.Sprintf("%s is left without a majority", nodeName(p.Node))
 	}
-	return fmt.Sprintf("%s has less than its reserve on the disk", nodeName(p.Node))
+	return fmt.Sprintf("the free disk space of %s is below its reserve", nodeName(p.Node))
 }
 
 // drawPlight gives some plans a plight.
@@ -129,7 +129,7 @@ func (x *plight) at(p phase) bool {
 	t.topics = append(t.topics, x.topic) // whose records must be there in the end
 	x.spawn("producer in a plight", x.produce)
 	x.follow("early", x.plan.Early)
-	if !x.goOn("before the plight") {
+	if !x.goOn("before the fault") {
 		return false
 	}
 	switch x.plan.Kind {
@@ -142,7 +142,7 @@ func (x *plight) at(p phase) bool {
 	case plightMinority:
 		ok = x.minority()
 	}
-	if ok = ok && x.whole() && x.goOn("after the plight"); !ok {
+	if ok = ok && x.whole() && x.goOn("after the fault"); !ok {
 		return false
 	}
 	x.over = true
@@ -153,7 +153,7 @@ func (x *plight) at(p phase) bool {
 func (x *plight) create(name string, configs ...string) (*topicState, bool) {
 	s, err := x.t.createTopic(x.client, TopicPlan{Name: name, Partitions: 2, Replicas: int16(len(x.t.brokers)), Configs: configs})
 	if err != nil {
-		x.t.failf("plight: create topic %s: %w", name, err)
+		x.t.failf("degraded mode: create topic %s: %w", name, err)
 	}
 	return s, err == nil
 }
@@ -171,7 +171,7 @@ func (x *plight) await(what string, reached func() bool) bool {
 	clock := x.t.host.Clock
 	for end := clock.Now().Add(convergence); !reached(); clock.Sleep(50 * time.Millisecond) {
 		if clock.Now() > end {
-			x.t.failf("plight: %s: after %v still no sign of %s%s", x.plan.words(), convergence, what, x.states())
+			x.t.failf("degraded mode: %s: after %v, still waiting for %s%s", x.plan.words(), convergence, what, x.states())
 			return false
 		}
 	}
@@ -274,7 +274,7 @@ func (x *plight) whole() bool {
 	why := ""
 	for _, b := range x.t.brokers {
 		if !x.await("replicas in sync", func() bool { why = x.t.unwhole(b); return why == "" }) {
-			x.t.world.Note("plight: %s", why)
+			x.t.world.Note("degraded mode: %s", why)
 			return false
 		}
 	}

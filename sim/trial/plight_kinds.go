@@ -41,12 +41,12 @@ func (x *plight) fullDisk() bool {
 	}
 	err := x.client.Retry(t.host.Clock.Now().Add(convergence), func() error { return x.client.DeleteTopic(old.plan.Name) })
 	if err != nil && !client.IsCode(err, wire.ErrUnknownTopicOrPartition) { // an attempt before may have had its effect
-		t.failf("plight: delete a topic with a nearly full disk: %w", err)
+		t.failf("degraded mode: delete a topic with a nearly full disk: %w", err)
 		return false
 	}
 	x.quiet = true // else more records are the reason why the follower gets the state
 	defer func() { x.quiet = false }()
-	return x.await("room where a topic was deleted", func() bool {
+	return x.await("free space after a topic deletion", func() bool {
 		return !slices.ContainsFunc(n.Files(), func(path string) bool {
 			return isSegment(path) && strings.Contains(path, hex.EncodeToString(old.id[:]))
 		})
@@ -70,7 +70,7 @@ func (x *plight) load(s *topicState) bool {
 	for producer.Pump() {
 	}
 	if i := slices.IndexFunc(all, func(b *client.Batch) bool { return b.Outcome != client.Acked }); i >= 0 {
-		t.failf("plight: a batch of %s: %v, %w", s.plan.Name, all[i].Outcome, all[i].Err)
+		t.failf("degraded mode: a batch of %s: %v, %w", s.plan.Name, all[i].Outcome, all[i].Err)
 		return false
 	}
 	return true

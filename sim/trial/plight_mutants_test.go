@@ -18,8 +18,8 @@ func TestMutantsInPlights(t *testing.T) {
 	}{
 		{"no-room-for-internal-topics", plightFull, 1, "groups that commit"},
 		{"full-follower-takes-batches", plightFull, 3, "not in sync"},
-		{"full-follower-not-told", plightFull, 3, "room where a topic was deleted"},
-		{"fetch-repairing-leader-refuses", plightRepair, 3, "ends consumers"},
+		{"full-follower-not-told", plightFull, 3, "free space after a topic deletion"},
+		{"fetch-repairing-leader-refuses", plightRepair, 3, "fatal to consumers"},
 		{"metadata-without-stand-in", plightMinority, 3, "readers without a group"},
 	} {
 		t.Run(m.name, func(t *testing.T) {

@@ -67,7 +67,7 @@ func (m *mover) move(p MovePlan) {
 		topic = t.oracle.latest
 	}
 	if err := m.client.Refresh(topic); err != nil || m.client.Topic(topic) == nil {
-		t.world.Note("admin: %s does not move: %v", topic, err)
+		t.world.Note("admin: %s is not reassigned: %v", topic, err)
 		return
 	}
 	at := m.places.at(topic, p.Partition%int32(len(m.client.Topic(topic).Partitions)))
@@ -105,7 +105,7 @@ func (m *mover) ask(at *place, first int, wanted []int32) bool {
 		err := client.Reassign(m.client, addr, at.topic, at.key.partition, replicas)
 		at.answered(replicas, err)
 		m.places.met(t, at, replicas)
-		t.world.Note("admin: %s-%d is to move to %v: %v", at.topic, at.key.partition, replicas, err)
+		t.world.Note("admin: reassign %s-%d to %v: %v", at.topic, at.key.partition, replicas, err)
 		switch {
 		case err == nil && replicas == nil:
 			t.world.Struck("move cancelled")

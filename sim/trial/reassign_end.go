@@ -16,7 +16,7 @@ import (
 func (m *mover) converge(fills time.Duration) bool {
 	t := m.t
 	if x, replicas := t.oracle.places.doubted(t); x != nil {
-		t.failf("%v: metadata shows the replicas %v, on which neither a client nor the cluster has decided: %v", x, replicas, x.shown)
+		t.failf("%v: metadata shows the replicas %v, which neither a client nor the cluster has assigned: %v", x, replicas, x.shown)
 		return false
 	}
 	if len(t.oracle.places.moved) == 0 && len(t.plan.Builds) == 0 && !t.plan.balances() {
@@ -28,7 +28,7 @@ func (m *mover) converge(fills time.Duration) bool {
 		defer c.Close()
 		for why := unmoved(t, c, b); why != "" && b.lost == ""; why = unmoved(t, c, b) {
 			if t.host.Clock.Now() > deadline {
-				t.failf("liveness: as %s sees it %v after the healing: %s", b.node.Name(), convergence+fills, why)
+				t.failf("liveness: according to %s, %v after the last fault: %s", b.node.Name(), convergence+fills, why)
 				return false
 			}
 			t.host.Clock.Sleep(50 * time.Millisecond)
@@ -43,7 +43,7 @@ func nothingLeft(t *trial, deadline host.Instant) bool {
 		disk := b.survivors()
 		for why := t.oracle.homes.leftOver(b, disk); why != "" && b.lost == ""; why = t.oracle.homes.leftOver(b, disk) {
 			if t.host.Clock.Now() > deadline {
-				t.failf("liveness: moves have left something on %s: %s", b.node.Name(), why)
+				t.failf("liveness: reassignments left data on %s: %s", b.node.Name(), why)
 				return false
 			}
 			t.host.Clock.Sleep(100 * time.Millisecond)
@@ -56,13 +56,13 @@ func nothingLeft(t *trial, deadline host.Instant) bool {
 func unmoved(t *trial, c *client.Client, b *broker) string {
 	under, err := client.Reassignments(c, b.addr())
 	if err != nil {
-		return fmt.Sprintf("list of moves: %v", err)
+		return fmt.Sprintf("list reassignments: %v", err)
 	}
 	lost := func(id int32) bool { return t.brokers[id-1].lost != "" }
 	waits := make(map[string]bool)
 	for _, r := range under {
 		if !slices.ContainsFunc(r.Target(), lost) {
-			return fmt.Sprintf("%s-%d is still on its way to %v%s", r.Topic, r.Partition, r.Target(), t.oracle.homes.underway(r.Topic, r.Partition))
+			return fmt.Sprintf("%s-%d is still being reassigned to %v%s", r.Topic, r.Partition, r.Target(), t.oracle.homes.underway(r.Topic, r.Partition))
 		}
 		waits[fmt.Sprintf("%s-%d", r.Topic, r.Partition)] = true
 	}

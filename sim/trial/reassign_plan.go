@@ -141,7 +141,7 @@ func describeMoves(p *Plan) (lines []string) {
 
 // words describes a move.
 func (m MovePlan) words() string {
-	text := fmt.Sprintf("%s-%d moves to %v once %d records are acknowledged", m.Topic, m.Partition, m.Replicas, m.After)
+	text := fmt.Sprintf("%s-%d is reassigned to %v once %d records are acknowledged", m.Topic, m.Partition, m.Replicas, m.After)
 	switch m.Then {
 	case movesBack:
 		text += fmt.Sprintf(", is cancelled after %v", m.Wait)

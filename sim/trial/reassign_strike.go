@@ -47,7 +47,7 @@ type StrikePlan struct {
 }
 
 func (s *StrikePlan) words() string {
-	return fmt.Sprintf("%s strikes the leader of %q %v after a move is %s, for %v", s.What, s.Who, s.Later, s.Step, s.For)
+	return fmt.Sprintf("fault %q hits the leader of %q %v after a reassignment is %s, for %v", s.What, s.Who, s.Later, s.Step, s.For)
 }
 
 // drawStrike aims at some moves.

@@ -153,7 +153,7 @@ func readSegment(data []byte, damaged bool) (all []stored, err error) {
 			if damaged {
 				continue
 			}
-			return nil, fmt.Errorf("the batch at %d does not check", base)
+			return nil, fmt.Errorf("the batch at %d has a wrong checksum", base)
 		}
 		all = append(all, stored{base, base + int64(binary.BigEndian.Uint32(one[23:])) + 1, crc32.Checksum(one, castagnoli)})
 	}

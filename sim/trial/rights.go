@@ -178,7 +178,7 @@ func (x *rightsActor) change() bool {
 	if x.was, x.granted = x.granted, 0; grant {
 		x.granted = to
 	}
-	x.trial.world.Note("oracle: rights on %s: %v", x.topic, x.granted)
+	x.trial.world.Note("oracle: ACL of %s: %v", x.topic, x.granted)
 	x.trial.world.Reach("(rights) a change answered")
 	return true
 }
@@ -196,7 +196,7 @@ func (x *rightsActor) send(topic, principal string, to access.Operation, add boo
 		}
 		r := a.(*wire.DeleteAclsResponse).FilterResults[0]
 		if x.trial.check(topic, "revoke", r.ErrorCode.Err()); r.ErrorCode == wire.ErrNone && len(r.MatchingAcls) != 1 {
-			x.trial.failf("%s: %d access entries were revoked instead of one", topic, len(r.MatchingAcls))
+			x.trial.failf("%s: %d ACLs were deleted instead of one", topic, len(r.MatchingAcls))
 		}
 		return r.ErrorCode == wire.ErrNone
 	}
@@ -232,9 +232,9 @@ func (x *rightsActor) judge(b *broker, boots int, to access.Operation, got bool)
 		return
 	}
 	if got {
-		t.failf("%s: %s let a client %v although it has not the right", x.topic, b.node.Name(), to)
+		t.failf("%s: %s allowed %v, contrary to the ACLs", x.topic, b.node.Name(), to)
 	} else {
-		t.failf("%s: %s did not let a client %v although it has the right", x.topic, b.node.Name(), to)
+		t.failf("%s: %s denied %v, contrary to the ACLs", x.topic, b.node.Name(), to)
 	}
 }
 
@@ -355,7 +355,7 @@ func (w *aclChanges) at(p phase) bool {
 		x.read()
 	}
 	if x.topic == "" {
-		t.failf("%s: no right can be changed although nothing breaks", x.name)
+		t.failf("%s: no ACL can be changed although no fault is active", x.name)
 	}
 	return x.topic != ""
 }

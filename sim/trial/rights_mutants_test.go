@@ -29,7 +29,7 @@ func TestMutantsOfRightsAreFound(t *testing.T) {
 				if r.Err == nil || errors.Is(r.Err, ErrEmpty) {
 					continue
 				}
-				if t.Logf("seed %d: %.300v", seed, r.Err); !strings.Contains(r.Err.Error(), "the right") {
+				if t.Logf("seed %d: %.300v", seed, r.Err); !strings.Contains(r.Err.Error(), "the ACLs") {
 					t.Error("another check found it")
 				}
 				return

@@ -23,7 +23,7 @@ const (
 )
 
 // ErrEmpty is the failure of a trial that reached too little to show anything.
-var ErrEmpty = errors.New("the trial shows nothing")
+var ErrEmpty = errors.New("the run exercised too little")
 
 // Options of a run.
 type Options struct {
@@ -104,9 +104,11 @@ func Run(seed uint64, o Options) Result {
 	seed = plan.Seed
 	var t *trial
 	sends := func(_ *sim.Node, to string, parts []host.Part) { t.outages.answers(to, parts) }
-	shared := func(n *sim.Node, path string) { t.failf("%s changes %s, which another shard has, too", n.Name(), path) }
+	shared := func(n *sim.Node, path string) {
+		t.failf("%s modified %s, which is shared with another shard", n.Name(), path)
+	}
 	altered := func(n *sim.Node, path string) {
-		t.failf("%s modifies bytes of %s that it has sent and that are still in a socket", n.Name(), path)
+		t.failf("%s modified sent bytes of %s that are still in a socket", n.Name(), path)
 	}
 	w := sim.New(seed, sim.Options{Sends: sends, Shared: shared, Altered: altered,
 		Keep: plan.World.Keep, Priorities: plan.World.Priorities, Changes: plan.World.Changes, Over: plan.World.Over, Spurious: plan.World.Spurious,
@@ -166,7 +168,7 @@ func (r *Result) enough() error {
 	}{{"acknowledged records", r.Acked, leastAcked}, {"crashes", r.Crashes, leastCrashes},
 		{"segment rolls", r.Rolls, r.Plan.leastRolls()}, {"checkpoints", r.Checkpoints, leastCheckpoints}} {
 		if m.have < m.least {
-			short = append(short, fmt.Sprintf("%d %s of %d", m.have, m.what, m.least))
+			short = append(short, fmt.Sprintf("%d %s, want at least %d", m.have, m.what, m.least))
 		}
 	}
 	if short != nil {

@@ -88,9 +88,9 @@ func (x *Teller) take(h sim.Happening) {
 	case "end %s #%d: %v":
 		x.add(h, story.End, story.Event{Node: h.Args[0].(string), Text: fmt.Sprintf("%s %s", h.Args[0], endWords[h.Args[2].(sim.End)])})
 	case "pause %s for %v":
-		x.add(h, story.Pause, story.Event{Node: h.Args[0].(string), Text: fmt.Sprintf("%s stands still for %v", h.Args[0], h.Args[1])})
+		x.add(h, story.Pause, story.Event{Node: h.Args[0].(string), Text: fmt.Sprintf("%s is paused for %v", h.Args[0], h.Args[1])})
 	case "resume %s":
-		x.add(h, story.Resume, story.Event{Node: h.Args[0].(string), Text: fmt.Sprintf("%s goes on", h.Args[0])})
+		x.add(h, story.Resume, story.Event{Node: h.Args[0].(string), Text: fmt.Sprintf("%s resumes", h.Args[0])})
 	case "fault %s":
 		if kind := h.Args[0].(string); kind != "pause" && !strings.HasPrefix(kind, "crash/") {
 			x.add(h, story.World, story.Event{Text: worldWords(h.Node, kind), Disk: isDisk(kind)})
@@ -158,7 +158,7 @@ func (x *Teller) oracle(h sim.Happening) bool {
 			x.add(h, story.Refused, e)
 		default:
 			e.From, e.To = 0, 0
-			e.Text = fmt.Sprintf("%s: record %v (%d in its batch) has no answer: %v", log, h.Args[1], n, h.Args[5])
+			e.Text = fmt.Sprintf("%s: record %v (%d in its batch) has no response: %v", log, h.Args[1], n, h.Args[5])
 			x.add(h, story.Unknown, e)
 		}
 	case h.Format == "oracle: %v: %d holds %.12q":
@@ -203,9 +203,9 @@ func (x *Teller) watermarks(h sim.Happening, log string, ends [2]int64) {
 		return
 	}
 	x.ends[log] = now
-	text := fmt.Sprintf("%s: a broker says that it ends at %d", log, now[1])
+	text := fmt.Sprintf("%s: a broker reports end offset %d", log, now[1])
 	if now[0] > 0 {
-		text = fmt.Sprintf("%s: a broker says that it has %d to %d", log, now[0], now[1])
+		text = fmt.Sprintf("%s: a broker reports offsets %d to %d", log, now[0], now[1])
 	}
 	x.add(h, story.Ends, story.Event{Log: log, From: now[0], To: now[1], Text: text})
 }

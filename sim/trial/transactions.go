@@ -244,12 +244,12 @@ func (g *ledger) decided(d *deal, commit bool, called host.Instant, err error) {
 func (g *ledger) judge(d *deal) {
 	switch {
 	case d.shown != nil && d.hidden != nil:
-		g.t.failf("%v is torn: a reader was given record %v at %v/%d, and one passed %v at %v/%d", d, d.shown.id, d.shown.log, d.shown.offset,
+		g.t.failf("%v is torn: a consumer received record %v at %v/%d, and one skipped %v at %v/%d", d, d.shown.id, d.shown.log, d.shown.offset,
 			d.hidden.id, d.hidden.log, d.hidden.offset)
 	case d.shown != nil && (d.fate == aborted || !d.asked || d.late):
-		g.t.failf("%v: a reader was given record %v at %v/%d; commit asked for: %v, with an old epoch: %v", d, d.shown.id, d.shown.log, d.shown.offset, d.asked, d.late)
+		g.t.failf("%v: a consumer received record %v at %v/%d; commit requested: %v, with an old epoch: %v", d, d.shown.id, d.shown.log, d.shown.offset, d.asked, d.late)
 	case d.hidden != nil && d.fate == committed:
-		g.t.failf("%v: a reader was not given record %v at %v/%d", d, d.hidden.id, d.hidden.log, d.hidden.offset)
+		g.t.failf("%v: a consumer did not receive record %v at %v/%d", d, d.hidden.id, d.hidden.log, d.hidden.offset)
 	}
 }
 

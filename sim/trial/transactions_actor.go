@@ -274,7 +274,7 @@ func (x *instance) slow(began, now host.Instant) bool { return now.Sub(began) >=
 // fenced sees that nobody is fenced without a reason.
 func (x *instance) fenced(err error, began host.Instant) {
 	if errors.Is(err, client.ErrFenced) && x.g.healthy(x, began) {
-		x.g.t.failf("%v was refused without a reason: %w", x, err)
+		x.g.t.failf("%v was fenced without a reason: %w", x, err)
 	}
 }
 

@@ -61,7 +61,7 @@ func (r *rawReader) comparePartly(w *walk, p *wire.FetchResponsePartitionData, f
 		for _, s := range w.aborted {
 			given := h.Transactional() && !h.Control() && h.Count > 0 && h.ProducerID == s.producer && h.BaseOffset >= s.first && h.BaseOffset < s.marker
 			if given && !told(s) {
-				return fmt.Errorf("a reader from %d on is given a batch of producer %d, and does not hear that it was aborted at %d", from, s.producer, s.marker)
+				return fmt.Errorf("a read from %d returns a batch of producer %d without its abort at %d", from, s.producer, s.marker)
 			}
 			if given {
 				r.g.reached["aborted transactions of a compacted topic compared"]++
@@ -71,7 +71,7 @@ func (r *rawReader) comparePartly(w *walk, p *wire.FetchResponsePartitionData, f
 	})
 	for _, a := range p.AbortedTransactions {
 		if err == nil && !slices.ContainsFunc(w.aborted, func(s span) bool { return a.ProducerId == s.producer && a.FirstOffset == s.first }) {
-			err = fmt.Errorf("a reader from %d on hears of an aborted transaction of producer %d from %d on, which no marker ends", from, a.ProducerId, a.FirstOffset)
+			err = fmt.Errorf("a read from %d lists an aborted transaction of producer %d at %d that has no marker", from, a.ProducerId, a.FirstOffset)
 		}
 	}
 	return err

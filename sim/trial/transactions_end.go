@@ -92,7 +92,7 @@ func (g *ledger) closeAll(when string) bool {
 		}
 		x.client.Close()
 		if !ok {
-			g.t.failf("%s: transactional id %s can get no epoch within %v", when, p.ID, transactionPatience)
+			g.t.failf("%s: transactional id %s got no epoch within %v", when, p.ID, transactionPatience)
 			return false
 		}
 	}

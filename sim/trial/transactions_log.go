@@ -107,7 +107,7 @@ func (r *rawReader) fetch(from, most int64, committed bool) (*wire.FetchResponse
 			return f.ErrorCode
 		}
 		if len(f.Responses) == 0 || len(f.Responses[0].Partitions) == 0 {
-			return fmt.Errorf("fetch at %d: no answer for the partition", from)
+			return fmt.Errorf("fetch at %d: no response for the partition", from)
 		}
 		if got = &f.Responses[0].Partitions[0]; got.ErrorCode != wire.ErrNone {
 			return got.ErrorCode
@@ -171,7 +171,7 @@ func (w *walk) batch(h *batch.Header, one []byte) error {
 		return nil // it is kept for its sequence number
 	}
 	if m == nil || m.log != w.log {
-		return fmt.Errorf("a batch of producer %d/%d that nobody sent there", h.ProducerID, h.ProducerEpoch)
+		return fmt.Errorf("a batch of producer %d/%d that was never sent there", h.ProducerID, h.ProducerEpoch)
 	}
 	w.g.placeMove(m, offset, "on a replica")
 	s := w.open[h.ProducerID]
@@ -202,7 +202,7 @@ func (w *walk) marker(h *batch.Header, one []byte) error {
 	}
 	m, ok := batch.Marker(one, w.g.t.coders)
 	if !ok {
-		return fmt.Errorf("a control batch that is no marker")
+		return fmt.Errorf("a control batch that is not a marker")
 	}
 	s, before := w.open[h.ProducerID], w.last[h.ProducerID]
 	now := ended{h.ProducerEpoch, m.CoordinatorEpoch}
@@ -221,7 +221,7 @@ func (w *walk) marker(h *batch.Header, one []byte) error {
 	case m.First != s.first && !(compacts && m.First >= 0 && m.First < s.first) || h.ProducerEpoch < s.epoch:
 		return fmt.Errorf("the marker of %v has epoch %d instead of %d, and names offset %d instead of %d", s.deal, h.ProducerEpoch, s.epoch, m.First, s.first)
 	case m.Commit && (!s.deal.asked || s.deal.late || s.deal.fate == aborted), !m.Commit && s.deal.fate == committed:
-		return fmt.Errorf("the marker of %v says commit %v; commit asked for: %v, with an old epoch: %v", s.deal, m.Commit, s.deal.asked, s.deal.late)
+		return fmt.Errorf("the marker of %v says commit %v; commit requested: %v, with an old epoch: %v", s.deal, m.Commit, s.deal.asked, s.deal.late)
 	}
 	if s.first, s.marker = m.First, h.BaseOffset; !m.Commit {
 		w.aborted = append(w.aborted, *s)
@@ -253,7 +253,7 @@ func (r *rawReader) compare(w *walk, from, most int64) error {
 		slices.SortFunc(list, func(a, b wire.FetchResponseAbortedTransaction) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
 	}
 	if !slices.Equal(got, want) {
-		return fmt.Errorf("a reader of %d to %d hears of the aborted transactions %v, not of %v", from, end, got, want)
+		return fmt.Errorf("a read of %d to %d lists the aborted transactions %v, want %v", from, end, got, want)
 	}
 	if len(want) > 0 {
 		r.g.reached["aborted transactions compared with a plain walk"]++

@@ -220,11 +220,11 @@ func (g *ledger) committedOrders(c *client.Client, list []client.TopicPartition)
 		g.t.world.Note("oracle: %v: %d (transaction %s) is committed", x.TopicPartition, x.Offset, x.Metadata)
 		var number int
 		if _, err := fmt.Sscan(x.Metadata, &number); err != nil || number < 1 || number > len(g.deals) {
-			g.t.failf("%v: nobody committed offset %d, %q", x.TopicPartition, x.Offset, x.Metadata)
+			g.t.failf("%v: the committed offset %d (%q) belongs to no transaction", x.TopicPartition, x.Offset, x.Metadata)
 			return nil, errors.New("nonsense")
 		}
 		if d := g.deals[number-1]; !d.asked || d.late || d.fate == aborted {
-			g.t.failf("%v: %d is committed by %v; commit asked for: %v, with an old epoch: %v", x.TopicPartition, x.Offset, d, d.asked, d.late)
+			g.t.failf("%v: %d is committed by %v; commit requested: %v, with an old epoch: %v", x.TopicPartition, x.Offset, d, d.asked, d.late)
 		}
 	}
 	return got, nil
@@ -254,7 +254,7 @@ func (k *taker) take(d *sim.Draws) ([]*order, []*client.Commit) {
 		for _, r := range delivery.Records[:n] {
 			o := g.findOrder(r.Value)
 			if o == nil {
-				g.t.failf("%v-%d: offset %d holds what nobody sent there: %.60q", p.Topic, p.Partition, r.Offset, r.Value)
+				g.t.failf("%v-%d: offset %d holds a record that was never sent there: %.60q", p.Topic, p.Partition, r.Offset, r.Value)
 				return nil, nil
 			}
 			g.placeOrder(o, r.Offset)
@@ -278,7 +278,7 @@ func (k *taker) consumed(d *deal) client.Consumed {
 	return c
 }
 
-// checkOrders compares at the end what was carried out with what is committed.
+// checkOrders compares at the end what was processed with what is committed.
 func (g *ledger) checkOrders(when string, c *client.Client) {
 	if g.orders == nil {
 		return
@@ -313,7 +313,7 @@ func (g *ledger) checkOrders(when string, c *client.Client) {
 			want = 1
 		}
 		if done != want {
-			g.t.failf("%s: order %v at %v/%d was carried out %d times instead of %d: %v", when, o.id, o.log, o.offset, done, want, o.taken)
+			g.t.failf("%s: order %v at %v/%d was processed %d times instead of %d: %v", when, o.id, o.log, o.offset, done, want, o.taken)
 		}
 	}
 }

@@ -117,7 +117,7 @@ func (r *movesReader) take(l *movesLog, d client.Delivery) {
 		g.t.world.Note("oracle: %v: %d holds %.12q", l, one.Offset, one.Value)
 		switch {
 		case m == nil || m.log != l || m.value != string(one.Value):
-			g.t.failf("%v: offset %d holds what nobody sent there: value %.60q", l, one.Offset, one.Value)
+			g.t.failf("%v: offset %d holds a record that was never sent there: value %.60q", l, one.Offset, one.Value)
 			return
 		case m.batch.Outcome == client.Refused:
 			g.t.failf("%v: offset %d holds record %v, which was refused: %v", l, one.Offset, m.id, m.batch.Err)
@@ -140,7 +140,7 @@ func (r *movesReader) take(l *movesLog, d client.Delivery) {
 			m.deal.hidden = m
 			g.judge(m.deal)
 		default:
-			g.t.failf("%v: offset %d is passed, which holds record %v", l, offset, m.id)
+			g.t.failf("%v: offset %d was skipped, but holds record %v", l, offset, m.id)
 		}
 	}
 }

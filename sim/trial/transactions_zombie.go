@@ -117,7 +117,7 @@ func (g *ledger) sayAgain(c *client.Client, h heard) {
 		g.producedAgain(h, r)
 	}
 	if taken {
-		g.t.failf("%s: %T version %d of producer %d/%d was taken again, after %+v was given out", h.transactor, h.Message, h.Version, h.id, h.epoch, g.owners[h.transactor].now)
+		g.t.failf("%s: %T version %d of producer %d/%d was accepted again, after %+v was assigned", h.transactor, h.Message, h.Version, h.id, h.epoch, g.owners[h.transactor].now)
 	}
 }
 

@@ -18,7 +18,7 @@ func nodeName(id int) string {
 	case 0:
 		return clientsNode
 	case theLeader:
-		return "whoever leads"
+		return "the leader"
 	}
 	return fmt.Sprintf("n%d", id)
 }
@@ -52,16 +52,16 @@ func nth(n int) string {
 	return fmt.Sprintf("%dth", n)
 }
 
-var endWords = map[sim.End]string{sim.Power: "loses its power", sim.Kill: "is killed"}
+var endWords = map[sim.End]string{sim.Power: "loses power", sim.Kill: "is killed"}
 
-var pointWords = map[sim.Point]string{sim.PointYield: "yield", sim.PointSend: "handing of bytes to the network", sim.PointWrite: "write, in the middle of it",
-	sim.PointSync: "sync, in the middle of it", sim.PointSynced: "sync, just after it", sim.PointName: "change of a name, just after it"}
+var pointWords = map[sim.Point]string{sim.PointYield: "yield", sim.PointSend: "network send", sim.PointWrite: "write, in the middle of it",
+	sim.PointSync: "sync, in the middle of it", sim.PointSynced: "sync, just after it", sim.PointName: "directory change, just after it"}
 
 // words describes a crash.
 func (c CrashPlan) words() string {
 	who := nodeName(c.Node)
 	if c.All {
-		who = "every node, when " + who + " gets there,"
+		who = "every node, triggered by " + who + ","
 	}
 	point := pointWords[c.At.Point]
 	if point == "" {
@@ -69,7 +69,7 @@ func (c CrashPlan) words() string {
 	}
 	text := fmt.Sprintf("%s %s at its %s %s", who, endWords[c.At.How], nth(int(c.At.Count)), point)
 	if c.AtStart {
-		text += " after the start that follows"
+		text += " after its next start"
 	} else {
 		text += fmt.Sprintf(" once %d more records are acknowledged", c.After)
 	}
@@ -86,21 +86,21 @@ func (f FaultPlan) words() string {
 	d := f.For.Round(time.Millisecond)
 	switch f.Kind {
 	case faultCut:
-		return fmt.Sprintf("nothing gets %s for %v", way, d)
+		return fmt.Sprintf("the link %s is cut for %v", way, d)
 	case faultClog:
-		return fmt.Sprintf("everything %s is held back for %v", way, d)
+		return fmt.Sprintf("traffic %s is held back for %v", way, d)
 	case faultSlowLink:
-		return fmt.Sprintf("everything %s takes up to %v longer for %v", way, f.Delay.Round(time.Millisecond), d)
+		return fmt.Sprintf("traffic %s is delayed by up to %v for %v", way, f.Delay.Round(time.Millisecond), d)
 	case faultReset:
 		return "all connections between " + from + " and " + to + " break"
 	case faultHalfOpen:
-		return "all connections between " + from + " and " + to + " break, and only " + from + " knows"
+		return "all connections between " + from + " and " + to + " break, and only " + from + " notices"
 	case faultPause:
-		return fmt.Sprintf("%s stands still for %v", from, d)
+		return fmt.Sprintf("%s is paused for %v", from, d)
 	case faultSlowDisk:
 		return fmt.Sprintf("the disk of %s takes %d times as long for %v", from, f.Times, d)
 	case faultStuckDisk:
-		return fmt.Sprintf("nothing on the disk of %s ends for %v", from, d)
+		return fmt.Sprintf("the disk of %s stalls for %v", from, d)
 	case faultDiskError:
 		return fmt.Sprintf("one in %.0f writes and syncs of %s fails, for %v", 1/f.Rate, from, d)
 	case faultFullDisk:
@@ -108,31 +108,31 @@ func (f FaultPlan) words() string {
 	case faultWall:
 		return fmt.Sprintf("the wall clock of %s jumps by %v", from, f.Delay.Round(time.Second))
 	case faultLoop:
-		return fmt.Sprintf("%s loses its power %d times within %v", from, f.Times, d)
+		return fmt.Sprintf("%s loses power %d times within %v", from, f.Times, d)
 	case faultRot:
-		return fmt.Sprintf("%d bits flip in what %s has on its disk (%s)", f.Times, from, f.Files)
+		return fmt.Sprintf("%d bits flip on the disk of %s (%s)", f.Times, from, f.Files)
 	case faultBad:
 		return fmt.Sprintf("%d sectors of %s cannot be read (%s)", f.Times, from, f.Files)
 	case faultRotOnRead:
 		return fmt.Sprintf("one in %.0f reads of %s returns a wrong bit, for %v", 1/f.Rate, from, d)
 	case faultRestart:
-		return fmt.Sprintf("%s is stopped in order and started again after %v", from, d)
+		return fmt.Sprintf("%s shuts down gracefully and restarts after %v", from, d)
 	case faultWipe:
 		return fmt.Sprintf("the disk of %s is replaced by an empty one", from)
 	case faultStale:
 		return fmt.Sprintf("the disk of %s is replaced by an old copy of itself", from)
 	case faultTransfer:
-		return fmt.Sprintf("leadership moves %d times within %v", f.Times, d)
+		return fmt.Sprintf("leadership is transferred %d times within %v", f.Times, d)
 	case "no space":
-		return fmt.Sprintf("the disk of %s is full, reserve and all, for %v", from, d)
+		return fmt.Sprintf("the disk of %s is full, including its reserve, for %v", from, d)
 	case "misdirect":
-		return fmt.Sprintf("one in %.0f writes of %s goes elsewhere, for %v", 1/f.Rate, from, d)
+		return fmt.Sprintf("one in %.0f writes of %s is misdirected, for %v", 1/f.Rate, from, d)
 	case faultStaleRead:
-		return fmt.Sprintf("one in %.0f reads of %s gives what was there before, for %v", 1/f.Rate, from, d)
+		return fmt.Sprintf("one in %.0f reads of %s returns stale data, for %v", 1/f.Rate, from, d)
 	case faultLying:
-		return fmt.Sprintf("one in %.0f writes of %s is gone after a power cut, although it was synced, for %v (%s)", 1/f.Rate, from, d, f.Files)
+		return fmt.Sprintf("one in %.0f writes of %s is lost at a power failure despite fsync, for %v (%s)", 1/f.Rate, from, d, f.Files)
 	case faultLose:
-		return fmt.Sprintf("%s goes and never comes back", from)
+		return fmt.Sprintf("%s is lost permanently", from)
 	}
 	text := f.Kind + ": " + from
 	if to != "" {
@@ -189,9 +189,9 @@ func (w WorldPlan) slowness() []string {
 		on   bool
 		what string
 	}{
-		{w.Priorities, "tasks have fixed priorities"}, {w.Spurious > 0, "waits return without a wake"},
-		{w.SlowDisks > 0 || w.DiskTimes > 1, "disks are slow now and then"},
-		{w.Net.Small > 0 || w.Net.Slow > 0, "bytes come late and in small pieces"}, {w.Net.Window > 0, "windows are small"},
+		{w.Priorities, "tasks have fixed priorities"}, {w.Spurious > 0, "waits wake up spuriously"},
+		{w.SlowDisks > 0 || w.DiskTimes > 1, "disks are occasionally slow"},
+		{w.Net.Small > 0 || w.Net.Slow > 0, "network data is delayed and fragmented"}, {w.Net.Window > 0, "TCP windows are small"},
 		{w.Drift != 0 || len(w.Drifts) > 0, "clocks drift"},
 	} {
 		if x.on {
@@ -219,7 +219,7 @@ func (p *Plan) setting() []string {
 				s += ", idempotent"
 			}
 			if a.Rules != client.Java {
-				s += ", by the rules of " + string(a.Rules)
+				s += ", behaving like " + string(a.Rules)
 			}
 			s += fmt.Sprintf(", up to %d batches ahead of up to %d records", a.Depth, a.Records)
 		}
