@@ -198,7 +198,7 @@ func TestOneWay(t *testing.T) {
 // TestSpoil changes bytes of segments, and nothing when there is none.
 func TestSpoil(t *testing.T) {
 	dir := t.TempDir()
-	if what, err := spoil(dir, 1); err != nil || !strings.Contains(what, "nothing") {
+	if what, err := corruptFile(dir, 1); err != nil || !strings.Contains(what, "nothing") {
 		t.Fatalf("%q, %v", what, err)
 	}
 	name := filepath.Join(dir, "partitions", "p-0", "0.log")
@@ -212,7 +212,7 @@ func TestSpoil(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		what, err := spoil(dir, uint64(i))
+		what, err := corruptFile(dir, uint64(i))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -6,12 +6,11 @@ import (
 	"slices"
 )
 
-// checkCommits finds committed offsets that fell: a look at them that began after a commit was acknowledged, or after
-// another look ended, must not find less. The group's members commit ever higher offsets of a log, since each begins
-// where the last commit ended.
+// checkCommits finds committed offsets that went back: an offset fetch that began after a commit was acknowledged, or after
+// another fetch returned, must not return less. The members commit increasing offsets, since each resumes at the last commit.
 //
-// A commit without an answer may take effect late, behind a later one of the same member, when its bytes lay in a
-// connection that its client had given up. A look that finds exactly such an offset is no violation.
+// A commit without a response may take effect after a later one of the same member, if it was buffered in a connection that
+// the client abandoned. A fetch that returns exactly such an offset is not a violation.
 func checkCommits(list []committed) []string {
 	logs := map[string][]committed{}
 	for _, c := range list {

@@ -22,7 +22,7 @@ type Process interface {
 	Signal(syscall.Signal) error
 	// Wipe removes its data; it must not run.
 	Wipe() error
-	// Ended reports whether it has ended by itself.
+	// Ended reports whether it has exited by itself.
 	Ended() bool
 	// LogTail is the end of what it printed.
 	LogTail() string
@@ -31,8 +31,8 @@ type Process interface {
 // readyTime is how long a node may take from its start until it accepts clients.
 const readyTime = 90 * time.Second
 
-// evil strikes the nodes.
-type evil struct {
+// injector injects faults into the nodes.
+type injector struct {
 	*history
 	nodes   []Process
 	network *Network
@@ -47,8 +47,8 @@ type evil struct {
 	seats chan struct{}
 }
 
-func newEvil(h *history, o Options, c *kgo.Client, say func(string, ...any)) *evil {
-	e := &evil{history: h, nodes: o.Nodes, network: o.Network, admin: kadm.NewClient(c), say: say, data: o.Data, struck: map[int]bool{}, kinds: map[string]int{},
+func newInjector(h *history, o Options, c *kgo.Client, say func(string, ...any)) *injector {
+	e := &injector{history: h, nodes: o.Nodes, network: o.Network, admin: kadm.NewClient(c), say: say, data: o.Data, struck: map[int]bool{}, kinds: map[string]int{},
 		seats: make(chan struct{}, minority(len(o.Nodes)))}
 	if len(o.Data) > 0 && len(o.Nodes) > 2 {
 		e.rotten = 1 + int(o.Seed%uint64(len(o.Nodes)))
@@ -57,7 +57,7 @@ func newEvil(h *history, o Options, c *kgo.Client, say func(string, ...any)) *ev
 }
 
 // follow carries out the faults of a track until the context ends, and ends the last one then.
-func (e *evil) follow(ctx context.Context, t track) error {
+func (e *injector) follow(ctx context.Context, t track) error {
 	for i := uint64(0); ; i++ {
 		f := t.fault(i)
 		wait(ctx, f.Gap)
@@ -70,8 +70,8 @@ func (e *evil) follow(ctx context.Context, t track) error {
 	}
 }
 
-// inflict strikes, waits and mends. Only one fault that takes nodes away may have a node at a time.
-func (e *evil) inflict(ctx context.Context, f fault) error {
+// inflict injects a fault, waits and heals it. A node has at most one fault at a time that makes it unavailable.
+func (e *injector) inflict(ctx context.Context, f fault) error {
 	node := f.Node
 	if node == 0 {
 		node = e.leader(ctx, f.Partition)
@@ -119,7 +119,7 @@ func takesAway(kind string) bool {
 }
 
 // seat waits until one more node may be missing; false when the context ends before.
-func (e *evil) seat(ctx context.Context) bool {
+func (e *injector) seat(ctx context.Context) bool {
 	select {
 	case e.seats <- struct{}{}:
 		return true
@@ -128,10 +128,10 @@ func (e *evil) seat(ctx context.Context) bool {
 	}
 }
 
-func (e *evil) free() { <-e.seats }
+func (e *injector) free() { <-e.seats }
 
 // take reserves a node, the wanted one or the next that is free.
-func (e *evil) take(node *int) bool {
+func (e *injector) take(node *int) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for range e.nodes {
@@ -144,14 +144,14 @@ func (e *evil) take(node *int) bool {
 	return false
 }
 
-func (e *evil) give(node int) {
+func (e *injector) give(node int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.struck[node] = false
 }
 
 // leader is the node that leads a partition of the small records, or 1 when nobody says.
-func (e *evil) leader(ctx context.Context, partition int) int {
+func (e *injector) leader(ctx context.Context, partition int) int {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	m, err := e.admin.Metadata(kadm.WithAuthorizedOps(ctx), logTopic) // asked anew
@@ -164,7 +164,7 @@ func (e *evil) leader(ctx context.Context, partition int) int {
 }
 
 // strike begins a fault and returns what ends it.
-func (e *evil) strike(node int, f fault) (mend func() error, err error) {
+func (e *injector) strike(node int, f fault) (mend func() error, err error) {
 	p := e.nodes[node-1]
 	switch f.Kind {
 	case kill:
@@ -178,7 +178,7 @@ func (e *evil) strike(node int, f fault) (mend func() error, err error) {
 		if err := p.Stop(); err != nil {
 			e.complain("node %d did not shut down gracefully: %v", node, err)
 		}
-		what, err := spoil(e.data[node-1], f.Draw)
+		what, err := corruptFile(e.data[node-1], f.Draw)
 		if err != nil {
 			return nil, err
 		}
@@ -225,7 +225,7 @@ func (f fault) change(node, nodes int, on bool) func(from, to int, c *condition)
 }
 
 // start starts a node that is down, and waits until it accepts clients.
-func (e *evil) start(node int) error {
+func (e *injector) start(node int) error {
 	ctx, cancel := context.WithTimeout(context.Background(), readyTime)
 	defer cancel()
 	if err := e.nodes[node-1].Start(ctx); err != nil {
@@ -237,8 +237,8 @@ func (e *evil) start(node int) error {
 	return nil
 }
 
-// watch starts nodes that have ended by themselves, and complains of them.
-func (e *evil) watch(ctx context.Context) error {
+// watch reports and restarts nodes that have exited unexpectedly.
+func (e *injector) watch(ctx context.Context) error {
 	for ctx.Err() == nil {
 		for i, p := range e.nodes {
 			if !p.Ended() || !e.takeOne(i+1) {
@@ -258,7 +258,7 @@ func (e *evil) watch(ctx context.Context) error {
 }
 
 // takeOne reserves this node and no other.
-func (e *evil) takeOne(node int) bool {
+func (e *injector) takeOne(node int) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.struck[node] {

@@ -32,17 +32,17 @@ type Spare interface {
 	JoinAt(address string)
 }
 
-// Growth is what a cluster needs that changes while it is tormented.
+// Growth configures membership changes during a run.
 type Growth struct {
 	// Spares join and leave. Their numbers follow those of Options.Nodes.
 	Spares []Spare
-	// Tool runs a command of the administrator's, and returns what it said when it failed.
+	// Tool runs a CLI command. Its error includes the command's output.
 	Tool func(ctx context.Context, args ...string) error
 }
 
 // grower adds, drains and replaces brokers and moves partitions, while faults strike them.
 type grower struct {
-	*evil
+	*injector
 	Growth
 	load  *load
 	seed  uint64
@@ -56,7 +56,7 @@ type grower struct {
 }
 
 func newGrower(r *runner) *grower {
-	g := &grower{evil: r.evil, Growth: *r.Growth, load: r.load, seed: r.Seed, fixed: len(r.Nodes), in: map[int]bool{}}
+	g := &grower{injector: r.injector, Growth: *r.Growth, load: r.load, seed: r.Seed, fixed: len(r.Nodes), in: map[int]bool{}}
 	for i := range r.Nodes {
 		g.in[i+1] = true
 	}

@@ -18,9 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// hostile are clients that mean no good, beside the load. They connect as all clients do, and their numbers are
-// bounded, so that it is the brokers that they press and not the machine. Whatever they do, the brokers go on,
-// nothing of theirs gets into a log, and all checks of the others hold.
+// hostile runs misbehaving clients beside the load. They connect like any client, in limited numbers, so that they stress the
+// brokers and not the machine. The brokers must keep serving, append none of their data, and pass all other checks.
 type hostile struct {
 	*load
 	draws *rand.Rand

@@ -13,8 +13,8 @@ var lastingKinds = map[string]string{"one-link": severed, "one-way": oneWay, "is
 // lastingAfter is how long the load runs before the lasting fault, so that clients and brokers have settled.
 const lastingAfter = 8 * time.Second
 
-// outlast strikes the leader of a partition once, and mends the fault when the context ends.
-func (e *evil) outlast(ctx context.Context, name string, seed uint64) error {
+// outlast injects one fault at the leader of a partition, and heals it when the context ends.
+func (e *injector) outlast(ctx context.Context, name string, seed uint64) error {
 	if wait(ctx, lastingAfter); ctx.Err() != nil {
 		return nil
 	}

@@ -8,9 +8,9 @@ import (
 	"slices"
 )
 
-// spoil changes a few bytes in one of the segments, or of their indexes, of a data directory that nobody uses, and says
+// corruptFile changes a few bytes in one of the segments, or of their indexes, of a data directory that nobody uses, and says
 // where.
-func spoil(dir string, draw uint64) (string, error) {
+func corruptFile(dir string, draw uint64) (string, error) {
 	r := rand.New(rand.NewPCG(draw, 0))
 	pattern := "*.log"
 	if r.IntN(4) == 0 {

@@ -24,7 +24,7 @@ type Options struct {
 	Network *Network
 	// Racks are the racks of the nodes, if each has its own: then every replica is read in the end.
 	Racks []string
-	// Data are the nodes' directories, if they are Millrace's: then the disk of one of them rots.
+	// Data are the nodes' data directories, if they run Millrace. One of them is then corrupted.
 	Data []string
 	// Bootstrap are the addresses that clients are given.
 	Bootstrap []string
@@ -34,23 +34,23 @@ type Options struct {
 	// Rate is how many small records a second each of the producers sends; Bulk how many bytes a second another one.
 	Rate float64
 	Bulk int
-	// Calm leaves all faults out.
+	// Calm disables all faults.
 	Calm bool
 	// Lasting, one of LastingFaults, replaces the seeded faults by one that stays until the end.
 	Lasting string
 	// RoundTrip is added between all nodes, from their start until the faults end.
 	RoundTrip time.Duration
-	// Growth has the cluster change meanwhile, if there is any.
+	// Growth, if not nil, enables membership changes and reassignments.
 	Growth *Growth
-	// Hostile adds clients that mean no good.
+	// Hostile adds misbehaving clients.
 	Hostile bool
-	// Dir takes the history, and what was said.
+	// Dir receives the history and the progress log.
 	Dir string
-	// Say is told what happens.
+	// Say receives progress messages.
 	Say func(line string)
 }
 
-// The patience of the end, when everything is healed.
+// Timeouts for recovery after the last fault.
 const (
 	flushTime = time.Minute
 	wholeTime = 2 * time.Minute
@@ -61,16 +61,16 @@ const (
 type runner struct {
 	Options
 	*load
-	group  *group
-	topics *topics
-	evil   *evil
-	grower *grower // nil when the cluster stays as it is
-	mu     sync.Mutex
-	diary  *os.File
+	group    *group
+	topics   *topics
+	injector *injector
+	grower   *grower // nil when the cluster stays as it is
+	mu       sync.Mutex
+	diary    *os.File
 }
 
-// Run starts the nodes, lets clients work under faults, heals everything, and checks what the clients saw. The nodes are
-// killed in the end. An error says that the run could not be carried out; what it found is in the summary.
+// Run starts the nodes, runs the clients under faults, heals everything, checks the history, and kills the nodes. An error
+// means that the run could not be carried out; violations are in the summary.
 func Run(ctx context.Context, o Options) (*Summary, error) {
 	diary, err := os.Create(filepath.Join(o.Dir, "diary.txt"))
 	if err != nil {
@@ -94,7 +94,7 @@ func Run(ctx context.Context, o Options) (*Summary, error) {
 		return nil, err
 	}
 	defer c.Close()
-	r.evil = newEvil(h, o, c, r.say)
+	r.injector = newInjector(h, o, c, r.say)
 	if o.Growth != nil {
 		r.grower = newGrower(r)
 	}
@@ -186,7 +186,7 @@ func (r *runner) work(ctx context.Context) error {
 	flush, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 
-	producers, others, evil := &crew{history: r.history}, &crew{history: r.history}, &crew{history: r.history}
+	producers, others, injector := &crew{history: r.history}, &crew{history: r.history}, &crew{history: r.history}
 	for range smallProducers {
 		producers.run("producer", func() error {
 			return r.produce(produce, flush, kindOfLoad{logTopic, logPartitions, smallBytes, r.Rate})
@@ -208,16 +208,16 @@ func (r *runner) work(ctx context.Context) error {
 	for i := range uint64(2) {
 		others.run("group", func() error { return r.group.members(read, rand.New(rand.NewPCG(r.Seed, 1<<40+i))) })
 	}
-	evil.run("watch", func() error { return r.evil.watch(faults) })
+	injector.run("watch", func() error { return r.injector.watch(faults) })
 	if r.Lasting != "" {
-		evil.run("fault", func() error { return r.evil.outlast(faults, r.Lasting, r.Seed) })
+		injector.run("fault", func() error { return r.injector.outlast(faults, r.Lasting, r.Seed) })
 	} else if !r.Calm {
 		for _, t := range tracks(r.Seed, len(r.Nodes), len(r.all())-len(r.Nodes)) {
-			evil.run("faults", func() error { return r.evil.follow(faults, t) })
+			injector.run("faults", func() error { return r.injector.follow(faults, t) })
 		}
 	}
 	if r.Hostile {
-		r.startHostile(faults, evil, r.Seed)
+		r.startHostile(faults, injector, r.Seed)
 	}
 	growth := &crew{history: r.history}
 	if r.grower != nil {
@@ -226,7 +226,7 @@ func (r *runner) work(ctx context.Context) error {
 		growth.run("membership changes", func() error { return r.grower.change(faults, patience) })
 		growth.run("reassignments", func() error { return r.grower.move(faults) })
 	}
-	evil.all.Wait()
+	injector.all.Wait()
 	<-faults.Done()
 	r.Network.heal()
 	r.say("all faults healed")

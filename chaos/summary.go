@@ -24,14 +24,14 @@ type Summary struct {
 	LongestOfOne int64  `json:"longestGapOfOneLogMs"`
 	GapLog       string `json:"longestGapLog"`
 	GapAt        string `json:"longestGapAt"`
-	// Violations are sentences; a run without any is clean.
+	// Violations are human-readable; a run without any has passed.
 	Violations []string `json:"violations"`
 }
 
 func (r *runner) summary() *Summary {
 	log, one := r.worst()
 	all := r.longest[anyLog]
-	return &Summary{Seed: r.Seed, Seconds: time.Since(r.began).Seconds(), Faults: r.evil.kinds, Sent: r.sent.Load(), Acknowledged: r.acks.Load(),
+	return &Summary{Seed: r.Seed, Seconds: time.Since(r.began).Seconds(), Faults: r.injector.kinds, Sent: r.sent.Load(), Acknowledged: r.acks.Load(),
 		Bytes: r.bytes.Load(), Counts: r.counts, LongestGap: all.length().Milliseconds(), LongestOfOne: one.length().Milliseconds(), GapLog: log,
 		GapAt: fmt.Sprintf("%.3f s", time.Duration(one.from).Seconds())}
 }

@@ -1,30 +1,26 @@
-// Package linearizability checks histories of a distributed log: whether what its clients saw can be explained by one log
-// on which every operation had its effect at one moment between call and return. It knows nothing of Millrace and can be
-// used on the history of any Kafka cluster.
+// Package linearizability checks histories of a distributed log: whether what the clients observed is consistent with a
+// single log on which every operation took effect at one instant between its call and its return. It is independent of
+// Millrace and works on the history of any Kafka cluster.
 //
-// [Verify] checks a whole history: directly, with one pass for each question (does an offset ever hold two records,
-// say), and then by the search below. A history is JSON lines, one [Operation] each; [Write] and [Read] them;
-// docs/internals/history-format.md describes the lines for those who write them in another language. The constants name what can be
-// found; the names are Jepsen's where it has one.
+// [Verify] checks a history, first with one linear pass for each anomaly (such as two records at one offset), and then with
+// a search for a linearization. A history is JSON lines, one [Operation] each; see [Write], [Read] and
+// docs/internals/history-format.md. The constants name the anomalies, using Jepsen's terms where they exist.
 //
-// Three kinds of objects have a model: the log of a partition ([Produce], [End]; [Fetch] and [Final] say what it
-// holds), the committed offset of a group for a partition, a register ([Commit], [Committed], [Forget]), and a
-// topic's name ([Create], [Delete], [Describe]). A name is free or has one topic, whose id is never used again.
+// There are three models: the log of a partition ([Produce] and [End]; [Fetch] and [Final] show its contents), a group's
+// committed offset for a partition, which is a register ([Commit], [Committed], [Forget]), and a topic name ([Create],
+// [Delete], [Describe]). A name is free or has one topic, whose id is never reused.
 //
-// A search for such an order is either linear or hopeless, and the model decides. Here the state of a partition is two
-// numbers: its end offset and a hash chained over all its records. The offset that a produce returns fixes its place, so
-// hardly anything is left to search.
+// The model determines whether the search is tractable. The state of a partition is its end offset and a hash chained over
+// all its records. The offset that a produce returns fixes its position, so almost nothing is left to search.
 //
-// What ruins this are operations of which nobody knows the outcome: each may have had its effect at any time, or never.
-// [Resolve] settles them before the check from the final log: one whose records are there was applied, at the latest
-// when anybody saw that; one whose records are not there never was. This is sound only if acknowledged records are known
-// to be durable, which must be checked first, by itself.
+// Operations with an unknown outcome would defeat this, since each may take effect at any time or never. [Resolve] settles
+// them beforehand from the final log: one whose records are present was applied, no later than their first observation; one
+// whose records are absent never was. This is sound only if acknowledged records are durable, which is checked first.
 //
-// A committed offset of a group is a register of its own: a log of [Commit] and [Committed] operations. Each commit writes
-// something unique, so that one without an answer need only be settled when somebody has seen it.
+// Each offset commit writes a unique value, so one without a response needs to be resolved only if it was observed.
 //
-// Transactions are in a history, too: produces name theirs, and [Decide] asks for its end. To readers of committed records each is
-// there whole or not at all. Markers take offsets, so that logs with transactions have no search.
+// A produce may name a transaction, and [Decide] requests its commit or abort. A read_committed consumer must see all of a
+// transaction or none of it. Markers occupy offsets, so logs with transactions are not searched.
 //
-// A check that finds no answer within its time counts as a failure.
+// A search that times out counts as a failure.
 package linearizability

@@ -83,7 +83,7 @@ func (l *log) verifyOffsets(list []*Operation, limit int) {
 		case op.Kind == Forget && (op.Refused || op.Unknown && op.Call > none):
 			continue
 		case op.Kind == Forget && op.Unknown:
-			out = math.MaxInt64 // nobody can say that he saw it
+			out = math.MaxInt64 // no client is known to have observed it
 		case op.Kind == Commit && (op.Refused || op.Unknown):
 			at, ok := seen[op.value()]
 			if !ok || op.Refused {

@@ -30,7 +30,7 @@ const (
 	Malformed           = "malformed"         // the history contradicts itself
 )
 
-// Violation is something that a log must never do.
+// Violation is an anomaly in a history.
 type Violation struct {
 	Kind string `json:"kind"`
 	Log  string `json:"log"`

@@ -25,7 +25,7 @@ type CertainFile struct {
 	From    int64
 	// Bytes are those of a file that has changed. They belong to the disk, and are good as long as the world stands still.
 	Bytes []byte
-	// Known is for the one who looks: what he has made of the file. nil at the first look.
+	// Known is for the caller's state derived from the file. It is nil at the first look.
 	Known any
 
 	inode *inode

@@ -9,7 +9,7 @@ import (
 )
 
 // abortedFilter leaves out what was aborted, as the Java client does with read_committed: whoever is in the answer's list is
-// ignored from his first offset on until his next abort marker. An entry too many loses committed records, one too few shows
+// ignored from its first offset until its next abort marker. An entry too many loses committed records, one too few shows
 // aborted ones.
 type abortedFilter struct {
 	waiting []wire.FetchResponseAbortedTransaction

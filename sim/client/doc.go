@@ -1,17 +1,19 @@
-// Package client is a Kafka client as tasks on node/host, for the simulator: it speaks bytes through the simulated
-// network, and follows the rules that the usual clients follow.
+// Package client is a Kafka client for the simulator. It runs as tasks on node/host, speaks the wire protocol over the
+// simulated network, and behaves like the common client libraries.
 //
-//   - [Client]: connections by broker, versions from ApiVersions, metadata with leaders; one request, one answer.
-//   - [Producer]: batches with at most five requests in flight; idempotent with Kafka's sequences, the same sequence on
-//     a retry, a new epoch after a gap; or plain, sending each batch once. By the rules of the Java client or of librdkafka.
-//   - [Fetcher]: positions of partitions, with or without a fetch session; every batch's CRC is checked.
-//   - [Member]: a member of a consumer group, of the classic protocol (eager or cooperative) or of the consumer
-//     protocol. It draws the Java client's conclusions from errors. What it has, it gives up before anybody can hear
-//     of it, and it knows until when it can be sure to be a member.
-//   - topics.go, offsets.go: the admin and offset requests that the load makes.
+//   - [Client]: connections by broker, version negotiation, metadata, and single requests.
+//   - [Producer]: batches, with at most five requests in flight by default. An idempotent producer retries with the same
+//     sequence and takes a new epoch after a gap; a plain one sends each batch once. It follows the rules of the Java
+//     client or of librdkafka.
+//   - [Transactor]: a transactional producer.
+//   - [Fetcher]: positions in partitions, with or without a fetch session. It verifies every batch's CRC.
+//   - [Member]: a consumer group member, of the classic protocol (eager or cooperative) or the consumer protocol. It handles
+//     errors as the Java client does, revokes partitions before it reports that, and knows until when its session is
+//     certain to be valid.
+//   - topics.go, offsets.go: the admin and offset requests of the workloads.
 //
-// A Client and what is made from it belong to one task. Reading answers is a task of its own for each connection.
+// A Client and everything created from it belong to one task. Each connection has another task that reads responses.
 //
-// An operation ends in one of three ways: done, failed for certain, or unknown. A failure is certain only when every
-// attempt was answered by an error that says that nothing happened.
+// An operation succeeds, definitely fails, or has an unknown outcome. A failure is definite only if every attempt received
+// an error that guarantees that nothing happened.
 package client

@@ -23,11 +23,11 @@ func (p *Producer) attributes() int16 {
 	return 0
 }
 
-// deal is a producer whose batches belong to transactions.
-type deal struct{ *Producer }
+// txnProducer is a producer whose batches belong to transactions.
+type txnProducer struct{ *Producer }
 
 // adopt goes on under an id and an epoch that a transactional id was given. Sequences begin anew with each epoch.
-func (p deal) adopt(id int64, epoch int16) {
+func (p txnProducer) adopt(id int64, epoch int16) {
 	p.failed = nil
 	if p.id == id && p.epoch == epoch && !p.stale {
 		return
@@ -52,14 +52,14 @@ func (p *Producer) drop() {
 func (p *Producer) fail(err error) { p.failed = cmp.Or(p.failed, err, errAborting) }
 
 // flush sends everything and waits for the answers. An error means that the transaction has to abort.
-func (p deal) flush() error {
+func (p txnProducer) flush() error {
 	for p.Pump() {
 	}
 	return p.failed
 }
 
 // quit waits for what is under way and sends nothing more.
-func (p deal) quit() {
+func (p txnProducer) quit() {
 	for p.drop(); len(p.flying) > 0; p.drop() {
 		r := p.flying[0]
 		p.flying = slices.Delete(p.flying, 0, 1)

@@ -48,7 +48,7 @@ type TransactorOptions struct {
 type Transactor struct {
 	c       *Client
 	o       TransactorOptions
-	batches deal
+	batches txnProducer
 	// ID and Epoch are those that it goes on with.
 	ID          int64
 	Epoch       int16
@@ -72,7 +72,7 @@ func NewTransactor(c *Client, o TransactorOptions) *Transactor {
 	if o.Library == LibrdkafkaTransacts {
 		o.Producer.Rules = Librdkafka
 	}
-	x := &Transactor{c: c, o: o, batches: deal{NewProducer(c, o.Producer)}, ID: -1, Epoch: -1}
+	x := &Transactor{c: c, o: o, batches: txnProducer{NewProducer(c, o.Producer)}, ID: -1, Epoch: -1}
 	x.speak()
 	return x
 }

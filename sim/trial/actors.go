@@ -26,7 +26,7 @@ func (w *basicClients) actor(kind string) actorFunc {
 	return map[string]actorFunc{"producer": w.produce, "consumer": w.consume, "admin": w.administer, "looker": w.look, "offsets": w.commitOffsets}[kind]
 }
 
-// rest lets an actor pause, for the time of its plan on average, and through a lull; true when there was one.
+// rest pauses an actor for its plan's average pause and through any idle period. It reports whether there was an idle period.
 func (t *trial) rest(d *sim.Draws, a ActorPlan) bool {
 	if a.Pause > 0 {
 		t.host.Clock.Sleep(time.Duration(d.Below(2 * int64(a.Pause))))
@@ -36,12 +36,12 @@ func (t *trial) rest(d *sim.Draws, a ActorPlan) bool {
 			t.host.Clock.Sleep(pause)
 		}
 	}
-	return t.lull(a)
+	return t.sitOutIdlePeriod(a)
 }
 
-// restOf is rest for a producer. The network thread of a client reads while the application has nothing to ask for: what was
-// answered in a lull is known before more is sent. Otherwise a batch could follow one that was refused longer ago than brokers
-// remember, and be taken for the first.
+// restOf is rest for a producer. A real client's network thread keeps reading while the application is idle, so responses
+// from an idle period are processed before more is sent. Otherwise a batch could follow one that was rejected longer ago than
+// brokers remember, and be accepted as the first.
 func (t *trial) restOf(producer *client.Producer, d *sim.Draws, a ActorPlan) {
 	if t.rest(d, a) {
 		producer.Take()

@@ -19,7 +19,7 @@ func (t *trial) createTopic(c *client.Client, p TopicPlan) (*topicState, error) 
 	err := c.Retry(deadline, func() error {
 		err := c.CreateTopic(p.Name, p.Partitions, p.Configs...)
 		t.struckIf(err == nil, "topic created")
-		t.haunt(p.Name, "create", err)
+		t.noteChange(p.Name, "create", err)
 		if tried && client.IsCode(err, wire.ErrTopicAlreadyExists) {
 			return nil
 		}
@@ -47,9 +47,9 @@ func (t *trial) createTopic(c *client.Client, p TopicPlan) (*topicState, error) 
 	return newTopicState(p, info.ID, p.Partitions), nil
 }
 
-// haunt notes a change to a topic that was asked for. In a cluster one without an answer may still be on its way from one
-// broker to another, and make or delete a topic of this name at any time: nothing can be said of the name any more.
-func (t *trial) haunt(name, what string, err error) {
+// noteChange records a request to create or delete a topic. In a cluster, a request without a response may still be in flight
+// between brokers and take effect at any time, so nothing can be asserted about the name afterwards.
+func (t *trial) noteChange(name, what string, err error) {
 	t.world.Note("admin: %s topic %s: %v", what, name, err)
 	if len(t.brokers) > 1 && (errors.Is(err, client.ErrUnanswered) || client.IsCode(err, wire.ErrRequestTimedOut)) {
 		t.names.uncertain[name] = true
@@ -227,7 +227,7 @@ func (w *basicClients) churn(c *client.Client, name string, d *sim.Draws, a Acto
 	err = c.Retry(t.host.Clock.Now().Add(patience), func() error {
 		err := c.DeleteTopic(name)
 		t.struckIf(err == nil, "topic deleted")
-		t.haunt(name, "delete", err)
+		t.noteChange(name, "delete", err)
 		if deleted && client.IsCode(err, wire.ErrUnknownTopicOrPartition) {
 			return nil
 		}
@@ -261,7 +261,7 @@ func (w *basicClients) churn(c *client.Client, name string, d *sim.Draws, a Acto
 	err = c.Retry(t.host.Clock.Now().Add(patience), func() error {
 		err := c.DeleteTopic(name)
 		t.struckIf(err == nil, "topic deleted")
-		t.haunt(name, "delete", err)
+		t.noteChange(name, "delete", err)
 		if client.IsCode(err, wire.ErrUnknownTopicOrPartition) {
 			return nil
 		}

@@ -12,9 +12,9 @@ import (
 	"millrace/sim/client"
 )
 
-// BeyondPlan is what is lost when the load is over, after a power cut of all nodes: more than a cluster can repair. It may
-// refuse whatever it likes, but what it says must be right: no record where another one was acknowledged, no end below the
-// known one, no acknowledgement by those who cannot know what was acknowledged before.
+// BeyondPlan is unrecoverable data loss after the load, following a power failure of all nodes. The cluster may reject any
+// request, but its responses must be correct: no record where another was acknowledged, no end offset below the known one,
+// and no acknowledgement by replicas that cannot know what was acknowledged before.
 type BeyondPlan struct {
 	Kind    string
 	Victims []int

@@ -1,29 +1,35 @@
-// Package trial is one seed: one, three or five brokers under load in a simulated world that breaks them, and the checks
-// of what their clients saw.
+// Package trial runs one seed of the simulator: one, three or five brokers under load and faults, and the checks of what
+// their clients observed. docs/internals/simulator-checks.md lists the checks.
 //
-// [Draw] makes the plan of a seed: the options of world, brokers and topics, the actors, the crashes and the other faults.
-// A [Plan] is data: it can be written, read back ([ReadPlan]), and made smaller. [Run] carries it out:
+// [Draw] generates the plan of a seed: the options of the world, brokers and topics, the actors, the crashes and the other
+// faults. A [Plan] is data: it can be written, read back ([ReadPlan]) and shrunk ([Reductions]). [Run] executes it:
 //
-//  1. The load: producers (idempotent or plain, acks all, 1 or 0), consumers with and without fetch sessions, an
-//     admin who creates, grows, empties and deletes topics, groups that commit offsets. Half of the plans have a
-//     group with members, a zombie that repeats what they said, and a watcher (group_*.go); some have clients that
-//     delete what they commit, and the group (group_forget.go). Meanwhile the plan's crashes come, each after so many
-//     more acknowledged records: at a yield, in the middle of a write or a sync, just after one, or just after an
-//     answer was handed to the network; by killing the process, by cutting the power of a node or of all. Beside them
-//     come the faults of a cluster (plan_cluster.go, faults.go): links, pauses, disks, losses. What may be lost for
-//     good strikes one node of a plan.
-//  2. The repair: no more faults. Every batch without an answer must get one, every group must settle.
-//  3. In a cluster, the liveness phase (liveness.go): every partition takes produces, every replica becomes whole.
-//  4. In some plans a plight (plight.go): what must go on when a disk, a segment or a majority is missing, and how soon.
-//  5. The end: everything is read from the start; the brokers are stopped in order and must leave nothing behind.
-//     Their segments have the same bytes (replicas.go), and are read once more after another start.
+//  1. Load (drive.go). The workloads' clients run. Each crash of the plan follows a number of acknowledged records, at a
+//     yield, during a write or fsync, just after one, or just after a response was sent. It kills the process, or cuts
+//     the power of one node or all. The other faults hit links, processes and disks; those that destroy data hit one node.
+//  2. Repair. Faults end. Every outstanding batch must get a response, and every group must become stable.
+//  3. Liveness, in a cluster (liveness.go). Every partition must accept records, and every replica must catch up.
+//  4. In some plans, a degraded mode (degraded.go) or a lasting fault (lasting.go), with deadlines for clients.
+//  5. Verification (finale.go). Everything is read from the start. The brokers shut down gracefully and must leak nothing,
+//     their segments must be identical (replicas.go), and everything is read again after a restart.
 //
-// Some plans move partitions to other nodes during the load, and strike at steps of moves (reassign*.go). Which shard has a
-// partition is what the newest image of the catalog says (homes.go).
+// Throughout, the oracle (oracle.go) compares each response with what was sent, acknowledged and read before. At every
+// acks=all response, outage.go checks what a power failure of all nodes would leave on the disks. homes.go tracks which
+// shard holds a partition, by the newest cluster metadata. A run with too few acknowledged records, crashes, segment rolls
+// or checkpoints fails with [ErrEmpty].
 //
-// While this goes on, outage.go looks at what a power cut of all nodes would leave at the moment of every acknowledgement of
-// acks=all; outage_disks.go reads for it what has changed on the disks.
+// # Adding a workload
 //
-// What must hold is in oracle.go; the checks follow the list D1 to D20 in docs/simulation.md. A seed that has too few
-// acknowledged records, crashes, rolls or checkpoints has shown nothing and counts as failed.
+// A workload is one kind of load or fault with its own state and checks; compacted.go is an example.
+//
+//  1. Describe it in the plan: a field of [Plan] with the tag omitempty, or a new kind of actor. Write a function that draws
+//     it for some seeds, and one that returns smaller plans.
+//  2. Define a type that embeds noHooks and holds the state, and override the hooks of the workload interface that it needs
+//     (workload.go). Start tasks with trial.spawn, end them when trial.stop is set, and take randomness from a named
+//     stream of sim.World.Draws. Report a violation with trial.failf.
+//  3. Add one entry to workloadTypes, after the workloads that it depends on.
+//  4. Explain each new failure message in sim/story/meaning.go, list the checks in docs/internals/simulator-checks.md, and
+//     plant a bug that they detect.
+//
+// Seeds that do not draw the new workload keep their trace hashes.
 package trial

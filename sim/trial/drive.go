@@ -52,7 +52,7 @@ func (t *trial) drive() {
 		return
 	}
 	if t.enter(phaseRepaired) {
-		t.finale()
+		t.verifyCluster()
 	}
 }
 

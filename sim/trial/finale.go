@@ -19,9 +19,9 @@ const (
 	afterRestart = "after a stop and another start"
 )
 
-// finale waits until the cluster is whole, reads everything, stops the brokers in order, compares the replicas, and reads
+// verifyCluster waits until the cluster is whole, reads everything, stops the brokers in order, compares the replicas, and reads
 // everything again after another start.
-func (t *trial) finale() {
+func (t *trial) verifyCluster() {
 	d := t.world.Draws("finale")
 	if len(t.brokers) > 1 && !t.liveness() {
 		return

@@ -60,7 +60,7 @@ func drawTuning(_ *sim.Draws, p *Plan) {
 	drawSpares(sim.NewDraws(p.Seed, "plan/spares"), p)
 	drawLinks(sim.NewDraws(p.Seed, "plan/links"), p)
 	drawSnapshotChunks(sim.NewDraws(p.Seed, "plan/snapshot-chunks"), p)
-	p.drawLulls(sim.NewDraws(p.Seed, "plan/lulls"))
+	p.drawIdlePeriods(sim.NewDraws(p.Seed, "plan/lulls"))
 }
 
 // drawKnobs draws limits and times that have a default in the rest of the plans.
@@ -124,7 +124,7 @@ func drawLarge(d *sim.Draws, p *Plan) {
 // drawCaches lets the caches of some brokers follow the memory that their machine has to spare, which changes every second.
 func drawCaches(d *sim.Draws, p *Plan) {
 	for _, b := range p.brokers() {
-		if d.Chance(0.3) && (p.Plight == nil || p.Plight.Kind != plightRepair) {
+		if d.Chance(0.3) && (p.Plight == nil || p.Plight.Kind != degradedRepair) {
 			b.CacheBytes = 0
 		}
 	}

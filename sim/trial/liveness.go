@@ -31,7 +31,7 @@ func (t *trial) liveness() bool {
 	if !t.everyPartitionTakes(c) {
 		return false
 	}
-	// Whoever has a damaged block must find it, which takes a scrub, and mend it.
+	// A node with a corrupt block must find it, which takes a scrub, and repair it.
 	if slices.ContainsFunc(t.whole(), func(b *broker) bool { return b.node.Damaged() > 0 }) {
 		t.awaitScrubs()
 	}
@@ -43,7 +43,7 @@ func (t *trial) liveness() bool {
 	}
 	for _, b := range t.whole() {
 		why := ""
-		for why = t.unwhole(b); why != "" && b.lost == ""; why = t.unwhole(b) { // it may find only now that its log is damaged
+		for why = t.outOfSync(b); why != "" && b.lost == ""; why = t.outOfSync(b) { // it may find only now that its log is damaged
 			if t.host.Clock.Now() > deadline.Add(convergence+fills) {
 				t.failf("liveness: according to %s, %v after the last fault: %s", b.node.Name(), 2*convergence+fills, why)
 				return false
@@ -157,8 +157,8 @@ func (t *trial) everyPartitionTakes(c *client.Client) bool {
 	return true
 }
 
-// unwhole says which partition has no leader or lacks a replica that is not lost, as a broker sees it; "" when none does.
-func (t *trial) unwhole(b *broker) string {
+// outOfSync says which partition has no leader or lacks a replica that is not lost, as a broker sees it; "" when none does.
+func (t *trial) outOfSync(b *broker) string {
 	c := t.newClient("look", ActorPlan{First: b.id - 1})
 	defer c.Close()
 	topics := slices.Clone(t.topics)

@@ -29,16 +29,16 @@ type Plan struct {
 	Compacted []CompactedPlan `json:",omitempty"`
 	// Transactions, if not nil, are transactional producers; see transactions.go.
 	Transactions *TransactionsPlan `json:",omitempty"`
-	// Moves are partitions that are moved to other brokers, in the order in which that is asked for; see reassign.go.
+	// Moves are partition reassignments, in the order of their requests; see reassign.go.
 	Moves []MovePlan `json:",omitempty"`
-	// Builds are changes of the brokers, in their order; see build.go.
+	// Builds are membership changes, in order; see membership.go.
 	Builds  []BuildPlan `json:",omitempty"`
 	Crashes []CrashPlan
-	// Lulls are times without load; see lulls.go.
+	// Lulls are idle periods; see idle.go.
 	Lulls []LullPlan `json:",omitempty"`
 	// Faults come beside the crashes; see faults.go.
 	Faults []FaultPlan `json:",omitempty"`
-	// Plight, if not nil, comes when the load is over; see plight.go.
+	// Plight, if not nil, is a degraded-mode scenario after the load; see degraded.go.
 	Plight *PlightPlan `json:",omitempty"`
 	// Lasting, if not nil, comes after that; see lasting.go.
 	Lasting *LastingPlan `json:",omitempty"`

@@ -11,30 +11,30 @@ import (
 	"millrace/sim/client"
 )
 
-// In some plans an operator has partitions moved to other brokers while everything else goes on: to another order, to fewer or more
-// replicas, also compacted and internal topics, and some that are deleted meanwhile. He cancels some of the moves and replaces
-// others. All checks hold across moves, with one partition as one log. These come beside them:
+// In some plans an operator reassigns partitions under load and faults: to another order, to fewer or more replicas, including
+// compacted and internal topics and topics that are deleted meanwhile. Some reassignments are cancelled or replaced. All
+// checks hold across reassignments, with a partition as one log. In addition:
 //
-//	M1  one shard at most takes records for a partition (homes.go)
-//	M2  when everything has ended, nothing is left of a partition where the catalog has none
-//	M3  a data directory that was given up acknowledges nothing and votes for nobody (build.go)
-//	M4  files that two shards share are never changed
+//	M1  at most one shard accepts records for a partition (homes.go)
+//	M2  in the end, no data of a partition remains where the cluster metadata has no replica
+//	M3  a data directory that was declared lost neither acknowledges nor votes (membership_silent.go)
+//	M4  files that two shards share are never modified
 //	M5  metadata shows the old replicas or the new ones, in their order
 //
-// When nothing breaks any more, a move ends within a minute.
+// Without faults, a reassignment finishes within a minute.
 
-// mover is the operator.
-type mover struct {
+// reassigner is the workload of Plan.Moves.
+type reassigner struct {
 	noHooks
 	t      *trial
 	client *client.Client
 	places *places
 }
 
-// newMover returns a workload for every plan, since a cluster also reassigns partitions by itself.
-func newMover(t *trial) workload { return &mover{t: t, places: t.oracle.places} }
+// newReassigner returns a workload for every plan, since a cluster also reassigns partitions by itself.
+func newReassigner(t *trial) workload { return &reassigner{t: t, places: t.oracle.places} }
 
-func (m *mover) start() {
+func (m *reassigner) start() {
 	if len(m.t.plan.Moves) == 0 {
 		return
 	}
@@ -46,7 +46,7 @@ func (m *mover) start() {
 }
 
 // run carries out the moves of the plan.
-func (m *mover) run() {
+func (m *reassigner) run() {
 	t := m.t
 	for _, p := range t.plan.Moves {
 		for t.oracle.acked < p.After || !upgradedTo(t, level.Four) {
@@ -60,7 +60,7 @@ func (m *mover) run() {
 }
 
 // move is one move of the plan, with what follows it.
-func (m *mover) move(p MovePlan) {
+func (m *reassigner) move(p MovePlan) {
 	t := m.t
 	topic := p.Topic
 	if topic == latestTopic {
@@ -91,7 +91,7 @@ func (m *mover) move(p MovePlan) {
 
 // ask asks for a list of replicas, or for the end of a move when it is nil, until a broker has answered. False says that the
 // partition does not move, or may not.
-func (m *mover) ask(at *place, first int, wanted []int32) bool {
+func (m *reassigner) ask(at *place, first int, wanted []int32) bool {
 	t := m.t
 	for try := range 20 {
 		replicas := staying(t, wanted)
@@ -133,7 +133,7 @@ func all[T any](list []T, is func(T) bool) bool {
 }
 
 // list asks any broker what is on its way. What it says must have been asked for.
-func (m *mover) list(broker int) {
+func (m *reassigner) list(broker int) {
 	t := m.t
 	all, err := client.Reassignments(m.client, t.brokers[broker%len(t.brokers)].addr())
 	if !m.tooEarly(err) {
@@ -146,7 +146,7 @@ func (m *mover) list(broker int) {
 
 // tooEarly says that a broker may not have had moves when the client connected to it, or may not have heard that the upgrade is
 // finished. Versions hold for a connection, so the next request gets another one.
-func (m *mover) tooEarly(err error) bool {
+func (m *reassigner) tooEarly(err error) bool {
 	if m.t.plan.Upgrade == nil || !client.IsCode(err, wire.ErrUnsupportedVersion) {
 		return false
 	}

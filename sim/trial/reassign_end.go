@@ -13,7 +13,7 @@ import (
 
 // converge waits until all moves have ended, as every broker sees it, and compares where partitions are with what was asked for.
 // One to a node that is lost need not end.
-func (m *mover) converge(fills time.Duration) bool {
+func (m *reassigner) converge(fills time.Duration) bool {
 	t := m.t
 	if x, replicas := t.oracle.places.doubted(t); x != nil {
 		t.failf("%v: metadata shows the replicas %v, which neither a client nor the cluster has assigned: %v", x, replicas, x.shown)

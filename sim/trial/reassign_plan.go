@@ -8,7 +8,7 @@ import (
 	"millrace/sim"
 )
 
-// MovePlan is a partition that is moved to other replicas while the load is under way; see reassign.go.
+// MovePlan is a partition reassignment under load; see reassign.go.
 type MovePlan struct {
 	// After is how many records are acknowledged since the load began when it comes.
 	After int
@@ -65,7 +65,7 @@ func (p *Plan) Move() {
 		topics = append(topics, t.Name, t.Name, t.Name)
 	}
 	if p.Transactions != nil {
-		topics = append(topics, movesTopic, movesTopic, statesTopic, statesTopic)
+		topics = append(topics, txnTopic, txnTopic, statesTopic, statesTopic)
 		if p.Transactions.Group != "" {
 			topics = append(topics, ordersTopic)
 		}

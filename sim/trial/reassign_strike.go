@@ -35,8 +35,8 @@ const (
 	strikePower = "power"
 	strikeKill  = "kill"
 	strikePause = "pause"
-	strikeCut   = "cut"    // nobody hears him
-	strikeStale = "behind" // he does not hear the catalog's leader
+	strikeCut   = "cut"    // it is cut off from all other nodes
+	strikeStale = "behind" // it receives nothing from the controller
 )
 
 // StrikePlan is one strike.
@@ -70,7 +70,7 @@ const (
 )
 
 // strike waits for a step of a move, and strikes.
-func (m *mover) strike(at *place, p *StrikePlan) {
+func (m *reassigner) strike(at *place, p *StrikePlan) {
 	t := m.t
 	t.faulting++
 	t.host.Tasks.Go("strike", func() {
@@ -96,7 +96,7 @@ func (m *mover) strike(at *place, p *StrikePlan) {
 }
 
 // hit is what comes over a node.
-func (m *mover) hit(b *broker, p *StrikePlan) {
+func (m *reassigner) hit(b *broker, p *StrikePlan) {
 	t := m.t
 	switch p.What {
 	case strikePower, strikeKill:

@@ -93,7 +93,7 @@ func (l *partitionLog) compare(all []replica) error {
 }
 
 // segments reads the batches in the segments of one of the node's directories. What does not check is left out where it
-// may be damaged: because the log that could mend it is, or because it lies below the log start. Of several files with one
+// may be damaged: because the log that could repair it is, or because it lies below the log start. Of several files with one
 // base offset the newest counts that is whole: a fill that failed leaves its file behind when that cannot be removed either.
 func (b *broker) segments(dir string, damaged bool) (r replica, there bool, err error) {
 	r = replica{node: b.node.Name(), damaged: damaged}

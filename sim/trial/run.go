@@ -22,7 +22,7 @@ const (
 	leastCheckpoints = 1
 )
 
-// ErrEmpty is the failure of a trial that reached too little to show anything.
+// ErrEmpty is the failure of a run that exercised too little to be meaningful.
 var ErrEmpty = errors.New("the run exercised too little")
 
 // Options of a run.
@@ -33,17 +33,17 @@ type Options struct {
 	Log       io.Writer
 	// History, if not nil, gets the operations that were checked for linearizability, as JSON lines.
 	History io.Writer
-	// Patience, if not nil, ends a run with its error, for a bound of real time.
+	// Patience, if not nil, is polled during the run, and its error ends it. It allows a limit in real time.
 	Patience func() error
 	// Plan replaces the plan that is drawn from the seed.
 	Plan *Plan
-	// Tale, if not nil, takes down what happens, for the story of a failure.
+	// Tale, if not nil, records the run for a failure report.
 	Tale *Teller
 
 	looked func(t *trial, x *look) // for tests: at each look at what a power cut would leave
 }
 
-// Result is what came of a trial.
+// Result is the outcome of a run.
 type Result struct {
 	Seed   uint64
 	Plan   *Plan
@@ -59,7 +59,7 @@ type Result struct {
 	Reached map[string]int
 
 	Acked, Read, Crashes, Rolls, Checkpoints, Operations int
-	// Answered counts the operations of the history that took effect and got their answer.
+	// Answered counts the operations of the history that took effect and were acknowledged.
 	Answered int
 }
 
@@ -75,10 +75,10 @@ type trial struct {
 	host      host.Host // of the clients' node
 	clients   *sim.Node
 
-	topics   []*topicState
-	names    topicNames
-	sequence uint64 // numbers producers
-	waves    waves
+	topics      []*topicState
+	names       topicNames
+	sequence    uint64 // numbers producers
+	idlePeriods idlePeriods
 
 	changed  host.Waiter // wakes the driver
 	stop     bool        // the load must end
@@ -120,7 +120,7 @@ func Run(seed uint64, o Options) Result {
 	if plan.Reseed != nil {
 		w.Reseed(plan.Reseed.At, plan.Reseed.Number)
 	}
-	t.tell(o)
+	t.startRecording(o)
 	for i := range plan.Nodes {
 		n := w.AddNode(fmt.Sprintf("n%d", i+1))
 		n.SetBufferedDirectIO(plan.World.BufferedDirectIO)

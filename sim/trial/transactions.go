@@ -9,26 +9,26 @@ import (
 	"millrace/sim/client"
 )
 
-// ledger is what is known of transactions and of the topic into which they write. Held against it, by the numbers in
-// docs/simulation.md:
+// txnWorkload is the workload of transactions, and tracks them and their output topic. It checks these invariants of
+// docs/internals/simulator-checks.md:
 //
-//	T1  a reader of committed records is given all of a transaction or nothing
-//	T2  he is given nothing of one that was aborted or refused
-//	T3  he is given each one whose commit was answered
-//	T4  and none before its commit was asked for
-//	T5  the last stable offset is no higher than the high watermark, and falls on no node
-//	T8  who was fenced decides nothing any more, and who was not is not refused
+//	T1  a read_committed consumer receives all of a transaction or none of it
+//	T2  it receives nothing of one that was aborted or rejected
+//	T3  it receives every one whose commit was acknowledged
+//	T4  it receives none before its commit was requested
+//	T5  the last stable offset does not exceed the high watermark, and never decreases on a node
+//	T8  a fenced producer has no effect, and no producer is fenced without a reason
 //	T9  a marker ends one transaction
-//	T10 he hears of the aborted transactions that he needs
-//	T11 when nothing breaks any more, every transaction is decided in time
-//	T12 what was refused is nowhere
-type ledger struct {
+//	T10 a fetch lists the aborted transactions that the consumer needs
+//	T11 without faults, every transaction completes in time
+//	T12 a rejected batch is nowhere
+type txnWorkload struct {
 	noHooks
 	t      *trial
 	plan   *TransactionsPlan
 	topic  *topicState
-	logs   []*movesLog
-	deals  []*deal
+	logs   []*txnLog
+	txns   []*txn
 	orders *orders // nil when nobody takes any
 	// owners are the latest instances by transactional id.
 	owners  map[string]*owner
@@ -53,28 +53,28 @@ type owner struct {
 // after says that another instance had begun after the one that got this epoch.
 func (o *owner) after(id int64, epoch int16) bool { return o.id == id && o.epoch > epoch }
 
-// movesLog is a partition of the topic.
-type movesLog struct {
+// txnLog is a partition of the topic.
+type txnLog struct {
 	*partitionLog
-	moves  map[int64]*move  // by offset
-	stable map[string]int64 // the last stable offset that each start of each node has shown
-	keys   map[string][]*move
+	written map[int64]*txnRecord // by offset
+	stable  map[string]int64     // the last stable offset that each start of each node has shown
+	keys    map[string][]*txnRecord
 }
 
-// deal is a transaction.
-type deal struct {
-	number uint32
-	who    *instance
-	id     int64
-	epoch  int16
-	moves  []*move
+// txn is a transaction.
+type txn struct {
+	number  uint32
+	who     *instance
+	id      int64
+	epoch   int16
+	written []*txnRecord
 	// offsets are how far the transaction comes in orders.
 	offsets []*client.Commit
 	fate    fate
-	// asked says that its commit was asked for; late that another instance had been given its transactional id by then.
+	// asked is set once its commit was requested, and late if another instance held its transactional id by then.
 	asked, late bool
 	// shown and hidden are records that readers of committed ones were given, or passed.
-	shown, hidden *move
+	shown, hidden *txnRecord
 }
 
 type fate int
@@ -85,15 +85,15 @@ const (
 	aborted
 )
 
-func (d *deal) String() string {
+func (d *txn) String() string {
 	return fmt.Sprintf("transaction %d of %s (%s, id %s, producer %d/%d, %s)", d.number, d.who.name, d.who.plan.Library, d.who.plan.ID, d.id, d.epoch, [...]string{"unknown outcome", "committed", "aborted"}[d.fate])
 }
 
-// move is a record of a transaction.
-type move struct {
+// txnRecord is a record of a transaction.
+type txnRecord struct {
 	id     recordID
-	deal   *deal
-	log    *movesLog
+	txn    *txn
+	log    *txnLog
 	key    string // of a compacted topic
 	value  string
 	batch  *client.Batch
@@ -101,25 +101,25 @@ type move struct {
 	seen   int   // times, at the end
 }
 
-func newLedger(t *trial) workload {
+func newTxnWorkload(t *trial) workload {
 	if t.plan.Transactions == nil {
 		return nil
 	}
-	return &ledger{t: t, plan: t.plan.Transactions, owners: make(map[string]*owner), reached: make(map[string]int)}
+	return &txnWorkload{t: t, plan: t.plan.Transactions, owners: make(map[string]*owner), reached: make(map[string]int)}
 }
 
-func (g *ledger) configure(_ *broker, c *node.Config) { c.LastEpoch = g.plan.LastEpoch }
+func (g *txnWorkload) configure(_ *broker, c *node.Config) { c.LastEpoch = g.plan.LastEpoch }
 
-func (g *ledger) createTopics(c *client.Client) bool {
+func (g *txnWorkload) createTopics(c *client.Client) bool {
 	t, p := g.t, g.plan
-	state, err := t.createTopic(c, TopicPlan{Name: movesTopic, Partitions: p.Partitions, Replicas: p.Replicas, Configs: p.Configs})
+	state, err := t.createTopic(c, TopicPlan{Name: txnTopic, Partitions: p.Partitions, Replicas: p.Replicas, Configs: p.Configs})
 	if err != nil {
-		t.failf("create topic %s: %w", movesTopic, err)
+		t.failf("create topic %s: %w", txnTopic, err)
 		return false
 	}
 	g.topic = state
 	for _, l := range state.logs[:p.Partitions] {
-		g.logs = append(g.logs, &movesLog{partitionLog: l, moves: make(map[int64]*move), stable: make(map[string]int64), keys: make(map[string][]*move)})
+		g.logs = append(g.logs, &txnLog{partitionLog: l, written: make(map[int64]*txnRecord), stable: make(map[string]int64), keys: make(map[string][]*txnRecord)})
 	}
 	if p.Group != "" {
 		state, err := t.createTopic(c, TopicPlan{Name: ordersTopic, Partitions: int32(len(p.Transactors)), Replicas: p.Replicas})
@@ -133,7 +133,7 @@ func (g *ledger) createTopics(c *client.Client) bool {
 }
 
 // start starts the transactional producers and the consumers.
-func (g *ledger) start() {
+func (g *txnWorkload) start() {
 	for i, p := range g.plan.Transactors {
 		g.spawn(fmt.Sprint("transactor-", i), func(name string) { g.transact(name, p) })
 	}
@@ -141,7 +141,7 @@ func (g *ledger) start() {
 		g.spawn("orderer", func(name string) { g.placeOrders(name, g.plan.Orderer) })
 	}
 	if g.plan.Zombie.Kind != "" {
-		g.spawn("zombie of transactors", func(name string) { g.haunt(name, g.plan.Zombie) })
+		g.spawn("zombie of transactors", func(name string) { g.resendOld(name, g.plan.Zombie) })
 	}
 	if g.plan.Passer.Kind != "" {
 		g.spawn("passer", func(name string) { g.pass(name, g.plan.Passer) })
@@ -151,16 +151,18 @@ func (g *ledger) start() {
 	}
 }
 
-func (g *ledger) spawn(name string, act func(name string)) { g.t.spawn(name, func() { act(name) }) }
+func (g *txnWorkload) spawn(name string, act func(name string)) {
+	g.t.spawn(name, func() { act(name) })
+}
 
-func (g *ledger) ownTopics() []ownTopic {
+func (g *txnWorkload) ownTopics() []ownTopic {
 	if g.topic == nil {
 		return nil
 	}
 	return []ownTopic{{topicState: g.topic, compacted: g.plan.compacts(), tracked: true}}
 }
 
-func (g *ledger) at(p phase) bool {
+func (g *txnWorkload) at(p phase) bool {
 	switch p {
 	case phaseReplicated:
 		return g.checkLogs(atTheEnd)
@@ -170,61 +172,61 @@ func (g *ledger) at(p phase) bool {
 	return true
 }
 
-func (g *ledger) coverage(counts map[string]int) {
+func (g *txnWorkload) coverage(counts map[string]int) {
 	for what, n := range g.reached {
 		counts["(transactions) "+what] += n
 	}
 }
 
-// placeMove notes where a record is: there and nowhere else, for ever.
-func (g *ledger) placeMove(m *move, offset int64, how string) {
+// placeRecord notes where a record is: there and nowhere else, for ever.
+func (g *txnWorkload) placeRecord(m *txnRecord, offset int64, how string) {
 	l := m.log
-	have := l.moves[offset]
+	have := l.written[offset]
 	switch {
 	case have != nil && have != m:
 		g.t.failf("%v: offset %d holds record %v, and now %v (%s)", l, offset, have.id, m.id, how)
 	case m.offset >= 0 && m.offset != offset:
 		g.t.failf("%v: record %v is at offset %d and at %d (%s)", l, m.id, m.offset, offset, how)
 	}
-	l.moves[offset], m.offset = m, offset
+	l.written[offset], m.offset = m, offset
 }
 
-// moveDone takes the outcome of a batch.
-func (g *ledger) moveDone(d *deal, b *client.Batch) {
-	if b.Topic != movesTopic {
+// batchDone takes the outcome of a batch.
+func (g *txnWorkload) batchDone(d *txn, b *client.Batch) {
+	if b.Topic != txnTopic {
 		return
 	}
-	g.recordMoves(d, b)
+	g.recordBatch(d, b)
 	for i, r := range b.Records {
 		m := d.find(r.Value)
 		switch {
 		case b.Outcome == client.Refused && m.offset >= 0:
 			g.t.failf("%v: record %v was refused (%v) and is at offset %d", m.log, m.id, b.Err, m.offset)
 		case b.Outcome == client.Acked && b.Offset >= 0:
-			g.placeMove(m, b.Offset+int64(i), "acknowledged")
+			g.placeRecord(m, b.Offset+int64(i), "acknowledged")
 		}
 	}
 }
 
-// findMove is the record with a value, nil when nobody has sent it.
-func (g *ledger) findMove(value []byte) *move {
+// findRecord is the record with a value, nil when nobody has sent it.
+func (g *txnWorkload) findRecord(value []byte) *txnRecord {
 	id, ok := parseValue(value)
-	if !ok || id.producer == 0 || int(id.producer) > len(g.deals) {
+	if !ok || id.producer == 0 || int(id.producer) > len(g.txns) {
 		return nil
 	}
-	return g.deals[id.producer-1].find(value)
+	return g.txns[id.producer-1].find(value)
 }
 
-func (d *deal) find(value []byte) *move {
+func (d *txn) find(value []byte) *txnRecord {
 	id, ok := parseValue(value)
-	if !ok || id.producer != d.number || id.count == 0 || int(id.count) > len(d.moves) {
+	if !ok || id.producer != d.number || id.count == 0 || int(id.count) > len(d.written) {
 		return nil
 	}
-	return d.moves[id.count-1]
+	return d.written[id.count-1]
 }
 
 // decided takes what came of EndTxn.
-func (g *ledger) decided(d *deal, commit bool, called host.Instant, err error) {
+func (g *txnWorkload) decided(d *txn, commit bool, called host.Instant, err error) {
 	g.recordEnd(d, commit, called, err)
 	g.t.world.Note("oracle: %v: end, commit %v: %v", d, commit, err)
 	switch {
@@ -241,7 +243,7 @@ func (g *ledger) decided(d *deal, commit bool, called host.Instant, err error) {
 }
 
 // judge compares what readers were given of a transaction with what is known of it.
-func (g *ledger) judge(d *deal) {
+func (g *txnWorkload) judge(d *txn) {
 	switch {
 	case d.shown != nil && d.hidden != nil:
 		g.t.failf("%v is torn: a consumer received record %v at %v/%d, and one skipped %v at %v/%d", d, d.shown.id, d.shown.log, d.shown.offset,
@@ -255,7 +257,7 @@ func (g *ledger) judge(d *deal) {
 
 // healthy says that an instance cannot have been fenced: nobody else has asked for its transactional id since it did, its
 // transaction has not taken long, and its id was used not long ago.
-func (g *ledger) healthy(x *instance, began host.Instant) bool {
+func (g *txnWorkload) healthy(x *instance, began host.Instant) bool {
 	o, now := g.owners[x.plan.ID], g.t.host.Clock.Now()
 	if idle := now.Sub(x.used); g.plan.Expiration > 0 && idle > g.plan.Expiration*8/10 {
 		return false

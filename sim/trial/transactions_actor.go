@@ -13,14 +13,14 @@ import (
 
 // instance is one producer with a transactional id, from its start to its end.
 type instance struct {
-	g      *ledger
+	g      *txnWorkload
 	name   string
 	plan   *TransactorPlan
 	number int  // of those that asked for an epoch of this id
 	alone  bool // nobody's request for an epoch was under way when it got its own
 	client *client.Client
 	*client.Transactor
-	deal  *deal        // under way
+	txn   *txn         // under way
 	taker *taker       // nil without
 	used  host.Instant // the coordinator has stored something of it since then
 }
@@ -36,7 +36,7 @@ const (
 )
 
 // transact is the task of who has a transactional id: one instance after the other.
-func (g *ledger) transact(name string, p TransactorPlan) {
+func (g *txnWorkload) transact(name string, p TransactorPlan) {
 	d := g.t.world.Draws("actor/" + name)
 	for life := 0; !g.t.stop; life++ {
 		x := g.newInstance(fmt.Sprint(name, ".", life), &p)
@@ -50,16 +50,16 @@ func (g *ledger) transact(name string, p TransactorPlan) {
 			g.t.rest(d, p.ActorPlan)
 		}
 		x.taker.close()
-		if x.deal == nil { // else the instance lives on
+		if x.txn == nil { // else the instance lives on
 			x.client.Close()
 		}
 	}
 }
 
-func (g *ledger) newInstance(name string, p *TransactorPlan) *instance {
+func (g *txnWorkload) newInstance(name string, p *TransactorPlan) *instance {
 	x := &instance{g: g, name: name, plan: p, client: g.t.newClient(name, p.ActorPlan)}
 	x.Transactor = client.NewTransactor(x.client, client.TransactorOptions{ID: p.ID, Library: p.Library, Timeout: p.Longest, Patience: transactionPatience,
-		Producer: client.ProducerOptions{Delivery: transactionDelivery, Refused: g.t.plan.refused(), Done: func(b *client.Batch) { g.moveDone(x.deal, b) }}})
+		Producer: client.ProducerOptions{Delivery: transactionDelivery, Refused: g.t.plan.refused(), Done: func(b *client.Batch) { g.batchDone(x.txn, b) }}})
 	if g.plan.Zombie.Kind != "" {
 		client.Overhear(x.client, func(s client.Said) { g.overhear(p.ID, s) })
 	}
@@ -109,17 +109,19 @@ func (x *instance) give() {
 }
 
 // met counts an error.
-func (g *ledger) met(what string, err error) { g.reached[fmt.Sprint(what, ": ", lastCause(err))]++ }
+func (g *txnWorkload) met(what string, err error) {
+	g.reached[fmt.Sprint(what, ": ", lastCause(err))]++
+}
 
 // transaction carries out one transaction. False when the instance is at its end, or lives on by itself.
 func (x *instance) transaction(d *sim.Draws) bool {
 	g := x.g
-	x.deal = &deal{number: uint32(len(g.deals)) + 1, who: x, id: x.ID, epoch: x.Epoch}
-	g.deals = append(g.deals, x.deal)
+	x.txn = &txn{number: uint32(len(g.txns)) + 1, who: x, id: x.ID, epoch: x.Epoch}
+	g.txns = append(g.txns, x.txn)
 	left := d.Between(1, 8)
 	var taken []*order
 	if x.taker != nil {
-		if taken, x.deal.offsets = x.taker.take(d); len(taken) > 0 {
+		if taken, x.txn.offsets = x.taker.take(d); len(taken) > 0 {
 			left = int64(len(taken))
 		}
 	}
@@ -162,7 +164,7 @@ func (x *instance) transaction(d *sim.Draws) bool {
 		}
 	}
 	if x.end(d.Chance(0.8), began) {
-		x.deal = nil
+		x.txn = nil
 		return true
 	}
 	return x.over()
@@ -171,28 +173,28 @@ func (x *instance) transaction(d *sim.Draws) bool {
 // over is the end of an instance: nobody will know what became of the batches that it has under way. It returns false.
 func (x *instance) over() bool {
 	x.Abandon()
-	x.deal = nil
+	x.txn = nil
 	return false
 }
 
 // carryOut makes the moves of the next order, or some without one.
 func (x *instance) carryOut(taken []*order, i int64, d *sim.Draws) error {
 	if taken != nil {
-		taken[i].taken = append(taken[i].taken, x.deal)
+		taken[i].taken = append(taken[i].taken, x.txn)
 	}
-	return x.move(d)
+	return x.sendBatch(d)
 }
 
-// move sends a batch into one of the partitions.
-func (x *instance) move(d *sim.Draws) error {
+// sendBatch sends a batch into one of the partitions.
+func (x *instance) sendBatch(d *sim.Draws) error {
 	g, now := x.g, x.g.t.host.Clock.Wall().UnixMilli()
 	l := g.logs[d.Below(int64(len(g.logs)))]
-	b := &client.Batch{Topic: movesTopic, Partition: l.index}
+	b := &client.Batch{Topic: txnTopic, Partition: l.index}
 	for range d.Skewed(1, x.plan.Records) {
-		m := &move{id: recordID{x.deal.number, uint32(len(x.deal.moves)) + 1}, deal: x.deal, log: l, batch: b, offset: -1}
+		m := &txnRecord{id: recordID{x.txn.number, uint32(len(x.txn.written)) + 1}, txn: x.txn, log: l, batch: b, offset: -1}
 		text := value(m.id, d.Skewed(1, x.plan.Bytes))
 		m.value = string(text)
-		x.deal.moves = append(x.deal.moves, m)
+		x.txn.written = append(x.txn.written, m)
 		b.Records = append(b.Records, client.Record{Key: g.keyOf(m, d), Value: text, Timestamp: now})
 	}
 	return x.Send(b)
@@ -201,7 +203,7 @@ func (x *instance) move(d *sim.Draws) error {
 // giveUp aborts what cannot go on. False when the instance is at its end.
 func (x *instance) giveUp(err error, began host.Instant) bool {
 	g := x.g
-	g.t.world.Note("oracle: %v cannot go on: %v", x.deal, err)
+	g.t.world.Note("oracle: %v cannot go on: %v", x.txn, err)
 	g.met("transaction", err)
 	if errors.Is(err, client.ErrFenced) {
 		x.fenced(err, began)
@@ -210,14 +212,14 @@ func (x *instance) giveUp(err error, began host.Instant) bool {
 	if !x.end(false, began) {
 		return x.over()
 	}
-	x.deal = nil
+	x.txn = nil
 	return true
 }
 
 // end decides the transaction. False when the instance is at its end.
 func (x *instance) end(commit bool, began host.Instant) bool {
 	g := x.g
-	d := x.deal
+	d := x.txn
 	if commit && len(d.offsets) > 0 {
 		if err := x.Offsets(x.taker.consumed(d)); err != nil {
 			g.t.world.Note("oracle: %v: offsets: %v", d, err)
@@ -258,7 +260,7 @@ func (x *instance) end(commit bool, began host.Instant) bool {
 // storedSince is since when the coordinator has stored something, now that the transaction is decided: the decision, unless it
 // may have aborted a slow one before it was asked; 0 when it may never have heard of it.
 func (x *instance) storedSince(began, called host.Instant) host.Instant {
-	there := slices.ContainsFunc(x.deal.moves, func(m *move) bool { return m.batch.Outcome == client.Acked })
+	there := slices.ContainsFunc(x.txn.written, func(m *txnRecord) bool { return m.batch.Outcome == client.Acked })
 	switch {
 	case !there:
 		return 0

@@ -28,7 +28,7 @@ func (x *TransactionsPlan) drawCompaction(d *sim.Draws) {
 func (x *TransactionsPlan) compacts() bool { return slices.Contains(x.Configs, "compact") }
 
 // keyOf gives a record its key, nil when the topic needs none.
-func (g *ledger) keyOf(m *move, d *sim.Draws) []byte {
+func (g *txnWorkload) keyOf(m *txnRecord, d *sim.Draws) []byte {
 	switch {
 	case !g.plan.compacts():
 		return nil
@@ -42,15 +42,15 @@ func (g *ledger) keyOf(m *move, d *sim.Draws) []byte {
 }
 
 // superseded says that compaction may have taken a committed record away: a later one of its key may be committed, too.
-func (l *movesLog) superseded(m *move) bool {
-	return slices.ContainsFunc(l.keys[m.key], func(o *move) bool {
+func (l *txnLog) superseded(m *txnRecord) bool {
+	return slices.ContainsFunc(l.keys[m.key], func(o *txnRecord) bool {
 		later := o != m && (m.offset < 0 || o.offset < 0 || o.offset > m.offset)
-		return later && o.deal.asked && !o.deal.late && o.deal.fate != aborted
+		return later && o.txn.asked && !o.txn.late && o.txn.fate != aborted
 	})
 }
 
-// comparePartly is compare for a compacted topic: who reads hears of each aborted transaction of which he is given something,
-// and of none that has no marker any more, since nothing would end it for him.
+// comparePartly is compare for a compacted topic. A fetch must list each aborted transaction of which it returns records,
+// and none whose marker is gone, since the consumer would never see it end.
 func (r *rawReader) comparePartly(w *walk, p *wire.FetchResponsePartitionData, from int64) error {
 	told := func(s span) bool {
 		return slices.ContainsFunc(p.AbortedTransactions, func(a wire.FetchResponseAbortedTransaction) bool {

@@ -13,10 +13,10 @@ const slack = 10 * time.Second
 
 // readBack reads the topic of transactions at the end: everything is decided by then, and each transaction is there whole or not
 // at all.
-func (g *ledger) readBack(when string) bool {
+func (g *txnWorkload) readBack(when string) bool {
 	t := g.t
-	for _, d := range g.deals {
-		for _, m := range d.moves {
+	for _, d := range g.txns {
+		for _, m := range d.written {
 			m.seen = 0
 		}
 	}
@@ -30,9 +30,9 @@ func (g *ledger) readBack(when string) bool {
 	if !r.toTheEnd(when, t.host.Clock.Now().Add(longest+slack)) || !g.closeAll(when) || !r.toTheEnd(when, t.host.Clock.Now().Add(slack)) {
 		return false
 	}
-	for _, d := range g.deals {
+	for _, d := range g.txns {
 		seen, want := 0, 0
-		for _, m := range d.moves {
+		for _, m := range d.written {
 			if m.seen > 1 {
 				t.failf("%s: %v: record %v is there %d times", when, d, m.id, m.seen)
 			}
@@ -52,7 +52,7 @@ func (g *ledger) readBack(when string) bool {
 }
 
 // toTheEnd reads until everything is read that there is.
-func (r *movesReader) toTheEnd(when string, deadline host.Instant) bool {
+func (r *txnReader) toTheEnd(when string, deadline host.Instant) bool {
 	t := r.g.t
 	for _, p := range r.at {
 		p.High = -1 // nobody has said where it ends now
@@ -77,7 +77,7 @@ func (r *movesReader) toTheEnd(when string, deadline host.Instant) bool {
 
 // closeAll has a last instance of each transactional id begin. It waits for markers that are still to come, also those of
 // partitions into which nothing was written. A cluster whose upgrade was not finished may have no transactions yet.
-func (g *ledger) closeAll(when string) bool {
+func (g *txnWorkload) closeAll(when string) bool {
 	if u := g.t.plan.Upgrade; u != nil && u.From < level.Two && g.reached[begun] == 0 && g.t.world.Fired()[upgraded] == 0 {
 		return true
 	}

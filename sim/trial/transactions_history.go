@@ -11,8 +11,8 @@ import (
 
 // What transactions did is in the history, too, so that it is checked as that of any cluster.
 
-// recordMoves adds the outcome of a batch.
-func (g *ledger) recordMoves(d *deal, b *client.Batch) {
+// recordBatch adds the outcome of a batch.
+func (g *txnWorkload) recordBatch(d *txn, b *client.Batch) {
 	if b.Attempts == 0 {
 		return
 	}
@@ -26,14 +26,14 @@ func (g *ledger) recordMoves(d *deal, b *client.Batch) {
 }
 
 // recordEnd adds what came of EndTxn.
-func (g *ledger) recordEnd(d *deal, commit bool, called host.Instant, err error) {
+func (g *txnWorkload) recordEnd(d *txn, commit bool, called host.Instant, err error) {
 	unknown := errors.Is(err, client.ErrUnanswered)
 	g.t.oracle.history = append(g.t.oracle.history, linearizability.Operation{Log: d.who.plan.ID, Client: int(d.number), Kind: linearizability.Decide,
 		Call: int64(called), Return: int64(g.t.host.Clock.Now()), Transaction: fmt.Sprint(d.number), Aborts: !commit, Unknown: unknown, Refused: err != nil && !unknown})
 }
 
 // recordRead adds what a fetch brought. Histories know nothing of compaction, so that those of a compacted topic are left out.
-func (g *ledger) recordRead(l *movesLog, committed bool, called host.Instant, d client.Delivery) {
+func (g *txnWorkload) recordRead(l *txnLog, committed bool, called host.Instant, d client.Delivery) {
 	if d.To == d.From || g.plan.compacts() {
 		return
 	}

@@ -13,16 +13,15 @@ import (
 	"millrace/sim/client"
 )
 
-// At the end each replica is asked for everything that it holds of the topic, and a plain walk over that is held against what it
-// says of transactions:
+// At the end, the whole topic is read from each replica, and a linear scan is compared with the broker's transaction state:
 //
-//	T9   a marker ends one transaction, as its producer was told, and changes something
-//	T10  a reader of committed records hears of exactly those aborted transactions that he needs
+//	T9   a marker ends one transaction, with the outcome that its producer was told, and has an effect
+//	T10  a read_committed fetch lists exactly the aborted transactions that the consumer needs
 
 // walk is a reading of a whole partition.
 type walk struct {
-	g       *ledger
-	log     *movesLog
+	g       *txnWorkload
+	log     *txnLog
 	open    map[int64]*span // by producer
 	last    map[int64]ended // marker of a producer
 	aborted []span
@@ -33,7 +32,7 @@ type span struct {
 	producer      int64
 	epoch         int16
 	first, marker int64
-	deal          *deal
+	txn           *txn
 }
 
 // ended is what a marker leaves of its producer.
@@ -43,7 +42,7 @@ type ended struct {
 }
 
 // checkLogs asks every replica. It must hold all that there is.
-func (g *ledger) checkLogs(when string) bool {
+func (g *txnWorkload) checkLogs(when string) bool {
 	c := g.t.newClient("walker "+when, ActorPlan{})
 	defer c.Close()
 	d := g.t.world.Draws("walker " + when)
@@ -70,10 +69,10 @@ func (g *ledger) checkLogs(when string) bool {
 
 // rawReader reads the batches of a partition from one node.
 type rawReader struct {
-	g    *ledger
+	g    *txnWorkload
 	c    *client.Client
 	addr string
-	log  *movesLog
+	log  *txnLog
 }
 
 // check walks over the partition and compares that with what readers of some ranges hear.
@@ -97,7 +96,7 @@ func (r *rawReader) fetch(from, most int64, committed bool) (*wire.FetchResponse
 		}
 		p := wire.NewFetchRequestPartition()
 		p.Partition, p.FetchOffset, p.PartitionMaxBytes = r.log.index, from, int32(most)
-		m.Topics = []wire.FetchRequestTopic{{Topic: movesTopic, TopicId: wire.UUID(r.log.topic.id), Partitions: []wire.FetchRequestPartition{p}}}
+		m.Topics = []wire.FetchRequestTopic{{Topic: txnTopic, TopicId: wire.UUID(r.log.topic.id), Partitions: []wire.FetchRequestPartition{p}}}
 		answer, err := r.c.Do(r.addr, m)
 		if err != nil {
 			return err
@@ -136,7 +135,7 @@ func (r *rawReader) walk() (*walk, error) {
 		}
 	}
 	for _, s := range w.open { //door:ordered any of them is wrong
-		return nil, fmt.Errorf("%v is open from offset %d on", s.deal, s.first)
+		return nil, fmt.Errorf("%v is open from offset %d on", s.txn, s.first)
 	}
 	return w, nil
 }
@@ -173,25 +172,25 @@ func (w *walk) batch(h *batch.Header, one []byte) error {
 	if m == nil || m.log != w.log {
 		return fmt.Errorf("a batch of producer %d/%d that was never sent there", h.ProducerID, h.ProducerEpoch)
 	}
-	w.g.placeMove(m, offset, "on a replica")
+	w.g.placeRecord(m, offset, "on a replica")
 	s := w.open[h.ProducerID]
 	if s == nil {
-		s = &span{producer: h.ProducerID, epoch: h.ProducerEpoch, first: h.BaseOffset, deal: m.deal}
+		s = &span{producer: h.ProducerID, epoch: h.ProducerEpoch, first: h.BaseOffset, txn: m.txn}
 		w.open[h.ProducerID] = s
 	}
-	if s.deal != m.deal || s.epoch != h.ProducerEpoch || s.epoch < w.last[h.ProducerID].epoch {
-		return fmt.Errorf("a batch of %v with epoch %d, while %v is open with epoch %d, and the last marker had %d", m.deal, h.ProducerEpoch, s.deal, s.epoch, w.last[h.ProducerID].epoch)
+	if s.txn != m.txn || s.epoch != h.ProducerEpoch || s.epoch < w.last[h.ProducerID].epoch {
+		return fmt.Errorf("a batch of %v with epoch %d, while %v is open with epoch %d, and the last marker had %d", m.txn, h.ProducerEpoch, s.txn, s.epoch, w.last[h.ProducerID].epoch)
 	}
 	return nil
 }
 
 // first is the first record of a batch, and its offset.
-func (w *walk) first(one []byte) (*move, int64) {
+func (w *walk) first(one []byte) (*txnRecord, int64) {
 	var r batch.Record
 	if records, err := batch.Read(one, w.g.t.coders, 0); err != nil || !records.Next(&r) {
 		return nil, -1
 	}
-	return w.g.findMove(r.Value), r.Offset
+	return w.g.findRecord(r.Value), r.Offset
 }
 
 // marker takes the end of a transaction.
@@ -219,9 +218,9 @@ func (w *walk) marker(h *batch.Header, one []byte) error {
 	case s == nil:
 		return nil // it brings a new epoch
 	case m.First != s.first && !(compacts && m.First >= 0 && m.First < s.first) || h.ProducerEpoch < s.epoch:
-		return fmt.Errorf("the marker of %v has epoch %d instead of %d, and names offset %d instead of %d", s.deal, h.ProducerEpoch, s.epoch, m.First, s.first)
-	case m.Commit && (!s.deal.asked || s.deal.late || s.deal.fate == aborted), !m.Commit && s.deal.fate == committed:
-		return fmt.Errorf("the marker of %v says commit %v; commit requested: %v, with an old epoch: %v", s.deal, m.Commit, s.deal.asked, s.deal.late)
+		return fmt.Errorf("the marker of %v has epoch %d instead of %d, and names offset %d instead of %d", s.txn, h.ProducerEpoch, s.epoch, m.First, s.first)
+	case m.Commit && (!s.txn.asked || s.txn.late || s.txn.fate == aborted), !m.Commit && s.txn.fate == committed:
+		return fmt.Errorf("the marker of %v says commit %v; commit requested: %v, with an old epoch: %v", s.txn, m.Commit, s.txn.asked, s.txn.late)
 	}
 	if s.first, s.marker = m.First, h.BaseOffset; !m.Commit {
 		w.aborted = append(w.aborted, *s)

@@ -11,11 +11,11 @@ import (
 	"millrace/sim/client"
 )
 
-// Some transactors take orders: each transaction makes moves of a few orders and commits, in the same transaction, how far
-// its group has come. Held against it:
+// Some transactional producers run a consume-transform-produce loop: each transaction writes records for a few input records
+// (orders), and commits the group's offsets. The checks:
 //
-//	T6  each order is carried out once
-//	T7  it is when it lies below the group's committed offset, and no committed offset is shown whose transaction is open
+//	T6  each order is processed once
+//	T7  an order is processed exactly if it is below the committed offset, which is never that of an open transaction
 
 // What takers are.
 const (
@@ -35,12 +35,12 @@ type order struct {
 	id     recordID
 	log    *partitionLog
 	offset int64 // -1 as long as it is not known
-	taken  []*deal
+	taken  []*txn
 	batch  *client.Batch
 }
 
 // placeOrder sends orders.
-func (g *ledger) placeOrders(name string, a ActorPlan) {
+func (g *txnWorkload) placeOrders(name string, a ActorPlan) {
 	t, d := g.t, g.t.world.Draws("actor/"+name)
 	c := t.newClient(name, a)
 	defer c.Close()
@@ -67,7 +67,7 @@ func (g *ledger) placeOrders(name string, a ActorPlan) {
 	}
 }
 
-func (g *ledger) findOrder(text []byte) *order {
+func (g *txnWorkload) findOrder(text []byte) *order {
 	id, ok := parseValue(text)
 	if !ok || id.count == 0 || int(id.count) > len(g.orders.all) {
 		return nil
@@ -75,7 +75,7 @@ func (g *ledger) findOrder(text []byte) *order {
 	return g.orders.all[id.count-1]
 }
 
-func (g *ledger) placeOrder(o *order, offset int64) {
+func (g *txnWorkload) placeOrder(o *order, offset int64) {
 	if o.offset >= 0 && o.offset != offset {
 		g.t.failf("%v: order %v is at offset %d and at %d", o.log, o.id, o.offset, offset)
 	}
@@ -195,7 +195,7 @@ func (k *taker) assume() {
 }
 
 // committedOrders asks for stable offsets of the group. None is that of an open transaction.
-func (g *ledger) committedOrders(c *client.Client, list []client.TopicPartition) ([]client.CommittedOffset, error) {
+func (g *txnWorkload) committedOrders(c *client.Client, list []client.TopicPartition) ([]client.CommittedOffset, error) {
 	if c.Topic(ordersTopic) == nil {
 		if err := c.Refresh(ordersTopic); err != nil {
 			return nil, err
@@ -219,11 +219,11 @@ func (g *ledger) committedOrders(c *client.Client, list []client.TopicPartition)
 		}
 		g.t.world.Note("oracle: %v: %d (transaction %s) is committed", x.TopicPartition, x.Offset, x.Metadata)
 		var number int
-		if _, err := fmt.Sscan(x.Metadata, &number); err != nil || number < 1 || number > len(g.deals) {
+		if _, err := fmt.Sscan(x.Metadata, &number); err != nil || number < 1 || number > len(g.txns) {
 			g.t.failf("%v: the committed offset %d (%q) belongs to no transaction", x.TopicPartition, x.Offset, x.Metadata)
 			return nil, errors.New("nonsense")
 		}
-		if d := g.deals[number-1]; !d.asked || d.late || d.fate == aborted {
+		if d := g.txns[number-1]; !d.asked || d.late || d.fate == aborted {
 			g.t.failf("%v: %d is committed by %v; commit requested: %v, with an old epoch: %v", x.TopicPartition, x.Offset, d, d.asked, d.late)
 		}
 	}
@@ -267,7 +267,7 @@ func (k *taker) take(d *sim.Draws) ([]*order, []*client.Commit) {
 }
 
 // consumed is what the transaction commits for the group.
-func (k *taker) consumed(d *deal) client.Consumed {
+func (k *taker) consumed(d *txn) client.Consumed {
 	c := client.Consumed{Group: takersGroup, Generation: -1, Offsets: d.offsets}
 	for _, x := range c.Offsets {
 		x.Metadata = fmt.Sprint(d.number)
@@ -279,7 +279,7 @@ func (k *taker) consumed(d *deal) client.Consumed {
 }
 
 // checkOrders compares at the end what was processed with what is committed.
-func (g *ledger) checkOrders(when string, c *client.Client) {
+func (g *txnWorkload) checkOrders(when string, c *client.Client) {
 	if g.orders == nil {
 		return
 	}
@@ -304,7 +304,7 @@ func (g *ledger) checkOrders(when string, c *client.Client) {
 	for _, o := range g.orders.all {
 		done := 0
 		for _, d := range o.taken {
-			if d.moves[0].seen > 0 {
+			if d.written[0].seen > 0 {
 				done++
 			}
 		}

@@ -13,7 +13,7 @@ import (
 // but the transactions have to end.
 
 // pass is the task of who makes and deletes the topics, each under a name of its own.
-func (g *ledger) pass(name string, a ActorPlan) {
+func (g *txnWorkload) pass(name string, a ActorPlan) {
 	t, d, c := g.t, g.t.world.Draws("actor/"+name), g.t.newClient(name, a)
 	defer c.Close()
 	c.SetReplicas(g.plan.Replicas)

@@ -46,8 +46,8 @@ type TransactorPlan struct {
 	Restless float64
 }
 
-// movesTopic is the topic.
-const movesTopic = "moves"
+// txnTopic is the topic.
+const txnTopic = "moves"
 
 // DrawTransactions makes the plan of a seed with transactions in any case; nodes may be 0 to draw that.
 func DrawTransactions(seed uint64, nodes int) *Plan {

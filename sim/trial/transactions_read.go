@@ -9,20 +9,20 @@ import (
 	"millrace/sim/client"
 )
 
-// movesReader reads all partitions of the topic.
-type movesReader struct {
-	g         *ledger
+// txnReader reads all partitions of the topic.
+type txnReader struct {
+	g         *txnWorkload
 	client    *client.Client
 	fetcher   *client.Fetcher
 	committed bool
-	at        []*client.Position // as the ledger's logs
+	at        []*client.Position // parallel to g.logs
 	over      []bool             // nothing comes behind a position, though offsets may: they were compacted
 }
 
-func (g *ledger) newReader(c *client.Client, o client.FetchOptions) *movesReader {
-	r := &movesReader{g: g, client: c, fetcher: client.NewFetcher(c, o), committed: o.Committed, over: make([]bool, len(g.logs))}
+func (g *txnWorkload) newReader(c *client.Client, o client.FetchOptions) *txnReader {
+	r := &txnReader{g: g, client: c, fetcher: client.NewFetcher(c, o), committed: o.Committed, over: make([]bool, len(g.logs))}
 	for _, l := range g.logs {
-		p := &client.Position{Topic: movesTopic, Partition: l.index, Gaps: g.plan.compacts()}
+		p := &client.Position{Topic: txnTopic, Partition: l.index, Gaps: g.plan.compacts()}
 		r.at = append(r.at, p)
 		r.fetcher.Add(p)
 	}
@@ -30,7 +30,7 @@ func (g *ledger) newReader(c *client.Client, o client.FetchOptions) *movesReader
 }
 
 // follow is a reader's task.
-func (g *ledger) follow(name string, a ActorPlan, committed bool) {
+func (g *txnWorkload) follow(name string, a ActorPlan, committed bool) {
 	t, d := g.t, g.t.world.Draws("actor/"+name)
 	c := t.newClient(name, a)
 	defer c.Close()
@@ -53,7 +53,7 @@ func (g *ledger) follow(name string, a ActorPlan, committed bool) {
 }
 
 // poll fetches once and compares. It returns how many records came.
-func (r *movesReader) poll() int {
+func (r *txnReader) poll() int {
 	g, t := r.g, r.g.t
 	boots := t.boots()
 	before, stable, served := make([]bounds, len(g.logs)), make([]map[string]int64, len(g.logs)), make([]map[string]bounds, len(g.logs))
@@ -98,7 +98,7 @@ func (r *movesReader) poll() int {
 }
 
 // stables takes the last stable offset that one start of one node shows.
-func (g *ledger) stables(l *movesLog, who string, before int64, p *client.Position) {
+func (g *txnWorkload) stables(l *txnLog, who string, before int64, p *client.Position) {
 	if p.Stable < 0 {
 		return // its version of the answer does not say
 	}
@@ -109,11 +109,11 @@ func (g *ledger) stables(l *movesLog, who string, before int64, p *client.Positi
 }
 
 // take takes what a fetch brought.
-func (r *movesReader) take(l *movesLog, d client.Delivery) {
+func (r *txnReader) take(l *txnLog, d client.Delivery) {
 	g, only := r.g, r.committed
 	given := make(map[int64]bool, len(d.Records))
 	for _, one := range d.Records {
-		m := g.findMove(one.Value)
+		m := g.findRecord(one.Value)
 		g.t.world.Note("oracle: %v: %d holds %.12q", l, one.Offset, one.Value)
 		switch {
 		case m == nil || m.log != l || m.value != string(one.Value):
@@ -123,22 +123,22 @@ func (r *movesReader) take(l *movesLog, d client.Delivery) {
 			g.t.failf("%v: offset %d holds record %v, which was refused: %v", l, one.Offset, m.id, m.batch.Err)
 			return
 		}
-		g.placeMove(m, one.Offset, "read")
+		g.placeRecord(m, one.Offset, "read")
 		m.seen++
 		if given[one.Offset] = true; only {
-			m.deal.shown = m
-			g.judge(m.deal)
+			m.txn.shown = m
+			g.judge(m.txn)
 		}
 	}
 	for offset := d.From; offset < d.To; offset++ {
-		m := l.moves[offset]
+		m := l.written[offset]
 		switch {
 		case m == nil || given[offset]:
 		case l.superseded(m):
 			g.reached["a superseded record of a transaction is gone"]++
 		case only || g.plan.compacts():
-			m.deal.hidden = m
-			g.judge(m.deal)
+			m.txn.hidden = m
+			g.judge(m.txn)
 		default:
 			g.t.failf("%v: offset %d was skipped, but holds record %v", l, offset, m.id)
 		}

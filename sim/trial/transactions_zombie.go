@@ -41,7 +41,7 @@ type heard struct {
 }
 
 // overhear keeps a request that belongs to a transaction.
-func (g *ledger) overhear(id string, s client.Said) {
+func (g *txnWorkload) overhear(id string, s client.Said) {
 	h := heard{Said: s, transactor: id}
 	switch q := s.Message.(type) {
 	case *wire.AddPartitionsToTxnRequest:
@@ -67,8 +67,8 @@ func (g *ledger) overhear(id string, s client.Said) {
 	g.said = append(g.said, h)
 }
 
-// haunt is the zombie's task.
-func (g *ledger) haunt(name string, a ActorPlan) {
+// resendOld is the zombie's task.
+func (g *txnWorkload) resendOld(name string, a ActorPlan) {
 	d, c := g.t.world.Draws("actor/"+name), g.t.newClient(name, a)
 	defer c.Close()
 	for ; !g.t.stop; g.t.rest(d, a) {
@@ -81,14 +81,14 @@ func (g *ledger) haunt(name string, a ActorPlan) {
 	}
 }
 
-func (g *ledger) sayAgain(c *client.Client, h heard) {
-	addr, err := "", c.Refresh(movesTopic)
+func (g *txnWorkload) sayAgain(c *client.Client, h heard) {
+	addr, err := "", c.Refresh(txnTopic)
 	if err != nil {
 		return
 	}
 	switch q := h.Message.(type) {
 	case *wire.ProduceRequest:
-		addr = c.Leader(movesTopic, q.TopicData[0].PartitionData[0].Index)
+		addr = c.Leader(txnTopic, q.TopicData[0].PartitionData[0].Index)
 	case *wire.TxnOffsetCommitRequest:
 		addr, err = c.Coordinator(q.GroupId)
 	default:
@@ -122,7 +122,7 @@ func (g *ledger) sayAgain(c *client.Client, h heard) {
 }
 
 // producedAgain takes the answer to an old batch: it may be told where it is.
-func (g *ledger) producedAgain(h heard, r *wire.ProduceResponse) {
+func (g *txnWorkload) producedAgain(h heard, r *wire.ProduceResponse) {
 	p := r.Responses[0].PartitionResponses[0]
 	if p.ErrorCode != wire.ErrNone || p.BaseOffset < 0 {
 		return
@@ -132,7 +132,7 @@ func (g *ledger) producedAgain(h heard, r *wire.ProduceResponse) {
 	if err != nil || !records.Next(&one) {
 		return
 	}
-	if m := g.findMove(one.Value); m != nil {
-		g.placeMove(m, p.BaseOffset, "said again")
+	if m := g.findRecord(one.Value); m != nil {
+		g.placeRecord(m, p.BaseOffset, "said again")
 	}
 }

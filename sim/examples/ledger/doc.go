@@ -1,13 +1,11 @@
-// Package ledger shows how a program of your own is tested in the simulator: its state machine runs against simulated
-// brokers whose machines lose power, whose links break and whose clocks drift. Thousands of seeds take the time of
-// one real run, and a failing seed fails again the same way.
+// Package ledger is an example of testing your own program in the simulator. It runs against simulated brokers that lose
+// power, pause and are partitioned, and a failing seed fails again in the same way.
 //
-// The program (ledger.go) keeps accounts. Its log is a topic; [Accounts] applies transfers in the order of the log, and
-// [Service] writes and follows it. It knows the world only through [millrace/node/host], which is what makes it run in both
-// worlds: in production the host is made by node/host/machine.
+// The program (ledger.go) keeps accounts in a topic: [Accounts] applies transfers in log order, and [Service] produces and
+// consumes them. It does all I/O through [millrace/node/host], so it also runs in production, on node/host/machine.
 //
-// The world (world.go) is three brokers, the services as clients, and faults that the seed decides. What must hold is
-// written down in one place (ledger_test.go): no money is made or lost, what was confirmed has happened exactly once,
-// and services that have read equally far agree. One test plants the bug that such programs usually have: an entry
-// that was written again after a lost answer counts twice. The simulator must find it.
+// The world (world.go) has three brokers, the services as clients, and seeded faults. The invariants are in ledger_test.go:
+// money is neither created nor lost, a confirmed transfer is applied exactly once, and services at the same offset agree.
+// One test plants the typical bug of such programs, which the simulator must find: an entry that was produced again after
+// a lost response is applied twice.
 package ledger

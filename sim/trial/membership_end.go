@@ -54,7 +54,7 @@ func (o *homes) lostOn(id int) string {
 
 // converge waits until every broker sees the cluster as the operator has made it: nothing is on a broker that is drained, and those that
 // were removed are neither listed nor have a replica of the catalog.
-func (x *builder) converge(fills time.Duration) bool {
+func (x *membershipChanges) converge(fills time.Duration) bool {
 	t := x.t
 	deadline := t.host.Clock.Now().Add(convergence + fills)
 	for _, b := range t.whole() {

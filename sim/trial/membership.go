@@ -16,32 +16,33 @@ import (
 	"millrace/sim/client"
 )
 
-// In some plans the brokers of a cluster change while everything else goes on. Some join with empty directories, up to seven in all. Some
-// are drained, stopped and removed, and started once more. One loses its disk, is given up, and comes back with an empty one. The operator
-// uses the requests of Millrace's own commands. In the end (build_end.go) each change is whole.
+// In some plans the cluster's membership changes under load and faults. Brokers join with empty directories, up to seven in
+// all. Some are decommissioned (drained, stopped and removed) and then started again. One loses its disk, which is declared
+// lost, and returns with an empty one. The operator sends the same requests as the CLI. membership_end.go checks that every
+// change has completed.
 
-// builder is the operator.
-type builder struct {
+// membershipChanges is the workload of Plan.Builds: an operator who applies the changes in order.
+type membershipChanges struct {
 	noHooks
 	t      *trial
 	client *client.Client
 	works  bool
-	// since is when the load had shown enough but for him.
+	// since is when the load had reached its target.
 	since host.Instant
-	// doing is what he waits for, stuck what the cluster says is in the way.
+	// doing is what the operator waits for, and stuck the obstacle that the cluster reports.
 	doing, stuck string
 	// fills bounds how long nodes may take to fill everything.
 	fills time.Duration
 }
 
-func newBuilder(t *trial) workload {
+func newMembershipChanges(t *trial) workload {
 	if len(t.plan.Builds) == 0 {
 		return nil
 	}
-	return &builder{t: t}
+	return &membershipChanges{t: t}
 }
 
-func (x *builder) start() {
+func (x *membershipChanges) start() {
 	x.works = true
 	x.t.spawn("builder", func() {
 		x.client = x.t.newClient("builder", ActorPlan{Timeout: 6 * time.Second})
@@ -51,7 +52,7 @@ func (x *builder) start() {
 	})
 }
 
-func (x *builder) status() string {
+func (x *membershipChanges) status() string {
 	if !x.works {
 		return ""
 	}
@@ -59,7 +60,7 @@ func (x *builder) status() string {
 }
 
 // extraPause slows the load down while it continues only for the membership changes.
-func (x *builder) extraPause() time.Duration {
+func (x *membershipChanges) extraPause() time.Duration {
 	if x.works && !x.t.stop && x.t.oracle.acked >= x.t.plan.Target {
 		return lingering
 	}
@@ -67,7 +68,7 @@ func (x *builder) extraPause() time.Duration {
 }
 
 // needsLoad says that the load is to go on.
-func (x *builder) needsLoad() bool {
+func (x *membershipChanges) needsLoad() bool {
 	if !x.works {
 		return false
 	}
@@ -78,7 +79,7 @@ func (x *builder) needsLoad() bool {
 }
 
 // run carries out the changes of the plan.
-func (x *builder) run() {
+func (x *membershipChanges) run() {
 	t := x.t
 	for _, p := range t.plan.Builds {
 		for t.oracle.acked < p.After || !upgradedTo(t, level.Four) {
@@ -94,7 +95,7 @@ func (x *builder) run() {
 }
 
 // build is one change; false when the trial has failed.
-func (x *builder) build(p *BuildPlan) bool {
+func (x *membershipChanges) build(p *BuildPlan) bool {
 	t := x.t
 	t.world.Note("plan: %s", p.words())
 	if p.Kind == buildJoin {
@@ -114,7 +115,7 @@ func (x *builder) build(p *BuildPlan) bool {
 }
 
 // until waits for something. As long as things break it may take any time, and then convergence.
-func (x *builder) until(what string, reached func() bool) bool {
+func (x *membershipChanges) until(what string, reached func() bool) bool {
 	t := x.t
 	x.doing = what
 	calm := t.host.Clock.Now()
@@ -136,7 +137,7 @@ func (x *builder) until(what string, reached func() bool) bool {
 }
 
 // ask repeats a request to brokers other than the one that it is about, until one has decided.
-func (x *builder) ask(what string, about *broker, first int, send func(addr string) error) (decision error, ok bool) {
+func (x *membershipChanges) ask(what string, about *broker, first int, send func(addr string) error) (decision error, ok bool) {
 	t := x.t
 	ok = x.until("a response to "+what, func() bool {
 		list := slices.DeleteFunc(t.whole(), func(b *broker) bool { return b == about || !b.up() })
@@ -152,7 +153,7 @@ func (x *builder) ask(what string, about *broker, first int, send func(addr stri
 }
 
 // join adds a broker with an empty directory.
-func (x *builder) join(p *BuildPlan) bool {
+func (x *membershipChanges) join(p *BuildPlan) bool {
 	t := x.t
 	b := &broker{trial: t, id: len(t.brokers) + 1, joins: true, named: p.Named, arm: p.At}
 	b.node = t.world.AddNode(fmt.Sprintf("n%d", b.id))
@@ -170,7 +171,7 @@ func (x *builder) join(p *BuildPlan) bool {
 }
 
 // remove drains a broker, stops it and has the cluster forget it.
-func (x *builder) remove(b *broker, p *BuildPlan) bool {
+func (x *membershipChanges) remove(b *broker, p *BuildPlan) bool {
 	t := x.t
 	b.leaves, b.tended = true, true
 	for {
@@ -209,7 +210,7 @@ func (x *builder) remove(b *broker, p *BuildPlan) bool {
 }
 
 // drain has a broker lose everything that it has. False without a failure says that the others are too few.
-func (x *builder) drain(b *broker, first int) (drained, ok bool) {
+func (x *membershipChanges) drain(b *broker, first int) (drained, ok bool) {
 	t := x.t
 	fit := true
 	_, ok = x.ask(fmt.Sprintf("drain broker %d", b.id), b, first, func(addr string) error {
@@ -244,7 +245,7 @@ func (x *builder) drain(b *broker, first int) (drained, ok bool) {
 }
 
 // giveUp says that the directory of a broker that is stopped is gone, as soon as the others have missed it.
-func (x *builder) giveUp(b *broker, first int, gone int8) (decision error, ok bool) {
+func (x *membershipChanges) giveUp(b *broker, first int, gone int8) (decision error, ok bool) {
 	return x.ask(fmt.Sprintf("unregister broker %d", b.id), b, first, func(addr string) error {
 		err := client.Unregister(x.client, addr, int32(b.id), gone)
 		if err != nil && strings.Contains(err.Error(), "is alive: stop it first") {
@@ -255,13 +256,13 @@ func (x *builder) giveUp(b *broker, first int, gone int8) (decision error, ok bo
 }
 
 // refused starts a broker that has no place any more, until it has said so.
-func (x *builder) refused(b *broker) bool {
+func (x *membershipChanges) refused(b *broker) bool {
 	b.refused, b.down = nil, x.t.host.Clock.Now()
 	return x.until(fmt.Sprintf("broker %d to refuse to start, since %s", b.id, b.lost), func() bool { return b.refused != nil })
 }
 
 // replace takes the disk of a broker, and has the cluster take it in again with an empty one.
-func (x *builder) replace(b *broker, p *BuildPlan) bool {
+func (x *membershipChanges) replace(b *broker, p *BuildPlan) bool {
 	t := x.t
 	b.node.Crash(sim.Power)
 	t.crashes++

@@ -15,8 +15,8 @@ import (
 	"millrace/sim/story"
 )
 
-// TestTellingChangesNothing: a run that is told of, and whose disks are looked at, goes the same way.
-func TestTellingChangesNothing(t *testing.T) {
+// TestRecordingChangesNothing checks that recording a run and inspecting its disks leaves its hash unchanged.
+func TestRecordingChangesNothing(t *testing.T) {
 	for _, nodes := range []int{1, 3}[:sample(2, 1)] {
 		x := &Teller{}
 		for i := range time.Duration(50) {

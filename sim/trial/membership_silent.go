@@ -11,7 +11,7 @@ import (
 
 // silent is refused for a directory that was given up: it promises nothing meanwhile to anybody who knows that. A broker that is
 // cut off from the catalog cannot know, and goes on with it as with any replica that has its log.
-func (x *builder) silent(b *broker) bool {
+func (x *membershipChanges) silent(b *broker) bool {
 	was, aware := b.promises(), x.aware()
 	if !x.refused(b) {
 		return false
@@ -76,7 +76,7 @@ func (b *broker) promises() (all []promise) {
 }
 
 // aware returns a test of a node: whether it knows now of all directories that were given up, and has run ever since.
-func (x *builder) aware() func(id int32) bool {
+func (x *membershipChanges) aware() func(id int32) bool {
 	boots, gone := map[int32]int{}, x.t.oracle.homes.newest().Gone.Len()
 	for _, b := range x.t.brokers {
 		if !b.node.Running() || b.up() && node.Newest(b.running).Gone.Len() >= gone {

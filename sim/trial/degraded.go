@@ -11,39 +11,39 @@ import (
 	"millrace/sim/client"
 )
 
-// A broker or a cluster that lacks something goes on with less. A plight strikes groups, producers and readers when nothing else
-// is wrong any more, so that what must go on has a time to do it in: convergence for each step.
+// A degraded broker or cluster must keep serving what it can. The scenario runs with groups, a producer and consumers after all
+// other faults have healed, so that each step has a deadline: convergence.
 
 // The kinds of PlightPlan.
 const (
-	// plightFull leaves less than the reserve on one disk. Groups commit, new ones form, and deletions make room. In a cluster
-	// producers go on, too, and the node leaves the sync and comes back.
-	plightFull = "nearly full"
-	// plightRepair takes a sector of a segment from the leader of a partition that is read.
-	plightRepair = "repair"
-	// plightMinority leaves less than half of the nodes. Readers without a group go on, and everybody else does after it.
-	plightMinority = "minority"
+	// degradedFull takes the free space of one disk below the reserve. Groups must commit, new ones form, and deletions free space.
+	// In a cluster producers continue, too, and the node leaves the ISR and rejoins it.
+	degradedFull = "nearly full"
+	// degradedRepair makes a sector unreadable on the leader of a partition that is being consumed.
+	degradedRepair = "repair"
+	// degradedMinority stops a majority of the nodes. Consumers without a group must continue, and all clients recover afterwards.
+	degradedMinority = "minority"
 )
 
-var plightKinds = []string{plightFull, plightRepair, plightMinority}
+var degradedKinds = []string{degradedFull, degradedRepair, degradedMinority}
 
-// PlightPlan is one plight.
+// PlightPlan is a degraded-mode scenario.
 type PlightPlan struct {
 	Kind string
-	// Node is whose disk is full, or who is left.
+	// Node is the broker with the full disk, or the one that keeps running.
 	Node int
-	// Early and Late are the protocols of the group that is there when it comes, and of the one that forms in it.
+	// Early and Late are the protocols of the group that exists before the fault, and of the one that forms during it.
 	Early, Late string
 	How         sim.End // of the nodes that go
 }
 
-func validatePlight(p *Plan) error { return p.Plight.check(p.Nodes) }
+func validateDegraded(p *Plan) error { return p.Plight.check(p.Nodes) }
 
 func (p *PlightPlan) check(nodes int) error {
 	if p == nil {
 		return nil
 	}
-	if !slices.Contains(plightKinds, p.Kind) || p.Node < 1 || p.Node > nodes || nodes == 1 && p.Kind != plightFull {
+	if !slices.Contains(degradedKinds, p.Kind) || p.Node < 1 || p.Node > nodes || nodes == 1 && p.Kind != degradedFull {
 		return fmt.Errorf("there is no degraded mode %q of node %d of %d", p.Kind, p.Node, nodes)
 	}
 	return nil
@@ -51,38 +51,38 @@ func (p *PlightPlan) check(nodes int) error {
 
 func (p *PlightPlan) words() string {
 	switch p.Kind {
-	case plightRepair:
+	case degradedRepair:
 		return "a leader cannot read a segment that is being consumed"
-	case plightMinority:
+	case degradedMinority:
 		return fmt.Sprintf("%s is left without a majority", nodeName(p.Node))
 	}
 	return fmt.Sprintf("the free disk space of %s is below its reserve", nodeName(p.Node))
 }
 
-// drawPlight gives some plans a plight.
-func drawPlight(d *sim.Draws, p *Plan) {
+// drawDegraded adds a degraded-mode scenario to some plans.
+func drawDegraded(d *sim.Draws, p *Plan) {
 	if !d.Chance(0.12) {
 		return
 	}
 	protocol := func() string { return sim.Pick(d, client.Eager, client.Cooperative, client.Consumer) }
-	x := &PlightPlan{Kind: plightFull, Node: 1 + int(d.Below(int64(p.Nodes))), Early: protocol(), Late: protocol(), How: sim.Pick(d, sim.Kill, sim.Power)}
+	x := &PlightPlan{Kind: degradedFull, Node: 1 + int(d.Below(int64(p.Nodes))), Early: protocol(), Late: protocol(), How: sim.Pick(d, sim.Kill, sim.Power)}
 	if p.Nodes > 1 {
-		x.Kind = sim.Pick(d, plightFull, plightRepair, plightMinority)
+		x.Kind = sim.Pick(d, degradedFull, degradedRepair, degradedMinority)
 	}
-	p.strickenBy(x)
+	p.setDegraded(x)
 }
 
-// strickenBy gives the plan a plight, and makes the rest of it fit.
-func (p *Plan) strickenBy(x *PlightPlan) {
+// setDegraded adds a scenario to the plan, and adjusts the rest of the plan to it.
+func (p *Plan) setDegraded(x *PlightPlan) {
 	p.Plight = x
 	if p.Faults = slices.DeleteFunc(p.Faults, FaultPlan.costsNode); len(p.Faults) == 0 { // everybody is needed
 		p.Faults = nil
 	}
 	for _, b := range p.brokers() {
-		if x.Kind == plightRepair { // what was written a while ago is read from the disk
+		if x.Kind == degradedRepair { // what was written a while ago is read from the disk
 			b.CacheBytes = min(b.CacheBytes, 16<<10)
 		}
-		if x.Kind == plightFull { // what a follower lacks is not forgotten before it is told of a deletion behind that
+		if x.Kind == degradedFull { // what a follower lacks is not forgotten before it is told of a deletion behind that
 			b.WALMaxBytes = max(b.WALMaxBytes, 4<<20)
 		}
 	}
@@ -93,8 +93,8 @@ func (f FaultPlan) costsNode() bool {
 	return f.Files == "wal" || slices.Contains([]string{faultWipe, faultStale, faultLose}, f.Kind)
 }
 
-// plight is one that is endured.
-type plight struct {
+// degraded is the workload of a PlightPlan.
+type degraded struct {
 	noHooks
 	t       *trial
 	plan    *PlightPlan
@@ -106,15 +106,15 @@ type plight struct {
 	working int
 }
 
-func newPlight(t *trial) workload {
+func newDegraded(t *trial) workload {
 	if t.plan.Plight == nil {
 		return nil
 	}
-	return &plight{t: t, plan: t.plan.Plight}
+	return &degraded{t: t, plan: t.plan.Plight}
 }
 
 // at runs the scenario in a stable cluster that has lost no broker.
-func (x *plight) at(p phase) bool {
+func (x *degraded) at(p phase) bool {
 	t := x.t
 	if p != phaseStable || len(t.whole()) < len(t.brokers) {
 		return true
@@ -133,13 +133,13 @@ func (x *plight) at(p phase) bool {
 		return false
 	}
 	switch x.plan.Kind {
-	case plightFull:
+	case degradedFull:
 		ok = x.fullDisk()
-	case plightRepair:
+	case degradedRepair:
 		if ok = x.repair(); ok { // what nobody has read is found by a scrub, and else only while the cluster is stopped
 			t.awaitScrubs()
 		}
-	case plightMinority:
+	case degradedMinority:
 		ok = x.minority()
 	}
 	if ok = ok && x.whole() && x.goOn("after the fault"); !ok {
@@ -150,7 +150,7 @@ func (x *plight) at(p phase) bool {
 }
 
 // create makes a topic that every node has.
-func (x *plight) create(name string, configs ...string) (*topicState, bool) {
+func (x *degraded) create(name string, configs ...string) (*topicState, bool) {
 	s, err := x.t.createTopic(x.client, TopicPlan{Name: name, Partitions: 2, Replicas: int16(len(x.t.brokers)), Configs: configs})
 	if err != nil {
 		x.t.failf("degraded mode: create topic %s: %w", name, err)
@@ -158,7 +158,7 @@ func (x *plight) create(name string, configs ...string) (*topicState, bool) {
 	return s, err == nil
 }
 
-func (x *plight) spawn(name string, task func(name string)) {
+func (x *degraded) spawn(name string, task func(name string)) {
 	x.working++
 	x.t.host.Tasks.Go(name, func() {
 		task(name)
@@ -166,8 +166,8 @@ func (x *plight) spawn(name string, task func(name string)) {
 	})
 }
 
-// await gives something its time.
-func (x *plight) await(what string, reached func() bool) bool {
+// await waits for a condition, and fails the run after convergence.
+func (x *degraded) await(what string, reached func() bool) bool {
 	clock := x.t.host.Clock
 	for end := clock.Now().Add(convergence); !reached(); clock.Sleep(50 * time.Millisecond) {
 		if clock.Now() > end {
@@ -178,8 +178,8 @@ func (x *plight) await(what string, reached func() bool) bool {
 	return true
 }
 
-// states tells what the groups know.
-func (x *plight) states() string {
+// states describes the members of the groups.
+func (x *degraded) states() string {
 	var all []string
 	for _, m := range x.members {
 		all = append(all, m.group.states())
@@ -188,7 +188,7 @@ func (x *plight) states() string {
 }
 
 // produce is the producer's task.
-func (x *plight) produce(name string) {
+func (x *degraded) produce(name string) {
 	t, a := x.t, ActorPlan{Kind: "producer", Idempotent: true, Acks: -1, Records: 3, Bytes: 300, Epochs: true}
 	c, d := t.newClient(name, a), t.world.Draws(name)
 	defer c.Close()
@@ -205,7 +205,7 @@ func (x *plight) produce(name string) {
 }
 
 // follow starts a group of one member, which reads everything and commits it.
-func (x *plight) follow(name, protocol string) {
+func (x *degraded) follow(name, protocol string) {
 	m := &MemberPlan{Group: "members-" + name, Protocol: protocol, Topics: []string{x.topic.plan.Name}, Session: 10 * time.Second, Rebalance: 10 * time.Second}
 	if protocol == client.Eager {
 		m.Assignor = "range"
@@ -217,7 +217,7 @@ func (x *plight) follow(name, protocol string) {
 }
 
 // beMember is the member's task.
-func (x *plight) beMember(s *memberState, name string) {
+func (x *degraded) beMember(s *memberState, name string) {
 	t, d := x.t, x.t.world.Draws(name)
 	c := s.begin(name, d, ActorPlan{Kind: kindMember, Sessions: d.Chance(0.5), First: int(d.Below(int64(len(t.brokers))))})
 	defer c.Close()
@@ -237,7 +237,7 @@ func (x *plight) beMember(s *memberState, name string) {
 }
 
 // commits waits until every group has committed what is there now.
-func (x *plight) commits(when string) bool {
+func (x *degraded) commits(when string) bool {
 	ends := make([]int64, x.topic.partitions)
 	for i := range ends {
 		ends[i] = x.topic.logs[i].ends
@@ -259,7 +259,7 @@ func (x *plight) commits(when string) bool {
 }
 
 // goOn waits until every partition has taken more, and the groups have committed that.
-func (x *plight) goOn(when string) bool {
+func (x *degraded) goOn(when string) bool {
 	ends := make([]int64, x.topic.partitions)
 	for i := range ends {
 		ends[i] = x.topic.logs[i].ends
@@ -270,10 +270,10 @@ func (x *plight) goOn(when string) bool {
 }
 
 // whole waits until all replicas are in sync, as every node sees it.
-func (x *plight) whole() bool {
+func (x *degraded) whole() bool {
 	why := ""
 	for _, b := range x.t.brokers {
-		if !x.await("replicas in sync", func() bool { why = x.t.unwhole(b); return why == "" }) {
+		if !x.await("replicas in sync", func() bool { why = x.t.outOfSync(b); return why == "" }) {
 			x.t.world.Note("degraded mode: %s", why)
 			return false
 		}

@@ -14,7 +14,7 @@ import (
 const nearlyFull = "the disk is nearly full: produce requests are refused until there is room; delete topics or records, shorten their retention, or enlarge the disk"
 
 // fullDisk leaves less than the reserve of a disk.
-func (x *plight) fullDisk() bool {
+func (x *degraded) fullDisk() bool {
 	t, b := x.t, x.t.brokers[x.plan.Node-1]
 	alone, n := len(t.brokers) == 1, b.node
 	old, ok := x.create("plight-old")
@@ -54,7 +54,7 @@ func (x *plight) fullDisk() bool {
 }
 
 // load writes a few records to a topic.
-func (x *plight) load(s *topicState) bool {
+func (x *degraded) load(s *topicState) bool {
 	t := x.t
 	producer, p, under := t.newProducer(x.client, &ActorPlan{Idempotent: true, Acks: -1})
 	var all []*client.Batch
@@ -76,8 +76,8 @@ func (x *plight) load(s *topicState) bool {
 	return true
 }
 
-// partition is what the metadata says of a partition of the plight's topic.
-func (x *plight) partition(index int) *client.Partition {
+// partition returns the metadata of a partition of the scenario's topic.
+func (x *degraded) partition(index int) *client.Partition {
 	if x.client.Refresh(x.topic.plan.Name) != nil {
 		return nil
 	}
@@ -88,7 +88,7 @@ func (x *plight) partition(index int) *client.Partition {
 }
 
 // inSync says that a node is in sync with a partition, or that nobody knows.
-func (x *plight) inSync(b *broker) bool {
+func (x *degraded) inSync(b *broker) bool {
 	for i := range int(x.topic.partitions) {
 		if p := x.partition(i); p == nil || slices.Contains(p.InSync, int32(b.id)) {
 			return true
@@ -98,7 +98,7 @@ func (x *plight) inSync(b *broker) bool {
 }
 
 // repair takes a sector from the leader of a partition that is read all the time.
-func (x *plight) repair() bool {
+func (x *degraded) repair() bool {
 	t, l := x.t, x.topic.logs[0]
 	if !x.await("segments", func() bool { return l.ends > 100 }) {
 		return false
@@ -134,7 +134,7 @@ func (x *plight) repair() bool {
 }
 
 // read reads everything that is acknowledged from explicit offsets, without a group.
-func (x *plight) read(when string, first int) bool {
+func (x *degraded) read(when string, first int) bool {
 	t := x.t
 	c := t.newClient("reader "+when, ActorPlan{First: first})
 	defer c.Close()
@@ -153,7 +153,7 @@ func (x *plight) read(when string, first int) bool {
 }
 
 // minority takes the majority of the nodes away.
-func (x *plight) minority() bool {
+func (x *degraded) minority() bool {
 	t, n := x.t, len(x.t.brokers)
 	x.quiet = true
 	t.host.Clock.Sleep(5 * time.Second) // everybody has applied everything

@@ -12,35 +12,35 @@ import (
 	"millrace/sim/client"
 )
 
-// Some plans have an authorizer, and an actor who grants and revokes a right on a topic of its own. After each change it asks
-// brokers for all topics, writes and reads: they must let it do what the last entry says, and nothing else.
+// Some plans enable the authorizer, and have an actor that creates and deletes ACLs on a topic of its own. After each change
+// it lists topics, produces and fetches: brokers must allow exactly what the current ACL allows.
 //
-// A broker that does not hear the catalog may go on with what it knew. So under load a broker of several is judged only when an
-// earlier answer since its start shows that it goes by the change. In the end, when nothing breaks any more, each
-// change holds on every broker as soon as it is answered.
+// A broker that is cut off from the controller may keep using stale ACLs. So under load, a broker of a cluster is checked only
+// if a response since its start shows that it has applied the change. Once faults have ended, each change must hold on every
+// broker as soon as it is acknowledged.
 
-// kindRights is an actor who does so.
-const kindRights = "rights"
+// kindACLs is the kind of that actor.
+const kindACLs = "rights"
 
 const (
-	rightsNames  = 6  // topics of one actor: after a change without an answer it takes another one
-	rightsRounds = 40 // changes of one actor
+	aclTopics = 6  // topics of one actor: after a change without an answer it takes another one
+	aclRounds = 40 // changes of one actor
 )
 
-// drawRights gives some plans an authorizer and such an actor. Topics without entries are everybody's.
-func drawRights(d *sim.Draws, p *Plan) {
+// drawACLs gives some plans an authorizer and such an actor. Topics without entries are everybody's.
+func drawACLs(d *sim.Draws, p *Plan) {
 	if p.Upgrade != nil || !d.Chance(0.15) {
 		return
 	}
-	addRights(d, p)
+	addACLs(d, p)
 }
 
-func addRights(d *sim.Draws, p *Plan) {
+func addACLs(d *sim.Draws, p *Plan) {
 	for _, b := range p.brokers() {
 		b.ownProperties()
 		b.Properties["authorizer.class.name"], b.Properties["allow.everyone.if.no.acl.found"] = config.StandardAuthorizer, "true"
 	}
-	p.Actors = append(p.Actors, ActorPlan{Kind: kindRights, Pause: time.Duration(d.Skewed(1, 200)) * time.Millisecond, First: int(d.Below(int64(p.Nodes)))})
+	p.Actors = append(p.Actors, ActorPlan{Kind: kindACLs, Pause: time.Duration(d.Skewed(1, 200)) * time.Millisecond, First: int(d.Below(int64(p.Nodes)))})
 }
 
 // aclChanges is the workload of these actors.
@@ -50,18 +50,18 @@ type aclChanges struct {
 }
 
 func newACLChanges(t *trial) workload {
-	if !t.plan.hasActor(kindRights) {
+	if !t.plan.hasActor(kindACLs) {
 		return nil
 	}
 	return &aclChanges{t: t}
 }
 
 func (w *aclChanges) actor(kind string) actorFunc {
-	return map[string]actorFunc{kindRights: w.run}[kind]
+	return map[string]actorFunc{kindACLs: w.run}[kind]
 }
 
-// rightsActor is one such actor.
-type rightsActor struct {
+// aclActor is one such actor.
+type aclActor struct {
 	trial    *trial
 	client   *client.Client
 	draws    *sim.Draws
@@ -74,31 +74,31 @@ type rightsActor struct {
 	knows    map[int]int      // by broker: the start in which it has shown that it goes by the last change
 	knew     map[int]int      // the same of the change before
 	settled  bool             // nothing breaks any more
-	sessions map[string]*rightsSession
+	sessions map[string]*aclSession
 }
 
-// rightsSession is a fetch session with one broker.
-type rightsSession struct{ id, epoch int32 }
+// aclSession is a fetch session with one broker.
+type aclSession struct{ id, epoch int32 }
 
 // run is the task of an actor.
 func (w *aclChanges) run(_ int, name string, d *sim.Draws, a ActorPlan) {
 	t := w.t
-	x := newRights(t, name, d, a)
+	x := newACLActor(t, name, d, a)
 	defer x.client.Close()
-	for n := 0; !t.stop && n < rightsRounds && (x.topic != "" || x.topics < rightsNames); n++ {
+	for n := 0; !t.stop && n < aclRounds && (x.topic != "" || x.topics < aclTopics); n++ {
 		x.round()
 		t.rest(d, a)
 	}
 }
 
-func newRights(t *trial, name string, d *sim.Draws, a ActorPlan) *rightsActor {
-	x := &rightsActor{trial: t, client: t.newClient(name, a), draws: d, name: name}
+func newACLActor(t *trial, name string, d *sim.Draws, a ActorPlan) *aclActor {
+	x := &aclActor{trial: t, client: t.newClient(name, a), draws: d, name: name}
 	x.client.SetReplicas(t.topics[0].plan.Replicas)
 	return x
 }
 
 // round changes the right and looks at what holds.
-func (x *rightsActor) round() {
+func (x *aclActor) round() {
 	if x.topic == "" && !x.begin() {
 		return
 	}
@@ -115,14 +115,14 @@ func (x *rightsActor) round() {
 }
 
 // begin makes a topic with a record, and gives it to somebody else.
-func (x *rightsActor) begin() bool {
+func (x *aclActor) begin() bool {
 	x.topics++
 	topic := fmt.Sprintf("guarded-%s-%d", x.name, x.topics)
 	id, err := x.client.MakeTopic(topic, 1, false)
 	if x.trial.check(topic, "create topic", x.trial.allStopping(err)); err != nil {
 		return false
 	}
-	x.id, x.granted, x.sessions = id, access.All, map[string]*rightsSession{}
+	x.id, x.granted, x.sessions = id, access.All, map[string]*aclSession{}
 	err = x.client.Retry(x.trial.host.Clock.Now().Add(10*time.Second), func() error {
 		if err := x.client.Refresh(topic); err != nil {
 			return err
@@ -148,7 +148,7 @@ func (x *rightsActor) begin() bool {
 
 // shown asks brokers whether they show a topic, and returns the starts of those that answer as expected; 0 for the others. Who showed
 // a new topic, and does not any more, has heard of its first entry. Who never did may not even know the topic.
-func (x *rightsActor) shown(brokers []*broker, topic string, want bool) []int {
+func (x *aclActor) shown(brokers []*broker, topic string, want bool) []int {
 	starts := make([]int, len(brokers))
 	if len(x.trial.brokers) == 1 || x.settled { // which are judged in any case
 		return starts
@@ -166,7 +166,7 @@ func (x *rightsActor) shown(brokers []*broker, topic string, want bool) []int {
 }
 
 // change grants something, or takes back what is granted; false when nobody knows whether it was done.
-func (x *rightsActor) change() bool {
+func (x *aclActor) change() bool {
 	to, grant := x.granted, x.granted == 0
 	if grant {
 		to = sim.Pick(x.draws, access.All, access.Read, access.Write, access.Describe)
@@ -184,7 +184,7 @@ func (x *rightsActor) change() bool {
 }
 
 // send makes or removes an entry; false when it is not known to be done.
-func (x *rightsActor) send(topic, principal string, to access.Operation, add bool) bool {
+func (x *aclActor) send(topic, principal string, to access.Operation, add bool) bool {
 	const literal, allow, anyHost = 3, 3, "*"
 	addr := x.client.Any()
 	if !add {
@@ -216,7 +216,7 @@ func brings(granted, to access.Operation) bool {
 }
 
 // judge holds what a broker let the actor do against the right that it has. Boots are the broker's when it was asked.
-func (x *rightsActor) judge(b *broker, boots int, to access.Operation, got bool) {
+func (x *aclActor) judge(b *broker, boots int, to access.Operation, got bool) {
 	t := x.trial
 	may := brings(x.granted, to)
 	if got == may {
@@ -239,7 +239,7 @@ func (x *rightsActor) judge(b *broker, boots int, to access.Operation, got bool)
 }
 
 // look asks a broker for all topics.
-func (x *rightsActor) look(b *broker) {
+func (x *aclActor) look(b *broker) {
 	boots := b.node.Boots()
 	if seen, err := x.sees(b, x.topic); err == nil {
 		x.judge(b, boots, access.Describe, seen)
@@ -247,7 +247,7 @@ func (x *rightsActor) look(b *broker) {
 }
 
 // sees says whether a broker shows a topic among all.
-func (x *rightsActor) sees(b *broker, topic string) (seen bool, err error) {
+func (x *aclActor) sees(b *broker, topic string) (seen bool, err error) {
 	a, err := x.client.Do(b.addr(), &wire.MetadataRequest{})
 	if err != nil {
 		return false, err
@@ -259,7 +259,7 @@ func (x *rightsActor) sees(b *broker, topic string) (seen bool, err error) {
 }
 
 // leader is the broker that the actor takes for the topic's leader.
-func (x *rightsActor) leader() *broker {
+func (x *aclActor) leader() *broker {
 	addr := x.client.Leader(x.topic, 0)
 	for _, b := range x.trial.whole() {
 		if b.addr() == addr {
@@ -269,7 +269,7 @@ func (x *rightsActor) leader() *broker {
 	return nil
 }
 
-func (x *rightsActor) write() {
+func (x *aclActor) write() {
 	b := x.leader()
 	if b == nil {
 		return
@@ -281,7 +281,7 @@ func (x *rightsActor) write() {
 }
 
 // produce appends a record.
-func (x *rightsActor) produce(topic string) wire.ErrorCode {
+func (x *aclActor) produce(topic string) wire.ErrorCode {
 	records, err := batch.Encode(nil, batch.Header{LeaderEpoch: -1, ProducerID: batch.NoProducer, ProducerEpoch: -1, BaseSequence: -1},
 		[]batch.Record{{Timestamp: x.trial.host.Clock.Wall().UnixMilli(), Value: []byte(topic)}}, nil)
 	if err != nil {
@@ -298,14 +298,14 @@ func (x *rightsActor) produce(topic string) wire.ErrorCode {
 }
 
 // read asks the leader for the first record, in a session.
-func (x *rightsActor) read() {
+func (x *aclActor) read() {
 	b := x.leader()
 	if b == nil {
 		return
 	}
 	boots, s := b.node.Boots(), x.sessions[b.addr()]
 	if s == nil {
-		s = &rightsSession{}
+		s = &aclSession{}
 		x.sessions[b.addr()] = s
 	}
 	q := wire.NewFetchRequest()
@@ -330,13 +330,13 @@ func (x *rightsActor) read() {
 	}
 }
 
-// at changes rights when nothing breaks any more: each change holds on every broker when it is answered.
+// at changes ACLs in the healed cluster, where each change must hold on every broker once it is acknowledged.
 func (w *aclChanges) at(p phase) bool {
 	if p != phaseHealed {
 		return true
 	}
 	t := w.t
-	x := newRights(t, "rights-end", t.world.Draws("rights at the end"), ActorPlan{})
+	x := newACLActor(t, "rights-end", t.world.Draws("rights at the end"), ActorPlan{})
 	defer x.client.Close()
 	x.settled = true
 	t.host.Clock.Sleep(settling)

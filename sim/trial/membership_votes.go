@@ -14,7 +14,7 @@ import (
 const leastVoters = 3
 
 // vote gives a broker a vote in the catalog, or takes it away, and sees that it is so.
-func (x *builder) vote(b *broker, p *BuildPlan) bool {
+func (x *membershipChanges) vote(b *broker, p *BuildPlan) bool {
 	t := x.t
 	var is wire.DescribeQuorumResponseReplicaState
 	votes, left := false, 0
@@ -71,7 +71,7 @@ func (x *builder) vote(b *broker, p *BuildPlan) bool {
 
 // voted waits until the votes of lost directories are with others, and until there are three where there are brokers for it: the next
 // loss could cost the catalog its majority.
-func (x *builder) voted() bool {
+func (x *membershipChanges) voted() bool {
 	return x.until("replacements for lost voters", func() bool {
 		list := x.t.whole()
 		at := list[0]

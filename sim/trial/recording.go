@@ -23,7 +23,7 @@ const (
 	armed       = "plan: crash %d of %s: %s"
 )
 
-// Teller takes down what happens in a run. It changes nothing in it.
+// Teller records the events of a run for a failure report, without affecting the run.
 type Teller struct {
 	// Looks are times at which the replicas are looked at, besides the end.
 	Looks []time.Duration
@@ -35,7 +35,7 @@ type Teller struct {
 	failed bool          // what comes now is only the end of the run
 }
 
-// watch is what the world is to tell, nil for nobody.
+// watch returns the world's event callback; nil without a Teller.
 func (x *Teller) watch() func(sim.Happening) {
 	if x == nil {
 		return nil
@@ -43,8 +43,8 @@ func (x *Teller) watch() func(sim.Happening) {
 	return x.take
 }
 
-// tell begins the tale of the run.
-func (t *trial) tell(o Options) {
+// startRecording attaches the Teller of the options, if there is one.
+func (t *trial) startRecording(o Options) {
 	x := o.Tale
 	if x == nil {
 		return

@@ -11,8 +11,8 @@ import (
 	"millrace/sim"
 )
 
-// TestMutantsOfRightsAreFound plants bugs that only a client with changing rights meets.
-func TestMutantsOfRightsAreFound(t *testing.T) {
+// TestMutantsOfACLsAreFound plants bugs that only a client with changing rights meets.
+func TestMutantsOfACLsAreFound(t *testing.T) {
 	for _, m := range []struct {
 		name  string
 		nodes int
@@ -22,8 +22,8 @@ func TestMutantsOfRightsAreFound(t *testing.T) {
 			defer mutant.Enable("")
 			for seed := range uint64(40) {
 				p := DrawNodes(seed, m.nodes)
-				if p.Upgrade = nil; !p.hasActor(kindRights) {
-					addRights(sim.NewDraws(seed, "rights"), p)
+				if p.Upgrade = nil; !p.hasActor(kindACLs) {
+					addACLs(sim.NewDraws(seed, "rights"), p)
 				}
 				r := Run(seed, Options{Plan: p})
 				if r.Err == nil || errors.Is(r.Err, ErrEmpty) {

@@ -9,7 +9,7 @@ import (
 	"millrace/sim"
 )
 
-// BuildPlan is a change of the brokers while the load is under way; see build.go.
+// BuildPlan is a membership change under load; see membership.go.
 type BuildPlan struct {
 	Kind string
 	// After is how many records are acknowledged since the load began when it comes.
@@ -131,7 +131,7 @@ func (p *Plan) mostReplicas() int {
 	return most
 }
 
-// fitBuilds makes the rest of the plan fit. What strikes for good is what the operator mends, and the others must have what it takes.
+// fitBuilds adjusts the rest of the plan: the only node loss is the one that the operator repairs, and topics have enough replicas for it.
 func (p *Plan) fitBuilds(d *sim.Draws, total int) {
 	slices.SortStableFunc(p.Builds, func(a, b BuildPlan) int { return a.After - b.After })
 	p.Plight = nil
@@ -202,9 +202,9 @@ func (b *BuildPlan) words() string {
 const (
 	// buildLook is how often the operator looks whether something has happened.
 	buildLook = 20 * time.Millisecond
-	// drainLook is how often he asks whether a broker is empty, which asks all brokers.
+	// drainLook is how often it asks whether a broker is empty, which queries all brokers.
 	drainLook = 300 * time.Millisecond
-	// buildTime is how long the load goes on for him when it has shown enough. He finishes what he has begun in peace.
+	// buildTime is how long the load continues past its target for the operator, who then finishes without faults.
 	buildTime = 20 * time.Second
 	// lingering is how long clients wait meanwhile between requests, beside their usual pauses.
 	lingering = 100 * time.Millisecond

@@ -1,0 +1,35 @@
+package trial
+
+import (
+	"testing"
+
+	"millrace/sim"
+	"millrace/sim/client"
+)
+
+// withDegraded returns the plan of a seed with a degraded-mode scenario.
+func withDegraded(kind string, seed uint64, nodes int) *Plan {
+	p := DrawNodes(seed, nodes)
+	p.setDegraded(&PlightPlan{Kind: kind, Node: 1 + int(seed)%nodes, Early: client.Eager, Late: client.Consumer, How: sim.Kill})
+	return p
+}
+
+// TestDegradedModes runs every kind of scenario once.
+func TestDegradedModes(t *testing.T) {
+	for _, x := range []struct {
+		kind    string
+		nodes   int
+		strikes string
+	}{
+		{degradedFull, 1, "nearly full disk under groups"}, {degradedFull, 3, "nearly full follower"},
+		{degradedRepair, 3, "repairing leader"}, {degradedMinority, 3, "majority lost"},
+	} {
+		if testing.Short() && x.nodes > 1 {
+			continue
+		}
+		r := Run(1, Options{Plan: withDegraded(x.kind, 1, x.nodes)})
+		if r.Err != nil || r.Fired[x.strikes] == 0 {
+			t.Errorf("%d nodes, %s: %d times, %v", x.nodes, x.kind, r.Fired[x.strikes], r.Err)
+		}
+	}
+}

@@ -1,0 +1,68 @@
+package trial
+
+import (
+	"slices"
+	"time"
+
+	"millrace/node/host"
+	"millrace/sim"
+)
+
+// Real load comes in waves. During an idle period no client sends requests, so shards quiesce and faults hit quiesced nodes.
+// Then all clients resume at once.
+
+// LullPlan is an idle period.
+type LullPlan struct {
+	After int // acknowledged records since the load began
+	For   time.Duration
+}
+
+// idlePeriods tracks the idle periods of a run.
+type idlePeriods struct {
+	begun int          // how many
+	until host.Instant // when the last of them ends
+}
+
+// backgroundSlowdown stretches the intervals of background work in a plan with idle periods, so that it runs about as often
+// per record as in a plan without.
+const backgroundSlowdown = 5
+
+// drawIdlePeriods adds idle periods to half of the clusters; the others are always under load.
+func (p *Plan) drawIdlePeriods(d *sim.Draws) {
+	if p.Nodes == 1 || !d.Chance(0.5) {
+		return
+	}
+	p.Lulls = make([]LullPlan, d.Between(9, 13))
+	for i := range p.Lulls {
+		p.Lulls[i] = LullPlan{After: int(d.Below(int64(p.Target))), For: time.Duration(d.Skewed(1500, 11500)) * time.Millisecond}
+	}
+	slices.SortFunc(p.Lulls, func(a, b LullPlan) int { return a.After - b.After })
+	for _, b := range p.brokers() {
+		b.RetentionInterval *= backgroundSlowdown
+		b.ScrubInterval *= backgroundSlowdown
+		b.CleanInterval *= backgroundSlowdown
+	}
+}
+
+// sitOutIdlePeriod blocks an actor during an idle period, and reports whether there was one.
+func (t *trial) sitOutIdlePeriod(a ActorPlan) bool {
+	if len(t.plan.Lulls) == 0 || t.stop {
+		return false
+	}
+	now := t.host.Clock.Now()
+	if t.idlePeriods.begun < len(t.plan.Lulls) && now >= t.idlePeriods.until && t.oracle.acked >= t.plan.Lulls[t.idlePeriods.begun].After {
+		t.idlePeriods.until = now.Add(t.plan.Lulls[t.idlePeriods.begun].For)
+		t.idlePeriods.begun++
+		t.world.Reach("(load) a lull")
+		t.world.Note("oracle: clients are idle until %v", t.idlePeriods.until)
+	}
+	rest := t.idlePeriods.until.Sub(now)
+	if a.Kind == kindMember {
+		rest = min(rest, a.Member.Session/10) // it goes on telling that it lives
+	}
+	if rest <= 0 {
+		return false
+	}
+	t.host.Clock.Sleep(rest)
+	return true
+}
