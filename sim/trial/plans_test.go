@@ -1,49 +1,172 @@
 package trial
 
 import (
+	"encoding"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
+	"strings"
 	"testing"
+
+	"millrace/node/host/mutant"
 )
 
-// TestPlans runs the plans that found bugs once more. Each is named by what it found; other code may take other ways
-// with it, so it is no proof that the bug stays away, but a seed that has found something is worth more than a fresh one.
-// A shrunk plan may have too few crashes to show anything: then it is the whole one that is kept.
-func TestPlans(t *testing.T) {
-	names, err := filepath.Glob("testdata/*.plan")
-	if err != nil || len(names) == 0 {
+var update = flag.Bool("update", false, "rewrite the plans in testdata in compact form")
+
+// storedPlan is a plan in testdata.
+type storedPlan struct {
+	*Plan
+	name, path, text string
+}
+
+func storedPlans(t *testing.T) (plans []storedPlan) {
+	t.Helper()
+	paths, err := filepath.Glob("testdata/*.plan")
+	if err != nil || len(paths) == 0 {
 		t.Fatalf("no plans: %v", err)
 	}
-	if testing.Short() { // under the race detector, which sees one task at a time here
-		names = names[:len(names)/8+1]
-	}
-	for _, name := range names {
-		text, err := os.ReadFile(name)
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
 		p, err := ReadPlan(text)
 		if err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Fatalf("%s: %v", path, err)
+		}
+		plans = append(plans, storedPlan{p, strings.TrimSuffix(filepath.Base(path), ".plan"), path, string(text)})
+	}
+	return plans
+}
+
+// pair is a line of testdata/pairs.txt: a planted bug, and the check that it must violate in a stored plan.
+type pair struct{ mutant, check, relation string }
+
+// storedPairs returns the pairs by the names of their plans.
+func storedPairs(t *testing.T) map[string]pair {
+	t.Helper()
+	text, err := os.ReadFile("testdata/pairs.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	pairs := make(map[string]pair)
+	for line := range strings.Lines(string(text)) {
+		f := strings.Fields(line)
+		if len(f) == 0 || f[0][0] == '#' {
 			continue
 		}
-		if r := Run(p.Seed, Options{Plan: p}); r.Err != nil {
-			t.Errorf("%s: %v", name, r.Err)
+		if _, twice := pairs[f[0]]; twice || len(f) != 4 {
+			t.Fatalf("pairs.txt: %q: want one line of four columns for each plan", line)
+		}
+		pairs[f[0]] = pair{f[1], f[2], f[3]}
+	}
+	return pairs
+}
+
+// TestPlans runs the stored plans. TestMutantsOfPlans shows that each can still fail.
+func TestPlans(t *testing.T) {
+	for _, p := range storedPlans(t) {
+		// One node with transactions, and a cluster with reassignments and membership changes.
+		if testing.Short() && p.name != "marker-beside-the-groups" && p.name != "one-voter-left" {
+			continue
+		}
+		t.Run(p.name, func(t *testing.T) {
+			if r := Run(p.Seed, Options{Plan: p.Plan}); r.Err != nil {
+				t.Error(r.Err)
+			}
+		})
+	}
+}
+
+func TestPlansArePaired(t *testing.T) {
+	pairs := storedPairs(t)
+	for _, p := range storedPlans(t) {
+		x, ok := pairs[p.name]
+		switch {
+		case !ok:
+			t.Errorf("pairs.txt has no planted bug for %s; see testdata/README.md", p.name)
+		case !slices.ContainsFunc(mutant.All(), func(m mutant.Mutant) bool { return m.Name == x.mutant }):
+			t.Errorf("%s: there is no planted bug %q", p.name, x.mutant)
+		case !slices.Contains([]string{"original", "related", "same-check", "other"}, x.relation):
+			t.Errorf("%s: unknown relation %q", p.name, x.relation)
+		}
+		delete(pairs, p.name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(pairs)) {
+		t.Errorf("pairs.txt lists %s, which is not in testdata", name)
+	}
+}
+
+func TestPlansAreCompact(t *testing.T) {
+	for _, p := range storedPlans(t) {
+		if *update {
+			p.store(t, p.Plan)
+		} else if p.text != compact(p.Plan) {
+			t.Errorf("%s is not in compact form: run go test ./sim/trial -run PlansAreCompact -update", p.path)
 		}
 	}
 }
 
-// TestPlansSurviveWriting: what is read back is what was drawn, so that a plan runs as the seed did.
+// TestPlansSurviveWriting checks that a plan reads back unchanged from the full and from the compact form.
 func TestPlansSurviveWriting(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range sample(200, 20) {
 		p := Draw(seed)
-		q, err := ReadPlan([]byte(p.String()))
-		if err != nil || !reflect.DeepEqual(p, q) {
-			t.Fatalf("seed %d: %v\n%s\n%s", seed, err, p, q)
+		for _, text := range []string{p.String(), compact(p)} {
+			if q, err := ReadPlan([]byte(text)); err != nil || !reflect.DeepEqual(p, q) {
+				t.Fatalf("seed %d: read back with error %v:\n%s\nwant\n%s", seed, err, q, p)
+			}
 		}
 	}
 	if _, err := ReadPlan([]byte(`{"Nodes": 3, "Faults": [{"Kind": "pause", "From": [4]}]}`)); err == nil {
-		t.Error("a fault of a node that is not there was read")
+		t.Error("a fault of a node that does not exist was accepted")
 	}
+}
+
+func (p storedPlan) store(t *testing.T, plan *Plan) {
+	t.Helper()
+	if err := os.WriteFile(p.path, []byte(compact(plan)), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// compact formats a plan without zero values, with a line for each field and for each element of a list.
+func compact(p *Plan) string {
+	return "{\n" + strings.Join(compactFields(reflect.ValueOf(*p), true), ",\n") + "\n}\n"
+}
+
+func compactFields(v reflect.Value, top bool) (fields []string) {
+	for _, f := range reflect.VisibleFields(v.Type()) {
+		if x := v.FieldByIndex(f.Index); !f.Anonymous && !x.IsZero() {
+			fields = append(fields, fmt.Sprintf("%q: %s", f.Name, compactValue(x, top)))
+		}
+	}
+	return fields
+}
+
+func compactValue(v reflect.Value, top bool) string {
+	v = reflect.Indirect(v)
+	_, text := v.Interface().(encoding.TextMarshaler)
+	switch {
+	case v.Kind() == reflect.Struct && !text:
+		return "{" + strings.Join(compactFields(v, false), ", ") + "}"
+	case v.Kind() == reflect.Slice:
+		var list []string
+		for _, x := range v.Seq2() {
+			list = append(list, compactValue(x, false))
+		}
+		if top {
+			return "[\n  " + strings.Join(list, ",\n  ") + "]"
+		}
+		return "[" + strings.Join(list, ", ") + "]"
+	}
+	b, err := json.Marshal(v.Interface())
+	if err != nil {
+		panic(err)
+	}
+	return string(b)
 }

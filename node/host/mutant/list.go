@@ -11,7 +11,7 @@ func All() []Mutant {
 	for i, m := range planted {
 		all[i] = Mutant{Name: m.name, Alters: m.alters, Room: slices.Contains(unitTested, m.name), Moves: moves(m.name)}
 	}
-	return all
+	return append(all, harness...)
 }
 
 func moves(name string) bool {
