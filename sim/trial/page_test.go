@@ -2,24 +2,23 @@ package trial
 
 import (
 	"os"
-	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
 
-// thePage is docs/simulation.md.
-func thePage(t *testing.T) string {
+func readPage(t *testing.T, path string) string {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/simulation.md")
+	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return string(text)
 }
 
-// TestPageOfScenarios runs the scenario of the page, and looks there for every actor, fault and plan.
+// TestPageOfScenarios runs the scenario in the manual, and checks that the page names every kind of actor and fault.
 func TestPageOfScenarios(t *testing.T) {
-	_, section, _ := strings.Cut(thePage(t), "\n## Writing a scenario\n")
+	_, section, _ := strings.Cut(readPage(t, "../../docs/simulation.md"), "\n## Writing a scenario\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	_, text, _ := strings.Cut(section, "```json\n")
 	text, _, _ = strings.Cut(text, "```")
@@ -38,21 +37,22 @@ func TestPageOfScenarios(t *testing.T) {
 	}
 }
 
-// TestPageOfPlans looks for every plan that found a bug in the table beside it.
+// TestPageOfChecks checks that the page defines every check number that a failure report can show.
+func TestPageOfChecks(t *testing.T) {
+	page := readPage(t, "../../docs/internals/simulator-checks.md")
+	for _, check := range regexp.MustCompile(`\b[DTM]\d+\b`).FindAllString(readPage(t, "../story/meaning.go"), -1) {
+		if !regexp.MustCompile(`(?m)^\| [^|]*\b` + check + `\b`).MatchString(page) {
+			t.Errorf("the page has no row for check %s", check)
+		}
+	}
+}
+
+// TestPageOfPlans checks that testdata/README.md describes every stored plan.
 func TestPageOfPlans(t *testing.T) {
-	text, err := os.ReadFile("testdata/README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	page := string(text)
-	names, err := filepath.Glob("testdata/*.plan")
-	if err != nil || len(names) == 0 {
-		t.Fatalf("no plans: %v", err)
-	}
-	for _, name := range names {
-		name = strings.TrimSuffix(filepath.Base(name), ".plan")
-		if !strings.Contains(page, "\n| `"+name+"` |") {
-			t.Errorf("the page does not tell of the plan %s", name)
+	page := readPage(t, "testdata/README.md")
+	for _, p := range storedPlans(t) {
+		if !strings.Contains(page, "\n| `"+p.name+"` |") {
+			t.Errorf("the README does not describe the plan %s", p.name)
 		}
 	}
 }
