@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"millrace/net/wire"
+	"millrace/node/internal/core"
 )
 
 // What follows holds answers to what Apache Kafka 4.3.1 gave to the same requests; cmd/dev/oracle asks both.
@@ -42,8 +43,8 @@ func TestRefusalsAreKafkas(t *testing.T) {
 			topic.Configs = []wire.CreateTopicsRequestCreatableTopicConfig{{Name: "min.compaction.lag.ms", Value: &least}, {Name: "max.compaction.lag.ms", Value: &most}}
 		}, wire.ErrInvalidConfig, "conflict topic config setting min.compaction.lag.ms (10) > max.compaction.lag.ms (5)"},
 	} {
-		if a := create(c.change); a.ErrorCode != c.code || orEmpty(a.ErrorMessage) != c.message {
-			t.Errorf("%v %q, want %v %q", a.ErrorCode, orEmpty(a.ErrorMessage), c.code, c.message)
+		if a := create(c.change); a.ErrorCode != c.code || core.StringValue(a.ErrorMessage) != c.message {
+			t.Errorf("%v %q, want %v %q", a.ErrorCode, core.StringValue(a.ErrorMessage), c.code, c.message)
 		}
 	}
 }
@@ -83,10 +84,10 @@ func TestRefusedRecordsAreNamedInKafkasWords(t *testing.T) {
 	const why = "Compacted topic cannot accept message without key in topic partition t-0"
 	want := "One or more records have been rejected due to 2 record errors in total, and only showing the first three errors at most: " +
 		"[RecordError(batchIndex=0, message='" + why + "'), RecordError(batchIndex=1, message='" + why + "')]"
-	if a.ErrorCode != wire.ErrInvalidRecord || orEmpty(a.ErrorMessage) != want || a.LogStartOffset != 0 {
-		t.Errorf("%v, log start %d: %s", a.ErrorCode, a.LogStartOffset, orEmpty(a.ErrorMessage))
+	if a.ErrorCode != wire.ErrInvalidRecord || core.StringValue(a.ErrorMessage) != want || a.LogStartOffset != 0 {
+		t.Errorf("%v, log start %d: %s", a.ErrorCode, a.LogStartOffset, core.StringValue(a.ErrorMessage))
 	}
-	if len(a.RecordErrors) != 2 || orEmpty(a.RecordErrors[1].BatchIndexErrorMessage) != why {
+	if len(a.RecordErrors) != 2 || core.StringValue(a.RecordErrors[1].BatchIndexErrorMessage) != why {
 		t.Errorf("records: %+v", a.RecordErrors)
 	}
 	q := produceRequest("t", -1, []byte{1, 2, 3})
@@ -134,11 +135,11 @@ func TestDynamicConfigsOfAllKinds(t *testing.T) {
 		source    int8
 		synonyms  int
 	}{{"5000", false, 3, 2}, {"", true, 3, 1}} {
-		if c := a[0].Configs[i]; orEmpty(c.Value) != want.value || c.IsSensitive != want.sensitive || c.ConfigSource != want.source || len(c.Synonyms) != want.synonyms {
+		if c := a[0].Configs[i]; core.StringValue(c.Value) != want.value || c.IsSensitive != want.sensitive || c.ConfigSource != want.source || len(c.Synonyms) != want.synonyms {
 			t.Errorf("%s: %+v", c.Name, c)
 		}
 	}
-	if c := a[1].Configs[0]; len(a[1].Configs) != 3 || orEmpty(c.Value) != "5000" || c.ConfigSource != 7 {
+	if c := a[1].Configs[0]; len(a[1].Configs) != 3 || core.StringValue(c.Value) != "5000" || c.ConfigSource != 7 {
 		t.Errorf("client metrics: %+v", a[1].Configs)
 	}
 	resources := ask[*wire.ListConfigResourcesResponse](r, wire.NewListConfigResourcesRequest(), 0).ConfigResources
@@ -151,7 +152,7 @@ func TestDynamicConfigsOfAllKinds(t *testing.T) {
 func TestMeantBroker(t *testing.T) {
 	b := newBroker(t)
 	r := dialRaw(t, b)
-	own, other, empty := b.set.Catalog().ClusterID, "other", ""
+	own, other, empty := b.core.Store.Catalog().ClusterID, "other", ""
 	for _, c := range []struct {
 		cluster *string
 		node    int32

@@ -9,6 +9,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/config"
+	"millrace/node/internal/core"
 )
 
 func TestAudit(t *testing.T) {
@@ -30,17 +31,17 @@ func TestAudit(t *testing.T) {
 	makeTopic(t, newClient(t, b), "orders", 2)
 	admin, stranger := dialFrom(t, b, adminHost), dialFrom(t, b, strangerHost)
 	for _, r := range []wire.IncrementalAlterConfigsRequestAlterConfigsResource{
-		{ResourceType: 2, ResourceName: "orders", Configs: []wire.IncrementalAlterConfigsRequestAlterableConfig{{Name: "retention.ms", Value: text("5000")}}},
-		{ResourceType: 4, Configs: []wire.IncrementalAlterConfigsRequestAlterableConfig{{Name: "my.plugin.key", Value: text("hunter2")}}},
+		{ResourceType: 2, ResourceName: "orders", Configs: []wire.IncrementalAlterConfigsRequestAlterableConfig{{Name: "retention.ms", Value: core.NullString("5000")}}},
+		{ResourceType: 4, Configs: []wire.IncrementalAlterConfigsRequestAlterableConfig{{Name: "my.plugin.key", Value: core.NullString("hunter2")}}},
 	} {
 		a := ask[*wire.IncrementalAlterConfigsResponse](admin, &wire.IncrementalAlterConfigsRequest{Resources: []wire.IncrementalAlterConfigsRequestAlterConfigsResource{r}}, 1)
 		if a.Responses[0].ErrorCode != wire.ErrNone {
 			t.Errorf("%+v: %v", r, *a.Responses[0].ErrorMessage)
 		}
 	}
-	ask[*wire.CreateAclsResponse](admin, asking{name: secret}.request(b.lookup(wire.KeyCreateAcls)), 3)
+	ask[*wire.CreateAclsResponse](admin, asking{name: secret}.request(routeOf(wire.KeyCreateAcls)), 3)
 	for range 50 {
-		ask[*wire.ProduceResponse](stranger, asking{name: "orders"}.request(b.lookup(wire.KeyProduce)), 9)
+		ask[*wire.ProduceResponse](stranger, asking{name: "orders"}.request(routeOf(wire.KeyProduce)), 9)
 	}
 	stop()
 	var got []string
@@ -77,7 +78,7 @@ func TestAuditIsBounded(t *testing.T) {
 	for i := range 5 {
 		q := &wire.MetadataRequest{}
 		for j := range 20 {
-			q.Topics = append(q.Topics, wire.MetadataRequestTopic{Name: text(fmt.Sprint(i, j, strings.Repeat("x", 30_000)))})
+			q.Topics = append(q.Topics, wire.MetadataRequestTopic{Name: core.NullString(fmt.Sprint(i, j, strings.Repeat("x", 30_000)))})
 		}
 		ask[*wire.MetadataResponse](stranger, q, 9)
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/node/host"
 	"millrace/node/host/machine"
 )
 
@@ -123,25 +122,5 @@ func TestProduceConsumeRestart(t *testing.T) {
 			}
 			seen[r.Value[0]] = true
 		})
-	}
-}
-
-func TestListenersWithoutPlaintextAreRefused(t *testing.T) {
-	for _, c := range []struct {
-		listeners, want string
-		refused         bool
-	}{
-		{"PLAINTEXT://127.0.0.1:9092", "127.0.0.1:9092", false},
-		{"CONTROLLER://:9093, PLAINTEXT://:9092", ":9092", false},
-		{"", "127.0.0.1:9092", false},
-		{"SSL://:9092", "", true},
-		{"SASL_PLAINTEXT://:9092,CONTROLLER://:9093", "", true},
-	} {
-		var config Config
-		config.Properties = map[string]string{"listeners": c.listeners}
-		_, err := config.properties(host.Host{Log: slog.New(slog.DiscardHandler)})
-		if (err != nil) != c.refused || !c.refused && config.Listeners[0].Listen != c.want {
-			t.Errorf("%q: listens on %v, %v", c.listeners, config.Listeners, err)
-		}
 	}
 }

@@ -35,7 +35,7 @@ func startCluster(t *testing.T, n int, properties map[string]string, changes ...
 	addresses := ports.For(t, 2*n)
 	var peers []Peer
 	for i := range nodes {
-		peers = append(peers, Peer{int32(i + 1), addresses[i]})
+		peers = append(peers, Peer{Node: int32(i + 1), Addr: addresses[i]})
 	}
 	for i := range nodes {
 		c := testConfig()

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/net/wire"
+	"millrace/node/internal/core"
 	"millrace/node/store"
 )
 
@@ -50,8 +51,8 @@ func changeConfigs(t *testing.T) error {
 	}
 	q := wire.NewDescribeConfigsRequest()
 	q.Resources = []wire.DescribeConfigsRequestResource{{ResourceType: 2, ResourceName: "t", ConfigurationKeys: []string{"retention.ms"}}}
-	if c := ask[*wire.DescribeConfigsResponse](r, q, 4).Results[0].Configs[0]; orEmpty(c.Value) != "5000000" || c.ConfigSource != 1 {
-		return fmt.Errorf("retention.ms is %s from %d", orEmpty(c.Value), c.ConfigSource)
+	if c := ask[*wire.DescribeConfigsResponse](r, q, 4).Results[0].Configs[0]; core.StringValue(c.Value) != "5000000" || c.ConfigSource != 1 {
+		return fmt.Errorf("retention.ms is %s from %d", core.StringValue(c.Value), c.ConfigSource)
 	}
 	return nil
 }
@@ -66,7 +67,7 @@ func alterConfig(r *rawConn, kind int8, name, config, value string) error {
 	}
 	a := ask[*wire.IncrementalAlterConfigsResponse](r, q, 1).Responses[0]
 	if a.ErrorCode != wire.ErrNone {
-		return fmt.Errorf("%s=%s: %v %s", config, value, a.ErrorCode, orEmpty(a.ErrorMessage))
+		return fmt.Errorf("%s=%s: %v %s", config, value, a.ErrorCode, core.StringValue(a.ErrorMessage))
 	}
 	return nil
 }
@@ -96,7 +97,7 @@ func TestConnectionBoundsChangeAtRuntime(t *testing.T) {
 			t.Errorf("after %s=%s a connection more is let in", step.config, step.value)
 		}
 		other.conn.Close()
-		for b.server.Numbers.Connections.Load() > 1 {
+		for b.core.Server.Numbers.Connections.Load() > 1 {
 			time.Sleep(time.Millisecond)
 		}
 	}
@@ -128,13 +129,13 @@ func TestCleaningChangesAtRuntime(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for ctx := testContext(t); b.set.Cleaned().Removed.Load() < 2; time.Sleep(time.Millisecond) {
+	for ctx := testContext(t); b.core.Store.Cleaned().Removed.Load() < 2; time.Sleep(time.Millisecond) {
 		if ctx.Err() != nil {
 			t.Fatal("nothing was compacted")
 		}
 	}
 	want := store.Cleaning{Every: 10 * time.Millisecond, Rate: 1e9, Memory: 2 << 20, Threads: 2}
-	if got := b.cleaning(b.set.Catalog()); got != want {
+	if got := b.core.StoreOptions().Cleaning(b.core.Store.Catalog()); got != want {
 		t.Errorf("%+v is in force, want %+v", got, want)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"millrace/net/wire"
+	"millrace/node/internal/core"
 )
 
 // epochEndAt asks where an epoch of partition 0 ends.
@@ -30,14 +31,14 @@ func TestThePresentEpochEndsWhereTheLogDoes(t *testing.T) {
 	makeTopic(t, newClient(t, b), "t", 1)
 	r := dialRaw(t, b)
 	ask[*wire.ProduceResponse](r, produceRequest("t", -1, rawBatch(3, nil)), 9)
-	topic, _ := b.set.Catalog().Topic("t")
-	first := b.cluster.leadership(b.cluster.present(b.set.Catalog()), topic, 0).epoch
+	topic, _ := b.core.Store.Catalog().Topic("t")
+	first := b.core.Cluster.Leadership(b.core.Cluster.LiveBrokers(b.core.Store.Catalog()), topic, 0).Epoch
 	stop()
 	for range 2 { // so that there is an epoch without records between
 		b, stop = startBroker(t, dir, testConfig())
-		topic, _ = b.set.Catalog().Topic("t")
+		topic, _ = b.core.Store.Catalog().Topic("t")
 		r = dialRaw(t, b)
-		now := b.cluster.leadership(b.cluster.present(b.set.Catalog()), topic, 0).epoch
+		now := b.core.Cluster.Leadership(b.core.Cluster.LiveBrokers(b.core.Store.Catalog()), topic, 0).Epoch
 		for _, c := range []struct {
 			asked, epoch int32
 			end          int64
@@ -64,8 +65,8 @@ func TestADivergingFetchTellsTheOffsetsOfTheLog(t *testing.T) {
 	makeTopic(t, newClient(t, b), "t", 1)
 	r := dialRaw(t, b)
 	ask[*wire.ProduceResponse](r, produceRequest("t", -1, rawBatch(3, nil)), 9)
-	topic, _ := b.set.Catalog().Topic("t")
-	epoch := b.cluster.leadership(b.cluster.present(b.set.Catalog()), topic, 0).epoch
+	topic, _ := b.core.Store.Catalog().Topic("t")
+	epoch := b.core.Cluster.Leadership(b.core.Cluster.LiveBrokers(b.core.Store.Catalog()), topic, 0).Epoch
 	q := fetchRequest("t", 5, 0)
 	q.Topics[0].Partitions[0].LastFetchedEpoch = epoch
 	a := ask[*wire.FetchResponse](r, q, 12).Responses[0].Partitions[0]
@@ -80,7 +81,7 @@ func TestADivergingFetchTellsTheOffsetsOfTheLog(t *testing.T) {
 // TestTopicsOfOtherCoordinatorsAreNotCreatedOnTheWay asks for the metadata of topics that no client makes by accident.
 func TestTopicsOfOtherCoordinatorsAreNotCreatedOnTheWay(t *testing.T) {
 	r := dialRaw(t, newBroker(t))
-	for _, name := range []string{transactionsTopic, shareTopic} {
+	for _, name := range []string{core.TransactionsTopic, core.ShareTopic} {
 		q := wire.NewMetadataRequest()
 		q.AllowAutoTopicCreation = true
 		q.Topics = []wire.MetadataRequestTopic{{Name: &name}}

@@ -1,111 +1,53 @@
 package node
 
 import (
-	"fmt"
-
 	"millrace/net/wire"
-	"millrace/node/catalog"
-	"millrace/node/level"
-	"millrace/node/ordered"
+	"millrace/node/internal/admin"
+	"millrace/node/internal/core"
+	"millrace/node/internal/groups"
+	"millrace/node/internal/reassignment"
+	"millrace/node/internal/records"
+	"millrace/node/internal/security"
+	"millrace/node/internal/transactions"
 )
 
-// feature is something that a whole cluster has or has not, with the levels that this release knows (KIP-584). What
-// finalizes a level is a command of the catalog.
-type feature struct {
-	name     string
-	min, max int16
-	// level is what the feature has as long as nobody has finalized another one, least what it keeps at least.
-	level, least int16
+// features holds the features that other features or this package call directly.
+type features struct {
+	groups       *groups.Service
+	transactions *transactions.Service
+	records      *records.Service
+	reassignment *reassignment.Service
+	admin        *admin.Service
 }
 
-// metadataVersion is Kafka's level for the release that is compared with.
-const metadataVersion = 33
-
-// featuresAt are those that mean something at a level of the cluster.
-func featuresAt(at level.Level) []feature {
-	all := []feature{
-		{"group.version", 0, 1, 1, 1}, // consumer groups of KIP-848, which cannot be turned off
-		{level.Feature, int16(level.One), int16(level.Newest), int16(level.One), int16(level.One)},
-		{"metadata.version", 7, metadataVersion, metadataVersion, metadataVersion}, // tools look for it; nothing here depends on it
-		{transactionFeature, 0, 0, 0, 0}, // there are no transactions
+// create returns all features of a broker. They start in this order and stop in the reverse order. The order is part of
+// every simulator trace, so a new feature goes last.
+func (f *features) create(b *core.Broker) []core.Feature {
+	f.groups = groups.New(b)
+	f.transactions = transactions.New(b, f.groups)
+	f.records = records.New(b, f.transactions)
+	f.reassignment = reassignment.New(b)
+	f.admin = admin.New(b, f.groups, f.reassignment)
+	return []core.Feature{
+		f.records.Feature,
+		{Name: "quotas", Start: b.StartQuotas},
+		f.groups.Feature,
+		f.transactions.Feature,
+		f.reassignment.Feature,
+		f.admin.Feature,
+		security.New(b).Feature,
 	}
-	if at >= level.Two {
-		all[3] = feature{transactionFeature, 0, 2, 2, 1}
+}
+
+// routes returns the routes of all features, sorted by API key.
+func routes() []core.Route { return core.Routes(new(features).create(&core.Broker{})) }
+
+// Served returns the APIs that a broker serves, sorted by key, with the versions that it supports.
+func Served() []wire.API {
+	var all []wire.API
+	for _, r := range routes() {
+		r.API.Min, r.API.Max = r.Min, r.Max
+		all = append(all, r.API)
 	}
 	return all
-}
-
-// transactionFeature says which version of the protocol of transactions clients speak: from 2 on that of KIP-890.
-const transactionFeature = "transaction.version"
-
-// current is the level that is in force.
-func (f feature) current(image *catalog.Image) int16 {
-	if level, ok := image.Features.Get(ordered.String(f.name)); ok {
-		return level
-	}
-	return f.level
-}
-
-func findFeature(name string, at level.Level) (feature, bool) {
-	for _, f := range featuresAt(at) {
-		if f.name == name {
-			return f, true
-		}
-	}
-	return feature{}, false
-}
-
-// Kinds of updates.
-const (
-	featureUpgrade         int8 = 1
-	featureSafeDowngrade   int8 = 2
-	featureUnsafeDowngrade int8 = 3
-)
-
-// checkFeature says why a feature cannot get a level, in Kafka's words; "" when it can.
-func checkFeature(image *catalog.Image, node int32, name string, to int16, kind int8) string {
-	fail := func(format string, args ...any) string {
-		return fmt.Sprintf("Invalid update version %d for feature %s. %s", to, name, fmt.Sprintf(format, args...))
-	}
-	f, known := findFeature(name, image.Level())
-	switch {
-	case kind < featureUpgrade || kind > featureUnsafeDowngrade:
-		return fail("The controller does not support the given upgrade type.")
-	case to < 0:
-		return fail("A feature version cannot be less than 0.")
-	case !known && to == 0:
-		return fail("Feature %s not found.", name)
-	case !known:
-		return fail("Local controller %d does not support this feature.", node)
-	case to < f.min || to > f.max:
-		return fail("Local controller %d only supports versions %d-%d", node, f.min, f.max)
-	case to < f.current(image) && name == level.Feature:
-		return fail("The level of a cluster never falls: its data is written for programs that know it.")
-	case to < f.current(image) && kind == featureUpgrade:
-		return fail("Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.")
-	case to < f.least:
-		return fail("This feature cannot be turned off.")
-	}
-	return ""
-}
-
-// tellFeatures fills in what ApiVersions says of features. Before version 4 a feature whose lowest level is 0 cannot be
-// told.
-func (b *Broker) tellFeatures(a *wire.ApiVersionsResponse, image *catalog.Image, version int16) {
-	for _, f := range featuresAt(b.set.Level()) {
-		if f.name == level.Feature {
-			f.max = int16(b.set.Knows(b.config.NodeID, 0))
-		}
-		if f.min > 0 || version >= 4 {
-			a.SupportedFeatures = append(a.SupportedFeatures, wire.ApiVersionsResponseSupportedFeatureKey{
-				Name: f.name, MinVersion: f.min, MaxVersion: f.max,
-			})
-		}
-		if level := f.current(image); level > 0 {
-			a.FinalizedFeatures = append(a.FinalizedFeatures, wire.ApiVersionsResponseFinalizedFeatureKey{
-				Name: f.name, MaxVersionLevel: level, MinVersionLevel: level,
-			})
-		}
-	}
-	a.FinalizedFeaturesEpoch = int64(image.Index)
 }

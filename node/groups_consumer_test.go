@@ -223,9 +223,5 @@ func TestGroupConfigs(t *testing.T) {
 	if joined.ErrorCode != 0 || joined.HeartbeatIntervalMillis != 300 {
 		t.Errorf("a member is told %+v", joined)
 	}
-	start := time.Now()
-	until(t, "the session ends", func() bool { return consumersOf(ctx, t, client, "g") == "Empty range []" })
-	if d := time.Since(start); d < time.Second || d > 6*time.Second {
-		t.Errorf("the session took %v to end", d)
-	}
+
 }

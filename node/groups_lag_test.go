@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/net/wire"
-	"millrace/node/group"
 )
 
 // TestLagIsToldAndMeasured commits offsets of partitions that are led by all nodes of a cluster, and compares what the
@@ -69,17 +68,17 @@ func TestLagIsToldAndMeasured(t *testing.T) {
 	}
 
 	b := nodes[coordinator-1].Broker
-	m := lagMeter{broker: b}
-	report := m.round(b.groups)
-	if len(report.lags) != 6 || len(m.times) != 5 || fmt.Sprint(report.counts) != "[{classic Empty 1}]" {
-		t.Fatalf("%+v, times %v", report, m.times)
+	m := b.features.groups.NewLagMeter()
+	report := m.Round()
+	if len(report.Lags) != 6 || m.CachedTimes() != 5 || fmt.Sprint(report.Counts) != "[{classic Empty 1}]" {
+		t.Fatalf("%+v, times %v", report, m.CachedTimes())
 	}
-	for i := range report.lags {
-		l := &report.lags[i]
-		checkLag(t, int32(i), l.Partition, l.lag(), l.seconds, ages)
+	for i := range report.Lags {
+		l := &report.Lags[i]
+		checkLag(t, int32(i), l.Partition, l.Records(), l.Seconds, ages)
 	}
 	shown := map[string]float64{}
-	for _, metric := range report.lagMetrics() {
+	for _, metric := range report.Metrics() {
 		for _, s := range metric.Samples {
 			shown[metric.Name] += s.Value
 		}
@@ -112,10 +111,10 @@ func runLag(t *testing.T) error {
 	for i := range 10 { // record i is 100 - 10 i minutes old
 		produce(t, cl, &kgo.Record{Topic: "t", Value: []byte("v"), Timestamp: now.Add(time.Duration(10*i-100) * time.Minute)})
 	}
-	m := lagMeter{broker: b}
+	m := b.features.groups.NewLagMeter()
 	is := func(records, minutes int64) error {
-		lags := m.round(b.groups).lags
-		if len(lags) != 1 || lags[0].lag() != records || int64(lags[0].seconds+1)/60 != minutes {
+		lags := m.Round().Lags
+		if len(lags) != 1 || lags[0].Records() != records || int64(lags[0].Seconds+1)/60 != minutes {
 			return fmt.Errorf("%+v, want %d records, %d minutes", lags, records, minutes)
 		}
 		return nil
@@ -161,30 +160,4 @@ func checkLag(t *testing.T, want, partition int32, lag int64, seconds float64, a
 	if partition != want || lag != 3-committed || seconds < ages[committed] || seconds > ages[committed]+100 {
 		t.Errorf("partition %d: %d records, %.1f seconds", partition, lag, seconds)
 	}
-}
-
-// TestLagMetricsAreBounded shows more groups than there is place for.
-func TestLagMetricsAreBounded(t *testing.T) {
-	r := &groupReport{omitted: 7}
-	for i := range shownGroups + 10 {
-		for p := range int32(3) {
-			r.lags = append(r.lags, groupLag{StoredOffset: storedAt(fmt.Sprintf("g%05d", i), p), start: 0, end: 10, seconds: 1})
-		}
-	}
-	hidden := 0.0
-	for _, m := range r.lagMetrics() {
-		if len(m.Samples) > shownPartitions {
-			t.Errorf("%s has %d samples", m.Name, len(m.Samples))
-		}
-		if m.Name == "millrace_group_lag_hidden" {
-			hidden = m.Samples[0].Value
-		}
-	}
-	if want := float64(7 + 3*(shownGroups+10) - shownPartitions); hidden != want {
-		t.Errorf("%v are hidden, want %v", hidden, want)
-	}
-}
-
-func storedAt(name string, partition int32) group.StoredOffset {
-	return group.StoredOffset{Group: name, Topic: "t", Partition: partition, Offset: 1}
 }

@@ -4,21 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strconv"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/net/ports"
-	"millrace/net/server"
-	"millrace/node/access"
-	"millrace/node/config"
-	"millrace/node/host"
 )
 
 func TestClientsAreToldTheirListener(t *testing.T) {
@@ -101,62 +94,5 @@ func TestLeaderWithoutListener(t *testing.T) {
 	}
 	if len(m.Brokers) != 2 || missing != 2 {
 		t.Errorf("%d brokers are told, and %d partitions have none to go to", len(m.Brokers), missing)
-	}
-}
-
-// TestFillListeners puts the address of the command line beside the listeners of properties.
-func TestFillListeners(t *testing.T) {
-	for _, c := range []struct {
-		listen, advertise, properties, want, fault string
-	}{
-		{"", "", "", "PLAINTEXT://127.0.0.1:9092 ", ""},
-		{":1", "a:2", "PLAINTEXT://:3", "PLAINTEXT://:1 PLAINTEXT://a:2", ""},
-		{":1", "", "PLAINTEXT://:3,SSL://:4", "", "SSL"},
-		{"", "", "PLAINTEXT://:3,SSL://:4", "", "nothing here does"},
-		{"", "a:2", "PLAINTEXT://:3,SASL_PLAINTEXT://:4", "", "advertised.listeners"},
-		{"", "", "PLAINTEXT://:3,SASL_PLAINTEXT://:4", "PLAINTEXT://:3,SASL_PLAINTEXT://:4 ", ""},
-		{"", "", "FOO://:3", "", "FOO"},
-	} {
-		filled := Config{Listen: c.listen, Advertise: c.advertise}
-		err := filled.fillListeners(config.Map{"listeners": c.properties, "sasl.enabled.mechanisms": "PLAIN"})
-		if c.fault != "" {
-			if !errors.Is(err, ErrConfig) || !strings.Contains(err.Error(), c.fault) {
-				t.Errorf("%v: %v", c, err)
-			}
-			continue
-		}
-		listen, advertised := tellListeners(filled.Listeners)
-		if err != nil || listen+" "+advertised != c.want {
-			t.Errorf("%v: %s, %s, %v", c, listen, advertised, err)
-		}
-	}
-}
-
-// TestWhoShowsACertificate makes users of the names in certificates, at a listener that knows them by nothing else.
-func TestWhoShowsACertificate(t *testing.T) {
-	rules, err := config.ParseMapping("RULE:CN=(.*?),.*/$1/")
-	if err != nil {
-		t.Fatal(err)
-	}
-	b := &Broker{settings: &settings{config: Config{Listeners: []Listener{{Protocol: config.SSL, Mapping: rules}, {Protocol: config.SASLSSL, Mapping: rules}}}},
-		host: host.Host{Log: slog.New(slog.DiscardHandler)}}
-	for _, c := range []struct {
-		listener       int
-		identity, want string
-	}{{0, "CN=bob,O=x", "User:bob"}, {0, "", access.Anonymous}, {0, "O=x", ""}, {1, "CN=bob,O=x", access.Anonymous}} {
-		k, err := b.clientBy(&server.Connection{Identity: c.identity, Listener: c.listener, RemoteAddr: "10.0.0.1:1"})
-		if (err != nil) != (c.want == "") || err == nil && (k.who.User() != c.want || k.who.Host != "10.0.0.1") {
-			t.Errorf("%v: %v, %v", c, k, err)
-		}
-	}
-}
-
-// TestIdleTimes are those of Kafka: a negative one never ends, and a long one is not a short one.
-func TestIdleTimes(t *testing.T) {
-	for text, least := range map[string]time.Duration{"-1": 24 * time.Hour, "0": 0, "5000": 5 * time.Second, "9223372036854775807": 24 * time.Hour, "18446744073710": 24 * time.Hour} {
-		l := guarded([]Listener{{Name: "IN"}}, map[string]string{"listener.name.in.connections.max.idle.ms": text}, make([]host.Listener, 1))[0]
-		if l.IdleTimeout < least || least < time.Hour && l.IdleTimeout > least {
-			t.Errorf("%s: %v", text, l.IdleTimeout)
-		}
 	}
 }

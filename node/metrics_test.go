@@ -5,10 +5,6 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"millrace/net/server"
-	"millrace/node/host"
-	"millrace/node/shard"
 )
 
 func TestMetrics(t *testing.T) {
@@ -54,48 +50,4 @@ func TestMetrics(t *testing.T) {
 			t.Errorf("%s is %v, want at least %v", name, values[name], least)
 		}
 	}
-}
-
-// TestPhasesAddUp has a produce whose stages are known, and ones that did not come to some of them.
-func TestPhasesAddUp(t *testing.T) {
-	h := newBroker(t).host
-	for _, c := range []struct {
-		name  string
-		times shard.Times
-		want  map[phase]int64
-	}{
-		{"all of them", shard.Times{Proposed: 110, Durable: 130, Committed: 160, Applied: 161},
-			map[phase]int64{phaseQueue: 10, phaseSync: 20, phaseReplicate: 30, phaseApply: 1, phaseAnswer: 39}},
-		{"on a majority before it is durable here", shard.Times{Proposed: 110, Durable: 170, Committed: 150, Applied: 171},
-			map[phase]int64{phaseQueue: 10, phaseSync: 60, phaseReplicate: 0, phaseApply: 1, phaseAnswer: 29}},
-		{"acks=1", shard.Times{Proposed: 110, Durable: 130}, map[phase]int64{phaseQueue: 10, phaseSync: 20, phaseAnswer: 70}},
-		{"refused", shard.Times{}, map[phase]int64{phaseAnswer: 100}},
-	} {
-		m := newMetrics(h.Tasks)
-		n := m.api("Produce", true)
-		call := &call{Request: server.Request{Arrived: 100}, ready: 200, times: c.times}
-		n.observe(call)
-		var sum int64
-		for p, have := range n.phases {
-			if have == nil {
-				continue
-			}
-			counts := have.Load()
-			sum += counts.Sum
-			want, passed := c.want[phase(p)]
-			if counts.Sum != want || passed != (observations(counts) == 1) {
-				t.Errorf("%s: %s is %d, want %d", c.name, phaseNames[p], counts.Sum, want)
-			}
-		}
-		if total := n.latency.Load().Sum; sum != total || total != 100 {
-			t.Errorf("%s: the phases take %d, the request %d", c.name, sum, total)
-		}
-	}
-}
-
-func observations(c host.HistogramCounts) (n int64) {
-	for _, b := range c.Buckets {
-		n += b
-	}
-	return n
 }

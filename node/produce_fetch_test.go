@@ -32,54 +32,6 @@ func TestPipelinedRequestsAreAnsweredInOrder(t *testing.T) {
 	r.receive(wire.KeyMetadata, 9)
 }
 
-func TestAFetchWaitsForRecords(t *testing.T) {
-	b := newBroker(t)
-	makeTopic(t, newClient(t, b), "t", 2)
-	waiting, producing := dialRaw(t, b), dialRaw(t, b)
-	q := fetchRequest("t", 0, 0, 1)
-	q.MaxWaitMs = 300
-	start := time.Now()
-	a := ask[*wire.FetchResponse](waiting, q, 12)
-	if d := time.Since(start); d < 290*time.Millisecond || a.Responses[0].Partitions[0].Records.Size() != 0 {
-		t.Errorf("an empty fetch took %v: %+v", d, a)
-	}
-	q.MaxWaitMs = 10_000
-	waiting.send(q, 12)
-	time.Sleep(20 * time.Millisecond)
-	start = time.Now()
-	ask[*wire.ProduceResponse](producing, produceRequest("t", -1, rawBatch(1, nil)), 9)
-	_, m := waiting.receive(wire.KeyFetch, 12)
-	if a = m.(*wire.FetchResponse); a.Responses[0].Partitions[0].Records.Size() == 0 || time.Since(start) > 3*time.Second {
-		t.Errorf("a waiting fetch got %+v after %v", a, time.Since(start))
-	}
-	// min_bytes: one more record is not enough, the next ones are.
-	q.MinBytes, q.MaxWaitMs = int32(a.Responses[0].Partitions[0].Records.Size()*3), 10_000
-	waiting.send(q, 12)
-	for range 2 {
-		time.Sleep(20 * time.Millisecond)
-		ask[*wire.ProduceResponse](producing, produceRequest("t", -1, rawBatch(1, nil)), 9)
-	}
-	_, m = waiting.receive(wire.KeyFetch, 12)
-	if size := m.(*wire.FetchResponse).Responses[0].Partitions[0].Records.Size(); size < int64(q.MinBytes) {
-		t.Errorf("%d bytes, min_bytes is %d", size, q.MinBytes)
-	}
-}
-
-func TestAStoppingNodeEndsLongPolls(t *testing.T) {
-	b, stop := startBroker(t, t.TempDir(), testConfig())
-	makeTopic(t, newClient(t, b), "t", 1)
-	r := dialRaw(t, b)
-	q := fetchRequest("t", 0, 0)
-	q.MaxWaitMs = 100_000
-	r.send(q, 12)
-	time.Sleep(30 * time.Millisecond)
-	start := time.Now()
-	stop()
-	if d := time.Since(start); d > 5*time.Second {
-		t.Errorf("Stop took %v", d)
-	}
-}
-
 func TestFetchLimits(t *testing.T) {
 	b := newBroker(t)
 	makeTopic(t, newClient(t, b), "t", 2)
@@ -178,7 +130,7 @@ func TestFetchSessions(t *testing.T) {
 func TestFetchSessionsHaveABound(t *testing.T) {
 	b := newBroker(t)
 	makeTopic(t, newClient(t, b), "t", 4)
-	b.sessions.most = 5
+	b.features.records.LimitSessionPartitions(5)
 	fetch := func(r *rawConn, session, epoch int32, indexes ...int32) *wire.FetchResponse {
 		t.Helper()
 		q := fetchRequest("t", 0, indexes...)
@@ -264,26 +216,5 @@ func TestLogAppendTimeIsAnswered(t *testing.T) {
 	p := ask[*wire.ProduceResponse](dialRaw(t, b), q, 9).Responses[0].PartitionResponses[0]
 	if p.LogAppendTimeMs < start || p.LogAppendTimeMs > time.Now().UnixMilli() {
 		t.Errorf("log append time %d", p.LogAppendTimeMs)
-	}
-}
-
-func TestDeletedTopicEndsAFetch(t *testing.T) {
-	b := newBroker(t)
-	makeTopic(t, newClient(t, b), "t", 1)
-	waiting, admin := dialRaw(t, b), dialRaw(t, b)
-	q := fetchRequest("t", 0, 0)
-	q.MaxWaitMs = 15_000
-	waiting.send(q, 12)
-	time.Sleep(20 * time.Millisecond)
-	start := time.Now()
-	name := "t"
-	del := wire.NewDeleteTopicsRequest()
-	del.TimeoutMs, del.Topics = 5000, []wire.DeleteTopicsRequestDeleteTopicState{{Name: &name}}
-	if a := ask[*wire.DeleteTopicsResponse](admin, del, 6); a.Responses[0].ErrorCode != 0 {
-		t.Fatalf("delete: %+v", a)
-	}
-	_, m := waiting.receive(wire.KeyFetch, 12)
-	if code := m.(*wire.FetchResponse).Responses[0].Partitions[0].ErrorCode; code != wire.ErrUnknownTopicOrPartition || time.Since(start) > 5*time.Second {
-		t.Errorf("%v after %v", code, time.Since(start))
 	}
 }

@@ -150,3 +150,13 @@ func fetchRequest(topic string, offset int64, partitions ...int32) *wire.FetchRe
 	}
 	return q
 }
+
+// Constants of the Kafka protocol.
+const (
+	finalEpoch, initialEpoch int32 = -1, 0 // of fetch sessions
+	latestOffset             int64 = -1
+	featureSafeDowngrade     int8  = 2
+	transactionFeature             = "transaction.version"
+	metadataTopic                  = "__cluster_metadata"
+	adminClientID                  = "__admin_client"
+)

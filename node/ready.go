@@ -8,6 +8,9 @@ import (
 	"millrace/node/balance"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/internal/reassignment"
+	"millrace/node/internal/security"
 	"millrace/node/store"
 )
 
@@ -46,7 +49,7 @@ func ReadyBy(conditions []Condition) bool {
 
 // readiness is what decides whether clients should be sent here.
 type readiness struct {
-	settings *settings
+	settings *core.Settings
 	set      *store.Set
 	// caughtUp is not zero once the node has had all that the leaders of its partitions had.
 	caughtUp *host.Counter
@@ -64,9 +67,9 @@ type lag struct {
 // lagGrace is how long a node that had caught up may be out of sync and stay ready: every election empties the ISR for a moment.
 const lagGrace = 3 * time.Second
 
-func newReadiness(b *Broker) *readiness {
+func newReadiness(b *core.Broker) *readiness {
 	return &readiness{
-		settings: b.settings, set: b.set, host: b.host, caughtUp: host.NewCounter(b.host.Tasks), lagging: host.NewSnapshot(b.host.Tasks, &lag{}),
+		settings: b.Settings, set: b.Store, host: b.Host, caughtUp: host.NewCounter(b.Host.Tasks), lagging: host.NewSnapshot(b.Host.Tasks, &lag{}),
 	}
 }
 
@@ -83,7 +86,7 @@ func (b *Broker) Ready() bool { return ReadyBy(b.Conditions()) }
 // So while all nodes are ready, one may stop. The failure of other nodes does not make this one unready as long as the catalog
 // has a leader, and neither does a full disk, since reads go on. Both are reported.
 func (b *Broker) Conditions() []Condition {
-	return append(b.readiness.conditions(), certificateConditions(b.config.Listeners, b.host.Clock.Wall())...)
+	return append(b.readiness.conditions(), certificateConditions(b.core.Config.Listeners, b.core.Host.Clock.Wall())...)
 }
 
 func (r *readiness) conditions() []Condition {
@@ -141,10 +144,10 @@ func (r *readiness) caughtUpCondition(standing store.Standing) Condition {
 
 // awaitedReplicas counts the partitions that have too few replicas and can get one on this node.
 func (r *readiness) awaitedReplicas(image *catalog.Image) int {
-	if !balances(image) {
+	if !reassignment.Balances(image) {
 		return 0
 	}
-	n := balance.Awaited(image, r.settings.config.NodeID, r.settings.layers(image).Bool(BalanceConfig))
+	n := balance.Awaited(image, r.settings.Config.NodeID, r.settings.Layers(image).Bool(BalanceConfig))
 	if n == 0 {
 		return 0
 	}
@@ -167,8 +170,8 @@ func (r *readiness) lagsForLong(lagging bool) bool {
 // silentPeers names the other nodes of which nothing is heard, behind what they are missed for.
 func (r *readiness) silentPeers() string {
 	var silent []string
-	for _, p := range r.settings.config.Peers {
-		if p.Node != r.settings.config.NodeID && !r.set.Alive(p.Node) {
+	for _, p := range r.settings.Config.Peers {
+		if p.Node != r.settings.Config.NodeID && !r.set.Alive(p.Node) {
 			silent = append(silent, fmt.Sprintf("node %d (%s)", p.Node, p.Addr))
 		}
 	}
@@ -184,4 +187,17 @@ func (r *readiness) hasCaughtUp(now bool) bool {
 		r.caughtUp.Add(1)
 	}
 	return r.caughtUp.Load() > 0
+}
+
+// certificateWarningPeriod is how long a certificate has to be good for still, so that nobody is told.
+const certificateWarningPeriod = 14 * 24 * time.Hour
+
+// certificateConditions tell of certificates that end soon. Clients are served until then, and sent away by themselves after.
+func certificateConditions(listeners []Listener, now time.Time) []Condition {
+	var list []Condition
+	security.EachCertificate(listeners, func(l *Listener, end time.Time) {
+		list = append(list, Condition{Name: "certificate", Met: end.Sub(now) >= certificateWarningPeriod, Told: true,
+			Message: fmt.Sprintf("that of the listener %s is good until %s", l.Name, end.UTC().Format(time.DateTime))})
+	})
+	return list
 }

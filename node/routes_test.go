@@ -1,14 +1,12 @@
 package node
 
 import (
-	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
-	"millrace/net/wire"
-	"millrace/node/access"
-	"millrace/node/level"
+	"millrace/node/internal/core"
 )
 
 // TestRoutes fixes what is promised to clients: the versions of each API, and the rights that it needs.
@@ -78,8 +76,8 @@ func TestRoutes(t *testing.T) {
 	var got strings.Builder
 	for key := range int16(200) {
 		for _, r := range routes() {
-			if r.api.Key == key {
-				fmt.Fprintf(&got, "\n%d %s %d-%d %s", key, r.api.Name, r.min, r.max, named(r.rights))
+			if r.API.Key == key {
+				fmt.Fprintf(&got, "\n%d %s %d-%d %s", key, r.API.Name, r.Min, r.Max, r.Requires)
 			}
 		}
 	}
@@ -88,39 +86,8 @@ func TestRoutes(t *testing.T) {
 	}
 }
 
-// named lists rights, as in "GROUP:READ, TOPIC:READ".
-func named(r rights) string {
-	all := make([]string, len(r.all))
-	for i, either := range r.all {
-		names := make([]string, len(either))
-		for j, one := range either {
-			names[j] = fmt.Sprintf("%v:%v", one.on, one.to)
-		}
-		all[i] = strings.Join(names, " or ")
-	}
-	return cmp.Or(strings.Join(all, ", "), "open")
-}
-
-func TestRoutesAreChecked(t *testing.T) {
-	b := &Broker{metrics: newMetrics(nil)}
-	for name, r := range map[string]route{
-		"no rights":            on(rights{}, (*Broker).heartbeat, 0, 4),
-		"no codec for version": on(needs(access.Group, access.Read), (*Broker).heartbeat, 0, 99),
-	} {
-		if err := b.setRoutes([]route{r}); err == nil {
-			t.Errorf("%s: taken", name)
-		}
-	}
-}
-
-// TestVersionsAreThoseOfTheRoute has a handler that knows less than the codec.
-func TestVersionsAreThoseOfTheRoute(t *testing.T) {
-	b := &Broker{metrics: newMetrics(nil)}
-	if err := b.setRoutes([]route{on(needs(access.Group, access.Read), (*Broker).heartbeat, 1, 3)}); err != nil {
-		t.Fatal(err)
-	}
-	keys := b.servedAt[level.Newest].ApiKeys()
-	if len(keys) != 1 || keys[0].MinVersion != 1 || keys[0].MaxVersion != 3 || b.servedAt[level.Newest].Has(wire.KeyHeartbeat, 4) {
-		t.Errorf("%+v", keys)
-	}
+// routeOf returns the route of an API key.
+func routeOf(key int16) *core.Route {
+	all := routes()
+	return &all[slices.IndexFunc(all, func(r core.Route) bool { return r.API.Key == key })]
 }

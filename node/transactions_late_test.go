@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"millrace/net/wire"
+	"millrace/node/internal/transactions"
 )
 
 // TestALateEndIsNotHeard: a client of the first version of the protocol has repeated EndTxn on a new connection and begun the
@@ -14,7 +15,7 @@ func TestALateEndIsNotHeard(t *testing.T) {
 	id := "id"
 	old := dialRaw(t, b)
 	find := wire.NewFindCoordinatorRequest()
-	find.KeyType, find.CoordinatorKeys = transactionCoordinator, []string{id}
+	find.KeyType, find.CoordinatorKeys = transactions.KeyType, []string{id}
 	ask[*wire.FindCoordinatorResponse](old, find, 4)
 	begin := wire.NewInitProducerIdRequest()
 	begin.TransactionalId, begin.TransactionTimeoutMs = &id, 60_000

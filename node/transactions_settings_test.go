@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/node/internal/core"
 )
 
 // TestTransactionsEndInTime: a transaction that takes too long is aborted, its producer fenced, and what nobody uses forgotten, all
@@ -45,11 +47,11 @@ func TestTransactionsEndInTime(t *testing.T) {
 		t.Error("the aborted transaction was committed")
 	}
 	eventually(t, 10*time.Second, state("", kerr.TransactionalIDNotFound))
-	details, err := admin.ListTopicsWithInternal(ctx, transactionsTopic)
-	if err != nil || len(details[transactionsTopic].Partitions) != 3 {
+	details, err := admin.ListTopicsWithInternal(ctx, core.TransactionsTopic)
+	if err != nil || len(details[core.TransactionsTopic].Partitions) != 3 {
 		t.Errorf("the topic of transactions: %+v, %v", details, err)
 	}
-	configs, err := admin.DescribeTopicConfigs(ctx, transactionsTopic)
+	configs, err := admin.DescribeTopicConfigs(ctx, core.TransactionsTopic)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/net/wire"
+	"millrace/node/internal/transactions"
 	"millrace/node/level"
 )
 
@@ -151,7 +152,7 @@ func TestNoTransactionsBelowTheirLevel(t *testing.T) {
 	}
 	id := "id"
 	find := wire.NewFindCoordinatorRequest()
-	find.KeyType, find.CoordinatorKeys = transactionCoordinator, []string{id}
+	find.KeyType, find.CoordinatorKeys = transactions.KeyType, []string{id}
 	if a := ask[*wire.FindCoordinatorResponse](r, find, 4).Coordinators[0]; a.ErrorCode != wire.ErrUnsupportedVersion || !strings.Contains(*a.ErrorMessage, level.Finish) {
 		t.Errorf("the coordinator: %v, %s", a.ErrorCode, *a.ErrorMessage)
 	}

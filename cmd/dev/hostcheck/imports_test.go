@@ -44,7 +44,16 @@ var rooms = map[string][]string{
 	"node/store": {"node/host", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
 	// What runs the machines of coordinators knows none of them.
 	"node/coordinator": {"node/host", "node/catalog", "node/shard", "node/store", "partition...", "net/wire"},
-	"node":             {"node/access", "node/balance", "node/quota", "node/host", "node/ordered", "node/config", "node/coordinator", "node/shard", "node/store", "node/catalog", "node/group", "node/login", "node/txn", "partition...", "wal", "net..."},
+
+	// The broker: core imports no feature, and a feature only the features that its constructor takes.
+	"node/internal/core":         feature("node/coordinator", "node/login", "node/balance", "node/quota", "wal", "net..."),
+	"node/internal/groups":       feature("node/coordinator", "node/group"),
+	"node/internal/transactions": feature("node/internal/groups", "node/coordinator", "node/group", "node/txn"),
+	"node/internal/records":      feature("node/internal/transactions", "node/txn", "net/server"),
+	"node/internal/security":     feature("node/login", "node/quota", "net/server"),
+	"node/internal/reassignment": feature("node/balance"),
+	"node/internal/admin":        feature("node/internal/groups", "node/internal/reassignment"),
+	"node":                       feature("node/internal/...", "node/balance", "net/peer"),
 
 	"linearizability": {},
 	// The simulated world knows nothing of what runs in it but the door; what drives a node through it lies below.
@@ -70,6 +79,11 @@ var rooms = map[string][]string{
 	// It reads properties and logins as brokers do.
 	"cmd/internal/clientconfig": {"cmd/internal/textfile", "node/config", "node/host/keystore"},
 	"cmd/...":                   {"cmd/internal...", "net/ports"},
+}
+
+// feature lists what every package of the broker may import, and more.
+func feature(more ...string) []string {
+	return append(more, "node/internal/core", "node/access", "node/catalog", "node/config", "node/host", "node/ordered", "node/shard", "node/store", "partition...", "net/wire")
 }
 
 // everywhere lists packages without effects of their own: the names of planted bugs, the levels of a cluster, the sections of formats, and checksums.

@@ -15,14 +15,14 @@ func TestThePageIsUpToDate(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(got) != page(node.Served(), wire.APIs()) {
-		t.Error("docs/protocol.md is older than node/routes.go: run go generate ./node")
+		t.Error("docs/protocol.md is older than the routes: run go generate ./node")
 	}
 	have, err := os.ReadFile("../../../README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if want, err := readme("../../.."); err != nil || string(have) != want {
-		t.Errorf("the README's status is older than node/routes.go or docs/compatibility.md: run go generate ./node (%v)", err)
+		t.Errorf("the README's status is older than the routes or docs/compatibility.md: run go generate ./node (%v)", err)
 	}
 }
 

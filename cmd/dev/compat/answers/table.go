@@ -44,7 +44,7 @@ func Rows(words string) []Row {
 
 var producersAndConsumers = []Errors{
 	{
-		API: wire.KeyProduce, At: []int{2}, Protocol: "classic", Sources: []string{"api_00_produce.go", "produce_order.go", "transactions_produce.go", "shard/admit.go", "shard/copies.go"},
+		API: wire.KeyProduce, At: []int{2}, Protocol: "classic", Sources: []string{"internal/records/api_00_produce.go", "internal/records/produce_order.go", "internal/records/produce_transactional.go", "shard/admit.go", "shard/copies.go"},
 		Codes: []wire.ErrorCode{
 			wire.ErrCorruptMessage, wire.ErrInvalidTopicException, wire.ErrInvalidRequiredAcks, wire.ErrKafkaStorageError, wire.ErrLeaderNotAvailable, wire.ErrMessageTooLarge,
 			wire.ErrNotEnoughReplicas, wire.ErrNotEnoughReplicasAfterAppend, wire.ErrNotLeaderOrFollower, wire.ErrRecordListTooLarge,
@@ -53,41 +53,41 @@ var producersAndConsumers = []Errors{
 		},
 	},
 	{
-		API: wire.KeyFetch, At: []int{2}, Protocol: "classic", Sources: []string{"api_01_fetch.go", "fetch_answer.go", "fetch_replicas.go"},
+		API: wire.KeyFetch, At: []int{2}, Protocol: "classic", Sources: []string{"internal/records/api_01_fetch.go", "internal/records/fetch_response.go", "internal/records/fetch_replicas.go", "internal/core/lookup.go"},
 		Codes: []wire.ErrorCode{
 			wire.ErrFencedLeaderEpoch, wire.ErrKafkaStorageError, wire.ErrNotLeaderOrFollower, wire.ErrOffsetNotAvailable,
 			wire.ErrOffsetOutOfRange, wire.ErrUnknownLeaderEpoch, wire.ErrUnknownTopicId, wire.ErrUnknownTopicOrPartition, wire.ErrTopicAuthorizationFailed,
 		},
 	},
 	{
-		API: wire.KeyFetch, At: []int{0}, Protocol: "classic", Sources: []string{"api_01_fetch.go"},
+		API: wire.KeyFetch, At: []int{0}, Protocol: "classic", Sources: []string{"internal/records/api_01_fetch.go"},
 		Codes: []wire.ErrorCode{wire.ErrFetchSessionIdNotFound, wire.ErrFetchSessionTopicIdError, wire.ErrInvalidFetchSessionEpoch},
 	},
 	{
-		API: wire.KeyListOffsets, At: []int{2}, Protocol: "classic", Sources: []string{"api_02_list_offsets.go"},
+		API: wire.KeyListOffsets, At: []int{2}, Protocol: "classic", Sources: []string{"internal/records/api_02_list_offsets.go"},
 		Codes: []wire.ErrorCode{
 			wire.ErrInvalidRequest, wire.ErrKafkaStorageError, wire.ErrLeaderNotAvailable, wire.ErrNotLeaderOrFollower,
 			wire.ErrOffsetNotAvailable, wire.ErrUnknownTopicOrPartition, wire.ErrUnsupportedVersion, wire.ErrTopicAuthorizationFailed,
 		},
 	},
 	{
-		API: wire.KeyMetadata, At: []int{1}, Protocol: "classic", Sources: []string{"api_03_metadata.go"},
+		API: wire.KeyMetadata, At: []int{1}, Protocol: "classic", Sources: []string{"internal/admin/api_03_metadata.go"},
 		Codes: []wire.ErrorCode{wire.ErrInvalidRequest, wire.ErrInvalidTopicException, wire.ErrUnknownTopicId, wire.ErrUnknownTopicOrPartition, wire.ErrTopicAuthorizationFailed},
 	},
 	{
-		API: wire.KeyMetadata, At: []int{2}, Protocol: "classic", Sources: []string{"cluster.go"},
+		API: wire.KeyMetadata, At: []int{2}, Protocol: "classic", Sources: []string{"internal/core/cluster.go", "internal/core/endpoints.go"},
 		Codes: []wire.ErrorCode{wire.ErrLeaderNotAvailable, wire.ErrListenerNotFound},
 	},
 	{
-		API: wire.KeyFindCoordinator, At: []int{0, 1}, Protocol: "classic", Sources: []string{"api_10_find_coordinator.go"},
+		API: wire.KeyFindCoordinator, At: []int{0, 1}, Protocol: "classic", Sources: []string{"internal/admin/api_10_find_coordinator.go", "internal/groups/offsets_topic.go"},
 		Codes: []wire.ErrorCode{wire.ErrCoordinatorNotAvailable, wire.ErrInvalidRequest, wire.ErrUnsupportedVersion, wire.ErrGroupAuthorizationFailed},
 	},
 	{
-		API: wire.KeyInitProducerId, At: []int{0}, Protocol: "classic", Sources: []string{"api_22_init_producer_id.go", "producer_ids.go"},
+		API: wire.KeyInitProducerId, At: []int{0}, Protocol: "classic", Sources: []string{"internal/transactions/api_22_init_producer_id.go", "internal/core/producer_ids.go"},
 		Codes: []wire.ErrorCode{wire.ErrCoordinatorNotAvailable, wire.ErrRequestTimedOut, wire.ErrClusterAuthorizationFailed},
 	},
 	{
-		API: wire.KeyJoinGroup, At: []int{0}, Protocol: "classic", Sources: []string{"group/join.go", "group/classic.go", "groups.go"},
+		API: wire.KeyJoinGroup, At: []int{0}, Protocol: "classic", Sources: []string{"group/join.go", "group/classic.go", "internal/groups/coordinators.go"},
 		Codes: []wire.ErrorCode{
 			wire.ErrCoordinatorNotAvailable, wire.ErrFencedInstanceId, wire.ErrGroupMaxSizeReached, wire.ErrInconsistentGroupProtocol,
 			wire.ErrInvalidGroupId, wire.ErrInvalidRequest, wire.ErrInvalidSessionTimeout, wire.ErrMemberIdRequired, wire.ErrNotCoordinator,
@@ -95,7 +95,7 @@ var producersAndConsumers = []Errors{
 		},
 	},
 	{
-		API: wire.KeySyncGroup, At: []int{0}, Protocol: "classic", Sources: []string{"group/sync.go", "group/classic.go", "groups.go"},
+		API: wire.KeySyncGroup, At: []int{0}, Protocol: "classic", Sources: []string{"group/sync.go", "group/classic.go", "internal/groups/coordinators.go"},
 		Codes: []wire.ErrorCode{
 			wire.ErrCoordinatorNotAvailable, wire.ErrFencedInstanceId, wire.ErrIllegalGeneration, wire.ErrInconsistentGroupProtocol,
 			wire.ErrInvalidGroupId, wire.ErrNotCoordinator, wire.ErrRebalanceInProgress, wire.ErrUnknownMemberId, wire.ErrUnknownServerError,
@@ -103,18 +103,18 @@ var producersAndConsumers = []Errors{
 		},
 	},
 	{
-		API: wire.KeyHeartbeat, At: []int{0}, Protocol: "classic", Sources: []string{"group/sync.go", "group/classic.go", "groups.go"},
+		API: wire.KeyHeartbeat, At: []int{0}, Protocol: "classic", Sources: []string{"group/sync.go", "group/classic.go", "internal/groups/coordinators.go"},
 		Codes: []wire.ErrorCode{
 			wire.ErrCoordinatorNotAvailable, wire.ErrFencedInstanceId, wire.ErrIllegalGeneration, wire.ErrInvalidGroupId,
 			wire.ErrNotCoordinator, wire.ErrRebalanceInProgress, wire.ErrUnknownMemberId, wire.ErrGroupAuthorizationFailed,
 		},
 	},
 	{
-		API: wire.KeyLeaveGroup, At: []int{0}, Protocol: "classic", Sources: []string{"group/leave.go", "groups.go"},
+		API: wire.KeyLeaveGroup, At: []int{0}, Protocol: "classic", Sources: []string{"group/leave.go", "internal/groups/coordinators.go"},
 		Codes: []wire.ErrorCode{wire.ErrCoordinatorNotAvailable, wire.ErrInvalidGroupId, wire.ErrNotCoordinator, wire.ErrUnknownMemberId, wire.ErrGroupAuthorizationFailed},
 	},
 	{
-		API: wire.KeyOffsetCommit, At: []int{2}, Protocol: "classic", Sources: []string{"api_08_offset_commit.go", "group/commit.go", "group/classic.go", "groups.go"},
+		API: wire.KeyOffsetCommit, At: []int{2}, Protocol: "classic", Sources: []string{"internal/groups/api_08_offset_commit.go", "group/commit.go", "group/classic.go", "internal/groups/coordinators.go"},
 		Codes: []wire.ErrorCode{
 			wire.ErrCoordinatorNotAvailable, wire.ErrFencedInstanceId, wire.ErrGroupIdNotFound, wire.ErrIllegalGeneration, wire.ErrNotCoordinator,
 			wire.ErrOffsetMetadataTooLarge, wire.ErrRebalanceInProgress, wire.ErrUnknownMemberId,
@@ -127,7 +127,7 @@ var producersAndConsumers = []Errors{
 		Codes: []wire.ErrorCode{wire.ErrStaleMemberEpoch},
 	},
 	{
-		API: wire.KeyOffsetFetch, At: []int{0, 1}, Protocol: "classic", Sources: []string{"groups.go"},
+		API: wire.KeyOffsetFetch, At: []int{0, 1}, Protocol: "classic", Sources: []string{"internal/groups/coordinators.go"},
 		Codes: []wire.ErrorCode{wire.ErrCoordinatorLoadInProgress, wire.ErrNotCoordinator, wire.ErrGroupAuthorizationFailed},
 	},
 	{
@@ -135,11 +135,11 @@ var producersAndConsumers = []Errors{
 		Codes: []wire.ErrorCode{wire.ErrStaleMemberEpoch, wire.ErrUnknownMemberId},
 	},
 	{
-		API: wire.KeyOffsetFetch, At: []int{2, 3}, Protocol: "classic", Sources: []string{"api_09_offset_fetch.go", "group/fetch.go"},
+		API: wire.KeyOffsetFetch, At: []int{2, 3}, Protocol: "classic", Sources: []string{"internal/groups/api_09_offset_fetch.go", "group/fetch.go"},
 		Codes: []wire.ErrorCode{wire.ErrUnknownTopicId, wire.ErrUnstableOffsetCommit, wire.ErrTopicAuthorizationFailed},
 	},
 	{
-		API: wire.KeyConsumerGroupHeartbeat, At: []int{0}, Protocol: "consumer", Sources: []string{"group/consumer_heartbeat.go", "group/reconcile.go", "groups.go"},
+		API: wire.KeyConsumerGroupHeartbeat, At: []int{0}, Protocol: "consumer", Sources: []string{"group/consumer_heartbeat.go", "group/reconcile.go", "internal/groups/coordinators.go"},
 		Codes: []wire.ErrorCode{
 			wire.ErrCoordinatorNotAvailable, wire.ErrFencedInstanceId, wire.ErrFencedMemberEpoch, wire.ErrGroupIdNotFound, wire.ErrGroupMaxSizeReached,
 			wire.ErrInvalidRequest, wire.ErrNotCoordinator, wire.ErrUnknownMemberId, wire.ErrUnknownServerError, wire.ErrUnreleasedInstanceId,

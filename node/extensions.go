@@ -1,0 +1,84 @@
+package node
+
+import (
+	"millrace/node/internal/admin"
+	"millrace/node/internal/groups"
+	"millrace/node/internal/reassignment"
+)
+
+// Millrace extends some Kafka APIs with tagged fields, which other clients and brokers skip. Most of them carry JSON.
+
+// TellTag is the tagged field that requests extended information and carries it in the response. In DescribeGroups, from
+// version 5 on, each group of the response has a ToldGroup, for both group protocols.
+const TellTag = 19794
+
+// BalanceTag is the tagged field of AlterPartitionReassignments that lets the balancer choose the reassignments. The request
+// names no topics; the response has a ToldBalance under TellTag.
+const BalanceTag = TellTag + 1
+
+// The values of BalanceTag.
+const (
+	// BalanceNow plans at once, and includes partitions that were reassigned within the last hour.
+	BalanceNow = reassignment.BalanceNow
+	// BalanceDryRun only returns that plan.
+	BalanceDryRun = reassignment.BalanceDryRun
+)
+
+// AskBalance is the payload that asks DescribeLogDirs for a ToldBalance.
+const AskBalance = admin.AskBalance
+
+// What UnregisterBroker does with the data directory of a lost broker.
+const (
+	// GoneForReplace declares the directory lost. The broker stays registered and can return with an empty one.
+	GoneForReplace = admin.GoneForReplace
+	// GoneForGood declares the directory lost and unregisters the broker.
+	GoneForGood = admin.GoneForGood
+)
+
+// Extensions of DescribeGroups.
+type (
+	// ToldGroup is the state, the recent rebalances and the consumer lag of a group.
+	ToldGroup = groups.GroupInfo
+	// ToldRebalance is a rebalance and its cause.
+	ToldRebalance = groups.RebalanceInfo
+	// ToldWaiter is a member that the group is waiting for.
+	ToldWaiter = groups.PendingMember
+	// ToldLag is the consumer lag of a group in one partition.
+	ToldLag = groups.LagInfo
+)
+
+// Extensions of DescribeLogDirs and of the reassignment APIs.
+type (
+	// ToldSpace is the state of a broker's disk.
+	ToldSpace = admin.DiskStatus
+	// ToldBalance is the state of the balancer.
+	ToldBalance = reassignment.BalanceStatus
+	// ToldBroker is the load of one broker.
+	ToldBroker = reassignment.BrokerLoad
+	// ToldRelocation is a change of a partition's replicas or preferred leader.
+	ToldRelocation = reassignment.Relocation
+	// ToldReason is the reason for a set of reassignments.
+	ToldReason = reassignment.Reason
+	// ToldMove is the progress of a reassignment.
+	ToldMove = reassignment.Progress
+)
+
+// Extensions of DescribeCluster.
+type (
+	// Health is the state of the cluster as one broker sees it.
+	Health = admin.Health
+	// BrokerHealth reports whether a broker can be stopped safely.
+	BrokerHealth = admin.BrokerHealth
+	// Problem is a current problem, or one that stopping a broker would cause.
+	Problem = admin.Problem
+)
+
+// Extensions of ElectLeaders.
+type (
+	// AskRecovery requests the recovery of partitions that have lost their quorum.
+	AskRecovery = admin.RecoveryRequest
+	// ToldRecovery is the response to AskRecovery.
+	ToldRecovery = admin.RecoveryResult
+	// ToldStranded is a set of partitions with the same replicas that has lost its quorum.
+	ToldStranded = admin.StrandedShard
+)

@@ -1,0 +1,32 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"millrace/node/internal/core"
+	"millrace/node/store"
+)
+
+// TestRegisteredNumbers pins the peer call numbers and the FindCoordinator key types. Brokers of other releases and clients
+// depend on them.
+func TestRegisteredNumbers(t *testing.T) {
+	var got []string
+	for _, f := range new(features).create(&core.Broker{}) {
+		for _, c := range f.PeerCalls {
+			got = append(got, fmt.Sprintf("%s: call +%d", f.Name, c.Number-store.FirstCall))
+		}
+		for _, c := range f.Coordinators {
+			got = append(got, fmt.Sprintf("%s: key type %d", f.Name, c.KeyType))
+		}
+	}
+	want := []string{
+		"groups: key type 0",
+		"transactions: call +0", "transactions: call +1", "transactions: call +2", "transactions: key type 1",
+		"reassignment: call +4", "reassignment: call +5", // +3 belongs to core
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

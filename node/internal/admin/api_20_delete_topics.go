@@ -1,0 +1,156 @@
+package admin
+
+import (
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+)
+
+// deleteTopics removes topics with everything in them.
+//
+// Versions: before 6 topics are named, from 6 on by name or by id; 5 answers messages. With delete.topic.enable=false
+// the answer is TOPIC_DELETION_DISABLED, INVALID_REQUEST before version 3.
+func (s *Service) deleteTopics(c *core.Request, q *wire.DeleteTopicsRequest) wire.Message {
+	b := s.broker
+	wanted := q.Topics
+	for i := range q.TopicNames {
+		wanted = append(wanted, wire.DeleteTopicsRequestDeleteTopicState{Name: &q.TopicNames[i]})
+	}
+	a := wire.NewDeleteTopicsResponse()
+	deadline := c.ChangeDeadline(q.TimeoutMs)
+	image, failed := c.LinearizableCatalog(deadline)
+	if failed.Error != wire.ErrNone {
+		image = b.Store.Catalog() // only to say what is wrong with the request
+	}
+	double := duplicateTopics(c, image, wanted)
+	for i := range wanted {
+		t := &wanted[i]
+		r := wire.NewDeleteTopicsResponseDeletableTopicResult()
+		r.Name, r.TopicId = t.Name, t.TopicId
+		switch {
+		case double[i].again:
+			continue
+		case !b.Layers(image).Bool("delete.topic.enable") && c.Version < 3:
+			r.ErrorCode = wire.ErrInvalidRequest
+		case !b.Layers(image).Bool("delete.topic.enable"):
+			r.ErrorCode = wire.ErrTopicDeletionDisabled
+		case t.Name != nil && !t.TopicId.IsZero():
+			r.ErrorCode, r.ErrorMessage = wire.ErrInvalidRequest, core.NullString("You may not specify both topic name and topic id.")
+		case t.Name == nil && t.TopicId.IsZero():
+			r.ErrorCode, r.ErrorMessage = wire.ErrInvalidRequest, core.NullString("Neither topic name nor id were specified.")
+		case double[i].why != "":
+			r.ErrorCode, r.ErrorMessage, r.TopicId = wire.ErrInvalidRequest, core.NullString(double[i].why), double[i].id
+		case rejectUnauthorizedDelete(c, image, t, &r):
+		case failed.Error != wire.ErrNone:
+			r.ErrorCode, r.ErrorMessage = failed.Error, core.NullString(failed.Message)
+		default:
+			s.deleteOne(c, image, t, deadline, &r)
+		}
+		a.Responses = append(a.Responses, r)
+	}
+	return a
+}
+
+// duplicateTopic says of a topic of a request that it is named more than once, and how. It is answered once.
+type duplicateTopic struct {
+	why   string
+	id    wire.UUID
+	again bool
+}
+
+// duplicateTopics finds what a request names more than once: by the same name, by the same id, or by both in different
+// places, which is answered under the name.
+func duplicateTopics(c *core.Request, image *catalog.Image, wanted []wire.DeleteTopicsRequestDeleteTopicState) []duplicateTopic {
+	names := make(map[string]int)
+	ids := make(map[wire.UUID]int)
+	for i := range wanted {
+		if t := &wanted[i]; t.Name != nil && t.TopicId.IsZero() {
+			names[*t.Name]++
+		} else if t.Name == nil {
+			ids[t.TopicId]++
+		}
+	}
+	double := make([]duplicateTopic, len(wanted))
+	seen := make(map[string]bool)
+	for i := range wanted {
+		t, d := &wanted[i], &double[i]
+		switch {
+		case t.Name == nil && t.TopicId.IsZero() || t.Name != nil && !t.TopicId.IsZero():
+			continue // refused for itself
+		case t.Name == nil && ids[t.TopicId] > 1:
+			d.why, d.id = "Duplicate topic id.", t.TopicId
+		case t.Name == nil:
+			topic, ok := image.TopicByID(t.TopicId)
+			d.again = ok && names[topic.Name] > 0 && c.Allowed(core.OnTopic(access.Describe, topic.Name))
+			continue
+		case names[*t.Name] > 1:
+			d.why = "Duplicate topic name."
+		default:
+			if topic, ok := image.Topic(*t.Name); ok && ids[wire.UUID(topic.ID)] > 0 && c.Allowed(core.OnTopic(access.Describe, topic.Name)) {
+				d.why, d.id = "The provided topic name maps to an ID that was already supplied.", wire.UUID(topic.ID)
+			}
+			continue
+		}
+		key := t.TopicId.String() + core.StringValue(t.Name)
+		d.again, seen[key] = seen[key], true
+	}
+	return double
+}
+
+// wantedTopic is the topic that is to be deleted, nil when there is none.
+func wantedTopic(image *catalog.Image, t *wire.DeleteTopicsRequestDeleteTopicState) *catalog.Topic {
+	topic, _ := image.TopicByID(t.TopicId)
+	if t.Name != nil {
+		topic, _ = image.Topic(*t.Name)
+	}
+	return topic
+}
+
+// toDeleteTopic lists the rights of which one is enough to delete a topic.
+func toDeleteTopic(name string) []core.Permission {
+	return []core.Permission{core.OnCluster(access.Delete), core.OnTopic(access.Delete, name)}
+}
+
+// rejectUnauthorizedDelete refuses who may not delete a topic. Who may not see one is not told by the answer whether it exists, or what
+// its name is.
+func rejectUnauthorizedDelete(c *core.Request, image *catalog.Image, t *wire.DeleteTopicsRequestDeleteTopicState, r *wire.DeleteTopicsResponseDeletableTopicResult) bool {
+	name := core.TopicName(wantedTopic(image, t), core.StringValue(t.Name))
+	if name == "" || c.Authorized(toDeleteTopic(name)...) { // without a name there is no such id
+		return false
+	}
+	r.ErrorCode, r.ErrorMessage = wire.ErrTopicAuthorizationFailed, core.AuthorizationMessage(wire.ErrTopicAuthorizationFailed)
+	if t.Name == nil && c.Allowed(core.OnTopic(access.Describe, name)) {
+		r.Name = &name
+	}
+	return true
+}
+
+const notHostedID = "This server does not host this topic ID."
+
+func (s *Service) deleteOne(c *core.Request, image *catalog.Image, t *wire.DeleteTopicsRequestDeleteTopicState, deadline host.Instant, r *wire.DeleteTopicsResponseDeletableTopicResult) {
+	command := catalog.DeleteTopic{ID: catalog.ID(t.TopicId)}
+	if t.Name != nil {
+		command.Name = *t.Name
+	}
+	if t.Name == nil && wantedTopic(image, t) == nil { // there is no name that somebody could have a right on
+		r.ErrorCode, r.ErrorMessage = wire.ErrUnknownTopicId, core.NullString(notHostedID)
+		return
+	}
+	if topic := wantedTopic(s.broker.Store.Catalog(), t); topic != nil && !s.broker.Quotas.AdmitMutation(c, len(topic.Partitions), 5) {
+		r.ErrorCode, r.ErrorMessage = wire.ErrThrottlingQuotaExceeded, core.NullString(core.QuotaExceededMessage)
+		return
+	}
+	result := c.ChangeCatalog(command, deadline, toDeleteTopic(core.TopicName(wantedTopic(image, t), command.Name))...)
+	switch r.ErrorCode = result.Error; result.Error {
+	case wire.ErrNone:
+		r.Name, r.TopicId = &result.Topic.Name, wire.UUID(result.Topic.ID)
+	case wire.ErrUnknownTopicOrPartition:
+		r.ErrorMessage = core.NullString(core.NotHostedMessage)
+	case wire.ErrUnknownTopicId:
+		r.ErrorMessage = core.NullString(notHostedID)
+	default:
+		r.ErrorMessage = core.NullString(result.Message)
+	}
+}

@@ -1,0 +1,83 @@
+package admin
+
+import (
+	"fmt"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/internal/core"
+)
+
+// createPartitions adds partitions to topics, or with validate_only says whether it would. The answer comes when they
+// can be used.
+func (s *Service) createPartitions(c *core.Request, q *wire.CreatePartitionsRequest) wire.Message {
+	b := s.broker
+	a := wire.NewCreatePartitionsResponse()
+	mentions := make(map[string]int)
+	for i := range q.Topics {
+		mentions[q.Topics[i].Name]++
+	}
+	deadline := c.ChangeDeadline(q.TimeoutMs)
+	_, failed := c.LinearizableCatalog(deadline)
+	for i := range q.Topics {
+		t := &q.Topics[i]
+		r := wire.NewCreatePartitionsResponseTopicResult()
+		r.Name = t.Name
+		n := mentions[t.Name]
+		switch {
+		case n > 1:
+			r.ErrorCode, r.ErrorMessage = wire.ErrInvalidRequest, core.NullString("Duplicate topic name.")
+			mentions[t.Name] = -1
+		case n < 0:
+			continue // refused once
+		case !c.Authorized(core.OnTopic(access.Alter, t.Name)):
+			r.ErrorCode = wire.ErrTopicAuthorizationFailed
+		case failed.Error != wire.ErrNone:
+			r.ErrorCode, r.ErrorMessage = failed.Error, core.NullString(failed.Message)
+		default:
+			image := b.Store.Catalog() // with what the topics before have changed
+			command := catalog.CreatePartitions{Name: t.Name, Count: t.Count}
+			for j := range t.Assignments {
+				command.Assignments = append(command.Assignments, t.Assignments[j].BrokerIds)
+			}
+			result := checkGrowth(image, command, t.Assignments != nil)
+			if result.Error == wire.ErrNone && !b.Quotas.AdmitMutation(c, int(command.Count)-partitionsOf(image, t.Name), 3) {
+				result = catalog.Result{Error: wire.ErrThrottlingQuotaExceeded, Message: core.QuotaExceededMessage}
+			}
+			if result.Error == wire.ErrNone && !q.ValidateOnly {
+				if result = c.ChangeCatalog(command, deadline, core.OnTopic(access.Alter, t.Name)); result.Error == wire.ErrNone {
+					c.Blocked(func() { b.Store.AwaitTopic(result.Topic, deadline) })
+				}
+			}
+			r.ErrorCode, r.ErrorMessage = result.Error, core.NullString(result.Message)
+		}
+		a.Results = append(a.Results, r)
+	}
+	return a
+}
+
+func partitionsOf(image *catalog.Image, name string) int {
+	topic, ok := image.Topic(name)
+	if !ok {
+		return 0
+	}
+	return len(topic.Partitions)
+}
+
+// checkGrowth says what is wrong with a command, in Kafka's words where the catalog has others.
+func checkGrowth(image *catalog.Image, command catalog.CreatePartitions, assigned bool) catalog.Result {
+	topic, ok := image.Topic(command.Name)
+	if !ok {
+		return catalog.Result{Error: wire.ErrUnknownTopicOrPartition}
+	}
+	if int(command.Count) == len(topic.Partitions) {
+		return catalog.Result{Error: wire.ErrInvalidPartitions, Message: fmt.Sprintf("Topic already has %d partition(s).", command.Count)}
+	}
+	if more := int(command.Count) - len(topic.Partitions); assigned && len(command.Assignments) == 0 && more > 0 {
+		return catalog.Result{Error: wire.ErrInvalidReplicaAssignment,
+			Message: fmt.Sprintf("Attempted to add %d additional partition(s), but only 0 assignment(s) were specified.", more)}
+	}
+	_, result := catalog.Apply(image, image.Index+1, command)
+	return result
+}

@@ -1,0 +1,47 @@
+package admin
+
+import (
+	"fmt"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/store"
+)
+
+// addRaftVoter gives a broker a vote in the catalog (KIP-853). Every broker has a replica of it, so that nothing but the vote changes;
+// where it listens is known from its registration. The answer comes when the change is through, whatever version 1 asks for.
+func (s *Service) addRaftVoter(c *core.Request, q *wire.AddRaftVoterRequest) wire.Message {
+	a := wire.NewAddRaftVoterResponse()
+	deadline := c.ChangeDeadline(q.TimeoutMs)
+	a.ErrorCode, a.ErrorMessage = s.setVoter(c, q.ClusterId, q.VoterId, q.VoterDirectoryId, true, deadline)
+	return a
+}
+
+// removeRaftVoter takes the vote away again. The broker goes on reading the catalog.
+func (s *Service) removeRaftVoter(c *core.Request, q *wire.RemoveRaftVoterRequest) wire.Message {
+	a := wire.NewRemoveRaftVoterResponse()
+	a.ErrorCode, a.ErrorMessage = s.setVoter(c, q.ClusterId, q.VoterId, q.VoterDirectoryId, false, c.ChangeDeadline(0))
+	return a
+}
+
+func (s *Service) setVoter(c *core.Request, cluster *string, node int32, directory wire.UUID, vote bool, deadline host.Instant) (wire.ErrorCode, *string) {
+	defer c.EndWait(c.BeginWait())
+	if code, message := c.AuthorizeCluster(access.Alter); code != wire.ErrNone {
+		return code, message
+	}
+	if own := s.broker.Store.Catalog().ClusterID; cluster != nil && *cluster != own {
+		return wire.ErrInconsistentClusterId, core.NullString(fmt.Sprintf("the cluster is %s, not %s", own, *cluster))
+	}
+	code, message := store.SetVoter(s.broker.Store, node, catalog.ID(directory), vote, deadline)
+	if code == wire.ErrNone {
+		change := "voter %d removed from the controller quorum"
+		if vote {
+			change = "voter %d added to the controller quorum"
+		}
+		c.AuditChange(core.OnCluster(access.Alter), fmt.Sprintf(change, node))
+	}
+	return code, core.NullString(message)
+}

@@ -1,0 +1,50 @@
+package admin
+
+import (
+	"millrace/node/access"
+	"millrace/node/internal/core"
+	"millrace/node/internal/groups"
+	"millrace/node/internal/reassignment"
+	"millrace/node/level"
+)
+
+// Service serves the APIs for discovery, topics, configs and cluster administration.
+type Service struct {
+	// Feature registers the service with the broker.
+	Feature core.Feature
+
+	broker       *core.Broker
+	groups       *groups.Service
+	reassignment *reassignment.Service
+}
+
+// New returns the feature for a broker. Metadata creates the offsets topic through g; r checks drains and reports the balance.
+func New(b *core.Broker, g *groups.Service, r *reassignment.Service) *Service {
+	s := &Service{broker: b, groups: g, reassignment: r}
+	describe, alter := core.Needs(access.Cluster, access.Describe), core.Needs(access.Cluster, access.Alter)
+	s.Feature = core.Feature{
+		Name: "admin",
+		Routes: []core.Route{
+			core.NewRoute(core.Needs(access.Topic, access.Describe).And(access.Topic, access.Create).Or(access.Cluster, access.Create), s.metadata, 0, 13),
+			core.NewRoute(core.Needs(access.Group, access.Describe).And(access.TransactionalID, access.Describe), s.findCoordinator, 0, 6),
+			core.NewRoute(core.NoRequirements, s.apiVersions, 0, 5),
+			core.NewRoute(core.Needs(access.Cluster, access.Create).Or(access.Topic, access.Create), s.createTopics, 2, 7),
+			core.NewRoute(core.Needs(access.Cluster, access.Delete).Or(access.Topic, access.Delete), s.deleteTopics, 1, 6),
+			core.NewRoute(core.NeedsOnConfigs(access.DescribeConfigs), s.describeConfigs, 1, 4),
+			core.NewRoute(core.NeedsOnConfigs(access.AlterConfigs), s.alterConfigs, 0, 2),
+			core.NewRoute(describe, s.describeLogDirs, 1, 5),
+			core.NewRoute(core.Needs(access.Topic, access.Alter), s.createPartitions, 0, 3),
+			core.NewRoute(alter, s.electLeaders, 0, 2),
+			core.NewRoute(core.NeedsOnConfigs(access.AlterConfigs), s.incrementalAlterConfigs, 0, 1),
+			core.NewRoute(describe, s.describeQuorum, 0, 2),
+			core.NewRoute(alter, s.updateFeatures, 0, 2),
+			core.NewRoute(core.NoRequirements, s.describeCluster, 0, 2),
+			core.NewRoute(alter, s.unregisterBroker, 0, 0),
+			core.NewRoute(core.Needs(access.Cluster, access.DescribeConfigs), s.listConfigResources, 0, 1),
+			core.NewRoute(core.Needs(access.Topic, access.Describe), s.describeTopicPartitions, 0, 0),
+			core.NewRoute(alter, s.addRaftVoter, 0, 1).Since(level.Four),
+			core.NewRoute(alter, s.removeRaftVoter, 0, 0).Since(level.Four),
+		},
+	}
+	return s
+}

@@ -1,0 +1,200 @@
+package admin
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/internal/core"
+	"millrace/node/internal/reassignment"
+	"millrace/node/level"
+	"millrace/node/store"
+)
+
+// RecoveryRequest asks ElectLeaders, in JSON, what becomes of partitions that have lost most of their replicas.
+type RecoveryRequest struct {
+	// Lost are brokers that never come back with their disks.
+	Lost []int32 `json:"lost"`
+	// Do gives up those disks and lets the partitions go on. Without it nothing changes.
+	Do bool `json:"do"`
+}
+
+// RecoveryResult is the answer.
+type RecoveryResult struct {
+	// Refusal says why nothing was done.
+	Refusal string          `json:"refusal,omitempty"`
+	Shards  []StrandedShard `json:"shards"`
+}
+
+// StrandedShard are partitions that share their replicas, of which too few are left.
+type StrandedShard struct {
+	Partitions []string `json:"partitions"`
+	Missing    []int32  `json:"missing"`
+	// Best is the broker whose records count, -1 when no broker with a replica is left.
+	Best  int32 `json:"best"`
+	Clean bool  `json:"clean"`
+	// Lost says what may be missing there.
+	Lost string `json:"lost,omitempty"`
+	// Waiting are those of the partitions that have no leader yet.
+	Waiting int `json:"waiting"`
+}
+
+// recoverPartitions answers who has asked ElectLeaders by an RecoveryRequest.
+func (s *Service) recoverPartitions(c *core.Request, q *wire.ElectLeadersRequest, a *wire.ElectLeadersResponse) {
+	var asked RecoveryRequest
+	if err := json.Unmarshal(q.MillraceRecover, &asked); err != nil {
+		a.ErrorCode = wire.ErrInvalidRequest
+		return
+	}
+	r := recovery{broker: s.broker, req: c, RecoveryRequest: asked}
+	told := r.run(q.TimeoutMs)
+	a.MillraceTold, _ = json.Marshal(told)
+}
+
+// recovery is one such question.
+type recovery struct {
+	broker *core.Broker
+	req    *core.Request
+	RecoveryRequest
+}
+
+func (r *recovery) run(timeoutMs int32) RecoveryResult {
+	defer r.req.EndWait(r.req.BeginWait())
+	told := RecoveryResult{Shards: []StrandedShard{}}
+	b, deadline := r.broker, r.req.ChangeDeadline(timeoutMs)
+	image, failed := r.req.LinearizableCatalog(deadline)
+	if failed.Error != wire.ErrNone {
+		told.Refusal = failed.Message + ": without a majority of the controllers see `millrace recover controllers`"
+		return told
+	}
+	if told.Refusal = r.refusal(image); told.Refusal != "" {
+		return told
+	}
+	found := store.FindStranded(b.Store, r.Lost, b.Host.Clock.Now().Add(reassignment.QueryTimeout))
+	if r.Do {
+		if result := r.accept(image, found); result.Error != wire.ErrNone {
+			told.Refusal = result.Message
+			return told
+		}
+		for r.waiting(found) > 0 && b.Host.Clock.Now() < deadline {
+			b.Host.Clock.Sleep(100 * time.Millisecond)
+		}
+	}
+	image = b.Store.Catalog()
+	for i := range found {
+		at := &found[i]
+		is := StrandedShard{Missing: at.Missing, Best: at.Best, Clean: at.Clean, Lost: at.Lost, Waiting: r.waiting(found[i : i+1])}
+		for _, id := range at.Partitions {
+			is.Partitions = append(is.Partitions, core.PartitionName(image, id))
+		}
+		told.Shards = append(told.Shards, is)
+	}
+	return told
+}
+
+// refusal says why brokers cannot be given up.
+func (r *recovery) refusal(image *catalog.Image) string {
+	if image.Level() < level.Five {
+		return level.Refusal(level.Five, image.Level())
+	}
+	for _, node := range r.Lost {
+		switch broker, ok := image.Broker(node); {
+		case !ok:
+			return fmt.Sprintf("there is no broker %d", node)
+		case !broker.Fenced && r.Do:
+			return fmt.Sprintf("broker %d is alive: stop it first, and try again when it was silent for the session timeout", node)
+		}
+	}
+	return ""
+}
+
+// accept gives up the disks that are lost, and accepts what is lost with them.
+func (r *recovery) accept(image *catalog.Image, found []store.Stranded) catalog.Result {
+	deadline := r.req.ChangeDeadline(0)
+	for _, node := range r.Lost {
+		broker, _ := image.Broker(node)
+		if result := loseDirectory(r.req, image, broker, deadline); result.Error != wire.ErrNone {
+			return result
+		}
+	}
+	for i := range found {
+		if found[i].Best < 0 {
+			continue
+		}
+		command := store.AcceptLoss(r.broker.Store, found[i].Shard, catalog.LoseAnywhere, "the loss was accepted"+byPrincipal(r.req))
+		if result := r.req.ChangeCatalog(command, deadline, core.OnCluster(access.Alter)); result.Error != wire.ErrNone {
+			return result
+		}
+	}
+	return catalog.Result{}
+}
+
+// waiting counts partitions without a leader for which there is something left.
+func (r *recovery) waiting(found []store.Stranded) int {
+	n, image := 0, r.broker.Store.Catalog()
+	for i := range found {
+		for _, id := range found[i].Partitions {
+			t, _, ok := image.Partition(id)
+			if !ok || found[i].Best < 0 {
+				continue
+			}
+			if _, _, _, led := r.broker.Cluster.PartitionLeader(t, int(id.Index)); !led {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// byPrincipal names the user of a call, if there is one.
+func byPrincipal(c *core.Request) string {
+	if c.Principal != nil && c.Principal.User() != access.Anonymous {
+		return " by " + c.Principal.User()
+	}
+	return ""
+}
+
+// electUnclean has a partition without a leader led by what is left of it, when its topic allows that acknowledged records are lost.
+func (e *electing) electUnclean(t *catalog.Topic, index int) (wire.ErrorCode, string) {
+	defer e.req.EndWait(e.req.BeginWait())
+	b := e.broker
+	switch at := e.image.Level(); {
+	case at < level.Five:
+		return wire.ErrEligibleLeadersNotAvailable, level.Refusal(level.Five, at)
+	case !b.TopicConfig(e.image, t).Unclean:
+		return wire.ErrEligibleLeadersNotAvailable, noUncleanElection
+	}
+	id := catalog.PartitionID{Topic: t.ID, Index: int32(index)}
+	asked := false
+	for {
+		image := b.Store.Catalog()
+		now, p, ok := image.Partition(id)
+		if !ok {
+			return wire.ErrUnknownTopicOrPartition, "No such topic as " + t.Name
+		}
+		if _, _, _, led := b.Cluster.PartitionLeader(now, index); led {
+			return wire.ErrNone, ""
+		}
+		if !asked {
+			found := store.FindStranded(b.Store, nil, e.deadline)
+			if i := slices.IndexFunc(found, func(s store.Stranded) bool { return s.Shard == p.Shard }); i >= 0 {
+				if found[i].Best < 0 {
+					return wire.ErrEligibleLeadersNotAvailable, "No broker that is there has a replica."
+				}
+				command := store.AcceptLoss(b.Store, p.Shard, catalog.LoseWhereAllowed, "an unclean election was asked for"+byPrincipal(e.req))
+				if result := e.req.ChangeCatalog(command, e.deadline, core.OnCluster(access.Alter)); result.Error != wire.ErrNone {
+					return result.Error, result.Message
+				}
+				asked = true
+			}
+		}
+		if b.Host.Clock.Now() >= e.deadline {
+			return wire.ErrEligibleLeadersNotAvailable, "No leader was found in time. Brokers that are silent are waited for until their session timeout."
+		}
+		b.Host.Clock.Sleep(100 * time.Millisecond)
+	}
+}

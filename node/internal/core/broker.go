@@ -1,0 +1,147 @@
+package core
+
+import (
+	"fmt"
+
+	"millrace/net/server"
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/store"
+)
+
+// Broker is a running node. Its exported methods may be called from any task.
+type Broker struct {
+	*Settings
+	Host        host.Host
+	Store       *store.Set
+	Cluster     View
+	Topics      *Topics
+	Server      *server.Server
+	Quotas      *Quotas
+	ProducerIDs *ProducerIDs
+	KeyStores   *ListenerStores
+
+	registry registry
+	// started is set once all features have started, and peer calls can be served.
+	started  *host.Future[struct{}]
+	counters *counters
+	auditor  *auditor
+}
+
+// Start opens the data directory, recovers what it holds, and serves clients. It returns once the node answers. The
+// node ends itself when its disk fails: see Failed.
+func Start(h host.Host, c Config, features func(*Broker) []Feature) (*Broker, error) {
+	c = c.withDefaults()
+	c.ownID(h)
+	static, err := c.properties(h)
+	if err != nil {
+		return nil, err
+	}
+	b := &Broker{Settings: newSettings(c, static), Host: h}
+	b.counters = newCounters(h.Tasks)
+	b.started = host.NewFuture[struct{}](h.Tasks)
+	if err := b.install(features(b)); err != nil {
+		return nil, fmt.Errorf("register features: %w", err)
+	}
+	if err := b.registry.init(); err != nil {
+		return nil, err
+	}
+	if b.KeyStores, err = loadStores(h, &b.Config); err != nil {
+		return nil, err
+	}
+	if err := b.tryAddresses(); err != nil {
+		return nil, err
+	}
+	b.Config.PeerListen = b.Config.openTo(h)
+	if err := b.joinCluster(); err != nil {
+		return nil, err
+	}
+	options := b.StoreOptions()
+	options.Serve = b.servePeerCall
+	if b.Store, err = store.Open(h, options); err != nil {
+		return nil, fmt.Errorf("open the data directory: %w", err)
+	}
+	b.opened = b.Store
+	b.Cluster = View{b.Store, b.Settings}
+	b.Topics = &Topics{host: h, set: b.Store, settings: b.Settings}
+	warnUnfinishedUpgrade(b.Store, c.NodeID, h.Log)
+	warnNoUsers(b.Store.Catalog(), c.Users, h.Log)
+	if err := b.serve(); err != nil {
+		b.Store.Close()
+		return nil, err
+	}
+	return b, nil
+}
+
+// tryAddresses fails when an address of this node is taken, before the data directory gets an identity: one that a failed
+// start has made would stand in the way of the next, with other options.
+func (b *Broker) tryAddresses() error {
+	if err := tryListeners(b.Host, b.Config.Listeners); err != nil {
+		return err
+	}
+	if len(b.Config.Peers) > 1 {
+		own := b.Config.PeerListen
+		for _, p := range b.Config.Peers {
+			if own == "" && p.Node == b.Config.NodeID {
+				own = p.Addr
+			}
+		}
+		if err := host.TryListen(b.Host.Transport, own); err != nil {
+			return fmt.Errorf("listen on %s: %w", own, err)
+		}
+	}
+	return nil
+}
+
+// serve registers the node and begins to answer clients.
+func (b *Broker) serve() error {
+	opened, err := openListeners(b.Host, b.listenersWithLastPorts())
+	if err != nil {
+		return err
+	}
+	if err := b.register(opened); err != nil {
+		closeListeners(opened)
+		return err
+	}
+	if err := b.KeyStores.start(b.Store, b.Config.NodeID); err != nil {
+		closeListeners(opened)
+		return err
+	}
+	eachRefresher(b.Config.Listeners, KeyRefresher.Start)
+	b.auditor = startAuditor(b.Host, &b.Config)
+	b.ProducerIDs = b.startProducerIDs()
+	b.registry.start()
+	b.StartQuotas()
+	b.started.Set(struct{}{})
+	b.Server = server.Start(b.Host, serverListeners(b.Config.Listeners, b.Config.Properties, opened), b.serverOptions(), b.handle)
+	return nil
+}
+
+// register announces this start of the node in the catalog.
+func (b *Broker) register(opened []host.Listener) (err error) {
+	id := b.Store.Identity()
+	c := catalog.RegisterBroker{
+		Node: b.Config.NodeID, Incarnation: id.Incarnation, Boots: id.Boots, Directory: id.Directory,
+		Rack: b.Config.Rack, Machine: b.Config.Machine, Lanes: int32(b.Config.Lanes),
+		Peer: store.PeerAddress(b.Store),
+	}
+	if !b.Standalone() {
+		if err := b.Config.checkAdvertised(); err != nil {
+			return err
+		}
+	}
+	if c.Listeners, err = registered(b.Config.Listeners, opened); err != nil {
+		return err
+	}
+	if err = store.Register(b.Store, c); err != nil {
+		return fmt.Errorf("register node %d: %w", c.Node, err)
+	}
+	return nil
+}
+
+// Addr is the address of the first listener for clients.
+func (b *Broker) Addr() string { return b.Server.Addr() }
+
+// Failed is set when the node cannot go on, with the reason: a disk that failed, a log that cannot be written. Whoever
+// started the node must then end it; nothing more is acknowledged.
+func (b *Broker) Failed() *host.Future[error] { return b.Store.Failed() }

@@ -1,0 +1,45 @@
+package core
+
+import (
+	"millrace/net/server"
+	"millrace/node/access"
+)
+
+// Client is the broker's state of a client connection.
+type Client struct {
+	// Principal and SASL belong to the read task. SASL is nil on listeners without SASL.
+	Principal *access.Who
+	SASL      SASLSession
+
+	// The following fields belong to the write task.
+	SoftwareName, SoftwareVersion string
+	Redirection                   Redirection
+	throttledFetches              int       // consecutive fetches that the fetch quota rejected
+	scratch                       [256]byte // encoding buffer for short responses
+
+	// states holds one value for each ClientState.
+	states []any
+}
+
+// newClient attaches an anonymous client to a connection.
+func (b *Broker) newClient(c *server.Connection) *Client {
+	k := &Client{Principal: access.Unknown(c.RemoteAddr), states: make([]any, len(b.registry.clientStates))}
+	for i, create := range b.registry.clientStates {
+		k.states[i] = create()
+	}
+	c.State = k
+	return k
+}
+
+// ClientState gives a feature a T of its own in every Client. The T exists from the first request on, so the read task and
+// the write task can each own some of its fields.
+type ClientState[T any] struct{ index int }
+
+// NewClientState registers a ClientState. Call it from the feature's constructor.
+func NewClientState[T any](b *Broker) ClientState[T] {
+	b.registry.clientStates = append(b.registry.clientStates, func() any { return new(T) })
+	return ClientState[T]{len(b.registry.clientStates) - 1}
+}
+
+// Of returns the feature's state for a client.
+func (s ClientState[T]) Of(k *Client) *T { return k.states[s.index].(*T) }

@@ -1,0 +1,108 @@
+package core
+
+import (
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/coordinator"
+	"millrace/node/host"
+	"millrace/node/shard"
+)
+
+// CoordinatorType tells FindCoordinator how to find the coordinators for one key type.
+type CoordinatorType struct {
+	// KeyType is the protocol's number for the type.
+	KeyType int8
+	// Resource is what a key names. The client needs DESCRIBE on it.
+	Resource access.Resource
+	// Topic is the internal topic. The leader of a key's partition is its coordinator.
+	Topic string
+	// Prepare creates the topic if necessary and waits until it is usable. It returns the error and message for the client.
+	Prepare func(*Request) (wire.ErrorCode, string)
+	// Partitions returns the number of partitions that have coordinators; 0 while there is no topic.
+	Partitions func() int
+	// PartitionOf maps a key to its partition.
+	PartitionOf func(key string, partitions int32) int32
+}
+
+// CoordinatorType returns the registration of a FindCoordinator key type.
+func (b *Broker) CoordinatorType(keyType int8) (CoordinatorType, bool) {
+	t, ok := b.registry.coordinators[keyType]
+	return t, ok
+}
+
+// LoadError is the error of a list for a coordinator that refused: none when another broker leads its partition now. Else it cannot load
+// the partition.
+func (b *Broker) LoadError(topic catalog.ID, i int) wire.ErrorCode {
+	if _, code := b.Cluster.Lookup(topic, int32(i)); code == wire.ErrNone {
+		return wire.ErrCoordinatorNotAvailable
+	}
+	return wire.ErrNone
+}
+
+// AskLocalCoordinators asks every coordinator whose partition is led here, after it is confirmed that it still is. The others have no answer, nil.
+func AskLocalCoordinators[Q, A any](c *Request, now *coordinator.Partitions[Q, A], r Q, deadline host.Instant) ([]*host.Future[A], wire.ErrorCode) {
+	shards := make([]*shard.Shard, now.Len())
+	var asked ReadBarrier
+	for i := range now.Len() {
+		if at, code := c.Broker.Cluster.Lookup(now.Topic(), int32(i)); code == wire.ErrNone {
+			shards[i] = at.Shard
+			asked.Add(at.Shard)
+		}
+	}
+	c.AwaitBarrier(asked, deadline)
+	code := wire.ErrNone
+	answers := make([]*host.Future[A], now.Len())
+	for i := range now.Len() {
+		if shards[i] == nil {
+			continue // another broker coordinates them
+		}
+		if asked.Passed(shards[i]) {
+			answers[i] = now.Ask(int32(i), r)
+		} else if _, lost := c.Broker.Cluster.Lookup(now.Topic(), int32(i)); lost == wire.ErrNone {
+			code = wire.ErrCoordinatorNotAvailable
+		}
+	}
+	return answers, code
+}
+
+// MaxMessageBytes is the topic's max.message.bytes.
+func (s *Settings) MaxMessageBytes(image *catalog.Image, topic *catalog.Topic) int {
+	return s.TopicConfig(image, topic).MaxMessageBytes
+}
+
+// EnsureCoordinators makes the topic that coordinators keep their state in if there is none, and waits until requests find them,
+// which is soon after it exists.
+func EnsureCoordinators[Q, A any](c *Request, s *coordinator.Service[Q, A], create catalog.CreateTopic) wire.ErrorCode {
+	defer c.EndWait(c.BeginWait())
+	b, deadline := c.Broker, c.Now().Add(10*time.Second)
+	topic, code := b.ensureInternalTopic(create, deadline)
+	if code != wire.ErrNone || !b.Store.AwaitTopic(topic, deadline) {
+		return wire.ErrCoordinatorNotAvailable
+	}
+	s.Watch(c.Waiter)
+	defer s.Unwatch(c.Waiter)
+	if !waitUntil(c.Waiter, deadline, c.Closing, func() bool { return s.Current().Topic() == topic.ID }) {
+		return wire.ErrCoordinatorNotAvailable
+	}
+	return wire.ErrNone
+}
+
+// ensureInternalTopic makes a topic that coordinators keep their state in, if there is none.
+func (b *Broker) ensureInternalTopic(c catalog.CreateTopic, deadline host.Instant) (*catalog.Topic, wire.ErrorCode) {
+	if topic, ok := b.Store.Catalog().Topic(c.Name); ok {
+		return topic, wire.ErrNone
+	}
+	result := b.Topics.Create(b.InternalRequest(), c, deadline)
+	topic, ok := result.Topic, result.Error == wire.ErrNone
+	if result.Error == wire.ErrTopicAlreadyExists {
+		topic, ok = b.Store.Catalog().Topic(c.Name)
+	}
+	if !ok {
+		b.Host.Log.Warn("an internal topic cannot be created", "topic", c.Name, "error", result.Error, "message", result.Message)
+		return nil, wire.ErrCoordinatorNotAvailable
+	}
+	return topic, wire.ErrNone
+}

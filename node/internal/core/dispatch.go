@@ -1,0 +1,66 @@
+package core
+
+import (
+	"fmt"
+
+	"millrace/net/server"
+	"millrace/net/wire"
+	"millrace/node/level"
+)
+
+// handle is the server's Handler: it runs in a connection's read task, in the order of arrival. An API or version that
+// is not served closes the connection, as in Kafka; ApiVersions alone answers to versions that it does not know.
+func (b *Broker) handle(r server.Request) (server.Finisher, error) {
+	if r.Key == server.Token {
+		if k, ok := r.Connection.State.(*Client); ok && k.SASL != nil {
+			return k.SASL.HandleToken(k, r)
+		}
+	}
+	route := b.registry.route(r.Key)
+	if route == nil {
+		return nil, fmt.Errorf("API key %d is not served", r.Key)
+	}
+	if at := b.Store.Level(); at < route.since {
+		return nil, fmt.Errorf("%s is not served: %s", route.API.Name, level.Refusal(route.since, at))
+	}
+	client, err := b.clientFor(r.Connection)
+	if err != nil {
+		b.AuthenticationFailed(r.Connection, mechanismCertificate, "the certificate of "+r.Connection.Identity+": "+err.Error())
+		return nil, err
+	}
+	if client.SASL != nil {
+		if err := client.SASL.Admit(r.Key); err != nil {
+			return nil, err
+		}
+	}
+	c := &Request{Request: r, Broker: b, route: route, Client: client, Principal: client.Principal}
+	if !b.Served().Has(r.Key, r.Version) {
+		if r.Key != wire.KeyApiVersions {
+			return nil, fmt.Errorf("version %d of %s is not served: %d to %d are",
+				r.Version, route.API.Name, route.Min, route.Max)
+		}
+		var header wire.Reader
+		header.Reset(r.Frame.Bytes())
+		wire.ReadRequestHeader(&header)
+		if err := header.Err(); err != nil {
+			return nil, fmt.Errorf("decode the header of %s: %w", route.API.Name, err)
+		}
+		c.Version = 0
+		c.finish = func() wire.Message { return b.Served().UnsupportedVersion() }
+		return c, nil
+	}
+	var body wire.Reader
+	body.Reset(r.Frame.Bytes())
+	if header := wire.ReadRequestHeader(&body); header.ClientID != nil {
+		c.ClientID = *header.ClientID
+	}
+	c.message = route.NewRequest()
+	c.message.Decode(&body, r.Version)
+	if err := body.Err(); err != nil {
+		return nil, fmt.Errorf("decode %s: %w", route.API.Name, err)
+	}
+	if route.begin != nil {
+		b.Quotas.begin(c)
+	}
+	return c, nil
+}

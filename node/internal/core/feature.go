@@ -1,0 +1,185 @@
+package core
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"millrace/net/server"
+	"millrace/net/wire"
+	"millrace/node/level"
+	"millrace/node/store"
+)
+
+// Feature is everything that a feature package registers with the broker. Every field except Name is optional.
+//
+// A feature's constructor runs before the data directory is open, and also on an empty Broker to list the routes. It must
+// only keep the pointer and fill in the Feature; all other setup belongs in Init or Start.
+type Feature struct {
+	// Name identifies the feature in registration errors.
+	Name string
+	// Routes are the Kafka APIs that the feature serves.
+	Routes []Route
+	// PeerCalls are the RPCs that it serves to other brokers, once all features have started.
+	PeerCalls []PeerCall
+	// Coordinators are the FindCoordinator key types that it serves.
+	Coordinators []CoordinatorType
+
+	// Init runs before the data directory is opened. An error aborts the start.
+	Init func() error
+	// Start runs after the broker has registered with the cluster and before it accepts clients.
+	Start func()
+	// Stop runs after the last client request has completed and before the data directory is closed. Features stop in the
+	// reverse order of their start.
+	Stop func()
+	// Metrics returns the feature's metrics. Any task may call it, also after Stop.
+	Metrics func(*store.Overview) []Metric
+
+	// NewSASLSession authenticates a connection of a SASL listener. At most one feature sets it.
+	NewSASLSession func(*Listener) SASLSession
+	// ClientClosed runs when a connection that has sent a request is closed.
+	ClientClosed func(*Client)
+}
+
+// registry holds the tables that are built from the features. It is immutable once the broker has started.
+type registry struct {
+	features []Feature
+	// routes is indexed by API key, served by feature level.
+	routes         []*Route
+	served         []wire.Served
+	peerCalls      map[uint8]PeerCall
+	coordinators   map[int8]CoordinatorType
+	newSASLSession func(*Listener) SASLSession
+	// clientStates creates the per-connection state of each ClientState.
+	clientStates []func() any
+}
+
+// install builds the tables. It fails if an API key, a peer call number or a coordinator key type is registered twice.
+func (b *Broker) install(features []Feature) error {
+	r := &b.registry
+	r.features = append([]Feature{{Name: "core", PeerCalls: []PeerCall{b.appliedCall()}}}, features...)
+	r.peerCalls, r.coordinators = map[uint8]PeerCall{}, map[int8]CoordinatorType{}
+	owners := map[string]string{}
+	var errs []error
+	claim := func(f Feature, what string) {
+		if owner, taken := owners[what]; taken {
+			errs = append(errs, fmt.Errorf("%s is registered by both %s and %s", what, owner, f.Name))
+		}
+		owners[what] = f.Name
+	}
+	for _, f := range r.features {
+		for _, route := range f.Routes {
+			claim(f, "API "+route.API.Name)
+		}
+		for _, c := range f.PeerCalls {
+			if c.Number < store.FirstCall {
+				errs = append(errs, fmt.Errorf("peer call %d of %s is in the range of package store", c.Number, f.Name))
+			}
+			claim(f, fmt.Sprint("peer call ", c.Number))
+			r.peerCalls[c.Number] = c
+		}
+		for _, c := range f.Coordinators {
+			claim(f, fmt.Sprint("coordinator key type ", c.KeyType))
+			r.coordinators[c.KeyType] = c
+		}
+		if f.NewSASLSession != nil {
+			claim(f, "SASL")
+			r.newSASLSession = f.NewSASLSession
+		}
+	}
+	if len(errs) > 0 {
+		return errors.Join(errs...)
+	}
+	return b.installRoutes(Routes(features))
+}
+
+// installRoutes indexes the routes by API key. It fails for a route without declared permissions, or with a version that
+// package wire cannot encode.
+func (b *Broker) installRoutes(all []Route) error {
+	t := &b.registry
+	for i := range all {
+		r := &all[i]
+		if !r.Requires.declared {
+			return fmt.Errorf("%s declares no permissions", r.API.Name)
+		}
+		for len(t.routes) <= int(r.API.Key) {
+			t.routes = append(t.routes, nil)
+		}
+		t.routes[r.API.Key] = r
+		r.metrics = b.counters.api(r.API.Name, r.begin != nil)
+	}
+	for at := range level.Newest + 1 {
+		var ranges []wire.Range
+		for _, r := range all {
+			if r.since <= at {
+				ranges = append(ranges, wire.Range{Key: r.API.Key, Min: r.Min, Max: r.Max})
+			}
+		}
+		served, err := wire.NewServed(ranges...)
+		if err != nil {
+			return err
+		}
+		t.served = append(t.served, served)
+	}
+	return nil
+}
+
+// route returns the route of an API key, or nil.
+func (r *registry) route(key int16) *Route {
+	if key < 0 || int(key) >= len(r.routes) {
+		return nil
+	}
+	return r.routes[key]
+}
+
+// Served returns the API versions that are served at the cluster's current feature level.
+func (b *Broker) Served() wire.Served { return b.registry.served[b.Store.Level()] }
+
+func (r *registry) init() error {
+	for _, f := range r.features {
+		if f.Init != nil {
+			if err := f.Init(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (r *registry) start() {
+	for _, f := range r.features {
+		if f.Start != nil {
+			f.Start()
+		}
+	}
+}
+
+func (r *registry) stop() {
+	for _, f := range slices.Backward(r.features) {
+		if f.Stop != nil {
+			f.Stop()
+		}
+	}
+}
+
+func (r *registry) metrics(o *store.Overview) []Metric {
+	var list []Metric
+	for _, f := range r.features {
+		if f.Metrics != nil {
+			list = append(list, f.Metrics(o)...)
+		}
+	}
+	return list
+}
+
+func (r *registry) clientClosed(c *server.Connection) {
+	k, ok := c.State.(*Client)
+	if !ok {
+		return
+	}
+	for _, f := range r.features {
+		if f.ClientClosed != nil {
+			f.ClientClosed(k)
+		}
+	}
+}

@@ -1,0 +1,39 @@
+package core
+
+import (
+	"math"
+	"strconv"
+
+	"millrace/node/catalog"
+	"millrace/node/config"
+	"millrace/node/store"
+	"millrace/partition"
+)
+
+// fillRate bounds how fast a partition is copied from another broker: by the program that runs this one, and for throttled
+// replicas by the rates of both.
+func (s *Settings) fillRate(image *catalog.Image, id partition.ID, from int32) int64 {
+	rate := s.Config.FillRate
+	switch {
+	case rate == 0:
+		rate = store.DefaultFillRate
+	case rate < 0:
+		rate = math.MaxInt64
+	}
+	t, ok := image.TopicByID(id.Topic)
+	if !ok || from < 0 || from == s.Config.NodeID {
+		return rate
+	}
+	here := s.Layers(image)
+	if here.Set(config.FollowerRate) && config.Throttled(t.Configs, config.ThrottledFollowers, id.Index, s.Config.NodeID) {
+		rate = min(rate, here.Int(config.FollowerRate))
+	}
+	there := config.Layers{
+		Broker:  image.Configs(catalog.ResourceBroker, strconv.Itoa(int(from))),
+		Cluster: image.Configs(catalog.ResourceBroker, ""),
+	}
+	if there.Set(config.LeaderRate) && config.Throttled(t.Configs, config.ThrottledLeaders, id.Index, from) {
+		rate = min(rate, there.Int(config.LeaderRate))
+	}
+	return max(rate, 1)
+}

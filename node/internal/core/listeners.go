@@ -1,0 +1,244 @@
+package core
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"millrace/net/server"
+	"millrace/node/catalog"
+	"millrace/node/config"
+	"millrace/node/host"
+	"millrace/node/login"
+)
+
+// Listener is an address where clients come in.
+type Listener struct {
+	// Name is what Kafka's configs call the listener, in capital letters. Clients are told the addresses of the other brokers'
+	// listeners of the same name.
+	Name     string
+	Protocol config.Protocol
+	// Listen is the "host:port" to listen on. Advertise is the one that clients are told, as in Config.
+	Listen, Advertise string
+	// Transport speaks the listener's protocol. Nil is the host's, which is right for those without TLS.
+	Transport host.Transport
+	// Mapping makes users of the names in clients' certificates.
+	Mapping config.Mapping
+	// SASL says how clients log in. Without mechanisms, the properties say it.
+	SASL config.SASL
+	// Keys are those of the issuer of bearer tokens. A listener with OAUTHBEARER needs them.
+	Keys login.Keys
+	// Stores, if not nil, loads the certificates of Transport: at the start, and when dynamic configs change them.
+	Stores StoreLoader
+}
+
+// KeyRefresher is login.Keys that refresh themselves in the background while the broker serves.
+type KeyRefresher interface {
+	Start()
+	Stop()
+}
+
+func eachRefresher(listeners []Listener, do func(KeyRefresher)) {
+	for _, l := range listeners {
+		if r, ok := l.Keys.(KeyRefresher); ok {
+			do(r)
+		}
+	}
+}
+
+// defaultListener is the name of the listener that Config.Listen means.
+const defaultListener = "PLAINTEXT"
+
+// fillListeners fills Listeners from Listen and Advertise, which win over plaintext ones of the properties.
+func (c *Config) fillListeners(properties map[string]string) error {
+	configured, err := config.Listeners(properties)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrConfig, err)
+	}
+	switch {
+	case len(c.Listeners) > 0:
+	case c.Listen != "" || len(configured) == 0:
+		for _, l := range configured {
+			if l.Protocol != config.Plaintext {
+				return fmt.Errorf("%w: an address to listen on was given, %s, beside the listener %s of the properties, which speaks %v: "+
+					"a plaintext port is opened only by listeners=PLAINTEXT://%s beside it", ErrConfig, c.Listen, l.Name, l.Protocol, c.Listen)
+			}
+		}
+		c.Listeners = []Listener{{Name: defaultListener, Listen: cmp.Or(c.Listen, "127.0.0.1:9092"),
+			Advertise: config.Advertised(properties, defaultListener)}}
+	default:
+		for _, l := range configured {
+			c.Listeners = append(c.Listeners, Listener{Name: l.Name, Protocol: l.Protocol, Listen: l.Listen, Advertise: l.Advertise})
+		}
+	}
+	if c.Advertise != "" {
+		if len(c.Listeners) > 1 {
+			return fmt.Errorf("%w: one address to advertise, %s, and %d listeners: say with advertised.listeners which is whose",
+				ErrConfig, c.Advertise, len(c.Listeners))
+		}
+		c.Listeners[0].Advertise = c.Advertise
+	}
+	for i := range c.Listeners {
+		l := &c.Listeners[i]
+		if l.Protocol.TLS() && l.Transport == nil {
+			return fmt.Errorf("%w: the listener %s speaks %v, and nothing here does", ErrConfig, l.Name, l.Protocol)
+		}
+		if l.Protocol.Login() && len(l.SASL.Mechanisms) == 0 {
+			if l.SASL, err = (config.Listener{Name: l.Name, Protocol: l.Protocol}).SASL(properties); err != nil {
+				return fmt.Errorf("%w: %w", ErrConfig, err)
+			}
+		}
+		if l.SASL.OAuth != nil && l.Keys == nil {
+			return fmt.Errorf("%w: the listener %s takes tokens, and nothing here has the keys of their issuer", ErrConfig, l.Name)
+		}
+	}
+	return nil
+}
+
+// formatListeners writes listeners as properties do: where they listen, and what clients are told of those that say it.
+func formatListeners(list []Listener) (listen, advertised string) {
+	var at, told []string
+	for _, l := range list {
+		at = append(at, l.Name+"://"+l.Listen)
+		if l.Advertise != "" {
+			told = append(told, l.Name+"://"+l.Advertise)
+		}
+	}
+	return strings.Join(at, ","), strings.Join(told, ",")
+}
+
+// transport is the listener's own, or that of the host.
+func (l *Listener) transport(h host.Host) host.Transport {
+	if l.Transport == nil {
+		return h.Transport
+	}
+	return l.Transport
+}
+
+// tryListeners returns the error that openListeners would return now.
+func tryListeners(h host.Host, list []Listener) error {
+	for i := range list {
+		l := &list[i]
+		if err := host.TryListen(l.transport(h), l.Listen); err != nil {
+			return fmt.Errorf("listen on %s: %w", l.Listen, err)
+		}
+		for _, earlier := range list[:i] {
+			if overlap(earlier.Listen, l.Listen) {
+				return fmt.Errorf("listen on %s: address already in use by the listener %s", l.Listen, earlier.Name)
+			}
+		}
+	}
+	return nil
+}
+
+// overlap says that two addresses have one port, on one host or on all.
+func overlap(a, b string) bool {
+	nameA, portA, errA := SplitAddress(a)
+	nameB, portB, errB := SplitAddress(b)
+	if errA != nil || errB != nil || portA != portB || portA == 0 {
+		return false
+	}
+	return nameA == nameB || isWildcard(a) || isWildcard(b)
+}
+
+// openListeners listens everywhere, or nowhere if one fails.
+func openListeners(h host.Host, list []Listener) ([]host.Listener, error) {
+	var all []host.Listener
+	for i := range list {
+		opened, err := list[i].transport(h).Listen(list[i].Listen)
+		if err != nil {
+			closeListeners(all)
+			return nil, fmt.Errorf("listen on %s: %w", list[i].Listen, err)
+		}
+		all = append(all, opened)
+	}
+	return all, nil
+}
+
+func closeListeners(all []host.Listener) {
+	for _, l := range all {
+		l.Close()
+	}
+}
+
+// Listeners are the addresses where clients come in, with the ports that were chosen.
+func (b *Broker) Listeners() []Listener {
+	list := slices.Clone(b.Config.Listeners)
+	for i := range list {
+		list[i].Listen = b.Server.AddrOf(i)
+	}
+	return list
+}
+
+// ListenerOf is the listener by which a client came.
+func (b *Broker) ListenerOf(c *server.Connection) *Listener { return &b.Config.Listeners[c.Listener] }
+
+// registered are the addresses of this node's listeners as the other nodes tell them. Plaintext ones come first, since nodes of
+// older releases tell the first to everybody.
+func registered(listeners []Listener, opened []host.Listener) ([]catalog.Listener, error) {
+	var list []catalog.Listener
+	for i, l := range listeners {
+		name, port, err := SplitAddress(cmp.Or(l.Advertise, opened[i].Addr()))
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, catalog.Listener{Name: l.Name, Protocol: int16(l.Protocol), Host: name, Port: uint16(port)})
+	}
+	slices.SortStableFunc(list, func(a, b catalog.Listener) int {
+		return cmp.Compare(min(a.Protocol, 1), min(b.Protocol, 1))
+	})
+	return list, nil
+}
+
+// serverListeners says how the clients of each listener become known.
+func serverListeners(listeners []Listener, properties map[string]string, opened []host.Listener) []server.Listener {
+	var list []server.Listener
+	for i, l := range listeners {
+		guard := server.Open
+		switch {
+		case l.Protocol.Login():
+			guard = server.Login
+		case l.Protocol.TLS():
+			guard = server.Handshake
+		}
+		own := func(name string, least int64) int64 {
+			text, found := config.Listener{Name: l.Name}.Setting(properties, name)
+			if n, err := strconv.ParseInt(text, 10, 64); err == nil && found {
+				return max(n, least)
+			}
+			return 0
+		}
+		list = append(list, server.Listener{Listener: opened[i], Guard: guard, LoginBytes: l.SASL.ReceiveBytes, MaxConnections: int(own("max.connections", 1)),
+			AcceptRate: own("max.connection.creation.rate", 1), IdleTimeout: idleTime(own("connections.max.idle.ms", -1))})
+	}
+	return list
+}
+
+// idleTime is a connections.max.idle.ms. As in Kafka, one below zero never ends.
+func idleTime(ms int64) time.Duration {
+	if ms < 0 {
+		return config.Forever
+	}
+	return config.Duration(ms, time.Millisecond)
+}
+
+// SplitAddress takes "host:port" apart.
+func SplitAddress(addr string) (name string, port int32, err error) {
+	i := strings.LastIndexByte(addr, ':')
+	if i < 0 {
+		return "", 0, fmt.Errorf("address %q has no port", addr)
+	}
+	n, err := strconv.ParseUint(addr[i+1:], 10, 16)
+	if err != nil {
+		return "", 0, fmt.Errorf("address %q has no port", addr)
+	}
+	name = strings.TrimSuffix(strings.TrimPrefix(addr[:i], "["), "]")
+	if ip, err := netip.ParseAddr(name); err == nil {
+		name = ip.Unmap().String()
+	}
+	return name, int32(n), nil
+}

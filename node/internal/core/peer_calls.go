@@ -1,0 +1,54 @@
+package core
+
+import (
+	"encoding/json"
+
+	"millrace/node/host"
+	"millrace/node/store"
+)
+
+// PeerCall is an RPC that a feature serves to other brokers.
+type PeerCall struct {
+	// Number identifies the call on the wire, from store.FirstCall on. Numbers are never reused, since brokers of different
+	// releases run together during an upgrade.
+	Number uint8
+	// Serve returns the response to a request that was received at the given time.
+	Serve func(received host.Instant, request []byte) ([]byte, error)
+}
+
+// JSONCall returns a peer call whose request and response are JSON. CallPeer is its client side.
+func JSONCall[Q, A any](number uint8, serve func(received host.Instant, q *Q) A) PeerCall {
+	return PeerCall{Number: number, Serve: func(received host.Instant, request []byte) ([]byte, error) {
+		var q Q
+		if err := json.Unmarshal(request, &q); err != nil {
+			return nil, err
+		}
+		return json.Marshal(serve(received, &q))
+	}}
+}
+
+// CallPeer makes a JSONCall to another broker. It returns false if there is no valid response by the deadline.
+func CallPeer[A any](b *Broker, node int32, number uint8, q any, deadline host.Instant) (a A, ok bool) {
+	request, err := json.Marshal(q)
+	if err != nil {
+		return a, false
+	}
+	response, err := b.Store.Links().Call(node, number, request, deadline)
+	if err != nil {
+		return a, false
+	}
+	defer response.Release()
+	return a, json.Unmarshal(response.Bytes(), &a) == nil
+}
+
+// servePeerCall dispatches a call from another broker.
+func (b *Broker) servePeerCall(number uint8, request []byte) ([]byte, error) {
+	if _, ok := b.started.Try(); !ok {
+		return nil, store.ErrUnknownCall
+	}
+	now := b.Host.Clock.Now()
+	if call, ok := b.registry.peerCalls[number]; ok {
+		return call.Serve(now, request)
+	}
+	return nil, store.ErrUnknownCall
+}

@@ -1,0 +1,68 @@
+package core
+
+import (
+	"cmp"
+	"slices"
+
+	"millrace/net/wire"
+	"millrace/node/level"
+)
+
+// Route binds a Kafka API to its handler, its supported versions and the permissions that it requires.
+type Route struct {
+	API wire.API
+	// Min and Max are the versions that the handler supports. The codec may have more.
+	Min, Max int16
+	Requires Requirements
+	// NewRequest returns an empty request message of the API.
+	NewRequest func() wire.Message
+	// since is the first feature level at which the API is served; 0 is always.
+	since level.Level
+	// begin is set for staged routes, handle for all others.
+	begin  func(c *Request, q wire.Message) func() wire.Message
+	handle func(c *Request, q wire.Message) wire.Message
+	// metrics is set when the route is installed.
+	metrics *apiMetrics
+}
+
+// pointer is the pointer to a request type, which implements wire.Message.
+type pointer[T any] interface {
+	*T
+	wire.Message
+}
+
+func newRoute[Q any, P pointer[Q]](r Requirements, first, last int16) Route {
+	api, _ := wire.Lookup(P(new(Q)).APIKey())
+	return Route{API: api, Min: first, Max: last, Requires: r, NewRequest: func() wire.Message { return P(new(Q)) }}
+}
+
+// NewRoute returns the route of an API for the versions first to last. The handler runs in the connection's write task.
+func NewRoute[Q any, P pointer[Q]](r Requirements, handler func(*Request, P) wire.Message, first, last int16) Route {
+	route := newRoute[Q, P](r, first, last)
+	route.handle = func(c *Request, q wire.Message) wire.Message { return handler(c, q.(P)) }
+	return route
+}
+
+// NewStagedRoute is NewRoute for an API with two stages. The handler runs in the read task, in the order of arrival, and
+// returns the second stage, which runs in the write task.
+func NewStagedRoute[Q any, P pointer[Q]](r Requirements, handler func(*Request, P) func() wire.Message, first, last int16) Route {
+	route := newRoute[Q, P](r, first, last)
+	route.begin = func(c *Request, q wire.Message) func() wire.Message { return handler(c, q.(P)) }
+	return route
+}
+
+// Since restricts the route to clusters at or above a feature level, because brokers of older releases do not support it.
+func (r Route) Since(l level.Level) Route {
+	r.since = l
+	return r
+}
+
+// Routes returns the routes of the features, sorted by API key.
+func Routes(features []Feature) []Route {
+	var all []Route
+	for _, f := range features {
+		all = append(all, f.Routes...)
+	}
+	slices.SortFunc(all, func(a, b Route) int { return cmp.Compare(a.API.Key, b.API.Key) })
+	return all
+}

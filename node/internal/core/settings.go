@@ -1,0 +1,207 @@
+package core
+
+import (
+	"cmp"
+	"math"
+	"strconv"
+	"time"
+
+	"millrace/net/peer"
+	"millrace/net/server"
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/config"
+	"millrace/node/ordered"
+	"millrace/node/shard"
+	"millrace/node/store"
+	"millrace/partition"
+	"millrace/wal"
+)
+
+// Settings are what is configured for this node: by the program that runs it, by its properties, and, in an image of the
+// catalog, dynamically.
+type Settings struct {
+	Config Config
+	Static config.Map // from the command line and the properties file
+	// opened is the data directory; nil before it is open, and in tests that make a cluster up.
+	opened *store.Set
+
+	// BrokerResource and ClusterResource find the dynamic configs of this broker and of all.
+	BrokerResource, ClusterResource ordered.String
+	// Rules decide what clients may do; nil without an authorizer, which lets everybody do everything.
+	Rules *access.Rules
+	// FetchMaxBytes is fetch.max.bytes.
+	FetchMaxBytes int64
+	// Budgets are the defaults that follow from Config.Memory.
+	Budgets MemoryBudgets
+	// rackAware says that consumers are sent to replicas in their rack.
+	rackAware bool
+}
+
+func newSettings(c Config, static config.Map) *Settings {
+	layers := config.Layers{Static: static}
+	return &Settings{
+		Config: c, Static: static, Rules: rulesOf(c.Properties), Budgets: BudgetsFor(c.Memory),
+		BrokerResource:  catalog.ResourceKey(catalog.ResourceBroker, strconv.Itoa(int(c.NodeID))),
+		ClusterResource: catalog.ResourceKey(catalog.ResourceBroker, ""),
+		FetchMaxBytes:   layers.Int("fetch.max.bytes"),
+		rackAware:       layers.String("replica.selector.class") == config.RackAwareReplicaSelector,
+	}
+}
+
+// Layers are the settings that are in force for this broker.
+func (s *Settings) Layers(image *catalog.Image) config.Layers {
+	return config.Layers{
+		Broker:  image.Configs(catalog.ResourceBroker, strconv.Itoa(int(s.Config.NodeID))),
+		Cluster: image.Configs(catalog.ResourceBroker, ""),
+		Static:  s.Static,
+	}
+}
+
+// Reconfigured reports whether the dynamic configs of this broker, or of all brokers, differ between two images.
+func (s *Settings) Reconfigured(before, after *catalog.Image) bool {
+	differs := func(resource ordered.String) bool {
+		was, _ := before.Resources.Get(resource)
+		is, _ := after.Resources.Get(resource)
+		return was != is
+	}
+	return differs(s.BrokerResource) || differs(s.ClusterResource)
+}
+
+// TopicConfig computes what is in force for a topic.
+func (s *Settings) TopicConfig(image *catalog.Image, t *catalog.Topic) config.Topic {
+	return s.Layers(image).Topic(t.Configs)
+}
+
+// StoreOptions are those of the data directory, but for the calls of other nodes.
+func (s *Settings) StoreOptions() store.Options {
+	c, static := s.Config, config.Layers{Static: s.Static}
+	files := shareFiles(c.Files)
+	o := store.Options{
+		Node: c.NodeID, ClusterID: c.ClusterID, Users: c.Users, Knows: c.Level,
+		WAL: wal.Options{FileSize: c.WALFileBytes, FirstFileSize: c.WALFirstBytes, MaxBytes: c.WALMaxBytes},
+		Partitions: partition.Options{
+			CacheBytes: c.CacheBytes, SmallestChunk: c.SmallestChunkBytes, LargestChunk: c.LargestChunkBytes,
+			IndexInterval: c.IndexInterval, OpenFiles: files.Open, OpenWriters: files.Writing, SpareBytes: c.SpareBytes,
+		},
+		Settings:        s.ShardSettings,
+		CheckpointBytes: c.CheckpointBytes,
+		CheckpointEvery: c.CheckpointInterval,
+		LinkBytes:       c.LinkBytes,
+		RetentionEvery:  c.RetentionInterval,
+		ProducerExpiration: func(image *catalog.Image) time.Duration {
+			return s.Layers(image).Duration("producer.id.expiration.ms")
+		},
+		ProducerExpirationEvery: static.Duration("producer.id.expiration.check.interval.ms"),
+		MaxProducerEntries:      static.Int("millrace.producer.state.max.entries"), SnapshotChunk: c.SnapshotChunkBytes,
+		ReserveHigh: c.ReserveHigh, ReserveLow: c.ReserveLow, EntryBytes: c.EntryBytes, LargeBatch: c.LargeBatchBytes,
+		FillRate: s.fillRate, ScrubEvery: c.ScrubInterval, ScrubRate: c.ScrubRate,
+		PeerListen: c.PeerListen, PeerHost: c.peerHost(), PeerAdvertise: c.PeerAdvertise, Secret: c.Secret, PeerTransport: c.PeerTransport, Cancel: c.Cancel,
+		SessionTimeout: static.Duration("broker.session.timeout.ms"),
+		PreferredEvery: static.Duration("leader.imbalance.check.interval.seconds"),
+	}
+	s.Budgets.limitStore(&o)
+	o.RefuseJoins = c.peersBypassAuthentication()
+	o.Cleaning, o.PastDamage = s.cleaning, c.PastDamage
+	if !static.Bool("auto.leader.rebalance.enable") {
+		o.PreferredEvery = -1
+	}
+	for _, p := range c.Peers {
+		o.Peers = append(o.Peers, peer.Address{Node: p.Node, Addr: p.Addr})
+	}
+	if o.RetentionEvery == 0 {
+		o.RetentionEvery = static.Duration("log.retention.check.interval.ms")
+	}
+	return o
+}
+
+// cleaning is what is configured for compaction.
+func (s *Settings) cleaning(image *catalog.Image) store.Cleaning {
+	l := s.Layers(image)
+	c := store.Cleaning{Every: s.Config.CleanInterval, Memory: s.Config.CleanMemory, Threads: int(l.Int("log.cleaner.threads"))}
+	if c.Every == 0 {
+		c.Every = l.Duration("log.cleaner.backoff.ms")
+	}
+	if c.Memory == 0 && !l.Set("log.cleaner.dedupe.buffer.size") {
+		c.Memory = s.Budgets.compaction
+	}
+	if c.Memory == 0 {
+		c.Memory = l.Int("log.cleaner.dedupe.buffer.size")
+	}
+	if !l.Bool("log.cleaner.enable") {
+		c.Every = -1
+	}
+	if rate, err := strconv.ParseFloat(l.String("log.cleaner.io.max.bytes.per.second"), 64); err == nil && rate < math.MaxInt64 {
+		c.Rate = int64(max(rate, 1))
+	}
+	return c
+}
+
+// ShardSettings tells the shards what a topic's configuration says about its partitions.
+func (s *Settings) ShardSettings(image *catalog.Image, t *catalog.Topic) shard.Settings {
+	c := s.TopicConfig(image, t)
+	out := shard.Settings{
+		Roll:      partition.RollConfig{SegmentBytes: c.SegmentBytes, SegmentMs: c.SegmentMs, JitterMs: c.SegmentJitterMs, IndexBytes: c.IndexBytes},
+		Retention: partition.RetentionConfig{RetentionMs: -1, RetentionBytes: -1},
+		MinInSync: c.MinInsyncReplicas,
+		Internal:  catalog.IsInternal(t.Name), LossAllowed: c.Unclean,
+	}
+	if c.Compact {
+		out.Compaction = &partition.CompactionConfig{MinDirtyRatio: c.MinDirtyRatio, MinLagMs: c.MinLagMs, MaxLagMs: c.MaxLagMs,
+			DeleteRetentionMs: c.DeleteRetentionMs, SegmentBytes: c.SegmentBytes}
+		out.Roll.SegmentMs = min(out.Roll.SegmentMs, c.MaxLagMs)
+	}
+	if c.Delete {
+		out.Retention = partition.RetentionConfig{RetentionMs: c.RetentionMs, RetentionBytes: c.RetentionBytes}
+	}
+	return out
+}
+
+// defaultConnections is the default of max.connections here: Kafka's is none.
+const defaultConnections = 100_000
+
+func (b *Broker) serverOptions() server.Options {
+	o, static := b.Config.Server, config.Layers{Static: b.Static}
+	o.Closed = b.registry.clientClosed
+	set := func(name string) bool { _, ok := b.Static[name]; return ok }
+	if set("socket.request.max.bytes") {
+		o.MaxFrameBytes = int(static.Int("socket.request.max.bytes"))
+	}
+	if n := static.Int("queued.max.request.bytes"); n > 0 {
+		o.InFlightBytes = n
+	}
+	b.Budgets.limitServer(&o)
+	o.Bounds = func() server.Bounds { return b.connectionLimits(b.Store.Catalog()) }
+	o.Hold = b.Quotas.hold
+	o.AcceptRate = func() int64 { return b.Layers(b.Store.Catalog()).Int("max.connection.creation.rate") }
+	o.Bulky = func(key int16) bool { return key == wire.KeyProduce }
+	o.BeforeLogin = allowedBeforeAuthentication
+	if set("connections.max.idle.ms") {
+		o.IdleTimeout = idleTime(static.Int("connections.max.idle.ms"))
+	}
+	return o
+}
+
+// connectionLimits says how many connections are let in at this moment.
+func (s *Settings) connectionLimits(image *catalog.Image) server.Bounds {
+	l, o := s.Layers(image), s.Config.Server
+	bounds := server.Bounds{MaxConnections: cmp.Or(max(o.MaxConnections, 0), defaultConnections), MaxPerAddress: math.MaxInt}
+	if l.Set("max.connections") {
+		bounds.MaxConnections = int(max(l.Int("max.connections"), 1)) // who may change it must get in
+	}
+	if o.MaxPerAddress > 0 {
+		bounds.MaxPerAddress = o.MaxPerAddress
+	}
+	if n := shareFiles(s.Config.Files).Connections; n > 0 {
+		bounds.MaxConnections = min(bounds.MaxConnections, n)
+	}
+	bounds.PerAddress, _ = config.AddressBounds(l.String("max.connections.per.ip.overrides")) // checked when it was set
+	if n := l.Int("max.connections.per.ip"); n < math.MaxInt32 {
+		bounds.MaxPerAddress = int(n)
+		if len(bounds.PerAddress) == 0 {
+			bounds.MaxPerAddress = max(bounds.MaxPerAddress, 1)
+		}
+	}
+	return bounds
+}

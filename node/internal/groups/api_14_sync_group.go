@@ -1,0 +1,37 @@
+package groups
+
+import (
+	"bytes"
+
+	"millrace/net/wire"
+	"millrace/node/group"
+	"millrace/node/internal/core"
+)
+
+// syncGroup brings the leader's assignment, and answers with the member's own when the generation is stored.
+//
+// Versions: 3 has the instance id of a static member; 4 has tagged fields; 5 must say, and is told, the protocol's type
+// and name.
+func (s *Service) syncGroup(c *core.Request, q *wire.SyncGroupRequest) wire.Message {
+	a := wire.NewSyncGroupResponse()
+	if c.Version >= 5 && (q.ProtocolType == nil || q.ProtocolName == nil) {
+		a.ErrorCode = wire.ErrInconsistentGroupProtocol
+		return a
+	}
+	r := &group.SyncRequest{
+		GroupID:      q.GroupId,
+		Generation:   q.GenerationId,
+		MemberID:     q.MemberId,
+		InstanceID:   core.StringValue(q.GroupInstanceId),
+		ProtocolType: core.StringValue(q.ProtocolType),
+		ProtocolName: core.StringValue(q.ProtocolName),
+	}
+	for _, m := range q.Assignments {
+		r.Assignments = append(r.Assignments, group.Assignment{MemberID: m.MemberId, Assignment: bytes.Clone(m.Assignment)})
+	}
+	c.ReleaseFrame() // the wait may be long
+	synced := askGroup[*group.SyncResponse](s, c, q.GroupId, r)
+	a.ErrorCode, a.Assignment = synced.Error, synced.Assignment
+	a.ProtocolType, a.ProtocolName = core.NullString(synced.ProtocolType), core.NullString(synced.ProtocolName)
+	return a
+}

@@ -1,0 +1,74 @@
+package groups
+
+import (
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/group"
+	"millrace/node/internal/core"
+)
+
+// consumerGroupHeartbeat lets a member of a consumer group (KIP-848) join, report what it has, learn what it shall have,
+// and leave. It answers when what it says is durable.
+//
+// Versions: 1 has regular expressions, and members make their ids themselves.
+func (s *Service) consumerGroupHeartbeat(c *core.Request, q *wire.ConsumerGroupHeartbeatRequest) wire.Message {
+	if code := authorizeSubscription(c, q); code != wire.ErrNone {
+		a := wire.NewConsumerGroupHeartbeatResponse()
+		a.ErrorCode = code
+		return a
+	}
+	r := &group.ConsumerHeartbeatRequest{
+		GroupID:            q.GroupId,
+		MemberID:           q.MemberId,
+		MemberEpoch:        q.MemberEpoch,
+		InstanceID:         q.InstanceId,
+		RackID:             q.RackId,
+		RebalanceTimeoutMs: q.RebalanceTimeoutMs,
+		TopicNames:         q.SubscribedTopicNames,
+		TopicPattern:       q.SubscribedTopicRegex,
+		Assignor:           q.ServerAssignor,
+		ClientID:           c.ClientID,
+		ClientHost:         clientHost(c.Connection.RemoteAddr),
+		RequireMemberID:    c.Version >= 1,
+	}
+	if !c.Unrestricted() {
+		r.Visible = func(name string) bool { return c.Allowed(core.OnTopic(access.Describe, name)) }
+	}
+	if q.TopicPartitions != nil {
+		r.Owned = make([]group.TopicPartitions, len(q.TopicPartitions))
+		for i, t := range q.TopicPartitions {
+			r.Owned[i] = group.TopicPartitions{TopicID: t.TopicId, Partitions: t.Partitions}
+		}
+	}
+	if q.MemberEpoch == 0 {
+		s.ensureTopicForJoin(c, q.GroupId)
+	}
+	said := WriteGroup[*group.ConsumerHeartbeatResponse](s, c, q.GroupId, r)
+	a := wire.NewConsumerGroupHeartbeatResponse()
+	if a.ErrorCode = said.Error; a.ErrorCode != wire.ErrNone {
+		a.ErrorMessage = core.NullString(said.ErrorMessage)
+		return a
+	}
+	a.MemberId, a.MemberEpoch, a.HeartbeatIntervalMs = &said.MemberID, said.MemberEpoch, said.HeartbeatIntervalMs
+	if said.Assigned {
+		a.Assignment = &wire.ConsumerGroupHeartbeatResponseAssignment{}
+		for _, t := range said.Assignment {
+			a.Assignment.TopicPartitions = append(a.Assignment.TopicPartitions,
+				wire.ConsumerGroupHeartbeatResponseTopicPartitions{TopicId: t.TopicID, Partitions: t.Partitions})
+		}
+	}
+	return a
+}
+
+// authorizeSubscription is the error of who may not read with the group, or not see every topic that it names.
+func authorizeSubscription(c *core.Request, q *wire.ConsumerGroupHeartbeatRequest) wire.ErrorCode {
+	if code := c.Authorize(core.OnGroup(access.Read, q.GroupId)); code != wire.ErrNone {
+		return code
+	}
+	for _, name := range q.SubscribedTopicNames {
+		if code := c.Authorize(core.OnTopic(access.Describe, name)); code != wire.ErrNone {
+			return code
+		}
+	}
+	return wire.ErrNone
+}

@@ -1,0 +1,116 @@
+package groups
+
+import (
+	"cmp"
+
+	"millrace/net/wire"
+	"millrace/node/coordinator"
+	"millrace/node/group"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/shard"
+)
+
+// rebalanceStarted counts a rebalance and says why it began.
+func (s *Service) rebalanceStarted(e group.Begun) {
+	of := s.rebalances[0]
+	if e.Type == "consumer" {
+		of = s.rebalances[1]
+	}
+	of.Add(1)
+	s.broker.Host.Log.Info("a group rebalances", "group", e.GroupID, "type", e.Type, "epoch", e.Epoch, "reason", e.Reason)
+}
+
+// Partitions is how many partitions the groups are spread over; 0 as long as there is no topic for them.
+func (s *Service) Partitions() int { return s.coordinators.Current().Len() }
+
+// ask puts the request to the group's coordinator, if the client may do to the group what it asks for.
+func (s *Service) ask(c *core.Request, groupID string, r group.Request) *host.Future[group.Response] {
+	if code := authorizeGroup(c, groupID, r); code != wire.ErrNone {
+		return host.Done(s.broker.Host.Tasks, group.ErrorResponse(r, code))
+	}
+	all := s.coordinators.Current()
+	if all.Len() == 0 {
+		return host.Done(s.broker.Host.Tasks, group.ErrorResponse(r, wire.ErrNotCoordinator))
+	}
+	return all.Ask(group.PartitionOf(groupID, int32(all.Len())), r)
+}
+
+// askGroup asks the group's coordinator and waits for the answer as long as the connection lives. R is the response
+// type that goes with the request.
+func askGroup[R group.Response](s *Service, c *core.Request, groupID string, r group.Request) R {
+	return awaitGroup[R](c, s.ask(c, groupID, r), r, host.Never)
+}
+
+// WriteGroup is askGroup for requests that write at once: the answer comes soon, and the client needs it.
+func WriteGroup[R group.Response](s *Service, c *core.Request, groupID string, r group.Request) R {
+	answer, ok := core.AwaitOutcome(c, s.ask(c, groupID, r), Deadline(c))
+	if !ok {
+		answer = group.ErrorResponse(r, wire.ErrCoordinatorNotAvailable)
+	}
+	return answer.(R)
+}
+
+// readGroup asks for something that must not be older than what was answered before: first it is made sure that this node
+// still leads the group's partition, then the coordinator answers. One that was deposed knows it by then.
+func readGroup[R group.Response](s *Service, c *core.Request, groupID string, r group.Request, deadline host.Instant) R {
+	return s.readGroups(c, []string{groupID}, []group.Request{r}, deadline)[0].(R)
+}
+
+// readGroups is readGroup for several groups, each with a request of its own.
+func (s *Service) readGroups(c *core.Request, groupIDs []string, requests []group.Request, deadline host.Instant) []group.Response {
+	g := s
+	var asked core.ReadBarrier
+	shards := make([]*shard.Shard, len(groupIDs))
+	for i, id := range groupIDs {
+		if shards[i] = g.shard(id); shards[i] != nil {
+			asked.Add(shards[i])
+		}
+	}
+	c.AwaitBarrier(asked, deadline)
+	answers := make([]*host.Future[group.Response], len(groupIDs))
+	for i, id := range groupIDs {
+		if shards[i] != nil && asked.Passed(shards[i]) {
+			answers[i] = g.ask(c, id, requests[i])
+		} else {
+			answers[i] = host.Done(g.broker.Host.Tasks, group.ErrorResponse(requests[i], cmp.Or(authorizeGroup(c, id, requests[i]), wire.ErrNotCoordinator)))
+		}
+	}
+	responses := make([]group.Response, len(groupIDs))
+	for i, f := range answers {
+		responses[i] = awaitGroup[group.Response](c, f, requests[i], deadline)
+	}
+	return responses
+}
+
+// shard is the shard that holds the groups' partition and is led here, nil when it is not.
+func (s *Service) shard(groupID string) *shard.Shard {
+	now := s.coordinators.Current()
+	if now.Len() == 0 {
+		return nil
+	}
+	at, code := s.broker.Cluster.Lookup(now.Topic(), group.PartitionOf(groupID, int32(now.Len())))
+	if code != wire.ErrNone {
+		return nil
+	}
+	return at.Shard
+}
+
+func awaitGroup[R group.Response](c *core.Request, f *host.Future[group.Response], r group.Request, deadline host.Instant) R {
+	answer, ok := core.Await(c, f, deadline)
+	if !ok {
+		answer = group.ErrorResponse(r, wire.ErrCoordinatorNotAvailable)
+	}
+	return answer.(R)
+}
+
+// Deadline is how long a write of a coordinator is waited for: offsets.commit.timeout.ms.
+func Deadline(c *core.Request) host.Instant {
+	b := c.Broker
+	return c.Now().Add(b.Layers(b.Store.Catalog()).Duration("offsets.commit.timeout.ms"))
+}
+
+// Current returns the coordinators of the partitions of the offsets topic.
+func (s *Service) Current() *coordinator.Partitions[group.Request, group.Response] {
+	return s.coordinators.Current()
+}

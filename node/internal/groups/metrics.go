@@ -1,0 +1,84 @@
+package groups
+
+import (
+	"strconv"
+
+	"millrace/node/internal/core"
+	"millrace/node/store"
+)
+
+// Bounds of what the metrics tell of single groups, since clients make groups as they like: so many groups, and so many
+// partitions of groups, in the order of their names. millrace_group_lag_hidden says how many partitions have no place.
+const (
+	shownGroups     = 2_000
+	shownPartitions = 5_000
+)
+
+// metrics are what this node tells of the groups that it coordinates.
+func (s *Service) metrics(*store.Overview) []core.Metric {
+	report := s.report.Load()
+	groups := core.Metric{Name: "millrace_groups", Help: "Consumer groups that this node coordinates, by type and state.", Kind: core.MetricGauge}
+	for _, c := range report.Counts {
+		groups.Samples = append(groups.Samples, core.Sample{Labels: [][2]string{{"state", c.State}, {"type", c.Type}}, Value: float64(c.Groups)})
+	}
+	list := []core.Metric{
+		groups,
+		{
+			Name: "millrace_group_rebalances_total", Kind: core.MetricCounter,
+			Help: "Rebalances that began, by type of group: of consumer groups, new group epochs.",
+			Samples: []core.Sample{
+				{Labels: [][2]string{{"type", "classic"}}, Value: float64(s.rebalances[0].Load())},
+				{Labels: [][2]string{{"type", "consumer"}}, Value: float64(s.rebalances[1].Load())},
+			},
+		},
+		core.CounterMetric("millrace_group_offsets_committed_total", "Offsets that groups have committed.", core.MetricCounter, s.commits),
+	}
+	return append(list, report.Metrics()...)
+}
+
+// Metrics shows each group as a whole, and its partitions.
+func (r *LagReport) Metrics() []core.Metric {
+	gauge := func(name, help string) core.Metric {
+		return core.Metric{Name: name, Help: help, Kind: core.MetricGauge}
+	}
+	records := gauge("millrace_group_lag_records", "Records that a group has not committed, over all its partitions.")
+	seconds := gauge("millrace_group_lag_seconds", "Age of the oldest record that a group has not committed.")
+	eachRecords := gauge("millrace_group_partition_lag_records", "Records of a partition that a group has not committed.")
+	eachSeconds := gauge("millrace_group_partition_lag_seconds", "Age of the oldest record of a partition that a group has not committed.")
+	hidden := r.omitted
+	partitions := 0
+	for i := 0; i < len(r.Lags); {
+		first := i
+		var sum int64
+		oldest := -1.0
+		for ; i < len(r.Lags) && r.Lags[i].Group == r.Lags[first].Group; i++ {
+			l := &r.Lags[i]
+			if l.Records() < 0 {
+				continue // its leader did not answer
+			}
+			sum, oldest = sum+l.Records(), max(oldest, l.Seconds)
+			if partitions == shownPartitions {
+				hidden++
+				continue
+			}
+			partitions++
+			labels := [][2]string{{"group", l.Group}, {"partition", strconv.Itoa(int(l.Partition))}, {"topic", l.Topic}}
+			eachRecords.Samples = append(eachRecords.Samples, core.Sample{Labels: labels, Value: float64(l.Records())})
+			if l.Seconds >= 0 {
+				eachSeconds.Samples = append(eachSeconds.Samples, core.Sample{Labels: labels, Value: l.Seconds})
+			}
+		}
+		if len(records.Samples) == shownGroups {
+			continue
+		}
+		labels := [][2]string{{"group", r.Lags[first].Group}}
+		records.Samples = append(records.Samples, core.Sample{Labels: labels, Value: float64(sum)})
+		if oldest >= 0 {
+			seconds.Samples = append(seconds.Samples, core.Sample{Labels: labels, Value: oldest})
+		}
+	}
+	return []core.Metric{
+		records, seconds, eachRecords, eachSeconds,
+		core.GaugeMetric("millrace_group_lag_hidden", "Partitions of groups whose lag is not shown, since there are too many.", float64(hidden)),
+	}
+}

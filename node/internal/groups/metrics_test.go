@@ -1,0 +1,34 @@
+package groups
+
+import (
+	"fmt"
+	"testing"
+
+	"millrace/node/group"
+)
+
+// TestLagMetricsAreBounded shows more groups than there is place for.
+func TestLagMetricsAreBounded(t *testing.T) {
+	r := &LagReport{omitted: 7}
+	for i := range shownGroups + 10 {
+		for p := range int32(3) {
+			r.Lags = append(r.Lags, PartitionLag{StoredOffset: storedAt(fmt.Sprintf("g%05d", i), p), start: 0, end: 10, Seconds: 1})
+		}
+	}
+	hidden := 0.0
+	for _, m := range r.Metrics() {
+		if len(m.Samples) > shownPartitions {
+			t.Errorf("%s has %d samples", m.Name, len(m.Samples))
+		}
+		if m.Name == "millrace_group_lag_hidden" {
+			hidden = m.Samples[0].Value
+		}
+	}
+	if want := float64(7 + 3*(shownGroups+10) - shownPartitions); hidden != want {
+		t.Errorf("%v are hidden, want %v", hidden, want)
+	}
+}
+
+func storedAt(name string, partition int32) group.StoredOffset {
+	return group.StoredOffset{Group: name, Topic: "t", Partition: partition, Offset: 1}
+}

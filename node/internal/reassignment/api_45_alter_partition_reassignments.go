@@ -1,0 +1,204 @@
+package reassignment
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/internal/core"
+)
+
+// All brokers apply a command of the catalog at the same moment, which holds up their clients.
+const (
+	// MaxMovesPerCommand bounds the moves of one command.
+	MaxMovesPerCommand = 125
+	// betweenMoves is the pause before the next command of the same request.
+	betweenMoves = 25 * time.Millisecond
+)
+
+// noReassignment is what Kafka says of NO_REASSIGNMENT_IN_PROGRESS.
+const noReassignment = "No partition reassignment is in progress."
+
+// alterPartitionReassignments moves partitions to other replicas, or cancels that for those without a list (KIP-455). It answers
+// when the catalog has the moves; they go on by themselves.
+//
+// Versions: 1 can ask that the number of replicas stays (KIP-860). A tagged field starts the balancer instead.
+func (s *Service) alterPartitionReassignments(c *core.Request, q *wire.AlterPartitionReassignmentsRequest) wire.Message {
+	b := s.broker
+	a := wire.NewAlterPartitionReassignmentsResponse()
+	a.AllowReplicationFactorChange = q.AllowReplicationFactorChange
+	if len(q.Topics) == 0 {
+		a.ErrorMessage = new(string) // as in Kafka
+	}
+	for _, t := range q.Topics {
+		r := wire.AlterPartitionReassignmentsResponseReassignableTopicResponse{Name: t.Name}
+		for _, p := range t.Partitions {
+			r.Partitions = append(r.Partitions, wire.AlterPartitionReassignmentsResponseReassignablePartitionResponse{PartitionIndex: p.PartitionIndex})
+		}
+		a.Responses = append(a.Responses, r)
+	}
+	if code := c.Authorize(core.OnCluster(access.Alter)); code != wire.ErrNone {
+		refuseReassignments(a, code, core.AuthorizationMessage(code))
+		return a
+	}
+	deadline := c.ChangeDeadline(q.TimeoutMs)
+	if q.MillraceBalance != 0 {
+		s.balanceNow(c, q, a, deadline)
+		return a
+	}
+	image, failed := c.LinearizableCatalog(deadline)
+	if failed.Error != wire.ErrNone {
+		refuseReassignments(a, failed.Error, core.NullString(failed.Message))
+		return a
+	}
+	r := reassigning{image: image, keepsFactor: !q.AllowReplicationFactorChange, wanted: map[catalog.PartitionID]*reassignment{}}
+	for i := range q.Topics {
+		for n := range q.Topics[i].Partitions {
+			r.add(q.Topics[i].Name, &q.Topics[i].Partitions[n], &a.Responses[i].Partitions[n])
+		}
+	}
+	reason := "asked for by a client"
+	if c.Principal != nil && c.Principal.User() != access.Anonymous {
+		reason = "asked for by " + c.Principal.User()
+	}
+	reason = cmp.Or(core.Truncate(q.MillraceReason), reason)
+	move := catalog.MovePartitions{Token: b.Topics.NewID(), Begun: b.Host.Clock.Wall().UnixMilli(), Reason: reason}
+	moves, cancelled := r.sorted()
+	// All pauses together take at most a quarter of the request's time.
+	pause := min(betweenMoves, deadline.Sub(b.Host.Clock.Now())/time.Duration(4*len(moves)/MaxMovesPerCommand+1))
+	for some := range slices.Chunk(moves, MaxMovesPerCommand) {
+		if move.Moves != nil {
+			c.Blocked(func() { b.Host.Clock.Sleep(pause) })
+		}
+		move.Moves = nil
+		for _, w := range some {
+			move.Moves = append(move.Moves, catalog.Reassignment{ID: w.id, Replicas: w.replicas})
+		}
+		refuseEach(some, c.ChangeCatalog(move, deadline, core.OnCluster(access.Alter)))
+	}
+	for some := range slices.Chunk(cancelled, MaxMovesPerCommand) {
+		var command catalog.CancelMoves
+		for _, w := range some {
+			command.Partitions = append(command.Partitions, w.id)
+		}
+		result := c.ChangeCatalog(command, deadline, core.OnCluster(access.Alter))
+		refuseEach(some, result)
+		if result.Error == wire.ErrNone {
+			s.refuseDecided(some)
+		}
+	}
+	return a
+}
+
+// refuseReassignments gives the request and all of its partitions the same error.
+func refuseReassignments(a *wire.AlterPartitionReassignmentsResponse, code wire.ErrorCode, why *string) {
+	a.ErrorCode, a.ErrorMessage = code, why
+	for i := range a.Responses {
+		for n := range a.Responses[i].Partitions {
+			p := &a.Responses[i].Partitions[n]
+			p.ErrorCode, p.ErrorMessage = code, why
+		}
+	}
+}
+
+// reassignment is what becomes of one partition. A later one of the same partition takes its place.
+type reassignment struct {
+	id       catalog.PartitionID
+	replicas []int32 // none: cancelled
+	answers  []*wire.AlterPartitionReassignmentsResponseReassignablePartitionResponse
+}
+
+// refuseEach tells of partitions that the catalog has refused a change.
+func refuseEach(some []*reassignment, result catalog.Result) {
+	for _, w := range some {
+		for _, a := range w.answers {
+			a.ErrorCode, a.ErrorMessage = result.Error, core.NullString(result.Message)
+		}
+	}
+}
+
+// refuseDecided tells of partitions whose moves were decided before they could be cancelled.
+func (s *Service) refuseDecided(some []*reassignment) {
+	now := s.broker.Store.Catalog()
+	for _, w := range some {
+		if m, ok := now.Moves.Get(w.id); ok && m.Decided {
+			refuseEach([]*reassignment{w}, catalog.Result{Error: wire.ErrNoReassignmentInProgress, Message: noReassignment})
+		}
+	}
+}
+
+// reassigning is one request on its way.
+type reassigning struct {
+	image       *catalog.Image
+	keepsFactor bool
+	wanted      map[catalog.PartitionID]*reassignment // never ranged over
+	order       []*reassignment
+}
+
+// add takes what is asked for one partition, or answers why it cannot be.
+func (r *reassigning) add(topic string, p *wire.AlterPartitionReassignmentsRequestReassignablePartition, a *wire.AlterPartitionReassignmentsResponseReassignablePartitionResponse) {
+	id, result := r.check(topic, p)
+	if result.Error != wire.ErrNone {
+		a.ErrorCode, a.ErrorMessage = result.Error, core.NullString(result.Message)
+		return
+	}
+	w := r.wanted[id]
+	if w == nil {
+		w = &reassignment{id: id}
+		r.wanted[id], r.order = w, append(r.order, w)
+	}
+	w.replicas, w.answers = p.Replicas, append(w.answers, a)
+}
+
+// check says in Kafka's words whether a partition can be moved, or its move be cancelled.
+func (r *reassigning) check(topic string, p *wire.AlterPartitionReassignmentsRequestReassignablePartition) (catalog.PartitionID, catalog.Result) {
+	refuse := func(code wire.ErrorCode, format string, args ...any) (catalog.PartitionID, catalog.Result) {
+		return catalog.PartitionID{}, catalog.Result{Error: code, Message: fmt.Sprintf(format, args...)}
+	}
+	t, ok := r.image.Topic(topic)
+	if !ok {
+		return refuse(wire.ErrUnknownTopicOrPartition, "Unable to find a topic named %s.", topic)
+	}
+	id := catalog.PartitionID{Topic: t.ID, Index: p.PartitionIndex}
+	_, is, ok := r.image.Partition(id)
+	if !ok {
+		return refuse(wire.ErrUnknownTopicOrPartition, "Unable to find partition %s:%d.", topic, p.PartitionIndex)
+	}
+	m, moves := r.image.Moves.Get(id)
+	if p.Replicas == nil {
+		if !moves || m.Decided {
+			return refuse(wire.ErrNoReassignmentInProgress, noReassignment)
+		}
+		return id, catalog.Result{}
+	}
+	if result := r.image.CheckReplicas(p.Replicas); result.Error != wire.ErrNone {
+		return id, result
+	}
+	have := len(is.Replicas)
+	if moves {
+		have = len(m.Replicas)
+	}
+	if r.keepsFactor && have != len(p.Replicas) {
+		return refuse(wire.ErrInvalidReplicationFactor, "The replication factor is changed from %d to %d", have, len(p.Replicas))
+	}
+	return id, catalog.Result{}
+}
+
+// sorted lists the partitions to move and those whose moves are to be cancelled.
+func (r *reassigning) sorted() (moves, cancelled []*reassignment) {
+	for _, w := range r.order {
+		if w.replicas == nil {
+			cancelled = append(cancelled, w)
+		} else {
+			moves = append(moves, w)
+		}
+	}
+	byID := func(a, b *reassignment) int { return a.id.Compare(b.id) }
+	slices.SortFunc(moves, byID)
+	slices.SortFunc(cancelled, byID)
+	return moves, cancelled
+}

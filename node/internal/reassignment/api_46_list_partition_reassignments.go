@@ -1,0 +1,121 @@
+package reassignment
+
+import (
+	"encoding/json"
+	"slices"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/internal/core"
+	"millrace/node/store"
+	"millrace/partition"
+)
+
+// Progress is what ListPartitionReassignments tells about the move of a partition beyond Kafka's protocol.
+type Progress struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	// From are the replicas before, To those after the move, the preferred leader first.
+	From []int32 `json:"from"`
+	To   []int32 `json:"to"`
+	// Begun is in ms since 1970.
+	Begun  int64  `json:"begun"`
+	Reason string `json:"reason"`
+	// Decided says that the partition lives on its new replicas, of which some are not whole yet.
+	Decided bool `json:"decided"`
+	// Down are those of the new replicas that this broker does not hear.
+	Down []int32 `json:"down,omitempty"`
+	// Missed are those of the old replicas without which nobody can lead the partition, so that it cannot leave.
+	Missed []int32 `json:"missed,omitempty"`
+	// Old and New are the copies of the broker that answers, at the old and at the new place.
+	Old *store.Copy `json:"old,omitempty"`
+	New *store.Copy `json:"new,omitempty"`
+}
+
+// listPartitionReassignments lists the partitions that are on their way to other replicas (KIP-455). Who asks by a tagged field
+// gets a list of Progress, as JSON, by another.
+func (s *Service) listPartitionReassignments(c *core.Request, q *wire.ListPartitionReassignmentsRequest) wire.Message {
+	a := wire.NewListPartitionReassignmentsResponse()
+	if a.ErrorCode, a.ErrorMessage = c.AuthorizeCluster(access.Describe); a.ErrorCode != wire.ErrNone {
+		return a
+	}
+	image := c.LatestCatalog()
+	l := listing{set: s.broker.Store, image: image, present: s.broker.Cluster.LiveBrokers(image), response: a, brief: !q.MillraceTell, progress: []Progress{}}
+	if q.Topics == nil {
+		for _, m := range image.Moves.All {
+			l.add(m)
+		}
+	}
+	for _, t := range q.Topics {
+		topic, ok := image.Topic(t.Name)
+		if !ok {
+			continue
+		}
+		for _, index := range t.PartitionIndexes {
+			if m, ok := image.Moves.Get(catalog.PartitionID{Topic: topic.ID, Index: index}); ok {
+				l.add(m)
+			}
+		}
+	}
+	if q.MillraceTell {
+		if told, err := json.Marshal(l.progress); err == nil {
+			a.MillraceTold = told
+		}
+	}
+	return a
+}
+
+// listing is an answer on its way.
+type listing struct {
+	set      *store.Set // nil in tests of what the catalog says
+	image    *catalog.Image
+	present  []int32
+	response *wire.ListPartitionReassignmentsResponse
+	brief    bool // nobody has asked for told
+	progress []Progress
+}
+
+// add lists a move. Those of a topic come one after the other.
+func (l *listing) add(m *catalog.Move) {
+	t, ok := l.image.TopicByID(m.ID.Topic)
+	if !ok {
+		return
+	}
+	if last := len(l.response.Topics) - 1; last < 0 || l.response.Topics[last].Name != t.Name {
+		l.response.Topics = append(l.response.Topics, wire.ListPartitionReassignmentsResponseOngoingTopicReassignment{Name: t.Name})
+	}
+	adding, removing := without(m.Replicas, m.Was), without(m.Was, m.Replicas)
+	of := &l.response.Topics[len(l.response.Topics)-1]
+	of.Partitions = append(of.Partitions, wire.ListPartitionReassignmentsResponseOngoingPartitionReassignment{
+		PartitionIndex: m.ID.Index, Replicas: slices.Concat(m.Replicas, removing), AddingReplicas: adding, RemovingReplicas: removing,
+	})
+	if l.brief {
+		return
+	}
+	told := Progress{Topic: t.Name, Partition: m.ID.Index, From: m.Was, To: m.Replicas, Begun: m.Begun, Reason: m.Reason, Decided: m.Decided}
+	told.Down = without(m.Replicas, l.present)
+	if missed := without(m.Was, l.present); !m.Decided && len(missed) >= len(m.Was)-len(m.Was)/2 && !leaves(l.image.Fence(m.From)) {
+		told.Missed = missed
+	}
+	if l.set != nil {
+		id := partition.ID{Topic: m.ID.Topic, Index: m.ID.Index}
+		if c, ok := store.CopyIn(l.set, m.From, id); ok {
+			told.Old = &c
+		}
+		if c, ok := store.CopyIn(l.set, m.To, id); ok {
+			told.New = &c
+		}
+	}
+	l.progress = append(l.progress, told)
+}
+
+// leaves says that partitions leave a shard without a leader.
+func leaves(fence *catalog.Fence) bool { return fence != nil && fence.Source != 0 }
+
+// without lists the nodes of a list that are not in another, by id.
+func without(list, other []int32) []int32 {
+	rest := slices.DeleteFunc(slices.Clone(list), func(node int32) bool { return slices.Contains(other, node) })
+	slices.Sort(rest)
+	return rest
+}

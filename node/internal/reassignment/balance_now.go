@@ -1,0 +1,60 @@
+package reassignment
+
+import (
+	"encoding/json"
+	"strings"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/balance"
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/level"
+)
+
+// The values of BalanceTag.
+const (
+	// BalanceNow plans at once, and also moves partitions that have moved within the last hour.
+	BalanceNow = 1
+	// BalanceDryRun only returns that plan.
+	BalanceDryRun = 2
+)
+
+// LeaderRacksConfig names the racks that should have the leaders.
+const LeaderRacksConfig = "balance.leader.racks"
+
+// balanceRequest is a request to balance now, with the catalog index at which it arrived.
+type balanceRequest struct{ index uint64 }
+
+// options are those of the next plan.
+func (s *Service) options(image *catalog.Image) balance.Options {
+	o := balance.Options{Released: s.requested.Load().index}
+	for rack := range strings.SplitSeq(s.broker.Layers(image).String(LeaderRacksConfig), ",") {
+		if rack = strings.TrimSpace(rack); rack != "" {
+			o.LeaderRacks = append(o.LeaderRacks, rack)
+		}
+	}
+	return o
+}
+
+// balanceNow passes a request with BalanceTag on to the controller.
+func (s *Service) balanceNow(c *core.Request, q *wire.AlterPartitionReassignmentsRequest, a *wire.AlterPartitionReassignmentsResponse, deadline host.Instant) {
+	if len(q.Topics) > 0 || q.MillraceBalance != BalanceNow && q.MillraceBalance != BalanceDryRun {
+		refuseReassignments(a, wire.ErrInvalidRequest, core.NullString("A request to balance has the mode 1 or 2, and names no topics."))
+		return
+	}
+	if at := s.broker.Store.Catalog().Level(); at < level.Six {
+		refuseReassignments(a, wire.ErrUnsupportedVersion, core.NullString(level.Refusal(level.Six, at)))
+		return
+	}
+	told := s.queryController(balanceQuery{Drain: -1, Now: q.MillraceBalance}, min(deadline, s.broker.Host.Clock.Now().Add(QueryTimeout)))
+	if told.Leader < 0 {
+		refuseReassignments(a, wire.ErrRequestTimedOut, core.NullString("The controller did not respond."))
+		return
+	}
+	if q.MillraceBalance == BalanceNow && told.Off == "" {
+		c.AuditChange(core.OnCluster(access.Alter), "balancing started")
+	}
+	a.MillraceBalance, _ = json.Marshal(told)
+}

@@ -1,0 +1,243 @@
+package reassignment
+
+import (
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/balance"
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/level"
+)
+
+const (
+	// surveyEvery is how often the catalog's leader asks all brokers what they hold.
+	surveyEvery = 30 * time.Second
+	// planEvery bounds how often it plans while moves end and others wait for them.
+	planEvery = time.Second
+	// surveyTime bounds how long it waits for one of them.
+	surveyTime = 2 * time.Second
+	// emptyFor is how long a shard stays that has no partitions.
+	emptyFor = 10 * time.Minute
+	// maxMovesPerPlanCommand is how many partitions one command moves.
+	maxMovesPerPlanCommand = 1000
+)
+
+// survey is what the brokers have told.
+type survey struct {
+	loads []balance.Load
+	at    host.Instant
+}
+
+func (s *Service) stopped() bool { _, over := s.stopping.Try(); return over }
+
+// run is the task.
+func (s *Service) run() {
+	b := s.broker
+	defer s.ended.Set(struct{}{})
+	w := b.Host.Tasks.NewWaiter()
+	s.stopping.Watch(w)
+	b.Store.WatchCatalog(w)
+	defer b.Store.UnwatchCatalog(w)
+	s.requests.Add(w)
+	defer s.requests.Remove(w)
+	var surveyAt, planAt host.Instant
+	seen, served := b.Store.Catalog(), s.requested.Load()
+	for !s.stopped() {
+		now, image := b.Host.Clock.Now(), b.Store.Catalog()
+		if !Balances(image) {
+			w.Wait()
+			continue
+		}
+		if image.Brokers != seen.Brokers || image.Resources != seen.Resources { // a broker has come, or is to be drained
+			surveyAt = min(surveyAt, now.Add(planEvery))
+		}
+		if image.Topics.Len() > seen.Topics.Len() && len(s.options(image).LeaderRacks) > 0 { // placement ignores the preferred racks
+			surveyAt = min(surveyAt, now.Add(planEvery))
+		}
+		if request := s.requested.Load(); request != served {
+			served, surveyAt = request, now
+		}
+		seen = image
+		fresh := now >= surveyAt
+		if fresh {
+			surveyAt = now.Add(surveyEvery)
+			if s.leads() {
+				s.surveyBrokers(image)
+				s.sweep(image, now)
+			} else {
+				s.reset()
+			}
+		}
+		ended := s.more && image.Moves != s.planned // so that others can begin
+		if len(s.lastSeen) > 0 && (fresh || ended && now >= planAt) {
+			s.plan()
+			planAt = b.Host.Clock.Now().Add(planEvery)
+		} else if ended {
+			w.WaitUntil(min(planAt, surveyAt))
+			continue
+		}
+		w.WaitUntil(surveyAt)
+	}
+}
+
+// Balances says that there is something to balance.
+func Balances(image *catalog.Image) bool {
+	return image.Level() >= level.Four && image.Brokers.Len() > 1
+}
+
+func (s *Service) leads() bool { return s.broker.Store.Controller() == s.broker.Config.NodeID }
+
+// reset forgets everything: who leads next, or again, begins anew.
+func (s *Service) reset() {
+	if len(s.lastSeen) == 0 {
+		return
+	}
+	clear(s.lastSeen)
+	clear(s.meters)
+	clear(s.empty)
+	s.more = false
+	s.survey.Store(&survey{})
+}
+
+// surveyBrokers asks all brokers.
+func (s *Service) surveyBrokers(image *catalog.Image) {
+	b := s.broker
+	var loads []balance.Load
+	for _, r := range image.Brokers.All {
+		if s.stopped() {
+			return
+		}
+		l, ok := s.loadOf(r)
+		now := b.Host.Clock.Now()
+		if _, known := s.lastSeen[r.Node]; !known || b.Store.Alive(r.Node) && !r.Fenced {
+			s.lastSeen[r.Node] = now
+		}
+		if !ok {
+			l = balance.Load{Node: r.Node, Silent: max(now.Sub(s.lastSeen[r.Node]), 1)}
+		} else {
+			m := s.meters[r.Node]
+			if m == nil {
+				m = &balance.Meters{}
+				s.meters[r.Node] = m
+			}
+			m.Rate(&l, time.Duration(now))
+		}
+		loads = append(loads, l)
+	}
+	s.survey.Store(&survey{loads, b.Host.Clock.Now()})
+}
+
+// sweep removes shards that have been empty for some time: a new topic would use them again.
+func (s *Service) sweep(image *catalog.Image, now host.Instant) {
+	still := map[uint64]host.Instant{}
+	var c catalog.RemoveShards
+	for _, shard := range image.Shards.All {
+		if shard.Partitions > 0 {
+			continue
+		}
+		since, ok := s.empty[shard.ID]
+		if !ok {
+			since = now
+		}
+		if still[shard.ID] = since; now.Sub(since) >= emptyFor {
+			c.Shards = append(c.Shards, shard.ID)
+		}
+	}
+	s.empty = still
+	if len(c.Shards) == 0 {
+		return
+	}
+	result := s.broker.Store.Change(c, s.broker.Host.Clock.Now().Add(surveyTime))
+	if result.Error != wire.ErrNone {
+		s.broker.Host.Log.Warn("empty shards cannot be removed", "shards", len(c.Shards), "error", result.Message)
+	}
+}
+
+// loadOf asks one broker; false when it does not answer.
+func (s *Service) loadOf(r *catalog.Broker) (balance.Load, bool) {
+	b := s.broker
+	if r.Node == b.Config.NodeID {
+		return s.load(), true
+	}
+	if r.Fenced || !b.Store.Alive(r.Node) {
+		return balance.Load{}, false
+	}
+	answer, err := b.Store.Links().CallBulk(r.Node, callLoad, nil, b.Host.Clock.Now().Add(surveyTime))
+	if err != nil {
+		return balance.Load{}, false
+	}
+	defer answer.Release()
+	l, err := balance.Decode(answer.Bytes())
+	l.Node = r.Node
+	return l, err == nil
+}
+
+// load is what this node holds. The traffic is what was counted since its start.
+func (s *Service) load() balance.Load {
+	b := s.broker
+	l := balance.Load{Node: b.Config.NodeID}
+	if usage, err := b.Host.Disk.Usage(); err == nil {
+		l.Total, l.Free = usage.Total, usage.Free
+	}
+	for _, t := range b.Store.Catalog().Topics.All {
+		holds := balance.TopicLoad{Topic: t.ID}
+		for i := range t.Partitions {
+			if at, code := b.Store.Follow(t.ID, int32(i)); code == wire.ErrNone {
+				holds.Partitions = append(holds.Partitions, balance.PartitionLoad{
+					Index: int32(i), Bytes: at.Log.View().Bytes, Traffic: at.Traffic.BytesIn.Load() + at.Traffic.BytesOut.Load(),
+				})
+			}
+		}
+		if len(holds.Partitions) > 0 {
+			l.Topics = append(l.Topics, holds)
+		}
+	}
+	return l
+}
+
+// EnableConfig switches the moves off and on.
+const EnableConfig = "balance.enable"
+
+// plan proposes what is to be moved now.
+func (s *Service) plan() {
+	b := s.broker
+	s.more = false
+	image, code := b.Store.ReadCatalog(b.Host.Clock.Now().Add(surveyTime))
+	if code != wire.ErrNone {
+		return
+	}
+	wall, plan := b.Host.Clock.Wall().UnixMilli(), s.options(image).Plan
+	if !b.Layers(image).Bool(EnableConfig) {
+		plan = balance.Regrow
+	}
+	p := plan(image, s.survey.Load().loads, wall)
+	s.more, s.planned = len(p.Moves)+p.Later+image.Moves.Len() > 0, image.Moves
+	for _, c := range byReason(p.Moves) {
+		if s.stopped() {
+			return
+		}
+		c.Token, c.Begun = b.Topics.NewID(), wall
+		result := b.Store.Change(c, b.Host.Clock.Now().Add(surveyTime))
+		if result.Error != wire.ErrNone {
+			b.Host.Log.Warn("partitions cannot be moved", "reason", c.Reason, "partitions", len(c.Moves), "error", result.Message)
+			return
+		}
+		b.Host.Log.Info("partitions move", "reason", c.Reason, "partitions", len(c.Moves))
+	}
+}
+
+// byReason makes a command for each reason, or several when it is about many partitions, in the order of the first of each.
+func byReason(moves []balance.Move) []catalog.MovePartitions {
+	var commands []catalog.MovePartitions
+	last := map[string]int{}
+	for _, m := range moves {
+		i, ok := last[m.Reason]
+		if !ok || len(commands[i].Moves) >= maxMovesPerPlanCommand {
+			i = len(commands)
+			last[m.Reason], commands = i, append(commands, catalog.MovePartitions{Reason: m.Reason})
+		}
+		commands[i].Moves = append(commands[i].Moves, m.Reassignment)
+	}
+	return commands
+}

@@ -1,0 +1,78 @@
+package reassignment
+
+import (
+	"millrace/node/access"
+	"millrace/node/balance"
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/level"
+	"millrace/node/ordered"
+	"millrace/node/store"
+)
+
+// Service serves the reassignment APIs and runs the balancer.
+type Service struct {
+	// Feature registers the service with the broker.
+	Feature core.Feature
+
+	broker *core.Broker
+	// stopping is set at shutdown, ended when the balancer task has exited.
+	stopping, ended *host.Future[struct{}]
+	// survey is the latest load survey. It is empty while another broker is the controller.
+	survey *host.Snapshot[survey]
+	// requested is the latest request to balance now; requests wakes the balancer task for it.
+	requested *host.Snapshot[balanceRequest]
+	requests  *host.Watchers
+
+	// The remaining fields belong to the balancer task. The maps are read by key only.
+	lastSeen map[int32]host.Instant
+	meters   map[int32]*balance.Meters
+	// empty records since when each shard has had no partitions.
+	empty map[uint64]host.Instant
+	// planned are the reassignments in progress at the last plan; more is set if their completion may allow others.
+	planned ordered.Map[catalog.PartitionID, *catalog.Move]
+	more    bool
+}
+
+// Peer call numbers.
+const (
+	callLoad     = store.FirstCall + 4 // returns an encoded balance.Load
+	callBalanced = store.FirstCall + 5 // balanceQuery to the controller; returns a BalanceStatus
+)
+
+// New returns the feature for a broker.
+func New(b *core.Broker) *Service {
+	s := &Service{broker: b}
+	s.Feature = core.Feature{
+		Name: "reassignment",
+		Routes: []core.Route{
+			core.NewRoute(core.Needs(access.Cluster, access.Alter), s.alterReplicaLogDirs, 1, 2),
+			core.NewRoute(core.Needs(access.Cluster, access.Alter), s.alterPartitionReassignments, 0, 1).Since(level.Four),
+			core.NewRoute(core.Needs(access.Cluster, access.Describe), s.listPartitionReassignments, 0, 0),
+		},
+		PeerCalls: []core.PeerCall{
+			{Number: callLoad, Serve: func(host.Instant, []byte) ([]byte, error) {
+				l := s.load()
+				return l.Encode(), nil
+			}},
+			core.JSONCall(callBalanced, func(_ host.Instant, q *balanceQuery) BalanceStatus { return s.status(q) }),
+		},
+		Start: s.start,
+		Stop:  s.stop,
+	}
+	return s
+}
+
+func (s *Service) start() {
+	tasks := s.broker.Host.Tasks
+	s.stopping, s.ended = host.NewFuture[struct{}](tasks), host.NewFuture[struct{}](tasks)
+	s.survey, s.lastSeen, s.meters = host.NewSnapshot(tasks, &survey{}), map[int32]host.Instant{}, map[int32]*balance.Meters{}
+	s.requested, s.requests = host.NewSnapshot(tasks, &balanceRequest{}), host.NewWatchers(tasks)
+	tasks.Go("node.balancer", s.run)
+}
+
+func (s *Service) stop() {
+	s.stopping.Set(struct{}{})
+	s.ended.Get()
+}

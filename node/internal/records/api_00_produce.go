@@ -1,0 +1,251 @@
+package records
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/config"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/internal/transactions"
+	"millrace/node/shard"
+	"millrace/partition"
+	"millrace/partition/batch"
+)
+
+// produce appends record batches.
+//
+// Versions: 3 is the first that is served (record batches of format 2); 5 answers the log start; 7 allows zstd; 8 names
+// the records at fault; 9 has tagged fields; 10 tells the leader after NOT_LEADER_OR_FOLLOWER, and where it is; 13 names
+// topics by id. acks=0 is not answered, and a batch that is refused closes the connection, as in Kafka; acks=1 is answered
+// when the batches are durable here, acks=-1 when they are applied, which is after they are durable on a majority. What
+// became of a batch that has not been committed when the time is over, or when the leadership is lost, is not known: REQUEST_TIMED_OUT.
+//
+// Transactional batches join their transaction first, see joinBatches. Below the level that has transactions they are refused
+// with INVALID_TXN_STATE, which is what Kafka says to a batch outside a transaction. In a request without a transactional id
+// they are what nobody is authorized to send.
+//
+// begin runs in the read task and fixes the order; the second stage waits.
+func (s *Service) produce(c *core.Request, q *wire.ProduceRequest) func() wire.Message {
+	s.broker.Quotas.ChargeProduce(c)
+	p := &produceRun{service: s, client: s.clients.Of(c.Client), req: c, request: q, acks: q.Acks, image: s.broker.Store.Catalog()}
+	p.deadline = c.Arrived.Add(max(time.Duration(q.TimeoutMs)*time.Millisecond, minProduceTimeout))
+	n := 0
+	for i := range q.TopicData {
+		n += len(q.TopicData[i].PartitionData)
+	}
+	p.parts = make([]producedPartition, 0, n)
+	p.topics = make([]wire.ProduceResponseTopicProduceResponse, 0, len(q.TopicData))
+	if q.TransactionalId != nil && !c.Unrestricted() && hasTransactional(q) {
+		p.denied = c.Authorize(core.OnTransactionalID(access.Write, *q.TransactionalId))
+	}
+	if s.transactions.Enabled() && q.TransactionalId != nil && p.denied == wire.ErrNone {
+		p.joins = s.joinBatches(p)
+	}
+	q.TopicData = slices.DeleteFunc(q.TopicData, func(t wire.ProduceRequestTopicProduceData) bool { return len(t.PartitionData) == 0 })
+	for i := range q.TopicData {
+		p.begin(&q.TopicData[i])
+		p.topics = append(p.topics, wire.ProduceResponseTopicProduceResponse{Name: q.TopicData[i].Name, TopicId: q.TopicData[i].TopicId})
+	}
+	return p.finish
+}
+
+// minProduceTimeout is how long an acknowledgement is waited for at least. Kafka answers acks=1 and a partition without
+// followers whatever the timeout says, since it waits for no disk.
+const minProduceTimeout = 5 * time.Second
+
+// produceRun is one produce request on its way.
+type produceRun struct {
+	service  *Service
+	client   *clientState
+	req      *core.Request
+	request  *wire.ProduceRequest
+	acks     int16
+	image    *catalog.Image
+	deadline host.Instant
+	parts    []producedPartition // in the order of the request
+	topics   []wire.ProduceResponseTopicProduceResponse
+	leaders  core.LeaderEndpoints
+	joins    map[partition.ID]joinedBatch // what the batches of a transaction need
+	denied   wire.ErrorCode               // the error of all batches when the client may not use the transactional id
+}
+
+// producedPartition is one partition of the request: refused, or pending.
+type producedPartition struct {
+	topic   *catalog.Topic
+	index   int32
+	log     *partition.Log // nil when there is none
+	shard   *shard.Shard
+	pending *shard.Pending
+	code    wire.ErrorCode
+	message string
+	records []batch.RecordError
+	bytes   int
+	count   int32
+	traffic *shard.Traffic
+}
+
+// begin puts one topic's batches in line.
+func (p *produceRun) begin(t *wire.ProduceRequestTopicProduceData) {
+	b := p.req.Broker
+	topic, ok := p.topic(t)
+	var settings config.Topic
+	refused := producedPartition{}
+	switch {
+	case p.acks < -1 || p.acks > 1:
+		refused.code = wire.ErrInvalidRequiredAcks
+	case p.denied != wire.ErrNone:
+		refused.code = p.denied
+	case !ok && p.req.Version >= 13:
+		refused.code = wire.ErrUnknownTopicId
+	case !ok && !p.req.Authorized(core.OnTopic(access.Write, t.Name)):
+		refused.code = wire.ErrTopicAuthorizationFailed
+	case !ok:
+		refused.code = wire.ErrUnknownTopicOrPartition
+	default:
+		settings = p.client.topicConfig(b.Settings, p.image, topic)
+		switch {
+		case !p.client.mayWrite(p.req, p.image, topic):
+			p.req.AuditDenial(core.OnTopic(access.Write, topic.Name))
+			refused.code = wire.ErrTopicAuthorizationFailed
+		case catalog.IsInternal(topic.Name) && (p.req.ClientID != adminClientID || !p.req.Authorized(core.OnCluster(access.ClusterAction))):
+			refused.code, refused.message = wire.ErrInvalidTopicException, "Cannot append to internal topic "+topic.Name
+		default:
+			refused.topic = topic
+		}
+	}
+	for i := range t.PartitionData {
+		d := &t.PartitionData[i]
+		part := refused
+		part.index = d.Index
+		key := rejectedKey{topic: t.Name, id: t.TopicId, index: d.Index}
+		if part.code == wire.ErrNone {
+			p.append(&part, topic, &settings, key, d.Records)
+		}
+		if willBeRetried(part.code) {
+			p.client.noteRejected(key, d.Records, p.req.Arrived)
+		}
+		p.parts = append(p.parts, part)
+	}
+}
+
+// hasTransactional says whether any batch of a request belongs to a transaction.
+func hasTransactional(q *wire.ProduceRequest) bool {
+	return slices.ContainsFunc(q.TopicData, func(t wire.ProduceRequestTopicProduceData) bool {
+		return slices.ContainsFunc(t.PartitionData, func(d wire.ProduceRequestPartitionProduceData) bool {
+			h, err := batch.Parse(d.Records)
+			return err == nil && h.Transactional()
+		})
+	})
+}
+
+// adminClientID is the client id of the tools that Kafka lets write to internal topics. A client id is no identity: with an
+// authorizer they need CLUSTER_ACTION besides.
+const adminClientID = "__admin_client"
+
+func (p *produceRun) topic(t *wire.ProduceRequestTopicProduceData) (*catalog.Topic, bool) {
+	if p.req.Version >= 13 {
+		return p.image.TopicByID(t.TopicId)
+	}
+	return p.image.Topic(t.Name)
+}
+
+// append validates one batch and hands it to its shard.
+func (p *produceRun) append(part *producedPartition, topic *catalog.Topic, settings *config.Topic, key rejectedKey, records []byte) {
+	b := p.req.Broker
+	at, code := b.Cluster.Lookup(topic.ID, part.index)
+	if code != wire.ErrNone {
+		part.code = code
+		return
+	}
+	part.log, part.shard = at.Log, at.Shard
+	info, err := p.service.validators.validate(p.req.Closing, &p.req.Waited, records, batch.Options{
+		Topic: topic.Name, Partition: part.index, Version: p.req.Version, Now: b.Host.Clock.Wall().UnixMilli(),
+		MaxBytes: max(settings.MaxMessageBytes, 1), MaxRecord: settings.MaxRecordBytes, SegmentBytes: int(settings.SegmentBytes), Compacted: settings.Compact,
+		LogAppendTime: settings.LogAppendTime, Compression: storedCodec(settings.Compression), Level: settings.Level,
+		BeforeMax: cmp.Or(settings.TimestampBeforeMs, batch.NoTolerance), AfterMax: cmp.Or(settings.TimestampAfterMs, batch.NoTolerance),
+	})
+	joined, open := p.joins[at.ID]
+	switch {
+	case err == nil && open && info.Transactional():
+		if joined.code != wire.ErrNone {
+			part.code, part.log = joined.code, nil // the log was not asked
+			if joined.code.Retriable() {
+				p.client.noteRejected(key, records, p.req.Arrived)
+			}
+			if joined.code == wire.ErrInvalidTxnState {
+				part.message = "Partition was not added to the transaction"
+			}
+			return
+		}
+	case err == nil && info.Transactional():
+		err = p.outside()
+	}
+	if err != nil {
+		part.refuse(err)
+		return
+	}
+	hold := p.req.Frame
+	if info.Rewritten {
+		hold = nil // the bytes are new ones
+	}
+	acks := p.acks
+	part.bytes, part.count, part.traffic = len(info.Bytes), info.LastOffsetDelta+1, at.Traffic
+	defer p.req.EndWait(p.req.BeginWait()) // the shard's queue may be full
+	if open && info.Transactional() {
+		joined.transaction.Next = p.client.followsRejected(key, &info.Header, p.req.Arrived)
+		part.pending = at.Shard.AppendTransactional(at.ID, info, hold, acks, joined.transaction)
+	} else if p.client.followsRejected(key, &info.Header, p.req.Arrived) {
+		part.pending = at.Shard.AppendNext(at.ID, info, hold, acks)
+	} else {
+		part.pending = at.Shard.Append(at.ID, info, hold, acks)
+	}
+}
+
+// outside is why a batch is refused that says that it is in a transaction, and is in none.
+func (p *produceRun) outside() error {
+	b := p.req.Broker
+	switch {
+	case p.request.TransactionalId == nil && p.service.transactions.Enabled():
+		return &batch.Error{Code: batch.TransactionalIDAuthorizationFailed, Message: "the request has no transactional id"}
+	case p.request.TransactionalId == nil:
+		return &batch.Error{Code: batch.TransactionalIDAuthorizationFailed, Message: transactions.UnsupportedMessage(b.Store.Level())}
+	case p.service.transactions.Enabled():
+		return &batch.Error{Code: batch.InvalidTxnState, Message: "the transaction could not be joined"}
+	}
+	return &batch.Error{Code: batch.InvalidTxnState, Message: transactions.UnsupportedMessage(b.Store.Level())}
+}
+
+func (part *producedPartition) refuse(err error) {
+	var e *batch.Error
+	if !errors.As(err, &e) {
+		part.code, part.message = wire.ErrUnknownServerError, err.Error()
+		return
+	}
+	part.code, part.message, part.records = wire.ErrorCode(e.Code), e.Message, e.Records
+	if e.Early {
+		part.log = nil
+	}
+}
+
+// storedCodec is the compression in which a topic keeps batches.
+func storedCodec(name string) batch.Codec {
+	switch name {
+	case "uncompressed":
+		return batch.None
+	case "gzip":
+		return batch.Gzip
+	case "snappy":
+		return batch.Snappy
+	case "lz4":
+		return batch.LZ4
+	case "zstd":
+		return batch.Zstd
+	}
+	return batch.Producer
+}

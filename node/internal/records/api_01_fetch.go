@@ -1,0 +1,359 @@
+package records
+
+import (
+	"errors"
+	"time"
+
+	"millrace/net/server"
+	"millrace/net/wire"
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/store"
+	"millrace/partition"
+)
+
+// fetch gives records to consumers. It waits in the connection's write task until there are min_bytes of them, something
+// is wrong, or max_wait_ms has passed.
+//
+// Versions: 4 is the first; 5 tells the log start; 7 has sessions (KIP-227); 9 checks the leader epoch the client knows;
+// 11 tells the client's rack and lets it read from replicas that do not lead (KIP-392, see fetch_replicas.go); 12 has tagged
+// fields and checks the epoch of the record before; 13 names topics by id; 16 tells who leads, and where it is, to who
+// asked another node or knows an old epoch; 15, 17 and 18 concern replicas. Whole batches are answered, at least one even
+// when it is larger than the client's limits. The bytes are not copied: the answer refers to segments and cached chunks,
+// which are pinned until it has been sent.
+func (s *Service) fetch(c *core.Request, q *wire.FetchRequest) wire.Message {
+	b := s.broker
+	a := wire.NewFetchResponse()
+	c.ReleaseFrame()
+	session, list, code := s.fetchList(c, q)
+	if code != wire.ErrNone {
+		a.ErrorCode = code
+		b.CountError(code)
+		return a
+	}
+	f := fetchRun{
+		service: s, broker: b, req: c, committed: q.IsolationLevel == 1, follower: replicaID(q, c.Version) >= 0, rack: q.RackId,
+		maxBytes: min(int64(q.MaxBytes), b.FetchMaxBytes, b.Quotas.MaxFetchBytes(c)),
+		deadline: c.Arrived.Add(min(time.Duration(max(q.MaxWaitMs, 0))*time.Millisecond, maxFetchWait)),
+	}
+	f.minBytes = min(int64(q.MinBytes), f.maxBytes)
+	f.run(list)
+	f.reauthorize()
+	f.leaveStandIn()
+	switch known := session != nil && q.SessionEpoch > initialEpoch; {
+	case b.Quotas.AdmitFetch(c, f.bytes):
+		f.buildResponse(a, session, known)
+	case known:
+		f.drop()
+		a.SessionId = session.slot.id
+	default: // the client asks for everything again
+		f.drop()
+		if session != nil {
+			s.sessions.release(session.slot)
+			return a
+		}
+	}
+	if session != nil {
+		s.sessions.put(session)
+	}
+	return a
+}
+
+// maxFetchWait bounds how long a fetch may wait, so that a forgotten connection is seen to be gone.
+const maxFetchWait = 5 * time.Minute
+
+// maxPartitionsPerSession is how many partitions a session may have; a fetch of more is answered without one.
+const maxPartitionsPerSession = 100_000
+
+func replicaID(q *wire.FetchRequest, version int16) int32 {
+	if version >= 15 {
+		return q.ReplicaState.ReplicaId
+	}
+	return q.ReplicaId
+}
+
+// fetchList finds what is to be fetched: what the request names, or what its session does after the request's changes.
+// session is nil for a fetch without one; else nobody else has it until it is put back.
+func (s *Service) fetchList(c *core.Request, q *wire.FetchRequest) (session *fetchSession, list []*fetchPartition, code wire.ErrorCode) {
+	if c.Version < 7 {
+		return nil, requested(q), wire.ErrNone
+	}
+	k, byID := s.clients.Of(c.Client), c.Version >= 13
+	if q.SessionEpoch == initialEpoch || q.SessionEpoch == finalEpoch {
+		if q.SessionId != 0 {
+			if last := k.session; last != nil && last.id == q.SessionId {
+				k.session = nil
+			}
+			s.sessions.end(q.SessionId)
+		}
+		list = requested(q)
+		if q.SessionEpoch == finalEpoch {
+			return nil, list, wire.ErrNone
+		}
+		k.leaveSession(s.sessions)
+		if len(list) > maxPartitionsPerSession {
+			return nil, list, wire.ErrNone
+		}
+		if slot := s.sessions.take(c, len(list)); slot != nil {
+			session = newFetchSession(slot, byID, list)
+			k.session = slot
+			list = session.partitions
+		}
+		return session, list, wire.ErrNone
+	}
+	slot := k.session
+	if q.SessionId == 0 {
+		return nil, nil, wire.ErrFetchSessionIdNotFound
+	}
+	if slot == nil || slot.id != q.SessionId {
+		if slot = s.sessions.find(c, q.SessionId); slot != nil { // of another connection
+			k.leaveSession(s.sessions)
+			k.session = slot
+		}
+	}
+	if slot == nil || !slot.alive() {
+		return nil, nil, wire.ErrFetchSessionIdNotFound
+	}
+	if session = slot.get(); session == nil { // another connection waits with it
+		return nil, nil, wire.ErrInvalidFetchSessionEpoch
+	}
+	switch {
+	case session.epoch != q.SessionEpoch:
+		code = wire.ErrInvalidFetchSessionEpoch
+	case session.byID != byID:
+		code = wire.ErrFetchSessionTopicIdError
+	}
+	if code != wire.ErrNone {
+		s.sessions.put(session)
+		return nil, nil, code
+	}
+	session.update(q)
+	session.epoch = nextEpoch(session.epoch)
+	n := len(session.partitions)
+	grown := int64(n) > session.slot.size.Load()
+	session.slot.touch(c.Now(), n)
+	if n == 0 || n > maxPartitionsPerSession || grown && !s.sessions.grow(c, session.slot, n) {
+		s.sessions.release(session.slot) // the client sees session id 0 in the answer
+		return nil, session.partitions, wire.ErrNone
+	}
+	return session, session.partitions, wire.ErrNone
+}
+
+// fetchRun is one fetch on its way.
+type fetchRun struct {
+	service            *Service
+	broker             *core.Broker
+	req                *core.Request
+	committed          bool // isolation level read_committed
+	follower           bool
+	rack               string // of the client
+	maxBytes, minBytes int64
+	deadline           host.Instant
+	image              *catalog.Image
+	items              []fetchItem
+	bytes              int64
+	barrier            core.ReadBarrier
+	leaders            core.LeaderEndpoints
+	leaderBy           host.Instant // as in producing
+	tight              bool         // there was no memory for what was found
+}
+
+// fetchItem is a partition of a fetch with what was found in it so far.
+type fetchItem struct {
+	want  *fetchPartition
+	topic *catalog.Topic
+	at    store.Partition
+	leads bool           // this node led the partition when it was found
+	log   *partition.Log // nil when there is none to wait for
+	// StandIn says that nobody led the partition then, as far as this node heard.
+	standIn bool
+	// view is the state of the log when it was read last.
+	view   *partition.View
+	ranges []*partition.Range
+	bytes  int64
+	// crowded says that nothing was read for lack of memory.
+	crowded bool
+	// full says that this answer can hold no more of the partition, though there is more.
+	full bool
+	// records is the number of offsets in them.
+	records int64
+	code    wire.ErrorCode
+	// beyond is set while the client's position in the log is not reached here.
+	beyond bool
+	// preferred is the node that the client should read from instead of this one, -1 for none.
+	preferred int32
+	// diverges is set when the client's last record is not of this log.
+	diverges      bool
+	divergesEpoch int32
+	divergesEnd   int64
+}
+
+// run reads until there is enough, something is wrong, or the time is over.
+func (f *fetchRun) run(list []*fetchPartition) {
+	f.image = f.broker.Store.Catalog()
+	f.items = make([]fetchItem, len(list))
+	for i, want := range list {
+		f.items[i].want, f.items[i].preferred = want, -1
+		f.find(&f.items[i])
+		f.read(&f.items[i])
+	}
+	if f.enough() || len(f.items) == 0 {
+		return
+	}
+	w := f.req.Waiter
+	f.broker.Cluster.Watch(w)
+	defer f.broker.Cluster.Unwatch(w)
+	for i := range f.items {
+		if log := f.items[i].log; log != nil {
+			log.Watch(w)
+			defer log.Unwatch(w)
+		}
+	}
+	f.confirm()
+	defer f.req.EndWait(f.req.BeginWait())
+	for !f.enough() {
+		f.refresh()
+		if f.enough() || f.req.Closing() {
+			break
+		}
+		until := f.until()
+		if next := f.again(until); !w.WaitUntil(next) && next == until {
+			break
+		}
+	}
+	f.refresh()
+	f.giveUp()
+}
+
+// enough says that the answer need not wait: it has its bytes, or an error, or no memory for more.
+//
+// Only whole batches are answered, which hardly ever add up to a limit. So a partition that is full counts as all that it may
+// bring: else a fetch whose minimum is near its limits would wait to its end with plenty to read.
+func (f *fetchRun) enough() bool {
+	if f.bytes >= f.minBytes {
+		return true
+	}
+	var filled int64
+	full := 0
+	for i := range f.items {
+		item := &f.items[i]
+		if item.code != wire.ErrNone || item.diverges || item.preferred >= 0 {
+			return true
+		}
+		if item.full {
+			full++
+			filled += max(item.bytes, min(int64(item.want.maxBytes), f.maxBytes-f.bytes+item.bytes))
+		} else {
+			filled += item.bytes
+		}
+	}
+	return filled >= f.minBytes || full == len(f.items)
+}
+
+// refresh reads again what has changed since it was read.
+func (f *fetchRun) refresh() {
+	for i := range f.items {
+		item := &f.items[i]
+		if item.log == nil {
+			continue
+		}
+		if item.leads && item.bytes == 0 && !item.at.Shard.Status().Serving {
+			item.code, item.log = wire.ErrNotLeaderOrFollower, nil // the client finds the new leader sooner
+			continue
+		}
+		if !item.beyond && !item.crowded && item.log.View() == item.view {
+			continue
+		}
+		if item.full || item.bytes >= min(int64(item.want.maxBytes), f.maxBytes) {
+			continue
+		}
+		item.release(f)
+		item.crowded = false
+		f.read(item)
+	}
+}
+
+func (item *fetchItem) release(f *fetchRun) {
+	for _, r := range item.ranges {
+		f.memory().Give(server.InMemory(r.Parts))
+		r.Release()
+	}
+	f.bytes -= item.bytes
+	item.ranges, item.bytes, item.records, item.full = nil, 0, 0, false
+}
+
+// read finds records for the partition within what is left of the answer's limit.
+func (f *fetchRun) read(item *fetchItem) {
+	if item.log == nil {
+		return
+	}
+	read := item.log.Read
+	if f.committed {
+		read = item.log.ReadCommitted
+	}
+	item.view = item.log.View()
+	if f.locate(item); item.log == nil || item.beyond {
+		return
+	}
+	offset, limit := item.want.offset, min(int64(item.want.maxBytes), f.maxBytes-f.bytes)
+	for {
+		got, ok := f.reserve(max(limit-item.bytes, 0))
+		if !ok {
+			item.crowded = item.bytes == 0
+			return
+		}
+		r, err := read(offset, int(got), f.bytes == 0)
+		f.keep(r, got)
+		if err != nil && item.bytes > 0 && (errors.Is(err, partition.ErrMissing) || errors.Is(err, partition.ErrCorrupt)) {
+			item.full = true // what comes before it is answered; the next fetch begins there
+			return
+		}
+		if err != nil {
+			item.release(f)
+			item.code, item.log = f.fetchError(item, err), nil
+			return
+		}
+		item.view = r.View // the newest one: the high watermark must not be below what is served
+		if r.Bytes == 0 {
+			item.full = r.Next < f.end(r.View)
+			r.Release()
+			return
+		}
+		item.ranges = append(item.ranges, r)
+		item.bytes += int64(r.Bytes)
+		item.records += r.Next - offset
+		f.bytes += int64(r.Bytes)
+		if offset = r.Next; offset >= r.View.End || item.bytes >= limit {
+			item.full = item.bytes >= limit
+			return
+		}
+	}
+}
+
+// end is where reading ends in a view.
+func (f *fetchRun) end(v *partition.View) int64 {
+	if f.committed {
+		return v.LastStable
+	}
+	return v.End
+}
+
+func (f *fetchRun) fetchError(item *fetchItem, err error) wire.ErrorCode {
+	version := f.req.Version
+	switch {
+	case errors.Is(err, partition.ErrOffsetOutOfRange):
+		return wire.ErrOffsetOutOfRange
+	case errors.Is(err, partition.ErrMissing) && len(item.at.Shard.Members()) == 1: // there is nowhere to fill it from
+		return wire.ErrKafkaStorageError
+	case errors.Is(err, partition.ErrMissing) && version >= 11: // it is being filled
+		return wire.ErrOffsetNotAvailable
+	case errors.Is(err, partition.ErrMissing):
+		return wire.ErrNotLeaderOrFollower
+	case errors.Is(err, partition.ErrDropped) && version >= 13:
+		return wire.ErrUnknownTopicId
+	case errors.Is(err, partition.ErrDropped):
+		return wire.ErrUnknownTopicOrPartition
+	}
+	return wire.ErrKafkaStorageError
+}

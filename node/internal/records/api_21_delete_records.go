@@ -1,0 +1,82 @@
+package records
+
+import (
+	"fmt"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/shard"
+)
+
+// deleteRecords moves the log start of partitions up, and answers the new log starts once that is durable. Offset -1 is
+// the end of the log. The partitions are put in line first and awaited then.
+func (s *Service) deleteRecords(c *core.Request, q *wire.DeleteRecordsRequest) wire.Message {
+	image := s.broker.Store.Catalog()
+	deadline := c.ChangeDeadline(q.TimeoutMs)
+	a := wire.NewDeleteRecordsResponse()
+	var pending []*shard.Pending
+	for i := range q.Topics {
+		t := &q.Topics[i]
+		results := make([]wire.DeleteRecordsResponsePartitionResult, len(t.Partitions))
+		topic, ok := image.Topic(t.Name)
+		denied := c.Authorize(core.OnTopic(access.Delete, t.Name))
+		for j, p := range t.Partitions {
+			r := &results[j]
+			r.SetDefaults()
+			r.PartitionIndex, r.LowWatermark = p.PartitionIndex, -1
+			switch {
+			case denied != wire.ErrNone:
+				r.ErrorCode = denied
+			case catalog.IsInternal(t.Name) && ok:
+				r.ErrorCode = wire.ErrInvalidTopicException
+			case ok && !s.broker.TopicConfig(image, topic).Delete:
+				r.ErrorCode = wire.ErrPolicyViolation
+			}
+			pending = append(pending, s.deleteBelow(c, t.Name, p, r))
+		}
+		a.Topics = append(a.Topics, wire.DeleteRecordsResponseTopicResult{Name: t.Name, Partitions: results})
+	}
+	for i := range a.Topics {
+		for j := range a.Topics[i].Partitions {
+			if r := &a.Topics[i].Partitions[j]; pending[0] != nil {
+				if awaitDelete(c, pending[0], deadline, r); r.ErrorCode == wire.ErrNone {
+					c.AuditChange(core.OnTopic(access.Delete, a.Topics[i].Name), fmt.Sprintf("records of partition %d deleted below offset %d", r.PartitionIndex, r.LowWatermark))
+				}
+			}
+			pending = pending[1:]
+		}
+	}
+	return a
+}
+
+// deleteBelow puts one partition in line; nil when it was refused.
+func (s *Service) deleteBelow(c *core.Request, topic string, p wire.DeleteRecordsRequestPartition, r *wire.DeleteRecordsResponsePartitionResult) *shard.Pending {
+	if r.ErrorCode != wire.ErrNone {
+		return nil
+	}
+	at, code := s.broker.Cluster.LeaderPartition(s.broker.Store.Catalog(), topic, p.PartitionIndex, -1)
+	if r.ErrorCode = code; code != wire.ErrNone {
+		return nil
+	}
+	if p.Offset < -1 || p.Offset > at.Log.View().End {
+		r.ErrorCode = wire.ErrOffsetOutOfRange
+		return nil
+	}
+	pending := at.Shard.DeleteRecords(at.ID, p.Offset)
+	return pending
+}
+
+func awaitDelete(c *core.Request, pending *shard.Pending, deadline host.Instant, r *wire.DeleteRecordsResponsePartitionResult) {
+	result, ok := core.AwaitOutcome(c, pending, min(deadline, c.Now().Add(time.Minute)))
+	if !ok {
+		r.ErrorCode = wire.ErrRequestTimedOut
+		return
+	}
+	if r.ErrorCode = result.Error; r.ErrorCode == wire.ErrNone {
+		r.LowWatermark = result.LogStart
+	}
+}

@@ -1,0 +1,52 @@
+package records
+
+import (
+	"millrace/node/access"
+	"millrace/node/internal/core"
+	"millrace/node/internal/transactions"
+)
+
+// Service serves the APIs that write and read partitions.
+type Service struct {
+	// Feature registers the service with the broker.
+	Feature core.Feature
+
+	broker       *core.Broker
+	transactions *transactions.Service
+	clients      core.ClientState[clientState]
+	validators   *validators
+	sessions     *sessionSlots
+	traffic      traffic
+}
+
+// New returns the feature for a broker. Transactional batches join their transaction through t.
+func New(b *core.Broker, t *transactions.Service) *Service {
+	s := &Service{broker: b, transactions: t, clients: core.NewClientState[clientState](b)}
+	s.Feature = core.Feature{
+		Name: "records",
+		Routes: []core.Route{
+			core.NewStagedRoute(core.Needs(access.Topic, access.Write).And(access.TransactionalID, access.Write), s.produce, 3, 13),
+			core.NewRoute(core.Needs(access.Topic, access.Read), s.fetch, 4, 18),
+			core.NewRoute(core.Needs(access.Topic, access.Describe), s.listOffsets, 1, 11),
+			core.NewRoute(core.Needs(access.Topic, access.Delete), s.deleteRecords, 0, 2),
+			core.NewRoute(core.Needs(access.Topic, access.Describe).Or(access.Cluster, access.ClusterAction), s.offsetForLeaderEpoch, 2, 4),
+			core.NewRoute(core.Needs(access.Topic, access.Read), s.describeProducers, 0, 0),
+		},
+		Start:        s.start,
+		Stop:         func() { s.sessions.stop() },
+		Metrics:      s.metrics,
+		ClientClosed: func(k *core.Client) { s.clients.Of(k).leaveSession(s.sessions) },
+	}
+	return s
+}
+
+func (s *Service) start() {
+	b := s.broker
+	s.validators = newValidators(b.Host, b.Budgets)
+	s.traffic = newTraffic(b.Host.Tasks)
+	s.sessions = startSessionSlots(b.Host, int(b.Layers(b.Store.Catalog()).Int("max.incremental.fetch.session.cache.slots")))
+}
+
+// LimitSessionPartitions overrides the limit on the partitions of all fetch sessions. It is for tests, and must be called before
+// the first fetch.
+func (s *Service) LimitSessionPartitions(n int) { s.sessions.maxPartitions = n }

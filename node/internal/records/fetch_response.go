@@ -1,0 +1,133 @@
+package records
+
+import (
+	"millrace/net/wire"
+	"millrace/node/internal/core"
+)
+
+// buildResponse puts the answer together. An incremental one names only partitions with news.
+func (f *fetchRun) buildResponse(a *wire.FetchResponse, session *fetchSession, incremental bool) {
+	m := &f.service.traffic
+	if session != nil {
+		a.SessionId = session.slot.id
+	}
+	a.Responses = make([]wire.FetchResponseFetchableTopicResponse, 0, min(len(f.items), 16))
+	data := make([]wire.FetchResponsePartitionData, 0, len(f.items))
+	for item := range f.ordered {
+		d := wire.NewFetchResponsePartitionData()
+		item.describe(f, &d)
+		if session != nil && !item.want.news(&d) && incremental {
+			continue
+		}
+		data = append(data, d)
+		topic := lastTopic(a, item.want)
+		first := len(data) - 1 - len(topic.Partitions)
+		topic.Partitions = data[first:len(data):len(data)]
+		f.broker.CountError(d.ErrorCode)
+		if item.bytes > 0 {
+			m.fetchedParts.Add(1)
+			item.at.Traffic.BytesOut.Add(item.bytes)
+			item.at.Traffic.RecordsOut.Add(item.records)
+		}
+	}
+	for _, e := range f.leaders {
+		a.NodeEndpoints = append(a.NodeEndpoints, wire.FetchResponseNodeEndpoint{
+			NodeId: e.NodeID, Host: e.Host, Port: e.Port, Rack: core.NullString(e.Rack),
+		})
+	}
+	if f.bytes > 0 {
+		m.fetched.Add(f.bytes)
+	}
+	if session != nil && len(f.items) > 1 && f.bytes > 0 {
+		session.rotate(func(i int) bool { return f.items[i].bytes > 0 })
+	}
+}
+
+// ordered yields the items as Kafka answers them: partitions that were not looked for come last, those of unknown ids before others.
+func (f *fetchRun) ordered(yield func(*fetchItem) bool) {
+	for turn, left := 0, len(f.items); left > 0; turn++ {
+		for i := range f.items {
+			if item := &f.items[i]; item.turn() == turn {
+				if left--; !yield(item) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (item *fetchItem) turn() int {
+	switch item.code {
+	case wire.ErrUnknownTopicId:
+		return 1
+	case wire.ErrUnknownTopicOrPartition, wire.ErrTopicAuthorizationFailed:
+		return 2
+	}
+	return 0
+}
+
+// drop lets go what was found, for a client that is throttled: it is answered without anything.
+func (f *fetchRun) drop() {
+	for i := range f.items {
+		f.items[i].release(f)
+	}
+}
+
+// lastTopic is the last topic of the answer, or a new one when that is not the partition's.
+func lastTopic(a *wire.FetchResponse, want *fetchPartition) *wire.FetchResponseFetchableTopicResponse {
+	if n := len(a.Responses); n > 0 {
+		if last := &a.Responses[n-1]; last.Topic == want.topic && last.TopicId == want.id {
+			return last
+		}
+	}
+	a.Responses = append(a.Responses, wire.FetchResponseFetchableTopicResponse{Topic: want.topic, TopicId: want.id})
+	return &a.Responses[len(a.Responses)-1]
+}
+
+// describe fills a partition's part of the answer, and leaves what it refers to with the call until it is sent.
+func (item *fetchItem) describe(f *fetchRun, d *wire.FetchResponsePartitionData) {
+	d.PartitionIndex = item.want.index
+	d.ErrorCode = item.code
+	d.HighWatermark, d.LastStableOffset, d.LogStartOffset = -1, -1, -1
+	if item.code != wire.ErrNone {
+		if item.code == wire.ErrUnknownTopicOrPartition || item.code == wire.ErrUnknownTopicId || item.code == wire.ErrTopicAuthorizationFailed {
+			d.AbortedTransactions = []wire.FetchResponseAbortedTransaction{} // null for what only the log refuses
+		}
+		if item.code == wire.ErrFencedLeaderEpoch || item.code == wire.ErrNotLeaderOrFollower {
+			f.setCurrentLeader(item, d)
+		}
+		return
+	}
+	d.PreferredReadReplica = item.preferred
+	d.HighWatermark, d.LastStableOffset, d.LogStartOffset = item.view.End, item.view.LastStable, item.view.LogStart
+	if item.diverges {
+		d.DivergingEpoch = wire.FetchResponseEpochEndOffset{Epoch: item.divergesEpoch, EndOffset: item.divergesEnd}
+		return
+	}
+	if f.committed {
+		d.AbortedTransactions = item.aborted()
+	}
+	switch len(item.ranges) {
+	case 0:
+	case 1:
+		d.Records.Parts = item.ranges[0].Parts
+	default:
+		for _, r := range item.ranges {
+			d.Records.Parts = append(d.Records.Parts, r.Parts...)
+		}
+	}
+	for _, r := range item.ranges {
+		f.req.Pin(r)
+	}
+}
+
+// aborted lists the transactions whose records a consumer of committed ones has to leave out of what it is given.
+func (item *fetchItem) aborted() []wire.FetchResponseAbortedTransaction {
+	list := []wire.FetchResponseAbortedTransaction{}
+	if n := len(item.ranges); n > 0 {
+		for _, a := range item.view.Aborted(item.want.offset, item.ranges[n-1].Next) {
+			list = append(list, wire.FetchResponseAbortedTransaction{ProducerId: a.ProducerID, FirstOffset: a.First})
+		}
+	}
+	return list
+}

@@ -1,0 +1,303 @@
+package records
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"millrace/node/host"
+	"millrace/node/internal/core"
+)
+
+// sessionSlots bounds the incremental fetch sessions of the broker (KIP-227). A session can be continued from any connection,
+// one at a time: its slot keeps it between two fetches. One task decides who gets a slot.
+//
+// What sessions remember is bounded, too, by their partitions, all together: a session that would need more is not made,
+// or given up, and the client fetches without one. Sessions that their connections have left end first. What was evicted
+// counts until the fetch that uses it has ended.
+type sessionSlots struct {
+	host          host.Host
+	limit         int
+	maxPartitions int // partitions of all sessions together
+	requests      *host.Queue[slotRequest]
+	count         *host.Counter
+	evictions     *host.Counter
+}
+
+// sessionSlot holds one session.
+type sessionSlot struct {
+	id      int32
+	owner   string // whose it is: see sessionOwner
+	created host.Instant
+	used    *host.Counter // the instant of the last use
+	size    *host.Counter // partitions
+	ended   *host.Counter // not zero: evicted or closed
+	// home holds the session while no fetch uses it.
+	home *host.Queue[*fetchSession]
+	// charged is what it counts of all partitions; left says that the connection that used it last goes on without it. They
+	// belong to the task that decides.
+	charged int
+	left    bool
+}
+
+// get takes the session for a fetch; nil while another one has it, or when it has ended.
+func (s *sessionSlot) get() *fetchSession {
+	if here, _ := s.home.Drain(nil); len(here) > 0 {
+		return here[0]
+	}
+	return nil
+}
+
+// slotRequest asks for a slot, or for more partitions of one, or gives one back.
+type slotRequest struct {
+	size   int
+	answer *host.Future[*sessionSlot] // nil in the answer: none fits
+	grow   *sessionSlot
+	gone   *sessionSlot // nothing of it is remembered any more
+	left   *sessionSlot
+	find   int32
+	owner  string // of who asks
+	end    int32
+}
+
+// maxSessionPartitions bounds the partitions of all sessions together: about 200 bytes each.
+const maxSessionPartitions = 1_000_000
+
+// sessionStale is how long a session must have been idle, or have existed, before it can be made to go.
+const sessionStale = 2 * time.Minute
+
+func startSessionSlots(h host.Host, limit int) *sessionSlots {
+	s := &sessionSlots{
+		host: h, limit: limit, maxPartitions: maxSessionPartitions, requests: host.NewQueue[slotRequest](h.Tasks, 256, nil),
+		count: host.NewCounter(h.Tasks), evictions: host.NewCounter(h.Tasks),
+	}
+	h.Tasks.Go("node.fetch-sessions", s.run)
+	return s
+}
+
+func (s *sessionSlots) stop() { s.requests.Close() }
+
+// take asks for a slot for a session of that many partitions; nil when all are taken by sessions with more right to it.
+func (s *sessionSlots) take(c *core.Request, size int) *sessionSlot {
+	f := host.NewFuture[*sessionSlot](s.host.Tasks)
+	if !s.requests.Put(slotRequest{size: size, owner: sessionOwner(c), answer: f}) {
+		return nil
+	}
+	slot, _ := core.AwaitOutcome(c, f, host.Never) // else nobody would give it back
+	return slot
+}
+
+// grow asks whether a session may have that many partitions.
+func (s *sessionSlots) grow(c *core.Request, slot *sessionSlot, size int) bool {
+	f := host.NewFuture[*sessionSlot](s.host.Tasks)
+	if !s.requests.Put(slotRequest{grow: slot, size: size, answer: f}) {
+		return false
+	}
+	granted, _ := core.AwaitOutcome(c, f, host.Never)
+	return granted != nil
+}
+
+// sessionOwner tells clients apart where they may not see the same topics: a session names its own.
+func sessionOwner(c *core.Request) string {
+	if c.Unrestricted() {
+		return ""
+	}
+	return c.Principal.User() + " " + c.Principal.Host
+}
+
+// find looks for a session that another connection has made, nil when there is none of that id.
+func (s *sessionSlots) find(c *core.Request, id int32) *sessionSlot {
+	f := host.NewFuture[*sessionSlot](s.host.Tasks)
+	if !s.requests.Put(slotRequest{find: id, owner: sessionOwner(c), answer: f}) {
+		return nil
+	}
+	slot, _ := core.AwaitOutcome(c, f, host.Never)
+	return slot
+}
+
+// put gives a session back after a fetch.
+func (s *sessionSlots) put(session *fetchSession) {
+	slot := session.slot
+	slot.home.Post(session)
+	if !slot.alive() && slot.get() != nil { // it ended meanwhile
+		s.release(slot)
+	}
+}
+
+// release ends a session that a fetch has, and does not put back.
+func (s *sessionSlots) release(slot *sessionSlot) { s.requests.Put(slotRequest{gone: slot}) }
+
+// leave says that a connection does not go on with a session.
+func (s *sessionSlots) leave(slot *sessionSlot) { s.requests.Put(slotRequest{left: slot}) }
+
+// end ends the session of that id. Unknown ids are ignored.
+func (s *sessionSlots) end(id int32) { s.requests.Put(slotRequest{end: id}) }
+
+// touch notes a use of the session.
+func (s *sessionSlot) touch(now host.Instant, size int) {
+	s.used.Add(int64(now) - s.used.Load())
+	s.size.Add(int64(size) - s.size.Load())
+}
+
+// alive reports that the session has not been evicted or closed.
+func (s *sessionSlot) alive() bool { return s.ended.Load() == 0 }
+
+// slotTable is what the task knows that decides.
+type slotTable struct {
+	*sessionSlots
+	slots      map[int32]*sessionSlot
+	partitions int // of all sessions that somebody still remembers
+}
+
+func (s *sessionSlots) run() {
+	t := &slotTable{sessionSlots: s, slots: make(map[int32]*sessionSlot)}
+	var requests []slotRequest
+	for more := true; more; {
+		requests, more = s.requests.Take(requests[:0])
+		for _, r := range requests {
+			switch {
+			case r.gone != nil:
+				t.drop(r.gone)
+				t.credit(r.gone)
+			case r.left != nil:
+				r.left.left = true
+			case r.find != 0:
+				slot := t.slots[r.find]
+				if slot != nil && slot.owner != r.owner {
+					slot = nil
+				}
+				if slot != nil {
+					slot.left = false
+				}
+				r.answer.Set(slot)
+			case r.grow != nil:
+				r.answer.Set(t.enlarge(r.grow, r.size))
+			case r.answer != nil:
+				r.answer.Set(t.admit(r.size, r.owner))
+			default:
+				t.drop(t.slots[r.end])
+			}
+		}
+		clear(requests)
+	}
+}
+
+// drop ends a session, if it has not ended.
+func (t *slotTable) drop(slot *sessionSlot) {
+	if slot == nil || t.slots[slot.id] != slot {
+		return
+	}
+	slot.ended.Add(1)
+	delete(t.slots, slot.id)
+	t.count.Add(-1)
+	if slot.get() != nil {
+		t.credit(slot)
+	}
+}
+
+// credit takes a session that nobody has any more off what is remembered.
+func (t *slotTable) credit(slot *sessionSlot) {
+	t.partitions -= slot.charged
+	slot.charged = 0
+}
+
+// oldestAbandoned is the session that was used longest ago of those that their connections have left, nil if there is none.
+func (t *slotTable) oldestAbandoned() *sessionSlot {
+	var oldest *sessionSlot
+	for _, id := range slices.Sorted(maps.Keys(t.slots)) {
+		if slot := t.slots[id]; slot.left && (oldest == nil || slot.used.Load() < oldest.used.Load()) {
+			oldest = slot
+		}
+	}
+	return oldest
+}
+
+// enlarge lets a session have that many partitions, if they fit.
+func (t *slotTable) enlarge(slot *sessionSlot, size int) *sessionSlot {
+	t.evictFor(size-slot.charged, 0)
+	if !slot.alive() || t.partitions+size-slot.charged > t.maxPartitions {
+		return nil
+	}
+	t.partitions += size - slot.charged
+	slot.charged = size
+	return slot
+}
+
+// evictFor ends sessions that were left, until so many more partitions and sessions fit.
+func (t *slotTable) evictFor(partitions, sessions int) {
+	for t.partitions+partitions > t.maxPartitions || len(t.slots)+sessions > t.limit {
+		slot := t.oldestAbandoned()
+		if slot == nil {
+			return
+		}
+		t.drop(slot)
+		t.evictions.Add(1)
+	}
+}
+
+// admit makes a slot for a session of that many partitions, nil if it does not fit.
+func (t *slotTable) admit(size int, owner string) *sessionSlot {
+	now := t.host.Clock.Now()
+	t.evictFor(size, 1)
+	if t.partitions+size > t.maxPartitions {
+		return nil
+	}
+	if len(t.slots) >= t.limit {
+		if victim := evictable(t.slots, size, now); victim != nil {
+			t.drop(victim)
+			t.evictions.Add(1)
+		}
+	}
+	if len(t.slots) >= t.limit {
+		return nil
+	}
+	slot := t.newSlot(t.slots, size, now)
+	slot.owner = owner
+	t.slots[slot.id] = slot
+	t.count.Add(1)
+	t.partitions += size
+	slot.charged = size
+	return slot
+}
+
+func (s *sessionSlots) newSlot(slots map[int32]*sessionSlot, size int, now host.Instant) *sessionSlot {
+	slot := &sessionSlot{
+		created: now, home: host.NewQueue[*fetchSession](s.host.Tasks, 1, nil),
+		used: host.NewCounter(s.host.Tasks), size: host.NewCounter(s.host.Tasks), ended: host.NewCounter(s.host.Tasks),
+	}
+	for slot.id == 0 || slots[slot.id] != nil {
+		slot.id = int32(s.host.Random.Uint64("node.fetch-session") >> 33) // 31 bits
+	}
+	slot.touch(now, size)
+	return slot
+}
+
+// evictable chooses the session that ends for a new one of that size: the one idle for longest if it is stale,
+// else the smallest that has fewer partitions than the new one and is not recent; nil if there is none.
+func evictable(slots map[int32]*sessionSlot, size int, now host.Instant) *sessionSlot {
+	type candidate struct {
+		slot       *sessionSlot
+		used, size int64
+	}
+	all := make([]candidate, 0, len(slots))
+	for _, id := range slices.Sorted(maps.Keys(slots)) {
+		all = append(all, candidate{slots[id], slots[id].used.Load(), slots[id].size.Load()})
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Compare(a.used, b.used) })
+	if now.Sub(host.Instant(all[0].used)) > sessionStale {
+		return all[0].slot
+	}
+	all = slices.DeleteFunc(all, func(c candidate) bool {
+		return c.size >= int64(size) || now.Sub(c.slot.created) <= sessionStale
+	})
+	if len(all) == 0 {
+		return nil
+	}
+	return slices.MinFunc(all, func(a, b candidate) int {
+		return cmp.Or(cmp.Compare(a.size, b.size), cmp.Compare(a.slot.id, b.slot.id))
+	}).slot
+}

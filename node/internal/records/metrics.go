@@ -1,0 +1,47 @@
+package records
+
+import (
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/store"
+)
+
+// traffic counts the record batches that clients produce and fetch.
+type traffic struct {
+	produced, fetched             *host.Counter // bytes
+	producedBatches, fetchedParts *host.Counter
+}
+
+func newTraffic(tasks host.Tasks) traffic {
+	return traffic{host.NewCounter(tasks), host.NewCounter(tasks), host.NewCounter(tasks), host.NewCounter(tasks)}
+}
+
+// metrics are about records.
+func (s *Service) metrics(o *store.Overview) []core.Metric {
+	perTopic := func(name, help string, kind core.MetricKind, of func(*store.TopicTraffic) int64) core.Metric {
+		family := core.Metric{Name: name, Help: help, Kind: kind}
+		for i := range o.Traffic {
+			t := &o.Traffic[i]
+			family.Samples = append(family.Samples, core.Sample{Labels: [][2]string{{"topic", t.Topic.Name}}, Value: float64(of(t))})
+		}
+		return family
+	}
+	return []core.Metric{
+		core.CounterMetric("millrace_produced_bytes_total", "Bytes of record batches accepted from producers.", core.MetricCounter, s.traffic.produced),
+		core.CounterMetric("millrace_produced_batches_total", "Record batches accepted from producers.", core.MetricCounter, s.traffic.producedBatches),
+		core.CounterMetric("millrace_fetched_bytes_total", "Bytes of record batches given to consumers.", core.MetricCounter, s.traffic.fetched),
+		core.CounterMetric("millrace_fetched_ranges_total", "Partitions with records in answers to fetches.", core.MetricCounter, s.traffic.fetchedParts),
+		core.CounterMetric("millrace_fetch_sessions", "Incremental fetch sessions.", core.MetricGauge, s.sessions.count),
+		core.CounterMetric("millrace_fetch_sessions_evicted_total", "Incremental fetch sessions that had to make room.", core.MetricCounter, s.sessions.evictions),
+		perTopic("millrace_topic_produced_bytes_total", "Bytes of record batches accepted from producers here, by topic.", core.MetricCounter,
+			func(t *store.TopicTraffic) int64 { return t.BytesIn }),
+		perTopic("millrace_topic_produced_records_total", "Records accepted from producers here, by topic.", core.MetricCounter,
+			func(t *store.TopicTraffic) int64 { return t.RecordsIn }),
+		perTopic("millrace_topic_fetched_bytes_total", "Bytes of record batches given to consumers here, by topic.", core.MetricCounter,
+			func(t *store.TopicTraffic) int64 { return t.BytesOut }),
+		perTopic("millrace_topic_fetched_records_total", "Offsets of record batches given to consumers here, by topic.", core.MetricCounter,
+			func(t *store.TopicTraffic) int64 { return t.RecordsOut }),
+		perTopic("millrace_topic_bytes", "Size of the segments here, by topic.", core.MetricGauge,
+			func(t *store.TopicTraffic) int64 { return t.Bytes }),
+	}
+}

@@ -1,0 +1,139 @@
+package records
+
+import (
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/internal/core"
+	"millrace/node/shard"
+)
+
+// deposedEvery is how often a produce that has no result yet looks whether its leader was deposed.
+const deposedEvery = 100 * time.Millisecond
+
+// awaitResult waits for the result of a batch. A deposed leader may not learn it for as long as it is cut off, and the producer should not
+// wait for that. After a leadership transfer it learns it within a few round trips, which spares the producer a duplicate.
+func (p *produceRun) awaitResult(part *producedPartition) shard.Result {
+	c := p.req
+	for next := c.Arrived.Add(deposedEvery); ; next = c.Now().Add(deposedEvery) {
+		if result, ok := core.AwaitOutcome(c, part.pending, min(next, p.deadline)); ok {
+			return result
+		}
+		now, s := c.Now(), part.shard.Status()
+		switch {
+		case now >= p.deadline:
+			return shard.Result{Error: wire.ErrRequestTimedOut}
+		case p.acks != 1 && !s.Serving && now.Sub(s.Deposed) >= c.Broker.Store.Overlap()/4:
+			return shard.Result{Error: wire.ErrRequestTimedOut, Message: "the leadership was lost; the batch may or may not be committed"}
+		}
+	}
+}
+
+// finish waits for what was put in line and answers.
+func (p *produceRun) finish() wire.Message {
+	b := p.req.Broker
+	answers := make([]wire.ProduceResponsePartitionProduceResponse, len(p.parts))
+	next := 0
+	for i := range p.topics {
+		n := len(p.request.TopicData[i].PartitionData)
+		p.topics[i].PartitionResponses = answers[next : next+n : next+n]
+		next += n
+	}
+	for i := range p.parts {
+		part, a := &p.parts[i], &answers[i]
+		a.SetDefaults()
+		a.Index, a.BaseOffset = part.index, -1
+		if part.pending != nil && p.acks != 0 {
+			result := p.awaitResult(part)
+			p.req.Times = later(p.req.Times, result.Times)
+			if part.code, part.message = result.Error, result.Message; part.code == wire.ErrNone {
+				a.BaseOffset, a.LogAppendTimeMs, a.LogStartOffset = result.BaseOffset, result.LogAppendTime, result.LogStart
+			}
+		}
+		if part.code != wire.ErrNone {
+			p.describe(part, a)
+			b.CountError(part.code)
+			p.req.CloseWithoutResponse = p.req.CloseWithoutResponse || p.acks == 0
+		} else {
+			p.service.traffic.produced.Add(int64(part.bytes))
+			p.service.traffic.producedBatches.Add(1)
+			part.traffic.BytesIn.Add(int64(part.bytes))
+			part.traffic.RecordsIn.Add(int64(part.count))
+		}
+	}
+	if p.acks == 0 {
+		return nil
+	}
+	a := wire.NewProduceResponse()
+	a.Responses = p.topics
+	for _, e := range p.leaders {
+		a.NodeEndpoints = append(a.NodeEndpoints, wire.ProduceResponseNodeEndpoint{
+			NodeId: e.NodeID, Host: e.Host, Port: e.Port, Rack: core.NullString(e.Rack),
+		})
+	}
+	return a
+}
+
+// ofTheLog says of an error that Kafka answers the log's start with it: what is neither a matter of the partition's place
+// nor of the batch as bytes.
+func (p *produceRun) ofTheLog(code wire.ErrorCode) bool {
+	switch code {
+	case wire.ErrUnknownTopicOrPartition, wire.ErrUnknownTopicId, wire.ErrNotLeaderOrFollower, wire.ErrMessageTooLarge,
+		wire.ErrRecordListTooLarge, wire.ErrCorruptMessage, wire.ErrKafkaStorageError, wire.ErrRequestTimedOut,
+		wire.ErrTransactionalIdAuthorizationFailed, wire.ErrUnsupportedForMessageFormat:
+		return false
+	}
+	return true
+}
+
+// describe fills in what was wrong.
+func (p *produceRun) describe(part *producedPartition, a *wire.ProduceResponsePartitionProduceResponse) {
+	a.ErrorCode = part.code
+	if part.message != "" {
+		a.ErrorMessage = &part.message
+	}
+	if part.log != nil && p.ofTheLog(part.code) {
+		a.LogStartOffset = part.log.View().LogStart
+	}
+	for i := range part.records {
+		a.RecordErrors = append(a.RecordErrors, wire.ProduceResponseBatchIndexAndErrorMessage{
+			BatchIndex: part.records[i].Index, BatchIndexErrorMessage: &part.records[i].Message,
+		})
+	}
+	if part.code == wire.ErrNotLeaderOrFollower {
+		p.req.Client.Redirection.Begin(p.req.Now())
+	}
+	if part.code == wire.ErrNotLeaderOrFollower && p.req.Version >= 10 {
+		image := p.req.Broker.Store.Catalog()
+		l := p.req.AwaitLeader(part.topic, int(part.index), p.req.Arrived.Add(core.LeaderWait))
+		if p.leaders.Add(p.req, image, l.Leader) {
+			a.CurrentLeader = wire.ProduceResponseLeaderIdAndEpoch{LeaderId: l.Leader, LeaderEpoch: l.Epoch}
+		} else {
+			a.ErrorMessage = core.NullString(noLeaderMessage)
+		}
+	}
+}
+
+// Reading without a majority.
+//
+// A partition of which no majority of the replicas is alive has no leader, and gets none before another one is back. What was
+// committed is still there on each replica that is. Clients fetch from leaders only, so Metadata names a replica that is alive,
+// the stand-in, with the last leader's epoch, and without anybody in sync. It answers what cannot be wrong:
+//
+//	Fetch                 what is applied there; an offset above that is OFFSET_NOT_AVAILABLE
+//	ListOffsets           the earliest offset. Others could miss what was acknowledged
+//	OffsetForLeaderEpoch  that nothing was cut off, which is true of all that consumers ever saw
+//
+// Everything else needs a majority and says so: producing, groups and their offsets, the end of a log, changes of metadata.
+// stranded.go says how clients find a majority that this broker does not hear.
+
+// noLeaderMessage is what is said to who asks a partition without a leader for what only a leader can do.
+const noLeaderMessage = "the partition has no leader: this needs a majority of its replicas; what was committed can be read meanwhile"
+
+// later says which of two ways through the log was the longer one.
+func later(a, b shard.Times) shard.Times {
+	if max(b.Applied, b.Durable) > max(a.Applied, a.Durable) {
+		return b
+	}
+	return a
+}

@@ -1,0 +1,84 @@
+package records
+
+import (
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/internal/core"
+	"millrace/node/internal/transactions"
+	"millrace/node/shard"
+	"millrace/node/txn"
+	"millrace/partition"
+	"millrace/partition/batch"
+)
+
+// joinedBatch is what a transactional batch needs to be appended, or why it cannot be.
+type joinedBatch struct {
+	transaction shard.Transaction
+	code        wire.ErrorCode
+}
+
+// joinBatches makes the partitions of a produce request part of their transaction, with one question to its coordinator for all
+// that are not yet. It runs in the read task: what the connection sends next comes behind it.
+func (s *Service) joinBatches(p *produceRun) map[partition.ID]joinedBatch {
+	joins := map[partition.ID]joinedBatch{}
+	var asked []partition.ID
+	deadline := p.req.Now().Add(transactions.JoinTimeout)
+	client := int16(1)
+	if p.req.Version >= 12 {
+		client = 2
+	}
+	join := &txn.JoinRequest{ID: *p.request.TransactionalId, Verify: client < 2, Client: client}
+	for i := range p.request.TopicData {
+		t := &p.request.TopicData[i]
+		topic, ok := p.topic(t)
+		if !ok || catalog.IsInternal(topic.Name) || !p.req.Authorized(core.OnTopic(access.Write, topic.Name)) {
+			continue
+		}
+		for j := range t.PartitionData {
+			d := &t.PartitionData[j]
+			h, err := batch.Parse(d.Records)
+			at, code := s.broker.Cluster.Lookup(topic.ID, d.Index)
+			if err != nil || code != wire.ErrNone || !h.Transactional() {
+				continue // what is wrong with it is said later
+			}
+			began := p.req.BeginWait()
+			ticket, ok := at.Shard.Ticket(at.ID, h.ProducerID, h.ProducerEpoch).GetUntil(deadline)
+			p.req.EndWait(began)
+			one := joinedBatch{transaction: shard.Transaction{Ticket: ticket, Begins: client >= 2}}
+			if !ok {
+				one.code = wire.ErrNotLeaderOrFollower
+			}
+			if joins[at.ID] = one; ok && !ticket.Open {
+				join.ProducerID, join.Epoch = h.ProducerID, h.ProducerEpoch
+				join.Partitions, asked = append(join.Partitions, txn.Partition{Topic: topic.Name, Index: d.Index}), append(asked, at.ID)
+			}
+		}
+	}
+	if len(asked) == 0 {
+		return joins
+	}
+	defer p.req.EndWait(p.req.BeginWait())
+	answer := s.transactions.Join(join, deadline)
+	for _, id := range asked {
+		one := joins[id]
+		one.transaction.Number, one.code = answer.Number, p.joinError(answer.Error)
+		joins[id] = one
+	}
+	return joins
+}
+
+// joinError is what a producer is told when its batch cannot join the transaction.
+func (p *produceRun) joinError(code wire.ErrorCode) wire.ErrorCode {
+	switch code {
+	case wire.ErrNotCoordinator, wire.ErrCoordinatorNotAvailable, wire.ErrCoordinatorLoadInProgress:
+		return wire.ErrNotEnoughReplicas // it is sent again
+	case wire.ErrProducerFenced:
+		return wire.ErrInvalidProducerEpoch
+	case wire.ErrTransactionAbortable:
+		if p.req.Version < 11 {
+			return wire.ErrInvalidTxnState
+		}
+	}
+	return code
+}

@@ -1,0 +1,102 @@
+package security
+
+import (
+	"encoding/base64"
+	"io"
+	"strings"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/internal/core"
+	"millrace/node/login"
+)
+
+// createDelegationToken makes a token, by which its holder logs in as its owner.
+//
+// Versions: 3 can make one for somebody else.
+func (s *Service) createDelegationToken(c *core.Request, q *wire.CreateDelegationTokenRequest) wire.Message {
+	a := wire.NewCreateDelegationTokenResponse()
+	a.TokenRequesterPrincipalType, a.TokenRequesterPrincipalName, _ = strings.Cut(c.Principal.User(), ":")
+	a.PrincipalType, a.PrincipalName = a.TokenRequesterPrincipalType, a.TokenRequesterPrincipalName
+	if name := core.StringValue(q.OwnerPrincipalName); name != "" {
+		a.PrincipalType, a.PrincipalName = core.StringValue(q.OwnerPrincipalType), name
+	}
+	a.IssueTimestampMs, a.ExpiryTimestampMs, a.MaxTimestampMs = noTime, noTime, noTime
+	if a.ErrorCode = tokensAllowed(c); a.ErrorCode != wire.ErrNone {
+		return a
+	}
+	now := s.broker.Host.Clock.Wall().UnixMilli()
+	t := catalog.Token{Owner: a.PrincipalType + ":" + a.PrincipalName, Requester: c.Principal.User(), Issued: now}
+	mayForOwner := core.On(access.User, access.CreateTokens, t.Owner)
+	if t.Owner != t.Requester && !c.Authorized(mayForOwner) {
+		a.ErrorCode = wire.ErrDelegationTokenAuthorizationFailed
+		return a
+	}
+	if t.Renewers, a.ErrorCode = renewers(a.PrincipalType, q.Renewers); a.ErrorCode != wire.ErrNone {
+		return a
+	}
+	a.IssueTimestampMs, a.ExpiryTimestampMs, a.MaxTimestampMs = 0, 0, 0
+	if a.ErrorCode = s.tokensUnavailable(); a.ErrorCode != wire.ErrNone {
+		return a
+	}
+	t.Greatest = after(now, shorter(s.tokenTime("max.lifetime.ms"), q.MaxLifetimeMs))
+	t.Expires = min(t.Greatest, after(now, s.tokenTime("expiry.time.ms")))
+	if err := s.generateToken(&t); err != nil {
+		s.broker.Host.Log.Error("draw a delegation token", "error", err)
+		a.ErrorCode = wire.ErrUnknownServerError
+		return a
+	}
+	command := catalog.SetToken{Token: t, New: true, Now: now}
+	if t.Owner == t.Requester {
+		a.ErrorCode = changeToken(c, command)
+	} else {
+		a.ErrorCode = c.ChangeCatalog(command, c.ChangeDeadline(0), mayForOwner).Error
+	}
+	if a.ErrorCode == wire.ErrNone {
+		a.IssueTimestampMs, a.ExpiryTimestampMs, a.MaxTimestampMs, a.TokenId, a.Hmac = t.Issued, t.Expires, t.Greatest, t.ID, t.Secret
+	}
+	return a
+}
+
+// renewers are the principals who may renew a token. Only users log in, so owners and renewers are users. Kafka also makes
+// tokens for a Group:kim, by which one becomes User:kim.
+func renewers(owner string, asked []wire.CreateDelegationTokenRequestCreatableRenewers) ([]string, wire.ErrorCode) {
+	var list []string
+	for _, r := range asked {
+		if r.PrincipalType != "User" {
+			return nil, wire.ErrInvalidPrincipalType
+		}
+		list = append(list, userPrincipal(r.PrincipalName))
+	}
+	if owner != "User" {
+		return nil, wire.ErrInvalidPrincipalType
+	}
+	return list, wire.ErrNone
+}
+
+// generateToken gives a token its id, its secret, and the credentials for it.
+func (s *Service) generateToken(t *catalog.Token) (err error) {
+	b := s.broker
+	var id, salt [16]byte
+	if _, err := io.ReadFull(b.Host.Secure, id[:]); err != nil {
+		return err
+	}
+	if _, err := io.ReadFull(b.Host.Secure, salt[:]); err != nil {
+		return err
+	}
+	t.ID = base64.RawURLEncoding.EncodeToString(id[:])
+	t.Secret = login.TokenSecret(s.tokenSetting("secret.key"), t.ID)
+	password := base64.StdEncoding.EncodeToString(t.Secret)
+	for _, mechanism := range []catalog.Mechanism{catalog.SCRAMSHA256, catalog.SCRAMSHA512} {
+		var made catalog.Credential
+		b.Host.Tasks.Compute("login", login.LeastIterations*computePerIteration, func() {
+			made, err = login.NewCredential(mechanism, password, salt[:], login.LeastIterations)
+		})
+		if err != nil {
+			return err
+		}
+		t.Credentials = append(t.Credentials, made)
+	}
+	return nil
+}

@@ -1,0 +1,29 @@
+package security
+
+import (
+	"millrace/net/wire"
+	"millrace/node/catalog"
+	"millrace/node/internal/core"
+)
+
+// renewDelegationToken puts a token's end off, as far as its greatest age allows.
+func (s *Service) renewDelegationToken(c *core.Request, q *wire.RenewDelegationTokenRequest) wire.Message {
+	a := wire.NewRenewDelegationTokenResponse()
+	if a.ErrorCode = tokensAllowed(c); a.ErrorCode != wire.ErrNone {
+		a.ExpiryTimestampMs = noTime
+		return a
+	}
+	now := s.broker.Host.Clock.Wall().UnixMilli()
+	t, ended, code := s.ownToken(c, q.Hmac, now)
+	if ended { // as in Kafka, which says so to everybody
+		code = wire.ErrDelegationTokenExpired
+	}
+	if a.ErrorCode = code; code != wire.ErrNone {
+		return a
+	}
+	t.Expires = min(t.Greatest, after(now, shorter(s.tokenTime("expiry.time.ms"), q.RenewPeriodMs)))
+	if a.ErrorCode = changeToken(c, catalog.SetToken{Token: t, Now: now}); a.ErrorCode == wire.ErrNone {
+		a.ExpiryTimestampMs = t.Expires
+	}
+	return a
+}

@@ -1,0 +1,30 @@
+package security
+
+import (
+	"millrace/net/wire"
+	"millrace/node/catalog"
+	"millrace/node/internal/core"
+)
+
+// expireDelegationToken ends a token after a time. When the time is negative it removes the token, which may have ended before.
+func (s *Service) expireDelegationToken(c *core.Request, q *wire.ExpireDelegationTokenRequest) wire.Message {
+	a := wire.NewExpireDelegationTokenResponse()
+	if a.ErrorCode = tokensAllowed(c); a.ErrorCode != wire.ErrNone {
+		a.ExpiryTimestampMs = noTime
+		return a
+	}
+	now := s.broker.Host.Clock.Wall().UnixMilli()
+	t, ended, code := s.ownToken(c, q.Hmac, now)
+	remove := q.ExpiryTimePeriodMs < 0
+	if code == wire.ErrNone && ended && !remove {
+		code = wire.ErrDelegationTokenExpired
+	}
+	if a.ErrorCode = code; code != wire.ErrNone {
+		return a
+	}
+	t.Expires = min(t.Greatest, after(now, max(0, q.ExpiryTimePeriodMs)))
+	if a.ErrorCode = changeToken(c, catalog.SetToken{Token: t, Remove: remove, Now: now}); a.ErrorCode == wire.ErrNone {
+		a.ExpiryTimestampMs = t.Expires
+	}
+	return a
+}

@@ -1,0 +1,28 @@
+package security
+
+import (
+	"time"
+
+	"millrace/node/internal/core"
+)
+
+// expiring is a Transport whose certificate ends.
+type expiring interface{ Expires() time.Time }
+
+// EachCertificate calls use for each listener that shows a certificate, with its end.
+func EachCertificate(listeners []core.Listener, use func(l *core.Listener, end time.Time)) {
+	for i := range listeners {
+		l := &listeners[i]
+		if t, ok := l.Transport.(expiring); ok {
+			use(l, t.Expires())
+		}
+	}
+}
+
+func certificateMetrics(listeners []core.Listener) []core.Metric {
+	m := core.Metric{Name: "millrace_certificate_end_seconds", Help: "When the certificate ends that clients see, in seconds since 1970, by listener.", Kind: core.MetricGauge}
+	EachCertificate(listeners, func(l *core.Listener, end time.Time) {
+		m.Samples = append(m.Samples, core.Sample{Labels: [][2]string{{"listener", l.Name}}, Value: float64(end.Unix())})
+	})
+	return []core.Metric{m}
+}

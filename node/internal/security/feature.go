@@ -1,0 +1,48 @@
+package security
+
+import (
+	"millrace/node/access"
+	"millrace/node/internal/core"
+	"millrace/node/level"
+	"millrace/node/store"
+)
+
+// Service authenticates SASL clients and serves the APIs for ACLs, users, delegation tokens and quotas.
+type Service struct {
+	// Feature registers the service with the broker.
+	Feature core.Feature
+
+	broker    *core.Broker
+	passwords *passwordCache
+}
+
+// New returns the feature for a broker.
+func New(b *core.Broker) *Service {
+	s := &Service{broker: b}
+	describe, alter := core.Needs(access.Cluster, access.Describe), core.Needs(access.Cluster, access.Alter)
+	s.Feature = core.Feature{
+		Name: "security",
+		Routes: []core.Route{
+			core.NewStagedRoute(core.NoRequirements, s.saslHandshake, 0, 1),
+			core.NewRoute(describe, s.describeACLs, 1, 3),
+			core.NewRoute(alter, s.createACLs, 1, 3),
+			core.NewRoute(alter, s.deleteACLs, 1, 3),
+			core.NewStagedRoute(core.NoRequirements, s.saslAuthenticate, 0, 2),
+			core.NewRoute(core.Needs(access.User, access.CreateTokens), s.createDelegationToken, 1, 3),
+			core.NewRoute(core.NoRequirements, s.renewDelegationToken, 1, 2),
+			core.NewRoute(core.NoRequirements, s.expireDelegationToken, 1, 2),
+			core.NewRoute(core.Needs(access.DelegationToken, access.Describe).Or(access.User, access.DescribeTokens), s.describeDelegationToken, 1, 3),
+			core.NewRoute(core.Needs(access.Cluster, access.DescribeConfigs), s.describeClientQuotas, 0, 1).Since(level.Three),
+			core.NewRoute(core.Needs(access.Cluster, access.AlterConfigs), s.alterClientQuotas, 0, 1).Since(level.Three),
+			core.NewRoute(describe, s.describeUserScramCredentials, 0, 0).Since(level.Three),
+			core.NewRoute(alter, s.alterUserScramCredentials, 0, 0).Since(level.Three),
+		},
+		Init: func() (err error) {
+			s.passwords, err = newPasswordCache(b.Host, b.Config.Listeners)
+			return err
+		},
+		Metrics:        func(*store.Overview) []core.Metric { return certificateMetrics(b.Config.Listeners) },
+		NewSASLSession: s.newSession,
+	}
+	return s
+}

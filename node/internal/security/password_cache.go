@@ -1,0 +1,80 @@
+package security
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"hash/fnv"
+	"io"
+	"slices"
+
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/login"
+)
+
+// passwordCache is what the broker needs for the logins of all clients. Any task may use it.
+type passwordCache struct {
+	host host.Host
+	key  [32]byte
+	// verified are passwords that were right, each in the place that its user's name gives. Who comes later takes the place.
+	verified []*host.Snapshot[verifiedPassword]
+}
+
+// verifiedPassword says that a password was right, as long as the credential is the same.
+type verifiedPassword struct {
+	credential *catalog.Credential
+	mac        []byte
+}
+
+// passwordCacheSize is how many are remembered.
+const passwordCacheSize = 1024
+
+func newPasswordCache(h host.Host, listeners []core.Listener) (*passwordCache, error) {
+	l := &passwordCache{host: h}
+	if !slices.ContainsFunc(listeners, func(l core.Listener) bool { return l.Protocol.Login() }) {
+		return l, nil
+	}
+	if _, err := io.ReadFull(h.Secure, l.key[:]); err != nil {
+		return nil, fmt.Errorf("draw a key for logins: %w", err)
+	}
+	for range passwordCacheSize {
+		l.verified = append(l.verified, host.NewSnapshot[verifiedPassword](h.Tasks, nil))
+	}
+	return l, nil
+}
+
+// nonce draws 24 printable characters. If the source fails they are none, and the login fails.
+func (l *passwordCache) nonce() string {
+	var b [18]byte
+	if _, err := io.ReadFull(l.host.Secure, b[:]); err != nil {
+		l.host.Log.Error("draw a nonce", "error", err)
+		return ""
+	}
+	return base64.RawStdEncoding.EncodeToString(b[:])
+}
+
+// verify is login.Matches, which takes a millisecond. What was right before is right at once: many clients may come back
+// together.
+func (l *passwordCache) verify(user string, c *catalog.Credential, password string) bool {
+	m := hmac.New(sha256.New, l.key[:])
+	fmt.Fprintf(m, "%d %s %s", len(user), user, password)
+	mac := m.Sum(nil)
+	h := fnv.New32a()
+	fmt.Fprintf(h, "%d %s", c.Mechanism, user)
+	place := l.verified[h.Sum32()%passwordCacheSize]
+	if p := place.Load(); p != nil && p.credential == c && hmac.Equal(p.mac, mac) {
+		return true
+	}
+	right := false
+	l.host.Tasks.Compute("login", int(c.Iterations)*computePerIteration, func() { right = login.Matches(c, password) })
+	if right {
+		place.Store(&verifiedPassword{c, mac})
+	}
+	return right
+}
+
+// computePerIteration is the cost of an iteration, as Tasks.Compute counts it.
+const computePerIteration = 256

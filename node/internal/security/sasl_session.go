@@ -1,0 +1,137 @@
+package security
+
+import (
+	"fmt"
+	"time"
+
+	"millrace/net/server"
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/config"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/login"
+)
+
+// saslSession is how far a client has come that must log in. It belongs to the connection's read task.
+type saslSession struct {
+	service *Service
+	sasl    *config.SASL
+	tokens  *login.Tokens
+	// exchange is the login that is under way, nil when there is none. mechanism is that of the last one.
+	exchange  login.Exchange
+	mechanism string
+	// authenticated says that the client has logged in, failed that it tried in vain: nothing is heard of it any more.
+	authenticated, failed bool
+	// raw says that tokens come without requests around them, until the client is known.
+	raw bool
+	// ends is when the client must have logged in again, again when it last began to.
+	ends, again host.Instant
+}
+
+func (s *Service) newSession(l *core.Listener) core.SASLSession {
+	return &saslSession{service: s, sasl: &l.SASL, tokens: bearerTokens(l)}
+}
+
+// sessionOf returns the client's session, or nil on a listener without SASL.
+func sessionOf(k *core.Client) *saslSession {
+	a, _ := k.SASL.(*saslSession)
+	return a
+}
+
+// minReauthInterval is the time that must pass before a client can log in once more, as in Kafka.
+const minReauthInterval = time.Second
+
+// Admit says whether a request can be served, as far as the client has come.
+func (a *saslSession) Admit(key int16) error {
+	now := a.service.sessionClock()
+	switch {
+	case a.failed:
+		return fmt.Errorf("the login has failed")
+	case key == wire.KeySaslHandshake:
+		return nil
+	case a.exchange != nil && key != wire.KeySaslAuthenticate:
+		return fmt.Errorf("a login is under way")
+	case a.exchange == nil && !a.authenticated && key != wire.KeyApiVersions:
+		return fmt.Errorf("the client has not logged in")
+	case a.exchange == nil && a.authenticated && now >= a.ends:
+		return fmt.Errorf("the session is over, and the client has not logged in again")
+	}
+	return nil
+}
+
+// sessionClock is the clock by which sessions end. The wall clock may jump.
+func (s *Service) sessionClock() host.Instant { return s.broker.Host.Clock.Now() }
+
+// saslResult is what came of a client's token.
+type saslResult struct {
+	challenge []byte
+	// lifetime is how long the session lasts that has begun; 0: for ever, or none has begun.
+	lifetime time.Duration
+	// failure is why the client is not let in, "" when it is, or has to say more.
+	failure string
+}
+
+// saslStep takes a token of a client that logs in. When it returns the next request is judged by what came of it.
+func (s *Service) saslStep(c *server.Connection, k *core.Client, token []byte) saslResult {
+	b := s.broker
+	a := sessionOf(k)
+	world := &login.World{Image: b.Store.Catalog(), Static: a.sasl.Users, Tokens: a.tokens, TokenKey: s.tokenSetting("secret.key"),
+		Now: b.Host.Clock.Wall(), Nonce: s.passwords.nonce, Verify: s.passwords.verify}
+	answer, who, refusal := a.exchange.Step(world, token)
+	if refusal == nil && who != nil && a.authenticated && k.Principal.User() != userPrincipal(who.User) {
+		told := fmt.Sprintf("Cannot change principals during re-authentication from User.%s: User.%s", k.Principal.User()[len("User:"):], who.User)
+		refusal = &login.Refusal{Told: told, Why: told}
+	}
+	switch {
+	case refusal != nil:
+		a.failed = true
+		b.AuthenticationFailed(c, a.mechanism, refusal.Why)
+		if refusal.Told == "" {
+			refusal.Told = fmt.Sprintf("Authentication failed during %s due to invalid credentials with SASL mechanism %s", a.attempt(), a.mechanism)
+		}
+		return saslResult{failure: refusal.Told}
+	case who == nil:
+		return saslResult{challenge: answer}
+	}
+	k.Principal = &access.Who{Principals: []string{userPrincipal(who.User)}, Host: k.Principal.Host, Token: who.Token}
+	a.exchange, a.authenticated, a.raw, a.ends = nil, true, false, host.Never
+	lifetime := a.lifetime(who, world.Now)
+	if lifetime > 0 {
+		a.ends = s.sessionClock().Add(lifetime)
+	}
+	c.Known()
+	return saslResult{challenge: answer, lifetime: lifetime}
+}
+
+func userPrincipal(name string) string { return "User:" + name }
+
+func (a *saslSession) attempt() string {
+	if a.authenticated {
+		return "re-authentication"
+	}
+	return "authentication"
+}
+
+// lifetime is how long a session lasts: as long as the listener allows and the credential holds, but a millisecond at least,
+// since 0 is for ever.
+func (a *saslSession) lifetime(who *login.Identity, now time.Time) time.Duration {
+	longest := a.sasl.Sessions[a.mechanism]
+	if who.Expires.IsZero() {
+		return longest
+	}
+	left := max(who.Expires.Sub(now), time.Millisecond)
+	if longest > 0 {
+		return min(longest, left)
+	}
+	return left
+}
+
+// bearerTokens says which bearer tokens a listener takes.
+func bearerTokens(l *core.Listener) *login.Tokens {
+	o := l.SASL.OAuth
+	if o == nil {
+		return nil
+	}
+	return &login.Tokens{Keys: l.Keys, Issuer: o.Issuer, Audiences: o.Audiences, Subject: o.Subject, Skew: o.Skew}
+}

@@ -1,0 +1,50 @@
+package transactions
+
+import (
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/internal/core"
+	"millrace/node/txn"
+)
+
+// initProducerID gives an idempotent producer an id that nobody else has, with epoch 0.
+//
+// Versions: 3 may carry an id and epoch that the producer has had; without a transactional id they earn a new id, as in
+// Kafka. 4 tells a fenced producer by an error of its own.
+func (s *Service) initProducerID(c *core.Request, q *wire.InitProducerIdRequest) wire.Message {
+	a := wire.NewInitProducerIdResponse()
+	a.ProducerId, a.ProducerEpoch = -1, -1
+	switch {
+	case q.TransactionalId != nil && *q.TransactionalId == "", (q.ProducerId < 0) != (q.ProducerEpoch < 0):
+		a.ErrorCode = wire.ErrInvalidRequest
+		return a
+	case q.TransactionalId != nil && !c.Authorized(core.OnTransactionalID(access.Write, *q.TransactionalId)):
+		a.ErrorCode = wire.ErrTransactionalIdAuthorizationFailed
+		return a
+	case q.TransactionalId == nil && !c.AllowedOnAny(access.Write, access.Topic) && !c.Authorized(core.OnCluster(access.IdempotentWrite)): // may audits, so it is last
+		a.ErrorCode = wire.ErrClusterAuthorizationFailed
+		return a
+	case q.TransactionalId != nil && s.Enabled():
+		r := &txn.InitRequest{ID: *q.TransactionalId, Timeout: time.Duration(q.TransactionTimeoutMs) * time.Millisecond,
+			ProducerID: q.ProducerId, Epoch: q.ProducerEpoch, Connection: c.Connection.ID()}
+		answer := s.transact(c, r.ID, r)
+		a.ErrorCode, a.ProducerId, a.ProducerEpoch = fencedError(c, answer.Error, 4), answer.ProducerID, answer.Epoch
+		return a
+	case q.TransactionalId != nil:
+		a.ErrorCode = wire.ErrUnsupportedVersion
+		return a
+	}
+	wait, majority := 10*time.Second, s.broker.Cluster.HasQuorum()
+	if !majority { // another broker may have one
+		wait = core.StallTimeout
+	}
+	id := s.broker.ProducerIDs.Take(c, c.Now().Add(wait))
+	if a.ErrorCode = id.Error; id.Error == wire.ErrNone {
+		a.ProducerId, a.ProducerEpoch = id.ID, 0
+	} else if !majority {
+		c.CloseAfterResponse = true
+	}
+	return a
+}

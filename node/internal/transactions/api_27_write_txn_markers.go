@@ -1,0 +1,154 @@
+package transactions
+
+import (
+	"math"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/txn"
+)
+
+// writeTxnMarkers ends transactions for people: nodes have calls of their own. `kafka-transactions.sh abort` names one
+// partition. A transaction that a coordinator knows is aborted as a whole, with a new epoch for its producer, since one
+// marker alone would tear it. Only what no coordinator knows gets markers in the partitions that are named.
+//
+// Versions: 2 says which version of the protocol the transaction has; that is known here.
+func (s *Service) writeTxnMarkers(c *core.Request, q *wire.WriteTxnMarkersRequest) wire.Message {
+	a := wire.NewWriteTxnMarkersResponse()
+	deadline := c.Now().Add(abortTimeout)
+	denied := c.Authorize(core.OnCluster(access.Alter), core.OnCluster(access.ClusterAction))
+	for i := range q.Markers {
+		m := &q.Markers[i]
+		if len(m.Topics) == 0 {
+			continue // Kafka does not mention it
+		}
+		answer := wire.WriteTxnMarkersResponseWritableTxnMarkerResult{ProducerId: m.ProducerId}
+		by := manualMarker{s, c, m, deadline, nil}
+		for _, t := range m.Topics {
+			told := wire.WriteTxnMarkersResponseWritableTxnMarkerTopicResult{Name: t.Name}
+			for _, index := range t.PartitionIndexes {
+				if denied != wire.ErrNone {
+					told.Partitions = append(told.Partitions, wire.WriteTxnMarkersResponseWritableTxnMarkerPartitionResult{PartitionIndex: index, ErrorCode: denied})
+					continue
+				}
+				told.Partitions = append(told.Partitions,
+					wire.WriteTxnMarkersResponseWritableTxnMarkerPartitionResult{PartitionIndex: index, ErrorCode: by.end(t.Name, index)})
+			}
+			answer.Topics = append(answer.Topics, told)
+		}
+		a.Markers = append(a.Markers, answer)
+	}
+	return a
+}
+
+// manualMarker is a marker that somebody asks for, in several partitions.
+type manualMarker struct {
+	service  *Service
+	req      *core.Request
+	asked    *wire.WriteTxnMarkersRequestWritableTxnMarker
+	deadline host.Instant
+	// aborted is what the coordinators said, which are asked once.
+	aborted *txn.Response
+}
+
+// end ends the transaction in one partition.
+func (m *manualMarker) end(name string, index int32) wire.ErrorCode {
+	b, q := m.req.Broker, m.asked
+	topic, ok := b.Store.Catalog().Topic(name)
+	if !ok || index < 0 || int(index) >= len(topic.Partitions) {
+		return wire.ErrUnknownTopicOrPartition
+	}
+	if _, code := b.Cluster.Lookup(topic.ID, index); code != wire.ErrNone {
+		return code
+	}
+	defer m.req.EndWait(m.req.BeginWait())
+	if m.aborted == nil {
+		a := m.service.abort(&abortCall{ProducerID: q.ProducerId, Epoch: q.ProducerEpoch, Look: q.TransactionResult}, m.deadline)
+		m.aborted = &a
+	}
+	if m.aborted.Error != wire.ErrTransactionalIdNotFound {
+		return m.aborted.Error
+	}
+	return m.service.writeMarkerLocal(&markCall{topic.ID, index, q.ProducerId, q.ProducerEpoch, q.CoordinatorEpoch, q.TransactionResult, m.aborted.Number, false}, m.deadline)
+}
+
+// abortTimeout bounds how long it takes to end a transaction by hand.
+const abortTimeout = 10 * time.Second
+
+// abortCall is a txn.AbortRequest between nodes, for the coordinators of these partitions.
+type abortCall struct {
+	ProducerID int64   `json:"producerId"`
+	Epoch      int16   `json:"epoch"`
+	Look       bool    `json:"look,omitempty"`
+	Partitions []int32 `json:"partitions"`
+}
+
+// abort ends the transaction of a producer, whichever coordinator has it. TRANSACTIONAL_ID_NOT_FOUND is said only when each
+// has been asked.
+func (s *Service) abort(q *abortCall, deadline host.Instant) txn.Response {
+	b := s.broker
+	none := txn.Unknown(math.MaxInt64)
+	topic, ok := b.Store.Catalog().Topic(core.TransactionsTopic)
+	if !ok {
+		return none
+	}
+	led := map[int32][]int32{}
+	var nodes []int32
+	for i := range topic.Partitions {
+		leader, _, _, ok := b.Cluster.PartitionLeader(topic, i)
+		if !ok {
+			return txn.Refusal(nil, wire.ErrReplicaNotAvailable)
+		}
+		if led[leader] == nil {
+			nodes = append(nodes, leader)
+		}
+		led[leader] = append(led[leader], int32(i))
+	}
+	for _, node := range nodes {
+		one := *q
+		one.Partitions = led[node]
+		a := s.abortAt(node, &one, deadline)
+		if a.Error != wire.ErrTransactionalIdNotFound {
+			return a
+		}
+		none.Number = min(none.Number, a.Number)
+	}
+	return none
+}
+
+func (s *Service) abortAt(node int32, q *abortCall, deadline host.Instant) txn.Response {
+	if node == s.broker.Config.NodeID {
+		return s.abortLocal(q, deadline)
+	}
+	if a, ok := core.CallPeer[txn.Response](s.broker, node, callAbort, q, deadline); ok {
+		return a
+	}
+	return txn.Refusal(nil, wire.ErrReplicaNotAvailable) // tools ask again
+}
+
+// abortLocal asks coordinators of this node. One that has the transaction answers when it has ended.
+func (s *Service) abortLocal(q *abortCall, deadline host.Instant) txn.Response {
+	none := txn.Unknown(math.MaxInt64)
+	all := s.coordinators.Current()
+	for _, i := range q.Partitions {
+		if int(i) >= all.Len() || i < 0 {
+			return txn.Refusal(nil, wire.ErrReplicaNotAvailable)
+		}
+		r := &txn.AbortRequest{ProducerID: q.ProducerID, Epoch: q.Epoch, Look: q.Look}
+		a, ok := all.Ask(i, r).GetUntil(deadline)
+		for ok && a.Error == wire.ErrConcurrentTransactions {
+			a, ok = all.Ask(i, r).GetUntil(deadline) // it has waited for a while
+		}
+		switch {
+		case !ok, a.Error == wire.ErrNotCoordinator, a.Error == wire.ErrCoordinatorNotAvailable:
+			return txn.Refusal(nil, wire.ErrReplicaNotAvailable)
+		case a.Error != wire.ErrTransactionalIdNotFound:
+			return a
+		}
+		none.Number = min(none.Number, a.Number)
+	}
+	return none
+}

@@ -1,0 +1,95 @@
+package transactions
+
+import (
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/coordinator"
+	"millrace/node/group"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/internal/groups"
+	"millrace/node/level"
+	"millrace/node/store"
+	"millrace/node/txn"
+)
+
+// Service runs the transaction coordinators of a broker and serves the transaction APIs.
+type Service struct {
+	// Feature registers the service with the broker.
+	Feature core.Feature
+
+	broker       *core.Broker
+	groups       *groups.Service
+	coordinators *coordinator.Service[txn.Request, txn.Response]
+	// sending counts the tasks that deliver markers to partitions or producer ids to coordinators.
+	sending *host.Counter
+	// ended counts the transactions that were decided here, by outcome.
+	ended [len(endings)]*host.Counter
+}
+
+// KeyType is the FindCoordinator key type of transactional ids.
+const KeyType int8 = 1
+
+// Peer call numbers.
+const (
+	callJoinTransaction = store.FirstCall     // joinCall to the coordinator; returns a txn.Response
+	callEndTransaction  = store.FirstCall + 1 // markCall to a partition's leader; returns an error code
+	callAbort           = store.FirstCall + 2 // abortCall to the coordinators of a broker; returns a txn.Response
+)
+
+// New returns the feature for a broker. Transactional offset commits and their markers go through g.
+func New(b *core.Broker, g *groups.Service) *Service {
+	s := &Service{broker: b, groups: g}
+	write, describe := core.Needs(access.TransactionalID, access.Write), core.Needs(access.TransactionalID, access.Describe)
+	s.Feature = core.Feature{
+		Name: "transactions",
+		Routes: []core.Route{
+			core.NewRoute(write.Or(access.Cluster, access.IdempotentWrite).Or(access.Topic, access.Write), s.initProducerID, 0, 5),
+			core.NewRoute(write.And(access.Topic, access.Write), s.addPartitionsToTxn, 0, 5).Since(level.Two),
+			core.NewRoute(write.And(access.Group, access.Read), s.addOffsetsToTxn, 0, 4).Since(level.Two),
+			core.NewRoute(write, s.endTxn, 0, 5).Since(level.Two),
+			core.NewRoute(core.Needs(access.Cluster, access.Alter).Or(access.Cluster, access.ClusterAction), s.writeTxnMarkers, 1, 2).Since(level.Two),
+			core.NewRoute(write.And(access.Group, access.Read), s.txnOffsetCommit, 0, 6).Since(level.Two),
+			core.NewRoute(describe.And(access.Topic, access.Describe), s.describeTransactions, 0, 0).Since(level.Two),
+			core.NewRoute(describe, s.listTransactions, 0, 2).Since(level.Two),
+		},
+		PeerCalls: []core.PeerCall{
+			core.JSONCall(callJoinTransaction, func(now host.Instant, q *joinCall) txn.Response {
+				return s.joinLocal(q.request(), now.Add(JoinTimeout))
+			}),
+			core.JSONCall(callEndTransaction, func(now host.Instant, q *markCall) wire.ErrorCode {
+				return s.writeMarkerLocal(q, now.Add(markerTimeout))
+			}),
+			core.JSONCall(callAbort, func(now host.Instant, q *abortCall) txn.Response { return s.abortLocal(q, now.Add(abortTimeout)) }),
+		},
+		Coordinators: []core.CoordinatorType{{
+			KeyType: KeyType, Resource: access.TransactionalID, Topic: core.TransactionsTopic,
+			Prepare: s.prepareCoordinators, Partitions: s.partitions, PartitionOf: group.PartitionOf,
+		}},
+		Start:   s.start,
+		Stop:    s.stop,
+		Metrics: s.metrics,
+	}
+	return s
+}
+
+func (s *Service) start() {
+	b := s.broker
+	s.sending = host.NewCounter(b.Host.Tasks)
+	for i := range s.ended {
+		s.ended[i] = host.NewCounter(b.Host.Tasks)
+	}
+	s.coordinators = coordinator.Start(b.Host, b.Store, coordinator.Kind[txn.Request, txn.Response]{
+		Name: "transaction", Topic: core.TransactionsTopic, New: s.newMachine, Refusal: txn.Refusal, Prove: txn.Response.Final,
+		MaxMessageBytes: b.MaxMessageBytes,
+	})
+}
+
+func (s *Service) stop() {
+	s.coordinators.Stop()
+	for s.sending.Load() > 0 {
+		s.broker.Host.Clock.Sleep(time.Millisecond)
+	}
+}

@@ -1,0 +1,148 @@
+package transactions
+
+import (
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/catalog"
+	"millrace/node/coordinator"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/txn"
+	"millrace/partition/batch"
+)
+
+// txnMachine is the transaction coordinator of one partition, as node/coordinator runs it.
+type txnMachine struct {
+	*txn.Coordinator
+	service *Service
+	report  coordinator.Report
+	// ended is set when the leadership ends: then nobody waits for markers and ids.
+	ended *host.Future[struct{}]
+}
+
+type txnOutput = coordinator.Output[txn.Response]
+
+// marked and supplied are what a machine is told of work that was done elsewhere.
+type (
+	marked struct {
+		mark      txn.Mark
+		partition txn.Partition
+	}
+	supplied struct{ id core.ProducerID }
+)
+
+func (s *Service) newMachine(image *catalog.Image, report coordinator.Report) coordinator.Machine[txn.Request, txn.Response] {
+	return &txnMachine{Coordinator: txn.New(s.config(image)), service: s, report: report,
+		ended: host.NewFuture[struct{}](s.broker.Host.Tasks)}
+}
+
+func (m *txnMachine) Apply(h *batch.Header, r *batch.Record) error {
+	if h.Control() {
+		return nil
+	}
+	return m.Coordinator.Apply(r.Key, r.Value)
+}
+
+func (m *txnMachine) Elect(now coordinator.Now, _ *catalog.Image, epoch int32) txnOutput {
+	return m.output(m.Coordinator.Elect(txn.Now(now), epoch))
+}
+
+func (m *txnMachine) Resign(now coordinator.Now) txnOutput {
+	m.ended.Set(struct{}{})
+	return m.output(m.Coordinator.Resign(txn.Now(now)))
+}
+
+// Follow has nothing to do: partitions that are gone are found by whoever brings them markers.
+func (m *txnMachine) Follow(coordinator.Now, *catalog.Image) txnOutput { return txnOutput{} }
+
+func (m *txnMachine) Step(now coordinator.Now, tag uint64, r txn.Request) txnOutput {
+	return m.output(m.Coordinator.Step(txn.Now(now), tag, r))
+}
+
+func (m *txnMachine) Reported(now coordinator.Now, report any) txnOutput {
+	switch r := report.(type) {
+	case marked:
+		return m.output(m.Marked(txn.Now(now), r.mark, r.partition))
+	case supplied:
+		return m.output(m.Supplied(txn.Now(now), r.id.ID, r.id.Error))
+	}
+	panic("node: a transaction coordinator is told what it cannot know")
+}
+
+func (m *txnMachine) Deadline() host.Instant { return m.Coordinator.Deadline() }
+
+func (m *txnMachine) Expire(now coordinator.Now) txnOutput {
+	return m.output(m.Coordinator.Expire(txn.Now(now)))
+}
+
+func (m *txnMachine) Committed(now coordinator.Now, token uint64, _ int64) txnOutput {
+	return m.output(m.Coordinator.Committed(txn.Now(now), token))
+}
+
+func (m *txnMachine) Failed(now coordinator.Now, token uint64, code wire.ErrorCode) txnOutput {
+	return m.output(m.Coordinator.Failed(txn.Now(now), token, code))
+}
+
+func (m *txnMachine) output(from txn.Output) txnOutput {
+	var out txnOutput
+	for _, r := range from.Replies {
+		out.Replies = append(out.Replies, coordinator.Reply[txn.Response]{Tag: r.Tag, Answer: r.Response})
+	}
+	for _, a := range from.Appends {
+		next := coordinator.Append{Token: a.Token}
+		for _, r := range a.Records {
+			next.Records = append(next.Records, batch.Record{Key: r.Key, Value: r.Value})
+		}
+		out.Appends = append(out.Appends, next)
+	}
+	for _, e := range from.Ended {
+		m.service.ended[e].Add(1)
+	}
+	for _, mark := range from.Marks {
+		for _, p := range mark.Partitions {
+			m.do("node.transaction-marker", func() {
+				if m.deliverMarker(mark, p) {
+					m.report(marked{mark, p})
+				}
+			})
+		}
+	}
+	for range from.WantIDs {
+		m.do("node.transaction-id", func() { m.report(supplied{m.service.broker.ProducerIDs.Wait(idTime)}) })
+	}
+	return out
+}
+
+// idTime bounds how long a coordinator waits for a producer id before it asks again.
+const idTime = 5 * time.Second
+
+// do runs work in a task of its own.
+func (m *txnMachine) do(name string, work func()) {
+	t := m.service
+	t.sending.Add(1)
+	t.broker.Host.Tasks.Go(name, func() {
+		defer t.sending.Add(-1)
+		work()
+	})
+}
+
+// markPause is the time between two tries to bring a marker to its partition.
+const markPause = 20 * time.Millisecond
+
+// deliverMarker repeats a marker until its partition has it, or is gone; false when the leadership has ended before that.
+func (m *txnMachine) deliverMarker(mark txn.Mark, p txn.Partition) bool {
+	b := m.service.broker
+	w := b.Host.Tasks.NewWaiter()
+	m.ended.Watch(w)
+	defer m.ended.Unwatch(w)
+	for pause := markPause; ; pause = min(2*pause, time.Second) {
+		if m.service.sendMarker(mark, p) {
+			return true
+		}
+		w.WaitUntil(b.Host.Clock.Now().Add(pause))
+		if _, over := m.ended.Try(); over {
+			return false
+		}
+	}
+}
