@@ -20,13 +20,13 @@ func (b *Broker) HeldTo(topic wire.UUID, index int32) int64 {
 	return found.Log.View().End
 }
 
-// Whole reports whether this node's replica of a partition lacks nothing between its start and its end.
+// Whole reports whether the local replica of a partition has no gaps between its start and its end.
 func (b *Broker) Whole(topic wire.UUID, index int32) bool {
 	found, code := b.core.Store.Follow(topic, index)
 	return code == wire.ErrNone && found.Log.Whole()
 }
 
-// Reached reports whether another node has let this one in since it started. That node then knows of this start.
+// Reached reports whether a peer has accepted a connection from this broker since it started, and so knows of this start.
 func (b *Broker) Reached(node int32) bool {
 	links := b.core.Store.Links()
 	return links != nil && slices.ContainsFunc(links.Numbers(), func(n peer.Numbers) bool {
@@ -34,18 +34,17 @@ func (b *Broker) Reached(node int32) bool {
 	})
 }
 
-// Newest is the newest image of the catalog that this node has, for who watches the cluster from outside.
+// Newest returns the broker's newest catalog image, for external observers.
 func Newest(b *Broker) *catalog.Image { return store.Newest(b.core.Store) }
 
-// Stage is how far a partition is on its way into one of this node's shards or out of it, for who watches from outside. leads says
-// that this node leads the shard; the place is nil where there is none.
+// Stage returns the state of a partition's migration into or out of a local shard, for external observers. place is nil if the
+// shard does not hold the partition; leads is set if this broker leads the shard.
 func Stage(b *Broker, in uint64, id partition.ID) (place *shard.Place, leads bool) {
 	return store.Look(b.core.Store, in, id)
 }
 
-// Transfer moves the leadership of a partition to another node, with all partitions that share its shard. With -1 it goes to
-// the replica that is nearest to have everything. Transfer returns false when this node does not lead the partition. It does
-// not wait for the outcome.
+// Transfer transfers the leadership of a partition, and of all others in its shard, to another broker; -1 selects the most
+// up-to-date replica. It returns false if this broker is not the leader, and does not wait for the outcome.
 func (b *Broker) Transfer(topic wire.UUID, index, to int32) bool {
 	found, code := b.core.Store.Lookup(topic, index)
 	if code != wire.ErrNone {

@@ -14,18 +14,18 @@ import (
 	"millrace/node/store"
 )
 
-// Condition is something that readiness depends on, or that is told beside it.
+// Condition is a readiness check, or information that is reported with them.
 type Condition struct {
-	// Name is a word; Met says that all is well.
+	// Name identifies the condition; Met is set if it holds.
 	Name string `json:"name"`
 	Met  bool   `json:"met"`
-	// Message says how it is.
+	// Message describes the current state.
 	Message string `json:"message"`
-	// Told says that readiness does not depend on it.
+	// Told marks an informational condition, which does not affect readiness.
 	Told bool `json:"told,omitempty"`
 }
 
-// String is a line for people.
+// String formats the condition as a line of text.
 func (c Condition) String() string {
 	mark := "ok "
 	switch {
@@ -37,7 +37,7 @@ func (c Condition) String() string {
 	return fmt.Sprintf("%s %s: %s", mark, c.Name, c.Message)
 }
 
-// ReadyBy says whether conditions add up to readiness.
+// ReadyBy reports whether all conditions that affect readiness are met.
 func ReadyBy(conditions []Condition) bool {
 	for _, c := range conditions {
 		if !c.Met && !c.Told {
@@ -47,11 +47,11 @@ func ReadyBy(conditions []Condition) bool {
 	return true
 }
 
-// readiness is what decides whether clients should be sent here.
+// readiness decides whether the broker should receive clients.
 type readiness struct {
 	settings *core.Settings
 	set      *store.Set
-	// caughtUp is not zero once the node has had all that the leaders of its partitions had.
+	// caughtUp is nonzero once the broker has caught up with the leaders of all its partitions.
 	caughtUp *host.Counter
 	host     host.Host
 	// lagging is when a probe first saw the node out of sync with a leader.
@@ -73,18 +73,18 @@ func newReadiness(b *core.Broker) *readiness {
 	}
 }
 
-// Ready reports that clients should be sent here.
+// Ready reports whether the broker should receive clients.
 func (b *Broker) Ready() bool { return ReadyBy(b.Conditions()) }
 
-// Conditions are what readiness depends on. A node is ready when
+// Conditions returns the readiness checks. A broker is ready when
 //
-//   - its data directory has not failed, and it is not about to stop,
-//   - it knows who leads the catalog, and is not fenced,
-//   - it has once since its start had every replica and the vote that the cluster expects of it, all in sync,
+//   - its data directory has not failed, and it is not stopping,
+//   - it knows the controller, and is not fenced,
+//   - at some point since its start, all its assigned replicas and its quorum vote were in sync,
 //   - it has not fallen behind a leader since, and none of its replicas has lost its log.
 //
-// So while all nodes are ready, one may stop. The failure of other nodes does not make this one unready as long as the catalog
-// has a leader, and neither does a full disk, since reads go on. Both are reported.
+// While all brokers are ready, one may therefore stop. Failures of other brokers do not make this one unready as long as there is
+// a controller, and neither does a full disk, since reads continue. Both are reported.
 func (b *Broker) Conditions() []Condition {
 	return append(b.readiness.conditions(), certificateConditions(b.core.Config.Listeners, b.core.Host.Clock.Wall())...)
 }
@@ -121,8 +121,8 @@ func (r *readiness) conditions() []Condition {
 	return append(list, r.caughtUpCondition(standing), retired, room)
 }
 
-// caughtUpCondition compares what the node holds with what the catalog expects of it. The shards that run here do not show that:
-// a node with an empty disk runs none.
+// caughtUpCondition compares the local replicas with the catalog's assignment. The running shards are not enough: a broker with
+// an empty disk has none.
 func (r *readiness) caughtUpCondition(standing store.Standing) Condition {
 	image := r.set.Catalog()
 	backlog := r.set.Backlog(image)
@@ -167,7 +167,7 @@ func (r *readiness) lagsForLong(lagging bool) bool {
 	return lagging && now.Sub(was.since) >= lagGrace
 }
 
-// silentPeers names the other nodes of which nothing is heard, behind what they are missed for.
+// silentPeers lists the unreachable peers, as the suffix of a message.
 func (r *readiness) silentPeers() string {
 	var silent []string
 	for _, p := range r.settings.Config.Peers {
@@ -181,7 +181,7 @@ func (r *readiness) silentPeers() string {
 	return "; nothing is heard of " + strings.Join(silent, ", ")
 }
 
-// hasCaughtUp remembers that the node has had everything since its start.
+// hasCaughtUp latches the first time that the broker has caught up.
 func (r *readiness) hasCaughtUp(now bool) bool {
 	if now && r.caughtUp.Load() == 0 {
 		r.caughtUp.Add(1)
@@ -189,10 +189,11 @@ func (r *readiness) hasCaughtUp(now bool) bool {
 	return r.caughtUp.Load() > 0
 }
 
-// certificateWarningPeriod is how long a certificate has to be good for still, so that nobody is told.
+// certificateWarningPeriod is how long before its expiry a certificate is reported.
 const certificateWarningPeriod = 14 * 24 * time.Hour
 
-// certificateConditions tell of certificates that end soon. Clients are served until then, and sent away by themselves after.
+// certificateConditions report the expiry of certificates. They do not affect readiness: clients reject an expired certificate
+// themselves.
 func certificateConditions(listeners []Listener, now time.Time) []Condition {
 	var list []Condition
 	security.EachCertificate(listeners, func(l *Listener, end time.Time) {

@@ -13,14 +13,14 @@ import (
 	"millrace/node/internal/core"
 )
 
-// alteration is one change of a config that a client asks for.
+// alteration is one requested config change.
 type alteration struct {
 	name  string
 	op    config.Op
 	value *string
 }
 
-// resourceChanges is what a client asks of one resource, and what became of it.
+// resourceChanges holds the requested changes of one resource and their result.
 type resourceChanges struct {
 	resourceKey
 	changes []alteration
@@ -28,7 +28,7 @@ type resourceChanges struct {
 	message *string
 }
 
-// alterAll is alter for several resources. One that is named twice is refused.
+// alterAll is alter for several resources. Duplicate resources are rejected.
 func (s *Service) alterAll(c *core.Request, list []resourceChanges, full, validate bool) {
 	mentions := make(map[resourceKey]int)
 	for i := range list {
@@ -49,8 +49,7 @@ func (s *Service) alterAll(c *core.Request, list []resourceChanges, full, valida
 	}
 }
 
-// alter changes the configs of one resource, or with validate only says whether it would. full replaces everything that
-// was set.
+// alter changes the configs of one resource, or only validates the change. With full, it replaces all of them.
 func (s *Service) alter(c *core.Request, kind int8, name string, full bool, changes []alteration, validate bool) (wire.ErrorCode, string) {
 	image, failed := c.LinearizableCatalog(c.ChangeDeadline(0))
 	if failed.Error != wire.ErrNone {
@@ -98,7 +97,7 @@ func (s *Service) alter(c *core.Request, kind int8, name string, full bool, chan
 	return result.Error, result.Message
 }
 
-// checkTogether says what is wrong with all configs of a resource as they would be.
+// checkTogether validates the combination of a resource's configs after a change.
 func (s *Service) checkTogether(before, after *catalog.Image, kind catalog.ResourceType, name string) error {
 	b := s.broker
 	switch kind {
@@ -114,7 +113,7 @@ func (s *Service) checkTogether(before, after *catalog.Image, kind catalog.Resou
 	return nil
 }
 
-// checkResource says whether configs of the resource can be changed.
+// checkResource checks that the configs of a resource can be changed.
 func (s *Service) checkResource(image *catalog.Image, kind catalog.ResourceType, name string) (wire.ErrorCode, string) {
 	b := s.broker
 	switch kind {
@@ -158,7 +157,7 @@ func (s *Service) checkResource(image *catalog.Image, kind catalog.ResourceType,
 	return wire.ErrNone, ""
 }
 
-// noLoggers is told to who wants to change log levels as Kafka's brokers let them.
+// noLoggers is the message for requests to change log levels, which Kafka supports.
 const noLoggers = "this broker has no loggers whose levels can be changed; start it with --log-level"
 
 // checkAlteration checks one change and puts its value into canonical form.
@@ -190,7 +189,7 @@ func checkAlteration(kind catalog.ResourceType, was catalog.Configs, change alte
 			return done, code, why
 		}
 	default:
-		invalid = wire.ErrInvalidRequest // Kafka's answer to a value that a broker config cannot have
+		invalid = wire.ErrInvalidRequest // Kafka's error for an invalid broker config value
 		if k = config.BrokerKey(change.name); k == nil {
 			k = config.ForeignKey(change.name)
 		}
@@ -229,7 +228,7 @@ func checkAlteration(kind catalog.ResourceType, was catalog.Configs, change alte
 	return done, wire.ErrNone, ""
 }
 
-// refusedAtRuntime says why a value that Kafka would act on cannot be set for a broker, "" when it can.
+// refusedAtRuntime returns why a broker config value that Kafka would honour cannot be set dynamically, or "".
 func refusedAtRuntime(kind catalog.ResourceType, change alteration) string {
 	switch {
 	case kind != catalog.ResourceBroker || change.op == config.Subtract:
@@ -256,17 +255,17 @@ func checkMetrics(change alteration) (wire.ErrorCode, string) {
 	return wire.ErrInvalidRequest, err.Error()
 }
 
-// resourceKey tells resources of a request apart.
+// resourceKey identifies a resource in a request.
 type resourceKey struct {
 	kind int8
 	name string
 }
 
-// duplicateResource is the answer to a resource that a request names more than once.
+// duplicateResource is the message for a resource that a request names more than once.
 const duplicateResource = "Each resource must appear at most once."
 
-// throttlesMoves says that changes are all of config.MoveRates, or drain a broker, and of a broker that there is. Any broker takes
-// them for any other, so that one that is down does not keep a move from being throttled, and can be drained.
+// throttlesMoves reports whether the changes only set config.MoveRates or the drain flag of a registered broker. Any broker
+// accepts those for any other, so that reassignments can be throttled, and a broker drained, while it is down.
 func throttlesMoves(image *catalog.Image, kind int8, name string, changes []alteration) bool {
 	id, err := strconv.ParseInt(name, 10, 32)
 	if _, ok := image.Broker(int32(id)); !ok || err != nil || catalog.ResourceType(kind) != catalog.ResourceBroker {

@@ -11,15 +11,15 @@ import (
 	"millrace/node/internal/core"
 )
 
-// metadata answers which topics there are, where their partitions are, and which brokers.
+// metadata returns the topics, their partitions and the brokers.
 //
-// Versions: 0 lists all topics when none is named, from 1 on null means all; 4 may forbid auto-creation, before it is
-// always allowed; 7 tells leader epochs; 8 the allowed operations; 10 names topics by id in answers, 12 in requests.
-// A topic that is created on the way is answered with its partitions at once, where Kafka answers
-// UNKNOWN_TOPIC_OR_PARTITION and lets the client ask again. A topic that is not known here may have been made a moment ago
-// through another node, so the catalog's leader is asked before it is denied. A node that is alone in its cluster is
-// announced by the address that the client's connection came to, unless one is configured. While nobody can lead a partition,
-// a replica is named from which it can be read (leaderless.go).
+// Versions: 0 lists all topics for an empty list, later ones for null; 4 can disable auto-creation; 7 adds leader epochs; 8
+// authorized operations; 10 topic ids in responses, 12 in requests.
+//
+// An auto-created topic is returned with its partitions at once, where Kafka returns UNKNOWN_TOPIC_OR_PARTITION and lets the
+// client retry. An unknown topic may just have been created through another broker, so the controller is asked first. A
+// standalone broker advertises the address that the client connected to, unless one is configured. For a partition without a
+// quorum, a stand-in replica is named as the leader (core.StandIn).
 func (s *Service) metadata(c *core.Request, q *wire.MetadataRequest) wire.Message {
 	b := s.broker
 	a := wire.NewMetadataResponse()
@@ -74,7 +74,7 @@ func (s *Service) metadata(c *core.Request, q *wire.MetadataRequest) wire.Messag
 	return a
 }
 
-// topicsByID answers for topics by id, each once, and leaves out what has none.
+// topicsByID describes each distinct topic id, and skips entries without one.
 func (d *metadataRun) topicsByID(image *catalog.Image, q *wire.MetadataRequest) []wire.MetadataResponseTopic {
 	var list []wire.MetadataResponseTopic
 	seen := make(map[wire.UUID]bool, len(q.Topics))
@@ -95,7 +95,7 @@ func (d *metadataRun) topicsByID(image *catalog.Image, q *wire.MetadataRequest) 
 	return list
 }
 
-// namedTopics answers for topics by name, each once, and creates what is missing if that is allowed.
+// namedTopics describes each distinct topic name, and auto-creates missing topics if that is allowed.
 func (d *metadataRun) namedTopics(image *catalog.Image, q *wire.MetadataRequest, create bool) []wire.MetadataResponseTopic {
 	b, c := d.broker, d.req
 	list := make([]wire.MetadataResponseTopic, 0, len(q.Topics))
@@ -127,7 +127,7 @@ func (d *metadataRun) namedTopics(image *catalog.Image, q *wire.MetadataRequest,
 		case create && name == core.OffsetsTopic:
 			code = d.service.groups.EnsureOffsetsTopic(c)
 			t, ok = b.Store.Catalog().Topic(name)
-		case catalog.IsInternal(name): // of a coordinator that is not here
+		case catalog.IsInternal(name): // created by its own coordinator only
 		case create:
 			result := b.Topics.AutoCreate(c, image, name, c.Now().Add(5*time.Second))
 			if t, ok, code = result.Topic, result.Error == wire.ErrNone, result.Error; ok {
@@ -143,7 +143,7 @@ func (d *metadataRun) namedTopics(image *catalog.Image, q *wire.MetadataRequest,
 	return list
 }
 
-// missing says that the request names a topic that the image does not have.
+// missing reports whether the request names a topic that the image lacks.
 func missing(c *core.Request, image *catalog.Image, q *wire.MetadataRequest) bool {
 	return slices.ContainsFunc(q.Topics, func(t wire.MetadataRequestTopic) bool {
 		ok := true
@@ -151,23 +151,23 @@ func missing(c *core.Request, image *catalog.Image, q *wire.MetadataRequest) boo
 			_, ok = image.TopicByID(t.TopicId)
 		} else if t.Name != nil && core.TopicNameError(*t.Name) == "" {
 			_, ok = image.Topic(*t.Name)
-			ok = ok || !c.Allowed(core.OnTopic(access.Describe, *t.Name)) // who may not know gets the same answer either way, and as soon
+			ok = ok || !c.Allowed(core.OnTopic(access.Describe, *t.Name)) // neither the response nor its latency may reveal whether it exists
 		}
 		return !ok
 	})
 }
 
-// metadataRun is one request on its way.
+// metadataRun is the state of one Metadata request.
 type metadataRun struct {
 	service *Service
 	broker  *core.Broker
 	req     *core.Request
 	present []int32
-	// offline says that a partition of the response has neither a leader nor a stand-in.
+	// offline is set if a partition of the response has neither a leader nor a stand-in.
 	offline bool
 }
 
-// topic is one topic of the answer.
+// topic describes one topic.
 func (d *metadataRun) topic(t *catalog.Topic) wire.MetadataResponseTopic {
 	a := wire.NewMetadataResponseTopic()
 	a.Name, a.TopicId, a.IsInternal = &t.Name, wire.UUID(t.ID), catalog.IsInternal(t.Name)
@@ -196,7 +196,7 @@ func missingTopic(name *string, id wire.UUID, code wire.ErrorCode) wire.Metadata
 	return a
 }
 
-// refuseMetadata answers a request that names topics in a way that its version does not know.
+// refuseMetadata rejects a request that identifies topics in a way that its version does not support.
 func refuseMetadata(a *wire.MetadataResponse, q *wire.MetadataRequest) wire.Message {
 	for i := range q.Topics {
 		t := &q.Topics[i]

@@ -11,13 +11,12 @@ import (
 // shareKeyType is the key type of share groups, which Kafka rejects without a message while they are disabled.
 const shareKeyType int8 = 2
 
-// findCoordinator answers which broker coordinates a group: the one that leads the group's partition of the topic of
-// committed offsets. It makes that topic when it is not there yet, and answers only when that can be used.
+// findCoordinator returns the coordinator of a key: the leader of the key's partition in the internal topic of its
+// core.CoordinatorType. It creates that topic if necessary and waits until it is usable.
 //
-// Versions: 1 asks for kinds of coordinators, 4 for many keys at once, 6 for share groups. Below the level that has
-// transactions, to who asks for their coordinator the answer is UNSUPPORTED_VERSION with a sentence: clients take that as
-// final, where COORDINATOR_NOT_AVAILABLE would make a transactional producer try for a minute for nothing. The same is
-// answered by InitProducerId. Other kinds are INVALID_REQUEST, as in Kafka.
+// Versions: 1 adds key types, 4 batches of keys, 6 share groups. Below the feature level of transactions, their key type gets
+// UNSUPPORTED_VERSION with a message, as does InitProducerId. Clients treat that as fatal, whereas COORDINATOR_NOT_AVAILABLE
+// would make a producer retry for a minute. Unregistered key types get INVALID_REQUEST, as in Kafka.
 func (s *Service) findCoordinator(c *core.Request, q *wire.FindCoordinatorRequest) wire.Message {
 	b := s.broker
 	a := wire.NewFindCoordinatorResponse()
@@ -27,7 +26,7 @@ func (s *Service) findCoordinator(c *core.Request, q *wire.FindCoordinatorReques
 	}
 	kind, known := b.CoordinatorType(q.KeyType)
 	denied := make(map[string]wire.ErrorCode, len(keys))
-	ready := false // nobody makes a topic of coordinators whom none would answer
+	ready := false // an unauthorized client must not create the topic
 	for _, key := range keys {
 		if known {
 			denied[key] = c.Authorize(core.On(kind.Resource, access.Describe, key))

@@ -7,12 +7,11 @@ import (
 	"millrace/node/internal/core"
 )
 
-// apiVersions answers what this broker speaks (KIP-35, KIP-511, KIP-584, KIP-1242).
+// apiVersions returns the supported APIs and features (KIP-35, KIP-511, KIP-584, KIP-1242).
 //
-// Versions: 3 names the client's software and tells features of the cluster; 4 also those whose lowest level is 0; 5 names the
-// broker that the client means, which may be another one that has its address by now. A version that is not known
-// here is answered in version 0 with UNSUPPORTED_VERSION and the range of this API alone, so that a newer client can
-// ask again. The response header is version 0 always.
+// Versions: 3 adds the client's software and the cluster's features; 4 includes features whose minimum level is 0; 5 names the
+// intended broker, since its address may now belong to another. An unknown version gets a version 0 response with
+// UNSUPPORTED_VERSION and the range of this API only, so that the client can retry. The response header is always version 0.
 func (s *Service) apiVersions(c *core.Request, q *wire.ApiVersionsRequest) wire.Message {
 	b := s.broker
 	a := wire.NewApiVersionsResponse()
@@ -37,7 +36,7 @@ func (s *Service) apiVersions(c *core.Request, q *wire.ApiVersionsRequest) wire.
 // shortCopy limits what is kept of a string that an unauthenticated client can send.
 func shortCopy(s string) string { return strings.Clone(s[:min(len(s), 255)]) }
 
-// checkTarget says whether this is the broker that the client means, if it names one: by its cluster and its id.
+// checkTarget checks the cluster id and broker id that the client expects, if it names them.
 func (s *Service) checkTarget(q *wire.ApiVersionsRequest) wire.ErrorCode {
 	switch {
 	case q.ClusterId == nil && q.NodeId == -1:
@@ -50,8 +49,8 @@ func (s *Service) checkTarget(q *wire.ApiVersionsRequest) wire.ErrorCode {
 	return wire.ErrNone
 }
 
-// SoftwareName tells if a client's name or version is one (KIP-511): letters, digits, '-' and '.', the first and last
-// a letter or digit.
+// softwareName reports whether a client's software name or version is valid (KIP-511): letters, digits, '-' and '.', starting and
+// ending with a letter or digit.
 func softwareName(s string) bool {
 	if s == "" || strings.Trim(s, "-.") != s {
 		return false

@@ -15,13 +15,13 @@ import (
 	"millrace/node/ordered"
 )
 
-// createTopics makes topics, or with validate_only says whether it would.
+// createTopics creates topics, or only validates them. It responds when the partitions are usable.
 //
-// Versions: 4 allows defaults for partitions and replication factor (older clients that send -1 get them too); 5 answers
-// what was created with its configs; 7 answers topic ids. The answer comes when the partitions can be used.
+// Versions: 4 allows defaults for partitions and replication factor (older clients that send -1 get them too); 5 returns the
+// created topic with its configs; 7 returns topic ids.
 func (s *Service) createTopics(c *core.Request, q *wire.CreateTopicsRequest) wire.Message {
 	a := wire.NewCreateTopicsResponse()
-	var double []wire.CreateTopicsResponseCreatableTopicResult // answered last
+	var double []wire.CreateTopicsResponseCreatableTopicResult // last in the response
 	mentions := make(map[string]int)
 	for i := range q.Topics {
 		mentions[q.Topics[i].Name]++
@@ -39,7 +39,7 @@ func (s *Service) createTopics(c *core.Request, q *wire.CreateTopicsRequest) wir
 			double = append(double, r)
 			continue
 		} else if n < 0 {
-			continue // refused once
+			continue // already rejected
 		} else if failed.Error != wire.ErrNone {
 			r.ErrorCode, r.ErrorMessage = failed.Error, core.NullString(failed.Message)
 		} else {
@@ -51,7 +51,7 @@ func (s *Service) createTopics(c *core.Request, q *wire.CreateTopicsRequest) wir
 	return a
 }
 
-// createOne makes one topic, or only validates it.
+// createOne creates or validates one topic.
 func (s *Service) createOne(c *core.Request, image *catalog.Image, t *wire.CreateTopicsRequestCreatableTopic, validate bool, deadline host.Instant,
 	r *wire.CreateTopicsResponseCreatableTopicResult,
 ) {
@@ -88,7 +88,7 @@ func (s *Service) createOne(c *core.Request, image *catalog.Image, t *wire.Creat
 	}
 	for _, e := range b.Layers(image).DescribeTopic(topic.Configs, nil) {
 		if value, ok := asked[e.Key.Name]; ok {
-			e.Value = value // as it was written, not as it is kept
+			e.Value = value // as requested, not in canonical form
 		}
 		r.Configs = append(r.Configs, wire.CreateTopicsResponseCreatableTopicConfigs{
 			Name: e.Key.Name, Value: e.Value, ConfigSource: int8(e.Source),
@@ -96,8 +96,8 @@ func (s *Service) createOne(c *core.Request, image *catalog.Image, t *wire.Creat
 	}
 }
 
-// checkCreate turns a request into a command, or says what is wrong with it by Kafka's rules. What only the catalog can
-// tell, such as whether the topic exists, is left to it.
+// checkCreate converts a request to a command and validates it by Kafka's rules. Checks that depend on the committed state are
+// left to the catalog.
 func (s *Service) checkCreate(image *catalog.Image, t *wire.CreateTopicsRequestCreatableTopic) (catalog.CreateTopic, catalog.Result) {
 	b := s.broker
 	c := catalog.CreateTopic{Name: t.Name, Partitions: t.NumPartitions, Replication: t.ReplicationFactor}
@@ -175,7 +175,7 @@ func assignments(list []wire.CreateTopicsRequestCreatableReplicaAssignment) ([][
 
 const noReplicas = "The manual partition assignment includes an empty replica list."
 
-// topicConfigs checks the configs of a new topic; of one that is named twice the last value counts.
+// topicConfigs validates the configs of a new topic. The last value of a duplicate wins.
 func topicConfigs(list []wire.CreateTopicsRequestCreatableTopicConfig) (catalog.Configs, wire.ErrorCode, string) {
 	var configs catalog.Configs
 	for i := range list {
@@ -198,8 +198,7 @@ func topicConfigs(list []wire.CreateTopicsRequestCreatableTopicConfig) (catalog.
 	return configs, wire.ErrNone, ""
 }
 
-// CreateTopic makes a topic as the request of that name does, for the program that runs the broker. Zero partitions or
-// replicas mean the defaults.
+// CreateTopic creates a topic on behalf of the embedding program. Zero partitions or replicas select the defaults.
 func (s *Service) CreateTopic(name string, partitions int32, replicas int16, configs map[string]string) error {
 	t := wire.NewCreateTopicsRequestCreatableTopic()
 	t.Name, t.NumPartitions, t.ReplicationFactor = name, cmp.Or(partitions, -1), cmp.Or(replicas, -1)

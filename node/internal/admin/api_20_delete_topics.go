@@ -8,10 +8,10 @@ import (
 	"millrace/node/internal/core"
 )
 
-// deleteTopics removes topics with everything in them.
+// deleteTopics deletes topics and their data.
 //
-// Versions: before 6 topics are named, from 6 on by name or by id; 5 answers messages. With delete.topic.enable=false
-// the answer is TOPIC_DELETION_DISABLED, INVALID_REQUEST before version 3.
+// Versions: 5 adds error messages; 6 accepts topic ids. With delete.topic.enable=false the error is TOPIC_DELETION_DISABLED, or
+// INVALID_REQUEST before version 3.
 func (s *Service) deleteTopics(c *core.Request, q *wire.DeleteTopicsRequest) wire.Message {
 	b := s.broker
 	wanted := q.Topics
@@ -22,7 +22,7 @@ func (s *Service) deleteTopics(c *core.Request, q *wire.DeleteTopicsRequest) wir
 	deadline := c.ChangeDeadline(q.TimeoutMs)
 	image, failed := c.LinearizableCatalog(deadline)
 	if failed.Error != wire.ErrNone {
-		image = b.Store.Catalog() // only to say what is wrong with the request
+		image = b.Store.Catalog() // only for validating the request
 	}
 	double := duplicateTopics(c, image, wanted)
 	for i := range wanted {
@@ -53,15 +53,15 @@ func (s *Service) deleteTopics(c *core.Request, q *wire.DeleteTopicsRequest) wir
 	return a
 }
 
-// duplicateTopic says of a topic of a request that it is named more than once, and how. It is answered once.
+// duplicateTopic marks a topic that a request names more than once. It appears once in the response.
 type duplicateTopic struct {
 	why   string
 	id    wire.UUID
 	again bool
 }
 
-// duplicateTopics finds what a request names more than once: by the same name, by the same id, or by both in different
-// places, which is answered under the name.
+// duplicateTopics finds repeated names, repeated ids, and topics given once by name and once by id. The last are reported under
+// the name.
 func duplicateTopics(c *core.Request, image *catalog.Image, wanted []wire.DeleteTopicsRequestDeleteTopicState) []duplicateTopic {
 	names := make(map[string]int)
 	ids := make(map[wire.UUID]int)
@@ -78,7 +78,7 @@ func duplicateTopics(c *core.Request, image *catalog.Image, wanted []wire.Delete
 		t, d := &wanted[i], &double[i]
 		switch {
 		case t.Name == nil && t.TopicId.IsZero() || t.Name != nil && !t.TopicId.IsZero():
-			continue // refused for itself
+			continue // rejected anyway
 		case t.Name == nil && ids[t.TopicId] > 1:
 			d.why, d.id = "Duplicate topic id.", t.TopicId
 		case t.Name == nil:
@@ -99,7 +99,7 @@ func duplicateTopics(c *core.Request, image *catalog.Image, wanted []wire.Delete
 	return double
 }
 
-// wantedTopic is the topic that is to be deleted, nil when there is none.
+// wantedTopic returns the topic to delete, or nil.
 func wantedTopic(image *catalog.Image, t *wire.DeleteTopicsRequestDeleteTopicState) *catalog.Topic {
 	topic, _ := image.TopicByID(t.TopicId)
 	if t.Name != nil {
@@ -108,16 +108,16 @@ func wantedTopic(image *catalog.Image, t *wire.DeleteTopicsRequestDeleteTopicSta
 	return topic
 }
 
-// toDeleteTopic lists the rights of which one is enough to delete a topic.
+// toDeleteTopic returns the permissions of which any one allows deleting a topic.
 func toDeleteTopic(name string) []core.Permission {
 	return []core.Permission{core.OnCluster(access.Delete), core.OnTopic(access.Delete, name)}
 }
 
-// rejectUnauthorizedDelete refuses who may not delete a topic. Who may not see one is not told by the answer whether it exists, or what
-// its name is.
+// rejectUnauthorizedDelete rejects a client that may not delete a topic. Without DESCRIBE, the response reveals neither its
+// existence nor its name.
 func rejectUnauthorizedDelete(c *core.Request, image *catalog.Image, t *wire.DeleteTopicsRequestDeleteTopicState, r *wire.DeleteTopicsResponseDeletableTopicResult) bool {
 	name := core.TopicName(wantedTopic(image, t), core.StringValue(t.Name))
-	if name == "" || c.Authorized(toDeleteTopic(name)...) { // without a name there is no such id
+	if name == "" || c.Authorized(toDeleteTopic(name)...) { // an empty name means an unknown id
 		return false
 	}
 	r.ErrorCode, r.ErrorMessage = wire.ErrTopicAuthorizationFailed, core.AuthorizationMessage(wire.ErrTopicAuthorizationFailed)
@@ -134,7 +134,7 @@ func (s *Service) deleteOne(c *core.Request, image *catalog.Image, t *wire.Delet
 	if t.Name != nil {
 		command.Name = *t.Name
 	}
-	if t.Name == nil && wantedTopic(image, t) == nil { // there is no name that somebody could have a right on
+	if t.Name == nil && wantedTopic(image, t) == nil { // there is no name to authorize
 		r.ErrorCode, r.ErrorMessage = wire.ErrUnknownTopicId, core.NullString(notHostedID)
 		return
 	}

@@ -11,15 +11,15 @@ import (
 	"millrace/node/internal/core"
 )
 
-// describeConfigs tells what is in force for topics and for this broker, and why.
+// describeConfigs returns the effective configs of resources, with their sources.
 //
-// Versions: 1 tells sources and synonyms, 3 types and documentation. A broker named "" stands for what was set for all
-// brokers. Configs that mean nothing here are not listed, though Kafka has them.
+// Versions: 1 adds sources and synonyms, 3 types and documentation. The broker "" is the cluster-wide default. Kafka configs that
+// do not apply to Millrace are omitted.
 func (s *Service) describeConfigs(c *core.Request, q *wire.DescribeConfigsRequest) wire.Message {
 	a := wire.NewDescribeConfigsResponse()
 	image := c.LatestCatalog()
 	seen := make(map[resourceKey]bool)
-	var denied []wire.DescribeConfigsResponseResult // answered last
+	var denied []wire.DescribeConfigsResponseResult // last in the response
 	for i := range q.Resources {
 		r := &q.Resources[i]
 		answer := wire.NewDescribeConfigsResponseResult()
@@ -45,8 +45,8 @@ func (s *Service) describeConfigs(c *core.Request, q *wire.DescribeConfigsReques
 	return a
 }
 
-// maxRepeatedResources is in how large a request a resource is answered each time that it is named: a small request must
-// not earn a large answer.
+// maxRepeatedResources is the largest request in which duplicate resources are each described. A small request must not cause a
+// large response.
 const maxRepeatedResources = 1000
 
 func (s *Service) describeResource(image *catalog.Image, r *wire.DescribeConfigsRequestResource) ([]config.Entry, wire.ErrorCode, string) {

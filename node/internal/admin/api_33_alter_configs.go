@@ -6,8 +6,8 @@ import (
 	"millrace/node/internal/core"
 )
 
-// alterConfigs replaces all configs of resources: what the request does not name is no longer set. Kafka has deprecated
-// it for incrementalAlterConfigs, and older clients still send it.
+// alterConfigs replaces all configs of resources, unsetting those that the request omits. Kafka has deprecated it for
+// IncrementalAlterConfigs, but older clients still send it.
 func (s *Service) alterConfigs(c *core.Request, q *wire.AlterConfigsRequest) wire.Message {
 	a := wire.NewAlterConfigsResponse()
 	list := make([]resourceChanges, len(q.Resources))

@@ -9,9 +9,9 @@ import (
 	"millrace/node/internal/core"
 )
 
-// describeLogDirs tells how much room partitions take in the data directory.
+// describeLogDirs returns the sizes of the partitions in the data directory.
 //
-// Versions: 4 tells the size of the file system, 5 whether the directory takes no new partitions, which is never so here.
+// Versions: 4 adds the size of the file system, 5 whether the directory is cordoned, which it never is.
 func (s *Service) describeLogDirs(c *core.Request, q *wire.DescribeLogDirsRequest) wire.Message {
 	b := s.broker
 	a := wire.NewDescribeLogDirsResponse()
@@ -46,7 +46,7 @@ func (s *Service) describeLogDirs(c *core.Request, q *wire.DescribeLogDirsReques
 	return a
 }
 
-// partitionSizes lists those of the partitions that are here.
+// partitionSizes returns the sizes of the given partitions that have a local replica.
 func (s *Service) partitionSizes(t *catalog.Topic, indexes []int32) wire.DescribeLogDirsResponseTopic {
 	sizes := wire.DescribeLogDirsResponseTopic{Name: t.Name}
 	indexes = slices.Compact(slices.Sorted(slices.Values(indexes)))

@@ -9,8 +9,7 @@ import (
 	"millrace/node/internal/core"
 )
 
-// createPartitions adds partitions to topics, or with validate_only says whether it would. The answer comes when they
-// can be used.
+// createPartitions adds partitions to topics, or only validates that. It responds when they are usable.
 func (s *Service) createPartitions(c *core.Request, q *wire.CreatePartitionsRequest) wire.Message {
 	b := s.broker
 	a := wire.NewCreatePartitionsResponse()
@@ -30,13 +29,13 @@ func (s *Service) createPartitions(c *core.Request, q *wire.CreatePartitionsRequ
 			r.ErrorCode, r.ErrorMessage = wire.ErrInvalidRequest, core.NullString("Duplicate topic name.")
 			mentions[t.Name] = -1
 		case n < 0:
-			continue // refused once
+			continue // already rejected
 		case !c.Authorized(core.OnTopic(access.Alter, t.Name)):
 			r.ErrorCode = wire.ErrTopicAuthorizationFailed
 		case failed.Error != wire.ErrNone:
 			r.ErrorCode, r.ErrorMessage = failed.Error, core.NullString(failed.Message)
 		default:
-			image := b.Store.Catalog() // with what the topics before have changed
+			image := b.Store.Catalog() // includes the changes for earlier topics
 			command := catalog.CreatePartitions{Name: t.Name, Count: t.Count}
 			for j := range t.Assignments {
 				command.Assignments = append(command.Assignments, t.Assignments[j].BrokerIds)
@@ -65,7 +64,7 @@ func partitionsOf(image *catalog.Image, name string) int {
 	return len(topic.Partitions)
 }
 
-// checkGrowth says what is wrong with a command, in Kafka's words where the catalog has others.
+// checkGrowth validates a command, with Kafka's messages where the catalog's differ.
 func checkGrowth(image *catalog.Image, command catalog.CreatePartitions, assigned bool) catalog.Result {
 	topic, ok := image.Topic(command.Name)
 	if !ok {

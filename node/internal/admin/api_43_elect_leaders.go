@@ -17,18 +17,19 @@ const (
 	uncleanElection   int8 = 1
 )
 
-// Kafka's words.
+// Error messages. The first two are Kafka's.
 const (
 	electionNotNeeded    = "Leader election not needed for topic partition."
 	preferredUnavailable = "The preferred leader was not available."
 	noUncleanElection    = "No replica in sync is available, and the topic does not allow one to lead that may miss acknowledged records: bring the replicas back, or set unclean.leader.election.enable."
 )
 
-// electLeaders gives partitions to their preferred leaders, the first of their replicas (KIP-460). Partitions of one shard
-// move together: to the node that all of them prefer.
+// electLeaders transfers partitions to their preferred leaders, the first of their replicas (KIP-460). The partitions of a shard
+// have the same preferred leader and move together.
 //
-// Versions: 1 knows unclean elections. A partition that has a leader needs none. One without gets what is left of it when its topic has
-// unclean.leader.election.enable, otherwise ELIGIBLE_LEADERS_NOT_AVAILABLE. Version 2 has a tag for `millrace recover partitions`.
+// Versions: 1 adds unclean elections. A partition without a leader is then led by a surviving replica if its topic has
+// unclean.leader.election.enable, and gets ELIGIBLE_LEADERS_NOT_AVAILABLE otherwise. Version 2 has a tagged field for `millrace
+// recover partitions`.
 func (s *Service) electLeaders(c *core.Request, q *wire.ElectLeadersRequest) wire.Message {
 	e := electing{broker: s.broker, req: c, image: c.LatestCatalog(), kind: preferredElection, deadline: c.ChangeDeadline(q.TimeoutMs)}
 	if c.Version >= 1 {
@@ -87,7 +88,7 @@ func electionResult(index int32, code wire.ErrorCode, why string) wire.ElectLead
 	return wire.ElectLeadersResponsePartitionResult{PartitionId: index, ErrorCode: code, ErrorMessage: core.NullString(why)}
 }
 
-// electing is one request on its way.
+// electing is the state of one ElectLeaders request.
 type electing struct {
 	broker   *core.Broker
 	req      *core.Request
@@ -134,7 +135,7 @@ func (e *electing) elect(t *catalog.Topic, index int) (wire.ErrorCode, string) {
 	defer e.req.EndWait(e.req.BeginWait())
 	code, why := e.broker.Cluster.ElectPreferred(t, index, e.deadline)
 	switch code {
-	case wire.ErrElectionNotNeeded: // it came to lead meanwhile
+	case wire.ErrElectionNotNeeded: // it became the leader meanwhile
 		code, why = wire.ErrNone, ""
 	case wire.ErrPreferredLeaderNotAvailable:
 		why = preferredUnavailable

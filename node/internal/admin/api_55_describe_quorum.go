@@ -9,13 +9,13 @@ import (
 	"millrace/node/store"
 )
 
-// metadataTopic is the name by which Kafka's tools know the catalog's log.
+// metadataTopic is the name of the catalog's log for Kafka's tools.
 const metadataTopic = "__cluster_metadata"
 
-// describeQuorum tells how far the replicas of the catalog are (KIP-595), as if its log were Kafka's metadata topic. The
-// catalog's leader knows; any broker asks it.
+// describeQuorum returns the replication state of the controller quorum (KIP-595), presenting the catalog's log as Kafka's
+// metadata topic. Any broker forwards it to the controller.
 //
-// Versions: 1 tells when replicas were heard of; 2 their directories, and where the controllers are.
+// Versions: 1 adds the times of last contact; 2 directory ids and the controllers' addresses.
 func (s *Service) describeQuorum(c *core.Request, q *wire.DescribeQuorumRequest) wire.Message {
 	a := wire.NewDescribeQuorumResponse()
 	if a.ErrorCode = c.Authorize(core.OnCluster(access.Describe)); a.ErrorCode != wire.ErrNone {
@@ -40,8 +40,7 @@ func (s *Service) describeQuorum(c *core.Request, q *wire.DescribeQuorumRequest)
 	return a
 }
 
-// describeCatalog fills in the one partition that there is, and where its voters are. Kafka's ends are the offset after the
-// last record.
+// describeCatalog fills in the only partition and the voters' addresses. Kafka's end offsets are exclusive.
 func (s *Service) describeCatalog(c *core.Request, a *wire.DescribeQuorumResponse, d *wire.DescribeQuorumResponsePartitionData) {
 	b := s.broker
 	began := c.BeginWait()
@@ -50,7 +49,7 @@ func (s *Service) describeCatalog(c *core.Request, a *wire.DescribeQuorumRespons
 	if code != wire.ErrNone {
 		d.ErrorCode, d.LeaderId = wire.ErrNotLeaderOrFollower, -1
 		d.ErrorMessage = core.NullString("The catalog has no leader at the moment.")
-		for _, v := range q.Voters { // Kafka has none here; no client reads them behind an error
+		for _, v := range q.Voters { // Kafka sends none; clients ignore them after an error
 			d.CurrentVoters = append(d.CurrentVoters, wire.DescribeQuorumResponseReplicaState{
 				ReplicaId: v.Node, ReplicaDirectoryId: wire.UUID(v.Directory), LogEndOffset: -1, LastFetchTimestamp: v.LastContact, LastCaughtUpTimestamp: -1,
 			})
@@ -73,7 +72,7 @@ func (s *Service) describeCatalog(c *core.Request, a *wire.DescribeQuorumRespons
 		return
 	}
 	nodes := store.PeerList(b.Store)
-	if len(nodes) == 0 { // alone: nobody connects to its catalog
+	if len(nodes) == 0 { // standalone: there is no peer address
 		a.Nodes = append(a.Nodes, wire.DescribeQuorumResponseNode{NodeId: b.Config.NodeID})
 	}
 	for _, p := range nodes {

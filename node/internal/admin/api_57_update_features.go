@@ -13,9 +13,9 @@ import (
 	"millrace/node/store"
 )
 
-// updateFeatures finalizes levels of features for the whole cluster, all that the request names or none.
+// updateFeatures finalizes feature levels for the cluster. It validates all updates before it applies any.
 //
-// Versions: 1 tells the kind of update and can ask for validation only; 2 answers no results of single features.
+// Versions: 1 adds the upgrade type and validate_only; 2 has no results for single features.
 func (s *Service) updateFeatures(c *core.Request, q *wire.UpdateFeaturesRequest) wire.Message {
 	a := wire.NewUpdateFeaturesResponse()
 	if a.ErrorCode, a.ErrorMessage = c.AuthorizeCluster(access.Alter); a.ErrorCode != wire.ErrNone {
@@ -58,19 +58,19 @@ func (s *Service) updateFeatures(c *core.Request, q *wire.UpdateFeaturesRequest)
 	return a
 }
 
-// finalize gives a feature a level.
+// finalize sets the level of a feature.
 func finalize(c *core.Request, feature string, to int16, deadline host.Instant) catalog.Result {
 	defer c.EndWait(c.BeginWait())
 	if feature == level.Feature {
 		before := c.Broker.Store.Catalog()
-		result := c.Broker.Store.Raise(level.Level(to), deadline) // there are no entries yet that could have changed
+		result := c.Broker.Store.Raise(level.Level(to), deadline) // no ACL can have changed: there are none yet
 		c.AuditCommand(before, catalog.SetFeature{Name: feature, Level: to}, result)
 		return result
 	}
 	return c.ChangeCatalog(catalog.SetFeature{Name: feature, Level: to}, deadline, core.OnCluster(access.Alter))
 }
 
-// checkBrokerVersions says which brokers keep the cluster from a level, in Kafka's words; "" when all of their programs know it.
+// checkBrokerVersions returns, in Kafka's words, which brokers do not support a feature level, or "" if all do.
 func checkBrokerVersions(set *store.Set, image *catalog.Image, to level.Level, deadline host.Instant) string {
 	var behind []string
 	for node := range image.Brokers.All {

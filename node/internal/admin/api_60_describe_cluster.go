@@ -9,8 +9,8 @@ import (
 
 // describeCluster lists the brokers (KIP-700).
 //
-// Versions: 1 asks for brokers or controllers; this listener is the brokers'. 2 can list fenced brokers too. A tagged field
-// asks for the cluster's health.
+// Versions: 1 selects brokers or controllers, of which only brokers are served; 2 can include fenced brokers. A tagged field
+// requests the cluster's health.
 func (s *Service) describeCluster(c *core.Request, q *wire.DescribeClusterRequest) wire.Message {
 	a := wire.NewDescribeClusterResponse()
 	const brokers, controllers = 1, 2

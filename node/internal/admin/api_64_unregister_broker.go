@@ -11,8 +11,8 @@ import (
 	"millrace/node/store"
 )
 
-// unregisterBroker forgets a broker that has gone for good (KIP-500), so that it is neither listed nor chosen for replicas.
-// One that is alive is refused, since it would register again at once. The answer comes when others decide in its place.
+// unregisterBroker removes a decommissioned broker (KIP-500), so that it is neither listed nor assigned replicas. A live broker
+// is rejected, since it would register again at once. The response waits until other brokers have taken over its vote.
 func (s *Service) unregisterBroker(c *core.Request, q *wire.UnregisterBrokerRequest) wire.Message {
 	defer c.EndWait(c.BeginWait())
 	a := wire.NewUnregisterBrokerResponse()
@@ -39,15 +39,15 @@ func (s *Service) unregisterBroker(c *core.Request, q *wire.UnregisterBrokerRequ
 	return a
 }
 
-// What an UnregisterBroker of Millrace's own commands says about the broker's data directory.
+// The values of the tagged field with which UnregisterBroker declares the broker's data directory lost.
 const (
-	// GoneForReplace gives the directory up: the broker can come back with an empty one, and stays registered.
+	// GoneForReplace keeps the broker registered, so that it can return with an empty directory.
 	GoneForReplace = 1
-	// GoneForGood gives the directory up and forgets the broker.
+	// GoneForGood also unregisters the broker.
 	GoneForGood = 2
 )
 
-// declareLost does what an UnregisterBroker says about the broker's directory, before the broker is forgotten, if it is.
+// declareLost declares the broker's data directory lost. It runs before the broker is unregistered.
 func (s *Service) declareLost(c *core.Request, q *wire.UnregisterBrokerRequest) catalog.Result {
 	deadline := c.ChangeDeadline(0)
 	image, failed := c.LinearizableCatalog(deadline)
@@ -64,13 +64,13 @@ func (s *Service) declareLost(c *core.Request, q *wire.UnregisterBrokerRequest) 
 		}
 	}
 	result := loseDirectory(c, image, broker, deadline)
-	if result.Error == wire.ErrNone { // a broker that has not heard of it would turn the new directory away
+	if result.Error == wire.ErrNone { // a broker with older metadata would reject the new directory
 		s.broker.AwaitApplied(result.Index, c.Now().Add(core.ApplyTimeout))
 	}
 	return result
 }
 
-// loseDirectory gives up the directory of a broker, as soon as the others can decide without its vote.
+// loseDirectory declares a broker's directory lost, once the controller quorum can do without its vote.
 func loseDirectory(c *core.Request, image *catalog.Image, broker *catalog.Broker, deadline host.Instant) catalog.Result {
 	command := catalog.LoseDirectory{Node: broker.Node, Directory: broker.Directory}
 	_, gone := image.Gone.Get(broker.Directory)

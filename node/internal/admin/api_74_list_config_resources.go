@@ -10,9 +10,9 @@ import (
 	"millrace/node/internal/core"
 )
 
-// listConfigResources lists what has configs (KIP-1142).
+// listConfigResources lists the resources that have configs (KIP-1142).
 //
-// Versions: 0 lists client metrics only; 1 lists the kinds that are asked for, all when none is. There are no loggers.
+// Versions: 0 lists client metrics only; 1 lists the requested types, or all. There are no loggers.
 func (s *Service) listConfigResources(c *core.Request, q *wire.ListConfigResourcesRequest) wire.Message {
 	a := wire.NewListConfigResourcesResponse()
 	if a.ErrorCode = c.Authorize(core.OnCluster(access.DescribeConfigs)); a.ErrorCode != wire.ErrNone {

@@ -10,10 +10,9 @@ import (
 	"millrace/node/ordered"
 )
 
-// describeTopicPartitions lists topics with their partitions, page by page (KIP-966). Topics come by name; an answer
-// holds at most as many partitions as the client or max.request.partition.size.limit allows, and says where to go on.
-// There are no eligible leaders outside the replicas in sync: with a majority that must hold every record, whoever may
-// lead has them all.
+// describeTopicPartitions lists topics and their partitions in pages (KIP-966), sorted by name. A page is limited by the request
+// and by max.request.partition.size.limit, and ends with a cursor. There are no eligible leader replicas outside the ISR, since
+// Raft only elects a replica that has every committed record.
 func (s *Service) describeTopicPartitions(c *core.Request, q *wire.DescribeTopicPartitionsRequest) wire.Message {
 	b := s.broker
 	image := c.LatestCatalog()
@@ -68,7 +67,7 @@ func refuseDescription(names []string) wire.Message {
 	return a
 }
 
-// describing is a page on its way.
+// describing is the state of one page.
 type describing struct {
 	broker   *core.Broker
 	req      *core.Request

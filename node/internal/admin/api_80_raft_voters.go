@@ -11,8 +11,8 @@ import (
 	"millrace/node/store"
 )
 
-// addRaftVoter gives a broker a vote in the catalog (KIP-853). Every broker has a replica of it, so that nothing but the vote changes;
-// where it listens is known from its registration. The answer comes when the change is through, whatever version 1 asks for.
+// addRaftVoter adds a broker to the controller quorum (KIP-853). Every broker already replicates the catalog and has a registered
+// address, so only its vote changes. The response always waits for the commit, whatever version 1 requests.
 func (s *Service) addRaftVoter(c *core.Request, q *wire.AddRaftVoterRequest) wire.Message {
 	a := wire.NewAddRaftVoterResponse()
 	deadline := c.ChangeDeadline(q.TimeoutMs)
@@ -20,7 +20,7 @@ func (s *Service) addRaftVoter(c *core.Request, q *wire.AddRaftVoterRequest) wir
 	return a
 }
 
-// removeRaftVoter takes the vote away again. The broker goes on reading the catalog.
+// removeRaftVoter removes a broker from the controller quorum. It keeps replicating the catalog.
 func (s *Service) removeRaftVoter(c *core.Request, q *wire.RemoveRaftVoterRequest) wire.Message {
 	a := wire.NewRemoveRaftVoterResponse()
 	a.ErrorCode, a.ErrorMessage = s.setVoter(c, q.ClusterId, q.VoterId, q.VoterDirectoryId, false, c.ChangeDeadline(0))

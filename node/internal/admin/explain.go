@@ -10,21 +10,23 @@ import (
 	"millrace/node/internal/reassignment"
 )
 
-// DiskStatus is what DescribeLogDirs tells about the disk beyond Kafka's protocol.
+// DiskStatus is the state of the disk, in a tagged field of DescribeLogDirs.
 type DiskStatus struct {
-	// Full says that produces are refused because of it.
+	// Full is set while produce requests are rejected for lack of space.
 	Full bool `json:"full"`
 }
 
-// AskBalance is the byte that asks DescribeLogDirs for a BalanceStatus.
+// AskBalance is the payload that asks DescribeLogDirs for a reassignment.BalanceStatus.
 const AskBalance = 2
 
-// explain answers what DescribeLogDirs was asked beyond Kafka's protocol, by a tagged field. One of a single byte asks for a
-// DiskStatus, or, when it is AskBalance, for a BalanceStatus: with the reasons for the one partition that is named, or with everything. One of 8 bytes is an offset, and asks why there is a record at it in the one partition that is named, or none: the
-// answer is a partition.Explanation. Both are JSON.
+// explain serves the tagged field of DescribeLogDirs. All results are JSON. The payload selects one:
 //
-// The caller has checked DESCRIBE on the cluster, which covers topic names, sizes and replicas. Offsets of a topic need DESCRIBE on
-// it, records READ, and its configs DESCRIBE_CONFIGS.
+//	AskBalance       a BalanceStatus: the reasons for the one named partition, or the whole status
+//	any other byte   a DiskStatus
+//	8 bytes          a partition.Explanation of why the one named partition has or lacks a record at that offset
+//
+// The caller has checked DESCRIBE on the cluster, which covers topic names, sizes and replicas. A topic's offsets need DESCRIBE
+// on the topic, its records READ, and its configs DESCRIBE_CONFIGS.
 func (s *Service) explain(c *core.Request, q *wire.DescribeLogDirsRequest) ([]byte, wire.ErrorCode) {
 	if len(q.MillraceExplain) == 1 {
 		return s.explainBroker(c, q), wire.ErrNone

@@ -9,19 +9,19 @@ import (
 	"millrace/node/ordered"
 )
 
-// featureRange is something that a whole cluster has or has not, with the levels that this release knows (KIP-584). What
-// finalizes a level is a command of the catalog.
+// featureRange is a cluster-wide feature (KIP-584) with the levels that this release supports. A catalog command finalizes a
+// level.
 type featureRange struct {
 	name     string
 	min, max int16
-	// level is what the feature has as long as nobody has finalized another one, least what it keeps at least.
+	// level is the default until another level is finalized; least is the lowest that can be finalized.
 	level, least int16
 }
 
-// metadataVersion is Kafka's level for the release that is compared with.
+// metadataVersion is the metadata.version of the Kafka release that Millrace is compared with.
 const metadataVersion = 33
 
-// featuresAt are those that mean something at a level of the cluster.
+// featuresAt returns the features of a cluster at a level.
 func featuresAt(at level.Level) []featureRange {
 	all := []featureRange{
 		{"group.version", 0, 1, 1, 1}, // consumer groups of KIP-848, which cannot be turned off
@@ -35,10 +35,10 @@ func featuresAt(at level.Level) []featureRange {
 	return all
 }
 
-// transactionFeature says which version of the protocol of transactions clients speak: from 2 on that of KIP-890.
+// transactionFeature selects the transaction protocol that clients use: KIP-890 from 2 on.
 const transactionFeature = "transaction.version"
 
-// current is the level that is in force.
+// current returns the finalized level.
 func (f featureRange) current(image *catalog.Image) int16 {
 	if level, ok := image.Features.Get(ordered.String(f.name)); ok {
 		return level
@@ -62,7 +62,7 @@ const (
 	featureUnsafeDowngrade int8 = 3
 )
 
-// checkFeature says why a feature cannot get a level, in Kafka's words; "" when it can.
+// checkFeature returns, in Kafka's words, why a feature cannot be set to a level, or "".
 func checkFeature(image *catalog.Image, node int32, name string, to int16, kind int8) string {
 	fail := func(format string, args ...any) string {
 		return fmt.Sprintf("Invalid update version %d for feature %s. %s", to, name, fmt.Sprintf(format, args...))
@@ -89,8 +89,8 @@ func checkFeature(image *catalog.Image, node int32, name string, to int16, kind 
 	return ""
 }
 
-// describeFeatures fills in what ApiVersions says of features. Before version 4 a feature whose lowest level is 0 cannot be
-// told.
+// describeFeatures fills in the features of an ApiVersions response. Before version 4, features with a minimum level of 0 are not
+// listed as supported.
 func (s *Service) describeFeatures(a *wire.ApiVersionsResponse, image *catalog.Image, version int16) {
 	b := s.broker
 	for _, f := range featuresAt(b.Store.Level()) {

@@ -23,7 +23,7 @@ type Health struct {
 	Brokers    []BrokerHealth `json:"brokers"`
 }
 
-// BrokerHealth says what would stop working without a broker.
+// BrokerHealth reports whether a broker can be stopped safely, and what prevents it.
 type BrokerHealth struct {
 	Broker   int32     `json:"broker"`
 	Up       bool      `json:"up"`
@@ -59,7 +59,7 @@ func (s *Service) describeHealth(c *core.Request, a *wire.DescribeClusterRespons
 	a.MillraceHealth, _ = json.Marshal(s.health(image, failed.Error == wire.ErrNone))
 }
 
-// health looks at all brokers and partitions. Current says that the metadata quorum has confirmed the image.
+// health checks all brokers and partitions. current is set if the controller quorum has confirmed the image.
 func (s *Service) health(image *catalog.Image, current bool) Health {
 	b := s.broker
 	h := healthCheck{Health: Health{Controller: b.Store.Controller(), Moving: image.Moves.Len(), Problems: []Problem{}}}
@@ -126,7 +126,7 @@ func (h *healthCheck) addBroker(node int32, state store.BrokerState) {
 
 func (h *healthCheck) addQuorum(r store.Redundancy, changing bool) {
 	const kind = "metadata-quorum"
-	if !r.Led { // then nothing that this broker knows is certain
+	if !r.Led { // then this broker's view is unreliable
 		p := Problem{Kind: kind, Message: "the metadata quorum has no leader"}
 		h.Problems = append(h.Problems, p)
 		for i := range h.Brokers {

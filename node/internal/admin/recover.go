@@ -15,35 +15,35 @@ import (
 	"millrace/node/store"
 )
 
-// RecoveryRequest asks ElectLeaders, in JSON, what becomes of partitions that have lost most of their replicas.
+// RecoveryRequest asks ElectLeaders, in JSON, to recover partitions that have lost their quorum.
 type RecoveryRequest struct {
-	// Lost are brokers that never come back with their disks.
+	// Lost are the brokers whose disks are permanently lost.
 	Lost []int32 `json:"lost"`
-	// Do gives up those disks and lets the partitions go on. Without it nothing changes.
+	// Do declares those disks lost and recovers the partitions. Without it the request is a dry run.
 	Do bool `json:"do"`
 }
 
-// RecoveryResult is the answer.
+// RecoveryResult is the response to a RecoveryRequest.
 type RecoveryResult struct {
-	// Refusal says why nothing was done.
+	// Refusal is the reason if nothing was done.
 	Refusal string          `json:"refusal,omitempty"`
 	Shards  []StrandedShard `json:"shards"`
 }
 
-// StrandedShard are partitions that share their replicas, of which too few are left.
+// StrandedShard is a set of partitions with the same replicas that has lost its quorum.
 type StrandedShard struct {
 	Partitions []string `json:"partitions"`
 	Missing    []int32  `json:"missing"`
-	// Best is the broker whose records count, -1 when no broker with a replica is left.
+	// Best is the broker whose log is kept, or -1 if no replica survives.
 	Best  int32 `json:"best"`
 	Clean bool  `json:"clean"`
-	// Lost says what may be missing there.
+	// Lost describes what that log may lack.
 	Lost string `json:"lost,omitempty"`
-	// Waiting are those of the partitions that have no leader yet.
+	// Waiting is the number of partitions that have no leader yet.
 	Waiting int `json:"waiting"`
 }
 
-// recoverPartitions answers who has asked ElectLeaders by an RecoveryRequest.
+// recoverPartitions serves an ElectLeaders request that carries a RecoveryRequest.
 func (s *Service) recoverPartitions(c *core.Request, q *wire.ElectLeadersRequest, a *wire.ElectLeadersResponse) {
 	var asked RecoveryRequest
 	if err := json.Unmarshal(q.MillraceRecover, &asked); err != nil {
@@ -55,7 +55,7 @@ func (s *Service) recoverPartitions(c *core.Request, q *wire.ElectLeadersRequest
 	a.MillraceTold, _ = json.Marshal(told)
 }
 
-// recovery is one such question.
+// recovery is the state of one RecoveryRequest.
 type recovery struct {
 	broker *core.Broker
 	req    *core.Request
@@ -96,7 +96,7 @@ func (r *recovery) run(timeoutMs int32) RecoveryResult {
 	return told
 }
 
-// refusal says why brokers cannot be given up.
+// refusal returns why the brokers cannot be declared lost, or "".
 func (r *recovery) refusal(image *catalog.Image) string {
 	if image.Level() < level.Five {
 		return level.Refusal(level.Five, image.Level())
@@ -112,7 +112,7 @@ func (r *recovery) refusal(image *catalog.Image) string {
 	return ""
 }
 
-// accept gives up the disks that are lost, and accepts what is lost with them.
+// accept declares the disks lost and accepts the resulting data loss.
 func (r *recovery) accept(image *catalog.Image, found []store.Stranded) catalog.Result {
 	deadline := r.req.ChangeDeadline(0)
 	for _, node := range r.Lost {
@@ -133,7 +133,7 @@ func (r *recovery) accept(image *catalog.Image, found []store.Stranded) catalog.
 	return catalog.Result{}
 }
 
-// waiting counts partitions without a leader for which there is something left.
+// waiting counts the partitions that have a surviving replica but no leader.
 func (r *recovery) waiting(found []store.Stranded) int {
 	n, image := 0, r.broker.Store.Catalog()
 	for i := range found {
@@ -150,7 +150,7 @@ func (r *recovery) waiting(found []store.Stranded) int {
 	return n
 }
 
-// byPrincipal names the user of a call, if there is one.
+// byPrincipal returns " by PRINCIPAL" for an authenticated client, otherwise "".
 func byPrincipal(c *core.Request) string {
 	if c.Principal != nil && c.Principal.User() != access.Anonymous {
 		return " by " + c.Principal.User()
@@ -158,7 +158,7 @@ func byPrincipal(c *core.Request) string {
 	return ""
 }
 
-// electUnclean has a partition without a leader led by what is left of it, when its topic allows that acknowledged records are lost.
+// electUnclean makes a surviving replica the leader of a partition, if its topic allows the loss of acknowledged records.
 func (e *electing) electUnclean(t *catalog.Topic, index int) (wire.ErrorCode, string) {
 	defer e.req.EndWait(e.req.BeginWait())
 	b := e.broker

@@ -9,7 +9,8 @@ import (
 	"millrace/node/host"
 )
 
-// AuditLine says who has changed what, or who was refused. Fields may be added; none changes its meaning.
+// AuditLine is one event of the audit log: a change, a denial or a failed authentication. Fields may be added; none changes its
+// meaning.
 type AuditLine struct {
 	Time     string `json:"time"`  // RFC 3339, UTC
 	Event    string `json:"event"` // changed, refused, or authentication-failed
@@ -18,46 +19,46 @@ type AuditLine struct {
 	Host     string `json:"host"`
 	ClientID string `json:"clientId,omitempty"`
 	API      string `json:"api"`
-	// Operation, ResourceType and Resource are the right that was needed, in Kafka's words.
+	// Operation, ResourceType and Resource are the required permission, in Kafka's terms.
 	Operation    string `json:"operation"`
 	ResourceType string `json:"resourceType"`
 	Resource     string `json:"resource"`
-	// Entry is the access entry that denied it; none when no entry allowed it.
+	// Entry is the ACL that denied the request; empty if no ACL allowed it.
 	Entry string `json:"entry,omitempty"`
-	// Change says what was changed. It never holds a secret.
+	// Change describes the change. It never contains a secret.
 	Change string `json:"change,omitempty"`
 	// Mechanism and Reason describe failed authentication. Reason names the user that the client claimed to be, if it came that far.
 	Mechanism string `json:"mechanism,omitempty"`
 	Reason    string `json:"reason,omitempty"`
-	// Times is how often more the same was refused since the last such line.
+	// Times is the number of identical denials since the previous line.
 	Times int `json:"times,omitempty"`
 }
 
 const (
-	// denialInterval is the least time between two lines about equal refusals.
+	// denialInterval is the minimum time between two lines about identical denials.
 	denialInterval = time.Minute
-	// maxDenials bounds how many refusals are told apart. Further ones are told without the resource.
+	// maxDenials limits the distinct denials that are tracked. Further ones are logged without the resource.
 	maxDenials = 10_000
-	// maxAuthenticationFailures is lower, so that unauthenticated clients cannot use up the room for refusals. Further failures are
-	// counted by mechanism alone.
+	// maxAuthenticationFailures is lower, so that unauthenticated clients cannot crowd out denials. Further failures are counted
+	// by mechanism only.
 	maxAuthenticationFailures = 1000
 )
 
 const eventAuthenticationFailed = "authentication-failed"
 
-// auditor writes the lines. Nil is one that nobody has asked for.
+// auditor writes the audit log. It is nil if auditing is disabled.
 type auditor struct {
 	node  int32
 	clock host.Clock
 	lines *host.Queue[AuditLine]
 	write func([]byte)
 	ended *host.Future[struct{}]
-	// seen are the refusals of late; of the auditor's task.
+	// seen holds the recent denials. It belongs to the auditor's task.
 	seen   map[AuditLine]*denials
 	summed host.Instant
 }
 
-// denials are equal ones: when a line told of them, and how many came since.
+// denials records when a denial was last logged and how often it has recurred since.
 type denials struct {
 	logged host.Instant
 	more   int
@@ -94,7 +95,7 @@ func (a *auditor) stop() {
 	}
 }
 
-// take writes a line, unless it is a refusal that was told a moment ago.
+// take writes a line, unless it repeats a recently logged denial.
 func (a *auditor) take(l AuditLine) {
 	if l.Event == "changed" {
 		a.put(l)
@@ -117,7 +118,7 @@ func (a *auditor) take(l AuditLine) {
 	a.put(key)
 }
 
-// sum tells of refusals that were repeated, once their time is over or at the end.
+// sum logs the counts of repeated denials when their interval ends, and at shutdown.
 func (a *auditor) sum(last bool) {
 	now := a.clock.Now()
 	if !last && now.Sub(a.summed) < denialInterval/6 {
@@ -141,14 +142,14 @@ func (a *auditor) sum(last bool) {
 func (a *auditor) put(l AuditLine) {
 	text, err := json.Marshal(l)
 	if err != nil {
-		return // strings and numbers always have a form
+		return // strings and numbers always marshal
 	}
 	a.write(append(text, '\n'))
 }
 
 func (a *auditor) time() string { return a.clock.Wall().UTC().Format(time.RFC3339Nano) }
 
-// line begins a line about a call.
+// line returns a line with the fields of a request.
 func (a *auditor) line(c *Request, event string, n Permission) AuditLine {
 	return AuditLine{
 		Time: a.time(), Event: event, Node: a.node, User: c.Principal.User(), Host: access.HostOf(c.Connection.RemoteAddr), ClientID: c.ClientID, API: c.route.API.Name,
@@ -156,7 +157,8 @@ func (a *auditor) line(c *Request, event string, n Permission) AuditLine {
 	}
 }
 
-// AuditDenial notes that a client lacks a right. It never waits: a client that is refused all the time is not worth it.
+// AuditDenial records that the client lacks a permission. It drops the event rather than block, since a client can cause any
+// number.
 func (c *Request) AuditDenial(n Permission) {
 	a := c.Broker.auditor
 	if a == nil {
@@ -170,7 +172,7 @@ func (c *Request) AuditDenial(n Permission) {
 	a.lines.TryPut(l)
 }
 
-// Truncate cuts a name short that a client has made up. Those of topics stay whole.
+// Truncate shortens a client-supplied name. Valid topic names are never shortened.
 func Truncate(name string) string {
 	if len(name) <= maxTopicNameLength {
 		return name

@@ -10,14 +10,14 @@ import (
 	"millrace/node/config"
 )
 
-// AuditCommand notes a change of the catalog that a client has made. before is an image from before it.
+// AuditCommand records a client's metadata change. before is an image from before the change.
 func (c *Request) AuditCommand(before *catalog.Image, command catalog.Command, result catalog.Result) {
 	if c.Broker.auditor != nil && !c.internal && result.Error == 0 {
 		c.AuditChange(describeChange(before, command, result))
 	}
 }
 
-// AuditChange notes a change that a client has made with a permission.
+// AuditChange records a change that a client made under a permission.
 func (c *Request) AuditChange(n Permission, change string) {
 	a := c.Broker.auditor
 	if a == nil || c.internal {
@@ -28,7 +28,7 @@ func (c *Request) AuditChange(n Permission, change string) {
 	a.lines.Put(l)
 }
 
-// describeChange says which right a command used, and what it did, without secrets.
+// describeChange returns the permission that a command required and a description without secrets.
 func describeChange(before *catalog.Image, command catalog.Command, result catalog.Result) (Permission, string) {
 	switch command := command.(type) {
 	case catalog.CreateTopic:
@@ -88,7 +88,7 @@ func describeChange(before *catalog.Image, command catalog.Command, result catal
 	return OnCluster(access.Alter), strings.TrimPrefix(fmt.Sprintf("%T", command), "catalog.")
 }
 
-// PartitionName is the topic's name and the index.
+// PartitionName formats a partition as topic-index.
 func PartitionName(image *catalog.Image, id catalog.PartitionID) string {
 	if t, ok := image.TopicByID(id.Topic); ok {
 		return fmt.Sprintf("%s-%d", t.Name, id.Index)
@@ -96,7 +96,7 @@ func PartitionName(image *catalog.Image, id catalog.PartitionID) string {
 	return fmt.Sprintf("%s-%d", id.Topic, id.Index)
 }
 
-// fewOf joins a list of which a line has room for the beginning.
+// fewOf joins the first elements of a list and counts the rest.
 func fewOf(all []string) string {
 	const most = 20
 	if more := len(all) - most; more > 0 {
@@ -105,7 +105,7 @@ func fewOf(all []string) string {
 	return strings.Join(all, "; ")
 }
 
-// describeTokenChange tells what became of a delegation token. Its id is no secret.
+// describeTokenChange describes a change of a delegation token. The token's id is not secret.
 func describeTokenChange(command catalog.SetToken) (Permission, string) {
 	t := &command.Token
 	ends := time.UnixMilli(t.Expires).UTC().Format(time.RFC3339)
@@ -118,7 +118,7 @@ func describeTokenChange(command catalog.SetToken) (Permission, string) {
 	return Permission{access.Alter, access.DelegationToken, t.ID}, "delegation token of " + t.Owner + " ends " + ends
 }
 
-// describeConfigs tells old and new values, but for those of which nobody knows that they are no secrets.
+// describeConfigs lists old and new values, except for configs that are sensitive or unknown.
 func describeConfigs(before *catalog.Image, command catalog.SetConfigs) (Permission, string) {
 	was := before.Configs(command.Type, command.Name)
 	var all []string
@@ -150,7 +150,7 @@ func describeConfigs(before *catalog.Image, command catalog.SetConfigs) (Permiss
 	return n, strings.Join(all, "; ")
 }
 
-// configKey is the config of that name, nil when it is not known.
+// configKey returns the definition of a config, or nil if it is unknown.
 func configKey(kind catalog.ResourceType, name string) *config.Key {
 	switch kind {
 	case catalog.ResourceTopic:

@@ -9,7 +9,7 @@ import (
 	"millrace/node/host"
 )
 
-// authenticationWarningInterval is the least time between two warnings about failed authentication. Anybody can cause one.
+// authenticationWarningInterval is the minimum time between two warnings about failed authentication, since anyone can cause one.
 const authenticationWarningInterval = 10 * time.Second
 
 // Mechanisms of failed authentication that are not SASL's.
@@ -36,7 +36,7 @@ func newAuthenticationFailures(tasks host.Tasks) *authenticationFailures {
 	return f
 }
 
-// count counts a failure. When a warning is due it returns the number of failures that it stands for, otherwise 0.
+// count records a failure. If a warning is due, it returns the number of failures since the last one, otherwise 0.
 func (f *authenticationFailures) count(now host.Instant, mechanism string) int64 {
 	f.byMechanism[slices.Index(failureMechanisms[:], mechanism)].Add(1)
 	f.unreported.Add(1)
@@ -63,7 +63,8 @@ func (f *authenticationFailures) metrics() []Metric {
 		MetricCounter, "mechanism", samples...)}
 }
 
-// AuthenticationFailed reports failed authentication to the metrics, the log and the audit. It never waits. The reason must hold no secret.
+// AuthenticationFailed reports a failure to the metrics, the log and the audit log. It never blocks. The reason must not contain
+// a secret.
 func (b *Broker) AuthenticationFailed(c *server.Connection, mechanism, reason string) {
 	if reason = Truncate(reason); !slices.Contains(failureMechanisms[:], mechanism) {
 		mechanism = mechanismOther

@@ -11,7 +11,7 @@ import (
 	"millrace/node/store"
 )
 
-// rulesOf reads the rules that are configured; nil without an authorizer.
+// rulesOf returns the configured authorizer rules, or nil without an authorizer.
 func rulesOf(properties map[string]string) *access.Rules {
 	if strings.TrimSpace(properties["authorizer.class.name"]) == "" {
 		return nil
@@ -25,21 +25,22 @@ func rulesOf(properties map[string]string) *access.Rules {
 	return r
 }
 
-// Permission is a right on one resource.
+// Permission is an operation on one resource.
 type Permission struct {
 	Operation access.Operation
 	Resource  access.Resource
 	Name      string
 }
 
-// OnCluster is a right on the cluster as a whole.
+// OnCluster returns the permission for an operation on the cluster.
 func OnCluster(to access.Operation) Permission {
 	return Permission{to, access.Cluster, access.ClusterName}
 }
 
+// OnTopic returns the permission for an operation on a topic.
 func OnTopic(to access.Operation, name string) Permission { return Permission{to, access.Topic, name} }
 
-// TopicName is a topic's name, or what the request says when there is no topic.
+// TopicName returns the topic's name, or the requested name if t is nil.
 func TopicName(t *catalog.Topic, asked string) string {
 	if t != nil {
 		return t.Name
@@ -47,13 +48,16 @@ func TopicName(t *catalog.Topic, asked string) string {
 	return asked
 }
 
+// OnGroup returns the permission for an operation on a group.
 func OnGroup(to access.Operation, id string) Permission { return Permission{to, access.Group, id} }
 
+// OnTransactionalID returns the permission for an operation on a transactional id.
 func OnTransactionalID(to access.Operation, id string) Permission {
 	return Permission{to, access.TransactionalID, id}
 }
 
-// OnConfigsOf is a right on the configs of a resource. Those of brokers, loggers and client metrics are the cluster's.
+// OnConfigsOf returns the permission for the configs of a resource. Configs of brokers, loggers and client metrics belong to the
+// cluster.
 func OnConfigsOf(kind catalog.ResourceType, name string, to access.Operation) Permission {
 	switch kind {
 	case catalog.ResourceTopic:
@@ -64,7 +68,7 @@ func OnConfigsOf(kind catalog.ResourceType, name string, to access.Operation) Pe
 	return OnCluster(to)
 }
 
-// AuthorizationError is the error of who lacks a right on a kind of resource.
+// AuthorizationError returns the error code for a denied operation on a resource type.
 func AuthorizationError(on access.Resource) wire.ErrorCode {
 	switch on {
 	case access.Topic:
@@ -79,8 +83,7 @@ func AuthorizationError(on access.Resource) wire.ErrorCode {
 	return wire.ErrClusterAuthorizationFailed
 }
 
-// decide decides by an image. One that holds nothing yet says nothing about rights: only super users have any. Who is nobody
-// has none.
+// decide evaluates the ACLs of an image. An image that is still empty allows super users only. A nil principal is always denied.
 func (s *Settings) decide(image *catalog.Image, who *access.Who, n Permission) access.Decision {
 	if who == nil {
 		return access.Decision{}
@@ -92,14 +95,15 @@ func (s *Settings) decide(image *catalog.Image, who *access.Who, n Permission) a
 	return access.Decide(rules, image.Entries, who, n.Operation, n.Resource, n.Name)
 }
 
-// Unrestricted says that the client may do everything: nobody decides, or it is the program that runs the broker.
+// Unrestricted reports whether authorization is skipped: there is no authorizer, or the request is internal.
 func (c *Request) Unrestricted() bool { return c.Broker.Rules == nil || c.internal }
 
-// Allowed says whether the client has one of several rights, for what is left out of answers without them.
+// Allowed reports whether the client has any of the permissions. It audits nothing; use it to filter a response.
 func (c *Request) Allowed(any ...Permission) bool {
 	return c.Unrestricted() || c.AllowedIn(c.Broker.Store.Catalog(), any)
 }
 
+// AllowedIn evaluates the permissions against an image. The caller must check Unrestricted first.
 func (c *Request) AllowedIn(image *catalog.Image, any []Permission) bool {
 	for _, n := range any {
 		if c.Broker.decide(image, c.Principal, n).Allowed {
@@ -109,7 +113,7 @@ func (c *Request) AllowedIn(image *catalog.Image, any []Permission) bool {
 	return false
 }
 
-// AllowedOnAny says whether there is any name, of a resource that exists or not, that the client may do something to.
+// AllowedOnAny reports whether the client may apply an operation to at least one name of a resource type, existing or not.
 func (c *Request) AllowedOnAny(to access.Operation, on access.Resource) bool {
 	if c.Unrestricted() {
 		return true
@@ -118,7 +122,7 @@ func (c *Request) AllowedOnAny(to access.Operation, on access.Resource) bool {
 	return image.ClusterID != "" && c.Principal != nil && access.DecideAny(c.Broker.Rules, image.Entries, c.Principal, to, on).Allowed
 }
 
-// Authorized says whether the client has one of several rights, for what is refused without them.
+// Authorized is Allowed for a request that is rejected otherwise: it audits a denial.
 func (c *Request) Authorized(any ...Permission) bool {
 	if c.Allowed(any...) {
 		return true
@@ -127,7 +131,8 @@ func (c *Request) Authorized(any ...Permission) bool {
 	return false
 }
 
-// Authorize is the error of a request that needs one of several rights, NONE when it has one. The last one names the error.
+// Authorize returns NONE if the client has any of the permissions. Otherwise it audits the denial and returns the error for the
+// last one.
 func (c *Request) Authorize(any ...Permission) wire.ErrorCode {
 	if c.Authorized(any...) {
 		return wire.ErrNone
@@ -135,7 +140,7 @@ func (c *Request) Authorize(any ...Permission) wire.ErrorCode {
 	return AuthorizationError(any[len(any)-1].Resource)
 }
 
-// AuthorizationMessage is what Kafka says of a refusal.
+// AuthorizationMessage returns Kafka's message for an authorization error.
 func AuthorizationMessage(code wire.ErrorCode) *string {
 	switch code {
 	case wire.ErrTopicAuthorizationFailed:
@@ -150,7 +155,7 @@ func AuthorizationMessage(code wire.ErrorCode) *string {
 	return nil
 }
 
-// AuthorizeCluster is denied for a right on the cluster, with a sentence.
+// AuthorizeCluster is Authorize for operations on the cluster. It also returns a message.
 func (c *Request) AuthorizeCluster(any ...access.Operation) (wire.ErrorCode, *string) {
 	needs := make([]Permission, len(any))
 	for i, to := range any {
@@ -162,7 +167,7 @@ func (c *Request) AuthorizeCluster(any ...access.Operation) (wire.ErrorCode, *st
 	return wire.ErrClusterAuthorizationFailed, NullString(fmt.Sprintf("%s may not %v the cluster", c.Principal.User(), any[0]))
 }
 
-// AuthorizedOperations is the bit field of those of some operations that the client may do to a resource.
+// AuthorizedOperations returns the bits of an operation mask that the client may apply to a resource.
 func (c *Request) AuthorizedOperations(of int32, on access.Resource, name string) int32 {
 	if c.Unrestricted() {
 		return of
@@ -175,7 +180,7 @@ func (c *Request) AuthorizedOperations(of int32, on access.Resource, name string
 	return of
 }
 
-// AuthorizedClusterOperations is the bit field for the cluster, which is 0 for who may not describe it.
+// AuthorizedClusterOperations returns the operation mask for the cluster, or 0 if the client may not describe it.
 func (c *Request) AuthorizedClusterOperations() int32 {
 	if !c.Allowed(OnCluster(access.Describe)) {
 		return 0
@@ -183,7 +188,7 @@ func (c *Request) AuthorizedClusterOperations() int32 {
 	return c.AuthorizedOperations(clusterOperations, access.Cluster, access.ClusterName)
 }
 
-// ChangeCatalog changes the catalog for a client that has one of several rights at that very moment.
+// ChangeCatalog commits a metadata change, provided that the client has any of the permissions when it is applied.
 func (c *Request) ChangeCatalog(command catalog.Command, deadline host.Instant, any ...Permission) catalog.Result {
 	defer c.EndWait(c.BeginWait())
 	before := c.Broker.Store.Catalog()
@@ -201,7 +206,7 @@ func (c *Request) ChangeCatalog(command catalog.Command, deadline host.Instant, 
 	return result
 }
 
-// ToCreateTopic lists the rights of which one is enough to make a topic.
+// ToCreateTopic returns the permissions of which any one allows creating a topic.
 func ToCreateTopic(name string) []Permission {
 	return []Permission{OnCluster(access.Create), OnTopic(access.Create, name)}
 }

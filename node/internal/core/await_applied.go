@@ -7,14 +7,14 @@ import (
 	"millrace/node/store"
 )
 
-// ApplyTimeout is how long the answer to a change of access entries waits for brokers that do not say that they have it.
+// ApplyTimeout limits how long the response to an ACL change waits for other brokers to apply it.
 const ApplyTimeout = time.Second
 
-// callApplied asks whether a node's image of the catalog has an index; the answer is a bool.
+// callApplied is the peer call that asks whether a broker has applied a catalog index. It returns a bool.
 const callApplied = store.FirstCall + 3
 
-// AwaitApplied waits until every broker that can be heard has the catalog up to an index. So what is revoked is over when the
-// answer says so. A broker that hears no catalog goes on with what it knows.
+// AwaitApplied waits until every reachable broker has applied the catalog up to an index, so that a revocation is in effect when
+// it is acknowledged. An unreachable broker keeps its old metadata.
 func (b *Broker) AwaitApplied(index uint64, deadline host.Instant) {
 	if b.Standalone() {
 		return
@@ -42,7 +42,7 @@ func (b *Broker) AwaitApplied(index uint64, deadline host.Instant) {
 	}
 }
 
-// hasApplied answers callApplied when the image here has the index, or after ApplyTimeout.
+// hasApplied waits up to ApplyTimeout for the local image to reach an index.
 func (b *Broker) hasApplied(index uint64) bool {
 	w := b.Host.Tasks.NewWaiter()
 	b.Store.WatchCatalog(w)

@@ -9,7 +9,8 @@ import (
 	"millrace/node/store"
 )
 
-// Broker is a running node. Its exported methods may be called from any task.
+// Broker is the state that all features share. Its exported methods are safe to call from any task. Store, Cluster and Topics are
+// set before the features start, Quotas and Server before the first request.
 type Broker struct {
 	*Settings
 	Host        host.Host
@@ -28,8 +29,8 @@ type Broker struct {
 	auditor  *auditor
 }
 
-// Start opens the data directory, recovers what it holds, and serves clients. It returns once the node answers. The
-// node ends itself when its disk fails: see Failed.
+// Start creates the features, opens the data directory, runs recovery, and returns once the broker serves clients. See Failed for
+// fatal errors after that.
 func Start(h host.Host, c Config, features func(*Broker) []Feature) (*Broker, error) {
 	c = c.withDefaults()
 	c.ownID(h)
@@ -73,8 +74,8 @@ func Start(h host.Host, c Config, features func(*Broker) []Feature) (*Broker, er
 	return b, nil
 }
 
-// tryAddresses fails when an address of this node is taken, before the data directory gets an identity: one that a failed
-// start has made would stand in the way of the next, with other options.
+// tryAddresses fails if an address of this broker is in use. It runs before the data directory gets an identity, which would
+// block the next start with other options.
 func (b *Broker) tryAddresses() error {
 	if err := tryListeners(b.Host, b.Config.Listeners); err != nil {
 		return err
@@ -93,7 +94,7 @@ func (b *Broker) tryAddresses() error {
 	return nil
 }
 
-// serve registers the node and begins to answer clients.
+// serve registers the broker, starts the features and accepts clients.
 func (b *Broker) serve() error {
 	opened, err := openListeners(b.Host, b.listenersWithLastPorts())
 	if err != nil {
@@ -117,7 +118,7 @@ func (b *Broker) serve() error {
 	return nil
 }
 
-// register announces this start of the node in the catalog.
+// register records this incarnation of the broker in the catalog.
 func (b *Broker) register(opened []host.Listener) (err error) {
 	id := b.Store.Identity()
 	c := catalog.RegisterBroker{
@@ -139,9 +140,9 @@ func (b *Broker) register(opened []host.Listener) (err error) {
 	return nil
 }
 
-// Addr is the address of the first listener for clients.
+// Addr returns the address of the first client listener.
 func (b *Broker) Addr() string { return b.Server.Addr() }
 
-// Failed is set when the node cannot go on, with the reason: a disk that failed, a log that cannot be written. Whoever
-// started the node must then end it; nothing more is acknowledged.
+// Failed is set, with the cause, on a fatal error such as a failed disk or an unwritable log. Nothing is acknowledged afterwards,
+// and the caller of Start must stop the broker.
 func (b *Broker) Failed() *host.Future[error] { return b.Store.Failed() }

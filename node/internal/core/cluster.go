@@ -10,45 +10,45 @@ import (
 	"millrace/node/store"
 )
 
-// ClusterState is what the broker asks about the other nodes and who leads. *store.Set answers it; tests make answers up.
+// ClusterState provides the leadership and liveness of the cluster. *store.Set implements it; tests substitute it.
 type ClusterState interface {
-	// PartitionLeader is who leads a partition as far as this node has heard: with its epoch and the replicas in sync.
-	// False when nobody is known to, or who was known is gone.
+	// PartitionLeader returns the last known leader of a partition, with its epoch and ISR. It returns false if none is known or
+	// the leader is unreachable.
 	PartitionLeader(t *catalog.Topic, index int) (node, epoch int32, inSync []int32, ok bool)
-	// LastEpoch is the newest leader epoch of a partition that this node has heard of, whether somebody leads or not.
+	// LastEpoch returns the highest known leader epoch of a partition, even if it has no leader.
 	LastEpoch(t *catalog.Topic, index int) int32
-	// Alive says that a node was heard of lately; this one always is.
+	// Alive reports whether a broker was recently reachable. The local broker always is.
 	Alive(node int32) bool
-	// Controller is the node that leads the catalog, -1 when none is known.
+	// Controller returns the leader of the catalog, or -1 if none is known.
 	Controller() int32
-	// Lookup finds a partition that this node leads, Follow one that it has a replica of, leading or not.
+	// Lookup finds a partition that this broker leads, Follow one of which it has any replica.
 	Lookup(topic [16]byte, index int32) (store.Partition, wire.ErrorCode)
 	Follow(topic [16]byte, index int32) (store.Partition, wire.ErrorCode)
-	// Watch wakes w when who leads, who is alive or what is here may have changed, until Unwatch.
+	// Watch wakes w whenever leadership, liveness or the hosted partitions may have changed, until Unwatch.
 	Watch(w host.Waiter)
 	Unwatch(w host.Waiter)
-	// ReadCatalog is the catalog with every change that was answered before the call.
+	// ReadCatalog returns an image with every change that was acknowledged before the call.
 	ReadCatalog(deadline host.Instant) (*catalog.Image, wire.ErrorCode)
-	// Quorum tells how far the replicas of the catalog are.
+	// Quorum returns the replication progress of the controller quorum.
 	Quorum(deadline host.Instant) (store.Quorum, wire.ErrorCode)
-	// ElectPreferred makes the first of a partition's replicas lead it, with all partitions of its shard.
+	// ElectPreferred transfers the leadership of a partition, and of all others in its shard, to its first replica.
 	ElectPreferred(t *catalog.Topic, index int, deadline host.Instant) (wire.ErrorCode, string)
 }
 
-// View is what this node makes of the cluster: what clients are told about the others, and which partitions they find here.
+// View is the cluster as this broker presents it to clients.
 type View struct {
 	ClusterState
 	*Settings
 }
 
-// Leadership is who leads a partition and which replicas are in sync or gone, as clients are told.
+// Leadership is the leader, ISR and offline replicas of a partition, as reported to clients.
 type Leadership struct {
 	Leader, Epoch   int32
 	InSync, Offline []int32
 	Error           wire.ErrorCode
 }
 
-// Leadership asks what is known here: it is never waited for. present is what the function of that name says.
+// Leadership returns the locally known state without waiting. present is the result of LiveBrokers.
 func (v *View) Leadership(present []int32, t *catalog.Topic, index int) Leadership {
 	replicas := t.Partitions[index].Replicas
 	l := Leadership{Leader: -1, Epoch: -1, Error: wire.ErrLeaderNotAvailable}
@@ -56,7 +56,7 @@ func (v *View) Leadership(present []int32, t *catalog.Topic, index int) Leadersh
 	if ok && slices.Contains(present, node) {
 		l.Leader, l.Epoch, l.Error = node, epoch, wire.ErrNone
 	} else {
-		inSync = present // without a leader nobody decides who is in sync: those that could lead are shown
+		inSync = present // there is no ISR without a leader: report the replicas that could lead
 	}
 	for _, node := range replicas { // in the order in which Kafka lists them
 		if !slices.Contains(present, node) {
@@ -69,12 +69,12 @@ func (v *View) Leadership(present []int32, t *catalog.Topic, index int) Leadersh
 	return l
 }
 
-// LeaderWait bounds how long an answer that tells who leads waits for that to be known. An election is quicker, and a
-// client that is told nothing looks for the leader itself, with pauses that are longer.
+// LeaderWait limits how long a response waits for a leader to name. An election is faster, and a client without a hint backs off
+// for longer.
 const LeaderWait = 500 * time.Millisecond
 
-// AwaitLeader is leadership that waits until somebody leads, or until the deadline. A partition that is on its way to other brokers
-// is led where the catalog says by then.
+// AwaitLeader is View.Leadership, but waits until there is a leader or until the deadline. It follows a partition that is
+// reassigned meanwhile.
 func (c *Request) AwaitLeader(t *catalog.Topic, index int, deadline host.Instant) Leadership {
 	defer c.EndWait(c.BeginWait())
 	b := c.Broker
@@ -94,7 +94,7 @@ func (c *Request) AwaitLeader(t *catalog.Topic, index int, deadline host.Instant
 	return l
 }
 
-// LiveBrokers lists the nodes that clients may be sent to, by id: they are registered, not fenced, and were heard of lately.
+// LiveBrokers returns the sorted ids of the brokers that clients may be sent to: registered, unfenced and reachable.
 func (v *View) LiveBrokers(image *catalog.Image) []int32 {
 	var list []int32
 	for _, r := range image.Brokers.All {
@@ -105,11 +105,11 @@ func (v *View) LiveBrokers(image *catalog.Image) []int32 {
 	return list
 }
 
-// ReadIndexTimeout bounds how long a read waits to be the newest.
+// ReadIndexTimeout limits how long a read waits for confirmation that it is current.
 const ReadIndexTimeout = time.Second
 
-// LatestCatalog is the catalog with every change that was answered before, by whichever node. When its leader does not
-// say so in time it is what is known here, which is more use to who asks than no answer.
+// LatestCatalog returns an image with every change that any broker has acknowledged. If the controller does not respond in time,
+// it falls back to the local image.
 func (c *Request) LatestCatalog() *catalog.Image {
 	b := c.Broker
 	if !b.Standalone() {
@@ -122,8 +122,7 @@ func (c *Request) LatestCatalog() *catalog.Image {
 	return b.Store.Catalog()
 }
 
-// LinearizableCatalog is the catalog for who decides on it whether a change can be made: with every change that was answered
-// before. Unlike LatestCatalog it does not do with less.
+// LinearizableCatalog is LatestCatalog without the fallback. Use it to validate a change.
 func (c *Request) LinearizableCatalog(deadline host.Instant) (*catalog.Image, catalog.Result) {
 	b := c.Broker
 	if b.Standalone() {
@@ -137,7 +136,7 @@ func (c *Request) LinearizableCatalog(deadline host.Instant) (*catalog.Image, ca
 	return image, catalog.Result{}
 }
 
-// ControllerID is the node that clients are told to send changes to. Any does, since all forward them.
+// ControllerID returns the broker that clients should send changes to. Any broker works, since all forward them.
 func (v *View) ControllerID() int32 {
 	if node := v.Controller(); node >= 0 {
 		return node
@@ -145,8 +144,8 @@ func (v *View) ControllerID() int32 {
 	return v.Config.NodeID
 }
 
-// ReadReplica is the node that a client of a rack should read a partition from, -1 when that is the leader, which asks. As
-// Kafka's RackAwareReplicaSelector does, it stays with the leader when that is in the rack, or nobody in sync is.
+// ReadReplica returns the replica that a client in a rack should fetch from, or -1 for the leader, which is the caller. Like
+// Kafka's RackAwareReplicaSelector, it chooses the leader if that is in the rack or no in-sync replica is.
 func (v *View) ReadReplica(image *catalog.Image, t *catalog.Topic, index int32, rack string) int32 {
 	if !v.rackAware || rack == v.Config.Rack {
 		return -1
@@ -165,5 +164,5 @@ func (v *View) ReadReplica(image *catalog.Image, t *catalog.Topic, index int32, 
 	if len(list) == 0 {
 		return -1
 	}
-	return list[int(index)%len(list)] // so that the replicas of one rack share the work
+	return list[int(index)%len(list)] // spread the load over the rack's replicas
 }

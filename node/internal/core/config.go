@@ -9,124 +9,122 @@ import (
 	"millrace/node/level"
 )
 
-// Config says how a node is to run. The zero value works: a broker on 127.0.0.1:9092, node id 1, alone in a new
-// cluster, its data at the root of the host's disk. A size or time of zero means its default; small values are for the
-// simulator, which wants to see segments roll and checkpoints pass.
+// Config configures a broker. The zero value is a standalone broker with id 1 on 127.0.0.1:9092, with its data at the root of the
+// host's disk. A size or duration of zero selects the default. The simulator uses small values to exercise segment rolls and
+// checkpoints.
 type Config struct {
 	// Listen is the address of the Kafka listener, "host:port"; port 0 chooses a free one. Default 127.0.0.1:9092.
 	Listen string
-	// Advertise is the "host:port" that clients are told to connect to. Empty: the address by which each of them
-	// reached this node, which is right unless something between translates addresses.
+	// Advertise is the "host:port" that is advertised to clients. If empty, each client gets the address that it connected to,
+	// which is correct unless addresses are translated.
 	Advertise string
-	// Listeners are the addresses for clients, instead of Listen, where there are several or clients do not speak plaintext.
+	// Listeners replaces Listen, for several listeners or for protocols other than plaintext.
 	Listeners []Listener
 	// NodeID is the broker id, 1 by default. It is fixed when the data directory is first used.
 	NodeID int32
-	// ClusterID names a new cluster; empty draws one. A data directory that belongs to another cluster is refused.
+	// ClusterID is the id of a new cluster; empty generates one. A data directory of another cluster is rejected.
 	ClusterID string
-	// Users can log in to a new cluster from its first moment on. One that is there already keeps the users that it has.
+	// Users are the initial users of a new cluster. An existing cluster ignores them.
 	Users []catalog.User
-	// Rack is told to clients, and replicas of a partition are placed in different ones; empty is none.
+	// Rack is advertised to clients, and the replicas of a partition are spread over racks. Empty means none.
 	Rack string
-	// Machine is below the rack: brokers with the same one fail together, and share no partition while there are others.
+	// Machine is a failure domain within a rack. Brokers on one machine share a partition only if there is no alternative.
 	Machine string
 
-	// Peers are the nodes of the cluster, this one among them: one, three or five. None means a cluster of this node
-	// alone. The same list is given to every node when the cluster is made.
+	// Peers are the one, three or five founding brokers of the cluster, including this one. All of them get the same list. Empty
+	// means standalone.
 	Peers []Peer
-	// PeerListen is the address that the other nodes connect to here; empty is this node's in Peers. A node alone lets others join
-	// when it has one; port 0 chooses a free one.
+	// PeerListen is the address on which this broker listens for peers; empty is its entry in Peers. A standalone broker accepts
+	// joins if it is set. Port 0 chooses a free one.
 	PeerListen string
-	// PeerAdvertise is where the other nodes reach that, if not there.
+	// PeerAdvertise is the address that peers connect to, if it differs from PeerListen.
 	PeerAdvertise string
-	// Join, if not nil, makes an empty data directory join a cluster: it names nodes of it. Without a NodeID the cluster gives one.
+	// Join, if not nil, returns brokers of an existing cluster, which an empty data directory then joins. Without a NodeID the
+	// cluster assigns one.
 	Join func() ([]Peer, error)
-	// Joinable lets other nodes join a lone one on this machine: it listens for them on a free port without a PeerListen.
+	// Joinable lets brokers on this machine join a standalone broker: without a PeerListen it listens for them on a free port.
 	Joinable bool
-	// given is the node id of the data directory, or -1 when the cluster is to give one.
+	// given is the node id of the data directory, or -1 if the cluster assigns one.
 	given *int32
-	// Secret is what the nodes of a cluster know and nobody else does. It may be empty only if all Peers are on this
-	// machine, or if there is a PeerTransport.
+	// Secret is the shared secret with which brokers authenticate each other. It may be empty only if all Peers are on this
+	// machine, or with a PeerTransport.
 	Secret []byte
-	// PeerTransport, if not nil, connects the nodes instead of the host's transport, and tells them apart by certificates.
+	// PeerTransport, if not nil, replaces the host's transport between brokers and identifies them by their certificates.
 	PeerTransport host.Transport
-	// Cancel, if not nil, makes a Start that waits for other nodes give up when it is set.
+	// Cancel, if not nil, aborts a Start that is waiting for other brokers when it is set.
 	Cancel *host.Future[struct{}]
-	// DataDir is the name of the data directory, shown to clients who ask for it. Nothing is opened by it.
+	// DataDir is the path that is reported to clients as the data directory. It is never opened.
 	DataDir string
-	// Properties are broker configs under Kafka's names, as in a server.properties file; see node/config. They are
-	// below what was set dynamically and above the defaults.
+	// Properties are broker configs under Kafka's names, as in server.properties; see node/config. They override the defaults,
+	// and dynamic configs override them.
 	Properties map[string]string
 
-	// Audit, if not nil, gets a line of JSON, an AuditLine, for each change that a client makes and for refusals. One task calls
-	// it, which may wait.
+	// Audit, if not nil, receives an AuditLine as a line of JSON for each change by a client and for denials. A single task calls
+	// it, and it may block.
 	Audit func(line []byte)
 
-	// Level is the newest level of a cluster that this program knows (package level); 0 is the newest there is. Simulations run
-	// older programs by it.
+	// Level is the highest feature level that this broker supports (package level); 0 is the latest. Simulations use it to
+	// emulate older releases.
 	Level level.Level
-	// LastEpoch is the epoch at which a transactional producer gets another id; 0 is the last one there is. Simulations use the
-	// epochs up sooner.
+	// LastEpoch is the epoch at which a transactional producer gets a new id; 0 is the protocol's maximum. Simulations use it to
+	// exhaust epochs sooner.
 	LastEpoch int16
 
 	// Lanes is the number of data shards that partitions are spread over. Default 4.
 	Lanes int
-	// Files is how many file descriptors the node may use; 0 is no bound that is known. Connections are refused before they
-	// are used up.
+	// Files is the limit on file descriptors; 0 means unknown. Connections are rejected before the limit is reached.
 	Files int
-	// Memory is how many bytes the node may use; 0 is no limit. The defaults of all memory budgets are derived from it.
+	// Memory is the memory limit in bytes; 0 means none. The defaults of all memory budgets derive from it.
 	Memory int64
-	// Server bounds connections and requests. Properties that name the same things win.
+	// Server limits connections and requests. Properties override it.
 	Server server.Options
 
-	// WALFileBytes is the size of a file of the write-ahead log, and WALMaxBytes the bound of all files. WALFirstBytes is the size
-	// of the first file. It should be small, since the node writes it with zeros before it starts.
+	// WALFileBytes is the size of a WAL file, and WALMaxBytes the limit for all of them. WALFirstBytes is the size of the first
+	// file. It should be small, since the broker fills it with zeros before it starts.
 	WALFileBytes, WALFirstBytes, WALMaxBytes int64
-	// CheckpointBytes of log, or CheckpointInterval if anything was written, bring the next checkpoint.
+	// A checkpoint is taken after CheckpointBytes of WAL, or after CheckpointInterval if anything was written.
 	CheckpointBytes    int64
 	CheckpointInterval time.Duration
-	// CacheBytes bounds the memory for recently written records that are in segments. By default it is 64 MiB, and while
-	// consumers lag, what the machine has to spare.
+	// CacheBytes limits the cache of recently written records that are already in segments. The default is 64 MiB, growing into
+	// the machine's spare memory while consumers lag.
 	CacheBytes int64
-	// SmallestChunkBytes and LargestChunkBytes bound how much of a partition is written to its segment at once; powers
-	// of two from 4096 on.
+	// SmallestChunkBytes and LargestChunkBytes limit the size of one write to a segment. They are powers of two from 4096 on.
 	SmallestChunkBytes, LargestChunkBytes int
 	// IndexInterval is the distance in bytes between entries of a segment's index.
 	IndexInterval int
-	// SegmentBytes is the default of segment.bytes, below Kafka's lower bound if need be.
+	// SegmentBytes is the default of segment.bytes. It may be below Kafka's minimum.
 	SegmentBytes int64
-	// RetentionInterval is how often retention and the age of segments are looked at; default is Kafka's
-	// log.retention.check.interval.ms.
+	// RetentionInterval is the interval of retention and segment age checks; the default is log.retention.check.interval.ms.
 	RetentionInterval time.Duration
-	// FillRate bounds in bytes a second what this node pulls from its peers to become whole; negative is no bound.
+	// FillRate limits catch-up and repair traffic from peers, in bytes per second; negative means unlimited.
 	FillRate int64
-	// ScrubInterval is the time between two checks of all segments here; negative: never. ScrubRate is how many bytes a second are
-	// read for that; negative: no bound.
+	// ScrubInterval is the time between two scrubs of all local segments; negative disables them. ScrubRate limits their reads in
+	// bytes per second; negative means unlimited.
 	ScrubInterval time.Duration
 	ScrubRate     int64
-	// CleanInterval is the time between two looks for partitions to compact, by default log.cleaner.backoff.ms. CleanMemory is
-	// the memory for keys, by default log.cleaner.dedupe.buffer.size.
+	// CleanInterval is the interval of checks for partitions to compact, by default log.cleaner.backoff.ms. CleanMemory is the
+	// size of the key map, by default log.cleaner.dedupe.buffer.size.
 	CleanInterval time.Duration
 	CleanMemory   int64
-	// EntryBytes bounds what of the log is replicated at once, but for a single batch, which may be larger.
+	// EntryBytes limits the size of a Raft entry. An entry with a single batch may be larger.
 	EntryBytes int
 	// SnapshotChunkBytes is the size of the chunks in which the state of a shard is sent to a replica; default 256 KiB.
 	SnapshotChunkBytes int
 	// LargeBatchBytes is the size from which a batch is written to its segment at once instead of to the log first; default 64 KiB.
 	LargeBatchBytes int
-	// PastDamage gives up damaged records of groups and transactions that no other replica has: some may have an older state. Without
-	// it their coordinators wait for the records.
+	// PastDamage discards corrupt records of groups and transactions that no other replica has, so some may revert to an older
+	// state. Without it their coordinators wait for the records.
 	PastDamage bool
 	// SpareBytes is the size from which the file of a deleted segment may be used for a new one; default 16 MiB.
 	SpareBytes int64
 	// LinkBytes is the size from which a broker that keeps a moving partition links the segment being written; default 1 MiB.
 	LinkBytes int64
-	// ReserveHigh and ReserveLow are free bytes of the file system below which produces, and everything but what
-	// frees space, are refused.
+	// Below ReserveHigh free bytes on the file system, produce requests are rejected; below ReserveLow, everything that does not
+	// free space.
 	ReserveHigh, ReserveLow int64
 }
 
-// Peer is a node of the cluster and where its peers reach it, "host:port".
+// Peer is a broker of the cluster and its peer address, "host:port".
 type Peer struct {
 	Node int32
 	Addr string

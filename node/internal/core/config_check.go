@@ -14,7 +14,7 @@ import (
 	"millrace/node/host"
 )
 
-// ErrConfig marks a configuration that cannot work. The error that wraps it says why.
+// ErrConfig is wrapped by errors that report an invalid configuration.
 var ErrConfig = errors.New("configuration")
 
 // ParsePeer reads a peer as ID@HOST:PORT.
@@ -30,7 +30,7 @@ func ParsePeer(text string) (Peer, error) {
 	return Peer{Node: int32(n), Addr: addr}, nil
 }
 
-// checkCluster says what is wrong with what the configuration says about the cluster. NodeID and Listeners are set.
+// checkCluster validates the peer configuration. NodeID and Listeners must be set.
 func (c *Config) checkCluster() error {
 	fail := func(format string, args ...any) error {
 		return fmt.Errorf("%w: %s", ErrConfig, fmt.Sprintf(format, args...))
@@ -85,7 +85,7 @@ func (c *Config) checkCluster() error {
 	return nil
 }
 
-// isLoopback says that an address is reached from its own machine only.
+// isLoopback reports whether an address is reachable from its own machine only.
 func isLoopback(addr string) bool {
 	name, _, err := SplitAddress(addr)
 	if err != nil {
@@ -97,7 +97,7 @@ func isLoopback(addr string) bool {
 	return strings.EqualFold(name, "localhost")
 }
 
-// isWildcard says that an address to listen on stands for all of the machine's.
+// isWildcard reports whether a listen address covers all interfaces.
 func isWildcard(addr string) bool {
 	name, _, err := SplitAddress(addr)
 	if err != nil {
@@ -107,7 +107,8 @@ func isWildcard(addr string) bool {
 	return name == "" || err == nil && ip.IsUnspecified()
 }
 
-// checkAnonymous refuses to give everything to everybody who can reach a listener that asks nobody who he is.
+// checkAnonymous rejects the anonymous principal as a super user if a listener without authentication is reachable from other
+// machines.
 func (c *Config) checkAnonymous(h host.Host) error {
 	rules, asks := rulesOf(c.Properties), false
 	if rules == nil {
@@ -128,7 +129,7 @@ func (c *Config) checkAnonymous(h host.Host) error {
 	return nil
 }
 
-// clientAuth is what a listener's clients need of a certificate: none, requested or required.
+// clientAuth returns a listener's ssl.client.auth: none, requested or required.
 func (c *Config) clientAuth(listener string) string {
 	return cmp.Or(c.Properties["listener.name."+strings.ToLower(listener)+".ssl.client.auth"], c.Properties["ssl.client.auth"])
 }

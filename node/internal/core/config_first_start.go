@@ -76,8 +76,8 @@ func (c *Config) roleProblems() []string {
 		"five of the brokers, and list those in controller.quorum.voters. For any further one, remove controller.quorum.voters and " + howToJoin)
 }
 
-// quorumProblems finds the settings by which Kafka's brokers find each other and that say too little here. Each of them would start a
-// cluster of its own.
+// quorumProblems finds settings that let Kafka's brokers find each other but are insufficient here: each broker would form its
+// own cluster.
 func (c *Config) quorumProblems() []string {
 	if c.namesCluster() {
 		return nil

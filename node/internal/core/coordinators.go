@@ -33,8 +33,8 @@ func (b *Broker) CoordinatorType(keyType int8) (CoordinatorType, bool) {
 	return t, ok
 }
 
-// LoadError is the error of a list for a coordinator that refused: none when another broker leads its partition now. Else it cannot load
-// the partition.
+// LoadError returns the error of a list request for a coordinator that responded NOT_COORDINATOR. It is NONE if another broker
+// leads the partition now; otherwise the coordinator cannot load the partition.
 func (b *Broker) LoadError(topic catalog.ID, i int) wire.ErrorCode {
 	if _, code := b.Cluster.Lookup(topic, int32(i)); code == wire.ErrNone {
 		return wire.ErrCoordinatorNotAvailable
@@ -42,7 +42,8 @@ func (b *Broker) LoadError(topic catalog.ID, i int) wire.ErrorCode {
 	return wire.ErrNone
 }
 
-// AskLocalCoordinators asks every coordinator whose partition is led here, after it is confirmed that it still is. The others have no answer, nil.
+// AskLocalCoordinators sends a request to every coordinator whose partition this broker leads, after a ReadIndex. The futures of
+// other partitions are nil.
 func AskLocalCoordinators[Q, A any](c *Request, now *coordinator.Partitions[Q, A], r Q, deadline host.Instant) ([]*host.Future[A], wire.ErrorCode) {
 	shards := make([]*shard.Shard, now.Len())
 	var asked ReadBarrier
@@ -73,8 +74,8 @@ func (s *Settings) MaxMessageBytes(image *catalog.Image, topic *catalog.Topic) i
 	return s.TopicConfig(image, topic).MaxMessageBytes
 }
 
-// EnsureCoordinators makes the topic that coordinators keep their state in if there is none, and waits until requests find them,
-// which is soon after it exists.
+// EnsureCoordinators creates the internal topic of a coordinator service if necessary, and waits until the service has picked it
+// up.
 func EnsureCoordinators[Q, A any](c *Request, s *coordinator.Service[Q, A], create catalog.CreateTopic) wire.ErrorCode {
 	defer c.EndWait(c.BeginWait())
 	b, deadline := c.Broker, c.Now().Add(10*time.Second)
@@ -90,7 +91,7 @@ func EnsureCoordinators[Q, A any](c *Request, s *coordinator.Service[Q, A], crea
 	return wire.ErrNone
 }
 
-// ensureInternalTopic makes a topic that coordinators keep their state in, if there is none.
+// ensureInternalTopic creates an internal topic if it does not exist.
 func (b *Broker) ensureInternalTopic(c catalog.CreateTopic, deadline host.Instant) (*catalog.Topic, wire.ErrorCode) {
 	if topic, ok := b.Store.Catalog().Topic(c.Name); ok {
 		return topic, wire.ErrNone

@@ -8,8 +8,8 @@ import (
 	"millrace/node/level"
 )
 
-// handle is the server's Handler: it runs in a connection's read task, in the order of arrival. An API or version that
-// is not served closes the connection, as in Kafka; ApiVersions alone answers to versions that it does not know.
+// handle is the server's Handler. It runs in the connection's read task, in the order of arrival. As in Kafka, an unsupported API
+// or version closes the connection, except that ApiVersions responds to unknown versions.
 func (b *Broker) handle(r server.Request) (server.Finisher, error) {
 	if r.Key == server.Token {
 		if k, ok := r.Connection.State.(*Client); ok && k.SASL != nil {

@@ -7,7 +7,7 @@ import (
 	"millrace/node/catalog"
 )
 
-// address is what a client on this connection is told to connect to for this node.
+// address returns this broker's advertised address for the connection.
 func (c *Request) address() (name string, port int32) {
 	addr := c.Connection.LocalAddr
 	if l := c.Broker.ListenerOf(c.Connection); l.Advertise != "" {
@@ -40,8 +40,7 @@ func (c *Request) Endpoints(image *catalog.Image) []Endpoint {
 	return list
 }
 
-// Endpoint is where the client finds a broker: at the listener with the name of the one by which it came here. False when the
-// broker has none.
+// Endpoint returns a broker's address on the listener that the client uses, or false if the broker has no listener of that name.
 func (c *Request) Endpoint(b *catalog.Broker) (Endpoint, bool) {
 	e := Endpoint{NodeID: b.Node, Rack: b.Rack, Fenced: b.Fenced}
 	if b.Node == c.Broker.Config.NodeID && c.Broker.Standalone() {
@@ -58,7 +57,7 @@ func (c *Request) Endpoint(b *catalog.Broker) (Endpoint, bool) {
 	return e, false
 }
 
-// HideUnreachableLeaders takes leaders away that the client cannot reach by its listener, as Kafka does.
+// HideUnreachableLeaders removes leaders that lack the client's listener from a Metadata response, as Kafka does.
 func (c *Request) HideUnreachableLeaders(image *catalog.Image, topics []wire.MetadataResponseTopic) {
 	var beyond []int32
 	for _, b := range image.Brokers.All {
@@ -82,10 +81,10 @@ func (c *Request) HideUnreachableLeaders(image *catalog.Image, topics []wire.Met
 	}
 }
 
-// LeaderEndpoints collects the brokers that an answer names as leaders, each once (KIP-951).
+// LeaderEndpoints collects the distinct leaders that a response names (KIP-951).
 type LeaderEndpoints []Endpoint
 
-// Add notes a leader and says whether clients may be told.
+// Add records a leader, and reports whether it has an endpoint for the client.
 func (l *LeaderEndpoints) Add(c *Request, image *catalog.Image, node int32) bool {
 	if node < 0 {
 		return false

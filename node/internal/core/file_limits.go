@@ -1,27 +1,24 @@
 package core
 
-// fileShares says how the file descriptors of the process are to be used, so that neither clients nor segments take those
-// that the write-ahead log needs.
+// fileShares divides the process's file descriptors, so that neither clients nor segments starve the WAL.
 type fileShares struct {
-	// Connections of clients; Open and Writing are the segments that are kept open for readers, and by each of the writers.
+	// Connections is for clients, Open for segments that are open for reading, and Writing for the segments of each writer.
 	Connections, Open, Writing int
 }
 
 const (
-	// fixedFiles are for what is always there: the write-ahead log, connections between nodes, HTTP, the runtime's own.
+	// fixedFiles are reserved for the WAL, peer connections, HTTP and the runtime.
 	fixedFiles = 160
-	// segmentFiles are as many as segments make use of, each with its index, read and written; segmentWriters are the tasks
-	// among which those that are written are divided.
+	// segmentFiles is the most that segments and their indexes can use. segmentWriters is the number of tasks that share the
+	// written ones.
 	segmentFiles   = 4000
 	segmentWriters = 4
-	// fetchFiles are as many as fetches under way may hold beside those that are kept open: segments that were closed for
-	// others meanwhile.
+	// fetchFiles is the most that running fetches hold for segments that were evicted from the open set.
 	fetchFiles = 4096
 )
 
-// shareFiles divides so many descriptors; none, when the number is not known, leaves everything as it is by default. A
-// quarter is for segments, up to what they can use; of the rest half is for fetches, up to what they can use, and connections
-// have what is left.
+// shareFiles divides a limit of descriptors; 0 keeps all defaults. Segments get a quarter and fetches half of the rest, each up
+// to its maximum. Connections get the remainder.
 func shareFiles(files int) fileShares {
 	if files <= 0 {
 		return fileShares{}

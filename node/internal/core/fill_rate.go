@@ -10,8 +10,8 @@ import (
 	"millrace/partition"
 )
 
-// fillRate bounds how fast a partition is copied from another broker: by the program that runs this one, and for throttled
-// replicas by the rates of both.
+// fillRate returns the rate limit for copying a partition from another broker: Config.FillRate, and for throttled replicas the
+// rates of both brokers.
 func (s *Settings) fillRate(image *catalog.Image, id partition.ID, from int32) int64 {
 	rate := s.Config.FillRate
 	switch {

@@ -13,10 +13,10 @@ import (
 	"millrace/node/store"
 )
 
-// A node that belongs to a cluster that grows: it may join one that is there, its id may be one that the cluster has given it, and
-// what it was started with says nothing about how many others there are.
+// In a cluster that grows, a broker may join later and be assigned its id, and its configuration does not determine the number of
+// brokers.
 
-// ownID takes the node id of the data directory when nobody says another one.
+// ownID takes the node id from the data directory unless one is configured.
 func (c *Config) ownID(h host.Host) {
 	if c.NodeID != 0 || c.Properties["node.id"] != "" || c.Properties["broker.id"] != "" || len(c.Peers) > 0 {
 		return
@@ -30,7 +30,7 @@ func (c *Config) ownID(h host.Host) {
 	}
 }
 
-// joinCluster makes an empty data directory that of a new broker of a cluster, if the configuration says so.
+// joinCluster joins an existing cluster with an empty data directory, if that is configured.
 func (b *Broker) joinCluster() error {
 	c := b.Config
 	if c.given != nil {
@@ -66,7 +66,7 @@ func (b *Broker) joinCluster() error {
 	return nil
 }
 
-// peerHost is the name by which other machines know this one: that which clients are told.
+// peerHost returns the host name for peers, which is the one advertised to clients.
 func (c *Config) peerHost() string {
 	for _, l := range c.Listeners {
 		addr := l.Advertise
@@ -80,7 +80,7 @@ func (c *Config) peerHost() string {
 	return ""
 }
 
-// checkAdvertised refuses listeners of which other nodes could not tell clients.
+// checkAdvertised rejects listeners that have no address that other brokers could advertise.
 func (c *Config) checkAdvertised() error {
 	for _, l := range c.Listeners {
 		if l.Advertise == "" && isWildcard(l.Listen) {
@@ -90,7 +90,8 @@ func (c *Config) checkAdvertised() error {
 	return nil
 }
 
-// listenersWithLastPorts are the listeners of a node that has joined, with the ports that clients know from before, where any free one will do.
+// listenersWithLastPorts returns the listeners. For a broker that has joined, port 0 becomes the previously registered port if
+// that is free.
 func (b *Broker) listenersWithLastPorts() []Listener {
 	listeners := b.Config.Listeners
 	own, ok := b.Store.Catalog().Broker(b.Config.NodeID)
@@ -112,7 +113,8 @@ func (b *Broker) listenersWithLastPorts() []Listener {
 	return listeners
 }
 
-// openTo is where other nodes reach this one. A lone one that they could only reach without a secret is closed to them.
+// openTo returns the peer listen address. It is empty for a standalone broker that other machines could join without
+// authentication.
 func (c *Config) openTo(h host.Host) string {
 	if c.Joinable && len(c.Peers) == 0 && c.PeerListen == "" && c.Join == nil {
 		return "127.0.0.1:0"
@@ -124,7 +126,7 @@ func (c *Config) openTo(h host.Host) string {
 	return ""
 }
 
-// Standalone says that the cluster is this node, which then needs no address of its own: each client knows one.
+// Standalone reports whether this is the only broker. It then needs no advertised address, since every client already has one.
 func (s *Settings) Standalone() bool {
 	if s.opened != nil {
 		return store.Alone(s.opened)
@@ -132,7 +134,7 @@ func (s *Settings) Standalone() bool {
 	return len(s.Config.Peers) <= 1
 }
 
-// voters are the nodes whose majority changes the catalog.
+// voters returns the members of the controller quorum.
 func (s *Settings) voters() []int32 {
 	if s.opened != nil {
 		return store.VotingNodes(s.opened)

@@ -7,8 +7,21 @@ import (
 	"millrace/node/store"
 )
 
-// StandIn is the replica that clients are told to read from while nobody can lead; -1 when a majority is alive, which elects a
-// leader, or nobody is. All nodes that hear the same nodes name the same one.
+// Reads without a quorum.
+//
+// A partition without a live majority of its replicas has no leader, but each surviving replica still has what was committed.
+// Clients fetch from leaders only, so Metadata names a live replica, the stand-in, with the last leader epoch and an empty ISR.
+// The stand-in serves only what cannot be wrong:
+//
+//	Fetch                 its applied records; a later offset gets OFFSET_NOT_AVAILABLE
+//	ListOffsets           the earliest offset, since other lookups could miss acknowledged records
+//	OffsetForLeaderEpoch  "not truncated", which holds for everything that consumers have ever read
+//
+// Everything else fails without a quorum: Produce, groups and their offsets, the log end offset and metadata changes.
+// redirection.go describes how clients find a quorum that this broker cannot reach.
+
+// StandIn returns the replica that serves reads while a partition has no quorum. It returns -1 if a majority is alive, which will
+// elect a leader, or if no replica is. Brokers with the same view choose the same replica.
 func StandIn(present, replicas []int32) int32 {
 	alive := slices.DeleteFunc(slices.Clone(replicas), func(node int32) bool { return !slices.Contains(present, node) })
 	if len(alive) == 0 || len(alive) > len(replicas)/2 {
@@ -17,7 +30,7 @@ func StandIn(present, replicas []int32) int32 {
 	return alive[0]
 }
 
-// HasQuorum says that enough nodes are alive to change the catalog, this one counted.
+// HasQuorum reports whether a majority of the controller quorum is reachable.
 func (v *View) HasQuorum() bool {
 	alive, nodes := 0, v.voters()
 	for _, node := range nodes {
@@ -28,7 +41,7 @@ func (v *View) HasQuorum() bool {
 	return v.Standalone() || alive > len(nodes)/2
 }
 
-// LeaderlessReplica finds a partition that has a replica here, and no leader that can be heard.
+// LeaderlessReplica finds a partition that has a local replica and no reachable leader.
 func (v *View) LeaderlessReplica(topic [16]byte, index int32) (store.Partition, bool) {
 	at, code := v.Follow(topic, index)
 	if code != wire.ErrNone {

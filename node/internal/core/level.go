@@ -8,7 +8,7 @@ import (
 	"millrace/node/store"
 )
 
-// warnUnfinishedUpgrade says at the start what waits until somebody finishes the upgrade of the cluster.
+// warnUnfinishedUpgrade logs at startup which features wait for the upgrade to be finalized.
 func warnUnfinishedUpgrade(set *store.Set, node int32, log *slog.Logger) {
 	at := set.Catalog().Level()
 	if waiting := level.Waiting(at); len(waiting) > 0 && set.Knows(node, 0) > at {
@@ -17,7 +17,7 @@ func warnUnfinishedUpgrade(set *store.Set, node int32, log *slog.Logger) {
 	}
 }
 
-// levelMetrics say whether an upgrade waits for its finish.
+// levelMetrics report whether an upgrade still has to be finalized.
 func levelMetrics(at, knows level.Level) []Metric {
 	return []Metric{
 		GaugeMetric("millrace_cluster_level", "Level of formats and abilities that the cluster uses.", float64(at)),

@@ -16,19 +16,19 @@ import (
 	"millrace/node/login"
 )
 
-// Listener is an address where clients come in.
+// Listener is a client listener.
 type Listener struct {
-	// Name is what Kafka's configs call the listener, in capital letters. Clients are told the addresses of the other brokers'
-	// listeners of the same name.
+	// Name is the listener's name in Kafka's configs, in upper case. Clients are given the other brokers' listeners of the same
+	// name.
 	Name     string
 	Protocol config.Protocol
-	// Listen is the "host:port" to listen on. Advertise is the one that clients are told, as in Config.
+	// Listen is the "host:port" to listen on. Advertise is as in Config.
 	Listen, Advertise string
-	// Transport speaks the listener's protocol. Nil is the host's, which is right for those without TLS.
+	// Transport implements the listener's protocol. Nil selects the host's, which is correct without TLS.
 	Transport host.Transport
-	// Mapping makes users of the names in clients' certificates.
+	// Mapping maps the names in client certificates to principals.
 	Mapping config.Mapping
-	// SASL says how clients log in. Without mechanisms, the properties say it.
+	// SASL configures SASL authentication. If it has no mechanisms, it is read from the properties.
 	SASL config.SASL
 	// Keys are those of the issuer of bearer tokens. A listener with OAUTHBEARER needs them.
 	Keys login.Keys
@@ -99,7 +99,7 @@ func (c *Config) fillListeners(properties map[string]string) error {
 	return nil
 }
 
-// formatListeners writes listeners as properties do: where they listen, and what clients are told of those that say it.
+// formatListeners formats the values of the properties listeners and advertised.listeners.
 func formatListeners(list []Listener) (listen, advertised string) {
 	var at, told []string
 	for _, l := range list {
@@ -135,7 +135,7 @@ func tryListeners(h host.Host, list []Listener) error {
 	return nil
 }
 
-// overlap says that two addresses have one port, on one host or on all.
+// overlap reports whether two listen addresses conflict.
 func overlap(a, b string) bool {
 	nameA, portA, errA := SplitAddress(a)
 	nameB, portB, errB := SplitAddress(b)
@@ -165,7 +165,7 @@ func closeListeners(all []host.Listener) {
 	}
 }
 
-// Listeners are the addresses where clients come in, with the ports that were chosen.
+// Listeners returns the client listeners, with the ports that were bound.
 func (b *Broker) Listeners() []Listener {
 	list := slices.Clone(b.Config.Listeners)
 	for i := range list {
@@ -174,11 +174,11 @@ func (b *Broker) Listeners() []Listener {
 	return list
 }
 
-// ListenerOf is the listener by which a client came.
+// ListenerOf returns the listener that accepted a connection.
 func (b *Broker) ListenerOf(c *server.Connection) *Listener { return &b.Config.Listeners[c.Listener] }
 
-// registered are the addresses of this node's listeners as the other nodes tell them. Plaintext ones come first, since nodes of
-// older releases tell the first to everybody.
+// registered returns the listeners to register in the catalog. Plaintext ones come first, since older releases advertise the
+// first one to all clients.
 func registered(listeners []Listener, opened []host.Listener) ([]catalog.Listener, error) {
 	var list []catalog.Listener
 	for i, l := range listeners {
@@ -194,7 +194,7 @@ func registered(listeners []Listener, opened []host.Listener) ([]catalog.Listene
 	return list, nil
 }
 
-// serverListeners says how the clients of each listener become known.
+// serverListeners returns the authentication mode and the limits of each listener for the server.
 func serverListeners(listeners []Listener, properties map[string]string, opened []host.Listener) []server.Listener {
 	var list []server.Listener
 	for i, l := range listeners {
@@ -218,7 +218,7 @@ func serverListeners(listeners []Listener, properties map[string]string, opened 
 	return list
 }
 
-// idleTime is a connections.max.idle.ms. As in Kafka, one below zero never ends.
+// idleTime converts connections.max.idle.ms. As in Kafka, a negative value disables the timeout.
 func idleTime(ms int64) time.Duration {
 	if ms < 0 {
 		return config.Forever

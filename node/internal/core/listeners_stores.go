@@ -26,7 +26,7 @@ type ListenerStores struct {
 	listeners []Listener
 	// applied are, by listener, the dynamic configs that were last tried. They belong to the task once it runs.
 	applied []map[string]string
-	// static are, by listener, why the stores of the properties cannot be loaded.
+	// static holds, by listener, the error from loading the stores of the properties.
 	static  []error
 	reloads *host.Queue[storeReload]
 }
@@ -37,8 +37,8 @@ type storeReload struct {
 	done    *host.Future[struct{}]
 }
 
-// loadStores loads the stores of the properties. A broker with data may go on without them, since they may have been replaced by
-// dynamic configs, and have expired since.
+// loadStores loads the stores of the properties. A broker with data may continue without them, since dynamic configs may have
+// replaced them before they expired.
 func loadStores(h host.Host, c *Config) (*ListenerStores, error) {
 	s := &ListenerStores{host: h}
 	for _, l := range c.Listeners {
@@ -194,7 +194,7 @@ func (s *ListenerStores) Reload(command catalog.SetConfigs) {
 	}
 }
 
-// warnIgnored names dynamic security configs without effect, which earlier releases accepted.
+// warnIgnored warns about dynamic security configs that have no effect, which earlier releases accepted.
 func (s *ListenerStores) warnIgnored(image *catalog.Image) {
 	for _, resource := range []string{s.node, ""} {
 		for _, name := range image.Configs(catalog.ResourceBroker, resource).Names() {

@@ -9,11 +9,11 @@ import (
 	"millrace/node/store"
 )
 
-// MemoryBudgets divide a broker's memory limit, in bytes. A budget of 0 leaves its default in place: all are 0 without a limit, and
-// each is from the limit on at which its share reaches the default.
+// MemoryBudgets divides a broker's memory limit, in bytes. A budget of 0 selects its default. All are 0 without a limit, and each
+// is 0 once its share reaches the default.
 //
 // The shares do not add up to the limit. Buffers are rounded up to powers of two, the garbage collector needs headroom, and the
-// cgroup is also charged for sockets and the program itself. Entries in flight and peer queues refer to the buffers of requests.
+// cgroup is also charged for sockets and the executable. Entries in flight and peer queues refer to the buffers of requests.
 type MemoryBudgets struct {
 	requests, responses, unauthenticated int64
 	// cache is the most that the tail cache grows to; chunk and smallChunk are the sizes of its pieces, and of those of tails.
@@ -25,7 +25,7 @@ type MemoryBudgets struct {
 	entry, peerQueue, walGroup int64
 	shard                      shard.Limits
 	compaction                 int64
-	// Decompressed limits the records of one batch; validations is how many small batches are decompressed at a time.
+	// Decompressed limits the records of one batch; Validations is how many small batches are decompressed at a time.
 	Decompressed, Validations int64
 }
 
@@ -38,6 +38,7 @@ const (
 	RecommendedMemory = 256 << 20
 )
 
+// BudgetsFor returns the budgets under a memory limit; 0 means no limit.
 func BudgetsFor(limit int64) MemoryBudgets {
 	if limit <= 0 {
 		return MemoryBudgets{}

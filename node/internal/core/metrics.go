@@ -9,7 +9,7 @@ import (
 	"millrace/node/host"
 )
 
-// MetricKind says how a metric is read.
+// MetricKind is the type of a metric.
 type MetricKind uint8
 
 // The kinds of metrics.
@@ -19,15 +19,14 @@ const (
 	MetricHistogram
 )
 
-// Metric is a number, or a family of numbers told apart by labels, in the manner of Prometheus. The families of a node are
-// always the same; which samples they have depends on what there is.
+// Metric is a metric family in the sense of Prometheus. A broker always has the same families; their samples vary.
 type Metric struct {
 	// Name begins with "millrace_"; Help is a sentence.
 	Name, Help string
 	Kind       MetricKind
 	Samples    []Sample
-	// Buckets are the exponents of the first and the last power of two that a histogram shows, in its own unit: always the
-	// same ones, since sums over histograms with different buckets are wrong.
+	// Buckets are the exponents of the first and last power of two that a histogram exports, in its own unit. They are fixed,
+	// since histograms with different buckets cannot be summed.
 	Buckets [2]int
 }
 
@@ -49,7 +48,7 @@ var (
 	bucketsOfCount = [2]int{0, 12}
 )
 
-// counters are what the node counts itself. The server, the shards, the links and the write-ahead log count their own.
+// counters are the request metrics. The server, the shards, the peer links and the WAL have their own.
 type counters struct {
 	tasks  host.Tasks
 	apis   []*apiMetrics // filled before any request
@@ -72,7 +71,7 @@ func newCounters(tasks host.Tasks) *counters {
 	return m
 }
 
-// CountError counts an error that was answered.
+// CountError counts an error in a Produce or Fetch response.
 func (b *Broker) CountError(code wire.ErrorCode) {
 	m := b.counters
 	if i := int(code) + 1; code != wire.ErrNone && i >= 0 && i < len(m.errors) {
@@ -80,15 +79,17 @@ func (b *Broker) CountError(code wire.ErrorCode) {
 	}
 }
 
+// CounterMetric returns a metric with the current value of a host.Counter.
 func CounterMetric(name, help string, kind MetricKind, c *host.Counter) Metric {
 	return Metric{Name: name, Help: help, Kind: kind, Samples: []Sample{{Value: float64(c.Load())}}}
 }
 
+// GaugeMetric returns a gauge with one value.
 func GaugeMetric(name, help string, v float64) Metric {
 	return Metric{Name: name, Help: help, Kind: MetricGauge, Samples: []Sample{{Value: v}}}
 }
 
-// histogramMetric of values whose unit is scale in that of the metric.
+// histogramMetric returns a histogram. scale converts its values to the metric's unit.
 func histogramMetric(name, help string, counts host.HistogramCounts, scale float64, buckets [2]int) Metric {
 	return Metric{Name: name, Help: help, Kind: MetricHistogram, Buckets: buckets, Samples: []Sample{{Histogram: &counts, Scale: scale}}}
 }

@@ -6,18 +6,18 @@ import (
 	"millrace/node/host"
 )
 
-// phase is a part of a request's way.
+// phase is a stage of request processing.
 type phase uint8
 
 const (
-	phaseQueue     phase = iota // arrived, and not yet begun; a produce: checked, and on its way into an entry
-	phaseHandle                 // worked on
-	phaseWait                   // for something else: new records, other members of a group, the log
-	phaseSync                   // a produce: until it is durable here
-	phaseReplicate              // and on a majority, beyond that
-	phaseApply                  // and visible
-	phaseResponse               // until the answer is ready, those before it on the connection included
-	phaseSend                   // until the kernel has taken the answer
+	phaseQueue     phase = iota // received but not started; for Produce, until it is proposed
+	phaseHandle                 // running
+	phaseWait                   // blocked on new records, other group members or the log
+	phaseSync                   // Produce: until it is durable locally
+	phaseReplicate              // Produce: then until it is durable on a majority
+	phaseApply                  // Produce: then until it is visible
+	phaseResponse               // until the response is ready, including earlier ones of the connection
+	phaseSend                   // until the kernel has taken the response
 	phases
 )
 
@@ -27,9 +27,9 @@ var phaseNames = [phases]string{"queue", "handle", "wait", "sync", "replicate", 
 type apiMetrics struct {
 	name     string
 	requests *host.Counter
-	latency  *host.Histogram         // nanoseconds from the whole request to its answer being ready
+	latency  *host.Histogram         // nanoseconds from receiving the request to the finished response
 	phases   [phases]*host.Histogram // nil: the API has no such phase
-	// weight is what large answers of the API took in memory lately.
+	// weight is the recent memory size of the API's large responses.
 	weight *host.Counter
 }
 
@@ -46,7 +46,7 @@ func (m *counters) api(name string, staged bool) *apiMetrics {
 	return n
 }
 
-// observe counts a call whose answer is ready.
+// observe records a request whose response is ready.
 func (n *apiMetrics) observe(c *Request) {
 	n.requests.Add(1)
 	n.latency.Observe(int64(c.ready.Sub(c.Arrived)))
@@ -59,8 +59,8 @@ func (n *apiMetrics) observe(c *Request) {
 	n.phases[phaseHandle].Observe(int64(c.ready.Sub(c.begun) - c.Waited))
 }
 
-// observeStages counts the way of a request through the log. A stage that it did not come to, or that was over before the
-// one in front of it, took no time; what was refused took all of it to be answered.
+// observeStages records the phases of a staged request. A phase that was not reached, or that ended before its predecessor, takes
+// no time. A rejected request spends all its time in phaseResponse.
 func (n *apiMetrics) observeStages(c *Request) {
 	at, t := c.Arrived, c.Times
 	for _, s := range [...]struct {
@@ -76,7 +76,7 @@ func (n *apiMetrics) observeStages(c *Request) {
 	n.phases[phaseResponse].Observe(int64(max(c.ready.Sub(at), 0)))
 }
 
-// weigh notes what an answer takes in memory. A smaller one than before makes the note smaller only bit by bit.
+// weigh records the memory size of a response. The estimate rises at once and decays slowly.
 func (n *apiMetrics) weigh(parts []host.Part) {
 	size := server.InMemory(parts)
 	switch was := n.weight.Load(); {
@@ -87,10 +87,10 @@ func (n *apiMetrics) weigh(parts []host.Part) {
 	}
 }
 
-// leastWeight is what is not worth a note.
+// leastWeight is the size below which the estimate stops decaying.
 const leastWeight = 4 << 10
 
-// sent counts a call whose answer has left.
+// sent records a request whose response was sent.
 func (n *apiMetrics) sent(c *Request) {
 	n.phases[phaseSend].Observe(int64(c.Now().Sub(c.ready)))
 }

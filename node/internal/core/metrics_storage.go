@@ -6,7 +6,7 @@ import (
 	"millrace/node/store"
 )
 
-// storageMetrics are what the write-ahead log, the checkpoints, the partitions and the disk tell.
+// storageMetrics cover the WAL, checkpoints, partitions and disk space.
 func storageMetrics(set *store.Set, o *store.Overview) []Metric {
 	wal := set.WAL()
 	pressure, space, n := wal.Pressure(), set.Space(), set.Numbers()
@@ -46,7 +46,7 @@ func diskMetrics(disk host.Disk) []Metric {
 	return []Metric{free, total}
 }
 
-// memoryMetrics are what is held in memory, and the bounds of that.
+// memoryMetrics cover memory use and its limits.
 func memoryMetrics(set *store.Set, server *server.Server, buffers *host.Pool) []Metric {
 	m := set.Memory()
 	uses := []struct {

@@ -8,14 +8,14 @@ import (
 	"millrace/node/host"
 )
 
-// ProducerIDs gives out producer ids from blocks that the catalog reserves for this broker. What is left of a block is
-// given up when the node stops: ids are never used twice.
+// ProducerIDs allocates producer ids from blocks that the catalog reserves for this broker. The rest of a block is discarded at
+// shutdown, so an id is never reused.
 type ProducerIDs struct {
 	broker   *Broker
 	requests *host.Queue[*host.Future[ProducerID]]
 }
 
-// ProducerID is an id, or why there is none.
+// ProducerID is an allocated id or an error.
 type ProducerID struct {
 	ID    int64
 	Error wire.ErrorCode
@@ -51,7 +51,7 @@ func (p *ProducerIDs) run() {
 	}
 }
 
-// Wait is take for who has no call.
+// Wait is Take for callers without a request.
 func (p *ProducerIDs) Wait(most time.Duration) ProducerID {
 	b := p.broker
 	f := host.NewFuture[ProducerID](b.Host.Tasks)
@@ -63,7 +63,7 @@ func (p *ProducerIDs) Wait(most time.Duration) ProducerID {
 	return ProducerID{ID: -1, Error: wire.ErrCoordinatorNotAvailable}
 }
 
-// Take waits for an id until the deadline, or as long as the call lives.
+// Take waits for an id until the deadline or until the request is closing.
 func (p *ProducerIDs) Take(c *Request, deadline host.Instant) ProducerID {
 	f := host.NewFuture[ProducerID](c.Broker.Host.Tasks)
 	if !p.requests.Put(f) {

@@ -10,8 +10,7 @@ import (
 	"millrace/node/host"
 )
 
-// properties merges the properties with what Config says itself, which wins, and fills Config from properties where it
-// says nothing.
+// properties merges Config with its properties in both directions. Fields of Config take precedence.
 func (c *Config) properties(h host.Host) (config.Map, error) {
 	known, unknown, err := config.CheckProperties(c.Properties)
 	if err != nil {
@@ -95,7 +94,7 @@ func (c *Config) takeVoters(known map[string]string) error {
 	return nil
 }
 
-// warnIgnored says, once, which properties are ignored.
+// warnIgnored logs the properties that are ignored.
 func warnIgnored(h host.Host, names []string) {
 	var security, kafkas, others []string
 	for _, name := range names {

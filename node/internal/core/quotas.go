@@ -11,21 +11,21 @@ import (
 	"millrace/node/store"
 )
 
-// Quotas keeps clients to their quotas. One task has the book of what they use; as long as there are no quotas nobody asks it.
+// Quotas enforces client quotas. One task owns the usage accounts; it is not consulted while no quota applies.
 type Quotas struct {
 	host   host.Host
 	set    *store.Set
 	visits *host.Queue[visit]
 
-	// accounts is how many clients have one; paused counts those that were paused, by kind and by level of the entity.
+	// accounts is the number of usage accounts; paused counts throttles by quota and entity level.
 	accounts *host.Counter
 	paused   [quota.Kinds][quota.Levels]pauses
 }
 
-// pauses are how often somebody was paused, and for how long, in nanoseconds.
+// pauses counts throttles and their total time in nanoseconds.
 type pauses struct{ times, time *host.Counter }
 
-// visit is a question to the book. It runs in the book's task.
+// visit is an operation on the accounts. It runs in the quota task.
 type visit struct {
 	limit  quota.Limit
 	ask    func(book *quota.Book, now host.Instant) verdict
@@ -87,19 +87,19 @@ func (q *Quotas) run(book *quota.Book) {
 	}
 }
 
-// throttleLogInterval is the time between two lines in the log about paused clients.
+// throttleLogInterval is the minimum time between two log lines about throttled clients.
 const throttleLogInterval = time.Minute
 
-// visit waits for the book. It answers at once, since its task waits for nothing.
+// visit runs an operation in the quota task. The wait is short, since that task never blocks.
 func (q *Quotas) visit(l quota.Limit, ask func(*quota.Book, host.Instant) verdict) verdict {
 	f := host.NewFuture[verdict](q.host.Tasks)
 	if !q.visits.Put(visit{limit: l, ask: ask, answer: f}) {
-		return verdict{passes: true} // the node stops
+		return verdict{passes: true} // shutting down
 	}
 	return f.Get()
 }
 
-// ask charges an amount and returns the pause for it. With refusable, an amount that does not pass is not charged.
+// ask charges an amount and returns the throttle time. With refusable, an amount over the quota is not charged.
 func (q *Quotas) ask(l quota.Limit, amount float64, refusable bool) verdict {
 	return q.visit(l, func(book *quota.Book, now host.Instant) (v verdict) {
 		if !refusable {
@@ -110,7 +110,7 @@ func (q *Quotas) ask(l quota.Limit, amount float64, refusable bool) verdict {
 	})
 }
 
-// hold says for how long a new connection from an address is held before it is closed, for connection_creation_rate.
+// hold returns how long a new connection that exceeds connection_creation_rate is held before it is closed.
 func (q *Quotas) hold(remote string) time.Duration {
 	l, ok := quota.FindAddress(q.set.Catalog().Quotas, access.HostOf(remote))
 	if !ok {
@@ -128,7 +128,7 @@ func (q *Quotas) fetchSize(l quota.Limit) int64 {
 	return int64(min(max(v.size, 1), math.MaxInt32))
 }
 
-// metrics tell who is paused by the kind of entry, and never by name.
+// metrics reports throttling by entity type, never by name.
 func (q *Quotas) metrics() []Metric {
 	times := Metric{Name: "millrace_throttled_total", Kind: MetricCounter,
 		Help: "Answers and connections that were throttled for a quota, by the quota and by the kind of entry that sets it."}

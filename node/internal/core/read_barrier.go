@@ -8,7 +8,7 @@ import (
 	"millrace/node/shard"
 )
 
-// ReadBarrier are the questions of one request to shards how far they are, one for each shard.
+// ReadBarrier holds the ReadIndex requests of one client request, one for each shard.
 type ReadBarrier []shardRead
 
 type shardRead struct {
@@ -16,7 +16,7 @@ type shardRead struct {
 	pending *shard.Pending
 }
 
-// Add has a shard confirm that it has applied what is committed now.
+// Add starts a ReadIndex on a shard, unless the barrier already has one.
 func (c *ReadBarrier) Add(s *shard.Shard) *shard.Pending {
 	i := slices.IndexFunc(*c, func(c shardRead) bool { return c.shard == s })
 	if i < 0 {
@@ -26,7 +26,7 @@ func (c *ReadBarrier) Add(s *shard.Shard) *shard.Pending {
 	return (*c)[i].pending
 }
 
-// Passed says that the shard was asked and has applied everything since.
+// Passed reports whether the shard's ReadIndex has succeeded.
 func (c ReadBarrier) Passed(s *shard.Shard) bool {
 	for i := range c {
 		if c[i].shard == s {
@@ -37,8 +37,8 @@ func (c ReadBarrier) Passed(s *shard.Shard) bool {
 	return false
 }
 
-// AwaitBarrier waits until every shard that was asked has applied what was committed at the time, or until the deadline. A
-// leader that was deposed and does not know it yet is found out by that.
+// AwaitBarrier waits until every shard has applied what was committed when it was added, or until the deadline. A deposed leader
+// does not pass.
 func (c *Request) AwaitBarrier(asked ReadBarrier, deadline host.Instant) {
 	for i := range asked {
 		Await(c, asked[i].pending, deadline)

@@ -10,31 +10,32 @@ import (
 
 // Clients of an isolated broker.
 //
-// A broker cannot tell whether the others are dead or only cut off from it, and clients keep asking the broker that they are connected
-// to. So a connection that gets nothing more here is sent to the others, which may have a majority:
+// A broker cannot distinguish a network partition from the failure of all others, and clients keep using the broker that they are
+// connected to. A connection that makes no progress is therefore redirected to the others, which may have a quorum:
 //
-//	Produce                                    is refused; Metadata then names an unreachable replica instead of the stand-in, and closes
+//	Produce                                    is rejected; Metadata then names an unreachable replica instead of the stand-in, and closes
 //	Fetch that stays at the stand-in's end     the same
 //	Metadata, FindCoordinator, InitProducerId  when they keep failing, the connection closes after the response
 //
-// A connection that still reads records from a stand-in is left alone.
+// A connection that still receives records from a stand-in is not redirected.
 
 const (
-	// StallTimeout is how long a connection gets nothing before it is sent elsewhere.
+	// StallTimeout is how long a connection makes no progress before it is redirected.
 	StallTimeout = time.Second
-	// redirectFor is how long that waits for a Metadata request. On its next connection the client can read the stand-in again.
+	// redirectFor is how long a redirection waits for a Metadata request. On its next connection the client can read the stand-in
+	// again.
 	redirectFor = 5 * time.Second
 )
 
-// Redirection is that state of a connection. It belongs to the write task.
+// Redirection is the redirection state of a connection. It belongs to the write task.
 type Redirection struct {
-	// since is when it began to get nothing, last when that was last seen.
+	// since is the start of the stall, last its latest observation.
 	since, last host.Instant
 	// until is the end of the redirection.
 	until host.Instant
 }
 
-// Stalled notes a request that got nothing, and reports whether that has lasted.
+// Stalled records a request without progress, and reports whether the stall has lasted for StallTimeout.
 func (s *Redirection) Stalled(now host.Instant) bool {
 	if s.since == 0 || now.Sub(s.last) > time.Minute {
 		s.since = now
@@ -46,7 +47,8 @@ func (s *Redirection) Stalled(now host.Instant) bool {
 // Begin makes Metadata name other brokers than this one.
 func (s *Redirection) Begin(now host.Instant) { s.since, s.until = 0, now.Add(redirectFor) }
 
-// RedirectTarget is the replica that a redirected connection is told of; -1 when it is not redirected, or there is none to try.
+// RedirectTarget returns the replica to advertise to a redirected connection, or -1 if it is not redirected or there is none to
+// try.
 func (c *Request) RedirectTarget(image *catalog.Image, present, replicas []int32) int32 {
 	if c.Client == nil || c.Client.Redirection.until == 0 || c.Now() >= c.Client.Redirection.until {
 		return -1
@@ -62,7 +64,8 @@ func (c *Request) RedirectTarget(image *catalog.Image, present, replicas []int32
 	return others[c.Broker.Host.Random.Uint64("redirect")%uint64(len(others))]
 }
 
-// NoteUnavailable notes a request that any broker could serve and this one cannot. Without a majority the connection ends after a while.
+// NoteUnavailable records a request that any broker could serve but this one cannot. Without a quorum the connection is closed
+// after StallTimeout.
 func (c *Request) NoteUnavailable() {
 	if c.Client != nil && !c.Broker.Cluster.HasQuorum() && c.Client.Redirection.Stalled(c.Now()) {
 		c.CloseAfterResponse = true

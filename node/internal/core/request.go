@@ -10,31 +10,30 @@ import (
 	"millrace/node/shard"
 )
 
-// Request is one request on its way: decoded, handled, answered. It belongs to the connection's write task once the
-// read task has queued it.
+// Request is the context of one client request. It belongs to the connection's write task once the read task has queued it.
 type Request struct {
 	server.Request
 	Broker  *Broker
 	route   *Route
 	Client  *Client
 	message wire.Message
-	// Principal is who the client was when the request came.
+	// Principal is the client's identity when the request arrived.
 	Principal *access.Who
-	// internal marks what the program that runs the broker does by itself: see InternalRequest.
+	// internal marks a request of the embedding program; see InternalRequest.
 	internal bool
-	// ClientID is what the client calls itself in the request header; "" when it is null.
+	// ClientID is the client id of the request header, or "" for null.
 	ClientID string
-	// Waiter is the write task's. It is woken when the call is ending; wakes may come without reason.
+	// Waiter is the write task's waiter. It is woken when the request is closing, and may be woken spuriously.
 	Waiter host.Waiter
-	// finish is what the second stage of a staged route does; nil for the others.
+	// finish is the second stage of a staged route, nil for other routes.
 	finish func() wire.Message
-	// CloseWithoutResponse makes the connection close instead of answering, last after the answer.
+	// CloseWithoutResponse and CloseAfterResponse make the connection close instead of or after the response.
 	CloseWithoutResponse, CloseAfterResponse bool
-	// pins are released after the answer was sent. Its parts refer to them.
+	// pins hold the memory that the response refers to, until it is sent.
 	pins []releaser
 
-	// begun is when the write task came to the call, ready when its answer was. waited is the time between the two in which
-	// it waited for something else, times when what it put into the log came how far.
+	// begun is when the write task started the request, ready when the response was complete. Waited is the time spent blocked.
+	// Times are the stages of the request's log write.
 	begun, ready host.Instant
 	Waited       time.Duration
 	waitDepth    int
@@ -47,16 +46,17 @@ func (b *Broker) InternalRequest() *Request { return &Request{Broker: b, interna
 
 type releaser interface{ Release() }
 
-// Now is the monotonic clock of the node.
+// Now returns the monotonic time.
 func (c *Request) Now() host.Instant { return c.Broker.Host.Clock.Now() }
 
-// Closing reports that the client has gone or the node is stopping: who waits should answer with what there is.
+// Closing reports whether the client has disconnected or the broker is stopping. A waiting handler should then respond with what
+// it has.
 func (c *Request) Closing() bool { return c.Connection.Closing() }
 
-// Pin keeps what the answer refers to until it has been sent.
+// Pin keeps memory that the response refers to until it has been sent.
 func (c *Request) Pin(pin releaser) { c.pins = append(c.pins, pin) }
 
-// ReleaseFrame gives the request's frame back before a long wait. Byte fields of the message must not be used afterwards.
+// ReleaseFrame frees the request's frame before a long wait. Byte fields of the message must not be used afterwards.
 func (c *Request) ReleaseFrame() {
 	if c.Frame != nil {
 		c.Frame.Release()
@@ -64,17 +64,18 @@ func (c *Request) ReleaseFrame() {
 	}
 }
 
-// Await waits for a future in the write task. It returns false at the deadline, or when the call is ending.
+// Await waits for a future in the write task. It returns false at the deadline or when the request is closing.
 func Await[T any](c *Request, f *host.Future[T], deadline host.Instant) (T, bool) {
 	return waitFor(c, f, deadline, c.Closing)
 }
 
-// AwaitOutcome is await that goes on when the call is ending: for what will come soon and whose outcome the client needs.
+// AwaitOutcome is Await, but keeps waiting when the request is closing. Use it for short operations whose outcome the client
+// needs.
 func AwaitOutcome[T any](c *Request, f *host.Future[T], deadline host.Instant) (T, bool) {
 	return waitFor(c, f, deadline, never)
 }
 
-// waitFor waits for a future with the write task's waiter, until the deadline or until declareLost says so after a wake.
+// waitFor waits for a future with the write task's waiter, until the deadline or until giveUp returns true after a wake.
 func waitFor[T any](c *Request, f *host.Future[T], deadline host.Instant, giveUp func() bool) (T, bool) {
 	if v, ok := f.Try(); ok {
 		return v, true
@@ -91,8 +92,8 @@ func waitFor[T any](c *Request, f *host.Future[T], deadline host.Instant, giveUp
 // never gives up before the deadline.
 func never() bool { return false }
 
-// waitUntil waits until done says so. It returns false at the deadline, or when declareLost says so after a wake. The caller
-// watches whatever done looks at.
+// WaitUntil waits until done returns true. It returns false at the deadline, or when giveUp returns true after a wake. The caller
+// must make w watch everything that done reads.
 func waitUntil(w host.Waiter, deadline host.Instant, giveUp, done func() bool) bool {
 	for !done() {
 		if giveUp() || !w.WaitUntil(deadline) {
@@ -102,7 +103,7 @@ func waitUntil(w host.Waiter, deadline host.Instant, giveUp, done func() bool) b
 	return true
 }
 
-// BeginWait and EndWait enclose everything in which a handler blocks on other tasks, the disk's sync or other nodes, so that
+// BeginWait and EndWait enclose every section in which a handler blocks on other tasks, an fsync or other brokers, so that
 // request_percentage and the metrics do not count it as work. Waits may nest.
 //
 //	defer c.EndWait(c.BeginWait())
@@ -111,6 +112,7 @@ func (c *Request) BeginWait() host.Instant {
 	return c.Now()
 }
 
+// EndWait ends the wait that BeginWait began.
 func (c *Request) EndWait(began host.Instant) {
 	if c.waitDepth--; c.waitDepth == 0 {
 		c.Waited += c.Now().Sub(began)
@@ -123,7 +125,7 @@ func (c *Request) Blocked(f func()) {
 	f()
 }
 
-// Finish answers the call. It runs in the write task.
+// Finish runs the handler and encodes the response, in the write task.
 func (c *Request) Finish(w host.Waiter) server.Response {
 	c.Waiter, c.begun = w, c.Now()
 	var answer wire.Message
@@ -139,7 +141,7 @@ func (c *Request) Finish(w host.Waiter) server.Response {
 		return server.Response{Close: c.CloseWithoutResponse, Throttle: rest}
 	}
 	parts, err := wire.EncodeResponse(c.Client.scratch[:0], c.Version, c.Correlation, answer)
-	if err != nil { // an answer that the protocol cannot say: too long a string
+	if err != nil { // a string is too long for the protocol
 		c.Broker.Host.Log.Error("answer cannot be encoded", "api", c.route.API.Name, "error", err)
 		return server.Response{Close: true}
 	}
@@ -147,8 +149,8 @@ func (c *Request) Finish(w host.Waiter) server.Response {
 	return server.Response{Parts: parts, Throttle: rest, Close: c.CloseAfterResponse}
 }
 
-// Weight is about what the answer will take in memory: as much as large ones of the API took lately. Fetches, which may wait
-// for long, charge what they find when they find it.
+// Weight estimates the memory of the response from the API's recent large responses. Fetches can wait for long, so they reserve
+// memory only when they read.
 func (c *Request) Weight() int64 {
 	if c.route.API.Key == wire.KeyFetch {
 		return 0
@@ -156,10 +158,10 @@ func (c *Request) Weight() int64 {
 	return c.route.metrics.weight.Load()
 }
 
-// Drop gives the call up.
+// Drop abandons the request.
 func (c *Request) Drop() {}
 
-// Done releases what the answer refers to, and the frame.
+// Done releases the pins and the frame.
 func (c *Request) Done() {
 	if c.ready != 0 {
 		c.route.metrics.sent(c)

@@ -8,12 +8,12 @@ import (
 	"millrace/node/access"
 )
 
-// Requirements says what a client must be allowed to do, so that an API does all that it can. A right on a kind of resource is
-// needed for each resource of that kind that the request names, makes or asks about; one on the cluster for the request
-// as a whole. Its zero value is no declaration, and the broker does not start with it.
+// Requirements declares the permissions that a client needs for the full function of an API. A permission on a resource type is
+// needed for each such resource that the request names, creates or queries; one on the cluster, for the whole request. The zero
+// value is undeclared and fails the start.
 type Requirements struct {
 	declared bool
-	all      [][]requirement // one of each list is enough
+	all      [][]requirement // one of each inner list is required
 }
 
 type requirement struct {
@@ -21,26 +21,26 @@ type requirement struct {
 	to access.Operation
 }
 
-// NoRequirements is for APIs that answer everybody.
+// NoRequirements is for APIs that every client may use.
 var NoRequirements = Requirements{declared: true}
 
-// Needs declares a right.
+// Needs declares a required permission.
 func Needs(on access.Resource, to access.Operation) Requirements {
 	return NoRequirements.And(on, to)
 }
 
-// NeedsOnConfigs declares a right on whatever it is whose configs the request names. Brokers are the cluster.
+// NeedsOnConfigs declares a permission on the resources whose configs the request names. Brokers count as the cluster.
 func NeedsOnConfigs(to access.Operation) Requirements {
 	return Needs(access.Topic, to).And(access.Group, to).And(access.Cluster, to)
 }
 
-// And adds a right that is needed besides.
+// And adds another required permission.
 func (r Requirements) And(on access.Resource, to access.Operation) Requirements {
 	r.all = append(r.all[:len(r.all):len(r.all)], []requirement{{on, to}})
 	return r
 }
 
-// Or adds a right that can take the place of the last.
+// Or adds an alternative to the last permission.
 func (r Requirements) Or(on access.Resource, to access.Operation) Requirements {
 	last := len(r.all) - 1
 	either := r.all[last]

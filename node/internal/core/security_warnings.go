@@ -8,14 +8,14 @@ import (
 	"millrace/node/config"
 )
 
-// Risk is something that the configuration leaves open to others than the operator may think. It is told at each start.
+// Risk is a security warning about the configuration. It is reported at every start.
 type Risk struct {
-	// Listener is where it comes from, "" when it is all of them; Listen is its address.
+	// Listener names the affected listener, or is "" if the warning is not about one. Listen is its address.
 	Listener, Listen string
 	Message          string
 }
 
-// Risks are what strangers, and clients, can do by the configuration.
+// Risks returns the security warnings for the broker's configuration.
 func (b *Broker) Risks() []Risk {
 	c := b.Config
 	c.Listeners = b.Listeners()
@@ -64,7 +64,7 @@ func (c *Config) authenticatesOn(l Listener) bool {
 // authenticates reports whether clients of any listener must.
 func (c *Config) authenticates() bool { return slices.ContainsFunc(c.Listeners, c.authenticatesOn) }
 
-// peersBypassAuthentication reports whether a program could get as a broker what clients must authenticate for.
+// peersBypassAuthentication reports whether a program could avoid client authentication by connecting as a broker.
 func (c *Config) peersBypassAuthentication() bool {
 	return len(c.Secret) == 0 && c.PeerTransport == nil && c.authenticates()
 }

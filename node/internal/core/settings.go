@@ -19,23 +19,22 @@ import (
 	"millrace/wal"
 )
 
-// Settings are what is configured for this node: by the program that runs it, by its properties, and, in an image of the
-// catalog, dynamically.
+// Settings combines the broker's Config, its properties and the dynamic configs of a catalog image.
 type Settings struct {
 	Config Config
 	Static config.Map // from the command line and the properties file
-	// opened is the data directory; nil before it is open, and in tests that make a cluster up.
+	// opened is the open data directory; nil before that, and in unit tests.
 	opened *store.Set
 
-	// BrokerResource and ClusterResource find the dynamic configs of this broker and of all.
+	// BrokerResource and ClusterResource are the keys of the dynamic configs of this broker and of all brokers.
 	BrokerResource, ClusterResource ordered.String
-	// Rules decide what clients may do; nil without an authorizer, which lets everybody do everything.
+	// Rules configure the authorizer. Nil means that there is none, and everything is allowed.
 	Rules *access.Rules
 	// FetchMaxBytes is fetch.max.bytes.
 	FetchMaxBytes int64
 	// Budgets are the defaults that follow from Config.Memory.
 	Budgets MemoryBudgets
-	// rackAware says that consumers are sent to replicas in their rack.
+	// rackAware is set if consumers are sent to replicas in their rack.
 	rackAware bool
 }
 
@@ -50,7 +49,7 @@ func newSettings(c Config, static config.Map) *Settings {
 	}
 }
 
-// Layers are the settings that are in force for this broker.
+// Layers returns the configs in effect for this broker.
 func (s *Settings) Layers(image *catalog.Image) config.Layers {
 	return config.Layers{
 		Broker:  image.Configs(catalog.ResourceBroker, strconv.Itoa(int(s.Config.NodeID))),
@@ -69,12 +68,12 @@ func (s *Settings) Reconfigured(before, after *catalog.Image) bool {
 	return differs(s.BrokerResource) || differs(s.ClusterResource)
 }
 
-// TopicConfig computes what is in force for a topic.
+// TopicConfig computes the effective config of a topic.
 func (s *Settings) TopicConfig(image *catalog.Image, t *catalog.Topic) config.Topic {
 	return s.Layers(image).Topic(t.Configs)
 }
 
-// StoreOptions are those of the data directory, but for the calls of other nodes.
+// StoreOptions returns the options of the data directory, without the handler of peer calls.
 func (s *Settings) StoreOptions() store.Options {
 	c, static := s.Config, config.Layers{Static: s.Static}
 	files := shareFiles(c.Files)
@@ -116,7 +115,7 @@ func (s *Settings) StoreOptions() store.Options {
 	return o
 }
 
-// cleaning is what is configured for compaction.
+// cleaning returns the compaction settings.
 func (s *Settings) cleaning(image *catalog.Image) store.Cleaning {
 	l := s.Layers(image)
 	c := store.Cleaning{Every: s.Config.CleanInterval, Memory: s.Config.CleanMemory, Threads: int(l.Int("log.cleaner.threads"))}
@@ -138,7 +137,7 @@ func (s *Settings) cleaning(image *catalog.Image) store.Cleaning {
 	return c
 }
 
-// ShardSettings tells the shards what a topic's configuration says about its partitions.
+// ShardSettings converts a topic's config to the settings of its partitions.
 func (s *Settings) ShardSettings(image *catalog.Image, t *catalog.Topic) shard.Settings {
 	c := s.TopicConfig(image, t)
 	out := shard.Settings{
@@ -158,7 +157,7 @@ func (s *Settings) ShardSettings(image *catalog.Image, t *catalog.Topic) shard.S
 	return out
 }
 
-// defaultConnections is the default of max.connections here: Kafka's is none.
+// defaultConnections is the default of max.connections. Kafka has no limit by default.
 const defaultConnections = 100_000
 
 func (b *Broker) serverOptions() server.Options {
@@ -183,12 +182,12 @@ func (b *Broker) serverOptions() server.Options {
 	return o
 }
 
-// connectionLimits says how many connections are let in at this moment.
+// connectionLimits returns the connection limits that are currently in effect.
 func (s *Settings) connectionLimits(image *catalog.Image) server.Bounds {
 	l, o := s.Layers(image), s.Config.Server
 	bounds := server.Bounds{MaxConnections: cmp.Or(max(o.MaxConnections, 0), defaultConnections), MaxPerAddress: math.MaxInt}
 	if l.Set("max.connections") {
-		bounds.MaxConnections = int(max(l.Int("max.connections"), 1)) // who may change it must get in
+		bounds.MaxConnections = int(max(l.Int("max.connections"), 1)) // an administrator must be able to connect and raise it
 	}
 	if o.MaxPerAddress > 0 {
 		bounds.MaxPerAddress = o.MaxPerAddress

@@ -6,11 +6,11 @@ import (
 	"millrace/net/wire"
 )
 
-// stepDownTime bounds how long a node that stops waits for others to take over what it leads.
+// stepDownTime limits how long a stopping broker waits for its leaderships to transfer.
 const stepDownTime = 5 * time.Second
 
-// Who still comes to a node that leads no more is told where to go, which is quicker than finding out that it is gone:
-// redirectPause has to pass without anybody, and the node stops after redirectTime in any case.
+// After stepping down, a broker keeps redirecting clients, which is faster than letting them discover that it is gone. It stops
+// after redirectPause without a redirect, and after redirectTime at the latest.
 const (
 	redirectPause = 200 * time.Millisecond
 	redirectTime  = time.Second
@@ -25,11 +25,7 @@ func (b *Broker) redirect() {
 	}
 }
 
-// Stop ends the node in order, and returns when everything is closed.
-//
-//  1. Leadership goes to other nodes. Requests are still answered, so that clients hear from this node where to go.
-//  2. New connections and requests are refused, and those in flight are answered.
-//  3. A last checkpoint is taken.
+// Stop transfers leadership, redirects clients, and then calls Close.
 func (b *Broker) Stop() error {
 	if _, failed := b.Store.Failed().Try(); !failed && !b.Standalone() {
 		b.Store.StepDown(b.Host.Clock.Now().Add(stepDownTime))
@@ -38,7 +34,7 @@ func (b *Broker) Stop() error {
 	return b.Close()
 }
 
-// Close is Stop without step 1, for when the whole cluster ends.
+// Close completes the requests in flight, stops the features, takes a final checkpoint and closes the data directory.
 func (b *Broker) Close() error {
 	eachRefresher(b.Config.Listeners, KeyRefresher.Stop) // first, since connections may wait for keys
 	b.Server.Stop(b.Host.Clock.Now().Add(10 * time.Second))

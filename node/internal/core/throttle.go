@@ -10,16 +10,16 @@ import (
 	"millrace/node/quota"
 )
 
-// throttling is what the quotas say about a call.
+// throttling is the quota state of a request.
 type throttling struct {
-	// pause is how long the client is told to pause; rest how long the connection takes nothing after the answer. They differ
-	// for a produce, whose pause began when it was read.
+	// pause is the throttle time in the response; rest is how long the connection is muted after the response. They differ for
+	// Produce, which is muted from the moment it is read.
 	pause, rest time.Duration
-	// worked is the time that the read task has spent on the call, without its waits.
+	// worked is the time that the read task spent on the request, excluding waits.
 	worked time.Duration
 }
 
-// limit finds the quota that holds for the call.
+// limit returns the quota that applies to the request.
 func (q *Quotas) limit(c *Request, kind quota.Kind) (quota.Limit, bool) {
 	if c.internal {
 		return quota.Limit{}, false
@@ -31,7 +31,7 @@ func (q *Quotas) limit(c *Request, kind quota.Kind) (quota.Limit, bool) {
 	return quota.Find(table, kind, strings.TrimPrefix(c.Principal.User(), "User:"), c.ClientID)
 }
 
-// begin runs the first stage of a staged route, and takes its time when a quota asks for it.
+// begin runs the first stage of a staged route, and times it if a request quota applies.
 func (q *Quotas) begin(c *Request) {
 	if _, timed := q.limit(c, quota.Request); timed {
 		began := c.Now()
@@ -40,8 +40,7 @@ func (q *Quotas) begin(c *Request) {
 	c.finish = c.route.begin(c, c.message)
 }
 
-// ChargeProduce charges a produce when it is read, and pauses the connection at once. What the client has sent behind it
-// waits.
+// ChargeProduce charges a produce request when it is read and mutes the connection at once, which delays pipelined requests.
 func (q *Quotas) ChargeProduce(c *Request) {
 	if l, ok := q.limit(c, quota.Produce); ok {
 		defer c.EndWait(c.BeginWait())
@@ -50,7 +49,7 @@ func (q *Quotas) ChargeProduce(c *Request) {
 	}
 }
 
-// MaxFetchBytes is how many bytes a fetch may answer.
+// MaxFetchBytes returns the most bytes that the quota allows in one Fetch response.
 func (q *Quotas) MaxFetchBytes(c *Request) int64 {
 	if l, ok := q.limit(c, quota.Fetch); ok {
 		defer c.EndWait(c.BeginWait())
@@ -59,7 +58,7 @@ func (q *Quotas) MaxFetchBytes(c *Request) int64 {
 	return math.MaxInt64
 }
 
-// AdmitFetch charges records that were found. When they are too many for now it charges nothing, and they are not to be sent.
+// AdmitFetch charges fetched records. If they exceed the quota, it charges nothing and returns false: they must not be sent.
 func (q *Quotas) AdmitFetch(c *Request, bytes int64) bool {
 	l, ok := q.limit(c, quota.Fetch)
 	if !ok || bytes == 0 {
@@ -78,13 +77,13 @@ func (q *Quotas) AdmitFetch(c *Request, bytes int64) bool {
 	return v.passes
 }
 
-// throttle pauses the client with the answer.
+// throttle throttles the client from the response on.
 func (t *throttling) throttle(pause time.Duration) {
 	t.pause, t.rest = max(t.pause, pause), max(t.rest, pause)
 }
 
-// finishRequest charges the time that the call took, puts the pause into the answer, and returns how long the connection rests.
-// Answers that cannot tell a pause are exempt; a produce without an answer is not.
+// finishRequest charges the request's time, sets the throttle time of the response, and returns how long to mute the connection.
+// Responses without a throttle field are exempt; a produce request with acks=0 is not.
 func (q *Quotas) finishRequest(c *Request, answer wire.Message) time.Duration {
 	told, tells := answer.(wire.Throttled)
 	if tells || answer == nil {
@@ -102,8 +101,8 @@ func (q *Quotas) finishRequest(c *Request, answer wire.Message) time.Duration {
 	return c.throttling.rest
 }
 
-// AdmitMutation charges partitions that the call makes or deletes, or refuses it. Clients know the error for that from a version
-// on; for older ones the change is made, and they pause afterwards.
+// AdmitMutation charges created or deleted partitions, or rejects the change. Versions before strictFrom lack the error code, so
+// their change is made and the client is throttled afterwards.
 func (q *Quotas) AdmitMutation(c *Request, partitions int, strictFrom int16) bool {
 	l, ok := q.limit(c, quota.Mutation)
 	if !ok || partitions <= 0 {

@@ -14,17 +14,17 @@ import (
 	"millrace/node/store"
 )
 
-// Names of topics that coordinators keep their state in.
+// The internal topics of the coordinators.
 const (
 	OffsetsTopic      = "__consumer_offsets"
 	TransactionsTopic = "__transaction_state"
 	ShareTopic        = "__share_group_state"
 )
 
-// maxTopicNameLength is Kafka's bound: with partition and suffix, the name must fit into a file name.
+// maxTopicNameLength is Kafka's limit: with partition and suffix, the name must fit in a file name.
 const maxTopicNameLength = 249
 
-// TopicNameError says why a name cannot be a topic's, "" when it can.
+// TopicNameError returns why a topic name is invalid, or "".
 func TopicNameError(name string) string {
 	switch {
 	case name == "":
@@ -43,20 +43,20 @@ func TopicNameError(name string) string {
 	return ""
 }
 
-// ChangeDeadline is until when a change of the catalog is waited for, given the client's timeout. A commit takes
-// milliseconds; a shorter timeout would only make the outcome unknown.
+// ChangeDeadline returns the deadline for a metadata change, given the client's timeout. A commit takes milliseconds; a timeout
+// below the minimum would only leave the outcome unknown.
 func (c *Request) ChangeDeadline(timeoutMs int32) host.Instant {
 	return c.Now().Add(max(time.Duration(timeoutMs)*time.Millisecond, 5*time.Second))
 }
 
-// Topics makes topics.
+// Topics creates topics.
 type Topics struct {
 	host     host.Host
 	set      *store.Set
 	settings *Settings
 }
 
-// NewID draws an id for a topic. If the source fails it is zero, which the catalog refuses.
+// NewID generates a random id. If the random source fails, it returns zero, which the catalog rejects.
 func (m *Topics) NewID() (id catalog.ID) {
 	if _, err := io.ReadFull(m.host.Secure, id[:]); err != nil {
 		m.host.Log.Error("draw a topic id", "error", err)
@@ -65,13 +65,13 @@ func (m *Topics) NewID() (id catalog.ID) {
 	return id
 }
 
-// nodes is how many brokers there are, those included that have yet to register.
+// nodes returns the number of brokers, including founders that have not registered yet.
 func (s *Settings) nodes(image *catalog.Image) int {
 	return max(len(s.Config.Peers), image.Brokers.Len())
 }
 
-// ReplicationFactor is the replication factor of a topic for which nobody chose one. Only what somebody has set may be more than
-// there are brokers, and then only for a topic that is asked for: those that are made on the way must not fail for it.
+// ReplicationFactor returns the default replication factor from a config. It exceeds the number of brokers only if the config is
+// set explicitly and the topic is not auto-created (onTheWay), since auto-creation must not fail for that.
 func (s *Settings) ReplicationFactor(image *catalog.Image, name string, onTheWay bool) int16 {
 	n := int16(s.Layers(image).Int(name))
 	if _, set := s.Static[name]; set && !onTheWay {
@@ -80,14 +80,14 @@ func (s *Settings) ReplicationFactor(image *catalog.Image, name string, onTheWay
 	return min(n, int16(s.nodes(image)))
 }
 
-// ReplicationGrows says that a topic whose replication factor comes from a config gets more replicas when there are more brokers: unless
-// somebody has set the config to fewer.
+// ReplicationGrows reports whether a topic with the default replication factor gains replicas when brokers are added. It does
+// unless the config is set to a lower factor.
 func (s *Settings) ReplicationGrows(name string) bool {
 	_, set := s.Static[name]
 	return !set || config.Layers{Static: s.Static}.Int(name) >= balance.Factor
 }
 
-// awaitBrokers waits until as many brokers have registered as a topic needs, in a cluster that has just been made.
+// awaitBrokers waits, in a new cluster, until enough brokers for a topic have registered.
 func (m *Topics) awaitBrokers(replication int16, deadline host.Instant) {
 	if m.set.Catalog().Brokers.Len() >= int(replication) || int(replication) > len(m.settings.Config.Peers) {
 		return
@@ -98,7 +98,7 @@ func (m *Topics) awaitBrokers(replication int16, deadline host.Instant) {
 	waitUntil(w, deadline, never, func() bool { return m.set.Catalog().Brokers.Len() >= int(replication) })
 }
 
-// Create makes a topic for a client and waits until its partitions can be used.
+// Create creates a topic for a client and waits until its partitions are usable.
 func (m *Topics) Create(c *Request, t catalog.CreateTopic, deadline host.Instant) catalog.Result {
 	defer c.EndWait(c.BeginWait())
 	t.ID = m.NewID()
@@ -110,7 +110,7 @@ func (m *Topics) Create(c *Request, t catalog.CreateTopic, deadline host.Instant
 	return result
 }
 
-// await waits until the partitions of a topic can be used, and returns it as it is then.
+// await waits until the partitions of a topic are usable, and returns its current state.
 func (m *Topics) await(topic *catalog.Topic, deadline host.Instant) *catalog.Topic {
 	m.set.AwaitTopic(topic, deadline)
 	if now, ok := m.set.Catalog().TopicByID(topic.ID); ok {
@@ -119,7 +119,7 @@ func (m *Topics) await(topic *catalog.Topic, deadline host.Instant) *catalog.Top
 	return topic
 }
 
-// AutoCreate makes a topic that a client uses without having made it. One that is there already is no error.
+// AutoCreate creates a topic with the defaults. It succeeds if the topic already exists.
 func (m *Topics) AutoCreate(c *Request, image *catalog.Image, name string, deadline host.Instant) catalog.Result {
 	if why := TopicNameError(name); why != "" {
 		return catalog.Result{Error: wire.ErrInvalidTopicException, Message: why}

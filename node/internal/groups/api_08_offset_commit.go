@@ -11,23 +11,23 @@ import (
 	"millrace/node/internal/core"
 )
 
-// offsetCommit stores offsets of a group. It answers when they are durable and visible.
+// offsetCommit commits offsets of a group, and responds when they are durable and visible. Offsets of unknown topics or
+// partitions are rejected individually.
 //
-// Versions: 2 to 4 may say how long to keep them; 6 tells the leader epoch; 7 the instance id of a static member; 8 has
-// tagged fields; 9 names an unknown group as GROUP_ID_NOT_FOUND; 10 names topics by id. Offsets of topics or partitions
-// that do not exist are refused, the others stored.
+// Versions: 2 to 4 have a retention time; 6 adds the leader epoch; 7 the instance id of a static member; 8 tagged fields; 9
+// GROUP_ID_NOT_FOUND for an unknown group; 10 topic ids.
 func (s *Service) offsetCommit(c *core.Request, q *wire.OffsetCommitRequest) wire.Message {
 	if code := c.Authorize(core.OnGroup(access.Read, q.GroupId)); code != wire.ErrNone {
 		return refuseCommit(q, code)
 	}
 	image := s.broker.Store.Catalog()
 	if slices.ContainsFunc(q.Topics, func(t wire.OffsetCommitRequestTopic) bool { _, ok := commitTopic(c, image, &t); return !ok }) {
-		image = c.LatestCatalog() // it may have been made a moment ago
+		image = c.LatestCatalog() // the topic may just have been created
 	}
 	r := commitOf(c, q)
 	a := wire.NewOffsetCommitResponse()
 	a.Topics = make([]wire.OffsetCommitResponseTopic, len(q.Topics))
-	var known []int // topics of the request that are in r.Topics, by place
+	var known []int // request indexes of the topics in r.Topics
 	refused := make([]bool, len(q.Topics))
 	for i := range q.Topics {
 		t, answer := &q.Topics[i], &a.Topics[i]
@@ -79,7 +79,7 @@ func (s *Service) offsetCommit(c *core.Request, q *wire.OffsetCommitRequest) wir
 	return a
 }
 
-// commitOf is what the group's coordinator is asked, without the topics.
+// commitOf returns the request for the coordinator, without its topics.
 func commitOf(c *core.Request, q *wire.OffsetCommitRequest) *group.OffsetCommitRequest {
 	r := &group.OffsetCommitRequest{
 		GroupID:         q.GroupId,
@@ -108,7 +108,7 @@ func refuseCommit(q *wire.OffsetCommitRequest, code wire.ErrorCode) wire.Message
 	return a
 }
 
-// maxMillis is the longest time in milliseconds that is kept apart from forever: about a century.
+// maxMillis caps a retention time, in milliseconds, at about a century.
 const maxMillis = 100 * 365 * 24 * 3600 * 1000
 
 func commitTopic(c *core.Request, image *catalog.Image, t *wire.OffsetCommitRequestTopic) (*catalog.Topic, bool) {

@@ -10,12 +10,11 @@ import (
 	"millrace/node/internal/core"
 )
 
-// offsetFetch answers committed offsets; -1 where there is none, also for groups that do not exist. The coordinator makes
-// sure that it has not been replaced before it answers.
+// offsetFetch returns committed offsets, with -1 for missing offsets and unknown groups. The coordinator confirms its leadership
+// first.
 //
-// Versions: 2 may ask for all of a group's offsets and has an error of its own; 5 tells leader epochs; 6 has tagged
-// fields; 7 may ask for stable offsets only; 8 asks for many groups; 9 names the member; 10 names topics by id: all of a
-// group's offsets then leaves out topics that no longer exist.
+// Versions: 2 can request all offsets of a group and has a top-level error; 5 adds leader epochs; 6 tagged fields; 7
+// require_stable; 8 multiple groups; 9 the member; 10 topic ids, with which a request for all offsets omits deleted topics.
 func (s *Service) offsetFetch(c *core.Request, q *wire.OffsetFetchRequest) wire.Message {
 	image := s.broker.Store.Catalog()
 	a := s.fetchOffsets(c, image, q)
@@ -70,7 +69,7 @@ func (s *Service) fetchOffsets(c *core.Request, image *catalog.Image, q *wire.Of
 	return a
 }
 
-// fetchedOne fills in the answer of versions that ask for one group. Before version 2 an error stands at each partition.
+// fetchedOne fills in the response for versions with a single group. Before version 2 an error is set on each partition.
 func fetchedOne(c *core.Request, a *wire.OffsetFetchResponse, r *group.OffsetFetchRequest, fetched *group.OffsetFetchResponse) {
 	a.ErrorCode = offsetFetchError(fetched.Error)
 	topics := fetched.Topics
@@ -89,7 +88,7 @@ func fetchedOne(c *core.Request, a *wire.OffsetFetchResponse, r *group.OffsetFet
 	}
 }
 
-// visibleOffsets leaves out topics that the client may not see. Those that it has named get an error instead.
+// visibleOffsets omits topics that the client may not describe. Topics that it named get an error instead.
 func visibleOffsets(c *core.Request, topics []group.FetchedTopic, all bool) []group.FetchedTopic {
 	var visible []group.FetchedTopic
 	for _, t := range topics {
@@ -108,9 +107,9 @@ func visibleOffsets(c *core.Request, topics []group.FetchedTopic, all bool) []gr
 	return visible
 }
 
-// offsetFetchError is what a client is told when a group's offsets cannot be read. After COORDINATOR_NOT_AVAILABLE librdkafka
-// asks no more until it gets a new assignment, and its consumer stands still. After COORDINATOR_LOAD_IN_PROGRESS, which Kafka
-// answers while a coordinator reads its log, every client asks again.
+// offsetFetchError maps the error of a failed offset fetch. After COORDINATOR_NOT_AVAILABLE, librdkafka does not retry until its
+// next assignment, and the consumer stalls. Every client retries COORDINATOR_LOAD_IN_PROGRESS, which Kafka returns while a
+// coordinator replays its log.
 func offsetFetchError(code wire.ErrorCode) wire.ErrorCode {
 	if code == wire.ErrCoordinatorNotAvailable {
 		return wire.ErrCoordinatorLoadInProgress
@@ -131,10 +130,10 @@ func unfetched(topics []group.FetchTopic, code wire.ErrorCode) []group.FetchedTo
 	return out
 }
 
-// groupFetch is one group of a request on its way.
+// groupFetch is the state of one group of an OffsetFetch request.
 type groupFetch struct {
 	request *group.OffsetFetchRequest
-	// unknown holds the topics whose ids are unknown, at their place in the request; the others are asked for in order.
+	// unknown holds the request indexes of unknown topic ids. The other topics are fetched in order.
 	unknown map[int]bool
 }
 

@@ -10,12 +10,10 @@ import (
 	"millrace/node/internal/core"
 )
 
-// joinGroup makes the client a member of the next generation of a group, and answers when that is formed, which may
-// take as long as the other members need to join.
+// joinGroup adds the client to the next generation of a group, and responds when the other members have joined.
 //
-// Versions: 1 has a rebalance timeout of its own; 4 gives new members an id with MEMBER_ID_REQUIRED and lets them join
-// with it; 5 knows static members; 6 has tagged fields; 7 tells the protocol type; 8 may say why; 9 lets a static leader
-// skip the assignment.
+// Versions: 1 adds the rebalance timeout; 4 assigns new members an id with MEMBER_ID_REQUIRED; 5 adds static members; 6 tagged
+// fields; 7 the protocol type; 8 a reason; 9 lets a static leader skip the assignment.
 func (s *Service) joinGroup(c *core.Request, q *wire.JoinGroupRequest) wire.Message {
 	r := &group.JoinRequest{
 		GroupID:           q.GroupId,

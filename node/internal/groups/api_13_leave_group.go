@@ -6,10 +6,10 @@ import (
 	"millrace/node/internal/core"
 )
 
-// leaveGroup takes members out of a group.
+// leaveGroup removes members from a group.
 //
-// Versions: before 3 one member leaves and its error is the answer's; from 3 on several may, and each has its own; 4 has
-// tagged fields; 5 may say why.
+// Versions: before 3 one member leaves, with a top-level error; from 3 on several do, each with its own error; 4 adds tagged
+// fields; 5 a reason.
 func (s *Service) leaveGroup(c *core.Request, q *wire.LeaveGroupRequest) wire.Message {
 	r := &group.LeaveRequest{GroupID: q.GroupId}
 	if c.Version < 3 {

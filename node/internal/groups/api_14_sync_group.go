@@ -8,10 +8,9 @@ import (
 	"millrace/node/internal/core"
 )
 
-// syncGroup brings the leader's assignment, and answers with the member's own when the generation is stored.
+// syncGroup takes the leader's assignment, and returns the member's part once the generation is stored.
 //
-// Versions: 3 has the instance id of a static member; 4 has tagged fields; 5 must say, and is told, the protocol's type
-// and name.
+// Versions: 3 adds the instance id of a static member; 4 tagged fields; 5 requires and returns the protocol type and name.
 func (s *Service) syncGroup(c *core.Request, q *wire.SyncGroupRequest) wire.Message {
 	a := wire.NewSyncGroupResponse()
 	if c.Version >= 5 && (q.ProtocolType == nil || q.ProtocolName == nil) {

@@ -7,11 +7,10 @@ import (
 	"millrace/node/internal/core"
 )
 
-// describeGroups tells about groups and their members.
+// describeGroups describes groups and their members.
 //
-// Versions: 3 may ask for the allowed operations; 4 tells instance ids; 5 has tagged fields; 6 answers GROUP_ID_NOT_FOUND
-// for a group that does not exist, which before is a group in state Dead. From 5 on a tagged field may ask for more than
-// Kafka tells (groups_told.go).
+// Versions: 3 adds authorized operations; 4 instance ids; 5 tagged fields, one of which requests a GroupInfo; 6 returns
+// GROUP_ID_NOT_FOUND for an unknown group, which earlier versions report as Dead.
 func (s *Service) describeGroups(c *core.Request, q *wire.DescribeGroupsRequest) wire.Message {
 	requests := make([]group.Request, len(q.Groups))
 	for i, id := range q.Groups {

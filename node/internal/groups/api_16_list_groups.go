@@ -10,10 +10,10 @@ import (
 	"millrace/node/internal/core"
 )
 
-// listGroups lists the groups that this broker coordinates, sorted by id. Like other reads of groups it first makes sure that
-// it has not been replaced: what it cannot make sure of is an error, since a list with a gap looks like one without.
+// listGroups lists the groups that this broker coordinates, sorted by id. It confirms its leadership first and fails if it
+// cannot, since a client could not detect an incomplete list.
 //
-// Versions: 3 has tagged fields; 4 filters by state and tells it; 5 filters by type and tells it.
+// Versions: 3 adds tagged fields; 4 states and a filter for them; 5 types and a filter for them.
 func (s *Service) listGroups(c *core.Request, q *wire.ListGroupsRequest) wire.Message {
 	r := &group.ListRequest{States: q.StatesFilter, Types: q.TypesFilter}
 	deadline := Deadline(c)

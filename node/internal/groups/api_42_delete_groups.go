@@ -7,9 +7,9 @@ import (
 	"millrace/node/internal/core"
 )
 
-// deleteGroups removes groups without members, with their offsets.
+// deleteGroups deletes empty groups and their offsets. As in Kafka, a duplicate group appears once in the response.
 //
-// Versions: 2 has tagged fields; 3 can say more of a failure, which only deleting a streams group does. A group that is named twice is answered once, as in Kafka.
+// Versions: 2 adds tagged fields; 3 an error message, which only streams groups use.
 func (s *Service) deleteGroups(c *core.Request, q *wire.DeleteGroupsRequest) wire.Message {
 	a := wire.NewDeleteGroupsResponse()
 	var requests []*group.DeleteRequest

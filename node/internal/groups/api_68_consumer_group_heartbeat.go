@@ -7,10 +7,10 @@ import (
 	"millrace/node/internal/core"
 )
 
-// consumerGroupHeartbeat lets a member of a consumer group (KIP-848) join, report what it has, learn what it shall have,
-// and leave. It answers when what it says is durable.
+// consumerGroupHeartbeat lets a member of a consumer group (KIP-848) join, report its partitions, receive its assignment, and
+// leave. The response is sent once the state that it reflects is durable.
 //
-// Versions: 1 has regular expressions, and members make their ids themselves.
+// Versions: 1 adds regular expressions and client-generated member ids.
 func (s *Service) consumerGroupHeartbeat(c *core.Request, q *wire.ConsumerGroupHeartbeatRequest) wire.Message {
 	if code := authorizeSubscription(c, q); code != wire.ErrNone {
 		a := wire.NewConsumerGroupHeartbeatResponse()
@@ -60,7 +60,7 @@ func (s *Service) consumerGroupHeartbeat(c *core.Request, q *wire.ConsumerGroupH
 	return a
 }
 
-// authorizeSubscription is the error of who may not read with the group, or not see every topic that it names.
+// authorizeSubscription requires READ on the group and DESCRIBE on every subscribed topic.
 func authorizeSubscription(c *core.Request, q *wire.ConsumerGroupHeartbeatRequest) wire.ErrorCode {
 	if code := c.Authorize(core.OnGroup(access.Read, q.GroupId)); code != wire.ErrNone {
 		return code

@@ -9,9 +9,9 @@ import (
 	"millrace/node/internal/core"
 )
 
-// consumerGroupDescribe tells about consumer groups (KIP-848) and their members.
+// consumerGroupDescribe describes consumer groups (KIP-848) and their members.
 //
-// Versions: 1 tells which protocol a member speaks.
+// Versions: 1 adds each member's protocol.
 func (s *Service) consumerGroupDescribe(c *core.Request, q *wire.ConsumerGroupDescribeRequest) wire.Message {
 	cluster := &groupCluster{s.broker.Store.Catalog()}
 	requests := make([]group.Request, len(q.GroupIds))
@@ -42,7 +42,7 @@ func (s *Service) consumerGroupDescribe(c *core.Request, q *wire.ConsumerGroupDe
 	return a
 }
 
-// seesTopics says whether the client may see every topic that the members of a group subscribe to or have.
+// seesTopics reports whether the client may describe every topic that the members subscribe to or are assigned.
 func seesTopics(c *core.Request, cluster *groupCluster, d *group.ConsumerDescribeResponse) bool {
 	if c.Unrestricted() {
 		return true

@@ -7,8 +7,8 @@ import (
 	"millrace/node/internal/core"
 )
 
-// requiredOperation is what a client must be allowed to do to a group to have a coordinator answer a request. A kind of request that
-// is not listed is nobody's.
+// requiredOperation returns the operation on the group that a coordinator request requires. Request types that are not listed are
+// denied.
 func requiredOperation(r group.Request) (access.Operation, bool) {
 	switch r.(type) {
 	case *group.JoinRequest, *group.SyncRequest, *group.HeartbeatRequest, *group.LeaveRequest, *group.OffsetCommitRequest,
@@ -22,7 +22,7 @@ func requiredOperation(r group.Request) (access.Operation, bool) {
 	return 0, false
 }
 
-// authorizeGroup is the error of a request to a group's coordinator, NONE when the client may send it.
+// authorizeGroup authorizes a request to a group's coordinator.
 func authorizeGroup(c *core.Request, id string, r group.Request) wire.ErrorCode {
 	if c.Unrestricted() {
 		return wire.ErrNone

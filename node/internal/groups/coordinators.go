@@ -11,7 +11,7 @@ import (
 	"millrace/node/shard"
 )
 
-// rebalanceStarted counts a rebalance and says why it began.
+// rebalanceStarted counts and logs a rebalance.
 func (s *Service) rebalanceStarted(e group.Begun) {
 	of := s.rebalances[0]
 	if e.Type == "consumer" {
@@ -21,10 +21,10 @@ func (s *Service) rebalanceStarted(e group.Begun) {
 	s.broker.Host.Log.Info("a group rebalances", "group", e.GroupID, "type", e.Type, "epoch", e.Epoch, "reason", e.Reason)
 }
 
-// Partitions is how many partitions the groups are spread over; 0 as long as there is no topic for them.
+// Partitions returns the number of partitions of the offsets topic, or 0 while it does not exist.
 func (s *Service) Partitions() int { return s.coordinators.Current().Len() }
 
-// ask puts the request to the group's coordinator, if the client may do to the group what it asks for.
+// ask authorizes a request and sends it to the group's coordinator.
 func (s *Service) ask(c *core.Request, groupID string, r group.Request) *host.Future[group.Response] {
 	if code := authorizeGroup(c, groupID, r); code != wire.ErrNone {
 		return host.Done(s.broker.Host.Tasks, group.ErrorResponse(r, code))
@@ -36,13 +36,12 @@ func (s *Service) ask(c *core.Request, groupID string, r group.Request) *host.Fu
 	return all.Ask(group.PartitionOf(groupID, int32(all.Len())), r)
 }
 
-// askGroup asks the group's coordinator and waits for the answer as long as the connection lives. R is the response
-// type that goes with the request.
+// askGroup sends a request to the group's coordinator and waits while the connection is open. R is the request's response type.
 func askGroup[R group.Response](s *Service, c *core.Request, groupID string, r group.Request) R {
 	return awaitGroup[R](c, s.ask(c, groupID, r), r, host.Never)
 }
 
-// WriteGroup is askGroup for requests that write at once: the answer comes soon, and the client needs it.
+// WriteGroup is askGroup for short writes, whose outcome the client needs even if the broker is stopping.
 func WriteGroup[R group.Response](s *Service, c *core.Request, groupID string, r group.Request) R {
 	answer, ok := core.AwaitOutcome(c, s.ask(c, groupID, r), Deadline(c))
 	if !ok {
@@ -51,8 +50,8 @@ func WriteGroup[R group.Response](s *Service, c *core.Request, groupID string, r
 	return answer.(R)
 }
 
-// readGroup asks for something that must not be older than what was answered before: first it is made sure that this node
-// still leads the group's partition, then the coordinator answers. One that was deposed knows it by then.
+// readGroup is a linearizable read: it passes a ReadIndex on the group's partition before it asks the coordinator. A deposed
+// coordinator has noticed by then.
 func readGroup[R group.Response](s *Service, c *core.Request, groupID string, r group.Request, deadline host.Instant) R {
 	return s.readGroups(c, []string{groupID}, []group.Request{r}, deadline)[0].(R)
 }
@@ -83,7 +82,7 @@ func (s *Service) readGroups(c *core.Request, groupIDs []string, requests []grou
 	return responses
 }
 
-// shard is the shard that holds the groups' partition and is led here, nil when it is not.
+// shard returns the shard of the group's partition if this broker leads it, otherwise nil.
 func (s *Service) shard(groupID string) *shard.Shard {
 	now := s.coordinators.Current()
 	if now.Len() == 0 {
@@ -104,7 +103,7 @@ func awaitGroup[R group.Response](c *core.Request, f *host.Future[group.Response
 	return answer.(R)
 }
 
-// Deadline is how long a write of a coordinator is waited for: offsets.commit.timeout.ms.
+// Deadline returns the deadline for a coordinator's response, from offsets.commit.timeout.ms.
 func Deadline(c *core.Request) host.Instant {
 	b := c.Broker
 	return c.Now().Add(b.Layers(b.Store.Catalog()).Duration("offsets.commit.timeout.ms"))

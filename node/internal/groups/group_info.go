@@ -11,31 +11,31 @@ import (
 	"millrace/node/internal/core"
 )
 
-// GroupInfo is what a coordinator tells of a group beyond what Kafka's protocol has a place for. times are in milliseconds
-// since 1970. Fields may be added; none changes its meaning.
+// GroupInfo is the state of a group beyond Kafka's protocol, in a tagged field of DescribeGroups. Times are Unix milliseconds.
+// Fields may be added; none changes its meaning.
 type GroupInfo struct {
 	Type  string `json:"type"` // classic or consumer
 	State string `json:"state"`
 	// StateSince is when the group came into its state, 0 when that is not known.
 	StateSince int64 `json:"stateSince,omitempty"`
-	// CoordinatedSince is since when this broker coordinates the group: it knows of no rebalance before.
+	// CoordinatedSince is when this broker became the coordinator. Earlier rebalances are unknown.
 	CoordinatedSince int64 `json:"coordinatedSince"`
 	// Epoch is the group epoch; of a classic group the generation.
 	Epoch       int32           `json:"epoch"`
 	Rebalances  []RebalanceInfo `json:"rebalances,omitempty"` // newest first
 	Waiting     []PendingMember `json:"waiting,omitempty"`
-	MoreWaiting int             `json:"moreWaiting,omitempty"` // members that Waiting had no room for
+	MoreWaiting int             `json:"moreWaiting,omitempty"` // members that were omitted from Waiting
 	Lag         []LagInfo       `json:"lag,omitempty"`         // by topic and partition
 }
 
-// RebalanceInfo is a rebalance that began, and why.
+// RebalanceInfo is a rebalance and its cause.
 type RebalanceInfo struct {
 	At     int64  `json:"at"`
-	Epoch  int32  `json:"epoch"` // that it led to, or is about to
+	Epoch  int32  `json:"epoch"` // the resulting epoch
 	Reason string `json:"reason"`
 }
 
-// PendingMember is a member that the group waits for, and what it should do.
+// PendingMember is a member that the group is waiting for, and its pending action.
 type PendingMember struct {
 	Member string `json:"member"`
 	Client string `json:"client,omitempty"`
@@ -43,12 +43,12 @@ type PendingMember struct {
 	What   string `json:"what"`
 }
 
-// LagInfo is how far behind a group is in a partition.
+// LagInfo is the consumer lag of a group in one partition.
 type LagInfo struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Committed int64  `json:"committed"`
-	// Start, End and Lag are -1 when the partition's leader could not be asked in time.
+	// Start, End and Lag are -1 if the partition's leader did not respond in time.
 	Start int64 `json:"start"`
 	End   int64 `json:"end"`
 	Lag   int64 `json:"lag"`
@@ -56,11 +56,10 @@ type LagInfo struct {
 	Seconds float64 `json:"seconds"`
 }
 
-// groupInfoTimeout bounds how long an answer waits for the leaders of a group's partitions.
+// groupInfoTimeout limits the wait for the leaders of a group's partitions.
 const groupInfoTimeout = 2 * time.Second
 
-// groupInfo asks the coordinator for a group's story, and where its partitions end. Nil when this broker does not coordinate it,
-// or there is no such group.
+// groupInfo returns the GroupInfo of a group as JSON, or nil if the group does not exist or is coordinated elsewhere.
 func (s *Service) groupInfo(c *core.Request, groupID string) []byte {
 	r := &group.StoryRequest{GroupID: groupID}
 	story := readGroup[*group.StoryResponse](s, c, groupID, r, Deadline(c))

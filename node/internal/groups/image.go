@@ -8,7 +8,7 @@ import (
 	"millrace/node/ordered"
 )
 
-// groupCluster is an image of the catalog as coordinators see it.
+// groupCluster adapts a catalog image to the coordinator's view of the cluster.
 type groupCluster struct{ image *catalog.Image }
 
 func (c *groupCluster) Version() int64 { return int64(c.image.Index) }
@@ -47,7 +47,7 @@ func groupTopic(t *catalog.Topic) group.Topic {
 	return group.Topic{ID: t.ID, Name: t.Name, Partitions: int32(len(t.Partitions))}
 }
 
-// createdTopics says whether there are topics in an image that were not, or not the same, in an earlier one.
+// createdTopics reports whether any topic was created or recreated between two images.
 func createdTopics(before, after *catalog.Image) bool {
 	created := false
 	ordered.Diff(before.Topics, after.Topics, func(_ ordered.String, was, is **catalog.Topic) {

@@ -12,31 +12,30 @@ import (
 	"millrace/node/store"
 )
 
-// The lag of groups: how far what they have committed is behind the ends of the partitions, in records and in seconds. A
-// task measures it now and then, for the groups that this node coordinates; commits cost nothing more. Ends of partitions
-// that are led elsewhere are asked for, all of a node in one call (store.Set.Positions).
+// Consumer lag is the distance from a group's committed offsets to the ends of the partitions, in records and in seconds. A task
+// measures it periodically for the groups that this broker coordinates, so commits cost nothing extra. The ends of remote
+// partitions take one call per leader (store.Set.Positions).
 
 const (
-	// lagInterval is how often it is measured.
+	// lagInterval is the time between two rounds.
 	lagInterval = 10 * time.Second
-	// lagTimeout bounds how long a round waits for other nodes.
+	// lagTimeout limits how long a round waits for other brokers.
 	lagTimeout = 5 * time.Second
-	// lagOffsets bounds the committed offsets that are looked at in a round, lagTimes for how many of them the time of the
-	// first record behind is read anew, which may take a read from the disk each. What did not move is known from the last
-	// round; the others have their turn in the next one.
+	// lagOffsets limits the committed offsets in a round. lagTimes limits the timestamp lookups, each of which may read from
+	// disk. Timestamps of unchanged offsets are cached; lookups over the limit are left for the next round.
 	lagOffsets = 100_000
 	lagTimes   = 2_000
 )
 
-// LagReport is what a round of measuring found. It never changes.
+// LagReport is the immutable result of a round.
 type LagReport struct {
 	Counts []group.Counted
 	Lags   []PartitionLag // by group, topic and partition
-	// omitted are committed offsets that were not looked at.
+	// omitted counts the committed offsets that were skipped.
 	omitted int
 }
 
-// PartitionLag is how far a group is behind in a partition.
+// PartitionLag is the lag of a group in one partition.
 type PartitionLag struct {
 	group.StoredOffset
 	// start and end are the partition's, -1 when they are not known.
@@ -45,7 +44,7 @@ type PartitionLag struct {
 	Seconds float64
 }
 
-// Records is the number of offsets behind the committed one, -1 when it is not known.
+// Records returns the lag in offsets, or -1 if it is unknown.
 func (l *PartitionLag) Records() int64 {
 	if l.end < 0 {
 		return -1
@@ -53,11 +52,11 @@ func (l *PartitionLag) Records() int64 {
 	return max(l.end-max(l.Offset, l.start), 0)
 }
 
-// LagMeter measures. It belongs to one task.
+// LagMeter measures consumer lag. It belongs to one task.
 type LagMeter struct {
 	service *Service
-	// times are those of records that were behind committed offsets in the last round; turn is where the next round begins to
-	// ask for times.
+	// times caches the timestamps of the first uncommitted records from the last round; turn is where the next round starts its
+	// lookups.
 	times map[lagPoint]lagTime
 	turn  int
 }
@@ -75,7 +74,7 @@ type lagPoint struct {
 	offset int64
 }
 
-// run measures until the groups end.
+// run measures until the service stops.
 func (m *LagMeter) run() {
 	b := m.service.broker
 	w := b.Host.Tasks.NewWaiter()
@@ -90,7 +89,7 @@ func (m *LagMeter) run() {
 	}
 }
 
-// Round asks the coordinators that lead here, and measures what their groups have committed.
+// Round measures the lag of all groups whose coordinators this broker leads.
 func (m *LagMeter) Round() *LagReport {
 	b := m.service.broker
 	now := m.service.coordinators.Current()
@@ -129,29 +128,28 @@ func (m *LagMeter) Round() *LagReport {
 	return r
 }
 
-// lagRound is a measurement under way: what is asked about, where, and what is known from the last round.
+// lagRound is the state of one measurement.
 type lagRound struct {
 	lags     []PartitionLag
 	points   []lagPoint
 	leaders  []int32 // -1: none is known
 	known    map[lagPoint]lagTime
 	deadline host.Instant
-	times    int // that were asked for
+	times    int // timestamp lookups so far
 }
 
-// lagTime is when the first record at or behind an offset is, as long as the partition starts where it did or before that
-// offset.
+// lagTime is the timestamp of the first record at or after an offset. It is valid while the log start is unchanged or not past
+// the offset.
 type lagTime struct{ start, millis int64 }
 
-// leaderQuery is what a leader is asked, and about which of the offsets.
+// leaderQuery is the query for one leader, with the indexes of the offsets that it covers.
 type leaderQuery struct {
 	node int32
 	ask  []store.PositionQuery
 	of   []int
 }
 
-// queries sorts offsets by who can tell about them. For a bounded number of those whose time is not known the time is
-// asked, beginning where the last round ended.
+// queries groups offsets by leader. It requests up to lagTimes uncached timestamps, starting where the last round stopped.
 func (m *LagMeter) queries(r *lagRound, which []int) []*leaderQuery {
 	var all []*leaderQuery
 	by := map[int32]*leaderQuery{}
@@ -183,8 +181,7 @@ func (m *LagMeter) queries(r *lagRound, which []int) []*leaderQuery {
 	return all
 }
 
-// measure finds out how far the offsets are behind. The answers are in the order of the offsets; those of topics that no
-// longer exist are left out.
+// measure returns the lag of the offsets, in their order. Offsets of deleted topics are omitted.
 func (m *LagMeter) measure(offsets []group.StoredOffset, deadline host.Instant) []PartitionLag {
 	b := m.service.broker
 	image := b.Store.Catalog()
@@ -217,8 +214,7 @@ func (m *LagMeter) measure(offsets []group.StoredOffset, deadline host.Instant) 
 	return lags
 }
 
-// ask asks about some of the offsets, and returns those of which the time that was known is not right any more, because what
-// it belonged to was deleted.
+// ask queries the leaders for some offsets, and returns those whose cached timestamp belongs to a record that was deleted.
 func (m *LagMeter) ask(r *lagRound, which []int) (stale []int) {
 	b := m.service.broker
 	for _, q := range m.queries(r, which) {
@@ -243,7 +239,7 @@ func (m *LagMeter) ask(r *lagRound, which []int) (stale []int) {
 	return stale
 }
 
-// put puts in what a leader has answered.
+// put records a leader's response.
 func (l *PartitionLag) put(p store.Position, wall int64) {
 	if !p.Known {
 		return

@@ -15,8 +15,8 @@ import (
 type groupMachine struct {
 	service *Service
 	*group.Coordinator
-	image  *catalog.Image // the last one whose deleted topics were looked for
-	own    uint64         // tag of the last request of its own
+	image  *catalog.Image // the last image that was checked for deleted topics
+	own    uint64         // tag of the last internal request
 	report coordinator.Report
 }
 
@@ -24,7 +24,7 @@ func (s *Service) newMachine(image *catalog.Image, report coordinator.Report) co
 	return &groupMachine{service: s, Coordinator: group.New(s.groupConfig(image), s.broker.Host.Random), own: ownTags, report: report}
 }
 
-// ownTags is above all tags of requests that somebody waits for.
+// ownTags is above the tags of all client requests.
 const ownTags = 1 << 63
 
 type groupOutput = coordinator.Output[group.Response]
@@ -57,7 +57,7 @@ func (m *groupMachine) Resign(now coordinator.Now) groupOutput {
 	return m.output(m.Coordinator.Resign(group.Now(now)))
 }
 
-// Follow removes the offsets of topics that were deleted since the last look.
+// Follow applies config changes and removes the offsets of topics that were deleted since the last image.
 func (m *groupMachine) Follow(now coordinator.Now, image *catalog.Image) groupOutput {
 	if b := m.service.broker; b.Reconfigured(m.image, image) {
 		m.Reconfigure(m.service.groupConfig(image))
@@ -137,7 +137,7 @@ func (m *groupMachine) forgetTopics(now coordinator.Now, r *group.TopicsDeletedR
 	return m.Step(now, m.own, r)
 }
 
-// groupConfig is what the broker's configs say about groups.
+// groupConfig returns the group settings from the broker's configs.
 func (s *Service) groupConfig(image *catalog.Image) group.Config {
 	layers := s.broker.Layers(image)
 	ms := layers.Duration

@@ -7,14 +7,14 @@ import (
 	"millrace/node/store"
 )
 
-// Bounds of what the metrics tell of single groups, since clients make groups as they like: so many groups, and so many
-// partitions of groups, in the order of their names. millrace_group_lag_hidden says how many partitions have no place.
+// Clients can create any number of groups, so the lag metrics are limited to the first groups and partitions by name.
+// millrace_group_lag_hidden counts the omitted partitions.
 const (
 	shownGroups     = 2_000
 	shownPartitions = 5_000
 )
 
-// metrics are what this node tells of the groups that it coordinates.
+// metrics returns the metrics of the groups that this broker coordinates.
 func (s *Service) metrics(*store.Overview) []core.Metric {
 	report := s.report.Load()
 	groups := core.Metric{Name: "millrace_groups", Help: "Consumer groups that this node coordinates, by type and state.", Kind: core.MetricGauge}
@@ -36,7 +36,7 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 	return append(list, report.Metrics()...)
 }
 
-// Metrics shows each group as a whole, and its partitions.
+// Metrics returns the lag of each group, in total and by partition.
 func (r *LagReport) Metrics() []core.Metric {
 	gauge := func(name, help string) core.Metric {
 		return core.Metric{Name: name, Help: help, Kind: core.MetricGauge}
@@ -54,7 +54,7 @@ func (r *LagReport) Metrics() []core.Metric {
 		for ; i < len(r.Lags) && r.Lags[i].Group == r.Lags[first].Group; i++ {
 			l := &r.Lags[i]
 			if l.Records() < 0 {
-				continue // its leader did not answer
+				continue // its leader did not respond
 			}
 			sum, oldest = sum+l.Records(), max(oldest, l.Seconds)
 			if partitions == shownPartitions {

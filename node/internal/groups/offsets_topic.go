@@ -8,11 +8,11 @@ import (
 	"millrace/node/ordered"
 )
 
-// EnsureOffsetsTopic makes the topic of groups and their offsets if there is none, and waits until it can be used. The
-// error code is what a client that looks for its coordinator is told.
+// EnsureOffsetsTopic creates the offsets topic if necessary and waits until it is usable. It returns the error code for
+// FindCoordinator.
 func (s *Service) EnsureOffsetsTopic(c *core.Request) wire.ErrorCode {
 	b := s.broker
-	if !b.Cluster.HasQuorum() { // waiting would keep fetches waiting that come on the same connection
+	if !b.Cluster.HasQuorum() { // waiting would block later fetches on the same connection
 		return wire.ErrCoordinatorNotAvailable
 	}
 	image := b.Store.Catalog()
@@ -29,14 +29,14 @@ func (s *Service) EnsureOffsetsTopic(c *core.Request) wire.ErrorCode {
 	})
 }
 
-// ensureTopicForJoin makes the topic for a member that joins without having asked who coordinates its group, as small programs do.
+// ensureTopicForJoin creates the offsets topic for a member that joins without FindCoordinator, as minimal clients do.
 func (s *Service) ensureTopicForJoin(c *core.Request, groupID string) {
 	if s.Partitions() == 0 && c.Allowed(core.OnGroup(access.Read, groupID)) {
-		s.EnsureOffsetsTopic(c) // else the coordinator's answer says why not
+		s.EnsureOffsetsTopic(c) // on failure, the coordinator request returns the error
 	}
 }
 
-// deletedTopics are the topics that are in one image and not, or as another topic, in a later one.
+// deletedTopics returns the topics that were deleted or recreated between two images.
 func deletedTopics(before, after *catalog.Image) []string {
 	var names []string
 	ordered.Diff(before.Topics, after.Topics, func(name ordered.String, was, is **catalog.Topic) {
@@ -47,7 +47,7 @@ func deletedTopics(before, after *catalog.Image) []string {
 	return names
 }
 
-// NoCoordinator is what clients are told when nobody can coordinate a group.
+// NoCoordinator is the message for a group without an available coordinator.
 const NoCoordinator = "groups and their offsets need a majority of the brokers, and of the replicas of " + core.OffsetsTopic
 
 // prepareCoordinators is EnsureOffsetsTopic for FindCoordinator.

@@ -10,7 +10,7 @@ import (
 	"millrace/node/internal/core"
 )
 
-// alterReplicaLogDirs moves replicas between the directories of this broker (KIP-113). It has one, where they all are.
+// alterReplicaLogDirs moves replicas between log directories (KIP-113). A broker has only one, so nothing ever moves.
 func (s *Service) alterReplicaLogDirs(c *core.Request, q *wire.AlterReplicaLogDirsRequest) wire.Message {
 	a, image := wire.NewAlterReplicaLogDirsResponse(), s.broker.Store.Catalog()
 	denied := c.Authorize(core.OnCluster(access.Alter))
@@ -51,7 +51,7 @@ func (m directoryMove) compare(o directoryMove) int {
 	return cmp.Or(cmp.Compare(m.topic, o.topic), cmp.Compare(m.index, o.index))
 }
 
-// moveDirectory says whether a replica can be in a directory of this broker: when it is there.
+// moveDirectory succeeds if the path is the data directory and the replica is in it.
 func (s *Service) moveDirectory(image *catalog.Image, path, name string, index int32) wire.ErrorCode {
 	if path != s.broker.Config.DataDir {
 		return wire.ErrLogDirNotFound

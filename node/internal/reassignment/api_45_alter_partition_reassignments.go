@@ -12,21 +12,21 @@ import (
 	"millrace/node/internal/core"
 )
 
-// All brokers apply a command of the catalog at the same moment, which holds up their clients.
+// All brokers apply a catalog command at the same time, which stalls their clients.
 const (
-	// MaxMovesPerCommand bounds the moves of one command.
+	// MaxMovesPerCommand limits the reassignments in one command.
 	MaxMovesPerCommand = 125
 	// betweenMoves is the pause before the next command of the same request.
 	betweenMoves = 25 * time.Millisecond
 )
 
-// noReassignment is what Kafka says of NO_REASSIGNMENT_IN_PROGRESS.
+// noReassignment is Kafka's message for NO_REASSIGNMENT_IN_PROGRESS.
 const noReassignment = "No partition reassignment is in progress."
 
-// alterPartitionReassignments moves partitions to other replicas, or cancels that for those without a list (KIP-455). It answers
-// when the catalog has the moves; they go on by themselves.
+// alterPartitionReassignments reassigns partitions, or cancels the reassignment of those with a null replica list (KIP-455). It
+// responds once the reassignments are committed; they continue in the background.
 //
-// Versions: 1 can ask that the number of replicas stays (KIP-860). A tagged field starts the balancer instead.
+// Versions: 1 can forbid changing the replication factor (KIP-860). A tagged field starts the balancer instead.
 func (s *Service) alterPartitionReassignments(c *core.Request, q *wire.AlterPartitionReassignmentsRequest) wire.Message {
 	b := s.broker
 	a := wire.NewAlterPartitionReassignmentsResponse()
@@ -105,14 +105,14 @@ func refuseReassignments(a *wire.AlterPartitionReassignmentsResponse, code wire.
 	}
 }
 
-// reassignment is what becomes of one partition. A later one of the same partition takes its place.
+// reassignment is the requested change of one partition. A later entry for the same partition replaces it.
 type reassignment struct {
 	id       catalog.PartitionID
 	replicas []int32 // none: cancelled
 	answers  []*wire.AlterPartitionReassignmentsResponseReassignablePartitionResponse
 }
 
-// refuseEach tells of partitions that the catalog has refused a change.
+// refuseEach sets the result of a catalog command on each partition.
 func refuseEach(some []*reassignment, result catalog.Result) {
 	for _, w := range some {
 		for _, a := range w.answers {
@@ -121,7 +121,7 @@ func refuseEach(some []*reassignment, result catalog.Result) {
 	}
 }
 
-// refuseDecided tells of partitions whose moves were decided before they could be cancelled.
+// refuseDecided rejects the cancellation of reassignments that were decided in the meantime.
 func (s *Service) refuseDecided(some []*reassignment) {
 	now := s.broker.Store.Catalog()
 	for _, w := range some {
@@ -131,7 +131,7 @@ func (s *Service) refuseDecided(some []*reassignment) {
 	}
 }
 
-// reassigning is one request on its way.
+// reassigning is the state of one AlterPartitionReassignments request.
 type reassigning struct {
 	image       *catalog.Image
 	keepsFactor bool
@@ -139,7 +139,7 @@ type reassigning struct {
 	order       []*reassignment
 }
 
-// add takes what is asked for one partition, or answers why it cannot be.
+// add validates and records the request for one partition.
 func (r *reassigning) add(topic string, p *wire.AlterPartitionReassignmentsRequestReassignablePartition, a *wire.AlterPartitionReassignmentsResponseReassignablePartitionResponse) {
 	id, result := r.check(topic, p)
 	if result.Error != wire.ErrNone {
@@ -154,7 +154,7 @@ func (r *reassigning) add(topic string, p *wire.AlterPartitionReassignmentsReque
 	w.replicas, w.answers = p.Replicas, append(w.answers, a)
 }
 
-// check says in Kafka's words whether a partition can be moved, or its move be cancelled.
+// check validates a reassignment or a cancellation, with Kafka's messages.
 func (r *reassigning) check(topic string, p *wire.AlterPartitionReassignmentsRequestReassignablePartition) (catalog.PartitionID, catalog.Result) {
 	refuse := func(code wire.ErrorCode, format string, args ...any) (catalog.PartitionID, catalog.Result) {
 		return catalog.PartitionID{}, catalog.Result{Error: code, Message: fmt.Sprintf(format, args...)}
@@ -188,7 +188,7 @@ func (r *reassigning) check(topic string, p *wire.AlterPartitionReassignmentsReq
 	return id, catalog.Result{}
 }
 
-// sorted lists the partitions to move and those whose moves are to be cancelled.
+// sorted returns the reassignments and the cancellations, each sorted by partition.
 func (r *reassigning) sorted() (moves, cancelled []*reassignment) {
 	for _, w := range r.order {
 		if w.replicas == nil {

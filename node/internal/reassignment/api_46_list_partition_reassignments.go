@@ -12,29 +12,28 @@ import (
 	"millrace/partition"
 )
 
-// Progress is what ListPartitionReassignments tells about the move of a partition beyond Kafka's protocol.
+// Progress is the state of a reassignment beyond Kafka's protocol, in a tagged field of ListPartitionReassignments.
 type Progress struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	// From are the replicas before, To those after the move, the preferred leader first.
+	// From and To are the replicas before and after the reassignment, the preferred leader first.
 	From []int32 `json:"from"`
 	To   []int32 `json:"to"`
-	// Begun is in ms since 1970.
+	// Begun is in Unix milliseconds.
 	Begun  int64  `json:"begun"`
 	Reason string `json:"reason"`
-	// Decided says that the partition lives on its new replicas, of which some are not whole yet.
+	// Decided is set once the partition has switched to its new replicas, some of which are still catching up.
 	Decided bool `json:"decided"`
-	// Down are those of the new replicas that this broker does not hear.
+	// Down are the new replicas that this broker cannot reach.
 	Down []int32 `json:"down,omitempty"`
-	// Missed are those of the old replicas without which nobody can lead the partition, so that it cannot leave.
+	// Missed are the unreachable old replicas, if the partition has no quorum without them and therefore cannot move.
 	Missed []int32 `json:"missed,omitempty"`
-	// Old and New are the copies of the broker that answers, at the old and at the new place.
+	// Old and New are the responding broker's copies in the old and the new shard.
 	Old *store.Copy `json:"old,omitempty"`
 	New *store.Copy `json:"new,omitempty"`
 }
 
-// listPartitionReassignments lists the partitions that are on their way to other replicas (KIP-455). Who asks by a tagged field
-// gets a list of Progress, as JSON, by another.
+// listPartitionReassignments lists the reassignments in progress (KIP-455). A tagged field requests a list of Progress as JSON.
 func (s *Service) listPartitionReassignments(c *core.Request, q *wire.ListPartitionReassignmentsRequest) wire.Message {
 	a := wire.NewListPartitionReassignmentsResponse()
 	if a.ErrorCode, a.ErrorMessage = c.AuthorizeCluster(access.Describe); a.ErrorCode != wire.ErrNone {
@@ -66,17 +65,17 @@ func (s *Service) listPartitionReassignments(c *core.Request, q *wire.ListPartit
 	return a
 }
 
-// listing is an answer on its way.
+// listing builds the response.
 type listing struct {
-	set      *store.Set // nil in tests of what the catalog says
+	set      *store.Set // nil in unit tests
 	image    *catalog.Image
 	present  []int32
 	response *wire.ListPartitionReassignmentsResponse
-	brief    bool // nobody has asked for told
+	brief    bool // progress was not requested
 	progress []Progress
 }
 
-// add lists a move. Those of a topic come one after the other.
+// add appends a reassignment. Those of one topic must be consecutive.
 func (l *listing) add(m *catalog.Move) {
 	t, ok := l.image.TopicByID(m.ID.Topic)
 	if !ok {
@@ -110,10 +109,10 @@ func (l *listing) add(m *catalog.Move) {
 	l.progress = append(l.progress, told)
 }
 
-// leaves says that partitions leave a shard without a leader.
+// leaves reports whether a fence lets partitions leave a shard that has no leader.
 func leaves(fence *catalog.Fence) bool { return fence != nil && fence.Source != 0 }
 
-// without lists the nodes of a list that are not in another, by id.
+// without returns the sorted elements of list that are not in other.
 func without(list, other []int32) []int32 {
 	rest := slices.DeleteFunc(slices.Clone(list), func(node int32) bool { return slices.Contains(other, node) })
 	slices.Sort(rest)

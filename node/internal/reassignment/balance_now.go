@@ -13,15 +13,15 @@ import (
 	"millrace/node/level"
 )
 
-// The values of BalanceTag.
+// The values of node.BalanceTag.
 const (
-	// BalanceNow plans at once, and also moves partitions that have moved within the last hour.
+	// BalanceNow plans at once, and includes partitions that were reassigned within the last hour.
 	BalanceNow = 1
 	// BalanceDryRun only returns that plan.
 	BalanceDryRun = 2
 )
 
-// LeaderRacksConfig names the racks that should have the leaders.
+// LeaderRacksConfig is the broker config that lists the preferred racks for leaders.
 const LeaderRacksConfig = "balance.leader.racks"
 
 // balanceRequest is a request to balance now, with the catalog index at which it arrived.
@@ -38,7 +38,7 @@ func (s *Service) options(image *catalog.Image) balance.Options {
 	return o
 }
 
-// balanceNow passes a request with BalanceTag on to the controller.
+// balanceNow forwards a request with node.BalanceTag to the controller.
 func (s *Service) balanceNow(c *core.Request, q *wire.AlterPartitionReassignmentsRequest, a *wire.AlterPartitionReassignmentsResponse, deadline host.Instant) {
 	if len(q.Topics) > 0 || q.MillraceBalance != BalanceNow && q.MillraceBalance != BalanceDryRun {
 		refuseReassignments(a, wire.ErrInvalidRequest, core.NullString("A request to balance has the mode 1 or 2, and names no topics."))

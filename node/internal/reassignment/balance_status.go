@@ -14,29 +14,30 @@ import (
 	"millrace/node/store"
 )
 
-// BalanceStatus is what DescribeLogDirs tells about the balance of the cluster, beyond Kafka's protocol.
+// BalanceStatus is the state of the balancer, in a tagged field of DescribeLogDirs.
 type BalanceStatus struct {
-	// Off says why nothing is balanced: the cluster's level, a single broker, balance.enable; "" when it is.
+	// Off is why balancing is disabled (the feature level, a single broker, balance.enable), or "".
 	Off string `json:"off,omitempty"`
-	// Leader is the broker that balances, -1 when it did not answer. The rest is then missing, but for the reasons.
+	// Leader is the broker that runs the balancer. If it did not respond, Leader is -1 and only Reasons is set.
 	Leader  int32        `json:"leader"`
 	Brokers []BrokerLoad `json:"brokers"`
-	// Moving counts the partitions under way, Later those that wait for them. Stuck says what should move and cannot.
+	// Moving counts the reassignments in progress, Later those that wait for them. Stuck describes those that are needed but
+	// impossible.
 	Moving int      `json:"moving"`
 	Later  int      `json:"later"`
 	Stuck  []string `json:"stuck"`
-	// Next is what is to be moved at this moment, Reasons why partitions were moved, the last first.
+	// Next is the current plan. Reasons are those of past reassignments, newest first.
 	Next    []Relocation `json:"next"`
 	Reasons []Reason     `json:"reasons"`
-	// Refusal says why the broker that was asked about cannot be drained.
+	// Refusal is why the queried broker cannot be drained.
 	Refusal string `json:"refusal,omitempty"`
-	// Missing says of the one partition that was asked about that this broker should lead it and has not got it: the metadata was recovered,
-	// and lacks that it moved or was deleted. Left is where its records end that this broker has by such a move.
+	// Missing is set if this broker should lead the queried partition but does not have it, because recovered metadata lacks its
+	// reassignment or deletion. Left is the end offset of the records that this broker has from such a reassignment.
 	Missing bool   `json:"missing,omitempty"`
 	Left    *int64 `json:"left,omitempty"`
 }
 
-// BrokerLoad is what a broker holds. Answers is false when it did not say.
+// BrokerLoad is the load of a broker. Answers is false if it did not respond.
 type BrokerLoad struct {
 	Node     int32  `json:"broker"`
 	Rack     string `json:"rack,omitempty"`
@@ -47,12 +48,12 @@ type BrokerLoad struct {
 	Free     int64  `json:"freeBytes"`
 	Bytes    int64  `json:"bytes"`
 	Traffic  int64  `json:"bytesPerSecond"`
-	// Partitions are those that have a replica there or are to get one, Leads those that it should lead.
+	// Partitions counts its current and incoming replicas, Leads the partitions for which it is the preferred leader.
 	Partitions int `json:"partitions"`
 	Leads      int `json:"leads"`
 }
 
-// Relocation is a partition that gets other replicas, or another leader.
+// Relocation is a change of a partition's replicas or preferred leader.
 type Relocation struct {
 	Topic     string  `json:"topic"`
 	Partition int32   `json:"partition"`
@@ -61,25 +62,25 @@ type Relocation struct {
 	Reason    string  `json:"reason,omitempty"`
 }
 
-// Reason says why partitions were moved. Begun is in milliseconds since 1970.
+// Reason is the reason for a set of reassignments. Begun is in Unix milliseconds.
 type Reason struct {
 	Begun      int64  `json:"begun"`
 	Reason     string `json:"reason"`
 	Partitions int    `json:"partitions"`
-	// Moved is the one that was asked about.
+	// Moved is the reassignment of the queried partition.
 	Moved *Relocation `json:"moved,omitempty"`
-	// Moving says that it is still under way.
+	// Moving is set while it is in progress.
 	Moving bool `json:"moving,omitempty"`
 }
 
-// balanceQuery asks the balancing node. Drain is a broker to be drained, if it is not -1.
+// balanceQuery is a query to the controller's balancer. Drain is a broker whose drain is to be checked, or -1.
 type balanceQuery struct {
 	Drain int32 `json:"drain"`
 	// Now is BalanceNow or BalanceDryRun, from level 6 on; otherwise 0.
 	Now int8 `json:"now,omitempty"`
 }
 
-// explainBalance answers who has asked by AskBalance.
+// Explain returns the balancer's status or, if exactly one partition is named, the reasons for its reassignments.
 func (s *Service) Explain(topics []wire.DescribeLogDirsRequestDescribableLogDirTopic) BalanceStatus {
 	b := s.broker
 	image := b.Store.Catalog()
@@ -97,10 +98,10 @@ func (s *Service) Explain(topics []wire.DescribeLogDirsRequestDescribableLogDirT
 	return told
 }
 
-// QueryTimeout bounds how long the node that balances is waited for. It may have to ask all others.
+// QueryTimeout limits the wait for the controller, which may have to query all brokers.
 const QueryTimeout = 5 * time.Second
 
-// queryController asks the node that balances.
+// queryController sends a query to the balancer on the controller.
 func (s *Service) queryController(q balanceQuery, deadline host.Instant) BalanceStatus {
 	b := s.broker
 	image := b.Store.Catalog()
@@ -116,7 +117,7 @@ func (s *Service) queryController(q balanceQuery, deadline host.Instant) Balance
 	return told
 }
 
-// status answers for the node that balances.
+// status serves a query on the controller.
 func (s *Service) status(q *balanceQuery) BalanceStatus {
 	b := s.broker
 	image := b.Store.Catalog()
@@ -136,7 +137,7 @@ func (s *Service) status(q *balanceQuery) BalanceStatus {
 	}
 	loads := s.survey.Load().loads
 	returned := func(l balance.Load) bool { return l.Silent > 0 && b.Store.Alive(l.Node) }
-	if len(loads) < image.Brokers.Len() || slices.ContainsFunc(loads, returned) { // this node has just begun to lead, or a broker has just come
+	if len(loads) < image.Brokers.Len() || slices.ContainsFunc(loads, returned) { // new controller, or a broker has just returned
 		loads = s.loads(image)
 	}
 	if q.Drain >= 0 {
@@ -164,7 +165,7 @@ func (s *Service) status(q *balanceQuery) BalanceStatus {
 	return told
 }
 
-// loads asks all brokers at once. Traffic is not known then.
+// loads queries all brokers now. Traffic rates are unknown and set to zero.
 func (s *Service) loads(image *catalog.Image) []balance.Load {
 	var loads []balance.Load
 	for _, r := range image.Brokers.All {
@@ -203,7 +204,7 @@ func (told *BalanceStatus) addBrokers(image *catalog.Image, loads []balance.Load
 	}
 }
 
-// listReasons lists the last reasons, the newest first: of one partition, or of all.
+// listReasons returns the recent reasons, newest first, for one partition or for all.
 func listReasons(image *catalog.Image, of *catalog.PartitionID) []Reason {
 	told := []Reason{}
 	for _, r := range image.Reasons.All {
@@ -224,7 +225,7 @@ func listReasons(image *catalog.Image, of *catalog.PartitionID) []Reason {
 	return told
 }
 
-// CheckDrain refuses to drain a broker that cannot get empty.
+// CheckDrain rejects draining a broker whose partitions cannot all be placed elsewhere.
 func (s *Service) CheckDrain(image *catalog.Image, c catalog.SetConfigs, deadline host.Instant) (wire.ErrorCode, string) {
 	i := slices.IndexFunc(c.Changes, func(change catalog.ConfigChange) bool { return change.Name == catalog.DrainConfig })
 	if c.Type != catalog.ResourceBroker || i < 0 || c.Changes[i].Op != catalog.ConfigSet || c.Changes[i].Value != "true" {

@@ -11,19 +11,19 @@ import (
 )
 
 const (
-	// surveyEvery is how often the catalog's leader asks all brokers what they hold.
+	// surveyEvery is how often the controller collects the load of all brokers.
 	surveyEvery = 30 * time.Second
-	// planEvery bounds how often it plans while moves end and others wait for them.
+	// planEvery is the minimum time between plans while reassignments complete and others are waiting.
 	planEvery = time.Second
-	// surveyTime bounds how long it waits for one of them.
+	// surveyTime limits the wait for one broker.
 	surveyTime = 2 * time.Second
-	// emptyFor is how long a shard stays that has no partitions.
+	// emptyFor is how long a shard without partitions is kept.
 	emptyFor = 10 * time.Minute
-	// maxMovesPerPlanCommand is how many partitions one command moves.
+	// maxMovesPerPlanCommand limits the reassignments in one command of the balancer.
 	maxMovesPerPlanCommand = 1000
 )
 
-// survey is what the brokers have told.
+// survey is the load that the brokers reported.
 type survey struct {
 	loads []balance.Load
 	at    host.Instant
@@ -31,7 +31,8 @@ type survey struct {
 
 func (s *Service) stopped() bool { _, over := s.stopping.Try(); return over }
 
-// run is the task.
+// run is the balancer task. It plans only while this broker is the controller. With a single broker, or below level 4, it just
+// waits for another image.
 func (s *Service) run() {
 	b := s.broker
 	defer s.ended.Set(struct{}{})
@@ -49,7 +50,7 @@ func (s *Service) run() {
 			w.Wait()
 			continue
 		}
-		if image.Brokers != seen.Brokers || image.Resources != seen.Resources { // a broker has come, or is to be drained
+		if image.Brokers != seen.Brokers || image.Resources != seen.Resources { // a broker was added, or is to be drained
 			surveyAt = min(surveyAt, now.Add(planEvery))
 		}
 		if image.Topics.Len() > seen.Topics.Len() && len(s.options(image).LeaderRacks) > 0 { // placement ignores the preferred racks
@@ -69,7 +70,7 @@ func (s *Service) run() {
 				s.reset()
 			}
 		}
-		ended := s.more && image.Moves != s.planned // so that others can begin
+		ended := s.more && image.Moves != s.planned // others may be able to start
 		if len(s.lastSeen) > 0 && (fresh || ended && now >= planAt) {
 			s.plan()
 			planAt = b.Host.Clock.Now().Add(planEvery)
@@ -81,14 +82,14 @@ func (s *Service) run() {
 	}
 }
 
-// Balances says that there is something to balance.
+// Balances reports whether the cluster can be balanced.
 func Balances(image *catalog.Image) bool {
 	return image.Level() >= level.Four && image.Brokers.Len() > 1
 }
 
 func (s *Service) leads() bool { return s.broker.Store.Controller() == s.broker.Config.NodeID }
 
-// reset forgets everything: who leads next, or again, begins anew.
+// reset discards the balancer's state when this broker is not the controller.
 func (s *Service) reset() {
 	if len(s.lastSeen) == 0 {
 		return
@@ -100,7 +101,7 @@ func (s *Service) reset() {
 	s.survey.Store(&survey{})
 }
 
-// surveyBrokers asks all brokers.
+// surveyBrokers collects the load of all brokers.
 func (s *Service) surveyBrokers(image *catalog.Image) {
 	b := s.broker
 	var loads []balance.Load
@@ -128,7 +129,7 @@ func (s *Service) surveyBrokers(image *catalog.Image) {
 	s.survey.Store(&survey{loads, b.Host.Clock.Now()})
 }
 
-// sweep removes shards that have been empty for some time: a new topic would use them again.
+// sweep removes shards that have been empty for emptyFor. Until then a new topic can reuse them.
 func (s *Service) sweep(image *catalog.Image, now host.Instant) {
 	still := map[uint64]host.Instant{}
 	var c catalog.RemoveShards
@@ -154,7 +155,7 @@ func (s *Service) sweep(image *catalog.Image, now host.Instant) {
 	}
 }
 
-// loadOf asks one broker; false when it does not answer.
+// loadOf returns the load of one broker, or false if it does not respond.
 func (s *Service) loadOf(r *catalog.Broker) (balance.Load, bool) {
 	b := s.broker
 	if r.Node == b.Config.NodeID {
@@ -173,7 +174,7 @@ func (s *Service) loadOf(r *catalog.Broker) (balance.Load, bool) {
 	return l, err == nil
 }
 
-// load is what this node holds. The traffic is what was counted since its start.
+// load returns this broker's load. Traffic is the total since its start.
 func (s *Service) load() balance.Load {
 	b := s.broker
 	l := balance.Load{Node: b.Config.NodeID}
@@ -196,10 +197,10 @@ func (s *Service) load() balance.Load {
 	return l
 }
 
-// EnableConfig switches the moves off and on.
+// EnableConfig is the broker config that enables automatic reassignments.
 const EnableConfig = "balance.enable"
 
-// plan proposes what is to be moved now.
+// plan plans reassignments and proposes them.
 func (s *Service) plan() {
 	b := s.broker
 	s.more = false
@@ -227,7 +228,7 @@ func (s *Service) plan() {
 	}
 }
 
-// byReason makes a command for each reason, or several when it is about many partitions, in the order of the first of each.
+// byReason groups reassignments into commands by reason, in order of first appearance, and splits large ones.
 func byReason(moves []balance.Move) []catalog.MovePartitions {
 	var commands []catalog.MovePartitions
 	last := map[string]int{}

@@ -18,19 +18,19 @@ import (
 	"millrace/partition/batch"
 )
 
-// produce appends record batches.
+// produce appends record batches. It runs in the read task, which fixes their order, and returns the stage that waits for the
+// results.
 //
-// Versions: 3 is the first that is served (record batches of format 2); 5 answers the log start; 7 allows zstd; 8 names
-// the records at fault; 9 has tagged fields; 10 tells the leader after NOT_LEADER_OR_FOLLOWER, and where it is; 13 names
-// topics by id. acks=0 is not answered, and a batch that is refused closes the connection, as in Kafka; acks=1 is answered
-// when the batches are durable here, acks=-1 when they are applied, which is after they are durable on a majority. What
-// became of a batch that has not been committed when the time is over, or when the leadership is lost, is not known: REQUEST_TIMED_OUT.
+// Versions: 3 is the first (record format 2); 5 returns the log start; 7 allows zstd; 8 identifies invalid records; 9 has tagged
+// fields; 10 returns the leader and its endpoint with NOT_LEADER_OR_FOLLOWER; 13 uses topic ids.
 //
-// Transactional batches join their transaction first, see joinBatches. Below the level that has transactions they are refused
-// with INVALID_TXN_STATE, which is what Kafka says to a batch outside a transaction. In a request without a transactional id
-// they are what nobody is authorized to send.
+// With acks=0 there is no response, and a rejected batch closes the connection, as in Kafka. acks=1 responds when the batches are
+// durable locally, acks=-1 when they are applied, which is after they are durable on a majority. If a batch is not committed by
+// the timeout, or the leadership is lost, its outcome is unknown: REQUEST_TIMED_OUT.
 //
-// begin runs in the read task and fixes the order; the second stage waits.
+// Transactional batches join their transaction first; see joinBatches. Below the feature level of transactions they get
+// INVALID_TXN_STATE, Kafka's error for a batch outside a transaction. Without a transactional id in the request they fail
+// authorization.
 func (s *Service) produce(c *core.Request, q *wire.ProduceRequest) func() wire.Message {
 	s.broker.Quotas.ChargeProduce(c)
 	p := &produceRun{service: s, client: s.clients.Of(c.Client), req: c, request: q, acks: q.Acks, image: s.broker.Store.Catalog()}
@@ -55,11 +55,11 @@ func (s *Service) produce(c *core.Request, q *wire.ProduceRequest) func() wire.M
 	return p.finish
 }
 
-// minProduceTimeout is how long an acknowledgement is waited for at least. Kafka answers acks=1 and a partition without
-// followers whatever the timeout says, since it waits for no disk.
+// minProduceTimeout is the minimum wait for an acknowledgement. Kafka never times out with acks=1 or without followers, since it
+// does not wait for the disk.
 const minProduceTimeout = 5 * time.Second
 
-// produceRun is one produce request on its way.
+// produceRun is the state of one Produce request.
 type produceRun struct {
 	service  *Service
 	client   *clientState
@@ -71,11 +71,11 @@ type produceRun struct {
 	parts    []producedPartition // in the order of the request
 	topics   []wire.ProduceResponseTopicProduceResponse
 	leaders  core.LeaderEndpoints
-	joins    map[partition.ID]joinedBatch // what the batches of a transaction need
+	joins    map[partition.ID]joinedBatch // the results of joining the transaction
 	denied   wire.ErrorCode               // the error of all batches when the client may not use the transactional id
 }
 
-// producedPartition is one partition of the request: refused, or pending.
+// producedPartition is one partition of the request, rejected or pending.
 type producedPartition struct {
 	topic   *catalog.Topic
 	index   int32
@@ -90,7 +90,7 @@ type producedPartition struct {
 	traffic *shard.Traffic
 }
 
-// begin puts one topic's batches in line.
+// begin queues the batches of one topic.
 func (p *produceRun) begin(t *wire.ProduceRequestTopicProduceData) {
 	b := p.req.Broker
 	topic, ok := p.topic(t)
@@ -134,7 +134,7 @@ func (p *produceRun) begin(t *wire.ProduceRequestTopicProduceData) {
 	}
 }
 
-// hasTransactional says whether any batch of a request belongs to a transaction.
+// hasTransactional reports whether any batch of a request is transactional.
 func hasTransactional(q *wire.ProduceRequest) bool {
 	return slices.ContainsFunc(q.TopicData, func(t wire.ProduceRequestTopicProduceData) bool {
 		return slices.ContainsFunc(t.PartitionData, func(d wire.ProduceRequestPartitionProduceData) bool {
@@ -144,8 +144,8 @@ func hasTransactional(q *wire.ProduceRequest) bool {
 	})
 }
 
-// adminClientID is the client id of the tools that Kafka lets write to internal topics. A client id is no identity: with an
-// authorizer they need CLUSTER_ACTION besides.
+// adminClientID is the client id with which Kafka's tools may write to internal topics. A client id is not authenticated, so with
+// an authorizer they also need CLUSTER_ACTION.
 const adminClientID = "__admin_client"
 
 func (p *produceRun) topic(t *wire.ProduceRequestTopicProduceData) (*catalog.Topic, bool) {
@@ -192,7 +192,7 @@ func (p *produceRun) append(part *producedPartition, topic *catalog.Topic, setti
 	}
 	hold := p.req.Frame
 	if info.Rewritten {
-		hold = nil // the bytes are new ones
+		hold = nil // the batch no longer refers to the frame
 	}
 	acks := p.acks
 	part.bytes, part.count, part.traffic = len(info.Bytes), info.LastOffsetDelta+1, at.Traffic
@@ -207,7 +207,7 @@ func (p *produceRun) append(part *producedPartition, topic *catalog.Topic, setti
 	}
 }
 
-// outside is why a batch is refused that says that it is in a transaction, and is in none.
+// outside returns the error for a transactional batch that is in no transaction.
 func (p *produceRun) outside() error {
 	b := p.req.Broker
 	switch {
@@ -233,7 +233,7 @@ func (part *producedPartition) refuse(err error) {
 	}
 }
 
-// storedCodec is the compression in which a topic keeps batches.
+// storedCodec returns the codec for a topic's compression.type.
 func storedCodec(name string) batch.Codec {
 	switch name {
 	case "uncompressed":

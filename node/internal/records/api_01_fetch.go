@@ -13,15 +13,15 @@ import (
 	"millrace/partition"
 )
 
-// fetch gives records to consumers. It waits in the connection's write task until there are min_bytes of them, something
-// is wrong, or max_wait_ms has passed.
+// fetch returns records. It waits in the connection's write task for min_bytes, an error, or max_wait_ms.
 //
-// Versions: 4 is the first; 5 tells the log start; 7 has sessions (KIP-227); 9 checks the leader epoch the client knows;
-// 11 tells the client's rack and lets it read from replicas that do not lead (KIP-392, see fetch_replicas.go); 12 has tagged
-// fields and checks the epoch of the record before; 13 names topics by id; 16 tells who leads, and where it is, to who
-// asked another node or knows an old epoch; 15, 17 and 18 concern replicas. Whole batches are answered, at least one even
-// when it is larger than the client's limits. The bytes are not copied: the answer refers to segments and cached chunks,
-// which are pinned until it has been sent.
+// Versions: 4 is the first; 5 returns the log start; 7 adds sessions (KIP-227); 9 checks the client's leader epoch; 11 adds the
+// client's rack and fetching from followers (KIP-392, see fetch_replicas.go); 12 has tagged fields and checks the last fetched
+// epoch; 13 uses topic ids; 16 returns the current leader and its endpoint with leadership errors; 15, 17 and 18 concern
+// replicas.
+//
+// The response has whole batches, and at least one even if it exceeds the client's limits. The bytes are not copied: the response
+// refers to segments and cached chunks, which are pinned until it is sent.
 func (s *Service) fetch(c *core.Request, q *wire.FetchRequest) wire.Message {
 	b := s.broker
 	a := wire.NewFetchResponse()
@@ -47,7 +47,7 @@ func (s *Service) fetch(c *core.Request, q *wire.FetchRequest) wire.Message {
 	case known:
 		f.drop()
 		a.SessionId = session.slot.id
-	default: // the client asks for everything again
+	default: // no session is kept: the client sends a full fetch again
 		f.drop()
 		if session != nil {
 			s.sessions.release(session.slot)
@@ -60,10 +60,10 @@ func (s *Service) fetch(c *core.Request, q *wire.FetchRequest) wire.Message {
 	return a
 }
 
-// maxFetchWait bounds how long a fetch may wait, so that a forgotten connection is seen to be gone.
+// maxFetchWait limits the wait of a fetch, so that an abandoned connection is noticed.
 const maxFetchWait = 5 * time.Minute
 
-// maxPartitionsPerSession is how many partitions a session may have; a fetch of more is answered without one.
+// maxPartitionsPerSession limits the size of a session. A larger fetch is served without one.
 const maxPartitionsPerSession = 100_000
 
 func replicaID(q *wire.FetchRequest, version int16) int32 {
@@ -73,8 +73,8 @@ func replicaID(q *wire.FetchRequest, version int16) int32 {
 	return q.ReplicaId
 }
 
-// fetchList finds what is to be fetched: what the request names, or what its session does after the request's changes.
-// session is nil for a fetch without one; else nobody else has it until it is put back.
+// fetchList returns the partitions to fetch: those of the request, or those of its session after the request's changes. session
+// is nil for a sessionless fetch; otherwise the caller owns it until it is put back.
 func (s *Service) fetchList(c *core.Request, q *wire.FetchRequest) (session *fetchSession, list []*fetchPartition, code wire.ErrorCode) {
 	if c.Version < 7 {
 		return nil, requested(q), wire.ErrNone
@@ -115,7 +115,7 @@ func (s *Service) fetchList(c *core.Request, q *wire.FetchRequest) (session *fet
 	if slot == nil || !slot.alive() {
 		return nil, nil, wire.ErrFetchSessionIdNotFound
 	}
-	if session = slot.get(); session == nil { // another connection waits with it
+	if session = slot.get(); session == nil { // in use by another connection
 		return nil, nil, wire.ErrInvalidFetchSessionEpoch
 	}
 	switch {
@@ -134,13 +134,13 @@ func (s *Service) fetchList(c *core.Request, q *wire.FetchRequest) (session *fet
 	grown := int64(n) > session.slot.size.Load()
 	session.slot.touch(c.Now(), n)
 	if n == 0 || n > maxPartitionsPerSession || grown && !s.sessions.grow(c, session.slot, n) {
-		s.sessions.release(session.slot) // the client sees session id 0 in the answer
+		s.sessions.release(session.slot) // the response has session id 0
 		return nil, session.partitions, wire.ErrNone
 	}
 	return session, session.partitions, wire.ErrNone
 }
 
-// fetchRun is one fetch on its way.
+// fetchRun is the state of one Fetch request.
 type fetchRun struct {
 	service            *Service
 	broker             *core.Broker
@@ -155,41 +155,41 @@ type fetchRun struct {
 	bytes              int64
 	barrier            core.ReadBarrier
 	leaders            core.LeaderEndpoints
-	leaderBy           host.Instant // as in producing
-	tight              bool         // there was no memory for what was found
+	leaderBy           host.Instant // deadline for finding leaders to name
+	tight              bool         // the memory budget was exhausted
 }
 
-// fetchItem is a partition of a fetch with what was found in it so far.
+// fetchItem is one partition of a fetch and what was read from it so far.
 type fetchItem struct {
 	want  *fetchPartition
 	topic *catalog.Topic
 	at    store.Partition
-	leads bool           // this node led the partition when it was found
+	leads bool           // this broker was the leader at lookup
 	log   *partition.Log // nil when there is none to wait for
-	// StandIn says that nobody led the partition then, as far as this node heard.
+	// standIn is set if the partition had no reachable leader at lookup.
 	standIn bool
 	// view is the state of the log when it was read last.
 	view   *partition.View
 	ranges []*partition.Range
 	bytes  int64
-	// crowded says that nothing was read for lack of memory.
+	// crowded is set if nothing was read for lack of memory.
 	crowded bool
-	// full says that this answer can hold no more of the partition, though there is more.
+	// full is set if the partition has more records than this response can take.
 	full bool
-	// records is the number of offsets in them.
+	// records is the number of offsets in ranges.
 	records int64
 	code    wire.ErrorCode
-	// beyond is set while the client's position in the log is not reached here.
+	// beyond is set while this replica has not reached the client's position.
 	beyond bool
 	// preferred is the node that the client should read from instead of this one, -1 for none.
 	preferred int32
-	// diverges is set when the client's last record is not of this log.
+	// diverges is set if the client's last record is not in this log.
 	diverges      bool
 	divergesEpoch int32
 	divergesEnd   int64
 }
 
-// run reads until there is enough, something is wrong, or the time is over.
+// run reads until there is enough data, an error occurs, or the deadline passes.
 func (f *fetchRun) run(list []*fetchPartition) {
 	f.image = f.broker.Store.Catalog()
 	f.items = make([]fetchItem, len(list))
@@ -226,10 +226,10 @@ func (f *fetchRun) run(list []*fetchPartition) {
 	f.giveUp()
 }
 
-// enough says that the answer need not wait: it has its bytes, or an error, or no memory for more.
+// enough reports whether the fetch can complete: it has min_bytes, or an error, or no space for more.
 //
-// Only whole batches are answered, which hardly ever add up to a limit. So a partition that is full counts as all that it may
-// bring: else a fetch whose minimum is near its limits would wait to its end with plenty to read.
+// Whole batches rarely add up to a limit exactly, so a full partition counts with its whole limit. Otherwise a fetch whose
+// min_bytes is near its limits would wait for the deadline with plenty to read.
 func (f *fetchRun) enough() bool {
 	if f.bytes >= f.minBytes {
 		return true
@@ -251,7 +251,7 @@ func (f *fetchRun) enough() bool {
 	return filled >= f.minBytes || full == len(f.items)
 }
 
-// refresh reads again what has changed since it was read.
+// refresh rereads the partitions that have changed.
 func (f *fetchRun) refresh() {
 	for i := range f.items {
 		item := &f.items[i]
@@ -283,7 +283,7 @@ func (item *fetchItem) release(f *fetchRun) {
 	item.ranges, item.bytes, item.records, item.full = nil, 0, 0, false
 }
 
-// read finds records for the partition within what is left of the answer's limit.
+// read reads a partition within the remaining limit of the response.
 func (f *fetchRun) read(item *fetchItem) {
 	if item.log == nil {
 		return
@@ -306,7 +306,7 @@ func (f *fetchRun) read(item *fetchItem) {
 		r, err := read(offset, int(got), f.bytes == 0)
 		f.keep(r, got)
 		if err != nil && item.bytes > 0 && (errors.Is(err, partition.ErrMissing) || errors.Is(err, partition.ErrCorrupt)) {
-			item.full = true // what comes before it is answered; the next fetch begins there
+			item.full = true // return what precedes it; the next fetch starts there
 			return
 		}
 		if err != nil {
@@ -331,7 +331,7 @@ func (f *fetchRun) read(item *fetchItem) {
 	}
 }
 
-// end is where reading ends in a view.
+// end returns the end of readable records for the isolation level.
 func (f *fetchRun) end(v *partition.View) int64 {
 	if f.committed {
 		return v.LastStable
@@ -344,9 +344,9 @@ func (f *fetchRun) fetchError(item *fetchItem, err error) wire.ErrorCode {
 	switch {
 	case errors.Is(err, partition.ErrOffsetOutOfRange):
 		return wire.ErrOffsetOutOfRange
-	case errors.Is(err, partition.ErrMissing) && len(item.at.Shard.Members()) == 1: // there is nowhere to fill it from
+	case errors.Is(err, partition.ErrMissing) && len(item.at.Shard.Members()) == 1: // no other replica can repair it
 		return wire.ErrKafkaStorageError
-	case errors.Is(err, partition.ErrMissing) && version >= 11: // it is being filled
+	case errors.Is(err, partition.ErrMissing) && version >= 11: // repair is in progress
 		return wire.ErrOffsetNotAvailable
 	case errors.Is(err, partition.ErrMissing):
 		return wire.ErrNotLeaderOrFollower

@@ -11,7 +11,7 @@ import (
 	"millrace/partition"
 )
 
-// Timestamps that ask for an offset by what it is.
+// Special timestamps.
 const (
 	latestOffset          int64 = -1
 	earliestOffset        int64 = -2
@@ -21,12 +21,11 @@ const (
 	earliestPendingUpload int64 = -6 // version 11
 )
 
-// listOffsets finds offsets by time.
+// listOffsets looks up offsets by timestamp. Only the leader responds, from its applied state, after a ReadIndex; if that takes
+// too long the error is OFFSET_NOT_AVAILABLE.
 //
-// Versions: 2 has isolation levels; 4 checks leader epochs and answers them; 7, 8, 9 and 11 bring special timestamps (see
-// above). Without tiered storage the log is local from its start on, and nothing is tiered or waits to be: the answer to
-// both is no offset. Only the leader answers, of its applied state, once it is known that every acknowledged record is
-// part of that: OFFSET_NOT_AVAILABLE when that takes too long.
+// Versions: 2 adds isolation levels; 4 leader epochs; 7, 8, 9 and 11 the special timestamps above. Without tiered storage the
+// whole log is local, and the tiered and pending-upload timestamps have no offset.
 func (s *Service) listOffsets(c *core.Request, q *wire.ListOffsetsRequest) wire.Message {
 	c.ReleaseFrame()
 	a := wire.NewListOffsetsResponse()
@@ -48,7 +47,7 @@ func (s *Service) listOffsets(c *core.Request, q *wire.ListOffsetsRequest) wire.
 		}
 		for _, p := range q.Topics[i].Partitions {
 			if p.Timestamp == earliestOffset || p.Timestamp == earliestLocalOffset {
-				continue // log starts only grow, and what they leave behind is gone
+				continue // needs no ReadIndex: the log start only grows
 			}
 			if at, code := s.broker.Cluster.LeaderPartition(image, q.Topics[i].Name, p.PartitionIndex, p.CurrentLeaderEpoch); code == wire.ErrNone {
 				asked.Add(at.Shard)
@@ -64,7 +63,7 @@ func (s *Service) listOffsets(c *core.Request, q *wire.ListOffsetsRequest) wire.
 			answer.PartitionIndex = t.Partitions[j].PartitionIndex
 			switch key := (fetchKey{topic: t.Name, index: answer.PartitionIndex}); {
 			case double[key] && !seen[key]:
-				continue // refused once
+				continue // already rejected
 			case denied[i] != wire.ErrNone:
 				answer.ErrorCode = denied[i]
 			case double[key]:
@@ -79,7 +78,7 @@ func (s *Service) listOffsets(c *core.Request, q *wire.ListOffsetsRequest) wire.
 	return a
 }
 
-// readTimeout is how long a read waits to be the newest, given the client's timeout where it tells one.
+// readTimeout returns how long to wait for a ReadIndex, given the client's timeout if its version has one.
 func readTimeout(timeoutMs int32, told bool) time.Duration {
 	if !told || timeoutMs <= 0 {
 		return 5 * time.Second
@@ -87,7 +86,7 @@ func readTimeout(timeoutMs int32, told bool) time.Duration {
 	return min(time.Duration(timeoutMs)*time.Millisecond, 30*time.Second)
 }
 
-// listOffset answers for one partition.
+// listOffset looks up one partition.
 func (s *Service) listOffset(c *core.Request, asked core.ReadBarrier, image *catalog.Image, q *wire.ListOffsetsRequest, topic string,
 	p *wire.ListOffsetsRequestPartition, a *wire.ListOffsetsResponsePartitionResponse,
 ) {
@@ -115,7 +114,7 @@ func (s *Service) listOffset(c *core.Request, asked core.ReadBarrier, image *cat
 	switch {
 	case errors.Is(err, partition.ErrDropped):
 		a.ErrorCode = wire.ErrUnknownTopicOrPartition
-	case errors.Is(err, partition.ErrMissing) && !b.Standalone(): // it is being filled
+	case errors.Is(err, partition.ErrMissing) && !b.Standalone(): // repair is in progress
 		a.ErrorCode = wire.ErrLeaderNotAvailable
 	case err != nil:
 		b.Host.Log.Error("offset by time", "partition", at.ID, "error", err)
@@ -128,7 +127,7 @@ func (s *Service) listOffset(c *core.Request, asked core.ReadBarrier, image *cat
 	}
 }
 
-// timestampKnown says whether a version has the timestamp.
+// timestampKnown reports whether a version supports a timestamp.
 func timestampKnown(timestamp int64, version int16) bool {
 	switch {
 	case timestamp >= earliestOffset:
@@ -145,8 +144,7 @@ func timestampKnown(timestamp int64, version int16) bool {
 	return false
 }
 
-// offsetFor finds the offset that a timestamp stands for; false when there is none. With committed, nothing from the last
-// stable offset on is found.
+// offsetFor returns the offset for a timestamp, or false if there is none. With committed, it stays below the last stable offset.
 func offsetFor(log *partition.Log, timestamp int64, committed bool) (found partition.Position, ok bool, err error) {
 	stable := log.View().LastStable
 	switch timestamp {

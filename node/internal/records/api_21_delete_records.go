@@ -12,8 +12,8 @@ import (
 	"millrace/node/shard"
 )
 
-// deleteRecords moves the log start of partitions up, and answers the new log starts once that is durable. Offset -1 is
-// the end of the log. The partitions are put in line first and awaited then.
+// deleteRecords advances the log start of partitions, and returns the new starts once they are durable. Offset -1 is the log end.
+// All partitions are queued before any is awaited.
 func (s *Service) deleteRecords(c *core.Request, q *wire.DeleteRecordsRequest) wire.Message {
 	image := s.broker.Store.Catalog()
 	deadline := c.ChangeDeadline(q.TimeoutMs)
@@ -53,7 +53,7 @@ func (s *Service) deleteRecords(c *core.Request, q *wire.DeleteRecordsRequest) w
 	return a
 }
 
-// deleteBelow puts one partition in line; nil when it was refused.
+// deleteBelow queues the deletion in one partition. It returns nil if that is rejected.
 func (s *Service) deleteBelow(c *core.Request, topic string, p wire.DeleteRecordsRequestPartition, r *wire.DeleteRecordsResponsePartitionResult) *shard.Pending {
 	if r.ErrorCode != wire.ErrNone {
 		return nil

@@ -9,12 +9,11 @@ import (
 	"millrace/node/store"
 )
 
-// offsetForLeaderEpoch answers where a leader epoch ends, so that a client can tell whether the log it has read is still
-// this one (KIP-320): the largest epoch at most as large as asked for, and the offset at which the next one begins. A
-// leader that may have been deposed does not answer, since the client would take its end for a truncation. Without a leader
-// no epoch has an end.
+// offsetForLeaderEpoch returns the largest leader epoch up to the requested one and the offset at which the next begins, so that
+// a client can detect truncation (KIP-320). A leader that may be deposed returns an error, since the client would mistake a stale
+// end for a truncation. Without a leader, no epoch has an end.
 //
-// Versions: 3 names the replica that asks; 4 has tagged fields.
+// Versions: 3 adds the replica id; 4 tagged fields.
 func (s *Service) offsetForLeaderEpoch(c *core.Request, q *wire.OffsetForLeaderEpochRequest) wire.Message {
 	b := s.broker
 	a := wire.NewOffsetForLeaderEpochResponse()
@@ -51,7 +50,7 @@ func (s *Service) offsetForLeaderEpoch(c *core.Request, q *wire.OffsetForLeaderE
 				}
 			}
 			if code == wire.ErrNone && !asked.Passed(at.Shard) {
-				code = wire.ErrNotLeaderOrFollower // or so it seems
+				code = wire.ErrNotLeaderOrFollower // leadership is unconfirmed
 			}
 			if e.ErrorCode = code; code == wire.ErrNone && p.LeaderEpoch >= 0 {
 				e.LeaderEpoch, e.EndOffset = epochEnd(at, p.LeaderEpoch)
@@ -63,11 +62,11 @@ func (s *Service) offsetForLeaderEpoch(c *core.Request, q *wire.OffsetForLeaderE
 	return a
 }
 
-// openEpochEnd is the end of a leader epoch of which nothing was cut off as far as anybody can tell.
+// openEpochEnd is the end offset of an epoch that is not known to be truncated.
 const openEpochEnd = math.MaxInt64
 
-// epochEnd answers where a leader epoch ends, as OffsetForLeaderEpoch wants it. Unlike the log it knows the present epoch
-// also while that has no records: it begins where the log ends.
+// epochEnd returns the end of a leader epoch for OffsetForLeaderEpoch. Unlike the log, it also knows the current epoch before
+// that has records: it starts at the log end.
 func epochEnd(at store.Partition, epoch int32) (int32, int64) {
 	v := at.Log.View()
 	found, end := v.EpochEnd(epoch)

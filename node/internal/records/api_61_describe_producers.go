@@ -11,13 +11,13 @@ import (
 	"millrace/partition"
 )
 
-// describeProducers tells which idempotent producers partitions remember (KIP-664). Every replica answers what it has
-// applied: on the leader, everything that was acknowledged with acks=all.
+// describeProducers lists the idempotent producers of partitions (KIP-664). Every replica responds from its applied state, which
+// on the leader includes everything acknowledged with acks=all.
 func (s *Service) describeProducers(c *core.Request, q *wire.DescribeProducersRequest) wire.Message {
 	a := wire.NewDescribeProducersResponse()
 	image := s.broker.Store.Catalog()
 	deadline := c.Now().Add(5 * time.Second)
-	asked := map[partition.ID]*host.Future[[]partition.ProducerState]{} // a small request must not earn a large answer
+	asked := map[partition.ID]*host.Future[[]partition.ProducerState]{} // a small request must not cause a large response
 	for i := range q.Topics {
 		t := &q.Topics[i]
 		answer := wire.NewDescribeProducersResponseTopicResponse()
@@ -43,8 +43,7 @@ func (s *Service) describeProducers(c *core.Request, q *wire.DescribeProducersRe
 	return a
 }
 
-// findProducers asks for the producers of a partition that has a replica here. A partition that the request names again is
-// refused.
+// findProducers requests the producers of a local replica. A duplicate partition is rejected.
 func (s *Service) findProducers(image *catalog.Image, topic string, index int32,
 	asked map[partition.ID]*host.Future[[]partition.ProducerState],
 ) (partition.ID, wire.ErrorCode, string) {
@@ -73,7 +72,7 @@ func (s *Service) findProducers(image *catalog.Image, topic string, index int32,
 func fillProducers(c *core.Request, p *wire.DescribeProducersResponsePartitionResponse, f *host.Future[[]partition.ProducerState], deadline host.Instant) {
 	list, ok := core.Await(c, f, deadline)
 	if !ok {
-		p.ErrorCode = wire.ErrNotLeaderOrFollower // it is just ending
+		p.ErrorCode = wire.ErrNotLeaderOrFollower // the replica is closing
 		return
 	}
 	for _, s := range list {

@@ -16,7 +16,7 @@ type clientState struct {
 	session *sessionSlot
 }
 
-// cachedConfig is right as long as what it was computed from is the same: images share what did not change.
+// cachedConfig is valid while its inputs are the same pointers: images share what did not change.
 type cachedConfig struct {
 	topic           *catalog.Topic
 	broker, cluster *catalog.Resource
@@ -24,14 +24,14 @@ type cachedConfig struct {
 	writes          cachedDecision
 }
 
-// cachedDecision is whether somebody may do something, as long as the same person asks and no access entry has changed.
+// cachedDecision is an authorization decision. It is valid while the principal and the ACLs are unchanged.
 type cachedDecision struct {
 	principal *access.Who
-	access    uint64 // of the image by which it was decided
+	access    uint64 // Image.Access at the time of the decision
 	allowed   bool
 }
 
-// valid says that the judgement holds.
+// valid reports whether the decision still applies.
 func (j *cachedDecision) valid(image *catalog.Image, who *access.Who) bool {
 	return j.principal == who && j.access == image.Access
 }
@@ -39,7 +39,7 @@ func (j *cachedDecision) valid(image *catalog.Image, who *access.Who) bool {
 // cachedTopics is how many topics' configurations a connection keeps.
 const cachedTopics = 32
 
-// TopicConfig is what is in force for a topic, computed anew only after a change. For the read task.
+// topicConfig returns the effective config of a topic, and recomputes it only after a change. It runs in the read task.
 func (k *clientState) topicConfig(s *core.Settings, image *catalog.Image, t *catalog.Topic) config.Topic {
 	broker, _ := image.Resources.Get(s.BrokerResource)
 	cluster, _ := image.Resources.Get(s.ClusterResource)
@@ -54,7 +54,7 @@ func (k *clientState) topicConfig(s *core.Settings, image *catalog.Image, t *cat
 	return c
 }
 
-// mayWrite says whether the client of a call may write to a topic whose configuration is in the cache. For the read task.
+// mayWrite reports whether the client may write to a topic whose config is cached. It runs in the read task.
 func (k *clientState) mayWrite(c *core.Request, image *catalog.Image, t *catalog.Topic) bool {
 	if c.Unrestricted() {
 		return true
@@ -67,7 +67,7 @@ func (k *clientState) mayWrite(c *core.Request, image *catalog.Image, t *catalog
 	return have.writes.allowed
 }
 
-// leaveSession says that the connection does not go on with its fetch session. Another one may.
+// leaveSession detaches the connection from its fetch session. Another connection may continue it.
 func (k *clientState) leaveSession(sessions *sessionSlots) {
 	if k.session != nil {
 		sessions.leave(k.session)

@@ -8,16 +8,15 @@ import (
 	"millrace/partition"
 )
 
-// An answer to a fetch holds the cached tails of partitions in memory until the client has taken it, also when the cache
-// would let go of them. So a fetch reserves them in the server's budget of answers before it reads ([server.Share]).
-// When many clients are slow to take their answers, the budget is used up. A fetch then finds less, or waits as if there was
-// nothing new, and is answered without records when its time is over.
+// A Fetch response pins the cached tails of partitions until the client has read it, even if the cache would evict them. A fetch
+// therefore reserves memory in the server's response budget before it reads ([server.Share]). Many slow clients can exhaust the
+// budget. A fetch then reads less, or waits as if there were no new records and returns none at its deadline.
 
-// memoryAgain is how soon a fetch that found no memory looks again.
+// memoryAgain is the retry interval of a fetch that got no memory.
 const memoryAgain = 20 * time.Millisecond
 
-// leastRead is the least that is worth a read. A batch that is larger than what was reserved is read all the same: clients could not
-// go on otherwise.
+// leastRead is the smallest reservation worth a read. A batch that exceeds the reservation is read anyway, or the client could
+// never advance.
 const leastRead = 4 << 10
 
 // memory is the fetch's share of the budget; nil without a connection.
@@ -28,7 +27,7 @@ func (f *fetchRun) memory() *server.Share {
 	return f.req.Connection.Share()
 }
 
-// reserve takes up to n bytes; false when there is none worth the while.
+// reserve reserves up to n bytes. It returns false if too little is available.
 func (f *fetchRun) reserve(n int64) (int64, bool) {
 	got := f.memory().Reserve(max(n, leastRead))
 	if got < min(n, leastRead) || got == 0 {
@@ -40,7 +39,7 @@ func (f *fetchRun) reserve(n int64) (int64, bool) {
 	return min(got, n), true
 }
 
-// keep gives back what was reserved for a range, which is nil when nothing was read, and is not needed.
+// keep returns the unused part of a reservation. r is nil if nothing was read.
 func (f *fetchRun) keep(r *partition.Range, reserved int64) {
 	if r != nil {
 		reserved -= server.InMemory(r.Parts)
@@ -48,7 +47,7 @@ func (f *fetchRun) keep(r *partition.Range, reserved int64) {
 	f.memory().Give(reserved)
 }
 
-// again is when to look again although nothing has changed.
+// again returns when to retry even without a change.
 func (f *fetchRun) again(until host.Instant) host.Instant {
 	if !f.tight {
 		return until

@@ -9,14 +9,14 @@ import (
 	"millrace/node/store"
 )
 
-// Which replica answers a fetch, and what it may say.
+// Fetching from followers.
 //
-// The leader answers, and to consumers of version 11 and later every other replica as well (KIP-392): all of them hold
-// committed records only, so there is nothing to read that could be lost. When a client tells its rack, and no
-// replica.selector.class says otherwise, the leader sends it to a replica in sync there.
+// The leader serves every fetch, and from version 11 on the other replicas serve consumers too (KIP-392). Replicas expose
+// committed records only, so nothing that is read can be lost. If a client names its rack, the leader sends it to an in-sync
+// replica there, unless replica.selector.class disables that.
 //
-// A replica may be behind. A fetch at its applied end waits, and so does one above it: only once this replica is known to
-// hold everything that was committed when it was asked is the offset one that does not exist, which makes consumers reset.
+// A replica may lag, so a fetch at or beyond its applied end waits. OFFSET_OUT_OF_RANGE makes consumers reset, and is returned
+// only after a ReadIndex has confirmed that the replica is up to date.
 
 // find looks the partition up and checks the epochs that the client knows.
 func (f *fetchRun) find(item *fetchItem) {
@@ -39,7 +39,7 @@ func (f *fetchRun) find(item *fetchItem) {
 	}
 	at, code := b.Cluster.Lookup(item.topic.ID, want.index)
 	item.leads = code == wire.ErrNone
-	// A leader that lacks records gives those that it has, until it has yielded to a replica that lacks none.
+	// A leader under repair serves the records that it has until it has handed over to a complete replica.
 	repaired := code == wire.ErrLeaderNotAvailable
 	leaderless := false
 	if code == wire.ErrNotLeaderOrFollower && !f.follower {
@@ -63,7 +63,7 @@ func (f *fetchRun) find(item *fetchItem) {
 	}
 	item.code, item.standIn = wire.ErrNone, leaderless
 	if f.follower {
-		item.code = wire.ErrNotLeaderOrFollower // replicas of this cluster do not fetch by this API
+		item.code = wire.ErrNotLeaderOrFollower // brokers do not replicate through this API
 		return
 	}
 	item.at = at
@@ -77,7 +77,7 @@ func (f *fetchRun) find(item *fetchItem) {
 	item.log = at.Log
 }
 
-// unauthorized refuses the partition to who may not read its topic. Followers have to be nodes of the cluster instead.
+// unauthorized rejects the partition if the client may not read its topic. A follower needs CLUSTER_ACTION instead.
 func (f *fetchRun) unauthorized(item *fetchItem, image *catalog.Image) bool {
 	if f.req.Unrestricted() {
 		return false
@@ -97,7 +97,7 @@ func (f *fetchRun) unauthorized(item *fetchItem, image *catalog.Image) bool {
 	return true
 }
 
-// reauthorize takes back what was found for who may no longer read it: a fetch can wait for minutes, and sessions go on.
+// reauthorize drops the records that the client may no longer read. A fetch can wait for minutes, and ACLs can change meanwhile.
 func (f *fetchRun) reauthorize() {
 	image := f.broker.Store.Catalog()
 	if f.req.Unrestricted() || image.Access == f.image.Access {
@@ -111,8 +111,7 @@ func (f *fetchRun) reauthorize() {
 	}
 }
 
-// locate says whether the client's position in the log, its offset and the epoch of its last record, is one of this log, as far
-// as this replica has applied it: it sets beyond while that cannot be told.
+// locate checks the client's offset and last fetched epoch against the applied log. It sets beyond while that cannot be decided.
 func (f *fetchRun) locate(item *fetchItem) {
 	want := item.want
 	item.beyond = want.offset > item.view.End || want.lastEpoch > item.at.LeaderEpoch
@@ -131,15 +130,15 @@ func (f *fetchRun) locate(item *fetchItem) {
 	}
 }
 
-// acceptsRecords says that a partition still takes records in its shard, as far as this replica has applied it. Behind a seal it goes on in another
-// shard, and the catalog here may not know of that yet: then the end of the log is not that of the partition. The shard is asked first:
-// what it had then lies before a seal that is not here by now.
+// acceptsRecords reports whether the partition is still unsealed in its shard, as far as this replica has applied. After a seal
+// it continues in another shard, which the local catalog may not show yet; the log end is then not the partition's end. The
+// ReadIndex comes first, so everything that it covers precedes a seal that is not applied by now.
 func acceptsRecords(p store.Partition) bool {
 	place, here := p.Shard.Held(p.ID)
 	return here && place.Lives()
 }
 
-// confirm asks the shards whose partitions are not as long here as the client's position how far they are.
+// confirm starts a ReadIndex for each partition whose applied end is before the client's position.
 func (f *fetchRun) confirm() {
 	for i := range f.items {
 		if item := &f.items[i]; item.beyond {
@@ -148,7 +147,7 @@ func (f *fetchRun) confirm() {
 	}
 }
 
-// until is how long the fetch waits: as the client says, and a little longer for what cannot be told yet.
+// until returns the client's deadline, extended while a position is undecided.
 func (f *fetchRun) until() host.Instant {
 	for i := range f.items {
 		if f.items[i].beyond {
@@ -158,7 +157,7 @@ func (f *fetchRun) until() host.Instant {
 	return f.deadline
 }
 
-// declareLost decides what to say of partitions in which nothing was found.
+// giveUp sets the errors of partitions in which nothing was found.
 func (f *fetchRun) giveUp() {
 	for i := range f.items {
 		item := &f.items[i]
@@ -169,13 +168,13 @@ func (f *fetchRun) giveUp() {
 		case item.beyond:
 			item.code = wire.ErrOffsetNotAvailable
 		case !item.leads && item.at.Shard.Status().Leader == 0:
-			// It may have been left behind: the client should look elsewhere.
+			// This replica may be cut off: the client should try another.
 			item.code = wire.ErrNotLeaderOrFollower
 		}
 	}
 }
 
-// setCurrentLeader names the partition's leader to a client that asked another node or knows an old epoch (KIP-951).
+// setCurrentLeader adds the current leader to a leadership error (KIP-951).
 func (f *fetchRun) setCurrentLeader(item *fetchItem, d *wire.FetchResponsePartitionData) {
 	if f.req.Version < 16 || item.topic == nil {
 		return
@@ -189,7 +188,7 @@ func (f *fetchRun) setCurrentLeader(item *fetchItem, d *wire.FetchResponsePartit
 	}
 }
 
-// leaveStandIn refuses the partitions of a fetch that have stayed at their ends on this stand-in: a leader elsewhere may have more.
+// leaveStandIn rejects the partitions that have stalled at their end on this stand-in, since a leader elsewhere may have more.
 func (f *fetchRun) leaveStandIn() {
 	s := &f.req.Client.Redirection
 	waits := false

@@ -5,7 +5,7 @@ import (
 	"millrace/node/internal/core"
 )
 
-// buildResponse puts the answer together. An incremental one names only partitions with news.
+// buildResponse fills in the response. An incremental one has only the partitions that changed.
 func (f *fetchRun) buildResponse(a *wire.FetchResponse, session *fetchSession, incremental bool) {
 	m := &f.service.traffic
 	if session != nil {
@@ -43,7 +43,7 @@ func (f *fetchRun) buildResponse(a *wire.FetchResponse, session *fetchSession, i
 	}
 }
 
-// ordered yields the items as Kafka answers them: partitions that were not looked for come last, those of unknown ids before others.
+// ordered yields the items in Kafka's order: found partitions, then unknown topic ids, then unknown or unauthorized topics.
 func (f *fetchRun) ordered(yield func(*fetchItem) bool) {
 	for turn, left := 0, len(f.items); left > 0; turn++ {
 		for i := range f.items {
@@ -66,14 +66,14 @@ func (item *fetchItem) turn() int {
 	return 0
 }
 
-// drop lets go what was found, for a client that is throttled: it is answered without anything.
+// drop releases the records of a throttled fetch, whose response is empty.
 func (f *fetchRun) drop() {
 	for i := range f.items {
 		f.items[i].release(f)
 	}
 }
 
-// lastTopic is the last topic of the answer, or a new one when that is not the partition's.
+// lastTopic returns the last topic of the response, after appending a new one if it is not the partition's.
 func lastTopic(a *wire.FetchResponse, want *fetchPartition) *wire.FetchResponseFetchableTopicResponse {
 	if n := len(a.Responses); n > 0 {
 		if last := &a.Responses[n-1]; last.Topic == want.topic && last.TopicId == want.id {
@@ -84,14 +84,14 @@ func lastTopic(a *wire.FetchResponse, want *fetchPartition) *wire.FetchResponseF
 	return &a.Responses[len(a.Responses)-1]
 }
 
-// describe fills a partition's part of the answer, and leaves what it refers to with the call until it is sent.
+// describe fills in a partition of the response, and pins its records until they are sent.
 func (item *fetchItem) describe(f *fetchRun, d *wire.FetchResponsePartitionData) {
 	d.PartitionIndex = item.want.index
 	d.ErrorCode = item.code
 	d.HighWatermark, d.LastStableOffset, d.LogStartOffset = -1, -1, -1
 	if item.code != wire.ErrNone {
 		if item.code == wire.ErrUnknownTopicOrPartition || item.code == wire.ErrUnknownTopicId || item.code == wire.ErrTopicAuthorizationFailed {
-			d.AbortedTransactions = []wire.FetchResponseAbortedTransaction{} // null for what only the log refuses
+			d.AbortedTransactions = []wire.FetchResponseAbortedTransaction{} // null for errors of the log itself
 		}
 		if item.code == wire.ErrFencedLeaderEpoch || item.code == wire.ErrNotLeaderOrFollower {
 			f.setCurrentLeader(item, d)
@@ -121,7 +121,7 @@ func (item *fetchItem) describe(f *fetchRun, d *wire.FetchResponsePartitionData)
 	}
 }
 
-// aborted lists the transactions whose records a consumer of committed ones has to leave out of what it is given.
+// aborted returns the aborted transactions in the fetched range, which a read_committed consumer must skip.
 func (item *fetchItem) aborted() []wire.FetchResponseAbortedTransaction {
 	list := []wire.FetchResponseAbortedTransaction{}
 	if n := len(item.ranges); n > 0 {

@@ -6,7 +6,7 @@ import (
 	"millrace/net/wire"
 )
 
-// fetchPartition is what a client wants of one partition, and what it was last told.
+// fetchPartition is the requested position and limits of one partition, and the offsets last sent for it.
 type fetchPartition struct {
 	topic       string    // versions below 13
 	id          wire.UUID // versions 13 and above
@@ -19,7 +19,7 @@ type fetchPartition struct {
 	// reads is whether the client may read the topic.
 	reads cachedDecision
 
-	// What the client was last told; -1 before the first answer and after an error.
+	// The offsets last sent; -1 before the first response and after an error.
 	highWatermark, logStart int64
 }
 
@@ -32,12 +32,12 @@ type fetchKey struct {
 
 func (p *fetchPartition) key() fetchKey { return fetchKey{p.topic, p.id, p.index} }
 
-// fetchSession is an incremental fetch session (KIP-227). It belongs to its slot, and during a fetch to that.
+// fetchSession is an incremental fetch session (KIP-227). Its slot owns it, except during a fetch.
 type fetchSession struct {
 	slot *sessionSlot
 	// epoch is that of the next request.
 	epoch int32
-	// byID says that topics are named by id, so by versions 13 and above.
+	// byID is set if topics are identified by id (version 13 and later).
 	byID bool
 	// partitions are in the order in which they are served; byKey finds them.
 	partitions []*fetchPartition
@@ -57,7 +57,7 @@ func nextEpoch(epoch int32) int32 {
 	return epoch + 1
 }
 
-// requested lists the partitions of a request in order; of one that is named twice the last mention counts.
+// requested returns the partitions of a request in order. In a session, the last of duplicate entries wins.
 func requested(q *wire.FetchRequest) []*fetchPartition {
 	n := 0
 	for i := range q.Topics {
@@ -78,7 +78,7 @@ func requested(q *wire.FetchRequest) []*fetchPartition {
 	return list
 }
 
-// want takes over what the client asks for now.
+// want copies the requested position and limits.
 func (p *fetchPartition) want(f *wire.FetchRequestPartition) {
 	p.offset, p.maxBytes, p.leaderEpoch, p.lastEpoch = f.FetchOffset, f.PartitionMaxBytes, f.CurrentLeaderEpoch, f.LastFetchedEpoch
 }
@@ -98,7 +98,7 @@ func newFetchSession(slot *sessionSlot, byID bool, partitions []*fetchPartition)
 	return s
 }
 
-// update takes over what an incremental request adds, changes and forgets.
+// update applies the added, changed and forgotten partitions of an incremental request.
 func (s *fetchSession) update(q *wire.FetchRequest) {
 	for i := range q.Topics {
 		t := &q.Topics[i]
@@ -138,7 +138,7 @@ func (s *fetchSession) update(q *wire.FetchRequest) {
 	s.partitions = kept
 }
 
-// rotate puts the partitions that gave records behind the others, so that each gets its turn when an answer is full.
+// rotate moves the partitions that returned records to the end, so that all get a turn when responses are full.
 func (s *fetchSession) rotate(gave func(i int) bool) {
 	var last []*fetchPartition
 	kept := s.partitions[:0]
@@ -152,8 +152,8 @@ func (s *fetchSession) rotate(gave func(i int) bool) {
 	s.partitions = append(kept, last...)
 }
 
-// news notes what an answer says of the partition and tells whether an incremental answer must name it: it has records,
-// an error or something else to say, or its high watermark or log start has moved.
+// news records the offsets of a response, and reports whether an incremental response must include the partition: it has records,
+// an error, a preferred replica, a diverging epoch, or a new high watermark or log start.
 func (p *fetchPartition) news(a *wire.FetchResponsePartitionData) bool {
 	must := len(a.Records.Parts) > 0 || a.PreferredReadReplica >= 0 || a.DivergingEpoch.EndOffset >= 0
 	if a.HighWatermark != p.highWatermark || a.LogStartOffset != p.logStart {

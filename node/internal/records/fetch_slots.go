@@ -10,12 +10,11 @@ import (
 	"millrace/node/internal/core"
 )
 
-// sessionSlots bounds the incremental fetch sessions of the broker (KIP-227). A session can be continued from any connection,
-// one at a time: its slot keeps it between two fetches. One task decides who gets a slot.
+// sessionSlots limits the broker's incremental fetch sessions (KIP-227). Any connection can continue a session, one at a time;
+// its slot holds it between fetches. One task allocates the slots.
 //
-// What sessions remember is bounded, too, by their partitions, all together: a session that would need more is not made,
-// or given up, and the client fetches without one. Sessions that their connections have left end first. What was evicted
-// counts until the fetch that uses it has ended.
+// The total number of partitions is limited too. A session that would exceed it is not created, or is closed, and the client
+// fetches without one. Abandoned sessions are evicted first. An evicted session counts until the fetch that uses it ends.
 type sessionSlots struct {
 	host          host.Host
 	limit         int
@@ -28,20 +27,20 @@ type sessionSlots struct {
 // sessionSlot holds one session.
 type sessionSlot struct {
 	id      int32
-	owner   string // whose it is: see sessionOwner
+	owner   string // see sessionOwner
 	created host.Instant
 	used    *host.Counter // the instant of the last use
 	size    *host.Counter // partitions
 	ended   *host.Counter // not zero: evicted or closed
 	// home holds the session while no fetch uses it.
 	home *host.Queue[*fetchSession]
-	// charged is what it counts of all partitions; left says that the connection that used it last goes on without it. They
-	// belong to the task that decides.
+	// charged is its share of the partition limit; left is set if its last connection has abandoned it. Both belong to the
+	// allocating task.
 	charged int
 	left    bool
 }
 
-// get takes the session for a fetch; nil while another one has it, or when it has ended.
+// get takes the session for a fetch. It returns nil if the session is in use or has ended.
 func (s *sessionSlot) get() *fetchSession {
 	if here, _ := s.home.Drain(nil); len(here) > 0 {
 		return here[0]
@@ -49,22 +48,22 @@ func (s *sessionSlot) get() *fetchSession {
 	return nil
 }
 
-// slotRequest asks for a slot, or for more partitions of one, or gives one back.
+// slotRequest is a message to the allocating task.
 type slotRequest struct {
 	size   int
-	answer *host.Future[*sessionSlot] // nil in the answer: none fits
+	answer *host.Future[*sessionSlot] // nil if nothing fits
 	grow   *sessionSlot
-	gone   *sessionSlot // nothing of it is remembered any more
+	gone   *sessionSlot // its memory is released
 	left   *sessionSlot
 	find   int32
-	owner  string // of who asks
+	owner  string // of the requester
 	end    int32
 }
 
-// maxSessionPartitions bounds the partitions of all sessions together: about 200 bytes each.
+// maxSessionPartitions limits the partitions of all sessions, at about 200 bytes each.
 const maxSessionPartitions = 1_000_000
 
-// sessionStale is how long a session must have been idle, or have existed, before it can be made to go.
+// sessionStale is how long a session must have been idle, or have existed, before it can be evicted.
 const sessionStale = 2 * time.Minute
 
 func startSessionSlots(h host.Host, limit int) *sessionSlots {
@@ -78,13 +77,13 @@ func startSessionSlots(h host.Host, limit int) *sessionSlots {
 
 func (s *sessionSlots) stop() { s.requests.Close() }
 
-// take asks for a slot for a session of that many partitions; nil when all are taken by sessions with more right to it.
+// take allocates a slot for a session of that size. It returns nil if no session can be evicted for it.
 func (s *sessionSlots) take(c *core.Request, size int) *sessionSlot {
 	f := host.NewFuture[*sessionSlot](s.host.Tasks)
 	if !s.requests.Put(slotRequest{size: size, owner: sessionOwner(c), answer: f}) {
 		return nil
 	}
-	slot, _ := core.AwaitOutcome(c, f, host.Never) // else nobody would give it back
+	slot, _ := core.AwaitOutcome(c, f, host.Never) // giving up would leak the slot
 	return slot
 }
 
@@ -98,7 +97,7 @@ func (s *sessionSlots) grow(c *core.Request, slot *sessionSlot, size int) bool {
 	return granted != nil
 }
 
-// sessionOwner tells clients apart where they may not see the same topics: a session names its own.
+// sessionOwner identifies the client if there is an authorizer, since a session reveals its topic names.
 func sessionOwner(c *core.Request) string {
 	if c.Unrestricted() {
 		return ""
@@ -106,7 +105,7 @@ func sessionOwner(c *core.Request) string {
 	return c.Principal.User() + " " + c.Principal.Host
 }
 
-// find looks for a session that another connection has made, nil when there is none of that id.
+// find returns the client's session with that id from another connection, or nil.
 func (s *sessionSlots) find(c *core.Request, id int32) *sessionSlot {
 	f := host.NewFuture[*sessionSlot](s.host.Tasks)
 	if !s.requests.Put(slotRequest{find: id, owner: sessionOwner(c), answer: f}) {
@@ -125,10 +124,10 @@ func (s *sessionSlots) put(session *fetchSession) {
 	}
 }
 
-// release ends a session that a fetch has, and does not put back.
+// release ends a session that a fetch holds and will not put back.
 func (s *sessionSlots) release(slot *sessionSlot) { s.requests.Put(slotRequest{gone: slot}) }
 
-// leave says that a connection does not go on with a session.
+// leave marks a session as abandoned by its connection.
 func (s *sessionSlots) leave(slot *sessionSlot) { s.requests.Put(slotRequest{left: slot}) }
 
 // end ends the session of that id. Unknown ids are ignored.
@@ -143,11 +142,11 @@ func (s *sessionSlot) touch(now host.Instant, size int) {
 // alive reports that the session has not been evicted or closed.
 func (s *sessionSlot) alive() bool { return s.ended.Load() == 0 }
 
-// slotTable is what the task knows that decides.
+// slotTable is the state of the allocating task.
 type slotTable struct {
 	*sessionSlots
 	slots      map[int32]*sessionSlot
-	partitions int // of all sessions that somebody still remembers
+	partitions int // of all sessions that are still in memory
 }
 
 func (s *sessionSlots) run() {
@@ -196,13 +195,13 @@ func (t *slotTable) drop(slot *sessionSlot) {
 	}
 }
 
-// credit takes a session that nobody has any more off what is remembered.
+// credit releases the partitions of a session that is no longer held.
 func (t *slotTable) credit(slot *sessionSlot) {
 	t.partitions -= slot.charged
 	slot.charged = 0
 }
 
-// oldestAbandoned is the session that was used longest ago of those that their connections have left, nil if there is none.
+// oldestAbandoned returns the least recently used abandoned session, or nil.
 func (t *slotTable) oldestAbandoned() *sessionSlot {
 	var oldest *sessionSlot
 	for _, id := range slices.Sorted(maps.Keys(t.slots)) {
@@ -224,7 +223,7 @@ func (t *slotTable) enlarge(slot *sessionSlot, size int) *sessionSlot {
 	return slot
 }
 
-// evictFor ends sessions that were left, until so many more partitions and sessions fit.
+// evictFor evicts abandoned sessions until that many more partitions and sessions fit.
 func (t *slotTable) evictFor(partitions, sessions int) {
 	for t.partitions+partitions > t.maxPartitions || len(t.slots)+sessions > t.limit {
 		slot := t.oldestAbandoned()
@@ -273,8 +272,8 @@ func (s *sessionSlots) newSlot(slots map[int32]*sessionSlot, size int, now host.
 	return slot
 }
 
-// evictable chooses the session that ends for a new one of that size: the one idle for longest if it is stale,
-// else the smallest that has fewer partitions than the new one and is not recent; nil if there is none.
+// evictable chooses a session to evict for a new one of that size: the least recently used if it is stale, otherwise the smallest
+// that is smaller than the new one and not recent. It returns nil if there is none.
 func evictable(slots map[int32]*sessionSlot, size int, now host.Instant) *sessionSlot {
 	type candidate struct {
 		slot       *sessionSlot

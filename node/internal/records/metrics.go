@@ -16,7 +16,7 @@ func newTraffic(tasks host.Tasks) traffic {
 	return traffic{host.NewCounter(tasks), host.NewCounter(tasks), host.NewCounter(tasks), host.NewCounter(tasks)}
 }
 
-// metrics are about records.
+// metrics returns the metrics of produce and fetch traffic.
 func (s *Service) metrics(o *store.Overview) []core.Metric {
 	perTopic := func(name, help string, kind core.MetricKind, of func(*store.TopicTraffic) int64) core.Metric {
 		family := core.Metric{Name: name, Help: help, Kind: kind}

@@ -7,9 +7,9 @@ import (
 	"millrace/partition/batch"
 )
 
-// rejected are the batches that were refused on a connection because their partition is not served here, or not yet; see
-// shard.TurnedAway. Such a batch may have come again elsewhere, and leadership may be here by now: then the partition knows
-// the producer, and its sequence decides.
+// rejectedBatches are the batches of a connection that were rejected because this broker did not serve their partition; see
+// shard.TurnedAway. Such a batch may have been retried elsewhere before the leadership came here. The partition then knows the
+// producer, and the sequence number decides.
 //
 // It belongs to the read task.
 type rejectedBatches = shard.TurnedAway[rejectedKey]
@@ -22,7 +22,7 @@ type rejectedKey struct {
 	epoch    int16
 }
 
-// willBeRetried says that a refused batch will be sent again.
+// willBeRetried reports whether producers retry a batch after this error.
 func willBeRetried(code wire.ErrorCode) bool {
 	switch code {
 	case wire.ErrNotLeaderOrFollower, wire.ErrLeaderNotAvailable, wire.ErrUnknownTopicOrPartition, wire.ErrUnknownTopicId:
@@ -31,7 +31,7 @@ func willBeRetried(code wire.ErrorCode) bool {
 	return false
 }
 
-// noteRejected remembers a refused batch.
+// noteRejected records a rejected batch.
 func (k *clientState) noteRejected(key rejectedKey, records []byte, now host.Instant) {
 	h, err := batch.Parse(records)
 	if err != nil || !h.Idempotent() {
@@ -41,7 +41,7 @@ func (k *clientState) noteRejected(key rejectedKey, records []byte, now host.Ins
 	k.rejected.Note(key, h.BaseSequence, now)
 }
 
-// followsRejected says that a batch comes after one that was refused and has not come again.
+// followsRejected reports whether a batch follows a rejected one that has not been retried.
 func (k *clientState) followsRejected(key rejectedKey, h *batch.Header, now host.Instant) bool {
 	if !h.Idempotent() {
 		return false

@@ -8,7 +8,7 @@ import (
 	"millrace/node/shard"
 )
 
-// deposedEvery is how often a produce that has no result yet looks whether its leader was deposed.
+// deposedEvery is how often a pending produce checks whether its leader was deposed.
 const deposedEvery = 100 * time.Millisecond
 
 // awaitResult waits for the result of a batch. A deposed leader may not learn it for as long as it is cut off, and the producer should not
@@ -29,7 +29,7 @@ func (p *produceRun) awaitResult(part *producedPartition) shard.Result {
 	}
 }
 
-// finish waits for what was put in line and answers.
+// finish waits for the queued batches and builds the response.
 func (p *produceRun) finish() wire.Message {
 	b := p.req.Broker
 	answers := make([]wire.ProduceResponsePartitionProduceResponse, len(p.parts))
@@ -74,8 +74,8 @@ func (p *produceRun) finish() wire.Message {
 	return a
 }
 
-// ofTheLog says of an error that Kafka answers the log's start with it: what is neither a matter of the partition's place
-// nor of the batch as bytes.
+// ofTheLog reports whether Kafka includes the log start with an error. It does unless the error concerns the partition's location
+// or the encoding of the batch.
 func (p *produceRun) ofTheLog(code wire.ErrorCode) bool {
 	switch code {
 	case wire.ErrUnknownTopicOrPartition, wire.ErrUnknownTopicId, wire.ErrNotLeaderOrFollower, wire.ErrMessageTooLarge,
@@ -86,7 +86,7 @@ func (p *produceRun) ofTheLog(code wire.ErrorCode) bool {
 	return true
 }
 
-// describe fills in what was wrong.
+// describe fills in the error of a partition.
 func (p *produceRun) describe(part *producedPartition, a *wire.ProduceResponsePartitionProduceResponse) {
 	a.ErrorCode = part.code
 	if part.message != "" {
@@ -114,23 +114,10 @@ func (p *produceRun) describe(part *producedPartition, a *wire.ProduceResponsePa
 	}
 }
 
-// Reading without a majority.
-//
-// A partition of which no majority of the replicas is alive has no leader, and gets none before another one is back. What was
-// committed is still there on each replica that is. Clients fetch from leaders only, so Metadata names a replica that is alive,
-// the stand-in, with the last leader's epoch, and without anybody in sync. It answers what cannot be wrong:
-//
-//	Fetch                 what is applied there; an offset above that is OFFSET_NOT_AVAILABLE
-//	ListOffsets           the earliest offset. Others could miss what was acknowledged
-//	OffsetForLeaderEpoch  that nothing was cut off, which is true of all that consumers ever saw
-//
-// Everything else needs a majority and says so: producing, groups and their offsets, the end of a log, changes of metadata.
-// stranded.go says how clients find a majority that this broker does not hear.
-
-// noLeaderMessage is what is said to who asks a partition without a leader for what only a leader can do.
+// noLeaderMessage is the message for a write to a partition without a leader.
 const noLeaderMessage = "the partition has no leader: this needs a majority of its replicas; what was committed can be read meanwhile"
 
-// later says which of two ways through the log was the longer one.
+// later returns the timings of the write that finished last.
 func later(a, b shard.Times) shard.Times {
 	if max(b.Applied, b.Durable) > max(a.Applied, a.Durable) {
 		return b

@@ -12,14 +12,14 @@ import (
 	"millrace/partition/batch"
 )
 
-// joinedBatch is what a transactional batch needs to be appended, or why it cannot be.
+// joinedBatch is the result of joining a transaction, for one partition.
 type joinedBatch struct {
 	transaction shard.Transaction
 	code        wire.ErrorCode
 }
 
-// joinBatches makes the partitions of a produce request part of their transaction, with one question to its coordinator for all
-// that are not yet. It runs in the read task: what the connection sends next comes behind it.
+// joinBatches adds the partitions of a produce request to its transaction, with one coordinator request for all that are not in
+// it yet. It runs in the read task, so later requests of the connection wait.
 func (s *Service) joinBatches(p *produceRun) map[partition.ID]joinedBatch {
 	joins := map[partition.ID]joinedBatch{}
 	var asked []partition.ID
@@ -40,7 +40,7 @@ func (s *Service) joinBatches(p *produceRun) map[partition.ID]joinedBatch {
 			h, err := batch.Parse(d.Records)
 			at, code := s.broker.Cluster.Lookup(topic.ID, d.Index)
 			if err != nil || code != wire.ErrNone || !h.Transactional() {
-				continue // what is wrong with it is said later
+				continue // the error is reported later
 			}
 			began := p.req.BeginWait()
 			ticket, ok := at.Shard.Ticket(at.ID, h.ProducerID, h.ProducerEpoch).GetUntil(deadline)
@@ -68,11 +68,11 @@ func (s *Service) joinBatches(p *produceRun) map[partition.ID]joinedBatch {
 	return joins
 }
 
-// joinError is what a producer is told when its batch cannot join the transaction.
+// joinError maps the coordinator's error to one for the producer.
 func (p *produceRun) joinError(code wire.ErrorCode) wire.ErrorCode {
 	switch code {
 	case wire.ErrNotCoordinator, wire.ErrCoordinatorNotAvailable, wire.ErrCoordinatorLoadInProgress:
-		return wire.ErrNotEnoughReplicas // it is sent again
+		return wire.ErrNotEnoughReplicas // retriable
 	case wire.ErrProducerFenced:
 		return wire.ErrInvalidProducerEpoch
 	case wire.ErrTransactionAbortable:

@@ -10,26 +10,24 @@ import (
 	"millrace/partition/batch"
 )
 
-// validators check produced batches in bounded memory. A batch of some KB may say that it holds 128 MiB when it is
-// decompressed.
+// validators validate produced batches in limited memory. A batch of a few KB can decompress to 128 MiB.
 //
-// Each batch begins with the first validator, which takes small ones and works on each core. A batch that does not fit goes on to
-// the next validator, which takes larger ones, fewer at a time. So memory does not depend on how many clients send such
-// batches: the last takes about 130 MiB, the second 80, and the first 5 for each core. It is twice or three times the first
-// figure where a topic's batches are written anew.
+// Every batch starts at the first validator, which takes small batches on all cores. One that does not fit moves to the next,
+// which takes larger batches, fewer at a time. Memory therefore does not depend on the number of clients: about 5 MiB per core
+// for the first, 80 MiB for the second and 130 MiB for the last, and two or three times that if a topic's batches are rewritten.
 //
-// While somebody uses the two large ones, their memory is used again and again: there is no garbage that a collector would let
-// grow beside it. Then it is given back. Under a memory limit all three take fewer batches at a time, and the last smaller ones.
+// The two large validators reuse their buffers while they are busy, which avoids garbage, and free them when idle. Under a memory
+// limit all three take fewer batches at a time, and the last takes smaller ones.
 type validators struct {
 	host  host.Host
 	list  [3]validator
-	large *host.Counter // how many batches are with the large ones, or wait for them
+	large *host.Counter // batches in or waiting for the large validators
 }
 
 // validator takes batches up to a size.
 type validator struct {
-	bytes  int   // that a batch may have
-	most   int64 // batches at a time; 0: as many as there are cores, or no bound
+	bytes  int   // maximum decompressed size
+	most   int64 // concurrent batches; 0: limited by the cores only
 	taken  *host.Counter
 	coders *host.Spares[*batch.Coders]
 }
@@ -37,7 +35,7 @@ type validator struct {
 const (
 	smallBatch  = 4 << 20 // more than usual clients send
 	middleBatch = 16 << 20
-	// turnPatience is how long a batch that waits for its turn sleeps before it looks again.
+	// turnPatience is the polling interval of a batch that waits for a validator.
 	turnPatience = 2 * time.Millisecond
 )
 
@@ -58,11 +56,11 @@ func newValidators(h host.Host, b core.MemoryBudgets) *validators {
 	}}
 }
 
-// errConnectionClosing is what a batch gets whose connection ends while it waits for its turn: it may come again elsewhere.
+// errConnectionClosing is the retriable error of a batch whose connection closes while it waits.
 var errConnectionClosing = &batch.Error{Code: batch.NotLeaderOrFollower, Message: "the connection ends"}
 
-// validate runs batch.Validate, off the connection's own task when it is much work. It waits for its turn until declareLost says so,
-// and adds the time that it waited, for its turn or for a core, to waited.
+// validate runs batch.Validate, off the connection's task if it is expensive. It waits for a validator until giveUp returns true,
+// and adds the time spent waiting for that or for a core to waited.
 func (v *validators) validate(giveUp func() bool, waited *time.Duration, records []byte, o batch.Options) (info batch.Info, err error) {
 	if !batch.NeedsCompute(records, o) {
 		return batch.Validate(records, o)
@@ -108,7 +106,8 @@ func (r *validator) enter(clock host.Clock, giveUp func() bool) bool {
 	return true
 }
 
-// try validates a batch if it is small enough. The coders are taken when a core is there, so that there are no more of them than cores.
+// try validates a batch if it is small enough. It takes coders only once it has a core, so there are never more coders than
+// cores.
 func (r *validator) try(h host.Host, waited *time.Duration, records []byte, o batch.Options) (info batch.Info, err error) {
 	o.Room = r.bytes
 	began := h.Clock.Now()

@@ -9,9 +9,9 @@ import (
 	"millrace/node/login"
 )
 
-// saslHandshake begins a login, or another one before the session ends (KIP-368).
+// saslHandshake starts authentication, or re-authentication before the session expires (KIP-368).
 //
-// Versions: behind version 0 come bare tokens, behind 1 the requests SaslAuthenticate.
+// Versions: 0 is followed by raw tokens, 1 by SaslAuthenticate requests.
 func (s *Service) saslHandshake(c *core.Request, q *wire.SaslHandshakeRequest) func() wire.Message {
 	a := wire.NewSaslHandshakeResponse()
 	l, now := sessionOf(c.Client), s.sessionClock()
@@ -45,17 +45,18 @@ func (s *Service) saslHandshake(c *core.Request, q *wire.SaslHandshakeRequest) f
 	return respond(c, a)
 }
 
-// mayReauthenticate says whether a client that has logged in can do so again: if its session ends, and not all the time.
+// mayReauthenticate reports whether an authenticated client may re-authenticate: only if its session expires, and at a limited
+// rate.
 func (a *saslSession) mayReauthenticate(version int16, now host.Instant) bool {
 	return a.ends != host.Never && version > 0 && (a.again == 0 || now.Sub(a.again) >= minReauthInterval)
 }
 
-// respond is the second stage of a call whose answer is known.
+// respond returns a second stage that sends a finished response.
 func respond(c *core.Request, a wire.Message) func() wire.Message {
 	return func() wire.Message { return a }
 }
 
-// rejectClient is answers for a client that could not log in: it hears so after a pause, and the connection closes.
+// rejectClient is respond after failed authentication: the response is delayed, and the connection closes.
 func (s *Service) rejectClient(c *core.Request, a wire.Message) func() wire.Message {
 	sessionOf(c.Client).failed, c.CloseAfterResponse = true, true
 	return func() wire.Message {

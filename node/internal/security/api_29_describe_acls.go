@@ -13,15 +13,15 @@ const (
 	allows        int8 = 3
 )
 
-// Kafka's words of a broker without an authorizer.
+// Kafka's messages for a broker without an authorizer.
 const (
 	noAuthorizerHere = "No Authorizer is configured on the broker"
 	noAuthorizer     = "No Authorizer is configured."
 )
 
-// describeACLs lists access entries, those of one pattern together.
+// describeACLs lists the matching ACLs, grouped by resource pattern.
 //
-// Versions: 2 has tagged fields; 3 knows users.
+// Versions: 2 adds tagged fields; 3 the User resource.
 func (s *Service) describeACLs(c *core.Request, q *wire.DescribeAclsRequest) wire.Message {
 	a := wire.NewDescribeAclsResponse()
 	if a.ErrorCode, a.ErrorMessage = c.AuthorizeCluster(access.Describe); a.ErrorCode != wire.ErrNone {
@@ -69,7 +69,7 @@ func permission(allow bool) int8 {
 	return denies
 }
 
-// aclFilter reads the numbers of a filter, or says which is not known.
+// aclFilter converts the numeric fields of a filter, or returns which is unknown.
 func aclFilter(on, pattern, to, permission int8) (access.Filter, string) {
 	f := access.Filter{Resource: access.Resource(on), Pattern: access.Pattern(pattern), Operation: access.Operation(to)}
 	switch {

@@ -9,15 +9,15 @@ import (
 	"millrace/node/internal/core"
 )
 
-// createACLs makes access entries: all that are sound, in one change. One that is there already is no error. The answer
-// comes when every broker that can be heard goes by them, see settle.
+// createACLs creates all valid ACLs in one change. An existing ACL is not an error. It responds when every reachable broker
+// enforces them.
 //
-// Versions: 2 has tagged fields; 3 knows users.
+// Versions: 2 adds tagged fields; 3 the User resource.
 func (s *Service) createACLs(c *core.Request, q *wire.CreateAclsRequest) wire.Message {
 	a := wire.NewCreateAclsResponse()
 	a.Results = make([]wire.CreateAclsResponseAclCreationResult, len(q.Creations))
 	var command catalog.SetACLs
-	var made []int // places in the request
+	var made []int // request indexes
 	denied, why := c.AuthorizeCluster(access.Alter)
 	for i := range q.Creations {
 		e, r := &q.Creations[i], &a.Results[i]
@@ -46,7 +46,7 @@ func (s *Service) createACLs(c *core.Request, q *wire.CreateAclsRequest) wire.Me
 	return a
 }
 
-// changeACLs changes access entries and waits until the brokers go by them.
+// changeACLs changes ACLs and waits until the reachable brokers have applied the change.
 func changeACLs(c *core.Request, command catalog.SetACLs) catalog.Result {
 	result := c.ChangeCatalog(command, c.ChangeDeadline(0), core.OnCluster(access.Alter))
 	if result.Error == wire.ErrNone {

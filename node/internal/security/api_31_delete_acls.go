@@ -7,10 +7,9 @@ import (
 	"millrace/node/internal/core"
 )
 
-// deleteACLs removes the access entries that filters match, and lists them. They are removed by their ids: one that somebody
-// makes again meanwhile stays.
+// deleteACLs deletes and returns the ACLs that match the filters. It deletes by id, so an ACL that is recreated meanwhile stays.
 //
-// Versions: 2 has tagged fields; 3 knows users.
+// Versions: 2 adds tagged fields; 3 the User resource.
 func (s *Service) deleteACLs(c *core.Request, q *wire.DeleteAclsRequest) wire.Message {
 	a := wire.NewDeleteAclsResponse()
 	a.FilterResults = make([]wire.DeleteAclsResponseFilterResult, len(q.Filters))

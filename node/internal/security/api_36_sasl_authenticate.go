@@ -12,12 +12,12 @@ import (
 	"millrace/node/internal/core"
 )
 
-// saslTooLate is what Kafka says to who has logged in.
+// saslTooLate is Kafka's message for a client that is already authenticated.
 const saslTooLate = "SaslAuthenticate request received after successful authentication"
 
-// saslAuthenticate takes a token of a client that logs in.
+// saslAuthenticate processes one SASL token.
 //
-// Versions: 1 tells how long the session lasts.
+// Versions: 1 returns the session lifetime.
 func (s *Service) saslAuthenticate(c *core.Request, q *wire.SaslAuthenticateRequest) func() wire.Message {
 	a := wire.NewSaslAuthenticateResponse()
 	a.ErrorMessage = new(string) // as in Kafka
@@ -34,7 +34,7 @@ func (s *Service) saslAuthenticate(c *core.Request, q *wire.SaslAuthenticateRequ
 	return respond(c, a)
 }
 
-// delayFailure holds back the answer to a login that failed, so that nobody guesses quickly. It runs in the write task.
+// delayFailure delays the response to failed authentication, to slow down guessing. It runs in the write task.
 func (s *Service) delayFailure() {
 	ms := config.Layers{Static: s.broker.Static}.Int("connection.failed.authentication.delay.ms")
 	s.broker.Host.Clock.Sleep(time.Duration(ms) * time.Millisecond)
@@ -51,7 +51,7 @@ func (a *saslSession) HandleToken(k *core.Client, r server.Request) (server.Fini
 	return &rawResponse{a.service, r.Frame, a.service.saslStep(r.Connection, k, r.Frame.Bytes())}, nil
 }
 
-// rawResponse is the token that answers a bare one. Who could not log in hears nothing.
+// rawResponse is the response to a raw token. After a failure the connection closes without one.
 type rawResponse struct {
 	service *Service
 	frame   *host.Buffer

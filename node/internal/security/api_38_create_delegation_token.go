@@ -12,9 +12,9 @@ import (
 	"millrace/node/login"
 )
 
-// createDelegationToken makes a token, by which its holder logs in as its owner.
+// createDelegationToken creates a token with which its holder authenticates as its owner.
 //
-// Versions: 3 can make one for somebody else.
+// Versions: 3 can create one for another principal.
 func (s *Service) createDelegationToken(c *core.Request, q *wire.CreateDelegationTokenRequest) wire.Message {
 	a := wire.NewCreateDelegationTokenResponse()
 	a.TokenRequesterPrincipalType, a.TokenRequesterPrincipalName, _ = strings.Cut(c.Principal.User(), ":")
@@ -59,8 +59,8 @@ func (s *Service) createDelegationToken(c *core.Request, q *wire.CreateDelegatio
 	return a
 }
 
-// renewers are the principals who may renew a token. Only users log in, so owners and renewers are users. Kafka also makes
-// tokens for a Group:kim, by which one becomes User:kim.
+// renewers returns the principals that may renew a token. Only users authenticate, so owners and renewers must be users. Kafka
+// also issues tokens for Group:kim, which then authenticate as User:kim.
 func renewers(owner string, asked []wire.CreateDelegationTokenRequestCreatableRenewers) ([]string, wire.ErrorCode) {
 	var list []string
 	for _, r := range asked {
@@ -75,7 +75,7 @@ func renewers(owner string, asked []wire.CreateDelegationTokenRequestCreatableRe
 	return list, wire.ErrNone
 }
 
-// generateToken gives a token its id, its secret, and the credentials for it.
+// generateToken generates the id, the secret and the SCRAM credentials of a token.
 func (s *Service) generateToken(t *catalog.Token) (err error) {
 	b := s.broker
 	var id, salt [16]byte

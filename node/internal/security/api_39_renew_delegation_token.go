@@ -6,7 +6,7 @@ import (
 	"millrace/node/internal/core"
 )
 
-// renewDelegationToken puts a token's end off, as far as its greatest age allows.
+// renewDelegationToken extends a token's expiry, up to its maximum lifetime.
 func (s *Service) renewDelegationToken(c *core.Request, q *wire.RenewDelegationTokenRequest) wire.Message {
 	a := wire.NewRenewDelegationTokenResponse()
 	if a.ErrorCode = tokensAllowed(c); a.ErrorCode != wire.ErrNone {

@@ -6,7 +6,7 @@ import (
 	"millrace/node/internal/core"
 )
 
-// expireDelegationToken ends a token after a time. When the time is negative it removes the token, which may have ended before.
+// expireDelegationToken sets a token to expire after a period. A negative period deletes the token, even if it has expired.
 func (s *Service) expireDelegationToken(c *core.Request, q *wire.ExpireDelegationTokenRequest) wire.Message {
 	a := wire.NewExpireDelegationTokenResponse()
 	if a.ErrorCode = tokensAllowed(c); a.ErrorCode != wire.ErrNone {

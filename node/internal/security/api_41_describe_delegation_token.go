@@ -10,8 +10,8 @@ import (
 	"millrace/node/internal/core"
 )
 
-// describeDelegationToken lists the tokens with which some principals have to do, or all, that the client may see. The answer holds their secrets, so
-// without an authorizer everybody sees his own only; Kafka shows them all.
+// describeDelegationToken lists the tokens of some or all principals that the client may see. The response includes their
+// secrets, so without an authorizer a client sees only its own; Kafka shows all.
 func (s *Service) describeDelegationToken(c *core.Request, q *wire.DescribeDelegationTokenRequest) wire.Message {
 	a := wire.NewDescribeDelegationTokenResponse()
 	if a.ErrorCode = tokensAllowed(c); a.ErrorCode != wire.ErrNone {
@@ -33,7 +33,8 @@ func (s *Service) describeDelegationToken(c *core.Request, q *wire.DescribeDeleg
 	return a
 }
 
-// involved says that somebody owns a token, has made it or may renew it. Kafka shows it to him, and finds it by his name.
+// involved reports whether a principal is the owner, the requester or a renewer of a token. As in Kafka, it may then see the
+// token, and its name matches the token in a filter.
 func involved(user string, t *catalog.Token) bool {
 	return user == t.Owner || user == t.Requester || slices.Contains(t.Renewers, user)
 }

@@ -23,8 +23,8 @@ const (
 	entityAddress  = "ip"
 )
 
-// describeClientQuotas tells the quotas of all entities that match each component of the filter. A strict filter matches
-// entities without further parts only.
+// describeClientQuotas returns the quotas of the entities that match every component of the filter. A strict filter excludes
+// entities with further components.
 func (s *Service) describeClientQuotas(c *core.Request, q *wire.DescribeClientQuotasRequest) wire.Message {
 	a := wire.NewDescribeClientQuotasResponse()
 	if a.ErrorCode, a.ErrorMessage = c.AuthorizeCluster(access.DescribeConfigs); a.ErrorCode != wire.ErrNone {
@@ -77,7 +77,7 @@ func partsOf(e quota.Entity) []entityPart {
 	return parts
 }
 
-// quotaFilter is what the parts of an entity must be, by type. One that is nil may be anybody, but must be there.
+// quotaFilter holds the required components by entity type. A nil value matches any name, but the component must be present.
 type quotaFilter struct {
 	parts  map[string]*quota.Whom
 	strict bool
@@ -116,7 +116,7 @@ func quotaFilterOf(q *wire.DescribeClientQuotasRequest) (f quotaFilter, code wir
 			}
 			whom := quota.Name(*p.Match)
 			if address, ok := access.Address(whom.Name); ok && p.EntityType == entityAddress {
-				whom.Name = address // as it is kept
+				whom.Name = address // canonical form
 			}
 			f.parts[p.EntityType] = &whom
 		case matchDefault:

@@ -12,13 +12,13 @@ import (
 	"millrace/node/quota"
 )
 
-// alterClientQuotas sets and removes quotas, or with validate_only says whether it would. Entries that cannot be are refused
-// one by one; the others are changed together.
+// alterClientQuotas sets and removes quotas, or only validates that. Invalid entries are rejected individually; the others are
+// changed together.
 func (s *Service) alterClientQuotas(c *core.Request, q *wire.AlterClientQuotasRequest) wire.Message {
 	a := wire.NewAlterClientQuotasResponse()
 	denied := c.Authorize(core.OnCluster(access.AlterConfigs))
 	var command catalog.SetQuotas
-	at := make(map[string]int) // in the answer, by entity
+	at := make(map[string]int) // response index by entity
 	var changed []int
 	for i := range q.Entries {
 		e := &q.Entries[i]
@@ -68,7 +68,7 @@ func entityText(parts []wire.AlterClientQuotasRequestEntityData) string {
 	return "ClientQuotaEntity(entries={" + strings.Join(names, ", ") + "})"
 }
 
-// quotaChanges turns an entry of a request into changes, or says what is wrong with it.
+// quotaChanges converts a request entry to changes, or returns why it is invalid.
 func quotaChanges(e *wire.AlterClientQuotasRequestEntryData) ([]catalog.QuotaChange, wire.ErrorCode, string) {
 	entity, why := quotaEntityOf(e.Entity)
 	if why != "" {
@@ -93,7 +93,7 @@ func quotaChanges(e *wire.AlterClientQuotasRequestEntryData) ([]catalog.QuotaCha
 	return changes, wire.ErrNone, ""
 }
 
-// quotaEntityOf reads an entity, or says in Kafka's words why there is none like it.
+// quotaEntityOf parses an entity, or returns Kafka's message for an invalid one.
 func quotaEntityOf(parts []wire.AlterClientQuotasRequestEntityData) (e quota.Entity, why string) {
 	for _, p := range parts {
 		whom := quota.Everybody
@@ -122,7 +122,7 @@ func quotaEntityOf(parts []wire.AlterClientQuotasRequestEntityData) (e quota.Ent
 	}
 	if e.Address.Scope == quota.Named {
 		host, ok := access.Address(e.Address.Name)
-		if !ok { // names are not resolved here: what they stand for may change
+		if !ok { // host names are not resolved, since their addresses can change
 			return e, e.Address.Name + " is not a valid IP or resolvable host."
 		}
 		e.Address.Name = host
@@ -130,7 +130,7 @@ func quotaEntityOf(parts []wire.AlterClientQuotasRequestEntityData) (e quota.Ent
 	return e, ""
 }
 
-// quotaValueFault says what is wrong with one operation.
+// quotaValueFault returns why an operation is invalid, or "".
 func quotaValueFault(e quota.Entity, op wire.AlterClientQuotasRequestOpData) string {
 	kind, known := quota.KindOf(op.Key)
 	switch {

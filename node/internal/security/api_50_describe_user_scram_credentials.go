@@ -9,7 +9,7 @@ import (
 	"millrace/node/internal/core"
 )
 
-// describeUserScramCredentials tells which mechanisms users can log in with, never a key: of those that are named, or of all.
+// describeUserScramCredentials returns the SCRAM mechanisms of the named users, or of all. It never returns a key.
 func (s *Service) describeUserScramCredentials(c *core.Request, q *wire.DescribeUserScramCredentialsRequest) wire.Message {
 	a := wire.NewDescribeUserScramCredentialsResponse()
 	if a.ErrorCode, a.ErrorMessage = c.AuthorizeCluster(access.Describe); a.ErrorCode != wire.ErrNone {
@@ -34,7 +34,7 @@ func (s *Service) describeUserScramCredentials(c *core.Request, q *wire.Describe
 		r := wire.NewDescribeUserScramCredentialsResponseResult()
 		r.User = u.Name
 		switch user, ok := image.User(u.Name); {
-		case mentions[u.Name] == 0: // answered already
+		case mentions[u.Name] == 0: // already in the response
 			continue
 		case mentions[u.Name] > 1:
 			r.ErrorCode = wire.ErrDuplicateResource

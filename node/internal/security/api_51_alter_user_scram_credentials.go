@@ -11,7 +11,7 @@ import (
 	"millrace/node/login"
 )
 
-// alterUserScramCredentials makes, changes and removes users. Each user is changed for itself, and may come up only once.
+// alterUserScramCredentials creates, changes and deletes users. Each user is changed separately and may appear only once.
 func (s *Service) alterUserScramCredentials(c *core.Request, q *wire.AlterUserScramCredentialsRequest) wire.Message {
 	a := wire.NewAlterUserScramCredentialsResponse()
 	var names []string
@@ -52,7 +52,7 @@ func (s *Service) alterUserScramCredentials(c *core.Request, q *wire.AlterUserSc
 	return a
 }
 
-// userChange is what a request asks for one user, and why it cannot be done.
+// userChange is the requested change of one user, or its error.
 type userChange struct {
 	command catalog.SetUser
 	code    wire.ErrorCode

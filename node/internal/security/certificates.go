@@ -6,10 +6,10 @@ import (
 	"millrace/node/internal/core"
 )
 
-// expiring is a Transport whose certificate ends.
+// expiring is a Transport with a certificate that expires.
 type expiring interface{ Expires() time.Time }
 
-// EachCertificate calls use for each listener that shows a certificate, with its end.
+// EachCertificate calls use with the expiry of each listener's certificate.
 func EachCertificate(listeners []core.Listener, use func(l *core.Listener, end time.Time)) {
 	for i := range listeners {
 		l := &listeners[i]

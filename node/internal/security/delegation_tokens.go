@@ -13,12 +13,12 @@ import (
 	"millrace/node/login"
 )
 
-// Delegation tokens: what APIs 38 to 41 share.
+// Helpers for the delegation token APIs, 38 to 41.
 
-// noTime is the time in answers to who can have no tokens, as in Kafka.
+// noTime is the timestamp in responses to clients that may not use tokens, as in Kafka.
 const noTime = -1
 
-// tokensAllowed is the error of who can have no delegation token: one must have said who he is, and not by such a token.
+// tokensAllowed checks that the client is authenticated, and not with a delegation token.
 func tokensAllowed(c *core.Request) wire.ErrorCode {
 	if c.Broker.ListenerOf(c.Connection).Protocol == config.Plaintext || c.Principal.User() == access.Anonymous || c.Principal.Token != "" {
 		return wire.ErrDelegationTokenRequestNotAllowed
@@ -26,7 +26,7 @@ func tokensAllowed(c *core.Request) wire.ErrorCode {
 	return wire.ErrNone
 }
 
-// tokensUnavailable is the error of a cluster that has no delegation tokens: without a secret key, or below their level.
+// tokensUnavailable returns an error if tokens are disabled: there is no secret key, or the feature level is too low.
 func (s *Service) tokensUnavailable() wire.ErrorCode {
 	switch {
 	case s.tokenSetting("secret.key") == "":
@@ -37,7 +37,7 @@ func (s *Service) tokensUnavailable() wire.ErrorCode {
 	return wire.ErrNone
 }
 
-// tokenSetting and tokenTime are configs that begin with delegation.token.
+// tokenSetting and tokenTime read the configs with the prefix delegation.token.
 func (s *Service) tokenSetting(name string) string {
 	return config.Layers{Static: s.broker.Static}.String("delegation.token." + name)
 }
@@ -46,10 +46,10 @@ func (s *Service) tokenTime(name string) int64 {
 	return config.Layers{Static: s.broker.Static}.Int("delegation.token." + name)
 }
 
-// after is a time after now; it saturates.
+// after returns now + ms, saturating.
 func after(now, ms int64) int64 { return now + min(ms, math.MaxInt64-now) }
 
-// shorter is a time that a client may shorten.
+// shorter returns ms, or the requested duration if that is positive and shorter.
 func shorter(ms, asked int64) int64 {
 	if asked > 0 {
 		return min(ms, asked)
@@ -57,14 +57,14 @@ func shorter(ms, asked int64) int64 {
 	return ms
 }
 
-// tokenValid says that a token is of the secret key that the broker has now. With another key no older token is taken.
+// tokenValid reports whether a token was issued with the current secret key. Changing the key invalidates all tokens.
 func (s *Service) tokenValid(t *catalog.Token) bool {
 	key := s.tokenSetting("secret.key")
 	return key != "" && hmac.Equal(t.Secret, login.TokenSecret(key, t.ID))
 }
 
-// ownToken finds the token with a secret, for its owner and those who may renew it. The error is NONE, or what Kafka says.
-// ended is for tokens that are there although they have ended.
+// ownToken finds a token by its secret, for its owner or a renewer, with Kafka's error codes. ended is set for a token that has
+// expired but still exists.
 func (s *Service) ownToken(c *core.Request, secret []byte, now int64) (t catalog.Token, ended bool, code wire.ErrorCode) {
 	if code = s.tokensUnavailable(); code != wire.ErrNone {
 		return t, false, code
@@ -84,7 +84,7 @@ func (s *Service) ownToken(c *core.Request, secret []byte, now int64) (t catalog
 	return *found, ended, wire.ErrNone
 }
 
-// changeToken changes a token for who has the right to.
+// changeToken commits a change of a token. The caller has authorized it.
 func changeToken(c *core.Request, command catalog.SetToken) wire.ErrorCode {
 	defer c.EndWait(c.BeginWait())
 	before := c.Broker.Store.Catalog()

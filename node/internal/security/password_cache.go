@@ -15,15 +15,15 @@ import (
 	"millrace/node/login"
 )
 
-// passwordCache is what the broker needs for the logins of all clients. Any task may use it.
+// passwordCache remembers verified passwords, and generates nonces. Any task may use it.
 type passwordCache struct {
 	host host.Host
 	key  [32]byte
-	// verified are passwords that were right, each in the place that its user's name gives. Who comes later takes the place.
+	// verified is indexed by a hash of the user name. A collision replaces the older entry.
 	verified []*host.Snapshot[verifiedPassword]
 }
 
-// verifiedPassword says that a password was right, as long as the credential is the same.
+// verifiedPassword is valid while the credential is unchanged.
 type verifiedPassword struct {
 	credential *catalog.Credential
 	mac        []byte
@@ -46,7 +46,7 @@ func newPasswordCache(h host.Host, listeners []core.Listener) (*passwordCache, e
 	return l, nil
 }
 
-// nonce draws 24 printable characters. If the source fails they are none, and the login fails.
+// nonce generates 24 printable characters. If the random source fails, it returns "" and authentication fails.
 func (l *passwordCache) nonce() string {
 	var b [18]byte
 	if _, err := io.ReadFull(l.host.Secure, b[:]); err != nil {
@@ -56,8 +56,7 @@ func (l *passwordCache) nonce() string {
 	return base64.RawStdEncoding.EncodeToString(b[:])
 }
 
-// verify is login.Matches, which takes a millisecond. What was right before is right at once: many clients may come back
-// together.
+// verify is login.Matches with a cache. A match takes a millisecond, and many clients may reconnect at once.
 func (l *passwordCache) verify(user string, c *catalog.Credential, password string) bool {
 	m := hmac.New(sha256.New, l.key[:])
 	fmt.Fprintf(m, "%d %s %s", len(user), user, password)

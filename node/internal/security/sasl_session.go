@@ -13,19 +13,19 @@ import (
 	"millrace/node/login"
 )
 
-// saslSession is how far a client has come that must log in. It belongs to the connection's read task.
+// saslSession implements core.SASLSession. It belongs to the connection's read task.
 type saslSession struct {
 	service *Service
 	sasl    *config.SASL
 	tokens  *login.Tokens
-	// exchange is the login that is under way, nil when there is none. mechanism is that of the last one.
+	// exchange is the authentication in progress, or nil. mechanism is that of the last one.
 	exchange  login.Exchange
 	mechanism string
-	// authenticated says that the client has logged in, failed that it tried in vain: nothing is heard of it any more.
+	// authenticated is set after a success. failed is set after a failure, and rejects all further requests.
 	authenticated, failed bool
-	// raw says that tokens come without requests around them, until the client is known.
+	// raw is set while tokens arrive without request headers.
 	raw bool
-	// ends is when the client must have logged in again, again when it last began to.
+	// ends is when the session expires; again is when the last re-authentication started.
 	ends, again host.Instant
 }
 
@@ -39,10 +39,10 @@ func sessionOf(k *core.Client) *saslSession {
 	return a
 }
 
-// minReauthInterval is the time that must pass before a client can log in once more, as in Kafka.
+// minReauthInterval is the minimum time between re-authentications, as in Kafka.
 const minReauthInterval = time.Second
 
-// Admit says whether a request can be served, as far as the client has come.
+// Admit implements core.SASLSession.
 func (a *saslSession) Admit(key int16) error {
 	now := a.service.sessionClock()
 	switch {
@@ -60,19 +60,19 @@ func (a *saslSession) Admit(key int16) error {
 	return nil
 }
 
-// sessionClock is the clock by which sessions end. The wall clock may jump.
+// sessionClock is the clock for session expiry. It is monotonic, since the wall clock may jump.
 func (s *Service) sessionClock() host.Instant { return s.broker.Host.Clock.Now() }
 
-// saslResult is what came of a client's token.
+// saslResult is the result of one SASL token.
 type saslResult struct {
 	challenge []byte
-	// lifetime is how long the session lasts that has begun; 0: for ever, or none has begun.
+	// lifetime is that of the new session; 0 if it is unlimited or authentication is incomplete.
 	lifetime time.Duration
-	// failure is why the client is not let in, "" when it is, or has to say more.
+	// failure is the error message, or "" on success and while the exchange continues.
 	failure string
 }
 
-// saslStep takes a token of a client that logs in. When it returns the next request is judged by what came of it.
+// saslStep processes one SASL token. Later requests use the resulting principal.
 func (s *Service) saslStep(c *server.Connection, k *core.Client, token []byte) saslResult {
 	b := s.broker
 	a := sessionOf(k)
@@ -113,8 +113,8 @@ func (a *saslSession) attempt() string {
 	return "authentication"
 }
 
-// lifetime is how long a session lasts: as long as the listener allows and the credential holds, but a millisecond at least,
-// since 0 is for ever.
+// lifetime returns the session lifetime: the shorter of the listener's limit and the credential's validity, and at least a
+// millisecond, since 0 is unlimited.
 func (a *saslSession) lifetime(who *login.Identity, now time.Time) time.Duration {
 	longest := a.sasl.Sessions[a.mechanism]
 	if who.Expires.IsZero() {
@@ -127,7 +127,7 @@ func (a *saslSession) lifetime(who *login.Identity, now time.Time) time.Duration
 	return left
 }
 
-// bearerTokens says which bearer tokens a listener takes.
+// bearerTokens returns the listener's validation rules for OAUTHBEARER, or nil.
 func bearerTokens(l *core.Listener) *login.Tokens {
 	o := l.SASL.OAuth
 	if o == nil {

@@ -9,10 +9,10 @@ import (
 	"millrace/node/txn"
 )
 
-// initProducerID gives an idempotent producer an id that nobody else has, with epoch 0.
+// initProducerID gives an idempotent producer a unique id with epoch 0, and forwards transactional ids to their coordinator.
 //
-// Versions: 3 may carry an id and epoch that the producer has had; without a transactional id they earn a new id, as in
-// Kafka. 4 tells a fenced producer by an error of its own.
+// Versions: 3 may carry the producer's previous id and epoch; without a transactional id it still gets a new id, as in Kafka. 4
+// adds PRODUCER_FENCED.
 func (s *Service) initProducerID(c *core.Request, q *wire.InitProducerIdRequest) wire.Message {
 	a := wire.NewInitProducerIdResponse()
 	a.ProducerId, a.ProducerEpoch = -1, -1
@@ -23,7 +23,7 @@ func (s *Service) initProducerID(c *core.Request, q *wire.InitProducerIdRequest)
 	case q.TransactionalId != nil && !c.Authorized(core.OnTransactionalID(access.Write, *q.TransactionalId)):
 		a.ErrorCode = wire.ErrTransactionalIdAuthorizationFailed
 		return a
-	case q.TransactionalId == nil && !c.AllowedOnAny(access.Write, access.Topic) && !c.Authorized(core.OnCluster(access.IdempotentWrite)): // may audits, so it is last
+	case q.TransactionalId == nil && !c.AllowedOnAny(access.Write, access.Topic) && !c.Authorized(core.OnCluster(access.IdempotentWrite)): // Authorized audits, so it is last
 		a.ErrorCode = wire.ErrClusterAuthorizationFailed
 		return a
 	case q.TransactionalId != nil && s.Enabled():

@@ -8,11 +8,10 @@ import (
 	"millrace/node/txn"
 )
 
-// addPartitionsToTxn makes partitions part of a transaction, all or none. Clients of the second version of the protocol do not
-// ask: a partition joins with the first batch.
+// addPartitionsToTxn adds partitions to a transaction, all or none. Clients of transaction version 2 do not send it: a partition
+// joins with its first batch.
 //
-// Versions: 2 tells a fenced producer by an error of its own; 3 has tagged fields. 4 names several transactions, and may only ask
-// whether partitions are in them. Kafka's brokers speak that and 5.
+// Versions: 2 adds PRODUCER_FENCED; 3 tagged fields. 4 and 5 are for Kafka's brokers, with several transactions and verify_only.
 func (s *Service) addPartitionsToTxn(c *core.Request, q *wire.AddPartitionsToTxnRequest) wire.Message {
 	a := wire.NewAddPartitionsToTxnResponse()
 	if c.Version < 4 {
@@ -83,7 +82,7 @@ func (s *Service) joinPartitions(c *core.Request, join *txn.JoinRequest, topics 
 			if p.PartitionErrorCode != wire.ErrNone {
 				continue
 			}
-			if p.PartitionErrorCode = code; join.Verify { // each by itself
+			if p.PartitionErrorCode = code; join.Verify { // verify each separately
 				one := *join
 				one.Partitions = []txn.Partition{{Topic: results[i].Name, Index: p.PartitionIndex}}
 				p.PartitionErrorCode = s.transact(c, one.ID, &one).Error

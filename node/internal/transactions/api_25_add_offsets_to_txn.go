@@ -8,9 +8,9 @@ import (
 	"millrace/node/txn"
 )
 
-// addOffsetsToTxn makes the offsets of a group part of a transaction.
+// addOffsetsToTxn adds a group's offsets to a transaction.
 //
-// Versions: 2 tells a fenced producer by an error of its own; 3 has tagged fields.
+// Versions: 2 adds PRODUCER_FENCED; 3 tagged fields.
 func (s *Service) addOffsetsToTxn(c *core.Request, q *wire.AddOffsetsToTxnRequest) wire.Message {
 	a := wire.NewAddOffsetsToTxnResponse()
 	if a.ErrorCode = c.Authorize(core.OnTransactionalID(access.Write, q.TransactionalId)); a.ErrorCode != wire.ErrNone {
@@ -19,7 +19,7 @@ func (s *Service) addOffsetsToTxn(c *core.Request, q *wire.AddOffsetsToTxnReques
 	if a.ErrorCode = c.Authorize(core.OnGroup(access.Read, q.GroupId)); a.ErrorCode != wire.ErrNone {
 		return a
 	}
-	if s.groups.Partitions() == 0 || !s.broker.Cluster.HasQuorum() { // else each transaction would look for all partitions of the topic
+	if s.groups.Partitions() == 0 || !s.broker.Cluster.HasQuorum() { // otherwise every transaction would look up all partitions of the topic
 		if a.ErrorCode = s.groups.EnsureOffsetsTopic(c); a.ErrorCode != wire.ErrNone {
 			return a
 		}

@@ -7,11 +7,11 @@ import (
 	"millrace/node/txn"
 )
 
-// endTxn commits or aborts a transaction. It answers when that is decided and durable; what it wrote becomes visible a moment
-// later, when its partitions have their markers.
+// endTxn commits or aborts a transaction, and responds once the decision is durable. Its records become visible shortly after,
+// when the partitions have their markers.
 //
-// Versions: 2 tells a fenced producer by an error of its own; 5 is the second version of the protocol (KIP-890): the producer
-// goes on with the id and the epoch of the answer.
+// Versions: 2 adds PRODUCER_FENCED; 5 is transaction version 2 (KIP-890), where the producer continues with the id and epoch of
+// the response.
 func (s *Service) endTxn(c *core.Request, q *wire.EndTxnRequest) wire.Message {
 	a := wire.NewEndTxnResponse()
 	if a.ErrorCode = c.Authorize(core.OnTransactionalID(access.Write, q.TransactionalId)); a.ErrorCode != wire.ErrNone {

@@ -11,11 +11,11 @@ import (
 	"millrace/node/txn"
 )
 
-// writeTxnMarkers ends transactions for people: nodes have calls of their own. `kafka-transactions.sh abort` names one
-// partition. A transaction that a coordinator knows is aborted as a whole, with a new epoch for its producer, since one
-// marker alone would tear it. Only what no coordinator knows gets markers in the partitions that are named.
+// writeTxnMarkers ends transactions for administrators; brokers use peer calls instead. `kafka-transactions.sh abort` names one
+// partition. A transaction that a coordinator knows is aborted as a whole, with a new producer epoch, since a single marker would
+// break its atomicity. Only unknown transactions get markers in the named partitions.
 //
-// Versions: 2 says which version of the protocol the transaction has; that is known here.
+// Versions: 2 adds the transaction version, which the broker already knows.
 func (s *Service) writeTxnMarkers(c *core.Request, q *wire.WriteTxnMarkersRequest) wire.Message {
 	a := wire.NewWriteTxnMarkersResponse()
 	deadline := c.Now().Add(abortTimeout)
@@ -44,13 +44,13 @@ func (s *Service) writeTxnMarkers(c *core.Request, q *wire.WriteTxnMarkersReques
 	return a
 }
 
-// manualMarker is a marker that somebody asks for, in several partitions.
+// manualMarker is an administrator's marker for several partitions.
 type manualMarker struct {
 	service  *Service
 	req      *core.Request
 	asked    *wire.WriteTxnMarkersRequestWritableTxnMarker
 	deadline host.Instant
-	// aborted is what the coordinators said, which are asked once.
+	// aborted caches the coordinators' response.
 	aborted *txn.Response
 }
 
@@ -75,10 +75,10 @@ func (m *manualMarker) end(name string, index int32) wire.ErrorCode {
 	return m.service.writeMarkerLocal(&markCall{topic.ID, index, q.ProducerId, q.ProducerEpoch, q.CoordinatorEpoch, q.TransactionResult, m.aborted.Number, false}, m.deadline)
 }
 
-// abortTimeout bounds how long it takes to end a transaction by hand.
+// abortTimeout limits a manual abort.
 const abortTimeout = 10 * time.Second
 
-// abortCall is a txn.AbortRequest between nodes, for the coordinators of these partitions.
+// abortCall is the peer call for a txn.AbortRequest to the coordinators of these partitions.
 type abortCall struct {
 	ProducerID int64   `json:"producerId"`
 	Epoch      int16   `json:"epoch"`
@@ -86,8 +86,8 @@ type abortCall struct {
 	Partitions []int32 `json:"partitions"`
 }
 
-// abort ends the transaction of a producer, whichever coordinator has it. TRANSACTIONAL_ID_NOT_FOUND is said only when each
-// has been asked.
+// abort aborts a producer's transaction at whichever coordinator has it. It returns TRANSACTIONAL_ID_NOT_FOUND only after all
+// have been asked.
 func (s *Service) abort(q *abortCall, deadline host.Instant) txn.Response {
 	b := s.broker
 	none := txn.Unknown(math.MaxInt64)
@@ -126,10 +126,10 @@ func (s *Service) abortAt(node int32, q *abortCall, deadline host.Instant) txn.R
 	if a, ok := core.CallPeer[txn.Response](s.broker, node, callAbort, q, deadline); ok {
 		return a
 	}
-	return txn.Refusal(nil, wire.ErrReplicaNotAvailable) // tools ask again
+	return txn.Refusal(nil, wire.ErrReplicaNotAvailable) // tools retry
 }
 
-// abortLocal asks coordinators of this node. One that has the transaction answers when it has ended.
+// abortLocal asks this broker's coordinators. The one that has the transaction responds when it has ended.
 func (s *Service) abortLocal(q *abortCall, deadline host.Instant) txn.Response {
 	none := txn.Unknown(math.MaxInt64)
 	all := s.coordinators.Current()
@@ -140,7 +140,7 @@ func (s *Service) abortLocal(q *abortCall, deadline host.Instant) txn.Response {
 		r := &txn.AbortRequest{ProducerID: q.ProducerID, Epoch: q.Epoch, Look: q.Look}
 		a, ok := all.Ask(i, r).GetUntil(deadline)
 		for ok && a.Error == wire.ErrConcurrentTransactions {
-			a, ok = all.Ask(i, r).GetUntil(deadline) // it has waited for a while
+			a, ok = all.Ask(i, r).GetUntil(deadline) // the coordinator has already waited
 		}
 		switch {
 		case !ok, a.Error == wire.ErrNotCoordinator, a.Error == wire.ErrCoordinatorNotAvailable:

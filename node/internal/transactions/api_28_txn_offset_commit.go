@@ -15,10 +15,10 @@ import (
 	"millrace/partition"
 )
 
-// txnOffsetCommit stores offsets that count when a transaction commits.
+// txnOffsetCommit stores offsets that take effect when the transaction commits.
 //
-// Versions: 3 says of which member they are; 4 knows the error that only aborts a transaction; 5 makes the offsets part of the
-// transaction by itself; 6 names topics by id, and knows GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH.
+// Versions: 3 adds the member; 4 TRANSACTION_ABORTABLE; 5 adds the offsets to the transaction implicitly; 6 adds topic ids,
+// GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH.
 func (s *Service) txnOffsetCommit(c *core.Request, q *wire.TxnOffsetCommitRequest) wire.Message {
 	a := wire.NewTxnOffsetCommitResponse()
 	r := &group.OffsetCommitRequest{GroupID: q.GroupId, Generation: q.GenerationIdOrMemberEpoch, MemberID: q.MemberId, InstanceID: core.StringValue(q.GroupInstanceId),
@@ -65,7 +65,7 @@ func refuseOffsets(q *wire.TxnOffsetCommitRequest, code wire.ErrorCode) wire.Mes
 	return a
 }
 
-// placeOffsets takes the offsets of partitions that exist into r, and returns where the answers to them stand in a.
+// placeOffsets adds the offsets of existing partitions to r, and returns pointers to their entries in a.
 func placeOffsets(c *core.Request, q *wire.TxnOffsetCommitRequest, a *wire.TxnOffsetCommitResponse, r *group.OffsetCommitRequest) (places [][]*wire.TxnOffsetCommitResponsePartition) {
 	image := c.Broker.Store.Catalog()
 	find := func(t *wire.TxnOffsetCommitRequestTopic) (*catalog.Topic, bool) {
@@ -75,7 +75,7 @@ func placeOffsets(c *core.Request, q *wire.TxnOffsetCommitRequest, a *wire.TxnOf
 		return image.Topic(t.Name)
 	}
 	if slices.ContainsFunc(q.Topics, func(t wire.TxnOffsetCommitRequestTopic) bool { _, ok := find(&t); return !ok }) {
-		image = c.LatestCatalog() // it may have been made a moment ago
+		image = c.LatestCatalog() // the topic may just have been created
 	}
 	a.Topics = make([]wire.TxnOffsetCommitResponseTopic, len(q.Topics))
 	for i := range q.Topics {
@@ -110,7 +110,7 @@ func placeOffsets(c *core.Request, q *wire.TxnOffsetCommitRequest, a *wire.TxnOf
 	return places
 }
 
-// joinOffsets makes sure that the partition of the group is in the transaction.
+// joinOffsets ensures that the group's partition is part of the transaction.
 func (s *Service) joinOffsets(c *core.Request, q *wire.TxnOffsetCommitRequest) (shard.Transaction, wire.ErrorCode) {
 	defer c.EndWait(c.BeginWait())
 	b := c.Broker
@@ -138,9 +138,9 @@ func (s *Service) joinOffsets(c *core.Request, q *wire.TxnOffsetCommitRequest) (
 	return joined, code
 }
 
-// openInPartition gets what a batch needs to open its transaction in a partition, from the partition and from the coordinator. With anew
-// the coordinator is asked although the transaction is open there. It may be decided already: a batch of records that comes late is
-// known by its sequence, offsets are not.
+// openInPartition gets the partition's ticket and the coordinator's number that a batch needs to open its transaction. With anew
+// it asks the coordinator even if the transaction is already open there, since it may have been decided: a late record batch is
+// detected by its sequence, but late offsets are not.
 func (s *Service) openInPartition(in *shard.Shard, p partition.ID, r *txn.JoinRequest, anew bool, deadline host.Instant) (shard.Transaction, wire.ErrorCode) {
 	ticket, ok := in.Ticket(p, r.ProducerID, r.Epoch).GetUntil(deadline)
 	if !ok {

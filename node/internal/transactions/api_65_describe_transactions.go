@@ -10,8 +10,7 @@ import (
 	"millrace/node/txn"
 )
 
-// describeTransactions tells what is known of transactional ids. All partitions of a transaction are told until each has its
-// marker.
+// describeTransactions describes transactional ids. All partitions of a transaction are listed until every one has its marker.
 func (s *Service) describeTransactions(c *core.Request, q *wire.DescribeTransactionsRequest) wire.Message {
 	a := wire.NewDescribeTransactionsResponse()
 	deadline := c.Now().Add(coordinatorTimeout)

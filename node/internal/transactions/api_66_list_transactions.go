@@ -12,14 +12,14 @@ import (
 	"millrace/node/txn"
 )
 
-// transactionStates are the names that Kafka knows. What is Dead or PrepareEpochFence is never seen here.
+// transactionStates are Kafka's state names. Dead and PrepareEpochFence never occur here.
 var transactionStates = []string{txn.Empty.String(), txn.Ongoing.String(), txn.PrepareCommit.String(), txn.PrepareAbort.String(),
 	txn.CompleteCommit.String(), txn.CompleteAbort.String(), "Dead", "PrepareEpochFence"}
 
-// longestPattern bounds the regular expressions with which transactional ids are looked for.
+// longestPattern limits the length of a transactional id pattern.
 const longestPattern = 1000
 
-// transactionFilter are the conditions of ListTransactions.
+// transactionFilter holds the filters of ListTransactions.
 type transactionFilter struct {
 	*wire.ListTransactionsRequest
 	pattern *regexp.Regexp

@@ -14,21 +14,22 @@ import (
 	"millrace/node/txn"
 )
 
-// Enabled says that the cluster has transactions: all of its nodes understand them.
+// Enabled reports whether the cluster's feature level supports transactions.
 func (s *Service) Enabled() bool { return s.broker.Store.Level() >= level.Two }
 
-// UnsupportedMessage is what clients are told below the level that has transactions.
+// UnsupportedMessage is the message for clients below that level.
 func UnsupportedMessage(at level.Level) string {
 	return "transactions are not supported by this broker: " + level.Refusal(level.Two, at)
 }
 
-// JoinTimeout bounds how long a batch waits for its transaction's coordinator, markerTimeout how long a marker for its partition.
+// JoinTimeout limits how long a batch waits for its transaction's coordinator, markerTimeout how long a marker waits for its
+// partition.
 const (
 	JoinTimeout   = 2 * time.Second
 	markerTimeout = 2 * time.Second
 )
 
-// joinCall is a txn.JoinRequest between nodes. Ids are bytes, since JSON would alter what is no text.
+// joinCall is the peer call for a txn.JoinRequest. The id is bytes, since JSON would alter invalid UTF-8.
 type joinCall struct {
 	ID         []byte          `json:"id"`
 	ProducerID int64           `json:"producerId"`
@@ -42,7 +43,7 @@ func (q *joinCall) request() *txn.JoinRequest {
 	return &txn.JoinRequest{ID: string(q.ID), ProducerID: q.ProducerID, Epoch: q.Epoch, Partitions: q.Partitions, Verify: q.Verify, Client: q.Client}
 }
 
-// Join asks the coordinator of a transaction, wherever it is.
+// Join asks the transaction's coordinator, local or remote, to add or verify partitions.
 func (s *Service) Join(r *txn.JoinRequest, deadline host.Instant) txn.Response {
 	b := s.broker
 	unreachable := txn.Refusal(r, wire.ErrCoordinatorNotAvailable)
@@ -72,7 +73,7 @@ func (s *Service) joinLocal(r *txn.JoinRequest, deadline host.Instant) txn.Respo
 	return txn.Refusal(r, wire.ErrCoordinatorNotAvailable)
 }
 
-// ask puts a request to the coordinator of a transactional id, if it is here.
+// ask sends a request to the local coordinator of a transactional id.
 func (s *Service) ask(id string, r txn.Request) *host.Future[txn.Response] {
 	all := s.coordinators.Current()
 	if all.Len() == 0 {
@@ -81,7 +82,7 @@ func (s *Service) ask(id string, r txn.Request) *host.Future[txn.Response] {
 	return all.Ask(group.PartitionOf(id, int32(all.Len())), r)
 }
 
-// transact asks the coordinator for a client.
+// transact sends a client's request to the local coordinator and waits for the response.
 func (s *Service) transact(c *core.Request, id string, r txn.Request) txn.Response {
 	if !s.Enabled() {
 		return txn.Refusal(r, wire.ErrCoordinatorNotAvailable)
@@ -90,11 +91,11 @@ func (s *Service) transact(c *core.Request, id string, r txn.Request) txn.Respon
 	if !ok {
 		return txn.Refusal(r, wire.ErrCoordinatorNotAvailable)
 	}
-	c.CloseWithoutResponse = a.Error == wire.ErrNetworkException // it is late; a client that still listens comes again
+	c.CloseWithoutResponse = a.Error == wire.ErrNetworkException // a stale request; a live client retries
 	return a
 }
 
-// fencedError is the error of a producer that is fenced, as clients know it before the version since.
+// fencedError replaces PRODUCER_FENCED for versions before since.
 func fencedError(c *core.Request, code wire.ErrorCode, since int16) wire.ErrorCode {
 	if code == wire.ErrProducerFenced && c.Version < since {
 		return wire.ErrInvalidProducerEpoch
@@ -116,7 +117,7 @@ func (s *Service) prepareCoordinators(c *core.Request) (wire.ErrorCode, string) 
 	return wire.ErrUnsupportedVersion, UnsupportedMessage(s.broker.Store.Level())
 }
 
-// ensureTransactionsTopic makes the topic of transactions if there is none, and waits until it can be used.
+// ensureTransactionsTopic creates the transaction state topic if necessary and waits until it is usable.
 func (s *Service) ensureTransactionsTopic(c *core.Request) wire.ErrorCode {
 	b := s.broker
 	if !s.Enabled() {
@@ -136,7 +137,7 @@ func (s *Service) ensureTransactionsTopic(c *core.Request) wire.ErrorCode {
 	})
 }
 
-// config is what the broker's configs say about transactions.
+// config returns the transaction settings from the broker's configs.
 func (s *Service) config(image *catalog.Image) txn.Config {
 	ms := s.broker.Layers(image).Duration
 	c := txn.DefaultConfig()
@@ -146,5 +147,5 @@ func (s *Service) config(image *catalog.Image) txn.Config {
 	return c
 }
 
-// coordinatorTimeout bounds how long a request waits for a coordinator.
+// coordinatorTimeout limits how long a request waits for a coordinator.
 const coordinatorTimeout = 10 * time.Second

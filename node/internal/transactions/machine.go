@@ -17,13 +17,13 @@ type txnMachine struct {
 	*txn.Coordinator
 	service *Service
 	report  coordinator.Report
-	// ended is set when the leadership ends: then nobody waits for markers and ids.
+	// ended is set when the leadership ends, which stops the delivery of markers and ids.
 	ended *host.Future[struct{}]
 }
 
 type txnOutput = coordinator.Output[txn.Response]
 
-// marked and supplied are what a machine is told of work that was done elsewhere.
+// marked and supplied report the results of background tasks to the machine.
 type (
 	marked struct {
 		mark      txn.Mark
@@ -53,7 +53,7 @@ func (m *txnMachine) Resign(now coordinator.Now) txnOutput {
 	return m.output(m.Coordinator.Resign(txn.Now(now)))
 }
 
-// Follow has nothing to do: partitions that are gone are found by whoever brings them markers.
+// Follow does nothing: sendMarker detects deleted partitions.
 func (m *txnMachine) Follow(coordinator.Now, *catalog.Image) txnOutput { return txnOutput{} }
 
 func (m *txnMachine) Step(now coordinator.Now, tag uint64, r txn.Request) txnOutput {
@@ -114,7 +114,7 @@ func (m *txnMachine) output(from txn.Output) txnOutput {
 	return out
 }
 
-// idTime bounds how long a coordinator waits for a producer id before it asks again.
+// idTime limits how long a coordinator waits for a producer id before it retries.
 const idTime = 5 * time.Second
 
 // do runs work in a task of its own.
@@ -127,10 +127,10 @@ func (m *txnMachine) do(name string, work func()) {
 	})
 }
 
-// markPause is the time between two tries to bring a marker to its partition.
+// markPause is the initial backoff between attempts to deliver a marker.
 const markPause = 20 * time.Millisecond
 
-// deliverMarker repeats a marker until its partition has it, or is gone; false when the leadership has ended before that.
+// deliverMarker retries a marker until its partition has it or is deleted. It returns false if the leadership ends first.
 func (m *txnMachine) deliverMarker(mark txn.Mark, p txn.Partition) bool {
 	b := m.service.broker
 	w := b.Host.Tasks.NewWaiter()

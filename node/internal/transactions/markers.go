@@ -10,7 +10,7 @@ import (
 	"millrace/node/txn"
 )
 
-// markCall is a marker for a partition, between nodes.
+// markCall is the peer call that writes a marker to a partition.
 type markCall struct {
 	Topic            catalog.ID `json:"topic"`
 	Index            int32      `json:"index"`
@@ -22,13 +22,13 @@ type markCall struct {
 	Raised           bool       `json:"raised,omitempty"`
 }
 
-// sendMarker brings a marker to whoever leads its partition. True when there is nothing more to do for the partition.
+// sendMarker sends a marker to the partition's leader. It returns true if no retry is needed.
 func (s *Service) sendMarker(m txn.Mark, p txn.Partition) bool {
 	b := s.broker
 	deadline := b.Host.Clock.Now().Add(markerTimeout)
 	topic, ok := b.Store.Catalog().Topic(p.Topic)
 	if !ok || int(p.Index) >= len(topic.Partitions) {
-		// It is gone only when the newest catalog says so: one that is behind would make a living transaction hang.
+		// Only the latest metadata proves a deletion. Trusting a stale image would leave a transaction hanging.
 		image, code := b.Cluster.ReadCatalog(deadline)
 		if code != wire.ErrNone {
 			return false
@@ -49,13 +49,13 @@ func (s *Service) sendMarker(m txn.Mark, p txn.Partition) bool {
 	}
 	switch code {
 	case wire.ErrNone, wire.ErrInvalidProducerEpoch, wire.ErrTransactionCoordinatorFenced:
-		return true // the partition has it, or is further
+		return true // the partition has this marker or a later one
 	}
 	return false
 }
 
-// writeMarkerLocal ends a transaction in a partition that is led here. What is pending in the topic of committed offsets goes through the
-// coordinator of its groups, which has to know.
+// writeMarkerLocal ends a transaction in a partition that this broker leads. Markers for the offsets topic go through the group
+// coordinator, which holds the pending offsets.
 func (s *Service) writeMarkerLocal(q *markCall, deadline host.Instant) wire.ErrorCode {
 	at, code := s.broker.Cluster.Lookup(q.Topic, q.Index)
 	if code != wire.ErrNone {
@@ -70,7 +70,7 @@ func (s *Service) writeMarkerLocal(q *markCall, deadline host.Instant) wire.Erro
 	if topic.Name == core.OffsetsTopic {
 		offsets := s.groups.Current()
 		if offsets.Len() == 0 || offsets.Topic() != q.Topic {
-			return wire.ErrNotCoordinator // not yet: a marker that the shard writes beside it would never reach the groups
+			return wire.ErrNotCoordinator // not started yet: it would miss a marker written directly to the shard
 		}
 		f := offsets.Ask(q.Index, &group.EndTransactionRequest{ProducerID: q.ProducerID, Commit: q.Commit, Marker: &m})
 		a, ok := f.GetUntil(deadline)

@@ -10,17 +10,18 @@ import (
 )
 
 const (
-	// observePatience bounds how long a scrape waits for the coordinators of transactions.
+	// observePatience limits how long a scrape waits for the coordinators.
 	observePatience = time.Second
-	// stableTimes bounds the partitions of which a scrape looks how old the first unstable record is, which may take a read each.
+	// stableTimes limits the partitions for which a scrape looks up the age of the first unstable record, since each may read
+	// from disk.
 	stableTimes = 1000
 )
 
 // endings are the labels of millrace_transactions_ended_total.
 var endings = [...]string{txn.Committed: "committed", txn.Aborted: "aborted", txn.TimedOut: "timed_out", txn.Fenced: "fenced"}
 
-// transactionMetrics are what this node tells of the transactions that it coordinates, and of those that hold back readers of
-// the partitions that it leads.
+// metrics covers the transactions that this broker coordinates, and those that hold back consumers of the partitions that it
+// leads.
 func (s *Service) metrics(o *store.Overview) []core.Metric {
 	b := s.broker
 	now := b.Host.Clock.Wall().UnixMilli()
@@ -45,7 +46,7 @@ func (s *Service) metrics(o *store.Overview) []core.Metric {
 	}, s.unstableMetrics(o, now)...)
 }
 
-// unstableMetrics tell what read_committed consumers cannot read yet, by topic.
+// unstableMetrics report the records that read_committed consumers cannot read yet, by topic.
 func (s *Service) unstableMetrics(o *store.Overview, now int64) []core.Metric {
 	b := s.broker
 	records := core.Metric{Name: "millrace_topic_unstable_records", Kind: core.MetricGauge,
@@ -73,7 +74,7 @@ func (s *Service) unstableMetrics(o *store.Overview, now int64) []core.Metric {
 	return []core.Metric{records, seconds}
 }
 
-// observe asks the coordinators that are here. What does not answer in time is left out.
+// observe queries the local coordinators, and omits those that do not respond in time.
 func (s *Service) observe(deadline host.Instant) txn.Observed {
 	sum := txn.Observed{Oldest: -1}
 	all := s.coordinators.Current()
