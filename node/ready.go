@@ -96,7 +96,7 @@ func (r *readiness) conditions() []Condition {
 		{Name: "healthy", Met: !failed, Message: "the data directory can be written"},
 		{Name: "staying", Met: !standing.Leaving, Message: "the node is not about to stop"},
 		{Name: "catalog", Met: standing.Controller >= 0, Message: fmt.Sprintf("led by node %d", standing.Controller)},
-		{Name: "member", Met: !standing.Fenced, Message: "the cluster counts on this node"},
+		{Name: "member", Met: !standing.Fenced, Message: "the node is not fenced"},
 	}
 	if failed {
 		list[0].Message = err.Error()
@@ -105,16 +105,16 @@ func (r *readiness) conditions() []Condition {
 		list[1].Message = "the node is about to stop"
 	}
 	if standing.Controller < 0 {
-		list[2].Message = "no leader can be heard: a majority of the nodes must be running" + r.silentPeers()
+		list[2].Message = "no controller is reachable: a majority of the nodes must be running" + r.silentPeers()
 	}
 	if standing.Fenced {
-		list[3].Message = "the cluster takes this node for dead"
+		list[3].Message = "the node is fenced"
 	}
 	retired := Condition{Name: "whole", Met: standing.Retired == 0, Told: standing.Retired == 0, Message: "no replica here has lost its log"}
 	if standing.Retired > 0 {
 		retired.Message = fmt.Sprintf("%d shards have lost their log here, and are only on the other nodes", standing.Retired)
 	}
-	room := Condition{Name: "room", Met: space.Produce, Told: true, Message: "the disk has room"}
+	room := Condition{Name: "room", Met: space.Produce, Told: true, Message: "the disk has free space"}
 	if !space.Produce {
 		room.Message = "the disk is nearly full: produces are refused"
 	}
@@ -178,7 +178,7 @@ func (r *readiness) silentPeers() string {
 	if len(silent) == 0 {
 		return ""
 	}
-	return "; nothing is heard of " + strings.Join(silent, ", ")
+	return "; unreachable: " + strings.Join(silent, ", ")
 }
 
 // hasCaughtUp latches the first time that the broker has caught up.
@@ -198,7 +198,7 @@ func certificateConditions(listeners []Listener, now time.Time) []Condition {
 	var list []Condition
 	security.EachCertificate(listeners, func(l *Listener, end time.Time) {
 		list = append(list, Condition{Name: "certificate", Met: end.Sub(now) >= certificateWarningPeriod, Told: true,
-			Message: fmt.Sprintf("that of the listener %s is good until %s", l.Name, end.UTC().Format(time.DateTime))})
+			Message: fmt.Sprintf("the certificate of the listener %s is valid until %s", l.Name, end.UTC().Format(time.DateTime))})
 	})
 	return list
 }

@@ -158,7 +158,7 @@ func (s *Service) checkResource(image *catalog.Image, kind catalog.ResourceType,
 }
 
 // noLoggers is the message for requests to change log levels, which Kafka supports.
-const noLoggers = "this broker has no loggers whose levels can be changed; start it with --log-level"
+const noLoggers = "log levels cannot be changed at runtime; restart the broker with --log-level"
 
 // checkAlteration checks one change and puts its value into canonical form.
 func checkAlteration(kind catalog.ResourceType, was catalog.Configs, change alteration) (catalog.ConfigChange, wire.ErrorCode, string) {

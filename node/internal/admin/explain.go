@@ -71,7 +71,7 @@ func (s *Service) explainOffset(c *core.Request, q *wire.DescribeLogDirsRequest)
 	offset := int64(binary.BigEndian.Uint64(q.MillraceExplain))
 	e, err := at.Log.Explain(offset, b.ShardSettings(image, topic).Compaction, b.Host.Clock.Wall().UnixMilli())
 	if err != nil {
-		b.Host.Log.Warn("an offset cannot be explained", "partition", at.ID, "offset", offset, "reason", err)
+		b.Host.Log.Warn("failed to explain an offset", "partition", at.ID, "offset", offset, "reason", err)
 		return nil
 	}
 	if e.Compaction != nil && !c.Allowed(core.OnTopic(access.DescribeConfigs, topic.Name)) {

@@ -56,7 +56,7 @@ func allowedBeforeAuthentication(key int16) bool {
 // warnNoUsers warns at startup that the initial users were ignored and the cluster has none: only a new cluster gets them.
 func warnNoUsers(image *catalog.Image, first []catalog.User, log *slog.Logger) {
 	if len(first) > 0 && image.ClusterID != "" && image.Users.Len() == 0 {
-		log.Warn("the data is older than its first users, so there are none who could log in: start without --secure, "+
-			"add the administrator with `millrace secure client NAME --client-config /dev/null`, and start as now", "name", first[0].Name)
+		log.Warn("the cluster has no users, because initial users are created in a new cluster only: restart without --secure, "+
+			"add the administrator with `millrace secure client NAME --client-config /dev/null`, then restart with --secure", "name", first[0].Name)
 	}
 }

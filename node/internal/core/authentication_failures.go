@@ -69,7 +69,7 @@ func (b *Broker) AuthenticationFailed(c *server.Connection, mechanism, reason st
 	if reason = Truncate(reason); !slices.Contains(failureMechanisms[:], mechanism) {
 		mechanism = mechanismOther
 	}
-	const message = "authentication failed: a client could not log in"
+	const message = "authentication failed"
 	if n := b.counters.authenticationFailures.count(b.Host.Clock.Now(), mechanism); n > 0 {
 		b.Host.Log.Warn(message, "remote", c.RemoteAddr, "mechanism", mechanism, "reason", reason, "failures", n)
 	} else {

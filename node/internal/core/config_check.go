@@ -44,7 +44,7 @@ func (c *Config) checkCluster() error {
 	own := ""
 	for i, p := range c.Peers {
 		if p.Node < 0 {
-			return fail("peer %d@%s: a node id is not negative", p.Node, p.Addr)
+			return fail("peer %d@%s: the node id must not be negative", p.Node, p.Addr)
 		}
 		if _, _, err := SplitAddress(p.Addr); err != nil {
 			return fail("peer %d: %v", p.Node, err)
@@ -75,11 +75,11 @@ func (c *Config) checkCluster() error {
 		beyond = 0
 	}
 	if beyond >= 0 && len(c.Secret) == 0 && c.PeerTransport == nil {
-		return fail("peers reach each other beyond this machine (%s), and there is neither a secret nor a certificate: whoever reached the port could join", c.Peers[beyond].Addr)
+		return fail("the peer address %s is not on this machine, and there is neither a secret nor a certificate: any host that reaches the port could join", c.Peers[beyond].Addr)
 	}
 	for _, l := range c.Listeners {
 		if l.Advertise == "" && isWildcard(l.Listen) {
-			return fail("%s is every address of this machine, which is nothing that the other nodes could tell clients: say with advertise where clients reach this node", l.Listen)
+			return fail("%s is a wildcard address, which other brokers cannot advertise to clients: set --advertise or advertised.listeners", l.Listen)
 		}
 	}
 	return nil
@@ -119,12 +119,12 @@ func (c *Config) checkAnonymous(h host.Host) error {
 		if l.Protocol.Login() || l.Protocol.TLS() && c.clientAuth(l.Name) == "required" {
 			asks = true
 		} else if super && !peer.Loopback(l.Listen) {
-			return fmt.Errorf("%w: super.users names %s, which is everybody who reaches the listener %s at %s: "+
-				"let it listen on 127.0.0.1, or take that name from the super users", ErrConfig, access.Anonymous, l.Name, l.Listen)
+			return fmt.Errorf("%w: super.users names %s, which is every client of the listener %s at %s: "+
+				"bind it to 127.0.0.1, or remove that principal from super.users", ErrConfig, access.Anonymous, l.Name, l.Listen)
 		}
 	}
 	if !asks && !super && !rules.Lenient {
-		h.Log.Warn("there is an authorizer, but no listener asks clients who they are: they may do only what entries allow " + access.Anonymous + " or " + access.Everybody)
+		h.Log.Warn("an authorizer is configured but no listener authenticates clients: they are limited to the ACLs of " + access.Anonymous + " or " + access.Everybody)
 	}
 	return nil
 }

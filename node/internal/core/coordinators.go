@@ -102,7 +102,7 @@ func (b *Broker) ensureInternalTopic(c catalog.CreateTopic, deadline host.Instan
 		topic, ok = b.Store.Catalog().Topic(c.Name)
 	}
 	if !ok {
-		b.Host.Log.Warn("an internal topic cannot be created", "topic", c.Name, "error", result.Error, "message", result.Message)
+		b.Host.Log.Warn("failed to create an internal topic", "topic", c.Name, "error", result.Error, "message", result.Message)
 		return nil, wire.ErrCoordinatorNotAvailable
 	}
 	return topic, wire.ErrNone

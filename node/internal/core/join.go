@@ -84,7 +84,7 @@ func (c *Config) peerHost() string {
 func (c *Config) checkAdvertised() error {
 	for _, l := range c.Listeners {
 		if l.Advertise == "" && isWildcard(l.Listen) {
-			return fmt.Errorf("%w: %s is every address of this machine, which is nothing that the other nodes could tell clients: say with advertise where clients reach this node", ErrConfig, l.Listen)
+			return fmt.Errorf("%w: %s is a wildcard address, which other brokers cannot advertise to clients: set --advertise or advertised.listeners", ErrConfig, l.Listen)
 		}
 	}
 	return nil
@@ -122,7 +122,7 @@ func (c *Config) openTo(h host.Host) string {
 	if len(c.Peers) > 1 || c.PeerListen == "" || len(c.Secret) > 0 || c.PeerTransport != nil || isLoopback(c.PeerListen) {
 		return c.PeerListen
 	}
-	h.Log.Warn("other brokers cannot join this one: its address for them can be reached from other machines, and there is neither a secret nor a certificate", "address", c.PeerListen)
+	h.Log.Warn("other brokers cannot join: the peer address is reachable from other machines, and there is neither a secret nor a certificate", "address", c.PeerListen)
 	return ""
 }
 

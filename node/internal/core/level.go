@@ -20,8 +20,8 @@ func warnUnfinishedUpgrade(set *store.Set, node int32, log *slog.Logger) {
 // levelMetrics report whether an upgrade still has to be finalized.
 func levelMetrics(at, knows level.Level) []Metric {
 	return []Metric{
-		GaugeMetric("millrace_cluster_level", "Level of formats and abilities that the cluster uses.", float64(at)),
-		GaugeMetric("millrace_cluster_level_known", "Newest level that this broker's program knows.", float64(knows)),
-		GaugeMetric("millrace_upgrade_unfinished", "1 while this program knows a newer level than the cluster uses: `"+level.Finish+"` raises it.", boolValue(at < knows)),
+		GaugeMetric("millrace_cluster_level", "Feature level of the cluster.", float64(at)),
+		GaugeMetric("millrace_cluster_level_known", "Highest feature level that this broker supports.", float64(knows)),
+		GaugeMetric("millrace_upgrade_unfinished", "1 while this broker supports a higher feature level than the cluster uses: `"+level.Finish+"` raises it.", boolValue(at < knows)),
 	}
 }

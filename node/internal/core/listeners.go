@@ -64,8 +64,8 @@ func (c *Config) fillListeners(properties map[string]string) error {
 	case c.Listen != "" || len(configured) == 0:
 		for _, l := range configured {
 			if l.Protocol != config.Plaintext {
-				return fmt.Errorf("%w: an address to listen on was given, %s, beside the listener %s of the properties, which speaks %v: "+
-					"a plaintext port is opened only by listeners=PLAINTEXT://%s beside it", ErrConfig, c.Listen, l.Name, l.Protocol, c.Listen)
+				return fmt.Errorf("%w: the listen address %s conflicts with the listener %s of the properties, which uses %v: "+
+					"to open a plaintext port as well, add PLAINTEXT://%s to listeners", ErrConfig, c.Listen, l.Name, l.Protocol, c.Listen)
 			}
 		}
 		c.Listeners = []Listener{{Name: defaultListener, Listen: cmp.Or(c.Listen, "127.0.0.1:9092"),
@@ -77,7 +77,7 @@ func (c *Config) fillListeners(properties map[string]string) error {
 	}
 	if c.Advertise != "" {
 		if len(c.Listeners) > 1 {
-			return fmt.Errorf("%w: one address to advertise, %s, and %d listeners: say with advertised.listeners which is whose",
+			return fmt.Errorf("%w: one advertised address, %s, for %d listeners: set advertised.listeners instead",
 				ErrConfig, c.Advertise, len(c.Listeners))
 		}
 		c.Listeners[0].Advertise = c.Advertise
@@ -85,7 +85,7 @@ func (c *Config) fillListeners(properties map[string]string) error {
 	for i := range c.Listeners {
 		l := &c.Listeners[i]
 		if l.Protocol.TLS() && l.Transport == nil {
-			return fmt.Errorf("%w: the listener %s speaks %v, and nothing here does", ErrConfig, l.Name, l.Protocol)
+			return fmt.Errorf("%w: the listener %s uses %v but has no TLS transport", ErrConfig, l.Name, l.Protocol)
 		}
 		if l.Protocol.Login() && len(l.SASL.Mechanisms) == 0 {
 			if l.SASL, err = (config.Listener{Name: l.Name, Protocol: l.Protocol}).SASL(properties); err != nil {
@@ -93,7 +93,7 @@ func (c *Config) fillListeners(properties map[string]string) error {
 			}
 		}
 		if l.SASL.OAuth != nil && l.Keys == nil {
-			return fmt.Errorf("%w: the listener %s takes tokens, and nothing here has the keys of their issuer", ErrConfig, l.Name)
+			return fmt.Errorf("%w: the listener %s enables OAUTHBEARER but has no keys of the token issuer", ErrConfig, l.Name)
 		}
 	}
 	return nil

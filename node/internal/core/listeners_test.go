@@ -41,7 +41,7 @@ func TestFillListeners(t *testing.T) {
 		{"", "", "", "PLAINTEXT://127.0.0.1:9092 ", ""},
 		{":1", "a:2", "PLAINTEXT://:3", "PLAINTEXT://:1 PLAINTEXT://a:2", ""},
 		{":1", "", "PLAINTEXT://:3,SSL://:4", "", "SSL"},
-		{"", "", "PLAINTEXT://:3,SSL://:4", "", "nothing here does"},
+		{"", "", "PLAINTEXT://:3,SSL://:4", "", "no TLS transport"},
 		{"", "a:2", "PLAINTEXT://:3,SASL_PLAINTEXT://:4", "", "advertised.listeners"},
 		{"", "", "PLAINTEXT://:3,SASL_PLAINTEXT://:4", "PLAINTEXT://:3,SASL_PLAINTEXT://:4 ", ""},
 		{"", "", "FOO://:3", "", "FOO"},

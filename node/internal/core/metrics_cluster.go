@@ -11,12 +11,12 @@ func clusterMetrics(set *store.Set, o *store.Overview) []Metric {
 	n, image := set.Numbers(), set.Catalog()
 	standing := set.Standing()
 	list := []Metric{
-		GaugeMetric("millrace_topics", "Topics in the catalog.", float64(o.Topics)),
-		GaugeMetric("millrace_partitions", "Partitions in the catalog.", float64(o.Partitions)),
-		GaugeMetric("millrace_partitions_moving", "Partitions of the cluster that are on their way to other brokers; millrace move list tells more.", float64(image.Moves.Len())),
-		GaugeMetric("millrace_catalog_index", "The last applied change of the catalog.", float64(image.Index)),
-		GaugeMetric("millrace_controller", "Id of the node that leads the catalog, -1 when none can be heard.", float64(standing.Controller)),
-		GaugeMetric("millrace_fenced", "1 while the cluster takes this node for dead.", boolValue(standing.Fenced)),
+		GaugeMetric("millrace_topics", "Topics in the cluster.", float64(o.Topics)),
+		GaugeMetric("millrace_partitions", "Partitions in the cluster.", float64(o.Partitions)),
+		GaugeMetric("millrace_partitions_moving", "Partitions of the cluster that are being reassigned; see millrace move list.", float64(image.Moves.Len())),
+		GaugeMetric("millrace_catalog_index", "Index of the last applied change of the cluster metadata.", float64(image.Index)),
+		GaugeMetric("millrace_controller", "Broker id of the controller, -1 if none is reachable.", float64(standing.Controller)),
+		GaugeMetric("millrace_fenced", "1 while this broker is fenced.", boolValue(standing.Fenced)),
 		familyMetric("millrace_shards", "Shards with a replica here, by state: led from here, in sync with another leader, behind it, without a leader, retired.",
 			MetricGauge, "state",
 			labelled{"leading", float64(o.Led)}, labelled{"in sync", float64(o.Shards - o.Led - o.Behind - o.Leaderless - o.Retired)},
@@ -26,18 +26,18 @@ func clusterMetrics(set *store.Set, o *store.Overview) []Metric {
 		GaugeMetric("millrace_partitions_under_replicated", "Partitions led from here with replicas that are not in sync.", float64(o.UnderReplicated)),
 		GaugeMetric("millrace_partitions_under_min_isr", "Partitions led from here with fewer replicas in sync than min.insync.replicas asks for.", float64(o.UnderMinInSync)),
 		GaugeMetric("millrace_partitions_filling", "Partitions with a replica here that lacks records.", float64(o.Missing)),
-		GaugeMetric("millrace_partitions_offline", "Partitions of the cluster without a leader that this node can hear.", float64(o.Offline)),
-		CounterMetric("millrace_leaderships_won_total", "Leaderships of shards that began here.", MetricCounter, n.Won),
-		CounterMetric("millrace_leaderships_lost_total", "Leaderships of shards that ended here.", MetricCounter, n.Lost),
-		CounterMetric("millrace_elections_total", "Elections of shards that were asked for out of turn here.", MetricCounter, n.Campaigns),
-		CounterMetric("millrace_replicas_retired_total", "Replicas here that found out that they had lost their log.", MetricCounter, n.Retired),
-		CounterMetric("millrace_snapshots_installed_total", "Snapshots of leaders that replicas here went on with.", MetricCounter, n.Snapshots),
+		GaugeMetric("millrace_partitions_offline", "Partitions of the cluster without a leader that this broker can reach.", float64(o.Offline)),
+		CounterMetric("millrace_leaderships_won_total", "Shard leaderships that this broker gained.", MetricCounter, n.Won),
+		CounterMetric("millrace_leaderships_lost_total", "Shard leaderships that this broker lost.", MetricCounter, n.Lost),
+		CounterMetric("millrace_elections_total", "Shard elections that this broker started without waiting for the election timeout.", MetricCounter, n.Campaigns),
+		CounterMetric("millrace_replicas_retired_total", "Local replicas that were retired because their log was lost.", MetricCounter, n.Retired),
+		CounterMetric("millrace_snapshots_installed_total", "Snapshots that local replicas installed from their leaders.", MetricCounter, n.Snapshots),
 		GaugeMetric("millrace_producer_state_entries", "Producer-partition pairs that the replicas here remember.", float64(set.ProducerEntries())),
 		CounterMetric("millrace_producer_state_evictions_total", "Producer-partition pairs that were evicted here because of millrace.producer.state.max.entries.", MetricCounter, n.Evicted),
 	}
 	lag := Metric{
 		Name: "millrace_replica_lag_entries", Kind: MetricGauge,
-		Help: "By how many entries the log of a node is behind, at most over the shards that are led from here.",
+		Help: "Maximum replication lag of a peer in log entries, over the shards that this broker leads.",
 	}
 	for _, l := range o.Lag {
 		lag.Samples = append(lag.Samples, Sample{Labels: [][2]string{{"peer", strconv.Itoa(int(l.Node))}}, Value: float64(l.Entries)})
@@ -47,9 +47,9 @@ func clusterMetrics(set *store.Set, o *store.Overview) []Metric {
 
 // peerMetrics are about the connections to the other nodes.
 func peerMetrics(set *store.Set) []Metric {
-	up := Metric{Name: "millrace_peer_up", Help: "1 while a node can be heard.", Kind: MetricGauge}
+	up := Metric{Name: "millrace_peer_up", Help: "1 while a peer is reachable.", Kind: MetricGauge}
 	waiting := Metric{Name: "millrace_peer_queue_bytes", Help: "Bytes that wait to be sent to a node, by stream.", Kind: MetricGauge}
-	limit := Metric{Name: "millrace_peer_queue_limit_bytes", Help: "Bound of the bytes that wait to be sent to a node, by stream.", Kind: MetricGauge}
+	limit := Metric{Name: "millrace_peer_queue_limit_bytes", Help: "Limit of the send queue to a peer, by stream.", Kind: MetricGauge}
 	sent := Metric{Name: "millrace_peer_sent_bytes_total", Help: "Bytes sent to a node, by stream.", Kind: MetricCounter}
 	dials := Metric{Name: "millrace_peer_connections_total", Help: "Connections made to a node, by stream.", Kind: MetricCounter}
 	roundTrip := Metric{Name: "millrace_peer_round_trip_seconds", Help: "Round trip to a node, from which election timeouts are derived.", Kind: MetricGauge}

@@ -99,11 +99,11 @@ func (m *counters) requestMetrics() []Metric {
 	requests := Metric{Name: "millrace_requests_total", Help: "Requests by API.", Kind: MetricCounter}
 	latency := Metric{
 		Name: "millrace_request_seconds", Kind: MetricHistogram, Buckets: bucketsOfTime,
-		Help: "Time from a request being received to its answer being ready, by API.",
+		Help: "Time from a request being received to its response being ready, by API.",
 	}
 	parts := Metric{
 		Name: "millrace_request_phase_seconds", Kind: MetricHistogram, Buckets: bucketsOfTime,
-		Help: "Time of the parts of a request's way, by API and phase.",
+		Help: "Request latency by API and phase.",
 	}
 	for _, a := range m.apis {
 		n := a.requests.Load()
@@ -126,7 +126,7 @@ func (m *counters) requestMetrics() []Metric {
 }
 
 func (m *counters) errorCounts() Metric {
-	errors := Metric{Name: "millrace_errors_total", Help: "Errors in answers to produces and fetches, by error.", Kind: MetricCounter}
+	errors := Metric{Name: "millrace_errors_total", Help: "Errors in Produce and Fetch responses, by error.", Kind: MetricCounter}
 	for i, c := range m.errors {
 		if v := c.Load(); v > 0 {
 			errors.Samples = append(errors.Samples, Sample{Labels: [][2]string{{"error", wire.ErrorCode(i - 1).String()}}, Value: float64(v)})

@@ -22,15 +22,15 @@ func storageMetrics(set *store.Set, o *store.Overview) []Metric {
 		GaugeMetric("millrace_wal_limit_bytes", "Size of the write-ahead log above which produces wait for a checkpoint.", float64(pressure.Limit)),
 		CounterMetric("millrace_wal_full_total", "How often requests began to wait because the write-ahead log was full.", MetricCounter, n.LogFull),
 		histogramMetric("millrace_checkpoint_seconds", "Time of checkpoints.", n.Checkpoints.Load(), 1e-9, bucketsOfTime),
-		histogramMetric("millrace_checkpoint_sync_seconds", "Time of the sync of the disk in a checkpoint.", n.Syncs.Load(), 1e-9, bucketsOfTime),
-		GaugeMetric("millrace_space_for_produces", "1 while the disk has room for produces, 0 when they are refused.", boolValue(space.Produce)),
-		GaugeMetric("millrace_space_for_growth", "1 while the disk has room for anything that takes space.", boolValue(space.Grow)),
+		histogramMetric("millrace_checkpoint_sync_seconds", "Time of the fsync in a checkpoint.", n.Syncs.Load(), 1e-9, bucketsOfTime),
+		GaugeMetric("millrace_space_for_produces", "1 while there is enough free disk space for produce requests, 0 when they are rejected.", boolValue(space.Produce)),
+		GaugeMetric("millrace_space_for_growth", "1 while there is enough free disk space for other operations that take space.", boolValue(space.Grow)),
 		GaugeMetric("millrace_log_bytes", "Size of all segments of the partitions that this node leads.", float64(o.BytesLed)),
 		GaugeMetric("millrace_segment_bytes", "Size of all segments here.", float64(o.Bytes)),
-		CounterMetric("millrace_filled_bytes_total", "Bytes that came from other nodes to close holes.", MetricCounter, n.Filled),
+		CounterMetric("millrace_filled_bytes_total", "Bytes copied from other brokers for catch-up and repair.", MetricCounter, n.Filled),
 		CounterMetric("millrace_linked_bytes_total", "Bytes of partitions that changed their shard on this node without being copied.", MetricCounter, n.Linked),
 		CounterMetric("millrace_scrubbed_bytes_total", "Bytes of segments that were read to be checked.", MetricCounter, n.Scrubbed),
-		CounterMetric("millrace_damaged_segments_total", "Segments found to be damaged.", MetricCounter, n.Damaged),
+		CounterMetric("millrace_damaged_segments_total", "Segments found to be corrupt.", MetricCounter, n.Damaged),
 	}
 	return list
 }
@@ -59,8 +59,8 @@ func memoryMetrics(set *store.Set, server *server.Server, buffers *host.Pool) []
 		{"tails", m.Tails, m.TailsLimit},
 		{"cache", m.Cached, m.CachedLimit},
 	}
-	used := Metric{Name: "millrace_memory_bytes", Help: "Memory in use, by what it is for.", Kind: MetricGauge}
-	limit := Metric{Name: "millrace_memory_limit_bytes", Help: "Bound of the memory in use, by what it is for.", Kind: MetricGauge}
+	used := Metric{Name: "millrace_memory_bytes", Help: "Memory in use, by purpose.", Kind: MetricGauge}
+	limit := Metric{Name: "millrace_memory_limit_bytes", Help: "Memory limit, by purpose.", Kind: MetricGauge}
 	for _, u := range uses {
 		label := [][2]string{{"use", u.name}}
 		used.Samples = append(used.Samples, Sample{Labels: label, Value: float64(u.used)})
@@ -68,7 +68,7 @@ func memoryMetrics(set *store.Set, server *server.Server, buffers *host.Pool) []
 	}
 	return []Metric{
 		used, limit,
-		GaugeMetric("millrace_buffers_out_bytes", "Counted memory that is in use.", float64(buffers.Out())),
-		GaugeMetric("millrace_buffers_kept_bytes", "Counted memory that is kept for the next use.", float64(buffers.Kept())),
+		GaugeMetric("millrace_buffers_out_bytes", "Pooled buffer memory in use.", float64(buffers.Out())),
+		GaugeMetric("millrace_buffers_kept_bytes", "Pooled buffer memory that is free for reuse.", float64(buffers.Kept())),
 	}
 }

@@ -112,9 +112,9 @@ func warnIgnored(h host.Host, names []string) {
 		h.Log.Warn("security settings have no effect: no listener and no authorizer needs them", "names", strings.Join(security, " "))
 	}
 	if len(kafkas) > 0 {
-		h.Log.Warn("configs of Kafka's that mean nothing here are ignored", "names", strings.Join(kafkas, " "))
+		h.Log.Warn("ignoring Kafka configs that do not apply", "names", strings.Join(kafkas, " "))
 	}
 	if len(others) > 0 {
-		h.Log.Warn("configs that are not known are ignored", "names", strings.Join(others, " "))
+		h.Log.Warn("ignoring unknown configs", "names", strings.Join(others, " "))
 	}
 }

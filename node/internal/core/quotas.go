@@ -78,7 +78,7 @@ func (q *Quotas) run(book *quota.Book) {
 			p.time.Add(int64(answer.pause))
 			if told == 0 || now.Sub(told) >= throttleLogInterval {
 				told = now
-				q.host.Log.Info("a client is paused for its quota", "quota", v.limit.Kind.String(), "entry", v.limit.Entity.String(),
+				q.host.Log.Info("client throttled by its quota", "quota", v.limit.Kind.String(), "entry", v.limit.Entity.String(),
 					"user", v.limit.User, "client-id", v.limit.ClientID, "pause", answer.pause)
 			}
 		}
@@ -131,8 +131,8 @@ func (q *Quotas) fetchSize(l quota.Limit) int64 {
 // metrics reports throttling by entity type, never by name.
 func (q *Quotas) metrics() []Metric {
 	times := Metric{Name: "millrace_throttled_total", Kind: MetricCounter,
-		Help: "Answers and connections that were throttled for a quota, by the quota and by the kind of entry that sets it."}
-	seconds := Metric{Name: "millrace_throttled_seconds_total", Kind: MetricCounter, Help: "For how long they were, all together."}
+		Help: "Responses and connections that were throttled, by quota and entity type."}
+	seconds := Metric{Name: "millrace_throttled_seconds_total", Kind: MetricCounter, Help: "Total throttle time, by quota and entity type."}
 	for kind := range q.paused {
 		for level, p := range q.paused[kind] {
 			n := p.times.Load()
@@ -145,7 +145,7 @@ func (q *Quotas) metrics() []Metric {
 		}
 	}
 	return []Metric{times, seconds,
-		CounterMetric("millrace_quota_accounts", "Clients, users and addresses under a quota that have used something of it lately.", MetricGauge, q.accounts)}
+		CounterMetric("millrace_quota_accounts", "Clients, users and addresses with recent usage of a quota.", MetricGauge, q.accounts)}
 }
 
 // StartQuotas starts the quota task unless it is running. The broker calls it after all features have started; the list of

@@ -142,7 +142,7 @@ func (c *Request) Finish(w host.Waiter) server.Response {
 	}
 	parts, err := wire.EncodeResponse(c.Client.scratch[:0], c.Version, c.Correlation, answer)
 	if err != nil { // a string is too long for the protocol
-		c.Broker.Host.Log.Error("answer cannot be encoded", "api", c.route.API.Name, "error", err)
+		c.Broker.Host.Log.Error("failed to encode a response", "api", c.route.API.Name, "error", err)
 		return server.Response{Close: true}
 	}
 	c.route.metrics.weigh(parts)

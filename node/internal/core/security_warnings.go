@@ -36,21 +36,21 @@ func (c *Config) risks() []Risk {
 		message := ""
 		switch {
 		case !known && !decides:
-			message = "whoever reaches this address can read and write everything, since clients need not log in: keep it on a trusted network"
+			message = "no authentication: anyone who reaches this address can read and write everything; keep it on a trusted network"
 		case l.Protocol == config.SASLPlaintext && strings.Contains(mechanisms, "PLAIN"):
-			message = "clients send their passwords unencrypted to this address, and whoever is on the network reads them: use SASL_SSL"
+			message = "clients send their passwords unencrypted to this address: use SASL_SSL"
 		case !l.Protocol.TLS():
-			message = "clients are not encrypted at this address, and whoever is on the network reads what they send: use SSL or SASL_SSL"
+			message = "client traffic to this address is not encrypted: use SSL or SASL_SSL"
 		}
 		if message != "" {
 			list = append(list, Risk{l.Name, l.Listen, message})
 		}
 	}
 	if c.authenticates() && !decides {
-		list = append(list, Risk{Message: "every client that logs in may do everything, since there is no authorizer: set authorizer.class.name"})
+		list = append(list, Risk{Message: "there is no authorizer, so every authenticated client may do everything: set authorizer.class.name"})
 	}
 	if decides && strings.EqualFold(set("allow.everyone.if.no.acl.found"), "true") {
-		list = append(list, Risk{Message: "everybody may use what no access entry names, since allow.everyone.if.no.acl.found is set"})
+		list = append(list, Risk{Message: "every client may use resources without an ACL, because allow.everyone.if.no.acl.found is set"})
 	}
 	return append(list, c.peerRisks()...)
 }
@@ -111,5 +111,5 @@ func (c *Config) checkStrict() error {
 	if len(all) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: millrace.security=strict, and the configuration leaves something open:\n  %s", ErrConfig, strings.Join(all, "\n  "))
+	return fmt.Errorf("%w: millrace.security=strict, and the configuration has security warnings:\n  %s", ErrConfig, strings.Join(all, "\n  "))
 }

@@ -30,7 +30,7 @@ func TestRisks(t *testing.T) {
 		{"10.0.0.1:9092", config.SSL, authorizer + "ssl.client.auth=required", nil},
 		{"10.0.0.1:9092", config.SASLSSL, authorizer, nil},
 		{"127.0.0.1:9092", config.SASLSSL, "", []string{"no authorizer"}},
-		{"10.0.0.1:9092", config.SASLSSL, authorizer + "allow.everyone.if.no.acl.found=true", []string{"no access entry names"}},
+		{"10.0.0.1:9092", config.SASLSSL, authorizer + "allow.everyone.if.no.acl.found=true", []string{"without an ACL"}},
 		{"10.0.0.1:9092", config.SASLPlaintext, authorizer + "sasl.enabled.mechanisms=SCRAM-SHA-512", []string{"not encrypted"}},
 		{"10.0.0.1:9092", config.SASLPlaintext, authorizer + "sasl.enabled.mechanisms=PLAIN", []string{"passwords unencrypted"}},
 		{"127.0.0.1:9092", config.SASLPlaintext, authorizer + "sasl.enabled.mechanisms=PLAIN", nil},

@@ -59,7 +59,7 @@ type Topics struct {
 // NewID generates a random id. If the random source fails, it returns zero, which the catalog rejects.
 func (m *Topics) NewID() (id catalog.ID) {
 	if _, err := io.ReadFull(m.host.Secure, id[:]); err != nil {
-		m.host.Log.Error("draw a topic id", "error", err)
+		m.host.Log.Error("failed to generate a topic id", "error", err)
 		return catalog.ID{}
 	}
 	return id

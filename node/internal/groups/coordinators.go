@@ -18,7 +18,7 @@ func (s *Service) rebalanceStarted(e group.Begun) {
 		of = s.rebalances[1]
 	}
 	of.Add(1)
-	s.broker.Host.Log.Info("a group rebalances", "group", e.GroupID, "type", e.Type, "epoch", e.Epoch, "reason", e.Reason)
+	s.broker.Host.Log.Info("group rebalance started", "group", e.GroupID, "type", e.Type, "epoch", e.Epoch, "reason", e.Reason)
 }
 
 // Partitions returns the number of partitions of the offsets topic, or 0 while it does not exist.

@@ -91,7 +91,7 @@ func (s *Service) groupInfo(c *core.Request, groupID string) []byte {
 	}
 	text, err := json.Marshal(told)
 	if err != nil {
-		c.Broker.Host.Log.Error("what is known of a group cannot be told", "group", groupID, "error", err)
+		c.Broker.Host.Log.Error("failed to encode group information", "group", groupID, "error", err)
 		return nil
 	}
 	return text

@@ -25,7 +25,7 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 		groups,
 		{
 			Name: "millrace_group_rebalances_total", Kind: core.MetricCounter,
-			Help: "Rebalances that began, by type of group: of consumer groups, new group epochs.",
+			Help: "Rebalances started, by group type. For consumer groups, new group epochs.",
 			Samples: []core.Sample{
 				{Labels: [][2]string{{"type", "classic"}}, Value: float64(s.rebalances[0].Load())},
 				{Labels: [][2]string{{"type", "consumer"}}, Value: float64(s.rebalances[1].Load())},
@@ -41,9 +41,9 @@ func (r *LagReport) Metrics() []core.Metric {
 	gauge := func(name, help string) core.Metric {
 		return core.Metric{Name: name, Help: help, Kind: core.MetricGauge}
 	}
-	records := gauge("millrace_group_lag_records", "Records that a group has not committed, over all its partitions.")
+	records := gauge("millrace_group_lag_records", "Consumer lag of a group in records, over all its partitions.")
 	seconds := gauge("millrace_group_lag_seconds", "Age of the oldest record that a group has not committed.")
-	eachRecords := gauge("millrace_group_partition_lag_records", "Records of a partition that a group has not committed.")
+	eachRecords := gauge("millrace_group_partition_lag_records", "Consumer lag of a group in one partition, in records.")
 	eachSeconds := gauge("millrace_group_partition_lag_seconds", "Age of the oldest record of a partition that a group has not committed.")
 	hidden := r.omitted
 	partitions := 0

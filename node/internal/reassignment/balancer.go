@@ -151,7 +151,7 @@ func (s *Service) sweep(image *catalog.Image, now host.Instant) {
 	}
 	result := s.broker.Store.Change(c, s.broker.Host.Clock.Now().Add(surveyTime))
 	if result.Error != wire.ErrNone {
-		s.broker.Host.Log.Warn("empty shards cannot be removed", "shards", len(c.Shards), "error", result.Message)
+		s.broker.Host.Log.Warn("failed to remove empty shards", "shards", len(c.Shards), "error", result.Message)
 	}
 }
 
@@ -221,10 +221,10 @@ func (s *Service) plan() {
 		c.Token, c.Begun = b.Topics.NewID(), wall
 		result := b.Store.Change(c, b.Host.Clock.Now().Add(surveyTime))
 		if result.Error != wire.ErrNone {
-			b.Host.Log.Warn("partitions cannot be moved", "reason", c.Reason, "partitions", len(c.Moves), "error", result.Message)
+			b.Host.Log.Warn("failed to reassign partitions", "reason", c.Reason, "partitions", len(c.Moves), "error", result.Message)
 			return
 		}
-		b.Host.Log.Info("partitions move", "reason", c.Reason, "partitions", len(c.Moves))
+		b.Host.Log.Info("reassigning partitions", "reason", c.Reason, "partitions", len(c.Moves))
 	}
 }
 

@@ -117,7 +117,7 @@ func (s *Service) listOffset(c *core.Request, asked core.ReadBarrier, image *cat
 	case errors.Is(err, partition.ErrMissing) && !b.Standalone(): // repair is in progress
 		a.ErrorCode = wire.ErrLeaderNotAvailable
 	case err != nil:
-		b.Host.Log.Error("offset by time", "partition", at.ID, "error", err)
+		b.Host.Log.Error("failed to look up an offset by timestamp", "partition", at.ID, "error", err)
 		a.ErrorCode = wire.ErrKafkaStorageError
 	case ok:
 		a.Offset, a.Timestamp, a.LeaderEpoch = found.Offset, found.Timestamp, found.Epoch

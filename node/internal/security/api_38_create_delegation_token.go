@@ -43,7 +43,7 @@ func (s *Service) createDelegationToken(c *core.Request, q *wire.CreateDelegatio
 	t.Greatest = after(now, shorter(s.tokenTime("max.lifetime.ms"), q.MaxLifetimeMs))
 	t.Expires = min(t.Greatest, after(now, s.tokenTime("expiry.time.ms")))
 	if err := s.generateToken(&t); err != nil {
-		s.broker.Host.Log.Error("draw a delegation token", "error", err)
+		s.broker.Host.Log.Error("failed to generate a delegation token", "error", err)
 		a.ErrorCode = wire.ErrUnknownServerError
 		return a
 	}

@@ -20,7 +20,7 @@ func EachCertificate(listeners []core.Listener, use func(l *core.Listener, end t
 }
 
 func certificateMetrics(listeners []core.Listener) []core.Metric {
-	m := core.Metric{Name: "millrace_certificate_end_seconds", Help: "When the certificate ends that clients see, in seconds since 1970, by listener.", Kind: core.MetricGauge}
+	m := core.Metric{Name: "millrace_certificate_end_seconds", Help: "Expiry of the listener's certificate, in Unix seconds.", Kind: core.MetricGauge}
 	EachCertificate(listeners, func(l *core.Listener, end time.Time) {
 		m.Samples = append(m.Samples, core.Sample{Labels: [][2]string{{"listener", l.Name}}, Value: float64(end.Unix())})
 	})

@@ -38,7 +38,7 @@ func newPasswordCache(h host.Host, listeners []core.Listener) (*passwordCache, e
 		return l, nil
 	}
 	if _, err := io.ReadFull(h.Secure, l.key[:]); err != nil {
-		return nil, fmt.Errorf("draw a key for logins: %w", err)
+		return nil, fmt.Errorf("generate the key of the password cache: %w", err)
 	}
 	for range passwordCacheSize {
 		l.verified = append(l.verified, host.NewSnapshot[verifiedPassword](h.Tasks, nil))
@@ -50,7 +50,7 @@ func newPasswordCache(h host.Host, listeners []core.Listener) (*passwordCache, e
 func (l *passwordCache) nonce() string {
 	var b [18]byte
 	if _, err := io.ReadFull(l.host.Secure, b[:]); err != nil {
-		l.host.Log.Error("draw a nonce", "error", err)
+		l.host.Log.Error("failed to generate a nonce", "error", err)
 		return ""
 	}
 	return base64.RawStdEncoding.EncodeToString(b[:])

@@ -47,15 +47,15 @@ func (a *saslSession) Admit(key int16) error {
 	now := a.service.sessionClock()
 	switch {
 	case a.failed:
-		return fmt.Errorf("the login has failed")
+		return fmt.Errorf("authentication has failed")
 	case key == wire.KeySaslHandshake:
 		return nil
 	case a.exchange != nil && key != wire.KeySaslAuthenticate:
-		return fmt.Errorf("a login is under way")
+		return fmt.Errorf("authentication is in progress")
 	case a.exchange == nil && !a.authenticated && key != wire.KeyApiVersions:
-		return fmt.Errorf("the client has not logged in")
+		return fmt.Errorf("the client is not authenticated")
 	case a.exchange == nil && a.authenticated && now >= a.ends:
-		return fmt.Errorf("the session is over, and the client has not logged in again")
+		return fmt.Errorf("the SASL session has expired without re-authentication")
 	}
 	return nil
 }

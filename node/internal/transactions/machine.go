@@ -67,7 +67,7 @@ func (m *txnMachine) Reported(now coordinator.Now, report any) txnOutput {
 	case supplied:
 		return m.output(m.Supplied(txn.Now(now), r.id.ID, r.id.Error))
 	}
-	panic("node: a transaction coordinator is told what it cannot know")
+	panic("transactions: unknown type of report")
 }
 
 func (m *txnMachine) Deadline() host.Instant { return m.Coordinator.Deadline() }
