@@ -49,7 +49,8 @@ func TestDelegationTokens(t *testing.T) {
 	if seen, err := bob.DescribeDelegationTokens(ctx); err != nil || len(seen) != 1 || string(seen[0].HMAC) != string(made.HMAC) || len(seen[0].Renewers) != 1 {
 		t.Errorf("bob sees %+v, %v", seen, err)
 	}
-	if until, err := kim.RenewDelegationToken(ctx, made.HMAC, 5*time.Minute); err != nil || time.Until(until) > 5*time.Minute || time.Until(until) < 4*time.Minute {
+	earliest := time.Now().Add(5 * time.Minute).Truncate(time.Millisecond)
+	if until, err := kim.RenewDelegationToken(ctx, made.HMAC, 5*time.Minute); err != nil || time.Until(until) > 5*time.Minute || until.Before(earliest) {
 		t.Errorf("a renewer renews until %v, %v", until, err)
 	}
 	r := dialRaw(t, b)

@@ -196,7 +196,7 @@ func checkAlteration(kind catalog.ResourceType, was catalog.Configs, change alte
 		if k == nil {
 			k = config.StoreKey(change.name)
 		}
-		if k == nil { // kept and told, as in Kafka, where it may be meant for a plugin
+		if k == nil { // stored and described, as in Kafka, where it may be meant for a plugin
 			k = &config.Key{Name: change.name, Kind: config.String}
 		}
 		if k.Fixed || config.StaticSecurity(change.name) {
