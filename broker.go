@@ -71,7 +71,7 @@ func (b *Broker) chooseDir(properties map[string]string) (dir string, err error)
 	}
 	if dir == "" {
 		if dir, err = os.MkdirTemp("", "millrace-"); err != nil {
-			return "", fmt.Errorf("make a temporary data directory: %w", err)
+			return "", fmt.Errorf("create a temporary data directory: %w", err)
 		}
 		b.temporary = dir
 	}
@@ -201,7 +201,7 @@ func (b *Broker) waitForTasks() {
 	select {
 	case <-ended:
 	case <-time.After(patience):
-		b.host.Log.Warn("some tasks of the broker have not ended")
+		b.host.Log.Warn("broker tasks still running after shutdown")
 	}
 }
 

@@ -74,7 +74,7 @@ func openKeys(settings *config.OAuthTokens, log *slog.Logger) (*jwks, error) {
 	k.ctx, k.cancel = context.WithCancel(context.Background())
 	if err := k.fetch(); err != nil && at.Scheme == "file" {
 		k.cancel()
-		return nil, fmt.Errorf("the keys for tokens from %s: %w", at.Redacted(), err)
+		return nil, fmt.Errorf("load the JWKS from %s: %w", at.Redacted(), err)
 	}
 	return k, nil
 }
@@ -181,7 +181,7 @@ func (k *jwks) fetch() error {
 	}
 	if k.failures++; time.Since(k.warned) >= warnEvery && k.ctx.Err() == nil {
 		k.warned = time.Now()
-		k.log.Warn("the JWKS cannot be refreshed; the previous keys stay in use", "error", err)
+		k.log.Warn("JWKS refresh failed; keeping the previous keys", "error", err)
 	}
 	return err
 }
@@ -196,10 +196,10 @@ func (k *jwks) replace(document []byte) error {
 	const maxLogged = 20
 	dropped := keys.Dropped()
 	for _, d := range dropped[:min(len(dropped), maxLogged)] {
-		k.log.Warn("a key of the JWKS is dropped", "kid", fmt.Sprintf("%.100s", d.ID), "reason", d.Reason)
+		k.log.Warn("JWKS key dropped", "kid", fmt.Sprintf("%.100s", d.ID), "reason", d.Reason)
 	}
 	if keys.Len() == 0 {
-		k.log.Warn("the JWKS has no usable key, so every token is refused")
+		k.log.Warn("JWKS has no usable key; all tokens are rejected")
 	}
 	k.log.Debug("JWKS loaded", "keys", keys.Len(), "dropped", len(dropped))
 	return nil

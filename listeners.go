@@ -42,7 +42,7 @@ func (o *Options) listeners(h host.Host) ([]node.Listener, error) {
 			}
 			transport, err := machine.NewTLSTransport(h)
 			if err != nil {
-				return fail(fmt.Errorf("the listener %s: %w", l.Name, err))
+				return fail(fmt.Errorf("listener %s: %w", l.Name, err))
 			}
 			n.Transport, n.Stores = transport, &storeLoader{&kept, l, transport}
 			n.Mapping = settings.Mapping
@@ -112,8 +112,7 @@ func (o *Options) apart(c machine.ClientTLS) error {
 			return bytes.Equal(c.RawSubjectPublicKeyInfo, a.RawSubjectPublicKeyInfo)
 		}
 		if slices.ContainsFunc(clients.Trusted, sameKey) {
-			return fmt.Errorf("%s is the authority of the brokers' certificates and of the clients' too, and with it any client could join as a broker: "+
-				"make another one for clients", keystore.Name(a.RawSubject))
+			return fmt.Errorf("%s is the CA of both peer and client certificates, so any client could join as a broker: use a separate CA for clients", keystore.Name(a.RawSubject))
 		}
 	}
 	return nil
@@ -146,7 +145,7 @@ func clientTLS(s config.TLS) (machine.ClientTLS, error) {
 	for _, name := range s.Suites {
 		i := slices.IndexFunc(tls.CipherSuites(), func(c *tls.CipherSuite) bool { return c.Name == name })
 		if i < 0 {
-			return o, fmt.Errorf("ssl.cipher.suites: %s is not known here, or not safe", name)
+			return o, fmt.Errorf("ssl.cipher.suites: %s is unknown or insecure", name)
 		}
 		if c := tls.CipherSuites()[i]; slices.Contains(c.SupportedVersions, tls.VersionTLS13) {
 			newer++
@@ -159,13 +158,13 @@ func clientTLS(s config.TLS) (machine.ClientTLS, error) {
 	case newer == 0:
 		o.Newest = tls.VersionTLS12
 	case newer < suitesOf13 && o.Newest == tls.VersionTLS13:
-		return o, fmt.Errorf("ssl.cipher.suites: the suites of TLS 1.3 can be chosen only all together, or none of them")
+		return o, fmt.Errorf("ssl.cipher.suites: list either all TLS 1.3 suites or none")
 	}
 	if len(o.Suites) == 0 {
 		o.Oldest = tls.VersionTLS13
 	}
 	if o.Oldest > o.Newest {
-		return o, fmt.Errorf("ssl.cipher.suites and ssl.enabled.protocols leave nothing that could be spoken")
+		return o, fmt.Errorf("ssl.cipher.suites and ssl.enabled.protocols have no TLS version in common")
 	}
 	return o, nil
 }

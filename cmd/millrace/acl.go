@@ -24,16 +24,17 @@ func (s aclCommands) family() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "acl",
 		SuggestFor: []string{"acls", "right", "rights"},
-		Short:      "Say what users may do, and ask why they may or may not",
-		Long: "Say what users may do. An access entry allows or denies an operation on something to somebody; one that denies wins over\n" +
-			"all that allow. What they are about is a topic, or topic:, group:, transactional-id: or user: and a name, or cluster. A star\n" +
-			"at the end of a name stands for all names that begin so, and alone for all.\n" +
-			"Users are named without \"User:\", and '*' is everybody. Operations are produce, consume, and Kafka's.",
+		Short:      "Manage ACLs and explain authorization decisions",
+		Long: "Manage access control lists (ACLs). An ACL allows or denies a principal an operation on a resource. Deny takes " +
+			"precedence over allow.\n\n" +
+			"RESOURCE is a topic name, a name prefixed with topic:, group:, transactional-id: or user:, or cluster. A trailing * " +
+			"makes a name a prefix pattern; * alone matches all names. USER is given without \"User:\", and '*' matches all users. " +
+			"OPERATION is produce, consume, or a Kafka ACL operation such as describe-configs. See docs/acls.md.",
 	}
 	family(c)
 	for _, sub := range []*cobra.Command{s.change(true), s.change(false), s.list(), s.remove(), s.explain()} {
 		s.clientFlags(sub)
-		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for the brokers' answers")
+		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
 		c.AddCommand(sub)
 	}
 	return c
@@ -42,10 +43,10 @@ func (s aclCommands) family() *cobra.Command {
 // flags are those of entries.
 func (o *aclRequest) flags(c *cobra.Command) {
 	f := c.Flags()
-	f.StringVar(&o.group, "group", "", "consumer group that goes with consume")
-	f.StringVar(&o.transactionalID, "transactional-id", "", "transactional id that goes with produce")
-	f.BoolVar(&o.create, "create", false, "producers may also create the topic")
-	f.BoolVar(&o.literal, "literal", false, "a star at the end of a name is a letter of it")
+	f.StringVar(&o.group, "group", "", "with consume: the consumer group")
+	f.StringVar(&o.transactionalID, "transactional-id", "", "with produce: the transactional ID")
+	f.BoolVar(&o.create, "create", false, "with produce: include permission to create the topic")
+	f.BoolVar(&o.literal, "literal", false, "treat a trailing * as part of the name")
 }
 
 // change is `acl allow` and `acl deny`.
@@ -53,7 +54,7 @@ func (s aclCommands) change(allow bool) *cobra.Command {
 	var o aclRequest
 	c := &cobra.Command{
 		Use:   "allow USER OPERATION RESOURCE",
-		Short: "Allow a user to do something: produce, consume, or an operation of Kafka's",
+		Short: "Add ACLs that allow produce, consume, or a single Kafka operation",
 		Example: "  millrace acl allow bob consume orders --group app\n  millrace acl allow shop produce 'orders-*'\n" +
 			"  millrace acl allow alice all cluster",
 		Args: cobra.ExactArgs(3),
@@ -71,11 +72,11 @@ func (s aclCommands) change(allow bool) *cobra.Command {
 		},
 	}
 	if !allow {
-		c.Use, c.Short = "deny USER OPERATION RESOURCE", "Deny something to a user, whatever else allows it"
+		c.Use, c.Short = "deny USER OPERATION RESOURCE", "Add ACLs that deny an operation, overriding any that allow it"
 		c.Example = "  millrace acl deny bob consume salaries"
 	}
 	o.flags(c)
-	c.Flags().StringVar(&o.host, "host", access.Anywhere, "only from this address; Millrace also takes networks like 10.0.0.0/8")
+	c.Flags().StringVar(&o.host, "host", access.Anywhere, "client address that the ACL applies to; Millrace also accepts CIDR ranges such as 10.0.0.0/8")
 	return c
 }
 
@@ -91,7 +92,7 @@ func createEntries(ctx context.Context, cl *kgo.Client, entries []access.Entry) 
 	}
 	a, err := q.RequestWith(ctx, cl)
 	if err != nil {
-		return fmt.Errorf("adding access entries: %w", err)
+		return fmt.Errorf("creating ACLs: %w", err)
 	}
 	for i, r := range a.Results {
 		if err := refusedEntry(r.ErrorCode, r.ErrorMessage); err != nil {
@@ -108,8 +109,8 @@ func refusedEntry(code int16, message *string) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, kerr.SecurityDisabled):
-		return &failure{exit: exitRefused, kafka: kerr.SecurityDisabled.Message, message: "the brokers check no rights: everybody may do everything",
-			hint: "authorizer.class.name in their properties changes that; `millrace secure init` writes such properties"}
+		return &failure{exit: exitRefused, kafka: kerr.SecurityDisabled.Message, message: "authorization is disabled: the brokers allow every operation",
+			hint: "set authorizer.class.name in the broker properties; `millrace secure init` generates such properties"}
 	case message != nil && *message != "" && refusedRight[code] == "":
 		return &failure{exit: exitRefused, kafka: err.(*kerr.Error).Message, message: *message}
 	}
@@ -133,7 +134,7 @@ func (s aclCommands) printEntries(done string, entries []access.Entry) error {
 func entriesOf(ctx context.Context, cl *kgo.Client, filter *kmsg.DescribeACLsRequest) ([]access.Entry, error) {
 	a, err := filter.RequestWith(ctx, cl)
 	if err != nil {
-		return nil, fmt.Errorf("asking for access entries: %w", err)
+		return nil, fmt.Errorf("describing ACLs: %w", err)
 	}
 	if err := refusedEntry(a.ErrorCode, a.ErrorMessage); err != nil {
 		return nil, err
@@ -164,7 +165,7 @@ func (s aclCommands) list() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "list [USER]",
 		SuggestFor: []string{"ls"},
-		Short:      "List access entries: all, those of a user, or those about something",
+		Short:      "List ACLs, optionally filtered by user or resource",
 		Example:    "  millrace acl list bob\n  millrace acl list --on group:app",
 		Args:       cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -189,7 +190,7 @@ func (s aclCommands) list() *cobra.Command {
 			})
 		},
 	}
-	c.Flags().StringVar(&on, "on", "", "only entries that touch this topic, group:NAME, and so on")
+	c.Flags().StringVar(&on, "on", "", "only ACLs that match this resource: a topic, group:NAME, and so on")
 	return c
 }
 
@@ -198,7 +199,7 @@ func (s aclCommands) printList(all []access.Entry) error {
 		return s.printJSON(map[string]any{"entries": shownEntries(all)})
 	}
 	if len(all) == 0 {
-		s.note("no access entries; `millrace acl allow` adds some")
+		s.note("no ACLs; add some with `millrace acl allow`")
 		return nil
 	}
 	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)

@@ -20,15 +20,15 @@ func (s aclCommands) explain() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "explain USER OPERATION RESOURCE",
 		SuggestFor: []string{"why", "check", "can"},
-		Short:      "Say whether a user may do something, and which access entry decides",
-		Long: "Say whether a user may do something, and which access entry decides. The entries are fetched from the brokers and judged here, by\n" +
-			"the rules that brokers have. If none is about it, the entry that comes nearest is named.",
+		Short:      "Show whether an operation is authorized, and by which ACL",
+		Long: "Show whether a user is authorized for an operation, and which ACL decides. The command fetches the ACLs and evaluates " +
+			"them with the brokers' rules. If no ACL matches, it shows the closest one.",
 		Example: "  millrace acl explain bob consume orders --group app\n  millrace acl explain bob describe-configs topic:orders --host 10.0.0.7",
 		Args:    cobra.ExactArgs(3),
 		RunE: func(c *cobra.Command, args []string) error {
 			asked, err := o.entries(args[0], args[1], args[2], true)
 			if err == nil && slices.ContainsFunc(asked, func(e access.Entry) bool { return e.Operation == access.All || e.Pattern == access.Prefixed }) {
-				err = fmt.Errorf("ask for one operation on one name")
+				err = fmt.Errorf("specify a single operation on a single resource name")
 			}
 			if err != nil {
 				return usageError{err, c.CommandPath()}
@@ -45,7 +45,7 @@ func (s aclCommands) explain() *cobra.Command {
 		},
 	}
 	o.flags(c)
-	c.Flags().StringVar(&o.host, "host", access.Anywhere, "the address from which the user comes; entries for single addresses count only with it")
+	c.Flags().StringVar(&o.host, "host", access.Anywhere, "client address; ACLs for specific hosts apply only if this is set")
 	return c
 }
 
@@ -114,22 +114,22 @@ func (j *judge) right(asked *access.Entry) judged {
 	a.sentence = sentence(&one)
 	switch d.Reason {
 	case access.SuperUser:
-		a.Reason = "a super user may do everything, by the brokers' super.users"
+		a.Reason = "the user is listed in super.users"
 	case access.NoEntryTouches:
-		a.Reason = "there is no entry for it, and the brokers' allow.everyone.if.no.acl.found allows everything then"
+		a.Reason = "the resource has no ACL, and allow.everyone.if.no.acl.found is true"
 	case access.EntryDecides:
 		e := shown(&d.Entry)
-		a.Entry, a.Reason = &e, "an entry says: "+sentence(&d.Entry)
+		a.Entry, a.Reason = &e, "matching ACL: "+sentence(&d.Entry)
 	default:
-		a.Reason = "no entry allows it"
+		a.Reason = "no ACL allows it"
 		if near, but := j.nearest(asked); near != nil {
 			e := shown(near)
 			a.Nearest = &e
-			a.Reason += "; nearest, but for the " + but + ": " + sentence(near)
+			a.Reason += "; closest ACL, with a different " + but + ": " + sentence(near)
 		}
 	}
 	if e := j.elsewhere(asked, d.Allowed); e != nil {
-		a.Reason += "; but another entry says: " + sentence(e)
+		a.Reason += "; a host-specific ACL differs: " + sentence(e)
 	}
 	return a
 }
@@ -207,12 +207,12 @@ func (s aclCommands) printJudged(j judge, asked []access.Entry, told bool) error
 	}
 	for _, a := range all {
 		if !a.Allowed && !told {
-			a.sentence += ", unless super.users of the brokers names this user, which they do not tell"
+			a.sentence += ", unless the user is in super.users, which the brokers do not disclose"
 		}
 		printf(s.out, "%s\n  %s\n", a.sentence, a.Reason)
 	}
 	for i := range never {
-		printf(s.out, "this entry can never match: %s\n  %v\n", sentence(&never[i]), never[i].Check())
+		printf(s.out, "this ACL can never match: %s\n  %v\n", sentence(&never[i]), never[i].Check())
 	}
 	return nil
 }

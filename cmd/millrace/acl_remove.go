@@ -19,8 +19,8 @@ func (s aclCommands) remove() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "remove USER OPERATION RESOURCE | remove USER --all",
 		SuggestFor: []string{"delete", "rm", "revoke"},
-		Short:      "Remove what `acl allow` and `acl deny` have added",
-		Long:       "Remove access entries, by the words that added them. Both are removed, those that allow and those that deny, from any host.",
+		Short:      "Remove ACLs added by `acl allow` or `acl deny`",
+		Long:       "Remove ACLs, given the arguments that added them. Both allow and deny ACLs are removed, for all hosts.",
 		Example:    "  millrace acl remove bob consume orders --group app\n  millrace acl remove bob --all",
 		Args:       cobra.RangeArgs(1, 3),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -34,14 +34,14 @@ func (s aclCommands) remove() *cobra.Command {
 					return err
 				}
 				if len(removed) == 0 {
-					return &failure{exit: exitNotFound, message: "there is no such access entry", hint: "see `millrace acl list " + argument(args[0], "USER") + "`"}
+					return &failure{exit: exitNotFound, message: "no matching ACL", hint: "see `millrace acl list " + argument(args[0], "USER") + "`"}
 				}
 				return s.printEntries("removed", removed)
 			})
 		},
 	}
 	o.flags(c)
-	c.Flags().BoolVar(&all, "all", false, "all entries of the user")
+	c.Flags().BoolVar(&all, "all", false, "remove all ACLs of the user")
 	return c
 }
 
@@ -57,7 +57,7 @@ func (o *aclRequest) filters(args []string, all bool) ([]kmsg.DeleteACLsRequestF
 	case all && len(args) == 1:
 		return []kmsg.DeleteACLsRequestFilter{filter()}, nil
 	case all || len(args) != 3:
-		return nil, errors.New("say which operation and on what, or --all")
+		return nil, errors.New("specify either an operation and a resource, or --all")
 	}
 	o.host = access.Anywhere
 	entries, err := o.entries(args[0], args[1], args[2], true)
@@ -76,7 +76,7 @@ func removeEntries(ctx context.Context, cl *kgo.Client, filters []kmsg.DeleteACL
 	q.Filters = filters
 	a, err := q.RequestWith(ctx, cl)
 	if err != nil {
-		return nil, fmt.Errorf("removing access entries: %w", err)
+		return nil, fmt.Errorf("deleting ACLs: %w", err)
 	}
 	var removed []access.Entry
 	for i := range a.Results {

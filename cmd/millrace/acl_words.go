@@ -41,7 +41,7 @@ func parsePattern(text string, literal bool) (pattern, error) {
 	if word, name, ok := strings.Cut(text, ":"); ok {
 		kind, known := resourceWords[word]
 		if !known {
-			return p, fmt.Errorf("%s: there is no %q; it is a topic, or topic:, group:, transactional-id: or user: and a name, or cluster", printable(text), word)
+			return p, fmt.Errorf("%s: unknown resource type %q; use a topic name, topic:NAME, group:NAME, transactional-id:NAME, user:NAME or cluster", printable(text), word)
 		}
 		p.kind, p.name = kind, name
 	}
@@ -78,7 +78,7 @@ func (p pattern) words() string {
 	case p.kind == access.Cluster:
 		return "the cluster"
 	case p.how == access.Prefixed:
-		return kind + "s that begin with " + printable(p.name)
+		return kind + "s with prefix " + printable(p.name)
 	case p.name == access.Anything:
 		return "all " + kind + "s"
 	}
@@ -145,7 +145,7 @@ func (o *aclRequest) entries(user, action, on string, allow bool) ([]access.Entr
 	default:
 		i := slices.IndexFunc(operations, func(op access.Operation) bool { return wordOf(op) == word })
 		if i < 0 {
-			return nil, fmt.Errorf("%q is nothing that somebody may do; it is produce, consume, or one of %s", action, strings.Join(operationWords(), ", "))
+			return nil, fmt.Errorf("unknown operation %q; use produce, consume, or one of %s", action, strings.Join(operationWords(), ", "))
 		}
 		add(p, operations[i])
 	}
@@ -153,7 +153,7 @@ func (o *aclRequest) entries(user, action, on string, allow bool) ([]access.Entr
 		return nil, err
 	}
 	if (word(action) != "consume" && o.group != "") || (word(action) != "produce" && (o.transactionalID != "" || o.create)) {
-		return nil, fmt.Errorf("--group goes with consume, --transactional-id and --create go with produce")
+		return nil, fmt.Errorf("--group requires consume; --transactional-id and --create require produce")
 	}
 	return all, checkEntries(all)
 }

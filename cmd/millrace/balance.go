@@ -25,17 +25,18 @@ func (s balanceCommands) family() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "balance",
 		SuggestFor: []string{"rebalance"},
-		Short:      "See how the cluster spreads partitions over the brokers by itself, and pause that",
-		Long: "The cluster moves partitions by itself: to new brokers, off brokers that drain or are lost, off full disks, and where\n" +
-			"one broker has over 20 % more than another. It spreads the leaders and replicas of each topic first, and says why it moves.",
+		Short:      "Inspect and control automatic partition balancing",
+		Long: "The balancer reassigns partitions automatically: to new brokers, off draining or lost brokers, off full disks, and when " +
+			"one broker has over 20 % more than another. It spreads each topic's leaders and replicas first, and records a reason " +
+			"for every reassignment.",
 		Example: "  millrace balance status\n  millrace balance explain orders-7\n  millrace balance pause",
 	}
 	family(c)
-	pause := s.turn("pause", "Move nothing until `balance resume`; what is under way goes on", "paused: partitions stay where they are", true)
-	resume := s.turn("resume", "Move partitions again", "partitions are moved again", false)
+	pause := s.turn("pause", "Pause automatic balancing; reassignments in progress continue", "balancing paused", true)
+	resume := s.turn("resume", "Resume automatic balancing", "balancing resumed", false)
 	for _, sub := range []*cobra.Command{s.status(), s.plan(), s.now(), pause, resume, s.explain()} {
 		s.clientFlags(sub)
-		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for the broker's answer")
+		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
 		c.AddCommand(sub)
 	}
 	return c
@@ -45,7 +46,7 @@ func (s balanceCommands) family() *cobra.Command {
 func askBalance(ctx context.Context, client *kgo.Client, topics ...kmsg.DescribeLogDirsRequestTopic) (*node.ToldBalance, int32, error) {
 	brokers, err := kadm.NewClient(client).ListBrokers(ctx)
 	if err != nil {
-		return nil, -1, fmt.Errorf("asking for the brokers: %w", err)
+		return nil, -1, fmt.Errorf("listing brokers: %w", err)
 	}
 	if topics == nil {
 		topics = []kmsg.DescribeLogDirsRequestTopic{}
@@ -61,18 +62,18 @@ func askBalance(ctx context.Context, client *kgo.Client, topics ...kmsg.Describe
 		}
 		told := new(node.ToldBalance)
 		if json.Unmarshal(text, told) != nil || told.Brokers == nil {
-			return nil, -1, &failure{exit: exitRefused, message: "the broker does not say how the cluster is balanced",
-				hint: "it runs an older release, or this login lacks DESCRIBE on the cluster"}
+			return nil, -1, &failure{exit: exitRefused, message: "the broker does not report the balancer status",
+				hint: "it runs an older release, or the principal lacks DESCRIBE on the cluster"}
 		}
 		return told, b.NodeID, nil
 	}
-	return nil, -1, fmt.Errorf("asking for the balance: %w", err)
+	return nil, -1, fmt.Errorf("requesting the balancer status: %w", err)
 }
 
 func (s balanceCommands) status() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
-		Short: "Show what each broker has, what moves, and what cannot",
+		Short: "Show broker load, and running and blocked reassignments",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.ask(c.Context(), func(ctx context.Context, client *kgo.Client) error {
@@ -95,14 +96,14 @@ func (s balanceCommands) printBalance(told *node.ToldBalance) error {
 		fmt.Fprintln(w, "  BROKER\tRACK\tMACHINE\tSTATE\tDISK\tHOLDS\tPARTITIONS\tLEADS\tTRAFFIC")
 	}
 	for _, b := range told.Brokers {
-		state := "there"
+		state := "alive"
 		switch {
 		case b.Draining && b.Partitions == 0:
 			state = "drained"
 		case b.Draining:
-			state = "drains"
+			state = "draining"
 		case !b.Answers:
-			state = "silent"
+			state = "unreachable"
 		}
 		if !b.Answers {
 			printf(w, "  %d\t%s\t%s\t%s\t\t\t%d\t%d\t\n", b.Node, b.Rack, b.Machine, state, b.Partitions, b.Leads)
@@ -116,19 +117,19 @@ func (s balanceCommands) printBalance(told *node.ToldBalance) error {
 	}
 	switch {
 	case told.Leader < 0:
-		fmt.Fprintln(s.out, "the broker that balances did not answer")
+		fmt.Fprintln(s.out, "the broker that runs the balancer did not respond")
 	case told.Off != "":
-		printf(s.out, "nothing is moved by itself: %s\n", told.Off)
+		printf(s.out, "automatic balancing is off: %s\n", told.Off)
 	}
 	if told.Leader >= 0 {
-		printf(s.out, "%s under way, %d to begin now, %d later\n", count(told.Moving, "move"), len(told.Next), told.Later)
+		printf(s.out, "%s in progress, %d ready to start, %d deferred\n", count(told.Moving, "reassignment"), len(told.Next), told.Later)
 	}
 	for _, why := range told.Stuck {
-		printf(s.out, "cannot move: %s\n", why)
+		printf(s.out, "blocked: %s\n", why)
 	}
 	const some = 5
 	for _, r := range told.Reasons[:min(some, len(told.Reasons))] {
-		printf(s.out, "%s moved %s: %s\n", ago(r.Begun), count(r.Partitions, "partition"), r.Reason)
+		printf(s.out, "%s reassigned %s: %s\n", ago(r.Begun), count(r.Partitions, "partition"), r.Reason)
 	}
 	return nil
 }
@@ -136,7 +137,7 @@ func (s balanceCommands) printBalance(told *node.ToldBalance) error {
 func (s balanceCommands) plan() *cobra.Command {
 	return &cobra.Command{
 		Use:   "plan",
-		Short: "Show which partitions would move now, and why, also while balancing is paused",
+		Short: "Show the balancer's next reassignments, even while it is paused",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.ask(c.Context(), func(ctx context.Context, client *kgo.Client) error {
@@ -148,7 +149,7 @@ func (s balanceCommands) plan() *cobra.Command {
 					return s.printJSON(map[string]any{"moves": told.Next, "later": told.Later, "stuck": told.Stuck, "off": told.Off})
 				}
 				if told.Leader < 0 {
-					return &failure{exit: exitTimeout, message: "the broker that balances did not answer", hint: "try again"}
+					return &failure{exit: exitTimeout, message: "the broker that runs the balancer did not respond", hint: "try again"}
 				}
 				s.printPlan(told)
 				return nil
@@ -161,9 +162,9 @@ func (s balanceCommands) printPlan(told *node.ToldBalance) {
 	for _, m := range told.Next {
 		printf(s.out, "%s-%d: %s instead of %s: %s\n", m.Topic, m.Partition, nodeList(m.Replicas), nodeList(m.Was), m.Reason)
 	}
-	printf(s.out, "%s to begin now, %d later\n", count(len(told.Next), "move"), told.Later)
+	printf(s.out, "%s ready to start, %d deferred\n", count(len(told.Next), "reassignment"), told.Later)
 	for _, why := range told.Stuck {
-		printf(s.out, "cannot move: %s\n", why)
+		printf(s.out, "blocked: %s\n", why)
 	}
 }
 
@@ -205,21 +206,21 @@ func (s balanceCommands) turn(name, short, done string, off bool) *cobra.Command
 			})
 		},
 	}
-	c.Flags().BoolVar(&dry, "dry-run", false, "only ask whether that could be done")
+	c.Flags().BoolVar(&dry, "dry-run", false, "validate the change without applying it")
 	return c
 }
 
 func (s balanceCommands) explain() *cobra.Command {
 	return &cobra.Command{
 		Use:     "explain TOPIC-PARTITION",
-		Short:   "Tell when and why a partition was moved, with the numbers of that moment",
+		Short:   "Show when and why a partition was reassigned",
 		Example: "  millrace balance explain orders-7",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			at := strings.LastIndexAny(args[0], "-:")
 			index, err := strconv.ParseInt(args[0][at+1:], 10, 32)
 			if at <= 0 || err != nil || index < 0 {
-				return usageError{fmt.Errorf("%q is not a partition, such as orders-7", args[0]), c.CommandPath()}
+				return usageError{fmt.Errorf("%q is not a partition name such as orders-7", args[0]), c.CommandPath()}
 			}
 			return s.ask(c.Context(), func(ctx context.Context, client *kgo.Client) error {
 				return s.explainMoves(ctx, client, args[0][:at], int32(index))
@@ -231,7 +232,7 @@ func (s balanceCommands) explain() *cobra.Command {
 func (s balanceCommands) explainMoves(ctx context.Context, client *kgo.Client, topic string, index int32) error {
 	topics, err := kadm.NewClient(client).ListTopicsWithInternal(ctx, topic)
 	if err != nil {
-		return fmt.Errorf("looking for the topic: %w", err)
+		return fmt.Errorf("fetching topic metadata: %w", err)
 	}
 	if d := topics[topic]; d.Err != nil {
 		return onTopic{topic: topic, err: d.Err}
@@ -246,12 +247,12 @@ func (s balanceCommands) explainMoves(ctx context.Context, client *kgo.Client, t
 		return s.printJSON(map[string]any{"topic": topic, "partition": index, "reasons": told.Reasons})
 	}
 	if len(told.Reasons) == 0 {
-		printf(s.out, "%s-%d has not been moved, as far as the cluster remembers\n", topic, index)
+		printf(s.out, "%s-%d has no recorded reassignments\n", topic, index)
 	}
 	for _, r := range told.Reasons {
 		state := ""
 		if r.Moving {
-			state = " (under way)"
+			state = " (in progress)"
 		}
 		printf(s.out, "%s from %s to %s%s: %s\n", ago(r.Begun), nodeList(r.Moved.Was), nodeList(r.Moved.Replicas), state, r.Reason)
 	}

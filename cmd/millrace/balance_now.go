@@ -17,14 +17,14 @@ func (s balanceCommands) now() *cobra.Command {
 	var dry, wait bool
 	c := &cobra.Command{
 		Use:   "now",
-		Short: "Balance at once, including partitions that have moved within the last hour",
-		Long: "Balance at once, including partitions that have moved within the last hour, whether by hand or automatically. The command\n" +
-			"prints the first moves; the cluster begins the others as those end. It is refused while balancing is paused.",
+		Short: "Rebalance now, including partitions reassigned within the last hour",
+		Long: "Rebalance now, including partitions that were reassigned within the last hour, manually or automatically. The command " +
+			"prints the first reassignments; the cluster starts the others as those complete. It fails while balancing is paused.",
 		Example: "  millrace balance now --dry-run\n  millrace balance now --wait",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if wait && dry {
-				return usageError{errors.New("--wait waits for moves, and --dry-run begins none"), c.CommandPath()}
+				return usageError{errors.New("--wait and --dry-run are mutually exclusive"), c.CommandPath()}
 			}
 			var told *node.ToldBalance
 			err := s.ask(c.Context(), func(ctx context.Context, client *kgo.Client) (err error) {
@@ -46,8 +46,8 @@ func (s balanceCommands) now() *cobra.Command {
 			return s.printJSON(map[string]any{"moves": told.Next, "later": told.Later, "stuck": told.Stuck, "dryRun": dry, "done": wait})
 		},
 	}
-	c.Flags().BoolVar(&dry, "dry-run", false, "only show the first moves")
-	c.Flags().BoolVar(&wait, "wait", false, "wait until nothing moves any more: without a limit, or for as long as --timeout says if that is given")
+	c.Flags().BoolVar(&dry, "dry-run", false, "show the first reassignments without starting them")
+	c.Flags().BoolVar(&wait, "wait", false, "wait until all reassignments complete; unlimited unless --timeout is set")
 	return c
 }
 
@@ -72,7 +72,7 @@ func (s balanceCommands) requestBalance(ctx context.Context, client *kgo.Client,
 	}
 	told := new(node.ToldBalance)
 	if !taggedJSON(&a.UnknownTags, told) {
-		return nil, &failure{exit: exitRefused, message: "the broker cannot balance on request", hint: "it runs an older release"}
+		return nil, &failure{exit: exitRefused, message: "the broker does not support balancing on request", hint: "it runs an older release"}
 	}
 	if !dry && len(told.Brokers) > 1 && told.Off != "" {
 		return nil, balancingOff(told)
@@ -81,7 +81,7 @@ func (s balanceCommands) requestBalance(ctx context.Context, client *kgo.Client,
 }
 
 func balancingOff(told *node.ToldBalance) error {
-	return &failure{exit: exitRefused, message: "nothing is moved: " + told.Off, hint: "`millrace balance resume` ends a pause"}
+	return &failure{exit: exitRefused, message: "balancing is off: " + told.Off, hint: "if it is paused, run `millrace balance resume`"}
 }
 
 // awaitBalanced waits until nothing moves and nothing is planned.
@@ -102,9 +102,9 @@ func (s balanceCommands) awaitBalanced(c *cobra.Command) error {
 	case err != nil:
 		return err
 	case !done:
-		return checkFailed(true, "partitions are still moving", "they go on; see `millrace move list`")
+		return checkFailed(true, "reassignments are still in progress", "they continue; see `millrace move list`")
 	case !s.json:
-		fmt.Fprintln(s.out, "nothing is left to move")
+		fmt.Fprintln(s.out, "no reassignments remain")
 	}
 	return nil
 }

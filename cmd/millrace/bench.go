@@ -33,9 +33,10 @@ type benchOptions struct {
 func (s *session) benchCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "bench",
-		Short: "Measure a cluster: Millrace or any other that speaks Kafka",
-		Long: "Measure what a cluster does with records of random bytes: how many it takes (produce), how many it gives (consume), and\n" +
-			"how long it takes for one at a steady rate (latency), or for a transaction (txn). The topic is created when it does not exist, and left behind.",
+		Short: "Benchmark Millrace or any Kafka-compatible cluster",
+		Long: "Benchmark a cluster with records of random bytes: write throughput (produce), read throughput (consume), end-to-end " +
+			"latency at a fixed rate (latency), or transactions (txn). The topic is created if it does not exist, and is not deleted " +
+			"afterwards.",
 	}
 	family(c)
 	c.AddCommand(s.benchProduceCommand(), s.benchConsumeCommand(), s.benchLatencyCommand(), benchTxnCommand(s))
@@ -46,18 +47,18 @@ func (s *session) benchCommand() *cobra.Command {
 func (s *session) benchFlags(c *cobra.Command, o *benchOptions, records int64) {
 	s.clientFlags(c)
 	f := c.Flags()
-	f.StringVar(&o.topic, "topic", "millrace-bench", "topic to use; created when it does not exist")
-	f.Int32Var(&o.partitions, "partitions", 4, "partitions of a topic that is created")
-	f.Int16Var(&o.replicas, "replicas", -1, "replicas of a topic that is created (-1: as the cluster does it)")
-	f.Int64Var(&o.records, "records", records, "end after so many records (0: never)")
-	f.Float64Var(&o.seconds, "seconds", 0, "end after so many seconds (0: never)")
+	f.StringVar(&o.topic, "topic", "millrace-bench", "topic to use; created if it does not exist")
+	f.Int32Var(&o.partitions, "partitions", 4, "partition count, if the topic is created")
+	f.Int16Var(&o.replicas, "replicas", -1, "replication factor, if the topic is created (-1: the cluster default)")
+	f.Int64Var(&o.records, "records", records, "stop after this many records (0: no limit)")
+	f.Float64Var(&o.seconds, "seconds", 0, "stop after this many seconds (0: no limit)")
 }
 
 func (o *benchOptions) writeFlags(c *cobra.Command) {
 	f := c.Flags()
-	f.IntVar(&o.size, "size", 1024, "bytes of a record's value")
+	f.IntVar(&o.size, "size", 1024, "size of a record value in bytes")
 	f.StringVar(&o.acks, "acks", "all", "all, 1 or 0")
-	f.StringVar(&o.compression, "compression", "none", "none, gzip, snappy, lz4 or zstd; random bytes do not become smaller")
+	f.StringVar(&o.compression, "compression", "none", "none, gzip, snappy, lz4 or zstd; the random payload is incompressible")
 }
 
 func (o *benchOptions) validate() error {
@@ -65,7 +66,7 @@ func (o *benchOptions) validate() error {
 	case o.records < 0 || o.seconds < 0 || o.rate < 0:
 		return errors.New("--records, --seconds and --rate must not be negative")
 	case o.records == 0 && o.seconds == 0:
-		return errors.New("one of --records and --seconds must say when to end")
+		return errors.New("one of --records and --seconds must be positive")
 	case o.size < 8 || o.size > 900_000:
 		return errors.New("--size must be 8 to 900000 bytes")
 	case o.partitions < 1:
@@ -78,7 +79,7 @@ func (s *session) benchProduceCommand() *cobra.Command {
 	var o benchOptions
 	c := &cobra.Command{
 		Use:     "produce",
-		Short:   "Write records as fast as they are taken, or at a rate",
+		Short:   "Measure produce throughput, at full speed or at a fixed rate",
 		Example: "  millrace bench produce --records 5000000 --size 1000\n  millrace bench produce --seconds 30 --acks 1 --compression zstd",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -90,7 +91,7 @@ func (s *session) benchProduceCommand() *cobra.Command {
 	}
 	s.benchFlags(c, &o, 1_000_000)
 	o.writeFlags(c)
-	c.Flags().Float64Var(&o.rate, "rate", 0, "records a second (0: as many as are taken)")
+	c.Flags().Float64Var(&o.rate, "rate", 0, "records per second (0: no limit)")
 	return c
 }
 
@@ -98,10 +99,9 @@ func (s *session) benchLatencyCommand() *cobra.Command {
 	var o benchOptions
 	c := &cobra.Command{
 		Use:   "latency",
-		Short: "Write records at a steady rate, read them back, and tell how long each took",
-		Long: "Write records at a steady rate and read them back. A record's time begins when it was due, not when there was a chance to send\n" +
-			"it: a cluster that stops for a second is charged with that second for every record that was due in it. Without that, the\n" +
-			"worst moments of a cluster would count once each, since nothing is sent in them.",
+		Short: "Measure end-to-end latency at a fixed produce rate",
+		Long: "Produce records at a fixed rate and consume them. Latency is measured from the time a record was due, not from the time " +
+			"it was sent, so a stall of one second counts against every record due in that second. This avoids coordinated omission.",
 		Example: "  millrace bench latency --rate 2000 --seconds 30",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -110,7 +110,7 @@ func (s *session) benchLatencyCommand() *cobra.Command {
 			}
 			err := o.validate()
 			if err == nil && o.rate <= 0 {
-				err = errors.New("--rate must be more than nothing")
+				err = errors.New("--rate must be positive")
 			}
 			if err != nil {
 				return usageError{err, c.CommandPath()}
@@ -120,7 +120,7 @@ func (s *session) benchLatencyCommand() *cobra.Command {
 	}
 	s.benchFlags(c, &o, 0)
 	o.writeFlags(c)
-	c.Flags().Float64Var(&o.rate, "rate", 1000, "records a second")
+	c.Flags().Float64Var(&o.rate, "rate", 1000, "records per second")
 	return c
 }
 
@@ -128,7 +128,7 @@ func (s *session) benchConsumeCommand() *cobra.Command {
 	var o benchOptions
 	c := &cobra.Command{
 		Use:     "consume",
-		Short:   "Read what is in the topic, from its beginning",
+		Short:   "Measure consume throughput from the start of the topic",
 		Example: "  millrace bench consume --records 5000000",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -218,7 +218,7 @@ func (s *session) printMeasured(m measured, verb string) error {
 		fmt.Fprintf(s.out, "read after:         %v\n", m.Read)
 	}
 	if m.Late > 0 {
-		fmt.Fprintf(s.out, "%s sent more than 10 ms late by this program: it, or its machine, is too busy for the rate\n", count(int(m.Late), "record"))
+		fmt.Fprintf(s.out, "%s sent more than 10 ms late: the benchmark client or its machine cannot sustain the rate\n", count(int(m.Late), "record"))
 	}
 	return nil
 }

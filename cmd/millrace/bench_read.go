@@ -147,7 +147,7 @@ func (s *session) benchConsume(ctx context.Context, o benchOptions) error {
 	}
 	stop()
 	if m.Records == 0 {
-		return &failure{exit: exitTimeout, message: "no record of topic " + o.topic + " came", hint: "write some first: `millrace bench produce --topic " + o.topic + "`"}
+		return &failure{exit: exitTimeout, message: "no records received from topic " + o.topic, hint: "produce some first: `millrace bench produce --topic " + o.topic + "`"}
 	}
 	m.RecordsPerSecond = float64(m.Records) / m.Seconds
 	m.MBPerSecond = float64(bytes) / m.Seconds / 1e6

@@ -24,9 +24,9 @@ func benchTxnCommand(s *session) *cobra.Command {
 	o := benchTxn{session: s}
 	c := &cobra.Command{
 		Use:   "txn",
-		Short: "Commit transactions one after the other, and tell how many and how long a commit took",
-		Long: "Write records in transactions and commit each of them. A commit's time begins when all records of the transaction are\n" +
-			"acknowledged, and ends when it is decided.",
+		Short: "Measure transaction throughput and commit latency",
+		Long: "Produce records in consecutive transactions and commit each one. Commit latency runs from the acknowledgement of a " +
+			"transaction's last record to the coordinator's commit decision.",
 		Example: "  millrace bench txn --each 10 --producers 50 --seconds 30",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -44,9 +44,9 @@ func benchTxnCommand(s *session) *cobra.Command {
 		},
 	}
 	s.benchFlags(c, &o.benchOptions, 0)
-	c.Flags().IntVar(&o.size, "size", 1024, "bytes of a record's value")
-	c.Flags().IntVar(&o.each, "each", 10, "records of a transaction")
-	c.Flags().IntVar(&o.producers, "producers", 1, "producers side by side, each with its own transactional id")
+	c.Flags().IntVar(&o.size, "size", 1024, "size of a record value in bytes")
+	c.Flags().IntVar(&o.each, "each", 10, "records per transaction")
+	c.Flags().IntVar(&o.producers, "producers", 1, "concurrent producers, each with its own transactional ID")
 	return c
 }
 

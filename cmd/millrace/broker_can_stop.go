@@ -21,16 +21,17 @@ func (s brokerCommands) canStop() *cobra.Command {
 	var wait, allowDowntime bool
 	c := &cobra.Command{
 		Use:   "can-stop ID",
-		Short: "Check that everything stays available if a broker stops now",
-		Long: "Check that without the broker the metadata quorum and every partition keep a majority in sync, that no partition falls\n" +
-			"below min.insync.replicas, and that none has its only replica there. It reserves nothing: stop one broker at a time.\n\n" +
-			"The exit code is 0 when the broker can stop, 1 when it cannot, and 7 when --wait has timed out.",
+		Short: "Check that a broker can stop without downtime, for a rolling restart",
+		Long: "Check that, without the broker, the metadata quorum and every partition keep an in-sync majority, no partition falls " +
+			"below min.insync.replicas, and no partition loses its only replica. The check reserves nothing: in a rolling restart, " +
+			"stop one broker at a time.\n\n" +
+			"The exit code is 0 if the broker can stop, 1 if it cannot, and 7 if --wait timed out.",
 		Example: "  millrace broker can-stop 2\n  millrace broker can-stop 2 --wait --timeout 10m",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 32)
 			if err != nil || id < 0 {
-				return usageError{fmt.Errorf("%q is not the id of a broker", args[0]), c.CommandPath()}
+				return usageError{fmt.Errorf("%q is not a broker ID", args[0]), c.CommandPath()}
 			}
 			var check stopCheck
 			_, err = s.awaitHealth(c, wait, func(h *node.Health) (_ []node.Problem, err error) {
@@ -44,14 +45,14 @@ func (s brokerCommands) canStop() *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&wait, "wait", false, waitUsage)
-	c.Flags().BoolVar(&allowDowntime, "allow-downtime", false, "accept interruptions that waiting cannot prevent, as for partitions with one or two replicas")
+	c.Flags().BoolVar(&allowDowntime, "allow-downtime", false, "accept downtime that waiting cannot prevent, as for partitions with one or two replicas")
 	return c
 }
 
 func checkStop(h *node.Health, id int32, allowDowntime bool) (stopCheck, error) {
 	i := slices.IndexFunc(h.Brokers, func(b node.BrokerHealth) bool { return b.Broker == id })
 	if i < 0 {
-		return stopCheck{}, &failure{exit: exitNotFound, message: fmt.Sprintf("there is no broker %d", id), hint: "see `millrace cluster describe`"}
+		return stopCheck{}, &failure{exit: exitNotFound, message: fmt.Sprintf("broker %d does not exist", id), hint: "see `millrace cluster describe`"}
 	}
 	check := stopCheck{BrokerHealth: h.Brokers[i]}
 	check.Blockers = []node.Problem{}
@@ -85,7 +86,7 @@ func (s brokerCommands) printStopCheck(check stopCheck, waited bool) error {
 	}
 	hint := "`millrace cluster health` shows what is missing"
 	if !slices.ContainsFunc(check.Blockers, func(p node.Problem) bool { return !p.Unavoidable }) {
-		hint = "waiting does not help: add replicas, drain the broker, or accept the interruption with --allow-downtime"
+		hint = "waiting does not help: add replicas, drain the broker, or accept the downtime with --allow-downtime"
 	}
-	return checkFailed(waited, fmt.Sprintf("broker %d cannot stop without an interruption", check.Broker), hint)
+	return checkFailed(waited, fmt.Sprintf("broker %d cannot stop without downtime", check.Broker), hint)
 }

@@ -22,19 +22,21 @@ func (s brokerCommands) drain() *cobra.Command {
 	var undo, dry, wait bool
 	c := &cobra.Command{
 		Use:   "drain ID",
-		Short: "Have a broker lose all of its partitions to the others",
-		Long: "Have a broker lose all of its partitions to the others, so that it can be taken out of the cluster. It gets no new\n" +
-			"ones from then on, also after it was restarted. It serves what it has until the others have it.\n\n" +
-			"It is refused when the others are too few for the replicas of a topic, or have not the room.",
+		Short: "Reassign all partitions off a broker (decommission, step 1)",
+		Long: "Reassign all partitions off a broker. The broker gets no new partitions, even after a restart, and serves its replicas " +
+			"until they have been copied. The command fails if the remaining brokers are too few for a topic's replication factor, " +
+			"or lack disk space.\n\n" +
+			"Draining is the first step of a decommission, and --undo reverts it. It neither stops nor unregisters the broker: once " +
+			"the broker is empty, stop it and run `millrace broker remove ID`. See docs/scaling.md.",
 		Example: "  millrace broker drain 3\n  millrace broker drain 3 --wait\n  millrace broker drain 3 --undo\n  millrace balance status",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 32)
 			if err != nil || id < 0 {
-				return usageError{fmt.Errorf("%q is not the id of a broker", args[0]), c.CommandPath()}
+				return usageError{fmt.Errorf("%q is not a broker ID", args[0]), c.CommandPath()}
 			}
 			if wait && (undo || dry) {
-				return usageError{errors.New("--wait waits until a broker is empty, which neither --undo nor --dry-run makes it"), c.CommandPath()}
+				return usageError{errors.New("--wait cannot be combined with --undo or --dry-run"), c.CommandPath()}
 			}
 			err = s.ask(c.Context(), func(ctx context.Context, client *kgo.Client) error {
 				return s.drainBroker(ctx, client, int32(id), undo, dry)
@@ -45,9 +47,9 @@ func (s brokerCommands) drain() *cobra.Command {
 			return s.awaitDrained(c.Context(), int32(id))
 		},
 	}
-	c.Flags().BoolVar(&undo, "undo", false, "let the broker have partitions again")
-	c.Flags().BoolVar(&dry, "dry-run", false, "only ask whether the broker could be drained")
-	c.Flags().BoolVar(&wait, "wait", false, "wait until the others have everything, however long that takes")
+	c.Flags().BoolVar(&undo, "undo", false, "stop draining, so that the broker can host partitions again")
+	c.Flags().BoolVar(&dry, "dry-run", false, "only check whether the broker can be drained")
+	c.Flags().BoolVar(&wait, "wait", false, "wait until the broker is empty, without a time limit")
 	return c
 }
 
@@ -60,8 +62,8 @@ func (s brokerCommands) awaitDrained(ctx context.Context, id int32) error {
 			return err
 		})
 		if ctx.Err() != nil {
-			return &failure{exit: exitInterrupted, message: fmt.Sprintf("interrupted; broker %d goes on losing its partitions", id),
-				hint: fmt.Sprintf("`millrace balance status` shows how far it is, and `millrace broker drain %d --undo` ends it", id)}
+			return &failure{exit: exitInterrupted, message: fmt.Sprintf("interrupted; broker %d keeps draining", id),
+				hint: fmt.Sprintf("`millrace balance status` shows the progress, and `millrace broker drain %d --undo` cancels the drain", id)}
 		}
 		if err != nil {
 			return err
@@ -70,18 +72,18 @@ func (s brokerCommands) awaitDrained(ctx context.Context, id int32) error {
 		switch {
 		case told.Leader < 0 || len(told.Brokers) == 0: // another broker begins to balance
 		case at < 0:
-			return &failure{exit: exitNotFound, message: fmt.Sprintf("there is no broker %d any more", id), hint: "see `millrace cluster describe`"}
+			return &failure{exit: exitNotFound, message: fmt.Sprintf("broker %d no longer exists", id), hint: "see `millrace cluster describe`"}
 		case !told.Brokers[at].Draining:
-			return &failure{exit: exitRefused, message: fmt.Sprintf("broker %d does not drain any more", id), hint: "somebody has used --undo"}
+			return &failure{exit: exitRefused, message: fmt.Sprintf("broker %d is no longer draining", id), hint: "the drain was cancelled with --undo"}
 		case told.Brokers[at].Partitions == 0:
 			if !s.json {
-				fmt.Fprintf(s.out, "broker %d is empty: stop it, and `millrace broker remove %d` forgets it\n", id, id)
+				fmt.Fprintf(s.out, "broker %d is empty: stop it, then run `millrace broker remove %d`\n", id, id)
 			}
 			return nil
 		}
 		if why := strings.Join(told.Stuck, "; "); why != said && why != "" {
 			said = why
-			s.note("cannot move: %s", why)
+			s.note("blocked: %s", why)
 		}
 		select {
 		case <-ctx.Done():
@@ -107,7 +109,7 @@ func (s brokerCommands) drainBroker(ctx context.Context, client *kgo.Client, id 
 	}
 	at := slices.IndexFunc(told.Brokers, func(b node.ToldBroker) bool { return b.Node == id })
 	if at < 0 && len(told.Brokers) > 0 {
-		return &failure{exit: exitNotFound, message: fmt.Sprintf("there is no broker %d", id), hint: "see `millrace cluster describe`"}
+		return &failure{exit: exitNotFound, message: fmt.Sprintf("broker %d does not exist", id), hint: "see `millrace cluster describe`"}
 	}
 	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	q.ValidateOnly = dry
@@ -138,16 +140,16 @@ func (s brokerCommands) drainBroker(ctx context.Context, client *kgo.Client, id 
 	}
 	switch {
 	case undo && dry:
-		fmt.Fprintf(s.out, "broker %d could have partitions again\n", id)
+		fmt.Fprintf(s.out, "the drain of broker %d can be cancelled\n", id)
 	case undo:
-		fmt.Fprintf(s.out, "broker %d may have partitions again\n", id)
+		fmt.Fprintf(s.out, "broker %d can host partitions again\n", id)
 	case dry:
-		fmt.Fprintf(s.out, "broker %d could lose its %s to the others\n", id, count(d.Partitions, "partition"))
+		fmt.Fprintf(s.out, "broker %d can be drained of its %s\n", id, count(d.Partitions, "partition"))
 	default:
-		fmt.Fprintf(s.out, "broker %d loses its %s to the others; `millrace balance status` shows how far it is\n", id, count(d.Partitions, "partition"))
+		fmt.Fprintf(s.out, "broker %d is draining its %s; `millrace balance status` shows the progress\n", id, count(d.Partitions, "partition"))
 	}
 	if d.Off != "" && !undo {
-		s.note("nothing moves now: %s", d.Off)
+		s.note("balancing is off, so the drain waits: %s", d.Off)
 	}
 	return nil
 }
@@ -159,8 +161,8 @@ func cannotDrain(id int32, err error, detail *string) error {
 		return err
 	}
 	if kerr.IsRetriable(err) {
-		return &failure{exit: exitTimeout, kafka: code.Message, message: fmt.Sprintf("broker %d is not drained yet: %s", id, *detail), hint: "try again in a moment"}
+		return &failure{exit: exitTimeout, kafka: code.Message, message: fmt.Sprintf("broker %d is not draining yet: %s", id, *detail), hint: "try again in a moment"}
 	}
 	return &failure{exit: exitRefused, kafka: code.Message, message: fmt.Sprintf("broker %d cannot be drained: %s", id, *detail),
-		hint: "add a broker first, or delete what is not needed; see `millrace balance status`"}
+		hint: "add a broker or delete unneeded data first; see `millrace balance status`"}
 }

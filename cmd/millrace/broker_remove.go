@@ -19,14 +19,14 @@ import (
 func (s brokerCommands) replace() *cobra.Command {
 	return &cobra.Command{
 		Use:   "replace BROKER",
-		Short: "Give up the lost disk of a broker, so that it can come back with an empty one",
-		Long: "Give up the data directory of a broker for good, because its disk is lost. Then start the broker with an empty directory and\n" +
-			"the id and flags that it had, or with --join and its --node-id. It gets its vote and its replicas back by itself.\n\n" +
-			"What only the lost disk had is lost. The directory never belongs to the cluster again, even when it turns up.",
+		Short: "Declare a broker's disk lost, so that it can rejoin with an empty one",
+		Long: "Permanently declare a broker's data directory lost. Then start the broker with an empty directory and either its " +
+			"previous ID and flags, or --join and its --node-id. It regains its quorum vote and its replicas automatically.\n\n" +
+			"Data that existed only on the lost disk is lost. The cluster never accepts the old directory again, even if it reappears.",
 		Example: "  millrace broker replace 3",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			return s.giveUp(c, args[0], node.GoneForReplace, "gave up the data directory of broker %d: start it with an empty one")
+			return s.giveUp(c, args[0], node.GoneForReplace, "declared the data directory of broker %d lost: start it with an empty one")
 		},
 	}
 }
@@ -34,9 +34,9 @@ func (s brokerCommands) replace() *cobra.Command {
 func (s brokerCommands) remove() *cobra.Command {
 	return &cobra.Command{
 		Use:   "remove BROKER",
-		Short: "Forget a broker that holds nothing any more",
-		Long: "Forget a broker for good, which is stopped and has no replicas. Its data directory never belongs to the cluster again.\n" +
-			"It is refused as long as partitions have replicas there: empty the broker first with `millrace broker drain`.",
+		Short: "Unregister a drained, stopped broker (decommission, step 2)",
+		Long: "Permanently unregister a broker that is stopped and has no replicas. The cluster never accepts its data directory " +
+			"again. The command fails while the broker has replicas: run `millrace broker drain` first.",
 		Example: "  millrace broker remove 4",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -49,7 +49,7 @@ func (s brokerCommands) remove() *cobra.Command {
 func (s brokerCommands) giveUp(c *cobra.Command, which string, how byte, done string) error {
 	id, err := strconv.ParseInt(which, 10, 32)
 	if err != nil || id < 0 {
-		return usageError{fmt.Errorf("%s is no broker's id", which), c.CommandPath()}
+		return usageError{fmt.Errorf("%s is not a broker ID", which), c.CommandPath()}
 	}
 	return s.ask(c.Context(), func(ctx context.Context, client *kgo.Client) error {
 		if err := s.awaitMissed(ctx, client, int32(id)); err != nil {
@@ -60,7 +60,7 @@ func (s brokerCommands) giveUp(c *cobra.Command, which string, how byte, done st
 		q.UnknownTags.Set(node.TellTag, []byte{how})
 		a, err := s.untilVotesMoved(ctx, client, q)
 		if err != nil {
-			return fmt.Errorf("asking to give up broker %d: %w", id, err)
+			return fmt.Errorf("unregistering broker %d: %w", id, err)
 		}
 		if err := kerr.ErrorForCode(a.ErrorCode); err != nil {
 			f := &failure{exit: exitRefused, message: err.Error(), hint: "see `millrace cluster describe`"}
@@ -68,7 +68,7 @@ func (s brokerCommands) giveUp(c *cobra.Command, which string, how byte, done st
 				f.message = *a.ErrorMessage
 			}
 			if errors.Is(err, kerr.RequestTimedOut) {
-				f.exit, f.hint = exitTimeout, "the same command again waits for it; `millrace cluster describe` shows who is there"
+				f.exit, f.hint = exitTimeout, "repeat the command to keep waiting; `millrace cluster describe` shows which brokers are up"
 			}
 			return f
 		}
@@ -120,7 +120,7 @@ func (s brokerCommands) awaitMissed(ctx context.Context, client *kgo.Client, id 
 		}
 		if !told {
 			told = true
-			s.note("broker %d is silent; waiting until the cluster takes it for gone", id)
+			s.note("broker %d is unreachable; waiting until the cluster fences it", id)
 		}
 		select {
 		case <-ctx.Done():

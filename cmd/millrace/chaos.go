@@ -43,12 +43,12 @@ func (s *session) chaosCommand() *cobra.Command {
 	f := &chaosFlags{}
 	c := &cobra.Command{
 		Use:   "chaos",
-		Short: "Torment real broker processes and check what their clients saw",
-		Long: "Starts a cluster of this binary as processes on this machine, with a proxy in front of every link, lets clients work, and\n" +
-			"kills, stops, restarts, cuts off and slows down the nodes by a plan that the seed decides, never more than a minority at\n" +
-			"once. Meanwhile two more brokers join and leave, disks are lost and replaced, and partitions move. In the end everything\n" +
-			"is healed, all logs are read, and the history of what the clients saw is checked. Exit code 1 says that something was\n" +
-			"found; history, diary and logs are kept then.\n\n" +
+		Short: "Inject faults into real broker processes and check the client history",
+		Long: "Start a local cluster of broker processes with a proxy on every link, and run a client workload. A plan derived from " +
+			"the seed kills, pauses, restarts, partitions and slows down nodes, never more than a minority at once. Meanwhile two " +
+			"more brokers join and leave, disks are lost and replaced, and partitions are reassigned. Finally all faults are healed, " +
+			"all logs are read, and the client history is checked. Exit code 1 reports a violation; the history, fault diary and " +
+			"logs are then kept.\n\n" +
 			"  millrace chaos --nodes 3 --minutes 2 --seed 7\n" +
 			"  millrace chaos --against kafka   the same on Apache Kafka (Java 17, Maven)",
 		Args: cobra.NoArgs,
@@ -57,10 +57,10 @@ func (s *session) chaosCommand() *cobra.Command {
 				f.seed = rand.Uint64N(1_000_000)
 			}
 			if f.nodes < 1 || f.nodes > 5 {
-				return usageError{fmt.Errorf("--nodes %d: 1 to 5", f.nodes), c.CommandPath()}
+				return usageError{fmt.Errorf("--nodes %d: must be 1 to 5", f.nodes), c.CommandPath()}
 			}
 			if f.lasting != "" && (!slices.Contains(chaos.LastingFaults, f.lasting) || f.nodes < 3 || f.calm) {
-				return usageError{fmt.Errorf("--lasting takes one of %s, three or more nodes, and no --calm", strings.Join(chaos.LastingFaults, ", ")), c.CommandPath()}
+				return usageError{fmt.Errorf("--lasting requires one of %s, three or more nodes, and no --calm", strings.Join(chaos.LastingFaults, ", ")), c.CommandPath()}
 			}
 			if f.roundTrip < 0 {
 				return usageError{fmt.Errorf("--round-trip %v is negative", f.roundTrip), c.CommandPath()}
@@ -70,7 +70,7 @@ func (s *session) chaosCommand() *cobra.Command {
 				f.grow = false
 			case f.nodes == 3 && f.against == "":
 			case changed && f.grow:
-				return usageError{errors.New("--grow takes three nodes of this binary"), c.CommandPath()}
+				return usageError{errors.New("--grow requires three nodes of this binary"), c.CommandPath()}
 			default:
 				f.grow = false
 			}
@@ -78,20 +78,20 @@ func (s *session) chaosCommand() *cobra.Command {
 		},
 	}
 	fl := c.Flags()
-	fl.IntVar(&f.nodes, "nodes", 3, "nodes of the cluster")
-	fl.Float64Var(&f.minutes, "minutes", 2, "how long faults come")
-	fl.Uint64Var(&f.seed, "seed", 0, "what decides the faults (default: drawn, and printed)")
+	fl.IntVar(&f.nodes, "nodes", 3, "number of nodes")
+	fl.Float64Var(&f.minutes, "minutes", 2, "duration of fault injection")
+	fl.Uint64Var(&f.seed, "seed", 0, "seed of the fault plan (default: random, and printed)")
 	fl.StringVar(&f.against, "against", "", "kafka, or the command line of a node with {node}, {peers}, {data}, {listen}, {advertise}, {rack} (default: this binary)")
-	fl.StringVar(&f.dir, "dir", "", "below which a directory for data, logs and history is made; it is removed after a clean run (default: that for temporary files)")
-	fl.Float64Var(&f.rate, "rate", 60, "small records a second of each of three producers")
-	fl.IntVar(&f.bulk, "bulk", 1_000_000, "bytes a second of large records; 0: none")
-	fl.BoolVar(&f.calm, "calm", false, "no faults")
-	fl.StringVar(&f.lasting, "lasting", "", "instead of many faults, one that strikes a leader and stays: "+strings.Join(chaos.LastingFaults, ", "))
-	fl.DurationVar(&f.roundTrip, "round-trip", 0, "latency between the nodes, there and back")
-	fl.BoolVar(&f.hostile, "hostile", false, "clients beside the load that send garbage, floods and bombs, stop in the middle, and do not read")
-	fl.BoolVar(&f.grow, "grow", true, "brokers join, leave and are replaced, and partitions move; with three nodes of this binary")
-	fl.BoolVar(&f.keep, "keep", false, "keep data, logs and history of a clean run, too")
-	fl.StringVar(&f.logs, "log-level", "info", "what the nodes log")
+	fl.StringVar(&f.dir, "dir", "", "parent of the directory for data, logs and history, which is removed after a clean run (default: the temporary directory)")
+	fl.Float64Var(&f.rate, "rate", 60, "small records per second from each of three producers")
+	fl.IntVar(&f.bulk, "bulk", 1_000_000, "bytes per second in large records; 0: none")
+	fl.BoolVar(&f.calm, "calm", false, "inject no faults")
+	fl.StringVar(&f.lasting, "lasting", "", "inject one lasting fault on a leader instead of many short ones: "+strings.Join(chaos.LastingFaults, ", "))
+	fl.DurationVar(&f.roundTrip, "round-trip", 0, "round-trip latency between nodes")
+	fl.BoolVar(&f.hostile, "hostile", false, "add clients that send garbage, floods and compression bombs, stall mid-request, and never read")
+	fl.BoolVar(&f.grow, "grow", true, "also add, remove and replace brokers and reassign partitions; requires three nodes of this binary")
+	fl.BoolVar(&f.keep, "keep", false, "keep data, logs and history after a clean run too")
+	fl.StringVar(&f.logs, "log-level", "info", "log level of the nodes")
 	return c
 }
 
@@ -134,7 +134,7 @@ func (s *session) chaos(ctx context.Context, f *chaosFlags) error {
 			o.Racks = append(o.Racks, g.(*broker.Broker).Place.Rack)
 		}
 	}
-	s.note("seed %d, %d nodes, everything in %s", f.seed, f.nodes, dir)
+	s.note("seed %d, %d nodes, files in %s", f.seed, f.nodes, dir)
 	found, err := chaos.Run(ctx, o)
 	if err != nil {
 		return &failure{exit: exitFailed, message: err.Error(), hint: "logs are in " + dir}

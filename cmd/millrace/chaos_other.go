@@ -12,10 +12,10 @@ import (
 func (s *session) chaosCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "chaos",
-		Short: "Torment a cluster of real processes (not on " + runtime.GOOS + ")",
+		Short: "Inject faults into real broker processes (not on " + runtime.GOOS + ")",
 		RunE: func(*cobra.Command, []string) error {
-			return &failure{exit: exitFailed, message: "chaos needs the signals of Unix, which " + runtime.GOOS + " has not",
-				hint: "`millrace sim` torments simulated clusters everywhere"}
+			return &failure{exit: exitFailed, message: "chaos requires Unix signals, which " + runtime.GOOS + " lacks",
+				hint: "`millrace sim` injects faults into simulated clusters on every platform"}
 		},
 	}
 }

@@ -15,18 +15,18 @@ func (s *session) checkCommand() *cobra.Command {
 	var o linearizability.Options
 	c := &cobra.Command{
 		Use:   "check FILE",
-		Short: "Check the history of a cluster's clients",
-		Long: "Reads a history (one operation a line, as JSON; - reads standard input) and checks it: nothing acknowledged is\n" +
-			"lost, doubled or out of order, readers see one log, and produces and looks at the end are linearizable.\n" +
-			"`millrace sim --history FILE` and `millrace chaos --keep` write histories; docs/internals/history-format.md describes them. They can\n" +
-			"come from any Kafka cluster.",
+		Short: "Check a client history for consistency violations",
+		Long: "Read a history (one JSON operation per line; - reads standard input) and check that no acknowledged record is lost, " +
+			"duplicated or reordered, that all readers see the same log, and that produces and end-offset queries are linearizable. " +
+			"`millrace sim --history FILE` and `millrace chaos --keep` write histories, but they can come from any Kafka cluster. " +
+			"See docs/internals/history-format.md.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error { return s.check(args[0], o) },
 	}
-	c.Flags().BoolVar(&o.Compacted, "compacted", false, "records may be gone although their offsets are within the log")
-	c.Flags().BoolVar(&o.Polled, "polled", false, "consumers have polled everything to its end: what none of them has seen is unseen")
-	c.Flags().BoolVar(&o.WriteCycles, "write-cycles", false, "tell of transactions that wrote between each other's records, too (G0); Kafka allows them")
-	c.Flags().IntVar(&o.Operations, "operations", 5000, "operations of each log that are checked for linearizability at most")
+	c.Flags().BoolVar(&o.Compacted, "compacted", false, "allow records to be missing from within the log")
+	c.Flags().BoolVar(&o.Polled, "polled", false, "consumers read every log to its end: report records that none of them saw")
+	c.Flags().BoolVar(&o.WriteCycles, "write-cycles", false, "also report transactions with interleaved writes (G0), which Kafka allows")
+	c.Flags().IntVar(&o.Operations, "operations", 5000, "maximum number of operations per log to check for linearizability")
 	return c
 }
 

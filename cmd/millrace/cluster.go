@@ -16,12 +16,12 @@ import (
 func (s *session) clusterCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "cluster",
-		Short: "Look at the brokers of a cluster, check its health, and finish its upgrade",
+		Short: "Describe a cluster, check its health, and finalize upgrades",
 	}
 	family(c)
 	for _, sub := range []*cobra.Command{s.clusterDescribeCommand(), s.clusterHealthCommand(), s.clusterUpgradeCommand()} {
 		s.clientFlags(sub)
-		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for the broker's answer")
+		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
 		c.AddCommand(sub)
 	}
 	return c
@@ -76,7 +76,7 @@ type describedVoter struct {
 func (s *session) clusterDescribeCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "describe",
-		Short: "Describe a cluster: brokers, racks, who leads how much, and the replicas of its metadata",
+		Short: "Show brokers, racks, partition leadership and the metadata quorum",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.cluster(c.Context(), func(_ context.Context, _ *kgo.Client, d *describedCluster) error {
@@ -127,7 +127,7 @@ func listBrokers(ctx context.Context, client *kgo.Client) (*describedCluster, er
 		err = kerr.ErrorForCode(cluster.ErrorCode)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("asking for the brokers: %w", err)
+		return nil, fmt.Errorf("listing brokers: %w", err)
 	}
 	d := &describedCluster{ID: cluster.ClusterID, Controller: cluster.ControllerID, Brokers: []describedBroker{}}
 	for _, b := range cluster.Brokers {
@@ -147,7 +147,7 @@ func (d *describedCluster) countPartitions(ctx context.Context, client *kgo.Clie
 	q.Topics = nil
 	topics, err := q.RequestWith(ctx, client)
 	if err != nil {
-		return fmt.Errorf("asking for the partitions: %w", err)
+		return fmt.Errorf("fetching partition metadata: %w", err)
 	}
 	on := func(node int32, note func(*describedBroker)) {
 		if i := slices.IndexFunc(d.Brokers, func(b describedBroker) bool { return b.ID == node }); i >= 0 {
@@ -206,20 +206,20 @@ func (s *session) printCluster(d *describedCluster) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	printf(s.out, "%s, %d without a leader, %d with replicas that are not in sync\n", count(d.Partitions, "partition"), d.Leaderless, d.UnderReplicated)
+	printf(s.out, "%s, %d without a leader, %d under-replicated\n", count(d.Partitions, "partition"), d.Leaderless, d.UnderReplicated)
 	d.Level.print(s.out)
 	if d.Quorum == nil {
 		return nil
 	}
 	if d.Quorum.Leader < 0 {
-		printf(s.out, "metadata has no leader: most of its %d replicas must be running and reach each other\n", len(d.Quorum.Voters))
+		printf(s.out, "metadata quorum has no leader: a majority of its %d voters must be running and connected\n", len(d.Quorum.Voters))
 		fmt.Fprintln(w, "  NODE\tLAST HEARD OF")
 		for _, v := range d.Quorum.Voters {
 			printf(w, "  %d\t%s\n", v.Node, ago(v.LastHeard))
 		}
 		return w.Flush()
 	}
-	printf(s.out, "metadata led by %d in epoch %d, committed to %d\n", d.Quorum.Leader, d.Quorum.Epoch, d.Quorum.Committed)
+	printf(s.out, "metadata quorum: leader %d, epoch %d, committed to %d\n", d.Quorum.Leader, d.Quorum.Epoch, d.Quorum.Committed)
 	fmt.Fprintln(w, "  NODE\tEND\tBEHIND\tLAST HEARD OF\tLAST CAUGHT UP")
 	for _, v := range d.Quorum.Voters {
 		printf(w, "  %d\t%d\t%d\t%s\t%s\n", v.Node, v.End, max(d.Quorum.Committed-v.End, 0), ago(v.LastHeard), ago(v.LastCaughtUp))

@@ -20,7 +20,7 @@ import (
 // pollInterval is the pause between two checks of a command with --wait.
 const pollInterval = 250 * time.Millisecond
 
-const waitUsage = "wait until the answer is yes: without a limit, or for as long as --timeout says if that is given"
+const waitUsage = "wait until the check passes; unlimited unless --timeout is set"
 
 func (s *session) clusterHealthCommand() *cobra.Command {
 	var wait bool
@@ -41,7 +41,7 @@ func (s *session) clusterHealthCommand() *cobra.Command {
 			case s.json:
 				err = s.printJSON(h)
 			case h.Healthy:
-				printf(s.out, "healthy: %s up, %s in sync, %d moving\n", count(len(h.Brokers), "broker"), count(h.Partitions, "partition"), h.Moving)
+				printf(s.out, "healthy: %s up, %s in sync, %d being reassigned\n", count(len(h.Brokers), "broker"), count(h.Partitions, "partition"), h.Moving)
 			default:
 				s.printProblems(h.Problems)
 			}
@@ -156,7 +156,7 @@ func requestHealth(ctx context.Context, client *kgo.Client) (*node.Health, error
 		}
 	}
 	return nil, &failure{exit: exitRefused, message: "no broker reports the cluster's health",
-		hint: "they run an older release; `millrace cluster describe` shows the replicas that are not in sync"}
+		hint: "the brokers run an older release; `millrace cluster describe` shows under-replicated partitions"}
 }
 
 // taggedJSON decodes Millrace's tagged field of a response, and reports whether there is a valid one.

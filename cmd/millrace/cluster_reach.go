@@ -37,7 +37,7 @@ func (d *describedCluster) reach(ctx context.Context) {
 
 // state is how a broker is, in words.
 func (b *describedBroker) state() string {
-	state := "silent"
+	state := "unreachable"
 	switch {
 	case b.Fenced:
 		state = "fenced"
@@ -45,7 +45,7 @@ func (b *describedBroker) state() string {
 		return "alive"
 	}
 	if b.LastHeard > 0 {
-		state += ", last heard of " + ago(b.LastHeard)
+		state += ", last seen " + ago(b.LastHeard)
 	}
 	if b.Error != "" {
 		state += " (" + b.Error + ")"

@@ -34,15 +34,15 @@ func (s *session) clusterUpgradeCommand() *cobra.Command {
 	var finish bool
 	c := &cobra.Command{
 		Use:   "upgrade",
-		Short: "Show which releases the brokers run, and with --finish let the cluster use what the newest brings",
-		Long: "Show which level of formats and abilities a cluster uses, and which the brokers' programs know.\n\n" +
-			"Restart one broker after the other with the new release. Nothing new is written until --finish, so until then each of\n" +
-			"them can be started with the old release again. Afterwards the old release refuses the data directories.",
+		Short: "Show feature levels, and with --finish finalize a rolling upgrade",
+		Long: "Show the cluster's feature level, and the highest level that each broker supports.\n\n" +
+			"To upgrade, do a rolling restart with the new release. No new format is written until --finish, so until then every " +
+			"broker can be rolled back. Afterwards the old release refuses the data directories. See docs/upgrading.md.",
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.cluster(c.Context(), func(ctx context.Context, client *kgo.Client, d *describedCluster) error {
 				if d.Level == nil {
-					return &failure{exit: exitRefused, message: "the brokers run a release without levels", hint: "restart one after the other with this one first"}
+					return &failure{exit: exitRefused, message: "the brokers run a release without feature levels", hint: "do a rolling restart with this release first"}
 				}
 				if finish && d.Level.Current < int16(level.Newest) {
 					if err := s.finishUpgrade(ctx, client); err != nil {
@@ -57,7 +57,7 @@ func (s *session) clusterUpgradeCommand() *cobra.Command {
 			})
 		},
 	}
-	c.Flags().BoolVar(&finish, "finish", false, "raise the cluster's level; the old release can then no longer open the data directories")
+	c.Flags().BoolVar(&finish, "finish", false, "raise the cluster's feature level; the old release can then no longer open the data directories")
 	return c
 }
 
@@ -92,7 +92,7 @@ func askLevel(ctx context.Context, client *kgo.Client, brokers []describedBroker
 			q.ClientSoftwareName, q.ClientSoftwareVersion = "millrace", "1"
 			a, err := client.Broker(int(b.ID)).Request(ctx, q)
 			if ctx.Err() != nil {
-				return nil, fmt.Errorf("asking broker %d for its level: %w", b.ID, ctx.Err())
+				return nil, fmt.Errorf("requesting the feature level of broker %d: %w", b.ID, ctx.Err())
 			}
 			if err == nil {
 				p.Knows = l.note(a.(*kmsg.ApiVersionsResponse))
@@ -128,7 +128,7 @@ func (l *clusterLevel) print(out io.Writer) {
 	if l == nil || len(l.Waiting) == 0 {
 		return
 	}
-	fmt.Fprintf(out, "level %d of %d: these wait until the upgrade is finished with `%s`\n", l.Current, level.Newest, level.Finish)
+	fmt.Fprintf(out, "feature level %d of %d: these features require `%s`\n", l.Current, level.Newest, level.Finish)
 	for _, what := range l.Waiting {
 		fmt.Fprintln(out, "  "+what)
 	}
@@ -136,14 +136,14 @@ func (l *clusterLevel) print(out io.Writer) {
 
 func (s *session) printUpgrade(d *describedCluster) error {
 	l := d.Level
-	fmt.Fprintf(s.out, "cluster %s uses level %d; the newest that this release knows is %d\n", d.ID, l.Current, level.Newest)
+	fmt.Fprintf(s.out, "cluster %s uses feature level %d; this release supports up to %d\n", d.ID, l.Current, level.Newest)
 	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "  BROKER\tADDRESS\tKNOWS LEVEL\t")
 	for i, p := range l.Programs {
 		knows, what := fmt.Sprint(p.Knows), ""
 		switch {
 		case p.Knows == 0:
-			knows, what = "unknown", "cannot be asked: start it, or unregister it when it is gone for good"
+			knows, what = "unknown", "unreachable: start it, or remove it if it is permanently gone"
 		case p.Knows < int16(level.Newest):
 			what = "restart it with this release"
 		}

@@ -16,15 +16,15 @@ import (
 func (s *session) configCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "config",
-		Short: "Look at configs of topics, brokers and groups, and change them",
-		Long: "Look at configs and change them. What has configs is named by its kind and name: topic NAME, broker ID, group NAME,\n" +
-			"client-metrics NAME, or brokers, which stands for all brokers of the cluster.",
+		Short: "Describe and alter topic, broker and group configs",
+		Long: "Describe and alter configs. A resource is given by kind and name: topic NAME, broker ID, group NAME, client-metrics " +
+			"NAME, or brokers for the cluster-wide defaults.",
 	}
 	family(c)
 	c.AddCommand(s.configNamesCommand())
 	for _, sub := range []*cobra.Command{s.configListCommand(), s.configDescribeCommand(), s.configAlterCommand()} {
 		s.clientFlags(sub)
-		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for the brokers' answers")
+		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
 		c.AddCommand(sub)
 	}
 	return c
@@ -58,7 +58,7 @@ func kindNames() []string {
 func configKindNamed(name string) (configKind, error) {
 	i := slices.IndexFunc(configKinds, func(k configKind) bool { return k.name == name })
 	if i < 0 {
-		return configKind{}, usageError{fmt.Errorf("%q has no configs; it is one of %s", name, strings.Join(kindNames(), ", ")), "millrace config"}
+		return configKind{}, usageError{fmt.Errorf("unknown resource kind %q; use one of %s", name, strings.Join(kindNames(), ", ")), "millrace config"}
 	}
 	return configKinds[i], nil
 }
@@ -77,11 +77,11 @@ func configResourceOf(args []string) (configResource, error) {
 	}
 	switch {
 	case k.name == "brokers" && len(args) > 1:
-		return configResource{}, usageError{fmt.Errorf("brokers are all of them; a single one is broker %s", args[1]), "millrace config"}
+		return configResource{}, usageError{fmt.Errorf("brokers takes no name; for a single broker use broker %s", args[1]), "millrace config"}
 	case k.name == "brokers":
 		return configResource{k, ""}, nil
 	case len(args) < 2:
-		return configResource{}, usageError{fmt.Errorf("which %s? Its name is missing", k.name), "millrace config"}
+		return configResource{}, usageError{fmt.Errorf("the %s name is missing", k.name), "millrace config"}
 	}
 	return configResource{k, args[1]}, nil
 }
@@ -126,7 +126,7 @@ func (r configResource) nearest(message string) string {
 func (s *session) configNamesCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:       "names KIND",
-		Short:     "List the configs that a kind of thing has, with defaults and what they are for",
+		Short:     "List the configs of a resource kind, with defaults and descriptions",
 		Args:      cobra.ExactArgs(1),
 		ValidArgs: kindNames(),
 		RunE: func(_ *cobra.Command, args []string) error {

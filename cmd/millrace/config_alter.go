@@ -24,7 +24,7 @@ func (s *session) configAlterCommand() *cobra.Command {
 	var dry bool
 	c := &cobra.Command{
 		Use:   "alter KIND [NAME]",
-		Short: "Change configs: all changes of one command, or none",
+		Short: "Alter configs atomically",
 		Example: "  millrace config alter topic orders --set retention.ms=86400000\n" +
 			"  millrace config alter topic orders --append cleanup.policy=compact\n" +
 			"  millrace config alter brokers --set log.retention.ms=86400000\n" +
@@ -49,10 +49,10 @@ func (s *session) configAlterCommand() *cobra.Command {
 	}
 	f := c.Flags()
 	f.StringArrayVar(&set, "set", nil, "`NAME=VALUE` to set; may be repeated")
-	f.StringArrayVar(&remove, "delete", nil, "`NAME` that is to have its default again; may be repeated")
+	f.StringArrayVar(&remove, "delete", nil, "config `NAME` to reset to its default; may be repeated")
 	f.StringArrayVar(&add, "append", nil, "`NAME=VALUE` to add to a list; may be repeated")
-	f.StringArrayVar(&subtract, "subtract", nil, "`NAME=VALUE` to take out of a list; may be repeated")
-	f.BoolVar(&dry, "dry-run", false, "only ask whether the changes could be made")
+	f.StringArrayVar(&subtract, "subtract", nil, "`NAME=VALUE` to remove from a list; may be repeated")
+	f.BoolVar(&dry, "dry-run", false, "validate the changes without applying them")
 	return c
 }
 
@@ -80,7 +80,7 @@ func configChanges(set, remove, add, subtract []string) ([]configChange, error) 
 		changes = append(changes, configChange{name, "delete", nil, kmsg.IncrementalAlterConfigOpDelete})
 	}
 	if len(changes) == 0 {
-		return nil, errors.New("nothing to change: give --set, --delete, --append or --subtract")
+		return nil, errors.New("nothing to change: specify --set, --delete, --append or --subtract")
 	}
 	return changes, nil
 }
@@ -98,7 +98,7 @@ func alterConfigs(ctx context.Context, cl *kgo.Client, r configResource, changes
 	q.Resources = append(q.Resources, resource)
 	a, err := q.RequestWith(ctx, cl)
 	if err != nil {
-		return fmt.Errorf("changing the configs of %v: %w", r, err)
+		return fmt.Errorf("altering the configs of %v: %w", r, err)
 	}
 	for i := range a.Resources {
 		if err := r.failed(a.Resources[i].ErrorCode, a.Resources[i].ErrorMessage); err != nil {
@@ -114,7 +114,7 @@ func (s *session) printAltered(r configResource, changes []configChange, dry boo
 	}
 	done := "changed"
 	if dry {
-		done = "could change"
+		done = "would change"
 	}
 	fmt.Fprintf(s.out, "%s %s of %v\n", done, count(len(changes), "config"), r)
 	return nil

@@ -46,7 +46,7 @@ func (s *session) configDescribeCommand() *cobra.Command {
 	var names []string
 	c := &cobra.Command{
 		Use:   "describe KIND [NAME]",
-		Short: "Describe the configs of one thing: what was set for it, or with --all everything that is in force",
+		Short: "Show a resource's config overrides, or with --all every effective value",
 		Example: "  millrace config describe topic orders\n" +
 			"  millrace config describe broker 1 --all\n" +
 			"  millrace config describe brokers",
@@ -68,7 +68,7 @@ func (s *session) configDescribeCommand() *cobra.Command {
 			})
 		},
 	}
-	c.Flags().BoolVar(&all, "all", false, "also what was not set for it")
+	c.Flags().BoolVar(&all, "all", false, "include inherited and default values")
 	c.Flags().StringSliceVar(&names, "config", nil, "only these configs, comma separated")
 	return c
 }
@@ -95,7 +95,7 @@ func describeConfigs(ctx context.Context, cl *kgo.Client, r configResource, name
 	q.Resources = append(q.Resources, resource)
 	a, err := q.RequestWith(ctx, cl)
 	if err != nil {
-		return nil, fmt.Errorf("asking for the configs of %v: %w", r, err)
+		return nil, fmt.Errorf("describing the configs of %v: %w", r, err)
 	}
 	configs := []describedConfig{}
 	for i := range a.Resources {
@@ -136,7 +136,7 @@ func (s *session) printConfigs(r configResource, configs []describedConfig, all 
 		return s.printJSON(describedResource{r.configKind.name, r.name, configs})
 	}
 	if len(configs) == 0 && !all {
-		s.note("nothing is set for %v; --all shows what is in force", r)
+		s.note("%v has no overrides; --all shows the effective values", r)
 		return nil
 	}
 	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
@@ -152,7 +152,7 @@ func (s *session) printConfigs(r configResource, configs []describedConfig, all 
 func sourceWords(d *describedConfig) string {
 	words := map[string]string{
 		config.TopicSource.String(): "set for the topic", config.BrokerSource.String(): "set for the broker",
-		config.ClusterSource.String(): "set for all brokers", config.StaticSource.String(): "given at the start",
+		config.ClusterSource.String(): "set for all brokers", config.StaticSource.String(): "static broker config",
 		config.DefaultSource.String(): "default", config.GroupSource.String(): "set for the group", config.MetricsSource.String(): "set for the subscription",
 	}
 	text := words[d.Source]
@@ -169,7 +169,7 @@ func sourceWords(d *describedConfig) string {
 func (s *session) configListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "list [KIND]",
-		Short: "List what was set, of everything or of one kind",
+		Short: "List the config overrides of all resources, or of one kind",
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			kinds := configKinds
@@ -204,7 +204,7 @@ func listConfigs(ctx context.Context, cl *kgo.Client, kinds []configKind) ([]des
 				err = kerr.ErrorForCode(a.ErrorCode)
 			}
 			if err != nil {
-				return nil, fmt.Errorf("asking what has configs: %w", err)
+				return nil, fmt.Errorf("listing config resources: %w", err)
 			}
 			names = nil
 			for _, r := range a.ConfigResources {
@@ -234,7 +234,7 @@ func (s *session) printConfigList(list []describedResource) error {
 		return s.printJSON(map[string]any{"resources": list})
 	}
 	if len(list) == 0 {
-		s.note("nothing is set; `millrace config alter` sets configs, `millrace config names topic` lists those that there are")
+		s.note("no overrides; `millrace config alter` sets configs, and `millrace config names topic` lists them")
 		return nil
 	}
 	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
@@ -273,7 +273,7 @@ func (s *session) printConfigNames(keys []config.Key) error {
 		d := describedConfig{Value: n.Default}
 		when := ""
 		if !n.Dynamic {
-			when = ", only at the start"
+			when = ", static"
 		}
 		printf(s.out, "%s\n  %s, default %s%s\n  %s\n", n.Name, strings.ToLower(n.Type), d.shown(), when, n.Documentation)
 	}

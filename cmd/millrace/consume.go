@@ -37,9 +37,9 @@ func (s *session) consumeCommand() *cobra.Command {
 		Use:        "consume TOPIC...",
 		SuggestFor: []string{"read", "subscribe", "tail", "consumer"},
 		Short:      "Read records and print them",
-		Long: "Read records of topics and print them as they come, until interrupted, or as --count, --until-end and --timeout say.\n" +
-			"Without --group, each invocation reads by itself, from the end unless told otherwise. With --group, the partitions\n" +
-			"are shared with the other members, and reading goes on where the group left off.",
+		Long: "Read records from topics and print them until interrupted, or until --count, --until-end or --timeout ends the command. " +
+			"Without --group it reads independently, by default from the end. With --group it joins a consumer group, shares the " +
+			"partitions with the other members, and resumes from the committed offsets.",
 		Example: "  millrace consume orders --from-beginning --count 10\n" +
 			"  millrace consume orders --partition 0 --offset 1000 --format json\n" +
 			"  millrace consume orders --from 15m --until-end\n" +
@@ -58,27 +58,29 @@ func (s *session) consumeCommand() *cobra.Command {
 	}
 	s.clientFlags(c)
 	f := c.Flags()
-	f.BoolVar(&o.fromBeginning, "from-beginning", false, "start with the oldest records (with --group: where the group has no offset)")
-	f.StringVar(&o.offset, "offset", "", "start at this offset, at earliest or latest, or with -N at N before the end")
-	f.StringVar(&o.from, "from", "", "start with the first records that are not older than this `time`: 2006-01-02T15:04:05 (UTC unless it says Z or +01:00), or how long ago, as 15m (with --group: where the group has no offset)")
+	f.BoolVar(&o.fromBeginning, "from-beginning", false, "start at the earliest offset (with --group: where no offset is committed)")
+	f.StringVar(&o.offset, "offset", "", "start at this offset, at earliest or latest, or with -N at N records before the end")
+	f.StringVar(&o.from, "from", "", "start at the first record at or after this `time`: 2006-01-02T15:04:05 (UTC unless a zone such as +01:00 follows), or "+
+		"an age such as 15m (with --group: where no offset is committed)")
 	f.Int32SliceVar(&o.partitions, "partition", nil, "read only these partitions, comma separated")
 	f.StringVar(&o.group, "group", "", "read as a member of this consumer group")
-	f.Int64Var(&o.count, "count", 0, "end after this many records")
-	f.BoolVar(&o.untilEnd, "until-end", false, "end at the offsets that were the ends at the start")
-	f.DurationVar(&o.timeout, "timeout", 0, "end when no record came for this long; with --count, not reaching it is an error")
-	f.BoolVar(&o.committed, "read-committed", false, "read no records of transactions that are open or aborted")
-	f.StringVar(&o.print.format, "format", "text", "text (values), raw (nothing between them), hex, base64, json (an object a line), or a line with %t topic, %p partition, %o offset, %T timestamp, %k key, %v value, %K %S their lengths, %h headers")
+	f.Int64Var(&o.count, "count", 0, "exit after this many records")
+	f.BoolVar(&o.untilEnd, "until-end", false, "exit at the end offsets found at startup")
+	f.DurationVar(&o.timeout, "timeout", 0, "exit if no record arrives for this long; an error if --count has not been reached")
+	f.BoolVar(&o.committed, "read-committed", false, "skip records of open and aborted transactions")
+	f.StringVar(&o.print.format, "format", "text", "text (values), raw (no separator), hex, base64, json (one object per line), or a template with %t topic, %p partition, "+
+		"%o offset, %T timestamp, %k key, %v value, %K %S their lengths, %h headers")
 	return c
 }
 
 func (o *consumeOptions) validate() error {
 	switch {
 	case o.fromBeginning && o.offset != "":
-		return errors.New("--from-beginning and --offset exclude each other")
+		return errors.New("--from-beginning and --offset are mutually exclusive")
 	case o.from != "" && (o.fromBeginning || o.offset != ""):
-		return errors.New("--from excludes --from-beginning and --offset")
+		return errors.New("--from cannot be combined with --from-beginning or --offset")
 	case o.group != "" && (len(o.partitions) > 0 || o.offset != "" || o.untilEnd):
-		return errors.New("--group assigns partitions and offsets by itself: it excludes --partition, --offset and --until-end")
+		return errors.New("--group cannot be combined with --partition, --offset or --until-end: the group assigns partitions and offsets")
 	case o.count < 0:
 		return errors.New("--count must not be negative")
 	}
@@ -168,7 +170,7 @@ func (s *session) consume(ctx context.Context, o consumeOptions) error {
 func (c *consumer) look(ctx context.Context, a *kadm.Client) (map[string][]int32, error) {
 	details, err := a.ListTopicsWithInternal(ctx, c.o.topics...)
 	if err != nil {
-		return nil, fmt.Errorf("looking for the topics: %w", err)
+		return nil, fmt.Errorf("fetching topic metadata: %w", err)
 	}
 	found := map[string][]int32{}
 	for _, d := range details.Sorted() {
@@ -228,9 +230,9 @@ const quietTime = time.Second
 // told at once.
 func (c *consumer) sayWaiting() *time.Timer {
 	quiet := quietTime
-	text := "waiting for more records; Ctrl-C ends"
+	text := "waiting for more records; Ctrl-C exits"
 	if c.o.atEnd() && c.o.group == "" {
-		quiet, text = 0, "waiting for new records; --from-beginning reads those that are there, Ctrl-C ends"
+		quiet, text = 0, "waiting for new records; --from-beginning reads existing ones, Ctrl-C exits"
 	}
 	return time.AfterFunc(quiet, func() {
 		if isTerminal(c.s.err) {
@@ -288,7 +290,7 @@ func (c *consumer) poll(ctx context.Context, limit int, last time.Time) (kgo.Fet
 		}
 		return nil, &failure{exit: exitTimeout,
 			message: fmt.Sprintf("%s of %d, then none for %v", count(int(c.printed), "record"), c.o.count, c.o.timeout),
-			hint:    "see `millrace topic describe " + strings.Join(c.o.topics, " ") + "` for what is there"}
+			hint:    "`millrace topic describe " + strings.Join(c.o.topics, " ") + "` shows the available offsets"}
 	}
 	return fetches, nil
 }
@@ -367,8 +369,8 @@ func (c *consumer) leave(ctx context.Context) error {
 	}
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return &failure{exit: exitInterrupted, message: "interrupted, and nobody answered the last commit of group " + c.o.group,
-			hint: "who goes on in the group may read again what came after the commit before"}
+		return &failure{exit: exitInterrupted, message: "interrupted without a response to the final offset commit of group " + c.o.group,
+			hint: "the group may reprocess the records after its previous commit"}
 	case err != nil:
 		return fmt.Errorf("committing the group's offsets: %w", err)
 	}

@@ -17,7 +17,7 @@ func parseMoment(text string) (time.Time, error) {
 	}
 	t, err := parseTime(text)
 	if err != nil {
-		return t, fmt.Errorf("%w; or write how long ago, as 15m or 26h30m", err)
+		return t, fmt.Errorf("%w; or use an age such as 15m or 26h30m", err)
 	}
 	return t, nil
 }
@@ -51,7 +51,7 @@ func (o *consumeOptions) atEnd() bool {
 func (c *consumer) bound(ctx context.Context, a *kadm.Client, partitions map[string][]int32) error {
 	starts, err := a.ListStartOffsets(ctx, c.o.topics...)
 	if err != nil {
-		return fmt.Errorf("asking for the first offsets: %w", err)
+		return fmt.Errorf("listing start offsets: %w", err)
 	}
 	end := a.ListEndOffsets
 	if c.o.committed {
@@ -59,12 +59,12 @@ func (c *consumer) bound(ctx context.Context, a *kadm.Client, partitions map[str
 	}
 	ends, err := end(ctx, c.o.topics...)
 	if err != nil {
-		return fmt.Errorf("asking for the end offsets: %w", err)
+		return fmt.Errorf("listing end offsets: %w", err)
 	}
 	timed := ends
 	if !c.o.fromTime.IsZero() {
 		if timed, err = a.ListOffsetsAfterMilli(ctx, c.o.fromTime.UnixMilli(), c.o.topics...); err != nil {
-			return fmt.Errorf("asking for offsets by time: %w", err)
+			return fmt.Errorf("listing offsets by timestamp: %w", err)
 		}
 	}
 	c.begin, c.rest = map[string]map[int32]int64{}, map[string]map[int32]int64{}

@@ -100,24 +100,24 @@ func (s *session) explain(ctx context.Context, c *cobra.Command, err error) *fai
 	}
 	at := strings.Join(s.brokers, ",")
 	if some := (*kadm.ShardErrors)(nil); unreachable(err) && errors.As(err, &some) && !some.AllFailed {
-		return &failure{exit: exitNoBroker, message: "a broker of the cluster does not answer (" + rootCause(err).Error() + ")",
-			hint: "`millrace cluster describe` shows which; the others take over within seconds, so try again"}
+		return &failure{exit: exitNoBroker, message: "a broker of the cluster is unreachable (" + rootCause(err).Error() + ")",
+			hint: "`millrace cluster describe` shows which; failover takes seconds, so try again"}
 	}
 	if unreachable(err) {
 		f := &failure{
 			exit:    exitNoBroker,
-			message: "no broker answers at " + at + " (" + rootCause(err).Error() + ")",
-			hint:    "is one listening there? start one with `millrace start`, or name another with --brokers HOST:PORT",
+			message: "no broker is reachable at " + at + " (" + rootCause(err).Error() + ")",
+			hint:    "start one with `millrace start`, or specify another address with --brokers HOST:PORT",
 		}
 		if os.Getenv(brokersVariable) != "" && !c.Flags().Changed("brokers") {
-			f.hint += "; " + brokersVariable + " names this one"
+			f.hint += "; " + brokersVariable + " sets this address"
 		}
 		return f
 	}
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, kgo.ErrRecordTimeout) {
 		return &failure{
 			exit:    exitTimeout,
-			message: "no answer in time: " + err.Error(),
+			message: "timed out: " + err.Error(),
 			hint:    "the broker at " + at + " may be busy or stopping; try again" + moreTime(c),
 		}
 	}
@@ -129,7 +129,7 @@ func moreTime(c *cobra.Command) string {
 	if c.Flags().Lookup("timeout") == nil || c.Name() == "consume" { // there it is how long to wait for records
 		return ""
 	}
-	return ", or give more time with --timeout"
+	return ", or raise --timeout"
 }
 
 // explainCode words the error codes that people meet most, and names the others as Kafka does.
@@ -168,8 +168,8 @@ func explainCode(c *cobra.Command, err error, code *kerr.Error) *failure {
 		}
 	case errors.Is(code, kerr.TopicAlreadyExists):
 		f.exit = exitExists
-		f.message = "topic" + topic + " exists already"
-		f.hint = "see `millrace topic describe" + topic + "`; --if-not-exists makes this no error"
+		f.message = "topic" + topic + " already exists"
+		f.hint = "see `millrace topic describe" + topic + "`; --if-not-exists suppresses this error"
 	case errors.Is(code, kerr.InvalidConfig) && on.detail != "":
 		f.message = "topic" + topic + ": " + on.detail
 		f.hint = configResource{configKind: configKinds[0]}.nearest(on.detail)
@@ -177,14 +177,14 @@ func explainCode(c *cobra.Command, err error, code *kerr.Error) *failure {
 		f.message = "topic" + topic + ": not a valid name"
 		f.hint = "a name has 1 to 249 of the characters a-z A-Z 0-9 . _ - and is neither . nor .."
 	case errors.Is(code, kerr.MessageTooLarge), errors.Is(code, kerr.RecordListTooLarge):
-		f.message = "a record is larger than the topic" + topic + " takes"
+		f.message = "a record is larger than topic" + topic + " accepts"
 		f.hint = "the limit is the topic's max.message.bytes"
 	case errors.Is(code, kerr.RequestTimedOut):
 		f.exit = exitTimeout
-		f.message = "the broker could not finish in the time that the request gave it"
+		f.message = "the request timed out on the broker"
 		f.hint = "try again" + moreTime(c)
 	default:
-		f.message = fmt.Sprintf("the broker refused: %s (%s)", code.Message, strings.TrimSuffix(code.Description, "."))
+		f.message = fmt.Sprintf("the broker rejected the request: %s (%s)", code.Message, strings.TrimSuffix(code.Description, "."))
 		if topic != "" {
 			f.message = "topic" + topic + ": " + f.message
 		}
@@ -204,7 +204,8 @@ func explainCoordinator(of string, code *kerr.Error) *failure {
 		return nil
 	}
 	return &failure{exit: exitRefused, kafka: code.Message, message: "the coordinator of " + of + " is not available (" + code.Message + ")",
-		hint: "a broker may be starting or failing over: try again; `millrace cluster describe` shows who is alive, and brokers log why one cannot load"}
+		hint: "a broker may be starting or failing over, so try again; `millrace cluster describe` shows which are up, and brokers log " +
+			"why a coordinator fails to load"}
 }
 
 // topicMayBeNew are the commands whose user may want the topic that is missing. Who deletes one does not.
@@ -213,7 +214,7 @@ var topicMayBeNew = map[string]bool{"produce": true, "consume": true, "topic des
 // noPartition says that a topic has no partition of that number.
 func noPartition(topic string, partition int32, partitions int) error {
 	return &failure{exit: exitNotFound, message: fmt.Sprintf("topic %s has no partition %d", topic, partition),
-		hint: fmt.Sprintf("it has %s, from 0", count(partitions, "partition"))}
+		hint: fmt.Sprintf("it has %s, numbered from 0", count(partitions, "partition"))}
 }
 
 // unreachable reports whether err means that no connection could be made or kept.

@@ -20,7 +20,7 @@ import (
 func (s *session) groupCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "group",
-		Short: "Look at consumer groups, move their offsets, delete them",
+		Short: "Inspect consumer groups and their lag, reset offsets, delete groups",
 	}
 	family(c)
 	for _, sub := range []*cobra.Command{
@@ -28,7 +28,7 @@ func (s *session) groupCommand() *cobra.Command {
 		s.groupDeleteOffsetsCommand(),
 	} {
 		s.clientFlags(sub)
-		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for the brokers' answers")
+		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
 		c.AddCommand(sub)
 	}
 	return c
@@ -65,19 +65,19 @@ func explainGroup(group string, code *kerr.Error) *failure {
 	switch {
 	case errors.Is(code, kerr.GroupIDNotFound):
 		f.exit, f.message = exitNotFound, "group "+group+" does not exist"
-		f.hint = "see `millrace group list`; a group comes into being when a member joins or offsets are committed"
+		f.hint = "see `millrace group list`; a group is created when a member joins or offsets are committed"
 	case errors.Is(code, kerr.NonEmptyGroup):
-		f.message = "group " + group + " has members"
-		f.hint = "stop its consumers first; see who they are with `millrace group describe " + group + "`"
+		f.message = "group " + group + " has active members"
+		f.hint = "stop its consumers first; `millrace group describe " + group + "` lists them"
 	case errors.Is(code, kerr.UnknownMemberID):
-		f.message = "group " + group + " has members, so that nobody else may commit offsets for it"
-		f.hint = "stop its consumers first; see who they are with `millrace group describe " + group + "`"
+		f.message = "group " + group + " has active members, and only they can commit its offsets"
+		f.hint = "stop its consumers first; `millrace group describe " + group + "` lists them"
 	case errors.Is(code, kerr.GroupSubscribedToTopic):
 		f.message = "members of group " + group + " subscribe to the topic"
-		f.hint = "stop those consumers first; see who they are with `millrace group describe " + group + "`"
+		f.hint = "stop those consumers first; `millrace group describe " + group + "` lists them"
 	case errors.Is(code, kerr.InvalidGroupID):
 		f.message = "group " + strconv.Quote(group) + ": not a valid name"
-		f.hint = "a group's name must not be empty"
+		f.hint = "a group name must not be empty"
 	default:
 		return explainCoordinator("group "+group, code)
 	}
@@ -98,7 +98,7 @@ func (s *session) groupListCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "list",
 		SuggestFor: []string{"ls"},
-		Short:      "List groups: of which type, in which state, and which broker coordinates them",
+		Short:      "List consumer groups with their type, state and coordinator",
 		Args:       cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error {
@@ -123,11 +123,11 @@ func (k groupClient) list(ctx context.Context, states, types []string) ([]listed
 	groups := []listedGroup{}
 	for _, shard := range k.client.RequestSharded(ctx, q) {
 		if shard.Err != nil {
-			return nil, fmt.Errorf("asking broker %d for its groups: %w", shard.Meta.NodeID, shard.Err)
+			return nil, fmt.Errorf("listing the groups of broker %d: %w", shard.Meta.NodeID, shard.Err)
 		}
 		a := shard.Resp.(*kmsg.ListGroupsResponse)
 		if err := kerr.ErrorForCode(a.ErrorCode); err != nil {
-			return nil, fmt.Errorf("asking broker %d for its groups: %w", shard.Meta.NodeID, err)
+			return nil, fmt.Errorf("listing the groups of broker %d: %w", shard.Meta.NodeID, err)
 		}
 		for _, g := range a.Groups {
 			groups = append(groups, listedGroup{g.Group, g.GroupType, g.GroupState, g.ProtocolType, shard.Meta.NodeID})
@@ -166,7 +166,7 @@ func (s *session) groupDeleteCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "delete GROUP...",
 		SuggestFor: []string{"remove", "rm", "drop"},
-		Short:      "Delete groups that have no members, with their committed offsets",
+		Short:      "Delete empty groups and their committed offsets",
 		Args:       cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, names []string) error {
 			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error {
@@ -178,7 +178,7 @@ func (s *session) groupDeleteCommand() *cobra.Command {
 			})
 		},
 	}
-	c.Flags().BoolVar(&ifExists, "if-exists", false, "do nothing where a group does not exist")
+	c.Flags().BoolVar(&ifExists, "if-exists", false, "ignore groups that do not exist")
 	return c
 }
 

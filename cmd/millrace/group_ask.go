@@ -21,7 +21,7 @@ func (k groupClient) coordinator(ctx context.Context, group string) (node int32,
 	err = patiently(ctx, func() error {
 		r, ok := k.admin.FindGroupCoordinators(ctx, group)[group]
 		if !ok {
-			return fmt.Errorf("looking for the coordinator: %w", kerr.CoordinatorNotAvailable)
+			return fmt.Errorf("finding the coordinator: %w", kerr.CoordinatorNotAvailable)
 		}
 		node = r.NodeID
 		return r.Err
@@ -60,7 +60,7 @@ func (k groupClient) describeClassic(ctx context.Context, name string, coordinat
 	}
 	a := answer.(*kmsg.DescribeGroupsResponse)
 	if len(a.Groups) != 1 {
-		return g, fmt.Errorf("asked about one group, the broker answered about %d", len(a.Groups))
+		return g, fmt.Errorf("the broker described %d groups instead of one", len(a.Groups))
 	}
 	d := &a.Groups[0]
 	d.UnknownTags.Each(func(tag uint32, value []byte) {

@@ -72,14 +72,14 @@ func (s *session) groupDescribeCommand() *cobra.Command {
 	var members, all bool
 	c := &cobra.Command{
 		Use:   "describe GROUP...",
-		Short: "Describe groups: members, committed offsets, lag in records and seconds, the last rebalance",
-		Long: "Describe groups of both protocols: members, committed offsets, and how far behind they are: in records, and in seconds,\n" +
-			"which is the age of the first record that is not committed. Seconds and the reason of the last rebalance come from\n" +
-			"Millrace's brokers only; with others they are left out.",
+		Short: "Show members, committed offsets, consumer lag and the last rebalance",
+		Long: "Describe classic and consumer (KIP-848) groups: members, committed offsets, and consumer lag in records and in seconds. " +
+			"Lag in seconds is the age of the first uncommitted record. It and the reason for the last rebalance are reported only " +
+			"by Millrace brokers.",
 		Example: "  millrace group describe billing\n  millrace group describe --all --json",
 		RunE: func(c *cobra.Command, names []string) error {
 			if all == (len(names) > 0) {
-				return usageError{errors.New("name groups, or give --all"), c.CommandPath()}
+				return usageError{errors.New("specify either group names or --all"), c.CommandPath()}
 			}
 			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error {
 				if all {
@@ -152,7 +152,7 @@ func (s *session) printGroupHead(g *describedGroup) {
 		}
 		printf(s.out, ", %s %d", word, *g.Epoch)
 	}
-	printf(s.out, ", %s behind\n", count(int(g.Lag), "record"))
+	printf(s.out, ", lag %s\n", count(int(g.Lag), "record"))
 	if len(g.Rebalances) > 0 {
 		last := g.Rebalances[0]
 		printf(s.out, "last rebalance %s, to %d: %s\n", ago(last.At.UnixMilli()), last.Epoch, last.Reason)
@@ -161,7 +161,7 @@ func (s *session) printGroupHead(g *describedGroup) {
 
 func (s *session) printGroupPartitions(g *describedGroup) error {
 	if len(g.Partitions) == 0 {
-		fmt.Fprintln(s.out, "  no committed offsets, and no member has partitions")
+		fmt.Fprintln(s.out, "  no committed offsets and no assigned partitions")
 		return nil
 	}
 	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
@@ -261,7 +261,7 @@ func (k groupClient) find(ctx context.Context, name string) (*describedGroup, er
 func (k groupClient) addPartitions(ctx context.Context, g *describedGroup) error {
 	committed, err := k.admin.FetchOffsets(ctx, g.Group)
 	if err != nil {
-		return onGroup{g.Group, fmt.Errorf("asking for the committed offsets: %w", err)}
+		return onGroup{g.Group, fmt.Errorf("fetching committed offsets: %w", err)}
 	}
 	at := map[string]map[int32]*groupPartition{}
 	add := func(topic string, partition int32) *groupPartition {
@@ -295,7 +295,7 @@ func (k groupClient) addPartitions(ctx context.Context, g *describedGroup) error
 	}
 	ends, err := k.admin.ListEndOffsets(ctx, topics...)
 	if err != nil {
-		return fmt.Errorf("asking for the end offsets: %w", err)
+		return fmt.Errorf("listing end offsets: %w", err)
 	}
 	for _, topic := range topics {
 		for _, p := range at[topic] {

@@ -15,9 +15,10 @@ import (
 func (s *session) groupExplainCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "explain GROUP",
-		Short: "Say why a group is in the state that it is in: what it waits for, and why it rebalanced the last times",
-		Long: "Say what a group waits for, and when and why it rebalanced the last times: who joined, left, timed out, or which topics changed.\n" +
-			"The coordinator keeps this in memory: after it moves to another broker, it knows what happened since.",
+		Short: "Show what a group is waiting for, and why it rebalanced",
+		Long: "Show what a group is waiting for, and the time and cause of its recent rebalances: members that joined, left or timed " +
+			"out, or topics that changed. The coordinator keeps this history in memory, so it starts over when the coordinator moves " +
+			"to another broker.",
 		Example: "  millrace group explain billing",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -27,8 +28,8 @@ func (s *session) groupExplainCommand() *cobra.Command {
 					return err
 				}
 				if g.Told == nil {
-					return &failure{exit: exitRefused, message: "the broker does not tell why groups rebalance",
-						hint: "only Millrace's brokers do; `millrace group describe " + g.Group + "` works with every one"}
+					return &failure{exit: exitRefused, message: "the broker does not report rebalance reasons",
+						hint: "only Millrace brokers do; `millrace group describe " + g.Group + "` works with any broker"}
 				}
 				held := k.holdingBack(ctx, g)
 				if s.json {
@@ -76,14 +77,14 @@ func (k groupClient) holdingBack(ctx context.Context, g *describedGroup) []heldP
 
 // stateWords say what a state means.
 var stateWords = map[string]string{
-	"classic Empty":               "it has no members; its offsets are kept until they expire",
-	"classic PreparingRebalance":  "it waits for its members to join the next generation",
-	"classic CompletingRebalance": "all have joined; it waits for the leader to say who reads what",
-	"classic Stable":              "every member knows what to read",
-	"consumer Empty":              "it has no members; its offsets are kept until they expire",
-	"consumer Assigning":          "something has changed, and who shall read what is not computed yet",
-	"consumer Reconciling":        "who shall read what is known, and partitions are changing hands",
-	"consumer Stable":             "every member has what it shall read",
+	"classic Empty":               "no members; offsets are retained until they expire",
+	"classic PreparingRebalance":  "waiting for the members to join the next generation",
+	"classic CompletingRebalance": "all members have joined; waiting for the leader's assignment",
+	"classic Stable":              "every member has its assignment",
+	"consumer Empty":              "no members; offsets are retained until they expire",
+	"consumer Assigning":          "the group has changed, and the target assignment is not computed yet",
+	"consumer Reconciling":        "members are converging on the target assignment",
+	"consumer Stable":             "every member has its target assignment",
 }
 
 func (s *session) printExplained(g *describedGroup) {
@@ -97,16 +98,16 @@ func (s *session) printExplained(g *describedGroup) {
 		printf(s.out, "in this state since %s (%s)\n", clock(t.StateSince), ago(t.StateSince))
 	}
 	for _, w := range t.Waiting {
-		printf(s.out, "  waits for member %s (client %s at %s): %s\n", w.Member, orDash(w.Client), orDash(w.Host), w.What)
+		printf(s.out, "  waiting for member %s (client %s at %s): %s\n", w.Member, orDash(w.Client), orDash(w.Host), w.What)
 	}
 	if n := t.MoreWaiting; n > 0 {
 		printf(s.out, "  and for %d more\n", n)
 	}
-	since := fmt.Sprintf("since broker %d coordinates it, %s (%s)", g.Coordinator, clock(t.CoordinatedSince), ago(t.CoordinatedSince))
+	since := fmt.Sprintf("since broker %d became the coordinator at %s (%s)", g.Coordinator, clock(t.CoordinatedSince), ago(t.CoordinatedSince))
 	if len(t.Rebalances) == 0 {
 		printf(s.out, "no rebalance %s\n", since)
 	} else {
-		printf(s.out, "the last rebalances, newest first, %s:\n", since)
+		printf(s.out, "recent rebalances, newest first, %s:\n", since)
 	}
 	for _, r := range t.Rebalances {
 		printf(s.out, "  %s  to %d: %s\n", clock(r.At), r.Epoch, r.Reason)
@@ -125,13 +126,13 @@ func (s *session) explainLag(g *describedGroup) {
 	switch {
 	case len(g.Partitions) == 0:
 	case worst == nil:
-		fmt.Fprintln(s.out, "it has committed everything")
+		fmt.Fprintln(s.out, "no consumer lag")
 	default:
 		behind := ""
 		if worst.Seconds >= 0 {
 			behind = ", " + seconds(worst.Seconds) + " old"
 		}
-		printf(s.out, "%s not committed; the oldest is offset %d of %s-%d%s\n", count(int(g.Lag), "record"), max(worst.Committed, worst.Start),
+		printf(s.out, "lag %s; the oldest uncommitted is offset %d of %s-%d%s\n", count(int(g.Lag), "record"), max(worst.Committed, worst.Start),
 			worst.Topic, worst.Partition, behind)
 	}
 }

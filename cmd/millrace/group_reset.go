@@ -18,10 +18,10 @@ func (s *session) groupResetCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "reset-offsets GROUP",
 		SuggestFor: []string{"reset", "seek"},
-		Short:      "Move a group's committed offsets; without --execute only show what would be done",
-		Long: "Move a group's committed offsets: of the topics and partitions that --topic names, or of all that it has committed offsets of.\n" +
-			"Without --execute nothing is changed and what would be committed is shown. The group must have no members, since they would\n" +
-			"neither look nor stop committing. An offset that would lie outside of the partition is moved to its start or end.",
+		Short:      "Reset a group's committed offsets; a dry run without --execute",
+		Long: "Reset a group's committed offsets, for the partitions given by --topic or for all that have a committed offset. Without " +
+			"--execute the command only shows the new offsets. The group must have no active members, because they would ignore and " +
+			"overwrite the reset. An out-of-range offset is clamped to the start or end of the partition.",
 		Example: "  millrace group reset-offsets billing --topic orders --to-earliest\n" +
 			"  millrace group reset-offsets billing --topic orders:0 --shift-by -9 --execute\n" +
 			"  millrace group reset-offsets billing --all-topics --by-duration 2h \\\n" +
@@ -44,17 +44,17 @@ func (s *session) groupResetCommand() *cobra.Command {
 	}
 	f := c.Flags()
 	f.StringArrayVar(&o.topics, "topic", nil, "a `topic`, or topic:0,1,... for some of its partitions; may be repeated")
-	f.BoolVar(&o.allTopics, "all-topics", false, "all topics that the group has committed offsets of")
-	f.Bool("to-earliest", false, "to the first records")
-	f.Bool("to-latest", false, "to the ends")
-	f.Bool("to-current", false, "to what is committed now, or the ends where nothing is")
-	f.StringVar(&o.datetime, "to-datetime", "", "to the first records that are not older than this `time`, 2006-01-02T15:04:05.000, UTC unless it says Z or +01:00")
-	f.StringVar(&o.duration, "by-duration", "", "to the first records that are not older than this long ago, as `P1DT2H30M` or 26h30m")
-	f.Int64Var(&o.offset, "to-offset", 0, "to this offset")
-	f.Int64Var(&o.shift, "shift-by", 0, "by so many offsets from what is committed; negative goes back")
-	f.StringVar(&o.file, "from-file", "", "to what a `file` says: lines of topic,partition,offset or group,topic,partition,offset (-: standard input)")
-	f.BoolVar(&o.execute, "execute", false, "do it")
-	f.BoolVar(&o.dryRun, "dry-run", false, "only show what would be done, which is the default")
+	f.BoolVar(&o.allTopics, "all-topics", false, "all topics with committed offsets in the group")
+	f.Bool("to-earliest", false, "reset to the start offsets")
+	f.Bool("to-latest", false, "reset to the end offsets")
+	f.Bool("to-current", false, "reset to the committed offsets, or to the end where none is committed")
+	f.StringVar(&o.datetime, "to-datetime", "", "reset to the first record at or after this `time`: 2006-01-02T15:04:05.000, UTC unless a zone such as +01:00 follows")
+	f.StringVar(&o.duration, "by-duration", "", "reset to the first record no older than this, such as `P1DT2H30M` or 26h30m")
+	f.Int64Var(&o.offset, "to-offset", 0, "reset to this offset")
+	f.Int64Var(&o.shift, "shift-by", 0, "shift the committed offsets by this amount; negative rewinds")
+	f.StringVar(&o.file, "from-file", "", "reset to the offsets in a `file` with lines of topic,partition,offset or group,topic,partition,offset (-: standard input)")
+	f.BoolVar(&o.execute, "execute", false, "commit the new offsets")
+	f.BoolVar(&o.dryRun, "dry-run", false, "only show the new offsets (the default)")
 	f.BoolVar(&o.export, "export", false, "print the new offsets as lines for --from-file")
 	return c
 }
@@ -108,7 +108,7 @@ func (k groupClient) active(ctx context.Context, name string) (bool, error) {
 func (s *session) planReset(ctx context.Context, k groupClient, o *resetOptions) ([]resetOffset, error) {
 	committed, err := k.admin.FetchOffsets(ctx, o.group)
 	if err != nil {
-		return nil, onGroup{o.group, fmt.Errorf("asking for the committed offsets: %w", err)}
+		return nil, onGroup{o.group, fmt.Errorf("fetching committed offsets: %w", err)}
 	}
 	wanted, err := s.wantedOffsets(o)
 	if err != nil {
@@ -121,16 +121,16 @@ func (s *session) planReset(ctx context.Context, k groupClient, o *resetOptions)
 	topics := sortedKeys(chosen)
 	starts, err := k.admin.ListStartOffsets(ctx, topics...)
 	if err != nil {
-		return nil, fmt.Errorf("asking for the first offsets: %w", err)
+		return nil, fmt.Errorf("listing start offsets: %w", err)
 	}
 	ends, err := k.admin.ListEndOffsets(ctx, topics...)
 	if err != nil {
-		return nil, fmt.Errorf("asking for the end offsets: %w", err)
+		return nil, fmt.Errorf("listing end offsets: %w", err)
 	}
 	var timed kadm.ListedOffsets
 	if at, ok := o.time(); ok {
 		if timed, err = k.admin.ListOffsetsAfterMilli(ctx, at.UnixMilli(), topics...); err != nil {
-			return nil, fmt.Errorf("asking for offsets by time: %w", err)
+			return nil, fmt.Errorf("listing offsets by timestamp: %w", err)
 		}
 	}
 	plan := []resetOffset{}
@@ -185,7 +185,7 @@ func (k groupClient) choose(ctx context.Context, o *resetOptions, committed kadm
 		}
 		if len(chosen) == 0 {
 			return nil, &failure{exit: exitNotFound, message: "group " + o.group + " has no committed offsets",
-				hint: "name the topics with --topic"}
+				hint: "specify the topics with --topic"}
 		}
 		return chosen, nil
 	}
@@ -200,7 +200,7 @@ func (k groupClient) partitions(ctx context.Context, args []string) (map[string]
 	}
 	details, err := k.admin.ListTopicsWithInternal(ctx, sortedKeys(asked)...)
 	if err != nil {
-		return nil, fmt.Errorf("looking for the topics: %w", err)
+		return nil, fmt.Errorf("fetching topic metadata: %w", err)
 	}
 	for _, topic := range sortedKeys(asked) {
 		d, ok := details[topic]
@@ -235,7 +235,7 @@ func (k groupClient) commit(ctx context.Context, group string, plan []resetOffse
 	for _, r := range plan {
 		a, ok := answers.Lookup(r.Topic, r.Partition)
 		if !ok {
-			return onGroup{group, fmt.Errorf("the broker did not say whether the offset of %s-%d is committed", r.Topic, r.Partition)}
+			return onGroup{group, fmt.Errorf("the commit response omits %s-%d", r.Topic, r.Partition)}
 		}
 		if a.Err != nil {
 			return onGroup{group, a.Err}
@@ -258,7 +258,7 @@ func (s *session) printReset(o *resetOptions, plan []resetOffset, active bool) e
 		for _, r := range plan {
 			note := ""
 			if r.Moved {
-				note = "outside of the partition"
+				note = "clamped to the partition's range"
 			}
 			printf(w, "%s\t%d\t%d\t%d\t%s\t%d\t%s\n", r.Topic, r.Partition, r.Start, r.End, offsetOrDash(r.Current), r.New, note)
 		}
@@ -269,9 +269,9 @@ func (s *session) printReset(o *resetOptions, plan []resetOffset, active bool) e
 	switch {
 	case o.execute:
 	case active:
-		s.note("nothing was changed; group %s has members, which must stop before --execute can do it", o.group)
+		s.note("dry run; group %s has active members, which must stop before --execute can succeed", o.group)
 	default:
-		s.note("nothing was changed; --execute does it")
+		s.note("dry run; --execute commits these offsets")
 	}
 	return nil
 }
@@ -281,12 +281,12 @@ func (s *session) groupDeleteOffsetsCommand() *cobra.Command {
 	var topics []string
 	c := &cobra.Command{
 		Use:     "delete-offsets GROUP",
-		Short:   "Delete a group's committed offsets of topics that no member subscribes to",
+		Short:   "Delete a group's committed offsets for topics it no longer subscribes to",
 		Example: "  millrace group delete-offsets billing --topic orders --topic refunds:0,1",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(topics) == 0 {
-				return usageError{errors.New("name topics with --topic"), c.CommandPath()}
+				return usageError{errors.New("specify the topics with --topic"), c.CommandPath()}
 			}
 			if _, err := parseTopics(topics); err != nil {
 				return usageError{err, c.CommandPath()}
@@ -324,7 +324,7 @@ func (s *session) deleteOffsets(ctx context.Context, k groupClient, group string
 			err, ok := answers[topic][partition]
 			switch {
 			case !ok:
-				err = fmt.Errorf("the broker did not say whether the offset of %s-%d is deleted", topic, partition)
+				err = fmt.Errorf("the offset deletion response omits %s-%d", topic, partition)
 			case err == nil:
 				done = append(done, deleted{topic, partition})
 				continue

@@ -39,15 +39,15 @@ func (o *resetOptions) validate() error {
 	var err error
 	switch {
 	case len(o.given) == 0:
-		return errors.New("say where to: one of --" + strings.Join(resetFlags, ", --"))
+		return errors.New("specify the target with one of --" + strings.Join(resetFlags, ", --"))
 	case len(o.given) > 1:
-		return fmt.Errorf("--%s and --%s exclude each other", o.given[0], o.given[1])
+		return fmt.Errorf("--%s and --%s are mutually exclusive", o.given[0], o.given[1])
 	case o.execute && o.dryRun:
-		return errors.New("--execute and --dry-run exclude each other")
+		return errors.New("--execute and --dry-run are mutually exclusive")
 	case o.way() == "from-file" && (o.allTopics || len(o.topics) > 0):
-		return errors.New("--from-file names the topics itself: it excludes --topic and --all-topics")
+		return errors.New("--from-file cannot be combined with --topic or --all-topics")
 	case o.way() != "from-file" && o.allTopics == (len(o.topics) > 0):
-		return errors.New("say what: --topic, which may be repeated, or --all-topics")
+		return errors.New("specify either --topic, which may be repeated, or --all-topics")
 	case o.way() == "to-offset" && o.offset < 0:
 		return fmt.Errorf("--to-offset %d: must not be negative", o.offset)
 	case o.way() == "to-datetime":
@@ -91,8 +91,8 @@ func (r *resetOffset) move(o *resetOptions, wanted map[string]map[int32]int64, t
 		to = wanted[r.Topic][r.Partition]
 	case "shift-by":
 		if r.Current < 0 {
-			return &failure{exit: exitRefused, message: fmt.Sprintf("group %s has no committed offset of %s-%d to shift", o.group, r.Topic, r.Partition),
-				hint: "leave the partition out with --topic, or move it there with --to-offset, --to-earliest or --to-latest"}
+			return &failure{exit: exitRefused, message: fmt.Sprintf("group %s has no committed offset for %s-%d to shift", o.group, r.Topic, r.Partition),
+				hint: "exclude the partition with --topic, or reset it with --to-offset, --to-earliest or --to-latest"}
 		}
 		to = addOffsets(r.Current, o.shift)
 	}
@@ -128,7 +128,7 @@ func parseTopics(args []string) (map[string][]int32, error) {
 			}
 			n, err := strconv.ParseInt(text, 10, 32)
 			if err != nil || n < 0 {
-				return nil, fmt.Errorf("--topic %s: %q is no partition's number", a, text)
+				return nil, fmt.Errorf("--topic %s: %q is not a partition number", a, text)
 			}
 			all[topic] = append(all[topic], int32(n))
 		}
@@ -152,14 +152,14 @@ func parseTime(text string) (time.Time, error) {
 			return t, nil
 		}
 	}
-	return time.Time{}, fmt.Errorf("%q is no time; write it as 2006-01-02T15:04:05.000, with Z or +01:00 behind it unless it is UTC", text)
+	return time.Time{}, fmt.Errorf("%q is not a time; use 2006-01-02T15:04:05.000, followed by a zone such as +01:00 unless it is UTC", text)
 }
 
 var isoDuration = regexp.MustCompile(`^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$`)
 
 // parseDuration reads ISO 8601's durations of days and less, as Kafka's tool does, and Go's.
 func parseDuration(text string) (time.Duration, error) {
-	wrong := fmt.Errorf("%q is no time span; write it as P1DT2H30M or 26h30m", text)
+	wrong := fmt.Errorf("%q is not a duration; use P1DT2H30M or 26h30m", text)
 	if d, err := time.ParseDuration(text); err == nil && d >= 0 {
 		return d, nil
 	}
@@ -196,7 +196,7 @@ func (s *session) wantedOffsets(o *resetOptions) (map[string]map[int32]int64, er
 	wanted, err := parsePlan(string(data), o.group)
 	if err != nil {
 		return nil, &failure{exit: exitUsage, message: "--from-file " + o.file + ": " + err.Error(),
-			hint: "a line is topic,partition,offset or group,topic,partition,offset, as --export writes it"}
+			hint: "each line must be topic,partition,offset or group,topic,partition,offset, as --export writes it"}
 	}
 	return wanted, nil
 }
@@ -231,12 +231,12 @@ func parsePlan(text, group string) (map[string]map[int32]int64, error) {
 			wanted[topic] = map[int32]int64{}
 		}
 		if _, twice := wanted[topic][int32(partition)]; twice {
-			return nil, fmt.Errorf("line %d: %s-%d is there twice", i+1, topic, partition)
+			return nil, fmt.Errorf("line %d: duplicate partition %s-%d", i+1, topic, partition)
 		}
 		wanted[topic][int32(partition)] = offset
 	}
 	if len(wanted) == 0 {
-		return nil, fmt.Errorf("nothing for group %s in %s", group, count(lines, "line"))
+		return nil, fmt.Errorf("no offsets for group %s in %s", group, count(lines, "line"))
 	}
 	return wanted, nil
 }

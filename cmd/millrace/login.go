@@ -36,7 +36,7 @@ func (c *contact) choose() error {
 			read, err := clientconfig.Load(c.clientConfig)
 			if err != nil {
 				return &failure{exit: exitUsage, message: "--client-config: " + err.Error(),
-					hint: "it is a properties file as Kafka's Java clients have it; `millrace secure client NAME` writes one"}
+					hint: "it must be a Kafka client properties file; `millrace secure client NAME` writes one"}
 			}
 			c.login = read
 		}
@@ -66,16 +66,16 @@ func (c *contact) explainLogin(err error) *failure {
 	var code *kerr.Error
 	switch {
 	case errors.As(err, &alert) && alert.Op == "remote error": // as crypto/tls names what the other side complains about
-		f.message = fmt.Sprintf("the broker at %s refuses the TLS connection: %s", at, strings.TrimPrefix(alert.Err.Error(), "tls: "))
-		f.hint = "it may want a certificate of this client's, which is ssl.keystore.location in --client-config"
+		f.message = fmt.Sprintf("the broker at %s rejected the TLS handshake: %s", at, strings.TrimPrefix(alert.Err.Error(), "tls: "))
+		f.hint = "it may require a client certificate (mTLS): set ssl.keystore.location in --client-config"
 	case errors.As(err, &first) || c.login != nil && c.login.TLS != nil && closedEarly(err):
-		f.exit, f.message = exitNoBroker, "the broker at "+at+" closes the connection without an answer"
+		f.exit, f.message = exitNoBroker, "the broker at "+at+" closed the connection without a response"
 		f.hint = c.otherProtocol()
 	case strings.Contains(err.Error(), "unexpected data in oauth response"): // as the client calls a refusal
-		f.message = "the broker does not take the token of this client"
-		f.hint = "it may have expired, or be of another issuer or for another service; the broker's log says more"
+		f.message = "the broker rejected the client's OAuth token"
+		f.hint = "it may have expired, or have the wrong issuer or audience; see the broker's log"
 	case strings.Contains(err.Error(), "invalid large response size"): // four letters of something else, taken for a length
-		f.exit, f.message = exitNoBroker, "what answers at "+at+" speaks something else than Kafka's protocol in plaintext"
+		f.exit, f.message = exitNoBroker, "the server at "+at+" does not speak the Kafka protocol in plaintext"
 		f.hint = c.otherProtocol()
 	case !errors.As(err, &code):
 		return nil
@@ -83,13 +83,13 @@ func (c *contact) explainLogin(err error) *failure {
 		return c.explainRight(err, code)
 	case errors.Is(code, kerr.SaslAuthenticationFailed):
 		f.kafka = code.Message
-		f.message = "the broker does not let " + c.loginName() + " in: " + strings.TrimPrefix(beyondCode(err, code), "Authentication failed: ")
-		f.hint = "see that the name, the password and sasl.mechanism in --client-config are right; `millrace user list` shows who there is"
+		f.message = "authentication failed for " + c.loginName() + ": " + strings.TrimPrefix(beyondCode(err, code), "Authentication failed: ")
+		f.hint = "check the user name, password and sasl.mechanism in --client-config; `millrace user list` shows the users"
 	case errors.Is(code, kerr.UnsupportedSaslMechanism):
-		f.kafka, f.message = code.Message, "the broker does not take logins by "+c.login.Name
-		f.hint = "`millrace secure check HOST:PORT` says which mechanisms it takes"
+		f.kafka, f.message = code.Message, "the broker does not support the SASL mechanism "+c.login.Name
+		f.hint = "`millrace secure check HOST:PORT` lists the supported mechanisms"
 	case errors.Is(code, kerr.IllegalSaslState):
-		f.kafka, f.message = code.Message, "the broker at "+at+" asks nobody to log in at that port"
+		f.kafka, f.message = code.Message, "the listener at "+at+" does not use SASL authentication"
 		f.hint = c.otherProtocol()
 	default:
 		return nil
@@ -123,8 +123,8 @@ func (c *contact) explainRight(err error, code *kerr.Error) *failure {
 	if c.login != nil && c.login.User != "" {
 		who = argument(c.login.User, who)
 	}
-	return &failure{exit: exitRefused, kafka: code.Message, message: c.loginName() + " has no right to do this with " + on,
-		hint: "`millrace acl list " + who + "` shows the rights there are, and `millrace acl allow` gives some, to whom may use them"}
+	return &failure{exit: exitRefused, kafka: code.Message, message: c.loginName() + " is not authorized for this operation on " + on,
+		hint: "`millrace acl list " + who + "` shows the ACLs; an administrator can add some with `millrace acl allow`"}
 }
 
 // beyondCode is what a broker said beside the error code.
@@ -146,9 +146,9 @@ func (c *contact) loginName() string {
 // otherProtocol is the advice of somebody whose protocol may not be the port'c.
 func (c *contact) otherProtocol() string {
 	if c.login == nil || c.clientConfig == "" {
-		return "it may want TLS or a login: say how with --client-config FILE"
+		return "it may require TLS or SASL: configure them with --client-config FILE"
 	}
-	return "it may speak another protocol than " + c.login.Protocol + ", which is security.protocol in " + c.clientConfig
+	return "it may not use " + c.login.Protocol + ", the security.protocol in " + c.clientConfig
 }
 
 // explainCertificate words why a client does not believe a broker; nil when that is not it.
@@ -160,19 +160,19 @@ func explainCertificate(at string, err error) *failure {
 	var header tls.RecordHeaderError
 	switch {
 	case errors.As(err, &unknown):
-		f.message = "the certificate of the broker at " + at + " is signed by nobody whom this client trusts"
-		f.hint = "name the certificate of its authority as ssl.truststore.location in --client-config"
+		f.message = "the certificate of the broker at " + at + " is not signed by a trusted CA"
+		f.hint = "set ssl.truststore.location in --client-config to the CA certificate"
 	case errors.As(err, &name):
 		f.message = fmt.Sprintf("the certificate of the broker at %s is for %s, not for %s", at, cmp.Or(strings.Join(hostsOf(name.Certificate), ", "), "no host"), name.Host)
-		f.hint = "connect by one of those names, or give the broker a certificate with this one"
+		f.hint = "connect by one of those names, or reissue the certificate with this one"
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		f.message = fmt.Sprintf("the certificate of the broker at %s holds from %s to %s only", at, dayOf(invalid.Cert.NotBefore), dayOf(invalid.Cert.NotAfter))
-		f.hint = "`millrace secure renew` makes another one, or this machine's clock is wrong"
+		f.message = fmt.Sprintf("the certificate of the broker at %s is valid only from %s to %s", at, dayOf(invalid.Cert.NotBefore), dayOf(invalid.Cert.NotAfter))
+		f.hint = "renew it with `millrace secure renew`, or check this machine's clock"
 	case errors.As(err, &invalid):
 		f.message = "the certificate of the broker at " + at + " is not valid: " + invalid.Error()
 	case errors.As(err, &header):
-		f.exit, f.message = exitNoBroker, "what answers at "+at+" speaks no TLS"
-		f.hint = "security.protocol in --client-config may be another one than the port's"
+		f.exit, f.message = exitNoBroker, "the server at "+at+" does not use TLS"
+		f.hint = "security.protocol in --client-config may not match the listener"
 	default:
 		return nil
 	}

@@ -18,7 +18,7 @@ import (
 // and does nothing else. cmd/dev/dist builds it; the released binary holds none of it.
 func init() {
 	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "give the directory for manual pages and completions")
+		fmt.Fprintln(os.Stderr, "specify the output directory for man pages and completions")
 		os.Exit(exitUsage)
 	}
 	if err := writeManual(os.Args[1]); err != nil {

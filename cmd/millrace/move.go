@@ -25,14 +25,16 @@ func (s moveCommands) family() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "move",
 		SuggestFor: []string{"reassign", "reassign-partitions", "moves"},
-		Short:      "Move partitions to other brokers while they serve",
-		Long: "Move partitions to other brokers, give them more or fewer replicas, or another preferred leader, while they serve.\n\n" +
-			"Moves go on by themselves, whatever becomes of the command that began them. Plans are files of kafka-reassign-partitions.sh.",
+		Short:      "Reassign partitions to other brokers",
+		Long: "Reassign partitions online: move replicas to other brokers, change the replication factor, or change the preferred " +
+			"leader.\n\n" +
+			"Reassignments continue after the command exits. Plans use the file format of kafka-reassign-partitions.sh. See " +
+			"docs/reassignment.md.",
 	}
 	family(c)
 	for _, sub := range []*cobra.Command{s.plan(), s.start(), s.list(), s.explain(), s.cancel(), s.throttled()} {
 		s.clientFlags(sub)
-		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for the brokers' answers")
+		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
 		c.AddCommand(sub)
 	}
 	return c
@@ -50,7 +52,7 @@ func (p place) String() string { return fmt.Sprintf("%s-%d", p.topic, p.partitio
 func cannotMove(err error) error {
 	var code *kerr.Error
 	if strings.Contains(err.Error(), "too old") || errors.As(err, &code) && errors.Is(code, kerr.UnsupportedVersion) {
-		return &failure{exit: exitRefused, message: "these brokers do not move partitions yet",
+		return &failure{exit: exitRefused, message: "the cluster does not support partition reassignment yet",
 			hint: "once every broker runs this release, finish the upgrade with `" + level.Finish + "`"}
 	}
 	return err
@@ -80,7 +82,7 @@ func (s moveCommands) list() *cobra.Command {
 	return &cobra.Command{
 		Use:        "list [TOPIC[:PARTITION,...]...]",
 		SuggestFor: []string{"ls", "status", "describe"},
-		Short:      "List the moves that are under way: from where to where, since when, why, and what they wait for",
+		Short:      "List reassignments in progress, with their state and reason",
 		Example:    "  millrace move list\n  millrace move list orders",
 		RunE: func(c *cobra.Command, args []string) error {
 			if _, err := parseTopics(args); err != nil {
@@ -96,7 +98,7 @@ func (s moveCommands) list() *cobra.Command {
 					return s.printJSON(map[string]any{"moves": moves})
 				}
 				if len(moves) == 0 {
-					s.note("nothing moves")
+					s.note("no reassignments in progress")
 					return nil
 				}
 				w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
@@ -117,13 +119,13 @@ func moveState(m *listedMove) string {
 	case len(m.Missed)+len(m.Down) > 0:
 		missed := slices.Concat(m.Missed, m.Down)
 		slices.Sort(missed)
-		return "waits for " + brokerWords(slices.Compact(missed))
+		return "waiting for " + brokerWords(slices.Compact(missed))
 	case m.Decided:
-		return "moved; " + byteWords(m.Left) + " left"
+		return "switched; " + byteWords(m.Left) + " left"
 	case m.Left > 0:
 		return byteWords(m.Left) + " left"
 	}
-	return "under way"
+	return "in progress"
 }
 
 // brokerWords names brokers in a sentence.
@@ -159,14 +161,14 @@ func (s moveCommands) cancel() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "cancel [TOPIC[:PARTITION,...]...]",
 		SuggestFor: []string{"stop", "abort"},
-		Short:      "Cancel moves: the partitions stay where they are",
-		Long: "Cancel moves: the partitions stay where they are, and what was copied is deleted. A partition that lives on its new brokers\n" +
-			"already is not moved back by this; start another move for that.",
+		Short:      "Cancel reassignments and keep the current replicas",
+		Long: "Cancel reassignments: the partitions keep their current replicas, and partial copies are deleted. A partition that has " +
+			"already switched to its new replicas is not moved back; start another reassignment for that.",
 		Example: "  millrace move cancel orders:0,1\n  millrace move cancel --all",
 		RunE: func(c *cobra.Command, args []string) error {
 			_, err := parseTopics(args)
 			if err == nil && all == (len(args) > 0) {
-				err = errors.New("which? name topics, or give --all")
+				err = errors.New("specify either topics or --all")
 			}
 			if err != nil {
 				return usageError{err, c.CommandPath()}
@@ -174,8 +176,8 @@ func (s moveCommands) cancel() *cobra.Command {
 			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error { return s.cancelMoves(ctx, k, args, dry) })
 		},
 	}
-	c.Flags().BoolVar(&all, "all", false, "cancel all that are under way")
-	c.Flags().BoolVar(&dry, "dry-run", false, "only say which would be cancelled")
+	c.Flags().BoolVar(&all, "all", false, "cancel all reassignments in progress")
+	c.Flags().BoolVar(&dry, "dry-run", false, "only show which reassignments would be cancelled")
 	return c
 }
 
@@ -186,8 +188,8 @@ func (s moveCommands) cancelMoves(ctx context.Context, k groupClient, args []str
 	}
 	moves = slices.DeleteFunc(moves, func(m listedMove) bool { return m.Decided })
 	if len(moves) == 0 {
-		return &failure{exit: exitRefused, kafka: kerr.NoReassignmentInProgress.Message, message: "there is no move that could be cancelled",
-			hint: "see `millrace move list`; a partition that lives on its new brokers already takes another move to go back"}
+		return &failure{exit: exitRefused, kafka: kerr.NoReassignmentInProgress.Message, message: "no reassignment can be cancelled",
+			hint: "see `millrace move list`; a partition that has switched to its new replicas needs another reassignment to move back"}
 	}
 	wanted := map[place][]int32{}
 	for _, m := range moves {
@@ -228,10 +230,10 @@ func (k groupClient) reassign(ctx context.Context, wanted map[place][]int32, rea
 	}
 	a, err := q.RequestWith(ctx, k.client)
 	if err != nil {
-		return nil, cannotMove(fmt.Errorf("asking for moves: %w", err))
+		return nil, cannotMove(fmt.Errorf("requesting reassignments: %w", err))
 	}
 	if err := kerr.ErrorForCode(a.ErrorCode); err != nil {
-		return nil, fmt.Errorf("asking for moves: %w", err)
+		return nil, fmt.Errorf("requesting reassignments: %w", err)
 	}
 	refused := map[place]error{}
 	for _, t := range a.Topics {
@@ -276,7 +278,7 @@ func firstRefusal(refused map[place]error) error {
 		f.message = fmt.Sprintf("%s: %s", first, strings.TrimSuffix(on.detail, "."))
 	}
 	if more := len(refused) - 1; more > 0 {
-		f.message += fmt.Sprintf("; and %s more refused", count(more, "partition"))
+		f.message += fmt.Sprintf("; and %s more rejected", count(more, "partition"))
 	}
 	return f
 }

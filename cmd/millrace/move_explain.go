@@ -17,13 +17,13 @@ import (
 func (s moveCommands) explain() *cobra.Command {
 	return &cobra.Command{
 		Use:     "explain TOPIC PARTITION",
-		Short:   "Say what happens to a partition: where it is, where it goes, why, and what that waits for",
+		Short:   "Explain a partition's placement and the state of its reassignment",
 		Example: "  millrace move explain orders 0",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			index, err := strconv.ParseInt(args[1], 10, 32)
 			if err != nil || index < 0 {
-				return usageError{fmt.Errorf("%q is not the number of a partition", args[1]), c.CommandPath()}
+				return usageError{fmt.Errorf("%q is not a partition number", args[1]), c.CommandPath()}
 			}
 			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error { return s.explainMove(ctx, k, args[0], int32(index)) })
 		},
@@ -33,7 +33,7 @@ func (s moveCommands) explain() *cobra.Command {
 func (s moveCommands) explainMove(ctx context.Context, k groupClient, topic string, partition int32) error {
 	details, err := k.admin.ListTopicsWithInternal(ctx, topic)
 	if err != nil {
-		return fmt.Errorf("looking for the topic: %w", err)
+		return fmt.Errorf("fetching topic metadata: %w", err)
 	}
 	d := details[topic]
 	if d.Err != nil {
@@ -54,7 +54,7 @@ func (s moveCommands) explainMove(ctx context.Context, k groupClient, topic stri
 	}
 	where := fmt.Sprintf("%s is on %s", place{topic, partition}, brokerWords(p.Replicas))
 	if p.Leader >= 0 {
-		where += fmt.Sprintf("; broker %d leads it", p.Leader)
+		where += fmt.Sprintf("; broker %d is the leader", p.Leader)
 	}
 	text := append([]string{where}, explainedMove(move)...)
 	if move == nil {
@@ -94,9 +94,10 @@ func lostMoveWords(missing bool, have []int32, end int64) []string {
 	switch {
 	case len(have) > 0:
 		slices.Sort(have)
-		return []string{fmt.Sprintf("the metadata was recovered without a move of it: its records, at least those up to offset %d, are on %s; it goes on when most of its replicas there are up", end, brokerWords(have))}
+		return []string{fmt.Sprintf("the recovered metadata lacks a reassignment of this partition: its records, at least those up to offset %d, are on %s; "+
+			"it resumes when a majority of those replicas is up", end, brokerWords(have))}
 	case missing:
-		return []string{"the metadata was recovered since, and may lack a move of it, or that it was deleted: start the brokers that are missing, or delete the topic"}
+		return []string{"the metadata was recovered, and may lack a reassignment or deletion of this partition: start the missing brokers, or delete the topic"}
 	}
 	return nil
 }
@@ -108,15 +109,15 @@ func lastMove(ctx context.Context, client *kgo.Client, topic string, partition i
 		return nil
 	}
 	r := told.Reasons[0]
-	return []string{fmt.Sprintf("it moved from %s %s: %s", brokerWords(r.Moved.Was), ago(r.Begun), r.Reason)}
+	return []string{fmt.Sprintf("reassigned from %s %s: %s", brokerWords(r.Moved.Was), ago(r.Begun), r.Reason)}
 }
 
 // explainedMove says in sentences what a move does and what it waits for.
 func explainedMove(m *listedMove) []string {
 	if m == nil {
-		return []string{"it does not move"}
+		return []string{"no reassignment in progress"}
 	}
-	to := "it goes to " + brokerWords(m.To)
+	to := "being reassigned to " + brokerWords(m.To)
 	if m.Begun > 0 {
 		to += fmt.Sprintf(" since %s UTC (%s)", clock(m.Begun), ago(m.Begun))
 	}
@@ -127,27 +128,27 @@ func explainedMove(m *listedMove) []string {
 	added := slices.DeleteFunc(slices.Clone(m.To), func(b int32) bool { return slices.Contains(m.From, b) })
 	left := slices.DeleteFunc(slices.Clone(m.From), func(b int32) bool { return slices.Contains(m.To, b) })
 	if len(added) > 0 {
-		text = append(text, brokerWords(added)+" "+map[bool]string{true: "gets a copy", false: "get copies"}[len(added) == 1])
+		text = append(text, brokerWords(added)+" "+map[bool]string{true: "gets a replica", false: "get replicas"}[len(added) == 1])
 	}
 	if len(left) > 0 {
-		text = append(text, brokerWords(left)+" "+map[bool]string{true: "deletes its copy", false: "delete theirs"}[len(left) == 1]+" in the end")
+		text = append(text, brokerWords(left)+" "+map[bool]string{true: "deletes its replica", false: "delete their replicas"}[len(left) == 1]+" on completion")
 	}
 	if len(added)+len(left) == 0 {
-		text = append(text, fmt.Sprintf("the same brokers keep it, and broker %d is to lead it: nothing is copied", m.To[0]))
+		text = append(text, fmt.Sprintf("the replicas stay, and broker %d becomes the preferred leader: no data is copied", m.To[0]))
 	}
 	if m.Decided {
-		text = append(text, "clients use it at its new place already; the old copies stay until the new ones are complete")
+		text = append(text, "clients already use the new replicas; the old ones stay until the new ones are complete")
 	} else {
-		text = append(text, "clients use it at its old place until the new one has every record; `millrace move cancel` leaves it there")
+		text = append(text, "clients use the old replicas until the new ones have caught up; `millrace move cancel` keeps the old ones")
 	}
 	if m.Left > 0 {
 		text = append(text, fmt.Sprintf("%s of %s are left to copy", byteWords(m.Left), byteWords(m.Size)))
 	}
 	if len(m.Missed) > 0 {
-		text = append(text, fmt.Sprintf("nobody can lead it at its old place, which takes more than half of %s: start %s", brokerWords(m.From), brokerWords(m.Missed)))
+		text = append(text, fmt.Sprintf("the old replicas have no leader, which requires a majority of %s: start %s", brokerWords(m.From), brokerWords(m.Missed)))
 	}
 	if len(m.Down) > 0 {
-		text = append(text, fmt.Sprintf("it waits for %s, which cannot be reached: start it, or move the partition elsewhere", brokerWords(m.Down)))
+		text = append(text, fmt.Sprintf("waiting for unreachable %s: start what is down, or reassign the partition elsewhere", brokerWords(m.Down)))
 	}
 	return text
 }

@@ -45,22 +45,22 @@ type planOptions struct {
 
 func (o *planOptions) flags(c *cobra.Command) {
 	f := c.Flags()
-	f.Int32SliceVar(&o.to, "to", nil, "`BROKERS` that shall have the partitions, such as 1,2,3 (default all)")
-	f.IntVar(&o.copies, "replication-factor", 0, "copies that each partition shall have (default as many as it has)")
-	f.BoolVar(&o.exactly, "exactly", false, "the brokers of --to have a copy of each partition, and the first is its preferred leader")
+	f.Int32SliceVar(&o.to, "to", nil, "target `BROKERS`, such as 1,2,3 (default all)")
+	f.IntVar(&o.copies, "replication-factor", 0, "replicas per partition (default unchanged)")
+	f.BoolVar(&o.exactly, "exactly", false, "use --to as the exact replica list of every partition; the first is the preferred leader")
 }
 
 func (o *planOptions) check() error {
 	sorted := slices.Sorted(slices.Values(o.to))
 	switch {
 	case len(slices.Compact(sorted)) != len(o.to):
-		return errors.New("--to names a broker twice")
+		return errors.New("--to lists a broker twice")
 	case o.copies < 0:
-		return fmt.Errorf("--replication-factor %d: a partition has at least one copy", o.copies)
+		return fmt.Errorf("--replication-factor %d: must be at least 1", o.copies)
 	case len(o.to) > 0 && o.copies > len(o.to):
-		return fmt.Errorf("%d copies need as many brokers, and --to names %d", o.copies, len(o.to))
+		return fmt.Errorf("replication factor %d needs as many brokers, but --to lists %d", o.copies, len(o.to))
 	case o.exactly && (len(o.to) == 0 || o.copies > 0):
-		return errors.New("--exactly needs --to, and no --replication-factor")
+		return errors.New("--exactly requires --to, and cannot be combined with --replication-factor")
 	}
 	return nil
 }
@@ -70,9 +70,10 @@ func (s moveCommands) plan() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "plan TOPIC[:PARTITION,...]...",
 		SuggestFor: []string{"generate"},
-		Short:      "Show what would move so that topics are spread over brokers, without moving anything",
-		Long: "Show what would move so that topics are spread evenly over brokers and racks. Replicas that are well where they are stay.\n\n" +
-			"With --json the plan is a file for `millrace move start --file`, and for kafka-reassign-partitions.sh.",
+		Short:      "Generate a reassignment plan that spreads topics over brokers",
+		Long: "Generate a plan that spreads topics evenly over brokers and racks, without executing it. Well-placed replicas stay " +
+			"where they are.\n\n" +
+			"With --json the output is a plan file for `millrace move start --file` and for kafka-reassign-partitions.sh.",
 		Example: "  millrace move plan orders\n  millrace move plan orders payments --to 1,2,4 --json > plan.json",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -92,10 +93,10 @@ func (s moveCommands) plan() *cobra.Command {
 					return err
 				}
 				if plan.lacks != "" {
-					fmt.Fprintln(s.out, "this cannot be done: "+plan.lacks)
+					fmt.Fprintln(s.out, "the plan is not feasible: "+plan.lacks)
 					return nil
 				}
-				fmt.Fprintln(s.out, "nothing was moved; `millrace move start` does it with the same arguments")
+				fmt.Fprintln(s.out, "nothing was reassigned; run `millrace move start` with the same arguments to execute the plan")
 				return nil
 			})
 		},
@@ -116,7 +117,7 @@ func (k groupClient) plan(ctx context.Context, args []string, o *planOptions) (*
 	}
 	for _, id := range o.to {
 		if !slices.ContainsFunc(now.brokers, func(b planBroker) bool { return b.id == id }) {
-			return nil, &failure{exit: exitRefused, message: fmt.Sprintf("there is no broker %d", id), hint: "see `millrace cluster describe`"}
+			return nil, &failure{exit: exitRefused, message: fmt.Sprintf("broker %d does not exist", id), hint: "see `millrace cluster describe`"}
 		}
 	}
 	then := map[place][]int32{}
@@ -149,7 +150,7 @@ func (a *assignments) changes(then map[place][]int32) *movePlan {
 	}
 	for _, b := range a.brokers {
 		if free, known := a.free[b.id]; known && gets[b.id] > free && plan.lacks == "" {
-			plan.lacks = fmt.Sprintf("broker %d would get %s and has room for %s", b.id, byteWords(gets[b.id]), byteWords(free))
+			plan.lacks = fmt.Sprintf("broker %d would receive %s but has %s free", b.id, byteWords(gets[b.id]), byteWords(free))
 		}
 	}
 	return plan
@@ -158,7 +159,7 @@ func (a *assignments) changes(then map[place][]int32) *movePlan {
 // printPlan shows what changes, and what it costs.
 func (s moveCommands) printPlan(plan *movePlan) error {
 	if len(plan.Partitions) == 0 {
-		fmt.Fprintln(s.out, "everything is where it shall be")
+		fmt.Fprintln(s.out, "no reassignment is needed")
 		return nil
 	}
 	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
@@ -177,7 +178,7 @@ func (s moveCommands) printPlan(plan *movePlan) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	printf(s.out, "%s to change, %d of them with copies to make, %s in all\n", count(len(plan.Partitions), "partition"), copied, byteWords(total))
+	printf(s.out, "%s to reassign, %d with data to copy, %s in total\n", count(len(plan.Partitions), "partition"), copied, byteWords(total))
 	return nil
 }
 
@@ -215,11 +216,11 @@ func (s moveCommands) readPlan(name string) (*movePlan, error) {
 		m := &plan.Partitions[i]
 		switch {
 		case m.Topic == "" || m.Partition < 0:
-			return nil, wrong("partition %d of the list has no topic or a negative number", i+1)
+			return nil, wrong("entry %d has no topic or a negative partition number", i+1)
 		case len(m.Replicas) == 0:
 			return nil, wrong("%s has no replicas", m.place())
 		case seen[m.place()]:
-			return nil, wrong("%s is there twice", m.place())
+			return nil, wrong("%s is listed twice", m.place())
 		}
 		seen[m.place()] = true
 	}
@@ -263,8 +264,8 @@ func spread(now map[place][]int32, brokers []planBroker, to []int32, copies int)
 		for want := cmp.Or(copies, len(now[p])); len(then[p]) < want; {
 			b, ok := s.best(then[p])
 			if !ok {
-				return nil, &failure{exit: exitRefused, message: fmt.Sprintf("%s shall have %d copies, and there are too few brokers for that", p, want),
-					hint: "name more with --to, or ask for fewer copies with --replication-factor"}
+				return nil, &failure{exit: exitRefused, message: fmt.Sprintf("too few brokers for %s to have %d replicas", p, want),
+					hint: "add brokers to --to, or lower --replication-factor"}
 			}
 			then[p] = append(then[p], b)
 			s.replicas[b]++

@@ -27,9 +27,9 @@ func (s moveCommands) start() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "start [TOPIC[:PARTITION,...]...]",
 		SuggestFor: []string{"execute", "run"},
-		Short:      "Move partitions: as `move plan` shows, to the brokers that you name, or by a plan from a file",
-		Long: "Move partitions, as `millrace move plan` shows with the same arguments, or by a plan from a file. Moves go on by themselves\n" +
-			"when this command has ended; --wait stays until they are done. Partitions that move already go to the new place instead.",
+		Short:      "Start reassignments, from a generated plan or a plan file",
+		Long: "Start the reassignments that `millrace move plan` shows for the same arguments, or those in a plan file. They continue " +
+			"after the command exits; --wait waits for them to complete. A partition that is already being reassigned gets the new target.",
 		Example: "  millrace move start orders --wait\n  millrace move start orders:0 --to 3,1,2 --exactly\n  millrace move start --file plan.json --throttle 50MB",
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := o.check(args); err != nil {
@@ -40,11 +40,11 @@ func (s moveCommands) start() *cobra.Command {
 	}
 	o.flags(c)
 	f := c.Flags()
-	f.StringVar(&o.file, "file", "", "plan, as a `FILE` of kafka-reassign-partitions.sh; - is the input")
-	f.StringVar(&o.reason, "reason", "", "why, for those who list the moves")
-	f.StringVar(&o.throttle, "throttle", "", "bytes a second that each broker copies at most, such as 50MB")
-	f.BoolVar(&o.dry, "dry-run", false, "only show what would move")
-	f.BoolVar(&o.wait, "wait", false, "wait until everything has moved")
+	f.StringVar(&o.file, "file", "", "plan `FILE` in the format of kafka-reassign-partitions.sh; - is standard input")
+	f.StringVar(&o.reason, "reason", "", "reason to record, shown by move list")
+	f.StringVar(&o.throttle, "throttle", "", "limit each broker's copy rate, in bytes per second, such as 50MB")
+	f.BoolVar(&o.dry, "dry-run", false, "only show the plan")
+	f.BoolVar(&o.wait, "wait", false, "wait until the reassignments complete")
 	return c
 }
 
@@ -57,9 +57,9 @@ func (o *moveOptions) check(args []string) error {
 	case wrong != nil:
 		return fmt.Errorf("--throttle: %w", wrong)
 	case o.file == "" && len(args) == 0:
-		return errors.New("move what? name topics, or give a plan with --file")
+		return errors.New("specify topics, or a plan with --file")
 	case o.file != "" && (len(args) > 0 || len(o.to) > 0 || o.copies > 0 || o.exactly):
-		return errors.New("--file says what moves: name no topics and brokers beside it")
+		return errors.New("--file cannot be combined with topics or placement flags")
 	}
 	return o.planOptions.check()
 }
@@ -128,7 +128,7 @@ func (s moveCommands) beginMoves(ctx context.Context, k groupClient, o *moveOpti
 		}
 		started = &startedMoves{Moves: plan.Partitions, DryRun: o.dry}
 		if plan.lacks != "" {
-			return &failure{exit: exitRefused, message: plan.lacks, hint: "name other brokers with --to, or free space there first; nothing was moved"}
+			return &failure{exit: exitRefused, message: plan.lacks, hint: "choose other brokers with --to, or free disk space first; nothing was reassigned"}
 		}
 		if o.dry || len(plan.Partitions) == 0 {
 			return nil
@@ -186,13 +186,13 @@ func (s moveCommands) printStarted(started *startedMoves, o *moveOptions) {
 	switch n := count(len(started.Moves), "partition"); {
 	case len(started.Moves) == 0:
 	case o.dry:
-		fmt.Fprintln(s.out, "nothing was moved: --dry-run")
+		fmt.Fprintln(s.out, "dry run; nothing was reassigned")
 	case started.Done:
-		fmt.Fprintf(s.out, "%s moved\n", n)
+		fmt.Fprintf(s.out, "%s reassigned\n", n)
 	default:
-		fmt.Fprintf(s.out, "%s on the way; `millrace move list` shows how far\n", n)
+		fmt.Fprintf(s.out, "reassigning %s; `millrace move list` shows the progress\n", n)
 		if o.throttle != "" {
-			fmt.Fprintln(s.out, "afterwards `millrace move throttle off` takes the bound away")
+			fmt.Fprintln(s.out, "afterwards, remove the throttle with `millrace move throttle off`")
 		}
 	}
 }
@@ -219,8 +219,8 @@ func (s moveCommands) awaitMoves(ctx context.Context, k groupClient, moves []pla
 		done.Store(int64(len(moves) - left))
 		switch {
 		case ctx.Err() != nil:
-			return &failure{exit: exitInterrupted, message: "interrupted; the moves go on",
-				hint: "`millrace move list` shows how far they are, and `millrace move cancel` ends them"}
+			return &failure{exit: exitInterrupted, message: "interrupted; the reassignments continue",
+				hint: "`millrace move list` shows their progress, and `millrace move cancel` cancels them"}
 		case err != nil:
 			return err
 		case left == 0:
@@ -237,7 +237,7 @@ func (s moveCommands) awaitMoves(ctx context.Context, k groupClient, moves []pla
 func (k groupClient) checkMoved(ctx context.Context, moves []plannedMove) error {
 	details, err := k.admin.ListTopicsWithInternal(ctx, topicsOf(moves)...)
 	if err != nil {
-		return fmt.Errorf("asking where partitions are: %w", err)
+		return fmt.Errorf("fetching replica assignments: %w", err)
 	}
 	var elsewhere []string
 	for _, m := range moves {
@@ -249,6 +249,6 @@ func (k groupClient) checkMoved(ctx context.Context, moves []plannedMove) error 
 		return nil
 	}
 	shown := strings.Join(elsewhere[:min(len(elsewhere), 5)], ", ")
-	return &failure{exit: exitRefused, message: fmt.Sprintf("%s not where it shall be: %s", count(len(elsewhere), "partition"), shown),
-		hint: "somebody has cancelled the move, or moved it elsewhere, meanwhile; see `millrace topic describe`"}
+	return &failure{exit: exitRefused, message: fmt.Sprintf("%s not on the target replicas: %s", count(len(elsewhere), "partition"), shown),
+		hint: "the reassignment was cancelled or replaced in the meantime; see `millrace topic describe`"}
 }

@@ -14,9 +14,10 @@ import (
 func (s moveCommands) throttled() *cobra.Command {
 	return &cobra.Command{
 		Use:   "throttle RATE|off [TOPIC...]",
-		Short: "Bound how many bytes a second each broker copies for moves",
-		Long: "Bound how many bytes a second each broker copies for moves, of the TOPICs or of all that move now. It holds for copies that are\n" +
-			"being made, too. What clients write meanwhile is not bounded, so that every move ends.",
+		Short: "Limit the rate at which brokers copy data for reassignments",
+		Long: "Limit how many bytes per second each broker copies for reassignments of the given topics, or of all topics now being " +
+			"reassigned. The throttle also applies to copies in progress. Records produced in the meantime are not throttled, so " +
+			"every reassignment completes.",
 		Example: "  millrace move throttle 20MB\n  millrace move throttle off",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -33,7 +34,7 @@ func (s moveCommands) throttled() *cobra.Command {
 }
 
 func (s moveCommands) setThrottle(ctx context.Context, k groupClient, rate int64, topics []string) (err error) {
-	done := "no move is bounded any more"
+	done := "reassignment throttle removed"
 	if rate == 0 {
 		if len(topics) == 0 {
 			if topics, err = k.throttledTopics(ctx); err != nil {
@@ -51,11 +52,11 @@ func (s moveCommands) setThrottle(ctx context.Context, k groupClient, rate int64
 				topics = append(topics, m.Topic)
 			}
 			if len(topics) == 0 {
-				return &failure{exit: exitRefused, message: "nothing moves", hint: "name the topics, or use `millrace move start --throttle`"}
+				return &failure{exit: exitRefused, message: "no reassignments in progress", hint: "specify the topics, or use `millrace move start --throttle`"}
 			}
 		}
 		err = k.throttle(ctx, rate, topics)
-		done = "each broker copies at most " + byteWords(rate) + " a second for moves"
+		done = "reassignments are throttled to " + byteWords(rate) + " per second on each broker"
 	}
 	if err != nil {
 		return err
@@ -89,11 +90,11 @@ func (k groupClient) alterThrottle(ctx context.Context, brokers, each kadm.Alter
 		answers = append(answers, more...)
 	}
 	if err != nil {
-		return fmt.Errorf("bounding moves: %w", err)
+		return fmt.Errorf("changing the reassignment throttle: %w", err)
 	}
 	for _, a := range answers {
 		if a.Err != nil {
-			return fmt.Errorf("bounding moves: %w", a.Err)
+			return fmt.Errorf("changing the reassignment throttle: %w", a.Err)
 		}
 	}
 	return nil
@@ -107,7 +108,7 @@ func (k groupClient) throttledTopics(ctx context.Context) ([]string, error) {
 	}
 	configs, err := k.admin.DescribeTopicConfigs(ctx, details.Names()...)
 	if err != nil {
-		return nil, fmt.Errorf("looking for topics that are bounded: %w", err)
+		return nil, fmt.Errorf("finding throttled topics: %w", err)
 	}
 	var topics []string
 	for _, r := range configs {

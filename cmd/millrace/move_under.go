@@ -50,11 +50,11 @@ func (k groupClient) toldMoves(ctx context.Context, of requestor) ([]node.ToldMo
 	q.UnknownTags.Set(node.TellTag, []byte{1}) // true
 	answer, err := of.Request(ctx, q)
 	if err != nil {
-		return nil, fmt.Errorf("asking for moves: %w", err)
+		return nil, fmt.Errorf("requesting reassignments: %w", err)
 	}
 	a := answer.(*kmsg.ListPartitionReassignmentsResponse)
 	if err := kerr.ErrorForCode(a.ErrorCode); err != nil {
-		return nil, fmt.Errorf("asking for moves: %w", err)
+		return nil, fmt.Errorf("requesting reassignments: %w", err)
 	}
 	moves, told := []node.ToldMove{}, false
 	a.UnknownTags.Each(func(tag uint32, value []byte) {
@@ -128,7 +128,7 @@ type assignments struct {
 func (k groupClient) assigned(ctx context.Context, partitions map[string][]int32) (*assignments, error) {
 	details, err := k.admin.ListTopicsWithInternal(ctx, sortedKeys(partitions)...)
 	if err != nil {
-		return nil, fmt.Errorf("asking where partitions are: %w", err)
+		return nil, fmt.Errorf("fetching replica assignments: %w", err)
 	}
 	d, err := describeCluster(ctx, k.client)
 	if err != nil {

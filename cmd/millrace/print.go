@@ -27,7 +27,7 @@ func (o *printOptions) validate() error {
 		return nil
 	}
 	if !strings.Contains(o.format, "%") {
-		return fmt.Errorf("--format %s: must be text, raw, hex, base64, json, or a line with verbs such as %%k and %%v", o.format)
+		return fmt.Errorf("--format %s: must be text, raw, hex, base64, json, or a template with verbs such as %%k and %%v", o.format)
 	}
 	for i := 0; i < len(o.format); i++ {
 		if o.format[i] != '%' {
@@ -35,7 +35,7 @@ func (o *printOptions) validate() error {
 		}
 		i++
 		if i == len(o.format) || !strings.ContainsRune("tpoTkKvsSh%", rune(o.format[i])) {
-			return fmt.Errorf("--format: %%%s is no verb; there are %%t %%p %%o %%T %%k %%K %%v %%s %%S %%h %%%%", o.format[i:])
+			return fmt.Errorf("--format: unknown verb %%%s; use %%t %%p %%o %%T %%k %%K %%v %%s %%S %%h %%%%", o.format[i:])
 		}
 	}
 	return nil

@@ -46,11 +46,11 @@ func (s *session) produceCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "produce TOPIC [VALUE...]",
 		SuggestFor: []string{"write", "send", "publish", "producer"},
-		Short:      "Write records, from the arguments or one per line of the input",
-		Long: "Write records to a topic: one for each VALUE, or else one for each line of standard input or --file.\n" +
-			"The command ends when all of them are acknowledged, and fails if one is not.\n\n" +
-			"A file is checked before anything is written. It may be in UTF-8 or UTF-16. Lines lose their carriage return when all " +
-			"of them have one; --whole keeps every byte.",
+		Short:      "Write records from the arguments, or one per input line",
+		Long: "Write records to a topic: one per VALUE, or else one per line of standard input or --file. The command exits when all " +
+			"records are acknowledged, and fails if any is not.\n\n" +
+			"A file is validated before anything is written, and may be UTF-8 or UTF-16. Carriage returns are stripped if every line " +
+			"ends in CRLF; --whole keeps every byte.",
 		Example: "  millrace produce orders 'first record'\n" +
 			"  millrace produce orders --key-delimiter : < lines\n" +
 			"  millrace produce orders --compression zstd --header source=import --file lines",
@@ -70,17 +70,17 @@ func (s *session) produceCommand() *cobra.Command {
 	s.clientFlags(c)
 	f := c.Flags()
 	f.StringVar(&o.key, "key", "", "key of every record")
-	f.StringVar(&o.delimiter, "key-delimiter", "", "what ends the key at the start of each record (\\t is a tab)")
+	f.StringVar(&o.delimiter, "key-delimiter", "", "separator between key and value in each record (\\t is a tab)")
 	f.StringArrayVar(&o.headers, "header", nil, "a header of every record, as `name=value`; may be repeated")
-	f.Int32Var(&o.partition, "partition", -1, "partition to write to (-1: chosen by the key, or spread)")
+	f.Int32Var(&o.partition, "partition", -1, "partition to write to (-1: by key hash, or spread evenly)")
 	f.StringVar(&o.compression, "compression", "none", "none, gzip, snappy, lz4 or zstd")
 	f.StringVar(&o.acks, "acks", "all", "all (durable on a majority), 1 (durable on the leader) or 0 (not acknowledged)")
-	f.BoolVar(&o.idempotent, "idempotent", true, "let the broker refuse duplicates that retries would make (with --acks all)")
+	f.BoolVar(&o.idempotent, "idempotent", true, "let the broker deduplicate retries (requires --acks all)")
 	f.StringVar(&o.file, "file", "", "read lines from this file")
-	f.BoolVar(&o.emptyNull, "empty-as-null", false, "write empty values as null, which deletes a key in a compacted topic")
+	f.BoolVar(&o.emptyNull, "empty-as-null", false, "write empty values as null: tombstones in a compacted topic")
 	f.StringVar(&o.format, "format", "text", "text, hex or base64 (keys and values), or json as consume --json prints it")
-	f.Int64Var(&o.timestamp, "timestamp", 0, "timestamp of every record, in milliseconds since 1970 (0: now, or what the JSON says)")
-	f.BoolVar(&o.whole, "whole", false, "take the whole input as one record instead of one for each line")
+	f.Int64Var(&o.timestamp, "timestamp", 0, "timestamp of every record, in Unix milliseconds (0: now, or the one in the JSON)")
+	f.BoolVar(&o.whole, "whole", false, "write the whole input as one record instead of one per line")
 	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "how long a record may wait for its acknowledgement")
 	return c
 }
@@ -102,19 +102,19 @@ func (o *produceOptions) clientOptions(idempotentGiven bool) ([]kgo.Opt, error) 
 		return nil, err
 	}
 	if o.partition < -1 {
-		return nil, fmt.Errorf("--partition %d: partitions are counted from 0", o.partition)
+		return nil, fmt.Errorf("--partition %d: partitions are numbered from 0", o.partition)
 	}
 	if o.timeout <= 0 {
-		return nil, errors.New("--timeout must be more than nothing")
+		return nil, errors.New("--timeout must be positive")
 	}
 	if _, ok := produceFormats[o.format]; !ok && o.format != "" && o.format != "json" {
 		return nil, fmt.Errorf("--format %s: must be text, hex, base64 or json", o.format)
 	}
 	if o.format == "json" && (o.hasKey || o.delimiter != "") {
-		return nil, errors.New("--format json has the keys in it: --key and --key-delimiter exclude it")
+		return nil, errors.New("--format json includes the keys, and cannot be combined with --key or --key-delimiter")
 	}
 	if o.hasKey && o.delimiter != "" {
-		return nil, errors.New("--key and --key-delimiter exclude each other")
+		return nil, errors.New("--key and --key-delimiter are mutually exclusive")
 	}
 	all := o.acks == "all" || o.acks == "-1"
 	if o.idempotent && idempotentGiven && !all {
@@ -301,9 +301,9 @@ func (t *tally) progressText() string {
 	if acknowledged == 0 {
 		return "nothing was written"
 	}
-	text := fmt.Sprintf("go on from line %d: what stands in front of it is written", t.line)
+	text := fmt.Sprintf("resume from line %d: all earlier lines were written", t.line)
 	if behind := acknowledged - (t.line - 1); behind > 0 {
-		text += fmt.Sprintf(", and %s behind it, too", count(behind, "line"))
+		text += fmt.Sprintf(", as well as %s after it", count(behind, "line"))
 	}
 	return text
 }

@@ -55,8 +55,8 @@ func fullDisk(ctx context.Context, c *kgo.Client) error {
 			left = fmt.Sprintf(" (%d MiB are free in %s)", dirs.Dirs[0].UsableBytes>>20, dirs.Dirs[0].Dir)
 		}
 		return &failure{exit: exitRefused, kafka: kerr.KafkaStorageError.Message,
-			message: fmt.Sprintf("the disk of broker %d is nearly full%s: it takes no records", b.NodeID, left),
-			hint:    "make room there, or delete topics or records: `millrace topic delete-records`"}
+			message: fmt.Sprintf("the disk of broker %d is nearly full%s: it rejects writes", b.NodeID, left),
+			hint:    "free disk space there, or delete topics or records: `millrace topic delete-records`"}
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func (s *session) recordSource(ctx context.Context, o *produceOptions, values []
 		}
 		input.close = file.Close
 	} else if input.typed = isTerminal(s.in); input.typed {
-		s.note("one record a line; end with Ctrl-D")
+		s.note("one record per line; end with Ctrl-D")
 	}
 	input.lines = !o.whole
 	if file == nil || !isRegular(file) {
@@ -117,7 +117,7 @@ func (o *produceOptions) checkLine(line []byte, largest int32) error {
 		return err
 	}
 	if n := len(r.Key) + len(r.Value); n > int(largest) {
-		return fmt.Errorf("%d bytes are more than the max.message.bytes of topic %s, %d", n, o.topic, largest)
+		return fmt.Errorf("%d bytes exceed the max.message.bytes of topic %s, %d", n, o.topic, largest)
 	}
 	return nil
 }
@@ -156,7 +156,7 @@ func (o *produceOptions) reader(in io.Reader) func() ([]byte, error) {
 		}
 		if err := scanner.Err(); err != nil {
 			if errors.Is(err, bufio.ErrTooLong) {
-				err = fmt.Errorf("it is longer than %d MiB", lineBytesMax>>20)
+				err = fmt.Errorf("the line is longer than %d MiB", lineBytesMax>>20)
 			}
 			return nil, err
 		}

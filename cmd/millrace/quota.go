@@ -22,14 +22,15 @@ func (s quotaCommands) family() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "quota",
 		SuggestFor: []string{"quotas", "limit"},
-		Short:      "Bound how much clients may do",
-		Long: "Bound how much clients may do, on each broker. A quota is for a user, a client id, both together, or an address; the most\n" +
-			"precise one that exists holds. With --each-user and its like it is for each one without a quota of its own.",
+		Short:      "Manage client quotas",
+		Long: "Manage client quotas, which each broker enforces separately. A quota applies to a user, a client ID, both together, or " +
+			"an IP address; the most specific one wins. --each-user, --each-client-id and --each-ip set the default for entities " +
+			"without a quota of their own. See docs/quotas.md.",
 	}
 	family(c)
 	for _, sub := range []*cobra.Command{s.set(), s.list(), s.remove()} {
 		s.clientFlags(sub)
-		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for the brokers' answers")
+		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
 		c.AddCommand(sub)
 	}
 	return c
@@ -37,11 +38,11 @@ func (s quotaCommands) family() *cobra.Command {
 
 // quotaKinds are what can be bounded: the flag, Kafka's name, the unit and its help.
 var quotaKinds = []struct{ flag, key, unit, help string }{
-	{"produce", "producer_byte_rate", "/s", "bytes a second that may be written, such as 10MB"},
-	{"consume", "consumer_byte_rate", "/s", "bytes a second that may be read, such as 10MB"},
-	{"requests", "request_percentage", "%", "time of a broker's processors for requests, in percent of one"},
-	{"changes", "controller_mutation_rate", "/s", "partitions a second that may be made or deleted"},
-	{"connections", "connection_creation_rate", "/s", "connections a second that an address may make"},
+	{"produce", "producer_byte_rate", "/s", "produce rate in bytes per second, such as 10MB"},
+	{"consume", "consumer_byte_rate", "/s", "consume rate in bytes per second, such as 10MB"},
+	{"requests", "request_percentage", "%", "request processing time, in percent of one CPU"},
+	{"changes", "controller_mutation_rate", "/s", "partitions created or deleted per second"},
+	{"connections", "connection_creation_rate", "/s", "new connections per second from an IP address"},
 }
 
 // quotaOf names whom a quota is for.
@@ -52,12 +53,12 @@ type quotaOf struct {
 
 func (o *quotaOf) flags(c *cobra.Command) {
 	f := c.Flags()
-	f.StringVar(&o.user, "user", "", "user that it is for")
-	f.StringVar(&o.client, "client-id", "", "client id that it is for")
-	f.StringVar(&o.address, "ip", "", "address that it is for")
-	f.BoolVar(&o.eachUser, "each-user", false, "for each user without a quota of its own")
-	f.BoolVar(&o.eachClient, "each-client-id", false, "for each client id without a quota of its own")
-	f.BoolVar(&o.eachAddress, "each-ip", false, "for each address without a quota of its own")
+	f.StringVar(&o.user, "user", "", "user that the quota applies to")
+	f.StringVar(&o.client, "client-id", "", "client ID that the quota applies to")
+	f.StringVar(&o.address, "ip", "", "IP address that the quota applies to")
+	f.BoolVar(&o.eachUser, "each-user", false, "the default for users without a quota of their own")
+	f.BoolVar(&o.eachClient, "each-client-id", false, "the default for client IDs without a quota of their own")
+	f.BoolVar(&o.eachAddress, "each-ip", false, "the default for IP addresses without a quota of their own")
 }
 
 // entity is whom the flags name, in Kafka's form.
@@ -69,7 +70,7 @@ func (o *quotaOf) entity() (kadm.ClientQuotaEntity, error) {
 	}{{"user", "user", o.user, o.eachUser}, {"client-id", "client-id", o.client, o.eachClient}, {"ip", "ip", o.address, o.eachAddress}} {
 		switch {
 		case part.name != "" && part.each:
-			return nil, fmt.Errorf("--%s and --each-%s exclude each other", part.flag, part.flag)
+			return nil, fmt.Errorf("--%s and --each-%s are mutually exclusive", part.flag, part.flag)
 		case part.name != "":
 			entity = append(entity, kadm.ClientQuotaEntityComponent{Type: part.kind, Name: &part.name})
 		case part.each:
@@ -78,9 +79,9 @@ func (o *quotaOf) entity() (kadm.ClientQuotaEntity, error) {
 	}
 	switch {
 	case len(entity) == 0:
-		return nil, errors.New("for whom? give --user, --client-id, --ip, or --each-user and its like")
+		return nil, errors.New("specify an entity: --user, --client-id, --ip, --each-user, --each-client-id or --each-ip")
 	case len(entity) > 1 && entity[len(entity)-1].Type == "ip":
-		return nil, errors.New("quotas of addresses are for nobody else: give --ip alone")
+		return nil, errors.New("an IP quota cannot be combined with a user or client ID")
 	}
 	return entity, nil
 }
@@ -110,7 +111,7 @@ func parseRate(text string, bytes bool) (float64, error) {
 	factor, known := units[strings.ToUpper(text[len(digits):])]
 	value, err := strconv.ParseFloat(strings.TrimSpace(digits), 64)
 	if err != nil || !known || !(value > 0) || value*factor > 1e18 || !bytes && digits != text {
-		return 0, fmt.Errorf("%q is no number above zero%s", text, map[bool]string{true: ", such as 500KB or 10MB"}[bytes])
+		return 0, fmt.Errorf("%q is not a positive number%s", text, map[bool]string{true: ", such as 500KB or 10MB"}[bytes])
 	}
 	return value * factor, nil
 }
@@ -120,7 +121,7 @@ func (s quotaCommands) set() *cobra.Command {
 	values := make([]string, len(quotaKinds))
 	c := &cobra.Command{
 		Use:     "set",
-		Short:   "Set quotas; those that are not named stay as they are",
+		Short:   "Set quotas, leaving the entity's other quotas unchanged",
 		Example: "  millrace quota set --user bob --produce 10MB --consume 20MB\n  millrace quota set --each-user --requests 50\n  millrace quota set --each-ip --connections 20",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -137,7 +138,7 @@ func (s quotaCommands) set() *cobra.Command {
 				ops = append(ops, kadm.AlterClientQuotaOp{Key: kind.key, Value: value})
 			}
 			if err == nil && len(ops) == 0 {
-				err = errors.New("how much? give --produce, --consume, --requests, --changes or --connections")
+				err = errors.New("specify a quota: --produce, --consume, --requests, --changes or --connections")
 			}
 			if err != nil {
 				return usageError{err, c.CommandPath()}
@@ -158,11 +159,11 @@ func (s quotaCommands) alter(ctx context.Context, entity kadm.ClientQuotaEntity,
 		if done == "removed" {
 			all, err := a.DescribeClientQuotas(ctx, false, nil)
 			if err != nil {
-				return fmt.Errorf("asking for quotas: %w", err)
+				return fmt.Errorf("describing quotas: %w", err)
 			}
 			i := slices.IndexFunc(all, func(q kadm.DescribedClientQuota) bool { return entityWords(q.Entity) == entityWords(entity) })
 			if i < 0 {
-				return &failure{exit: exitNotFound, message: "there is no quota for " + entityWords(entity), hint: "see `millrace quota list`"}
+				return &failure{exit: exitNotFound, message: "no quota exists for " + entityWords(entity), hint: "see `millrace quota list`"}
 			}
 			for _, v := range all[i].Values {
 				ops = append(ops, kadm.AlterClientQuotaOp{Key: v.Key, Remove: true})
@@ -170,7 +171,7 @@ func (s quotaCommands) alter(ctx context.Context, entity kadm.ClientQuotaEntity,
 		}
 		altered, err := a.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{{Entity: entity, Ops: ops}})
 		if err != nil {
-			return fmt.Errorf("changing quotas: %w", err)
+			return fmt.Errorf("altering quotas: %w", err)
 		}
 		for _, r := range altered {
 			var code *kerr.Error
@@ -178,7 +179,7 @@ func (s quotaCommands) alter(ctx context.Context, entity kadm.ClientQuotaEntity,
 				return &failure{exit: exitRefused, kafka: code.Message, message: r.ErrMessage}
 			}
 			if r.Err != nil {
-				return fmt.Errorf("changing the quotas of %s: %w", entityWords(entity), r.Err)
+				return fmt.Errorf("altering the quotas of %s: %w", entityWords(entity), r.Err)
 			}
 		}
 		var values kadm.ClientQuotaValues
@@ -198,7 +199,7 @@ func (s quotaCommands) remove() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "remove",
 		SuggestFor: []string{"delete", "rm"},
-		Short:      "Remove all quotas of one user, client id or address",
+		Short:      "Remove all quotas of a user, client ID or IP address",
 		Example:    "  millrace quota remove --user bob",
 		Args:       cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -249,7 +250,7 @@ func (s quotaCommands) list() *cobra.Command {
 			return s.admin(c.Context(), func(ctx context.Context, a *kadm.Client) error {
 				all, err := a.DescribeClientQuotas(ctx, false, nil)
 				if err != nil {
-					return fmt.Errorf("asking for quotas: %w", err)
+					return fmt.Errorf("describing quotas: %w", err)
 				}
 				slices.SortFunc(all, func(a, b kadm.DescribedClientQuota) int {
 					return strings.Compare(entityWords(a.Entity), entityWords(b.Entity))
@@ -258,7 +259,7 @@ func (s quotaCommands) list() *cobra.Command {
 					return s.printJSON(map[string]any{"quotas": shownQuotas(all)})
 				}
 				if len(all) == 0 {
-					s.note("no quotas; `millrace quota set` sets some")
+					s.note("no quotas; add some with `millrace quota set`")
 					return nil
 				}
 				w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)

@@ -25,7 +25,7 @@ type recoverCommands struct{ *session }
 func (s recoverCommands) family() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "recover",
-		Short: "Go on after the loss of most replicas, without what only they had",
+		Short: "Recover from quorum loss; may lose acknowledged records",
 	}
 	family(c)
 	c.AddCommand(s.partitions(), s.controllers(), s.show())
@@ -37,16 +37,17 @@ func (s recoverCommands) partitions() *cobra.Command {
 	var dry bool
 	c := &cobra.Command{
 		Use:   "partitions --lost BROKER,...",
-		Short: "Let partitions go on that have lost most of their replicas",
-		Long: "Give up the disks of lost brokers for good, and let partitions go on that have lost most of their replicas with them.\n" +
-			"They go on with the newest records that are left. What only the lost disks had is lost, which the command tells.\n\n" +
-			"Partitions with enough replicas left go on by themselves, and so do those with two replicas of which one is left.\n" +
-			"When a broker can come back with its disk, start it instead.",
+		Short: "Recover partitions that have lost a majority of their replicas",
+		Long: "Permanently declare the disks of brokers lost, and recover the partitions that lost a majority of their replicas with " +
+			"them. Each partition resumes from the newest surviving records. Records that existed only on the lost disks are lost; " +
+			"the command reports which may be affected.\n\n" +
+			"Partitions that still have a quorum recover automatically, as do those with one of two replicas left. If a broker can " +
+			"return with its disk, start it instead. See docs/recovering.md.",
 		Example: "  millrace recover partitions --lost 2,3 --dry-run\n  millrace recover partitions --lost 2,3",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if len(asked.Lost) == 0 && !dry {
-				return usageError{errors.New("--lost says which brokers never come back; --dry-run alone tells what stands still now"), c.CommandPath()}
+				return usageError{errors.New("specify the permanently lost brokers with --lost; --dry-run alone lists the partitions without a quorum"), c.CommandPath()}
 			}
 			asked.Do = !dry
 			if !c.Flags().Changed("timeout") { // the flags of all commands share one variable, which has the default of the last
@@ -58,7 +59,7 @@ func (s recoverCommands) partitions() *cobra.Command {
 	s.clientFlags(c)
 	c.Flags().DurationVar(&s.timeout, "timeout", recoveryTime, "how long to wait until the partitions have leaders")
 	c.Flags().Int32SliceVar(&asked.Lost, "lost", nil, "brokers whose disks are lost, comma separated")
-	c.Flags().BoolVar(&dry, "dry-run", false, "only tell what would be lost")
+	c.Flags().BoolVar(&dry, "dry-run", false, "only report what would be lost")
 	return c
 }
 
@@ -90,7 +91,7 @@ func (s recoverCommands) recoverPartitions(ctx context.Context, client *kgo.Clie
 		s.printRecovery(told, asked)
 	}
 	if asked.Do && waiting > 0 {
-		return &failure{exit: exitTimeout, message: fmt.Sprintf("%d partitions have no leader yet", waiting), hint: "`millrace move list` shows how far they are"}
+		return &failure{exit: exitTimeout, message: fmt.Sprintf("%d partitions have no leader yet", waiting), hint: "`millrace move list` shows their progress"}
 	}
 	return nil
 }
@@ -103,19 +104,19 @@ func (s recoverCommands) printRecovery(told *node.ToldRecovery, asked node.AskRe
 		fmt.Fprintf(s.out, "%s: %s lost\n", fewPartitions(at.Partitions), brokerWords(at.Missing))
 		switch {
 		case at.Best < 0:
-			fmt.Fprintln(s.out, "  no broker is left that has records: start a lost one, or delete the topic")
+			fmt.Fprintln(s.out, "  no surviving broker has records: start a lost broker, or delete the topic")
 		case at.Clean:
-			fmt.Fprintf(s.out, "  broker %d has everything that was acknowledged\n", at.Best)
+			fmt.Fprintf(s.out, "  broker %d has all acknowledged records\n", at.Best)
 		default:
-			fmt.Fprintf(s.out, "  broker %d has the newest records that are left; lost may be %s\n", at.Best, at.Lost)
+			fmt.Fprintf(s.out, "  broker %d has the newest surviving records; possibly lost: %s\n", at.Best, at.Lost)
 		}
 	}
 	switch {
 	case len(asked.Lost) == 0:
 	case asked.Do:
-		fmt.Fprintf(s.out, "gave up the disks of %s\n", brokerWords(asked.Lost))
+		fmt.Fprintf(s.out, "declared the disks of %s lost\n", brokerWords(asked.Lost))
 	default:
-		fmt.Fprintf(s.out, "nothing was changed; without --dry-run the disks of %s are given up for good\n", brokerWords(asked.Lost))
+		fmt.Fprintf(s.out, "nothing was changed; without --dry-run the disks of %s are permanently declared lost\n", brokerWords(asked.Lost))
 	}
 }
 
@@ -141,7 +142,7 @@ func askRecovery(ctx context.Context, client *kgo.Client, asked node.AskRecovery
 	q.UnknownTags.Set(node.TellTag, append(value, question...))
 	a, err := q.RequestWith(ctx, client)
 	if err != nil {
-		return nil, fmt.Errorf("asking what is left: %w", err)
+		return nil, fmt.Errorf("requesting recovery: %w", err)
 	}
 	var told *node.ToldRecovery
 	a.UnknownTags.Each(func(tag uint32, value []byte) {
@@ -151,7 +152,7 @@ func askRecovery(ctx context.Context, client *kgo.Client, asked node.AskRecovery
 		}
 	})
 	if told == nil || err != nil {
-		return nil, &failure{exit: exitRefused, message: "the broker does not say what is left", hint: "it runs an older release, or this login lacks ALTER on the cluster"}
+		return nil, &failure{exit: exitRefused, message: "the broker did not return a recovery report", hint: "it runs an older release, or the principal lacks ALTER on the cluster"}
 	}
 	return told, nil
 }

@@ -17,29 +17,29 @@ func (s recoverCommands) controllers() *cobra.Command {
 	var dry bool
 	c := &cobra.Command{
 		Use:   "controllers --data DIRECTORY",
-		Short: "Let one broker decide alone when most controllers are lost",
-		Long: "Make a stopped broker the only one whose vote changes the cluster's metadata: topics, configs, users, who has which partition.\n" +
-			"It is for a cluster that has lost most of those with a vote for good, and stands still. The others get votes again by themselves\n" +
-			"when they join, with empty directories or with those that they had.\n\n" +
-			"Changes that only the lost brokers had are lost. Of several directories that are left take the one with the greatest term, and\n" +
-			"in that term the greatest entry: --dry-run tells both.",
+		Short: "Rebuild the controller quorum from one surviving broker",
+		Long: "Make a stopped broker the only voter of the controller quorum, which holds the cluster metadata: topics, configs, users " +
+			"and replica assignments. Use it when a majority of the voters is permanently lost. Other brokers become voters again " +
+			"automatically when they join, with empty or existing data directories.\n\n" +
+			"Metadata changes that only the lost brokers had are lost. If several directories survive, choose the one with the " +
+			"highest term, and within that term the highest entry: --dry-run shows both. See docs/recovering.md.",
 		Example: "  millrace recover controllers --data d1 --dry-run\n  millrace recover controllers --data d1",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if dir == "" {
-				return usageError{errors.New("--data says whose metadata counts"), c.CommandPath()}
+				return usageError{errors.New("specify the surviving data directory with --data"), c.CommandPath()}
 			}
 			return s.recoverControllers(dir, dry)
 		},
 	}
-	c.Flags().StringVar(&dir, "data", "", "data `DIRECTORY` of a broker that does not run")
-	c.Flags().BoolVar(&dry, "dry-run", false, "only tell what the directory has")
+	c.Flags().StringVar(&dir, "data", "", "data `DIRECTORY` of a stopped broker")
+	c.Flags().BoolVar(&dry, "dry-run", false, "only report the directory's metadata position")
 	return c
 }
 
 func (s recoverCommands) recoverControllers(dir string, dry bool) error {
 	if !holdsData(dir) {
-		return &failure{exit: exitRefused, message: "there is no data of a broker in " + fullPath(dir)}
+		return &failure{exit: exitRefused, message: "no broker data in " + fullPath(dir)}
 	}
 	h, wait, err := machine.New(machine.Options{Dir: dir})
 	if err != nil {
@@ -55,16 +55,16 @@ func (s recoverCommands) recoverControllers(dir string, dry bool) error {
 	}
 	fmt.Fprintf(s.out, "cluster %s: broker %d has the metadata up to entry %d of term %d\n", left.ClusterID, left.Node, left.Entry, left.Term)
 	if left.Retired != "" {
-		fmt.Fprintf(s.out, "  it has lost some before: %s\n", left.Retired)
+		fmt.Fprintf(s.out, "  it lost metadata earlier: %s\n", left.Retired)
 	}
 	others := slices.DeleteFunc(slices.Clone(left.Voters), func(n int32) bool { return n == left.Node })
 	if len(others) > 0 {
-		fmt.Fprintf(s.out, "  %s had a vote, too; changes that only they had are lost\n", brokerWords(others))
+		fmt.Fprintf(s.out, "  other voters: %s; changes that only they had are lost\n", brokerWords(others))
 	}
 	if dry {
 		fmt.Fprintln(s.out, "nothing was changed")
 		return nil
 	}
-	fmt.Fprintf(s.out, "broker %d decides alone now: start it as always; `millrace recover partitions --lost BROKER,...` comes next\n", left.Node)
+	fmt.Fprintf(s.out, "broker %d is now the only voter: start it as usual, then run `millrace recover partitions --lost BROKER,...`\n", left.Node)
 	return nil
 }

@@ -18,14 +18,14 @@ import (
 func (s recoverCommands) show() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "show DIRECTORY",
-		Short: "List the records that only the data directory of a lost broker has",
-		Long: "Compare the data directory of a broker that was given up with the cluster, and list what the cluster lacks: records that were\n" +
-			"written shortly before most replicas were lost. Some may never have been acknowledged. Neither is changed.",
+		Short: "List the records that exist only in a lost broker's data directory",
+		Long: "Compare the data directory of a broker that was declared lost with the cluster, and list the records that the cluster " +
+			"lacks: those written shortly before the quorum was lost. Some may never have been acknowledged. Neither side is modified.",
 		Example: "  millrace recover show /mnt/old-disk/millrace",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if !holdsData(args[0]) {
-				return &failure{exit: exitRefused, message: "there is no data of a broker in " + fullPath(args[0])}
+				return &failure{exit: exitRefused, message: "no broker data in " + fullPath(args[0])}
 			}
 			h, wait, err := machine.New(machine.Options{Dir: args[0]})
 			if err != nil {
@@ -40,7 +40,7 @@ func (s recoverCommands) show() *cobra.Command {
 		},
 	}
 	s.clientFlags(c)
-	c.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for the brokers' answers")
+	c.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
 	return c
 }
 
@@ -55,7 +55,7 @@ type leftRecords struct {
 func (s recoverCommands) compareLeft(ctx context.Context, k groupClient, broker int32, left []store.LeftPartition) error {
 	topics, err := k.admin.ListTopicsWithInternal(ctx)
 	if err != nil {
-		return fmt.Errorf("asking for the topics: %w", err)
+		return fmt.Errorf("listing topics: %w", err)
 	}
 	var ask kadm.OffsetForLeaderEpochRequest
 	deleted := 0
@@ -73,7 +73,7 @@ func (s recoverCommands) compareLeft(ctx context.Context, k groupClient, broker 
 	if len(left) > 0 {
 		answers, err := k.admin.OffsetForLeaderEpoch(ctx, ask)
 		if err != nil {
-			return fmt.Errorf("asking where the partitions end: %w", err)
+			return fmt.Errorf("requesting the end offsets of leader epochs: %w", err)
 		}
 		for i := range left {
 			p := &left[i]
@@ -92,7 +92,7 @@ func (s recoverCommands) compareLeft(ctx context.Context, k groupClient, broker 
 		return s.printJSON(map[string]any{"broker": broker, "records": only, "unknown": silent, "deleted": deleted})
 	}
 	for _, r := range only {
-		fmt.Fprintf(s.out, "%s: offsets %d to %d are only here\n", place{r.Topic, r.Partition}, r.From, r.To)
+		fmt.Fprintf(s.out, "%s: offsets %d to %d exist only here\n", place{r.Topic, r.Partition}, r.From, r.To)
 	}
 	fmt.Fprintf(s.out, "the directory of broker %d has %s of the cluster, %d of them with records that the cluster lacks\n", broker, count(len(left), "partition"), len(only))
 	if len(silent) > 0 {

@@ -63,7 +63,7 @@ func (s *session) rootCommand() *cobra.Command {
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		return usageError{unknownFlag(c.Flags(), err), c.CommandPath()}
 	})
-	root.PersistentFlags().BoolVar(&s.json, "json", false, "print JSON instead of lines for people")
+	root.PersistentFlags().BoolVar(&s.json, "json", false, "print JSON instead of human-readable text")
 
 	// One line per command; each has a file of its own.
 	root.AddCommand(
@@ -102,7 +102,7 @@ func family(c *cobra.Command) {
 		if len(args) == 0 {
 			return c.Help()
 		}
-		return usageError{fmt.Errorf("there is no command %q%s", c.CommandPath()+" "+args[0], suggestion(c, args[0])), c.CommandPath()}
+		return usageError{fmt.Errorf("unknown command %q%s", c.CommandPath()+" "+args[0], suggestion(c, args[0])), c.CommandPath()}
 	}
 }
 
@@ -137,12 +137,12 @@ func (s *session) clientFlags(c *cobra.Command) {
 		brokers = strings.Split(named, ",")
 	}
 	f := c.Flags()
-	f.StringSliceVar(&s.brokers, "brokers", brokers, "brokers to ask first, as host:port, comma separated; without it "+brokersVariable+" names them")
+	f.StringSliceVar(&s.brokers, "brokers", brokers, "bootstrap brokers as host:port, comma separated (environment: "+brokersVariable+")")
 	if brokers == nil {
 		f.Lookup("brokers").DefValue = "[" + defaultBroker + "]"
 	}
 	f.StringVar(&s.clientConfig, "client-config", os.Getenv(clientConfigVariable),
-		"properties `FILE` of a Kafka client with the login and whom to trust; without it "+clientConfigVariable+" names it")
+		"Kafka client properties `FILE` with TLS and SASL settings (environment: "+clientConfigVariable+")")
 	f.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 		if name == "command-config" { // as Kafka's tools call it
 			name = "client-config"

@@ -32,10 +32,10 @@ func (s secureCommands) family() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "secure",
 		SuggestFor: []string{"security", "tls", "certificate"},
-		Short:      "Make what a secure cluster needs, and find out why a client does not get in",
-		Long: "Make certificates, properties and the first administrator of a cluster whose clients log in over TLS, and files for its\n" +
-			"clients. `millrace start --secure` starts a broker with them. Nobody may do anything there but the administrator, who adds\n" +
-			"users and gives them rights.",
+		Short:      "Set up TLS and authentication, and diagnose client connections",
+		Long: "Generate certificates, broker properties, the first administrator and client files for a cluster with TLS, SASL " +
+			"authentication and ACLs. `millrace start --secure` starts a broker with them. Initially only the administrator is " +
+			"authorized, and adds users and ACLs. See docs/authentication.md and docs/tls.md.",
 	}
 	family(c)
 	c.AddCommand(s.init(), s.add(), s.client(), s.renew(), s.check())
@@ -86,19 +86,19 @@ func parseSecureNodes(list []string) ([]secureNode, error) {
 		if name, port, err := net.SplitHostPort(address); err == nil {
 			n.host = name
 			if n.port, err = strconv.Atoi(port); err != nil || n.port < 1 || n.port > 65435 {
-				return nil, fmt.Errorf("--nodes %s: the port must be a number from 1 to 65435; the one for other brokers is higher by 100", text)
+				return nil, fmt.Errorf("--nodes %s: the port must be a number from 1 to 65435, because the peer port is 100 higher", text)
 			}
 		}
 		if n.host == "" || strings.ContainsAny(n.host, " /@*,\\\"") {
-			return nil, fmt.Errorf("--nodes %s: %q is no name of a host", text, n.host)
+			return nil, fmt.Errorf("--nodes %s: %q is not a host name", text, n.host)
 		}
 		if slices.ContainsFunc(all, func(o secureNode) bool { return o.id == n.id || o.clients() == n.clients() }) {
-			return nil, fmt.Errorf("--nodes %s: its id or address is there twice", text)
+			return nil, fmt.Errorf("--nodes %s: duplicate ID or address", text)
 		}
 		all = append(all, n)
 	}
 	if len(all) != 1 && len(all) != 3 && len(all) != 5 {
-		return nil, errors.New("--nodes: a cluster is made of one, three or five nodes")
+		return nil, errors.New("--nodes: a cluster has one, three or five nodes")
 	}
 	return all, nil
 }
@@ -108,18 +108,18 @@ func (s secureCommands) init() *cobra.Command {
 	var dir, admin string
 	c := &cobra.Command{
 		Use:   "init",
-		Short: "Make certificates, properties and the first administrator of a new cluster",
-		Long: "Make the directory of a secure cluster: an authority for brokers and one for clients, a directory for each node with its\n" +
-			"properties and certificates, and files with which the administrator logs in by any client. Take each node's directory to its\n" +
-			"machine, and keep " + secureDir + "/authorities where only you can read it.\n\n" +
-			"The administrator comes with a new data directory. An open broker that has data gets him by\n" +
-			"`millrace secure client admin --client-config " + os.DevNull + "`, before it is started with --secure.",
+		Short: "Generate certificates, properties and the administrator of a new cluster",
+		Long: "Create the directory of a secure cluster: one certificate authority (CA) for brokers and one for clients, a directory " +
+			"per node with its properties and certificates, and client files for the administrator. Copy each node's directory to " +
+			"its machine, and keep " + secureDir + "/authorities private.\n\n" +
+			"The administrator is created with a new data directory. On an existing broker, create it with `millrace secure client " +
+			"admin --client-config " + os.DevNull + "` before restarting with --secure.",
 		Example: "  millrace secure init\n  millrace secure init --nodes 1@k1.example,2@k2.example,3@k3.example",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			all, err := parseSecureNodes(nodes)
 			if err == nil && (admin == "" || strings.ContainsAny(admin, ";/\\\r\n") || strings.HasPrefix(admin, ".")) {
-				err = fmt.Errorf("--admin %s: a name of a user that can be one of a file", printable(admin))
+				err = fmt.Errorf("--admin %s: the user name must be usable as a file name", printable(admin))
 			}
 			if err != nil {
 				return usageError{err, c.CommandPath()}
@@ -128,18 +128,18 @@ func (s secureCommands) init() *cobra.Command {
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&dir, "dir", secureDir, "directory to make")
-	f.StringSliceVar(&nodes, "nodes", []string{"1@localhost"}, "the brokers as `ID@HOST` or ID@HOST:PORT, by the names that clients use")
-	f.StringSliceVar(&hosts, "hosts", nil, "more names by which clients reach the brokers, such as that of a load balancer")
-	f.StringVar(&admin, "admin", "admin", "name of the first administrator, who may do everything")
+	f.StringVar(&dir, "dir", secureDir, "directory to create")
+	f.StringSliceVar(&nodes, "nodes", []string{"1@localhost"}, "brokers as `ID@HOST` or ID@HOST:PORT, by the host names that clients use")
+	f.StringSliceVar(&hosts, "hosts", nil, "additional host names for the certificates, such as a load balancer's")
+	f.StringVar(&admin, "admin", "admin", "name of the first administrator, a super user")
 	return c
 }
 
 // makeCluster writes all files beside the directory, and gives it its name when it is whole.
 func (s secureCommands) makeCluster(dir string, nodes []secureNode, hosts []string, admin string) error {
 	if _, err := os.Lstat(dir); err == nil {
-		return &failure{exit: exitExists, message: dir + " exists already",
-			hint: "`millrace secure renew` makes new certificates in it; for another cluster say --dir"}
+		return &failure{exit: exitExists, message: dir + " already exists",
+			hint: "`millrace secure renew` renews its certificates; for another cluster use --dir"}
 	}
 	making, err := os.MkdirTemp(filepath.Dir(dir), filepath.Base(dir)+".new-")
 	if err != nil {
@@ -195,13 +195,13 @@ func (s secureCommands) printMade(dir string, nodes []secureNode, admin string) 
 	if shown != secureDir {
 		start += "=" + argument(shown, "DIR")
 	}
-	fmt.Fprintf(s.out, "made %s: authorities, certificates and properties of %s, and the administrator %s\n", shown, count(len(nodes), "node"), printable(admin))
+	fmt.Fprintf(s.out, "created %s: CAs, certificates and properties for %s, and the administrator %s\n", shown, count(len(nodes), "node"), printable(admin))
 	if len(nodes) > 1 {
-		fmt.Fprintf(s.out, "take %s to the machine of node 1 as %s, and so on; then start each with\n", filepath.Join(shown, nodes[0].name()), shown)
+		fmt.Fprintf(s.out, "copy %s to the machine of node 1 as %s, and so on; then start each with\n", filepath.Join(shown, nodes[0].name()), shown)
 	} else {
 		fmt.Fprintln(s.out, "start the broker with")
 	}
-	fmt.Fprintf(s.out, "  %s\nand log in as the administrator with\n  export %s=%s\n  millrace user add bob\n", start, clientConfigVariable, argument(client, "FILE"))
+	fmt.Fprintf(s.out, "  %s\nand authenticate as the administrator with\n  export %s=%s\n  millrace user add bob\n", start, clientConfigVariable, argument(client, "FILE"))
 	return nil
 }
 

@@ -22,10 +22,10 @@ func (s secureCommands) add() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "add ID@HOST[:PORT]",
 		SuggestFor: []string{"node", "broker", "join"},
-		Short:      "Make the files of one more broker, which then joins the cluster",
-		Long: "Make properties and certificates of one more broker, signed by the same authorities. Take its directory to its machine, and start\n" +
-			"it there with --secure and --join. It shows the others its certificate. " + clientConfigVariable + " names the file of a user who may\n" +
-			"DESCRIBE the cluster, such as the administrator; only the first start needs it.",
+		Short:      "Generate the files for an additional broker",
+		Long: "Generate properties and certificates for an additional broker, signed by the existing CAs. Copy its directory to its " +
+			"machine, and start it there with --secure and --join. It authenticates to the other brokers with its certificate. For " +
+			"the first start only, " + clientConfigVariable + " must name the client file of a user with DESCRIBE on the cluster, such as the administrator.",
 		Example: "  millrace secure add 4@k4.example\n  millrace start --secure --join k1.example:9092",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -36,8 +36,8 @@ func (s secureCommands) add() *cobra.Command {
 			return s.addNode(fullPath(dir), all[0], hosts)
 		},
 	}
-	c.Flags().StringVar(&dir, "dir", secureDir, "directory that `millrace secure init` has made")
-	c.Flags().StringSliceVar(&hosts, "hosts", nil, "more names by which clients reach the brokers, such as that of a load balancer")
+	c.Flags().StringVar(&dir, "dir", secureDir, "directory created by `millrace secure init`")
+	c.Flags().StringSliceVar(&hosts, "hosts", nil, "additional host names for the certificates, such as a load balancer's")
 	return c
 }
 
@@ -51,7 +51,7 @@ func (s secureCommands) addNode(dir string, n secureNode, hosts []string) error 
 	}
 	own := filepath.Join(dir, n.name())
 	if exists(own) {
-		return &failure{exit: exitExists, message: relative(own) + " exists already", hint: "`millrace secure renew` makes new certificates in it"}
+		return &failure{exit: exitExists, message: relative(own) + " already exists", hint: "`millrace secure renew` renews its certificates"}
 	}
 	admin, at, err := whoMayAll(dir)
 	if err != nil {
@@ -69,10 +69,11 @@ func (s secureCommands) addNode(dir string, n secureNode, hosts []string) error 
 		return s.printJSON(map[string]any{"dir": own, "node": n.id, "changed": mended})
 	}
 	for _, changed := range mended {
-		s.note("%s has a certificate for other brokers now: take it to its machine, too, and start that broker again", changed)
+		s.note("%s now has a peer certificate: copy it to its machine too, and restart that broker", changed)
 	}
 	client := filepath.Join(dir, "clients", admin+".java.properties")
-	fmt.Fprintf(s.out, "made %s: take it to the machine of node %d as %s, and start it there with a login that may see the cluster:\n  %s=%s millrace start --secure --join %s\n",
+	fmt.Fprintf(s.out, "created %s: copy it to the machine of node %d as %s, and start it there as a user with DESCRIBE on the cluster:\n"+
+		"  %s=%s millrace start --secure --join %s\n",
 		relative(own), n.id, secureDir, clientConfigVariable, argument(relative(client), "FILE"), at)
 	return nil
 }
@@ -100,7 +101,7 @@ func whoMayAll(dir string) (name, at string, err error) {
 		}
 	}
 	return "", "", &failure{exit: exitNotFound, message: "no " + nodeProperties + " in " + relative(dir) + " names an administrator and an address",
-		hint: "keep the directory of one node there, as `millrace secure init` made it"}
+		hint: "keep one node's directory there, as `millrace secure init` created it"}
 }
 
 // addPeers gives the nodes a certificate for other brokers that have none, and returns their directories.

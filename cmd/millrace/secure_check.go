@@ -22,9 +22,9 @@ import (
 func (s secureCommands) check() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "check HOST:PORT",
-		Short: "Connect like a client, and say what is wrong: name, certificate, protocol, mechanism or password",
-		Long: "Connect like a client, and say what the port speaks and what is wrong: the name or the time of the certificate, who signed it,\n" +
-			"the protocol, the mechanism, the password. With --client-config it logs in.",
+		Short: "Diagnose a client connection: certificate, protocol and authentication",
+		Long: "Connect as a client, and report the listener's security protocol and any problem with the certificate's names, validity " +
+			"or CA, the protocol, the SASL mechanism or the password. With --client-config it also authenticates.",
 		Example: "  millrace secure check kafka.example:9092 --client-config bob.java.properties",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -93,9 +93,9 @@ func (s secureCommands) checkPort(ctx context.Context, at string) error {
 		return s.printJSON(p)
 	}
 	if p.User != "" {
-		printf(s.out, "%s gets in\n", p.User)
+		printf(s.out, "connected as %s\n", p.User)
 	} else if p.Login {
-		s.note("give --client-config FILE to try a login")
+		s.note("use --client-config FILE to test authentication")
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ func (p *checkedPort) look(ctx context.Context, c *contact) error {
 		p.Certificate = &checkedCertificate{hostsOf(p.leaf), p.leaf.Issuer.CommonName, p.leaf.NotBefore.UTC().Format(time.RFC3339), p.leaf.NotAfter.UTC().Format(time.RFC3339)}
 		return p.mechanisms(secure)
 	} else if ctx.Err() != nil {
-		return &failure{exit: exitTimeout, message: p.Address + " takes connections, and answers nobody", hint: "is it a broker's port?"}
+		return &failure{exit: exitTimeout, message: p.Address + " accepts connections but does not respond", hint: "check that it is a broker's client port"}
 	}
 	conn.Close()
 	if conn, err = new(net.Dialer).DialContext(ctx, "tcp", p.Address); err != nil {
@@ -144,15 +144,15 @@ func (p *checkedPort) mechanisms(conn net.Conn) error {
 	var head [8]byte // length and number
 	_, err := io.ReadFull(conn, head[:])
 	if errors.Is(err, os.ErrDeadlineExceeded) || err != nil && errors.Is(err, io.EOF) {
-		return &failure{exit: exitNoBroker, message: p.Address + " does not speak Kafka's protocol, or wants a certificate of this client's",
-			hint: "name one as ssl.keystore.location in --client-config"}
+		return &failure{exit: exitNoBroker, message: p.Address + " does not speak the Kafka protocol, or requires a client certificate",
+			hint: "set ssl.keystore.location in --client-config"}
 	}
 	if err != nil {
 		return err
 	}
 	size := binary.BigEndian.Uint32(head[:])
 	if size < 4 || size > 1<<16 {
-		return &failure{exit: exitNoBroker, message: p.Address + " does not speak Kafka's protocol"}
+		return &failure{exit: exitNoBroker, message: p.Address + " does not speak the Kafka protocol"}
 	}
 	body := make([]byte, size-4)
 	if _, err := io.ReadFull(conn, body); err != nil {
@@ -160,7 +160,7 @@ func (p *checkedPort) mechanisms(conn net.Conn) error {
 	}
 	a := q.ResponseKind().(*kmsg.SASLHandshakeResponse)
 	if err := a.ReadFrom(body); err != nil {
-		return fmt.Errorf("%s does not speak Kafka's protocol: %w", p.Address, err)
+		return fmt.Errorf("%s does not speak the Kafka protocol: %w", p.Address, err)
 	}
 	p.Login = errors.Is(kerr.ErrorForCode(a.ErrorCode), kerr.UnsupportedSaslMechanism)
 	p.Mechanisms = a.SupportedMechanisms
@@ -181,12 +181,12 @@ func (p *checkedPort) protocol() string {
 }
 
 func (p *checkedPort) print(w io.Writer) {
-	printf(w, "%s speaks %s", p.Address, p.protocol())
+	printf(w, "%s uses %s", p.Address, p.protocol())
 	if p.TLS != "" {
 		printf(w, " (TLS %s)\n  certificate for %s, signed by %s, until %s", p.TLS, strings.Join(p.Certificate.Hosts, ", "), printable(p.Certificate.Issuer), dayOf(p.leaf.NotAfter))
 	}
 	if p.Login {
-		printf(w, "\n  logins by %s", strings.Join(p.Mechanisms, ", "))
+		printf(w, "\n  SASL mechanisms: %s", strings.Join(p.Mechanisms, ", "))
 	}
 	fmt.Fprintln(w)
 }
@@ -207,9 +207,9 @@ func (p *checkedPort) wrongCertificate(now time.Time) *failure {
 func (p *checkedPort) otherwise(c *contact) *failure {
 	switch {
 	case c.login.Protocol != p.protocol():
-		return &failure{exit: exitRefused, message: fmt.Sprintf("%s has security.protocol=%s, and the port speaks %s", c.clientConfig, c.login.Protocol, p.protocol())}
+		return &failure{exit: exitRefused, message: fmt.Sprintf("%s has security.protocol=%s, but the listener uses %s", c.clientConfig, c.login.Protocol, p.protocol())}
 	case p.Login && !slices.Contains(p.Mechanisms, c.login.Name):
-		return &failure{exit: exitRefused, message: fmt.Sprintf("%s has sasl.mechanism=%s, and the port takes %s", c.clientConfig, c.login.Name, strings.Join(p.Mechanisms, ", "))}
+		return &failure{exit: exitRefused, message: fmt.Sprintf("%s has sasl.mechanism=%s, but the listener supports %s", c.clientConfig, c.login.Name, strings.Join(p.Mechanisms, ", "))}
 	}
 	return nil
 }

@@ -84,21 +84,22 @@ func (s secureCommands) client() *cobra.Command {
 	var dir string
 	c := &cobra.Command{
 		Use:   "client NAME",
-		Short: "Add a user to the cluster, and write the files with which its clients log in",
-		Long: "Add a user to the cluster, with a new password, and write the files with which its clients log in. A user who is there gets\n" +
-			"a new password. `millrace acl allow` gives rights. Without --client-config this logs in as the administrator that `init` has made.",
+		Short: "Add a user and write its client configuration files",
+		Long: "Add a user with a generated password, and write its client configuration files. An existing user gets a new password. " +
+			"Grant permissions with `millrace acl allow`. Without --client-config the command authenticates as the administrator " +
+			"created by `init`.",
 		Example: "  millrace secure client shop\n  millrace acl allow shop produce orders",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if name := args[0]; name == "" || strings.ContainsAny(name, "/\\\r\n") || strings.HasPrefix(name, ".") {
-				return usageError{fmt.Errorf("%s: a name of a user that can be one of a file", printable(name)), c.CommandPath()}
+				return usageError{fmt.Errorf("%s: the user name must be usable as a file name", printable(name)), c.CommandPath()}
 			}
 			return s.addClient(c.Context(), fullPath(dir), args[0])
 		},
 	}
 	s.clientFlags(c)
-	c.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for the brokers' answers")
-	c.Flags().StringVar(&dir, "dir", secureDir, "directory that `millrace secure init` has made")
+	c.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
+	c.Flags().StringVar(&dir, "dir", secureDir, "directory created by `millrace secure init`")
 	return c
 }
 
@@ -140,7 +141,7 @@ func (s secureCommands) addClient(ctx context.Context, dir, name string) error {
 	if s.json {
 		return s.printJSON(map[string]any{"user": name, "clientConfig": made})
 	}
-	fmt.Fprintf(s.out, "%s user %s, whose clients log in with %s, and with the files beside it\n", done, printable(name), relative(made))
+	fmt.Fprintf(s.out, "%s user %s; its client configuration is in %s and the files next to it\n", done, printable(name), relative(made))
 	return nil
 }
 
@@ -157,7 +158,7 @@ func administrator(dir string) (string, error) {
 			}
 		}
 	}
-	return "", &failure{exit: exitUsage, message: "nobody says who is the administrator: give --client-config", hint: "or --dir, the directory that `millrace secure init` has made"}
+	return "", &failure{exit: exitUsage, message: "cannot determine the administrator: specify --client-config", hint: "or --dir, the directory created by `millrace secure init`"}
 }
 
 // readAuthority reads one of the two authorities.
@@ -165,7 +166,7 @@ func readAuthority(dir, name string) (*authority.Authority, error) {
 	file := filepath.Join(dir, "authorities", name+".pem")
 	text, err := os.ReadFile(file)
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, &failure{exit: exitNotFound, message: "there is no " + relative(file), hint: "`millrace secure init` makes one, and --dir says where it has"}
+		return nil, &failure{exit: exitNotFound, message: "missing file " + relative(file), hint: "create it with `millrace secure init`, or point --dir at its directory"}
 	}
 	if err != nil {
 		return nil, err

@@ -48,7 +48,7 @@ func newLogin(name string) (firstLogin, error) {
 // text writes the user in the form of RFC 5803, one line for each mechanism: NAME MECHANISM$ITERATIONS:SALT$STORED:SERVER.
 func (l firstLogin) text() []byte {
 	var b strings.Builder
-	b.WriteString("# Who can log in to a new cluster. These lines check a password, and hold none. A cluster that is there already ignores them.\n")
+	b.WriteString("# The initial users of a new cluster: SCRAM verifiers, not passwords. An existing cluster ignores this file.\n")
 	encode := base64.StdEncoding.EncodeToString
 	for _, c := range l.verifiers {
 		fmt.Fprintf(&b, "%s %s$%d:%s$%s:%s\n", strconv.Quote(l.name), login.MechanismName(c.Mechanism), c.Iterations, encode(c.Salt), encode(c.StoredKey), encode(c.ServerKey))
@@ -135,7 +135,7 @@ func propertiesOf(n secureNode, all []secureNode, admin string) []byte {
 		}
 		voters = "controller.quorum.voters=" + strings.Join(list, ",") + "\n"
 	}
-	return []byte("# A broker whose clients log in over TLS, for `millrace start --secure`. Other broker configs may be added.\n" +
+	return []byte("# A broker with TLS and SASL authentication, for `millrace start --secure`. Other broker configs may be added.\n" +
 		"node.id=" + strconv.Itoa(n.id) + "\n" + voters +
 		"listeners=CLIENTS://" + listen + ":" + strconv.Itoa(n.port) + "\n" + advertised +
 		"listener.security.protocol.map=CLIENTS:SASL_SSL\n" +

@@ -17,14 +17,13 @@ func (s secureCommands) renew() *cobra.Command {
 	var dir string
 	c := &cobra.Command{
 		Use:   "renew",
-		Short: "Make new certificates for all nodes, with the names of the old ones",
-		Long: "Make new certificates for all nodes, with the names of the old ones, signed by the same authorities. Clients need nothing\n" +
-			"new. Put each node's files in the place of the old ones: a running broker takes what clients see within seconds, and\n" +
-			"peer.pem, which other brokers see, when it starts.",
+		Short: "Renew the certificates of all nodes",
+		Long: "Renew the certificates of all nodes, with the same names and CAs. Clients need no changes. Replace each node's files " +
+			"with the new ones: a running broker reloads its listener certificate within seconds, and loads peer.pem at its next start.",
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error { return s.renewAll(fullPath(dir)) },
 	}
-	c.Flags().StringVar(&dir, "dir", secureDir, "directory that `millrace secure init` has made")
+	c.Flags().StringVar(&dir, "dir", secureDir, "directory created by `millrace secure init`")
 	return c
 }
 
@@ -38,7 +37,7 @@ func (s secureCommands) renewAll(dir string) error {
 			return err
 		}
 		if a.Ends().Before(to) {
-			s.note("the authority for %s ends on %s, and its certificates with it: make a new cluster directory, and let clients trust both for a while", signer, dayOf(a.Ends()))
+			s.note("the CA for %s expires on %s, and its certificates with it: create a new cluster directory, and have clients trust both CAs for a while", signer, dayOf(a.Ends()))
 		}
 		files, err := filepath.Glob(filepath.Join(dir, "node-*", file))
 		if err != nil {
@@ -52,7 +51,7 @@ func (s secureCommands) renewAll(dir string) error {
 		}
 	}
 	if len(renewed) == 0 {
-		return &failure{exit: exitNotFound, message: "there are no certificates of nodes in " + dir}
+		return &failure{exit: exitNotFound, message: "no node certificates in " + dir}
 	}
 	if s.json {
 		return s.printJSON(map[string]any{"renewed": renewed, "until": to.UTC().Format(time.RFC3339)})
@@ -68,7 +67,7 @@ func renewOne(file string, a *authority.Authority, from, to time.Time) error {
 	}
 	old, err := tls.X509KeyPair(text, text)
 	if err == nil && old.Leaf == nil {
-		err = errors.New("it holds no certificate")
+		err = errors.New("the file contains no certificate")
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", file, err)

@@ -25,11 +25,11 @@ func (o *startOptions) takeSecure(properties map[string]string) ([]catalog.User,
 	}
 	switch {
 	case o.nodes != 1:
-		return nil, errors.New("--secure starts one node; for a cluster say `millrace secure init --nodes`, and start each node by itself")
+		return nil, errors.New("--secure starts one node; for a cluster run `millrace secure init --nodes`, and start each node separately")
 	case o.listenGiven || o.advertise != "":
-		return nil, errors.New("--secure says where to listen: change listeners and advertised.listeners in its " + nodeProperties + " instead of --listen and --advertise")
+		return nil, errors.New("--secure sets the listeners: change listeners and advertised.listeners in its " + nodeProperties + " instead of using --listen and --advertise")
 	case o.certificates.Certificate != "" || len(o.peers) > 0:
-		return nil, errors.New("--secure brings peers and certificates, so --peers and --peer-certificate have no place beside it")
+		return nil, errors.New("--secure sets peers and certificates, and cannot be combined with --peers or --peer-certificate")
 	}
 	dir, err := o.secureNodeDir()
 	if err != nil {
@@ -48,7 +48,7 @@ func (o *startOptions) takeSecure(properties map[string]string) ([]catalog.User,
 			value = filepath.Join(dir, value)
 		}
 		if other, there := properties[name]; there && other != value {
-			return nil, fmt.Errorf("%s has one value in %s and another one in %s: remove one of them", name, filepath.Join(dir, nodeProperties), o.origin(name))
+			return nil, fmt.Errorf("%s has different values in %s and %s: remove one of them", name, filepath.Join(dir, nodeProperties), o.origin(name))
 		}
 		properties[name] = value
 	}
@@ -98,9 +98,9 @@ func (o *startOptions) secureNodeDir() (string, error) {
 	case err != nil:
 		return "", err
 	case len(all) == 0:
-		return "", fmt.Errorf("--secure: there is nothing for a broker in %s; `millrace secure init` makes it", relative(dir))
+		return "", fmt.Errorf("--secure: no broker files in %s; create them with `millrace secure init`", relative(dir))
 	case len(all) > 1:
-		return "", fmt.Errorf("--secure: %s has files for %d nodes; say with --node-id which one this is", relative(dir), len(all))
+		return "", fmt.Errorf("--secure: %s has files for %d nodes; select one with --node-id", relative(dir), len(all))
 	}
 	return filepath.Dir(all[0]), nil
 }

@@ -55,45 +55,45 @@ func (s *session) simCommand() *cobra.Command {
 	f := &simFlags{}
 	c := &cobra.Command{
 		Use:   "sim",
-		Short: "Run brokers with their clients in a simulated world that breaks them",
-		Long: "Runs one, three or five brokers, their disks, their network and their clients in one thread under a seeded\nscheduler, breaks them, and " +
-			"checks everything that the clients saw. The same seed always does the same: the hash covers every scheduling\n" +
-			"choice and every byte and time of I/O.\n\n" +
-			"  millrace sim --seed 7                 one run, with what happened in it\n" +
-			"  millrace sim --seeds 1-1000 --jobs 4  many, in several processes\n" +
-			"  millrace sim --seeds 1-1000 --twice   each twice: the hashes must agree\n" +
-			"  millrace sim --plan FILE              what a failure wrote down, once more\n" +
-			"  millrace sim --plan FILE --shrink     the same failure with less around it\n" +
-			"  millrace sim why FILE                 the story of the failure",
+		Short: "Run brokers and clients in a deterministic simulator with fault injection",
+		Long: "Run one, three or five brokers with their disks, network and clients in one thread under a seeded scheduler, inject " +
+			"faults, and check everything that the clients observed. A seed is deterministic: the trace hash covers every scheduling " +
+			"decision and the content and time of all I/O. See docs/simulation.md.\n\n" +
+			"  millrace sim --seed 7                 one run, with a summary\n" +
+			"  millrace sim --seeds 1-1000 --jobs 4  many runs, in several processes\n" +
+			"  millrace sim --seeds 1-1000 --twice   each seed twice: the hashes must match\n" +
+			"  millrace sim --plan FILE              replay the plan of a failure\n" +
+			"  millrace sim --plan FILE --shrink     minimize a failing plan\n" +
+			"  millrace sim why FILE                 explain the failure",
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return (&simulation{s, f}).sim(c) },
 	}
 	fl := c.Flags()
 	fl.Uint64Var(&f.seed, "seed", 1, "the seed of a single run")
 	fl.StringVar(&f.seeds, "seeds", "", "run many seeds, as FIRST-LAST")
-	fl.IntVar(&f.jobs, "jobs", 2, "processes at work for --seeds and --mutants")
+	fl.IntVar(&f.jobs, "jobs", 2, "worker processes for --seeds and --mutants")
 	fl.BoolVar(&f.twice, "twice", false, "run each seed in two processes that differ in GOGC and GOMAXPROCS, and compare the hashes")
-	fl.IntVar(&f.nodes, "nodes", 0, "brokers of a cluster, 1, 3 or 5; 0 lets the seed say")
-	fl.BoolVar(&f.beyond, "beyond", false, "lose more in the end than can be repaired: nothing may be said then that is wrong")
-	fl.BoolVar(&f.transactions, "transactions", false, "have transactional producers in every run")
-	fl.BoolVar(&f.moves, "moves", false, "have partitions move, and brokers come and go, in every run")
+	fl.IntVar(&f.nodes, "nodes", 0, "number of brokers: 1, 3 or 5; 0 derives it from the seed")
+	fl.BoolVar(&f.beyond, "beyond", false, "end with an unrecoverable loss, after which no response may be wrong")
+	fl.BoolVar(&f.transactions, "transactions", false, "include transactional producers in every run")
+	fl.BoolVar(&f.moves, "moves", false, "include reassignments and membership changes in every run")
 	fl.BoolVar(&f.printPlan, "print-plan", false, "print the plan of --seed instead of running it")
-	fl.StringVar(&f.plan, "plan", "", "run the plan in a file instead of one that is drawn from a seed")
-	fl.StringVar(&f.plans, "plans", filepath.Join("build", "plans"), "where the plans of failures are written")
-	fl.BoolVar(&f.shrink, "shrink", false, "take faults, crashes and actors out of a failing plan as long as it fails in the same way")
-	fl.DurationVar(&f.boxed, "shrink-time", 2*time.Minute, "how long to shrink")
+	fl.StringVar(&f.plan, "plan", "", "run the plan in a file instead of generating one from a seed")
+	fl.StringVar(&f.plans, "plans", filepath.Join("build", "plans"), "directory for the plans of failed runs")
+	fl.BoolVar(&f.shrink, "shrink", false, "remove faults, crashes and actors from a failing plan while it still fails in the same way")
+	fl.DurationVar(&f.boxed, "shrink-time", 2*time.Minute, "time limit for shrinking")
 	fl.StringVar(&f.trace, "trace", "", "write every event of --seed to a file")
-	fl.Uint64Var(&f.traceFrom, "trace-from", 0, "begin the trace at this event")
-	fl.StringVar(&f.log, "log", "", "write what the broker logs in --seed to a file")
+	fl.Uint64Var(&f.traceFrom, "trace-from", 0, "start the trace at this event")
+	fl.StringVar(&f.log, "log", "", "write the broker log of --seed to a file")
 	fl.StringVar(&f.history, "history", "", "write the operations that are checked for linearizability to a file, as JSON lines")
-	fl.StringVar(&f.mutant, "mutant", "", "plant a bug (needs a build with the tag mutants)")
-	fl.BoolVar(&f.mutants, "mutants", false, "plant each known bug in turn and count the seeds until it is found")
-	fl.IntVar(&f.starts, "starts", 1, "with --mutants: how often to begin, at other seeds; the median counts")
+	fl.StringVar(&f.mutant, "mutant", "", "enable a planted bug (requires a build with the tag mutants)")
+	fl.BoolVar(&f.mutants, "mutants", false, "enable each planted bug in turn and count the seeds until it is found")
+	fl.IntVar(&f.starts, "starts", 1, "with --mutants: searches per bug, from different seeds; the median counts")
 	fl.IntVar(&f.limit, "limit", 2000, "with --mutants: seeds within which a bug must be found")
-	fl.IntVar(&f.some, "some", 0, "with --mutants: search for this many of them, chosen by --seed or else by chance; 0 for all")
-	fl.StringVar(&f.markdown, "markdown", "", "with --mutants: write what was found as a Markdown table to a file, too")
+	fl.IntVar(&f.some, "some", 0, "with --mutants: sample size, chosen by --seed or else at random; 0 for all")
+	fl.StringVar(&f.markdown, "markdown", "", "with --mutants: also write the results to a file as a Markdown table")
 	fl.BoolVar(&f.worker, "worker", false, "read seeds from standard input, write results to standard output")
-	fl.BoolVar(&f.tell, "tell", false, "read a plan from standard input, write what happens in it")
+	fl.BoolVar(&f.tell, "tell", false, "read a plan from standard input, write its event timeline")
 	for _, name := range []string{"worker", "tell"} {
 		if err := fl.MarkHidden(name); err != nil {
 			panic(err)
@@ -164,7 +164,7 @@ func enableMutant(name string) error {
 	case !mutant.Built:
 		return errNoMutants
 	case !known:
-		return fmt.Errorf("there is no planted bug %q", name)
+		return fmt.Errorf("unknown planted bug %q", name)
 	}
 	mutant.Enable(name)
 	return nil

@@ -46,7 +46,7 @@ func (s *simulation) notePartings(ctx context.Context, list []parting) {
 		}
 		d, err := firstDifference(ctx, args, args)
 		if err != nil {
-			s.note("seed %d: what differs first was not found: %v", p.seed, err)
+			s.note("seed %d: the first difference was not found: %v", p.seed, err)
 			continue
 		}
 		s.note("seed %d: %s", p.seed, d)
@@ -63,7 +63,7 @@ const linesBefore = 5
 
 func (d *difference) String() string {
 	if d == nil {
-		return "no line of the traces differs this time: what differs is not always there, or is in no line"
+		return "the traces match this time: the difference is intermittent, or is not traced"
 	}
 	end := func(s string) string {
 		if s == "" {

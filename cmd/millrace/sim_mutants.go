@@ -67,7 +67,7 @@ func (s *simulation) simMutants(ctx context.Context) error {
 }
 
 // errNoMutants says how to get a binary with planted bugs.
-var errNoMutants = errors.New("this binary holds no planted bugs: `make mutants` builds build/millrace-mutants, which does")
+var errNoMutants = errors.New("this binary has no planted bugs: `make mutants` builds build/millrace-mutants, which does")
 
 // hunted are the planted bugs to search for: the one that was named, or those that whole runs can show, or a sample of them
 // that the seed decides.
@@ -113,7 +113,7 @@ func mutantTable(results []mutantResult, f *simFlags) string {
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", r.Name, r.Alters, mutantSeeds(r.Median, f.limit), strings.Join(each, ", "))
 	}
-	fmt.Fprintf(&b, "\n%d planted bugs; %d of them have a median above %d. %d more are left to the tests of their rooms.\n",
+	fmt.Fprintf(&b, "\n%d planted bugs; %d of them have a median above %d. %d more are left to the tests of their packages.\n",
 		len(results), hard, hardMutant, rooms)
 	return b.String()
 }

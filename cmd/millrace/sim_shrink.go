@@ -92,7 +92,7 @@ func (x *shrinker) run(ctx context.Context, p *trial.Plan) simReport {
 	late := context.AfterFunc(ctx, func() { process.Kill() })
 	r, ok := w.runPlan(p)
 	if !late() && ctx.Err() != nil {
-		r, ok = simReport{Seed: p.Seed, Empty: true, Error: "there was no time for it"}, false
+		r, ok = simReport{Seed: p.Seed, Empty: true, Error: "the time limit was reached"}, false
 	}
 	if !ok {
 		w = nil

@@ -28,11 +28,10 @@ func (s *session) whyCommand() *cobra.Command {
 	var html string
 	c := &cobra.Command{
 		Use:   "why PLAN",
-		Short: "Tell why a plan fails",
-		Long: "Takes out of a failing plan (a file, or a seed) whatever it does not need to fail, finds the moment at which it is\n" +
-			"decided by drawing everything after it anew, and tells the story on one page: what is wrong, the faults that matter,\n" +
-			"the first bad event, and what each replica held then. --html writes it as a page with lanes for nodes, clients, disks\n" +
-			"and links, too.",
+		Short: "Explain why a plan fails",
+		Long: "Shrink a failing plan (a file or a seed), find the time at which the failure becomes inevitable by reseeding the run " +
+			"from different points, and print a one-page report: the violation, the relevant faults, the first bad event, and the " +
+			"state of each replica at that time. --html also writes it as a timeline with lanes for nodes, clients, disks and links.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if f.mutant != "" {
@@ -44,12 +43,12 @@ func (s *session) whyCommand() *cobra.Command {
 		},
 	}
 	fl := c.Flags()
-	fl.StringVar(&html, "html", "", "write the story as a page that a browser shows without a server")
-	fl.DurationVar(&f.boxed, "time", 3*time.Minute, "how long to look for the cause")
-	fl.IntVar(&f.jobs, "jobs", 2, "processes at work")
-	fl.IntVar(&f.nodes, "nodes", 0, "brokers of the cluster, if PLAN is a seed; 0 lets the seed say")
-	fl.StringVar(&f.plans, "plans", filepath.Join("build", "plans"), "where the smaller plan is written")
-	fl.StringVar(&f.mutant, "mutant", "", "plant a bug (needs a build with the tag mutants)")
+	fl.StringVar(&html, "html", "", "write the report as a standalone HTML page")
+	fl.DurationVar(&f.boxed, "time", 3*time.Minute, "time limit for the analysis")
+	fl.IntVar(&f.jobs, "jobs", 2, "worker processes")
+	fl.IntVar(&f.nodes, "nodes", 0, "number of brokers if PLAN is a seed; 0 derives it from the seed")
+	fl.StringVar(&f.plans, "plans", filepath.Join("build", "plans"), "directory for the shrunk plan")
+	fl.StringVar(&f.mutant, "mutant", "", "enable a planted bug (requires a build with the tag mutants)")
 	return c
 }
 
@@ -187,7 +186,7 @@ func (x *shrinker) oddsAt(ctx context.Context, p *trial.Plan, at time.Duration) 
 	if ctx.Err() != nil {
 		return story.Odds{At: at}
 	}
-	x.note("drawn anew from %v on, %d of %d fail", at.Round(time.Microsecond), o.Failed, o.Tries)
+	x.note("reseeded from %v: %d of %d runs fail", at.Round(time.Microsecond), o.Failed, o.Tries)
 	return o
 }
 
@@ -218,11 +217,11 @@ func tell(ctx context.Context, mutant string, p *trial.Plan, looks []time.Durati
 	c.Stdin, c.Stderr = bytes.NewReader(in), &errors
 	out, err := c.Output()
 	if err != nil {
-		return nil, fmt.Errorf("telling the run: %w: %.2000s", err, errors.String())
+		return nil, fmt.Errorf("recording the run: %w: %.2000s", err, errors.String())
 	}
 	t := new(story.Tale)
 	if err := json.Unmarshal(out, t); err != nil {
-		return nil, fmt.Errorf("telling the run: %w", err)
+		return nil, fmt.Errorf("recording the run: %w", err)
 	}
 	return t, nil
 }
@@ -234,7 +233,7 @@ func simTell(in io.Reader, out io.Writer) error {
 		return err
 	}
 	if q.Plan == nil {
-		return errors.New("there is no plan to tell of")
+		return errors.New("the input contains no plan")
 	}
 	x := &trial.Teller{Looks: q.Looks}
 	r := trial.Run(q.Plan.Seed, trial.Options{Plan: q.Plan, Tale: x})

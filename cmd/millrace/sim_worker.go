@@ -111,7 +111,7 @@ func seedPatience() func() error {
 	began := cpuTime()
 	return func() error {
 		if took := cpuTime() - began; took > seedCPU {
-			return fmt.Errorf("the run took %v of a core, it may take %v", took.Round(time.Millisecond), seedCPU)
+			return fmt.Errorf("the run used %v of CPU time; the limit is %v", took.Round(time.Millisecond), seedCPU)
 		}
 		return nil
 	}
@@ -194,7 +194,7 @@ func (w *worker) lost(seed uint64, err error) simReport {
 	if len(text) > 4000 {
 		text = text[:4000]
 	}
-	return simReport{Seed: seed, Error: strings.TrimSpace(fmt.Sprintf("the process ended (%v, at most %v a seed): %s", err, seedTime, text))}
+	return simReport{Seed: seed, Error: strings.TrimSpace(fmt.Sprintf("the worker exited (%v, limit %v per seed): %s", err, seedTime, text))}
 }
 
 func (w *worker) stop() {

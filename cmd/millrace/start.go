@@ -44,17 +44,18 @@ func (s *session) startCommand() *cobra.Command {
 		Use:        "start",
 		SuggestFor: []string{"serve", "server", "run", "broker"},
 		Short:      "Run a broker",
-		Long: "Run a broker. Without flags it listens on 127.0.0.1:9092 and keeps its data in ./millrace-data.\n\n" +
-			"Clients are told to come back to the address by which they reached the broker. Where something between them and the\n" +
-			"broker translates addresses (a container's port mapping, NAT), say with --advertise where clients reach it.\n\n" +
-			"Three or five brokers make a cluster when each is started with its own --node-id and the same --peers, in any order;\n" +
-			"they then need an address of their own to tell clients, from --advertise or --listen. Whoever reaches the peers'\n" +
-			"addresses could join, so beyond one machine they need a --secret-file with the same content, or certificates.\n" +
-			"--nodes 3 runs a whole cluster in this process, to try it.\n\n" +
-			"--join HOST:PORT makes a new broker part of a cluster that runs, also of a lone broker: HOST:PORT is where clients reach any\n" +
-			"of its brokers. The cluster gives it an id, and the same command starts it again later.\n\n" +
-			"Broker configs have Kafka's names. They come, the first one wins, from --override NAME=VALUE, from the environment\n" +
-			"(MILLRACE_LOG_RETENTION_MS is log.retention.ms; MILLRACE_LISTEN is --listen), and from the properties file of --config.",
+		Long: "Run a broker. By default it listens on 127.0.0.1:9092 and stores its data in ./millrace-data.\n\n" +
+			"The broker advertises the address by which each client connected. Behind NAT or a container's port mapping, set the " +
+			"public address with --advertise.\n\n" +
+			"Three or five brokers form a cluster when each is started, in any order, with its own --node-id and the same --peers. " +
+			"Each then needs a routable client address, from --advertise or --listen. Anyone who can reach the peer addresses could " +
+			"join, so a cluster that spans machines needs a shared --secret-file or peer certificates. --nodes 3 runs a whole " +
+			"cluster in this process, for evaluation.\n\n" +
+			"--join HOST:PORT adds a new broker to a running cluster or a single broker; HOST:PORT is the client address of any " +
+			"member. The cluster assigns the ID, and the same command restarts the broker later.\n\n" +
+			"Broker configs use Kafka's names. In order of precedence they come from --override NAME=VALUE, the environment " +
+			"(MILLRACE_LOG_RETENTION_MS is log.retention.ms; MILLRACE_LISTEN is --listen), and the properties file of --config. See " +
+			"docs/configuration.md.",
 		Example: "  millrace start\n" +
 			"  millrace secure init && millrace start --secure\n" +
 			"  millrace start --nodes 3\n" +
@@ -76,31 +77,31 @@ func (s *session) startCommand() *cobra.Command {
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&o.data, "data", "millrace-data", "directory for the data; made if missing")
+	f.StringVar(&o.data, "data", "millrace-data", "data directory; created if missing")
 	f.StringVar(&o.listen, "listen", "127.0.0.1:9092", "HOST:PORT to serve Kafka clients on; port 0 chooses a free one")
-	f.StringVar(&o.advertise, "advertise", "", "HOST:PORT that clients are told to connect to (default: as they came; in a cluster: --listen)")
+	f.StringVar(&o.advertise, "advertise", "", "HOST:PORT to advertise to clients (default: the address they connected to; in a cluster: --listen)")
 	f.StringVar(&o.http, "http", "127.0.0.1:9644", "HOST:PORT for /metrics, /healthz and /readyz; empty for none")
-	f.BoolVar(&o.httpOpen, "http-open", false, "let everybody who reaches the HTTP address see metrics, though clients must log in")
-	f.BoolVar(&o.pprof, "pprof", false, "serve Go's profiles at /debug/pprof/ of the HTTP address")
-	f.BoolVar(&o.pastDamage, "past-damage", false, "load groups and transactions past damaged records that no replica has: some may have an older state")
+	f.BoolVar(&o.httpOpen, "http-open", false, "serve metrics without authentication even though Kafka clients must authenticate")
+	f.BoolVar(&o.pprof, "pprof", false, "serve Go profiles at /debug/pprof/ on the HTTP address")
+	f.BoolVar(&o.pastDamage, "past-damage", false, "let coordinators skip corrupt records that no replica has intact; some groups and transactions may revert to an older state")
 	f.StringVar(&o.config, "config", "", "properties file with broker configs under Kafka's names")
-	f.StringVar(&o.secure, "secure", "", "let clients in by TLS and a login only, with the files that `millrace secure init` has made in this DIR")
+	f.StringVar(&o.secure, "secure", "", "require TLS and SASL, using the files that `millrace secure init` created in this DIR")
 	f.Lookup("secure").NoOptDefVal = secureDir
 	f.StringArrayVar(&o.overrides, "override", nil, "a broker config, as `NAME=VALUE`; may be repeated")
-	f.StringVar(&o.logLevel, "log-level", "warn", "least level of what is logged: debug, info, warn or error")
-	f.StringVar(&o.audit, "audit", "", "FILE to append lines of JSON to: who changed which topic, config, user or right, and who was refused")
-	f.IntVar(&o.nodeID, "node-id", 1, "id of this broker; a data directory belongs to the id that it was made with")
-	f.StringSliceVar(&o.peers, "peers", nil, "all brokers of the cluster as `ID@HOST:PORT`, comma separated, with the addresses for each other")
-	f.StringVar(&o.join, "join", "", "HOST:PORT for clients of any broker of a cluster that this new one is to join")
-	f.StringVar(&o.peerListen, "peer-listen", "", "HOST:PORT to listen on for the other brokers (default: the own entry of --peers, or a free port)")
+	f.StringVar(&o.logLevel, "log-level", "warn", "minimum log level: debug, info, warn or error")
+	f.StringVar(&o.audit, "audit", "", "append an audit log to this FILE, as JSON lines: changes to topics, configs, users and ACLs, and denied requests")
+	f.IntVar(&o.nodeID, "node-id", 1, "ID of this broker; a data directory keeps the ID that it was created with")
+	f.StringSliceVar(&o.peers, "peers", nil, "all brokers of the cluster as `ID@HOST:PORT`, comma separated, by their peer addresses")
+	f.StringVar(&o.join, "join", "", "client HOST:PORT of any broker in the cluster to join")
+	f.StringVar(&o.peerListen, "peer-listen", "", "HOST:PORT to listen on for other brokers (default: this broker's entry in --peers, or a free port)")
 	f.StringVar(&o.peerAdvertise, "peer-advertise", "", "HOST:PORT at which the other brokers reach --peer-listen, behind a port mapping or NAT")
 	f.StringVar(&o.secretFile, "secret-file", "", "file with the secret that the brokers of the cluster share")
-	f.StringVar(&o.certificates.Certificate, "peer-certificate", "", "PEM file that shows the other brokers who this one is: its name is node-ID; connections between brokers are encrypted then")
+	f.StringVar(&o.certificates.Certificate, "peer-certificate", "", "PEM certificate that identifies this broker to its peers as node-ID; enables mTLS between brokers")
 	f.StringVar(&o.certificates.Key, "peer-key", "", "PEM file with the key of --peer-certificate")
-	f.StringVar(&o.certificates.Authority, "peer-authority", "", "PEM file with the certificates of who signs those of the brokers")
-	f.StringVar(&o.rack, "rack", "", "rack of this broker: replicas are placed in different racks, consumers may read from their own")
-	f.StringVar(&o.machine, "machine", "", "name of the machine, when several brokers run on it, one for each disk say: replicas are placed on different machines")
-	f.IntVar(&o.nodes, "nodes", 1, "run a cluster of so many brokers in this process: one, three or five, on ports one after the other, in DATA/1, DATA/2, ...")
+	f.StringVar(&o.certificates.Authority, "peer-authority", "", "PEM file with the CA certificates for peer certificates")
+	f.StringVar(&o.rack, "rack", "", "rack of this broker: replicas are spread across racks, and consumers may fetch from their own")
+	f.StringVar(&o.machine, "machine", "", "machine name, if several brokers share one (such as one per disk): replicas are spread across machines")
+	f.IntVar(&o.nodes, "nodes", 1, "run this many brokers in this process (1, 3 or 5), on consecutive ports, in DATA/1, DATA/2, ...")
 	return c
 }
 
@@ -168,9 +169,9 @@ func (s *session) serve(ctx context.Context, nodes []*startedNode) error {
 	case <-ctx.Done():
 	case err := <-failed:
 		return &failure{exit: exitFailed, message: "the broker stopped: " + err.Error(),
-			hint: "what was acknowledged is on disk as far as the disk keeps it; see that the disk is healthy and has room, then start again"}
+			hint: "acknowledged records are safe unless the disk lost them; check the disk's health and free space, then restart"}
 	}
-	s.note("stopping: answering what is in flight, taking a checkpoint")
+	s.note("stopping: finishing in-flight requests, writing a checkpoint")
 	close(release)
 	<-adapted
 	return stopNodes(nodes)

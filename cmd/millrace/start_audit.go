@@ -15,7 +15,7 @@ func auditTo(name string, log *slog.Logger) (func(line []byte), error) {
 	}
 	return func(line []byte) {
 		if _, err := f.Write(line); err != nil {
-			log.Error("a line of the audit is lost", "file", name, "error", err)
+			log.Error("audit log write failed; event lost", "file", name, "error", err)
 		}
 	}, nil
 }

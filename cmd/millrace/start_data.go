@@ -19,12 +19,11 @@ func (o startOptions) chooseData(properties map[string]string) (string, error) {
 	if err != nil || before == dir || !holdsData(before) {
 		return dir, nil
 	}
-	why := "the file's byte-order mark, or its UTF-16, hid that setting from it"
+	why := "an earlier release missed that setting because of the file's byte-order mark or UTF-16 encoding"
 	if config.HasReference(before) {
-		why = "an earlier release did not ask config.providers"
+		why = "an earlier release did not resolve config.providers"
 	}
-	return "", fmt.Errorf("%s says log.dirs=%s, where there is no data, but the broker has kept its data in %s: "+
-		"%s. Say --data %s to go on with the data, or --data %s to begin anew", o.config, dir, fullPath(before), why, before, dir)
+	return "", fmt.Errorf("%s sets log.dirs=%s, which is empty, but the broker's data is in %s: %s. Use --data %s to keep the data, or --data %s to start empty", o.config, dir, fullPath(before), why, before, dir)
 }
 
 // misspelledData says where the data is when log.dirs has not counted, since it was written otherwise: whoever only mends
@@ -32,7 +31,7 @@ func (o startOptions) chooseData(properties map[string]string) (string, error) {
 func (o startOptions) misspelledData(properties map[string]string) string {
 	for name := range properties {
 		if meant := config.Spelled(name); (meant == "log.dirs" || meant == "log.dir") && !holdsData(properties[name]) && holdsData(o.data) {
-			return fmt.Sprintf(" It has not counted, and the data is in %s, not in %s", fullPath(o.data), properties[name])
+			return fmt.Sprintf(" The setting was ignored, and the data is in %s, not in %s", fullPath(o.data), properties[name])
 		}
 	}
 	return ""

@@ -74,7 +74,7 @@ func toldPeers(a *kmsg.DescribeQuorumResponse, at string) ([]broker.Peer, error)
 	for _, t := range a.Topics {
 		for _, p := range t.Partitions {
 			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-				return nil, fmt.Errorf("nobody leads the cluster's metadata: %w", err)
+				return nil, fmt.Errorf("the metadata quorum has no leader: %w", err)
 			}
 		}
 	}
@@ -85,14 +85,14 @@ func toldPeers(a *kmsg.DescribeQuorumResponse, at string) ([]broker.Peer, error)
 		}
 	}
 	if len(peers) == 0 {
-		return nil, errors.New("the broker does not say where it listens for other brokers: start it again with this release, " +
-			"and with --peer-listen HOST:PORT if the new broker is on another machine; where clients log in, with a --secret-file or certificates, too")
+		return nil, errors.New("the broker reports no peer address: restart it with this release, with --peer-listen HOST:PORT if the new broker is on " +
+			"another machine, and with a --secret-file or peer certificates if clients authenticate")
 	}
 	if name, _, _ := net.SplitHostPort(at); !isLocal(name) {
 		for _, p := range peers {
 			if name, _, _ := net.SplitHostPort(p.Addr); isLocal(name) {
-				return nil, fmt.Errorf("broker %d listens for other brokers on %s, which only its own machine reaches: start it again with "+
-					"--peer-listen HOST:PORT and a --secret-file", p.Node, p.Addr)
+				return nil, fmt.Errorf("broker %d listens for peers on %s, which is reachable only from its own machine: restart it with --peer-listen "+
+					"HOST:PORT and a --secret-file", p.Node, p.Addr)
 			}
 		}
 	}
@@ -107,7 +107,7 @@ func beside(join, data string) (string, error) {
 		return "", err
 	}
 	if !isLocal(name) {
-		return "", errors.New("that broker may be on another machine: say with --listen HOST:PORT where clients and the other brokers reach this one")
+		return "", errors.New("that broker may be on another machine: set --listen HOST:PORT to an address that clients and other brokers can reach")
 	}
 	var meta struct {
 		Cluster string `json:"cluster.id"`
@@ -129,7 +129,7 @@ func freeAfter(join string) (string, error) {
 			return addr, nil
 		}
 	}
-	return "", errors.New("no port behind that one is free: choose one with --listen")
+	return "", errors.New("no free port follows that one: choose one with --listen")
 }
 
 // nodePeers are peers as a node knows them.

@@ -21,8 +21,8 @@ func limitMemory(limit int64, setups []setup, log *slog.Logger) {
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(brokers * node.RuntimeMemory(each))
 	}
-	log.Info("memory budgets follow the cgroup's limit", "limit", limit, "GOMEMLIMIT", debug.SetMemoryLimit(-1))
+	log.Info("memory budgets derived from the cgroup limit", "limit", limit, "GOMEMLIMIT", debug.SetMemoryLimit(-1))
 	if each < node.RecommendedMemory {
-		log.Warn("the cgroup's memory limit may be too low for a broker under load", "MiB", each>>20, "recommended", node.RecommendedMemory>>20)
+		log.Warn("cgroup memory limit may be too low for a broker under load", "MiB", each>>20, "recommended", node.RecommendedMemory>>20)
 	}
 }

@@ -67,7 +67,7 @@ func (s *session) startNodes(ctx context.Context, setups []setup, log *slog.Logg
 		}
 	}
 	if err := stopNodes(running); err != nil {
-		log.Warn("a node did not stop in order", "error", err)
+		log.Warn("node did not shut down cleanly", "error", err)
 	}
 	if errors.Is(first, errCancelled) {
 		return nil, nil
@@ -75,14 +75,14 @@ func (s *session) startNodes(ctx context.Context, setups []setup, log *slog.Logg
 	return nil, first
 }
 
-var errCancelled = errors.New("ended before the node was up")
+var errCancelled = errors.New("cancelled before the node was up")
 
 func startNode(ctx context.Context, p setup, log *slog.Logger) (*startedNode, error) {
 	if p.several {
 		log = log.With("node", p.config.NodeID)
 	}
 	if textfile.Marked(p.config.Secret) {
-		log.Warn("the secret's file is UTF-16, or begins with a byte-order mark; that counts, so the other brokers need the very same file")
+		log.Warn("secret file is UTF-16 or has a byte-order mark; the other brokers need a byte-identical file")
 	}
 	w, err := listenHTTP(p, log)
 	if err != nil {
@@ -181,19 +181,19 @@ func explainStart(err error, p setup) error {
 	switch {
 	case errors.Is(err, node.ErrFirstStart):
 		f.exit, f.message = exitUsage, strings.TrimPrefix(err.Error(), node.ErrConfig.Error()+": ")
-		f.hint = "docs/configuration.md says what to change in a Kafka broker's file"
+		f.hint = "docs/configuration.md lists what to change in a Kafka server.properties file"
 	case errors.Is(err, node.ErrConfig):
 		f.exit, f.message = exitUsage, strings.TrimPrefix(err.Error(), node.ErrConfig.Error()+": ")
 		f.hint = "see `millrace start --help`: --node-id, --peers, --listen, --advertise, --secret-file"
 		if p.config.Properties["listeners"] != "" {
-			f.hint = "listeners are given by the properties; docs/listeners.md and docs/authentication.md have some that fit together"
+			f.hint = "the properties define the listeners; see docs/listeners.md and docs/authentication.md for examples"
 		}
 	case errors.Is(err, host.ErrLocked):
-		f.hint = "another broker runs on " + p.data + "; stop it, or give this one its own directory with --data"
+		f.hint = "another broker is using " + p.data + "; stop it, or choose another directory with --data"
 	case taken(err):
-		f.hint = "something listens on " + p.config.Listen + " already; choose another address with --listen"
+		f.hint = "address " + p.config.Listen + " is in use; choose another with --listen"
 		if len(p.config.Peers) > 1 {
-			f.hint = "something listens on " + p.config.Listen + " or on the address for peers already; choose others with --listen and --peers"
+			f.hint = "address " + p.config.Listen + " or the peer address is in use; choose others with --listen and --peers"
 		}
 	}
 	return f

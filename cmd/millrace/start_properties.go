@@ -53,9 +53,9 @@ func (o startOptions) layer(properties map[string]string) error {
 				return fmt.Errorf("--override %s: %w", name, err) // the value may be a password
 			}
 			if meant := config.Nearest(name, config.Names(config.BrokerKeys())); meant != "" {
-				return fmt.Errorf("--override %s: there is no broker config of that name; did you mean %s?", name, meant)
+				return fmt.Errorf("--override %s: unknown broker config; did you mean %s?", name, meant)
 			}
-			return fmt.Errorf("--override %s: there is no broker config of that name; see `millrace config names broker`", name)
+			return fmt.Errorf("--override %s: unknown broker config; see `millrace config names broker`", name)
 		}
 		properties[name] = value
 	}

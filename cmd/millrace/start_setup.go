@@ -85,22 +85,22 @@ func (o startOptions) setups() ([]setup, error) {
 	}
 	switch {
 	case (o.certificates.Certificate == "") != (o.certificates.Key == "") || (o.certificates.Certificate == "") != (o.certificates.Authority == ""):
-		return fail("--peer-certificate, --peer-key and --peer-authority belong together")
+		return fail("--peer-certificate, --peer-key and --peer-authority must be used together")
 	case o.peerAdvertise != "" && o.peerListen == "":
-		return fail("--peer-advertise names the way to --peer-listen, which is not given")
+		return fail("--peer-advertise requires --peer-listen")
 	case o.join != "" && (len(o.peers) > 0 || o.nodes != 1):
-		return fail("--join finds the other brokers by itself, so --peers and --nodes have no place beside it")
+		return fail("--join discovers the other brokers, and cannot be combined with --peers or --nodes")
 	case o.join != "" && o.certificates.Key != "" && properties["node.id"] == "":
-		return fail("--join with --peer-certificate needs the --node-id that the certificate names")
+		return fail("--join with --peer-certificate requires the --node-id that the certificate names")
 	case o.nodes == 1:
 		return []setup{one}, nil
 	case o.nodes != 3 && o.nodes != 5:
-		return fail("--nodes %d: a cluster is made of one, three or five nodes", o.nodes)
+		return fail("--nodes %d: a cluster has one, three or five nodes", o.nodes)
 	case len(o.peers) > 0 || o.nodeID >= 0 || o.advertise != "" || o.peerListen != "" || o.certificates.Key != "":
-		return fail("--nodes makes the nodes, so --node-id, --peers, --peer-listen, --peer-certificate and --advertise have no place beside it")
+		return fail("--nodes cannot be combined with --node-id, --peers, --peer-listen, --peer-certificate or --advertise")
 	}
 	if _, err := os.Stat(filepath.Join(o.data, "meta")); err == nil {
-		return fail("--data %s: a single node keeps its data there; choose another directory for the nodes of a cluster", o.data)
+		return fail("--data %s: the directory holds a single node's data; choose another for a cluster", o.data)
 	}
 	return o.clusterHere(one)
 }
@@ -154,7 +154,7 @@ func portAfter(addr string, n int) (string, error) {
 		p += uint64(n)
 	}
 	if p > 65535 {
-		return "", fmt.Errorf("there is no port %d", p)
+		return "", fmt.Errorf("port %d is out of range", p)
 	}
 	return net.JoinHostPort(name, strconv.FormatUint(p, 10)), nil
 }
@@ -177,7 +177,7 @@ func (o startOptions) secret(property string) ([]byte, error) {
 	}
 	secret := strings.TrimRight(string(text), "\r\n")
 	if len(secret) < leastSecret {
-		return nil, fmt.Errorf("secret file %s: %d bytes are not enough; make one with `head -c 32 /dev/urandom | base64 > %s`", name, len(secret), name)
+		return nil, fmt.Errorf("secret file %s: %d bytes is too short; generate one with `head -c 32 /dev/urandom | base64 > %s`", name, len(secret), name)
 	}
 	return []byte(secret), nil
 }

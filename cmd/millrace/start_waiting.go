@@ -65,10 +65,10 @@ func (p setup) unreached() []string {
 // waiting says what a node that starts waits for.
 func (p setup) waiting() string {
 	if len(p.others()) == 0 {
-		return "recovering the data"
+		return "recovering the data directory"
 	}
 	if missing := p.unreached(); len(missing) > 0 {
-		return "waiting for the other nodes of the cluster; nobody answers at " + strings.Join(missing, ", ")
+		return "waiting for the other nodes of the cluster; unreachable: " + strings.Join(missing, ", ")
 	}
-	return "waiting for the other nodes of the cluster; all their addresses take connections: one of them may wait for another, as its own /readyz says"
+	return "waiting for the other nodes of the cluster; all accept connections, so one may be waiting for another: check their /readyz"
 }

@@ -18,7 +18,7 @@ import (
 func (s *session) topicCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "topic",
-		Short: "Create topics, look at them, change and delete them",
+		Short: "Create, describe, alter and delete topics",
 	}
 	family(c)
 	for _, sub := range []*cobra.Command{
@@ -26,7 +26,7 @@ func (s *session) topicCommand() *cobra.Command {
 		s.topicDeleteRecordsCommand(), s.topicElectCommand(), s.topicExplainCommand(),
 	} {
 		s.clientFlags(sub)
-		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for the broker's answer")
+		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
 		c.AddCommand(sub)
 	}
 	return c
@@ -73,9 +73,9 @@ func (s *session) topicCreateCommand() *cobra.Command {
 		},
 	}
 	c.Flags().Int32Var(&partitions, "partitions", -1, "number of partitions (-1: the broker's num.partitions)")
-	c.Flags().Int16Var(&replication, "replication-factor", -1, "copies of each partition (-1: the broker's default.replication.factor)")
-	c.Flags().StringArrayVar(&configs, "config", nil, "a configuration of the topic, as `name=value`; may be repeated")
-	c.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "do nothing where a topic exists")
+	c.Flags().Int16Var(&replication, "replication-factor", -1, "replicas per partition (-1: the broker's default.replication.factor)")
+	c.Flags().StringArrayVar(&configs, "config", nil, "a topic config, as `name=value`; may be repeated")
+	c.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "ignore topics that already exist")
 	return c
 }
 
@@ -96,7 +96,7 @@ func (s *session) printCreated(answers kadm.CreateTopicResponses, names []string
 		switch {
 		case s.json:
 		case existed:
-			printf(s.out, "topic %s exists already\n", name)
+			printf(s.out, "topic %s already exists\n", name)
 		default:
 			printf(s.out, "created topic %s with %s\n", name, count(int(t.Partitions), "partition"))
 		}
@@ -180,7 +180,7 @@ func (s *session) topicDeleteCommand() *cobra.Command {
 			})
 		},
 	}
-	c.Flags().BoolVar(&ifExists, "if-exists", false, "do nothing where a topic does not exist")
+	c.Flags().BoolVar(&ifExists, "if-exists", false, "ignore topics that do not exist")
 	return c
 }
 

@@ -14,14 +14,15 @@ func (s *session) topicAlterCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "alter NAME...",
 		SuggestFor: []string{"add-partitions"},
-		Short:      "Give topics more partitions",
-		Long: "Give topics more partitions. Records that are there stay where they are; new ones with the same key may go to " +
-			"another partition than before. A topic never gets fewer partitions.\n\n`millrace config alter topic NAME` changes configs.",
+		Short:      "Add partitions to topics",
+		Long: "Add partitions to topics. Existing records stay in place, so new records may go to a different partition than earlier " +
+			"ones with the same key. The partition count cannot be reduced.\n\n" +
+			"To change configs, use `millrace config alter topic NAME`.",
 		Example: "  millrace topic alter orders --partitions 12",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, names []string) error {
 			if partitions < 1 {
-				return usageError{fmt.Errorf("say with --partitions how many there shall be"), c.CommandPath()}
+				return usageError{fmt.Errorf("specify the new partition count with --partitions"), c.CommandPath()}
 			}
 			return s.admin(c.Context(), func(ctx context.Context, a *kadm.Client) error {
 				answers, err := a.UpdatePartitions(ctx, int(partitions), names...)
@@ -32,7 +33,7 @@ func (s *session) topicAlterCommand() *cobra.Command {
 			})
 		},
 	}
-	c.Flags().Int32Var(&partitions, "partitions", 0, "number of partitions that the topics have then")
+	c.Flags().Int32Var(&partitions, "partitions", 0, "new total number of partitions")
 	return c
 }
 

@@ -20,7 +20,7 @@ type recordsBefore struct {
 
 func parseBefore(text string) (recordsBefore, error) {
 	if text == "" {
-		return recordsBefore{}, errors.New("say with --before up to where")
+		return recordsBefore{}, errors.New("specify the cutoff with --before")
 	}
 	if text == "end" {
 		return recordsBefore{end: true}, nil
@@ -30,7 +30,7 @@ func parseBefore(text string) (recordsBefore, error) {
 	}
 	t, err := parseMoment(text)
 	if err != nil {
-		return recordsBefore{}, fmt.Errorf("--before %s: must be an offset, end, a time as 2006-01-02T15:04:05, or how long ago, as 36h", text)
+		return recordsBefore{}, fmt.Errorf("--before %s: must be an offset, end, a time such as 2006-01-02T15:04:05, or an age such as 36h", text)
 	}
 	return recordsBefore{time: t}, nil
 }
@@ -41,8 +41,8 @@ func (s *session) topicDeleteRecordsCommand() *cobra.Command {
 		Use:        "delete-records TOPIC[:PARTITION,...]...",
 		SuggestFor: []string{"truncate", "purge"},
 		Short:      "Delete the oldest records of topics",
-		Long: "Delete the oldest records of topics, in all partitions or in those that are named. Nobody can read them from " +
-			"then on. Offsets stay as they are: the partition begins later.",
+		Long: "Delete the oldest records of topics, in all partitions or in the given ones. The log start offset advances; the " +
+			"remaining records keep their offsets.",
 		Example: "  millrace topic delete-records orders --before 36h\n" +
 			"  millrace topic delete-records orders:0,3 --before 1000\n" +
 			"  millrace topic delete-records orders --before end",
@@ -58,7 +58,7 @@ func (s *session) topicDeleteRecordsCommand() *cobra.Command {
 			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error { return s.deleteRecords(ctx, k, args, before) })
 		},
 	}
-	c.Flags().StringVar(&text, "before", "", "first `offset` that stays; or a time, or how long ago (36h): older records go; or end: all go")
+	c.Flags().StringVar(&text, "before", "", "first `offset` to keep; or a time or an age (36h), to delete older records; or end, to delete all")
 	return c
 }
 
@@ -89,7 +89,7 @@ func (s *session) deleteRecords(ctx context.Context, k groupClient, args []strin
 			r, ok := answers.Lookup(topic, p)
 			switch {
 			case !ok && err == nil:
-				err = fmt.Errorf("the broker did not say whether records of %s-%d are deleted", topic, p)
+				err = fmt.Errorf("the record deletion response omits %s-%d", topic, p)
 			case !ok:
 			case r.Err != nil && failed == nil:
 				failed = onTopic{topic: topic, err: r.Err}
@@ -119,12 +119,12 @@ func (k groupClient) offsetsBefore(ctx context.Context, chosen map[string][]int3
 	topics := sortedKeys(chosen)
 	ends, err := k.admin.ListEndOffsets(ctx, topics...)
 	if err != nil {
-		return nil, fmt.Errorf("asking for the end offsets: %w", err)
+		return nil, fmt.Errorf("listing end offsets: %w", err)
 	}
 	timed := ends
 	if !before.time.IsZero() {
 		if timed, err = k.admin.ListOffsetsAfterMilli(ctx, before.time.UnixMilli(), topics...); err != nil {
-			return nil, fmt.Errorf("asking for offsets by time: %w", err)
+			return nil, fmt.Errorf("listing offsets by timestamp: %w", err)
 		}
 	}
 	offsets := kadm.Offsets{}
@@ -145,7 +145,7 @@ func (k groupClient) offsetsBefore(ctx context.Context, chosen map[string][]int3
 			}
 			if at > end {
 				return nil, &failure{exit: exitRefused, message: fmt.Sprintf("partition %d of topic %s ends at offset %d, before %d", p, topic, end, at),
-					hint: fmt.Sprintf("nothing was deleted; name the partitions that you mean, as %s:0, or delete all with --before end", topic)}
+					hint: fmt.Sprintf("nothing was deleted; select partitions, as in %s:0, or delete all records with --before end", topic)}
 			}
 			offsets.Add(kadm.Offset{Topic: topic, Partition: p, At: at, LeaderEpoch: -1})
 		}

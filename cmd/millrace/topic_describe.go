@@ -77,14 +77,14 @@ func describeTopics(ctx context.Context, a *kadm.Client, names []string) ([]desc
 	ends, endErr := a.ListEndOffsets(asking, found...)
 	configs, err := a.DescribeTopicConfigs(ctx, found...)
 	if err != nil {
-		return nil, fmt.Errorf("asking for the configuration: %w", err)
+		return nil, fmt.Errorf("describing topic configs: %w", err)
 	}
 	for _, d := range details.Sorted() {
 		t := describedTopic{Name: d.Topic, ID: topicID(d.ID), Internal: d.IsInternal, Partitions: []describedPartition{}, Configs: map[string]string{}}
 		for _, p := range d.Partitions.Sorted() {
 			d := describePartition(p, starts, ends)
 			if err := cmp.Or(startErr, endErr); d.Error == "" && (d.LogStart < 0 || d.LogEnd < 0) && err != nil {
-				d.Error = "the leader does not answer: " + rootCause(err).Error()
+				d.Error = "the leader did not respond: " + rootCause(err).Error()
 			}
 			t.Partitions = append(t.Partitions, d)
 		}
@@ -106,7 +106,7 @@ func standsIn(leader int32, inSync []int32) bool { return leader >= 0 && len(inS
 func describePartition(p kadm.PartitionDetail, starts, ends kadm.ListedOffsets) describedPartition {
 	d := describedPartition{Partition: p.Partition, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, Replicas: p.Replicas, ISR: p.ISR, Offline: p.OfflineReplicas, LogStart: -1, LogEnd: -1}
 	if p.Leader < 0 {
-		d.Error = "no leader: too few of its replicas can be reached"
+		d.Error = "no leader: too few replicas are reachable"
 		return d
 	}
 	err := p.Err
@@ -118,7 +118,7 @@ func describePartition(p kadm.PartitionDetail, starts, ends kadm.ListedOffsets) 
 	}
 	switch {
 	case standsIn(p.Leader, p.ISR):
-		d.Error = fmt.Sprintf("no leader: too few of its replicas can be reached; what was committed is read from broker %d", p.Leader)
+		d.Error = fmt.Sprintf("no leader: too few replicas are reachable; broker %d serves committed records read-only", p.Leader)
 	case err != nil:
 		d.Error = err.Error()
 	}

@@ -15,11 +15,12 @@ func (s *session) topicElectCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "elect-leaders [TOPIC[:PARTITION,...]...]",
 		SuggestFor: []string{"rebalance", "elect"},
-		Short:      "Give the lead back to the preferred replicas",
-		Long: "Let the preferred replica of each partition lead it, which is the first in the list that `topic describe` " +
-			"shows; without a TOPIC in the whole cluster. Leaders change when brokers restart, and some may lead too much since.\n\n" +
-			"With --unclean partitions that have lost most of their replicas go on without what only those had, if their topic has " +
-			"unclean.leader.election.enable. See `millrace recover partitions --dry-run` before.",
+		Short:      "Run a preferred or unclean leader election",
+		Long: "Make the preferred replica the leader of each partition; without a TOPIC, in the whole cluster. The preferred replica " +
+			"is the first that `topic describe` lists. Broker restarts move leadership, and can leave it unbalanced.\n\n" +
+			"With --unclean, partitions that have lost a majority of their replicas elect a surviving one, if their topic has " +
+			"unclean.leader.election.enable. Records that only the lost replicas had are lost: run `millrace recover partitions " +
+			"--dry-run` first.",
 		Example: "  millrace topic elect-leaders\n  millrace topic elect-leaders orders",
 		RunE: func(c *cobra.Command, args []string) error {
 			if _, err := parseTopics(args); err != nil {
@@ -28,7 +29,7 @@ func (s *session) topicElectCommand() *cobra.Command {
 			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error { return s.electLeaders(ctx, k, args, unclean) })
 		},
 	}
-	c.Flags().BoolVar(&unclean, "unclean", false, "let partitions without a leader go on, though acknowledged records may be lost")
+	c.Flags().BoolVar(&unclean, "unclean", false, "elect leaders for partitions without a quorum; acknowledged records may be lost")
 	return c
 }
 
@@ -39,9 +40,9 @@ type electedLeader struct {
 }
 
 func (s *session) electLeaders(ctx context.Context, k groupClient, args []string, unclean bool) error {
-	how, done, none := kadm.ElectPreferredReplica, "led by its preferred replica again", "every partition is led by its preferred replica already"
+	how, done, none := kadm.ElectPreferredReplica, "led by its preferred replica again", "every partition is already led by its preferred replica"
 	if unclean {
-		how, done, none = kadm.ElectLiveReplica, "led by what is left of it", "every partition has a leader"
+		how, done, none = kadm.ElectLiveReplica, "led by a surviving replica", "every partition has a leader"
 	}
 	var chosen kadm.TopicsSet // nil: all
 	if len(args) > 0 {
@@ -69,7 +70,7 @@ func (s *session) electLeaders(ctx context.Context, k groupClient, args []string
 			case errors.Is(r.Err, kerr.PreferredLeaderNotAvailable) && failed == nil:
 				failed = &failure{exit: exitRefused, kafka: kerr.PreferredLeaderNotAvailable.Message,
 					message: fmt.Sprintf("the preferred replica of partition %d of topic %s cannot lead", p, topic),
-					hint:    "its broker is down or behind; see `millrace topic describe " + topic + "`"}
+					hint:    "its broker is down or lagging; see `millrace topic describe " + topic + "`"}
 			case failed == nil:
 				failed = onTopic{topic, r.Err, r.ErrMessage}
 			}

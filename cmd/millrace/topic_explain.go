@@ -23,17 +23,17 @@ import (
 func (s *session) topicExplainCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "explain TOPIC PARTITION OFFSET",
-		Short: "Tell why the record at an offset is there, still there, or no longer there",
-		Long: "Tell what is at an offset of a partition: the record and its batch, whether a later record has its key and why it is\n" +
-			"there all the same, or what removed it: retention, DeleteRecords or compaction. Every replica compacts by itself, so\n" +
-			"each is asked. Up to 256 MiB of the log behind the offset are read for a later record. It needs DESCRIBE on the cluster\n" +
-			"and READ on the topic.",
+		Short: "Explain why the record at an offset is retained or was removed",
+		Long: "Explain the state of an offset: its record and batch, whether a later record has the same key and why compaction has " +
+			"not removed it yet, or whether retention, DeleteRecords or compaction removed it. Replicas compact independently, so " +
+			"each is queried. Up to 256 MiB of the log after the offset are searched for a later record. Requires DESCRIBE on the " +
+			"cluster and READ on the topic.",
 		Example: "  millrace topic explain customers 0 4711",
 		Args:    cobra.ExactArgs(3),
 		RunE: func(c *cobra.Command, args []string) error {
 			index, err := strconv.ParseInt(args[1], 10, 32)
 			if err != nil || index < 0 {
-				return usageError{fmt.Errorf("%q is not the number of a partition", args[1]), c.CommandPath()}
+				return usageError{fmt.Errorf("%q is not a partition number", args[1]), c.CommandPath()}
 			}
 			offset, err := strconv.ParseInt(args[2], 10, 64)
 			if err != nil || offset < 0 {
@@ -58,7 +58,7 @@ type explainedOffset struct {
 func (s *session) explainOffset(ctx context.Context, client *kgo.Client, topic string, index int32, offset int64) error {
 	details, err := kadm.NewClient(client).ListTopicsWithInternal(ctx, topic)
 	if err != nil {
-		return fmt.Errorf("looking for the topic: %w", err)
+		return fmt.Errorf("fetching topic metadata: %w", err)
 	}
 	d := details[topic]
 	if d.Err != nil {
@@ -130,11 +130,11 @@ func askExplanation(ctx context.Context, client *kgo.Client, broker int32, topic
 		return nil, err
 	}
 	if text == nil {
-		return nil, errors.New("the broker does not tell: it has no replica of the partition, cannot read it, or is not Millrace")
+		return nil, errors.New("no explanation: the broker has no replica of the partition, cannot read it, or is not Millrace")
 	}
 	e := new(partition.Explanation)
 	if err := json.Unmarshal(text, e); err != nil {
-		return nil, fmt.Errorf("the broker's answer makes no sense: %w", err)
+		return nil, fmt.Errorf("malformed response from the broker: %w", err)
 	}
 	return e, nil
 }
@@ -143,11 +143,11 @@ func askExplanation(ctx context.Context, client *kgo.Client, broker int32, topic
 func explainText(e *partition.Explanation) []string {
 	switch e.State {
 	case "below":
-		return []string{fmt.Sprintf("no longer there: the log starts at offset %d; retention or a deletion of records has removed what is before", e.LogStart)}
+		return []string{fmt.Sprintf("deleted: the log starts at offset %d; retention or DeleteRecords removed the earlier records", e.LogStart)}
 	case "beyond":
-		return []string{fmt.Sprintf("not there yet: the log ends at offset %d", e.End)}
+		return []string{fmt.Sprintf("not written yet: the log ends at offset %d", e.End)}
 	case "missing":
-		return []string{"not here now: this replica lacks it and is being filled from the others"}
+		return []string{"missing: this replica is being repaired from the others"}
 	}
 	var text []string
 	if e.State == "removed" {
@@ -159,9 +159,9 @@ func explainText(e *partition.Explanation) []string {
 		kind := "closed"
 		switch {
 		case g.Active:
-			kind = "being written"
+			kind = "active"
 		case g.Compacted:
-			kind = fmt.Sprintf("made by compaction, generation %d", g.Generation)
+			kind = fmt.Sprintf("compacted, generation %d", g.Generation)
 		}
 		text = append(text, fmt.Sprintf("segment: offsets %d to %d, %d bytes, %s", g.Base, g.End-1, g.Bytes, kind))
 	}
@@ -169,7 +169,7 @@ func explainText(e *partition.Explanation) []string {
 		line := fmt.Sprintf("batch: offsets %d to %d, %d records left, %d bytes, compression %s, leader epoch %d", b.Base, b.Last, b.Records,
 			b.Bytes, b.Codec, b.LeaderEpoch)
 		if b.DeleteHorizon > 0 {
-			line += ", its tombstones may go from " + stamp(b.DeleteHorizon) + " on"
+			line += ", tombstones can be removed from " + stamp(b.DeleteHorizon) + " on"
 		}
 		text = append(text, line)
 	}
@@ -178,35 +178,36 @@ func explainText(e *partition.Explanation) []string {
 
 // explainRemoved says what removed a record.
 func explainRemoved(e *partition.Explanation) []string {
-	text := []string{"no longer there: compaction has removed it"}
+	text := []string{"deleted: removed by compaction"}
 	if b := e.Batch; b != nil && b.Base <= e.Offset && e.Offset <= b.Last {
-		text = append(text, "other records of its batch are there, or its producer's last sequence number is kept in it")
+		text = append(text, "its batch is retained, for other records or for the producer's last sequence number")
 	}
-	return append(text, fmt.Sprintf("the log is compacted up to offset %d: a later record has its key, or it was a tombstone whose time was over, had no key, or belonged to a transaction that was aborted", e.Cleaned))
+	return append(text, fmt.Sprintf("the log is compacted up to offset %d: the record was superseded by a later one with its key, was an expired tombstone, "+
+		"had no key, or belonged to an aborted transaction", e.Cleaned))
 }
 
 // explainThere says why a record is there.
 func explainThere(e *partition.Explanation) []string {
 	if e.State == "marker" {
-		return []string{"a transaction marker is there: it stays until no record of its transaction is left, and for delete.retention.ms after that"}
+		return []string{"present: a transaction marker, retained until its transaction has no records left, and for delete.retention.ms after that"}
 	}
-	what := fmt.Sprintf("there: key %s, value of %d bytes, time %s", shownKey(e.Key), e.ValueSize, stamp(e.Timestamp))
+	what := fmt.Sprintf("present: key %s, value of %d bytes, time %s", shownKey(e.Key), e.ValueSize, stamp(e.Timestamp))
 	if e.Tombstone {
-		what = fmt.Sprintf("there: a tombstone that deletes key %s, time %s", shownKey(e.Key), stamp(e.Timestamp))
+		what = fmt.Sprintf("present: a tombstone for key %s, time %s", shownKey(e.Key), stamp(e.Timestamp))
 	}
 	text := []string{what}
 	c := e.Compaction
 	switch {
 	case c == nil:
-		return append(text, "the topic is not compacted: it stays until retention or a deletion of records removes it")
+		return append(text, "the topic is not compacted: the record stays until retention or DeleteRecords removes it")
 	case e.Superseded >= 0:
-		return append(text, fmt.Sprintf("offset %d has its key, so compaction will remove it", e.Superseded), waits(e))
+		return append(text, fmt.Sprintf("offset %d has the same key, so compaction will remove this record", e.Superseded), waits(e))
 	case e.Tombstone:
-		return append(text, "no later record has its key: it stays for delete.retention.ms after it was compacted first, and until every replica is compacted up to it", waits(e))
+		return append(text, "no later record has its key: it stays for delete.retention.ms after its first compaction, and until every replica is compacted up to it", waits(e))
 	case e.Searched < e.End:
-		return append(text, fmt.Sprintf("no record with its key up to offset %d; it was not looked further", e.Searched))
+		return append(text, fmt.Sprintf("no later record has its key up to offset %d, where the search stopped", e.Searched))
 	}
-	return append(text, "it is the last record of its key: compaction keeps it")
+	return append(text, "it is the latest record for its key: compaction keeps it")
 }
 
 // waits says what compaction waits for.
@@ -214,19 +215,20 @@ func waits(e *partition.Explanation) string {
 	c := e.Compaction
 	switch {
 	case e.Segment.Active:
-		return "it is in the segment that is being written, which is never compacted: it is closed after segment.bytes, segment.ms or max.compaction.lag.ms, when something is written then"
+		return "it is in the active segment, which is never compacted: the segment rolls on the first write after segment.bytes, " +
+			"segment.ms or max.compaction.lag.ms is reached"
 	case e.Batch.DeleteHorizon > 0 && e.Offset < e.Cleaned && e.Batch.DeleteHorizon > time.Now().UnixMilli():
-		return "its delete.retention.ms is not over"
+		return "its delete.retention.ms has not elapsed"
 	case e.Offset < e.Cleaned && e.Tombstone:
-		return "it goes when compaction has asked the other replicas, and all are compacted up to it for long enough"
+		return "it is removed once all replicas confirm that they have been compacted up to it for long enough"
 	case c.Held != "" && e.Offset >= c.To:
 		return "it cannot be compacted yet: " + c.Held
 	case c.Due:
-		return "compaction is due and comes soon"
+		return "compaction is due and will start soon"
 	case c.MinRatio < 0: // the user may not see the topic's configs
-		return fmt.Sprintf("%.0f %% of %d bytes are new, which is below min.cleanable.dirty.ratio", 100*c.Ratio, c.Total)
+		return fmt.Sprintf("%.0f %% of %d bytes are dirty, which is below min.cleanable.dirty.ratio", 100*c.Ratio, c.Total)
 	}
-	return fmt.Sprintf("%.0f %% of %d bytes are new; compaction begins above %.0f %% (min.cleanable.dirty.ratio)", 100*c.Ratio, c.Total, 100*c.MinRatio)
+	return fmt.Sprintf("%.0f %% of %d bytes are dirty; compaction starts above %.0f %% (min.cleanable.dirty.ratio)", 100*c.Ratio, c.Total, 100*c.MinRatio)
 }
 
 func shownKey(key []byte) string {

@@ -22,14 +22,14 @@ func (s transactionCommands) family() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "transaction",
 		SuggestFor: []string{"transactions", "txn"},
-		Short:      "Look at transactions, find the one that holds consumers back, and end it",
+		Short:      "Inspect transactions, and find and abort those that block consumers",
 	}
 	family(c)
 	for _, sub := range []*cobra.Command{
 		s.list(), s.describe(), s.explain(), s.abort(),
 	} {
 		s.clientFlags(sub)
-		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for the brokers' answers")
+		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
 		c.AddCommand(sub)
 	}
 	return c
@@ -93,7 +93,7 @@ func (e onTransaction) Unwrap() error { return e.err }
 func explainTransaction(id string, code *kerr.Error) *failure {
 	if errors.Is(code, kerr.TransactionalIDNotFound) {
 		return &failure{exit: exitNotFound, kafka: code.Message, hint: "see `millrace transaction list`",
-			message: fmt.Sprintf("nobody has used the transactional id %q, or not for long", id)}
+			message: fmt.Sprintf("the transactional id %q does not exist or has expired", id)}
 	}
 	return explainCoordinator(fmt.Sprintf("the transactional id %q", id), code)
 }
@@ -104,7 +104,7 @@ func (s transactionCommands) list() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "list",
 		SuggestFor: []string{"ls"},
-		Short:      "List transactional ids: in which state, for how long, and which broker coordinates them",
+		Short:      "List transactional IDs with their state, age and coordinator",
 		Example:    "  millrace transaction list --longer-than 10m",
 		Args:       cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -128,7 +128,7 @@ func (s transactionCommands) list() *cobra.Command {
 			})
 		},
 	}
-	c.Flags().StringSliceVar(&states, "state", nil, "only those in these states: "+strings.Join(transactionStates, ", "))
+	c.Flags().StringSliceVar(&states, "state", nil, "only transactions in these states: "+strings.Join(transactionStates, ", "))
 	c.Flags().DurationVar(&longer, "longer-than", 0, "only transactions that have been open for longer than this")
 	return c
 }
@@ -138,7 +138,7 @@ func (s transactionCommands) list() *cobra.Command {
 func (k groupClient) transactions(ctx context.Context, producers []int64, states []string) ([]transaction, error) {
 	listed, err := k.admin.ListTransactions(ctx, producers, states)
 	if err != nil {
-		return nil, fmt.Errorf("asking for transactions: %w", err)
+		return nil, fmt.Errorf("listing transactions: %w", err)
 	}
 	all := []transaction{}
 	if len(listed) == 0 {
@@ -154,7 +154,7 @@ func (k groupClient) describeTransactions(ctx context.Context, some bool, ids ..
 		all = all[:0]
 		described, err := k.admin.DescribeTransactions(ctx, ids...)
 		if err != nil {
-			return fmt.Errorf("asking about transactions: %w", err)
+			return fmt.Errorf("describing transactions: %w", err)
 		}
 		now := time.Now()
 		for _, id := range ids {
@@ -196,7 +196,7 @@ func (s transactionCommands) printList(all []transaction) error {
 func (s transactionCommands) describe() *cobra.Command {
 	return &cobra.Command{
 		Use:     "describe ID...",
-		Short:   "Describe transactional ids: state, producer, timeout, and the partitions of the open transaction",
+		Short:   "Show the state, producer, timeout and partitions of transactions",
 		Example: "  millrace transaction describe billing-2",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, ids []string) error {
@@ -222,7 +222,7 @@ func (s transactionCommands) describe() *cobra.Command {
 
 // noID is for an empty transactional id, which no producer can have.
 func noID(c *cobra.Command) error {
-	return usageError{errors.New("a transactional id is not empty"), c.CommandPath()}
+	return usageError{errors.New("the transactional id must not be empty"), c.CommandPath()}
 }
 
 func (s transactionCommands) printOne(t *transaction) {
@@ -239,11 +239,11 @@ func (t *transaction) fate() string {
 	timeout := time.Duration(t.TimeoutMs) * time.Millisecond
 	switch {
 	case t.State == "PrepareCommit":
-		return "it is committed, and its partitions are being told"
+		return "it is committed; markers are being written to its partitions"
 	case t.ending():
-		return "it is aborted, and its partitions are being told"
+		return "it is aborted; markers are being written to its partitions"
 	case t.left() <= 0:
-		return fmt.Sprintf("its timeout of %v is over, so that it is about to be aborted", timeout)
+		return fmt.Sprintf("its timeout of %v has expired, so it is about to be aborted", timeout)
 	}
-	return fmt.Sprintf("unless its producer ends it, its timeout of %v does in %s", timeout, seconds(t.left().Seconds()))
+	return fmt.Sprintf("unless its producer ends it, its timeout of %v aborts it in %s", timeout, seconds(t.left().Seconds()))
 }

@@ -15,9 +15,9 @@ import (
 func (s transactionCommands) abort() *cobra.Command {
 	return &cobra.Command{
 		Use:   "abort ID | abort TOPIC PARTITION",
-		Short: "Abort the open transaction of a transactional id, or the one that holds a partition back",
-		Long: "Abort a transaction in all of its partitions. Its producer is fenced: it learns so with its next request, and has to begin anew.\n" +
-			"A transaction that no coordinator knows any more is ended in the partition that is named.",
+		Short: "Abort an open transaction, by transactional ID or by the partition it blocks",
+		Long: "Abort a transaction in all of its partitions. Its producer is fenced: the next request fails, and the producer must " +
+			"reinitialize. A hanging transaction, which no coordinator knows, is aborted in the given partition only.",
 		Example: "  millrace transaction abort billing-2\n  millrace transaction abort orders 3",
 		Args:    cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -46,7 +46,7 @@ func (s transactionCommands) abortID(ctx context.Context, k groupClient, id stri
 	if !t.open() {
 		f := &failure{exit: exitRefused, message: fmt.Sprintf("the transactional id %s has no open transaction: it is %s", printable(id), t.State)}
 		if t.ending() {
-			f.hint = "it is decided, which nothing can change; `millrace transaction explain TOPIC` says what its end waits for"
+			f.hint = "its outcome is final; `millrace transaction explain TOPIC` shows what its completion is waiting for"
 		}
 		return f
 	}
@@ -78,8 +78,8 @@ func (k groupClient) fence(ctx context.Context, t *transaction) error {
 		}
 		select {
 		case <-ctx.Done():
-			return &failure{exit: exitTimeout, message: fmt.Sprintf("the transaction of %s is aborted, but not all of its partitions know in time", printable(t.ID)),
-				hint: "they are told until they do; `millrace transaction describe " + argument(t.ID, "ID") + "` names them"}
+			return &failure{exit: exitTimeout, message: fmt.Sprintf("the transaction of %s is aborted, but not all markers were written in time", printable(t.ID)),
+				hint: "the coordinator keeps retrying; `millrace transaction describe " + argument(t.ID, "ID") + "` lists the partitions"}
 		case <-time.After(50 * time.Millisecond):
 		}
 	}
@@ -93,16 +93,16 @@ func (s transactionCommands) abortHolder(ctx context.Context, k groupClient, top
 	}
 	if len(held) == 0 {
 		return &failure{exit: exitRefused, message: fmt.Sprintf("no transaction is open in %s-%d", topic, partition),
-			hint: "see `millrace transaction list` for those elsewhere"}
+			hint: "`millrace transaction list` shows transactions in other partitions"}
 	}
 	h := &held[0]
 	if h.End < 0 {
-		return &failure{exit: exitRefused, message: h.name() + " has no leader, so that nobody knows what is open in it",
+		return &failure{exit: exitRefused, message: h.name() + " has no leader, so its open transactions are unknown",
 			hint: "see `millrace transaction list`, and `millrace transaction abort ID`"}
 	}
 	if h.Hidden {
-		return &failure{exit: exitRefused, message: fmt.Sprintf("the transaction in %s may be one that you have no right to see", h.name()),
-			hint: "abort it with a login that may DESCRIBE all transactional ids"}
+		return &failure{exit: exitRefused, message: fmt.Sprintf("the transaction in %s may be one that you are not authorized to describe", h.name()),
+			hint: "abort it as a principal with DESCRIBE on all transactional ids"}
 	}
 	if !h.Hanging {
 		return s.abortID(ctx, k, h.Transaction.ID)
@@ -111,11 +111,11 @@ func (s transactionCommands) abortHolder(ctx context.Context, k groupClient, top
 	marker.Topics.Add(topic, partition)
 	answers, err := k.admin.WriteTxnMarkers(ctx, marker)
 	if err != nil {
-		return fmt.Errorf("ending the transaction in %s: %w", h.name(), err)
+		return fmt.Errorf("aborting the transaction in %s: %w", h.name(), err)
 	}
 	answer, ok := answers[h.ProducerID].Topics[topic].Partitions[partition]
 	if !ok {
-		return fmt.Errorf("ending the transaction in %s: the broker said nothing about it", h.name())
+		return fmt.Errorf("aborting the transaction in %s: the response omits the partition", h.name())
 	}
 	if answer.Err != nil {
 		return onTopic{topic: topic, err: answer.Err}

@@ -46,9 +46,9 @@ func (h *heldPartition) name() string { return fmt.Sprintf("%s-%d", h.Topic, h.P
 func (s transactionCommands) explain() *cobra.Command {
 	return &cobra.Command{
 		Use:   "explain TOPIC [PARTITION]",
-		Short: "Say which transaction holds back read_committed consumers, since when, and what will end it",
-		Long: "Consumers with isolation.level=read_committed read a partition up to its last stable offset: to the first record of the oldest\n" +
-			"transaction that is open in it. Say which one that is, since when, and what will end it.",
+		Short: "Show which transaction blocks read_committed consumers",
+		Long: "Consumers with isolation.level=read_committed read a partition only up to its last stable offset: the first record of " +
+			"the oldest open transaction. Show that transaction, its age, and what will end it.",
 		Example: "  millrace transaction explain orders\n  millrace transaction explain orders 3",
 		Args:    cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -69,7 +69,7 @@ func (s transactionCommands) explain() *cobra.Command {
 					return s.printJSON(map[string]any{"held": held})
 				}
 				if len(held) == 0 {
-					fmt.Fprintf(s.out, "nothing holds back consumers of %s: they can read everything that is committed\n", strings.Join(args, "-"))
+					fmt.Fprintf(s.out, "no transaction blocks consumers of %s: they can read all committed records\n", strings.Join(args, "-"))
 				}
 				for i := range held {
 					fmt.Fprintln(s.out, strings.Join(held[i].Text, "\n  "))
@@ -84,7 +84,7 @@ func (s transactionCommands) explain() *cobra.Command {
 func partitionNumber(c *cobra.Command, text string) (int32, error) {
 	index, err := strconv.ParseInt(text, 10, 32)
 	if err != nil || index < 0 {
-		return 0, usageError{fmt.Errorf("%q is not the number of a partition", text), c.CommandPath()}
+		return 0, usageError{fmt.Errorf("%q is not a partition number", text), c.CommandPath()}
 	}
 	return int32(index), nil
 }
@@ -93,7 +93,7 @@ func partitionNumber(c *cobra.Command, text string) (int32, error) {
 func (k groupClient) held(ctx context.Context, topic string, partitions []int32) ([]heldPartition, error) {
 	details, err := k.admin.ListTopicsWithInternal(ctx, topic)
 	if err != nil {
-		return nil, fmt.Errorf("looking for the topic: %w", err)
+		return nil, fmt.Errorf("fetching topic metadata: %w", err)
 	}
 	d := details[topic]
 	if d.Err != nil {
@@ -107,11 +107,11 @@ func (k groupClient) held(ctx context.Context, topic string, partitions []int32)
 	var some *kadm.ShardErrors
 	stable, err := k.admin.ListCommittedOffsets(ctx, topic)
 	if err != nil && !errors.As(err, &some) {
-		return nil, fmt.Errorf("asking for the last stable offsets: %w", err)
+		return nil, fmt.Errorf("listing last stable offsets: %w", err)
 	}
 	ends, err := k.admin.ListEndOffsets(ctx, topic)
 	if err != nil && !errors.As(err, &some) {
-		return nil, fmt.Errorf("asking for the end offsets: %w", err)
+		return nil, fmt.Errorf("listing end offsets: %w", err)
 	}
 	all, silent := []heldPartition{}, []heldPartition{}
 	for _, p := range partitions {
@@ -140,8 +140,8 @@ func (k groupClient) held(ctx context.Context, topic string, partitions []int32)
 func leaderlessPartition(topic string, p int32) heldPartition {
 	h := heldPartition{Topic: topic, Partition: p, Stable: -1, End: -1, ProducerID: -1, Epoch: -1}
 	h.Silent = []string{h.name()}
-	h.Text = []string{h.name() + ": it has no leader, so that nobody knows what is open in it",
-		"`millrace topic describe " + argument(topic, "TOPIC") + "` names its replicas: a majority of them must be up"}
+	h.Text = []string{h.name() + ": it has no leader, so its open transactions are unknown",
+		"`millrace topic describe " + argument(topic, "TOPIC") + "` lists its replicas: a majority of them must be up"}
 	return h
 }
 
@@ -197,7 +197,7 @@ func (k groupClient) oldest(ctx context.Context, topic string, all []heldPartiti
 	}
 	producers, err := k.admin.DescribeProducers(ctx, asked)
 	if err != nil {
-		return nil, fmt.Errorf("asking for the producers of %s: %w", topic, err)
+		return nil, fmt.Errorf("describing the producers of %s: %w", topic, err)
 	}
 	for i := range all {
 		h := &all[i]
@@ -265,7 +265,7 @@ func (h *heldPartition) takeOldest(producers kadm.DescribedProducers) {
 func (k groupClient) silent(ctx context.Context, partitions map[string][]int32) ([]string, error) {
 	details, err := k.admin.ListTopicsWithInternal(ctx, sortedKeys(partitions)...)
 	if err != nil {
-		return nil, fmt.Errorf("looking for the leaders: %w", err)
+		return nil, fmt.Errorf("finding partition leaders: %w", err)
 	}
 	var names []string
 	for _, topic := range sortedKeys(partitions) {
@@ -280,29 +280,29 @@ func (k groupClient) silent(ctx context.Context, partitions map[string][]int32) 
 
 // explain says it in sentences.
 func (h *heldPartition) explain(now time.Time) []string {
-	text := []string{fmt.Sprintf("%s: read_committed consumers get no further than offset %d of %d", h.name(), h.Stable, h.End)}
-	wrote := "wrote here last " + seconds(max(now.Sub(*h.Wrote).Seconds(), 0)) + " ago"
+	text := []string{fmt.Sprintf("%s: read_committed consumers are blocked at offset %d of %d", h.name(), h.Stable, h.End)}
+	wrote := "last wrote here " + seconds(max(now.Sub(*h.Wrote).Seconds(), 0)) + " ago"
 	t := h.Transaction
 	if h.Hidden {
 		return append(text,
 			fmt.Sprintf("producer %d, epoch %d, has a transaction open in it, and %s", h.ProducerID, h.Epoch, wrote),
-			"you have no right to see its transactional id, or no coordinator knows it any more",
-			"ask with a login that may DESCRIBE all transactional ids")
+			"you are not authorized to describe its transactional id, or no coordinator knows it",
+			"retry as a principal with DESCRIBE on all transactional ids")
 	}
 	if t == nil {
 		return append(text,
 			fmt.Sprintf("producer %d, epoch %d, has a transaction open in it, and %s", h.ProducerID, h.Epoch, wrote),
-			"no coordinator knows this transaction: it hangs, and nothing will end it by itself",
-			fmt.Sprintf("end it with: millrace transaction abort %s %d", argument(h.Topic, "TOPIC"), h.Partition))
+			"this is a hanging transaction: no coordinator knows it, so it never times out",
+			fmt.Sprintf("abort it with: millrace transaction abort %s %d", argument(h.Topic, "TOPIC"), h.Partition))
 	}
 	text = append(text, fmt.Sprintf("transactional id %s is %s since %s (%s); its producer %d, epoch %d, %s", printable(t.ID), t.State,
 		clock(t.startedMilli()), t.age(), h.ProducerID, h.Epoch, wrote))
 	text = append(text, t.fate())
 	if len(h.Silent) > 0 {
-		text = append(text, "that waits for a leader of "+strings.Join(h.Silent, ", "))
+		text = append(text, "completion is waiting for a leader of "+strings.Join(h.Silent, ", "))
 	}
 	if others := t.others(h); others != "" {
-		text = append(text, "it holds these, too: "+others)
+		text = append(text, "it also blocks: "+others)
 	}
 	if t.open() {
 		text = append(text, "to abort it now: millrace transaction abort "+argument(t.ID, "ID"))

@@ -27,14 +27,14 @@ func (s userCommands) family() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "user",
 		SuggestFor: []string{"users"},
-		Short:      "Say who can log in by a password",
-		Long: "Say who can log in by a password. A new user may do nothing yet: `millrace acl allow` gives rights.\n" +
-			"The cluster keeps no passwords, only what checks them, for the SASL mechanisms SCRAM-SHA-256, SCRAM-SHA-512 and PLAIN.",
+		Short:      "Manage users for SASL password authentication",
+		Long: "Manage users for the SASL mechanisms SCRAM-SHA-256, SCRAM-SHA-512 and PLAIN. The cluster stores SCRAM credentials, " +
+			"never passwords. A new user has no permissions: grant them with `millrace acl allow`. See docs/authentication.md.",
 	}
 	family(c)
 	for _, sub := range []*cobra.Command{s.add(), s.list(), s.password(), s.remove()} {
 		s.clientFlags(sub)
-		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for the brokers' answers")
+		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
 		c.AddCommand(sub)
 	}
 	return c
@@ -53,7 +53,7 @@ func (e onUser) Unwrap() error { return e.err }
 // explainUser words the error codes of users; nil when the code says nothing special about one.
 func explainUser(on onUser, code *kerr.Error) *failure {
 	if errors.Is(code, kerr.ResourceNotFound) {
-		return &failure{exit: exitNotFound, kafka: code.Message, message: "there is no user " + printable(on.name), hint: "see `millrace user list`"}
+		return &failure{exit: exitNotFound, kafka: code.Message, message: "unknown user " + printable(on.name), hint: "see `millrace user list`"}
 	}
 	if on.detail != "" {
 		return &failure{exit: exitRefused, kafka: code.Message, message: "user " + printable(on.name) + ": " + on.detail}
@@ -79,7 +79,7 @@ func users(ctx context.Context, a *kadm.Client, names ...string) ([]listedUser, 
 	all := []listedUser{}
 	described, err := a.DescribeUserSCRAMs(ctx, names...)
 	if err != nil {
-		return nil, fmt.Errorf("asking for users: %w", err)
+		return nil, fmt.Errorf("describing users: %w", err)
 	}
 	for _, d := range described.Sorted() {
 		if d.Err != nil {
@@ -102,8 +102,8 @@ type newUser struct {
 }
 
 func (o *newUser) flags(c *cobra.Command) {
-	c.Flags().StringVar(&o.file, "password-file", "", "`FILE` with the password, - for standard input (default: one is drawn and printed)")
-	c.Flags().StringSliceVar(&o.mechanisms, "mechanism", []string{"SCRAM-SHA-256", "SCRAM-SHA-512"}, "SASL mechanisms that take the password; any of them is enough for PLAIN")
+	c.Flags().StringVar(&o.file, "password-file", "", "`FILE` with the password, - for standard input (default: generate one and print it)")
+	c.Flags().StringSliceVar(&o.mechanisms, "mechanism", []string{"SCRAM-SHA-256", "SCRAM-SHA-512"}, "SCRAM mechanisms to store credentials for; either one also enables PLAIN")
 }
 
 // secret reads the password, or draws one.
@@ -124,7 +124,7 @@ func (o *newUser) secret(in io.Reader) (password string, drawn bool, err error) 
 	}
 	text = bytes.TrimRight(text, "\r\n")
 	if len(text) == 0 || bytes.ContainsAny(text, "\r\n") {
-		return "", false, &failure{exit: exitUsage, message: "--password-file: a password is one line, and not empty"}
+		return "", false, &failure{exit: exitUsage, message: "--password-file: the password must be a single non-empty line"}
 	}
 	return string(text), false, nil
 }
@@ -140,7 +140,7 @@ func (o *newUser) store(ctx context.Context, a *kadm.Client, name, password stri
 		}
 	}
 	if len(set) != len(o.mechanisms) || len(set) == 0 {
-		return u, usageError{fmt.Errorf("--mechanism %s: there are SCRAM-SHA-256 and SCRAM-SHA-512", strings.Join(o.mechanisms, ",")), "millrace user add"}
+		return u, usageError{fmt.Errorf("--mechanism %s: must be SCRAM-SHA-256 or SCRAM-SHA-512", strings.Join(o.mechanisms, ",")), "millrace user add"}
 	}
 	slices.Sort(u.Mechanisms)
 	return u, alterUser(ctx, a, name, nil, set)
@@ -151,7 +151,7 @@ func alterUser(ctx context.Context, a *kadm.Client, name string, remove []kadm.D
 	one := func(remove []kadm.DeleteSCRAM, set []kadm.UpsertSCRAM) error {
 		altered, err := a.AlterUserSCRAMs(ctx, remove, set)
 		if err != nil {
-			return fmt.Errorf("changing user %s: %w", printable(name), err)
+			return fmt.Errorf("altering user %s: %w", printable(name), err)
 		}
 		for _, r := range altered {
 			if r.Err != nil {
@@ -177,7 +177,7 @@ func (s userCommands) add() *cobra.Command {
 	var o newUser
 	c := &cobra.Command{
 		Use:     "add NAME",
-		Short:   "Add a user, with a new password that is printed once, or one of a file",
+		Short:   "Add a user, with a generated password or one from a file",
 		Example: "  millrace user add bob\n  millrace user add bob --password-file bobs-password",
 		Args:    cobra.ExactArgs(1),
 		RunE:    func(c *cobra.Command, args []string) error { return s.set(c.Context(), args[0], &o, false) },
@@ -190,8 +190,8 @@ func (s userCommands) password() *cobra.Command {
 	var o newUser
 	c := &cobra.Command{
 		Use:     "password NAME",
-		Short:   "Give a user another password",
-		Long:    "Give a user another password. Connections that are open stay open, unless connections.max.reauth.ms ends them.",
+		Short:   "Change a user's password",
+		Long:    "Change a user's password. Existing connections stay open unless connections.max.reauth.ms ends them.",
 		Example: "  millrace user password bob",
 		Args:    cobra.ExactArgs(1),
 		RunE:    func(c *cobra.Command, args []string) error { return s.set(c.Context(), args[0], &o, true) },
@@ -212,7 +212,7 @@ func (s userCommands) set(ctx context.Context, name string, o *newUser, there bo
 		case there && err != nil:
 			return err
 		case !there && err == nil:
-			return &failure{exit: exitExists, message: "there is a user " + printable(name) + " already", hint: "`millrace user password` gives another password"}
+			return &failure{exit: exitExists, message: "user " + printable(name) + " already exists", hint: "`millrace user password` changes the password"}
 		case err != nil && !errors.Is(err, kerr.ResourceNotFound):
 			return err
 		}
@@ -235,7 +235,7 @@ func (s userCommands) printUser(u listedUser, done string) error {
 		_, err := fmt.Fprintf(s.out, "%s user %s\n", done, printable(u.User))
 		return err
 	}
-	_, err := fmt.Fprintf(s.out, "%s user %s; the password, which nobody can show again, is %s\n", done, printable(u.User), u.Password)
+	_, err := fmt.Fprintf(s.out, "%s user %s; the password, shown only once, is %s\n", done, printable(u.User), u.Password)
 	return err
 }
 
@@ -243,7 +243,7 @@ func (s userCommands) list() *cobra.Command {
 	return &cobra.Command{
 		Use:        "list",
 		SuggestFor: []string{"ls"},
-		Short:      "List who can log in by a password",
+		Short:      "List users and their SCRAM mechanisms",
 		Args:       cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.admin(c.Context(), func(ctx context.Context, a *kadm.Client) error {
@@ -274,8 +274,8 @@ func (s userCommands) remove() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "delete NAME",
 		SuggestFor: []string{"remove", "rm"},
-		Short:      "Delete a user, who cannot log in again",
-		Long:       "Delete a user, who cannot log in again. The user's access entries stay: `millrace acl remove NAME --all` removes them.",
+		Short:      "Delete a user's credentials",
+		Long:       "Delete a user's credentials. The user's ACLs remain: remove them with `millrace acl remove NAME --all`.",
 		Args:       cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			return s.ask(c.Context(), func(ctx context.Context, cl *kgo.Client) error {
@@ -304,6 +304,6 @@ func (s userCommands) remove() *cobra.Command {
 			})
 		},
 	}
-	c.Flags().BoolVar(&force, "force", false, "delete the user of this command even if no other administrator is known")
+	c.Flags().BoolVar(&force, "force", false, "delete the authenticated user even if no other administrator is known")
 	return c
 }

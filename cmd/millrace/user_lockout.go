@@ -19,7 +19,7 @@ func (s userCommands) checkLockout(ctx context.Context, cl *kgo.Client, name str
 		return nil
 	}
 	return &failure{exit: exitRefused,
-		message: "warning: " + printable(name) + " is the user of this command and the only administrator known; deleting it would lock you out",
+		message: "warning: " + printable(name) + " is the authenticated user and the only administrator known; deleting it would lock you out",
 		hint:    "nothing was deleted; add another user and `millrace acl allow NAME all cluster` first, or repeat with --force"}
 }
 

@@ -73,7 +73,7 @@ func (s *session) printLicences() error {
 
 // versionFlag adds --version, which does what the command version does.
 func (s *session) versionFlag(root *cobra.Command) {
-	wanted := root.Flags().Bool("version", false, "print the version, like the command version")
+	wanted := root.Flags().Bool("version", false, "print the version, like the version command")
 	help := root.RunE
 	root.RunE = func(c *cobra.Command, args []string) error {
 		if *wanted && len(args) == 0 {

@@ -47,7 +47,7 @@ func listenHTTP(p setup, log *slog.Logger) (*web, error) {
 	}
 	l, err := net.Listen("tcp", addr)
 	if err != nil && !asked {
-		log.Warn("no metrics: the default HTTP address is taken; choose another with --http", "address", addr)
+		log.Warn("metrics disabled: the default HTTP address is in use; choose another with --http", "address", addr)
 		return nil, nil
 	}
 	if err != nil {
@@ -91,10 +91,10 @@ func (w *web) serve(p setup) {
 
 // webPages are what the HTTP side has, with a word about each.
 var webPages = [][2]string{
-	{"/metrics", "metrics for Prometheus"},
-	{"/readyz", "whether clients should come here, and why not; as JSON with ?json"},
-	{"/healthz", "whether the process should be left alone"},
-	{"/debug/pprof/", "profiles of the process"},
+	{"/metrics", "Prometheus metrics"},
+	{"/readyz", "readiness and its conditions; as JSON with ?json"},
+	{"/healthz", "liveness"},
+	{"/debug/pprof/", "Go runtime profiles"},
 }
 
 // webIndex lists what is there: as links for browsers, as lines for others.
@@ -103,10 +103,10 @@ func webIndex(rw http.ResponseWriter, r *http.Request, profiles bool) {
 	if !profiles {
 		pages = pages[:len(pages)-1]
 	}
-	line, head := "%s\t%s\n", "millrace serves here\n\n"
+	line, head := "%s\t%s\n", "Millrace HTTP endpoints\n\n"
 	if strings.Contains(r.Header.Get("Accept"), "text/html") {
 		rw.Header().Set("Content-Type", "text/html; charset=utf-8")
-		line, head = "<li><a href=\"%[1]s\">%[1]s</a>: %[2]s\n", "<!doctype html><title>millrace</title><p>millrace serves here\n<ul>\n"
+		line, head = "<li><a href=\"%[1]s\">%[1]s</a>: %[2]s\n", "<!doctype html><title>millrace</title><p>Millrace HTTP endpoints\n<ul>\n"
 	} else {
 		rw.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	}
@@ -149,7 +149,7 @@ func (w *web) healthz(rw http.ResponseWriter, r *http.Request) {
 	if b := w.broker.Load(); b != nil {
 		if err, failed := b.Failed().Try(); failed {
 			if !w.guard.knows(r) {
-				err = errors.New("who logs in sees why")
+				err = errors.New("authenticate for details")
 			}
 			http.Error(rw, "failed: "+err.Error(), http.StatusServiceUnavailable)
 			return
@@ -164,14 +164,14 @@ func (w *web) readyz(rw http.ResponseWriter, r *http.Request) {
 	if b := w.broker.Load(); b == nil {
 		conditions = []node.Condition{{Name: "started", Message: w.setup.waiting()}}
 	} else if conditions = b.Conditions(); !node.ReadyBy(conditions) && len(w.setup.others()) > 0 {
-		peers := node.Condition{Name: "peers", Met: true, Told: true, Message: "the addresses of all other nodes take connections"}
+		peers := node.Condition{Name: "peers", Met: true, Told: true, Message: "all other nodes accept connections"}
 		if missing := w.setup.unreached(); len(missing) > 0 {
-			peers.Met, peers.Message = false, "nobody answers at "+strings.Join(missing, ", ")
+			peers.Met, peers.Message = false, "unreachable: "+strings.Join(missing, ", ")
 		}
 		conditions = append(conditions, peers)
 	}
 	if w.stopping.Load() {
-		conditions = append(conditions, node.Condition{Name: "staying", Message: "the process was told to stop"})
+		conditions = append(conditions, node.Condition{Name: "staying", Message: "the process is shutting down"})
 	}
 	ready := node.ReadyBy(conditions)
 	if !w.guard.knows(r) {

@@ -50,16 +50,16 @@ func guardOf(p setup, log *slog.Logger) (*webGuard, error) {
 	if g.logins != nil || p.httpOpen || loopback(p.http) {
 		return g, nil
 	}
-	const remedy = "set millrace.http.login.file, keep the address on 127.0.0.1, or accept that with --http-open"
+	const remedy = "set millrace.http.login.file, bind to 127.0.0.1, or accept the exposure with --http-open"
 	if config.Strict(p.config.Properties) || g.tls == nil && config.AsksClients(p.config.Properties) {
-		return fail(fmt.Errorf("--http %s: other machines reach this address, and without authentication it shows everybody the names of topics, "+
+		return fail(fmt.Errorf("--http %s: this address is reachable from other machines, and without authentication exposes the names of topics, "+
 			"groups and clients (millrace.http.keystore.location only encrypts): %s", p.http, remedy))
 	}
 	if g.tls != nil {
 		g.noProfiles = true
-		log.Warn("the HTTP address has TLS but no authentication, so metrics are open to everybody who reaches it: "+remedy, "address", p.http)
+		log.Warn("HTTP server has TLS but no authentication; metrics are exposed: "+remedy, "address", p.http)
 		if p.profiles {
-			log.Warn("--pprof is off, since the HTTP address has no authentication: "+remedy, "address", p.http)
+			log.Warn("--pprof disabled because the HTTP server has no authentication: "+remedy, "address", p.http)
 		}
 	}
 	return g, nil
@@ -76,12 +76,12 @@ func (g *webGuard) readLogins(file string) error {
 			continue
 		}
 		if name, password, ok := strings.Cut(line, ":"); !ok || name == "" || len(password) < leastSecret {
-			return fmt.Errorf("a line is not NAME:PASSWORD with at least %d letters in the password", leastSecret)
+			return fmt.Errorf("each line must be NAME:PASSWORD with a password of at least %d characters", leastSecret)
 		}
 		g.logins = append(g.logins, sha256.Sum256([]byte(line)))
 	}
 	if g.logins == nil {
-		return errors.New("it names nobody")
+		return errors.New("the file contains no users")
 	}
 	return nil
 }
@@ -104,7 +104,7 @@ func (g *webGuard) handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		if !g.knows(r) && r.URL.Path != "/healthz" && r.URL.Path != "/readyz" {
 			rw.Header().Set("WWW-Authenticate", `Basic realm="millrace", charset="UTF-8"`)
-			http.Error(rw, "log in with a name of millrace.http.login.file", http.StatusUnauthorized)
+			http.Error(rw, "authenticate as a user from millrace.http.login.file", http.StatusUnauthorized)
 			return
 		}
 		next.ServeHTTP(rw, r)
@@ -114,7 +114,7 @@ func (g *webGuard) handler(next http.Handler) http.Handler {
 // tellReady answers a probe that has not logged in.
 func tellReady(rw http.ResponseWriter, ready bool) {
 	if !ready {
-		http.Error(rw, "not ready; who logs in sees why", http.StatusServiceUnavailable)
+		http.Error(rw, "not ready; authenticate for details", http.StatusServiceUnavailable)
 		return
 	}
 	fmt.Fprintln(rw, "ready")

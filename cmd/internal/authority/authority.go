@@ -67,7 +67,7 @@ func Read(p Pair) (*Authority, error) {
 	}
 	key, ok := both.PrivateKey.(*ecdsa.PrivateKey)
 	if !ok || !both.Leaf.IsCA {
-		return nil, errors.New("it is no authority that `millrace secure` made")
+		return nil, errors.New("not a CA created by `millrace secure`")
 	}
 	return &Authority{both.Leaf, key, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: both.Leaf.Raw})}, nil
 }
@@ -122,7 +122,7 @@ func template(r Request) (*x509.Certificate, error) {
 		return nil, err
 	}
 	if !r.To.After(r.From) {
-		return nil, fmt.Errorf("a certificate for %s would end before it begins", r.Name)
+		return nil, fmt.Errorf("the certificate for %s would expire before it becomes valid", r.Name)
 	}
 	t := &x509.Certificate{SerialNumber: serial, Subject: pkix.Name{CommonName: r.Name}, NotBefore: r.From, NotAfter: r.To,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}

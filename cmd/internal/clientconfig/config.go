@@ -65,7 +65,7 @@ func Parse(given map[string]string) (*Config, error) {
 		// A password or an authority beside no protocol is no wish for an open connection, which is what Java would make of it.
 		for _, name := range []string{"sasl.jaas.config", "sasl.mechanism", "ssl.truststore.location", "ssl.truststore.certificates", "ssl.keystore.location", "ssl.keystore.key"} {
 			if p[name] != "" {
-				return nil, fmt.Errorf("there is %s, but no security.protocol; it is one of %s", name, strings.Join(Protocols, ", "))
+				return nil, fmt.Errorf("%s is set, but no security.protocol; use one of %s", name, strings.Join(Protocols, ", "))
 			}
 		}
 		c.Protocol = "PLAINTEXT"
@@ -129,19 +129,19 @@ func canonical(given map[string]string) (map[string]string, error) {
 		meant, known := foreign[name]
 		if meant != "" {
 			if given[meant] != "" {
-				return nil, fmt.Errorf("%s and %s are the same thing", name, meant)
+				return nil, fmt.Errorf("%s and %s are the same setting", name, meant)
 			}
 			name = meant
 		}
 		if known = known || slices.Contains(honoured, name) || config.Security(name); !known {
 			if meant := config.Mistyped(name, honoured); meant != "" {
-				return nil, fmt.Errorf("there is no client setting %s; did you mean %s?", name, meant)
+				return nil, fmt.Errorf("unknown client setting %s; did you mean %s?", name, meant)
 			}
 		}
 		p[name] = value
 	}
 	if strings.EqualFold(p["enable.ssl.certificate.verification"], "false") {
-		return nil, errors.New("enable.ssl.certificate.verification=false: anybody could answer for the broker; give its authority as ssl.ca.location instead")
+		return nil, errors.New("enable.ssl.certificate.verification=false would let anyone impersonate the broker; set ssl.ca.location to its CA instead")
 	}
 	return p, nil
 }

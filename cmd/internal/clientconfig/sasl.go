@@ -23,7 +23,7 @@ func (c *Config) login(p map[string]string) error {
 	c.Name = p["sasl.mechanism"]
 	switch {
 	case c.Name == "":
-		return fmt.Errorf("sasl.mechanism is missing; it is one of %s", strings.Join(Mechanisms, ", "))
+		return fmt.Errorf("sasl.mechanism is missing; use one of %s", strings.Join(Mechanisms, ", "))
 	case !slices.Contains(Mechanisms, c.Name):
 		return fmt.Errorf("sasl.mechanism=%s: must be one of %s", c.Name, strings.Join(Mechanisms, ", "))
 	}
@@ -31,10 +31,10 @@ func (c *Config) login(p map[string]string) error {
 	if text := p["sasl.jaas.config"]; text != "" {
 		all, err := config.ParseJAAS(text)
 		if err == nil && len(all) > 1 {
-			err = errors.New("a client has one login module")
+			err = errors.New("a client must have exactly one login module")
 		}
 		if err == nil && all[0].Name() != modules[c.Name] {
-			err = fmt.Errorf("%s does not belong to sasl.mechanism=%s, but %s does", all[0].Name(), c.Name, modules[c.Name])
+			err = fmt.Errorf("%s does not match sasl.mechanism=%s, which requires %s", all[0].Name(), c.Name, modules[c.Name])
 		}
 		if err != nil {
 			return fmt.Errorf("sasl.jaas.config: %w", err)
@@ -47,7 +47,7 @@ func (c *Config) login(p map[string]string) error {
 	c.User = options["username"]
 	for _, name := range []string{"username", "password"} {
 		if options[name] == "" {
-			return fmt.Errorf("who logs in? sasl.jaas.config is `org.apache.kafka.common.security.%s required username=\"NAME\" password=\"PASSWORD\";`, and its %s is missing",
+			return fmt.Errorf("sasl.jaas.config must be `org.apache.kafka.common.security.%s required username=\"NAME\" password=\"PASSWORD\";`, but its %s is missing",
 				map[bool]string{true: "plain.PlainLoginModule", false: "scram.ScramLoginModule"}[c.Name == "PLAIN"], name)
 		}
 	}

@@ -34,7 +34,7 @@ func transport(p map[string]string) (*tls.Config, error) {
 		for _, name := range names {
 			v := versions[strings.TrimSpace(name)]
 			if v == 0 {
-				return nil, fmt.Errorf("ssl.enabled.protocols=%s: there are TLSv1.2 and TLSv1.3", list)
+				return nil, fmt.Errorf("ssl.enabled.protocols=%s: only TLSv1.2 and TLSv1.3 are supported", list)
 			}
 			if t.MinVersion == 0 || v < t.MinVersion {
 				t.MinVersion = v
@@ -48,7 +48,7 @@ func transport(p map[string]string) (*tls.Config, error) {
 	}
 	if trusted != nil {
 		if len(trusted.Trusted) == 0 {
-			return nil, errors.New("ssl.truststore: it holds no certificate of an authority")
+			return nil, errors.New("ssl.truststore: it contains no CA certificate")
 		}
 		t.RootCAs = x509.NewCertPool()
 		for _, c := range trusted.Trusted {
@@ -58,14 +58,14 @@ func transport(p map[string]string) (*tls.Config, error) {
 	if method, given := p["ssl.endpoint.identification.algorithm"]; given && method == "" {
 		acceptAnyName(t)
 	} else if given && !strings.EqualFold(method, "https") {
-		return nil, fmt.Errorf("ssl.endpoint.identification.algorithm=%s: must be https, or empty for certificates with any name", method)
+		return nil, fmt.Errorf("ssl.endpoint.identification.algorithm=%s: must be https, or empty to skip host name verification", method)
 	}
 	own, err := store(p, "ssl.keystore")
 	if err != nil || own == nil {
 		return t, err
 	}
 	if own.Certificate == nil {
-		return nil, errors.New("ssl.keystore: a client's certificate needs its key, which is missing")
+		return nil, errors.New("ssl.keystore: the client certificate's private key is missing")
 	}
 	// What a broker says it accepts may be shorter than what it does: always send it, as Java does.
 	t.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {

@@ -65,7 +65,7 @@ func tokenSource(p, options map[string]string) (func(context.Context) (string, e
 			return strings.TrimSpace(string(text)), err
 		}, nil
 	case at.Scheme != "https" && at.Scheme != "http":
-		return nil, fmt.Errorf("%s is where tokens come from: https://HOST/PATH, or file:///PATH of one", setting)
+		return nil, fmt.Errorf("%s must be a token endpoint, https://HOST/PATH, or a token file, file:///PATH", setting)
 	}
 	// Kafka 4 has settings for what older clients have as options of the login module.
 	id, secret := first(p["sasl.oauthbearer.client.credentials.client.id"], options["clientId"]), first(p["sasl.oauthbearer.client.credentials.client.secret"], options["clientSecret"])
@@ -121,7 +121,7 @@ func fetchToken(ctx context.Context, server http.RoundTripper, at *url.URL, id, 
 		Description string `json:"error_description"`
 	}
 	if err := json.Unmarshal(body, &said); err != nil || a.StatusCode != http.StatusOK || said.Token == "" {
-		return "", fmt.Errorf("%s answers %s without a token %s", at.Redacted(), a.Status, first(said.Description, said.Error))
+		return "", fmt.Errorf("%s responded %s without a token %s", at.Redacted(), a.Status, first(said.Description, said.Error))
 	}
 	return said.Token, nil
 }

@@ -69,7 +69,7 @@ func (u *units) Read(p []byte) (int, error) {
 	n, err := u.Reader.Read(p)
 	u.read += n
 	if err == io.EOF && u.read%u.size != 0 {
-		err = errors.New("the text ends in the middle of a character: it is not whole")
+		err = errors.New("the text is truncated in the middle of a character")
 	}
 	return n, err
 }

@@ -67,7 +67,7 @@ func Valid(text []byte) error {
 			end = len(text)
 		}
 		if !utf8.Valid(text[:end]) {
-			return fmt.Errorf("line %d is not UTF-8, and nothing says which code page it is of: save the file as UTF-8", line)
+			return fmt.Errorf("line %d is not UTF-8, and its encoding is unknown: save the file as UTF-8", line)
 		}
 		text = text[end:]
 	}
