@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"time"
 
+	"millrace/internal/web"
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/host"
@@ -31,6 +33,7 @@ var (
 type Broker struct {
 	node *node.Broker
 	host host.Host
+	web  *web.Server // nil without Options.HTTP
 	// wait returns when everything that the broker started has ended.
 	wait func()
 	// temporary is the directory to remove at the end, "" when the data stays.
@@ -57,10 +60,27 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 			return nil, err
 		}
 	}
-	if err := b.start(ctx, o); err != nil {
+	if b.web, err = o.startHTTP(); err == nil {
+		err = b.start(ctx, o)
+	}
+	if err != nil {
+		b.web.Close()
 		return nil, errors.Join(secrets.Hide(err), b.removeTemporary())
 	}
+	b.web.Attach(b.node)
 	return b, nil
+}
+
+// startHTTP starts the HTTP server, or returns nil if there is to be none.
+func (o *Options) startHTTP() (*web.Server, error) {
+	s, err := web.Start(web.Config{
+		Listen: o.HTTP.Listen, Optional: o.HTTP.Optional, Open: o.HTTP.Open, Profiles: o.HTTP.Profiles,
+		Properties: o.Properties, Peers: web.OtherPeers(o.Peers, o.NodeID, o.Properties), Log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)),
+	})
+	if errors.Is(err, web.ErrConfig) {
+		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
+	}
+	return s, err
 }
 
 // chooseDir returns the data directory of the properties, or makes a temporary one.
@@ -144,6 +164,9 @@ func (o *Options) node(h host.Host) (node.Config, error) {
 // Addr is the HOST:PORT at which clients reach the broker.
 func (b *Broker) Addr() string { return b.node.Addr() }
 
+// HTTPURL is the base URL of the HTTP server, such as http://127.0.0.1:9644, or "" if there is none.
+func (b *Broker) HTTPURL() string { return b.web.URL() }
+
 // CreateTopic makes a topic. It returns when clients can use it.
 func (b *Broker) CreateTopic(t Topic) error {
 	return b.node.CreateTopic(t.Name, t.Partitions, t.Replicas, t.Configs)
@@ -179,8 +202,10 @@ func (b *Broker) Stop() error { return b.finish((*node.Broker).Stop) }
 
 func (b *Broker) finish(how func(*node.Broker) error) error {
 	b.end.Do(func() {
+		b.web.Stopping()
 		b.err = how(b.node)
 		b.waitForTasks()
+		b.web.Close()
 		b.err = errors.Join(b.err, b.removeTemporary())
 		b.ended.Set(struct{}{})
 	})

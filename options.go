@@ -2,6 +2,7 @@ package millrace
 
 import (
 	"log/slog"
+	"net/http"
 
 	"millrace/node"
 	"millrace/node/host"
@@ -47,9 +48,29 @@ type Options struct {
 	// Certificates encrypt the connections between brokers.
 	Certificates Certificates
 
+	// HTTP configures the server for metrics and health checks. It is off by default.
+	HTTP HTTP
+
 	// Tune changes the broker's configuration and its world right before the start, for what has no field here: sizes for
 	// experiments, a network or a disk with faults. The two types change between releases.
 	Tune func(*node.Config, *host.Host)
+}
+
+// HTTP configures a broker's HTTP server, which serves /metrics, /healthz and /readyz. The server responds from the beginning of
+// [Start], while the broker recovers or waits for its peers, until [Broker.Close] or [Broker.Stop] returns.
+//
+// The broker configs millrace.http.login.file and millrace.http.keystore.location enable basic authentication and TLS.
+type HTTP struct {
+	// Listen is the HOST:PORT to listen on. Port 0 chooses a free one, which [Broker.HTTPURL] reports. Empty disables the server.
+	Listen string
+	// Optional starts the broker without the server, with a warning, if Listen is unavailable.
+	Optional bool
+	// Open allows an address that other machines can reach, without HTTP authentication, although Kafka clients must
+	// authenticate. Start otherwise rejects that, because metrics reveal the names of topics, groups and clients.
+	Open bool
+	// Profiles, if not nil, handles /debug/pprof/; use the handlers of net/http/pprof. It is ignored if other machines can reach
+	// the address and TLS is its only protection, unless Open is set.
+	Profiles http.Handler
 }
 
 // Peer is a broker of a cluster, and the HOST:PORT at which the others reach it.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"millrace/cmd/internal/textfile"
+	"millrace/internal/textfile"
 	"millrace/linearizability"
 )
 

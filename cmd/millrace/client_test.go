@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/release"
 	"millrace/net/ports"
 	"millrace/node/config"
 )
@@ -180,7 +181,7 @@ func TestNobodyListens(t *testing.T) {
 
 func TestVersion(t *testing.T) {
 	r := millrace("", "version", "--json")
-	var v versionInfo
+	var v release.Build
 	if err := json.Unmarshal([]byte(r.out), &v); err != nil || r.code != 0 || v.Go == "" || v.Version == "" || v.Commit == "" {
 		t.Fatalf("%+v: %+v, %v", r, v, err)
 	}

@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"time"
+
+	"millrace/internal/human"
 )
 
 // reach finds out which brokers answer: the cluster takes one for alive until its session has timed out, and for as long as
@@ -18,7 +21,7 @@ func (d *describedCluster) reach(ctx context.Context) {
 			dialer := net.Dialer{Timeout: probeTime}
 			c, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))
 			if err != nil {
-				b.Error = rootCause(err).Error()
+				b.Error = human.RootCause(err).Error()
 				return
 			}
 			c.Close()
@@ -34,6 +37,9 @@ func (d *describedCluster) reach(ctx context.Context) {
 		}
 	}
 }
+
+// probeTime is how long a broker gets to accept a connection or respond to a probe.
+const probeTime = time.Second
 
 // state is how a broker is, in words.
 func (b *describedBroker) state() string {

@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/internal/human"
 )
 
 // Exit codes; the package comment explains them.
@@ -100,13 +102,13 @@ func (s *session) explain(ctx context.Context, c *cobra.Command, err error) *fai
 	}
 	at := strings.Join(s.brokers, ",")
 	if some := (*kadm.ShardErrors)(nil); unreachable(err) && errors.As(err, &some) && !some.AllFailed {
-		return &failure{exit: exitNoBroker, message: "a broker of the cluster is unreachable (" + rootCause(err).Error() + ")",
+		return &failure{exit: exitNoBroker, message: "a broker of the cluster is unreachable (" + human.RootCause(err).Error() + ")",
 			hint: "`millrace cluster describe` shows which; failover takes seconds, so try again"}
 	}
 	if unreachable(err) {
 		f := &failure{
 			exit:    exitNoBroker,
-			message: "no broker is reachable at " + at + " (" + rootCause(err).Error() + ")",
+			message: "no broker is reachable at " + at + " (" + human.RootCause(err).Error() + ")",
 			hint:    "start one with `millrace start`, or specify another address with --brokers HOST:PORT",
 		}
 		if os.Getenv(brokersVariable) != "" && !c.Flags().Changed("brokers") {
@@ -224,14 +226,4 @@ func unreachable(err error) bool {
 	var dns *net.DNSError
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET) || errors.As(err, &dial) ||
 		errors.As(err, &op) || errors.As(err, &dns) || errors.Is(err, io.EOF) || errors.Is(err, os.ErrDeadlineExceeded)
-}
-
-func rootCause(err error) error {
-	for {
-		next := errors.Unwrap(err)
-		if next == nil {
-			return err
-		}
-		err = next
-	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"millrace/cmd/internal/textfile"
+	"millrace/internal/textfile"
 )
 
 func (s *session) groupResetCommand() *cobra.Command {

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/cmd/internal/clientconfig"
+	"millrace/internal/clientconfig"
 )
 
 // contact is whom a command asks, and how.

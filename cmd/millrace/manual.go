@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra/doc"
 
-	"millrace/cmd/internal/release"
+	"millrace/internal/release"
 )
 
 // A binary with the tag manual writes the manual pages and completions of the commands into the directory that it is given,

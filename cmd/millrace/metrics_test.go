@@ -4,15 +4,13 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
-	"io"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"millrace/internal/web"
 	"millrace/node"
 	"millrace/node/host/machine"
 )
@@ -41,7 +39,7 @@ func startHere(t *testing.T) *node.Broker {
 func known(t *testing.T, b *node.Broker) map[string]node.MetricKind {
 	t.Helper()
 	names := map[string]node.MetricKind{}
-	for _, m := range allMetrics(b) {
+	for _, m := range web.Metrics(b) {
 		if _, double := names[m.Name]; double {
 			t.Errorf("%s comes twice", m.Name)
 		}
@@ -52,7 +50,7 @@ func known(t *testing.T, b *node.Broker) map[string]node.MetricKind {
 			}
 		}
 	}
-	families, err := newRegistry(func() *node.Broker { return b }).Gather()
+	families, err := web.NewRegistry(func() *node.Broker { return b }).Gather()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -131,7 +129,7 @@ func TestMetricsOfDashboardAndAlertsExist(t *testing.T) {
 }
 
 func TestMetricsAreDocumented(t *testing.T) {
-	list := allMetrics(startHere(t))
+	list := web.Metrics(startHere(t))
 	slices.SortFunc(list, func(a, b node.Metric) int { return strings.Compare(a.Name, b.Name) })
 	kinds := map[node.MetricKind]string{node.MetricCounter: "counter", node.MetricGauge: "gauge", node.MetricHistogram: "histogram"}
 	table := "| metric | kind | |\n|---|---|---|\n"
@@ -161,56 +159,4 @@ func TestMetricsAreDocumented(t *testing.T) {
 		return
 	}
 	t.Error("docs/metrics.md does not have the metrics as they are: go test ./cmd/millrace -run Metrics -update")
-}
-
-func TestScrape(t *testing.T) {
-	b := startHere(t)
-	w := &web{}
-	get := func(path string) (int, string) {
-		t.Helper()
-		mux := http.NewServeMux()
-		mux.Handle("GET /metrics", metricsHandler(w.broker.Load))
-		mux.HandleFunc("GET /healthz", w.healthz)
-		mux.HandleFunc("GET /readyz", w.readyz)
-		s := httptest.NewServer(mux)
-		defer s.Close()
-		r, err := http.Get(s.URL + path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer r.Body.Close()
-		text, err := io.ReadAll(r.Body)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return r.StatusCode, string(text)
-	}
-	if code, text := get("/metrics"); code != 200 || !strings.Contains(text, "\nmillrace_up 0\n") {
-		t.Errorf("metrics while the broker starts: %d, %.300s", code, text)
-	}
-	if code, text := get("/readyz"); code != 503 || !strings.Contains(text, "NO  started") {
-		t.Errorf("ready while it starts: %d, %s", code, text)
-	}
-	if code, _ := get("/healthz"); code != 200 {
-		t.Errorf("health while it starts: %d", code)
-	}
-	w.started(b)
-	if code, text := get("/readyz"); code != 200 || !strings.Contains(text, "ok  caught up: 1 of 1 shards in sync") {
-		t.Errorf("ready: %d, %s", code, text)
-	}
-	_, text := get("/metrics")
-	for _, line := range []string{"millrace_up 1", `millrace_shards{state="leading"} 1`, `millrace_wal_write_seconds_bucket{le="1.6384e-05"} `,
-		`millrace_wal_write_seconds_bucket{le="34.359738368"} `, "millrace_space_for_produces 1", `node="1"`} {
-		if !strings.Contains(text, line) {
-			t.Errorf("no %q in the metrics", line)
-		}
-	}
-	w.stop()
-	var answer struct {
-		Ready      bool
-		Conditions []node.Condition
-	}
-	if code, text := get("/readyz?json"); code != 503 || json.Unmarshal([]byte(text), &answer) != nil || answer.Ready || len(answer.Conditions) < 8 {
-		t.Errorf("ready when it was told to stop: %d, %s", code, text)
-	}
 }

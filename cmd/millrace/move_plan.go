@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"millrace/cmd/internal/textfile"
+	"millrace/internal/textfile"
 )
 
 // plannedMove is a partition with the replicas that it is to have, the preferred leader first.

@@ -11,7 +11,7 @@ import (
 	"os"
 	"time"
 
-	"millrace/cmd/internal/textfile"
+	"millrace/internal/textfile"
 )
 
 // recordInput is where records come from.

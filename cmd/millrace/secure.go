@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"millrace/cmd/internal/authority"
+	"millrace/internal/authority"
 )
 
 // secureCommands are those of `millrace secure`.

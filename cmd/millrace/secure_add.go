@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"millrace/cmd/internal/authority"
-	"millrace/cmd/internal/textfile"
+	"millrace/internal/authority"
+	"millrace/internal/textfile"
 	"millrace/node/config"
 )
 

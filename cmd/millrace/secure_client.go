@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"millrace/cmd/internal/authority"
+	"millrace/internal/authority"
 	"millrace/node/config"
 )
 

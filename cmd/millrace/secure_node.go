@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/cmd/internal/authority"
+	"millrace/internal/authority"
 	"millrace/node/catalog"
 	"millrace/node/login"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"millrace/cmd/internal/authority"
+	"millrace/internal/authority"
 )
 
 func (s secureCommands) renew() *cobra.Command {

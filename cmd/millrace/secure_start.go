@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	broker "millrace"
-	"millrace/cmd/internal/textfile"
+	"millrace/internal/textfile"
 	"millrace/node/catalog"
 	"millrace/node/config"
 )

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"millrace/cmd/internal/authority"
-	"millrace/cmd/internal/clientconfig"
-	"millrace/cmd/internal/textfile"
+	"millrace/internal/authority"
+	"millrace/internal/clientconfig"
+	"millrace/internal/textfile"
 	"millrace/net/ports"
 	"millrace/node/config"
 	"millrace/node/login"

@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"millrace/cmd/internal/textfile"
+	"millrace/internal/textfile"
 	"millrace/node/host/mutant"
 	"millrace/sim/trial"
 )

@@ -17,7 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"millrace/cmd/internal/textfile"
+	"millrace/internal/textfile"
 	"millrace/sim/story"
 	"millrace/sim/trial"
 )

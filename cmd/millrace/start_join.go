@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	broker "millrace"
+	"millrace/internal/human"
 	"millrace/node"
 	"millrace/node/host/machine"
 )
@@ -44,7 +45,7 @@ func joins(ctx context.Context, s *session, at string) func() ([]broker.Peer, er
 				return nil, fmt.Errorf("--join %s: %w", at, err)
 			case !told:
 				told = true
-				s.note("waiting for a broker at %s: %v", at, rootCause(err))
+				s.note("waiting for a broker at %s: %v", at, human.RootCause(err))
 			}
 			select {
 			case <-ctx.Done():

@@ -10,7 +10,8 @@ import (
 	"time"
 
 	broker "millrace"
-	"millrace/cmd/internal/textfile"
+	"millrace/internal/textfile"
+	"millrace/internal/web"
 	"millrace/node"
 	"millrace/node/config"
 	"millrace/node/host"
@@ -23,7 +24,6 @@ type startedNode struct {
 	id      int32
 	broker  *broker.Broker
 	buffers *host.Pool
-	web     *web
 }
 
 // patience is how long a node waits for the others before it says so.
@@ -37,8 +37,9 @@ func (s *session) startNodes(ctx context.Context, setups []setup, log *slog.Logg
 	starting, failed := context.WithCancel(ctx)
 	defer failed()
 	slow := time.AfterFunc(patience, func() {
-		if len(setups) == 1 && len(setups[0].others()) > 0 {
-			s.note("%s", setups[0].waiting())
+		p := &setups[0].config
+		if others := web.OtherPeers(p.Peers, p.NodeID, p.Properties); len(setups) == 1 && len(others) > 0 {
+			s.note("%s", others.Waiting())
 		}
 	})
 	defer slow.Stop()
@@ -84,12 +85,7 @@ func startNode(ctx context.Context, p setup, log *slog.Logger) (*startedNode, er
 	if textfile.Marked(p.config.Secret) {
 		log.Warn("secret file is UTF-16 or has a byte-order mark; the other brokers need a byte-identical file")
 	}
-	w, err := listenHTTP(p, log)
-	if err != nil {
-		return nil, err
-	}
-	w.serve(p)
-	n := &startedNode{web: w}
+	n := &startedNode{}
 	p.config.Log, p.config.Files = log, machine.FileLimit()/max(p.nodes, 1)
 	p.config.Tune = func(c *node.Config, h *host.Host) {
 		n.buffers, c.Users, c.Audit, c.Joinable, c.PastDamage = h.Buffers, p.users, p.audit, p.joinable, p.pastDamage
@@ -97,6 +93,7 @@ func startNode(ctx context.Context, p setup, log *slog.Logger) (*startedNode, er
 			c.Join = func() ([]node.Peer, error) { return nodePeers(p.join()) }
 		}
 	}
+	var err error
 	n.broker, err = broker.Start(ctx, p.config)
 	for err != nil && p.after != "" && taken(err) && strings.Contains(err.Error(), "listen on "+p.config.Listen+":") {
 		// by a broker that was started at the same moment, and chose the same port
@@ -106,14 +103,14 @@ func startNode(ctx context.Context, p setup, log *slog.Logger) (*startedNode, er
 	}
 	n.setup = p
 	if err != nil {
-		w.close()
+
 		if ctx.Err() != nil {
 			return nil, errCancelled
 		}
 		return nil, explainStart(p.secrets.Hide(err), p)
 	}
 	n.id = n.broker.Node().NodeID()
-	w.started(n.broker.Node())
+
 	for _, r := range n.broker.Node().Risks() {
 		if r.Listener == "" {
 			log.Warn(r.Message)
@@ -129,14 +126,14 @@ func stopNodes(nodes []*startedNode) error {
 	errs := make([]error, len(nodes))
 	var wait sync.WaitGroup
 	for i, n := range nodes {
-		n.web.stop()
+
 		wait.Go(func() {
 			if len(nodes) > 1 {
 				errs[i] = n.broker.Close()
 			} else {
 				errs[i] = n.broker.Stop()
 			}
-			n.web.close()
+
 		})
 	}
 	wait.Wait()
@@ -157,8 +154,9 @@ func listening(n *startedNode) []string {
 
 func (s *session) announce(n *startedNode) {
 	data := fullPath(n.data)
+	_, address, _ := strings.Cut(n.broker.HTTPURL(), "://")
 	if s.json {
-		s.printJSON(map[string]any{"node": n.id, "listen": n.broker.Addr(), "listeners": listening(n), "data": data, "http": n.web.addr()})
+		s.printJSON(map[string]any{"node": n.id, "listen": n.broker.Addr(), "listeners": listening(n), "data": data, "http": address})
 		return
 	}
 	who := "millrace:"
@@ -166,8 +164,8 @@ func (s *session) announce(n *startedNode) {
 		who = fmt.Sprintf("millrace: node %d", n.id)
 	}
 	line := fmt.Sprintf("%s listening on %s, data in %s", who, strings.Join(listening(n), ", "), data)
-	if a := n.web.addr(); a != "" {
-		line += fmt.Sprintf(", metrics at %s://%s/metrics", n.web.scheme(), a)
+	if address != "" {
+		line += ", metrics at " + n.broker.HTTPURL() + "/metrics"
 	}
 	fmt.Fprintln(s.out, line)
 }
@@ -179,6 +177,12 @@ func taken(err error) bool { return strings.Contains(err.Error(), "address alrea
 func explainStart(err error, p setup) error {
 	f := &failure{exit: exitFailed, message: err.Error()}
 	switch {
+	case errors.Is(err, web.ErrConfig):
+		_, cause, _ := strings.Cut(err.Error(), web.ErrConfig.Error()+": ")
+		return usageError{errors.New("--http: " + cause), "millrace start"}
+	case errors.Is(err, web.ErrListen):
+		f.message = "--http " + p.config.HTTP.Listen + strings.TrimPrefix(err.Error(), web.ErrListen.Error())
+		f.hint = `choose another address with --http, or none with --http=""`
 	case errors.Is(err, node.ErrFirstStart):
 		f.exit, f.message = exitUsage, strings.TrimPrefix(err.Error(), node.ErrConfig.Error()+": ")
 		f.hint = "docs/configuration.md lists what to change in a Kafka server.properties file"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"millrace/cmd/internal/textfile"
+	"millrace/internal/textfile"
 	"millrace/node/catalog"
 	"millrace/node/config"
 )

@@ -64,7 +64,7 @@ func TestClusterFileIsRefusedWithAdvice(t *testing.T) {
 // TestPackagedPropertiesAllowSecure combines --secure with the file that the deb and the rpm install.
 func TestPackagedPropertiesAllowSecure(t *testing.T) {
 	o := startOptions{secure: madeSecure(t), data: t.TempDir(), listen: "127.0.0.1:9092", nodeID: -1, nodes: 1,
-		config: filepath.Join("..", "dist", "files", "server.properties")}
+		config: filepath.Join("..", "dev", "dist", "files", "server.properties")}
 	if _, err := o.setups(); err != nil {
 		t.Errorf("got %v, want no error", err)
 	}

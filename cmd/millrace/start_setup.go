@@ -3,13 +3,15 @@ package main
 import (
 	"fmt"
 	"net"
+	"net/http"
+	"net/http/pprof"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 
 	broker "millrace"
-	"millrace/cmd/internal/textfile"
+	"millrace/internal/textfile"
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -17,12 +19,9 @@ import (
 
 // setup is one node that is to run: its configuration, and what lies outside of it.
 type setup struct {
-	config    broker.Options
-	data      string // as it was given
-	http      string
-	httpAsked bool
-	httpOpen  bool
-	profiles  bool
+	config broker.Options
+	data   string // as it was given
+
 	// pastDamage gives up damaged records of coordinators.
 	pastDamage bool
 	// joinable says that others may join this node when it is alone and nobody has said where it listens for them.
@@ -65,12 +64,17 @@ func (o startOptions) setups() ([]setup, error) {
 			return fail("--join %s: %w", o.join, err)
 		}
 	}
-	one := setup{data: o.data, http: o.http, httpAsked: o.httpGiven, httpOpen: o.httpOpen, profiles: o.pprof, pastDamage: o.pastDamage, users: users, secrets: resolved.Secrets,
+	one := setup{data: o.data, pastDamage: o.pastDamage, users: users, secrets: resolved.Secrets,
 		// Without a secret every program on this machine could join, and have all that clients have to log in for.
 		joinable: properties["authorizer.class.name"] == "" || o.certificates.Key != "" || o.secretFile != "" || properties["millrace.secret.file"] != ""}
 	one.config = broker.Options{
 		Dir: fullPath(o.data), Listen: o.listen, Advertise: o.advertise, PeerListen: o.peerListen, PeerAdvertise: o.peerAdvertise, Rack: o.rack, Machine: o.machine, Properties: properties,
 		Certificates: o.certificates,
+		// The default port may belong to another broker on this machine, which is no reason not to start.
+		HTTP: broker.HTTP{Listen: o.http, Optional: !o.httpGiven, Open: o.httpOpen},
+	}
+	if o.pprof {
+		one.config.HTTP.Profiles = profiles()
 	}
 	one.config.Certificates.Read = textfile.Load
 	if one.config.Secret, err = o.secret(properties["millrace.secret.file"]); err != nil {
@@ -105,6 +109,15 @@ func (o startOptions) setups() ([]setup, error) {
 	return o.clusterHere(one)
 }
 
+// profiles serves the Go runtime's profiles.
+func profiles() http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/debug/pprof/", pprof.Index)
+	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
+	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
+	return mux
+}
+
 // clusterHere makes the setups of a cluster in this process: directories below the one given, ports one after the other,
 // peers on free ports of this machine.
 func (o startOptions) clusterHere(one setup) ([]setup, error) {
@@ -131,7 +144,7 @@ func (o startOptions) clusterHere(one setup) ([]setup, error) {
 			return nil, usageError{fmt.Errorf("--listen %s: %w", o.listen, err), "millrace start"}
 		}
 		if o.http != "" {
-			if p.http, err = portAfter(o.http, i); err != nil {
+			if p.config.HTTP.Listen, err = portAfter(o.http, i); err != nil {
 				return nil, usageError{fmt.Errorf("--http %s: %w", o.http, err), "millrace start"}
 			}
 		}

@@ -35,7 +35,7 @@ func TestPlaces(t *testing.T) {
 		t.Fatalf("%d nodes, %v", len(three), err)
 	}
 	last := three[2]
-	if last.config.NodeID != 3 || last.config.Listen != "127.0.0.1:9094" || last.http != "127.0.0.1:9646" ||
+	if last.config.NodeID != 3 || last.config.Listen != "127.0.0.1:9094" || last.config.HTTP.Listen != "127.0.0.1:9646" ||
 		last.data != filepath.Join(dir, "3") || len(last.config.Peers) != 3 || last.config.Peers[0].Node != 1 {
 		t.Errorf("the third node: %+v", last)
 	}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"millrace/internal/human"
 )
 
 // describedTopic is what topic describe prints about one topic.
@@ -84,7 +86,7 @@ func describeTopics(ctx context.Context, a *kadm.Client, names []string) ([]desc
 		for _, p := range d.Partitions.Sorted() {
 			d := describePartition(p, starts, ends)
 			if err := cmp.Or(startErr, endErr); d.Error == "" && (d.LogStart < 0 || d.LogEnd < 0) && err != nil {
-				d.Error = "the leader did not respond: " + rootCause(err).Error()
+				d.Error = "the leader did not respond: " + human.RootCause(err).Error()
 			}
 			t.Partitions = append(t.Partitions, d)
 		}

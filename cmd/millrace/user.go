@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/cmd/internal/textfile"
+	"millrace/internal/textfile"
 )
 
 // userCommands are those of `millrace user`.

@@ -4,44 +4,12 @@ import (
 	_ "embed"
 	"fmt"
 	"maps"
-	"runtime"
-	"runtime/debug"
 	"slices"
 
 	"github.com/spf13/cobra"
 
-	"millrace/cmd/internal/release"
+	"millrace/internal/release"
 )
-
-// versionInfo is what the build left in the binary.
-type versionInfo struct {
-	Version  string `json:"version"`
-	Commit   string `json:"commit"`
-	Modified bool   `json:"modified"` // the tree had changes that are not in the commit
-	Time     string `json:"time,omitempty"`
-	Go       string `json:"go"`
-	Platform string `json:"platform"`
-}
-
-// readVersion reads the build information; a build outside a git tree has no commit.
-func readVersion() versionInfo {
-	v := versionInfo{Version: release.Version, Commit: "unknown", Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return v
-	}
-	for _, set := range info.Settings {
-		switch set.Key {
-		case "vcs.revision":
-			v.Commit = set.Value
-		case "vcs.modified":
-			v.Modified = set.Value == "true"
-		case "vcs.time":
-			v.Time = set.Value
-		}
-	}
-	return v
-}
 
 //go:embed licences.txt
 var licences string
@@ -84,7 +52,7 @@ func (s *session) versionFlag(root *cobra.Command) {
 }
 
 func (s *session) printVersion() error {
-	v := readVersion()
+	v := release.ReadBuild()
 	if s.json {
 		return s.printJSON(v)
 	}

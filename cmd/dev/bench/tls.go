@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"millrace/cmd/internal/authority"
 	"millrace/cmd/internal/broker"
+	"millrace/internal/authority"
 	"millrace/net/ports"
 )
 

@@ -14,9 +14,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/cmd/internal/authority"
 	"millrace/cmd/internal/broker"
-	"millrace/cmd/internal/clientconfig"
+	"millrace/internal/authority"
+	"millrace/internal/clientconfig"
 	"millrace/net/ports"
 )
 

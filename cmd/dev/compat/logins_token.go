@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/cmd/internal/clientconfig"
+	"millrace/internal/clientconfig"
 )
 
 // issuer signs bearer tokens; the broker reads its key from a file.

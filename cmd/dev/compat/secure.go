@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/cmd/internal/authority"
 	"millrace/cmd/internal/broker"
 	"millrace/cmd/internal/gate"
+	"millrace/internal/authority"
 	"millrace/net/ports"
 )
 

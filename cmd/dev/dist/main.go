@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/cmd/internal/release"
+	"millrace/internal/release"
 )
 
 // platform is a system that binaries are made for.

@@ -64,21 +64,21 @@ var rooms = map[string][]string{
 	"chaos...": {"linearizability"},
 
 	// The root package is named by the module.
-	"millrace":     {"node", "node/login", "node/host", "node/host/keystore", "node/host/machine", "node/config", "net/wire"},
+	"millrace":     {"node", "node/login", "node/host", "node/host/keystore", "node/host/machine", "node/config", "net/wire", "internal/web"},
 	"millracetest": {"millrace", "node", "node/host"},
 
-	"cmd/millrace": {"millrace", "node...", "net...", "partition...", "wal", "sim...", "linearizability", "chaos...", "cmd/internal..."},
-	"cmd/dev/bench":    {"millrace", "partition/batch", "net/ports", "cmd/internal..."},
-	"cmd/dev/oracle":   {"net/wire", "net/ports", "partition/batch", "cmd/internal..."},
-	"cmd/dev/compat":   {"cmd/dev/compat/answers", "net/wire", "net/ports", "cmd/internal..."},
+	"cmd/millrace":   {"millrace", "node...", "net...", "partition...", "wal", "sim...", "linearizability", "chaos...", "cmd/internal..."},
+	"cmd/dev/bench":  {"millrace", "partition/batch", "net/ports", "cmd/internal...", "internal/authority"},
+	"cmd/dev/oracle": {"net/wire", "net/ports", "partition/batch", "cmd/internal..."},
+	"cmd/dev/compat": {"cmd/dev/compat/answers", "net/wire", "net/ports", "cmd/internal...", "internal/authority", "internal/clientconfig"},
 	// It changes the answers of a broker.
 	"cmd/dev/compat/answers": {"net/wire"},
 	"cmd/dev/configpage":     {"node/config"},
 	"cmd/dev/protocolpage":   {"node", "net/wire"},
-	"cmd/internal/...":   {"cmd/internal...", "net/ports"},
+	"cmd/internal/...":       {"cmd/internal...", "net/ports"},
 	// It reads properties and logins as brokers do.
-	"cmd/internal/clientconfig": {"cmd/internal/textfile", "node/config", "node/host/keystore"},
-	"cmd/...":                   {"cmd/internal...", "net/ports"},
+	"internal/clientconfig": {"cmd/internal/textfile", "node/config", "node/host/keystore"},
+	"cmd/...":               {"cmd/internal...", "net/ports", "internal/release"},
 }
 
 // feature lists what every package of the broker may import, and more.
@@ -99,21 +99,21 @@ var modules = map[string][]string{
 	"google.golang.org/protobuf":                 {"node/shard", "wal", "net/peer"},
 	"github.com/klauspost/compress":              {"partition..."},
 	"github.com/pierrec/lz4/v4":                  {"partition..."},
-	"github.com/prometheus/client_golang":        {"cmd/millrace", "node/host/machine"},
+	"github.com/prometheus/client_golang":        {"internal/web", "node/host/machine"},
 	"github.com/pavlo-v-chernykh/keystore-go/v4": {"node/host/keystore"},
 	"software.sslmate.com/src/go-pkcs12":         {"node/host/keystore"},
 	"github.com/go-jose/go-jose/v4":              {"node/login"},
 	"golang.org/x/crypto/x509roots/fallback":     {"cmd/dev/dist"},
 	"golang.org/x/sys":                           {"node/host/machine", "node/crc", "cmd..."},
-	"golang.org/x/text":                          {"cmd/internal/textfile"},
+	"golang.org/x/text":                          {"internal/textfile"},
 	"golang.org/x/tools":                         {"cmd/dev/hostcheck"},
 	"github.com/spf13/cobra":                     {"cmd..."},
 	"github.com/spf13/pflag":                     {"cmd..."},
 	"github.com/HdrHistogram/hdrhistogram-go":    {"cmd..."},
 	// The public client: for the client's side of the command line and the tools around it, never in the broker.
-	"github.com/twmb/franz-go":          {"cmd...", "chaos"},
-	"github.com/twmb/franz-go/pkg/kadm": {"cmd...", "chaos"},
-	"github.com/twmb/franz-go/pkg/kmsg": {"cmd...", "chaos"},
+	"github.com/twmb/franz-go":          {"cmd...", "chaos", "internal/admin", "internal/clientconfig"},
+	"github.com/twmb/franz-go/pkg/kadm": {"cmd...", "chaos", "internal/admin", "internal/clientconfig"},
+	"github.com/twmb/franz-go/pkg/kmsg": {"cmd...", "chaos", "internal/admin", "internal/clientconfig"},
 	"github.com/anishathalye/porcupine": {"linearizability"},
 }
 

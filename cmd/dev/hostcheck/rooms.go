@@ -25,6 +25,7 @@ var exceptions = map[string]level{
 	"millrace":                    free,
 	"millracetest":                free,
 	"cmd/":                        free,
+	"internal/":                   free,
 	"chaos":                       free,
 	"linearizability":             free,
 	"net/ports":                   free,

@@ -1,4 +1,4 @@
-package main
+package web
 
 import (
 	"crypto/tls"
@@ -11,8 +11,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	broker "millrace"
 )
 
 func TestWebGuard(t *testing.T) {
@@ -20,14 +18,12 @@ func TestWebGuard(t *testing.T) {
 	if err := os.WriteFile(logins, []byte("# who may see metrics\nscraper:correct horse\n\nbob:battery:staple\r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p := setup{http: "127.0.0.1:0", httpAsked: true, config: broker.Options{Properties: map[string]string{
-		"millrace.http.login.file": logins, "millrace.http.keystore.location": "../../node/host/keystore/testdata/server.pem"}}}
-	w, err := listenHTTP(p, slog.New(slog.DiscardHandler))
+	s, err := Start(Config{Listen: "127.0.0.1:0", Log: slog.New(slog.DiscardHandler), Properties: map[string]string{
+		"millrace.http.login.file": logins, "millrace.http.keystore.location": "../../node/host/keystore/testdata/server.pem"}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.serve(p)
-	defer w.close()
+	defer s.Close()
 	client := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	for _, c := range []struct {
 		path, name, password string
@@ -35,15 +31,15 @@ func TestWebGuard(t *testing.T) {
 		tells                string
 	}{
 		{"/healthz", "", "", 200, "ok"},
-		{"/readyz", "", "", 503, "not ready; who logs in sees why"},
-		{"/readyz?json", "scraper", "wrong horse", 503, "not ready; who logs in sees why"},
+		{"/readyz", "", "", 503, "not ready; authenticate for details"},
+		{"/readyz?json", "scraper", "wrong horse", 503, "not ready; authenticate for details"},
 		{"/readyz", "scraper", "correct horse", 503, "started"},
-		{"/metrics", "", "", 401, "log in"},
-		{"/metrics", "scraper", "battery:staple", 401, "log in"},
+		{"/metrics", "", "", 401, "authenticate"},
+		{"/metrics", "scraper", "battery:staple", 401, "authenticate"},
 		{"/", "bob", "battery:staple", 200, "/metrics"},
-		{"/debug/pprof/", "", "", 401, "log in"},
+		{"/debug/pprof/", "", "", 401, "authenticate"},
 	} {
-		r, err := http.NewRequest("GET", w.scheme()+"://"+w.addr()+c.path, nil)
+		r, err := http.NewRequest("GET", s.URL()+c.path, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -72,8 +68,8 @@ func TestWebNeedsGuard(t *testing.T) {
 		{"0.0.0.0:0", asks, false, true}, {":0", asks, false, true}, {"0.0.0.0:0", asks, true, false},
 		{"127.0.0.1:0", asks, false, false}, {"localhost:0", asks, false, false}, {"0.0.0.0:0", "PLAINTEXT://:9092", false, false},
 	} {
-		_, err := guardOf(setup{http: c.http, httpOpen: c.open, config: broker.Options{Properties: map[string]string{
-			"listeners": c.listeners, "ssl.client.auth": "required"}}}, slog.New(slog.DiscardHandler))
+		_, err := newGuard(Config{Listen: c.http, Open: c.open, Log: slog.New(slog.DiscardHandler), Properties: map[string]string{
+			"listeners": c.listeners, "ssl.client.auth": "required"}})
 		if (err != nil) != c.refused {
 			t.Errorf("%v: %v", c, err)
 		}
@@ -82,10 +78,10 @@ func TestWebNeedsGuard(t *testing.T) {
 
 // TestKeystoreIsNoAccessControl has HTTPS without a login file on an address for everybody.
 func TestKeystoreIsNoAccessControl(t *testing.T) {
-	p := setup{http: "0.0.0.0:0", profiles: true, config: broker.Options{Properties: map[string]string{"listeners": "SASL_SSL://127.0.0.1:9092",
-		"millrace.http.keystore.location": "../../node/host/keystore/testdata/server.pem"}}}
 	var log strings.Builder
-	guard, err := guardOf(p, slog.New(slog.NewTextHandler(&log, nil)))
+	c := Config{Listen: "0.0.0.0:0", Profiles: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), Log: slog.New(slog.NewTextHandler(&log, nil)),
+		Properties: map[string]string{"listeners": "SASL_SSL://127.0.0.1:9092", "millrace.http.keystore.location": "../../node/host/keystore/testdata/server.pem"}}
+	g, err := newGuard(c)
 	if err != nil || !strings.Contains(log.String(), "no authentication") {
 		t.Fatalf("error %v and log %q, want a warning", err, log.String())
 	}
@@ -93,15 +89,14 @@ func TestKeystoreIsNoAccessControl(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &web{guard: *guard, listener: l}
-	w.serve(p)
-	defer w.close()
+	s := serve(l, g, c)
+	defer s.Close()
 	got := httptest.NewRecorder()
-	if w.server.Handler.ServeHTTP(got, httptest.NewRequest("GET", "/debug/pprof/", nil)); got.Code != http.StatusNotFound {
+	if s.server.Handler.ServeHTTP(got, httptest.NewRequest("GET", "/debug/pprof/", nil)); got.Code != http.StatusNotFound {
 		t.Errorf("pprof responds with %d, want 404", got.Code)
 	}
-	p.config.Properties["millrace.security"] = "strict"
-	if _, err := guardOf(p, slog.New(slog.DiscardHandler)); err == nil {
+	c.Properties["millrace.security"] = "strict"
+	if _, err := newGuard(c); err == nil {
 		t.Error("strict mode accepts it")
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
-	"millrace/cmd/internal/textfile"
+	"millrace/internal/textfile"
 )
 
 // Bounds of an answer with a token.

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/cmd/internal/textfile"
+	"millrace/internal/textfile"
 	"millrace/node/config"
 	"millrace/node/host/keystore"
 )

@@ -14,7 +14,7 @@ import (
 	"time"
 	"unicode/utf16"
 
-	"millrace/cmd/internal/authority"
+	"millrace/internal/authority"
 )
 
 const scramJAAS = `org.apache.kafka.common.security.scram.ScramLoginModule required username="bob" password="b\"ob";`
@@ -151,7 +151,7 @@ func TestTLS(t *testing.T) {
 
 // TestJavaStores reads what keytool writes, which users of Kafka have.
 func TestJavaStores(t *testing.T) {
-	const stores = "../../../node/host/keystore/testdata/"
+	const stores = "../../node/host/keystore/testdata/"
 	for _, file := range []string{"trust.jks", "trust.p12"} {
 		p := map[string]string{"security.protocol": "SSL", "ssl.truststore.location": stores + file, "ssl.truststore.password": "secret1"}
 		if c, err := Parse(p); err != nil || c.TLS.RootCAs == nil {

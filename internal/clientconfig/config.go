@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"millrace/cmd/internal/textfile"
+	"millrace/internal/textfile"
 	"millrace/node/config"
 )
 

@@ -1,4 +1,4 @@
-package main
+package web
 
 import (
 	"math"
@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"millrace/internal/release"
 	"millrace/node"
 	"millrace/node/host"
 )
@@ -18,10 +19,11 @@ const scrapesAtOnce = 2
 
 // metricsHandler serves what the broker tells of itself, and what the Go runtime tells of the process.
 func metricsHandler(broker func() *node.Broker) http.Handler {
-	return promhttp.HandlerFor(newRegistry(broker), promhttp.HandlerOpts{MaxRequestsInFlight: scrapesAtOnce})
+	return promhttp.HandlerFor(NewRegistry(broker), promhttp.HandlerOpts{MaxRequestsInFlight: scrapesAtOnce})
 }
 
-func newRegistry(broker func() *node.Broker) *prometheus.Registry {
+// NewRegistry collects the metrics of the broker, the Go runtime and the process. The function returns nil while the broker starts.
+func NewRegistry(broker func() *node.Broker) *prometheus.Registry {
 	r := prometheus.NewRegistry()
 	r.MustRegister(brokerCollector{broker}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return r
@@ -33,7 +35,7 @@ type brokerCollector struct{ broker func() *node.Broker }
 func (c brokerCollector) Describe(chan<- *prometheus.Desc) {}
 
 func (c brokerCollector) Collect(out chan<- prometheus.Metric) {
-	for _, m := range allMetrics(c.broker()) {
+	for _, m := range Metrics(c.broker()) {
 		for _, s := range m.Samples {
 			names, values := make([]string, len(s.Labels)), make([]string, len(s.Labels))
 			for i, l := range s.Labels {
@@ -52,9 +54,9 @@ func (c brokerCollector) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-// allMetrics are those of the process and of the broker, which is nil while it starts.
-func allMetrics(b *node.Broker) []node.Metric {
-	v, id := readVersion(), ""
+// Metrics are those of the process and of the broker, which is nil while it starts.
+func Metrics(b *node.Broker) []node.Metric {
+	v, id := release.ReadBuild(), ""
 	up := 0.0
 	var list []node.Metric
 	if b != nil {

@@ -1,0 +1,113 @@
+package web
+
+import (
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"millrace/node"
+	"millrace/node/host/machine"
+)
+
+func startServer(t *testing.T, c Config) *Server {
+	t.Helper()
+	c.Listen, c.Log = "127.0.0.1:0", slog.New(slog.DiscardHandler)
+	s, err := Start(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(s.Close)
+	return s
+}
+
+func (s *Server) get(path, accept string) (int, string) {
+	r, response := httptest.NewRequest("GET", path, nil), httptest.NewRecorder()
+	r.Header.Set("Accept", accept)
+	s.server.Handler.ServeHTTP(response, r)
+	return response.Code, response.Body.String()
+}
+
+// TestWebIndex checks that the index lists exactly the routes that are served.
+func TestWebIndex(t *testing.T) {
+	s := startServer(t, Config{Profiles: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})})
+	_, index := s.get("/", "")
+	for _, path := range []string{"/metrics", "/readyz", "/healthz", "/debug/pprof/"} {
+		if code, _ := s.get(path, ""); code == http.StatusNotFound || !strings.Contains(index, path) {
+			t.Errorf("%s: got status %d and the index\n%s", path, code, index)
+		}
+	}
+	if code, _ := s.get("/nothing", ""); code != http.StatusNotFound {
+		t.Errorf("/nothing: got status %d, want 404", code)
+	}
+	if _, page := startServer(t, Config{}).get("/", "text/html,*/*"); !strings.Contains(page, `<a href="/metrics">`) || strings.Contains(page, "pprof") {
+		t.Errorf("got\n%swant links, without profiles", page)
+	}
+}
+
+// TestScrape follows the endpoints through a broker's startup and shutdown.
+func TestScrape(t *testing.T) {
+	h, wait, err := machine.New(machine.Options{Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer wait()
+	b, err := node.Start(h, node.Config{Listen: "127.0.0.1:0", WALFileBytes: 1 << 20, WALFirstBytes: 1 << 20, WALMaxBytes: 16 << 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer b.Close()
+	s := startServer(t, Config{})
+	get := func(path string) (int, string) { return s.get(path, "") }
+	if code, text := get("/metrics"); code != 200 || !strings.Contains(text, "\nmillrace_up 0\n") {
+		t.Errorf("metrics while the broker starts: %d, %.300s", code, text)
+	}
+	if code, text := get("/readyz"); code != 503 || !strings.Contains(text, "NO  started") {
+		t.Errorf("ready while it starts: %d, %s", code, text)
+	}
+	if code, _ := get("/healthz"); code != 200 {
+		t.Errorf("health while it starts: %d", code)
+	}
+	s.Attach(b)
+	if code, text := get("/readyz"); code != 200 || !strings.Contains(text, "ok  caught up: 1 of 1 shards in sync") {
+		t.Errorf("ready: %d, %s", code, text)
+	}
+	_, text := get("/metrics")
+	for _, line := range []string{"millrace_up 1", `millrace_shards{state="leading"} 1`, `millrace_wal_write_seconds_bucket{le="1.6384e-05"} `,
+		`millrace_wal_write_seconds_bucket{le="34.359738368"} `, "millrace_space_for_produces 1", `node="1"`} {
+		if !strings.Contains(text, line) {
+			t.Errorf("no %q in the metrics", line)
+		}
+	}
+	s.Stopping()
+	var answer struct {
+		Ready      bool
+		Conditions []node.Condition
+	}
+	if code, text := get("/readyz?json"); code != 503 || json.Unmarshal([]byte(text), &answer) != nil || answer.Ready || len(answer.Conditions) < 8 {
+		t.Errorf("ready when it was told to stop: %d, %s", code, text)
+	}
+}
+
+// TestCloseAtConnectionLimit closes a server whose Accept is waiting for a free slot.
+func TestCloseAtConnectionLimit(t *testing.T) {
+	s := startServer(t, Config{})
+	for range maxConnections {
+		c, err := net.Dial("tcp", s.listener.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		// After a response the connection is idle, and holds its slot for idleTimeout.
+		fmt.Fprint(c, "GET /healthz HTTP/1.1\r\nHost: test\r\n\r\n")
+		if _, err := c.Read(make([]byte, 1)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.listener.Close()
+	<-s.done
+}
