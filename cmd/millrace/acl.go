@@ -6,12 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"text/tabwriter"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/node/access"
@@ -32,16 +29,12 @@ func (s aclCommands) family() *cobra.Command {
 			"OPERATION is produce, consume, or a Kafka ACL operation such as describe-configs. See docs/acls.md.",
 	}
 	family(c)
-	for _, sub := range []*cobra.Command{s.change(true), s.change(false), s.list(), s.remove(), s.explain()} {
-		s.clientFlags(sub)
-		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
-		c.AddCommand(sub)
-	}
+	s.addClientCommands(c, s.change(true), s.change(false), s.list(), s.remove(), s.explain())
 	return c
 }
 
-// flags are those of entries.
-func (o *aclRequest) flags(c *cobra.Command) {
+// aclFlags are those of entries.
+func aclFlags(c *cobra.Command, o *aclRequest) {
 	f := c.Flags()
 	f.StringVar(&o.group, "group", "", "with consume: the consumer group")
 	f.StringVar(&o.transactionalID, "transactional-id", "", "with produce: the transactional ID")
@@ -61,10 +54,10 @@ func (s aclCommands) change(allow bool) *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			entries, err := o.entries(args[0], args[1], args[2], allow)
 			if err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
-			return s.ask(c.Context(), func(ctx context.Context, cl *kgo.Client) error {
-				if err := createEntries(ctx, cl, entries); err != nil {
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				if err := k.createEntries(ctx, entries); err != nil {
 					return err
 				}
 				return s.printEntries("added", entries)
@@ -75,13 +68,13 @@ func (s aclCommands) change(allow bool) *cobra.Command {
 		c.Use, c.Short = "deny USER OPERATION RESOURCE", "Add ACLs that deny an operation, overriding any that allow it"
 		c.Example = "  millrace acl deny bob consume salaries"
 	}
-	o.flags(c)
+	aclFlags(c, &o)
 	c.Flags().StringVar(&o.host, "host", access.Anywhere, "client address that the ACL applies to; Millrace also accepts CIDR ranges such as 10.0.0.0/8")
 	return c
 }
 
 // createEntries adds entries, and fails at the first that was refused.
-func createEntries(ctx context.Context, cl *kgo.Client, entries []access.Entry) error {
+func (k groupClient) createEntries(ctx context.Context, entries []access.Entry) error {
 	q := kmsg.NewPtrCreateACLsRequest()
 	for i := range entries {
 		e := &entries[i]
@@ -90,7 +83,7 @@ func createEntries(ctx context.Context, cl *kgo.Client, entries []access.Entry) 
 		one.Principal, one.Host, one.Operation, one.PermissionType = e.Principal, e.Host, kmsg.ACLOperation(e.Operation), permissionType(e.Allow)
 		q.Creations = append(q.Creations, one)
 	}
-	a, err := q.RequestWith(ctx, cl)
+	a, err := q.RequestWith(ctx, k.client)
 	if err != nil {
 		return fmt.Errorf("creating ACLs: %w", err)
 	}
@@ -131,8 +124,8 @@ func (s aclCommands) printEntries(done string, entries []access.Entry) error {
 }
 
 // entriesOf asks for the entries that a filter finds.
-func entriesOf(ctx context.Context, cl *kgo.Client, filter *kmsg.DescribeACLsRequest) ([]access.Entry, error) {
-	a, err := filter.RequestWith(ctx, cl)
+func (k groupClient) entriesOf(ctx context.Context, filter *kmsg.DescribeACLsRequest) ([]access.Entry, error) {
+	a, err := filter.RequestWith(ctx, k.client)
 	if err != nil {
 		return nil, fmt.Errorf("describing ACLs: %w", err)
 	}
@@ -160,6 +153,23 @@ func everyEntry() *kmsg.DescribeACLsRequest {
 	return q
 }
 
+// aclFilter matches the ACLs of a user, given as a list of at most one, that apply to a resource. Either may be empty.
+func aclFilter(user []string, resource string) (*kmsg.DescribeACLsRequest, error) {
+	q := everyEntry()
+	if len(user) > 0 {
+		principal := principalOf(user[0])
+		q.Principal = &principal
+	}
+	if resource != "" {
+		p, err := parsePattern(resource, true)
+		if err != nil {
+			return nil, err
+		}
+		q.ResourceType, q.ResourceName, q.ResourcePatternType = kmsg.ACLResourceType(p.kind), &p.name, kmsg.ACLResourcePatternTypeMatch
+	}
+	return q, nil
+}
+
 func (s aclCommands) list() *cobra.Command {
 	var on string
 	c := &cobra.Command{
@@ -169,24 +179,16 @@ func (s aclCommands) list() *cobra.Command {
 		Example:    "  millrace acl list bob\n  millrace acl list --on group:app",
 		Args:       cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			q := everyEntry()
-			if len(args) > 0 {
-				principal := principalOf(args[0])
-				q.Principal = &principal
+			q, err := aclFilter(args, on)
+			if err != nil {
+				return usageOf(c, err)
 			}
-			if on != "" {
-				p, err := parsePattern(on, true)
-				if err != nil {
-					return usageError{err, c.CommandPath()}
-				}
-				q.ResourceType, q.ResourceName, q.ResourcePatternType = kmsg.ACLResourceType(p.kind), &p.name, kmsg.ACLResourcePatternTypeMatch
-			}
-			return s.ask(c.Context(), func(ctx context.Context, cl *kgo.Client) error {
-				all, err := entriesOf(ctx, cl, q)
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				all, err := k.entriesOf(ctx, q)
 				if err != nil {
 					return err
 				}
-				return s.printList(all)
+				return aclList.print(s.session, shownEntries(all))
 			})
 		},
 	}
@@ -194,19 +196,12 @@ func (s aclCommands) list() *cobra.Command {
 	return c
 }
 
-func (s aclCommands) printList(all []access.Entry) error {
-	if s.json {
-		return s.printJSON(map[string]any{"entries": shownEntries(all)})
-	}
-	if len(all) == 0 {
-		s.note("no ACLs; add some with `millrace acl allow`")
-		return nil
-	}
-	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "PRINCIPAL\tPERMISSION\tOPERATION\tRESOURCE\tHOST")
-	for i := range all {
-		e := &all[i]
-		printf(w, "%s\t%s\t%v\t%s\t%s\n", printable(e.Principal), permission(e), e.Operation, printable(patternOf(e).String()), e.Host)
-	}
-	return w.Flush()
+// aclList is the output of the list command.
+var aclList = listing[shownEntry]{
+	key:     "entries",
+	empty:   "no ACLs; add some with `millrace acl allow`",
+	columns: []string{"PRINCIPAL", "PERMISSION", "OPERATION", "RESOURCE", "HOST"},
+	row: func(e *shownEntry) []any {
+		return []any{printable(e.Principal), e.Permission, e.Operation, printable(e.argument), e.Host}
+	},
 }

@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/node/access"
@@ -31,20 +29,18 @@ func (s aclCommands) explain() *cobra.Command {
 				err = fmt.Errorf("specify a single operation on a single resource name")
 			}
 			if err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
-			return s.ask(c.Context(), func(ctx context.Context, cl *kgo.Client) error {
-				entries, err := entriesOf(ctx, cl, everyEntry())
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				e, err := k.explainACLs(ctx, args[0], o.host, asked)
 				if err != nil {
 					return err
 				}
-				rules, told := rulesOf(ctx, cl)
-				j := judge{entries: entries, rules: rules, who: access.Who{Principals: []string{principalOf(args[0])}, Host: o.host}}
-				return s.printJudged(j, asked, told)
+				return s.print(e, func() error { return s.printACLExplanation(e) })
 			})
 		},
 	}
-	o.flags(c)
+	aclFlags(c, &o)
 	c.Flags().StringVar(&o.host, "host", access.Anywhere, "client address; ACLs for specific hosts apply only if this is set")
 	return c
 }
@@ -57,8 +53,8 @@ type judge struct {
 }
 
 // rulesOf asks a broker for what its properties say about rights; told is false when it keeps that to itself, as Kafka does.
-func rulesOf(ctx context.Context, cl *kgo.Client) (r access.Rules, told bool) {
-	brokers, err := kadm.NewClient(cl).ListBrokers(ctx)
+func (k groupClient) rulesOf(ctx context.Context) (r access.Rules, told bool) {
+	brokers, err := k.admin.ListBrokers(ctx)
 	if err != nil {
 		return r, false
 	}
@@ -68,7 +64,7 @@ func rulesOf(ctx context.Context, cl *kgo.Client) (r access.Rules, told bool) {
 		resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(b.NodeID))
 		resource.ConfigNames = []string{"super.users", "allow.everyone.if.no.acl.found"}
 		q.Resources = append(q.Resources, resource)
-		a, err := q.RequestWith(ctx, cl)
+		a, err := q.RequestWith(ctx, k.client)
 		if err != nil || len(a.Resources) != 1 || a.Resources[0].ErrorCode != 0 {
 			continue
 		}
@@ -102,7 +98,8 @@ type judged struct {
 	// Nearest is an entry that would allow it but for one thing.
 	Nearest *shownEntry `json:"nearest,omitempty"`
 
-	sentence string
+	// sentence states the decision.
+	sentence string `json:"-"`
 }
 
 // right judges one right. The entry asked for names what and on what.
@@ -184,35 +181,54 @@ func alike(e, asked *access.Entry) bool {
 	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
 }
 
-func (s aclCommands) printJudged(j judge, asked []access.Entry, told bool) error {
-	var all []judged
-	allowed := true
+// aclExplanation reports whether a principal is authorized for a set of operations, and why.
+type aclExplanation struct {
+	Allowed bool `json:"allowed"`
+	// NeverMatching are the principal's ACLs that no request can match.
+	NeverMatching []shownEntry `json:"neverMatching"`
+	Rights        []judged     `json:"rights"`
+	// SuperUsersKnown is false if the brokers do not disclose super.users, so that a denial may be wrong.
+	SuperUsersKnown bool `json:"superUsersKnown"`
+	// Warnings describe NeverMatching, each with the ACL and the reason.
+	Warnings [][2]string `json:"-"`
+}
+
+// explainACLs fetches the ACLs and evaluates the requested operations for a user who connects from host.
+func (k groupClient) explainACLs(ctx context.Context, user, host string, asked []access.Entry) (*aclExplanation, error) {
+	entries, err := k.entriesOf(ctx, everyEntry())
+	if err != nil {
+		return nil, err
+	}
+	rules, known := k.rulesOf(ctx)
+	j := judge{entries: entries, rules: rules, who: access.Who{Principals: []string{principalOf(user)}, Host: host}}
+	e := &aclExplanation{Allowed: true, NeverMatching: []shownEntry{}, SuperUsersKnown: known}
 	for i := range asked {
-		// Who may read or write something may see it: one sentence is enough.
+		// READ and WRITE imply DESCRIBE, which then needs no line of its own.
 		if asked[i].Operation == access.Describe && len(asked) > 1 && access.Decide(&j.rules, access.Of(j.entries...), &j.who, access.Describe, asked[i].Resource, asked[i].Name).Allowed {
 			continue
 		}
 		a := j.right(&asked[i])
-		allowed = allowed && a.Allowed
-		all = append(all, a)
-	}
-	var never []access.Entry
-	for i := range j.entries {
-		if j.entries[i].Principal == j.who.User() && j.entries[i].Check() != nil {
-			never = append(never, j.entries[i])
-		}
-	}
-	if s.json {
-		return s.printJSON(map[string]any{"allowed": allowed, "rights": all, "neverMatching": shownEntries(never), "superUsersKnown": told})
-	}
-	for _, a := range all {
-		if !a.Allowed && !told {
+		if !a.Allowed && !known {
 			a.sentence += ", unless the user is in super.users, which the brokers do not disclose"
 		}
+		e.Allowed = e.Allowed && a.Allowed
+		e.Rights = append(e.Rights, a)
+	}
+	for i := range entries {
+		if err := entries[i].Check(); err != nil && entries[i].Principal == j.who.User() {
+			e.NeverMatching = append(e.NeverMatching, shown(&entries[i]))
+			e.Warnings = append(e.Warnings, [2]string{sentence(&entries[i]), err.Error()})
+		}
+	}
+	return e, nil
+}
+
+func (s aclCommands) printACLExplanation(e *aclExplanation) error {
+	for _, a := range e.Rights {
 		printf(s.out, "%s\n  %s\n", a.sentence, a.Reason)
 	}
-	for i := range never {
-		printf(s.out, "this ACL can never match: %s\n  %v\n", sentence(&never[i]), never[i].Check())
+	for _, w := range e.Warnings {
+		printf(s.out, "this ACL can never match: %s\n  %s\n", w[0], w[1])
 	}
 	return nil
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/node/access"
@@ -26,10 +25,10 @@ func (s aclCommands) remove() *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			filters, err := o.filters(args, all)
 			if err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
-			return s.ask(c.Context(), func(ctx context.Context, cl *kgo.Client) error {
-				removed, err := removeEntries(ctx, cl, filters)
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				removed, err := k.removeEntries(ctx, filters)
 				if err != nil {
 					return err
 				}
@@ -40,7 +39,7 @@ func (s aclCommands) remove() *cobra.Command {
 			})
 		},
 	}
-	o.flags(c)
+	aclFlags(c, &o)
 	c.Flags().BoolVar(&all, "all", false, "remove all ACLs of the user")
 	return c
 }
@@ -71,10 +70,10 @@ func (o *aclRequest) filters(args []string, all bool) ([]kmsg.DeleteACLsRequestF
 	return filters, err
 }
 
-func removeEntries(ctx context.Context, cl *kgo.Client, filters []kmsg.DeleteACLsRequestFilter) ([]access.Entry, error) {
+func (k groupClient) removeEntries(ctx context.Context, filters []kmsg.DeleteACLsRequestFilter) ([]access.Entry, error) {
 	q := kmsg.NewPtrDeleteACLsRequest()
 	q.Filters = filters
-	a, err := q.RequestWith(ctx, cl)
+	a, err := q.RequestWith(ctx, k.client)
 	if err != nil {
 		return nil, fmt.Errorf("deleting ACLs: %w", err)
 	}

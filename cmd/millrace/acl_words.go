@@ -187,10 +187,12 @@ type shownEntry struct {
 	Resource   string `json:"resource"`
 	Pattern    string `json:"pattern"`
 	Name       string `json:"name"`
+	// argument is the resource pattern in command-line form.
+	argument string `json:"-"`
 }
 
 func shown(e *access.Entry) shownEntry {
-	return shownEntry{e.Principal, e.Host, permission(e), e.Operation.String(), e.Resource.String(), e.Pattern.String(), e.Name}
+	return shownEntry{e.Principal, e.Host, permission(e), e.Operation.String(), e.Resource.String(), e.Pattern.String(), e.Name, patternOf(e).String()}
 }
 
 func shownEntries(all []access.Entry) []shownEntry {

@@ -7,12 +7,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"text/tabwriter"
-	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/node"
@@ -34,17 +30,13 @@ func (s balanceCommands) family() *cobra.Command {
 	family(c)
 	pause := s.turn("pause", "Pause automatic balancing; reassignments in progress continue", "balancing paused", true)
 	resume := s.turn("resume", "Resume automatic balancing", "balancing resumed", false)
-	for _, sub := range []*cobra.Command{s.status(), s.plan(), s.now(), pause, resume, s.explain()} {
-		s.clientFlags(sub)
-		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
-		c.AddCommand(sub)
-	}
+	s.addClientCommands(c, s.status(), s.plan(), s.now(), pause, resume, s.explain())
 	return c
 }
 
 // askBalance asks any broker for the balance, and says which has answered. Topics name the partition that is asked about, if any.
-func askBalance(ctx context.Context, client *kgo.Client, topics ...kmsg.DescribeLogDirsRequestTopic) (*node.ToldBalance, int32, error) {
-	brokers, err := kadm.NewClient(client).ListBrokers(ctx)
+func (k groupClient) askBalance(ctx context.Context, topics ...kmsg.DescribeLogDirsRequestTopic) (*node.ToldBalance, int32, error) {
+	brokers, err := k.admin.ListBrokers(ctx)
 	if err != nil {
 		return nil, -1, fmt.Errorf("listing brokers: %w", err)
 	}
@@ -54,7 +46,7 @@ func askBalance(ctx context.Context, client *kgo.Client, topics ...kmsg.Describe
 	err = errors.New("the cluster has no brokers")
 	for _, b := range brokers {
 		var text []byte
-		if _, text, err = askBeyond(ctx, client, b.NodeID, topics, []byte{node.AskBalance}); err != nil {
+		if _, text, err = k.askBeyond(ctx, b.NodeID, topics, []byte{node.AskBalance}); err != nil {
 			if ctx.Err() != nil {
 				break
 			}
@@ -70,50 +62,50 @@ func askBalance(ctx context.Context, client *kgo.Client, topics ...kmsg.Describe
 	return nil, -1, fmt.Errorf("requesting the balancer status: %w", err)
 }
 
+// pauseBalancer pauses or resumes automatic balancing. With dry it only validates the change.
+func (k groupClient) pauseBalancer(ctx context.Context, paused, dry bool) error {
+	change := configChange{Name: node.BalanceConfig, Operation: "delete", op: kmsg.IncrementalAlterConfigOpDelete}
+	if paused {
+		change = configChange{Name: node.BalanceConfig, Operation: "set", Value: kmsg.StringPtr("false"), op: kmsg.IncrementalAlterConfigOpSet}
+	}
+	all, err := configResourceOf([]string{"brokers"})
+	if err != nil {
+		return err
+	}
+	return k.alterConfigs(ctx, all, []configChange{change}, dry)
+}
+
+// reassignmentHistory returns the balancer status with the recorded reassignments of one partition.
+func (k groupClient) reassignmentHistory(ctx context.Context, topic string, index int32) (*node.ToldBalance, error) {
+	if _, err := k.partitionOf(ctx, topic, index); err != nil {
+		return nil, err
+	}
+	told, _, err := k.askBalance(ctx, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: []int32{index}})
+	return told, err
+}
+
 func (s balanceCommands) status() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show broker load, and running and blocked reassignments",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			return s.ask(c.Context(), func(ctx context.Context, client *kgo.Client) error {
-				told, _, err := askBalance(ctx, client)
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				told, _, err := k.askBalance(ctx)
 				if err != nil {
 					return err
 				}
-				if s.json {
-					return s.printJSON(told)
-				}
-				return s.printBalance(told)
+				return s.print(told, func() error { return s.printBalance(told) })
 			})
 		},
 	}
 }
 
 func (s balanceCommands) printBalance(told *node.ToldBalance) error {
-	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
 	if len(told.Brokers) > 0 {
-		fmt.Fprintln(w, "  BROKER\tRACK\tMACHINE\tSTATE\tDISK\tHOLDS\tPARTITIONS\tLEADS\tTRAFFIC")
-	}
-	for _, b := range told.Brokers {
-		state := "alive"
-		switch {
-		case b.Draining && b.Partitions == 0:
-			state = "drained"
-		case b.Draining:
-			state = "draining"
-		case !b.Answers:
-			state = "unreachable"
+		if err := s.printBrokerLoad(told.Brokers); err != nil {
+			return err
 		}
-		if !b.Answers {
-			printf(w, "  %d\t%s\t%s\t%s\t\t\t%d\t%d\t\n", b.Node, b.Rack, b.Machine, state, b.Partitions, b.Leads)
-			continue
-		}
-		printf(w, "  %d\t%s\t%s\t%s\t%d %%\t%s\t%d\t%d\t%s/s\n", b.Node, b.Rack, b.Machine, state,
-			100*(b.Total-b.Free)/max(b.Total, 1), byteWords(b.Bytes), b.Partitions, b.Leads, byteWords(b.Traffic))
-	}
-	if err := w.Flush(); err != nil {
-		return err
 	}
 	switch {
 	case told.Leader < 0:
@@ -134,14 +126,39 @@ func (s balanceCommands) printBalance(told *node.ToldBalance) error {
 	return nil
 }
 
+func (s balanceCommands) printBrokerLoad(brokers []node.ToldBroker) error {
+	t := s.subtable("BROKER", "RACK", "MACHINE", "STATE", "DISK", "HOLDS", "PARTITIONS", "LEADS", "TRAFFIC")
+	for _, b := range brokers {
+		var disk, holds, traffic string
+		if b.Answers {
+			disk, holds, traffic = fmt.Sprintf("%d %%", 100*(b.Total-b.Free)/max(b.Total, 1)), byteWords(b.Bytes), byteWords(b.Traffic)+"/s"
+		}
+		t.row(b.Node, b.Rack, b.Machine, balanceState(&b), disk, holds, b.Partitions, b.Leads, traffic)
+	}
+	return t.flush()
+}
+
+// balanceState summarizes a broker's state as the balancer sees it.
+func balanceState(b *node.ToldBroker) string {
+	switch {
+	case b.Draining && b.Partitions == 0:
+		return "drained"
+	case b.Draining:
+		return "draining"
+	case !b.Answers:
+		return "unreachable"
+	}
+	return "alive"
+}
+
 func (s balanceCommands) plan() *cobra.Command {
 	return &cobra.Command{
 		Use:   "plan",
 		Short: "Show the balancer's next reassignments, even while it is paused",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			return s.ask(c.Context(), func(ctx context.Context, client *kgo.Client) error {
-				told, _, err := askBalance(ctx, client)
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				told, _, err := k.askBalance(ctx)
 				if err != nil {
 					return err
 				}
@@ -184,16 +201,8 @@ func (s balanceCommands) turn(name, short, done string, off bool) *cobra.Command
 		Short: short,
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			change := configChange{Name: node.BalanceConfig, Operation: "delete", op: kmsg.IncrementalAlterConfigOpDelete}
-			if off {
-				change = configChange{Name: node.BalanceConfig, Operation: "set", Value: kmsg.StringPtr("false"), op: kmsg.IncrementalAlterConfigOpSet}
-			}
-			all, err := configResourceOf([]string{"brokers"})
-			if err != nil {
-				return err
-			}
-			return s.ask(c.Context(), func(ctx context.Context, client *kgo.Client) error {
-				if err := alterConfigs(ctx, client, all, []configChange{change}, dry); err != nil {
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				if err := k.pauseBalancer(ctx, off, dry); err != nil {
 					return err
 				}
 				if s.json {
@@ -220,26 +229,17 @@ func (s balanceCommands) explain() *cobra.Command {
 			at := strings.LastIndexAny(args[0], "-:")
 			index, err := strconv.ParseInt(args[0][at+1:], 10, 32)
 			if at <= 0 || err != nil || index < 0 {
-				return usageError{fmt.Errorf("%q is not a partition name such as orders-7", args[0]), c.CommandPath()}
+				return usageOf(c, fmt.Errorf("%q is not a partition name such as orders-7", args[0]))
 			}
-			return s.ask(c.Context(), func(ctx context.Context, client *kgo.Client) error {
-				return s.explainMoves(ctx, client, args[0][:at], int32(index))
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				return s.explainMoves(ctx, k, args[0][:at], int32(index))
 			})
 		},
 	}
 }
 
-func (s balanceCommands) explainMoves(ctx context.Context, client *kgo.Client, topic string, index int32) error {
-	topics, err := kadm.NewClient(client).ListTopicsWithInternal(ctx, topic)
-	if err != nil {
-		return fmt.Errorf("fetching topic metadata: %w", err)
-	}
-	if d := topics[topic]; d.Err != nil {
-		return onTopic{topic: topic, err: d.Err}
-	} else if _, ok := d.Partitions[index]; !ok {
-		return noPartition(topic, index, len(d.Partitions))
-	}
-	told, _, err := askBalance(ctx, client, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: []int32{index}})
+func (s balanceCommands) explainMoves(ctx context.Context, k groupClient, topic string, index int32) error {
+	told, err := k.reassignmentHistory(ctx, topic, index)
 	if err != nil {
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/node"
@@ -24,11 +23,11 @@ func (s balanceCommands) now() *cobra.Command {
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if wait && dry {
-				return usageError{errors.New("--wait and --dry-run are mutually exclusive"), c.CommandPath()}
+				return usageOf(c, errors.New("--wait and --dry-run are mutually exclusive"))
 			}
 			var told *node.ToldBalance
-			err := s.ask(c.Context(), func(ctx context.Context, client *kgo.Client) (err error) {
-				told, err = s.requestBalance(ctx, client, dry)
+			err := s.ask(c.Context(), func(ctx context.Context, k groupClient) (err error) {
+				told, err = k.requestBalance(ctx, dry)
 				return err
 			})
 			if err != nil {
@@ -52,15 +51,15 @@ func (s balanceCommands) now() *cobra.Command {
 }
 
 // requestBalance has the controller plan at once, and returns the plan.
-func (s balanceCommands) requestBalance(ctx context.Context, client *kgo.Client, dry bool) (*node.ToldBalance, error) {
+func (k groupClient) requestBalance(ctx context.Context, dry bool) (*node.ToldBalance, error) {
 	mode := byte(node.BalanceNow)
 	if dry {
 		mode = node.BalanceDryRun
 	}
 	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	q.TimeoutMillis = int32(min(s.timeout.Milliseconds(), int64(q.TimeoutMillis)))
+	q.TimeoutMillis = int32(min(k.timeout.Milliseconds(), int64(q.TimeoutMillis)))
 	q.UnknownTags.Set(node.BalanceTag, []byte{mode})
-	a, err := q.RequestWith(ctx, client)
+	a, err := q.RequestWith(ctx, k.client)
 	if err == nil {
 		err = kerr.ErrorForCode(a.ErrorCode)
 	}
@@ -87,8 +86,8 @@ func balancingOff(told *node.ToldBalance) error {
 // awaitBalanced waits until nothing moves and nothing is planned.
 func (s balanceCommands) awaitBalanced(c *cobra.Command) error {
 	done := false
-	err := s.poll(c, true, func(ctx context.Context, client *kgo.Client) (bool, error) {
-		told, _, err := askBalance(ctx, client)
+	err := s.poll(c, true, func(ctx context.Context, k groupClient) (bool, error) {
+		told, _, err := k.askBalance(ctx)
 		if err != nil {
 			return false, err
 		}

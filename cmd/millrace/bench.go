@@ -12,7 +12,6 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -84,7 +83,7 @@ func (s *session) benchProduceCommand() *cobra.Command {
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := o.validate(); err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
 			return s.benchProduce(c.Context(), o, false)
 		},
@@ -113,7 +112,7 @@ func (s *session) benchLatencyCommand() *cobra.Command {
 				err = errors.New("--rate must be positive")
 			}
 			if err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
 			return s.benchProduce(c.Context(), o, true)
 		},
@@ -134,7 +133,7 @@ func (s *session) benchConsumeCommand() *cobra.Command {
 		RunE: func(c *cobra.Command, _ []string) error {
 			o.size = 8
 			if err := o.validate(); err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
 			return s.benchConsume(c.Context(), o)
 		},
@@ -145,8 +144,8 @@ func (s *session) benchConsumeCommand() *cobra.Command {
 
 // ensureTopic creates the topic unless it is there.
 func (s *session) ensureTopic(ctx context.Context, o *benchOptions) error {
-	return s.admin(ctx, func(ctx context.Context, a *kadm.Client) error {
-		r, err := a.CreateTopic(ctx, o.partitions, o.replicas, nil, o.topic)
+	return s.ask(ctx, func(ctx context.Context, k groupClient) error {
+		r, err := k.admin.CreateTopic(ctx, o.partitions, o.replicas, nil, o.topic)
 		if errors.Is(err, kerr.TopicAlreadyExists) || errors.Is(r.Err, kerr.TopicAlreadyExists) {
 			return nil
 		}
@@ -242,8 +241,7 @@ type ack struct {
 }
 
 func (s *session) benchProduce(ctx context.Context, o benchOptions, readBack bool) error {
-	w := produceOptions{topic: o.topic, compression: o.compression, acks: o.acks, idempotent: true, partition: -1, timeout: time.Minute}
-	opts, err := w.clientOptions(false)
+	opts, err := producerOptions(o.topic, o.compression, o.acks)
 	if err != nil {
 		return usageError{err, "millrace bench"}
 	}

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -27,8 +26,8 @@ type benchReader struct {
 // itself may find it after the first records.
 func (s *session) startReader(ctx context.Context, topic string) (*benchReader, error) {
 	var from map[string]map[int32]kgo.Offset
-	err := s.admin(ctx, func(ctx context.Context, a *kadm.Client) error {
-		ends, err := a.ListEndOffsets(ctx, topic)
+	err := s.ask(ctx, func(ctx context.Context, k groupClient) error {
+		ends, err := k.admin.ListEndOffsets(ctx, topic)
 		if err == nil {
 			err = ends.Error()
 		}

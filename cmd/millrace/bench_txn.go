@@ -38,7 +38,7 @@ func benchTxnCommand(s *session) *cobra.Command {
 				err = errors.New("--each must be 1 to 100000, and --producers 1 to 10000")
 			}
 			if err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
 			return o.run(c.Context())
 		},

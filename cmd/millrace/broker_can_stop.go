@@ -31,7 +31,7 @@ func (s brokerCommands) canStop() *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 32)
 			if err != nil || id < 0 {
-				return usageError{fmt.Errorf("%q is not a broker ID", args[0]), c.CommandPath()}
+				return usageOf(c, fmt.Errorf("%q is not a broker ID", args[0]))
 			}
 			var check stopCheck
 			_, err = s.awaitHealth(c, wait, func(h *node.Health) (_ []node.Problem, err error) {

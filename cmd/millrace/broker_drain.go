@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/node"
@@ -33,13 +32,17 @@ func (s brokerCommands) drain() *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 32)
 			if err != nil || id < 0 {
-				return usageError{fmt.Errorf("%q is not a broker ID", args[0]), c.CommandPath()}
+				return usageOf(c, fmt.Errorf("%q is not a broker ID", args[0]))
 			}
 			if wait && (undo || dry) {
-				return usageError{errors.New("--wait cannot be combined with --undo or --dry-run"), c.CommandPath()}
+				return usageOf(c, errors.New("--wait cannot be combined with --undo or --dry-run"))
 			}
-			err = s.ask(c.Context(), func(ctx context.Context, client *kgo.Client) error {
-				return s.drainBroker(ctx, client, int32(id), undo, dry)
+			err = s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				d, err := k.drainBroker(ctx, int32(id), undo, dry)
+				if err != nil {
+					return err
+				}
+				return s.printDrain(d)
 			})
 			if err != nil || !wait {
 				return err
@@ -57,8 +60,8 @@ func (s brokerCommands) drain() *cobra.Command {
 func (s brokerCommands) awaitDrained(ctx context.Context, id int32) error {
 	for said := ""; ; {
 		var told *node.ToldBalance
-		err := s.ask(ctx, func(ctx context.Context, client *kgo.Client) (err error) {
-			told, _, err = askBalance(ctx, client)
+		err := s.ask(ctx, func(ctx context.Context, k groupClient) (err error) {
+			told, _, err = k.askBalance(ctx)
 			return err
 		})
 		if ctx.Err() != nil {
@@ -102,14 +105,15 @@ type drained struct {
 	Off string `json:"off,omitempty"`
 }
 
-func (s brokerCommands) drainBroker(ctx context.Context, client *kgo.Client, id int32, undo, dry bool) error {
-	told, asked, err := askBalance(ctx, client)
+// drainBroker starts draining a broker, or with undo stops that. With dry it only validates the change.
+func (k groupClient) drainBroker(ctx context.Context, id int32, undo, dry bool) (*drained, error) {
+	told, asked, err := k.askBalance(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	at := slices.IndexFunc(told.Brokers, func(b node.ToldBroker) bool { return b.Node == id })
 	if at < 0 && len(told.Brokers) > 0 {
-		return &failure{exit: exitNotFound, message: fmt.Sprintf("broker %d does not exist", id), hint: "see `millrace cluster describe`"}
+		return nil, &failure{exit: exitNotFound, message: fmt.Sprintf("broker %d does not exist", id), hint: "see `millrace cluster describe`"}
 	}
 	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	q.ValidateOnly = dry
@@ -122,19 +126,24 @@ func (s brokerCommands) drainBroker(ctx context.Context, client *kgo.Client, id 
 	}
 	r.Configs = append(r.Configs, change)
 	q.Resources = append(q.Resources, r)
-	answer, err := client.Broker(int(asked)).RetriableRequest(ctx, q) // any broker: this one may be down
+	answer, err := k.client.Broker(int(asked)).RetriableRequest(ctx, q) // any broker: this one may be down
 	if err != nil {
-		return fmt.Errorf("draining broker %d: %w", id, err)
+		return nil, fmt.Errorf("draining broker %d: %w", id, err)
 	}
 	for _, r := range answer.(*kmsg.IncrementalAlterConfigsResponse).Resources {
 		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-			return cannotDrain(id, err, r.ErrorMessage)
+			return nil, cannotDrain(id, err, r.ErrorMessage)
 		}
 	}
 	d := drained{Broker: id, Draining: !undo, DryRun: dry, Off: told.Off}
 	if at >= 0 {
 		d.Partitions = told.Brokers[at].Partitions
 	}
+	return &d, nil
+}
+
+func (s brokerCommands) printDrain(d *drained) error {
+	id, undo, dry := d.Broker, !d.Draining, d.DryRun
 	if s.json {
 		return s.printJSON(d)
 	}

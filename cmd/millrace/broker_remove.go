@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/node"
@@ -49,28 +48,11 @@ func (s brokerCommands) remove() *cobra.Command {
 func (s brokerCommands) giveUp(c *cobra.Command, which string, how byte, done string) error {
 	id, err := strconv.ParseInt(which, 10, 32)
 	if err != nil || id < 0 {
-		return usageError{fmt.Errorf("%s is not a broker ID", which), c.CommandPath()}
+		return usageOf(c, fmt.Errorf("%s is not a broker ID", which))
 	}
-	return s.ask(c.Context(), func(ctx context.Context, client *kgo.Client) error {
-		if err := s.awaitMissed(ctx, client, int32(id)); err != nil {
+	return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+		if err := k.unregisterBroker(ctx, int32(id), how, s.note); err != nil {
 			return err
-		}
-		q := kmsg.NewPtrUnregisterBrokerRequest()
-		q.BrokerID = int32(id)
-		q.UnknownTags.Set(node.TellTag, []byte{how})
-		a, err := s.untilVotesMoved(ctx, client, q)
-		if err != nil {
-			return fmt.Errorf("unregistering broker %d: %w", id, err)
-		}
-		if err := kerr.ErrorForCode(a.ErrorCode); err != nil {
-			f := &failure{exit: exitRefused, message: err.Error(), hint: "see `millrace cluster describe`"}
-			if a.ErrorMessage != nil && *a.ErrorMessage != "" {
-				f.message = *a.ErrorMessage
-			}
-			if errors.Is(err, kerr.RequestTimedOut) {
-				f.exit, f.hint = exitTimeout, "repeat the command to keep waiting; `millrace cluster describe` shows which brokers are up"
-			}
-			return f
 		}
 		if s.json {
 			return s.printJSON(map[string]any{"broker": id})
@@ -80,47 +62,76 @@ func (s brokerCommands) giveUp(c *cobra.Command, which string, how byte, done st
 	})
 }
 
+// notify receives progress messages, in Printf form, from an operation that waits.
+type notify func(format string, args ...any)
+
+// unregisterBroker permanently retires a broker's data directory. How is node.GoneForGood to remove the broker, or
+// node.GoneForReplace to let it rejoin with an empty directory.
+func (k groupClient) unregisterBroker(ctx context.Context, id int32, how byte, note notify) error {
+	if err := k.awaitMissed(ctx, id, note); err != nil {
+		return err
+	}
+	q := kmsg.NewPtrUnregisterBrokerRequest()
+	q.BrokerID = id
+	q.UnknownTags.Set(node.TellTag, []byte{how})
+	a, err := k.untilVotesMoved(ctx, q, note)
+	if err != nil {
+		return fmt.Errorf("unregistering broker %d: %w", id, err)
+	}
+	if err := kerr.ErrorForCode(a.ErrorCode); err != nil {
+		f := &failure{exit: exitRefused, message: err.Error(), hint: "see `millrace cluster describe`"}
+		if a.ErrorMessage != nil && *a.ErrorMessage != "" {
+			f.message = *a.ErrorMessage
+		}
+		if errors.Is(err, kerr.RequestTimedOut) {
+			f.exit, f.hint = exitTimeout, "repeat the command to keep waiting; `millrace cluster describe` shows which brokers are up"
+		}
+		return f
+	}
+	return nil
+}
+
 // untilVotesMoved repeats the request while the cluster waits for votes on its metadata, and tells that once.
-func (s brokerCommands) untilVotesMoved(ctx context.Context, client *kgo.Client, q *kmsg.UnregisterBrokerRequest) (*kmsg.UnregisterBrokerResponse, error) {
+func (k groupClient) untilVotesMoved(ctx context.Context, q *kmsg.UnregisterBrokerRequest, note notify) (*kmsg.UnregisterBrokerResponse, error) {
 	for began, waited := time.Now(), false; ; waited = true {
-		a, err := q.RequestWith(ctx, client)
+		a, err := q.RequestWith(ctx, k.client)
 		switch {
 		case err != nil:
 			return nil, err
 		case waited && a.ErrorCode == kerr.BrokerIDNotRegistered.Code: // the request before has forgotten it
 			a.ErrorCode = 0
 			return a, nil
-		case a.ErrorCode != kerr.RequestTimedOut.Code || time.Since(began) >= s.timeout/2:
+		case a.ErrorCode != kerr.RequestTimedOut.Code || time.Since(began) >= k.timeout/2:
 			return a, nil
 		case !waited && a.ErrorMessage != nil:
-			s.note("waiting: %s", *a.ErrorMessage)
+			note("waiting: %s", *a.ErrorMessage)
 		}
 	}
 }
 
 // answers says that a broker does so. Something else may take its connections: a port that is mapped, or a balancer of load.
-func answers(ctx context.Context, client *kgo.Client, id int32) bool {
+func (k groupClient) answers(ctx context.Context, id int32) bool {
 	ctx, cancel := context.WithTimeout(ctx, probeTime)
 	defer cancel()
-	_, err := client.Broker(int(id)).Request(ctx, kmsg.NewPtrApiVersionsRequest())
+	_, err := k.client.Broker(int(id)).Request(ctx, kmsg.NewPtrApiVersionsRequest())
 	return err == nil
 }
 
 // awaitMissed waits until the cluster takes a broker for gone at whose address nobody listens. One that was stopped in order is gone at
 // once, one that died when the others have heard nothing of it for a while.
-func (s brokerCommands) awaitMissed(ctx context.Context, client *kgo.Client, id int32) error {
-	for began, told := time.Now(), false; time.Since(began) < s.timeout-contactTime; {
-		d, err := listBrokers(ctx, client)
+func (k groupClient) awaitMissed(ctx context.Context, id int32, note notify) error {
+	for began, told := time.Now(), false; time.Since(began) < k.timeout-replyMargin; {
+		d, err := k.listBrokers(ctx)
 		if err != nil {
 			return err
 		}
 		d.Brokers = slices.DeleteFunc(d.Brokers, func(b describedBroker) bool { return b.ID != id || b.Fenced })
-		if d.reach(ctx); len(d.Brokers) == 0 || d.Brokers[0].Error == "" && answers(ctx, client, id) {
+		if d.reach(ctx); len(d.Brokers) == 0 || d.Brokers[0].Error == "" && k.answers(ctx, id) {
 			return nil // there is nothing to wait for: the cluster says what it thinks of it
 		}
 		if !told {
 			told = true
-			s.note("broker %d is unreachable; waiting until the cluster fences it", id)
+			note("broker %d is unreachable; waiting until the cluster fences it", id)
 		}
 		select {
 		case <-ctx.Done():

@@ -57,20 +57,20 @@ func (s *session) chaosCommand() *cobra.Command {
 				f.seed = rand.Uint64N(1_000_000)
 			}
 			if f.nodes < 1 || f.nodes > 5 {
-				return usageError{fmt.Errorf("--nodes %d: must be 1 to 5", f.nodes), c.CommandPath()}
+				return usageOf(c, fmt.Errorf("--nodes %d: must be 1 to 5", f.nodes))
 			}
 			if f.lasting != "" && (!slices.Contains(chaos.LastingFaults, f.lasting) || f.nodes < 3 || f.calm) {
-				return usageError{fmt.Errorf("--lasting requires one of %s, three or more nodes, and no --calm", strings.Join(chaos.LastingFaults, ", ")), c.CommandPath()}
+				return usageOf(c, fmt.Errorf("--lasting requires one of %s, three or more nodes, and no --calm", strings.Join(chaos.LastingFaults, ", ")))
 			}
 			if f.roundTrip < 0 {
-				return usageError{fmt.Errorf("--round-trip %v is negative", f.roundTrip), c.CommandPath()}
+				return usageOf(c, fmt.Errorf("--round-trip %v is negative", f.roundTrip))
 			}
 			switch changed := c.Flags().Changed("grow"); {
 			case f.lasting != "" && !changed:
 				f.grow = false
 			case f.nodes == 3 && f.against == "":
 			case changed && f.grow:
-				return usageError{errors.New("--grow requires three nodes of this binary"), c.CommandPath()}
+				return usageOf(c, errors.New("--grow requires three nodes of this binary"))
 			default:
 				f.grow = false
 			}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -58,7 +57,7 @@ func (s *session) client(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, err
 }
 
 // ask calls fn with a client and the command's time limit.
-func (s *session) ask(ctx context.Context, fn func(context.Context, *kgo.Client) error) error {
+func (s *session) ask(ctx context.Context, fn func(context.Context, groupClient) error) error {
 	c, err := s.client(ctx, kgo.RetryTimeout(s.timeout))
 	if err != nil {
 		return err
@@ -66,10 +65,5 @@ func (s *session) ask(ctx context.Context, fn func(context.Context, *kgo.Client)
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	return fn(ctx, c)
-}
-
-// admin is ask with an administration client.
-func (s *session) admin(ctx context.Context, fn func(context.Context, *kadm.Client) error) error {
-	return s.groups(ctx, func(ctx context.Context, k groupClient) error { return fn(ctx, k.admin) })
+	return fn(ctx, newClient(c, s.timeout))
 }

@@ -4,12 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -19,11 +17,7 @@ func (s *session) clusterCommand() *cobra.Command {
 		Short: "Describe a cluster, check its health, and finalize upgrades",
 	}
 	family(c)
-	for _, sub := range []*cobra.Command{s.clusterDescribeCommand(), s.clusterHealthCommand(), s.clusterUpgradeCommand()} {
-		s.clientFlags(sub)
-		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
-		c.AddCommand(sub)
-	}
+	s.addClientCommands(c, s.clusterDescribeCommand(), s.clusterHealthCommand(), s.clusterUpgradeCommand())
 	return c
 }
 
@@ -79,39 +73,36 @@ func (s *session) clusterDescribeCommand() *cobra.Command {
 		Short: "Show brokers, racks, partition leadership and the metadata quorum",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			return s.cluster(c.Context(), func(_ context.Context, _ *kgo.Client, d *describedCluster) error {
-				if s.json {
-					return s.printJSON(d)
-				}
-				return s.printCluster(d)
+			return s.cluster(c.Context(), func(_ context.Context, _ groupClient, d *describedCluster) error {
+				return s.print(d, func() error { return s.printCluster(d) })
 			})
 		},
 	}
 }
 
 // cluster is ask with the cluster as it is.
-func (s *session) cluster(ctx context.Context, fn func(context.Context, *kgo.Client, *describedCluster) error) error {
-	return s.ask(ctx, func(ctx context.Context, client *kgo.Client) error {
-		d, err := describeCluster(ctx, client)
+func (s *session) cluster(ctx context.Context, fn func(context.Context, groupClient, *describedCluster) error) error {
+	return s.ask(ctx, func(ctx context.Context, k groupClient) error {
+		d, err := k.describeCluster(ctx)
 		if err != nil {
 			return err
 		}
-		return fn(ctx, client, d)
+		return fn(ctx, k, d)
 	})
 }
 
-func describeCluster(ctx context.Context, client *kgo.Client) (*describedCluster, error) {
-	d, err := listBrokers(ctx, client)
+func (k groupClient) describeCluster(ctx context.Context) (*describedCluster, error) {
+	d, err := k.listBrokers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := d.countPartitions(ctx, client); err != nil {
+	if err := d.countPartitions(ctx, k); err != nil {
 		return nil, err
 	}
-	if d.Level, err = askLevel(ctx, client, d.Brokers); err != nil {
+	if d.Level, err = k.askLevel(ctx, d.Brokers); err != nil {
 		return nil, err
 	}
-	if err := d.askQuorum(ctx, client); err != nil {
+	if err := d.askQuorum(ctx, k); err != nil {
 		return nil, err
 	}
 	d.reach(ctx)
@@ -119,10 +110,10 @@ func describeCluster(ctx context.Context, client *kgo.Client) (*describedCluster
 }
 
 // listBrokers describes a cluster without what the brokers have.
-func listBrokers(ctx context.Context, client *kgo.Client) (*describedCluster, error) {
+func (k groupClient) listBrokers(ctx context.Context) (*describedCluster, error) {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.IncludeFencedBrokers = true
-	cluster, err := q.RequestWith(ctx, client)
+	cluster, err := q.RequestWith(ctx, k.client)
 	if err == nil {
 		err = kerr.ErrorForCode(cluster.ErrorCode)
 	}
@@ -142,10 +133,10 @@ func listBrokers(ctx context.Context, client *kgo.Client) (*describedCluster, er
 }
 
 // countPartitions counts what each broker leads and has, of all topics.
-func (d *describedCluster) countPartitions(ctx context.Context, client *kgo.Client) error {
+func (d *describedCluster) countPartitions(ctx context.Context, k groupClient) error {
 	q := kmsg.NewPtrMetadataRequest()
 	q.Topics = nil
-	topics, err := q.RequestWith(ctx, client)
+	topics, err := q.RequestWith(ctx, k.client)
 	if err != nil {
 		return fmt.Errorf("fetching partition metadata: %w", err)
 	}
@@ -176,12 +167,12 @@ func (d *describedCluster) countPartitions(ctx context.Context, client *kgo.Clie
 }
 
 // askQuorum asks how far the replicas of the metadata are. A cluster that cannot be asked that is described without.
-func (d *describedCluster) askQuorum(ctx context.Context, client *kgo.Client) error {
+func (d *describedCluster) askQuorum(ctx context.Context, k groupClient) error {
 	q := kmsg.NewPtrDescribeQuorumRequest()
 	t := kmsg.NewDescribeQuorumRequestTopic()
 	t.Topic, t.Partitions = "__cluster_metadata", []kmsg.DescribeQuorumRequestTopicPartition{kmsg.NewDescribeQuorumRequestTopicPartition()}
 	q.Topics = append(q.Topics, t)
-	quorum, err := q.RequestWith(ctx, client)
+	quorum, err := q.RequestWith(ctx, k.client)
 	if err != nil || len(quorum.Topics) == 0 || len(quorum.Topics[0].Partitions) == 0 {
 		return ctx.Err()
 	}
@@ -198,33 +189,32 @@ func (d *describedCluster) askQuorum(ctx context.Context, client *kgo.Client) er
 
 func (s *session) printCluster(d *describedCluster) error {
 	printf(s.out, "cluster %s, %s, controller %d\n", d.ID, count(len(d.Brokers), "broker"), d.Controller)
-	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "  BROKER\tADDRESS\tRACK\tSTATE\tLEADS\tREPLICAS\tIN SYNC")
+	w := s.subtable("BROKER", "ADDRESS", "RACK", "STATE", "LEADS", "REPLICAS", "IN SYNC")
 	for _, b := range d.Brokers {
-		printf(w, "  %d\t%s:%d\t%s\t%s\t%d\t%d\t%d\n", b.ID, b.Host, b.Port, b.Rack, b.state(), b.Leads, b.Replicas, b.InSync)
+		w.row(b.ID, fmt.Sprintf("%s:%d", b.Host, b.Port), b.Rack, b.state(), b.Leads, b.Replicas, b.InSync)
 	}
-	if err := w.Flush(); err != nil {
+	if err := w.flush(); err != nil {
 		return err
 	}
 	printf(s.out, "%s, %d without a leader, %d under-replicated\n", count(d.Partitions, "partition"), d.Leaderless, d.UnderReplicated)
-	d.Level.print(s.out)
+	printLevel(s.out, d.Level)
 	if d.Quorum == nil {
 		return nil
 	}
 	if d.Quorum.Leader < 0 {
 		printf(s.out, "metadata quorum has no leader: a majority of its %d voters must be running and connected\n", len(d.Quorum.Voters))
-		fmt.Fprintln(w, "  NODE\tLAST HEARD OF")
+		w := s.subtable("NODE", "LAST HEARD OF")
 		for _, v := range d.Quorum.Voters {
-			printf(w, "  %d\t%s\n", v.Node, ago(v.LastHeard))
+			w.row(v.Node, ago(v.LastHeard))
 		}
-		return w.Flush()
+		return w.flush()
 	}
 	printf(s.out, "metadata quorum: leader %d, epoch %d, committed to %d\n", d.Quorum.Leader, d.Quorum.Epoch, d.Quorum.Committed)
-	fmt.Fprintln(w, "  NODE\tEND\tBEHIND\tLAST HEARD OF\tLAST CAUGHT UP")
+	w = s.subtable("NODE", "END", "BEHIND", "LAST HEARD OF", "LAST CAUGHT UP")
 	for _, v := range d.Quorum.Voters {
-		printf(w, "  %d\t%d\t%d\t%s\t%s\n", v.Node, v.End, max(d.Quorum.Committed-v.End, 0), ago(v.LastHeard), ago(v.LastCaughtUp))
+		w.row(v.Node, v.End, max(d.Quorum.Committed-v.End, 0), ago(v.LastHeard), ago(v.LastCaughtUp))
 	}
-	return w.Flush()
+	return w.flush()
 }
 
 // ago words how long ago a time in milliseconds since 1970 is.

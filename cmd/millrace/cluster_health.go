@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/node"
@@ -84,8 +83,8 @@ func describeProblem(p node.Problem) string {
 // response, unless the brokers have stopped responding since.
 func (s *session) awaitHealth(c *cobra.Command, wait bool, check func(*node.Health) ([]node.Problem, error)) (last *node.Health, err error) {
 	reported := ""
-	err = s.poll(c, wait, func(ctx context.Context, client *kgo.Client) (bool, error) {
-		h, err := requestHealth(ctx, client)
+	err = s.poll(c, wait, func(ctx context.Context, k groupClient) (bool, error) {
+		h, err := k.requestHealth(ctx)
 		if err != nil {
 			return false, err
 		}
@@ -102,7 +101,7 @@ func (s *session) awaitHealth(c *cobra.Command, wait bool, check func(*node.Heal
 
 // poll calls attempt once or, with wait, until it is done or an explicit --timeout has passed. It retries while no broker responds,
 // since the one that it was given may be restarting. It returns nil after a timeout if the last completed attempt had no error.
-func (s *session) poll(c *cobra.Command, wait bool, attempt func(context.Context, *kgo.Client) (done bool, err error)) error {
+func (s *session) poll(c *cobra.Command, wait bool, attempt func(context.Context, groupClient) (done bool, err error)) error {
 	ctx := c.Context()
 	if wait && c.Flags().Changed("timeout") {
 		var cancel context.CancelFunc
@@ -111,8 +110,8 @@ func (s *session) poll(c *cobra.Command, wait bool, attempt func(context.Context
 	}
 	for last := context.DeadlineExceeded; ; {
 		done := false
-		err := s.ask(ctx, func(ctx context.Context, client *kgo.Client) (err error) {
-			done, err = attempt(ctx, client)
+		err := s.ask(ctx, func(ctx context.Context, k groupClient) (err error) {
+			done, err = attempt(ctx, k)
 			return err
 		})
 		if !wait || done && err == nil {
@@ -136,10 +135,10 @@ func (s *session) poll(c *cobra.Command, wait bool, attempt func(context.Context
 }
 
 // requestHealth asks any broker, and the others if that one runs a release without health checks.
-func requestHealth(ctx context.Context, client *kgo.Client) (*node.Health, error) {
+func (k groupClient) requestHealth(ctx context.Context) (*node.Health, error) {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.UnknownTags.Set(node.TellTag, []byte{1}) // true
-	a, err := q.RequestWith(ctx, client)
+	a, err := q.RequestWith(ctx, k.client)
 	if err == nil {
 		err = kerr.ErrorForCode(a.ErrorCode)
 	}
@@ -151,7 +150,7 @@ func requestHealth(ctx context.Context, client *kgo.Client) (*node.Health, error
 		return h, nil
 	}
 	for _, b := range a.Brokers {
-		if other, err := q.RequestWith(ctx, client.Broker(int(b.NodeID))); err == nil && taggedJSON(&other.UnknownTags, h) {
+		if other, err := q.RequestWith(ctx, k.client.Broker(int(b.NodeID))); err == nil && taggedJSON(&other.UnknownTags, h) {
 			return h, nil
 		}
 	}

@@ -4,11 +4,9 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/node/level"
@@ -40,20 +38,17 @@ func (s *session) clusterUpgradeCommand() *cobra.Command {
 			"broker can be rolled back. Afterwards the old release refuses the data directories. See docs/upgrading.md.",
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			return s.cluster(c.Context(), func(ctx context.Context, client *kgo.Client, d *describedCluster) error {
+			return s.cluster(c.Context(), func(ctx context.Context, k groupClient, d *describedCluster) error {
 				if d.Level == nil {
 					return &failure{exit: exitRefused, message: "the brokers run a release without feature levels", hint: "do a rolling restart with this release first"}
 				}
 				if finish && d.Level.Current < int16(level.Newest) {
-					if err := s.finishUpgrade(ctx, client); err != nil {
+					if err := k.finishUpgrade(ctx); err != nil {
 						return err
 					}
 					d.Level.Current, d.Level.Waiting = int16(level.Newest), []string{}
 				}
-				if s.json {
-					return s.printJSON(d.Level)
-				}
-				return s.printUpgrade(d)
+				return s.print(d.Level, func() error { return s.printUpgrade(d) })
 			})
 		},
 	}
@@ -62,13 +57,13 @@ func (s *session) clusterUpgradeCommand() *cobra.Command {
 }
 
 // finishUpgrade raises the level. The brokers refuse as long as one of them runs a program that does not know it.
-func (s *session) finishUpgrade(ctx context.Context, client *kgo.Client) error {
+func (k groupClient) finishUpgrade(ctx context.Context) error {
 	q := kmsg.NewPtrUpdateFeaturesRequest()
-	q.TimeoutMillis = int32(s.timeout.Milliseconds())
+	q.TimeoutMillis = int32(k.timeout.Milliseconds())
 	u := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
 	u.Feature, u.MaxVersionLevel, u.UpgradeType = level.Feature, int16(level.Newest), 1
 	q.FeatureUpdates = append(q.FeatureUpdates, u)
-	a, err := q.RequestWith(ctx, client)
+	a, err := q.RequestWith(ctx, k.client)
 	if err != nil {
 		return fmt.Errorf("finishing the upgrade: %w", err)
 	}
@@ -83,14 +78,14 @@ func (s *session) finishUpgrade(ctx context.Context, client *kgo.Client) error {
 }
 
 // askLevel asks all brokers which levels their programs know; nil when none knows any.
-func askLevel(ctx context.Context, client *kgo.Client, brokers []describedBroker) (*clusterLevel, error) {
+func (k groupClient) askLevel(ctx context.Context, brokers []describedBroker) (*clusterLevel, error) {
 	l := &clusterLevel{Possible: int16(level.Newest), Programs: []programLevel{}, Waiting: []string{}}
 	for _, b := range brokers {
 		p := programLevel{Broker: b.ID}
 		if !b.Fenced {
 			q := kmsg.NewPtrApiVersionsRequest()
 			q.ClientSoftwareName, q.ClientSoftwareVersion = "millrace", "1"
-			a, err := client.Broker(int(b.ID)).Request(ctx, q)
+			a, err := k.client.Broker(int(b.ID)).Request(ctx, q)
 			if ctx.Err() != nil {
 				return nil, fmt.Errorf("requesting the feature level of broker %d: %w", b.ID, ctx.Err())
 			}
@@ -123,8 +118,8 @@ func (l *clusterLevel) note(a *kmsg.ApiVersionsResponse) int16 {
 	return int16(level.One)
 }
 
-// print says in which state the upgrade is, unless it is finished.
-func (l *clusterLevel) print(out io.Writer) {
+// printLevel says in which state the upgrade is, unless it is finished.
+func printLevel(out io.Writer, l *clusterLevel) {
 	if l == nil || len(l.Waiting) == 0 {
 		return
 	}
@@ -137,8 +132,7 @@ func (l *clusterLevel) print(out io.Writer) {
 func (s *session) printUpgrade(d *describedCluster) error {
 	l := d.Level
 	fmt.Fprintf(s.out, "cluster %s uses feature level %d; this release supports up to %d\n", d.ID, l.Current, level.Newest)
-	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "  BROKER\tADDRESS\tKNOWS LEVEL\t")
+	w := s.subtable("BROKER", "ADDRESS", "KNOWS LEVEL", "")
 	for i, p := range l.Programs {
 		knows, what := fmt.Sprint(p.Knows), ""
 		switch {
@@ -147,11 +141,11 @@ func (s *session) printUpgrade(d *describedCluster) error {
 		case p.Knows < int16(level.Newest):
 			what = "restart it with this release"
 		}
-		fmt.Fprintf(w, "  %d\t%s:%d\t%s\t%s\n", p.Broker, d.Brokers[i].Host, d.Brokers[i].Port, knows, what)
+		w.row(p.Broker, fmt.Sprintf("%s:%d", d.Brokers[i].Host, d.Brokers[i].Port), knows, what)
 	}
-	if err := w.Flush(); err != nil {
+	if err := w.flush(); err != nil {
 		return err
 	}
-	l.print(s.out)
+	printLevel(s.out, l)
 	return nil
 }

@@ -2,12 +2,13 @@ package main
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"millrace/node/config"
 )
@@ -21,27 +22,27 @@ type completer func(s *session, args []string) []string
 // completions offer values for the arguments of commands, by their path, and for flags, by their name and, where commands
 // differ, by the path in front of it.
 var completions = map[string]completer{
-	"produce":              first((*session).topicNames),
-	"consume":              more((*session).topicNames),
-	"topic describe":       more((*session).topicNames),
-	"topic alter":          more((*session).topicNames),
-	"topic delete":         more((*session).topicNames),
-	"topic delete-records": more((*session).topicNames),
-	"topic elect-leaders":  more((*session).topicNames),
-	"topic explain":        first((*session).topicNames),
-	"move plan":            more((*session).topicNames),
-	"move start":           more((*session).topicNames),
-	"move list":            more((*session).topicNames),
-	"move cancel":          more((*session).topicNames),
-	"move explain":         first((*session).topicNames),
-	"group describe":       more((*session).groupNames),
-	"group delete":         more((*session).groupNames),
-	"group explain":        first((*session).groupNames),
-	"group reset-offsets":  first((*session).groupNames),
-	"group delete-offsets": first((*session).groupNames),
+	"produce":              first(topicNames),
+	"consume":              more(topicNames),
+	"topic describe":       more(topicNames),
+	"topic alter":          more(topicNames),
+	"topic delete":         more(topicNames),
+	"topic delete-records": more(topicNames),
+	"topic elect-leaders":  more(topicNames),
+	"topic explain":        first(topicNames),
+	"move plan":            more(topicNames),
+	"move start":           more(topicNames),
+	"move list":            more(topicNames),
+	"move cancel":          more(topicNames),
+	"move explain":         first(topicNames),
+	"group describe":       more(groupNames),
+	"group delete":         more(groupNames),
+	"group explain":        first(groupNames),
+	"group reset-offsets":  first(groupNames),
+	"group delete-offsets": first(groupNames),
 	"transaction describe": more(transactionalIDs),
 	"transaction abort":    first(transactionalIDs),
-	"transaction explain":  first((*session).topicNames),
+	"transaction explain":  first(topicNames),
 	"user password":        first(userNames),
 	"user delete":          first(userNames),
 	"acl allow":            rightWords,
@@ -63,8 +64,8 @@ var completions = map[string]completer{
 	"group list --state":       oneOf("Empty", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "Stable"),
 	"transaction list --state": oneOf(transactionStates...),
 	"--type":                   oneOf("classic", "consumer"),
-	"--topic":                  (*session).topicNames,
-	"--group":                  (*session).groupNames,
+	"--topic":                  topicNames,
+	"--group":                  groupNames,
 	"--override":               assigned(config.BrokerKeys),
 	"produce --format":         oneOf("text", "hex", "base64", "json"),
 	"consume --format":         oneOf("text", "raw", "hex", "base64", "json"),
@@ -73,6 +74,9 @@ var completions = map[string]completer{
 	"config alter --append":    configsOfKind("="),
 	"config alter --delete":    configsOfKind(""),
 }
+
+// completionKeys lists the commands and flags that have completions, as "topic delete", "--acks" or "produce --format".
+func completionKeys() []string { return slices.Sorted(maps.Keys(completions)) }
 
 func oneOf(values ...string) completer { return func(*session, []string) []string { return values } }
 
@@ -137,12 +141,12 @@ func configured(s *session, args []string) []string {
 		return kindNames()
 	case len(args) > 1:
 	case args[0] == "topic":
-		return s.topicNames(nil)
+		return topicNames(s, nil)
 	case args[0] == "group":
-		return s.groupNames(nil)
+		return groupNames(s, nil)
 	case args[0] == "broker":
-		return s.known(func(ctx context.Context, a *kadm.Client) (ids []string) {
-			if m, err := a.BrokerMetadata(ctx); err == nil {
+		return s.known(func(ctx context.Context, k groupClient) (ids []string) {
+			if m, err := k.admin.BrokerMetadata(ctx); err == nil {
 				for _, id := range m.Brokers.NodeIDs() {
 					ids = append(ids, strconv.Itoa(int(id)))
 				}
@@ -153,9 +157,9 @@ func configured(s *session, args []string) []string {
 	return nil
 }
 
-func (s *session) topicNames([]string) []string {
-	return s.known(func(ctx context.Context, a *kadm.Client) []string {
-		topics, err := a.ListTopics(ctx)
+func topicNames(s *session, _ []string) []string {
+	return s.known(func(ctx context.Context, k groupClient) []string {
+		topics, err := k.admin.ListTopics(ctx)
 		if err != nil {
 			return nil
 		}
@@ -163,9 +167,9 @@ func (s *session) topicNames([]string) []string {
 	})
 }
 
-func (s *session) groupNames([]string) []string {
-	return s.known(func(ctx context.Context, a *kadm.Client) []string {
-		groups, err := a.ListGroups(ctx)
+func groupNames(s *session, _ []string) []string {
+	return s.known(func(ctx context.Context, k groupClient) []string {
+		groups, err := k.admin.ListGroups(ctx)
 		if err != nil {
 			return nil
 		}
@@ -174,8 +178,8 @@ func (s *session) groupNames([]string) []string {
 }
 
 func transactionalIDs(s *session, _ []string) []string {
-	return s.known(func(ctx context.Context, a *kadm.Client) []string {
-		all, err := a.ListTransactions(ctx, nil, nil)
+	return s.known(func(ctx context.Context, k groupClient) []string {
+		all, err := k.admin.ListTransactions(ctx, nil, nil)
 		if err != nil {
 			return nil
 		}
@@ -184,8 +188,8 @@ func transactionalIDs(s *session, _ []string) []string {
 }
 
 func userNames(s *session, _ []string) []string {
-	return s.known(func(ctx context.Context, a *kadm.Client) (names []string) {
-		all, err := users(ctx, a)
+	return s.known(func(ctx context.Context, k groupClient) (names []string) {
+		all, err := k.users(ctx)
 		if err != nil {
 			return nil
 		}
@@ -204,13 +208,13 @@ func rightWords(s *session, args []string) []string {
 	case 1:
 		return append([]string{"produce", "consume"}, operationWords()...)
 	case 2:
-		return append(s.topicNames(nil), "cluster")
+		return append(topicNames(s, nil), "cluster")
 	}
 	return nil
 }
 
 // known asks the brokers, for a moment.
-func (s *session) known(ask func(context.Context, *kadm.Client) []string) []string {
+func (s *session) known(ask func(context.Context, groupClient) []string) []string {
 	ctx, cancel := context.WithTimeout(context.Background(), completingTime)
 	defer cancel()
 	c, err := s.client(ctx)
@@ -218,7 +222,7 @@ func (s *session) known(ask func(context.Context, *kadm.Client) []string) []stri
 		return nil
 	}
 	defer c.Close()
-	return ask(ctx, kadm.NewClient(c))
+	return ask(ctx, newClient(c, completingTime))
 }
 
 // complete gives each command below c what completes its arguments and the values of its flags.

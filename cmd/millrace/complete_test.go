@@ -40,10 +40,10 @@ func TestCompletion(t *testing.T) {
 	}
 }
 
-// TestCompletionsHaveCommands: what the table names is there.
+// TestCompletionsHaveCommands checks that the completion table names only commands and flags that exist.
 func TestCompletionsHaveCommands(t *testing.T) {
-	root := (&session{}).rootCommand()
-	for name := range completions {
+	root := newSession(streams{}).rootCommand()
+	for _, name := range completionKeys() {
 		path, flag, isFlag := strings.Cut(name, "--")
 		c, rest, err := root.Find(strings.Fields(path))
 		if err != nil || len(rest) > 0 {

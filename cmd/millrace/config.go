@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,11 +21,7 @@ func (s *session) configCommand() *cobra.Command {
 	}
 	family(c)
 	c.AddCommand(s.configNamesCommand())
-	for _, sub := range []*cobra.Command{s.configListCommand(), s.configDescribeCommand(), s.configAlterCommand()} {
-		s.clientFlags(sub)
-		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
-		c.AddCommand(sub)
-	}
+	s.addClientCommands(c, s.configListCommand(), s.configDescribeCommand(), s.configAlterCommand())
 	return c
 }
 
@@ -58,7 +53,7 @@ func kindNames() []string {
 func configKindNamed(name string) (configKind, error) {
 	i := slices.IndexFunc(configKinds, func(k configKind) bool { return k.name == name })
 	if i < 0 {
-		return configKind{}, usageError{fmt.Errorf("unknown resource kind %q; use one of %s", name, strings.Join(kindNames(), ", ")), "millrace config"}
+		return configKind{}, &failure{exit: exitUsage, message: fmt.Sprintf("unknown resource kind %q; use one of %s", name, strings.Join(kindNames(), ", ")), hint: "see `millrace config --help`"}
 	}
 	return configKinds[i], nil
 }
@@ -77,11 +72,11 @@ func configResourceOf(args []string) (configResource, error) {
 	}
 	switch {
 	case k.name == "brokers" && len(args) > 1:
-		return configResource{}, usageError{fmt.Errorf("brokers takes no name; for a single broker use broker %s", args[1]), "millrace config"}
+		return configResource{}, &failure{exit: exitUsage, message: fmt.Sprintf("brokers takes no name; for a single broker use broker %s", args[1]), hint: "see `millrace config --help`"}
 	case k.name == "brokers":
 		return configResource{k, ""}, nil
 	case len(args) < 2:
-		return configResource{}, usageError{fmt.Errorf("the %s name is missing", k.name), "millrace config"}
+		return configResource{}, &failure{exit: exitUsage, message: fmt.Sprintf("the %s name is missing", k.name), hint: "see `millrace config --help`"}
 	}
 	return configResource{k, args[1]}, nil
 }
@@ -120,6 +115,11 @@ func (r configResource) nearest(message string) string {
 		return "did you mean " + meant + "?"
 	}
 	return "see `millrace config names " + r.configKind.name + "`"
+}
+
+// topicConfigHint suggests a config name for a broker's message about an unknown topic config.
+func topicConfigHint(message string) string {
+	return configResource{configKind: configKinds[0]}.nearest(message)
 }
 
 // configNamesCommand lists what can be configured, without asking a broker.

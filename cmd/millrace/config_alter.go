@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -39,8 +38,8 @@ func (s *session) configAlterCommand() *cobra.Command {
 			if err != nil {
 				return usageError{err, "millrace config alter"}
 			}
-			return s.ask(c.Context(), func(ctx context.Context, cl *kgo.Client) error {
-				if err := alterConfigs(ctx, cl, r, changes, dry); err != nil {
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				if err := k.alterConfigs(ctx, r, changes, dry); err != nil {
 					return err
 				}
 				return s.printAltered(r, changes, dry)
@@ -85,7 +84,7 @@ func configChanges(set, remove, add, subtract []string) ([]configChange, error) 
 	return changes, nil
 }
 
-func alterConfigs(ctx context.Context, cl *kgo.Client, r configResource, changes []configChange, dry bool) error {
+func (k groupClient) alterConfigs(ctx context.Context, r configResource, changes []configChange, dry bool) error {
 	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	q.ValidateOnly = dry
 	resource := kmsg.NewIncrementalAlterConfigsRequestResource()
@@ -96,7 +95,7 @@ func alterConfigs(ctx context.Context, cl *kgo.Client, r configResource, changes
 		resource.Configs = append(resource.Configs, change)
 	}
 	q.Resources = append(q.Resources, resource)
-	a, err := q.RequestWith(ctx, cl)
+	a, err := q.RequestWith(ctx, k.client)
 	if err != nil {
 		return fmt.Errorf("altering the configs of %v: %w", r, err)
 	}

@@ -5,11 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/node/config"
@@ -56,13 +54,13 @@ func (s *session) configDescribeCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return s.ask(c.Context(), func(ctx context.Context, cl *kgo.Client) error {
-				configs, err := describeConfigs(ctx, cl, r, names)
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				configs, err := k.describeConfigs(ctx, r, names)
 				if err != nil {
 					return err
 				}
 				if !all && len(names) == 0 {
-					configs = slices.DeleteFunc(configs, func(d describedConfig) bool { return !r.own(d.Source) })
+					configs = r.overrides(configs)
 				}
 				return s.printConfigs(r, configs, all)
 			})
@@ -86,14 +84,19 @@ func (r configResource) own(source string) bool {
 	return source != config.DefaultSource.String()
 }
 
+// overrides keeps the configs that are set on the resource itself.
+func (r configResource) overrides(configs []describedConfig) []describedConfig {
+	return slices.DeleteFunc(configs, func(d describedConfig) bool { return !r.own(d.Source) })
+}
+
 // describeConfigs asks for the configs of something, some or all.
-func describeConfigs(ctx context.Context, cl *kgo.Client, r configResource, names []string) ([]describedConfig, error) {
+func (k groupClient) describeConfigs(ctx context.Context, r configResource, names []string) ([]describedConfig, error) {
 	q := kmsg.NewPtrDescribeConfigsRequest()
 	q.IncludeSynonyms, q.IncludeDocumentation = true, true
 	resource := kmsg.NewDescribeConfigsRequestResource()
 	resource.ResourceType, resource.ResourceName, resource.ConfigNames = r.kind, r.name, names
 	q.Resources = append(q.Resources, resource)
-	a, err := q.RequestWith(ctx, cl)
+	a, err := q.RequestWith(ctx, k.client)
 	if err != nil {
 		return nil, fmt.Errorf("describing the configs of %v: %w", r, err)
 	}
@@ -139,13 +142,12 @@ func (s *session) printConfigs(r configResource, configs []describedConfig, all 
 		s.note("%v has no overrides; --all shows the effective values", r)
 		return nil
 	}
-	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "CONFIG\tVALUE\tTYPE\tSOURCE")
+	w := s.table("CONFIG", "VALUE", "TYPE", "SOURCE")
 	for i := range configs {
 		d := &configs[i]
-		printf(w, "%s\t%s\t%s\t%s\n", d.Name, d.shown(), strings.ToLower(d.Type), sourceWords(d))
+		w.row(d.Name, d.shown(), strings.ToLower(d.Type), sourceWords(d))
 	}
-	return w.Flush()
+	return w.flush()
 }
 
 // sourceWords says in words where a value comes from.
@@ -180,8 +182,8 @@ func (s *session) configListCommand() *cobra.Command {
 				}
 				kinds = []configKind{k}
 			}
-			return s.ask(c.Context(), func(ctx context.Context, cl *kgo.Client) error {
-				list, err := listConfigs(ctx, cl, kinds)
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				list, err := k.listConfigs(ctx, kinds)
 				if err != nil {
 					return err
 				}
@@ -192,14 +194,14 @@ func (s *session) configListCommand() *cobra.Command {
 }
 
 // listConfigs finds everything of these kinds for which something was set.
-func listConfigs(ctx context.Context, cl *kgo.Client, kinds []configKind) ([]describedResource, error) {
+func (k groupClient) listConfigs(ctx context.Context, kinds []configKind) ([]describedResource, error) {
 	list := []describedResource{}
-	for _, k := range kinds {
+	for _, kind := range kinds {
 		names := []string{""}
-		if k.name != "brokers" {
+		if kind.name != "brokers" {
 			q := kmsg.NewPtrListConfigResourcesRequest()
-			q.ResourceTypes = []int8{int8(k.kind)}
-			a, err := q.RequestWith(ctx, cl)
+			q.ResourceTypes = []int8{int8(kind.kind)}
+			a, err := q.RequestWith(ctx, k.client)
 			if err == nil {
 				err = kerr.ErrorForCode(a.ErrorCode)
 			}
@@ -213,8 +215,8 @@ func listConfigs(ctx context.Context, cl *kgo.Client, kinds []configKind) ([]des
 			slices.Sort(names)
 		}
 		for _, name := range names {
-			r := configResource{k, name}
-			configs, err := describeConfigs(ctx, cl, r, nil)
+			r := configResource{kind, name}
+			configs, err := k.describeConfigs(ctx, r, nil)
 			if err != nil {
 				return nil, err
 			}
@@ -222,7 +224,7 @@ func listConfigs(ctx context.Context, cl *kgo.Client, kinds []configKind) ([]des
 				return !r.own(d.Source) || d.Source == config.StaticSource.String()
 			})
 			if len(configs) > 0 {
-				list = append(list, describedResource{k.name, name, configs})
+				list = append(list, describedResource{kind.name, name, configs})
 			}
 		}
 	}
@@ -237,14 +239,13 @@ func (s *session) printConfigList(list []describedResource) error {
 		s.note("no overrides; `millrace config alter` sets configs, and `millrace config names topic` lists them")
 		return nil
 	}
-	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "KIND\tNAME\tCONFIG\tVALUE")
+	w := s.table("KIND", "NAME", "CONFIG", "VALUE")
 	for _, r := range list {
 		for i := range r.Configs {
-			printf(w, "%s\t%s\t%s\t%s\n", r.Kind, r.Name, r.Configs[i].Name, r.Configs[i].shown())
+			w.row(r.Kind, r.Name, r.Configs[i].Name, r.Configs[i].shown())
 		}
 	}
-	return w.Flush()
+	return w.flush()
 }
 
 // configName is what config names prints about one config.

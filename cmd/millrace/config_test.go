@@ -68,7 +68,7 @@ func TestEnvironment(t *testing.T) {
 	}
 	f, listen, rack := flags("--rack", "given")
 	configs, err := environment(f, []string{
-		"PATH=/bin", "MILLRACE_LISTEN=b:2", "MILLRACE_RACK=other", "MILLRACE_LOG_RETENTION_MS=5", "MILLRACE_NUM_NETWORK_THREADS=3",
+		"PATH=/bin", brokersVariable + "=a:1", clientConfigVariable + "=a", "MILLRACE_LISTEN=b:2", "MILLRACE_RACK=other", "MILLRACE_LOG_RETENTION_MS=5", "MILLRACE_NUM_NETWORK_THREADS=3",
 		"MILLRACE_SERVICE_HOST=10.0.0.1", "MILLRACE_PORT_9092_TCP=tcp://10.0.0.1:9092",
 	})
 	if err != nil || *listen != "b:2" || *rack != "given" || len(configs) != 2 || configs["log.retention.ms"] != "5" || !f.Changed("listen") {
@@ -77,6 +77,10 @@ func TestEnvironment(t *testing.T) {
 	if _, err := environment(f, []string{"MILLRACE_LOG_RETENTION_MSS=5"}); err == nil || !strings.Contains(err.Error(), "did you mean log.retention.ms?") {
 		t.Errorf("a typing error: %v", err)
 	}
+
+}
+
+func TestStartSuggestsNames(t *testing.T) {
 	millrace("", "start", "--lisen", "x").wantError(t, exitUsage, "did you mean --listen?")
 	millrace("", "start", "--override", "log.retenton.ms=5").wantError(t, exitUsage, "did you mean log.retention.ms?")
 	file := filepath.Join(t.TempDir(), "server.properties")

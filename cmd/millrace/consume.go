@@ -51,7 +51,7 @@ func (s *session) consumeCommand() *cobra.Command {
 				o.print.format = "json"
 			}
 			if err := o.validate(); err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
 			return s.consume(c.Context(), o)
 		},

@@ -133,7 +133,7 @@ func TestDocsCommands(t *testing.T) {
 
 // readTyped finds the command and reads its flags, and its arguments, too, when the line is whole.
 func readTyped(words []string, whole bool) error {
-	root := (&session{}).rootCommand()
+	root := newSession(streams{}).rootCommand()
 	root.InitDefaultCompletionCmd()
 	c, rest, err := root.Find(words)
 	if err != nil {

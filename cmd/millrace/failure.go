@@ -40,6 +40,8 @@ type failure struct {
 	kafka   string // the name of Kafka's error code, if it was one
 }
 
+func failureOf(f *failure) *failure { return f }
+
 func (f *failure) Error() string { return f.message }
 
 // usageError is a command line that cannot be understood.
@@ -47,6 +49,9 @@ type usageError struct {
 	err     error
 	command string
 }
+
+// usage marks err as an error in the command line of c.
+func usageOf(c *cobra.Command, err error) error { return usageError{err, c.CommandPath()} }
 
 func (e usageError) Error() string { return e.err.Error() }
 
@@ -142,22 +147,10 @@ func explainCode(c *cobra.Command, err error, code *kerr.Error) *failure {
 	if errors.As(err, &on) {
 		topic = " " + on.topic
 	}
-	var of onGroup
-	if errors.As(err, &of) {
-		if f := explainGroup(of.group, code); f != nil {
-			return f
-		}
-	}
-	var to onTransaction
-	if errors.As(err, &to) {
-		if f := explainTransaction(to.id, code); f != nil {
-			return f
-		}
-	}
-	var user onUser
-	if errors.As(err, &user) {
-		if f := explainUser(user, code); f != nil {
-			return f
+	var specific interface{ Explain(*kerr.Error) *failure }
+	if errors.As(err, &specific) {
+		if e := specific.Explain(code); e != nil {
+			return failureOf(e)
 		}
 	}
 	switch {
@@ -174,7 +167,7 @@ func explainCode(c *cobra.Command, err error, code *kerr.Error) *failure {
 		f.hint = "see `millrace topic describe" + topic + "`; --if-not-exists suppresses this error"
 	case errors.Is(code, kerr.InvalidConfig) && on.detail != "":
 		f.message = "topic" + topic + ": " + on.detail
-		f.hint = configResource{configKind: configKinds[0]}.nearest(on.detail)
+		f.hint = topicConfigHint(on.detail)
 	case errors.Is(code, kerr.InvalidTopicException):
 		f.message = "topic" + topic + ": not a valid name"
 		f.hint = "a name has 1 to 249 of the characters a-z A-Z 0-9 . _ - and is neither . nor .."

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -23,30 +22,50 @@ func (s *session) groupCommand() *cobra.Command {
 		Short: "Inspect consumer groups and their lag, reset offsets, delete groups",
 	}
 	family(c)
-	for _, sub := range []*cobra.Command{
+	s.addClientCommands(c,
 		s.groupListCommand(), s.groupDescribeCommand(), s.groupExplainCommand(), s.groupResetCommand(), s.groupDeleteCommand(),
 		s.groupDeleteOffsetsCommand(),
-	} {
-		s.clientFlags(sub)
-		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
-		c.AddCommand(sub)
-	}
+	)
 	return c
 }
 
-// groupClient is a connection to the cluster for a group command.
+// groupClient sends administrative requests to a cluster.
 type groupClient struct {
 	client *kgo.Client
 	admin  *kadm.Client
+	// timeout is the time that brokers get for operations that wait, such as creating topics.
+	timeout time.Duration
 }
 
-// groups is ask with both kinds of clients.
-func (s *session) groups(ctx context.Context, fn func(context.Context, groupClient) error) error {
-	return s.ask(ctx, func(ctx context.Context, c *kgo.Client) error {
-		a := kadm.NewClient(c)
-		a.SetTimeoutMillis(int32(s.timeout.Milliseconds()))
-		return fn(ctx, groupClient{c, a})
-	})
+// newClient wraps a connection, which the caller closes. The timeout is passed to brokers for operations that wait; the context of
+// each call limits how long the client waits.
+func newClient(c *kgo.Client, timeout time.Duration) groupClient {
+	a := kadm.NewClient(c)
+	a.SetTimeoutMillis(int32(timeout.Milliseconds()))
+	return groupClient{client: c, admin: a, timeout: timeout}
+}
+
+// optionalTimeout limits a request whose result is optional, so that one unreachable broker does not fail the whole operation.
+const optionalTimeout = 5 * time.Second
+
+// replyMargin is the part of a timeout that is reserved for the final request or response.
+const replyMargin = 5 * time.Second
+
+// partitionOf returns the metadata of one partition, or an error if it does not exist.
+func (k groupClient) partitionOf(ctx context.Context, topic string, index int32) (kadm.PartitionDetail, error) {
+	details, err := k.admin.ListTopicsWithInternal(ctx, topic)
+	if err != nil {
+		return kadm.PartitionDetail{}, fmt.Errorf("fetching topic metadata: %w", err)
+	}
+	d := details[topic]
+	if d.Err != nil {
+		return kadm.PartitionDetail{}, onTopic{topic: topic, err: d.Err}
+	}
+	p, ok := d.Partitions[index]
+	if !ok {
+		return p, noPartition(topic, index, len(d.Partitions))
+	}
+	return p, nil
 }
 
 // onGroup says which group an error is about.
@@ -58,10 +77,10 @@ type onGroup struct {
 func (e onGroup) Error() string { return fmt.Sprintf("group %s: %v", oneLine(e.group), e.err) }
 func (e onGroup) Unwrap() error { return e.err }
 
-// explainGroup words the error codes of groups; nil when the code says nothing special about one.
-func explainGroup(group string, code *kerr.Error) *failure {
+// Explain describes the error codes that are specific to groups, and returns nil for others.
+func (e onGroup) Explain(code *kerr.Error) *failure {
 	f := &failure{exit: exitRefused, kafka: code.Message}
-	group = oneLine(group)
+	group := oneLine(e.group)
 	switch {
 	case errors.Is(code, kerr.GroupIDNotFound):
 		f.exit, f.message = exitNotFound, "group "+group+" does not exist"
@@ -101,12 +120,12 @@ func (s *session) groupListCommand() *cobra.Command {
 		Short:      "List consumer groups with their type, state and coordinator",
 		Args:       cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error {
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
 				groups, err := k.list(ctx, states, types)
 				if err != nil {
 					return err
 				}
-				return s.printGroups(groups)
+				return groupList.print(s, groups)
 			})
 		},
 	}
@@ -137,20 +156,14 @@ func (k groupClient) list(ctx context.Context, states, types []string) ([]listed
 	return groups, nil
 }
 
-func (s *session) printGroups(groups []listedGroup) error {
-	if s.json {
-		return s.printJSON(map[string]any{"groups": groups})
-	}
-	if len(groups) == 0 {
-		s.note("no groups")
-		return nil
-	}
-	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "GROUP\tTYPE\tSTATE\tPROTOCOL\tCOORDINATOR")
-	for _, g := range groups {
-		printf(w, "%s\t%s\t%s\t%s\t%d\n", g.Group, g.Type, g.State, orDash(g.Protocol), g.Coordinator)
-	}
-	return w.Flush()
+// groupList is the output of the list command.
+var groupList = listing[listedGroup]{
+	key:     "groups",
+	empty:   "no groups",
+	columns: []string{"GROUP", "TYPE", "STATE", "PROTOCOL", "COORDINATOR"},
+	row: func(g *listedGroup) []any {
+		return []any{g.Group, g.Type, g.State, orDash(g.Protocol), g.Coordinator}
+	},
 }
 
 // orDash shows that there is nothing to show.
@@ -169,12 +182,9 @@ func (s *session) groupDeleteCommand() *cobra.Command {
 		Short:      "Delete empty groups and their committed offsets",
 		Args:       cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, names []string) error {
-			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error {
-				answers, err := k.admin.DeleteGroups(ctx, names...)
-				if err != nil {
-					return fmt.Errorf("deleting groups: %w", err)
-				}
-				return s.printDeletedGroups(answers, names, ifExists)
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				d, err := k.deleteGroups(ctx, names, ifExists)
+				return s.printDeletion("group", d, err)
 			})
 		},
 	}
@@ -182,27 +192,22 @@ func (s *session) groupDeleteCommand() *cobra.Command {
 	return c
 }
 
-func (s *session) printDeletedGroups(answers kadm.DeleteGroupResponses, names []string, ifExists bool) error {
-	deleted := []string{}
-	var failed error
+// deleteGroups deletes groups. If only some fail, it returns the result together with the first error.
+func (k groupClient) deleteGroups(ctx context.Context, names []string, ifExists bool) (*deletion, error) {
+	answers, err := k.admin.DeleteGroups(ctx, names...)
+	if err != nil {
+		return nil, fmt.Errorf("deleting groups: %w", err)
+	}
+	d := &deletion{Deleted: []string{}}
 	for _, name := range names {
-		err := answers[name].Err
-		switch {
-		case err == nil:
-			deleted = append(deleted, name)
-			if !s.json {
-				printf(s.out, "deleted group %s\n", name)
-			}
-		case errors.Is(err, kerr.GroupIDNotFound) && ifExists:
-			s.note("group %s does not exist", name)
+		switch failed := answers[name].Err; {
 		case failed == nil:
-			failed = onGroup{name, err}
+			d.Deleted = append(d.Deleted, name)
+		case errors.Is(failed, kerr.GroupIDNotFound) && ifExists:
+			d.Missing = append(d.Missing, name)
+		case err == nil:
+			err = onGroup{name, failed}
 		}
 	}
-	if s.json {
-		if err := s.printJSON(map[string]any{"deleted": deleted}); err != nil {
-			return err
-		}
-	}
-	return failed
+	return d, err
 }

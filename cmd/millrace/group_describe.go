@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -79,9 +78,9 @@ func (s *session) groupDescribeCommand() *cobra.Command {
 		Example: "  millrace group describe billing\n  millrace group describe --all --json",
 		RunE: func(c *cobra.Command, names []string) error {
 			if all == (len(names) > 0) {
-				return usageError{errors.New("specify either group names or --all"), c.CommandPath()}
+				return usageOf(c, errors.New("specify either group names or --all"))
 			}
-			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error {
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
 				if all {
 					listed, err := k.list(ctx, nil, nil)
 					if err != nil {
@@ -95,10 +94,7 @@ func (s *session) groupDescribeCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				if s.json {
-					return s.printJSON(map[string]any{"groups": groups})
-				}
-				return s.printDescribedGroups(groups, members)
+				return s.print(map[string]any{"groups": groups}, func() error { return s.printDescribedGroups(groups, members) })
 			})
 		},
 	}
@@ -164,30 +160,27 @@ func (s *session) printGroupPartitions(g *describedGroup) error {
 		fmt.Fprintln(s.out, "  no committed offsets and no assigned partitions")
 		return nil
 	}
-	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "  TOPIC\tPARTITION\tCOMMITTED\tEND\tLAG\tBEHIND\tMEMBER\tCLIENT\tHOST\t")
+	w := s.subtable("TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "BEHIND", "MEMBER", "CLIENT", "HOST", "")
 	for _, p := range g.Partitions {
 		behind := "-"
 		if p.Behind != nil {
 			behind = seconds(*p.Behind)
 		}
-		printf(w, "  %s\t%d\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", p.Topic, p.Partition, offsetOrDash(p.Committed), offsetOrDash(p.End),
-			offsetOrDash(p.Lag), behind, orDash(p.Member), orDash(p.Client), orDash(p.Host), p.Error)
+		w.row(p.Topic, p.Partition, offsetOrDash(p.Committed), offsetOrDash(p.End), offsetOrDash(p.Lag), behind, orDash(p.Member), orDash(p.Client), orDash(p.Host), p.Error)
 	}
-	return w.Flush()
+	return w.flush()
 }
 
 func (s *session) printGroupMembers(g *describedGroup) error {
-	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "  MEMBER\tINSTANCE\tCLIENT\tHOST\tEPOCH\tPARTITIONS\t")
+	w := s.subtable("MEMBER", "INSTANCE", "CLIENT", "HOST", "EPOCH", "PARTITIONS", "")
 	for _, m := range g.Members {
 		epoch := "-"
 		if m.Epoch != nil {
 			epoch = fmt.Sprint(*m.Epoch)
 		}
-		printf(w, "  %s\t%s\t%s\t%s\t%s\t%s\t\n", m.Member, orDash(m.Instance), m.Client, m.Host, epoch, orDash(partitionsText(m.Assigned)))
+		w.row(m.Member, orDash(m.Instance), m.Client, m.Host, epoch, orDash(partitionsText(m.Assigned)), "")
 	}
-	return w.Flush()
+	return w.flush()
 }
 
 // partitionsText words partitions as --topic takes them.

@@ -22,7 +22,7 @@ func (s *session) groupExplainCommand() *cobra.Command {
 		Example: "  millrace group explain billing",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error {
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
 				g, err := k.describe(ctx, args[0])
 				if err != nil {
 					return err
@@ -90,7 +90,7 @@ var stateWords = map[string]string{
 func (s *session) printExplained(g *describedGroup) {
 	t := g.Told
 	printf(s.out, "group %s is a %s group, %s with %s", g.Group, g.Type, g.State, count(len(g.Members), "member"))
-	if words := stateWords[g.Type+" "+g.State]; words != "" {
+	if words := g.stateDescription(); words != "" {
 		printf(s.out, ": %s", words)
 	}
 	fmt.Fprintln(s.out)
@@ -117,12 +117,7 @@ func (s *session) printExplained(g *describedGroup) {
 
 // explainLag says which partition is the furthest behind.
 func (s *session) explainLag(g *describedGroup) {
-	var worst *node.ToldLag
-	for i := range g.Told.Lag {
-		if l := &g.Told.Lag[i]; l.Lag > 0 && (worst == nil || l.Seconds > worst.Seconds) {
-			worst = l
-		}
-	}
+	worst := g.oldestLag()
 	switch {
 	case len(g.Partitions) == 0:
 	case worst == nil:
@@ -136,6 +131,20 @@ func (s *session) explainLag(g *describedGroup) {
 			worst.Topic, worst.Partition, behind)
 	}
 }
+
+// oldestLag returns the partition with the oldest uncommitted record, or nil if the group has no lag.
+func (g *describedGroup) oldestLag() *node.ToldLag {
+	var worst *node.ToldLag
+	for i := range g.Told.Lag {
+		if l := &g.Told.Lag[i]; l.Lag > 0 && (worst == nil || l.Seconds > worst.Seconds) {
+			worst = l
+		}
+	}
+	return worst
+}
+
+// stateDescription explains the group's state; it is empty for an unknown state.
+func (g *describedGroup) stateDescription() string { return stateWords[g.Type+" "+g.State] }
 
 // clock shows a time in milliseconds since 1970.
 func clock(ms int64) string {

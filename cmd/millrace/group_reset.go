@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -37,9 +36,9 @@ func (s *session) groupResetCommand() *cobra.Command {
 				}
 			}
 			if err := o.validate(); err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
-			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error { return s.reset(ctx, k, &o) })
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error { return s.reset(ctx, k, &o) })
 		},
 	}
 	f := c.Flags()
@@ -79,7 +78,10 @@ func (s *session) reset(ctx context.Context, k groupClient, o *resetOptions) err
 	if active && o.execute {
 		return onGroup{o.group, kerr.NonEmptyGroup}
 	}
-	plan, err := s.planReset(ctx, k, o)
+	if o.offsets, err = s.wantedOffsets(o); err != nil {
+		return err
+	}
+	plan, err := k.planReset(ctx, &o.resetRequest)
 	if err != nil {
 		return err
 	}
@@ -105,16 +107,12 @@ func (k groupClient) active(ctx context.Context, name string) (bool, error) {
 }
 
 // planReset finds the new offsets.
-func (s *session) planReset(ctx context.Context, k groupClient, o *resetOptions) ([]resetOffset, error) {
+func (k groupClient) planReset(ctx context.Context, o *resetRequest) ([]resetOffset, error) {
 	committed, err := k.admin.FetchOffsets(ctx, o.group)
 	if err != nil {
 		return nil, onGroup{o.group, fmt.Errorf("fetching committed offsets: %w", err)}
 	}
-	wanted, err := s.wantedOffsets(o)
-	if err != nil {
-		return nil, err
-	}
-	chosen, err := k.choose(ctx, o, committed, wanted)
+	chosen, err := k.choose(ctx, o, committed)
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +146,7 @@ func (s *session) planReset(ctx context.Context, k groupClient, o *resetOptions)
 				timedAt, err = listed(timed, topic, partition)
 			}
 			if err == nil {
-				err = r.move(o, wanted, timedAt)
+				err = r.move(o, timedAt)
 			}
 			if err != nil {
 				return nil, err
@@ -171,11 +169,11 @@ func listed(all kadm.ListedOffsets, topic string, partition int32) (int64, error
 }
 
 // choose lists the partitions whose offsets are to be moved, sorted.
-func (k groupClient) choose(ctx context.Context, o *resetOptions, committed kadm.OffsetResponses, wanted map[string]map[int32]int64) (map[string][]int32, error) {
+func (k groupClient) choose(ctx context.Context, o *resetRequest, committed kadm.OffsetResponses) (map[string][]int32, error) {
 	chosen := map[string][]int32{}
 	switch {
-	case wanted != nil:
-		for topic, list := range wanted {
+	case o.offsets != nil:
+		for topic, list := range o.offsets {
 			chosen[topic] = sortedPartitions(list)
 		}
 		return chosen, nil
@@ -253,16 +251,15 @@ func (s *session) printReset(o *resetOptions, plan []resetOffset, active bool) e
 			printf(s.out, "%s,%d,%d\n", r.Topic, r.Partition, r.New)
 		}
 	} else {
-		w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-		fmt.Fprintln(w, "TOPIC\tPARTITION\tSTART\tEND\tCURRENT\tNEW\t")
+		w := s.table("TOPIC", "PARTITION", "START", "END", "CURRENT", "NEW", "")
 		for _, r := range plan {
 			note := ""
 			if r.Moved {
 				note = "clamped to the partition's range"
 			}
-			printf(w, "%s\t%d\t%d\t%d\t%s\t%d\t%s\n", r.Topic, r.Partition, r.Start, r.End, offsetOrDash(r.Current), r.New, note)
+			w.row(r.Topic, r.Partition, r.Start, r.End, offsetOrDash(r.Current), r.New, note)
 		}
-		if err := w.Flush(); err != nil {
+		if err := w.flush(); err != nil {
 			return err
 		}
 	}
@@ -286,13 +283,16 @@ func (s *session) groupDeleteOffsetsCommand() *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(topics) == 0 {
-				return usageError{errors.New("specify the topics with --topic"), c.CommandPath()}
+				return usageOf(c, errors.New("specify the topics with --topic"))
 			}
 			if _, err := parseTopics(topics); err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
-			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error {
-				return s.deleteOffsets(ctx, k, args[0], topics)
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				done, err := k.deleteOffsets(ctx, args[0], topics)
+				return printResults(s, map[string]any{"group": args[0], "deleted": done}, done, err, func(d deletedOffset) {
+					printf(s.out, "deleted the offset of group %s in %s-%d\n", args[0], d.Topic, d.Partition)
+				})
 			})
 		},
 	}
@@ -300,10 +300,17 @@ func (s *session) groupDeleteOffsetsCommand() *cobra.Command {
 	return c
 }
 
-func (s *session) deleteOffsets(ctx context.Context, k groupClient, group string, topics []string) error {
+// deletedOffset is a partition whose committed offset was deleted.
+type deletedOffset struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+}
+
+// deleteOffsets deletes a group's committed offsets. If only some fail, it returns the rest together with the first error.
+func (k groupClient) deleteOffsets(ctx context.Context, group string, topics []string) ([]deletedOffset, error) {
 	chosen, err := k.partitions(ctx, topics)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	set := kadm.TopicsSet{}
 	for topic, list := range chosen {
@@ -311,13 +318,9 @@ func (s *session) deleteOffsets(ctx context.Context, k groupClient, group string
 	}
 	answers, err := k.admin.DeleteOffsets(ctx, group, set)
 	if err != nil {
-		return onGroup{group, err}
+		return nil, onGroup{group, err}
 	}
-	type deleted struct {
-		Topic     string `json:"topic"`
-		Partition int32  `json:"partition"`
-	}
-	done := []deleted{}
+	done := []deletedOffset{}
 	var failed error
 	for _, topic := range sortedKeys(chosen) {
 		for _, partition := range chosen[topic] {
@@ -326,7 +329,7 @@ func (s *session) deleteOffsets(ctx context.Context, k groupClient, group string
 			case !ok:
 				err = fmt.Errorf("the offset deletion response omits %s-%d", topic, partition)
 			case err == nil:
-				done = append(done, deleted{topic, partition})
+				done = append(done, deletedOffset{topic, partition})
 				continue
 			}
 			if failed == nil {
@@ -334,16 +337,7 @@ func (s *session) deleteOffsets(ctx context.Context, k groupClient, group string
 			}
 		}
 	}
-	if s.json {
-		if err := s.printJSON(map[string]any{"group": group, "deleted": done}); err != nil {
-			return err
-		}
-		return failed
-	}
-	for _, d := range done {
-		printf(s.out, "deleted the offset of group %s in %s-%d\n", group, d.Topic, d.Partition)
-	}
-	return failed
+	return done, failed
 }
 
 // readPlan reads a file of --from-file.

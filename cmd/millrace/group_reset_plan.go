@@ -16,27 +16,38 @@ import (
 
 // resetOptions are the flags of group reset-offsets.
 type resetOptions struct {
-	group              string
-	topics             []string
-	allTopics          bool
+	resetRequest
 	datetime, duration string
-	offset, shift      int64
 	file               string
 	execute, dryRun    bool
 	export             bool
-	// given are the flags of resetFlags that were.
+	// given are the flags in resetFlags that were set.
 	given []string
+}
 
-	at time.Time // of --to-datetime and --by-duration
+// resetRequest selects partitions of a group, and the offsets to reset them to.
+type resetRequest struct {
+	group string
+	// topics are selectors of the form topic or topic:0,1. allTopics selects every partition with a committed offset instead.
+	topics    []string
+	allTopics bool
+	// strategy is to-earliest, to-latest, to-current, to-datetime, by-duration, to-offset, shift-by or from-file.
+	strategy string
+	offset   int64     // for to-offset
+	shift    int64     // for shift-by
+	at       time.Time // for to-datetime and by-duration
+	// offsets are the targets for from-file, by topic and partition. They also select the partitions.
+	offsets map[string]map[int32]int64
 }
 
 // resetFlags say where to; exactly one is given.
 var resetFlags = []string{"to-earliest", "to-latest", "to-current", "to-datetime", "by-duration", "to-offset", "shift-by", "from-file"}
 
-func (o *resetOptions) way() string { return o.given[0] }
-
 func (o *resetOptions) validate() error {
 	var err error
+	if len(o.given) > 0 {
+		o.strategy = o.given[0]
+	}
 	switch {
 	case len(o.given) == 0:
 		return errors.New("specify the target with one of --" + strings.Join(resetFlags, ", --"))
@@ -44,35 +55,35 @@ func (o *resetOptions) validate() error {
 		return fmt.Errorf("--%s and --%s are mutually exclusive", o.given[0], o.given[1])
 	case o.execute && o.dryRun:
 		return errors.New("--execute and --dry-run are mutually exclusive")
-	case o.way() == "from-file" && (o.allTopics || len(o.topics) > 0):
+	case o.strategy == "from-file" && (o.allTopics || len(o.topics) > 0):
 		return errors.New("--from-file cannot be combined with --topic or --all-topics")
-	case o.way() != "from-file" && o.allTopics == (len(o.topics) > 0):
+	case o.strategy != "from-file" && o.allTopics == (len(o.topics) > 0):
 		return errors.New("specify either --topic, which may be repeated, or --all-topics")
-	case o.way() == "to-offset" && o.offset < 0:
+	case o.strategy == "to-offset" && o.offset < 0:
 		return fmt.Errorf("--to-offset %d: must not be negative", o.offset)
-	case o.way() == "to-datetime":
+	case o.strategy == "to-datetime":
 		o.at, err = parseTime(o.datetime)
-	case o.way() == "by-duration":
+	case o.strategy == "by-duration":
 		var d time.Duration
 		d, err = parseDuration(o.duration)
 		o.at = time.Now().Add(-d)
 	}
 	if err != nil {
-		return fmt.Errorf("--%s: %w", o.way(), err)
+		return fmt.Errorf("--%s: %w", o.strategy, err)
 	}
 	_, err = parseTopics(o.topics)
 	return err
 }
 
 // time is the time to go to, if it is one.
-func (o *resetOptions) time() (time.Time, bool) {
-	return o.at, o.way() == "to-datetime" || o.way() == "by-duration"
+func (o *resetRequest) time() (time.Time, bool) {
+	return o.at, o.strategy == "to-datetime" || o.strategy == "by-duration"
 }
 
 // move finds the new offset. timed is the offset that belongs to the time that was asked for.
-func (r *resetOffset) move(o *resetOptions, wanted map[string]map[int32]int64, timed int64) error {
+func (r *resetOffset) move(o *resetRequest, timed int64) error {
 	to := int64(0)
-	switch o.way() {
+	switch o.strategy {
 	case "to-earliest":
 		to = r.Start
 	case "to-latest":
@@ -88,7 +99,7 @@ func (r *resetOffset) move(o *resetOptions, wanted map[string]map[int32]int64, t
 	case "to-offset":
 		to = o.offset
 	case "from-file":
-		to = wanted[r.Topic][r.Partition]
+		to = o.offsets[r.Topic][r.Partition]
 	case "shift-by":
 		if r.Current < 0 {
 			return &failure{exit: exitRefused, message: fmt.Sprintf("group %s has no committed offset for %s-%d to shift", o.group, r.Topic, r.Partition),
@@ -186,7 +197,7 @@ func parseDuration(text string) (time.Duration, error) {
 
 // wantedOffsets reads --from-file; nil without it.
 func (s *session) wantedOffsets(o *resetOptions) (map[string]map[int32]int64, error) {
-	if o.way() != "from-file" {
+	if o.strategy != "from-file" {
 		return nil, nil
 	}
 	data, err := s.readPlan(o.file)

@@ -45,7 +45,7 @@ func describedBy(t *testing.T, at, group string) describedGroup {
 	return d.Groups[0]
 }
 
-func (d *describedGroup) committed() string {
+func committedOffsets(d describedGroup) string {
 	text := ""
 	for _, p := range d.Partitions {
 		text += fmt.Sprintf("%d:%d/%d ", p.Partition, p.Committed, p.End)
@@ -61,8 +61,8 @@ func TestGroupReset(t *testing.T) {
 	}
 	is := func(want string) {
 		t.Helper()
-		if d := describedBy(t, at, group); d.committed() != want {
-			t.Fatalf("committed is %s, want %s", d.committed(), want)
+		if d := describedBy(t, at, group); committedOffsets(d) != want {
+			t.Fatalf("committed is %s, want %s", committedOffsets(d), want)
 		}
 	}
 	is("0:2/5")
@@ -129,7 +129,7 @@ func TestGroupWithMembers(t *testing.T) {
 				}
 				d = describedBy(t, at, group)
 			}
-			if d.Type != protocol || d.Lag != 3 || d.committed() != "0:2/5 1:-1/5" || d.Partitions[1].Client != "reader" {
+			if d.Type != protocol || d.Lag != 3 || committedOffsets(d) != "0:2/5 1:-1/5" || d.Partitions[1].Client != "reader" {
 				t.Fatalf("%+v", d)
 			}
 			foreign := os.Getenv("MILLRACE_TEST_BROKERS") != "" // a broker that does not tell more than Kafka does
@@ -160,6 +160,31 @@ func TestGroupWithMembers(t *testing.T) {
 }
 
 func TestGroupUsage(t *testing.T) {
+
+	millrace("", "group", "describe").wantError(t, exitUsage, "--all")
+	millrace("", "group", "reset-offsets").wantError(t, exitUsage)
+}
+
+func TestParseResetPlan(t *testing.T) {
+	for _, text := range []string{"", "t,0", "t,0,x", "t,0,1\nt,0,2", "g2,t,0,1", "t,0,-1"} {
+		if wanted, err := parsePlan(text, "g"); err == nil {
+			t.Errorf("%q is taken for %v", text, wanted)
+		}
+	}
+}
+
+func TestParseTopics(t *testing.T) {
+	if all, err := parseTopics([]string{"a:2,1", "b", "a:2"}); err != nil || fmt.Sprint(all) != "map[a:[1 2] b:[]]" {
+		t.Error(all, err)
+	}
+	for _, text := range []string{"", ":1", "a:", "a:x", "a:-1"} {
+		if _, err := parseTopics([]string{text}); err == nil {
+			t.Errorf("%q is taken", text)
+		}
+	}
+}
+
+func TestParseTimes(t *testing.T) {
 	for text, want := range map[string]string{"P1DT2H30M": "26h30m0s", "PT1.5S": "1.5s", "90m": "1h30m0s", "P2D": "48h0m0s"} {
 		if d, err := parseDuration(text); err != nil || d.String() != want {
 			t.Errorf("%s is %v, %v", text, d, err)
@@ -175,19 +200,4 @@ func TestGroupUsage(t *testing.T) {
 			t.Errorf("%s is %v, %v", text, at, err)
 		}
 	}
-	if all, err := parseTopics([]string{"a:2,1", "b", "a:2"}); err != nil || fmt.Sprint(all) != "map[a:[1 2] b:[]]" {
-		t.Error(all, err)
-	}
-	for _, text := range []string{"", ":1", "a:", "a:x", "a:-1"} {
-		if _, err := parseTopics([]string{text}); err == nil {
-			t.Errorf("%q is taken", text)
-		}
-	}
-	for _, text := range []string{"", "t,0", "t,0,x", "t,0,1\nt,0,2", "g2,t,0,1", "t,0,-1"} {
-		if wanted, err := parsePlan(text, "g"); err == nil {
-			t.Errorf("%q is taken for %v", text, wanted)
-		}
-	}
-	millrace("", "group", "describe").wantError(t, exitUsage, "--all")
-	millrace("", "group", "reset-offsets").wantError(t, exitUsage)
 }

@@ -17,7 +17,7 @@ func TestHelpFits(t *testing.T) {
 			t.Errorf("%s --help: %+v", c.CommandPath(), r)
 		}
 		for _, line := range strings.Split(r.out, "\n") {
-			if n := len([]rune(strings.ReplaceAll(line, "\t", "        "))); n > helpColumns {
+			if n := len([]rune(strings.ReplaceAll(line, "\t", "        "))); n > 80 {
 				t.Errorf("%s --help has a line of %d columns: %s", c.CommandPath(), n, line)
 			}
 		}
@@ -30,7 +30,7 @@ func TestHelpFits(t *testing.T) {
 			visit(sub)
 		}
 	}
-	root := (&session{}).rootCommand()
+	root := newSession(streams{}).rootCommand()
 	root.InitDefaultCompletionCmd()
 	visit(root)
 }

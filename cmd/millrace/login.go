@@ -79,7 +79,7 @@ func (c *contact) explainLogin(err error) *failure {
 		f.hint = c.otherProtocol()
 	case !errors.As(err, &code):
 		return nil
-	case refusedRight[code.Code] != "":
+	case deniedResource(code.Code) != "":
 		return c.explainRight(err, code)
 	case errors.Is(code, kerr.SaslAuthenticationFailed):
 		f.kafka = code.Message
@@ -103,9 +103,12 @@ var refusedRight = map[int16]string{
 	kerr.TransactionalIDAuthorizationFailed.Code: "transactional id", kerr.DelegationTokenAuthorizationFailed.Code: "delegation token",
 }
 
+// deniedResource names the resource type of an authorization error code, and is empty for other codes.
+func deniedResource(code int16) string { return refusedRight[code] }
+
 // explainRight words that somebody may not do something.
 func (c *contact) explainRight(err error, code *kerr.Error) *failure {
-	on := refusedRight[code.Code]
+	on := deniedResource(code.Code)
 	var topic onTopic
 	var group onGroup
 	var transaction onTransaction

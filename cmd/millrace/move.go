@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"text/tabwriter"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -32,11 +30,7 @@ func (s moveCommands) family() *cobra.Command {
 			"docs/reassignment.md.",
 	}
 	family(c)
-	for _, sub := range []*cobra.Command{s.plan(), s.start(), s.list(), s.explain(), s.cancel(), s.throttled()} {
-		s.clientFlags(sub)
-		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
-		c.AddCommand(sub)
-	}
+	s.addClientCommands(c, s.plan(), s.start(), s.list(), s.explain(), s.cancel(), s.throttled())
 	return c
 }
 
@@ -86,31 +80,28 @@ func (s moveCommands) list() *cobra.Command {
 		Example:    "  millrace move list\n  millrace move list orders",
 		RunE: func(c *cobra.Command, args []string) error {
 			if _, err := parseTopics(args); err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
-			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error {
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
 				moves, err := k.asked(ctx, args)
 				if err != nil {
 					return err
 				}
 				k.measure(ctx, moves)
-				if s.json {
-					return s.printJSON(map[string]any{"moves": moves})
-				}
-				if len(moves) == 0 {
-					s.note("no reassignments in progress")
-					return nil
-				}
-				w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-				fmt.Fprintln(w, "TOPIC\tPARTITION\tFROM\tTO\tBEGUN\tSTATE\tWHY")
-				for i := range moves {
-					m := &moves[i]
-					printf(w, "%s\t%d\t%v\t%v\t%s\t%s\t%s\n", m.Topic, m.Partition, m.From, m.To, ago(m.Begun), moveState(m), orDash(m.Reason))
-				}
-				return w.Flush()
+				return moveList.print(s.session, moves)
 			})
 		},
 	}
+}
+
+// moveList is the output of the list command.
+var moveList = listing[listedMove]{
+	key:     "moves",
+	empty:   "no reassignments in progress",
+	columns: []string{"TOPIC", "PARTITION", "FROM", "TO", "BEGUN", "STATE", "WHY"},
+	row: func(m *listedMove) []any {
+		return []any{m.Topic, m.Partition, m.From, m.To, ago(m.Begun), moveState(m), orDash(m.Reason)}
+	},
 }
 
 // moveState says in a few words how far a move is.
@@ -171,9 +162,14 @@ func (s moveCommands) cancel() *cobra.Command {
 				err = errors.New("specify either topics or --all")
 			}
 			if err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
-			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error { return s.cancelMoves(ctx, k, args, dry) })
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				cancelled, err := k.cancelMoves(ctx, args, dry)
+				return printResults(s.session, map[string]any{"cancelled": cancelled, "dryRun": dry}, cancelled, err, func(m listedMove) {
+					printf(s.out, "%s stays on %s%s\n", m.place(), brokerWords(m.From), map[bool]string{true: " (not cancelled yet: --dry-run)"}[dry])
+				})
+			})
 		},
 	}
 	c.Flags().BoolVar(&all, "all", false, "cancel all reassignments in progress")
@@ -181,14 +177,16 @@ func (s moveCommands) cancel() *cobra.Command {
 	return c
 }
 
-func (s moveCommands) cancelMoves(ctx context.Context, k groupClient, args []string, dry bool) error {
+// cancelMoves cancels the reassignments that the selectors match, or all without selectors. With dry it only lists them. If only
+// some fail, it returns the rest together with the first error.
+func (k groupClient) cancelMoves(ctx context.Context, args []string, dry bool) ([]listedMove, error) {
 	moves, err := k.asked(ctx, args)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	moves = slices.DeleteFunc(moves, func(m listedMove) bool { return m.Decided })
 	if len(moves) == 0 {
-		return &failure{exit: exitRefused, kafka: kerr.NoReassignmentInProgress.Message, message: "no reassignment can be cancelled",
+		return nil, &failure{exit: exitRefused, kafka: kerr.NoReassignmentInProgress.Message, message: "no reassignment can be cancelled",
 			hint: "see `millrace move list`; a partition that has switched to its new replicas needs another reassignment to move back"}
 	}
 	wanted := map[place][]int32{}
@@ -198,20 +196,11 @@ func (s moveCommands) cancelMoves(ctx context.Context, k groupClient, args []str
 	refused := map[place]error{}
 	if !dry {
 		if refused, err = k.reassign(ctx, wanted, ""); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	cancelled := slices.DeleteFunc(moves, func(m listedMove) bool { return refused[place{m.Topic, m.Partition}] != nil })
-	if s.json {
-		if err := s.printJSON(map[string]any{"cancelled": cancelled, "dryRun": dry}); err != nil {
-			return err
-		}
-		return firstRefusal(refused)
-	}
-	for _, m := range cancelled {
-		printf(s.out, "%s stays on %s%s\n", place{m.Topic, m.Partition}, brokerWords(m.From), map[bool]string{true: " (not cancelled yet: --dry-run)"}[dry])
-	}
-	return firstRefusal(refused)
+	return cancelled, firstRefusal(refused)
 }
 
 // reassign asks for the replicas of partitions; nil cancels. It returns the partitions that were refused.
@@ -248,6 +237,15 @@ func (k groupClient) reassign(ctx context.Context, wanted map[place][]int32, rea
 		}
 	}
 	return refused, nil
+}
+
+// executePlan starts the reassignments of a plan, and returns the partitions that were rejected.
+func (k groupClient) executePlan(ctx context.Context, plan *movePlan, reason string) (map[place]error, error) {
+	wanted := map[place][]int32{}
+	for _, m := range plan.Partitions {
+		wanted[m.place()] = m.Replicas
+	}
+	return k.reassign(ctx, wanted, reason)
 }
 
 func sortedPlaces[V any](m map[place]V) []place {

@@ -8,7 +8,6 @@ import (
 	"strconv"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/node"
@@ -23,29 +22,39 @@ func (s moveCommands) explain() *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			index, err := strconv.ParseInt(args[1], 10, 32)
 			if err != nil || index < 0 {
-				return usageError{fmt.Errorf("%q is not a partition number", args[1]), c.CommandPath()}
+				return usageOf(c, fmt.Errorf("%q is not a partition number", args[1]))
 			}
-			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error { return s.explainMove(ctx, k, args[0], int32(index)) })
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				e, err := k.explainMove(ctx, args[0], int32(index))
+				if err != nil {
+					return err
+				}
+				return printResults(s.session, e, e.Text, nil, func(line string) { printf(s.out, "%s\n", line) })
+			})
 		},
 	}
 }
 
-func (s moveCommands) explainMove(ctx context.Context, k groupClient, topic string, partition int32) error {
-	details, err := k.admin.ListTopicsWithInternal(ctx, topic)
+// moveExplanation describes a partition's placement and its reassignment.
+type moveExplanation struct {
+	Leader int32 `json:"leader"`
+	// Move is nil if no reassignment is in progress.
+	Move      *listedMove `json:"move"`
+	Partition int32       `json:"partition"`
+	Replicas  []int32     `json:"replicas"`
+	Text      []string    `json:"text"`
+	Topic     string      `json:"topic"`
+}
+
+// explainMove explains where a partition is, where it is going, and what that is waiting for.
+func (k groupClient) explainMove(ctx context.Context, topic string, partition int32) (*moveExplanation, error) {
+	p, err := k.partitionOf(ctx, topic, partition)
 	if err != nil {
-		return fmt.Errorf("fetching topic metadata: %w", err)
-	}
-	d := details[topic]
-	if d.Err != nil {
-		return onTopic{topic: topic, err: d.Err}
-	}
-	p, ok := d.Partitions[partition]
-	if !ok {
-		return noPartition(topic, partition, len(d.Partitions))
+		return nil, err
 	}
 	moves, err := k.under(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var move *listedMove
 	if i := slices.IndexFunc(moves, func(m listedMove) bool { return m.Topic == topic && m.Partition == partition }); i >= 0 {
@@ -58,27 +67,21 @@ func (s moveCommands) explainMove(ctx context.Context, k groupClient, topic stri
 	}
 	text := append([]string{where}, explainedMove(move)...)
 	if move == nil {
-		text = append(text, lastMove(ctx, k.client, topic, partition)...)
+		text = append(text, k.lastMove(ctx, topic, partition)...)
 	}
-	text = append(text, lostMove(ctx, k, topic, partition)...)
-	if s.json {
-		return s.printJSON(map[string]any{"topic": topic, "partition": partition, "replicas": p.Replicas, "leader": p.Leader, "move": move, "text": text})
-	}
-	for _, line := range text {
-		printf(s.out, "%s\n", line)
-	}
-	return nil
+	text = append(text, k.lostMove(ctx, topic, partition)...)
+	return &moveExplanation{Topic: topic, Partition: partition, Replicas: p.Replicas, Leader: p.Leader, Move: move, Text: text}, nil
 }
 
 // lostMove says who has a partition that has moved, when the metadata was recovered without that move.
-func lostMove(ctx context.Context, k groupClient, topic string, partition int32) []string {
+func (k groupClient) lostMove(ctx context.Context, topic string, partition int32) []string {
 	brokers, err := k.admin.ListBrokers(ctx)
 	if err != nil {
 		return nil
 	}
 	missing, end, have := false, int64(0), []int32{}
 	for _, b := range brokers {
-		_, text, err := askBeyond(ctx, k.client, b.NodeID, []kmsg.DescribeLogDirsRequestTopic{{Topic: topic, Partitions: []int32{partition}}}, []byte{node.AskBalance})
+		_, text, err := k.askBeyond(ctx, b.NodeID, []kmsg.DescribeLogDirsRequestTopic{{Topic: topic, Partitions: []int32{partition}}}, []byte{node.AskBalance})
 		var told node.ToldBalance
 		if err != nil || json.Unmarshal(text, &told) != nil {
 			continue
@@ -103,8 +106,8 @@ func lostMoveWords(missing bool, have []int32, end int64) []string {
 }
 
 // lastMove says why a partition has moved last, as far as the cluster remembers.
-func lastMove(ctx context.Context, client *kgo.Client, topic string, partition int32) []string {
-	told, _, err := askBalance(ctx, client, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: []int32{partition}})
+func (k groupClient) lastMove(ctx context.Context, topic string, partition int32) []string {
+	told, _, err := k.askBalance(ctx, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: []int32{partition}})
 	if err != nil || len(told.Reasons) == 0 {
 		return nil
 	}

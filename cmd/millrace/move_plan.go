@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -33,7 +32,7 @@ type movePlan struct {
 	Version    int           `json:"version"`
 	Partitions []plannedMove `json:"partitions"`
 	// lacks says which broker has no room for what it is to get.
-	lacks string
+	lacks string `json:"-"`
 }
 
 // planOptions say what shall be where.
@@ -43,14 +42,14 @@ type planOptions struct {
 	exactly bool
 }
 
-func (o *planOptions) flags(c *cobra.Command) {
+func planFlags(c *cobra.Command, o *planOptions) {
 	f := c.Flags()
 	f.Int32SliceVar(&o.to, "to", nil, "target `BROKERS`, such as 1,2,3 (default all)")
 	f.IntVar(&o.copies, "replication-factor", 0, "replicas per partition (default unchanged)")
 	f.BoolVar(&o.exactly, "exactly", false, "use --to as the exact replica list of every partition; the first is the preferred leader")
 }
 
-func (o *planOptions) check() error {
+func checkPlanFlags(o *planOptions) error {
 	sorted := slices.Sorted(slices.Values(o.to))
 	switch {
 	case len(slices.Compact(sorted)) != len(o.to):
@@ -78,10 +77,10 @@ func (s moveCommands) plan() *cobra.Command {
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			_, err := parseTopics(args)
-			if err = cmp.Or(err, o.check()); err != nil {
-				return usageError{err, c.CommandPath()}
+			if err = cmp.Or(err, checkPlanFlags(&o)); err != nil {
+				return usageOf(c, err)
 			}
-			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error {
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
 				plan, err := k.plan(ctx, args, &o)
 				if err != nil {
 					return err
@@ -101,7 +100,7 @@ func (s moveCommands) plan() *cobra.Command {
 			})
 		},
 	}
-	o.flags(c)
+	planFlags(c, &o)
 	return c
 }
 
@@ -162,8 +161,7 @@ func (s moveCommands) printPlan(plan *movePlan) error {
 		fmt.Fprintln(s.out, "no reassignment is needed")
 		return nil
 	}
-	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "TOPIC\tPARTITION\tFROM\tTO\tCOPIED")
+	w := s.table("TOPIC", "PARTITION", "FROM", "TO", "COPIED")
 	copied, total := 0, int64(0)
 	for i := range plan.Partitions {
 		m := &plan.Partitions[i]
@@ -173,9 +171,9 @@ func (s moveCommands) printPlan(plan *movePlan) error {
 			total += m.Bytes
 			what = byteWords(m.Bytes)
 		}
-		printf(w, "%s\t%d\t%v\t%v\t%s\n", m.Topic, m.Partition, m.From, m.Replicas, what)
+		w.row(m.Topic, m.Partition, m.From, m.Replicas, what)
 	}
-	if err := w.Flush(); err != nil {
+	if err := w.flush(); err != nil {
 		return err
 	}
 	printf(s.out, "%s to reassign, %d with data to copy, %s in total\n", count(len(plan.Partitions), "partition"), copied, byteWords(total))

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -33,12 +32,12 @@ func (s moveCommands) start() *cobra.Command {
 		Example: "  millrace move start orders --wait\n  millrace move start orders:0 --to 3,1,2 --exactly\n  millrace move start --file plan.json --throttle 50MB",
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := o.check(args); err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
 			return s.startMoves(c.Context(), &o, args)
 		},
 	}
-	o.flags(c)
+	planFlags(c, &o.planOptions)
 	f := c.Flags()
 	f.StringVar(&o.file, "file", "", "plan `FILE` in the format of kafka-reassign-partitions.sh; - is standard input")
 	f.StringVar(&o.reason, "reason", "", "reason to record, shown by move list")
@@ -61,7 +60,7 @@ func (o *moveOptions) check(args []string) error {
 	case o.file != "" && (len(args) > 0 || len(o.to) > 0 || o.copies > 0 || o.exactly):
 		return errors.New("--file cannot be combined with topics or placement flags")
 	}
-	return o.planOptions.check()
+	return checkPlanFlags(&o.planOptions)
 }
 
 // startedMoves is what move start prints as JSON.
@@ -78,7 +77,7 @@ func (s moveCommands) startMoves(ctx context.Context, o *moveOptions, args []str
 		return err
 	}
 	defer client.Close()
-	k := groupClient{client, kadm.NewClient(client)}
+	k := newClient(client, s.timeout)
 	started, refused, err := s.beginMoves(ctx, k, o, args)
 	if err != nil {
 		return err
@@ -139,11 +138,7 @@ func (s moveCommands) beginMoves(ctx context.Context, k groupClient, o *moveOpti
 				return err
 			}
 		}
-		wanted := map[place][]int32{}
-		for _, m := range plan.Partitions {
-			wanted[m.place()] = m.Replicas
-		}
-		refused, err = k.reassign(ctx, wanted, o.reason)
+		refused, err = k.executePlan(ctx, plan, o.reason)
 		started.Moves = slices.DeleteFunc(started.Moves, func(m plannedMove) bool { return refused[m.place()] != nil })
 		return err
 	})
@@ -156,6 +151,11 @@ func (s moveCommands) planOfFile(ctx context.Context, k groupClient, name string
 	if err != nil {
 		return nil, err
 	}
+	return k.resolvePlan(ctx, plan)
+}
+
+// resolvePlan compares a plan from a file with the cluster, and omits the partitions that need no change.
+func (k groupClient) resolvePlan(ctx context.Context, plan *movePlan) (*movePlan, error) {
 	var args []string
 	then := map[place][]int32{}
 	for _, m := range plan.Partitions {

@@ -89,7 +89,7 @@ func TestPlanFiles(t *testing.T) {
 	for _, u := range utf16.Encode([]rune(plan + "\r\n")) {
 		wide = append(wide, byte(u), byte(u>>8))
 	}
-	s := moveCommands{&session{}}
+	s := &session{}
 	for name, c := range map[string]struct{ text, wrong string }{
 		"plain":                {plan, ""},
 		"mark and CRLF":        {"\ufeff" + strings.ReplaceAll(plan, ",", ",\r\n"), ""},
@@ -106,7 +106,7 @@ func TestPlanFiles(t *testing.T) {
 		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		got, err := s.readPlan(file)
+		got, err := moveCommands{s}.readPlan(file)
 		switch {
 		case c.wrong == "" && (err != nil || len(got.Partitions) != 1 || !slices.Equal(got.Partitions[0].Replicas, []int32{2, 1})):
 			t.Errorf("%s: %+v, %v", name, got, err)

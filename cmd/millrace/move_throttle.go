@@ -25,10 +25,10 @@ func (s moveCommands) throttled() *cobra.Command {
 			if args[0] != "off" {
 				var err error
 				if rate, err = parseRate(args[0], true); err != nil {
-					return usageError{err, c.CommandPath()}
+					return usageOf(c, err)
 				}
 			}
-			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error { return s.setThrottle(ctx, k, int64(rate), args[1:]) })
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error { return s.setThrottle(ctx, k, int64(rate), args[1:]) })
 		},
 	}
 }

@@ -88,7 +88,7 @@ func (k groupClient) measure(ctx context.Context, moves []listedMove) {
 		if !up {
 			continue
 		}
-		asking, cancel := context.WithTimeout(ctx, contactTime)
+		asking, cancel := context.WithTimeout(ctx, optionalTimeout)
 		if told, err := k.toldMoves(asking, k.client.Broker(int(b))); err == nil {
 			copies[b] = map[place]node.ToldMove{}
 			for _, m := range told {
@@ -130,7 +130,7 @@ func (k groupClient) assigned(ctx context.Context, partitions map[string][]int32
 	if err != nil {
 		return nil, fmt.Errorf("fetching replica assignments: %w", err)
 	}
-	d, err := describeCluster(ctx, k.client)
+	d, err := k.describeCluster(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -154,7 +154,7 @@ func (k groupClient) assigned(ctx context.Context, partitions map[string][]int32
 			a.replicas[place{m.Topic, m.Partition}] = m.To
 		}
 	}
-	asking, cancel := context.WithTimeout(ctx, contactTime)
+	asking, cancel := context.WithTimeout(ctx, optionalTimeout)
 	defer cancel()
 	if dirs, err := k.admin.DescribeAllLogDirs(asking, wanted); err == nil || len(dirs) > 0 {
 		dirs.Each(func(dir kadm.DescribedLogDir) {

@@ -59,10 +59,10 @@ func (s *session) produceCommand() *cobra.Command {
 			o.topic, o.hasKey = args[0], c.Flags().Changed("key")
 			opts, err := o.clientOptions(c.Flags().Changed("idempotent"))
 			if err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
 			if len(args) > 1 && o.file != "" {
-				return usageError{errors.New("records come from the arguments or from --file, not both"), c.CommandPath()}
+				return usageOf(c, errors.New("records come from the arguments or from --file, not both"))
 			}
 			return s.produce(c.Context(), o, args[1:], opts)
 		},
@@ -135,6 +135,13 @@ func (o *produceOptions) clientOptions(idempotentGiven bool) ([]kgo.Opt, error) 
 		opts = append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	}
 	return opts, nil
+}
+
+// producerOptions returns the client options of `millrace produce` for the given --compression and --acks, with a delivery
+// timeout of one minute.
+func producerOptions(topic, compression, acks string) ([]kgo.Opt, error) {
+	o := produceOptions{topic: topic, compression: compression, acks: acks, idempotent: true, partition: -1, timeout: time.Minute}
+	return o.clientOptions(false)
 }
 
 // record makes a record of one line.

@@ -31,7 +31,7 @@ func (s *session) explainProduce(ctx context.Context, o *produceOptions, err err
 			}
 		}
 	}
-	if full := fullDisk(asking, c); full != nil && (errors.Is(err, kgo.ErrRecordTimeout) || errors.Is(err, kerr.KafkaStorageError)) {
+	if full := newClient(c, s.asideTime()).fullDisk(asking); full != nil && (errors.Is(err, kgo.ErrRecordTimeout) || errors.Is(err, kerr.KafkaStorageError)) {
 		return full
 	}
 	return onTopic{topic: o.topic, err: err}
@@ -39,13 +39,13 @@ func (s *session) explainProduce(ctx context.Context, o *produceOptions, err err
 
 // fullDisk finds a broker whose disk is too full to take records; nil when none says so. Clients see no more than that their
 // records wait, since they try again until there is room.
-func fullDisk(ctx context.Context, c *kgo.Client) error {
-	brokers, err := kadm.NewClient(c).ListBrokers(ctx)
+func (k groupClient) fullDisk(ctx context.Context) error {
+	brokers, err := k.admin.ListBrokers(ctx)
 	if err != nil {
 		return nil
 	}
 	for _, b := range brokers {
-		dirs, text, err := askBeyond(ctx, c, b.NodeID, []kmsg.DescribeLogDirsRequestTopic{}, []byte{1})
+		dirs, text, err := k.askBeyond(ctx, b.NodeID, []kmsg.DescribeLogDirsRequestTopic{}, []byte{1})
 		var told node.ToldSpace
 		if err != nil || json.Unmarshal(text, &told) != nil || !told.Full {
 			continue

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -28,11 +26,7 @@ func (s quotaCommands) family() *cobra.Command {
 			"without a quota of their own. See docs/quotas.md.",
 	}
 	family(c)
-	for _, sub := range []*cobra.Command{s.set(), s.list(), s.remove()} {
-		s.clientFlags(sub)
-		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
-		c.AddCommand(sub)
-	}
+	s.addClientCommands(c, s.set(), s.list(), s.remove())
 	return c
 }
 
@@ -141,7 +135,7 @@ func (s quotaCommands) set() *cobra.Command {
 				err = errors.New("specify a quota: --produce, --consume, --requests, --changes or --connections")
 			}
 			if err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
 			return s.alter(c.Context(), entity, ops, "set")
 		},
@@ -153,45 +147,75 @@ func (s quotaCommands) set() *cobra.Command {
 	return c
 }
 
-// alter changes the quotas of one entity.
+// alter sets the quotas of one entity, or with nil ops removes all of them.
 func (s quotaCommands) alter(ctx context.Context, entity kadm.ClientQuotaEntity, ops []kadm.AlterClientQuotaOp, done string) error {
-	return s.admin(ctx, func(ctx context.Context, a *kadm.Client) error {
-		if done == "removed" {
-			all, err := a.DescribeClientQuotas(ctx, false, nil)
-			if err != nil {
-				return fmt.Errorf("describing quotas: %w", err)
-			}
-			i := slices.IndexFunc(all, func(q kadm.DescribedClientQuota) bool { return entityWords(q.Entity) == entityWords(entity) })
-			if i < 0 {
-				return &failure{exit: exitNotFound, message: "no quota exists for " + entityWords(entity), hint: "see `millrace quota list`"}
-			}
-			for _, v := range all[i].Values {
-				ops = append(ops, kadm.AlterClientQuotaOp{Key: v.Key, Remove: true})
+	return s.ask(ctx, func(ctx context.Context, k groupClient) (err error) {
+		if ops == nil {
+			if ops, err = k.quotaRemovals(ctx, entity); err != nil {
+				return err
 			}
 		}
-		altered, err := a.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{{Entity: entity, Ops: ops}})
+		q, err := k.alterQuotas(ctx, entity, ops)
 		if err != nil {
-			return fmt.Errorf("altering quotas: %w", err)
+			return err
 		}
-		for _, r := range altered {
-			var code *kerr.Error
-			if r.ErrMessage != "" && errors.As(r.Err, &code) && refusedRight[code.Code] == "" {
-				return &failure{exit: exitRefused, kafka: code.Message, message: r.ErrMessage}
-			}
-			if r.Err != nil {
-				return fmt.Errorf("altering the quotas of %s: %w", entityWords(entity), r.Err)
-			}
-		}
-		var values kadm.ClientQuotaValues
-		for _, op := range ops {
-			values = append(values, kadm.ClientQuotaValue{Key: op.Key, Value: op.Value})
-		}
-		if s.json {
-			return s.printJSON(map[string]any{done: shownQuotas([]kadm.DescribedClientQuota{{Entity: entity, Values: values}})})
-		}
-		printf(s.out, "%s %s of %s\n", done, count(len(ops), "quota"), entityWords(entity))
-		return nil
+		return s.print(map[string]any{done: []shownQuota{q}}, func() error {
+			_, err := printf(s.out, "%s %s of %s\n", done, count(len(ops), "quota"), q.name)
+			return err
+		})
 	})
+}
+
+// listQuotas returns all quotas, sorted by entity.
+func (k groupClient) listQuotas(ctx context.Context) ([]shownQuota, error) {
+	all, err := k.admin.DescribeClientQuotas(ctx, false, nil)
+	if err != nil {
+		return nil, fmt.Errorf("describing quotas: %w", err)
+	}
+	list := []shownQuota{}
+	for _, q := range all {
+		list = append(list, newQuota(q.Entity, q.Values))
+	}
+	slices.SortFunc(list, func(a, b shownQuota) int { return strings.Compare(a.name, b.name) })
+	return list, nil
+}
+
+// quotaRemovals returns the operations that remove all quotas of an entity.
+func (k groupClient) quotaRemovals(ctx context.Context, entity kadm.ClientQuotaEntity) (ops []kadm.AlterClientQuotaOp, err error) {
+	all, err := k.listQuotas(ctx)
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(all, func(q shownQuota) bool { return q.name == entityWords(entity) })
+	if i < 0 {
+		return nil, &failure{exit: exitNotFound, message: "no quota exists for " + entityWords(entity), hint: "see `millrace quota list`"}
+	}
+	for _, key := range sortedKeys(all[i].Quotas) {
+		ops = append(ops, kadm.AlterClientQuotaOp{Key: key, Remove: true})
+	}
+	return ops, nil
+}
+
+// alterQuotas changes the quotas of an entity, and returns the changed values; removed ones are 0.
+func (k groupClient) alterQuotas(ctx context.Context, entity kadm.ClientQuotaEntity, ops []kadm.AlterClientQuotaOp) (shownQuota, error) {
+	altered, err := k.admin.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{{Entity: entity, Ops: ops}})
+	if err != nil {
+		return shownQuota{}, fmt.Errorf("altering quotas: %w", err)
+	}
+	for _, r := range altered {
+		var code *kerr.Error
+		if r.ErrMessage != "" && errors.As(r.Err, &code) && refusedRight[code.Code] == "" {
+			return shownQuota{}, &failure{exit: exitRefused, kafka: code.Message, message: r.ErrMessage}
+		}
+		if r.Err != nil {
+			return shownQuota{}, fmt.Errorf("altering the quotas of %s: %w", entityWords(entity), r.Err)
+		}
+	}
+	var values kadm.ClientQuotaValues
+	for _, op := range ops {
+		values = append(values, kadm.ClientQuotaValue{Key: op.Key, Value: op.Value})
+	}
+	return newQuota(entity, values), nil
 }
 
 func (s quotaCommands) remove() *cobra.Command {
@@ -205,7 +229,7 @@ func (s quotaCommands) remove() *cobra.Command {
 		RunE: func(c *cobra.Command, _ []string) error {
 			entity, err := of.entity()
 			if err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
 			return s.alter(c.Context(), entity, nil, "removed")
 		},
@@ -218,6 +242,8 @@ func (s quotaCommands) remove() *cobra.Command {
 type shownQuota struct {
 	Entity []shownPart        `json:"entity"`
 	Quotas map[string]float64 `json:"quotas"`
+	// name is the entity in human-readable form.
+	name string `json:"-"`
 }
 
 type shownPart struct {
@@ -225,19 +251,15 @@ type shownPart struct {
 	Name *string `json:"name"`
 }
 
-func shownQuotas(all []kadm.DescribedClientQuota) []shownQuota {
-	list := []shownQuota{}
-	for _, q := range all {
-		one := shownQuota{Quotas: map[string]float64{}}
-		for _, part := range q.Entity {
-			one.Entity = append(one.Entity, shownPart{part.Type, part.Name})
-		}
-		for _, v := range q.Values {
-			one.Quotas[v.Key] = v.Value
-		}
-		list = append(list, one)
+func newQuota(entity kadm.ClientQuotaEntity, values kadm.ClientQuotaValues) shownQuota {
+	q := shownQuota{Quotas: map[string]float64{}, name: entityWords(entity)}
+	for _, part := range entity {
+		q.Entity = append(q.Entity, shownPart{part.Type, part.Name})
 	}
-	return list
+	for _, v := range values {
+		q.Quotas[v.Key] = v.Value
+	}
+	return q
 }
 
 func (s quotaCommands) list() *cobra.Command {
@@ -247,46 +269,40 @@ func (s quotaCommands) list() *cobra.Command {
 		Short:      "List all quotas",
 		Args:       cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			return s.admin(c.Context(), func(ctx context.Context, a *kadm.Client) error {
-				all, err := a.DescribeClientQuotas(ctx, false, nil)
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				all, err := k.listQuotas(ctx)
 				if err != nil {
-					return fmt.Errorf("describing quotas: %w", err)
+					return err
 				}
-				slices.SortFunc(all, func(a, b kadm.DescribedClientQuota) int {
-					return strings.Compare(entityWords(a.Entity), entityWords(b.Entity))
-				})
-				if s.json {
-					return s.printJSON(map[string]any{"quotas": shownQuotas(all)})
-				}
-				if len(all) == 0 {
-					s.note("no quotas; add some with `millrace quota set`")
-					return nil
-				}
-				w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-				fmt.Fprintln(w, "FOR\tQUOTAS")
-				for _, q := range all {
-					printf(w, "%s\t%s\n", entityWords(q.Entity), quotaWords(q.Values))
-				}
-				return w.Flush()
+				return quotaList.print(s.session, all)
 			})
 		},
 	}
 }
 
+// quotaList is the output of the list command.
+var quotaList = listing[shownQuota]{
+	key:     "quotas",
+	empty:   "no quotas; add some with `millrace quota set`",
+	columns: []string{"FOR", "QUOTAS"},
+	row: func(q *shownQuota) []any {
+		return []any{q.name, quotaWords(q.Quotas)}
+	},
+}
+
 // quotaWords lists quotas by the flags that set them.
-func quotaWords(values kadm.ClientQuotaValues) string {
+func quotaWords(values map[string]float64) string {
 	var words []string
 	for _, kind := range quotaKinds {
-		for _, v := range values {
-			if v.Key != kind.key {
-				continue
-			}
-			text := strconv.FormatFloat(v.Value, 'f', -1, 64) + kind.unit
-			if strings.HasSuffix(kind.key, "byte_rate") {
-				text = byteRate(v.Value)
-			}
-			words = append(words, kind.flag+" "+text)
+		v, ok := values[kind.key]
+		if !ok {
+			continue
 		}
+		text := strconv.FormatFloat(v, 'f', -1, 64) + kind.unit
+		if strings.HasSuffix(kind.key, "byte_rate") {
+			text = byteRate(v)
+		}
+		words = append(words, kind.flag+" "+text)
 	}
 	return strings.Join(words, ", ")
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/node"
@@ -47,13 +46,13 @@ func (s recoverCommands) partitions() *cobra.Command {
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if len(asked.Lost) == 0 && !dry {
-				return usageError{errors.New("specify the permanently lost brokers with --lost; --dry-run alone lists the partitions without a quorum"), c.CommandPath()}
+				return usageOf(c, errors.New("specify the permanently lost brokers with --lost; --dry-run alone lists the partitions without a quorum"))
 			}
 			asked.Do = !dry
 			if !c.Flags().Changed("timeout") { // the flags of all commands share one variable, which has the default of the last
 				s.timeout = recoveryTime
 			}
-			return s.ask(c.Context(), func(ctx context.Context, client *kgo.Client) error { return s.recoverPartitions(ctx, client, asked) })
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error { return s.recoverPartitions(ctx, k, asked) })
 		},
 	}
 	s.clientFlags(c)
@@ -63,16 +62,16 @@ func (s recoverCommands) partitions() *cobra.Command {
 	return c
 }
 
-func (s recoverCommands) recoverPartitions(ctx context.Context, client *kgo.Client, asked node.AskRecovery) error {
+func (s recoverCommands) recoverPartitions(ctx context.Context, k groupClient, asked node.AskRecovery) error {
 	for _, id := range asked.Lost {
 		if !asked.Do {
 			break
 		}
-		if err := (brokerCommands(s)).awaitMissed(ctx, client, id); err != nil {
+		if err := k.awaitMissed(ctx, id, s.note); err != nil {
 			return err
 		}
 	}
-	told, err := askRecovery(ctx, client, asked, s.timeout)
+	told, err := k.askRecovery(ctx, asked)
 	if err != nil {
 		return err
 	}
@@ -130,17 +129,17 @@ func fewPartitions(all []string) string {
 }
 
 // askRecovery asks ElectLeaders for what Kafka's protocol has no question for.
-func askRecovery(ctx context.Context, client *kgo.Client, asked node.AskRecovery, timeout time.Duration) (*node.ToldRecovery, error) {
+func (k groupClient) askRecovery(ctx context.Context, asked node.AskRecovery) (*node.ToldRecovery, error) {
 	question, err := json.Marshal(asked)
 	if err != nil {
 		return nil, err
 	}
 	q := kmsg.NewPtrElectLeadersRequest()
 	q.ElectionType, q.Topics = 1, []kmsg.ElectLeadersRequestTopic{}
-	q.TimeoutMillis = int32(max(timeout-contactTime, contactTime).Milliseconds())
+	q.TimeoutMillis = int32(max(k.timeout-replyMargin, replyMargin).Milliseconds())
 	value := binary.AppendUvarint(nil, uint64(len(question)+1)) // compact bytes: the length + 1
 	q.UnknownTags.Set(node.TellTag, append(value, question...))
-	a, err := q.RequestWith(ctx, client)
+	a, err := q.RequestWith(ctx, k.client)
 	if err != nil {
 		return nil, fmt.Errorf("requesting recovery: %w", err)
 	}

@@ -27,7 +27,7 @@ func (s recoverCommands) controllers() *cobra.Command {
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if dir == "" {
-				return usageError{errors.New("specify the surviving data directory with --data"), c.CommandPath()}
+				return usageOf(c, errors.New("specify the surviving data directory with --data"))
 			}
 			return s.recoverControllers(dir, dry)
 		},

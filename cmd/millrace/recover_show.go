@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -36,11 +35,17 @@ func (s recoverCommands) show() *cobra.Command {
 			if err != nil {
 				return &failure{exit: exitRefused, message: err.Error()}
 			}
-			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error { return s.compareLeft(ctx, k, broker, left) })
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				d, err := k.compareLeft(ctx, broker, left)
+				if err != nil {
+					return err
+				}
+				return s.print(d, func() error { return s.printDivergence(d) })
+			})
 		},
 	}
 	s.clientFlags(c)
-	c.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
+	s.timeoutFlag(c)
 	return c
 }
 
@@ -52,10 +57,23 @@ type leftRecords struct {
 	To        int64  `json:"to"`
 }
 
-func (s recoverCommands) compareLeft(ctx context.Context, k groupClient, broker int32, left []store.LeftPartition) error {
+// divergence lists the records that a lost broker's data directory has and the cluster lacks.
+type divergence struct {
+	Broker int32 `json:"broker"`
+	// Deleted counts the partitions of topics that no longer exist.
+	Deleted int           `json:"deleted"`
+	Records []leftRecords `json:"records"`
+	// Unknown are partitions without a leader, which could not be compared.
+	Unknown []string `json:"unknown"`
+	// Partitions counts the directory's partitions that the cluster has too.
+	Partitions int `json:"-"`
+}
+
+// compareLeft compares the partitions of a lost broker's data directory with the cluster, by leader epoch.
+func (k groupClient) compareLeft(ctx context.Context, broker int32, left []store.LeftPartition) (*divergence, error) {
 	topics, err := k.admin.ListTopicsWithInternal(ctx)
 	if err != nil {
-		return fmt.Errorf("listing topics: %w", err)
+		return nil, fmt.Errorf("listing topics: %w", err)
 	}
 	var ask kadm.OffsetForLeaderEpochRequest
 	deleted := 0
@@ -73,7 +91,7 @@ func (s recoverCommands) compareLeft(ctx context.Context, k groupClient, broker 
 	if len(left) > 0 {
 		answers, err := k.admin.OffsetForLeaderEpoch(ctx, ask)
 		if err != nil {
-			return fmt.Errorf("requesting the end offsets of leader epochs: %w", err)
+			return nil, fmt.Errorf("requesting the end offsets of leader epochs: %w", err)
 		}
 		for i := range left {
 			p := &left[i]
@@ -88,15 +106,16 @@ func (s recoverCommands) compareLeft(ctx context.Context, k groupClient, broker 
 	slices.SortFunc(only, func(a, b leftRecords) int {
 		return comparePlaces(place{a.Topic, a.Partition}, place{b.Topic, b.Partition})
 	})
-	if s.json {
-		return s.printJSON(map[string]any{"broker": broker, "records": only, "unknown": silent, "deleted": deleted})
-	}
-	for _, r := range only {
+	return &divergence{Broker: broker, Deleted: deleted, Records: only, Unknown: silent, Partitions: len(left)}, nil
+}
+
+func (s recoverCommands) printDivergence(d *divergence) error {
+	for _, r := range d.Records {
 		fmt.Fprintf(s.out, "%s: offsets %d to %d exist only here\n", place{r.Topic, r.Partition}, r.From, r.To)
 	}
-	fmt.Fprintf(s.out, "the directory of broker %d has %s of the cluster, %d of them with records that the cluster lacks\n", broker, count(len(left), "partition"), len(only))
-	if len(silent) > 0 {
-		fmt.Fprintf(s.out, "without a leader, and not compared: %s\n", strings.Join(silent, ", "))
+	fmt.Fprintf(s.out, "the directory of broker %d has %s of the cluster, %d of them with records that the cluster lacks\n", d.Broker, count(d.Partitions, "partition"), len(d.Records))
+	if len(d.Unknown) > 0 {
+		fmt.Fprintf(s.out, "without a leader, and not compared: %s\n", strings.Join(d.Unknown, ", "))
 	}
 	return nil
 }

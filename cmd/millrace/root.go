@@ -32,13 +32,21 @@ type session struct {
 
 // run executes one command line and returns its exit code.
 func run(ctx context.Context, args []string, st streams) int {
-	st = st.escaped()
-	s := &session{streams: st}
-	root := s.rootCommand()
+	s := newSession(st)
+	return s.execute(ctx, s.rootCommand(), args)
+}
+
+// newSession returns a session whose outputs escape control characters.
+func newSession(st streams) *session {
+	return &session{streams: st.escaped(), timeout: defaultTimeout}
+}
+
+// execute runs a command line, prints its error if there is one, and returns the exit code.
+func (s *session) execute(ctx context.Context, root *cobra.Command, args []string) int {
 	root.SetArgs(args)
-	root.SetIn(st.in)
-	root.SetOut(st.out)
-	root.SetErr(st.err)
+	root.SetIn(s.in)
+	root.SetOut(s.out)
+	root.SetErr(s.err)
 	c, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		return exitDone
@@ -48,6 +56,17 @@ func run(ctx context.Context, args []string, st streams) int {
 	return f.exit
 }
 
+// configureRoot gives a complete command tree the global flags, usage errors and help layout.
+func (s *session) configureRoot(root *cobra.Command) {
+	root.SilenceErrors, root.SilenceUsage = true, true
+	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
+		return usageOf(c, unknownFlag(c.Flags(), err))
+	})
+	root.PersistentFlags().BoolVar(&s.json, "json", false, "print JSON instead of human-readable text")
+	wrapUsage(root)
+	shapeHelp(root)
+}
+
 func (s *session) rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "millrace",
@@ -55,17 +74,10 @@ func (s *session) rootCommand() *cobra.Command {
 		Long: "Millrace is a distributed log that speaks the Kafka protocol.\n\n" +
 			"Start a broker with `millrace start`, then create a topic, produce to it and consume from it,\n" +
 			"with the commands below or with any Kafka client.",
-		SilenceErrors: true,
-		SilenceUsage:  true,
 	}
 	family(root)
 	s.versionFlag(root)
-	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
-		return usageError{unknownFlag(c.Flags(), err), c.CommandPath()}
-	})
-	root.PersistentFlags().BoolVar(&s.json, "json", false, "print JSON instead of human-readable text")
 
-	// One line per command; each has a file of its own.
 	root.AddCommand(
 		s.startCommand(),
 		s.topicCommand(),
@@ -89,8 +101,7 @@ func (s *session) rootCommand() *cobra.Command {
 		s.checkCommand(),
 		s.versionCommand(),
 	)
-	wrapUsage(root)
-	shapeHelp(root)
+	s.configureRoot(root)
 	s.complete(root)
 	return root
 }
@@ -102,7 +113,7 @@ func family(c *cobra.Command) {
 		if len(args) == 0 {
 			return c.Help()
 		}
-		return usageError{fmt.Errorf("unknown command %q%s", c.CommandPath()+" "+args[0], suggestion(c, args[0])), c.CommandPath()}
+		return usageOf(c, fmt.Errorf("unknown command %q%s", c.CommandPath()+" "+args[0], suggestion(c, args[0])))
 	}
 }
 
@@ -111,7 +122,7 @@ func wrapUsage(c *cobra.Command) {
 	if check := c.Args; check != nil {
 		c.Args = func(c *cobra.Command, args []string) error {
 			if err := check(c, args); err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
 			return nil
 		}
@@ -149,6 +160,23 @@ func (s *session) clientFlags(c *cobra.Command) {
 		}
 		return pflag.NormalizedName(name)
 	})
+}
+
+// defaultTimeout is the default of --timeout, and the time limit of commands without that flag.
+const defaultTimeout = 30 * time.Second
+
+// timeoutFlag adds --timeout.
+func (s *session) timeoutFlag(c *cobra.Command) {
+	c.Flags().DurationVar(&s.timeout, "timeout", defaultTimeout, "how long to wait for broker responses")
+}
+
+// addClientCommands adds subcommands to parent, each with the connection flags and --timeout.
+func (s *session) addClientCommands(parent *cobra.Command, commands ...*cobra.Command) {
+	for _, c := range commands {
+		s.clientFlags(c)
+		s.timeoutFlag(c)
+		parent.AddCommand(c)
+	}
 }
 
 // printJSON writes v as one line of JSON.

@@ -38,7 +38,7 @@ func (s secureCommands) family() *cobra.Command {
 			"authorized, and adds users and ACLs. See docs/authentication.md and docs/tls.md.",
 	}
 	family(c)
-	c.AddCommand(s.init(), s.add(), s.client(), s.renew(), s.check())
+	c.AddCommand(s.init(), s.add(), s.clientCommand(), s.renew(), s.check())
 	return c
 }
 
@@ -105,7 +105,7 @@ func parseSecureNodes(list []string) ([]secureNode, error) {
 
 func (s secureCommands) init() *cobra.Command {
 	var nodes, hosts []string
-	var dir, admin string
+	var dir, superUser string
 	c := &cobra.Command{
 		Use:   "init",
 		Short: "Generate certificates, properties and the administrator of a new cluster",
@@ -118,25 +118,25 @@ func (s secureCommands) init() *cobra.Command {
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			all, err := parseSecureNodes(nodes)
-			if err == nil && (admin == "" || strings.ContainsAny(admin, ";/\\\r\n") || strings.HasPrefix(admin, ".")) {
-				err = fmt.Errorf("--admin %s: the user name must be usable as a file name", printable(admin))
+			if err == nil && (superUser == "" || strings.ContainsAny(superUser, ";/\\\r\n") || strings.HasPrefix(superUser, ".")) {
+				err = fmt.Errorf("--admin %s: the user name must be usable as a file name", printable(superUser))
 			}
 			if err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
-			return s.makeCluster(fullPath(dir), all, hosts, admin)
+			return s.makeCluster(fullPath(dir), all, hosts, superUser)
 		},
 	}
 	f := c.Flags()
 	f.StringVar(&dir, "dir", secureDir, "directory to create")
 	f.StringSliceVar(&nodes, "nodes", []string{"1@localhost"}, "brokers as `ID@HOST` or ID@HOST:PORT, by the host names that clients use")
 	f.StringSliceVar(&hosts, "hosts", nil, "additional host names for the certificates, such as a load balancer's")
-	f.StringVar(&admin, "admin", "admin", "name of the first administrator, a super user")
+	f.StringVar(&superUser, "admin", "admin", "name of the first administrator, a super user")
 	return c
 }
 
 // makeCluster writes all files beside the directory, and gives it its name when it is whole.
-func (s secureCommands) makeCluster(dir string, nodes []secureNode, hosts []string, admin string) error {
+func (s secureCommands) makeCluster(dir string, nodes []secureNode, hosts []string, superUser string) error {
 	if _, err := os.Lstat(dir); err == nil {
 		return &failure{exit: exitExists, message: dir + " already exists",
 			hint: "`millrace secure renew` renews its certificates; for another cluster use --dir"}
@@ -157,7 +157,7 @@ func (s secureCommands) makeCluster(dir string, nodes []secureNode, hosts []stri
 			return err
 		}
 	}
-	user, err := newLogin(admin)
+	user, err := newLogin(superUser)
 	if err != nil {
 		return err
 	}
@@ -173,7 +173,7 @@ func (s secureCommands) makeCluster(dir string, nodes []secureNode, hosts []stri
 	if err := os.Rename(making, dir); err != nil {
 		return err
 	}
-	return s.printMade(dir, nodes, admin)
+	return s.printMade(dir, nodes, superUser)
 }
 
 // bootstrap is where clients begin.
@@ -185,17 +185,17 @@ func bootstrap(nodes []secureNode) string {
 	return strings.Join(list, ",")
 }
 
-func (s secureCommands) printMade(dir string, nodes []secureNode, admin string) error {
-	client := filepath.Join(dir, "clients", admin+".java.properties")
+func (s secureCommands) printMade(dir string, nodes []secureNode, superUser string) error {
+	client := filepath.Join(dir, "clients", superUser+".java.properties")
 	if s.json {
-		return s.printJSON(map[string]any{"dir": dir, "nodes": len(nodes), "admin": admin, "clientConfig": client})
+		return s.printJSON(map[string]any{"dir": dir, "nodes": len(nodes), "admin": superUser, "clientConfig": client})
 	}
 	shown := relative(dir)
 	start := "millrace start --secure"
 	if shown != secureDir {
 		start += "=" + argument(shown, "DIR")
 	}
-	fmt.Fprintf(s.out, "created %s: CAs, certificates and properties for %s, and the administrator %s\n", shown, count(len(nodes), "node"), printable(admin))
+	fmt.Fprintf(s.out, "created %s: CAs, certificates and properties for %s, and the administrator %s\n", shown, count(len(nodes), "node"), printable(superUser))
 	if len(nodes) > 1 {
 		fmt.Fprintf(s.out, "copy %s to the machine of node 1 as %s, and so on; then start each with\n", filepath.Join(shown, nodes[0].name()), shown)
 	} else {

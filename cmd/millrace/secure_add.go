@@ -31,7 +31,7 @@ func (s secureCommands) add() *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			all, err := parseSecureNodes(args)
 			if err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
 			return s.addNode(fullPath(dir), all[0], hosts)
 		},
@@ -53,7 +53,7 @@ func (s secureCommands) addNode(dir string, n secureNode, hosts []string) error 
 	if exists(own) {
 		return &failure{exit: exitExists, message: relative(own) + " already exists", hint: "`millrace secure renew` renews its certificates"}
 	}
-	admin, at, err := whoMayAll(dir)
+	superUser, at, err := whoMayAll(dir)
 	if err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (s secureCommands) addNode(dir string, n secureNode, hosts []string) error 
 	if err != nil {
 		return err
 	}
-	if err := writeNode(own, n, []secureNode{n}, signers, hosts, firstLogin{name: admin}); err != nil {
+	if err := writeNode(own, n, []secureNode{n}, signers, hosts, firstLogin{name: superUser}); err != nil {
 		return errors.Join(err, os.RemoveAll(own))
 	}
 	if s.json {
@@ -71,7 +71,7 @@ func (s secureCommands) addNode(dir string, n secureNode, hosts []string) error 
 	for _, changed := range mended {
 		s.note("%s now has a peer certificate: copy it to its machine too, and restart that broker", changed)
 	}
-	client := filepath.Join(dir, "clients", admin+".java.properties")
+	client := filepath.Join(dir, "clients", superUser+".java.properties")
 	fmt.Fprintf(s.out, "created %s: copy it to the machine of node %d as %s, and start it there as a user with DESCRIBE on the cluster:\n"+
 		"  %s=%s millrace start --secure --join %s\n",
 		relative(own), n.id, secureDir, clientConfigVariable, argument(relative(client), "FILE"), at)

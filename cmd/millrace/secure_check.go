@@ -29,7 +29,7 @@ func (s secureCommands) check() *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if _, _, err := net.SplitHostPort(args[0]); err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
 			return s.checkPort(c.Context(), args[0])
 		},
@@ -82,7 +82,7 @@ func (s secureCommands) checkPort(ctx context.Context, at string) error {
 		if f := p.otherwise(&s.contact); f != nil {
 			return f
 		}
-		c, err := s.session.client(ctx)
+		c, err := s.client(ctx)
 		if err != nil {
 			return err
 		}

@@ -2,16 +2,15 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"millrace/internal/authority"
@@ -80,7 +79,7 @@ client, err := kgo.NewClient(
 `
 }
 
-func (s secureCommands) client() *cobra.Command {
+func (s secureCommands) clientCommand() *cobra.Command {
 	var dir string
 	c := &cobra.Command{
 		Use:   "client NAME",
@@ -92,13 +91,13 @@ func (s secureCommands) client() *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if name := args[0]; name == "" || strings.ContainsAny(name, "/\\\r\n") || strings.HasPrefix(name, ".") {
-				return usageError{fmt.Errorf("%s: the user name must be usable as a file name", printable(name)), c.CommandPath()}
+				return usageOf(c, fmt.Errorf("%s: the user name must be usable as a file name", printable(name)))
 			}
 			return s.addClient(c.Context(), fullPath(dir), args[0])
 		},
 	}
 	s.clientFlags(c)
-	c.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
+	s.timeoutFlag(c)
 	c.Flags().StringVar(&dir, "dir", secureDir, "directory created by `millrace secure init`")
 	return c
 }
@@ -114,20 +113,15 @@ func (s secureCommands) addClient(ctx context.Context, dir, name string) error {
 			return err
 		}
 	}
-	o := newUser{mechanisms: []string{"SCRAM-SHA-256", "SCRAM-SHA-512"}}
-	password, _, err := o.secret(nil)
-	if err != nil {
-		return err
-	}
-	done := "added"
-	err = s.admin(ctx, func(ctx context.Context, a *kadm.Client) error {
-		switch _, err := users(ctx, a, name); {
+	password, done := rand.Text(), "added"
+	err = s.ask(ctx, func(ctx context.Context, k groupClient) error {
+		switch _, err := k.users(ctx, name); {
 		case err == nil:
 			done = "changed the password of"
 		case !errors.Is(err, kerr.ResourceNotFound):
 			return err
 		}
-		_, err := o.store(ctx, a, name, password)
+		_, err := k.setPassword(ctx, name, password, []string{"SCRAM-SHA-256", "SCRAM-SHA-512"})
 		return err
 	})
 	if err != nil {

@@ -99,7 +99,7 @@ func parseFirstUsers(text []byte) ([]catalog.User, error) {
 }
 
 // writeNode makes the directory of a node. One that joins a cluster needs no first users. Signers are the authorities for brokers and for clients.
-func writeNode(dir string, n secureNode, all []secureNode, signers [2]*authority.Authority, hosts []string, admin firstLogin) error {
+func writeNode(dir string, n secureNode, all []secureNode, signers [2]*authority.Authority, hosts []string, superUser firstLogin) error {
 	now := time.Now()
 	request := authority.Request{Name: n.name(), Hosts: n.hosts(hosts), From: now.Add(-time.Hour), To: now.AddDate(0, 0, certificateDays)}
 	server, err := signers[1].Issue(request)
@@ -107,11 +107,11 @@ func writeNode(dir string, n secureNode, all []secureNode, signers [2]*authority
 		return err
 	}
 	files := map[string][][]byte{
-		nodeProperties: {propertiesOf(n, all, admin.name)},
+		nodeProperties: {propertiesOf(n, all, superUser.name)},
 		nodeServer:     {server.Key, server.Certificate},
 	}
-	if len(admin.verifiers) > 0 {
-		files[nodeUsers] = [][]byte{admin.text()}
+	if len(superUser.verifiers) > 0 {
+		files[nodeUsers] = [][]byte{superUser.text()}
 	}
 	for name, parts := range files {
 		if err := writePrivate(filepath.Join(dir, name), parts...); err != nil {
@@ -122,7 +122,7 @@ func writeNode(dir string, n secureNode, all []secureNode, signers [2]*authority
 }
 
 // propertiesOf is the broker's configuration. File names in it are relative to its directory, which --secure heeds.
-func propertiesOf(n secureNode, all []secureNode, admin string) []byte {
+func propertiesOf(n secureNode, all []secureNode, superUser string) []byte {
 	listen, advertised := "0.0.0.0", "advertised.listeners=CLIENTS://"+n.clients()+"\n"
 	if n.here() {
 		listen = "127.0.0.1"
@@ -142,7 +142,7 @@ func propertiesOf(n secureNode, all []secureNode, admin string) []byte {
 		"ssl.keystore.type=PEM\nssl.keystore.location=" + nodeServer + "\n" +
 		"sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256\n" +
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n" +
-		"super.users=User:" + escapeProperty(admin) + "\n" +
+		"super.users=User:" + escapeProperty(superUser) + "\n" +
 		"millrace.security=strict\n")
 }
 

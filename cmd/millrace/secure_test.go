@@ -57,12 +57,12 @@ func TestSecureInit(t *testing.T) {
 	}
 	var signers [2]*x509.CertPool
 	for i, name := range []string{"brokers", "clients"} {
-		a, err := readAuthority(dir, name)
+		pem, err := os.ReadFile(filepath.Join(dir, "authorities", name+".pem"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		signers[i] = x509.NewCertPool()
-		signers[i].AppendCertsFromPEM(a.PEM)
+		signers[i].AppendCertsFromPEM(pem)
 	}
 	for file, hosts := range map[string]string{nodeServer: "kafka.example b.example", nodePeer: "node-2"} {
 		pair, err := tls.LoadX509KeyPair(filepath.Join(node, file), filepath.Join(node, file))

@@ -107,11 +107,11 @@ func (s *session) simCommand() *cobra.Command {
 func (s *simulation) sim(c *cobra.Command) error {
 	if s.mutant != "" {
 		if err := enableMutant(s.mutant); err != nil {
-			return usageError{err, c.CommandPath()}
+			return usageOf(c, err)
 		}
 	}
 	if !slices.Contains([]int{0, 1, 3, 5}, s.nodes) {
-		return usageError{fmt.Errorf("--nodes %d: a cluster has 1, 3 or 5", s.nodes), c.CommandPath()}
+		return usageOf(c, fmt.Errorf("--nodes %d: a cluster has 1, 3 or 5", s.nodes))
 	}
 	switch {
 	case s.worker:
@@ -126,7 +126,7 @@ func (s *simulation) sim(c *cobra.Command) error {
 	case s.seeds != "":
 		from, to, err := parseSeeds(s.seeds)
 		if err != nil {
-			return usageError{err, c.CommandPath()}
+			return usageOf(c, err)
 		}
 		return s.simMany(c.Context(), from, to)
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -48,7 +49,7 @@ func TestPartingOf(t *testing.T) {
 // TestFirstDifference: two processes that run the same plan, of which one draws anew from a time on, differ there and
 // not before; those of one plan do not differ.
 func TestFirstDifference(t *testing.T) {
-	t.Setenv("MILLRACE_TEST_MAIN", "1") // this binary runs the simulator, too
+	t.Setenv("MILLRACE_TEST_MAIN", "1")
 	dir := t.TempDir()
 	write := func(name string, p *trial.Plan) string {
 		path := filepath.Join(dir, name)
@@ -71,4 +72,13 @@ func TestFirstDifference(t *testing.T) {
 	if d, err := firstDifference(t.Context(), []string{"--plan", a}, []string{"--plan", a}); err != nil || d != nil {
 		t.Errorf("the same plan twice: %v\n%s", err, d)
 	}
+}
+
+// TestMain lets the test binary stand in for `millrace sim` in the processes that the command starts.
+func testMain2(m *testing.M) {
+	if os.Getenv("MILLRACE_TEST_MAIN") != "" {
+		s := newSession(streams{in: os.Stdin, out: os.Stdout, err: os.Stderr})
+		os.Exit(s.execute(context.Background(), s.simCommand(), os.Args[2:]))
+	}
+	os.Exit(m.Run())
 }

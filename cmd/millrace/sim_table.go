@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"millrace/sim/trial"
@@ -81,15 +80,14 @@ func (x *summary) unfired() []string {
 func (x *summary) print(out io.Writer, took time.Duration) {
 	runs := float64(max(1, x.runs))
 	table := func(title string, of map[string]frequency) {
-		w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-		fmt.Fprintf(w, "runs\ttimes\t  %s\n", title)
+		t := numberTable(out, "runs", "times", "  "+title)
 		kinds := slices.SortedFunc(maps.Keys(of), func(a, b string) int {
 			return cmp.Or(cmp.Compare(of[b].runs, of[a].runs), cmp.Compare(a, b))
 		})
 		for _, kind := range kinds {
-			fmt.Fprintf(w, "%.1f%%\t%d\t  %s\n", 100*float64(of[kind].runs)/runs, of[kind].times, kind)
+			t.row(fmt.Sprintf("%.1f%%", 100*float64(of[kind].runs)/runs), of[kind].times, "  "+kind)
 		}
-		w.Flush()
+		t.flush()
 		fmt.Fprintln(out)
 	}
 	table("faults fired", x.fired)

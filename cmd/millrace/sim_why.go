@@ -36,7 +36,7 @@ func (s *session) whyCommand() *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			if f.mutant != "" {
 				if err := enableMutant(f.mutant); err != nil {
-					return usageError{err, c.CommandPath()}
+					return usageOf(c, err)
 				}
 			}
 			return (&simulation{s, f}).why(c.Context(), args[0], html)

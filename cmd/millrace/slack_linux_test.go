@@ -30,7 +30,7 @@ func TestStartedProcessIsRelaxed(t *testing.T) {
 		if err != nil {
 			t.Skipf("the slack of another process cannot be read here: %v", err)
 		}
-		if got := strings.TrimSpace(string(b)); got != fmt.Sprint(timerSlack.Nanoseconds()) {
+		if got := strings.TrimSpace(string(b)); got != "500000" {
 			t.Errorf("thread %s has a slack of %s ns", thread.Name(), got)
 		}
 	}

@@ -32,9 +32,9 @@ func joins(ctx context.Context, s *session, at string) func() ([]broker.Peer, er
 		one := &session{streams: s.streams, contact: contact{brokers: []string{at}, clientConfig: s.clientConfig}, timeout: joinPatience}
 		for began, told := time.Now(), false; ; {
 			var peers []broker.Peer
-			err := one.ask(ctx, func(ctx context.Context, client *kgo.Client) error {
+			err := one.ask(ctx, func(ctx context.Context, k groupClient) error {
 				var err error
-				peers, err = askPeers(ctx, client, at)
+				peers, err = askPeers(ctx, k.client, at)
 				return err
 			})
 			var network *net.OpError

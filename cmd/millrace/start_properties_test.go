@@ -17,8 +17,17 @@ func writeProperties(t *testing.T, text string) string {
 	return name
 }
 
+func writeProperties2(t *testing.T, text string) string {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "server.properties")
+	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return name
+}
+
 func TestOverrideTakesWhatAFileTakes(t *testing.T) {
-	file := writeProperties(t, "num.partitions=many\nmy.plugin.size=1\nmillrace.secret.file= \t\nbroker.rack=a \n")
+	file := writeProperties2(t, "num.partitions=many\nmy.plugin.size=1\nmillrace.secret.file= \t\nbroker.rack=a \n")
 	o := startOptions{data: t.TempDir(), listen: "127.0.0.1:9092", nodeID: -1, nodes: 1, config: file, overrides: []string{
 		"num.partitions=2", "my.plugin.size=2", "inter.broker.protocol.version=3.9", "unstable.api.versions.enable=false",
 		"zookeeper.connection.timeout.ms=1", "config.providers.file.class=a.B", "producer.id.expiration.check.interval.ms=1",
@@ -48,7 +57,14 @@ func TestProvidersConfigureABroker(t *testing.T) {
 	if table := millrace("", "config", "describe", "broker", "1", "--all", "--brokers", b.Listen).out; !regexp.MustCompile(`(?m)^num.partitions +7 `).MatchString(table) {
 		t.Errorf("got %s, want num.partitions 7", table)
 	}
-	broken := writeProperties(t, providers+"listeners=SASL_PLAINTEXT://127.0.0.1:0\nsasl.enabled.mechanisms=PLAIN\nsasl.jaas.config=${file:"+secrets+":key} required;")
+
+}
+
+func TestProviderErrorsHideSecrets(t *testing.T) {
+	const password = "hunter2-hunter2"
+	secrets := filepath.ToSlash(writeProperties2(t, "key="+password))
+	providers := "config.providers=file\nconfig.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n"
+	broken := writeProperties2(t, providers+"listeners=SASL_PLAINTEXT://127.0.0.1:0\nsasl.enabled.mechanisms=PLAIN\nsasl.jaas.config=${file:"+secrets+":key} required;")
 	o := startOptions{data: t.TempDir(), listen: "127.0.0.1:9092", nodeID: -1, nodes: 1, config: broken}
 	if _, err := o.setups(); err == nil || strings.Contains(err.Error(), password) {
 		t.Errorf("got %v, want an error without the password", err)
@@ -63,8 +79,8 @@ func TestClusterFileIsRefusedWithAdvice(t *testing.T) {
 
 // TestPackagedPropertiesAllowSecure combines --secure with the file that the deb and the rpm install.
 func TestPackagedPropertiesAllowSecure(t *testing.T) {
-	o := startOptions{secure: madeSecure(t), data: t.TempDir(), listen: "127.0.0.1:9092", nodeID: -1, nodes: 1,
-		config: filepath.Join("..", "dev", "dist", "files", "server.properties")}
+	o := startOptions{secure: secureFiles(t), data: t.TempDir(), listen: "127.0.0.1:9092", nodeID: -1, nodes: 1,
+		config: filepath.Join("..", "..", "..", "dev", "dist", "files", "server.properties")}
 	if _, err := o.setups(); err != nil {
 		t.Errorf("got %v, want no error", err)
 	}

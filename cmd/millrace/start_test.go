@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -84,7 +85,7 @@ func TestStartHints(t *testing.T) {
 
 // TestErrorsTellNoPassword gives passwords that cannot be taken: errors end up in logs.
 func TestErrorsTellNoPassword(t *testing.T) {
-	dir := madeSecure(t)
+	dir := secureFiles(t)
 	file := filepath.Join(dir, "node-1", nodeProperties)
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -108,7 +109,7 @@ func TestErrorsTellNoPassword(t *testing.T) {
 
 // TestSecureNamesFiles reads file names in a node's properties as relative to its directory, whatever setting has them.
 func TestSecureNamesFiles(t *testing.T) {
-	dir := madeSecure(t)
+	dir := secureFiles(t)
 	node := filepath.Join(dir, "node-1")
 	text, err := os.ReadFile(filepath.Join(node, nodeProperties))
 	if err != nil {
@@ -131,4 +132,15 @@ func TestSecureNamesFiles(t *testing.T) {
 			t.Errorf("%s=%s", name, got)
 		}
 	}
+}
+
+// secureFiles runs `secure init`, and returns its directory.
+func secureFiles(t *testing.T) string {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "secure")
+	s := newSession(streams{out: io.Discard, err: io.Discard})
+	if code := s.execute(t.Context(), secureCommands{s}.family(), []string{"init", "--dir", dir}); code != exitDone {
+		t.Fatalf("secure init: got exit code %d, want 0", code)
+	}
+	return dir
 }

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"text/tabwriter"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -21,14 +19,10 @@ func (s *session) topicCommand() *cobra.Command {
 		Short: "Create, describe, alter and delete topics",
 	}
 	family(c)
-	for _, sub := range []*cobra.Command{
+	s.addClientCommands(c,
 		s.topicCreateCommand(), s.topicListCommand(), s.topicDescribeCommand(), s.topicAlterCommand(), s.topicDeleteCommand(),
 		s.topicDeleteRecordsCommand(), s.topicElectCommand(), s.topicExplainCommand(),
-	} {
-		s.clientFlags(sub)
-		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
-		c.AddCommand(sub)
-	}
+	)
 	return c
 }
 
@@ -57,18 +51,21 @@ func (s *session) topicCreateCommand() *cobra.Command {
 		RunE: func(c *cobra.Command, names []string) error {
 			set, err := parsePairs("--config", configs)
 			if err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
 			values := map[string]*string{}
 			for _, p := range set {
 				values[p.name] = &p.value
 			}
-			return s.admin(c.Context(), func(ctx context.Context, a *kadm.Client) error {
-				answers, err := a.CreateTopics(ctx, partitions, replication, values, names...)
-				if err != nil {
-					return fmt.Errorf("creating topics: %w", err)
-				}
-				return s.printCreated(answers, names, ifNotExists)
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				created, err := k.createTopics(ctx, names, partitions, replication, values, ifNotExists)
+				return printResults(s, map[string]any{"topics": created}, created, err, func(t createdTopic) {
+					if t.Existed {
+						printf(s.out, "topic %s already exists\n", t.Name)
+					} else {
+						printf(s.out, "created topic %s with %s\n", t.Name, count(int(t.Partitions), "partition"))
+					}
+				})
 			})
 		},
 	}
@@ -79,7 +76,13 @@ func (s *session) topicCreateCommand() *cobra.Command {
 	return c
 }
 
-func (s *session) printCreated(answers kadm.CreateTopicResponses, names []string, ifNotExists bool) error {
+// createTopics creates topics; -1 selects the broker's default partition count or replication factor. If only some fail, it
+// returns the rest together with the first error.
+func (k groupClient) createTopics(ctx context.Context, names []string, partitions int32, replication int16, configs map[string]*string, ifNotExists bool) ([]createdTopic, error) {
+	answers, err := k.admin.CreateTopics(ctx, partitions, replication, configs, names...)
+	if err != nil {
+		return nil, fmt.Errorf("creating topics: %w", err)
+	}
 	created := []createdTopic{}
 	var failed error
 	for _, name := range names {
@@ -91,22 +94,9 @@ func (s *session) printCreated(answers kadm.CreateTopicResponses, names []string
 			}
 			continue
 		}
-		t := createdTopic{name, topicID(r.ID), r.NumPartitions, r.ReplicationFactor, existed}
-		created = append(created, t)
-		switch {
-		case s.json:
-		case existed:
-			printf(s.out, "topic %s already exists\n", name)
-		default:
-			printf(s.out, "created topic %s with %s\n", name, count(int(t.Partitions), "partition"))
-		}
+		created = append(created, createdTopic{name, topicID(r.ID), r.NumPartitions, r.ReplicationFactor, existed})
 	}
-	if s.json {
-		if err := s.printJSON(map[string]any{"topics": created}); err != nil {
-			return err
-		}
-	}
-	return failed
+	return created, failed
 }
 
 // listedTopic is what topic list prints about one topic.
@@ -126,16 +116,12 @@ func (s *session) topicListCommand() *cobra.Command {
 		Short:      "List topics",
 		Args:       cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			return s.admin(c.Context(), func(ctx context.Context, a *kadm.Client) error {
-				list := a.ListTopics
-				if internal {
-					list = a.ListTopicsWithInternal
-				}
-				topics, err := list(ctx)
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				topics, err := k.listTopics(ctx, internal)
 				if err != nil {
-					return fmt.Errorf("listing topics: %w", err)
+					return err
 				}
-				return s.printTopics(topics)
+				return topicList.print(s, topics)
 			})
 		},
 	}
@@ -143,24 +129,31 @@ func (s *session) topicListCommand() *cobra.Command {
 	return c
 }
 
-func (s *session) printTopics(topics kadm.TopicDetails) error {
+// topicList is the output of the list command.
+var topicList = listing[listedTopic]{
+	key:     "topics",
+	empty:   "no topics yet; create one with `millrace topic create NAME`",
+	columns: []string{"TOPIC", "PARTITIONS", "REPLICAS"},
+	row: func(t *listedTopic) []any {
+		return []any{t.Name, t.Partitions, t.ReplicationFactor}
+	},
+}
+
+// listTopics returns the topics sorted by name, optionally including internal ones.
+func (k groupClient) listTopics(ctx context.Context, internal bool) ([]listedTopic, error) {
+	list := k.admin.ListTopics
+	if internal {
+		list = k.admin.ListTopicsWithInternal
+	}
+	topics, err := list(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("listing topics: %w", err)
+	}
 	all := []listedTopic{}
 	for _, d := range topics.Sorted() {
 		all = append(all, listedTopic{d.Topic, topicID(d.ID), len(d.Partitions), d.Partitions.NumReplicas(), d.IsInternal})
 	}
-	if s.json {
-		return s.printJSON(map[string]any{"topics": all})
-	}
-	if len(all) == 0 {
-		s.note("no topics yet; create one with `millrace topic create NAME`")
-		return nil
-	}
-	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "TOPIC\tPARTITIONS\tREPLICAS")
-	for _, t := range all {
-		printf(w, "%s\t%d\t%d\n", t.Name, t.Partitions, t.ReplicationFactor)
-	}
-	return w.Flush()
+	return all, nil
 }
 
 func (s *session) topicDeleteCommand() *cobra.Command {
@@ -171,12 +164,9 @@ func (s *session) topicDeleteCommand() *cobra.Command {
 		Short:      "Delete topics with all their records",
 		Args:       cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, names []string) error {
-			return s.admin(c.Context(), func(ctx context.Context, a *kadm.Client) error {
-				answers, err := a.DeleteTopics(ctx, names...)
-				if err != nil {
-					return fmt.Errorf("deleting topics: %w", err)
-				}
-				return s.printDeleted(answers, names, ifExists)
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				d, err := k.deleteTopics(ctx, names, ifExists)
+				return s.printDeletion("topic", d, err)
 			})
 		},
 	}
@@ -184,29 +174,31 @@ func (s *session) topicDeleteCommand() *cobra.Command {
 	return c
 }
 
-func (s *session) printDeleted(answers kadm.DeleteTopicResponses, names []string, ifExists bool) error {
-	deleted := []string{}
-	var failed error
+// deletion is the result of deleting topics or groups.
+type deletion struct {
+	Deleted []string `json:"deleted"`
+	// Missing are the names that did not exist and were ignored.
+	Missing []string `json:"-"`
+}
+
+// deleteTopics deletes topics. If only some fail, it returns the result together with the first error.
+func (k groupClient) deleteTopics(ctx context.Context, names []string, ifExists bool) (*deletion, error) {
+	answers, err := k.admin.DeleteTopics(ctx, names...)
+	if err != nil {
+		return nil, fmt.Errorf("deleting topics: %w", err)
+	}
+	d := &deletion{Deleted: []string{}}
 	for _, name := range names {
-		r := answers[name]
-		switch {
+		switch r := answers[name]; {
 		case r.Err == nil:
-			deleted = append(deleted, name)
-			if !s.json {
-				printf(s.out, "deleted topic %s\n", name)
-			}
+			d.Deleted = append(d.Deleted, name)
 		case errors.Is(r.Err, kerr.UnknownTopicOrPartition) && ifExists:
-			s.note("topic %s does not exist", name)
-		case failed == nil:
-			failed = onTopic{name, r.Err, r.ErrMessage}
+			d.Missing = append(d.Missing, name)
+		case err == nil:
+			err = onTopic{name, r.Err, r.ErrMessage}
 		}
 	}
-	if s.json {
-		if err := s.printJSON(map[string]any{"deleted": deleted}); err != nil {
-			return err
-		}
-	}
-	return failed
+	return d, err
 }
 
 // pair is one name=value of the command line.

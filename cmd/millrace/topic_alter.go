@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 // topicAlterCommand gives topics more partitions. Their configs are changed by `millrace config alter`.
@@ -22,14 +21,13 @@ func (s *session) topicAlterCommand() *cobra.Command {
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, names []string) error {
 			if partitions < 1 {
-				return usageError{fmt.Errorf("specify the new partition count with --partitions"), c.CommandPath()}
+				return usageOf(c, fmt.Errorf("specify the new partition count with --partitions"))
 			}
-			return s.admin(c.Context(), func(ctx context.Context, a *kadm.Client) error {
-				answers, err := a.UpdatePartitions(ctx, int(partitions), names...)
-				if err != nil {
-					return fmt.Errorf("adding partitions: %w", err)
-				}
-				return s.printPartitionsAdded(answers, names, partitions)
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				done, err := k.addTopicPartitions(ctx, names, partitions)
+				return printResults(s, map[string]any{"topics": done}, done, err, func(t alteredTopic) {
+					fmt.Fprintf(s.out, "topic %s has %s\n", t.Name, count(int(t.Partitions), "partition"))
+				})
 			})
 		},
 	}
@@ -37,12 +35,19 @@ func (s *session) topicAlterCommand() *cobra.Command {
 	return c
 }
 
-func (s *session) printPartitionsAdded(answers kadm.CreatePartitionsResponses, names []string, partitions int32) error {
-	type altered struct {
-		Name       string `json:"name"`
-		Partitions int32  `json:"partitions"`
+// alteredTopic is a topic with its new partition count.
+type alteredTopic struct {
+	Name       string `json:"name"`
+	Partitions int32  `json:"partitions"`
+}
+
+// addTopicPartitions raises the partition count of topics. If only some fail, it returns the rest together with the first error.
+func (k groupClient) addTopicPartitions(ctx context.Context, names []string, partitions int32) ([]alteredTopic, error) {
+	answers, err := k.admin.UpdatePartitions(ctx, int(partitions), names...)
+	if err != nil {
+		return nil, fmt.Errorf("adding partitions: %w", err)
 	}
-	done := []altered{}
+	done := []alteredTopic{}
 	var failed error
 	for _, name := range names {
 		if r := answers[name]; r.Err != nil {
@@ -51,15 +56,7 @@ func (s *session) printPartitionsAdded(answers kadm.CreatePartitionsResponses, n
 			}
 			continue
 		}
-		done = append(done, altered{name, partitions})
-		if !s.json {
-			fmt.Fprintf(s.out, "topic %s has %s\n", name, count(int(partitions), "partition"))
-		}
+		done = append(done, alteredTopic{name, partitions})
 	}
-	if s.json {
-		if err := s.printJSON(map[string]any{"topics": done}); err != nil {
-			return err
-		}
-	}
-	return failed
+	return done, failed
 }

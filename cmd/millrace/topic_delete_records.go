@@ -50,12 +50,17 @@ func (s *session) topicDeleteRecordsCommand() *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			before, err := parseBefore(text)
 			if err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
 			if _, err := parseTopics(args); err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
-			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error { return s.deleteRecords(ctx, k, args, before) })
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				done, err := k.deleteRecords(ctx, args, before)
+				return printResults(s, map[string]any{"partitions": done}, done, err, func(d deletedRecords) {
+					fmt.Fprintf(s.out, "partition %d of topic %s begins at offset %d\n", d.Partition, d.Topic, d.LogStart)
+				})
+			})
 		},
 	}
 	c.Flags().StringVar(&text, "before", "", "first `offset` to keep; or a time or an age (36h), to delete older records; or end, to delete all")
@@ -69,18 +74,20 @@ type deletedRecords struct {
 	LogStart  int64  `json:"logStartOffset"`
 }
 
-func (s *session) deleteRecords(ctx context.Context, k groupClient, args []string, before recordsBefore) error {
+// deleteRecords advances the log start offsets of the selected partitions. If only some fail, it returns the rest together with
+// the first error.
+func (k groupClient) deleteRecords(ctx context.Context, args []string, before recordsBefore) ([]deletedRecords, error) {
 	chosen, err := k.partitions(ctx, args)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	offsets, err := k.offsetsBefore(ctx, chosen, before)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	answers, err := k.admin.DeleteRecords(ctx, offsets)
 	if len(answers) == 0 && err != nil {
-		return fmt.Errorf("deleting records: %w", err)
+		return nil, fmt.Errorf("deleting records: %w", err)
 	}
 	done := []deletedRecords{}
 	var failed error
@@ -101,16 +108,7 @@ func (s *session) deleteRecords(ctx context.Context, k groupClient, args []strin
 	if failed == nil {
 		failed = err
 	}
-	if s.json {
-		if err := s.printJSON(map[string]any{"partitions": done}); err != nil {
-			return err
-		}
-		return failed
-	}
-	for _, d := range done {
-		fmt.Fprintf(s.out, "partition %d of topic %s begins at offset %d\n", d.Partition, d.Topic, d.LogStart)
-	}
-	return failed
+	return done, failed
 }
 
 // offsetsBefore finds the first offset that stays in each partition. One that lies behind the end of any is refused before

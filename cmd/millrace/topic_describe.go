@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"text/tabwriter"
+	"maps"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -39,23 +40,20 @@ func (s *session) topicDescribeCommand() *cobra.Command {
 		Use:   "describe [NAME...]",
 		Short: "Describe topics: partitions, leaders, offsets and configuration",
 		RunE: func(c *cobra.Command, names []string) error {
-			return s.admin(c.Context(), func(ctx context.Context, a *kadm.Client) error {
-				topics, err := describeTopics(ctx, a, names)
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				topics, err := k.describeTopics(ctx, names)
 				if err != nil {
 					return err
 				}
-				if s.json {
-					return s.printJSON(map[string]any{"topics": topics})
-				}
-				return s.printDescribed(topics)
+				return s.print(map[string]any{"topics": topics}, func() error { return s.printDescribed(topics) })
 			})
 		},
 	}
 }
 
 // describeTopics asks for the named topics, or all that are not internal.
-func describeTopics(ctx context.Context, a *kadm.Client, names []string) ([]describedTopic, error) {
-	details, err := a.ListTopicsWithInternal(ctx, names...)
+func (k groupClient) describeTopics(ctx context.Context, names []string) ([]describedTopic, error) {
+	details, err := k.admin.ListTopicsWithInternal(ctx, names...)
 	if err != nil {
 		return nil, fmt.Errorf("describing topics: %w", err)
 	}
@@ -73,11 +71,11 @@ func describeTopics(ctx context.Context, a *kadm.Client, names []string) ([]desc
 	}
 	found := details.Names()
 	// What cannot be told without a leader, or by one that is gone, is left out: the rest is wanted just then.
-	asking, cancel := context.WithTimeout(ctx, contactTime)
+	asking, cancel := context.WithTimeout(ctx, optionalTimeout)
 	defer cancel()
-	starts, startErr := a.ListStartOffsets(asking, found...)
-	ends, endErr := a.ListEndOffsets(asking, found...)
-	configs, err := a.DescribeTopicConfigs(ctx, found...)
+	starts, startErr := k.admin.ListStartOffsets(asking, found...)
+	ends, endErr := k.admin.ListEndOffsets(asking, found...)
+	configs, err := k.admin.DescribeTopicConfigs(ctx, found...)
 	if err != nil {
 		return nil, fmt.Errorf("describing topic configs: %w", err)
 	}
@@ -136,16 +134,14 @@ func (s *session) printDescribed(topics []describedTopic) error {
 			fmt.Fprintln(s.out)
 		}
 		printf(s.out, "topic %s, %s, id %s\n", t.Name, count(len(t.Partitions), "partition"), t.ID)
-		for _, name := range sortedKeys(t.Configs) {
+		for _, name := range slices.Sorted(maps.Keys(t.Configs)) {
 			printf(s.out, "  %s=%s\n", name, t.Configs[name])
 		}
-		w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-		fmt.Fprintln(w, "  PARTITION\tLEADER\tEPOCH\tREPLICAS\tISR\tSTART\tEND\t")
+		w := s.subtable("PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "START", "END", "")
 		for _, p := range t.Partitions {
-			printf(w, "  %d\t%s\t%d\t%v\t%v\t%s\t%s\t%s\n", p.Partition, offsetOrDash(int64(p.Leader)), p.LeaderEpoch, p.Replicas, p.ISR,
-				offsetOrDash(p.LogStart), offsetOrDash(p.LogEnd), p.Error)
+			w.row(p.Partition, offsetOrDash(int64(p.Leader)), p.LeaderEpoch, p.Replicas, p.ISR, offsetOrDash(p.LogStart), offsetOrDash(p.LogEnd), p.Error)
 		}
-		if err := w.Flush(); err != nil {
+		if err := w.flush(); err != nil {
 			return err
 		}
 	}

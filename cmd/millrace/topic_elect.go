@@ -24,9 +24,9 @@ func (s *session) topicElectCommand() *cobra.Command {
 		Example: "  millrace topic elect-leaders\n  millrace topic elect-leaders orders",
 		RunE: func(c *cobra.Command, args []string) error {
 			if _, err := parseTopics(args); err != nil {
-				return usageError{err, c.CommandPath()}
+				return usageOf(c, err)
 			}
-			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error { return s.electLeaders(ctx, k, args, unclean) })
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error { return s.elect(ctx, k, args, unclean) })
 		},
 	}
 	c.Flags().BoolVar(&unclean, "unclean", false, "elect leaders for partitions without a quorum; acknowledged records may be lost")
@@ -39,16 +39,18 @@ type electedLeader struct {
 	Partition int32  `json:"partition"`
 }
 
-func (s *session) electLeaders(ctx context.Context, k groupClient, args []string, unclean bool) error {
-	how, done, none := kadm.ElectPreferredReplica, "led by its preferred replica again", "every partition is already led by its preferred replica"
+// electLeaders runs a preferred or unclean election for the selected partitions, or for all without selectors. If only some
+// fail, it returns the rest together with the first error.
+func (k groupClient) electLeaders(ctx context.Context, args []string, unclean bool) ([]electedLeader, error) {
+	how := kadm.ElectPreferredReplica
 	if unclean {
-		how, done, none = kadm.ElectLiveReplica, "led by a surviving replica", "every partition has a leader"
+		how = kadm.ElectLiveReplica
 	}
 	var chosen kadm.TopicsSet // nil: all
 	if len(args) > 0 {
 		partitions, err := k.partitions(ctx, args)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		chosen = kadm.TopicsSet{}
 		for topic, list := range partitions {
@@ -57,7 +59,7 @@ func (s *session) electLeaders(ctx context.Context, k groupClient, args []string
 	}
 	answers, err := k.admin.ElectLeaders(ctx, how, chosen)
 	if err != nil {
-		return fmt.Errorf("electing leaders: %w", err)
+		return nil, fmt.Errorf("electing leaders: %w", err)
 	}
 	elected := []electedLeader{}
 	var failed error
@@ -76,17 +78,19 @@ func (s *session) electLeaders(ctx context.Context, k groupClient, args []string
 			}
 		}
 	}
-	if s.json {
-		if err := s.printJSON(map[string]any{"elected": elected}); err != nil {
-			return err
-		}
-		return failed
+	return elected, failed
+}
+
+func (s *session) elect(ctx context.Context, k groupClient, args []string, unclean bool) error {
+	done, none := "led by its preferred replica again", "every partition is already led by its preferred replica"
+	if unclean {
+		done, none = "led by a surviving replica", "every partition has a leader"
 	}
-	for _, e := range elected {
-		fmt.Fprintf(s.out, "partition %d of topic %s is %s\n", e.Partition, e.Topic, done)
-	}
-	if len(elected) == 0 && failed == nil {
+	elected, err := k.electLeaders(ctx, args, unclean)
+	if len(elected) == 0 && err == nil && !s.json {
 		fmt.Fprintln(s.out, none)
 	}
-	return failed
+	return printResults(s, map[string]any{"elected": elected}, elected, err, func(e electedLeader) {
+		fmt.Fprintf(s.out, "partition %d of topic %s is %s\n", e.Partition, e.Topic, done)
+	})
 }

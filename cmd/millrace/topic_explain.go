@@ -11,9 +11,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/node"
@@ -33,14 +31,14 @@ func (s *session) topicExplainCommand() *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			index, err := strconv.ParseInt(args[1], 10, 32)
 			if err != nil || index < 0 {
-				return usageError{fmt.Errorf("%q is not a partition number", args[1]), c.CommandPath()}
+				return usageOf(c, fmt.Errorf("%q is not a partition number", args[1]))
 			}
 			offset, err := strconv.ParseInt(args[2], 10, 64)
 			if err != nil || offset < 0 {
-				return usageError{fmt.Errorf("%q is not an offset", args[2]), c.CommandPath()}
+				return usageOf(c, fmt.Errorf("%q is not an offset", args[2]))
 			}
-			return s.ask(c.Context(), func(ctx context.Context, client *kgo.Client) error {
-				return s.explainOffset(ctx, client, args[0], int32(index), offset)
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				return s.explainOffset(ctx, k, args[0], int32(index), offset)
 			})
 		},
 	}
@@ -55,30 +53,10 @@ type explainedOffset struct {
 	Text []string `json:"text,omitempty"`
 }
 
-func (s *session) explainOffset(ctx context.Context, client *kgo.Client, topic string, index int32, offset int64) error {
-	details, err := kadm.NewClient(client).ListTopicsWithInternal(ctx, topic)
+func (s *session) explainOffset(ctx context.Context, k groupClient, topic string, index int32, offset int64) error {
+	replicas, err := k.explainRecord(ctx, topic, index, offset)
 	if err != nil {
-		return fmt.Errorf("fetching topic metadata: %w", err)
-	}
-	d := details[topic]
-	if d.Err != nil {
-		return onTopic{topic: topic, err: d.Err}
-	}
-	p, ok := d.Partitions[index]
-	if !ok {
-		return noPartition(topic, index, len(d.Partitions))
-	}
-	replicas := []explainedOffset{}
-	for _, broker := range p.Replicas {
-		r := explainedOffset{Broker: broker, Leader: broker == p.Leader}
-		if r.Explanation, err = askExplanation(ctx, client, broker, topic, index, offset); errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
-			return onTopic{topic: topic, err: err}
-		} else if err != nil {
-			r.Error = err.Error()
-		} else {
-			r.Text = explainText(r.Explanation)
-		}
-		replicas = append(replicas, r)
+		return err
 	}
 	if s.json {
 		return s.printJSON(map[string]any{"topic": topic, "partition": index, "offset": offset, "replicas": replicas})
@@ -98,14 +76,35 @@ func (s *session) explainOffset(ctx context.Context, client *kgo.Client, topic s
 	return nil
 }
 
+// explainRecord asks every replica of a partition why the record at an offset is retained or was removed.
+func (k groupClient) explainRecord(ctx context.Context, topic string, index int32, offset int64) ([]explainedOffset, error) {
+	p, err := k.partitionOf(ctx, topic, index)
+	if err != nil {
+		return nil, err
+	}
+	replicas := []explainedOffset{}
+	for _, broker := range p.Replicas {
+		r := explainedOffset{Broker: broker, Leader: broker == p.Leader}
+		if r.Explanation, err = k.askExplanation(ctx, broker, topic, index, offset); errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
+			return nil, onTopic{topic: topic, err: err}
+		} else if err != nil {
+			r.Error = err.Error()
+		} else {
+			r.Text = explainText(r.Explanation)
+		}
+		replicas = append(replicas, r)
+	}
+	return replicas, nil
+}
+
 // askBeyond asks one broker for its log directories, and for what Kafka's protocol has no question for, by a tagged field that
 // brokers of another make skip. The text is nil when the broker does not tell.
-func askBeyond(ctx context.Context, client *kgo.Client, broker int32, topics []kmsg.DescribeLogDirsRequestTopic, question []byte) (*kmsg.DescribeLogDirsResponse, []byte, error) {
+func (k groupClient) askBeyond(ctx context.Context, broker int32, topics []kmsg.DescribeLogDirsRequestTopic, question []byte) (*kmsg.DescribeLogDirsResponse, []byte, error) {
 	q := kmsg.NewPtrDescribeLogDirsRequest()
 	q.Topics = topics
 	value := binary.AppendUvarint(nil, uint64(len(question)+1)) // compact bytes: the length + 1
 	q.UnknownTags.Set(node.TellTag, append(value, question...))
-	answer, err := client.Broker(int(broker)).RetriableRequest(ctx, q)
+	answer, err := k.client.Broker(int(broker)).RetriableRequest(ctx, q)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -120,9 +119,9 @@ func askBeyond(ctx context.Context, client *kgo.Client, broker int32, topics []k
 }
 
 // askExplanation asks one broker.
-func askExplanation(ctx context.Context, client *kgo.Client, broker int32, topic string, index int32, offset int64) (*partition.Explanation, error) {
+func (k groupClient) askExplanation(ctx context.Context, broker int32, topic string, index int32, offset int64) (*partition.Explanation, error) {
 	asked := []kmsg.DescribeLogDirsRequestTopic{{Topic: topic, Partitions: []int32{index}}}
-	dirs, text, err := askBeyond(ctx, client, broker, asked, binary.BigEndian.AppendUint64(nil, uint64(offset)))
+	dirs, text, err := k.askBeyond(ctx, broker, asked, binary.BigEndian.AppendUint64(nil, uint64(offset)))
 	if err == nil {
 		err = kerr.ErrorForCode(dirs.ErrorCode)
 	}

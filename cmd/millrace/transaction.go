@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -25,13 +24,9 @@ func (s transactionCommands) family() *cobra.Command {
 		Short:      "Inspect transactions, and find and abort those that block consumers",
 	}
 	family(c)
-	for _, sub := range []*cobra.Command{
+	s.addClientCommands(c,
 		s.list(), s.describe(), s.explain(), s.abort(),
-	} {
-		s.clientFlags(sub)
-		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
-		c.AddCommand(sub)
-	}
+	)
 	return c
 }
 
@@ -89,13 +84,13 @@ type onTransaction struct {
 func (e onTransaction) Error() string { return fmt.Sprintf("transactional id %q: %v", e.id, e.err) }
 func (e onTransaction) Unwrap() error { return e.err }
 
-// explainTransaction words the error codes of transactions; nil when the code says nothing special about one.
-func explainTransaction(id string, code *kerr.Error) *failure {
+// Explain describes the error codes that are specific to transactions, and returns nil for others.
+func (e onTransaction) Explain(code *kerr.Error) *failure {
 	if errors.Is(code, kerr.TransactionalIDNotFound) {
 		return &failure{exit: exitNotFound, kafka: code.Message, hint: "see `millrace transaction list`",
-			message: fmt.Sprintf("the transactional id %q does not exist or has expired", id)}
+			message: fmt.Sprintf("the transactional id %q does not exist or has expired", e.id)}
 	}
-	return explainCoordinator(fmt.Sprintf("the transactional id %q", id), code)
+	return explainCoordinator(fmt.Sprintf("the transactional id %q", e.id), code)
 }
 
 func (s transactionCommands) list() *cobra.Command {
@@ -110,13 +105,13 @@ func (s transactionCommands) list() *cobra.Command {
 		RunE: func(c *cobra.Command, _ []string) error {
 			for _, state := range states {
 				if !slices.Contains(transactionStates, state) {
-					return usageError{fmt.Errorf("--state %s: must be one of %s", state, strings.Join(transactionStates, ", ")), c.CommandPath()}
+					return usageOf(c, fmt.Errorf("--state %s: must be one of %s", state, strings.Join(transactionStates, ", ")))
 				}
 			}
 			if longer < 0 {
-				return usageError{fmt.Errorf("--longer-than %v: must not be negative", longer), c.CommandPath()}
+				return usageOf(c, fmt.Errorf("--longer-than %v: must not be negative", longer))
 			}
-			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error {
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
 				all, err := k.transactions(ctx, nil, states)
 				if err != nil {
 					return err
@@ -124,7 +119,7 @@ func (s transactionCommands) list() *cobra.Command {
 				all = slices.DeleteFunc(all, func(t transaction) bool {
 					return longer > 0 && (t.OpenSeconds == nil || *t.OpenSeconds < longer.Seconds())
 				})
-				return s.printList(all)
+				return transactionList.print(s.session, all)
 			})
 		},
 	}
@@ -172,25 +167,18 @@ func (k groupClient) describeTransactions(ctx context.Context, some bool, ids ..
 	return all, err
 }
 
-func (s transactionCommands) printList(all []transaction) error {
-	if s.json {
-		return s.printJSON(map[string]any{"transactions": all})
-	}
-	if len(all) == 0 {
-		s.note("no transactions")
-		return nil
-	}
-	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "TRANSACTIONAL ID\tSTATE\tOPEN FOR\tPARTITIONS\tPRODUCER\tEPOCH\tCOORDINATOR")
-	for i := range all {
-		t := &all[i]
+// transactionList is the output of the list command.
+var transactionList = listing[transaction]{
+	key:     "transactions",
+	empty:   "no transactions",
+	columns: []string{"TRANSACTIONAL ID", "STATE", "OPEN FOR", "PARTITIONS", "PRODUCER", "EPOCH", "COORDINATOR"},
+	row: func(t *transaction) []any {
 		n := 0
 		for _, list := range t.Partitions {
 			n += len(list)
 		}
-		printf(w, "%s\t%s\t%s\t%d\t%d\t%d\t%d\n", printable(t.ID), t.State, t.age(), n, t.ProducerID, t.Epoch, t.Coordinator)
-	}
-	return w.Flush()
+		return []any{printable(t.ID), t.State, t.age(), n, t.ProducerID, t.Epoch, t.Coordinator}
+	},
 }
 
 func (s transactionCommands) describe() *cobra.Command {
@@ -203,7 +191,7 @@ func (s transactionCommands) describe() *cobra.Command {
 			if slices.Contains(ids, "") {
 				return noID(c)
 			}
-			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error {
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
 				all, err := k.describeTransactions(ctx, false, ids...)
 				if err != nil {
 					return err
@@ -222,7 +210,7 @@ func (s transactionCommands) describe() *cobra.Command {
 
 // noID is for an empty transactional id, which no producer can have.
 func noID(c *cobra.Command) error {
-	return usageError{errors.New("the transactional id must not be empty"), c.CommandPath()}
+	return usageOf(c, errors.New("the transactional id must not be empty"))
 }
 
 func (s transactionCommands) printOne(t *transaction) {

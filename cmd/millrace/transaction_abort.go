@@ -25,22 +25,22 @@ func (s transactionCommands) abort() *cobra.Command {
 				return noID(c)
 			}
 			if len(args) == 1 {
-				return s.groups(c.Context(), func(ctx context.Context, k groupClient) error { return s.abortID(ctx, k, args[0]) })
+				return s.ask(c.Context(), func(ctx context.Context, k groupClient) error { return s.abortID(ctx, k, args[0]) })
 			}
 			index, err := partitionNumber(c, args[1])
 			if err != nil {
 				return err
 			}
-			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error { return s.abortHolder(ctx, k, args[0], index) })
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error { return s.abortHolder(ctx, k, args[0], index) })
 		},
 	}
 }
 
-// abortID ends the open transaction of a transactional id.
-func (s transactionCommands) abortID(ctx context.Context, k groupClient, id string) error {
+// abortID aborts the open transaction of a transactional ID, and returns its state before the abort.
+func (k groupClient) abortID(ctx context.Context, id string) (*transaction, error) {
 	all, err := k.describeTransactions(ctx, false, id)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	t := &all[0]
 	if !t.open() {
@@ -48,16 +48,12 @@ func (s transactionCommands) abortID(ctx context.Context, k groupClient, id stri
 		if t.ending() {
 			f.hint = "its outcome is final; `millrace transaction explain TOPIC` shows what its completion is waiting for"
 		}
-		return f
+		return nil, f
 	}
 	if err := k.fence(ctx, t); err != nil {
-		return err
+		return nil, err
 	}
-	if s.json {
-		return s.printJSON(map[string]any{"aborted": t})
-	}
-	printf(s.out, "aborted the transaction of %s, open for %s, in %s\n", printable(id), t.age(), partitionsText(t.Partitions))
-	return nil
+	return t, nil
 }
 
 // fence takes a transactional id over, as a new instance of its producer would: that aborts what is open, and the answer comes
@@ -87,26 +83,60 @@ func (k groupClient) fence(ctx context.Context, t *transaction) error {
 
 // abortHolder ends the transaction that holds a partition back.
 func (s transactionCommands) abortHolder(ctx context.Context, k groupClient, topic string, partition int32) error {
-	held, err := k.held(ctx, topic, []int32{partition})
+	h, err := k.blocker(ctx, topic, partition)
 	if err != nil {
 		return err
-	}
-	if len(held) == 0 {
-		return &failure{exit: exitRefused, message: fmt.Sprintf("no transaction is open in %s-%d", topic, partition),
-			hint: "`millrace transaction list` shows transactions in other partitions"}
-	}
-	h := &held[0]
-	if h.End < 0 {
-		return &failure{exit: exitRefused, message: h.name() + " has no leader, so its open transactions are unknown",
-			hint: "see `millrace transaction list`, and `millrace transaction abort ID`"}
-	}
-	if h.Hidden {
-		return &failure{exit: exitRefused, message: fmt.Sprintf("the transaction in %s may be one that you are not authorized to describe", h.name()),
-			hint: "abort it as a principal with DESCRIBE on all transactional ids"}
 	}
 	if !h.Hanging {
 		return s.abortID(ctx, k, h.Transaction.ID)
 	}
+	if err := k.abortHanging(ctx, h); err != nil {
+		return err
+	}
+	if s.json {
+		return s.printJSON(map[string]any{"aborted": h})
+	}
+	printf(s.out, "aborted the hanging transaction of producer %d in %s\n", h.ProducerID, h.name())
+	return nil
+}
+
+func (s transactionCommands) abortID(ctx context.Context, k groupClient, id string) error {
+	t, err := k.abortID(ctx, id)
+	if err != nil {
+		return err
+	}
+	if s.json {
+		return s.printJSON(map[string]any{"aborted": t})
+	}
+	printf(s.out, "aborted the transaction of %s, open for %s, in %s\n", printable(id), t.age(), partitionsText(t.Partitions))
+	return nil
+}
+
+// blocker returns the transaction that blocks a partition. It fails if there is none, or if it cannot be identified safely.
+func (k groupClient) blocker(ctx context.Context, topic string, partition int32) (*heldPartition, error) {
+	held, err := k.held(ctx, topic, []int32{partition})
+	if err != nil {
+		return nil, err
+	}
+	if len(held) == 0 {
+		return nil, &failure{exit: exitRefused, message: fmt.Sprintf("no transaction is open in %s-%d", topic, partition),
+			hint: "`millrace transaction list` shows transactions in other partitions"}
+	}
+	h := &held[0]
+	if h.End < 0 {
+		return nil, &failure{exit: exitRefused, message: h.name() + " has no leader, so its open transactions are unknown",
+			hint: "see `millrace transaction list`, and `millrace transaction abort ID`"}
+	}
+	if h.Hidden {
+		return nil, &failure{exit: exitRefused, message: fmt.Sprintf("the transaction in %s may be one that you are not authorized to describe", h.name()),
+			hint: "abort it as a principal with DESCRIBE on all transactional ids"}
+	}
+	return h, nil
+}
+
+// abortHanging writes an abort marker for a transaction that no coordinator knows.
+func (k groupClient) abortHanging(ctx context.Context, h *heldPartition) error {
+	topic, partition := h.Topic, h.Partition
 	marker := kadm.TxnMarkers{ProducerID: h.ProducerID, ProducerEpoch: h.Epoch, CoordinatorEpoch: max(h.coordinatorEpoch, 0), Topics: kadm.TopicsSet{}}
 	marker.Topics.Add(topic, partition)
 	answers, err := k.admin.WriteTxnMarkers(ctx, marker)
@@ -120,9 +150,5 @@ func (s transactionCommands) abortHolder(ctx context.Context, k groupClient, top
 	if answer.Err != nil {
 		return onTopic{topic: topic, err: answer.Err}
 	}
-	if s.json {
-		return s.printJSON(map[string]any{"aborted": h})
-	}
-	printf(s.out, "aborted the hanging transaction of producer %d in %s\n", h.ProducerID, h.name())
 	return nil
 }

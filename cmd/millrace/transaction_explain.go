@@ -60,7 +60,7 @@ func (s transactionCommands) explain() *cobra.Command {
 				}
 				partitions = []int32{index}
 			}
-			return s.groups(c.Context(), func(ctx context.Context, k groupClient) error {
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
 				held, err := k.held(ctx, args[0], partitions)
 				if err != nil {
 					return err
@@ -84,7 +84,7 @@ func (s transactionCommands) explain() *cobra.Command {
 func partitionNumber(c *cobra.Command, text string) (int32, error) {
 	index, err := strconv.ParseInt(text, 10, 32)
 	if err != nil || index < 0 {
-		return 0, usageError{fmt.Errorf("%q is not a partition number", text), c.CommandPath()}
+		return 0, usageOf(c, fmt.Errorf("%q is not a partition number", text))
 	}
 	return int32(index), nil
 }

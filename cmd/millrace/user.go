@@ -9,13 +9,10 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/textfile"
 )
@@ -32,11 +29,7 @@ func (s userCommands) family() *cobra.Command {
 			"never passwords. A new user has no permissions: grant them with `millrace acl allow`. See docs/authentication.md.",
 	}
 	family(c)
-	for _, sub := range []*cobra.Command{s.add(), s.list(), s.password(), s.remove()} {
-		s.clientFlags(sub)
-		sub.Flags().DurationVar(&s.timeout, "timeout", 30*time.Second, "how long to wait for broker responses")
-		c.AddCommand(sub)
-	}
+	s.addClientCommands(c, s.add(), s.list(), s.password(), s.remove())
 	return c
 }
 
@@ -50,13 +43,13 @@ type onUser struct {
 func (e onUser) Error() string { return fmt.Sprintf("user %s: %v", printable(e.name), e.err) }
 func (e onUser) Unwrap() error { return e.err }
 
-// explainUser words the error codes of users; nil when the code says nothing special about one.
-func explainUser(on onUser, code *kerr.Error) *failure {
+// Explain describes the error codes that are specific to users, and returns nil for others.
+func (e onUser) Explain(code *kerr.Error) *failure {
 	if errors.Is(code, kerr.ResourceNotFound) {
-		return &failure{exit: exitNotFound, kafka: code.Message, message: "unknown user " + printable(on.name), hint: "see `millrace user list`"}
+		return &failure{exit: exitNotFound, kafka: code.Message, message: "unknown user " + printable(e.name), hint: "see `millrace user list`"}
 	}
-	if on.detail != "" {
-		return &failure{exit: exitRefused, kafka: code.Message, message: "user " + printable(on.name) + ": " + on.detail}
+	if e.detail != "" {
+		return &failure{exit: exitRefused, kafka: code.Message, message: "user " + printable(e.name) + ": " + e.detail}
 	}
 	return nil
 }
@@ -75,9 +68,9 @@ type listedUser struct {
 }
 
 // users asks for all users, or some; a missing one is an error.
-func users(ctx context.Context, a *kadm.Client, names ...string) ([]listedUser, error) {
+func (k groupClient) users(ctx context.Context, names ...string) ([]listedUser, error) {
 	all := []listedUser{}
-	described, err := a.DescribeUserSCRAMs(ctx, names...)
+	described, err := k.admin.DescribeUserSCRAMs(ctx, names...)
 	if err != nil {
 		return nil, fmt.Errorf("describing users: %w", err)
 	}
@@ -129,27 +122,27 @@ func (o *newUser) secret(in io.Reader) (password string, drawn bool, err error) 
 	return string(text), false, nil
 }
 
-// store gives a user its credentials.
-func (o *newUser) store(ctx context.Context, a *kadm.Client, name, password string) (listedUser, error) {
+// setPassword stores a user's SCRAM credentials for the given mechanisms.
+func (k groupClient) setPassword(ctx context.Context, name, password string, mechanisms []string) (listedUser, error) {
 	u := listedUser{User: name}
 	var set []kadm.UpsertSCRAM
 	for m, known := range mechanismNames {
-		if slices.Contains(o.mechanisms, known) {
+		if slices.Contains(mechanisms, known) {
 			set = append(set, kadm.UpsertSCRAM{User: name, Mechanism: m, Password: password, Iterations: 4096})
 			u.Mechanisms = append(u.Mechanisms, known)
 		}
 	}
-	if len(set) != len(o.mechanisms) || len(set) == 0 {
-		return u, usageError{fmt.Errorf("--mechanism %s: must be SCRAM-SHA-256 or SCRAM-SHA-512", strings.Join(o.mechanisms, ",")), "millrace user add"}
+	if len(set) != len(mechanisms) || len(set) == 0 {
+		return u, &failure{exit: exitUsage, message: fmt.Sprintf("--mechanism %s: must be SCRAM-SHA-256 or SCRAM-SHA-512", strings.Join(mechanisms, ",")), hint: "see `millrace user add --help`"}
 	}
 	slices.Sort(u.Mechanisms)
-	return u, alterUser(ctx, a, name, nil, set)
+	return u, k.alterUser(ctx, name, nil, set)
 }
 
 // alterUser changes credentials one after the other: Kafka takes one of a user in a request.
-func alterUser(ctx context.Context, a *kadm.Client, name string, remove []kadm.DeleteSCRAM, set []kadm.UpsertSCRAM) error {
+func (k groupClient) alterUser(ctx context.Context, name string, remove []kadm.DeleteSCRAM, set []kadm.UpsertSCRAM) error {
 	one := func(remove []kadm.DeleteSCRAM, set []kadm.UpsertSCRAM) error {
-		altered, err := a.AlterUserSCRAMs(ctx, remove, set)
+		altered, err := k.admin.AlterUserSCRAMs(ctx, remove, set)
 		if err != nil {
 			return fmt.Errorf("altering user %s: %w", printable(name), err)
 		}
@@ -167,6 +160,20 @@ func alterUser(ctx context.Context, a *kadm.Client, name string, remove []kadm.D
 	}
 	for i := range set {
 		if err := one(nil, set[i:i+1]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// deleteUsers deletes all SCRAM credentials of the users.
+func (k groupClient) deleteUsers(ctx context.Context, all []listedUser) error {
+	for _, u := range all {
+		var remove []kadm.DeleteSCRAM
+		for _, credential := range u.credentials {
+			remove = append(remove, kadm.DeleteSCRAM{User: u.User, Mechanism: credential.Mechanism})
+		}
+		if err := k.alterUser(ctx, u.User, remove, nil); err != nil {
 			return err
 		}
 	}
@@ -206,8 +213,8 @@ func (s userCommands) set(ctx context.Context, name string, o *newUser, there bo
 	if err != nil {
 		return err
 	}
-	return s.admin(ctx, func(ctx context.Context, a *kadm.Client) error {
-		_, err := users(ctx, a, name)
+	return s.ask(ctx, func(ctx context.Context, k groupClient) error {
+		_, err := k.users(ctx, name)
 		switch {
 		case there && err != nil:
 			return err
@@ -216,7 +223,7 @@ func (s userCommands) set(ctx context.Context, name string, o *newUser, there bo
 		case err != nil && !errors.Is(err, kerr.ResourceNotFound):
 			return err
 		}
-		u, err := o.store(ctx, a, name, password)
+		u, err := k.setPassword(ctx, name, password, o.mechanisms)
 		if err != nil {
 			return err
 		}
@@ -246,27 +253,25 @@ func (s userCommands) list() *cobra.Command {
 		Short:      "List users and their SCRAM mechanisms",
 		Args:       cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			return s.admin(c.Context(), func(ctx context.Context, a *kadm.Client) error {
-				all, err := users(ctx, a)
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+				all, err := k.users(ctx)
 				if err != nil {
 					return err
 				}
-				if s.json {
-					return s.printJSON(map[string]any{"users": all})
-				}
-				if len(all) == 0 {
-					s.note("no users; add one with `millrace user add NAME`")
-					return nil
-				}
-				w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-				fmt.Fprintln(w, "USER\tMECHANISMS")
-				for _, u := range all {
-					fmt.Fprintf(w, "%s\t%s\n", printable(u.User), strings.Join(u.Mechanisms, ", "))
-				}
-				return w.Flush()
+				return userList.print(s.session, all)
 			})
 		},
 	}
+}
+
+// userList is the output of the list command.
+var userList = listing[listedUser]{
+	key:     "users",
+	empty:   "no users; add one with `millrace user add NAME`",
+	columns: []string{"USER", "MECHANISMS"},
+	row: func(u *listedUser) []any {
+		return []any{printable(u.User), strings.Join(u.Mechanisms, ", ")}
+	},
 }
 
 func (s userCommands) remove() *cobra.Command {
@@ -278,22 +283,16 @@ func (s userCommands) remove() *cobra.Command {
 		Long:       "Delete a user's credentials. The user's ACLs remain: remove them with `millrace acl remove NAME --all`.",
 		Args:       cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			return s.ask(c.Context(), func(ctx context.Context, cl *kgo.Client) error {
-				a := kadm.NewClient(cl)
-				all, err := users(ctx, a, args[0])
+			return s.ask(c.Context(), func(ctx context.Context, k groupClient) error {
+
+				all, err := k.users(ctx, args[0])
 				if err == nil && !force {
-					err = s.checkLockout(ctx, cl, args[0])
+					err = s.checkLockout(ctx, k, args[0])
 				}
 				if err != nil {
 					return err
 				}
-				var remove []kadm.DeleteSCRAM
-				for _, u := range all {
-					for _, credential := range u.credentials {
-						remove = append(remove, kadm.DeleteSCRAM{User: u.User, Mechanism: credential.Mechanism})
-					}
-				}
-				if err := alterUser(ctx, a, args[0], remove, nil); err != nil {
+				if err := k.deleteUsers(ctx, all); err != nil {
 					return err
 				}
 				if s.json {

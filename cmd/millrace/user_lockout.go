@@ -5,17 +5,15 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/node/access"
 )
 
 // checkLockout returns a failure when the command is about to delete the user that it is authenticated as, and no other user is
 // known who could add users afterwards. Administrators that authenticate by certificate or token cannot be seen from here.
-func (s userCommands) checkLockout(ctx context.Context, cl *kgo.Client, name string) error {
-	if s.login.User != name || otherAdministrator(ctx, cl, name) {
+func (s userCommands) checkLockout(ctx context.Context, k groupClient, name string) error {
+	if s.login.User != name || k.otherAdministrator(ctx, name) {
 		return nil
 	}
 	return &failure{exit: exitRefused,
@@ -24,15 +22,15 @@ func (s userCommands) checkLockout(ctx context.Context, cl *kgo.Client, name str
 }
 
 // otherAdministrator reports whether another user with a password may ALTER the cluster, which managing users and ACLs needs.
-func otherAdministrator(ctx context.Context, cl *kgo.Client, name string) bool {
-	all, err := users(ctx, kadm.NewClient(cl))
+func (k groupClient) otherAdministrator(ctx context.Context, name string) bool {
+	all, err := k.users(ctx)
 	if err != nil {
 		return false
 	}
-	entries, err := entriesOf(ctx, cl, everyEntry())
+	entries, err := k.entriesOf(ctx, everyEntry())
 	refused, ok := errors.AsType[*failure](err)
 	noAuthorizer := ok && refused.kafka == kerr.SecurityDisabled.Message
-	rules, _ := rulesOf(ctx, cl)
+	rules, _ := k.rulesOf(ctx)
 	acls := access.Of(entries...)
 	return slices.ContainsFunc(all, func(u listedUser) bool {
 		who := access.Who{Principals: []string{"User:" + u.User}, Host: access.Anywhere}
