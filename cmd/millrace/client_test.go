@@ -16,6 +16,9 @@ import (
 	"testing"
 	"time"
 
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/cmd/millrace/internal/recordcmd"
+	"millrace/internal/admin"
 	"millrace/internal/release"
 	"millrace/net/ports"
 	"millrace/node/config"
@@ -49,7 +52,7 @@ func testBroker(t *testing.T) string {
 	if addr := os.Getenv("MILLRACE_TEST_BROKERS"); addr != "" {
 		return addr
 	}
-	if c, _, err := newSession(streams{}).rootCommand().Find([]string{"start"}); err != nil || c.Name() != "start" {
+	if c, _, err := rootCommand(cli.NewSession(cli.Streams{})).Find([]string{"start"}); err != nil || c.Name() != "start" {
 		t.Skip("this build has no broker: set MILLRACE_TEST_BROKERS")
 	}
 	own.once.Do(startOwn)
@@ -107,7 +110,7 @@ func millrace(input string, args ...string) result {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	var out, err bytes.Buffer
-	code := run(ctx, args, streams{strings.NewReader(input), &out, &err})
+	code := run(ctx, args, cli.Streams{In: strings.NewReader(input), Out: &out, Err: &err})
 	return result{code, out.String(), err.String()}
 }
 
@@ -155,7 +158,7 @@ func TestWrongUsage(t *testing.T) {
 		{[]string{"consume", "x", "--format", "%q"}, "%q"},
 		{[]string{"version", "now"}, "millrace version --help"},
 	} {
-		millrace("", c.args...).wantError(t, exitUsage, c.words)
+		millrace("", c.args...).wantError(t, cli.ExitUsage, c.words)
 	}
 }
 
@@ -167,14 +170,14 @@ func TestNobodyListens(t *testing.T) {
 	addr := l.Addr().String()
 	l.Close()
 	for _, args := range [][]string{{"topic", "list"}, {"produce", "x", "y"}, {"consume", "x"}} {
-		millrace("", append(args, "--brokers", addr)...).wantError(t, exitNoBroker, addr, "millrace start")
+		millrace("", append(args, "--brokers", addr)...).wantError(t, cli.ExitNoBroker, addr, "millrace start")
 	}
 	r := millrace("", "topic", "list", "--json", "--brokers", addr)
 	var shown struct {
 		Error, Hint string
 		Exit        int
 	}
-	if err := json.Unmarshal([]byte(r.err), &shown); err != nil || shown.Exit != exitNoBroker || shown.Hint == "" {
+	if err := json.Unmarshal([]byte(r.err), &shown); err != nil || shown.Exit != cli.ExitNoBroker || shown.Hint == "" {
 		t.Fatalf("errors %q: %v", r.err, err)
 	}
 }
@@ -196,13 +199,13 @@ func TestVersion(t *testing.T) {
 // TestBrokersVariable names the broker by the environment, which --brokers overrides. `millrace start` passes it over.
 func TestBrokersVariable(t *testing.T) {
 	at := testBroker(t)
-	t.Setenv(brokersVariable, " "+at+" ,")
-	if r := millrace("", "topic", "list"); r.code != exitDone {
+	t.Setenv(cli.BrokersVariable, " "+at+" ,")
+	if r := millrace("", "topic", "list"); r.code != cli.ExitOK {
 		t.Fatalf("%+v", r)
 	}
-	t.Setenv(brokersVariable, "127.0.0.1:1")
-	millrace("", "topic", "list").wantError(t, exitNoBroker, "127.0.0.1:1", brokersVariable+" names this one")
-	if r := millrace("", "topic", "list", "--brokers", at); r.code != exitDone {
+	t.Setenv(cli.BrokersVariable, "127.0.0.1:1")
+	millrace("", "topic", "list").wantError(t, cli.ExitNoBroker, "127.0.0.1:1", cli.BrokersVariable+" names this one")
+	if r := millrace("", "topic", "list", "--brokers", at); r.code != cli.ExitOK {
 		t.Fatalf("%+v", r)
 	}
 
@@ -218,36 +221,36 @@ func TestClientConfig(t *testing.T) {
 	}
 	write("bootstrap.servers=" + testBroker(t) + "\r\n")
 	for _, flag := range []string{"--client-config", "--command-config"} {
-		if r := millrace("", "topic", "list", flag, file); r.code != exitDone {
+		if r := millrace("", "topic", "list", flag, file); r.code != cli.ExitOK {
 			t.Fatalf("%+v", r)
 		}
 	}
-	millrace("", "topic", "list", "--client-config", file, "--brokers", "127.0.0.1:1").wantError(t, exitNoBroker, "127.0.0.1:1")
-	t.Setenv(clientConfigVariable, file)
-	if r := millrace("", "topic", "list"); r.code != exitDone {
+	millrace("", "topic", "list", "--client-config", file, "--brokers", "127.0.0.1:1").wantError(t, cli.ExitNoBroker, "127.0.0.1:1")
+	t.Setenv(cli.ClientConfigVariable, file)
+	if r := millrace("", "topic", "list"); r.code != cli.ExitOK {
 		t.Fatalf("%+v", r)
 	}
 
 	write("security.protocol=SSL\nbootstrap.servers=" + testBroker(t))
-	millrace("", "topic", "list").wantError(t, exitNoBroker, "closes the connection", "SSL")
+	millrace("", "topic", "list").wantError(t, cli.ExitNoBroker, "closes the connection", "SSL")
 	write("security.protocol=TLS")
-	millrace("", "topic", "list").wantError(t, exitUsage, "security.protocol=TLS")
+	millrace("", "topic", "list").wantError(t, cli.ExitUsage, "security.protocol=TLS")
 }
 
 func TestTopics(t *testing.T) {
 	at, topic := "--brokers="+testBroker(t), testTopic(t)
 	millrace("", "topic", "create", topic, "--partitions", "3", "--config", "retention.ms=3600000", at).
 		want(t, 0, "created topic "+topic+" with 3 partitions\n")
-	millrace("", "topic", "create", topic, at).wantError(t, exitExists, topic, "--if-not-exists")
+	millrace("", "topic", "create", topic, at).wantError(t, cli.ExitExists, topic, "--if-not-exists")
 	millrace("", "topic", "create", topic, "--if-not-exists", at).want(t, 0, "topic "+topic+" exists already\n")
-	millrace("", "topic", "create", "no/slash", at).wantError(t, exitRefused, "not a valid name")
-	millrace("", "topic", "create", topic+"-2", "--config", "no.such.config=1", at).wantError(t, exitRefused, "Unknown topic config name")
-	millrace("", "topic", "create", topic+"-3", "--replication-factor", "7", at).wantError(t, exitRefused, "INVALID_REPLICATION_FACTOR")
+	millrace("", "topic", "create", "no/slash", at).wantError(t, cli.ExitRefused, "not a valid name")
+	millrace("", "topic", "create", topic+"-2", "--config", "no.such.config=1", at).wantError(t, cli.ExitRefused, "Unknown topic config name")
+	millrace("", "topic", "create", topic+"-3", "--replication-factor", "7", at).wantError(t, cli.ExitRefused, "INVALID_REPLICATION_FACTOR")
 
 	if r := millrace("", "topic", "list", at); !regexp.MustCompile("(?m)^"+topic+" +3 +1 *$").MatchString(r.out) || r.code != 0 {
 		t.Fatalf("%+v", r)
 	}
-	var described struct{ Topics []describedTopic }
+	var described struct{ Topics []admin.Topic }
 	r := millrace("", "topic", "describe", topic, "--json", at)
 	if err := json.Unmarshal([]byte(r.out), &described); err != nil {
 		t.Fatalf("%+v: %v", r, err)
@@ -256,9 +259,9 @@ func TestTopics(t *testing.T) {
 	if d.Name != topic || len(d.Partitions) != 3 || d.Configs["retention.ms"] != "3600000" || d.ID == "" || d.Partitions[2].LogEnd != 0 {
 		t.Fatalf("%+v", d)
 	}
-	millrace("", "topic", "describe", topic+"-none", at).wantError(t, exitNotFound, topic+"-none", "topic create")
+	millrace("", "topic", "describe", topic+"-none", at).wantError(t, cli.ExitNotFound, topic+"-none", "topic create")
 	millrace("", "topic", "delete", topic, at).want(t, 0, "deleted topic "+topic+"\n")
-	if r := millrace("", "topic", "delete", topic+"-none", at); r.code != exitNotFound || strings.Contains(r.err, "create") {
+	if r := millrace("", "topic", "delete", topic+"-none", at); r.code != cli.ExitNotFound || strings.Contains(r.err, "create") {
 		t.Fatalf("%+v", r)
 	}
 	millrace("", "topic", "delete", topic+"-none", "--if-exists", at).want(t, 0, "")
@@ -269,9 +272,9 @@ func TestChangeTopics(t *testing.T) {
 	at, topic := "--brokers="+testBroker(t), testTopic(t)
 	millrace("", "topic", "create", topic, "--partitions", "1", at)
 	millrace("", "topic", "alter", topic, "--partitions", "2", at).want(t, 0, "topic "+topic+" has 2 partitions\n")
-	millrace("", "topic", "alter", topic, "--partitions", "2", at).wantError(t, exitRefused, "INVALID_PARTITIONS")
-	millrace("", "topic", "alter", topic+"-none", "--partitions", "2", at).wantError(t, exitNotFound)
-	millrace("", "topic", "alter", topic, at).wantError(t, exitUsage, "--partitions")
+	millrace("", "topic", "alter", topic, "--partitions", "2", at).wantError(t, cli.ExitRefused, "INVALID_PARTITIONS")
+	millrace("", "topic", "alter", topic+"-none", "--partitions", "2", at).wantError(t, cli.ExitNotFound)
+	millrace("", "topic", "alter", topic, at).wantError(t, cli.ExitUsage, "--partitions")
 
 	old := strconv.FormatInt(time.Now().Add(-2*time.Hour).UnixMilli(), 10)
 	millrace("", "produce", topic, "0", "1", "--partition", "0", "--timestamp", old, at)
@@ -283,16 +286,16 @@ func TestChangeTopics(t *testing.T) {
 		return millrace("", append([]string{"topic", "delete-records", at}, args...)...)
 	}
 	deleted(topic+":0", "--before", "1").want(t, 0, begins("1"))
-	deleted(topic, "--before", "3").wantError(t, exitRefused, "partition 1", "nothing was deleted")
+	deleted(topic, "--before", "3").wantError(t, cli.ExitRefused, "partition 1", "nothing was deleted")
 	deleted(topic+":0", "--before", "1h").want(t, 0, begins("2"))
 	deleted(topic+":0", "--before", "end").want(t, 0, begins("4"))
-	deleted(topic+":9", "--before", "end").wantError(t, exitNotFound, "no partition 9")
-	deleted(topic).wantError(t, exitUsage, "--before")
-	deleted(topic, "--before", "-3").wantError(t, exitUsage, "an offset, end, a time")
+	deleted(topic+":9", "--before", "end").wantError(t, cli.ExitNotFound, "no partition 9")
+	deleted(topic).wantError(t, cli.ExitUsage, "--before")
+	deleted(topic, "--before", "-3").wantError(t, cli.ExitUsage, "an offset, end, a time")
 
 	millrace("", "topic", "elect-leaders", topic, at).want(t, 0, "every partition is led by its preferred replica already\n")
 	millrace("", "topic", "elect-leaders", "--json", at).want(t, 0, "{\"elected\":[]}\n")
-	millrace("", "topic", "elect-leaders", topic+"-none", at).wantError(t, exitNotFound)
+	millrace("", "topic", "elect-leaders", topic+"-none", at).wantError(t, cli.ExitNotFound)
 }
 
 func TestProduceAndConsume(t *testing.T) {
@@ -320,15 +323,15 @@ func TestProduceAndConsume(t *testing.T) {
 	millrace("", "consume", topic, "--partition", "1", "--offset", "earliest", "--until-end", "--format", `%p %o [%k] [%v] %h`, at).
 		want(t, 0, "1 0 [a] [x\r] from=test\n1 1 [b] [] from=test\n1 2 [] [z] from=test\n")
 	millrace("", "consume", topic, "--partition", "0", "--from-beginning", "--count", "9", "--timeout", "1s", at).
-		wantError(t, exitTimeout, "6 records of 9")
-	millrace("", "consume", topic, "--partition", "7", at).wantError(t, exitNotFound, "no partition 7")
-	millrace("", "produce", topic, "x", "--partition", "7", at).wantError(t, exitNotFound, "no partition 7")
+		wantError(t, cli.ExitTimeout, "6 records of 9")
+	millrace("", "consume", topic, "--partition", "7", at).wantError(t, cli.ExitNotFound, "no partition 7")
+	millrace("", "produce", topic, "x", "--partition", "7", at).wantError(t, cli.ExitNotFound, "no partition 7")
 	millrace("", "consume", topic, "--partition", "0", "--offset", "100", "--timeout", "1s", at).want(t, 0, "")
-	millrace("", "consume", topic+"-none", at).wantError(t, exitNotFound, "topic create")
-	millrace("no delimiter\n", "produce", topic, "--key-delimiter", ":", at).wantError(t, exitFailed, "no key delimiter")
+	millrace("", "consume", topic+"-none", at).wantError(t, cli.ExitNotFound, "topic create")
+	millrace("no delimiter\n", "produce", topic, "--key-delimiter", ":", at).wantError(t, cli.ExitFailed, "no key delimiter")
 
 	r := millrace("", "consume", topic, "--partition", "1", "--offset", "0", "--count", "1", "--timeout", "20s", "--json", at)
-	var shown shownRecord
+	var shown recordcmd.JSONRecord
 	if err := json.Unmarshal([]byte(r.out), &shown); err != nil || *shown.Key != "a" || *shown.Value != "x\r" || shown.Headers[0].Name != "from" {
 		t.Fatalf("%+v: %v", r, err)
 	}
@@ -342,7 +345,7 @@ func TestConsumeFromTime(t *testing.T) {
 		age   time.Duration
 	}{{"old", 3 * time.Hour}, {"new", time.Hour}} {
 		written := strconv.FormatInt(time.Now().Add(-r.age).UnixMilli(), 10)
-		if r := millrace("", "produce", topic, r.value, "--timestamp", written, "--partition", "0", at); r.code != exitDone {
+		if r := millrace("", "produce", topic, r.value, "--timestamp", written, "--partition", "0", at); r.code != cli.ExitOK {
 			t.Fatalf("%+v", r)
 		}
 	}
@@ -351,14 +354,14 @@ func TestConsumeFromTime(t *testing.T) {
 	}
 	millrace("", "consume", topic, "--from", "4h", "--count", "2", "--timeout", "20s", "--format", "%o", at).want(t, 0, "0\n1\n")
 	millrace("", "consume", topic, "--from", "1m", "--until-end", at).want(t, 0, "")
-	millrace("", "consume", topic, "--from", "soon").wantError(t, exitUsage, "no time")
-	millrace("", "consume", topic, "--from", "1h", "--from-beginning").wantError(t, exitUsage, "excludes")
+	millrace("", "consume", topic, "--from", "soon").wantError(t, cli.ExitUsage, "no time")
+	millrace("", "consume", topic, "--from", "1h", "--from-beginning").wantError(t, cli.ExitUsage, "excludes")
 }
 
 func TestProduceTooLarge(t *testing.T) {
 	at, topic := "--brokers="+testBroker(t), testTopic(t)
 	millrace("", "topic", "create", topic, "--partitions", "1", "--config", "max.message.bytes=1000", at)
-	millrace("", "produce", topic, strings.Repeat("x", 2000), at).wantError(t, exitRefused, "larger than", "max.message.bytes")
+	millrace("", "produce", topic, strings.Repeat("x", 2000), at).wantError(t, cli.ExitRefused, "larger than", "max.message.bytes")
 }
 
 func TestConsumeInGroup(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"millrace/cmd/millrace/internal/cli"
 	"millrace/net/ports"
 )
 
@@ -36,7 +37,7 @@ func TestBrokersGone(t *testing.T) {
 	}
 	one := "--brokers=" + at[3]
 	eventually(t, "the cluster is there", func() bool { return strings.Contains(nodes[0].out.String(), "listening") })
-	eventually(t, "a topic can be made", func() bool { return millrace("", "topic", "create", "t", "--if-not-exists", one).code == exitDone })
+	eventually(t, "a topic can be made", func() bool { return millrace("", "topic", "create", "t", "--if-not-exists", one).code == cli.ExitOK })
 	millrace("", "topic", "create", "lone", "--partitions", "3", "--replication-factor", "1", one).want(t, 0, "created topic lone with 3 partitions\n")
 
 	nodes[2].Process.Kill()
@@ -46,7 +47,7 @@ func TestBrokersGone(t *testing.T) {
 	})
 	eventually(t, "one of three partitions has no leader, and the others can be asked", func() bool {
 		r := millrace("", "transaction", "explain", "lone", one)
-		return r.code == exitDone && strings.Count(r.out, "it has no leader") == 1
+		return r.code == cli.ExitOK && strings.Count(r.out, "it has no leader") == 1
 	})
 	nodes[1].Process.Kill()
 	eventually(t, "there is no majority", func() bool {
@@ -55,7 +56,7 @@ func TestBrokersGone(t *testing.T) {
 	})
 	eventually(t, "the topic has no leader", func() bool {
 		r := millrace("", "topic", "describe", "t", one)
-		return r.code == exitDone && strings.Contains(r.out, "[1 2 3]") && strings.Contains(r.out, "no leader")
+		return r.code == cli.ExitOK && strings.Contains(r.out, "[1 2 3]") && strings.Contains(r.out, "no leader")
 	})
 	if text := readyz(t, at[6]); !strings.Contains(text, "nothing is heard of node 2 ("+at[1]+"), node 3 ("+at[2]+")") {
 		t.Errorf("/readyz says\n%s", text)

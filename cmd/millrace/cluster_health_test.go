@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"millrace/cmd/millrace/internal/cli"
 	"millrace/net/ports"
 	"millrace/node"
 )
@@ -61,7 +62,7 @@ func (c *processCluster) want(line string, code int, text string) string {
 	return r.out
 }
 
-func (c *processCluster) must(line string) string { c.t.Helper(); return c.want(line, exitDone, "") }
+func (c *processCluster) must(line string) string { c.t.Helper(); return c.want(line, cli.ExitOK, "") }
 
 func (c *processCluster) awaitReady(id int) {
 	c.t.Helper()
@@ -76,15 +77,15 @@ func TestRollingRestart(t *testing.T) {
 	c := startProcessCluster(t)
 	c.must("topic create orders --partitions 6 --config min.insync.replicas=2")
 	for id := 1; id <= 3; id++ {
-		c.want(fmt.Sprint("broker can-stop --wait --timeout 2m ", id), exitDone, fmt.Sprintf("broker %d can stop", id))
+		c.want(fmt.Sprint("broker can-stop --wait --timeout 2m ", id), cli.ExitOK, fmt.Sprintf("broker %d can stop", id))
 		c.stop(id, syscall.SIGTERM)
-		if r := millrace("a\n", c.args("produce orders")...); r.code != exitDone {
+		if r := millrace("a\n", c.args("produce orders")...); r.code != cli.ExitOK {
 			t.Fatalf("produce without broker %d: got %+v, want exit code 0", id, r)
 		}
-		c.want("cluster health", exitFailed, fmt.Sprintf("broker %d is down", id))
-		c.want(fmt.Sprint("broker can-stop --allow-downtime ", id%3+1), exitFailed, "metadata quorum")
+		c.want("cluster health", cli.ExitFailed, fmt.Sprintf("broker %d is down", id))
+		c.want(fmt.Sprint("broker can-stop --allow-downtime ", id%3+1), cli.ExitFailed, "metadata quorum")
 		c.start(id)
-		c.want("cluster health --wait --timeout 2m", exitDone, "healthy: 3 brokers up, 6 partitions in sync")
+		c.want("cluster health --wait --timeout 2m", cli.ExitOK, "healthy: 3 brokers up, 6 partitions in sync")
 		c.awaitReady(id)
 	}
 	if got := c.must("consume orders --from-beginning --count 3"); got != "a\na\na\n" {
@@ -92,11 +93,11 @@ func TestRollingRestart(t *testing.T) {
 	}
 	c.must("topic create single --partitions 3 --replication-factor 1")
 	c.must("cluster health --wait --timeout 2m")
-	c.want("broker can-stop 1", exitFailed, "1 partition: the only replica is on this broker (single-")
-	c.want("broker can-stop 1 --allow-downtime --json", exitDone, `"canStop":true`)
-	c.want("broker can-stop 1 --wait --timeout 1s", exitTimeout, "")
-	c.want("broker can-stop 9 --wait", exitNotFound, "there is no broker 9")
-	c.want("broker can-stop x", exitUsage, "is not the id of a broker")
+	c.want("broker can-stop 1", cli.ExitFailed, "1 partition: the only replica is on this broker (single-")
+	c.want("broker can-stop 1 --allow-downtime --json", cli.ExitOK, `"canStop":true`)
+	c.want("broker can-stop 1 --wait --timeout 1s", cli.ExitTimeout, "")
+	c.want("broker can-stop 9 --wait", cli.ExitNotFound, "there is no broker 9")
+	c.want("broker can-stop x", cli.ExitUsage, "is not the id of a broker")
 }
 
 // TestReplacedBrokerIsNotReady throttles the copy to a broker with a new disk.
@@ -123,7 +124,7 @@ func TestReplacedBrokerIsNotReady(t *testing.T) {
 		return json.Unmarshal([]byte(r.out), &h) == nil && len(h.Problems) == 1 && h.Problems[0].Partitions == 3 &&
 			strings.Contains(readyz(t, c.http[2]), "3 partitions are still being replicated")
 	})
-	c.want("broker can-stop 2", exitFailed, "3 partitions: no majority")
+	c.want("broker can-stop 2", cli.ExitFailed, "3 partitions: no majority")
 	c.must("move throttle off orders")
 	c.awaitReady(3)
 	c.must("broker can-stop 2 --wait --timeout 2m")
@@ -137,12 +138,12 @@ func TestFourthBrokerAndBalanceNow(t *testing.T) {
 	c.start(4)
 	c.awaitReady(4)
 	c.must("move start orders --to 2,3,4 --exactly --wait")
-	c.want("balance now", exitRefused, "paused")
+	c.want("balance now", cli.ExitRefused, "paused")
 	c.must("balance resume")
-	c.want("balance plan", exitDone, "0 moves to begin now")
-	c.want("balance now --dry-run", exitDone, "of topic orders were uneven")
-	c.want("balance plan", exitDone, "0 moves to begin now")
-	c.want("balance now --wait --timeout 2m", exitDone, "nothing is left to move")
+	c.want("balance plan", cli.ExitOK, "0 moves to begin now")
+	c.want("balance now --dry-run", cli.ExitOK, "of topic orders were uneven")
+	c.want("balance plan", cli.ExitOK, "0 moves to begin now")
+	c.want("balance now --wait --timeout 2m", cli.ExitOK, "nothing is left to move")
 	var told node.ToldBalance
 	if err := json.Unmarshal([]byte(c.must("balance status --json")), &told); err != nil || len(told.Brokers) != 4 {
 		t.Fatalf("got %+v and %v, want four brokers", told, err)

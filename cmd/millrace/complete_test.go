@@ -6,12 +6,15 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/cmd/millrace/internal/completion"
 )
 
 // TestCompletion asks as the scripts of `millrace completion` do.
 func TestCompletion(t *testing.T) {
 	at, topic := testBroker(t), testTopic(t)
-	t.Setenv(brokersVariable, at)
+	t.Setenv(cli.BrokersVariable, at)
 	millrace("", "topic", "create", topic)
 	for _, c := range []struct{ line, want string }{
 		{"consume |" + topic[:12], topic},
@@ -34,7 +37,7 @@ func TestCompletion(t *testing.T) {
 	if r := millrace("", cobra.ShellCompNoDescRequestCmd, "consume", topic, topic[:5]); strings.Contains(r.out, topic) {
 		t.Errorf("a topic that is there already: %+v", r)
 	}
-	t.Setenv(brokersVariable, "127.0.0.1:1")
+	t.Setenv(cli.BrokersVariable, "127.0.0.1:1")
 	if r := millrace("", cobra.ShellCompNoDescRequestCmd, "consume", ""); r.out != ":4\n" {
 		t.Errorf("without a broker: %+v", r)
 	}
@@ -42,8 +45,8 @@ func TestCompletion(t *testing.T) {
 
 // TestCompletionsHaveCommands checks that the completion table names only commands and flags that exist.
 func TestCompletionsHaveCommands(t *testing.T) {
-	root := newSession(streams{}).rootCommand()
-	for _, name := range completionKeys() {
+	root := rootCommand(cli.NewSession(cli.Streams{}))
+	for _, name := range completion.Keys() {
 		path, flag, isFlag := strings.Cut(name, "--")
 		c, rest, err := root.Find(strings.Fields(path))
 		if err != nil || len(rest) > 0 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"millrace/cmd/millrace/internal/cli"
 	"millrace/node/config"
 )
 
@@ -133,7 +134,7 @@ func TestDocsCommands(t *testing.T) {
 
 // readTyped finds the command and reads its flags, and its arguments, too, when the line is whole.
 func readTyped(words []string, whole bool) error {
-	root := newSession(streams{}).rootCommand()
+	root := rootCommand(cli.NewSession(cli.Streams{}))
 	root.InitDefaultCompletionCmd()
 	c, rest, err := root.Find(words)
 	if err != nil {

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
 )
 
 // TestHelpFits prints the help of every command and measures its lines.
@@ -13,7 +15,7 @@ func TestHelpFits(t *testing.T) {
 	visit = func(c *cobra.Command) {
 		path := strings.Fields(c.CommandPath())[1:]
 		r := millrace("", append(path, "--help")...)
-		if r.code != exitDone || !strings.Contains(r.out, "Usage:") {
+		if r.code != cli.ExitOK || !strings.Contains(r.out, "Usage:") {
 			t.Errorf("%s --help: %+v", c.CommandPath(), r)
 		}
 		for _, line := range strings.Split(r.out, "\n") {
@@ -30,19 +32,9 @@ func TestHelpFits(t *testing.T) {
 			visit(sub)
 		}
 	}
-	root := newSession(streams{}).rootCommand()
+	root := rootCommand(cli.NewSession(cli.Streams{}))
 	root.InitDefaultCompletionCmd()
 	visit(root)
-}
-
-func TestWrapText(t *testing.T) {
-	got := wrapText("one two\nthree four\n\nfive\n  an example stays as it is\nsix seven", 10)
-	if want := "one two\nthree four\n\nfive\n  an example stays as it is\nsix seven"; got != want {
-		t.Errorf("%q", got)
-	}
-	if got := wrapText("one two three\nfour", 9); got != "one two\nthree\nfour" {
-		t.Errorf("%q", got)
-	}
 }
 
 // TestSuggestions mistypes commands, or uses the words of other tools.
@@ -55,7 +47,7 @@ func TestSuggestions(t *testing.T) {
 		"bench prodcue": "did you mean `millrace bench produce`?",
 		"describe x":    "`millrace topic describe`",
 	} {
-		millrace("", strings.Fields(typed)...).wantError(t, exitUsage, "there is no command", meant)
+		millrace("", strings.Fields(typed)...).wantError(t, cli.ExitUsage, "there is no command", meant)
 	}
 	if r := millrace("", "xylophone"); strings.Contains(r.err, "mean") {
 		t.Errorf("%+v", r)

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"millrace/cmd/millrace/internal/cli"
 )
 
 // TestInterrupted ends commands by a signal while nobody answers them.
@@ -20,7 +22,7 @@ func TestInterrupted(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p.endsBy(t, syscall.SIGTERM, exitInterrupted, "interrupted")
+		p.endsBy(t, syscall.SIGTERM, cli.ExitInterrupted, "interrupted")
 		c.Close()
 	}
 }
@@ -28,13 +30,13 @@ func TestInterrupted(t *testing.T) {
 // TestInterruptedCommit ends a member of a group whose broker stands still.
 func TestInterruptedCommit(t *testing.T) {
 	b, topic := startBroker(t, "--override", "group.initial.rebalance.delay.ms=0"), testTopic(t)
-	millrace("", "produce", topic, "one", "--brokers", b.Listen).want(t, exitDone, "wrote 1 record to topic "+topic+": partition 0 at offset 0\n")
+	millrace("", "produce", topic, "one", "--brokers", b.Listen).want(t, cli.ExitOK, "wrote 1 record to topic "+topic+": partition 0 at offset 0\n")
 	p := startProcess(t, nil, "consume", topic, "--group", "g", "--from-beginning", "--brokers", b.Listen)
 	eventually(t, "the record is read", func() bool { return p.out.String() == "one\n" })
 	if err := b.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	p.endsBy(t, syscall.SIGINT, exitInterrupted, "nobody answered the last commit of group g")
+	p.endsBy(t, syscall.SIGINT, cli.ExitInterrupted, "nobody answered the last commit of group g")
 }
 
 // endsBy sends a signal and waits for the end.

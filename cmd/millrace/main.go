@@ -1,24 +1,83 @@
 package main
 
 import (
+	"context"
 	"os"
-	"strings"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/aclcmd"
+	"millrace/cmd/millrace/internal/balancecmd"
+	"millrace/cmd/millrace/internal/benchcmd"
+	"millrace/cmd/millrace/internal/brokercmd"
+	"millrace/cmd/millrace/internal/chaoscmd"
+	"millrace/cmd/millrace/internal/checkcmd"
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/cmd/millrace/internal/clustercmd"
+	"millrace/cmd/millrace/internal/completion"
+	"millrace/cmd/millrace/internal/configcmd"
+	"millrace/cmd/millrace/internal/groupcmd"
+	"millrace/cmd/millrace/internal/movecmd"
+	"millrace/cmd/millrace/internal/quotacmd"
+	"millrace/cmd/millrace/internal/recordcmd"
+	"millrace/cmd/millrace/internal/recovercmd"
+	"millrace/cmd/millrace/internal/securecmd"
+	"millrace/cmd/millrace/internal/simcmd"
+	"millrace/cmd/millrace/internal/startcmd"
+	"millrace/cmd/millrace/internal/topiccmd"
+	"millrace/cmd/millrace/internal/transactioncmd"
+	"millrace/cmd/millrace/internal/usercmd"
 )
 
 func main() {
-	args, st := os.Args[1:], streams{in: os.Stdin, out: os.Stdout, err: os.Stderr}
-	if firstWord(args) == "start" {
-		relaxTimers()
+	args, st := os.Args[1:], cli.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}
+	if cli.FirstWord(args) == "start" {
+		startcmd.RelaxTimers()
 	}
-	os.Exit(run(interruptible(args, st), args, st))
+	os.Exit(run(cli.Interruptible(args, st), args, st))
 }
 
-// firstWord is the first argument that is no flag.
-func firstWord(arguments []string) string {
-	for _, a := range arguments {
-		if !strings.HasPrefix(a, "-") {
-			return a
-		}
+// run executes one command line and returns its exit code.
+func run(ctx context.Context, args []string, st cli.Streams) int {
+	s := cli.NewSession(st)
+	return s.Execute(ctx, rootCommand(s), args)
+}
+
+func rootCommand(s *cli.Session) *cobra.Command {
+	root := &cobra.Command{
+		Use:   "millrace",
+		Short: "A distributed log that speaks the Kafka protocol",
+		Long: "Millrace is a distributed log that speaks the Kafka protocol.\n\n" +
+			"Start a broker with `millrace start`, then create a topic, produce to it and consume from it,\n" +
+			"with the commands below or with any Kafka client.",
 	}
-	return ""
+	cli.Family(root)
+	versionFlag(s, root)
+
+	root.AddCommand(
+		startcmd.Command(s),
+		topiccmd.Command(s),
+		groupcmd.Command(s),
+		transactioncmd.Command(s),
+		clustercmd.Command(s),
+		brokercmd.Command(s),
+		movecmd.Command(s),
+		balancecmd.Command(s),
+		recovercmd.Command(s),
+		configcmd.Command(s),
+		usercmd.Command(s),
+		aclcmd.Command(s),
+		quotacmd.Command(s),
+		securecmd.Command(s),
+		benchcmd.Command(s),
+		recordcmd.ProduceCommand(s),
+		recordcmd.ConsumeCommand(s),
+		simcmd.Command(s),
+		chaoscmd.Command(s),
+		checkcmd.Command(s),
+		versionCommand(s),
+	)
+	s.ConfigureRoot(root)
+	completion.Register(s, root)
+	return root
 }

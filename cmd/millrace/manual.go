@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra/doc"
 
+	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/release"
 )
 
@@ -19,13 +20,13 @@ import (
 func init() {
 	if len(os.Args) != 2 {
 		fmt.Fprintln(os.Stderr, "specify the output directory for man pages and completions")
-		os.Exit(exitUsage)
+		os.Exit(cli.ExitUsage)
 	}
 	if err := writeManual(os.Args[1]); err != nil {
 		fmt.Fprintln(os.Stderr, err)
-		os.Exit(exitFailed)
+		os.Exit(cli.ExitFailed)
 	}
-	os.Exit(exitDone)
+	os.Exit(cli.ExitOK)
 }
 
 func writeManual(dir string) error {
@@ -40,7 +41,7 @@ func writeManual(dir string) error {
 			return err
 		}
 	}
-	root := (&session{}).rootCommand()
+	root := rootCommand(cli.NewSession(cli.Streams{}))
 	root.DisableAutoGenTag = true
 	header := &doc.GenManHeader{Section: "1", Date: &date, Source: "Millrace " + release.Version, Manual: "Millrace"}
 	if err := doc.GenManTree(root, header, pages); err != nil {

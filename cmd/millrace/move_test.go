@@ -1,141 +1,10 @@
 package main
 
 import (
-	"fmt"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
-	"unicode/utf16"
 
-	"millrace/node"
+	"millrace/cmd/millrace/internal/cli"
 )
-
-// TestSpread spreads partitions over brokers and counts what each has afterwards, and how many replicas had to be copied.
-func TestSpread(t *testing.T) {
-	racked := []planBroker{{id: 1, rack: "a"}, {id: 2, rack: "a"}, {id: 3, rack: "b"}, {id: 4, rack: "b"}}
-	plain := []planBroker{{id: 1}, {id: 2}, {id: 3}, {id: 4}}
-	for name, c := range map[string]struct {
-		partitions int
-		now        []int32
-		brokers    []planBroker
-		to         []int32
-		copies     int
-		want       string
-	}{
-		"all on one, over four":     {8, []int32{1}, plain, nil, 0, "replicas [2 2 2 2] leaders [2 2 2 2] copied 6"},
-		"one more broker":           {8, []int32{1, 2, 3}, plain, nil, 0, "replicas [6 6 6 6] leaders [2 2 2 2] copied 6"},
-		"one to three":              {5, []int32{1}, plain, []int32{1, 2, 3}, 3, "replicas [5 5 5 0] leaders [2 2 1 0] copied 10"},
-		"away from two":             {4, []int32{1, 2}, plain, []int32{1, 3, 4}, 0, "replicas [3 0 2 3] leaders [1 0 1 2] copied 5"},
-		"fewer copies":              {4, []int32{1, 2, 3}, plain, nil, 2, "replicas [2 2 2 2] leaders [1 1 1 1] copied 2"},
-		"racks are kept apart":      {4, []int32{1, 3}, racked, nil, 0, "replicas [2 2 2 2] leaders [1 1 1 1] copied 4"},
-		"nothing for who is down":   {4, []int32{1}, []planBroker{{id: 1}, {id: 2, down: true}, {id: 3}}, nil, 2, "replicas [4 0 4 0] leaders [2 0 2 0] copied 4"},
-		"what is even stays":        {4, []int32{4, 2, 1, 3}, plain, nil, 0, "replicas [4 4 4 4] leaders [1 1 1 1] copied 0"},
-		"more copies than brokers":  {1, []int32{1}, plain, nil, 5, "t-0 shall have 5 copies, and there are too few brokers for that"},
-		"replicas that are no more": {1, []int32{9, 1}, plain, []int32{1, 2}, 0, "replicas [1 1 0 0] leaders [1 0 0 0] copied 1"},
-	} {
-		now := map[place][]int32{}
-		for i := range c.partitions {
-			now[place{"t", int32(i)}] = c.now
-		}
-		then, err := spread(now, c.brokers, c.to, c.copies)
-		if err != nil {
-			if err.Error() != c.want {
-				t.Errorf("%s: %v", name, err)
-			}
-			continue
-		}
-		replicas, leaders, copied := make([]int, 4), make([]int, 4), 0
-		for p, list := range then {
-			leaders[list[0]-1]++
-			racks := map[string]bool{}
-			for i, b := range list {
-				replicas[b-1]++
-				racks[c.brokers[min(int(b), len(c.brokers))-1].rack] = true
-				if !slices.Contains(c.now, b) {
-					copied++
-				}
-				if slices.Contains(list[:i], b) {
-					t.Errorf("%s: %v has %v", name, p, list)
-				}
-			}
-			if c.brokers[0].rack != "" && len(racks) != 2 {
-				t.Errorf("%s: %v is in one rack: %v", name, p, list)
-			}
-		}
-		if got := fmt.Sprintf("replicas %v leaders %v copied %d", replicas, leaders, copied); got != c.want {
-			t.Errorf("%s: %s, want %s", name, got, c.want)
-		}
-	}
-}
-
-// TestRoom plans for a broker whose disk is too small.
-func TestRoom(t *testing.T) {
-	p := place{"t", 0}
-	a := &assignments{replicas: map[place][]int32{p: {1}}, bytes: map[place]int64{p: 5000}, free: map[int32]int64{1: 0, 2: 4999, 3: 5000},
-		brokers: []planBroker{{id: 1}, {id: 2}, {id: 3}}}
-	for to, want := range map[int32]string{1: "", 2: "broker 2 would get 5.0 KB and has room for 5.0 KB", 3: ""} {
-		if got := a.changes(map[place][]int32{p: {to}}).lacks; got != want {
-			t.Errorf("to %d: %q, want %q", to, got, want)
-		}
-	}
-}
-
-// TestPlanFiles reads plans as people save them, and files that are none.
-func TestPlanFiles(t *testing.T) {
-	const plan = `{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[2,1],"log_dirs":["any","any"]}]}`
-	wide := []byte{0xff, 0xfe}
-	for _, u := range utf16.Encode([]rune(plan + "\r\n")) {
-		wide = append(wide, byte(u), byte(u>>8))
-	}
-	s := &session{}
-	for name, c := range map[string]struct{ text, wrong string }{
-		"plain":                {plan, ""},
-		"mark and CRLF":        {"\ufeff" + strings.ReplaceAll(plan, ",", ",\r\n"), ""},
-		"UTF-16":               {string(wide), ""},
-		"what --generate says": {"Current partition replica assignment\n{\"version\":1,\"partitions\":[]}\n\n" + proposed + "\n" + plan + "\n", ""},
-		"no plan":              {"replicas: 1", "not a plan"},
-		"empty":                {"", "not a plan"},
-		"another version":      {`{"version":2,"partitions":[]}`, "version 2"},
-		"no replicas":          {`{"partitions":[{"topic":"t","partition":0}]}`, "t-0 has no replicas"},
-		"no topic":             {`{"partitions":[{"partition":0,"replicas":[1]}]}`, "partition 1 of the list"},
-		"twice":                {strings.Replace(plan, "]}]}", `]},{"topic":"t","partition":0,"replicas":[1]}]}`, 1), "t-0 is there twice"},
-	} {
-		file := filepath.Join(t.TempDir(), "plan.json")
-		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		got, err := moveCommands{s}.readPlan(file)
-		switch {
-		case c.wrong == "" && (err != nil || len(got.Partitions) != 1 || !slices.Equal(got.Partitions[0].Replicas, []int32{2, 1})):
-			t.Errorf("%s: %+v, %v", name, got, err)
-		case c.wrong != "" && (err == nil || !strings.Contains(err.Error(), c.wrong)):
-			t.Errorf("%s: %v, want %q", name, err, c.wrong)
-		}
-	}
-}
-
-// TestExplainedMoves words moves in several states.
-func TestExplainedMoves(t *testing.T) {
-	for _, c := range []struct {
-		move *listedMove
-		want string
-	}{
-		{nil, "it does not move"},
-		{&listedMove{ToldMove: node.ToldMove{From: []int32{1, 2, 3}, To: []int32{1, 2, 4}, Reason: "drain"}, Size: 3_000_000, Left: 1_500_000}, "broker 4 gets a copy|broker 3 deletes its copy in the end|1.5 MB of 3.0 MB are left to copy|move cancel"},
-		{&listedMove{ToldMove: node.ToldMove{From: []int32{1, 2}, To: []int32{2, 1}}}, "the same brokers keep it, and broker 2 is to lead it: nothing is copied"},
-		{&listedMove{ToldMove: node.ToldMove{From: []int32{1}, To: []int32{1, 2, 3}, Decided: true, Down: []int32{2, 3}}}, "brokers 2 and 3 get copies|at its new place already|waits for brokers 2 and 3, which cannot be reached"},
-		{&listedMove{ToldMove: node.ToldMove{From: []int32{1, 2}, To: []int32{1}, Missed: []int32{2}}}, "takes more than half of brokers 1 and 2: start broker 2"},
-	} {
-		text := strings.Join(explainedMove(c.move), "\n")
-		for _, part := range strings.Split(c.want, "|") {
-			if !strings.Contains(text, part) {
-				t.Errorf("%q does not say %q", text, part)
-			}
-		}
-	}
-}
 
 // TestMoveCommands runs the commands against a broker that is alone: everything is where it shall be.
 func TestMoveCommands(t *testing.T) {
@@ -143,41 +12,24 @@ func TestMoveCommands(t *testing.T) {
 	at := func(args ...string) result {
 		return millrace("", append(append([]string{"move"}, args...), "--brokers", addr)...)
 	}
-	if r := millrace("", "topic", "create", "moving", "--partitions", "2", "--brokers", addr); r.code != exitDone {
+	if r := millrace("", "topic", "create", "moving", "--partitions", "2", "--brokers", addr); r.code != cli.ExitOK {
 		t.Fatalf("%+v", r)
 	}
-	at("plan", "moving").want(t, exitDone, "everything is where it shall be\n")
-	at("plan", "moving", "--json").want(t, exitDone, "{\"version\":1,\"partitions\":[]}\n")
-	at("start", "moving", "--wait").want(t, exitDone, "everything is where it shall be\n")
-	at("list", "--json").want(t, exitDone, "{\"moves\":[]}\n")
-	at("throttle", "off").want(t, exitDone, "no move is bounded any more\n")
-	at("cancel", "--all").wantError(t, exitRefused, "there is no move that could be cancelled")
-	at("plan", "moving", "--replication-factor", "2").wantError(t, exitRefused, "moving-0 shall have 2 copies")
-	at("plan", "moving", "--to", "77").wantError(t, exitRefused, "there is no broker 77")
-	at("plan", "moving:5").wantError(t, exitNotFound, "has no partition 5")
-	at("start", "no-such-topic").wantError(t, exitNotFound, "does not exist")
-	at("explain", "moving", "7").wantError(t, exitNotFound, "has no partition 7")
+	at("plan", "moving").want(t, cli.ExitOK, "everything is where it shall be\n")
+	at("plan", "moving", "--json").want(t, cli.ExitOK, "{\"version\":1,\"partitions\":[]}\n")
+	at("start", "moving", "--wait").want(t, cli.ExitOK, "everything is where it shall be\n")
+	at("list", "--json").want(t, cli.ExitOK, "{\"moves\":[]}\n")
+	at("throttle", "off").want(t, cli.ExitOK, "no move is bounded any more\n")
+	at("cancel", "--all").wantError(t, cli.ExitRefused, "there is no move that could be cancelled")
+	at("plan", "moving", "--replication-factor", "2").wantError(t, cli.ExitRefused, "moving-0 shall have 2 copies")
+	at("plan", "moving", "--to", "77").wantError(t, cli.ExitRefused, "there is no broker 77")
+	at("plan", "moving:5").wantError(t, cli.ExitNotFound, "has no partition 5")
+	at("start", "no-such-topic").wantError(t, cli.ExitNotFound, "does not exist")
+	at("explain", "moving", "7").wantError(t, cli.ExitNotFound, "has no partition 7")
 	for _, args := range [][]string{{"start"}, {"cancel"}, {"cancel", "t", "--all"}, {"start", "t", "--file", "f"}, {"start", "t", "--throttle", "x"},
 		{"plan", "t", "--exactly"}, {"plan", "t", "--to", "1,1"}, {"plan", "t", "--to", "1", "--replication-factor", "2"}, {"throttle", "fast"}} {
-		if r := at(args...); r.code != exitUsage {
+		if r := at(args...); r.code != cli.ExitUsage {
 			t.Errorf("%v: %+v", args, r)
-		}
-	}
-}
-
-// TestLostMoves words what is known of a partition whose move the metadata has lost.
-func TestLostMoves(t *testing.T) {
-	for _, c := range []struct {
-		missing bool
-		have    []int32
-		want    string
-	}{
-		{false, nil, ""},
-		{true, nil, "start the brokers that are missing, or delete the topic"},
-		{true, []int32{3, 2}, "those up to offset 7, are on brokers 2 and 3; it goes on"},
-	} {
-		if got := strings.Join(lostMoveWords(c.missing, c.have, 7), ""); !strings.Contains(got, c.want) || c.want == "" && got != "" {
-			t.Errorf("missing %v, on %v: %q", c.missing, c.have, got)
 		}
 	}
 }

@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"millrace/cmd/millrace/internal/cli"
 )
 
 func TestFormatsGoBothWays(t *testing.T) {
@@ -59,5 +61,5 @@ func TestFormatsGoBothWays(t *testing.T) {
 			t.Errorf("%s %q: %+v", bad.format, bad.input, r)
 		}
 	}
-	millrace("", "produce", "formats", "x", "--format", "xml", "--brokers", addr).wantError(t, exitUsage, "--format xml")
+	millrace("", "produce", "formats", "x", "--format", "xml", "--brokers", addr).wantError(t, cli.ExitUsage, "--format xml")
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"testing"
 
+	"millrace/cmd/millrace/internal/cli"
 	"millrace/node"
 	"millrace/node/host/machine"
 )
@@ -31,6 +32,6 @@ func TestProduceToFullDisk(t *testing.T) {
 		return false
 	})
 	at := "--brokers=" + b.Addr()
-	millrace("", "topic", "create", "t", at).want(t, exitDone, "created topic t with 1 partition\n")
-	millrace("", "produce", "t", "x", "--timeout", "1s", at).wantError(t, exitRefused, "the disk of broker 1 is nearly full", "MiB are free", "make room")
+	millrace("", "topic", "create", "t", at).want(t, cli.ExitOK, "created topic t with 1 partition\n")
+	millrace("", "produce", "t", "x", "--timeout", "1s", at).wantError(t, cli.ExitRefused, "the disk of broker 1 is nearly full", "MiB are free", "make room")
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"golang.org/x/text/encoding/unicode"
+
+	"millrace/cmd/millrace/internal/cli"
 )
 
 // TestProduceFiles writes files as editors save them.
@@ -40,7 +42,7 @@ func TestProduceFiles(t *testing.T) {
 			if len(c.flags) > 0 && !strings.HasPrefix(c.flags[0], "--whole") {
 				format = "%k=%v|"
 			}
-			if r := millrace("", append([]string{"produce", topic, "--file", file, "--partition", "0", at}, c.flags...)...); r.code != exitDone {
+			if r := millrace("", append([]string{"produce", topic, "--file", file, "--partition", "0", at}, c.flags...)...); r.code != cli.ExitOK {
 				t.Fatalf("%+v", r)
 			}
 			r := millrace("", "consume", topic, "--from-beginning", "--until-end", "--format", format, at)
@@ -64,15 +66,15 @@ func TestProduceBadLine(t *testing.T) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		millrace("", append(produce, "--file", file)...).wantError(t, exitFailed, words, "nothing was written")
+		millrace("", append(produce, "--file", file)...).wantError(t, cli.ExitFailed, words, "nothing was written")
 	}
-	millrace("", "consume", topic, "--from-beginning", "--until-end", at).want(t, exitDone, "")
+	millrace("", "consume", topic, "--from-beginning", "--until-end", at).want(t, cli.ExitOK, "")
 
 	r := millrace("a:1\nb:2\nno delimiter\nc:3\n", produce...)
-	r.wantError(t, exitFailed, "no key delimiter", "go on from line 3: what stands in front of it is written\n")
+	r.wantError(t, cli.ExitFailed, "no key delimiter", "go on from line 3: what stands in front of it is written\n")
 	if r := millrace("a:1\nbad\n", append(produce, "--json")...); !strings.Contains(r.out, `"nextLine":2`) {
 		t.Errorf("%+v", r)
 	}
-	millrace("", "consume", topic, "--from-beginning", "--until-end", at).want(t, exitDone, "1\n2\n1\n")
-	millrace("a:1\nb:"+strings.Repeat("x", 2000)+"\n", produce...).wantError(t, exitRefused, "max.message.bytes", "go on from line 2")
+	millrace("", "consume", topic, "--from-beginning", "--until-end", at).want(t, cli.ExitOK, "1\n2\n1\n")
+	millrace("a:1\nb:"+strings.Repeat("x", 2000)+"\n", produce...).wantError(t, cli.ExitRefused, "max.message.bytes", "go on from line 2")
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	broker "millrace"
+	"millrace/cmd/millrace/internal/cli"
 	"millrace/net/wire"
 )
 
@@ -71,8 +72,8 @@ func TestProduceTimeout(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			var out, errs bytes.Buffer
-			code := run(ctx, []string{"produce", "t", "--timeout=3s", flag, at}, streams{io.MultiReader(strings.NewReader("first\n"), open), &out, &errs})
-			result{code, out.String(), errs.String()}.wantError(t, exitTimeout, "1 record not acknowledged", "may still be written", "--timeout")
+			code := run(ctx, []string{"produce", "t", "--timeout=3s", flag, at}, cli.Streams{In: io.MultiReader(strings.NewReader("first\n"), open), Out: &out, Err: &errs})
+			result{code, out.String(), errs.String()}.wantError(t, cli.ExitTimeout, "1 record not acknowledged", "may still be written", "--timeout")
 			if ctx.Err() != nil {
 				t.Error("the command ended with its context, want it ended by --timeout")
 			}
@@ -80,33 +81,15 @@ func TestProduceTimeout(t *testing.T) {
 	}
 }
 
-// TestTimeoutCountsFromOldestRecord: acknowledgements of other partitions do not extend a record's time.
-func TestTimeoutCountsFromOldestRecord(t *testing.T) {
-	run := &tally{partitions: map[int32]*producedPartition{}}
-	for range 3 {
-		run.begin()
-	}
-	run.waiting.since[0] = time.Now().Add(-3 * time.Hour)
-	run.waiting.since[1] = time.Now().Add(-time.Hour)
-	run.acknowledge(3, &kgo.Record{}, nil)
-	run.acknowledge(1, &kgo.Record{}, nil)
-	if _, ended := run.expire(2 * time.Hour); ended {
-		t.Error("ended for a record that was acknowledged")
-	}
-	if _, ended := run.expire(time.Hour); !ended || run.begin() {
-		t.Error("goes on although the second record has waited for the timeout")
-	}
-}
-
 // TestShortTimeoutLimitsConnections: the first request of a connection to a frozen broker ignores its context.
 func TestShortTimeoutLimitsConnections(t *testing.T) {
-	s := &session{contact: contact{brokers: []string{withoutProduces(t)}}, timeout: 4 * time.Second}
-	c, err := s.client(t.Context())
+	s := &cli.Session{Connection: cli.Connection{Brokers: []string{withoutProduces(t)}}, Timeout: 4 * time.Second}
+	c, err := s.Connect(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if got := c.OptValue(kgo.RequestTimeoutOverhead); got != s.timeout {
-		t.Errorf("the client waits %v for a response, want %v", got, s.timeout)
+	if got := c.OptValue(kgo.RequestTimeoutOverhead); got != s.Timeout {
+		t.Errorf("the client waits %v for a response, want %v", got, s.Timeout)
 	}
 }

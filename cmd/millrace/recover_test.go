@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"millrace/cmd/millrace/internal/cli"
 	"millrace/net/ports"
 )
 
@@ -24,7 +25,7 @@ func TestRecoverPartitions(t *testing.T) {
 	one := "--brokers=" + at[5]
 	eventually(t, "the cluster is there", func() bool { return strings.Contains(millrace("", "cluster", "describe", one).out, "5 brokers,") })
 	eventually(t, "a topic can be made", func() bool {
-		return millrace("", "topic", "create", "t", "--partitions", "10", "--replication-factor", "3", "--if-not-exists", one).code == exitDone
+		return millrace("", "topic", "create", "t", "--partitions", "10", "--replication-factor", "3", "--if-not-exists", one).code == cli.ExitOK
 	})
 	millrace("", "topic", "create", "loose", "--partitions", "10", "--replication-factor", "3", "--config", "unclean.leader.election.enable=true", one).want(t, 0,
 		"created topic loose with 10 partitions\n")
@@ -32,9 +33,9 @@ func TestRecoverPartitions(t *testing.T) {
 	if r := millrace("1\n2\n3\n", "produce", "t", one); r.code != 0 {
 		t.Fatalf("%+v", r)
 	}
-	millrace("", "recover", "partitions", one).wantError(t, exitUsage, "--lost says which brokers never come back")
+	millrace("", "recover", "partitions", one).wantError(t, cli.ExitUsage, "--lost says which brokers never come back")
 	millrace("", "recover", "partitions", "--dry-run", one).want(t, 0, "every partition has enough replicas\n")
-	millrace("", "recover", "partitions", "--lost", "9", one).wantError(t, exitRefused, "there is no broker 9")
+	millrace("", "recover", "partitions", "--lost", "9", one).wantError(t, cli.ExitRefused, "there is no broker 9")
 	nodes[1].Process.Kill()
 	nodes[2].Process.Kill()
 	r := millrace("", "recover", "partitions", "--lost", "2,3", "--dry-run", one)
@@ -46,7 +47,7 @@ func TestRecoverPartitions(t *testing.T) {
 	if r.code != 0 || !strings.Contains(r.out, "of topic loose is led by what is left of it\n") {
 		t.Fatalf("%+v", r)
 	}
-	millrace("", "topic", "elect-leaders", "t", "--unclean", one).wantError(t, exitRefused, "topic t", "does not allow")
+	millrace("", "topic", "elect-leaders", "t", "--unclean", one).wantError(t, cli.ExitRefused, "topic t", "does not allow")
 	r = millrace("", "recover", "partitions", "--lost", "2,3", one)
 	if r.code != 0 || !strings.Contains(r.out, "gave up the disks of brokers 2 and 3\n") {
 		t.Fatalf("%+v", r)
@@ -83,8 +84,8 @@ func TestRecoverControllers(t *testing.T) {
 		t.Fatalf("%+v", r)
 	}
 	data := "--data=" + filepath.Join(dir, "0")
-	millrace("", "recover", "controllers", data).wantError(t, exitRefused, "in use by another process")
-	millrace("", "recover", "controllers", "--data", filepath.Join(dir, "none")).wantError(t, exitRefused, "there is no data of a broker")
+	millrace("", "recover", "controllers", data).wantError(t, cli.ExitRefused, "in use by another process")
+	millrace("", "recover", "controllers", "--data", filepath.Join(dir, "none")).wantError(t, cli.ExitRefused, "there is no data of a broker")
 	for _, n := range nodes {
 		n.Process.Kill()
 		n.Wait()

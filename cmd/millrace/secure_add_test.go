@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"millrace/cmd/millrace/internal/cli"
 	"millrace/net/ports"
 )
 
@@ -57,19 +58,19 @@ func TestSecureClusterGrows(t *testing.T) {
 	}
 	run := func(args ...string) result { return millrace("", append(args, "--client-config", admin)...) }
 	start(1)
-	if r := run("topic", "create", "orders"); r.code != exitDone {
+	if r := run("topic", "create", "orders"); r.code != cli.ExitOK {
 		t.Fatalf("%+v", r)
 	}
 	for node := 2; node <= 3; node++ {
 		r := millrace("", "secure", "add", fmt.Sprintf("%d@%s", node, at[node-1]), "--dir", dir)
-		if r.code != exitDone || !strings.Contains(r.out, "--secure --join "+at[0]) {
+		if r.code != cli.ExitOK || !strings.Contains(r.out, "--secure --join "+at[0]) {
 			t.Fatalf("%+v", r)
 		}
 	}
 	if p := start(2, "--join", at[0]); !strings.Contains(p.err.String(), "--join "+at[0]) { // without a login
 		t.Fatalf("it was let in: %s%s", p.out.String(), p.err.String())
 	}
-	t.Setenv(clientConfigVariable, admin)
+	t.Setenv(cli.ClientConfigVariable, admin)
 	second := start(2, "--join", at[0])
 	start(3, "--join", at[1])
 	whole := func() bool {
@@ -81,10 +82,10 @@ func TestSecureClusterGrows(t *testing.T) {
 	// Who has been let in needs no login any more, and nobody at the address that it joined.
 	second.Process.Signal(os.Interrupt)
 	second.Wait()
-	os.Unsetenv(clientConfigVariable)
+	os.Unsetenv(cli.ClientConfigVariable)
 	if p := start(2, "--join", at[0]); !strings.Contains(p.out.String(), "node 2 listening on ") {
 		t.Fatalf("it does not come back: %s", p.err.String())
 	}
 	eventually(t, "it is back", whole)
-	millrace("", "secure", "add", "3@"+at[2], "--dir", dir).wantError(t, exitExists, "node-3 exists already")
+	millrace("", "secure", "add", "3@"+at[2], "--dir", dir).wantError(t, cli.ExitExists, "node-3 exists already")
 }

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/cmd/millrace/internal/securecmd"
 	"millrace/internal/authority"
 	"millrace/internal/clientconfig"
 	"millrace/internal/textfile"
@@ -23,7 +25,7 @@ import (
 func madeSecure(t *testing.T, args ...string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "secure")
-	if r := millrace("", append([]string{"secure", "init", "--dir", dir}, args...)...); r.code != exitDone {
+	if r := millrace("", append([]string{"secure", "init", "--dir", dir}, args...)...); r.code != cli.ExitOK {
 		t.Fatalf("%+v", r)
 	}
 	return dir
@@ -46,7 +48,7 @@ func TestSecureInit(t *testing.T) {
 		t.Errorf("%d files, %v", files, err)
 	}
 	node := filepath.Join(dir, "node-2")
-	text, err := textfile.Load(filepath.Join(node, nodeProperties))
+	text, err := textfile.Load(filepath.Join(node, securecmd.PropertiesFile))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,13 +66,13 @@ func TestSecureInit(t *testing.T) {
 		signers[i] = x509.NewCertPool()
 		signers[i].AppendCertsFromPEM(pem)
 	}
-	for file, hosts := range map[string]string{nodeServer: "kafka.example b.example", nodePeer: "node-2"} {
+	for file, hosts := range map[string]string{securecmd.ServerFile: "kafka.example b.example", securecmd.PeerFile: "node-2"} {
 		pair, err := tls.LoadX509KeyPair(filepath.Join(node, file), filepath.Join(node, file))
 		if err != nil {
 			t.Fatal(err)
 		}
 		own, other := signers[1], signers[0]
-		if file == nodePeer {
+		if file == securecmd.PeerFile {
 			own, other = other, own
 		}
 		for _, host := range strings.Fields(hosts) {
@@ -82,10 +84,10 @@ func TestSecureInit(t *testing.T) {
 			t.Errorf("%s is believed by the other authority", file)
 		}
 	}
-	checkFirstUser(t, dir, `ro"ot`, filepath.Join(node, nodeUsers))
-	millrace("", "secure", "init", "--dir", dir).wantError(t, exitExists, "secure renew")
+	checkFirstUser(t, dir, `ro"ot`, filepath.Join(node, securecmd.UsersFile))
+	millrace("", "secure", "init", "--dir", dir).wantError(t, cli.ExitExists, "secure renew")
 	for _, nodes := range []string{"1", "x@a", "1@a,1@b,2@c", "1@a,2@b", "1@a:99999", "1@"} {
-		millrace("", "secure", "init", "--dir", dir+"-2", "--nodes", nodes).wantError(t, exitUsage, "--nodes")
+		millrace("", "secure", "init", "--dir", dir+"-2", "--nodes", nodes).wantError(t, cli.ExitUsage, "--nodes")
 	}
 }
 
@@ -96,7 +98,7 @@ func checkFirstUser(t *testing.T, dir, name, file string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, err := parseFirstUsers(text)
+	all, err := securecmd.ParseUsers(text)
 	if err != nil || len(all) != 1 || all[0].Name != name || len(all[0].Credentials) != 2 {
 		t.Fatalf("%+v, %v", all, err)
 	}
@@ -130,23 +132,15 @@ func checkFirstUser(t *testing.T, dir, name, file string) {
 	}
 }
 
-func TestDamagedFirstUsers(t *testing.T) {
-	for _, text := range []string{`admin SCRAM-SHA-512$4096:AA==$AA==:AA==`, `"a" SCRAM-SHA-1$4096:AA==$AA==:AA==`, `"a" SCRAM-SHA-512$1:AA==$AA==:AA==`, `"a" SCRAM-SHA-512$4096:AA==$AA==`, `"a" SCRAM-SHA-512$4096:!$AA==:AA==`} {
-		if all, err := parseFirstUsers([]byte("# one\n" + text)); err == nil || !strings.Contains(err.Error(), "line 2") {
-			t.Errorf("%s: %v, %v", text, all, err)
-		}
-	}
-}
-
 // TestSecureRenew keeps the names of certificates, and changes their keys.
 func TestSecureRenew(t *testing.T) {
 	dir := madeSecure(t, "--nodes", "1@a.example")
-	file := filepath.Join(dir, "node-1", nodeServer)
+	file := filepath.Join(dir, "node-1", securecmd.ServerFile)
 	before, err := tls.LoadX509KeyPair(file, file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r := millrace("", "secure", "renew", "--dir", dir); r.code != exitDone || !strings.HasPrefix(r.out, "renewed 2 certificates until ") {
+	if r := millrace("", "secure", "renew", "--dir", dir); r.code != cli.ExitOK || !strings.HasPrefix(r.out, "renewed 2 certificates until ") {
 		t.Fatalf("%+v", r)
 	}
 	after, err := tls.LoadX509KeyPair(file, file)
@@ -156,7 +150,7 @@ func TestSecureRenew(t *testing.T) {
 	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("%v, %v", info.Mode(), err)
 	}
-	millrace("", "secure", "renew", "--dir", dir+"-none").wantError(t, exitNotFound, "secure init")
+	millrace("", "secure", "renew", "--dir", dir+"-none").wantError(t, cli.ExitNotFound, "secure init")
 }
 
 // TestSecureCheck meets ports that are wrong in different ways.
@@ -192,11 +186,11 @@ func TestSecureCheck(t *testing.T) {
 		return l.Addr().String()
 	}
 	millrace("", "secure", "check", serve(authority.Request{Name: "b", Hosts: []string{"b.example"}, From: now.Add(-time.Hour), To: now.Add(time.Hour)})).
-		wantError(t, exitRefused, "is for b.example, not for 127.0.0.1")
+		wantError(t, cli.ExitRefused, "is for b.example, not for 127.0.0.1")
 	millrace("", "secure", "check", serve(authority.Request{Name: "b", Hosts: []string{"127.0.0.1"}, From: now.Add(-2 * time.Hour), To: now.Add(-time.Hour)})).
-		wantError(t, exitRefused, "holds from", "secure renew")
+		wantError(t, cli.ExitRefused, "holds from", "secure renew")
 	good := serve(authority.Request{Name: "b", Hosts: []string{"127.0.0.1"}, From: now.Add(-time.Hour), To: now.Add(time.Hour)})
-	if r := millrace("", "secure", "check", good); r.code != exitDone || !strings.Contains(r.out, "speaks SASL_SSL (TLS 1.3)") || !strings.Contains(r.out, "logins by PLAIN") {
+	if r := millrace("", "secure", "check", good); r.code != cli.ExitOK || !strings.Contains(r.out, "speaks SASL_SSL (TLS 1.3)") || !strings.Contains(r.out, "logins by PLAIN") {
 		t.Errorf("%+v", r)
 	}
 	file := filepath.Join(t.TempDir(), "client")
@@ -208,9 +202,9 @@ func TestSecureCheck(t *testing.T) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		millrace("", "secure", "check", good, "--client-config", file).wantError(t, exitRefused, words)
+		millrace("", "secure", "check", good, "--client-config", file).wantError(t, cli.ExitRefused, words)
 	}
-	if r := millrace("", "secure", "check", testBroker(t)); r.code != exitDone || !strings.Contains(r.out, "speaks PLAINTEXT\n") {
+	if r := millrace("", "secure", "check", testBroker(t)); r.code != cli.ExitOK || !strings.Contains(r.out, "speaks PLAINTEXT\n") {
 		t.Errorf("%+v", r)
 	}
 }
@@ -251,13 +245,13 @@ func TestSecureLater(t *testing.T) {
 	}
 	open, secure := []string{"--listen", at}, []string{"--secure=" + dir}
 	run(false, open, func() {})
-	run(true, secure, topics(exitRefused))
+	run(true, secure, topics(cli.ExitRefused))
 	run(false, open, func() {
-		if r := millrace("", "secure", "client", "admin", "--dir", dir, "--brokers", at, "--client-config", os.DevNull); r.code != exitDone {
+		if r := millrace("", "secure", "client", "admin", "--dir", dir, "--brokers", at, "--client-config", os.DevNull); r.code != cli.ExitOK {
 			t.Errorf("%+v", r)
 		}
 	})
-	run(false, secure, topics(exitDone))
+	run(false, secure, topics(cli.ExitOK))
 }
 
 // TestSecureClient adds a user to a running cluster: its files log in, and hold no key of an authority.
@@ -266,7 +260,7 @@ func TestSecureClient(t *testing.T) {
 	dir := madeSecure(t, "--nodes", "1@"+at)
 	b := startProcess(t, nil, "start", "--json", "--secure="+dir, "--data", filepath.Join(t.TempDir(), "data"), "--http=")
 	eventually(t, "the broker listens", func() bool { return b.out.String() != "" })
-	if r := millrace("", "secure", "client", "shop", "--dir", dir, "--brokers", at); r.code != exitDone || !strings.HasPrefix(r.out, "added user shop") {
+	if r := millrace("", "secure", "client", "shop", "--dir", dir, "--brokers", at); r.code != cli.ExitOK || !strings.HasPrefix(r.out, "added user shop") {
 		t.Fatalf("%+v", r)
 	}
 	files, err := filepath.Glob(filepath.Join(dir, "clients", "*"))
@@ -279,7 +273,7 @@ func TestSecureClient(t *testing.T) {
 		}
 	}
 	login := filepath.Join(dir, "clients", "shop.java.properties")
-	if r := millrace("", "transaction", "list", "--brokers", at, "--client-config", login); r.code != exitDone {
+	if r := millrace("", "transaction", "list", "--brokers", at, "--client-config", login); r.code != cli.ExitOK {
 		t.Errorf("%+v", r)
 	}
 }

@@ -3,66 +3,10 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
-	"unicode/utf16"
+
+	"millrace/cmd/millrace/internal/cli"
 )
-
-// saved is a text as editors save it.
-func saved(text, how string) []byte {
-	text = strings.ReplaceAll(text, "\n", "\r\n")
-	if how == "mark" {
-		return append([]byte("\xef\xbb\xbf"), text...)
-	}
-	var b []byte
-	for _, unit := range utf16.Encode([]rune("\ufeff" + text)) {
-		b = append(b, byte(unit), byte(unit>>8))
-	}
-	return b
-}
-
-// TestSavedProperties reads a configuration as editors save it, and does not hide data behind a log.dirs that counts.
-func TestSavedProperties(t *testing.T) {
-	for _, how := range []string{"mark", "utf-16"} {
-		t.Run(how, func(t *testing.T) {
-			dir := t.TempDir()
-			until, named := filepath.Join(dir, "until"), filepath.Join(dir, "named")
-			file := filepath.Join(dir, "server.properties")
-			write := func(name string, b []byte) {
-				if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
-					t.Fatal(err)
-				}
-				if err := os.WriteFile(name, b, 0o600); err != nil {
-					t.Fatal(err)
-				}
-			}
-			write(file, saved("log.dirs="+filepath.ToSlash(named)+"\nlog.retention.ms=-1\n", how))
-			o := startOptions{data: until, listen: "127.0.0.1:9092", nodeID: -1, nodes: 1, config: file}
-			setups, err := o.setups()
-			if err != nil || setups[0].data != named || setups[0].config.Properties["log.retention.ms"] != "-1" {
-				t.Fatalf("%+v, %v", setups, err)
-			}
-			write(filepath.Join(until, "meta"), nil)
-			if _, err = o.setups(); err == nil || !strings.Contains(err.Error(), until) || !strings.Contains(err.Error(), named) {
-				t.Errorf("data in the place used until now: %v", err)
-			}
-			plain := o
-			plain.config = filepath.Join(dir, "plain.properties")
-			write(plain.config, []byte("log.dirs="+filepath.ToSlash(named)))
-			if setups, err := plain.setups(); err != nil || setups[0].data != named {
-				t.Errorf("a plain file has always counted: %v", err)
-			}
-			write(plain.config, []byte("LOG.DIRS="+filepath.ToSlash(named)))
-			if _, err = plain.setups(); err == nil || !strings.Contains(err.Error(), until) || !strings.Contains(err.Error(), named) {
-				t.Errorf("a name in capitals: %v", err)
-			}
-			write(filepath.Join(named, "meta"), nil)
-			if setups, err := o.setups(); err != nil || setups[0].data != named {
-				t.Errorf("data in both: %v", err)
-			}
-		})
-	}
-}
 
 func TestSecurityStopsTheStart(t *testing.T) {
 	data := filepath.Join(t.TempDir(), "data")
@@ -71,7 +15,7 @@ func TestSecurityStopsTheStart(t *testing.T) {
 		"authorizer.class.name=a.B":                                "a.B for configuration authorizer.class.name",
 		"listeners=PLAINTEXT://127.0.0.1:0,SASL_SSL://127.0.0.1:0": "sasl.enabled.mechanisms",
 	} {
-		millrace("", "start", "--data", data, "--override", setting).wantError(t, exitUsage, names)
+		millrace("", "start", "--data", data, "--override", setting).wantError(t, cli.ExitUsage, names)
 		if _, err := os.Stat(data); err == nil {
 			t.Error("a refused start has made its directory")
 		}

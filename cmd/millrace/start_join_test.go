@@ -8,9 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"millrace/cmd/millrace/internal/cli"
 	"millrace/net/ports"
 )
 
@@ -37,30 +35,6 @@ func TestJoinAtOnce(t *testing.T) {
 		if said := p.err.String(); strings.Contains(said, "not known here yet") || strings.Contains(said, "take this node in") {
 			t.Errorf("nothing went wrong, and it warns: %s", said)
 		}
-	}
-}
-
-// TestToldPeers tells a cluster without a leader, which has one a moment later, from a broker that lets nobody join.
-func TestToldPeers(t *testing.T) {
-	answer := func(code int16, hosts ...string) *kmsg.DescribeQuorumResponse {
-		a := kmsg.NewPtrDescribeQuorumResponse()
-		a.Topics = []kmsg.DescribeQuorumResponseTopic{{Partitions: []kmsg.DescribeQuorumResponseTopicPartition{{ErrorCode: code}}}}
-		for i, host := range hosts {
-			a.Nodes = append(a.Nodes, kmsg.DescribeQuorumResponseNode{NodeID: int32(i + 1), Listeners: []kmsg.DescribeQuorumResponseNodeListener{{Host: host, Port: 9192}}})
-		}
-		return a
-	}
-	if peers, err := toldPeers(answer(0, "10.0.0.1", "10.0.0.2"), "10.0.0.1:9092"); err != nil || len(peers) != 2 || peers[1].Addr != "10.0.0.2:9192" {
-		t.Errorf("%v, %v", peers, err)
-	}
-	if _, err := toldPeers(answer(kerr.NotLeaderForPartition.Code), "10.0.0.1:9092"); !kerr.IsRetriable(err) {
-		t.Errorf("no leader: %v", err)
-	}
-	if _, err := toldPeers(answer(0), "10.0.0.1:9092"); err == nil || kerr.IsRetriable(err) || !strings.Contains(err.Error(), "--peer-listen") {
-		t.Errorf("nobody can join: %v", err)
-	}
-	if _, err := toldPeers(answer(0, "127.0.0.1"), "10.0.0.1:9092"); err == nil || !strings.Contains(err.Error(), "only its own machine") {
-		t.Errorf("closed to other machines: %v", err)
 	}
 }
 
@@ -114,5 +88,5 @@ func TestJoinBehindMappedPorts(t *testing.T) {
 		r := millrace("", "cluster", "describe", "--brokers", listen[0])
 		return strings.Count(r.out, " alive ") == 2 && came[0].Load() > 0 && came[1].Load() > 0
 	})
-	millrace("", "start", "--peer-advertise", "127.0.0.1:1").wantError(t, exitUsage, "--peer-listen")
+	millrace("", "start", "--peer-advertise", "127.0.0.1:1").wantError(t, cli.ExitUsage, "--peer-listen")
 }

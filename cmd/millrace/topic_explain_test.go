@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/cmd/millrace/internal/cli"
 )
 
 // TestTopicExplain asks about records of a compacted topic, of one that is not, and about offsets where there is none.
@@ -62,8 +64,8 @@ func TestTopicExplain(t *testing.T) {
 		shown.Replicas[0].State != "there" || shown.Replicas[0].SupersededAt != 2 {
 		t.Errorf("%+v: %+v, %v", r, shown, err)
 	}
-	millrace("", "topic", "explain", topic, "1", "0", at).wantError(t, exitNotFound, topic)
-	millrace("", "topic", "explain", topic+"-none", "0", "0", at).wantError(t, exitNotFound, topic+"-none")
-	millrace("", "topic", "explain", topic, "0", "-1", at).wantError(t, exitUsage)
-	millrace("", "topic", "explain", topic, "0", "last", at).wantError(t, exitUsage, "not an offset")
+	millrace("", "topic", "explain", topic, "1", "0", at).wantError(t, cli.ExitNotFound, topic)
+	millrace("", "topic", "explain", topic+"-none", "0", "0", at).wantError(t, cli.ExitNotFound, topic+"-none")
+	millrace("", "topic", "explain", topic, "0", "-1", at).wantError(t, cli.ExitUsage)
+	millrace("", "topic", "explain", topic, "0", "last", at).wantError(t, cli.ExitUsage, "not an offset")
 }

@@ -9,6 +9,9 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
 )
 
 // openTransaction writes a record and leaves its transaction open.
@@ -29,10 +32,10 @@ func openTransaction(t *testing.T, broker, id, topic string) *kgo.Client {
 }
 
 // heldIn reads what transaction explain says of a topic.
-func heldIn(t *testing.T, at, topic string) []heldPartition {
+func heldIn(t *testing.T, at, topic string) []admin.BlockedPartition {
 	t.Helper()
 	r := millrace("", "transaction", "explain", topic, "--json", at)
-	var d struct{ Held []heldPartition }
+	var d struct{ Held []admin.BlockedPartition }
 	if err := json.Unmarshal([]byte(r.out), &d); r.code != 0 || err != nil {
 		t.Fatalf("%+v: %v", r, err)
 	}
@@ -79,30 +82,15 @@ func TestTransactionHoldsBack(t *testing.T) {
 		t.Error("the aborted transaction was committed")
 	}
 	millrace("", "consume", topic, "--partition", "0", "--from-beginning", "--until-end", "--read-committed", at).want(t, 0, "one\nbehind\n")
-	if r := millrace("", "transaction", "abort", id, at); r.code != exitRefused || !strings.Contains(r.err, "has no open transaction") {
+	if r := millrace("", "transaction", "abort", id, at); r.code != cli.ExitRefused || !strings.Contains(r.err, "has no open transaction") {
 		t.Errorf("%+v", r)
 	}
-	if r := millrace("", "transaction", "describe", "nobody", at); r.code != exitNotFound {
+	if r := millrace("", "transaction", "describe", "nobody", at); r.code != cli.ExitNotFound {
 		t.Errorf("%+v", r)
 	}
 	for _, wrong := range [][]string{{"describe", ""}, {"abort", ""}, {"list", "--longer-than=-5s"}, {"list", "--state", "ongoing"}, {"explain", topic, "x"}} {
-		if r := millrace("", append([]string{"transaction", at}, wrong...)...); r.code != exitUsage {
+		if r := millrace("", append([]string{"transaction", at}, wrong...)...); r.code != cli.ExitUsage {
 			t.Errorf("%q: %+v", wrong, r)
-		}
-	}
-}
-
-func TestTransactionWords(t *testing.T) {
-	for text, want := range map[string]string{
-		"billing-2": "billing-2", "": "''", "a b": "'a b'", "$(ls)": "'$(ls)'", "it's": `'it'\''s'`, "-x": "-- -x", "-x y": "-- '-x y'", "a\nb": "ID",
-	} {
-		if got := argument(text, "ID"); got != want {
-			t.Errorf("%q is given as %s, want %s", text, got, want)
-		}
-	}
-	for text, want := range map[string]string{"billing-2": "billing-2", "": `""`, "a b": `"a b"`, "\x1b[2J": `"\x1b[2J"`} {
-		if got := printable(text); got != want {
-			t.Errorf("%q is shown as %s, want %s", text, got, want)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	broker "millrace"
+	"millrace/cmd/millrace/internal/cli"
 	"millrace/node/config"
 )
 
@@ -27,9 +28,9 @@ func TestOnlyAdministratorIsWarned(t *testing.T) {
 	}
 	admin("user", "add", "admin", "--password-file", "-")
 	admin("user", "add", "shop")
-	admin("user", "delete", "admin").wantError(t, exitRefused, "only administrator", "--force")
-	admin("user", "delete", "admin", "--force").want(t, exitDone, "deleted user admin\n")
+	admin("user", "delete", "admin").wantError(t, cli.ExitRefused, "only administrator", "--force")
+	admin("user", "delete", "admin", "--force").want(t, cli.ExitOK, "deleted user admin\n")
 	admin("user", "add", "admin", "--password-file", "-")
 	admin("acl", "allow", "shop", "all", "cluster")
-	admin("user", "delete", "admin").want(t, exitDone, "deleted user admin\n")
+	admin("user", "delete", "admin").want(t, cli.ExitOK, "deleted user admin\n")
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"millrace/cmd/millrace/internal/cli"
 )
 
 // name is one that no other test uses, for brokers that are kept.
@@ -15,26 +17,26 @@ func newName(t *testing.T) string {
 func TestUsers(t *testing.T) {
 	at, name := "--brokers="+testBroker(t), newName(t)
 	r := millrace("", "user", "add", name, at)
-	if !strings.HasPrefix(r.out, "added user "+name+"; the password, which nobody can show again, is ") || r.code != exitDone {
+	if !strings.HasPrefix(r.out, "added user "+name+"; the password, which nobody can show again, is ") || r.code != cli.ExitOK {
 		t.Fatalf("%+v", r)
 	}
-	millrace("", "user", "add", name, at).wantError(t, exitExists, name, "user password")
+	millrace("", "user", "add", name, at).wantError(t, cli.ExitExists, name, "user password")
 	millrace("geheim\r\n", "user", "password", name, "--password-file", "-", "--mechanism", "SCRAM-SHA-256", at).want(t, 0, "changed the password of user "+name+"\n")
-	millrace("a\nb\n", "user", "password", name, "--password-file", "-", at).wantError(t, exitUsage, "one line")
-	millrace("", "user", "add", name+"-2", "--mechanism", "PLAIN", at).wantError(t, exitUsage, "SCRAM-SHA-512")
+	millrace("a\nb\n", "user", "password", name, "--password-file", "-", at).wantError(t, cli.ExitUsage, "one line")
+	millrace("", "user", "add", name+"-2", "--mechanism", "PLAIN", at).wantError(t, cli.ExitUsage, "SCRAM-SHA-512")
 	if r := millrace("", "user", "list", "--json", at); !strings.Contains(r.out, `{"user":"`+name+`","mechanisms":["SCRAM-SHA-256","SCRAM-SHA-512"]}`) {
 		t.Fatalf("%+v", r)
 	}
 	millrace("", "user", "delete", name, at).want(t, 0, "deleted user "+name+"\n")
-	millrace("", "user", "delete", name, at).wantError(t, exitNotFound, name)
-	millrace("", "user", "password", name, at).wantError(t, exitNotFound, name)
+	millrace("", "user", "delete", name, at).wantError(t, cli.ExitNotFound, name)
+	millrace("", "user", "password", name, at).wantError(t, cli.ExitNotFound, name)
 }
 
 func TestRights(t *testing.T) {
 	at, name := "--brokers="+testBroker(t), newName(t)
 	millrace("", "acl", "allow", name, "consume", "orders", "--group", "app", at).
 		want(t, 0, "added: "+name+" may READ topic orders\nadded: "+name+" may DESCRIBE topic orders\nadded: "+name+" may READ group app\n")
-	if r := millrace("", "acl", "explain", name, "consume", "orders", "--group", "apple", at); r.code != exitDone ||
+	if r := millrace("", "acl", "explain", name, "consume", "orders", "--group", "apple", at); r.code != cli.ExitOK ||
 		!strings.Contains(r.out, name+" may READ topic orders\n") || !strings.Contains(r.out, name+" may not READ group apple, unless super.users of the brokers names this user, which they do not tell\n  no entry allows it; nearest, but for the name") {
 		t.Fatalf("%+v", r)
 	}
@@ -42,8 +44,8 @@ func TestRights(t *testing.T) {
 		t.Fatalf("%+v", r)
 	}
 	millrace("", "acl", "remove", name, "read", "orders", at).want(t, 0, "removed: "+name+" may READ topic orders\n")
-	millrace("", "acl", "remove", name, "read", "orders", at).wantError(t, exitNotFound, "no such access entry")
-	millrace("", "acl", "remove", name, at).wantError(t, exitUsage, "--all")
+	millrace("", "acl", "remove", name, "read", "orders", at).wantError(t, cli.ExitNotFound, "no such access entry")
+	millrace("", "acl", "remove", name, at).wantError(t, cli.ExitUsage, "--all")
 	if r := millrace("", "acl", "remove", name, "--all", at); strings.Count(r.out, "removed: ") != 2 {
 		t.Fatalf("%+v", r)
 	}
@@ -57,6 +59,6 @@ func TestQuotas(t *testing.T) {
 		t.Fatalf("%+v", r)
 	}
 	millrace("", "quota", "remove", "--client-id", "shop", "--user", name, at).want(t, 0, "removed 2 quotas of user "+name+" with client-id shop\n")
-	millrace("", "quota", "remove", "--client-id", "shop", "--user", name, at).wantError(t, exitNotFound, name)
-	millrace("", "quota", "set", "--user", name, at).wantError(t, exitUsage, "how much")
+	millrace("", "quota", "remove", "--client-id", "shop", "--user", name, at).wantError(t, cli.ExitNotFound, name)
+	millrace("", "quota", "set", "--user", name, at).wantError(t, cli.ExitUsage, "how much")
 }

@@ -3,18 +3,17 @@ package main
 import (
 	_ "embed"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/spf13/cobra"
 
+	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/release"
 )
 
 //go:embed licences.txt
 var licences string
 
-func (s *session) versionCommand() *cobra.Command {
+func versionCommand(s *cli.Session) *cobra.Command {
 	var licensed bool
 	c := &cobra.Command{
 		Use:   "version",
@@ -22,46 +21,44 @@ func (s *session) versionCommand() *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if licensed {
-				return s.printLicences()
+				return printLicences(s)
 			}
-			return s.printVersion()
+			return printVersion(s)
 		},
 	}
 	c.Flags().BoolVar(&licensed, "licences", false, "print the licences of the modules in this binary")
 	return c
 }
 
-func (s *session) printLicences() error {
-	if s.json {
-		return s.printJSON(map[string]string{"licences": licences})
+func printLicences(s *cli.Session) error {
+	if s.JSON {
+		return s.PrintJSON(map[string]string{"licences": licences})
 	}
-	_, err := fmt.Fprint(s.out, licences)
+	_, err := fmt.Fprint(s.Out, licences)
 	return err
 }
 
 // versionFlag adds --version, which does what the command version does.
-func (s *session) versionFlag(root *cobra.Command) {
+func versionFlag(s *cli.Session, root *cobra.Command) {
 	wanted := root.Flags().Bool("version", false, "print the version, like the version command")
 	help := root.RunE
 	root.RunE = func(c *cobra.Command, args []string) error {
 		if *wanted && len(args) == 0 {
-			return s.printVersion()
+			return printVersion(s)
 		}
 		return help(c, args)
 	}
 }
 
-func (s *session) printVersion() error {
+func printVersion(s *cli.Session) error {
 	v := release.ReadBuild()
-	if s.json {
-		return s.printJSON(v)
+	if s.JSON {
+		return s.PrintJSON(v)
 	}
 	changed := ""
 	if v.Modified {
 		changed = " with changes"
 	}
-	_, err := fmt.Fprintf(s.out, "millrace %s, commit %s%s, %s, %s\n", v.Version, v.Commit, changed, v.Go, v.Platform)
+	_, err := fmt.Fprintf(s.Out, "millrace %s, commit %s%s, %s, %s\n", v.Version, v.Commit, changed, v.Go, v.Platform)
 	return err
 }
-
-func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

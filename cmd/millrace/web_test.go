@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"os"
 	"testing"
+
+	"millrace/cmd/millrace/internal/cli"
 )
 
 // TestStartServesHTTP requests every endpoint of `millrace start --pprof`.
@@ -19,6 +21,6 @@ func TestStartServesHTTP(t *testing.T) {
 		}
 	}
 	start := []string{"start", "--data", t.TempDir(), "--listen=127.0.0.1:0"}
-	millrace("", append(start, "--http", b.HTTP)...).wantError(t, exitFailed, "--http "+b.HTTP+": ", "choose another address with --http")
-	millrace("", append(start, "--http=127.0.0.1:0", "--override=millrace.http.login.file="+os.DevNull)...).wantError(t, exitUsage, "contains no users")
+	millrace("", append(start, "--http", b.HTTP)...).wantError(t, cli.ExitFailed, "--http "+b.HTTP+": ", "choose another address with --http")
+	millrace("", append(start, "--http=127.0.0.1:0", "--override=millrace.http.login.file="+os.DevNull)...).wantError(t, cli.ExitUsage, "contains no users")
 }

@@ -1,0 +1,193 @@
+package aclcmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+	"millrace/node/access"
+)
+
+func Command(s *cli.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use:        "acl",
+		SuggestFor: []string{"acls", "right", "rights"},
+		Short:      "Manage ACLs and explain authorization decisions",
+		Long: "Manage access control lists (ACLs). An ACL allows or denies a principal an operation on a resource. Deny takes " +
+			"precedence over allow.\n\n" +
+			"RESOURCE is a topic name, a name prefixed with topic:, group:, transactional-id: or user:, or cluster. A trailing * " +
+			"makes a name a prefix pattern; * alone matches all names. USER is given without \"User:\", and '*' matches all users. " +
+			"OPERATION is produce, consume, or a Kafka ACL operation such as describe-configs. See docs/acls.md.",
+	}
+	cli.Family(c)
+	s.AddClientCommands(c, changeCommand(s, true), changeCommand(s, false), listCommand(s), removeCommand(s), explainCommand(s))
+	return c
+}
+
+// requestFlags are those of entries.
+func requestFlags(c *cobra.Command, o *admin.ACLRequest) {
+	f := c.Flags()
+	f.StringVar(&o.Group, "group", "", "with consume: the consumer group")
+	f.StringVar(&o.TransactionalID, "transactional-id", "", "with produce: the transactional ID")
+	f.BoolVar(&o.Create, "create", false, "with produce: include permission to create the topic")
+	f.BoolVar(&o.Literal, "literal", false, "treat a trailing * as part of the name")
+}
+
+// changeCommand is `acl allow` and `acl deny`.
+func changeCommand(s *cli.Session, allow bool) *cobra.Command {
+	var o admin.ACLRequest
+	c := &cobra.Command{
+		Use:   "allow USER OPERATION RESOURCE",
+		Short: "Add ACLs that allow produce, consume, or a single Kafka operation",
+		Example: "  millrace acl allow bob consume orders --group app\n  millrace acl allow shop produce 'orders-*'\n" +
+			"  millrace acl allow alice all cluster",
+		Args: cobra.ExactArgs(3),
+		RunE: func(c *cobra.Command, args []string) error {
+			entries, err := o.Entries(args[0], args[1], args[2], allow)
+			if err != nil {
+				return cli.Usage(c, err)
+			}
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				if err := k.CreateACLs(ctx, entries); err != nil {
+					return err
+				}
+				return printEntries(s, "added", entries)
+			})
+		},
+	}
+	if !allow {
+		c.Use, c.Short = "deny USER OPERATION RESOURCE", "Add ACLs that deny an operation, overriding any that allow it"
+		c.Example = "  millrace acl deny bob consume salaries"
+	}
+	requestFlags(c, &o)
+	c.Flags().StringVar(&o.Host, "host", access.Anywhere, "client address that the ACL applies to; Millrace also accepts CIDR ranges such as 10.0.0.0/8")
+	return c
+}
+
+// printEntries says what was done with entries.
+func printEntries(s *cli.Session, done string, entries []access.Entry) error {
+	if s.JSON {
+		return s.PrintJSON(map[string]any{done: admin.ACLs(entries)})
+	}
+	for i := range entries {
+		if _, err := cli.Printf(s.Out, "%s: %s\n", done, admin.DescribeACL(&entries[i])); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func listCommand(s *cli.Session) *cobra.Command {
+	var on string
+	c := &cobra.Command{
+		Use:        "list [USER]",
+		SuggestFor: []string{"ls"},
+		Short:      "List ACLs, optionally filtered by user or resource",
+		Example:    "  millrace acl list bob\n  millrace acl list --on group:app",
+		Args:       cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			q, err := admin.ACLFilter(args, on)
+			if err != nil {
+				return cli.Usage(c, err)
+			}
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				all, err := k.ListACLs(ctx, q)
+				if err != nil {
+					return err
+				}
+				return aclList.Print(s, admin.ACLs(all))
+			})
+		},
+	}
+	c.Flags().StringVar(&on, "on", "", "only ACLs that match this resource: a topic, group:NAME, and so on")
+	return c
+}
+
+// aclList is the output of the list command.
+var aclList = cli.List[admin.ACL]{
+	Key:     "entries",
+	Empty:   "no ACLs; add some with `millrace acl allow`",
+	Columns: []string{"PRINCIPAL", "PERMISSION", "OPERATION", "RESOURCE", "HOST"},
+	Row: func(e *admin.ACL) []any {
+		return []any{human.Printable(e.Principal), e.Permission, e.Operation, human.Printable(e.Argument), e.Host}
+	},
+}
+
+func removeCommand(s *cli.Session) *cobra.Command {
+	var o admin.ACLRequest
+	var all bool
+	c := &cobra.Command{
+		Use:        "remove USER OPERATION RESOURCE | remove USER --all",
+		SuggestFor: []string{"delete", "rm", "revoke"},
+		Short:      "Remove ACLs added by `acl allow` or `acl deny`",
+		Long:       "Remove ACLs, given the arguments that added them. Both allow and deny ACLs are removed, for all hosts.",
+		Example:    "  millrace acl remove bob consume orders --group app\n  millrace acl remove bob --all",
+		Args:       cobra.RangeArgs(1, 3),
+		RunE: func(c *cobra.Command, args []string) error {
+			filters, err := o.DeleteFilters(args, all)
+			if err != nil {
+				return cli.Usage(c, err)
+			}
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				removed, err := k.DeleteACLs(ctx, filters)
+				if err != nil {
+					return err
+				}
+				if len(removed) == 0 {
+					return &cli.Failure{Exit: cli.ExitNotFound, Message: "no matching ACL", Hint: "see `millrace acl list " + human.ShellArgument(args[0], "USER") + "`"}
+				}
+				return printEntries(s, "removed", removed)
+			})
+		},
+	}
+	requestFlags(c, &o)
+	c.Flags().BoolVar(&all, "all", false, "remove all ACLs of the user")
+	return c
+}
+
+func explainCommand(s *cli.Session) *cobra.Command {
+	var o admin.ACLRequest
+	c := &cobra.Command{
+		Use:        "explain USER OPERATION RESOURCE",
+		SuggestFor: []string{"why", "check", "can"},
+		Short:      "Show whether an operation is authorized, and by which ACL",
+		Long: "Show whether a user is authorized for an operation, and which ACL decides. The command fetches the ACLs and evaluates " +
+			"them with the brokers' rules. If no ACL matches, it shows the closest one.",
+		Example: "  millrace acl explain bob consume orders --group app\n  millrace acl explain bob describe-configs topic:orders --host 10.0.0.7",
+		Args:    cobra.ExactArgs(3),
+		RunE: func(c *cobra.Command, args []string) error {
+			asked, err := o.Entries(args[0], args[1], args[2], true)
+			if err == nil && slices.ContainsFunc(asked, func(e access.Entry) bool { return e.Operation == access.All || e.Pattern == access.Prefixed }) {
+				err = fmt.Errorf("specify a single operation on a single resource name")
+			}
+			if err != nil {
+				return cli.Usage(c, err)
+			}
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				e, err := k.ExplainACLs(ctx, args[0], o.Host, asked)
+				if err != nil {
+					return err
+				}
+				return s.Print(e, func() error { return printACLExplanation(s, e) })
+			})
+		},
+	}
+	requestFlags(c, &o)
+	c.Flags().StringVar(&o.Host, "host", access.Anywhere, "client address; ACLs for specific hosts apply only if this is set")
+	return c
+}
+
+func printACLExplanation(s *cli.Session, e *admin.ACLExplanation) error {
+	for _, a := range e.Rights {
+		cli.Printf(s.Out, "%s\n  %s\n", a.Sentence, a.Reason)
+	}
+	for _, w := range e.Warnings {
+		cli.Printf(s.Out, "this ACL can never match: %s\n  %s\n", w[0], w[1])
+	}
+	return nil
+}

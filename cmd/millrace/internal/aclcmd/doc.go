@@ -1,0 +1,2 @@
+// Package aclcmd implements `millrace acl`.
+package aclcmd

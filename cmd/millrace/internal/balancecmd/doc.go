@@ -1,0 +1,2 @@
+// Package balancecmd implements `millrace balance`.
+package balancecmd

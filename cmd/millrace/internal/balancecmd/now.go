@@ -1,0 +1,76 @@
+package balancecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/node"
+)
+
+func nowCommand(s *cli.Session) *cobra.Command {
+	var dry, wait bool
+	c := &cobra.Command{
+		Use:   "now",
+		Short: "Rebalance now, including partitions reassigned within the last hour",
+		Long: "Rebalance now, including partitions that were reassigned within the last hour, manually or automatically. The command " +
+			"prints the first reassignments; the cluster starts the others as those complete. It fails while balancing is paused.",
+		Example: "  millrace balance now --dry-run\n  millrace balance now --wait",
+		Args:    cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if wait && dry {
+				return cli.Usage(c, errors.New("--wait and --dry-run are mutually exclusive"))
+			}
+			var told *node.ToldBalance
+			err := s.Do(c.Context(), func(ctx context.Context, k admin.Client) (err error) {
+				told, err = k.BalanceNow(ctx, dry)
+				return err
+			})
+			if err != nil {
+				return err
+			}
+			if !s.JSON {
+				printPlan(s, told)
+			}
+			if wait {
+				err = awaitBalanced(s, c)
+			}
+			if err != nil || !s.JSON {
+				return err
+			}
+			return s.PrintJSON(map[string]any{"moves": told.Next, "later": told.Later, "stuck": told.Stuck, "dryRun": dry, "done": wait})
+		},
+	}
+	c.Flags().BoolVar(&dry, "dry-run", false, "show the first reassignments without starting them")
+	c.Flags().BoolVar(&wait, "wait", false, "wait until all reassignments complete; unlimited unless --timeout is set")
+	return c
+}
+
+// awaitBalanced waits until nothing moves and nothing is planned.
+func awaitBalanced(s *cli.Session, c *cobra.Command) error {
+	done := false
+	err := s.Poll(c, true, func(ctx context.Context, k admin.Client) (bool, error) {
+		told, _, err := k.Balance(ctx)
+		if err != nil {
+			return false, err
+		}
+		done = told.Leader >= 0 && told.Moving+told.Later+len(told.Next) == 0
+		if !done && told.Off != "" {
+			return false, admin.BalancingOff(told)
+		}
+		return done, nil
+	})
+	switch {
+	case err != nil:
+		return err
+	case !done:
+		return cli.CheckFailed(true, "reassignments are still in progress", "they continue; see `millrace move list`")
+	case !s.JSON:
+		fmt.Fprintln(s.Out, "no reassignments remain")
+	}
+	return nil
+}

@@ -1,0 +1,17 @@
+package brokercmd
+
+import (
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+)
+
+func Command(s *cli.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "broker",
+		Short: "Decommission or replace a broker, or check that it can stop",
+	}
+	cli.Family(c)
+	s.AddClientCommands(c, canStopCommand(s), drainCommand(s), removeCommand(s), replaceCommand(s))
+	return c
+}

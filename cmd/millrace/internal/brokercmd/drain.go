@@ -1,0 +1,117 @@
+package brokercmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+	"millrace/node"
+)
+
+func drainCommand(s *cli.Session) *cobra.Command {
+	var undo, dry, wait bool
+	c := &cobra.Command{
+		Use:   "drain ID",
+		Short: "Reassign all partitions off a broker (decommission, step 1)",
+		Long: "Reassign all partitions off a broker. The broker gets no new partitions, even after a restart, and serves its replicas " +
+			"until they have been copied. The command fails if the remaining brokers are too few for a topic's replication factor, " +
+			"or lack disk space.\n\n" +
+			"Draining is the first step of a decommission, and --undo reverts it. It neither stops nor unregisters the broker: once " +
+			"the broker is empty, stop it and run `millrace broker remove ID`. See docs/scaling.md.",
+		Example: "  millrace broker drain 3\n  millrace broker drain 3 --wait\n  millrace broker drain 3 --undo\n  millrace balance status",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			id, err := strconv.ParseInt(args[0], 10, 32)
+			if err != nil || id < 0 {
+				return cli.Usage(c, fmt.Errorf("%q is not a broker ID", args[0]))
+			}
+			if wait && (undo || dry) {
+				return cli.Usage(c, errors.New("--wait cannot be combined with --undo or --dry-run"))
+			}
+			err = s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				d, err := k.DrainBroker(ctx, int32(id), undo, dry)
+				if err != nil {
+					return err
+				}
+				return printDrain(s, d)
+			})
+			if err != nil || !wait {
+				return err
+			}
+			return awaitDrained(c.Context(), s, int32(id))
+		},
+	}
+	c.Flags().BoolVar(&undo, "undo", false, "stop draining, so that the broker can host partitions again")
+	c.Flags().BoolVar(&dry, "dry-run", false, "only check whether the broker can be drained")
+	c.Flags().BoolVar(&wait, "wait", false, "wait until the broker is empty, without a time limit")
+	return c
+}
+
+// awaitDrained waits until a broker has nothing any more. It says when something is in the way.
+func awaitDrained(ctx context.Context, s *cli.Session, id int32) error {
+	for said := ""; ; {
+		var told *node.ToldBalance
+		err := s.Do(ctx, func(ctx context.Context, k admin.Client) (err error) {
+			told, _, err = k.Balance(ctx)
+			return err
+		})
+		if ctx.Err() != nil {
+			return &cli.Failure{Exit: cli.ExitInterrupted, Message: fmt.Sprintf("interrupted; broker %d keeps draining", id),
+				Hint: fmt.Sprintf("`millrace balance status` shows the progress, and `millrace broker drain %d --undo` cancels the drain", id)}
+		}
+		if err != nil {
+			return err
+		}
+		at := slices.IndexFunc(told.Brokers, func(b node.ToldBroker) bool { return b.Node == id })
+		switch {
+		case told.Leader < 0 || len(told.Brokers) == 0: // another broker begins to balance
+		case at < 0:
+			return &cli.Failure{Exit: cli.ExitNotFound, Message: fmt.Sprintf("broker %d no longer exists", id), Hint: "see `millrace cluster describe`"}
+		case !told.Brokers[at].Draining:
+			return &cli.Failure{Exit: cli.ExitRefused, Message: fmt.Sprintf("broker %d is no longer draining", id), Hint: "the drain was cancelled with --undo"}
+		case told.Brokers[at].Partitions == 0:
+			if !s.JSON {
+				fmt.Fprintf(s.Out, "broker %d is empty: stop it, then run `millrace broker remove %d`\n", id, id)
+			}
+			return nil
+		}
+		if why := strings.Join(told.Stuck, "; "); why != said && why != "" {
+			said = why
+			s.Note("blocked: %s", why)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(500 * time.Millisecond):
+		}
+	}
+}
+
+func printDrain(s *cli.Session, d *admin.Drain) error {
+	id, undo, dry := d.Broker, !d.Draining, d.DryRun
+	if s.JSON {
+		return s.PrintJSON(d)
+	}
+	switch {
+	case undo && dry:
+		fmt.Fprintf(s.Out, "the drain of broker %d can be cancelled\n", id)
+	case undo:
+		fmt.Fprintf(s.Out, "broker %d can host partitions again\n", id)
+	case dry:
+		fmt.Fprintf(s.Out, "broker %d can be drained of its %s\n", id, human.Count(d.Partitions, "partition"))
+	default:
+		fmt.Fprintf(s.Out, "broker %d is draining its %s; `millrace balance status` shows the progress\n", id, human.Count(d.Partitions, "partition"))
+	}
+	if d.Off != "" && !undo {
+		s.Note("balancing is off, so the drain waits: %s", d.Off)
+	}
+	return nil
+}

@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/internal/admin"
+)
+
+// ConnectTimeout is how long a command waits for the first answer of a broker before it says that there is none.
+const ConnectTimeout = 5 * time.Second
+
+// responseTimeout is how long the client waits for one response by default.
+const responseTimeout = 10 * time.Second
+
+// ConnectLimit is contactTime, or a shorter --timeout. A second is left for connecting in any case.
+func (s *Session) ConnectLimit() time.Duration {
+	if s.Timeout <= 0 {
+		return ConnectTimeout
+	}
+	return min(ConnectTimeout, max(s.Timeout, time.Second))
+}
+
+// OptionalTimeout limits a request that the command can do without, so that it adds little to a short --timeout.
+func (s *Session) OptionalTimeout() time.Duration {
+	return min(ConnectTimeout, max(s.Timeout/4, time.Second))
+}
+
+// Connect makes a client of the brokers and makes sure that one of them answers, so that a wrong address is told at
+// once instead of retried.
+func (s *Session) Connect(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
+	if err := s.Connection.Resolve(); err != nil {
+		return nil, err
+	}
+	all := append([]kgo.Opt{
+		kgo.SeedBrokers(s.Brokers...),
+		kgo.ClientID("millrace"),
+		kgo.SoftwareNameAndVersion("millrace", "1"),
+		kgo.MetadataMinAge(50 * time.Millisecond),
+	}, s.Config.Options(s.ConnectLimit())...)
+	if s.Config.TLS == nil {
+		all = append(all, kgo.DialTimeout(s.ConnectLimit()))
+	}
+	if s.Timeout > 0 && s.Timeout < responseTimeout { // the first request of a connection heeds no context, only this
+		all = append(all, kgo.RequestTimeoutOverhead(max(s.Timeout, time.Second)))
+	}
+	all = append(all, opts...)
+	c, err := kgo.NewClient(all...)
+	if err != nil {
+		return nil, UsageError{err, "millrace"}
+	}
+	pctx, cancel := context.WithTimeout(ctx, s.ConnectLimit())
+	defer cancel()
+	if err := c.Ping(pctx); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// Do calls fn with a client and the command's time limit.
+func (s *Session) Do(ctx context.Context, fn func(context.Context, admin.Client) error) error {
+	c, err := s.Connect(ctx, kgo.RetryTimeout(s.Timeout))
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
+	defer cancel()
+	return fn(ctx, admin.NewClient(c, s.Timeout))
+}

@@ -1,0 +1,7 @@
+// Package cli is the framework of the millrace commands.
+//
+// A [Session] holds what the commands of one invocation share: the streams, the global flags and the connection settings. A command
+// is a function that takes the session and returns a *cobra.Command. It calls [Session.Do] for a client of package admin, and
+// prints the result with [Session.Print], a [List] or a [Table], which take care of --json and of escaping. It returns errors
+// as they are: [Session.Execute] turns them into a message, a hint and an exit code.
+package cli

@@ -1,0 +1,206 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/internal/admin"
+	"millrace/internal/human"
+)
+
+// Exit codes; the package comment explains them.
+const (
+	ExitOK          = 0
+	ExitFailed      = 1
+	ExitUsage       = 2
+	ExitNoBroker    = 3
+	ExitNotFound    = 4
+	ExitExists      = 5
+	ExitRefused     = 6
+	ExitTimeout     = 7
+	ExitInterrupted = 130
+)
+
+// Failure is an error as it is shown: what happened, what to do, and the exit code.
+type Failure struct {
+	Exit    int
+	Message string
+	Hint    string
+	Code    string // the name of Kafka's error code, if it was one
+}
+
+// failureOf gives an error of package admin its exit code.
+func failureOf(e *admin.Error) *Failure {
+	exit := map[admin.Kind]int{admin.Rejected: ExitRefused, admin.Invalid: ExitUsage, admin.NotFound: ExitNotFound, admin.Timeout: ExitTimeout}
+	return &Failure{Exit: exit[e.Kind], Message: e.Message, Hint: e.Hint, Code: e.Code}
+}
+
+func (f *Failure) Error() string { return f.Message }
+
+// UsageError is a command line that cannot be understood.
+type UsageError struct {
+	Err     error
+	Command string
+}
+
+// usage marks err as an error in the command line of c.
+func Usage(c *cobra.Command, err error) error { return UsageError{err, c.CommandPath()} }
+
+func (e UsageError) Error() string { return e.Err.Error() }
+
+// printFailure writes a failure to standard error.
+func (s *Session) printFailure(f *Failure) {
+	if s.JSON {
+		data, err := json.Marshal(struct {
+			Error string `json:"error"`
+			Hint  string `json:"hint,omitempty"`
+			Code  string `json:"code,omitempty"`
+			Exit  int    `json:"exit"`
+		}{f.Message, f.Hint, f.Code, f.Exit})
+		if err == nil {
+			fmt.Fprintf(s.Err, "%s\n", data)
+		}
+		return
+	}
+	fmt.Fprintf(s.Err, "millrace: %s\n", f.Message)
+	if f.Hint != "" {
+		fmt.Fprintf(s.Err, "  %s\n", f.Hint)
+	}
+}
+
+// explain turns any error of a command into a failure.
+func (s *Session) explain(ctx context.Context, c *cobra.Command, err error) *Failure {
+	var ready *Failure
+	if errors.As(err, &ready) {
+		return ready
+	}
+	if explained, ok := errors.AsType[*admin.Error](err); ok {
+		return failureOf(explained)
+	}
+	var usage UsageError
+	if errors.As(err, &usage) {
+		return &Failure{Exit: ExitUsage, Message: err.Error(), Hint: "see `" + usage.Command + " --help`"}
+	}
+	if ctx.Err() != nil {
+		return &Failure{Exit: ExitInterrupted, Message: "interrupted"}
+	}
+	if f := s.explainAuth(err); f != nil {
+		return f
+	}
+	var code *kerr.Error
+	if errors.As(err, &code) {
+		return explainCode(c, err, code)
+	}
+	at := strings.Join(s.Brokers, ",")
+	if some := (*kadm.ShardErrors)(nil); unreachable(err) && errors.As(err, &some) && !some.AllFailed {
+		return &Failure{Exit: ExitNoBroker, Message: "a broker of the cluster is unreachable (" + human.RootCause(err).Error() + ")",
+			Hint: "`millrace cluster describe` shows which; failover takes seconds, so try again"}
+	}
+	if unreachable(err) {
+		f := &Failure{
+			Exit:    ExitNoBroker,
+			Message: "no broker is reachable at " + at + " (" + human.RootCause(err).Error() + ")",
+			Hint:    "start one with `millrace start`, or specify another address with --brokers HOST:PORT",
+		}
+		if os.Getenv(BrokersVariable) != "" && !c.Flags().Changed("brokers") {
+			f.Hint += "; " + BrokersVariable + " sets this address"
+		}
+		return f
+	}
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, kgo.ErrRecordTimeout) {
+		return &Failure{
+			Exit:    ExitTimeout,
+			Message: "timed out: " + err.Error(),
+			Hint:    "the broker at " + at + " may be busy or stopping; try again" + timeoutHint(c),
+		}
+	}
+	return &Failure{Exit: ExitFailed, Message: err.Error()}
+}
+
+// timeoutHint is the advice to give more time, for commands that can be given some.
+func timeoutHint(c *cobra.Command) string {
+	if c.Flags().Lookup("timeout") == nil || c.Name() == "consume" { // there it is how long to wait for records
+		return ""
+	}
+	return ", or raise --timeout"
+}
+
+// explainCode words the error codes that people meet most, and names the others as Kafka does.
+func explainCode(c *cobra.Command, err error, code *kerr.Error) *Failure {
+	f := &Failure{Exit: ExitRefused, Code: code.Message}
+	var on admin.TopicError
+	topic := ""
+	if errors.As(err, &on) {
+		topic = " " + on.Topic
+	}
+	var specific interface {
+		Explain(*kerr.Error) *admin.Error
+	}
+	if errors.As(err, &specific) {
+		if e := specific.Explain(code); e != nil {
+			return failureOf(e)
+		}
+	}
+	switch {
+	case errors.Is(code, kerr.UnknownTopicOrPartition), errors.Is(code, kerr.UnknownTopicID):
+		f.Exit = ExitNotFound
+		f.Message = "topic" + topic + " does not exist, or has no such partition"
+		f.Hint = "see `millrace topic list`"
+		if topicMayBeNew[strings.TrimPrefix(c.CommandPath(), "millrace ")] {
+			f.Hint += ", or create it with `millrace topic create" + topic + "`"
+		}
+	case errors.Is(code, kerr.TopicAlreadyExists):
+		f.Exit = ExitExists
+		f.Message = "topic" + topic + " already exists"
+		f.Hint = "see `millrace topic describe" + topic + "`; --if-not-exists suppresses this error"
+	case errors.Is(code, kerr.InvalidConfig) && on.Detail != "":
+		f.Message = "topic" + topic + ": " + on.Detail
+		f.Hint = admin.TopicConfigHint(on.Detail)
+	case errors.Is(code, kerr.InvalidTopicException):
+		f.Message = "topic" + topic + ": not a valid name"
+		f.Hint = "a name has 1 to 249 of the characters a-z A-Z 0-9 . _ - and is neither . nor .."
+	case errors.Is(code, kerr.MessageTooLarge), errors.Is(code, kerr.RecordListTooLarge):
+		f.Message = "a record is larger than topic" + topic + " accepts"
+		f.Hint = "the limit is the topic's max.message.bytes"
+	case errors.Is(code, kerr.RequestTimedOut):
+		f.Exit = ExitTimeout
+		f.Message = "the request timed out on the broker"
+		f.Hint = "try again" + timeoutHint(c)
+	default:
+		f.Message = fmt.Sprintf("the broker rejected the request: %s (%s)", code.Message, strings.TrimSuffix(code.Description, "."))
+		if topic != "" {
+			f.Message = "topic" + topic + ": " + f.Message
+		}
+		if why := admin.ExplainCoordinator("", code); why != nil {
+			f.Hint = why.Hint
+		}
+	}
+	if on.Detail != "" && f.Hint == "" && !strings.Contains(f.Message, on.Detail) {
+		f.Hint = on.Detail
+	}
+	return f
+}
+
+// topicMayBeNew are the commands whose user may want the topic that is missing. Who deletes one does not.
+var topicMayBeNew = map[string]bool{"produce": true, "consume": true, "topic describe": true}
+
+// unreachable reports whether err means that no connection could be made or kept.
+func unreachable(err error) bool {
+	var dial *kgo.ErrFirstReadEOF
+	var op *net.OpError
+	var dns *net.DNSError
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET) || errors.As(err, &dial) ||
+		errors.As(err, &op) || errors.As(err, &dns) || errors.Is(err, io.EOF) || errors.Is(err, os.ErrDeadlineExceeded)
+}

@@ -1,0 +1,109 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"millrace/node/config"
+)
+
+// The environment variables that say which brokers to ask, and how, when --brokers and --client-config do not.
+const (
+	BrokersVariable      = "MILLRACE_BROKERS"
+	ClientConfigVariable = "MILLRACE_CLIENT_CONFIG"
+)
+
+// defaultBroker is the one that `millrace start` starts.
+const defaultBroker = "127.0.0.1:9092"
+
+// ClientFlags adds the flags of a command that talks to a broker.
+func (s *Session) ClientFlags(c *cobra.Command) {
+	var brokers []string
+	if named := strings.TrimSpace(os.Getenv(BrokersVariable)); named != "" {
+		brokers = strings.Split(named, ",")
+	}
+	f := c.Flags()
+	f.StringSliceVar(&s.Brokers, "brokers", brokers, "bootstrap brokers as host:port, comma separated (environment: "+BrokersVariable+")")
+	if brokers == nil {
+		f.Lookup("brokers").DefValue = "[" + defaultBroker + "]"
+	}
+	f.StringVar(&s.ConfigFile, "client-config", os.Getenv(ClientConfigVariable),
+		"Kafka client properties `FILE` with TLS and SASL settings (environment: "+ClientConfigVariable+")")
+	f.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+		if name == "command-config" { // as Kafka's tools call it
+			name = "client-config"
+		}
+		return pflag.NormalizedName(name)
+	})
+}
+
+// defaultTimeout is the default of --timeout, and the time limit of commands without that flag.
+const defaultTimeout = 30 * time.Second
+
+// TimeoutFlag adds --timeout.
+func (s *Session) TimeoutFlag(c *cobra.Command) {
+	c.Flags().DurationVar(&s.Timeout, "timeout", defaultTimeout, "how long to wait for broker responses")
+}
+
+// AddClientCommands adds subcommands to parent, each with the connection flags and --timeout.
+func (s *Session) AddClientCommands(parent *cobra.Command, commands ...*cobra.Command) {
+	for _, c := range commands {
+		s.ClientFlags(c)
+		s.TimeoutFlag(c)
+		parent.AddCommand(c)
+	}
+}
+
+const WaitUsage = "wait until the check passes; unlimited unless --timeout is set"
+
+// unknownFlag adds to the error about a flag that there is not the name of the one that may have been meant.
+func unknownFlag(flags *pflag.FlagSet, err error) error {
+	name, ok := strings.CutPrefix(err.Error(), "unknown flag: --")
+	if !ok {
+		return err
+	}
+	var names []string
+	flags.VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden {
+			names = append(names, f.Name)
+		}
+	})
+	if meant := config.Nearest(name, names); meant != "" {
+		return fmt.Errorf("%w; did you mean --%s?", err, meant)
+	}
+	return err
+}
+
+// pair is one name=value of the command line.
+type pair struct{ Name, Value string }
+
+func ParsePairs(flag string, args []string) ([]pair, error) {
+	var pairs []pair
+	for _, a := range args {
+		name, value, ok := strings.Cut(a, "=")
+		if !ok || name == "" {
+			return nil, fmt.Errorf("%s %s: not of the form name=value", flag, a)
+		}
+		if slices.ContainsFunc(pairs, func(p pair) bool { return p.Name == name }) && flag == "--config" {
+			return nil, fmt.Errorf("%s %s: given twice", flag, name)
+		}
+		pairs = append(pairs, pair{name, value})
+	}
+	return pairs, nil
+}
+
+// PartitionNumber reads an argument.
+func PartitionNumber(c *cobra.Command, text string) (int32, error) {
+	index, err := strconv.ParseInt(text, 10, 32)
+	if err != nil || index < 0 {
+		return 0, Usage(c, fmt.Errorf("%q is not a partition number", text))
+	}
+	return int32(index), nil
+}

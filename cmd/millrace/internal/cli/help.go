@@ -1,0 +1,56 @@
+package cli
+
+import (
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// helpColumns is how wide help is at most: a terminal has at least so many.
+const helpColumns = 80
+
+// The functions of templates are the whole process's, and cobra does not guard them.
+func init() {
+	cobra.AddTemplateFunc("wrapText", func(text string) string { return wrapText(text, helpColumns) })
+	cobra.AddTemplateFunc("wrapFlags", func(flags *pflag.FlagSet) string { return flags.FlagUsagesWrapped(helpColumns) })
+	cobra.AddTemplateFunc("wrapBeside", wrapBeside)
+}
+
+// shapeHelp makes the help of all commands fit helpColumns.
+func shapeHelp(root *cobra.Command) {
+	root.SetHelpTemplate(strings.Replace(root.HelpTemplate(), "{{. | trimTrailingWhitespaces}}", "{{wrapText . | trimTrailingWhitespaces}}", 1))
+	root.SetUsageTemplate(strings.NewReplacer(
+		".LocalFlags.FlagUsages", "wrapFlags .LocalFlags",
+		".InheritedFlags.FlagUsages", "wrapFlags .InheritedFlags",
+		"for more information about a command.", "for more about a command.",
+		"{{rpad .Name .NamePadding }} {{.Short}}", "{{rpad .Name .NamePadding }} {{wrapBeside .NamePadding .Short}}",
+	).Replace(root.UsageTemplate()))
+}
+
+// wrapText breaks paragraphs anew. Lines that begin with a space or a tab, such as examples, stay as they are.
+func wrapText(text string, columns int) string {
+	var lines []string
+	open := false // the last line may go on
+	for _, line := range strings.Split(text, "\n") {
+		if line == "" || line[0] == ' ' || line[0] == '\t' {
+			lines, open = append(lines, strings.Replace(line, "\t", "  ", 1)), false
+			continue
+		}
+		for _, word := range strings.Fields(line) {
+			last := len(lines) - 1
+			if open && len(lines[last])+1+len(word) <= columns {
+				lines[last] += " " + word
+				continue
+			}
+			lines, open = append(lines, word), true
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+// wrapBeside breaks what stands beside the name of a command, which is padded to so many letters.
+func wrapBeside(padding int, text string) string {
+	indent := padding + len("   ")
+	return strings.ReplaceAll(wrapText(text, helpColumns-indent), "\n", "\n"+strings.Repeat(" ", indent))
+}

@@ -1,0 +1,84 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+// Streams are where a command reads and writes.
+type Streams struct {
+	In       io.Reader
+	Out, Err io.Writer
+}
+
+// Session is what the commands of one invocation share: the streams and the flags that all of them have.
+type Session struct {
+	Streams
+	Connection
+	Timeout time.Duration
+	JSON    bool
+	// progressVisible says that the last line of a terminal is a progress.
+	progressVisible atomic.Bool
+}
+
+// NewSession returns a session whose outputs escape control characters.
+func NewSession(st Streams) *Session {
+	return &Session{Streams: st.escaped(), Timeout: defaultTimeout}
+}
+
+// Execute runs a command line, prints its error if there is one, and returns the exit code.
+func (s *Session) Execute(ctx context.Context, root *cobra.Command, args []string) int {
+	root.SetArgs(args)
+	root.SetIn(s.In)
+	root.SetOut(s.Out)
+	root.SetErr(s.Err)
+	c, err := root.ExecuteContextC(ctx)
+	if err == nil {
+		return ExitOK
+	}
+	f := s.explain(ctx, c, err)
+	s.printFailure(f)
+	return f.Exit
+}
+
+// ConfigureRoot gives a complete command tree the global flags, usage errors and help layout.
+func (s *Session) ConfigureRoot(root *cobra.Command) {
+	root.SilenceErrors, root.SilenceUsage = true, true
+	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
+		return Usage(c, unknownFlag(c.Flags(), err))
+	})
+	root.PersistentFlags().BoolVar(&s.JSON, "json", false, "print JSON instead of human-readable text")
+	wrapUsage(root)
+	shapeHelp(root)
+}
+
+// Family makes c a command that only holds others: alone it shows its help, and an unknown name is a usage error.
+func Family(c *cobra.Command) {
+	c.Args = cobra.ArbitraryArgs
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return c.Help()
+		}
+		return Usage(c, fmt.Errorf("unknown command %q%s", c.CommandPath()+" "+args[0], suggestion(c, args[0])))
+	}
+}
+
+// wrapUsage makes wrong arguments of every command usage errors.
+func wrapUsage(c *cobra.Command) {
+	if check := c.Args; check != nil {
+		c.Args = func(c *cobra.Command, args []string) error {
+			if err := check(c, args); err != nil {
+				return Usage(c, err)
+			}
+			return nil
+		}
+	}
+	for _, sub := range c.Commands() {
+		wrapUsage(sub)
+	}
+}

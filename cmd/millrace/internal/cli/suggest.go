@@ -1,0 +1,47 @@
+package cli
+
+import (
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"millrace/node/config"
+)
+
+// suggestion is what may have been meant by a command that c does not have, as a question; "" when nothing is like it.
+func suggestion(c *cobra.Command, typed string) string {
+	var names, meant []string
+	for _, sub := range c.Commands() {
+		if !sub.IsAvailableCommand() {
+			continue
+		}
+		names = append(names, sub.Name())
+		for _, word := range sub.SuggestFor {
+			if strings.EqualFold(word, typed) {
+				meant = append(meant, sub.CommandPath())
+			}
+		}
+	}
+	if nearest := config.Nearest(strings.ToLower(typed), names); nearest != "" && len(meant) == 0 {
+		meant = append(meant, c.CommandPath()+" "+nearest)
+	}
+	if len(meant) == 0 {
+		meant = commandsNamed(c.Root(), typed)
+	}
+	if len(meant) == 0 {
+		return ""
+	}
+	return "; did you mean `" + strings.Join(meant, "` or `") + "`?"
+}
+
+// commandsNamed finds commands of a name wherever they stand.
+func commandsNamed(c *cobra.Command, name string) []string {
+	var found []string
+	for _, sub := range c.Commands() {
+		if sub.Name() == name && sub.IsAvailableCommand() {
+			found = append(found, sub.CommandPath())
+		}
+		found = append(found, commandsNamed(sub, name)...)
+	}
+	return found
+}

@@ -1,0 +1,76 @@
+package clustercmd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+)
+
+func Command(s *cli.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "cluster",
+		Short: "Describe a cluster, check its health, and finalize upgrades",
+	}
+	cli.Family(c)
+	s.AddClientCommands(c, describeCommand(s), healthCommand(s), upgradeCommand(s))
+	return c
+}
+
+func describeCommand(s *cli.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "describe",
+		Short: "Show brokers, racks, partition leadership and the metadata quorum",
+		Args:  cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			return withCluster(c.Context(), s, func(_ context.Context, _ admin.Client, d *admin.Cluster) error {
+				return s.Print(d, func() error { return printCluster(s, d) })
+			})
+		},
+	}
+}
+
+// withCluster is ask with the cluster as it is.
+func withCluster(ctx context.Context, s *cli.Session, fn func(context.Context, admin.Client, *admin.Cluster) error) error {
+	return s.Do(ctx, func(ctx context.Context, k admin.Client) error {
+		d, err := k.DescribeCluster(ctx)
+		if err != nil {
+			return err
+		}
+		return fn(ctx, k, d)
+	})
+}
+
+func printCluster(s *cli.Session, d *admin.Cluster) error {
+	cli.Printf(s.Out, "cluster %s, %s, controller %d\n", d.ID, human.Count(len(d.Brokers), "broker"), d.Controller)
+	w := s.Subtable("BROKER", "ADDRESS", "RACK", "STATE", "LEADS", "REPLICAS", "IN SYNC")
+	for _, b := range d.Brokers {
+		w.Row(b.ID, fmt.Sprintf("%s:%d", b.Host, b.Port), b.Rack, b.State(), b.Leads, b.Replicas, b.InSync)
+	}
+	if err := w.Flush(); err != nil {
+		return err
+	}
+	cli.Printf(s.Out, "%s, %d without a leader, %d under-replicated\n", human.Count(d.Partitions, "partition"), d.Leaderless, d.UnderReplicated)
+	printLevel(s.Out, d.Level)
+	if d.Quorum == nil {
+		return nil
+	}
+	if d.Quorum.Leader < 0 {
+		cli.Printf(s.Out, "metadata quorum has no leader: a majority of its %d voters must be running and connected\n", len(d.Quorum.Voters))
+		w := s.Subtable("NODE", "LAST HEARD OF")
+		for _, v := range d.Quorum.Voters {
+			w.Row(v.Node, human.Ago(v.LastHeard))
+		}
+		return w.Flush()
+	}
+	cli.Printf(s.Out, "metadata quorum: leader %d, epoch %d, committed to %d\n", d.Quorum.Leader, d.Quorum.Epoch, d.Quorum.Committed)
+	w = s.Subtable("NODE", "END", "BEHIND", "LAST HEARD OF", "LAST CAUGHT UP")
+	for _, v := range d.Quorum.Voters {
+		w.Row(v.Node, v.End, max(d.Quorum.Committed-v.End, 0), human.Ago(v.LastHeard), human.Ago(v.LastCaughtUp))
+	}
+	return w.Flush()
+}

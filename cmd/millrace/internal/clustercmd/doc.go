@@ -1,0 +1,2 @@
+// Package clustercmd implements `millrace cluster`.
+package clustercmd

@@ -1,0 +1,266 @@
+package completion
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/node/config"
+)
+
+// lookupTimeout is how long a shell waits for what a broker knows. Without an answer nothing is offered.
+const lookupTimeout = time.Second
+
+// completer offers what may stand at the cursor, given the arguments in front of it.
+type completer func(s *cli.Session, args []string) []string
+
+// completions offer values for the arguments of commands, by their path, and for flags, by their name and, where commands
+// differ, by the path in front of it.
+var completions = map[string]completer{
+	"produce":              first(topicNames),
+	"consume":              repeated(topicNames),
+	"topic describe":       repeated(topicNames),
+	"topic alter":          repeated(topicNames),
+	"topic delete":         repeated(topicNames),
+	"topic delete-records": repeated(topicNames),
+	"topic elect-leaders":  repeated(topicNames),
+	"topic explain":        first(topicNames),
+	"move plan":            repeated(topicNames),
+	"move start":           repeated(topicNames),
+	"move list":            repeated(topicNames),
+	"move cancel":          repeated(topicNames),
+	"move explain":         first(topicNames),
+	"group describe":       repeated(groupNames),
+	"group delete":         repeated(groupNames),
+	"group explain":        first(groupNames),
+	"group reset-offsets":  first(groupNames),
+	"group delete-offsets": first(groupNames),
+	"transaction describe": repeated(transactionalIDs),
+	"transaction abort":    first(transactionalIDs),
+	"transaction explain":  first(topicNames),
+	"user password":        first(userNames),
+	"user delete":          first(userNames),
+	"acl allow":            aclArguments,
+	"acl deny":             aclArguments,
+	"acl remove":           aclArguments,
+	"acl explain":          aclArguments,
+	"acl list":             first(userNames),
+	"config names":         first(oneOf(admin.ConfigKindNames()...)),
+	"config list":          first(oneOf(admin.ConfigKindNames()...)),
+	"config describe":      configResources,
+	"config alter":         configResources,
+
+	"--compression":            oneOf("none", "gzip", "snappy", "lz4", "zstd"),
+	"--acks":                   oneOf("all", "1", "0"),
+	"--offset":                 oneOf("earliest", "latest"),
+	"--log-level":              oneOf("debug", "info", "warn", "error"),
+	"--nodes":                  oneOf("1", "3", "5"),
+	"--before":                 oneOf("end"),
+	"group list --state":       oneOf("Empty", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "Stable"),
+	"transaction list --state": oneOf(admin.TransactionStates...),
+	"--type":                   oneOf("classic", "consumer"),
+	"--topic":                  topicNames,
+	"--group":                  groupNames,
+	"--override":               assignments(config.BrokerKeys),
+	"produce --format":         oneOf("text", "hex", "base64", "json"),
+	"consume --format":         oneOf("text", "raw", "hex", "base64", "json"),
+	"topic create --config":    assignments(config.TopicKeys),
+	"config alter --set":       configsOfKind("="),
+	"config alter --append":    configsOfKind("="),
+	"config alter --delete":    configsOfKind(""),
+}
+
+// Keys lists the commands and flags that have completions, as "topic delete", "--acks" or "produce --format".
+func Keys() []string { return slices.Sorted(maps.Keys(completions)) }
+
+func oneOf(values ...string) completer {
+	return func(*cli.Session, []string) []string { return values }
+}
+
+// first offers something for the first argument only.
+func first(f completer) completer {
+	return func(s *cli.Session, args []string) []string {
+		if len(args) > 0 {
+			return nil
+		}
+		return f(s, args)
+	}
+}
+
+// repeated offers for each argument what was not given yet.
+func repeated(f completer) completer {
+	return func(s *cli.Session, args []string) []string {
+		given := map[string]bool{}
+		for _, a := range args {
+			given[a] = true
+		}
+		var left []string
+		for _, name := range f(s, args) {
+			if !given[name] {
+				left = append(left, name)
+			}
+		}
+		return left
+	}
+}
+
+// assignments offers names of configs for NAME=VALUE.
+func assignments(keys func() []config.Key) completer {
+	return func(*cli.Session, []string) []string { return withSuffix(config.Names(keys()), "=") }
+}
+
+func withSuffix(names []string, end string) []string {
+	all := make([]string, len(names))
+	for i, name := range names {
+		all[i] = name + end
+	}
+	return all
+}
+
+// configsOfKind offers the configs of what the first argument names.
+func configsOfKind(end string) completer {
+	return func(_ *cli.Session, args []string) []string {
+		if len(args) == 0 {
+			return nil
+		}
+		k, err := admin.ConfigKindNamed(args[0])
+		if err != nil {
+			return nil
+		}
+		return withSuffix(config.Names(k.Keys), end)
+	}
+}
+
+// configResources offers a kind, and then what there is of it.
+func configResources(s *cli.Session, args []string) []string {
+	switch {
+	case len(args) == 0:
+		return admin.ConfigKindNames()
+	case len(args) > 1:
+	case args[0] == "topic":
+		return topicNames(s, nil)
+	case args[0] == "group":
+		return groupNames(s, nil)
+	case args[0] == "broker":
+		return lookup(s, func(ctx context.Context, k admin.Client) (ids []string) {
+			if m, err := k.Admin.BrokerMetadata(ctx); err == nil {
+				for _, id := range m.Brokers.NodeIDs() {
+					ids = append(ids, strconv.Itoa(int(id)))
+				}
+			}
+			return ids
+		})
+	}
+	return nil
+}
+
+func topicNames(s *cli.Session, _ []string) []string {
+	return lookup(s, func(ctx context.Context, k admin.Client) []string {
+		topics, err := k.Admin.ListTopics(ctx)
+		if err != nil {
+			return nil
+		}
+		return topics.Names()
+	})
+}
+
+func groupNames(s *cli.Session, _ []string) []string {
+	return lookup(s, func(ctx context.Context, k admin.Client) []string {
+		groups, err := k.Admin.ListGroups(ctx)
+		if err != nil {
+			return nil
+		}
+		return groups.Groups()
+	})
+}
+
+func transactionalIDs(s *cli.Session, _ []string) []string {
+	return lookup(s, func(ctx context.Context, k admin.Client) []string {
+		all, err := k.Admin.ListTransactions(ctx, nil, nil)
+		if err != nil {
+			return nil
+		}
+		return all.TransactionalIDs()
+	})
+}
+
+func userNames(s *cli.Session, _ []string) []string {
+	return lookup(s, func(ctx context.Context, k admin.Client) (names []string) {
+		all, err := k.Users(ctx)
+		if err != nil {
+			return nil
+		}
+		for _, u := range all {
+			names = append(names, u.User)
+		}
+		return names
+	})
+}
+
+// aclArguments offer a user, an operation, and what it is about.
+func aclArguments(s *cli.Session, args []string) []string {
+	switch len(args) {
+	case 0:
+		return userNames(s, args)
+	case 1:
+		return append([]string{"produce", "consume"}, admin.OperationNames()...)
+	case 2:
+		return append(topicNames(s, nil), "cluster")
+	}
+	return nil
+}
+
+// lookup asks the brokers, for a moment.
+func lookup(s *cli.Session, ask func(context.Context, admin.Client) []string) []string {
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
+	c, err := s.Connect(ctx)
+	if err != nil {
+		return nil
+	}
+	defer c.Close()
+	return ask(ctx, admin.NewClient(c, lookupTimeout))
+}
+
+// Register gives each command below c what completes its arguments and the values of its flags.
+func Register(s *cli.Session, c *cobra.Command) {
+	path := strings.TrimPrefix(c.CommandPath(), c.Root().Name()+" ")
+	if f := completions[path]; f != nil {
+		c.ValidArgsFunction = cobraFunc(s, f)
+	}
+	for name, f := range completions {
+		command, flag, isFlag := strings.Cut(name, "--")
+		if !isFlag || c.Flags().Lookup(flag) == nil || command != "" && command != path+" " {
+			continue
+		}
+		if err := c.RegisterFlagCompletionFunc(flag, cobraFunc(s, f)); err != nil {
+			panic(err) // a flag stands twice in the table
+		}
+	}
+	for _, sub := range c.Commands() {
+		Register(s, sub)
+	}
+}
+
+func cobraFunc(s *cli.Session, f completer) cobra.CompletionFunc {
+	return func(_ *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+		var fitting []string
+		directive := cobra.ShellCompDirectiveNoFileComp
+		for _, value := range f(s, args) {
+			if strings.HasPrefix(value, typed) {
+				fitting = append(fitting, value)
+			}
+			if strings.HasSuffix(value, "=") {
+				directive |= cobra.ShellCompDirectiveNoSpace
+			}
+		}
+		return fitting, directive
+	}
+}

@@ -1,0 +1,93 @@
+package configcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+)
+
+func alterCommand(s *cli.Session) *cobra.Command {
+	var set, remove, add, subtract []string
+	var dry bool
+	c := &cobra.Command{
+		Use:   "alter KIND [NAME]",
+		Short: "Alter configs atomically",
+		Example: "  millrace config alter topic orders --set retention.ms=86400000\n" +
+			"  millrace config alter topic orders --append cleanup.policy=compact\n" +
+			"  millrace config alter brokers --set log.retention.ms=86400000\n" +
+			"  millrace config alter broker 1 --delete log.retention.ms",
+		Args: cobra.RangeArgs(1, 2),
+		RunE: func(c *cobra.Command, args []string) error {
+			r, err := admin.ParseConfigResource(args)
+			if err != nil {
+				return err
+			}
+			changes, err := configChanges(set, remove, add, subtract)
+			if err != nil {
+				return cli.UsageError{Err: err, Command: "millrace config alter"}
+			}
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				if err := k.AlterConfigs(ctx, r, changes, dry); err != nil {
+					return err
+				}
+				return printAltered(s, r, changes, dry)
+			})
+		},
+	}
+	f := c.Flags()
+	f.StringArrayVar(&set, "set", nil, "`NAME=VALUE` to set; may be repeated")
+	f.StringArrayVar(&remove, "delete", nil, "config `NAME` to reset to its default; may be repeated")
+	f.StringArrayVar(&add, "append", nil, "`NAME=VALUE` to add to a list; may be repeated")
+	f.StringArrayVar(&subtract, "subtract", nil, "`NAME=VALUE` to remove from a list; may be repeated")
+	f.BoolVar(&dry, "dry-run", false, "validate the changes without applying them")
+	return c
+}
+
+// configChanges puts the flags together.
+func configChanges(set, remove, add, subtract []string) ([]admin.ConfigChange, error) {
+	var changes []admin.ConfigChange
+	for _, group := range []struct {
+		flag, operation string
+		op              kmsg.IncrementalAlterConfigOp
+		list            []string
+	}{
+		{"set", "set", kmsg.IncrementalAlterConfigOpSet, set},
+		{"append", "append", kmsg.IncrementalAlterConfigOpAppend, add},
+		{"subtract", "subtract", kmsg.IncrementalAlterConfigOpSubtract, subtract},
+	} {
+		for _, text := range group.list {
+			name, value, ok := strings.Cut(text, "=")
+			if !ok || strings.TrimSpace(name) == "" {
+				return nil, fmt.Errorf("--%s %s: not NAME=VALUE", group.flag, text)
+			}
+			changes = append(changes, admin.ConfigChange{Name: strings.TrimSpace(name), Operation: group.operation, Value: &value, Op: group.op})
+		}
+	}
+	for _, name := range remove {
+		changes = append(changes, admin.ConfigChange{Name: name, Operation: "delete", Value: nil, Op: kmsg.IncrementalAlterConfigOpDelete})
+	}
+	if len(changes) == 0 {
+		return nil, errors.New("nothing to change: specify --set, --delete, --append or --subtract")
+	}
+	return changes, nil
+}
+
+func printAltered(s *cli.Session, r admin.ConfigResource, changes []admin.ConfigChange, dry bool) error {
+	if s.JSON {
+		return s.PrintJSON(map[string]any{"kind": r.ConfigKind.Name, "name": r.Name, "changes": changes, "dryRun": dry})
+	}
+	done := "changed"
+	if dry {
+		done = "would change"
+	}
+	fmt.Fprintf(s.Out, "%s %s of %v\n", done, human.Count(len(changes), "config"), r)
+	return nil
+}

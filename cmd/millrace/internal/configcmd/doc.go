@@ -1,0 +1,2 @@
+// Package configcmd implements `millrace config`.
+package configcmd

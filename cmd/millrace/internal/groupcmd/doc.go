@@ -1,0 +1,2 @@
+// Package groupcmd implements `millrace group`.
+package groupcmd

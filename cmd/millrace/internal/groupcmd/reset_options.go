@@ -1,0 +1,142 @@
+package groupcmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+	"millrace/internal/textfile"
+)
+
+// resetOptions are the flags of group reset-offsets.
+type resetOptions struct {
+	admin.ResetRequest
+	datetime, duration string
+	file               string
+	execute, dryRun    bool
+	export             bool
+	// given are the flags in resetFlags that were set.
+	given []string
+}
+
+// resetFlags say where to; exactly one is given.
+var resetFlags = []string{"to-earliest", "to-latest", "to-current", "to-datetime", "by-duration", "to-offset", "shift-by", "from-file"}
+
+func (o *resetOptions) validate() error {
+	var err error
+	if len(o.given) > 0 {
+		o.Strategy = o.given[0]
+	}
+	switch {
+	case len(o.given) == 0:
+		return errors.New("specify the target with one of --" + strings.Join(resetFlags, ", --"))
+	case len(o.given) > 1:
+		return fmt.Errorf("--%s and --%s are mutually exclusive", o.given[0], o.given[1])
+	case o.execute && o.dryRun:
+		return errors.New("--execute and --dry-run are mutually exclusive")
+	case o.Strategy == "from-file" && (o.AllTopics || len(o.Topics) > 0):
+		return errors.New("--from-file cannot be combined with --topic or --all-topics")
+	case o.Strategy != "from-file" && o.AllTopics == (len(o.Topics) > 0):
+		return errors.New("specify either --topic, which may be repeated, or --all-topics")
+	case o.Strategy == "to-offset" && o.Offset < 0:
+		return fmt.Errorf("--to-offset %d: must not be negative", o.Offset)
+	case o.Strategy == "to-datetime":
+		o.At, err = human.ParseTime(o.datetime)
+	case o.Strategy == "by-duration":
+		var d time.Duration
+		d, err = human.ParseDuration(o.duration)
+		o.At = time.Now().Add(-d)
+	}
+	if err != nil {
+		return fmt.Errorf("--%s: %w", o.Strategy, err)
+	}
+	_, err = admin.ParseTopics(o.Topics)
+	return err
+}
+
+// offsetsFromFile reads --from-file; nil without it.
+func offsetsFromFile(s *cli.Session, o *resetOptions) (map[string]map[int32]int64, error) {
+	if o.Strategy != "from-file" {
+		return nil, nil
+	}
+	data, err := readPlan(s, o.file)
+	if err != nil {
+		return nil, err
+	}
+	wanted, err := parsePlan(string(data), o.Group)
+	if err != nil {
+		return nil, &cli.Failure{Exit: cli.ExitUsage, Message: "--from-file " + o.file + ": " + err.Error(),
+			Hint: "each line must be topic,partition,offset or group,topic,partition,offset, as --export writes it"}
+	}
+	return wanted, nil
+}
+
+// parsePlan reads lines of topic,partition,offset, or with a group in front; those of other groups are left out.
+func parsePlan(text, group string) (map[string]map[int32]int64, error) {
+	wanted := map[string]map[int32]int64{}
+	lines := 0
+	for i, line := range strings.Split(text, "\n") {
+		line = strings.TrimSpace(line)
+		if line == "" {
+			continue
+		}
+		lines++
+		f := strings.Split(line, ",")
+		if len(f) == 4 {
+			if strings.Trim(f[0], `"`) != group {
+				continue
+			}
+			f = f[1:]
+		}
+		if len(f) != 3 {
+			return nil, fmt.Errorf("line %d has %d fields", i+1, len(f))
+		}
+		topic := strings.Trim(f[0], `"`)
+		partition, err := strconv.ParseInt(strings.TrimSpace(f[1]), 10, 32)
+		offset, err2 := strconv.ParseInt(strings.TrimSpace(f[2]), 10, 64)
+		if err = cmp.Or(err, err2); err != nil || partition < 0 || offset < 0 || topic == "" {
+			return nil, fmt.Errorf("line %d: %q", i+1, line)
+		}
+		if wanted[topic] == nil {
+			wanted[topic] = map[int32]int64{}
+		}
+		if _, twice := wanted[topic][int32(partition)]; twice {
+			return nil, fmt.Errorf("line %d: duplicate partition %s-%d", i+1, topic, partition)
+		}
+		wanted[topic][int32(partition)] = offset
+	}
+	if len(wanted) == 0 {
+		return nil, fmt.Errorf("no offsets for group %s in %s", group, human.Count(lines, "line"))
+	}
+	return wanted, nil
+}
+
+// maxPlanBytes bounds what is read from standard input.
+const maxPlanBytes = 64 << 20
+
+func readAll(r io.Reader) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(r, maxPlanBytes))
+	if err != nil {
+		return nil, fmt.Errorf("reading standard input: %w", err)
+	}
+	return data, nil
+}
+
+// readPlan reads a file of --from-file.
+func readPlan(s *cli.Session, name string) ([]byte, error) {
+	if name == "-" {
+		return readAll(textfile.NewReader(s.In))
+	}
+	data, err := textfile.ReadFile(name)
+	if err != nil {
+		return nil, &cli.Failure{Exit: cli.ExitFailed, Message: "--from-file: " + err.Error()}
+	}
+	return data, nil
+}

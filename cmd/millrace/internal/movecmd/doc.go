@@ -1,0 +1,2 @@
+// Package movecmd implements `millrace move`, alias `millrace reassign`: manual partition reassignment.
+package movecmd

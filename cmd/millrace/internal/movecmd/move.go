@@ -1,0 +1,113 @@
+package movecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+)
+
+func Command(s *cli.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use:        "move",
+		SuggestFor: []string{"reassign", "reassign-partitions", "moves"},
+		Short:      "Reassign partitions to other brokers",
+		Long: "Reassign partitions online: move replicas to other brokers, change the replication factor, or change the preferred " +
+			"leader.\n\n" +
+			"Reassignments continue after the command exits. Plans use the file format of kafka-reassign-partitions.sh. See " +
+			"docs/reassignment.md.",
+	}
+	cli.Family(c)
+	s.AddClientCommands(c, planCommand(s), startCommand(s), listCommand(s), explainCommand(s), cancelCommand(s), throttleCommand(s))
+	return c
+}
+
+func listCommand(s *cli.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:        "list [TOPIC[:PARTITION,...]...]",
+		SuggestFor: []string{"ls", "status", "describe"},
+		Short:      "List reassignments in progress, with their state and reason",
+		Example:    "  millrace move list\n  millrace move list orders",
+		RunE: func(c *cobra.Command, args []string) error {
+			if _, err := admin.ParseTopics(args); err != nil {
+				return cli.Usage(c, err)
+			}
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				moves, err := k.ListReassignments(ctx, args)
+				if err != nil {
+					return err
+				}
+				k.MeasureProgress(ctx, moves)
+				return moveList.Print(s, moves)
+			})
+		},
+	}
+}
+
+// moveList is the output of the list command.
+var moveList = cli.List[admin.Reassignment]{
+	Key:     "moves",
+	Empty:   "no reassignments in progress",
+	Columns: []string{"TOPIC", "PARTITION", "FROM", "TO", "BEGUN", "STATE", "WHY"},
+	Row: func(m *admin.Reassignment) []any {
+		return []any{m.Topic, m.Partition, m.From, m.To, human.Ago(m.Begun), admin.ReassignmentState(m), human.OrDash(m.Reason)}
+	},
+}
+
+func cancelCommand(s *cli.Session) *cobra.Command {
+	var all, dry bool
+	c := &cobra.Command{
+		Use:        "cancel [TOPIC[:PARTITION,...]...]",
+		SuggestFor: []string{"stop", "abort"},
+		Short:      "Cancel reassignments and keep the current replicas",
+		Long: "Cancel reassignments: the partitions keep their current replicas, and partial copies are deleted. A partition that has " +
+			"already switched to its new replicas is not moved back; start another reassignment for that.",
+		Example: "  millrace move cancel orders:0,1\n  millrace move cancel --all",
+		RunE: func(c *cobra.Command, args []string) error {
+			_, err := admin.ParseTopics(args)
+			if err == nil && all == (len(args) > 0) {
+				err = errors.New("specify either topics or --all")
+			}
+			if err != nil {
+				return cli.Usage(c, err)
+			}
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				cancelled, err := k.CancelReassignments(ctx, args, dry)
+				return cli.PrintResults(s, map[string]any{"cancelled": cancelled, "dryRun": dry}, cancelled, err, func(m admin.Reassignment) {
+					cli.Printf(s.Out, "%s stays on %s%s\n", m.TopicPartition(), human.Brokers(m.From), map[bool]string{true: " (not cancelled yet: --dry-run)"}[dry])
+				})
+			})
+		},
+	}
+	c.Flags().BoolVar(&all, "all", false, "cancel all reassignments in progress")
+	c.Flags().BoolVar(&dry, "dry-run", false, "only show which reassignments would be cancelled")
+	return c
+}
+
+func explainCommand(s *cli.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:     "explain TOPIC PARTITION",
+		Short:   "Explain a partition's placement and the state of its reassignment",
+		Example: "  millrace move explain orders 0",
+		Args:    cobra.ExactArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			index, err := strconv.ParseInt(args[1], 10, 32)
+			if err != nil || index < 0 {
+				return cli.Usage(c, fmt.Errorf("%q is not a partition number", args[1]))
+			}
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				e, err := k.ExplainReassignment(ctx, args[0], int32(index))
+				if err != nil {
+					return err
+				}
+				return cli.PrintResults(s, e, e.Text, nil, func(line string) { cli.Printf(s.Out, "%s\n", line) })
+			})
+		},
+	}
+}

@@ -1,0 +1,209 @@
+package movecmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+)
+
+// moveOptions are the flags of move start.
+type moveOptions struct {
+	admin.PlanOptions
+	file, reason, throttle string
+	dry, wait              bool
+}
+
+func startCommand(s *cli.Session) *cobra.Command {
+	var o moveOptions
+	c := &cobra.Command{
+		Use:        "start [TOPIC[:PARTITION,...]...]",
+		SuggestFor: []string{"execute", "run"},
+		Short:      "Start reassignments, from a generated plan or a plan file",
+		Long: "Start the reassignments that `millrace move plan` shows for the same arguments, or those in a plan file. They continue " +
+			"after the command exits; --wait waits for them to complete. A partition that is already being reassigned gets the new target.",
+		Example: "  millrace move start orders --wait\n  millrace move start orders:0 --to 3,1,2 --exactly\n  millrace move start --file plan.json --throttle 50MB",
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := o.check(args); err != nil {
+				return cli.Usage(c, err)
+			}
+			return startMoves(c.Context(), s, &o, args)
+		},
+	}
+	planFlags(c, &o.PlanOptions)
+	f := c.Flags()
+	f.StringVar(&o.file, "file", "", "plan `FILE` in the format of kafka-reassign-partitions.sh; - is standard input")
+	f.StringVar(&o.reason, "reason", "", "reason to record, shown by move list")
+	f.StringVar(&o.throttle, "throttle", "", "limit each broker's copy rate, in bytes per second, such as 50MB")
+	f.BoolVar(&o.dry, "dry-run", false, "only show the plan")
+	f.BoolVar(&o.wait, "wait", false, "wait until the reassignments complete")
+	return c
+}
+
+func (o *moveOptions) check(args []string) error {
+	_, err := admin.ParseTopics(args)
+	_, wrong := human.ParseRate(cmp.Or(o.throttle, "1"), true)
+	switch {
+	case err != nil:
+		return err
+	case wrong != nil:
+		return fmt.Errorf("--throttle: %w", wrong)
+	case o.file == "" && len(args) == 0:
+		return errors.New("specify topics, or a plan with --file")
+	case o.file != "" && (len(args) > 0 || len(o.To) > 0 || o.ReplicationFactor > 0 || o.Exactly):
+		return errors.New("--file cannot be combined with topics or placement flags")
+	}
+	return checkPlanFlags(&o.PlanOptions)
+}
+
+// startedMoves is what move start prints as JSON.
+type startedMoves struct {
+	Moves  []admin.PlannedReassignment `json:"moves"`
+	DryRun bool                        `json:"dryRun"`
+	// Done says that it was waited until everything had moved.
+	Done bool `json:"done"`
+}
+
+func startMoves(ctx context.Context, s *cli.Session, o *moveOptions, args []string) error {
+	client, err := s.Connect(ctx, kgo.RetryTimeout(s.Timeout))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	k := admin.NewClient(client, s.Timeout)
+	started, refused, err := beginMoves(ctx, s, k, o, args)
+	if err != nil {
+		return err
+	}
+	if o.wait && !o.dry && len(started.Moves) > 0 {
+		if err := awaitMoves(ctx, s, k, started.Moves); err != nil {
+			return err
+		}
+		started.Done = true
+		if o.throttle != "" {
+			if err := withTimeout(ctx, s, func(ctx context.Context) error { return k.Unthrottle(ctx, admin.TopicsOf(started.Moves)) }); err != nil {
+				return err
+			}
+		}
+	}
+	if s.JSON {
+		err = s.PrintJSON(started)
+	} else {
+		printStarted(s, started, o)
+	}
+	return cmp.Or(err, admin.FirstRejection(refused))
+}
+
+// withTimeout gives something the command's time limit.
+func withTimeout(ctx context.Context, s *cli.Session, do func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
+	defer cancel()
+	return do(ctx)
+}
+
+// beginMoves plans and asks the brokers, and returns what moves and what was refused.
+func beginMoves(ctx context.Context, s *cli.Session, k admin.Client, o *moveOptions, args []string) (started *startedMoves, refused map[admin.TopicPartition]error, err error) {
+	err = withTimeout(ctx, s, func(ctx context.Context) error {
+		var plan *admin.Plan
+		if o.file != "" {
+			plan, err = planOfFile(ctx, s, k, o.file)
+		} else {
+			plan, err = k.PlanReassignment(ctx, args, &o.PlanOptions)
+		}
+		if err != nil {
+			return err
+		}
+		if !s.JSON {
+			if err := printPlan(s, plan); err != nil {
+				return err
+			}
+		}
+		started = &startedMoves{Moves: plan.Partitions, DryRun: o.dry}
+		if plan.Infeasible != "" {
+			return &cli.Failure{Exit: cli.ExitRefused, Message: plan.Infeasible, Hint: "choose other brokers with --to, or free disk space first; nothing was reassigned"}
+		}
+		if o.dry || len(plan.Partitions) == 0 {
+			return nil
+		}
+		if o.throttle != "" {
+			rate, _ := human.ParseRate(o.throttle, true)
+			if err := k.Throttle(ctx, int64(rate), admin.TopicsOf(plan.Partitions)); err != nil {
+				return err
+			}
+		}
+		refused, err = k.ExecutePlan(ctx, plan, o.reason)
+		started.Moves = slices.DeleteFunc(started.Moves, func(m admin.PlannedReassignment) bool { return refused[m.TopicPartition()] != nil })
+		return err
+	})
+	return started, refused, err
+}
+
+// planOfFile reads a plan, and leaves out what is where it shall be.
+func planOfFile(ctx context.Context, s *cli.Session, k admin.Client, name string) (*admin.Plan, error) {
+	plan, err := readPlan(s, name)
+	if err != nil {
+		return nil, err
+	}
+	return k.ResolvePlan(ctx, plan)
+}
+
+func printStarted(s *cli.Session, started *startedMoves, o *moveOptions) {
+	switch n := human.Count(len(started.Moves), "partition"); {
+	case len(started.Moves) == 0:
+	case o.dry:
+		fmt.Fprintln(s.Out, "dry run; nothing was reassigned")
+	case started.Done:
+		fmt.Fprintf(s.Out, "%s reassigned\n", n)
+	default:
+		fmt.Fprintf(s.Out, "reassigning %s; `millrace move list` shows the progress\n", n)
+		if o.throttle != "" {
+			fmt.Fprintln(s.Out, "afterwards, remove the throttle with `millrace move throttle off`")
+		}
+	}
+}
+
+// awaitMoves waits until none of the moves is under way, and makes sure that the partitions are where they shall be.
+func awaitMoves(ctx context.Context, s *cli.Session, k admin.Client, moves []admin.PlannedReassignment) error {
+	var done atomic.Int64
+	w := cli.Progress{Noun: "partition", Done: &done}
+	w.SetGoal(int64(len(moves)), 0)
+	stop := s.ShowProgress(w)
+	defer stop()
+	for {
+		var under []admin.Reassignment
+		err := withTimeout(ctx, s, func(ctx context.Context) (err error) {
+			under, err = k.Reassignments(ctx)
+			return err
+		})
+		left := 0
+		for _, m := range moves {
+			if slices.ContainsFunc(under, func(u admin.Reassignment) bool { return u.Topic == m.Topic && u.Partition == m.Partition }) {
+				left++
+			}
+		}
+		done.Store(int64(len(moves) - left))
+		switch {
+		case ctx.Err() != nil:
+			return &cli.Failure{Exit: cli.ExitInterrupted, Message: "interrupted; the reassignments continue",
+				Hint: "`millrace move list` shows their progress, and `millrace move cancel` cancels them"}
+		case err != nil:
+			return err
+		case left == 0:
+			return withTimeout(ctx, s, func(ctx context.Context) error { return k.VerifyReassigned(ctx, moves) })
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(300 * time.Millisecond):
+		}
+	}
+}

@@ -1,0 +1,69 @@
+package movecmd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+)
+
+func throttleCommand(s *cli.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "throttle RATE|off [TOPIC...]",
+		Short: "Limit the rate at which brokers copy data for reassignments",
+		Long: "Limit how many bytes per second each broker copies for reassignments of the given topics, or of all topics now being " +
+			"reassigned. The throttle also applies to copies in progress. Records produced in the meantime are not throttled, so " +
+			"every reassignment completes.",
+		Example: "  millrace move throttle 20MB\n  millrace move throttle off",
+		Args:    cobra.MinimumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			var rate float64
+			if args[0] != "off" {
+				var err error
+				if rate, err = human.ParseRate(args[0], true); err != nil {
+					return cli.Usage(c, err)
+				}
+			}
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error { return setThrottle(ctx, s, k, int64(rate), args[1:]) })
+		},
+	}
+}
+
+func setThrottle(ctx context.Context, s *cli.Session, k admin.Client, rate int64, topics []string) (err error) {
+	done := "reassignment throttle removed"
+	if rate == 0 {
+		if len(topics) == 0 {
+			if topics, err = k.ThrottledTopics(ctx); err != nil {
+				return err
+			}
+		}
+		err = k.Unthrottle(ctx, topics)
+	} else {
+		if len(topics) == 0 {
+			moves, err := k.Reassignments(ctx)
+			if err != nil {
+				return err
+			}
+			for _, m := range moves {
+				topics = append(topics, m.Topic)
+			}
+			if len(topics) == 0 {
+				return &cli.Failure{Exit: cli.ExitRefused, Message: "no reassignments in progress", Hint: "specify the topics, or use `millrace move start --throttle`"}
+			}
+		}
+		err = k.Throttle(ctx, rate, topics)
+		done = "reassignments are throttled to " + human.Bytes(rate) + " per second on each broker"
+	}
+	if err != nil {
+		return err
+	}
+	if s.JSON {
+		return s.PrintJSON(map[string]any{"rate": rate, "topics": topics})
+	}
+	fmt.Fprintln(s.Out, done)
+	return nil
+}

@@ -1,0 +1,2 @@
+// Package quotacmd implements `millrace quota`.
+package quotacmd

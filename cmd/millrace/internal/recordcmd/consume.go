@@ -1,0 +1,387 @@
+package recordcmd
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+)
+
+// consumeOptions are the flags of consume.
+type consumeOptions struct {
+	topics        []string
+	fromBeginning bool
+	offset        string
+	from          string
+	fromTime      time.Time // of from; zero without it
+	partitions    []int32
+	group         string
+	count         int64
+	untilEnd      bool
+	committed     bool
+	timeout       time.Duration
+	print         printOptions
+}
+
+func ConsumeCommand(s *cli.Session) *cobra.Command {
+	var o consumeOptions
+	c := &cobra.Command{
+		Use:        "consume TOPIC...",
+		SuggestFor: []string{"read", "subscribe", "tail", "consumer"},
+		Short:      "Read records and print them",
+		Long: "Read records from topics and print them until interrupted, or until --count, --until-end or --timeout ends the command. " +
+			"Without --group it reads independently, by default from the end. With --group it joins a consumer group, shares the " +
+			"partitions with the other members, and resumes from the committed offsets.",
+		Example: "  millrace consume orders --from-beginning --count 10\n" +
+			"  millrace consume orders --partition 0 --offset 1000 --format json\n" +
+			"  millrace consume orders --from 15m --until-end\n" +
+			"  millrace consume orders --group billing --format '%k: %v'",
+		Args: cobra.MinimumNArgs(1),
+		RunE: func(c *cobra.Command, topics []string) error {
+			o.topics = topics
+			if s.JSON {
+				o.print.format = "json"
+			}
+			if err := o.validate(); err != nil {
+				return cli.Usage(c, err)
+			}
+			return consume(c.Context(), s, o)
+		},
+	}
+	s.ClientFlags(c)
+	f := c.Flags()
+	f.BoolVar(&o.fromBeginning, "from-beginning", false, "start at the earliest offset (with --group: where no offset is committed)")
+	f.StringVar(&o.offset, "offset", "", "start at this offset, at earliest or latest, or with -N at N records before the end")
+	f.StringVar(&o.from, "from", "", "start at the first record at or after this `time`: 2006-01-02T15:04:05 (UTC unless a zone such as +01:00 follows), or "+
+		"an age such as 15m (with --group: where no offset is committed)")
+	f.Int32SliceVar(&o.partitions, "partition", nil, "read only these partitions, comma separated")
+	f.StringVar(&o.group, "group", "", "read as a member of this consumer group")
+	f.Int64Var(&o.count, "count", 0, "exit after this many records")
+	f.BoolVar(&o.untilEnd, "until-end", false, "exit at the end offsets found at startup")
+	f.DurationVar(&o.timeout, "timeout", 0, "exit if no record arrives for this long; an error if --count has not been reached")
+	f.BoolVar(&o.committed, "read-committed", false, "skip records of open and aborted transactions")
+	f.StringVar(&o.print.format, "format", "text", "text (values), raw (no separator), hex, base64, json (one object per line), or a template with %t topic, %p partition, "+
+		"%o offset, %T timestamp, %k key, %v value, %K %S their lengths, %h headers")
+	return c
+}
+
+func (o *consumeOptions) validate() error {
+	switch {
+	case o.fromBeginning && o.offset != "":
+		return errors.New("--from-beginning and --offset are mutually exclusive")
+	case o.from != "" && (o.fromBeginning || o.offset != ""):
+		return errors.New("--from cannot be combined with --from-beginning or --offset")
+	case o.group != "" && (len(o.partitions) > 0 || o.offset != "" || o.untilEnd):
+		return errors.New("--group cannot be combined with --partition, --offset or --until-end: the group assigns partitions and offsets")
+	case o.count < 0:
+		return errors.New("--count must not be negative")
+	}
+	if o.from != "" {
+		var err error
+		if o.fromTime, err = human.ParseTimeOrAge(o.from); err != nil {
+			return fmt.Errorf("--from: %w", err)
+		}
+	}
+	if _, err := o.start(); err != nil {
+		return err
+	}
+	return o.print.validate()
+}
+
+// consumer is one invocation of consume while it runs.
+type consumer struct {
+	s       *cli.Session
+	o       consumeOptions
+	client  *kgo.Client
+	out     *bufio.Writer
+	printed int64
+	// read counts the records that were read, of about whole; 0 when nobody knows how many there will be.
+	read  atomic.Int64
+	total int64
+	// begin is where each partition is read from, if that had to be looked up.
+	begin map[string]map[int32]int64
+	// ends is, with --until-end, the offset at which each partition ends; what is reached is taken out.
+	ends map[string]map[int32]int64
+}
+
+func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
+	s.Timeout = o.timeout
+	contact, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	o.print.terminal = cli.IsTerminal(s.Out)
+	c := &consumer{s: s, o: o, out: bufio.NewWriterSize(cli.Unescaped(s.Out), 1<<16)}
+	looking, cancel := ctx, context.CancelFunc(func() {})
+	if o.timeout > 0 {
+		looking, cancel = context.WithTimeout(ctx, max(o.timeout, s.ConnectLimit()))
+	}
+	partitions, err := c.resolvePartitions(looking, kadm.NewClient(contact))
+	cancel()
+	contact.Close()
+	if err != nil {
+		return err
+	}
+	if o.untilEnd && len(c.ends) == 0 {
+		return nil
+	}
+	opts, err := c.clientOptions(partitions)
+	if err != nil {
+		return err
+	}
+	if c.client, err = s.Connect(ctx, opts...); err != nil {
+		return err
+	}
+	stop := func() {}
+	if whole := cmp.Or(o.count, c.total); whole > 0 && !cli.IsTerminal(s.Out) { // else the records themselves are what is seen
+		far := cli.Progress{Noun: "record", Done: &c.read}
+		far.SetGoal(whole, 0)
+		stop = s.ShowProgress(far)
+	}
+	err = c.loop(ctx)
+	stop()
+	if flushErr := c.out.Flush(); err == nil {
+		err = flushErr
+	}
+	err = cmp.Or(err, c.leave(ctx))
+	closed := make(chan struct{})
+	go func() {
+		defer close(closed)
+		c.client.Close()
+	}()
+	select {
+	case <-closed:
+	case <-time.After(cli.LeaveTimeout): // it waits for answers that may never come, and nothing depends on them
+	case <-ctx.Done():
+	}
+	return err
+}
+
+// resolvePartitions makes sure that the topics and partitions exist, and with --until-end finds where they end. It returns the
+// partitions to read.
+func (c *consumer) resolvePartitions(ctx context.Context, a *kadm.Client) (map[string][]int32, error) {
+	details, err := a.ListTopicsWithInternal(ctx, c.o.topics...)
+	if err != nil {
+		return nil, fmt.Errorf("fetching topic metadata: %w", err)
+	}
+	found := map[string][]int32{}
+	for _, d := range details.Sorted() {
+		if d.Err != nil {
+			return nil, admin.TopicError{Topic: d.Topic, Err: d.Err}
+		}
+		found[d.Topic] = d.Partitions.Numbers()
+		if len(c.o.partitions) == 0 {
+			continue
+		}
+		for _, p := range c.o.partitions {
+			if _, ok := d.Partitions[p]; !ok {
+				return nil, admin.NoPartition(d.Topic, p, len(d.Partitions))
+			}
+		}
+		found[d.Topic] = c.o.partitions
+	}
+	if c.o.group != "" || !c.o.untilEnd && (c.o.atEnd() || c.o.fromBeginning) {
+		return found, nil
+	}
+	return found, c.resolveOffsets(ctx, a, found)
+}
+
+func (c *consumer) clientOptions(partitions map[string][]int32) ([]kgo.Opt, error) {
+	start, err := c.o.start()
+	if err != nil {
+		return nil, err
+	}
+	opts := []kgo.Opt{kgo.FetchMaxWait(500 * time.Millisecond), kgo.KeepControlRecords()}
+	if c.o.committed {
+		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	}
+	if c.o.group != "" {
+		return append(opts, kgo.ConsumerGroup(c.o.group), kgo.ConsumeTopics(c.o.topics...), kgo.ConsumeResetOffset(start),
+			kgo.AutoCommitMarks(), kgo.AutoCommitInterval(5*time.Second), kgo.BlockRebalanceOnPoll()), nil
+	}
+	assigned := map[string]map[int32]kgo.Offset{}
+	for topic, list := range partitions {
+		assigned[topic] = map[int32]kgo.Offset{}
+		for _, p := range list {
+			assigned[topic][p] = start
+			if at, ok := c.begin[topic][p]; ok {
+				assigned[topic][p] = kgo.NewOffset().At(at)
+			}
+		}
+	}
+	return append(opts, kgo.ConsumePartitions(assigned)), nil
+}
+
+// pollRecordsMax bounds the records taken at once, so that what is printed and what a group commits stay close.
+const pollRecordsMax = 10_000
+
+// quietTime is how long no record comes until a person is told that the command waits.
+const quietTime = time.Second
+
+// noteWaiting tells a person at the terminal once that nothing is wrong when no record comes. Whoever reads from the end on is
+// told at once.
+func (c *consumer) noteWaiting() *time.Timer {
+	quiet := quietTime
+	text := "waiting for more records; Ctrl-C exits"
+	if c.o.atEnd() && c.o.group == "" {
+		quiet, text = 0, "waiting for new records; --from-beginning reads existing ones, Ctrl-C exits"
+	}
+	return time.AfterFunc(quiet, func() {
+		if cli.IsTerminal(c.s.Err) {
+			c.s.Note("%s", text)
+		}
+	})
+}
+
+func (c *consumer) loop(ctx context.Context) error {
+	last := time.Now()
+	waiting := c.noteWaiting()
+	defer waiting.Stop()
+	for {
+		limit := int64(pollRecordsMax)
+		if c.o.count > 0 {
+			limit = min(limit, c.o.count-c.printed)
+		}
+		fetches, err := c.poll(ctx, int(limit), last)
+		if err != nil || fetches == nil {
+			return err
+		}
+		n, err := c.printRecords(fetches)
+		if c.o.group != "" {
+			c.client.AllowRebalance()
+		}
+		if err != nil || c.done() {
+			return err
+		}
+		if n > 0 {
+			last = time.Now()
+			if waiting.Stop() { // it has not told yet
+				waiting.Reset(quietTime)
+			}
+		}
+	}
+}
+
+// poll waits for records. It returns nil when the command is to end: interrupted, or no record came in time.
+func (c *consumer) poll(ctx context.Context, limit int, last time.Time) (kgo.Fetches, error) {
+	pctx, cancel := ctx, context.CancelFunc(func() {})
+	if c.o.timeout > 0 {
+		pctx, cancel = context.WithDeadline(ctx, last.Add(c.o.timeout))
+	}
+	defer cancel()
+	fetches := c.client.PollRecords(pctx, limit)
+	if fetches.NumRecords() > 0 {
+		return fetches, nil
+	}
+	if ctx.Err() != nil {
+		return nil, nil
+	}
+	if pctx.Err() != nil {
+		if c.o.count == 0 {
+			return nil, nil
+		}
+		return nil, &cli.Failure{Exit: cli.ExitTimeout,
+			Message: fmt.Sprintf("%s of %d, then none for %v", human.Count(int(c.printed), "record"), c.o.count, c.o.timeout),
+			Hint:    "`millrace topic describe " + strings.Join(c.o.topics, " ") + "` shows the available offsets"}
+	}
+	return fetches, nil
+}
+
+// printRecords prints the records of one poll and returns how many there were.
+func (c *consumer) printRecords(fetches kgo.Fetches) (int, error) {
+	for _, e := range fetches.Errors() {
+		return 0, admin.TopicError{Topic: e.Topic, Err: e.Err}
+	}
+	n := 0
+	var failed error
+	fetches.EachRecord(func(r *kgo.Record) {
+		if failed != nil || !c.wanted(r) {
+			return
+		}
+		n++
+		c.printed++
+		c.read.Add(1)
+		failed = c.o.print.record(c.out, r)
+	})
+	if failed != nil {
+		return n, fmt.Errorf("printing: %w", failed)
+	}
+	// Whoever reads a pipe sees the records at once; only then do they count as consumed.
+	if err := c.out.Flush(); err != nil {
+		return n, fmt.Errorf("printing: %w", err)
+	}
+	if c.o.group != "" {
+		c.client.MarkCommitRecords(fetches.Records()...)
+	}
+	return n, nil
+}
+
+// wanted reports whether a record is to be printed, and notes how far its partition was read.
+func (c *consumer) wanted(r *kgo.Record) bool {
+	if c.o.untilEnd {
+		end, ok := c.ends[r.Topic][r.Partition]
+		if !ok {
+			return false
+		}
+		if r.Offset+1 >= end {
+			delete(c.ends[r.Topic], r.Partition)
+			if len(c.ends[r.Topic]) == 0 {
+				delete(c.ends, r.Topic)
+			}
+		}
+		if r.Offset >= end {
+			return false
+		}
+	}
+	return !r.Attrs.IsControl()
+}
+
+func (c *consumer) done() bool {
+	return c.o.count > 0 && c.printed >= c.o.count || c.o.untilEnd && len(c.ends) == 0
+}
+
+// leave commits what was printed and leaves the group, also after an interrupt. An interrupted command waits a moment only.
+func (c *consumer) leave(ctx context.Context) error {
+	if c.o.group == "" {
+		return nil
+	}
+	patience := cli.ConnectTimeout
+	if ctx.Err() != nil {
+		patience = cli.LeaveTimeout
+	}
+	leaving, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	committed := make(chan error, 1)
+	go func() { committed <- c.client.CommitMarkedOffsets(leaving) }()
+	var err error
+	select {
+	case err = <-committed:
+	case <-leaving.Done(): // the client may wait for an earlier commit, whatever its context says
+		err = leaving.Err()
+	}
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return &cli.Failure{Exit: cli.ExitInterrupted, Message: "interrupted without a response to the final offset commit of group " + c.o.group,
+			Hint: "the group may reprocess the records after its previous commit"}
+	case err != nil:
+		return fmt.Errorf("committing the group's offsets: %w", err)
+	}
+	c.client.AllowRebalance() // the last poll has blocked it, and leaving waits for one
+	// Nothing is lost when the coordinator does not answer that in time: it misses the member after its session timeout.
+	if err := c.client.LeaveGroupContext(leaving); err != nil && leaving.Err() == nil {
+		return fmt.Errorf("leaving the group: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,98 @@
+package recordcmd
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/internal/admin"
+)
+
+// start is where to begin, as the client takes it.
+func (o *consumeOptions) start() (kgo.Offset, error) {
+	switch {
+	case !o.fromTime.IsZero():
+		return kgo.NewOffset().AfterMilli(o.fromTime.UnixMilli()), nil
+	case o.fromBeginning, o.offset == "earliest":
+		return kgo.NewOffset().AtStart(), nil
+	case o.atEnd():
+		return kgo.NewOffset().AtEnd(), nil
+	}
+	n, err := strconv.ParseInt(o.offset, 10, 64)
+	if err != nil {
+		return kgo.Offset{}, fmt.Errorf("--offset %s: must be a number, earliest or latest", o.offset)
+	}
+	if n < 0 {
+		return kgo.NewOffset().AtEnd().Relative(n), nil
+	}
+	return kgo.NewOffset().At(n), nil
+}
+
+// atEnd says that only records are read that come from now on.
+func (o *consumeOptions) atEnd() bool {
+	return o.fromTime.IsZero() && !o.fromBeginning && (o.offset == "" || o.offset == "latest")
+}
+
+// resolveOffsets finds the offsets between which the partitions are read.
+func (c *consumer) resolveOffsets(ctx context.Context, a *kadm.Client, partitions map[string][]int32) error {
+	starts, err := a.ListStartOffsets(ctx, c.o.topics...)
+	if err != nil {
+		return fmt.Errorf("listing start offsets: %w", err)
+	}
+	end := a.ListEndOffsets
+	if c.o.committed {
+		end = a.ListCommittedOffsets // what is behind an open transaction is not read
+	}
+	ends, err := end(ctx, c.o.topics...)
+	if err != nil {
+		return fmt.Errorf("listing end offsets: %w", err)
+	}
+	timed := ends
+	if !c.o.fromTime.IsZero() {
+		if timed, err = a.ListOffsetsAfterMilli(ctx, c.o.fromTime.UnixMilli(), c.o.topics...); err != nil {
+			return fmt.Errorf("listing offsets by timestamp: %w", err)
+		}
+	}
+	c.begin, c.ends = map[string]map[int32]int64{}, map[string]map[int32]int64{}
+	for topic, list := range partitions {
+		c.begin[topic] = map[int32]int64{}
+		for _, p := range list {
+			var at [3]int64 // the start, the end, and what belongs to the time
+			for i, from := range []kadm.ListedOffsets{starts, ends, timed} {
+				if at[i], err = admin.LookupOffset(from, topic, p); err != nil {
+					return err
+				}
+			}
+			from := c.o.beginAt(at[0], at[1], at[2])
+			c.begin[topic][p] = from
+			if c.o.untilEnd && at[1] > from {
+				if c.ends[topic] == nil {
+					c.ends[topic] = map[int32]int64{}
+				}
+				c.ends[topic][p] = at[1]
+				c.total += at[1] - from
+			}
+		}
+	}
+	return nil
+}
+
+// beginAt is the offset to begin at in a partition with these bounds. What lies outside of them is moved to the nearer one:
+// the client would begin with the oldest record instead.
+func (o *consumeOptions) beginAt(start, end, timed int64) int64 {
+	n, err := strconv.ParseInt(o.offset, 10, 64)
+	switch {
+	case !o.fromTime.IsZero() && timed >= 0:
+		return timed
+	case o.fromBeginning, o.offset == "earliest":
+		return start
+	case err != nil: // the end, or nothing is as young as the time
+		return end
+	case n < 0:
+		n = admin.AddOffsets(end, n)
+	}
+	return min(max(n, start), end)
+}

@@ -1,0 +1,384 @@
+package recordcmd
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/human"
+)
+
+// produceOptions are the flags of produce.
+type produceOptions struct {
+	topic       string
+	key         string
+	hasKey      bool
+	delimiter   string
+	headers     []string
+	partition   int32
+	compression string
+	acks        string
+	idempotent  bool
+	file        string
+	emptyNull   bool
+	timeout     time.Duration
+	format      string
+	timestamp   int64
+	whole       bool
+	// Of a file that was checked: it is text, and its lines end in CRLF. lastEnds says that the last line that was read has an end.
+	text, dropCR, lastEnds bool
+}
+
+// lineBytesMax bounds a line of input: nothing larger would pass a broker's defaults by far.
+const lineBytesMax = 64 << 20
+
+func ProduceCommand(s *cli.Session) *cobra.Command {
+	var o produceOptions
+	c := &cobra.Command{
+		Use:        "produce TOPIC [VALUE...]",
+		SuggestFor: []string{"write", "send", "publish", "producer"},
+		Short:      "Write records from the arguments, or one per input line",
+		Long: "Write records to a topic: one per VALUE, or else one per line of standard input or --file. The command exits when all " +
+			"records are acknowledged, and fails if any is not.\n\n" +
+			"A file is validated before anything is written, and may be UTF-8 or UTF-16. Carriage returns are stripped if every line " +
+			"ends in CRLF; --whole keeps every byte.",
+		Example: "  millrace produce orders 'first record'\n" +
+			"  millrace produce orders --key-delimiter : < lines\n" +
+			"  millrace produce orders --compression zstd --header source=import --file lines",
+		Args: cobra.MinimumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			o.topic, o.hasKey = args[0], c.Flags().Changed("key")
+			opts, err := o.clientOptions(c.Flags().Changed("idempotent"))
+			if err != nil {
+				return cli.Usage(c, err)
+			}
+			if len(args) > 1 && o.file != "" {
+				return cli.Usage(c, errors.New("records come from the arguments or from --file, not both"))
+			}
+			return produce(c.Context(), s, o, args[1:], opts)
+		},
+	}
+	s.ClientFlags(c)
+	f := c.Flags()
+	f.StringVar(&o.key, "key", "", "key of every record")
+	f.StringVar(&o.delimiter, "key-delimiter", "", "separator between key and value in each record (\\t is a tab)")
+	f.StringArrayVar(&o.headers, "header", nil, "a header of every record, as `name=value`; may be repeated")
+	f.Int32Var(&o.partition, "partition", -1, "partition to write to (-1: by key hash, or spread evenly)")
+	f.StringVar(&o.compression, "compression", "none", "none, gzip, snappy, lz4 or zstd")
+	f.StringVar(&o.acks, "acks", "all", "all (durable on a majority), 1 (durable on the leader) or 0 (not acknowledged)")
+	f.BoolVar(&o.idempotent, "idempotent", true, "let the broker deduplicate retries (requires --acks all)")
+	f.StringVar(&o.file, "file", "", "read lines from this file")
+	f.BoolVar(&o.emptyNull, "empty-as-null", false, "write empty values as null: tombstones in a compacted topic")
+	f.StringVar(&o.format, "format", "text", "text, hex or base64 (keys and values), or json as consume --json prints it")
+	f.Int64Var(&o.timestamp, "timestamp", 0, "timestamp of every record, in Unix milliseconds (0: now, or the one in the JSON)")
+	f.BoolVar(&o.whole, "whole", false, "write the whole input as one record instead of one per line")
+	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "how long a record may wait for its acknowledgement")
+	return c
+}
+
+// clientOptions turns the flags into options of the client.
+func (o *produceOptions) clientOptions(idempotentGiven bool) ([]kgo.Opt, error) {
+	codec, ok := map[string]kgo.CompressionCodec{
+		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
+		"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+	}[o.compression]
+	if !ok {
+		return nil, fmt.Errorf("--compression %s: must be none, gzip, snappy, lz4 or zstd", o.compression)
+	}
+	acks, ok := map[string]kgo.Acks{"all": kgo.AllISRAcks(), "-1": kgo.AllISRAcks(), "1": kgo.LeaderAck(), "0": kgo.NoAck()}[o.acks]
+	if !ok {
+		return nil, fmt.Errorf("--acks %s: must be all, 1 or 0", o.acks)
+	}
+	if _, err := cli.ParsePairs("--header", o.headers); err != nil {
+		return nil, err
+	}
+	if o.partition < -1 {
+		return nil, fmt.Errorf("--partition %d: partitions are numbered from 0", o.partition)
+	}
+	if o.timeout <= 0 {
+		return nil, errors.New("--timeout must be positive")
+	}
+	if _, ok := produceFormats[o.format]; !ok && o.format != "" && o.format != "json" {
+		return nil, fmt.Errorf("--format %s: must be text, hex, base64 or json", o.format)
+	}
+	if o.format == "json" && (o.hasKey || o.delimiter != "") {
+		return nil, errors.New("--format json includes the keys, and cannot be combined with --key or --key-delimiter")
+	}
+	if o.hasKey && o.delimiter != "" {
+		return nil, errors.New("--key and --key-delimiter are mutually exclusive")
+	}
+	all := o.acks == "all" || o.acks == "-1"
+	if o.idempotent && idempotentGiven && !all {
+		return nil, errors.New("--idempotent needs --acks all")
+	}
+	opts := []kgo.Opt{
+		kgo.DefaultProduceTopic(o.topic), kgo.ProducerBatchCompression(codec), kgo.RequiredAcks(acks),
+		kgo.AllowAutoTopicCreation(),
+		kgo.BrokerMaxWriteBytes(100 << 20), kgo.UnknownTopicRetries(2),
+	}
+	if o.timestamp == 0 && o.format != "json" { // the client would count the time from the record's own timestamp
+		opts = append(opts, kgo.RecordDeliveryTimeout(o.timeout))
+	}
+	if !o.idempotent || !all {
+		opts = append(opts, kgo.DisableIdempotentWrite())
+	}
+	if o.partition >= 0 {
+		opts = append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	}
+	return opts, nil
+}
+
+// ProducerOptions returns the client options of `millrace produce` for the given --compression and --acks, with a delivery
+// timeout of one minute.
+func ProducerOptions(topic, compression, acks string) ([]kgo.Opt, error) {
+	o := produceOptions{topic: topic, compression: compression, acks: acks, idempotent: true, partition: -1, timeout: time.Minute}
+	return o.clientOptions(false)
+}
+
+// record makes a record of one line.
+func (o *produceOptions) record(line []byte) (*kgo.Record, error) {
+	r, err := o.parse(line)
+	if err != nil {
+		return nil, err
+	}
+	if o.partition >= 0 {
+		r.Partition = o.partition
+	}
+	if o.timestamp != 0 {
+		r.Timestamp = time.UnixMilli(o.timestamp)
+	}
+	if o.emptyNull && len(r.Value) == 0 {
+		r.Value = nil
+	}
+	pairs, err := cli.ParsePairs("--header", o.headers)
+	for _, p := range pairs {
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: p.Name, Value: []byte(p.Value)})
+	}
+	return r, err
+}
+
+// parse takes the key and the value from a line.
+func (o *produceOptions) parse(line []byte) (*kgo.Record, error) {
+	if o.format == "json" {
+		return recordOfJSON(line)
+	}
+	var key []byte
+	if o.hasKey {
+		key = []byte(o.key)
+	}
+	if d := strings.ReplaceAll(o.delimiter, `\t`, "\t"); d != "" {
+		var ok bool
+		if key, line, ok = bytes.Cut(line, []byte(d)); !ok {
+			return nil, fmt.Errorf("no key delimiter %q in the record %.60q", d, key)
+		}
+	}
+	key, err := o.decode("key", key)
+	if err != nil {
+		return nil, err
+	}
+	value, err := o.decode("value", line)
+	return &kgo.Record{Key: key, Value: value}, err
+}
+
+// producedPartition is what produce prints about one partition.
+type producedPartition struct {
+	Partition   int32 `json:"partition"`
+	Records     int   `json:"records"`
+	FirstOffset int64 `json:"firstOffset"` // -1 with acks 0, which learns no offsets
+	LastOffset  int64 `json:"lastOffset"`
+}
+
+// tally collects the acknowledgements; the client calls it from goroutines of its own.
+type tally struct {
+	open       sync.WaitGroup // records without an answer
+	mu         sync.Mutex
+	partitions map[int32]*producedPartition
+	noOffsets  bool // acks 0: nobody tells the offsets
+	done       atomic.Int64
+	failed     int
+	first      error
+	// line is the first one that was not acknowledged, or could not be read; 0 when all were.
+	line    int
+	waiting outstanding
+	// ended means that no more records are sent; expired, that some were given up without knowing whether they are written.
+	ended, expired bool
+}
+
+func (t *tally) acknowledge(line int, r *kgo.Record, err error) {
+	defer t.open.Done()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.waiting.answer(line)
+	if err != nil {
+		t.failed++
+		t.resumeAt(line)
+		if t.first == nil {
+			t.first = err
+		}
+		return
+	}
+	if t.noOffsets {
+		r.Offset = -1
+	}
+	p := t.partitions[r.Partition]
+	if p == nil {
+		p = &producedPartition{Partition: r.Partition, FirstOffset: r.Offset, LastOffset: r.Offset}
+		t.partitions[r.Partition] = p
+	}
+	p.Records++
+	t.done.Add(1)
+	p.FirstOffset, p.LastOffset = min(p.FirstOffset, r.Offset), max(p.LastOffset, r.Offset)
+}
+
+// resumeAt notes a line from which to go on.
+func (t *tally) resumeAt(line int) {
+	if t.line == 0 || line < t.line {
+		t.line = line
+	}
+}
+
+func (t *tally) firstError() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.first
+}
+
+func produce(ctx context.Context, s *cli.Session, o produceOptions, values []string, opts []kgo.Opt) error {
+	s.Timeout = o.timeout
+	largest, err := maxBatchBytes(ctx, s, o.topic)
+	if err != nil {
+		return err
+	}
+	input, err := recordSource(ctx, s, &o, values, largest)
+	if err != nil {
+		return err
+	}
+	defer input.close() //nolint:errcheck // it was only read
+	c, err := s.Connect(ctx, append(opts, kgo.ProducerBatchMaxBytes(largest))...)
+	if err != nil {
+		return err
+	}
+	t := &tally{partitions: map[int32]*producedPartition{}, noOffsets: o.acks == "0"}
+	stop := func() {}
+	if !input.interactive {
+		stop = s.ShowProgress(cli.Progress{Noun: "record", Done: &t.done, Fraction: input.fraction})
+	}
+	sent := make(chan error, 1) // after a timeout nobody waits for the input, which may stay open
+	go func() { sent <- cmp.Or(produceAll(ctx, c, &o, input.next, t), c.Flush(ctx)) }()
+	err = t.await(sent, o.timeout)
+	c.Close() // which answers what is left
+	t.open.Wait()
+	stop()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !input.lines {
+		t.line = 0
+	}
+	if err := printProduced(s, o.topic, t); err != nil {
+		return err
+	}
+	if t.first != nil {
+		s.Note("%s not acknowledged", human.Count(t.failed, "record"))
+		err = explainProduce(ctx, s, &o, t.first)
+	}
+	if t.expired {
+		s.Note("records that were already sent may still be written")
+	}
+	if t.line > 0 {
+		s.Note("%s", t.progressText())
+	}
+	return err
+}
+
+// progressText says which lines are written, and where to go on.
+func (t *tally) progressText() string {
+	acknowledged := int(t.done.Load())
+	if acknowledged == 0 && t.expired {
+		return "nothing was acknowledged"
+	}
+	if acknowledged == 0 {
+		return "nothing was written"
+	}
+	text := fmt.Sprintf("resume from line %d: all earlier lines were written", t.line)
+	if behind := acknowledged - (t.line - 1); behind > 0 {
+		text += fmt.Sprintf(", as well as %s after it", human.Count(behind, "line"))
+	}
+	return text
+}
+
+// produceAll hands records to the client until the input ends, or a record fails, after which going on would only
+// leave holes.
+func produceAll(ctx context.Context, c *kgo.Client, o *produceOptions, next func() ([]byte, error), t *tally) error {
+	line := 0
+	stuck := func(err error) error {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.resumeAt(line)
+		return err
+	}
+	for ctx.Err() == nil && t.firstError() == nil {
+		line++
+		text, err := next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return stuck(fmt.Errorf("reading records: %w", err))
+		}
+		r, err := o.record(text)
+		if err != nil {
+			return stuck(err)
+		}
+		number := line
+		if !t.begin() {
+			return nil
+		}
+		c.Produce(ctx, r, func(r *kgo.Record, err error) { t.acknowledge(number, r, err) })
+	}
+	line++
+	return stuck(ctx.Err()) // where the next records would have come from
+}
+
+func printProduced(s *cli.Session, topic string, t *tally) error {
+	parts, records := []producedPartition{}, 0
+	for _, p := range t.partitions {
+		parts = append(parts, *p)
+		records += p.Records
+	}
+	slices.SortFunc(parts, func(a, b producedPartition) int { return int(a.Partition - b.Partition) })
+	if s.JSON {
+		printed := map[string]any{"topic": topic, "records": records, "failed": t.failed, "partitions": parts}
+		if t.line > 0 {
+			printed["nextLine"] = t.line
+		}
+		return s.PrintJSON(printed)
+	}
+	var where []string
+	for _, p := range parts {
+		switch {
+		case p.FirstOffset < 0:
+			where = append(where, fmt.Sprintf("partition %d", p.Partition))
+		case p.FirstOffset == p.LastOffset:
+			where = append(where, fmt.Sprintf("partition %d at offset %d", p.Partition, p.FirstOffset))
+		default:
+			where = append(where, fmt.Sprintf("partition %d at offsets %d to %d", p.Partition, p.FirstOffset, p.LastOffset))
+		}
+	}
+	if records == 0 {
+		return nil
+	}
+	_, err := fmt.Fprintf(s.Out, "wrote %s to topic %s: %s\n", human.Count(records, "record"), topic, strings.Join(where, ", "))
+	return err
+}

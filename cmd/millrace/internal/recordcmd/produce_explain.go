@@ -1,0 +1,36 @@
+package recordcmd
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+)
+
+// explainProduce finds the cause of an error that the client words in its own way.
+func explainProduce(ctx context.Context, s *cli.Session, o *produceOptions, err error) error {
+	asking, cancel := context.WithTimeout(ctx, s.OptionalTimeout())
+	defer cancel()
+	c, contactErr := s.Connect(asking, kgo.RequestTimeoutOverhead(s.OptionalTimeout()))
+	if contactErr != nil {
+		return admin.TopicError{Topic: o.topic, Err: err}
+	}
+	defer c.Close()
+	if o.partition >= 0 {
+		topics, listErr := kadm.NewClient(c).ListTopicsWithInternal(asking, o.topic)
+		if d := topics[o.topic]; listErr == nil && d.Err == nil {
+			if _, ok := d.Partitions[o.partition]; !ok {
+				return admin.NoPartition(o.topic, o.partition, len(d.Partitions))
+			}
+		}
+	}
+	if full := admin.NewClient(c, s.OptionalTimeout()).CheckDiskSpace(asking); full != nil && (errors.Is(err, kgo.ErrRecordTimeout) || errors.Is(err, kerr.KafkaStorageError)) {
+		return full
+	}
+	return admin.TopicError{Topic: o.topic, Err: err}
+}

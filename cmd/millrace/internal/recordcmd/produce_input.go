@@ -1,0 +1,224 @@
+package recordcmd
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/textfile"
+)
+
+// recordInput is where records come from.
+type recordInput struct {
+	// next gives one record after the other, then io.EOF.
+	next  func() ([]byte, error)
+	close func() error
+	// fraction is how much of it was read, 0 when nobody knows; typed says that a person writes it just now.
+	fraction    func(time.Duration) float64
+	interactive bool
+	// lines says that each record is a line, so that its number tells where to go on.
+	lines bool
+}
+
+// recordSource finds the input, and reads a file once to its end, so that nothing is written of one with a bad line.
+func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values []string, largest int32) (*recordInput, error) {
+	input := &recordInput{close: func() error { return nil }, fraction: func(time.Duration) float64 { return 0 }}
+	if len(values) > 0 {
+		input.next = func() ([]byte, error) {
+			if len(values) == 0 {
+				return nil, io.EOF
+			}
+			v := values[0]
+			values = values[1:]
+			return []byte(v), nil
+		}
+		return input, nil
+	}
+	file, _ := s.In.(*os.File)
+	if o.file != "" {
+		var err error
+		if file, err = os.Open(o.file); err != nil {
+			return nil, &cli.Failure{Exit: cli.ExitUsage, Message: err.Error()}
+		}
+		input.close = file.Close
+	} else if input.interactive = cli.IsTerminal(s.In); input.interactive {
+		s.Note("one record per line; end with Ctrl-D")
+	}
+	input.lines = !o.whole
+	if file == nil || !isRegular(file) {
+		in := s.In
+		if file != nil {
+			in = file
+		}
+		input.next = o.reader(in)
+		return input, nil
+	}
+	start, err := file.Seek(0, io.SeekCurrent)
+	if err == nil && input.lines {
+		err = o.checkFile(ctx, file, largest)
+	}
+	if err == nil {
+		_, err = file.Seek(start, io.SeekStart)
+	}
+	if err != nil {
+		file.Close()
+		return nil, err
+	}
+	counted := &countedFile{File: file}
+	input.next, input.fraction = o.reader(counted), counted.fraction
+	return input, nil
+}
+
+func isRegular(f *os.File) bool {
+	st, err := f.Stat()
+	return err == nil && st.Mode().IsRegular()
+}
+
+// checkFile reads every line as it will be written, and finds out whether all of them end in CRLF.
+func (o *produceOptions) checkFile(ctx context.Context, file *os.File, largest int32) error {
+	o.text = true
+	next := o.reader(file)
+	ends := 0 // lines that end in CR
+	for number := 1; ; number++ {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		line, err := next()
+		if errors.Is(err, io.EOF) {
+			// A last line without an end has no CR.
+			last := number - 1
+			o.dropCR = ends > 0 && (ends == last || ends == last-1 && !o.lastEnds)
+			return nil
+		}
+		if err == nil {
+			if bytes.HasSuffix(line, []byte("\r")) && o.lastEnds {
+				ends++
+				line = line[:len(line)-1]
+			}
+			err = o.checkLine(line, largest)
+		}
+		if err != nil {
+			return &cli.Failure{Exit: cli.ExitFailed, Message: fmt.Sprintf("line %d of %s: %v", number, cmp.Or(o.file, "the input"), err),
+				Hint: "nothing was written"}
+		}
+	}
+}
+
+// checkLine makes sure that a line is a record that the topic takes.
+func (o *produceOptions) checkLine(line []byte, largest int32) error {
+	r, err := o.record(line)
+	if err != nil {
+		return err
+	}
+	if n := len(r.Key) + len(r.Value); n > int(largest) {
+		return fmt.Errorf("%d bytes exceed the max.message.bytes of topic %s, %d", n, o.topic, largest)
+	}
+	return nil
+}
+
+// reader returns what gives the records that lie in the input.
+func (o *produceOptions) reader(in io.Reader) func() ([]byte, error) {
+	if o.whole {
+		text, err := io.ReadAll(io.LimitReader(in, lineBytesMax+1))
+		if err == nil && len(text) > lineBytesMax {
+			err = errors.New("the input is larger than 64 MiB")
+		}
+		done := err == nil
+		return func() ([]byte, error) {
+			if !done {
+				return nil, cmp.Or(err, io.EOF)
+			}
+			done = false
+			return text, nil
+		}
+	}
+	if o.text || o.format != "text" {
+		in = textfile.NewReader(in)
+	} else {
+		in = &bomReader{raw: bufio.NewReaderSize(in, 1<<16)}
+	}
+	scanner := bufio.NewScanner(in)
+	scanner.Buffer(make([]byte, 1<<16), lineBytesMax)
+	scanner.Split(o.splitLines)
+	return func() ([]byte, error) {
+		if scanner.Scan() {
+			line := scanner.Bytes()
+			if o.dropCR {
+				line = bytes.TrimSuffix(line, []byte("\r"))
+			}
+			return bytes.Clone(line), nil
+		}
+		if err := scanner.Err(); err != nil {
+			if errors.Is(err, bufio.ErrTooLong) {
+				err = fmt.Errorf("the line is longer than %d MiB", lineBytesMax>>20)
+			}
+			return nil, err
+		}
+		return nil, io.EOF
+	}
+}
+
+// splitLines is bufio.ScanLines without its taste for carriage returns: what is read is written.
+func (o *produceOptions) splitLines(data []byte, atEOF bool) (int, []byte, error) {
+	if i := bytes.IndexByte(data, '\n'); i >= 0 {
+		o.lastEnds = true
+		return i + 1, data[:i], nil
+	}
+	if atEOF && len(data) > 0 {
+		o.lastEnds = false
+		return len(data), data, nil
+	}
+	return 0, nil, nil
+}
+
+// bomReader decodes a text only when a byte-order mark says how: what programs write into a pipe may be any bytes, and
+// zeros among them are no sign of UTF-16.
+type bomReader struct {
+	raw  *bufio.Reader
+	text io.Reader // nil before the first read
+}
+
+func (r *bomReader) Read(p []byte) (int, error) {
+	if r.text == nil {
+		r.text = r.raw
+		head, _ := r.raw.Peek(1)
+		if len(head) > 0 && head[0] >= 0xef { // the first byte of any mark; no line in UTF-8 that begins so is shorter than 3
+			head, _ = r.raw.Peek(3)
+		}
+		for _, mark := range []string{"\xef\xbb\xbf", "\xff\xfe", "\xfe\xff"} {
+			if bytes.HasPrefix(head, []byte(mark)) {
+				r.text = textfile.NewReader(r.raw)
+			}
+		}
+	}
+	return r.text.Read(p)
+}
+
+// countedFile is a file of which it is known how much was read.
+type countedFile struct {
+	*os.File
+	read atomic.Int64
+}
+
+func (f *countedFile) Read(p []byte) (int, error) {
+	n, err := f.File.Read(p)
+	f.read.Add(int64(n))
+	return n, err
+}
+
+// fraction is 0 for a pipe, which has no size.
+func (f *countedFile) fraction(time.Duration) float64 {
+	st, err := f.Stat()
+	if err != nil || st.Size() == 0 {
+		return 0
+	}
+	return float64(f.read.Load()) / float64(st.Size())
+}

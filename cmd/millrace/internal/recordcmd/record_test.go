@@ -1,0 +1,40 @@
+package recordcmd
+
+import (
+	"bufio"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func TestRecordsOnATerminal(t *testing.T) {
+	record := &kgo.Record{Key: []byte("\a"), Value: []byte("a\x1b\nb"), Headers: []kgo.RecordHeader{{Key: "\r", Value: []byte("\b")}}}
+	for format, want := range map[string]string{"text": `a\u001b` + "\nb\n", "%k %h": `\u0007 \u000d=\u0008` + "\n", "raw": "a\x1b\nb"} {
+		var got strings.Builder
+		w := bufio.NewWriter(&got)
+		if err := errors.Join((&printOptions{format: format, terminal: true}).record(w, record), w.Flush()); err != nil || got.String() != want {
+			t.Errorf("--format %s prints %q (%v), want %q", format, got.String(), err, want)
+		}
+	}
+}
+
+// TestTimeoutCountsFromOldestRecord: acknowledgements of other partitions do not extend a record's time.
+func TestTimeoutCountsFromOldestRecord(t *testing.T) {
+	run := &tally{partitions: map[int32]*producedPartition{}}
+	for range 3 {
+		run.begin()
+	}
+	run.waiting.since[0] = time.Now().Add(-3 * time.Hour)
+	run.waiting.since[1] = time.Now().Add(-time.Hour)
+	run.acknowledge(3, &kgo.Record{}, nil)
+	run.acknowledge(1, &kgo.Record{}, nil)
+	if _, ended := run.expire(2 * time.Hour); ended {
+		t.Error("ended for a record that was acknowledged")
+	}
+	if _, ended := run.expire(time.Hour); !ended || run.begin() {
+		t.Error("goes on although the second record has waited for the timeout")
+	}
+}

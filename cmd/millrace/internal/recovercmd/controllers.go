@@ -1,0 +1,72 @@
+package recovercmd
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/human"
+	"millrace/node/host/machine"
+	"millrace/node/store"
+	"millrace/wal"
+)
+
+func controllersCommand(s *cli.Session) *cobra.Command {
+	var dir string
+	var dry bool
+	c := &cobra.Command{
+		Use:   "controllers --data DIRECTORY",
+		Short: "Rebuild the controller quorum from one surviving broker",
+		Long: "Make a stopped broker the only voter of the controller quorum, which holds the cluster metadata: topics, configs, users " +
+			"and replica assignments. Use it when a majority of the voters is permanently lost. Other brokers become voters again " +
+			"automatically when they join, with empty or existing data directories.\n\n" +
+			"Metadata changes that only the lost brokers had are lost. If several directories survive, choose the one with the " +
+			"highest term, and within that term the highest entry: --dry-run shows both. See docs/recovering.md.",
+		Example: "  millrace recover controllers --data d1 --dry-run\n  millrace recover controllers --data d1",
+		Args:    cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if dir == "" {
+				return cli.Usage(c, errors.New("specify the surviving data directory with --data"))
+			}
+			return recoverControllers(s, dir, dry)
+		},
+	}
+	c.Flags().StringVar(&dir, "data", "", "data `DIRECTORY` of a stopped broker")
+	c.Flags().BoolVar(&dry, "dry-run", false, "only report the directory's metadata position")
+	return c
+}
+
+func recoverControllers(s *cli.Session, dir string, dry bool) error {
+	if !cli.HoldsData(dir) {
+		return &cli.Failure{Exit: cli.ExitRefused, Message: "no broker data in " + cli.AbsPath(dir)}
+	}
+	h, wait, err := machine.New(machine.Options{Dir: dir})
+	if err != nil {
+		return err
+	}
+	left, err := store.RecoverCatalog(h, wal.Options{}, !dry)
+	wait()
+	if err != nil {
+		return &cli.Failure{Exit: cli.ExitRefused, Message: err.Error()}
+	}
+	if s.JSON {
+		return s.PrintJSON(left)
+	}
+	fmt.Fprintf(s.Out, "cluster %s: broker %d has the metadata up to entry %d of term %d\n", left.ClusterID, left.Node, left.Entry, left.Term)
+	if left.Retired != "" {
+		fmt.Fprintf(s.Out, "  it lost metadata earlier: %s\n", left.Retired)
+	}
+	others := slices.DeleteFunc(slices.Clone(left.Voters), func(n int32) bool { return n == left.Node })
+	if len(others) > 0 {
+		fmt.Fprintf(s.Out, "  other voters: %s; changes that only they had are lost\n", human.Brokers(others))
+	}
+	if dry {
+		fmt.Fprintln(s.Out, "nothing was changed")
+		return nil
+	}
+	fmt.Fprintf(s.Out, "broker %d is now the only voter: start it as usual, then run `millrace recover partitions --lost BROKER,...`\n", left.Node)
+	return nil
+}

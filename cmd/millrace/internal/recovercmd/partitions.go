@@ -1,0 +1,126 @@
+package recovercmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+	"millrace/node"
+)
+
+// recoveryTimeout is the default of --timeout for recovering partitions.
+const recoveryTimeout = time.Minute
+
+func Command(s *cli.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "recover",
+		Short: "Recover from quorum loss; may lose acknowledged records",
+	}
+	cli.Family(c)
+	c.AddCommand(partitionsCommand(s), controllersCommand(s), showCommand(s))
+	return c
+}
+
+func partitionsCommand(s *cli.Session) *cobra.Command {
+	var asked node.AskRecovery
+	var dry bool
+	c := &cobra.Command{
+		Use:   "partitions --lost BROKER,...",
+		Short: "Recover partitions that have lost a majority of their replicas",
+		Long: "Permanently declare the disks of brokers lost, and recover the partitions that lost a majority of their replicas with " +
+			"them. Each partition resumes from the newest surviving records. Records that existed only on the lost disks are lost; " +
+			"the command reports which may be affected.\n\n" +
+			"Partitions that still have a quorum recover automatically, as do those with one of two replicas left. If a broker can " +
+			"return with its disk, start it instead. See docs/recovering.md.",
+		Example: "  millrace recover partitions --lost 2,3 --dry-run\n  millrace recover partitions --lost 2,3",
+		Args:    cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if len(asked.Lost) == 0 && !dry {
+				return cli.Usage(c, errors.New("specify the permanently lost brokers with --lost; --dry-run alone lists the partitions without a quorum"))
+			}
+			asked.Do = !dry
+			if !c.Flags().Changed("timeout") { // the flags of all commands share one variable, which has the default of the last
+				s.Timeout = recoveryTimeout
+			}
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error { return recoverPartitions(ctx, s, k, asked) })
+		},
+	}
+	s.ClientFlags(c)
+	c.Flags().DurationVar(&s.Timeout, "timeout", recoveryTimeout, "how long to wait until the partitions have leaders")
+	c.Flags().Int32SliceVar(&asked.Lost, "lost", nil, "brokers whose disks are lost, comma separated")
+	c.Flags().BoolVar(&dry, "dry-run", false, "only report what would be lost")
+	return c
+}
+
+func recoverPartitions(ctx context.Context, s *cli.Session, k admin.Client, asked node.AskRecovery) error {
+	for _, id := range asked.Lost {
+		if !asked.Do {
+			break
+		}
+		if err := k.AwaitFenced(ctx, id, s.Note); err != nil {
+			return err
+		}
+	}
+	told, err := k.Recover(ctx, asked)
+	if err != nil {
+		return err
+	}
+	if told.Refusal != "" {
+		return &cli.Failure{Exit: cli.ExitRefused, Message: told.Refusal}
+	}
+	waiting := 0
+	for _, at := range told.Shards {
+		waiting += at.Waiting
+	}
+	if s.JSON {
+		if err := s.PrintJSON(told); err != nil {
+			return err
+		}
+	} else {
+		printRecovery(s, told, asked)
+	}
+	if asked.Do && waiting > 0 {
+		return &cli.Failure{Exit: cli.ExitTimeout, Message: fmt.Sprintf("%d partitions have no leader yet", waiting), Hint: "`millrace move list` shows their progress"}
+	}
+	return nil
+}
+
+func printRecovery(s *cli.Session, told *node.ToldRecovery, asked node.AskRecovery) {
+	if len(told.Shards) == 0 {
+		fmt.Fprintln(s.Out, "every partition has enough replicas")
+	}
+	for _, at := range told.Shards {
+		fmt.Fprintf(s.Out, "%s: %s lost\n", fewPartitions(at.Partitions), human.Brokers(at.Missing))
+		switch {
+		case at.Best < 0:
+			fmt.Fprintln(s.Out, "  no surviving broker has records: start a lost broker, or delete the topic")
+		case at.Clean:
+			fmt.Fprintf(s.Out, "  broker %d has all acknowledged records\n", at.Best)
+		default:
+			fmt.Fprintf(s.Out, "  broker %d has the newest surviving records; possibly lost: %s\n", at.Best, at.Lost)
+		}
+	}
+	switch {
+	case len(asked.Lost) == 0:
+	case asked.Do:
+		fmt.Fprintf(s.Out, "declared the disks of %s lost\n", human.Brokers(asked.Lost))
+	default:
+		fmt.Fprintf(s.Out, "nothing was changed; without --dry-run the disks of %s are permanently declared lost\n", human.Brokers(asked.Lost))
+	}
+}
+
+// fewPartitions names the first of some partitions.
+func fewPartitions(all []string) string {
+	const most = 5
+	if more := len(all) - most; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(all[:most], ", "), more)
+	}
+	return strings.Join(all, ", ")
+}

@@ -1,0 +1,62 @@
+package recovercmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+	"millrace/node/host/machine"
+	"millrace/node/store"
+	"millrace/wal"
+)
+
+func showCommand(s *cli.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "show DIRECTORY",
+		Short: "List the records that exist only in a lost broker's data directory",
+		Long: "Compare the data directory of a broker that was declared lost with the cluster, and list the records that the cluster " +
+			"lacks: those written shortly before the quorum was lost. Some may never have been acknowledged. Neither side is modified.",
+		Example: "  millrace recover show /mnt/old-disk/millrace",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if !cli.HoldsData(args[0]) {
+				return &cli.Failure{Exit: cli.ExitRefused, Message: "no broker data in " + cli.AbsPath(args[0])}
+			}
+			h, wait, err := machine.New(machine.Options{Dir: args[0]})
+			if err != nil {
+				return err
+			}
+			broker, left, err := store.ReadLeft(h, wal.Options{})
+			wait()
+			if err != nil {
+				return &cli.Failure{Exit: cli.ExitRefused, Message: err.Error()}
+			}
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				d, err := k.CompareLostDirectory(ctx, broker, left)
+				if err != nil {
+					return err
+				}
+				return s.Print(d, func() error { return printDivergence(s, d) })
+			})
+		},
+	}
+	s.ClientFlags(c)
+	s.TimeoutFlag(c)
+	return c
+}
+
+func printDivergence(s *cli.Session, d *admin.Divergence) error {
+	for _, r := range d.Records {
+		fmt.Fprintf(s.Out, "%s: offsets %d to %d exist only here\n", admin.TopicPartition{Topic: r.Topic, Partition: r.Partition}, r.From, r.To)
+	}
+	fmt.Fprintf(s.Out, "the directory of broker %d has %s of the cluster, %d of them with records that the cluster lacks\n", d.Broker, human.Count(d.Partitions, "partition"), len(d.Records))
+	if len(d.Unknown) > 0 {
+		fmt.Fprintf(s.Out, "without a leader, and not compared: %s\n", strings.Join(d.Unknown, ", "))
+	}
+	return nil
+}

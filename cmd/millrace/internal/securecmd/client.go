@@ -1,0 +1,176 @@
+package securecmd
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/authority"
+	"millrace/internal/human"
+	"millrace/node/config"
+)
+
+// clientFiles are the files with which a user logs in, one for each kind of client.
+type clientFiles struct {
+	dir     string // where they will lie, for files that name others
+	ca      []byte
+	brokers string
+}
+
+// caFile is the certificate that clients trust, for those that take it from a file only.
+const caFile = "authority.pem"
+
+// write makes the files of a user in a directory.
+func (f clientFiles) write(dir, name, password string) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	if _, err := os.Stat(filepath.Join(dir, caFile)); err != nil {
+		if err := writePrivate(filepath.Join(dir, caFile), f.ca); err != nil {
+			return err
+		}
+	}
+	for kind, text := range map[string]string{
+		".java.properties":       f.java(name, password),
+		".librdkafka.properties": f.librdkafka(name, password),
+		".franz.go.txt":          f.franz(name, password),
+	} {
+		if err := replacePrivate(filepath.Join(dir, name+kind), []byte(text)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f clientFiles) java(name, password string) string {
+	return "# For Java's clients and tools (--command-config), and for millrace (--client-config). It needs no other file.\n" +
+		"bootstrap.servers=" + f.brokers + "\nsecurity.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\n" +
+		"sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \\\n  username=" + escapeProperty(config.QuoteJAAS(name)) +
+		" password=" + escapeProperty(config.QuoteJAAS(password)) + ";\n" +
+		"ssl.truststore.type=PEM\nssl.truststore.certificates=" + strings.ReplaceAll(strings.TrimSpace(string(f.ca)), "\n", " \\\n  ") + "\n"
+}
+
+func (f clientFiles) librdkafka(name, password string) string {
+	return "# For librdkafka: kcat -F FILE, or the configuration of clients for Python, Go, Node, .NET and others.\n" +
+		"bootstrap.servers=" + f.brokers + "\nsecurity.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\n" +
+		"sasl.username=" + name + "\nsasl.password=" + password + "\nssl.ca.location=" + filepath.Join(f.dir, caFile) + "\n"
+}
+
+func (f clientFiles) franz(name, password string) string {
+	var seeds []string
+	for b := range strings.SplitSeq(f.brokers, ",") {
+		seeds = append(seeds, strconv.Quote(b))
+	}
+	return `// For franz-go. Imports: crypto/tls, crypto/x509, github.com/twmb/franz-go/pkg/kgo and .../pkg/sasl/scram
+authority := x509.NewCertPool()
+authority.AppendCertsFromPEM([]byte(` + "`" + string(f.ca) + "`" + `))
+client, err := kgo.NewClient(
+	kgo.SeedBrokers(` + strings.Join(seeds, ", ") + `),
+	kgo.DialTLSConfig(&tls.Config{RootCAs: authority}),
+	kgo.SASL(scram.Auth{User: ` + strconv.Quote(name) + `, Pass: ` + strconv.Quote(password) + `}.AsSha512Mechanism()),
+)
+`
+}
+
+func clientCommand(s *cli.Session) *cobra.Command {
+	var dir string
+	c := &cobra.Command{
+		Use:   "client NAME",
+		Short: "Add a user and write its client configuration files",
+		Long: "Add a user with a generated password, and write its client configuration files. An existing user gets a new password. " +
+			"Grant permissions with `millrace acl allow`. Without --client-config the command authenticates as the administrator " +
+			"created by `init`.",
+		Example: "  millrace secure client shop\n  millrace acl allow shop produce orders",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if name := args[0]; name == "" || strings.ContainsAny(name, "/\\\r\n") || strings.HasPrefix(name, ".") {
+				return cli.Usage(c, fmt.Errorf("%s: the user name must be usable as a file name", human.Printable(name)))
+			}
+			return addClient(c.Context(), s, cli.AbsPath(dir), args[0])
+		},
+	}
+	s.ClientFlags(c)
+	s.TimeoutFlag(c)
+	c.Flags().StringVar(&dir, "dir", DefaultDir, "directory created by `millrace secure init`")
+	return c
+}
+
+// addClient makes the user first: files without one would be worth nothing.
+func addClient(ctx context.Context, s *cli.Session, dir, name string) error {
+	signer, err := readCA(dir, "clients")
+	if err != nil {
+		return err
+	}
+	if s.ConfigFile == "" {
+		if s.ConfigFile, err = administratorFile(dir); err != nil {
+			return err
+		}
+	}
+	password, done := rand.Text(), "added"
+	err = s.Do(ctx, func(ctx context.Context, k admin.Client) error {
+		switch _, err := k.Users(ctx, name); {
+		case err == nil:
+			done = "changed the password of"
+		case !errors.Is(err, kerr.ResourceNotFound):
+			return err
+		}
+		_, err := k.SetPassword(ctx, name, password, []string{"SCRAM-SHA-256", "SCRAM-SHA-512"})
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	files := clientFiles{dir: filepath.Join(dir, "clients"), ca: signer.PEM, brokers: strings.Join(s.Brokers, ",")}
+	if err := files.write(files.dir, name, password); err != nil {
+		return err
+	}
+	made := filepath.Join(files.dir, name+".java.properties")
+	if s.JSON {
+		return s.PrintJSON(map[string]any{"user": name, "clientConfig": made})
+	}
+	fmt.Fprintf(s.Out, "%s user %s; its client configuration is in %s and the files next to it\n", done, human.Printable(name), cli.RelPath(made))
+	return nil
+}
+
+// administratorFile finds the file of who was made with the cluster.
+func administratorFile(dir string) (string, error) {
+	all, err := filepath.Glob(filepath.Join(dir, "node-*", PropertiesFile))
+	if err == nil && len(all) > 0 {
+		var text []byte
+		if text, err = os.ReadFile(all[0]); err == nil {
+			var p map[string]string
+			if p, err = config.ParseProperties(text); err == nil {
+				first, _, _ := strings.Cut(strings.TrimPrefix(p["super.users"], "User:"), ";")
+				return filepath.Join(dir, "clients", first+".java.properties"), nil
+			}
+		}
+	}
+	return "", &cli.Failure{Exit: cli.ExitUsage, Message: "cannot determine the administrator: specify --client-config", Hint: "or --dir, the directory created by `millrace secure init`"}
+}
+
+// readCA reads one of the two authorities.
+func readCA(dir, name string) (*authority.Authority, error) {
+	file := filepath.Join(dir, "authorities", name+".pem")
+	text, err := os.ReadFile(file)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, &cli.Failure{Exit: cli.ExitNotFound, Message: "missing file " + cli.RelPath(file), Hint: "create it with `millrace secure init`, or point --dir at its directory"}
+	}
+	if err != nil {
+		return nil, err
+	}
+	a, err := authority.Read(authority.Pair{Certificate: text, Key: text})
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	return a, nil
+}

@@ -1,0 +1,235 @@
+package securecmd
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/authority"
+	"millrace/internal/human"
+)
+
+// DefaultDir is where the files for a secure cluster lie when nobody says otherwise.
+const DefaultDir = "secure"
+
+// The life of certificates: brokers take new ones without a restart, authorities are known to every client.
+const (
+	certificateDays = 365
+	caYears         = 10
+)
+
+func Command(s *cli.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use:        "secure",
+		SuggestFor: []string{"security", "tls", "certificate"},
+		Short:      "Set up TLS and authentication, and diagnose client connections",
+		Long: "Generate certificates, broker properties, the first administrator and client files for a cluster with TLS, SASL " +
+			"authentication and ACLs. `millrace start --secure` starts a broker with them. Initially only the administrator is " +
+			"authorized, and adds users and ACLs. See docs/authentication.md and docs/tls.md.",
+	}
+	cli.Family(c)
+	c.AddCommand(initCommand(s), addCommand(s), clientCommand(s), renewCommand(s), checkCommand(s))
+	return c
+}
+
+// secureNode is a broker that files are made for, at the address by which clients reach it.
+type secureNode struct {
+	id   int
+	host string
+	port int
+}
+
+func (n secureNode) clients() string { return net.JoinHostPort(n.host, strconv.Itoa(n.port)) }
+
+// peers is the address for the other brokers: that for clients with a port that is higher by 100.
+func (n secureNode) peers() string { return net.JoinHostPort(n.host, strconv.Itoa(n.port+100)) }
+
+// name is what certificates call the broker.
+func (n secureNode) name() string { return "node-" + strconv.Itoa(n.id) }
+
+// local says that the broker is reached on its own machine only.
+func (n secureNode) local() bool {
+	ip := net.ParseIP(n.host)
+	return n.host == "localhost" || ip != nil && ip.IsLoopback()
+}
+
+// hosts are the names in its certificate.
+func (n secureNode) hosts(more []string) []string {
+	hosts := append([]string{n.host}, more...)
+	if n.local() {
+		hosts = append(hosts, "localhost", "127.0.0.1", "::1")
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
+}
+
+// parseSecureNodes reads a list of ID@HOST or ID@HOST:PORT.
+func parseSecureNodes(list []string) ([]secureNode, error) {
+	var all []secureNode
+	for _, text := range list {
+		id, address, ok := strings.Cut(strings.TrimSpace(text), "@")
+		n := secureNode{host: strings.Trim(address, "[]"), port: 9092}
+		var err error
+		if n.id, err = strconv.Atoi(id); err != nil || n.id < 0 || !ok {
+			return nil, fmt.Errorf("--nodes %s: not ID@HOST or ID@HOST:PORT", text)
+		}
+		if name, port, err := net.SplitHostPort(address); err == nil {
+			n.host = name
+			if n.port, err = strconv.Atoi(port); err != nil || n.port < 1 || n.port > 65435 {
+				return nil, fmt.Errorf("--nodes %s: the port must be a number from 1 to 65435, because the peer port is 100 higher", text)
+			}
+		}
+		if n.host == "" || strings.ContainsAny(n.host, " /@*,\\\"") {
+			return nil, fmt.Errorf("--nodes %s: %q is not a host name", text, n.host)
+		}
+		if slices.ContainsFunc(all, func(o secureNode) bool { return o.id == n.id || o.clients() == n.clients() }) {
+			return nil, fmt.Errorf("--nodes %s: duplicate ID or address", text)
+		}
+		all = append(all, n)
+	}
+	if len(all) != 1 && len(all) != 3 && len(all) != 5 {
+		return nil, errors.New("--nodes: a cluster has one, three or five nodes")
+	}
+	return all, nil
+}
+
+func initCommand(s *cli.Session) *cobra.Command {
+	var nodes, hosts []string
+	var dir, superUser string
+	c := &cobra.Command{
+		Use:   "init",
+		Short: "Generate certificates, properties and the administrator of a new cluster",
+		Long: "Create the directory of a secure cluster: one certificate authority (CA) for brokers and one for clients, a directory " +
+			"per node with its properties and certificates, and client files for the administrator. Copy each node's directory to " +
+			"its machine, and keep " + DefaultDir + "/authorities private.\n\n" +
+			"The administrator is created with a new data directory. On an existing broker, create it with `millrace secure client " +
+			"admin --client-config " + os.DevNull + "` before restarting with --secure.",
+		Example: "  millrace secure init\n  millrace secure init --nodes 1@k1.example,2@k2.example,3@k3.example",
+		Args:    cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			all, err := parseSecureNodes(nodes)
+			if err == nil && (superUser == "" || strings.ContainsAny(superUser, ";/\\\r\n") || strings.HasPrefix(superUser, ".")) {
+				err = fmt.Errorf("--admin %s: the user name must be usable as a file name", human.Printable(superUser))
+			}
+			if err != nil {
+				return cli.Usage(c, err)
+			}
+			return createCluster(s, cli.AbsPath(dir), all, hosts, superUser)
+		},
+	}
+	f := c.Flags()
+	f.StringVar(&dir, "dir", DefaultDir, "directory to create")
+	f.StringSliceVar(&nodes, "nodes", []string{"1@localhost"}, "brokers as `ID@HOST` or ID@HOST:PORT, by the host names that clients use")
+	f.StringSliceVar(&hosts, "hosts", nil, "additional host names for the certificates, such as a load balancer's")
+	f.StringVar(&superUser, "admin", "admin", "name of the first administrator, a super user")
+	return c
+}
+
+// createCluster writes all files beside the directory, and gives it its name when it is whole.
+func createCluster(s *cli.Session, dir string, nodes []secureNode, hosts []string, superUser string) error {
+	if _, err := os.Lstat(dir); err == nil {
+		return &cli.Failure{Exit: cli.ExitExists, Message: dir + " already exists",
+			Hint: "`millrace secure renew` renews its certificates; for another cluster use --dir"}
+	}
+	making, err := os.MkdirTemp(filepath.Dir(dir), filepath.Base(dir)+".new-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(making)
+	now := time.Now()
+	var signers [2]*authority.Authority
+	for i, name := range []string{"brokers", "clients"} {
+		var pair authority.Pair
+		if signers[i], pair, err = authority.New("Millrace "+name, now, now.AddDate(caYears, 0, 0)); err != nil {
+			return err
+		}
+		if err := writePrivate(filepath.Join(making, "authorities", name+".pem"), pair.Key, pair.Certificate); err != nil {
+			return err
+		}
+	}
+	user, err := newInitialUser(superUser)
+	if err != nil {
+		return err
+	}
+	for _, n := range nodes {
+		if err := writeNode(filepath.Join(making, n.name()), n, nodes, signers, hosts, user); err != nil {
+			return err
+		}
+	}
+	files := clientFiles{dir: filepath.Join(dir, "clients"), ca: signers[1].PEM, brokers: bootstrap(nodes)}
+	if err := files.write(filepath.Join(making, "clients"), user.name, user.password); err != nil {
+		return err
+	}
+	if err := os.Rename(making, dir); err != nil {
+		return err
+	}
+	return printCreated(s, dir, nodes, superUser)
+}
+
+// bootstrap is where clients begin.
+func bootstrap(nodes []secureNode) string {
+	var list []string
+	for _, n := range nodes {
+		list = append(list, n.clients())
+	}
+	return strings.Join(list, ",")
+}
+
+func printCreated(s *cli.Session, dir string, nodes []secureNode, superUser string) error {
+	client := filepath.Join(dir, "clients", superUser+".java.properties")
+	if s.JSON {
+		return s.PrintJSON(map[string]any{"dir": dir, "nodes": len(nodes), "admin": superUser, "clientConfig": client})
+	}
+	shown := cli.RelPath(dir)
+	start := "millrace start --secure"
+	if shown != DefaultDir {
+		start += "=" + human.ShellArgument(shown, "DIR")
+	}
+	fmt.Fprintf(s.Out, "created %s: CAs, certificates and properties for %s, and the administrator %s\n", shown, human.Count(len(nodes), "node"), human.Printable(superUser))
+	if len(nodes) > 1 {
+		fmt.Fprintf(s.Out, "copy %s to the machine of node 1 as %s, and so on; then start each with\n", filepath.Join(shown, nodes[0].name()), shown)
+	} else {
+		fmt.Fprintln(s.Out, "start the broker with")
+	}
+	fmt.Fprintf(s.Out, "  %s\nand authenticate as the administrator with\n  export %s=%s\n  millrace user add bob\n", start, cli.ClientConfigVariable, human.ShellArgument(client, "FILE"))
+	return nil
+}
+
+// writePrivate makes a file that only its owner can read, and the directories above it.
+func writePrivate(file string, parts ...[]byte) error {
+	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	for _, part := range parts {
+		if _, err := f.Write(part); err != nil {
+			f.Close()
+			return err
+		}
+	}
+	return f.Close()
+}
+
+// replacePrivate puts a new content in the place of a private file's at once: a broker may be reading it.
+func replacePrivate(file string, parts ...[]byte) error {
+	next := file + ".new"
+	if err := os.Remove(next); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	if err := writePrivate(next, parts...); err != nil {
+		return err
+	}
+	return os.Rename(next, file)
+}

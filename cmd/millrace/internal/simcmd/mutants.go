@@ -1,0 +1,212 @@
+package simcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/node/host/mutant"
+)
+
+// mutantStride lies between the seeds at which two starts of a search begin.
+const mutantStride = 1_000_000
+
+// mutantResult is how a planted bug was found.
+type mutantResult struct {
+	Name   string   `json:"name"`
+	Alters string   `json:"alters"`
+	Seeds  []int    `json:"seeds"` // until it was found, for each start; 0 when it was not
+	Median int      `json:"median"`
+	How    []string `json:"how"` // the first line of what the finding seeds said
+}
+
+// simMutants plants each bug in turn and counts the seeds until one fails that passes without it.
+func (s *simulation) simMutants(ctx context.Context) error {
+	if !mutant.Built {
+		return errNoMutants
+	}
+	var results []mutantResult
+	var missed []string
+	for _, m := range s.selectMutants(mutant.All()) {
+		r := mutantResult{Name: m.Name, Alters: m.Alters}
+		for start := range s.starts {
+			n, how, err := s.search(ctx, m, uint64(start+1)*mutantStride)
+			if err != nil {
+				return err
+			}
+			r.Seeds = append(r.Seeds, n)
+			r.How = append(r.How, how)
+		}
+		r.Median = median(r.Seeds)
+		results = append(results, r)
+		if r.Median == 0 {
+			missed = append(missed, m.Name)
+		}
+		s.printMutant(r)
+	}
+	if s.markdown != "" {
+		if err := os.WriteFile(s.markdown, []byte(mutantTable(results, s.simFlags)), 0o666); err != nil {
+			return err
+		}
+	}
+	if s.JSON {
+		if err := s.PrintJSON(results); err != nil {
+			return err
+		}
+	} else {
+		fmt.Fprintf(s.Out, "%d of %d planted bugs found within %d seeds\n", len(results)-len(missed), len(results), s.limit)
+	}
+	if missed != nil {
+		return &cli.Failure{Exit: cli.ExitFailed, Message: "not found: " + strings.Join(missed, ", ")}
+	}
+	return nil
+}
+
+// errNoMutants says how to get a binary with planted bugs.
+var errNoMutants = errors.New("this binary has no planted bugs: `make mutants` builds build/millrace-mutants, which does")
+
+// selectMutants are the planted bugs to search for: the one that was named, or those that whole runs can show, or a sample of them
+// that the seed decides.
+func (f *simFlags) selectMutants(all []mutant.Mutant) []mutant.Mutant {
+	chosen := slices.DeleteFunc(all, func(m mutant.Mutant) bool {
+		return f.mutant != "" && m.Name != f.mutant || f.mutant == "" && m.Room
+	})
+	if f.some <= 0 || f.some >= len(chosen) {
+		return chosen
+	}
+	drawn := rand.New(rand.NewPCG(f.seed, 0)).Perm(len(chosen))[:f.some]
+	slices.Sort(drawn)
+	some := make([]mutant.Mutant, 0, f.some)
+	for _, i := range drawn {
+		some = append(some, chosen[i])
+	}
+	return some
+}
+
+// hardMutant is the median above which a planted bug counts as hard to find.
+const hardMutant = 20
+
+// mutantTable is what the documentation shows of a search: those that are hard to find come first, the hardest on top, then
+// the others in the order in which they were planted.
+func mutantTable(results []mutantResult, f *simFlags) string {
+	var b strings.Builder
+	rooms, hard := 0, 0
+	for _, m := range mutant.All() {
+		if m.Room {
+			rooms++
+		}
+	}
+	sorted := slices.Clone(results)
+	slices.SortStableFunc(sorted, func(a, b mutantResult) int { return rankMutant(b, f.limit) - rankMutant(a, f.limit) })
+	b.WriteString("| planted bug | what it alters | seeds (median) | each start |\n|---|---|---|---|\n")
+	for _, r := range sorted {
+		if r.Median > hardMutant {
+			hard++
+		}
+		each := make([]string, len(r.Seeds))
+		for i, n := range r.Seeds {
+			each[i] = mutantSeeds(n, f.limit)
+		}
+		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", r.Name, r.Alters, mutantSeeds(r.Median, f.limit), strings.Join(each, ", "))
+	}
+	fmt.Fprintf(&b, "\n%d planted bugs; %d of them have a median above %d. %d more are left to the tests of their packages.\n",
+		len(results), hard, hardMutant, rooms)
+	return b.String()
+}
+
+// rankMutant orders a table: only among those that are hard it matters how hard they are.
+func rankMutant(r mutantResult, limit int) int {
+	switch {
+	case r.Median == 0:
+		return limit + 1
+	case r.Median > hardMutant:
+		return r.Median
+	}
+	return 0
+}
+
+func mutantSeeds(n, limit int) string {
+	if n == 0 {
+		return fmt.Sprintf("> %d", limit)
+	}
+	return fmt.Sprint(n)
+}
+
+func (s *simulation) printMutant(r mutantResult) {
+	if s.JSON {
+		return
+	}
+	found := "NOT FOUND"
+	if r.Median > 0 {
+		found = fmt.Sprintf("median %d", r.Median)
+	}
+	fmt.Fprintf(s.Out, "%-34s %-12s %v  %s\n", r.Name, found, r.Seeds, firstLine(r.How[0]))
+}
+
+// search runs seeds from one on until one fails with the bug planted and passes without.
+func (s *simulation) search(ctx context.Context, m mutant.Mutant, from uint64) (seeds int, how string, err error) {
+	hunting, stop := context.WithCancel(ctx)
+	defer stop()
+	found, plans := make(map[uint64]string), s.generator
+	plans.moves = plans.moves || m.Moves
+	next := counter(from, from+uint64(s.limit)-1, 1)
+	p := pool{hunting, s.jobs}
+	err = p.each([]workerKind{{plans, m.Name, onceEnvironment}}, func() (job, bool) {
+		if len(found) > 0 {
+			return job{}, false
+		}
+		return next()
+	}, func(r simReport) {
+		if r.Error == "" || r.Empty {
+			return
+		}
+		if w, err := startWorker(ctx, workerKind{plans, "", onceEnvironment}); err == nil {
+			without, _ := w.run(r.Seed)
+			w.stop()
+			if without.Error != "" {
+				s.Note("seed %d fails without %s too", r.Seed, m.Name)
+				return
+			}
+		}
+		found[r.Seed] = r.Error
+	})
+	if err != nil || len(found) == 0 {
+		return 0, "", err
+	}
+	var list []uint64
+	for seed := range found {
+		list = append(list, seed)
+	}
+	first := slices.Min(list)
+	return int(first-from) + 1, found[first], nil
+}
+
+// median is the middle of the counts; one that was not found is worse than any that was.
+func median(seeds []int) int {
+	sorted := slices.Clone(seeds)
+	slices.SortFunc(sorted, func(a, b int) int {
+		switch {
+		case a == b:
+			return 0
+		case a == 0:
+			return 1
+		case b == 0:
+			return -1
+		}
+		return a - b
+	})
+	return sorted[len(sorted)/2]
+}
+
+func firstLine(text string) string {
+	line, _, _ := strings.Cut(text, "\n")
+	if len(line) > 150 {
+		line = line[:150]
+	}
+	return line
+}

@@ -1,0 +1,259 @@
+package simcmd
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/textfile"
+	"millrace/node/host/mutant"
+	"millrace/sim/trial"
+)
+
+// simFlags are the flags of the sim command.
+type simFlags struct {
+	seed     uint64
+	seeds    string
+	jobs     int
+	twice    bool
+	mutant   string
+	mutants  bool
+	starts   int
+	limit    int
+	some     int
+	markdown string
+	generator
+	printPlan bool
+	plan      string
+	plans     string
+	shrink    bool
+	timeLimit time.Duration
+	trace     string
+	traceFrom uint64
+	log       string
+	history   string
+	worker    bool
+	tell      bool
+}
+
+// simulation is one run of the sim command.
+type simulation struct {
+	*cli.Session
+	*simFlags
+}
+
+func Command(s *cli.Session) *cobra.Command {
+	f := &simFlags{}
+	c := &cobra.Command{
+		Use:   "sim",
+		Short: "Run brokers and clients in a deterministic simulator with fault injection",
+		Long: "Run one, three or five brokers with their disks, network and clients in one thread under a seeded scheduler, inject " +
+			"faults, and check everything that the clients observed. A seed is deterministic: the trace hash covers every scheduling " +
+			"decision and the content and time of all I/O. See docs/simulation.md.\n\n" +
+			"  millrace sim --seed 7                 one run, with a summary\n" +
+			"  millrace sim --seeds 1-1000 --jobs 4  many runs, in several processes\n" +
+			"  millrace sim --seeds 1-1000 --twice   each seed twice: the hashes must match\n" +
+			"  millrace sim --plan FILE              replay the plan of a failure\n" +
+			"  millrace sim --plan FILE --shrink     minimize a failing plan\n" +
+			"  millrace sim why FILE                 explain the failure",
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error { return (&simulation{s, f}).sim(c) },
+	}
+	fl := c.Flags()
+	fl.Uint64Var(&f.seed, "seed", 1, "the seed of a single run")
+	fl.StringVar(&f.seeds, "seeds", "", "run many seeds, as FIRST-LAST")
+	fl.IntVar(&f.jobs, "jobs", 2, "worker processes for --seeds and --mutants")
+	fl.BoolVar(&f.twice, "twice", false, "run each seed in two processes that differ in GOGC and GOMAXPROCS, and compare the hashes")
+	fl.IntVar(&f.nodes, "nodes", 0, "number of brokers: 1, 3 or 5; 0 derives it from the seed")
+	fl.BoolVar(&f.beyond, "beyond", false, "end with an unrecoverable loss, after which no response may be wrong")
+	fl.BoolVar(&f.transactions, "transactions", false, "include transactional producers in every run")
+	fl.BoolVar(&f.moves, "moves", false, "include reassignments and membership changes in every run")
+	fl.BoolVar(&f.printPlan, "print-plan", false, "print the plan of --seed instead of running it")
+	fl.StringVar(&f.plan, "plan", "", "run the plan in a file instead of generating one from a seed")
+	fl.StringVar(&f.plans, "plans", filepath.Join("build", "plans"), "directory for the plans of failed runs")
+	fl.BoolVar(&f.shrink, "shrink", false, "remove faults, crashes and actors from a failing plan while it still fails in the same way")
+	fl.DurationVar(&f.timeLimit, "shrink-time", 2*time.Minute, "time limit for shrinking")
+	fl.StringVar(&f.trace, "trace", "", "write every event of --seed to a file")
+	fl.Uint64Var(&f.traceFrom, "trace-from", 0, "start the trace at this event")
+	fl.StringVar(&f.log, "log", "", "write the broker log of --seed to a file")
+	fl.StringVar(&f.history, "history", "", "write the operations that are checked for linearizability to a file, as JSON lines")
+	fl.StringVar(&f.mutant, "mutant", "", "enable a planted bug (requires a build with the tag mutants)")
+	fl.BoolVar(&f.mutants, "mutants", false, "enable each planted bug in turn and count the seeds until it is found")
+	fl.IntVar(&f.starts, "starts", 1, "with --mutants: searches per bug, from different seeds; the median counts")
+	fl.IntVar(&f.limit, "limit", 2000, "with --mutants: seeds within which a bug must be found")
+	fl.IntVar(&f.some, "some", 0, "with --mutants: sample size, chosen by --seed or else at random; 0 for all")
+	fl.StringVar(&f.markdown, "markdown", "", "with --mutants: also write the results to a file as a Markdown table")
+	fl.BoolVar(&f.worker, "worker", false, "read seeds from standard input, write results to standard output")
+	fl.BoolVar(&f.tell, "tell", false, "read a plan from standard input, write its event timeline")
+	for _, name := range []string{"worker", "tell"} {
+		if err := fl.MarkHidden(name); err != nil {
+			panic(err)
+		}
+	}
+	c.AddCommand(whyCommand(s))
+	return c
+}
+
+// sim does what the flags say.
+func (s *simulation) sim(c *cobra.Command) error {
+	if s.mutant != "" {
+		if err := enableMutant(s.mutant); err != nil {
+			return cli.Usage(c, err)
+		}
+	}
+	if !slices.Contains([]int{0, 1, 3, 5}, s.nodes) {
+		return cli.Usage(c, fmt.Errorf("--nodes %d: a cluster has 1, 3 or 5", s.nodes))
+	}
+	switch {
+	case s.worker:
+		return simWorker(s.In, cli.Unescaped(s.Out), s.generator)
+	case s.tell:
+		return serveRecording(s.In, cli.Unescaped(s.Out))
+	case s.mutants:
+		if !c.Flags().Changed("seed") {
+			s.seed = rand.Uint64()
+		}
+		return s.simMutants(c.Context())
+	case s.seeds != "":
+		from, to, err := parseSeeds(s.seeds)
+		if err != nil {
+			return cli.Usage(c, err)
+		}
+		return s.simMany(c.Context(), from, to)
+	}
+	p, err := s.loadPlan()
+	switch {
+	case err != nil:
+		return err
+	case s.printPlan:
+		_, err := fmt.Fprintln(s.Out, p)
+		return err
+	case s.shrink:
+		return s.simShrink(c.Context(), p)
+	default:
+		return s.simOne(p)
+	}
+}
+
+func parseSeeds(text string) (from, to uint64, err error) {
+	a, b, ok := strings.Cut(text, "-")
+	if !ok {
+		b = a
+	}
+	from, err1 := strconv.ParseUint(a, 10, 64)
+	to, err2 := strconv.ParseUint(b, 10, 64)
+	if err1 != nil || err2 != nil || to < from {
+		return 0, 0, fmt.Errorf("--seeds %q: expected FIRST-LAST, such as 1-1000", text)
+	}
+	return from, to, nil
+}
+
+// enableMutant plants a bug, if this build has it.
+func enableMutant(name string) error {
+	known := slices.ContainsFunc(mutant.All(), func(m mutant.Mutant) bool { return m.Name == name })
+	switch {
+	case !mutant.Built:
+		return errNoMutants
+	case !known:
+		return fmt.Errorf("unknown planted bug %q", name)
+	}
+	mutant.Enable(name)
+	return nil
+}
+
+// loadPlan is the plan in the file, or that of the seed.
+func (f *simFlags) loadPlan() (*trial.Plan, error) {
+	if f.plan == "" {
+		return f.generate(f.seed), nil
+	}
+	text, err := textfile.ReadFile(f.plan)
+	if err != nil {
+		return nil, err
+	}
+	return trial.ReadPlan(text)
+}
+
+// savePlan writes the plan of a failure to a file, so that it can be run again when other code draws other plans.
+// It returns the name of the file.
+func (s *simulation) savePlan(p *trial.Plan, suffix string) string {
+	name := filepath.Join(s.plans, fmt.Sprintf("%d-nodes-seed-%d%s.plan", p.Nodes, p.Seed, suffix))
+	err := os.MkdirAll(s.plans, 0o777)
+	if err == nil {
+		err = os.WriteFile(name, []byte(p.String()+"\n"), 0o666)
+	}
+	if err != nil {
+		s.Note("the plan cannot be written: %v", err)
+		return name
+	}
+	s.Note("the plan is in %s", name)
+	return name
+}
+
+// simOne runs one plan and says what happened.
+func (s *simulation) simOne(p *trial.Plan) error {
+	o := trial.Options{Plan: p}
+	o.TraceFrom = s.traceFrom
+	for _, x := range []struct {
+		name string
+		to   *io.Writer
+	}{{s.trace, &o.Trace}, {s.log, &o.Log}, {s.history, &o.History}} {
+		if x.name == "" {
+			continue
+		}
+		file, err := os.Create(x.name)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		*x.to = file
+	}
+	r := trial.Run(p.Seed, o)
+	if r.Err != nil && s.plan == "" {
+		s.savePlan(p, "")
+	}
+	if s.JSON {
+		if err := s.PrintJSON(report(r)); err != nil {
+			return err
+		}
+	} else {
+		s.printTrial(r)
+	}
+	if r.Err != nil {
+		return fmt.Errorf("seed %d failed: %w", p.Seed, r.Err)
+	}
+	return nil
+}
+
+// printTrial describes a run to a person.
+func (s *simulation) printTrial(r trial.Result) {
+	out := s.Out
+	if r.Err != nil {
+		fmt.Fprintf(out, "plan %s\n", r.Plan)
+	}
+	fmt.Fprintf(out, "seed %d, %d nodes: %d records acknowledged, %d read, %d crashes, %d segment rolls, %d checkpoints, %d operations checked\n",
+		r.Seed, r.Plan.Nodes, r.Acked, r.Read, r.Crashes, r.Rolls, r.Checkpoints, r.Operations)
+	fmt.Fprintf(out, "%v simulated in %v (%.0f times real time), %d yields, %d events\n", r.Virtual.Round(time.Millisecond),
+		r.Real.Round(time.Millisecond), r.Virtual.Seconds()/max(1e-9, r.Real.Seconds()), r.Steps, r.Events)
+	fmt.Fprintf(out, "faults: %s\n", faults(r.Fired))
+	fmt.Fprintf(out, "trace hash %016x\n", r.Hash)
+}
+
+func faults(fired map[string]int) string {
+	var list []string
+	for _, kind := range slices.Sorted(maps.Keys(fired)) {
+		if fired[kind] > 0 {
+			list = append(list, fmt.Sprintf("%s %d", kind, fired[kind]))
+		}
+	}
+	return strings.Join(list, ", ")
+}

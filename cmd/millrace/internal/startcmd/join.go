@@ -1,0 +1,151 @@
+package startcmd
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace"
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+	"millrace/node"
+	"millrace/node/host/machine"
+)
+
+// joinTimeout is how long the broker that --join names may take to listen, and then to answer. It may have been started by the line
+// before.
+const joinTimeout = 10 * time.Second
+
+// peerFinder returns what finds the brokers of the cluster that --join names, with their addresses for each other: a broker tells them
+// together with who holds the metadata.
+func peerFinder(ctx context.Context, s *cli.Session, at string) func() ([]millrace.Peer, error) {
+	return func() ([]millrace.Peer, error) {
+		one := &cli.Session{Streams: s.Streams, Connection: cli.Connection{Brokers: []string{at}, ConfigFile: s.ConfigFile}, Timeout: joinTimeout}
+		for began, told := time.Now(), false; ; {
+			var peers []millrace.Peer
+			err := one.Do(ctx, func(ctx context.Context, k admin.Client) error {
+				var err error
+				peers, err = requestPeers(ctx, k.Kafka, at)
+				return err
+			})
+			var network *net.OpError
+			switch {
+			case err == nil:
+				return peers, nil
+			case !errors.As(err, &network) && !kerr.IsRetriable(err) || time.Since(began) > joinTimeout || ctx.Err() != nil:
+				return nil, fmt.Errorf("--join %s: %w", at, err)
+			case !told:
+				told = true
+				s.Note("waiting for a broker at %s: %v", at, human.RootCause(err))
+			}
+			select {
+			case <-ctx.Done():
+			case <-time.After(100 * time.Millisecond):
+			}
+		}
+	}
+}
+
+func requestPeers(ctx context.Context, client *kgo.Client, at string) ([]millrace.Peer, error) {
+	q := kmsg.NewPtrDescribeQuorumRequest()
+	t := kmsg.NewDescribeQuorumRequestTopic()
+	t.Topic, t.Partitions = "__cluster_metadata", []kmsg.DescribeQuorumRequestTopicPartition{kmsg.NewDescribeQuorumRequestTopicPartition()}
+	q.Topics = append(q.Topics, t)
+	a, err := q.RequestWith(ctx, client)
+	if err != nil {
+		return nil, err
+	}
+	return parseQuorumPeers(a, at)
+}
+
+// parseQuorumPeers takes the addresses out of an answer. Without a leader of the metadata there are none in it, for a moment.
+func parseQuorumPeers(a *kmsg.DescribeQuorumResponse, at string) ([]millrace.Peer, error) {
+	if err := kerr.ErrorForCode(a.ErrorCode); err != nil {
+		return nil, err
+	}
+	for _, t := range a.Topics {
+		for _, p := range t.Partitions {
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+				return nil, fmt.Errorf("the metadata quorum has no leader: %w", err)
+			}
+		}
+	}
+	var peers []millrace.Peer
+	for _, n := range a.Nodes {
+		for _, l := range n.Listeners {
+			peers = append(peers, millrace.Peer{Node: n.NodeID, Addr: net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port)))})
+		}
+	}
+	if len(peers) == 0 {
+		return nil, errors.New("the broker reports no peer address: restart it with this release, with --peer-listen HOST:PORT if the new broker is on " +
+			"another machine, and with a --secret-file or peer certificates if clients authenticate")
+	}
+	if name, _, _ := net.SplitHostPort(at); !isLocal(name) {
+		for _, p := range peers {
+			if name, _, _ := net.SplitHostPort(p.Addr); isLocal(name) {
+				return nil, fmt.Errorf("broker %d listens for peers on %s, which is reachable only from its own machine: restart it with --peer-listen "+
+					"HOST:PORT and a --secret-file", p.Node, p.Addr)
+			}
+		}
+	}
+	return peers, nil
+}
+
+// joinListenAddress chooses where a broker listens that joins one on this machine: the next port that is free. One that has been there before
+// takes the port that it had.
+func joinListenAddress(join, data string) (string, error) {
+	name, _, err := net.SplitHostPort(join)
+	if err != nil {
+		return "", err
+	}
+	if !isLocal(name) {
+		return "", errors.New("that broker may be on another machine: set --listen HOST:PORT to an address that clients and other brokers can reach")
+	}
+	var meta struct {
+		Cluster string `json:"cluster.id"`
+	}
+	if b, err := os.ReadFile(filepath.Join(data, "meta")); err == nil && json.Unmarshal(b, &meta) == nil && meta.Cluster != "" {
+		return net.JoinHostPort(name, "0"), nil
+	}
+	return freeAfter(join)
+}
+
+// freeAfter is an address with the next free port. Another broker may take it before this one listens.
+func freeAfter(join string) (string, error) {
+	for n := 1; n < 100; n++ {
+		addr, err := portAfter(join, n)
+		if err != nil {
+			return "", err
+		}
+		if machine.TryListen(addr) == nil {
+			return addr, nil
+		}
+	}
+	return "", errors.New("no free port follows that one: choose one with --listen")
+}
+
+// nodePeers are peers as a node knows them.
+func nodePeers(peers []millrace.Peer, err error) ([]node.Peer, error) {
+	var list []node.Peer
+	for _, p := range peers {
+		list = append(list, node.Peer(p))
+	}
+	return list, err
+}
+
+// isLocal says that a host is this machine by name or address.
+func isLocal(name string) bool {
+	ip := net.ParseIP(name)
+	return name == "localhost" || ip != nil && ip.IsLoopback()
+}

@@ -1,0 +1,205 @@
+package startcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"millrace"
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/textfile"
+	"millrace/internal/web"
+	"millrace/node"
+	"millrace/node/config"
+	"millrace/node/host"
+	"millrace/node/host/machine"
+)
+
+// startedNode is a node that runs in this process.
+type startedNode struct {
+	setup
+	id      int32
+	broker  *millrace.Broker
+	buffers *host.Pool
+}
+
+// slowStart is how long a node waits for the others before it says so.
+const slowStart = 2 * time.Second
+
+// startNodes starts all nodes side by side, since each waits for the others. It returns nil when ctx ended before they
+// were up.
+func startNodes(ctx context.Context, s *cli.Session, setups []setup, log *slog.Logger) ([]*startedNode, error) {
+	nodes := make([]*startedNode, len(setups))
+	errs := make([]error, len(setups))
+	starting, failed := context.WithCancel(ctx)
+	defer failed()
+	slow := time.AfterFunc(slowStart, func() {
+		p := &setups[0].config
+		if others := web.OtherPeers(p.Peers, p.NodeID, p.Properties); len(setups) == 1 && len(others) > 0 {
+			s.Note("%s", others.Waiting())
+		}
+	})
+	defer slow.Stop()
+	var wait sync.WaitGroup
+	for i, p := range setups {
+		wait.Go(func() {
+			if nodes[i], errs[i] = startNode(starting, p, log); errs[i] != nil {
+				failed()
+			}
+		})
+	}
+	wait.Wait()
+	var first error
+	for _, err := range errs {
+		if err != nil && (first == nil || errors.Is(first, errCancelled)) {
+			first = err
+		}
+	}
+	if first == nil {
+		return nodes, nil
+	}
+	var running []*startedNode
+	for _, n := range nodes {
+		if n != nil {
+			running = append(running, n)
+		}
+	}
+	if err := stopNodes(running); err != nil {
+		log.Warn("node did not shut down cleanly", "error", err)
+	}
+	if errors.Is(first, errCancelled) {
+		return nil, nil
+	}
+	return nil, first
+}
+
+var errCancelled = errors.New("cancelled before the node was up")
+
+func startNode(ctx context.Context, p setup, log *slog.Logger) (*startedNode, error) {
+	if p.several {
+		log = log.With("node", p.config.NodeID)
+	}
+	if textfile.Marked(p.config.Secret) {
+		log.Warn("secret file is UTF-16 or has a byte-order mark; the other brokers need a byte-identical file")
+	}
+	n := &startedNode{}
+	p.config.Log, p.config.Files = log, machine.FileLimit()/max(p.nodes, 1)
+	p.config.Tune = func(c *node.Config, h *host.Host) {
+		n.buffers, c.Users, c.Audit, c.Joinable, c.PastDamage = h.Buffers, p.users, p.audit, p.joinable, p.skipCorrupt
+		if p.join != nil {
+			c.Join = func() ([]node.Peer, error) { return nodePeers(p.join()) }
+		}
+	}
+	var err error
+	n.broker, err = millrace.Start(ctx, p.config)
+	for err != nil && p.after != "" && addressInUse(err) && strings.Contains(err.Error(), "listen on "+p.config.Listen+":") {
+		// by a broker that was started at the same moment, and chose the same port
+		if p.config.Listen, err = freeAfter(p.after); err == nil {
+			n.broker, err = millrace.Start(ctx, p.config)
+		}
+	}
+	n.setup = p
+	if err != nil {
+
+		if ctx.Err() != nil {
+			return nil, errCancelled
+		}
+		return nil, explainStart(p.secrets.Hide(err), p)
+	}
+	n.id = n.broker.Node().NodeID()
+
+	for _, r := range n.broker.Node().Risks() {
+		if r.Listener == "" {
+			log.Warn(r.Message)
+		} else {
+			log.Warn(r.Message, "listen", r.Listen)
+		}
+	}
+	return n, nil
+}
+
+// stopNodes ends nodes: one hands over to the others of its cluster first, a whole cluster ends as it is.
+func stopNodes(nodes []*startedNode) error {
+	errs := make([]error, len(nodes))
+	var wait sync.WaitGroup
+	for i, n := range nodes {
+
+		wait.Go(func() {
+			if len(nodes) > 1 {
+				errs[i] = n.broker.Close()
+			} else {
+				errs[i] = n.broker.Stop()
+			}
+
+		})
+	}
+	wait.Wait()
+	return errors.Join(errs...)
+}
+
+// listening are the addresses for clients: those of plaintext ones alone, the others as NAME://HOST:PORT.
+func listening(n *startedNode) []string {
+	var list []string
+	for _, l := range n.broker.Node().Listeners() {
+		if l.Name != config.Plaintext.String() {
+			l.Listen = l.Name + "://" + l.Listen
+		}
+		list = append(list, l.Listen)
+	}
+	return list
+}
+
+func announce(s *cli.Session, n *startedNode) {
+	data := cli.AbsPath(n.data)
+	_, address, _ := strings.Cut(n.broker.HTTPURL(), "://")
+	if s.JSON {
+		s.PrintJSON(map[string]any{"node": n.id, "listen": n.broker.Addr(), "listeners": listening(n), "data": data, "http": address})
+		return
+	}
+	who := "millrace:"
+	if n.several || len(n.config.Peers) > 1 || n.join != nil {
+		who = fmt.Sprintf("millrace: node %d", n.id)
+	}
+	line := fmt.Sprintf("%s listening on %s, data in %s", who, strings.Join(listening(n), ", "), data)
+	if address != "" {
+		line += ", metrics at " + n.broker.HTTPURL() + "/metrics"
+	}
+	fmt.Fprintln(s.Out, line)
+}
+
+// addressInUse says that something else listens on an address.
+func addressInUse(err error) bool { return strings.Contains(err.Error(), "address already in use") }
+
+// explainStart adds what to do to what went wrong.
+func explainStart(err error, p setup) error {
+	f := &cli.Failure{Exit: cli.ExitFailed, Message: err.Error()}
+	switch {
+	case errors.Is(err, web.ErrConfig):
+		_, cause, _ := strings.Cut(err.Error(), web.ErrConfig.Error()+": ")
+		return cli.UsageError{Err: errors.New("--http: " + cause), Command: "millrace start"}
+	case errors.Is(err, web.ErrListen):
+		f.Message = "--http " + p.config.HTTP.Listen + strings.TrimPrefix(err.Error(), web.ErrListen.Error())
+		f.Hint = `choose another address with --http, or none with --http=""`
+	case errors.Is(err, node.ErrFirstStart):
+		f.Exit, f.Message = cli.ExitUsage, strings.TrimPrefix(err.Error(), node.ErrConfig.Error()+": ")
+		f.Hint = "docs/configuration.md lists what to change in a Kafka server.properties file"
+	case errors.Is(err, node.ErrConfig):
+		f.Exit, f.Message = cli.ExitUsage, strings.TrimPrefix(err.Error(), node.ErrConfig.Error()+": ")
+		f.Hint = "see `millrace start --help`: --node-id, --peers, --listen, --advertise, --secret-file"
+		if p.config.Properties["listeners"] != "" {
+			f.Hint = "the properties define the listeners; see docs/listeners.md and docs/authentication.md for examples"
+		}
+	case errors.Is(err, host.ErrLocked):
+		f.Hint = "another broker is using " + p.data + "; stop it, or choose another directory with --data"
+	case addressInUse(err):
+		f.Hint = "address " + p.config.Listen + " is in use; choose another with --listen"
+		if len(p.config.Peers) > 1 {
+			f.Hint = "address " + p.config.Listen + " or the peer address is in use; choose others with --listen and --peers"
+		}
+	}
+	return f
+}

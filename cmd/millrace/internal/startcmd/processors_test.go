@@ -1,0 +1,83 @@
+package startcmd
+
+import (
+	"runtime/metrics"
+	"testing"
+	"time"
+)
+
+func TestProcessors(t *testing.T) {
+	quiet, busy := sample{used: 0.1, woken: 1000, slow: 3}, sample{used: 0.9, woken: 1000}
+	stuck := sample{used: 0.1, woken: 1000, slow: 100}
+	var p processors
+	looks := func(n int, l sample, want bool) {
+		t.Helper()
+		for i := range n {
+			if got := p.next(l); got != want {
+				t.Fatalf("look %d: one processor %v", i, got)
+			}
+		}
+	}
+	looks(quietSamples-1, quiet, false)
+	looks(100, quiet, true)
+	looks(1, busy, false)
+	looks(quietSamples-1, quiet, false)
+	looks(1, quiet, true)
+	looks(100, sample{used: 0.2, written: 600e6, woken: 1000}, false) // the disk is the limit
+	looks(quietSamples-1, quiet, false)
+	looks(1, busy, false) // the calm begins anew
+	looks(quietSamples-1, stuck, false)
+	looks(1, stuck, true) // with all processors a long wait has other reasons
+	for held := minBackoff; held <= 400; held *= 2 {
+		looks(1, stuck, false)
+		looks(held-1, quiet, false)
+		looks(20, quiet, true)
+	}
+	looks(2*maxBackoff, quiet, true)
+	looks(1, busy, false) // one processor was enough for long: what was held against it is forgotten
+	looks(quietSamples-1, quiet, false)
+	looks(1, quiet, true)
+	for range 20 {
+		p.next(stuck)
+		for range maxBackoff {
+			p.next(quiet)
+		}
+		if !p.one {
+			t.Fatal("never tried again")
+		}
+	}
+}
+
+func TestBurstsAreSeenSoon(t *testing.T) {
+	var p processors
+	idle := func(looks int, want time.Duration) {
+		t.Helper()
+		for range looks {
+			p.next(sample{})
+		}
+		if got := p.interval(sample{}); got != want {
+			t.Errorf("the next look comes after %v, want %v", got, want)
+		}
+	}
+	idle(quietSamples, idleInterval)
+	p.next(sample{used: 1})
+	idle(alertSamples/2, sampleInterval)
+	idle(alertSamples/2, idleInterval)
+}
+
+// The runtime's histogram is there, and has what happens in it.
+func TestCountWaits(t *testing.T) {
+	s := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
+	before, _ := countWaits(s)
+	for end := time.Now().Add(30 * time.Second); ; {
+		woken := make(chan struct{})
+		go close(woken)
+		<-woken
+		if after, slow := countWaits(s); after > before && slow < after {
+			return
+		}
+		if time.Now().After(end) {
+			t.Fatal("no task was ever counted")
+		}
+	}
+}

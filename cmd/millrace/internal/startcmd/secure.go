@@ -1,0 +1,122 @@
+package startcmd
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"millrace"
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/cmd/millrace/internal/securecmd"
+	"millrace/internal/textfile"
+	"millrace/node/catalog"
+	"millrace/node/config"
+)
+
+// applySecure adds what `millrace secure init` has made for a node to its properties, and returns the first users of a new cluster.
+// What is said otherwise elsewhere is an error: it might open what is to be closed.
+func (o *options) applySecure(properties map[string]string) ([]catalog.User, error) {
+	if o.secure == "" {
+		return nil, nil
+	}
+	switch {
+	case o.nodes != 1:
+		return nil, errors.New("--secure starts one node; for a cluster run `millrace secure init --nodes`, and start each node separately")
+	case o.listenGiven || o.advertise != "":
+		return nil, errors.New("--secure sets the listeners: change listeners and advertised.listeners in its " + securecmd.PropertiesFile + " instead of using --listen and --advertise")
+	case o.certificates.Certificate != "" || len(o.peers) > 0:
+		return nil, errors.New("--secure sets peers and certificates, and cannot be combined with --peers or --peer-certificate")
+	}
+	dir, err := o.secureNodeDir()
+	if err != nil {
+		return nil, err
+	}
+	text, err := textfile.Load(filepath.Join(dir, securecmd.PropertiesFile))
+	if err != nil {
+		return nil, err
+	}
+	own, err := config.ParseProperties(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, securecmd.PropertiesFile), err)
+	}
+	for name, value := range own {
+		if file := strings.HasSuffix(name, ".location") || strings.HasSuffix(name, ".file"); file && value != "" && !config.HasReference(value) && !filepath.IsAbs(value) {
+			value = filepath.Join(dir, value)
+		}
+		if other, there := properties[name]; there && other != value {
+			return nil, fmt.Errorf("%s has different values in %s and %s: remove one of them", name, filepath.Join(dir, securecmd.PropertiesFile), o.origin(name))
+		}
+		properties[name] = value
+	}
+	if peer := filepath.Join(dir, securecmd.PeerFile); cli.Exists(peer) {
+		o.certificates = millrace.Certificates{Certificate: peer, Key: peer, Authority: filepath.Join(dir, securecmd.PeerCAFile)}
+		if o.peerListen == "" && properties["controller.quorum.voters"] == "" {
+			o.peerListen = defaultPeerListen(properties["listeners"])
+		}
+	}
+	if text, err = textfile.ReadFile(filepath.Join(dir, securecmd.UsersFile)); err != nil {
+		if errors.Is(err, os.ErrNotExist) { // it counts for new clusters only
+			return nil, nil
+		}
+		return nil, err
+	}
+	users, err := securecmd.ParseUsers(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, securecmd.UsersFile), err)
+	}
+	return users, nil
+}
+
+// secureArgument takes `--secure DIR` for `--secure=DIR`: the flag has a value only where it needs one.
+func (o *options) secureArgument(c *cobra.Command, args []string) error {
+	if len(args) != 1 || !c.Flags().Changed("secure") || o.secure != securecmd.DefaultDir {
+		return cobra.NoArgs(c, args)
+	}
+	o.secure = args[0]
+	return nil
+}
+
+// secureNodeDir is the directory of this node: the one given, or one below it.
+func (o *options) secureNodeDir() (string, error) {
+	dir := cli.AbsPath(o.secure)
+	if cli.Exists(filepath.Join(dir, securecmd.PropertiesFile)) {
+		return dir, nil
+	}
+	if o.nodeID >= 0 {
+		one := filepath.Join(dir, "node-"+strconv.Itoa(o.nodeID))
+		if !cli.Exists(filepath.Join(one, securecmd.PropertiesFile)) {
+			return "", fmt.Errorf("--secure: %s has no files for node %d", cli.RelPath(dir), o.nodeID)
+		}
+		return one, nil
+	}
+	all, err := filepath.Glob(filepath.Join(dir, "node-*", securecmd.PropertiesFile))
+	switch {
+	case err != nil:
+		return "", err
+	case len(all) == 0:
+		return "", fmt.Errorf("--secure: no broker files in %s; create them with `millrace secure init`", cli.RelPath(dir))
+	case len(all) > 1:
+		return "", fmt.Errorf("--secure: %s has files for %d nodes; select one with --node-id", cli.RelPath(dir), len(all))
+	}
+	return filepath.Dir(all[0]), nil
+}
+
+// defaultPeerListen is where a broker listens for others that is not named in a list of them: the first address for clients with a port
+// that is higher by 100. On this machine only, any free port will do.
+func defaultPeerListen(listeners string) string {
+	first, _, _ := strings.Cut(listeners, ",")
+	_, addr, _ := strings.Cut(strings.TrimSpace(first), "://")
+	if name, _, _ := net.SplitHostPort(addr); isLocal(name) {
+		return ""
+	}
+	if addr, err := portAfter(addr, 100); err == nil {
+		return addr
+	}
+	return ""
+}

@@ -1,0 +1,210 @@
+package startcmd
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/pprof"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"millrace"
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/textfile"
+	"millrace/node"
+	"millrace/node/catalog"
+	"millrace/node/config"
+)
+
+// setup is one node that is to run: its configuration, and what lies outside of it.
+type setup struct {
+	config millrace.Options
+	data   string // as it was given
+
+	// skipCorrupt gives up damaged records of coordinators.
+	skipCorrupt bool
+	// joinable says that others may join this node when it is alone and nobody has said where it listens for them.
+	joinable bool
+	// several says that this process runs more nodes, and nodes how many; then lines about a node say which.
+	several bool
+	nodes   int
+	// join finds the brokers of a cluster to join; nil without one.
+	join func() ([]millrace.Peer, error)
+	// after is its address when nobody has chosen where this one listens: on the next free port.
+	after string
+	// users can log in to a new cluster from its first moment on.
+	users []catalog.User
+	// secrets came from config providers, and are kept out of errors.
+	secrets config.Secrets
+	// audit takes the lines of the audit; nil without one.
+	audit func(line []byte)
+}
+
+// setups puts flags and properties file together, for each node that this process is to run.
+func (o options) setups() ([]setup, error) {
+	fail := func(format string, args ...any) ([]setup, error) {
+		return nil, cli.UsageError{Err: fmt.Errorf(format, args...), Command: "millrace start"}
+	}
+	if _, _, err := net.SplitHostPort(o.listen); err != nil {
+		return fail("--listen %s: %w", o.listen, err)
+	}
+	if o.nodes != 1 {
+		o.listenGiven = true // the ports of the nodes are made of it
+	}
+	resolved, users, err := o.configure()
+	if err != nil {
+		return fail("%w", err)
+	}
+	properties := resolved.Properties
+	if !o.listenGiven && properties["listeners"] != "" {
+		o.listen = "" // the node finds it there
+	} else if !o.listenGiven && o.join != "" {
+		if o.listen, err = joinListenAddress(o.join, o.data); err != nil {
+			return fail("--join %s: %w", o.join, err)
+		}
+	}
+	one := setup{data: o.data, skipCorrupt: o.skipCorrupt, users: users, secrets: resolved.Secrets,
+		// Without a secret every program on this machine could join, and have all that clients have to log in for.
+		joinable: properties["authorizer.class.name"] == "" || o.certificates.Key != "" || o.secretFile != "" || properties["millrace.secret.file"] != ""}
+	one.config = millrace.Options{
+		Dir: cli.AbsPath(o.data), Listen: o.listen, Advertise: o.advertise, PeerListen: o.peerListen, PeerAdvertise: o.peerAdvertise, Rack: o.rack, Machine: o.machine, Properties: properties,
+		Certificates: o.certificates,
+		// The default port may belong to another broker on this machine, which is no reason not to start.
+		HTTP: millrace.HTTP{Listen: o.http, Optional: !o.httpGiven, Open: o.httpOpen},
+	}
+	if o.pprof {
+		one.config.HTTP.Profiles = profiles()
+	}
+	one.config.Certificates.Read = textfile.Load
+	if one.config.Secret, err = o.secret(properties["millrace.secret.file"]); err != nil {
+		return fail("%w", err)
+	}
+	if one.config.Peers, err = parsePeers(o.peers); err != nil {
+		return fail("--peers: %w", err)
+	}
+	if o.nodeID >= 0 { // by its property, since an id of 0 is one there
+		properties["node.id"] = strconv.Itoa(o.nodeID)
+		delete(properties, "broker.id")
+	}
+	switch {
+	case (o.certificates.Certificate == "") != (o.certificates.Key == "") || (o.certificates.Certificate == "") != (o.certificates.Authority == ""):
+		return fail("--peer-certificate, --peer-key and --peer-authority must be used together")
+	case o.peerAdvertise != "" && o.peerListen == "":
+		return fail("--peer-advertise requires --peer-listen")
+	case o.join != "" && (len(o.peers) > 0 || o.nodes != 1):
+		return fail("--join discovers the other brokers, and cannot be combined with --peers or --nodes")
+	case o.join != "" && o.certificates.Key != "" && properties["node.id"] == "":
+		return fail("--join with --peer-certificate requires the --node-id that the certificate names")
+	case o.nodes == 1:
+		return []setup{one}, nil
+	case o.nodes != 3 && o.nodes != 5:
+		return fail("--nodes %d: a cluster has one, three or five nodes", o.nodes)
+	case len(o.peers) > 0 || o.nodeID >= 0 || o.advertise != "" || o.peerListen != "" || o.certificates.Key != "":
+		return fail("--nodes cannot be combined with --node-id, --peers, --peer-listen, --peer-certificate or --advertise")
+	}
+	if _, err := os.Stat(filepath.Join(o.data, "meta")); err == nil {
+		return fail("--data %s: the directory holds a single node's data; choose another for a cluster", o.data)
+	}
+	return o.localCluster(one)
+}
+
+// profiles serves the Go runtime's profiles.
+func profiles() http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/debug/pprof/", pprof.Index)
+	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
+	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
+	return mux
+}
+
+// localCluster makes the setups of a cluster in this process: directories below the one given, ports one after the other,
+// peers on free ports of this machine.
+func (o options) localCluster(one setup) ([]setup, error) {
+	var peers []millrace.Peer
+	for i := range o.nodes {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			return nil, fmt.Errorf("find a free port for node %d: %w", i+1, err)
+		}
+		defer l.Close() // held until all are chosen, so that no two are the same
+		peers = append(peers, millrace.Peer{Node: int32(i + 1), Addr: l.Addr().String()})
+	}
+	var all []setup
+	for i := range o.nodes {
+		p := one
+		id := strconv.Itoa(i + 1)
+		p.several, p.nodes, p.data = true, o.nodes, filepath.Join(o.data, id)
+		p.config.NodeID, p.config.Peers, p.config.Dir = int32(i+1), peers, cli.AbsPath(p.data)
+		if o.rack == "" {
+			p.config.Rack = "rack-" + id // so that reading from the nearest replica can be tried, too
+		}
+		var err error
+		if p.config.Listen, err = portAfter(o.listen, i); err != nil {
+			return nil, cli.UsageError{Err: fmt.Errorf("--listen %s: %w", o.listen, err), Command: "millrace start"}
+		}
+		if o.http != "" {
+			if p.config.HTTP.Listen, err = portAfter(o.http, i); err != nil {
+				return nil, cli.UsageError{Err: fmt.Errorf("--http %s: %w", o.http, err), Command: "millrace start"}
+			}
+		}
+		all = append(all, p)
+	}
+	return all, nil
+}
+
+// portAfter is an address with a port so much higher; port 0 stays.
+func portAfter(addr string, n int) (string, error) {
+	name, port, err := net.SplitHostPort(addr)
+	if err != nil {
+		return "", err
+	}
+	p, err := strconv.ParseUint(port, 10, 16)
+	if err != nil {
+		return "", fmt.Errorf("port %q is not a number", port)
+	}
+	if p != 0 {
+		p += uint64(n)
+	}
+	if p > 65535 {
+		return "", fmt.Errorf("port %d is out of range", p)
+	}
+	return net.JoinHostPort(name, strconv.FormatUint(p, 10)), nil
+}
+
+// minSecret is how short a secret may be: what a person can guess is none.
+const minSecret = 8
+
+// secret reads the secret of the cluster, without the line's end that editors put behind it; nil when there is none.
+func (o options) secret(property string) ([]byte, error) {
+	name := o.secretFile
+	if name == "" {
+		name = property
+	}
+	if name == "" {
+		return nil, nil
+	}
+	text, err := os.ReadFile(name) // the bytes are the secret, a byte-order mark among them: other brokers have the same file
+	if err != nil {
+		return nil, fmt.Errorf("secret file: %w", err)
+	}
+	secret := strings.TrimRight(string(text), "\r\n")
+	if len(secret) < minSecret {
+		return nil, fmt.Errorf("secret file %s: %d bytes is too short; generate one with `head -c 32 /dev/urandom | base64 > %s`", name, len(secret), name)
+	}
+	return []byte(secret), nil
+}
+
+// parsePeers reads a list of ID@HOST:PORT.
+func parsePeers(list []string) ([]millrace.Peer, error) {
+	var peers []millrace.Peer
+	for _, entry := range list {
+		p, err := node.ParsePeer(entry)
+		if err != nil {
+			return nil, err
+		}
+		peers = append(peers, millrace.Peer(p))
+	}
+	return peers, nil
+}

@@ -1,0 +1,215 @@
+package startcmd
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"runtime/debug"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"millrace"
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/cmd/millrace/internal/securecmd"
+	"millrace/node/host"
+	"millrace/node/host/machine"
+)
+
+// options are the flags of `millrace start`.
+type options struct {
+	data, listen, advertise, http, config, logLevel, audit string
+	// secure is the directory that `millrace secure init` has made.
+	secure                     string
+	httpGiven, httpOpen, pprof bool
+	// skipCorrupt gives up damaged records of coordinators.
+	skipCorrupt bool
+	// listenGiven and dataGiven say that the properties have no say about those. Overrides are configs as NAME=VALUE,
+	// variables those from the environment.
+	listenGiven, dataGiven bool
+	overrides              []string
+	variables              map[string]string
+	// Of a cluster:
+	nodeID, nodes          int
+	peers                  []string
+	join                   string
+	peerListen, secretFile string
+	peerAdvertise          string
+	rack, machine          string
+	certificates           millrace.Certificates
+}
+
+func Command(s *cli.Session) *cobra.Command {
+	var o options
+	c := &cobra.Command{
+		Use:        "start",
+		SuggestFor: []string{"serve", "server", "run", "broker"},
+		Short:      "Run a broker",
+		Long: "Run a broker. By default it listens on 127.0.0.1:9092 and stores its data in ./millrace-data.\n\n" +
+			"The broker advertises the address by which each client connected. Behind NAT or a container's port mapping, set the " +
+			"public address with --advertise.\n\n" +
+			"Three or five brokers form a cluster when each is started, in any order, with its own --node-id and the same --peers. " +
+			"Each then needs a routable client address, from --advertise or --listen. Anyone who can reach the peer addresses could " +
+			"join, so a cluster that spans machines needs a shared --secret-file or peer certificates. --nodes 3 runs a whole " +
+			"cluster in this process, for evaluation.\n\n" +
+			"--join HOST:PORT adds a new broker to a running cluster or a single broker; HOST:PORT is the client address of any " +
+			"member. The cluster assigns the ID, and the same command restarts the broker later.\n\n" +
+			"Broker configs use Kafka's names. In order of precedence they come from --override NAME=VALUE, the environment " +
+			"(MILLRACE_LOG_RETENTION_MS is log.retention.ms; MILLRACE_LISTEN is --listen), and the properties file of --config. See " +
+			"docs/configuration.md.",
+		Example: "  millrace start\n" +
+			"  millrace secure init && millrace start --secure\n" +
+			"  millrace start --nodes 3\n" +
+			"  millrace start --join 127.0.0.1:9092 --data second\n" +
+			"  millrace start --node-id 1 \\\n" +
+			"      --peers 1@10.0.0.1:9192,2@10.0.0.2:9192,3@10.0.0.3:9192 \\\n" +
+			"      --listen 10.0.0.1:9092 --secret-file secret --data /var/lib/millrace",
+		Args: o.secureArgument,
+		RunE: func(c *cobra.Command, _ []string) error {
+			var err error
+			if o.variables, err = environment(c.Flags(), os.Environ()); err != nil {
+				return cli.UsageError{Err: err, Command: "millrace start"}
+			}
+			o.httpGiven, o.listenGiven, o.dataGiven = c.Flags().Changed("http"), c.Flags().Changed("listen"), c.Flags().Changed("data")
+			if !c.Flags().Changed("node-id") {
+				o.nodeID = -1
+			}
+			return start(c.Context(), s, o)
+		},
+	}
+	f := c.Flags()
+	f.StringVar(&o.data, "data", "millrace-data", "data directory; created if missing")
+	f.StringVar(&o.listen, "listen", "127.0.0.1:9092", "HOST:PORT to serve Kafka clients on; port 0 chooses a free one")
+	f.StringVar(&o.advertise, "advertise", "", "HOST:PORT to advertise to clients (default: the address they connected to; in a cluster: --listen)")
+	f.StringVar(&o.http, "http", "127.0.0.1:9644", "HOST:PORT for /metrics, /healthz and /readyz; empty for none")
+	f.BoolVar(&o.httpOpen, "http-open", false, "serve metrics without authentication even though Kafka clients must authenticate")
+	f.BoolVar(&o.pprof, "pprof", false, "serve Go profiles at /debug/pprof/ on the HTTP address")
+	f.BoolVar(&o.skipCorrupt, "past-damage", false, "let coordinators skip corrupt records that no replica has intact; some groups and transactions may revert to an older state")
+	f.StringVar(&o.config, "config", "", "properties file with broker configs under Kafka's names")
+	f.StringVar(&o.secure, "secure", "", "require TLS and SASL, using the files that `millrace secure init` created in this DIR")
+	f.Lookup("secure").NoOptDefVal = securecmd.DefaultDir
+	f.StringArrayVar(&o.overrides, "override", nil, "a broker config, as `NAME=VALUE`; may be repeated")
+	f.StringVar(&o.logLevel, "log-level", "warn", "minimum log level: debug, info, warn or error")
+	f.StringVar(&o.audit, "audit", "", "append an audit log to this FILE, as JSON lines: changes to topics, configs, users and ACLs, and denied requests")
+	f.IntVar(&o.nodeID, "node-id", 1, "ID of this broker; a data directory keeps the ID that it was created with")
+	f.StringSliceVar(&o.peers, "peers", nil, "all brokers of the cluster as `ID@HOST:PORT`, comma separated, by their peer addresses")
+	f.StringVar(&o.join, "join", "", "client HOST:PORT of any broker in the cluster to join")
+	f.StringVar(&o.peerListen, "peer-listen", "", "HOST:PORT to listen on for other brokers (default: this broker's entry in --peers, or a free port)")
+	f.StringVar(&o.peerAdvertise, "peer-advertise", "", "HOST:PORT at which the other brokers reach --peer-listen, behind a port mapping or NAT")
+	f.StringVar(&o.secretFile, "secret-file", "", "file with the secret that the brokers of the cluster share")
+	f.StringVar(&o.certificates.Certificate, "peer-certificate", "", "PEM certificate that identifies this broker to its peers as node-ID; enables mTLS between brokers")
+	f.StringVar(&o.certificates.Key, "peer-key", "", "PEM file with the key of --peer-certificate")
+	f.StringVar(&o.certificates.Authority, "peer-authority", "", "PEM file with the CA certificates for peer certificates")
+	f.StringVar(&o.rack, "rack", "", "rack of this broker: replicas are spread across racks, and consumers may fetch from their own")
+	f.StringVar(&o.machine, "machine", "", "machine name, if several brokers share one (such as one per disk): replicas are spread across machines")
+	f.IntVar(&o.nodes, "nodes", 1, "run this many brokers in this process (1, 3 or 5), on consecutive ports, in DATA/1, DATA/2, ...")
+	return c
+}
+
+func start(ctx context.Context, s *cli.Session, o options) error {
+	// Buffers are large, few and pooled; the heap is small beside them. Collecting at twice the small heap would run the
+	// collector all the time under load.
+	debug.SetGCPercent(200)
+	log, err := logger(s, o.logLevel)
+	if err != nil {
+		return err
+	}
+	setups, err := o.setups()
+	if err != nil {
+		return err
+	}
+	limitMemory(machine.MemoryLimit(), setups, log)
+	if o.join != "" {
+		setups[0].join = peerFinder(ctx, s, o.join)
+		if !o.listenGiven {
+			setups[0].after = o.join
+		}
+	}
+	if o.audit != "" {
+		write, err := auditTo(o.audit, log)
+		if err != nil {
+			return err
+		}
+		for i := range setups {
+			setups[i].audit = write
+		}
+	}
+	started, err := startNodes(ctx, s, setups, log)
+	if err != nil {
+		return err
+	}
+	if started == nil {
+		return nil // ended by a signal before it was up
+	}
+	for _, n := range started {
+		announce(s, n)
+	}
+	return serve(ctx, s, started)
+}
+
+// serve waits until the nodes are to end, or one has failed, and ends them.
+func serve(ctx context.Context, s *cli.Session, nodes []*startedNode) error {
+	release := make(chan struct{})
+	failed := make(chan error, len(nodes))
+	adapted := make(chan struct{})
+	go func() {
+		defer close(adapted)
+		adaptProcessors(release)
+	}()
+	for _, n := range nodes {
+		go releaseIdleMemory(n.buffers, release)
+		go func() {
+			err := n.broker.Wait()
+			if err != nil && len(nodes) > 1 {
+				err = fmt.Errorf("node %d: %w", n.id, err)
+			}
+			failed <- err
+		}()
+	}
+	select {
+	case <-ctx.Done():
+	case err := <-failed:
+		return &cli.Failure{Exit: cli.ExitFailed, Message: "the broker stopped: " + err.Error(),
+			Hint: "acknowledged records are safe unless the disk lost them; check the disk's health and free space, then restart"}
+	}
+	s.Note("stopping: finishing in-flight requests, writing a checkpoint")
+	close(release)
+	<-adapted
+	return stopNodes(nodes)
+}
+
+func logger(s *cli.Session, level string) (*slog.Logger, error) {
+	var l slog.Level
+	if err := l.UnmarshalText([]byte(level)); err != nil {
+		return nil, cli.UsageError{Err: fmt.Errorf("--log-level %s: not one of debug, info, warn, error", level), Command: "millrace start"}
+	}
+	o := &slog.HandlerOptions{Level: l}
+	if s.JSON {
+		return slog.New(slog.NewJSONHandler(s.Err, o)), nil
+	}
+	return slog.New(slog.NewTextHandler(s.Err, o)), nil
+}
+
+// releaseIdleMemory gives the memory of the buffer pool back to the system when the broker has been idle for a while.
+func releaseIdleMemory(buffers *host.Pool, stop <-chan struct{}) {
+	tick := time.NewTicker(10 * time.Second)
+	defer tick.Stop()
+	var last int64
+	released := true
+	for {
+		select {
+		case <-stop:
+			return
+		case <-tick.C:
+		}
+		handed := buffers.Handed()
+		quiet := handed-last < 100
+		last = handed
+		if quiet && !released {
+			buffers.Trim()
+			debug.FreeOSMemory()
+		}
+		released = quiet
+	}
+}

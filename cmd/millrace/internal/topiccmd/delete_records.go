@@ -1,0 +1,63 @@
+package topiccmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+)
+
+func parseBefore(text string) (admin.Cutoff, error) {
+	if text == "" {
+		return admin.Cutoff{}, errors.New("specify the cutoff with --before")
+	}
+	if text == "end" {
+		return admin.Cutoff{End: true}, nil
+	}
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil && n >= 0 {
+		return admin.Cutoff{Offset: n}, nil
+	}
+	t, err := human.ParseTimeOrAge(text)
+	if err != nil {
+		return admin.Cutoff{}, fmt.Errorf("--before %s: must be an offset, end, a time such as 2006-01-02T15:04:05, or an age such as 36h", text)
+	}
+	return admin.Cutoff{Time: t}, nil
+}
+
+func deleteRecordsCommand(s *cli.Session) *cobra.Command {
+	var text string
+	c := &cobra.Command{
+		Use:        "delete-records TOPIC[:PARTITION,...]...",
+		SuggestFor: []string{"truncate", "purge"},
+		Short:      "Delete the oldest records of topics",
+		Long: "Delete the oldest records of topics, in all partitions or in the given ones. The log start offset advances; the " +
+			"remaining records keep their offsets.",
+		Example: "  millrace topic delete-records orders --before 36h\n" +
+			"  millrace topic delete-records orders:0,3 --before 1000\n" +
+			"  millrace topic delete-records orders --before end",
+		Args: cobra.MinimumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			before, err := parseBefore(text)
+			if err != nil {
+				return cli.Usage(c, err)
+			}
+			if _, err := admin.ParseTopics(args); err != nil {
+				return cli.Usage(c, err)
+			}
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				done, err := k.DeleteRecords(ctx, args, before)
+				return cli.PrintResults(s, map[string]any{"partitions": done}, done, err, func(d admin.DeletedRecords) {
+					fmt.Fprintf(s.Out, "partition %d of topic %s begins at offset %d\n", d.Partition, d.Topic, d.LogStart)
+				})
+			})
+		},
+	}
+	c.Flags().StringVar(&text, "before", "", "first `offset` to keep; or a time or an age (36h), to delete older records; or end, to delete all")
+	return c
+}

@@ -1,0 +1,2 @@
+// Package topiccmd implements `millrace topic`.
+package topiccmd

@@ -1,0 +1,143 @@
+package topiccmd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+)
+
+func Command(s *cli.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "topic",
+		Short: "Create, describe, alter and delete topics",
+	}
+	cli.Family(c)
+	s.AddClientCommands(c,
+		createCommand(s), listCommand(s), describeCommand(s), alterCommand(s), deleteCommand(s),
+		deleteRecordsCommand(s), electCommand(s), explainCommand(s),
+	)
+	return c
+}
+
+func createCommand(s *cli.Session) *cobra.Command {
+	var (
+		partitions  int32
+		replication int16
+		configs     []string
+		ifNotExists bool
+	)
+	c := &cobra.Command{
+		Use:        "create NAME...",
+		SuggestFor: []string{"add", "new"},
+		Short:      "Create topics",
+		Example:    "  millrace topic create orders --partitions 6 --config retention.ms=86400000",
+		Args:       cobra.MinimumNArgs(1),
+		RunE: func(c *cobra.Command, names []string) error {
+			set, err := cli.ParsePairs("--config", configs)
+			if err != nil {
+				return cli.Usage(c, err)
+			}
+			values := map[string]*string{}
+			for _, p := range set {
+				values[p.Name] = &p.Value
+			}
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				created, err := k.CreateTopics(ctx, names, partitions, replication, values, ifNotExists)
+				return cli.PrintResults(s, map[string]any{"topics": created}, created, err, func(t admin.CreatedTopic) {
+					if t.Existed {
+						cli.Printf(s.Out, "topic %s already exists\n", t.Name)
+					} else {
+						cli.Printf(s.Out, "created topic %s with %s\n", t.Name, human.Count(int(t.Partitions), "partition"))
+					}
+				})
+			})
+		},
+	}
+	c.Flags().Int32Var(&partitions, "partitions", -1, "number of partitions (-1: the broker's num.partitions)")
+	c.Flags().Int16Var(&replication, "replication-factor", -1, "replicas per partition (-1: the broker's default.replication.factor)")
+	c.Flags().StringArrayVar(&configs, "config", nil, "a topic config, as `name=value`; may be repeated")
+	c.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "ignore topics that already exist")
+	return c
+}
+
+func listCommand(s *cli.Session) *cobra.Command {
+	var internal bool
+	c := &cobra.Command{
+		Use:        "list",
+		SuggestFor: []string{"ls"},
+		Short:      "List topics",
+		Args:       cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				topics, err := k.ListTopics(ctx, internal)
+				if err != nil {
+					return err
+				}
+				return topicList.Print(s, topics)
+			})
+		},
+	}
+	c.Flags().BoolVar(&internal, "internal", false, "list internal topics too")
+	return c
+}
+
+// topicList is the output of the list command.
+var topicList = cli.List[admin.TopicSummary]{
+	Key:     "topics",
+	Empty:   "no topics yet; create one with `millrace topic create NAME`",
+	Columns: []string{"TOPIC", "PARTITIONS", "REPLICAS"},
+	Row: func(t *admin.TopicSummary) []any {
+		return []any{t.Name, t.Partitions, t.ReplicationFactor}
+	},
+}
+
+func deleteCommand(s *cli.Session) *cobra.Command {
+	var ifExists bool
+	c := &cobra.Command{
+		Use:        "delete NAME...",
+		SuggestFor: []string{"remove", "rm", "drop"},
+		Short:      "Delete topics with all their records",
+		Args:       cobra.MinimumNArgs(1),
+		RunE: func(c *cobra.Command, names []string) error {
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				d, err := k.DeleteTopics(ctx, names, ifExists)
+				return s.PrintDeletion("topic", d, err)
+			})
+		},
+	}
+	c.Flags().BoolVar(&ifExists, "if-exists", false, "ignore topics that do not exist")
+	return c
+}
+
+// alterCommand gives topics more partitions. Their configs are changed by `millrace config alter`.
+func alterCommand(s *cli.Session) *cobra.Command {
+	var partitions int32
+	c := &cobra.Command{
+		Use:        "alter NAME...",
+		SuggestFor: []string{"add-partitions"},
+		Short:      "Add partitions to topics",
+		Long: "Add partitions to topics. Existing records stay in place, so new records may go to a different partition than earlier " +
+			"ones with the same key. The partition count cannot be reduced.\n\n" +
+			"To change configs, use `millrace config alter topic NAME`.",
+		Example: "  millrace topic alter orders --partitions 12",
+		Args:    cobra.MinimumNArgs(1),
+		RunE: func(c *cobra.Command, names []string) error {
+			if partitions < 1 {
+				return cli.Usage(c, fmt.Errorf("specify the new partition count with --partitions"))
+			}
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				done, err := k.AddPartitions(ctx, names, partitions)
+				return cli.PrintResults(s, map[string]any{"topics": done}, done, err, func(t admin.AlteredTopic) {
+					fmt.Fprintf(s.Out, "topic %s has %s\n", t.Name, human.Count(int(t.Partitions), "partition"))
+				})
+			})
+		},
+	}
+	c.Flags().Int32Var(&partitions, "partitions", 0, "new total number of partitions")
+	return c
+}

@@ -1,0 +1,66 @@
+package transactioncmd
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+)
+
+func abortCommand(s *cli.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "abort ID | abort TOPIC PARTITION",
+		Short: "Abort an open transaction, by transactional ID or by the partition it blocks",
+		Long: "Abort a transaction in all of its partitions. Its producer is fenced: the next request fails, and the producer must " +
+			"reinitialize. A hanging transaction, which no coordinator knows, is aborted in the given partition only.",
+		Example: "  millrace transaction abort billing-2\n  millrace transaction abort orders 3",
+		Args:    cobra.RangeArgs(1, 2),
+		RunE: func(c *cobra.Command, args []string) error {
+			if len(args) == 1 && args[0] == "" {
+				return emptyID(c)
+			}
+			if len(args) == 1 {
+				return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error { return abortID(ctx, s, k, args[0]) })
+			}
+			index, err := cli.PartitionNumber(c, args[1])
+			if err != nil {
+				return err
+			}
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error { return abortBlocker(ctx, s, k, args[0], index) })
+		},
+	}
+}
+
+// abortBlocker ends the transaction that holds a partition back.
+func abortBlocker(ctx context.Context, s *cli.Session, k admin.Client, topic string, partition int32) error {
+	h, err := k.BlockingTransaction(ctx, topic, partition)
+	if err != nil {
+		return err
+	}
+	if !h.Hanging {
+		return abortID(ctx, s, k, h.Transaction.ID)
+	}
+	if err := k.AbortHanging(ctx, h); err != nil {
+		return err
+	}
+	if s.JSON {
+		return s.PrintJSON(map[string]any{"aborted": h})
+	}
+	cli.Printf(s.Out, "aborted the hanging transaction of producer %d in %s\n", h.ProducerID, h.Name())
+	return nil
+}
+
+func abortID(ctx context.Context, s *cli.Session, k admin.Client, id string) error {
+	t, err := k.AbortTransaction(ctx, id)
+	if err != nil {
+		return err
+	}
+	if s.JSON {
+		return s.PrintJSON(map[string]any{"aborted": t})
+	}
+	cli.Printf(s.Out, "aborted the transaction of %s, open for %s, in %s\n", human.Printable(id), t.Age(), human.Partitions(t.Partitions))
+	return nil
+}

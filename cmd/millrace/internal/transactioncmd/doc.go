@@ -1,0 +1,2 @@
+// Package transactioncmd implements `millrace transaction`.
+package transactioncmd

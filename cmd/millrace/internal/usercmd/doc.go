@@ -1,0 +1,2 @@
+// Package usercmd implements `millrace user`.
+package usercmd

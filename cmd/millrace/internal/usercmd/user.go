@@ -1,0 +1,204 @@
+package usercmd
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+	"millrace/internal/textfile"
+)
+
+func Command(s *cli.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use:        "user",
+		SuggestFor: []string{"users"},
+		Short:      "Manage users for SASL password authentication",
+		Long: "Manage users for the SASL mechanisms SCRAM-SHA-256, SCRAM-SHA-512 and PLAIN. The cluster stores SCRAM credentials, " +
+			"never passwords. A new user has no permissions: grant them with `millrace acl allow`. See docs/authentication.md.",
+	}
+	cli.Family(c)
+	s.AddClientCommands(c, addCommand(s), listCommand(s), passwordCommand(s), deleteCommand(s))
+	return c
+}
+
+// passwordOptions is the request for a user's password.
+type passwordOptions struct {
+	file       string
+	mechanisms []string
+}
+
+func (o *passwordOptions) flags(c *cobra.Command) {
+	c.Flags().StringVar(&o.file, "password-file", "", "`FILE` with the password, - for standard input (default: generate one and print it)")
+	c.Flags().StringSliceVar(&o.mechanisms, "mechanism", []string{"SCRAM-SHA-256", "SCRAM-SHA-512"}, "SCRAM mechanisms to store credentials for; either one also enables PLAIN")
+}
+
+// secret reads the password, or draws one.
+func (o *passwordOptions) secret(in io.Reader) (password string, drawn bool, err error) {
+	var text []byte
+	switch o.file {
+	case "":
+		return rand.Text(), true, nil
+	case "-":
+		if text, err = io.ReadAll(io.LimitReader(in, 1<<16)); err == nil {
+			text, err = textfile.Decode(text)
+		}
+	default:
+		text, err = textfile.ReadFile(o.file)
+	}
+	if err != nil {
+		return "", false, &cli.Failure{Exit: cli.ExitUsage, Message: "--password-file: " + err.Error()}
+	}
+	text = bytes.TrimRight(text, "\r\n")
+	if len(text) == 0 || bytes.ContainsAny(text, "\r\n") {
+		return "", false, &cli.Failure{Exit: cli.ExitUsage, Message: "--password-file: the password must be a single non-empty line"}
+	}
+	return string(text), false, nil
+}
+
+func addCommand(s *cli.Session) *cobra.Command {
+	var o passwordOptions
+	c := &cobra.Command{
+		Use:     "add NAME",
+		Short:   "Add a user, with a generated password or one from a file",
+		Example: "  millrace user add bob\n  millrace user add bob --password-file bobs-password",
+		Args:    cobra.ExactArgs(1),
+		RunE:    func(c *cobra.Command, args []string) error { return setPassword(c.Context(), s, args[0], &o, false) },
+	}
+	o.flags(c)
+	return c
+}
+
+func passwordCommand(s *cli.Session) *cobra.Command {
+	var o passwordOptions
+	c := &cobra.Command{
+		Use:     "password NAME",
+		Short:   "Change a user's password",
+		Long:    "Change a user's password. Existing connections stay open unless connections.max.reauth.ms ends them.",
+		Example: "  millrace user password bob",
+		Args:    cobra.ExactArgs(1),
+		RunE:    func(c *cobra.Command, args []string) error { return setPassword(c.Context(), s, args[0], &o, true) },
+	}
+	o.flags(c)
+	return c
+}
+
+// setPassword gives a user a password, who is there already or is not.
+func setPassword(ctx context.Context, s *cli.Session, name string, o *passwordOptions, there bool) error {
+	password, drawn, err := o.secret(s.In)
+	if err != nil {
+		return err
+	}
+	return s.Do(ctx, func(ctx context.Context, k admin.Client) error {
+		_, err := k.Users(ctx, name)
+		switch {
+		case there && err != nil:
+			return err
+		case !there && err == nil:
+			return &cli.Failure{Exit: cli.ExitExists, Message: "user " + human.Printable(name) + " already exists", Hint: "`millrace user password` changes the password"}
+		case err != nil && !errors.Is(err, kerr.ResourceNotFound):
+			return err
+		}
+		u, err := k.SetPassword(ctx, name, password, o.mechanisms)
+		if err != nil {
+			return err
+		}
+		if drawn {
+			u.Password = password
+		}
+		return printUser(s, u, map[bool]string{true: "changed the password of", false: "added"}[there])
+	})
+}
+
+func printUser(s *cli.Session, u admin.User, done string) error {
+	if s.JSON {
+		return s.PrintJSON(u)
+	}
+	if u.Password == "" {
+		_, err := fmt.Fprintf(s.Out, "%s user %s\n", done, human.Printable(u.User))
+		return err
+	}
+	_, err := fmt.Fprintf(s.Out, "%s user %s; the password, shown only once, is %s\n", done, human.Printable(u.User), u.Password)
+	return err
+}
+
+func listCommand(s *cli.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:        "list",
+		SuggestFor: []string{"ls"},
+		Short:      "List users and their SCRAM mechanisms",
+		Args:       cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				all, err := k.Users(ctx)
+				if err != nil {
+					return err
+				}
+				return userList.Print(s, all)
+			})
+		},
+	}
+}
+
+// userList is the output of the list command.
+var userList = cli.List[admin.User]{
+	Key:     "users",
+	Empty:   "no users; add one with `millrace user add NAME`",
+	Columns: []string{"USER", "MECHANISMS"},
+	Row: func(u *admin.User) []any {
+		return []any{human.Printable(u.User), strings.Join(u.Mechanisms, ", ")}
+	},
+}
+
+func deleteCommand(s *cli.Session) *cobra.Command {
+	var force bool
+	c := &cobra.Command{
+		Use:        "delete NAME",
+		SuggestFor: []string{"remove", "rm"},
+		Short:      "Delete a user's credentials",
+		Long:       "Delete a user's credentials. The user's ACLs remain: remove them with `millrace acl remove NAME --all`.",
+		Args:       cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+
+				all, err := k.Users(ctx, args[0])
+				if err == nil && !force {
+					err = checkLockout(ctx, s, k, args[0])
+				}
+				if err != nil {
+					return err
+				}
+				if err := k.DeleteUsers(ctx, all); err != nil {
+					return err
+				}
+				if s.JSON {
+					return s.PrintJSON(map[string]any{"deleted": args[0]})
+				}
+				fmt.Fprintf(s.Out, "deleted user %s\n", human.Printable(args[0]))
+				return nil
+			})
+		},
+	}
+	c.Flags().BoolVar(&force, "force", false, "delete the authenticated user even if no other administrator is known")
+	return c
+}
+
+// checkLockout returns a failure when the command is about to delete the user that it is authenticated as, and no other user is
+// known who could add users afterwards. Administrators that authenticate by certificate or token cannot be seen from here.
+func checkLockout(ctx context.Context, s *cli.Session, k admin.Client, name string) error {
+	if s.Config.User != name || k.HasOtherAdministrator(ctx, name) {
+		return nil
+	}
+	return &cli.Failure{Exit: cli.ExitRefused,
+		Message: "warning: " + human.Printable(name) + " is the authenticated user and the only administrator known; deleting it would lock you out",
+		Hint:    "nothing was deleted; add another user and `millrace acl allow NAME all cluster` first, or repeat with --force"}
+}

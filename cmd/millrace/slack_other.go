@@ -1,6 +1,0 @@
-//go:build !linux
-
-package main
-
-// relaxTimers does nothing: only Linux has a slack that can be set.
-func relaxTimers() {}

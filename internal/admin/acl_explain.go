@@ -1,0 +1,189 @@
+package admin
+
+import (
+	"context"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace/node/access"
+)
+
+// ACLExplanation reports whether a principal is authorized for a set of operations, and why.
+type ACLExplanation struct {
+	Allowed bool `json:"allowed"`
+	// NeverMatching are the principal's ACLs that no request can match.
+	NeverMatching []ACL         `json:"neverMatching"`
+	Rights        []ACLDecision `json:"rights"`
+	// SuperUsersKnown is false if the brokers do not disclose super.users, so that a denial may be wrong.
+	SuperUsersKnown bool `json:"superUsersKnown"`
+	// Warnings describe NeverMatching, each with the ACL and the reason.
+	Warnings [][2]string `json:"-"`
+}
+
+// ACLDecision is the answer for one right.
+type ACLDecision struct {
+	Operation string `json:"operation"`
+	Resource  string `json:"resource"`
+	Allowed   bool   `json:"allowed"`
+	// Reason is a sentence, and Entry the one that decides, if one does.
+	Reason string `json:"reason"`
+	Entry  *ACL   `json:"entry,omitempty"`
+	// Nearest is an entry that would allow it but for one thing.
+	Nearest *ACL `json:"nearest,omitempty"`
+
+	// Sentence states the decision.
+	Sentence string `json:"-"`
+}
+
+// ExplainACLs fetches the ACLs and evaluates the requested operations for a user who connects from host.
+func (k Client) ExplainACLs(ctx context.Context, user, host string, asked []access.Entry) (*ACLExplanation, error) {
+	entries, err := k.ListACLs(ctx, allACLs())
+	if err != nil {
+		return nil, err
+	}
+	rules, known := k.authorizerRules(ctx)
+	j := evaluator{entries: entries, rules: rules, principal: access.Who{Principals: []string{principalOf(user)}, Host: host}}
+	e := &ACLExplanation{Allowed: true, NeverMatching: []ACL{}, SuperUsersKnown: known}
+	for i := range asked {
+		// READ and WRITE imply DESCRIBE, which then needs no line of its own.
+		if asked[i].Operation == access.Describe && len(asked) > 1 && access.Decide(&j.rules, access.Of(j.entries...), &j.principal, access.Describe, asked[i].Resource, asked[i].Name).Allowed {
+			continue
+		}
+		a := j.decide(&asked[i])
+		if !a.Allowed && !known {
+			a.Sentence += ", unless the user is in super.users, which the brokers do not disclose"
+		}
+		e.Allowed = e.Allowed && a.Allowed
+		e.Rights = append(e.Rights, a)
+	}
+	for i := range entries {
+		if err := entries[i].Check(); err != nil && entries[i].Principal == j.principal.User() {
+			e.NeverMatching = append(e.NeverMatching, newACL(&entries[i]))
+			e.Warnings = append(e.Warnings, [2]string{DescribeACL(&entries[i]), err.Error()})
+		}
+	}
+	return e, nil
+}
+
+// authorizerRules asks a broker for what its properties say about rights; told is false when it keeps that to itself, as Kafka does.
+func (k Client) authorizerRules(ctx context.Context) (r access.Rules, told bool) {
+	brokers, err := k.Admin.ListBrokers(ctx)
+	if err != nil {
+		return r, false
+	}
+	for _, b := range brokers {
+		q := kmsg.NewPtrDescribeConfigsRequest()
+		resource := kmsg.NewDescribeConfigsRequestResource()
+		resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(b.NodeID))
+		resource.ConfigNames = []string{"super.users", "allow.everyone.if.no.acl.found"}
+		q.Resources = append(q.Resources, resource)
+		a, err := q.RequestWith(ctx, k.Kafka)
+		if err != nil || len(a.Resources) != 1 || a.Resources[0].ErrorCode != 0 {
+			continue
+		}
+		for _, c := range a.Resources[0].Configs {
+			switch {
+			case c.Value == nil:
+			case c.Name == "super.users":
+				told = true
+				for p := range strings.SplitSeq(*c.Value, ";") {
+					if p = strings.TrimSpace(p); p != "" {
+						r.SuperUsers = append(r.SuperUsers, p)
+					}
+				}
+			default:
+				r.Lenient = strings.EqualFold(*c.Value, "true")
+			}
+		}
+		return r, told
+	}
+	return r, false
+}
+
+// evaluator decides by the entries of a cluster.
+type evaluator struct {
+	entries   []access.Entry
+	rules     access.Rules
+	principal access.Who
+}
+
+// decide judges one right. The entry asked for names what and on what.
+func (j *evaluator) decide(asked *access.Entry) ACLDecision {
+	d := access.Decide(&j.rules, access.Of(j.entries...), &j.principal, asked.Operation, asked.Resource, asked.Name)
+	a := ACLDecision{Operation: asked.Operation.String(), Resource: patternOf(asked).String(), Allowed: d.Allowed}
+	one := *asked
+	one.Allow, one.Host = d.Allowed, j.principal.Host
+	a.Sentence = DescribeACL(&one)
+	switch d.Reason {
+	case access.SuperUser:
+		a.Reason = "the user is listed in super.users"
+	case access.NoEntryTouches:
+		a.Reason = "the resource has no ACL, and allow.everyone.if.no.acl.found is true"
+	case access.EntryDecides:
+		e := newACL(&d.Entry)
+		a.Entry, a.Reason = &e, "matching ACL: "+DescribeACL(&d.Entry)
+	default:
+		a.Reason = "no ACL allows it"
+		if near, but := j.closest(asked); near != nil {
+			e := newACL(near)
+			a.Nearest = &e
+			a.Reason += "; closest ACL, with a different " + but + ": " + DescribeACL(near)
+		}
+	}
+	if e := j.hostException(asked, d.Allowed); e != nil {
+		a.Reason += "; a host-specific ACL differs: " + DescribeACL(e)
+	}
+	return a
+}
+
+// hostException finds an entry for an address that makes it otherwise there, if nobody said from where the user comes.
+func (j *evaluator) hostException(asked *access.Entry, allowed bool) *access.Entry {
+	if j.principal.Host != access.Anywhere {
+		return nil
+	}
+	for i := range j.entries {
+		e := &j.entries[i]
+		from, _, _ := strings.Cut(e.Host, "/")
+		there := access.Who{Principals: j.principal.Principals, Host: from}
+		if e.Host == access.Anywhere || e.Allow == allowed {
+			continue
+		}
+		if d := access.Decide(&j.rules, access.Of(j.entries...), &there, asked.Operation, asked.Resource, asked.Name); d.Allowed != allowed && d.Entry == *e {
+			return e
+		}
+	}
+	return nil
+}
+
+// closest finds an entry that would allow what is asked if one thing of it were different, and says which.
+func (j *evaluator) closest(asked *access.Entry) (near *access.Entry, but string) {
+	for _, change := range []struct {
+		but string
+		to  func(*access.Entry)
+	}{
+		{"address", func(e *access.Entry) { e.Host = access.Anywhere }},
+		{"operation", func(e *access.Entry) { e.Operation = asked.Operation }},
+		{"name", func(e *access.Entry) { e.Name, e.Pattern = asked.Name, access.Literal }},
+		{"user", func(e *access.Entry) { e.Principal = j.principal.User() }},
+	} {
+		for i := range j.entries {
+			e := j.entries[i]
+			if !e.Allow || change.but == "name" && !similar(&e, asked) {
+				continue
+			}
+			change.to(&e)
+			if access.Decide(&access.Rules{}, access.Of(e), &j.principal, asked.Operation, asked.Resource, asked.Name).Allowed {
+				return &j.entries[i], change.but
+			}
+		}
+	}
+	return nil, ""
+}
+
+// similar says that two names differ only in capitals, or that one begins with the other: people mistake these.
+func similar(e, asked *access.Entry) bool {
+	a, b := strings.ToLower(e.Name), strings.ToLower(asked.Name)
+	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
+}

@@ -1,0 +1,239 @@
+package admin
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace/internal/human"
+	"millrace/node/access"
+)
+
+// resourceTypes name kinds of resources on the command line.
+var resourceTypes = map[string]access.Resource{
+	"topic": access.Topic, "group": access.Group, "cluster": access.Cluster, "transactional-id": access.TransactionalID,
+	"delegation-token": access.DelegationToken, "user": access.User,
+}
+
+// principalOf is the principal that a user's name means. One with a type, such as Group:eng, stays.
+func principalOf(user string) string {
+	if kind, _, ok := strings.Cut(user, ":"); ok && slices.Contains([]string{"User", "Group"}, kind) {
+		return user
+	}
+	return "User:" + user
+}
+
+// pattern is what an access entry is about.
+type pattern struct {
+	kind  access.Resource
+	match access.Pattern
+	name  string
+}
+
+// parsePattern reads orders, topic:orders, group:app, logs-* for all that begin so, * for all, or cluster. With literal a star
+// is a letter.
+func parsePattern(text string, literal bool) (pattern, error) {
+	if text == "cluster" {
+		return pattern{access.Cluster, access.Literal, access.ClusterName}, nil
+	}
+	p := pattern{access.Topic, access.Literal, text}
+	if word, name, ok := strings.Cut(text, ":"); ok {
+		kind, known := resourceTypes[word]
+		if !known {
+			return p, fmt.Errorf("%s: unknown resource type %q; use a topic name, topic:NAME, group:NAME, transactional-id:NAME, user:NAME or cluster", human.Printable(text), word)
+		}
+		p.kind, p.name = kind, name
+	}
+	if p.name == "" {
+		return p, fmt.Errorf("%s: the name is missing", human.Printable(text))
+	}
+	if begin, ok := strings.CutSuffix(p.name, "*"); ok && begin != "" && !literal {
+		p.match, p.name = access.Prefixed, begin
+	}
+	return p, nil
+}
+
+// String is the pattern as parsePattern reads it.
+func (p pattern) String() string {
+	if p.kind == access.Cluster {
+		return "cluster"
+	}
+	for word, kind := range resourceTypes {
+		if kind == p.kind {
+			name := p.name
+			if p.match == access.Prefixed {
+				name += "*"
+			}
+			return word + ":" + name
+		}
+	}
+	return fmt.Sprintf("%v:%s", p.kind, p.name)
+}
+
+// describe name the pattern in a sentence.
+func (p pattern) describe() string {
+	kind := strings.ReplaceAll(strings.ToLower(p.kind.String()), "_", " ")
+	switch {
+	case p.kind == access.Cluster:
+		return "the cluster"
+	case p.match == access.Prefixed:
+		return kind + "s with prefix " + human.Printable(p.name)
+	case p.name == access.Anything:
+		return "all " + kind + "s"
+	}
+	return kind + " " + human.Printable(p.name)
+}
+
+func patternOf(e *access.Entry) pattern { return pattern{e.Resource, e.Pattern, e.Name} }
+
+// operations are all that entries can be about.
+var operations = []access.Operation{
+	access.All, access.Read, access.Write, access.Create, access.Delete, access.Alter, access.Describe, access.ClusterAction, access.DescribeConfigs,
+	access.AlterConfigs, access.IdempotentWrite, access.CreateTokens, access.DescribeTokens, access.TwoPhaseCommit,
+}
+
+// operationName is an operation on the command line.
+func operationName(o access.Operation) string {
+	return strings.ReplaceAll(strings.ToLower(o.String()), "_", "-")
+}
+
+// ACLRequest is what the arguments and flags of a command ask for.
+type ACLRequest struct {
+	Group, TransactionalID, Host string
+	Create, Literal              bool
+}
+
+// Entries returns those that somebody needs to do something: an operation, or all that producing and consuming take. To deny
+// these, it is enough to deny reading and writing.
+func (o *ACLRequest) Entries(user, action, on string, allow bool) ([]access.Entry, error) {
+	p, err := parsePattern(on, o.Literal)
+	if err != nil {
+		return nil, err
+	}
+	one := access.Entry{Principal: principalOf(user), Host: o.Host, Allow: allow}
+	var all []access.Entry
+	add := func(p pattern, operations ...access.Operation) {
+		for _, op := range operations {
+			e := one
+			e.Resource, e.Pattern, e.Name, e.Operation = p.kind, p.match, p.name, op
+			all = append(all, e)
+		}
+	}
+	also := func(kind access.Resource, name string, operations ...access.Operation) error {
+		if name == "" {
+			return nil
+		}
+		p, err := parsePattern(map[access.Resource]string{access.Group: "group:", access.TransactionalID: "transactional-id:"}[kind]+name, o.Literal)
+		add(p, operations...)
+		return err
+	}
+	seeing := []access.Operation{access.Describe}
+	if !allow {
+		seeing = nil
+	}
+	switch word := strings.ReplaceAll(strings.ToLower(action), "_", "-"); word {
+	case "consume":
+		add(p, append([]access.Operation{access.Read}, seeing...)...)
+		err = also(access.Group, o.Group, access.Read)
+	case "produce":
+		add(p, append([]access.Operation{access.Write}, seeing...)...)
+		if o.Create {
+			add(p, access.Create)
+		}
+		err = also(access.TransactionalID, o.TransactionalID, append([]access.Operation{access.Write}, seeing...)...)
+	default:
+		i := slices.IndexFunc(operations, func(op access.Operation) bool { return operationName(op) == word })
+		if i < 0 {
+			return nil, fmt.Errorf("unknown operation %q; use produce, consume, or one of %s", action, strings.Join(OperationNames(), ", "))
+		}
+		add(p, operations[i])
+	}
+	if err != nil {
+		return nil, err
+	}
+	if (lower(action) != "consume" && o.Group != "") || (lower(action) != "produce" && (o.TransactionalID != "" || o.Create)) {
+		return nil, fmt.Errorf("--group requires consume; --transactional-id and --create require produce")
+	}
+	return all, checkEntries(all)
+}
+
+func lower(action string) string { return strings.ToLower(action) }
+
+func OperationNames() []string {
+	var words []string
+	for _, op := range operations {
+		words = append(words, operationName(op))
+	}
+	return words
+}
+
+// checkEntries refuses what could never hold.
+func checkEntries(all []access.Entry) error {
+	for i := range all {
+		if err := all[i].Check(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ACL is an access entry in JSON, in Kafka's words.
+type ACL struct {
+	Principal  string `json:"principal"`
+	Host       string `json:"host"`
+	Permission string `json:"permission"`
+	Operation  string `json:"operation"`
+	Resource   string `json:"resource"`
+	Pattern    string `json:"pattern"`
+	Name       string `json:"name"`
+	// Argument is the resource pattern in command-line form.
+	Argument string `json:"-"`
+}
+
+func newACL(e *access.Entry) ACL {
+	return ACL{e.Principal, e.Host, permission(e), e.Operation.String(), e.Resource.String(), e.Pattern.String(), e.Name, patternOf(e).String()}
+}
+
+func ACLs(all []access.Entry) []ACL {
+	list := []ACL{}
+	for i := range all {
+		list = append(list, newACL(&all[i]))
+	}
+	return list
+}
+
+func permission(e *access.Entry) string {
+	if e.Allow {
+		return "ALLOW"
+	}
+	return "DENY"
+}
+
+// DescribeACL says what an entry does.
+func DescribeACL(e *access.Entry) string {
+	may, from := "may", ""
+	if !e.Allow {
+		may = "may not"
+	}
+	if e.Host != access.Anywhere {
+		from = " from " + e.Host
+	}
+	return fmt.Sprintf("%s %s %v %s%s", principalName(e.Principal), may, e.Operation, patternOf(e).describe(), from)
+}
+
+// principalName names a principal in a sentence.
+func principalName(principal string) string {
+	if principal == access.Everybody {
+		return "everybody"
+	}
+	return human.Printable(strings.TrimPrefix(principal, "User:"))
+}
+
+func permissionType(allow bool) kmsg.ACLPermissionType {
+	if allow {
+		return kmsg.ACLPermissionTypeAllow
+	}
+	return kmsg.ACLPermissionTypeDeny
+}

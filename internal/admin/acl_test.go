@@ -1,0 +1,90 @@
+package admin
+
+import (
+	"strings"
+	"testing"
+
+	"millrace/node/access"
+)
+
+// TestEntriesOfActions says which access entries the words of the command line stand for.
+func TestEntriesOfActions(t *testing.T) {
+	for _, c := range []struct {
+		words string
+		allow bool
+		o     ACLRequest
+		want  string
+	}{
+		{"bob consume orders", true, ACLRequest{Group: "app"}, "bob may READ topic orders|bob may DESCRIBE topic orders|bob may READ group app"},
+		{"bob consume orders", false, ACLRequest{}, "bob may not READ topic orders"},
+		{"bob produce logs-*", true, ACLRequest{Create: true, TransactionalID: "t*"}, "bob may WRITE topics that begin with logs-|bob may DESCRIBE topics that begin with logs-|" +
+			"bob may CREATE topics that begin with logs-|bob may WRITE transactional ids that begin with t|bob may DESCRIBE transactional ids that begin with t"},
+		{"* Describe_Configs *", true, ACLRequest{}, "everybody may DESCRIBE_CONFIGS all topics"},
+		{"Group:eng alter cluster", true, ACLRequest{Host: "10.0.0.0/8"}, "Group:eng may ALTER the cluster from 10.0.0.0/8"},
+		{"a:b read group:x:y*", true, ACLRequest{Literal: true}, "a:b may READ group x:y*"},
+		{"bob read", true, ACLRequest{}, "name is missing"},
+		{"bob read group:", true, ACLRequest{}, "name is missing"},
+		{"bob write orders", true, ACLRequest{Group: "app"}, "--group goes with consume"},
+		{"bob eat orders", true, ACLRequest{}, `"eat" is nothing`},
+		{"bob read orders", true, ACLRequest{Host: "localhost"}, "never match"},
+	} {
+		words := append(strings.Fields(c.words), "")
+		if c.o.Host == "" {
+			c.o.Host = access.Anywhere
+		}
+		all, err := c.o.Entries(words[0], words[1], words[2], c.allow)
+		var got []string
+		for i := range all {
+			got = append(got, DescribeACL(&all[i]))
+		}
+		if said := strings.Join(got, "|"); err == nil && said != c.want || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: %s, %v; want %s", c.words, said, err, c.want)
+		}
+	}
+}
+
+// TestPatterns are read as they are printed.
+func TestPatterns(t *testing.T) {
+	for _, text := range []string{"topic:orders", "topic:logs-*", "topic:*", "group:a:b", "transactional-id:x", "user:bob", "cluster"} {
+		if p, err := parsePattern(text, false); err != nil || p.String() != text {
+			t.Errorf("%s: %v, %v", text, p, err)
+		}
+	}
+}
+
+// TestExplainACLs name the entry that decides, or the one that nearly does.
+func TestExplainACLs(t *testing.T) {
+	entry := func(principal, host string, op access.Operation, how access.Pattern, name string, allow bool) access.Entry {
+		return access.Entry{Resource: access.Topic, Pattern: how, Name: name, Principal: principal, Host: host, Operation: op, Allow: allow}
+	}
+	entries := []access.Entry{
+		entry("User:bob", "*", access.Read, access.Prefixed, "logs-", true),
+		entry("User:bob", "10.0.0.0/8", access.Read, access.Literal, "logs-secret", false),
+		entry("User:bob", "10.0.0.1", access.Write, access.Literal, "orders", true),
+		entry("User:alice", "*", access.Delete, access.Literal, "orders", true),
+	}
+	for _, c := range []struct {
+		user, host string
+		op         access.Operation
+		topic      string
+		allowed    bool
+		words      string
+	}{
+		{"bob", "*", access.Read, "logs-1", true, "an entry says: bob may READ topics that begin with logs-"},
+		{"bob", "*", access.Describe, "logs-1", true, "an entry says: bob may READ"},
+		{"bob", "*", access.Read, "logs-secret", true, "but another entry says: bob may not READ topic logs-secret from 10.0.0.0/8"},
+		{"bob", "10.1.1.1", access.Read, "logs-secret", false, "an entry says: bob may not READ"},
+		{"bob", "10.0.0.2", access.Write, "orders", false, "nearest, but for the address: bob may WRITE topic orders from 10.0.0.1"},
+		{"bob", "*", access.Write, "logs-1", false, "nearest, but for the operation"},
+		{"bob", "*", access.Read, "Logs-1", false, "nearest, but for the name"},
+		{"bob", "*", access.Delete, "orders", false, "nearest, but for the user: alice may DELETE"},
+		{"carol", "*", access.Alter, "nothing", false, "no entry allows it"},
+		{"root", "*", access.Alter, "nothing", true, "super user"},
+	} {
+		j := evaluator{entries: entries, rules: access.Rules{SuperUsers: []string{"User:root"}}, principal: access.Who{Principals: []string{principalOf(c.user)}, Host: c.host}}
+		asked := entry("", "*", c.op, access.Literal, c.topic, true)
+		if got := j.decide(&asked); got.Allowed != c.allowed || !strings.Contains(got.Reason, c.words) {
+			t.Errorf("%+v: %+v", c, got)
+		}
+	}
+}

@@ -1,0 +1,109 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace/node"
+)
+
+// Balance asks any broker for the balance, and says which has answered. Topics name the partition that is asked about, if any.
+func (k Client) Balance(ctx context.Context, topics ...kmsg.DescribeLogDirsRequestTopic) (*node.ToldBalance, int32, error) {
+	brokers, err := k.Admin.ListBrokers(ctx)
+	if err != nil {
+		return nil, -1, fmt.Errorf("listing brokers: %w", err)
+	}
+	if topics == nil {
+		topics = []kmsg.DescribeLogDirsRequestTopic{}
+	}
+	err = errors.New("the cluster has no brokers")
+	for _, b := range brokers {
+		var text []byte
+		if _, text, err = k.describeLogDirsTagged(ctx, b.NodeID, topics, []byte{node.AskBalance}); err != nil {
+			if ctx.Err() != nil {
+				break
+			}
+			continue
+		}
+		told := new(node.ToldBalance)
+		if json.Unmarshal(text, told) != nil || told.Brokers == nil {
+			return nil, -1, &Error{Kind: Rejected, Message: "the broker does not report the balancer status",
+				Hint: "it runs an older release, or the principal lacks DESCRIBE on the cluster"}
+		}
+		return told, b.NodeID, nil
+	}
+	return nil, -1, fmt.Errorf("requesting the balancer status: %w", err)
+}
+
+// PauseBalancer pauses or resumes automatic balancing. With dry it only validates the change.
+func (k Client) PauseBalancer(ctx context.Context, paused, dry bool) error {
+	change := ConfigChange{Name: node.BalanceConfig, Operation: "delete", Op: kmsg.IncrementalAlterConfigOpDelete}
+	if paused {
+		change = ConfigChange{Name: node.BalanceConfig, Operation: "set", Value: kmsg.StringPtr("false"), Op: kmsg.IncrementalAlterConfigOpSet}
+	}
+	all, err := ParseConfigResource([]string{"brokers"})
+	if err != nil {
+		return err
+	}
+	return k.AlterConfigs(ctx, all, []ConfigChange{change}, dry)
+}
+
+// ReassignmentHistory returns the balancer status with the recorded reassignments of one partition.
+func (k Client) ReassignmentHistory(ctx context.Context, topic string, index int32) (*node.ToldBalance, error) {
+	if _, err := k.partitionOf(ctx, topic, index); err != nil {
+		return nil, err
+	}
+	told, _, err := k.Balance(ctx, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: []int32{index}})
+	return told, err
+}
+
+// BalanceNow has the controller plan at once, and returns the plan.
+func (k Client) BalanceNow(ctx context.Context, dry bool) (*node.ToldBalance, error) {
+	mode := byte(node.BalanceNow)
+	if dry {
+		mode = node.BalanceDryRun
+	}
+	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	q.TimeoutMillis = int32(min(k.timeout.Milliseconds(), int64(q.TimeoutMillis)))
+	q.UnknownTags.Set(node.BalanceTag, []byte{mode})
+	a, err := q.RequestWith(ctx, k.Kafka)
+	if err == nil {
+		err = kerr.ErrorForCode(a.ErrorCode)
+	}
+	if errors.Is(err, kerr.UnsupportedVersion) && a != nil && a.ErrorMessage != nil {
+		return nil, &Error{Kind: Rejected, Code: kerr.UnsupportedVersion.Message, Message: *a.ErrorMessage}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("starting the balancer: %w", err)
+	}
+	told := new(node.ToldBalance)
+	if !taggedJSON(&a.UnknownTags, told) {
+		return nil, &Error{Kind: Rejected, Message: "the broker does not support balancing on request", Hint: "it runs an older release"}
+	}
+	if !dry && len(told.Brokers) > 1 && told.Off != "" {
+		return nil, BalancingOff(told)
+	}
+	return told, nil
+}
+
+func BalancingOff(told *node.ToldBalance) error {
+	return &Error{Kind: Rejected, Message: "balancing is off: " + told.Off, Hint: "if it is paused, run `millrace balance resume`"}
+}
+
+// BalanceState summarizes a broker's state as the balancer sees it.
+func BalanceState(b *node.ToldBroker) string {
+	switch {
+	case b.Draining && b.Partitions == 0:
+		return "drained"
+	case b.Draining:
+		return "draining"
+	case !b.Answers:
+		return "unreachable"
+	}
+	return "alive"
+}

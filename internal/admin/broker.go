@@ -1,0 +1,178 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace/node"
+	"millrace/node/catalog"
+)
+
+// StopCheck is what broker can-stop prints.
+type StopCheck struct {
+	node.BrokerHealth
+	// Accepted are the blockers that --allow-downtime has waived.
+	Accepted []node.Problem `json:"accepted,omitempty"`
+}
+
+func CheckStop(h *node.Health, id int32, allowDowntime bool) (StopCheck, error) {
+	i := slices.IndexFunc(h.Brokers, func(b node.BrokerHealth) bool { return b.Broker == id })
+	if i < 0 {
+		return StopCheck{}, &Error{Kind: NotFound, Message: fmt.Sprintf("broker %d does not exist", id), Hint: "see `millrace cluster describe`"}
+	}
+	check := StopCheck{BrokerHealth: h.Brokers[i]}
+	check.Blockers = []node.Problem{}
+	for _, p := range h.Brokers[i].Blockers {
+		if p.Unavoidable && allowDowntime {
+			check.Accepted = append(check.Accepted, p)
+		} else {
+			check.Blockers = append(check.Blockers, p)
+		}
+	}
+	check.CanStop = len(check.Blockers) == 0
+	return check, nil
+}
+
+// Drain is what broker drain prints.
+type Drain struct {
+	Broker     int32 `json:"broker"`
+	Draining   bool  `json:"draining"`
+	Partitions int   `json:"partitions"`
+	DryRun     bool  `json:"dryRun"`
+	// Off says why the broker keeps its partitions for now.
+	Off string `json:"off,omitempty"`
+}
+
+// DrainBroker starts draining a broker, or with undo stops that. With dry it only validates the change.
+func (k Client) DrainBroker(ctx context.Context, id int32, undo, dry bool) (*Drain, error) {
+	told, asked, err := k.Balance(ctx)
+	if err != nil {
+		return nil, err
+	}
+	at := slices.IndexFunc(told.Brokers, func(b node.ToldBroker) bool { return b.Node == id })
+	if at < 0 && len(told.Brokers) > 0 {
+		return nil, &Error{Kind: NotFound, Message: fmt.Sprintf("broker %d does not exist", id), Hint: "see `millrace cluster describe`"}
+	}
+	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	q.ValidateOnly = dry
+	r := kmsg.NewIncrementalAlterConfigsRequestResource()
+	r.ResourceType, r.ResourceName = kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id))
+	change := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
+	change.Name, change.Value = catalog.DrainConfig, kmsg.StringPtr("true")
+	if undo {
+		change.Op, change.Value = kmsg.IncrementalAlterConfigOpDelete, nil
+	}
+	r.Configs = append(r.Configs, change)
+	q.Resources = append(q.Resources, r)
+	answer, err := k.Kafka.Broker(int(asked)).RetriableRequest(ctx, q) // any broker: this one may be down
+	if err != nil {
+		return nil, fmt.Errorf("draining broker %d: %w", id, err)
+	}
+	for _, r := range answer.(*kmsg.IncrementalAlterConfigsResponse).Resources {
+		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
+			return nil, cannotDrain(id, err, r.ErrorMessage)
+		}
+	}
+	d := Drain{Broker: id, Draining: !undo, DryRun: dry, Off: told.Off}
+	if at >= 0 {
+		d.Partitions = told.Brokers[at].Partitions
+	}
+	return &d, nil
+}
+
+// cannotDrain words a refusal.
+func cannotDrain(id int32, err error, detail *string) error {
+	var code *kerr.Error
+	if detail == nil || !errors.As(err, &code) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		return err
+	}
+	if kerr.IsRetriable(err) {
+		return &Error{Kind: Timeout, Code: code.Message, Message: fmt.Sprintf("broker %d is not draining yet: %s", id, *detail), Hint: "try again in a moment"}
+	}
+	return &Error{Kind: Rejected, Code: code.Message, Message: fmt.Sprintf("broker %d cannot be drained: %s", id, *detail),
+		Hint: "add a broker or delete unneeded data first; see `millrace balance status`"}
+}
+
+// UnregisterBroker permanently retires a broker's data directory. How is node.GoneForGood to remove the broker, or
+// node.GoneForReplace to let it rejoin with an empty directory.
+func (k Client) UnregisterBroker(ctx context.Context, id int32, how byte, note Notify) error {
+	if err := k.AwaitFenced(ctx, id, note); err != nil {
+		return err
+	}
+	q := kmsg.NewPtrUnregisterBrokerRequest()
+	q.BrokerID = id
+	q.UnknownTags.Set(node.TellTag, []byte{how})
+	a, err := k.retryUnregister(ctx, q, note)
+	if err != nil {
+		return fmt.Errorf("unregistering broker %d: %w", id, err)
+	}
+	if err := kerr.ErrorForCode(a.ErrorCode); err != nil {
+		f := &Error{Kind: Rejected, Message: err.Error(), Hint: "see `millrace cluster describe`"}
+		if a.ErrorMessage != nil && *a.ErrorMessage != "" {
+			f.Message = *a.ErrorMessage
+		}
+		if errors.Is(err, kerr.RequestTimedOut) {
+			f.Kind, f.Hint = Timeout, "repeat the command to keep waiting; `millrace cluster describe` shows which brokers are up"
+		}
+		return f
+	}
+	return nil
+}
+
+// retryUnregister repeats the request while the cluster waits for votes on its metadata, and tells that once.
+func (k Client) retryUnregister(ctx context.Context, q *kmsg.UnregisterBrokerRequest, note Notify) (*kmsg.UnregisterBrokerResponse, error) {
+	for began, waited := time.Now(), false; ; waited = true {
+		a, err := q.RequestWith(ctx, k.Kafka)
+		switch {
+		case err != nil:
+			return nil, err
+		case waited && a.ErrorCode == kerr.BrokerIDNotRegistered.Code: // the request before has forgotten it
+			a.ErrorCode = 0
+			return a, nil
+		case a.ErrorCode != kerr.RequestTimedOut.Code || time.Since(began) >= k.timeout/2:
+			return a, nil
+		case !waited && a.ErrorMessage != nil:
+			note("waiting: %s", *a.ErrorMessage)
+		}
+	}
+}
+
+// responds says that a broker does so. Something else may take its connections: a port that is mapped, or a balancer of load.
+func (k Client) responds(ctx context.Context, id int32) bool {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	_, err := k.Kafka.Broker(int(id)).Request(ctx, kmsg.NewPtrApiVersionsRequest())
+	return err == nil
+}
+
+// AwaitFenced waits until the cluster takes a broker for gone at whose address nobody listens. One that was stopped in order is gone at
+// once, one that died when the others have heard nothing of it for a while.
+func (k Client) AwaitFenced(ctx context.Context, id int32, note Notify) error {
+	for began, told := time.Now(), false; time.Since(began) < k.timeout-replyMargin; {
+		d, err := k.listBrokers(ctx)
+		if err != nil {
+			return err
+		}
+		d.Brokers = slices.DeleteFunc(d.Brokers, func(b Broker) bool { return b.ID != id || b.Fenced })
+		if d.probe(ctx); len(d.Brokers) == 0 || d.Brokers[0].Error == "" && k.responds(ctx, id) {
+			return nil // there is nothing to wait for: the cluster says what it thinks of it
+		}
+		if !told {
+			told = true
+			note("broker %d is unreachable; waiting until the cluster fences it", id)
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(300 * time.Millisecond):
+		}
+	}
+	return nil
+}

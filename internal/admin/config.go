@@ -1,0 +1,141 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace/node/config"
+)
+
+// ConfigKind is a kind of thing that has configs.
+type ConfigKind struct {
+	Name         string
+	resourceType kmsg.ConfigResourceType
+	Keys         []config.Key
+}
+
+// ConfigKinds are all of them; "brokers" is a broker without a name.
+var ConfigKinds = []ConfigKind{
+	{"topic", kmsg.ConfigResourceTypeTopic, config.TopicKeys()},
+	{"broker", kmsg.ConfigResourceTypeBroker, config.BrokerKeys()},
+	{"brokers", kmsg.ConfigResourceTypeBroker, config.BrokerKeys()},
+	{"group", kmsg.ConfigResourceTypeGroupConfig, config.GroupKeys()},
+	{"client-metrics", kmsg.ConfigResourceTypeClientMetrics, config.MetricsKeys()},
+}
+
+func ConfigKindNames() []string {
+	var names []string
+	for _, k := range ConfigKinds {
+		names = append(names, k.Name)
+	}
+	return names
+}
+
+// ConfigKindNamed finds a kind, and says which there are when there is none such.
+func ConfigKindNamed(name string) (ConfigKind, error) {
+	i := slices.IndexFunc(ConfigKinds, func(k ConfigKind) bool { return k.Name == name })
+	if i < 0 {
+		return ConfigKind{}, &Error{Kind: Invalid, Message: fmt.Sprintf("unknown resource kind %q; use one of %s", name, strings.Join(ConfigKindNames(), ", ")), Hint: "see `millrace config --help`"}
+	}
+	return ConfigKinds[i], nil
+}
+
+// ConfigResource is something that has configs.
+type ConfigResource struct {
+	ConfigKind
+	Name string
+}
+
+// ParseConfigResource reads KIND [NAME].
+func ParseConfigResource(args []string) (ConfigResource, error) {
+	k, err := ConfigKindNamed(args[0])
+	if err != nil {
+		return ConfigResource{}, err
+	}
+	switch {
+	case k.Name == "brokers" && len(args) > 1:
+		return ConfigResource{}, &Error{Kind: Invalid, Message: fmt.Sprintf("brokers takes no name; for a single broker use broker %s", args[1]), Hint: "see `millrace config --help`"}
+	case k.Name == "brokers":
+		return ConfigResource{k, ""}, nil
+	case len(args) < 2:
+		return ConfigResource{}, &Error{Kind: Invalid, Message: fmt.Sprintf("the %s name is missing", k.Name), Hint: "see `millrace config --help`"}
+	}
+	return ConfigResource{k, args[1]}, nil
+}
+
+func (r ConfigResource) String() string {
+	if r.Name == "" {
+		return r.ConfigKind.Name
+	}
+	return r.ConfigKind.Name + " " + r.Name
+}
+
+// onConfigs says whose configs an error is about.
+func (r ConfigResource) responseError(code int16, message *string) error {
+	err := kerr.ErrorForCode(code)
+	if err == nil {
+		return nil
+	}
+	f := &Error{Kind: Rejected, Code: err.(*kerr.Error).Message, Message: fmt.Sprintf("%v: %v", r, err)}
+	if message != nil && *message != "" {
+		f.Message = fmt.Sprintf("%v: %s", r, *message)
+		f.Hint = r.suggest(*message)
+	}
+	if code == kerr.UnknownTopicOrPartition.Code {
+		f.Kind, f.Message, f.Hint = NotFound, fmt.Sprintf("%v does not exist", r), "see `millrace topic list`"
+	}
+	return f
+}
+
+// suggest is a hint about a config name that the broker does not know; "" when its message is about something else.
+func (r ConfigResource) suggest(message string) string {
+	at := strings.LastIndexByte(message, ' ')
+	if !strings.HasPrefix(message, "Unknown ") || at < 0 {
+		return ""
+	}
+	if meant := config.Nearest(message[at+1:], config.Names(r.Keys)); meant != "" {
+		return "did you mean " + meant + "?"
+	}
+	return "see `millrace config names " + r.ConfigKind.Name + "`"
+}
+
+// TopicConfigHint suggests a config name for a broker's message about an unknown topic config.
+func TopicConfigHint(message string) string {
+	return ConfigResource{ConfigKind: ConfigKinds[0]}.suggest(message)
+}
+
+// ConfigChange is one change that config alter makes.
+type ConfigChange struct {
+	Name      string  `json:"name"`
+	Operation string  `json:"operation"`
+	Value     *string `json:"value,omitempty"`
+	Op        kmsg.IncrementalAlterConfigOp
+}
+
+func (k Client) AlterConfigs(ctx context.Context, r ConfigResource, changes []ConfigChange, dry bool) error {
+	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	q.ValidateOnly = dry
+	resource := kmsg.NewIncrementalAlterConfigsRequestResource()
+	resource.ResourceType, resource.ResourceName = r.resourceType, r.Name
+	for _, c := range changes {
+		change := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
+		change.Name, change.Op, change.Value = c.Name, c.Op, c.Value
+		resource.Configs = append(resource.Configs, change)
+	}
+	q.Resources = append(q.Resources, resource)
+	a, err := q.RequestWith(ctx, k.Kafka)
+	if err != nil {
+		return fmt.Errorf("altering the configs of %v: %w", r, err)
+	}
+	for i := range a.Resources {
+		if err := r.responseError(a.Resources[i].ErrorCode, a.Resources[i].ErrorMessage); err != nil {
+			return err
+		}
+	}
+	return nil
+}

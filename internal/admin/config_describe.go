@@ -1,0 +1,157 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace/node/config"
+)
+
+// Config is what config describe prints about one config.
+type Config struct {
+	Name          string          `json:"name"`
+	Value         *string         `json:"value"`
+	Source        string          `json:"source"`
+	Type          string          `json:"type"`
+	ReadOnly      bool            `json:"readOnly"`
+	Sensitive     bool            `json:"sensitive,omitempty"`
+	Synonyms      []configSynonym `json:"synonyms,omitempty"`
+	Documentation string          `json:"documentation,omitempty"`
+}
+
+// configSynonym is one place where a config has a value, what is in force first.
+type configSynonym struct {
+	Name   string  `json:"name"`
+	Value  *string `json:"value"`
+	Source string  `json:"source"`
+}
+
+// ResourceConfigs is something with its configs.
+type ResourceConfigs struct {
+	Kind    string   `json:"kind"`
+	Name    string   `json:"name"`
+	Configs []Config `json:"configs"`
+}
+
+// isOverride says that a value of that source was set for the resource itself.
+func (r ConfigResource) isOverride(source string) bool {
+	switch r.ConfigKind.Name {
+	case "brokers":
+		return source == config.ClusterSource.String()
+	case "broker":
+		return source == config.BrokerSource.String() || source == config.StaticSource.String()
+	case "topic":
+		return source == config.TopicSource.String()
+	}
+	return source != config.DefaultSource.String()
+}
+
+// Overrides keeps the configs that are set on the resource itself.
+func (r ConfigResource) Overrides(configs []Config) []Config {
+	return slices.DeleteFunc(configs, func(d Config) bool { return !r.isOverride(d.Source) })
+}
+
+// DescribeConfigs asks for the configs of something, some or all.
+func (k Client) DescribeConfigs(ctx context.Context, r ConfigResource, names []string) ([]Config, error) {
+	q := kmsg.NewPtrDescribeConfigsRequest()
+	q.IncludeSynonyms, q.IncludeDocumentation = true, true
+	resource := kmsg.NewDescribeConfigsRequestResource()
+	resource.ResourceType, resource.ResourceName, resource.ConfigNames = r.resourceType, r.Name, names
+	q.Resources = append(q.Resources, resource)
+	a, err := q.RequestWith(ctx, k.Kafka)
+	if err != nil {
+		return nil, fmt.Errorf("describing the configs of %v: %w", r, err)
+	}
+	configs := []Config{}
+	for i := range a.Resources {
+		if err := r.responseError(a.Resources[i].ErrorCode, a.Resources[i].ErrorMessage); err != nil {
+			return nil, err
+		}
+		for _, c := range a.Resources[i].Configs {
+			d := Config{
+				Name: c.Name, Value: c.Value, Source: c.Source.String(), Type: c.ConfigType.String(), ReadOnly: c.ReadOnly, Sensitive: c.IsSensitive,
+			}
+			if c.Documentation != nil {
+				d.Documentation = *c.Documentation
+			}
+			for _, synonym := range c.ConfigSynonyms {
+				d.Synonyms = append(d.Synonyms, configSynonym{synonym.Name, synonym.Value, synonym.Source.String()})
+			}
+			configs = append(configs, d)
+		}
+	}
+	slices.SortFunc(configs, func(a, b Config) int { return strings.Compare(a.Name, b.Name) })
+	return configs, nil
+}
+
+func (d *Config) DisplayValue() string {
+	switch {
+	case d.Sensitive:
+		return "(hidden)"
+	case d.Value == nil:
+		return "(none)"
+	case *d.Value == "":
+		return `""`
+	}
+	return *d.Value
+}
+
+// DescribeSource says in words where a value comes from.
+func DescribeSource(d *Config) string {
+	words := map[string]string{
+		config.TopicSource.String(): "set for the topic", config.BrokerSource.String(): "set for the broker",
+		config.ClusterSource.String(): "set for all brokers", config.StaticSource.String(): "static broker config",
+		config.DefaultSource.String(): "default", config.GroupSource.String(): "set for the group", config.MetricsSource.String(): "set for the subscription",
+	}
+	text := words[d.Source]
+	if text == "" {
+		text = d.Source
+	}
+	if len(d.Synonyms) > 0 && d.Synonyms[0].Name != d.Name {
+		text += ", as " + d.Synonyms[0].Name
+	}
+	return text
+}
+
+// ListConfigs finds everything of these kinds for which something was set.
+func (k Client) ListConfigs(ctx context.Context, kinds []ConfigKind) ([]ResourceConfigs, error) {
+	list := []ResourceConfigs{}
+	for _, kind := range kinds {
+		names := []string{""}
+		if kind.Name != "brokers" {
+			q := kmsg.NewPtrListConfigResourcesRequest()
+			q.ResourceTypes = []int8{int8(kind.resourceType)}
+			a, err := q.RequestWith(ctx, k.Kafka)
+			if err == nil {
+				err = kerr.ErrorForCode(a.ErrorCode)
+			}
+			if err != nil {
+				return nil, fmt.Errorf("listing config resources: %w", err)
+			}
+			names = nil
+			for _, r := range a.ConfigResources {
+				names = append(names, r.Name)
+			}
+			slices.Sort(names)
+		}
+		for _, name := range names {
+			r := ConfigResource{kind, name}
+			configs, err := k.DescribeConfigs(ctx, r, nil)
+			if err != nil {
+				return nil, err
+			}
+			configs = slices.DeleteFunc(configs, func(d Config) bool {
+				return !r.isOverride(d.Source) || d.Source == config.StaticSource.String()
+			})
+			if len(configs) > 0 {
+				list = append(list, ResourceConfigs{kind.Name, name, configs})
+			}
+		}
+	}
+	return list, nil
+}

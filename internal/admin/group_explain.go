@@ -1,0 +1,60 @@
+package admin
+
+import (
+	"context"
+	"slices"
+
+	"millrace/node"
+)
+
+// BlockingTransactions finds the transactions at which the group stands, if its consumers read what is committed only. Brokers that
+// cannot be asked about transactions have none to tell.
+func (k Client) BlockingTransactions(ctx context.Context, g *Group) []BlockedPartition {
+	behind := map[string][]int32{}
+	for _, p := range g.Partitions {
+		if p.Lag > 0 {
+			behind[p.Topic] = append(behind[p.Topic], p.Partition)
+		}
+	}
+	var all []BlockedPartition
+	for _, topic := range sortedKeys(behind) {
+		held, err := k.BlockedPartitions(ctx, topic, behind[topic])
+		if err != nil {
+			continue
+		}
+		for _, h := range held {
+			if slices.ContainsFunc(g.Partitions, func(p GroupPartition) bool {
+				return h.End >= 0 && p.Topic == h.Topic && p.Partition == h.Partition && p.Committed >= h.Stable
+			}) {
+				all = append(all, h)
+			}
+		}
+	}
+	return all
+}
+
+// stateDescriptions say what a state means.
+var stateDescriptions = map[string]string{
+	"classic Empty":               "no members; offsets are retained until they expire",
+	"classic PreparingRebalance":  "waiting for the members to join the next generation",
+	"classic CompletingRebalance": "all members have joined; waiting for the leader's assignment",
+	"classic Stable":              "every member has its assignment",
+	"consumer Empty":              "no members; offsets are retained until they expire",
+	"consumer Assigning":          "the group has changed, and the target assignment is not computed yet",
+	"consumer Reconciling":        "members are converging on the target assignment",
+	"consumer Stable":             "every member has its target assignment",
+}
+
+// StateDescription explains the group's state; it is empty for an unknown state.
+func (g *Group) StateDescription() string { return stateDescriptions[g.Type+" "+g.State] }
+
+// OldestLag returns the partition with the oldest uncommitted record, or nil if the group has no lag.
+func (g *Group) OldestLag() *node.ToldLag {
+	var worst *node.ToldLag
+	for i := range g.Explanation.Lag {
+		if l := &g.Explanation.Lag[i]; l.Lag > 0 && (worst == nil || l.Seconds > worst.Seconds) {
+			worst = l
+		}
+	}
+	return worst
+}

@@ -1,0 +1,223 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// ResetRequest selects partitions of a group, and the offsets to reset them to.
+type ResetRequest struct {
+	Group string
+	// Topics are selectors of the form topic or topic:0,1. allTopics selects every partition with a committed offset instead.
+	Topics    []string
+	AllTopics bool
+	// Strategy is to-earliest, to-latest, to-current, to-datetime, by-duration, to-offset, shift-by or from-file.
+	Strategy string
+	Offset   int64     // for to-offset
+	Shift    int64     // for shift-by
+	At       time.Time // for to-datetime and by-duration
+	// Offsets are the targets for from-file, by topic and partition. They also select the partitions.
+	Offsets map[string]map[int32]int64
+}
+
+// timestamp is the time to go to, if it is one.
+func (o *ResetRequest) timestamp() (time.Time, bool) {
+	return o.At, o.Strategy == "to-datetime" || o.Strategy == "by-duration"
+}
+
+// OffsetReset is the move of one partition's offset.
+type OffsetReset struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Current   int64  `json:"current"` // -1: none committed
+	Start     int64  `json:"start"`
+	End       int64  `json:"end"`
+	New       int64  `json:"new"`
+	// Clamped says that what was asked for lies outside of the partition.
+	Clamped bool `json:"moved,omitempty"`
+}
+
+// GroupActive says whether a group has members.
+func (k Client) GroupActive(ctx context.Context, name string) (bool, error) {
+	var g *Group
+	err := retryCoordinator(ctx, func() (err error) { g, err = k.findGroup(ctx, name); return err })
+	switch {
+	case errors.Is(err, kerr.GroupIDNotFound), errors.Is(err, kerr.UnsupportedVersion):
+		return false, nil // offsets that are committed make the group
+	case err != nil:
+		return false, GroupError{name, err}
+	}
+	return len(g.Members) > 0 || g.State != "Empty", nil
+}
+
+// PlanReset finds the new offsets.
+func (k Client) PlanReset(ctx context.Context, o *ResetRequest) ([]OffsetReset, error) {
+	committed, err := k.Admin.FetchOffsets(ctx, o.Group)
+	if err != nil {
+		return nil, GroupError{o.Group, fmt.Errorf("fetching committed offsets: %w", err)}
+	}
+	chosen, err := k.resetPartitions(ctx, o, committed)
+	if err != nil {
+		return nil, err
+	}
+	topics := sortedKeys(chosen)
+	starts, err := k.Admin.ListStartOffsets(ctx, topics...)
+	if err != nil {
+		return nil, fmt.Errorf("listing start offsets: %w", err)
+	}
+	ends, err := k.Admin.ListEndOffsets(ctx, topics...)
+	if err != nil {
+		return nil, fmt.Errorf("listing end offsets: %w", err)
+	}
+	var timed kadm.ListedOffsets
+	if at, ok := o.timestamp(); ok {
+		if timed, err = k.Admin.ListOffsetsAfterMilli(ctx, at.UnixMilli(), topics...); err != nil {
+			return nil, fmt.Errorf("listing offsets by timestamp: %w", err)
+		}
+	}
+	plan := []OffsetReset{}
+	for _, topic := range topics {
+		for _, partition := range chosen[topic] {
+			r := OffsetReset{Topic: topic, Partition: partition, Current: -1}
+			if c, ok := committed.Lookup(topic, partition); ok && c.Err == nil {
+				r.Current = c.At
+			}
+			if r.Start, err = LookupOffset(starts, topic, partition); err == nil {
+				r.End, err = LookupOffset(ends, topic, partition)
+			}
+			timedAt := int64(-1)
+			if err == nil && timed != nil {
+				timedAt, err = LookupOffset(timed, topic, partition)
+			}
+			if err == nil {
+				err = r.resolve(o, timedAt)
+			}
+			if err != nil {
+				return nil, err
+			}
+			plan = append(plan, r)
+		}
+	}
+	return plan, nil
+}
+
+// resetPartitions lists the partitions whose offsets are to be moved, sorted.
+func (k Client) resetPartitions(ctx context.Context, o *ResetRequest, committed kadm.OffsetResponses) (map[string][]int32, error) {
+	chosen := map[string][]int32{}
+	switch {
+	case o.Offsets != nil:
+		for topic, list := range o.Offsets {
+			chosen[topic] = sortedPartitions(list)
+		}
+		return chosen, nil
+	case o.AllTopics:
+		for topic, list := range committed {
+			chosen[topic] = sortedPartitions(list)
+		}
+		if len(chosen) == 0 {
+			return nil, &Error{Kind: NotFound, Message: "group " + o.Group + " has no committed offsets",
+				Hint: "specify the topics with --topic"}
+		}
+		return chosen, nil
+	}
+	return k.selectPartitions(ctx, o.Topics)
+}
+
+// resolve finds the new offset. timed is the offset that belongs to the time that was asked for.
+func (r *OffsetReset) resolve(o *ResetRequest, timed int64) error {
+	to := int64(0)
+	switch o.Strategy {
+	case "to-earliest":
+		to = r.Start
+	case "to-latest":
+		to = r.End
+	case "to-current":
+		if to = r.Current; r.Current < 0 {
+			to = r.End
+		}
+	case "to-datetime", "by-duration":
+		if to = timed; timed < 0 { // nothing is as young as that
+			to = r.End
+		}
+	case "to-offset":
+		to = o.Offset
+	case "from-file":
+		to = o.Offsets[r.Topic][r.Partition]
+	case "shift-by":
+		if r.Current < 0 {
+			return &Error{Kind: Rejected, Message: fmt.Sprintf("group %s has no committed offset for %s-%d to shift", o.Group, r.Topic, r.Partition),
+				Hint: "exclude the partition with --topic, or reset it with --to-offset, --to-earliest or --to-latest"}
+		}
+		to = AddOffsets(r.Current, o.Shift)
+	}
+	r.New = min(max(to, r.Start), r.End)
+	r.Clamped = r.New != to
+	return nil
+}
+
+// CommitReset stores the new offsets.
+func (k Client) CommitReset(ctx context.Context, group string, plan []OffsetReset) error {
+	offsets := kadm.Offsets{}
+	for _, r := range plan {
+		offsets.Add(kadm.Offset{Topic: r.Topic, Partition: r.Partition, At: r.New, LeaderEpoch: -1})
+	}
+	answers, err := k.Admin.CommitOffsets(ctx, group, offsets)
+	if err != nil {
+		return GroupError{group, err}
+	}
+	for _, r := range plan {
+		a, ok := answers.Lookup(r.Topic, r.Partition)
+		if !ok {
+			return GroupError{group, fmt.Errorf("the commit response omits %s-%d", r.Topic, r.Partition)}
+		}
+		if a.Err != nil {
+			return GroupError{group, a.Err}
+		}
+	}
+	return nil
+}
+
+// DeletedOffset is a partition whose committed offset was deleted.
+type DeletedOffset struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+}
+
+// DeleteOffsets deletes a group's committed offsets. If only some fail, it returns the rest together with the first error.
+func (k Client) DeleteOffsets(ctx context.Context, group string, topics []string) ([]DeletedOffset, error) {
+	chosen, err := k.selectPartitions(ctx, topics)
+	if err != nil {
+		return nil, err
+	}
+	set := kadm.TopicsSet{}
+	for topic, list := range chosen {
+		set.Add(topic, list...)
+	}
+	answers, err := k.Admin.DeleteOffsets(ctx, group, set)
+	if err != nil {
+		return nil, GroupError{group, err}
+	}
+	done := []DeletedOffset{}
+	var failed error
+	for _, topic := range sortedKeys(chosen) {
+		for _, partition := range chosen[topic] {
+			err, ok := answers[topic][partition]
+			switch {
+			case !ok:
+				err = fmt.Errorf("the offset deletion response omits %s-%d", topic, partition)
+			case err == nil:
+				done = append(done, DeletedOffset{topic, partition})
+				continue
+			}
+			if failed == nil {
+				failed = GroupError{group, err}
+			}
+		}
+	}
+	return done, failed
+}

@@ -1,0 +1,106 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"millrace/internal/human"
+)
+
+// Quota is a quota in JSON. A name that is missing means each one without a quota of its own.
+type Quota struct {
+	Entity []QuotaEntity      `json:"entity"`
+	Quotas map[string]float64 `json:"quotas"`
+	// Name is the entity in human-readable form.
+	Name string `json:"-"`
+}
+
+type QuotaEntity struct {
+	Type string  `json:"type"`
+	Name *string `json:"name"`
+}
+
+func newQuota(entity kadm.ClientQuotaEntity, values kadm.ClientQuotaValues) Quota {
+	q := Quota{Quotas: map[string]float64{}, Name: entityName(entity)}
+	for _, part := range entity {
+		q.Entity = append(q.Entity, QuotaEntity{part.Type, part.Name})
+	}
+	for _, v := range values {
+		q.Quotas[v.Key] = v.Value
+	}
+	return q
+}
+
+// entityName name whom a quota is for.
+func entityName(entity kadm.ClientQuotaEntity) string {
+	var words []string
+	for _, part := range entity {
+		if part.Name == nil {
+			words = append(words, "each "+part.Type)
+		} else {
+			words = append(words, part.Type+" "+human.Printable(*part.Name))
+		}
+	}
+	if len(words) > 1 && entity[0].Type == "client-id" { // brokers name the parts in any order
+		slices.Reverse(words)
+	}
+	return strings.Join(words, " with ")
+}
+
+// ListQuotas returns all quotas, sorted by entity.
+func (k Client) ListQuotas(ctx context.Context) ([]Quota, error) {
+	all, err := k.Admin.DescribeClientQuotas(ctx, false, nil)
+	if err != nil {
+		return nil, fmt.Errorf("describing quotas: %w", err)
+	}
+	list := []Quota{}
+	for _, q := range all {
+		list = append(list, newQuota(q.Entity, q.Values))
+	}
+	slices.SortFunc(list, func(a, b Quota) int { return strings.Compare(a.Name, b.Name) })
+	return list, nil
+}
+
+// QuotaRemovals returns the operations that remove all quotas of an entity.
+func (k Client) QuotaRemovals(ctx context.Context, entity kadm.ClientQuotaEntity) (ops []kadm.AlterClientQuotaOp, err error) {
+	all, err := k.ListQuotas(ctx)
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(all, func(q Quota) bool { return q.Name == entityName(entity) })
+	if i < 0 {
+		return nil, &Error{Kind: NotFound, Message: "no quota exists for " + entityName(entity), Hint: "see `millrace quota list`"}
+	}
+	for _, key := range sortedKeys(all[i].Quotas) {
+		ops = append(ops, kadm.AlterClientQuotaOp{Key: key, Remove: true})
+	}
+	return ops, nil
+}
+
+// AlterQuotas changes the quotas of an entity, and returns the changed values; removed ones are 0.
+func (k Client) AlterQuotas(ctx context.Context, entity kadm.ClientQuotaEntity, ops []kadm.AlterClientQuotaOp) (Quota, error) {
+	altered, err := k.Admin.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{{Entity: entity, Ops: ops}})
+	if err != nil {
+		return Quota{}, fmt.Errorf("altering quotas: %w", err)
+	}
+	for _, r := range altered {
+		var code *kerr.Error
+		if r.ErrMessage != "" && errors.As(r.Err, &code) && deniedResources[code.Code] == "" {
+			return Quota{}, &Error{Kind: Rejected, Code: code.Message, Message: r.ErrMessage}
+		}
+		if r.Err != nil {
+			return Quota{}, fmt.Errorf("altering the quotas of %s: %w", entityName(entity), r.Err)
+		}
+	}
+	var values kadm.ClientQuotaValues
+	for _, op := range ops {
+		values = append(values, kadm.ClientQuotaValue{Key: op.Key, Value: op.Value})
+	}
+	return newQuota(entity, values), nil
+}

@@ -1,0 +1,164 @@
+package admin
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace/internal/human"
+	"millrace/node"
+	"millrace/node/level"
+)
+
+// ListReassignments finds the moves of the partitions that arguments name; all without one.
+func (k Client) ListReassignments(ctx context.Context, args []string) ([]Reassignment, error) {
+	moves, err := k.Reassignments(ctx)
+	if err != nil || len(args) == 0 {
+		return moves, err
+	}
+	partitions, err := k.selectPartitions(ctx, args)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(moves, func(m Reassignment) bool { return !slices.Contains(partitions[m.Topic], m.Partition) }), nil
+}
+
+// CancelReassignments cancels the reassignments that the selectors match, or all without selectors. With dry it only lists them. If only
+// some fail, it returns the rest together with the first error.
+func (k Client) CancelReassignments(ctx context.Context, args []string, dry bool) ([]Reassignment, error) {
+	moves, err := k.ListReassignments(ctx, args)
+	if err != nil {
+		return nil, err
+	}
+	moves = slices.DeleteFunc(moves, func(m Reassignment) bool { return m.Decided })
+	if len(moves) == 0 {
+		return nil, &Error{Kind: Rejected, Code: kerr.NoReassignmentInProgress.Message, Message: "no reassignment can be cancelled",
+			Hint: "see `millrace move list`; a partition that has switched to its new replicas needs another reassignment to move back"}
+	}
+	wanted := map[TopicPartition][]int32{}
+	for _, m := range moves {
+		wanted[TopicPartition{m.Topic, m.Partition}] = nil
+	}
+	refused := map[TopicPartition]error{}
+	if !dry {
+		if refused, err = k.reassign(ctx, wanted, ""); err != nil {
+			return nil, err
+		}
+	}
+	cancelled := slices.DeleteFunc(moves, func(m Reassignment) bool { return refused[TopicPartition{m.Topic, m.Partition}] != nil })
+	return cancelled, FirstRejection(refused)
+}
+
+// ExecutePlan starts the reassignments of a plan, and returns the partitions that were rejected.
+func (k Client) ExecutePlan(ctx context.Context, plan *Plan, reason string) (map[TopicPartition]error, error) {
+	wanted := map[TopicPartition][]int32{}
+	for _, m := range plan.Partitions {
+		wanted[m.TopicPartition()] = m.Replicas
+	}
+	return k.reassign(ctx, wanted, reason)
+}
+
+// reassign asks for the replicas of partitions; nil cancels. It returns the partitions that were refused.
+func (k Client) reassign(ctx context.Context, wanted map[TopicPartition][]int32, reason string) (map[TopicPartition]error, error) {
+	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	q.TimeoutMillis = 30_000
+	if reason != "" { // a compact string: its length + 1 and its bytes
+		q.UnknownTags.Set(node.TellTag, append(binary.AppendUvarint(nil, uint64(len(reason)+1)), reason...))
+	}
+	for _, p := range sortedTopicPartitions(wanted) {
+		if last := len(q.Topics) - 1; last < 0 || q.Topics[last].Topic != p.Topic {
+			q.Topics = append(q.Topics, kmsg.AlterPartitionAssignmentsRequestTopic{Topic: p.Topic})
+		}
+		t := &q.Topics[len(q.Topics)-1]
+		t.Partitions = append(t.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: p.Partition, Replicas: wanted[p]})
+	}
+	a, err := q.RequestWith(ctx, k.Kafka)
+	if err != nil {
+		return nil, explainUnsupported(fmt.Errorf("requesting reassignments: %w", err))
+	}
+	if err := kerr.ErrorForCode(a.ErrorCode); err != nil {
+		return nil, fmt.Errorf("requesting reassignments: %w", err)
+	}
+	refused := map[TopicPartition]error{}
+	for _, t := range a.Topics {
+		for _, p := range t.Partitions {
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+				why := ""
+				if p.ErrorMessage != nil {
+					why = *p.ErrorMessage
+				}
+				refused[TopicPartition{t.Topic, p.Partition}] = TopicError{t.Topic, err, why}
+			}
+		}
+	}
+	return refused, nil
+}
+
+// explainUnsupported words that the brokers cannot move partitions at all; other errors stay as they are.
+func explainUnsupported(err error) error {
+	var code *kerr.Error
+	if strings.Contains(err.Error(), "too old") || errors.As(err, &code) && errors.Is(code, kerr.UnsupportedVersion) {
+		return &Error{Kind: Rejected, Message: "the cluster does not support partition reassignment yet",
+			Hint: "once every broker runs this release, finish the upgrade with `" + level.Finish + "`"}
+	}
+	return err
+}
+
+// FirstRejection words the first of the partitions that were refused, and how many there are.
+func FirstRejection(refused map[TopicPartition]error) error {
+	if len(refused) == 0 {
+		return nil
+	}
+	first := sortedTopicPartitions(refused)[0]
+	on := refused[first].(TopicError)
+	var code *kerr.Error
+	if errors.As(on.Err, &code) && errors.Is(code, kerr.UnknownTopicOrPartition) {
+		return on
+	}
+	f := &Error{Kind: Rejected, Message: fmt.Sprintf("%s: %s", first, on.Err)}
+	if code != nil {
+		f.Code = code.Message
+	}
+	if on.Detail != "" {
+		f.Message = fmt.Sprintf("%s: %s", first, strings.TrimSuffix(on.Detail, "."))
+	}
+	if more := len(refused) - 1; more > 0 {
+		f.Message += fmt.Sprintf("; and %s more rejected", human.Count(more, "partition"))
+	}
+	return f
+}
+
+// VerifyReassigned says which partitions are elsewhere: somebody has cancelled their moves, or moved them on.
+func (k Client) VerifyReassigned(ctx context.Context, moves []PlannedReassignment) error {
+	details, err := k.Admin.ListTopicsWithInternal(ctx, TopicsOf(moves)...)
+	if err != nil {
+		return fmt.Errorf("fetching replica assignments: %w", err)
+	}
+	var elsewhere []string
+	for _, m := range moves {
+		if !slices.Equal(details[m.Topic].Partitions[m.Partition].Replicas, m.Replicas) {
+			elsewhere = append(elsewhere, m.TopicPartition().String())
+		}
+	}
+	if len(elsewhere) == 0 {
+		return nil
+	}
+	shown := strings.Join(elsewhere[:min(len(elsewhere), 5)], ", ")
+	return &Error{Kind: Rejected, Message: fmt.Sprintf("%s not on the target replicas: %s", human.Count(len(elsewhere), "partition"), shown),
+		Hint: "the reassignment was cancelled or replaced in the meantime; see `millrace topic describe`"}
+}
+
+func TopicsOf(moves []PlannedReassignment) []string {
+	var topics []string
+	for _, m := range moves {
+		topics = append(topics, m.Topic)
+	}
+	slices.Sort(topics)
+	return slices.Compact(topics)
+}

@@ -1,0 +1,134 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace/internal/human"
+	"millrace/node"
+)
+
+// ReassignmentExplanation describes a partition's placement and its reassignment.
+type ReassignmentExplanation struct {
+	Leader int32 `json:"leader"`
+	// Move is nil if no reassignment is in progress.
+	Move      *Reassignment `json:"move"`
+	Partition int32         `json:"partition"`
+	Replicas  []int32       `json:"replicas"`
+	Text      []string      `json:"text"`
+	Topic     string        `json:"topic"`
+}
+
+// ExplainReassignment explains where a partition is, where it is going, and what that is waiting for.
+func (k Client) ExplainReassignment(ctx context.Context, topic string, partition int32) (*ReassignmentExplanation, error) {
+	p, err := k.partitionOf(ctx, topic, partition)
+	if err != nil {
+		return nil, err
+	}
+	moves, err := k.Reassignments(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var move *Reassignment
+	if i := slices.IndexFunc(moves, func(m Reassignment) bool { return m.Topic == topic && m.Partition == partition }); i >= 0 {
+		k.MeasureProgress(ctx, moves[i:i+1])
+		move = &moves[i]
+	}
+	where := fmt.Sprintf("%s is on %s", TopicPartition{topic, partition}, human.Brokers(p.Replicas))
+	if p.Leader >= 0 {
+		where += fmt.Sprintf("; broker %d is the leader", p.Leader)
+	}
+	text := append([]string{where}, describeReassignment(move)...)
+	if move == nil {
+		text = append(text, k.lastReassignment(ctx, topic, partition)...)
+	}
+	text = append(text, k.lostReassignment(ctx, topic, partition)...)
+	return &ReassignmentExplanation{Topic: topic, Partition: partition, Replicas: p.Replicas, Leader: p.Leader, Move: move, Text: text}, nil
+}
+
+// lostReassignment says who has a partition that has moved, when the metadata was recovered without that move.
+func (k Client) lostReassignment(ctx context.Context, topic string, partition int32) []string {
+	brokers, err := k.Admin.ListBrokers(ctx)
+	if err != nil {
+		return nil
+	}
+	missing, end, have := false, int64(0), []int32{}
+	for _, b := range brokers {
+		_, text, err := k.describeLogDirsTagged(ctx, b.NodeID, []kmsg.DescribeLogDirsRequestTopic{{Topic: topic, Partitions: []int32{partition}}}, []byte{node.AskBalance})
+		var told node.ToldBalance
+		if err != nil || json.Unmarshal(text, &told) != nil {
+			continue
+		}
+		if missing = missing || told.Missing; told.Left != nil {
+			have, end = append(have, b.NodeID), max(end, *told.Left)
+		}
+	}
+	return describeLostReassignment(missing, have, end)
+}
+
+func describeLostReassignment(missing bool, have []int32, end int64) []string {
+	switch {
+	case len(have) > 0:
+		slices.Sort(have)
+		return []string{fmt.Sprintf("the recovered metadata lacks a reassignment of this partition: its records, at least those up to offset %d, are on %s; "+
+			"it resumes when a majority of those replicas is up", end, human.Brokers(have))}
+	case missing:
+		return []string{"the metadata was recovered, and may lack a reassignment or deletion of this partition: start the missing brokers, or delete the topic"}
+	}
+	return nil
+}
+
+// lastReassignment says why a partition has moved last, as far as the cluster remembers.
+func (k Client) lastReassignment(ctx context.Context, topic string, partition int32) []string {
+	told, _, err := k.Balance(ctx, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: []int32{partition}})
+	if err != nil || len(told.Reasons) == 0 {
+		return nil
+	}
+	r := told.Reasons[0]
+	return []string{fmt.Sprintf("reassigned from %s %s: %s", human.Brokers(r.Moved.Was), human.Ago(r.Begun), r.Reason)}
+}
+
+// describeReassignment says in sentences what a move does and what it waits for.
+func describeReassignment(m *Reassignment) []string {
+	if m == nil {
+		return []string{"no reassignment in progress"}
+	}
+	to := "being reassigned to " + human.Brokers(m.To)
+	if m.Begun > 0 {
+		to += fmt.Sprintf(" since %s UTC (%s)", human.Timestamp(m.Begun), human.Ago(m.Begun))
+	}
+	if m.Reason != "" {
+		to += ": " + m.Reason
+	}
+	text := []string{to}
+	added := slices.DeleteFunc(slices.Clone(m.To), func(b int32) bool { return slices.Contains(m.From, b) })
+	left := slices.DeleteFunc(slices.Clone(m.From), func(b int32) bool { return slices.Contains(m.To, b) })
+	if len(added) > 0 {
+		text = append(text, human.Brokers(added)+" "+map[bool]string{true: "gets a replica", false: "get replicas"}[len(added) == 1])
+	}
+	if len(left) > 0 {
+		text = append(text, human.Brokers(left)+" "+map[bool]string{true: "deletes its replica", false: "delete their replicas"}[len(left) == 1]+" on completion")
+	}
+	if len(added)+len(left) == 0 {
+		text = append(text, fmt.Sprintf("the replicas stay, and broker %d becomes the preferred leader: no data is copied", m.To[0]))
+	}
+	if m.Decided {
+		text = append(text, "clients already use the new replicas; the old ones stay until the new ones are complete")
+	} else {
+		text = append(text, "clients use the old replicas until the new ones have caught up; `millrace move cancel` keeps the old ones")
+	}
+	if m.Left > 0 {
+		text = append(text, fmt.Sprintf("%s of %s are left to copy", human.Bytes(m.Left), human.Bytes(m.Size)))
+	}
+	if len(m.Missed) > 0 {
+		text = append(text, fmt.Sprintf("the old replicas have no leader, which requires a majority of %s: start %s", human.Brokers(m.From), human.Brokers(m.Missed)))
+	}
+	if len(m.Down) > 0 {
+		text = append(text, fmt.Sprintf("waiting for unreachable %s: start what is down, or reassign the partition elsewhere", human.Brokers(m.Down)))
+	}
+	return text
+}

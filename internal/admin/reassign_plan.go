@@ -1,0 +1,165 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"millrace/internal/human"
+)
+
+// PlannedReassignment is a partition with the replicas that it is to have, the preferred leader first.
+type PlannedReassignment struct {
+	Topic     string  `json:"topic"`
+	Partition int32   `json:"partition"`
+	Replicas  []int32 `json:"replicas"`
+	// From are the replicas that it has, Bytes what is copied for it. Kafka's tool skips them.
+	From  []int32 `json:"from,omitempty"`
+	Bytes int64   `json:"bytes,omitempty"`
+}
+
+func (m *PlannedReassignment) TopicPartition() TopicPartition {
+	return TopicPartition{m.Topic, m.Partition}
+}
+
+// Plan is the file that kafka-reassign-partitions.sh writes and reads.
+type Plan struct {
+	Version    int                   `json:"version"`
+	Partitions []PlannedReassignment `json:"partitions"`
+	// Infeasible says which broker has no room for what it is to get.
+	Infeasible string `json:"-"`
+}
+
+// PlanOptions say what shall be where.
+type PlanOptions struct {
+	To                []int32
+	ReplicationFactor int
+	Exactly           bool
+}
+
+// PlanReassignment computes what moves.
+func (k Client) PlanReassignment(ctx context.Context, args []string, o *PlanOptions) (*Plan, error) {
+	partitions, err := k.selectPartitions(ctx, args)
+	if err != nil {
+		return nil, err
+	}
+	now, err := k.currentAssignments(ctx, partitions)
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range o.To {
+		if !slices.ContainsFunc(now.brokers, func(b planBroker) bool { return b.id == id }) {
+			return nil, &Error{Kind: Rejected, Message: fmt.Sprintf("broker %d does not exist", id), Hint: "see `millrace cluster describe`"}
+		}
+	}
+	then := map[TopicPartition][]int32{}
+	if o.Exactly {
+		for p := range now.replicas {
+			then[p] = o.To
+		}
+	} else if then, err = spread(now.replicas, now.brokers, o.To, o.ReplicationFactor); err != nil {
+		return nil, err
+	}
+	return now.changes(then), nil
+}
+
+// ResolvePlan compares a plan from a file with the cluster, and omits the partitions that need no change.
+func (k Client) ResolvePlan(ctx context.Context, plan *Plan) (*Plan, error) {
+	var args []string
+	then := map[TopicPartition][]int32{}
+	for _, m := range plan.Partitions {
+		args = append(args, fmt.Sprintf("%s:%d", m.Topic, m.Partition))
+		then[m.TopicPartition()] = m.Replicas
+	}
+	partitions, err := k.selectPartitions(ctx, args)
+	if err != nil {
+		return nil, err
+	}
+	now, err := k.currentAssignments(ctx, partitions)
+	if err != nil {
+		return nil, err
+	}
+	return now.changes(then), nil
+}
+
+// assignments are the replicas that partitions have, or will have when they are under way, and what the plan needs to know of
+// brokers.
+type assignments struct {
+	replicas map[TopicPartition][]int32
+	bytes    map[TopicPartition]int64
+	free     map[int32]int64 // of the brokers' disks
+	brokers  []planBroker
+}
+
+// currentAssignments asks where partitions are, with their sizes as far as brokers tell them.
+func (k Client) currentAssignments(ctx context.Context, partitions map[string][]int32) (*assignments, error) {
+	details, err := k.Admin.ListTopicsWithInternal(ctx, sortedKeys(partitions)...)
+	if err != nil {
+		return nil, fmt.Errorf("fetching replica assignments: %w", err)
+	}
+	d, err := k.DescribeCluster(ctx)
+	if err != nil {
+		return nil, err
+	}
+	moves, err := k.Reassignments(ctx)
+	if err != nil {
+		return nil, err
+	}
+	a := &assignments{replicas: map[TopicPartition][]int32{}, bytes: map[TopicPartition]int64{}, free: map[int32]int64{}}
+	for _, b := range d.Brokers {
+		a.brokers = append(a.brokers, planBroker{id: b.ID, rack: b.Rack, down: b.Fenced || b.Error != ""})
+	}
+	wanted := kadm.TopicsSet{}
+	for topic, list := range partitions {
+		wanted.Add(topic, list...)
+		for _, p := range list {
+			a.replicas[TopicPartition{topic, p}] = details[topic].Partitions[p].Replicas
+		}
+	}
+	for _, m := range moves {
+		if _, ok := a.replicas[TopicPartition{m.Topic, m.Partition}]; ok {
+			a.replicas[TopicPartition{m.Topic, m.Partition}] = m.To
+		}
+	}
+	asking, cancel := context.WithTimeout(ctx, optionalTimeout)
+	defer cancel()
+	if dirs, err := k.Admin.DescribeAllLogDirs(asking, wanted); err == nil || len(dirs) > 0 {
+		dirs.Each(func(dir kadm.DescribedLogDir) {
+			if dir.UsableBytes >= 0 {
+				a.free[dir.Broker] += dir.UsableBytes
+			}
+			dir.Topics.Each(func(p kadm.DescribedLogDirPartition) {
+				at := TopicPartition{p.Topic, p.Partition}
+				a.bytes[at] = max(a.bytes[at], p.Size)
+			})
+		})
+	}
+	return a, nil
+}
+
+// changes lists the partitions whose replicas change.
+func (a *assignments) changes(then map[TopicPartition][]int32) *Plan {
+	plan, gets := &Plan{Version: 1, Partitions: []PlannedReassignment{}}, map[int32]int64{}
+	for _, p := range sortedTopicPartitions(then) {
+		was := a.replicas[p]
+		if slices.Equal(was, then[p]) {
+			continue
+		}
+		m := PlannedReassignment{Topic: p.Topic, Partition: p.Partition, Replicas: then[p], From: was}
+		for _, b := range then[p] {
+			if !slices.Contains(was, b) {
+				m.Bytes += a.bytes[p]
+				gets[b] += a.bytes[p]
+			}
+		}
+		plan.Partitions = append(plan.Partitions, m)
+	}
+	for _, b := range a.brokers {
+		if free, known := a.free[b.id]; known && gets[b.id] > free && plan.Infeasible == "" {
+			plan.Infeasible = fmt.Sprintf("broker %d would receive %s but has %s free", b.id, human.Bytes(gets[b.id]), human.Bytes(free))
+		}
+	}
+	return plan
+}

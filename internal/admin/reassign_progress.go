@@ -1,0 +1,131 @@
+package admin
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace/internal/human"
+	"millrace/node"
+)
+
+// Reassignment is a move that is under way.
+type Reassignment struct {
+	node.ToldMove
+	// Size is how large the partition is, Left how many bytes its new brokers have yet to get, as far as brokers tell.
+	Size int64 `json:"size"`
+	Left int64 `json:"left"`
+}
+
+func (m *Reassignment) TopicPartition() TopicPartition { return TopicPartition{m.Topic, m.Partition} }
+
+// Reassignments lists the moves that are under way, by topic and partition.
+func (k Client) Reassignments(ctx context.Context) ([]Reassignment, error) {
+	told, err := k.requestReassignments(ctx, k.Kafka)
+	if err != nil {
+		return nil, err
+	}
+	moves := make([]Reassignment, len(told))
+	for i := range told {
+		moves[i].ToldMove = told[i]
+	}
+	slices.SortFunc(moves, func(a, b Reassignment) int { return compareTopicPartitions(a.TopicPartition(), b.TopicPartition()) })
+	return moves, nil
+}
+
+// requestor is a client, or one broker.
+type requestor interface {
+	Request(context.Context, kmsg.Request) (kmsg.Response, error)
+}
+
+// requestReassignments asks for moves. A broker that is not Millrace tells less about them.
+func (k Client) requestReassignments(ctx context.Context, of requestor) ([]node.ToldMove, error) {
+	q := kmsg.NewPtrListPartitionReassignmentsRequest()
+	q.TimeoutMillis = 30_000
+	q.UnknownTags.Set(node.TellTag, []byte{1}) // true
+	answer, err := of.Request(ctx, q)
+	if err != nil {
+		return nil, fmt.Errorf("requesting reassignments: %w", err)
+	}
+	a := answer.(*kmsg.ListPartitionReassignmentsResponse)
+	if err := kerr.ErrorForCode(a.ErrorCode); err != nil {
+		return nil, fmt.Errorf("requesting reassignments: %w", err)
+	}
+	moves, told := []node.ToldMove{}, false
+	a.UnknownTags.Each(func(tag uint32, value []byte) {
+		if _, n := binary.Uvarint(value); tag == node.TellTag && n > 0 { // the value is bytes, which begin with their length
+			told = json.Unmarshal(value[n:], &moves) == nil
+		}
+	})
+	if told {
+		return moves, nil
+	}
+	for _, t := range a.Topics {
+		for _, p := range t.Partitions {
+			gone := func(of []int32) func(int32) bool { return func(b int32) bool { return slices.Contains(of, b) } }
+			moves = append(moves, node.ToldMove{Topic: t.Topic, Partition: p.Partition,
+				From: slices.DeleteFunc(slices.Clone(p.Replicas), gone(p.AddingReplicas)),
+				To:   slices.DeleteFunc(slices.Clone(p.Replicas), gone(p.RemovingReplicas))})
+		}
+	}
+	return moves, nil
+}
+
+// MeasureProgress asks the brokers of moves how much they have of the partitions.
+func (k Client) MeasureProgress(ctx context.Context, moves []Reassignment) {
+	brokers, copies := map[int32]bool{}, map[int32]map[TopicPartition]node.ToldMove{}
+	for _, m := range moves {
+		for _, b := range slices.Concat(m.From, m.To) {
+			brokers[b] = !slices.Contains(m.Down, b) && !slices.Contains(m.Missed, b)
+		}
+	}
+	for b, up := range brokers {
+		if !up {
+			continue
+		}
+		asking, cancel := context.WithTimeout(ctx, optionalTimeout)
+		if told, err := k.requestReassignments(asking, k.Kafka.Broker(int(b))); err == nil {
+			copies[b] = map[TopicPartition]node.ToldMove{}
+			for _, m := range told {
+				copies[b][TopicPartition{m.Topic, m.Partition}] = m
+			}
+		}
+		cancel()
+	}
+	for i := range moves {
+		m := &moves[i]
+		for b := range copies {
+			if c := copies[b][m.TopicPartition()]; c.Old != nil {
+				m.Size = max(m.Size, c.Old.Bytes)
+			}
+		}
+		for _, b := range m.To {
+			if c := copies[b][m.TopicPartition()].New; !slices.Contains(m.From, b) && (c == nil || !c.Whole) {
+				m.Left += m.Size
+				if c != nil {
+					m.Left -= min(c.Bytes, m.Size)
+				}
+			}
+		}
+	}
+}
+
+// ReassignmentState says in a few words how far a move is.
+func ReassignmentState(m *Reassignment) string {
+	switch {
+	case len(m.Missed)+len(m.Down) > 0:
+		missed := slices.Concat(m.Missed, m.Down)
+		slices.Sort(missed)
+		return "waiting for " + human.Brokers(slices.Compact(missed))
+	case m.Decided:
+		return "switched; " + human.Bytes(m.Left) + " left"
+	case m.Left > 0:
+		return human.Bytes(m.Left) + " left"
+	}
+	return "in progress"
+}

@@ -1,0 +1,178 @@
+package admin
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// CreatedTopic is what topic create prints about one topic.
+type CreatedTopic struct {
+	Name              string `json:"name"`
+	ID                string `json:"id"`
+	Partitions        int32  `json:"partitions"`
+	ReplicationFactor int16  `json:"replicationFactor"`
+	Existed           bool   `json:"existed,omitempty"`
+}
+
+// CreateTopics creates topics; -1 selects the broker's default partition count or replication factor. If only some fail, it
+// returns the rest together with the first error.
+func (k Client) CreateTopics(ctx context.Context, names []string, partitions int32, replication int16, configs map[string]*string, ifNotExists bool) ([]CreatedTopic, error) {
+	answers, err := k.Admin.CreateTopics(ctx, partitions, replication, configs, names...)
+	if err != nil {
+		return nil, fmt.Errorf("creating topics: %w", err)
+	}
+	created := []CreatedTopic{}
+	var failed error
+	for _, name := range names {
+		r := answers[name]
+		existed := errors.Is(r.Err, kerr.TopicAlreadyExists) && ifNotExists
+		if r.Err != nil && !existed {
+			if failed == nil {
+				failed = TopicError{name, r.Err, r.ErrMessage}
+			}
+			continue
+		}
+		created = append(created, CreatedTopic{name, topicID(r.ID), r.NumPartitions, r.ReplicationFactor, existed})
+	}
+	return created, failed
+}
+
+// TopicSummary is what topic list prints about one topic.
+type TopicSummary struct {
+	Name              string `json:"name"`
+	ID                string `json:"id"`
+	Partitions        int    `json:"partitions"`
+	ReplicationFactor int    `json:"replicationFactor"`
+	Internal          bool   `json:"internal"`
+}
+
+// ListTopics returns the topics sorted by name, optionally including internal ones.
+func (k Client) ListTopics(ctx context.Context, internal bool) ([]TopicSummary, error) {
+	list := k.Admin.ListTopics
+	if internal {
+		list = k.Admin.ListTopicsWithInternal
+	}
+	topics, err := list(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("listing topics: %w", err)
+	}
+	all := []TopicSummary{}
+	for _, d := range topics.Sorted() {
+		all = append(all, TopicSummary{d.Topic, topicID(d.ID), len(d.Partitions), d.Partitions.NumReplicas(), d.IsInternal})
+	}
+	return all, nil
+}
+
+// AlteredTopic is a topic with its new partition count.
+type AlteredTopic struct {
+	Name       string `json:"name"`
+	Partitions int32  `json:"partitions"`
+}
+
+// AddPartitions raises the partition count of topics. If only some fail, it returns the rest together with the first error.
+func (k Client) AddPartitions(ctx context.Context, names []string, partitions int32) ([]AlteredTopic, error) {
+	answers, err := k.Admin.UpdatePartitions(ctx, int(partitions), names...)
+	if err != nil {
+		return nil, fmt.Errorf("adding partitions: %w", err)
+	}
+	done := []AlteredTopic{}
+	var failed error
+	for _, name := range names {
+		if r := answers[name]; r.Err != nil {
+			if failed == nil {
+				failed = TopicError{name, r.Err, r.ErrMessage}
+			}
+			continue
+		}
+		done = append(done, AlteredTopic{name, partitions})
+	}
+	return done, failed
+}
+
+// Deletion is the result of deleting topics or groups.
+type Deletion struct {
+	Deleted []string `json:"deleted"`
+	// Missing are the names that did not exist and were ignored.
+	Missing []string `json:"-"`
+}
+
+// DeleteTopics deletes topics. If only some fail, it returns the result together with the first error.
+func (k Client) DeleteTopics(ctx context.Context, names []string, ifExists bool) (*Deletion, error) {
+	answers, err := k.Admin.DeleteTopics(ctx, names...)
+	if err != nil {
+		return nil, fmt.Errorf("deleting topics: %w", err)
+	}
+	d := &Deletion{Deleted: []string{}}
+	for _, name := range names {
+		switch r := answers[name]; {
+		case r.Err == nil:
+			d.Deleted = append(d.Deleted, name)
+		case errors.Is(r.Err, kerr.UnknownTopicOrPartition) && ifExists:
+			d.Missing = append(d.Missing, name)
+		case err == nil:
+			err = TopicError{name, r.Err, r.ErrMessage}
+		}
+	}
+	return d, err
+}
+
+// ElectedLeader is a partition whose preferred replica leads it from now on.
+type ElectedLeader struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+}
+
+// ElectLeaders runs a preferred or unclean election for the selected partitions, or for all without selectors. If only some
+// fail, it returns the rest together with the first error.
+func (k Client) ElectLeaders(ctx context.Context, args []string, unclean bool) ([]ElectedLeader, error) {
+	how := kadm.ElectPreferredReplica
+	if unclean {
+		how = kadm.ElectLiveReplica
+	}
+	var chosen kadm.TopicsSet // nil: all
+	if len(args) > 0 {
+		partitions, err := k.selectPartitions(ctx, args)
+		if err != nil {
+			return nil, err
+		}
+		chosen = kadm.TopicsSet{}
+		for topic, list := range partitions {
+			chosen.Add(topic, list...)
+		}
+	}
+	answers, err := k.Admin.ElectLeaders(ctx, how, chosen)
+	if err != nil {
+		return nil, fmt.Errorf("electing leaders: %w", err)
+	}
+	elected := []ElectedLeader{}
+	var failed error
+	for _, topic := range sortedKeys(answers) {
+		for _, p := range sortedPartitions(answers[topic]) {
+			switch r := answers[topic][p]; {
+			case r.Err == nil:
+				elected = append(elected, ElectedLeader{topic, p})
+			case errors.Is(r.Err, kerr.ElectionNotNeeded):
+			case errors.Is(r.Err, kerr.PreferredLeaderNotAvailable) && failed == nil:
+				failed = &Error{Kind: Rejected, Code: kerr.PreferredLeaderNotAvailable.Message,
+					Message: fmt.Sprintf("the preferred replica of partition %d of topic %s cannot lead", p, topic),
+					Hint:    "its broker is down or lagging; see `millrace topic describe " + topic + "`"}
+			case failed == nil:
+				failed = TopicError{topic, r.Err, r.ErrMessage}
+			}
+		}
+	}
+	return elected, failed
+}
+
+// topicID writes an id as Kafka's tools do.
+func topicID(id kadm.TopicID) string {
+	if id == (kadm.TopicID{}) {
+		return ""
+	}
+	return base64.RawURLEncoding.EncodeToString(id[:])
+}

@@ -1,0 +1,89 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace/node/level"
+)
+
+// FeatureLevel is which formats and abilities a cluster uses, and which its brokers know.
+type FeatureLevel struct {
+	Current int16 `json:"current"`
+	// Possible is the highest level that all brokers know; one that cannot be asked is taken for an old one.
+	Possible int16         `json:"possible"`
+	Programs []BrokerLevel `json:"programs"`
+	// Waiting lists what the cluster gets when the upgrade is finished.
+	Waiting []string `json:"waiting"`
+}
+
+// BrokerLevel is the newest level that the program of a broker knows; 0 when the broker cannot be asked.
+type BrokerLevel struct {
+	Broker int32 `json:"broker"`
+	Knows  int16 `json:"knows"`
+}
+
+// FinishUpgrade raises the level. The brokers refuse as long as one of them runs a program that does not know it.
+func (k Client) FinishUpgrade(ctx context.Context) error {
+	q := kmsg.NewPtrUpdateFeaturesRequest()
+	q.TimeoutMillis = int32(k.timeout.Milliseconds())
+	u := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
+	u.Feature, u.MaxVersionLevel, u.UpgradeType = level.Feature, int16(level.Newest), 1
+	q.FeatureUpdates = append(q.FeatureUpdates, u)
+	a, err := q.RequestWith(ctx, k.Kafka)
+	if err != nil {
+		return fmt.Errorf("finishing the upgrade: %w", err)
+	}
+	if err := kerr.ErrorForCode(a.ErrorCode); err != nil {
+		f := &Error{Kind: Rejected, Message: "the upgrade cannot be finished: " + err.Error(), Hint: "see `millrace cluster upgrade`"}
+		if a.ErrorMessage != nil {
+			f.Message = "the upgrade cannot be finished: " + *a.ErrorMessage
+		}
+		return f
+	}
+	return nil
+}
+
+// featureLevel asks all brokers which levels their programs know; nil when none knows any.
+func (k Client) featureLevel(ctx context.Context, brokers []Broker) (*FeatureLevel, error) {
+	l := &FeatureLevel{Possible: int16(level.Newest), Programs: []BrokerLevel{}, Waiting: []string{}}
+	for _, b := range brokers {
+		p := BrokerLevel{Broker: b.ID}
+		if !b.Fenced {
+			q := kmsg.NewPtrApiVersionsRequest()
+			q.ClientSoftwareName, q.ClientSoftwareVersion = "millrace", "1"
+			a, err := k.Kafka.Broker(int(b.ID)).Request(ctx, q)
+			if ctx.Err() != nil {
+				return nil, fmt.Errorf("requesting the feature level of broker %d: %w", b.ID, ctx.Err())
+			}
+			if err == nil {
+				p.Knows = l.record(a.(*kmsg.ApiVersionsResponse))
+			}
+		}
+		l.Programs = append(l.Programs, p)
+		l.Possible = min(l.Possible, max(p.Knows, int16(level.One)))
+	}
+	if l.Current == 0 {
+		return nil, nil
+	}
+	l.Waiting = append(l.Waiting, level.Waiting(level.Level(l.Current))...)
+	return l, nil
+}
+
+// record takes the cluster's level from what a broker answers, and returns the one that its program knows.
+func (l *FeatureLevel) record(a *kmsg.ApiVersionsResponse) int16 {
+	for _, f := range a.FinalizedFeatures {
+		if f.Name == level.Feature {
+			l.Current = max(l.Current, f.MaxVersionLevel)
+		}
+	}
+	for _, f := range a.SupportedFeatures {
+		if f.Name == level.Feature {
+			return f.MaxVersion
+		}
+	}
+	return int16(level.One)
+}

@@ -1,0 +1,98 @@
+package human
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Ago words how long ago a time in milliseconds since 1970 is.
+func Ago(ms int64) string {
+	if ms <= 0 {
+		return "unknown"
+	}
+	d := time.Since(time.UnixMilli(ms)).Truncate(time.Millisecond)
+	if d < time.Second {
+		return "now"
+	}
+	return d.Truncate(time.Second).String() + " ago"
+}
+
+// Seconds words a time span for people.
+func Seconds(s float64) string {
+	d := time.Duration(s * float64(time.Second))
+	if d < 10*time.Second {
+		return fmt.Sprintf("%.1fs", d.Seconds())
+	}
+	return d.Truncate(time.Second).String()
+}
+
+// Timestamp shows a time in milliseconds since 1970.
+func Timestamp(ms int64) string {
+	return time.UnixMilli(ms).UTC().Format("2006-01-02 15:04:05.000")
+}
+
+func TimestampUTC(ms int64) string {
+	if ms < 0 {
+		return "unknown"
+	}
+	return time.UnixMilli(ms).UTC().Format("2006-01-02 15:04:05.000 UTC")
+}
+
+func Date(t time.Time) string { return t.UTC().Format("2006-01-02 15:04") + " UTC" }
+
+// timeLayouts are what --to-datetime takes. Without a zone it is UTC, as with Kafka's tool.
+var timeLayouts = []string{time.RFC3339Nano, "2006-01-02T15:04:05.999999999Z0700", "2006-01-02T15:04:05.999999999", "2006-01-02T15:04", "2006-01-02",
+	"2006-01-02 15:04:05.999999999", "2006-01-02 15:04"}
+
+func ParseTime(text string) (time.Time, error) {
+	for _, form := range timeLayouts {
+		if t, err := time.ParseInLocation(form, text, time.UTC); err == nil {
+			return t, nil
+		}
+	}
+	return time.Time{}, fmt.Errorf("%q is not a time; use 2006-01-02T15:04:05.000, followed by a zone such as +01:00 unless it is UTC", text)
+}
+
+var isoDuration = regexp.MustCompile(`^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$`)
+
+// ParseDuration reads ISO 8601's durations of days and less, as Kafka's tool does, and Go's.
+func ParseDuration(text string) (time.Duration, error) {
+	wrong := fmt.Errorf("%q is not a duration; use P1DT2H30M or 26h30m", text)
+	if d, err := time.ParseDuration(text); err == nil && d >= 0 {
+		return d, nil
+	}
+	m := isoDuration.FindStringSubmatch(text)
+	if m == nil || text == "P" || strings.HasSuffix(text, "T") {
+		return 0, wrong
+	}
+	total := 0.0
+	for i, unit := range []float64{86400, 3600, 60, 1} {
+		if m[i+1] == "" {
+			continue
+		}
+		n, err := strconv.ParseFloat(m[i+1], 64)
+		if err != nil {
+			return 0, wrong
+		}
+		total += n * unit
+	}
+	if total > 100*365*86400 {
+		return 0, wrong
+	}
+	return time.Duration(total * float64(time.Second)), nil
+}
+
+// ParseTimeOrAge reads a time, or how long ago it was.
+func ParseTimeOrAge(text string) (time.Time, error) {
+	if ago, err := ParseDuration(text); err == nil {
+		return time.Now().Add(-ago), nil
+	}
+	t, err := ParseTime(text)
+	if err != nil {
+		return t, fmt.Errorf("%w; or use an age such as 15m or 26h30m", err)
+	}
+	return t, nil
+}
