@@ -170,15 +170,29 @@ func TestNobodyListens(t *testing.T) {
 	addr := l.Addr().String()
 	l.Close()
 	for _, args := range [][]string{{"topic", "list"}, {"produce", "x", "y"}, {"consume", "x"}} {
-		millrace("", append(args, "--brokers", addr)...).wantError(t, cli.ExitNoBroker, addr, "millrace start")
+		millrace("", append(args, "--brokers", addr, "--timeout=1s")...).wantError(t, cli.ExitNoBroker, addr, "millrace start")
 	}
-	r := millrace("", "topic", "list", "--json", "--brokers", addr)
+	r := millrace("", "topic", "list", "--json", "--timeout=1s", "--brokers", addr)
 	var shown struct {
 		Error, Hint string
 		Exit        int
 	}
 	if err := json.Unmarshal([]byte(r.err), &shown); err != nil || shown.Exit != cli.ExitNoBroker || shown.Hint == "" {
 		t.Fatalf("errors %q: %v", r.err, err)
+	}
+}
+
+// TestCommandsWaitForStartingBroker issues commands before their brokers listen, as a pasted block of shell lines does.
+func TestCommandsWaitForStartingBroker(t *testing.T) {
+	for _, nodes := range []string{"1", "3"} {
+		first, err := ports.Claim(1, 2)
+		if err != nil {
+			t.Fatal(err)
+		}
+		at, done := ports.Address(first), make(chan result, 1)
+		go func() { done <- millrace("", "topic", "create", "t", "--replication-factor", nodes, "--brokers", at) }()
+		startProcess(t, nil, "start", "--nodes", nodes, "--listen", at, "--http=", "--data", filepath.Join(t.TempDir(), "data"))
+		(<-done).want(t, cli.ExitOK, "created topic t with 1 partition\n")
 	}
 }
 
@@ -204,7 +218,7 @@ func TestBrokersVariable(t *testing.T) {
 		t.Fatalf("%+v", r)
 	}
 	t.Setenv(cli.BrokersVariable, "127.0.0.1:1")
-	millrace("", "topic", "list").wantError(t, cli.ExitNoBroker, "127.0.0.1:1", cli.BrokersVariable+" names this one")
+	millrace("", "topic", "list", "--timeout=1s").wantError(t, cli.ExitNoBroker, "127.0.0.1:1", cli.BrokersVariable+" names this one")
 	if r := millrace("", "topic", "list", "--brokers", at); r.code != cli.ExitOK {
 		t.Fatalf("%+v", r)
 	}
@@ -225,7 +239,7 @@ func TestClientConfig(t *testing.T) {
 			t.Fatalf("%+v", r)
 		}
 	}
-	millrace("", "topic", "list", "--client-config", file, "--brokers", "127.0.0.1:1").wantError(t, cli.ExitNoBroker, "127.0.0.1:1")
+	millrace("", "topic", "list", "--client-config", file, "--brokers", "127.0.0.1:1", "--timeout=1s").wantError(t, cli.ExitNoBroker, "127.0.0.1:1")
 	t.Setenv(cli.ClientConfigVariable, file)
 	if r := millrace("", "topic", "list"); r.code != cli.ExitOK {
 		t.Fatalf("%+v", r)

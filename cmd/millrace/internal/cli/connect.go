@@ -2,6 +2,9 @@ package cli
 
 import (
 	"context"
+	"errors"
+	"strings"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -51,13 +54,49 @@ func (s *Session) Connect(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, er
 	if err != nil {
 		return nil, UsageError{err, "millrace"}
 	}
-	pctx, cancel := context.WithTimeout(ctx, s.ConnectLimit())
-	defer cancel()
-	if err := c.Ping(pctx); err != nil {
+	if err := s.AwaitBroker(ctx, c.Ping); err != nil {
 		c.Close()
 		return nil, err
 	}
 	return c, nil
+}
+
+// retryInterval is the pause between attempts to reach a broker that is starting.
+const retryInterval = 50 * time.Millisecond
+
+// AwaitBroker calls connect, and repeats it while the connection is refused: the previous line of a script may have started the
+// broker in the background. All attempts together are limited to ConnectLimit.
+func (s *Session) AwaitBroker(ctx context.Context, connect func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, s.ConnectLimit())
+	defer cancel()
+	err := connect(ctx)
+	if s.NoWait {
+		return err
+	}
+	s.NoWait = true
+	for began, noted := time.Now(), false; refused(err); {
+		if !noted && time.Since(began) > time.Second && IsTerminal(s.Err) {
+			noted = true
+			s.Note("waiting for a broker at %s", strings.Join(s.Brokers, ","))
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(retryInterval):
+		}
+		next := connect(ctx)
+		if deadline, _ := ctx.Deadline(); next != nil && !time.Now().Before(deadline) {
+			return err // the refusal says more than the timeout that cut off the last attempt
+		}
+		err = next
+	}
+	return err
+}
+
+// refused reports whether err means that nothing listens at an address.
+func refused(err error) bool {
+	const wsaeconnrefused = syscall.Errno(10061) // on Windows, which does not map it to ECONNREFUSED
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, wsaeconnrefused)
 }
 
 // Do calls fn with a client and the command's time limit.

@@ -22,6 +22,9 @@ type Session struct {
 	Connection
 	Timeout time.Duration
 	JSON    bool
+	// NoWait makes Connect fail at once if the connection is refused. The first connection attempt sets it: only a broker that
+	// has never been contacted may still be starting.
+	NoWait bool
 	// progressVisible says that the last line of a terminal is a progress.
 	progressVisible atomic.Bool
 }

@@ -221,6 +221,7 @@ func aclArguments(s *cli.Session, args []string) []string {
 func lookup(s *cli.Session, ask func(context.Context, admin.Client) []string) []string {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
+	s.NoWait = true
 	c, err := s.Connect(ctx)
 	if err != nil {
 		return nil

@@ -70,7 +70,7 @@ func checkPort(ctx context.Context, s *cli.Session, at string) error {
 		return err
 	}
 	p := checkedPort{Address: at}
-	if err := p.probe(ctx, &s.Connection); err != nil {
+	if err := s.AwaitBroker(ctx, func(ctx context.Context) error { return p.probe(ctx, &s.Connection) }); err != nil {
 		return err
 	}
 	if !s.JSON {
@@ -105,8 +105,6 @@ func checkPort(ctx context.Context, s *cli.Session, at string) error {
 
 // probe connects twice: to see whether the port speaks TLS, and which logins it takes.
 func (p *checkedPort) probe(ctx context.Context, c *cli.Connection) error {
-	ctx, cancel := context.WithTimeout(ctx, cli.ConnectTimeout)
-	defer cancel()
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", p.Address)
 	if err != nil {
 		return err

@@ -31,7 +31,7 @@ const joinTimeout = 10 * time.Second
 // together with who holds the metadata.
 func peerFinder(ctx context.Context, s *cli.Session, at string) func() ([]millrace.Peer, error) {
 	return func() ([]millrace.Peer, error) {
-		one := &cli.Session{Streams: s.Streams, Connection: cli.Connection{Brokers: []string{at}, ConfigFile: s.ConfigFile}, Timeout: joinTimeout}
+		one := &cli.Session{Streams: s.Streams, Connection: cli.Connection{Brokers: []string{at}, ConfigFile: s.ConfigFile}, Timeout: joinTimeout, NoWait: true}
 		for began, told := time.Now(), false; ; {
 			var peers []millrace.Peer
 			err := one.Do(ctx, func(ctx context.Context, k admin.Client) error {
