@@ -153,4 +153,6 @@ func TestFourthBrokerAndBalanceNow(t *testing.T) {
 			t.Errorf("broker %d leads %d of its %d partitions, want 1 of 3", b.Node, b.Leads, b.Partitions)
 		}
 	}
+	c.want("broker decommission 4", cli.ExitOK, "stop it and run `millrace broker remove 4`")
+	c.want("broker decommission 4 --wait", cli.ExitOK, "broker 4 is empty")
 }

@@ -53,3 +53,20 @@ func TestSuggestions(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+// TestAliases checks that the words of Kafka's tools and of rpk reach the right commands.
+func TestAliases(t *testing.T) {
+	for alias, want := range map[string]string{
+		"broker decommission": "broker drain", "broker unregister": "broker remove", "reassign": "move", "reassign list": "move list",
+		"reassign-partitions generate": "move plan", "reassign execute": "move start", "balancer status": "balance status",
+		"txn list": "transaction list", "acl delete": "acl remove", "quota delete": "quota remove", "user create": "user add",
+		"topic add-partitions": "topic alter", "group lag": "group describe",
+	} {
+		c, rest, err := rootCommand(cli.NewSession(cli.Streams{})).Find(strings.Fields(alias))
+		if err != nil || len(rest) > 0 || c.CommandPath() != "millrace "+want {
+			t.Errorf("%s: got %s with %q and error %v, want %s", alias, c.CommandPath(), rest, err, want)
+		}
+	}
+	millrace("", "decommission").wantError(t, cli.ExitUsage, "did you mean `millrace broker drain`?")
+	millrace("", "broker", "decomission").wantError(t, cli.ExitUsage, "did you mean `millrace broker decommission`?")
+}

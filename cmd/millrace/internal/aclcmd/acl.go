@@ -123,7 +123,8 @@ func removeCommand(s *cli.Session) *cobra.Command {
 	var all bool
 	c := &cobra.Command{
 		Use:        "remove USER OPERATION RESOURCE | remove USER --all",
-		SuggestFor: []string{"delete", "rm", "revoke"},
+		Aliases:    []string{"delete"},
+		SuggestFor: []string{"rm", "revoke"},
 		Short:      "Remove ACLs added by `acl allow` or `acl deny`",
 		Long:       "Remove ACLs, given the arguments that added them. Both allow and deny ACLs are removed, for all hosts.",
 		Example:    "  millrace acl remove bob consume orders --group app\n  millrace acl remove bob --all",

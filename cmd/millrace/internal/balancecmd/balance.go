@@ -17,6 +17,7 @@ import (
 func Command(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "balance",
+		Aliases:    []string{"balancer"},
 		SuggestFor: []string{"rebalance"},
 		Short:      "Inspect and control automatic partition balancing",
 		Long: "The balancer reassigns partitions automatically: to new brokers, off draining or lost brokers, off full disks, and when " +

@@ -20,14 +20,16 @@ import (
 func drainCommand(s *cli.Session) *cobra.Command {
 	var undo, dry, wait bool
 	c := &cobra.Command{
-		Use:   "drain ID",
-		Short: "Reassign all partitions off a broker (decommission, step 1)",
+		Use:        "drain ID",
+		Aliases:    []string{"decommission"},
+		SuggestFor: []string{"recommission"},
+		Short:      "Reassign all partitions off a broker (decommission, step 1)",
 		Long: "Reassign all partitions off a broker. The broker gets no new partitions, even after a restart, and serves its replicas " +
 			"until they have been copied. The command fails if the remaining brokers are too few for a topic's replication factor, " +
 			"or lack disk space.\n\n" +
 			"Draining is the first step of a decommission, and --undo reverts it. It neither stops nor unregisters the broker: once " +
 			"the broker is empty, stop it and run `millrace broker remove ID`. See docs/scaling.md.",
-		Example: "  millrace broker drain 3\n  millrace broker drain 3 --wait\n  millrace broker drain 3 --undo\n  millrace balance status",
+		Example: "  millrace broker drain 3\n  millrace broker decommission 3 --wait\n  millrace broker drain 3 --undo\n  millrace balance status",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 32)
@@ -42,7 +44,13 @@ func drainCommand(s *cli.Session) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return printDrain(s, d)
+				if err := printDrain(s, d); err != nil {
+					return err
+				}
+				if c.CalledAs() == "decommission" && !undo && !dry && !wait {
+					s.Note("to finish the decommission once broker %d is empty, stop it and run `millrace broker remove %d`", id, id)
+				}
+				return nil
 			})
 			if err != nil || !wait {
 				return err

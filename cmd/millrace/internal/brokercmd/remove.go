@@ -29,8 +29,9 @@ func replaceCommand(s *cli.Session) *cobra.Command {
 
 func removeCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "remove BROKER",
-		Short: "Unregister a drained, stopped broker (decommission, step 2)",
+		Use:     "remove BROKER",
+		Aliases: []string{"unregister"},
+		Short:   "Unregister a drained, stopped broker (decommission, step 2)",
 		Long: "Permanently unregister a broker that is stopped and has no replicas. The cluster never accepts its data directory " +
 			"again. The command fails while the broker has replicas: run `millrace broker drain` first.",
 		Example: "  millrace broker remove 4",

@@ -15,7 +15,7 @@ func suggestion(c *cobra.Command, typed string) string {
 		if !sub.IsAvailableCommand() {
 			continue
 		}
-		names = append(names, sub.Name())
+		names = append(append(names, sub.Name()), sub.Aliases...)
 		for _, word := range sub.SuggestFor {
 			if strings.EqualFold(word, typed) {
 				meant = append(meant, sub.CommandPath())
@@ -38,7 +38,7 @@ func suggestion(c *cobra.Command, typed string) string {
 func commandsNamed(c *cobra.Command, name string) []string {
 	var found []string
 	for _, sub := range c.Commands() {
-		if sub.Name() == name && sub.IsAvailableCommand() {
+		if (sub.Name() == name || sub.HasAlias(name)) && sub.IsAvailableCommand() {
 			found = append(found, sub.CommandPath())
 		}
 		found = append(found, commandsNamed(sub, name)...)

@@ -15,8 +15,9 @@ import (
 func describeCommand(s *cli.Session) *cobra.Command {
 	var members, all bool
 	c := &cobra.Command{
-		Use:   "describe GROUP...",
-		Short: "Show members, committed offsets, consumer lag and the last rebalance",
+		Use:     "describe GROUP...",
+		Aliases: []string{"lag"},
+		Short:   "Show members, committed offsets, consumer lag and the last rebalance",
 		Long: "Describe classic and consumer (KIP-848) groups: members, committed offsets, and consumer lag in records and in seconds. " +
 			"Lag in seconds is the age of the first uncommitted record. It and the reason for the last rebalance are reported only " +
 			"by Millrace brokers.",

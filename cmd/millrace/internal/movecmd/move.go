@@ -16,7 +16,8 @@ import (
 func Command(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "move",
-		SuggestFor: []string{"reassign", "reassign-partitions", "moves"},
+		Aliases:    []string{"reassign", "reassign-partitions"},
+		SuggestFor: []string{"moves", "reassignment"},
 		Short:      "Reassign partitions to other brokers",
 		Long: "Reassign partitions online: move replicas to other brokers, change the replication factor, or change the preferred " +
 			"leader.\n\n" +

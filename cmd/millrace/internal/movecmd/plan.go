@@ -43,9 +43,9 @@ func checkPlanFlags(o *admin.PlanOptions) error {
 func planCommand(s *cli.Session) *cobra.Command {
 	var o admin.PlanOptions
 	c := &cobra.Command{
-		Use:        "plan TOPIC[:PARTITION,...]...",
-		SuggestFor: []string{"generate"},
-		Short:      "Generate a reassignment plan that spreads topics over brokers",
+		Use:     "plan TOPIC[:PARTITION,...]...",
+		Aliases: []string{"generate"},
+		Short:   "Generate a reassignment plan that spreads topics over brokers",
 		Long: "Generate a plan that spreads topics evenly over brokers and racks, without executing it. Well-placed replicas stay " +
 			"where they are.\n\n" +
 			"With --json the output is a plan file for `millrace move start --file` and for kafka-reassign-partitions.sh.",

@@ -28,7 +28,8 @@ func startCommand(s *cli.Session) *cobra.Command {
 	var o moveOptions
 	c := &cobra.Command{
 		Use:        "start [TOPIC[:PARTITION,...]...]",
-		SuggestFor: []string{"execute", "run"},
+		Aliases:    []string{"execute"},
+		SuggestFor: []string{"run"},
 		Short:      "Start reassignments, from a generated plan or a plan file",
 		Long: "Start the reassignments that `millrace move plan` shows for the same arguments, or those in a plan file. They continue " +
 			"after the command exits; --wait waits for them to complete. A partition that is already being reassigned gets the new target.",

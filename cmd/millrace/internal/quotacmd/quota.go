@@ -139,7 +139,8 @@ func removeCommand(s *cli.Session) *cobra.Command {
 	var of entityFlags
 	c := &cobra.Command{
 		Use:        "remove",
-		SuggestFor: []string{"delete", "rm"},
+		Aliases:    []string{"delete"},
+		SuggestFor: []string{"rm"},
 		Short:      "Remove all quotas of a user, client ID or IP address",
 		Example:    "  millrace quota remove --user bob",
 		Args:       cobra.NoArgs,

@@ -118,9 +118,9 @@ func deleteCommand(s *cli.Session) *cobra.Command {
 func alterCommand(s *cli.Session) *cobra.Command {
 	var partitions int32
 	c := &cobra.Command{
-		Use:        "alter NAME...",
-		SuggestFor: []string{"add-partitions"},
-		Short:      "Add partitions to topics",
+		Use:     "alter NAME...",
+		Aliases: []string{"add-partitions"},
+		Short:   "Add partitions to topics",
 		Long: "Add partitions to topics. Existing records stay in place, so new records may go to a different partition than earlier " +
 			"ones with the same key. The partition count cannot be reduced.\n\n" +
 			"To change configs, use `millrace config alter topic NAME`.",

@@ -18,7 +18,8 @@ import (
 func Command(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "transaction",
-		SuggestFor: []string{"transactions", "txn"},
+		Aliases:    []string{"txn"},
+		SuggestFor: []string{"transactions"},
 		Short:      "Inspect transactions, and find and abort those that block consumers",
 	}
 	cli.Family(c)

@@ -69,6 +69,7 @@ func addCommand(s *cli.Session) *cobra.Command {
 	var o passwordOptions
 	c := &cobra.Command{
 		Use:     "add NAME",
+		Aliases: []string{"create"},
 		Short:   "Add a user, with a generated password or one from a file",
 		Example: "  millrace user add bob\n  millrace user add bob --password-file bobs-password",
 		Args:    cobra.ExactArgs(1),
