@@ -27,14 +27,20 @@ func typed(line string) []string {
 	return words
 }
 
-// manual lists the pages that are written for readers.
+// manual lists the Markdown pages of the repository's root and of docs, including its subdirectories.
 func manual(t *testing.T) []string {
 	t.Helper()
-	pages, err := filepath.Glob("../../docs/*.md")
+	pages := []string{"../../README.md", "../../CONTRIBUTING.md", "../../CHANGELOG.md"}
+	err := filepath.WalkDir("../../docs", func(path string, _ os.DirEntry, err error) error {
+		if strings.HasSuffix(path, ".md") {
+			pages = append(pages, path)
+		}
+		return err
+	})
 	if err != nil || len(pages) < 10 {
 		t.Fatal(pages, err)
 	}
-	return append(pages, "../../README.md", "../../CONTRIBUTING.md", "../../CHANGELOG.md", "../../docs/deploy/README.md")
+	return pages
 }
 
 // TestDocsLinks follows the links between the pages, also to their headings.

@@ -110,7 +110,7 @@ func TestConnectionsCannotTakeAllFiles(t *testing.T) {
 	}
 }
 
-// TestReliabilityNamesTests looks for every test that docs/reliability.md names.
+// TestReliabilityNamesTests looks for every test that docs/internals/evidence.md names.
 func TestReliabilityNamesTests(t *testing.T) {
 	have := map[string]bool{}
 	function := regexp.MustCompile(`(?m)^func (Test\w+)\(`)
@@ -127,13 +127,13 @@ func TestReliabilityNamesTests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	named := regexp.MustCompile("`(Test\\w+)`").FindAllStringSubmatch(read(t, "reliability.md"), -1)
+	named := regexp.MustCompile("`(Test\\w+)`").FindAllStringSubmatch(read(t, "internals/evidence.md"), -1)
 	if len(named) < 50 {
 		t.Errorf("%d tests are named", len(named))
 	}
 	for _, m := range named {
 		if !have[m[1]] {
-			t.Errorf("docs/reliability.md names %s, which there is not", m[1])
+			t.Errorf("docs/internals/evidence.md names %s, which there is not", m[1])
 		}
 	}
 }

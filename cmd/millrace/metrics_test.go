@@ -15,7 +15,7 @@ import (
 	"millrace/node/host/machine"
 )
 
-var update = flag.Bool("update", false, "write the table of metrics anew")
+var update = flag.Bool("update", false, "regenerate docs/cli.md and the table in docs/metrics.md")
 
 // startHere runs a broker in this process.
 func startHere(t *testing.T) *node.Broker {
