@@ -24,10 +24,10 @@ func TestBalance(t *testing.T) {
 	if told.Moving != 0 || !alone && len(told.Brokers) < 2 {
 		t.Errorf("%+v", told)
 	}
-	if r := millrace("", "balance", "status", "--brokers", addr); r.code != cli.ExitOK || !strings.Contains(r.out, "0 moves under way") {
+	if r := millrace("", "balance", "status", "--brokers", addr); r.code != cli.ExitOK || !strings.Contains(r.out, "0 reassignments in progress") {
 		t.Errorf("%+v", r)
 	}
-	if r := millrace("", "balance", "explain", topic+"-0", "--brokers", addr); r.code != cli.ExitOK || !strings.Contains(r.out, "has not been moved") {
+	if r := millrace("", "balance", "explain", topic+"-0", "--brokers", addr); r.code != cli.ExitOK || !strings.Contains(r.out, "has no recorded reassignments") {
 		t.Errorf("%+v", r)
 	}
 	millrace("", "balance", "explain", topic+"-7", "--brokers", addr).wantError(t, cli.ExitNotFound, "no partition 7")
@@ -37,7 +37,7 @@ func TestBalance(t *testing.T) {
 			t.Errorf("%s: %+v", c[0], r)
 		}
 	}
-	millrace("", "broker", "drain", "x", "--brokers", addr).wantError(t, cli.ExitUsage, "is not the id of a broker")
+	millrace("", "broker", "drain", "x", "--brokers", addr).wantError(t, cli.ExitUsage, "is not a broker ID")
 	if alone {
 		millrace("", "broker", "drain", "1", "--brokers", addr).wantError(t, cli.ExitRefused, "there is no other broker")
 	}

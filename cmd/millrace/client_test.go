@@ -142,8 +142,8 @@ func TestWrongUsage(t *testing.T) {
 		args  []string
 		words string
 	}{
-		{[]string{"topics"}, "no command"},
-		{[]string{"topic", "make"}, "no command"},
+		{[]string{"topics"}, "unknown command"},
+		{[]string{"topic", "make"}, "unknown command"},
 		{[]string{"topic", "create"}, "millrace topic create --help"},
 		{[]string{"topic", "create", "x", "--config", "nothing"}, "name=value"},
 		{[]string{"topic", "list", "--nothing"}, "unknown flag"},
@@ -153,7 +153,7 @@ func TestWrongUsage(t *testing.T) {
 		{[]string{"produce", "x", "--idempotent", "--acks", "1"}, "--acks all"},
 		{[]string{"produce", "x", "y", "--file", "z"}, "not both"},
 		{[]string{"consume", "x", "--offset", "soon"}, "earliest"},
-		{[]string{"consume", "x", "--offset", "1", "--from-beginning"}, "exclude"},
+		{[]string{"consume", "x", "--offset", "1", "--from-beginning"}, "mutually exclusive"},
 		{[]string{"consume", "x", "--group", "g", "--partition", "1"}, "--group"},
 		{[]string{"consume", "x", "--format", "%q"}, "%q"},
 		{[]string{"version", "now"}, "millrace version --help"},
@@ -218,7 +218,7 @@ func TestBrokersVariable(t *testing.T) {
 		t.Fatalf("%+v", r)
 	}
 	t.Setenv(cli.BrokersVariable, "127.0.0.1:1")
-	millrace("", "topic", "list", "--timeout=1s").wantError(t, cli.ExitNoBroker, "127.0.0.1:1", cli.BrokersVariable+" names this one")
+	millrace("", "topic", "list", "--timeout=1s").wantError(t, cli.ExitNoBroker, "127.0.0.1:1", cli.BrokersVariable+" sets this address")
 	if r := millrace("", "topic", "list", "--brokers", at); r.code != cli.ExitOK {
 		t.Fatalf("%+v", r)
 	}
@@ -246,7 +246,7 @@ func TestClientConfig(t *testing.T) {
 	}
 
 	write("security.protocol=SSL\nbootstrap.servers=" + testBroker(t))
-	millrace("", "topic", "list").wantError(t, cli.ExitNoBroker, "closes the connection", "SSL")
+	millrace("", "topic", "list").wantError(t, cli.ExitNoBroker, "closed the connection", "SSL")
 	write("security.protocol=TLS")
 	millrace("", "topic", "list").wantError(t, cli.ExitUsage, "security.protocol=TLS")
 }
@@ -256,7 +256,7 @@ func TestTopics(t *testing.T) {
 	millrace("", "topic", "create", topic, "--partitions", "3", "--config", "retention.ms=3600000", at).
 		want(t, 0, "created topic "+topic+" with 3 partitions\n")
 	millrace("", "topic", "create", topic, at).wantError(t, cli.ExitExists, topic, "--if-not-exists")
-	millrace("", "topic", "create", topic, "--if-not-exists", at).want(t, 0, "topic "+topic+" exists already\n")
+	millrace("", "topic", "create", topic, "--if-not-exists", at).want(t, 0, "topic "+topic+" already exists\n")
 	millrace("", "topic", "create", "no/slash", at).wantError(t, cli.ExitRefused, "not a valid name")
 	millrace("", "topic", "create", topic+"-2", "--config", "no.such.config=1", at).wantError(t, cli.ExitRefused, "Unknown topic config name")
 	millrace("", "topic", "create", topic+"-3", "--replication-factor", "7", at).wantError(t, cli.ExitRefused, "INVALID_REPLICATION_FACTOR")
@@ -307,7 +307,7 @@ func TestChangeTopics(t *testing.T) {
 	deleted(topic).wantError(t, cli.ExitUsage, "--before")
 	deleted(topic, "--before", "-3").wantError(t, cli.ExitUsage, "an offset, end, a time")
 
-	millrace("", "topic", "elect-leaders", topic, at).want(t, 0, "every partition is led by its preferred replica already\n")
+	millrace("", "topic", "elect-leaders", topic, at).want(t, 0, "every partition is already led by its preferred replica\n")
 	millrace("", "topic", "elect-leaders", "--json", at).want(t, 0, "{\"elected\":[]}\n")
 	millrace("", "topic", "elect-leaders", topic+"-none", at).wantError(t, cli.ExitNotFound)
 }
@@ -368,8 +368,8 @@ func TestConsumeFromTime(t *testing.T) {
 	}
 	millrace("", "consume", topic, "--from", "4h", "--count", "2", "--timeout", "20s", "--format", "%o", at).want(t, 0, "0\n1\n")
 	millrace("", "consume", topic, "--from", "1m", "--until-end", at).want(t, 0, "")
-	millrace("", "consume", topic, "--from", "soon").wantError(t, cli.ExitUsage, "no time")
-	millrace("", "consume", topic, "--from", "1h", "--from-beginning").wantError(t, cli.ExitUsage, "excludes")
+	millrace("", "consume", topic, "--from", "soon").wantError(t, cli.ExitUsage, "not a time")
+	millrace("", "consume", topic, "--from", "1h", "--from-beginning").wantError(t, cli.ExitUsage, "cannot be combined")
 }
 
 func TestProduceTooLarge(t *testing.T) {

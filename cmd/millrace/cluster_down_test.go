@@ -43,7 +43,7 @@ func TestBrokersGone(t *testing.T) {
 	nodes[2].Process.Kill()
 	eventually(t, "the broker is silent", func() bool {
 		r := millrace("", "cluster", "describe", one)
-		return strings.Contains(r.out, "silent, last heard of") && strings.Contains(r.out, "connection refused") && strings.Contains(r.out, "metadata led by")
+		return strings.Contains(r.out, "unreachable, last seen") && strings.Contains(r.out, "connection refused") && strings.Contains(r.out, "metadata quorum: leader")
 	})
 	eventually(t, "one of three partitions has no leader, and the others can be asked", func() bool {
 		r := millrace("", "transaction", "explain", "lone", one)
@@ -52,7 +52,7 @@ func TestBrokersGone(t *testing.T) {
 	nodes[1].Process.Kill()
 	eventually(t, "there is no majority", func() bool {
 		r := millrace("", "cluster", "describe", one)
-		return strings.Count(r.out, "silent, last heard of") == 2 && strings.Contains(r.out, "metadata has no leader")
+		return strings.Count(r.out, "unreachable, last seen") == 2 && strings.Contains(r.out, "metadata quorum has no leader")
 	})
 	eventually(t, "the topic has no leader", func() bool {
 		r := millrace("", "topic", "describe", "t", one)

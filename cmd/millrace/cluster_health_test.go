@@ -96,8 +96,8 @@ func TestRollingRestart(t *testing.T) {
 	c.want("broker can-stop 1", cli.ExitFailed, "1 partition: the only replica is on this broker (single-")
 	c.want("broker can-stop 1 --allow-downtime --json", cli.ExitOK, `"canStop":true`)
 	c.want("broker can-stop 1 --wait --timeout 1s", cli.ExitTimeout, "")
-	c.want("broker can-stop 9 --wait", cli.ExitNotFound, "there is no broker 9")
-	c.want("broker can-stop x", cli.ExitUsage, "is not the id of a broker")
+	c.want("broker can-stop 9 --wait", cli.ExitNotFound, "broker 9 does not exist")
+	c.want("broker can-stop x", cli.ExitUsage, "is not a broker ID")
 }
 
 // TestReplacedBrokerIsNotReady throttles the copy to a broker with a new disk.
@@ -140,10 +140,10 @@ func TestFourthBrokerAndBalanceNow(t *testing.T) {
 	c.must("move start orders --to 2,3,4 --exactly --wait")
 	c.want("balance now", cli.ExitRefused, "paused")
 	c.must("balance resume")
-	c.want("balance plan", cli.ExitOK, "0 moves to begin now")
+	c.want("balance plan", cli.ExitOK, "0 reassignments ready to start")
 	c.want("balance now --dry-run", cli.ExitOK, "of topic orders were uneven")
-	c.want("balance plan", cli.ExitOK, "0 moves to begin now")
-	c.want("balance now --wait --timeout 2m", cli.ExitOK, "nothing is left to move")
+	c.want("balance plan", cli.ExitOK, "0 reassignments ready to start")
+	c.want("balance now --wait --timeout 2m", cli.ExitOK, "no reassignments remain")
 	var told node.ToldBalance
 	if err := json.Unmarshal([]byte(c.must("balance status --json")), &told); err != nil || len(told.Brokers) != 4 {
 		t.Fatalf("got %+v and %v, want four brokers", told, err)

@@ -28,12 +28,12 @@ func TestDescribeCluster(t *testing.T) {
 		t.Errorf("the quorum is %+v", q)
 	}
 	r = millrace("", "cluster", "describe", "--brokers", addr)
-	for _, want := range []string{"cluster " + d.ID, "BROKER", "alive", "0 without a leader", "metadata led by", "now"} {
+	for _, want := range []string{"cluster " + d.ID, "BROKER", "alive", "0 without a leader", "metadata quorum: leader", "now"} {
 		if !strings.Contains(r.out, want) {
 			t.Errorf("no %q in\n%s", want, r.out)
 		}
 	}
-	millrace("", "cluster", "list").wantError(t, cli.ExitUsage, "no command")
+	millrace("", "cluster", "list").wantError(t, cli.ExitUsage, "unknown command")
 }
 
 // TestClusterUpgrade asks about the upgrade of a new cluster, which is finished.

@@ -23,7 +23,7 @@ func TestConfigCommands(t *testing.T) {
 	millrace("", "config", "alter", "topic", topic, "--append", "cleanup.policy=compact", "--delete", "retention.ms", at).want(t, cli.ExitOK,
 		"changed 2 configs of topic "+topic+"\n")
 	millrace("", "config", "alter", "topic", topic, "--set", "segment.ms=1", "--dry-run", at).want(t, cli.ExitOK,
-		"could change 1 config of topic "+topic+"\n")
+		"would change 1 config of topic "+topic+"\n")
 	millrace("", "config", "describe", "topic", topic, at).want(t, cli.ExitOK,
 		"CONFIG          VALUE           TYPE  SOURCE\ncleanup.policy  delete,compact  list  set for the topic\n")
 	var described admin.ResourceConfigs

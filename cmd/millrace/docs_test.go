@@ -152,7 +152,7 @@ func readTyped(words []string, whole bool) error {
 	}
 	switch args := c.Flags().Args(); {
 	case c.HasSubCommands() && len(args) > 0:
-		return fmt.Errorf("there is no command %q", args[0])
+		return fmt.Errorf("unknown command %q", args[0])
 	case whole:
 		return c.ValidateArgs(args)
 	}

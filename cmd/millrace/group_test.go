@@ -70,7 +70,7 @@ func TestGroupReset(t *testing.T) {
 	}
 	is("0:2/5")
 	r := reset("--all-topics", "--to-earliest")
-	if r.code != 0 || !strings.Contains(r.out, "NEW") || !strings.Contains(r.err, "--execute does it") {
+	if r.code != 0 || !strings.Contains(r.out, "NEW") || !strings.Contains(r.err, "--execute commits") {
 		t.Fatal(r)
 	}
 	is("0:2/5")
@@ -89,7 +89,7 @@ func TestGroupReset(t *testing.T) {
 	reset("--topic", "no-"+topic, "--to-earliest").wantError(t, cli.ExitNotFound, "does not exist", "topic list")
 	reset("--to-earliest").wantError(t, cli.ExitUsage, "--all-topics")
 	reset("--topic", topic).wantError(t, cli.ExitUsage, "--to-earliest")
-	reset("--topic", topic, "--to-earliest", "--to-latest").wantError(t, cli.ExitUsage, "exclude")
+	reset("--topic", topic, "--to-earliest", "--to-latest").wantError(t, cli.ExitUsage, "mutually exclusive")
 	reset("--topic", topic, "--to-datetime", "yesterday").wantError(t, cli.ExitUsage, "2006-01-02T15:04:05")
 	reset("--from-file", filepath.Join(t.TempDir(), "none")).wantError(t, cli.ExitFailed, "none")
 
@@ -137,7 +137,7 @@ func TestGroupWithMembers(t *testing.T) {
 			}
 			foreign := os.Getenv("MILLRACE_TEST_BROKERS") != "" // a broker that does not tell more than Kafka does
 			if foreign {
-				millrace("", "group", "explain", group, at).wantError(t, cli.ExitRefused, "does not tell why", "group describe")
+				millrace("", "group", "explain", group, at).wantError(t, cli.ExitRefused, "does not report", "group describe")
 				return
 			}
 			if d.Partitions[0].Behind == nil || *d.Partitions[0].Behind < 0 || *d.Partitions[0].Behind > 60 {
@@ -152,9 +152,9 @@ func TestGroupWithMembers(t *testing.T) {
 					t.Errorf("%v: %+v", args, r)
 				}
 			}
-			millrace("", "group", "delete", group, at).wantError(t, cli.ExitRefused, "has members", "stop its consumers")
+			millrace("", "group", "delete", group, at).wantError(t, cli.ExitRefused, "has active members", "stop its consumers")
 			millrace("", "group", "reset-offsets", group, "--all-topics", "--to-earliest", "--execute", at).
-				wantError(t, cli.ExitRefused, "has members", "stop its consumers")
+				wantError(t, cli.ExitRefused, "has active members", "stop its consumers")
 			millrace("", "group", "reset-offsets", group, "--all-topics", "--to-earliest", at).want(t, 0,
 				"TOPIC"+strings.Repeat(" ", len(topic)-3)+"PARTITION  START  END  CURRENT  NEW  \n"+topic+"  0          0      5    2        0    \n")
 			millrace("", "group", "delete-offsets", group, "--topic", topic, at).wantError(t, cli.ExitRefused, "subscribe")

@@ -47,7 +47,7 @@ func TestSuggestions(t *testing.T) {
 		"bench prodcue": "did you mean `millrace bench produce`?",
 		"describe x":    "`millrace topic describe`",
 	} {
-		millrace("", strings.Fields(typed)...).wantError(t, cli.ExitUsage, "there is no command", meant)
+		millrace("", strings.Fields(typed)...).wantError(t, cli.ExitUsage, "unknown command", meant)
 	}
 	if r := millrace("", "xylophone"); strings.Contains(r.err, "mean") {
 		t.Errorf("%+v", r)

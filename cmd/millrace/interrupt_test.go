@@ -36,7 +36,7 @@ func TestInterruptedCommit(t *testing.T) {
 	if err := b.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	p.endsBy(t, syscall.SIGINT, cli.ExitInterrupted, "nobody answered the last commit of group g")
+	p.endsBy(t, syscall.SIGINT, cli.ExitInterrupted, "final offset commit of group g")
 }
 
 // endsBy sends a signal and waits for the end.

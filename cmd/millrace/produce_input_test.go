@@ -61,7 +61,7 @@ func TestProduceBadLine(t *testing.T) {
 	produce := []string{"produce", topic, "--key-delimiter", ":", at}
 	for text, words := range map[string]string{
 		"a:1\nb:2\nno delimiter\nc:3\n":                   "line 3 of " + file + ": no key delimiter",
-		"a:1\nb:" + strings.Repeat("x", 2000) + "\nc:3\n": "line 2 of " + file + ": 2001 bytes are more than the max.message.bytes",
+		"a:1\nb:" + strings.Repeat("x", 2000) + "\nc:3\n": "line 2 of " + file + ": 2001 bytes exceed the max.message.bytes",
 	} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -71,10 +71,10 @@ func TestProduceBadLine(t *testing.T) {
 	millrace("", "consume", topic, "--from-beginning", "--until-end", at).want(t, cli.ExitOK, "")
 
 	r := millrace("a:1\nb:2\nno delimiter\nc:3\n", produce...)
-	r.wantError(t, cli.ExitFailed, "no key delimiter", "go on from line 3: what stands in front of it is written\n")
+	r.wantError(t, cli.ExitFailed, "no key delimiter", "resume from line 3: all earlier lines were written\n")
 	if r := millrace("a:1\nbad\n", append(produce, "--json")...); !strings.Contains(r.out, `"nextLine":2`) {
 		t.Errorf("%+v", r)
 	}
 	millrace("", "consume", topic, "--from-beginning", "--until-end", at).want(t, cli.ExitOK, "1\n2\n1\n")
-	millrace("a:1\nb:"+strings.Repeat("x", 2000)+"\n", produce...).wantError(t, cli.ExitRefused, "max.message.bytes", "go on from line 2")
+	millrace("a:1\nb:"+strings.Repeat("x", 2000)+"\n", produce...).wantError(t, cli.ExitRefused, "max.message.bytes", "resume from line 2")
 }

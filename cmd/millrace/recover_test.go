@@ -33,23 +33,23 @@ func TestRecoverPartitions(t *testing.T) {
 	if r := millrace("1\n2\n3\n", "produce", "t", one); r.code != 0 {
 		t.Fatalf("%+v", r)
 	}
-	millrace("", "recover", "partitions", one).wantError(t, cli.ExitUsage, "--lost says which brokers never come back")
+	millrace("", "recover", "partitions", one).wantError(t, cli.ExitUsage, "permanently lost brokers with --lost")
 	millrace("", "recover", "partitions", "--dry-run", one).want(t, 0, "every partition has enough replicas\n")
 	millrace("", "recover", "partitions", "--lost", "9", one).wantError(t, cli.ExitRefused, "there is no broker 9")
 	nodes[1].Process.Kill()
 	nodes[2].Process.Kill()
 	r := millrace("", "recover", "partitions", "--lost", "2,3", "--dry-run", one)
-	if r.code != 0 || !strings.Contains(r.out, "brokers 2 and 3 lost\n") || !strings.Contains(r.out, "has the newest records that are left; lost may be") ||
+	if r.code != 0 || !strings.Contains(r.out, "brokers 2 and 3 lost\n") || !strings.Contains(r.out, "has the newest surviving records; possibly lost:") ||
 		!strings.Contains(r.out, "nothing was changed") {
 		t.Fatalf("%+v", r)
 	}
 	r = millrace("", "topic", "elect-leaders", "loose", "--unclean", one)
-	if r.code != 0 || !strings.Contains(r.out, "of topic loose is led by what is left of it\n") {
+	if r.code != 0 || !strings.Contains(r.out, "of topic loose is led by a surviving replica\n") {
 		t.Fatalf("%+v", r)
 	}
 	millrace("", "topic", "elect-leaders", "t", "--unclean", one).wantError(t, cli.ExitRefused, "topic t", "does not allow")
 	r = millrace("", "recover", "partitions", "--lost", "2,3", one)
-	if r.code != 0 || !strings.Contains(r.out, "gave up the disks of brokers 2 and 3\n") {
+	if r.code != 0 || !strings.Contains(r.out, "declared the disks of brokers 2 and 3 lost\n") {
 		t.Fatalf("%+v", r)
 	}
 	for p := range 10 {
@@ -85,20 +85,20 @@ func TestRecoverControllers(t *testing.T) {
 	}
 	data := "--data=" + filepath.Join(dir, "0")
 	millrace("", "recover", "controllers", data).wantError(t, cli.ExitRefused, "in use by another process")
-	millrace("", "recover", "controllers", "--data", filepath.Join(dir, "none")).wantError(t, cli.ExitRefused, "there is no data of a broker")
+	millrace("", "recover", "controllers", "--data", filepath.Join(dir, "none")).wantError(t, cli.ExitRefused, "no broker data")
 	for _, n := range nodes {
 		n.Process.Kill()
 		n.Wait()
 	}
-	if r := millrace("", "recover", "controllers", "--dry-run", data); r.code != 0 || !strings.Contains(r.out, "brokers 2 and 3 had a vote, too") || !strings.Contains(r.out, "nothing was changed") {
+	if r := millrace("", "recover", "controllers", "--dry-run", data); r.code != 0 || !strings.Contains(r.out, "other voters: brokers 2 and 3") || !strings.Contains(r.out, "nothing was changed") {
 		t.Fatalf("%+v", r)
 	}
-	if r := millrace("", "recover", "controllers", data); r.code != 0 || !strings.Contains(r.out, "broker 1 decides alone now") {
+	if r := millrace("", "recover", "controllers", data); r.code != 0 || !strings.Contains(r.out, "broker 1 is now the only voter") {
 		t.Fatalf("%+v", r)
 	}
 	start(0)
 	eventually(t, "the broker is there", func() bool { return millrace("", "cluster", "describe", one).code == 0 })
-	if r := millrace("", "recover", "partitions", "--lost", "2,3", one); r.code != 0 || !strings.Contains(r.out, "gave up the disks of brokers 2 and 3\n") {
+	if r := millrace("", "recover", "partitions", "--lost", "2,3", one); r.code != 0 || !strings.Contains(r.out, "declared the disks of brokers 2 and 3 lost\n") {
 		t.Fatalf("%+v", r)
 	}
 	if r := millrace("", "consume", "t", "--from-beginning", "--count", "3", one); r.code != 0 || len(strings.Fields(r.out)) != 3 {

@@ -75,7 +75,7 @@ func TestSecureClusterGrows(t *testing.T) {
 	start(3, "--join", at[1])
 	whole := func() bool {
 		r := run("topic", "describe", "orders", "--json")
-		return strings.Contains(r.out, `"isr":[1,2,3]`) || strings.Count(run("cluster", "describe").out, " alive ") == 3 && strings.Contains(run("cluster", "describe").out, ", 0 with replicas that are not in sync")
+		return strings.Contains(r.out, `"isr":[1,2,3]`) || strings.Count(run("cluster", "describe").out, " alive ") == 3 && strings.Contains(run("cluster", "describe").out, ", 0 under-replicated")
 	}
 	eventually(t, "three brokers have everything", whole)
 
@@ -87,5 +87,5 @@ func TestSecureClusterGrows(t *testing.T) {
 		t.Fatalf("it does not come back: %s", p.err.String())
 	}
 	eventually(t, "it is back", whole)
-	millrace("", "secure", "add", "3@"+at[2], "--dir", dir).wantError(t, cli.ExitExists, "node-3 exists already")
+	millrace("", "secure", "add", "3@"+at[2], "--dir", dir).wantError(t, cli.ExitExists, "node-3 already exists")
 }

@@ -188,28 +188,28 @@ func TestSecureCheck(t *testing.T) {
 	millrace("", "secure", "check", serve(authority.Request{Name: "b", Hosts: []string{"b.example"}, From: now.Add(-time.Hour), To: now.Add(time.Hour)})).
 		wantError(t, cli.ExitRefused, "is for b.example, not for 127.0.0.1")
 	millrace("", "secure", "check", serve(authority.Request{Name: "b", Hosts: []string{"127.0.0.1"}, From: now.Add(-2 * time.Hour), To: now.Add(-time.Hour)})).
-		wantError(t, cli.ExitRefused, "holds from", "secure renew")
+		wantError(t, cli.ExitRefused, "is valid only from", "secure renew")
 	good := serve(authority.Request{Name: "b", Hosts: []string{"127.0.0.1"}, From: now.Add(-time.Hour), To: now.Add(time.Hour)})
-	if r := millrace("", "secure", "check", good); r.code != cli.ExitOK || !strings.Contains(r.out, "speaks SASL_SSL (TLS 1.3)") || !strings.Contains(r.out, "logins by PLAIN") {
+	if r := millrace("", "secure", "check", good); r.code != cli.ExitOK || !strings.Contains(r.out, "uses SASL_SSL (TLS 1.3)") || !strings.Contains(r.out, "SASL mechanisms: PLAIN") {
 		t.Errorf("%+v", r)
 	}
 	file := filepath.Join(t.TempDir(), "client")
 	for text, words := range map[string]string{
-		"security.protocol=SSL": "the port speaks SASL_SSL",
-		"security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=a\nsasl.password=b": "the port takes PLAIN",
-		"security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.username=a\nsasl.password=b":         "signed by nobody whom this client trusts",
+		"security.protocol=SSL": "the listener uses SASL_SSL",
+		"security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=a\nsasl.password=b": "the listener supports PLAIN",
+		"security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.username=a\nsasl.password=b":         "not signed by a trusted CA",
 	} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		millrace("", "secure", "check", good, "--client-config", file).wantError(t, cli.ExitRefused, words)
 	}
-	if r := millrace("", "secure", "check", testBroker(t)); r.code != cli.ExitOK || !strings.Contains(r.out, "speaks PLAINTEXT\n") {
+	if r := millrace("", "secure", "check", testBroker(t)); r.code != cli.ExitOK || !strings.Contains(r.out, "uses PLAINTEXT\n") {
 		t.Errorf("%+v", r)
 	}
 }
 
-// answerHandshake is a broker that takes logins by PLAIN, and says nothing else.
+// answerHandshake is a broker that takes SASL mechanisms: PLAIN, and says nothing else.
 func answerHandshake(c net.Conn) {
 	defer c.Close()
 	var b [1 << 10]byte

@@ -40,7 +40,7 @@ func TestConsumeSaysThatItWaits(t *testing.T) {
 	for _, c := range []struct {
 		flag, words string
 	}{
-		{"--offset=latest", "waiting for new records; --from-beginning reads those that are there"},
+		{"--offset=latest", "waiting for new records; --from-beginning reads existing ones"},
 		{"--from-beginning", "waiting for more records"},
 	} {
 		reader, end := terminal(t)

@@ -38,12 +38,12 @@ func TestTopicExplain(t *testing.T) {
 		topic, offset string
 		words         []string
 	}{
-		{topic, "0", []string{"offset 0 of " + topic + "-0", "(leader)", `there: key "a", value of 3 bytes`, "offset 2 has its key", "being written", "batch: offsets"}},
-		{topic, "2", []string{"it is the last record of its key"}},
-		{topic, "3", []string{`a tombstone that deletes key "b"`, "delete.retention.ms"}},
-		{topic, "4", []string{"not there yet: the log ends at offset 4"}},
-		{plain, "0", []string{"no longer there: the log starts at offset 1", "retention or a deletion of records"}},
-		{plain, "1", []string{"there: key (none)", "not compacted", "until retention"}},
+		{topic, "0", []string{"offset 0 of " + topic + "-0", "(leader)", `present: key "a", value of 3 bytes`, "offset 2 has the same key", "active segment", "batch: offsets"}},
+		{topic, "2", []string{"it is the latest record for its key"}},
+		{topic, "3", []string{`a tombstone for key "b"`, "delete.retention.ms"}},
+		{topic, "4", []string{"not written yet: the log ends at offset 4"}},
+		{plain, "0", []string{"deleted: the log starts at offset 1", "retention or DeleteRecords"}},
+		{plain, "1", []string{"present: key (none)", "not compacted", "until retention"}},
 	} {
 		r := millrace("", "topic", "explain", c.topic, "0", c.offset, at)
 		for _, w := range c.words {

@@ -17,12 +17,12 @@ func newName(t *testing.T) string {
 func TestUsers(t *testing.T) {
 	at, name := "--brokers="+testBroker(t), newName(t)
 	r := millrace("", "user", "add", name, at)
-	if !strings.HasPrefix(r.out, "added user "+name+"; the password, which nobody can show again, is ") || r.code != cli.ExitOK {
+	if !strings.HasPrefix(r.out, "added user "+name+"; the password, shown only once, is ") || r.code != cli.ExitOK {
 		t.Fatalf("%+v", r)
 	}
 	millrace("", "user", "add", name, at).wantError(t, cli.ExitExists, name, "user password")
 	millrace("geheim\r\n", "user", "password", name, "--password-file", "-", "--mechanism", "SCRAM-SHA-256", at).want(t, 0, "changed the password of user "+name+"\n")
-	millrace("a\nb\n", "user", "password", name, "--password-file", "-", at).wantError(t, cli.ExitUsage, "one line")
+	millrace("a\nb\n", "user", "password", name, "--password-file", "-", at).wantError(t, cli.ExitUsage, "single non-empty line")
 	millrace("", "user", "add", name+"-2", "--mechanism", "PLAIN", at).wantError(t, cli.ExitUsage, "SCRAM-SHA-512")
 	if r := millrace("", "user", "list", "--json", at); !strings.Contains(r.out, `{"user":"`+name+`","mechanisms":["SCRAM-SHA-256","SCRAM-SHA-512"]}`) {
 		t.Fatalf("%+v", r)
@@ -37,14 +37,14 @@ func TestRights(t *testing.T) {
 	millrace("", "acl", "allow", name, "consume", "orders", "--group", "app", at).
 		want(t, 0, "added: "+name+" may READ topic orders\nadded: "+name+" may DESCRIBE topic orders\nadded: "+name+" may READ group app\n")
 	if r := millrace("", "acl", "explain", name, "consume", "orders", "--group", "apple", at); r.code != cli.ExitOK ||
-		!strings.Contains(r.out, name+" may READ topic orders\n") || !strings.Contains(r.out, name+" may not READ group apple, unless super.users of the brokers names this user, which they do not tell\n  no entry allows it; nearest, but for the name") {
+		!strings.Contains(r.out, name+" may READ topic orders\n") || !strings.Contains(r.out, name+" may not READ group apple, unless the user is in super.users, which the brokers do not disclose\n  no ACL allows it; closest ACL, with a different name") {
 		t.Fatalf("%+v", r)
 	}
 	if r := millrace("", "acl", "list", name, "--on", "group:app", "--json", at); !strings.Contains(r.out, `"operation":"READ","resource":"GROUP","pattern":"LITERAL","name":"app"`) || strings.Contains(r.out, "TOPIC") {
 		t.Fatalf("%+v", r)
 	}
 	millrace("", "acl", "remove", name, "read", "orders", at).want(t, 0, "removed: "+name+" may READ topic orders\n")
-	millrace("", "acl", "remove", name, "read", "orders", at).wantError(t, cli.ExitNotFound, "no such access entry")
+	millrace("", "acl", "remove", name, "read", "orders", at).wantError(t, cli.ExitNotFound, "no matching ACL")
 	millrace("", "acl", "remove", name, at).wantError(t, cli.ExitUsage, "--all")
 	if r := millrace("", "acl", "remove", name, "--all", at); strings.Count(r.out, "removed: ") != 2 {
 		t.Fatalf("%+v", r)

@@ -17,15 +17,15 @@ func TestEntriesOfActions(t *testing.T) {
 	}{
 		{"bob consume orders", true, ACLRequest{Group: "app"}, "bob may READ topic orders|bob may DESCRIBE topic orders|bob may READ group app"},
 		{"bob consume orders", false, ACLRequest{}, "bob may not READ topic orders"},
-		{"bob produce logs-*", true, ACLRequest{Create: true, TransactionalID: "t*"}, "bob may WRITE topics that begin with logs-|bob may DESCRIBE topics that begin with logs-|" +
-			"bob may CREATE topics that begin with logs-|bob may WRITE transactional ids that begin with t|bob may DESCRIBE transactional ids that begin with t"},
+		{"bob produce logs-*", true, ACLRequest{Create: true, TransactionalID: "t*"}, "bob may WRITE topics with prefix logs-|bob may DESCRIBE topics with prefix logs-|" +
+			"bob may CREATE topics with prefix logs-|bob may WRITE transactional ids with prefix t|bob may DESCRIBE transactional ids with prefix t"},
 		{"* Describe_Configs *", true, ACLRequest{}, "everybody may DESCRIBE_CONFIGS all topics"},
 		{"Group:eng alter cluster", true, ACLRequest{Host: "10.0.0.0/8"}, "Group:eng may ALTER the cluster from 10.0.0.0/8"},
 		{"a:b read group:x:y*", true, ACLRequest{Literal: true}, "a:b may READ group x:y*"},
 		{"bob read", true, ACLRequest{}, "name is missing"},
 		{"bob read group:", true, ACLRequest{}, "name is missing"},
-		{"bob write orders", true, ACLRequest{Group: "app"}, "--group goes with consume"},
-		{"bob eat orders", true, ACLRequest{}, `"eat" is nothing`},
+		{"bob write orders", true, ACLRequest{Group: "app"}, "--group requires consume"},
+		{"bob eat orders", true, ACLRequest{}, `unknown operation "eat"`},
 		{"bob read orders", true, ACLRequest{Host: "localhost"}, "never match"},
 	} {
 		words := append(strings.Fields(c.words), "")
@@ -70,16 +70,16 @@ func TestExplainACLs(t *testing.T) {
 		allowed    bool
 		words      string
 	}{
-		{"bob", "*", access.Read, "logs-1", true, "an entry says: bob may READ topics that begin with logs-"},
-		{"bob", "*", access.Describe, "logs-1", true, "an entry says: bob may READ"},
-		{"bob", "*", access.Read, "logs-secret", true, "but another entry says: bob may not READ topic logs-secret from 10.0.0.0/8"},
-		{"bob", "10.1.1.1", access.Read, "logs-secret", false, "an entry says: bob may not READ"},
-		{"bob", "10.0.0.2", access.Write, "orders", false, "nearest, but for the address: bob may WRITE topic orders from 10.0.0.1"},
-		{"bob", "*", access.Write, "logs-1", false, "nearest, but for the operation"},
-		{"bob", "*", access.Read, "Logs-1", false, "nearest, but for the name"},
-		{"bob", "*", access.Delete, "orders", false, "nearest, but for the user: alice may DELETE"},
-		{"carol", "*", access.Alter, "nothing", false, "no entry allows it"},
-		{"root", "*", access.Alter, "nothing", true, "super user"},
+		{"bob", "*", access.Read, "logs-1", true, "matching ACL: bob may READ topics with prefix logs-"},
+		{"bob", "*", access.Describe, "logs-1", true, "matching ACL: bob may READ"},
+		{"bob", "*", access.Read, "logs-secret", true, "a host-specific ACL differs: bob may not READ topic logs-secret from 10.0.0.0/8"},
+		{"bob", "10.1.1.1", access.Read, "logs-secret", false, "matching ACL: bob may not READ"},
+		{"bob", "10.0.0.2", access.Write, "orders", false, "closest ACL, with a different address: bob may WRITE topic orders from 10.0.0.1"},
+		{"bob", "*", access.Write, "logs-1", false, "closest ACL, with a different operation"},
+		{"bob", "*", access.Read, "Logs-1", false, "closest ACL, with a different name"},
+		{"bob", "*", access.Delete, "orders", false, "closest ACL, with a different user: alice may DELETE"},
+		{"carol", "*", access.Alter, "nothing", false, "no ACL allows it"},
+		{"root", "*", access.Alter, "nothing", true, "super.users"},
 	} {
 		j := evaluator{entries: entries, rules: access.Rules{SuperUsers: []string{"User:root"}}, principal: access.Who{Principals: []string{principalOf(c.user)}, Host: c.host}}
 		asked := entry("", "*", c.op, access.Literal, c.topic, true)

@@ -29,7 +29,7 @@ func TestSpread(t *testing.T) {
 		"racks are kept apart":      {4, []int32{1, 3}, racked, nil, 0, "replicas [2 2 2 2] leaders [1 1 1 1] copied 4"},
 		"nothing for who is down":   {4, []int32{1}, []planBroker{{id: 1}, {id: 2, down: true}, {id: 3}}, nil, 2, "replicas [4 0 4 0] leaders [2 0 2 0] copied 4"},
 		"what is even stays":        {4, []int32{4, 2, 1, 3}, plain, nil, 0, "replicas [4 4 4 4] leaders [1 1 1 1] copied 0"},
-		"more copies than brokers":  {1, []int32{1}, plain, nil, 5, "t-0 shall have 5 copies, and there are too few brokers for that"},
+		"more copies than brokers":  {1, []int32{1}, plain, nil, 5, "too few brokers for t-0 to have 5 replicas"},
 		"replicas that are no more": {1, []int32{9, 1}, plain, []int32{1, 2}, 0, "replicas [1 1 0 0] leaders [1 0 0 0] copied 1"},
 	} {
 		now := map[TopicPartition][]int32{}
@@ -72,7 +72,7 @@ func TestPlanNeedsDiskSpace(t *testing.T) {
 	p := TopicPartition{"t", 0}
 	a := &assignments{replicas: map[TopicPartition][]int32{p: {1}}, bytes: map[TopicPartition]int64{p: 5000}, free: map[int32]int64{1: 0, 2: 4999, 3: 5000},
 		brokers: []planBroker{{id: 1}, {id: 2}, {id: 3}}}
-	for to, want := range map[int32]string{1: "", 2: "broker 2 would get 5.0 KB and has room for 5.0 KB", 3: ""} {
+	for to, want := range map[int32]string{1: "", 2: "broker 2 would receive 5.0 KB but has 5.0 KB free", 3: ""} {
 		if got := a.changes(map[TopicPartition][]int32{p: {to}}).Infeasible; got != want {
 			t.Errorf("to %d: %q, want %q", to, got, want)
 		}
@@ -85,11 +85,11 @@ func TestExplainedMoves(t *testing.T) {
 		move *Reassignment
 		want string
 	}{
-		{nil, "it does not move"},
-		{&Reassignment{ToldMove: node.ToldMove{From: []int32{1, 2, 3}, To: []int32{1, 2, 4}, Reason: "drain"}, Size: 3_000_000, Left: 1_500_000}, "broker 4 gets a copy|broker 3 deletes its copy in the end|1.5 MB of 3.0 MB are left to copy|move cancel"},
-		{&Reassignment{ToldMove: node.ToldMove{From: []int32{1, 2}, To: []int32{2, 1}}}, "the same brokers keep it, and broker 2 is to lead it: nothing is copied"},
-		{&Reassignment{ToldMove: node.ToldMove{From: []int32{1}, To: []int32{1, 2, 3}, Decided: true, Down: []int32{2, 3}}}, "brokers 2 and 3 get copies|at its new place already|waits for brokers 2 and 3, which cannot be reached"},
-		{&Reassignment{ToldMove: node.ToldMove{From: []int32{1, 2}, To: []int32{1}, Missed: []int32{2}}}, "takes more than half of brokers 1 and 2: start broker 2"},
+		{nil, "no reassignment in progress"},
+		{&Reassignment{ToldMove: node.ToldMove{From: []int32{1, 2, 3}, To: []int32{1, 2, 4}, Reason: "drain"}, Size: 3_000_000, Left: 1_500_000}, "broker 4 gets a replica|broker 3 deletes its replica on completion|1.5 MB of 3.0 MB are left to copy|move cancel"},
+		{&Reassignment{ToldMove: node.ToldMove{From: []int32{1, 2}, To: []int32{2, 1}}}, "the replicas stay, and broker 2 becomes the preferred leader: no data is copied"},
+		{&Reassignment{ToldMove: node.ToldMove{From: []int32{1}, To: []int32{1, 2, 3}, Decided: true, Down: []int32{2, 3}}}, "brokers 2 and 3 get replicas|already use the new replicas|waiting for unreachable brokers 2 and 3"},
+		{&Reassignment{ToldMove: node.ToldMove{From: []int32{1, 2}, To: []int32{1}, Missed: []int32{2}}}, "requires a majority of brokers 1 and 2: start broker 2"},
 	} {
 		text := strings.Join(describeReassignment(c.move), "\n")
 		for _, part := range strings.Split(c.want, "|") {
@@ -108,8 +108,8 @@ func TestLostMoves(t *testing.T) {
 		want    string
 	}{
 		{false, nil, ""},
-		{true, nil, "start the brokers that are missing, or delete the topic"},
-		{true, []int32{3, 2}, "those up to offset 7, are on brokers 2 and 3; it goes on"},
+		{true, nil, "start the missing brokers, or delete the topic"},
+		{true, []int32{3, 2}, "those up to offset 7, are on brokers 2 and 3; it resumes"},
 	} {
 		if got := strings.Join(describeLostReassignment(c.missing, c.have, 7), ""); !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("missing %v, on %v: %q", c.missing, c.have, got)

@@ -28,8 +28,8 @@ func TestPlanFiles(t *testing.T) {
 		"empty":                {"", "not a plan"},
 		"another version":      {`{"version":2,"partitions":[]}`, "version 2"},
 		"no replicas":          {`{"partitions":[{"topic":"t","partition":0}]}`, "t-0 has no replicas"},
-		"no topic":             {`{"partitions":[{"partition":0,"replicas":[1]}]}`, "partition 1 of the list"},
-		"twice":                {strings.Replace(plan, "]}]}", `]},{"topic":"t","partition":0,"replicas":[1]}]}`, 1), "t-0 is there twice"},
+		"no topic":             {`{"partitions":[{"partition":0,"replicas":[1]}]}`, "entry 1 has no topic"},
+		"twice":                {strings.Replace(plan, "]}]}", `]},{"topic":"t","partition":0,"replicas":[1]}]}`, 1), "t-0 is listed twice"},
 	} {
 		file := filepath.Join(t.TempDir(), "plan.json")
 		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {

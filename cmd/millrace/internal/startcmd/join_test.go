@@ -27,7 +27,7 @@ func TestParseQuorumPeers(t *testing.T) {
 	if _, err := parseQuorumPeers(answer(0), "10.0.0.1:9092"); err == nil || kerr.IsRetriable(err) || !strings.Contains(err.Error(), "--peer-listen") {
 		t.Errorf("nobody can join: %v", err)
 	}
-	if _, err := parseQuorumPeers(answer(0, "127.0.0.1"), "10.0.0.1:9092"); err == nil || !strings.Contains(err.Error(), "only its own machine") {
+	if _, err := parseQuorumPeers(answer(0, "127.0.0.1"), "10.0.0.1:9092"); err == nil || !strings.Contains(err.Error(), "only from its own machine") {
 		t.Errorf("closed to other machines: %v", err)
 	}
 }

@@ -60,13 +60,13 @@ func TestSetups(t *testing.T) {
 	}{
 		{"--listen", with(func(o *options) { o.listen = "9092" })},
 		{"--nodes 2", with(func(o *options) { o.nodes = 2 })},
-		{"--nodes makes", with(func(o *options) { o.nodes, o.nodeID = 3, 1 })},
+		{"--nodes cannot be combined", with(func(o *options) { o.nodes, o.nodeID = 3, 1 })},
 		{"a single node", with(func(o *options) { o.nodes, o.data = 3, used })},
 		{"ID@HOST:PORT", with(func(o *options) { o.peers = []string{"1:9092"} })},
-		{"belong together", with(func(o *options) { o.certificates.Key = "k" })},
+		{"used together", with(func(o *options) { o.certificates.Key = "k" })},
 		{"secret file", with(func(o *options) { o.secretFile = filepath.Join(dir, "none") })},
-		{"not enough", with(func(o *options) { o.secretFile = file("short", "abc\n") })},
-		{"no port", with(func(o *options) { o.nodes, o.listen = 3, "127.0.0.1:65535" })},
+		{"too short", with(func(o *options) { o.secretFile = file("short", "abc\n") })},
+		{"out of range", with(func(o *options) { o.nodes, o.listen = 3, "127.0.0.1:65535" })},
 	} {
 		if _, err := c.o.setups(); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("want an error with %q: %v", c.want, err)
