@@ -21,11 +21,11 @@ import (
 
 // Errors of Start and CreateTopic. They are wrapped; use errors.Is.
 var (
-	// ErrConfig is what options are that cannot work together.
+	// ErrConfig means that the options are invalid or contradictory.
 	ErrConfig = node.ErrConfig
 	// ErrLocked means that another broker uses the data directory.
 	ErrLocked = host.ErrLocked
-	// ErrTopicExists means that there is a topic of that name already.
+	// ErrTopicExists means that a topic of that name already exists.
 	ErrTopicExists error = wire.ErrTopicAlreadyExists
 )
 
@@ -41,11 +41,11 @@ type Broker struct {
 
 	end   sync.Once
 	ended *host.Future[struct{}]
-	err   error // of the end
+	err   error // the result of Close or Stop
 }
 
-// Start runs a broker. It returns once clients can use it: after milliseconds when it is alone, and when a majority of the
-// others is up in a cluster. The context bounds the start only; the broker runs until Close.
+// Start starts a broker, and returns once clients can use it: within milliseconds for a single broker, and once a quorum is up
+// in a cluster. The context limits only the startup; the broker runs until Close.
 func Start(ctx context.Context, o Options) (*Broker, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -83,7 +83,7 @@ func (o *Options) startHTTP() (*web.Server, error) {
 	return s, err
 }
 
-// chooseDir returns the data directory of the properties, or makes a temporary one.
+// chooseDir returns the data directory from the properties, or creates a temporary one.
 func (b *Broker) chooseDir(properties map[string]string) (dir string, err error) {
 	dir = strings.TrimSpace(cmp.Or(properties["log.dirs"], properties["log.dir"]))
 	if strings.Contains(dir, ",") {
@@ -127,9 +127,9 @@ func (b *Broker) start(ctx context.Context, o Options) (err error) {
 	return err
 }
 
-// node is the configuration that the options mean.
+// node converts the options to the configuration of package node.
 func (o *Options) node(h host.Host) (node.Config, error) {
-	dir, err := filepath.Abs(o.Dir) // as DescribeLogDirs tells clients
+	dir, err := filepath.Abs(o.Dir) // DescribeLogDirs reports it to clients
 	if err != nil {
 		return node.Config{}, err
 	}
@@ -167,13 +167,13 @@ func (b *Broker) Addr() string { return b.node.Addr() }
 // HTTPURL is the base URL of the HTTP server, such as http://127.0.0.1:9644, or "" if there is none.
 func (b *Broker) HTTPURL() string { return b.web.URL() }
 
-// CreateTopic makes a topic. It returns when clients can use it.
+// CreateTopic creates a topic, and returns once clients can use it.
 func (b *Broker) CreateTopic(t Topic) error {
 	return b.node.CreateTopic(t.Name, t.Partitions, t.Replicas, t.Configs)
 }
 
-// Wait returns when the broker has ended: nil after Close or Stop, or else why it cannot go on, such as a disk that failed.
-// A broker that cannot go on acknowledges nothing more, and still has to be closed.
+// Wait blocks until the broker stops. It returns nil after Close or Stop, and otherwise the fatal error, such as a disk
+// failure. A failed broker acknowledges nothing more, but must still be closed.
 func (b *Broker) Wait() error {
 	w := b.host.Tasks.NewWaiter()
 	failed := b.node.Failed()
@@ -192,12 +192,12 @@ func (b *Broker) Wait() error {
 	}
 }
 
-// Close ends the broker: requests in flight are answered, and what makes the next start quick is written. It returns when
-// nothing of the broker runs any more. A temporary data directory is gone then.
+// Close shuts the broker down gracefully: it completes in-flight requests, and writes a checkpoint for a fast restart. It
+// returns once all tasks have ended and a temporary data directory has been removed.
 func (b *Broker) Close() error { return b.finish((*node.Broker).Close) }
 
-// Stop is Close for one broker of a cluster that goes on: what it leads is handed to the others first, and clients are
-// told where to go.
+// Stop is Close for one broker of a running cluster, as in a rolling restart: it first transfers leadership and redirects
+// clients.
 func (b *Broker) Stop() error { return b.finish((*node.Broker).Stop) }
 
 func (b *Broker) finish(how func(*node.Broker) error) error {
@@ -212,11 +212,10 @@ func (b *Broker) finish(how func(*node.Broker) error) error {
 	return b.err
 }
 
-// patience is how long the end waits for tasks after the broker has closed what they use.
-const patience = 10 * time.Second
+// shutdownTimeout limits the wait for tasks after their resources have been closed.
+const shutdownTimeout = 10 * time.Second
 
-// waitForTasks returns when all tasks have ended. One that hangs, on a disk that does not answer say, holds the program up
-// no longer than patience.
+// waitForTasks waits for all tasks to end, but no longer than shutdownTimeout: one may hang on an unresponsive disk.
 func (b *Broker) waitForTasks() {
 	ended := make(chan struct{})
 	go func() {
@@ -225,7 +224,7 @@ func (b *Broker) waitForTasks() {
 	}()
 	select {
 	case <-ended:
-	case <-time.After(patience):
+	case <-time.After(shutdownTimeout):
 		b.host.Log.Warn("broker tasks still running after shutdown")
 	}
 }
@@ -237,5 +236,5 @@ func (b *Broker) removeTemporary() error {
 	return os.RemoveAll(b.temporary)
 }
 
-// Node is what runs inside, with its metrics and what its readiness depends on.
+// Node returns the underlying broker, which provides metrics and readiness conditions.
 func (b *Broker) Node() *node.Broker { return b.node }

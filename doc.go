@@ -1,4 +1,4 @@
-// Package millrace is a distributed log that speaks the Kafka protocol, as a broker inside your program.
+// Package millrace embeds a broker of Millrace, a distributed log that speaks the Kafka protocol, in a Go program.
 //
 //	broker, err := millrace.Start(ctx, millrace.Options{Dir: "data"})
 //	if err != nil {
@@ -6,12 +6,12 @@
 //	}
 //	defer broker.Close()
 //
-// Any Kafka client reaches it at broker.Addr(). An acknowledged record is on disk, and a broker that starts again on the
-// same directory has it. Without a directory the data is temporary.
+// Any Kafka client can connect to broker.Addr(). An acknowledged record is on disk, and survives a restart on the same
+// directory. Without a directory the data is temporary. [Options.HTTP] enables Prometheus metrics and health checks.
 //
-// A program may run any number of brokers. Each has its own directory and address, and nothing is shared between them. A
-// broker leaves the program alone: it handles no signals, sets nothing of the runtime, registers nothing, prints nothing
-// and never exits. What went wrong comes back as an error, from [Start] or from [Broker.Wait].
+// A program may run any number of brokers, which share nothing. A broker handles no signals, changes no runtime settings, prints
+// nothing and never exits the process. Failures are returned by [Start] or [Broker.Wait]. The only global effect comes from the
+// Prometheus client library: it imports package expvar, which registers /debug/vars on http.DefaultServeMux.
 //
-// Tests have a broker of their own in one line, with faults on demand: see package millrace/millracetest.
+// Package millrace/millracetest starts a broker for a test in one line, with fault injection.
 package millrace

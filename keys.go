@@ -39,7 +39,7 @@ type jwks struct {
 	// refilled is when the allowance of fetches for unknown keys is complete again.
 	refilled time.Time
 
-	// Of the goroutine that fetches.
+	// Owned by the fetching goroutine.
 	document []byte
 	failures int
 	warned   time.Time

@@ -16,7 +16,8 @@ import (
 	"millrace/node/host/machine"
 )
 
-// listeners are those of the properties when clients of one speak TLS or log in; nil otherwise, since the node finds them itself.
+// listeners returns the configured listeners if any uses TLS or SASL. Otherwise it returns nil, and the node derives them
+// itself.
 func (o *Options) listeners(h host.Host) ([]node.Listener, error) {
 	fail := func(err error) ([]node.Listener, error) { return nil, fmt.Errorf("%w: %w", ErrConfig, err) }
 	if err := config.CheckSecurity(o.Properties); err != nil {
@@ -82,11 +83,11 @@ func (s *storeLoader) Prepare(dynamic map[string]string, compare bool) (commit f
 	if commit, err = s.transport.Prepare(options); err != nil {
 		return nil, err
 	}
-	return commit, s.options.apart(options)
+	return commit, s.options.checkSeparateCAs(options)
 }
 
-// apart refuses an authority that signs the certificates of brokers as well as those of clients: a client could join as a broker.
-func (o *Options) apart(c machine.ClientTLS) error {
+// checkSeparateCAs rejects a CA that signs both peer and client certificates, because a client could then join as a broker.
+func (o *Options) checkSeparateCAs(c machine.ClientTLS) error {
 	read := o.Certificates.Read
 	if read == nil {
 		read = os.ReadFile
@@ -118,7 +119,7 @@ func (o *Options) apart(c machine.ClientTLS) error {
 	return nil
 }
 
-// clientTLS says the ssl settings in the words of the machine.
+// clientTLS converts the ssl.* settings to the options of package machine.
 func clientTLS(s config.TLS) (machine.ClientTLS, error) {
 	source := func(c config.Certificates) keystore.Source {
 		return keystore.Source{Location: c.Location, Certificates: c.Chain, Key: c.Key, Type: c.Type, Password: c.Password, KeyPassword: c.KeyPassword}

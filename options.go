@@ -8,51 +8,53 @@ import (
 	"millrace/node/host"
 )
 
-// Options say how a broker runs. The zero value is a broker on a free port of 127.0.0.1 with temporary data.
+// Options configure a broker. The zero value is a single broker on a free port of 127.0.0.1 with temporary data.
 type Options struct {
-	// Dir is the data directory, made if missing. One broker at a time may use it. By default it is the log.dirs of
-	// Properties. Without either the data lies in a temporary directory, which the end of the broker removes.
+	// Dir is the data directory, created if missing. Only one broker may use it at a time. Default: log.dirs in Properties, or else
+	// a temporary directory that is removed when the broker is closed.
 	Dir string
-	// Listen is the HOST:PORT for Kafka clients. Port 0 chooses a free one, which Addr tells. Default: 127.0.0.1:0, or the
-	// listeners of Properties.
+	// Listen is the HOST:PORT for Kafka clients. Port 0 chooses a free one, which Addr reports. Default: the listeners in
+	// Properties, or 127.0.0.1:0.
 	Listen string
-	// Advertise is the HOST:PORT that clients are told to connect to. By default it is the address by which each of them
-	// came. It is needed where something between them and the broker translates addresses.
+	// Advertise is the HOST:PORT advertised to clients, needed behind NAT or a port mapping. Default: the address by which each
+	// client connected.
 	Advertise string
-	// Properties are broker configs under Kafka's names, as in a server.properties file. Topics take their defaults from
-	// them: that of retention.ms is log.retention.ms. Values may refer to files and to the environment through config.providers.
+	// Properties are broker configs under Kafka's names, as in server.properties. They also provide the topic defaults, such as
+	// log.retention.ms for retention.ms. Values may refer to files and environment variables through config.providers.
 	Properties map[string]string
-	// Log takes what the broker has to say. Nil discards it.
+	// Log receives the broker's log. Nil discards it.
 	Log *slog.Logger
-	// Files bounds the file descriptors that the broker uses. Default: as many as the process may open.
+	// Files limits the broker's file descriptors. Default: the process's limit.
 	Files int
 	// Memory is how many bytes the broker may use: its memory budgets are derived from it, unless Properties set them. Default: the
 	// limit of the process's cgroup, if there is one. Negative: no limit. The broker never changes the Go runtime's memory limit.
 	Memory int64
 
-	// NodeID is the broker's id, 1 by default. A data directory belongs to the id that it was made with.
+	// NodeID is the broker's ID, 1 by default. A data directory keeps the ID that it was created with.
 	NodeID int32
-	// Rack is where the broker stands. Replicas are placed in different racks, and consumers may read from their own.
+	// Rack is the broker's rack. Replicas are spread across racks, and consumers may fetch from their own.
 	Rack string
-	// Machine names the machine below the rack, when several brokers run on it: replicas are placed on different ones.
+	// Machine names the machine within the rack, if several brokers share one. Replicas are spread across machines.
 	Machine string
-	// Peers are all brokers of a cluster, this one among them: three or five, the same on each. None is a broker alone.
+	// Peers are all three or five brokers of a cluster, including this one, and must be the same on each. Empty means a single
+	// broker.
 	Peers []Peer
 	// PeerListen is the HOST:PORT for the other brokers. Default: this broker's entry in Peers.
 	PeerListen string
-	// PeerAdvertise is the HOST:PORT at which the other brokers reach that, where something between them translates addresses.
-	// Default: this broker's entry in Peers, or PeerListen.
+	// PeerAdvertise is the HOST:PORT at which other brokers reach PeerListen behind NAT or a port mapping. Default: this broker's
+	// entry in Peers, or PeerListen.
 	PeerAdvertise string
-	// Secret is what all brokers of the cluster know and nobody else. Brokers on several machines need it, or Certificates.
+	// Secret is a shared secret that authenticates the brokers to each other. A cluster that spans machines needs it or
+	// Certificates.
 	Secret []byte
-	// Certificates encrypt the connections between brokers.
+	// Certificates enable mTLS between brokers.
 	Certificates Certificates
 
 	// HTTP configures the server for metrics and health checks. It is off by default.
 	HTTP HTTP
 
-	// Tune changes the broker's configuration and its world right before the start, for what has no field here: sizes for
-	// experiments, a network or a disk with faults. The two types change between releases.
+	// Tune modifies the node's configuration and host interface just before startup, for settings without a field here: sizes for
+	// experiments, or a network or disk with injected faults. Both types change between releases.
 	Tune func(*node.Config, *host.Host)
 }
 
@@ -79,18 +81,18 @@ type Peer struct {
 	Addr string
 }
 
-// Certificates are the names of PEM files. A certificate names its broker: "node-1" is the one with id 1.
+// Certificates are the paths of PEM files. A certificate names its broker: "node-1" for ID 1.
 type Certificates struct {
 	Certificate, Key string // of this broker
-	Authority        string // has signed the certificates of all brokers, and nothing else
+	Authority        string // the CA, which must sign peer certificates only
 	// Read reads a file; nil is os.ReadFile.
 	Read func(name string) ([]byte, error)
 }
 
-// Topic is a topic to be made.
+// Topic describes a topic to create.
 type Topic struct {
 	Name string
-	// Partitions and Replicas are those of the broker's properties when 0: one partition, and up to three replicas.
+	// Partitions and Replicas default to the broker's configs if 0: normally one partition, and up to three replicas.
 	Partitions int32
 	Replicas   int16
 	// Configs have Kafka's names, such as "cleanup.policy".

@@ -43,6 +43,7 @@ func run(ctx context.Context, args []string, st cli.Streams) int {
 	return s.Execute(ctx, rootCommand(s), args)
 }
 
+// rootCommand builds the command tree.
 func rootCommand(s *cli.Session) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "millrace",

@@ -15,8 +15,8 @@ import (
 	"millrace/internal/release"
 )
 
-// A binary with the tag manual writes the manual pages and completions of the commands into the directory that it is given,
-// and does nothing else. cmd/dev/dist builds it; the released binary holds none of it.
+// A binary built with the tag manual only writes the man pages and shell completions to the given directory. cmd/dev/dist
+// builds it; the released binary contains none of this.
 func init() {
 	if len(os.Args) != 2 {
 		fmt.Fprintln(os.Stderr, "specify the output directory for man pages and completions")

@@ -13,7 +13,7 @@ import (
 	"millrace/node/access"
 )
 
-// CreateACLs adds entries, and fails at the first that was refused.
+// CreateACLs creates ACLs, and returns an error for the first that was rejected.
 func (k Client) CreateACLs(ctx context.Context, entries []access.Entry) error {
 	q := kmsg.NewPtrCreateACLsRequest()
 	for i := range entries {
@@ -35,7 +35,7 @@ func (k Client) CreateACLs(ctx context.Context, entries []access.Entry) error {
 	return nil
 }
 
-// aclError is the error of an answer about access entries.
+// aclError converts the error code and message of an ACL response.
 func aclError(code int16, message *string) error {
 	err := kerr.ErrorForCode(code)
 	switch {
@@ -50,7 +50,7 @@ func aclError(code int16, message *string) error {
 	return err
 }
 
-// allACLs is the filter that finds all.
+// allACLs returns a filter that matches every ACL.
 func allACLs() *kmsg.DescribeACLsRequest {
 	q := kmsg.NewPtrDescribeACLsRequest()
 	q.ResourceType, q.ResourcePatternType, q.Operation, q.PermissionType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny, kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
@@ -74,7 +74,7 @@ func ACLFilter(user []string, resource string) (*kmsg.DescribeACLsRequest, error
 	return q, nil
 }
 
-// ListACLs asks for the entries that a filter finds.
+// ListACLs returns the ACLs that match a filter, sorted by principal.
 func (k Client) ListACLs(ctx context.Context, filter *kmsg.DescribeACLsRequest) ([]access.Entry, error) {
 	a, err := filter.RequestWith(ctx, k.Kafka)
 	if err != nil {
@@ -97,7 +97,7 @@ func (k Client) ListACLs(ctx context.Context, filter *kmsg.DescribeACLsRequest) 
 	return all, nil
 }
 
-// DeleteFilters find the entries that the arguments mean.
+// DeleteFilters returns the filters for the arguments USER OPERATION RESOURCE, or with all for USER alone.
 func (o *ACLRequest) DeleteFilters(args []string, all bool) ([]kmsg.DeleteACLsRequestFilter, error) {
 	filter := func() kmsg.DeleteACLsRequestFilter {
 		f, principal := kmsg.NewDeleteACLsRequestFilter(), principalOf(args[0])
@@ -123,6 +123,7 @@ func (o *ACLRequest) DeleteFilters(args []string, all bool) ([]kmsg.DeleteACLsRe
 	return filters, err
 }
 
+// DeleteACLs deletes the ACLs that match the filters, and returns them.
 func (k Client) DeleteACLs(ctx context.Context, filters []kmsg.DeleteACLsRequestFilter) ([]access.Entry, error) {
 	q := kmsg.NewPtrDeleteACLsRequest()
 	q.Filters = filters

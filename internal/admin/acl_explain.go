@@ -22,15 +22,15 @@ type ACLExplanation struct {
 	Warnings [][2]string `json:"-"`
 }
 
-// ACLDecision is the answer for one right.
+// ACLDecision is the authorization decision for one operation on one resource.
 type ACLDecision struct {
 	Operation string `json:"operation"`
 	Resource  string `json:"resource"`
 	Allowed   bool   `json:"allowed"`
-	// Reason is a sentence, and Entry the one that decides, if one does.
+	// Reason explains the decision, and Entry is the deciding ACL, if any.
 	Reason string `json:"reason"`
 	Entry  *ACL   `json:"entry,omitempty"`
-	// Nearest is an entry that would allow it but for one thing.
+	// Nearest is an ACL that would allow the operation if one attribute were different.
 	Nearest *ACL `json:"nearest,omitempty"`
 
 	// Sentence states the decision.
@@ -67,8 +67,9 @@ func (k Client) ExplainACLs(ctx context.Context, user, host string, asked []acce
 	return e, nil
 }
 
-// authorizerRules asks a broker for what its properties say about rights; told is false when it keeps that to itself, as Kafka does.
-func (k Client) authorizerRules(ctx context.Context) (r access.Rules, told bool) {
+// authorizerRules reads super.users and allow.everyone.if.no.acl.found from a broker. It returns false if the broker does not
+// disclose them, like Kafka.
+func (k Client) authorizerRules(ctx context.Context) (r access.Rules, known bool) {
 	brokers, err := k.Admin.ListBrokers(ctx)
 	if err != nil {
 		return r, false
@@ -87,7 +88,7 @@ func (k Client) authorizerRules(ctx context.Context) (r access.Rules, told bool)
 			switch {
 			case c.Value == nil:
 			case c.Name == "super.users":
-				told = true
+				known = true
 				for p := range strings.SplitSeq(*c.Value, ";") {
 					if p = strings.TrimSpace(p); p != "" {
 						r.SuperUsers = append(r.SuperUsers, p)
@@ -97,19 +98,19 @@ func (k Client) authorizerRules(ctx context.Context) (r access.Rules, told bool)
 				r.Lenient = strings.EqualFold(*c.Value, "true")
 			}
 		}
-		return r, told
+		return r, known
 	}
 	return r, false
 }
 
-// evaluator decides by the entries of a cluster.
+// evaluator evaluates a cluster's ACLs for one principal.
 type evaluator struct {
 	entries   []access.Entry
 	rules     access.Rules
 	principal access.Who
 }
 
-// decide judges one right. The entry asked for names what and on what.
+// decide evaluates the operation and resource of asked.
 func (j *evaluator) decide(asked *access.Entry) ACLDecision {
 	d := access.Decide(&j.rules, access.Of(j.entries...), &j.principal, asked.Operation, asked.Resource, asked.Name)
 	a := ACLDecision{Operation: asked.Operation.String(), Resource: patternOf(asked).String(), Allowed: d.Allowed}
@@ -138,7 +139,8 @@ func (j *evaluator) decide(asked *access.Entry) ACLDecision {
 	return a
 }
 
-// hostException finds an entry for an address that makes it otherwise there, if nobody said from where the user comes.
+// hostException finds a host-specific ACL that reverses the decision for its host. It applies only if no client address was
+// given.
 func (j *evaluator) hostException(asked *access.Entry, allowed bool) *access.Entry {
 	if j.principal.Host != access.Anywhere {
 		return nil
@@ -157,7 +159,7 @@ func (j *evaluator) hostException(asked *access.Entry, allowed bool) *access.Ent
 	return nil
 }
 
-// closest finds an entry that would allow what is asked if one thing of it were different, and says which.
+// closest finds an ACL that would allow the request if one attribute were different, and names that attribute.
 func (j *evaluator) closest(asked *access.Entry) (near *access.Entry, but string) {
 	for _, change := range []struct {
 		but string
@@ -182,7 +184,7 @@ func (j *evaluator) closest(asked *access.Entry) (near *access.Entry, but string
 	return nil, ""
 }
 
-// similar says that two names differ only in capitals, or that one begins with the other: people mistake these.
+// similar reports whether two names are easily confused: one is a prefix of the other, ignoring case.
 func similar(e, asked *access.Entry) bool {
 	a, b := strings.ToLower(e.Name), strings.ToLower(asked.Name)
 	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)

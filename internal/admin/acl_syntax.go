@@ -11,13 +11,13 @@ import (
 	"millrace/node/access"
 )
 
-// resourceTypes name kinds of resources on the command line.
+// resourceTypes maps the prefixes of resource arguments to resource types.
 var resourceTypes = map[string]access.Resource{
 	"topic": access.Topic, "group": access.Group, "cluster": access.Cluster, "transactional-id": access.TransactionalID,
 	"delegation-token": access.DelegationToken, "user": access.User,
 }
 
-// principalOf is the principal that a user's name means. One with a type, such as Group:eng, stays.
+// principalOf returns the principal for a user name. A name with a type, such as Group:eng, is unchanged.
 func principalOf(user string) string {
 	if kind, _, ok := strings.Cut(user, ":"); ok && slices.Contains([]string{"User", "Group"}, kind) {
 		return user
@@ -25,15 +25,15 @@ func principalOf(user string) string {
 	return "User:" + user
 }
 
-// pattern is what an access entry is about.
+// pattern is the resource pattern of an ACL.
 type pattern struct {
 	kind  access.Resource
 	match access.Pattern
 	name  string
 }
 
-// parsePattern reads orders, topic:orders, group:app, logs-* for all that begin so, * for all, or cluster. With literal a star
-// is a letter.
+// parsePattern parses orders, topic:orders, group:app, the prefix pattern logs-*, the wildcard *, or cluster. With literal, a
+// trailing * is part of the name.
 func parsePattern(text string, literal bool) (pattern, error) {
 	if text == "cluster" {
 		return pattern{access.Cluster, access.Literal, access.ClusterName}, nil
@@ -72,7 +72,7 @@ func (p pattern) String() string {
 	return fmt.Sprintf("%v:%s", p.kind, p.name)
 }
 
-// describe name the pattern in a sentence.
+// describe returns the pattern in prose.
 func (p pattern) describe() string {
 	kind := strings.ReplaceAll(strings.ToLower(p.kind.String()), "_", " ")
 	switch {
@@ -88,25 +88,25 @@ func (p pattern) describe() string {
 
 func patternOf(e *access.Entry) pattern { return pattern{e.Resource, e.Pattern, e.Name} }
 
-// operations are all that entries can be about.
+// operations are the ACL operations.
 var operations = []access.Operation{
 	access.All, access.Read, access.Write, access.Create, access.Delete, access.Alter, access.Describe, access.ClusterAction, access.DescribeConfigs,
 	access.AlterConfigs, access.IdempotentWrite, access.CreateTokens, access.DescribeTokens, access.TwoPhaseCommit,
 }
 
-// operationName is an operation on the command line.
+// operationName returns the command-line form of an operation.
 func operationName(o access.Operation) string {
 	return strings.ReplaceAll(strings.ToLower(o.String()), "_", "-")
 }
 
-// ACLRequest is what the arguments and flags of a command ask for.
+// ACLRequest holds the options that expand an action such as produce or consume into ACLs.
 type ACLRequest struct {
 	Group, TransactionalID, Host string
 	Create, Literal              bool
 }
 
-// Entries returns those that somebody needs to do something: an operation, or all that producing and consuming take. To deny
-// these, it is enough to deny reading and writing.
+// Entries returns the ACLs for an action: a single operation, or all that produce or consume require. Denying those only needs
+// READ or WRITE.
 func (o *ACLRequest) Entries(user, action, on string, allow bool) ([]access.Entry, error) {
 	p, err := parsePattern(on, o.Literal)
 	if err != nil {
@@ -161,6 +161,7 @@ func (o *ACLRequest) Entries(user, action, on string, allow bool) ([]access.Entr
 
 func lower(action string) string { return strings.ToLower(action) }
 
+// OperationNames returns the command-line names of all ACL operations.
 func OperationNames() []string {
 	var words []string
 	for _, op := range operations {
@@ -169,7 +170,7 @@ func OperationNames() []string {
 	return words
 }
 
-// checkEntries refuses what could never hold.
+// checkEntries rejects ACLs that could never match.
 func checkEntries(all []access.Entry) error {
 	for i := range all {
 		if err := all[i].Check(); err != nil {
@@ -179,7 +180,7 @@ func checkEntries(all []access.Entry) error {
 	return nil
 }
 
-// ACL is an access entry in JSON, in Kafka's words.
+// ACL is an access control entry with Kafka's names for its attributes.
 type ACL struct {
 	Principal  string `json:"principal"`
 	Host       string `json:"host"`
@@ -196,6 +197,7 @@ func newACL(e *access.Entry) ACL {
 	return ACL{e.Principal, e.Host, permission(e), e.Operation.String(), e.Resource.String(), e.Pattern.String(), e.Name, patternOf(e).String()}
 }
 
+// ACLs converts entries to their external form.
 func ACLs(all []access.Entry) []ACL {
 	list := []ACL{}
 	for i := range all {
@@ -211,7 +213,7 @@ func permission(e *access.Entry) string {
 	return "DENY"
 }
 
-// DescribeACL says what an entry does.
+// DescribeACL describes an ACL in one sentence.
 func DescribeACL(e *access.Entry) string {
 	may, from := "may", ""
 	if !e.Allow {
@@ -223,7 +225,7 @@ func DescribeACL(e *access.Entry) string {
 	return fmt.Sprintf("%s %s %v %s%s", principalName(e.Principal), may, e.Operation, patternOf(e).describe(), from)
 }
 
-// principalName names a principal in a sentence.
+// principalName returns a principal's display name.
 func principalName(principal string) string {
 	if principal == access.Everybody {
 		return "everybody"

@@ -7,7 +7,7 @@ import (
 	"millrace/node/access"
 )
 
-// TestEntriesOfActions says which access entries the words of the command line stand for.
+// TestEntriesOfActions checks the ACLs that command-line actions expand to.
 func TestEntriesOfActions(t *testing.T) {
 	for _, c := range []struct {
 		words string
@@ -43,7 +43,7 @@ func TestEntriesOfActions(t *testing.T) {
 	}
 }
 
-// TestPatterns are read as they are printed.
+// TestPatterns checks that patterns round-trip.
 func TestPatterns(t *testing.T) {
 	for _, text := range []string{"topic:orders", "topic:logs-*", "topic:*", "group:a:b", "transactional-id:x", "user:bob", "cluster"} {
 		if p, err := parsePattern(text, false); err != nil || p.String() != text {
@@ -52,7 +52,7 @@ func TestPatterns(t *testing.T) {
 	}
 }
 
-// TestExplainACLs name the entry that decides, or the one that nearly does.
+// TestExplainACLs checks that a decision names the deciding or the closest ACL.
 func TestExplainACLs(t *testing.T) {
 	entry := func(principal, host string, op access.Operation, how access.Pattern, name string, allow bool) access.Entry {
 		return access.Entry{Resource: access.Topic, Pattern: how, Name: name, Principal: principal, Host: host, Operation: op, Allow: allow}

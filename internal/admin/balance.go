@@ -12,7 +12,8 @@ import (
 	"millrace/node"
 )
 
-// Balance asks any broker for the balance, and says which has answered. Topics name the partition that is asked about, if any.
+// Balance returns the balancer status, and the ID of the broker that responded. Topics optionally select a partition whose
+// history is included.
 func (k Client) Balance(ctx context.Context, topics ...kmsg.DescribeLogDirsRequestTopic) (*node.ToldBalance, int32, error) {
 	brokers, err := k.Admin.ListBrokers(ctx)
 	if err != nil {
@@ -30,12 +31,12 @@ func (k Client) Balance(ctx context.Context, topics ...kmsg.DescribeLogDirsReque
 			}
 			continue
 		}
-		told := new(node.ToldBalance)
-		if json.Unmarshal(text, told) != nil || told.Brokers == nil {
+		report := new(node.ToldBalance)
+		if json.Unmarshal(text, report) != nil || report.Brokers == nil {
 			return nil, -1, &Error{Kind: Rejected, Message: "the broker does not report the balancer status",
 				Hint: "it runs an older release, or the principal lacks DESCRIBE on the cluster"}
 		}
-		return told, b.NodeID, nil
+		return report, b.NodeID, nil
 	}
 	return nil, -1, fmt.Errorf("requesting the balancer status: %w", err)
 }
@@ -58,11 +59,11 @@ func (k Client) ReassignmentHistory(ctx context.Context, topic string, index int
 	if _, err := k.partitionOf(ctx, topic, index); err != nil {
 		return nil, err
 	}
-	told, _, err := k.Balance(ctx, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: []int32{index}})
-	return told, err
+	report, _, err := k.Balance(ctx, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: []int32{index}})
+	return report, err
 }
 
-// BalanceNow has the controller plan at once, and returns the plan.
+// BalanceNow makes the balancer plan immediately, and returns the plan. With dry nothing is started.
 func (k Client) BalanceNow(ctx context.Context, dry bool) (*node.ToldBalance, error) {
 	mode := byte(node.BalanceNow)
 	if dry {
@@ -81,18 +82,19 @@ func (k Client) BalanceNow(ctx context.Context, dry bool) (*node.ToldBalance, er
 	if err != nil {
 		return nil, fmt.Errorf("starting the balancer: %w", err)
 	}
-	told := new(node.ToldBalance)
-	if !taggedJSON(&a.UnknownTags, told) {
+	report := new(node.ToldBalance)
+	if !taggedJSON(&a.UnknownTags, report) {
 		return nil, &Error{Kind: Rejected, Message: "the broker does not support balancing on request", Hint: "it runs an older release"}
 	}
-	if !dry && len(told.Brokers) > 1 && told.Off != "" {
-		return nil, BalancingOff(told)
+	if !dry && len(report.Brokers) > 1 && report.Off != "" {
+		return nil, BalancingOff(report)
 	}
-	return told, nil
+	return report, nil
 }
 
-func BalancingOff(told *node.ToldBalance) error {
-	return &Error{Kind: Rejected, Message: "balancing is off: " + told.Off, Hint: "if it is paused, run `millrace balance resume`"}
+// BalancingOff returns the error for a balancer that is not running.
+func BalancingOff(report *node.ToldBalance) error {
+	return &Error{Kind: Rejected, Message: "balancing is off: " + report.Off, Hint: "if it is paused, run `millrace balance resume`"}
 }
 
 // BalanceState summarizes a broker's state as the balancer sees it.

@@ -15,13 +15,14 @@ import (
 	"millrace/node/catalog"
 )
 
-// StopCheck is what broker can-stop prints.
+// StopCheck reports whether a broker can stop without downtime.
 type StopCheck struct {
 	node.BrokerHealth
 	// Accepted are the blockers that --allow-downtime has waived.
 	Accepted []node.Problem `json:"accepted,omitempty"`
 }
 
+// CheckStop decides from a health report whether a broker can stop. allowDowntime waives the blockers that waiting cannot clear.
 func CheckStop(h *node.Health, id int32, allowDowntime bool) (StopCheck, error) {
 	i := slices.IndexFunc(h.Brokers, func(b node.BrokerHealth) bool { return b.Broker == id })
 	if i < 0 {
@@ -40,24 +41,24 @@ func CheckStop(h *node.Health, id int32, allowDowntime bool) (StopCheck, error) 
 	return check, nil
 }
 
-// Drain is what broker drain prints.
+// Drain is the result of starting or cancelling a drain.
 type Drain struct {
 	Broker     int32 `json:"broker"`
 	Draining   bool  `json:"draining"`
 	Partitions int   `json:"partitions"`
 	DryRun     bool  `json:"dryRun"`
-	// Off says why the broker keeps its partitions for now.
+	// Off is the reason why the balancer is not running, which delays the drain.
 	Off string `json:"off,omitempty"`
 }
 
 // DrainBroker starts draining a broker, or with undo stops that. With dry it only validates the change.
 func (k Client) DrainBroker(ctx context.Context, id int32, undo, dry bool) (*Drain, error) {
-	told, asked, err := k.Balance(ctx)
+	report, asked, err := k.Balance(ctx)
 	if err != nil {
 		return nil, err
 	}
-	at := slices.IndexFunc(told.Brokers, func(b node.ToldBroker) bool { return b.Node == id })
-	if at < 0 && len(told.Brokers) > 0 {
+	at := slices.IndexFunc(report.Brokers, func(b node.ToldBroker) bool { return b.Node == id })
+	if at < 0 && len(report.Brokers) > 0 {
 		return nil, &Error{Kind: NotFound, Message: fmt.Sprintf("broker %d does not exist", id), Hint: "see `millrace cluster describe`"}
 	}
 	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
@@ -71,23 +72,23 @@ func (k Client) DrainBroker(ctx context.Context, id int32, undo, dry bool) (*Dra
 	}
 	r.Configs = append(r.Configs, change)
 	q.Resources = append(q.Resources, r)
-	answer, err := k.Kafka.Broker(int(asked)).RetriableRequest(ctx, q) // any broker: this one may be down
+	response, err := k.Kafka.Broker(int(asked)).RetriableRequest(ctx, q) // any broker: this one may be down
 	if err != nil {
 		return nil, fmt.Errorf("draining broker %d: %w", id, err)
 	}
-	for _, r := range answer.(*kmsg.IncrementalAlterConfigsResponse).Resources {
+	for _, r := range response.(*kmsg.IncrementalAlterConfigsResponse).Resources {
 		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
 			return nil, cannotDrain(id, err, r.ErrorMessage)
 		}
 	}
-	d := Drain{Broker: id, Draining: !undo, DryRun: dry, Off: told.Off}
+	d := Drain{Broker: id, Draining: !undo, DryRun: dry, Off: report.Off}
 	if at >= 0 {
-		d.Partitions = told.Brokers[at].Partitions
+		d.Partitions = report.Brokers[at].Partitions
 	}
 	return &d, nil
 }
 
-// cannotDrain words a refusal.
+// cannotDrain explains a rejected drain.
 func cannotDrain(id int32, err error, detail *string) error {
 	var code *kerr.Error
 	if detail == nil || !errors.As(err, &code) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
@@ -126,14 +127,14 @@ func (k Client) UnregisterBroker(ctx context.Context, id int32, how byte, note N
 	return nil
 }
 
-// retryUnregister repeats the request while the cluster waits for votes on its metadata, and tells that once.
+// retryUnregister repeats the request while the metadata quorum is being reconfigured, and reports the wait once.
 func (k Client) retryUnregister(ctx context.Context, q *kmsg.UnregisterBrokerRequest, note Notify) (*kmsg.UnregisterBrokerResponse, error) {
 	for began, waited := time.Now(), false; ; waited = true {
 		a, err := q.RequestWith(ctx, k.Kafka)
 		switch {
 		case err != nil:
 			return nil, err
-		case waited && a.ErrorCode == kerr.BrokerIDNotRegistered.Code: // the request before has forgotten it
+		case waited && a.ErrorCode == kerr.BrokerIDNotRegistered.Code: // the previous request succeeded
 			a.ErrorCode = 0
 			return a, nil
 		case a.ErrorCode != kerr.RequestTimedOut.Code || time.Since(began) >= k.timeout/2:
@@ -144,7 +145,8 @@ func (k Client) retryUnregister(ctx context.Context, q *kmsg.UnregisterBrokerReq
 	}
 }
 
-// responds says that a broker does so. Something else may take its connections: a port that is mapped, or a balancer of load.
+// responds reports whether a broker responds to a request. Accepting a connection proves nothing behind a port mapping or a
+// load balancer.
 func (k Client) responds(ctx context.Context, id int32) bool {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -152,20 +154,20 @@ func (k Client) responds(ctx context.Context, id int32) bool {
 	return err == nil
 }
 
-// AwaitFenced waits until the cluster takes a broker for gone at whose address nobody listens. One that was stopped in order is gone at
-// once, one that died when the others have heard nothing of it for a while.
+// AwaitFenced waits until the cluster has fenced an unreachable broker: immediately after a graceful shutdown, and after a
+// timeout following a crash. It returns at once if the broker responds.
 func (k Client) AwaitFenced(ctx context.Context, id int32, note Notify) error {
-	for began, told := time.Now(), false; time.Since(began) < k.timeout-replyMargin; {
+	for began, noted := time.Now(), false; time.Since(began) < k.timeout-replyMargin; {
 		d, err := k.listBrokers(ctx)
 		if err != nil {
 			return err
 		}
 		d.Brokers = slices.DeleteFunc(d.Brokers, func(b Broker) bool { return b.ID != id || b.Fenced })
 		if d.probe(ctx); len(d.Brokers) == 0 || d.Brokers[0].Error == "" && k.responds(ctx, id) {
-			return nil // there is nothing to wait for: the cluster says what it thinks of it
+			return nil // nothing to wait for: the cluster decides
 		}
-		if !told {
-			told = true
+		if !noted {
+			noted = true
 			note("broker %d is unreachable; waiting until the cluster fences it", id)
 		}
 		select {

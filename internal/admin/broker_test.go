@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// TestCannotDrain tells a cluster that is busy from one that lacks brokers.
+// TestCannotDrain distinguishes a busy cluster from one with too few brokers.
 func TestCannotDrain(t *testing.T) {
 	for err, want := range map[error]Kind{kerr.RequestTimedOut: Timeout, kerr.NotController: Timeout, kerr.PolicyViolation: Rejected} {
 		detail := "the reason"

@@ -42,7 +42,7 @@ const replyMargin = 5 * time.Second
 // Notify receives progress messages, in Printf form, from an operation that waits.
 type Notify func(format string, args ...any)
 
-// retryCoordinator does something again while a coordinator is just moving, as long as there is time.
+// retryCoordinator repeats do while the coordinator is unavailable, loading or moving, until ctx ends.
 func retryCoordinator(ctx context.Context, do func() error) error {
 	for {
 		err := do()
@@ -67,19 +67,19 @@ func taggedJSON(tags *kmsg.Tags, v any) (ok bool) {
 	return ok
 }
 
-// describeLogDirsTagged asks one broker for its log directories, and for what Kafka's protocol has no question for, by a tagged field that
-// brokers of another make skip. The text is nil when the broker does not tell.
+// describeLogDirsTagged sends DescribeLogDirs to one broker with a query in Millrace's tagged field, which other brokers
+// ignore. It returns the tagged reply, or nil if there is none.
 func (k Client) describeLogDirsTagged(ctx context.Context, broker int32, topics []kmsg.DescribeLogDirsRequestTopic, question []byte) (*kmsg.DescribeLogDirsResponse, []byte, error) {
 	q := kmsg.NewPtrDescribeLogDirsRequest()
 	q.Topics = topics
 	value := binary.AppendUvarint(nil, uint64(len(question)+1)) // compact bytes: the length + 1
 	q.UnknownTags.Set(node.TellTag, append(value, question...))
-	answer, err := k.Kafka.Broker(int(broker)).RetriableRequest(ctx, q)
+	response, err := k.Kafka.Broker(int(broker)).RetriableRequest(ctx, q)
 	if err != nil {
 		return nil, nil, err
 	}
 	var text []byte
-	dirs := answer.(*kmsg.DescribeLogDirsResponse)
+	dirs := response.(*kmsg.DescribeLogDirsResponse)
 	dirs.UnknownTags.Each(func(tag uint32, value []byte) {
 		if _, n := binary.Uvarint(value); tag == node.TellTag && n > 0 {
 			text = value[n:]

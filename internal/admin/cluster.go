@@ -15,37 +15,37 @@ import (
 	"millrace/internal/human"
 )
 
-// Cluster is what cluster describe prints.
+// Cluster describes a cluster's brokers, partitions and metadata quorum.
 type Cluster struct {
 	ID         string   `json:"cluster"`
 	Controller int32    `json:"controller"`
 	Brokers    []Broker `json:"brokers"`
 	Quorum     *Quorum  `json:"quorum,omitempty"`
 	Partitions int      `json:"partitions"`
-	// Leaderless are partitions that nobody leads, UnderReplicated those with replicas that are not in sync.
+	// Leaderless and UnderReplicated count partitions without a leader, and with out-of-sync replicas.
 	Leaderless      int `json:"leaderlessPartitions"`
 	UnderReplicated int `json:"underReplicatedPartitions"`
-	// Level is missing when the brokers are of a release without levels.
+	// Level is nil if the brokers run a release without feature levels.
 	Level *FeatureLevel `json:"level,omitempty"`
 }
 
-// Broker is one broker of it.
+// Broker describes one broker.
 type Broker struct {
 	ID     int32  `json:"broker"`
 	Host   string `json:"host"`
 	Port   int32  `json:"port"`
 	Rack   string `json:"rack,omitempty"`
 	Fenced bool   `json:"fenced"`
-	// Error says why nobody answers at the broker's address; empty when it does.
+	// Error is the reason why the broker's address is unreachable, or empty.
 	Error string `json:"error,omitempty"`
-	// LastHeard is when the other brokers heard of it last, in milliseconds since 1970; 0 when nobody tells.
+	// LastHeard is the last contact with the quorum leader in Unix milliseconds, or 0 if unknown.
 	LastHeard int64 `json:"lastHeard,omitempty"`
 	Leads     int   `json:"leads"`
 	Replicas  int   `json:"replicas"`
 	InSync    int   `json:"inSync"`
 }
 
-// Quorum is the replication of the cluster's metadata.
+// Quorum is the state of the metadata quorum.
 type Quorum struct {
 	Leader    int32   `json:"leader"`
 	Epoch     int32   `json:"epoch"`
@@ -53,7 +53,7 @@ type Quorum struct {
 	Voters    []Voter `json:"voters"`
 }
 
-// Voter is one replica of it. Times are in milliseconds since 1970, -1 when unknown.
+// Voter is one member of the metadata quorum. Times are Unix milliseconds, or -1 if unknown.
 type Voter struct {
 	Node         int32 `json:"node"`
 	End          int64 `json:"end"`
@@ -61,6 +61,7 @@ type Voter struct {
 	LastCaughtUp int64 `json:"lastCaughtUp"`
 }
 
+// DescribeCluster returns the brokers with their reachability and partition counts, the feature level and the metadata quorum.
 func (k Client) DescribeCluster(ctx context.Context) (*Cluster, error) {
 	d, err := k.listBrokers(ctx)
 	if err != nil {
@@ -79,7 +80,7 @@ func (k Client) DescribeCluster(ctx context.Context) (*Cluster, error) {
 	return d, nil
 }
 
-// listBrokers describes a cluster without what the brokers have.
+// listBrokers returns the brokers, without partition counts.
 func (k Client) listBrokers(ctx context.Context) (*Cluster, error) {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.IncludeFencedBrokers = true
@@ -102,7 +103,7 @@ func (k Client) listBrokers(ctx context.Context) (*Cluster, error) {
 	return d, nil
 }
 
-// countPartitions counts what each broker leads and has, of all topics.
+// countPartitions counts each broker's leaders and replicas over all topics.
 func (d *Cluster) countPartitions(ctx context.Context, k Client) error {
 	q := kmsg.NewPtrMetadataRequest()
 	q.Topics = nil
@@ -136,7 +137,7 @@ func (d *Cluster) countPartitions(ctx context.Context, k Client) error {
 	return nil
 }
 
-// addQuorum asks how far the replicas of the metadata are. A cluster that cannot be asked that is described without.
+// addQuorum adds the state of the metadata quorum, if the cluster reports it.
 func (d *Cluster) addQuorum(ctx context.Context, k Client) error {
 	q := kmsg.NewPtrDescribeQuorumRequest()
 	t := kmsg.NewDescribeQuorumRequestTopic()
@@ -157,8 +158,8 @@ func (d *Cluster) addQuorum(ctx context.Context, k Client) error {
 	return nil
 }
 
-// probe finds out which brokers answer: the cluster takes one for alive until its session has timed out, and for as long as
-// there is no majority that could say otherwise.
+// probe connects to every broker. The cluster considers a broker alive until its session expires, and indefinitely while there
+// is no quorum to fence it.
 func (d *Cluster) probe(ctx context.Context) {
 	var wait sync.WaitGroup
 	for i := range d.Brokers {
@@ -187,7 +188,7 @@ func (d *Cluster) probe(ctx context.Context) {
 // probeTimeout is how long a broker gets to accept a connection or respond to a probe.
 const probeTimeout = time.Second
 
-// State is how a broker is, in words.
+// State describes the broker as alive, unreachable or fenced.
 func (b *Broker) State() string {
 	state := "unreachable"
 	switch {

@@ -12,14 +12,14 @@ import (
 	"millrace/node/config"
 )
 
-// ConfigKind is a kind of thing that has configs.
+// ConfigKind is a type of resource that has configs.
 type ConfigKind struct {
 	Name         string
 	resourceType kmsg.ConfigResourceType
 	Keys         []config.Key
 }
 
-// ConfigKinds are all of them; "brokers" is a broker without a name.
+// ConfigKinds lists all kinds; "brokers" is the cluster-wide broker default.
 var ConfigKinds = []ConfigKind{
 	{"topic", kmsg.ConfigResourceTypeTopic, config.TopicKeys()},
 	{"broker", kmsg.ConfigResourceTypeBroker, config.BrokerKeys()},
@@ -28,6 +28,7 @@ var ConfigKinds = []ConfigKind{
 	{"client-metrics", kmsg.ConfigResourceTypeClientMetrics, config.MetricsKeys()},
 }
 
+// ConfigKindNames returns the names of all resource kinds.
 func ConfigKindNames() []string {
 	var names []string
 	for _, k := range ConfigKinds {
@@ -36,7 +37,7 @@ func ConfigKindNames() []string {
 	return names
 }
 
-// ConfigKindNamed finds a kind, and says which there are when there is none such.
+// ConfigKindNamed looks up a kind by name.
 func ConfigKindNamed(name string) (ConfigKind, error) {
 	i := slices.IndexFunc(ConfigKinds, func(k ConfigKind) bool { return k.Name == name })
 	if i < 0 {
@@ -45,13 +46,13 @@ func ConfigKindNamed(name string) (ConfigKind, error) {
 	return ConfigKinds[i], nil
 }
 
-// ConfigResource is something that has configs.
+// ConfigResource is a topic, broker, group or client metrics subscription, or the cluster-wide broker default.
 type ConfigResource struct {
 	ConfigKind
 	Name string
 }
 
-// ParseConfigResource reads KIND [NAME].
+// ParseConfigResource parses the arguments KIND [NAME].
 func ParseConfigResource(args []string) (ConfigResource, error) {
 	k, err := ConfigKindNamed(args[0])
 	if err != nil {
@@ -75,7 +76,7 @@ func (r ConfigResource) String() string {
 	return r.ConfigKind.Name + " " + r.Name
 }
 
-// onConfigs says whose configs an error is about.
+// responseError converts the error code and message of a config response.
 func (r ConfigResource) responseError(code int16, message *string) error {
 	err := kerr.ErrorForCode(code)
 	if err == nil {
@@ -92,7 +93,7 @@ func (r ConfigResource) responseError(code int16, message *string) error {
 	return f
 }
 
-// suggest is a hint about a config name that the broker does not know; "" when its message is about something else.
+// suggest returns a hint for a message about an unknown config name, and "" for other messages.
 func (r ConfigResource) suggest(message string) string {
 	at := strings.LastIndexByte(message, ' ')
 	if !strings.HasPrefix(message, "Unknown ") || at < 0 {
@@ -109,7 +110,7 @@ func TopicConfigHint(message string) string {
 	return ConfigResource{ConfigKind: ConfigKinds[0]}.suggest(message)
 }
 
-// ConfigChange is one change that config alter makes.
+// ConfigChange is one incremental config change.
 type ConfigChange struct {
 	Name      string  `json:"name"`
 	Operation string  `json:"operation"`
@@ -117,6 +118,7 @@ type ConfigChange struct {
 	Op        kmsg.IncrementalAlterConfigOp
 }
 
+// AlterConfigs applies changes to a resource atomically. With dry it only validates them.
 func (k Client) AlterConfigs(ctx context.Context, r ConfigResource, changes []ConfigChange, dry bool) error {
 	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	q.ValidateOnly = dry

@@ -12,7 +12,7 @@ import (
 	"millrace/node/config"
 )
 
-// Config is what config describe prints about one config.
+// Config is a config's effective value and its source.
 type Config struct {
 	Name          string          `json:"name"`
 	Value         *string         `json:"value"`
@@ -24,21 +24,21 @@ type Config struct {
 	Documentation string          `json:"documentation,omitempty"`
 }
 
-// configSynonym is one place where a config has a value, what is in force first.
+// configSynonym is a config's value at one source. Synonyms are ordered by precedence.
 type configSynonym struct {
 	Name   string  `json:"name"`
 	Value  *string `json:"value"`
 	Source string  `json:"source"`
 }
 
-// ResourceConfigs is something with its configs.
+// ResourceConfigs is a resource with its configs.
 type ResourceConfigs struct {
 	Kind    string   `json:"kind"`
 	Name    string   `json:"name"`
 	Configs []Config `json:"configs"`
 }
 
-// isOverride says that a value of that source was set for the resource itself.
+// isOverride reports whether a source belongs to the resource itself.
 func (r ConfigResource) isOverride(source string) bool {
 	switch r.ConfigKind.Name {
 	case "brokers":
@@ -56,7 +56,7 @@ func (r ConfigResource) Overrides(configs []Config) []Config {
 	return slices.DeleteFunc(configs, func(d Config) bool { return !r.isOverride(d.Source) })
 }
 
-// DescribeConfigs asks for the configs of something, some or all.
+// DescribeConfigs returns the named configs of a resource, or all if names is empty.
 func (k Client) DescribeConfigs(ctx context.Context, r ConfigResource, names []string) ([]Config, error) {
 	q := kmsg.NewPtrDescribeConfigsRequest()
 	q.IncludeSynonyms, q.IncludeDocumentation = true, true
@@ -89,6 +89,7 @@ func (k Client) DescribeConfigs(ctx context.Context, r ConfigResource, names []s
 	return configs, nil
 }
 
+// DisplayValue returns the value, or a placeholder if it is sensitive, null or empty.
 func (d *Config) DisplayValue() string {
 	switch {
 	case d.Sensitive:
@@ -101,7 +102,7 @@ func (d *Config) DisplayValue() string {
 	return *d.Value
 }
 
-// DescribeSource says in words where a value comes from.
+// DescribeSource describes where a config's value comes from.
 func DescribeSource(d *Config) string {
 	words := map[string]string{
 		config.TopicSource.String(): "set for the topic", config.BrokerSource.String(): "set for the broker",
@@ -118,7 +119,7 @@ func DescribeSource(d *Config) string {
 	return text
 }
 
-// ListConfigs finds everything of these kinds for which something was set.
+// ListConfigs returns all resources of the given kinds that have dynamic overrides.
 func (k Client) ListConfigs(ctx context.Context, kinds []ConfigKind) ([]ResourceConfigs, error) {
 	list := []ResourceConfigs{}
 	for _, kind := range kinds {

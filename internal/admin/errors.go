@@ -33,18 +33,18 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Message }
 
-// TopicError says which topic an error is about.
+// TopicError is an error about a topic.
 type TopicError struct {
 	Topic  string
 	Err    error
-	Detail string // what the broker said about it beyond the code
+	Detail string // the broker's error message
 }
 
 func (e TopicError) Error() string { return fmt.Sprintf("topic %s: %v", e.Topic, e.Err) }
 
 func (e TopicError) Unwrap() error { return e.Err }
 
-// GroupError says which group an error is about.
+// GroupError is an error about a consumer group.
 type GroupError struct {
 	Group string
 	Err   error
@@ -80,7 +80,7 @@ func (e GroupError) Explain(code *kerr.Error) *Error {
 	return f
 }
 
-// TransactionError says which transactional id an error is about.
+// TransactionError is an error about a transactional ID.
 type TransactionError struct {
 	ID  string
 	err error
@@ -99,7 +99,7 @@ func (e TransactionError) Explain(code *kerr.Error) *Error {
 	return ExplainCoordinator(fmt.Sprintf("the transactional id %q", e.ID), code)
 }
 
-// UserError says which user an error is about.
+// UserError is an error about a user.
 type UserError struct {
 	name   string
 	err    error
@@ -121,7 +121,7 @@ func (e UserError) Explain(code *kerr.Error) *Error {
 	return nil
 }
 
-// ExplainCoordinator words that the coordinator of something does not answer; nil when the code says something else.
+// ExplainCoordinator explains the error codes of an unavailable coordinator, and returns nil for others.
 func ExplainCoordinator(of string, code *kerr.Error) *Error {
 	if !errors.Is(code, kerr.CoordinatorNotAvailable) && !errors.Is(code, kerr.CoordinatorLoadInProgress) && !errors.Is(code, kerr.NotCoordinator) {
 		return nil
@@ -131,13 +131,13 @@ func ExplainCoordinator(of string, code *kerr.Error) *Error {
 			"why a coordinator fails to load"}
 }
 
-// NoPartition says that a topic has no partition of that number.
+// NoPartition returns the error for a partition that does not exist.
 func NoPartition(topic string, partition int32, partitions int) error {
 	return &Error{Kind: NotFound, Message: fmt.Sprintf("topic %s has no partition %d", topic, partition),
 		Hint: fmt.Sprintf("it has %s, numbered from 0", human.Count(partitions, "partition"))}
 }
 
-// deniedResources says on what a right is missing, by the error code.
+// deniedResources maps authorization error codes to resource types.
 var deniedResources = map[int16]string{
 	kerr.TopicAuthorizationFailed.Code: "topic", kerr.GroupAuthorizationFailed.Code: "group", kerr.ClusterAuthorizationFailed.Code: "cluster",
 	kerr.TransactionalIDAuthorizationFailed.Code: "transactional id", kerr.DelegationTokenAuthorizationFailed.Code: "delegation token",

@@ -15,17 +15,16 @@ import (
 	"millrace/node"
 )
 
-// GroupSummary is what group list prints about one group.
+// GroupSummary is a group as it is listed.
 type GroupSummary struct {
 	Group       string `json:"group"`
 	Type        string `json:"type"`
 	State       string `json:"state"`
-	Protocol    string `json:"protocol"` // the protocol type; empty: a group that only commits offsets
+	Protocol    string `json:"protocol"` // the protocol type; empty for a group that only commits offsets
 	Coordinator int32  `json:"coordinator"`
 }
 
-// ListGroups asks every broker for the groups that it coordinates. A broker that does not answer makes it an error: a list with
-// a gap that nobody sees would be worse.
+// ListGroups lists the groups of all brokers. It fails if any broker does not respond, rather than return an incomplete list.
 func (k Client) ListGroups(ctx context.Context, states, types []string) ([]GroupSummary, error) {
 	q := kmsg.NewPtrListGroupsRequest()
 	q.StatesFilter, q.TypesFilter = states, types
@@ -48,13 +47,13 @@ func (k Client) ListGroups(ctx context.Context, states, types []string) ([]Group
 
 // DeleteGroups deletes groups. If only some fail, it returns the result together with the first error.
 func (k Client) DeleteGroups(ctx context.Context, names []string, ifExists bool) (*Deletion, error) {
-	answers, err := k.Admin.DeleteGroups(ctx, names...)
+	responses, err := k.Admin.DeleteGroups(ctx, names...)
 	if err != nil {
 		return nil, fmt.Errorf("deleting groups: %w", err)
 	}
 	d := &Deletion{Deleted: []string{}}
 	for _, name := range names {
-		switch failed := answers[name].Err; {
+		switch failed := responses[name].Err; {
 		case failed == nil:
 			d.Deleted = append(d.Deleted, name)
 		case errors.Is(failed, kerr.GroupIDNotFound) && ifExists:
@@ -66,8 +65,7 @@ func (k Client) DeleteGroups(ctx context.Context, names []string, ifExists bool)
 	return d, err
 }
 
-// coordinator finds the broker that coordinates a group. Where groups are new to a cluster it may take a moment until there
-// is one.
+// coordinator finds a group's coordinator, retrying while the offsets topic is being created.
 func (k Client) coordinator(ctx context.Context, group string) (node int32, err error) {
 	err = retryCoordinator(ctx, func() error {
 		r, ok := k.Admin.FindGroupCoordinators(ctx, group)[group]
@@ -80,38 +78,36 @@ func (k Client) coordinator(ctx context.Context, group string) (node int32, err 
 	return node, err
 }
 
-// describeClassic describes a group of the classic protocol. For a group of another kind the error is GROUP_ID_NOT_FOUND,
-// and only Told is filled in, if the broker tells.
-//
-// It asks the coordinator directly, since what is asked beyond Kafka's protocol is a tagged field of the request, which
-// brokers that do not know it skip.
+// describeClassic describes a group of the classic protocol. For other groups the error is GROUP_ID_NOT_FOUND, and only
+// Explanation is set, if the broker sends it. The request goes directly to the coordinator, so that it keeps the tagged field
+// that asks for the explanation.
 func (k Client) describeClassic(ctx context.Context, name string, coordinator int32) (*Group, error) {
 	q := kmsg.NewPtrDescribeGroupsRequest()
 	q.Groups = []string{name}
 	q.UnknownTags.Set(node.TellTag, []byte{1}) // true
 	g := &Group{Group: name, Type: "classic", Coordinator: coordinator, Members: []GroupMember{}, Partitions: []GroupPartition{}}
-	answer, err := k.Kafka.Broker(int(coordinator)).RetriableRequest(ctx, q)
+	response, err := k.Kafka.Broker(int(coordinator)).RetriableRequest(ctx, q)
 	if err != nil {
 		return g, err
 	}
-	a := answer.(*kmsg.DescribeGroupsResponse)
+	a := response.(*kmsg.DescribeGroupsResponse)
 	if len(a.Groups) != 1 {
 		return g, fmt.Errorf("the broker described %d groups instead of one", len(a.Groups))
 	}
 	d := &a.Groups[0]
 	d.UnknownTags.Each(func(tag uint32, value []byte) {
-		// The value is bytes, which begin with their length.
+		// The value is compact bytes, which begin with their length.
 		if _, n := binary.Uvarint(value); tag == node.TellTag && n > 0 {
-			var told node.ToldGroup
-			if json.Unmarshal(value[n:], &told) == nil {
-				g.Explanation = &told
+			var report node.ToldGroup
+			if json.Unmarshal(value[n:], &report) == nil {
+				g.Explanation = &report
 			}
 		}
 	})
 	if err := kerr.ErrorForCode(d.ErrorCode); err != nil {
 		return g, err
 	}
-	if d.State == "Dead" { // versions before 6 say so of a group that does not exist, or is of another kind
+	if d.State == "Dead" { // before version 6: the group does not exist, or is of another type
 		return g, kerr.GroupIDNotFound
 	}
 	g.State, g.Protocol, g.Assignor = d.State, d.ProtocolType, d.Protocol

@@ -13,16 +13,16 @@ import (
 	"millrace/node"
 )
 
-// Group is what group describe prints about one group.
+// Group describes a consumer group with its members, offsets and lag.
 type Group struct {
 	Group       string `json:"group"`
 	Type        string `json:"type"`
 	State       string `json:"state"`
-	Protocol    string `json:"protocol"`           // the protocol type; empty: a group that only commits offsets
-	Assignor    string `json:"assignor,omitempty"` // of a consumer group; of a classic one the protocol that was chosen
-	Epoch       *int32 `json:"epoch,omitempty"`    // of a consumer group, or the generation if the broker tells it
+	Protocol    string `json:"protocol"`           // the protocol type; empty for a group that only commits offsets
+	Assignor    string `json:"assignor,omitempty"` // for a classic group, the selected protocol
+	Epoch       *int32 `json:"epoch,omitempty"`    // for a classic group the generation, if the broker reports it
 	Coordinator int32  `json:"coordinator"`
-	// Lag is the sum of the partitions' where it is known.
+	// Lag is the total over the partitions whose lag is known.
 	Lag         int64             `json:"lag"`
 	Members     []GroupMember     `json:"members"`
 	Partitions  []GroupPartition  `json:"partitions"`
@@ -31,27 +31,27 @@ type Group struct {
 	Waiting     []node.ToldWaiter `json:"waiting,omitempty"`
 }
 
-// GroupMember is a member of it.
+// GroupMember is a member of a group.
 type GroupMember struct {
 	Member   string             `json:"member"`
 	Instance string             `json:"instance,omitempty"`
 	Client   string             `json:"client"`
 	Host     string             `json:"host"`
 	Epoch    *int32             `json:"epoch,omitempty"`
-	Classic  bool               `json:"classic,omitempty"` // in a consumer group: it speaks the classic protocol
+	Classic  bool               `json:"classic,omitempty"` // a classic member of a KIP-848 group
 	Assigned map[string][]int32 `json:"assigned"`
-	Target   map[string][]int32 `json:"target,omitempty"` // in a consumer group: what it shall have
+	Target   map[string][]int32 `json:"target,omitempty"` // the target assignment in a KIP-848 group
 }
 
-// GroupPartition is a partition that the group has committed an offset of, or that a member has.
+// GroupPartition is a partition that is assigned or has a committed offset.
 type GroupPartition struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	// Committed, End and Lag are -1 when there is none or it is not known.
+	// Committed, End and Lag are -1 if absent or unknown.
 	Committed int64 `json:"committed"`
 	End       int64 `json:"end"`
 	Lag       int64 `json:"lag"`
-	// Behind is the age in seconds of the first record that is not committed; nil when the broker does not tell it.
+	// Behind is the age in seconds of the first uncommitted record; nil if the broker does not report it.
 	Behind *float64 `json:"behindSeconds,omitempty"`
 	Member string   `json:"member,omitempty"`
 	Client string   `json:"client,omitempty"`
@@ -59,13 +59,14 @@ type GroupPartition struct {
 	Error  string   `json:"error,omitempty"`
 }
 
-// GroupRebalance is one of the last rebalances.
+// GroupRebalance is a recent rebalance.
 type GroupRebalance struct {
 	At     time.Time `json:"at"`
 	Epoch  int32     `json:"epoch"`
 	Reason string    `json:"reason"`
 }
 
+// DescribeGroups describes several groups, and fails if any cannot be described.
 func (k Client) DescribeGroups(ctx context.Context, names []string) ([]Group, error) {
 	groups := []Group{}
 	for _, name := range names {
@@ -78,7 +79,7 @@ func (k Client) DescribeGroups(ctx context.Context, names []string) ([]Group, er
 	return groups, nil
 }
 
-// DescribeGroup asks the group's coordinator about it, and the partitions' leaders where they end.
+// DescribeGroup returns a group with its committed offsets and lag.
 func (k Client) DescribeGroup(ctx context.Context, name string) (g *Group, err error) {
 	if err = retryCoordinator(ctx, func() error { g, err = k.findGroup(ctx, name); return err }); err != nil {
 		return nil, GroupError{name, err}
@@ -103,15 +104,15 @@ func (k Client) findGroup(ctx context.Context, name string) (*Group, error) {
 	}
 	g, err := k.describeClassic(ctx, name, coordinator)
 	if errors.Is(err, kerr.GroupIDNotFound) {
-		told := g.Explanation
+		report := g.Explanation
 		if g, err = k.describeConsumer(ctx, name, coordinator); err == nil {
-			g.Explanation = told
+			g.Explanation = report
 		}
 	}
 	return g, err
 }
 
-// addGroupPartitions puts in what the group has committed, where the partitions end, and who reads them.
+// addGroupPartitions adds the committed offsets, end offsets and owners of the group's partitions.
 func (k Client) addGroupPartitions(ctx context.Context, g *Group) error {
 	committed, err := k.Admin.FetchOffsets(ctx, g.Group)
 	if err != nil {
@@ -175,16 +176,16 @@ func (k Client) addGroupPartitions(ctx context.Context, g *Group) error {
 	return nil
 }
 
-// computeLag computes what is not yet committed. Where the broker tells how old that is, both numbers are of one moment, but
-// that may be a little before the end was asked for.
-func (p *GroupPartition) computeLag(told *node.ToldGroup) {
+// computeLag computes the lag in records, and takes the lag in seconds from the broker's explanation. That may be slightly
+// older than the end offset.
+func (p *GroupPartition) computeLag(report *node.ToldGroup) {
 	if p.Committed >= 0 && p.End >= 0 {
 		p.Lag = max(p.End-p.Committed, 0)
 	}
-	if told == nil || p.Lag < 0 {
+	if report == nil || p.Lag < 0 {
 		return
 	}
-	for _, l := range told.Lag {
+	for _, l := range report.Lag {
 		if l.Topic == p.Topic && l.Partition == p.Partition && l.Committed == p.Committed && l.Seconds >= 0 {
 			behind := l.Seconds
 			p.Behind = &behind

@@ -7,8 +7,8 @@ import (
 	"millrace/node"
 )
 
-// BlockingTransactions finds the transactions at which the group stands, if its consumers read what is committed only. Brokers that
-// cannot be asked about transactions have none to tell.
+// BlockingTransactions finds the open transactions that would block the group's read_committed consumers. Topics that cannot be
+// queried are skipped.
 func (k Client) BlockingTransactions(ctx context.Context, g *Group) []BlockedPartition {
 	behind := map[string][]int32{}
 	for _, p := range g.Partitions {
@@ -33,7 +33,7 @@ func (k Client) BlockingTransactions(ctx context.Context, g *Group) []BlockedPar
 	return all
 }
 
-// stateDescriptions say what a state means.
+// stateDescriptions explains each state, by group type.
 var stateDescriptions = map[string]string{
 	"classic Empty":               "no members; offsets are retained until they expire",
 	"classic PreparingRebalance":  "waiting for the members to join the next generation",

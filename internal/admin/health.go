@@ -13,7 +13,7 @@ import (
 	"millrace/node"
 )
 
-// Health asks any broker, and the others if that one runs a release without health checks.
+// Health returns the cluster's health. It tries every broker, since some may run a release without health checks.
 func (k Client) Health(ctx context.Context) (*node.Health, error) {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.UnknownTags.Set(node.TellTag, []byte{1}) // true
@@ -37,6 +37,7 @@ func (k Client) Health(ctx context.Context) (*node.Health, error) {
 		Hint: "the brokers run an older release; `millrace cluster describe` shows under-replicated partitions"}
 }
 
+// DescribeProblem formats a health problem with examples of the affected partitions.
 func DescribeProblem(p node.Problem) string {
 	if p.Partitions == 0 {
 		return p.Message
@@ -48,8 +49,8 @@ func DescribeProblem(p node.Problem) string {
 	return fmt.Sprintf("%s: %s (%s)", human.Count(p.Partitions, "partition"), p.Message, examples)
 }
 
-// CheckDiskSpace finds a broker whose disk is too full to take records; nil when none says so. Clients see no more than that their
-// records wait, since they try again until there is room.
+// CheckDiskSpace returns an error if a broker reports that its disk is too full for writes. Producers only see timeouts,
+// because they retry until there is space.
 func (k Client) CheckDiskSpace(ctx context.Context) error {
 	brokers, err := k.Admin.ListBrokers(ctx)
 	if err != nil {
@@ -57,8 +58,8 @@ func (k Client) CheckDiskSpace(ctx context.Context) error {
 	}
 	for _, b := range brokers {
 		dirs, text, err := k.describeLogDirsTagged(ctx, b.NodeID, []kmsg.DescribeLogDirsRequestTopic{}, []byte{1})
-		var told node.ToldSpace
-		if err != nil || json.Unmarshal(text, &told) != nil || !told.Full {
+		var report node.ToldSpace
+		if err != nil || json.Unmarshal(text, &report) != nil || !report.Full {
 			continue
 		}
 		left := ""

@@ -25,12 +25,12 @@ type ResetRequest struct {
 	Offsets map[string]map[int32]int64
 }
 
-// timestamp is the time to go to, if it is one.
+// timestamp returns the target time, if the strategy has one.
 func (o *ResetRequest) timestamp() (time.Time, bool) {
 	return o.At, o.Strategy == "to-datetime" || o.Strategy == "by-duration"
 }
 
-// OffsetReset is the move of one partition's offset.
+// OffsetReset is the planned reset of one partition's committed offset.
 type OffsetReset struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
@@ -38,24 +38,24 @@ type OffsetReset struct {
 	Start     int64  `json:"start"`
 	End       int64  `json:"end"`
 	New       int64  `json:"new"`
-	// Clamped says that what was asked for lies outside of the partition.
+	// Clamped is true if the requested offset was out of range.
 	Clamped bool `json:"moved,omitempty"`
 }
 
-// GroupActive says whether a group has members.
+// GroupActive reports whether a group has members, which rules out an offset reset.
 func (k Client) GroupActive(ctx context.Context, name string) (bool, error) {
 	var g *Group
 	err := retryCoordinator(ctx, func() (err error) { g, err = k.findGroup(ctx, name); return err })
 	switch {
 	case errors.Is(err, kerr.GroupIDNotFound), errors.Is(err, kerr.UnsupportedVersion):
-		return false, nil // offsets that are committed make the group
+		return false, nil // committing offsets creates the group
 	case err != nil:
 		return false, GroupError{name, err}
 	}
 	return len(g.Members) > 0 || g.State != "Empty", nil
 }
 
-// PlanReset finds the new offsets.
+// PlanReset computes the new offsets without committing them.
 func (k Client) PlanReset(ctx context.Context, o *ResetRequest) ([]OffsetReset, error) {
 	committed, err := k.Admin.FetchOffsets(ctx, o.Group)
 	if err != nil {
@@ -106,7 +106,7 @@ func (k Client) PlanReset(ctx context.Context, o *ResetRequest) ([]OffsetReset, 
 	return plan, nil
 }
 
-// resetPartitions lists the partitions whose offsets are to be moved, sorted.
+// resetPartitions returns the selected partitions, sorted.
 func (k Client) resetPartitions(ctx context.Context, o *ResetRequest, committed kadm.OffsetResponses) (map[string][]int32, error) {
 	chosen := map[string][]int32{}
 	switch {
@@ -128,7 +128,7 @@ func (k Client) resetPartitions(ctx context.Context, o *ResetRequest, committed 
 	return k.selectPartitions(ctx, o.Topics)
 }
 
-// resolve finds the new offset. timed is the offset that belongs to the time that was asked for.
+// resolve computes the new offset. timed is the offset for the target time.
 func (r *OffsetReset) resolve(o *ResetRequest, timed int64) error {
 	to := int64(0)
 	switch o.Strategy {
@@ -141,7 +141,7 @@ func (r *OffsetReset) resolve(o *ResetRequest, timed int64) error {
 			to = r.End
 		}
 	case "to-datetime", "by-duration":
-		if to = timed; timed < 0 { // nothing is as young as that
+		if to = timed; timed < 0 { // no record is that recent
 			to = r.End
 		}
 	case "to-offset":
@@ -160,18 +160,18 @@ func (r *OffsetReset) resolve(o *ResetRequest, timed int64) error {
 	return nil
 }
 
-// CommitReset stores the new offsets.
+// CommitReset commits the offsets of a plan.
 func (k Client) CommitReset(ctx context.Context, group string, plan []OffsetReset) error {
 	offsets := kadm.Offsets{}
 	for _, r := range plan {
 		offsets.Add(kadm.Offset{Topic: r.Topic, Partition: r.Partition, At: r.New, LeaderEpoch: -1})
 	}
-	answers, err := k.Admin.CommitOffsets(ctx, group, offsets)
+	responses, err := k.Admin.CommitOffsets(ctx, group, offsets)
 	if err != nil {
 		return GroupError{group, err}
 	}
 	for _, r := range plan {
-		a, ok := answers.Lookup(r.Topic, r.Partition)
+		a, ok := responses.Lookup(r.Topic, r.Partition)
 		if !ok {
 			return GroupError{group, fmt.Errorf("the commit response omits %s-%d", r.Topic, r.Partition)}
 		}
@@ -198,7 +198,7 @@ func (k Client) DeleteOffsets(ctx context.Context, group string, topics []string
 	for topic, list := range chosen {
 		set.Add(topic, list...)
 	}
-	answers, err := k.Admin.DeleteOffsets(ctx, group, set)
+	responses, err := k.Admin.DeleteOffsets(ctx, group, set)
 	if err != nil {
 		return nil, GroupError{group, err}
 	}
@@ -206,7 +206,7 @@ func (k Client) DeleteOffsets(ctx context.Context, group string, topics []string
 	var failed error
 	for _, topic := range sortedKeys(chosen) {
 		for _, partition := range chosen[topic] {
-			err, ok := answers[topic][partition]
+			err, ok := responses[topic][partition]
 			switch {
 			case !ok:
 				err = fmt.Errorf("the offset deletion response omits %s-%d", topic, partition)

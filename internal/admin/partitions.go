@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// TopicPartition names a partition.
+// TopicPartition identifies a partition.
 type TopicPartition struct {
 	Topic     string
 	Partition int32
@@ -70,7 +70,7 @@ func ParseTopics(args []string) (map[string][]int32, error) {
 	return all, nil
 }
 
-// selectPartitions reads what --topic says, with all partitions of the topics for which it names none.
+// selectPartitions resolves selectors of the form topic or topic:0,1 against the cluster's metadata.
 func (k Client) selectPartitions(ctx context.Context, args []string) (map[string][]int32, error) {
 	asked, err := ParseTopics(args)
 	if err != nil {
@@ -117,6 +117,7 @@ func (k Client) partitionOf(ctx context.Context, topic string, index int32) (kad
 	return p, nil
 }
 
+// LookupOffset returns one partition's offset from a ListOffsets result, or its error.
 func LookupOffset(all kadm.ListedOffsets, topic string, partition int32) (int64, error) {
 	l, ok := all.Lookup(topic, partition)
 	if !ok {
@@ -128,7 +129,7 @@ func LookupOffset(all kadm.ListedOffsets, topic string, partition int32) (int64,
 	return l.Offset, nil
 }
 
-// AddOffsets adds without overflow.
+// AddOffsets adds, saturating instead of overflowing.
 func AddOffsets(a, b int64) int64 {
 	if b > 0 && a > math.MaxInt64-b {
 		return math.MaxInt64
@@ -144,7 +145,7 @@ func partitionLists(set kadm.TopicsSet) map[string][]int32 {
 	return lists
 }
 
-// readOnlyLeader says that the broker named as leader only lets read: without a majority nobody is in sync.
+// readOnlyLeader reports whether the listed leader only serves reads. Without a quorum the ISR is empty.
 func readOnlyLeader(leader int32, inSync []int32) bool { return leader >= 0 && len(inSync) == 0 }
 
 func leaderless(p kadm.PartitionDetail) bool {

@@ -13,7 +13,7 @@ import (
 	"millrace/internal/human"
 )
 
-// Quota is a quota in JSON. A name that is missing means each one without a quota of its own.
+// Quota holds the quotas of one entity, by Kafka's keys.
 type Quota struct {
 	Entity []QuotaEntity      `json:"entity"`
 	Quotas map[string]float64 `json:"quotas"`
@@ -21,6 +21,7 @@ type Quota struct {
 	Name string `json:"-"`
 }
 
+// QuotaEntity is one component of a quota's entity. A nil Name is the default for its type.
 type QuotaEntity struct {
 	Type string  `json:"type"`
 	Name *string `json:"name"`
@@ -37,7 +38,7 @@ func newQuota(entity kadm.ClientQuotaEntity, values kadm.ClientQuotaValues) Quot
 	return q
 }
 
-// entityName name whom a quota is for.
+// entityName returns an entity's display name.
 func entityName(entity kadm.ClientQuotaEntity) string {
 	var words []string
 	for _, part := range entity {
@@ -47,7 +48,7 @@ func entityName(entity kadm.ClientQuotaEntity) string {
 			words = append(words, part.Type+" "+human.Printable(*part.Name))
 		}
 	}
-	if len(words) > 1 && entity[0].Type == "client-id" { // brokers name the parts in any order
+	if len(words) > 1 && entity[0].Type == "client-id" { // brokers return the components in any order
 		slices.Reverse(words)
 	}
 	return strings.Join(words, " with ")

@@ -16,7 +16,7 @@ import (
 	"millrace/node/level"
 )
 
-// ListReassignments finds the moves of the partitions that arguments name; all without one.
+// ListReassignments returns the reassignments in progress that match the selectors, or all without selectors.
 func (k Client) ListReassignments(ctx context.Context, args []string) ([]Reassignment, error) {
 	moves, err := k.Reassignments(ctx)
 	if err != nil || len(args) == 0 {
@@ -64,7 +64,7 @@ func (k Client) ExecutePlan(ctx context.Context, plan *Plan, reason string) (map
 	return k.reassign(ctx, wanted, reason)
 }
 
-// reassign asks for the replicas of partitions; nil cancels. It returns the partitions that were refused.
+// reassign sets the target replicas of partitions; nil cancels a reassignment. It returns the rejected partitions.
 func (k Client) reassign(ctx context.Context, wanted map[TopicPartition][]int32, reason string) (map[TopicPartition]error, error) {
 	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	q.TimeoutMillis = 30_000
@@ -100,7 +100,7 @@ func (k Client) reassign(ctx context.Context, wanted map[TopicPartition][]int32,
 	return refused, nil
 }
 
-// explainUnsupported words that the brokers cannot move partitions at all; other errors stay as they are.
+// explainUnsupported explains that the cluster does not support reassignment. Other errors are unchanged.
 func explainUnsupported(err error) error {
 	var code *kerr.Error
 	if strings.Contains(err.Error(), "too old") || errors.As(err, &code) && errors.Is(code, kerr.UnsupportedVersion) {
@@ -110,7 +110,7 @@ func explainUnsupported(err error) error {
 	return err
 }
 
-// FirstRejection words the first of the partitions that were refused, and how many there are.
+// FirstRejection returns an error for the first rejected partition that also counts the others, or nil if there are none.
 func FirstRejection(refused map[TopicPartition]error) error {
 	if len(refused) == 0 {
 		return nil
@@ -134,7 +134,8 @@ func FirstRejection(refused map[TopicPartition]error) error {
 	return f
 }
 
-// VerifyReassigned says which partitions are elsewhere: somebody has cancelled their moves, or moved them on.
+// VerifyReassigned fails if partitions are not on their target replicas, because their reassignments were cancelled or
+// replaced.
 func (k Client) VerifyReassigned(ctx context.Context, moves []PlannedReassignment) error {
 	details, err := k.Admin.ListTopicsWithInternal(ctx, TopicsOf(moves)...)
 	if err != nil {
@@ -154,6 +155,7 @@ func (k Client) VerifyReassigned(ctx context.Context, moves []PlannedReassignmen
 		Hint: "the reassignment was cancelled or replaced in the meantime; see `millrace topic describe`"}
 }
 
+// TopicsOf returns the distinct topics of a plan, sorted.
 func TopicsOf(moves []PlannedReassignment) []string {
 	var topics []string
 	for _, m := range moves {

@@ -50,7 +50,7 @@ func (k Client) ExplainReassignment(ctx context.Context, topic string, partition
 	return &ReassignmentExplanation{Topic: topic, Partition: partition, Replicas: p.Replicas, Leader: p.Leader, Move: move, Text: text}, nil
 }
 
-// lostReassignment says who has a partition that has moved, when the metadata was recovered without that move.
+// lostReassignment locates a partition whose reassignment was lost in a recovery of the metadata.
 func (k Client) lostReassignment(ctx context.Context, topic string, partition int32) []string {
 	brokers, err := k.Admin.ListBrokers(ctx)
 	if err != nil {
@@ -59,12 +59,12 @@ func (k Client) lostReassignment(ctx context.Context, topic string, partition in
 	missing, end, have := false, int64(0), []int32{}
 	for _, b := range brokers {
 		_, text, err := k.describeLogDirsTagged(ctx, b.NodeID, []kmsg.DescribeLogDirsRequestTopic{{Topic: topic, Partitions: []int32{partition}}}, []byte{node.AskBalance})
-		var told node.ToldBalance
-		if err != nil || json.Unmarshal(text, &told) != nil {
+		var report node.ToldBalance
+		if err != nil || json.Unmarshal(text, &report) != nil {
 			continue
 		}
-		if missing = missing || told.Missing; told.Left != nil {
-			have, end = append(have, b.NodeID), max(end, *told.Left)
+		if missing = missing || report.Missing; report.Left != nil {
+			have, end = append(have, b.NodeID), max(end, *report.Left)
 		}
 	}
 	return describeLostReassignment(missing, have, end)
@@ -82,17 +82,17 @@ func describeLostReassignment(missing bool, have []int32, end int64) []string {
 	return nil
 }
 
-// lastReassignment says why a partition has moved last, as far as the cluster remembers.
+// lastReassignment describes the most recent recorded reassignment of a partition.
 func (k Client) lastReassignment(ctx context.Context, topic string, partition int32) []string {
-	told, _, err := k.Balance(ctx, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: []int32{partition}})
-	if err != nil || len(told.Reasons) == 0 {
+	report, _, err := k.Balance(ctx, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: []int32{partition}})
+	if err != nil || len(report.Reasons) == 0 {
 		return nil
 	}
-	r := told.Reasons[0]
+	r := report.Reasons[0]
 	return []string{fmt.Sprintf("reassigned from %s %s: %s", human.Brokers(r.Moved.Was), human.Ago(r.Begun), r.Reason)}
 }
 
-// describeReassignment says in sentences what a move does and what it waits for.
+// describeReassignment describes what a reassignment does and what it is waiting for.
 func describeReassignment(m *Reassignment) []string {
 	if m == nil {
 		return []string{"no reassignment in progress"}

@@ -10,36 +10,38 @@ import (
 	"millrace/internal/human"
 )
 
-// PlannedReassignment is a partition with the replicas that it is to have, the preferred leader first.
+// PlannedReassignment is a partition with its target replicas, the preferred leader first.
 type PlannedReassignment struct {
 	Topic     string  `json:"topic"`
 	Partition int32   `json:"partition"`
 	Replicas  []int32 `json:"replicas"`
-	// From are the replicas that it has, Bytes what is copied for it. Kafka's tool skips them.
+	// From are the current replicas, and Bytes is the data to copy. Kafka's tool ignores both.
 	From  []int32 `json:"from,omitempty"`
 	Bytes int64   `json:"bytes,omitempty"`
 }
 
+// TopicPartition returns the partition to reassign.
 func (m *PlannedReassignment) TopicPartition() TopicPartition {
 	return TopicPartition{m.Topic, m.Partition}
 }
 
-// Plan is the file that kafka-reassign-partitions.sh writes and reads.
+// Plan is a reassignment plan in the format of kafka-reassign-partitions.sh.
 type Plan struct {
 	Version    int                   `json:"version"`
 	Partitions []PlannedReassignment `json:"partitions"`
-	// Infeasible says which broker has no room for what it is to get.
+	// Infeasible names a broker without enough disk space for the plan, or is empty.
 	Infeasible string `json:"-"`
 }
 
-// PlanOptions say what shall be where.
+// PlanOptions constrain a generated plan: the target brokers, the replication factor (0 keeps it), and whether To is the exact
+// replica list.
 type PlanOptions struct {
 	To                []int32
 	ReplicationFactor int
 	Exactly           bool
 }
 
-// PlanReassignment computes what moves.
+// PlanReassignment generates a plan for the partitions that the selectors match.
 func (k Client) PlanReassignment(ctx context.Context, args []string, o *PlanOptions) (*Plan, error) {
 	partitions, err := k.selectPartitions(ctx, args)
 	if err != nil {
@@ -84,16 +86,15 @@ func (k Client) ResolvePlan(ctx context.Context, plan *Plan) (*Plan, error) {
 	return now.changes(then), nil
 }
 
-// assignments are the replicas that partitions have, or will have when they are under way, and what the plan needs to know of
-// brokers.
+// assignments is the input of planning: current replicas (the targets, for reassignments in progress), sizes and brokers.
 type assignments struct {
 	replicas map[TopicPartition][]int32
 	bytes    map[TopicPartition]int64
-	free     map[int32]int64 // of the brokers' disks
+	free     map[int32]int64 // free disk space per broker
 	brokers  []planBroker
 }
 
-// currentAssignments asks where partitions are, with their sizes as far as brokers tell them.
+// currentAssignments fetches the replicas of partitions, and their sizes where brokers report them.
 func (k Client) currentAssignments(ctx context.Context, partitions map[string][]int32) (*assignments, error) {
 	details, err := k.Admin.ListTopicsWithInternal(ctx, sortedKeys(partitions)...)
 	if err != nil {
@@ -123,9 +124,9 @@ func (k Client) currentAssignments(ctx context.Context, partitions map[string][]
 			a.replicas[TopicPartition{m.Topic, m.Partition}] = m.To
 		}
 	}
-	asking, cancel := context.WithTimeout(ctx, optionalTimeout)
+	optionalCtx, cancel := context.WithTimeout(ctx, optionalTimeout)
 	defer cancel()
-	if dirs, err := k.Admin.DescribeAllLogDirs(asking, wanted); err == nil || len(dirs) > 0 {
+	if dirs, err := k.Admin.DescribeAllLogDirs(optionalCtx, wanted); err == nil || len(dirs) > 0 {
 		dirs.Each(func(dir kadm.DescribedLogDir) {
 			if dir.UsableBytes >= 0 {
 				a.free[dir.Broker] += dir.UsableBytes

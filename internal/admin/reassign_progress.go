@@ -14,25 +14,26 @@ import (
 	"millrace/node"
 )
 
-// Reassignment is a move that is under way.
+// Reassignment is a partition reassignment in progress.
 type Reassignment struct {
 	node.ToldMove
-	// Size is how large the partition is, Left how many bytes its new brokers have yet to get, as far as brokers tell.
+	// Size is the partition's size, and Left the bytes still to copy, as far as brokers report them. MeasureProgress sets both.
 	Size int64 `json:"size"`
 	Left int64 `json:"left"`
 }
 
+// TopicPartition returns the partition being reassigned.
 func (m *Reassignment) TopicPartition() TopicPartition { return TopicPartition{m.Topic, m.Partition} }
 
-// Reassignments lists the moves that are under way, by topic and partition.
+// Reassignments returns all reassignments in progress, sorted by partition.
 func (k Client) Reassignments(ctx context.Context) ([]Reassignment, error) {
-	told, err := k.requestReassignments(ctx, k.Kafka)
+	report, err := k.requestReassignments(ctx, k.Kafka)
 	if err != nil {
 		return nil, err
 	}
-	moves := make([]Reassignment, len(told))
-	for i := range told {
-		moves[i].ToldMove = told[i]
+	moves := make([]Reassignment, len(report))
+	for i := range report {
+		moves[i].ToldMove = report[i]
 	}
 	slices.SortFunc(moves, func(a, b Reassignment) int { return compareTopicPartitions(a.TopicPartition(), b.TopicPartition()) })
 	return moves, nil
@@ -43,26 +44,26 @@ type requestor interface {
 	Request(context.Context, kmsg.Request) (kmsg.Response, error)
 }
 
-// requestReassignments asks for moves. A broker that is not Millrace tells less about them.
+// requestReassignments lists reassignments. Brokers other than Millrace report only the replica sets.
 func (k Client) requestReassignments(ctx context.Context, of requestor) ([]node.ToldMove, error) {
 	q := kmsg.NewPtrListPartitionReassignmentsRequest()
 	q.TimeoutMillis = 30_000
 	q.UnknownTags.Set(node.TellTag, []byte{1}) // true
-	answer, err := of.Request(ctx, q)
+	response, err := of.Request(ctx, q)
 	if err != nil {
 		return nil, fmt.Errorf("requesting reassignments: %w", err)
 	}
-	a := answer.(*kmsg.ListPartitionReassignmentsResponse)
+	a := response.(*kmsg.ListPartitionReassignmentsResponse)
 	if err := kerr.ErrorForCode(a.ErrorCode); err != nil {
 		return nil, fmt.Errorf("requesting reassignments: %w", err)
 	}
-	moves, told := []node.ToldMove{}, false
+	moves, tagged := []node.ToldMove{}, false
 	a.UnknownTags.Each(func(tag uint32, value []byte) {
-		if _, n := binary.Uvarint(value); tag == node.TellTag && n > 0 { // the value is bytes, which begin with their length
-			told = json.Unmarshal(value[n:], &moves) == nil
+		if _, n := binary.Uvarint(value); tag == node.TellTag && n > 0 { // compact bytes begin with their length
+			tagged = json.Unmarshal(value[n:], &moves) == nil
 		}
 	})
-	if told {
+	if tagged {
 		return moves, nil
 	}
 	for _, t := range a.Topics {
@@ -76,7 +77,7 @@ func (k Client) requestReassignments(ctx context.Context, of requestor) ([]node.
 	return moves, nil
 }
 
-// MeasureProgress asks the brokers of moves how much they have of the partitions.
+// MeasureProgress sets Size and Left by querying the brokers involved.
 func (k Client) MeasureProgress(ctx context.Context, moves []Reassignment) {
 	brokers, copies := map[int32]bool{}, map[int32]map[TopicPartition]node.ToldMove{}
 	for _, m := range moves {
@@ -88,10 +89,10 @@ func (k Client) MeasureProgress(ctx context.Context, moves []Reassignment) {
 		if !up {
 			continue
 		}
-		asking, cancel := context.WithTimeout(ctx, optionalTimeout)
-		if told, err := k.requestReassignments(asking, k.Kafka.Broker(int(b))); err == nil {
+		optionalCtx, cancel := context.WithTimeout(ctx, optionalTimeout)
+		if report, err := k.requestReassignments(optionalCtx, k.Kafka.Broker(int(b))); err == nil {
 			copies[b] = map[TopicPartition]node.ToldMove{}
-			for _, m := range told {
+			for _, m := range report {
 				copies[b][TopicPartition{m.Topic, m.Partition}] = m
 			}
 		}
@@ -115,7 +116,7 @@ func (k Client) MeasureProgress(ctx context.Context, moves []Reassignment) {
 	}
 }
 
-// ReassignmentState says in a few words how far a move is.
+// ReassignmentState summarizes the progress of a reassignment.
 func ReassignmentState(m *Reassignment) string {
 	switch {
 	case len(m.Missed)+len(m.Down) > 0:

@@ -79,7 +79,7 @@ func TestPlanNeedsDiskSpace(t *testing.T) {
 	}
 }
 
-// TestExplainedMoves words moves in several states.
+// TestExplainedMoves describes reassignments in several states.
 func TestExplainedMoves(t *testing.T) {
 	for _, c := range []struct {
 		move *Reassignment
@@ -100,7 +100,7 @@ func TestExplainedMoves(t *testing.T) {
 	}
 }
 
-// TestLostMoves words what is known of a partition whose move the metadata has lost.
+// TestLostMoves describes a partition whose reassignment was lost from the metadata.
 func TestLostMoves(t *testing.T) {
 	for _, c := range []struct {
 		missing bool

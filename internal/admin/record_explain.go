@@ -16,7 +16,7 @@ import (
 	"millrace/partition"
 )
 
-// RecordExplanation is what topic explain prints about one replica.
+// RecordExplanation is one replica's explanation of an offset.
 type RecordExplanation struct {
 	Broker int32  `json:"broker"`
 	Leader bool   `json:"leader"`
@@ -46,7 +46,7 @@ func (k Client) ExplainRecord(ctx context.Context, topic string, index int32, of
 	return replicas, nil
 }
 
-// requestExplanation asks one broker.
+// requestExplanation queries one replica.
 func (k Client) requestExplanation(ctx context.Context, broker int32, topic string, index int32, offset int64) (*partition.Explanation, error) {
 	asked := []kmsg.DescribeLogDirsRequestTopic{{Topic: topic, Partitions: []int32{index}}}
 	dirs, text, err := k.describeLogDirsTagged(ctx, broker, asked, binary.BigEndian.AppendUint64(nil, uint64(offset)))
@@ -66,7 +66,7 @@ func (k Client) requestExplanation(ctx context.Context, broker int32, topic stri
 	return e, nil
 }
 
-// explainText says it in sentences.
+// explainText renders an explanation as sentences.
 func explainText(e *partition.Explanation) []string {
 	switch e.State {
 	case "below":
@@ -103,7 +103,7 @@ func explainText(e *partition.Explanation) []string {
 	return text
 }
 
-// explainRemoved says what removed a record.
+// explainRemoved explains a record that compaction removed.
 func explainRemoved(e *partition.Explanation) []string {
 	text := []string{"deleted: removed by compaction"}
 	if b := e.Batch; b != nil && b.Base <= e.Offset && e.Offset <= b.Last {
@@ -113,7 +113,7 @@ func explainRemoved(e *partition.Explanation) []string {
 		"had no key, or belonged to an aborted transaction", e.Cleaned))
 }
 
-// explainPresent says why a record is there.
+// explainPresent explains why a record is retained.
 func explainPresent(e *partition.Explanation) []string {
 	if e.State == "marker" {
 		return []string{"present: a transaction marker, retained until its transaction has no records left, and for delete.retention.ms after that"}
@@ -137,7 +137,7 @@ func explainPresent(e *partition.Explanation) []string {
 	return append(text, "it is the latest record for its key: compaction keeps it")
 }
 
-// compactionDelay says what compaction waits for.
+// compactionDelay explains what compaction is waiting for.
 func compactionDelay(e *partition.Explanation) string {
 	c := e.Compaction
 	switch {

@@ -8,14 +8,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// Cutoff says which records are deleted: those in front of an offset, or older than a time.
+// Cutoff selects the records to delete: all, those before an offset, or those older than a time.
 type Cutoff struct {
 	End    bool
 	Offset int64
-	Time   time.Time // zero: the offset counts
+	Time   time.Time // if zero, Offset applies
 }
 
-// DeletedRecords is what is printed about one partition.
+// DeletedRecords is a partition's new log start offset.
 type DeletedRecords struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
@@ -33,15 +33,15 @@ func (k Client) DeleteRecords(ctx context.Context, args []string, before Cutoff)
 	if err != nil {
 		return nil, err
 	}
-	answers, err := k.Admin.DeleteRecords(ctx, offsets)
-	if len(answers) == 0 && err != nil {
+	responses, err := k.Admin.DeleteRecords(ctx, offsets)
+	if len(responses) == 0 && err != nil {
 		return nil, fmt.Errorf("deleting records: %w", err)
 	}
 	done := []DeletedRecords{}
 	var failed error
 	for _, topic := range sortedKeys(chosen) {
 		for _, p := range chosen[topic] {
-			r, ok := answers.Lookup(topic, p)
+			r, ok := responses.Lookup(topic, p)
 			switch {
 			case !ok && err == nil:
 				err = fmt.Errorf("the record deletion response omits %s-%d", topic, p)
@@ -59,8 +59,8 @@ func (k Client) DeleteRecords(ctx context.Context, args []string, before Cutoff)
 	return done, failed
 }
 
-// cutoffOffsets finds the first offset that stays in each partition. One that lies behind the end of any is refused before
-// anything is deleted.
+// cutoffOffsets finds the first offset to keep in each partition. An offset beyond the end of any is rejected before anything
+// is deleted.
 func (k Client) cutoffOffsets(ctx context.Context, chosen map[string][]int32, before Cutoff) (kadm.Offsets, error) {
 	topics := sortedKeys(chosen)
 	ends, err := k.Admin.ListEndOffsets(ctx, topics...)

@@ -14,7 +14,7 @@ import (
 	"millrace/node/store"
 )
 
-// Recover asks ElectLeaders for what Kafka's protocol has no question for.
+// Recover reports on partitions without a quorum, and with asked.Do recovers them. It is a tagged extension of ElectLeaders.
 func (k Client) Recover(ctx context.Context, asked node.AskRecovery) (*node.ToldRecovery, error) {
 	question, err := json.Marshal(asked)
 	if err != nil {
@@ -29,20 +29,20 @@ func (k Client) Recover(ctx context.Context, asked node.AskRecovery) (*node.Told
 	if err != nil {
 		return nil, fmt.Errorf("requesting recovery: %w", err)
 	}
-	var told *node.ToldRecovery
+	var report *node.ToldRecovery
 	a.UnknownTags.Each(func(tag uint32, value []byte) {
 		if _, n := binary.Uvarint(value); tag == node.TellTag && n > 0 {
-			told = new(node.ToldRecovery)
-			err = json.Unmarshal(value[n:], told)
+			report = new(node.ToldRecovery)
+			err = json.Unmarshal(value[n:], report)
 		}
 	})
-	if told == nil || err != nil {
+	if report == nil || err != nil {
 		return nil, &Error{Kind: Rejected, Message: "the broker did not return a recovery report", Hint: "it runs an older release, or the principal lacks ALTER on the cluster"}
 	}
-	return told, nil
+	return report, nil
 }
 
-// LostRecords are offsets that only a directory has.
+// LostRecords is a range of offsets, both inclusive, that only a lost broker's data directory has.
 type LostRecords struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
@@ -80,17 +80,17 @@ func (k Client) CompareLostDirectory(ctx context.Context, broker int32, left []s
 		}
 		return len(p.Epochs) == 0
 	})
-	only, silent := []LostRecords{}, []string{}
+	only, unknown := []LostRecords{}, []string{}
 	if len(left) > 0 {
-		answers, err := k.Admin.OffsetForLeaderEpoch(ctx, ask)
+		responses, err := k.Admin.OffsetForLeaderEpoch(ctx, ask)
 		if err != nil {
 			return nil, fmt.Errorf("requesting the end offsets of leader epochs: %w", err)
 		}
 		for i := range left {
 			p := &left[i]
-			a, ok := answers[p.Name][p.Index]
+			a, ok := responses[p.Name][p.Index]
 			if !ok || a.Err != nil {
-				silent = append(silent, TopicPartition{p.Name, p.Index}.String())
+				unknown = append(unknown, TopicPartition{p.Name, p.Index}.String())
 			} else if from := p.Parted(a.LeaderEpoch, a.EndOffset); from < p.End {
 				only = append(only, LostRecords{p.Name, p.Index, from, p.End - 1})
 			}
@@ -99,5 +99,5 @@ func (k Client) CompareLostDirectory(ctx context.Context, broker int32, left []s
 	slices.SortFunc(only, func(a, b LostRecords) int {
 		return compareTopicPartitions(TopicPartition{a.Topic, a.Partition}, TopicPartition{b.Topic, b.Partition})
 	})
-	return &Divergence{Broker: broker, Deleted: deleted, Records: only, Unknown: silent, Partitions: len(left)}, nil
+	return &Divergence{Broker: broker, Deleted: deleted, Records: only, Unknown: unknown, Partitions: len(left)}, nil
 }

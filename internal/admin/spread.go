@@ -13,16 +13,16 @@ type planBroker struct {
 	down bool
 }
 
-// spreader gives partitions to brokers.
+// spreader assigns replicas to brokers.
 type spreader struct {
-	// eligible are the brokers that may have replicas.
+	// eligible are the brokers that may hold replicas.
 	eligible []planBroker
-	// replicas and leads are how many each broker has.
+	// replicas and leads are the counts per broker.
 	replicas, leads map[int32]int
 }
 
-// spread says where partitions shall be so that brokers have about as many replicas and leaders of them, in different racks as far
-// as there are such. What can stay stays. No broker in to means all; none that is down gets anything new.
+// spread computes an assignment that balances replicas and leaders over brokers, across racks where possible, and keeps
+// replicas in place where it can. An empty to means all brokers. A broker that is down gets no new replicas.
 func spread(now map[TopicPartition][]int32, brokers []planBroker, to []int32, copies int) (map[TopicPartition][]int32, error) {
 	s := spreader{replicas: map[int32]int{}, leads: map[int32]int{}}
 	for _, b := range brokers {
@@ -50,7 +50,7 @@ func spread(now map[TopicPartition][]int32, brokers []planBroker, to []int32, co
 			s.replicas[b]++
 		}
 	}
-	for range 10 { // each round only takes from who has more
+	for range 10 { // each round only moves replicas to less loaded brokers
 		if !s.level(places, then) {
 			break
 		}
@@ -83,7 +83,7 @@ func (s *spreader) racks(replicas []int32) int {
 	return len(seen)
 }
 
-// best is the broker for one more replica: in another rack if there is one, and with the fewest replicas.
+// best picks the broker for one more replica: in a new rack if possible, then by fewest replicas.
 func (s *spreader) best(beside []int32) (id int32, ok bool) {
 	var most int
 	for _, b := range s.eligible {
@@ -98,7 +98,7 @@ func (s *spreader) best(beside []int32) (id int32, ok bool) {
 	return id, ok
 }
 
-// level gives replicas of brokers that have more to those that have fewer, the last of each partition first.
+// level moves replicas from more loaded to less loaded brokers, starting with each partition's last replica.
 func (s *spreader) level(places []TopicPartition, then map[TopicPartition][]int32) (changed bool) {
 	for _, p := range places {
 		for i := len(then[p]) - 1; i >= 0; i-- {
@@ -126,7 +126,7 @@ func (s *spreader) level(places []TopicPartition, then map[TopicPartition][]int3
 	return changed
 }
 
-// balanceLeader has another replica lead when the first leads more partitions than it by two.
+// balanceLeader changes the preferred leader if it leads at least two more partitions than another replica.
 func (s *spreader) balanceLeader(replicas []int32) {
 	best, fewest := 0, s.leads[replicas[0]]-1
 	for i, b := range replicas {

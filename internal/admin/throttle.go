@@ -10,31 +10,31 @@ import (
 	"millrace/node/config"
 )
 
-// Throttle bounds what each broker copies of topics.
+// Throttle limits the bytes per second that each broker copies for reassignments of the topics.
 func (k Client) Throttle(ctx context.Context, rate int64, topics []string) error {
 	all, bound := "*", strconv.FormatInt(rate, 10)
 	return k.alterThrottle(ctx, kadm.AlterConfig{Op: kadm.SetConfig, Name: config.FollowerRate, Value: &bound},
 		kadm.AlterConfig{Op: kadm.SetConfig, Name: config.ThrottledFollowers, Value: &all}, topics)
 }
 
-// Unthrottle takes the bound away.
+// Unthrottle removes the throttle.
 func (k Client) Unthrottle(ctx context.Context, topics []string) error {
 	return k.alterThrottle(ctx, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: config.FollowerRate},
 		kadm.AlterConfig{Op: kadm.DeleteConfig, Name: config.ThrottledFollowers}, topics)
 }
 
-// alterThrottle changes a config of all brokers and one of topics.
+// alterThrottle changes one cluster-wide broker config and one config of each topic.
 func (k Client) alterThrottle(ctx context.Context, brokers, each kadm.AlterConfig, topics []string) error {
-	answers, err := k.Admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{brokers})
+	responses, err := k.Admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{brokers})
 	if err == nil && len(topics) > 0 {
 		var more kadm.AlterConfigsResponses
 		more, err = k.Admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{each}, topics...)
-		answers = append(answers, more...)
+		responses = append(responses, more...)
 	}
 	if err != nil {
 		return fmt.Errorf("changing the reassignment throttle: %w", err)
 	}
-	for _, a := range answers {
+	for _, a := range responses {
 		if a.Err != nil {
 			return fmt.Errorf("changing the reassignment throttle: %w", a.Err)
 		}
@@ -42,7 +42,7 @@ func (k Client) alterThrottle(ctx context.Context, brokers, each kadm.AlterConfi
 	return nil
 }
 
-// ThrottledTopics finds the topics whose moves are bounded by these commands.
+// ThrottledTopics returns the topics that Throttle has marked.
 func (k Client) ThrottledTopics(ctx context.Context) ([]string, error) {
 	details, err := k.Admin.ListTopicsWithInternal(ctx)
 	if err != nil || len(details) == 0 {

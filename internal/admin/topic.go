@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// CreatedTopic is what topic create prints about one topic.
+// CreatedTopic is a topic that was created, or already existed.
 type CreatedTopic struct {
 	Name              string `json:"name"`
 	ID                string `json:"id"`
@@ -22,14 +22,14 @@ type CreatedTopic struct {
 // CreateTopics creates topics; -1 selects the broker's default partition count or replication factor. If only some fail, it
 // returns the rest together with the first error.
 func (k Client) CreateTopics(ctx context.Context, names []string, partitions int32, replication int16, configs map[string]*string, ifNotExists bool) ([]CreatedTopic, error) {
-	answers, err := k.Admin.CreateTopics(ctx, partitions, replication, configs, names...)
+	responses, err := k.Admin.CreateTopics(ctx, partitions, replication, configs, names...)
 	if err != nil {
 		return nil, fmt.Errorf("creating topics: %w", err)
 	}
 	created := []CreatedTopic{}
 	var failed error
 	for _, name := range names {
-		r := answers[name]
+		r := responses[name]
 		existed := errors.Is(r.Err, kerr.TopicAlreadyExists) && ifNotExists
 		if r.Err != nil && !existed {
 			if failed == nil {
@@ -42,7 +42,7 @@ func (k Client) CreateTopics(ctx context.Context, names []string, partitions int
 	return created, failed
 }
 
-// TopicSummary is what topic list prints about one topic.
+// TopicSummary is a topic as it is listed.
 type TopicSummary struct {
 	Name              string `json:"name"`
 	ID                string `json:"id"`
@@ -76,14 +76,14 @@ type AlteredTopic struct {
 
 // AddPartitions raises the partition count of topics. If only some fail, it returns the rest together with the first error.
 func (k Client) AddPartitions(ctx context.Context, names []string, partitions int32) ([]AlteredTopic, error) {
-	answers, err := k.Admin.UpdatePartitions(ctx, int(partitions), names...)
+	responses, err := k.Admin.UpdatePartitions(ctx, int(partitions), names...)
 	if err != nil {
 		return nil, fmt.Errorf("adding partitions: %w", err)
 	}
 	done := []AlteredTopic{}
 	var failed error
 	for _, name := range names {
-		if r := answers[name]; r.Err != nil {
+		if r := responses[name]; r.Err != nil {
 			if failed == nil {
 				failed = TopicError{name, r.Err, r.ErrMessage}
 			}
@@ -103,13 +103,13 @@ type Deletion struct {
 
 // DeleteTopics deletes topics. If only some fail, it returns the result together with the first error.
 func (k Client) DeleteTopics(ctx context.Context, names []string, ifExists bool) (*Deletion, error) {
-	answers, err := k.Admin.DeleteTopics(ctx, names...)
+	responses, err := k.Admin.DeleteTopics(ctx, names...)
 	if err != nil {
 		return nil, fmt.Errorf("deleting topics: %w", err)
 	}
 	d := &Deletion{Deleted: []string{}}
 	for _, name := range names {
-		switch r := answers[name]; {
+		switch r := responses[name]; {
 		case r.Err == nil:
 			d.Deleted = append(d.Deleted, name)
 		case errors.Is(r.Err, kerr.UnknownTopicOrPartition) && ifExists:
@@ -121,7 +121,7 @@ func (k Client) DeleteTopics(ctx context.Context, names []string, ifExists bool)
 	return d, err
 }
 
-// ElectedLeader is a partition whose preferred replica leads it from now on.
+// ElectedLeader is a partition whose leader was elected.
 type ElectedLeader struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
@@ -145,15 +145,15 @@ func (k Client) ElectLeaders(ctx context.Context, args []string, unclean bool) (
 			chosen.Add(topic, list...)
 		}
 	}
-	answers, err := k.Admin.ElectLeaders(ctx, how, chosen)
+	responses, err := k.Admin.ElectLeaders(ctx, how, chosen)
 	if err != nil {
 		return nil, fmt.Errorf("electing leaders: %w", err)
 	}
 	elected := []ElectedLeader{}
 	var failed error
-	for _, topic := range sortedKeys(answers) {
-		for _, p := range sortedPartitions(answers[topic]) {
-			switch r := answers[topic][p]; {
+	for _, topic := range sortedKeys(responses) {
+		for _, p := range sortedPartitions(responses[topic]) {
+			switch r := responses[topic][p]; {
 			case r.Err == nil:
 				elected = append(elected, ElectedLeader{topic, p})
 			case errors.Is(r.Err, kerr.ElectionNotNeeded):
@@ -169,7 +169,7 @@ func (k Client) ElectLeaders(ctx context.Context, args []string, unclean bool) (
 	return elected, failed
 }
 
-// topicID writes an id as Kafka's tools do.
+// topicID formats a topic ID as Kafka's tools do.
 func topicID(id kadm.TopicID) string {
 	if id == (kadm.TopicID{}) {
 		return ""

@@ -10,29 +10,29 @@ import (
 	"millrace/internal/human"
 )
 
-// Topic is what topic describe prints about one topic.
+// Topic describes a topic with its partitions.
 type Topic struct {
 	Name       string            `json:"name"`
 	ID         string            `json:"id"`
 	Internal   bool              `json:"internal"`
 	Partitions []Partition       `json:"partitions"`
-	Configs    map[string]string `json:"configs"` // what differs from the defaults
+	Configs    map[string]string `json:"configs"` // overrides only
 }
 
-// Partition is what topic describe prints about one partition.
+// Partition describes a partition. Offsets are -1 if unknown.
 type Partition struct {
 	Partition   int32   `json:"partition"`
 	Leader      int32   `json:"leader"`
 	LeaderEpoch int32   `json:"leaderEpoch"`
 	Replicas    []int32 `json:"replicas"`
 	ISR         []int32 `json:"isr"`
-	Offline     []int32 `json:"offline,omitempty"` // replicas whose brokers are gone
+	Offline     []int32 `json:"offline,omitempty"` // replicas on brokers that are down
 	LogStart    int64   `json:"logStartOffset"`
 	LogEnd      int64   `json:"logEndOffset"`
 	Error       string  `json:"error,omitempty"`
 }
 
-// DescribeTopics asks for the named topics, or all that are not internal.
+// DescribeTopics describes the named topics, or without names all that are not internal.
 func (k Client) DescribeTopics(ctx context.Context, names []string) ([]Topic, error) {
 	details, err := k.Admin.ListTopicsWithInternal(ctx, names...)
 	if err != nil {
@@ -51,11 +51,11 @@ func (k Client) DescribeTopics(ctx context.Context, names []string) ([]Topic, er
 		}
 	}
 	found := details.Names()
-	// What cannot be told without a leader, or by one that is gone, is left out: the rest is wanted just then.
-	asking, cancel := context.WithTimeout(ctx, optionalTimeout)
+	// Offsets that need an unreachable leader are omitted: the rest of the description matters most during an outage.
+	optionalCtx, cancel := context.WithTimeout(ctx, optionalTimeout)
 	defer cancel()
-	starts, startErr := k.Admin.ListStartOffsets(asking, found...)
-	ends, endErr := k.Admin.ListEndOffsets(asking, found...)
+	starts, startErr := k.Admin.ListStartOffsets(optionalCtx, found...)
+	ends, endErr := k.Admin.ListEndOffsets(optionalCtx, found...)
 	configs, err := k.Admin.DescribeTopicConfigs(ctx, found...)
 	if err != nil {
 		return nil, fmt.Errorf("describing topic configs: %w", err)

@@ -14,19 +14,19 @@ import (
 	"millrace/internal/human"
 )
 
-// TransactionStates are the states that a transactional id can be in.
+// TransactionStates are the states of a transactional ID.
 var TransactionStates = []string{"Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"}
 
-// Transaction is what the commands print about a transactional id.
+// Transaction is the state of a transactional ID.
 type Transaction struct {
 	ID    string `json:"transactionalId"`
 	State string `json:"state"`
-	// ProducerID and Epoch are the producer's, who was the last to ask for this transactional id.
+	// ProducerID and Epoch identify the latest producer with this transactional ID.
 	ProducerID  int64 `json:"producerId"`
 	Epoch       int16 `json:"producerEpoch"`
 	Coordinator int32 `json:"coordinator"`
 	TimeoutMs   int32 `json:"timeoutMs"`
-	// Started and OpenSeconds are there while the transaction is open or being ended.
+	// Started and OpenSeconds are set while the transaction is open or completing.
 	Started     *time.Time         `json:"started,omitempty"`
 	OpenSeconds *float64           `json:"openSeconds,omitempty"`
 	Partitions  map[string][]int32 `json:"partitions"`
@@ -47,12 +47,12 @@ func (t *Transaction) open() bool { return t.State == "Ongoing" }
 
 func (t *Transaction) completing() bool { return strings.HasPrefix(t.State, "Prepare") }
 
-// remaining is what is left of the timeout.
+// remaining returns the time until the transaction times out.
 func (t *Transaction) remaining() time.Duration {
 	return time.Duration(t.TimeoutMs)*time.Millisecond - time.Duration(*t.OpenSeconds*float64(time.Second))
 }
 
-// Age words for how long it has been open.
+// Age formats how long the transaction has been open, or "-".
 func (t *Transaction) Age() string {
 	if t.OpenSeconds == nil {
 		return "-"
@@ -60,7 +60,7 @@ func (t *Transaction) Age() string {
 	return human.Seconds(*t.OpenSeconds)
 }
 
-// Outlook says what ends an open transaction.
+// Outlook describes how an open or completing transaction will end.
 func (t *Transaction) Outlook() string {
 	timeout := time.Duration(t.TimeoutMs) * time.Millisecond
 	switch {
@@ -74,8 +74,8 @@ func (t *Transaction) Outlook() string {
 	return fmt.Sprintf("unless its producer ends it, its timeout of %v aborts it in %s", timeout, human.Seconds(t.remaining().Seconds()))
 }
 
-// ListTransactions asks every broker for those that it coordinates: of these producers, in these states, or all. A broker that does
-// not answer makes it an error, as for groups.
+// ListTransactions lists the transactions of all brokers, optionally filtered by producer and state. It fails if any broker
+// does not respond.
 func (k Client) ListTransactions(ctx context.Context, producers []int64, states []string) ([]Transaction, error) {
 	listed, err := k.Admin.ListTransactions(ctx, producers, states)
 	if err != nil {
@@ -88,7 +88,8 @@ func (k Client) ListTransactions(ctx context.Context, producers []int64, states 
 	return k.DescribeTransactions(ctx, true, listed.TransactionalIDs()...)
 }
 
-// DescribeTransactions asks their coordinators. With some, ids that are gone are left out.
+// DescribeTransactions describes transactional IDs. If some is true, those that do not exist are omitted instead of causing an
+// error.
 func (k Client) DescribeTransactions(ctx context.Context, some bool, ids ...string) ([]Transaction, error) {
 	all := []Transaction{}
 	err := retryCoordinator(ctx, func() error {

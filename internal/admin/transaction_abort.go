@@ -33,8 +33,8 @@ func (k Client) AbortTransaction(ctx context.Context, id string) (*Transaction, 
 	return t, nil
 }
 
-// fence takes a transactional id over, as a new instance of its producer would: that aborts what is open, and the answer comes
-// when all partitions know.
+// fence takes over a transactional ID as a new producer instance would. That aborts the open transaction, and succeeds once all
+// markers are written.
 func (k Client) fence(ctx context.Context, t *Transaction) error {
 	q := kmsg.NewPtrInitProducerIDRequest()
 	q.TransactionalID, q.TransactionTimeoutMillis = &t.ID, t.TimeoutMs
@@ -85,16 +85,16 @@ func (k Client) AbortHanging(ctx context.Context, h *BlockedPartition) error {
 	topic, partition := h.Topic, h.Partition
 	marker := kadm.TxnMarkers{ProducerID: h.ProducerID, ProducerEpoch: h.Epoch, CoordinatorEpoch: max(h.coordinatorEpoch, 0), Topics: kadm.TopicsSet{}}
 	marker.Topics.Add(topic, partition)
-	answers, err := k.Admin.WriteTxnMarkers(ctx, marker)
+	responses, err := k.Admin.WriteTxnMarkers(ctx, marker)
 	if err != nil {
 		return fmt.Errorf("aborting the transaction in %s: %w", h.Name(), err)
 	}
-	answer, ok := answers[h.ProducerID].Topics[topic].Partitions[partition]
+	response, ok := responses[h.ProducerID].Topics[topic].Partitions[partition]
 	if !ok {
 		return fmt.Errorf("aborting the transaction in %s: the response omits the partition", h.Name())
 	}
-	if answer.Err != nil {
-		return TopicError{Topic: topic, Err: answer.Err}
+	if response.Err != nil {
+		return TopicError{Topic: topic, Err: response.Err}
 	}
 	return nil
 }

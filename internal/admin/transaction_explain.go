@@ -16,34 +16,36 @@ import (
 	"millrace/internal/human"
 )
 
-// BlockedPartition is a partition whose last records read_committed consumers do not get yet.
+// BlockedPartition is a partition in which an open transaction blocks read_committed consumers. Offsets are -1 if it has no
+// leader.
 type BlockedPartition struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	// Stable is the last stable offset, up to which they read.
 	Stable int64 `json:"stable"`
 	End    int64 `json:"end"`
-	// ProducerID and Epoch are of the transaction that began first; -1 when it has just ended.
+	// ProducerID and Epoch identify the oldest open transaction; -1 if it has just ended.
 	ProducerID int64 `json:"producerId"`
 	Epoch      int16 `json:"producerEpoch"`
-	// Wrote is when it has last written here.
+	// Wrote is the time of its last write to this partition.
 	Wrote *time.Time `json:"wrote,omitempty"`
-	// Transaction is what its coordinator knows. Hanging says that there is none that knows it, Hidden that one may, but that who
-	// asks is not told of all transactional ids.
+	// Transaction is its state at the coordinator. Hanging means that no coordinator knows it. Hidden means that one may, but the
+	// principal cannot describe all transactional IDs.
 	Transaction *Transaction `json:"transaction,omitempty"`
 	Hanging     bool         `json:"hanging"`
 	Hidden      bool         `json:"hidden,omitempty"`
-	// Leaderless are those of its partitions that have no leader, for which its end has to wait.
+	// Leaderless are its partitions without a leader, which delay its completion.
 	Leaderless []string `json:"withoutLeader,omitempty"`
 	Text       []string `json:"text"`
 
-	first            int64 // where the transaction begins here
+	first            int64 // the transaction's first offset in this partition
 	coordinatorEpoch int32
 }
 
+// Name returns the partition as topic-index.
 func (h *BlockedPartition) Name() string { return fmt.Sprintf("%s-%d", h.Topic, h.Partition) }
 
-// BlockedPartitions finds the partitions of a topic in which a transaction holds back consumers; all are looked at if none is named.
+// BlockedPartitions finds the blocked partitions among the given ones of a topic, or among all if partitions is nil.
 func (k Client) BlockedPartitions(ctx context.Context, topic string, partitions []int32) ([]BlockedPartition, error) {
 	details, err := k.Admin.ListTopicsWithInternal(ctx, topic)
 	if err != nil {
@@ -56,8 +58,8 @@ func (k Client) BlockedPartitions(ctx context.Context, topic string, partitions 
 	if partitions == nil {
 		partitions = d.Partitions.Numbers()
 	}
-	// The stable offsets come first: what is written in between makes no partition look held. Partitions without a leader, which are
-	// the reason for the errors of some shards, are told below.
+	// List the stable offsets first, then the end offsets. Shard errors come from partitions without a leader, which are reported
+	// below; a partition that only looks blocked because of a write in between is dropped by addTransactions.
 	var some *kadm.ShardErrors
 	stable, err := k.Admin.ListCommittedOffsets(ctx, topic)
 	if err != nil && !errors.As(err, &some) {
@@ -67,7 +69,7 @@ func (k Client) BlockedPartitions(ctx context.Context, topic string, partitions 
 	if err != nil && !errors.As(err, &some) {
 		return nil, fmt.Errorf("listing end offsets: %w", err)
 	}
-	all, silent := []BlockedPartition{}, []BlockedPartition{}
+	all, noLeader := []BlockedPartition{}, []BlockedPartition{}
 	for _, p := range partitions {
 		at, ok := d.Partitions[p]
 		if !ok {
@@ -76,7 +78,7 @@ func (k Client) BlockedPartitions(ctx context.Context, topic string, partitions 
 		upTo, err := LookupOffset(stable, topic, p)
 		end, endErr := LookupOffset(ends, topic, p)
 		if err = cmp.Or(err, endErr); leaderless(at) || errors.Is(err, kerr.NotLeaderForPartition) || errors.Is(err, kerr.LeaderNotAvailable) {
-			silent = append(silent, leaderlessPartition(topic, p))
+			noLeader = append(noLeader, leaderlessPartition(topic, p))
 			continue
 		}
 		if err != nil {
@@ -87,10 +89,10 @@ func (k Client) BlockedPartitions(ctx context.Context, topic string, partitions 
 		}
 	}
 	all, err = k.addTransactions(ctx, topic, all)
-	return append(silent, all...), err
+	return append(noLeader, all...), err
 }
 
-// leaderlessPartition is one of which nobody knows what is open in it.
+// leaderlessPartition describes a partition whose open transactions are unknown.
 func leaderlessPartition(topic string, p int32) BlockedPartition {
 	h := BlockedPartition{Topic: topic, Partition: p, Stable: -1, End: -1, ProducerID: -1, Epoch: -1}
 	h.Leaderless = []string{h.Name()}
@@ -99,7 +101,7 @@ func leaderlessPartition(topic string, p int32) BlockedPartition {
 	return h
 }
 
-// addTransactions finds the transactions. Partitions whose transactions have ended meanwhile are left out.
+// addTransactions identifies the blocking transactions, and omits partitions whose transaction has ended meanwhile.
 func (k Client) addTransactions(ctx context.Context, topic string, all []BlockedPartition) ([]BlockedPartition, error) {
 	if len(all) == 0 {
 		return all, nil
@@ -139,7 +141,7 @@ func (k Client) addTransactions(ctx context.Context, topic string, all []Blocked
 	return all, nil
 }
 
-// addOldestProducers asks the leaders for the transaction that began first in each partition, and leaves out those without one.
+// addOldestProducers finds the producer of each partition's oldest open transaction, and omits partitions without one.
 func (k Client) addOldestProducers(ctx context.Context, topic string, all []BlockedPartition) ([]BlockedPartition, error) {
 	asked := kadm.TopicsSet{}
 	for i := range all {
@@ -160,8 +162,8 @@ func (k Client) addOldestProducers(ctx context.Context, topic string, all []Bloc
 	return slices.DeleteFunc(all, func(h BlockedPartition) bool { return h.ProducerID < 0 }), nil
 }
 
-// markHanging looks once more at transactions that no coordinator has told of: they hang only if they are still open, or else they ended
-// between the two questions, and are left out.
+// markHanging rechecks the transactions that no coordinator reported. They hang only if they are still open; those that ended
+// between the two requests are omitted.
 func (k Client) markHanging(ctx context.Context, topic string, all []BlockedPartition) ([]BlockedPartition, error) {
 	var again []BlockedPartition
 	for _, h := range all {
@@ -176,12 +178,12 @@ func (k Client) markHanging(ctx context.Context, topic string, all []BlockedPart
 	if err != nil {
 		return nil, err
 	}
-	told, err := k.seesAllTransactions(ctx)
+	seesAll, err := k.seesAllTransactions(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for i := range all {
-		all[i].Hanging, all[i].Hidden = all[i].Transaction == nil && told, all[i].Transaction == nil && !told
+		all[i].Hanging, all[i].Hidden = all[i].Transaction == nil && seesAll, all[i].Transaction == nil && !seesAll
 	}
 	return slices.DeleteFunc(all, func(h BlockedPartition) bool {
 		return h.Transaction == nil && !slices.ContainsFunc(again, func(a BlockedPartition) bool {
@@ -190,7 +192,7 @@ func (k Client) markHanging(ctx context.Context, topic string, all []BlockedPart
 	}), nil
 }
 
-// seesAllTransactions says whether brokers tell who asks of every transactional id: they do when they tell of one that nobody has.
+// seesAllTransactions reports whether the principal can describe every transactional ID, by trying one that does not exist.
 func (k Client) seesAllTransactions(ctx context.Context) (bool, error) {
 	const nobody = "millrace-transaction-explain-5f0c6d1e"
 	_, err := k.DescribeTransactions(ctx, true, nobody)
@@ -211,7 +213,7 @@ func (h *BlockedPartition) takeOldest(producers kadm.DescribedProducers) {
 	}
 }
 
-// leaderlessPartitions are the partitions without a leader.
+// leaderlessPartitions returns those of the partitions that have no leader.
 func (k Client) leaderlessPartitions(ctx context.Context, partitions map[string][]int32) ([]string, error) {
 	details, err := k.Admin.ListTopicsWithInternal(ctx, sortedKeys(partitions)...)
 	if err != nil {
@@ -228,7 +230,7 @@ func (k Client) leaderlessPartitions(ctx context.Context, partitions map[string]
 	return names, nil
 }
 
-// explain says it in sentences.
+// explain renders an explanation as sentences.
 func (h *BlockedPartition) explain(now time.Time) []string {
 	text := []string{fmt.Sprintf("%s: read_committed consumers are blocked at offset %d of %d", h.Name(), h.Stable, h.End)}
 	wrote := "last wrote here " + human.Seconds(max(now.Sub(*h.Wrote).Seconds(), 0)) + " ago"
@@ -267,7 +269,7 @@ func (t *Transaction) startedMilli() int64 {
 	return t.Started.UnixMilli()
 }
 
-// otherPartitions are the partitions of the transaction beside one.
+// otherPartitions formats the transaction's partitions except h.
 func (t *Transaction) otherPartitions(h *BlockedPartition) string {
 	rest := map[string][]int32{}
 	for topic, list := range t.Partitions {

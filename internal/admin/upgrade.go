@@ -10,23 +10,23 @@ import (
 	"millrace/node/level"
 )
 
-// FeatureLevel is which formats and abilities a cluster uses, and which its brokers know.
+// FeatureLevel is the cluster's feature level, and the levels that its brokers support.
 type FeatureLevel struct {
 	Current int16 `json:"current"`
-	// Possible is the highest level that all brokers know; one that cannot be asked is taken for an old one.
+	// Possible is the highest level that all brokers support; an unreachable broker counts as level 1.
 	Possible int16         `json:"possible"`
 	Programs []BrokerLevel `json:"programs"`
-	// Waiting lists what the cluster gets when the upgrade is finished.
+	// Waiting lists the features that finalizing the upgrade enables.
 	Waiting []string `json:"waiting"`
 }
 
-// BrokerLevel is the newest level that the program of a broker knows; 0 when the broker cannot be asked.
+// BrokerLevel is the highest feature level that a broker supports, or 0 if it is unreachable.
 type BrokerLevel struct {
 	Broker int32 `json:"broker"`
 	Knows  int16 `json:"knows"`
 }
 
-// FinishUpgrade raises the level. The brokers refuse as long as one of them runs a program that does not know it.
+// FinishUpgrade raises the feature level to the newest. The cluster rejects this while any broker does not support it.
 func (k Client) FinishUpgrade(ctx context.Context) error {
 	q := kmsg.NewPtrUpdateFeaturesRequest()
 	q.TimeoutMillis = int32(k.timeout.Milliseconds())
@@ -47,7 +47,7 @@ func (k Client) FinishUpgrade(ctx context.Context) error {
 	return nil
 }
 
-// featureLevel asks all brokers which levels their programs know; nil when none knows any.
+// featureLevel queries every broker's feature levels. It returns nil if none has any.
 func (k Client) featureLevel(ctx context.Context, brokers []Broker) (*FeatureLevel, error) {
 	l := &FeatureLevel{Possible: int16(level.Newest), Programs: []BrokerLevel{}, Waiting: []string{}}
 	for _, b := range brokers {
@@ -73,7 +73,7 @@ func (k Client) featureLevel(ctx context.Context, brokers []Broker) (*FeatureLev
 	return l, nil
 }
 
-// record takes the cluster's level from what a broker answers, and returns the one that its program knows.
+// record takes the cluster's level from a response, and returns the highest level that the broker supports.
 func (l *FeatureLevel) record(a *kmsg.ApiVersionsResponse) int16 {
 	for _, f := range a.FinalizedFeatures {
 		if f.Name == level.Feature {

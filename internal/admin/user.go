@@ -17,17 +17,17 @@ import (
 // mechanismNames are the names of SCRAM mechanisms by Kafka's numbers.
 var mechanismNames = map[kadm.ScramMechanism]string{kadm.ScramSha256: "SCRAM-SHA-256", kadm.ScramSha512: "SCRAM-SHA-512"}
 
-// User is what the commands print about a user.
+// User is a user with SCRAM credentials.
 type User struct {
 	User       string   `json:"user"`
 	Mechanisms []string `json:"mechanisms"`
-	// Password is there when the command has drawn one.
+	// Password is set only by a caller that has generated it.
 	Password string `json:"password,omitempty"`
 
 	credentials []kadm.CredInfo
 }
 
-// Users asks for all users, or some; a missing one is an error.
+// Users returns the named users, or all without names. A missing user is an error.
 func (k Client) Users(ctx context.Context, names ...string) ([]User, error) {
 	all := []User{}
 	described, err := k.Admin.DescribeUserSCRAMs(ctx, names...)
@@ -65,7 +65,7 @@ func (k Client) SetPassword(ctx context.Context, name, password string, mechanis
 	return u, k.alterUser(ctx, name, nil, set)
 }
 
-// alterUser changes credentials one after the other: Kafka takes one of a user in a request.
+// alterUser changes credentials one at a time, because Kafka accepts only one per user in a request.
 func (k Client) alterUser(ctx context.Context, name string, remove []kadm.DeleteSCRAM, set []kadm.UpsertSCRAM) error {
 	one := func(remove []kadm.DeleteSCRAM, set []kadm.UpsertSCRAM) error {
 		altered, err := k.Admin.AlterUserSCRAMs(ctx, remove, set)

@@ -1,5 +1,5 @@
-// Package authority makes certificates: for brokers, for their clients, and for tests of both. All keys are ECDSA P-256, which
-// costs a broker a fifth of a handshake with RSA.
+// Package authority is a minimal certificate authority (CA) for brokers, clients and tests. All keys are ECDSA P-256, whose
+// handshake costs a broker a fifth of an RSA one.
 package authority
 
 import (
@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// Authority signs certificates.
+// Authority is a CA.
 type Authority struct {
 	certificate *x509.Certificate
 	key         *ecdsa.PrivateKey
@@ -28,17 +28,17 @@ type Authority struct {
 // Pair is a certificate and its key, as PEM. The key is PKCS#8, which all clients read.
 type Pair struct{ Certificate, Key []byte }
 
-// Request is what a certificate is to say.
+// Request describes a certificate to issue.
 type Request struct {
 	// Name is the common name.
 	Name string
-	// Hosts are DNS names and addresses. With some it is a server's certificate, too.
+	// Hosts are DNS names and IP addresses. If there are any, the certificate is also valid for servers.
 	Hosts []string
-	// From and To are when it holds.
+	// From and To are the validity period.
 	From, To time.Time
 }
 
-// New makes an authority that holds from an hour ago on: clocks differ.
+// New creates a CA. It is valid from an hour before now, to allow for clock skew.
 func New(name string, now, to time.Time) (*Authority, Pair, error) {
 	key, keyText, err := newKey()
 	if err != nil {
@@ -59,7 +59,7 @@ func New(name string, now, to time.Time) (*Authority, Pair, error) {
 	return a, p, err
 }
 
-// Read makes an authority of its certificate and key. Either text may hold both, as a file does; PEM never has the key.
+// Read loads a CA from its certificate and key. Either text may contain both; Authority.PEM never includes the key.
 func Read(p Pair) (*Authority, error) {
 	both, err := tls.X509KeyPair(p.Certificate, p.Key)
 	if err != nil {
@@ -92,7 +92,7 @@ func (a *Authority) Issue(r Request) (Pair, error) {
 	return Pair{pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), text}, nil
 }
 
-// Ends is when the authority's certificate ends.
+// Ends returns the expiry time of the CA's certificate.
 func (a *Authority) Ends() time.Time { return a.certificate.NotAfter }
 
 // Renew signs a certificate with the names of an old one.

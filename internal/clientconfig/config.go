@@ -15,7 +15,7 @@ import (
 	"millrace/node/config"
 )
 
-// Config is what the properties say about connections.
+// Config holds a client's connection settings.
 type Config struct {
 	// Brokers are bootstrap.servers, nil without.
 	Brokers []string
@@ -23,10 +23,10 @@ type Config struct {
 	Protocol string
 	// TLS is nil for protocols without it.
 	TLS *tls.Config
-	// Mechanism is nil for protocols without a login, and Name is the SASL mechanism's.
+	// Mechanism is nil for protocols without SASL. Name is the mechanism's name.
 	Mechanism sasl.Mechanism
 	Name      string
-	// User is who logs in, "" when a token says it.
+	// User is the SASL user name; it is empty for OAUTHBEARER.
 	User string
 }
 
@@ -49,7 +49,7 @@ func Load(file string) (*Config, error) {
 	return nil, fmt.Errorf("%s: %w", file, err)
 }
 
-// Parse makes a configuration of properties. Files that they name are read.
+// Parse builds a Config from properties, reading the files that they refer to.
 func Parse(given map[string]string) (*Config, error) {
 	p, err := canonical(given)
 	if err != nil {
@@ -62,7 +62,7 @@ func Parse(given map[string]string) (*Config, error) {
 		}
 	}
 	if c.Protocol == "" {
-		// A password or an authority beside no protocol is no wish for an open connection, which is what Java would make of it.
+		// Java would silently connect in plaintext, which nobody wants who configures credentials or a CA.
 		for _, name := range []string{"sasl.jaas.config", "sasl.mechanism", "ssl.truststore.location", "ssl.truststore.certificates", "ssl.keystore.location", "ssl.keystore.key"} {
 			if p[name] != "" {
 				return nil, fmt.Errorf("%s is set, but no security.protocol; use one of %s", name, strings.Join(Protocols, ", "))
@@ -86,7 +86,7 @@ func Parse(given map[string]string) (*Config, error) {
 	return c, nil
 }
 
-// Options make a client of franz-go connect and log in so.
+// Options returns the TLS and SASL options for a franz-go client.
 func (c *Config) Options(dialTime time.Duration) []kgo.Opt {
 	var opts []kgo.Opt
 	if c.TLS != nil {
@@ -98,8 +98,8 @@ func (c *Config) Options(dialTime time.Duration) []kgo.Opt {
 	return opts
 }
 
-// foreign are librdkafka's names of settings that Java's clients name otherwise.
-var foreign = map[string]string{
+// librdkafkaNames maps librdkafka's names to Java's, or to "" where Java has no equivalent.
+var librdkafkaNames = map[string]string{
 	"metadata.broker.list":                "bootstrap.servers",
 	"sasl.mechanisms":                     "sasl.mechanism",
 	"ssl.ca.location":                     "ssl.truststore.location",
@@ -113,28 +113,29 @@ var foreign = map[string]string{
 	"sasl.password":                       "",
 }
 
-// honoured are the settings that count here, by Java's names.
-var honoured = []string{
+// supported are the supported settings, by Java's names.
+var supported = []string{
 	"bootstrap.servers", "security.protocol", "sasl.mechanism", "sasl.jaas.config", "sasl.oauthbearer.token.endpoint.url",
 	"sasl.oauthbearer.client.credentials.client.id", "sasl.oauthbearer.client.credentials.client.secret", "sasl.oauthbearer.scope",
 	"ssl.enabled.protocols", "ssl.endpoint.identification.algorithm", "ssl.truststore.certificates", "ssl.truststore.location",
 	"ssl.keystore.certificate.chain", "ssl.keystore.key", "ssl.keystore.location",
 }
 
-// canonical gives settings Java's names. One that is nearly the name of one that counts is an error: what it was to guard would be open.
+// canonical translates settings to Java's names. A near miss of a supported name is an error, because ignoring it could disable
+// a security setting.
 func canonical(given map[string]string) (map[string]string, error) {
 	p := map[string]string{}
 	for name, value := range given {
 		value = strings.TrimSpace(value)
-		meant, known := foreign[name]
+		meant, known := librdkafkaNames[name]
 		if meant != "" {
 			if given[meant] != "" {
 				return nil, fmt.Errorf("%s and %s are the same setting", name, meant)
 			}
 			name = meant
 		}
-		if known = known || slices.Contains(honoured, name) || config.Security(name); !known {
-			if meant := config.Mistyped(name, honoured); meant != "" {
+		if known = known || slices.Contains(supported, name) || config.Security(name); !known {
+			if meant := config.Mistyped(name, supported); meant != "" {
 				return nil, fmt.Errorf("unknown client setting %s; did you mean %s?", name, meant)
 			}
 		}

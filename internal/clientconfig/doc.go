@@ -1,6 +1,5 @@
-// Package clientconfig reads the properties of a Kafka client: how it reaches brokers, whom it trusts, and as whom it logs in.
+// Package clientconfig reads a Kafka client's properties: bootstrap brokers, TLS and SASL authentication.
 //
-// The names are those of Java's clients. librdkafka's names for the same things are read, too, so that its files need no second
-// copy. [Load] reads a file, [Parse] what was read; [Config.Options] are for franz-go. Settings of other things, such as acks,
-// are passed over: a file may be shared with programs.
+// It uses the Java client's names, and also accepts librdkafka's. [Load] reads a file, [Parse] takes parsed properties, and
+// [Config.Options] configures franz-go. Unrelated settings such as acks are ignored, so a file can be shared with applications.
 package clientconfig

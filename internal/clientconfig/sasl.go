@@ -12,13 +12,13 @@ import (
 	"millrace/node/config"
 )
 
-// Mechanisms are the values of sasl.mechanism that work.
+// Mechanisms are the supported values of sasl.mechanism.
 var Mechanisms = []string{"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN", "OAUTHBEARER"}
 
-// modules are the login modules of Kafka's that belong to the mechanisms.
+// modules maps each mechanism to Kafka's JAAS login module.
 var modules = map[string]string{"PLAIN": "PlainLoginModule", "SCRAM-SHA-256": "ScramLoginModule", "SCRAM-SHA-512": "ScramLoginModule", "OAUTHBEARER": "OAuthBearerLoginModule"}
 
-// login finds out as whom the client logs in, and how.
+// login sets up SASL authentication.
 func (c *Config) login(p map[string]string) error {
 	c.Name = p["sasl.mechanism"]
 	switch {

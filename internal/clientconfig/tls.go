@@ -21,7 +21,7 @@ import (
 // versions are the names of ssl.enabled.protocols.
 var versions = map[string]uint16{"TLSv1.2": tls.VersionTLS12, "TLSv1.3": tls.VersionTLS13}
 
-// transport makes what a TLS connection needs.
+// transport builds the TLS configuration.
 func transport(p map[string]string) (*tls.Config, error) {
 	t := &tls.Config{MinVersion: tls.VersionTLS12}
 	if list := p["ssl.enabled.protocols"]; list != "" {
@@ -67,7 +67,7 @@ func transport(p map[string]string) (*tls.Config, error) {
 	if own.Certificate == nil {
 		return nil, errors.New("ssl.keystore: the client certificate's private key is missing")
 	}
-	// What a broker says it accepts may be shorter than what it does: always send it, as Java does.
+	// A broker may accept more CAs than it advertises, so always send a certificate, as Java does.
 	t.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		for i := range own.Keys {
 			if request.SupportsCertificate(&own.Keys[i]) == nil {
@@ -79,7 +79,7 @@ func transport(p map[string]string) (*tls.Config, error) {
 	return t, nil
 }
 
-// acceptAnyName checks the chain of a certificate, but not whom it names.
+// acceptAnyName verifies the certificate chain, but not the host name.
 func acceptAnyName(t *tls.Config) {
 	roots := t.RootCAs
 	t.InsecureSkipVerify = true // the name only: VerifyConnection checks the rest
@@ -95,7 +95,7 @@ func acceptAnyName(t *tls.Config) {
 	}
 }
 
-// store reads what the settings with a prefix name: a file, or PEM in the settings themselves; nil when there is neither.
+// store loads the keystore or truststore with a settings prefix, from a file or inline PEM. It returns nil if neither is set.
 func store(p map[string]string, prefix string) (*keystore.Store, error) {
 	s := keystore.Source{Location: p[prefix+".location"], Certificates: p[prefix+".certificates"], Type: p[prefix+".type"], Password: p[prefix+".password"]}
 	if s.Trust = prefix == "ssl.truststore"; !s.Trust {
@@ -124,7 +124,7 @@ func store(p map[string]string, prefix string) (*keystore.Store, error) {
 	return &read, nil
 }
 
-// load reads a file: PEM is text, which editors save in different ways, and stores of Java's are bytes.
+// load reads a file, decoding PEM text but leaving PKCS12 and JKS stores as bytes.
 func load(file string) ([]byte, error) {
 	raw, err := os.ReadFile(file)
 	if err != nil || len(raw) == 0 || raw[0] == 0x30 || bytes.HasPrefix(raw, []byte{0xfe, 0xed}) {
@@ -133,7 +133,7 @@ func load(file string) ([]byte, error) {
 	return textfile.Decode(raw)
 }
 
-// dialer connects with TLS, and gives the server's name to a configuration that has none.
+// dialer returns a TLS dialer, which takes the server name from the address.
 func (c *Config) dialer(limit time.Duration) func(context.Context, string, string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		d := tls.Dialer{NetDialer: &net.Dialer{Timeout: limit}, Config: c.TLS}

@@ -18,7 +18,7 @@ import (
 	"millrace/internal/textfile"
 )
 
-// Bounds of an answer with a token.
+// Limits of a token response.
 const (
 	tokenBytes = 1 << 20
 	tokenTime  = 10 * time.Second
@@ -27,8 +27,8 @@ const (
 // extensionPrefix begins options that are sent beside the token.
 const extensionPrefix = "extension_"
 
-// token prepares a login with a token, which is fetched anew for each connection: from a file, from an HTTP address by the client's
-// credentials, or made without a signature, for tests.
+// token sets up OAUTHBEARER. Each connection gets a new token: from a file, from a token endpoint by client credentials, or
+// unsigned for tests.
 func (c *Config) token(p, options map[string]string) error {
 	extensions := map[string]string{}
 	for name, value := range options {
@@ -95,7 +95,8 @@ func first(values ...string) string {
 	return ""
 }
 
-// fetchToken asks an OAuth server by the client's credentials. They go to the address that was named and nowhere else.
+// fetchToken requests a token with the client credentials grant. It follows no redirects, so the credentials reach only the
+// configured URL.
 func fetchToken(ctx context.Context, server http.RoundTripper, at *url.URL, id, secret string, form url.Values) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, tokenTime)
 	defer cancel()
@@ -126,7 +127,7 @@ func fetchToken(ctx context.Context, server http.RoundTripper, at *url.URL, id, 
 	return said.Token, nil
 }
 
-// unsigned is a token that only brokers for tests believe.
+// unsigned returns an unsecured JWT, which only test brokers accept.
 func unsigned(subject string, now time.Time) string {
 	encode := func(v any) string {
 		text, err := json.Marshal(v)

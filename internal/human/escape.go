@@ -8,10 +8,10 @@ import (
 	"unicode/utf8"
 )
 
-// Names of groups, members, clients and users, config values and error messages are chosen by other people, and must not control
-// the terminal of whoever lists them. There are two layers. A session's streams escape control characters in everything that is
-// written to them, so no command can forget it. printf also escapes line breaks and tabs in its arguments, with which a name
-// could forge a row of a table.
+// Names of groups, members, clients and users, config values and error messages are untrusted, and must not control the
+// terminal of whoever lists them. There are two layers. A session's streams escape control characters in all output, so no
+// command can forget to. Printf and Table also escape line breaks and tabs in their arguments, with which a name could forge a
+// row.
 
 // Escape replaces control characters, except those in keep, and bytes that are not UTF-8. Characters are written as in JSON, so
 // escaping a JSON document does not change its value.
@@ -44,7 +44,7 @@ func controlsDisplay(r rune) bool {
 // OneLine escapes text that has to stay on its line and in its column.
 func OneLine(text string) string { return Escape(text, "") }
 
-// Printable is text that clients have chosen, as a terminal may show it: in quotes when it is not plain.
+// Printable quotes a name unless it is plain text without spaces or commas.
 func Printable(text string) string {
 	if quoted := strconv.Quote(text); text == "" || quoted != `"`+text+`"` || strings.ContainsAny(text, " ,") {
 		return quoted
@@ -52,7 +52,7 @@ func Printable(text string) string {
 	return text
 }
 
-// ShellArgument is text as a shell takes it for one argument, whatever is in it. What cannot be typed is left to the reader.
+// ShellArgument quotes text as one shell argument. If text has unprintable characters it returns the placeholder instead.
 func ShellArgument(text, otherwise string) string {
 	plain := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-:/@%+", r)
@@ -64,7 +64,7 @@ func ShellArgument(text, otherwise string) string {
 		text = "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 	}
 	if strings.HasPrefix(strings.TrimPrefix(text, "'"), "-") {
-		return "-- " + text // it is no flag
+		return "-- " + text // so that it is not parsed as a flag
 	}
 	return text
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Count words a number of things.
+// Count formats a count with a noun, adding "s" for the plural.
 func Count(n int, thing string) string {
 	if n == 1 {
 		return "1 " + thing
@@ -16,7 +16,7 @@ func Count(n int, thing string) string {
 	return fmt.Sprintf("%d %ss", n, thing)
 }
 
-// OrDash shows that there is nothing to show.
+// OrDash returns s, or "-" if s is empty.
 func OrDash(s string) string {
 	if s == "" {
 		return "-"
@@ -24,6 +24,7 @@ func OrDash(s string) string {
 	return s
 }
 
+// NumberOrDash formats n, or "-" if it is negative, which means unknown.
 func NumberOrDash(n int64) string {
 	if n < 0 {
 		return "-"
@@ -31,7 +32,7 @@ func NumberOrDash(n int64) string {
 	return fmt.Sprint(n)
 }
 
-// Bytes shows a number of bytes in the largest unit that keeps a digit before the point.
+// Bytes formats a size with a decimal unit.
 func Bytes(n int64) string {
 	value, unit := float64(n), "B"
 	for _, next := range []string{"KB", "MB", "GB", "TB"} {
@@ -46,7 +47,7 @@ func Bytes(n int64) string {
 	return fmt.Sprintf("%.1f %s", value, unit)
 }
 
-// Brokers names brokers in a sentence.
+// Brokers formats one or more broker IDs in prose: "brokers 1, 2 and 3".
 func Brokers(nodes []int32) string {
 	if len(nodes) == 1 {
 		return fmt.Sprintf("broker %d", nodes[0])
@@ -59,7 +60,7 @@ func Brokers(nodes []int32) string {
 	return "brokers " + strings.Join(words[:last], ", ") + " and " + words[last]
 }
 
-// BrokerIDs prints nodes as they are given to other commands.
+// BrokerIDs formats broker IDs as flags take them: 1,2,3.
 func BrokerIDs(nodes []int32) string {
 	text := make([]string, len(nodes))
 	for i, n := range nodes {
@@ -68,7 +69,7 @@ func BrokerIDs(nodes []int32) string {
 	return strings.Join(text, ",")
 }
 
-// Partitions words partitions as --topic takes them.
+// Partitions formats partitions as --topic takes them: orders:0,1.
 func Partitions(all map[string][]int32) string {
 	text := ""
 	for _, topic := range slices.Sorted(maps.Keys(all)) {

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// units are what a number of bytes may end in.
+// units are the size suffixes, in upper case.
 var units = map[string]float64{"": 1, "B": 1, "KB": 1e3, "MB": 1e6, "GB": 1e9, "KIB": 1 << 10, "MIB": 1 << 20, "GIB": 1 << 30}
 
-// ParseRate reads a number with a unit of bytes, if the quota is one of bytes.
+// ParseRate parses a positive number. If bytes is true it may have a size suffix, such as MB or MiB.
 func ParseRate(text string, bytes bool) (float64, error) {
 	digits := strings.TrimRight(text, "BKMGibkmg")
 	factor, known := units[strings.ToUpper(text[len(digits):])]
@@ -20,7 +20,7 @@ func ParseRate(text string, bytes bool) (float64, error) {
 	return value * factor, nil
 }
 
-// ByteRate writes a rate of bytes with a unit if that loses nothing.
+// ByteRate formats bytes per second, with a larger unit if that is exact.
 func ByteRate(v float64) string {
 	for _, unit := range []string{"GiB", "GB", "MiB", "MB", "KiB", "KB"} {
 		if n := v / units[strings.ToUpper(unit)]; n >= 1 && n*100 == float64(int64(n*100)) {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Ago words how long ago a time in milliseconds since 1970 is.
+// Ago formats the time since a Unix millisecond timestamp.
 func Ago(ms int64) string {
 	if ms <= 0 {
 		return "unknown"
@@ -20,7 +20,7 @@ func Ago(ms int64) string {
 	return d.Truncate(time.Second).String() + " ago"
 }
 
-// Seconds words a time span for people.
+// Seconds formats a duration given in seconds.
 func Seconds(s float64) string {
 	d := time.Duration(s * float64(time.Second))
 	if d < 10*time.Second {
@@ -29,11 +29,12 @@ func Seconds(s float64) string {
 	return d.Truncate(time.Second).String()
 }
 
-// Timestamp shows a time in milliseconds since 1970.
+// Timestamp formats Unix milliseconds in UTC, without the zone.
 func Timestamp(ms int64) string {
 	return time.UnixMilli(ms).UTC().Format("2006-01-02 15:04:05.000")
 }
 
+// TimestampUTC formats Unix milliseconds with the zone, or "unknown" if they are negative.
 func TimestampUTC(ms int64) string {
 	if ms < 0 {
 		return "unknown"
@@ -41,12 +42,14 @@ func TimestampUTC(ms int64) string {
 	return time.UnixMilli(ms).UTC().Format("2006-01-02 15:04:05.000 UTC")
 }
 
+// Date formats a time in UTC, to the minute.
 func Date(t time.Time) string { return t.UTC().Format("2006-01-02 15:04") + " UTC" }
 
-// timeLayouts are what --to-datetime takes. Without a zone it is UTC, as with Kafka's tool.
+// timeLayouts are the accepted time formats. The default zone is UTC, as in Kafka's tools.
 var timeLayouts = []string{time.RFC3339Nano, "2006-01-02T15:04:05.999999999Z0700", "2006-01-02T15:04:05.999999999", "2006-01-02T15:04", "2006-01-02",
 	"2006-01-02 15:04:05.999999999", "2006-01-02 15:04"}
 
+// ParseTime parses a date with an optional time and zone.
 func ParseTime(text string) (time.Time, error) {
 	for _, form := range timeLayouts {
 		if t, err := time.ParseInLocation(form, text, time.UTC); err == nil {
@@ -58,7 +61,7 @@ func ParseTime(text string) (time.Time, error) {
 
 var isoDuration = regexp.MustCompile(`^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$`)
 
-// ParseDuration reads ISO 8601's durations of days and less, as Kafka's tool does, and Go's.
+// ParseDuration parses a Go duration, or an ISO 8601 duration in days and smaller units, as Kafka's tools do.
 func ParseDuration(text string) (time.Duration, error) {
 	wrong := fmt.Errorf("%q is not a duration; use P1DT2H30M or 26h30m", text)
 	if d, err := time.ParseDuration(text); err == nil && d >= 0 {
@@ -85,7 +88,7 @@ func ParseDuration(text string) (time.Duration, error) {
 	return time.Duration(total * float64(time.Second)), nil
 }
 
-// ParseTimeOrAge reads a time, or how long ago it was.
+// ParseTimeOrAge parses a time, or a duration that counts back from now.
 func ParseTimeOrAge(text string) (time.Time, error) {
 	if ago, err := ParseDuration(text); err == nil {
 		return time.Now().Add(-ago), nil

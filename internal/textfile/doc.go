@@ -1,6 +1,6 @@
-// Package textfile reads text files as people save them: with a byte-order mark or without, in UTF-8, UTF-16 or UTF-32,
-// with either system's line ends. What comes out is UTF-8 without a mark.
+// Package textfile decodes text files to UTF-8 without a byte-order mark. It accepts UTF-8, UTF-16 and UTF-32, with LF or CRLF
+// line endings.
 //
-// Every text file that a command is given goes through here. [ReadFile] reads plans and JSON whole. [Load] is for callers
-// whose parser says itself what is wrong with a line. [NewReader] reads input of any size, and leaves its line ends alone.
+// Every text file given to a command is read through it. [ReadFile] reads and validates a whole file. [Load] leaves validation
+// to the caller's parser. [NewReader] streams input of any size, and keeps its line endings.
 package textfile

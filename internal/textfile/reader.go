@@ -11,12 +11,12 @@ import (
 	"golang.org/x/text/encoding/unicode/utf32"
 )
 
-// NewReader decodes what r gives. Line ends stay as they are, and so do all bytes of a text without a mark.
+// NewReader decodes r to UTF-8. Line endings are kept, as are all bytes of input that is neither marked nor UTF-16.
 func NewReader(r io.Reader) io.Reader {
 	return &reader{raw: bufio.NewReaderSize(r, 64<<10)}
 }
 
-// reader finds out at the first read how its text is encoded.
+// reader detects the encoding on the first read.
 type reader struct {
 	raw  *bufio.Reader
 	text io.Reader // nil before the first read
@@ -36,10 +36,10 @@ func (r *reader) Read(p []byte) (int, error) {
 	return r.text.Read(p)
 }
 
-// headBytes is how much of a text tells how it is encoded.
+// headBytes is the length of the prefix used to detect the encoding.
 const headBytes = 512
 
-// head returns the beginning of the text. It waits for no more than it needs: a person may be typing.
+// head returns the beginning of the text. It waits for as few bytes as possible, since the input may be interactive.
 func (r *reader) head() []byte {
 	need := 1
 	for {
@@ -59,7 +59,7 @@ func (r *reader) head() []byte {
 	}
 }
 
-// units tells that a text is cut off when it ends within one of the units that its encoding is made of.
+// units fails if the input ends in the middle of a code unit.
 type units struct {
 	io.Reader
 	size, read int
@@ -74,11 +74,11 @@ func (u *units) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// form is how a text is written.
+// form is a detected encoding.
 type form struct {
-	// encoding is nil for UTF-8, and for bytes of which nothing is known.
+	// encoding is nil for UTF-8 and for unknown encodings.
 	encoding encoding.Encoding
-	// unit is the size of what the encoding is made of, mark that of the byte-order mark.
+	// unit and mark are the sizes of a code unit and of the byte-order mark.
 	unit, mark int
 }
 

@@ -8,11 +8,11 @@ import (
 	"unicode/utf8"
 )
 
-// MaxBytes bounds a file that is read whole.
+// MaxBytes limits a file that is read into memory.
 const MaxBytes = 64 << 20
 
-// ReadFile returns the text of a file, with lines that end in \n. Bytes that are not UTF-8 are an error that names their
-// line: nobody can tell which code page they are of.
+// ReadFile returns the text of a file, with \n line endings. Invalid UTF-8 is an error that names the line, since its code page
+// cannot be guessed.
 func ReadFile(name string) ([]byte, error) {
 	text, err := Load(name)
 	if err != nil {
@@ -54,7 +54,7 @@ func Decode(raw []byte) ([]byte, error) {
 	return bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), nil
 }
 
-// Marked says that text begins with a byte-order mark, or is UTF-16 without one: its plain bytes read otherwise.
+// Marked reports whether raw has a byte-order mark or is UTF-16, so that decoding changes its bytes.
 func Marked(raw []byte) bool {
 	return detect(raw) != form{}
 }

@@ -17,22 +17,22 @@ import (
 	"millrace/node/host/machine"
 )
 
-// guard is who may see what the HTTP side tells: names of topics, groups and clients, and profiles show memory. Its zero value
-// lets everybody see it.
+// guard controls access to the server, whose metrics reveal the names of topics, groups and clients, and whose profiles reveal
+// memory. The zero value allows everything.
 type guard struct {
 	// tls is nil for plain HTTP.
 	tls *tls.Config
-	// credentials are digests of NAME:PASSWORD; nil means that nobody is asked.
+	// credentials are digests of NAME:PASSWORD; nil disables authentication.
 	credentials [][sha256.Size]byte
-	// noProfiles overrides --pprof where TLS is the only protection.
+	// noProfiles disables profiles where TLS is the only protection.
 	noProfiles bool
 }
 
 // minPassword is the minimum length of a password in millrace.http.login.file.
 const minPassword = 8
 
-// newGuard reads what the properties say about the HTTP side. Once clients must say who they are, an address that other machines
-// reach needs a login, too. A keystore encrypts but authenticates nobody: alone it is accepted with a warning, except in strict mode.
+// newGuard reads the millrace.http.* configs. If Kafka clients must authenticate, a non-loopback address requires
+// authentication too. A keystore only encrypts: alone it is accepted with a warning, except in strict mode.
 func newGuard(c Config) (guard, error) {
 	fail := func(err error) (guard, error) { return guard{}, err }
 	var g guard
@@ -88,7 +88,7 @@ func (g *guard) readCredentials(file string) error {
 	return nil
 }
 
-// authenticated says that a request comes with a login, or that none is needed.
+// authenticated reports whether a request has valid credentials, or needs none.
 func (g *guard) authenticated(r *http.Request) bool {
 	if g.credentials == nil {
 		return true
@@ -101,7 +101,7 @@ func (g *guard) authenticated(r *http.Request) bool {
 	return found == 1
 }
 
-// protect asks for a login before everything but what probes need: they get an answer, and no words.
+// protect requires authentication for all paths except the public ones.
 func (g *guard) protect(next http.Handler, public map[string]bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !g.authenticated(r) && !public[r.URL.Path] {
@@ -113,7 +113,7 @@ func (g *guard) protect(next http.Handler, public map[string]bool) http.Handler 
 	})
 }
 
-// loopback says that only this machine reaches an address.
+// loopback reports whether an address is reachable only from this machine.
 func loopback(addr string) bool {
 	name, _, err := net.SplitHostPort(addr)
 	ip, parseErr := netip.ParseAddr(name)

@@ -14,12 +14,12 @@ import (
 	"millrace/node/host"
 )
 
-// scrapesAtOnce bounds the scrapes that are answered side by side: each of them looks at every partition.
-const scrapesAtOnce = 2
+// maxScrapes limits concurrent scrapes, each of which visits every partition.
+const maxScrapes = 2
 
-// metricsHandler serves what the broker tells of itself, and what the Go runtime tells of the process.
+// metricsHandler serves the metrics of NewRegistry.
 func metricsHandler(broker func() *node.Broker) http.Handler {
-	return promhttp.HandlerFor(NewRegistry(broker), promhttp.HandlerOpts{MaxRequestsInFlight: scrapesAtOnce})
+	return promhttp.HandlerFor(NewRegistry(broker), promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes})
 }
 
 // NewRegistry collects the metrics of the broker, the Go runtime and the process. The function returns nil while the broker starts.
@@ -29,7 +29,7 @@ func NewRegistry(broker func() *node.Broker) *prometheus.Registry {
 	return r
 }
 
-// brokerCollector asks the broker at every scrape. It describes nothing beforehand: which topics there are changes.
+// brokerCollector queries the broker on every scrape. It is an unchecked collector, because the set of topics changes.
 type brokerCollector struct{ broker func() *node.Broker }
 
 func (c brokerCollector) Describe(chan<- *prometheus.Desc) {}
@@ -54,7 +54,7 @@ func (c brokerCollector) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-// Metrics are those of the process and of the broker, which is nil while it starts.
+// Metrics returns the millrace_* metrics. The broker is nil while it starts.
 func Metrics(b *node.Broker) []node.Metric {
 	v, id := release.ReadBuild(), ""
 	up := 0.0
@@ -72,8 +72,8 @@ func Metrics(b *node.Broker) []node.Metric {
 	)
 }
 
-// histogram turns buckets of powers of two into cumulative ones of the metric's unit. Which buckets are shown is fixed:
-// what is below the first counts in it, what is above the last only in the total.
+// histogram converts power-of-two buckets to cumulative ones in the metric's unit. The exposed range is fixed: smaller values
+// count in the first bucket, and larger ones only in the total.
 func histogram(d *prometheus.Desc, s node.Sample, shown [2]int, values []string) prometheus.Metric {
 	buckets := make(map[float64]uint64, shown[1]-shown[0]+1)
 	var total uint64

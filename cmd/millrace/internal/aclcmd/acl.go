@@ -13,6 +13,7 @@ import (
 	"millrace/node/access"
 )
 
+// Command returns `millrace acl`.
 func Command(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "acl",
@@ -29,7 +30,7 @@ func Command(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// requestFlags are those of entries.
+// requestFlags adds the flags that extend produce and consume to further resources.
 func requestFlags(c *cobra.Command, o *admin.ACLRequest) {
 	f := c.Flags()
 	f.StringVar(&o.Group, "group", "", "with consume: the consumer group")
@@ -69,7 +70,7 @@ func changeCommand(s *cli.Session, allow bool) *cobra.Command {
 	return c
 }
 
-// printEntries says what was done with entries.
+// printEntries prints the ACLs that were added or removed.
 func printEntries(s *cli.Session, done string, entries []access.Entry) error {
 	if s.JSON {
 		return s.PrintJSON(map[string]any{done: admin.ACLs(entries)})

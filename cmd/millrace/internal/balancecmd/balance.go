@@ -14,6 +14,7 @@ import (
 	"millrace/node"
 )
 
+// Command returns `millrace balance`.
 func Command(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "balance",
@@ -39,36 +40,36 @@ func statusCommand(s *cli.Session) *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
-				told, _, err := k.Balance(ctx)
+				report, _, err := k.Balance(ctx)
 				if err != nil {
 					return err
 				}
-				return s.Print(told, func() error { return printBalance(s, told) })
+				return s.Print(report, func() error { return printBalance(s, report) })
 			})
 		},
 	}
 }
 
-func printBalance(s *cli.Session, told *node.ToldBalance) error {
-	if len(told.Brokers) > 0 {
-		if err := printBrokerLoad(s, told.Brokers); err != nil {
+func printBalance(s *cli.Session, report *node.ToldBalance) error {
+	if len(report.Brokers) > 0 {
+		if err := printBrokerLoad(s, report.Brokers); err != nil {
 			return err
 		}
 	}
 	switch {
-	case told.Leader < 0:
+	case report.Leader < 0:
 		fmt.Fprintln(s.Out, "the broker that runs the balancer did not respond")
-	case told.Off != "":
-		cli.Printf(s.Out, "automatic balancing is off: %s\n", told.Off)
+	case report.Off != "":
+		cli.Printf(s.Out, "automatic balancing is off: %s\n", report.Off)
 	}
-	if told.Leader >= 0 {
-		cli.Printf(s.Out, "%s in progress, %d ready to start, %d deferred\n", human.Count(told.Moving, "reassignment"), len(told.Next), told.Later)
+	if report.Leader >= 0 {
+		cli.Printf(s.Out, "%s in progress, %d ready to start, %d deferred\n", human.Count(report.Moving, "reassignment"), len(report.Next), report.Later)
 	}
-	for _, why := range told.Stuck {
+	for _, why := range report.Stuck {
 		cli.Printf(s.Out, "blocked: %s\n", why)
 	}
 	const some = 5
-	for _, r := range told.Reasons[:min(some, len(told.Reasons))] {
+	for _, r := range report.Reasons[:min(some, len(report.Reasons))] {
 		cli.Printf(s.Out, "%s reassigned %s: %s\n", human.Ago(r.Begun), human.Count(r.Partitions, "partition"), r.Reason)
 	}
 	return nil
@@ -93,29 +94,29 @@ func planCommand(s *cli.Session) *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
-				told, _, err := k.Balance(ctx)
+				report, _, err := k.Balance(ctx)
 				if err != nil {
 					return err
 				}
 				if s.JSON {
-					return s.PrintJSON(map[string]any{"moves": told.Next, "later": told.Later, "stuck": told.Stuck, "off": told.Off})
+					return s.PrintJSON(map[string]any{"moves": report.Next, "later": report.Later, "stuck": report.Stuck, "off": report.Off})
 				}
-				if told.Leader < 0 {
+				if report.Leader < 0 {
 					return &cli.Failure{Exit: cli.ExitTimeout, Message: "the broker that runs the balancer did not respond", Hint: "try again"}
 				}
-				printPlan(s, told)
+				printPlan(s, report)
 				return nil
 			})
 		},
 	}
 }
 
-func printPlan(s *cli.Session, told *node.ToldBalance) {
-	for _, m := range told.Next {
+func printPlan(s *cli.Session, report *node.ToldBalance) {
+	for _, m := range report.Next {
 		cli.Printf(s.Out, "%s-%d: %s instead of %s: %s\n", m.Topic, m.Partition, human.BrokerIDs(m.Replicas), human.BrokerIDs(m.Was), m.Reason)
 	}
-	cli.Printf(s.Out, "%s ready to start, %d deferred\n", human.Count(len(told.Next), "reassignment"), told.Later)
-	for _, why := range told.Stuck {
+	cli.Printf(s.Out, "%s ready to start, %d deferred\n", human.Count(len(report.Next), "reassignment"), report.Later)
+	for _, why := range report.Stuck {
 		cli.Printf(s.Out, "blocked: %s\n", why)
 	}
 }
@@ -165,17 +166,17 @@ func explainCommand(s *cli.Session) *cobra.Command {
 }
 
 func printHistory(ctx context.Context, s *cli.Session, k admin.Client, topic string, index int32) error {
-	told, err := k.ReassignmentHistory(ctx, topic, index)
+	report, err := k.ReassignmentHistory(ctx, topic, index)
 	if err != nil {
 		return err
 	}
 	if s.JSON {
-		return s.PrintJSON(map[string]any{"topic": topic, "partition": index, "reasons": told.Reasons})
+		return s.PrintJSON(map[string]any{"topic": topic, "partition": index, "reasons": report.Reasons})
 	}
-	if len(told.Reasons) == 0 {
+	if len(report.Reasons) == 0 {
 		cli.Printf(s.Out, "%s-%d has no recorded reassignments\n", topic, index)
 	}
-	for _, r := range told.Reasons {
+	for _, r := range report.Reasons {
 		state := ""
 		if r.Moving {
 			state = " (in progress)"

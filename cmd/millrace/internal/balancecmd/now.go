@@ -25,16 +25,16 @@ func nowCommand(s *cli.Session) *cobra.Command {
 			if wait && dry {
 				return cli.Usage(c, errors.New("--wait and --dry-run are mutually exclusive"))
 			}
-			var told *node.ToldBalance
+			var report *node.ToldBalance
 			err := s.Do(c.Context(), func(ctx context.Context, k admin.Client) (err error) {
-				told, err = k.BalanceNow(ctx, dry)
+				report, err = k.BalanceNow(ctx, dry)
 				return err
 			})
 			if err != nil {
 				return err
 			}
 			if !s.JSON {
-				printPlan(s, told)
+				printPlan(s, report)
 			}
 			if wait {
 				err = awaitBalanced(s, c)
@@ -42,7 +42,7 @@ func nowCommand(s *cli.Session) *cobra.Command {
 			if err != nil || !s.JSON {
 				return err
 			}
-			return s.PrintJSON(map[string]any{"moves": told.Next, "later": told.Later, "stuck": told.Stuck, "dryRun": dry, "done": wait})
+			return s.PrintJSON(map[string]any{"moves": report.Next, "later": report.Later, "stuck": report.Stuck, "dryRun": dry, "done": wait})
 		},
 	}
 	c.Flags().BoolVar(&dry, "dry-run", false, "show the first reassignments without starting them")
@@ -50,17 +50,17 @@ func nowCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// awaitBalanced waits until nothing moves and nothing is planned.
+// awaitBalanced waits until no reassignment is running or planned.
 func awaitBalanced(s *cli.Session, c *cobra.Command) error {
 	done := false
 	err := s.Poll(c, true, func(ctx context.Context, k admin.Client) (bool, error) {
-		told, _, err := k.Balance(ctx)
+		report, _, err := k.Balance(ctx)
 		if err != nil {
 			return false, err
 		}
-		done = told.Leader >= 0 && told.Moving+told.Later+len(told.Next) == 0
-		if !done && told.Off != "" {
-			return false, admin.BalancingOff(told)
+		done = report.Leader >= 0 && report.Moving+report.Later+len(report.Next) == 0
+		if !done && report.Off != "" {
+			return false, admin.BalancingOff(report)
 		}
 		return done, nil
 	})

@@ -34,6 +34,7 @@ type options struct {
 	compression string
 }
 
+// Command returns `millrace bench`.
 func Command(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "bench",
@@ -47,7 +48,7 @@ func Command(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// commonFlags adds the flags that several of the commands have.
+// commonFlags adds the flags that all benchmarks share.
 func commonFlags(s *cli.Session, c *cobra.Command, o *options, records int64) {
 	s.ClientFlags(c)
 	f := c.Flags()
@@ -147,7 +148,7 @@ func consumeCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// ensureTopic creates the topic unless it is there.
+// ensureTopic creates the topic unless it exists.
 func ensureTopic(ctx context.Context, s *cli.Session, o *options) error {
 	return s.Do(ctx, func(ctx context.Context, k admin.Client) error {
 		r, err := k.Admin.CreateTopic(ctx, o.partitions, o.replicas, nil, o.topic)
@@ -167,7 +168,7 @@ func ensureTopic(ctx context.Context, s *cli.Session, o *options) error {
 // latencies are recorded by one goroutine at a time.
 type latencies struct{ h *hdrhistogram.Histogram }
 
-// maxLatency is what is told apart; what took longer counts as this.
+// maxLatency is the histogram's upper limit; longer latencies are clamped to it.
 const maxLatency = 10 * time.Minute
 
 func newLatencies() latencies {
@@ -197,7 +198,7 @@ func (p *Percentiles) String() string {
 	return fmt.Sprintf("mean %.2f ms, p50 %.2f, p90 %.2f, p99 %.2f, p99.9 %.2f, max %.2f", p.Mean, p.P50, p.P90, p.P99, p.P999, p.Max)
 }
 
-// Result is what a bench prints.
+// Result is the output of a produce, consume or latency benchmark.
 type Result struct {
 	Topic            string       `json:"topic"`
 	Records          int64        `json:"records"`
@@ -235,11 +236,11 @@ type benchRun struct {
 	acked    chan ack
 	total    atomic.Int64 // acknowledged
 	late     int64
-	open     sync.WaitGroup // records without an answer
+	open     sync.WaitGroup // unacknowledged records
 	payloads [][]byte
 }
 
-// ack is what became of a record.
+// ack is the outcome of one record.
 type ack struct {
 	took time.Duration
 	err  error
@@ -291,7 +292,7 @@ func benchProduce(ctx context.Context, s *cli.Session, o options, readBack bool)
 	return printResult(s, m, "wrote")
 }
 
-// produce sends until the end, and waits for what was sent.
+// produce sends records until the limit, and waits for their acknowledgements.
 func (r *benchRun) produce(ctx context.Context, c *kgo.Client) (Result, error) {
 	m := Result{Topic: r.o.topic}
 	result := make(chan error, 1)
@@ -311,15 +312,15 @@ func (r *benchRun) produce(ctx context.Context, c *kgo.Client) (Result, error) {
 		}
 		result <- first
 	}()
-	far := cli.Progress{Noun: "record", Done: &r.total}
-	far.SetGoal(r.o.records, r.o.seconds)
-	stop := r.s.ShowProgress(far)
+	progress := cli.Progress{Noun: "record", Done: &r.total}
+	progress.SetGoal(r.o.records, r.o.seconds)
+	stop := r.s.ShowProgress(progress)
 	r.send(ctx, c)
 	flushErr := c.Flush(ctx)
 	took := time.Since(r.began)
 	stop()
 	if flushErr != nil {
-		c.Close() // which answers what is left
+		c.Close() // which fails the outstanding records
 	}
 	r.open.Wait()
 	close(r.acked)
@@ -336,8 +337,7 @@ func (r *benchRun) produce(ctx context.Context, c *kgo.Client) (Result, error) {
 	return m, nil
 }
 
-// send hands records to the client, each when it is due. Each carries the moment at which it was, in nanoseconds since the
-// beginning.
+// send produces each record when it is due. The value carries the due time, in nanoseconds since the start.
 func (r *benchRun) send(ctx context.Context, c *kgo.Client) {
 	end := time.Duration(r.o.seconds * float64(time.Second))
 	for n := int64(0); (r.o.records == 0 || n < r.o.records) && ctx.Err() == nil; n++ {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// TestStallsAreCharged has a thousand records that were due while nothing could be sent.
+// TestStallsAreCharged records the latencies of a thousand records that were due during a stall.
 func TestStallsAreCharged(t *testing.T) {
 	took := newLatencies()
 	for i := range 1000 {

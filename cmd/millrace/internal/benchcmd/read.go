@@ -13,7 +13,7 @@ import (
 	"millrace/internal/admin"
 )
 
-// benchReader reads what a run writes, from the topic's end at its start.
+// benchReader consumes the records that a run produces.
 type benchReader struct {
 	client *kgo.Client
 	cancel context.CancelFunc
@@ -25,8 +25,8 @@ type benchReader struct {
 	more   chan struct{}
 }
 
-// startReader reads from where the topic ends now: the offsets are asked for, since a consumer that looks for the end by
-// itself may find it after the first records.
+// startReader consumes from the current end offsets. It lists them explicitly, because a consumer that resolves the end lazily
+// may miss the first records.
 func startReader(ctx context.Context, s *cli.Session, topic string) (*benchReader, error) {
 	var from map[string]map[int32]kgo.Offset
 	err := s.Do(ctx, func(ctx context.Context, k admin.Client) error {
@@ -72,10 +72,10 @@ func (r *benchReader) run(began time.Time) {
 	}
 }
 
-// drainTimeout is how long the last records are waited for.
+// drainTimeout is how long to wait for the last records.
 const drainTimeout = 30 * time.Second
 
-// await waits for so many records and tells how long they took; nil when none came.
+// await waits for the given number of records and returns their latencies, or nil if none arrived.
 func (r *benchReader) await(ctx context.Context, records int64) *Percentiles {
 	deadline := time.After(drainTimeout)
 	for {
@@ -108,8 +108,8 @@ func (r *benchReader) close() {
 }
 
 func benchConsume(ctx context.Context, s *cli.Session, o options) error {
-	// A partition whose start is found only when the others have been read joins them at the next fetch, which must come well
-	// before contactTime is over: then it is taken for the end.
+	// A partition whose start offset is resolved late joins at the next fetch. That must come well within the idle timeout below,
+	// or the run ends early.
 	c, err := s.Connect(ctx, kgo.ConsumeTopics(o.topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.FetchMaxBytes(50<<20), kgo.FetchMaxPartitionBytes(10<<20), kgo.FetchMaxWait(time.Second))
 	if err != nil {
@@ -125,9 +125,9 @@ func benchConsume(ctx context.Context, s *cli.Session, o options) error {
 	var total atomic.Int64
 	var bytes int64
 	began := time.Now()
-	far := cli.Progress{Noun: "record", Done: &total}
-	far.SetGoal(o.records, o.seconds)
-	stop := s.ShowProgress(far)
+	progress := cli.Progress{Noun: "record", Done: &total}
+	progress.SetGoal(o.records, o.seconds)
+	stop := s.ShowProgress(progress)
 	defer stop()
 	for o.records == 0 || m.Records < o.records {
 		poll, cancel := context.WithTimeout(ctx, cli.ConnectTimeout)

@@ -54,7 +54,7 @@ func txnCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// TransactionResult is what bench txn prints.
+// TransactionResult is the output of bench txn.
 type TransactionResult struct {
 	Topic                 string       `json:"topic"`
 	Transactions          int64        `json:"transactions"`
@@ -91,9 +91,9 @@ func (o *benchTxn) run(ctx context.Context) error {
 		rand.Read(all[i].value)
 	}
 	var records atomic.Int64
-	far := cli.Progress{Noun: "record", Done: &records}
-	far.SetGoal(o.records, o.seconds)
-	stop := s.ShowProgress(far)
+	progress := cli.Progress{Noun: "record", Done: &records}
+	progress.SetGoal(o.records, o.seconds)
+	stop := s.ShowProgress(progress)
 	began := time.Now()
 	errs := make(chan error, len(all))
 	var running sync.WaitGroup

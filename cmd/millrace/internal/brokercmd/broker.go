@@ -6,6 +6,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 )
 
+// Command returns `millrace broker`.
 func Command(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "broker",

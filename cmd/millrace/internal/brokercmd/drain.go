@@ -64,12 +64,12 @@ func drainCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// awaitDrained waits until a broker has nothing any more. It says when something is in the way.
+// awaitDrained waits until a broker has no partitions, and reports what blocks the drain.
 func awaitDrained(ctx context.Context, s *cli.Session, id int32) error {
-	for said := ""; ; {
-		var told *node.ToldBalance
+	for reported := ""; ; {
+		var report *node.ToldBalance
 		err := s.Do(ctx, func(ctx context.Context, k admin.Client) (err error) {
-			told, _, err = k.Balance(ctx)
+			report, _, err = k.Balance(ctx)
 			return err
 		})
 		if ctx.Err() != nil {
@@ -79,21 +79,21 @@ func awaitDrained(ctx context.Context, s *cli.Session, id int32) error {
 		if err != nil {
 			return err
 		}
-		at := slices.IndexFunc(told.Brokers, func(b node.ToldBroker) bool { return b.Node == id })
+		at := slices.IndexFunc(report.Brokers, func(b node.ToldBroker) bool { return b.Node == id })
 		switch {
-		case told.Leader < 0 || len(told.Brokers) == 0: // another broker begins to balance
+		case report.Leader < 0 || len(report.Brokers) == 0: // the balancer is failing over
 		case at < 0:
 			return &cli.Failure{Exit: cli.ExitNotFound, Message: fmt.Sprintf("broker %d no longer exists", id), Hint: "see `millrace cluster describe`"}
-		case !told.Brokers[at].Draining:
+		case !report.Brokers[at].Draining:
 			return &cli.Failure{Exit: cli.ExitRefused, Message: fmt.Sprintf("broker %d is no longer draining", id), Hint: "the drain was cancelled with --undo"}
-		case told.Brokers[at].Partitions == 0:
+		case report.Brokers[at].Partitions == 0:
 			if !s.JSON {
 				fmt.Fprintf(s.Out, "broker %d is empty: stop it, then run `millrace broker remove %d`\n", id, id)
 			}
 			return nil
 		}
-		if why := strings.Join(told.Stuck, "; "); why != said && why != "" {
-			said = why
+		if why := strings.Join(report.Stuck, "; "); why != reported && why != "" {
+			reported = why
 			s.Note("blocked: %s", why)
 		}
 		select {

@@ -42,7 +42,7 @@ func removeCommand(s *cli.Session) *cobra.Command {
 	}
 }
 
-// unregister sends an UnregisterBroker that says more about the broker's directory than Kafka can.
+// unregister implements `broker remove` and `broker replace`.
 func unregister(s *cli.Session, c *cobra.Command, which string, how byte, done string) error {
 	id, err := strconv.ParseInt(which, 10, 32)
 	if err != nil || id < 0 {

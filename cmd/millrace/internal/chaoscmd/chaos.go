@@ -40,6 +40,7 @@ type chaosFlags struct {
 	roundTrip time.Duration
 }
 
+// Command returns `millrace chaos`.
 func Command(s *cli.Session) *cobra.Command {
 	f := &chaosFlags{}
 	c := &cobra.Command{
@@ -154,7 +155,7 @@ func run(ctx context.Context, s *cli.Session, f *chaosFlags) error {
 	return errors.Join(err, os.RemoveAll(dir))
 }
 
-// directory makes a new one that takes everything.
+// directory creates the directory for data, logs and history.
 func (f *chaosFlags) directory() (string, error) {
 	if f.dir != "" {
 		if err := os.MkdirAll(f.dir, 0o755); err != nil {
@@ -168,7 +169,7 @@ func (f *chaosFlags) directory() (string, error) {
 	return filepath.Abs(dir)
 }
 
-// growth makes two brokers that can join, and the tool of who lets them.
+// growth prepares two spare brokers, and the function that runs admin commands.
 func (f *chaosFlags) growth(cluster *broker.Cluster, dir string, detour broker.Detour) (*chaos.Growth, error) {
 	binary, err := os.Executable()
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 )
 
-// Command refuses: stopping and continuing processes needs the signals of Unix.
+// Command returns a command that fails: pausing and resuming processes requires Unix signals.
 func Command(*cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "chaos",

@@ -12,7 +12,7 @@ import (
 	"millrace/linearizability"
 )
 
-// Command is `millrace check`.
+// Command returns `millrace check`.
 func Command(s *cli.Session) *cobra.Command {
 	var o linearizability.Options
 	c := &cobra.Command{

@@ -20,16 +20,16 @@ import (
 	"millrace/internal/human"
 )
 
-// Connection is whom a command asks, and how.
+// Connection holds the bootstrap brokers and the client's security settings.
 type Connection struct {
 	Brokers []string
-	// ConfigFile is a file that says how clients reach brokers and log in, and login is what it says.
+	// ConfigFile is the path of --client-config, and Config is its content after Resolve.
 	ConfigFile string
 	Config     *clientconfig.Config
 }
 
-// Resolve reads --client-config and finds out which brokers to ask: those of the command line or of the environment, those
-// of that file, or the one that `millrace start` starts.
+// Resolve loads --client-config and selects the bootstrap brokers: from the flag or environment, else from that file, else the
+// default address.
 func (c *Connection) Resolve() error {
 	if c.Config == nil {
 		c.Config = &clientconfig.Config{}
@@ -55,7 +55,7 @@ func (c *Connection) Resolve() error {
 	return nil
 }
 
-// explainAuth words why a client was not let in, or did not want to; nil when the error is about something else.
+// explainAuth explains TLS, authentication and authorization errors, and returns nil for others.
 func (c *Connection) explainAuth(err error) *Failure {
 	at := strings.Join(c.Brokers, ",")
 	if f := ExplainCertificate(at, err); f != nil {
@@ -66,16 +66,16 @@ func (c *Connection) explainAuth(err error) *Failure {
 	var first *kgo.ErrFirstReadEOF
 	var code *kerr.Error
 	switch {
-	case errors.As(err, &alert) && alert.Op == "remote error": // as crypto/tls names what the other side complains about
+	case errors.As(err, &alert) && alert.Op == "remote error": // crypto/tls's name for an alert from the peer
 		f.Message = fmt.Sprintf("the broker at %s rejected the TLS handshake: %s", at, strings.TrimPrefix(alert.Err.Error(), "tls: "))
 		f.Hint = "it may require a client certificate (mTLS): set ssl.keystore.location in --client-config"
 	case errors.As(err, &first) || c.Config != nil && c.Config.TLS != nil && closedEarly(err):
 		f.Exit, f.Message = ExitNoBroker, "the broker at "+at+" closed the connection without a response"
 		f.Hint = c.protocolHint()
-	case strings.Contains(err.Error(), "unexpected data in oauth response"): // as the client calls a refusal
+	case strings.Contains(err.Error(), "unexpected data in oauth response"): // the client library's text for a rejected token
 		f.Message = "the broker rejected the client's OAuth token"
 		f.Hint = "it may have expired, or have the wrong issuer or audience; see the broker's log"
-	case strings.Contains(err.Error(), "invalid large response size"): // four letters of something else, taken for a length
+	case strings.Contains(err.Error(), "invalid large response size"): // another protocol's bytes, read as a length
 		f.Exit, f.Message = ExitNoBroker, "the server at "+at+" does not speak the Kafka protocol in plaintext"
 		f.Hint = c.protocolHint()
 	case !errors.As(err, &code):
@@ -98,7 +98,7 @@ func (c *Connection) explainAuth(err error) *Failure {
 	return f
 }
 
-// explainDenial words that somebody may not do something.
+// explainDenial explains an authorization error.
 func (c *Connection) explainDenial(err error, code *kerr.Error) *Failure {
 	on := admin.DeniedResource(code.Code)
 	var topic admin.TopicError
@@ -122,15 +122,15 @@ func (c *Connection) explainDenial(err error, code *kerr.Error) *Failure {
 		Hint: "`millrace acl list " + who + "` shows the ACLs; an administrator can add some with `millrace acl allow`"}
 }
 
-// brokerMessage is what a broker said beside the error code.
+// brokerMessage returns the broker's error message, or else the description of the code.
 func brokerMessage(err error, code *kerr.Error) string {
-	if _, said, ok := strings.Cut(err.Error(), code.Error()+": "); ok {
-		return said
+	if _, reported, ok := strings.Cut(err.Error(), code.Error()+": "); ok {
+		return reported
 	}
 	return strings.TrimSuffix(code.Description, ".")
 }
 
-// PrincipalName is who logs in, as people are told.
+// PrincipalName names the authenticated user in messages.
 func (c *Connection) PrincipalName() string {
 	if c.Config == nil || c.Config.User == "" {
 		return "this client"
@@ -138,7 +138,7 @@ func (c *Connection) PrincipalName() string {
 	return "user " + human.Printable(c.Config.User)
 }
 
-// protocolHint is the advice of somebody whose protocol may not be the port'c.
+// protocolHint is the hint for a security protocol that may not match the listener.
 func (c *Connection) protocolHint() string {
 	if c.Config == nil || c.ConfigFile == "" {
 		return "it may require TLS or SASL: configure them with --client-config FILE"
@@ -146,7 +146,7 @@ func (c *Connection) protocolHint() string {
 	return "it may not use " + c.Config.Protocol + ", the security.protocol in " + c.ConfigFile
 }
 
-// ExplainCertificate words why a client does not believe a broker; nil when that is not it.
+// ExplainCertificate explains why the client rejected a broker's certificate, and returns nil for other errors.
 func ExplainCertificate(at string, err error) *Failure {
 	f := &Failure{Exit: ExitRefused}
 	var unknown x509.UnknownAuthorityError
@@ -174,7 +174,7 @@ func ExplainCertificate(at string, err error) *Failure {
 	return f
 }
 
-// CertificateHosts lists whom a certificate names.
+// CertificateHosts returns a certificate's DNS names and IP addresses.
 func CertificateHosts(c *x509.Certificate) []string {
 	hosts := append([]string(nil), c.DNSNames...)
 	for _, ip := range c.IPAddresses {
@@ -183,7 +183,7 @@ func CertificateHosts(c *x509.Certificate) []string {
 	return hosts
 }
 
-// closedEarly says that the other side ended the connection in the middle of a handshake.
+// closedEarly reports whether the peer closed the connection during a handshake.
 func closedEarly(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
 }

@@ -12,13 +12,13 @@ import (
 	"millrace/internal/admin"
 )
 
-// ConnectTimeout is how long a command waits for the first answer of a broker before it says that there is none.
+// ConnectTimeout is how long a command waits for a broker to listen and respond.
 const ConnectTimeout = 5 * time.Second
 
-// responseTimeout is how long the client waits for one response by default.
+// responseTimeout is the client library's default timeout for one response.
 const responseTimeout = 10 * time.Second
 
-// ConnectLimit is contactTime, or a shorter --timeout. A second is left for connecting in any case.
+// ConnectLimit is ConnectTimeout, or --timeout if that is shorter, but at least one second.
 func (s *Session) ConnectLimit() time.Duration {
 	if s.Timeout <= 0 {
 		return ConnectTimeout
@@ -26,13 +26,12 @@ func (s *Session) ConnectLimit() time.Duration {
 	return min(ConnectTimeout, max(s.Timeout, time.Second))
 }
 
-// OptionalTimeout limits a request that the command can do without, so that it adds little to a short --timeout.
+// OptionalTimeout limits an optional request, so that it adds little to a short --timeout.
 func (s *Session) OptionalTimeout() time.Duration {
 	return min(ConnectTimeout, max(s.Timeout/4, time.Second))
 }
 
-// Connect makes a client of the brokers and makes sure that one of them answers, so that a wrong address is told at
-// once instead of retried.
+// Connect returns a client after checking that a broker responds, so that a wrong address fails early instead of being retried.
 func (s *Session) Connect(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
 	if err := s.Connection.Resolve(); err != nil {
 		return nil, err
@@ -46,7 +45,7 @@ func (s *Session) Connect(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, er
 	if s.Config.TLS == nil {
 		all = append(all, kgo.DialTimeout(s.ConnectLimit()))
 	}
-	if s.Timeout > 0 && s.Timeout < responseTimeout { // the first request of a connection heeds no context, only this
+	if s.Timeout > 0 && s.Timeout < responseTimeout { // the first request on a connection ignores its context
 		all = append(all, kgo.RequestTimeoutOverhead(max(s.Timeout, time.Second)))
 	}
 	all = append(all, opts...)
@@ -99,7 +98,7 @@ func refused(err error) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, wsaeconnrefused)
 }
 
-// Do calls fn with a client and the command's time limit.
+// Do connects, and calls fn with an admin client and a context limited by --timeout.
 func (s *Session) Do(ctx context.Context, fn func(context.Context, admin.Client) error) error {
 	c, err := s.Connect(ctx, kgo.RetryTimeout(s.Timeout))
 	if err != nil {

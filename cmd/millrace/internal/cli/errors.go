@@ -20,7 +20,7 @@ import (
 	"millrace/internal/human"
 )
 
-// Exit codes; the package comment explains them.
+// Exit codes. Scripts depend on them; docs/cli.md lists their meanings.
 const (
 	ExitOK          = 0
 	ExitFailed      = 1
@@ -33,7 +33,7 @@ const (
 	ExitInterrupted = 130
 )
 
-// Failure is an error as it is shown: what happened, what to do, and the exit code.
+// Failure is an error as the user sees it: message, hint and exit code.
 type Failure struct {
 	Exit    int
 	Message string
@@ -49,13 +49,13 @@ func failureOf(e *admin.Error) *Failure {
 
 func (f *Failure) Error() string { return f.Message }
 
-// UsageError is a command line that cannot be understood.
+// UsageError is an invalid command line. Command is the path of the command whose help the hint refers to.
 type UsageError struct {
 	Err     error
 	Command string
 }
 
-// usage marks err as an error in the command line of c.
+// Usage marks err as an error in the command line of c.
 func Usage(c *cobra.Command, err error) error { return UsageError{err, c.CommandPath()} }
 
 func (e UsageError) Error() string { return e.Err.Error() }
@@ -80,7 +80,7 @@ func (s *Session) printFailure(f *Failure) {
 	}
 }
 
-// explain turns any error of a command into a failure.
+// explain converts any error of a command to a Failure.
 func (s *Session) explain(ctx context.Context, c *cobra.Command, err error) *Failure {
 	var ready *Failure
 	if errors.As(err, &ready) {
@@ -129,15 +129,15 @@ func (s *Session) explain(ctx context.Context, c *cobra.Command, err error) *Fai
 	return &Failure{Exit: ExitFailed, Message: err.Error()}
 }
 
-// timeoutHint is the advice to give more time, for commands that can be given some.
+// timeoutHint suggests a longer --timeout, for commands where that helps.
 func timeoutHint(c *cobra.Command) string {
-	if c.Flags().Lookup("timeout") == nil || c.Name() == "consume" { // there it is how long to wait for records
+	if c.Flags().Lookup("timeout") == nil || c.Name() == "consume" { // its --timeout is an idle timeout
 		return ""
 	}
 	return ", or raise --timeout"
 }
 
-// explainCode words the error codes that people meet most, and names the others as Kafka does.
+// explainCode explains the common Kafka error codes, and reports the others by name.
 func explainCode(c *cobra.Command, err error, code *kerr.Error) *Failure {
 	f := &Failure{Exit: ExitRefused, Code: code.Message}
 	var on admin.TopicError
@@ -193,7 +193,7 @@ func explainCode(c *cobra.Command, err error, code *kerr.Error) *Failure {
 	return f
 }
 
-// topicMayBeNew are the commands whose user may want the topic that is missing. Who deletes one does not.
+// topicMayBeNew lists the commands for which creating a missing topic is a useful hint.
 var topicMayBeNew = map[string]bool{"produce": true, "consume": true, "topic describe": true}
 
 // unreachable reports whether err means that no connection could be made or kept.

@@ -14,16 +14,16 @@ import (
 	"millrace/node/config"
 )
 
-// The environment variables that say which brokers to ask, and how, when --brokers and --client-config do not.
+// The environment variables that provide the defaults of --brokers and --client-config.
 const (
 	BrokersVariable      = "MILLRACE_BROKERS"
 	ClientConfigVariable = "MILLRACE_CLIENT_CONFIG"
 )
 
-// defaultBroker is the one that `millrace start` starts.
+// defaultBroker is the default address of `millrace start`.
 const defaultBroker = "127.0.0.1:9092"
 
-// ClientFlags adds the flags of a command that talks to a broker.
+// ClientFlags adds --brokers and --client-config.
 func (s *Session) ClientFlags(c *cobra.Command) {
 	var brokers []string
 	if named := strings.TrimSpace(os.Getenv(BrokersVariable)); named != "" {
@@ -61,9 +61,10 @@ func (s *Session) AddClientCommands(parent *cobra.Command, commands ...*cobra.Co
 	}
 }
 
+// WaitUsage is the help of --wait for commands that check a condition.
 const WaitUsage = "wait until the check passes; unlimited unless --timeout is set"
 
-// unknownFlag adds to the error about a flag that there is not the name of the one that may have been meant.
+// unknownFlag adds a suggestion to the error about an unknown flag.
 func unknownFlag(flags *pflag.FlagSet, err error) error {
 	name, ok := strings.CutPrefix(err.Error(), "unknown flag: --")
 	if !ok {
@@ -84,6 +85,7 @@ func unknownFlag(flags *pflag.FlagSet, err error) error {
 // pair is one name=value of the command line.
 type pair struct{ Name, Value string }
 
+// ParsePairs parses the name=value arguments of a flag. For --config, a repeated name is an error.
 func ParsePairs(flag string, args []string) ([]pair, error) {
 	var pairs []pair
 	for _, a := range args {
@@ -99,7 +101,7 @@ func ParsePairs(flag string, args []string) ([]pair, error) {
 	return pairs, nil
 }
 
-// PartitionNumber reads an argument.
+// PartitionNumber parses a partition argument.
 func PartitionNumber(c *cobra.Command, text string) (int32, error) {
 	index, err := strconv.ParseInt(text, 10, 32)
 	if err != nil || index < 0 {

@@ -7,10 +7,10 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// helpColumns is how wide help is at most: a terminal has at least so many.
+// helpColumns is the maximum width of help texts.
 const helpColumns = 80
 
-// The functions of templates are the whole process's, and cobra does not guard them.
+// Cobra's template functions are global and unsynchronized, so they are registered once.
 func init() {
 	cobra.AddTemplateFunc("wrapText", func(text string) string { return wrapText(text, helpColumns) })
 	cobra.AddTemplateFunc("wrapFlags", func(flags *pflag.FlagSet) string { return flags.FlagUsagesWrapped(helpColumns) })
@@ -28,10 +28,10 @@ func shapeHelp(root *cobra.Command) {
 	).Replace(root.UsageTemplate()))
 }
 
-// wrapText breaks paragraphs anew. Lines that begin with a space or a tab, such as examples, stay as they are.
+// wrapText rewraps paragraphs. Indented lines, such as examples, are kept.
 func wrapText(text string, columns int) string {
 	var lines []string
-	open := false // the last line may go on
+	open := false // the last line can be continued
 	for _, line := range strings.Split(text, "\n") {
 		if line == "" || line[0] == ' ' || line[0] == '\t' {
 			lines, open = append(lines, strings.Replace(line, "\t", "  ", 1)), false
@@ -49,7 +49,7 @@ func wrapText(text string, columns int) string {
 	return strings.Join(lines, "\n")
 }
 
-// wrapBeside breaks what stands beside the name of a command, which is padded to so many letters.
+// wrapBeside wraps a command's summary next to its padded name.
 func wrapBeside(padding int, text string) string {
 	indent := padding + len("   ")
 	return strings.ReplaceAll(wrapText(text, helpColumns-indent), "\n", "\n"+strings.Repeat(" ", indent))

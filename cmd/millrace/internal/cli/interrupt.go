@@ -10,18 +10,17 @@ import (
 	"time"
 )
 
-// shutdownTimeout is how long a command may take to end in order after the first signal. With what the process itself needs that
-// is less than two seconds.
+// shutdownTimeout is the time for a graceful exit after the first signal. Including process exit, that stays below two seconds.
 const shutdownTimeout = 1500 * time.Millisecond
 
-// LeaveTimeout is the part of it in which an interrupted consumer may commit and leave its group.
+// LeaveTimeout is the part of shutdownTimeout in which an interrupted consumer may commit and leave its group.
 const LeaveTimeout = time.Second
 
-// sameSignal is how soon a signal comes again when it was sent once: timeout(1) sends it to the process and to its group.
+// sameSignal is the window in which a repeated signal counts as one: timeout(1) signals both the process and its group.
 const sameSignal = 100 * time.Millisecond
 
-// Interruptible returns a context that the first signal ends. The second signal ends the process at once. So does endingTime
-// after the first one, except for a broker: handing over to the others may take longer, and is worth it.
+// Interruptible returns a context that the first signal cancels. A second signal exits the process, as does shutdownTimeout
+// after the first. A broker is exempt from the timeout, because transferring leadership may take longer.
 func Interruptible(args []string, st Streams) context.Context {
 	ctx, interrupt := context.WithCancel(context.Background())
 	signals := make(chan os.Signal, 2)
@@ -51,7 +50,7 @@ func Interruptible(args []string, st Streams) context.Context {
 	return ctx
 }
 
-// FirstWord is the first argument that is no flag.
+// FirstWord returns the first argument that is not a flag.
 func FirstWord(arguments []string) string {
 	for _, a := range arguments {
 		if !strings.HasPrefix(a, "-") {

@@ -22,7 +22,7 @@ func (s *Session) PrintJSON(v any) error {
 	return err
 }
 
-// Note writes a line for people to standard error, unless JSON was asked for.
+// Note writes an informational line to standard error, except with --json.
 func (s *Session) Note(format string, args ...any) {
 	if s.progressVisible.Load() {
 		fmt.Fprint(Unescaped(s.Err), clearLine)

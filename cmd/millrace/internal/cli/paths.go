@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// AbsPath is a data directory as people are told. No name is the working directory.
+// AbsPath returns the absolute form of a path, or the path itself if that fails.
 func AbsPath(name string) string {
 	if abs, err := filepath.Abs(name); err == nil {
 		return abs
@@ -14,7 +14,7 @@ func AbsPath(name string) string {
 	return name
 }
 
-// RelPath is a path as somebody in the working directory would write it.
+// RelPath returns a path relative to the working directory if it lies below that, and otherwise unchanged.
 func RelPath(path string) string {
 	here, err := os.Getwd()
 	if err != nil {
@@ -26,12 +26,13 @@ func RelPath(path string) string {
 	return path
 }
 
+// Exists reports whether a file or directory exists.
 func Exists(name string) bool {
 	_, err := os.Stat(name)
 	return err == nil
 }
 
-// HoldsData says that a broker has kept its data in a directory, or several in one process have.
+// HoldsData reports whether dir is the data directory of a broker, or of `start --nodes`.
 func HoldsData(dir string) bool {
 	for _, name := range []string{"meta", filepath.Join("1", "meta")} {
 		if _, err := os.Stat(filepath.Join(dir, name)); err == nil {

@@ -70,7 +70,7 @@ func (s *Session) AwaitHealth(c *cobra.Command, wait bool, check func(*node.Heal
 	return last, err
 }
 
-// CheckFailed is the failure of a check whose answer is no.
+// CheckFailed returns the error for a failed check: a timeout if the command waited for it to pass.
 func CheckFailed(waited bool, message, hint string) error {
 	if waited {
 		return &Failure{Exit: ExitTimeout, Message: "timed out: " + message, Hint: hint}
@@ -78,6 +78,7 @@ func CheckFailed(waited bool, message, hint string) error {
 	return &Failure{Exit: ExitFailed, Message: message, Hint: hint}
 }
 
+// PrintProblems prints health problems, one per line.
 func (s *Session) PrintProblems(problems []node.Problem) {
 	for _, p := range problems {
 		fmt.Fprintln(s.Out, admin.DescribeProblem(p))

@@ -10,15 +10,15 @@ import (
 	"millrace/internal/human"
 )
 
-// Progress is something that takes long, of which somebody may want to see how far it is.
+// Progress describes a long operation for ShowProgress.
 type Progress struct {
 	Noun string // in the singular
 	Done *atomic.Int64
-	// Fraction is how much of all of it is done, from 0 on; 0 when nobody knows. It is called by another goroutine.
+	// Fraction returns the completed part from 0 to 1, or 0 if unknown. Another goroutine calls it.
 	Fraction func(passed time.Duration) float64
 }
 
-// SetGoal is the share of work that ends after so many, or so many seconds; 0 means never.
+// SetGoal sets Fraction for work that ends after a count or a number of seconds; 0 means no such limit.
 func (w *Progress) SetGoal(whole int64, seconds float64) {
 	w.Fraction = func(passed time.Duration) (share float64) {
 		if whole > 0 {
@@ -31,7 +31,7 @@ func (w *Progress) SetGoal(whole int64, seconds float64) {
 	}
 }
 
-// ShowProgress shows on a terminal, every second, how far work is; the function that it returns ends that.
+// ShowProgress updates a progress line on a terminal every second, until stop is called.
 func (s *Session) ShowProgress(w Progress) (stop func()) {
 	if s.JSON || !IsTerminal(s.Err) {
 		return func() {}
@@ -64,10 +64,10 @@ func (s *Session) ShowProgress(w Progress) (stop func()) {
 	}
 }
 
-// clearLine takes the line away on which a terminal shows the progress.
+// clearLine erases the progress line.
 const clearLine = "\r\033[K"
 
-// progressLine says how far work is, and how long it will take if it goes on like this.
+// progressLine formats the count, the rate and the estimated remaining time.
 func progressLine(passed time.Duration, what string, done, lately int64, share float64) string {
 	line := fmt.Sprintf("%.0f s: %s, %d/s", passed.Seconds(), human.Count(int(done), what), lately)
 	if share > 0 {
@@ -76,7 +76,7 @@ func progressLine(passed time.Duration, what string, done, lately int64, share f
 	return line
 }
 
-// IsTerminal says whether a person may be at the other end of an input or an output.
+// IsTerminal reports whether an input or output stream is a character device.
 func IsTerminal(end any) bool {
 	if w, ok := end.(textWriter); ok {
 		end = w.raw

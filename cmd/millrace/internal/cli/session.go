@@ -10,13 +10,13 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Streams are where a command reads and writes.
+// Streams are a command's standard input, output and error.
 type Streams struct {
 	In       io.Reader
 	Out, Err io.Writer
 }
 
-// Session is what the commands of one invocation share: the streams and the flags that all of them have.
+// Session holds what the commands of one invocation share: streams, global flags and connection settings.
 type Session struct {
 	Streams
 	Connection
@@ -25,7 +25,7 @@ type Session struct {
 	// NoWait makes Connect fail at once if the connection is refused. The first connection attempt sets it: only a broker that
 	// has never been contacted may still be starting.
 	NoWait bool
-	// progressVisible says that the last line of a terminal is a progress.
+	// progressVisible is true while the terminal's last line shows progress.
 	progressVisible atomic.Bool
 }
 
@@ -60,7 +60,7 @@ func (s *Session) ConfigureRoot(root *cobra.Command) {
 	shapeHelp(root)
 }
 
-// Family makes c a command that only holds others: alone it shows its help, and an unknown name is a usage error.
+// Family makes c a command that only groups others: alone it shows its help, and an unknown subcommand is a usage error.
 func Family(c *cobra.Command) {
 	c.Args = cobra.ArbitraryArgs
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -71,7 +71,7 @@ func Family(c *cobra.Command) {
 	}
 }
 
-// wrapUsage makes wrong arguments of every command usage errors.
+// wrapUsage turns argument validation errors of all commands into usage errors.
 func wrapUsage(c *cobra.Command) {
 	if check := c.Args; check != nil {
 		c.Args = func(c *cobra.Command, args []string) error {

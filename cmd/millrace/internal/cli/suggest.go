@@ -8,7 +8,7 @@ import (
 	"millrace/node/config"
 )
 
-// suggestion is what may have been meant by a command that c does not have, as a question; "" when nothing is like it.
+// suggestion returns a "did you mean" suffix for an unknown subcommand of c, or "".
 func suggestion(c *cobra.Command, typed string) string {
 	var names, meant []string
 	for _, sub := range c.Commands() {
@@ -34,7 +34,7 @@ func suggestion(c *cobra.Command, typed string) string {
 	return "; did you mean `" + strings.Join(meant, "` or `") + "`?"
 }
 
-// commandsNamed finds commands of a name wherever they stand.
+// commandsNamed finds the commands with a name or alias anywhere in the tree.
 func commandsNamed(c *cobra.Command, name string) []string {
 	var found []string
 	for _, sub := range c.Commands() {

@@ -11,6 +11,7 @@ import (
 	"millrace/internal/human"
 )
 
+// Command returns `millrace cluster`.
 func Command(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "cluster",
@@ -34,7 +35,7 @@ func describeCommand(s *cli.Session) *cobra.Command {
 	}
 }
 
-// withCluster is ask with the cluster as it is.
+// withCluster calls fn with a client and the cluster's description.
 func withCluster(ctx context.Context, s *cli.Session, fn func(context.Context, admin.Client, *admin.Cluster) error) error {
 	return s.Do(ctx, func(ctx context.Context, k admin.Client) error {
 		d, err := k.DescribeCluster(ctx)

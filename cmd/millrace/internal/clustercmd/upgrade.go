@@ -40,7 +40,7 @@ func upgradeCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// printLevel says in which state the upgrade is, unless it is finished.
+// printLevel lists the features that await an unfinished upgrade.
 func printLevel(out io.Writer, l *admin.FeatureLevel) {
 	if l == nil || len(l.Waiting) == 0 {
 		return

@@ -15,14 +15,13 @@ import (
 	"millrace/node/config"
 )
 
-// lookupTimeout is how long a shell waits for what a broker knows. Without an answer nothing is offered.
+// lookupTimeout limits how long a shell waits for the cluster. On a timeout nothing is completed.
 const lookupTimeout = time.Second
 
-// completer offers what may stand at the cursor, given the arguments in front of it.
+// completer returns the candidates at the cursor, given the preceding arguments.
 type completer func(s *cli.Session, args []string) []string
 
-// completions offer values for the arguments of commands, by their path, and for flags, by their name and, where commands
-// differ, by the path in front of it.
+// completions is keyed by command path for arguments, and by flag name for flags, preceded by the path where commands differ.
 var completions = map[string]completer{
 	"produce":              first(topicNames),
 	"consume":              repeated(topicNames),
@@ -84,7 +83,7 @@ func oneOf(values ...string) completer {
 	return func(*cli.Session, []string) []string { return values }
 }
 
-// first offers something for the first argument only.
+// first completes only the first argument.
 func first(f completer) completer {
 	return func(s *cli.Session, args []string) []string {
 		if len(args) > 0 {
@@ -94,7 +93,7 @@ func first(f completer) completer {
 	}
 }
 
-// repeated offers for each argument what was not given yet.
+// repeated completes every argument, omitting values already given.
 func repeated(f completer) completer {
 	return func(s *cli.Session, args []string) []string {
 		given := map[string]bool{}
@@ -111,7 +110,7 @@ func repeated(f completer) completer {
 	}
 }
 
-// assignments offers names of configs for NAME=VALUE.
+// assignments completes config names for NAME=VALUE.
 func assignments(keys func() []config.Key) completer {
 	return func(*cli.Session, []string) []string { return withSuffix(config.Names(keys()), "=") }
 }
@@ -124,7 +123,7 @@ func withSuffix(names []string, end string) []string {
 	return all
 }
 
-// configsOfKind offers the configs of what the first argument names.
+// configsOfKind completes the config names of the resource kind in the first argument.
 func configsOfKind(end string) completer {
 	return func(_ *cli.Session, args []string) []string {
 		if len(args) == 0 {
@@ -138,7 +137,7 @@ func configsOfKind(end string) completer {
 	}
 }
 
-// configResources offers a kind, and then what there is of it.
+// configResources completes a resource kind, and then its names.
 func configResources(s *cli.Session, args []string) []string {
 	switch {
 	case len(args) == 0:
@@ -204,7 +203,7 @@ func userNames(s *cli.Session, _ []string) []string {
 	})
 }
 
-// aclArguments offer a user, an operation, and what it is about.
+// aclArguments completes USER OPERATION RESOURCE.
 func aclArguments(s *cli.Session, args []string) []string {
 	switch len(args) {
 	case 0:
@@ -217,7 +216,7 @@ func aclArguments(s *cli.Session, args []string) []string {
 	return nil
 }
 
-// lookup asks the brokers, for a moment.
+// lookup runs a query within lookupTimeout, and returns nil on failure.
 func lookup(s *cli.Session, ask func(context.Context, admin.Client) []string) []string {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
@@ -230,7 +229,7 @@ func lookup(s *cli.Session, ask func(context.Context, admin.Client) []string) []
 	return ask(ctx, admin.NewClient(c, lookupTimeout))
 }
 
-// Register gives each command below c what completes its arguments and the values of its flags.
+// Register adds completion of arguments and flag values to c and its subcommands.
 func Register(s *cli.Session, c *cobra.Command) {
 	path := strings.TrimPrefix(c.CommandPath(), c.Root().Name()+" ")
 	if f := completions[path]; f != nil {
@@ -242,7 +241,7 @@ func Register(s *cli.Session, c *cobra.Command) {
 			continue
 		}
 		if err := c.RegisterFlagCompletionFunc(flag, cobraFunc(s, f)); err != nil {
-			panic(err) // a flag stands twice in the table
+			panic(err) // the table lists a flag twice
 		}
 	}
 	for _, sub := range c.Commands() {

@@ -51,7 +51,7 @@ func alterCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// configChanges puts the flags together.
+// configChanges collects the changes from the flags.
 func configChanges(set, remove, add, subtract []string) ([]admin.ConfigChange, error) {
 	var changes []admin.ConfigChange
 	for _, group := range []struct {

@@ -7,6 +7,7 @@ import (
 	"millrace/internal/admin"
 )
 
+// Command returns `millrace config`.
 func Command(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "config",
@@ -20,7 +21,7 @@ func Command(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// namesCommand lists what can be configured, without asking a broker.
+// namesCommand returns `config names`, which needs no broker.
 func namesCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:       "names KIND",

@@ -59,7 +59,7 @@ func printConfigs(s *cli.Session, r admin.ConfigResource, configs []admin.Config
 	return w.Flush()
 }
 
-// listCommand lists everything for which something was set.
+// listCommand returns `config list`.
 func listCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "list [KIND]",
@@ -102,7 +102,7 @@ func printConfigList(s *cli.Session, list []admin.ResourceConfigs) error {
 	return w.Flush()
 }
 
-// configName is what config names prints about one config.
+// configName is the output of `config names` for one config.
 type configName struct {
 	Name          string  `json:"name"`
 	Type          string  `json:"type"`

@@ -33,11 +33,11 @@ func explainCommand(s *cli.Session) *cobra.Command {
 				}
 				held := k.BlockingTransactions(ctx, g)
 				if s.JSON {
-					answer := map[string]any{"group": g.Group, "explanation": g.Explanation}
+					response := map[string]any{"group": g.Group, "explanation": g.Explanation}
 					if len(held) > 0 {
-						answer["held"] = held
+						response["held"] = held
 					}
-					return s.PrintJSON(answer)
+					return s.PrintJSON(response)
 				}
 				printExplained(s, g)
 				for i := range held {
@@ -77,7 +77,7 @@ func printExplained(s *cli.Session, g *admin.Group) {
 	explainLag(s, g)
 }
 
-// explainLag says which partition is the furthest behind.
+// explainLag prints the partition with the oldest uncommitted record.
 func explainLag(s *cli.Session, g *admin.Group) {
 	worst := g.OldestLag()
 	switch {

@@ -10,6 +10,7 @@ import (
 	"millrace/internal/human"
 )
 
+// Command returns `millrace group`.
 func Command(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "group",

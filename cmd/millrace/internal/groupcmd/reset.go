@@ -112,7 +112,7 @@ func printReset(s *cli.Session, o *resetOptions, plan []admin.OffsetReset, activ
 	return nil
 }
 
-// deleteOffsetsCommand forgets committed offsets.
+// deleteOffsetsCommand returns `group delete-offsets`.
 func deleteOffsetsCommand(s *cli.Session) *cobra.Command {
 	var topics []string
 	c := &cobra.Command{

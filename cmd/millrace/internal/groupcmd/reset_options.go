@@ -26,7 +26,7 @@ type resetOptions struct {
 	given []string
 }
 
-// resetFlags say where to; exactly one is given.
+// resetFlags select the strategy; exactly one must be set.
 var resetFlags = []string{"to-earliest", "to-latest", "to-current", "to-datetime", "by-duration", "to-offset", "shift-by", "from-file"}
 
 func (o *resetOptions) validate() error {
@@ -118,7 +118,7 @@ func parsePlan(text, group string) (map[string]map[int32]int64, error) {
 	return wanted, nil
 }
 
-// maxPlanBytes bounds what is read from standard input.
+// maxPlanBytes limits a plan from standard input.
 const maxPlanBytes = 64 << 20
 
 func readAll(r io.Reader) ([]byte, error) {

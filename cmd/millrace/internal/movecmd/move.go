@@ -13,6 +13,7 @@ import (
 	"millrace/internal/human"
 )
 
+// Command returns `millrace move`.
 func Command(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "move",

@@ -80,7 +80,7 @@ func planCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// printPlan shows what changes, and what it costs.
+// printPlan prints the changes and the amount of data to copy.
 func printPlan(s *cli.Session, plan *admin.Plan) error {
 	if len(plan.Partitions) == 0 {
 		fmt.Fprintln(s.Out, "no reassignment is needed")
@@ -105,7 +105,7 @@ func printPlan(s *cli.Session, plan *admin.Plan) error {
 	return nil
 }
 
-// proposed is the line in front of the plan in what kafka-reassign-partitions.sh --generate prints.
+// proposed precedes the plan in the output of kafka-reassign-partitions.sh --generate.
 const proposed = "Proposed partition reassignment configuration"
 
 // readPlan reads a plan from a file, or from the input for "-".

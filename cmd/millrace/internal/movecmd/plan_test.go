@@ -11,7 +11,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 )
 
-// TestPlanFiles reads plans as people save them, and files that are none.
+// TestPlanFiles reads plans in several encodings, and malformed ones.
 func TestPlanFiles(t *testing.T) {
 	const plan = `{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[2,1],"log_dirs":["any","any"]}]}`
 	wide := []byte{0xff, 0xfe}

@@ -67,11 +67,11 @@ func (o *moveOptions) check(args []string) error {
 	return checkPlanFlags(&o.PlanOptions)
 }
 
-// startedMoves is what move start prints as JSON.
+// startedMoves is the JSON output of move start.
 type startedMoves struct {
 	Moves  []admin.PlannedReassignment `json:"moves"`
 	DryRun bool                        `json:"dryRun"`
-	// Done says that it was waited until everything had moved.
+	// Done is true if the command waited for completion.
 	Done bool `json:"done"`
 }
 
@@ -105,14 +105,14 @@ func startMoves(ctx context.Context, s *cli.Session, o *moveOptions, args []stri
 	return cmp.Or(err, admin.FirstRejection(refused))
 }
 
-// withTimeout gives something the command's time limit.
+// withTimeout calls do with a context limited by --timeout.
 func withTimeout(ctx context.Context, s *cli.Session, do func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	return do(ctx)
 }
 
-// beginMoves plans and asks the brokers, and returns what moves and what was refused.
+// beginMoves plans and starts the reassignments, and returns the started and the rejected ones.
 func beginMoves(ctx context.Context, s *cli.Session, k admin.Client, o *moveOptions, args []string) (started *startedMoves, refused map[admin.TopicPartition]error, err error) {
 	err = withTimeout(ctx, s, func(ctx context.Context) error {
 		var plan *admin.Plan
@@ -149,7 +149,7 @@ func beginMoves(ctx context.Context, s *cli.Session, k admin.Client, o *moveOpti
 	return started, refused, err
 }
 
-// planOfFile reads a plan, and leaves out what is where it shall be.
+// planOfFile reads a plan, and omits partitions that need no change.
 func planOfFile(ctx context.Context, s *cli.Session, k admin.Client, name string) (*admin.Plan, error) {
 	plan, err := readPlan(s, name)
 	if err != nil {
@@ -173,7 +173,7 @@ func printStarted(s *cli.Session, started *startedMoves, o *moveOptions) {
 	}
 }
 
-// awaitMoves waits until none of the moves is under way, and makes sure that the partitions are where they shall be.
+// awaitMoves waits until the reassignments are over, and verifies their result.
 func awaitMoves(ctx context.Context, s *cli.Session, k admin.Client, moves []admin.PlannedReassignment) error {
 	var done atomic.Int64
 	w := cli.Progress{Noun: "partition", Done: &done}

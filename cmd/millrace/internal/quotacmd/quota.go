@@ -15,6 +15,7 @@ import (
 	"millrace/internal/human"
 )
 
+// Command returns `millrace quota`.
 func Command(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "quota",
@@ -29,7 +30,7 @@ func Command(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// quotaKinds are what can be bounded: the flag, Kafka's name, the unit and its help.
+// quotaKinds lists each quota's flag, Kafka key, unit and help.
 var quotaKinds = []struct{ flag, key, unit, help string }{
 	{"produce", "producer_byte_rate", "/s", "produce rate in bytes per second, such as 10MB"},
 	{"consume", "consumer_byte_rate", "/s", "consume rate in bytes per second, such as 10MB"},
@@ -38,7 +39,7 @@ var quotaKinds = []struct{ flag, key, unit, help string }{
 	{"connections", "connection_creation_rate", "/s", "new connections per second from an IP address"},
 }
 
-// entityFlags names whom a quota is for.
+// entityFlags select the entity of a quota.
 type entityFlags struct {
 	user, client, address             string
 	eachUser, eachClient, eachAddress bool
@@ -54,7 +55,7 @@ func (o *entityFlags) flags(c *cobra.Command) {
 	f.BoolVar(&o.eachAddress, "each-ip", false, "the default for IP addresses without a quota of their own")
 }
 
-// entity is whom the flags name, in Kafka's form.
+// entity returns the selected entity.
 func (o *entityFlags) entity() (kadm.ClientQuotaEntity, error) {
 	var entity kadm.ClientQuotaEntity
 	for _, part := range []struct {

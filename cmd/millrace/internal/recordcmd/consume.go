@@ -25,7 +25,7 @@ type consumeOptions struct {
 	fromBeginning bool
 	offset        string
 	from          string
-	fromTime      time.Time // of from; zero without it
+	fromTime      time.Time // parsed from --from; zero without it
 	partitions    []int32
 	group         string
 	count         int64
@@ -35,6 +35,7 @@ type consumeOptions struct {
 	print         printOptions
 }
 
+// ConsumeCommand returns `millrace consume`.
 func ConsumeCommand(s *cli.Session) *cobra.Command {
 	var o consumeOptions
 	c := &cobra.Command{
@@ -107,12 +108,12 @@ type consumer struct {
 	client  *kgo.Client
 	out     *bufio.Writer
 	printed int64
-	// read counts the records that were read, of about whole; 0 when nobody knows how many there will be.
+	// read counts the records read, of an estimated total; that is 0 if unknown.
 	read  atomic.Int64
 	total int64
 	// begin is where each partition is read from, if that had to be looked up.
 	begin map[string]map[int32]int64
-	// ends is, with --until-end, the offset at which each partition ends; what is reached is taken out.
+	// ends holds the end offsets for --until-end. A partition is removed when it reaches its end.
 	ends map[string]map[int32]int64
 }
 
@@ -124,11 +125,11 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 	}
 	o.print.terminal = cli.IsTerminal(s.Out)
 	c := &consumer{s: s, o: o, out: bufio.NewWriterSize(cli.Unescaped(s.Out), 1<<16)}
-	looking, cancel := ctx, context.CancelFunc(func() {})
+	lookupCtx, cancel := ctx, context.CancelFunc(func() {})
 	if o.timeout > 0 {
-		looking, cancel = context.WithTimeout(ctx, max(o.timeout, s.ConnectLimit()))
+		lookupCtx, cancel = context.WithTimeout(ctx, max(o.timeout, s.ConnectLimit()))
 	}
-	partitions, err := c.resolvePartitions(looking, kadm.NewClient(contact))
+	partitions, err := c.resolvePartitions(lookupCtx, kadm.NewClient(contact))
 	cancel()
 	contact.Close()
 	if err != nil {
@@ -145,10 +146,10 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 		return err
 	}
 	stop := func() {}
-	if whole := cmp.Or(o.count, c.total); whole > 0 && !cli.IsTerminal(s.Out) { // else the records themselves are what is seen
-		far := cli.Progress{Noun: "record", Done: &c.read}
-		far.SetGoal(whole, 0)
-		stop = s.ShowProgress(far)
+	if whole := cmp.Or(o.count, c.total); whole > 0 && !cli.IsTerminal(s.Out) { // on a terminal the records show the progress
+		progress := cli.Progress{Noun: "record", Done: &c.read}
+		progress.SetGoal(whole, 0)
+		stop = s.ShowProgress(progress)
 	}
 	err = c.loop(ctx)
 	stop()
@@ -163,13 +164,13 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 	}()
 	select {
 	case <-closed:
-	case <-time.After(cli.LeaveTimeout): // it waits for answers that may never come, and nothing depends on them
+	case <-time.After(cli.LeaveTimeout): // Close waits for responses that may never come, and nothing depends on them
 	case <-ctx.Done():
 	}
 	return err
 }
 
-// resolvePartitions makes sure that the topics and partitions exist, and with --until-end finds where they end. It returns the
+// resolvePartitions checks that the topics and partitions exist, resolves their offsets if necessary, and returns the
 // partitions to read.
 func (c *consumer) resolvePartitions(ctx context.Context, a *kadm.Client) (map[string][]int32, error) {
 	details, err := a.ListTopicsWithInternal(ctx, c.o.topics...)
@@ -224,14 +225,14 @@ func (c *consumer) clientOptions(partitions map[string][]int32) ([]kgo.Opt, erro
 	return append(opts, kgo.ConsumePartitions(assigned)), nil
 }
 
-// pollRecordsMax bounds the records taken at once, so that what is printed and what a group commits stay close.
+// pollRecordsMax limits one poll, so that a group's commits stay close to what was printed.
 const pollRecordsMax = 10_000
 
-// quietTime is how long no record comes until a person is told that the command waits.
+// quietTime is the idle time after which a terminal shows that the command is waiting.
 const quietTime = time.Second
 
-// noteWaiting tells a person at the terminal once that nothing is wrong when no record comes. Whoever reads from the end on is
-// told at once.
+// noteWaiting shows once on a terminal that the command is waiting for records: immediately when reading from the end,
+// otherwise after quietTime.
 func (c *consumer) noteWaiting() *time.Timer {
 	quiet := quietTime
 	text := "waiting for more records; Ctrl-C exits"
@@ -267,14 +268,14 @@ func (c *consumer) loop(ctx context.Context) error {
 		}
 		if n > 0 {
 			last = time.Now()
-			if waiting.Stop() { // it has not told yet
+			if waiting.Stop() { // not shown yet
 				waiting.Reset(quietTime)
 			}
 		}
 	}
 }
 
-// poll waits for records. It returns nil when the command is to end: interrupted, or no record came in time.
+// poll waits for records. It returns nil on an interrupt or an idle timeout.
 func (c *consumer) poll(ctx context.Context, limit int, last time.Time) (kgo.Fetches, error) {
 	pctx, cancel := ctx, context.CancelFunc(func() {})
 	if c.o.timeout > 0 {
@@ -318,7 +319,7 @@ func (c *consumer) printRecords(fetches kgo.Fetches) (int, error) {
 	if failed != nil {
 		return n, fmt.Errorf("printing: %w", failed)
 	}
-	// Whoever reads a pipe sees the records at once; only then do they count as consumed.
+	// Records count as consumed only once they are flushed to the output.
 	if err := c.out.Flush(); err != nil {
 		return n, fmt.Errorf("printing: %w", err)
 	}
@@ -352,23 +353,23 @@ func (c *consumer) done() bool {
 	return c.o.count > 0 && c.printed >= c.o.count || c.o.untilEnd && len(c.ends) == 0
 }
 
-// leave commits what was printed and leaves the group, also after an interrupt. An interrupted command waits a moment only.
+// leave commits the printed records and leaves the group. After an interrupt it waits only briefly.
 func (c *consumer) leave(ctx context.Context) error {
 	if c.o.group == "" {
 		return nil
 	}
-	patience := cli.ConnectTimeout
+	timeout := cli.ConnectTimeout
 	if ctx.Err() != nil {
-		patience = cli.LeaveTimeout
+		timeout = cli.LeaveTimeout
 	}
-	leaving, cancel := context.WithTimeout(context.Background(), patience)
+	leaving, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	committed := make(chan error, 1)
 	go func() { committed <- c.client.CommitMarkedOffsets(leaving) }()
 	var err error
 	select {
 	case err = <-committed:
-	case <-leaving.Done(): // the client may wait for an earlier commit, whatever its context says
+	case <-leaving.Done(): // the client may wait for an earlier commit regardless of its context
 		err = leaving.Err()
 	}
 	switch {
@@ -379,7 +380,7 @@ func (c *consumer) leave(ctx context.Context) error {
 		return fmt.Errorf("committing the group's offsets: %w", err)
 	}
 	c.client.AllowRebalance() // the last poll has blocked it, and leaving waits for one
-	// Nothing is lost when the coordinator does not answer that in time: it misses the member after its session timeout.
+	// A timeout is harmless: the coordinator removes the member when its session expires.
 	if err := c.client.LeaveGroupContext(leaving); err != nil && leaving.Err() == nil {
 		return fmt.Errorf("leaving the group: %w", err)
 	}

@@ -11,7 +11,7 @@ import (
 	"millrace/internal/admin"
 )
 
-// start is where to begin, as the client takes it.
+// start returns the start offset in the client library's form.
 func (o *consumeOptions) start() (kgo.Offset, error) {
 	switch {
 	case !o.fromTime.IsZero():
@@ -31,12 +31,12 @@ func (o *consumeOptions) start() (kgo.Offset, error) {
 	return kgo.NewOffset().At(n), nil
 }
 
-// atEnd says that only records are read that come from now on.
+// atEnd reports whether only new records are read.
 func (o *consumeOptions) atEnd() bool {
 	return o.fromTime.IsZero() && !o.fromBeginning && (o.offset == "" || o.offset == "latest")
 }
 
-// resolveOffsets finds the offsets between which the partitions are read.
+// resolveOffsets finds the offset range to read in each partition.
 func (c *consumer) resolveOffsets(ctx context.Context, a *kadm.Client, partitions map[string][]int32) error {
 	starts, err := a.ListStartOffsets(ctx, c.o.topics...)
 	if err != nil {
@@ -44,7 +44,7 @@ func (c *consumer) resolveOffsets(ctx context.Context, a *kadm.Client, partition
 	}
 	end := a.ListEndOffsets
 	if c.o.committed {
-		end = a.ListCommittedOffsets // what is behind an open transaction is not read
+		end = a.ListCommittedOffsets // stop at the last stable offset
 	}
 	ends, err := end(ctx, c.o.topics...)
 	if err != nil {
@@ -60,7 +60,7 @@ func (c *consumer) resolveOffsets(ctx context.Context, a *kadm.Client, partition
 	for topic, list := range partitions {
 		c.begin[topic] = map[int32]int64{}
 		for _, p := range list {
-			var at [3]int64 // the start, the end, and what belongs to the time
+			var at [3]int64 // start, end, and the offset for --from
 			for i, from := range []kadm.ListedOffsets{starts, ends, timed} {
 				if at[i], err = admin.LookupOffset(from, topic, p); err != nil {
 					return err
@@ -80,8 +80,8 @@ func (c *consumer) resolveOffsets(ctx context.Context, a *kadm.Client, partition
 	return nil
 }
 
-// beginAt is the offset to begin at in a partition with these bounds. What lies outside of them is moved to the nearer one:
-// the client would begin with the oldest record instead.
+// beginAt returns the first offset to read, clamped to the partition's range. The client would reset an out-of-range offset to
+// the start.
 func (o *consumeOptions) beginAt(start, end, timed int64) int64 {
 	n, err := strconv.ParseInt(o.offset, 10, 64)
 	switch {
@@ -89,7 +89,7 @@ func (o *consumeOptions) beginAt(start, end, timed int64) int64 {
 		return timed
 	case o.fromBeginning, o.offset == "earliest":
 		return start
-	case err != nil: // the end, or nothing is as young as the time
+	case err != nil: // latest, or no record is that recent
 		return end
 	case n < 0:
 		n = admin.AddOffsets(end, n)

@@ -16,10 +16,10 @@ import (
 	"millrace/internal/human"
 )
 
-// printOptions say how consume shows a record.
+// printOptions control how consume prints a record.
 type printOptions struct {
 	format string // "text", "json", or a line with verbs
-	// terminal says that a person reads the output. Programs get the exact bytes.
+	// terminal enables escaping. Pipes and files get the exact bytes.
 	terminal bool
 }
 
@@ -43,7 +43,7 @@ func (o *printOptions) validate() error {
 	return nil
 }
 
-// display is a part of a record as it is printed: on a terminal, with control characters escaped.
+// display escapes control characters if the output is a terminal.
 func (o *printOptions) display(data []byte) []byte {
 	if !o.terminal {
 		return data
@@ -74,7 +74,7 @@ func (o *printOptions) record(w *bufio.Writer, r *kgo.Record) error {
 	return w.WriteByte('\n')
 }
 
-// verbs writes the record as the format says. \n and \t in it are a new line and a tab.
+// verbs expands the format template, in which \n and \t are a newline and a tab.
 func (o *printOptions) verbs(w *bufio.Writer, r *kgo.Record) {
 	format := strings.NewReplacer(`\n`, "\n", `\t`, "\t").Replace(o.format)
 	for i := 0; i < len(format); i++ {

@@ -37,13 +37,15 @@ type produceOptions struct {
 	format      string
 	timestamp   int64
 	whole       bool
-	// Of a file that was checked: it is text, and its lines end in CRLF. lastEnds says that the last line that was read has an end.
+	// text and dropCR are set for a validated file: it is text, and its lines end in CRLF. lastEnds reports whether the last line
+	// read ended in a newline.
 	text, dropCR, lastEnds bool
 }
 
-// lineBytesMax bounds a line of input: nothing larger would pass a broker's defaults by far.
+// lineBytesMax limits an input line, far above any broker's default record size.
 const lineBytesMax = 64 << 20
 
+// ProduceCommand returns `millrace produce`.
 func ProduceCommand(s *cli.Session) *cobra.Command {
 	var o produceOptions
 	c := &cobra.Command{
@@ -147,7 +149,7 @@ func ProducerOptions(topic, compression, acks string) ([]kgo.Opt, error) {
 	return o.clientOptions(false)
 }
 
-// record makes a record of one line.
+// record builds a record from one line.
 func (o *produceOptions) record(line []byte) (*kgo.Record, error) {
 	r, err := o.parse(line)
 	if err != nil {
@@ -192,7 +194,7 @@ func (o *produceOptions) parse(line []byte) (*kgo.Record, error) {
 	return &kgo.Record{Key: key, Value: value}, err
 }
 
-// producedPartition is what produce prints about one partition.
+// producedPartition is the output of produce for one partition.
 type producedPartition struct {
 	Partition   int32 `json:"partition"`
 	Records     int   `json:"records"`
@@ -202,17 +204,17 @@ type producedPartition struct {
 
 // tally collects the acknowledgements; the client calls it from goroutines of its own.
 type tally struct {
-	open       sync.WaitGroup // records without an answer
+	open       sync.WaitGroup // unacknowledged records
 	mu         sync.Mutex
 	partitions map[int32]*producedPartition
-	noOffsets  bool // acks 0: nobody tells the offsets
+	noOffsets  bool // acks 0 returns no offsets
 	done       atomic.Int64
 	failed     int
 	first      error
 	// line is the first one that was not acknowledged, or could not be read; 0 when all were.
 	line    int
 	waiting outstanding
-	// ended means that no more records are sent; expired, that some were given up without knowing whether they are written.
+	// ended means that no more records are sent; expired, that some timed out with an unknown outcome.
 	ended, expired bool
 }
 
@@ -242,7 +244,7 @@ func (t *tally) acknowledge(line int, r *kgo.Record, err error) {
 	p.FirstOffset, p.LastOffset = min(p.FirstOffset, r.Offset), max(p.LastOffset, r.Offset)
 }
 
-// resumeAt notes a line from which to go on.
+// resumeAt records a line from which the user has to resume.
 func (t *tally) resumeAt(line int) {
 	if t.line == 0 || line < t.line {
 		t.line = line
@@ -275,10 +277,10 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	if !input.interactive {
 		stop = s.ShowProgress(cli.Progress{Noun: "record", Done: &t.done, Fraction: input.fraction})
 	}
-	sent := make(chan error, 1) // after a timeout nobody waits for the input, which may stay open
+	sent := make(chan error, 1) // buffered: after a timeout nothing waits for the input, which may stay open
 	go func() { sent <- cmp.Or(produceAll(ctx, c, &o, input.next, t), c.Flush(ctx)) }()
 	err = t.await(sent, o.timeout)
-	c.Close() // which answers what is left
+	c.Close() // which fails the outstanding records
 	t.open.Wait()
 	stop()
 	t.mu.Lock()
@@ -302,7 +304,7 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	return err
 }
 
-// progressText says which lines are written, and where to go on.
+// progressText reports which lines were written, and where to resume.
 func (t *tally) progressText() string {
 	acknowledged := int(t.done.Load())
 	if acknowledged == 0 && t.expired {
@@ -318,8 +320,7 @@ func (t *tally) progressText() string {
 	return text
 }
 
-// produceAll hands records to the client until the input ends, or a record fails, after which going on would only
-// leave holes.
+// produceAll produces records until the input ends or a record fails. Continuing after a failure would leave gaps.
 func produceAll(ctx context.Context, c *kgo.Client, o *produceOptions, next func() ([]byte, error), t *tally) error {
 	line := 0
 	stuck := func(err error) error {
@@ -348,7 +349,7 @@ func produceAll(ctx context.Context, c *kgo.Client, o *produceOptions, next func
 		c.Produce(ctx, r, func(r *kgo.Record, err error) { t.acknowledge(number, r, err) })
 	}
 	line++
-	return stuck(ctx.Err()) // where the next records would have come from
+	return stuck(ctx.Err()) // the first unread line
 }
 
 func printProduced(s *cli.Session, topic string, t *tally) error {

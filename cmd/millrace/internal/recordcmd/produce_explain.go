@@ -12,24 +12,24 @@ import (
 	"millrace/internal/admin"
 )
 
-// explainProduce finds the cause of an error that the client words in its own way.
+// explainProduce looks for the cause behind a produce error: a missing partition or a full disk.
 func explainProduce(ctx context.Context, s *cli.Session, o *produceOptions, err error) error {
-	asking, cancel := context.WithTimeout(ctx, s.OptionalTimeout())
+	optionalCtx, cancel := context.WithTimeout(ctx, s.OptionalTimeout())
 	defer cancel()
-	c, contactErr := s.Connect(asking, kgo.RequestTimeoutOverhead(s.OptionalTimeout()))
+	c, contactErr := s.Connect(optionalCtx, kgo.RequestTimeoutOverhead(s.OptionalTimeout()))
 	if contactErr != nil {
 		return admin.TopicError{Topic: o.topic, Err: err}
 	}
 	defer c.Close()
 	if o.partition >= 0 {
-		topics, listErr := kadm.NewClient(c).ListTopicsWithInternal(asking, o.topic)
+		topics, listErr := kadm.NewClient(c).ListTopicsWithInternal(optionalCtx, o.topic)
 		if d := topics[o.topic]; listErr == nil && d.Err == nil {
 			if _, ok := d.Partitions[o.partition]; !ok {
 				return admin.NoPartition(o.topic, o.partition, len(d.Partitions))
 			}
 		}
 	}
-	if full := admin.NewClient(c, s.OptionalTimeout()).CheckDiskSpace(asking); full != nil && (errors.Is(err, kgo.ErrRecordTimeout) || errors.Is(err, kerr.KafkaStorageError)) {
+	if full := admin.NewClient(c, s.OptionalTimeout()).CheckDiskSpace(optionalCtx); full != nil && (errors.Is(err, kgo.ErrRecordTimeout) || errors.Is(err, kerr.KafkaStorageError)) {
 		return full
 	}
 	return admin.TopicError{Topic: o.topic, Err: err}

@@ -25,7 +25,7 @@ var produceFormats = map[string]func([]byte) ([]byte, error){
 	"base64": func(b []byte) ([]byte, error) { return base64.StdEncoding.AppendDecode(nil, bytes.TrimSpace(b)) },
 }
 
-// decode turns the bytes of a key or a value into what is written.
+// decode decodes a key or value according to --format.
 func (o *produceOptions) decode(what string, b []byte) ([]byte, error) {
 	if b == nil {
 		return nil, nil
@@ -41,8 +41,8 @@ func (o *produceOptions) decode(what string, b []byte) ([]byte, error) {
 	return out, nil
 }
 
-// jsonInput is a record as consume --json prints it. Topic, partition and offset are passed over: where a record goes is said
-// by the command line.
+// jsonInput is a record as consume --json prints it. Topic, partition and offset are ignored: the command line sets the
+// destination.
 type jsonInput struct {
 	Topic       *string      `json:"topic"`
 	Partition   *int32       `json:"partition"`
@@ -55,7 +55,7 @@ type jsonInput struct {
 	Headers     []JSONHeader `json:"headers"`
 }
 
-// recordOfJSON reads one.
+// recordOfJSON parses one jsonInput.
 func recordOfJSON(line []byte) (*kgo.Record, error) {
 	var in jsonInput
 	d := json.NewDecoder(bytes.NewReader(line))
@@ -108,10 +108,10 @@ func textOrDecoded(what string, text, encoded *string) ([]byte, error) {
 	return nil, nil
 }
 
-// DefaultBatch is how large a batch may be when the topic does not say: it may not exist yet.
+// DefaultBatch is the batch size limit if the topic's is unknown, as when it does not exist yet.
 const DefaultBatch = 1000000
 
-// maxBatchBytes is how large a batch of a topic may be.
+// maxBatchBytes returns the topic's max.message.bytes.
 func maxBatchBytes(ctx context.Context, s *cli.Session, topic string) (int32, error) {
 	c, err := s.Connect(ctx)
 	if err != nil {

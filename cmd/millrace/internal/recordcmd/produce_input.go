@@ -16,19 +16,19 @@ import (
 	"millrace/internal/textfile"
 )
 
-// recordInput is where records come from.
+// recordInput is a source of records.
 type recordInput struct {
-	// next gives one record after the other, then io.EOF.
+	// next returns successive records, then io.EOF.
 	next  func() ([]byte, error)
 	close func() error
-	// fraction is how much of it was read, 0 when nobody knows; typed says that a person writes it just now.
+	// fraction is the part read so far, or 0 if unknown; interactive is true for a terminal.
 	fraction    func(time.Duration) float64
 	interactive bool
-	// lines says that each record is a line, so that its number tells where to go on.
+	// lines is true if each record is a line, so that a line number identifies where to resume.
 	lines bool
 }
 
-// recordSource finds the input, and reads a file once to its end, so that nothing is written of one with a bad line.
+// recordSource opens the input. It validates a regular file completely first, so that a bad line writes nothing.
 func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values []string, largest int32) (*recordInput, error) {
 	input := &recordInput{close: func() error { return nil }, fraction: func(time.Duration) float64 { return 0 }}
 	if len(values) > 0 {
@@ -93,7 +93,7 @@ func (o *produceOptions) checkFile(ctx context.Context, file *os.File, largest i
 		}
 		line, err := next()
 		if errors.Is(err, io.EOF) {
-			// A last line without an end has no CR.
+			// A last line without a newline has no CR.
 			last := number - 1
 			o.dropCR = ends > 0 && (ends == last || ends == last-1 && !o.lastEnds)
 			return nil
@@ -112,7 +112,7 @@ func (o *produceOptions) checkFile(ctx context.Context, file *os.File, largest i
 	}
 }
 
-// checkLine makes sure that a line is a record that the topic takes.
+// checkLine checks that a line parses, and fits the topic's size limit.
 func (o *produceOptions) checkLine(line []byte, largest int32) error {
 	r, err := o.record(line)
 	if err != nil {
@@ -124,7 +124,7 @@ func (o *produceOptions) checkLine(line []byte, largest int32) error {
 	return nil
 }
 
-// reader returns what gives the records that lie in the input.
+// reader returns an iterator over the records of the input.
 func (o *produceOptions) reader(in io.Reader) func() ([]byte, error) {
 	if o.whole {
 		text, err := io.ReadAll(io.LimitReader(in, lineBytesMax+1))
@@ -166,7 +166,7 @@ func (o *produceOptions) reader(in io.Reader) func() ([]byte, error) {
 	}
 }
 
-// splitLines is bufio.ScanLines without its taste for carriage returns: what is read is written.
+// splitLines is bufio.ScanLines, except that it keeps carriage returns.
 func (o *produceOptions) splitLines(data []byte, atEOF bool) (int, []byte, error) {
 	if i := bytes.IndexByte(data, '\n'); i >= 0 {
 		o.lastEnds = true
@@ -179,8 +179,8 @@ func (o *produceOptions) splitLines(data []byte, atEOF bool) (int, []byte, error
 	return 0, nil, nil
 }
 
-// bomReader decodes a text only when a byte-order mark says how: what programs write into a pipe may be any bytes, and
-// zeros among them are no sign of UTF-16.
+// bomReader decodes text only if it begins with a byte-order mark. A pipe may carry arbitrary bytes, so zeros are no evidence
+// of UTF-16.
 type bomReader struct {
 	raw  *bufio.Reader
 	text io.Reader // nil before the first read
@@ -202,7 +202,7 @@ func (r *bomReader) Read(p []byte) (int, error) {
 	return r.text.Read(p)
 }
 
-// countedFile is a file of which it is known how much was read.
+// countedFile counts the bytes read from a file.
 type countedFile struct {
 	*os.File
 	read atomic.Int64

@@ -18,6 +18,7 @@ import (
 // recoveryTimeout is the default of --timeout for recovering partitions.
 const recoveryTimeout = time.Minute
 
+// Command returns `millrace recover`.
 func Command(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "recover",
@@ -46,7 +47,7 @@ func partitionsCommand(s *cli.Session) *cobra.Command {
 				return cli.Usage(c, errors.New("specify the permanently lost brokers with --lost; --dry-run alone lists the partitions without a quorum"))
 			}
 			asked.Do = !dry
-			if !c.Flags().Changed("timeout") { // the flags of all commands share one variable, which has the default of the last
+			if !c.Flags().Changed("timeout") { // all commands share one variable, which holds the default registered last
 				s.Timeout = recoveryTimeout
 			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error { return recoverPartitions(ctx, s, k, asked) })
@@ -68,23 +69,23 @@ func recoverPartitions(ctx context.Context, s *cli.Session, k admin.Client, aske
 			return err
 		}
 	}
-	told, err := k.Recover(ctx, asked)
+	report, err := k.Recover(ctx, asked)
 	if err != nil {
 		return err
 	}
-	if told.Refusal != "" {
-		return &cli.Failure{Exit: cli.ExitRefused, Message: told.Refusal}
+	if report.Refusal != "" {
+		return &cli.Failure{Exit: cli.ExitRefused, Message: report.Refusal}
 	}
 	waiting := 0
-	for _, at := range told.Shards {
+	for _, at := range report.Shards {
 		waiting += at.Waiting
 	}
 	if s.JSON {
-		if err := s.PrintJSON(told); err != nil {
+		if err := s.PrintJSON(report); err != nil {
 			return err
 		}
 	} else {
-		printRecovery(s, told, asked)
+		printRecovery(s, report, asked)
 	}
 	if asked.Do && waiting > 0 {
 		return &cli.Failure{Exit: cli.ExitTimeout, Message: fmt.Sprintf("%d partitions have no leader yet", waiting), Hint: "`millrace move list` shows their progress"}
@@ -92,11 +93,11 @@ func recoverPartitions(ctx context.Context, s *cli.Session, k admin.Client, aske
 	return nil
 }
 
-func printRecovery(s *cli.Session, told *node.ToldRecovery, asked node.AskRecovery) {
-	if len(told.Shards) == 0 {
+func printRecovery(s *cli.Session, report *node.ToldRecovery, asked node.AskRecovery) {
+	if len(report.Shards) == 0 {
 		fmt.Fprintln(s.Out, "every partition has enough replicas")
 	}
-	for _, at := range told.Shards {
+	for _, at := range report.Shards {
 		fmt.Fprintf(s.Out, "%s: %s lost\n", fewPartitions(at.Partitions), human.Brokers(at.Missing))
 		switch {
 		case at.Best < 0:
@@ -116,7 +117,7 @@ func printRecovery(s *cli.Session, told *node.ToldRecovery, asked node.AskRecove
 	}
 }
 
-// fewPartitions names the first of some partitions.
+// fewPartitions lists the first few partitions, and counts the rest.
 func fewPartitions(all []string) string {
 	const most = 5
 	if more := len(all) - most; more > 0 {

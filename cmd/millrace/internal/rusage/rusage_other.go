@@ -4,8 +4,8 @@ package rusage
 
 import "time"
 
-// CPUTime is not known here: nothing is bounded by it.
+// CPUTime returns 0, which disables the limits that depend on it.
 func CPUTime() time.Duration { return 0 }
 
-// BytesWritten is not known here.
+// BytesWritten returns 0.
 func BytesWritten() int64 { return 0 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// CPUTime is what the process has taken of all cores.
+// CPUTime returns the process's user and system CPU time.
 func CPUTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -16,7 +16,8 @@ func CPUTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// BytesWritten is what the process has sent to disks. Linux counts blocks of 512 bytes; other systems count writes, which says less.
+// BytesWritten returns the bytes that the process has written to disks. Linux counts 512-byte blocks; other systems count
+// writes, so the result is too low there.
 func BytesWritten() int64 {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

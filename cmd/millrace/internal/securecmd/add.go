@@ -59,8 +59,8 @@ func addNode(s *cli.Session, dir string, n secureNode, hosts []string) error {
 	if err != nil {
 		return err
 	}
-	// The first broker of a cluster that an older release made has nothing to show to others.
-	mended, err := addPeers(dir, signers[0])
+	// A single broker set up by an older release has no peer certificate.
+	upgraded, err := addPeers(dir, signers[0])
 	if err != nil {
 		return err
 	}
@@ -68,9 +68,9 @@ func addNode(s *cli.Session, dir string, n secureNode, hosts []string) error {
 		return errors.Join(err, os.RemoveAll(own))
 	}
 	if s.JSON {
-		return s.PrintJSON(map[string]any{"dir": own, "node": n.id, "changed": mended})
+		return s.PrintJSON(map[string]any{"dir": own, "node": n.id, "changed": upgraded})
 	}
-	for _, changed := range mended {
+	for _, changed := range upgraded {
 		s.Note("%s now has a peer certificate: copy it to its machine too, and restart that broker", changed)
 	}
 	client := filepath.Join(dir, "clients", superUser+".java.properties")
@@ -80,7 +80,7 @@ func addNode(s *cli.Session, dir string, n secureNode, hosts []string) error {
 	return nil
 }
 
-// findAdministrator finds who may do everything on the brokers that have files, and where one of them is reached.
+// findAdministrator returns the super user and a client address from the existing nodes' properties.
 func findAdministrator(dir string) (name, at string, err error) {
 	files, err := filepath.Glob(filepath.Join(dir, "node-*", PropertiesFile))
 	if err != nil {
@@ -106,7 +106,7 @@ func findAdministrator(dir string) (name, at string, err error) {
 		Hint: "keep one node's directory there, as `millrace secure init` created it"}
 }
 
-// addPeers gives the nodes a certificate for other brokers that have none, and returns their directories.
+// addPeers issues peer certificates to the nodes that lack one, and returns their directories.
 func addPeers(dir string, signer *authority.Authority) (changed []string, err error) {
 	nodes, err := filepath.Glob(filepath.Join(dir, "node-*"))
 	if err != nil {
@@ -125,7 +125,7 @@ func addPeers(dir string, signer *authority.Authority) (changed []string, err er
 	return changed, nil
 }
 
-// writePeer makes what a broker shows to others, and what it knows them by.
+// writePeer writes a broker's peer certificate and the peer CA's certificate.
 func writePeer(dir, name string, signer *authority.Authority, now time.Time) error {
 	peer, err := signer.Issue(authority.Request{Name: name, Hosts: []string{name}, From: now.Add(-time.Hour), To: now.AddDate(0, 0, certificateDays)})
 	if err != nil {

@@ -42,16 +42,16 @@ func checkCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// checkedPort is what `secure check` finds out.
+// checkedPort is the result of `secure check`.
 type checkedPort struct {
 	Address string `json:"address"`
 	// TLS is its version, "" for plaintext.
 	TLS         string              `json:"tls,omitempty"`
 	Certificate *checkedCertificate `json:"certificate,omitempty"`
-	// Login says that clients must log in, by one of the mechanisms.
+	// Login is true if the listener requires SASL, by one of the Mechanisms.
 	Login      bool     `json:"login"`
 	Mechanisms []string `json:"mechanisms,omitempty"`
-	// User is who got in; nobody has tried without --client-config.
+	// User is the authenticated user; it is empty without --client-config.
 	User string `json:"user,omitempty"`
 
 	leaf *x509.Certificate
@@ -103,7 +103,7 @@ func checkPort(ctx context.Context, s *cli.Session, at string) error {
 	return nil
 }
 
-// probe connects twice: to see whether the port speaks TLS, and which logins it takes.
+// probe detects whether the listener uses TLS, reconnecting in plaintext if not, and which SASL mechanisms it supports.
 func (p *checkedPort) probe(ctx context.Context, c *cli.Connection) error {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", p.Address)
 	if err != nil {
@@ -113,7 +113,7 @@ func (p *checkedPort) probe(ctx context.Context, c *cli.Connection) error {
 	deadline, _ := ctx.Deadline()
 	conn.SetDeadline(deadline) //nolint:errcheck // a read would tell
 	host, _, _ := net.SplitHostPort(p.Address)
-	// Nothing is believed here and nothing told: what is wrong with the certificate is looked at afterwards.
+	// No credentials are sent, and the certificate is verified afterwards so that its problems can be reported.
 	look := &tls.Config{InsecureSkipVerify: true, ServerName: host}
 	if c.Config.TLS != nil {
 		look.GetClientCertificate = c.Config.TLS.GetClientCertificate
@@ -135,14 +135,14 @@ func (p *checkedPort) probe(ctx context.Context, c *cli.Connection) error {
 	return p.mechanisms(conn)
 }
 
-// mechanisms asks for a login by none, which tells those that there are.
+// mechanisms requests an invalid SASL mechanism; the response lists the supported ones.
 func (p *checkedPort) mechanisms(conn net.Conn) error {
 	q := kmsg.NewPtrSASLHandshakeRequest()
 	q.Version, q.Mechanism = 1, "NONE"
 	if _, err := conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("millrace")).AppendRequest(nil, q, 1)); err != nil {
 		return err
 	}
-	var head [8]byte // length and number
+	var head [8]byte // size and correlation ID
 	_, err := io.ReadFull(conn, head[:])
 	if errors.Is(err, os.ErrDeadlineExceeded) || err != nil && errors.Is(err, io.EOF) {
 		return &cli.Failure{Exit: cli.ExitNoBroker, Message: p.Address + " does not speak the Kafka protocol, or requires a client certificate",
@@ -192,7 +192,7 @@ func (p *checkedPort) print(w io.Writer) {
 	fmt.Fprintln(w)
 }
 
-// checkCertificate says what no client could accept, whomever it trusts.
+// checkCertificate reports problems that every client would reject, whatever CAs it trusts.
 func (p *checkedPort) checkCertificate(now time.Time) *cli.Failure {
 	host, _, _ := net.SplitHostPort(p.Address)
 	if err := p.leaf.VerifyHostname(host); err != nil {
@@ -204,7 +204,7 @@ func (p *checkedPort) checkCertificate(now time.Time) *cli.Failure {
 	return nil
 }
 
-// mismatch says that the client's configuration is for another kind of port, or another mechanism.
+// mismatch reports a client configuration whose protocol or mechanism does not match the listener.
 func (p *checkedPort) mismatch(c *cli.Connection) *cli.Failure {
 	switch {
 	case c.Config.Protocol != p.protocol():

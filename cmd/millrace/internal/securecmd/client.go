@@ -20,17 +20,17 @@ import (
 	"millrace/node/config"
 )
 
-// clientFiles are the files with which a user logs in, one for each kind of client.
+// clientFiles generates a user's configuration files, one for each client library.
 type clientFiles struct {
-	dir     string // where they will lie, for files that name others
+	dir     string // the final directory, for paths inside the files
 	ca      []byte
 	brokers string
 }
 
-// caFile is the certificate that clients trust, for those that take it from a file only.
+// caFile holds the CA certificate, for clients that cannot take it inline.
 const caFile = "authority.pem"
 
-// write makes the files of a user in a directory.
+// write writes a user's files to a directory.
 func (f clientFiles) write(dir, name, password string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -105,7 +105,7 @@ func clientCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// addClient makes the user first: files without one would be worth nothing.
+// addClient creates the user before its files, which would be useless without it.
 func addClient(ctx context.Context, s *cli.Session, dir, name string) error {
 	signer, err := readCA(dir, "clients")
 	if err != nil {
@@ -142,7 +142,7 @@ func addClient(ctx context.Context, s *cli.Session, dir, name string) error {
 	return nil
 }
 
-// administratorFile finds the file of who was made with the cluster.
+// administratorFile returns the client file of the cluster's first administrator.
 func administratorFile(dir string) (string, error) {
 	all, err := filepath.Glob(filepath.Join(dir, "node-*", PropertiesFile))
 	if err == nil && len(all) > 0 {
@@ -158,7 +158,7 @@ func administratorFile(dir string) (string, error) {
 	return "", &cli.Failure{Exit: cli.ExitUsage, Message: "cannot determine the administrator: specify --client-config", Hint: "or --dir, the directory created by `millrace secure init`"}
 }
 
-// readCA reads one of the two authorities.
+// readCA reads the CA "brokers" or "clients".
 func readCA(dir, name string) (*authority.Authority, error) {
 	file := filepath.Join(dir, "authorities", name+".pem")
 	text, err := os.ReadFile(file)

@@ -18,15 +18,16 @@ import (
 	"millrace/internal/human"
 )
 
-// DefaultDir is where the files for a secure cluster lie when nobody says otherwise.
+// DefaultDir is the default directory for the files of a secure cluster.
 const DefaultDir = "secure"
 
-// The life of certificates: brokers take new ones without a restart, authorities are known to every client.
+// Certificate lifetimes. Brokers reload their certificates without a restart, but replacing a CA involves every client.
 const (
 	certificateDays = 365
 	caYears         = 10
 )
 
+// Command returns `millrace secure`.
 func Command(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "secure",
@@ -41,7 +42,7 @@ func Command(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// secureNode is a broker that files are made for, at the address by which clients reach it.
+// secureNode is a broker and its client address.
 type secureNode struct {
 	id   int
 	host string
@@ -50,13 +51,13 @@ type secureNode struct {
 
 func (n secureNode) clients() string { return net.JoinHostPort(n.host, strconv.Itoa(n.port)) }
 
-// peers is the address for the other brokers: that for clients with a port that is higher by 100.
+// peers returns the peer address: the client port plus 100.
 func (n secureNode) peers() string { return net.JoinHostPort(n.host, strconv.Itoa(n.port+100)) }
 
-// name is what certificates call the broker.
+// name is the broker's name in certificates.
 func (n secureNode) name() string { return "node-" + strconv.Itoa(n.id) }
 
-// local says that the broker is reached on its own machine only.
+// local reports whether the broker has a loopback address.
 func (n secureNode) local() bool {
 	ip := net.ParseIP(n.host)
 	return n.host == "localhost" || ip != nil && ip.IsLoopback()
@@ -134,17 +135,17 @@ func initCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// createCluster writes all files beside the directory, and gives it its name when it is whole.
+// createCluster writes all files to a temporary directory, and renames that when it is complete.
 func createCluster(s *cli.Session, dir string, nodes []secureNode, hosts []string, superUser string) error {
 	if _, err := os.Lstat(dir); err == nil {
 		return &cli.Failure{Exit: cli.ExitExists, Message: dir + " already exists",
 			Hint: "`millrace secure renew` renews its certificates; for another cluster use --dir"}
 	}
-	making, err := os.MkdirTemp(filepath.Dir(dir), filepath.Base(dir)+".new-")
+	staging, err := os.MkdirTemp(filepath.Dir(dir), filepath.Base(dir)+".new-")
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(making)
+	defer os.RemoveAll(staging)
 	now := time.Now()
 	var signers [2]*authority.Authority
 	for i, name := range []string{"brokers", "clients"} {
@@ -152,7 +153,7 @@ func createCluster(s *cli.Session, dir string, nodes []secureNode, hosts []strin
 		if signers[i], pair, err = authority.New("Millrace "+name, now, now.AddDate(caYears, 0, 0)); err != nil {
 			return err
 		}
-		if err := writePrivate(filepath.Join(making, "authorities", name+".pem"), pair.Key, pair.Certificate); err != nil {
+		if err := writePrivate(filepath.Join(staging, "authorities", name+".pem"), pair.Key, pair.Certificate); err != nil {
 			return err
 		}
 	}
@@ -161,21 +162,21 @@ func createCluster(s *cli.Session, dir string, nodes []secureNode, hosts []strin
 		return err
 	}
 	for _, n := range nodes {
-		if err := writeNode(filepath.Join(making, n.name()), n, nodes, signers, hosts, user); err != nil {
+		if err := writeNode(filepath.Join(staging, n.name()), n, nodes, signers, hosts, user); err != nil {
 			return err
 		}
 	}
 	files := clientFiles{dir: filepath.Join(dir, "clients"), ca: signers[1].PEM, brokers: bootstrap(nodes)}
-	if err := files.write(filepath.Join(making, "clients"), user.name, user.password); err != nil {
+	if err := files.write(filepath.Join(staging, "clients"), user.name, user.password); err != nil {
 		return err
 	}
-	if err := os.Rename(making, dir); err != nil {
+	if err := os.Rename(staging, dir); err != nil {
 		return err
 	}
 	return printCreated(s, dir, nodes, superUser)
 }
 
-// bootstrap is where clients begin.
+// bootstrap returns the value of bootstrap.servers.
 func bootstrap(nodes []secureNode) string {
 	var list []string
 	for _, n := range nodes {
@@ -204,7 +205,7 @@ func printCreated(s *cli.Session, dir string, nodes []secureNode, superUser stri
 	return nil
 }
 
-// writePrivate makes a file that only its owner can read, and the directories above it.
+// writePrivate creates a file and its parent directories, accessible only to the owner.
 func writePrivate(file string, parts ...[]byte) error {
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 		return err
@@ -222,7 +223,7 @@ func writePrivate(file string, parts ...[]byte) error {
 	return f.Close()
 }
 
-// replacePrivate puts a new content in the place of a private file's at once: a broker may be reading it.
+// replacePrivate replaces a private file atomically, since a broker may be reading it.
 func replacePrivate(file string, parts ...[]byte) error {
 	next := file + ".new"
 	if err := os.Remove(next); err != nil && !errors.Is(err, os.ErrNotExist) {

@@ -17,20 +17,20 @@ import (
 // The files of a node, in a directory of its own.
 const (
 	PropertiesFile = "server.properties"
-	ServerFile     = "server.pem"       // what clients see: key and certificate, signed by the authority for clients
-	PeerFile       = "peer.pem"         // what other brokers see, signed by the authority for brokers
-	PeerCAFile     = "brokers.pem"      // the certificate of that authority
-	UsersFile      = "first-users.text" // who can log in to a new cluster
+	ServerFile     = "server.pem"       // the listener's key and certificate, signed by the client CA
+	PeerFile       = "peer.pem"         // the peer key and certificate, signed by the broker CA
+	PeerCAFile     = "brokers.pem"      // the certificate of the broker CA
+	UsersFile      = "first-users.text" // the initial users of a new cluster
 )
 
-// initialUser is somebody who is to exist before the first port is open.
+// initialUser is a user that must exist before the first listener opens.
 type initialUser struct {
 	name, password string
-	// verifiers check the password, and nobody can log in with them.
+	// verifiers are SCRAM credentials, which check the password but cannot be used to authenticate.
 	verifiers []catalog.Credential
 }
 
-// newInitialUser draws a password, and makes what checks it.
+// newInitialUser generates a password and its verifiers.
 func newInitialUser(name string) (initialUser, error) {
 	l := initialUser{name: name, password: rand.Text()}
 	for _, m := range []catalog.Mechanism{catalog.SCRAMSHA256, catalog.SCRAMSHA512} {
@@ -56,7 +56,7 @@ func (l initialUser) text() []byte {
 	return []byte(b.String())
 }
 
-// ParseUsers reads what text wrote.
+// ParseUsers parses the content of UsersFile.
 func ParseUsers(text []byte) ([]catalog.User, error) {
 	var all []catalog.User
 	for number, line := range strings.Split(string(text), "\n") {
@@ -98,7 +98,7 @@ func ParseUsers(text []byte) ([]catalog.User, error) {
 	return all, nil
 }
 
-// writeNode makes the directory of a node. One that joins a cluster needs no first users. Signers are the authorities for brokers and for clients.
+// writeNode writes a node's directory. A joining node needs no initial users. Signers are the broker CA and the client CA.
 func writeNode(dir string, n secureNode, all []secureNode, signers [2]*authority.Authority, hosts []string, superUser initialUser) error {
 	now := time.Now()
 	request := authority.Request{Name: n.name(), Hosts: n.hosts(hosts), From: now.Add(-time.Hour), To: now.AddDate(0, 0, certificateDays)}
@@ -121,7 +121,7 @@ func writeNode(dir string, n secureNode, all []secureNode, signers [2]*authority
 	return writePeer(dir, n.name(), signers[0], now)
 }
 
-// propertiesOf is the broker's configuration. File names in it are relative to its directory, which --secure heeds.
+// propertiesOf returns the broker's properties. --secure resolves the file names in them relative to the node's directory.
 func propertiesOf(n secureNode, all []secureNode, superUser string) []byte {
 	listen, advertised := "0.0.0.0", "advertised.listeners=CLIENTS://"+n.clients()+"\n"
 	if n.local() {
@@ -146,5 +146,5 @@ func propertiesOf(n secureNode, all []secureNode, superUser string) []byte {
 		"millrace.security=strict\n")
 }
 
-// escapeProperty writes a value so that a properties file gives it back.
+// escapeProperty escapes a value for a properties file.
 func escapeProperty(value string) string { return strings.ReplaceAll(value, `\`, `\\`) }

@@ -12,10 +12,10 @@ import (
 	"strings"
 )
 
-// divergence is where two runs of a seed began to differ, as far as their trails say.
+// divergence is the range of events in which two runs of a seed diverged, according to their hash trails.
 type divergence struct {
 	seed uint64
-	from uint64 // the event after which they do
+	from uint64 // the last event known to match
 	what string
 }
 
@@ -37,7 +37,7 @@ func findDivergence(a, b simReport) divergence {
 		n*trailStep, a.Events, b.Events, a.Hash, b.Hash)}
 }
 
-// reportDivergences says of each of the first ones what the first event is that differs.
+// reportDivergences finds and prints the first differing event of up to three seeds.
 func (s *simulation) reportDivergences(ctx context.Context, list []divergence) {
 	for _, p := range list[:min(3, len(list))] {
 		args := []string{"--seed", fmt.Sprint(p.seed), "--nodes", fmt.Sprint(s.nodes), "--trace-from", fmt.Sprint(p.from)}

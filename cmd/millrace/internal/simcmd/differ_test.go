@@ -47,8 +47,7 @@ func TestFindDivergence(t *testing.T) {
 	}
 }
 
-// TestFirstDifference: two processes that run the same plan, of which one draws anew from a time on, differ there and
-// not before; those of one plan do not differ.
+// TestFirstDifference checks that a reseeded run diverges at the reseed time and not before, and that identical plans do not diverge.
 func TestFirstDifference(t *testing.T) {
 	t.Setenv("MILLRACE_TEST_MAIN", "1")
 	dir := t.TempDir()

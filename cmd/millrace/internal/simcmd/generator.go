@@ -7,7 +7,7 @@ import (
 	"millrace/sim/trial"
 )
 
-// generator says which plans are drawn from seeds.
+// generator holds the flags that determine which plan a seed generates.
 type generator struct {
 	nodes        int
 	beyond       bool
@@ -15,7 +15,7 @@ type generator struct {
 	moves        bool
 }
 
-// generate makes the plan of a seed.
+// generate returns the plan of a seed.
 func (w generator) generate(seed uint64) *trial.Plan {
 	if w.moves && w.nodes == 0 {
 		w.nodes = trial.ClusterOf(seed)
@@ -35,7 +35,7 @@ func (w generator) generate(seed uint64) *trial.Plan {
 	return p
 }
 
-// flags are those of the command that draws the same.
+// flags returns the command-line flags that reproduce the generator.
 func (w generator) flags() []string {
 	var flags []string
 	if w.nodes != 0 {
@@ -53,7 +53,7 @@ func (w generator) flags() []string {
 	return flags
 }
 
-// suffix are the flags as they are typed behind others.
+// suffix returns the flags with a leading space, to append to a command line.
 func (w generator) suffix() string {
 	if flags := w.flags(); flags != nil {
 		return " " + strings.Join(flags, " ")

@@ -12,14 +12,12 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 )
 
-// onceEnvironment is for workers that run each seed once. A world is one thread, and there are as many jobs as cores: threads
-// that collect garbage beside it would only be in the way. And a world ends soon: its garbage is collected then, when there is
-// next to nothing to mark, and before that only if it is unusually much. What is given back to the system can be taken again at
-// no cost as long as nobody else needs it (madvdontneed=0).
+// onceEnvironment is for workers that run each seed once. A simulation is single-threaded and there is one job per core, so
+// background GC threads would only interfere. Garbage is collected between runs, when there is almost nothing to mark, and
+// during one only at the memory limit. madvdontneed=0 makes released memory cheap to reuse.
 var onceEnvironment = []string{"GOGC=off", "GOMEMLIMIT=1000MiB", "GOMAXPROCS=1", "GODEBUG=madvdontneed=0"}
 
-// twiceEnvironments are those of the two kinds of workers for --twice: the second one collects garbage as often as it can, on
-// other threads.
+// twiceEnvironments are the two worker environments of --twice. The second collects garbage often, on other threads.
 var twiceEnvironments = [][]string{onceEnvironment, {"GOGC=20", "GOMAXPROCS=3"}}
 
 // pool runs seeds in several processes.
@@ -28,23 +26,22 @@ type pool struct {
 	jobs int
 }
 
-// job is a seed and the kind of process that is to run it.
+// job is a seed and the kind of worker to run it.
 type job struct {
 	seed uint64
 	kind int
 }
 
-// each runs every errand that next gives in a process of its kind, and hands the results to took, one at a time. It ends
-// when next gives no more.
+// each runs the jobs from next in workers of their kind until next is exhausted. Calls of took are serialized.
 func (p pool) each(kinds []workerKind, next func() (job, bool), took func(simReport)) error {
 	var all sync.WaitGroup
 	var mu sync.Mutex
 	var failed error
 	for range max(1, p.jobs) {
 		all.Go(func() {
-			crew := make([]*worker, len(kinds))
+			workers := make([]*worker, len(kinds))
 			defer func() {
-				for _, w := range crew {
+				for _, w := range workers {
 					if w != nil {
 						w.stop()
 					}
@@ -58,18 +55,18 @@ func (p pool) each(kinds []workerKind, next func() (job, bool), took func(simRep
 				if !more {
 					return
 				}
-				if crew[x.kind] == nil {
+				if workers[x.kind] == nil {
 					var err error
-					if crew[x.kind], err = startWorker(p.ctx, kinds[x.kind]); err != nil {
+					if workers[x.kind], err = startWorker(p.ctx, kinds[x.kind]); err != nil {
 						mu.Lock()
 						failed = err
 						mu.Unlock()
 						return
 					}
 				}
-				r, ok := crew[x.kind].run(x.seed)
+				r, ok := workers[x.kind].run(x.seed)
 				if !ok {
-					crew[x.kind] = nil
+					workers[x.kind] = nil
 				}
 				mu.Lock()
 				if p.ctx.Err() == nil {
@@ -86,7 +83,7 @@ func (p pool) each(kinds []workerKind, next func() (job, bool), took func(simRep
 	return failed
 }
 
-// counter gives the seeds from a first to a last one, each for every kind.
+// counter yields a job for every seed in an inclusive range and every kind of worker.
 func counter(from, to uint64, kinds int) func() (job, bool) {
 	next, done := job{seed: from}, false
 	return func() (job, bool) {
@@ -102,7 +99,7 @@ func counter(from, to uint64, kinds int) func() (job, bool) {
 	}
 }
 
-// simMany runs seeds in several processes, each once or twice, and ends with how many passed.
+// simMany runs a range of seeds in worker processes, each once or twice, and prints a summary.
 func (s *simulation) simMany(ctx context.Context, from, to uint64) error {
 	began := time.Now()
 	first := make(map[uint64]simReport)
@@ -137,17 +134,17 @@ func (s *simulation) simMany(ctx context.Context, from, to uint64) error {
 		first[r.Seed] = simReport{Hash: r.Hash}
 	}
 	kinds := s.kinds()
-	far := cli.Progress{Noun: "run", Done: &done}
-	far.SetGoal(int64(to-from+1)*int64(len(kinds)), 0)
-	stop := s.ShowProgress(far)
+	progress := cli.Progress{Noun: "run", Done: &done}
+	progress.SetGoal(int64(to-from+1)*int64(len(kinds)), 0)
+	stop := s.ShowProgress(progress)
 	err := (pool{ctx, s.jobs}).each(kinds, counter(from, to, len(kinds)), took)
 	if stop(); err != nil {
 		return err
 	}
 	s.reportDivergences(ctx, partings)
-	took2 := time.Since(began)
+	elapsed := time.Since(began)
 	if !s.JSON {
-		total.print(s.Out, took2)
+		total.print(s.Out, elapsed)
 	}
 	seeds := int(to - from + 1)
 	for _, seed := range slices.Sorted(maps.Keys(failed)) {

@@ -13,16 +13,16 @@ import (
 	"millrace/node/host/mutant"
 )
 
-// mutantStride lies between the seeds at which two starts of a search begin.
+// mutantStride is the distance between the first seeds of two searches.
 const mutantStride = 1_000_000
 
-// mutantResult is how a planted bug was found.
+// mutantResult is the result of the searches for a planted bug.
 type mutantResult struct {
 	Name   string   `json:"name"`
 	Alters string   `json:"alters"`
-	Seeds  []int    `json:"seeds"` // until it was found, for each start; 0 when it was not
+	Seeds  []int    `json:"seeds"` // seeds until it was found, per search; 0 if it was not
 	Median int      `json:"median"`
-	How    []string `json:"how"` // the first line of what the finding seeds said
+	How    []string `json:"how"` // the failure that each search found
 }
 
 // simMutants plants each bug in turn and counts the seeds until one fails that passes without it.
@@ -70,8 +70,8 @@ func (s *simulation) simMutants(ctx context.Context) error {
 // errNoMutants says how to get a binary with planted bugs.
 var errNoMutants = errors.New("this binary has no planted bugs: `make mutants` builds build/millrace-mutants, which does")
 
-// selectMutants are the planted bugs to search for: the one that was named, or those that whole runs can show, or a sample of them
-// that the seed decides.
+// selectMutants returns the planted bug that was named, or else those that whole simulations can find, optionally sampled by
+// the seed.
 func (f *simFlags) selectMutants(all []mutant.Mutant) []mutant.Mutant {
 	chosen := slices.DeleteFunc(all, func(m mutant.Mutant) bool {
 		return f.mutant != "" && m.Name != f.mutant || f.mutant == "" && m.Room
@@ -91,8 +91,8 @@ func (f *simFlags) selectMutants(all []mutant.Mutant) []mutant.Mutant {
 // hardMutant is the median above which a planted bug counts as hard to find.
 const hardMutant = 20
 
-// mutantTable is what the documentation shows of a search: those that are hard to find come first, the hardest on top, then
-// the others in the order in which they were planted.
+// mutantTable formats the results for the documentation: hard bugs first, hardest on top, then the others in their listed
+// order.
 func mutantTable(results []mutantResult, f *simFlags) string {
 	var b strings.Builder
 	rooms, hard := 0, 0
@@ -119,7 +119,7 @@ func mutantTable(results []mutantResult, f *simFlags) string {
 	return b.String()
 }
 
-// rankMutant orders a table: only among those that are hard it matters how hard they are.
+// rankMutant is the sort key of the table. All easy bugs rank equal.
 func rankMutant(r mutantResult, limit int) int {
 	switch {
 	case r.Median == 0:
@@ -148,7 +148,7 @@ func (s *simulation) printMutant(r mutantResult) {
 	fmt.Fprintf(s.Out, "%-34s %-12s %v  %s\n", r.Name, found, r.Seeds, firstLine(r.How[0]))
 }
 
-// search runs seeds from one on until one fails with the bug planted and passes without.
+// search runs seeds until one fails with the planted bug and passes without it.
 func (s *simulation) search(ctx context.Context, m mutant.Mutant, from uint64) (seeds int, how string, err error) {
 	hunting, stop := context.WithCancel(ctx)
 	defer stop()
@@ -186,7 +186,7 @@ func (s *simulation) search(ctx context.Context, m mutant.Mutant, from uint64) (
 	return int(first-from) + 1, found[first], nil
 }
 
-// median is the middle of the counts; one that was not found is worse than any that was.
+// median returns the median count, treating 0 (not found) as the largest.
 func median(seeds []int) int {
 	sorted := slices.Clone(seeds)
 	slices.SortFunc(sorted, func(a, b int) int {

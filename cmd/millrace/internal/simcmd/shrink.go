@@ -13,7 +13,7 @@ import (
 	"millrace/sim/trial"
 )
 
-// simShrink takes out of a failing plan what it does not need to fail in the same way, and writes what is left.
+// simShrink minimizes a failing plan, and saves and prints the result.
 func (s *simulation) simShrink(ctx context.Context, p *trial.Plan) error {
 	ctx, stop := context.WithTimeout(ctx, s.timeLimit)
 	defer stop()
@@ -29,15 +29,15 @@ func (s *simulation) simShrink(ctx context.Context, p *trial.Plan) error {
 	return err
 }
 
-// shrinker runs plans in processes of their own, since a plan may end or hang one.
+// shrinker runs plans in worker processes, since a plan may crash or hang its process.
 type shrinker struct {
 	ctx     context.Context
 	kind    workerKind
 	note    func(format string, args ...any)
-	idle    chan *worker // nil for one that is to be started
+	idle    chan *worker // nil for a worker that has not been started
 	mu      sync.Mutex
 	runs    int
-	failure string // the first line of the first one
+	failure string // the first line of the original failure
 	class   string
 }
 
@@ -57,11 +57,10 @@ func (x *shrinker) close() {
 	}
 }
 
-// livelocked is after how many yields a run counts as a livelock when smaller plans are looked for that have one. Most runs that
-// end take less than half.
+// livelocked is the yield limit while shrinking a livelock. Most runs that terminate need less than half of it.
 const livelocked = 4e6
 
-// begin runs the plan that is to be shrunk, which must fail, and returns it as it is gone on with.
+// begin runs the original plan, which must fail, and returns the plan to shrink.
 func (x *shrinker) begin(p *trial.Plan) (*trial.Plan, error) {
 	r := x.run(x.ctx, p)
 	if r.Error == "" || r.Empty {
@@ -82,7 +81,7 @@ func (x *shrinker) run(ctx context.Context, p *trial.Plan) simReport {
 	defer func() { x.idle <- w }()
 	if w == nil {
 		var err error
-		// Not the bound of shrinking: a story may be told after it.
+		// The worker outlives the time limit for shrinking, because `sim why` reuses it.
 		if w, err = startWorker(context.WithoutCancel(x.ctx), x.kind); err != nil {
 			w = nil
 			return simReport{Seed: p.Seed, Empty: true, Error: err.Error()}
@@ -103,13 +102,13 @@ func (x *shrinker) run(ctx context.Context, p *trial.Plan) simReport {
 	return r
 }
 
-// same says whether a run failed as the first one did: not in the same words, but because the same kind of thing is wrong.
+// same reports whether a run failed with the same class of violation as the original.
 func (x *shrinker) same(r simReport) bool {
 	return r.Error != "" && !r.Empty && (story.Explain(r.Error).Class == x.class && x.class != story.Explain("").Class ||
 		failureKind(r.Error) == failureKind(x.failure))
 }
 
-// first runs plans side by side and returns the first one of the list that fails as it should; nil when none does.
+// first runs plans in parallel, and returns the earliest in the list that reproduces the failure, or nil.
 func (x *shrinker) first(plans []*trial.Plan) *trial.Plan {
 	var all sync.WaitGroup
 	var mu sync.Mutex
@@ -140,7 +139,7 @@ func (x *shrinker) first(plans []*trial.Plan) *trial.Plan {
 	return plans[found]
 }
 
-// shrink makes the plan as small as it can in its time.
+// shrink minimizes the plan within the time limit.
 func (x *shrinker) shrink(p *trial.Plan) *trial.Plan {
 	began := time.Now()
 	took := func(smaller *trial.Plan) {
@@ -149,7 +148,7 @@ func (x *shrinker) shrink(p *trial.Plan) *trial.Plan {
 			len(p.Topics), p.Nodes)
 	}
 	x.passes(trial.Reductions(), &p, took, nil)
-	// What only seems to be needed because another plan goes another way: other seeds may take the old one.
+	// A fault may only seem necessary because removing it changes the schedule, so retry each removal with other seeds.
 	for again := true; again && p.Strikes() > 1 && x.ctx.Err() == nil; {
 		again = x.passes(trial.Removals(), &p, took, func(c *trial.Plan) []*trial.Plan {
 			var others []*trial.Plan
@@ -165,10 +164,11 @@ func (x *shrinker) shrink(p *trial.Plan) *trial.Plan {
 	return p
 }
 
-// otherSeeds are tried of a plan that does not fail any more without one of its faults.
+// otherSeeds is the number of seeds tried for a plan that passes after a fault was removed.
 const otherSeeds = 6
 
-// passes takes every reduction that fails until none does. variants, if not nil, gives what is tried in its place.
+// passes applies reductions until none reproduces the failure. variants, if not nil, returns the plans to try in place of each
+// candidate.
 func (x *shrinker) passes(reductions []func(*trial.Plan) []*trial.Plan, p **trial.Plan, took func(*trial.Plan),
 	variants func(*trial.Plan) []*trial.Plan) bool {
 	any := false

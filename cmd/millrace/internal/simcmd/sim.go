@@ -52,6 +52,7 @@ type simulation struct {
 	*simFlags
 }
 
+// Command returns `millrace sim`.
 func Command(s *cli.Session) *cobra.Command {
 	f := &simFlags{}
 	c := &cobra.Command{
@@ -104,7 +105,7 @@ func Command(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// sim does what the flags say.
+// sim dispatches on the flags.
 func (s *simulation) sim(c *cobra.Command) error {
 	if s.mutant != "" {
 		if err := enableMutant(s.mutant); err != nil {
@@ -171,7 +172,7 @@ func enableMutant(name string) error {
 	return nil
 }
 
-// loadPlan is the plan in the file, or that of the seed.
+// loadPlan reads --plan, or generates the plan of --seed.
 func (f *simFlags) loadPlan() (*trial.Plan, error) {
 	if f.plan == "" {
 		return f.generate(f.seed), nil
@@ -183,8 +184,7 @@ func (f *simFlags) loadPlan() (*trial.Plan, error) {
 	return trial.ReadPlan(text)
 }
 
-// savePlan writes the plan of a failure to a file, so that it can be run again when other code draws other plans.
-// It returns the name of the file.
+// savePlan writes a failing plan to a file and returns its name. The file still replays after the plan generator has changed.
 func (s *simulation) savePlan(p *trial.Plan, suffix string) string {
 	name := filepath.Join(s.plans, fmt.Sprintf("%d-nodes-seed-%d%s.plan", p.Nodes, p.Seed, suffix))
 	err := os.MkdirAll(s.plans, 0o777)
@@ -199,7 +199,7 @@ func (s *simulation) savePlan(p *trial.Plan, suffix string) string {
 	return name
 }
 
-// simOne runs one plan and says what happened.
+// simOne runs one plan and prints the result.
 func (s *simulation) simOne(p *trial.Plan) error {
 	o := trial.Options{Plan: p}
 	o.TraceFrom = s.traceFrom
@@ -234,7 +234,7 @@ func (s *simulation) simOne(p *trial.Plan) error {
 	return nil
 }
 
-// printTrial describes a run to a person.
+// printTrial prints the summary of a run.
 func (s *simulation) printTrial(r trial.Result) {
 	out := s.Out
 	if r.Err != nil {

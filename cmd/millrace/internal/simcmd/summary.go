@@ -54,7 +54,7 @@ func addCounts(into map[string]frequency, what map[string]int) {
 	}
 }
 
-// times are the counts alone.
+// times returns the total counts.
 func times(of map[string]frequency) map[string]int {
 	counts := make(map[string]int)
 	for kind, t := range of {
@@ -63,10 +63,10 @@ func times(of map[string]frequency) map[string]int {
 	return counts
 }
 
-// enoughRuns is from how many runs on every kind of fault is expected.
+// enoughRuns is the number of runs from which every kind of fault is expected to fire.
 const enoughRuns = 500
 
-// unfired lists the kinds of fault that should have fired and did not. What only clusters have is not missed without them.
+// unfired lists the kinds of fault that never fired.
 func (x *summary) unfired() []string {
 	var missing []string
 	for _, kind := range trial.Kinds() {

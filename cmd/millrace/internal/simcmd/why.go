@@ -23,7 +23,7 @@ import (
 	"millrace/sim/trial"
 )
 
-// whyCommand is `millrace sim why`.
+// whyCommand returns `millrace sim why`.
 func whyCommand(s *cli.Session) *cobra.Command {
 	f := &simFlags{}
 	var html string
@@ -65,7 +65,7 @@ func whyPlan(arg string, nodes int) (*trial.Plan, error) {
 	return nil, err
 }
 
-// why finds out and tells.
+// why shrinks and analyzes a failing plan, and prints the report.
 func (s *simulation) why(ctx context.Context, arg, html string) error {
 	p, err := whyPlan(arg, s.nodes)
 	if err != nil {
@@ -129,14 +129,13 @@ func sizeOf(p *trial.Plan) story.Size {
 	return story.Size{Faults: p.Strikes(), Clients: len(p.Actors), Topics: len(p.Topics), Nodes: p.Nodes}
 }
 
-// The curve of how often a failure comes again: so many runs for each point, and so many points.
+// The failure probability curve has up to oddsPoints points of oddsTries runs each.
 const (
 	oddsTries  = 8
 	oddsPoints = 14
 )
 
-// odds draws everything after a time anew, for times between events, and counts how often it fails again. It goes on where
-// the curve rises most.
+// odds reseeds the run at times between events, and measures how often it still fails. It bisects where the curve rises most.
 func (x *shrinker) odds(ctx context.Context, p *trial.Plan, times []time.Duration) []story.Odds {
 	index := func(at time.Duration) int {
 		i, _ := slices.BinarySearch(times, at)
@@ -159,7 +158,7 @@ func (x *shrinker) odds(ctx context.Context, p *trial.Plan, times []time.Duratio
 		if best == 0 || rise < 0.2 && len(curve) > 5 {
 			break
 		}
-		// Just before an event: it is drawn anew, too.
+		// Just before an event, so that the event is reseeded too.
 		o := x.oddsAt(ctx, p, times[(index(curve[best-1].At)+index(curve[best].At))/2])
 		if o.Tries == 0 {
 			break
@@ -172,7 +171,7 @@ func (x *shrinker) odds(ctx context.Context, p *trial.Plan, times []time.Duratio
 	return curve
 }
 
-// oddsAt is one point of the curve; without tries when the time is over.
+// oddsAt measures one point of the curve. It has no tries if ctx has ended.
 func (x *shrinker) oddsAt(ctx context.Context, p *trial.Plan, at time.Duration) story.Odds {
 	o := story.Odds{At: at}
 	results := make(chan bool)
@@ -191,13 +190,13 @@ func (x *shrinker) oddsAt(ctx context.Context, p *trial.Plan, at time.Duration) 
 	return o
 }
 
-// recordRequest is what a telling process reads.
+// recordRequest is the input of `sim --tell`.
 type recordRequest struct {
 	Plan  *trial.Plan
 	Looks []time.Duration
 }
 
-// recordRun lets a process run a plan once more and take down what happens.
+// recordRun replays a plan in a subprocess and returns its timeline.
 func recordRun(ctx context.Context, mutant string, p *trial.Plan, looks []time.Duration) (*story.Tale, error) {
 	in, err := json.Marshal(recordRequest{p, looks})
 	if err != nil {
@@ -227,7 +226,7 @@ func recordRun(ctx context.Context, mutant string, p *trial.Plan, looks []time.D
 	return t, nil
 }
 
-// serveRecording is the telling process.
+// serveRecording implements `sim --tell`.
 func serveRecording(in io.Reader, out io.Writer) error {
 	var q recordRequest
 	if err := json.NewDecoder(in).Decode(&q); err != nil {

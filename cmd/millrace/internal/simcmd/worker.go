@@ -54,9 +54,9 @@ func report(r trial.Result) simReport {
 	return x
 }
 
-// simWorker runs the seeds and plans that it reads, one a line and one world after the other.
+// simWorker runs the seeds and plans from its input, one per line, in sequence.
 func simWorker(in io.Reader, out io.Writer, w generator) error {
-	runtime.MemProfileRate = 0 // nobody asks a worker where its memory goes
+	runtime.MemProfileRate = 0 // workers are never profiled
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, 1<<20)
 	results := json.NewEncoder(out)
@@ -76,8 +76,8 @@ func simWorker(in io.Reader, out io.Writer, w generator) error {
 	return lines.Err()
 }
 
-// collect collects the garbage of worlds that have ended, as soon as there is much of it: between two worlds hardly anything
-// lives, so that there is little to mark. After each of many small worlds it would give memory back that the next one takes again.
+// collect runs the garbage collector between simulations, when little is live, if there is enough garbage. Collecting after
+// every small run would release memory that the next one needs again.
 func collect() {
 	const much = 100 << 20
 	var m runtime.MemStats
@@ -86,7 +86,7 @@ func collect() {
 	}
 }
 
-// workerPlan is the plan that a line names by its seed, or holds.
+// workerPlan parses a line as a plan, or as a seed to generate one from.
 func workerPlan(line []byte, w generator) (*trial.Plan, error) {
 	if bytes.HasPrefix(line, []byte("{")) {
 		return trial.ReadPlan(line)
@@ -99,15 +99,15 @@ func workerPlan(line []byte, w generator) (*trial.Plan, error) {
 }
 
 const (
-	// seedCPU is how much a seed may take of a core; a hundred times the usual.
+	// seedCPU limits a seed's CPU time, at about a hundred times the usual.
 	seedCPU = time.Minute
-	// seedTime is how long a process may take over a seed in real time, on a machine that does other things, too.
+	// seedTime limits a seed's wall time, allowing for a busy machine.
 	seedTime = 5 * time.Minute
-	// stackTime is how long a process may take to write down where it is.
+	// stackTime is how long a worker gets to dump its stacks.
 	stackTime = 5 * time.Second
 )
 
-// cpuLimit returns what ends a run when it has taken seedCPU.
+// cpuLimit returns a function that fails once the run has used seedCPU.
 func cpuLimit() func() error {
 	began := rusage.CPUTime()
 	return func() error {
@@ -157,10 +157,10 @@ func startWorker(ctx context.Context, kind workerKind) (*worker, error) {
 	return w, w.cmd.Start()
 }
 
-// run runs one seed. A worker that ends or takes too long fails the seed, and must be replaced: ok is false then.
+// run runs one seed. If the worker exits or times out, the seed fails and ok is false: the worker must be replaced.
 func (w *worker) run(seed uint64) (r simReport, ok bool) { return w.runLine(seed, fmt.Sprint(seed)) }
 
-// runPlan is run for a plan that is not drawn.
+// runPlan is run for an explicit plan.
 func (w *worker) runPlan(p *trial.Plan) (r simReport, ok bool) {
 	line, err := json.Marshal(p)
 	if err != nil {
@@ -173,14 +173,14 @@ func (w *worker) runLine(seed uint64, line string) (r simReport, ok bool) {
 	if _, err := fmt.Fprintln(w.in, line); err != nil {
 		return w.lost(seed, err), false
 	}
-	// A task that never yields is not seen by seedPatience: the process is asked for its stacks.
+	// cpuLimit cannot interrupt a task that never yields, so ask the process for its stacks.
 	late := time.AfterFunc(seedTime, func() { w.cmd.Process.Signal(syscall.SIGQUIT) })
 	dead := time.AfterFunc(seedTime+stackTime, func() { w.cmd.Process.Kill() })
-	answer, err := w.out.ReadBytes('\n')
+	response, err := w.out.ReadBytes('\n')
 	late.Stop()
 	dead.Stop()
 	if err == nil {
-		err = json.Unmarshal(answer, &r)
+		err = json.Unmarshal(response, &r)
 	}
 	if err != nil {
 		return w.lost(seed, err), false

@@ -8,8 +8,8 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 )
 
-// auditTo appends lines to a file, which only its owner may read. It is made before the broker starts, so that none runs
-// unwatched by mistake.
+// auditTo opens the audit log for appending, readable only by its owner. It is opened before the broker starts, so that a
+// broker never runs unaudited by mistake.
 func auditTo(name string, log *slog.Logger) (func(line []byte), error) {
 	f, err := os.OpenFile(name, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {

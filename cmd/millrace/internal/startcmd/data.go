@@ -26,8 +26,8 @@ func (o options) chooseData(properties map[string]string) (string, error) {
 	return "", fmt.Errorf("%s sets log.dirs=%s, which is empty, but the broker's data is in %s: %s. Use --data %s to keep the data, or --data %s to start empty", o.config, dir, cli.AbsPath(before), why, before, dir)
 }
 
-// misspelledData says where the data is when log.dirs has not counted, since it was written otherwise: whoever only mends
-// the name would find an empty broker.
+// misspelledData points out where the data is if log.dirs was misspelled and so ignored. Only fixing the spelling would start
+// an empty broker.
 func (o options) misspelledData(properties map[string]string) string {
 	for name := range properties {
 		if meant := config.Spelled(name); (meant == "log.dirs" || meant == "log.dir") && !cli.HoldsData(properties[name]) && cli.HoldsData(o.data) {
@@ -37,7 +37,7 @@ func (o options) misspelledData(properties map[string]string) string {
 	return ""
 }
 
-// dataDirectory is what flags and properties say.
+// dataDirectory returns the directory from the flags or the properties.
 func (o options) dataDirectory(properties map[string]string) (string, error) {
 	dirs := properties["log.dirs"]
 	if dirs == "" {
@@ -52,8 +52,8 @@ func (o options) dataDirectory(properties map[string]string) (string, error) {
 	return strings.TrimSpace(dirs), nil
 }
 
-// legacyDirectory is the data directory for a reader that takes the bytes of the properties file as they are: version 0.1
-// did so, and lost settings of files with a byte-order mark.
+// legacyDirectory returns the data directory that version 0.1 chose. It read the properties file as raw bytes, and so missed
+// settings in files with a byte-order mark.
 func (o options) legacyDirectory() (string, error) {
 	text, err := os.ReadFile(o.config)
 	if err != nil {
@@ -61,7 +61,7 @@ func (o options) legacyDirectory() (string, error) {
 	}
 	properties, err := config.ParseBrokerProperties(text)
 	if err != nil {
-		properties = map[string]string{} // none of a file in UTF-16
+		properties = map[string]string{} // it read nothing from UTF-16
 	}
 	if err := o.layer(properties); err != nil {
 		return "", err

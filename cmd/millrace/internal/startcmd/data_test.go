@@ -8,7 +8,7 @@ import (
 	"unicode/utf16"
 )
 
-// saved is a text as editors save it.
+// saved encodes a text with CRLF, as UTF-8 with a byte-order mark or as UTF-16.
 func saved(text, how string) []byte {
 	text = strings.ReplaceAll(text, "\n", "\r\n")
 	if how == "mark" {
@@ -21,7 +21,7 @@ func saved(text, how string) []byte {
 	return b
 }
 
-// TestSavedProperties reads a configuration as editors save it, and does not hide data behind a log.dirs that counts.
+// TestSavedProperties checks that a log.dirs which an earlier release missed does not hide the existing data.
 func TestSavedProperties(t *testing.T) {
 	for _, how := range []string{"mark", "utf-16"} {
 		t.Run(how, func(t *testing.T) {

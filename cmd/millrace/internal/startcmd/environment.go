@@ -11,13 +11,12 @@ import (
 	"millrace/node/config"
 )
 
-// environmentPrefix is what the variables that configure a broker begin with: MILLRACE_LISTEN is --listen, and
-// MILLRACE_LOG_RETENTION_MS is log.retention.ms.
+// environmentPrefix begins the variables that configure a broker: MILLRACE_LISTEN is --listen, and MILLRACE_LOG_RETENTION_MS is
+// log.retention.ms.
 const environmentPrefix = "MILLRACE_"
 
-// environment reads what variables say: flags that were not given get theirs, and what is returned are broker configs.
-// A variable that is neither is left alone, since others put such there (Kubernetes does for a service of this name),
-// unless it looks mistyped.
+// environment applies variables to the flags that were not set, and returns the broker configs among them. Other variables are
+// ignored unless they look like typos: Kubernetes, for one, sets some for a service named millrace.
 func environment(flags *pflag.FlagSet, variables []string) (map[string]string, error) {
 	byVariable := map[string]*pflag.Flag{}
 	flags.VisitAll(func(f *pflag.Flag) {

@@ -23,16 +23,15 @@ import (
 	"millrace/node/host/machine"
 )
 
-// joinTimeout is how long the broker that --join names may take to listen, and then to answer. It may have been started by the line
-// before.
+// joinTimeout is how long the broker of --join may take to listen, and then to respond. It may have been started only a moment
+// ago.
 const joinTimeout = 10 * time.Second
 
-// peerFinder returns what finds the brokers of the cluster that --join names, with their addresses for each other: a broker tells them
-// together with who holds the metadata.
+// peerFinder returns a function that discovers the peer addresses of the cluster to join, using DescribeQuorum.
 func peerFinder(ctx context.Context, s *cli.Session, at string) func() ([]millrace.Peer, error) {
 	return func() ([]millrace.Peer, error) {
 		one := &cli.Session{Streams: s.Streams, Connection: cli.Connection{Brokers: []string{at}, ConfigFile: s.ConfigFile}, Timeout: joinTimeout, NoWait: true}
-		for began, told := time.Now(), false; ; {
+		for began, noted := time.Now(), false; ; {
 			var peers []millrace.Peer
 			err := one.Do(ctx, func(ctx context.Context, k admin.Client) error {
 				var err error
@@ -45,8 +44,8 @@ func peerFinder(ctx context.Context, s *cli.Session, at string) func() ([]millra
 				return peers, nil
 			case !errors.As(err, &network) && !kerr.IsRetriable(err) || time.Since(began) > joinTimeout || ctx.Err() != nil:
 				return nil, fmt.Errorf("--join %s: %w", at, err)
-			case !told:
-				told = true
+			case !noted:
+				noted = true
 				s.Note("waiting for a broker at %s: %v", at, human.RootCause(err))
 			}
 			select {
@@ -69,7 +68,7 @@ func requestPeers(ctx context.Context, client *kgo.Client, at string) ([]millrac
 	return parseQuorumPeers(a, at)
 }
 
-// parseQuorumPeers takes the addresses out of an answer. Without a leader of the metadata there are none in it, for a moment.
+// parseQuorumPeers extracts the peer addresses. While the quorum has no leader there are none, and the error is retriable.
 func parseQuorumPeers(a *kmsg.DescribeQuorumResponse, at string) ([]millrace.Peer, error) {
 	if err := kerr.ErrorForCode(a.ErrorCode); err != nil {
 		return nil, err
@@ -102,8 +101,8 @@ func parseQuorumPeers(a *kmsg.DescribeQuorumResponse, at string) ([]millrace.Pee
 	return peers, nil
 }
 
-// joinListenAddress chooses where a broker listens that joins one on this machine: the next port that is free. One that has been there before
-// takes the port that it had.
+// joinListenAddress chooses the client address of a broker that joins one on this machine: the next free port. For a restart it
+// returns port 0, with which the broker reuses its previous port.
 func joinListenAddress(join, data string) (string, error) {
 	name, _, err := net.SplitHostPort(join)
 	if err != nil {
@@ -135,7 +134,7 @@ func freeAfter(join string) (string, error) {
 	return "", errors.New("no free port follows that one: choose one with --listen")
 }
 
-// nodePeers are peers as a node knows them.
+// nodePeers converts peers to the type of package node.
 func nodePeers(peers []millrace.Peer, err error) ([]node.Peer, error) {
 	var list []node.Peer
 	for _, p := range peers {
@@ -144,7 +143,7 @@ func nodePeers(peers []millrace.Peer, err error) ([]node.Peer, error) {
 	return list, err
 }
 
-// isLocal says that a host is this machine by name or address.
+// isLocal reports whether a host is localhost or a loopback address.
 func isLocal(name string) bool {
 	ip := net.ParseIP(name)
 	return name == "localhost" || ip != nil && ip.IsLoopback()

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestParseQuorumPeers tells a cluster without a leader, which has one a moment later, from a broker that lets nobody join.
+// TestParseQuorumPeers distinguishes a quorum without a leader, which is retriable, from a broker that cannot be joined.
 func TestParseQuorumPeers(t *testing.T) {
 	answer := func(code int16, hosts ...string) *kmsg.DescribeQuorumResponse {
 		a := kmsg.NewPtrDescribeQuorumResponse()

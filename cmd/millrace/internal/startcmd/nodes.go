@@ -27,11 +27,10 @@ type startedNode struct {
 	buffers *host.Pool
 }
 
-// slowStart is how long a node waits for the others before it says so.
+// slowStart is the time after which a node reports that it is waiting for its peers.
 const slowStart = 2 * time.Second
 
-// startNodes starts all nodes side by side, since each waits for the others. It returns nil when ctx ended before they
-// were up.
+// startNodes starts all nodes concurrently, since each waits for the others. It returns nil if ctx ended before they were up.
 func startNodes(ctx context.Context, s *cli.Session, setups []setup, log *slog.Logger) ([]*startedNode, error) {
 	nodes := make([]*startedNode, len(setups))
 	errs := make([]error, len(setups))
@@ -97,7 +96,7 @@ func startNode(ctx context.Context, p setup, log *slog.Logger) (*startedNode, er
 	var err error
 	n.broker, err = millrace.Start(ctx, p.config)
 	for err != nil && p.after != "" && addressInUse(err) && strings.Contains(err.Error(), "listen on "+p.config.Listen+":") {
-		// by a broker that was started at the same moment, and chose the same port
+		// A broker that started at the same moment chose the same port.
 		if p.config.Listen, err = freeAfter(p.after); err == nil {
 			n.broker, err = millrace.Start(ctx, p.config)
 		}
@@ -122,7 +121,7 @@ func startNode(ctx context.Context, p setup, log *slog.Logger) (*startedNode, er
 	return n, nil
 }
 
-// stopNodes ends nodes: one hands over to the others of its cluster first, a whole cluster ends as it is.
+// stopNodes stops the nodes. A single node transfers leadership first; a whole cluster just closes.
 func stopNodes(nodes []*startedNode) error {
 	errs := make([]error, len(nodes))
 	var wait sync.WaitGroup
@@ -141,7 +140,7 @@ func stopNodes(nodes []*startedNode) error {
 	return errors.Join(errs...)
 }
 
-// listening are the addresses for clients: those of plaintext ones alone, the others as NAME://HOST:PORT.
+// listening returns the client addresses: HOST:PORT for the PLAINTEXT listener, and NAME://HOST:PORT for others.
 func listening(n *startedNode) []string {
 	var list []string
 	for _, l := range n.broker.Node().Listeners() {
@@ -171,10 +170,10 @@ func announce(s *cli.Session, n *startedNode) {
 	fmt.Fprintln(s.Out, line)
 }
 
-// addressInUse says that something else listens on an address.
+// addressInUse reports whether err is a failure to bind an address that is in use.
 func addressInUse(err error) bool { return strings.Contains(err.Error(), "address already in use") }
 
-// explainStart adds what to do to what went wrong.
+// explainStart adds an exit code and a hint to a startup error.
 func explainStart(err error, p setup) error {
 	f := &cli.Failure{Exit: cli.ExitFailed, Message: err.Error()}
 	switch {

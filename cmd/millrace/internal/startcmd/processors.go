@@ -9,50 +9,51 @@ import (
 	"millrace/cmd/millrace/internal/rusage"
 )
 
-// A broker with little to do runs on one processor, in Go's sense. A request wakes half a dozen tasks one after the other,
-// each for some microseconds. With more processors the runtime wakes another thread for each of them, which finds the task
-// already run: that costs more than the tasks themselves (docs/decisions/0007). Who sets GOMAXPROCS has what he set.
+// A lightly loaded broker runs with GOMAXPROCS=1. A request wakes half a dozen tasks in sequence, each for a few microseconds.
+// With more processors the runtime wakes another thread for each, only to find that the task has already run, which costs more
+// than the tasks themselves (docs/decisions/0007). An explicit GOMAXPROCS disables this.
 
 const (
-	// sampleInterval is how often it is looked at what was used.
+	// sampleInterval is the time between samples of resource usage.
 	sampleInterval = 100 * time.Millisecond
-	// idleInterval is how often when next to nothing was, nearlyIdle of a core: looking costs something, too.
+	// idleInterval replaces it below nearlyIdle cores, because sampling has a cost too.
 	idleInterval = time.Second
 	nearlyIdle   = 0.01
-	// alertSamples is how many looks after a load come every lookEvery in any case.
+	// alertSamples is the number of samples after a load that use sampleInterval regardless.
 	alertSamples = 600
-	// quietCPU is how much of a core a quiet broker uses at most.
+	// quietCPU is the most that a quiet broker uses, in cores.
 	quietCPU = 0.35
-	// quietWrites is how many bytes a second it writes at most. Large batches take little CPU, but their writes hold the processor.
+	// quietWrites is the most that it writes, in bytes per second. Large batches need little CPU, but their writes hold the
+	// processor.
 	quietWrites = 128 << 20
-	// quietSamples is how many looks in a row must be quiet.
+	// quietSamples is the number of consecutive quiet samples before switching to one processor.
 	quietSamples = 10
-	// A task that was woken has waited long when it ran only slowWait later. When one of manySlow did, something holds the
-	// one processor: a slow disk's write does until the runtime takes it back.
+	// A wakeup is slow if the task runs slowWait later. If one in slowOneIn is, something holds the only processor: a write to a
+	// slow disk does, until the runtime retakes it.
 	slowWait  = time.Millisecond
 	slowOneIn = 50
-	// After that it takes neededLooks of quiet, twice as many each time up to mostNeeded, until it is tried again.
+	// The next attempt then needs minBackoff quiet samples, doubling each time up to maxBackoff.
 	minBackoff = 50
 	maxBackoff = 3000
 )
 
-// sample is what happened between two looks.
+// sample is the resource usage over one interval.
 type sample struct {
 	used        float64 // cores
-	written     float64 // bytes a second
-	woken, slow uint64  // tasks that were woken, and those that had to wait long for a processor
+	written     float64 // bytes per second
+	woken, slow uint64  // all wakeups, and the slow ones
 }
 
 // processors decides whether one is enough.
 type processors struct {
 	one     bool
-	quiet   int // quiet looks in a row
-	backoff int // how many there must be, when one processor was too few
-	// alert counts down the looks after a load that come soon however idle the broker is: the next burst is likely to follow.
+	quiet   int // consecutive quiet samples
+	backoff int // quiet samples required after one processor proved too few
+	// alert counts down the samples after a load that use the short interval, since another burst is likely.
 	alert int
 }
 
-// next takes what has happened since the last look, and returns whether one processor is to be used until the next one.
+// next takes a sample, and reports whether to use one processor until the next.
 func (p *processors) next(l sample) bool {
 	quiet := l.used < quietCPU && l.written < quietWrites
 	slow := l.slow*slowOneIn > l.woken
@@ -72,7 +73,7 @@ func (p *processors) next(l sample) bool {
 	return p.one
 }
 
-// interval is the time from a look to the next one.
+// interval returns the time until the next sample.
 func (p *processors) interval(l sample) time.Duration {
 	if p.one && p.alert == 0 && l.used < nearlyIdle {
 		return idleInterval
@@ -80,7 +81,7 @@ func (p *processors) interval(l sample) time.Duration {
 	return sampleInterval
 }
 
-// adaptProcessors looks until stop is closed.
+// adaptProcessors adjusts GOMAXPROCS until stop is closed.
 func adaptProcessors(stop <-chan struct{}) {
 	all := runtime.GOMAXPROCS(0)
 	if os.Getenv("GOMAXPROCS") != "" || all == 1 || rusage.CPUTime() == 0 {
@@ -112,12 +113,12 @@ func adaptProcessors(stop <-chan struct{}) {
 		case one && !was:
 			runtime.GOMAXPROCS(1)
 		case was && !one:
-			runtime.SetDefaultGOMAXPROCS() // what the machine or the container has by now
+			runtime.SetDefaultGOMAXPROCS() // the machine's or container's current limit
 		}
 	}
 }
 
-// countWaits returns how often a task has been woken since the process began, and how often it then waited long.
+// countWaits returns the number of goroutine wakeups since the process started, and how many were slow.
 func countWaits(s []metrics.Sample) (woken, slow uint64) {
 	metrics.Read(s)
 	if s[0].Value.Kind() != metrics.KindFloat64Histogram {

@@ -65,7 +65,7 @@ func TestBurstsAreSeenSoon(t *testing.T) {
 	idle(alertSamples/2, idleInterval)
 }
 
-// The runtime's histogram is there, and has what happens in it.
+// TestCountWaits checks that the runtime still provides the scheduling latency histogram.
 func TestCountWaits(t *testing.T) {
 	s := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
 	before, _ := countWaits(s)

@@ -13,8 +13,8 @@ import (
 	"millrace/node/config"
 )
 
-// properties puts broker configs together: those of the command line win over those of the environment, which win over
-// those of the properties file. References to config providers are still in them.
+// properties merges the broker configs of the command line, the environment and the properties file, in that order of
+// precedence. References to config providers are not resolved yet.
 func (o options) properties() (map[string]string, error) {
 	file := map[string]string{}
 	if o.config != "" {

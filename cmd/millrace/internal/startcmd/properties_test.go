@@ -20,7 +20,7 @@ func writeProperties(t *testing.T, text string) string {
 	return name
 }
 
-// TestEnvironment reads variables: flags that were not given, configs, what others put there, and what is mistyped.
+// TestEnvironment covers flags, configs, unrelated variables and typos.
 func TestEnvironment(t *testing.T) {
 	flags := func(args ...string) (*pflag.FlagSet, *string, *string) {
 		f := pflag.NewFlagSet("start", pflag.ContinueOnError)

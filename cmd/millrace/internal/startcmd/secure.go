@@ -19,8 +19,8 @@ import (
 	"millrace/node/config"
 )
 
-// applySecure adds what `millrace secure init` has made for a node to its properties, and returns the first users of a new cluster.
-// What is said otherwise elsewhere is an error: it might open what is to be closed.
+// applySecure merges the node's files from `millrace secure init` into the properties, and returns the initial users. A
+// conflicting setting from another source is an error, because it might weaken security.
 func (o *options) applySecure(properties map[string]string) ([]catalog.User, error) {
 	if o.secure == "" {
 		return nil, nil
@@ -61,7 +61,7 @@ func (o *options) applySecure(properties map[string]string) ([]catalog.User, err
 		}
 	}
 	if text, err = textfile.ReadFile(filepath.Join(dir, securecmd.UsersFile)); err != nil {
-		if errors.Is(err, os.ErrNotExist) { // it counts for new clusters only
+		if errors.Is(err, os.ErrNotExist) { // only a new cluster needs it
 			return nil, nil
 		}
 		return nil, err
@@ -73,7 +73,7 @@ func (o *options) applySecure(properties map[string]string) ([]catalog.User, err
 	return users, nil
 }
 
-// secureArgument takes `--secure DIR` for `--secure=DIR`: the flag has a value only where it needs one.
+// secureArgument accepts `--secure DIR` for `--secure=DIR`, which pflag does not for a flag with an optional value.
 func (o *options) secureArgument(c *cobra.Command, args []string) error {
 	if len(args) != 1 || !c.Flags().Changed("secure") || o.secure != securecmd.DefaultDir {
 		return cobra.NoArgs(c, args)
@@ -82,7 +82,7 @@ func (o *options) secureArgument(c *cobra.Command, args []string) error {
 	return nil
 }
 
-// secureNodeDir is the directory of this node: the one given, or one below it.
+// secureNodeDir returns this node's directory: the given one, or one below it.
 func (o *options) secureNodeDir() (string, error) {
 	dir := cli.AbsPath(o.secure)
 	if cli.Exists(filepath.Join(dir, securecmd.PropertiesFile)) {
@@ -107,8 +107,8 @@ func (o *options) secureNodeDir() (string, error) {
 	return filepath.Dir(all[0]), nil
 }
 
-// defaultPeerListen is where a broker listens for others that is not named in a list of them: the first address for clients with a port
-// that is higher by 100. On this machine only, any free port will do.
+// defaultPeerListen returns the peer address of a broker without a list of voters: its first client port plus 100. On a
+// loopback address it returns "", for any free port.
 func defaultPeerListen(listeners string) string {
 	first, _, _ := strings.Cut(listeners, ",")
 	_, addr, _ := strings.Cut(strings.TrimSpace(first), "://")

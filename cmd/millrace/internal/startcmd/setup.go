@@ -18,31 +18,31 @@ import (
 	"millrace/node/config"
 )
 
-// setup is one node that is to run: its configuration, and what lies outside of it.
+// setup is the configuration of one node of this process.
 type setup struct {
 	config millrace.Options
 	data   string // as it was given
 
-	// skipCorrupt gives up damaged records of coordinators.
+	// skipCorrupt lets coordinators skip corrupt records.
 	skipCorrupt bool
-	// joinable says that others may join this node when it is alone and nobody has said where it listens for them.
+	// joinable lets other brokers join a single node that has no configured peer address.
 	joinable bool
-	// several says that this process runs more nodes, and nodes how many; then lines about a node say which.
+	// several is true if the process runs more than one node, and nodes is their number. Log lines then name the node.
 	several bool
 	nodes   int
 	// join finds the brokers of a cluster to join; nil without one.
 	join func() ([]millrace.Peer, error)
-	// after is its address when nobody has chosen where this one listens: on the next free port.
+	// after is the address of --join if --listen was not set: the node takes the next free port.
 	after string
-	// users can log in to a new cluster from its first moment on.
+	// users are the initial users of a new cluster.
 	users []catalog.User
 	// secrets came from config providers, and are kept out of errors.
 	secrets config.Secrets
-	// audit takes the lines of the audit; nil without one.
+	// audit receives the lines of the audit log; nil without one.
 	audit func(line []byte)
 }
 
-// setups puts flags and properties file together, for each node that this process is to run.
+// setups combines flags and properties into the configuration of each node.
 func (o options) setups() ([]setup, error) {
 	fail := func(format string, args ...any) ([]setup, error) {
 		return nil, cli.UsageError{Err: fmt.Errorf(format, args...), Command: "millrace start"}
@@ -51,7 +51,7 @@ func (o options) setups() ([]setup, error) {
 		return fail("--listen %s: %w", o.listen, err)
 	}
 	if o.nodes != 1 {
-		o.listenGiven = true // the ports of the nodes are made of it
+		o.listenGiven = true // the nodes' ports derive from it
 	}
 	resolved, users, err := o.configure()
 	if err != nil {
@@ -59,14 +59,14 @@ func (o options) setups() ([]setup, error) {
 	}
 	properties := resolved.Properties
 	if !o.listenGiven && properties["listeners"] != "" {
-		o.listen = "" // the node finds it there
+		o.listen = "" // the node takes it from the properties
 	} else if !o.listenGiven && o.join != "" {
 		if o.listen, err = joinListenAddress(o.join, o.data); err != nil {
 			return fail("--join %s: %w", o.join, err)
 		}
 	}
 	one := setup{data: o.data, skipCorrupt: o.skipCorrupt, users: users, secrets: resolved.Secrets,
-		// Without a secret every program on this machine could join, and have all that clients have to log in for.
+		// Without a secret any local program could join as a broker, and bypass client authentication.
 		joinable: properties["authorizer.class.name"] == "" || o.certificates.Key != "" || o.secretFile != "" || properties["millrace.secret.file"] != ""}
 	one.config = millrace.Options{
 		Dir: cli.AbsPath(o.data), Listen: o.listen, Advertise: o.advertise, PeerListen: o.peerListen, PeerAdvertise: o.peerAdvertise, Rack: o.rack, Machine: o.machine, Properties: properties,
@@ -84,7 +84,7 @@ func (o options) setups() ([]setup, error) {
 	if one.config.Peers, err = parsePeers(o.peers); err != nil {
 		return fail("--peers: %w", err)
 	}
-	if o.nodeID >= 0 { // by its property, since an id of 0 is one there
+	if o.nodeID >= 0 { // as a property, because Options.NodeID cannot express 0
 		properties["node.id"] = strconv.Itoa(o.nodeID)
 		delete(properties, "broker.id")
 	}
@@ -119,8 +119,8 @@ func profiles() http.Handler {
 	return mux
 }
 
-// localCluster makes the setups of a cluster in this process: directories below the one given, ports one after the other,
-// peers on free ports of this machine.
+// localCluster configures a cluster in this process: subdirectories of --data, consecutive client ports, and free loopback
+// ports for peers.
 func (o options) localCluster(one setup) ([]setup, error) {
 	var peers []millrace.Peer
 	for i := range o.nodes {
@@ -154,7 +154,7 @@ func (o options) localCluster(one setup) ([]setup, error) {
 	return all, nil
 }
 
-// portAfter is an address with a port so much higher; port 0 stays.
+// portAfter adds n to the port of an address. Port 0 is unchanged.
 func portAfter(addr string, n int) (string, error) {
 	name, port, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -173,10 +173,10 @@ func portAfter(addr string, n int) (string, error) {
 	return net.JoinHostPort(name, strconv.FormatUint(p, 10)), nil
 }
 
-// minSecret is how short a secret may be: what a person can guess is none.
+// minSecret is the minimum length of the cluster secret.
 const minSecret = 8
 
-// secret reads the secret of the cluster, without the line's end that editors put behind it; nil when there is none.
+// secret reads the cluster secret without trailing newlines. It returns nil if none is configured.
 func (o options) secret(property string) ([]byte, error) {
 	name := o.secretFile
 	if name == "" {
@@ -185,7 +185,7 @@ func (o options) secret(property string) ([]byte, error) {
 	if name == "" {
 		return nil, nil
 	}
-	text, err := os.ReadFile(name) // the bytes are the secret, a byte-order mark among them: other brokers have the same file
+	text, err := os.ReadFile(name) // raw bytes, including any byte-order mark: the other brokers have the same file
 	if err != nil {
 		return nil, fmt.Errorf("secret file: %w", err)
 	}

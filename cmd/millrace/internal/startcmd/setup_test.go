@@ -14,7 +14,7 @@ import (
 	"millrace/cmd/millrace/internal/securecmd"
 )
 
-// TestSetups makes the nodes of a command line, and says what is wrong with others.
+// TestSetups checks the node configurations for valid flags, and the errors for invalid ones.
 func TestSetups(t *testing.T) {
 	dir := t.TempDir()
 	file := func(name, text string) string {
@@ -74,7 +74,7 @@ func TestSetups(t *testing.T) {
 	}
 }
 
-// TestStartHints names what the broker was configured with: flags, or listeners of the properties.
+// TestStartHints checks that the hint refers to flags or to listeners, whichever configured the broker.
 func TestStartHints(t *testing.T) {
 	for listeners, want := range map[string]string{"": "--listen", "OUTSIDE://:9093": "docs/listeners.md"} {
 		p := setup{config: millrace.Options{Properties: map[string]string{"listeners": listeners}}}
@@ -85,7 +85,7 @@ func TestStartHints(t *testing.T) {
 	}
 }
 
-// TestErrorsTellNoPassword gives passwords that cannot be taken: errors end up in logs.
+// TestErrorsTellNoPassword checks that rejected passwords do not appear in errors, which end up in logs.
 func TestErrorsTellNoPassword(t *testing.T) {
 	dir := secureFiles(t)
 	file := filepath.Join(dir, "node-1", securecmd.PropertiesFile)
@@ -109,7 +109,7 @@ func TestErrorsTellNoPassword(t *testing.T) {
 	}
 }
 
-// TestSecureNamesFiles reads file names in a node's properties as relative to its directory, whatever setting has them.
+// TestSecureNamesFiles checks that all file settings are resolved relative to the node's directory.
 func TestSecureNamesFiles(t *testing.T) {
 	dir := secureFiles(t)
 	node := filepath.Join(dir, "node-1")

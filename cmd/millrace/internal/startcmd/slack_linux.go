@@ -9,18 +9,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// timerSlack is how late the kernel may wake a thread of the broker that sleeps. Go's runtime has a monitor that sleeps for
-// twenty microseconds at a time as long as there are system calls that wait, and threads that look for work sleep for
-// three; with the kernel's slack of 50 µs they wake up twenty thousand times a second under load, which took a sixth of
-// the broker's CPU (docs/decisions/0008). Nothing here is timed more finely than this.
+// timerSlack is how late the kernel may wake a sleeping thread. Go's sysmon sleeps for 20 µs at a time while system calls
+// block, and spinning threads for 3 µs. With the default slack of 50 µs they woke 20,000 times a second under load, which took
+// a sixth of the broker's CPU (docs/decisions/0008). No timer of the broker needs more precision.
 const timerSlack = 500 * time.Microsecond
 
-// relaxed marks the process that has been executed again.
+// relaxed marks the re-executed process.
 const relaxed = "_MILLRACE_RELAXED"
 
-// RelaxTimers gives all threads of the process that slack. A thread has that of the one that made it, and the monitor is
-// made before anything here runs: so the process executes itself again, under the same id. Where that does not work it
-// goes on as it is.
+// RelaxTimers applies timerSlack to all threads. Threads inherit the slack from their creator, and sysmon starts before main,
+// so the process re-executes itself with the same PID. If that fails it continues unchanged.
 func RelaxTimers() {
 	if os.Getenv(relaxed) != "" {
 		os.Unsetenv(relaxed)

@@ -2,5 +2,5 @@
 
 package startcmd
 
-// RelaxTimers does nothing: only Linux has a slack that can be set.
+// RelaxTimers does nothing: only Linux has an adjustable timer slack.
 func RelaxTimers() {}

@@ -20,17 +20,17 @@ import (
 // options are the flags of `millrace start`.
 type options struct {
 	data, listen, advertise, http, config, logLevel, audit string
-	// secure is the directory that `millrace secure init` has made.
+	// secure is the directory created by `millrace secure init`.
 	secure                     string
 	httpGiven, httpOpen, pprof bool
-	// skipCorrupt gives up damaged records of coordinators.
+	// skipCorrupt lets coordinators skip corrupt records.
 	skipCorrupt bool
-	// listenGiven and dataGiven say that the properties have no say about those. Overrides are configs as NAME=VALUE,
+	// listenGiven and dataGiven mean that the flags override the properties. overrides are the configs from --override, and
 	// variables those from the environment.
 	listenGiven, dataGiven bool
 	overrides              []string
 	variables              map[string]string
-	// Of a cluster:
+	// Cluster settings:
 	nodeID, nodes          int
 	peers                  []string
 	join                   string
@@ -40,6 +40,7 @@ type options struct {
 	certificates           millrace.Certificates
 }
 
+// Command returns `millrace start`.
 func Command(s *cli.Session) *cobra.Command {
 	var o options
 	c := &cobra.Command{
@@ -140,7 +141,7 @@ func start(ctx context.Context, s *cli.Session, o options) error {
 		return err
 	}
 	if started == nil {
-		return nil // ended by a signal before it was up
+		return nil // interrupted during startup
 	}
 	for _, n := range started {
 		announce(s, n)
@@ -148,7 +149,7 @@ func start(ctx context.Context, s *cli.Session, o options) error {
 	return serve(ctx, s, started)
 }
 
-// serve waits until the nodes are to end, or one has failed, and ends them.
+// serve waits for a signal or a failed node, and stops the nodes on a signal.
 func serve(ctx context.Context, s *cli.Session, nodes []*startedNode) error {
 	release := make(chan struct{})
 	failed := make(chan error, len(nodes))

@@ -11,6 +11,7 @@ import (
 	"millrace/internal/human"
 )
 
+// Command returns `millrace topic`.
 func Command(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "topic",
@@ -114,7 +115,7 @@ func deleteCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// alterCommand gives topics more partitions. Their configs are changed by `millrace config alter`.
+// alterCommand returns `topic alter`, which adds partitions. `millrace config alter` changes configs.
 func alterCommand(s *cli.Session) *cobra.Command {
 	var partitions int32
 	c := &cobra.Command{

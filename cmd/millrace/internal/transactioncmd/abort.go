@@ -34,7 +34,7 @@ func abortCommand(s *cli.Session) *cobra.Command {
 	}
 }
 
-// abortBlocker ends the transaction that holds a partition back.
+// abortBlocker aborts the transaction that blocks a partition.
 func abortBlocker(ctx context.Context, s *cli.Session, k admin.Client, topic string, partition int32) error {
 	h, err := k.BlockingTransaction(ctx, topic, partition)
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"millrace/internal/human"
 )
 
+// Command returns `millrace transaction`.
 func Command(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "transaction",
@@ -105,7 +106,7 @@ func describeCommand(s *cli.Session) *cobra.Command {
 	}
 }
 
-// emptyID is for an empty transactional id, which no producer can have.
+// emptyID returns the usage error for an empty transactional ID.
 func emptyID(c *cobra.Command) error {
 	return cli.Usage(c, errors.New("the transactional id must not be empty"))
 }

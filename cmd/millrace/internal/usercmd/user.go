@@ -18,6 +18,7 @@ import (
 	"millrace/internal/textfile"
 )
 
+// Command returns `millrace user`.
 func Command(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "user",
@@ -31,7 +32,7 @@ func Command(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// passwordOptions is the request for a user's password.
+// passwordOptions are the flags for setting a password.
 type passwordOptions struct {
 	file       string
 	mechanisms []string
@@ -42,8 +43,8 @@ func (o *passwordOptions) flags(c *cobra.Command) {
 	c.Flags().StringSliceVar(&o.mechanisms, "mechanism", []string{"SCRAM-SHA-256", "SCRAM-SHA-512"}, "SCRAM mechanisms to store credentials for; either one also enables PLAIN")
 }
 
-// secret reads the password, or draws one.
-func (o *passwordOptions) secret(in io.Reader) (password string, drawn bool, err error) {
+// secret reads the password, or generates one.
+func (o *passwordOptions) secret(in io.Reader) (password string, generated bool, err error) {
 	var text []byte
 	switch o.file {
 	case "":
@@ -93,9 +94,9 @@ func passwordCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// setPassword gives a user a password, who is there already or is not.
+// setPassword sets the password of a user, who must exist if there is true and must not otherwise.
 func setPassword(ctx context.Context, s *cli.Session, name string, o *passwordOptions, there bool) error {
-	password, drawn, err := o.secret(s.In)
+	password, generated, err := o.secret(s.In)
 	if err != nil {
 		return err
 	}
@@ -113,7 +114,7 @@ func setPassword(ctx context.Context, s *cli.Session, name string, o *passwordOp
 		if err != nil {
 			return err
 		}
-		if drawn {
+		if generated {
 			u.Password = password
 		}
 		return printUser(s, u, map[bool]string{true: "changed the password of", false: "added"}[there])
