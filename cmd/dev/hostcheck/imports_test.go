@@ -67,7 +67,14 @@ var rooms = map[string][]string{
 	"millrace":     {"node", "node/login", "node/host", "node/host/keystore", "node/host/machine", "node/config", "net/wire", "internal/web"},
 	"millracetest": {"millrace", "node", "node/host"},
 
-	"cmd/millrace":   {"millrace", "node...", "net...", "partition...", "wal", "sim...", "linearizability", "chaos...", "cmd/internal..."},
+	// The root package imports internal/web, and through it whatever a console needs: nothing here may import the root package.
+	"internal/...":          {},
+	"internal/admin":        {"internal/human", "node", "node/access", "node/catalog", "node/config", "node/store", "partition"},
+	"internal/clientconfig": {"internal/textfile", "node/config", "node/host/keystore"},
+	"internal/web":          {"internal...", "node", "node/config", "node/host", "node/host/keystore", "node/host/machine"},
+
+	"cmd/millrace...": {"millrace", "node...", "net...", "partition...", "wal", "sim...", "linearizability", "chaos...", "cmd/internal...", "internal...", "cmd/millrace/internal..."},
+
 	"cmd/dev/bench":  {"millrace", "partition/batch", "net/ports", "cmd/internal...", "internal/authority"},
 	"cmd/dev/oracle": {"net/wire", "net/ports", "partition/batch", "cmd/internal..."},
 	"cmd/dev/compat": {"cmd/dev/compat/answers", "net/wire", "net/ports", "cmd/internal...", "internal/authority", "internal/clientconfig"},
@@ -76,9 +83,7 @@ var rooms = map[string][]string{
 	"cmd/dev/configpage":     {"node/config"},
 	"cmd/dev/protocolpage":   {"node", "net/wire"},
 	"cmd/internal/...":       {"cmd/internal...", "net/ports"},
-	// It reads properties and logins as brokers do.
-	"internal/clientconfig": {"cmd/internal/textfile", "node/config", "node/host/keystore"},
-	"cmd/...":               {"cmd/internal...", "net/ports", "internal/release"},
+	"cmd/...":                {"cmd/internal...", "net/ports", "internal/release"},
 }
 
 // feature lists what every package of the broker may import, and more.
