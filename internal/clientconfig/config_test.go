@@ -64,7 +64,7 @@ func TestWrongSettings(t *testing.T) {
 		"security.protocol=SSL ssl.keystore.key=x":                  "neither PEM",
 		"security.protocol=SASL_PLAINTEXT sasl.mechanism=PLAIN sasl.jaas.config=a.ScramLoginModule|required;": "PlainLoginModule",
 		"security.protocol=SASL_PLAINTEXT sasl.mechanism=OAUTHBEARER":                                         "token.endpoint.url",
-		"security.protocol=SSL enable.ssl.certificate.verification=false":                                     "anybody",
+		"security.protocol=SSL enable.ssl.certificate.verification=false":                                     "impersonate",
 	} {
 		p := map[string]string{}
 		for _, f := range strings.Fields(text) {

@@ -1,2 +1,2 @@
-// Package release holds the version number of the binary, the packages and the container image.
+// Package release holds the version and build information of the binary, the packages and the container image.
 package release
