@@ -70,9 +70,9 @@ func TestGroupStoryHidesTopics(t *testing.T) {
 			}
 			epochs[member] = a.MemberEpoch
 		}
-		return strings.Contains(story(admin), "it must give back "+secret)
+		return strings.Contains(story(admin), "it must revoke "+secret)
 	})
-	if got := story(monitor); strings.Contains(got, secret) || !strings.Contains(got, "it must give back partitions") {
+	if got := story(monitor); strings.Contains(got, secret) || !strings.Contains(got, "it must revoke partitions") {
 		t.Errorf("without DESCRIBE on the topic: %s; want the member but not the topic", got)
 	}
 }

@@ -100,7 +100,7 @@ func giveNeededVote(t *testing.T) error {
 		}
 		return ""
 	})
-	if !strings.Contains(said, "broker 2 is not given up yet: without broker 2 there would be 1 of 2 votes on the cluster's metadata, and 2 are needed") {
+	if !strings.Contains(said, "broker 2 is not given up yet: without broker 2 there would be 1 of 2 controller quorum voters available, and 2 are needed") {
 		return fmt.Errorf("answered %q", said)
 	}
 	if gone := b.core.Store.Catalog().Gone.Len(); gone != 0 {

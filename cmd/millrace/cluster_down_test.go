@@ -58,7 +58,7 @@ func TestBrokersGone(t *testing.T) {
 		r := millrace("", "topic", "describe", "t", one)
 		return r.code == cli.ExitOK && strings.Contains(r.out, "[1 2 3]") && strings.Contains(r.out, "no leader")
 	})
-	if text := readyz(t, at[6]); !strings.Contains(text, "nothing is heard of node 2 ("+at[1]+"), node 3 ("+at[2]+")") {
+	if text := readyz(t, at[6]); !strings.Contains(text, "unreachable: node 2 ("+at[1]+"), node 3 ("+at[2]+")") {
 		t.Errorf("/readyz says\n%s", text)
 	}
 }

@@ -39,7 +39,7 @@ func TestWhy(t *testing.T) {
 	if code := run(t.Context(), []string{"sim", "why", plan, "--time", "3m", "--html", html, "--plans", dir}, cli.Streams{Out: &out, Err: &errs}); code != 0 {
 		t.Fatalf("exit code %d: %s", code, errs.String())
 	}
-	for _, want := range []string{"no progress", "Check D17", "n2 goes and never comes back", "n3 goes and never comes back", "WHAT EACH REPLICA HELD", "VIOLATION"} {
+	for _, want := range []string{"no progress", "Check D17", "n2 is lost permanently", "n3 is lost permanently", "REPLICA STATE", "VIOLATION"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the story does not say %q:\n%s\n%s", want, out.String(), errs.String())
 		}

@@ -32,7 +32,7 @@ func TestJoinAtOnce(t *testing.T) {
 		return strings.Count(r.out, " alive ") == 3
 	})
 	for _, p := range joining {
-		if said := p.err.String(); strings.Contains(said, "not known here yet") || strings.Contains(said, "take this node in") {
+		if said := p.err.String(); strings.Contains(said, "not known here yet") || strings.Contains(said, "cannot admit this node") {
 			t.Errorf("nothing went wrong, and it warns: %s", said)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // What a node says of a disk that has less room than the reserve.
-const nearlyFull = "the disk is nearly full: produce requests are refused until there is room; delete topics or records, shorten their retention, or enlarge the disk"
+const nearlyFull = "the disk is nearly full: rejecting produce requests; delete topics or records, shorten retention, or enlarge the disk"
 
 // fullDisk leaves less than the reserve of a disk.
 func (x *degraded) fullDisk() bool {

@@ -56,7 +56,7 @@ func (t *trial) liveness() bool {
 }
 
 // retires is what a node says of a replica that lacks entries which it had acknowledged.
-const retires = "a replica has lost its log and takes no part in its shard any more"
+const retires = "replica lost acknowledged log entries and stops participating in its shard"
 
 // giveUpRetired switches such nodes off, where the plan damages segments that hold a part of the write-ahead log. Damage to the last
 // large batches before a crash cannot be told from a write that was cut short.
@@ -70,7 +70,7 @@ func giveUpRetired(t *trial) {
 }
 
 // deaf is what a node says that cannot start, since its disk has lost changes of the catalog that it had acknowledged.
-const deaf = "this node has lost a part of the catalog and cannot serve clients: see `millrace broker replace`; its copies of partitions go on"
+const deaf = "this node lost part of the cluster metadata log and cannot serve clients; its partition replicas keep running: see `millrace broker replace`"
 
 // giveUpDeaf switches such nodes off, where the plan damages the write-ahead log.
 func giveUpDeaf(t *trial) {
@@ -96,8 +96,8 @@ func fillTime(nodes []*broker, rate int64) time.Duration {
 
 // What a scrub says when it has come through, and when it has found something.
 const (
-	scrubbed = "everything that is held was checked"
-	doubtful = "a segment is damaged: it is not served any more, and is filled from what is sound in it and from the other replicas"
+	scrubbed = "scrub finished"
+	doubtful = "segment is corrupt; taking it offline and repairing it from its valid batches and other replicas"
 )
 
 // awaitScrubs waits until the scrub of each node has twice come through without finding anything: the first time it may

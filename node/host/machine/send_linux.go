@@ -11,7 +11,7 @@ import (
 )
 
 // sendfileFrom is the least length of a file range that goes out by sendfile; shorter ones are read into memory and
-// leave with the bytes around them in one call. See docs/performance.md for what was measured.
+// leave with the bytes around them in one call. docs/decisions/0016 has the measurement.
 const sendfileFrom = 16 << 10
 
 // sendfileMost bounds one call, so that a deadline is looked at now and then.

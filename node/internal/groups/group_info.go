@@ -76,7 +76,7 @@ func (s *Service) groupInfo(c *core.Request, groupID string) []byte {
 	hidden := func(topic string) bool { return !c.Allowed(core.OnTopic(access.Describe, topic)) }
 	for _, w := range story.Waiting {
 		if slices.ContainsFunc(w.Topics, hidden) {
-			w.What = "it must give back partitions"
+			w.What = "it must revoke partitions"
 		}
 		told.Waiting = append(told.Waiting, PendingMember{w.MemberID, w.ClientID, w.ClientHost, w.What})
 	}
