@@ -35,12 +35,12 @@ func (b *Broker) Reached(node int32) bool {
 }
 
 // Newest returns the broker's newest catalog image, for external observers.
-func Newest(b *Broker) *catalog.Image { return store.Newest(b.core.Store) }
+func Newest(b *Broker) *catalog.Image { return b.core.Store.Newest() }
 
 // Stage returns the state of a partition's migration into or out of a local shard, for external observers. place is nil if the
 // shard does not hold the partition; leads is set if this broker leads the shard.
 func Stage(b *Broker, in uint64, id partition.ID) (place *shard.Place, leads bool) {
-	return store.Look(b.core.Store, in, id)
+	return b.core.Store.Look(in, id)
 }
 
 // Transfer transfers the leadership of a partition, and of all others in its shard, to another broker; -1 selects the most

@@ -72,7 +72,7 @@ func replayAll(m applier, log *partitionlog.Log) error {
 	view := log.View()
 	coders := batch.NewCoders()
 	from := view.LogStart
-	return partitionlog.Replay(log, from, func(batches []byte) error {
+	return log.Replay(from, func(batches []byte) error {
 		return replayBatches(m, bytes.Clone(batches), from, coders) // machines keep parts of records
 	})
 }

@@ -71,7 +71,7 @@ func (s *Service) describeCatalog(c *core.Request, a *wire.DescribeQuorumRespons
 	if len(a.Nodes) > 0 {
 		return
 	}
-	nodes := store.PeerList(b.Store)
+	nodes := b.Store.PeerList()
 	if len(nodes) == 0 { // standalone: there is no peer address
 		a.Nodes = append(a.Nodes, wire.DescribeQuorumResponseNode{NodeId: b.Config.NodeID})
 	}

@@ -27,7 +27,7 @@ func (s *Service) unregisterBroker(c *core.Request, q *wire.UnregisterBrokerRequ
 		result = c.ChangeCatalog(catalog.UnregisterBroker{Node: q.BrokerId}, c.ChangeDeadline(0), core.OnCluster(access.Alter))
 	}
 	if result.Error == wire.ErrNone || result.Error == wire.ErrBrokerIdNotRegistered { // an earlier request may have done it
-		waits := store.AwaitVotes(s.broker.Store, c.ChangeDeadline(0))
+		waits := s.broker.Store.AwaitVotes(c.ChangeDeadline(0))
 		if waits != "" && q.MillraceGone != 0 {
 			result = catalog.Result{Error: wire.ErrRequestTimedOut, Message: fmt.Sprintf("broker %d was given up, but stop no other one yet: %s", q.BrokerId, waits)}
 		}
@@ -78,7 +78,7 @@ func loseDirectory(c *core.Request, image *catalog.Image, broker *catalog.Broker
 		return result
 	}
 	if !gone {
-		if why := store.SpareVote(c.Broker.Store, broker.Node, deadline); why != "" {
+		if why := c.Broker.Store.SpareVote(broker.Node, deadline); why != "" {
 			return catalog.Result{Error: wire.ErrRequestTimedOut, Message: fmt.Sprintf("broker %d is not given up yet: %s", broker.Node, why)}
 		}
 	}

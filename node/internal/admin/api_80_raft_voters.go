@@ -35,7 +35,7 @@ func (s *Service) setVoter(c *core.Request, cluster *string, node int32, directo
 	if own := s.broker.Store.Catalog().ClusterID; cluster != nil && *cluster != own {
 		return wire.ErrInconsistentClusterId, core.NullString(fmt.Sprintf("the cluster is %s, not %s", own, *cluster))
 	}
-	code, message := store.SetVoter(s.broker.Store, node, catalog.ID(directory), vote, deadline)
+	code, message := s.broker.Store.SetVoter(node, catalog.ID(directory), vote, deadline)
 	if code == wire.ErrNone {
 		change := "voter %d removed from the controller quorum"
 		if vote {

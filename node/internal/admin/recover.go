@@ -74,7 +74,7 @@ func (r *recovery) run(timeoutMs int32) RecoveryResult {
 	if told.Refusal = r.refusal(image); told.Refusal != "" {
 		return told
 	}
-	found := store.FindStranded(b.Store, r.Lost, b.Host.Clock.Now().Add(reassignment.QueryTimeout))
+	found := b.Store.FindStranded(r.Lost, b.Host.Clock.Now().Add(reassignment.QueryTimeout))
 	if r.Do {
 		if result := r.accept(image, found); result.Error != wire.ErrNone {
 			told.Refusal = result.Message
@@ -125,7 +125,7 @@ func (r *recovery) accept(image *catalog.Image, found []store.Stranded) catalog.
 		if found[i].Best < 0 {
 			continue
 		}
-		command := store.AcceptLoss(r.broker.Store, found[i].Shard, catalog.LoseAnywhere, "the loss was accepted"+byPrincipal(r.req))
+		command := r.broker.Store.AcceptLoss(found[i].Shard, catalog.LoseAnywhere, "the loss was accepted"+byPrincipal(r.req))
 		if result := r.req.ChangeCatalog(command, deadline, core.OnCluster(access.Alter)); result.Error != wire.ErrNone {
 			return result
 		}
@@ -180,12 +180,12 @@ func (e *electing) electUnclean(t *catalog.Topic, index int) (wire.ErrorCode, st
 			return wire.ErrNone, ""
 		}
 		if !asked {
-			found := store.FindStranded(b.Store, nil, e.deadline)
+			found := b.Store.FindStranded(nil, e.deadline)
 			if i := slices.IndexFunc(found, func(s store.Stranded) bool { return s.Shard == p.Shard }); i >= 0 {
 				if found[i].Best < 0 {
 					return wire.ErrEligibleLeadersNotAvailable, "No broker that is there has a replica."
 				}
-				command := store.AcceptLoss(b.Store, p.Shard, catalog.LoseWhereAllowed, "an unclean election was asked for"+byPrincipal(e.req))
+				command := b.Store.AcceptLoss(p.Shard, catalog.LoseWhereAllowed, "an unclean election was asked for"+byPrincipal(e.req))
 				if result := e.req.ChangeCatalog(command, e.deadline, core.OnCluster(access.Alter)); result.Error != wire.ErrNone {
 					return result.Error, result.Message
 				}

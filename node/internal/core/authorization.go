@@ -198,7 +198,7 @@ func (c *Request) ChangeCatalog(command catalog.Command, deadline host.Instant, 
 		return result
 	}
 	allowed := func(image *catalog.Image) bool { return c.AllowedIn(image, any) }
-	result := store.ChangeIf(c.Broker.Store, command, allowed, deadline)
+	result := c.Broker.Store.ChangeIf(command, allowed, deadline)
 	c.AuditCommand(before, command, result)
 	if result.Error == catalog.AccessChanged {
 		result = catalog.Result{Error: AuthorizationError(any[len(any)-1].Resource), Message: "Authorization failed."}

@@ -124,7 +124,7 @@ func (b *Broker) register(opened []host.Listener) (err error) {
 	c := catalog.RegisterBroker{
 		Node: b.Config.NodeID, Incarnation: id.Incarnation, Boots: id.Boots, Directory: id.Directory,
 		Rack: b.Config.Rack, Machine: b.Config.Machine, Lanes: int32(b.Config.Lanes),
-		Peer: store.PeerAddress(b.Store),
+		Peer: b.Store.PeerAddress(),
 	}
 	if !b.Standalone() {
 		if err := b.Config.checkAdvertised(); err != nil {
@@ -134,7 +134,7 @@ func (b *Broker) register(opened []host.Listener) (err error) {
 	if c.Listeners, err = registered(b.Config.Listeners, opened); err != nil {
 		return err
 	}
-	if err = store.Register(b.Store, c); err != nil {
+	if err = b.Store.Register(c); err != nil {
 		return fmt.Errorf("register node %d: %w", c.Node, err)
 	}
 	return nil

@@ -129,7 +129,7 @@ func (c *Config) openTo(h host.Host) string {
 // Standalone reports whether this is the only broker. It then needs no advertised address, since every client already has one.
 func (s *Settings) Standalone() bool {
 	if s.opened != nil {
-		return store.Alone(s.opened)
+		return s.opened.Alone()
 	}
 	return len(s.Config.Peers) <= 1
 }
@@ -137,7 +137,7 @@ func (s *Settings) Standalone() bool {
 // voters returns the members of the controller quorum.
 func (s *Settings) voters() []int32 {
 	if s.opened != nil {
-		return store.VotingNodes(s.opened)
+		return s.opened.VotingNodes()
 	}
 	var list []int32
 	for _, p := range s.Config.Peers {
