@@ -7,7 +7,6 @@ import (
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/shard"
-	"millrace/node/store"
 	"millrace/partition"
 )
 

@@ -241,7 +241,7 @@ func (p *Producers) Shrink() { p.shrink(batch.NoProducer) }
 
 // shrink forgets what the parent knows as well, except one producer.
 func (p *Producers) shrink(except int64) {
-	//door:ordered each is decided by itself, from what does not change here
+	//host:ordered each is decided by itself, from what does not change here
 	for id, own := range p.known {
 		if above := p.parent.find(id); id != except && above != nil && above.same(own) {
 			delete(p.known, id)

@@ -56,7 +56,7 @@ func (c *Certainty) Look() (files []*CertainFile, changed bool) {
 // list finds the files again, and says whether others are there than before.
 func (c *Certainty) list(d *disk) bool {
 	var paths []string
-	for p, f := range d.stable { //door:ordered sorted below
+	for p, f := range d.stable { //host:ordered sorted below
 		if !f.dir && c.match(p) {
 			paths = append(paths, p)
 		}

@@ -231,7 +231,7 @@ func sortedPaths(m map[string]*inode) []string {
 func (d *disk) used() int64 {
 	var sum int64
 	counted := map[*inode]bool{}
-	for _, f := range d.live { //door:ordered it is a sum
+	for _, f := range d.live { //host:ordered it is a sum
 		if d.linked && counted[f] {
 			continue
 		} else if d.linked {

@@ -176,7 +176,7 @@ func (h diskHandle) SyncAll() error {
 		upto uint64
 	}
 	var marks []mark
-	for _, f := range d.live { //door:ordered each file is settled for itself
+	for _, f := range d.live { //host:ordered each file is settled for itself
 		if len(f.pending) > 0 {
 			marks = append(marks, mark{f, f.changes})
 		}

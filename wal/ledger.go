@@ -231,7 +231,7 @@ func (l *ledger) allMoved() map[Location]Location {
 	var all map[Location]Location
 	for _, id := range l.ids {
 		s := l.shards[id]
-		for index, origin := range s.origins { //door:ordered copies into a map
+		for index, origin := range s.origins { //host:ordered copies into a map
 			if all == nil {
 				all = map[Location]Location{}
 			}
@@ -266,7 +266,7 @@ func (l *ledger) forget(id uint64) {
 		return
 	}
 	l.died(s.entries)
-	for _, at := range s.states { //door:ordered only sums of bytes come out of it
+	for _, at := range s.states { //host:ordered only sums of bytes come out of it
 		l.book(at.file).bytes -= at.stored()
 	}
 	if s.file != 0 {

@@ -94,7 +94,7 @@ func (l Listener) SASL(properties map[string]string) (SASL, error) {
 			return fail("sasl.jaas.config: %v", err)
 		}
 		if m == Plain && module.Class == plainModule {
-			for name, password := range module.Options { //door:ordered each user has one option
+			for name, password := range module.Options { //host:ordered each user has one option
 				if user, ok := strings.CutPrefix(name, "user_"); ok {
 					s.Users[user] = password
 				}

@@ -64,7 +64,7 @@ func (c *classicProtocol) end(g *classic, code ErrorCode) {
 		c.turnOut(g, m, code)
 		c.timers.cancel(memberTimer(g, m.id))
 	}
-	for id := range g.pending { //door:ordered each by itself
+	for id := range g.pending { //host:ordered each by itself
 		c.timers.cancel(memberTimer(g, id))
 	}
 	for _, kind := range []timerKind{timerInitialJoin, timerJoin, timerSync} {

@@ -261,7 +261,7 @@ func (g *consumerGroup) stateName() string {
 	case g.epoch > g.assignmentEpoch:
 		return "Assigning"
 	}
-	for _, m := range g.members { //door:ordered the answer is the same whichever is not
+	for _, m := range g.members { //host:ordered the answer is the same whichever is not
 		if !m.reconciled(g.assignmentEpoch) {
 			return "Reconciling"
 		}

@@ -56,7 +56,7 @@ func (h *heartbeat) updatePattern(member, updated *consumerMember) (patternChang
 		return change, nil
 	}
 	newest, version := int64(0), int64(0)
-	for _, r := range g.patterns { //door:ordered the newest is the same whatever comes first
+	for _, r := range g.patterns { //host:ordered the newest is the same whatever comes first
 		newest, version = max(newest, r.millis), max(version, r.version)
 	}
 	since := c.now.WallMillis - newest

@@ -92,7 +92,7 @@ func (g *consumerGroup) subscribedWith(before, after *consumerMember) []string {
 		}
 	}
 	var topics []string
-	for name, n := range g.names { //door:ordered the topics are sorted below
+	for name, n := range g.names { //host:ordered the topics are sorted below
 		if n > lost[name] {
 			topics = append(topics, name)
 		}
@@ -105,7 +105,7 @@ func (g *consumerGroup) subscribedWith(before, after *consumerMember) []string {
 		(after == nil || after.pattern != before.pattern) {
 		unused = before.pattern
 	}
-	for pattern, r := range g.patterns { //door:ordered the topics are sorted below
+	for pattern, r := range g.patterns { //host:ordered the topics are sorted below
 		if pattern != unused {
 			topics = append(topics, r.topics...)
 		}

@@ -244,7 +244,7 @@ func (c *Coordinator) settle(groupIDs []string) {
 // Topics returns the topics that have committed offsets, sorted.
 func (c *Coordinator) Topics() []string {
 	topics := map[string]struct{}{}
-	for _, byTopic := range c.journal.image.offsets { //door:ordered the topics are sorted below
+	for _, byTopic := range c.journal.image.offsets { //host:ordered the topics are sorted below
 		for topic := range byTopic {
 			topics[topic] = struct{}{}
 		}

@@ -60,7 +60,7 @@ func (h *history) forget(groupID string) { delete(h.groups, groupID) }
 
 // keep forgets the groups of which exists says false.
 func (h *history) keep(exists func(groupID string) bool) {
-	for id := range h.groups { //door:ordered each by itself
+	for id := range h.groups { //host:ordered each by itself
 		if !exists(id) {
 			delete(h.groups, id)
 		}

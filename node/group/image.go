@@ -62,8 +62,8 @@ func (t offsetTable) remove(k offsetKey) {
 // keys returns the keys of a group's offsets, sorted by topic and partition.
 func (t offsetTable) keys(groupID string) []offsetKey {
 	var keys []offsetKey
-	for topic, partitions := range t[groupID] { //door:ordered the keys are sorted below
-		for partition := range partitions { //door:ordered the keys are sorted below
+	for topic, partitions := range t[groupID] { //host:ordered the keys are sorted below
+		for partition := range partitions { //host:ordered the keys are sorted below
 			keys = append(keys, offsetKey{groupID, topic, partition})
 		}
 	}
@@ -114,7 +114,7 @@ func (im *image) applyGroup(groupID string, value []byte) error {
 func (im *image) applyOffset(offset int64, producer Producer, key offsetKey, value []byte) error {
 	if value == nil {
 		im.offsets.remove(key)
-		for _, pending := range im.pending { //door:ordered each loses the same key
+		for _, pending := range im.pending { //host:ordered each loses the same key
 			pending.remove(key)
 		}
 		return nil
@@ -143,7 +143,7 @@ func (im *image) endTransaction(producerID int64, commit bool) {
 	if !commit {
 		return
 	}
-	for groupID := range pending { //door:ordered the keys of two groups differ
+	for groupID := range pending { //host:ordered the keys of two groups differ
 		for _, k := range pending.keys(groupID) {
 			v, _ := pending.get(k)
 			if old, ok := im.offsets.get(k); !ok || v.recordOffset > old.recordOffset {
@@ -155,7 +155,7 @@ func (im *image) endTransaction(producerID int64, commit bool) {
 
 // unstable says whether an open transaction has a pending commit for the partition.
 func (im *image) unstable(k offsetKey) bool {
-	for _, pending := range im.pending { //door:ordered the answer is the same whichever has it
+	for _, pending := range im.pending { //host:ordered the answer is the same whichever has it
 		if _, ok := pending.get(k); ok {
 			return true
 		}
@@ -166,7 +166,7 @@ func (im *image) unstable(k offsetKey) bool {
 // pendingKeys returns the keys that open transactions have pending for a group, sorted.
 func (im *image) pendingKeys(groupID string) []offsetKey {
 	var keys []offsetKey
-	for _, pending := range im.pending { //door:ordered the keys are sorted below
+	for _, pending := range im.pending { //host:ordered the keys are sorted below
 		keys = append(keys, pending.keys(groupID)...)
 	}
 	return sortKeys(keys)
@@ -181,7 +181,7 @@ func (im *image) knows(groupID string) bool {
 func (im *image) groupIDs() []string {
 	ids := append(sortedKeys(im.groups), sortedKeys(im.consumers)...)
 	ids = append(ids, sortedKeys(im.offsets)...)
-	for _, pending := range im.pending { //door:ordered the keys are sorted below
+	for _, pending := range im.pending { //host:ordered the keys are sorted below
 		ids = append(ids, sortedKeys(pending)...)
 	}
 	slices.Sort(ids)

@@ -38,7 +38,7 @@ const maxStoryOffsets = 10_000
 func (c *Coordinator) observe(r *ObserveRequest) *ObserveResponse {
 	out := &ObserveResponse{}
 	counts := map[string]map[string]int{typeClassic: {}, typeConsumer: {}}
-	for _, g := range c.groups.classic { //door:ordered they are only counted
+	for _, g := range c.groups.classic { //host:ordered they are only counted
 		counts[typeClassic][g.state.String()]++
 	}
 	for _, id := range sortedKeys(c.groups.consumer) {
@@ -58,7 +58,7 @@ func (c *Coordinator) observe(r *ObserveRequest) *ObserveResponse {
 	if len(out.Offsets) < r.Most {
 		return out
 	}
-	for _, topics := range c.journal.image.offsets { //door:ordered they are only counted
+	for _, topics := range c.journal.image.offsets { //host:ordered they are only counted
 		for _, partitions := range topics {
 			out.Omitted += len(partitions)
 		}

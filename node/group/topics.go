@@ -95,7 +95,7 @@ func (d *deletions) deleteTopics(tag uint64, r *TopicsDeletedRequest) {
 // eachOffset visits every offset that is committed, pending in a transaction, or in an open append, in no particular order.
 func (j *journal) eachOffset(visit func(offsetKey, committed)) {
 	j.image.offsets.each(visit)
-	for _, pending := range j.image.pending { //door:ordered callers collect sets
+	for _, pending := range j.image.pending { //host:ordered callers collect sets
 		pending.each(visit)
 	}
 	for _, a := range j.flights {
@@ -112,9 +112,9 @@ func (j *journal) eachOffset(visit func(offsetKey, committed)) {
 }
 
 func (t offsetTable) each(visit func(offsetKey, committed)) {
-	for groupID, topics := range t { //door:ordered callers collect sets
-		for topic, partitions := range topics { //door:ordered callers collect sets
-			for partition, v := range partitions { //door:ordered callers collect sets
+	for groupID, topics := range t { //host:ordered callers collect sets
+		for topic, partitions := range topics { //host:ordered callers collect sets
+			for partition, v := range partitions { //host:ordered callers collect sets
 				visit(offsetKey{groupID, topic, partition}, v)
 			}
 		}

@@ -114,7 +114,7 @@ func (o *owner) size() int { return 256 + len(o.user) + len(o.clientID) }
 // sweep closes the accounts that are as good as new, since nothing in them counts any more.
 func (b *Book) sweep(now host.Instant) {
 	b.swept = now
-	for who, a := range b.accounts { //door:ordered each account is judged by itself
+	for who, a := range b.accounts { //host:ordered each account is judged by itself
 		if now.Sub(a.used) >= longest || a.fresh(b, now) {
 			b.taken -= who.size()
 			delete(b.accounts, who)

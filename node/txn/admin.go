@@ -73,7 +73,7 @@ func (c *Coordinator) look(tag uint64, r Request) bool {
 	case *ObserveRequest:
 		c.reply(tag, Response{Observed: c.observe()})
 	case *AbortRequest:
-		for id, known := range c.known { //door:ordered a producer id has one transactional id
+		for id, known := range c.known { //host:ordered a producer id has one transactional id
 			if known.producer == q.ProducerID || known.previous == q.ProducerID {
 				q.id = id
 				return false

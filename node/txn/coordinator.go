@@ -217,7 +217,7 @@ func (c *Coordinator) Deadline() host.Instant {
 		return host.Never
 	}
 	next := c.sweep
-	for _, l := range c.live { //door:ordered the earliest, whatever the order
+	for _, l := range c.live { //host:ordered the earliest, whatever the order
 		switch {
 		case l.open:
 		case l.pause > 0:

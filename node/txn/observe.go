@@ -17,7 +17,7 @@ type Observed struct {
 
 func (c *Coordinator) observe() *Observed {
 	o := &Observed{Oldest: -1}
-	//door:ordered sums, and a minimum
+	//host:ordered sums, and a minimum
 	for id, r := range c.known {
 		o.States[r.state]++
 		switch {

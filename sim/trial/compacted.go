@@ -189,7 +189,7 @@ func (w *compaction) placeKept(l *compactedLog, k *kept, offset int64, how strin
 // acknowledged is the last record of each key that was acknowledged.
 func (l *compactedLog) acknowledged() map[string]*kept {
 	last := make(map[string]*kept)
-	for key, records := range l.keys { //door:ordered one entry for each key, whatever the order
+	for key, records := range l.keys { //host:ordered one entry for each key, whatever the order
 		for _, k := range records {
 			if k.batch.Outcome == client.Acked {
 				last[key] = k

@@ -91,7 +91,7 @@ func (t *trial) leader() int {
 		return 1
 	}
 	leader, newest := 1, int32(-1)
-	for k, id := range t.oracle.leaders { //door:ordered the highest epoch, of which there is one
+	for k, id := range t.oracle.leaders { //host:ordered the highest epoch, of which there is one
 		if k.topic == t.topics[0].id && k.partition == 0 && k.epoch > newest {
 			leader, newest = int(id), k.epoch
 		}

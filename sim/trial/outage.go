@@ -186,7 +186,7 @@ func (r *remains) copied(from, to int64) bool {
 // words says what is left, and what of it at an offset.
 func (r *remains) words(offset int64) string {
 	bases := make([]int64, 0, len(r.batches))
-	for base := range r.batches { //door:ordered sorted below
+	for base := range r.batches { //host:ordered sorted below
 		if _, there := r.at(base); there {
 			bases = append(bases, base)
 		}

@@ -292,7 +292,7 @@ func (x *place) ends(replicas []int32) bool {
 
 // listed takes what a broker says of a move. The list has names only: it may mean an earlier topic of the name, or a later one than metadata has shown.
 func (p *places) listed(t *trial, r client.Reassignment) {
-	for _, x := range p.of { //door:ordered whether there is one
+	for _, x := range p.of { //host:ordered whether there is one
 		if x.topic == r.Topic && x.key.partition == r.Partition && !slices.Contains(p.named[r.Topic], x) {
 			return
 		}

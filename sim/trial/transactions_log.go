@@ -134,7 +134,7 @@ func (r *rawReader) walk() (*walk, error) {
 			return nil, fmt.Errorf("only %d of %d offsets can be read", next, r.log.high)
 		}
 	}
-	for _, s := range w.open { //door:ordered any of them is wrong
+	for _, s := range w.open { //host:ordered any of them is wrong
 		return nil, fmt.Errorf("%v is open from offset %d on", s.txn, s.first)
 	}
 	return w, nil

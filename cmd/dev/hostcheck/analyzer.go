@@ -23,7 +23,7 @@ type checker struct {
 	pass   *analysis.Pass
 	level  level
 	inTest bool // the current file is a test
-	// suppressions are the //door:ordered directives of the current file, by the line that they apply to.
+	// suppressions are the //host:ordered directives of the current file, by the line that they apply to.
 	suppressions map[int]*suppression
 	// sorted holds the map iterators that are passed directly to slices.Sorted.
 	sorted map[*ast.Ident]bool
@@ -31,7 +31,7 @@ type checker struct {
 	following map[ast.Stmt][]ast.Stmt
 }
 
-// suppression is one //door:ordered directive.
+// suppression is one //host:ordered directive.
 type suppression struct {
 	pos  token.Pos
 	used bool
@@ -71,7 +71,7 @@ func (c *checker) file(f *ast.File) {
 	for _, e := range c.suppressions {
 		if !e.used && !c.inTest {
 			e.used = true // it is registered for two lines; report it once
-			c.pass.Reportf(e.pos, "unused //door:ordered directive: no order-dependent map iteration here")
+			c.pass.Reportf(e.pos, "unused //host:ordered directive: no order-dependent map iteration here")
 		}
 	}
 }
@@ -92,7 +92,7 @@ func (c *checker) node(n ast.Node) {
 	case *ast.RangeStmt:
 		c.rangeStmt(n)
 	}
-	if c.level < door || c.inTest {
+	if c.level < hostInterface || c.inTest {
 		return
 	}
 	switch n := n.(type) {
@@ -118,7 +118,7 @@ func (c *checker) rangeStmt(n *ast.RangeStmt) {
 	}
 	switch t.Underlying().(type) {
 	case *types.Chan:
-		if c.level >= door && !c.inTest {
+		if c.level >= hostInterface && !c.inTest {
 			c.report(n, "channel operation in a simulated package: use host.Queue or host.Future")
 		}
 	case *types.Map:
@@ -126,7 +126,7 @@ func (c *checker) rangeStmt(n *ast.RangeStmt) {
 			return
 		}
 		if why := c.orderMatters(n); why != "" {
-			c.orderReport(n, "map iteration order could affect behavior (%s): sort the keys, or add //door:ordered with a reason", why)
+			c.orderReport(n, "map iteration order could affect behavior (%s): sort the keys, or add //host:ordered with a reason", why)
 		}
 	}
 }
@@ -141,9 +141,9 @@ func (c *checker) remember(list []ast.Stmt) {
 	}
 }
 
-const directive = "//door:ordered"
+const directive = "//host:ordered"
 
-// readSuppressions finds a file's //door:ordered directives and the lines that they apply to: their own if it has
+// readSuppressions finds a file's //host:ordered directives and the lines that they apply to: their own if it has
 // code, otherwise the next line that is not a comment.
 func (c *checker) readSuppressions(f *ast.File) {
 	c.suppressions = map[int]*suppression{}
@@ -155,7 +155,7 @@ func (c *checker) readSuppressions(f *ast.File) {
 			}
 			rest, _, _ = strings.Cut(rest, "//")
 			if !strings.HasPrefix(rest, " ") || len(strings.Fields(rest)) < 2 {
-				c.pass.Reportf(com.Pos(), "//door:ordered needs a reason: explain why the iteration order does not matter")
+				c.pass.Reportf(com.Pos(), "//host:ordered needs a reason: explain why the iteration order does not matter")
 				continue
 			}
 			e := &suppression{pos: com.Pos()}
@@ -165,7 +165,7 @@ func (c *checker) readSuppressions(f *ast.File) {
 	}
 }
 
-// orderReport reports a finding unless a //door:ordered directive applies to its line.
+// orderReport reports a finding unless a //host:ordered directive applies to its line.
 func (c *checker) orderReport(n ast.Node, format string, args ...any) {
 	if e := c.suppressions[c.line(n.Pos())]; e != nil {
 		e.used = true

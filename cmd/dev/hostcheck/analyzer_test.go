@@ -98,7 +98,7 @@ func TestLevelOf(t *testing.T) {
 		"millrace/node/internal/new":            simulated,
 		"millrace/cmdlike":                      simulated,
 		"millrace":                              free,
-		"millrace/node/host":                    door,
+		"millrace/node/host":                    hostInterface,
 		"millrace/node/host/machine":            free,
 		"millrace/cmd/millrace":                 free,
 		"fmt":                                   free,

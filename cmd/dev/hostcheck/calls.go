@@ -61,10 +61,10 @@ func (c *checker) name(id *ast.Ident) {
 		return
 	}
 	if b, ok := obj.(*types.Builtin); ok {
-		if b.Name() == "recover" && c.level >= door && !c.inTest {
+		if b.Name() == "recover" && c.level >= hostInterface && !c.inTest {
 			c.report(id, "recover in a simulated package: a killed task must unwind, and a panic must crash the node")
 		}
-		if b.Name() == "close" && c.level >= door && !c.inTest {
+		if b.Name() == "close" && c.level >= hostInterface && !c.inTest {
 			c.report(id, "channel operation in a simulated package: use host.Queue or host.Future")
 		}
 		return
@@ -86,7 +86,7 @@ func (c *checker) name(id *ast.Ident) {
 		}
 		return
 	}
-	if why := forbiddenNames[path][obj.Name()]; why != "" && c.level >= door && !c.inTest {
+	if why := forbiddenNames[path][obj.Name()]; why != "" && c.level >= hostInterface && !c.inTest {
 		c.report(id, "%s.%s in a simulated package: %s", path, obj.Name(), why)
 	}
 }

@@ -4,7 +4,7 @@
 //
 // A seed reproduces a run only if simulated code uses node/host for everything nondeterministic. One
 // goroutine outside the scheduler, one real clock or one order-dependent map iteration makes every seed
-// unrepeatable. In simulated packages (all except those listed in rooms.go), hostcheck reports:
+// unrepeatable. In simulated packages (all except those listed in packages.go), hostcheck reports:
 //
 //   - go statements, channel types and operations, select and recover;
 //   - imports that bypass the host interface, such as sync, os, net, syscall, crypto/rand and runtime;
@@ -15,7 +15,7 @@
 // A loop over a map is accepted if its body is evidently order-independent (see maprange.go), or if a
 // directive on the same or the preceding line explains why the order does not matter:
 //
-//	//door:ordered each partition is closed independently of the others
+//	//host:ordered each partition is closed independently of the others
 //	for _, p := range partitions {
 //
 // The reason is required. An unused directive is also reported, so that none outlives its loop.

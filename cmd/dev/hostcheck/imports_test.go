@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-// rooms says for each package of the module which others it may import, outside its tests. Imports go downward only. A
+// importRules says for each package of the module which others it may import, outside its tests. Imports go downward only. A
 // name that ends in "..." stands for the package and everything below it. A package that is not listed takes the entry
 // of the nearest directory above it that ends in "...".
-var rooms = map[string][]string{
+var importRules = map[string][]string{
 	"node/host":                   {},
 	"node/host/mutant":            {},
 	"node/host/mutant/mutanttest": {},
@@ -56,7 +56,7 @@ var rooms = map[string][]string{
 	"node":                       feature("node/internal/...", "node/balance", "net/peer"),
 
 	"linearizability": {},
-	// The simulated world knows nothing of what runs in it but the door; what drives a node through it lies below.
+	// The simulated world knows nothing of what runs in it but the host interface; what drives a node through it lies below.
 	"sim":        {"node/host"},
 	"sim/client": {"node/host", "net/wire", "partition/batch"},
 	"sim/...":    {"node...", "net...", "partition...", "wal", "sim...", "linearizability"},
@@ -135,7 +135,7 @@ func listModule(t *testing.T, args ...string) []*listed {
 	return list
 }
 
-// TestImports fails on every import between rooms, or of a module, that the design does not have.
+// TestImports fails on every import between packages, or of a module, that the design does not have.
 func TestImports(t *testing.T) {
 	list := listModule(t, "./...")
 	moduleOf := map[string]string{}
@@ -149,18 +149,18 @@ func TestImports(t *testing.T) {
 		if p.Standard || moduleOf[p.ImportPath] != own {
 			continue
 		}
-		room, _ := roomOf(p.ImportPath)
-		allowed, known := allowedFor(room)
+		pkg, _ := relativePath(p.ImportPath)
+		allowed, known := allowedFor(pkg)
 		if !known {
-			t.Errorf("%s is a new room: say in the table of this test what it may import", room)
+			t.Errorf("%s is a new package: say in the table of this test what it may import", pkg)
 		}
 		for _, imp := range p.Imports {
-			to, inside := roomOf(imp)
+			to, inside := relativePath(imp)
 			switch {
 			case inside && !matches(allowed, to) && !matches(everywhere, to):
-				t.Errorf("%s must not import %s", room, to)
-			case !inside && moduleOf[imp] != "" && !matches(modules[moduleOf[imp]], room):
-				t.Errorf("%s must not import %s of module %s", room, imp, moduleOf[imp])
+				t.Errorf("%s must not import %s", pkg, to)
+			case !inside && moduleOf[imp] != "" && !matches(modules[moduleOf[imp]], pkg):
+				t.Errorf("%s must not import %s of module %s", pkg, imp, moduleOf[imp])
 			}
 		}
 	}
@@ -169,14 +169,14 @@ func TestImports(t *testing.T) {
 // TestWorldsApart fails when a package reaches both the simulator and the machine, however indirectly.
 func TestWorldsApart(t *testing.T) {
 	for _, p := range listModule(t, "./...") {
-		room, inside := roomOf(p.ImportPath)
-		if !inside || matches(bothWorlds, room) {
+		pkg, inside := relativePath(p.ImportPath)
+		if !inside || matches(bothWorlds, pkg) {
 			continue
 		}
-		machine := slices.Contains(p.Deps, module+"node/host/machine") || room == "node/host/machine"
-		sim := room == "sim" || slices.ContainsFunc(p.Deps, func(d string) bool { return d == module+"sim" || strings.HasPrefix(d, module+"sim/") })
+		machine := slices.Contains(p.Deps, module+"node/host/machine") || pkg == "node/host/machine"
+		sim := pkg == "sim" || slices.ContainsFunc(p.Deps, func(d string) bool { return d == module+"sim" || strings.HasPrefix(d, module+"sim/") })
 		if machine && sim {
-			t.Errorf("%s reaches both the simulator and the machine", room)
+			t.Errorf("%s reaches both the simulator and the machine", pkg)
 		}
 	}
 }
@@ -193,13 +193,13 @@ func TestBinary(t *testing.T) {
 	}
 }
 
-// allowedFor returns the entry of rooms for a package.
-func allowedFor(room string) ([]string, bool) {
-	if allowed, ok := rooms[room]; ok {
+// allowedFor returns the entry of importRules for a package.
+func allowedFor(pkg string) ([]string, bool) {
+	if allowed, ok := importRules[pkg]; ok {
 		return allowed, true
 	}
-	for dir := room; dir != ""; {
-		if allowed, ok := rooms[dir+"..."]; ok {
+	for dir := pkg; dir != ""; {
+		if allowed, ok := importRules[dir+"..."]; ok {
 			return allowed, true
 		}
 		i := strings.LastIndexByte(dir, '/')
@@ -207,7 +207,7 @@ func allowedFor(room string) ([]string, bool) {
 			break
 		}
 		dir = dir[:i]
-		if allowed, ok := rooms[dir+"/..."]; ok {
+		if allowed, ok := importRules[dir+"/..."]; ok {
 			return allowed, true
 		}
 	}
@@ -215,10 +215,10 @@ func allowedFor(room string) ([]string, bool) {
 }
 
 // matches reports whether the list names the package, by itself or by a "..." above it.
-func matches(list []string, room string) bool {
+func matches(list []string, pkg string) bool {
 	for _, l := range list {
 		dir, below := strings.CutSuffix(l, "...")
-		if room == l || below && (room == dir || strings.HasPrefix(room, strings.TrimSuffix(dir, "/")+"/")) {
+		if pkg == l || below && (pkg == dir || strings.HasPrefix(pkg, strings.TrimSuffix(dir, "/")+"/")) {
 			return true
 		}
 	}
@@ -228,7 +228,7 @@ func matches(list []string, room string) bool {
 func TestMatches(t *testing.T) {
 	for _, c := range []struct {
 		list []string
-		room string
+		pkg  string
 		want bool
 	}{
 		{[]string{"node"}, "node", true},
@@ -237,8 +237,8 @@ func TestMatches(t *testing.T) {
 		{[]string{"node..."}, "node/shard", true},
 		{[]string{"node..."}, "nodes", false},
 	} {
-		if got := matches(c.list, c.room); got != c.want {
-			t.Errorf("matches(%v, %q) = %v", c.list, c.room, got)
+		if got := matches(c.list, c.pkg); got != c.want {
+			t.Errorf("matches(%v, %q) = %v", c.list, c.pkg, got)
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/internal/core"
-	"millrace/node/store"
 )
 
 // metadataTopic is the name of the catalog's log for Kafka's tools.

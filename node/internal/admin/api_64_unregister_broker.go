@@ -8,7 +8,6 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/store"
 )
 
 // unregisterBroker removes a decommissioned broker (KIP-500), so that it is neither listed nor assigned replicas. A live broker

@@ -8,7 +8,6 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/store"
 )
 
 // addRaftVoter adds a broker to the controller quorum (KIP-853). Every broker already replicates the catalog and has a registered

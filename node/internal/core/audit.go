@@ -125,7 +125,7 @@ func (a *auditor) sum(last bool) {
 		return
 	}
 	a.summed = now
-	for key, r := range a.seen { //door:ordered lines of one moment have no order
+	for key, r := range a.seen { //host:ordered lines of one moment have no order
 		if !last && now.Sub(r.logged) < denialInterval {
 			continue
 		}

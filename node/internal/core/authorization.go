@@ -8,7 +8,6 @@ import (
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/store"
 )
 
 // rulesOf returns the configured authorizer rules, or nil without an authorizer.

@@ -116,7 +116,7 @@ func (m *LagMeter) Round() *LagReport {
 		offsets = append(offsets, seen.Offsets[:fits]...)
 		r.omitted += seen.Omitted + len(seen.Offsets) - fits
 	}
-	for c, n := range counts { //door:ordered they are sorted below
+	for c, n := range counts { //host:ordered they are sorted below
 		c.Groups = n
 		r.Counts = append(r.Counts, c)
 	}

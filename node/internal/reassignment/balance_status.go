@@ -11,7 +11,6 @@ import (
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/level"
-	"millrace/node/store"
 )
 
 // BalanceStatus is the state of the balancer, in a tagged field of DescribeLogDirs.

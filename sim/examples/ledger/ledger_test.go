@@ -103,7 +103,7 @@ func check(h host.Host, all []*Service, cluster *Cluster, confirmed map[string]b
 			return fmt.Errorf("a service has %s, and the log says %s", a, reference.Accounts)
 		}
 	}
-	for id := range confirmed { //door:ordered any of them may be named
+	for id := range confirmed { //host:ordered any of them may be named
 		if !reference.Accounts.Done[id] && !reference.Accounts.Refused[id] {
 			return fmt.Errorf("transfer %s was confirmed and is not in the ledger", id)
 		}

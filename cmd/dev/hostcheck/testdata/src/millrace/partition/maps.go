@@ -132,23 +132,23 @@ func iterators(m table) {
 }
 
 func excused(m table, f func(string)) {
-	//door:ordered f only counts
+	//host:ordered f only counts
 	for k := range m {
 		f(k)
 	}
-	for k := range m { //door:ordered f only counts
+	for k := range m { //host:ordered f only counts
 		f(k)
 	}
-	//door:ordered f only counts, and the reason for that
+	//host:ordered f only counts, and the reason for that
 	// takes two lines
 	for k := range m {
 		f(k)
 	}
-	//door:ordered // want "needs a reason"
+	//host:ordered // want "needs a reason"
 	for k := range m { // want "it calls"
 		f(k)
 	}
-	//door:ordered nothing to see // want "no order-dependent map iteration"
+	//host:ordered nothing to see // want "no order-dependent map iteration"
 	for i := range 3 {
 		_ = i
 	}

@@ -12,9 +12,9 @@ const (
 	// repeatable packages implement the simulator. They may start goroutines and share memory (the race build
 	// does), but must not use an unseeded generator or depend on map iteration order.
 	repeatable
-	// door is node/host, the host interface. It implements the types that tasks share, so it may also import
+	// hostInterface is node/host, the host interface. It implements the types that tasks share, so it may also import
 	// sync.
-	door
+	hostInterface
 	// simulated packages access their environment only through the host interface.
 	simulated
 )
@@ -29,7 +29,7 @@ var exceptions = map[string]level{
 	"chaos":                       free,
 	"linearizability":             free,
 	"net/ports":                   free,
-	"node/host":                   door,
+	"node/host":                   hostInterface,
 	"node/host/hosttest":          free,
 	"node/host/keystore":          free,
 	"node/host/machine":           free,
@@ -44,9 +44,9 @@ var exceptions = map[string]level{
 // module is the name of this module, with the slash that follows it in import paths.
 const module = "millrace/"
 
-// roomOf returns a package's path within this module, and whether it belongs to this module. The root package
+// relativePath returns a package's path within this module, and whether it belongs to this module. The root package
 // keeps its name.
-func roomOf(path string) (pkg string, inside bool) {
+func relativePath(path string) (pkg string, inside bool) {
 	if path+"/" == module {
 		return path, true
 	}
@@ -58,7 +58,7 @@ func roomOf(path string) (pkg string, inside bool) {
 func levelOf(path string) level {
 	path, _, _ = strings.Cut(path, " ")
 	path = strings.TrimSuffix(path, "_test")
-	pkg, ok := roomOf(path)
+	pkg, ok := relativePath(path)
 	if !ok {
 		return free
 	}
@@ -112,7 +112,7 @@ var hostImports = map[string]bool{
 
 // importRefused returns why a package of the given level may not import path, or "".
 func importRefused(l level, path string) string {
-	if l < door || allowedImports[path] || l == door && hostImports[path] {
+	if l < hostInterface || allowedImports[path] || l == hostInterface && hostImports[path] {
 		return ""
 	}
 	if why, ok := forbiddenImports[path]; ok {
