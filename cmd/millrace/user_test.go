@@ -60,5 +60,5 @@ func TestQuotas(t *testing.T) {
 	}
 	millrace("", "quota", "remove", "--client-id", "shop", "--user", name, at).want(t, 0, "removed 2 quotas of user "+name+" with client-id shop\n")
 	millrace("", "quota", "remove", "--client-id", "shop", "--user", name, at).wantError(t, cli.ExitNotFound, name)
-	millrace("", "quota", "set", "--user", name, at).wantError(t, cli.ExitUsage, "how much")
+	millrace("", "quota", "set", "--user", name, at).wantError(t, cli.ExitUsage, "specify a quota")
 }
