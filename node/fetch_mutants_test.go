@@ -21,6 +21,7 @@ func TestFetchMutantsAreFound(t *testing.T) {
 		mutanttest.Search(t, name, 1, func(uint64) error { return run() })
 	}
 	mutanttest.Search(t, "isolated-broker-keeps-clients", 1, askIsolated)
+	mutanttest.Search(t, "isolated-broker-holds-find-coordinator", 1, findOnIsolatedBroker)
 	mutanttest.Search(t, "fenced-broker-keeps-leading", 3, cutWithoutRelay)
 	mutanttest.Search(t, "move-sealed-end-believed", 100, runSealedEnd)
 }

@@ -75,17 +75,30 @@ func (s *Settings) MaxMessageBytes(image *catalog.Image, topic *catalog.Topic) i
 }
 
 // EnsureCoordinators creates the internal topic of a coordinator service if necessary, and waits until the service has picked it
-// up.
+// up and its partitions have leaders.
+//
+// It waits in steps of StallTimeout, because the broker may learn only during the wait that it is cut off. A partition that stays
+// without a leader delays the request by one step, and fails only the keys in that partition.
 func EnsureCoordinators[Q, A any](c *Request, s *coordinator.Service[Q, A], create catalog.CreateTopic) wire.ErrorCode {
 	defer c.EndWait(c.BeginWait())
 	b, deadline := c.Broker, c.Now().Add(10*time.Second)
-	topic, code := b.ensureInternalTopic(create, deadline)
-	if code != wire.ErrNone || !b.Store.AwaitTopic(topic, deadline) {
-		return wire.ErrCoordinatorNotAvailable
+	_, existed := b.Store.Catalog().Topic(create.Name)
+	for {
+		step := min(deadline, c.Now().Add(StallTimeout))
+		topic, code := b.ensureInternalTopic(create, step)
+		if code == wire.ErrNone && (b.Store.AwaitTopic(topic, step) || existed && b.Cluster.HasQuorum()) {
+			return awaitPickedUp(c, s, topic.ID, deadline)
+		}
+		if failed := c.Now() < step; failed || step == deadline || c.Closing() || !b.Cluster.HasQuorum() {
+			return wire.ErrCoordinatorNotAvailable
+		}
 	}
+}
+
+func awaitPickedUp[Q, A any](c *Request, s *coordinator.Service[Q, A], topic catalog.ID, deadline host.Instant) wire.ErrorCode {
 	s.Watch(c.Waiter)
 	defer s.Unwatch(c.Waiter)
-	if !waitUntil(c.Waiter, deadline, c.Closing, func() bool { return s.Current().Topic() == topic.ID }) {
+	if !waitUntil(c.Waiter, deadline, c.Closing, func() bool { return s.Current().Topic() == topic }) {
 		return wire.ErrCoordinatorNotAvailable
 	}
 	return wire.ErrNone
@@ -102,7 +115,9 @@ func (b *Broker) ensureInternalTopic(c catalog.CreateTopic, deadline host.Instan
 		topic, ok = b.Store.Catalog().Topic(c.Name)
 	}
 	if !ok {
-		b.Host.Log.Warn("failed to create an internal topic", "topic", c.Name, "error", result.Error, "message", result.Message)
+		if result.Error != wire.ErrRequestTimedOut { // the caller retries, and the topic may still be created
+			b.Host.Log.Warn("failed to create an internal topic", "topic", c.Name, "error", result.Error, "message", result.Message)
+		}
 		return nil, wire.ErrCoordinatorNotAvailable
 	}
 	return topic, wire.ErrNone

@@ -63,16 +63,21 @@ func (p *ProducerIDs) Wait(most time.Duration) ProducerID {
 	return ProducerID{ID: -1, Error: wire.ErrCoordinatorNotAvailable}
 }
 
-// Take waits for an id until the deadline or until the request is closing.
+// Take waits for an id until the deadline, until the request is closing, or until the broker has lost its quorum.
 func (p *ProducerIDs) Take(c *Request, deadline host.Instant) ProducerID {
 	f := host.NewFuture[ProducerID](c.Broker.Host.Tasks)
 	if !p.requests.Put(f) {
 		return ProducerID{ID: -1, Error: wire.ErrCoordinatorNotAvailable}
 	}
-	if answer, ok := Await(c, f, deadline); ok {
-		return answer
+	for {
+		step := min(deadline, c.Now().Add(StallTimeout))
+		if answer, ok := Await(c, f, step); ok {
+			return answer
+		}
+		if step == deadline || c.Now() < step || !c.Broker.Cluster.HasQuorum() {
+			return ProducerID{ID: -1, Error: wire.ErrRequestTimedOut}
+		}
 	}
-	return ProducerID{ID: -1, Error: wire.ErrRequestTimedOut}
 }
 
 func (p *ProducerIDs) stop() { p.requests.Close() }

@@ -36,14 +36,10 @@ func (s *Service) initProducerID(c *core.Request, q *wire.InitProducerIdRequest)
 		a.ErrorCode = wire.ErrUnsupportedVersion
 		return a
 	}
-	wait, majority := 10*time.Second, s.broker.Cluster.HasQuorum()
-	if !majority { // another broker may have one
-		wait = core.StallTimeout
-	}
-	id := s.broker.ProducerIDs.Take(c, c.Now().Add(wait))
+	id := s.broker.ProducerIDs.Take(c, c.Now().Add(10*time.Second))
 	if a.ErrorCode = id.Error; id.Error == wire.ErrNone {
 		a.ProducerId, a.ProducerEpoch = id.ID, 0
-	} else if !majority {
+	} else if !s.broker.Cluster.HasQuorum() { // another broker may have one
 		c.CloseAfterResponse = true
 	}
 	return a
