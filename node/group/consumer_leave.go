@@ -108,7 +108,7 @@ func (c *consumerProtocol) lateness(key timerKey, m *consumerMember) string {
 	if m.classic != nil {
 		d = milliseconds(m.classic.sessionTimeout)
 	}
-	return fmt.Sprintf(" was silent for its session timeout of %v", d)
+	return fmt.Sprintf(" exceeded its session timeout of %v", d)
 }
 
 // removeGroup is the operation that deletes a group without members.

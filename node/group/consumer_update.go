@@ -21,7 +21,7 @@ func (h *heartbeat) update(member, updated *consumerMember) (*consumerMember, *r
 		return nil, refused
 	}
 	bump := resubscribed || pattern == patternResolved || h.classic && pattern != patternSame
-	h.cause = updated.label() + " subscribes otherwise"
+	h.cause = updated.label() + " changed its subscription"
 	names := h.c.config.ConsumerAssignors
 	if !h.classic && g.preferredAssignor(names, nil, nil) != g.preferredAssignor(names, member, updated) {
 		if !bump {

@@ -126,7 +126,7 @@ func (c *classicProtocol) joinKnown(tag uint64, r *JoinRequest, g *classic, prot
 
 // rejoins says why a member joins again of its own accord.
 func rejoins(g *classic, m *member, same bool, said string) string {
-	what := " subscribes otherwise"
+	what := " changed its subscription"
 	if same {
 		what = " wants to assign anew"
 		if g.leader == m.id {
@@ -202,7 +202,7 @@ func (c *classicProtocol) expireMember(g *classic, id string) {
 		return
 	}
 	c.removeMember(g, m, wire.ErrUnknownMemberId)
-	cause := fmt.Sprintf("%s was silent for its session timeout of %v", m.label(), m.sessionTimeout)
+	cause := fmt.Sprintf("%s exceeded its session timeout of %v", m.label(), m.sessionTimeout)
 	switch g.state {
 	case stable, completingRebalance:
 		c.rebalanceOrComplete(g, cause)

@@ -50,7 +50,7 @@ func (c *classicProtocol) leaveOne(g *classic, l LeavingMember) (code ErrorCode,
 			return wire.ErrUnknownMemberId, ""
 		}
 	} else if c.removePending(g, id) {
-		return wire.ErrNone, "somebody left that had been given a member id and had not joined yet"
+		return wire.ErrNone, "a pending member left before it had joined"
 	}
 	if code := g.verify(id, l.InstanceID); code != wire.ErrNone {
 		return code, ""

@@ -153,7 +153,7 @@ func (m *membership) rejoin(identity *Identity, f *founding, why error) (undecid
 		case err == nil:
 			told, err := readJoinResponse(node, answer)
 			if err != nil {
-				return nil, fmt.Errorf("%w; asked to readmit the node, the cluster answers: %w", why, err)
+				return nil, fmt.Errorf("%w; the cluster refused to readmit the node: %w", why, err)
 			}
 			return nil, identity.admitted(told, m.address)
 		case f.joins(a) != nil && !strings.Contains(err.Error(), unknownCall): // releases before level 4 take nobody in

@@ -47,7 +47,7 @@ func (s *Service) describeCatalog(c *core.Request, a *wire.DescribeQuorumRespons
 	c.EndWait(began)
 	if code != wire.ErrNone {
 		d.ErrorCode, d.LeaderId = wire.ErrNotLeaderOrFollower, -1
-		d.ErrorMessage = core.NullString("The catalog has no leader at the moment.")
+		d.ErrorMessage = core.NullString("There is no active controller.")
 		for _, v := range q.Voters { // Kafka sends none; clients ignore them after an error
 			d.CurrentVoters = append(d.CurrentVoters, wire.DescribeQuorumResponseReplicaState{
 				ReplicaId: v.Node, ReplicaDirectoryId: wire.UUID(v.Directory), LogEndOffset: -1, LastFetchTimestamp: v.LastContact, LastCaughtUpTimestamp: -1,

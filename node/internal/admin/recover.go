@@ -106,7 +106,7 @@ func (r *recovery) refusal(image *catalog.Image) string {
 		case !ok:
 			return fmt.Sprintf("there is no broker %d", node)
 		case !broker.Fenced && r.Do:
-			return fmt.Sprintf("broker %d is alive: stop it first, and try again when it was silent for the session timeout", node)
+			return fmt.Sprintf("broker %d is alive: stop it first, and retry after the session timeout", node)
 		}
 	}
 	return ""
@@ -193,7 +193,7 @@ func (e *electing) electUnclean(t *catalog.Topic, index int) (wire.ErrorCode, st
 			}
 		}
 		if b.Host.Clock.Now() >= e.deadline {
-			return wire.ErrEligibleLeadersNotAvailable, "No leader was found in time. Brokers that are silent are waited for until their session timeout."
+			return wire.ErrEligibleLeadersNotAvailable, "No leader was found in time. Unreachable brokers are awaited until their session timeout."
 		}
 		b.Host.Clock.Sleep(100 * time.Millisecond)
 	}

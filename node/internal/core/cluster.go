@@ -131,7 +131,7 @@ func (c *Request) LinearizableCatalog(deadline host.Instant) (*catalog.Image, ca
 	defer c.EndWait(c.BeginWait())
 	image, code := b.Cluster.ReadCatalog(deadline)
 	if code != wire.ErrNone {
-		return nil, catalog.Result{Error: code, Message: "the leader of the catalog did not answer in time"}
+		return nil, catalog.Result{Error: code, Message: "the controller did not respond in time"}
 	}
 	return image, catalog.Result{}
 }

@@ -39,7 +39,7 @@ func (c *Config) checkCluster() error {
 		return nil
 	}
 	if n := len(c.Peers); n != 1 && n != 3 && n != 5 {
-		return fail("%d peers: a cluster is made of one, three or five nodes", n)
+		return fail("%d peers: a new cluster must have one, three or five nodes", n)
 	}
 	own := ""
 	for i, p := range c.Peers {

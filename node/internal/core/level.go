@@ -12,7 +12,7 @@ import (
 func warnUnfinishedUpgrade(set *store.Set, node int32, log *slog.Logger) {
 	at := set.Catalog().Level()
 	if waiting := level.Waiting(at); len(waiting) > 0 && set.Knows(node, 0) > at {
-		log.Warn("the cluster is at the level of an older release: once every broker runs this one, finish the upgrade with `"+level.Finish+"`",
+		log.Warn("the cluster is at an older feature level: once every broker runs this release, finish the upgrade with `"+level.Finish+"`",
 			"level", int(at), "newest", int(level.Newest), "waiting", strings.Join(waiting, "; "))
 	}
 }

@@ -244,7 +244,7 @@ func (s *Service) CheckDrain(image *catalog.Image, c catalog.SetConfigs, deadlin
 	told := s.queryController(balanceQuery{Drain: int32(id)}, deadline)
 	switch {
 	case told.Leader < 0:
-		return wire.ErrRequestTimedOut, "the leader of the catalog did not say whether the others have room"
+		return wire.ErrRequestTimedOut, "the controller did not report whether the other brokers have enough disk space"
 	case told.Refusal != "":
 		return wire.ErrPolicyViolation, told.Refusal
 	}
