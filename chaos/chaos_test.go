@@ -198,7 +198,7 @@ func TestOneWay(t *testing.T) {
 // TestSpoil changes bytes of segments, and nothing when there is none.
 func TestSpoil(t *testing.T) {
 	dir := t.TempDir()
-	if what, err := corruptFile(dir, 1); err != nil || !strings.Contains(what, "nothing") {
+	if what, err := corruptFile(dir, 1); err != nil || !strings.Contains(what, "no file") {
 		t.Fatalf("%q, %v", what, err)
 	}
 	name := filepath.Join(dir, "partitions", "p-0", "0.log")
@@ -242,7 +242,7 @@ func TestCommits(t *testing.T) {
 		"forward":                 {[]committed{commit(0, 10, 5), look(11, 20, 5), commit(15, 30, 9), look(31, 40, 9)}, ""},
 		"at the same time":        {[]committed{commit(0, 10, 5), look(5, 8, -1)}, ""},
 		"a commit is gone":        {[]committed{commit(0, 10, 5), commit(11, 20, 9), look(21, 30, 5)}, "committed offset 5 seen from 21 to 30, after the commit of 9 from 11 to 20"},
-		"what was seen is gone":   {[]committed{look(0, 10, 5), look(11, 20, 3)}, "after a look at 5"},
+		"what was seen is gone":   {[]committed{look(0, 10, 5), look(11, 20, 3)}, "after an offset fetch of 5"},
 		"a lost one comes late":   {[]committed{lost, commit(21, 30, 9), look(31, 40, 5)}, ""},
 		"another log's is not it": {[]committed{{Log: "t-1", Offset: 9, Return: 1}, look(11, 20, 5)}, ""},
 	} {
