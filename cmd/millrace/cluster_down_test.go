@@ -43,7 +43,7 @@ func TestBrokersGone(t *testing.T) {
 	nodes[2].Process.Kill()
 	eventually(t, "the broker is silent", func() bool {
 		r := millrace("", "cluster", "describe", one)
-		return strings.Contains(r.out, "unreachable, last seen") && strings.Contains(r.out, "connection refused") && strings.Contains(r.out, "metadata quorum: leader")
+		return strings.Contains(r.out, "unreachable, last seen") && strings.Contains(r.out, "connection refused") && strings.Contains(r.out, "metadata led by")
 	})
 	eventually(t, "one of three partitions has no leader, and the others can be asked", func() bool {
 		r := millrace("", "transaction", "explain", "lone", one)

@@ -28,7 +28,7 @@ func TestDescribeCluster(t *testing.T) {
 		t.Errorf("the quorum is %+v", q)
 	}
 	r = millrace("", "cluster", "describe", "--brokers", addr)
-	for _, want := range []string{"cluster " + d.ID, "BROKER", "alive", "0 without a leader", "metadata quorum: leader", "now"} {
+	for _, want := range []string{"cluster " + d.ID, "BROKER", "alive", "0 without a leader", "metadata led by", "now"} {
 		if !strings.Contains(r.out, want) {
 			t.Errorf("no %q in\n%s", want, r.out)
 		}

@@ -55,7 +55,8 @@ func printCluster(s *cli.Session, d *admin.Cluster) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	cli.Printf(s.Out, "%s, %d without a leader, %d under-replicated\n", human.Count(d.Partitions, "partition"), d.Leaderless, d.UnderReplicated)
+	// Scripts poll this line and "metadata led by" during rolling restarts, so their wording is stable.
+	cli.Printf(s.Out, "%s, %d without a leader, %d with replicas that are not in sync\n", human.Count(d.Partitions, "partition"), d.Leaderless, d.UnderReplicated)
 	printLevel(s.Out, d.Level)
 	if d.Quorum == nil {
 		return nil
@@ -68,7 +69,7 @@ func printCluster(s *cli.Session, d *admin.Cluster) error {
 		}
 		return w.Flush()
 	}
-	cli.Printf(s.Out, "metadata quorum: leader %d, epoch %d, committed to %d\n", d.Quorum.Leader, d.Quorum.Epoch, d.Quorum.Committed)
+	cli.Printf(s.Out, "metadata led by %d in epoch %d, committed to %d\n", d.Quorum.Leader, d.Quorum.Epoch, d.Quorum.Committed)
 	w = s.Subtable("NODE", "END", "BEHIND", "LAST HEARD OF", "LAST CAUGHT UP")
 	for _, v := range d.Quorum.Voters {
 		w.Row(v.Node, v.End, max(d.Quorum.Committed-v.End, 0), human.Ago(v.LastHeard), human.Ago(v.LastCaughtUp))
