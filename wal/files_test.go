@@ -168,7 +168,7 @@ func TestDamage(t *testing.T) {
 		{"magic", func(b []byte, at []int) []byte { b[0]++; return b }, 0, wal.ErrCorrupt, "does not begin with"},
 		{"another directory", func(b []byte, at []int) []byte { b[16]++; return sign(b) }, 0, wal.ErrForeign, "belongs to data directory 0202"},
 		{"newer version", func(b []byte, at []int) []byte { b[8] = 9; return b }, 0, wal.ErrForeign, "format 9"},
-		{"another number", func(b []byte, at []int) []byte { b[40] = 9; return sign(b) }, 0, wal.ErrCorrupt, "file 9"},
+		{"another number", func(b []byte, at []int) []byte { b[40] = 9; return sign(b) }, 0, wal.ErrCorrupt, "file number 9"},
 		{"another generation", func(b []byte, at []int) []byte { b[32]++; return sign(b) }, 0, nil, ""},
 		{"cut", func(b []byte, at []int) []byte { return b[:len(b)-4096] }, 0, wal.ErrCorrupt, "258048 bytes"},
 		{"cut to nothing", func(b []byte, at []int) []byte { return nil }, 0, wal.ErrCorrupt, "only 0 bytes"},
