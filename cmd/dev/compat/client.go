@@ -29,6 +29,8 @@ type place struct {
 	// login is how clients come to the secure ports, nil where they come in plaintext.
 	login *access
 	ports []string
+	// killsEnded is closed when all brokers run again; nil where none is killed.
+	killsEnded chan struct{}
 }
 
 // brokers is how a place is given to a program.

@@ -107,6 +107,9 @@ func (r *report) moved(ctx context.Context, p *place, orders, moves, group strin
 	if strings.HasSuffix(orders, live) {
 		area = "kills"
 	}
+	if p.killsEnded != nil {
+		<-p.killsEnded // a harness may finish while a broker is down, and the verifying client does not retry a refused connection
+	}
 	r.check(ctx, p, area, "what was moved", func(ctx context.Context) (string, error) { return checkMoves(ctx, p, orders, moves, group) })
 }
 

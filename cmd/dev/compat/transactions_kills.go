@@ -19,7 +19,7 @@ const (
 // runKills lets all clients that have transactions move orders at once, while the brokers are killed one after the other.
 func runKills(ctx context.Context, chosen []*client, runners []runner, p *place, reports []*report) {
 	at := *p
-	at.areas = []string{"kills"}
+	at.areas, at.killsEnded = []string{"kills"}, make(chan struct{})
 	var wg sync.WaitGroup
 	movers := 0
 	for i, c := range chosen {
@@ -62,6 +62,7 @@ func runKills(ctx context.Context, chosen []*client, runners []runner, p *place,
 			fmt.Println("kills:", err)
 		}
 	}
+	close(at.killsEnded)
 	wg.Wait()
 	fmt.Printf("%d clients moved orders while brokers were killed, in %.0f s\n", movers, time.Since(began).Seconds())
 }
