@@ -20,6 +20,8 @@ FUZZCOUNT ?= 100000x
 MINUTES ?= 2
 # How many planted bugs, or fuzz targets, are tried, chosen by chance; all when it is empty.
 SOME ?=
+# Directories of packages that `race` and `package-mutants` leave out.
+EXCEPT ?=
 
 # Property tests are seeded, by the base seed of the gate unless the environment has another one.
 export RAPID_SEED ?= $(shell cat .ci/seed)
@@ -60,7 +62,7 @@ test: ## everything that needs no other software
 	$(GO) test $(TESTFLAGS) ./...
 
 race: ## the same under the race detector
-	$(GO) test -race $(TESTFLAGS) ./...
+	$(GO) test -race $(TESTFLAGS) $(filter-out $(addprefix millrace/,$(EXCEPT)),$(shell $(GO) list ./...))
 
 fuzz: ## each fuzz target (or SOME) for FUZZCOUNT executions
 	.ci/fuzz $(FUZZCOUNT) $(SOME)
@@ -93,7 +95,7 @@ mutants: build/millrace-mutants package-mutants ## each planted bug (or SOME), u
 
 package-mutants: ## the planted bugs that the tests of their own packages find
 	$(PLANT)
-	$(GO) test $(PLANTED) -count=1 $(or $(TESTFLAGS),-v) -run 'Mutants' $$(git grep -l '^//go:build mutants' -- '*_test.go' | xargs -n 1 dirname | sort -u | sed 's,^,./,')
+	$(GO) test $(PLANTED) -count=1 $(or $(TESTFLAGS),-v) -run 'Mutants' $(addprefix ./,$(filter-out $(EXCEPT),$(shell git grep -l '^//go:build mutants' -- '*_test.go' | xargs -n 1 dirname | sort -u)))
 
 chaos: build ## three real nodes, with faults for MINUTES; checks what their clients saw
 	build/millrace chaos --nodes 3 --minutes $(MINUTES) $(if $(SEED),--seed $(SEED)) $(CHAOS)

@@ -20,14 +20,15 @@ func commandsOf(o options) (lines []string) {
 func TestSeedDecidesTheCases(t *testing.T) {
 	o := options{seed: 7, seeds: 1000, limit: 2000, jobs: 2}
 	got := commandsOf(o)
-	for _, want := range []string{"7000000-7000199 --twice", "7000200-7000999", "7001000-7001099 --beyond", "--some 10 --seed 7", "--seed 7 --rotate"} {
+	for _, want := range []string{"7000000-7000199 --twice", "7000200-7000999", "7001000-7001099 --beyond", "--some 10 --seed 7", "--seed 7 --rotate",
+		"EXCEPT='node node/store partition sim/trial wal'", "EXCEPT='node node/store'"} {
 		if !slices.ContainsFunc(got, func(line string) bool { return strings.Contains(line, want) }) {
 			t.Errorf("got commands %q, want one with %q", got, want)
 		}
 	}
 	o.explore = true
 	for _, line := range commandsOf(o) {
-		if strings.Contains(line, "--some") || strings.Contains(line, "--rotate") {
+		if strings.Contains(line, "--some") || strings.Contains(line, "--rotate") || strings.Contains(line, "EXCEPT") {
 			t.Errorf("explore runs %q, want no sample", line)
 		}
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // section is a named list of steps that run in order.
@@ -25,6 +26,22 @@ type options struct {
 // seedStride separates the simulator seeds of consecutive base seeds.
 const seedStride = 1_000_000
 
+// The gate runs one of these packages under the race detector, and searches for the planted bugs of one. Their tests run mostly in
+// the simulator, one task at a time, and the section "test" runs them all.
+var (
+	slowRace    = []string{"node", "node/shard", "node/store", "partition", "sim/trial", "wal"}
+	slowMutants = []string{"node", "node/shard", "node/store"}
+)
+
+// except is the make argument that leaves out all of the packages but the one whose turn it is.
+func (o options) except(packages []string) string {
+	if o.explore {
+		return ""
+	}
+	turn := int(o.seed % uint64(len(packages)))
+	return " EXCEPT='" + strings.Join(slices.Delete(slices.Clone(packages), turn, turn+1), " ") + "'"
+}
+
 // sections lists what runs, cheapest first.
 func (o options) sections() []section {
 	static := []section{
@@ -37,7 +54,7 @@ func (o options) sections() []section {
 		{name: "importing", steps: commands(".ci/importing")},
 		{name: "test", steps: []step{{command: "make -s test TESTFLAGS='-json -count=1'", read: readTests}}},
 		{name: "dist", steps: commands("make dist", ".ci/packages/try")},
-		{name: "race", steps: []step{{command: "make -s race TESTFLAGS='-json -count=1 -short -timeout 25m'", read: readTests}}},
+		{name: "race", steps: []step{{command: "make -s race TESTFLAGS='-json -count=1 -short -timeout 25m'" + o.except(slowRace), read: readTests}}},
 	}
 	if o.explore {
 		list = append(list, section{name: "fuzz", steps: commands("make fuzz FUZZCOUNT=40000x")},
@@ -66,7 +83,7 @@ func (o options) simulated() []section {
 		{name: "mutants", background: true, steps: []step{
 			{command: "make build/millrace-mutants"},
 			{command: fmt.Sprintf("build/millrace-mutants sim --mutants --json --limit %d --jobs %d %s", o.limit, o.jobs, some), read: readMutants},
-			{command: "make -s package-mutants TESTFLAGS='-json -timeout 30m'", read: readTests},
+			{command: "make -s package-mutants TESTFLAGS='-json -timeout 30m'" + o.except(slowMutants), read: readTests},
 		}},
 	}
 }
