@@ -15,6 +15,7 @@
 //	bench pair                             Millrace and Apache Kafka in turn, as a comparison table
 //	bench pair --cluster                   the same with three nodes and three replicas
 //	bench pair --tls                       the same with TLS clients, plus new connections per second
+//	bench pair --loads defaults            the same with the Java client, librdkafka and kafka-python at their defaults
 //	bench connect                          new TLS connections to a running broker
 //
 // A single figure from one machine says little, because the machine is shared and its page cache and disk
@@ -38,6 +39,10 @@
 // workload at a steady rate that is the same for both brokers and well below their capacity, measuring from
 // the scheduled send time. All of these sample one record in 32. A consumer of old data reports only fetch
 // durations; the latency workload measures the time from append to delivery.
+//
+// The loads of default_clients.go run other client libraries in processes of their own (drivers.go), with
+// nothing configured but addresses, TLS, a group id and auto.offset.reset. Their end-to-end latency counts from
+// the scheduled send time, so it includes the library's linger.ms.
 //
 // Transactions also get a second run at a steady rate, because at full speed the faster broker is measured
 // under more load. Commit latency is reported with the duration of the whole transaction, because a broker

@@ -14,7 +14,7 @@ import (
 
 // load describes one run on one broker.
 type load struct {
-	kind       string // produce, steady, consume, latency, topics, txn, isolation, connect
+	kind       string // produce, steady, consume, latency, topics, txn, isolation, connect; client-produce, client-consume, client-steady
 	brokers    []string
 	pids       []int
 	topic      string
@@ -36,6 +36,13 @@ type load struct {
 	committed  bool    // read with read_committed
 	tls        *tls.Config
 	resume     bool // go on with sessions of TLS
+
+	// Of defaultLoads.
+	library string // java, librdkafka or kafka-python
+	caFile  string // of tls
+	groups  int    // consumer groups that follow
+	backlog string // a topic that one more consumer reads meanwhile
+	warmUp  time.Duration
 }
 
 // defaults are those of a client that wants throughput.
@@ -69,6 +76,7 @@ type result struct {
 	SteadyP99      float64 `json:"steadyP99ms,omitempty"`
 	EndToEndP50    float64 `json:"endToEndP50ms,omitempty"`
 	EndToEndP99    float64 `json:"endToEndP99ms,omitempty"`
+	EndToEndP999   float64 `json:"endToEndP999ms,omitempty"`
 	DiskP50        float64 `json:"diskP50ms,omitempty"` // of single durable writes without any load, before and after
 	DiskP99        float64 `json:"diskP99ms,omitempty"`
 	DiskMax        float64 `json:"diskMaxMs,omitempty"`
@@ -123,6 +131,15 @@ func (l load) run(ctx context.Context) (result, error) {
 		return l.isolation(ctx)
 	case "connect":
 		return l.connect(ctx)
+	case "client-produce":
+		if l.library == "java" {
+			return l.producerPerfTest(ctx)
+		}
+		return l.drive(ctx, "produce")
+	case "client-consume":
+		return l.clientConsume(ctx)
+	case "client-steady":
+		return l.clientSteady(ctx)
 	}
 	return result{}, fmt.Errorf("unknown workload %q", l.kind)
 }

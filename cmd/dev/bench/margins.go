@@ -17,10 +17,18 @@ var margins = []margin{
 	{loads: []string{"c1k"}, figure: figure{"MB/s", func(r result) float64 { return r.MBPerSecond }}, ratio: 1},
 	{loads: []string{"lat"}, figure: figure{"ack p50 ms", func(r result) float64 { return r.AckP50 }}, ratio: 1.1, most: true, alone: true},
 	{loads: []string{"lat"}, figure: figure{"ack p99 ms", func(r result) float64 { return r.AckP99 }}, ratio: 0.5, most: true, alone: true},
+	{loads: []string{"java12"}, figure: figure{"MB/s", func(r result) float64 { return r.MBPerSecond }}, ratio: 1.2},
+	{loads: []string{"java1"}, figure: figure{"MB/s", func(r result) float64 { return r.MBPerSecond }}, ratio: 1},
+	{loads: []string{"java1", "java12"}, figure: figure{"CPU-s/GB", func(r result) float64 { return r.CPUSecPerGB }}, ratio: 0.5, most: true},
+	{loads: []string{"java100", "fleet"}, figure: figure{"CPU-s/GB", func(r result) float64 { return r.CPUSecPerGB }}, ratio: 0.4, most: true},
+	{loads: []string{"fleet"}, figure: figure{"end to end p99 ms", func(r result) float64 { return r.EndToEndP99 }}, ratio: 0.5, most: true},
 }
 
-// mostWritten is what each replica may write to its disk for a byte that comes in a large batch.
-const mostWritten = 1.15
+// mostWritten is what each replica may write to its disk for a byte of a load.
+var mostWritten = []struct {
+	load  string
+	bytes float64
+}{{"p1k", 1.15}, {"p1k12", 1.15}, {"p64k", 1.15}, {"java1", 1.3}, {"java12", 1.3}}
 
 // wantedMargins says of each margin that was measured whether the second broker has it.
 func (p *pair) wantedMargins(w io.Writer) {
@@ -38,9 +46,9 @@ func (p *pair) wantedMargins(w io.Writer) {
 			aimed(w, met, "%s: %s %.2f, %s %.2g times %s's %.2f (ratio %.2f)", load, m.name, y, bound, m.ratio, a.name, x, y/x)
 		}
 	}
-	for _, load := range []string{"p1k", "p1k12", "p64k"} {
-		if each := medianOf(b.results[load], func(r result) float64 { return r.WrittenPerByte }) / float64(p.nodes); each > 0 {
-			aimed(w, each <= mostWritten, "%s: each replica writes %.2f bytes for a byte, at most %.2f", load, each, mostWritten)
+	for _, most := range mostWritten {
+		if each := medianOf(b.results[most.load], func(r result) float64 { return r.WrittenPerByte }) / float64(p.nodes); each > 0 {
+			aimed(w, each <= most.bytes, "%s: each replica writes %.2f bytes for a byte, at most %.2f", most.load, each, most.bytes)
 		}
 	}
 }

@@ -2,14 +2,12 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -17,58 +15,6 @@ import (
 	"millrace/cmd/internal/broker"
 	"millrace/net/ports"
 )
-
-// pairLoad is one row of loads, by the name that --loads uses.
-type pairLoad struct {
-	name, title string
-	steady      float64 // records, or transactions, a second of the run at a steady rate after the one at full speed: well below that
-	load        func(*load)
-}
-
-func (pl pairLoad) kind() string {
-	l := defaults("produce")
-	pl.load(&l)
-	return l.kind
-}
-
-var pairLoads = []pairLoad{
-	{"p1k", "produce 1 KiB, 1 partition", 100_000, func(l *load) { l.records = 600_000 }},
-	{"p1k12", "produce 1 KiB, 12 partitions", 100_000, func(l *load) { l.records, l.partitions = 600_000, 12 }},
-	{"p64k", "produce 1 KiB, 64 KiB batches, 12 partitions", 60_000, func(l *load) { l.records, l.batchBytes, l.partitions = 600_000, 66<<10, 12 }},
-	{"p100", "produce 100 B, 6 partitions", 500_000, func(l *load) { l.records, l.size, l.partitions = 3_000_000, 100, 6 }},
-	{"plz4", "produce 1 KiB, lz4, 6 partitions", 60_000, func(l *load) { l.records, l.codec, l.partitions = 600_000, "lz4", 6 }},
-	{"psmall", "produce 1 KiB, 16 KiB batches, no linger, 64 partitions", 20_000, func(l *load) {
-		l.records, l.batchBytes, l.linger, l.partitions = 300_000, 16<<10, 0, 64
-	}},
-	{"c1k", "consume what p1k wrote", 0, func(l *load) { l.kind, l.records = "consume", 600_000 }},
-	{"lat", "2,000 records of 1 KiB a second", 0, func(l *load) { l.kind, l.duration = "latency", 15*time.Second }},
-	{"txn1", "transactions of 1 record, 1 producer", 50, transactions(1, 1)},
-	{"txn10", "transactions of 10 records, 1 producer", 50, transactions(10, 1)},
-	{"txn1000", "transactions of 1,000 records, 1 producer", 50, transactions(1000, 1)},
-	{"txn1x50", "transactions of 1 record, 50 producers", 1000, transactions(1, 50)},
-	{"txn10x50", "transactions of 10 records, 50 producers", 1000, transactions(10, 50)},
-	{"txn1000x50", "transactions of 1,000 records, 50 producers", 150, transactions(1000, 50)},
-	{"txnread", "consume transactions of 1,000 records", 0, func(l *load) { l.kind, l.records, l.each = "isolation", 600_000, 1000 }},
-}
-
-// transactions are of so many records each, in six partitions.
-func transactions(each, producers int) func(*load) {
-	return func(l *load) {
-		l.kind, l.each, l.clients, l.partitions, l.duration = "txn", each, producers, 6, 5*time.Second
-	}
-}
-
-// transactional is the name by which --loads chooses all loads with transactions. Without it they are left out.
-const transactional = "txn"
-
-// chosen says that a load is among those that were asked for, comma separated.
-func (pl pairLoad) chosen(names string) bool {
-	all := strings.Split(names, ",")
-	if strings.HasPrefix(pl.name, transactional) {
-		return slices.Contains(all, pl.name) || slices.Contains(all, transactional)
-	}
-	return names == "" || slices.Contains(all, pl.name)
-}
 
 // side is one of the two brokers, or clusters, with what was measured of it.
 type side struct {
@@ -104,7 +50,7 @@ func runPair(ctx context.Context, args []string) error {
 	overTLS := flags.Bool("tls", false, "clients use TLS; loads are p1k, p1k12, c1k, new (connections) and again (resumed sessions)")
 	synced := flags.Bool("synced", false, "Kafka syncs each write before it acknowledges, as Millrace does")
 	rounds := flags.Int("rounds", 5, "measured rounds, after one warm-up round")
-	names := flags.String("loads", "", "loads to run, of p1k, p1k12, p64k, p100, plz4, psmall, c1k, lat (default with --cluster: p1k, p1k12, lat); txn runs the transaction loads instead")
+	names := flags.String("loads", "", "loads to run, of p1k, p1k12, p64k, p100, plz4, psmall, c1k, lat (default with --cluster: p1k, p1k12, lat); txn runs the transaction loads instead, and defaults those of clients at their defaults (java1, java12, java100, javaread, javasteady, rd12, rdread, rdsteady, py12, pyread, pysteady, fleet)")
 	scale := flags.Float64("scale", 1, "multiply the records and seconds of each load by this, for a quick look")
 	stored := flags.Float64("stored", 5, "GB that are stored when the restart of one broker is measured (0: do not measure it)")
 	steady := flags.Duration("steady", 3*time.Second, "duration of the steady-rate latency run of each produce load (0: skip it)")
@@ -156,54 +102,59 @@ func runPair(ctx context.Context, args []string) error {
 func (p *pair) choose(names string) error {
 	all := pairLoads
 	switch {
-	case p.tls != nil && p.nodes > 1:
-		return errors.New("--tls compares single brokers, not clusters")
 	case p.tls != nil:
-		all, p.floor = encrypted, nil
+		all = encrypted
 	case p.nodes > 1 && names == "":
 		names = "p1k,p1k12,lat"
 	}
-	for _, l := range all {
+	for _, l := range slices.Concat(all, defaultLoads) {
 		if l.chosen(names) {
 			p.loads = append(p.loads, l)
 		}
+	}
+	if len(p.loads) == 0 {
+		return fmt.Errorf("--loads %s names no load", names)
 	}
 	return nil
 }
 
 // side makes a broker or a cluster; the default is the binary that was built.
-func (p *pair) side(ctx context.Context, what, dir string) (*side, error) {
-	s := &side{results: map[string][]result{}}
-	if p.nodes > 1 {
-		if what == "" {
-			what = broker.MillraceClusterLine("build/millrace")
-		}
-		c, err := broker.ChooseCluster(ctx, what, dir, p.nodes, nil, p.config...)
-		if err != nil {
-			return nil, err
-		}
-		s.cluster, s.name = c, c.Name
-		return s, nil
-	}
-	if what == "" {
+func (p *pair) side(ctx context.Context, what, dir string) (s *side, err error) {
+	switch {
+	case what == "" && p.nodes > 1:
+		what = broker.MillraceClusterLine("build/millrace")
+	case what == "":
 		what = broker.MillraceLine("build/millrace")
-	}
-	port, err := ports.Claim(1) // Kafka's controller takes the next one
-	if err != nil {
-		return nil, err
 	}
 	config := slices.Clone(p.config)
 	if p.tls != nil {
 		what, config = p.tls.line(what), append(config, p.tls.settings()...)
 	}
-	if s.broker, err = broker.Choose(ctx, what, dir, ports.Address(port), config...); err != nil {
+	s = &side{results: map[string][]result{}}
+	if p.nodes > 1 {
+		s.cluster, err = broker.ChooseCluster(ctx, what, dir, p.nodes, nil, config...)
+	} else if port, bad := ports.Claim(1); bad != nil { // Kafka's controller takes the next one
+		err = bad
+	} else {
+		s.broker, err = broker.Choose(ctx, what, dir, ports.Address(port), config...)
+	}
+	if err != nil {
 		return nil, err
 	}
-	s.name = s.broker.Name
-	if p.tls != nil {
-		return s, p.tls.secure(s.broker)
+	if s.name = s.nodes()[0].Name; s.cluster != nil {
+		s.name = s.cluster.Name
 	}
-	return s, nil
+	if p.tls != nil {
+		err = p.tls.secure(s.nodes())
+	}
+	return s, err
+}
+
+func (s *side) nodes() []*broker.Broker {
+	if s.cluster != nil {
+		return s.cluster.Nodes
+	}
+	return []*broker.Broker{s.broker}
 }
 
 func (p *pair) run(ctx context.Context) error {
@@ -273,8 +224,7 @@ func (p *pair) round(ctx context.Context, round int) error {
 			if err != nil {
 				return fmt.Errorf("%s, %s: %w", s.name, l.title, err)
 			}
-			progress("round %d, %s, %s: %.0f MB/s, %.2f CPU-s/GB, ack p99 %.2f ms, steady %.2f ms, request %.2f ms, disk %.2f ms, %.0f commits/s, p99 %.2f ms, %.0f connections/s", round, s.name, l.name,
-				r.MBPerSecond, r.CPUSecPerGB, r.AckP99, r.SteadyP99, r.RequestP99, r.DiskP99, r.TransactionsPerSecond, r.CommitP99, r.ConnectionsPerSecond)
+			progress("round %d, %s, %s: %s", round, s.name, l.name, r.summary())
 			if round > 0 {
 				s.results[l.name] = append(s.results[l.name], r)
 			}
@@ -316,7 +266,7 @@ func (p *pair) one(ctx context.Context, s *side, pl pairLoad, round int) (result
 	l.duration = time.Duration(float64(l.duration) * p.scale)
 	s.aim(&l)
 	if p.tls != nil {
-		l.tls, l.brokers = p.tls.trust, []string{s.broker.Secure}
+		l.tls, l.caFile, l.brokers = p.tls.trust, p.tls.caFile, []string{s.nodes()[0].Secure}
 	}
 	l.topic = fmt.Sprintf("%s-%d", pl.name, round)
 	if l.kind == "consume" {

@@ -34,6 +34,21 @@ var figures = map[string][]figure{
 		{"fetch p50 ms", func(r result) float64 { return r.RequestP50 }},
 		{"fetch p99 ms", func(r result) float64 { return r.RequestP99 }},
 	},
+	"client-produce": {
+		{"MB/s", func(r result) float64 { return r.MBPerSecond }},
+		{"broker CPU-s/GB", func(r result) float64 { return r.CPUSecPerGB }},
+		{"bytes written for each byte", func(r result) float64 { return r.WrittenPerByte }},
+	},
+	"client-consume": {
+		{"MB/s", func(r result) float64 { return r.MBPerSecond }},
+		{"broker CPU-s/GB", func(r result) float64 { return r.CPUSecPerGB }},
+	},
+	"client-steady": {
+		{"broker CPU-s/GB", func(r result) float64 { return r.CPUSecPerGB }},
+		{"end to end p50 ms", func(r result) float64 { return r.EndToEndP50 }},
+		{"end to end p99 ms", func(r result) float64 { return r.EndToEndP99 }},
+		{"end to end p99.9 ms", func(r result) float64 { return r.EndToEndP999 }},
+	},
 	"latency": {
 		{"ack p50 ms", func(r result) float64 { return r.AckP50 }},
 		{"ack p99 ms", func(r result) float64 { return r.AckP99 }},
@@ -68,6 +83,15 @@ var figures = map[string][]figure{
 		{"read_uncommitted CPU-s/GB", func(r result) float64 { return r.UncommittedCPUSecPerGB }},
 		{"read_committed CPU-s/GB", func(r result) float64 { return r.CommittedCPUSecPerGB }},
 	},
+}
+
+// summary is a line with the figures of one run.
+func (r result) summary() string {
+	var all []string
+	for _, f := range figures[r.Kind] {
+		all = append(all, fmt.Sprintf("%s %.2f", f.name, f.of(r)))
+	}
+	return strings.Join(all, "; ")
 }
 
 func median(values []float64) float64 {
@@ -178,6 +202,12 @@ var aims = map[string][]figure{
 		{"p99", func(r result) float64 { return r.RequestP99 }},
 		{"CPU", func(r result) float64 { return r.CPUSecPerGB }},
 	},
+	"client-produce": throughputAndCPU,
+	"client-consume": throughputAndCPU,
+	"client-steady": {
+		{"p99", func(r result) float64 { return r.EndToEndP99 }},
+		{"CPU", func(r result) float64 { return r.CPUSecPerGB }},
+	},
 	"latency": { // both send at the same rate
 		{"p99", func(r result) float64 { return r.AckP99 }},
 		{"CPU", func(r result) float64 { return r.CPUSec }},
@@ -194,6 +224,11 @@ var aims = map[string][]figure{
 	"isolation": {
 		{"CPU of read_committed", func(r result) float64 { return r.CommittedCPUSecPerGB }},
 	},
+}
+
+var throughputAndCPU = []figure{
+	{"throughput", func(r result) float64 { return -r.MBPerSecond }},
+	{"CPU", func(r result) float64 { return r.CPUSecPerGB }},
 }
 
 // wantedOfLoads says how many loads meet all their aims, and which aims the others miss.

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -32,6 +31,7 @@ var encrypted = []pairLoad{
 // certificates are what brokers show in a comparison, and who signed it.
 type certificates struct {
 	keystore string // the broker's key and certificate, as PEM
+	caFile   string
 	trust    *tls.Config
 }
 
@@ -46,11 +46,11 @@ func makeCertificates(dir string) (*certificates, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &certificates{keystore: filepath.Join(dir, "server.pem")}
+	c := &certificates{keystore: filepath.Join(dir, "server.pem"), caFile: filepath.Join(dir, "ca.pem")}
 	if c.trust, err = trusting(own.Certificate); err != nil {
 		return nil, err
 	}
-	return c, os.WriteFile(c.keystore, append(server.Key, server.Certificate...), 0o600)
+	return c, errors.Join(os.WriteFile(c.caFile, own.Certificate, 0o600), os.WriteFile(c.keystore, append(server.Key, server.Certificate...), 0o600))
 }
 
 // trusting is the configuration of clients that know the authority.
@@ -72,6 +72,7 @@ func (c *certificates) line(what string) string {
 	if what == "kafka" {
 		return what
 	}
+	what = strings.Replace(what, " --advertise {advertise}", "", 1)
 	what = strings.Replace(what, " --listen {listen}", " --override listeners=PLAINTEXT://{listen},CLIENTS://{secure}", 1)
 	for _, s := range c.settings() {
 		what += " --override " + s
@@ -79,15 +80,11 @@ func (c *certificates) line(what string) string {
 	return what
 }
 
-// secure gives the broker its port for TLS, which is none of the two of freePorts.
-func (c *certificates) secure(b *broker.Broker) error {
-	free, err := ports.Addresses(3)
-	i := slices.IndexFunc(free, func(addr string) bool { return !strings.HasPrefix(addr, "127.0.0.1:23") })
-	if err == nil && i < 0 {
-		err = errors.New("no free port for TLS")
-	}
-	if err == nil {
-		b.Secure = free[i]
+// secure gives each broker its port for TLS.
+func (c *certificates) secure(brokers []*broker.Broker) error {
+	free, err := ports.Addresses(len(brokers))
+	for i := range free {
+		brokers[i].Secure = free[i]
 	}
 	return err
 }

@@ -87,7 +87,13 @@ func TestTableOverTLS(t *testing.T) {
 			t.Errorf("no line %q in\n%s", want, out.String())
 		}
 	}
-	if p.nodes = 3; p.choose("") == nil {
-		t.Error("clusters are compared over TLS")
+}
+
+func TestLoadsOfDefaultClientsAreChosenByName(t *testing.T) {
+	for names, want := range map[string]int{"defaults": len(defaultLoads), "java12,fleet": 2, "": len(encrypted), "jvaa": 0} {
+		p := &pair{tls: &certificates{}, nodes: 3}
+		if err := p.choose(names); len(p.loads) != want || (err != nil) != (want == 0) {
+			t.Errorf("--loads %q: got %d loads and error %v, want %d", names, len(p.loads), err, want)
+		}
 	}
 }
