@@ -167,7 +167,11 @@ func (p *Producers) Update(s Sequence, base, maxTimestamp, wall int64) Undo {
 		return Undo{}
 	}
 	was := p.find(s.ProducerID)
-	next := &producer{epoch: s.Epoch, coordinatorEpoch: -1, transactionStart: -1, wall: wall}
+	memory := &struct { // one allocation for both
+		producer
+		batches [rememberedBatches]appended
+	}{producer: producer{epoch: s.Epoch, coordinatorEpoch: -1, transactionStart: -1, wall: wall}}
+	next := &memory.producer
 	if was != nil {
 		next.coordinatorEpoch, next.transactionStart = was.coordinatorEpoch, was.transactionStart
 		if was.epoch == s.Epoch {
@@ -178,7 +182,7 @@ func (p *Producers) Update(s Sequence, base, maxTimestamp, wall int64) Undo {
 		next.transactionStart = base
 	}
 	keep := next.batches[max(0, len(next.batches)-rememberedBatches+1):]
-	next.batches = append(slices.Clone(keep), appended{s.First, s.Last(), base, maxTimestamp})
+	next.batches = append(append(memory.batches[:0], keep...), appended{s.First, s.Last(), base, maxTimestamp})
 	return p.replace(s.ProducerID, next)
 }
 

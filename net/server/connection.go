@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
 	"millrace/node/host"
 )
@@ -38,6 +37,7 @@ type Connection struct {
 	throttled *host.Counter
 
 	share Share // of the answer under way; the write task's
+	responder
 
 	// stopped says that the server ended the connection. The read task writes it before it closes the queue of answers.
 	stopped bool
@@ -160,7 +160,7 @@ func (c *Connection) refund(charge int64) {
 	c.server.Requests.giveFrame(charge)
 }
 
-// readFrame reads the size and then exactly that many bytes, charged to the budget. The frame has the time that a slow
+// readFrame reads the size and then that many bytes, charged to the budget. The frame has the time that a slow
 // client needs for it, and no more: who sends a byte now and then to keep it would keep its memory.
 func (c *Connection) readFrame() (frame *host.Buffer, charge int64, err error) {
 	s := c.server
@@ -186,31 +186,35 @@ func (c *Connection) readFrame() (frame *host.Buffer, charge int64, err error) {
 	if at == int(size) {
 		return frame, charge, nil
 	}
-	if err := c.readRest(frame.Bytes(), at, s.host.Clock.Now().Add(s.timeFor(size))); err != nil {
+	// The buffer's spare capacity takes the start of the next frame, which saves a read for each pipelined request.
+	frame.Resize(min(frame.Cap(), int(size)+len(c.ahead)))
+	if at, err = c.readRest(frame.Bytes(), at, int(size), s.host.Clock.Now().Add(s.timeFor(size))); err != nil {
 		frame.Release()
 		c.refund(charge)
 		return nil, 0, err
 	}
+	c.length = copy(c.ahead[:], frame.Bytes()[size:at])
+	frame.Resize(int(size))
 	return frame, charge, nil
 }
 
-// readRest reads a frame, or a piece of one, to its end.
-func (c *Connection) readRest(frame []byte, at int, deadline host.Instant) error {
+// readRest reads into frame from at on, until it has at least size bytes, and returns how many it has.
+func (c *Connection) readRest(frame []byte, at, size int, deadline host.Instant) (int, error) {
 	s := c.server
 	began := s.host.Clock.Now()
 	c.receiving.Add(int64(began))
 	defer c.receiving.Add(-int64(began))
-	for at < len(frame) {
+	for at < size {
 		c.conn.SetReadDeadline(min(deadline, s.host.Clock.Now().Add(s.options.StallTimeout)))
 		if c.Closing() { // set before the deadline was overwritten
 			c.conn.SetReadDeadline(s.host.Clock.Now())
 		}
 		n, err := c.conn.Read(frame[at:])
-		if at += n; err != nil && at < len(frame) {
-			return fmt.Errorf("frame of %d bytes ends after %d: %w", len(frame), at, err)
+		if at += n; err != nil && at < size {
+			return at, fmt.Errorf("frame of %d bytes ends after %d: %w", size, at, err)
 		}
 	}
-	return nil
+	return at, nil
 }
 
 // fill reads until the size and the API of the next frame are there, which may take as long as a connection may be idle.
@@ -244,104 +248,4 @@ func (c *Connection) fill() error {
 		}
 	}
 	return nil
-}
-
-// writeLoop answers the requests in order, then closes the connection.
-func (c *Connection) writeLoop() {
-	s := c.server
-	var err error
-	var batch []inFlight
-	fresh := true // nothing was answered
-	for more := true; more; {
-		batch, more = c.answers.Take(batch[:0])
-		for i, request := range batch {
-			if err == nil {
-				fresh = false
-				if err = c.answer(request.finisher); err != nil {
-					c.closing.Add(1) // ends a pause
-				}
-			} else {
-				request.finisher.Drop()
-			}
-			request.finisher.Done()
-			c.release(request.charge)
-			c.waiting.Add(-1)
-			batch[i] = inFlight{}
-		}
-		if err != nil {
-			c.conn.Close() // ends the read task, which closes the queue
-		}
-		if cap(batch) > 64 {
-			batch = nil
-		}
-	}
-	if fresh && c.stopped {
-		reset(c.conn)
-	} else {
-		c.conn.Close()
-	}
-	if s.options.Closed != nil {
-		s.options.Closed(c)
-	}
-	s.events.Post(event{closed: c})
-}
-
-// reset ends a connection that was never answered because the server stops. Some clients take a clean end there for a mistake in their
-// own configuration and give up, where they would go to another broker.
-func reset(c host.Conn) {
-	if r, ok := c.(host.Resetter); ok {
-		_ = r.Reset()
-		return
-	}
-	c.Close()
-}
-
-var errAnswered = errors.New("closed after the response")
-
-// heavy is the weight from which an answer waits for memory.
-const heavy = 64 << 10
-
-func (c *Connection) answer(f Finisher) error {
-	s := c.server
-	if w, ok := f.(Weighed); ok && w.Weight() >= heavy {
-		c.share.wait(w.Weight(), c.Closing)
-	}
-	response := f.Finish(c.writer)
-	memory, size := InMemory(response.Parts), int64(0)
-	c.share.settle(memory)
-	c.throttle(response.Throttle)
-	if len(response.Parts) == 0 {
-		return closeAfter(response)
-	}
-	for _, p := range response.Parts {
-		size += p.Size()
-	}
-	began := s.host.Clock.Now()
-	c.answering.Add(memory)
-	c.sending.Add(int64(began))
-	c.conn.SetSendDeadline(began.Add(s.timeFor(size)))
-	n, err := c.conn.Send(response.Parts...)
-	s.Numbers.BytesOut.Add(n)
-	c.sending.Add(-int64(began))
-	c.answering.Add(-memory)
-	c.share.settle(0)
-	if err != nil {
-		return err
-	}
-	return closeAfter(response)
-}
-
-func closeAfter(r Response) error {
-	if r.Close {
-		return errAnswered
-	}
-	return nil
-}
-
-// slowest is the rate, in bytes a second, below which a client that sends a frame or takes an answer is given up.
-const slowest = 64 << 10
-
-// timeFor is how long so many bytes may be on their way.
-func (s *Server) timeFor(size int64) time.Duration {
-	return s.options.StallTimeout + time.Duration(size)*time.Second/slowest
 }

@@ -11,7 +11,8 @@
 // The Handler runs in the read task, in arrival order. It does only the work that must be ordered, such as enqueuing
 // the batches of a produce. Anything that waits, such as a long poll or an acknowledgement, waits in Finish, in the
 // write task, so pipelined produces overlap. A connection's responses are sent in request order, and a slow one delays
-// only later responses on the same connection.
+// only later responses on the same connection. Short responses that are ready together, such as the acknowledgements of
+// one group commit, are sent with one write ([Pipelined]).
 //
 // # Frames
 //

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"millrace/node/host/mutant"
+	"millrace/node/host/mutant/mutanttest"
 )
 
 // TestStrangerMutants plants the bugs of what may come before a login.
@@ -21,4 +22,8 @@ func TestStrangerMutants(t *testing.T) {
 			t.Logf("found: %v", err)
 		})
 	}
+}
+
+func TestResponseMutants(t *testing.T) {
+	mutanttest.Search(t, "response-held-behind-a-wait", 1, func(uint64) error { return pipelineResponses() })
 }

@@ -21,7 +21,7 @@ type Finisher interface {
 	Finish(w host.Waiter) Response
 	// Drop is called instead of Finish when the answer cannot be sent any more. It must not wait.
 	Drop()
-	// Done is called after Finish, when the answer has been sent or given up. It releases what the answer's parts
+	// Done is called after Finish, when the answer has been sent, copied or given up. It releases what the answer's parts
 	// need, the request's frame included.
 	Done()
 }
@@ -39,6 +39,9 @@ type Response struct {
 // Weighed is a Finisher that can estimate the memory of its response. A large response waits until the response budget is not
 // exhausted.
 type Weighed interface{ Weight() int64 }
+
+// Pipelined is a Finisher that can tell when Finish would not wait. The responses before it then leave in one write with its own.
+type Pipelined interface{ Ready() bool }
 
 // Request is one request as it came.
 type Request struct {

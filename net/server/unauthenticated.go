@@ -128,7 +128,7 @@ func (c *Connection) grow(size int) (_ *host.Buffer, _ int64, err error) {
 	}()
 	for {
 		have := len(frame.Bytes())
-		if err := c.readRest(frame.Bytes(), at, deadline); err != nil {
+		if _, err := c.readRest(frame.Bytes(), at, have, deadline); err != nil {
 			frame.Release()
 			return nil, 0, err
 		}

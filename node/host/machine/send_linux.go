@@ -21,6 +21,10 @@ const sendfileMost = 1 << 20
 // follows, so that a header and the start of its records share a segment. File ranges leave by sendfile with an
 // explicit offset: the file's own position, which Go's ReadFrom would move, is shared by all readers of the file.
 func (c *conn) Send(parts ...host.Part) (int64, error) {
+	if len(parts) == 1 && parts[0].File == nil { // most responses; this allocates nothing
+		n, err := c.c.Write(parts[0].Bytes)
+		return int64(n), translateNet(err)
+	}
 	var sent int64
 	var run [8][]byte
 	bytes := run[:0]

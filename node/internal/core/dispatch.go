@@ -46,7 +46,7 @@ func (b *Broker) handle(r server.Request) (server.Finisher, error) {
 			return nil, fmt.Errorf("decode the header of %s: %w", route.API.Name, err)
 		}
 		c.Version = 0
-		c.finish = func() wire.Message { return b.Served().UnsupportedVersion() }
+		c.finish = FinishFunc(func() wire.Message { return b.Served().UnsupportedVersion() })
 		return c, nil
 	}
 	var body wire.Reader

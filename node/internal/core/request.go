@@ -26,7 +26,7 @@ type Request struct {
 	// Waiter is the write task's waiter. It is woken when the request is closing, and may be woken spuriously.
 	Waiter host.Waiter
 	// finish is the second stage of a staged route, nil for other routes.
-	finish func() wire.Message
+	finish SecondStage
 	// CloseWithoutResponse and CloseAfterResponse make the connection close instead of or after the response.
 	CloseWithoutResponse, CloseAfterResponse bool
 	// pins hold the memory that the response refers to, until it is sent.
@@ -130,7 +130,7 @@ func (c *Request) Finish(w host.Waiter) server.Response {
 	c.Waiter, c.begun = w, c.Now()
 	var answer wire.Message
 	if c.finish != nil {
-		answer = c.finish()
+		answer = c.finish.Finish()
 	} else {
 		answer = c.route.handle(c, c.message)
 	}
@@ -148,6 +148,9 @@ func (c *Request) Finish(w host.Waiter) server.Response {
 	c.route.metrics.weigh(parts)
 	return server.Response{Parts: parts, Throttle: rest, Close: c.CloseAfterResponse}
 }
+
+// Ready implements server.Pipelined.
+func (c *Request) Ready() bool { return c.finish != nil && c.finish.Ready() }
 
 // Weight estimates the memory of the response from the API's recent large responses. Fetches can wait for long, so they reserve
 // memory only when they read.

@@ -19,7 +19,7 @@ type Route struct {
 	// since is the first feature level at which the API is served; 0 is always.
 	since level.Level
 	// begin is set for staged routes, handle for all others.
-	begin  func(c *Request, q wire.Message) func() wire.Message
+	begin  func(c *Request, q wire.Message) SecondStage
 	handle func(c *Request, q wire.Message) wire.Message
 	// metrics is set when the route is installed.
 	metrics *apiMetrics
@@ -43,11 +43,28 @@ func NewRoute[Q any, P pointer[Q]](r Requirements, handler func(*Request, P) wir
 	return route
 }
 
+// SecondStage completes a request of a staged route, in the write task.
+type SecondStage interface {
+	// Ready reports whether Finish would return without waiting. False is always safe.
+	Ready() bool
+	// Finish returns the response, or nil for none.
+	Finish() wire.Message
+}
+
+// FinishFunc is a SecondStage that is never known to be ready.
+type FinishFunc func() wire.Message
+
+// Ready implements SecondStage.
+func (FinishFunc) Ready() bool { return false }
+
+// Finish implements SecondStage.
+func (f FinishFunc) Finish() wire.Message { return f() }
+
 // NewStagedRoute is NewRoute for an API with two stages. The handler runs in the read task, in the order of arrival, and
 // returns the second stage, which runs in the write task.
-func NewStagedRoute[Q any, P pointer[Q]](r Requirements, handler func(*Request, P) func() wire.Message, first, last int16) Route {
+func NewStagedRoute[Q any, P pointer[Q]](r Requirements, handler func(*Request, P) SecondStage, first, last int16) Route {
 	route := newRoute[Q, P](r, first, last)
-	route.begin = func(c *Request, q wire.Message) func() wire.Message { return handler(c, q.(P)) }
+	route.begin = func(c *Request, q wire.Message) SecondStage { return handler(c, q.(P)) }
 	return route
 }
 

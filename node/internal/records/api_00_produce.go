@@ -31,7 +31,7 @@ import (
 // Transactional batches join their transaction first; see joinBatches. Below the feature level of transactions they get
 // INVALID_TXN_STATE, Kafka's error for a batch outside a transaction. Without a transactional id in the request they fail
 // authorization.
-func (s *Service) produce(c *core.Request, q *wire.ProduceRequest) func() wire.Message {
+func (s *Service) produce(c *core.Request, q *wire.ProduceRequest) core.SecondStage {
 	s.broker.Quotas.ChargeProduce(c)
 	p := &produceRun{service: s, client: s.clients.Of(c.Client), req: c, request: q, acks: q.Acks, image: s.broker.Store.Catalog()}
 	p.deadline = c.Arrived.Add(max(time.Duration(q.TimeoutMs)*time.Millisecond, minProduceTimeout))
@@ -52,7 +52,7 @@ func (s *Service) produce(c *core.Request, q *wire.ProduceRequest) func() wire.M
 		p.begin(&q.TopicData[i])
 		p.topics = append(p.topics, wire.ProduceResponseTopicProduceResponse{Name: q.TopicData[i].Name, TopicId: q.TopicData[i].TopicId})
 	}
-	return p.finish
+	return p
 }
 
 // minProduceTimeout is the minimum wait for an acknowledgement. Kafka never times out with acks=1 or without followers, since it

@@ -29,8 +29,21 @@ func (p *produceRun) awaitResult(part *producedPartition) shard.Result {
 	}
 }
 
-// finish waits for the queued batches and builds the response.
-func (p *produceRun) finish() wire.Message {
+// Ready reports whether all batches have been appended. An error may have to wait for a leader to name.
+func (p *produceRun) Ready() bool {
+	for i := range p.parts {
+		if p.parts[i].pending == nil {
+			return false
+		}
+		if result, ok := p.parts[i].pending.Try(); !ok || result.Error != wire.ErrNone {
+			return false
+		}
+	}
+	return true
+}
+
+// Finish waits for the queued batches and builds the response.
+func (p *produceRun) Finish() wire.Message {
 	b := p.req.Broker
 	answers := make([]wire.ProduceResponsePartitionProduceResponse, len(p.parts))
 	next := 0

@@ -12,7 +12,7 @@ import (
 // saslHandshake starts authentication, or re-authentication before the session expires (KIP-368).
 //
 // Versions: 0 is followed by raw tokens, 1 by SaslAuthenticate requests.
-func (s *Service) saslHandshake(c *core.Request, q *wire.SaslHandshakeRequest) func() wire.Message {
+func (s *Service) saslHandshake(c *core.Request, q *wire.SaslHandshakeRequest) core.SecondStage {
 	a := wire.NewSaslHandshakeResponse()
 	l, now := sessionOf(c.Client), s.sessionClock()
 	if l == nil || l.authenticated && !l.mayReauthenticate(c.Version, now) {
@@ -52,12 +52,12 @@ func (a *saslSession) mayReauthenticate(version int16, now host.Instant) bool {
 }
 
 // respond returns a second stage that sends a finished response.
-func respond(c *core.Request, a wire.Message) func() wire.Message {
+func respond(c *core.Request, a wire.Message) core.FinishFunc {
 	return func() wire.Message { return a }
 }
 
 // rejectClient is respond after failed authentication: the response is delayed, and the connection closes.
-func (s *Service) rejectClient(c *core.Request, a wire.Message) func() wire.Message {
+func (s *Service) rejectClient(c *core.Request, a wire.Message) core.FinishFunc {
 	sessionOf(c.Client).failed, c.CloseAfterResponse = true, true
 	return func() wire.Message {
 		s.delayFailure()

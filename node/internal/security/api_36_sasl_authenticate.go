@@ -18,7 +18,7 @@ const saslTooLate = "SaslAuthenticate request received after successful authenti
 // saslAuthenticate processes one SASL token.
 //
 // Versions: 1 returns the session lifetime.
-func (s *Service) saslAuthenticate(c *core.Request, q *wire.SaslAuthenticateRequest) func() wire.Message {
+func (s *Service) saslAuthenticate(c *core.Request, q *wire.SaslAuthenticateRequest) core.SecondStage {
 	a := wire.NewSaslAuthenticateResponse()
 	a.ErrorMessage = new(string) // as in Kafka
 	if sessionOf(c.Client) == nil || sessionOf(c.Client).exchange == nil {

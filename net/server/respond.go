@@ -1,0 +1,174 @@
+package server
+
+import (
+	"errors"
+	"time"
+
+	"millrace/node/host"
+)
+
+// responder is the state of a connection's write task.
+type responder struct {
+	// dequeued are the requests taken from the queue, and started is the index of the next one.
+	dequeued []inFlight
+	started  int
+	// unsent holds short responses that leave with the following one; nil when there are none. It is never kept while the task
+	// waits.
+	unsent *host.Buffer
+}
+
+const (
+	// heavy is the weight from which a response waits for memory.
+	heavy = 64 << 10
+	// mostUnsent limits responder.unsent.
+	mostUnsent = 4 << 10
+	// slowest is the rate, in bytes per second, below which a client that sends a frame or reads a response is disconnected.
+	slowest = 64 << 10
+)
+
+var errAnswered = errors.New("closed after the response")
+
+// writeLoop responds to the requests in order, then closes the connection.
+func (c *Connection) writeLoop() {
+	s := c.server
+	var err error
+	fresh := true // nothing was answered
+	for more := true; more; {
+		c.dequeued, more = c.answers.Take(c.dequeued[:0])
+		for c.started = 0; c.started < len(c.dequeued); {
+			request := c.dequeued[c.started]
+			c.dequeued[c.started] = inFlight{}
+			c.started++
+			if err == nil {
+				fresh = false
+				if err = c.answer(request.finisher); err != nil {
+					c.closing.Add(1) // ends a pause
+				}
+			} else {
+				request.finisher.Drop()
+			}
+			request.finisher.Done()
+			c.release(request.charge)
+			c.waiting.Add(-1)
+		}
+		if err != nil {
+			c.conn.Close() // ends the read task, which closes the queue
+		}
+		if cap(c.dequeued) > 64 {
+			c.dequeued = nil
+		}
+	}
+	if fresh && c.stopped {
+		reset(c.conn)
+	} else {
+		c.conn.Close()
+	}
+	if s.options.Closed != nil {
+		s.options.Closed(c)
+	}
+	s.events.Post(event{closed: c})
+}
+
+// reset ends a connection that was never answered because the server stops. Some clients take a clean end there for a mistake in their
+// own configuration and give up, where they would go to another broker.
+func reset(c host.Conn) {
+	if r, ok := c.(host.Resetter); ok {
+		_ = r.Reset()
+		return
+	}
+	c.Close()
+}
+
+func (c *Connection) answer(f Finisher) error {
+	if isHeavy(f) {
+		if err := c.send(nil); err != nil {
+			f.Drop()
+			return err
+		}
+		c.share.wait(f.(Weighed).Weight(), c.Closing)
+	}
+	response := f.Finish(c.writer)
+	c.share.settle(InMemory(response.Parts))
+	defer c.share.settle(0)
+	c.throttle(response.Throttle)
+	if !response.Close && c.fitsUnsent(response.Parts) && c.nextReady() {
+		c.keepUnsent(response.Parts)
+		return nil
+	}
+	err := c.send(response.Parts)
+	if err == nil && response.Close {
+		err = errAnswered
+	}
+	return err
+}
+
+func isHeavy(f Finisher) bool {
+	w, ok := f.(Weighed)
+	return ok && w.Weight() >= heavy
+}
+
+// nextReady reports whether another request has arrived that can be finished without waiting.
+func (c *Connection) nextReady() bool {
+	if c.started == len(c.dequeued) {
+		c.dequeued, _ = c.answers.Drain(c.dequeued[:0])
+		c.started = 0
+	}
+	if len(c.dequeued) == 0 {
+		return false
+	}
+	p, ok := c.dequeued[c.started].finisher.(Pipelined)
+	return ok && p.Ready()
+}
+
+func (c *Connection) fitsUnsent(parts []host.Part) bool {
+	size := 0
+	if c.unsent != nil {
+		size = len(c.unsent.Bytes())
+	}
+	for i := range parts {
+		if size += len(parts[i].Bytes); parts[i].File != nil {
+			return false
+		}
+	}
+	return len(parts) > 0 && size <= mostUnsent
+}
+
+// keepUnsent copies a response, because its memory is released or reused before it is sent.
+func (c *Connection) keepUnsent(parts []host.Part) {
+	if c.unsent == nil {
+		c.unsent = c.server.host.Buffers.Get(mostUnsent)
+		c.unsent.Resize(0)
+	}
+	for i := range parts {
+		c.unsent.Resize(len(append(c.unsent.Bytes(), parts[i].Bytes...)))
+	}
+}
+
+// send writes the unsent responses and the parts with one call.
+func (c *Connection) send(parts []host.Part) error {
+	if unsent := c.unsent; unsent != nil {
+		defer unsent.Release()
+		c.unsent, parts = nil, append([]host.Part{{Bytes: unsent.Bytes()}}, parts...)
+	}
+	if len(parts) == 0 {
+		return nil
+	}
+	s, memory, size := c.server, InMemory(parts), int64(0)
+	for _, p := range parts {
+		size += p.Size()
+	}
+	began := s.host.Clock.Now()
+	c.answering.Add(memory)
+	c.sending.Add(int64(began))
+	c.conn.SetSendDeadline(began.Add(s.timeFor(size)))
+	n, err := c.conn.Send(parts...)
+	s.Numbers.BytesOut.Add(n)
+	c.sending.Add(-int64(began))
+	c.answering.Add(-memory)
+	return err
+}
+
+// timeFor is how long so many bytes may be on their way.
+func (s *Server) timeFor(size int64) time.Duration {
+	return s.options.StallTimeout + time.Duration(size)*time.Second/slowest
+}
