@@ -340,6 +340,20 @@ func (s *Shard) Lookup(p partition.ID) (*Place, int32, wire.ErrorCode) {
 	return found, found.LeaderEpoch(status.Term), wire.ErrNone
 }
 
+// Generation identifies the term and the set of partitions of a shard. While it is the same, so are the results of Lookup, except
+// that a log may become incomplete.
+type Generation struct {
+	term    uint64
+	serving bool
+	places  *directory
+}
+
+// Generation returns the current one.
+func (s *Shard) Generation() Generation {
+	status := s.status.Load()
+	return Generation{status.Term, status.Serving, s.places.Load()}
+}
+
 // Held finds a partition that this node holds, as leader or follower. Its log may be read below its end. A follower's log
 // may be behind.
 func (s *Shard) Held(p partition.ID) (*Place, bool) { return s.places.Load().Get(p) }

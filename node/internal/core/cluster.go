@@ -24,6 +24,8 @@ type ClusterState interface {
 	// Lookup finds a partition that this broker leads, Follow one of which it has any replica.
 	Lookup(topic [16]byte, index int32) (store.Partition, wire.ErrorCode)
 	Follow(topic [16]byte, index int32) (store.Partition, wire.ErrorCode)
+	// LookupCached is Lookup for a fetch session.
+	LookupCached(c *store.LookupCache, t *catalog.Topic, index int32) (store.Partition, wire.ErrorCode)
 	// Watch wakes w whenever leadership, liveness or the hosted partitions may have changed, until Unwatch.
 	Watch(w host.Waiter)
 	Unwatch(w host.Waiter)

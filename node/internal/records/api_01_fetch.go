@@ -38,6 +38,8 @@ func (s *Service) fetch(c *core.Request, q *wire.FetchRequest) wire.Message {
 		deadline: c.Arrived.Add(min(time.Duration(max(q.MaxWaitMs, 0))*time.Millisecond, maxFetchWait)),
 	}
 	f.minBytes = min(int64(q.MinBytes), f.maxBytes)
+	f.items = s.fetchItems.get(len(list))
+	defer s.fetchItems.put(f.items)
 	f.run(list)
 	f.reauthorize()
 	f.leaveStandIn()
@@ -151,6 +153,7 @@ type fetchRun struct {
 	maxBytes, minBytes int64
 	deadline           host.Instant
 	image              *catalog.Image
+	lastTopic          *catalog.Topic // found last in image
 	items              []fetchItem
 	bytes              int64
 	barrier            core.ReadBarrier
@@ -166,6 +169,8 @@ type fetchItem struct {
 	at    store.Partition
 	leads bool           // this broker was the leader at lookup
 	log   *partition.Log // nil when there is none to wait for
+	// watched is set if the fetch waits for at.Log.
+	watched bool
 	// standIn is set if the partition had no reachable leader at lookup.
 	standIn bool
 	// view is the state of the log when it was read last.
@@ -192,7 +197,6 @@ type fetchItem struct {
 // run reads until there is enough data, an error occurs, or the deadline passes.
 func (f *fetchRun) run(list []*fetchPartition) {
 	f.image = f.broker.Store.Catalog()
-	f.items = make([]fetchItem, len(list))
 	for i, want := range list {
 		f.items[i].want, f.items[i].preferred = want, -1
 		f.find(&f.items[i])
@@ -204,12 +208,8 @@ func (f *fetchRun) run(list []*fetchPartition) {
 	w := f.req.Waiter
 	f.broker.Cluster.Watch(w)
 	defer f.broker.Cluster.Unwatch(w)
-	for i := range f.items {
-		if log := f.items[i].log; log != nil {
-			log.Watch(w)
-			defer log.Unwatch(w)
-		}
-	}
+	f.watch()
+	defer f.unwatch()
 	f.confirm()
 	defer f.req.EndWait(f.req.BeginWait())
 	for !f.enough() {
@@ -224,6 +224,24 @@ func (f *fetchRun) run(list []*fetchPartition) {
 	}
 	f.refresh()
 	f.giveUp()
+}
+
+// watch has the request's waiter woken by any change of its logs.
+func (f *fetchRun) watch() {
+	for i := range f.items {
+		if item := &f.items[i]; item.log != nil {
+			item.watched = true
+			item.log.Watch(f.req.Waiter)
+		}
+	}
+}
+
+func (f *fetchRun) unwatch() {
+	for i := range f.items {
+		if item := &f.items[i]; item.watched {
+			item.at.Log.Unwatch(f.req.Waiter)
+		}
+	}
 }
 
 // enough reports whether the fetch can complete: it has min_bytes, or an error, or no space for more.
@@ -297,6 +315,9 @@ func (f *fetchRun) read(item *fetchItem) {
 		return
 	}
 	offset, limit := item.want.offset, min(int64(item.want.maxBytes), f.maxBytes-f.bytes)
+	if offset == item.view.End && !item.view.Dropped { // most partitions of a consumer that follows
+		return
+	}
 	for {
 		got, ok := f.reserve(max(limit-item.bytes, 0))
 		if !ok {

@@ -16,6 +16,7 @@ type Service struct {
 	clients      core.ClientState[clientState]
 	validators   *validators
 	sessions     *sessionSlots
+	fetchItems   itemPool
 	traffic      traffic
 }
 
@@ -43,6 +44,7 @@ func New(b *core.Broker, t *transactions.Service) *Service {
 func (s *Service) start() {
 	b := s.broker
 	s.validators = newValidators(b.Host, b.Budgets)
+	s.fetchItems = newItemPool(b.Host.Tasks)
 	s.traffic = newTraffic(b.Host.Tasks)
 	s.sessions = startSessionSlots(b.Host, int(b.Layers(b.Store.Catalog()).Int("max.incremental.fetch.session.cache.slots")))
 }

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"slices"
 	"time"
 
 	"millrace/net/server"
@@ -54,4 +55,27 @@ func (f *fetchRun) again(until host.Instant) host.Instant {
 	}
 	f.tight = false
 	return min(until, f.req.Now().Add(memoryAgain))
+}
+
+// itemPool reuses the items of fetches. A consumer of many partitions would otherwise allocate more than it reads.
+type itemPool struct{ spares *host.Spares[[]fetchItem] }
+
+// The pool keeps pooledLists lists of up to mostPooledItems, 13 MiB at most.
+const (
+	pooledLists     = 64
+	mostPooledItems = 1024
+)
+
+func newItemPool(tasks host.Tasks) itemPool {
+	return itemPool{host.NewSpares(tasks, pooledLists, func() []fetchItem { return nil })}
+}
+
+// get returns n zero items.
+func (p itemPool) get(n int) []fetchItem { return slices.Grow(p.spares.Get(), n)[:n] }
+
+func (p itemPool) put(items []fetchItem) {
+	if cap(items) <= mostPooledItems {
+		clear(items)
+		p.spares.Put(items[:0])
+	}
 }

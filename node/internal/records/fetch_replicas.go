@@ -30,14 +30,14 @@ func (f *fetchRun) find(item *fetchItem) {
 			item.code = wire.ErrUnknownTopicOrPartition
 			return
 		}
-	} else if item.topic, ok = f.image.TopicByID(want.id); !ok {
+	} else if item.topic, ok = f.topicByID(want.id); !ok {
 		item.code = wire.ErrUnknownTopicId
 		return
 	}
 	if f.unauthorized(item, f.image) {
 		return
 	}
-	at, code := b.Cluster.Lookup(item.topic.ID, want.index)
+	at, code := b.Cluster.LookupCached(&want.lookup, item.topic, want.index)
 	item.leads = code == wire.ErrNone
 	// A leader under repair serves the records that it has until it has handed over to a complete replica.
 	repaired := code == wire.ErrLeaderNotAvailable
@@ -75,6 +75,15 @@ func (f *fetchRun) find(item *fetchItem) {
 		return
 	}
 	item.log = at.Log
+}
+
+// topicByID saves the search for consecutive partitions of one topic.
+func (f *fetchRun) topicByID(id wire.UUID) (t *catalog.Topic, ok bool) {
+	if f.lastTopic != nil && f.lastTopic.ID == catalog.ID(id) {
+		return f.lastTopic, true
+	}
+	f.lastTopic, ok = f.image.TopicByID(id)
+	return f.lastTopic, ok
 }
 
 // unauthorized rejects the partition if the client may not read its topic. A follower needs CLUSTER_ACTION instead.

@@ -11,8 +11,11 @@ func (f *fetchRun) buildResponse(a *wire.FetchResponse, session *fetchSession, i
 	if session != nil {
 		a.SessionId = session.slot.id
 	}
-	a.Responses = make([]wire.FetchResponseFetchableTopicResponse, 0, min(len(f.items), 16))
-	data := make([]wire.FetchResponsePartitionData, 0, len(f.items))
+	expected := len(f.items)
+	if incremental {
+		expected = min(expected, 2)
+	}
+	data := make([]wire.FetchResponsePartitionData, 0, expected)
 	for item := range f.ordered {
 		d := wire.NewFetchResponsePartitionData()
 		item.describe(f, &d)

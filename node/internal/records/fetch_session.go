@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"millrace/net/wire"
+	"millrace/node/store"
 )
 
 // fetchPartition is the requested position and limits of one partition, and the offsets last sent for it.
@@ -17,7 +18,8 @@ type fetchPartition struct {
 	lastEpoch   int32 // of the record before offset; -1 for none
 
 	// reads is whether the client may read the topic.
-	reads cachedDecision
+	reads  cachedDecision
+	lookup store.LookupCache
 
 	// The offsets last sent; -1 before the first response and after an error.
 	highWatermark, logStart int64
@@ -113,6 +115,9 @@ func (s *fetchSession) update(q *wire.FetchRequest) {
 			}
 			p.want(f)
 		}
+	}
+	if len(q.ForgottenTopicsData) == 0 {
+		return
 	}
 	forgotten := make(map[*fetchPartition]bool)
 	for i := range q.ForgottenTopicsData {

@@ -60,7 +60,7 @@ type slotRequest struct {
 	end    int32
 }
 
-// maxSessionPartitions limits the partitions of all sessions, at about 200 bytes each.
+// maxSessionPartitions limits the partitions of all sessions, at about 300 bytes each.
 const maxSessionPartitions = 1_000_000
 
 // sessionStale is how long a session must have been idle, or have existed, before it can be evicted.
