@@ -24,6 +24,9 @@ const (
 	largeBatch = 64 << 10
 	// leastPlace is which part of it the log leaves to a segment at least.
 	leastPlace = 4
+	// largeRun is from how many times as much consecutive small batches of a partition count as a large one. It is more than the five
+	// requests of one Java producer, for which the segment's sync costs more than the second write (decision 11).
+	largeRun = 2
 	// listLarge is after how many times as much a partition whose segment no checkpoint names asks for one.
 	listLarge = 16
 )
@@ -142,11 +145,15 @@ func (s *partitions) stageEntry(runs []run, e *wal.Entry) []run {
 	bytes := cursor{parts: append([][]byte(nil), e.Payload.Parts...)}
 	was, at, copies := len(runs), 0, false
 	var rec record
+	var consecutive batchRun
 	for {
 		if more, err := entry.next(&rec); err != nil || !more {
 			break
 		}
 		p := s.byID[rec.partition]
+		if consecutive.add(p, &rec) >= largeRun*s.o.LargeBatch {
+			s.markLarge(p)
+		}
 		if !rec.carries() {
 			if p != nil && p.early.large {
 				s.ahead.stall(p, e.Index)
@@ -181,14 +188,36 @@ func (s *partitions) stageEntry(runs []run, e *wal.Entry) []run {
 	return runs
 }
 
+// batchRun is a run of batches of one partition in an entry.
+type batchRun struct {
+	of    *hostedPartition
+	bytes int
+}
+
+// add returns the size of the run that ends with a record.
+func (r *batchRun) add(p *hostedPartition, rec *record) int {
+	if p != r.of {
+		*r = batchRun{of: p}
+	}
+	if p != nil && rec.kind == kindBatch {
+		r.bytes += rec.bytes
+	}
+	return r.bytes
+}
+
+// markLarge has the batches of a partition staged from now on.
+func (s *partitions) markLarge(p *hostedPartition) {
+	if p.early.recent = true; !p.early.large {
+		p.early.large = true
+		s.ahead.large++
+	}
+}
+
 // stageBatch stages a batch, unless its partition has small ones only, or is stalled.
 func (s *partitions) stageBatch(p *hostedPartition, rec *record, b []byte, index uint64) (int64, bool) {
 	x := &p.early
 	if rec.bytes >= s.o.LargeBatch && rec.kind == kindBatch {
-		if x.recent = true; !x.large {
-			x.large = true
-			s.ahead.large++
-		}
+		s.markLarge(p)
 	}
 	if !x.large || x.stalled > 0 {
 		return 0, false
