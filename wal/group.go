@@ -85,7 +85,7 @@ func (p *putter) copies() {
 		if p.w.ledger.alive(c.moving) {
 			p.copy(c)
 		}
-		c.payload.Release()
+		c.release()
 	}
 	clear(p.w.copied)
 	p.w.copied = p.w.copied[:0]
@@ -96,7 +96,7 @@ func (p *putter) copy(c *copied) {
 	s := p.w.ledger.shards[c.shard]
 	header := c.header
 	header.kind, header.data, header.payload, header.pad = c.kind, 0, 0, 0
-	p.w.parts = append(p.w.parts[:0], c.payload.Bytes())
+	p.w.parts = append(p.w.parts[:0], c.payload)
 	if c.kind == kindCopy {
 		to := p.put(header, c.body, p.w.parts, nil)
 		to.size = c.at.size

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -60,7 +61,15 @@ type copied struct {
 	moving
 	header  recordHeader
 	body    []byte
-	payload *host.Buffer
+	payload []byte
+	// hold is the buffer of the payload; nil for a short one, since there may be thousands and a buffer takes a block at least.
+	hold *host.Buffer
+}
+
+func (c *copied) release() {
+	if c.hold != nil {
+		c.hold.Release()
+	}
 }
 
 // spareLimit is how many spare files are kept: what a checkpoint frees at once is soon needed again, and both making
@@ -328,11 +337,16 @@ func (k *keeper) copy(from *file, list []moving) ([]copied, error) {
 	for _, m := range list {
 		c := copied{moving: m}
 		var err error
-		if c.header, c.body, c.payload, err = k.reader.fetch(k.host.Buffers, m.at, true); err != nil {
+		if c.header, c.body, c.hold, err = k.reader.fetch(k.host.Buffers, m.at, true); err != nil {
 			for _, c := range records {
-				c.payload.Release()
+				c.release()
 			}
 			return nil, err
+		}
+		if c.payload = c.hold.Bytes(); len(c.payload) < host.Align {
+			c.payload = bytes.Clone(c.payload)
+			c.hold.Release()
+			c.hold = nil
 		}
 		records = append(records, c)
 	}

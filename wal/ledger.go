@@ -312,6 +312,8 @@ func (l *ledger) live(number uint64) []moving {
 			}
 		}
 	}
+	// After a recovery they are listed by key. In the order of the file, one read serves many.
+	slices.SortFunc(all, func(x, y moving) int { return cmp.Compare(x.at.offset, y.at.offset) })
 	if b.entries == 0 {
 		return all
 	}

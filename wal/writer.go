@@ -298,7 +298,7 @@ func (w *writer) finish() {
 	keeperErr := w.keeperEnded.Get()
 	w.handleEvents()
 	for i := range w.copied {
-		w.copied[i].payload.Release()
+		w.copied[i].release()
 	}
 	for _, f := range append(append(w.open, w.freed...), w.ready) {
 		if f != nil {

@@ -57,6 +57,7 @@ func Start(h host.Host, c Config, features func(*Broker) []Feature) (*Broker, er
 	if err := b.joinCluster(); err != nil {
 		return nil, err
 	}
+	b.defaults = host.NewSnapshot[topicDefaults](h.Tasks, nil)
 	options := b.StoreOptions()
 	options.Serve = b.servePeerCall
 	if b.Store, err = store.Open(h, options); err != nil {
