@@ -130,12 +130,15 @@ func (c *cluster) run(w host.Waiter) {
 		}
 		changed := c.look()
 		now := c.set.host.Clock.Now()
+		// A peer ignores a note that comes before it has seen this node connect, so a full disk is announced again, even by a node
+		// that leads nothing.
+		repeatFull := now >= next && c.full
 		if now >= next {
 			changed = c.own()
 			c.expire()
 			next = now.Add(announceEvery)
 		}
-		if len(changed) > 0 {
+		if len(changed) > 0 || repeatFull {
 			c.announce(changed)
 		}
 		c.publish()
