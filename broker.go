@@ -136,6 +136,7 @@ func (o *Options) node(h host.Host) (node.Config, error) {
 	c := node.Config{
 		Listen: o.Listen, Advertise: o.Advertise, DataDir: dir, Properties: o.Properties, Files: o.Files, Memory: max(o.Memory, 0),
 		NodeID: o.NodeID, Rack: o.Rack, Machine: o.Machine, PeerListen: o.PeerListen, PeerAdvertise: o.PeerAdvertise, Secret: o.Secret,
+		PeerTransition: node.PeerTransition(o.PeerTransition),
 	}
 	if c.Listen == "" && o.Properties["listeners"] == "" {
 		c.Listen = "127.0.0.1:0"
@@ -153,11 +154,9 @@ func (o *Options) node(h host.Host) (node.Config, error) {
 	if files == (machine.Certificates{}) {
 		return c, nil
 	}
-	read := o.Certificates.Read
-	if read == nil {
-		read = os.ReadFile
-	}
-	c.PeerTransport, err = machine.PeerTransportFrom(h, files, read)
+	c.PeerTransport, err = machine.NewPeerTransport(h, machine.PeerTLS{
+		Files: files, Read: o.Certificates.Read, AllowPlaintext: o.PeerTransition.Plaintext, CheckIssuers: separateFrom(c.Listeners),
+	})
 	return c, err
 }
 

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"sync/atomic"
 
 	"millrace/node"
 	"millrace/node/config"
@@ -45,7 +46,7 @@ func (o *Options) listeners(h host.Host) ([]node.Listener, error) {
 			if err != nil {
 				return fail(fmt.Errorf("listener %s: %w", l.Name, err))
 			}
-			n.Transport, n.Stores = transport, &storeLoader{&kept, l, transport}
+			n.Transport, n.Stores = transport, &storeLoader{options: &kept, listener: l, transport: transport}
 			n.Mapping = settings.Mapping
 		}
 		if l.Protocol.Login() {
@@ -66,6 +67,8 @@ type storeLoader struct {
 	options   *Options
 	listener  config.Listener
 	transport machine.TLSTransport
+	// inUse are the stores that were committed last.
+	inUse atomic.Pointer[machine.ClientTLS]
 }
 
 func (s *storeLoader) Prepare(dynamic map[string]string, compare bool) (commit func(), err error) {
@@ -80,22 +83,53 @@ func (s *storeLoader) Prepare(dynamic map[string]string, compare bool) (commit f
 		return nil, err
 	}
 	options.KeepSubject, options.KeepAltNames = compare && !settings.AllowDNChanges, compare && !settings.AllowSANChanges
-	if commit, err = s.transport.Prepare(options); err != nil {
+	use, err := s.transport.Prepare(options)
+	if err != nil {
 		return nil, err
 	}
-	return commit, s.options.checkSeparateCAs(options)
+	return func() { use(); s.inUse.Store(&options) }, s.options.checkSeparateCAs(options)
+}
+
+// separateFrom returns checkSeparateCAs for peer CAs that are reloaded while the listeners run.
+func separateFrom(listeners []node.Listener) func(issuers []*x509.Certificate) error {
+	return func(issuers []*x509.Certificate) error {
+		for _, l := range listeners {
+			if s, ok := l.Stores.(*storeLoader); ok && s.inUse.Load() != nil {
+				if err := s.options.checkIssuers(*s.inUse.Load(), issuers); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	}
+}
+
+func (o *Options) readCertificates(name string) ([]byte, error) {
+	if o.Certificates.Read == nil {
+		return os.ReadFile(name)
+	}
+	return o.Certificates.Read(name)
 }
 
 // checkSeparateCAs rejects a CA that signs both peer and client certificates, because a client could then join as a broker.
 func (o *Options) checkSeparateCAs(c machine.ClientTLS) error {
-	read := o.Certificates.Read
-	if read == nil {
-		read = os.ReadFile
-	}
 	if o.Certificates.Authority == "" || c.Ask == machine.NoCertificate {
 		return nil
 	}
-	content, err := c.Authorities.Bytes(read)
+	authority, err := o.readCertificates(o.Certificates.Authority)
+	if err != nil {
+		return err
+	}
+	own, _ := o.readCertificates(o.Certificates.Certificate) // the peer transport reports an unreadable certificate
+	return o.checkIssuers(c, machine.PeerIssuers(authority, own))
+}
+
+// checkIssuers rejects peer CAs that a listener trusts for client certificates.
+func (o *Options) checkIssuers(c machine.ClientTLS, issuers []*x509.Certificate) error {
+	if c.Ask == machine.NoCertificate {
+		return nil
+	}
+	content, err := c.Authorities.Bytes(o.readCertificates)
 	if err != nil {
 		return err
 	}
@@ -103,12 +137,7 @@ func (o *Options) checkSeparateCAs(c machine.ClientTLS) error {
 	if err != nil {
 		return err
 	}
-	authority, err := read(o.Certificates.Authority)
-	if err != nil {
-		return err
-	}
-	own, _ := read(o.Certificates.Certificate) // the peer transport reports an unreadable certificate
-	for _, a := range machine.PeerIssuers(authority, own) {
+	for _, a := range issuers {
 		sameKey := func(c *x509.Certificate) bool {
 			return bytes.Equal(c.RawSubjectPublicKeyInfo, a.RawSubjectPublicKeyInfo)
 		}

@@ -49,6 +49,9 @@ type Options struct {
 	Secret []byte
 	// Certificates enable mTLS between brokers.
 	Certificates Certificates
+	// PeerTransition accepts brokers that still have other credentials, so that a rolling restart can change Secret or
+	// introduce Certificates. A second rolling restart removes it.
+	PeerTransition PeerTransition
 
 	// HTTP configures the server for metrics and health checks. It is off by default.
 	HTTP HTTP
@@ -81,7 +84,18 @@ type Peer struct {
 	Addr string
 }
 
-// Certificates are the paths of PEM files. A certificate names its broker: "node-1" for ID 1.
+// PeerTransition lists what a broker accepts from other brokers besides its own credentials. The zero value accepts nothing else.
+type PeerTransition struct {
+	// PreviousSecret, if not empty, is accepted besides Options.Secret.
+	PreviousSecret []byte
+	// NoSecret accepts brokers that have no secret.
+	NoSecret bool
+	// Plaintext accepts brokers that have no certificates, over unencrypted connections.
+	Plaintext bool
+}
+
+// Certificates are the paths of PEM files. A certificate names its broker: "node-1" for ID 1. New connections use the files'
+// current contents.
 type Certificates struct {
 	Certificate, Key string // of this broker
 	Authority        string // the CA, which must sign peer certificates only

@@ -70,7 +70,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of listener {{ $labels.listener }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          action: "TLS clients cannot connect after that. Rotate it, for example with `millrace secure renew`; no restart is needed (docs/tls.md)."
+          action: "TLS clients, or for the listener peer other brokers, cannot connect after that. Rotate it, for example with `millrace secure renew`; no restart is needed (docs/tls.md)."
   - name: millrace-data
     rules:
       - alert: MillraceDiskRefusesProduces

@@ -11,6 +11,8 @@ type (
 	Config = core.Config
 	// Peer is a broker of the cluster and its peer address.
 	Peer = core.Peer
+	// PeerTransition lists the credentials that a broker accepts from other brokers besides its own.
+	PeerTransition = core.PeerTransition
 	// Listener is a client listener.
 	Listener = core.Listener
 	// KeyRefresher is implemented by login.Keys that refresh themselves in the background while the broker runs.

@@ -86,7 +86,7 @@ func (b *Broker) Ready() bool { return ReadyBy(b.Conditions()) }
 // While all brokers are ready, one may therefore stop. Failures of other brokers do not make this one unready as long as there is
 // a controller, and neither does a full disk, since reads continue. Both are reported.
 func (b *Broker) Conditions() []Condition {
-	return append(b.readiness.conditions(), certificateConditions(b.core.Config.Listeners, b.core.Host.Clock.Wall())...)
+	return append(b.readiness.conditions(), certificateConditions(&b.core.Config, b.core.Host.Clock.Wall())...)
 }
 
 func (r *readiness) conditions() []Condition {
@@ -194,11 +194,15 @@ const certificateWarningPeriod = 14 * 24 * time.Hour
 
 // certificateConditions report the expiry of certificates. They do not affect readiness: clients reject an expired certificate
 // themselves.
-func certificateConditions(listeners []Listener, now time.Time) []Condition {
+func certificateConditions(c *Config, now time.Time) []Condition {
 	var list []Condition
-	security.EachCertificate(listeners, func(l *Listener, end time.Time) {
+	security.EachCertificate(c, func(listener string, end time.Time) {
+		which := "the certificate of the listener " + listener
+		if listener == security.PeerListener {
+			which = "the peer certificate"
+		}
 		list = append(list, Condition{Name: "certificate", Met: end.Sub(now) >= certificateWarningPeriod, Told: true,
-			Message: fmt.Sprintf("the certificate of the listener %s is valid until %s", l.Name, end.UTC().Format(time.DateTime))})
+			Message: fmt.Sprintf("%s is valid until %s", which, end.UTC().Format(time.DateTime))})
 	})
 	return list
 }

@@ -70,6 +70,10 @@
 // corruption only. Protection against an attacker who can modify traffic requires TLS certificates (node/host/machine);
 // the secret does not provide it.
 //
+// During a [Transition] a node accepts more than one secret. The messages stay the same: a listener checks the proof against each
+// secret, and uses the matching one for the rest of the handshake. A dialler whose proof is refused dials again with the next
+// secret, and keeps to the one that worked. Only the last refusal is reported.
+//
 // # Handshake messages
 //
 // All numbers are little-endian.

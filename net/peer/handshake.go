@@ -96,18 +96,18 @@ func reason(why error) []byte {
 
 // refuseProven is refuse for a peer that has proven to know the secret: that its directory is an old copy is told with a
 // proof, since it makes the peer stop.
-func (l *Links) refuseProven(c host.Conn, why error, opening, reply []byte) {
+func refuseProven(c host.Conn, why error, secret, opening, reply []byte) {
 	if _, old := errors.AsType[OldCopyError](why); !old {
 		refuse(c, why)
 		return
 	}
-	_, _ = writeHandshake(c, noteOldCopy, append(proof(l.options.Secret, roleOldCopy, opening, reply), reason(why)...))
+	_, _ = writeHandshake(c, noteOldCopy, append(proof(secret, roleOldCopy, opening, reply), reason(why)...))
 }
 
 // verified is an error of hear, but for a refusal that says without proof that this node's directory is an old copy: that
 // is a refusal like any other.
-func (l *Links) verified(err error, opening, reply []byte) error {
-	if old, ok := errors.AsType[*oldCopyRefusal](err); ok && !proven(l.options.Secret, roleOldCopy, opening, reply, old.proof) {
+func verified(err error, secret, opening, reply []byte) error {
+	if old, ok := errors.AsType[*oldCopyRefusal](err); ok && !proven(secret, roleOldCopy, opening, reply, old.proof) {
 		return old.refusedError
 	}
 	return err
@@ -127,7 +127,9 @@ func (l *Links) newGreeting(s stream, target int32, v uint16) (*greeting, error)
 }
 
 // dialHandshake is the dialler's side of the handshake.
-func (l *Links) dialHandshake(c host.Conn, id uint64, node int32, s stream, deadline host.Instant) error {
+func (l *Links) dialHandshake(c host.Conn, id uint64, p *peer, s stream, deadline host.Instant) error {
+	node, chosen := p.node, l.secretFor(p)
+	secret := l.secrets[chosen]
 	l.deadlines(c, deadline)
 	mine, err := l.newGreeting(s, node, version)
 	if err != nil {
@@ -148,18 +150,21 @@ func (l *Links) dialHandshake(c host.Conn, id uint64, node int32, s stream, dead
 	if theirs.version < oldest || theirs.version > version || theirs.stream != s {
 		return fmt.Errorf("%w: reply with version %d, stream %d", errMalformed, theirs.version, theirs.stream)
 	}
-	if _, err := writeHandshake(c, noteProof, proof(l.options.Secret, roleDialer, opening, reply)); err != nil {
+	if _, err := writeHandshake(c, noteProof, proof(secret, roleDialer, opening, reply)); err != nil {
 		return err
 	}
 	verdict, err := readHandshake(c, noteVerdict)
 	if err != nil {
-		return l.verified(err, opening, reply)
+		if secretRefused(err) {
+			l.tryNextSecret(p, chosen)
+		}
+		return verified(err, secret, opening, reply)
 	}
-	if !proven(l.options.Secret, roleListener, opening, reply, verdict[envelopeSize:]) {
+	if !proven(secret, roleListener, opening, reply, verdict[envelopeSize:]) {
 		return errSecret
 	}
 	if _, err := l.admit(theirs.hello, &node, c.Identity(), id, s); err != nil {
-		l.refuseProven(c, err, opening, reply)
+		refuseProven(c, err, secret, opening, reply)
 		return fmt.Errorf("%w: %w", errNotAdmitted, err)
 	}
 	if _, err := writeHandshake(c, noteBegin, nil); err != nil {
@@ -180,52 +185,53 @@ func (l *Links) acceptHandshake(c host.Conn, id uint64) (Hello, stream, *vitals,
 	if err != nil {
 		return Hello{}, 0, nil, err
 	}
-	v, reply, err := l.examine(c, id, &theirs, opening)
+	v, secret, reply, err := l.examine(c, id, &theirs, opening)
 	if err == nil {
 		_, err = readHandshake(c, noteBegin)
-		err = l.verified(err, opening, reply)
+		err = verified(err, secret, opening, reply)
 	}
 	l.deadlines(c, host.Never)
 	return theirs.hello, theirs.stream, v, err
 }
 
-// examine lets a dialler prove who it is, and tells it the verdict. It returns the reply that it sent, too.
-func (l *Links) examine(c host.Conn, id uint64, theirs *greeting, opening []byte) (v *vitals, reply []byte, err error) {
+// examine lets a dialler prove who it is, and tells it the verdict. It also returns the dialler's secret, and the reply that it sent.
+func (l *Links) examine(c host.Conn, id uint64, theirs *greeting, opening []byte) (v *vitals, secret, reply []byte, err error) {
 	chosen, err := agree(theirs)
 	if err != nil {
 		refuse(c, err)
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
 	mine, err := l.newGreeting(theirs.stream, theirs.hello.Node, chosen)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
 	reply, err = writeHandshake(c, noteReply, mine.encode())
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
 	got, err := readHandshake(c, noteProof)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
-	if !proven(l.options.Secret, roleDialer, opening, reply, got[envelopeSize:]) {
+	secret, ok := l.provenSecret(opening, reply, got[envelopeSize:])
+	if !ok {
 		refuse(c, errSecret)
-		return nil, nil, errSecret
+		return nil, nil, nil, errSecret
 	}
 	if self := mine.hello.Node; theirs.target != self {
 		err := fmt.Errorf("this is node %d, not %d", self, theirs.target)
 		refuse(c, err)
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
 	v, err = l.admit(theirs.hello, nil, c.Identity(), id, theirs.stream)
 	if err != nil {
-		l.refuseProven(c, err, opening, reply)
-		return nil, nil, err
+		refuseProven(c, err, secret, opening, reply)
+		return nil, nil, nil, err
 	}
-	if _, err = writeHandshake(c, noteVerdict, proof(l.options.Secret, roleListener, opening, reply)); err != nil {
-		return nil, nil, err
+	if _, err = writeHandshake(c, noteVerdict, proof(secret, roleListener, opening, reply)); err != nil {
+		return nil, nil, nil, err
 	}
-	return v, reply, nil
+	return v, secret, reply, nil
 }
 
 // away says that an error is no more than the absence of a peer.
@@ -246,7 +252,7 @@ func (l *Links) complain(node int32, who string, err error) {
 // admit asks whether a peer that has proven to know the secret may be who it says. dialled is the node that this one
 // wanted to reach, nil when it was reached.
 func (l *Links) admit(h Hello, dialled *int32, identity string, id uint64, s stream) (*vitals, error) {
-	if err := contradicts(h, l.self.Load().Node, dialled, l.options.Certified, identity); err != nil {
+	if err := contradicts(h, l.self.Load().Node, dialled, l.options.Certified && !l.options.Transition.Plaintext, identity); err != nil {
 		return nil, err
 	}
 	g := &greeted{id: id, hello: h, outbound: dialled != nil, stream: s, result: host.NewFuture[verdict](l.host.Tasks)}

@@ -24,6 +24,7 @@ const (
 type Links struct {
 	host            host.Host
 	options         Options
+	secrets         [][]byte // that are accepted, the node's own first
 	handler         Handler
 	addr            string
 	self            *host.Snapshot[Hello]
@@ -75,14 +76,14 @@ func Start(h host.Host, o Options, handler Handler) (*Links, error) {
 	if len(o.Self.Cluster) > maxCluster {
 		return nil, fmt.Errorf("the cluster id is longer than %d bytes", maxCluster)
 	}
-	if len(o.Secret) == 0 && !o.Certified {
+	if o.Transition.Open(o.Secret, o.Certified) {
 		if err := Exposed(o.Listen, o.Peers); err != nil {
 			return nil, err
 		}
 	}
 	t := h.Tasks
 	l := &Links{
-		host: h, options: o, handler: handler,
+		host: h, options: o, secrets: o.Transition.secrets(o.Secret), handler: handler,
 		self:            host.NewSnapshot(t, &o.Self),
 		table:           host.NewSnapshot(t, new([]*peer)),
 		keeping:         t.NewWaiter(),

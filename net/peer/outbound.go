@@ -21,6 +21,8 @@ type peer struct {
 	routing, measuring host.Waiter
 	// measured is its round trip, in nanoseconds.
 	measured *host.Counter
+	// secret is the index of the secret with which it is dialled; nil unless the links have several.
+	secret *host.Snapshot[int]
 }
 
 // dismissed reports that the peer's tasks are to end.
@@ -75,6 +77,9 @@ func newPeer(l *Links, a Address) *peer {
 	t := l.host.Tasks
 	p := &peer{node: a.Node, addr: host.NewSnapshot(t, &a.Addr), via: host.NewSnapshot[peer](t, nil),
 		up: host.NewCounter(t), routing: t.NewWaiter(), measuring: t.NewWaiter(), measured: host.NewCounter(t)}
+	if len(l.secrets) > 1 {
+		p.secret = host.NewSnapshot(t, new(int))
+	}
 	for i := range p.streams {
 		s := &sender{
 			l: l, peer: p, node: a.Node, stream: stream(i), limit: int64(l.options.SmallQueueBytes), waiter: t.NewWaiter(),
@@ -146,7 +151,7 @@ func (s *sender) run() {
 		kicks := s.kicks.Load()
 		until := host.Never // the control stream kicks the others when it is there
 		if s.stream == streamControl || s.peer.streams[streamControl].ready.Load() != 0 {
-			begun, err := s.connect()
+			begun, err := s.connect(len(s.l.secrets) - 1)
 			if begun {
 				pause = shortPause
 			} else if _, refused := errors.AsType[refusedError](err); refused || errors.Is(err, errNotAdmitted) {
@@ -176,8 +181,9 @@ func (s *sender) backOff() {
 	}
 }
 
-// connect dials and sends until the connection ends; begun says that there was one.
-func (s *sender) connect() (begun bool, err error) {
+// connect dials and sends until the connection ends; begun says that there was one. If the peer refuses the secret, it dials
+// again at once with up to so many other secrets.
+func (s *sender) connect(otherSecrets int) (begun bool, err error) {
 	l := s.l
 	addr := *s.peer.addr.Load()
 	timeout := dialTimeouts[s.failed%len(dialTimeouts)] + 4*s.peer.roundTrip()
@@ -187,15 +193,19 @@ func (s *sender) connect() (begun bool, err error) {
 		return false, err
 	}
 	id := l.track(c, true, s.peer)
-	err = l.dialHandshake(c, id, s.node, s.stream, l.host.Clock.Now().Add(min(4*timeout, handshakeTimeout+timeout)))
+	err = l.dialHandshake(c, id, s.peer, s.stream, l.host.Clock.Now().Add(min(4*timeout, handshakeTimeout+timeout)))
+	again := otherSecrets > 0 && secretRefused(err)
 	if err == nil {
 		begun, s.failed = true, 0
 		err = s.serve(c, id)
-	} else {
+	} else if !again {
 		s.reportDialFailure(addr, err)
 	}
 	c.Close()
 	l.events.Post(ended{id})
+	if again {
+		return s.connect(otherSecrets - 1)
+	}
 	return begun, err
 }
 

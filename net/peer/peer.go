@@ -83,6 +83,8 @@ type Options struct {
 	Peers []Address
 	// Secret is known to all nodes of the cluster. It may be empty only as Exposed says.
 	Secret []byte
+	// Transition names the credentials that are accepted besides.
+	Transition Transition
 	// Transport is used instead of the host's. Certified says that it identifies peers by certificates.
 	Transport host.Transport
 	Certified bool

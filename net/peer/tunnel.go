@@ -41,7 +41,7 @@ func (l *Links) openTunnel(hop *peer, from, to int32, deadline host.Instant) (*t
 		return nil, fmt.Errorf("%w: %w", errNoTunnel, err)
 	}
 	t := &tunnel{Conn: c, l: l, id: l.track(c, true, nil), far: to}
-	if err = l.dialHandshake(c, t.id, hop.node, streamTunnel, deadline); err == nil {
+	if err = l.dialHandshake(c, t.id, hop, streamTunnel, deadline); err == nil {
 		l.deadlines(c, deadline)
 		_, err = writeHandshake(c, noteTunnel, binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(nil, uint32(from)), uint32(to)))
 	}

@@ -96,10 +96,9 @@ func TestStrangers(t *testing.T) {
 
 // TestOldCopyNeedsProof: anybody could make a node stop otherwise.
 func TestOldCopyNeedsProof(t *testing.T) {
-	l := &Links{options: Options{Secret: []byte("ours")}}
 	opening, reply := []byte("opening"), []byte("reply")
 	for _, secret := range []string{"ours", "theirs"} {
-		err := l.verified(&oldCopyRefusal{"an old copy", proof([]byte(secret), roleOldCopy, opening, reply)}, opening, reply)
+		err := verified(&oldCopyRefusal{"an old copy", proof([]byte(secret), roleOldCopy, opening, reply)}, []byte("ours"), opening, reply)
 		if _, old := errors.AsType[*oldCopyRefusal](err); old != (secret == "ours") {
 			t.Errorf("with the secret %q it is believed: %v", secret, old)
 		}

@@ -103,7 +103,7 @@ func (m *membership) runDiscovery(w host.Waiter) {
 func (m *membership) discover() bool {
 	s := m.set
 	through := slices.DeleteFunc(m.peerList(), func(p peer.Address) bool { return p.Node == s.o.Node })
-	o := JoinOptions{Secret: s.o.Secret, Transport: s.o.PeerTransport, Cancel: s.stopping, Knows: s.o.Knows}
+	o := JoinOptions{Secret: s.o.Secret, Transport: s.o.PeerTransport, Transition: s.o.PeerTransition, Cancel: s.stopping, Knows: s.o.Knows}
 	a, err := requestJoin(s.host, s.cluster.self.Load(), &o, through, m.address, s.host.Clock.Now().Add(discoveryTimeout))
 	if err != nil {
 		s.host.Log.Info("cannot discover brokers that joined while this node was offline; retrying", "reason", err)

@@ -35,9 +35,10 @@ type JoinOptions struct {
 	Advertise string
 	Secret    []byte
 	// Transport is Options.PeerTransport.
-	Transport host.Transport
-	Cancel    *host.Future[struct{}]
-	Knows     level.Level
+	Transport  host.Transport
+	Transition peer.Transition
+	Cancel     *host.Future[struct{}]
+	Knows      level.Level
 }
 
 // joinRequest is the JSON request of a node that wants to join.
@@ -96,7 +97,7 @@ func Join(h host.Host, o JoinOptions) (int32, error) {
 	}
 	addr := cmp.Or(o.Advertise, reachable(listener.Addr(), o.Host))
 	listener.Close()
-	if len(o.Secret) == 0 && o.Transport == nil && !peer.Loopback(addr) {
+	if o.Transition.Open(o.Secret, o.Transport != nil) && !peer.Loopback(addr) {
 		return 0, fmt.Errorf("peer address %s is reachable from other machines: configure a cluster secret or peer certificates on all nodes", addr)
 	}
 	a, err := requestJoin(h, &identity, &o, through, addr, host.Never)
@@ -231,7 +232,7 @@ func requestJoin(h host.Host, identity *Identity, o *JoinOptions, through []peer
 	self.Node = guestNode(identity)
 	g := &joinHandler{reason: host.NewSnapshot(h.Tasks, new(string))}
 	links, err := peer.Start(h, peer.Options{
-		Self: self, Peers: through, Secret: o.Secret, Transport: o.Transport, Certified: o.Transport != nil,
+		Self: self, Peers: through, Secret: o.Secret, Transport: o.Transport, Certified: o.Transport != nil, Transition: o.Transition,
 	}, g)
 	if err != nil {
 		return nil, err

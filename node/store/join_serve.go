@@ -64,7 +64,7 @@ func (m *membership) admitBroker(q *joinRequest, directory catalog.ID, guest boo
 		return &joinResponse{Refused: fmt.Sprintf("the cluster is at feature level %d, but this release supports levels up to %d only: use a newer release", image.Level(), q.Knows)}, nil
 	case s.o.RefuseJoins && !slices.ContainsFunc(image.Controllers, admitted):
 		return &joinResponse{Refused: "clients of this cluster must authenticate, so brokers must too: start all of them with --secret-file or --peer-certificate"}, nil
-	case len(s.o.Secret) == 0 && s.o.PeerTransport == nil && !peer.Loopback(q.Peer):
+	case s.o.PeerTransition.Open(s.o.Secret, s.o.PeerTransport != nil) && !peer.Loopback(q.Peer):
 		return &joinResponse{Refused: fmt.Sprintf("the peer address of the new node, %s, is not a loopback address, and the cluster has neither a secret nor certificates", q.Peer)}, nil
 	}
 	r := s.Change(catalog.AdmitBroker{Node: q.Node, Directory: directory, Peer: q.Peer}, s.host.Clock.Now().Add(servedFor))

@@ -39,6 +39,8 @@ type Options struct {
 	Secret []byte
 	// PeerTransport, if not nil, connects the nodes instead of the host's transport, and tells them apart by certificates.
 	PeerTransport host.Transport
+	// PeerTransition names the credentials that are accepted besides those.
+	PeerTransition peer.Transition
 	// RefuseJoins admits no new broker: clients must authenticate, and there is neither a Secret nor a PeerTransport.
 	RefuseJoins bool
 	// SessionTimeout is broker.session.timeout.ms: for so long a broker may be silent before the catalog fences it; 9 s

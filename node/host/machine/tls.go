@@ -6,9 +6,11 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"millrace/node/host"
@@ -25,43 +27,42 @@ type Certificates struct {
 
 // PeerTransport returns a transport with mutual TLS 1.3, in which both ends present a certificate signed by
 // the CA. Conn.Identity is the name in the peer's certificate. Host names in addresses are not verified; the
-// certificate identifies the node instead. The files are read once. h must come from New.
+// certificate identifies the node instead. New connections use the files' current contents, if those are
+// usable. h must come from New.
 func PeerTransport(h host.Host, files Certificates) (host.Transport, error) {
 	return PeerTransportFrom(h, files, os.ReadFile)
 }
 
 // PeerTransportFrom is like PeerTransport, but reads the named files with read.
 func PeerTransportFrom(h host.Host, files Certificates, read func(name string) ([]byte, error)) (host.Transport, error) {
+	return NewPeerTransport(h, PeerTLS{Files: files, Read: read})
+}
+
+// PeerTLS configures NewPeerTransport.
+type PeerTLS struct {
+	Files Certificates
+	// Read reads a file; nil is os.ReadFile.
+	Read func(name string) ([]byte, error)
+	// AllowPlaintext also connects with nodes that do not use TLS. Conn.Identity is then "".
+	AllowPlaintext bool
+	// CheckIssuers, if not nil, may refuse changed files by their PeerIssuers.
+	CheckIssuers func([]*x509.Certificate) error
+}
+
+// NewPeerTransport is PeerTransport with options.
+func NewPeerTransport(h host.Host, o PeerTLS) (host.Transport, error) {
 	inner, ok := h.Transport.(*transport)
 	if !ok {
 		return nil, errors.New("peer TLS requires the transport of package machine")
 	}
-	var pem [3][]byte
-	for i, name := range []string{files.Certificate, files.Key, files.Authority} {
-		var err error
-		if pem[i], err = read(name); err != nil {
-			return nil, fmt.Errorf("read the peer certificates: %w", err)
-		}
+	if o.Read == nil {
+		o.Read = os.ReadFile
 	}
-	own, err := tls.X509KeyPair(pem[0], pem[1])
+	store, err := newPeerStore(o, h.Log)
 	if err != nil {
-		return nil, fmt.Errorf("load peer certificate %s and key %s: %w", files.Certificate, files.Key, err)
+		return nil, err
 	}
-	authority := x509.NewCertPool()
-	if !authority.AppendCertsFromPEM(pem[2]) {
-		return nil, fmt.Errorf("%s contains no certificate", files.Authority)
-	}
-	if nodeName(own.Leaf) == "" {
-		return nil, fmt.Errorf("certificate %s does not identify a node: its DNS name or common name must be node-<id>", files.Certificate)
-	}
-	common := tls.Config{Certificates: []tls.Certificate{own}, MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true}
-	server, client := common.Clone(), common.Clone()
-	server.ClientAuth, server.ClientCAs = tls.RequireAndVerifyClientCert, authority
-	// The usual check wants the host name in the certificate. Here the chain counts and, above, the name of the node.
-	client.InsecureSkipVerify = true
-	issuers := &peerIssuers{authority, PeerIssuers(pem[2], pem[0])}
-	client.VerifyConnection, server.VerifyConnection = issuers.verify, issuers.verify
-	return &tlsTransport{inner, server, client}, nil
+	return &tlsTransport{inner, store}, nil
 }
 
 // nodeName is the node that a certificate names, "" when it names none.
@@ -76,15 +77,20 @@ func nodeName(c *x509.Certificate) string {
 
 type tlsTransport struct {
 	*transport
-	server, client *tls.Config
+	store *peerStore
 }
+
+// Expires is when the node's certificate, or the CA that issued it, expires.
+func (t *tlsTransport) Expires() time.Time { return t.store.current().expires }
 
 func (t *tlsTransport) Listen(addr string) (host.Listener, error) {
 	l, err := t.transport.Listen(addr)
 	if err != nil {
 		return nil, err
 	}
-	return &tlsListener{l.(*listener), t.transport, t.server}, nil
+	closed := make(chan struct{})
+	go t.store.watch(closed)
+	return &tlsListener{l.(*listener), t, sync.OnceFunc(func() { close(closed) })}, nil
 }
 
 func (t *tlsTransport) Dial(addr string, deadline host.Instant) (host.Conn, error) {
@@ -98,9 +104,13 @@ func (t *tlsTransport) Dial(addr string, deadline host.Instant) (host.Conn, erro
 		ctx, cancel = context.WithDeadline(context.Background(), at)
 	}
 	defer cancel()
-	s := t.newTLS(c, nodeName, func(c net.Conn) *tls.Conn { return tls.Client(c, t.client) })
+	s := t.newTLS(c, nodeName, func(c net.Conn) *tls.Conn { return tls.Client(c, t.store.current().client) })
 	if err := s.tls.HandshakeContext(ctx); err != nil {
 		s.Close()
+		// A node without TLS closes the connection. One that has TLS answers, so a bad certificate never leads to plaintext.
+		if t.store.options.AllowPlaintext && (errors.Is(err, io.EOF) || errors.Is(translateNet(err), host.ErrReset)) {
+			return t.transport.Dial(addr, deadline)
+		}
 		if errors.Is(err, context.DeadlineExceeded) {
 			err = fmt.Errorf("%w (%w)", err, host.ErrTimeout)
 		}
@@ -111,8 +121,13 @@ func (t *tlsTransport) Dial(addr string, deadline host.Instant) (host.Conn, erro
 
 type tlsListener struct {
 	*listener
-	transport *transport
-	config    *tls.Config
+	transport    *tlsTransport
+	stopWatching func()
+}
+
+func (l *tlsListener) Close() error {
+	l.stopWatching()
+	return l.listener.Close()
 }
 
 // handshakeTimeout bounds the handshake of who is let in.
@@ -125,7 +140,11 @@ func (l *tlsListener) Accept() (host.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := l.transport.newTLS(c, nodeName, func(c net.Conn) *tls.Conn { return tls.Server(c, l.config) })
+	store := l.transport.store
+	if store.options.AllowPlaintext {
+		return l.transport.newOptionalTLS(c, store.current().server), nil
+	}
+	s := l.transport.newTLS(c, nodeName, func(c net.Conn) *tls.Conn { return tls.Server(c, store.current().server) })
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), handshakeTimeout)
 		defer cancel()

@@ -51,6 +51,8 @@ type Config struct {
 	Secret []byte
 	// PeerTransport, if not nil, replaces the host's transport between brokers and identifies them by their certificates.
 	PeerTransport host.Transport
+	// PeerTransition names the credentials that are accepted besides those, while a rolling restart changes them.
+	PeerTransition PeerTransition
 	// Cancel, if not nil, aborts a Start that is waiting for other brokers when it is set.
 	Cancel *host.Future[struct{}]
 	// DataDir is the path that is reported to clients as the data directory. It is never opened.

@@ -35,8 +35,8 @@ func (c *Config) checkCluster() error {
 	fail := func(format string, args ...any) error {
 		return fmt.Errorf("%w: %s", ErrConfig, fmt.Sprintf(format, args...))
 	}
-	if len(c.Peers) == 0 {
-		return nil
+	if err := c.checkTransition(); err != nil || len(c.Peers) == 0 {
+		return err
 	}
 	if n := len(c.Peers); n != 1 && n != 3 && n != 5 {
 		return fail("%d peers: a new cluster must have one, three or five nodes", n)
@@ -74,7 +74,7 @@ func (c *Config) checkCluster() error {
 	if beyond < 0 && !isLoopback(c.PeerListen) {
 		beyond = 0
 	}
-	if beyond >= 0 && len(c.Secret) == 0 && c.PeerTransport == nil {
+	if beyond >= 0 && c.peersOpen() {
 		return fail("the peer address %s is not on this machine, and there is neither a secret nor a certificate: any host that reaches the port could join", c.Peers[beyond].Addr)
 	}
 	for _, l := range c.Listeners {

@@ -42,6 +42,7 @@ func (b *Broker) joinCluster() error {
 		}
 		o := store.JoinOptions{
 			Node: c.NodeID, Listen: c.PeerListen, Host: c.peerHost(), Advertise: c.PeerAdvertise, Secret: c.Secret, Transport: c.PeerTransport, Cancel: c.Cancel, Knows: c.Level,
+			Transition: c.PeerTransition,
 			Through: func() ([]peer.Address, error) {
 				through, err := c.Join()
 				var list []peer.Address
@@ -119,7 +120,7 @@ func (c *Config) openTo(h host.Host) string {
 	if c.Joinable && len(c.Peers) == 0 && c.PeerListen == "" && c.Join == nil {
 		return "127.0.0.1:0"
 	}
-	if len(c.Peers) > 1 || c.PeerListen == "" || len(c.Secret) > 0 || c.PeerTransport != nil || isLoopback(c.PeerListen) {
+	if len(c.Peers) > 1 || c.PeerListen == "" || !c.peersOpen() || isLoopback(c.PeerListen) {
 		return c.PeerListen
 	}
 	h.Log.Warn("other brokers cannot join: the peer address is reachable from other machines, and there is neither a secret nor a certificate", "address", c.PeerListen)

@@ -19,7 +19,7 @@ type Risk struct {
 func (b *Broker) Risks() []Risk {
 	c := b.Config
 	c.Listeners = b.Listeners()
-	return c.risks()
+	return append(c.risks(), c.transitionRisks()...)
 }
 
 func (c *Config) risks() []Risk {
@@ -66,7 +66,7 @@ func (c *Config) authenticates() bool { return slices.ContainsFunc(c.Listeners, 
 
 // peersBypassAuthentication reports whether a program could avoid client authentication by connecting as a broker.
 func (c *Config) peersBypassAuthentication() bool {
-	return len(c.Secret) == 0 && c.PeerTransport == nil && c.authenticates()
+	return c.peersOpen() && c.authenticates()
 }
 
 // peerRisks are those of the links between brokers.
@@ -75,7 +75,7 @@ func (c *Config) peerRisks() []Risk {
 		return []Risk{{Message: "clients must authenticate but brokers need not, so any program on this machine can read and write everything " +
 			"through the peer port: use --secret-file or --peer-certificate"}}
 	}
-	if c.PeerTransport != nil || len(c.Secret) == 0 { // without a secret, links stay on this machine
+	if c.PeerTransport != nil && !c.PeerTransition.Plaintext || c.peersOpen() { // without a secret, links stay on this machine
 		return nil
 	}
 	addresses := []string{c.PeerListen, c.PeerAdvertise}

@@ -120,7 +120,7 @@ func (s *Settings) StoreOptions() store.Options {
 		PreferredEvery: static.Duration("leader.imbalance.check.interval.seconds"),
 	}
 	s.Budgets.limitStore(&o)
-	o.RefuseJoins = c.peersBypassAuthentication()
+	o.RefuseJoins, o.PeerTransition = c.peersBypassAuthentication(), c.PeerTransition
 	o.Cleaning, o.PastDamage = s.cleaning, c.PastDamage
 	if !static.Bool("auto.leader.rebalance.enable") {
 		o.PreferredEvery = -1

@@ -9,20 +9,26 @@ import (
 // expiring is a Transport with a certificate that expires.
 type expiring interface{ Expires() time.Time }
 
-// EachCertificate calls use with the expiry of each listener's certificate.
-func EachCertificate(listeners []core.Listener, use func(l *core.Listener, end time.Time)) {
-	for i := range listeners {
-		l := &listeners[i]
-		if t, ok := l.Transport.(expiring); ok {
-			use(l, t.Expires())
+// PeerListener stands for the inter-broker certificate among the names of listeners, which are in upper case.
+const PeerListener = "peer"
+
+// EachCertificate calls use with the expiry of each listener's certificate, and of the peer certificate.
+func EachCertificate(c *core.Config, use func(listener string, end time.Time)) {
+	for i := range c.Listeners {
+		if t, ok := c.Listeners[i].Transport.(expiring); ok {
+			use(c.Listeners[i].Name, t.Expires())
 		}
+	}
+	if t, ok := c.PeerTransport.(expiring); ok {
+		use(PeerListener, t.Expires())
 	}
 }
 
-func certificateMetrics(listeners []core.Listener) []core.Metric {
-	m := core.Metric{Name: "millrace_certificate_end_seconds", Help: "Expiry of the listener's certificate, in Unix seconds.", Kind: core.MetricGauge}
-	EachCertificate(listeners, func(l *core.Listener, end time.Time) {
-		m.Samples = append(m.Samples, core.Sample{Labels: [][2]string{{"listener", l.Name}}, Value: float64(end.Unix())})
+func certificateMetrics(c *core.Config) []core.Metric {
+	m := core.Metric{Name: "millrace_certificate_end_seconds", Kind: core.MetricGauge,
+		Help: "Expiry of the listener's certificate, in Unix seconds. The listener peer is the inter-broker certificate."}
+	EachCertificate(c, func(listener string, end time.Time) {
+		m.Samples = append(m.Samples, core.Sample{Labels: [][2]string{{"listener", listener}}, Value: float64(end.Unix())})
 	})
 	return []core.Metric{m}
 }

@@ -41,7 +41,7 @@ func New(b *core.Broker) *Service {
 			s.passwords, err = newPasswordCache(b.Host, b.Config.Listeners)
 			return err
 		},
-		Metrics:        func(*store.Overview) []core.Metric { return certificateMetrics(b.Config.Listeners) },
+		Metrics:        func(*store.Overview) []core.Metric { return certificateMetrics(&b.Config) },
 		NewSASLSession: s.newSession,
 	}
 	return s

@@ -78,7 +78,7 @@ func (o options) setups() ([]setup, error) {
 		one.config.HTTP.Profiles = profiles()
 	}
 	one.config.Certificates.Read = textfile.Load
-	if one.config.Secret, err = o.secret(properties["millrace.secret.file"]); err != nil {
+	if err := o.peerCredentials(&one.config); err != nil {
 		return fail("%w", err)
 	}
 	if one.config.Peers, err = parsePeers(o.peers); err != nil {

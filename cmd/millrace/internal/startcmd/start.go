@@ -38,6 +38,7 @@ type options struct {
 	peerAdvertise          string
 	rack, machine          string
 	certificates           millrace.Certificates
+	transition             transitionFlags
 }
 
 // Command returns `millrace start`.
@@ -102,6 +103,7 @@ func Command(s *cli.Session) *cobra.Command {
 	f.StringVar(&o.certificates.Certificate, "peer-certificate", "", "PEM certificate that identifies this broker to its peers as node-ID; enables mTLS between brokers")
 	f.StringVar(&o.certificates.Key, "peer-key", "", "PEM file with the key of --peer-certificate")
 	f.StringVar(&o.certificates.Authority, "peer-authority", "", "PEM file with the CA certificates for peer certificates")
+	o.transition.register(f)
 	f.StringVar(&o.rack, "rack", "", "rack of this broker: replicas are spread across racks, and consumers may fetch from their own")
 	f.StringVar(&o.machine, "machine", "", "machine name, if several brokers share one (such as one per disk): replicas are spread across machines")
 	f.IntVar(&o.nodes, "nodes", 1, "run this many brokers in this process (1, 3 or 5), on consecutive ports, in DATA/1, DATA/2, ...")
