@@ -70,8 +70,16 @@ func (k Client) CompareLostDirectory(ctx context.Context, broker int32, left []s
 	}
 	var ask kadm.OffsetForLeaderEpochRequest
 	deleted := 0
+	names := map[[16]byte]string{}
+	for _, t := range topics {
+		names[t.ID] = t.Topic
+	}
+	left = slices.Clone(left)
+	for i := range left { // the directory does not name topics that are newer than its last checkpoint
+		left[i].Name = names[left[i].Topic]
+	}
 	left = slices.DeleteFunc(left, func(p store.LeftPartition) bool {
-		if t, ok := topics[p.Name]; !ok || [16]byte(t.ID) != [16]byte(p.Topic) {
+		if p.Name == "" {
 			deleted++
 			return true
 		}

@@ -176,6 +176,8 @@
 //	call 20, remnant      version u8 (0) | shard u; response: version u8 (0) | replica u | fence that it has promised to obey u |
 //	                      1 when it has lost its log u8 | term and index of the last entry, both u | partitions that lack records:
 //	                      count u, { topic id 16 | index z | missing offsets z } ...
+//	call 21, intact       since level 6: as call 20; response: version u8 (0) | count u, { topic id 16 | index z | offset below which
+//	                      the replica has all committed records z } ...
 //	call 32, files        version u8 (1) | shard u | topic id 16 | index z | five times 0 z; response: status, count u, segments as in
 //	                      a partition's checkpoint
 //	call 33, range        version u8 (1) | shard u | topic id 16 | index z | base z | generation z | position z (-1: of the batch that

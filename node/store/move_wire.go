@@ -95,6 +95,9 @@ func (h handler) serveMove(kind uint8, request []byte) ([]host.Part, func(), err
 	case callHeld:
 		answer, err := h.serveHeld(request)
 		return []host.Part{{Bytes: answer}}, nil, err
+	case callIntact:
+		answer, err := h.serveIntact(request)
+		return []host.Part{{Bytes: answer}}, nil, err
 	case callRemnant:
 		answer, err := h.serveRemnant(request)
 		return []host.Part{{Bytes: answer}}, nil, err

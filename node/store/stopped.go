@@ -72,7 +72,7 @@ func (d *stopped) close() error {
 // LeftPartition describes a partition in the data directory of a stopped node.
 type LeftPartition struct {
 	Topic catalog.ID
-	// Name is what the topic was called when the node ran last; empty when it was deleted.
+	// Name is the topic's name in the node's last checkpoint; empty if the topic is newer, or was deleted.
 	Name       string
 	Index      int32
 	Start, End int64

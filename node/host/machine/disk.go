@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"millrace/internal/ownership"
 	"millrace/node/host"
 )
 
@@ -18,6 +19,8 @@ type disk struct {
 	root    string
 	spares  *spares
 	volumes volumes
+	// owner, if not nil, is a file whose owner gets the files that are created.
+	owner fs.FileInfo
 }
 
 func openDisk(root string) (*disk, error) {
@@ -69,14 +72,23 @@ func (d *disk) Create(name string, size int64, mode host.Mode) (host.File, error
 	if err != nil {
 		return nil, err
 	}
-	if size > 0 {
-		if err := grow(f.f, size); err != nil {
-			f.f.Close()
-			os.Remove(f.f.Name())
-			return nil, translate(err)
-		}
+	if err = d.giveToOwner(f.f); err == nil && size > 0 {
+		err = grow(f.f, size)
+	}
+	if err != nil {
+		f.f.Close()
+		os.Remove(f.f.Name())
+		return nil, translate(err)
 	}
 	return f, nil
+}
+
+// giveToOwner must get only files that were created with O_EXCL: an existing name may be a link to anywhere.
+func (d *disk) giveToOwner(f *os.File) error {
+	if d.owner == nil {
+		return nil
+	}
+	return ownership.Copy(f, d.owner)
 }
 
 func (d *disk) Open(name string, mode host.Mode) (host.File, error) {
@@ -239,6 +251,11 @@ func (d *disk) Lock(name string) (io.Closer, error) {
 	path, err := d.path(name)
 	if err != nil {
 		return nil, err
+	}
+	if d.owner != nil { // a restored directory may lack the file
+		if f, err := d.Create(name, 0, host.Mode{}); err == nil {
+			f.Close()
+		}
 	}
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, private)
 	if err != nil {

@@ -112,8 +112,11 @@ func skip(slices [][]byte, n int) [][]byte {
 	return slices
 }
 
-func lockFile(f *os.File) error {
-	err := again(func() error { return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) })
+func lockFile(f *os.File) error   { return flock(f, unix.LOCK_EX) }
+func lockShared(f *os.File) error { return flock(f, unix.LOCK_SH) }
+
+func flock(f *os.File, how int) error {
+	err := again(func() error { return unix.Flock(int(f.Fd()), how|unix.LOCK_NB) })
 	if err == unix.EWOULDBLOCK {
 		return fmt.Errorf("%s: %w", f.Name(), host.ErrLocked)
 	}

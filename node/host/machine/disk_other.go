@@ -91,6 +91,14 @@ func lockFile(f *os.File) error {
 	return held.Close()
 }
 
+// lockShared only checks that nobody holds the lock.
+func lockShared(f *os.File) error {
+	if _, err := os.Stat(f.Name() + ".held"); err == nil {
+		return fmt.Errorf("%s: %w (if no broker runs there, remove %s.held)", f.Name(), host.ErrLocked, f.Name())
+	}
+	return nil
+}
+
 // Usage is not known here; nothing is reserved.
 func (d *disk) Usage() (host.Usage, error) {
 	return host.Usage{Total: 1 << 62, Free: 1 << 62}, nil

@@ -15,5 +15,6 @@
 //   - Conn.Send chooses between copying and sendfile, and copies if the file system does not support
 //     sendfile. send_linux.go has the measurements behind the choice.
 //   - PeerTransport terminates TLS between nodes. Its users see plaintext and the name in the peer's
-//     certificate (tls.go).
+//     certificate (tls.go). It reloads its files (tls_peer.go), and may also carry plaintext (tls_optional.go).
+//   - Options.ReadOnly puts an in-memory overlay over the data directory (readonly.go).
 package machine

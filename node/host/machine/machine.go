@@ -27,14 +27,15 @@ type Options struct {
 	FreeMemory int64
 	// Poison overwrites released buffers; for tests.
 	Poison bool
+	// ReadOnly never writes to Dir, which must exist and may be a read-only mount. Changes are kept in memory and discarded.
+	ReadOnly bool
+	// OwnerLike, if not empty, names a file in Dir whose owner gets the files that are created.
+	OwnerLike string
 }
 
 // New returns the Host of one node on this machine. wait blocks until all started tasks have ended, and then
 // closes the data directory's handles.
 func New(o Options) (h host.Host, wait func(), err error) {
-	if err := makeDataDir(o.Dir); err != nil {
-		return host.Host{}, nil, fmt.Errorf("create the data directory: %w", err)
-	}
 	log := o.Log
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
@@ -43,7 +44,7 @@ func New(o Options) (h host.Host, wait func(), err error) {
 	if free == 0 {
 		free = 128 << 20
 	}
-	disk, err := openDisk(o.Dir)
+	disk, err := o.disk()
 	if err != nil {
 		return host.Host{}, nil, err
 	}
@@ -61,6 +62,34 @@ func New(o Options) (h host.Host, wait func(), err error) {
 		Buffers:   buffers,
 		Log:       log,
 	}, func() { t.running.Wait(); disk.close(); buffers.Trim() }, nil
+}
+
+// closingDisk is a Disk that holds descriptors.
+type closingDisk interface {
+	host.Disk
+	close()
+}
+
+func (o Options) disk() (closingDisk, error) {
+	if !o.ReadOnly {
+		if err := makeDataDir(o.Dir); err != nil {
+			return nil, fmt.Errorf("create the data directory: %w", err)
+		}
+	}
+	d, err := openDisk(o.Dir)
+	if err != nil {
+		return nil, err
+	}
+	if o.ReadOnly {
+		return newOverlay(d), nil
+	}
+	if o.OwnerLike != "" {
+		if d.owner, err = os.Stat(filepath.Join(o.Dir, o.OwnerLike)); err != nil {
+			d.close()
+			return nil, err
+		}
+	}
+	return d, nil
 }
 
 // makeDataDir makes the directory and what is missing above it, and syncs the directory that holds each name it made: a

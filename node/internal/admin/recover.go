@@ -21,6 +21,8 @@ type RecoveryRequest struct {
 	Lost []int32 `json:"lost"`
 	// Do declares those disks lost and recovers the partitions. Without it the request is a dry run.
 	Do bool `json:"do"`
+	// Offsets asks for StrandedShard.LostFrom.
+	Offsets bool `json:"offsets,omitempty"`
 }
 
 // RecoveryResult is the response to a RecoveryRequest.
@@ -39,6 +41,8 @@ type StrandedShard struct {
 	Clean bool  `json:"clean"`
 	// Lost describes what that log may lack.
 	Lost string `json:"lost,omitempty"`
+	// LostFrom has, for each of Partitions, the first offset that may be lost. It is empty if the survivor could not be asked.
+	LostFrom []int64 `json:"lostFrom,omitempty"`
 	// Waiting is the number of partitions that have no leader yet.
 	Waiting int `json:"waiting"`
 }
@@ -75,6 +79,12 @@ func (r *recovery) run(timeoutMs int32) RecoveryResult {
 		return told
 	}
 	found := b.Store.FindStranded(r.Lost, b.Host.Clock.Now().Add(reassignment.QueryTimeout))
+	lostFrom := make([][]int64, len(found))
+	for i := range found { // before the recovery, which commits the survivor's whole log
+		if r.Offsets && !found[i].Clean {
+			lostFrom[i] = b.Store.IntactBelow(&found[i], b.Host.Clock.Now().Add(reassignment.QueryTimeout))
+		}
+	}
 	if r.Do {
 		if result := r.accept(image, found); result.Error != wire.ErrNone {
 			told.Refusal = result.Message
@@ -87,7 +97,7 @@ func (r *recovery) run(timeoutMs int32) RecoveryResult {
 	image = b.Store.Catalog()
 	for i := range found {
 		at := &found[i]
-		is := StrandedShard{Missing: at.Missing, Best: at.Best, Clean: at.Clean, Lost: at.Lost, Waiting: r.waiting(found[i : i+1])}
+		is := StrandedShard{Missing: at.Missing, Best: at.Best, Clean: at.Clean, Lost: at.Lost, LostFrom: lostFrom[i], Waiting: r.waiting(found[i : i+1])}
 		for _, id := range at.Partitions {
 			is.Partitions = append(is.Partitions, core.PartitionName(image, id))
 		}

@@ -35,7 +35,7 @@ func controllersCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&dir, "data", "", "data `DIRECTORY` of a stopped broker")
-	c.Flags().BoolVar(&dry, "dry-run", false, "only report the directory's metadata position")
+	c.Flags().BoolVar(&dry, "dry-run", false, "only report the directory's metadata position; works on a read-only mount")
 	return c
 }
 
@@ -43,7 +43,7 @@ func recoverControllers(s *cli.Session, dir string, dry bool) error {
 	if !cli.HoldsData(dir) {
 		return &cli.Failure{Exit: cli.ExitRefused, Message: "no broker data in " + cli.AbsPath(dir)}
 	}
-	h, wait, err := machine.New(machine.Options{Dir: dir})
+	h, wait, err := machine.New(machine.Options{Dir: dir, ReadOnly: dry, OwnerLike: "meta"})
 	if err != nil {
 		return err
 	}

@@ -37,7 +37,7 @@ func partitionsCommand(s *cli.Session) *cobra.Command {
 		Short: "Recover partitions that have lost a majority of their replicas",
 		Long: "Permanently declare the disks of brokers lost, and recover the partitions that lost a majority of their replicas with " +
 			"them. Each partition resumes from the newest surviving records. Records that existed only on the lost disks are lost; " +
-			"the command reports which may be affected.\n\n" +
+			"the command reports the first offset of each partition that may be affected.\n\n" +
 			"Partitions that still have a quorum recover automatically, as do those with one of two replicas left. If a broker can " +
 			"return with its disk, start it instead. See docs/recovering.md.",
 		Example: "  millrace recover partitions --lost 2,3 --dry-run\n  millrace recover partitions --lost 2,3",
@@ -46,7 +46,7 @@ func partitionsCommand(s *cli.Session) *cobra.Command {
 			if len(asked.Lost) == 0 && !dry {
 				return cli.Usage(c, errors.New("specify the permanently lost brokers with --lost; --dry-run alone lists the partitions without a quorum"))
 			}
-			asked.Do = !dry
+			asked.Do, asked.Offsets = !dry, true
 			if !c.Flags().Changed("timeout") { // all commands share one variable, which holds the default registered last
 				s.Timeout = recoveryTimeout
 			}
@@ -106,6 +106,9 @@ func printRecovery(s *cli.Session, report *node.ToldRecovery, asked node.AskReco
 			fmt.Fprintf(s.Out, "  broker %d has all acknowledged records\n", at.Best)
 		default:
 			fmt.Fprintf(s.Out, "  broker %d has the newest surviving records; possibly lost: %s\n", at.Best, at.Lost)
+			for i, offset := range at.LostFrom[:min(len(at.LostFrom), len(at.Partitions))] {
+				fmt.Fprintf(s.Out, "  %s: offsets from %d on may be lost\n", at.Partitions[i], offset)
+			}
 		}
 	}
 	switch {

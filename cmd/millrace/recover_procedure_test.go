@@ -1,0 +1,138 @@
+//go:build unix
+
+package main
+
+import (
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"millrace/cmd/millrace/internal/cli"
+)
+
+// fingerprint lists a directory with the times and checksums of its files.
+func fingerprint(t *testing.T, dir string) string {
+	t.Helper()
+	var list strings.Builder
+	err := filepath.Walk(dir, func(name string, info fs.FileInfo, err error) error {
+		var text []byte
+		if err == nil && !info.IsDir() && info.Size() < 8<<20 {
+			text, err = os.ReadFile(name)
+		}
+		if err == nil {
+			fmt.Fprintln(&list, name, info.Size(), info.ModTime(), crc32.ChecksumIEEE(text))
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return list.String()
+}
+
+// offsetsByPartition reads the first offset from each line of a report about the topic orders.
+func offsetsByPartition(report string) map[int32]int64 {
+	offsets := map[int32]int64{}
+	for _, m := range regexp.MustCompile(`orders-(\d+): offsets (?:from )?(\d+)`).FindAllStringSubmatch(report, -1) {
+		partition, _ := strconv.Atoi(m[1])
+		offsets[int32(partition)], _ = strconv.ParseInt(m[2], 10, 64)
+	}
+	return offsets
+}
+
+// TestProcedureTwoOfThreeLost loses two brokers that have acknowledged records without the third. Only offsets that the procedure
+// names may be missing afterwards.
+func TestProcedureTwoOfThreeLost(t *testing.T) {
+	t.Parallel()
+	const page = "docs/recovering.md"
+	p := newProcedure(t)
+	p.cluster(3, "--override broker.session.timeout.ms=2000")
+	p.sh("millrace topic create orders --partitions 3")
+	w := p.produce("orders")
+	w.advance(30)
+	p.sh("millrace cluster health --wait --timeout 2m; ssh broker1 systemctl kill millrace")
+	w.advance(12)
+	p.sh(`for id in 2 3; do ssh broker$id systemctl kill millrace; done
+		ssh broker2 'mv /var/lib/millrace ../../old-disk'; ssh broker3 'rm -r /var/lib/millrace'
+		ssh broker1 systemctl start millrace`)
+	p.replace("/mnt/old-disk/millrace", "old-disk")
+
+	steps := p.blocks(page, "Two of three brokers are lost", 6)
+	p.run(steps[0])
+	survivor := p.path("broker1", "var/lib/millrace")
+	before := fingerprint(t, survivor)
+	p.run(steps[1])
+	if after := fingerprint(t, survivor); after != before {
+		t.Errorf("the dry run left\n%swant\n%s", after, before)
+	}
+	p.run(steps[2])
+	named := offsetsByPartition(p.run(steps[3]))
+	w.advance(3)
+	p.run(steps[4])
+	before = fingerprint(t, filepath.Join(p.dir, "old-disk"))
+	onlyThere := offsetsByPartition(p.run(steps[5]))
+	if after := fingerprint(t, filepath.Join(p.dir, "old-disk")); after != before {
+		t.Errorf("recover show left\n%swant\n%s", after, before)
+	}
+	if out := p.sh("millrace broker can-stop 1 --wait --timeout 2m"); !strings.Contains(out, "can stop") {
+		t.Errorf("got %q, want every partition to be replicated again", out)
+	}
+
+	w.advance(3)
+	lost := w.missing()
+	t.Logf("%d records are lost; named were the offsets from %v on, and found on the old disk those from %v on", len(lost), named, onlyThere)
+	if len(lost) == 0 || len(named) != 3 || len(onlyThere) != 3 {
+		t.Fatalf("got %d lost records and the offsets %v and %v, want some records and three partitions", len(lost), named, onlyThere)
+	}
+	for _, r := range lost {
+		if r.Offset < named[r.Partition] || r.Offset < onlyThere[r.Partition] {
+			t.Errorf("offset %d of partition %d is lost, want only those from %d and %d on", r.Offset, r.Partition, named[r.Partition], onlyThere[r.Partition])
+		}
+	}
+	for partition, offset := range named {
+		if offset == 0 || offset > onlyThere[partition] {
+			t.Errorf("partition %d is reported from offset %d on, want 1 to %d", partition, offset, onlyThere[partition])
+		}
+	}
+}
+
+// TestRecoveryByRootKeepsOwner recovers the directory of a service user, restored without its lock file.
+func TestRecoveryByRootKeepsOwner(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can write to another user's files")
+	}
+	t.Parallel()
+	const service = 12345
+	p := newProcedure(t)
+	p.cluster(3, "")
+	p.sh("for id in 1 2 3; do ssh broker$id systemctl kill millrace; done; ssh broker1 rm /var/lib/millrace/lock")
+	dir := p.path("broker1", "var/lib/millrace")
+	each := func(do func(name string, owner *syscall.Stat_t) error) {
+		err := filepath.Walk(dir, func(name string, info fs.FileInfo, err error) error {
+			if err != nil {
+				return err
+			}
+			return do(name, info.Sys().(*syscall.Stat_t))
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	each(func(name string, _ *syscall.Stat_t) error { return os.Chown(name, service, service) })
+	if r := millrace("", "recover", "controllers", "--data", dir); r.code != cli.ExitOK {
+		t.Fatalf("got %+v, want success", r)
+	}
+	each(func(name string, owner *syscall.Stat_t) error {
+		if owner.Uid != service || owner.Gid != service {
+			t.Errorf("%s belongs to %d:%d, want %d:%[4]d", name, owner.Uid, owner.Gid, service)
+		}
+		return nil
+	})
+}
