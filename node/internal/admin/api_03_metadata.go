@@ -67,7 +67,7 @@ func (s *Service) metadata(c *core.Request, q *wire.MetadataRequest) wire.Messag
 		}
 		a.Brokers = append(a.Brokers, wire.MetadataResponseBroker{NodeId: e.NodeID, Host: e.Host, Port: e.Port, Rack: core.NullString(e.Rack)})
 	}
-	a.ClusterId, a.ControllerId = core.NullString(image.ClusterID), b.Cluster.ControllerID()
+	a.ClusterId, a.ControllerId = core.NullString(image.ClusterID), c.ControllerID(image)
 	if q.IncludeClusterAuthorizedOperations {
 		a.ClusterAuthorizedOperations = c.AuthorizedClusterOperations()
 	}

@@ -26,7 +26,7 @@ func (s *Service) describeCluster(c *core.Request, q *wire.DescribeClusterReques
 		return a
 	}
 	image := c.LatestCatalog()
-	a.ClusterId, a.ControllerId = image.ClusterID, s.broker.Cluster.ControllerID()
+	a.ClusterId, a.ControllerId = image.ClusterID, c.ControllerID(image)
 	for _, e := range c.Endpoints(image) {
 		if e.Fenced && !q.IncludeFencedBrokers {
 			continue

@@ -40,6 +40,18 @@ func (c *Request) Endpoints(image *catalog.Image) []Endpoint {
 	return list
 }
 
+// ControllerID returns the broker to which the client should send changes: the controller, or this broker if the controller
+// lacks the client's listener. Every broker forwards changes.
+func (c *Request) ControllerID(image *catalog.Image) int32 {
+	id := c.Broker.Cluster.ControllerID()
+	if b, registered := image.Broker(id); registered {
+		if _, reachable := c.Endpoint(b); !reachable {
+			return c.Broker.Config.NodeID
+		}
+	}
+	return id
+}
+
 // Endpoint returns a broker's address on the listener that the client uses, or false if the broker has no listener of that name.
 func (c *Request) Endpoint(b *catalog.Broker) (Endpoint, bool) {
 	e := Endpoint{NodeID: b.Node, Rack: b.Rack, Fenced: b.Fenced}
