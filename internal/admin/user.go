@@ -12,6 +12,7 @@ import (
 
 	"millrace/internal/human"
 	"millrace/node/access"
+	"millrace/node/level"
 )
 
 // mechanismNames are the names of SCRAM mechanisms by Kafka's numbers.
@@ -32,7 +33,7 @@ func (k Client) Users(ctx context.Context, names ...string) ([]User, error) {
 	all := []User{}
 	described, err := k.Admin.DescribeUserSCRAMs(ctx, names...)
 	if err != nil {
-		return nil, fmt.Errorf("describing users: %w", err)
+		return nil, levelError{fmt.Errorf("describing users: %w", err), level.Three}
 	}
 	for _, d := range described.Sorted() {
 		if d.Err != nil {
@@ -70,7 +71,7 @@ func (k Client) alterUser(ctx context.Context, name string, remove []kadm.Delete
 	one := func(remove []kadm.DeleteSCRAM, set []kadm.UpsertSCRAM) error {
 		altered, err := k.Admin.AlterUserSCRAMs(ctx, remove, set)
 		if err != nil {
-			return fmt.Errorf("altering user %s: %w", human.Printable(name), err)
+			return levelError{fmt.Errorf("altering user %s: %w", human.Printable(name), err), level.Three}
 		}
 		for _, r := range altered {
 			if r.Err != nil {

@@ -107,5 +107,6 @@ func (s *Session) Do(ctx context.Context, fn func(context.Context, admin.Client)
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
-	return fn(ctx, admin.NewClient(c, s.Timeout))
+	k := admin.NewClient(c, s.Timeout)
+	return k.ExplainLevel(ctx, fn(ctx, k))
 }

@@ -1,0 +1,45 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace/node/level"
+)
+
+// levelError is the error of a request that a cluster serves only from a feature level on.
+type levelError struct {
+	error
+	needs level.Level
+}
+
+func (e levelError) Unwrap() error { return e.error }
+
+// ExplainLevel replaces the client library's "broker is too old" if the cause is an unfinished upgrade: a broker does not
+// advertise the APIs of levels above the cluster's. Other errors are unchanged.
+func (k Client) ExplainLevel(ctx context.Context, err error) error {
+	if err == nil || !strings.Contains(err.Error(), "broker is too old") {
+		return err
+	}
+	q := kmsg.NewPtrApiVersionsRequest()
+	q.ClientSoftwareName, q.ClientSoftwareVersion = "millrace", "1"
+	a, failed := q.RequestWith(ctx, k.Kafka)
+	if failed != nil {
+		return err
+	}
+	var l FeatureLevel
+	l.record(a)
+	at := level.Level(l.Current)
+	if at == 0 || at >= level.Newest {
+		return err
+	}
+	if known, ok := errors.AsType[levelError](err); ok && known.needs > at {
+		return &Error{Kind: Rejected, Message: level.Refusal(known.needs, at)}
+	}
+	return &Error{Kind: Rejected, Message: fmt.Sprintf("this requires a higher feature level than the cluster's, which is %d", at),
+		Hint: "once every broker runs this release, finish the upgrade with `" + level.Finish + "`"}
+}
