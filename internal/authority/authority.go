@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"math/big"
 	"net"
+	"slices"
 	"time"
 )
 
@@ -95,13 +96,20 @@ func (a *Authority) Issue(r Request) (Pair, error) {
 // Ends returns the expiry time of the CA's certificate.
 func (a *Authority) Ends() time.Time { return a.certificate.NotAfter }
 
-// Renew signs a certificate with the names of an old one.
-func (a *Authority) Renew(old *x509.Certificate, from, to time.Time) (Pair, error) {
-	r := Request{Name: old.Subject.CommonName, Hosts: old.DNSNames, From: from, To: to}
+// Renew signs a certificate with the names of an old one, and more hosts.
+func (a *Authority) Renew(old *x509.Certificate, from, to time.Time, more ...string) (Pair, error) {
+	r := Request{Name: old.Subject.CommonName, Hosts: slices.Concat(old.DNSNames, more), From: from, To: to}
 	for _, ip := range old.IPAddresses {
 		r.Hosts = append(r.Hosts, ip.String())
 	}
+	slices.Sort(r.Hosts)
+	r.Hosts = slices.Compact(r.Hosts)
 	return a.Issue(r)
+}
+
+// Issued reports whether the CA has signed a certificate.
+func (a *Authority) Issued(c *x509.Certificate) bool {
+	return c.CheckSignatureFrom(a.certificate) == nil
 }
 
 func newKey() (*ecdsa.PrivateKey, []byte, error) {

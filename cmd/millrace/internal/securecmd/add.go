@@ -32,6 +32,9 @@ func addCommand(s *cli.Session) *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			all, err := parseSecureNodes(args)
+			if err == nil {
+				err = checkHosts(hosts)
+			}
 			if err != nil {
 				return cli.Usage(c, err)
 			}
@@ -45,7 +48,7 @@ func addCommand(s *cli.Session) *cobra.Command {
 
 func addNode(s *cli.Session, dir string, n secureNode, hosts []string) error {
 	var signers [2]*authority.Authority
-	for i, name := range []string{"brokers", "clients"} {
+	for i, name := range bothCAs {
 		var err error
 		if signers[i], err = readCA(dir, name); err != nil {
 			return err

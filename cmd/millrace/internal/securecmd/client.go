@@ -1,6 +1,7 @@
 package securecmd
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -17,6 +18,7 @@ import (
 	"millrace/internal/admin"
 	"millrace/internal/authority"
 	"millrace/internal/human"
+	"millrace/internal/textfile"
 	"millrace/node/config"
 )
 
@@ -57,7 +59,13 @@ func (f clientFiles) java(name, password string) string {
 		"bootstrap.servers=" + f.brokers + "\nsecurity.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\n" +
 		"sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \\\n  username=" + escapeProperty(config.QuoteJAAS(name)) +
 		" password=" + escapeProperty(config.QuoteJAAS(password)) + ";\n" +
-		"ssl.truststore.type=PEM\nssl.truststore.certificates=" + strings.ReplaceAll(strings.TrimSpace(string(f.ca)), "\n", " \\\n  ") + "\n"
+		"ssl.truststore.type=PEM\n" + javaTrustProperty(f.ca) + "\n"
+}
+
+// javaTrustProperty returns the property with inline CA certificates. Kafka's parser needs a line break between two of them.
+func javaTrustProperty(trusted []byte) string {
+	text := strings.ReplaceAll(strings.TrimSpace(string(trusted)), "-\n-", "-\\n\n-")
+	return "ssl.truststore.certificates=" + strings.ReplaceAll(text, "\n", " \\\n  ")
 }
 
 func (f clientFiles) librdkafka(name, password string) string {
@@ -131,6 +139,9 @@ func addClient(ctx context.Context, s *cli.Session, dir, name string) error {
 		return err
 	}
 	files := clientFiles{dir: filepath.Join(dir, "clients"), ca: signer.PEM, brokers: strings.Join(s.Brokers, ",")}
+	if s.Config.TLS == nil { // the cluster is still open, and its TLS listeners may have other ports
+		files.brokers = cmp.Or(secureAddresses(dir), files.brokers)
+	}
 	if err := files.write(files.dir, name, password); err != nil {
 		return err
 	}
@@ -158,9 +169,42 @@ func administratorFile(dir string) (string, error) {
 	return "", &cli.Failure{Exit: cli.ExitUsage, Message: "cannot determine the administrator: specify --client-config", Hint: "or --dir, the directory created by `millrace secure init`"}
 }
 
-// readCA reads the CA "brokers" or "clients".
+// secureAddresses returns the client addresses of a directory's nodes, as bootstrap.servers; "" if none is known.
+func secureAddresses(dir string) string {
+	files, _ := filesIn(dir, filepath.Join("node-*", PropertiesFile))
+	var list []string
+	for _, file := range files {
+		text, _ := textfile.Load(file) // an unreadable file names no address
+		p, _ := config.ParseProperties(text)
+		first, _, _ := strings.Cut(p["advertised.listeners"], ",")
+		if _, at, ok := strings.Cut(first, "://"); ok {
+			list = append(list, at)
+		}
+	}
+	return strings.Join(list, ",")
+}
+
+// readCA reads the CA "brokers" or "clients". Its PEM has all certificates to trust, which are two during a rotation.
 func readCA(dir, name string) (*authority.Authority, error) {
-	file := filepath.Join(dir, "authorities", name+".pem")
+	a, err := readOneCA(dir, name)
+	if err != nil {
+		return nil, err
+	}
+	for _, other := range []string{name + nextCA, name + previousCA} {
+		if !cli.Exists(caPath(dir, other)) {
+			continue
+		}
+		b, err := readOneCA(dir, other)
+		if err != nil {
+			return nil, err
+		}
+		a.PEM = append(a.PEM, b.PEM...)
+	}
+	return a, nil
+}
+
+func readOneCA(dir, name string) (*authority.Authority, error) {
+	file := caPath(dir, name)
 	text, err := os.ReadFile(file)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, &cli.Failure{Exit: cli.ExitNotFound, Message: "missing file " + cli.RelPath(file), Hint: "create it with `millrace secure init`, or point --dir at its directory"}

@@ -1,6 +1,7 @@
 package securecmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -16,6 +17,8 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/authority"
 	"millrace/internal/human"
+	"millrace/internal/ownership"
+	"millrace/node"
 )
 
 // DefaultDir is the default directory for the files of a secure cluster.
@@ -38,7 +41,7 @@ func Command(s *cli.Session) *cobra.Command {
 			"authorized, and adds users and ACLs. See docs/authentication.md and docs/tls.md.",
 	}
 	cli.Family(c)
-	c.AddCommand(initCommand(s), addCommand(s), clientCommand(s), renewCommand(s), checkCommand(s))
+	c.AddCommand(initCommand(s), addCommand(s), clientCommand(s), renewCommand(s), rotateCommand(s), checkCommand(s))
 	return c
 }
 
@@ -47,12 +50,16 @@ type secureNode struct {
 	id   int
 	host string
 	port int
+	// peer is its peer address, if that was given.
+	peer string
 }
 
 func (n secureNode) clients() string { return net.JoinHostPort(n.host, strconv.Itoa(n.port)) }
 
-// peers returns the peer address: the client port plus 100.
-func (n secureNode) peers() string { return net.JoinHostPort(n.host, strconv.Itoa(n.port+100)) }
+// peers returns the peer address, by default the client port plus 100.
+func (n secureNode) peers() string {
+	return cmp.Or(n.peer, net.JoinHostPort(n.host, strconv.Itoa(n.port+100)))
+}
 
 // name is the broker's name in certificates.
 func (n secureNode) name() string { return "node-" + strconv.Itoa(n.id) }
@@ -103,8 +110,31 @@ func parseSecureNodes(list []string) ([]secureNode, error) {
 	return all, nil
 }
 
+// assignPeers gives the nodes their addresses from a list of ID@HOST:PORT, which is empty or complete.
+func assignPeers(nodes []secureNode, list []string) error {
+	if len(list) == 0 {
+		return nil
+	}
+	if len(list) != len(nodes) || len(nodes) == 1 {
+		return errors.New("--peers must list the same three or five nodes as --nodes")
+	}
+	for _, text := range list {
+		p, err := node.ParsePeer(text)
+		if err != nil {
+			return fmt.Errorf("--peers: %w", err)
+		}
+		if i := slices.IndexFunc(nodes, func(n secureNode) bool { return n.id == int(p.Node) }); i >= 0 {
+			nodes[i].peer = p.Addr
+		}
+	}
+	if i := slices.IndexFunc(nodes, func(n secureNode) bool { return n.peer == "" }); i >= 0 {
+		return fmt.Errorf("--peers lacks node %d", nodes[i].id)
+	}
+	return nil
+}
+
 func initCommand(s *cli.Session) *cobra.Command {
-	var nodes, hosts []string
+	var nodes, peers, hosts []string
 	var dir, superUser string
 	c := &cobra.Command{
 		Use:   "init",
@@ -118,6 +148,9 @@ func initCommand(s *cli.Session) *cobra.Command {
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			all, err := parseSecureNodes(nodes)
+			if err == nil {
+				err = cmp.Or(assignPeers(all, peers), checkHosts(hosts))
+			}
 			if err == nil && (superUser == "" || strings.ContainsAny(superUser, ";/\\\r\n") || strings.HasPrefix(superUser, ".")) {
 				err = fmt.Errorf("--admin %s: the user name must be usable as a file name", human.Printable(superUser))
 			}
@@ -130,6 +163,7 @@ func initCommand(s *cli.Session) *cobra.Command {
 	f := c.Flags()
 	f.StringVar(&dir, "dir", DefaultDir, "directory to create")
 	f.StringSliceVar(&nodes, "nodes", []string{"1@localhost"}, "brokers as `ID@HOST` or ID@HOST:PORT, by the host names that clients use")
+	f.StringSliceVar(&peers, "peers", nil, "peer addresses as `ID@HOST:PORT`, such as those of a running cluster (default: the client port plus 100)")
 	f.StringSliceVar(&hosts, "hosts", nil, "additional host names for the certificates, such as a load balancer's")
 	f.StringVar(&superUser, "admin", "admin", "name of the first administrator, a super user")
 	return c
@@ -148,7 +182,7 @@ func createCluster(s *cli.Session, dir string, nodes []secureNode, hosts []strin
 	defer os.RemoveAll(staging)
 	now := time.Now()
 	var signers [2]*authority.Authority
-	for i, name := range []string{"brokers", "clients"} {
+	for i, name := range bothCAs {
 		var pair authority.Pair
 		if signers[i], pair, err = authority.New("Millrace "+name, now, now.AddDate(caYears, 0, 0)); err != nil {
 			return err
@@ -206,7 +240,10 @@ func printCreated(s *cli.Session, dir string, nodes []secureNode, superUser stri
 }
 
 // writePrivate creates a file and its parent directories, accessible only to the owner.
-func writePrivate(file string, parts ...[]byte) error {
+func writePrivate(file string, parts ...[]byte) error { return writeOwned(file, nil, parts) }
+
+// writeOwned is writePrivate for a file that gets the owner of like, unless that is nil.
+func writeOwned(file string, like os.FileInfo, parts [][]byte) error {
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 		return err
 	}
@@ -214,22 +251,20 @@ func writePrivate(file string, parts ...[]byte) error {
 	if err != nil {
 		return err
 	}
-	for _, part := range parts {
-		if _, err := f.Write(part); err != nil {
-			f.Close()
-			return err
-		}
+	if _, err = f.Write(slices.Concat(parts...)); err == nil && like != nil && os.Geteuid() == 0 {
+		err = ownership.Copy(f, like)
 	}
-	return f.Close()
+	return errors.Join(err, f.Close())
 }
 
-// replacePrivate replaces a private file atomically, since a broker may be reading it.
+// replacePrivate replaces a private file atomically, since a broker may be reading it. Run by root, it keeps the owner.
 func replacePrivate(file string, parts ...[]byte) error {
 	next := file + ".new"
 	if err := os.Remove(next); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	if err := writePrivate(next, parts...); err != nil {
+	old, _ := os.Stat(file) // nil for a new file
+	if err := writeOwned(next, old, parts); err != nil {
 		return err
 	}
 	return os.Rename(next, file)

@@ -2,10 +2,13 @@ package securecmd
 
 import (
 	"crypto/tls"
-	"errors"
+	"crypto/x509"
 	"fmt"
+	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,38 +20,55 @@ import (
 
 func renewCommand(s *cli.Session) *cobra.Command {
 	var dir string
+	var hosts []string
 	c := &cobra.Command{
 		Use:   "renew",
 		Short: "Renew the certificates of all nodes",
 		Long: "Renew the certificates of all nodes, with the same names and CAs. Clients need no changes. Replace each node's files " +
-			"with the new ones: a running broker reloads its listener certificate within seconds, and loads peer.pem at its next start.",
-		Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error { return renewAll(s, cli.AbsPath(dir)) },
+			"with the new ones: a running broker uses them for new connections within ten seconds. See docs/rotation.md.",
+		Example: "  millrace secure renew\n  millrace secure renew --hosts kafka.example",
+		Args:    cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if err := checkHosts(hosts); err != nil {
+				return cli.Usage(c, err)
+			}
+			return renewAll(s, cli.AbsPath(dir), hosts)
+		},
 	}
 	c.Flags().StringVar(&dir, "dir", DefaultDir, "directory created by `millrace secure init`")
+	c.Flags().StringSliceVar(&hosts, "hosts", nil, "host names or IP addresses to add to every node's listener certificate")
 	return c
 }
 
-func renewAll(s *cli.Session, dir string) error {
+var hostName = regexp.MustCompile(`^(\*\.)?[\w-]+(\.[\w-]+)*\.?$`)
+
+// checkHosts refuses names that no client would match, such as one with a port.
+func checkHosts(hosts []string) error {
+	for _, h := range hosts {
+		if net.ParseIP(h) == nil && !hostName.MatchString(h) {
+			return fmt.Errorf("--hosts %q: not a host name or an IP address", h)
+		}
+	}
+	return nil
+}
+
+func renewAll(s *cli.Session, dir string, hosts []string) error {
 	now := time.Now()
 	to := now.AddDate(0, 0, certificateDays)
 	var renewed []string
-	for file, signer := range map[string]string{ServerFile: "clients", PeerFile: "brokers"} {
-		a, err := readCA(dir, signer)
+	for _, name := range bothCAs {
+		a, err := readCA(dir, name)
 		if err != nil {
 			return err
 		}
 		if a.Ends().Before(to) {
-			s.Note("the CA for %s expires on %s, and its certificates with it: create a new cluster directory, and have clients trust both CAs for a while", signer, human.Date(a.Ends()))
+			s.Note("the CA for %s expires on %s, and its certificates with it: replace it with `millrace secure rotate-ca`", name, human.Date(a.Ends()))
 		}
-		files, err := filepath.Glob(filepath.Join(dir, "node-*", file))
+		files, err := renewIssued(dir, name, a, hosts, now)
 		if err != nil {
 			return err
 		}
 		for _, f := range files {
-			if err := renewOne(f, a, now.Add(-time.Hour), to); err != nil {
-				return err
-			}
 			renewed = append(renewed, cli.RelPath(f))
 		}
 	}
@@ -62,21 +82,56 @@ func renewAll(s *cli.Session, dir string) error {
 	return nil
 }
 
-func renewOne(file string, a *authority.Authority, from, to time.Time) error {
-	text, err := os.ReadFile(file)
+// filesIn is filepath.Glob below a directory, whose own name is not a pattern.
+func filesIn(dir, pattern string) ([]string, error) {
+	files, err := fs.Glob(os.DirFS(dir), filepath.ToSlash(pattern))
+	for i := range files {
+		files[i] = filepath.Join(dir, files[i])
+	}
+	return files, err
+}
+
+// issuedFiles lists the nodes' certificates of the CA "brokers" or "clients".
+func issuedFiles(dir, name string) ([]string, error) {
+	if name == "brokers" {
+		return filesIn(dir, filepath.Join("node-*", PeerFile))
+	}
+	return filesIn(dir, filepath.Join("node-*", ServerFile))
+}
+
+// renewIssued reissues those certificates, and returns their files. Only listener certificates get the additional hosts.
+func renewIssued(dir, name string, a *authority.Authority, hosts []string, now time.Time) ([]string, error) {
+	files, err := issuedFiles(dir, name)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	old, err := tls.X509KeyPair(text, text)
-	if err == nil && old.Leaf == nil {
-		err = errors.New("the file contains no certificate")
+	for _, file := range files {
+		old, err := readCertificate(file)
+		if err != nil {
+			return nil, err
+		}
+		if name == "brokers" {
+			hosts = nil
+			if len(old.DNSNames) == 0 { // without a host the new one would not be valid for servers
+				hosts = []string{old.Subject.CommonName}
+			}
+		}
+		next, err := a.Renew(old, now.Add(-time.Hour), now.AddDate(0, 0, certificateDays), hosts...)
+		if err != nil {
+			return nil, err
+		}
+		if err := replacePrivate(file, next.Key, next.Certificate); err != nil {
+			return nil, err
+		}
 	}
+	return files, nil
+}
+
+// readCertificate reads a file with a key and its certificate.
+func readCertificate(file string) (*x509.Certificate, error) {
+	pair, err := tls.LoadX509KeyPair(file, file)
 	if err != nil {
-		return fmt.Errorf("%s: %w", file, err)
+		return nil, fmt.Errorf("%s: %w", file, err)
 	}
-	next, err := a.Renew(old.Leaf, from, to)
-	if err != nil {
-		return err
-	}
-	return replacePrivate(file, next.Key, next.Certificate)
+	return x509.ParseCertificate(pair.Certificate[0])
 }
