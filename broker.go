@@ -114,6 +114,11 @@ func (b *Broker) start(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return err
 	}
+	var logged sync.Once
+	c.Blocked = func(reason string) {
+		b.web.Blocked(reason)
+		logged.Do(func() { b.host.Log.Error("this node cannot serve clients", "reason", reason) })
+	}
 	if o.Tune != nil {
 		o.Tune(&c, &b.host)
 	}

@@ -73,5 +73,5 @@ func (peers Peers) Waiting() string {
 	if missing := peers.unreachable(); len(missing) > 0 {
 		return "waiting for the other nodes of the cluster; unreachable: " + strings.Join(missing, ", ")
 	}
-	return "waiting for the other nodes of the cluster; all accept connections, so one may be waiting for another: check their /readyz"
+	return "not started yet, although all other nodes accept connections: look for errors in the log of this node, then check their /readyz"
 }

@@ -29,7 +29,7 @@ func (s *Server) healthz(w http.ResponseWriter, r *http.Request) {
 func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 	var conditions []node.Condition
 	if b := s.broker.Load(); b == nil {
-		conditions = []node.Condition{{Name: "started", Message: s.peers.Waiting()}}
+		conditions = []node.Condition{{Name: "started", Message: s.whyNotStarted()}}
 	} else if conditions = b.Conditions(); !node.ReadyBy(conditions) && len(s.peers) > 0 {
 		peers := node.Condition{Name: "peers", Met: true, Told: true, Message: "all other nodes accept connections"}
 		if missing := s.peers.unreachable(); len(missing) > 0 {
@@ -60,6 +60,20 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 	for _, c := range conditions {
 		fmt.Fprintln(w, c)
 	}
+}
+
+// Blocked makes /readyz report why the broker's start cannot complete.
+func (s *Server) Blocked(reason string) {
+	if s != nil {
+		s.blocked.Store(&reason)
+	}
+}
+
+func (s *Server) whyNotStarted() string {
+	if reason := s.blocked.Load(); reason != nil {
+		return *reason
+	}
+	return s.peers.Waiting()
 }
 
 // briefReadiness responds to an unauthenticated probe, without the conditions.

@@ -40,6 +40,7 @@ type Server struct {
 	done     chan struct{}               // closed when the accept loop has ended
 	broker   atomic.Pointer[node.Broker] // nil while the broker starts
 	stopping atomic.Bool
+	blocked  atomic.Pointer[string] // why the start cannot complete, if known
 }
 
 // The limits are sized for a scraper, a probe and an operator, so that slow clients cannot exhaust the broker's file descriptors.

@@ -138,6 +138,9 @@ func proven(secret []byte, role string, opening, reply, got []byte) bool {
 	return hmac.Equal(proof(secret, role, opening, reply), got)
 }
 
+// AdviceOnOldCopy is the remedy for a copy that was made one start ago. Its next start would pass the check of the boot count.
+const AdviceOnOldCopy = "do not start it again, because it may lack acknowledged records: use the current directory, or see `millrace broker replace`"
+
 // known is what the links remember of a node.
 type known struct {
 	hello Hello
@@ -156,6 +159,8 @@ func (k *known) refusal(h Hello) error {
 	case h.Boots < was.Boots:
 		return OldCopyError(fmt.Sprintf("node %d has boot count %d on data directory %x, but %d was seen before: this is an old copy of the directory, "+
 			"or a copy of it was started since; %s", h.Node, h.Boots, h.Directory, was.Boots, AdviceOnCopies))
+	case h.Boots == was.Boots && h.Incarnation != was.Incarnation && !k.connected:
+		return fmt.Errorf("data directory %x of node %d is an old copy, or a clone: another process had boot count %d before; %s", h.Directory, h.Node, h.Boots, AdviceOnOldCopy)
 	case h.Boots == was.Boots && h.Incarnation != was.Incarnation:
 		return fmt.Errorf("node %d runs twice on copies of data directory %x (boot count %d): stop one of the two and delete its directory", h.Node, h.Directory, h.Boots)
 	}

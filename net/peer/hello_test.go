@@ -39,7 +39,8 @@ func TestRefusals(t *testing.T) {
 		{"again", known{base, true, true}, base, ""},
 		{"restarted", known{base, true, true}, change(func(h *Hello) { h.Boots, h.Incarnation = 8, [16]byte{6} }), ""},
 		{"old copy", known{base, true, false}, change(func(h *Hello) { h.Boots, h.Incarnation = 6, [16]byte{6} }), "old copy"},
-		{"runs twice", known{base, true, false}, change(func(h *Hello) { h.Incarnation = [16]byte{6} }), "runs twice"},
+		{"runs twice", known{base, true, true}, change(func(h *Hello) { h.Incarnation = [16]byte{6} }), "runs twice"},
+		{"copied one start ago", known{base, true, false}, change(func(h *Hello) { h.Incarnation = [16]byte{6} }), "is an old copy"},
 		{"other disk", known{base, true, false}, change(func(h *Hello) { h.Directory, h.Boots = [16]byte{2}, 1 }), ""},
 		{"other disk at the same time", known{base, true, true}, change(func(h *Hello) { h.Directory, h.Boots = [16]byte{2}, 1 }), "two nodes have the same id"},
 	} {

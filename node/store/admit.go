@@ -74,7 +74,8 @@ func copied(b *catalog.Broker, hello peer.Hello) error {
 		return peer.OldCopyError(fmt.Sprintf("the data directory of node %d is an old copy, or a copy of it was started since: its boot count is %d, "+
 			"but the cluster has seen %d; %s", hello.Node, hello.Boots, b.Boots, peer.AdviceOnCopies))
 	case hello.Boots == b.Boots && b.Incarnation != catalog.ID{} && hello.Incarnation != b.Incarnation:
-		return fmt.Errorf("the data directory of node %d is a copy, and another process runs on the original: stop one of the two and delete its directory", hello.Node)
+		return fmt.Errorf("the data directory of node %d is a copy, and another process runs on the original, or ran on it after the copy was made; %s",
+			hello.Node, peer.AdviceOnOldCopy)
 	}
 	return nil
 }

@@ -26,6 +26,10 @@ func (s *Set) Register(c catalog.RegisterBroker) error {
 	return s.awaitCatalog(answer)
 }
 
+// lostMetadata is why a node cannot start whose replica of the catalog is retired.
+const lostMetadata = "the data directory lacks cluster metadata that this node has acknowledged: it is an old copy, or the disk lost writes; " +
+	"use the current directory, or see `millrace broker replace`"
+
 // awaitCatalog waits for something that a start needs of the catalog, and says so now and then. It gives up only when the node has failed
 // or was told to stop.
 func (s *Set) awaitCatalog(answer *host.Future[error]) error {
@@ -48,6 +52,9 @@ func (s *Set) awaitCatalog(answer *host.Future[error]) error {
 		now, retired := s.host.Clock.Now(), s.catalog.Status().Retired
 		if retired != "" {
 			s.leadership.giveWay()
+			if s.o.Blocked != nil {
+				s.o.Blocked(lostMetadata)
+			}
 		}
 		if now >= remind {
 			if retired != "" {

@@ -51,6 +51,8 @@ type Options struct {
 	PreferredEvery time.Duration
 	// Cancel, if not nil, makes an Open that waits for other nodes give up when it is set.
 	Cancel *host.Future[struct{}]
+	// Blocked, if not nil, is called repeatedly while the start cannot complete without an operator. It must not block.
+	Blocked func(reason string)
 	// Knows is the newest level that this program can write; level.Newest when 0. Simulations run older programs by it.
 	Knows level.Level
 	// Serve answers calls of other nodes, of the kinds from FirstCall on. It may be nil.

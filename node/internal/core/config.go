@@ -55,6 +55,8 @@ type Config struct {
 	PeerTransition PeerTransition
 	// Cancel, if not nil, aborts a Start that is waiting for other brokers when it is set.
 	Cancel *host.Future[struct{}]
+	// Blocked, if not nil, is called repeatedly while Start cannot complete without an operator. It must not block.
+	Blocked func(reason string)
 	// DataDir is the path that is reported to clients as the data directory. It is never opened.
 	DataDir string
 	// Properties are broker configs under Kafka's names, as in server.properties; see node/config. They override the defaults,

@@ -195,10 +195,7 @@ func explainStart(err error, p setup) error {
 	case errors.Is(err, host.ErrLocked):
 		f.Hint = "another broker is using " + p.data + "; stop it, or choose another directory with --data"
 	case addressInUse(err):
-		f.Hint = "address " + p.config.Listen + " is in use; choose another with --listen"
-		if len(p.config.Peers) > 1 {
-			f.Hint = "address " + p.config.Listen + " or the peer address is in use; choose others with --listen and --peers"
-		}
+		f.Hint = addressHint(err, p)
 	}
 	return f
 }
