@@ -16,6 +16,9 @@ const TellTag = 19794
 // names no topics; the response has a ToldBalance under TellTag.
 const BalanceTag = TellTag + 1
 
+// DetailsTag is the tagged field of DescribeCluster that requests a ClusterDetails, and carries it in the response.
+const DetailsTag = TellTag + 1
+
 // The values of BalanceTag.
 const (
 	// BalanceNow plans at once, and includes partitions that were reassigned within the last hour.
@@ -71,6 +74,10 @@ type (
 	BrokerHealth = admin.BrokerHealth
 	// Problem is a current problem, or one that stopping a broker would cause.
 	Problem = admin.Problem
+	// ClusterDetails is the responding broker's version, and the details of all brokers.
+	ClusterDetails = admin.ClusterDetails
+	// BrokerDetails is a broker's peer address and whether it is draining.
+	BrokerDetails = admin.BrokerDetails
 )
 
 // Extensions of ElectLeaders.

@@ -10,6 +10,7 @@ type DescribeClusterRequest struct {
 	EndpointType                       int8 // versions 1+
 	IncludeFencedBrokers               bool // versions 2+
 	MillraceIncludeHealth              bool // tag 19794
+	MillraceIncludeDetails             bool // tag 19795
 }
 
 // NewDescribeClusterRequest returns one with the schema's defaults.
@@ -43,6 +44,9 @@ func (m *DescribeClusterRequest) Decode(r *Reader, version int16) {
 		case tag == 19794:
 			m.MillraceIncludeHealth = r.Bool()
 			r.endTagged(outer)
+		case tag == 19795:
+			m.MillraceIncludeDetails = r.Bool()
+			r.endTagged(outer)
 		default:
 			r.skipToEnd(outer)
 		}
@@ -63,10 +67,18 @@ func (m *DescribeClusterRequest) Encode(w *Writer, version int16) {
 	if m.MillraceIncludeHealth {
 		n++
 	}
+	if m.MillraceIncludeDetails {
+		n++
+	}
 	w.taggedCount(n)
 	if m.MillraceIncludeHealth {
 		at := w.beginTagged(19794)
 		w.Bool(m.MillraceIncludeHealth)
+		w.endTagged(at)
+	}
+	if m.MillraceIncludeDetails {
+		at := w.beginTagged(19795)
+		w.Bool(m.MillraceIncludeDetails)
 		w.endTagged(at)
 	}
 }
@@ -82,6 +94,7 @@ type DescribeClusterResponse struct {
 	Brokers                     []DescribeClusterResponseBroker
 	ClusterAuthorizedOperations int32
 	MillraceHealth              []byte // tag 19794
+	MillraceDetails             []byte // tag 19795
 }
 
 // NewDescribeClusterResponse returns one with the schema's defaults.
@@ -121,6 +134,9 @@ func (m *DescribeClusterResponse) Decode(r *Reader, version int16) {
 		case tag == 19794:
 			m.MillraceHealth = r.Bytes(false)
 			r.endTagged(outer)
+		case tag == 19795:
+			m.MillraceDetails = r.Bytes(false)
+			r.endTagged(outer)
 		default:
 			r.skipToEnd(outer)
 		}
@@ -144,10 +160,18 @@ func (m *DescribeClusterResponse) Encode(w *Writer, version int16) {
 	if len(m.MillraceHealth) > 0 {
 		n++
 	}
+	if len(m.MillraceDetails) > 0 {
+		n++
+	}
 	w.taggedCount(n)
 	if len(m.MillraceHealth) > 0 {
 		at := w.beginTagged(19794)
 		w.Bytes(m.MillraceHealth, false)
+		w.endTagged(at)
+	}
+	if len(m.MillraceDetails) > 0 {
+		at := w.beginTagged(19795)
+		w.Bytes(m.MillraceDetails, false)
 		w.endTagged(at)
 	}
 }

@@ -52,7 +52,7 @@ var importRules = map[string][]string{
 	"node/internal/records":      feature("node/internal/transactions", "node/txn", "net/server"),
 	"node/internal/security":     feature("node/login", "node/quota", "net/server"),
 	"node/internal/reassignment": feature("node/balance"),
-	"node/internal/admin":        feature("node/internal/groups", "node/internal/reassignment"),
+	"node/internal/admin":        feature("node/internal/groups", "node/internal/reassignment", "internal/release"),
 	"node":                       feature("node/internal/...", "node/balance", "net/peer"),
 
 	"linearizability": {},

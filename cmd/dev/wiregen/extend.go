@@ -18,6 +18,8 @@ var extensions = []struct {
 	{"AlterPartitionReassignmentsResponse", "", schemaField{Name: "MillraceBalance", Type: "bytes"}},
 	{"DescribeClusterRequest", "", schemaField{Name: "MillraceIncludeHealth", Type: "bool", Default: []byte("false")}},
 	{"DescribeClusterResponse", "", schemaField{Name: "MillraceHealth", Type: "bytes"}},
+	{"DescribeClusterRequest", "", schemaField{Name: "MillraceIncludeDetails", Type: "bool", Default: []byte("false")}},
+	{"DescribeClusterResponse", "", schemaField{Name: "MillraceDetails", Type: "bytes"}},
 	{"ListPartitionReassignmentsRequest", "", schemaField{Name: "MillraceTell", Type: "bool", Default: []byte("false")}},
 	{"ListPartitionReassignmentsResponse", "", schemaField{Name: "MillraceTold", Type: "bytes"}},
 	{"ElectLeadersRequest", "", schemaField{Name: "MillraceRecover", Type: "bytes"}},

@@ -9,8 +9,8 @@ import (
 
 // describeCluster lists the brokers (KIP-700).
 //
-// Versions: 1 selects brokers or controllers, of which only brokers are served; 2 can include fenced brokers. A tagged field
-// requests the cluster's health.
+// Versions: 1 selects brokers or controllers, of which only brokers are served; 2 can include fenced brokers. Tagged fields
+// request the cluster's health, and details of its brokers.
 func (s *Service) describeCluster(c *core.Request, q *wire.DescribeClusterRequest) wire.Message {
 	a := wire.NewDescribeClusterResponse()
 	const brokers, controllers = 1, 2
@@ -37,6 +37,9 @@ func (s *Service) describeCluster(c *core.Request, q *wire.DescribeClusterReques
 	}
 	if q.MillraceIncludeHealth {
 		s.describeHealth(c, a)
+	}
+	if q.MillraceIncludeDetails {
+		s.describeDetails(c, image, a)
 	}
 	if q.IncludeClusterAuthorizedOperations {
 		a.ClusterAuthorizedOperations = c.AuthorizedClusterOperations()
