@@ -1,11 +1,9 @@
 package groupcmd
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 	"time"
 
@@ -74,46 +72,6 @@ func offsetsFromFile(s *cli.Session, o *resetOptions) (map[string]map[int32]int6
 	if err != nil {
 		return nil, &cli.Failure{Exit: cli.ExitUsage, Message: "--from-file " + o.file + ": " + err.Error(),
 			Hint: "each line must be topic,partition,offset or group,topic,partition,offset, as --export writes it"}
-	}
-	return wanted, nil
-}
-
-// parsePlan reads lines of topic,partition,offset, or with a group in front; those of other groups are left out.
-func parsePlan(text, group string) (map[string]map[int32]int64, error) {
-	wanted := map[string]map[int32]int64{}
-	lines := 0
-	for i, line := range strings.Split(text, "\n") {
-		line = strings.TrimSpace(line)
-		if line == "" {
-			continue
-		}
-		lines++
-		f := strings.Split(line, ",")
-		if len(f) == 4 {
-			if strings.Trim(f[0], `"`) != group {
-				continue
-			}
-			f = f[1:]
-		}
-		if len(f) != 3 {
-			return nil, fmt.Errorf("line %d has %d fields", i+1, len(f))
-		}
-		topic := strings.Trim(f[0], `"`)
-		partition, err := strconv.ParseInt(strings.TrimSpace(f[1]), 10, 32)
-		offset, err2 := strconv.ParseInt(strings.TrimSpace(f[2]), 10, 64)
-		if err = cmp.Or(err, err2); err != nil || partition < 0 || offset < 0 || topic == "" {
-			return nil, fmt.Errorf("line %d: %q", i+1, line)
-		}
-		if wanted[topic] == nil {
-			wanted[topic] = map[int32]int64{}
-		}
-		if _, twice := wanted[topic][int32(partition)]; twice {
-			return nil, fmt.Errorf("line %d: duplicate partition %s-%d", i+1, topic, partition)
-		}
-		wanted[topic][int32(partition)] = offset
-	}
-	if len(wanted) == 0 {
-		return nil, fmt.Errorf("no offsets for group %s in %s", group, human.Count(lines, "line"))
 	}
 	return wanted, nil
 }
