@@ -17,6 +17,7 @@ var clients = []*client{
 	{name: "kafka-go", needs: "Go", install: goHarness("kafka-go"), least: 43},
 	{name: "kcat", needs: "kcat", install: installKcat, least: 32},
 	{name: "kafka's tools", kind: system, needs: "Java 17 and Maven", install: installTools, least: 13, alone: true},
+	{name: "kafka's reassignment tool", kind: system, needs: "Java 17 and Maven", install: installReassignment, least: 1},
 	{name: "kafka streams", kind: system, needs: "Java 17 and Maven", install: installStreams, least: 2, alone: true, moves: true},
 	{name: "kafka connect", kind: system, needs: "Java 17 and Maven", install: installConnect, least: 2, alone: true},
 	{name: "flink", kind: system, rotation: "engines", needs: "Java 17 and Maven", install: installFlink, least: 1, alone: true},

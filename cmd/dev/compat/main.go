@@ -153,7 +153,7 @@ func installAll(ctx context.Context, chosen []*client) ([]*report, []runner) {
 // Areas of checks.
 var (
 	everything = []string{"records", "idempotent", "groups", "kip-848", "offsets", "admin", "compacted", "transactions", "tools", "edge cases", "authentication", quickStartArea}
-	clustered  = []string{"records", "groups", "kip-848", "offsets", "transactions"}
+	clustered  = []string{"records", "groups", "kip-848", "offsets", "transactions", reassignmentArea}
 )
 
 // startPlaces starts one broker and a cluster of three, and writes the reference topics.
