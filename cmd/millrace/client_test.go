@@ -31,6 +31,9 @@ func TestMain(m *testing.M) {
 		main()
 		return
 	}
+	// Commands without --brokers must not reach the cluster of a developer's current profile.
+	os.Setenv(cli.ProfilesFileVariable, filepath.Join(os.DevNull, "profiles.json"))
+	os.Unsetenv(cli.ProfileVariable)
 	code := m.Run()
 	if own.stop != nil {
 		own.stop()
@@ -261,7 +264,7 @@ func TestTopics(t *testing.T) {
 	millrace("", "topic", "create", topic+"-2", "--config", "no.such.config=1", at).wantError(t, cli.ExitRefused, "Unknown topic config name")
 	millrace("", "topic", "create", topic+"-3", "--replication-factor", "7", at).wantError(t, cli.ExitRefused, "INVALID_REPLICATION_FACTOR")
 
-	if r := millrace("", "topic", "list", at); !regexp.MustCompile("(?m)^"+topic+" +3 +1 *$").MatchString(r.out) || r.code != 0 {
+	if r := millrace("", "topic", "list", at); !regexp.MustCompile("(?m)^"+topic+" +3 +1 +0 B +0 *$").MatchString(r.out) || r.code != 0 {
 		t.Fatalf("%+v", r)
 	}
 	var described struct{ Topics []admin.Topic }

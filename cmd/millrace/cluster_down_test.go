@@ -58,6 +58,10 @@ func TestBrokersGone(t *testing.T) {
 		r := millrace("", "topic", "describe", "t", one)
 		return r.code == cli.ExitOK && strings.Contains(r.out, "[1 2 3]") && strings.Contains(r.out, "no leader")
 	})
+	if r := millrace("", "cluster", "describe", one); strings.Count(r.out, " now") != 1 {
+		t.Errorf("got\n%swant only broker 1 to be heard of now", r.out)
+	}
+	millrace("", "group", "list", one).wantError(t, cli.ExitNoBroker, "a broker of the cluster, at ")
 	if text := readyz(t, at[6]); !strings.Contains(text, "unreachable: node 2 ("+at[1]+"), node 3 ("+at[2]+")") {
 		t.Errorf("/readyz says\n%s", text)
 	}

@@ -4,14 +4,19 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/release"
 	"millrace/net/ports"
 	"millrace/node"
 )
@@ -125,6 +130,12 @@ func TestReplacedBrokerIsNotReady(t *testing.T) {
 			strings.Contains(readyz(t, c.http[2]), "3 partitions are still being replicated")
 	})
 	c.want("broker can-stop 2", cli.ExitFailed, "3 partitions: no majority")
+	c.want("topic list --under-replicated", cli.ExitOK, "orders")
+	var refill struct{ Moves []admin.Reassignment }
+	out := c.must("move list --json --timeout 1m")
+	if json.Unmarshal([]byte(out), &refill) != nil || !slices.ContainsFunc(refill.Moves, func(m admin.Reassignment) bool { return m.Left > 1e6 && m.Left <= m.Total }) {
+		t.Errorf("got %s, want megabytes left to copy", out)
+	}
 	c.must("move throttle off orders")
 	c.awaitReady(3)
 	c.must("broker can-stop 2 --wait --timeout 2m")
@@ -137,6 +148,7 @@ func TestFourthBrokerAndBalanceNow(t *testing.T) {
 	c.must("balance pause")
 	c.start(4)
 	c.awaitReady(4)
+	c.rejectsBadPlans()
 	c.must("move start orders --to 2,3,4 --exactly --wait")
 	c.want("balance now", cli.ExitRefused, "paused")
 	c.must("balance resume")
@@ -155,4 +167,41 @@ func TestFourthBrokerAndBalanceNow(t *testing.T) {
 	}
 	c.want("broker decommission 4", cli.ExitOK, "stop it and run `millrace broker remove 4`")
 	c.want("broker decommission 4 --wait", cli.ExitOK, "broker 4 is empty")
+	c.want("cluster describe", cli.ExitOK, "alive (drained)")
+	c.want("cluster describe --json", cli.ExitOK, fmt.Sprintf(`"version":%q,"peerAddress":%q,"draining":false`, release.Version, c.peer[1]))
+}
+
+// rejectsBadPlans checks that a wrong entry keeps the valid one before it from being executed.
+func (c *processCluster) rejectsBadPlans() {
+	for entry, want := range map[string]string{`"replicas":[1,2,9]`: "orders-1: broker 9 does not exist", `"replicas":[3,3,1]`: "broker 3 is listed twice"} {
+		plan := `{"partitions":[{"topic":"orders","partition":0,"replicas":[4]},{"topic":"orders","partition":1,` + entry + `}]}`
+		for _, line := range []string{"move start --file - --dry-run", "move start --file -"} {
+			millrace(plan, c.args(line)...).wantError(c.t, cli.ExitRefused, want)
+		}
+	}
+	c.want("balance explain orders:0", cli.ExitOK, "has no recorded reassignments")
+}
+
+// TestOlderCopySaysWhy starts a broker twice on a copy of its directory that was made one start earlier.
+func TestOlderCopySaysWhy(t *testing.T) {
+	c := startProcessCluster(t)
+	c.stop(3, syscall.SIGTERM)
+	old := filepath.Join(c.dir, "old")
+	if out, err := exec.Command("cp", "-a", c.data(3), old).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	c.start(3)
+	c.must("topic create later")
+	c.must("cluster health --wait --timeout 2m")
+	c.awaitReady(3)
+	c.stop(3, syscall.SIGTERM)
+	if err := errors.Join(os.RemoveAll(c.data(3)), os.Rename(old, c.data(3))); err != nil {
+		t.Fatal(err)
+	}
+	c.start(3)
+	if c.brokers[2].Wait(); !strings.Contains(c.brokers[2].err.String(), "is an old copy") {
+		t.Errorf("got %s, want a refusal of an old copy", c.brokers[2].err.String())
+	}
+	c.start(3)
+	eventually(t, "/readyz names the cause", func() bool { return strings.Contains(readyz(t, c.http[2]), "it is an old copy") })
 }

@@ -18,6 +18,7 @@ import (
 	"millrace/cmd/millrace/internal/configcmd"
 	"millrace/cmd/millrace/internal/groupcmd"
 	"millrace/cmd/millrace/internal/movecmd"
+	"millrace/cmd/millrace/internal/profilecmd"
 	"millrace/cmd/millrace/internal/quotacmd"
 	"millrace/cmd/millrace/internal/recordcmd"
 	"millrace/cmd/millrace/internal/recovercmd"
@@ -76,8 +77,11 @@ func rootCommand(s *cli.Session) *cobra.Command {
 		simcmd.Command(s),
 		chaoscmd.Command(s),
 		checkcmd.Command(s),
+		profilecmd.Command(s),
 		versionCommand(s),
 	)
+	groupCommands(root)
+	confirmDeletions(s, root)
 	s.ConfigureRoot(root)
 	completion.Register(s, root)
 	return root

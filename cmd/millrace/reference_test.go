@@ -79,7 +79,7 @@ func describeCommand(b *strings.Builder, c *cobra.Command, heading string, commo
 	if table := flagTable(c.LocalFlags(), common); table != "" {
 		b.WriteString("\n" + table)
 	}
-	if c.Flags().Lookup("client-config") != nil {
+	if c.Flags().Lookup("profile") != nil {
 		b.WriteString("\nTakes the [connection flags](#connection-flags)")
 		if c.Flags().Lookup("timeout") == nil {
 			b.WriteString(", except `--timeout`")
@@ -105,7 +105,11 @@ func flagTable(flags, common *pflag.FlagSet) string {
 		} else {
 			fallback = "`" + fallback + "`"
 		}
-		rows += fmt.Sprintf("| `%s` | %s | %s |\n", strings.TrimSpace("--"+f.Name+" "+value), fallback, markdown(usage))
+		name := "--" + f.Name
+		if f.Shorthand != "" {
+			name = "-" + f.Shorthand + ", " + name
+		}
+		rows += fmt.Sprintf("| `%s` | %s | %s |\n", strings.TrimSpace(name+" "+value), fallback, markdown(usage))
 	})
 	if rows == "" {
 		return ""

@@ -58,9 +58,12 @@ func retryCoordinator(ctx context.Context, do func() error) error {
 }
 
 // taggedJSON decodes Millrace's tagged field of a response, and reports whether there is a valid one.
-func taggedJSON(tags *kmsg.Tags, v any) (ok bool) {
+func taggedJSON(tags *kmsg.Tags, v any) bool { return jsonOfTag(tags, node.TellTag, v) }
+
+// jsonOfTag is taggedJSON for any tag.
+func jsonOfTag(tags *kmsg.Tags, wanted uint32, v any) (ok bool) {
 	tags.Each(func(tag uint32, value []byte) {
-		if _, n := binary.Uvarint(value); tag == node.TellTag && n > 0 { // compact bytes begin with their length
+		if _, n := binary.Uvarint(value); tag == wanted && n > 0 { // compact bytes begin with their length
 			ok = json.Unmarshal(value[n:], v) == nil
 		}
 	})

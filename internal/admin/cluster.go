@@ -43,6 +43,12 @@ type Broker struct {
 	Leads     int   `json:"leads"`
 	Replicas  int   `json:"replicas"`
 	InSync    int   `json:"inSync"`
+	// Version is the broker's release, and Peer its inter-broker address. Both are empty if unknown.
+	Version  string `json:"version,omitempty"`
+	Peer     string `json:"peerAddress,omitempty"`
+	Draining bool   `json:"draining"`
+	// heardNow is set if the quorum has not noticed any silence.
+	heardNow bool
 }
 
 // Quorum is the state of the metadata quorum.
@@ -51,6 +57,8 @@ type Quorum struct {
 	Epoch     int32   `json:"epoch"`
 	Committed int64   `json:"committed"`
 	Voters    []Voter `json:"voters"`
+	// received is when the response arrived. Probing the brokers afterwards may take seconds, which are no silence of the voters.
+	received time.Time
 }
 
 // Voter is one member of the metadata quorum. Times are Unix milliseconds, or -1 if unknown.
@@ -63,28 +71,31 @@ type Voter struct {
 
 // DescribeCluster returns the brokers with their reachability and partition counts, the feature level and the metadata quorum.
 func (k Client) DescribeCluster(ctx context.Context) (*Cluster, error) {
-	d, err := k.listBrokers(ctx)
+	broker := k.responsive(ctx)
+	d, err := requestBrokers(ctx, broker)
 	if err != nil {
 		return nil, err
 	}
-	if err := d.countPartitions(ctx, k); err != nil {
-		return nil, err
-	}
-	if d.Level, err = k.featureLevel(ctx, d.Brokers); err != nil {
+	if err := d.countPartitions(ctx, broker); err != nil {
 		return nil, err
 	}
 	if err := d.addQuorum(ctx, k); err != nil {
 		return nil, err
 	}
 	d.probe(ctx)
-	return d, nil
+	d.addReports(ctx, k)
+	return d, ctx.Err()
 }
 
 // listBrokers returns the brokers, without partition counts.
 func (k Client) listBrokers(ctx context.Context) (*Cluster, error) {
+	return requestBrokers(ctx, k.Kafka)
+}
+
+func requestBrokers(ctx context.Context, of requestor) (*Cluster, error) {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.IncludeFencedBrokers = true
-	cluster, err := q.RequestWith(ctx, k.Kafka)
+	cluster, err := q.RequestWith(ctx, of)
 	if err == nil {
 		err = kerr.ErrorForCode(cluster.ErrorCode)
 	}
@@ -104,10 +115,10 @@ func (k Client) listBrokers(ctx context.Context) (*Cluster, error) {
 }
 
 // countPartitions counts each broker's leaders and replicas over all topics.
-func (d *Cluster) countPartitions(ctx context.Context, k Client) error {
+func (d *Cluster) countPartitions(ctx context.Context, of requestor) error {
 	q := kmsg.NewPtrMetadataRequest()
 	q.Topics = nil
-	topics, err := q.RequestWith(ctx, k.Kafka)
+	topics, err := q.RequestWith(ctx, of)
 	if err != nil {
 		return fmt.Errorf("fetching partition metadata: %w", err)
 	}
@@ -151,11 +162,30 @@ func (d *Cluster) addQuorum(ctx context.Context, k Client) error {
 	if kerr.ErrorForCode(quorum.ErrorCode) != nil || kerr.ErrorForCode(p.ErrorCode) != nil && len(p.CurrentVoters) == 0 {
 		return nil
 	}
-	d.Quorum = &Quorum{Leader: p.LeaderID, Epoch: p.LeaderEpoch, Committed: p.HighWatermark, Voters: []Voter{}}
+	d.Quorum = &Quorum{Leader: p.LeaderID, Epoch: p.LeaderEpoch, Committed: p.HighWatermark, Voters: []Voter{}, received: time.Now()}
 	for _, v := range p.CurrentVoters {
-		d.Quorum.Voters = append(d.Quorum.Voters, Voter{v.ReplicaID, v.LogEndOffset, v.LastFetchTimestamp, v.LastCaughtUpTimestamp})
+		// While nothing is written, the leader counts even a dead voter as caught up.
+		caughtUp := min(v.LastCaughtUpTimestamp, v.LastFetchTimestamp)
+		d.Quorum.Voters = append(d.Quorum.Voters, Voter{v.ReplicaID, v.LogEndOffset, v.LastFetchTimestamp, caughtUp})
 	}
 	return nil
+}
+
+// LacksQuorum reports whether the cluster says that its metadata quorum has no leader. It waits for at most probeTimeout.
+func (k Client) LacksQuorum(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	lacks := make(chan bool, 1)
+	go func() {
+		var d Cluster
+		lacks <- d.addQuorum(ctx, k) == nil && d.Quorum != nil && d.Quorum.Leader < 0
+	}()
+	select {
+	case answer := <-lacks:
+		return answer
+	case <-ctx.Done():
+		return false
+	}
 }
 
 // probe connects to every broker. The cluster considers a broker alive until its session expires, and indefinitely while there
@@ -180,7 +210,7 @@ func (d *Cluster) probe(ctx context.Context) {
 	}
 	for _, v := range d.Quorum.Voters {
 		if i := slices.IndexFunc(d.Brokers, func(b Broker) bool { return b.ID == v.Node }); i >= 0 {
-			d.Brokers[i].LastHeard = max(v.LastHeard, 0)
+			d.Brokers[i].LastHeard, d.Brokers[i].heardNow = max(v.LastHeard, 0), d.Quorum.current(v.LastHeard)
 		}
 	}
 }
@@ -188,20 +218,44 @@ func (d *Cluster) probe(ctx context.Context) {
 // probeTimeout is how long a broker gets to accept a connection or respond to a probe.
 const probeTimeout = time.Second
 
-// State describes the broker as alive, unreachable or fenced.
+// Down reports whether the broker is fenced or unreachable.
+func (b *Broker) Down() bool { return b.Fenced || b.Error != "" }
+
+// State describes the broker as alive, unreachable or fenced, and says if it is draining.
 func (b *Broker) State() string {
-	state := "unreachable"
+	state := "alive"
 	switch {
 	case b.Fenced:
 		state = "fenced"
-	case b.Error == "":
-		return "alive"
+	case b.Error != "":
+		state = "unreachable"
 	}
-	if b.LastHeard > 0 {
+	if b.Down() && b.LastHeard > 0 && !b.heardNow {
 		state += ", last seen " + human.Ago(b.LastHeard)
 	}
 	if b.Error != "" {
 		state += " (" + b.Error + ")"
 	}
+	switch {
+	case b.Draining && b.Replicas == 0:
+		state += " (drained)"
+	case b.Draining:
+		state += " (draining)"
+	}
 	return state
 }
+
+// VoterTime formats the time of a voter's last contact or catch-up. The quorum reports the current time for a broker until it
+// notices the failure, so that time says nothing about a broker that is down.
+func (d *Cluster) VoterTime(node int32, ms int64) string {
+	switch {
+	case !d.Quorum.current(ms):
+		return human.Ago(ms)
+	case slices.ContainsFunc(d.Brokers, func(b Broker) bool { return b.ID == node && b.Down() }):
+		return "unknown"
+	}
+	return "now"
+}
+
+// current reports whether a time in Unix milliseconds is that of the quorum's response.
+func (q *Quorum) current(ms int64) bool { return q.received.Sub(time.UnixMilli(ms)) < time.Second }

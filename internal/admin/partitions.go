@@ -44,7 +44,7 @@ func ParseTopics(args []string) (map[string][]int32, error) {
 	for _, a := range args {
 		topic, list, some := strings.Cut(a, ":")
 		if topic == "" {
-			return nil, fmt.Errorf("--topic %q: not of the form topic or topic:0,1", a)
+			return nil, fmt.Errorf("%q is not of the form TOPIC or TOPIC:0,1", a)
 		}
 		if !some {
 			whole[topic] = true
@@ -56,7 +56,7 @@ func ParseTopics(args []string) (map[string][]int32, error) {
 			}
 			n, err := strconv.ParseInt(text, 10, 32)
 			if err != nil || n < 0 {
-				return nil, fmt.Errorf("--topic %s: %q is not a partition number", a, text)
+				return nil, fmt.Errorf("%s: %q is not a partition number", a, text)
 			}
 			all[topic] = append(all[topic], int32(n))
 		}

@@ -35,7 +35,7 @@ func (k Client) ExplainReassignment(ctx context.Context, topic string, partition
 	}
 	var move *Reassignment
 	if i := slices.IndexFunc(moves, func(m Reassignment) bool { return m.Topic == topic && m.Partition == partition }); i >= 0 {
-		k.MeasureProgress(ctx, moves[i:i+1])
+		k.MeasureRates(ctx, moves[i:i+1])
 		move = &moves[i]
 	}
 	where := fmt.Sprintf("%s is on %s", TopicPartition{topic, partition}, human.Brokers(p.Replicas))
@@ -113,7 +113,11 @@ func describeReassignment(m *Reassignment) []string {
 	if len(left) > 0 {
 		text = append(text, human.Brokers(left)+" "+map[bool]string{true: "deletes its replica", false: "delete their replicas"}[len(left) == 1]+" on completion")
 	}
-	if len(added)+len(left) == 0 {
+	switch {
+	case len(added)+len(left) > 0:
+	case m.Total > 0:
+		text = append(text, "the replicas stay, and the data is copied again to a broker that has lost it")
+	default:
 		text = append(text, fmt.Sprintf("the replicas stay, and broker %d becomes the preferred leader: no data is copied", m.To[0]))
 	}
 	if m.Decided {
@@ -122,7 +126,10 @@ func describeReassignment(m *Reassignment) []string {
 		text = append(text, "clients use the old replicas until the new ones have caught up; `millrace move cancel` keeps the old ones")
 	}
 	if m.Left > 0 {
-		text = append(text, fmt.Sprintf("%s of %s are left to copy", human.Bytes(m.Left), human.Bytes(m.Size)))
+		text = append(text, fmt.Sprintf("%s of %s are left to copy", human.Bytes(m.Left), human.Bytes(m.Total)))
+	}
+	if rate, timeLeft := m.Pace(); m.BytesPerSecond > 0 {
+		text = append(text, fmt.Sprintf("at the current %s that takes about %s", rate, timeLeft))
 	}
 	if len(m.Missed) > 0 {
 		text = append(text, fmt.Sprintf("the old replicas have no leader, which requires a majority of %s: start %s", human.Brokers(m.From), human.Brokers(m.Missed)))

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"millrace/internal/human"
 )
@@ -67,7 +68,8 @@ func (k Client) PlanReassignment(ctx context.Context, args []string, o *PlanOpti
 	return now.changes(then), nil
 }
 
-// ResolvePlan compares a plan from a file with the cluster, and omits the partitions that need no change.
+// ResolvePlan compares a plan from a file with the cluster, and omits the partitions that need no change. It rejects the whole
+// plan if one entry is invalid: brokers would start the other reassignments.
 func (k Client) ResolvePlan(ctx context.Context, plan *Plan) (*Plan, error) {
 	var args []string
 	then := map[TopicPartition][]int32{}
@@ -83,7 +85,29 @@ func (k Client) ResolvePlan(ctx context.Context, plan *Plan) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, m := range plan.Partitions {
+		if err := now.checkReplicas(m.TopicPartition(), m.Replicas); err != nil {
+			return nil, err
+		}
+	}
 	return now.changes(then), nil
+}
+
+// checkReplicas rejects target replicas that name an unknown broker, or a broker twice.
+func (a *assignments) checkReplicas(p TopicPartition, replicas []int32) error {
+	for i, id := range replicas {
+		e := &Error{Kind: Rejected, Code: kerr.InvalidReplicaAssignment.Message, Hint: "nothing was reassigned"}
+		switch {
+		case slices.Contains(replicas[:i], id):
+			e.Message = fmt.Sprintf("%s: broker %d is listed twice", p, id)
+			return e
+		case !slices.Contains(a.replicas[p], id) && !slices.ContainsFunc(a.brokers, func(b planBroker) bool { return b.id == id }):
+			e.Message = fmt.Sprintf("%s: broker %d does not exist", p, id)
+			e.Hint += "; `millrace cluster describe` lists the brokers"
+			return e
+		}
+	}
+	return nil
 }
 
 // assignments is the input of planning: current replicas (the targets, for reassignments in progress), sizes and brokers.
@@ -110,7 +134,7 @@ func (k Client) currentAssignments(ctx context.Context, partitions map[string][]
 	}
 	a := &assignments{replicas: map[TopicPartition][]int32{}, bytes: map[TopicPartition]int64{}, free: map[int32]int64{}}
 	for _, b := range d.Brokers {
-		a.brokers = append(a.brokers, planBroker{id: b.ID, rack: b.Rack, down: b.Fenced || b.Error != ""})
+		a.brokers = append(a.brokers, planBroker{id: b.ID, rack: b.Rack, down: b.Down()})
 	}
 	wanted := kadm.TopicsSet{}
 	for topic, list := range partitions {
@@ -124,7 +148,7 @@ func (k Client) currentAssignments(ctx context.Context, partitions map[string][]
 			a.replicas[TopicPartition{m.Topic, m.Partition}] = m.To
 		}
 	}
-	optionalCtx, cancel := context.WithTimeout(ctx, optionalTimeout)
+	optionalCtx, cancel := optionalContext(ctx)
 	defer cancel()
 	if dirs, err := k.Admin.DescribeAllLogDirs(optionalCtx, wanted); err == nil || len(dirs) > 0 {
 		dirs.Each(func(dir kadm.DescribedLogDir) {

@@ -17,9 +17,9 @@ import (
 // Reassignment is a partition reassignment in progress.
 type Reassignment struct {
 	node.ToldMove
-	// Size is the partition's size, and Left the bytes still to copy, as far as brokers report them. MeasureProgress sets both.
+	// Size is the partition's size, as far as brokers report it. MeasureProgress sets it, and Total and Left.
 	Size int64 `json:"size"`
-	Left int64 `json:"left"`
+	Transfer
 }
 
 // TopicPartition returns the partition being reassigned.
@@ -77,41 +77,56 @@ func (k Client) requestReassignments(ctx context.Context, of requestor) ([]node.
 	return moves, nil
 }
 
-// MeasureProgress sets Size and Left by querying the brokers involved.
+// MeasureProgress sets Size, Total and Left by querying the brokers involved.
 func (k Client) MeasureProgress(ctx context.Context, moves []Reassignment) {
-	brokers, copies := map[int32]bool{}, map[int32]map[TopicPartition]node.ToldMove{}
+	var brokers []int32
 	for _, m := range moves {
 		for _, b := range slices.Concat(m.From, m.To) {
-			brokers[b] = !slices.Contains(m.Down, b) && !slices.Contains(m.Missed, b)
-		}
-	}
-	for b, up := range brokers {
-		if !up {
-			continue
-		}
-		optionalCtx, cancel := context.WithTimeout(ctx, optionalTimeout)
-		if report, err := k.requestReassignments(optionalCtx, k.Kafka.Broker(int(b))); err == nil {
-			copies[b] = map[TopicPartition]node.ToldMove{}
-			for _, m := range report {
-				copies[b][TopicPartition{m.Topic, m.Partition}] = m
+			if !slices.Contains(m.Down, b) && !slices.Contains(m.Missed, b) && !slices.Contains(brokers, b) {
+				brokers = append(brokers, b)
 			}
 		}
-		cancel()
+	}
+	copies := map[TopicPartition]map[int32]node.ToldMove{}
+	for b, report := range askEach(ctx, brokers, func(ctx context.Context, id int32) ([]node.ToldMove, error) {
+		return k.requestReassignments(ctx, k.Kafka.Broker(int(id)))
+	}) {
+		for _, m := range report.value {
+			at := TopicPartition{m.Topic, m.Partition}
+			if copies[at] == nil {
+				copies[at] = map[int32]node.ToldMove{}
+			}
+			copies[at][b] = m
+		}
 	}
 	for i := range moves {
-		m := &moves[i]
-		for b := range copies {
-			if c := copies[b][m.TopicPartition()]; c.Old != nil {
-				m.Size = max(m.Size, c.Old.Bytes)
-			}
+		moves[i].measure(copies[moves[i].TopicPartition()])
+	}
+}
+
+// measure sets Size, Total and Left from the reports of the brokers.
+func (m *Reassignment) measure(reports map[int32]node.ToldMove) {
+	m.Size, m.Total, m.Left = 0, 0, 0
+	for _, r := range reports {
+		if r.Old != nil {
+			m.Size = max(m.Size, r.Old.Bytes)
 		}
-		for _, b := range m.To {
-			if c := copies[b][m.TopicPartition()].New; !slices.Contains(m.From, b) && (c == nil || !c.Whole) {
-				m.Left += m.Size
-				if c != nil {
-					m.Left -= min(c.Bytes, m.Size)
-				}
-			}
+		if r.New != nil && r.New.Whole {
+			m.Size = max(m.Size, r.New.Bytes)
+		}
+	}
+	for _, b := range m.To {
+		// A broker that keeps its replica links the files. One whose disk was replaced is in From, but has no old copy.
+		r, reported := reports[b]
+		if slices.Contains(m.From, b) && (!reported || r.Old != nil) {
+			continue
+		}
+		m.Total += m.Size
+		switch {
+		case r.New == nil:
+			m.Left += m.Size
+		case !r.New.Whole:
+			m.Left += m.Size - min(r.New.Bytes, m.Size)
 		}
 	}
 }

@@ -49,6 +49,10 @@ type TopicSummary struct {
 	Partitions        int    `json:"partitions"`
 	ReplicationFactor int    `json:"replicationFactor"`
 	Internal          bool   `json:"internal"`
+	// UnderReplicated counts the partitions with replicas that are not in sync.
+	UnderReplicated int `json:"underReplicatedPartitions"`
+	// Bytes is the size of one replica of all partitions, or -1 if unknown. MeasureTopics sets it.
+	Bytes int64 `json:"bytes"`
 }
 
 // ListTopics returns the topics sorted by name, optionally including internal ones.
@@ -63,7 +67,13 @@ func (k Client) ListTopics(ctx context.Context, internal bool) ([]TopicSummary, 
 	}
 	all := []TopicSummary{}
 	for _, d := range topics.Sorted() {
-		all = append(all, TopicSummary{d.Topic, topicID(d.ID), len(d.Partitions), d.Partitions.NumReplicas(), d.IsInternal})
+		t := TopicSummary{Name: d.Topic, ID: topicID(d.ID), Partitions: len(d.Partitions), ReplicationFactor: d.Partitions.NumReplicas(), Internal: d.IsInternal, Bytes: -1}
+		for _, p := range d.Partitions {
+			if len(p.ISR) < len(p.Replicas) {
+				t.UnderReplicated++
+			}
+		}
+		all = append(all, t)
 	}
 	return all, nil
 }

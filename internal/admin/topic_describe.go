@@ -52,7 +52,7 @@ func (k Client) DescribeTopics(ctx context.Context, names []string) ([]Topic, er
 	}
 	found := details.Names()
 	// Offsets that need an unreachable leader are omitted: the rest of the description matters most during an outage.
-	optionalCtx, cancel := context.WithTimeout(ctx, optionalTimeout)
+	optionalCtx, cancel := optionalContext(ctx)
 	defer cancel()
 	starts, startErr := k.Admin.ListStartOffsets(optionalCtx, found...)
 	ends, endErr := k.Admin.ListEndOffsets(optionalCtx, found...)

@@ -47,30 +47,22 @@ func (k Client) FinishUpgrade(ctx context.Context) error {
 	return nil
 }
 
-// featureLevel queries every broker's feature levels. It returns nil if none has any.
-func (k Client) featureLevel(ctx context.Context, brokers []Broker) (*FeatureLevel, error) {
+// featureLevel summarizes the brokers' feature levels. It returns nil if none has any.
+func featureLevel(brokers []Broker, versions map[int32]*kmsg.ApiVersionsResponse) *FeatureLevel {
 	l := &FeatureLevel{Possible: int16(level.Newest), Programs: []BrokerLevel{}, Waiting: []string{}}
 	for _, b := range brokers {
 		p := BrokerLevel{Broker: b.ID}
-		if !b.Fenced {
-			q := kmsg.NewPtrApiVersionsRequest()
-			q.ClientSoftwareName, q.ClientSoftwareVersion = "millrace", "1"
-			a, err := k.Kafka.Broker(int(b.ID)).Request(ctx, q)
-			if ctx.Err() != nil {
-				return nil, fmt.Errorf("requesting the feature level of broker %d: %w", b.ID, ctx.Err())
-			}
-			if err == nil {
-				p.Knows = l.record(a.(*kmsg.ApiVersionsResponse))
-			}
+		if a := versions[b.ID]; a != nil {
+			p.Knows = l.record(a)
 		}
 		l.Programs = append(l.Programs, p)
 		l.Possible = min(l.Possible, max(p.Knows, int16(level.One)))
 	}
 	if l.Current == 0 {
-		return nil, nil
+		return nil
 	}
 	l.Waiting = append(l.Waiting, level.Waiting(level.Level(l.Current))...)
-	return l, nil
+	return l
 }
 
 // record takes the cluster's level from a response, and returns the highest level that the broker supports.

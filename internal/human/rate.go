@@ -7,11 +7,11 @@ import (
 )
 
 // units are the size suffixes, in upper case.
-var units = map[string]float64{"": 1, "B": 1, "KB": 1e3, "MB": 1e6, "GB": 1e9, "KIB": 1 << 10, "MIB": 1 << 20, "GIB": 1 << 30}
+var units = map[string]float64{"": 1, "B": 1, "KB": 1e3, "MB": 1e6, "GB": 1e9, "TB": 1e12, "KIB": 1 << 10, "MIB": 1 << 20, "GIB": 1 << 30, "TIB": 1 << 40}
 
 // ParseRate parses a positive number. If bytes is true it may have a size suffix, such as MB or MiB.
 func ParseRate(text string, bytes bool) (float64, error) {
-	digits := strings.TrimRight(text, "BKMGibkmg")
+	digits := strings.TrimRight(text, "BKMGTIibkmgt")
 	factor, known := units[strings.ToUpper(text[len(digits):])]
 	value, err := strconv.ParseFloat(strings.TrimSpace(digits), 64)
 	if err != nil || !known || !(value > 0) || value*factor > 1e18 || !bytes && digits != text {

@@ -61,10 +61,29 @@ func ParseTime(text string) (time.Time, error) {
 
 var isoDuration = regexp.MustCompile(`^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$`)
 
-// ParseDuration parses a Go duration, or an ISO 8601 duration in days and smaller units, as Kafka's tools do.
+// days matches the days and weeks that Go's durations lack.
+var days = regexp.MustCompile(`[\d.]+[dw]`)
+
+// daysAsHours rewrites 7d as 168h.
+func daysAsHours(text string) string {
+	return days.ReplaceAllStringFunc(text, func(part string) string {
+		last := len(part) - 1
+		n, err := strconv.ParseFloat(part[:last], 64)
+		if err != nil {
+			return part
+		}
+		if part[last] == 'w' {
+			n *= 7
+		}
+		return strconv.FormatFloat(n*24, 'f', 9, 64) + "h"
+	})
+}
+
+// ParseDuration parses a Go duration, which may have days (d) and weeks (w), or an ISO 8601 duration in days and smaller units,
+// as Kafka's tools do.
 func ParseDuration(text string) (time.Duration, error) {
 	wrong := fmt.Errorf("%q is not a duration; use P1DT2H30M or 26h30m", text)
-	if d, err := time.ParseDuration(text); err == nil && d >= 0 {
+	if d, err := time.ParseDuration(daysAsHours(text)); err == nil && d >= 0 {
 		return d, nil
 	}
 	m := isoDuration.FindStringSubmatch(text)

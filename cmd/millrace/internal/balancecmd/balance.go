@@ -3,8 +3,6 @@ package balancecmd
 import (
 	"context"
 	"fmt"
-	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -24,7 +22,7 @@ func Command(s *cli.Session) *cobra.Command {
 		Long: "The balancer reassigns partitions automatically: to new brokers, off draining or lost brokers, off full disks, and when " +
 			"one broker has over 20 % more than another. It spreads each topic's leaders and replicas first, and records a reason " +
 			"for every reassignment.",
-		Example: "  millrace balance status\n  millrace balance explain orders-7\n  millrace balance pause",
+		Example: "  millrace balance status\n  millrace balance explain orders:7\n  millrace balance pause",
 	}
 	cli.Family(c)
 	pause := pauseCommand(s, "pause", "Pause automatic balancing; reassignments in progress continue", "balancing paused", true)
@@ -148,18 +146,17 @@ func pauseCommand(s *cli.Session, name, short, done string, off bool) *cobra.Com
 
 func explainCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:     "explain TOPIC-PARTITION",
+		Use:     "explain TOPIC:PARTITION",
 		Short:   "Show when and why a partition was reassigned",
-		Example: "  millrace balance explain orders-7",
-		Args:    cobra.ExactArgs(1),
+		Example: "  millrace balance explain orders:7",
+		Args:    cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error {
-			at := strings.LastIndexAny(args[0], "-:")
-			index, err := strconv.ParseInt(args[0][at+1:], 10, 32)
-			if at <= 0 || err != nil || index < 0 {
-				return cli.Usage(c, fmt.Errorf("%q is not a partition name such as orders-7", args[0]))
+			topic, index, err := cli.PartitionArgument(c, args)
+			if err != nil {
+				return err
 			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
-				return printHistory(ctx, s, k, args[0][:at], int32(index))
+				return printHistory(ctx, s, k, topic, index)
 			})
 		},
 	}

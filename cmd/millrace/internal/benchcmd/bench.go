@@ -53,7 +53,7 @@ func commonFlags(s *cli.Session, c *cobra.Command, o *options, records int64) {
 	s.ClientFlags(c)
 	f := c.Flags()
 	f.StringVar(&o.topic, "topic", "millrace-bench", "topic to use; created if it does not exist")
-	f.Int32Var(&o.partitions, "partitions", 4, "partition count, if the topic is created")
+	f.Int32VarP(&o.partitions, "partitions", "p", 4, "partition count, if the topic is created")
 	f.Int16Var(&o.replicas, "replicas", -1, "replication factor, if the topic is created (-1: the cluster default)")
 	f.Int64Var(&o.records, "records", records, "stop after this many records (0: no limit)")
 	f.Float64Var(&o.seconds, "seconds", 0, "stop after this many seconds (0: no limit)")

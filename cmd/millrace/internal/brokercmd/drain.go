@@ -66,6 +66,8 @@ func drainCommand(s *cli.Session) *cobra.Command {
 
 // awaitDrained waits until a broker has no partitions, and reports what blocks the drain.
 func awaitDrained(ctx context.Context, s *cli.Session, id int32) error {
+	stop := s.ShowReassignments(ctx, nil)
+	defer stop()
 	for reported := ""; ; {
 		var report *node.ToldBalance
 		err := s.Do(ctx, func(ctx context.Context, k admin.Client) (err error) {
@@ -87,6 +89,7 @@ func awaitDrained(ctx context.Context, s *cli.Session, id int32) error {
 		case !report.Brokers[at].Draining:
 			return &cli.Failure{Exit: cli.ExitRefused, Message: fmt.Sprintf("broker %d is no longer draining", id), Hint: "the drain was cancelled with --undo"}
 		case report.Brokers[at].Partitions == 0:
+			stop()
 			if !s.JSON {
 				fmt.Fprintf(s.Out, "broker %d is empty: stop it, then run `millrace broker remove %d`\n", id, id)
 			}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -26,17 +27,28 @@ type Connection struct {
 	// ConfigFile is the path of --client-config, and Config is its content after Resolve.
 	ConfigFile string
 	Config     *clientconfig.Config
+	// profile is the name of the profile in use, if any.
+	profile string
 }
 
 // Resolve loads --client-config and selects the bootstrap brokers: from the flag or environment, else from that file, else the
-// default address.
+// default address. The current profile applies only if neither is given, so that its credentials go to no other cluster.
 func (c *Connection) Resolve() error {
 	if c.Config == nil {
+		if len(c.Brokers) == 0 && c.ConfigFile == "" {
+			if err := c.useProfile(os.Getenv(ProfileVariable)); err != nil {
+				return err
+			}
+		}
 		c.Config = &clientconfig.Config{}
 		if c.ConfigFile != "" {
 			read, err := clientconfig.Load(c.ConfigFile)
 			if err != nil {
-				return &Failure{Exit: ExitUsage, Message: "--client-config: " + err.Error(),
+				source := "--client-config: "
+				if c.profile != "" {
+					source = "the client config for profile " + c.profile + ": "
+				}
+				return &Failure{Exit: ExitUsage, Message: source + err.Error(),
 					Hint: "it must be a Kafka client properties file; `millrace secure client NAME` writes one"}
 			}
 			c.Config = read
@@ -120,6 +132,22 @@ func (c *Connection) explainDenial(err error, code *kerr.Error) *Failure {
 	}
 	return &Failure{Exit: ExitRefused, Code: code.Message, Message: c.PrincipalName() + " is not authorized for this operation on " + on,
 		Hint: "`millrace acl list " + who + "` shows the ACLs; an administrator can add some with `millrace acl allow`"}
+}
+
+// ExplainProduceDenial explains a producer's authorization error, and returns nil for others. An idempotent producer that may
+// write to no topic is refused its producer ID with CLUSTER_AUTHORIZATION_FAILED, although it needs no ACL on the cluster.
+func (c *Connection) ExplainProduceDenial(topic string, err error) *Failure {
+	code, _ := errors.AsType[*kerr.Error](err)
+	if code != kerr.ClusterAuthorizationFailed && code != kerr.TopicAuthorizationFailed {
+		return nil
+	}
+	who := "NAME"
+	if c.Config != nil && c.Config.User != "" {
+		who = human.ShellArgument(c.Config.User, who)
+	}
+	return &Failure{Exit: ExitRefused, Code: code.Message,
+		Message: c.PrincipalName() + " is not authorized for this operation on topic " + topic + ": producing needs WRITE",
+		Hint:    "`millrace acl list " + who + "` shows the ACLs; an administrator can add it with `millrace acl allow " + who + " produce " + human.ShellArgument(topic, "TOPIC") + "`"}
 }
 
 // brokerMessage returns the broker's error message, or else the description of the code.

@@ -33,6 +33,21 @@ func (s *Session) OptionalTimeout() time.Duration {
 
 // Connect returns a client after checking that a broker responds, so that a wrong address fails early instead of being retried.
 func (s *Session) Connect(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
+	c, err := s.newClient(opts...)
+	if err != nil {
+		return nil, err
+	}
+	s.connected, s.noQuorum = false, false
+	if err := s.AwaitBroker(ctx, c.Ping); err != nil {
+		c.Close()
+		return nil, err
+	}
+	s.connected = true
+	return c, nil
+}
+
+// newClient returns a client that connects with its first request.
+func (s *Session) newClient(opts ...kgo.Opt) (*kgo.Client, error) {
 	if err := s.Connection.Resolve(); err != nil {
 		return nil, err
 	}
@@ -52,10 +67,6 @@ func (s *Session) Connect(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, er
 	c, err := kgo.NewClient(all...)
 	if err != nil {
 		return nil, UsageError{err, "millrace"}
-	}
-	if err := s.AwaitBroker(ctx, c.Ping); err != nil {
-		c.Close()
-		return nil, err
 	}
 	return c, nil
 }
@@ -98,15 +109,29 @@ func refused(err error) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, wsaeconnrefused)
 }
 
-// Do connects, and calls fn with an admin client and a context limited by --timeout.
+// Do connects, asks for a confirmation if [Session.AskBefore] applies, and calls fn with an admin client and a context limited
+// by --timeout.
 func (s *Session) Do(ctx context.Context, fn func(context.Context, admin.Client) error) error {
-	c, err := s.Connect(ctx, kgo.RetryTimeout(s.Timeout))
+	c, err := s.Connect(ctx, kgo.RetryTimeout(s.Timeout), kgo.RetryBackoffFn(retryBackoff), kgo.RequestRetries(retries))
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
+	if err := s.confirm(ctx); err != nil {
+		return err
+	}
+	limited, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	k := admin.NewClient(c, s.Timeout)
-	return k.ExplainLevel(ctx, fn(ctx, k))
+	err = k.ExplainLevel(limited, fn(limited, k))
+	s.noQuorum = ctx.Err() == nil && (unreachable(err) || errors.Is(err, context.DeadlineExceeded)) && k.LacksQuorum(ctx)
+	return err
+}
+
+// retries is how often a request is repeated, unless --timeout ends that first.
+const retries = 30
+
+// retryBackoff starts short. Without a quorum dead brokers stay in the metadata, and a request for any broker tries them in turn.
+func retryBackoff(failures int) time.Duration {
+	return min(5*time.Millisecond<<min(failures, 9), 2500*time.Millisecond)
 }

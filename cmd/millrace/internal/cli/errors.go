@@ -12,7 +12,6 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -104,20 +103,8 @@ func (s *Session) explain(ctx context.Context, c *cobra.Command, err error) *Fai
 		return explainCode(c, err, code)
 	}
 	at := strings.Join(s.Brokers, ",")
-	if some := (*kadm.ShardErrors)(nil); unreachable(err) && errors.As(err, &some) && !some.AllFailed {
-		return &Failure{Exit: ExitNoBroker, Message: "a broker of the cluster is unreachable (" + human.RootCause(err).Error() + ")",
-			Hint: "`millrace cluster describe` shows which; failover takes seconds, so try again"}
-	}
 	if unreachable(err) {
-		f := &Failure{
-			Exit:    ExitNoBroker,
-			Message: "no broker is reachable at " + at + " (" + human.RootCause(err).Error() + ")",
-			Hint:    "start one with `millrace start`, or specify another address with --brokers HOST:PORT",
-		}
-		if os.Getenv(BrokersVariable) != "" && !c.Flags().Changed("brokers") {
-			f.Hint += "; " + BrokersVariable + " sets this address"
-		}
-		return f
+		return s.explainUnreachable(c, err)
 	}
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, kgo.ErrRecordTimeout) {
 		return &Failure{
@@ -127,6 +114,36 @@ func (s *Session) explain(ctx context.Context, c *cobra.Command, err error) *Fai
 		}
 	}
 	return &Failure{Exit: ExitFailed, Message: err.Error()}
+}
+
+// explainUnreachable names the broker that failed. Once a bootstrap broker has responded, that may be any broker of the cluster.
+func (s *Session) explainUnreachable(c *cobra.Command, err error) *Failure {
+	cause := " (" + human.RootCause(err).Error() + ")"
+	if s.connected {
+		which := "a broker of the cluster"
+		if op, ok := errors.AsType[*net.OpError](err); ok && op.Addr != nil {
+			if op.Op == "read" && op.Timeout() {
+				return &Failure{Exit: ExitTimeout, Message: "timed out: the broker at " + op.Addr.String() + " did not respond", Hint: "try again" + timeoutHint(c)}
+			}
+			which += ", at " + op.Addr.String() + ","
+			cause = " (" + human.RootCause(op).Error() + ")"
+		}
+		return &Failure{Exit: ExitNoBroker, Message: which + " is unreachable" + cause,
+			Hint: "`millrace cluster describe` shows which brokers are down; failover takes seconds if a majority is up, so try again"}
+	}
+	f := &Failure{
+		Exit:    ExitNoBroker,
+		Message: "no broker is reachable at " + strings.Join(s.Brokers, ",") + cause,
+		Hint:    "start one with `millrace start`, or specify another address with --brokers HOST:PORT",
+	}
+	switch {
+	case c.Flags().Changed("brokers"):
+	case s.profile != "":
+		f.Hint += "; profile " + s.profile + " sets this address"
+	case os.Getenv(BrokersVariable) != "":
+		f.Hint += "; " + BrokersVariable + " sets this address"
+	}
+	return f
 }
 
 // timeoutHint suggests a longer --timeout, for commands where that helps.
@@ -161,6 +178,7 @@ func explainCode(c *cobra.Command, err error, code *kerr.Error) *Failure {
 		if topicMayBeNew[strings.TrimPrefix(c.CommandPath(), "millrace ")] {
 			f.Hint += ", or create it with `millrace topic create" + topic + "`"
 		}
+		f.Hint += partitionHint(c, on.Topic)
 	case errors.Is(code, kerr.TopicAlreadyExists):
 		f.Exit = ExitExists
 		f.Message = "topic" + topic + " already exists"

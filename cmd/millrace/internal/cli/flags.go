@@ -1,16 +1,18 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"github.com/twmb/franz-go/pkg/kerr"
 
+	"millrace/internal/human"
 	"millrace/node/config"
 )
 
@@ -23,25 +25,33 @@ const (
 // defaultBroker is the default address of `millrace start`.
 const defaultBroker = "127.0.0.1:9092"
 
-// ClientFlags adds --brokers and --client-config.
+// flagAliases maps the flag names of Kafka's tools to ours.
+var flagAliases = map[string]string{
+	"command-config":    "client-config",
+	"bootstrap-server":  "brokers",
+	"bootstrap-servers": "brokers",
+}
+
+// ClientFlags adds --brokers, --client-config and --profile.
 func (s *Session) ClientFlags(c *cobra.Command) {
 	var brokers []string
 	if named := strings.TrimSpace(os.Getenv(BrokersVariable)); named != "" {
 		brokers = strings.Split(named, ",")
 	}
 	f := c.Flags()
-	f.StringSliceVar(&s.Brokers, "brokers", brokers, "bootstrap brokers as host:port, comma separated (environment: "+BrokersVariable+")")
+	f.StringSliceVarP(&s.Brokers, "brokers", "b", brokers, "bootstrap brokers as host:port, comma separated (environment: "+BrokersVariable+")")
 	if brokers == nil {
 		f.Lookup("brokers").DefValue = "[" + defaultBroker + "]"
 	}
 	f.StringVar(&s.ConfigFile, "client-config", os.Getenv(ClientConfigVariable),
 		"Kafka client properties `FILE` with TLS and SASL settings (environment: "+ClientConfigVariable+")")
-	f.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
-		if name == "command-config" { // as Kafka's tools call it
-			name = "client-config"
-		}
-		return pflag.NormalizedName(name)
-	})
+	f.String("profile", "", "connect with the profile of this `NAME`; see millrace profile (environment: "+ProfileVariable+")")
+	f.SetNormalizeFunc(NormalizeFlag)
+}
+
+// NormalizeFlag resolves the aliases of the connection flags.
+func NormalizeFlag(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+	return pflag.NormalizedName(cmp.Or(flagAliases[name], name))
 }
 
 // defaultTimeout is the default of --timeout, and the time limit of commands without that flag.
@@ -101,11 +111,12 @@ func ParsePairs(flag string, args []string) ([]pair, error) {
 	return pairs, nil
 }
 
-// PartitionNumber parses a partition argument.
-func PartitionNumber(c *cobra.Command, text string) (int32, error) {
-	index, err := strconv.ParseInt(text, 10, 32)
-	if err != nil || index < 0 {
-		return 0, Usage(c, fmt.Errorf("%q is not a partition number", text))
+// ConfigValue converts a config value with a unit, such as 7d or 10GB. A wrong unit has the exit code of a value that the broker
+// rejects.
+func ConfigValue(name, value string) (*string, error) {
+	plain, err := human.ConfigValue(name, value)
+	if err != nil {
+		return nil, &Failure{Exit: ExitRefused, Code: kerr.InvalidConfig.Message, Message: err.Error()}
 	}
-	return int32(index), nil
+	return &plain, nil
 }

@@ -17,12 +17,16 @@ const pollInterval = 250 * time.Millisecond
 
 // Poll calls attempt once or, with wait, until it is done or an explicit --timeout has passed. It retries while no broker responds,
 // since the one that it was given may be restarting. It returns nil after a timeout if the last completed attempt had no error.
+// While it waits, a terminal shows the progress of reassignments, which is what most waits are for.
 func (s *Session) Poll(c *cobra.Command, wait bool, attempt func(context.Context, admin.Client) (done bool, err error)) error {
 	ctx := c.Context()
 	if wait && c.Flags().Changed("timeout") {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, s.Timeout)
 		defer cancel()
+	}
+	if wait {
+		defer s.ShowReassignments(ctx, nil)()
 	}
 	for last := context.DeadlineExceeded; ; {
 		done := false

@@ -33,16 +33,30 @@ func (w *Progress) SetGoal(whole int64, seconds float64) {
 
 // ShowProgress updates a progress line on a terminal every second, until stop is called.
 func (s *Session) ShowProgress(w Progress) (stop func()) {
-	if s.JSON || !IsTerminal(s.Err) {
+	began, last := time.Now(), int64(0)
+	return s.showLine(func() string {
+		now, passed := w.Done.Load(), time.Since(began)
+		line := progressLine(passed, w.Noun, now, now-last, w.Fraction(passed))
+		last = now
+		return line
+	})
+}
+
+// showsProgress reports whether there is a terminal for progress lines.
+func (s *Session) showsProgress() bool { return !s.JSON && IsTerminal(s.Err) }
+
+// showLine replaces the terminal's last line every second, until stop is called.
+func (s *Session) showLine(line func() string) (stop func()) {
+	if !s.showsProgress() {
 		return func() {}
 	}
 	ended, gone := make(chan struct{}), make(chan struct{})
 	s.progressVisible.Store(true)
 	go func() {
 		defer close(gone)
-		began, tick := time.Now(), time.NewTicker(time.Second)
+		tick := time.NewTicker(time.Second)
 		defer tick.Stop()
-		for last := int64(0); ; {
+		for {
 			select {
 			case <-ended:
 				s.progressVisible.Store(false)
@@ -50,9 +64,7 @@ func (s *Session) ShowProgress(w Progress) (stop func()) {
 				return
 			case <-tick.C:
 			}
-			now, passed := w.Done.Load(), time.Since(began)
-			fmt.Fprint(Unescaped(s.Err), clearLine+progressLine(passed, w.Noun, now, now-last, w.Fraction(passed)))
-			last = now
+			fmt.Fprint(Unescaped(s.Err), clearLine+line())
 		}
 	}()
 	var once sync.Once
@@ -76,15 +88,11 @@ func progressLine(passed time.Duration, what string, done, lately int64, share f
 	return line
 }
 
-// IsTerminal reports whether an input or output stream is a character device.
+// IsTerminal reports whether an input or output stream is a terminal.
 func IsTerminal(end any) bool {
 	if w, ok := end.(textWriter); ok {
 		end = w.raw
 	}
 	f, ok := end.(*os.File)
-	if !ok {
-		return false
-	}
-	st, err := f.Stat()
-	return err == nil && st.Mode()&os.ModeCharDevice != 0
+	return ok && isTerminal(f)
 }

@@ -25,6 +25,12 @@ type Session struct {
 	// NoWait makes Connect fail at once if the connection is refused. The first connection attempt sets it: only a broker that
 	// has never been contacted may still be starting.
 	NoWait bool
+	// connected is true if the last Connect has reached a bootstrap broker.
+	connected bool
+	// noQuorum is true if the last Do failed while the metadata quorum had no leader.
+	noQuorum bool
+	// question is what Do has yet to ask before a deletion.
+	question string
 	// progressVisible is true while the terminal's last line shows progress.
 	progressVisible atomic.Bool
 }
@@ -45,6 +51,9 @@ func (s *Session) Execute(ctx context.Context, root *cobra.Command, args []strin
 		return ExitOK
 	}
 	f := s.explain(ctx, c, err)
+	if s.noQuorum && (f.Exit == ExitNoBroker || f.Exit == ExitTimeout) {
+		f.Hint = "the metadata quorum has no leader: a majority of its voters must be running; `millrace cluster describe` shows which are down"
+	}
 	s.printFailure(f)
 	return f.Exit
 }
@@ -56,6 +65,7 @@ func (s *Session) ConfigureRoot(root *cobra.Command) {
 		return Usage(c, unknownFlag(c.Flags(), err))
 	})
 	root.PersistentFlags().BoolVar(&s.JSON, "json", false, "print JSON instead of human-readable text")
+	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error { return s.ApplyProfileFlag(c) }
 	wrapUsage(root)
 	shapeHelp(root)
 }

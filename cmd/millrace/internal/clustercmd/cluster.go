@@ -25,8 +25,10 @@ func Command(s *cli.Session) *cobra.Command {
 func describeCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "describe",
-		Short: "Show brokers, racks, partition leadership and the metadata quorum",
-		Args:  cobra.NoArgs,
+		Short: "Show brokers, their versions, partition leadership and the metadata quorum",
+		Long: "Show the brokers with their state, partitions, versions and peer addresses, and the metadata quorum. Versions, peer " +
+			"addresses, draining and the quorum require DESCRIBE on the cluster. Only a running broker reports its version.",
+		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return withCluster(c.Context(), s, func(_ context.Context, _ admin.Client, d *admin.Cluster) error {
 				return s.Print(d, func() error { return printCluster(s, d) })
@@ -48,9 +50,9 @@ func withCluster(ctx context.Context, s *cli.Session, fn func(context.Context, a
 
 func printCluster(s *cli.Session, d *admin.Cluster) error {
 	cli.Printf(s.Out, "cluster %s, %s, controller %d\n", d.ID, human.Count(len(d.Brokers), "broker"), d.Controller)
-	w := s.Subtable("BROKER", "ADDRESS", "RACK", "STATE", "LEADS", "REPLICAS", "IN SYNC")
+	w := s.Subtable("BROKER", "ADDRESS", "RACK", "STATE", "LEADS", "REPLICAS", "IN SYNC", "VERSION", "PEER ADDRESS")
 	for _, b := range d.Brokers {
-		w.Row(b.ID, fmt.Sprintf("%s:%d", b.Host, b.Port), b.Rack, b.State(), b.Leads, b.Replicas, b.InSync)
+		w.Row(b.ID, fmt.Sprintf("%s:%d", b.Host, b.Port), b.Rack, b.State(), b.Leads, b.Replicas, b.InSync, human.OrDash(b.Version), human.OrDash(b.Peer))
 	}
 	if err := w.Flush(); err != nil {
 		return err
@@ -65,14 +67,14 @@ func printCluster(s *cli.Session, d *admin.Cluster) error {
 		cli.Printf(s.Out, "metadata quorum has no leader: a majority of its %d voters must be running and connected\n", len(d.Quorum.Voters))
 		w := s.Subtable("NODE", "LAST HEARD OF")
 		for _, v := range d.Quorum.Voters {
-			w.Row(v.Node, human.Ago(v.LastHeard))
+			w.Row(v.Node, d.VoterTime(v.Node, v.LastHeard))
 		}
 		return w.Flush()
 	}
 	cli.Printf(s.Out, "metadata led by %d in epoch %d, committed to %d\n", d.Quorum.Leader, d.Quorum.Epoch, d.Quorum.Committed)
 	w = s.Subtable("NODE", "END", "BEHIND", "LAST HEARD OF", "LAST CAUGHT UP")
 	for _, v := range d.Quorum.Voters {
-		w.Row(v.Node, v.End, max(d.Quorum.Committed-v.End, 0), human.Ago(v.LastHeard), human.Ago(v.LastCaughtUp))
+		w.Row(v.Node, v.End, max(d.Quorum.Committed-v.End, 0), d.VoterTime(v.Node, v.LastHeard), d.VoterTime(v.Node, v.LastCaughtUp))
 	}
 	return w.Flush()
 }

@@ -55,6 +55,9 @@ var completions = map[string]completer{
 	"config list":          first(oneOf(admin.ConfigKindNames()...)),
 	"config describe":      configResources,
 	"config alter":         configResources,
+	"balance explain":      first(topicNames),
+	"profile use":          first(profileNames),
+	"profile delete":       first(profileNames),
 
 	"--compression":            oneOf("none", "gzip", "snappy", "lz4", "zstd"),
 	"--acks":                   oneOf("all", "1", "0"),
@@ -66,6 +69,7 @@ var completions = map[string]completer{
 	"transaction list --state": oneOf(admin.TransactionStates...),
 	"--type":                   oneOf("classic", "consumer"),
 	"--topic":                  topicNames,
+	"--profile":                profileNames,
 	"--group":                  groupNames,
 	"--override":               assignments(config.BrokerKeys),
 	"produce --format":         oneOf("text", "hex", "base64", "json"),
@@ -203,6 +207,15 @@ func userNames(s *cli.Session, _ []string) []string {
 	})
 }
 
+func profileNames(*cli.Session, []string) (names []string) {
+	if p, err := cli.LoadProfiles(); err == nil {
+		for _, one := range p.All {
+			names = append(names, one.Name)
+		}
+	}
+	return names
+}
+
 // aclArguments completes USER OPERATION RESOURCE.
 func aclArguments(s *cli.Session, args []string) []string {
 	switch len(args) {
@@ -250,9 +263,12 @@ func Register(s *cli.Session, c *cobra.Command) {
 }
 
 func cobraFunc(s *cli.Session, f completer) cobra.CompletionFunc {
-	return func(_ *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+	return func(c *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		var fitting []string
 		directive := cobra.ShellCompDirectiveNoFileComp
+		if s.ApplyProfileFlag(c) != nil {
+			return nil, directive
+		}
 		for _, value := range f(s, args) {
 			if strings.HasPrefix(value, typed) {
 				fitting = append(fitting, value)

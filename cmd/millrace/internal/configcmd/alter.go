@@ -20,7 +20,10 @@ func alterCommand(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "alter KIND [NAME]",
 		Short: "Alter configs atomically",
-		Example: "  millrace config alter topic orders --set retention.ms=86400000\n" +
+		Long: "Alter configs atomically. Times may have a unit (ms, s, m, h, d, w), and so may sizes (KB, MB, GB, TB in powers of 1000; " +
+			"KiB, MiB, GiB, TiB in powers of 1024).",
+		Example: "  millrace config alter topic orders --set retention.ms=7d\n" +
+			"  millrace config alter topic orders --set retention.bytes=10GB\n" +
 			"  millrace config alter topic orders --append cleanup.policy=compact\n" +
 			"  millrace config alter brokers --set log.retention.ms=86400000\n" +
 			"  millrace config alter broker 1 --delete log.retention.ms",
@@ -33,6 +36,14 @@ func alterCommand(s *cli.Session) *cobra.Command {
 			changes, err := configChanges(set, remove, add, subtract)
 			if err != nil {
 				return cli.UsageError{Err: err, Command: "millrace config alter"}
+			}
+			for i, change := range changes {
+				if change.Op != kmsg.IncrementalAlterConfigOpSet {
+					continue
+				}
+				if changes[i].Value, err = cli.ConfigValue(change.Name, *change.Value); err != nil {
+					return err
+				}
 			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				if err := k.AlterConfigs(ctx, r, changes, dry); err != nil {

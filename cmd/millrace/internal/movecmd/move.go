@@ -3,8 +3,6 @@ package movecmd
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -34,8 +32,10 @@ func listCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:        "list [TOPIC[:PARTITION,...]...]",
 		SuggestFor: []string{"ls", "status", "describe"},
-		Short:      "List reassignments in progress, with their state and reason",
-		Example:    "  millrace move list\n  millrace move list orders",
+		Short:      "List reassignments in progress, with bytes, rate and time left",
+		Long: "List reassignments in progress, including the refill of a replaced broker. While data is left to copy, the command " +
+			"observes it for up to three seconds to measure the rate. A broker copies a few partitions at a time, so the others have no rate yet.",
+		Example: "  millrace move list\n  millrace move list orders",
 		RunE: func(c *cobra.Command, args []string) error {
 			if _, err := admin.ParseTopics(args); err != nil {
 				return cli.Usage(c, err)
@@ -45,8 +45,12 @@ func listCommand(s *cli.Session) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				k.MeasureProgress(ctx, moves)
-				return moveList.Print(s, moves)
+				all := k.MeasureRates(ctx, moves)
+				if err := moveList.Print(s, moves); err != nil || s.JSON || all.Total == 0 {
+					return err
+				}
+				cli.Printf(s.Out, "%s: %s\n", human.Count(len(moves), "reassignment"), all.Summary())
+				return nil
 			})
 		},
 	}
@@ -56,9 +60,10 @@ func listCommand(s *cli.Session) *cobra.Command {
 var moveList = cli.List[admin.Reassignment]{
 	Key:     "moves",
 	Empty:   "no reassignments in progress",
-	Columns: []string{"TOPIC", "PARTITION", "FROM", "TO", "BEGUN", "STATE", "WHY"},
+	Columns: []string{"TOPIC", "PARTITION", "FROM", "TO", "BEGUN", "STATE", "COPIED", "RATE", "TIME LEFT", "WHY"},
 	Row: func(m *admin.Reassignment) []any {
-		return []any{m.Topic, m.Partition, m.From, m.To, human.Ago(m.Begun), admin.ReassignmentState(m), human.OrDash(m.Reason)}
+		rate, timeLeft := m.Pace()
+		return []any{m.Topic, m.Partition, m.From, m.To, human.Ago(m.Begun), admin.ReassignmentState(m), m.Copied(), rate, timeLeft, human.OrDash(m.Reason)}
 	},
 }
 
@@ -94,17 +99,17 @@ func cancelCommand(s *cli.Session) *cobra.Command {
 
 func explainCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:     "explain TOPIC PARTITION",
+		Use:     "explain TOPIC:PARTITION",
 		Short:   "Explain a partition's placement and the state of its reassignment",
-		Example: "  millrace move explain orders 0",
-		Args:    cobra.ExactArgs(2),
+		Example: "  millrace move explain orders:0",
+		Args:    cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error {
-			index, err := strconv.ParseInt(args[1], 10, 32)
-			if err != nil || index < 0 {
-				return cli.Usage(c, fmt.Errorf("%q is not a partition number", args[1]))
+			topic, index, err := cli.PartitionArgument(c, args)
+			if err != nil {
+				return err
 			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
-				e, err := k.ExplainReassignment(ctx, args[0], int32(index))
+				e, err := k.ExplainReassignment(ctx, topic, index)
 				if err != nil {
 					return err
 				}

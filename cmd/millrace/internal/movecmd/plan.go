@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -16,12 +18,13 @@ import (
 	"millrace/internal/admin"
 	"millrace/internal/human"
 	"millrace/internal/textfile"
+	"millrace/node/config"
 )
 
 func planFlags(c *cobra.Command, o *admin.PlanOptions) {
 	f := c.Flags()
 	f.Int32SliceVar(&o.To, "to", nil, "target `BROKERS`, such as 1,2,3 (default all)")
-	f.IntVar(&o.ReplicationFactor, "replication-factor", 0, "replicas per partition (default unchanged)")
+	f.IntVarP(&o.ReplicationFactor, "replication-factor", "r", 0, "replicas per partition (default unchanged)")
 	f.BoolVar(&o.Exactly, "exactly", false, "use --to as the exact replica list of every partition; the first is the preferred leader")
 }
 
@@ -118,6 +121,7 @@ func readPlan(s *cli.Session, name string) (*admin.Plan, error) {
 	var err error
 	if name == "-" {
 		text, err = io.ReadAll(io.LimitReader(textfile.NewReader(s.In), textfile.MaxBytes))
+		name = "standard input"
 	} else {
 		text, err = textfile.ReadFile(name)
 	}
@@ -128,7 +132,8 @@ func readPlan(s *cli.Session, name string) (*admin.Plan, error) {
 		text = after
 	}
 	plan := &admin.Plan{Version: 1}
-	if err := json.Unmarshal(text, plan); err != nil {
+	var raw struct{ Partitions []map[string]json.RawMessage }
+	if err := cmp.Or(json.Unmarshal(text, plan), json.Unmarshal(text, &raw)); err != nil {
 		return nil, wrong("not a plan: %v", err)
 	}
 	if plan.Version != 1 || len(plan.Partitions) == 0 {
@@ -137,6 +142,9 @@ func readPlan(s *cli.Session, name string) (*admin.Plan, error) {
 	seen := map[admin.TopicPartition]bool{}
 	for i := range plan.Partitions {
 		m := &plan.Partitions[i]
+		if err := checkKeys(raw.Partitions[i]); err != nil {
+			return nil, wrong("entry %d %v", i+1, err)
+		}
 		switch {
 		case m.Topic == "" || m.Partition < 0:
 			return nil, wrong("entry %d has no topic or a negative partition number", i+1)
@@ -148,4 +156,27 @@ func readPlan(s *cli.Session, name string) (*admin.Plan, error) {
 		seen[m.TopicPartition()] = true
 	}
 	return plan, nil
+}
+
+// checkKeys rejects an entry of a plan in which a missing or null number would be read as 0. Further keys are ignored, as by
+// Kafka's tool.
+func checkKeys(entry map[string]json.RawMessage) error {
+	values := map[string]json.RawMessage{}
+	for key, value := range entry {
+		values[strings.ToLower(key)] = value // encoding/json ignores the case
+	}
+	for _, key := range []string{"topic", "partition", "replicas"} {
+		value, there := values[key]
+		if there && (string(value) == "null" || key == "replicas" && bytes.Contains(value, []byte("null"))) {
+			return fmt.Errorf("has null in %q", key)
+		}
+		if there {
+			continue
+		}
+		if typed := config.Nearest(key, slices.Sorted(maps.Keys(values))); typed != "" {
+			return fmt.Errorf("has no %s: the key is %q, not %q", key, key, typed)
+		}
+		return fmt.Errorf("has no %s", key)
+	}
+	return nil
 }

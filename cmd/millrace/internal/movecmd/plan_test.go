@@ -27,7 +27,12 @@ func TestPlanFiles(t *testing.T) {
 		"no plan":              {"replicas: 1", "not a plan"},
 		"empty":                {"", "not a plan"},
 		"another version":      {`{"version":2,"partitions":[]}`, "version 2"},
-		"no replicas":          {`{"partitions":[{"topic":"t","partition":0}]}`, "t-0 has no replicas"},
+		"no replicas":          {`{"partitions":[{"topic":"t","partition":0}]}`, "entry 1 has no replicas"},
+		"empty replicas":       {`{"partitions":[{"topic":"t","partition":0,"replicas":[]}]}`, "t-0 has no replicas"},
+		"misspelt key":         {strings.Replace(plan, `"partition"`, `"partiton"`, 1), `the key is "partition", not "partiton"`},
+		"null partition":       {strings.Replace(plan, `:0`, `:null`, 1), `null in "partition"`},
+		"null replica":         {strings.Replace(plan, `[2,1]`, `[2,null]`, 1), `null in "replicas"`},
+		"further key":          {strings.Replace(plan, `"log_dirs"`, `"comment"`, 1), ""},
 		"no topic":             {`{"partitions":[{"partition":0,"replicas":[1]}]}`, "entry 1 has no topic"},
 		"twice":                {strings.Replace(plan, "]}]}", `]},{"topic":"t","partition":0,"replicas":[1]}]}`, 1), "t-0 is listed twice"},
 	} {

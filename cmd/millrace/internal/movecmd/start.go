@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -92,7 +91,10 @@ func startMoves(ctx context.Context, s *cli.Session, o *moveOptions, args []stri
 		}
 		started.Done = true
 		if o.throttle != "" {
-			if err := withTimeout(ctx, s, func(ctx context.Context) error { return k.Unthrottle(ctx, admin.TopicsOf(started.Moves)) }); err != nil {
+			if err := withTimeout(ctx, s, func(ctx context.Context) error {
+				_, err := k.Unthrottle(ctx, admin.TopicsOf(started.Moves))
+				return err
+			}); err != nil {
 				return err
 			}
 		}
@@ -175,31 +177,24 @@ func printStarted(s *cli.Session, started *startedMoves, o *moveOptions) {
 
 // awaitMoves waits until the reassignments are over, and verifies their result.
 func awaitMoves(ctx context.Context, s *cli.Session, k admin.Client, moves []admin.PlannedReassignment) error {
-	var done atomic.Int64
-	w := cli.Progress{Noun: "partition", Done: &done}
-	w.SetGoal(int64(len(moves)), 0)
-	stop := s.ShowProgress(w)
-	defer stop()
+	started := map[admin.TopicPartition]bool{}
+	for _, m := range moves {
+		started[m.TopicPartition()] = true
+	}
+	defer s.ShowReassignments(ctx, started)()
 	for {
 		var under []admin.Reassignment
 		err := withTimeout(ctx, s, func(ctx context.Context) (err error) {
 			under, err = k.Reassignments(ctx)
 			return err
 		})
-		left := 0
-		for _, m := range moves {
-			if slices.ContainsFunc(under, func(u admin.Reassignment) bool { return u.Topic == m.Topic && u.Partition == m.Partition }) {
-				left++
-			}
-		}
-		done.Store(int64(len(moves) - left))
 		switch {
 		case ctx.Err() != nil:
 			return &cli.Failure{Exit: cli.ExitInterrupted, Message: "interrupted; the reassignments continue",
 				Hint: "`millrace move list` shows their progress, and `millrace move cancel` cancels them"}
 		case err != nil:
 			return err
-		case left == 0:
+		case !slices.ContainsFunc(under, func(u admin.Reassignment) bool { return started[u.TopicPartition()] }):
 			return withTimeout(ctx, s, func(ctx context.Context) error { return k.VerifyReassigned(ctx, moves) })
 		}
 		select {

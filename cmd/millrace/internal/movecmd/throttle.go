@@ -3,6 +3,7 @@ package movecmd
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -17,7 +18,8 @@ func throttleCommand(s *cli.Session) *cobra.Command {
 		Short: "Limit the rate at which brokers copy data for reassignments",
 		Long: "Limit how many bytes per second each broker copies for reassignments of the given topics, or of all topics now being " +
 			"reassigned. The throttle also applies to copies in progress. Records produced in the meantime are not throttled, so " +
-			"every reassignment completes.",
+			"every reassignment completes.\n\n" +
+			"`off` removes the throttle from the given topics, or from all. Both forms also replace what kafka-reassign-partitions.sh has set.",
 		Example: "  millrace move throttle 20MB\n  millrace move throttle off",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -41,7 +43,10 @@ func setThrottle(ctx context.Context, s *cli.Session, k admin.Client, rate int64
 				return err
 			}
 		}
-		err = k.Unthrottle(ctx, topics)
+		var remaining []string
+		if remaining, err = k.Unthrottle(ctx, topics); len(remaining) > 0 {
+			done += " from " + strings.Join(topics, ", ") + "; still throttled: " + strings.Join(remaining, ", ")
+		}
 	} else {
 		if len(topics) == 0 {
 			moves, err := k.Reassignments(ctx)

@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -27,6 +29,7 @@ type consumeOptions struct {
 	from          string
 	fromTime      time.Time // parsed from --from; zero without it
 	partitions    []int32
+	selected      map[string][]int32 // the partitions named in the arguments
 	group         string
 	count         int64
 	untilEnd      bool
@@ -39,19 +42,21 @@ type consumeOptions struct {
 func ConsumeCommand(s *cli.Session) *cobra.Command {
 	var o consumeOptions
 	c := &cobra.Command{
-		Use:        "consume TOPIC...",
+		Use:        "consume TOPIC[:PARTITION,...]...",
 		SuggestFor: []string{"read", "subscribe", "tail", "consumer"},
 		Short:      "Read records and print them",
 		Long: "Read records from topics and print them until interrupted, or until --count, --until-end or --timeout ends the command. " +
 			"Without --group it reads independently, by default from the end. With --group it joins a consumer group, shares the " +
 			"partitions with the other members, and resumes from the committed offsets.",
 		Example: "  millrace consume orders --from-beginning --count 10\n" +
-			"  millrace consume orders --partition 0 --offset 1000 --format json\n" +
+			"  millrace consume orders:0 --offset 1000 --format json\n" +
 			"  millrace consume orders --from 15m --until-end\n" +
 			"  millrace consume orders --group billing --format '%k: %v'",
 		Args: cobra.MinimumNArgs(1),
-		RunE: func(c *cobra.Command, topics []string) error {
-			o.topics = topics
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := o.setTopics(args); err != nil {
+				return cli.Usage(c, err)
+			}
 			if s.JSON {
 				o.print.format = "json"
 			}
@@ -64,18 +69,37 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 	s.ClientFlags(c)
 	f := c.Flags()
 	f.BoolVar(&o.fromBeginning, "from-beginning", false, "start at the earliest offset (with --group: where no offset is committed)")
-	f.StringVar(&o.offset, "offset", "", "start at this offset, at earliest or latest, or with -N at N records before the end")
+	f.StringVarP(&o.offset, "offset", "o", "", "start at this offset, at earliest or latest, or with -N at N records before the end")
 	f.StringVar(&o.from, "from", "", "start at the first record at or after this `time`: 2006-01-02T15:04:05 (UTC unless a zone such as +01:00 follows), or "+
 		"an age such as 15m (with --group: where no offset is committed)")
-	f.Int32SliceVar(&o.partitions, "partition", nil, "read only these partitions, comma separated")
-	f.StringVar(&o.group, "group", "", "read as a member of this consumer group")
-	f.Int64Var(&o.count, "count", 0, "exit after this many records")
+	f.Int32SliceVarP(&o.partitions, "partition", "p", nil, "read only these partitions, comma separated")
+	f.StringVarP(&o.group, "group", "g", "", "read as a member of this consumer group")
+	f.Int64VarP(&o.count, "count", "n", 0, "exit after this many records")
 	f.BoolVar(&o.untilEnd, "until-end", false, "exit at the end offsets found at startup")
 	f.DurationVar(&o.timeout, "timeout", 0, "exit if no record arrives for this long; an error if --count has not been reached")
 	f.BoolVar(&o.committed, "read-committed", false, "skip records of open and aborted transactions")
-	f.StringVar(&o.print.format, "format", "text", "text (values), raw (no separator), hex, base64, json (one object per line), or a template with %t topic, %p partition, "+
+	f.StringVarP(&o.print.format, "format", "f", "text", "text (values), raw (no separator), hex, base64, json (one object per line), or a template with %t topic, %p partition, "+
 		"%o offset, %T timestamp, %k key, %v value, %K %S their lengths, %h headers")
 	return c
+}
+
+// setTopics takes the topics and their partitions from the arguments and from --partition.
+func (o *consumeOptions) setTopics(args []string) (err error) {
+	if o.selected, err = admin.ParseTopics(args); err != nil {
+		return err
+	}
+	o.topics = slices.Sorted(maps.Keys(o.selected))
+	for _, topic := range o.topics {
+		switch {
+		case len(o.selected[topic]) == 0:
+			o.selected[topic] = o.partitions
+		case len(o.partitions) > 0:
+			return errors.New("specify partitions either after the topic or with --partition")
+		case o.group != "":
+			return errors.New("--group cannot be combined with TOPIC:PARTITION: the group assigns partitions")
+		}
+	}
+	return nil
 }
 
 func (o *consumeOptions) validate() error {
@@ -108,6 +132,8 @@ type consumer struct {
 	client  *kgo.Client
 	out     *bufio.Writer
 	printed int64
+	// timedOut is set when --timeout has passed without a record.
+	timedOut bool
 	// read counts the records read, of an estimated total; that is 0 if unknown.
 	read  atomic.Int64
 	total int64
@@ -156,18 +182,7 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 	if flushErr := c.out.Flush(); err == nil {
 		err = flushErr
 	}
-	err = cmp.Or(err, c.leave(ctx))
-	closed := make(chan struct{})
-	go func() {
-		defer close(closed)
-		c.client.Close()
-	}()
-	select {
-	case <-closed:
-	case <-time.After(cli.LeaveTimeout): // Close waits for responses that may never come, and nothing depends on them
-	case <-ctx.Done():
-	}
-	return err
+	return cmp.Or(err, c.finish(ctx))
 }
 
 // resolvePartitions checks that the topics and partitions exist, resolves their offsets if necessary, and returns the
@@ -183,15 +198,15 @@ func (c *consumer) resolvePartitions(ctx context.Context, a *kadm.Client) (map[s
 			return nil, admin.TopicError{Topic: d.Topic, Err: d.Err}
 		}
 		found[d.Topic] = d.Partitions.Numbers()
-		if len(c.o.partitions) == 0 {
+		if len(c.o.selected[d.Topic]) == 0 {
 			continue
 		}
-		for _, p := range c.o.partitions {
+		for _, p := range c.o.selected[d.Topic] {
 			if _, ok := d.Partitions[p]; !ok {
 				return nil, admin.NoPartition(d.Topic, p, len(d.Partitions))
 			}
 		}
-		found[d.Topic] = c.o.partitions
+		found[d.Topic] = c.o.selected[d.Topic]
 	}
 	if c.o.group != "" || !c.o.untilEnd && (c.o.atEnd() || c.o.fromBeginning) {
 		return found, nil
@@ -210,7 +225,7 @@ func (c *consumer) clientOptions(partitions map[string][]int32) ([]kgo.Opt, erro
 	}
 	if c.o.group != "" {
 		return append(opts, kgo.ConsumerGroup(c.o.group), kgo.ConsumeTopics(c.o.topics...), kgo.ConsumeResetOffset(start),
-			kgo.AutoCommitMarks(), kgo.AutoCommitInterval(5*time.Second), kgo.BlockRebalanceOnPoll()), nil
+			kgo.AutoCommitMarks(), kgo.AutoCommitInterval(c.o.commitInterval()), kgo.BlockRebalanceOnPoll()), nil
 	}
 	assigned := map[string]map[int32]kgo.Offset{}
 	for topic, list := range partitions {
@@ -289,7 +304,7 @@ func (c *consumer) poll(ctx context.Context, limit int, last time.Time) (kgo.Fet
 	if ctx.Err() != nil {
 		return nil, nil
 	}
-	if pctx.Err() != nil {
+	if c.timedOut = pctx.Err() != nil; c.timedOut {
 		if c.o.count == 0 {
 			return nil, nil
 		}
@@ -351,38 +366,4 @@ func (c *consumer) wanted(r *kgo.Record) bool {
 
 func (c *consumer) done() bool {
 	return c.o.count > 0 && c.printed >= c.o.count || c.o.untilEnd && len(c.ends) == 0
-}
-
-// leave commits the printed records and leaves the group. After an interrupt it waits only briefly.
-func (c *consumer) leave(ctx context.Context) error {
-	if c.o.group == "" {
-		return nil
-	}
-	timeout := cli.ConnectTimeout
-	if ctx.Err() != nil {
-		timeout = cli.LeaveTimeout
-	}
-	leaving, cancel := context.WithTimeout(context.Background(), timeout)
-	defer cancel()
-	committed := make(chan error, 1)
-	go func() { committed <- c.client.CommitMarkedOffsets(leaving) }()
-	var err error
-	select {
-	case err = <-committed:
-	case <-leaving.Done(): // the client may wait for an earlier commit regardless of its context
-		err = leaving.Err()
-	}
-	switch {
-	case err != nil && ctx.Err() != nil:
-		return &cli.Failure{Exit: cli.ExitInterrupted, Message: "interrupted without a response to the final offset commit of group " + c.o.group,
-			Hint: "the group may reprocess the records after its previous commit"}
-	case err != nil:
-		return fmt.Errorf("committing the group's offsets: %w", err)
-	}
-	c.client.AllowRebalance() // the last poll has blocked it, and leaving waits for one
-	// A timeout is harmless: the coordinator removes the member when its session expires.
-	if err := c.client.LeaveGroupContext(leaving); err != nil && leaving.Err() == nil {
-		return fmt.Errorf("leaving the group: %w", err)
-	}
-	return nil
 }

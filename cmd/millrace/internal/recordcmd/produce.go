@@ -9,8 +9,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -37,6 +35,9 @@ type produceOptions struct {
 	format      string
 	timestamp   int64
 	whole       bool
+	// keepPartition makes JSON records go to their own partition. partitions is then the topic's count, or 0 if unknown.
+	keepPartition bool
+	partitions    int
 	// text and dropCR are set for a validated file: it is text, and its lines end in CRLF. lastEnds reports whether the last line
 	// read ended in a newline.
 	text, dropCR, lastEnds bool
@@ -49,19 +50,24 @@ const lineBytesMax = 64 << 20
 func ProduceCommand(s *cli.Session) *cobra.Command {
 	var o produceOptions
 	c := &cobra.Command{
-		Use:        "produce TOPIC [VALUE...]",
+		Use:        "produce TOPIC[:PARTITION] [VALUE...]",
 		SuggestFor: []string{"write", "send", "publish", "producer"},
 		Short:      "Write records from the arguments, or one per input line",
 		Long: "Write records to a topic: one per VALUE, or else one per line of standard input or --file. The command exits when all " +
 			"records are acknowledged, and fails if any is not.\n\n" +
 			"A file is validated before anything is written, and may be UTF-8 or UTF-16. Carriage returns are stripped if every line " +
-			"ends in CRLF; --whole keeps every byte.",
+			"ends in CRLF; --whole keeps every byte.\n\n" +
+			"With --format json, empty lines are skipped, and a record that names a partition goes to it. --partition overrides that; " +
+			"--partition -1 distributes the records anew.",
 		Example: "  millrace produce orders 'first record'\n" +
 			"  millrace produce orders --key-delimiter : < lines\n" +
 			"  millrace produce orders --compression zstd --header source=import --file lines",
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			o.topic, o.hasKey = args[0], c.Flags().Changed("key")
+			o.hasKey = c.Flags().Changed("key")
+			if err := o.setDestination(c, args[0]); err != nil {
+				return cli.Usage(c, err)
+			}
 			opts, err := o.clientOptions(c.Flags().Changed("idempotent"))
 			if err != nil {
 				return cli.Usage(c, err)
@@ -74,16 +80,16 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 	}
 	s.ClientFlags(c)
 	f := c.Flags()
-	f.StringVar(&o.key, "key", "", "key of every record")
+	f.StringVarP(&o.key, "key", "k", "", "key of every record")
 	f.StringVar(&o.delimiter, "key-delimiter", "", "separator between key and value in each record (\\t is a tab)")
-	f.StringArrayVar(&o.headers, "header", nil, "a header of every record, as `name=value`; may be repeated")
-	f.Int32Var(&o.partition, "partition", -1, "partition to write to (-1: by key hash, or spread evenly)")
-	f.StringVar(&o.compression, "compression", "none", "none, gzip, snappy, lz4 or zstd")
+	f.StringArrayVarP(&o.headers, "header", "H", nil, "a header of every record, as `name=value`; may be repeated")
+	f.Int32VarP(&o.partition, "partition", "p", -1, "partition to write to (-1: by key hash, or spread evenly)")
+	f.StringVarP(&o.compression, "compression", "z", "none", "none, gzip, snappy, lz4 or zstd")
 	f.StringVar(&o.acks, "acks", "all", "all (durable on a majority), 1 (durable on the leader) or 0 (not acknowledged)")
 	f.BoolVar(&o.idempotent, "idempotent", true, "let the broker deduplicate retries (requires --acks all)")
 	f.StringVar(&o.file, "file", "", "read lines from this file")
 	f.BoolVar(&o.emptyNull, "empty-as-null", false, "write empty values as null: tombstones in a compacted topic")
-	f.StringVar(&o.format, "format", "text", "text, hex or base64 (keys and values), or json as consume --json prints it")
+	f.StringVarP(&o.format, "format", "f", "text", "text, hex or base64 (keys and values), or json as consume --json prints it")
 	f.Int64Var(&o.timestamp, "timestamp", 0, "timestamp of every record, in Unix milliseconds (0: now, or the one in the JSON)")
 	f.BoolVar(&o.whole, "whole", false, "write the whole input as one record instead of one per line")
 	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "how long a record may wait for its acknowledgement")
@@ -138,6 +144,8 @@ func (o *produceOptions) clientOptions(idempotentGiven bool) ([]kgo.Opt, error) 
 	}
 	if o.partition >= 0 {
 		opts = append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	} else if o.keepPartition {
+		opts = append(opts, kgo.RecordPartitioner(keepingPartitioner{}))
 	}
 	return opts, nil
 }
@@ -155,8 +163,8 @@ func (o *produceOptions) record(line []byte) (*kgo.Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.partition >= 0 {
-		r.Partition = o.partition
+	if err := o.place(r); err != nil {
+		return nil, err
 	}
 	if o.timestamp != 0 {
 		r.Timestamp = time.UnixMilli(o.timestamp)
@@ -194,74 +202,14 @@ func (o *produceOptions) parse(line []byte) (*kgo.Record, error) {
 	return &kgo.Record{Key: key, Value: value}, err
 }
 
-// producedPartition is the output of produce for one partition.
-type producedPartition struct {
-	Partition   int32 `json:"partition"`
-	Records     int   `json:"records"`
-	FirstOffset int64 `json:"firstOffset"` // -1 with acks 0, which learns no offsets
-	LastOffset  int64 `json:"lastOffset"`
-}
-
-// tally collects the acknowledgements; the client calls it from goroutines of its own.
-type tally struct {
-	open       sync.WaitGroup // unacknowledged records
-	mu         sync.Mutex
-	partitions map[int32]*producedPartition
-	noOffsets  bool // acks 0 returns no offsets
-	done       atomic.Int64
-	failed     int
-	first      error
-	// line is the first one that was not acknowledged, or could not be read; 0 when all were.
-	line    int
-	waiting outstanding
-	// ended means that no more records are sent; expired, that some timed out with an unknown outcome.
-	ended, expired bool
-}
-
-func (t *tally) acknowledge(line int, r *kgo.Record, err error) {
-	defer t.open.Done()
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.waiting.answer(line)
-	if err != nil {
-		t.failed++
-		t.resumeAt(line)
-		if t.first == nil {
-			t.first = err
-		}
-		return
-	}
-	if t.noOffsets {
-		r.Offset = -1
-	}
-	p := t.partitions[r.Partition]
-	if p == nil {
-		p = &producedPartition{Partition: r.Partition, FirstOffset: r.Offset, LastOffset: r.Offset}
-		t.partitions[r.Partition] = p
-	}
-	p.Records++
-	t.done.Add(1)
-	p.FirstOffset, p.LastOffset = min(p.FirstOffset, r.Offset), max(p.LastOffset, r.Offset)
-}
-
-// resumeAt records a line from which the user has to resume.
-func (t *tally) resumeAt(line int) {
-	if t.line == 0 || line < t.line {
-		t.line = line
-	}
-}
-
-func (t *tally) firstError() error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.first
-}
-
 func produce(ctx context.Context, s *cli.Session, o produceOptions, values []string, opts []kgo.Opt) error {
 	s.Timeout = o.timeout
 	largest, err := maxBatchBytes(ctx, s, o.topic)
 	if err != nil {
 		return err
+	}
+	if o.keepPartition {
+		o.partitions = countPartitions(ctx, s, o.topic)
 	}
 	input, err := recordSource(ctx, s, &o, values, largest)
 	if err != nil {
@@ -278,7 +226,7 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 		stop = s.ShowProgress(cli.Progress{Noun: "record", Done: &t.done, Fraction: input.fraction})
 	}
 	sent := make(chan error, 1) // buffered: after a timeout nothing waits for the input, which may stay open
-	go func() { sent <- cmp.Or(produceAll(ctx, c, &o, input.next, t), c.Flush(ctx)) }()
+	go func() { sent <- cmp.Or(produceAll(ctx, c, &o, input, t), c.Flush(ctx)) }()
 	err = t.await(sent, o.timeout)
 	c.Close() // which fails the outstanding records
 	t.open.Wait()
@@ -304,24 +252,8 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	return err
 }
 
-// progressText reports which lines were written, and where to resume.
-func (t *tally) progressText() string {
-	acknowledged := int(t.done.Load())
-	if acknowledged == 0 && t.expired {
-		return "nothing was acknowledged"
-	}
-	if acknowledged == 0 {
-		return "nothing was written"
-	}
-	text := fmt.Sprintf("resume from line %d: all earlier lines were written", t.line)
-	if behind := acknowledged - (t.line - 1); behind > 0 {
-		text += fmt.Sprintf(", as well as %s after it", human.Count(behind, "line"))
-	}
-	return text
-}
-
 // produceAll produces records until the input ends or a record fails. Continuing after a failure would leave gaps.
-func produceAll(ctx context.Context, c *kgo.Client, o *produceOptions, next func() ([]byte, error), t *tally) error {
+func produceAll(ctx context.Context, c *kgo.Client, o *produceOptions, input *recordInput, t *tally) error {
 	line := 0
 	stuck := func(err error) error {
 		t.mu.Lock()
@@ -331,12 +263,19 @@ func produceAll(ctx context.Context, c *kgo.Client, o *produceOptions, next func
 	}
 	for ctx.Err() == nil && t.firstError() == nil {
 		line++
-		text, err := next()
+		text, err := input.next()
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
 		if err != nil {
 			return stuck(fmt.Errorf("reading records: %w", err))
+		}
+		if input.lines && o.skips(text) {
+			if !t.begin() {
+				return nil
+			}
+			t.skip(line)
+			continue
 		}
 		r, err := o.record(text)
 		if err != nil {

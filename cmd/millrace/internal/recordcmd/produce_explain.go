@@ -3,6 +3,7 @@ package recordcmd
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,8 +13,14 @@ import (
 	"millrace/internal/admin"
 )
 
-// explainProduce looks for the cause behind a produce error: a missing partition or a full disk.
+// explainProduce looks for the cause behind a produce error: a missing ACL, a missing partition or a full disk.
 func explainProduce(ctx context.Context, s *cli.Session, o *produceOptions, err error) error {
+	if denied := s.ExplainProduceDenial(o.topic, err); denied != nil {
+		return denied
+	}
+	if o.keepPartition && strings.Contains(err.Error(), "invalid record partitioning choice") { // the client library's text
+		return &cli.Failure{Exit: cli.ExitNotFound, Message: "a record is for a partition that topic " + o.topic + " does not have", Hint: ignorePartitions}
+	}
 	optionalCtx, cancel := context.WithTimeout(ctx, s.OptionalTimeout())
 	defer cancel()
 	c, contactErr := s.Connect(optionalCtx, kgo.RequestTimeoutOverhead(s.OptionalTimeout()))

@@ -41,8 +41,7 @@ func (o *produceOptions) decode(what string, b []byte) ([]byte, error) {
 	return out, nil
 }
 
-// jsonInput is a record as consume --json prints it. Topic, partition and offset are ignored: the command line sets the
-// destination.
+// jsonInput is a record as consume --json prints it. Topic and offset are ignored.
 type jsonInput struct {
 	Topic       *string      `json:"topic"`
 	Partition   *int32       `json:"partition"`
@@ -55,7 +54,7 @@ type jsonInput struct {
 	Headers     []JSONHeader `json:"headers"`
 }
 
-// recordOfJSON parses one jsonInput.
+// recordOfJSON parses one jsonInput. The partition is -1 if it names none.
 func recordOfJSON(line []byte) (*kgo.Record, error) {
 	var in jsonInput
 	d := json.NewDecoder(bytes.NewReader(line))
@@ -66,7 +65,10 @@ func recordOfJSON(line []byte) (*kgo.Record, error) {
 	if _, err := d.Token(); err != io.EOF {
 		return nil, fmt.Errorf("there is more than one JSON value in the line %.60q", line)
 	}
-	r := &kgo.Record{}
+	r := &kgo.Record{Partition: -1}
+	if in.Partition != nil {
+		r.Partition = max(*in.Partition, -1)
+	}
 	var err error
 	if r.Key, err = textOrDecoded("key", in.Key, in.KeyBase64); err != nil {
 		return nil, err

@@ -114,6 +114,9 @@ func (o *produceOptions) checkFile(ctx context.Context, file *os.File, largest i
 
 // checkLine checks that a line parses, and fits the topic's size limit.
 func (o *produceOptions) checkLine(line []byte, largest int32) error {
+	if o.skips(line) {
+		return nil
+	}
 	r, err := o.record(line)
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/human"
 	"millrace/internal/textfile"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -58,7 +59,11 @@ func (o options) layer(properties map[string]string) error {
 			}
 			return fmt.Errorf("--override %s: unknown broker config; see `millrace config names broker`", name)
 		}
-		properties[name] = value
+		plain, err := human.ConfigValue(name, value)
+		if err != nil {
+			return fmt.Errorf("--override %w", err)
+		}
+		properties[name] = plain
 	}
 	return nil
 }

@@ -15,21 +15,43 @@ import (
 
 func describeCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "describe [NAME...]",
+		Use:   "describe [TOPIC[:PARTITION,...]...]",
 		Short: "Describe topics: partitions, leaders, offsets and configuration",
-		RunE: func(c *cobra.Command, names []string) error {
+		RunE: func(c *cobra.Command, args []string) error {
+			selected, err := admin.ParseTopics(args)
+			if err != nil {
+				return cli.Usage(c, err)
+			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
-				topics, err := k.DescribeTopics(ctx, names)
+				topics, err := k.DescribeTopics(ctx, slices.Sorted(maps.Keys(selected)))
+				if err == nil {
+					err = keepSelected(topics, selected)
+				}
 				if err != nil {
 					return err
 				}
-				return s.Print(map[string]any{"topics": topics}, func() error { return printDescribed(s, topics) })
+				return s.Print(map[string]any{"topics": topics}, func() error { return printDescribed(s, topics, selected) })
 			})
 		},
 	}
 }
 
-func printDescribed(s *cli.Session, topics []admin.Topic) error {
+// keepSelected removes the other partitions from topics of which some are selected.
+func keepSelected(topics []admin.Topic, selected map[string][]int32) error {
+	for i := range topics {
+		t, wanted := &topics[i], selected[topics[i].Name]
+		if len(wanted) == 0 {
+			continue
+		}
+		if last := slices.Max(wanted); int(last) >= len(t.Partitions) {
+			return admin.NoPartition(t.Name, last, len(t.Partitions))
+		}
+		t.Partitions = slices.DeleteFunc(t.Partitions, func(p admin.Partition) bool { return !slices.Contains(wanted, p.Partition) })
+	}
+	return nil
+}
+
+func printDescribed(s *cli.Session, topics []admin.Topic, selected map[string][]int32) error {
 	if len(topics) == 0 {
 		s.Note("no topics yet; create one with `millrace topic create NAME`")
 	}
@@ -37,7 +59,11 @@ func printDescribed(s *cli.Session, topics []admin.Topic) error {
 		if i > 0 {
 			fmt.Fprintln(s.Out)
 		}
-		cli.Printf(s.Out, "topic %s, %s, id %s\n", t.Name, human.Count(len(t.Partitions), "partition"), t.ID)
+		noun := "partition"
+		if len(selected[t.Name]) > 0 {
+			noun = "selected partition"
+		}
+		cli.Printf(s.Out, "topic %s, %s, id %s\n", t.Name, human.Count(len(t.Partitions), noun), t.ID)
 		for _, name := range slices.Sorted(maps.Keys(t.Configs)) {
 			cli.Printf(s.Out, "  %s=%s\n", name, t.Configs[name])
 		}

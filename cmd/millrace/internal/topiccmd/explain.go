@@ -14,25 +14,26 @@ import (
 
 func explainCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "explain TOPIC PARTITION OFFSET",
+		Use:   "explain TOPIC:PARTITION OFFSET",
 		Short: "Explain why the record at an offset is retained or was removed",
 		Long: "Explain the state of an offset: its record and batch, whether a later record has the same key and why compaction has " +
 			"not removed it yet, or whether retention, DeleteRecords or compaction removed it. Replicas compact independently, so " +
 			"each is queried. Up to 256 MiB of the log after the offset are searched for a later record. Requires DESCRIBE on the " +
 			"cluster and READ on the topic.",
-		Example: "  millrace topic explain customers 0 4711",
-		Args:    cobra.ExactArgs(3),
+		Example: "  millrace topic explain customers:0 4711",
+		Args:    cobra.RangeArgs(2, 3),
 		RunE: func(c *cobra.Command, args []string) error {
-			index, err := strconv.ParseInt(args[1], 10, 32)
-			if err != nil || index < 0 {
-				return cli.Usage(c, fmt.Errorf("%q is not a partition number", args[1]))
+			last := len(args) - 1
+			topic, index, err := cli.PartitionArgument(c, args[:last])
+			if err != nil {
+				return err
 			}
-			offset, err := strconv.ParseInt(args[2], 10, 64)
+			offset, err := strconv.ParseInt(args[last], 10, 64)
 			if err != nil || offset < 0 {
-				return cli.Usage(c, fmt.Errorf("%q is not an offset", args[2]))
+				return cli.Usage(c, fmt.Errorf("%q is not an offset", args[last]))
 			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
-				return explainOffset(ctx, s, k, args[0], int32(index), offset)
+				return explainOffset(ctx, s, k, topic, index, offset)
 			})
 		},
 	}

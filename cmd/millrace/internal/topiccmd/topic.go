@@ -36,8 +36,9 @@ func createCommand(s *cli.Session) *cobra.Command {
 		Use:        "create NAME...",
 		SuggestFor: []string{"add", "new"},
 		Short:      "Create topics",
-		Example:    "  millrace topic create orders --partitions 6 --config retention.ms=86400000",
-		Args:       cobra.MinimumNArgs(1),
+		Example: "  millrace topic create orders --partitions 6 --config retention.ms=7d\n" +
+			"  millrace topic create logs -p 12 -r 3 -c retention.bytes=10GB",
+		Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, names []string) error {
 			set, err := cli.ParsePairs("--config", configs)
 			if err != nil {
@@ -45,7 +46,9 @@ func createCommand(s *cli.Session) *cobra.Command {
 			}
 			values := map[string]*string{}
 			for _, p := range set {
-				values[p.Name] = &p.Value
+				if values[p.Name], err = cli.ConfigValue(p.Name, p.Value); err != nil {
+					return err
+				}
 			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				created, err := k.CreateTopics(ctx, names, partitions, replication, values, ifNotExists)
@@ -59,42 +62,11 @@ func createCommand(s *cli.Session) *cobra.Command {
 			})
 		},
 	}
-	c.Flags().Int32Var(&partitions, "partitions", -1, "number of partitions (-1: the broker's num.partitions)")
-	c.Flags().Int16Var(&replication, "replication-factor", -1, "replicas per partition (-1: the broker's default.replication.factor)")
-	c.Flags().StringArrayVar(&configs, "config", nil, "a topic config, as `name=value`; may be repeated")
+	c.Flags().Int32VarP(&partitions, "partitions", "p", -1, "number of partitions (-1: the broker's num.partitions)")
+	c.Flags().Int16VarP(&replication, "replication-factor", "r", -1, "replicas per partition (-1: the broker's default.replication.factor)")
+	c.Flags().StringArrayVarP(&configs, "config", "c", nil, "a topic config, as `name=value`; may be repeated")
 	c.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "ignore topics that already exist")
 	return c
-}
-
-func listCommand(s *cli.Session) *cobra.Command {
-	var internal bool
-	c := &cobra.Command{
-		Use:        "list",
-		SuggestFor: []string{"ls"},
-		Short:      "List topics",
-		Args:       cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
-				topics, err := k.ListTopics(ctx, internal)
-				if err != nil {
-					return err
-				}
-				return topicList.Print(s, topics)
-			})
-		},
-	}
-	c.Flags().BoolVar(&internal, "internal", false, "list internal topics too")
-	return c
-}
-
-// topicList is the output of the list command.
-var topicList = cli.List[admin.TopicSummary]{
-	Key:     "topics",
-	Empty:   "no topics yet; create one with `millrace topic create NAME`",
-	Columns: []string{"TOPIC", "PARTITIONS", "REPLICAS"},
-	Row: func(t *admin.TopicSummary) []any {
-		return []any{t.Name, t.Partitions, t.ReplicationFactor}
-	},
 }
 
 func deleteCommand(s *cli.Session) *cobra.Command {
@@ -139,6 +111,6 @@ func alterCommand(s *cli.Session) *cobra.Command {
 			})
 		},
 	}
-	c.Flags().Int32Var(&partitions, "partitions", 0, "new total number of partitions")
+	c.Flags().Int32VarP(&partitions, "partitions", "p", 0, "new total number of partitions")
 	return c
 }

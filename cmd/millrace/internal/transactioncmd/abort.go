@@ -2,8 +2,10 @@ package transactioncmd
 
 import (
 	"context"
+	"errors"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
@@ -12,26 +14,40 @@ import (
 
 func abortCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "abort ID | abort TOPIC PARTITION",
+		Use:   "abort ID | abort TOPIC:PARTITION",
 		Short: "Abort an open transaction, by transactional ID or by the partition it blocks",
 		Long: "Abort a transaction in all of its partitions. Its producer is fenced: the next request fails, and the producer must " +
-			"reinitialize. A hanging transaction, which no coordinator knows, is aborted in the given partition only.",
-		Example: "  millrace transaction abort billing-2\n  millrace transaction abort orders 3",
+			"reinitialize. A hanging transaction, which no coordinator knows, is aborted in the given partition only.\n\n" +
+			"An argument such as orders:3 names a partition unless it is a transactional ID.",
+		Example: "  millrace transaction abort billing-2\n  millrace transaction abort orders:3",
 		Args:    cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 1 && args[0] == "" {
 				return emptyID(c)
 			}
 			if len(args) == 1 {
-				return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error { return abortID(ctx, s, k, args[0]) })
+				return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error { return abortNamed(ctx, s, k, args[0]) })
 			}
-			index, err := cli.PartitionNumber(c, args[1])
+			topic, index, err := cli.PartitionArgument(c, args)
 			if err != nil {
 				return err
 			}
-			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error { return abortBlocker(ctx, s, k, args[0], index) })
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error { return abortBlocker(ctx, s, k, topic, index) })
 		},
 	}
+}
+
+// abortNamed aborts by transactional ID or, if there is no such ID and the name is that of a partition, by partition.
+func abortNamed(ctx context.Context, s *cli.Session, k admin.Client, name string) error {
+	err := abortID(ctx, s, k, name)
+	topic, partitions, wrong := cli.SplitPartitions(name)
+	if !errors.Is(err, kerr.TransactionalIDNotFound) || wrong != nil || len(partitions) != 1 {
+		return err
+	}
+	if byPartition := abortBlocker(ctx, s, k, topic, partitions[0]); !errors.Is(byPartition, kerr.UnknownTopicOrPartition) {
+		return byPartition
+	}
+	return err
 }
 
 // abortBlocker aborts the transaction that blocks a partition.

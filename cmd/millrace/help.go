@@ -1,0 +1,29 @@
+package main
+
+import (
+	"slices"
+
+	"github.com/spf13/cobra"
+)
+
+// helpGroups are the sections of the top-level help. Commands that are not listed appear under "Additional Commands".
+var helpGroups = []struct {
+	title    string
+	commands []string
+}{
+	{"Topics and records:", []string{"topic", "produce", "consume", "group", "transaction", "config"}},
+	{"Brokers and clusters:", []string{"start", "cluster", "broker", "balance", "move", "recover", "debug"}},
+	{"Security:", []string{"secure", "user", "acl", "quota"}},
+	{"Testing:", []string{"bench", "sim", "chaos", "check"}},
+}
+
+func groupCommands(root *cobra.Command) {
+	for _, g := range helpGroups {
+		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title})
+		for _, c := range root.Commands() {
+			if slices.Contains(g.commands, c.Name()) {
+				c.GroupID = g.title
+			}
+		}
+	}
+}

@@ -1,0 +1,51 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// AskBefore adds --yes to a command, and makes it ask for a confirmation if standard input and standard error are terminals.
+// [Session.Do] asks, so that a wrong command line or address fails first, and the question can name the cluster.
+func (s *Session) AskBefore(c *cobra.Command, question func(c *cobra.Command, args []string) string) {
+	yes := c.Flags().BoolP("yes", "y", false, "do not ask for confirmation on a terminal")
+	run := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if !*yes && IsTerminal(s.In) && IsTerminal(s.Err) {
+			s.question = question(c, args)
+		}
+		return run(c, args)
+	}
+}
+
+// confirm asks the pending question, once.
+func (s *Session) confirm(ctx context.Context) error {
+	if s.question == "" {
+		return nil
+	}
+	cluster := strings.Join(s.Brokers, ",")
+	if s.profile != "" {
+		cluster += ", profile " + s.profile
+	}
+	Printf(s.Err, "%s (cluster at %s)? [y/N] ", s.question, cluster)
+	s.question = ""
+	answer := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(s.In).ReadString('\n') // the end of the input is a no
+		answer <- line
+	}()
+	select {
+	case <-ctx.Done():
+		fmt.Fprintln(s.Err)
+		return ctx.Err()
+	case line := <-answer:
+		if line = strings.ToLower(strings.TrimSpace(line)); line == "y" || line == "yes" {
+			return nil
+		}
+		return &Failure{Exit: ExitFailed, Message: "not confirmed; nothing was changed", Hint: "--yes skips the question"}
+	}
+}

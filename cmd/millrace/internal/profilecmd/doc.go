@@ -1,0 +1,2 @@
+// Package profilecmd implements `millrace profile`: named connection settings.
+package profilecmd

@@ -1,0 +1,90 @@
+package recordcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace/cmd/millrace/internal/cli"
+)
+
+// commitInterval is short enough that a consumer has committed its offsets when its --timeout ends.
+func (o *consumeOptions) commitInterval() time.Duration {
+	const least, most = 100 * time.Millisecond, 5 * time.Second
+	if o.timeout <= 0 {
+		return most
+	}
+	return min(max(o.timeout/4, least), most)
+}
+
+// finish leaves the group and closes the client. It waits only briefly after an interrupt, and after an idle timeout if a broker does
+// not respond. Otherwise it lets a pending join complete, since a member that does not leave delays the group's next rebalance.
+func (c *consumer) finish(ctx context.Context) error {
+	timeout := cli.ConnectTimeout
+	if ctx.Err() != nil {
+		timeout = cli.LeaveTimeout
+	}
+	leaving, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	if c.timedOut && c.o.group != "" {
+		c.onSilentBroker(leaving, cancel)
+	}
+	err := c.leave(ctx, leaving)
+	closed := make(chan struct{})
+	go func() {
+		defer close(closed)
+		c.client.Close()
+	}()
+	select {
+	case <-closed:
+	case <-time.After(cli.LeaveTimeout): // Close waits for responses that may never come, and nothing depends on them
+	case <-leaving.Done():
+	case <-ctx.Done():
+	}
+	return err
+}
+
+// onSilentBroker calls giveUp if a broker neither responds nor fails within LeaveTimeout.
+func (c *consumer) onSilentBroker(ctx context.Context, giveUp func()) {
+	for _, b := range c.client.DiscoveredBrokers() {
+		timer := time.AfterFunc(cli.LeaveTimeout, giveUp)
+		go func() {
+			defer timer.Stop()
+			_, _ = b.Request(ctx, kmsg.NewPtrApiVersionsRequest()) // only the time counts
+		}()
+	}
+}
+
+// leave commits the printed records and leaves the group, until leaving ends.
+func (c *consumer) leave(ctx, leaving context.Context) error {
+	if c.o.group == "" {
+		return nil
+	}
+	committed := make(chan error, 1)
+	go func() { committed <- c.client.CommitMarkedOffsets(leaving) }()
+	var err error
+	select {
+	case err = <-committed:
+	case <-leaving.Done(): // the client may wait for an earlier commit regardless of its context
+		err = leaving.Err()
+	}
+	if errors.Is(err, context.Canceled) { // by onSilentBroker
+		err = context.DeadlineExceeded
+	}
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return &cli.Failure{Exit: cli.ExitInterrupted, Message: "interrupted without a response to the final offset commit of group " + c.o.group,
+			Hint: "the group may reprocess the records after its previous commit"}
+	case err != nil:
+		return fmt.Errorf("committing the group's offsets: %w", err)
+	}
+	c.client.AllowRebalance() // the last poll has blocked it, and leaving waits for one
+	// A timeout is harmless: the coordinator removes the member when its session expires.
+	if err := c.client.LeaveGroupContext(leaving); err != nil && leaving.Err() == nil {
+		return fmt.Errorf("leaving the group: %w", err)
+	}
+	return nil
+}
