@@ -32,6 +32,9 @@ type Options struct {
 
 	// NodeID is the broker's ID, 1 by default. A data directory keeps the ID that it was created with.
 	NodeID int32
+	// ClusterID pins the broker to an existing cluster. It then refuses a data directory of another cluster, and with an empty one
+	// never creates a cluster. If it is not among the Peers, it joins through them.
+	ClusterID string
 	// Rack is the broker's rack. Replicas are spread across racks, and consumers may fetch from their own.
 	Rack string
 	// Machine names the machine within the rack, if several brokers share one. Replicas are spread across machines.

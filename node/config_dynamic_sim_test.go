@@ -14,6 +14,7 @@ import (
 	"millrace/node"
 	"millrace/node/catalog"
 	"millrace/node/config"
+	"millrace/node/level"
 	"millrace/partition/batch"
 	"millrace/sim"
 	"millrace/sim/client"
@@ -24,6 +25,7 @@ import (
 type dynamicCase struct {
 	nodes    int // 0 means 1
 	replicas int16
+	level    level.Level // 0 means the newest
 	run      func(*configWorld)
 }
 
@@ -54,7 +56,7 @@ var dynamicCases = map[string]dynamicCase{
 	"segment.index.bytes":                     {run: rollsAfter("4", 1, 0)},
 	"segment.jitter.ms":                       {run: rollsAfter("100000", 1, 45*time.Second, "segment.ms", "100000")},
 	"segment.ms":                              {run: rollsAfter("1000", 1, time.Second)},
-	"unclean.leader.election.enable":          {nodes: 3, run: obeysUncleanElection},
+	"unclean.leader.election.enable":          {nodes: 3, level: level.Five, run: obeysUncleanElection},
 
 	"balance.enable":                      {nodes: 3, run: obeysBalance},
 	"balance.leader.racks":                {nodes: 3, replicas: 3, run: obeysLeaderRacks},
@@ -115,7 +117,7 @@ func TestEveryDynamicConfigIsObeyed(t *testing.T) {
 }
 
 func (c dynamicCase) runFor(kind catalog.ResourceType, resource, name string) error {
-	return runConfigWorld(max(c.nodes, 1), map[string]string{"offsets.topic.replication.factor": "1"}, func(x *configWorld) {
+	return runConfigWorldAt(c.level, max(c.nodes, 1), map[string]string{"offsets.topic.replication.factor": "1"}, func(x *configWorld) {
 		x.set = func(value string) { x.alter(kind, resource, name, value) }
 		x.c.SetReplicas(max(c.replicas, 1))
 		x.must(x.createTopic("t", 2))

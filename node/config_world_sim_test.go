@@ -11,6 +11,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"
+	"millrace/node/level"
 	"millrace/partition"
 	"millrace/partition/batch"
 )
@@ -27,13 +28,17 @@ type abort struct{ error }
 
 // runConfigWorld starts brokers with the properties and runs a test. Background work is frequent unless the properties say otherwise.
 func runConfigWorld(nodes int, properties map[string]string, run func(*configWorld)) error {
+	return runConfigWorldAt(level.Newest, nodes, properties, run)
+}
+
+func runConfigWorldAt(at level.Level, nodes int, properties map[string]string, run func(*configWorld)) error {
 	all := map[string]string{
 		"log.retention.check.interval.ms": "1000", "log.cleaner.backoff.ms": "1000", "offsets.retention.check.interval.ms": "1000",
 		"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
 	}
 	maps.Copy(all, properties)
 	x := &configWorld{simBrokers: newSimBrokers(1, time.Hour, nodes, node.Config{
-		Lanes: 1, CheckpointInterval: time.Second, WALFirstBytes: 64 << 10, WALFileBytes: 4 << 20, Properties: all,
+		Lanes: 1, CheckpointInterval: time.Second, WALFirstBytes: 64 << 10, WALFileBytes: 4 << 20, Properties: all, Level: at,
 	})}
 	return x.drive(10*time.Second, func() (err error) {
 		defer func() {

@@ -47,7 +47,7 @@ func TestRecoverPartitions(t *testing.T) {
 	if r.code != 0 || !strings.Contains(r.out, "of topic loose is led by a surviving replica\n") {
 		t.Fatalf("%+v", r)
 	}
-	millrace("", "topic", "elect-leaders", "t", "--unclean", one).wantError(t, cli.ExitRefused, "topic t", "does not allow")
+	millrace("", "topic", "elect-leaders", "--unclean", one).wantError(t, cli.ExitRefused, "topic t", "does not have unclean.leader.election.enable")
 	r = millrace("", "recover", "partitions", "--lost", "2,3", one)
 	if r.code != 0 || !strings.Contains(r.out, "declared the disks of brokers 2 and 3 lost\n") {
 		t.Fatalf("%+v", r)

@@ -137,9 +137,12 @@ type ElectedLeader struct {
 	Partition int32  `json:"partition"`
 }
 
-// ElectLeaders runs a preferred or unclean election for the selected partitions, or for all without selectors. If only some
-// fail, it returns the rest together with the first error.
+// ElectLeaders runs a preferred or unclean election for the selected partitions, or for all without selectors; an unclean
+// one then only in topics that enable it. If only some fail, it returns the rest together with the first error.
 func (k Client) ElectLeaders(ctx context.Context, args []string, unclean bool) ([]ElectedLeader, error) {
+	if unclean && len(args) == 0 {
+		return k.electUncleanWhereEnabled(ctx)
+	}
 	how := kadm.ElectPreferredReplica
 	if unclean {
 		how = kadm.ElectLiveReplica
@@ -155,6 +158,10 @@ func (k Client) ElectLeaders(ctx context.Context, args []string, unclean bool) (
 			chosen.Add(topic, list...)
 		}
 	}
+	return k.elect(ctx, how, chosen)
+}
+
+func (k Client) elect(ctx context.Context, how kadm.ElectLeadersHow, chosen kadm.TopicsSet) ([]ElectedLeader, error) {
 	responses, err := k.Admin.ElectLeaders(ctx, how, chosen)
 	if err != nil {
 		return nil, fmt.Errorf("electing leaders: %w", err)

@@ -95,7 +95,11 @@ func drawMove(t *rapid.T, n int) Command {
 	shard := rapid.Uint64Range(1, 9).Draw(t, "shard")
 	switch rapid.IntRange(0, 8).Draw(t, "step") {
 	case 5:
-		return FenceShard{Shard: shard, Reason: "test", Allows: Loss(rapid.IntRange(0, 2).Draw(t, "allows"))}
+		c := FenceShard{Shard: shard, Reason: "test", Allows: Loss(rapid.IntRange(0, 2).Draw(t, "allows"))}
+		if c.Allows == LoseWhereAllowed && rapid.Bool().Draw(t, "elected") {
+			c.Elected = []PartitionID{{Topic: ID{1}, Index: rapid.Int32Range(0, 3).Draw(t, "index")}}
+		}
+		return c
 	case 6:
 		return DecideFence{Shard: shard, Number: number.Number, Source: shard + 1, Clean: rapid.Bool().Draw(t, "clean")}
 	case 0:

@@ -58,6 +58,9 @@ func LevelOf(c Command) level.Level {
 	if _, raises := c.(Raise); raises {
 		return level.One
 	}
+	if fence, ok := c.(FenceShard); ok && len(fence.Elected) > 0 {
+		return level.Six
+	}
 	return commandLevel(c.kind())
 }
 

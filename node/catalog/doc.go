@@ -76,7 +76,7 @@
 //	acl/<id>                   id 16 | resource z | pattern z | name | principal | host | operation z | allows byte
 //
 // From level 5, a topic record (version 2) also holds each partition's desired replica count, and a shard
-// record (version 1) holds its fence.
+// record (version 1) holds its fence. From level 6, a fence and FenceShard may list the partitions of unclean elections.
 //
 // All other versions are 0, except for the commands Format (1: controllers; 2: level and first producer ID;
 // 3: login secret and users), Raise (1: login secret) and RegisterBroker (1: boots). Version 2 of the image

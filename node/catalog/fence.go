@@ -15,6 +15,9 @@ type FenceShard struct {
 	Begun  int64
 	Reason string
 	Allows Loss
+	// Elected are partitions that may lose records whatever their topic's configuration, because an unclean election named
+	// them. It needs feature level 6, and Allows of at least LoseWhereAllowed.
+	Elected []PartitionID
 }
 
 // Loss specifies which partitions may leave a fenced shard even if acknowledged records may be missing.
@@ -48,6 +51,8 @@ type Fence struct {
 	Begun  int64
 	Reason string
 	Allows Loss
+	// Elected is the sorted union of FenceShard.Elected.
+	Elected []PartitionID
 	// Source is the replica whose log is authoritative, or 0 until it is selected. Clean reports that nothing
 	// is missing from it; Lost describes what may be.
 	Source uint64
@@ -59,7 +64,10 @@ type Fence struct {
 
 // Lets reports whether a partition may leave a fenced shard now. allowed is whether its topic's configuration
 // permits data loss.
-func (f *Fence) Lets(allowed bool) bool {
+func (f *Fence) Lets(id PartitionID, allowed bool) bool {
+	if _, elected := slices.BinarySearchFunc(f.Elected, id, PartitionID.Compare); elected {
+		allowed = true
+	}
 	return f.Source != 0 && (f.Clean || f.Allows == LoseAnywhere || f.Allows == LoseWhereAllowed && allowed)
 }
 
@@ -95,12 +103,13 @@ func (c FenceShard) fence(i *Image) Result {
 	}
 	f := Fence{Number: i.Index, Begun: c.Begun, Reason: c.Reason, Allows: c.Allows}
 	if was.Fence != nil {
-		if was.Fence.Allows >= c.Allows {
+		if was.Fence.Allows >= c.Allows && len(c.Elected) == 0 {
 			return Result{}
 		}
 		f = *was.Fence
-		f.Allows, f.Reason = c.Allows, c.Reason
+		f.Allows, f.Reason = max(f.Allows, c.Allows), c.Reason
 	}
+	f.Elected = slices.Compact(slices.SortedFunc(slices.Values(slices.Concat(f.Elected, c.Elected)), PartitionID.Compare))
 	s := *was
 	s.Fence = &f
 	i.Shards = i.Shards.Set(ordered.Int(s.ID), &s)
@@ -145,19 +154,27 @@ func (c FenceShard) put(w *writer) {
 	w.uint(c.Shard)
 	w.int(c.Begun)
 	w.string(c.Reason)
-	w.byte(byte(c.Allows))
+	if len(c.Elected) == 0 {
+		w.byte(byte(c.Allows))
+		return
+	}
+	w.byte(byte(c.Allows) | electedFollow)
+	putList(w, c.Elected, putPartitionID)
 }
+
+// electedFollow is set in the byte of the loss policy if a list of partitions follows.
+const electedFollow = 0x80
 
 func getFenceShard(r *reader) FenceShard {
-	return FenceShard{Shard: r.Unsigned(), Begun: r.Signed(), Reason: r.string(), Allows: getLoss(r)}
-}
-
-func getLoss(r *reader) Loss {
-	l := Loss(r.Byte())
-	if l > LoseAnywhere {
+	c := FenceShard{Shard: r.Unsigned(), Begun: r.Signed(), Reason: r.string()}
+	policy := r.Byte()
+	if policy&electedFollow != 0 {
+		c.Elected = getList(r, getPartitionID)
+	}
+	if c.Allows = Loss(policy &^ electedFollow); c.Allows > LoseAnywhere || policy&electedFollow != 0 && len(c.Elected) == 0 {
 		r.Fail()
 	}
-	return l
+	return c
 }
 
 func (c DecideFence) put(w *writer) {
@@ -178,7 +195,7 @@ func putFence(w *writer, f *Fence) {
 		return
 	}
 	w.uint(f.Number)
-	FenceShard{Begun: f.Begun, Reason: f.Reason, Allows: f.Allows}.put(w)
+	FenceShard{Begun: f.Begun, Reason: f.Reason, Allows: f.Allows, Elected: f.Elected}.put(w)
 	DecideFence{Source: f.Source, Clean: f.Clean, Lost: f.Lost}.put(w)
 	putList(w, f.Tried, (*writer).uint)
 }
@@ -189,7 +206,7 @@ func getFence(r *reader) *Fence {
 	}
 	number, c, d := r.Unsigned(), getFenceShard(r), getDecideFence(r)
 	return &Fence{
-		Number: number, Begun: c.Begun, Reason: c.Reason, Allows: c.Allows, Source: d.Source, Clean: d.Clean, Lost: d.Lost,
+		Number: number, Begun: c.Begun, Reason: c.Reason, Allows: c.Allows, Elected: c.Elected, Source: d.Source, Clean: d.Clean, Lost: d.Lost,
 		Tried: getList(r, func(r *reader) uint64 { return r.Unsigned() }),
 	}
 }

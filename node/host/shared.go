@@ -54,6 +54,9 @@ func (c *Counter) Load() int64 {
 	return c.value.Load()
 }
 
+// Peek is like Load but does not yield.
+func (c *Counter) Peek() int64 { return c.value.Load() }
+
 // HistogramBuckets is the number of buckets of a Histogram; bucket i counts values v with 2^(i-1) <= v < 2^i.
 const HistogramBuckets = 64
 

@@ -45,6 +45,8 @@ var brings = [Newest + 1][]string{
 		"replica catch-up from snapshots of any size",
 		"a limit on producer state",
 		"on-demand balancing, and even replica placement for new topics",
+		"changing the peer address of a broker",
+		"unclean leader elections without a topic config",
 		"relaying between brokers through a third broker while their link is down",
 	},
 }

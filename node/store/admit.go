@@ -20,13 +20,12 @@ func admit(self *Identity, peers []int32, image *catalog.Image, hello peer.Hello
 	switch {
 	case self.formed() && hello.Node < 0: // it can ask to be taken in, and nothing else
 		return nil
+	case self.formed() && hello.Cluster != "" && hello.Cluster != self.ClusterID:
+		return fmt.Errorf("node %d belongs to cluster %s, node %d to cluster %s: %s", hello.Node, hello.Cluster, self.Node, self.ClusterID, otherClusterAdvice)
 	case !known && !founder && !slices.Contains(peers, hello.Node) && (!self.formed() || hello.Cluster != self.ClusterID):
 		return fmt.Errorf("node %d is not in the peer list (%s) of node %d", hello.Node, listNodes(peers), self.Node)
 	case !self.formed():
 		return nil
-	case hello.Cluster != "" && hello.Cluster != self.ClusterID:
-		return fmt.Errorf("node %d belongs to cluster %s, node %d to cluster %s: check the peer list and the data directories",
-			hello.Node, hello.Cluster, self.Node, self.ClusterID)
 	}
 	if node, gone := image.Gone.Get(hello.Directory); gone {
 		return fmt.Errorf(catalog.GivenUp, catalog.ID(hello.Directory), node)

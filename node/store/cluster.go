@@ -41,6 +41,9 @@ type cluster struct {
 	sequence uint64
 	leaving  bool
 	full     bool
+	// oneWay counts the rounds for which a peer has not dialled back. previousAddress is set if this node's address has changed.
+	oneWay          map[int32]int
+	previousAddress string
 }
 
 // view is the immutable state that the cluster task publishes.
@@ -88,6 +91,7 @@ func (s *Set) startCluster() error {
 	w, beats, met := s.host.Tasks.NewWaiter(), s.host.Tasks.NewWaiter(), s.host.Tasks.NewWaiter()
 	s.cluster = newCluster(s, w, &identity)
 	s.membership.discovery = newDiscovery(s.host.Tasks, met)
+	s.membership.announced = host.NewSnapshot(s.host.Tasks, new([]announcedAddress))
 	s.leadership = &leadership{tasks: s.tasks, self: s.o.Node, shards: s.shards, changes: s.changes, others: s.cluster.view,
 		leave: func() { s.cluster.inbox.Post(leave{}) }}
 	s.space.changed = func(full bool) { s.cluster.inbox.Post(fullDisk{full}) }
@@ -136,6 +140,7 @@ func (c *cluster) run(w host.Waiter) {
 		if now >= next {
 			changed = c.own()
 			c.expire()
+			c.announceAddress()
 			next = now.Add(announceEvery)
 		}
 		if len(changed) > 0 || repeatFull {
@@ -307,7 +312,7 @@ func (r peerRejected) handle(c *cluster) {
 		return
 	}
 	if c.refusals[r.node] != r.reason {
-		c.set.host.Log.Warn("peer rejected this node", "peer", r.node, "reason", r.reason)
+		c.logRejection(r)
 	}
 	c.refusals[r.node] = r.reason
 	self := c.self.Load()

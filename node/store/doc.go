@@ -60,6 +60,11 @@
 // directory and regains the vote through joint consensus. Its partitions are reassigned to shards that include the new
 // directory (renew.go).
 //
+// A node whose peer address has changed can dial the others, but cannot register until they dial it. It announces the
+// address on its own connections, and they use that until the catalog has it (address.go).
+//
+// A node that is pinned to a cluster id never creates a cluster, and joins no other (pin.go).
+//
 // A single node accepts joins if it has a peer address. Its cluster tasks sleep until the catalog lists a second node.
 //
 // The meta file has a boot count, which is durable before the node contacts a peer. An old copy of a directory has a
@@ -155,6 +160,7 @@
 //	note 1, leaders       version u8 (0) | flags u8: 1 the node is shutting down, 2 its disk is nearly full | count u,
 //	                      shard u | term u | sequence u | in sync: count u, node z ...
 //	note 2, heartbeat     version u8 (0) | broker epoch z | incarnation 16
+//	note 3, address       since level 6: version u8 (0) | peer address b | the address before this start, if it differs b
 //	call 1, introduction  JSON both ways: version (1), node, directory, peers, cluster, controllers as in meta
 //	call 2, propose       a catalog.Command; response: 0 not decided and never will be | 1 unknown | 2 and a catalog.Result
 //	call 3, transfer      version u8 (0) | shard u | node z that is to lead; the response is empty

@@ -101,7 +101,7 @@ func (s *Set) sealsOfFenced(made *catalog.Shard, leaving *shard.Shard, all []sou
 	for i, q := range all {
 		t, p, ok := image.Partition(q.ID)
 		m, moves := image.Moves.Get(q.ID)
-		if !ok || !moves || m.Number != q.Number || p.Shard != made.ID || !made.Fence.Lets(s.o.Settings(image, t).LossAllowed) {
+		if !ok || !moves || m.Number != q.Number || p.Shard != made.ID || !made.Fence.Lets(q.ID, s.o.Settings(image, t).LossAllowed) {
 			continue
 		}
 		asked, ok := leaving.Sealing(partitionOf(q.ID))

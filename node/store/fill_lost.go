@@ -21,7 +21,7 @@ func (s *Set) lossAccepted(of *shard.Shard, id partition.ID) bool {
 		return false
 	}
 	t, p, ok := image.Partition(catalogID(id))
-	return ok && p.Shard == made.ID && !made.Fence.Clean && made.Fence.Lets(s.o.Settings(image, t).LossAllowed)
+	return ok && p.Shard == made.ID && !made.Fence.Clean && made.Fence.Lets(catalogID(id), s.o.Settings(image, t).LossAllowed)
 }
 
 // afterLoss is what it means that a coordinator has lost records.

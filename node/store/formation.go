@@ -224,6 +224,9 @@ func (s *Set) form() error {
 	for {
 		f.ask(s)
 		join, members, err := f.decide()
+		if err := f.checkClusterID(&s.o); err != nil {
+			return err
+		}
 		identity, undecided := s.identity, error(nil)
 		if err != nil {
 			if undecided, err = s.membership.rejoin(&identity, &f, err); err != nil {
@@ -231,8 +234,6 @@ func (s *Set) form() error {
 			}
 		}
 		switch {
-		case join != nil && s.o.ClusterID != "" && s.o.ClusterID != join.cluster:
-			return fmt.Errorf("the other nodes belong to cluster %s, not to %s: start all nodes with the same cluster id", join.cluster, s.o.ClusterID)
 		case join != nil:
 			identity.ClusterID, identity.Controllers = join.cluster, join.controllers
 			identity.Level, identity.Generation = join.level, join.generation

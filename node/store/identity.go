@@ -207,6 +207,9 @@ func identify(h host.Host, o Options, names []string) (Identity, error) {
 		return Identity{}, err
 	}
 	if o.alone() && !identity.formed() {
+		if o.Pinned {
+			return Identity{}, errEmptyDirectory(o.ClusterID)
+		}
 		if err := identity.found(h, o.ClusterID, []catalog.Member{{Node: o.Node, Directory: identity.Directory}}, o.Knows); err != nil {
 			return Identity{}, err
 		}

@@ -26,6 +26,8 @@ import (
 type JoinOptions struct {
 	// Node is the node id; -1 lets the cluster give one.
 	Node int32
+	// ClusterID, if not empty, is the only cluster that the node may join.
+	ClusterID string
 	// Through finds brokers of the cluster. It is not asked when the directory belongs to one already.
 	Through func() ([]peer.Address, error)
 	// Listen is where the other brokers reach this one; port 0 chooses a free one. Host is this machine's name, for a listener on all
@@ -230,7 +232,7 @@ func guestNode(i *Identity) int32 {
 func requestJoin(h host.Host, identity *Identity, o *JoinOptions, through []peer.Address, addr string, deadline host.Instant) (*joinResponse, error) {
 	self := identity.hello()
 	self.Node = guestNode(identity)
-	g := &joinHandler{reason: host.NewSnapshot(h.Tasks, new(string))}
+	g := &joinHandler{reason: host.NewSnapshot(h.Tasks, new(string)), wanted: o.ClusterID, other: host.NewSnapshot(h.Tasks, new(string))}
 	links, err := peer.Start(h, peer.Options{
 		Self: self, Peers: through, Secret: o.Secret, Transport: o.Transport, Certified: o.Transport != nil, Transition: o.Transition,
 	}, g)
@@ -251,6 +253,12 @@ func requestJoin(h host.Host, identity *Identity, o *JoinOptions, through []peer
 	lately := "no broker responded"
 	for remind := h.Clock.Now().Add(remindEvery); h.Clock.Now() < deadline; {
 		for _, p := range through {
+			if o.ClusterID != "" && !links.Connected(p.Node) { // the handshake tells its cluster
+				continue
+			}
+			if err := g.checkCluster(); err != nil {
+				return nil, err
+			}
 			answer, err := links.Call(p.Node, callAdmit, question, min(deadline, h.Clock.Now().Add(2*servedFor)))
 			if err != nil {
 				if errors.Is(err, peer.ErrServed) {
@@ -279,10 +287,20 @@ func requestJoin(h host.Host, identity *Identity, o *JoinOptions, through []peer
 }
 
 // joinHandler is the peer.Handler of a joining node.
-type joinHandler struct{ reason *host.Snapshot[string] }
+type joinHandler struct {
+	// wanted is the cluster to join, or "" for any.
+	wanted string
+	// reason is the latest rejection, and other the id of another cluster that has answered.
+	reason, other *host.Snapshot[string]
+}
 
-// Admit implements peer.Handler.
-func (*joinHandler) Admit(peer.Hello) error { return nil }
+// Admit implements peer.Handler. It rejects nobody, because a single broker that is rejected stops.
+func (v *joinHandler) Admit(hello peer.Hello) error {
+	if v.wanted != "" && hello.Cluster != "" && hello.Cluster != v.wanted {
+		v.other.Store(&hello.Cluster)
+	}
+	return nil
+}
 
 // Refused implements peer.Handler.
 func (v *joinHandler) Refused(_ int32, reason string, _ bool) { v.reason.Store(&reason) }

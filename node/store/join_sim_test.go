@@ -45,7 +45,7 @@ func (g *growing) start(i int, how func(*Options)) {
 			how(&o)
 		}
 		if i > 0 {
-			join := JoinOptions{Node: o.Node, Through: func() ([]peer.Address, error) { return g.through(), nil }, Listen: o.PeerListen, Host: o.PeerHost, Secret: o.Secret, Knows: o.withDefaults().Knows}
+			join := JoinOptions{Node: o.Node, ClusterID: o.ClusterID, Through: func() ([]peer.Address, error) { return g.through(), nil }, Listen: o.PeerListen, Host: o.PeerHost, Secret: o.Secret, Knows: o.withDefaults().Knows}
 			if o.Node, g.errs[i] = Join(h, join); g.errs[i] != nil {
 				return
 			}

@@ -43,6 +43,7 @@ const unknownCall = "this release does not know calls of"
 const (
 	noteLeaders   = 1
 	noteHeartbeat = 2
+	noteAddress   = 3
 )
 
 // handler is what the links call. It owns nothing: what it hears goes to the shards and to the cluster's task.
@@ -142,6 +143,11 @@ func (h handler) Told(from int32, kind uint8, note []byte) {
 		if b, err = decodeBeat(note); err == nil {
 			b.node, b.at = from, h.set.host.Clock.Now()
 			h.set.beats.Post(b)
+		}
+	case noteAddress:
+		var n addressNote
+		if n, err = decodeAddressNote(from, note); err == nil {
+			h.set.cluster.inbox.Post(n)
 		}
 	}
 	if err != nil {

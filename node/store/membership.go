@@ -27,6 +27,8 @@ type membership struct {
 	address string
 	// discovery are the peers that the local catalog does not list yet. startCluster initializes it.
 	discovery discovery
+	// announced are the addresses that peers have announced (address.go). Only the cluster task stores them.
+	announced *host.Snapshot[[]announcedAddress]
 }
 
 // Alone reports whether this node is the only member of its cluster.
@@ -82,7 +84,7 @@ func (m *membership) startLinks() error {
 		Measured: func(node int32, roundTrip time.Duration) { s.cluster.measured(node, roundTrip) },
 	}
 	var err error
-	if last := m.lastAddress(); port == "0" && last != "" && s.o.PeerAdvertise == "" {
+	if last := m.lastAddress(s.Catalog()); port == "0" && last != "" && s.o.PeerAdvertise == "" {
 		name, port, _ := cutPort(last)
 		if listen != anyPort {
 			name, _, _ = cutPort(listen)
@@ -106,9 +108,9 @@ func (m *membership) startLinks() error {
 const anyPort = "127.0.0.1:0"
 
 // lastAddress returns the peer address that this node advertised before the restart.
-func (m *membership) lastAddress() string {
+func (m *membership) lastAddress(image *catalog.Image) string {
 	s := m.set
-	if own, ok := s.Catalog().Broker(s.o.Node); ok && own.Peer != "" {
+	if own, ok := image.Broker(s.o.Node); ok && own.Peer != "" {
 		return own.Peer
 	}
 	if i := slices.IndexFunc(s.identity.Peers, func(p peer.Address) bool { return p.Node == s.o.Node }); i >= 0 {
@@ -202,7 +204,7 @@ func (m *membership) peerList() []peer.Address {
 			list = append(list, p)
 		}
 	}
-	return slices.DeleteFunc(list, func(p peer.Address) bool {
+	return slices.DeleteFunc(m.withAnnounced(list, image), func(p peer.Address) bool {
 		_, registered := image.Broker(p.Node)
 		return !registered && wasHere(image, p.Node)
 	})

@@ -63,7 +63,7 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 }
 
 // AcceptLoss returns the command that recovers the partitions of a shard without the records that only lost brokers had.
-func (s *Set) AcceptLoss(shard uint64, allows catalog.Loss, who string) catalog.Command {
+func (s *Set) AcceptLoss(shard uint64, allows catalog.Loss, who string) catalog.FenceShard {
 	image := s.Catalog()
 	reason := who
 	if made, ok := image.Shard(shard); ok {

@@ -57,9 +57,13 @@ func (s *Set) awaitCatalog(answer *host.Future[error]) error {
 			}
 		}
 		if now >= remind {
-			if retired != "" {
+			switch {
+			case retired != "":
 				s.host.Log.Error("this node lost part of the cluster metadata log and cannot serve clients; its partition replicas keep running: see `millrace broker replace`", "reason", retired)
-			} else {
+			case s.majorityRuns():
+				s.host.Log.Warn("still waiting for the cluster metadata, although a majority of the voters is running; they may be unable to reach this node",
+					"controller", s.Controller(), "address", s.PeerAddress())
+			default:
 				s.host.Log.Warn("still waiting for the controller quorum; a majority of the voters must be running", "controller", s.Controller())
 			}
 			remind = now.Add(remindEvery)

@@ -202,10 +202,10 @@ func leaving(image *catalog.Image, made *catalog.Shard, allowed func(*catalog.To
 	for _, t := range image.Topics.All {
 		for p := range t.Partitions {
 			is := t.Partitions[p]
-			if is.Shard != made.ID || !is.Unborn && !made.Fence.Lets(allowed(t)) {
+			id := catalog.PartitionID{Topic: t.ID, Index: int32(p)}
+			if is.Shard != made.ID || !is.Unborn && !made.Fence.Lets(id, allowed(t)) {
 				continue
 			}
-			id := catalog.PartitionID{Topic: t.ID, Index: int32(p)}
 			if m, moves := image.Moves.Get(id); moves && !m.Decided {
 				if to, ok := image.Shard(m.To); ok && len(image.Present(to)) > len(to.Members)/2 {
 					continue

@@ -25,6 +25,8 @@ type Options struct {
 	Node int32
 	// ClusterID names the cluster when the data directory is new; empty draws one.
 	ClusterID string
+	// Pinned means that the cluster ClusterID exists: an empty directory may enter it, but never creates a cluster.
+	Pinned bool
 	// Users are those that a new cluster begins with. One that is there already is not changed by them.
 	Users []catalog.User
 	// Peers are the nodes of the cluster, this one among them, with the addresses by which this node reaches them: one,

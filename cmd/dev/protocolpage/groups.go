@@ -8,7 +8,7 @@ var groups = []struct{ apis, about string }{
 	{"ListOffsets OffsetForLeaderEpoch", "all special timestamps; never served by a deposed leader"},
 	{"Metadata DescribeTopicPartitions DescribeCluster ApiVersions", "with automatic topic creation"},
 	{"CreateTopics DeleteTopics CreatePartitions DeleteRecords", "including explicit replica assignments"},
-	{"ElectLeaders DescribeQuorum UpdateFeatures UnregisterBroker", "unclean elections for topics with `unclean.leader.election.enable`"},
+	{"ElectLeaders DescribeQuorum UpdateFeatures UnregisterBroker", "unclean elections only on request"},
 	{"DescribeConfigs AlterConfigs IncrementalAlterConfigs ListConfigResources DescribeLogDirs", "all of Kafka's topic configs, and the broker configs " +
 		"that apply to Millrace: [configuration.md](configuration.md); retention by time and size, compaction, or both"},
 	{"FindCoordinator JoinGroup SyncGroup Heartbeat LeaveGroup OffsetCommit OffsetFetch OffsetDelete DescribeGroups ListGroups DeleteGroups",

@@ -21,17 +21,16 @@ const (
 const (
 	electionNotNeeded    = "Leader election not needed for topic partition."
 	preferredUnavailable = "The preferred leader was not available."
-	noUncleanElection    = "No replica in sync is available, and the topic does not allow one to lead that may miss acknowledged records: bring the replicas back, or set unclean.leader.election.enable."
+	noUncleanElection    = "No replica in sync is available, and the topic does not allow one to lead that may miss acknowledged records: bring the replicas back, set unclean.leader.election.enable, or finish the upgrade."
 )
 
 // electLeaders transfers partitions to their preferred leaders, the first of their replicas (KIP-460). The partitions of a shard
 // have the same preferred leader and move together.
 //
-// Versions: 1 adds unclean elections. A partition without a leader is then led by a surviving replica if its topic has
-// unclean.leader.election.enable, and gets ELIGIBLE_LEADERS_NOT_AVAILABLE otherwise. Version 2 has a tagged field for `millrace
-// recover partitions`.
+// Versions: 1 adds unclean elections. A partition without a leader is then led by a surviving replica; below feature level 6
+// only if its topic has unclean.leader.election.enable. Version 2 has a tagged field for `millrace recover partitions`.
 func (s *Service) electLeaders(c *core.Request, q *wire.ElectLeadersRequest) wire.Message {
-	e := electing{broker: s.broker, req: c, image: c.LatestCatalog(), kind: preferredElection, deadline: c.ChangeDeadline(q.TimeoutMs)}
+	e := electing{broker: s.broker, req: c, named: q.TopicPartitions, image: c.LatestCatalog(), kind: preferredElection, deadline: c.ChangeDeadline(q.TimeoutMs)}
 	if c.Version >= 1 {
 		e.kind = q.ElectionType
 	}
@@ -90,11 +89,13 @@ func electionResult(index int32, code wire.ErrorCode, why string) wire.ElectLead
 
 // electing is the state of one ElectLeaders request.
 type electing struct {
-	broker   *core.Broker
-	req      *core.Request
-	image    *catalog.Image
-	present  []int32
-	kind     int8
+	broker  *core.Broker
+	req     *core.Request
+	image   *catalog.Image
+	present []int32
+	kind    int8
+	// named are the partitions of the request; nil means all.
+	named    []wire.ElectLeadersRequestTopicPartitions
 	deadline host.Instant
 	// done are the shards that were asked to change their leader, with the outcome.
 	done []electedShard
@@ -104,6 +105,19 @@ type electedShard struct {
 	shard uint64
 	code  wire.ErrorCode
 	why   string
+}
+
+// requested returns those of the partitions that the request asks for.
+func (e *electing) requested(partitions []catalog.PartitionID) []catalog.PartitionID {
+	asked := map[catalog.PartitionID]bool{}
+	for _, named := range e.named {
+		if t, ok := e.image.Topic(named.Topic); ok {
+			for _, index := range named.Partitions {
+				asked[catalog.PartitionID{Topic: t.ID, Index: index}] = true
+			}
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(partitions), func(id catalog.PartitionID) bool { return e.named != nil && !asked[id] })
 }
 
 // all elects leaders for those partitions of a topic that need one.

@@ -168,14 +168,15 @@ func byPrincipal(c *core.Request) string {
 	return ""
 }
 
-// electUnclean makes a surviving replica the leader of a partition, if its topic allows the loss of acknowledged records.
+// electUnclean makes a surviving replica the leader of a partition. The other partitions of its shard stay offline, unless the
+// request or their topic's configuration allows the loss of acknowledged records.
 func (e *electing) electUnclean(t *catalog.Topic, index int) (wire.ErrorCode, string) {
 	defer e.req.EndWait(e.req.BeginWait())
 	b := e.broker
 	switch at := e.image.Level(); {
 	case at < level.Five:
 		return wire.ErrEligibleLeadersNotAvailable, level.Refusal(level.Five, at)
-	case !b.TopicConfig(e.image, t).Unclean:
+	case at < level.Six && !b.TopicConfig(e.image, t).Unclean:
 		return wire.ErrEligibleLeadersNotAvailable, noUncleanElection
 	}
 	id := catalog.PartitionID{Topic: t.ID, Index: int32(index)}
@@ -196,6 +197,9 @@ func (e *electing) electUnclean(t *catalog.Topic, index int) (wire.ErrorCode, st
 					return wire.ErrEligibleLeadersNotAvailable, "No broker that is there has a replica."
 				}
 				command := b.Store.AcceptLoss(p.Shard, catalog.LoseWhereAllowed, "an unclean election was asked for"+byPrincipal(e.req))
+				if e.image.Level() >= level.Six {
+					command.Elected = e.requested(found[i].Partitions)
+				}
 				if result := e.req.ChangeCatalog(command, e.deadline, core.OnCluster(access.Alter)); result.Error != wire.ErrNone {
 					return result.Error, result.Message
 				}

@@ -24,6 +24,9 @@ type Config struct {
 	NodeID int32
 	// ClusterID is the id of a new cluster; empty generates one. A data directory of another cluster is rejected.
 	ClusterID string
+	// Pinned means that the cluster ClusterID exists. An empty data directory may then enter it, but never creates a cluster, and
+	// a broker that is not among the Peers joins through them.
+	Pinned bool
 	// Users are the initial users of a new cluster. An existing cluster ignores them.
 	Users []catalog.User
 	// Rack is advertised to clients, and the replicas of a partition are spread over racks. Empty means none.

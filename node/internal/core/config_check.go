@@ -62,7 +62,7 @@ func (c *Config) checkCluster() error {
 		}
 	}
 	if own == "" {
-		return fail("node %d is not among the peers; the list is the same on every node and holds all of them", c.NodeID)
+		return fail("node %d is not among the peers; for a new cluster the list is the same on every node and holds all of them; to join an existing one, add --cluster-id", c.NodeID)
 	}
 	if c.PeerListen == "" {
 		c.PeerListen = own

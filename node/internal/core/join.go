@@ -30,6 +30,20 @@ func (c *Config) ownID(h host.Host) {
 	}
 }
 
+// applyPin turns the peers of a pinned broker into the addresses to join through, if it is not one of them. All brokers of a
+// cluster can then have the same configuration, however many there are.
+func (c *Config) applyPin() error {
+	switch {
+	case !c.Pinned:
+	case c.ClusterID == "":
+		return fmt.Errorf("%w: a pinned broker needs a cluster id", ErrConfig)
+	case c.Join == nil && len(c.Peers) > 0 && !slices.ContainsFunc(c.Peers, func(p Peer) bool { return p.Node == c.NodeID }):
+		through := c.Peers
+		c.Peers, c.Join = nil, func() ([]Peer, error) { return through, nil }
+	}
+	return nil
+}
+
 // joinCluster joins an existing cluster with an empty data directory, if that is configured.
 func (b *Broker) joinCluster() error {
 	c := b.Config
@@ -41,8 +55,8 @@ func (b *Broker) joinCluster() error {
 			return err
 		}
 		o := store.JoinOptions{
-			Node: c.NodeID, Listen: c.PeerListen, Host: c.peerHost(), Advertise: c.PeerAdvertise, Secret: c.Secret, Transport: c.PeerTransport, Cancel: c.Cancel, Knows: c.Level,
 			Transition: c.PeerTransition,
+			Node: c.NodeID, ClusterID: c.ClusterID, Listen: c.PeerListen, Host: c.peerHost(), Advertise: c.PeerAdvertise, Secret: c.Secret, Transport: c.PeerTransport, Cancel: c.Cancel, Knows: c.Level,
 			Through: func() ([]peer.Address, error) {
 				through, err := c.Join()
 				var list []peer.Address

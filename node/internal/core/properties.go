@@ -45,6 +45,9 @@ func (c *Config) properties(h host.Host) (config.Map, error) {
 	if err := c.takeVoters(known); err != nil {
 		return nil, err
 	}
+	if err := c.applyPin(); err != nil {
+		return nil, err
+	}
 	if err := c.checkFirstStart(h, known); err != nil {
 		return nil, err
 	}

@@ -97,7 +97,7 @@ func (s *Settings) StoreOptions() store.Options {
 	c, static := s.Config, config.Layers{Static: s.Static}
 	files := shareFiles(c.Files)
 	o := store.Options{
-		Node: c.NodeID, ClusterID: c.ClusterID, Users: c.Users, Knows: c.Level,
+		Node: c.NodeID, ClusterID: c.ClusterID, Pinned: c.Pinned, Users: c.Users, Knows: c.Level,
 		WAL: wal.Options{FileSize: c.WALFileBytes, FirstFileSize: c.WALFirstBytes, MaxBytes: c.WALMaxBytes},
 		Partitions: partition.Options{
 			CacheBytes: c.CacheBytes, SmallestChunk: c.SmallestChunkBytes, LargestChunk: c.LargestChunkBytes,

@@ -18,8 +18,8 @@ func electCommand(s *cli.Session) *cobra.Command {
 		Short:      "Run a preferred or unclean leader election",
 		Long: "Make the preferred replica the leader of each partition; without a TOPIC, in the whole cluster. The preferred replica " +
 			"is the first that `topic describe` lists. Broker restarts move leadership, and can leave it unbalanced.\n\n" +
-			"With --unclean, partitions that have lost a majority of their replicas elect a surviving one, if their topic has " +
-			"unclean.leader.election.enable. Records that only the lost replicas had are lost: run `millrace recover partitions " +
+			"With --unclean, partitions that have lost a majority of their replicas elect a surviving one; without a TOPIC, only in " +
+			"topics with unclean.leader.election.enable. Records that only the lost replicas had are lost: run `millrace recover partitions " +
 			"--dry-run` first.",
 		Example: "  millrace topic elect-leaders\n  millrace topic elect-leaders orders",
 		RunE: func(c *cobra.Command, args []string) error {

@@ -1,0 +1,151 @@
+package store
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"millrace/net/peer"
+	"millrace/node/catalog"
+	"millrace/node/level"
+	"millrace/node/ordered"
+)
+
+// A node registers its peer address in the catalog, but it can do so only once the others dial that address: Raft needs a
+// connection in each direction. A node whose address has changed therefore announces it on the connections that it has dialled.
+
+// These count the rounds of the cluster task, one a second, for which a peer has not dialled back.
+const (
+	// announceAddressAfter applies if the address has not changed at this start. The peer may have been offline when it did.
+	announceAddressAfter = 3
+	warnOneWayAfter      = 5
+	warnOneWayEvery      = 30
+)
+
+const oneWayWarning = "a peer accepts connections from this node but does not connect back; check that it can reach this node's peer address"
+
+// addressNote is a node's announcement of its peer address. previous is the address that it had before this start, if that differs.
+type addressNote struct {
+	node              int32
+	address, previous string
+}
+
+func (n addressNote) encode() []byte {
+	b := []byte{noteVersion}
+	for _, text := range []string{n.address, n.previous} {
+		b = append(binary.AppendUvarint(b, uint64(len(text))), text...)
+	}
+	return b
+}
+
+func decodeAddressNote(from int32, b []byte) (addressNote, error) {
+	f := fieldsOf(b)
+	if f.Byte() != noteVersion {
+		return addressNote{}, errNote
+	}
+	n := addressNote{node: from, address: string(f.Sized()), previous: string(f.Sized())}
+	if _, _, ok := cutPort(n.address); !ok {
+		return n, errNote
+	}
+	return n, f.done()
+}
+
+// announcedAddress is an address that a peer has announced. registered is what the local catalog had for it at that time.
+type announcedAddress struct {
+	peer.Address
+	registered string
+}
+
+// current reports whether the catalog has learned nothing newer since the announcement.
+func (a announcedAddress) current(image *catalog.Image) bool {
+	now := registeredAddress(image, a.Node)
+	return now == a.registered || now == a.Addr
+}
+
+func registeredAddress(image *catalog.Image, node int32) string {
+	if b, ok := image.Broker(node); ok {
+		return b.Peer
+	}
+	return ""
+}
+
+// handle records a peer's address. A configured address may be a route that only this node uses, such as a proxy, so it is
+// replaced only if it is the one that the peer has left.
+func (n addressNote) handle(c *cluster) {
+	s, m := c.set, c.set.membership
+	if !c.self.Load().formed() || slices.Contains(m.peerList(), peer.Address{Node: n.node, Addr: n.address}) {
+		return
+	}
+	all := *m.announced.Load()
+	same := func(a announcedAddress) bool { return a.Node == n.node }
+	if i := slices.IndexFunc(s.o.Peers, func(p peer.Address) bool { return p.Node == n.node }); i >= 0 {
+		if s.o.Peers[i].Addr != n.previous && !slices.ContainsFunc(all, same) {
+			return
+		}
+		s.host.Log.Warn("a peer has changed its address; update the peer list before this node restarts", "peer", n.node, "address", n.address)
+	} else {
+		s.host.Log.Info("peer announced its address", "peer", n.node, "address", n.address)
+	}
+	all = append(slices.DeleteFunc(slices.Clone(all), same),
+		announcedAddress{peer.Address{Node: n.node, Addr: n.address}, registeredAddress(s.Catalog(), n.node)})
+	m.announced.Store(&all)
+	s.metadata.changes.Wake() // for followPeers
+}
+
+// withAnnounced replaces the addresses in list by those that the peers have announced since.
+func (m *membership) withAnnounced(list []peer.Address, image *catalog.Image) []peer.Address {
+	for _, a := range *m.announced.Peek() {
+		if i := slices.IndexFunc(list, func(p peer.Address) bool { return p.Node == a.Node }); i >= 0 && a.current(image) {
+			list[i] = a.Address
+		}
+	}
+	return list
+}
+
+// announceAddress sends this node's address to the peers that it can dial but that do not dial back. It yields only when it
+// sends, so that it leaves other simulated schedules unchanged.
+func (c *cluster) announceAddress() {
+	s, m := c.set, c.set.membership
+	if !c.self.Peek().formed() {
+		return
+	}
+	if last := m.lastAddress(s.Newest()); last != "" && last != m.address {
+		c.previousAddress = last
+	}
+	before := c.oneWay
+	c.oneWay = nil
+	for _, node := range s.links.Dialled() {
+		if _, up := c.now.alive.Get(ordered.Int(node)); up {
+			continue
+		}
+		rounds, mayAnnounce := before[node]+1, *s.level.Peek() >= level.Six
+		if c.oneWay == nil {
+			c.oneWay = map[int32]int{}
+		}
+		c.oneWay[node] = rounds
+		if mayAnnounce && (c.previousAddress != "" || rounds >= announceAddressAfter) {
+			s.links.Tell(node, noteAddress, addressNote{address: m.address, previous: c.previousAddress}.encode())
+		}
+		switch {
+		case rounds%warnOneWayEvery != warnOneWayAfter:
+		case !mayAnnounce && c.previousAddress != "":
+			s.host.Log.Warn("the peer address cannot change below feature level 6; restart with the previous one, and finish the upgrade",
+				"address", m.address, "previous", c.previousAddress)
+		default:
+			s.host.Log.Warn(oneWayWarning, "peer", node, "address", m.address)
+		}
+	}
+}
+
+// majorityRuns reports whether this node has connections to a majority of the voters, counting itself.
+func (s *Set) majorityRuns() bool {
+	if s.links == nil || len(s.links.Dialled()) == 0 {
+		return false
+	}
+	voters, running := s.VotingNodes(), 0
+	for _, node := range voters {
+		if node == s.o.Node || s.links.Connected(node) {
+			running++
+		}
+	}
+	return running > len(voters)/2
+}

@@ -1,0 +1,178 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/level"
+	"millrace/sim"
+)
+
+func listenOn(port int) func(*Options) {
+	return func(o *Options) { o.PeerListen = fmt.Sprintf("0.0.0.0:%d", port) }
+}
+
+// registerAddress registers a node with its peer address, as a broker does.
+func (c *clusterWorld) registerAddress(h host.Host, i int) error {
+	id := c.sets[i].Identity()
+	r, err := c.change(h, i, catalog.RegisterBroker{
+		Node: id.Node, Directory: id.Directory, Incarnation: id.Incarnation, Boots: id.Boots, Lanes: 2, Peer: c.sets[i].PeerAddress(),
+	})
+	if err != nil || r.Error != wire.ErrNone {
+		return fmt.Errorf("register node %d: got %v, %v; want success", id.Node, r, err)
+	}
+	return nil
+}
+
+// restart starts a node, after stopping it cleanly if it runs, and waits until it has registered.
+func (g *growing) restart(h host.Host, i int, how func(*Options)) error {
+	if g.sets[i] != nil {
+		if err := g.on(h, i, func(_ host.Host, s *Set) error { return s.Close() }); err != nil {
+			return err
+		}
+		g.crash(i, sim.Kill)
+	}
+	g.start(i, how)
+	if err := g.started(h, i); err != nil {
+		return err
+	}
+	return g.registerAddress(h, i)
+}
+
+// grow starts all nodes in turn, with peer port 7000.
+func (g *growing) grow(h host.Host, at level.Level) error {
+	for i := range g.nodes {
+		if err := g.restart(h, i, func(o *Options) { o.Knows = at; listenOn(7000)(o) }); err != nil {
+			return err
+		}
+	}
+	if len(g.nodes) == 2 {
+		return g.voters(h, 1, 1)
+	}
+	return g.voters(h, len(g.nodes), 0)
+}
+
+func TestEveryBrokerChangesItsPeerAddress(t *testing.T) {
+	for seed := range seedCount(8, 2) {
+		g := newGrowing(seed, 2+int(seed%2)) // of two, the first is the only voter
+		err := g.drive(func(h host.Host) error {
+			if err := g.grow(h, level.Newest); err != nil {
+				return err
+			}
+			topic, err := g.topic(h, g.sets[0], "t", int16(len(g.nodes)))
+			if err != nil {
+				return err
+			}
+			for _, port := range []int{7001, 7000} {
+				for i := range g.nodes {
+					if err := g.restart(h, i, listenOn(port)); err != nil {
+						return fmt.Errorf("port %d: %w", port, err)
+					}
+					if err := g.fill(h, g.sets[i], topic, 1); err != nil {
+						return fmt.Errorf("node %d on port %d: %w", i+1, port, err)
+					}
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
+	}
+}
+
+func TestPeerAddressChangesWhileAPeerIsOffline(t *testing.T) {
+	for seed := range seedCount(4, 1) {
+		if err := runMovedWhileOffline(seed); err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
+	}
+}
+
+// runMovedWhileOffline leaves only two nodes, of which one has missed that the other moved some starts ago.
+func runMovedWhileOffline(seed uint64) error {
+	g := newGrowing(seed, 3)
+	return g.drive(func(h host.Host) error {
+		if err := g.grow(h, level.Newest); err != nil {
+			return err
+		}
+		g.crash(2, sim.Power)
+		for range 2 {
+			if err := g.restart(h, 1, listenOn(7001)); err != nil {
+				return err
+			}
+		}
+		g.crash(0, sim.Power)
+		return g.restart(h, 2, listenOn(7000))
+	})
+}
+
+func TestListedBrokerChangesItsPeerAddress(t *testing.T) {
+	c := newClusterWorld(1, 3, clusterLimit)
+	err := c.drive(func(h host.Host) error {
+		if err := c.up(h, 0, 1, 2); err != nil {
+			return err
+		}
+		if err := errors.Join(c.registerAddress(h, 2), c.on(h, 2, func(_ host.Host, s *Set) error { return s.Close() })); err != nil {
+			return err
+		}
+		c.crash(2, sim.Kill)
+		c.options = func(_ int, o *Options) { o.Peers[2].Addr = "n3:7001" }
+		if err := c.up(h, 2); err != nil {
+			return err
+		}
+		return until(h, time.Minute, "node 1 asks for its list to be updated", func() bool {
+			return c.nodes[0].Said("a peer has changed its address; update the peer list before this node restarts") == 1
+		})
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+func TestBrokerThatCannotBeDialledSaysWhy(t *testing.T) {
+	for warning, how := range map[string]struct {
+		at     level.Level
+		change func(*Options)
+	}{
+		oneWayWarning: {level.Newest, func(o *Options) { o.PeerListen, o.PeerAdvertise = "0.0.0.0:7001", "n3:7002" }},
+		"the peer address cannot change below feature level 6; restart with the previous one, and finish the upgrade": {level.Five, listenOn(7001)},
+	} {
+		g := newGrowing(1, 3)
+		err := g.drive(func(h host.Host) error {
+			if err := g.grow(h, how.at); err != nil {
+				return err
+			}
+			g.crash(2, sim.Kill)
+			g.start(2, how.change)
+			h.Clock.Sleep(25 * time.Second)
+			wrong := g.nodes[2].Said("still waiting for the controller quorum; a majority of the voters must be running")
+			if right := g.nodes[2].Said(warning); right == 0 || wrong > 0 {
+				return fmt.Errorf("got the warning %d times and %d about a missing majority, want only the first", right, wrong)
+			}
+			g.crash(2, sim.Kill)
+			return g.restart(h, 2, listenOn(7000))
+		})
+		if err != nil {
+			t.Errorf("%s: %v", warning, err)
+		}
+	}
+}
+
+func TestAddressNoteRoundTrip(t *testing.T) {
+	want := addressNote{node: 3, address: "[::1]:9192", previous: "old:1"}
+	b := want.encode()
+	if got, err := decodeAddressNote(3, b); got != want || err != nil {
+		t.Errorf("got %+v, %v; want %+v", got, err, want)
+	}
+	for n := range len(b) {
+		if got, err := decodeAddressNote(3, b[:n]); err == nil {
+			t.Errorf("%d of %d bytes: got %+v, want an error", n, len(b), got)
+		}
+	}
+}
