@@ -18,7 +18,7 @@ func Command(s *cli.Session) *cobra.Command {
 		Short: "Describe a cluster, check its health, and finalize upgrades",
 	}
 	cli.Family(c)
-	s.AddClientCommands(c, describeCommand(s), healthCommand(s), upgradeCommand(s))
+	s.AddClientCommands(c, describeCommand(s), healthCommand(s), idCommand(s), upgradeCommand(s))
 	return c
 }
 

@@ -231,7 +231,7 @@ func printCreated(s *cli.Session, dir string, nodes []secureNode, superUser stri
 	}
 	fmt.Fprintf(s.Out, "created %s: CAs, certificates and properties for %s, and the administrator %s\n", shown, human.Count(len(nodes), "node"), human.Printable(superUser))
 	if len(nodes) > 1 {
-		fmt.Fprintf(s.Out, "copy %s to the machine of node 1 as %s, and so on; then start each with\n", filepath.Join(shown, nodes[0].name()), shown)
+		fmt.Fprintf(s.Out, "copy %s to the machine of node %d as %s, and so on; then start each with\n", filepath.Join(shown, nodes[0].name()), nodes[0].id, shown)
 	} else {
 		fmt.Fprintln(s.Out, "start the broker with")
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -18,41 +19,25 @@ import (
 	"millrace"
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
-	"millrace/internal/human"
 	"millrace/node"
 	"millrace/node/host/machine"
 )
 
-// joinTimeout is how long the broker of --join may take to listen, and then to respond. It may have been started only a moment
-// ago.
+// joinTimeout limits one attempt to ask the broker of --join.
 const joinTimeout = 10 * time.Second
 
 // peerFinder returns a function that discovers the peer addresses of the cluster to join, using DescribeQuorum.
-func peerFinder(ctx context.Context, s *cli.Session, at string) func() ([]millrace.Peer, error) {
+func peerFinder(ctx context.Context, s *cli.Session, at string, log *slog.Logger) func() ([]millrace.Peer, error) {
 	return func() ([]millrace.Peer, error) {
 		one := &cli.Session{Streams: s.Streams, Connection: cli.Connection{Brokers: []string{at}, ConfigFile: s.ConfigFile}, Timeout: joinTimeout, NoWait: true}
-		for began, noted := time.Now(), false; ; {
-			var peers []millrace.Peer
-			err := one.Do(ctx, func(ctx context.Context, k admin.Client) error {
-				var err error
+		var peers []millrace.Peer
+		err := joinRetry{at: at, session: s, log: log, serves: serves}.run(ctx, func() error {
+			return one.Do(ctx, func(ctx context.Context, k admin.Client) (err error) {
 				peers, err = requestPeers(ctx, k.Kafka, at)
 				return err
 			})
-			var network *net.OpError
-			switch {
-			case err == nil:
-				return peers, nil
-			case !errors.As(err, &network) && !kerr.IsRetriable(err) || time.Since(began) > joinTimeout || ctx.Err() != nil:
-				return nil, fmt.Errorf("--join %s: %w", at, err)
-			case !noted:
-				noted = true
-				s.Note("waiting for a broker at %s: %v", at, human.RootCause(err))
-			}
-			select {
-			case <-ctx.Done():
-			case <-time.After(100 * time.Millisecond):
-			}
-		}
+		})
+		return peers, err
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/host/machine"
+	"millrace/node/store"
 )
 
 // startedNode is a node that runs in this process.
@@ -192,6 +193,8 @@ func explainStart(err error, p setup) error {
 		if p.config.Properties["listeners"] != "" {
 			f.Hint = "the properties define the listeners; see docs/listeners.md and docs/authentication.md for examples"
 		}
+	case errors.Is(err, store.ErrNoCluster):
+		f.Hint = "check that the volume of " + cli.AbsPath(p.data) + " is mounted; if its data is lost, see docs/identity.md"
 	case errors.Is(err, host.ErrLocked):
 		f.Hint = "another broker is using " + p.data + "; stop it, or choose another directory with --data"
 	case addressInUse(err):

@@ -77,6 +77,9 @@ func (o options) setups() ([]setup, error) {
 	if o.pprof {
 		one.config.HTTP.Profiles = profiles()
 	}
+	if one.config.ClusterID, err = o.pinnedCluster(); err != nil {
+		return fail("%w", err)
+	}
 	one.config.Certificates.Read = textfile.Load
 	if err := o.peerCredentials(&one.config); err != nil {
 		return fail("%w", err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"millrace"
 	"millrace/cmd/millrace/internal/cli"
@@ -33,7 +34,8 @@ type options struct {
 	// Cluster settings:
 	nodeID, nodes          int
 	peers                  []string
-	join                   string
+	join, clusterID        string
+	clusterIDGiven         bool
 	peerListen, secretFile string
 	peerAdvertise          string
 	rack, machine          string
@@ -56,7 +58,9 @@ func Command(s *cli.Session) *cobra.Command {
 			"join, so a cluster that spans machines needs a shared --secret-file or peer certificates. --nodes 3 runs a whole " +
 			"cluster in this process, for evaluation.\n\n" +
 			"--join HOST:PORT adds a new broker to a running cluster or a single broker; HOST:PORT is the client address of any " +
-			"member. The cluster assigns the ID, and the same command restarts the broker later.\n\n" +
+			"member. The cluster assigns the ID, and the same command restarts the broker later. It waits until that member responds.\n\n" +
+			"Once a cluster exists, give every broker --cluster-id. A broker whose volume is not mounted then refuses to start, instead " +
+			"of creating a second cluster. See docs/identity.md.\n\n" +
 			"Broker configs use Kafka's names. In order of precedence they come from --override NAME=VALUE, the environment " +
 			"(MILLRACE_LOG_RETENTION_MS is log.retention.ms; MILLRACE_LISTEN is --listen), and the properties file of --config. See " +
 			"docs/configuration.md.",
@@ -74,13 +78,18 @@ func Command(s *cli.Session) *cobra.Command {
 				return cli.UsageError{Err: err, Command: "millrace start"}
 			}
 			o.httpGiven, o.listenGiven, o.dataGiven = c.Flags().Changed("http"), c.Flags().Changed("listen"), c.Flags().Changed("data")
+			o.clusterIDGiven = c.Flags().Changed("cluster-id")
 			if !c.Flags().Changed("node-id") {
 				o.nodeID = -1
 			}
 			return start(c.Context(), s, o)
 		},
 	}
-	f := c.Flags()
+	o.addFlags(c.Flags())
+	return c
+}
+
+func (o *options) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.data, "data", "millrace-data", "data directory; created if missing")
 	f.StringVar(&o.listen, "listen", "127.0.0.1:9092", "HOST:PORT to serve Kafka clients on; port 0 chooses a free one")
 	f.StringVar(&o.advertise, "advertise", "", "HOST:PORT to advertise to clients (default: the address they connected to; in a cluster: --listen)")
@@ -97,6 +106,7 @@ func Command(s *cli.Session) *cobra.Command {
 	f.IntVar(&o.nodeID, "node-id", 1, "ID of this broker; a data directory keeps the ID that it was created with")
 	f.StringSliceVar(&o.peers, "peers", nil, "all brokers of the cluster as `ID@HOST:PORT`, comma separated, by their peer addresses")
 	f.StringVar(&o.join, "join", "", "client HOST:PORT of any broker in the cluster to join")
+	f.StringVar(&o.clusterID, "cluster-id", "", "pin the broker to the existing cluster with this `ID`: it never creates a cluster, and joins no other")
 	f.StringVar(&o.peerListen, "peer-listen", "", "HOST:PORT to listen on for other brokers (default: this broker's entry in --peers, or a free port)")
 	f.StringVar(&o.peerAdvertise, "peer-advertise", "", "HOST:PORT at which the other brokers reach --peer-listen, behind a port mapping or NAT")
 	f.StringVar(&o.secretFile, "secret-file", "", "file with the secret that the brokers of the cluster share")
@@ -107,7 +117,6 @@ func Command(s *cli.Session) *cobra.Command {
 	f.StringVar(&o.rack, "rack", "", "rack of this broker: replicas are spread across racks, and consumers may fetch from their own")
 	f.StringVar(&o.machine, "machine", "", "machine name, if several brokers share one (such as one per disk): replicas are spread across machines")
 	f.IntVar(&o.nodes, "nodes", 1, "run this many brokers in this process (1, 3 or 5), on consecutive ports, in DATA/1, DATA/2, ...")
-	return c
 }
 
 func start(ctx context.Context, s *cli.Session, o options) error {
@@ -124,7 +133,7 @@ func start(ctx context.Context, s *cli.Session, o options) error {
 	}
 	limitMemory(machine.MemoryLimit(), setups, log)
 	if o.join != "" {
-		setups[0].join = peerFinder(ctx, s, o.join)
+		setups[0].join = peerFinder(ctx, s, o.join, log)
 		if !o.listenGiven {
 			setups[0].after = o.join
 		}
@@ -145,8 +154,11 @@ func start(ctx context.Context, s *cli.Session, o options) error {
 	if started == nil {
 		return nil // interrupted during startup
 	}
+	watching, stop := context.WithCancel(ctx)
+	defer stop()
 	for _, n := range started {
 		announce(s, n)
+		go watchIdentity(watching, n, log)
 	}
 	return serve(ctx, s, started)
 }
