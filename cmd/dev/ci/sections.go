@@ -95,6 +95,7 @@ func (o options) processes() []section {
 		upgrade, compat = "", ""
 	}
 	return []section{
+		{name: "chart", steps: commands("make chart")},
 		{name: "durability", steps: commands("make durability")},
 		{name: "upgrade", steps: commands("make upgrade UPGRADE='" + upgrade + "'")},
 		{name: "oracle", steps: []step{{command: "make oracle ORACLE=--table="},

@@ -1,4 +1,5 @@
-# Three brokers for clients inside the Kubernetes cluster. The image is not published; `make dist` writes it as an archive.
+# Three brokers without TLS; the Helm chart (docs/deploy/kubernetes.md) also scales and secures the cluster.
+# For clients inside the Kubernetes cluster. The image is not published; `make dist` writes it as an archive.
 # Push it to your registry and change the image name below:
 #   skopeo copy oci-archive:build/dist/millrace-0.1.0-linux-amd64-image.tar docker://registry.example/millrace:0.1.0
 # Or import it on the nodes (`ctr -n k8s.io images import FILE`, `kind load image-archive FILE`) and keep the name.
@@ -62,6 +63,7 @@ spec:
           args:
             - start
             - --node-id=$(ORDINAL) # IDs start at 0
+            # - --cluster-id=ID # once the cluster exists; see docs/identity.md
             - --peers=0@millrace-0.millrace-brokers:9192,1@millrace-1.millrace-brokers:9192,2@millrace-2.millrace-brokers:9192
             - --peer-listen=0.0.0.0:9192
             - --secret-file=/etc/millrace/secret

@@ -1,0 +1,44 @@
+# docs/deploy/kubernetes.md has the procedures. RELEASE below is the name of the Helm release.
+
+# The number of brokers. A cluster is created with three. Drain a broker before you lower this.
+replicas: 3
+
+# The ID that `millrace cluster id` prints. Empty for the first installation, and required for more than three replicas.
+clusterId: ""
+
+image:
+  repository: millrace
+  tag: "" # the chart's appVersion
+  pullPolicy: IfNotPresent
+  pullSecrets: [] # names of Secrets
+
+security:
+  # true: TLS, SASL/SCRAM and ACLs for clients, and mTLS between brokers. Needs the Secrets RELEASE-node-N and RELEASE-admin.
+  # false: plaintext. Needs the Secret RELEASE-peers. Do not change it for a running cluster.
+  enabled: true
+  # The Secrets of this many brokers are mounted if they exist, so that scaling restarts no pod. Changing it restarts all.
+  maxReplicas: 9
+
+metrics:
+  # With security.enabled, metrics need a login from the Secret RELEASE-metrics. true serves them to everyone.
+  open: false
+
+# Broker configs under Kafka's names, such as `log.retention.hours: 72`. They appear in the pod's arguments.
+config: {}
+
+logLevel: warn
+
+# Kubernetes does not allow changing these after the installation.
+storage:
+  size: 100Gi
+  className: "" # the default StorageClass
+
+resources:
+  requests: {cpu: "1", memory: 1Gi}
+  limits: {memory: 2Gi}
+
+# No two brokers share a value of this node label. Empty allows it, for a cluster with one node.
+antiAffinityKey: kubernetes.io/hostname
+nodeSelector: {}
+tolerations: []
+podAnnotations: {}
