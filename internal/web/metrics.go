@@ -4,11 +4,13 @@ import (
 	"math"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"millrace/internal/human"
 	"millrace/internal/release"
 	"millrace/node"
 	"millrace/node/host"
@@ -39,7 +41,7 @@ func (c brokerCollector) Collect(out chan<- prometheus.Metric) {
 		for _, s := range m.Samples {
 			names, values := make([]string, len(s.Labels)), make([]string, len(s.Labels))
 			for i, l := range s.Labels {
-				names[i], values[i] = l[0], l[1]
+				names[i], values[i] = l[0], labelValue(l[1])
 			}
 			d := prometheus.NewDesc(m.Name, m.Help, names, nil)
 			switch {
@@ -52,6 +54,15 @@ func (c brokerCollector) Collect(out chan<- prometheus.Metric) {
 			}
 		}
 	}
+}
+
+// labelValue quotes a name that has control characters, which the text format would pass on to terminals and line-based tools.
+// It also quotes a name that begins with a quote: two names with one value would fail the whole scrape.
+func labelValue(name string) string {
+	if strings.HasPrefix(name, `"`) || human.OneLine(name) != name {
+		return strconv.Quote(name)
+	}
+	return name
 }
 
 // Metrics returns the millrace_* metrics. The broker is nil while it starts.
