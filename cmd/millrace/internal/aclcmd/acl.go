@@ -26,7 +26,7 @@ func Command(s *cli.Session) *cobra.Command {
 			"OPERATION is produce, consume, or a Kafka ACL operation such as describe-configs. See docs/acls.md.",
 	}
 	cli.Family(c)
-	s.AddClientCommands(c, changeCommand(s, true), changeCommand(s, false), listCommand(s), removeCommand(s), explainCommand(s))
+	s.AddClientCommands(c, changeCommand(s, true), changeCommand(s, false), listCommand(s), removeCommand(s), explainCommand(s), exportCommand(s), importCommand(s))
 	return c
 }
 

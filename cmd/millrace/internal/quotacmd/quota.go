@@ -26,7 +26,7 @@ func Command(s *cli.Session) *cobra.Command {
 			"without a quota of their own. See docs/quotas.md.",
 	}
 	cli.Family(c)
-	s.AddClientCommands(c, setCommand(s), listCommand(s), removeCommand(s))
+	s.AddClientCommands(c, setCommand(s), listCommand(s), removeCommand(s), exportCommand(s), importCommand(s))
 	return c
 }
 

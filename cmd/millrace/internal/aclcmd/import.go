@@ -1,0 +1,75 @@
+package aclcmd
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+)
+
+func exportCommand(s *cli.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:     "export",
+		Short:   "Print all ACLs as JSON, for `acl import`",
+		Example: "  millrace acl export > acls.json",
+		Args:    cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				file, err := k.ExportACLs(ctx)
+				if err != nil {
+					return err
+				}
+				return s.Export(file)
+			})
+		},
+	}
+}
+
+func importCommand(s *cli.Session) *cobra.Command {
+	var replace, dry bool
+	c := &cobra.Command{
+		Use:   "import FILE",
+		Short: "Add the ACLs of a file that `acl export` wrote",
+		Long: "Add the ACLs of a file that `acl export` wrote; - reads standard input. The whole file is validated first, so a bad " +
+			"one changes nothing.",
+		Example: "  millrace acl import acls.json --replace --dry-run",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			entries, err := cli.ParseImport(s, args[0], admin.ParseACLFile)
+			if err != nil {
+				return err
+			}
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				done, err := k.ImportACLs(ctx, entries, replace, dry)
+				if err != nil {
+					return err
+				}
+				return printImport(s, done, dry)
+			})
+		},
+	}
+	c.Flags().BoolVar(&replace, "replace", false, "also remove the ACLs that the file does not have")
+	c.Flags().BoolVar(&dry, "dry-run", false, "only show what would change")
+	return c
+}
+
+func printImport(s *cli.Session, done *admin.ACLImport, dry bool) error {
+	if s.JSON {
+		return s.PrintJSON(map[string]any{"added": admin.ACLs(done.Added), "removed": admin.ACLs(done.Removed), "unchanged": done.Unchanged, "dryRun": dry})
+	}
+	added, removed := "added", "removed"
+	if dry {
+		added, removed = "would add", "would remove"
+	}
+	if err := printEntries(s, added, done.Added); err != nil {
+		return err
+	}
+	if err := printEntries(s, removed, done.Removed); err != nil {
+		return err
+	}
+	_, err := cli.Printf(s.Out, "%s %s, %s %d, %d unchanged\n", added, human.Count(len(done.Added), "ACL"), removed, len(done.Removed), done.Unchanged)
+	return err
+}

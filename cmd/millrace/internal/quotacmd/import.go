@@ -1,0 +1,76 @@
+package quotacmd
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+)
+
+func exportCommand(s *cli.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:     "export",
+		Short:   "Print all quotas as JSON, for `quota import`",
+		Example: "  millrace quota export > quotas.json",
+		Args:    cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				all, err := k.ListQuotas(ctx)
+				if err != nil {
+					return err
+				}
+				return s.Export(admin.QuotaFile{Quotas: all})
+			})
+		},
+	}
+}
+
+func importCommand(s *cli.Session) *cobra.Command {
+	var replace, dry bool
+	c := &cobra.Command{
+		Use:   "import FILE",
+		Short: "Set the quotas of a file that `quota export` wrote",
+		Long: "Set the quotas of a file that `quota export` wrote; - reads standard input. The whole file is validated first, so a " +
+			"bad one changes nothing.",
+		Example: "  millrace quota import quotas.json --replace --dry-run",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			quotas, err := cli.ParseImport(s, args[0], admin.ParseQuotaFile)
+			if err != nil {
+				return err
+			}
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				done, err := k.ImportQuotas(ctx, quotas, replace, dry)
+				if err != nil {
+					return err
+				}
+				return printImport(s, done, dry)
+			})
+		},
+	}
+	c.Flags().BoolVar(&replace, "replace", false, "also remove the quotas that the file does not have")
+	c.Flags().BoolVar(&dry, "dry-run", false, "only show what would change")
+	return c
+}
+
+func printImport(s *cli.Session, done *admin.QuotaImport, dry bool) error {
+	if s.JSON {
+		return s.PrintJSON(map[string]any{"set": done.Set, "removed": done.Removed, "unchanged": done.Unchanged, "dryRun": dry})
+	}
+	set, removed := "set", "removed"
+	if dry {
+		set, removed = "would set", "would remove"
+	}
+	list := func(verb string, all []admin.Quota) (values int) {
+		for _, q := range all {
+			cli.Printf(s.Out, "%s for %s: %s\n", verb, q.Name, describeQuotas(q.Quotas))
+			values += len(q.Quotas)
+		}
+		return values
+	}
+	_, err := cli.Printf(s.Out, "%s %s, %s %d, %d unchanged\n", set, human.Count(list(set, done.Set), "quota"), removed, list(removed, done.Removed), done.Unchanged)
+	return err
+}
