@@ -50,6 +50,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+	o.Log = withRuntimeLevel(o.Log)
 	secrets, err := o.resolveProviders()
 	if err != nil {
 		return nil, err

@@ -22,7 +22,7 @@ type Options struct {
 	// Properties are broker configs under Kafka's names, as in server.properties. They also provide the topic defaults, such as
 	// log.retention.ms for retention.ms. Values may refer to files and environment variables through config.providers.
 	Properties map[string]string
-	// Log receives the broker's log. Nil discards it.
+	// Log receives the broker's log. Nil discards it. A client that changes the log level overrides the handler's.
 	Log *slog.Logger
 	// Files limits the broker's file descriptors. Default: the process's limit.
 	Files int

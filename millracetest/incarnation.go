@@ -108,6 +108,14 @@ func (l *incarnationLog) Enabled(ctx context.Context, level slog.Level) bool {
 	return l.incarnation.during(nothing) == nil && l.Handler.Enabled(ctx, level)
 }
 
+// Handle checks again, because a log level that was set at runtime bypasses Enabled.
+func (l *incarnationLog) Handle(ctx context.Context, r slog.Record) error {
+	if l.incarnation.during(nothing) != nil {
+		return nil
+	}
+	return l.Handler.Handle(ctx, r)
+}
+
 func (l *incarnationLog) WithAttrs(attrs []slog.Attr) slog.Handler {
 	return &incarnationLog{l.Handler.WithAttrs(attrs), l.incarnation}
 }

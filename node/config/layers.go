@@ -15,6 +15,7 @@ const (
 	ClusterSource Source = 3 // set for all brokers
 	StaticSource  Source = 4 // the properties file or the command line
 	DefaultSource Source = 5
+	LoggerSource  Source = 6 // the level of a logger
 	MetricsSource Source = 7 // set for a subscription of client metrics
 	GroupSource   Source = 8 // set for a group
 )
@@ -22,7 +23,8 @@ const (
 // String returns Kafka's name for the source.
 func (s Source) String() string {
 	names := map[Source]string{
-		TopicSource: "DYNAMIC_TOPIC_CONFIG", BrokerSource: "DYNAMIC_BROKER_CONFIG", ClusterSource: "DYNAMIC_DEFAULT_BROKER_CONFIG",
+		LoggerSource: "DYNAMIC_BROKER_LOGGER_CONFIG",
+		TopicSource:  "DYNAMIC_TOPIC_CONFIG", BrokerSource: "DYNAMIC_BROKER_CONFIG", ClusterSource: "DYNAMIC_DEFAULT_BROKER_CONFIG",
 		StaticSource: "STATIC_BROKER_CONFIG", DefaultSource: "DEFAULT_CONFIG", MetricsSource: "DYNAMIC_CLIENT_METRICS_CONFIG",
 		GroupSource: "DYNAMIC_GROUP_CONFIG",
 	}

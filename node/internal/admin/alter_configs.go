@@ -51,6 +51,9 @@ func (s *Service) alterAll(c *core.Request, list []resourceChanges, full, valida
 
 // alter changes the configs of one resource, or only validates the change. With full, it replaces all of them.
 func (s *Service) alter(c *core.Request, kind int8, name string, full bool, changes []alteration, validate bool) (wire.ErrorCode, string) {
+	if catalog.ResourceType(kind) == catalog.ResourceBrokerLogger && !full {
+		return s.alterLoggers(c, name, changes, validate)
+	}
 	image, failed := c.LinearizableCatalog(c.ChangeDeadline(0))
 	if failed.Error != wire.ErrNone {
 		return failed.Error, failed.Message
@@ -146,19 +149,11 @@ func (s *Service) checkResource(image *catalog.Image, kind catalog.ResourceType,
 		if name == "" {
 			return wire.ErrInvalidRequest, "Subscription name can't be empty"
 		}
-	case catalog.ResourceBrokerLogger:
-		if name != strconv.Itoa(int(b.Config.NodeID)) {
-			return wire.ErrInvalidRequest, fmt.Sprintf("Unexpected node id. Expected %d, but received %s", b.Config.NodeID, name)
-		}
-		return wire.ErrInvalidRequest, noLoggers
 	default:
 		return wire.ErrInvalidRequest, fmt.Sprintf("Unknown resource type %d", kind)
 	}
 	return wire.ErrNone, ""
 }
-
-// noLoggers is the message for requests to change log levels, which Kafka supports.
-const noLoggers = "log levels cannot be changed at runtime; restart the broker with --log-level"
 
 // checkAlteration checks one change and puts its value into canonical form.
 func checkAlteration(kind catalog.ResourceType, was catalog.Configs, change alteration) (catalog.ConfigChange, wire.ErrorCode, string) {

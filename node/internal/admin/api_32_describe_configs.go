@@ -96,7 +96,7 @@ func (s *Service) describeResource(image *catalog.Image, r *wire.DescribeConfigs
 		if id, err := strconv.Atoi(r.ResourceName); err != nil || id != int(b.Config.NodeID) {
 			return nil, wire.ErrInvalidRequest, fmt.Sprintf("Unexpected broker id, expected %d but received %s", b.Config.NodeID, r.ResourceName)
 		}
-		return nil, wire.ErrInvalidRequest, noLoggers
+		return s.describeLoggers(names), wire.ErrNone, ""
 	default:
 		return nil, wire.ErrInvalidRequest, core.MalformedRequestMessage
 	}

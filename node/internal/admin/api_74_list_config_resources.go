@@ -12,7 +12,7 @@ import (
 
 // listConfigResources lists the resources that have configs (KIP-1142).
 //
-// Versions: 0 lists client metrics only; 1 lists the requested types, or all. There are no loggers.
+// Versions: 0 lists client metrics only; 1 lists the requested types, or all.
 func (s *Service) listConfigResources(c *core.Request, q *wire.ListConfigResourcesRequest) wire.Message {
 	a := wire.NewListConfigResourcesResponse()
 	if a.ErrorCode = c.Authorize(core.OnCluster(access.DescribeConfigs)); a.ErrorCode != wire.ErrNone {
@@ -46,9 +46,11 @@ func (s *Service) listConfigResources(c *core.Request, q *wire.ListConfigResourc
 			}
 		}
 	}
-	if asked(catalog.ResourceBroker) {
+	for _, kind := range []catalog.ResourceType{catalog.ResourceBrokerLogger, catalog.ResourceBroker} {
 		for _, broker := range image.Brokers.All {
-			add(catalog.ResourceBroker, strconv.Itoa(int(broker.Node)))
+			if asked(kind) {
+				add(kind, strconv.Itoa(int(broker.Node)))
+			}
 		}
 	}
 	if asked(catalog.ResourceTopic) {

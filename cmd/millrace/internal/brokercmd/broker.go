@@ -10,9 +10,10 @@ import (
 func Command(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "broker",
-		Short: "Decommission or replace a broker, or check that it can stop",
+		Short: "Decommission or replace a broker, check that it can stop, or set its log level",
 	}
 	cli.Family(c)
 	s.AddClientCommands(c, canStopCommand(s), drainCommand(s), removeCommand(s), replaceCommand(s))
+	s.AddClientCommands(c, logLevelCommand(s))
 	return c
 }
