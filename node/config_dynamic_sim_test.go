@@ -47,6 +47,8 @@ var dynamicCases = map[string]dynamicCase{
 	"message.timestamp.after.max.ms":          {run: refusesBatch("0", batch.None, 10*time.Minute, wire.ErrInvalidTimestamp)},
 	"message.timestamp.before.max.ms":         {run: refusesBatch("0", batch.None, -10*time.Minute, wire.ErrInvalidTimestamp)},
 	"message.timestamp.type":                  {run: obeysTimestampType},
+	"millrace.deletion.protection":            {run: obeysProtection},
+	"millrace.undelete.window.ms":             {run: obeysUndeleteWindow},
 	"min.cleanable.dirty.ratio":               {run: holdsCompaction("1", "0")},
 	"min.compaction.lag.ms":                   {run: holdsCompaction("86400000", "0")},
 	"min.insync.replicas":                     {nodes: 3, replicas: 3, run: obeysMinInSync},

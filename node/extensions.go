@@ -80,6 +80,23 @@ type (
 	BrokerDetails = admin.BrokerDetails
 )
 
+// Extensions of DeleteTopics.
+type (
+	// DeletedTopicsRequest lists, restores or purges deleted topics.
+	DeletedTopicsRequest = admin.DeletedTopicsRequest
+	// DeletedTopicsResult is the response to a DeletedTopicsRequest.
+	DeletedTopicsResult = admin.DeletedTopicsResult
+	// DeletedTopic is a topic that can be restored.
+	DeletedTopic = admin.DeletedTopic
+)
+
+// The actions of a DeletedTopicsRequest.
+const (
+	ListDeleted     = admin.ListDeleted
+	UndeleteDeleted = admin.UndeleteDeleted
+	PurgeDeleted    = admin.PurgeDeleted
+)
+
 // Extensions of ElectLeaders.
 type (
 	// AskRecovery requests the recovery of partitions that have lost their quorum.

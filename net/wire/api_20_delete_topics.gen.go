@@ -4,9 +4,10 @@ package wire
 
 // DeleteTopicsRequest is version 1-6 of the DeleteTopics request.
 type DeleteTopicsRequest struct {
-	Topics     []DeleteTopicsRequestDeleteTopicState // versions 6+
-	TopicNames []string                              // versions 1-5
-	TimeoutMs  int32
+	Topics          []DeleteTopicsRequestDeleteTopicState // versions 6+
+	TopicNames      []string                              // versions 1-5
+	TimeoutMs       int32
+	MillraceDeleted []byte // versions 4+, tag 19794
 }
 
 // NewDeleteTopicsRequest returns one with the schema's defaults.
@@ -36,7 +37,15 @@ func (m *DeleteTopicsRequest) Decode(r *Reader, version int16) {
 	}
 	m.TimeoutMs = r.Int32()
 	if version >= 4 {
-		r.skipTagged()
+		for n := r.taggedCount(); n > 0 && r.err == nil; n-- {
+			switch tag, outer := r.beginTagged(); {
+			case tag == 19794:
+				m.MillraceDeleted = r.Bytes(false)
+				r.endTagged(outer)
+			default:
+				r.skipToEnd(outer)
+			}
+		}
 	}
 }
 
@@ -51,7 +60,16 @@ func (m *DeleteTopicsRequest) Encode(w *Writer, version int16) {
 	}
 	w.Int32(m.TimeoutMs)
 	if version >= 4 {
-		w.noTagged()
+		n := 0
+		if len(m.MillraceDeleted) > 0 {
+			n++
+		}
+		w.taggedCount(n)
+		if len(m.MillraceDeleted) > 0 {
+			at := w.beginTagged(19794)
+			w.Bytes(m.MillraceDeleted, false)
+			w.endTagged(at)
+		}
 	}
 }
 
@@ -86,8 +104,9 @@ func (m *DeleteTopicsRequestDeleteTopicState) encode(w *Writer, version int16) {
 
 // DeleteTopicsResponse is version 1-6 of the DeleteTopics response.
 type DeleteTopicsResponse struct {
-	ThrottleTimeMs int32
-	Responses      []DeleteTopicsResponseDeletableTopicResult
+	ThrottleTimeMs  int32
+	Responses       []DeleteTopicsResponseDeletableTopicResult
+	MillraceDeleted []byte // versions 4+, tag 19794
 }
 
 // NewDeleteTopicsResponse returns one with the schema's defaults.
@@ -115,7 +134,15 @@ func (m *DeleteTopicsResponse) Decode(r *Reader, version int16) {
 	m.ThrottleTimeMs = r.Int32()
 	m.Responses = decodeArray[DeleteTopicsResponseDeletableTopicResult](r, version, 4, false)
 	if version >= 4 {
-		r.skipTagged()
+		for n := r.taggedCount(); n > 0 && r.err == nil; n-- {
+			switch tag, outer := r.beginTagged(); {
+			case tag == 19794:
+				m.MillraceDeleted = r.Bytes(false)
+				r.endTagged(outer)
+			default:
+				r.skipToEnd(outer)
+			}
+		}
 	}
 }
 
@@ -125,7 +152,16 @@ func (m *DeleteTopicsResponse) Encode(w *Writer, version int16) {
 	w.Int32(m.ThrottleTimeMs)
 	encodeArray(w, version, m.Responses, false)
 	if version >= 4 {
-		w.noTagged()
+		n := 0
+		if len(m.MillraceDeleted) > 0 {
+			n++
+		}
+		w.taggedCount(n)
+		if len(m.MillraceDeleted) > 0 {
+			at := w.beginTagged(19794)
+			w.Bytes(m.MillraceDeleted, false)
+			w.endTagged(at)
+		}
 	}
 }
 

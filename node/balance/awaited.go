@@ -23,7 +23,7 @@ func Awaited(image *catalog.Image, node int32, growing bool) int {
 		return 0
 	}
 	n := 0
-	for _, t := range image.Topics.All {
+	for t := range image.StoredTopics {
 		for _, p := range t.Partitions {
 			wants := int(p.Wants)
 			if growing && t.Grows {

@@ -28,11 +28,11 @@ func Drainable(image *catalog.Image, loads []Load, node int32) error {
 			room += max(left(loads[i].Total, loads[i].Free), 0)
 		}
 	}
-	for _, t := range image.Topics.All {
+	for t := range image.StoredTopics {
 		for i := range t.Partitions {
 			if p := t.Partitions[i]; len(p.Replicas) > len(others) && slices.Contains(p.Replicas, node) {
 				return fmt.Errorf("topic %s has %s, and without broker %d there %s for them",
-					t.Name, counted(len(p.Replicas), "replica"), node, are(len(others)))
+					image.Label(t), counted(len(p.Replicas), "replica"), node, are(len(others)))
 			}
 		}
 	}

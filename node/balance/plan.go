@@ -245,11 +245,11 @@ func (p *fleet) broker(node int32) *broker {
 // addParts returns where the partitions of each topic begin.
 func (p *planner) addParts() map[catalog.ID]int {
 	first, all := make(map[catalog.ID]int, p.image.Topics.Len()), 0
-	for _, t := range p.image.Topics.All {
+	for t := range p.image.StoredTopics {
 		all += len(t.Partitions)
 	}
-	p.parts, p.topics = make([]part, 0, all), make([]spread, 0, p.image.Topics.Len())
-	for _, t := range p.image.Topics.All {
+	p.parts, p.topics = make([]part, 0, all), make([]spread, 0, p.image.Topics.Len()+p.image.Deleted.Len())
+	for t := range p.image.StoredTopics {
 		first[t.ID] = len(p.parts)
 		p.topics = append(p.topics, spread{
 			parts: p.parts[len(p.parts) : len(p.parts)+len(t.Partitions)], leads: make([]int, len(p.brokers)), replicas: make([]int, len(p.brokers)),

@@ -26,6 +26,12 @@ func Apply(image *Image, index uint64, c Command) (*Image, Result) {
 		result = next.createTopic(c)
 	case DeleteTopic:
 		result = next.deleteTopic(c)
+	case SoftDeleteTopic:
+		result = next.softDeleteTopic(c)
+	case UndeleteTopic:
+		result = next.undeleteTopic(c)
+	case PurgeTopic:
+		result = next.purgeTopic(c)
 	case CreatePartitions:
 		result = next.createPartitions(c)
 	case SetConfigs:
@@ -53,28 +59,8 @@ func Apply(image *Image, index uint64, c Command) (*Image, Result) {
 		result = next.setUser(c)
 	case SetToken:
 		result = next.setToken(c)
-	case MovePartitions:
-		result = movePartitions(&next, c)
-	case CancelMoves:
-		result = cancelMoves(&next, c)
-	case DecideMoves:
-		result = decideMoves(&next, c)
-	case FinishMoves:
-		result = finishMoves(&next, c)
-	case BearPartitions:
-		result = bearPartitions(&next, c)
-	case RemoveShards:
-		result = removeShards(&next, c)
-	case AdmitBroker:
-		result = c.admit(&next)
-	case LoseDirectory:
-		result = c.lose(&next)
-	case FenceShard:
-		result = c.fence(&next)
-	case DecideFence:
-		result = c.decide(&next)
 	default:
-		panic(fmt.Sprintf("catalog: unhandled command type %T", c))
+		result = next.applyPlacement(c)
 	}
 	if result.Error != wire.ErrNone {
 		next = *image
@@ -82,6 +68,33 @@ func Apply(image *Image, index uint64, c Command) (*Image, Result) {
 	}
 	result.Index = index
 	return &next, result
+}
+
+// applyPlacement applies the commands that reassign partitions and change the membership.
+func (i *Image) applyPlacement(c Command) Result {
+	switch c := c.(type) {
+	case MovePartitions:
+		return movePartitions(i, c)
+	case CancelMoves:
+		return cancelMoves(i, c)
+	case DecideMoves:
+		return decideMoves(i, c)
+	case FinishMoves:
+		return finishMoves(i, c)
+	case BearPartitions:
+		return bearPartitions(i, c)
+	case RemoveShards:
+		return removeShards(i, c)
+	case AdmitBroker:
+		return c.admit(i)
+	case LoseDirectory:
+		return c.lose(i)
+	case FenceShard:
+		return c.fence(i)
+	case DecideFence:
+		return c.decide(i)
+	}
+	panic(fmt.Sprintf("catalog: unhandled command type %T", c))
 }
 
 func refuse(code wire.ErrorCode, format string, args ...any) Result {

@@ -134,7 +134,7 @@ func (c LoseDirectory) lose(i *Image) Result {
 // Holds counts the partitions that have a replica on a broker or are being reassigned to it.
 func Holds(i *Image, node int32) int {
 	n := 0
-	for _, t := range i.Topics.All {
+	for t := range i.StoredTopics {
 		for p := range t.Partitions {
 			if slices.Contains(t.Partitions[p].Replicas, node) {
 				n++
@@ -152,7 +152,11 @@ func Holds(i *Image, node int32) int {
 // needed refuses to forget a broker that has replicas, from level 4 on, when they can be moved.
 func needed(i *Image, b *Broker) Result {
 	if n := Holds(i, b.Node); n > 0 && i.Level() >= level.Four {
-		return refuse(wire.ErrInvalidRequest, "broker %d still has replicas of %d partitions: reassign them to other brokers first", b.Node, n)
+		result := refuse(wire.ErrInvalidRequest, "broker %d still has replicas of %d partitions: reassign them to other brokers first", b.Node, n)
+		if i.Deleted.Len() > 0 {
+			result.Message += "; deleted topics count until they are purged, and move when the broker is drained"
+		}
+		return result
 	}
 	return Result{}
 }

@@ -82,7 +82,8 @@ type CreateTopic struct {
 	Grows bool
 }
 
-// DeleteTopic removes a topic: the one with the ID, or with the Name when the ID is zero.
+// DeleteTopic removes a topic: the one with the ID, or with the Name when the ID is zero. It is rejected if the topic
+// is protected; see ProtectionConfig.
 type DeleteTopic struct {
 	ID   ID
 	Name string

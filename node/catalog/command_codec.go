@@ -34,6 +34,9 @@ const (
 	kindLoseDirectory       = 33
 	kindFenceShard          = 34
 	kindDecideFence         = 35
+	kindSoftDeleteTopic     = 40
+	kindUndeleteTopic       = 41
+	kindPurgeTopic          = 42
 )
 
 // commandLevel is the level of the cluster from which on there are commands of a kind.
@@ -48,6 +51,8 @@ func commandLevel(kind byte) level.Level {
 		return level.Four
 	case kindFenceShard, kindDecideFence:
 		return level.Five
+	case kindSoftDeleteTopic, kindUndeleteTopic, kindPurgeTopic:
+		return level.Six
 	}
 	return level.One
 }
@@ -128,15 +133,12 @@ func DecodeCommand(b []byte, knows level.Level) (Command, error) {
 		c = getCreateTopic(r, version)
 	case kindDeleteTopic:
 		c = DeleteTopic{ID: r.ID(), Name: r.string()}
+	case kindSoftDeleteTopic, kindUndeleteTopic, kindPurgeTopic:
+		c = getDeletionCommand(kind, r)
 	case kindCreatePartitions:
 		c = CreatePartitions{Name: r.string(), Count: r.Int32(), Assignments: getList(r, (*reader).nodes)}
 	case kindSetConfigs:
-		c = SetConfigs{
-			Type: ResourceType(r.int8()), Name: r.string(), Full: r.bool(),
-			Changes: getList(r, func(r *reader) ConfigChange {
-				return ConfigChange{Name: r.string(), Op: ConfigOp(r.int8()), Value: r.string(), Default: r.string()}
-			}),
-		}
+		c = getSetConfigs(r)
 	case kindAllocateProducerIDs:
 		c = AllocateProducerIDs{Node: r.Int32()}
 	case kindSetFeature:
@@ -301,6 +303,15 @@ func (c SetConfigs) put(w *writer) {
 		w.string(c.Value)
 		w.string(c.Default)
 	})
+}
+
+func getSetConfigs(r *reader) SetConfigs {
+	return SetConfigs{
+		Type: ResourceType(r.int8()), Name: r.string(), Full: r.bool(),
+		Changes: getList(r, func(r *reader) ConfigChange {
+			return ConfigChange{Name: r.string(), Op: ConfigOp(r.int8()), Value: r.string(), Default: r.string()}
+		}),
+	}
 }
 
 func (c AllocateProducerIDs) put(w *writer) { w.int(int64(c.Node)) }

@@ -42,6 +42,13 @@
 // many brokers as there are replicas. A draining broker (the config [DrainConfig], from feature level 4) gets
 // no new partitions.
 //
+// # Deleted topics
+//
+// [SoftDeleteTopic] moves a topic from Image.Topics to Image.Deleted. Its name is free at once, and lookups for clients
+// ([Image.Topic], [Image.TopicByID]) do not find it. Its partitions stay in their shards, and are repaired and reassigned like
+// others: code that stores or places partitions uses [Image.StoredTopics], [Image.StoredTopic] and [Image.Partition].
+// [UndeleteTopic] moves it back, with its ID; [PurgeTopic] removes it, for an operator or when the controller finds it expired.
+//
 // # Users
 //
 // The catalog stores no passwords, only the two SCRAM keys derived from each, which suffice for
@@ -61,6 +68,8 @@
 //	                           generation u | since version 3: access u | login secret 32
 //	topic/<id>                 id 16 | name | partitions: (shard u | replicas: z ...) ... | configs: (name | value) ...
 //	                           | since version 1: grows byte | since version 3: assigned byte
+//	deleted/<id>               from level 6: version and fields of a topic | number u | at z | until z
+//	former/<id>                from level 6: id 16 | names: name ...
 //	broker/<node>              node z | incarnation 16 | directory 16 | rack | listeners: (name | protocol z | host | port u) ...
 //	                           | lanes z | epoch z | fenced byte | since version 1: boots u
 //	shard/<id>                 id u | preferred z | partitions z | members: (node z | directory 16 | replica u | generation u) ...

@@ -25,8 +25,10 @@ type Image struct {
 	Controllers []Member
 	// Gone maps data directories that can never rejoin the cluster to their former nodes.
 	Gone ordered.Map[ID, int32]
-	// Topics by name.
+	// Topics are the topics that clients see, by name. Code that places or stores partitions uses StoredTopics.
 	Topics ordered.Map[ordered.String, *Topic]
+	// Deleted are the deleted topics that can still be restored, by topic ID.
+	Deleted ordered.Map[ID, *DeletedTopic]
 	// Brokers by node id.
 	Brokers ordered.Map[ordered.Int, *Broker]
 	// Shards by shard id. The catalog itself, shard 0, is not listed.
@@ -62,6 +64,9 @@ type Image struct {
 	// byMetric finds topics whose names differ only in '.' and '_', which Kafka refuses since its metrics cannot tell
 	// them apart.
 	byMetric ordered.Map[ordered.String, *Topic]
+	// former is by topic ID, and byFormer is its inverse, with keys NAME/ID.
+	former   ordered.Map[ID, *formerNames]
+	byFormer ordered.Map[ordered.String, ID]
 }
 
 // Topic is the metadata of a topic.

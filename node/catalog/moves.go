@@ -108,9 +108,9 @@ type RemoveShards struct{ Shards []uint64 }
 // LeaderEpoch returns the partition's Kafka leader epoch in a term of its shard.
 func (p *Partition) LeaderEpoch(term uint64) int32 { return int32(int64(p.Base) + int64(term)) }
 
-// Partition finds a partition with its topic.
+// Partition finds a stored partition with its topic, which may be deleted.
 func (i *Image) Partition(id PartitionID) (*Topic, *Partition, bool) {
-	t, ok := i.TopicByID(id.Topic)
+	t, ok := i.StoredTopic(id.Topic)
 	if !ok || id.Index < 0 || int(id.Index) >= len(t.Partitions) {
 		return nil, nil, false
 	}

@@ -20,6 +20,9 @@ type Record struct {
 // recordVersion is the version in which a cluster of some level has records of a kind; it begins the value. Older ones are
 // still read.
 func recordVersion(kind string, at level.Level) byte {
+	if kind == "deleted" { // it begins with a topic's record
+		kind = "topic"
+	}
 	switch {
 	case kind == "topic" && at >= level.Six:
 		return 3
@@ -48,6 +51,8 @@ func recordLevel(kind string) level.Level {
 		return level.Three
 	case "move", "gone", "reason":
 		return level.Four
+	case "deleted", "former":
+		return level.Six
 	}
 	return level.One
 }
@@ -108,6 +113,7 @@ func Records(before, after *Image) []Record {
 	ordered.Diff(before.Users, after.Users, func(name ordered.String, _, is **User) {
 		emit("user/"+string(name), is == nil, func(w *writer) { (*is).put(w) })
 	})
+	deletionRecords(before, after, emit)
 	return records
 }
 
@@ -135,18 +141,11 @@ func (i *Image) restore(record Record, knows level.Level) error {
 	}
 	switch kind {
 	case "image":
-		i.getCounters(r)
-		if version >= 1 {
-			i.Controllers = getList(r, getMember)
-		}
-		if version >= 2 {
-			i.Generation = r.Unsigned()
-		}
-		if version >= 3 {
-			i.Access, i.LoginSecret = r.Unsigned(), r.secret()
-		}
+		i.getCounters(r, version)
 	case "topic":
 		i.setTopic(getTopic(r, version))
+	case "deleted", "former":
+		i.restoreDeletion(kind, r, version)
 	case "broker":
 		b := getBroker(r)
 		if version >= 1 {
@@ -209,9 +208,18 @@ func (i *Image) putCounters(w *writer) {
 	}
 }
 
-func (i *Image) getCounters(r *reader) {
+func (i *Image) getCounters(r *reader, version byte) {
 	i.Index, i.ClusterID, i.NextProducerID = r.Unsigned(), r.string(), r.Signed()
 	i.NextShard, i.NextReplica = r.Unsigned(), r.Unsigned()
+	if version >= 1 {
+		i.Controllers = getList(r, getMember)
+	}
+	if version >= 2 {
+		i.Generation = r.Unsigned()
+	}
+	if version >= 3 {
+		i.Access, i.LoginSecret = r.Unsigned(), r.secret()
+	}
 }
 
 // usualPartitionBytes is the encoded size of a reassigned partition with three replicas.

@@ -6,11 +6,17 @@ package catalog
 // cluster.
 const Recovered = 1
 
-// Doubt marks the partitions of a rebuilt catalog; see Recovered.
+// Doubt marks the partitions of a rebuilt catalog; see Recovered. Deleted topics stop expiring, because a lost change may have
+// restored them.
 func Doubt(i *Image) *Image {
 	next := *i
+	for id, was := range i.Deleted.All {
+		d := *was
+		d.Until = NoExpiry
+		next.Deleted = next.Deleted.Set(id, &d)
+	}
 	e := edit{image: &next}
-	for _, t := range i.Topics.All {
+	for t := range i.StoredTopics {
 		for index := range t.Partitions {
 			if p := t.Partitions[index]; p.Moved == 0 && !p.Unborn {
 				e.partition(PartitionID{t.ID, int32(index)}).Moved = Recovered

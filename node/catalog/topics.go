@@ -13,16 +13,13 @@ import (
 const MaxPartitions = 100_000
 
 func (i *Image) createTopic(c CreateTopic) Result {
-	if t, ok := i.Topic(c.Name); ok {
-		if t.ID == c.ID && c.ID != (ID{}) { // an earlier try, whose answer was lost
-			return Result{Topic: t}
-		}
-		return refuse(wire.ErrTopicAlreadyExists, "Topic '%s' already exists.", c.Name)
+	if t, ok := i.Topic(c.Name); ok && t.ID == c.ID && c.ID != (ID{}) { // an earlier try, whose answer was lost
+		return Result{Topic: t}
 	}
-	if other, ok := i.byMetric.Get(metricName(c.Name)); ok {
-		return refuse(wire.ErrInvalidTopicException, "Topic '%s' collides with existing topic: %s", c.Name, other.Name)
+	if taken := i.checkNameFree(c.Name); taken.Error != wire.ErrNone {
+		return taken
 	}
-	if _, ok := i.byID.Get(c.ID); ok || c.ID == (ID{}) {
+	if _, ok := i.StoredTopic(c.ID); ok || c.ID == (ID{}) {
 		return refuse(wire.ErrInvalidRequest, "topic ID %s is already in use", c.ID)
 	}
 	count := int(c.Partitions)
@@ -37,6 +34,17 @@ func (i *Image) createTopic(c CreateTopic) Result {
 	t.Partitions = partitions
 	i.setTopic(t)
 	return Result{Topic: t}
+}
+
+// checkNameFree rejects a name that a topic has, or that collides with one. Deleted topics do not hold their names.
+func (i *Image) checkNameFree(name string) Result {
+	if _, ok := i.Topic(name); ok {
+		return refuse(wire.ErrTopicAlreadyExists, "Topic '%s' already exists.", name)
+	}
+	if other, ok := i.byMetric.Get(metricName(name)); ok {
+		return refuse(wire.ErrInvalidTopicException, "Topic '%s' collides with existing topic: %s", name, other.Name)
+	}
+	return Result{}
 }
 
 func (i *Image) createPartitions(c CreatePartitions) Result {
@@ -65,6 +73,15 @@ func (i *Image) createPartitions(c CreatePartitions) Result {
 }
 
 func (i *Image) deleteTopic(c DeleteTopic) Result {
+	result := i.hideTopic(c)
+	if result.Error == wire.ErrNone {
+		i.releaseTopic(result.Topic)
+	}
+	return result
+}
+
+// hideTopic removes a topic from the view of clients, unless it is protected.
+func (i *Image) hideTopic(c DeleteTopic) Result {
 	t, ok := i.TopicByID(c.ID)
 	if c.ID == (ID{}) {
 		t, ok = i.Topic(c.Name)
@@ -75,18 +92,32 @@ func (i *Image) deleteTopic(c DeleteTopic) Result {
 	case !ok:
 		return refuse(wire.ErrUnknownTopicOrPartition, "There is no topic '%s'.", c.Name)
 	}
+	if protected, _ := t.Configs.Get(ProtectionConfig); protected == "true" {
+		return refuse(wire.ErrPolicyViolation, "Topic '%s' is protected from deletion: set %s=false first.", t.Name, ProtectionConfig)
+	}
 	i.Topics = i.Topics.Delete(ordered.String(t.Name))
 	i.byID = i.byID.Delete(t.ID)
 	i.byMetric = i.byMetric.Delete(metricName(t.Name))
+	return Result{Topic: t}
+}
+
+// releaseTopic takes the partitions of a removed topic out of their shards.
+func (i *Image) releaseTopic(t *Topic) {
 	for n, p := range t.Partitions {
 		i.addLoad(p.Shard, -1)
 		i.endMove(PartitionID{t.ID, int32(n)})
 	}
-	return Result{Topic: t}
+	i.setFormerNames(t.ID, nil)
 }
 
 // setTopic puts a topic into all maps that list it.
 func (i *Image) setTopic(t *Topic) {
+	if was, deleted := i.Deleted.Get(t.ID); deleted {
+		d := *was
+		d.Topic = t
+		i.Deleted = i.Deleted.Set(t.ID, &d)
+		return
+	}
 	i.Topics = i.Topics.Set(ordered.String(t.Name), t)
 	i.byID = i.byID.Set(t.ID, t)
 	i.byMetric = i.byMetric.Set(metricName(t.Name), t)

@@ -13,6 +13,8 @@ type Cluster interface {
 	Version() int64
 	Topic(name string) (Topic, bool)
 	TopicByID(id [16]byte) (Topic, bool)
+	// Restorable reports whether a topic was deleted under this name, and can still be restored.
+	Restorable(name string, id [16]byte) bool
 	// TopicNames calls f for each topic name in sorted order, until f returns false.
 	TopicNames(f func(name string) bool)
 	// GroupConfig returns a config that was set for a group, in milliseconds.
@@ -32,6 +34,7 @@ type noCluster struct{}
 func (noCluster) Version() int64                        { return 0 }
 func (noCluster) Topic(string) (Topic, bool)            { return Topic{}, false }
 func (noCluster) TopicByID([16]byte) (Topic, bool)      { return Topic{}, false }
+func (noCluster) Restorable(string, [16]byte) bool      { return false }
 func (noCluster) TopicNames(func(string) bool)          {}
 func (noCluster) GroupConfig(_, _ string) (int64, bool) { return 0, false }
 

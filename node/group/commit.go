@@ -35,7 +35,7 @@ func (o *offsets) commit(tag uint64, r *OffsetCommitRequest) {
 	for _, t := range r.Topics {
 		errors := TopicErrors{Topic: t.Topic, TopicID: t.TopicID}
 		// The topic may have been deleted since the broker looked it up; its offsets must not replace those of a successor.
-		deleted := o.topics.missing(t.TopicID)
+		deleted := o.topics.missing(t.Topic, t.TopicID)
 		for _, p := range t.Partitions {
 			if deleted {
 				errors.Partitions = append(errors.Partitions, PartitionError{p.Partition, wire.ErrUnknownTopicOrPartition})

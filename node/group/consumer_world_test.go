@@ -30,6 +30,8 @@ func (c *testCluster) TopicByID(id [16]byte) (Topic, bool) {
 	return Topic{}, false
 }
 
+func (c *testCluster) Restorable(string, [16]byte) bool { return false }
+
 func (c *testCluster) TopicNames(f func(string) bool) {
 	for _, name := range sortedKeys(c.topics) {
 		if !f(name) {

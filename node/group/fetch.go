@@ -27,7 +27,7 @@ func (o *offsets) fetched(r *OffsetFetchRequest) *OffsetFetchResponse {
 	if r.All {
 		topics = nil
 		for _, k := range o.journal.image.offsets.keys(r.GroupID) {
-			if v, _ := o.journal.image.offsets.get(k); o.topics.deleted(v.topicID) {
+			if v, _ := o.journal.image.offsets.get(k); o.topics.deleted(k.topic, v.topicID) {
 				continue
 			}
 			if n := len(topics); n == 0 || topics[n-1].Topic != k.topic {
@@ -42,7 +42,7 @@ func (o *offsets) fetched(r *OffsetFetchRequest) *OffsetFetchResponse {
 		ft := FetchedTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
 			k := offsetKey{r.GroupID, t.Topic, p}
-			if v, _ := o.journal.image.offsets.get(k); o.topics.undecided(v.topicID) {
+			if v, _ := o.journal.image.offsets.get(k); o.topics.undecided(k.topic, v.topicID) {
 				return &OffsetFetchResponse{Error: wire.ErrCoordinatorLoadInProgress}
 			}
 			ft.Partitions = append(ft.Partitions, o.fetchedOne(k, r.RequireStable))
@@ -76,7 +76,7 @@ func (o *offsets) fetchedOne(k offsetKey, requireStable bool) FetchedPartition {
 		return none
 	}
 	v, ok := o.journal.image.offsets.get(k)
-	if !ok || o.topics.deleted(v.topicID) {
+	if !ok || o.topics.deleted(k.topic, v.topicID) {
 		return none
 	}
 	return FetchedPartition{Partition: k.partition, Offset: v.offset, LeaderEpoch: v.leaderEpoch, Metadata: v.metadata}

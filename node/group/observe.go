@@ -73,7 +73,7 @@ func (c *Coordinator) offsetsOf(list []StoredOffset, groupID string, most int) [
 		if len(list) >= most {
 			break
 		}
-		if v, _ := c.journal.image.offsets.get(k); !c.topics.missing(v.topicID) {
+		if v, _ := c.journal.image.offsets.get(k); !c.topics.missing(k.topic, v.topicID) {
 			list = append(list, StoredOffset{groupID, k.topic, k.partition, v.offset})
 		}
 	}

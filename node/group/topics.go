@@ -14,20 +14,25 @@ type topicCheck struct {
 	unconfirmed map[wire.UUID]bool
 }
 
-// missing reports whether the metadata lacks a topic id. The zero id stands for an offset that was stored without one.
-func (t *topicCheck) missing(id wire.UUID) bool {
+// missing reports whether the metadata lacks a topic of this name and id. The zero id stands for an offset that was stored
+// without one.
+func (t *topicCheck) missing(name string, id wire.UUID) bool {
 	if t.cluster == nil || id == (wire.UUID{}) {
 		return false
 	}
-	_, ok := t.cluster.TopicByID(id)
-	return !ok
+	topic, ok := t.cluster.TopicByID(id)
+	return !ok || topic.Name != name // it was restored under another name
 }
 
 // deleted reports whether the topic with this id is known to be deleted.
-func (t *topicCheck) deleted(id wire.UUID) bool { return t.missing(id) && !t.unconfirmed[id] }
+func (t *topicCheck) deleted(name string, id wire.UUID) bool {
+	return t.missing(name, id) && !t.unconfirmed[id]
+}
 
 // undecided reports whether the topic with this id is either deleted or newer than the metadata.
-func (t *topicCheck) undecided(id wire.UUID) bool { return t.unconfirmed[id] && t.missing(id) }
+func (t *topicCheck) undecided(name string, id wire.UUID) bool {
+	return t.unconfirmed[id] && t.missing(name, id)
+}
 
 // nameMissing reports whether the metadata has no topic of this name.
 func (t *topicCheck) nameMissing(name string) bool {
@@ -45,7 +50,7 @@ func (c *Coordinator) CheckTopics() bool {
 	t, found := c.topics, false
 	t.unconfirmed = map[wire.UUID]bool{}
 	c.journal.eachOffset(func(k offsetKey, v committed) {
-		if t.missing(v.topicID) {
+		if t.missing(k.topic, v.topicID) {
 			t.unconfirmed[v.topicID], found = true, true
 		} else if v.topicID == (wire.UUID{}) && t.nameMissing(k.topic) {
 			found = true
@@ -54,7 +59,7 @@ func (c *Coordinator) CheckTopics() bool {
 	return found
 }
 
-// deleteTopics removes the offsets of deleted topics.
+// deleteTopics removes the offsets of deleted topics. Those of a topic that can be restored stay, hidden, until it is purged.
 func (d *deletions) deleteTopics(tag uint64, r *TopicsDeletedRequest) {
 	if r.Current {
 		d.topics.unconfirmed = nil
@@ -70,7 +75,7 @@ func (d *deletions) deleteTopics(tag uint64, r *TopicsDeletedRequest) {
 		if !r.Current && !named[k.topic] {
 			return
 		}
-		gone := d.topics.deleted(v.topicID)
+		gone := d.topics.deleted(k.topic, v.topicID) && !d.topics.cluster.Restorable(k.topic, v.topicID)
 		if v.topicID == (wire.UUID{}) || d.topics.cluster == nil {
 			gone = named[k.topic] || d.topics.nameMissing(k.topic)
 		}

@@ -44,6 +44,7 @@ var brings = [Newest + 1][]string{
 	Six: {
 		"replica catch-up from snapshots of any size",
 		"a limit on producer state",
+		"restoring deleted topics, and protecting topics from deletion",
 		"on-demand balancing, and even replica placement for new topics",
 		"changing the peer address of a broker",
 		"unclean leader elections without a topic config",

@@ -45,6 +45,8 @@ type Marker struct {
 	Number int64
 	// Raised says that Epoch is higher than that of the transaction: one that is open in Epoch is a later one.
 	Raised bool
+	// IfOpen writes the marker only if the producer has an open transaction here. Tickets become void either way.
+	IfOpen bool
 }
 
 // joinKey is a producer in a partition. A partition that has left the shard and come back has another home.
@@ -182,7 +184,7 @@ func (a *admitter) admitMarker(q *request, into *proposal) {
 	case state.CoordinatorEpoch > m.CoordinatorEpoch:
 		q.answer(Result{Error: wire.ErrTransactionCoordinatorFenced, Message: "a newer transaction coordinator has written markers to this partition"})
 		return
-	case state.Epoch == m.Epoch && state.TransactionStart < 0 && state.CoordinatorEpoch == m.CoordinatorEpoch:
+	case state.Epoch == m.Epoch && state.TransactionStart < 0 && state.CoordinatorEpoch == m.CoordinatorEpoch, m.IfOpen && state.TransactionStart < 0:
 		joins.pass(key, m)
 		into.waits = append(into.waits, waiting{pending: q.pending, record: -1, acks: -1}) // the marker is there, or on its way
 		return

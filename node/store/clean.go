@@ -181,7 +181,7 @@ func (c *cleaner) settingsOf(image *catalog.Image, id catalog.ID) shard.Settings
 	}
 	settings, known := c.configs[id]
 	if !known {
-		if topic, ok := image.TopicByID(id); ok {
+		if topic, ok := image.StoredTopic(id); ok {
 			settings = c.set.o.Settings(image, topic)
 		}
 		c.configs[id] = settings

@@ -8,7 +8,8 @@
 //
 //	checkpointer  checkpoints all shards
 //	reconciler    applies the catalog to the shards: starts them on every member, configures their partitions, and
-//	              creates and drops partitions in the shards that this node leads
+//	              creates and drops partitions in the shards that this node leads; on the active controller, purges
+//	              expired deleted topics (purge.go)
 //	births        registers the first leader epoch of new partitions in the catalog (creator.go)
 //	movers        move partitions into the shards that this node leads, and drop those that have left (movers.go)
 //	ticker        ticks the Raft clock of the shards that are not quiesced

@@ -91,8 +91,12 @@ func (s *Set) LastEpoch(t *catalog.Topic, index int) int32 {
 // Follow finds a partition that has a replica here, whether it leads or not. LeaderEpoch is that of the newest term that
 // the replica knows. Errors: as Lookup, NOT_LEADER_OR_FOLLOWER when there is no replica here.
 func (s *Set) Follow(topic [16]byte, index int32) (Partition, wire.ErrorCode) {
-	t, ok := s.Catalog().TopicByID(topic)
-	if !ok {
+	t, _ := s.Catalog().TopicByID(topic)
+	return s.follow(t, index)
+}
+
+func (s *Set) follow(t *catalog.Topic, index int32) (Partition, wire.ErrorCode) {
+	if t == nil {
 		return Partition{}, wire.ErrUnknownTopicId
 	}
 	if index < 0 || int(index) >= len(t.Partitions) {
@@ -102,7 +106,7 @@ func (s *Set) Follow(topic [16]byte, index int32) (Partition, wire.ErrorCode) {
 	if !ok {
 		return Partition{}, wire.ErrNotLeaderOrFollower
 	}
-	id := partition.ID{Topic: topic, Index: index}
+	id := partition.ID{Topic: t.ID, Index: index}
 	found, ok := shard.Held(id)
 	if !ok {
 		return Partition{}, wire.ErrUnknownTopicOrPartition

@@ -50,7 +50,8 @@ type reconciler struct {
 	removals []*removal
 	pruned   *catalog.Image
 	// fenced are shards that the catalog has fenced, while the replicas here have something to do for that.
-	fenced []uint64
+	fenced     []uint64
+	purgeAfter host.Instant
 }
 
 // step is an adoption or a drop that is not done.
@@ -86,8 +87,10 @@ func (r *reconciler) run() {
 			r.ready.Set(err)
 			return
 		}
-		if len(r.todo) > 0 || !r.proven || len(r.taken) > 0 || len(r.removals) > 0 || len(r.fenced) > 0 {
+		if purge := r.purgeExpired(); len(r.todo) > 0 || !r.proven || len(r.taken) > 0 || len(r.removals) > 0 || len(r.fenced) > 0 {
 			r.waiter.WaitUntil(r.set.host.Clock.Now().Add(retryEvery))
+		} else if purge != host.Never {
+			r.waiter.WaitUntil(purge)
 		} else {
 			r.waiter.Wait()
 		}
@@ -216,29 +219,6 @@ func (r *reconciler) startShards(image *catalog.Image) (err error) {
 	return err
 }
 
-// compare notes what the new image asks for that the last one did not.
-func (r *reconciler) compare(image *catalog.Image) {
-	all := false
-	ordered.Diff(r.image.Resources, image.Resources, func(ordered.String, **catalog.Resource, **catalog.Resource) { all = true })
-	if all {
-		for _, t := range image.Topics.All {
-			r.configure(image, t)
-		}
-	}
-	ordered.Diff(r.image.Topics, image.Topics, func(_ ordered.String, was, is **catalog.Topic) {
-		if was != nil && (is == nil || (*is).ID != (*was).ID) {
-			r.each(*was, func(s *shard.Shard, id partition.ID, _ *catalog.Partition) { r.plan(s, id, nil) })
-		}
-		if is != nil && (was == nil || !r.comparePartitions(image, *was, *is)) {
-			if !all {
-				r.configure(image, *is)
-			}
-			r.each(*is, r.plan)
-		}
-	})
-	r.image = image
-}
-
 // look notices the shards that have begun to be led from here.
 func (r *reconciler) look() {
 	for id, s := range r.set.shards.Load().All {
@@ -292,7 +272,7 @@ func (r *reconciler) publishTerm(id ordered.Int, term uint64) {
 
 // adoptAll has adopted what the image has and is not there.
 func (r *reconciler) adoptAll(image *catalog.Image) {
-	for _, t := range image.Topics.All {
+	for t := range image.StoredTopics {
 		r.each(t, r.plan)
 	}
 }

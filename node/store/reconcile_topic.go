@@ -9,6 +9,30 @@ import (
 	"millrace/partition"
 )
 
+// compare notes what the new image asks for that the last one did not.
+func (r *reconciler) compare(image *catalog.Image) {
+	all := false
+	ordered.Diff(r.image.Resources, image.Resources, func(ordered.String, **catalog.Resource, **catalog.Resource) { all = true })
+	if all {
+		for t := range image.StoredTopics {
+			r.configure(image, t)
+		}
+	}
+	ordered.Diff(r.image.Topics, image.Topics, func(_ ordered.String, was, is **catalog.Topic) {
+		if was != nil && (is == nil || (*is).ID != (*was).ID) {
+			r.dropUnlessStored(image, *was)
+		}
+		if is != nil && (was == nil || !r.comparePartitions(image, *was, *is)) {
+			if !all {
+				r.configure(image, *is)
+			}
+			r.each(*is, r.plan)
+		}
+	})
+	r.compareDeleted(image)
+	r.image = image
+}
+
 // configure gives the partitions of a topic their settings.
 func (r *reconciler) configure(image *catalog.Image, t *catalog.Topic) {
 	settings := r.set.o.Settings(image, t)

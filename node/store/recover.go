@@ -52,7 +52,7 @@ func (s *Set) FindStranded(lost []int32, deadline host.Instant) []Stranded {
 	if len(all) == 0 {
 		return nil
 	}
-	for _, t := range image.Topics.All {
+	for t := range image.StoredTopics {
 		for p := range t.Partitions {
 			if i, ok := byShard[t.Partitions[p].Shard]; ok {
 				all[i].Partitions = append(all[i].Partitions, catalog.PartitionID{Topic: t.ID, Index: int32(p)})

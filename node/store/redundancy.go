@@ -98,7 +98,7 @@ func (s *Set) Backlog(image *catalog.Image) Backlog {
 	}
 	votes := s.pendingConfChange(image).Vote
 	out.Vote = slices.ContainsFunc(s.catalog.Members(), func(m shard.Member) bool { return m.Node == own.Node && slices.Contains(votes, m.Replica) })
-	for _, t := range image.Topics.All {
+	for t := range image.StoredTopics {
 		for i, p := range t.Partitions {
 			if len(p.Replicas) > 1 && !p.Unborn && slices.Contains(p.Replicas, own.Node) && s.lacks(image, own, catalog.PartitionID{Topic: t.ID, Index: int32(i)}, p) {
 				out.Partitions++

@@ -67,7 +67,7 @@ func lostReplicas(image *catalog.Image, most int) []catalog.Reassignment {
 	}
 	most -= image.Moves.Len()
 	var all []catalog.Reassignment
-	for _, t := range image.Topics.All {
+	for t := range image.StoredTopics {
 		for p := range t.Partitions {
 			id := catalog.PartitionID{Topic: t.ID, Index: int32(p)}
 			if _, moves := image.Moves.Get(id); moves || !lost[t.Partitions[p].Shard] || len(all) >= most {

@@ -199,7 +199,7 @@ func (r *rescuer) leave(image *catalog.Image, fenced []*catalog.Shard) {
 func leaving(image *catalog.Image, made *catalog.Shard, allowed func(*catalog.Topic) bool, most int) []catalog.Reassignment {
 	there := nodesOf(image.Present(made))
 	var all []catalog.Reassignment
-	for _, t := range image.Topics.All {
+	for t := range image.StoredTopics {
 		for p := range t.Partitions {
 			is := t.Partitions[p]
 			id := catalog.PartitionID{Topic: t.ID, Index: int32(p)}

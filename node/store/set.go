@@ -229,8 +229,12 @@ type Partition struct {
 //	UNKNOWN_TOPIC_OR_PARTITION   the topic has no such partition, or it is not adopted yet
 //	NOT_LEADER_OR_FOLLOWER       another node leads, or this one does not serve yet
 func (s *Set) Lookup(topic [16]byte, index int32) (Partition, wire.ErrorCode) {
-	t, ok := s.Catalog().TopicByID(topic)
-	if !ok {
+	t, _ := s.Catalog().TopicByID(topic)
+	return s.lookup(t, index)
+}
+
+func (s *Set) lookup(t *catalog.Topic, index int32) (Partition, wire.ErrorCode) {
+	if t == nil {
 		return Partition{}, wire.ErrUnknownTopicId
 	}
 	if index < 0 || int(index) >= len(t.Partitions) {
@@ -240,7 +244,7 @@ func (s *Set) Lookup(topic [16]byte, index int32) (Partition, wire.ErrorCode) {
 	if !ok {
 		return Partition{}, wire.ErrNotLeaderOrFollower
 	}
-	p := Partition{ID: partition.ID{Topic: topic, Index: index}, Shard: shard}
+	p := Partition{ID: partition.ID{Topic: t.ID, Index: index}, Shard: shard}
 	found, epoch, code := shard.Lookup(p.ID)
 	switch {
 	case code == wire.ErrNone:

@@ -96,7 +96,7 @@ func ReadLeft(h host.Host, o wal.Options) (node int32, all []LeftPartition, err 
 			continue
 		}
 		p := LeftPartition{Topic: s.Partition.Topic, Index: s.Partition.Index, Start: s.Start, End: s.End, Epochs: slices.Clone(s.Epochs)}
-		if t, ok := m.image.TopicByID(s.Partition.Topic); ok {
+		if t, ok := m.image.StoredTopic(s.Partition.Topic); ok {
 			p.Name = t.Name
 		}
 		for _, b := range s.Batches {

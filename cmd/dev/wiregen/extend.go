@@ -11,6 +11,8 @@ var extensions = []struct {
 }{
 	{"DescribeGroupsRequest", "", schemaField{Name: "MillraceTell", Type: "bool", Default: []byte("false")}},
 	{"DescribeGroupsResponse", "DescribedGroup", schemaField{Name: "MillraceTold", Type: "bytes"}},
+	{"DeleteTopicsRequest", "", schemaField{Name: "MillraceDeleted", Type: "bytes"}},
+	{"DeleteTopicsResponse", "", schemaField{Name: "MillraceDeleted", Type: "bytes"}},
 	{"DescribeLogDirsRequest", "", schemaField{Name: "MillraceExplain", Type: "bytes"}},
 	{"DescribeLogDirsResponse", "", schemaField{Name: "MillraceExplained", Type: "bytes"}},
 	{"AlterPartitionReassignmentsRequest", "", schemaField{Name: "MillraceReason", Type: "string"}},

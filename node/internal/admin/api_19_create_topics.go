@@ -141,6 +141,9 @@ func (s *Service) checkCreate(image *catalog.Image, t *wire.CreateTopicsRequestC
 	}
 	configs, code, why := topicConfigs(t.Configs)
 	if code == wire.ErrNone {
+		code, why = refuseDeletionConfigs(image, configs.Names()...)
+	}
+	if code == wire.ErrNone {
 		if err := layers.CheckTopic(configs); err != nil {
 			code, why = wire.ErrInvalidConfig, err.Error()
 		}

@@ -11,7 +11,7 @@ import (
 // deleteTopics deletes topics and their data.
 //
 // Versions: 5 adds error messages; 6 accepts topic ids. With delete.topic.enable=false the error is TOPIC_DELETION_DISABLED, or
-// INVALID_REQUEST before version 3.
+// INVALID_REQUEST before version 3. A tagged field carries a DeletedTopicsRequest instead of topics.
 func (s *Service) deleteTopics(c *core.Request, q *wire.DeleteTopicsRequest) wire.Message {
 	b := s.broker
 	wanted := q.Topics
@@ -19,6 +19,10 @@ func (s *Service) deleteTopics(c *core.Request, q *wire.DeleteTopicsRequest) wir
 		wanted = append(wanted, wire.DeleteTopicsRequestDeleteTopicState{Name: &q.TopicNames[i]})
 	}
 	a := wire.NewDeleteTopicsResponse()
+	if len(q.MillraceDeleted) > 0 && len(wanted) == 0 {
+		a.MillraceDeleted = s.serveDeletedTopics(c, q)
+		return a
+	}
 	deadline := c.ChangeDeadline(q.TimeoutMs)
 	image, failed := c.LinearizableCatalog(deadline)
 	if failed.Error != wire.ErrNone {
@@ -142,7 +146,8 @@ func (s *Service) deleteOne(c *core.Request, image *catalog.Image, t *wire.Delet
 		r.ErrorCode, r.ErrorMessage = wire.ErrThrottlingQuotaExceeded, core.NullString(core.QuotaExceededMessage)
 		return
 	}
-	result := c.ChangeCatalog(command, deadline, toDeleteTopic(core.TopicName(wantedTopic(image, t), command.Name))...)
+	topic := wantedTopic(image, t)
+	result := c.ChangeCatalog(s.withUndeleteWindow(image, topic, command), deadline, toDeleteTopic(core.TopicName(topic, command.Name))...)
 	switch r.ErrorCode = result.Error; result.Error {
 	case wire.ErrNone:
 		r.Name, r.TopicId = &result.Topic.Name, wire.UUID(result.Topic.ID)

@@ -23,7 +23,7 @@ func New(b *core.Broker, g *groups.Service, r *reassignment.Service) *Service {
 	s := &Service{broker: b, groups: g, reassignment: r}
 	describe, alter := core.Needs(access.Cluster, access.Describe), core.Needs(access.Cluster, access.Alter)
 	s.Feature = core.Feature{
-		Name: "admin",
+		Name: "admin", Metrics: s.deletedMetrics,
 		Routes: []core.Route{
 			core.NewRoute(core.Needs(access.Topic, access.Describe).And(access.Topic, access.Create).Or(access.Cluster, access.Create), s.metadata, 0, 13),
 			core.NewRoute(core.Needs(access.Group, access.Describe).And(access.TransactionalID, access.Describe), s.findCoordinator, 0, 6),

@@ -66,6 +66,13 @@ func (s *Service) health(image *catalog.Image, current bool) Health {
 	for _, r := range image.Brokers.All {
 		h.addBroker(r.Node, b.Store.BrokerState(r))
 	}
+	if image.Deleted.Len() > 0 {
+		for i := range h.Problems {
+			if p := &h.Problems[i]; p.Kind == "disk-full" {
+				p.Message += "; deleted topics take space until they are purged: see `millrace topic list-deleted`"
+			}
+		}
+	}
 	quorum := b.Store.ShardRedundancy(image, 0)
 	quorum.Led = quorum.Led && current
 	h.addQuorum(quorum, b.Store.VotersChanging(image))

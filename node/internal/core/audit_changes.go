@@ -35,6 +35,12 @@ func describeChange(before *catalog.Image, command catalog.Command, result catal
 		return OnTopic(access.Create, command.Name), fmt.Sprintf("created with %d partitions", len(result.Topic.Partitions))
 	case catalog.DeleteTopic:
 		return OnTopic(access.Delete, result.Topic.Name), "deleted"
+	case catalog.SoftDeleteTopic:
+		return OnTopic(access.Delete, result.Topic.Name), fmt.Sprintf("deleted; can be restored with id %s", result.Topic.ID)
+	case catalog.UndeleteTopic:
+		return OnTopic(access.Create, command.Name), fmt.Sprintf("restored from the deleted topic with id %s", command.ID)
+	case catalog.PurgeTopic:
+		return OnTopic(access.Delete, result.Topic.Name), fmt.Sprintf("purged the deleted topic with id %s", command.ID)
 	case catalog.CreatePartitions:
 		return OnTopic(access.Alter, command.Name), fmt.Sprintf("grown to %d partitions", command.Count)
 	case catalog.SetConfigs:
@@ -90,8 +96,8 @@ func describeChange(before *catalog.Image, command catalog.Command, result catal
 
 // PartitionName formats a partition as topic-index.
 func PartitionName(image *catalog.Image, id catalog.PartitionID) string {
-	if t, ok := image.TopicByID(id.Topic); ok {
-		return fmt.Sprintf("%s-%d", t.Name, id.Index)
+	if t, ok := image.StoredTopic(id.Topic); ok {
+		return fmt.Sprintf("%s-%d", image.Label(t), id.Index)
 	}
 	return fmt.Sprintf("%s-%d", id.Topic, id.Index)
 }

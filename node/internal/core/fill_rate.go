@@ -20,7 +20,7 @@ func (s *Settings) fillRate(image *catalog.Image, id partition.ID, from int32) i
 	case rate < 0:
 		rate = math.MaxInt64
 	}
-	t, ok := image.TopicByID(id.Topic)
+	t, ok := image.StoredTopic(id.Topic)
 	if !ok || from < 0 || from == s.Config.NodeID {
 		return rate
 	}

@@ -18,11 +18,12 @@ import (
 func (s *Service) offsetFetch(c *core.Request, q *wire.OffsetFetchRequest) wire.Message {
 	image := s.broker.Store.Catalog()
 	a := s.fetchOffsets(c, image, q)
-	if !hasOffsets(a) {
+	hidden := s.broker.Store.DeletedTopics() // the coordinator may have seen a deletion that image lacks
+	if !hasOffsets(a) && image.Deleted.Len()+hidden.Len() == 0 {
 		return a
 	}
-	// A topic may have been deleted and created again through another broker a moment ago.
-	if newest := c.LatestCatalog(); len(deletedTopics(image, newest)) > 0 {
+	// A topic may have been restored, or deleted and created again, through another broker a moment ago.
+	if newest := c.LatestCatalog(); len(deletedTopics(image, newest)) > 0 || hidden != newest.Deleted {
 		return s.fetchOffsets(c, newest, q)
 	}
 	return a

@@ -23,6 +23,11 @@ func (c *groupCluster) TopicByID(id [16]byte) (group.Topic, bool) {
 	return groupTopic(t), ok
 }
 
+func (c *groupCluster) Restorable(name string, id [16]byte) bool {
+	d, ok := c.image.Deleted.Get(id)
+	return ok && d.Topic.Name == name
+}
+
 func (c *groupCluster) TopicNames(f func(string) bool) {
 	for name := range c.image.Topics.All {
 		if !f(string(name)) {

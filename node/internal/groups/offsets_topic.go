@@ -36,12 +36,17 @@ func (s *Service) ensureTopicForJoin(c *core.Request, groupID string) {
 	}
 }
 
-// deletedTopics returns the topics that were deleted or recreated between two images.
+// deletedTopics returns the topics that were deleted, recreated, restored or purged between two images.
 func deletedTopics(before, after *catalog.Image) []string {
 	var names []string
 	ordered.Diff(before.Topics, after.Topics, func(name ordered.String, was, is **catalog.Topic) {
 		if was != nil && (is == nil || (*was).ID != (*is).ID) {
 			names = append(names, string(name))
+		}
+	})
+	ordered.Diff(before.Deleted, after.Deleted, func(_ catalog.ID, was, is **catalog.DeletedTopic) {
+		if was != nil && (is == nil || (*was).Number != (*is).Number) {
+			names = append(names, (*was).Topic.Name)
 		}
 	})
 	return names

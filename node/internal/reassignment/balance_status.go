@@ -158,7 +158,7 @@ func (s *Service) status(q *balanceQuery) BalanceStatus {
 	told.Later, told.Stuck = p.Later, append(told.Stuck, p.Stuck...)
 	for _, m := range p.Moves {
 		if topic, was, ok := image.Partition(m.ID); ok {
-			told.Next = append(told.Next, Relocation{topic.Name, m.ID.Index, was.Replicas, m.Replicas, m.Reason})
+			told.Next = append(told.Next, Relocation{image.Label(topic), m.ID.Index, was.Replicas, m.Replicas, m.Reason})
 		}
 	}
 	return told
@@ -184,7 +184,7 @@ func (s *Service) loads(image *catalog.Image) []balance.Load {
 
 func (told *BalanceStatus) addBrokers(image *catalog.Image, loads []balance.Load) {
 	leads := map[int32]int{}
-	for _, t := range image.Topics.All {
+	for t := range image.StoredTopics {
 		for i := range t.Partitions {
 			leads[t.Partitions[i].Replicas[0]]++
 		}

@@ -181,10 +181,10 @@ func (s *Service) load() balance.Load {
 	if usage, err := b.Host.Disk.Usage(); err == nil {
 		l.Total, l.Free = usage.Total, usage.Free
 	}
-	for _, t := range b.Store.Catalog().Topics.All {
+	for t := range b.Store.Catalog().StoredTopics {
 		holds := balance.TopicLoad{Topic: t.ID}
 		for i := range t.Partitions {
-			if at, code := b.Store.Follow(t.ID, int32(i)); code == wire.ErrNone {
+			if at, code := b.Store.FollowStored(t.ID, int32(i)); code == wire.ErrNone {
 				holds.Partitions = append(holds.Partitions, balance.PartitionLoad{
 					Index: int32(i), Bytes: at.Log.View().Bytes, Traffic: at.Traffic.BytesIn.Load() + at.Traffic.BytesOut.Load(),
 				})

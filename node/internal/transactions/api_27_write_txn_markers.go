@@ -72,7 +72,10 @@ func (m *manualMarker) end(name string, index int32) wire.ErrorCode {
 	if m.aborted.Error != wire.ErrTransactionalIdNotFound {
 		return m.aborted.Error
 	}
-	return m.service.writeMarkerLocal(&markCall{topic.ID, index, q.ProducerId, q.ProducerEpoch, q.CoordinatorEpoch, q.TransactionResult, m.aborted.Number, false}, m.deadline)
+	return m.service.writeMarkerLocal(&markCall{
+		Topic: topic.ID, Name: name, Index: index, ProducerID: q.ProducerId, Epoch: q.ProducerEpoch, CoordinatorEpoch: q.CoordinatorEpoch,
+		Commit: q.TransactionResult, Number: m.aborted.Number,
+	}, m.deadline)
 }
 
 // abortTimeout limits a manual abort.

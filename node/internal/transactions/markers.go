@@ -20,27 +20,51 @@ type markCall struct {
 	Commit           bool       `json:"commit"`
 	Number           int64      `json:"number"`
 	Raised           bool       `json:"raised,omitempty"`
+	// Former says that the transaction knows the topic by a name that it no longer has, if at all.
+	Former bool `json:"former,omitempty"`
+	// Name is the topic's name in the sender's metadata, if it has had another one.
+	Name string `json:"name,omitempty"`
 }
 
 // sendMarker sends a marker to the partition's leader. It returns true if no retry is needed.
 func (s *Service) sendMarker(m txn.Mark, p txn.Partition) bool {
 	b := s.broker
 	deadline := b.Host.Clock.Now().Add(markerTimeout)
-	topic, ok := b.Store.Catalog().Topic(p.Topic)
+	image := b.Store.Catalog()
+	q := markCall{Index: p.Index, ProducerID: m.ProducerID, Epoch: m.Epoch, CoordinatorEpoch: m.CoordinatorEpoch, Commit: m.Commit, Number: m.Number, Raised: m.Raised}
+	topic, ok := image.Topic(p.Topic)
 	if !ok || int(p.Index) >= len(topic.Partitions) {
 		// Only the latest metadata proves a deletion. Trusting a stale image would leave a transaction hanging.
-		image, code := b.Cluster.ReadCatalog(deadline)
-		if code != wire.ErrNone {
+		var code wire.ErrorCode
+		if image, code = b.Cluster.ReadCatalog(deadline); code != wire.ErrNone {
 			return false
 		}
-		topic, ok = image.Topic(p.Topic)
-		return !ok || int(p.Index) >= len(topic.Partitions)
+		if topic, ok = image.Topic(p.Topic); ok && int(p.Index) < len(topic.Partitions) {
+			return false
+		}
+	} else if !s.markPartition(image, topic, q, deadline) {
+		return false
 	}
-	leader, _, _, ok := b.Cluster.PartitionLeader(topic, int(p.Index))
+	// The transaction may have written to a topic that was deleted since, and would hang there once that is restored.
+	q.Former = true
+	for _, former := range image.FormerlyNamed(p.Topic) {
+		if int(p.Index) < len(former.Partitions) && !s.markPartition(image, former, q, deadline) {
+			return false
+		}
+	}
+	return true
+}
+
+// markPartition sends a marker to the leader of a partition of one topic. It returns true if no retry is needed.
+func (s *Service) markPartition(image *catalog.Image, topic *catalog.Topic, q markCall, deadline host.Instant) bool {
+	b := s.broker
+	leader, _, _, ok := b.Cluster.PartitionLeader(topic, int(q.Index))
 	if !ok {
 		return false
 	}
-	q := markCall{topic.ID, p.Index, m.ProducerID, m.Epoch, m.CoordinatorEpoch, m.Commit, m.Number, m.Raised}
+	if q.Topic = topic.ID; image.HasFormerNames(topic.ID) {
+		q.Name = topic.Name
+	}
 	var code wire.ErrorCode
 	if leader == b.Config.NodeID {
 		code = s.writeMarkerLocal(&q, deadline)
@@ -57,14 +81,19 @@ func (s *Service) sendMarker(m txn.Mark, p txn.Partition) bool {
 // writeMarkerLocal ends a transaction in a partition that this broker leads. Markers for the offsets topic go through the group
 // coordinator, which holds the pending offsets.
 func (s *Service) writeMarkerLocal(q *markCall, deadline host.Instant) wire.ErrorCode {
-	at, code := s.broker.Cluster.Lookup(q.Topic, q.Index)
+	lookup := s.broker.Cluster.Lookup
+	if q.Former {
+		lookup = s.broker.Store.LookupStored
+	}
+	at, code := lookup(q.Topic, q.Index)
 	if code != wire.ErrNone {
 		return code
 	}
 	m := shard.Marker{ProducerID: q.ProducerID, Epoch: q.Epoch, CoordinatorEpoch: q.CoordinatorEpoch, Commit: q.Commit, Number: q.Number,
-		Raised: q.Raised}
-	topic, ok := s.broker.Store.Catalog().TopicByID(q.Topic)
-	if !ok {
+		Raised: q.Raised, IfOpen: q.Former}
+	image := s.broker.Store.Catalog()
+	topic, ok := image.StoredTopic(q.Topic)
+	if !ok || image.HasFormerNames(q.Topic) && topic.Name != q.Name { // a sender with stale metadata may miss the name's new owner
 		return wire.ErrNotLeaderOrFollower
 	}
 	if topic.Name == core.OffsetsTopic {

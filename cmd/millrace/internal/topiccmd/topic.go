@@ -22,6 +22,7 @@ func Command(s *cli.Session) *cobra.Command {
 		createCommand(s), listCommand(s), describeCommand(s), alterCommand(s), deleteCommand(s),
 		deleteRecordsCommand(s), electCommand(s), explainCommand(s),
 	)
+	s.AddClientCommands(c, deletedCommands(s)...)
 	return c
 }
 

@@ -1,0 +1,186 @@
+package admin
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/config"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/level"
+	"millrace/node/store"
+)
+
+// The actions of a DeletedTopicsRequest.
+const (
+	ListDeleted     = "list"
+	UndeleteDeleted = "undelete"
+	PurgeDeleted    = "purge"
+)
+
+// DeletedTopicsRequest asks DeleteTopics, in JSON, to list, restore or purge deleted topics.
+type DeletedTopicsRequest struct {
+	Action string `json:"action"`
+	// ID is the topic to restore or purge, as Kafka's tools print it.
+	ID string `json:"id,omitempty"`
+	// Name is the name of the restored topic; empty keeps the one that it had.
+	Name string `json:"name,omitempty"`
+}
+
+// DeletedTopicsResult is the response to a DeletedTopicsRequest.
+type DeletedTopicsResult struct {
+	// Code is a Kafka error code.
+	Code    int16  `json:"code,omitempty"`
+	Message string `json:"message,omitempty"`
+	// Topics are the deleted topics that the client may describe, by name and time of deletion.
+	Topics []DeletedTopic `json:"topics,omitempty"`
+}
+
+// DeletedTopic is a topic that can be restored.
+type DeletedTopic struct {
+	Name       string `json:"name"`
+	ID         string `json:"id"`
+	Partitions int    `json:"partitions"`
+	// DeletedAt and PurgeAt are in Unix milliseconds. PurgeAt is -1 for a topic that does not expire.
+	DeletedAt int64 `json:"deletedAt"`
+	PurgeAt   int64 `json:"purgeAt"`
+	// Bytes is the size of the replicas on the responding broker.
+	Bytes int64 `json:"bytes"`
+}
+
+// withUndeleteWindow returns the command that deletes a topic, which is nil if it is unknown. The state of coordinators is never
+// kept: they would not know of a restored one.
+func (s *Service) withUndeleteWindow(image *catalog.Image, t *catalog.Topic, command catalog.DeleteTopic) catalog.Command {
+	if t == nil { // it may be created before the command is applied
+		t = &catalog.Topic{Name: command.Name}
+	}
+	window := s.broker.Layers(image).UndeleteWindowMs(t.Configs)
+	if window == 0 || catalog.IsInternal(t.Name) {
+		return command
+	}
+	now := s.broker.Host.Clock.Wall().UnixMilli()
+	return catalog.SoftDeleteTopic{DeleteTopic: command, At: now, Until: now + min(window, catalog.NoExpiry-max(now, 0))}
+}
+
+// refuseDeletionConfigs rejects the configs of topic deletion while a broker of an older release might ignore them.
+func refuseDeletionConfigs(image *catalog.Image, names ...string) (wire.ErrorCode, string) {
+	for _, name := range names {
+		if at := image.Level(); at < level.Six && slices.Contains(config.DeletionConfigs, name) {
+			return wire.ErrInvalidConfig, name + ": " + level.Refusal(level.Six, at)
+		}
+	}
+	return wire.ErrNone, ""
+}
+
+// serveDeletedTopics serves a DeleteTopics request that carries a DeletedTopicsRequest.
+func (s *Service) serveDeletedTopics(c *core.Request, q *wire.DeleteTopicsRequest) []byte {
+	var asked DeletedTopicsRequest
+	var out DeletedTopicsResult
+	var result catalog.Result
+	switch err := json.Unmarshal(q.MillraceDeleted, &asked); {
+	case err == nil && asked.Action == ListDeleted:
+		out.Topics = s.listDeleted(c)
+	case err == nil && (asked.Action == UndeleteDeleted || asked.Action == PurgeDeleted):
+		result = s.changeDeleted(c, asked, c.ChangeDeadline(q.TimeoutMs))
+	default:
+		result = catalog.Result{Error: wire.ErrInvalidRequest, Message: core.MalformedRequestMessage}
+	}
+	out.Code, out.Message = int16(result.Error), result.Message
+	text, _ := json.Marshal(out)
+	return text
+}
+
+func (s *Service) listDeleted(c *core.Request) []DeletedTopic {
+	var all []DeletedTopic
+	for id, d := range c.LatestCatalog().Deleted.All {
+		if !c.Allowed(core.OnTopic(access.Describe, d.Topic.Name), core.OnCluster(access.Describe), core.OnCluster(access.Delete)) {
+			continue
+		}
+		t := DeletedTopic{
+			Name: d.Topic.Name, ID: id.String(), Partitions: len(d.Topic.Partitions), DeletedAt: d.At, PurgeAt: d.Until,
+			Bytes: s.broker.Store.StoredBytes(d.Topic),
+		}
+		if d.Until == catalog.NoExpiry {
+			t.PurgeAt = -1
+		}
+		all = append(all, t)
+	}
+	slices.SortStableFunc(all, func(a, b DeletedTopic) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.DeletedAt, b.DeletedAt))
+	})
+	return all
+}
+
+// changeDeleted restores or purges a deleted topic. A restored topic is usable when it returns, unless the deadline has passed.
+func (s *Service) changeDeleted(c *core.Request, asked DeletedTopicsRequest, deadline host.Instant) catalog.Result {
+	id, err := catalog.ParseID(asked.ID)
+	if err != nil {
+		return catalog.Result{Error: wire.ErrInvalidRequest, Message: err.Error()}
+	}
+	image, failed := c.LinearizableCatalog(deadline)
+	if failed.Error != wire.ErrNone {
+		return failed
+	}
+	d, ok := image.Deleted.Get(id)
+	if !ok {
+		return catalog.Result{Error: wire.ErrUnknownTopicId, Message: fmt.Sprintf("There is no deleted topic with id %s.", id)}
+	}
+	deletion, was := catalog.Deletion{ID: id, Number: d.Number}, d.Topic.Name
+	if asked.Action == PurgeDeleted {
+		return s.changeWithAll(c, catalog.PurgeTopic{Deletion: deletion}, deadline, toDeleteTopic(was))
+	}
+	name := cmp.Or(asked.Name, was)
+	if why := core.TopicNameError(name); why != "" {
+		return catalog.Result{Error: wire.ErrInvalidTopicException, Message: why}
+	}
+	if catalog.IsInternal(name) || name == metadataTopic {
+		return catalog.Result{Error: wire.ErrInvalidRequest, Message: "Creation of internal topic " + name + " is prohibited."}
+	}
+	needs := [][]core.Permission{core.ToCreateTopic(name)}
+	if name != was { // the records leave the ACLs of their name
+		needs = append(needs, toDeleteTopic(was), []core.Permission{core.OnTopic(access.Read, was)})
+	}
+	result := s.changeWithAll(c, catalog.UndeleteTopic{Deletion: deletion, Name: name}, deadline, needs...)
+	if result.Error == wire.ErrNone {
+		c.Blocked(func() { s.broker.AwaitApplied(result.Index, min(deadline, c.Now().Add(core.ApplyTimeout))) })
+	}
+	return result
+}
+
+// changeWithAll is Request.ChangeCatalog for a command that needs one permission of each list.
+func (s *Service) changeWithAll(c *core.Request, command catalog.Command, deadline host.Instant, needs ...[]core.Permission) catalog.Result {
+	denied := catalog.Result{Error: wire.ErrTopicAuthorizationFailed, Message: "Authorization failed."}
+	if slices.ContainsFunc(needs, func(any []core.Permission) bool { return !c.Authorized(any...) }) {
+		return denied
+	}
+	var allowed func(*catalog.Image) bool
+	if !c.Unrestricted() {
+		allowed = func(image *catalog.Image) bool {
+			return !slices.ContainsFunc(needs, func(any []core.Permission) bool { return !c.AllowedIn(image, any) })
+		}
+	}
+	defer c.EndWait(c.BeginWait())
+	before := s.broker.Store.Catalog()
+	result := s.broker.Store.ChangeIf(command, allowed, deadline)
+	if c.AuditCommand(before, command, result); result.Error == catalog.AccessChanged {
+		return denied
+	}
+	return result
+}
+
+// deletedMetrics report the deleted topics that still take disk space.
+func (s *Service) deletedMetrics(*store.Overview) []core.Metric {
+	image, bytes := s.broker.Store.Catalog(), int64(0)
+	for _, d := range image.Deleted.All {
+		bytes += s.broker.Store.StoredBytes(d.Topic)
+	}
+	return []core.Metric{
+		core.GaugeMetric("millrace_deleted_topics", "Deleted topics in the cluster that can still be restored.", float64(image.Deleted.Len())),
+		core.GaugeMetric("millrace_deleted_topics_bytes", "Size of the segments of those topics on this broker.", float64(bytes)),
+	}
+}

@@ -1,0 +1,90 @@
+package store
+
+import (
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/ordered"
+	"millrace/node/shard"
+	"millrace/partition"
+)
+
+const (
+	// purgeEvery is the least time between two rounds of purges, and purgeAtOnce limits the commands of one.
+	purgeEvery  = time.Second
+	purgeAtOnce = 256
+	// clockCheckEvery limits how long a change of the wall clock goes unnoticed while a deleted topic waits for its expiry.
+	clockCheckEvery = time.Minute
+)
+
+// compareDeleted is compare for deleted topics: their partitions are kept until they are purged.
+func (r *reconciler) compareDeleted(image *catalog.Image) {
+	ordered.Diff(r.image.Deleted, image.Deleted, func(_ catalog.ID, was, is **catalog.DeletedTopic) {
+		if is == nil {
+			r.dropUnlessStored(image, (*was).Topic)
+		} else if t := (*is).Topic; was == nil || !r.comparePartitions(image, (*was).Topic, t) {
+			r.configure(image, t)
+			r.each(t, r.plan)
+		}
+	})
+}
+
+// dropUnlessStored drops the partitions of a topic of the previous image, unless the new image still stores it.
+func (r *reconciler) dropUnlessStored(image *catalog.Image, t *catalog.Topic) {
+	if _, stored := image.StoredTopic(t.ID); !stored {
+		r.each(t, func(s *shard.Shard, id partition.ID, _ *catalog.Partition) { r.plan(s, id, nil) })
+	}
+}
+
+// purgeExpired has the active controller purge the deleted topics whose time is over, and returns when to call it again. It does
+// not wait for the outcome: a topic that is still there is proposed again, and the catalog rejects a duplicate.
+func (r *reconciler) purgeExpired() host.Instant {
+	image, clock := r.image, r.set.host.Clock
+	if image.Deleted.Len() == 0 || !r.set.catalog.Status().Serving {
+		return host.Never
+	}
+	now := clock.Now()
+	if now < r.purgeAfter {
+		return r.purgeAfter
+	}
+	r.purgeAfter = now.Add(purgeEvery)
+	wall, wait, proposed := clock.Wall().UnixMilli(), clockCheckEvery.Milliseconds(), 0
+	for id, d := range image.Deleted.All {
+		wait = min(wait, max(d.Until-wall, 0))
+		if d.Until <= wall && proposed < purgeAtOnce {
+			proposed++
+			r.set.host.Log.Info("purging a deleted topic whose undelete window has ended", "topic", d.Topic.Name, "id", id)
+			r.set.catalog.Propose(catalog.Encode(catalog.PurgeTopic{Deletion: catalog.Deletion{ID: id, Number: d.Number}}, image.Level()))
+		}
+	}
+	return max(r.purgeAfter, now.Add(time.Duration(wait)*time.Millisecond))
+}
+
+// DeletedTopics returns the deleted topics of the local image. Unlike Catalog it does not yield, so it costs no scheduling point.
+func (s *Set) DeletedTopics() ordered.Map[catalog.ID, *catalog.DeletedTopic] {
+	return s.metadata.published.Peek().Deleted
+}
+
+// LookupStored is Lookup that also finds the partitions of a deleted topic, which clients must not reach.
+func (s *Set) LookupStored(topic [16]byte, index int32) (Partition, wire.ErrorCode) {
+	t, _ := s.Catalog().StoredTopic(topic)
+	return s.lookup(t, index)
+}
+
+// FollowStored is the same for Follow.
+func (s *Set) FollowStored(topic [16]byte, index int32) (Partition, wire.ErrorCode) {
+	t, _ := s.Catalog().StoredTopic(topic)
+	return s.follow(t, index)
+}
+
+// StoredBytes returns the size of the local replicas of a topic, deleted or not.
+func (s *Set) StoredBytes(t *catalog.Topic) (bytes int64) {
+	for i := range t.Partitions {
+		if at, code := s.follow(t, int32(i)); code == wire.ErrNone {
+			bytes += at.Log.View().Bytes
+		}
+	}
+	return bytes
+}

@@ -1,0 +1,108 @@
+package node
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/config"
+	"millrace/node/level"
+)
+
+func askDeleted(t *testing.T, r *rawConn, q DeletedTopicsRequest) (result DeletedTopicsResult) {
+	t.Helper()
+	m := &wire.DeleteTopicsRequest{}
+	m.MillraceDeleted, _ = json.Marshal(q)
+	if err := json.Unmarshal(ask[*wire.DeleteTopicsResponse](r, m, 6).MillraceDeleted, &result); err != nil {
+		t.Fatal(err)
+	}
+	return result
+}
+
+func deleteByName(r *rawConn, name string) wire.DeleteTopicsResponseDeletableTopicResult {
+	return ask[*wire.DeleteTopicsResponse](r, &wire.DeleteTopicsRequest{TopicNames: []string{name}}, 5).Responses[0]
+}
+
+func TestDeletedTopicsAreAuthorizedAndAudited(t *testing.T) {
+	var changes []string
+	c := testConfig()
+	c.Properties = map[string]string{"authorizer.class.name": config.StandardAuthorizer, "millrace.topic.undelete.window.ms": "9223372036854775807"}
+	c.Audit = func(line []byte) {
+		var l AuditLine
+		if json.Unmarshal(line, &l) == nil && l.Event == "changed" {
+			changes = append(changes, l.Operation+" "+l.Resource+" "+l.Change)
+		}
+	}
+	b, stop := startBroker(t, t.TempDir(), c)
+	allow(t, b, adminHost, access.All, access.Topic, access.Anything)
+	makeTopic(t, newClient(t, b), "orders", 1)
+	admin, other := dialFrom(t, b, adminHost), dialFrom(t, b, strangerHost)
+	deleteByName(admin, "orders")
+	list := askDeleted(t, admin, DeletedTopicsRequest{Action: ListDeleted}).Topics
+	if len(list) != 1 || list[0].PurgeAt != -1 {
+		t.Fatalf("got the deleted topics %+v, want one that does not expire", list)
+	}
+	if got := askDeleted(t, other, DeletedTopicsRequest{Action: ListDeleted}).Topics; len(got) > 0 {
+		t.Errorf("a client without ACLs got the deleted topics %+v, want none", got)
+	}
+	id := list[0].ID
+	want := func(action, name string, code wire.ErrorCode) {
+		t.Helper()
+		if got := askDeleted(t, other, DeletedTopicsRequest{Action: action, ID: id, Name: name}); got.Code != int16(code) {
+			t.Fatalf("%s as %q: got %+v, want %v", action, name, got, code)
+		}
+	}
+	want(PurgeDeleted, "", wire.ErrTopicAuthorizationFailed)
+	want(UndeleteDeleted, "", wire.ErrTopicAuthorizationFailed)
+	want(UndeleteDeleted, "__consumer_offsets", wire.ErrInvalidRequest)
+	want(UndeleteDeleted, "a/b", wire.ErrInvalidTopicException)
+	want("other", "", wire.ErrInvalidRequest)
+	for _, grant := range []struct {
+		to access.Operation
+		on string
+	}{{access.Create, "mine"}, {access.Delete, "orders"}, {access.Read, "orders"}} {
+		want(UndeleteDeleted, "mine", wire.ErrTopicAuthorizationFailed)
+		allow(t, b, strangerHost, grant.to, access.Topic, grant.on)
+	}
+	want(UndeleteDeleted, "mine", wire.ErrNone)
+	want(PurgeDeleted, "", wire.ErrUnknownTopicId)
+	deleteByName(admin, "mine")
+	want(PurgeDeleted, "", wire.ErrTopicAuthorizationFailed)
+	allow(t, b, strangerHost, access.Delete, access.Topic, "mine")
+	want(PurgeDeleted, "", wire.ErrNone)
+	stop()
+	if want := []string{
+		"CREATE orders created with 1 partitions", "DELETE orders deleted; can be restored with id " + id,
+		"CREATE mine restored from the deleted topic with id " + id, "DELETE mine deleted; can be restored with id " + id,
+		"DELETE mine purged the deleted topic with id " + id,
+	}; !slices.Equal(changes, want) {
+		t.Errorf("got the audit log %q, want %q", changes, want)
+	}
+}
+
+// TestDeletionConfigsNeedTheirLevel also checks that a topic that was meant to be restorable is not deleted for good.
+func TestDeletionConfigsNeedTheirLevel(t *testing.T) {
+	c := testConfig()
+	c.Level, c.Properties = level.Five, map[string]string{"millrace.topic.undelete.window.ms": "60000"}
+	b, _ := startBroker(t, t.TempDir(), c)
+	cl := newClient(t, b)
+	makeTopic(t, cl, "orders", 1)
+	if got := deleteByName(dialRaw(t, b), "orders"); got.ErrorCode != wire.ErrUnsupportedVersion {
+		t.Errorf("deleting: got %v, want UNSUPPORTED_VERSION", got.ErrorCode)
+	}
+	created, _ := kadm.NewClient(cl).CreateTopic(testContext(t), 1, 1, map[string]*string{"millrace.deletion.protection": new("true")}, "guarded")
+	altered, err := kadm.NewClient(cl).AlterTopicConfigs(testContext(t), []kadm.AlterConfig{{Name: "millrace.deletion.protection", Value: new("true")}}, "orders")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, got := range []string{created.ErrMessage, altered[0].ErrMessage} {
+		if !strings.Contains(got, "feature level 6") {
+			t.Errorf("protecting: got the message %q, want one about feature level 6", got)
+		}
+	}
+}
