@@ -16,6 +16,7 @@ import (
 	"millrace/cmd/millrace/internal/clustercmd"
 	"millrace/cmd/millrace/internal/completion"
 	"millrace/cmd/millrace/internal/configcmd"
+	"millrace/cmd/millrace/internal/debugcmd"
 	"millrace/cmd/millrace/internal/groupcmd"
 	"millrace/cmd/millrace/internal/movecmd"
 	"millrace/cmd/millrace/internal/profilecmd"
@@ -71,6 +72,7 @@ func rootCommand(s *cli.Session) *cobra.Command {
 		aclcmd.Command(s),
 		quotacmd.Command(s),
 		securecmd.Command(s),
+		debugcmd.Command(s),
 		benchcmd.Command(s),
 		recordcmd.ProduceCommand(s),
 		recordcmd.ConsumeCommand(s),

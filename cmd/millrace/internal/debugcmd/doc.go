@@ -1,0 +1,2 @@
+// Package debugcmd is `millrace debug`, which collects diagnostics.
+package debugcmd
