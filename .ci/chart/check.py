@@ -18,7 +18,6 @@ from pathlib import Path
 
 import kubernetes_validate
 import yaml
-
 from cluster import Cluster, by_kind, expand, http_status
 
 CHART, PAGE = "docs/deploy/helm/millrace", Path("docs/deploy/kubernetes.md")
@@ -39,7 +38,7 @@ def want(what, got, wanted):
 
 def template(*flags, values=None):
     command = ["helm", "template", "log", CHART, "--namespace=streams", "--values=-", *flags]
-    return subprocess.run(command, input=json.dumps(values or {}), text=True, capture_output=True)
+    return subprocess.run(command, input=json.dumps(values or {}), text=True, capture_output=True, check=False)
 
 
 def pod_template(*flags, values=None):
@@ -125,7 +124,7 @@ class Client:
         self.thread.start()
 
     def run(self, *arguments, text=""):
-        return subprocess.run(["chroot", self.root, "/millrace", *arguments], input=text, text=True, capture_output=True)
+        return subprocess.run(["chroot", self.root, "/millrace", *arguments], input=text, text=True, capture_output=True, check=False)
 
     def output(self, *arguments):
         result = self.run(*arguments, *self.flags)

@@ -13,7 +13,6 @@ import time
 import urllib.request
 
 import yaml
-
 from standins import read, write
 
 MAX_PODS = 6
@@ -131,7 +130,7 @@ class Cluster:
         for name in ("secrets", "claims", "pods", "logs", "roots"):
             (state / name).mkdir()
         self.binary = shutil.copy(binary, state / "binary")
-        self.libraries = re.findall(r"/\S+(?= \(0x)", subprocess.run(["ldd", binary], text=True, capture_output=True).stdout)
+        self.libraries = re.findall(r"/\S+(?= \(0x)", subprocess.run(["ldd", binary], text=True, capture_output=True, check=False).stdout)
         for command in ("mount -t tmpfs tmpfs /run", "ip link set lo up", "ip link add pods up type bridge", "ip address add 10.99.0.1/24 dev pods"):
             sh(command)
         for n in range(MAX_PODS):

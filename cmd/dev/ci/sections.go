@@ -47,6 +47,7 @@ func (o options) sections() []section {
 	static := []section{
 		{name: "lint", steps: commands("make lint")},
 		{name: "install", steps: commands(".ci/install")},
+		{name: "scripts", steps: commands(".ci/lint-scripts")},
 		{name: "generated", steps: commands("make generate", "git diff --exit-code -- '*.gen.go'")},
 	}
 	list := []section{
