@@ -17,6 +17,7 @@ var deletions = []struct {
 }{
 	{"topic delete", "Delete topic %s with all records", nil},
 	{"topic delete-records", "Delete records of %s", []string{"before"}},
+	{"topic purge", "Remove the deleted topic %s permanently", []string{"id"}},
 	{"group delete", "Delete group %s with all committed offsets", nil},
 	{"group delete-offsets", "Delete committed offsets of group %s", []string{"topic"}},
 	{"user delete", "Delete user %s", nil},
