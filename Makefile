@@ -151,6 +151,7 @@ else
 	build/bench pair
 	build/bench pair --cluster
 	build/bench pair --tls
+	for how in "" --tls --cluster "--cluster --tls"; do build/bench pair --loads defaults --stored 0 --rounds 3 $$how; done
 	build/bench pair --loads txn --stored 0
 	build/bench pair --loads txn --stored 0 --cluster
 	build/bench failover
@@ -160,6 +161,7 @@ endif
 
 figures: build ## the tables of docs/performance.md (Java 17, Maven)
 	$(GO) build -o build/ ./cmd/dev/bench
+	build/bench pair --loads defaults --rounds 2 --warm 1 --stored 0
 	build/bench pair --rounds 2 --warm 2
 	build/bench pair --cluster --rounds 2 --warm 1 --steady 0 --loads p1k12 --floor=false
 	build/bench failover --times 3 --how kill

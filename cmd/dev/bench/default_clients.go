@@ -11,9 +11,9 @@ const defaultClients = "defaults"
 
 // defaultLoads use client libraries as they come. Records have 1 KiB and topics 12 partitions unless the title says otherwise.
 var defaultLoads = []pairLoad{
-	{"java1", "Java producer, 1 partition", 0, client("java", "client-produce", func(l *load) { l.records, l.partitions = 600_000, 1 })},
+	{"java1", "Java producer, 1 partition", 0, client("java", "client-produce", func(l *load) { l.records, l.partitions = 400_000, 1 })},
 	{"java12", "Java producer", 0, client("java", "client-produce", func(l *load) { l.records = 600_000 })},
-	{"java100", "Java producer, 100 B records", 0, client("java", "client-produce", func(l *load) { l.records, l.size = 3_000_000, 100 })},
+	{"java100", "Java producer, 100 B records", 0, client("java", "client-produce", func(l *load) { l.records, l.size = 2_000_000, 100 })},
 	{"javaread", "Java consumer", 0, client("java", "client-consume", func(l *load) { l.records = 600_000 })},
 	{"javasteady", "Java, 2,000 records a second", 0, client("java", "client-steady", func(l *load) { l.rate = 2000 })},
 	{"rd12", "librdkafka producer", 0, client("librdkafka", "client-produce", func(l *load) { l.records = 400_000 })},
@@ -31,7 +31,7 @@ var defaultLoads = []pairLoad{
 
 func client(library, kind string, change func(*load)) func(*load) {
 	return func(l *load) {
-		l.library, l.kind, l.partitions, l.groups, l.warmUp, l.duration = library, kind, 12, 1, 2*time.Second, 5*time.Second
+		l.library, l.kind, l.partitions, l.groups, l.warmUp, l.duration = library, kind, 12, 1, 2*time.Second, 4*time.Second
 		change(l)
 	}
 }

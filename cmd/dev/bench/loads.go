@@ -191,7 +191,8 @@ func (l load) producerOptions() ([]kgo.Opt, error) {
 	}
 	opts := append(l.clientOptions(), kgo.DefaultProduceTopic(l.topic), kgo.ProducerBatchCompression(codec),
 		kgo.ProducerBatchMaxBytes(int32(l.batchBytes)), kgo.ProducerLinger(l.linger), kgo.MaxBufferedRecords(200_000),
-		kgo.MaxBufferedBytes(256<<20), kgo.RecordPartitioner(kgo.UniformBytesPartitioner(l.batchBytes, false, false, nil)))
+		kgo.MaxBufferedBytes(256<<20), kgo.UnknownTopicRetries(-1), // a busy Kafka takes seconds to show a new topic
+		kgo.RecordPartitioner(kgo.UniformBytesPartitioner(l.batchBytes, false, false, nil)))
 	switch l.acks {
 	case "all":
 		return opts, nil
