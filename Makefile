@@ -156,12 +156,15 @@ else
 	build/bench pair --loads txn --stored 0 --cluster
 	build/bench failover
 	build/bench crowd
+	build/bench many-topics
 	build/bench move
 endif
 
 figures: build ## the tables of docs/performance.md (Java 17, Maven)
 	$(GO) build -o build/ ./cmd/dev/bench
 	build/bench pair --loads defaults --rounds 2 --warm 1 --stored 0
+	build/bench many-topics
+	build/bench many-topics --topics 10 --partitions 1000
 	build/bench pair --rounds 2 --warm 2
 	build/bench pair --cluster --rounds 2 --warm 1 --steady 0 --loads p1k12 --floor=false
 	build/bench failover --times 3 --how kill

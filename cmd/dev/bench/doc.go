@@ -8,6 +8,7 @@
 //	bench idle                             the cost of 10,000 idle connections
 //	bench bombs                            memory use under decompression bombs from many connections
 //	bench crowd                            20,000 partitions on three nodes: creation, idling, loss of a node
+//	bench many-topics                      10,000 topics on one node: memory and restarts
 //	bench groups                           one join and leave in a group of 200; the heartbeats of 5,000 members
 //	bench move                             partition reassignment among three nodes: duration and client impact
 //	bench quota                            the throughput of a client with a quota, on Millrace and on Apache Kafka

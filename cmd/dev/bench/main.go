@@ -22,7 +22,7 @@ func main() {
 
 func dispatch(ctx context.Context, args []string) error {
 	if len(args) == 0 {
-		return fmt.Errorf("missing command: want produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, groups, move, quota or start")
+		return fmt.Errorf("missing command: want produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, many-topics, groups, move, quota or start")
 	}
 	switch name, rest := args[0], args[1:]; name {
 	case "produce", "steady", "consume", "latency", "topics", "txn", "isolation", "connect":
@@ -39,6 +39,8 @@ func dispatch(ctx context.Context, args []string) error {
 		return runFailover(ctx, rest)
 	case "crowd":
 		return runCrowd(ctx, rest)
+	case "many-topics":
+		return runManyTopics(ctx, rest)
 	case "groups":
 		return runGroups(ctx, rest)
 	case "move":
@@ -54,7 +56,7 @@ func dispatch(ctx context.Context, args []string) error {
 		}
 		return sendFrames(rest[0], frames)
 	default:
-		return fmt.Errorf("unknown command %s: want produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, groups, move, quota or start", name)
+		return fmt.Errorf("unknown command %s: want produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, many-topics, groups, move, quota or start", name)
 	}
 }
 
