@@ -143,7 +143,7 @@ func (o *Options) node(h host.Host) (node.Config, error) {
 		Listen: o.Listen, Advertise: o.Advertise, DataDir: dir, Properties: o.Properties, Files: o.Files, Memory: max(o.Memory, 0),
 		NodeID: o.NodeID, Rack: o.Rack, Machine: o.Machine, PeerListen: o.PeerListen, PeerAdvertise: o.PeerAdvertise, Secret: o.Secret,
 		PeerTransition: node.PeerTransition(o.PeerTransition),
-		ClusterID: o.ClusterID, Pinned: o.ClusterID != "",
+		ClusterID:      o.ClusterID, Pinned: o.ClusterID != "",
 	}
 	if c.Listen == "" && o.Properties["listeners"] == "" {
 		c.Listen = "127.0.0.1:0"

@@ -56,7 +56,7 @@ func (b *Broker) joinCluster() error {
 		}
 		o := store.JoinOptions{
 			Transition: c.PeerTransition,
-			Node: c.NodeID, ClusterID: c.ClusterID, Listen: c.PeerListen, Host: c.peerHost(), Advertise: c.PeerAdvertise, Secret: c.Secret, Transport: c.PeerTransport, Cancel: c.Cancel, Knows: c.Level,
+			Node:       c.NodeID, ClusterID: c.ClusterID, Listen: c.PeerListen, Host: c.peerHost(), Advertise: c.PeerAdvertise, Secret: c.Secret, Transport: c.PeerTransport, Cancel: c.Cancel, Knows: c.Level,
 			Through: func() ([]peer.Address, error) {
 				through, err := c.Join()
 				var list []peer.Address
