@@ -30,7 +30,7 @@ const seedStride = 1_000_000
 // the simulator, one task at a time, and the section "test" runs them all.
 var (
 	slowRace    = []string{"node", "node/shard", "node/store", "partition", "sim/trial", "wal"}
-	slowMutants = []string{"node", "node/shard", "node/store"}
+	slowMutants = []string{"node/shard", "node/store", "node"} // node, the slowest in both, never has both turns
 )
 
 // except is the make argument that leaves out all of the packages but the one whose turn it is.
