@@ -188,31 +188,6 @@ func (s *partitions) stageEntry(runs []run, e *wal.Entry) []run {
 	return runs
 }
 
-// batchRun is a run of batches of one partition in an entry.
-type batchRun struct {
-	of    *hostedPartition
-	bytes int
-}
-
-// add returns the size of the run that ends with a record.
-func (r *batchRun) add(p *hostedPartition, rec *record) int {
-	if p != r.of {
-		*r = batchRun{of: p}
-	}
-	if p != nil && rec.kind == kindBatch {
-		r.bytes += rec.bytes
-	}
-	return r.bytes
-}
-
-// markLarge has the batches of a partition staged from now on.
-func (s *partitions) markLarge(p *hostedPartition) {
-	if p.early.recent = true; !p.early.large {
-		p.early.large = true
-		s.ahead.large++
-	}
-}
-
 // stageBatch stages a batch, unless its partition has small ones only, or is stalled.
 func (s *partitions) stageBatch(p *hostedPartition, rec *record, b []byte, index uint64) (int64, bool) {
 	x := &p.early
@@ -336,15 +311,6 @@ func (s *partitions) changeWaiting(p *hostedPartition) {
 	if p.log.AwaitsCheckpoint() {
 		s.change(p)
 	}
-}
-
-// cool forgets that a partition gets large batches when none came since the last capture.
-func (s *partitions) cool(p *hostedPartition) {
-	if p.early.large && !p.early.recent {
-		p.early.large = false
-		s.ahead.large--
-	}
-	p.early.recent = false
 }
 
 // settle notes that an append and all before it are durable, wherever their payloads lie.
