@@ -186,16 +186,25 @@ func (c *Connection) readFrame() (frame *host.Buffer, charge int64, err error) {
 	if at == int(size) {
 		return frame, charge, nil
 	}
-	// The buffer's spare capacity takes the start of the next frame, which saves a read for each pipelined request.
-	frame.Resize(min(frame.Cap(), int(size)+len(c.ahead)))
-	if at, err = c.readRest(frame.Bytes(), at, int(size), s.host.Clock.Now().Add(s.timeFor(size))); err != nil {
+	if err := c.completeFrame(frame, at); err != nil {
 		frame.Release()
 		c.refund(charge)
 		return nil, 0, err
 	}
-	c.length = copy(c.ahead[:], frame.Bytes()[size:at])
-	frame.Resize(int(size))
 	return frame, charge, nil
+}
+
+// completeFrame reads a frame from at on. The buffer's spare capacity takes the start of the next frame, which saves a read for
+// each pipelined request.
+func (c *Connection) completeFrame(frame *host.Buffer, at int) error {
+	s, size := c.server, len(frame.Bytes())
+	frame.Resize(min(frame.Cap(), size+len(c.ahead)))
+	at, err := c.readRest(frame.Bytes(), at, size, s.host.Clock.Now().Add(s.timeFor(int64(size))))
+	if err == nil {
+		c.length = copy(c.ahead[:], frame.Bytes()[size:at])
+	}
+	frame.Resize(size)
+	return err
 }
 
 // readRest reads into frame from at on, until it has at least size bytes, and returns how many it has.

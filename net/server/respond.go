@@ -87,19 +87,28 @@ func (c *Connection) answer(f Finisher) error {
 		}
 		c.share.wait(f.(Weighed).Weight(), c.Closing)
 	}
-	response := f.Finish(c.writer)
-	c.share.settle(InMemory(response.Parts))
-	defer c.share.settle(0)
-	c.throttle(response.Throttle)
-	if !response.Close && c.fitsUnsent(response.Parts) && c.nextReady() {
-		c.keepUnsent(response.Parts)
-		return nil
+	parts, kept, last := c.finish(f)
+	var err error
+	if !kept {
+		err = c.send(parts)
 	}
-	err := c.send(response.Parts)
-	if err == nil && response.Close {
+	c.share.settle(0)
+	if err == nil && last {
 		err = errAnswered
 	}
 	return err
+}
+
+// finish returns a response, and whether it was kept for the next write or ends the connection. It returns before the send, so that
+// the two stack frames do not add up: every connection has this task.
+func (c *Connection) finish(f Finisher) (parts []host.Part, kept, last bool) {
+	response := f.Finish(c.writer)
+	c.share.settle(InMemory(response.Parts))
+	c.throttle(response.Throttle)
+	if kept = !response.Close && c.fitsUnsent(response.Parts) && c.nextReady(); kept {
+		c.keepUnsent(response.Parts)
+	}
+	return response.Parts, kept, response.Close
 }
 
 func isHeavy(f Finisher) bool {
@@ -144,28 +153,42 @@ func (c *Connection) keepUnsent(parts []host.Part) {
 	}
 }
 
-// send writes the unsent responses and the parts with one call.
+// send writes the unsent responses and the parts with one call. Its steps are functions of their own to keep this stack frame
+// small; see TestIdleConnectionsAreSmall.
 func (c *Connection) send(parts []host.Part) error {
-	if unsent := c.unsent; unsent != nil {
-		defer unsent.Release()
-		c.unsent, parts = nil, append([]host.Part{{Bytes: unsent.Bytes()}}, parts...)
-	}
-	if len(parts) == 0 {
+	if len(parts) == 0 && c.unsent == nil {
 		return nil
 	}
-	s, memory, size := c.server, InMemory(parts), int64(0)
+	parts, memory, began := c.beginSend(parts)
+	n, err := c.conn.Send(parts...)
+	c.endSend(n, memory, began)
+	return err
+}
+
+// beginSend puts the unsent responses before the parts, shows the send to the registry, and sets its deadline.
+func (c *Connection) beginSend(parts []host.Part) (all []host.Part, memory int64, began host.Instant) {
+	if c.unsent != nil {
+		parts = append([]host.Part{{Bytes: c.unsent.Bytes()}}, parts...)
+	}
+	var size int64
 	for _, p := range parts {
 		size += p.Size()
 	}
-	began := s.host.Clock.Now()
+	memory, began = InMemory(parts), c.server.host.Clock.Now()
 	c.answering.Add(memory)
 	c.sending.Add(int64(began))
-	c.conn.SetSendDeadline(began.Add(s.timeFor(size)))
-	n, err := c.conn.Send(parts...)
-	s.Numbers.BytesOut.Add(n)
+	c.conn.SetSendDeadline(began.Add(c.server.timeFor(size)))
+	return parts, memory, began
+}
+
+func (c *Connection) endSend(sent, memory int64, began host.Instant) {
+	c.server.Numbers.BytesOut.Add(sent)
 	c.sending.Add(-int64(began))
 	c.answering.Add(-memory)
-	return err
+	if c.unsent != nil {
+		c.unsent.Release()
+		c.unsent = nil
+	}
 }
 
 // timeFor is how long so many bytes may be on their way.
