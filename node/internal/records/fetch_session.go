@@ -116,9 +116,6 @@ func (s *fetchSession) update(q *wire.FetchRequest) {
 			p.want(f)
 		}
 	}
-	if len(q.ForgottenTopicsData) == 0 {
-		return
-	}
 	forgotten := make(map[*fetchPartition]bool)
 	for i := range q.ForgottenTopicsData {
 		t := &q.ForgottenTopicsData[i]
