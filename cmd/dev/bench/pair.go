@@ -132,17 +132,19 @@ func (p *pair) side(ctx context.Context, what, dir string) (s *side, err error) 
 	}
 	s = &side{results: map[string][]result{}}
 	if p.nodes > 1 {
-		s.cluster, err = broker.ChooseCluster(ctx, what, dir, p.nodes, nil, config...)
-	} else if port, bad := ports.Claim(1); bad != nil { // Kafka's controller takes the next one
-		err = bad
-	} else {
-		s.broker, err = broker.Choose(ctx, what, dir, ports.Address(port), config...)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if s.name = s.nodes()[0].Name; s.cluster != nil {
+		if s.cluster, err = broker.ChooseCluster(ctx, what, dir, p.nodes, nil, config...); err != nil {
+			return nil, err
+		}
 		s.name = s.cluster.Name
+	} else {
+		port, err := ports.Claim(1) // Kafka's controller takes the next one
+		if err != nil {
+			return nil, err
+		}
+		if s.broker, err = broker.Choose(ctx, what, dir, ports.Address(port), config...); err != nil {
+			return nil, err
+		}
+		s.name = s.broker.Name
 	}
 	if p.tls != nil {
 		err = p.tls.secure(s.nodes())
