@@ -39,6 +39,7 @@ var importRules = map[string][]string{
 	"node/config":  {"node/host", "net/wire"},
 	"node/login":   {"node/catalog", "node/ordered"},
 	"node/balance": {"node/catalog"},
+	"node/schemas": {"node/ordered"},
 	// net/wire for the names of Kafka's errors
 	"node/shard": {"node/host", "node/ordered", "node/catalog", "partition...", "wal", "net/wire"},
 	"node/store": {"node/host", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
@@ -49,11 +50,12 @@ var importRules = map[string][]string{
 	"node/internal/core":         feature("node/coordinator", "node/login", "node/balance", "node/quota", "wal", "net..."),
 	"node/internal/groups":       feature("node/coordinator", "node/group"),
 	"node/internal/transactions": feature("node/internal/groups", "node/coordinator", "node/group", "node/txn"),
-	"node/internal/records":      feature("node/internal/transactions", "node/txn", "net/server"),
+	"node/internal/records":      feature("node/internal/transactions", "node/internal/registry", "node/schemas", "node/txn", "net/server"),
 	"node/internal/security":     feature("node/login", "node/quota", "net/server"),
+	"node/internal/registry":     feature("node/schemas"),
 	"node/internal/reassignment": feature("node/balance"),
 	"node/internal/admin":        feature("node/internal/groups", "node/internal/reassignment", "internal/release"),
-	"node":                       feature("node/internal/...", "node/balance", "net/peer"),
+	"node":                       feature("node/internal/...", "node/balance", "node/schemas", "net/peer"),
 
 	"linearizability": {},
 	// The simulated world knows nothing of what runs in it but the host interface; what drives a node through it lies below.
@@ -71,7 +73,10 @@ var importRules = map[string][]string{
 	"internal/...":          {},
 	"internal/admin":        {"internal/human", "node", "node/access", "node/catalog", "node/config", "node/store", "partition"},
 	"internal/clientconfig": {"internal/textfile", "node/config", "node/host/keystore"},
-	"internal/web":          {"internal...", "node", "node/config", "node/host", "node/host/keystore", "node/host/machine"},
+	"internal/schema...":    {"internal/schema...", "internal/textfile"},
+	"internal/registry":     {"internal/schema...", "node", "node/access", "node/schemas"},
+	"internal/browse":       {"internal/admin", "internal/human", "internal/schema..."},
+	"internal/web...":       {"internal...", "node", "node/access", "node/config", "node/host", "node/host/keystore", "node/host/machine", "node/schemas"},
 
 	"cmd/millrace...": {"millrace", "node...", "net...", "partition...", "wal", "sim...", "linearizability", "chaos...", "cmd/internal...", "internal...", "cmd/millrace/internal..."},
 
@@ -101,7 +106,7 @@ var bothWorlds = []string{"cmd/millrace"}
 // so is every module for packages not listed.
 var modules = map[string][]string{
 	"go.etcd.io/raft/v3":                         {"node/shard", "node/store", "wal", "net/peer", "sim", "sim/..."},
-	"google.golang.org/protobuf":                 {"node/shard", "wal", "net/peer"},
+	"google.golang.org/protobuf":                 {"node/shard", "wal", "net/peer", "internal/schema/protobuf"},
 	"github.com/klauspost/compress":              {"partition..."},
 	"github.com/pierrec/lz4/v4":                  {"partition..."},
 	"github.com/prometheus/client_golang":        {"internal/web", "node/host/machine"},
@@ -116,10 +121,18 @@ var modules = map[string][]string{
 	"github.com/spf13/pflag":                     {"cmd..."},
 	"github.com/HdrHistogram/hdrhistogram-go":    {"cmd..."},
 	// The public client: for the client's side of the command line and the tools around it, never in the broker.
-	"github.com/twmb/franz-go":          {"cmd...", "chaos", "internal/admin", "internal/clientconfig"},
-	"github.com/twmb/franz-go/pkg/kadm": {"cmd...", "chaos", "internal/admin", "internal/clientconfig"},
-	"github.com/twmb/franz-go/pkg/kmsg": {"cmd...", "chaos", "internal/admin", "internal/clientconfig"},
+	"github.com/twmb/franz-go":          {"cmd...", "chaos", "internal/admin", "internal/browse", "internal/clientconfig", "internal/web..."},
+	"github.com/twmb/franz-go/pkg/kadm": {"cmd...", "chaos", "internal/admin", "internal/browse", "internal/clientconfig", "internal/web..."},
+	"github.com/twmb/franz-go/pkg/kmsg": {"cmd...", "chaos", "internal/admin", "internal/browse", "internal/clientconfig", "internal/web..."},
 	"github.com/anishathalye/porcupine": {"linearizability"},
+
+	"github.com/twmb/avro":                     {"internal/schema/avro"},
+	"github.com/bufbuild/protocompile":         {"internal/schema/protobuf"},
+	"github.com/jhump/protoreflect/v2":         {"internal/schema/protobuf"},
+	"github.com/santhosh-tekuri/jsonschema/v6": {"internal/schema/jsonschema"},
+	"github.com/dlclark/regexp2/v2":            {"internal/schema/jsonschema"},
+	"github.com/twmb/franz-go/pkg/sr":          {"cmd..."},
+	"cel.dev/cel-go":                           {"internal/browse"},
 }
 
 // outOfTheBinary lists modules that the released binary must not hold, however they would come in. (Porcupine is in it:

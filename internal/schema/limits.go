@@ -1,0 +1,17 @@
+package schema
+
+import "errors"
+
+// Limits for untrusted schemas.
+const (
+	MaxBytes          = 1 << 20 // of one schema's text
+	MaxNesting        = 100
+	MaxNames          = 10_000 // named types, fields or properties
+	MaxNameBytes      = 1000
+	MaxReferences     = 100  // direct references
+	MaxImports        = 1000 // direct and indirect references
+	MaxReferenceDepth = 32
+)
+
+// ErrTooLarge is wrapped by the error for a schema above MaxBytes.
+var ErrTooLarge = errors.New("schema too large")

@@ -1,0 +1,78 @@
+package schema
+
+// Type is a schema format, named as in the schemaType field of the registry's API.
+type Type string
+
+// The supported formats.
+const (
+	Avro     Type = "AVRO"
+	Protobuf Type = "PROTOBUF"
+	JSON     Type = "JSON"
+)
+
+// Source is the input of a parser.
+type Source struct {
+	// Text may have a byte-order mark, CRLF line ends and comments. A Protobuf schema may be a FileDescriptorProto in base64.
+	Text string
+	// Imports are the direct and indirect references, each after those that it depends on.
+	Imports []Import
+	// Stored marks a schema that a registry has already accepted. Checks that apply only to new schemas, such as that of Avro
+	// defaults, are skipped.
+	Stored bool
+}
+
+// Import is a resolved reference.
+type Import struct {
+	// Name is an Avro type name, a Protobuf file name, or the target of a JSON Schema $ref.
+	Name string
+	Text string
+}
+
+// Schema is a parsed schema. It is immutable and safe for concurrent use.
+//
+// A payload is the part of a record's key or value after the magic byte and the schema id. For Protobuf it begins with the
+// message indexes.
+type Schema interface {
+	Type() Type
+	// Canonical is the text that the registry stores. Parsing it again gives the same text.
+	Canonical() string
+	// Normalized is the text that the registry stores for normalize=true.
+	Normalized() string
+	// Identity is equal for two sources that the registry treats as the same schema, given the same references.
+	Identity() string
+	// Format returns the text for the API's format parameter, such as "serialized" or "resolved". For a format that the type does
+	// not have, ok is false.
+	Format(name string) (text string, ok bool)
+	// RecordName is the name under which RecordNameStrategy registers the payload's type: the full name of the Avro record or the
+	// Protobuf message, or the JSON Schema's title. A nil payload selects the first message. It is "" if there is none.
+	RecordName(payload []byte) string
+
+	// CanRead lists the reasons why this schema cannot read data written with another one. It is empty if the change from writer to
+	// this schema is backward compatible.
+	CanRead(writer Schema) []Incompatibility
+
+	// Validate checks that the payload decodes completely. Like Decode and Encode, it takes bounded time and memory on any input.
+	Validate(payload []byte) error
+	// Decode converts a payload to JSON.
+	Decode(payload []byte, o Options) (json []byte, err error)
+	// Encode converts JSON to a payload. An error names the field.
+	Encode(json []byte, o Options) (payload []byte, err error)
+}
+
+// Options adjust the conversion between payloads and JSON.
+type Options struct {
+	// AvroJSON selects Avro's own JSON encoding, in which a union is {"int":3}, as in the REST proxy. The default is plain JSON.
+	AvroJSON bool
+	// Message is the full name of the Protobuf message to encode. The default is the first one.
+	Message string
+}
+
+// Incompatibility is one reason why a schema cannot read another's data.
+type Incompatibility struct {
+	// Kind is the rule's name, such as READER_FIELD_MISSING_DEFAULT_VALUE.
+	Kind string `json:"kind"`
+	// Path locates the cause in the schema.
+	Path string `json:"path"`
+	// Message is a sentence that names the cause and, where there is one, the remedy.
+	Message string `json:"message"`
+}

@@ -1,0 +1,79 @@
+package endpoint
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/node"
+	"millrace/node/access"
+)
+
+// Group is one API.
+type Group struct {
+	// Name appears in metrics and on the index page.
+	Name   string
+	Routes []Route
+	// Refuse writes an error in the API's own format. The server calls it for requests that reach no handler.
+	Refuse func(w http.ResponseWriter, r *http.Request, status int, message string)
+	// Close, if not nil, releases what the group holds. It runs after the last request and before the broker stops.
+	Close func()
+}
+
+// Route is one endpoint.
+type Route struct {
+	// Pattern is an http.ServeMux pattern with a method.
+	Pattern string
+	Handler Handler
+	// Stream exempts the route from the limits on the body's size and the request's duration. The handler limits its own memory,
+	// calls Server.BeginStream if it does stream, and ends with the request's context.
+	Stream bool
+	// Anonymous routes reveal nothing about the cluster, and are served without authentication. Their User is nil.
+	Anonymous bool
+}
+
+// Handler serves a request. The request's context ends when the client disconnects, the server stops, or the user's credentials
+// expire or are revoked.
+type Handler func(w http.ResponseWriter, r *http.Request, u User)
+
+// User is the authenticated client of a request. On a cluster without authentication it is User:ANONYMOUS.
+type User interface {
+	Who() *access.Who
+	// Kafka returns an idempotent client with acks=all that acts as the user. It is shared with the user's other requests, valid until
+	// the handler returns, and must not be closed or made to consume. A record with a Partition of -1 is partitioned as by the Java
+	// client.
+	Kafka() (*kgo.Client, error)
+	// NewKafka returns a client that acts as the user, and that the caller closes. It may outlive the request.
+	NewKafka(options ...kgo.Opt) (*kgo.Client, error)
+	// Throttled returns the number of seconds for which the user's quota is exceeded, or 0.
+	Throttled() int
+
+	// Allowed evaluates the ACLs without auditing. Use it to filter a response.
+	Allowed(to access.Operation, on access.Resource, name string) bool
+	// Authorize is Allowed for a request that is rejected otherwise: it audits a denial.
+	Authorize(to access.Operation, on access.Resource, name string) bool
+	// AuditChange records a change that was made under a permission.
+	AuditChange(to access.Operation, on access.Resource, name, change string)
+}
+
+// Server is what a group needs of the HTTP server.
+type Server interface {
+	// Broker is never nil while a handler runs.
+	Broker() *node.Broker
+	Log() *slog.Logger
+	// BeginStream counts a long-lived response against the limits for streams. If one is reached, it returns an error for a 429.
+	BeginStream(u User) (end func(), err error)
+	// Relay sends a request to the same route on another broker, as the same user. The caller closes the response's body.
+	Relay(ctx context.Context, broker int32, r *http.Request, u User) (*http.Response, error)
+	// Relayed reports whether another broker has relayed the request.
+	Relayed(r *http.Request) bool
+
+	// Secured reports whether users must authenticate.
+	Secured() bool
+	// LogIn verifies a password, or a bearer token if name is empty, and sets a session cookie that every broker accepts.
+	LogIn(w http.ResponseWriter, r *http.Request, name, secret string) error
+	// LogOut clears the session cookie.
+	LogOut(w http.ResponseWriter, r *http.Request)
+}
