@@ -75,4 +75,7 @@ type Incompatibility struct {
 	Path string `json:"path"`
 	// Message is a sentence that names the cause and, where there is one, the remedy.
 	Message string `json:"message"`
+	// Summary is the short wording of the format's reference implementation, which clients of other registries match, such as
+	// "reader type: int not compatible with writer type: long". It is empty if there is none.
+	Summary string `json:"summary,omitempty"`
 }

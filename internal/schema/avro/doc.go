@@ -1,0 +1,33 @@
+// Package avro implements [schema.Schema] for Apache Avro.
+//
+// Registries and serializers compare schemas by the text that Apache Avro's Java library prints, so parsing, the canonical text and
+// the compatibility rules follow that library, version 1.12. cmd/dev/avrooracle compares the two. The deliberate differences:
+//
+//   - The limits of package schema apply.
+//   - A byte-order mark, and a comment after the end of the schema, are accepted.
+//   - A schema is refused if its canonical text would not parse.
+//   - A field that matches several of the writer's fields through aliases is an incompatibility; Java throws an exception.
+//
+// A stored schema and the references of any schema may have invalid names and defaults, because older registries accepted them.
+//
+// # Payloads
+//
+// github.com/twmb/avro converts between payloads and Go values. It refuses some schemas that Java accepts, so it is given an
+// equivalent one with generated names and without defaults, aliases and logical types (library.go). A few bytes can stand for
+// millions of values, so a payload's decoded size is computed before the library sees it (measure.go).
+//
+// decode.go and encode.go convert between those Go values and JSON:
+//
+//	                       plain JSON                   Avro's JSON
+//	union                  3                            {"int":3}
+//	bytes, fixed           a character for each byte    the same
+//	decimal                12.50                        as bytes
+//	date                   "2024-02-29"                 a number
+//	time                   "13:45:00.25"                a number
+//	timestamp              "2024-02-29T13:45:00.25Z"    a number
+//	local timestamp        "2024-02-29T13:45:00.25"     a number
+//	uuid on fixed          "123e4567-e89b-..."          as bytes
+//
+// Encoding accepts both forms of a union, a date, a time and a timestamp. A missing field takes its default, or null if its type
+// allows that. An unknown field is an error.
+package avro

@@ -1,0 +1,207 @@
+package avro
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+)
+
+type jsonKind uint8
+
+const (
+	jsonNull jsonKind = iota
+	jsonBool
+	jsonNumber
+	jsonString
+	jsonArray
+	jsonObject
+)
+
+// value is a JSON value that keeps the order of keys and the digits of numbers, both of which the canonical text depends on.
+type value struct {
+	kind  jsonKind
+	depth int            // 0 for a scalar
+	text  string         // the content of a string, or the literal of another scalar
+	keys  []string       // of an object
+	items []*value       // of an array, or the values of keys
+	index map[string]int // positions in keys, for large objects only
+}
+
+func (v *value) is(k jsonKind) bool { return v != nil && v.kind == k }
+
+func (v *value) isInteger() bool {
+	return v.is(jsonNumber) && !strings.ContainsAny(v.text, ".eE") && !isNonFinite(v.text)
+}
+
+func (v *value) position(key string) (int, bool) {
+	if v.index != nil {
+		i, ok := v.index[key]
+		return i, ok
+	}
+	for i, k := range v.keys {
+		if k == key {
+			return i, true
+		}
+	}
+	return 0, false
+}
+
+// get returns nil if v has no such key or is not an object.
+func (v *value) get(key string) *value {
+	if i, ok := v.position(key); ok {
+		return v.items[i]
+	}
+	return nil
+}
+
+// getString treats a value that is not a string as missing, as Java does.
+func (v *value) getString(key string) (string, bool) {
+	if s := v.get(key); s.is(jsonString) {
+		return s.text, true
+	}
+	return "", false
+}
+
+// set keeps the first position and the last value of a repeated key.
+func (v *value) set(key string, item *value) {
+	if i, ok := v.position(key); ok {
+		v.items[i] = item
+		return
+	}
+	v.keys, v.items = append(v.keys, key), append(v.items, item)
+	if v.index == nil && len(v.keys) > 16 {
+		v.index = map[string]int{}
+	}
+	if v.index != nil {
+		for i := len(v.index); i < len(v.keys); i++ {
+			v.index[v.keys[i]] = i
+		}
+	}
+}
+
+// blankComments overwrites // and /* */ comments with spaces, so that positions in errors stay correct.
+func blankComments(text []byte) error {
+	for i := 0; i < len(text); i++ {
+		length := 0
+		switch rest := text[i:]; {
+		case rest[0] == '"':
+			for i++; i < len(text) && text[i] != '"'; i++ {
+				if text[i] == '\\' {
+					i++
+				}
+			}
+		case bytes.HasPrefix(rest, []byte("//")):
+			if length = bytes.IndexAny(rest, "\r\n"); length < 0 {
+				length = len(rest)
+			}
+		case bytes.HasPrefix(rest, []byte("/*")):
+			end := bytes.Index(rest[2:], []byte("*/"))
+			if end < 0 {
+				return fmt.Errorf("the comment at %s has no closing */", lineAndColumn(text, i))
+			}
+			length = end + 4
+		}
+		for j := i; j < i+length; j++ {
+			if text[j] != '\n' {
+				text[j] = ' '
+			}
+		}
+	}
+	return nil
+}
+
+func lineAndColumn(text []byte, offset int) string {
+	before := text[:min(max(offset, 0), len(text))]
+	line := before[bytes.LastIndexByte(before, '\n')+1:]
+	return fmt.Sprintf("line %d, column %d", bytes.Count(before, []byte("\n"))+1, utf8.RuneCount(line)+1)
+}
+
+// parseJSON leaves the syntax, and a limit of 10,000 on nesting, to encoding/json.
+func parseJSON(text []byte) (*value, error) {
+	if json.Valid(text) {
+		return (&treeBuilder{rest: string(text)}).value(), nil
+	}
+	err := json.Unmarshal(text, new(json.RawMessage))
+	syntax, ok := errors.AsType[*json.SyntaxError](err)
+	switch {
+	case !ok:
+		return nil, fmt.Errorf("invalid JSON: %w", err)
+	case strings.Contains(err.Error(), "exceeded max depth"):
+		return nil, errors.New("the JSON is nested too deeply")
+	}
+	return nil, fmt.Errorf("invalid JSON at %s: %w", lineAndColumn(text, int(syntax.Offset)-1), err)
+}
+
+// treeBuilder reads text that is known to be valid JSON.
+type treeBuilder struct{ rest string }
+
+// peek skips white space and separators.
+func (b *treeBuilder) peek() byte {
+	for b.rest[0] <= ' ' || b.rest[0] == ',' || b.rest[0] == ':' {
+		b.rest = b.rest[1:]
+	}
+	return b.rest[0]
+}
+
+func (b *treeBuilder) value() *value {
+	v := &value{kind: jsonNumber}
+	switch b.peek() {
+	case '"':
+		v.kind, v.text = jsonString, b.string()
+		return v
+	case '[':
+		v.kind = jsonArray
+		return b.container(v, ']')
+	case '{':
+		v.kind = jsonObject
+		return b.container(v, '}')
+	case 'n':
+		v.kind = jsonNull
+	case 't', 'f':
+		v.kind = jsonBool
+	}
+	end := strings.IndexAny(b.rest, ",]} \t\r\n")
+	if end < 0 {
+		end = len(b.rest)
+	}
+	v.text, b.rest = b.rest[:end], b.rest[end:]
+	return v
+}
+
+func (b *treeBuilder) container(v *value, closing byte) *value {
+	b.rest, v.depth = b.rest[1:], 1
+	for b.peek() != closing {
+		var item *value
+		if v.kind == jsonObject {
+			key := b.string()
+			item = b.value()
+			v.set(key, item)
+		} else {
+			item = b.value()
+			v.items = append(v.items, item)
+		}
+		v.depth = max(v.depth, item.depth+1)
+	}
+	b.rest = b.rest[1:]
+	return v
+}
+
+func (b *treeBuilder) string() string {
+	end, escaped := 1, false
+	for ; b.rest[end] != '"'; end++ {
+		if b.rest[end] == '\\' {
+			end, escaped = end+1, true
+		}
+	}
+	literal := b.rest[:end+1]
+	b.rest = b.rest[end+1:]
+	if !escaped {
+		return literal[1:end]
+	}
+	var s string
+	_ = json.Unmarshal([]byte(literal), &s) // the literal is valid
+	return s
+}
