@@ -1,0 +1,92 @@
+package schemas
+
+import "slices"
+
+// maxDeletedIDs limits how many permanently deleted ids the NOOP record remembers.
+const maxDeletedIDs = 32
+
+// DeleteVersion deletes a version, or the Latest, and returns its number. A permanent deletion must follow a soft one.
+func (m *Image) DeleteVersion(subject string, number int32, permanent bool) (int32, []Record, error) {
+	v, err := m.Version(subject, number, permanent || number != Latest)
+	if err == nil {
+		err = m.writable(subject)
+	}
+	switch {
+	case err != nil:
+		return 0, nil, err
+	case v.Deleted && !permanent:
+		return 0, nil, refuse(VersionSoftDeleted, "Subject '%s' Version %d was soft deleted. Set permanent=true to delete permanently", subject, v.Number)
+	case !v.Deleted && permanent:
+		return 0, nil, refuse(VersionNotSoftDeleted, "Subject '%s' Version %d was not deleted first before being permanently deleted", subject, v.Number)
+	case len(slices.Collect(m.Referrers(v))) > 0:
+		return 0, nil, referenced(v)
+	case permanent:
+		return v.Number, m.purge([]*Version{v}), nil
+	}
+	return v.Number, []Record{m.putVersion(&Version{Schema: v.Schema, Subject: subject, Number: v.Number, Deleted: true})}, nil
+}
+
+// DeleteSubject deletes all versions of a subject, and returns their numbers. A permanent deletion must follow a soft one.
+func (m *Image) DeleteSubject(subject string, permanent bool) ([]int32, []Record, error) {
+	all, live := m.Versions(subject, true), m.Versions(subject, false)
+	switch err := m.writable(subject); {
+	case len(all) == 0:
+		return nil, nil, NoSubject(subject)
+	case err != nil:
+		return nil, nil, err
+	case len(live) == 0 && !permanent:
+		return nil, nil, refuse(SubjectSoftDeleted, "Subject '%s' was soft deleted.Set permanent=true to delete permanently", subject)
+	case len(live) > 0 && permanent:
+		return nil, nil, refuse(SubjectNotSoftDeleted, "Subject '%s' was not deleted first before being permanently deleted", subject)
+	}
+	affected := live
+	if permanent {
+		affected = all
+	}
+	var numbers []int32
+	for _, v := range affected {
+		for referrer := range m.Referrers(v) {
+			if referrer.Subject != subject && (permanent || !referrer.Deleted) {
+				return nil, nil, referenced(v)
+			}
+		}
+		numbers = append(numbers, v.Number)
+	}
+	if permanent {
+		return numbers, m.purge(all), nil
+	}
+	// Compaction keeps only this DELETE_SUBJECT record, so it also covers the versions that an earlier one deleted.
+	upTo := deleteSubjectValue{subject, all[len(all)-1].Number}
+	return numbers, []Record{m.put(recordKey{Kind: kindDeleteSubject, Subject: subject}, upTo)}, nil
+}
+
+func referenced(v *Version) error {
+	return refuse(ReferenceExists, "One or more references exist to the schema {magic=1,keytype=SCHEMA,subject=%s,version=%d}.", v.Subject, v.Number)
+}
+
+// purge returns the records that permanently delete versions of one subject. Its config and mode go with its last version.
+func (m *Image) purge(versions []*Version) []Record {
+	deleted := slices.Clone(m.deleted)
+	var tombstones []Record
+	for _, v := range versions {
+		deleted = slices.DeleteFunc(deleted, func(d deletedID) bool { return d.Context == v.Context && d.ID == v.ID })
+		deleted = append(deleted, deletedID{v.Context, v.ID, m.Schema(v.Context, v.ID).Digest[:]})
+		deleted = deleted[max(len(deleted)-maxDeletedIDs, 0):]
+		tombstones = append(tombstones, m.tombstones(schemaKey(v.Subject, v.Number).logical())...)
+	}
+	if subject := versions[0].Subject; len(m.Versions(subject, true)) == len(versions) {
+		tombstones = slices.Concat(tombstones, m.tombstones(key{name: subject, other: kindConfig}), m.tombstones(key{name: subject, other: kindMode}))
+	}
+	return append([]Record{noop(m.highestIDs(), deleted)}, tombstones...)
+}
+
+// DeleteContext removes an empty context from the list. Its highest id is kept.
+func (m *Image) DeleteContext(context string) ([]Record, error) {
+	switch err := m.writable(Qualify(context, "")); {
+	case err != nil:
+		return nil, err
+	case m.hasSchemas(context):
+		return nil, refuse(ContextNotEmpty, "The specified context '%s' is not empty.", context)
+	}
+	return m.tombstones(contextKey(context).logical()), nil
+}

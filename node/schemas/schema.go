@@ -1,0 +1,107 @@
+package schemas
+
+import (
+	"crypto/md5"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Avro is the type of a schema whose record names none.
+const Avro = "AVRO"
+
+// Latest selects the highest version of a subject.
+const Latest int32 = -1
+
+// Content is what an id stands for.
+type Content struct {
+	// Type is AVRO, PROTOBUF or JSON.
+	Type       string
+	Text       string
+	References []Reference
+	// Metadata and RuleSet are stored and returned. Clients interpret them.
+	Metadata, RuleSet Document
+}
+
+// Reference names a version that a schema depends on. A subject without a context is in that of the schema.
+type Reference struct {
+	Name    string `json:"name"`
+	Subject string `json:"subject"`
+	Version int32  `json:"version"`
+}
+
+// Schema is the content stored under an id. It must not be modified.
+type Schema struct {
+	Content
+	Context string
+	ID      int32
+	GUID    GUID
+	// Digest is equal for two schemas exactly if their contents are.
+	Digest [sha256.Size]byte
+}
+
+// Version is one version of a subject. It must not be modified.
+type Version struct {
+	*Schema
+	Subject string
+	Number  int32
+	// Deleted marks a soft-deleted version.
+	Deleted bool
+}
+
+// GUID identifies a schema's content in all contexts. Serializers can put it in a record header instead of the id.
+type GUID [16]byte
+
+// String returns the GUID in the form of a UUID.
+func (g GUID) String() string {
+	return fmt.Sprintf("%x-%x-%x-%x-%x", g[:4], g[4:6], g[6:8], g[8:10], g[10:])
+}
+
+// ParseGUID is the inverse of GUID.String.
+func ParseGUID(text string) (g GUID, ok bool) {
+	raw, err := hex.DecodeString(strings.ReplaceAll(text, "-", ""))
+	if err != nil || len(raw) != len(g) {
+		return g, false
+	}
+	return GUID(raw), true
+}
+
+// guid is the GUID of a schema whose record has none. Records carry it, so the computation must never change.
+func (c *Content) guid() GUID {
+	b := []byte(c.Text)
+	for _, r := range c.References {
+		b = binary.BigEndian.AppendUint32(append(append(b, r.Name...), r.Subject...), uint32(r.Version))
+	}
+	return md5.Sum(append(append(b, c.Metadata...), c.RuleSet...))
+}
+
+func (c *Content) digest() [sha256.Size]byte {
+	parts := []string{c.Type, c.Text, string(c.Metadata), string(c.RuleSet)}
+	for _, r := range c.References {
+		parts = append(parts, r.Name, r.Subject, fmt.Sprint(r.Version))
+	}
+	var b []byte
+	for _, p := range parts {
+		b = append(binary.AppendUvarint(b, uint64(len(p))), p...)
+	}
+	return sha256.Sum256(b)
+}
+
+func newSchema(context string, id int32, c Content) *Schema {
+	return &Schema{Content: c, Context: context, ID: id, GUID: c.guid(), Digest: c.digest()}
+}
+
+// sameReferences ignores the order of the references and the spelling of their subjects.
+func sameReferences(context string, a, b []Reference) bool {
+	within := func(list, other []Reference) bool {
+		return !slices.ContainsFunc(list, func(x Reference) bool {
+			return !slices.ContainsFunc(other, func(y Reference) bool {
+				return x.Name == y.Name && x.Version == y.Version && Within(context, x.Subject) == Within(context, y.Subject)
+			})
+		})
+	}
+	return len(a) == len(b) && within(a, b) && within(b, a)
+}

@@ -1,0 +1,72 @@
+package schemas
+
+import (
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// DefaultContext is the context of a subject without a prefix. The subject "orders" of context ".x" is named ":.x:orders".
+const DefaultContext = "."
+
+// MaxSubjectBytes limits the name of a new subject.
+const MaxSubjectBytes = 1000
+
+// Split returns a subject's context and its name within it.
+func Split(subject string) (context, name string) {
+	if !strings.HasPrefix(subject, ":.") {
+		return DefaultContext, subject
+	}
+	context, name, _ = strings.Cut(subject[1:], ":")
+	return context, name
+}
+
+// Qualify is the inverse of Split. An empty name stands for the context itself, and in the default context for the whole registry.
+func Qualify(context, name string) string {
+	if context == DefaultContext {
+		return name
+	}
+	return ":" + context + ":" + name
+}
+
+// Canonical returns the spelling of a subject that an image uses: ":.:orders" is "orders".
+func Canonical(subject string) string { return Within(DefaultContext, subject) }
+
+// Within returns the canonical subject for one that is in the given context unless it names its own.
+func Within(context, subject string) string {
+	if !strings.HasPrefix(subject, ":.") {
+		return Qualify(context, subject)
+	}
+	for strings.HasPrefix(subject, ":.") {
+		if context, subject = Split(subject); context != DefaultContext {
+			break
+		}
+	}
+	return Qualify(context, subject)
+}
+
+// ContextOf returns a subject's context.
+func ContextOf(subject string) string {
+	context, _ := Split(subject)
+	return context
+}
+
+// checkScope validates a subject, a context, or "" for the whole registry.
+func checkScope(scope string) error {
+	switch {
+	case len(scope) > MaxSubjectBytes:
+		return refuse(InvalidSubject, "The subject has %d bytes; the limit is %d.", len(scope), MaxSubjectBytes)
+	case !utf8.ValidString(scope) || strings.ContainsFunc(scope, unicode.IsControl):
+		return refuse(InvalidSubject, "The specified subject %q is not valid: it has control characters or is not UTF-8.", scope)
+	case strings.HasPrefix(scope, ":*:"):
+		return refuse(InvalidSubject, "The specified subject '%s' is not valid: the wildcard context is for queries only.", scope)
+	}
+	return nil
+}
+
+func checkSubject(subject string) error {
+	if _, name := Split(subject); name == "" {
+		return refuse(InvalidSubject, "The specified subject '%s' is not valid: its name is empty.", subject)
+	}
+	return checkScope(subject)
+}
