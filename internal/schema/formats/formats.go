@@ -5,6 +5,7 @@ import (
 
 	"millrace/internal/schema"
 	"millrace/internal/schema/avro"
+	"millrace/internal/schema/protobuf"
 )
 
 // running holds a token for each parse in progress.
@@ -15,6 +16,8 @@ func Parse(t schema.Type, source schema.Source) (schema.Schema, error) {
 	switch t {
 	case schema.Avro, "":
 		return guarded(avro.Parse, source)
+	case schema.Protobuf:
+		return guarded(protobuf.Parse, source)
 	}
 	return nil, fmt.Errorf("unknown schema type %.40q: use AVRO, PROTOBUF or JSON", t)
 }

@@ -1,0 +1,31 @@
+// Package protobuf implements [schema.Schema] for Protocol Buffers.
+//
+// # Parsing
+//
+// A schema is the text of a .proto file, or a FileDescriptorProto in base64. A descriptor is printed as text first, so both forms
+// take the same path: scan.go applies the limits, protocompile parses and links, and protodesc builds the descriptors that the
+// comparer and the decoder use. Imports come from the source's references and from builtin.go only. The root package of
+// protocompile is not used: it can open files, and it builds descriptors when the program starts.
+//
+// Other registries accept more than protoc does, and their topics must open here. These are accepted as well:
+//
+//   - options that nothing defines; they are kept in the text and left out of the serialized form
+//   - an import that is not a reference, if every type is defined all the same
+//   - map entries written as messages with the option map_entry
+//   - repeated imports, proto2 fields without a label, and numbers and names in one reserved statement
+//
+// # Texts
+//
+// All texts have the layout that Confluent's and Karapace's registries return, without comments. The canonical text keeps type
+// names and options as they were written. The identity is a hash of the linked file with full type names and sorted options,
+// because a descriptor has neither the original spelling nor the order of options. The normalized text also sorts imports, fields
+// and enum values.
+//
+// No text reorders messages. A payload names its type by their indexes, in which map entries and groups count too, so a nested
+// message that was declared before a map field is printed before it.
+//
+// # Payloads
+//
+// wire.go checks a payload without building a message, and estimates what decoding would cost before the library allocates
+// anything. JSON follows Protobuf's JSON mapping, with the field names of the schema and with default values written out.
+package protobuf

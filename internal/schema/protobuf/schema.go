@@ -1,0 +1,88 @@
+package protobuf
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"fmt"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/dynamicpb"
+
+	"millrace/internal/schema"
+)
+
+type parsed struct {
+	canonical  string
+	normalized string
+	identity   string
+	serialized []byte
+	file       protoreflect.FileDescriptor
+	types      *dynamicpb.Types // of the file and its imports, for extensions and google.protobuf.Any
+}
+
+// Parse parses the text of a .proto file, or a FileDescriptorProto in base64.
+func Parse(src schema.Source) (_ schema.Schema, err error) {
+	defer recoverAsError(&err)
+	c, err := newCompiler(src.Imports)
+	if err != nil {
+		return nil, err
+	}
+	u, err := c.compile(c.rootName(), src.Text, len(src.Imports))
+	if err != nil {
+		return nil, err
+	}
+	if u.canonical == "" {
+		return nil, errors.New("the schema is empty")
+	}
+	if !src.Stored {
+		// The registry stores the canonical text, and must be able to parse it again.
+		if _, err := scan(u.canonical); err != nil {
+			return nil, fmt.Errorf("in its canonical layout: %w", err)
+		}
+	}
+	s := &parsed{canonical: u.canonical}
+	if s.file, s.serialized, err = c.register(u); err != nil {
+		return nil, err
+	}
+	s.types = dynamicpb.NewTypes(&c.files)
+
+	resolved := u.resolved()
+	text, err := printFile(resolved, sortOptions)
+	if err != nil {
+		return nil, err
+	}
+	sum := sha256.Sum256([]byte(text))
+	s.identity = hex.EncodeToString(sum[:])
+
+	if s.normalized, err = printFile(resolved, sortAll); err != nil {
+		return nil, err
+	}
+	if _, err := scan(s.normalized); err != nil || s.normalized == s.canonical {
+		// Full type names can take a text past the limits.
+		s.normalized = s.canonical
+	}
+	return s, nil
+}
+
+// recoverAsError is deferred around the libraries, which panic on some input: protojson, for one, trusts that a message named
+// google.protobuf.Timestamp has the fields of that type.
+func recoverAsError(err *error) {
+	if r := recover(); r != nil {
+		*err = fmt.Errorf("the Protobuf library cannot process this schema: %v", r)
+	}
+}
+
+func (s *parsed) Type() schema.Type  { return schema.Protobuf }
+func (s *parsed) Canonical() string  { return s.canonical }
+func (s *parsed) Normalized() string { return s.normalized }
+func (s *parsed) Identity() string   { return s.identity }
+
+// Format knows "serialized": the FileDescriptorProto in base64.
+func (s *parsed) Format(name string) (string, bool) {
+	if name != "serialized" {
+		return "", false
+	}
+	return base64.StdEncoding.EncodeToString(s.serialized), true
+}
