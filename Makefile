@@ -30,7 +30,7 @@ export RAPID_SEED ?= $(shell cat .ci/seed)
 PLANT := $(GO) run ./cmd/internal/plant build/planted
 PLANTED := -tags mutants -overlay build/planted/overlay.json
 
-.PHONY: build cross dist reproducible test race fuzz lint generate seeds build/millrace-mutants mutants package-mutants chaos demo demo-cluster compat answers oracle chart durability upgrade bench figures clean
+.PHONY: build cross dist reproducible test race fuzz lint generate seeds build/millrace-mutants mutants package-mutants chaos demo demo-cluster compat answers oracle avro-oracle chart durability upgrade bench figures clean
 
 build: ## the binary, build/millrace
 	@mkdir -p build
@@ -123,6 +123,9 @@ answers: build ## every error that clients can get, given to three of them, and 
 oracle: build ## six thousand requests to Millrace and to Kafka 4.4.0, the responses compared field by field, and the table in docs/internals/oracle.md (Java 17, Maven); ORACLE='--only fetch'
 	$(GO) build -o build/ ./cmd/dev/oracle
 	build/oracle --table docs/internals/oracle.md $(ORACLE)
+
+avro-oracle: ## 20,000 generated pairs of Avro schemas, parsed and compared by Millrace and by Apache Avro's jar (JDK 17, Maven); AVRO='--seed 7'
+	$(GO) run ./cmd/dev/avrooracle --seed $(RAPID_SEED) $(AVRO)
 
 chart: build ## the Helm chart: rendered, validated, and its commands run by real brokers as docs/deploy/kubernetes.md says (Helm or micromamba, Python 3 with venv, iproute2, root)
 	.ci/chart/run build/millrace
