@@ -18,6 +18,7 @@ type features struct {
 	records      *records.Service
 	reassignment *reassignment.Service
 	admin        *admin.Service
+	security     *security.Service
 }
 
 // create returns all features of a broker. They start in this order and stop in the reverse order. The order is part of
@@ -28,6 +29,7 @@ func (f *features) create(b *core.Broker) []core.Feature {
 	f.records = records.New(b, f.transactions)
 	f.reassignment = reassignment.New(b)
 	f.admin = admin.New(b, f.groups, f.reassignment)
+	f.security = security.New(b)
 	return []core.Feature{
 		f.records.Feature,
 		{Name: "quotas", Start: b.StartQuotas},
@@ -35,7 +37,7 @@ func (f *features) create(b *core.Broker) []core.Feature {
 		f.transactions.Feature,
 		f.reassignment.Feature,
 		f.admin.Feature,
-		security.New(b).Feature,
+		f.security.Feature,
 	}
 }
 

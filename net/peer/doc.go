@@ -52,6 +52,11 @@
 // every two seconds, and takes over as soon as it works. A relay forwards bytes between two authenticated connections,
 // and vouches for the node at each end. A route has at most one relay.
 //
+// # Client streams
+//
+// Since level 6, [Links.Open] dials a further connection to a peer for the bytes of one client (client.go). It has the usual
+// route and handshake, and no frames: what follows belongs to the caller and to Options.Opened.
+//
 // # Authentication
 //
 // Both sides prove knowledge of the cluster secret by HMAC-SHA256 over both hellos, whose nonces come from host.Secure.
@@ -99,7 +104,7 @@
 //	offset  size
 //	     0     2  version: the newest that the dialler speaks; in a reply the one that the listener has chosen
 //	     2     2  the oldest version that the sender speaks
-//	     4     1  stream: 0 control, 1 append, 2 bulk, 3 tunnel
+//	     4     1  stream: 0 control, 1 append, 2 bulk, 3 tunnel, 4 client
 //	     5     1  length of the cluster id, at most 64
 //	     6     2  0
 //	     8     4  node

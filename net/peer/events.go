@@ -85,7 +85,7 @@ func (e *greeted) handle(k *keeper) {
 	c := k.tracked(e.id)
 	c.node, c.hello, c.outbound, c.stream = n, e.hello, e.outbound, e.stream
 	e.result.Set(verdict{n.vitals, nil})
-	if !e.outbound && e.stream != streamTunnel {
+	if !e.outbound && e.stream < streams {
 		for _, s := range k.senders {
 			if s.node == n.id {
 				s.kick()

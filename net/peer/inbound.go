@@ -68,6 +68,8 @@ func (l *Links) receive(c host.Conn) {
 		if !nested {
 			l.brokenBy(h.Node, l.serveTunnel(c, id, h))
 		}
+	} else if s == streamClient {
+		l.serveClient(c, h)
 	} else {
 		l.events.Post(joined{id})
 		in := &inbound{

@@ -18,6 +18,8 @@ const (
 	streams
 	// streamTunnel is none of a peer's streams: it carries one of them through a relay.
 	streamTunnel = streams
+	// streamClient is none either: it carries the bytes of one client; see Links.Open.
+	streamClient = streams + 1
 )
 
 // Links are a node's connections to its peers. All methods may be called from any task.

@@ -99,6 +99,10 @@ type Options struct {
 	Relay    func() bool
 	Measured func(node int32, roundTrip time.Duration)
 
+	// Opened, if not nil, takes over a connection that a peer has made with Open. It runs in a task of its own, and whoever gets the
+	// connection must close it.
+	Opened func(c host.Conn)
+
 	// QueueBytes bounds what waits for one peer in the append stream, and SmallQueueBytes what waits in each of the
 	// others.
 	QueueBytes      int // 64 MiB

@@ -14,7 +14,7 @@ import (
 type Connection struct {
 	// LocalAddr is the address that the client dialled, "host:port". RemoteAddr is the client's.
 	LocalAddr, RemoteAddr string
-	// Listener is the index of the listener by which the client came.
+	// Listener is the index of the listener by which the client came, or Adopted.
 	Listener int
 	// Identity names the authenticated peer, "" when nobody asked.
 	Identity string

@@ -9,10 +9,11 @@ import (
 
 // event is what the registry task hears about connections.
 type event struct {
-	dialled  host.Conn   // a new connection
-	listener int         // by which it came
-	closed   *Connection // one that has ended
-	known    *Connection // one whose client is known now
+	dialled  host.Conn          // a new connection
+	admitted *host.Future[bool] // if not nil, receives whether it was admitted
+	listener int                // by which it came
+	closed   *Connection        // one that has ended
+	known    *Connection        // one whose client is known now
 	stop     bool
 	cut      bool // who still takes its answer has had its time
 	accepted bool // an accept task has ended
@@ -44,7 +45,9 @@ func (r *registry) run() {
 		for _, e := range events {
 			switch {
 			case e.dialled != nil:
-				r.admit(e.dialled, e.listener)
+				if ok := r.admit(e.dialled, e.listener); e.admitted != nil {
+					e.admitted.Set(ok)
+				}
 			case e.closed != nil:
 				delete(r.open, e.closed.id)
 				r.by[e.closed.Listener]--
@@ -76,7 +79,7 @@ func (r *registry) run() {
 }
 
 // admit lets a connection in, unless there are too many.
-func (r *registry) admit(conn host.Conn, listener int) {
+func (r *registry) admit(conn host.Conn, listener int) bool {
 	from := addressOf(conn.RemoteAddr())
 	bounds := r.options.bounds()
 	limit, named := bounds.PerAddress[from]
@@ -86,16 +89,16 @@ func (r *registry) admit(conn host.Conn, listener int) {
 	switch {
 	case r.stopping:
 		reset(conn)
-		return
+		return false
 	case len(r.open) >= bounds.MaxConnections && !r.evictUnauthenticated():
 		r.refuse(conn, r.Numbers.Refused, "connection limit reached")
-		return
-	case r.by[listener] >= r.listeners[listener].MaxConnections:
+		return false
+	case r.by[listener] >= r.listenerAt(listener).MaxConnections:
 		r.refuse(conn, r.Numbers.Refused, "connection limit of the listener reached")
-		return
+		return false
 	case r.from[from] >= limit:
 		r.refuse(conn, r.Numbers.RefusedAddress, "connection limit of the client address reached")
-		return
+		return false
 	}
 	r.last++
 	c := newConnection(r.Server, r.last, conn, listener)
@@ -111,6 +114,7 @@ func (r *registry) admit(conn host.Conn, listener int) {
 	}
 	r.host.Tasks.Go("server.read", c.readLoop)
 	r.host.Tasks.Go("server.write", c.writeLoop)
+	return true
 }
 
 // evictUnauthenticated closes the oldest unauthenticated connection. It returns false if there is none.

@@ -129,6 +129,7 @@ type Server struct {
 	options              Options
 	handler              Handler
 	listeners            []Listener
+	adopted              Listener // the limits of connections from Adopt
 	events               *host.Queue[event]
 	stopped              *host.Future[struct{}]
 	pace                 pace
@@ -170,6 +171,7 @@ func Start(h host.Host, listeners []Listener, o Options, handler Handler) *Serve
 			Relieved: counter(), AcceptFailed: counter(), BytesIn: counter(), BytesOut: counter(),
 		},
 	}
+	s.adopted = Listener{IdleTimeout: o.IdleTimeout, MaxConnections: math.MaxInt, AcceptRate: math.MaxInt32}
 	tight := func() { s.events.Post(event{tight: true}) }
 	s.Requests, s.Answers = newBudget(h, o.InFlightBytes, tight), newBudget(h, o.AnswerBytes, tight)
 	r := &registry{Server: s, open: map[int64]*Connection{}, from: map[string]int{}, by: map[int]int{}, unauthenticated: unauthenticatedConns{open: map[int64]*Connection{}}, accepting: len(listeners)}

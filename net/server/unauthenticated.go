@@ -86,7 +86,7 @@ func (c *Connection) release(taken charge) {
 	}
 }
 
-func (c *Connection) listener() *Listener { return &c.server.listeners[c.Listener] }
+func (c *Connection) listener() *Listener { return c.server.listenerAt(c.Listener) }
 
 // readUnauthenticated is readFrame for an unauthenticated client. It reads only the requests that authentication needs. Their
 // memory grows with the bytes received, not with the declared size, and counts against Options.StrangerBytes.

@@ -49,6 +49,7 @@ var brings = [Newest + 1][]string{
 		"changing the peer address of a broker",
 		"unclean leader elections without a topic config",
 		"relaying between brokers through a third broker while their link is down",
+		"records, administration and the console over HTTP in a cluster of several brokers",
 	},
 }
 

@@ -53,11 +53,7 @@ func (b *bearer) Step(w *World, message []byte) ([]byte, *Identity, *Refusal) {
 	if !ok {
 		return nil, nil, malformed("first message")
 	}
-	who, err := w.Tokens.check(token, w.Now)
-	if errors.Is(err, errUnknownKey) {
-		w.Tokens.Keys.Missing()
-		who, err = w.Tokens.check(token, w.Now)
-	}
+	who, err := w.CheckBearer(token)
 	if err != nil {
 		b.refused = err.Error()
 		return []byte(invalidToken), nil, nil
@@ -66,6 +62,16 @@ func (b *bearer) Step(w *World, message []byte) ([]byte, *Identity, *Refusal) {
 		return nil, nil, &Refusal{Told: otherName, Why: otherName}
 	}
 	return nil, who, nil
+}
+
+// CheckBearer validates a bearer token. Tokens must not be nil.
+func (w *World) CheckBearer(token string) (*Identity, error) {
+	who, err := w.Tokens.check(token, w.Now)
+	if errors.Is(err, errUnknownKey) {
+		w.Tokens.Keys.Missing()
+		who, err = w.Tokens.check(token, w.Now)
+	}
+	return who, err
 }
 
 // bearerToken takes a client's message apart: n,a=USER,^Aauth=Bearer TOKEN^ANAME=VALUE^A^A.

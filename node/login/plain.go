@@ -41,18 +41,25 @@ func (w *World) passes(user, password string) bool {
 	if static, ok := w.Static[user]; ok && same(static, password) {
 		return true
 	}
-	u, ok := w.Image.User(user)
-	if !ok {
+	var credentials []catalog.Credential
+	if u, ok := w.Image.User(user); ok {
+		credentials = latest(u)
+	}
+	return w.matchesAll(user, credentials, password)
+}
+
+// matchesAll checks a password against credentials. Without any it fails, after as long as a check takes.
+func (w *World) matchesAll(user string, credentials []catalog.Credential, password string) bool {
+	if len(credentials) == 0 {
 		c := w.madeUp(user, 0)
 		return w.Verify(user, &c, password) && false
 	}
-	credentials := latest(u)
 	for i := range credentials {
 		if !w.Verify(user, &credentials[i], password) {
 			return false
 		}
 	}
-	return len(credentials) > 0
+	return true
 }
 
 // same compares in a time that tells neither the length nor the beginning.

@@ -117,14 +117,20 @@ func (s *scram) sign(part string) {
 
 // byToken takes the name for the id of a delegation token, by which its owner comes.
 func (s *scram) byToken(w *World, name string) {
-	t, ok := w.Image.Tokens.Get(ordered.String(name))
-	if !ok || w.Now.UnixMilli() >= t.Expires || w.TokenKey == "" || !hmac.Equal(t.Secret, TokenSecret(w.TokenKey, t.ID)) {
+	t, ok := w.validToken(name)
+	if !ok {
 		return
 	}
 	if i := slices.IndexFunc(t.Credentials, func(c catalog.Credential) bool { return c.Mechanism == s.mechanism }); i >= 0 {
 		s.credential = t.Credentials[i]
 		s.who = &Identity{User: strings.TrimPrefix(t.Owner, "User:"), Expires: time.UnixMilli(t.Expires), Token: t.ID}
 	}
+}
+
+// validToken finds a delegation token that has not expired, and was issued with the current key.
+func (w *World) validToken(id string) (*catalog.Token, bool) {
+	t, ok := w.Image.Tokens.Get(ordered.String(id))
+	return t, ok && w.Now.UnixMilli() < t.Expires && w.TokenKey != "" && hmac.Equal(t.Secret, TokenSecret(w.TokenKey, t.ID))
 }
 
 // TokenSecret derives the secret (HMAC) of a delegation token as Kafka does.

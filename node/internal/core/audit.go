@@ -164,12 +164,15 @@ func (c *Request) AuditDenial(n Permission) {
 	if a == nil {
 		return
 	}
-	l := a.line(c, "refused", n)
+	c.Broker.auditDenial(a.line(c, "refused", n), c.Principal, n)
+}
+
+func (b *Broker) auditDenial(l AuditLine, who *access.Who, n Permission) {
 	l.Resource, l.ClientID = Truncate(l.Resource), Truncate(l.ClientID)
-	if d := c.Broker.decide(c.Broker.Store.Catalog(), c.Principal, n); d.Reason == access.EntryDecides {
+	if d := b.decide(b.Store.Catalog(), who, n); d.Reason == access.EntryDecides {
 		l.Entry = d.Entry.String()
 	}
-	a.lines.TryPut(l)
+	b.auditor.lines.TryPut(l)
 }
 
 // Truncate shortens a client-supplied name. Valid topic names are never shortened.

@@ -27,6 +27,11 @@ func (b *Broker) clientFor(c *server.Connection) (*Client, error) {
 	if c.State != nil {
 		return c.State.(*Client), nil
 	}
+	if d, ok := c.Conn().(*delegatedConn); ok {
+		k := b.newClient(c)
+		k.Principal = d.who
+		return k, nil
+	}
 	l := b.ListenerOf(c)
 	if l.Protocol.Login() {
 		if b.registry.newSASLSession == nil {

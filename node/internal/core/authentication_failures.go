@@ -66,23 +66,32 @@ func (f *authenticationFailures) metrics() []Metric {
 // AuthenticationFailed reports a failure to the metrics, the log and the audit log. It never blocks. The reason must not contain
 // a secret.
 func (b *Broker) AuthenticationFailed(c *server.Connection, mechanism, reason string) {
+	user, api := access.Anonymous, ""
+	if k, ok := c.State.(*Client); ok {
+		user, api = k.Principal.User(), "SaslAuthenticate"
+	}
+	b.authenticationFailed(c.RemoteAddr, user, api, mechanism, reason)
+}
+
+// HTTPAuthenticationFailed is AuthenticationFailed for an HTTP client at "host:port".
+func (b *Broker) HTTPAuthenticationFailed(remote, mechanism, reason string) {
+	b.authenticationFailed(remote, access.Anonymous, "HTTP", mechanism, reason)
+}
+
+func (b *Broker) authenticationFailed(remote, user, api, mechanism, reason string) {
 	if reason = Truncate(reason); !slices.Contains(failureMechanisms[:], mechanism) {
 		mechanism = mechanismOther
 	}
 	const message = "authentication failed"
 	if n := b.counters.authenticationFailures.count(b.Host.Clock.Now(), mechanism); n > 0 {
-		b.Host.Log.Warn(message, "remote", c.RemoteAddr, "mechanism", mechanism, "reason", reason, "failures", n)
+		b.Host.Log.Warn(message, "remote", remote, "mechanism", mechanism, "reason", reason, "failures", n)
 	} else {
-		b.Host.Log.Debug(message, "remote", c.RemoteAddr, "mechanism", mechanism, "reason", reason)
+		b.Host.Log.Debug(message, "remote", remote, "mechanism", mechanism, "reason", reason)
 	}
 	a := b.auditor
 	if a == nil {
 		return
 	}
-	l := AuditLine{Time: a.time(), Event: eventAuthenticationFailed, Node: a.node, User: access.Anonymous, Host: access.HostOf(c.RemoteAddr),
-		Mechanism: mechanism, Reason: reason}
-	if k, ok := c.State.(*Client); ok {
-		l.User, l.API = k.Principal.User(), "SaslAuthenticate"
-	}
-	a.lines.TryPut(l)
+	a.lines.TryPut(AuditLine{Time: a.time(), Event: eventAuthenticationFailed, Node: a.node, User: user, Host: access.HostOf(remote), API: api,
+		Mechanism: mechanism, Reason: reason})
 }

@@ -27,6 +27,7 @@ type Broker struct {
 	started  *host.Future[struct{}]
 	counters *counters
 	auditor  *auditor
+	gateway  gateway
 }
 
 // Start creates the features, opens the data directory, runs recovery, and returns once the broker serves clients. See Failed for
@@ -41,6 +42,7 @@ func Start(h host.Host, c Config, features func(*Broker) []Feature) (*Broker, er
 	b := &Broker{Settings: newSettings(c, static), Host: h}
 	b.counters = newCounters(h.Tasks)
 	b.started = host.NewFuture[struct{}](h.Tasks)
+	b.gateway = newGateway(h.Tasks)
 	if err := b.install(features(b)); err != nil {
 		return nil, fmt.Errorf("register features: %w", err)
 	}
@@ -59,7 +61,7 @@ func Start(h host.Host, c Config, features func(*Broker) []Feature) (*Broker, er
 	}
 	b.defaults = host.NewSnapshot[topicDefaults](h.Tasks, nil)
 	options := b.StoreOptions()
-	options.Serve = b.servePeerCall
+	options.Serve, options.Opened = b.servePeerCall, b.serveClientStream
 	if b.Store, err = store.Open(h, options); err != nil {
 		return nil, fmt.Errorf("open the data directory: %w", err)
 	}
@@ -116,6 +118,7 @@ func (b *Broker) serve() error {
 	b.StartQuotas()
 	b.started.Set(struct{}{})
 	b.Server = server.Start(b.Host, serverListeners(b.Config.Listeners, b.Config.Properties, opened), b.serverOptions(), b.handle)
+	b.gateway.serving.Add(1)
 	return nil
 }
 

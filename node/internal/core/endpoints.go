@@ -3,6 +3,7 @@ package core
 import (
 	"slices"
 
+	"millrace/net/server"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 )
@@ -55,6 +56,10 @@ func (c *Request) ControllerID(image *catalog.Image) int32 {
 // Endpoint returns a broker's address on the listener that the client uses, or false if the broker has no listener of that name.
 func (c *Request) Endpoint(b *catalog.Broker) (Endpoint, bool) {
 	e := Endpoint{NodeID: b.Node, Rack: b.Rack, Fenced: b.Fenced}
+	if c.Connection.Listener == server.Adopted {
+		e.Host, e.Port = c.Broker.delegatedAddress(b)
+		return e, true
+	}
 	if b.Node == c.Broker.Config.NodeID && c.Broker.Standalone() {
 		e.Host, e.Port = c.address()
 		return e, true

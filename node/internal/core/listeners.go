@@ -175,7 +175,12 @@ func (b *Broker) Listeners() []Listener {
 }
 
 // ListenerOf returns the listener that accepted a connection.
-func (b *Broker) ListenerOf(c *server.Connection) *Listener { return &b.Config.Listeners[c.Listener] }
+func (b *Broker) ListenerOf(c *server.Connection) *Listener {
+	if c.Listener == server.Adopted {
+		return &b.gateway.listener
+	}
+	return &b.Config.Listeners[c.Listener]
+}
 
 // registered returns the listeners to register in the catalog. Plaintext ones come first, since older releases advertise the
 // first one to all clients.

@@ -14,6 +14,7 @@ type Service struct {
 
 	broker    *core.Broker
 	passwords *passwordCache
+	http      httpLogins
 }
 
 // New returns the feature for a broker.
@@ -38,6 +39,9 @@ func New(b *core.Broker) *Service {
 			core.NewRoute(alter, s.alterUserScramCredentials, 0, 0).Since(level.Three),
 		},
 		Init: func() (err error) {
+			if s.http, err = newHTTPLogins(&b.Config); err != nil {
+				return err
+			}
 			s.passwords, err = newPasswordCache(b.Host, b.Config.Listeners)
 			return err
 		},

@@ -58,6 +58,9 @@ func (l *passwordCache) nonce() string {
 
 // verify is login.Matches with a cache. A match takes a millisecond, and many clients may reconnect at once.
 func (l *passwordCache) verify(user string, c *catalog.Credential, password string) bool {
+	if l.verified == nil { // no listener uses SASL
+		return l.matches(c, password)
+	}
 	m := hmac.New(sha256.New, l.key[:])
 	fmt.Fprintf(m, "%d %s %s", len(user), user, password)
 	mac := m.Sum(nil)
@@ -67,11 +70,15 @@ func (l *passwordCache) verify(user string, c *catalog.Credential, password stri
 	if p := place.Load(); p != nil && p.credential == c && hmac.Equal(p.mac, mac) {
 		return true
 	}
-	right := false
-	l.host.Tasks.Compute("login", int(c.Iterations)*computePerIteration, func() { right = login.Matches(c, password) })
+	right := l.matches(c, password)
 	if right {
 		place.Store(&verifiedPassword{c, mac})
 	}
+	return right
+}
+
+func (l *passwordCache) matches(c *catalog.Credential, password string) (right bool) {
+	l.host.Tasks.Compute("login", int(c.Iterations)*computePerIteration, func() { right = login.Matches(c, password) })
 	return right
 }
 

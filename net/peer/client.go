@@ -1,0 +1,51 @@
+package peer
+
+import (
+	"fmt"
+
+	"millrace/node/host"
+)
+
+// clientStream is a connection of streamClient after its handshake.
+type clientStream struct {
+	host.Conn
+	// closed may be called more than once.
+	closed func()
+}
+
+func (c *clientStream) Close() error {
+	err := c.Conn.Close()
+	c.closed()
+	return err
+}
+
+// Open dials a connection to a peer, whose Options.Opened receives the other end. Brokers below feature level 6 reject it. The
+// caller closes it; it also breaks when the links give up on the peer.
+func (l *Links) Open(node int32) (host.Conn, error) {
+	p := l.peer(node)
+	if p == nil || p.up.Load() == 0 {
+		return nil, fmt.Errorf("node %d: %w", node, ErrNotConnected)
+	}
+	c, err := l.dial(p, handshakeTimeout)
+	if err != nil {
+		return nil, fmt.Errorf("node %d: %w", node, err)
+	}
+	id := l.track(c, true, p)
+	stream := &clientStream{c, func() { l.events.Post(ended{id}) }}
+	if err := l.dialHandshake(c, id, p, streamClient, l.host.Clock.Now().Add(handshakeTimeout)); err != nil {
+		stream.Close()
+		return nil, fmt.Errorf("node %d: %w", node, err)
+	}
+	return stream, nil
+}
+
+// serveClient passes on a client stream from a member of the cluster, and returns when its user has closed it. Nodes that only ask
+// to join are admitted too, but must not speak for clients.
+func (l *Links) serveClient(c host.Conn, dialler Hello) {
+	if l.options.Opened == nil || dialler.Cluster == "" || dialler.Cluster != l.self.Load().Cluster || l.peer(dialler.Node) == nil {
+		return
+	}
+	closed := host.NewFuture[struct{}](l.host.Tasks)
+	l.options.Opened(&clientStream{c, func() { closed.Set(struct{}{}) }})
+	closed.Get()
+}
