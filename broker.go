@@ -33,7 +33,7 @@ var (
 type Broker struct {
 	node *node.Broker
 	host host.Host
-	web  *web.Server // nil without Options.HTTP
+	web  *web.Server // nil without an HTTP address
 	// wait returns when everything that the broker started has ended.
 	wait func()
 	// temporary is the directory to remove at the end, "" when the data stays.
@@ -76,6 +76,8 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 func (o *Options) startHTTP() (*web.Server, error) {
 	s, err := web.Start(web.Config{
 		Listen: o.HTTP.Listen, Optional: o.HTTP.Optional, Open: o.HTTP.Open, Profiles: o.HTTP.Profiles,
+		Registry: o.APIs.Registry, REST: o.APIs.REST, APIs: o.APIs.OnHTTP, Console: o.APIs.Console, Hosts: o.APIs.Hosts, Origins: o.APIs.Origins,
+		Files:      cmp.Or(o.Files, machine.FileLimit()),
 		Properties: o.Properties, Peers: web.OtherPeers(o.Peers, o.NodeID, o.Properties), Log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)),
 	})
 	if errors.Is(err, web.ErrConfig) {
@@ -115,6 +117,7 @@ func (b *Broker) start(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return err
 	}
+	c.Files -= b.web.ExtraFiles()
 	var logged sync.Once
 	c.Blocked = func(reason string) {
 		b.web.Blocked(reason)
@@ -173,6 +176,17 @@ func (b *Broker) Addr() string { return b.node.Addr() }
 // HTTPURL is the base URL of the HTTP server, such as http://127.0.0.1:9644, or "" if there is none.
 func (b *Broker) HTTPURL() string { return b.web.URL() }
 
+// RegistryURL is the base URL of the Schema Registry: that of APIs.Registry, or else that of the HTTP server. It is "" if neither
+// serves the registry.
+func (b *Broker) RegistryURL() string { return b.web.RegistryURL() }
+
+// RESTURL is the base URL of the REST proxy and the record endpoints: that of APIs.REST, or else that of the HTTP server. It is "" if
+// neither serves them.
+func (b *Broker) RESTURL() string { return b.web.RESTURL() }
+
+// ConsoleURL is the URL of the web console, or "" if there is none.
+func (b *Broker) ConsoleURL() string { return b.web.ConsoleURL() }
+
 // CreateTopic creates a topic, and returns once clients can use it.
 func (b *Broker) CreateTopic(t Topic) error {
 	return b.node.CreateTopic(t.Name, t.Partitions, t.Replicas, t.Configs)
@@ -209,6 +223,7 @@ func (b *Broker) Stop() error { return b.finish((*node.Broker).Stop) }
 func (b *Broker) finish(how func(*node.Broker) error) error {
 	b.end.Do(func() {
 		b.web.Stopping()
+		b.web.Drain()
 		b.err = how(b.node)
 		b.waitForTasks()
 		b.web.Close()

@@ -56,29 +56,49 @@ type Options struct {
 	// introduce Certificates. A second rolling restart removes it.
 	PeerTransition PeerTransition
 
-	// HTTP configures the server for metrics and health checks. It is off by default.
+	// HTTP configures the server for metrics, health checks and the HTTP APIs. It is off by default.
 	HTTP HTTP
+	// APIs configures the Schema Registry, the REST proxy, the record endpoints and the console.
+	APIs APIs
 
 	// Tune modifies the node's configuration and host interface just before startup, for settings without a field here: sizes for
 	// experiments, or a network or disk with injected faults. Both types change between releases.
 	Tune func(*node.Config, *host.Host)
 }
 
-// HTTP configures a broker's HTTP server, which serves /metrics, /healthz and /readyz. The server responds from the beginning of
+// HTTP configures a broker's HTTP server, which serves /metrics, /healthz, /readyz and the [APIs]. It responds from the beginning of
 // [Start], while the broker recovers or waits for its peers, until [Broker.Close] or [Broker.Stop] returns.
 //
-// The broker configs millrace.http.login.file and millrace.http.keystore.location enable basic authentication and TLS.
+// The broker configs millrace.http.keystore.location and millrace.http.login.file enable TLS, and basic authentication for metrics.
 type HTTP struct {
 	// Listen is the HOST:PORT to listen on. Port 0 chooses a free one, which [Broker.HTTPURL] reports. Empty disables the server.
 	Listen string
 	// Optional starts the broker without the server, with a warning, if Listen is unavailable.
 	Optional bool
-	// Open allows an address that other machines can reach, without HTTP authentication, although Kafka clients must
+	// Open allows metrics on an address that other machines can reach, without HTTP authentication, although Kafka clients must
 	// authenticate. Start otherwise rejects that, because metrics reveal the names of topics, groups and clients.
 	Open bool
 	// Profiles, if not nil, handles /debug/pprof/; use the handlers of net/http/pprof. It is ignored if other machines can reach
 	// the address and TLS is its only protection, unless Open is set.
 	Profiles http.Handler
+}
+
+// APIs configures the HTTP APIs, which are served on HTTP.Listen and on the addresses here. If Kafka clients must authenticate, or
+// there is an authorizer, every request needs a user of the cluster, and TLS unless it comes from this machine.
+type APIs struct {
+	// Registry is a HOST:PORT for the Schema Registry alone, and REST one for the REST proxy and the record endpoints. Port 0 chooses a
+	// free one, which [Broker.RegistryURL] and [Broker.RESTURL] report. Neither needs HTTP.Listen.
+	Registry, REST string
+	// OnHTTP says whom HTTP.Listen serves the APIs: "on" everyone, "off" nobody. The default, "auto", is everyone if users must
+	// authenticate, and otherwise only clients on this machine.
+	OnHTTP string
+	// Console is "on" (the default), "read" for a console that changes nothing, or "off".
+	Console string
+	// Hosts are further names that a request's Host header may have, such as "kafka.example.com", "*.example.com" or "*". The check
+	// protects against DNS rebinding.
+	Hosts []string
+	// Origins are the web origins, such as "https://app.example.com", whose pages may call the APIs (CORS).
+	Origins []string
 }
 
 // Peer is a broker of a cluster, and the HOST:PORT at which the others reach it.

@@ -17,8 +17,8 @@ import (
 	"millrace/node/host/machine"
 )
 
-// guard controls access to the server, whose metrics reveal the names of topics, groups and clients, and whose profiles reveal
-// memory. The zero value allows everything.
+// guard controls access to metrics, which reveal the names of topics, groups and clients, and to profiles, which reveal memory. It
+// has no say in the APIs. The zero value allows everything.
 type guard struct {
 	// tls is nil for plain HTTP.
 	tls *tls.Config
@@ -49,7 +49,7 @@ func newGuard(c Config) (guard, error) {
 			return fail(fmt.Errorf("millrace.http.keystore.location: %w", err))
 		}
 	}
-	if g.credentials != nil || c.Open || loopback(c.Listen) {
+	if g.credentials != nil || c.Open || c.Listen == "" || loopback(c.Listen) {
 		return g, nil
 	}
 	const remedy = "set millrace.http.login.file, bind to 127.0.0.1, or accept the exposure with --http-open"

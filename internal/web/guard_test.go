@@ -89,10 +89,11 @@ func TestKeystoreIsNoAccessControl(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := serve(l, g, c)
+	s := newServer(g, c)
+	s.listen(onMain, l)
 	defer s.Close()
 	got := httptest.NewRecorder()
-	if s.server.Handler.ServeHTTP(got, httptest.NewRequest("GET", "/debug/pprof/", nil)); got.Code != http.StatusNotFound {
+	if s.addresses[onMain].server.Handler.ServeHTTP(got, httptest.NewRequest("GET", "/debug/pprof/", nil)); got.Code != http.StatusNotFound {
 		t.Errorf("pprof responds with %d, want 404", got.Code)
 	}
 	c.Properties["millrace.security"] = "strict"

@@ -19,25 +19,30 @@ import (
 // maxScrapes limits concurrent scrapes, each of which visits every partition.
 const maxScrapes = 2
 
-// metricsHandler serves the metrics of NewRegistry.
-func metricsHandler(broker func() *node.Broker) http.Handler {
-	return promhttp.HandlerFor(NewRegistry(broker), promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes})
+// metricsHandler serves the metrics of NewRegistry, with the server's own counts.
+func (s *Server) metricsHandler() http.Handler {
+	registry := newRegistry(func() []node.Metric { return append(brokerMetrics(s.broker.Load()), s.usage.metrics()...) })
+	return promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes})
 }
 
 // NewRegistry collects the metrics of the broker, the Go runtime and the process. The function returns nil while the broker starts.
 func NewRegistry(broker func() *node.Broker) *prometheus.Registry {
+	return newRegistry(func() []node.Metric { return Metrics(broker()) })
+}
+
+func newRegistry(metrics func() []node.Metric) *prometheus.Registry {
 	r := prometheus.NewRegistry()
-	r.MustRegister(brokerCollector{broker}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	r.MustRegister(brokerCollector{metrics}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return r
 }
 
 // brokerCollector queries the broker on every scrape. It is an unchecked collector, because the set of topics changes.
-type brokerCollector struct{ broker func() *node.Broker }
+type brokerCollector struct{ metrics func() []node.Metric }
 
 func (c brokerCollector) Describe(chan<- *prometheus.Desc) {}
 
 func (c brokerCollector) Collect(out chan<- prometheus.Metric) {
-	for _, m := range Metrics(c.broker()) {
+	for _, m := range c.metrics() {
 		for _, s := range m.Samples {
 			names, values := make([]string, len(s.Labels)), make([]string, len(s.Labels))
 			for i, l := range s.Labels {
@@ -65,8 +70,10 @@ func labelValue(name string) string {
 	return name
 }
 
-// Metrics returns the millrace_* metrics. The broker is nil while it starts.
-func Metrics(b *node.Broker) []node.Metric {
+// Metrics returns the millrace_* metrics; those of the HTTP server are zero. The broker is nil while it starts.
+func Metrics(b *node.Broker) []node.Metric { return append(brokerMetrics(b), new(usage).metrics()...) }
+
+func brokerMetrics(b *node.Broker) []node.Metric {
 	v, id := release.ReadBuild(), ""
 	up := 0.0
 	var list []node.Metric

@@ -3,11 +3,12 @@ package web
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"text/tabwriter"
 )
 
-// route is one endpoint.
+// route is an endpoint for operators: metrics, probes and profiles.
 type route struct {
 	// pattern is an http.ServeMux pattern with a method.
 	pattern string
@@ -18,10 +19,10 @@ type route struct {
 	public bool
 }
 
-// routes lists all endpoints, in the order of the index page. A feature that serves HTTP adds its routes here.
+// routes lists the endpoints for operators, in the order of the index page.
 func (s *Server) routes() []route {
 	routes := []route{
-		{pattern: "GET /metrics", handler: metricsHandler(s.broker.Load), summary: "Prometheus metrics"},
+		{pattern: "GET /metrics", handler: s.metricsHandler(), summary: "Prometheus metrics"},
 		{pattern: "GET /readyz", handler: http.HandlerFunc(s.readyz), summary: "readiness and its conditions; as JSON with ?json", public: true},
 		{pattern: "GET /healthz", handler: http.HandlerFunc(s.healthz), summary: "liveness", public: true},
 	}
@@ -36,10 +37,41 @@ func (r route) path() string {
 	return path
 }
 
-// handler serves the routes and their index behind the guard.
-func (s *Server) handler() http.Handler {
+// mainHandler serves the main address: the endpoints for operators, and the APIs unless they are switched off.
+func (s *Server) mainHandler() http.Handler {
+	operators, apis := s.operatorHandler(), s.newFront(onMain)
+	if s.config.APIs == APIsOff {
+		return operators
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch path, accept := r.URL.Path, r.Header.Get("Accept"); {
+		case path == "/metrics" || path == "/readyz" || path == "/healthz" || strings.HasPrefix(path, "/debug/"):
+		case path == "/" && r.Method == http.MethodGet && strings.Contains(accept, "text/html"):
+			if s.offersConsole(apis, r) {
+				w.Header().Set("Vary", "Accept")
+				http.Redirect(w, r, consolePath, http.StatusFound)
+				return
+			}
+		case path == "/" && r.Method != http.MethodPost && !strings.Contains(accept, "json"):
+		default:
+			if apis.serve(w, r) {
+				return
+			}
+		}
+		operators.ServeHTTP(w, r)
+	})
+}
+
+// offersConsole reports whether there is a console that would accept the client.
+func (s *Server) offersConsole(f *front, r *http.Request) bool {
+	b := s.broker.Load()
+	return b != nil && f.routes().owners["ui"] != nil && f.refusal(r) == ""
+}
+
+// operatorHandler serves the routes and their index behind the guard.
+func (s *Server) operatorHandler() http.Handler {
 	routes, mux, public := s.routes(), http.NewServeMux(), map[string]bool{}
-	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { index(w, r, routes) })
+	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { index(w, r, slices.Concat(routes, s.indexEntries())) })
 	for _, r := range routes {
 		mux.Handle(r.pattern, r.handler)
 		public[r.path()] = r.public

@@ -28,7 +28,7 @@ func startServer(t *testing.T, c Config) *Server {
 func (s *Server) get(path, accept string) (int, string) {
 	r, response := httptest.NewRequest("GET", path, nil), httptest.NewRecorder()
 	r.Header.Set("Accept", accept)
-	s.server.Handler.ServeHTTP(response, r)
+	s.addresses[onMain].server.Handler.ServeHTTP(response, r)
 	return response.Code, response.Body.String()
 }
 
@@ -95,19 +95,22 @@ func TestScrape(t *testing.T) {
 
 // TestCloseAtConnectionLimit closes a server whose Accept is waiting for a free slot.
 func TestCloseAtConnectionLimit(t *testing.T) {
-	s := startServer(t, Config{})
-	for range maxConnections {
-		c, err := net.Dial("tcp", s.listener.Addr().String())
+	busy := make(chan struct{})
+	s := startServer(t, Config{Files: 300, Profiles: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		busy <- struct{}{}
+		<-r.Context().Done()
+	})})
+	for i := range baseConnections + 1 {
+		c, err := net.Dial("tcp", s.addresses[onMain].listener.Addr().String())
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		// After a response the connection is idle, and holds its slot for idleTimeout.
-		fmt.Fprint(c, "GET /healthz HTTP/1.1\r\nHost: test\r\n\r\n")
-		if _, err := c.Read(make([]byte, 1)); err != nil {
-			t.Fatal(err)
+		if i < baseConnections {
+			fmt.Fprint(c, "GET /debug/pprof/ HTTP/1.1\r\nHost: test\r\n\r\n")
+			<-busy
 		}
 	}
-	s.listener.Close()
-	<-s.done
+	s.addresses[onMain].listener.Close()
+	s.accepting.Wait()
 }

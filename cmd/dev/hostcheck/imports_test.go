@@ -77,6 +77,8 @@ var importRules = map[string][]string{
 	"internal/registry":     {"internal/schema...", "node", "node/access", "node/schemas"},
 	"internal/browse":       {"internal/admin", "internal/human", "internal/schema..."},
 	"internal/web...":       {"internal...", "node", "node/access", "node/config", "node/host", "node/host/keystore", "node/host/machine", "node/schemas"},
+	// Only tests import it.
+	"internal/web/webtest": {"millrace", "net/ports", "node", "node/catalog", "node/host", "node/login"},
 
 	"cmd/millrace...": {"millrace", "node...", "net...", "partition...", "wal", "sim...", "linearizability", "chaos...", "cmd/internal...", "internal...", "cmd/millrace/internal..."},
 

@@ -24,18 +24,20 @@ type Group struct {
 
 // Route is one endpoint.
 type Route struct {
-	// Pattern is an http.ServeMux pattern with a method.
+	// Pattern is an http.ServeMux pattern with a method and without a host. Paths are not cleaned: a wildcard matches any non-empty
+	// segment, also "..", and PathValue is unescaped. Extra slashes at the start, and one at the end, are ignored.
 	Pattern string
 	Handler Handler
-	// Stream exempts the route from the limits on the body's size and the request's duration. The handler limits its own memory,
-	// calls Server.BeginStream if it does stream, and ends with the request's context.
+	// Stream exempts the route from the limits on the body's size (10 MiB, read before the handler runs) and the request's duration
+	// (one minute). The handler limits its own memory, calls Server.BeginStream if it does stream, and ends with the request's
+	// context. The server sets the deadlines of reads and writes.
 	Stream bool
 	// Anonymous routes reveal nothing about the cluster, and are served without authentication. Their User is nil.
 	Anonymous bool
 }
 
-// Handler serves a request. The request's context ends when the client disconnects, the server stops, or the user's credentials
-// expire or are revoked.
+// Handler serves a request. The request's context ends when the client disconnects or the server stops, and on a Stream route also
+// when the user's credentials expire or are revoked.
 type Handler func(w http.ResponseWriter, r *http.Request, u User)
 
 // User is the authenticated client of a request. On a cluster without authentication it is User:ANONYMOUS.
@@ -43,11 +45,13 @@ type User interface {
 	Who() *access.Who
 	// Kafka returns an idempotent client with acks=all that acts as the user. It is shared with the user's other requests, valid until
 	// the handler returns, and must not be closed or made to consume. A record with a Partition of -1 is partitioned as by the Java
-	// client.
+	// client. Produce with context.WithoutCancel: a cancelled record fails those of other requests in its partition. Delivery times
+	// out after 30 seconds.
 	Kafka() (*kgo.Client, error)
 	// NewKafka returns a client that acts as the user, and that the caller closes. It may outlive the request.
 	NewKafka(options ...kgo.Opt) (*kgo.Client, error)
-	// Throttled returns the number of seconds for which the user's quota is exceeded, or 0.
+	// Throttled returns the number of seconds for which the user's quota is exceeded, or 0: for a GET request that of the clients from
+	// NewKafka, otherwise that of the client from Kafka. The handler responds 429 with Retry-After.
 	Throttled() int
 
 	// Allowed evaluates the ACLs without auditing. Use it to filter a response.
@@ -65,7 +69,8 @@ type Server interface {
 	Log() *slog.Logger
 	// BeginStream counts a long-lived response against the limits for streams. If one is reached, it returns an error for a 429.
 	BeginStream(u User) (end func(), err error)
-	// Relay sends a request to the same route on another broker, as the same user. The caller closes the response's body.
+	// Relay sends a request to the same route on another broker, as the same user. On a route that is no Stream it sends
+	// the whole body, even if that was read. The caller closes the response's body.
 	Relay(ctx context.Context, broker int32, r *http.Request, u User) (*http.Response, error)
 	// Relayed reports whether another broker has relayed the request.
 	Relayed(r *http.Request) bool

@@ -1,0 +1,74 @@
+package web
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+
+	"millrace/internal/web/endpoint"
+)
+
+// api is a group of routes, and where it is served.
+type api struct {
+	endpoint.Group
+	// also is the address that serves the group besides the main one.
+	also addressKind
+	// index is the path that the index page shows for the group, or "".
+	index string
+}
+
+// consolePath is the console's first page.
+const consolePath = "/ui/"
+
+// buildAPIs lists the APIs. Where two have routes below one first segment, the earlier one formats the 404. A line looks like this:
+//
+//	{Group: registryapi.New(s, schemas), also: onRegistry, index: "/subjects"},
+//
+// The console is added unless s.config.Console is ConsoleOff.
+func (s *Server) buildAPIs() []api {
+	list := []api{}
+	for _, build := range s.config.More {
+		list = append(list, api{Group: build(s), also: onREST})
+	}
+	return append(list, api{Group: rootGroup(), also: onRegistry})
+}
+
+// Groups returns all APIs.
+func (s *Server) Groups() []endpoint.Group {
+	var groups []endpoint.Group
+	for _, a := range s.apis() {
+		groups = append(groups, a.Group)
+	}
+	return groups
+}
+
+// indexEntries are the lines of the index page for the APIs.
+func (s *Server) indexEntries() (entries []route) {
+	if s.config.APIs == APIsOff {
+		return nil
+	}
+	for _, a := range s.apis() {
+		if a.index != "" {
+			entries = append(entries, route{pattern: "GET " + a.index, summary: a.Name})
+		}
+	}
+	return entries
+}
+
+// rootGroup serves the empty object by which registry clients check that a server is up.
+func rootGroup() endpoint.Group {
+	const mediaType = "application/vnd.schemaregistry.v1+json"
+	empty := func(w http.ResponseWriter, _ *http.Request, _ endpoint.User) {
+		w.Header().Set("Content-Type", mediaType)
+		io.WriteString(w, "{}")
+	}
+	return endpoint.Group{
+		Name:   "root",
+		Routes: []endpoint.Route{{Pattern: "GET /{$}", Handler: empty}, {Pattern: "POST /{$}", Handler: empty}},
+		Refuse: func(w http.ResponseWriter, _ *http.Request, status int, message string) {
+			w.Header().Set("Content-Type", mediaType)
+			w.WriteHeader(status)
+			json.NewEncoder(w).Encode(map[string]any{"error_code": status, "message": message})
+		},
+	}
+}
