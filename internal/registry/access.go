@@ -1,0 +1,57 @@
+package registry
+
+import (
+	"fmt"
+	"strings"
+
+	"millrace/node/access"
+	"millrace/node/schemas"
+)
+
+// Authorizer is the user of a request, as in endpoint.User.
+type Authorizer interface {
+	Allowed(to access.Operation, on access.Resource, name string) bool
+	Authorize(to access.Operation, on access.Resource, name string) bool
+	AuditChange(to access.Operation, on access.Resource, name, change string)
+}
+
+type permission struct {
+	to   access.Operation
+	on   access.Resource
+	name string
+}
+
+func onCluster(to access.Operation) permission {
+	return permission{to, access.Cluster, access.ClusterName}
+}
+
+// onSubject returns the permission to describe or write a subject.
+func onSubject(to access.Operation, subject string) permission {
+	_, name := schemas.Split(subject)
+	for _, suffix := range []string{"-value", "-key"} {
+		if topic, ok := strings.CutSuffix(name, suffix); ok && topic != "" {
+			return permission{to, access.Topic, topic}
+		}
+	}
+	if to == access.Write {
+		return onCluster(access.Alter)
+	}
+	return onCluster(to)
+}
+
+func (p permission) allowed(a Authorizer) bool { return a.Allowed(p.to, p.on, p.name) }
+
+func (p permission) require(a Authorizer) error {
+	if a.Authorize(p.to, p.on, p.name) {
+		return nil
+	}
+	return refuse(codeForbidden, "User is denied operation %v on %v %s", p.to, p.on, p.name)
+}
+
+func (p permission) audit(a Authorizer, format string, args ...any) {
+	a.AuditChange(p.to, p.on, p.name, fmt.Sprintf(format, args...))
+}
+
+func visible(a Authorizer, subject string) bool {
+	return onSubject(access.Describe, subject).allowed(a)
+}

@@ -1,0 +1,77 @@
+package registry
+
+import (
+	"context"
+	"fmt"
+
+	"millrace/node/access"
+	"millrace/node/schemas"
+)
+
+// Report is the result of checking what is stored.
+type Report struct {
+	Schemas  int       `json:"schemas"`
+	Problems []Problem `json:"problems"`
+}
+
+// Problem is one finding of Inspect.
+type Problem struct {
+	// Kind is UNPARSABLE_SCHEMA, ID_CONFLICT, MISSING_TOMBSTONES or UNREADABLE_RECORDS.
+	Kind    string `json:"kind"`
+	Message string `json:"message"`
+	// Repairable problems are fixed by WriteTombstones.
+	Repairable bool `json:"repairable"`
+}
+
+// Inspect checks every stored schema.
+func (s *Service) Inspect(ctx context.Context, a Authorizer) (Report, error) {
+	if err := onCluster(access.Describe).require(a); err != nil {
+		return Report{}, err
+	}
+	m := s.latest(ctx)
+	report := Report{Schemas: m.Len(), Problems: []Problem{}}
+	add := func(kind, format string, args ...any) {
+		report.Problems = append(report.Problems, Problem{kind, fmt.Sprintf(format, args...), kind == "MISSING_TOMBSTONES"})
+	}
+	for stored := range m.Schemas {
+		if ctx.Err() != nil {
+			return Report{}, public(ctx.Err())
+		}
+		if _, err := s.cache.parse(m, stored); err != nil {
+			add("UNPARSABLE_SCHEMA", "context %s: %s", stored.Context, unparsable(stored, err))
+		}
+		for v := range m.Uses(stored) {
+			if v.Digest != stored.Digest {
+				add("ID_CONFLICT", "version %d of subject %q has id %d, which is served with another text", v.Number, v.Subject, v.ID)
+			}
+		}
+	}
+	if n := len(m.MissingTombstones()); n > 0 {
+		add("MISSING_TOMBSTONES", "%d deleted keys have no tombstone, so another registry may restore them", n)
+	}
+	if n, last := m.Unreadable(); n > 0 {
+		add("UNREADABLE_RECORDS", "%d records of %s were skipped, the last at offset %d", n, schemas.Topic, last)
+	}
+	return report, nil
+}
+
+// tombstonesPerBatch keeps a batch below the topic's size limit.
+const tombstonesPerBatch = 500
+
+// WriteTombstones writes the tombstones that another registry left out, and returns their number.
+func (s *Service) WriteTombstones(ctx context.Context, a Authorizer) (written int, err error) {
+	for batch := tombstonesPerBatch; batch == tombstonesPerBatch; written += batch {
+		err = s.manage(ctx, a, onCluster(access.Alter), "write missing schema tombstones", func(m *schemas.Image) ([]schemas.Record, error) {
+			missing := m.MissingTombstones()
+			if batch = min(len(missing), tombstonesPerBatch); batch == 0 {
+				return nil, nil
+			}
+			// Once compaction has removed the deleted versions, only this record knows their ids.
+			return append(m.SkipIDs(0), missing[:batch]...), nil
+		})
+		if err != nil {
+			break
+		}
+	}
+	return written, err
+}

@@ -1,0 +1,96 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"millrace/node/schemas"
+)
+
+const (
+	readTimeout  = time.Second
+	writeTimeout = 10 * time.Second
+)
+
+// Store is the log of the registry, as node.SchemaStore describes it.
+type Store interface {
+	Local() *schemas.Image
+	Latest(timeout time.Duration) (*schemas.Image, error)
+	Change(timeout time.Duration, decide func(*schemas.Image) ([]schemas.Record, error)) (*schemas.Image, error)
+}
+
+// Service is safe for concurrent use.
+type Service struct {
+	store func() Store
+	cache cache
+}
+
+// OnStore returns a service that calls store at each use.
+func OnStore(store func() Store) *Service { return &Service{store: store} }
+
+// Error is a refusal, with Confluent's HTTP status and error_code.
+type Error struct {
+	Status, Code int
+	Message      string
+}
+
+func (e *Error) Error() string { return e.Message }
+
+// The error codes that are not decisions of node/schemas.
+const (
+	codeForbidden = 40301
+	codeStore     = 50001
+)
+
+func refuse(code schemas.Code, format string, args ...any) *Error {
+	status := int(code)
+	if status >= 1000 {
+		status /= 100
+	}
+	return &Error{status, int(code), fmt.Sprintf(format, args...)}
+}
+
+// public converts any error to an *Error.
+func public(err error) error {
+	if err == nil {
+		return nil
+	}
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e
+	}
+	if e, ok := errors.AsType[*schemas.Error](err); ok {
+		return refuse(e.Code, "%s", e.Message)
+	}
+	return &Error{http.StatusInternalServerError, codeStore, "Error in the backend data store: " + err.Error()}
+}
+
+type staleKey struct{}
+
+// OnStale returns a context whose reads call notify if their result may lack acknowledged writes.
+func OnStale(ctx context.Context, notify func()) context.Context {
+	return context.WithValue(ctx, staleKey{}, notify)
+}
+
+func (s *Service) latest(ctx context.Context) *schemas.Image {
+	m, err := s.store().Latest(readTimeout)
+	if notify, ok := ctx.Value(staleKey{}).(func()); ok && err != nil {
+		notify()
+	}
+	return m
+}
+
+// change writes the records of a decision, and reports whether there were any.
+func (s *Service) change(ctx context.Context, decide func(*schemas.Image) ([]schemas.Record, error)) (wrote bool, err error) {
+	_, err = s.store().Change(writeTimeout, func(m *schemas.Image) ([]schemas.Record, error) {
+		records, err := decide(m)
+		if err == nil {
+			err = ctx.Err()
+		}
+		wrote = len(records) > 0
+		return records, err
+	})
+	return wrote && err == nil, public(err)
+}
