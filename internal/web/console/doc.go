@@ -1,0 +1,42 @@
+// Package console is the web console, served under /ui/. Pages are rendered on the server with html/template. Links and forms work
+// without script; assets/console.js adds live updates, search as you type, and the theme switch.
+//
+// # Adding a page
+//
+//  1. Write a handler that returns a [page], and list it in its section's routes. [routes] joins the sections, and [sections] is
+//     the navigation. A page about a topic starts from topicPage, which has the tabs.
+//  2. Write templates/NAME.html. It defines "content", which is executed with the page's Data. Data is also the response to
+//     ?json, so tag what only the template needs with `json:"-"`.
+//  3. Add the page to .ci/tools/console/pages.go, run `make screenshots`, and look at the result.
+//
+// A handler returns errors as they are: [explain] turns those of package admin, Kafka's error codes and a [problem] into a page.
+// After a change it returns [request.done], which redirects and shows a message.
+//
+// # Components
+//
+//	list.go     search, sorting and pages of 100 rows   templates "search", "th", "pager", "no-match"
+//	form.go     forms with errors, typed confirmation   templates "form", "field"; form.html is a whole page
+//	chart.go    SVG line charts                         template "chart"
+//	page.go     title, breadcrumbs, tabs, actions       layout.html; template "badge"
+//	format.go   text, numbers, sizes, times, links      the functions of templates
+//
+// The templates are in components.html, which also shows "empty" and "progress". assets/console.css has the classes: card, table,
+// facts, stats, notice, button, and a few more.
+//
+// # Rules
+//
+// Authorization. Data comes through the user's Kafka client ([request.admin]), so the broker applies the ACLs. Whatever is read
+// from the broker directly must be checked with the user's Allowed or Authorize. Queries and diagnoses belong in package admin,
+// which the command line shares.
+//
+// Read-only mode. Every route that is not GET is refused with --console=read, unless it is marked safe. So is a GET that is marked
+// as a form for a change. [request.may] decides whether to offer an action.
+//
+// Text. Names and records are untrusted. Print them with the template function "text" or "lines", which show control and direction
+// characters as escapes. Build links with [link] and read them with [request.name]: "..", "/" and "" are valid group ids.
+//
+// Content Security Policy. There is no inline script or style, not even a style attribute. Use classes, SVG attributes and
+// <progress>. A page's own script or style sheet goes into assets/ and into its Assets.
+//
+// Cost. A list looks only at the rows that it shows. Templates and assets are prepared on first use.
+package console

@@ -1,0 +1,154 @@
+package console
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// form is a form with its values and errors. A handler builds it, calls request.submitted, and shows it again if that or the
+// change fails.
+type form struct {
+	// Action is where the form is posted; empty means the current address.
+	Action string `json:"-"`
+	// Text are paragraphs above the fields, which may have `code` in backquotes.
+	Text   []string `json:"text,omitempty"`
+	Fields []*field `json:"fields"`
+	// Submit labels the button, and Danger makes it red.
+	Submit string `json:"-"`
+	Danger bool   `json:"-"`
+	// Cancel is the address of the page to go back to, if any.
+	Cancel  string   `json:"-"`
+	Problem *problem `json:"problem,omitempty"`
+}
+
+// field is one input.
+type field struct {
+	Name  string `json:"name"`
+	Label string `json:"label"`
+	// Type is "textarea", "select", "radio", or the type of an <input>; empty means text. A checked checkbox has the value "on".
+	Type string `json:"-"`
+	// Value is the default until the form is submitted. That of a password is never shown.
+	Value   string   `json:"-"`
+	Options []option `json:"-"`
+	// Hint is shown below the input, and may have `code` in backquotes.
+	Hint         string `json:"hint,omitempty"`
+	Placeholder  string `json:"-"`
+	Autocomplete string `json:"-"`
+	Required     bool   `json:"required,omitempty"`
+	Focus        bool   `json:"-"`
+	Error        string `json:"error,omitempty"`
+}
+
+// option is a choice of a select or radio field.
+type option struct{ Value, Label string }
+
+// maxFormMemory is how much of a multipart form stays in memory. The server's limit on bodies is lower, so no file is written.
+const maxFormMemory = 1 << 30
+
+// submitted reads a posted form into f, and reports whether there is one and it has all required values.
+func (q *request) submitted(f *form) bool {
+	if !q.posted() {
+		return false
+	}
+	err := q.r.ParseForm()
+	if err == nil {
+		err = q.r.ParseMultipartForm(maxFormMemory)
+	}
+	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
+		return f.fail(err)
+	} else if err != nil && !errors.Is(err, http.ErrNotMultipart) {
+		return f.fail(&problem{Status: http.StatusBadRequest, Message: "the form could not be read: " + err.Error()})
+	}
+	for _, in := range f.Fields {
+		in.Value = q.r.PostForm.Get(in.Name)
+		switch {
+		case in.Type == "file":
+		case in.Required && in.Value == "":
+			in.Error = "This field is required."
+		case in.Options != nil && !slices.ContainsFunc(in.Options, func(o option) bool { return o.Value == in.Value }):
+			in.Error = "Choose one of the options."
+		}
+	}
+	return f.valid()
+}
+
+// Field returns a field by name, for templates that lay out a form themselves. It must exist.
+func (f *form) Field(name string) *field {
+	return f.Fields[slices.IndexFunc(f.Fields, func(in *field) bool { return in.Name == name })]
+}
+
+// Multipart reports whether the form uploads a file.
+func (f *form) Multipart() bool {
+	return slices.ContainsFunc(f.Fields, func(in *field) bool { return in.Type == "file" })
+}
+
+func (f *form) value(name string) string { return f.Field(name).Value }
+
+// integer returns a field's number, or otherwise if the field is empty. It sets the field's error if the number is out of range.
+func (f *form) integer(name string, least, most, otherwise int64) int64 {
+	in := f.Field(name)
+	value := strings.TrimSpace(in.Value)
+	if value == "" && !in.Required {
+		return otherwise
+	}
+	n, err := strconv.ParseInt(value, 10, 64)
+	if err != nil || n < least || n > most {
+		in.Error = fmt.Sprintf("Enter a whole number from %s to %s.", number(least), number(most))
+	}
+	return n
+}
+
+// fail shows an error above the fields, and returns false.
+func (f *form) fail(err error) bool {
+	f.Problem = explain(err)
+	return false
+}
+
+// succeeded reports whether a change had no error, and shows the error otherwise.
+func (f *form) succeeded(err error) bool { return err == nil || f.fail(err) }
+
+func (f *form) valid() bool { return f.status() == http.StatusOK }
+
+func (f *form) status() int {
+	switch {
+	case f.Problem != nil:
+		return f.Problem.Status
+	case slices.ContainsFunc(f.Fields, func(in *field) bool { return in.Error != "" }):
+		return http.StatusUnprocessableEntity
+	}
+	return http.StatusOK
+}
+
+// show makes the form the content of a page.
+func (f *form) show(p *page) (*page, error) {
+	p.Template, p.Data, p.Status = "form", f, f.status()
+	return p, nil
+}
+
+// confirmation returns the field in which the user types the name of what a destructive action affects.
+func confirmation(name string) *field {
+	return &field{Name: "confirm", Label: "Type " + typeable(name) + " to confirm", Required: true}
+}
+
+// confirmed is submitted for a form with a confirmation.
+func (q *request) confirmed(f *form, name string) bool {
+	if !q.submitted(f) {
+		return false
+	}
+	if in := f.Field("confirm"); in.Value != typeable(name) && in.Value != name {
+		in.Error = "The name does not match."
+	}
+	return f.valid()
+}
+
+// typeable returns a name as it can be typed.
+func typeable(name string) string {
+	if name == "" || strings.TrimSpace(name) != name {
+		return strconv.Quote(name)
+	}
+	return text(name)
+}
