@@ -58,7 +58,7 @@ func (s *Service) candidate(m *schemas.Image, subject string, r Registration, le
 	default:
 		c.Text = parsed.Canonical()
 	}
-	c.Check = s.checker(m, parsed, false)
+	c.Check = s.checker(m, parsed, asRefusal)
 	return c, parsed, nil
 }
 
@@ -81,8 +81,8 @@ func (s *Service) sameNormalized(m *schemas.Image, subject, text string, same fu
 	}
 }
 
-// checker returns the comparison of a new schema with an earlier version. Verbose reasons have the rule, the path and the remedy.
-func (s *Service) checker(m *schemas.Image, next schema.Schema, verbose bool) func(schemas.Level, *schemas.Version) []string {
+// checker returns the comparison of a new schema with an earlier version.
+func (s *Service) checker(m *schemas.Image, next schema.Schema, word wording) func(schemas.Level, *schemas.Version) []string {
 	return func(level schemas.Level, v *schemas.Version) (reasons []string) {
 		if level == schemas.None {
 			return nil
@@ -96,13 +96,7 @@ func (s *Service) checker(m *schemas.Image, next schema.Schema, verbose bool) fu
 		}
 		add := func(direction string, found []schema.Incompatibility) {
 			for _, i := range found {
-				if verbose {
-					reasons = append(reasons, fmt.Sprintf("not %s compatible with version %d: %s at %s: %s", direction, v.Number, i.Kind, i.Path, i.Message))
-				} else if strings.Contains(i.Summary, " ") {
-					reasons = append(reasons, i.Summary)
-				} else { // a summary that is only a name explains nothing
-					reasons = append(reasons, i.Message)
-				}
+				reasons = append(reasons, word(direction, v.Number, i))
 			}
 		}
 		if level.Backward() {
@@ -113,4 +107,27 @@ func (s *Service) checker(m *schemas.Image, next schema.Schema, verbose bool) fu
 		}
 		return reasons
 	}
+}
+
+// wording puts an incompatibility into words.
+type wording func(direction string, version int32, i schema.Incompatibility) string
+
+// asSummary is the wording of other registries, unless that is only a name.
+func asSummary(_ string, _ int32, i schema.Incompatibility) string {
+	if strings.Contains(i.Summary, " ") {
+		return i.Summary
+	}
+	return i.Message
+}
+
+func asDetail(direction string, version int32, i schema.Incompatibility) string {
+	return fmt.Sprintf("not %s compatible with version %d: %s at %s: %s", direction, version, i.Kind, i.Path, i.Message)
+}
+
+// asRefusal is detailed, except for a renamed top-level type, of which the summary says everything.
+func asRefusal(direction string, version int32, i schema.Incompatibility) string {
+	if i.Path == "/name" && i.Summary != "" {
+		return i.Summary
+	}
+	return asDetail(direction, version, i)
 }

@@ -80,7 +80,10 @@ func (s *Service) Check(ctx context.Context, a Authorizer, subject string, versi
 	if err != nil {
 		return nil, public(err)
 	}
-	c.Check = s.checker(m, parsed, verbose)
+	c.Check = s.checker(m, parsed, asSummary)
+	if verbose {
+		c.Check = s.checker(m, parsed, asDetail)
+	}
 	if version <= 0 {
 		return m.Incompatibilities(subject, c), nil
 	}

@@ -1,0 +1,147 @@
+package registryapi
+
+import (
+	"net/http"
+	"slices"
+
+	"millrace/internal/registry"
+	"millrace/node/schemas"
+)
+
+func listSubjects(c *call) (any, error) {
+	var names []string
+	live := map[string]bool{}
+	for _, r := range c.list(false) {
+		names, live[r.Subject] = append(names, r.Subject), live[r.Subject] || !r.Deleted
+	}
+	names = slices.Compact(names)
+	if c.flag("deletedOnly") {
+		names = slices.DeleteFunc(names, func(name string) bool { return live[name] })
+	}
+	return page(c, names)
+}
+
+func listVersions(c *call) (any, error) {
+	only := c.flag("deletedOnly")
+	versions, err := c.registry.Versions(c.ctx, c.user, c.subject(), only || c.flag("deleted"))
+	if err != nil {
+		return nil, err
+	}
+	var numbers []int32
+	for _, r := range versions {
+		if r.Deleted || !only {
+			numbers = append(numbers, r.Version)
+		}
+	}
+	return page(c, numbers)
+}
+
+func (c *call) byVersion() (*schemaBody, error) {
+	version, err := c.version()
+	if err != nil {
+		return nil, err
+	}
+	r, err := c.registry.FindVersion(c.ctx, c.user, c.subject(), version, c.flag("deleted"))
+	if err != nil {
+		return nil, err
+	}
+	return c.render(r)
+}
+
+func getVersion(c *call) (any, error) { return c.byVersion() }
+
+func getVersionText(c *call) (any, error) {
+	b, err := c.byVersion()
+	if err != nil {
+		return nil, err
+	}
+	return rawText(b.Text), nil
+}
+
+func getByMetadata(c *call) (any, error) {
+	keys, values := c.query["key"], c.query["value"]
+	if len(keys) != len(values) {
+		return nil, invalid(http.StatusUnprocessableEntity, "Each parameter key needs a parameter value.")
+	}
+	versions, err := c.registry.Versions(c.ctx, c.user, c.subject(), c.flag("deleted"))
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range slices.Backward(versions) {
+		if slices.EqualFunc(keys, values, func(key, want string) bool {
+			value, ok := r.Metadata.Property(key)
+			return ok && value == want
+		}) {
+			return c.render(r)
+		}
+	}
+	return nil, &registry.Error{Status: http.StatusNotFound, Code: int(schemas.SchemaNotFound), Message: "Schema not found"}
+}
+
+func listReferrers(c *call) (any, error) {
+	version, err := c.version()
+	if err != nil {
+		return nil, err
+	}
+	ids, err := c.registry.ReferencedBy(c.ctx, c.user, c.subject(), version)
+	if err != nil {
+		return nil, err
+	}
+	return page(c, ids)
+}
+
+func register(c *call) (any, error) {
+	request, err := c.registration()
+	if err != nil {
+		return nil, err
+	}
+	r, err := c.registry.Register(c.ctx, c.user, c.subject(), request)
+	switch {
+	case err != nil:
+		return nil, err
+	case c.acceptsNewFields():
+		return c.render(r)
+	}
+	return object{"id": r.ID}, nil
+}
+
+func lookUp(c *call) (any, error) {
+	request, err := c.registration()
+	if err != nil {
+		return nil, err
+	}
+	r, err := c.registry.Lookup(c.ctx, c.user, c.subject(), request, c.flag("deleted"))
+	if err != nil {
+		return nil, err
+	}
+	return c.render(r)
+}
+
+func checkCompatibility(c *call) (any, error) {
+	version, err := c.version()
+	if err != nil {
+		return nil, err
+	}
+	request, err := c.registration()
+	if err != nil {
+		return nil, err
+	}
+	reasons, err := c.registry.Check(c.ctx, c.user, c.subject(), version, request, c.flag("verbose"))
+	result := object{"is_compatible": len(reasons) == 0}
+	if len(reasons) > 0 || c.flag("verbose") {
+		result["messages"] = append([]string{}, reasons...)
+	}
+	return result, err
+}
+
+func deleteSubject(c *call) (any, error) {
+	return c.registry.DeleteSubject(c.ctx, c.user, c.subject(), c.flag("permanent"))
+}
+
+func deleteVersion(c *call) (any, error) {
+	version, err := c.version()
+	if err != nil {
+		return nil, err
+	}
+	return c.registry.DeleteVersion(c.ctx, c.user, c.subject(), version, c.flag("permanent"))
+}
