@@ -1,0 +1,152 @@
+package registryapi_test
+
+import (
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"millrace/internal/registry"
+	"millrace/internal/web/endpoint"
+	"millrace/internal/web/registryapi"
+	"millrace/node/access"
+	"millrace/node/schemas"
+)
+
+// fixture is the API on a log in memory, and its only user.
+type fixture struct {
+	endpoint.User
+	mux     http.ServeMux
+	image   *schemas.Image
+	down    error
+	granted []string // nil grants everything
+	audit   []string
+}
+
+func newFixture() *fixture {
+	f := &fixture{image: &schemas.Image{}}
+	for _, route := range registryapi.New(nil, registry.OnStore(func() registry.Store { return f })).Routes {
+		f.mux.HandleFunc(route.Pattern, func(w http.ResponseWriter, r *http.Request) { route.Handler(w, r, f) })
+	}
+	return f
+}
+
+func (f *fixture) Local() *schemas.Image                        { return f.image }
+func (f *fixture) Latest(time.Duration) (*schemas.Image, error) { return f.image, f.down }
+
+func (f *fixture) Change(_ time.Duration, decide func(*schemas.Image) ([]schemas.Record, error)) (*schemas.Image, error) {
+	if f.down != nil {
+		return f.image, f.down
+	}
+	records, err := decide(f.image)
+	for _, r := range records {
+		f.image = f.image.Apply(0, r)
+	}
+	return f.image, err
+}
+
+func (f *fixture) Allowed(to access.Operation, _ access.Resource, name string) bool {
+	return f.granted == nil || slices.Contains(f.granted, to.String()+" "+name)
+}
+
+func (f *fixture) Authorize(to access.Operation, on access.Resource, name string) bool {
+	return f.Allowed(to, on, name)
+}
+
+func (f *fixture) AuditChange(_ access.Operation, _ access.Resource, _, change string) {
+	f.audit = append(f.audit, change)
+}
+
+// run sends the requests of a script. A line is "METHOD PATH [BODY] => STATUS PART-OF-THE-RESPONSE".
+func (f *fixture) run(t *testing.T, script string) (last *httptest.ResponseRecorder) {
+	t.Helper()
+	script = strings.NewReplacer("$int", `"schema":"\"int\""`, "$long", `"schema":"\"long\""`, "$string", `"schema":"\"string\""`).Replace(script)
+	for line := range strings.Lines(strings.TrimSpace(script)) {
+		request, want, _ := strings.Cut(strings.TrimSpace(line), " => ")
+		parts := append(strings.SplitN(request, " ", 3), "")
+		last = httptest.NewRecorder()
+		f.mux.ServeHTTP(last, httptest.NewRequest(parts[0], parts[1], strings.NewReader(parts[2])))
+		if status, text, _ := strings.Cut(want, " "); strconv.Itoa(last.Code) != status || !strings.Contains(last.Body.String(), text) {
+			t.Errorf("%s: got %d %s, want %s", request, last.Code, last.Body, want)
+		}
+	}
+	return last
+}
+
+func TestVersionsAndDeletion(t *testing.T) {
+	newFixture().run(t, `
+		POST /compatibility/subjects/a%2Fb/versions/latest {$int} => 200 {"is_compatible":true}
+		POST /subjects/a%2Fb/versions?normalize=False {$int,"metadata":null,"other":1} => 200 {"id":1}
+		POST /subjects/a%2Fb/versions {$string} => 409 TYPE_MISMATCH
+		POST /subjects/a%2Fb/versions {$long} => 200 {"id":2}
+		POST /subjects/a%2Fb {$int} => 200 {"subject":"a/b","version":1,"id":1,$int}
+		POST /subjects/a%2Fb {$string} => 404 40403
+		GET /subjects/a%2Fb/versions?offset=1&limit=5 => 200 [2]
+		DELETE /subjects/a%2Fb?permanent=true => 404 40405
+		DELETE /subjects/a%2Fb => 200 [1,2]
+		GET /schemas/ids/2?fetchMaxId=true => 200 {$long,"maxId":2}
+		GET /subjects?deletedOnly=true => 200 ["a/b"]
+		DELETE /subjects/a%2Fb?permanent=true => 200 [1,2]
+		GET /schemas/ids/2 => 404 40403
+		POST /subjects/c/versions {$string} => 200 {"id":3}
+		POST /subjects/c/versions {"schema":"{"} => 422 42201
+		GET /millrace/schemas/check => 200 "problems":[]`)
+}
+
+func TestContextsModesAndReferences(t *testing.T) {
+	newFixture().run(t, `
+		POST /contexts/.x/subjects/a/versions {$int,"id":7} => 422 42205
+		PUT /contexts/.x/mode {"mode":"IMPORT"} => 200 IMPORT
+		POST /subjects/:.x:a/versions {$int,"id":7,"version":3} => 200 {"id":7}
+		POST /subjects/:.x:b/versions {$long,"id":7} => 422 42205
+		GET /schemas/ids/7 => 404 40403
+		GET /schemas/ids/7/versions?subject=:.x: => 200 [{"subject":":.x:a","version":3}]
+		DELETE /contexts/.x => 422 42211
+		POST /subjects/f/versions {"schema":"{\"type\":\"fixed\",\"name\":\"F\",\"size\":1}"} => 200 {"id":1}
+		POST /subjects/u/versions {"schema":"[\"F\"]","references":[{"name":"F","subject":"f","version":-1}]} => 200 {"id":2}
+		GET /subjects/f/versions/1/referencedby => 200 [2]
+		DELETE /subjects/f => 422 42206
+		PUT /config/g {"compatibility":"FULL","compatibilityGroup":"major"} => 200 "compatibility":"FULL"
+		POST /subjects/g/versions {$int,"metadata":{"properties":{"major":"1"}}} => 200 {"id":3}
+		POST /subjects/g/versions {$string} => 409 Incompatible
+		POST /subjects/g/versions {$string,"metadata":{"properties":{"major":"2"}}} => 200 {"id":4}
+		GET /subjects/g/metadata?key=major&value=1 => 200 "id":3
+		PUT /mode {"mode":"READONLY"} => 200 READONLY
+		POST /subjects/g/versions {$string} => 200 {"id":4}
+		DELETE /subjects/g => 422 42205`)
+}
+
+func TestPermissions(t *testing.T) {
+	f := newFixture()
+	f.run(t, `POST /subjects/secret-value/versions {$int} => 200`)
+	f.granted, f.audit = []string{"WRITE orders", "DESCRIBE orders"}, nil
+	f.run(t, `
+		POST /subjects/orders-value/versions {$long} => 200
+		GET /subjects => 200 ["orders-value"]
+		GET /schemas/ids/1 => 200 $int
+		GET /schemas/ids/1/subjects => 200 []
+		GET /subjects/secret-value/versions/1 => 403 40301
+		POST /subjects/com.example.Order/versions {$long} => 403 40301
+		PUT /config/orders-value {"compatibility":"NONE"} => 403 40301
+		DELETE /subjects/orders-value?permanent=true => 403 40301`)
+	if want := []string{`register version 1 of subject "orders-value" with schema id 2`}; !slices.Equal(f.audit, want) {
+		t.Errorf("audit log %q, want %q", f.audit, want)
+	}
+}
+
+func TestReadsContinueWithoutALeader(t *testing.T) {
+	f := newFixture()
+	f.run(t, `POST /subjects/a/versions {$int} => 200`)
+	f.down = errors.New("no leader")
+	last := f.run(t, `
+		POST /subjects/a/versions {$long} => 500 no leader
+		POST /subjects/a/versions {$int} => 200 {"id":1}
+		GET /subjects => 200 ["a"]`)
+	if got := last.Header().Get("Millrace-Stale"); got != "true" {
+		t.Errorf("Millrace-Stale is %q, want true", got)
+	}
+}
