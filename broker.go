@@ -143,7 +143,8 @@ func (o *Options) node(h host.Host) (node.Config, error) {
 		return node.Config{}, err
 	}
 	c := node.Config{
-		Listen: o.Listen, Advertise: o.Advertise, DataDir: dir, Properties: o.Properties, Files: o.Files, Memory: max(o.Memory, 0),
+		SchemaDecoder: new(schemaDecoder).parse,
+		Listen:        o.Listen, Advertise: o.Advertise, DataDir: dir, Properties: o.Properties, Files: o.Files, Memory: max(o.Memory, 0),
 		NodeID: o.NodeID, Rack: o.Rack, Machine: o.Machine, PeerListen: o.PeerListen, PeerAdvertise: o.PeerAdvertise, Secret: o.Secret,
 		PeerTransition: node.PeerTransition(o.PeerTransition),
 		ClusterID:      o.ClusterID, Pinned: o.ClusterID != "",

@@ -23,6 +23,14 @@ type (
 	Risk = core.Risk
 	// AuditLine is one event of the audit log.
 	AuditLine = core.AuditLine
+	// SchemaDecoder parses a registered schema for validation on produce.
+	SchemaDecoder = core.SchemaDecoder
+	// SchemaSource is a registered schema with its resolved references.
+	SchemaSource = core.SchemaSource
+	// SchemaImport is a resolved reference of a schema.
+	SchemaImport = core.SchemaImport
+	// ParsedSchema is the result of a SchemaDecoder.
+	ParsedSchema = core.ParsedSchema
 )
 
 var (

@@ -9,6 +9,7 @@
 //	internal/transactions   transaction coordinators, markers, InitProducerId
 //	internal/security       SASL; the APIs for ACLs, users, delegation tokens and quotas
 //	internal/reassignment   partition reassignments and the balancer
+//	internal/registry       the Schema Registry's image and writes, schema validation on produce
 //	internal/admin          ApiVersions, Metadata, FindCoordinator, topics, configs, cluster administration
 //
 // Every feature imports core, and core imports no feature. A feature that needs another one receives it in its constructor.

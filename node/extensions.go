@@ -19,6 +19,11 @@ const BalanceTag = TellTag + 1
 // DetailsTag is the tagged field of DescribeCluster that requests a ClusterDetails, and carries it in the response.
 const DetailsTag = TellTag + 1
 
+// ExpectTag is the tagged field of a partition in Produce, from version 9 on, that makes the append conditional. Its value is an
+// int64: the offset that the batch must get, plus one. If the partition's next offset is another one, the error is
+// OFFSET_OUT_OF_RANGE and the response's base offset is that next offset. It needs feature level 6.
+const ExpectTag = TellTag
+
 // The values of BalanceTag.
 const (
 	// BalanceNow plans at once, and includes partitions that were reassigned within the last hour.

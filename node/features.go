@@ -7,6 +7,7 @@ import (
 	"millrace/node/internal/groups"
 	"millrace/node/internal/reassignment"
 	"millrace/node/internal/records"
+	"millrace/node/internal/registry"
 	"millrace/node/internal/security"
 	"millrace/node/internal/transactions"
 )
@@ -18,6 +19,7 @@ type features struct {
 	records      *records.Service
 	reassignment *reassignment.Service
 	admin        *admin.Service
+	registry     *registry.Service
 	security     *security.Service
 }
 
@@ -26,7 +28,8 @@ type features struct {
 func (f *features) create(b *core.Broker) []core.Feature {
 	f.groups = groups.New(b)
 	f.transactions = transactions.New(b, f.groups)
-	f.records = records.New(b, f.transactions)
+	f.registry = registry.New(b, f.groups)
+	f.records = records.New(b, f.transactions, f.registry)
 	f.reassignment = reassignment.New(b)
 	f.admin = admin.New(b, f.groups, f.reassignment)
 	f.security = security.New(b)
@@ -38,6 +41,7 @@ func (f *features) create(b *core.Broker) []core.Feature {
 		f.reassignment.Feature,
 		f.admin.Feature,
 		f.security.Feature,
+		f.registry.Feature,
 	}
 }
 

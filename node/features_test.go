@@ -25,6 +25,7 @@ func TestRegisteredNumbers(t *testing.T) {
 		"groups: key type 0",
 		"transactions: call +0", "transactions: call +1", "transactions: call +2", "transactions: key type 1",
 		"reassignment: call +4", "reassignment: call +5", // +3 belongs to core
+		"registry: call +22", "registry: call +23", "registry: call +24",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

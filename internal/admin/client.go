@@ -23,6 +23,8 @@ type Client struct {
 	Admin *kadm.Client
 	// timeout is the time that brokers get for operations that wait, such as creating topics.
 	timeout time.Duration
+	// producers are the idle producer ids of ProduceAt.
+	producers chan producerEpoch
 }
 
 // NewClient wraps a connection, which the caller closes. The timeout is passed to brokers for operations that wait; the context of
@@ -30,7 +32,7 @@ type Client struct {
 func NewClient(c *kgo.Client, timeout time.Duration) Client {
 	a := kadm.NewClient(c)
 	a.SetTimeoutMillis(int32(timeout.Milliseconds()))
-	return Client{Kafka: c, Admin: a, timeout: timeout}
+	return Client{Kafka: c, Admin: a, timeout: timeout, producers: make(chan producerEpoch, idleProducers)}
 }
 
 // optionalTimeout limits a request whose result is optional, so that one unreachable broker does not fail the whole operation.

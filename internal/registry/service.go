@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"millrace/node"
 	"millrace/node/schemas"
 )
 
@@ -43,6 +44,7 @@ func (e *Error) Error() string { return e.Message }
 const (
 	codeForbidden = 40301
 	codeStore     = 50001
+	codeTimeout   = 50002
 )
 
 func refuse(code schemas.Code, format string, args ...any) *Error {
@@ -63,6 +65,12 @@ func public(err error) error {
 	}
 	if e, ok := errors.AsType[*schemas.Error](err); ok {
 		return refuse(e.Code, "%s", e.Message)
+	}
+	switch {
+	case errors.Is(err, node.ErrSchemasReadOnly):
+		return refuse(schemas.NotPermitted, "%v", err)
+	case errors.Is(err, node.ErrSchemasTimeout):
+		return refuse(codeTimeout, "Operation timed out: %v", err)
 	}
 	return &Error{http.StatusInternalServerError, codeStore, "Error in the backend data store: " + err.Error()}
 }

@@ -94,8 +94,9 @@ func (m *ProduceRequestTopicProduceData) encode(w *Writer, version int16) {
 
 // ProduceRequestPartitionProduceData is a part of ProduceRequest.
 type ProduceRequestPartitionProduceData struct {
-	Index   int32
-	Records []byte // nullable
+	Index          int32
+	Records        []byte // nullable
+	MillraceExpect int64  // versions 9+, tag 19794
 }
 
 // NewProduceRequestPartitionProduceData returns one with the schema's defaults.
@@ -113,7 +114,15 @@ func (m *ProduceRequestPartitionProduceData) decode(r *Reader, version int16) {
 	m.Index = r.Int32()
 	m.Records = r.Bytes(true)
 	if version >= 9 {
-		r.skipTagged()
+		for n := r.taggedCount(); n > 0 && r.err == nil; n-- {
+			switch tag, outer := r.beginTagged(); {
+			case tag == 19794:
+				m.MillraceExpect = r.Int64()
+				r.endTagged(outer)
+			default:
+				r.skipToEnd(outer)
+			}
+		}
 	}
 }
 
@@ -121,7 +130,16 @@ func (m *ProduceRequestPartitionProduceData) encode(w *Writer, version int16) {
 	w.Int32(m.Index)
 	w.Bytes(m.Records, true)
 	if version >= 9 {
-		w.noTagged()
+		n := 0
+		if m.MillraceExpect != 0 {
+			n++
+		}
+		w.taggedCount(n)
+		if m.MillraceExpect != 0 {
+			at := w.beginTagged(19794)
+			w.Int64(m.MillraceExpect)
+			w.endTagged(at)
+		}
 	}
 }
 

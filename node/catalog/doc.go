@@ -49,6 +49,11 @@
 // others: code that stores or places partitions uses [Image.StoredTopics], [Image.StoredTopic] and [Image.Partition].
 // [UndeleteTopic] moves it back, with its ID; [PurgeTopic] removes it, for an operator or when the controller finds it expired.
 //
+// # Schema Registry
+//
+// From level 6, a reassignment that takes the topic [SchemasTopic] out of a fenced shard with possible data loss is recorded
+// ([SchemaLoss]), as the configs of a resource type that no client can name.
+//
 // # Users
 //
 // The catalog stores no passwords, only the two SCRAM keys derived from each, which suffice for

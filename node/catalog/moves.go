@@ -268,6 +268,7 @@ func decideMoves(i *Image, c DecideMoves) Result {
 		}
 		p := e.partition(d.ID)
 		p.Wants = wants(i, p, m)
+		i.noteSchemaLoss(m)
 		p.Shard, p.Replicas, p.Base, p.Moved = m.To, m.Replicas, d.Epoch+EpochStride, m.Number
 		decided := *m
 		decided.Decided = true

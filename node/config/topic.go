@@ -29,6 +29,8 @@ type Topic struct {
 	// MinDirtyRatio and the times of compaction matter when Compact is set.
 	MinDirtyRatio                         float64
 	MinLagMs, MaxLagMs, DeleteRetentionMs int64
+	// KeySchema and ValueSchema configure schema validation on produce.
+	KeySchema, ValueSchema SchemaValidation
 }
 
 // Topic computes the effective configuration of a topic with the given overrides.
@@ -64,6 +66,7 @@ func (l Layers) Topic(overrides Values) Topic {
 		DeleteRetentionMs: number("delete.retention.ms"),
 	}
 	t.MinDirtyRatio, _ = strconv.ParseFloat(text("min.cleanable.dirty.ratio"), 64)
+	t.KeySchema, t.ValueSchema = keySchemaConfigs.effective(overrides), valueSchemaConfigs.effective(overrides)
 	if small := number("internal.segment.bytes"); small > 0 {
 		t.SegmentBytes = small
 	}

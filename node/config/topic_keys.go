@@ -12,6 +12,9 @@ const (
 	maxLong   = "9223372036854775807"
 	noEffect  = " Accepted for compatibility with Kafka; has no effect."
 	throttles = " as partition:broker,..., or * for all. Reassignment tools set it."
+
+	schemaConfig = " Not a Kafka config; described only if set."
+	strategies   = ": TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy, with or without Confluent's package name."
 )
 
 func from(names ...string) []fallback {
@@ -35,6 +38,14 @@ var topicKeys = []Key{
 		Doc:   "Compression codec of record batches in the log. With producer, batches are stored as received; with any other value the broker recompresses batches that use a different codec."},
 	{Name: "compression.zstd.level", Kind: Int, Default: "3", Brokers: from("compression.zstd.level"), check: between(-131072, 22),
 		Doc: "Compression level when compression.type is zstd."},
+	{Name: "confluent.key.schema.validation", Kind: Boolean, Default: "false",
+		Doc: "Whether a record is rejected unless its key has a schema id that is registered under its subject." + schemaConfig},
+	{Name: "confluent.key.subject.name.strategy", Kind: String, Default: topicNameStrategy, check: subjectStrategy,
+		Doc: "How schema validation names the subject of a key" + strategies + schemaConfig},
+	{Name: "confluent.value.schema.validation", Kind: Boolean, Default: "false",
+		Doc: "Whether a record is rejected unless its value has a schema id that is registered under its subject." + schemaConfig},
+	{Name: "confluent.value.subject.name.strategy", Kind: String, Default: topicNameStrategy, check: subjectStrategy,
+		Doc: "How schema validation names the subject of a value" + strategies + schemaConfig},
 	{Name: "delete.retention.ms", Kind: Long, Default: "86400000", Brokers: from("log.cleaner.delete.retention.ms"), check: atLeast(0),
 		Doc: "Time for which a tombstone (a record that deletes its key) is retained after compaction. A consumer that reads from the beginning must reach it within this time. Tombstones are kept longer while a replica is offline."},
 	{Name: "errors.deadletterqueue.group.enable", Kind: Boolean, Default: "false",
@@ -74,6 +85,8 @@ var topicKeys = []Key{
 		Doc: "Whether requests to delete the topic are rejected, with POLICY_VIOLATION. Not a Kafka config; described only if set."},
 	{Name: undeleteWindow, Kind: Long, Default: "0", Brokers: from(brokerUndeleteWindow), check: atLeast(0),
 		Doc: "Time for which the topic can be restored after its deletion, and keeps its disk space; 0 deletes it at once. Not a Kafka config; described only if set."},
+	{Name: valueSchemaCheck, Kind: String, Default: "none", check: oneOf("none", "id", "full"), anyCase: true,
+		Doc: "Schema validation of values on produce: none, id (the schema id is registered under the subject) or full (the value also decodes completely)." + schemaConfig},
 	{Name: "min.cleanable.dirty.ratio", Kind: Double, Default: "0.5", Brokers: from("log.cleaner.min.cleanable.ratio"), check: ratio,
 		Doc: "Minimum ratio of uncompacted (dirty) bytes at which a log is compacted again. The active segment does not count: only closed segments are compacted."},
 	{Name: "min.compaction.lag.ms", Kind: Long, Default: "0", Brokers: from("log.cleaner.min.compaction.lag.ms"), check: atLeast(0),
@@ -82,6 +95,14 @@ var topicKeys = []Key{
 		Doc: "Minimum number of replicas that must have a record before a write with acks=all is acknowledged. A majority is always required."},
 	{Name: "preallocate", Kind: Boolean, Default: "false", Brokers: from("log.preallocate"),
 		Doc: "Whether segment files are preallocated on creation." + noEffect},
+	{Name: "redpanda.key.schema.id.validation", Kind: Boolean, Default: "false",
+		Doc: "Whether a record is rejected unless its key has a schema id that is registered under its subject." + schemaConfig},
+	{Name: "redpanda.key.subject.name.strategy", Kind: String, Default: topicNameStrategy, check: subjectStrategy,
+		Doc: "How schema validation names the subject of a key" + strategies + schemaConfig},
+	{Name: "redpanda.value.schema.id.validation", Kind: Boolean, Default: "false",
+		Doc: "Whether a record is rejected unless its value has a schema id that is registered under its subject." + schemaConfig},
+	{Name: "redpanda.value.subject.name.strategy", Kind: String, Default: topicNameStrategy, check: subjectStrategy,
+		Doc: "How schema validation names the subject of a value" + strategies + schemaConfig},
 	{Name: "remote.copy.lag.bytes", Kind: Long, Default: "-1", Brokers: from("log.remote.copy.lag.bytes"), check: atLeast(-1),
 		Doc: "Bytes of newer data that a segment waits for before it is uploaded to tiered storage." + noEffect},
 	{Name: "remote.copy.lag.ms", Kind: Long, Default: "0", Brokers: from("log.remote.copy.lag.ms"), check: atLeast(-1),

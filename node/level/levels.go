@@ -50,6 +50,7 @@ var brings = [Newest + 1][]string{
 		"unclean leader elections without a topic config",
 		"relaying between brokers through a third broker while their link is down",
 		"records, administration and the console over HTTP in a cluster of several brokers",
+		"writes to the Schema Registry, schema validation on produce, and conditional produce",
 	},
 }
 

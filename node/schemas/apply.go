@@ -148,7 +148,7 @@ func (m *Image) remove(v *Version) {
 }
 
 func (m *Image) raise(context string, id int32) {
-	if id > m.HighestID(context) {
+	if own, _ := m.highest.Get(ordered.String(context)); id > own {
 		m.highest = m.highest.Set(ordered.String(context), id)
 	}
 }

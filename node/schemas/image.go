@@ -39,7 +39,8 @@ func (m *Image) Len() int { return m.ids.Len() }
 // HighestID returns the highest id that a context has ever had, or 0.
 func (m *Image) HighestID(context string) int32 {
 	id, _ := m.highest.Get(ordered.String(context))
-	return id
+	floor, _ := m.highest.Get(AllContexts)
+	return max(id, floor)
 }
 
 // Schema returns the schema with an id, or nil. Soft deletion does not hide it.

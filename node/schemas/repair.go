@@ -18,6 +18,17 @@ func noop(ids map[string]int32, deleted []deletedID) Record {
 	return Record{encode(recordKey{Kind: kindNoop}), encode(noopValue{ids, deleted})}
 }
 
+// AllContexts makes RaiseID apply to every context, including those that a loss of records has erased.
+const AllContexts = "*"
+
+// HighestAnywhere returns the highest id that any context has ever had, or 0.
+func (m *Image) HighestAnywhere() (highest int32) {
+	for _, id := range m.highest.All {
+		highest = max(highest, id)
+	}
+	return highest
+}
+
 // RaiseID returns the record after which the ids of a context continue above the given one.
 func (m *Image) RaiseID(context string, highest int32) []Record {
 	ids := m.highestIDs()

@@ -127,6 +127,7 @@ func (a *admitter) undo(built []*proposal, reason error) {
 	}
 	clear(a.done)
 	a.done = a.done[:0]
+	a.reads.withdrawIf((*request).awaitsConflictingBatch) // it may be one of those that were taken back
 	for _, p := range built {
 		a.flying.add(-p.bytes)
 		p.payload.Release()
@@ -261,6 +262,12 @@ func (a *admitter) admitBatch(q *request, into *proposal) {
 			q.answer(Result{Error: wire.ErrNotLeaderOrFollower, Message: "the partition has a new leader, and an earlier batch of this producer may still be in flight"})
 			return
 		}
+	}
+	if q.conditional && q.value != given.next {
+		a.refuseConflict(q, p.log, given.next)
+		return
+	}
+	if b.Idempotent() {
 		if refused, ok := a.opens(q, p, given.known()); !ok {
 			if refused.Error == wire.ErrNotLeaderOrFollower {
 				a.turned.request(q)

@@ -47,6 +47,9 @@
 // replica sees one of the two outcomes, even after the replica has lost leadership. Requests not yet proposed by then
 // are rejected.
 //
+// A conditional append (conditional.go) is compared with the appended state, after the check for duplicates. A refusal
+// waits until the leadership is confirmed and the batches that it counts are applied.
+//
 // # Replication
 //
 // A peer message is an event ([Shard.Receive]). A MsgApp reaches Raft only if each entry has the payload that its

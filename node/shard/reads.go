@@ -119,15 +119,23 @@ func (s *reads) answer(applied uint64) {
 	if len(s.confirmed) == 0 {
 		return
 	}
+	var later []*request
 	s.confirmed = slices.DeleteFunc(s.confirmed, func(c confirmed) bool {
 		if c.index > applied {
 			return false
 		}
 		for _, q := range c.requests {
-			q.answer(*cmp.Or(q.refusal, &Result{}))
+			if q.awaitsConflictingBatch() {
+				later = append(later, q)
+			} else {
+				q.answer(*cmp.Or(q.refusal, &Result{}))
+			}
 		}
 		return true
 	})
+	if len(later) > 0 {
+		s.confirmed = append(s.confirmed, confirmed{applied, later})
+	}
 }
 
 // refuse answers a batch once it is confirmed that this replica leads. A deposed leader lacks what the producer has written
@@ -140,11 +148,17 @@ func (s *reads) refuse(q *request, refusal Result) {
 
 // withdraw sends those whose refusal is not answered to the next leader, whose confirmation would say nothing of this one.
 func (s *reads) withdraw() {
+	s.withdrawIf(func(q *request) bool { return q.refusal != nil })
+}
+
+// withdrawIf answers the selected requests with a retriable error.
+func (s *reads) withdrawIf(selected func(*request) bool) {
 	refused := func(q *request) bool {
-		if q.refusal != nil {
-			q.answer(Result{Error: wire.ErrNotLeaderOrFollower})
+		if !selected(q) {
+			return false
 		}
-		return q.refusal != nil
+		q.answer(Result{Error: wire.ErrNotLeaderOrFollower})
+		return true
 	}
 	s.asked = slices.DeleteFunc(s.asked, refused)
 	for _, f := range s.flights {

@@ -102,6 +102,8 @@ type request struct {
 	hold      *host.Buffer
 	acks      int16
 	next      bool // see AppendNext
+	// conditional says that the batch must get the offset in value; see AppendAt.
+	conditional bool
 	// transaction is that of the batch; marker ends one, and has no batch yet.
 	transaction *Transaction
 	marker      *Marker
@@ -112,6 +114,8 @@ type request struct {
 	command     []byte
 	// refusal is the answer once it is confirmed that this replica leads; see reads.refuse.
 	refusal *Result
+	// refusedBy is the log that must reach refusal.BaseOffset before a conditional append is refused.
+	refusedBy *partition.Log
 }
 
 // handle adds the request to the backlog and wakes the shard: its clock must tick until all replicas have the entry, and

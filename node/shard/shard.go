@@ -20,7 +20,8 @@ type Result struct {
 	Error wire.ErrorCode
 	// Message says in a sentence what was wrong, if there is more to say than the code does.
 	Message string
-	// BaseOffset is the offset of the batch's first record; for a duplicate, where it was appended first.
+	// BaseOffset is the offset of the batch's first record; for a duplicate, where it was appended first; for a
+	// conditional append that was refused, the partition's next offset.
 	BaseOffset int64
 	// LogAppendTime is the broker's timestamp of the batch, -1 when the topic uses CreateTime.
 	LogAppendTime int64

@@ -27,6 +27,9 @@ func newTasks(h host.Host) *tasks {
 // Failed is set when the node cannot go on, with the reason: a disk that failed, a log that cannot be written.
 func (t *tasks) Failed() *host.Future[error] { return t.failed }
 
+// Stopping is set when the data directory is being closed.
+func (t *tasks) Stopping() *host.Future[struct{}] { return t.stopping }
+
 // fail notes the first reason why the node cannot go on.
 func (t *tasks) fail(err error) {
 	if err != nil && !errors.Is(err, errStopped) && t.failed.Set(err) {

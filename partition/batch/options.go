@@ -44,6 +44,8 @@ type Options struct {
 	HeaderOnly bool
 	// Internal accepts what only coordinators write: control batches and any base offset.
 	Internal bool
+	// Check, if not nil, inspects the contents of the records.
+	Check *Check
 	// Coders may be nil; then codecs are made for this one call.
 	Coders *Coders
 }

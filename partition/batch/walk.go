@@ -17,6 +17,8 @@ type walk struct {
 	// timed says that one of the errors is about a timestamp.
 	timed bool
 	found int
+	// checked counts the errors of Options.Check.
+	checked int
 }
 
 // records walks over all records, without compression.
@@ -33,7 +35,7 @@ func (w *walk) records(body []byte) *Error {
 	if h.Codec() != None && w.options.MaxRecord > 0 {
 		largest = w.options.MaxRecord
 	}
-	at := 0
+	at, check := 0, w.options.Check
 	for n := int32(0); n < h.Count; n++ {
 		if at >= len(body) {
 			return refuse(InvalidRecord, "a record batch declares %d records but has %d", h.Count, n)
@@ -64,6 +66,9 @@ func (w *walk) records(body []byte) *Error {
 			w.timed = true
 			w.refuse(n, "a producer may not set the timestamp type LogAppendTime")
 		}
+		if check != nil && (f.headers != 0 || !check.Value.passes(body, f.valueAt, f.valueLen) || !check.Key.passes(body, f.keyAt, f.keyLen)) {
+			w.inspect(n, &f, body)
+		}
 	}
 	if at != len(body) {
 		return refuse(InvalidRecord, "a record batch declares %d records but has more", h.Count)
@@ -87,6 +92,9 @@ func (w *walk) result() *Error {
 		e := refuse(InvalidTimestamp, "One or more records have been rejected due to invalid timestamp")
 		e.Records = w.errors
 		return e
+	}
+	if w.checked == w.found {
+		return w.checkRefusal()
 	}
 	first := make([]string, min(len(w.errors), 3))
 	for i := range first {

@@ -52,7 +52,7 @@ var importRules = map[string][]string{
 	"node/internal/transactions": feature("node/internal/groups", "node/coordinator", "node/group", "node/txn"),
 	"node/internal/records":      feature("node/internal/transactions", "node/internal/registry", "node/schemas", "node/txn", "net/server"),
 	"node/internal/security":     feature("node/login", "node/quota", "net/server"),
-	"node/internal/registry":     feature("node/schemas"),
+	"node/internal/registry":     feature("node/schemas", "node/internal/groups", "node/group"),
 	"node/internal/reassignment": feature("node/balance"),
 	"node/internal/admin":        feature("node/internal/groups", "node/internal/reassignment", "internal/release"),
 	"node":                       feature("node/internal/...", "node/balance", "node/schemas", "net/peer"),
@@ -66,7 +66,7 @@ var importRules = map[string][]string{
 	"chaos...": {"linearizability"},
 
 	// The root package is named by the module.
-	"millrace":     {"node", "node/login", "node/host", "node/host/keystore", "node/host/machine", "node/config", "net/wire", "internal/web"},
+	"millrace":     {"internal/schema", "internal/schema/formats", "node", "node/login", "node/host", "node/host/keystore", "node/host/machine", "node/config", "net/wire", "internal/web"},
 	"millracetest": {"millrace", "node", "node/host"},
 
 	// The root package imports internal/web, and through it whatever a console needs: nothing here may import the root package.

@@ -28,6 +28,8 @@ var extensions = []struct {
 	{"ElectLeadersResponse", "", schemaField{Name: "MillraceTold", Type: "bytes"}},
 	{"UnregisterBrokerRequest", "", schemaField{Name: "MillraceGone", Type: "int8", Default: []byte("0")}},
 	{"TransactionLogValue", "", schemaField{Name: "MillraceLastEpoch", Type: "int16", Default: []byte("-1")}},
+	// The expected offset plus one, so that the zero value of the structure is an unconditional produce.
+	{"ProduceRequest", "PartitionProduceData", schemaField{Name: "MillraceExpect", Type: "int64", Default: []byte("0")}},
 }
 
 const extensionTag = 19794 // "MR"
@@ -48,16 +50,22 @@ func extend(schemas map[string]schema) error {
 			schemas[e.message] = s
 			continue
 		}
-		found := false
-		for i := range s.Fields {
-			if s.Fields[i].Type == "[]"+e.structure {
-				s.Fields[i].Fields = append(s.Fields[i].Fields, e.field)
-				found = true
-			}
-		}
-		if !found {
+		if !extendStructure(s.Fields, e.structure, e.field) {
 			return fmt.Errorf("%s has no %s", e.message, e.structure)
 		}
 	}
 	return nil
+}
+
+// extendStructure adds a field to the elements of the arrays of a structure, at any depth. It reports whether there is one.
+func extendStructure(fields []schemaField, structure string, field schemaField) (found bool) {
+	for i := range fields {
+		if fields[i].Type == "[]"+structure {
+			fields[i].Fields = append(fields[i].Fields, field)
+			found = true
+		} else if extendStructure(fields[i].Fields, structure, field) {
+			found = true
+		}
+	}
+	return found
 }

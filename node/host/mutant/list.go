@@ -266,4 +266,11 @@ var planted = []struct{ name, alters string }{
 	{"cache-kept-at-rest", "partition: idle caches release no memory under memory pressure"},
 	{"outside-pieces-overlap", "host: off-heap allocations overlap"},
 	{"shard-deposed-judges-sequences", "shard: a leader rejects a sequence number without confirming its leadership"},
+	{"expect-not-compared", "shard: a conditional append is accepted at any offset"},
+	{"expect-kept-over-term", "shard: a conditional append is compared with the next offset of this replica's previous term"},
+	{"id-given-again", "schemas: the permanent deletion of the schema with the highest id does not record that id"},
+	{"not-found-without-read", "registry: a broker answers from its image without confirming that it is current"},
+	{"empty-is-no-deletion", "schemas: a record with an empty value is skipped instead of deleting its key"},
+	{"id-given-again-after-loss", "registry: writes continue after an accepted loss of records, without a repair"},
+	{"schema-write-not-recognized", "registry: a write whose response was lost is decided again although it was appended"},
 }

@@ -71,7 +71,7 @@ func (s *Service) alter(c *core.Request, kind int8, name string, full bool, chan
 		seen[change.name] = true
 		done, code, why := checkAlteration(command.Type, was, change)
 		if code == wire.ErrNone && change.op != config.Delete {
-			code, why = refuseDeletionConfigs(image, change.name)
+			code, why = refuseExtensionConfigs(image, change.name)
 		}
 		if code != wire.ErrNone {
 			return code, why

@@ -141,7 +141,7 @@ func (s *Service) checkCreate(image *catalog.Image, t *wire.CreateTopicsRequestC
 	}
 	configs, code, why := topicConfigs(t.Configs)
 	if code == wire.ErrNone {
-		code, why = refuseDeletionConfigs(image, configs.Names()...)
+		code, why = refuseExtensionConfigs(image, configs.Names()...)
 	}
 	if code == wire.ErrNone {
 		if err := layers.CheckTopic(configs); err != nil {

@@ -70,6 +70,10 @@ type Config struct {
 	// it, and it may block.
 	Audit func(line []byte)
 
+	// SchemaDecoder parses registered schemas for validation on produce. Without it, topics that need full validation or record
+	// names reject all records that have a schema id.
+	SchemaDecoder SchemaDecoder
+
 	// Level is the highest feature level that this broker supports (package level); 0 is the latest. Simulations use it to
 	// emulate older releases.
 	Level level.Level

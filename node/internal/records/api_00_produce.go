@@ -31,6 +31,8 @@ import (
 // Transactional batches join their transaction first; see joinBatches. Below the feature level of transactions they get
 // INVALID_TXN_STATE, Kafka's error for a batch outside a transaction. Without a transactional id in the request they fail
 // authorization.
+//
+// A partition with the tagged field MillraceExpect is appended only at that offset; see produce_conditional.go.
 func (s *Service) produce(c *core.Request, q *wire.ProduceRequest) core.SecondStage {
 	s.broker.Quotas.ChargeProduce(c)
 	p := &produceRun{service: s, client: s.clients.Of(c.Client), req: c, request: q, acks: q.Acks, image: s.broker.Store.Catalog()}
@@ -88,6 +90,9 @@ type producedPartition struct {
 	bytes   int
 	count   int32
 	traffic *shard.Traffic
+	// conditional says that the batch must get the offset expected.
+	conditional bool
+	expected    int64
 }
 
 // begin queues the batches of one topic.
@@ -124,10 +129,13 @@ func (p *produceRun) begin(t *wire.ProduceRequestTopicProduceData) {
 		part := refused
 		part.index = d.Index
 		key := rejectedKey{topic: t.Name, id: t.TopicId, index: d.Index}
+		if part.code == wire.ErrNone && d.MillraceExpect != 0 {
+			p.expect(&part, d.MillraceExpect)
+		}
 		if part.code == wire.ErrNone {
 			p.append(&part, topic, &settings, key, d.Records)
 		}
-		if willBeRetried(part.code) {
+		if willBeRetried(part.code) || part.code == registryUnavailable {
 			p.client.noteRejected(key, d.Records, p.req.Arrived)
 		}
 		p.parts = append(p.parts, part)
@@ -164,7 +172,7 @@ func (p *produceRun) append(part *producedPartition, topic *catalog.Topic, setti
 		return
 	}
 	part.log, part.shard = at.Log, at.Shard
-	info, err := p.service.validators.validate(p.req.Closing, &p.req.Waited, records, batch.Options{
+	info, err := p.validate(p.client.schemaValidator(p.service.registry, topic, settings), records, batch.Options{
 		Topic: topic.Name, Partition: part.index, Version: p.req.Version, Now: b.Host.Clock.Wall().UnixMilli(),
 		MaxBytes: max(settings.MaxMessageBytes, 1), MaxRecord: settings.MaxRecordBytes, SegmentBytes: int(settings.SegmentBytes), Compacted: settings.Compact,
 		LogAppendTime: settings.LogAppendTime, Compression: storedCodec(settings.Compression), Level: settings.Level,
@@ -197,12 +205,17 @@ func (p *produceRun) append(part *producedPartition, topic *catalog.Topic, setti
 	acks := p.acks
 	part.bytes, part.count, part.traffic = len(info.Bytes), info.LastOffsetDelta+1, at.Traffic
 	defer p.req.EndWait(p.req.BeginWait()) // the shard's queue may be full
-	if open && info.Transactional() {
-		joined.transaction.Next = p.client.followsRejected(key, &info.Header, p.req.Arrived)
+	next, transactional := p.client.followsRejected(key, &info.Header, p.req.Arrived), open && info.Transactional()
+	joined.transaction.Next = next
+	switch {
+	case part.conditional:
+		condition := shard.Condition{Offset: part.expected, Next: next, Transactional: transactional, Transaction: joined.transaction}
+		part.pending = at.Shard.AppendAt(at.ID, info, hold, acks, condition)
+	case transactional:
 		part.pending = at.Shard.AppendTransactional(at.ID, info, hold, acks, joined.transaction)
-	} else if p.client.followsRejected(key, &info.Header, p.req.Arrived) {
+	case next:
 		part.pending = at.Shard.AppendNext(at.ID, info, hold, acks)
-	} else {
+	default:
 		part.pending = at.Shard.Append(at.ID, info, hold, acks)
 	}
 }

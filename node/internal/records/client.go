@@ -5,6 +5,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/core"
+	"millrace/node/internal/registry"
 )
 
 // clientState is what this feature keeps for each connection.
@@ -22,6 +23,7 @@ type cachedConfig struct {
 	broker, cluster *catalog.Resource
 	config          config.Topic
 	writes          cachedDecision
+	schemas         *registry.Validator // created by the first batch that needs it
 }
 
 // cachedDecision is an authorization decision. It is valid while the principal and the ACLs are unchanged.
@@ -52,6 +54,20 @@ func (k *clientState) topicConfig(s *core.Settings, image *catalog.Image, t *cat
 	c := s.TopicConfig(image, t)
 	k.configs[t.ID] = cachedConfig{topic: t, broker: broker, cluster: cluster, config: c}
 	return c
+}
+
+// schemaValidator returns the validator of a topic whose config c is cached, or nil if its records are not validated. It runs in
+// the read task.
+func (k *clientState) schemaValidator(r *registry.Service, t *catalog.Topic, c *config.Topic) *registry.Validator {
+	if c.KeySchema.Check == config.CheckNone && c.ValueSchema.Check == config.CheckNone {
+		return nil
+	}
+	have := k.configs[t.ID]
+	if have.schemas == nil {
+		have.schemas = r.NewValidator(t.Name, &have.config)
+		k.configs[t.ID] = have
+	}
+	return have.schemas
 }
 
 // mayWrite reports whether the client may write to a topic whose config is cached. It runs in the read task.

@@ -3,6 +3,7 @@ package records
 import (
 	"millrace/node/access"
 	"millrace/node/internal/core"
+	"millrace/node/internal/registry"
 	"millrace/node/internal/transactions"
 )
 
@@ -13,6 +14,7 @@ type Service struct {
 
 	broker       *core.Broker
 	transactions *transactions.Service
+	registry     *registry.Service
 	clients      core.ClientState[clientState]
 	validators   *validators
 	sessions     *sessionSlots
@@ -20,9 +22,9 @@ type Service struct {
 	traffic      traffic
 }
 
-// New returns the feature for a broker. Transactional batches join their transaction through t.
-func New(b *core.Broker, t *transactions.Service) *Service {
-	s := &Service{broker: b, transactions: t, clients: core.NewClientState[clientState](b)}
+// New returns the feature for a broker. Transactional batches join their transaction through t, and r validates schemas.
+func New(b *core.Broker, t *transactions.Service, r *registry.Service) *Service {
+	s := &Service{broker: b, transactions: t, registry: r, clients: core.NewClientState[clientState](b)}
 	s.Feature = core.Feature{
 		Name: "records",
 		Routes: []core.Route{

@@ -61,6 +61,8 @@ func (p *produceRun) Finish() wire.Message {
 			p.req.Times = later(p.req.Times, result.Times)
 			if part.code, part.message = result.Error, result.Message; part.code == wire.ErrNone {
 				a.BaseOffset, a.LogAppendTimeMs, a.LogStartOffset = result.BaseOffset, result.LogAppendTime, result.LogStart
+			} else if part.code == shard.OffsetConflict {
+				a.BaseOffset = result.BaseOffset
 			}
 		}
 		if part.code != wire.ErrNone {

@@ -61,10 +61,15 @@ var errConnectionClosing = &batch.Error{Code: batch.NotLeaderOrFollower, Message
 
 // validate runs batch.Validate, off the connection's task if it is expensive. It waits for a validator until giveUp returns true,
 // and adds the time spent waiting for that or for a core to waited.
-func (v *validators) validate(giveUp func() bool, waited *time.Duration, records []byte, o batch.Options) (info batch.Info, err error) {
+func (v *validators) validate(giveUp func() bool, waited *time.Duration, records []byte, o batch.Options) (batch.Info, error) {
 	if !batch.NeedsCompute(records, o) {
 		return batch.Validate(records, o)
 	}
+	return v.compute(giveUp, waited, records, o)
+}
+
+// compute is validate for a batch that is known to be expensive.
+func (v *validators) compute(giveUp func() bool, waited *time.Duration, records []byte, o batch.Options) (info batch.Info, err error) {
 	o.MaxDecompressed = cmp.Or(o.MaxDecompressed, v.list[len(v.list)-1].bytes)
 	if info, err = v.list[0].inTurn(v.host, giveUp, waited, records, o); !errors.Is(err, batch.ErrRoom) {
 		return info, err

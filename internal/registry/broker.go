@@ -1,0 +1,8 @@
+package registry
+
+import "millrace/node"
+
+// New returns the service of a broker. It calls broker at each use, since HTTP is served before the broker has started.
+func New(broker func() *node.Broker) *Service {
+	return OnStore(func() Store { return broker().Schemas() })
+}

@@ -1,0 +1,59 @@
+package catalog
+
+import (
+	"strconv"
+
+	"millrace/node/level"
+)
+
+// SchemasTopic is the topic that stores the Schema Registry.
+const SchemasTopic = "_schemas"
+
+// resourceSchemas holds a SchemaLoss, under the ID of its topic. Kafka has no such resource type, so clients cannot name it.
+const resourceSchemas ResourceType = 64
+
+// SchemaLoss records that SchemasTopic may have lost acknowledged records. The schema ids in them may be in use, so the
+// registry must not assign ids until it is repaired. The topic itself cannot hold this state, since it may lose records again.
+type SchemaLoss struct {
+	// Accepted is the number of the last reassignment that may have lost records, or 0. Repaired is the last one that was
+	// repaired.
+	Accepted, Repaired uint64
+	// HighestID is the id to which the last repair raised the registry's highest ids.
+	HighestID int32
+}
+
+// Unrepaired reports whether the last loss still needs a repair.
+func (l SchemaLoss) Unrepaired() bool { return l.Accepted != l.Repaired }
+
+// SchemaLoss returns the losses of the SchemasTopic that has this ID.
+func (i *Image) SchemaLoss(topic ID) SchemaLoss {
+	configs := i.Configs(resourceSchemas, topic.String())
+	number := func(name string) uint64 {
+		text, _ := configs.Get(name)
+		n, _ := strconv.ParseUint(text, 10, 64)
+		return n
+	}
+	return SchemaLoss{Accepted: number("accepted"), Repaired: number("repaired"), HighestID: int32(number("highest.id"))}
+}
+
+// RepairSchemas returns the command that records the repair of the loss with the number accepted.
+func RepairSchemas(topic ID, accepted uint64, highestID int32) SetConfigs {
+	return SetConfigs{Type: resourceSchemas, Name: topic.String(), Changes: []ConfigChange{
+		{Name: "repaired", Value: strconv.FormatUint(accepted, 10)},
+		{Name: "highest.id", Value: strconv.Itoa(int(highestID))},
+	}}
+}
+
+// noteSchemaLoss records a reassignment that is being decided, if it takes SchemasTopic from a log that may be incomplete. A fence
+// that became clean with another source counts, since the partition may have been copied from the earlier one.
+func (i *Image) noteSchemaLoss(m *Move) {
+	f := i.Fence(m.From)
+	if f == nil || f.Clean && len(f.Tried) == 0 || i.Level() < level.Six {
+		return
+	}
+	if t, ok := i.StoredTopic(m.ID.Topic); ok && t.Name == SchemasTopic {
+		i.setConfigs(SetConfigs{Type: resourceSchemas, Name: t.ID.String(), Changes: []ConfigChange{
+			{Name: "accepted", Value: strconv.FormatUint(m.Number, 10)},
+		}})
+	}
+}

@@ -1,0 +1,52 @@
+package shard
+
+import (
+	"fmt"
+
+	"millrace/net/wire"
+	"millrace/node/host"
+	"millrace/partition"
+	"millrace/partition/batch"
+)
+
+// OffsetConflict is the error of a conditional append whose offset is not the partition's next one.
+const OffsetConflict = wire.ErrOffsetOutOfRange
+
+// Condition describes a conditional append.
+type Condition struct {
+	// Offset is the offset that the batch's first record must get.
+	Offset int64
+	// Next is what AppendNext is for.
+	Next bool
+	// Transactional says that the batch belongs to Transaction, as in AppendTransactional.
+	Transactional bool
+	Transaction   Transaction
+}
+
+// AppendAt is Append, provided that the partition's next offset is c.Offset. Otherwise the error is OffsetConflict, and the
+// result's BaseOffset is the next offset. A duplicate of an idempotent producer succeeds as it does in Append.
+func (s *Shard) AppendAt(p partition.ID, b batch.Info, hold *host.Buffer, acks int16, c Condition) *Pending {
+	if hold != nil {
+		hold.Retain()
+	}
+	q := &request{kind: kindBatch, partition: p, batch: b, hold: hold, acks: acks, next: c.Next, conditional: true, value: c.Offset}
+	if c.Transactional {
+		q.transaction = &c.Transaction
+	}
+	return s.request(q)
+}
+
+// refuseConflict refuses a conditional append. next may be stale, if this leader was deposed, and may count batches that are
+// never committed. The refusal therefore waits until the leadership is confirmed and the log has reached next.
+func (a *admitter) refuseConflict(q *request, log *partition.Log, next int64) {
+	q.refusedBy = log
+	a.reads.refuse(q, Result{
+		Error: OffsetConflict, BaseOffset: next,
+		Message: fmt.Sprintf("expected offset %d, but the next offset of the partition is %d", q.value, next),
+	})
+}
+
+// awaitsConflictingBatch reports whether the refusal of a conditional append counts a batch that is not applied yet.
+func (q *request) awaitsConflictingBatch() bool {
+	return q.refusedBy != nil && q.refusedBy.End() < q.refusal.BaseOffset
+}
