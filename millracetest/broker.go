@@ -20,6 +20,7 @@ type Broker struct {
 	// broker and incarnation are those of the last Start; broker is nil after Kill.
 	broker      *millrace.Broker
 	incarnation *incarnation
+	registryURL string
 }
 
 // New starts a broker that stops when the test ends. The options modify its settings, such as Properties. The
@@ -35,12 +36,10 @@ func New(t testing.TB, options ...func(*millrace.Options)) *Broker {
 		o.Dir = t.TempDir()
 	}
 	if o.Listen == "" {
-		addr, release, err := reservePort()
-		if err != nil {
-			t.Fatalf("choose a port for the broker: %v", err)
-		}
-		t.Cleanup(release)
-		o.Listen = addr
+		o.Listen = reserve(t)
+	}
+	if o.APIs.Registry == "" {
+		o.APIs.Registry = reserve(t)
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
@@ -53,6 +52,17 @@ func New(t testing.TB, options ...func(*millrace.Options)) *Broker {
 	return b
 }
 
+// reserve returns a free address that stays the test's own while the broker is killed.
+func reserve(t testing.TB) string {
+	t.Helper()
+	addr, release, err := reservePort()
+	if err != nil {
+		t.Fatalf("choose a port for the broker: %v", err)
+	}
+	t.Cleanup(release)
+	return addr
+}
+
 // quick are properties that spare tests waits.
 var quick = map[string]string{
 	"group.initial.rebalance.delay.ms": "0",
@@ -61,6 +71,10 @@ var quick = map[string]string{
 
 // Addr returns the HOST:PORT for clients. It does not change when the broker is killed and restarted.
 func (b *Broker) Addr() string { return b.options.Listen }
+
+// RegistryURL returns the base URL of the Schema Registry. It does not change when the broker is killed and restarted. Disconnect,
+// Refuse and Slow do not affect it.
+func (b *Broker) RegistryURL() string { return b.registryURL }
 
 // Topic creates a topic. Each config has the form NAME=VALUE, such as "cleanup.policy=compact".
 func (b *Broker) Topic(name string, partitions int32, configs ...string) {
@@ -116,6 +130,8 @@ func (b *Broker) Start() {
 	if b.broker, err = millrace.Start(b.t.Context(), o); err != nil {
 		b.t.Fatalf("start the broker: %v", err)
 	}
+	b.registryURL = b.broker.RegistryURL()
+	_, b.options.APIs.Registry, _ = strings.Cut(b.registryURL, "://") // keeps a port that was chosen just now
 }
 
 func (b *Broker) close() {

@@ -157,7 +157,8 @@ func announce(s *cli.Session, n *startedNode) {
 	data := cli.AbsPath(n.data)
 	_, address, _ := strings.Cut(n.broker.HTTPURL(), "://")
 	if s.JSON {
-		s.PrintJSON(map[string]any{"node": n.id, "listen": n.broker.Addr(), "listeners": listening(n), "data": data, "http": address})
+		s.PrintJSON(map[string]any{"node": n.id, "listen": n.broker.Addr(), "listeners": listening(n), "data": data, "http": address,
+			"registry": n.broker.RegistryURL(), "rest": n.broker.RESTURL(), "console": n.broker.ConsoleURL()})
 		return
 	}
 	who := "millrace:"
@@ -169,6 +170,7 @@ func announce(s *cli.Session, n *startedNode) {
 		line += ", metrics at " + n.broker.HTTPURL() + "/metrics"
 	}
 	fmt.Fprintln(s.Out, line)
+	announceAPIs(s, n)
 }
 
 // addressInUse reports whether err is a failure to bind an address that is in use.
@@ -177,13 +179,16 @@ func addressInUse(err error) bool { return strings.Contains(err.Error(), "addres
 // explainStart adds an exit code and a hint to a startup error.
 func explainStart(err error, p setup) error {
 	f := &cli.Failure{Exit: cli.ExitFailed, Message: err.Error()}
+	setting, bySetting := errors.AsType[*web.SettingError](err)
 	switch {
+	case bySetting && errors.Is(err, web.ErrConfig):
+		return cli.UsageError{Err: fmt.Errorf("%s %s: %w", setting.Flag, setting.Value, setting.Err), Command: "millrace start"}
 	case errors.Is(err, web.ErrConfig):
 		_, cause, _ := strings.Cut(err.Error(), web.ErrConfig.Error()+": ")
 		return cli.UsageError{Err: errors.New("--http: " + cause), Command: "millrace start"}
-	case errors.Is(err, web.ErrListen):
-		f.Message = "--http " + p.config.HTTP.Listen + strings.TrimPrefix(err.Error(), web.ErrListen.Error())
-		f.Hint = `choose another address with --http, or none with --http=""`
+	case bySetting:
+		f.Message = fmt.Sprintf("%s %s: %v", setting.Flag, setting.Value, setting.Err)
+		f.Hint = fmt.Sprintf(`choose another address with %[1]s, or none with %[1]s=""`, setting.Flag)
 	case errors.Is(err, node.ErrFirstStart):
 		f.Exit, f.Message = cli.ExitUsage, strings.TrimPrefix(err.Error(), node.ErrConfig.Error()+": ")
 		f.Hint = "docs/configuration.md lists what to change in a Kafka server.properties file"

@@ -73,6 +73,7 @@ func (o options) setups() ([]setup, error) {
 		Certificates: o.certificates,
 		// The default port may belong to another broker on this machine, which is no reason not to start.
 		HTTP: millrace.HTTP{Listen: o.http, Optional: !o.httpGiven, Open: o.httpOpen},
+		APIs: o.apis,
 	}
 	if o.pprof {
 		one.config.HTTP.Profiles = profiles()
@@ -142,6 +143,9 @@ func (o options) localCluster(one setup) ([]setup, error) {
 		p.config.NodeID, p.config.Peers, p.config.Dir = int32(i+1), peers, cli.AbsPath(p.data)
 		if o.rack == "" {
 			p.config.Rack = "rack-" + id // so that reading from the nearest replica can be tried, too
+		}
+		if i > 0 { // counting up from 8081 would take the usual ports of the REST proxy and Kafka Connect
+			p.config.APIs.Registry, p.config.APIs.REST = "", ""
 		}
 		var err error
 		if p.config.Listen, err = portAfter(o.listen, i); err != nil {

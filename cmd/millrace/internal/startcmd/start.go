@@ -41,6 +41,7 @@ type options struct {
 	rack, machine          string
 	certificates           millrace.Certificates
 	transition             transitionFlags
+	apis                   millrace.APIs
 }
 
 // Command returns `millrace start`.
@@ -71,7 +72,7 @@ func Command(s *cli.Session) *cobra.Command {
 			"  millrace start --node-id 1 \\\n" +
 			"      --peers 1@10.0.0.1:9192,2@10.0.0.2:9192,3@10.0.0.3:9192 \\\n" +
 			"      --listen 10.0.0.1:9092 --secret-file secret --data /var/lib/millrace",
-		Args: o.secureArgument,
+		Args: o.arguments,
 		RunE: func(c *cobra.Command, _ []string) error {
 			var err error
 			if o.variables, err = environment(c.Flags(), os.Environ()); err != nil {
@@ -93,7 +94,8 @@ func (o *options) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.data, "data", "millrace-data", "data directory; created if missing")
 	f.StringVar(&o.listen, "listen", "127.0.0.1:9092", "HOST:PORT to serve Kafka clients on; port 0 chooses a free one")
 	f.StringVar(&o.advertise, "advertise", "", "HOST:PORT to advertise to clients (default: the address they connected to; in a cluster: --listen)")
-	f.StringVar(&o.http, "http", "127.0.0.1:9644", "HOST:PORT for /metrics, /healthz and /readyz; empty for none")
+	f.StringVar(&o.http, "http", "127.0.0.1:9644", "HOST:PORT for /metrics, /healthz, /readyz, the HTTP APIs and the console; empty for none")
+	o.addAPIFlags(f)
 	f.BoolVar(&o.httpOpen, "http-open", false, "serve metrics without authentication even though Kafka clients must authenticate")
 	f.BoolVar(&o.pprof, "pprof", false, "serve Go profiles at /debug/pprof/ on the HTTP address")
 	f.BoolVar(&o.skipCorrupt, "past-damage", false, "let coordinators skip corrupt records that no replica has intact; some groups and transactions may revert to an older state")
