@@ -1,0 +1,14 @@
+package restproxy
+
+import (
+	"millrace/internal/registry"
+	"millrace/internal/web/endpoint"
+	v2 "millrace/internal/web/restproxy/v2"
+	v3 "millrace/internal/web/restproxy/v3"
+)
+
+// New returns the routes of version 2.
+func New(s endpoint.Server, r *registry.Service) endpoint.Group { return v2.New(s, r) }
+
+// NewV3 returns the routes of version 3, whose errors have another media type.
+func NewV3(s endpoint.Server, r *registry.Service) endpoint.Group { return v3.New(s, r) }

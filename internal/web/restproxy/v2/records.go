@@ -1,0 +1,160 @@
+package v2
+
+import (
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/internal/registry"
+	"millrace/internal/schema"
+	"millrace/internal/web/restproxy/consumer"
+	"millrace/internal/web/restproxy/rest"
+)
+
+const (
+	// maxWait leaves time to respond within the server's limit for a request.
+	maxWait    = 45 * time.Second
+	chunkBytes = 64 << 10
+)
+
+// query returns a numeric parameter. As in Confluent's proxy, a negative one selects the default.
+func (c call) query(name string, otherwise, limit int64) (int64, error) {
+	n, err := strconv.ParseInt(cmp.Or(c.URL.Query().Get(name), "-1"), 10, 64)
+	if err != nil {
+		return 0, rest.Errorf(400, "the parameter %s must be an integer", name)
+	}
+	if n < 0 {
+		n = otherwise
+	}
+	return min(n, limit), nil
+}
+
+func (a *api) records(c call, in *instance) (any, error) {
+	if c.Method == http.MethodHead {
+		return nil, rest.Errorf(405, "HEAD would consume records without delivering them; use GET")
+	}
+	if formats, _ := accepted(c.Request); len(formats) > 0 && !slices.Contains(formats, in.format) {
+		return nil, rest.Errorf(40601, "the instance has the format %s, but the Accept header asks for %s", in.format, formats[0])
+	}
+	timeout, badTimeout := c.query("timeout", in.timeout.Milliseconds(), maxWait.Milliseconds())
+	maxBytes, badSize := c.query("max_bytes", consumer.MaxBytes, consumer.MaxBytes)
+	if err := cmp.Or(badTimeout, badSize, rest.CheckQuota(c.user)); err != nil {
+		return nil, err
+	}
+	w := recordWriter{call: c, registry: a.registry, format: in.format, schemas: map[schemaKey]schema.Schema{}}
+	return written{}, in.Poll(c.Context(), c.user, time.Duration(timeout)*time.Millisecond, int(maxBytes), w.deliver)
+}
+
+type schemaKey struct {
+	id          int32
+	topic, part string
+}
+
+// recordWriter writes one response.
+type recordWriter struct {
+	call
+	registry *registry.Service
+	format   string
+	schemas  map[schemaKey]schema.Schema
+}
+
+// deliver sends the records before the first that cannot be decoded. That one fails the response in which it comes first.
+func (w *recordWriter) deliver(records []*kgo.Record) (n int, err error) {
+	if err := w.Context().Err(); err != nil {
+		return 0, err
+	}
+	w.w.Header().Set("Content-Type", "application/vnd.kafka."+w.format+".v2+json")
+	out, start := []byte{'['}, time.Now()
+	for _, r := range records {
+		longer, err := w.appendRecord(out, r, n > 0)
+		if err != nil && n == 0 {
+			return 0, err
+		} else if err != nil {
+			break
+		}
+		if out, n = longer, n+1; len(out) >= chunkBytes {
+			if _, err := w.w.Write(out); err != nil {
+				return 0, nil // the client has left
+			}
+			if out = out[:0]; time.Since(start) > 5*time.Second {
+				break
+			}
+		}
+	}
+	// After a flush the response is chunked, so the client sees its end only once the positions have advanced.
+	if _, err := w.w.Write(append(out, ']')); err != nil || w.Context().Err() != nil || http.NewResponseController(w.w).Flush() != nil {
+		return 0, nil
+	}
+	return n, nil
+}
+
+func (w *recordWriter) appendRecord(out []byte, r *kgo.Record, comma bool) ([]byte, error) {
+	if comma {
+		out = append(out, ',')
+	}
+	out = append(append(append(out, `{"topic":"`...), r.Topic...), `","key":`...) // topic names need no escaping
+	withKey, err := w.appendData(out, r.Key, r.Topic, "key")
+	if err != nil && (w.format == "json" || rest.Explain(err).Status() == http.StatusServiceUnavailable) {
+		return nil, w.undecodable(r, "key", err)
+	} else if err != nil {
+		withKey = appendBase64(out, r.Key) // keys often have no schema
+	}
+	if out, err = w.appendData(append(withKey, `,"value":`...), r.Value, r.Topic, "value"); err != nil {
+		return nil, w.undecodable(r, "value", err)
+	}
+	out = strconv.AppendInt(append(out, `,"partition":`...), int64(r.Partition), 10)
+	out = strconv.AppendInt(append(out, `,"offset":`...), r.Offset, 10)
+	out = strconv.AppendInt(append(out, `,"timestamp":`...), r.Timestamp.UnixMilli(), 10)
+	return append(out, '}'), nil
+}
+
+func (w *recordWriter) undecodable(r *kgo.Record, part string, err error) error {
+	if rest.Explain(err).Status() == http.StatusServiceUnavailable {
+		return err
+	}
+	return rest.Errorf(422, "%s deserialization error for format %s at offset %d of %s-%d: %v; to skip the record, set the position to %d",
+		part, w.format, r.Offset, r.Topic, r.Partition, err, r.Offset+1)
+}
+
+func appendBase64(out, data []byte) []byte {
+	return append(base64.StdEncoding.AppendEncode(append(out, '"'), data), '"')
+}
+
+func (w *recordWriter) appendData(out, data []byte, topic, part string) ([]byte, error) {
+	switch {
+	case data == nil, len(data) == 0 && w.format != "binary":
+		return append(out, "null"...), nil
+	case w.format == "binary":
+		return appendBase64(out, data), nil
+	case w.format == "json":
+		if !json.Valid(data) || !utf8.Valid(data) {
+			return nil, errors.New("not valid JSON")
+		}
+		return append(out, data...), nil
+	}
+	id, payload, ok := schema.Split(data)
+	if !ok {
+		return nil, errors.New("no magic byte and schema id")
+	}
+	s := w.schemas[schemaKey{id, topic, part}]
+	if s == nil {
+		var err error
+		if s, err = w.registry.Parsed(w.Context(), id, topic+"-"+part); err != nil {
+			if rest.Explain(err).Status() >= 500 {
+				return nil, rest.Errorf(50301, "looking up schema %d: %v", id, err)
+			}
+			return nil, err
+		}
+		w.schemas[schemaKey{id, topic, part}] = s
+	}
+	text, err := s.Decode(payload, schema.Options{AvroJSON: true})
+	return append(out, text...), err
+}
