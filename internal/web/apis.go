@@ -5,7 +5,9 @@ import (
 	"io"
 	"net/http"
 
+	"millrace/internal/registry"
 	"millrace/internal/web/endpoint"
+	"millrace/internal/web/restproxy"
 )
 
 // api is a group of routes, and where it is served.
@@ -26,7 +28,11 @@ const consolePath = "/ui/"
 //
 // The console is added unless s.config.Console is ConsoleOff.
 func (s *Server) buildAPIs() []api {
-	list := []api{}
+	schemas := registry.New(s.Broker)
+	list := []api{
+		{Group: restproxy.New(s, schemas), also: onREST, index: "/topics"},
+		{Group: restproxy.NewV3(s, schemas), also: onREST, index: "/v3/clusters"},
+	}
 	for _, build := range s.config.More {
 		list = append(list, api{Group: build(s), also: onREST})
 	}
