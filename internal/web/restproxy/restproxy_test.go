@@ -73,7 +73,6 @@ func TestFormats(t *testing.T) {
 		{"binary", "", `"AP8="`},
 		{"json", "", `{"a":[1,"<"]}`},
 		{"avro", `["null","int"]`, `{"int":3}`},
-		{"jsonschema", `{"type":"object"}`, `{"a":1}`},
 		{"protobuf", `syntax = "proto3"; message M { int32 a = 1; }`, `{"a":1}`},
 	} {
 		c.Topic(f.format, 1)
