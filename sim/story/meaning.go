@@ -31,6 +31,12 @@ var meanings = []struct {
 	pattern *regexp.Regexp
 	Meaning
 }{
+	{regexp.MustCompile(`schema registry: `), Meaning{"D21", classMetadata,
+		"a schema id is never given twice, and every broker finds what was registered or deleted",
+		"records are decoded with the wrong schema, or a registered schema is not found"}},
+	{regexp.MustCompile(`conditional produce: `), Meaning{"D22", classEnds,
+		"a conditional batch gets the expected offset, or is refused with the current next offset",
+		"a writer overwrites a change that it has not seen, or cannot write"}},
 	{regexp.MustCompile(`membership change: |membership according to |got the node id|the vote of broker|a drained broker is not removed|cannot be declared lost`), Meaning{"D17", classMove,
 		"brokers can join, be drained, be removed, and be replaced after a disk loss",
 		"the cluster cannot be scaled or repaired without manual intervention"}},

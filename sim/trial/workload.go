@@ -44,6 +44,7 @@ func workloadTypes() []workloadType {
 		{name: "upgrade", draw: drawUpgrade, new: newUpgrade},
 		{name: "rights", draw: drawACLs, new: newACLChanges},
 		{name: "lasting", draw: drawLasting, validate: validateLasting, new: newLasting},
+		{name: "schemas", draw: drawSchemas, shrink: fewerSchemas, new: newRegistryClients},
 		{name: "faults", validate: validateFaults, new: newFaultInjector},
 		{name: "beyond", validate: validateBeyond, new: newMajorityLoss},
 	}

@@ -35,6 +35,8 @@ type produceOptions struct {
 	format      string
 	timestamp   int64
 	whole       bool
+	expect      int64
+	hasExpect   bool
 	// keepPartition makes JSON records go to their own partition. partitions is then the topic's count, or 0 if unknown.
 	keepPartition bool
 	partitions    int
@@ -69,6 +71,9 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 				return cli.Usage(c, err)
 			}
 			opts, err := o.clientOptions(c.Flags().Changed("idempotent"))
+			if o.hasExpect = c.Flags().Changed("expect"); err == nil && o.hasExpect {
+				err = o.checkExpect()
+			}
 			if err != nil {
 				return cli.Usage(c, err)
 			}
@@ -91,6 +96,7 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 	f.BoolVar(&o.emptyNull, "empty-as-null", false, "write empty values as null: tombstones in a compacted topic")
 	f.StringVarP(&o.format, "format", "f", "text", "text, hex or base64 (keys and values), or json as consume --json prints it")
 	f.Int64Var(&o.timestamp, "timestamp", 0, "timestamp of every record, in Unix milliseconds (0: now, or the one in the JSON)")
+	f.Int64Var(&o.expect, "expect", 0, "write all records as one batch, and only if the partition's next offset is this `offset`")
 	f.BoolVar(&o.whole, "whole", false, "write the whole input as one record instead of one per line")
 	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "how long a record may wait for its acknowledgement")
 	return c
@@ -219,6 +225,9 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	c, err := s.Connect(ctx, append(opts, kgo.ProducerBatchMaxBytes(largest))...)
 	if err != nil {
 		return err
+	}
+	if o.hasExpect {
+		return produceExpecting(ctx, s, &o, input, c)
 	}
 	t := &tally{partitions: map[int32]*producedPartition{}, noOffsets: o.acks == "0"}
 	stop := func() {}

@@ -1,0 +1,91 @@
+package recordcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+)
+
+// checkExpect validates the flags that go with --expect.
+func (o *produceOptions) checkExpect() error {
+	switch {
+	case o.expect < 0:
+		return fmt.Errorf("--expect %d: offsets are numbered from 0", o.expect)
+	case o.acks == "0":
+		return errors.New("--expect needs --acks all or 1")
+	case !o.idempotent:
+		return errors.New("--expect cannot be combined with --idempotent=false")
+	}
+	return nil
+}
+
+// produceExpecting writes the whole input as one batch, at the offset of --expect or not at all.
+func produceExpecting(ctx context.Context, s *cli.Session, o *produceOptions, input *recordInput, c *kgo.Client) error {
+	defer c.Close()
+	records, err := readBatch(o, input)
+	if err != nil {
+		return err
+	}
+	partition := max(o.partition, 0)
+	if o.partition < 0 {
+		if n := countPartitions(ctx, s, o.topic); n > 1 {
+			return &cli.Failure{Exit: cli.ExitUsage, Message: fmt.Sprintf("--expect needs a partition, and topic %s has %d", o.topic, n),
+				Hint: "name one, as in `millrace produce " + o.topic + ":0`"}
+		}
+	}
+	base, err := admin.NewClient(c, o.timeout).ProduceAt(ctx, o.topic, partition, o.expect, records...)
+	if conflict, ok := errors.AsType[*admin.OffsetConflict](err); ok {
+		if s.JSON {
+			printed := map[string]any{"topic": o.topic, "records": 0, "failed": len(records), "partitions": []producedPartition{}, "nextOffset": conflict.Actual}
+			if err := s.PrintJSON(printed); err != nil {
+				return err
+			}
+		}
+		return &admin.Error{Kind: admin.Rejected, Code: "OFFSET_OUT_OF_RANGE",
+			Message: fmt.Sprintf("nothing was written to %s-%d: %v", o.topic, partition, conflict)}
+	}
+	if errors.Is(err, admin.ErrOutcomeUnknown) {
+		return &admin.Error{Kind: admin.Timeout, Message: err.Error(), Hint: "repeating the command cannot write them twice"}
+	}
+	if err != nil {
+		if denied := s.ExplainProduceDenial(o.topic, err); denied != nil {
+			return denied
+		}
+		return err
+	}
+	written := &producedPartition{Partition: partition, Records: len(records), FirstOffset: base, LastOffset: base + int64(len(records)) - 1}
+	return printProduced(s, o.topic, &tally{partitions: map[int32]*producedPartition{partition: written}})
+}
+
+// readBatch reads all records. The broker applies the topic's limit, after compression; this one only bounds memory.
+func readBatch(o *produceOptions, input *recordInput) (records []*kgo.Record, _ error) {
+	const perRecord = 64
+	for size := 0; size <= lineBytesMax; {
+		text, err := input.next()
+		if errors.Is(err, io.EOF) {
+			return records, nil
+		}
+		if err != nil {
+			return nil, fmt.Errorf("reading records: %w", err)
+		}
+		if input.lines && o.skips(text) {
+			continue
+		}
+		r, err := o.record(text)
+		if err != nil {
+			return nil, err
+		}
+		if o.keepPartition && r.Partition > 0 {
+			return nil, fmt.Errorf("a record is for partition %d; with --expect, name the partition with --partition", r.Partition)
+		}
+		records, size = append(records, r), size+len(text)+perRecord
+	}
+	return nil, &cli.Failure{Exit: cli.ExitUsage, Message: "--expect writes one batch, and the input is larger than " + human.Bytes(lineBytesMax)}
+}

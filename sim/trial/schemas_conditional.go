@@ -1,0 +1,47 @@
+package trial
+
+import (
+	"millrace/net/wire"
+	"millrace/partition/batch"
+)
+
+const conditionalTopic = "conditional"
+
+// produceConditionally appends single records at the last offset that it has heard of, in competition with another producer.
+func (w *registryClients) produceConditionally(name string) {
+	t := w.t
+	c := t.newClient(name, ActorPlan{})
+	defer c.Close()
+	for expect := int64(0); t.rests(t.plan.Schemas.Pause, nil); {
+		if c.Refresh(conditionalTopic) != nil || c.Leader(conditionalTopic, 0) == "" {
+			continue
+		}
+		h := batch.Header{ProducerID: batch.NoProducer, ProducerEpoch: -1, BaseSequence: batch.NoSequence}
+		records, err := batch.Encode(nil, h, []batch.Record{{Timestamp: batch.NoTimestamp, Value: []byte(name)}}, nil)
+		if err != nil {
+			t.failf("%s: %w", name, err)
+			return
+		}
+		q := wire.NewProduceRequest()
+		q.Acks, q.TimeoutMs = -1, 5000
+		q.TopicData = []wire.ProduceRequestTopicProduceData{{
+			Name: conditionalTopic, TopicId: c.Topic(conditionalTopic).ID,
+			PartitionData: []wire.ProduceRequestPartitionProduceData{{Records: records, MillraceExpect: expect + 1}},
+		}}
+		known := w.end
+		response, err := c.Do(c.Leader(conditionalTopic, 0), q)
+		if err != nil {
+			continue
+		}
+		switch a := &response.(*wire.ProduceResponse).Responses[0].PartitionResponses[0]; {
+		case a.ErrorCode == wire.ErrNone && a.BaseOffset == expect && expect >= known:
+			expect++
+		case a.ErrorCode == wire.ErrOffsetOutOfRange && a.BaseOffset > expect && a.BaseOffset >= known:
+			expect = a.BaseOffset
+		case a.ErrorCode == wire.ErrNone, a.ErrorCode == wire.ErrOffsetOutOfRange:
+			t.failf("conditional produce: %s expected offset %d and got %v with offset %d; the log had reached %d", name, expect, a.ErrorCode, a.BaseOffset, known)
+			return
+		}
+		w.end = max(w.end, expect)
+	}
+}

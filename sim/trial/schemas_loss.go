@@ -1,0 +1,115 @@
+package trial
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node"
+	"millrace/node/schemas"
+	"millrace/sim"
+	"millrace/sim/client"
+)
+
+// reassign moves _schemas a few times. A request that fails is not repeated.
+func (w *registryClients) reassign() {
+	t := w.t
+	c, d := t.newClient("registry-mover", ActorPlan{}), t.world.Draws("actor/registry-mover")
+	defer c.Close()
+	for n := 0; n < 3 && t.rests(time.Duration(d.Skewed(100, 2000))*time.Millisecond, nil); n++ {
+		if client.Reassign(c, c.Any(), schemas.Topic, 0, drawNodes(d, t.plan.Nodes)[:3]) == nil {
+			t.world.Struck("reassignment of _schemas")
+		}
+	}
+}
+
+func (w *registryClients) converge(time.Duration) bool {
+	return w.retry("reassigning "+schemas.Topic, func() error {
+		w.t.keepRunning(nil)
+		for _, b := range w.t.whole() {
+			if !b.up() || node.Newest(b.running).Moves.Len() > 0 {
+				return fmt.Errorf("%s is down or has reassignments", b.node.Name())
+			}
+		}
+		return nil
+	})
+}
+
+// loseRecords registers a schema while one replica of _schemas is down, destroys the other two, and accepts the loss. The id of
+// that schema must not be given again.
+func (w *registryClients) loseRecords() {
+	t := w.t
+	d := t.world.Draws("registry/loss")
+	if !w.register(d, "before-loss") {
+		return
+	}
+	topic, _ := node.Newest(t.brokers[0].running).Topic(schemas.Topic)
+	replicas := topic.Partitions[0].Replicas
+	survivor := t.brokers[replicas[2]-1]
+	survivor.node.Crash(sim.Kill)
+	if !w.register(d, "lost") {
+		return
+	}
+	for _, id := range replicas[:2] {
+		t.brokers[id-1].node.Crash(sim.Power)
+		t.brokers[id-1].lost = "it is gone"
+	}
+	survivor.boot()
+	if !w.acceptLoss(replicas[:2]) {
+		return
+	}
+	t.world.Struck("accepted loss of _schemas")
+	delete(w.live, "lost")
+	w.highest = w.live["before-loss"]
+	if !w.retry("a write before the repair", func() error { return w.on(sim.Pick(d, t.whole()...), w.writeUnrepaired) }) {
+		return
+	}
+	repair := func(s node.SchemaStore) error {
+		_, err := s.Repair(registryTimeout, 0)
+		return err
+	}
+	if w.retry("the repair", func() error { return w.on(sim.Pick(d, t.whole()...), repair) }) && w.register(d, "after-loss") {
+		w.readBack("after the loss")
+	}
+}
+
+// writeUnrepaired returns nil once a registration is refused as read-only.
+func (w *registryClients) writeUnrepaired(s node.SchemaStore) error {
+	var v *schemas.Version
+	_, err := s.Change(registryTimeout, func(m *schemas.Image) (records []schemas.Record, err error) {
+		v, records, err = m.Register("unrepaired", schemas.Candidate{Content: schemas.Content{Type: schemas.Avro, Text: "unrepaired"}})
+		return records, err
+	})
+	switch {
+	case err == nil:
+		w.t.failf("schema registry: id %d was given after a loss and before its repair; it was that of %q", v.ID, w.owners[v.ID])
+	case !errors.Is(err, node.ErrSchemasReadOnly):
+		return err
+	}
+	return nil
+}
+
+// acceptLoss does what `millrace recover partitions` does.
+func (w *registryClients) acceptLoss(lost []int32) bool {
+	c := w.t.newClient("registry-operator", ActorPlan{})
+	defer c.Close()
+	return w.retry("accepting the loss", func() (err error) {
+		w.t.host.Clock.Sleep(time.Second)
+		q := wire.NewElectLeadersRequest()
+		if q.MillraceRecover, err = json.Marshal(node.AskRecovery{Lost: lost, Do: true}); err != nil {
+			return err
+		}
+		response, err := c.Do(c.Any(), q)
+		if err != nil {
+			c.Turn()
+			return err
+		}
+		var result node.ToldRecovery
+		if err := json.Unmarshal(response.(*wire.ElectLeadersResponse).MillraceTold, &result); err != nil || result.Refusal == "" {
+			return err
+		}
+		return errors.New(result.Refusal)
+	})
+}

@@ -1,0 +1,27 @@
+package trial
+
+import (
+	"errors"
+	"testing"
+	"time"
+)
+
+// schemasPlan returns the first plan from a seed on that suits the registry's workload, with that workload.
+func schemasPlan(seed uint64, nodes int) *Plan {
+	for ; ; seed++ {
+		if p := DrawNodes(seed, nodes); p.suitsSchemas() {
+			p.Schemas = &SchemasPlan{Pause: 50 * time.Millisecond, Loss: nodes == 5}
+			return p
+		}
+	}
+}
+
+func TestSchemas(t *testing.T) {
+	for _, nodes := range []int{1, 3, 5} {
+		p := schemasPlan(1, nodes)
+		r := Run(p.Seed, Options{Plan: p})
+		if r.Err != nil && !errors.Is(r.Err, ErrEmpty) || r.Reached["(schemas) registered"] == 0 {
+			t.Errorf("seed %d with %d nodes: got %d schemas and %v, want some and no error", p.Seed, nodes, r.Reached["(schemas) registered"], r.Err)
+		}
+	}
+}
