@@ -16,10 +16,10 @@ type Report struct {
 
 // Problem is one finding of Inspect.
 type Problem struct {
-	// Kind is UNPARSABLE_SCHEMA, ID_CONFLICT, MISSING_TOMBSTONES or UNREADABLE_RECORDS.
+	// Kind is RECORDS_LOST, UNPARSABLE_SCHEMA, ID_CONFLICT, MISSING_TOMBSTONES or UNREADABLE_RECORDS.
 	Kind    string `json:"kind"`
 	Message string `json:"message"`
-	// Repairable problems are fixed by WriteTombstones.
+	// Repairable problems are fixed by EndLoss and WriteTombstones.
 	Repairable bool `json:"repairable"`
 }
 
@@ -31,7 +31,10 @@ func (s *Service) Inspect(ctx context.Context, a Authorizer) (Report, error) {
 	m := s.latest(ctx)
 	report := Report{Schemas: m.Len(), Problems: []Problem{}}
 	add := func(kind, format string, args ...any) {
-		report.Problems = append(report.Problems, Problem{kind, fmt.Sprintf(format, args...), kind == "MISSING_TOMBSTONES"})
+		report.Problems = append(report.Problems, Problem{kind, fmt.Sprintf(format, args...), kind == "MISSING_TOMBSTONES" || kind == "RECORDS_LOST"})
+	}
+	if s.store().NeedsRepair() {
+		add("RECORDS_LOST", "%s may have lost records, so the registry is read-only until a repair raises its ids", schemas.Topic)
 	}
 	for stored := range m.Schemas {
 		if ctx.Err() != nil {
@@ -53,6 +56,19 @@ func (s *Service) Inspect(ctx context.Context, a Authorizer) (Report, error) {
 		add("UNREADABLE_RECORDS", "%d records of %s were skipped, the last at offset %d", n, schemas.Topic, last)
 	}
 	return report, nil
+}
+
+// EndLoss makes the registry writable after an accepted loss of records. Ids then continue above highest, which is at least atLeast.
+// Without such a loss it returns 0.
+func (s *Service) EndLoss(a Authorizer, atLeast int32) (highest int32, err error) {
+	need := onCluster(access.Alter)
+	if err := need.require(a); err != nil {
+		return 0, err
+	}
+	if highest, err = s.store().Repair(writeTimeout, atLeast); err == nil && highest > 0 {
+		need.audit(a, "raise the highest schema ids to %d after a loss", highest)
+	}
+	return highest, public(err)
 }
 
 // tombstonesPerBatch keeps a batch below the topic's size limit.

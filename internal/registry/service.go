@@ -21,6 +21,8 @@ type Store interface {
 	Local() *schemas.Image
 	Latest(timeout time.Duration) (*schemas.Image, error)
 	Change(timeout time.Duration, decide func(*schemas.Image) ([]schemas.Record, error)) (*schemas.Image, error)
+	NeedsRepair() bool
+	Repair(timeout time.Duration, atLeast int32) (highest int32, err error)
 }
 
 // Service is safe for concurrent use.

@@ -7,6 +7,7 @@ import (
 
 	"millrace/internal/registry"
 	"millrace/internal/web/endpoint"
+	"millrace/internal/web/registryapi"
 	"millrace/internal/web/restproxy"
 )
 
@@ -22,14 +23,12 @@ type api struct {
 // consolePath is the console's first page.
 const consolePath = "/ui/"
 
-// buildAPIs lists the APIs. Where two have routes below one first segment, the earlier one formats the 404. A line looks like this:
-//
-//	{Group: registryapi.New(s, schemas), also: onRegistry, index: "/subjects"},
-//
+// buildAPIs lists the APIs. Where two have routes below one first segment, the earlier one formats the 404.
 // The console is added unless s.config.Console is ConsoleOff.
 func (s *Server) buildAPIs() []api {
 	schemas := registry.New(s.Broker)
 	list := []api{
+		{Group: registryapi.New(s, schemas), also: onRegistry, index: "/subjects"},
 		{Group: restproxy.New(s, schemas), also: onREST, index: "/topics"},
 		{Group: restproxy.NewV3(s, schemas), also: onREST, index: "/v3/clusters"},
 	}

@@ -13,6 +13,7 @@ import (
 	"millrace/internal/registry"
 	"millrace/internal/web/endpoint"
 	"millrace/internal/web/registryapi"
+	"millrace/internal/web/webtest"
 	"millrace/node/access"
 	"millrace/node/schemas"
 )
@@ -20,6 +21,7 @@ import (
 // fixture is the API on a log in memory, and its only user.
 type fixture struct {
 	endpoint.User
+	registry.Store
 	mux     http.ServeMux
 	image   *schemas.Image
 	down    error
@@ -93,8 +95,7 @@ func TestVersionsAndDeletion(t *testing.T) {
 		DELETE /subjects/a%2Fb?permanent=true => 200 [1,2]
 		GET /schemas/ids/2 => 404 40403
 		POST /subjects/c/versions {$string} => 200 {"id":3}
-		POST /subjects/c/versions {"schema":"{"} => 422 42201
-		GET /millrace/schemas/check => 200 "problems":[]`)
+		POST /subjects/c/versions {"schema":"{"} => 422 42201`)
 }
 
 func TestContextsModesAndReferences(t *testing.T) {
@@ -149,4 +150,17 @@ func TestReadsContinueWithoutALeader(t *testing.T) {
 	if got := last.Header().Get("Millrace-Stale"); got != "true" {
 		t.Errorf("Millrace-Stale is %q, want true", got)
 	}
+}
+
+func TestOnABroker(t *testing.T) {
+	c := webtest.Start(t, webtest.Options{})
+	post := func(path, body string) webtest.Response {
+		return c.Admin().Do("POST", path, body, "Content-Type", "application/json")
+	}
+	post("/subjects/a%2Fb/versions", `{"schema":"\"int\""}`).Want(200, `{"id":1}`)
+	c.Admin().Get("/subjects/a%2Fb/versions/latest").Want(200, `"id":1`)
+	c.Admin().Get("/v1/metadata/id").Want(200, "kafka-cluster")
+	c.Admin().Get("/associations/resources/-/orders").Want(404)
+	c.Admin().Get("/millrace/schemas/check").Want(200, `{"schemas":1,"problems":[]}`)
+	post("/millrace/schemas/repair", "").Want(200, `{"highestId":0,"tombstones":0}`)
 }

@@ -1,7 +1,9 @@
 package registryapi
 
 import (
+	"cmp"
 	"net/http"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -96,6 +98,14 @@ func getVersionOfServer(*call) (any, error) { return object{"version": release.V
 func inspect(c *call) (any, error) { return c.registry.Inspect(c.ctx, c.user) }
 
 func repair(c *call) (any, error) {
+	atLeast, err := strconv.ParseUint(cmp.Or(c.query.Get("highestId"), "0"), 10, 31)
+	if err != nil {
+		return nil, invalid(http.StatusUnprocessableEntity, "The parameter highestId must be a schema id.")
+	}
+	highest, err := c.registry.EndLoss(c.user, int32(atLeast))
+	if err != nil {
+		return nil, err
+	}
 	written, err := c.registry.WriteTombstones(c.ctx, c.user)
-	return object{"tombstones": written}, err
+	return object{"tombstones": written, "highestId": highest}, err
 }
