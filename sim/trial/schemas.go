@@ -22,9 +22,20 @@ type SchemasPlan struct {
 }
 
 func drawSchemas(d *sim.Draws, p *Plan) {
-	if p.suitsSchemas() && d.Chance(0.3) {
-		p.Schemas = &SchemasPlan{Pause: time.Duration(d.Skewed(20, 200)) * time.Millisecond, Loss: p.Nodes == 5}
+	if p.Upgrade == nil && !p.hasActor(kindACLs) && d.Chance(0.1) {
+		p.addSchemas(time.Duration(d.Skewed(20, 200)) * time.Millisecond)
 	}
+}
+
+// addSchemas puts the workload in the place of those that it cannot run with, which also keeps the cost of the seed.
+func (p *Plan) addSchemas(pause time.Duration) {
+	p.Moves, p.Builds, p.Plight, p.Lasting = nil, nil, nil, nil
+	p.Faults = slices.DeleteFunc(p.Faults, FaultPlan.lossy)
+	for _, b := range p.brokers() {
+		b.Properties = maps.Clone(b.Properties)
+		delete(b.Properties, balanceConfig)
+	}
+	p.Schemas = &SchemasPlan{Pause: pause, Loss: p.Nodes == 5}
 }
 
 // suitsSchemas excludes plans whose own checks account for every reassignment, or that take brokers, data or permissions away.

@@ -21,7 +21,7 @@ func TestMutantsOfSchemasAreFound(t *testing.T) {
 	} {
 		t.Run(m.name, func(t *testing.T) {
 			defer mutant.Enable("")
-			for seed, runs := uint64(1), 0; runs < 30; runs++ {
+			for seed, runs := uint64(1), 0; runs < 60; runs++ {
 				p := schemasPlan(seed, m.nodes)
 				seed = p.Seed + 1
 				mutant.Enable(m.name)
@@ -29,7 +29,7 @@ func TestMutantsOfSchemasAreFound(t *testing.T) {
 				if r.Err == nil || errors.Is(r.Err, ErrEmpty) {
 					continue
 				}
-				t.Logf("run %d, seed %d: %.200v", runs, p.Seed, r.Err)
+				t.Logf("run %d, seed %d: %.120q", runs, p.Seed, r.Err)
 				if text := r.Err.Error(); !strings.Contains(text, "schema registry: ") && !strings.Contains(text, "conditional produce: ") {
 					t.Error("another check found it")
 				}

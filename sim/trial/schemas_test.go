@@ -9,8 +9,8 @@ import (
 // schemasPlan returns the first plan from a seed on that suits the registry's workload, with that workload.
 func schemasPlan(seed uint64, nodes int) *Plan {
 	for ; ; seed++ {
-		if p := DrawNodes(seed, nodes); p.suitsSchemas() {
-			p.Schemas = &SchemasPlan{Pause: 50 * time.Millisecond, Loss: nodes == 5}
+		if p := DrawNodes(seed, nodes); p.Upgrade == nil && !p.hasActor(kindACLs) {
+			p.addSchemas(50 * time.Millisecond)
 			return p
 		}
 	}

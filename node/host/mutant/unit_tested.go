@@ -3,6 +3,9 @@ package mutant
 // unitTested lists the bugs that full simulation runs cannot find, or have not found: they need group members,
 // malicious peers, or very rare timing. Their packages' tests find them.
 var unitTested = []string{
+	"expect-kept-over-term",
+	"id-given-again-after-loss",
+	"schema-write-not-recognized",
 	"wal-elsewhere-believed",
 	"wal-cut-forgotten",
 	"large-cut-at-start",

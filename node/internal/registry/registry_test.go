@@ -22,12 +22,12 @@ import (
 const patience = time.Minute
 
 type fixture struct {
-	*testing.T
+	testing.TB
 	node   *node.Broker
 	client admin.Client
 }
 
-func start(t *testing.T) *fixture {
+func start(t testing.TB) *fixture {
 	b, err := millrace.Start(t.Context(), millrace.Options{Dir: t.TempDir(), Properties: map[string]string{
 		"offsets.topic.num.partitions": "1", "group.initial.rebalance.delay.ms": "0",
 	}})
@@ -173,5 +173,14 @@ func TestValidation(t *testing.T) {
 		if c.want == "" && err != nil || c.want != "" && (!errors.Is(err, kerr.InvalidRecord) || !strings.Contains(refusal.Detail, c.want)) {
 			t.Errorf("%s, value %q: got %v (%s), want %q", c.topic, c.record.Value, err, refusal.Detail, c.want)
 		}
+	}
+}
+
+// BenchmarkRegister measures registrations, one after another.
+func BenchmarkRegister(b *testing.B) {
+	f := start(b)
+	for i := 0; b.Loop(); i++ {
+		_, err := f.register(fmt.Sprint("s", i), fmt.Sprintf(`{"type":"fixed","name":"f","size":%d}`, i))
+		f.must(err)
 	}
 }
