@@ -29,7 +29,7 @@ func TestTablesAreSortedAndTheirDefaultsValid(t *testing.T) {
 			}
 		}
 	}
-	if public := len(Layers{}.DescribeTopic(Map(nil), nil)); public != 37 || len(topicKeys) != public+3 { // three are described only if set
+	if public := len(Layers{}.DescribeTopic(Map(nil), nil)); public != 37 || len(topicKeys) != public+12 { // twelve are described only if set
 		t.Errorf("%d of %d topic configs are described by default, want Kafka's 37 of 49", public, len(topicKeys))
 	}
 }
