@@ -142,6 +142,11 @@ func (s *segment) search(parts, values []string, method string, m *match) []stri
 			return found
 		}
 	}
+	if parts[0] == "" && len(parts) > 1 && s.literals[parts[1]] != nil { // a double slash where no name can be missing
+		if found := s.search(parts[1:], values, method, m); m.target != nil {
+			return found
+		}
+	}
 	if s.rest == nil {
 		return nil
 	}

@@ -54,6 +54,7 @@ func TestAnyBrokerServesAnInstance(t *testing.T) {
 	k.Get(group).Want(200, `"state":"STABLE"`)
 	k.Get(group+"/consumers").Want(200, `"KafkaConsumer"`)
 	k.Get(group+"/lag-summary").Want(200, `"total_lag":2`)
+	send(k.On(1), "POST", in+"/positions//end", `{"partitions":[{"topic":"orders","partition":0}]}`).Want(204)
 	send(k.On(2), "POST", in+"/positions", `{"offsets":[{"topic":"orders","partition":0,"offset":1}]}`).Want(204)
 	k.On(1).Get(in+"/records?timeout=40000&max_bytes=1").Want(200, `"value":1,`)
 	k.On(1).Do("DELETE", in, "").Want(204)
@@ -91,6 +92,8 @@ func TestFormats(t *testing.T) {
 	produce(k, "avro", "/topics/avro", `{"value_schema":"\"string\"","records":[{"value":"x"}]}`).Want(408, "40801")
 	produce(k, "avro", "/topics/avro", `{"records":[{"value":1}]}`).Want(422, "42202")
 	produce(k, "json", "/topics/json", `{"records":[{"value":1,"partition":7}]}`).Want(404, "40402")
+	c.Topic("small", 1, "max.message.bytes", "10240")
+	produce(k, "json", "/topics/small", `{"records":[{"value":"`+strings.Repeat("a", 10240)+`"}]}`).Want(422, "maximum message size")
 	k.Get("/topics/avro/partitions/0/offsets").Want(200, `"end_offset":2`)
 }
 
