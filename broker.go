@@ -68,6 +68,9 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 		b.web.Close()
 		return nil, errors.Join(secrets.Hide(err), b.removeTemporary())
 	}
+	if o.APIs.Console != web.ConsoleOff { // also without HTTP: the consoles of other brokers show this one's history
+		b.node.KeepHistory()
+	}
 	b.web.Attach(b.node)
 	return b, nil
 }

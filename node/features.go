@@ -2,6 +2,7 @@ package node
 
 import (
 	"millrace/net/wire"
+	"millrace/node/internal/activity"
 	"millrace/node/internal/admin"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
@@ -20,6 +21,7 @@ type features struct {
 	reassignment *reassignment.Service
 	admin        *admin.Service
 	registry     *registry.Service
+	activity     *activity.Service
 	security     *security.Service
 }
 
@@ -31,7 +33,8 @@ func (f *features) create(b *core.Broker) []core.Feature {
 	f.registry = registry.New(b, f.groups)
 	f.records = records.New(b, f.transactions, f.registry)
 	f.reassignment = reassignment.New(b)
-	f.admin = admin.New(b, f.groups, f.reassignment)
+	f.activity = activity.New(b, f.records, f.groups)
+	f.admin = admin.New(b, f.groups, f.reassignment, f.activity)
 	f.security = security.New(b)
 	return []core.Feature{
 		f.records.Feature,
@@ -42,6 +45,7 @@ func (f *features) create(b *core.Broker) []core.Feature {
 		f.admin.Feature,
 		f.security.Feature,
 		f.registry.Feature,
+		f.activity.Feature,
 	}
 }
 

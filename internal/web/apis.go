@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"millrace/internal/registry"
+	"millrace/internal/web/console"
 	"millrace/internal/web/endpoint"
 	"millrace/internal/web/registryapi"
 	"millrace/internal/web/restproxy"
@@ -21,7 +22,7 @@ type api struct {
 }
 
 // consolePath is the console's first page.
-const consolePath = "/ui/"
+const consolePath = console.Root
 
 // buildAPIs lists the APIs. Where two have routes below one first segment, the earlier one formats the 404.
 // The console is added unless s.config.Console is ConsoleOff.
@@ -31,6 +32,9 @@ func (s *Server) buildAPIs() []api {
 		{Group: registryapi.New(s, schemas), also: onRegistry, index: "/subjects"},
 		{Group: restproxy.New(s, schemas), also: onREST, index: "/topics"},
 		{Group: restproxy.NewV3(s, schemas), also: onREST, index: "/v3/clusters"},
+	}
+	if s.config.Console != ConsoleOff {
+		list = append(list, api{Group: console.New(s, console.Options{ReadOnly: s.config.Console == ConsoleRead}), index: consolePath})
 	}
 	for _, build := range s.config.More {
 		list = append(list, api{Group: build(s), also: onREST})

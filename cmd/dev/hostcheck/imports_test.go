@@ -54,7 +54,8 @@ var importRules = map[string][]string{
 	"node/internal/security":     feature("node/login", "node/quota", "net/server"),
 	"node/internal/registry":     feature("node/schemas", "node/internal/groups", "node/group"),
 	"node/internal/reassignment": feature("node/balance"),
-	"node/internal/admin":        feature("node/internal/groups", "node/internal/reassignment", "internal/release"),
+	"node/internal/activity":     feature("node/internal/groups", "node/internal/records"),
+	"node/internal/admin":        feature("node/internal/activity", "node/internal/groups", "node/internal/reassignment", "internal/release"),
 	"node":                       feature("node/internal/...", "node/balance", "node/schemas", "net/peer"),
 
 	"linearizability": {},

@@ -48,8 +48,9 @@ func formRoutes(path string, h handler) []route {
 
 func routes() []route {
 	return slices.Concat(
-		sessionRoutes(),
+		sessionRoutes(), topicRoutes(), groupRoutes(), brokerRoutes(),
 		[]route{
+			{pattern: "GET {$}", handler: withAdmin(showOverview)},
 			{pattern: "GET assets/{file}", handler: serveAsset, anonymous: true},
 			{pattern: "GET ", handler: func(*request) (*page, error) { return nil, errNoPage }},
 		},

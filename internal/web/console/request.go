@@ -123,3 +123,14 @@ func (q *request) takeNotice() string {
 	}
 	return string(message)
 }
+
+// withAdmin adapts a handler that needs the user's client.
+func withAdmin(h func(*request, admin.Client) (*page, error)) handler {
+	return func(q *request) (*page, error) {
+		k, err := q.admin()
+		if err != nil {
+			return nil, err
+		}
+		return h(q, k)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
+	"millrace/node/internal/activity"
 	"millrace/node/internal/core"
 )
 
@@ -15,6 +16,10 @@ import (
 func (s *Service) describeLogDirs(c *core.Request, q *wire.DescribeLogDirsRequest) wire.Message {
 	b := s.broker
 	a := wire.NewDescribeLogDirsResponse()
+	if activity.IsQuery(q.MillraceExplain) { // it authorizes each part of its report
+		a.MillraceExplained = s.activity.Serve(c, q.MillraceExplain)
+		return a
+	}
 	if a.ErrorCode = c.Authorize(core.OnCluster(access.Describe)); a.ErrorCode != wire.ErrNone {
 		return a
 	}

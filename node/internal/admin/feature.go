@@ -2,6 +2,7 @@ package admin
 
 import (
 	"millrace/node/access"
+	"millrace/node/internal/activity"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
 	"millrace/node/internal/reassignment"
@@ -16,11 +17,12 @@ type Service struct {
 	broker       *core.Broker
 	groups       *groups.Service
 	reassignment *reassignment.Service
+	activity     *activity.Service
 }
 
 // New returns the feature for a broker. Metadata creates the offsets topic through g; r checks drains and reports the balance.
-func New(b *core.Broker, g *groups.Service, r *reassignment.Service) *Service {
-	s := &Service{broker: b, groups: g, reassignment: r}
+func New(b *core.Broker, g *groups.Service, r *reassignment.Service, a *activity.Service) *Service {
+	s := &Service{broker: b, groups: g, reassignment: r, activity: a}
 	describe, alter := core.Needs(access.Cluster, access.Describe), core.Needs(access.Cluster, access.Alter)
 	s.Feature = core.Feature{
 		Name: "admin", Metrics: s.deletedMetrics,

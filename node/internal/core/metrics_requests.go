@@ -134,3 +134,8 @@ func (m *counters) errorCounts() Metric {
 	}
 	return errors
 }
+
+// Latency returns the latency histogram of an API that the broker serves, in nanoseconds.
+func (b *Broker) Latency(key int16) host.HistogramCounts {
+	return b.registry.route(key).metrics.latency.Load()
+}

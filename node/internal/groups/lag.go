@@ -31,6 +31,8 @@ const (
 type LagReport struct {
 	Counts []group.Counted
 	Lags   []PartitionLag // by group, topic and partition
+	// Lagging are the groups that have lag, those with the most first.
+	Lagging []GroupLag
 	// omitted counts the committed offsets that were skipped.
 	omitted int
 }
@@ -125,6 +127,7 @@ func (m *LagMeter) Round() *LagReport {
 	})
 	slices.SortStableFunc(offsets, func(a, b group.StoredOffset) int { return cmp.Compare(a.Group, b.Group) })
 	r.Lags = m.measure(offsets, deadline)
+	r.Lagging = SumLag(r.Lags, func(l *PartitionLag) bool { return l.Records() > 0 })
 	return r
 }
 

@@ -45,3 +45,8 @@ func (s *Service) metrics(o *store.Overview) []core.Metric {
 			func(t *store.TopicTraffic) int64 { return t.Bytes }),
 	}
 }
+
+// Traffic returns the bytes that clients have produced and fetched.
+func (s *Service) Traffic() (produced, fetched int64) {
+	return s.traffic.produced.Load(), s.traffic.fetched.Load()
+}

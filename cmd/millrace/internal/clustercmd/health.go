@@ -1,9 +1,12 @@
 package clustercmd
 
 import (
+	"context"
+
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
 	"millrace/internal/human"
 	"millrace/node"
 )
@@ -14,7 +17,8 @@ func healthCommand(s *cli.Session) *cobra.Command {
 		Use:   "health",
 		Short: "Check that all brokers are up and all replicas are in sync",
 		Long: "Check that all brokers are up and have disk space, that the metadata quorum has a leader and all its voters, and that\n" +
-			"every partition has a leader and all its replicas in sync.\n\n" +
+			"every partition has a leader and all its replicas in sync. Each problem comes with its cause and remedy. Warnings, such as one\n" +
+			"broker leading every busy partition, do not change the exit code.\n\n" +
 			"The exit code is 0 when the cluster is healthy, 1 when it is not, and 7 when --wait has timed out.",
 		Example: "  millrace cluster health\n  millrace cluster health --wait --timeout 10m",
 		Args:    cobra.NoArgs,
@@ -23,13 +27,18 @@ func healthCommand(s *cli.Session) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			findings := diagnose(c.Context(), s, h)
 			switch {
 			case s.JSON:
-				err = s.PrintJSON(h)
+				err = s.PrintJSON(struct {
+					*node.Health
+					Findings []admin.Finding `json:"findings"`
+				}{h, findings})
 			case h.Healthy:
 				cli.Printf(s.Out, "healthy: %s up, %s in sync, %d being reassigned\n", human.Count(len(h.Brokers), "broker"), human.Count(h.Partitions, "partition"), h.Moving)
-			default:
-				s.PrintProblems(h.Problems)
+			}
+			if !s.JSON {
+				printFindings(s, findings)
 			}
 			if err != nil || h.Healthy {
 				return err
@@ -39,4 +48,32 @@ func healthCommand(s *cli.Session) *cobra.Command {
 	}
 	c.Flags().BoolVar(&wait, "wait", false, cli.WaitUsage)
 	return c
+}
+
+// diagnose explains the health. If the brokers have stopped responding meanwhile, the findings are the bare problems.
+func diagnose(ctx context.Context, s *cli.Session, h *node.Health) (findings []admin.Finding) {
+	err := s.Do(ctx, func(ctx context.Context, k admin.Client) error {
+		findings = k.Diagnose(ctx, h, k.Activity(ctx, admin.DiagnosisQuery()))
+		return nil
+	})
+	if err != nil {
+		return admin.Client{}.Diagnose(ctx, h, nil)
+	}
+	return findings
+}
+
+// printFindings prints a line for each problem. Explanations and warnings are notes, so that the output stays one problem a line.
+func printFindings(s *cli.Session, findings []admin.Finding) {
+	for _, f := range findings {
+		if f.Warning {
+			s.Note("warning: %s", f.Message)
+		} else {
+			cli.Printf(s.Out, "%s\n", f.Message)
+		}
+		if !f.Since.IsZero() {
+			s.Note("  since: %s", human.Ago(f.Since.UnixMilli()))
+		}
+		s.Note("  why: %s", f.Why)
+		s.Note("  what to do: %s", f.Action)
+	}
 }

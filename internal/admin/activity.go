@@ -1,0 +1,102 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace/node"
+)
+
+// Activity has the reports of the brokers that responded, by broker.
+type Activity map[int32]*node.ActivityReport
+
+// activityTimeout limits the wait for a broker that hangs.
+const activityTimeout = 6 * time.Second
+
+// Activity asks all live brokers what they are doing. Brokers that do not respond, or do not know the query, are omitted.
+func (k Client) Activity(ctx context.Context, q node.ActivityQuery) Activity {
+	ctx, cancel := context.WithTimeout(ctx, activityTimeout)
+	defer cancel()
+	all := Activity{}
+	metadata, err := k.metadata(ctx, nil)
+	if err != nil {
+		return all
+	}
+	var ids []int32
+	for _, b := range metadata.Brokers {
+		ids = append(ids, b.NodeID)
+	}
+	question, _ := json.Marshal(q)
+	for id, r := range askEach(ctx, ids, func(ctx context.Context, id int32) (*node.ActivityReport, error) {
+		_, text, err := k.describeLogDirsTagged(ctx, id, []kmsg.DescribeLogDirsRequestTopic{}, question)
+		report := new(node.ActivityReport)
+		return report, cmp.Or(err, json.Unmarshal(text, report))
+	}) {
+		if r.err == nil {
+			all[id] = r.value
+		}
+	}
+	return all
+}
+
+// Brokers returns the brokers that responded, sorted.
+func (a Activity) Brokers() []int32 { return slices.Sorted(maps.Keys(a)) }
+
+// Measured reports whether all brokers had rates. They do from the second query on, if that comes a second after the first.
+func (a Activity) Measured() bool {
+	return len(a) > 0 && !slices.ContainsFunc(a.Brokers(), func(id int32) bool { return !a[id].Measured })
+}
+
+// Topic returns the load of a topic over all brokers.
+func (a Activity) Topic(name string) (sum node.ActivityLoad) {
+	for _, r := range a {
+		sum.Add(r.Topics[name])
+	}
+	return sum
+}
+
+// GroupLag is a group's lag in records, and the age in seconds of the oldest of them.
+type GroupLag struct {
+	Group   string  `json:"group"`
+	Records int64   `json:"records"`
+	Seconds float64 `json:"seconds"`
+}
+
+// Consumers returns the groups that have committed offsets for a topic, with their lag in it.
+func (a Activity) Consumers(topic string) []GroupLag {
+	all := []GroupLag{}
+	for _, r := range a {
+		for _, g := range r.Consumers[topic] {
+			all = append(all, GroupLag(g))
+		}
+	}
+	slices.SortFunc(all, func(a, b GroupLag) int { return cmp.Compare(a.Group, b.Group) })
+	return all
+}
+
+// Lag returns the lag of the groups that have any, by group.
+func (a Activity) Lag() map[string]GroupLag {
+	all := map[string]GroupLag{}
+	for _, r := range a {
+		for _, g := range r.Lag {
+			all[g.Group] = GroupLag(g)
+		}
+	}
+	return all
+}
+
+// BlockedTopics returns topics in which an open transaction holds read_committed consumers back.
+func (a Activity) BlockedTopics() []string {
+	var all []string
+	for _, r := range a {
+		all = append(all, r.Unstable...)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}

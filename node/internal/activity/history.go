@@ -1,0 +1,189 @@
+package activity
+
+import (
+	"fmt"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/internal/groups"
+	"millrace/node/internal/records"
+)
+
+const (
+	// Interval is the time between two samples while nobody looks.
+	Interval = 15 * time.Second
+	// keepFor is the length of the history. Samples that queries add are finestInterval apart, and are kept for keepFinerFor.
+	keepFor        = time.Hour + Interval
+	keepFinerFor   = 5 * time.Minute
+	finestInterval = time.Second
+	// sampledGroups limits the groups whose lag a sample keeps, and sampledName the length of their names.
+	sampledGroups, sampledName = 100, 255
+	// FirstBucket is the bucket of the latency histogram that Sample.Latency starts with (16 µs), lastBucket its last (34 s).
+	FirstBucket, lastBucket = 14, 35
+)
+
+// Sample is a broker's totals at one time. Counters count from the broker's start.
+type Sample struct {
+	// At is in Unix milliseconds.
+	At int64 `json:"at"`
+	// Produced and Fetched count bytes.
+	Produced int64 `json:"produced"`
+	Fetched  int64 `json:"fetched"`
+	// Latency counts Produce requests. Element i has those below 2^(FirstBucket+i) ns.
+	Latency []int64 `json:"latency"`
+	// DiskBytes is the size of the file system, or 0 if it is unknown.
+	DiskBytes int64 `json:"diskBytes"`
+	FreeBytes int64 `json:"freeBytes"`
+	// LagRecords and LagSeconds are the sum and the maximum over the groups that this broker coordinates, or those of the queried
+	// group. They are -1 if unknown.
+	LagRecords int64   `json:"lagRecords"`
+	LagSeconds float64 `json:"lagSeconds"`
+
+	// lagging are the groups with the most lag; omitted is set if others have lag too.
+	lagging []groups.GroupLag
+	omitted bool
+}
+
+// history is immutable.
+type history struct {
+	samples []*Sample
+	// faults has the time of the first sample that saw each current fault.
+	faults map[string]int64
+}
+
+// Service keeps the history and serves queries.
+type Service struct {
+	// Feature registers the service with the broker.
+	Feature core.Feature
+
+	broker  *core.Broker
+	records *records.Service
+	groups  *groups.Service
+	history *host.Snapshot[history]
+	meter   *host.Snapshot[meter]
+	// writers elects the one task that may store a snapshot.
+	writers *host.Counter
+	// stopping and stopped are nil without KeepHistory.
+	stopping, stopped *host.Future[struct{}]
+}
+
+// New returns the feature for a broker.
+func New(b *core.Broker, r *records.Service, g *groups.Service) *Service {
+	s := &Service{broker: b, records: r, groups: g}
+	s.Feature = core.Feature{Name: "activity", Start: s.start, Stop: s.stop}
+	return s
+}
+
+func (s *Service) start() {
+	tasks := s.broker.Host.Tasks
+	s.history, s.meter, s.writers = host.NewSnapshot(tasks, &history{}), host.NewSnapshot(tasks, &meter{}), host.NewCounter(tasks)
+}
+
+func (s *Service) stop() {
+	if s.stopping != nil {
+		s.stopping.Set(struct{}{})
+		s.stopped.Get()
+	}
+}
+
+// KeepHistory starts sampling. Call it at most once, before the broker can be stopped.
+func (s *Service) KeepHistory() {
+	h := s.broker.Host
+	s.stopping, s.stopped = host.NewFuture[struct{}](h.Tasks), host.NewFuture[struct{}](h.Tasks)
+	h.Tasks.Go("node.history", func() {
+		defer s.stopped.Set(struct{}{})
+		for stop := false; !stop; _, stop = s.stopping.GetUntil(h.Clock.Now().Add(Interval)) {
+			s.record(s.groups.LastLag())
+			s.releaseMeter()
+		}
+	})
+}
+
+// write runs store unless another task is storing. Skipping is harmless, since that task has values that are as recent.
+func (s *Service) write(store func()) {
+	defer s.writers.Add(-1)
+	if s.writers.Add(1) == 1 {
+		store()
+	}
+}
+
+// record adds a sample, and drops those that are no longer needed.
+func (s *Service) record(lag *groups.LagReport) {
+	s.write(func() {
+		old, now := s.history.Load(), s.broker.Host.Clock.Wall().UnixMilli()
+		next := &history{faults: map[string]int64{}}
+		for _, fault := range s.faults() {
+			if next.faults[fault] = old.faults[fault]; old.faults[fault] == 0 {
+				next.faults[fault] = now
+			}
+		}
+		next.samples = thin(old.samples, now)
+		if n := len(next.samples); n == 0 || now-next.samples[n-1].At >= finestInterval.Milliseconds() {
+			next.samples = append(next.samples, s.sample(now, lag))
+		}
+		s.history.Store(next)
+	})
+}
+
+// thin returns the samples to keep: the recent ones, and the first of each interval. If the clock was set back, later ones are dropped.
+func thin(samples []*Sample, now int64) []*Sample {
+	kept, slot := make([]*Sample, 0, len(samples)+1), int64(-1)
+	for _, s := range samples {
+		age := time.Duration(now-s.At) * time.Millisecond
+		if age >= 0 && age <= keepFor && (age <= keepFinerFor || s.At/Interval.Milliseconds() != slot) {
+			kept, slot = append(kept, s), s.At/Interval.Milliseconds()
+		}
+	}
+	return kept
+}
+
+func (s *Service) sample(now int64, lag *groups.LagReport) *Sample {
+	out := &Sample{At: now, Latency: make([]int64, lastBucket-FirstBucket+1)}
+	out.Produced, out.Fetched = s.records.Traffic()
+	for i, n := range s.broker.Latency(wire.KeyProduce).Buckets {
+		out.Latency[min(max(i, FirstBucket), lastBucket)-FirstBucket] += n
+	}
+	if usage, err := s.broker.Host.Disk.Usage(); err == nil {
+		out.DiskBytes, out.FreeBytes = usage.Total, usage.Free
+	}
+	for _, g := range lag.Lagging {
+		out.LagRecords, out.LagSeconds = out.LagRecords+g.Records, max(out.LagSeconds, g.Seconds)
+		if len(out.lagging) < sampledGroups && len(g.Group) <= sampledName {
+			out.lagging = append(out.lagging, g)
+		} else {
+			out.omitted = true
+		}
+	}
+	return out
+}
+
+// faults names what is wrong now, by the kinds of health problems.
+func (s *Service) faults() (found []string) {
+	set := s.broker.Store
+	image := set.Catalog()
+	for _, b := range image.Brokers.All {
+		switch state := set.BrokerState(b); {
+		case !state.Up:
+			found = append(found, fmt.Sprint("broker-down ", b.Node))
+		case state.Stopping:
+			found = append(found, fmt.Sprint("broker-stopping ", b.Node))
+		case state.Full:
+			found = append(found, fmt.Sprint("disk-full ", b.Node))
+		}
+	}
+	if r := set.ShardRedundancy(image, 0); !r.Led || len(r.InSync) < r.Members {
+		found = append(found, "metadata-quorum")
+	}
+	for _, shard := range image.Shards.All {
+		switch r := set.ShardRedundancy(image, shard.ID); {
+		case shard.Partitions == 0:
+		case !r.Led:
+			found = append(found, "offline")
+		case len(r.InSync) < r.Members:
+			found = append(found, "under-replicated")
+		}
+	}
+	return found
+}
