@@ -7,7 +7,7 @@
 //     the navigation. A page about a topic starts from topicPage, which has the tabs.
 //  2. Write templates/NAME.html. It defines "content", which is executed with the page's Data. Data is also the response to
 //     ?json, so tag what only the template needs with `json:"-"`.
-//  3. Add the page to .ci/tools/console/pages.go, run `make screenshots`, and look at the result.
+//  3. Add the page to TestPages, and look at it in light, in dark and at 320 px.
 //
 // A handler returns errors as they are: [explain] turns those of package admin, Kafka's error codes and a [problem] into a page.
 // After a change it returns [request.done], which redirects and shows a message.
