@@ -133,7 +133,7 @@ func TestACLs(t *testing.T) {
 }
 
 func TestFindings(t *testing.T) {
-	c := webtest.Start(t, webtest.Options{Brokers: 3})
+	c := webtest.Start(t, webtest.Options{Brokers: 3, Properties: map[string]string{"balance.enable": "false"}}) // it would spread the leaders
 	k := c.Kafka(kgo.DefaultProduceTopic("hot"), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "hot", NumPartitions: -1, ReplicationFactor: -1}}
