@@ -143,6 +143,7 @@ func TestEncodeErrors(t *testing.T) {
 		{money, `1e3`, "does not fit"},
 		{money, `1e999999999`, "not a decimal number"},
 		{logical("int", "date"), `"tomorrow"`, `such as "2024-02-29"`},
+		{nested, `{"items":[` + strings.Repeat("0,", maxJSONValues) + "0]}", "more than 1048576 values"},
 		{linkedList, strings.Repeat(`{"next":`, 2000) + "null" + strings.Repeat("}", 2000), "nested more than"},
 	} {
 		_, err := mustParse(t, c.schema).Encode([]byte(c.json), schema.Options{})

@@ -14,22 +14,99 @@ const maxDefaultSteps = 2_000_000
 // defaultChecker checks the defaults of one text by Java's rules: any branch of a union may match, and any string suits an enum
 // or a fixed.
 type defaultChecker struct {
-	steps     int
-	record    *node
-	recursive bool
+	steps      int
+	incomplete map[*node]*recordCheck
+	recursive  bool // the last default met an incomplete record
 }
 
-func (c *defaultChecker) check(record *node, f *field) error {
+// recordCheck is a record whose defaults have not been checked.
+type recordCheck struct {
+	started bool
+	uses    []use // the records in its fields that are still to visit
+}
+
+type use struct {
+	record *node
+	early  bool // named before its definition was complete
+}
+
+// checkAll checks the defaults in the order in which Java completes records. The order matters in a cycle of records: Java refuses
+// a default that it has to match against an incomplete one.
+func (c *defaultChecker) checkAll(defined []*node, pending []**node) error {
+	early := map[**node]bool{}
+	for _, place := range pending {
+		early[place] = true
+	}
+	c.incomplete = map[*node]*recordCheck{}
+	for _, n := range defined {
+		r := &recordCheck{}
+		for _, f := range n.fields {
+			r.uses = appendUses(r.uses, &f.typ, early)
+		}
+		c.incomplete[n] = r
+	}
+	for _, n := range defined {
+		if err := c.complete(n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func appendUses(uses []use, place **node, early map[**node]bool) []use {
+	n := *place
+	if n.kind == kindRecord {
+		return append(uses, use{n, early[place]})
+	} else if n.element != nil {
+		return appendUses(uses, &n.element, early)
+	}
+	for i := range n.branches {
+		uses = appendUses(uses, &n.branches[i], early)
+	}
+	return uses
+}
+
+// complete may be entered again for the same record, through a cycle. The inner call then finishes it.
+func (c *defaultChecker) complete(n *node) error {
+	r := c.incomplete[n]
+	if r == nil {
+		return nil
+	}
+	for r.started = true; len(r.uses) > 0; {
+		if c.steps++; c.steps > maxDefaultSteps {
+			return errors.New("the records refer to each other in too many ways: define types before they are used")
+		}
+		next := r.uses[0]
+		if used := c.incomplete[next.record]; used != nil && !(next.early && used.started) {
+			if err := c.complete(next.record); err != nil {
+				return err
+			}
+		}
+		if c.incomplete[n] == nil {
+			return nil
+		}
+		r.uses = r.uses[1:]
+	}
+	for _, f := range n.fields {
+		if err := c.check(f); err != nil {
+			return inField(n, f.name, err)
+		}
+	}
+	delete(c.incomplete, n)
+	return nil
+}
+
+func (c *defaultChecker) check(f *field) error {
 	if f.defaultValue == nil {
 		return nil
 	}
-	c.record, c.recursive = record, false
+	c.recursive = false
 	fits := c.fits(f.typ, f.defaultValue)
 	switch {
 	case c.steps > maxDefaultSteps:
 		return errors.New("the defaults are too complex to check: use smaller ones")
 	case c.recursive:
-		return errors.New("the default contains a value of the record that is being defined: use null or an empty array or map")
+		return errors.New("the default could be a value of a record that is being defined: use null or an empty array, or remove the default")
 	case fits:
 		return nil
 	case f.typ.kind == kindPending:
@@ -71,7 +148,7 @@ func (c *defaultChecker) allFit(n *node, items []*value) bool {
 }
 
 func (c *defaultChecker) fieldsFit(n *node, v *value) bool {
-	c.recursive = c.recursive || n == c.record
+	c.recursive = c.recursive || c.incomplete[n] != nil
 	for _, f := range n.fields {
 		c.steps++
 		if item := v.get(f.name); item == nil && f.defaultValue == nil || item != nil && !c.fits(f.typ, item) {

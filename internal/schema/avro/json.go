@@ -122,7 +122,11 @@ func lineAndColumn(text []byte, offset int) string {
 // parseJSON leaves the syntax, and a limit of 10,000 on nesting, to encoding/json.
 func parseJSON(text []byte) (*value, error) {
 	if json.Valid(text) {
-		return (&treeBuilder{rest: string(text)}).value(), nil
+		b := treeBuilder{rest: string(text)}
+		if v := b.value(); b.values <= maxJSONValues {
+			return v, nil
+		}
+		return nil, fmt.Errorf("the JSON has more than %d values", maxJSONValues)
 	}
 	err := json.Unmarshal(text, new(json.RawMessage))
 	syntax, ok := errors.AsType[*json.SyntaxError](err)
@@ -135,8 +139,14 @@ func parseJSON(text []byte) (*value, error) {
 	return nil, fmt.Errorf("invalid JSON at %s: %w", lineAndColumn(text, int(syntax.Offset)-1), err)
 }
 
-// treeBuilder reads text that is known to be valid JSON.
-type treeBuilder struct{ rest string }
+// maxJSONValues bounds the memory of a tree, in which two bytes of text can take a hundred.
+const maxJSONValues = 1 << 20
+
+// treeBuilder reads text that is known to be valid JSON. It stops after maxJSONValues.
+type treeBuilder struct {
+	rest   string
+	values int
+}
 
 // peek skips white space and separators.
 func (b *treeBuilder) peek() byte {
@@ -174,6 +184,9 @@ func (b *treeBuilder) value() *value {
 func (b *treeBuilder) container(v *value, closing byte) *value {
 	b.rest, v.depth = b.rest[1:], 1
 	for b.peek() != closing {
+		if b.values++; b.values > maxJSONValues {
+			return v
+		}
 		var item *value
 		if v.kind == jsonObject {
 			key := b.string()

@@ -100,7 +100,7 @@ func (m *measurer) value(n *node, depth int) error {
 		}
 		branch := n.branches[i]
 		if branch.kind != kindNull {
-			m.budget -= containerCost + len(branch.name.space) + len(branch.name.simple)
+			m.budget -= containerCost + len(branch.fullName)
 		}
 		return m.value(branch, depth+1)
 	case kindArray, kindMap:

@@ -48,6 +48,7 @@ type node struct {
 
 	// Named types.
 	name     name
+	fullName string // name as one string, shared by all unions that index the type
 	doc      *value
 	aliases  []name
 	imported bool
@@ -81,7 +82,9 @@ type field struct {
 
 // label identifies a type within a union.
 func (n *node) label() string {
-	if n.kind.named() || n.kind == kindPending {
+	if n.kind.named() {
+		return n.fullName
+	} else if n.kind == kindPending {
 		return n.name.String()
 	}
 	return string(n.kind)

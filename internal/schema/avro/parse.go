@@ -211,14 +211,7 @@ func (p *parser) resolve() error {
 	if p.stored {
 		return nil
 	}
-	for _, n := range p.defined {
-		for _, f := range n.fields {
-			if err := p.defaults.check(n, f); err != nil {
-				return inField(n, f.name, err)
-			}
-		}
-	}
-	return nil
+	return p.defaults.checkAll(p.defined, p.pending)
 }
 
 func unknownType(n name) error {

@@ -53,10 +53,10 @@ func (p *parser) parseName(n *node, v *value, space string) error {
 		space = own
 	}
 	n.name, n.doc = qualify(text, space), stringOrNil(v.get("doc"))
-	if full := n.name.String(); len(full) > schema.MaxNameBytes {
-		return nameTooLong("full name", full)
-	} else if kind(full).primitive() {
-		return fmt.Errorf("the %s cannot have the name of the primitive type %q", n.kind, full)
+	if n.fullName = n.name.String(); len(n.fullName) > schema.MaxNameBytes {
+		return nameTooLong("full name", n.fullName)
+	} else if kind(n.fullName).primitive() {
+		return fmt.Errorf("the %s cannot have the name of the primitive type %q", n.kind, n.fullName)
 	}
 	if err := p.checkName(string(n.kind)+" name", n.name.simple); err != nil {
 		return err
@@ -190,7 +190,7 @@ func (p *parser) parseField(record *node, f *field, v *value) (err error) {
 		return nil
 	}
 	// Java checks a default here, where only an object suits a pending name, and again when all names are known.
-	return p.defaults.check(record, f)
+	return p.defaults.check(f)
 }
 
 func (p *parser) parseSymbols(n *node, v *value) error {

@@ -93,5 +93,5 @@ func (s *parsed) RecordName(payload []byte) string {
 	if !n.kind.named() {
 		return ""
 	}
-	return n.name.String()
+	return n.fullName
 }
