@@ -145,22 +145,29 @@ type diagnosis struct {
 	missing []string // imports that were not found
 }
 
-// handler stops at the first error that is not tolerated. The library has no error types, so its messages tell them apart.
+// handler stops at the first error that is not tolerated.
 func (d *diagnosis) handler() *reporter.Handler {
 	return reporter.NewHandler(reporter.NewReporter(func(err reporter.ErrorWithPos) error {
-		message := err.Unwrap().Error()
-		tolerated := []string{
-			": unknown extension ",
-			": invalid extension: ",
-			"map_entry option should not be set explicitly",
-			"proto2 requires explicit 'optional' label",
-			" was already imported at ",
-		}
-		if !strings.HasPrefix(message, "syntax error") && slices.ContainsFunc(tolerated, func(t string) bool { return strings.Contains(message, t) }) {
+		if tolerated(err.Unwrap().Error()) {
 			return nil
 		}
 		return err
 	}, nil))
+}
+
+// tolerated selects the errors that other registries overlook. The library has no error types, so its messages tell them apart.
+func tolerated(message string) bool {
+	// A message may quote any string of the schema. Only the library's own words count.
+	if first, last := strings.IndexByte(message, '"'), strings.LastIndexByte(message, '"'); first >= 0 {
+		message = message[:first] + message[last+1:]
+	}
+	return slices.ContainsFunc([]string{
+		"unknown extension ",
+		"map_entry option should not be set explicitly",
+		"proto2 requires explicit 'optional' label",
+		"extend sections must define at least one extension",
+		" was already imported at ",
+	}, func(words string) bool { return strings.Contains(message, words) })
 }
 
 func (d *diagnosis) explain(err error) error {
@@ -183,6 +190,7 @@ func (d *diagnosis) explain(err error) error {
 		message += fmt.Sprintf("; the import %q is not among the schema's references", d.missing[0])
 	}
 	at := positioned.GetPosition()
+	message = strings.Replace(message, " at "+at.Filename+":", " at ", 1) // a second position in the same file
 	if at.Line == 0 {
 		return errors.New(shorten(message))
 	}

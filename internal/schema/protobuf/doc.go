@@ -12,7 +12,7 @@
 //   - options that nothing defines; they are kept in the text and left out of the serialized form
 //   - an import that is not a reference, if every type is defined all the same
 //   - map entries written as messages with the option map_entry
-//   - repeated imports, proto2 fields without a label, and numbers and names in one reserved statement
+//   - repeated imports, empty extend blocks, proto2 fields without a label, and numbers and names in one reserved statement
 //
 // # Texts
 //
