@@ -5,6 +5,7 @@ import (
 
 	"millrace/internal/schema"
 	"millrace/internal/schema/avro"
+	"millrace/internal/schema/jsonschema"
 	"millrace/internal/schema/protobuf"
 )
 
@@ -18,6 +19,8 @@ func Parse(t schema.Type, source schema.Source) (schema.Schema, error) {
 		return guarded(avro.Parse, source)
 	case schema.Protobuf:
 		return guarded(protobuf.Parse, source)
+	case schema.JSON:
+		return guarded(jsonschema.Parse, source)
 	}
 	return nil, fmt.Errorf("unknown schema type %.40q: use AVRO, PROTOBUF or JSON", t)
 }
