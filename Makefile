@@ -62,7 +62,7 @@ test: ## everything that needs no other software
 	$(GO) test $(TESTFLAGS) ./...
 
 race: ## the same under the race detector
-	$(GO) test -race $(TESTFLAGS) $(filter-out $(addprefix millrace/,$(EXCEPT)),$(shell $(GO) list ./...))
+	CGO_ENABLED=1 $(GO) test -race $(TESTFLAGS) $(filter-out $(addprefix millrace/,$(EXCEPT)),$(shell $(GO) list ./...))
 
 fuzz: ## each fuzz target (or SOME) for FUZZCOUNT executions
 	.ci/fuzz $(FUZZCOUNT) $(SOME)

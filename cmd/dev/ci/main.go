@@ -40,7 +40,8 @@ func run(ctx context.Context, args []string) (bool, error) {
 		return false, err
 	}
 	// Binaries are built with -trimpath. Vet and tests get it, too, or every package would be compiled twice.
-	env := []string{"CI=true", fmt.Sprint("RAPID_SEED=", o.seed), "GOFLAGS=" + strings.TrimSpace(os.Getenv("GOFLAGS")+" -trimpath")}
+	// With the flags of `make build`, the tests and the binary share one set of compiled packages.
+	env := []string{"CI=true", "CGO_ENABLED=0", fmt.Sprint("RAPID_SEED=", o.seed), "GOFLAGS=" + strings.TrimSpace(os.Getenv("GOFLAGS")+" -trimpath")}
 	r := &runner{dir: "build/ci", env: env, keepGoing: explore, out: os.Stdout}
 	if err := os.MkdirAll(r.dir, 0o755); err != nil {
 		return false, err

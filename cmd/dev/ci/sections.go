@@ -26,10 +26,10 @@ type options struct {
 // seedStride separates the simulator seeds of consecutive base seeds.
 const seedStride = 1_000_000
 
-// The gate runs one of these packages under the race detector, and searches for the planted bugs of one. Their tests run mostly in
-// the simulator, one task at a time, and the section "test" runs them all.
+// The gate runs one of these entries under the race detector, and searches for the planted bugs of one. Their tests run mostly in
+// the simulator, one task at a time, or in child processes. The section "test" runs them all.
 var (
-	slowRace    = []string{"node", "node/shard", "node/store", "partition", "sim/trial", "wal"}
+	slowRace    = []string{"node", "node/shard", "node/store", "partition", "sim/trial", "wal cmd/millrace"}
 	slowMutants = []string{"node/shard", "node/store", "node"} // node, the slowest in both, never has both turns
 )
 
@@ -99,7 +99,7 @@ func (o options) processes() []section {
 		{name: "chart", steps: commands("make chart")},
 		{name: "durability", steps: commands("make durability")},
 		{name: "upgrade", steps: commands("make upgrade UPGRADE='" + upgrade + "'")},
-		{name: "oracle", steps: []step{{command: "make oracle ORACLE=--table="},
+		{name: "oracle", steps: []step{{command: "make oracle ORACLE=--table="}, {command: "make avro-oracle"},
 			{command: "go test -json -count=1 -run TestRefusalsOfARealBroker ./partition/batch", read: readTests, kafka: true}}},
 		{name: "clients", steps: commands("make demo DEMO='--lines 200000 --kills 20'", "make demo-cluster DEMO='--lines 60000 --kills 3'")},
 		{name: "compat", steps: commands("make compat COMPAT='--table= "+compat+"'", "make answers")},

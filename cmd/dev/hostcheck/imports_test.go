@@ -132,7 +132,6 @@ var modules = map[string][]string{
 
 	"github.com/twmb/avro":                     {"internal/schema/avro"},
 	"github.com/bufbuild/protocompile":         {"internal/schema/protobuf"},
-	"github.com/jhump/protoreflect/v2":         {"internal/schema/protobuf"},
 	"github.com/santhosh-tekuri/jsonschema/v6": {"internal/schema/jsonschema"},
 	"github.com/dlclark/regexp2/v2":            {"internal/schema/jsonschema"},
 	"github.com/twmb/franz-go/pkg/sr":          {"cmd..."},
