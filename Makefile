@@ -30,7 +30,7 @@ export RAPID_SEED ?= $(shell cat .ci/seed)
 PLANT := $(GO) run ./cmd/internal/plant build/planted
 PLANTED := -tags mutants -overlay build/planted/overlay.json
 
-.PHONY: build cross dist reproducible test race fuzz lint generate seeds build/millrace-mutants mutants package-mutants chaos demo demo-cluster compat answers oracle avro-oracle chart durability upgrade bench figures clean
+.PHONY: build cross dist reproducible test race fuzz lint generate seeds build/millrace-mutants mutants package-mutants chaos demo demo-cluster compat answers oracle avro-oracle chart console screenshots durability upgrade bench figures clean
 
 build: ## the binary, build/millrace
 	@mkdir -p build
@@ -76,6 +76,8 @@ lint: ## gofmt, vet, the host interface rule, staticcheck
 	$(GO) run ./cmd/dev/hostcheck ./...
 	$(GO) build -C .ci/tools -o "$(CURDIR)/build/" honnef.co/go/tools/cmd/staticcheck
 	build/staticcheck ./...
+	$(GO) vet -C .ci/tools ./...
+	cd .ci/tools && ../../build/staticcheck ./...
 
 generate: ## the protocol's codec, from the message schemas in Kafka's jars (Java, Maven: they fetch the jars)
 	jars=$$($(GO) run ./cmd/internal/kafka/fetch); MILLRACE_KAFKA_JARS=$$jars $(GO) generate ./...
@@ -130,6 +132,21 @@ avro-oracle: ## 20,000 generated pairs of Avro schemas, parsed and compared by M
 chart: build ## the Helm chart: rendered, validated, and its commands run by real brokers as docs/deploy/kubernetes.md says (Helm or micromamba, Python 3 with venv, iproute2, root)
 	.ci/chart/run build/millrace
 
+AXE := build/axe/node_modules/axe-core/axe.min.js
+SHOTS ?= build/screenshots
+
+$(AXE): .ci/tools/console/package.json .ci/tools/console/package-lock.json
+	@mkdir -p build/axe
+	cp $^ build/axe/
+	npm ci --prefix build/axe --silent --no-audit --no-fund --ignore-scripts
+	@touch $@
+
+console: build $(AXE) ## the web console's tasks in a browser, on three brokers, open and secured, with axe-core on every page (Chromium, npm)
+	$(GO) test -C .ci/tools -count=1 $(TESTFLAGS) ./console
+
+screenshots: build ## a picture of every page of the console, light, dark and narrow, in SHOTS (Chromium)
+	$(GO) test -C .ci/tools -count=1 -run TestSecured ./console -screenshots "$(abspath $(SHOTS))" $(TESTFLAGS)
+
 durability: ## no response leaves before what it acknowledges is on disk (strace); fetch responses do not change in their sockets; a broker on a disk that fills up (root)
 	@mkdir -p build
 	$(BUILD) -o build/ ./cmd/millrace
@@ -161,6 +178,7 @@ else
 	build/bench crowd
 	build/bench many-topics
 	build/bench move
+	build/bench console
 endif
 
 figures: build ## the tables of docs/performance.md (Java 17, Maven)

@@ -97,6 +97,7 @@ func (o options) processes() []section {
 	}
 	return []section{
 		{name: "chart", steps: commands("make chart")},
+		{name: "console", steps: []step{{command: "make -s console TESTFLAGS=-json", read: readTests}}},
 		{name: "durability", steps: commands("make durability")},
 		{name: "upgrade", steps: commands("make upgrade UPGRADE='" + upgrade + "'")},
 		{name: "oracle", steps: []step{{command: "make oracle ORACLE=--table="}, {command: "make avro-oracle"},

@@ -1,0 +1,75 @@
+package console
+
+import (
+	"cmp"
+	"crypto/rand"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func (u tour) overview() {
+	u.reloadUntil("Healthy", "3 of 3", "Throughput", "Produce latency", "Disk used", "Consumer lag", "analytics 300", "!No data yet")
+	u.audit("overview")
+	const background = "getComputedStyle(document.body).backgroundColor"
+	before, err := evaluate[string](u.browser, background)
+	must(u.t, err)
+	u.click("Switch between light and dark")
+	u.open("")
+	u.until(background + " !== '" + before + "'")
+	u.click("Switch between light and dark")
+	u.until(background + " === '" + before + "'")
+}
+
+func (u tour) brokerLoad() {
+	u.follow("Brokers")
+	u.reloadUntil("Broker 3", "Controller", "page-views Leads", "B/s")
+	u.audit("brokers")
+	u.follow("Broker 3")
+	u.fill("Search configs", "log.retention")
+	u.see("log.retention.ms", "!balance.enable")
+	u.audit("broker-configs")
+}
+
+func (u tour) reassignment() {
+	u.createTopic(u.t, "archive", 1, 1)
+	u.millrace(u.t, "move start archive:0 --to 1 --exactly --wait")
+	producer := u.client(u.t, kgo.DefaultProduceTopic("archive"))
+	for range 16 {
+		value := make([]byte, 500_000)
+		rand.Read(value)
+		must(u.t, producer.ProduceSync(u.t.Context(), kgo.SliceRecord(value)).FirstErr())
+	}
+	u.millrace(u.t, "move start archive:0 --to 2 --exactly --throttle 20KB")
+	u.follow("Brokers", "Reassignments")
+	u.reloadUntil("archive-0 from brokers 1 to 2", "of 8.0 MB")
+	u.until("document.querySelector('progress').position < 1")
+	u.audit("reassignments")
+	u.millrace(u.t, "move throttle off")
+	u.reloadUntil("No partition is being moved")
+	eventually(u.t, func() error {
+		all, err := u.admin.ListTopics(u.t.Context(), "archive")
+		return cmp.Or(err, equal("replicas", all["archive"].Partitions[0].Replicas, []int32{2}))
+	})
+}
+
+func (u tour) transaction() {
+	producer := u.client(u.t, kgo.TransactionalID("dispatch-1"), kgo.TransactionTimeout(10*time.Minute), kgo.DefaultProduceTopic("shipments"))
+	must(u.t, producer.BeginTransaction())
+	must(u.t, producer.ProduceSync(u.t.Context(), kgo.StringRecord("parcel")).FirstErr())
+	u.follow("Brokers", "Transactions")
+	u.reloadUntil("dispatch-1", "shipments", "Where consumers are held back")
+	u.audit("transactions")
+	must(u.t, producer.EndTransaction(u.t.Context(), kgo.TryCommit))
+	u.reloadUntil("No open transactions")
+}
+
+func (u tour) failure() {
+	u.brokers[2].kill()
+	u.reloadUntil("Not healthy", "Broker 3 is down", "Since", "!Not known yet", "Why", "What to do", "millrace broker replace 3", "2 of 3")
+	u.audit("overview-problems")
+	u.follow("Brokers")
+	u.reloadUntil(fmt.Sprint(u.brokers[2].kafka, " Down"))
+	u.audit("brokers-down")
+}

@@ -1,0 +1,111 @@
+package console
+
+import (
+	"flag"
+	"testing"
+	"time"
+)
+
+var (
+	binary      = flag.String("millrace", "../../../build/millrace", "the binary")
+	axePath     = flag.String("axe", "../../../build/axe/node_modules/axe-core/axe.min.js", "axe-core's script")
+	screenshots = flag.String("screenshots", "", "save pictures of the pages in this directory instead of auditing them")
+	history     = flag.Duration("history", 45*time.Second, "how long the charts fill before the pictures are taken")
+	patience    = flag.Duration("patience", time.Minute, "how long to wait for a condition before failing")
+)
+
+// tour is a user's visit to a cluster.
+type tour struct {
+	*browser
+	*cluster
+}
+
+// task is independent of the others, and starts on the overview, logged in as a super user.
+type task struct {
+	name string
+	run  func(tour)
+}
+
+func tasks(secured bool) []task {
+	all := []task{
+		{"overview", tour.overview}, {"topics", tour.topics}, {"keyboard", tour.keyboard}, {"groups", tour.groups}, {"hostile group", tour.hostileGroup},
+		{"brokers", tour.brokerLoad}, {"reassignment", tour.reassignment}, {"transaction", tour.transaction}, {"read-only", tour.readOnly},
+	}
+	if secured {
+		all = append(all, task{"few ACLs", tour.fewACLs})
+	}
+	return append(all, task{"failure", tour.failure}) // it leaves a broker down
+}
+
+func TestOpen(t *testing.T)    { visit(t, false, "light") }
+func TestSecured(t *testing.T) { visit(t, true, "dark") }
+
+func visit(t *testing.T, secured bool, scheme string) {
+	t.Parallel()
+	c := startCluster(t, secured)
+	u := tour{startBrowser(t, c.console(0), scheme), c}
+	u.open("")
+	if secured {
+		c.addUser(t, "admin")
+		u.reloadUntil("Log in")
+		u.audit("login")
+		u.logIn("admin")
+	}
+	u.reloadUntil("ready for its first topic")
+	u.click("Live")
+	u.audit("overview-empty")
+	u.emptyPages()
+	c.openShop(t)
+	if *screenshots != "" {
+		u.watch(*history)
+	}
+	for _, task := range tasks(secured) {
+		t.Run(task.name, func(t *testing.T) {
+			u.t = t
+			defer func() {
+				for _, message := range u.takeErrors() {
+					t.Errorf("got the browser error %q, want none", message)
+				}
+			}()
+			u.open("")
+			task.run(u)
+		})
+	}
+}
+
+func (u tour) emptyPages() {
+	for _, p := range []struct{ name, path, text string }{
+		{"topics-empty", "topics", "No topics yet"},
+		{"groups-empty", "groups", "No consumer groups yet"},
+		{"reassignments-empty", "brokers/reassignments", "No partition is being moved"},
+		{"transactions-empty", "brokers/transactions", "No open transactions"},
+		{"not-found", "topics/missing", "Go to the overview"},
+	} {
+		u.open(p.path)
+		u.reloadUntil(p.text)
+		u.audit(p.name)
+	}
+}
+
+// watch keeps the overview open, which makes the brokers take samples for their charts.
+func (u tour) watch(d time.Duration) {
+	u.open("")
+	u.live(func() { time.Sleep(d) })
+}
+
+// live turns automatic updates on for a step.
+func (u tour) live(step func()) {
+	u.click("Paused")
+	defer u.script("document.querySelector('[data-pause]').click()") // it may say Live or Offline
+	step()
+}
+
+// logIn repeats its attempt until the broker knows the user.
+func (u tour) logIn(user string) {
+	u.t.Helper()
+	eventually(u.t, func() error {
+		u.fill("User", user, "Password", user+"-secret")
+		u.follow("Log in")
+		return u.shows("!Log in", user)
+	})
+}

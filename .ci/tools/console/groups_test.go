@@ -1,0 +1,71 @@
+package console
+
+import (
+	"cmp"
+	"slices"
+)
+
+func (u tour) wantOffsets(group string, want ...int64) {
+	u.t.Helper()
+	eventually(u.t, func() error {
+		all, err := u.admin.FetchOffsets(u.t.Context(), group)
+		var got []int64
+		for _, o := range all.Sorted() {
+			got = append(got, o.At)
+		}
+		return cmp.Or(err, equal("offsets of "+group, got, want))
+	})
+}
+
+func (u tour) groups() {
+	u.follow("Consumer groups")
+	u.reloadUntil("billing Stable", "analytics Empty", "300")
+	u.audit("groups")
+	u.follow("billing")
+	u.reloadUntil("Lag in records", "Lag in seconds", "billing-1", "billing-2", "!No data yet")
+	u.audit("group-lag")
+	u.follow("Members")
+	u.see("billing-1", "billing-2", "payments")
+	u.audit("group-members")
+	u.follow("Rebalances")
+	u.see("joined")
+	u.audit("group-rebalances")
+
+	u.commit(u.t, "replay", "orders", 50, 60, 70)
+	u.open("groups/replay")
+	u.follow("Reset offsets")
+	u.choose("Move to", "The current offset plus a number")
+	u.fill("Time, offset or number", "-10")
+	u.follow("Preview")
+	u.see("Reads 30 records again")
+	u.audit("group-reset")
+	u.wantOffsets("replay", 50, 60, 70)
+	u.fill("Type replay to confirm", "replay")
+	u.follow("Reset offsets")
+	u.wantOffsets("replay", 40, 50, 60)
+	u.see("Lag 450 records")
+	u.live(func() {
+		u.commit(u.t, "replay", "orders", 100, 100, 100)
+		u.see("Lag 300 records")
+	})
+}
+
+func (u tour) hostileGroup() {
+	u.commit(u.t, hostile, "orders", 1)
+	u.follow("Consumer groups")
+	u.fill("Search groups", markup)
+	u.see(escaped, "!billing")
+	u.audit("groups-hostile")
+	u.follow(escaped)
+	u.see(escaped)
+	u.audit("group-hostile")
+	u.follow("Delete")
+	u.audit("group-delete")
+	u.fill("Type "+escaped+" to confirm", escaped)
+	u.follow("Delete group")
+	u.see("Deleted group " + escaped)
+	eventually(u.t, func() error {
+		all, err := u.admin.ListGroups(u.t.Context())
+		return cmp.Or(err, equal("the group exists", slices.Contains(all.Groups(), hostile), false))
+	})
+}
