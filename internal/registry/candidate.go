@@ -43,7 +43,12 @@ func (s *Service) candidate(m *schemas.Image, subject string, r Registration, le
 	if err != nil {
 		return c, nil, err
 	}
-	if parsed, err = formats.Parse(schema.Type(c.Type), src); errors.Is(err, schema.ErrTooLarge) {
+	parsed, err = formats.Parse(schema.Type(c.Type), src)
+	if err != nil && !lenient && schema.Type(c.Type) == schema.Avro && s.predatesChecks(m, subject) {
+		src.Stored = true
+		parsed, err = formats.Parse(schema.Avro, src)
+	}
+	if errors.Is(err, schema.ErrTooLarge) {
 		return c, nil, refuse(schemas.SchemaTooLarge, "Schema is too large: %v", err)
 	} else if err != nil {
 		return c, nil, refuse(schemas.InvalidSchema, "Invalid %.20s schema. Error: %v", c.Type, err)
@@ -60,6 +65,24 @@ func (s *Service) candidate(m *schemas.Image, subject string, r Registration, le
 	}
 	c.Check = s.checker(m, parsed, asRefusal)
 	return c, parsed, nil
+}
+
+// predatesChecks reports whether a subject's latest version is an Avro schema with names or defaults that only an earlier registry
+// accepted. A compatible successor has to keep those names.
+func (s *Service) predatesChecks(m *schemas.Image, subject string) bool {
+	latest, err := m.Version(subject, Latest, false)
+	if err != nil || schema.Type(latest.Type) != schema.Avro {
+		return false
+	}
+	if _, err := s.cache.parse(m, latest.Schema); err != nil {
+		return false
+	}
+	src, _, err := source(m, latest.Context, latest.Content, false)
+	if err != nil {
+		return false
+	}
+	_, err = formats.Parse(schema.Avro, src)
+	return err != nil
 }
 
 // storable reports whether every client can read a text as it is: it is neither JSON with comments nor a descriptor in base64.

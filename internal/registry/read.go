@@ -23,6 +23,8 @@ type Registered struct {
 	References        []schemas.Reference
 	Metadata, RuleSet schemas.Document
 	Deleted           bool
+	// Offset orders versions by the time of their registration.
+	Offset int64
 
 	stored *schemas.Schema
 }
@@ -34,7 +36,7 @@ func ofSchema(s *schemas.Schema) Registered {
 
 func ofVersion(v *schemas.Version) Registered {
 	r := ofSchema(v.Schema)
-	r.Subject, r.Version, r.Deleted = v.Subject, v.Number, v.Deleted
+	r.Subject, r.Version, r.Deleted, r.Offset = v.Subject, v.Number, v.Deleted, v.Offset
 	return r
 }
 

@@ -12,7 +12,7 @@ import (
 // Apply returns the image after one more record. A record that cannot be read is counted and skipped.
 func (m *Image) Apply(offset int64, r Record) *Image {
 	next := *m
-	if !next.apply(r) {
+	if !next.apply(offset, r) {
 		next.unreadable++
 		next.lastUnreadable = offset
 	}
@@ -20,7 +20,7 @@ func (m *Image) Apply(offset int64, r Record) *Image {
 }
 
 // apply, like the other methods in this file, modifies an image that is not yet shared. It reports whether the record was readable.
-func (m *Image) apply(r Record) bool {
+func (m *Image) apply(offset int64, r Record) bool {
 	var k recordKey
 	if json.Unmarshal(r.Key, &k) != nil {
 		return false
@@ -41,7 +41,7 @@ func (m *Image) apply(r Record) bool {
 	}
 	switch k.Kind {
 	case kindSchema:
-		return m.applySchema(k, value)
+		return m.applySchema(offset, k, value)
 	case kindConfig:
 		return m.applyConfig(ordered.String(k.Subject), value)
 	case kindMode:
@@ -76,7 +76,7 @@ func (m *Image) noteSpelling(k recordKey, r Record) {
 	}
 }
 
-func (m *Image) applySchema(k recordKey, value []byte) bool {
+func (m *Image) applySchema(offset int64, k recordKey, value []byte) bool {
 	if k.Subject == "" || k.Version < 1 {
 		return false
 	}
@@ -100,8 +100,10 @@ func (m *Image) applySchema(k recordKey, value []byte) bool {
 	}
 	if old != nil && old.Schema != s {
 		m.remove(old)
+	} else if old != nil {
+		offset = old.Offset
 	}
-	m.insert(&Version{Schema: s, Subject: k.Subject, Number: k.Version, Deleted: v.Deleted})
+	m.insert(&Version{Schema: s, Subject: k.Subject, Number: k.Version, Deleted: v.Deleted, Offset: offset})
 	return true
 }
 
@@ -186,7 +188,7 @@ func (m *Image) applyDeleteSubject(subject string, value []byte) bool {
 	}
 	for _, v := range m.Versions(subject, false) {
 		if v.Number <= upTo.Version || upTo.Version == 0 { // Redpanda names no version
-			m.insert(&Version{Schema: v.Schema, Subject: subject, Number: v.Number, Deleted: true})
+			m.insert(&Version{Schema: v.Schema, Subject: subject, Number: v.Number, Deleted: true, Offset: v.Offset})
 		}
 	}
 	return true

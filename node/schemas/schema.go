@@ -50,6 +50,8 @@ type Version struct {
 	Number  int32
 	// Deleted marks a soft-deleted version.
 	Deleted bool
+	// Offset is that of the version's first record among those read. It can differ between brokers after a compaction.
+	Offset int64
 }
 
 // GUID identifies a schema's content in all contexts. Serializers can put it in a record header instead of the id.

@@ -24,6 +24,7 @@ type fixture struct {
 	registry.Store
 	mux     http.ServeMux
 	image   *schemas.Image
+	offset  int64
 	down    error
 	granted []string // nil grants everything
 	audit   []string
@@ -46,7 +47,7 @@ func (f *fixture) Change(_ time.Duration, decide func(*schemas.Image) ([]schemas
 	}
 	records, err := decide(f.image)
 	for _, r := range records {
-		f.image = f.image.Apply(0, r)
+		f.image, f.offset = f.image.Apply(f.offset, r), f.offset+1
 	}
 	return f.image, err
 }
@@ -96,6 +97,29 @@ func TestVersionsAndDeletion(t *testing.T) {
 		GET /schemas/ids/2 => 404 40403
 		POST /subjects/c/versions {$string} => 200 {"id":3}
 		POST /subjects/c/versions {"schema":"{"} => 422 42201`)
+}
+
+func TestOrderOfSubjects(t *testing.T) {
+	newFixture().run(t, `
+		POST /subjects/b/versions {$int} => 200 {"id":1}
+		POST /subjects/a/versions {$int} => 200 {"id":1}
+		POST /subjects/b/versions {$long} => 200 {"id":2}
+		GET /subjects => 200 ["b","a"]
+		GET /subjects?limit=5 => 200 ["a","b"]
+		DELETE /subjects/b/versions/1 => 200 1
+		GET /subjects?deleted=true => 200 ["b","a"]`)
+}
+
+func TestImportedSchemaWithInvalidNameCanEvolve(t *testing.T) {
+	const record = `"schema":"{\"type\":\"record\",\"name\":\"R\",\"fields\":[{\"name\":\"a-b\",\"type\":\"int\"}`
+	newFixture().run(t, strings.ReplaceAll(`
+		PUT /mode/old {"mode":"IMPORT"} => 200 IMPORT
+		POST /subjects/old/versions {$record]}","id":1} => 200 {"id":1}
+		DELETE /mode/old => 200 IMPORT
+		POST /subjects/old/versions {$record,{\"name\":\"c\",\"type\":\"int\"}]}"} => 409 Incompatible
+		POST /subjects/old/versions {$record,{\"name\":\"c\",\"type\":\"int\",\"default\":0}]}"} => 200 {"id":2}
+		POST /subjects/new/versions {$int} => 200 {"id":3}
+		POST /subjects/new/versions {$record]}"} => 422 not a valid Avro name`, "$record", record))
 }
 
 func TestContextsModesAndReferences(t *testing.T) {

@@ -108,9 +108,9 @@ func (c *call) readBody(into any) error {
 
 func (c *call) registration() (registry.Registration, error) {
 	var body struct {
-		Schema            *string
-		SchemaType        string
-		References        []schemas.Reference
+		Schema            *string             `json:"schema"`
+		SchemaType        string              `json:"schemaType"`
+		References        []schemas.Reference `json:"references"`
 		Metadata, RuleSet schemas.Document
 		ID, Version       int32
 	}

@@ -1,6 +1,7 @@
 package registryapi
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 
@@ -8,13 +9,20 @@ import (
 	"millrace/node/schemas"
 )
 
+// listSubjects lists in the order of registration, as Karapace does. Pages are by name, which is the same on all brokers.
 func listSubjects(c *call) (any, error) {
+	versions := c.list(false)
+	if !c.query.Has("offset") && !c.query.Has("limit") {
+		slices.SortStableFunc(versions, func(a, b registry.Registered) int { return cmp.Compare(a.Offset, b.Offset) })
+	}
 	var names []string
 	live := map[string]bool{}
-	for _, r := range c.list(false) {
-		names, live[r.Subject] = append(names, r.Subject), live[r.Subject] || !r.Deleted
+	for _, r := range versions {
+		if _, listed := live[r.Subject]; !listed {
+			names = append(names, r.Subject)
+		}
+		live[r.Subject] = live[r.Subject] || !r.Deleted
 	}
-	names = slices.Compact(names)
 	if c.flag("deletedOnly") {
 		names = slices.DeleteFunc(names, func(name string) bool { return live[name] })
 	}
