@@ -123,6 +123,20 @@ func (o *ACLRequest) DeleteFilters(args []string, all bool) ([]kmsg.DeleteACLsRe
 	return filters, err
 }
 
+// ExactACLFilter returns the filter that matches one ACL and no other.
+func ExactACLFilter(e *access.Entry) kmsg.DeleteACLsRequestFilter {
+	f := kmsg.NewDeleteACLsRequestFilter()
+	f.ResourceType, f.ResourceName, f.ResourcePatternType = kmsg.ACLResourceType(e.Resource), &e.Name, kmsg.ACLResourcePatternType(e.Pattern)
+	f.Principal, f.Host, f.Operation, f.PermissionType = &e.Principal, &e.Host, kmsg.ACLOperation(e.Operation), permissionType(e.Allow)
+	return f
+}
+
+// AuthorizerDisabled reports whether an ACL request failed because the brokers have no authorizer.
+func AuthorizerDisabled(err error) bool {
+	refused, ok := errors.AsType[*Error](err)
+	return ok && refused.Code == kerr.SecurityDisabled.Message
+}
+
 // DeleteACLs deletes the ACLs that match the filters, and returns them.
 func (k Client) DeleteACLs(ctx context.Context, filters []kmsg.DeleteACLsRequestFilter) ([]access.Entry, error) {
 	q := kmsg.NewPtrDeleteACLsRequest()

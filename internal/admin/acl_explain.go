@@ -2,6 +2,8 @@ package admin
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -35,6 +37,15 @@ type ACLDecision struct {
 
 	// Sentence states the decision.
 	Sentence string `json:"-"`
+}
+
+// Question returns the operations that ExplainACLs evaluates for an action on a resource.
+func (o *ACLRequest) Question(user, action, on string) ([]access.Entry, error) {
+	asked, err := o.Entries(user, action, on, true)
+	if err == nil && slices.ContainsFunc(asked, func(e access.Entry) bool { return e.Operation == access.All || e.Pattern == access.Prefixed }) {
+		return nil, errors.New("specify a single operation on a single resource name")
+	}
+	return asked, err
 }
 
 // ExplainACLs fetches the ACLs and evaluates the requested operations for a user who connects from host.

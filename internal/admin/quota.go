@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -25,6 +26,34 @@ type Quota struct {
 type QuotaEntity struct {
 	Type string  `json:"type"`
 	Name *string `json:"name"`
+}
+
+// QuotaKind is one of the limits that an entity can have.
+type QuotaKind struct {
+	// Name is the short name, as in the command's flag, and Key is Kafka's.
+	Name, Key, Unit, Help string
+}
+
+// QuotaKinds lists the limits.
+var QuotaKinds = []QuotaKind{
+	{"produce", "producer_byte_rate", "/s", "produce rate in bytes per second, such as 10MB"},
+	{"consume", "consumer_byte_rate", "/s", "consume rate in bytes per second, such as 10MB"},
+	{"requests", "request_percentage", "%", "request processing time, in percent of one CPU"},
+	{"changes", "controller_mutation_rate", "/s", "partitions created or deleted per second"},
+	{"connections", "connection_creation_rate", "/s", "new connections per second from an IP address"},
+}
+
+func (k QuotaKind) inBytes() bool { return strings.HasSuffix(k.Key, "byte_rate") }
+
+// Parse reads a value as people write it.
+func (k QuotaKind) Parse(text string) (float64, error) { return human.ParseRate(text, k.inBytes()) }
+
+// Format returns a value with its unit.
+func (k QuotaKind) Format(v float64) string {
+	if k.inBytes() {
+		return human.ByteRate(v)
+	}
+	return strconv.FormatFloat(v, 'f', -1, 64) + k.Unit
 }
 
 func newQuota(entity kadm.ClientQuotaEntity, values kadm.ClientQuotaValues) Quota {

@@ -2,13 +2,11 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"millrace/internal/human"
 	"millrace/node/access"
@@ -114,8 +112,7 @@ func (k Client) HasOtherAdministrator(ctx context.Context, name string) bool {
 		return false
 	}
 	entries, err := k.ListACLs(ctx, allACLs())
-	refused, ok := errors.AsType[*Error](err)
-	noAuthorizer := ok && refused.Code == kerr.SecurityDisabled.Message
+	noAuthorizer := AuthorizerDisabled(err)
 	rules, _ := k.authorizerRules(ctx)
 	acls := access.Of(entries...)
 	return slices.ContainsFunc(all, func(u User) bool {

@@ -2,8 +2,6 @@ package aclcmd
 
 import (
 	"context"
-	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -163,10 +161,7 @@ func explainCommand(s *cli.Session) *cobra.Command {
 		Example: "  millrace acl explain bob consume orders --group app\n  millrace acl explain bob describe-configs topic:orders --host 10.0.0.7",
 		Args:    cobra.ExactArgs(3),
 		RunE: func(c *cobra.Command, args []string) error {
-			asked, err := o.Entries(args[0], args[1], args[2], true)
-			if err == nil && slices.ContainsFunc(asked, func(e access.Entry) bool { return e.Operation == access.All || e.Pattern == access.Prefixed }) {
-				err = fmt.Errorf("specify a single operation on a single resource name")
-			}
+			asked, err := o.Question(args[0], args[1], args[2])
 			if err != nil {
 				return cli.Usage(c, err)
 			}

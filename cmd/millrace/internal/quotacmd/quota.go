@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -28,15 +27,6 @@ func Command(s *cli.Session) *cobra.Command {
 	cli.Family(c)
 	s.AddClientCommands(c, setCommand(s), listCommand(s), removeCommand(s), exportCommand(s), importCommand(s))
 	return c
-}
-
-// quotaKinds lists each quota's flag, Kafka key, unit and help.
-var quotaKinds = []struct{ flag, key, unit, help string }{
-	{"produce", "producer_byte_rate", "/s", "produce rate in bytes per second, such as 10MB"},
-	{"consume", "consumer_byte_rate", "/s", "consume rate in bytes per second, such as 10MB"},
-	{"requests", "request_percentage", "%", "request processing time, in percent of one CPU"},
-	{"changes", "controller_mutation_rate", "/s", "partitions created or deleted per second"},
-	{"connections", "connection_creation_rate", "/s", "new connections per second from an IP address"},
 }
 
 // entityFlags select the entity of a quota.
@@ -82,7 +72,7 @@ func (o *entityFlags) entity() (kadm.ClientQuotaEntity, error) {
 
 func setCommand(s *cli.Session) *cobra.Command {
 	var of entityFlags
-	values := make([]string, len(quotaKinds))
+	values := make([]string, len(admin.QuotaKinds))
 	c := &cobra.Command{
 		Use:     "set",
 		Short:   "Set quotas, leaving the entity's other quotas unchanged",
@@ -91,15 +81,15 @@ func setCommand(s *cli.Session) *cobra.Command {
 		RunE: func(c *cobra.Command, _ []string) error {
 			entity, err := of.entity()
 			var ops []kadm.AlterClientQuotaOp
-			for i, kind := range quotaKinds {
-				if err != nil || !c.Flags().Changed(kind.flag) {
+			for i, kind := range admin.QuotaKinds {
+				if err != nil || !c.Flags().Changed(kind.Name) {
 					continue
 				}
 				var value float64
-				if value, err = human.ParseRate(values[i], strings.HasSuffix(kind.key, "byte_rate")); err != nil {
-					err = fmt.Errorf("--%s: %w", kind.flag, err)
+				if value, err = kind.Parse(values[i]); err != nil {
+					err = fmt.Errorf("--%s: %w", kind.Name, err)
 				}
-				ops = append(ops, kadm.AlterClientQuotaOp{Key: kind.key, Value: value})
+				ops = append(ops, kadm.AlterClientQuotaOp{Key: kind.Key, Value: value})
 			}
 			if err == nil && len(ops) == 0 {
 				err = errors.New("specify a quota: --produce, --consume, --requests, --changes or --connections")
@@ -111,8 +101,8 @@ func setCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	of.flags(c)
-	for i, kind := range quotaKinds {
-		c.Flags().StringVar(&values[i], kind.flag, "", kind.help)
+	for i, kind := range admin.QuotaKinds {
+		c.Flags().StringVar(&values[i], kind.Name, "", kind.Help)
 	}
 	return c
 }
@@ -188,16 +178,10 @@ var quotaList = cli.List[admin.Quota]{
 // describeQuotas lists quotas by the flags that set them.
 func describeQuotas(values map[string]float64) string {
 	var words []string
-	for _, kind := range quotaKinds {
-		v, ok := values[kind.key]
-		if !ok {
-			continue
+	for _, kind := range admin.QuotaKinds {
+		if v, ok := values[kind.Key]; ok {
+			words = append(words, kind.Name+" "+kind.Format(v))
 		}
-		text := strconv.FormatFloat(v, 'f', -1, 64) + kind.unit
-		if strings.HasSuffix(kind.key, "byte_rate") {
-			text = human.ByteRate(v)
-		}
-		words = append(words, kind.flag+" "+text)
 	}
 	return strings.Join(words, ", ")
 }
