@@ -25,13 +25,27 @@ func onCluster(to access.Operation) permission {
 	return permission{to, access.Cluster, access.ClusterName}
 }
 
-// onSubject returns the permission to describe or write a subject.
-func onSubject(to access.Operation, subject string) permission {
+// TopicOf returns the topic T of the subjects T-key and T-value, and "" for any other subject.
+func TopicOf(subject string) string {
 	_, name := schemas.Split(subject)
 	for _, suffix := range []string{"-value", "-key"} {
-		if topic, ok := strings.CutSuffix(name, suffix); ok && topic != "" {
-			return permission{to, access.Topic, topic}
+		if topic, ok := strings.CutSuffix(name, suffix); ok {
+			return topic
 		}
+	}
+	return ""
+}
+
+// WritePermission returns the ACL that registering in a subject, and soft-deleting, needs.
+func WritePermission(subject string) (to access.Operation, on access.Resource, name string) {
+	p := onSubject(access.Write, schemas.Canonical(subject))
+	return p.to, p.on, p.name
+}
+
+// onSubject returns the permission to describe or write a subject.
+func onSubject(to access.Operation, subject string) permission {
+	if topic := TopicOf(subject); topic != "" {
+		return permission{to, access.Topic, topic}
 	}
 	if to == access.Write {
 		return onCluster(access.Alter)

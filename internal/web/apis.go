@@ -34,7 +34,7 @@ func (s *Server) buildAPIs() []api {
 		{Group: restproxy.NewV3(s, schemas), also: onREST, index: "/v3/clusters"},
 	}
 	if s.config.Console != ConsoleOff {
-		list = append(list, api{Group: console.New(s, console.Options{ReadOnly: s.config.Console == ConsoleRead}), index: consolePath})
+		list = append(list, api{Group: console.New(s, schemas, console.Options{ReadOnly: s.config.Console == ConsoleRead}), index: consolePath})
 	}
 	for _, build := range s.config.More {
 		list = append(list, api{Group: build(s), also: onREST})

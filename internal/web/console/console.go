@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/registry"
 	"millrace/internal/web/endpoint"
 )
 
@@ -22,7 +23,8 @@ type Options struct {
 
 type console struct {
 	Options
-	server endpoint.Server
+	server  endpoint.Server
+	schemas *registry.Service
 	// origins has no trusted origins: those that may call the HTTP APIs may still not submit the console's forms.
 	origins http.CrossOriginProtection
 }
@@ -49,6 +51,7 @@ func formRoutes(path string, h handler) []route {
 func routes() []route {
 	return slices.Concat(
 		sessionRoutes(), topicRoutes(), groupRoutes(), brokerRoutes(),
+		schemaRoutes(), securityRoutes(),
 		[]route{
 			{pattern: "GET {$}", handler: withAdmin(showOverview)},
 			{pattern: "GET assets/{file}", handler: serveAsset, anonymous: true},
@@ -67,12 +70,14 @@ func sections() []section {
 		{"Topics", "topics", link("topics")},
 		{"Consumer groups", "groups", link("groups")},
 		{"Brokers", "brokers", link("brokers")},
+		{"Schemas", "schemas", link("schemas")},
+		{"Security", "security", link("users")},
 	}
 }
 
 // New returns the console's routes.
-func New(s endpoint.Server, o Options) endpoint.Group {
-	c := &console{Options: o, server: s}
+func New(s endpoint.Server, schemas *registry.Service, o Options) endpoint.Group {
+	c := &console{Options: o, server: s, schemas: schemas}
 	g := endpoint.Group{Name: "console", Refuse: c.refuse}
 	for _, r := range routes() {
 		method, path, _ := strings.Cut(r.pattern, " ")

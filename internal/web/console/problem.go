@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"millrace/internal/admin"
+	"millrace/internal/registry"
 )
 
 // problem is an error as the user sees it. Message and Hint are worded like Go errors, and may have `code` in backquotes.
@@ -34,6 +35,9 @@ func explain(err error) *problem {
 	}
 	if e, ok := errors.AsType[*admin.Error](err); ok {
 		return adminProblem(e)
+	}
+	if e, ok := errors.AsType[*registry.Error](err); ok {
+		return registryProblem(e)
 	}
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		return explainCode(err, code)
