@@ -30,10 +30,15 @@ func drawSchemas(d *sim.Draws, p *Plan) {
 // addSchemas puts the workload in the place of those that it cannot run with, which also keeps the cost of the seed.
 func (p *Plan) addSchemas(pause time.Duration) {
 	p.Moves, p.Builds, p.Plight, p.Lasting = nil, nil, nil, nil
-	p.Faults = slices.DeleteFunc(p.Faults, FaultPlan.lossy)
+	// A plan that is written and read back has nil in place of what is empty.
+	if p.Faults = slices.DeleteFunc(p.Faults, FaultPlan.lossy); len(p.Faults) == 0 {
+		p.Faults = nil
+	}
 	for _, b := range p.brokers() {
 		b.Properties = maps.Clone(b.Properties)
-		delete(b.Properties, balanceConfig)
+		if delete(b.Properties, balanceConfig); len(b.Properties) == 0 {
+			b.Properties = nil
+		}
 	}
 	p.Schemas = &SchemasPlan{Pause: pause, Loss: p.Nodes == 5}
 }
