@@ -60,6 +60,16 @@ var dynamicCases = map[string]dynamicCase{
 	"segment.ms":                              {run: rollsAfter("1000", 1, time.Second)},
 	"unclean.leader.election.enable":          {nodes: 3, level: level.Five, run: obeysUncleanElection},
 
+	"confluent.key.schema.validation":       {run: rejectsUnframed("true")},
+	"confluent.key.subject.name.strategy":   {run: obeysStrategy("key")},
+	"confluent.value.schema.validation":     {run: rejectsUnframed("true")},
+	"confluent.value.subject.name.strategy": {run: obeysStrategy("value")},
+	"millrace.value.schema.check":           {run: rejectsUnframed("id")},
+	"redpanda.key.schema.id.validation":     {run: rejectsUnframed("true")},
+	"redpanda.key.subject.name.strategy":    {run: obeysStrategy("key")},
+	"redpanda.value.schema.id.validation":   {run: rejectsUnframed("true")},
+	"redpanda.value.subject.name.strategy":  {run: obeysStrategy("value")},
+
 	"balance.enable":                      {nodes: 3, run: obeysBalance},
 	"balance.leader.racks":                {nodes: 3, replicas: 3, run: obeysLeaderRacks},
 	"broker.drain":                        {nodes: 3, run: obeysDrain},

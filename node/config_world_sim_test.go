@@ -39,6 +39,7 @@ func runConfigWorldAt(at level.Level, nodes int, properties map[string]string, r
 	maps.Copy(all, properties)
 	x := &configWorld{simBrokers: newSimBrokers(1, time.Hour, nodes, node.Config{
 		Lanes: 1, CheckpointInterval: time.Second, WALFirstBytes: 64 << 10, WALFileBytes: 4 << 20, Properties: all, Level: at,
+		SchemaDecoder: parseOrderSchema,
 	})}
 	return x.drive(10*time.Second, func() (err error) {
 		defer func() {
