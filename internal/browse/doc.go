@@ -1,0 +1,26 @@
+// Package browse finds records for people: the newest ones, from an offset or a time, with a key, by a CEL filter, or live.
+//
+// # Reading
+//
+// A [Search] sends its own Fetch requests through the caller's client, so the user's ACLs and quotas apply and no group is joined.
+// The range of each partition is fixed when the search opens, which is why an empty topic answers at once.
+//
+// Kafka can only read forward. A search therefore works in rounds: it reads a window of each partition, and merges the matches by
+// timestamp. For "newest first" the windows move backward. They start at the size of one page and grow to a round of about 32 MiB.
+// Each partition's records are reported in offset order. Without a key or filter the merge waits for every partition; with one,
+// matches are reported after each round. Only a shortened copy of a match is kept.
+//
+// Every [Update] has a [Cursor] that continues after the records reported so far, without gaps or repeats. The server keeps no
+// state between requests. [Search.Follow] repeats a search for the newest records on what was appended since the last one, so it
+// skips records instead of falling behind.
+//
+// # Limits
+//
+// A run ends when its [Budget] is spent. Searches with a key or filter also need one of the [Slots]. A [Filter] has a limit on its
+// length, and on its cost for each record.
+//
+// # Decoding
+//
+// A [Decoder] tries the schema registry, JSON and text, and falls back to hex. A filter decodes only the variables that it uses,
+// and of a JSON object only the members that it names.
+package browse
