@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/browse"
 	"millrace/internal/registry"
 	"millrace/internal/web/endpoint"
 )
@@ -27,6 +28,8 @@ type console struct {
 	schemas *registry.Service
 	// origins has no trusted origins: those that may call the HTTP APIs may still not submit the console's forms.
 	origins http.CrossOriginProtection
+	// searches limits the searches for records that run at once.
+	searches browse.Slots
 }
 
 // handler returns the page to render, or nil if it has written the response itself.
@@ -77,7 +80,7 @@ func sections() []section {
 
 // New returns the console's routes.
 func New(s endpoint.Server, schemas *registry.Service, o Options) endpoint.Group {
-	c := &console{Options: o, server: s, schemas: schemas}
+	c := &console{Options: o, server: s, schemas: schemas, searches: browse.NewSlots()}
 	g := endpoint.Group{Name: "console", Refuse: c.refuse}
 	for _, r := range routes() {
 		method, path, _ := strings.Cut(r.pattern, " ")

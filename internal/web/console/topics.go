@@ -17,6 +17,7 @@ func topicRoutes() []route {
 			{pattern: "GET topics/{topic}/consumers", handler: withAdmin(showConsumers)},
 			{pattern: "GET topics/{topic}/configs", handler: withAdmin(showTopicConfigs)},
 		},
+		recordRoutes(),
 		formRoutes("new-topic", withAdmin(createTopic)),
 		formRoutes("topics/{topic}/partitions", withAdmin(addPartitions)),
 		formRoutes("topics/{topic}/configs/{config}", withAdmin(editTopicConfig)),
@@ -153,6 +154,7 @@ func topicPage(q *request, k admin.Client, tab string) (*page, *admin.Topic, err
 	p := &page{Section: "Topics", Title: name, Crumbs: []anchor{{Label: "Topics", URL: link("topics")}}, Badges: []badge{partitionsState(t.Partitions...)}, Tab: tab}
 	p.Tabs = []anchor{
 		{Label: "Partitions", URL: link("topics", name)},
+		{Label: "Records", URL: link("topics", name, "records")},
 		{Label: "Consumers", URL: link("topics", name, "consumers")},
 		{Label: "Configs", URL: link("topics", name, "configs")},
 	}
