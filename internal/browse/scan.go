@@ -115,8 +115,13 @@ func (s *Search) step(ctx context.Context, scans []*scan, keep int) error {
 	for i, c := range scans {
 		workers <- struct{}{}
 		running.Go(func() {
+			defer func() {
+				if cause := recover(); cause != nil { // a decoder's panic on a user's record must not stop the broker
+					outcomes[i].err = fmt.Errorf("reading partition %d from offset %d: %v", c.partition, c.next, cause)
+				}
+				<-workers
+			}()
 			outcomes[i] = s.examine(ctx, c, responses[c.partition], keep)
-			<-workers
 		})
 	}
 	running.Wait()

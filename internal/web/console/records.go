@@ -289,6 +289,9 @@ func (q *request) fillList(list *recordList, s recordSearch) error {
 	} else {
 		err = search.Run(q.ctx, b, add)
 	}
+	if list.State == browse.Running && err != nil {
+		list.State = browse.Spent // which offers to continue
+	}
 	list.Continue = err == nil && (list.Live || list.Continue && list.State == browse.Spent)
 	return err
 }
