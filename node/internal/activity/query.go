@@ -120,9 +120,11 @@ func consumers(c *core.Request, lag *groups.LagReport, topics []string) map[stri
 	}
 	all := map[string][]groups.GroupLag{}
 	for _, name := range topics {
-		if list := of[name]; list != nil {
-			all[name], of[name] = groups.SumLag(list, func(l *groups.PartitionLag) bool { return visible(c, l) }), nil
+		// An empty entry would reveal that the topic exists and is consumed.
+		if sums := groups.SumLag(of[name], func(l *groups.PartitionLag) bool { return visible(c, l) }); len(sums) > 0 {
+			all[name] = sums
 		}
+		delete(of, name)
 	}
 	return all
 }
