@@ -73,6 +73,22 @@ func TestOlderFeatureLevelIsExplained(t *testing.T) {
 	k := c.Admin().At(serveSample(t, c, 0, web.Config{}).URL())
 	k.Do("POST", "/sample/produce/orders/0", "x").Want(503, "requires feature level 6", level.Finish)
 	k.Do("POST", "/sample/relay/2", "").Want(502, "requires feature level 6")
+	for _, path := range []string{"/topics", "/v3/clusters", "/ui/", "/ui/topics"} {
+		if got := k.Get(path); got.Status < 500 || !strings.Contains(got.Body, "requires feature level 6") {
+			t.Errorf("%s: got %d %s, want a server error that names the feature level", path, got.Status, got.Body)
+		}
+	}
+	k.Get("/subjects").Want(200, "[]")
+	k.Do("POST", "/subjects/s/versions", `{"schema":"\"int\""}`, "Content-Type", "application/json").Want(422, "requires feature level 6")
+}
+
+func TestSingleBrokerNeedsNoFeatureLevel(t *testing.T) {
+	c := webtest.Start(t, webtest.Options{Change: func(o *millrace.Options) {
+		o.Tune = func(c *node.Config, _ *host.Host) { c.Level = level.Five }
+	}})
+	c.Topic("orders", 1)
+	c.Admin().Do("POST", "/topics/orders", `{"records":[{"value":1}]}`, "Content-Type", "application/vnd.kafka.json.v2+json").Want(200, `"offset":0`)
+	c.Admin().Get("/ui/topics").Want(200, "orders")
 }
 
 // TestClientFollowsTopics uses a shared client across changes that franz-go would notice late or never.

@@ -150,7 +150,8 @@ func (st *stream) control() *http.ResponseController {
 	return http.NewResponseController(st.x.response.ResponseWriter)
 }
 
-// Read reads the body. It may pause for any time once the request counts against the limits for streams.
+// Read reads the body. It may pause for any time once the request counts against the limits for streams, unless it holds a part of
+// the memory for bodies, which other requests wait for.
 func (st *stream) Read(p []byte) (int, error) {
 	st.mu.Lock()
 	if st.bodyErr != nil || st.done {
@@ -158,7 +159,7 @@ func (st *stream) Read(p []byte) (int, error) {
 		return 0, cmp.Or(st.bodyErr, http.ErrBodyReadAfterClose)
 	}
 	deadline := time.Now().Add(stallTimeout)
-	if st.begun {
+	if st.begun && st.x.charged == 0 {
 		deadline = time.Time{}
 	}
 	st.control().SetReadDeadline(deadline)
