@@ -75,6 +75,7 @@ func TestFormats(t *testing.T) {
 		{"json", "", `{"a":[1,"<"]}`},
 		{"avro", `["null","int"]`, `{"int":3}`},
 		{"protobuf", `syntax = "proto3"; message M { int32 a = 1; }`, `{"a":1}`},
+		{"jsonschema", `{"type":"object","properties":{"a":{"type":"integer"}}}`, `{"a":1}`},
 	} {
 		c.Topic(f.format, 1)
 		in, topic := "/consumers/g/instances/"+f.format, "/topics/"+f.format
@@ -89,6 +90,7 @@ func TestFormats(t *testing.T) {
 		}
 	}
 	produce(k, "avro", "/topics/avro", `{"value_schema_id":1,"records":[{"value":4},{"value":"x"}]}`).Want(422, "42205", "value of record 1")
+	produce(k, "jsonschema", "/topics/jsonschema", `{"value_schema_id":3,"records":[{"value":{"a":"x"}}]}`).Want(422, "42205", "value of record 0")
 	produce(k, "avro", "/topics/avro", `{"value_schema":"\"string\"","records":[{"value":"x"}]}`).Want(408, "40801")
 	produce(k, "avro", "/topics/avro", `{"records":[{"value":1}]}`).Want(422, "42202")
 	produce(k, "json", "/topics/json", `{"records":[{"value":1,"partition":7}]}`).Want(404, "40402")
