@@ -67,6 +67,10 @@ def check_rendering():
     arguments = [expand(a, {"POD": "log-0"}) for a in pod_template(values=ALL_VALUES)["spec"]["containers"][0]["args"]]
     want("the broker configs", arguments[-3:],
          ["--override=auto.create.topics.enable=false", '--override=broker.rack=a: "$(POD)" #', "--override=log.retention.ms=604800000"])
+    for security, flag, scheme in (("true", "millrace.http.keystore.location", "HTTPS"), ("false", "--http-apis=on", None)):
+        container = pod_template(f"--set=security.enabled={security}", "--set=http.apis=true")["spec"]["containers"][0]
+        want(f"http.apis gives {flag}", any(flag in a for a in container["args"]), True)
+        want("the probes' schemes", [container[p]["httpGet"].get("scheme") for p in ("startupProbe", "livenessProbe", "readinessProbe")], [scheme] * 3)
     for flags, cause in ((["--set=replicas=2"], "replicas"), (["--set=replicas=4"], "need clusterId"), (["--set=clusterId=prod"], "clusterId"),
                          ([PINNED, "--set=replicas=10"], "security.maxReplicas"), (["--set=security.enable=false"], "enable")):
         result = template(*flags)

@@ -1,5 +1,7 @@
 # An image with the binary and the public CA certificates, which verify an OAuth server. Build it from the repository root:
 #   docker build -f docs/deploy/Dockerfile -t millrace .
+# Port 9644 serves metrics and probes. For the console and the Schema Registry, add --http-apis=on to the command, and publish the
+# port to this machine only: -p 127.0.0.1:9644:9644.
 FROM golang:1.26 AS build
 WORKDIR /src
 COPY go.mod go.sum ./

@@ -23,6 +23,11 @@ metrics:
   # With security.enabled, metrics need a login from the Secret RELEASE-metrics. true serves them to everyone.
   open: false
 
+http:
+  # true serves the Schema Registry, the REST proxy and the console to other pods, on port 9644 of the Service RELEASE.
+  # With security.enabled that port then has HTTPS, also for metrics. Without, every pod has full access.
+  apis: false
+
 # Broker configs under Kafka's names, such as `log.retention.hours: 72`. They appear in the pod's arguments.
 config: {}
 

@@ -6,7 +6,7 @@ metadata:
   labels: {{- include "millrace.labels" . | nindent 4 }}
 spec:
   selector: {{- include "millrace.selector" . | nindent 4 }}
-  ports: [{name: kafka, port: 9092}]
+  ports: [{name: kafka, port: 9092}{{ if (.Values.http).apis }}, {name: http, port: 9644}{{ end }}]
 ---
 # DNS names for the pods. They are published before the pods are ready, because brokers become ready by reaching each other.
 apiVersion: v1

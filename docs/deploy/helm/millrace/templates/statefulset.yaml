@@ -1,6 +1,12 @@
 {{- include "millrace.check" . }}
 {{- $secure := .Values.security.enabled }}
 {{- $metricsLogin := and $secure (not .Values.metrics.open) }}
+{{- $https := and $secure ((.Values.http).apis | default false) }}
+{{- $scheme := $https | ternary ", scheme: HTTPS" "" }}
+{{- $scrape := dict "prometheus.io/scrape" "true" "prometheus.io/port" "9644" }}
+{{- if $https }}
+{{- $_ := set $scrape "prometheus.io/scheme" "https" }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -18,7 +24,7 @@ spec:
   template:
     metadata:
       labels: {{- include "millrace.selector" . | nindent 8 }}
-      annotations: {{- merge (deepCopy .Values.podAnnotations) (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9644") | toYaml | nindent 8 }}
+      annotations: {{- merge (deepCopy .Values.podAnnotations) $scrape | toYaml | nindent 8 }}
     spec:
       terminationGracePeriodSeconds: 90
       automountServiceAccountToken: false
@@ -70,6 +76,11 @@ spec:
             - --peer-listen=0.0.0.0:9192
             - --peer-advertise=$(POD).{{ include "millrace.domain" . }}:9192
             - --http=0.0.0.0:9644
+            {{- if $https }}
+            - --override=millrace.http.keystore.location=/etc/millrace/secure/node-$(ORDINAL)/server.pem
+            {{- else if (.Values.http).apis }}
+            - --http-apis=on
+            {{- end }}
             - --log-level={{ .Values.logLevel }}
             {{- if $secure }}
             - --secure=/etc/millrace/secure
@@ -91,9 +102,9 @@ spec:
             - {{ printf "--override=%s=%s" $name (kindIs "string" $value | ternary $value (toJson $value)) | replace "$" "$$" | quote }}
             {{- end }}
           ports: [{name: kafka, containerPort: 9092}, {name: peers, containerPort: 9192}, {name: http, containerPort: 9644}]
-          startupProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 2, failureThreshold: 30}
-          livenessProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 10, failureThreshold: 3}
-          readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 2}
+          startupProbe: {httpGet: {path: /healthz, port: http{{ $scheme }}}, periodSeconds: 2, failureThreshold: 30}
+          livenessProbe: {httpGet: {path: /healthz, port: http{{ $scheme }}}, periodSeconds: 10, failureThreshold: 3}
+          readinessProbe: {httpGet: {path: /readyz, port: http{{ $scheme }}}, periodSeconds: 2}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
