@@ -55,7 +55,7 @@ func newWalk(t *testing.T, c *webtest.Cluster) walk {
 	must(t, err)
 	return walk{map[string]string{
 		"{$}": "", "{cluster}": cluster.Cluster, "{broker}": "1", "{partition}": "0", "{offset}": "0", "{id}": "1", "{version}": "1", "{guid}": version.GUID,
-		"{subject}": "orders-value", "{context}": ":.:", "{name}": "retention.ms", "{config}": "retention.ms",
+		"{subject}": "orders-value", "{context}": ":.:", "{name}": "retention.ms", "{config}": "retention.ms", "{user}": webtest.Admin,
 	}}
 }
 
@@ -68,6 +68,8 @@ func walkBody(pattern string) (body, contentType string, valid bool) {
 	for _, b := range []struct{ pattern, body, contentType string }{
 		{`^POST /ui/new-topic`, "name=new", form},
 		{`^POST /ui/(topics|groups)/{\w+}/(partitions|configs|delete|reset)`, "confirm=orders&partitions=2&value=1&previewed=1&strategy=to-latest", form},
+		{`^POST /ui/(new-schema|default-compatibility|schemas/)`, `subject=orders-value&type=AVRO&schema="int"&register=1&level=NONE&confirm=orders-value`, form},
+		{`^POST /ui/(new-)?(user|acl|quota)`, "name=new&password=new-secret&repeat=new-secret&confirm=admin", form},
 		{`^POST /topics/`, `{"records":[{"value":1}]}`, "application/vnd.kafka.json.v2+json"},
 		{`^POST /v3/.*/topics$`, `{"topic_name":"new"}`, ""},
 		{`^PATCH /v3/`, `{"partitions_count":2}`, ""},
