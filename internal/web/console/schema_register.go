@@ -40,7 +40,7 @@ func registrationForm(cancel string) *form {
 		{Name: "type", Label: "Format", Type: "select", Value: string(schema.Avro), Options: formatNames()},
 		{Name: "schema", Label: "Schema", Type: "textarea"},
 		{Name: "file", Label: "Or a file", Type: "file", Hint: "It replaces the text above."},
-		{Name: "references", Label: "References", Type: "textarea", Hint: "Optional, one per line as `NAME=SUBJECT:VERSION`, such as `shop.Address=address:1`."},
+		{Name: "references", Label: "References", Type: "textarea", Hint: "Optional, one per line as `NAME=SUBJECT:VERSION`, such as `shop.Address=address:1`. Without a version it is the latest."},
 	}}
 }
 
@@ -164,20 +164,25 @@ func uploadedSchema(q *request) (string, error) {
 	return string(content), err
 }
 
-// parseReference reads NAME=SUBJECT:VERSION. The subject may have colons, as in a context.
+// parseReference reads NAME=SUBJECT[:VERSION]. The subject may have colons, as in a context.
 func parseReference(line string) (r schemas.Reference, ok bool) {
 	name, target, _ := strings.Cut(line, "=")
-	colon := strings.LastIndexByte(target, ':')
-	if colon < 1 || name == "" {
-		return r, false
+	r = schemas.Reference{Name: strings.TrimSpace(name), Subject: strings.TrimSpace(target), Version: registry.Latest}
+	if colon := strings.LastIndexByte(r.Subject, ':'); colon > 0 {
+		if version, err := strconv.ParseInt(r.Subject[colon+1:], 10, 32); err == nil {
+			r.Subject, r.Version = r.Subject[:colon], int32(version)
+		}
 	}
-	version, err := strconv.ParseInt(strings.TrimSpace(target[colon+1:]), 10, 32)
-	return schemas.Reference{Name: strings.TrimSpace(name), Subject: strings.TrimSpace(target[:colon]), Version: int32(version)}, err == nil
+	return r, r.Name != "" && r.Subject != ""
 }
 
 func referenceLines(references []schemas.Reference) (list []string) {
 	for _, r := range references {
-		list = append(list, fmt.Sprintf("%s=%s:%d", r.Name, r.Subject, r.Version))
+		line := r.Name + "=" + r.Subject
+		if r.Version != registry.Latest {
+			line += fmt.Sprint(":", r.Version)
+		}
+		list = append(list, line)
 	}
 	return list
 }

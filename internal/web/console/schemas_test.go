@@ -57,7 +57,7 @@ func TestSchemaVersions(t *testing.T) {
 	shows(t, k, "schemas/orders-value/compare", "Only one version")
 
 	next := order(`,{"name":"to","type":["null","Address"],"default":null}`)
-	form := values("subject", "orders-value", "type", "AVRO", "schema", next, "references", "Address=address:1\r\n")
+	form := values("subject", "orders-value", "type", "AVRO", "schema", next, "references", "Address=address\r\n")
 	post(k, "/ui/schemas/orders-value/register", form).Want(200, "Compatible.", `name="register"`, "<ins>")
 	k.Get("/subjects/orders-value/versions").Want(200, "[1]")
 	post(k, "/ui/schemas/orders-value/register", form+"&register=on").Want(303)
