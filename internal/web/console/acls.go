@@ -112,7 +112,7 @@ func aclID(e access.Entry) string {
 
 // accessFields are the arguments of `millrace acl allow` and `millrace acl explain`.
 func accessFields() []*field {
-	operations := []option{{"consume", "Consume (READ and DESCRIBE)"}, {"produce", "Produce (WRITE and DESCRIBE)"}}
+	operations := []option{{"consume", "Consume"}, {"produce", "Produce"}}
 	for _, name := range admin.OperationNames() {
 		operations = append(operations, option{name, strings.ToUpper(strings.ReplaceAll(name, "-", "_"))})
 	}

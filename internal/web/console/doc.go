@@ -20,7 +20,7 @@
 //	page.go     title, breadcrumbs, tabs, actions       layout.html; template "badge"
 //	format.go   text, numbers, sizes, times, links      the functions of templates
 //
-// The templates are in components.html, which also shows "empty" and "progress". assets/console.css has the classes: card, table,
+// The templates are in components.html, which also shows "empty", "progress" and "diff". assets/console.css has the classes: card, table,
 // facts, stats, notice, button, and a few more.
 //
 // # Rules

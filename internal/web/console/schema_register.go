@@ -39,7 +39,7 @@ func registrationForm(cancel string) *form {
 		{Name: "subject", Label: "Subject", Required: true, Hint: "Serializers look for `TOPIC-value` and `TOPIC-key`."},
 		{Name: "type", Label: "Format", Type: "select", Value: string(schema.Avro), Options: formatNames()},
 		{Name: "schema", Label: "Schema", Type: "textarea"},
-		{Name: "file", Label: "Or a file", Type: "file", Hint: "It replaces the text above."},
+		{Name: "file", Label: "Or a file", Type: "file", Hint: "It replaces the schema's text."},
 		{Name: "references", Label: "References", Type: "textarea", Hint: "Optional, one per line as `NAME=SUBJECT:VERSION`, such as `shop.Address=address:1`. Without a version it is the latest."},
 	}}
 }
