@@ -207,6 +207,7 @@ func (s *session) fetch(ctx context.Context) (failed error) {
 
 // next returns the records of the next response.
 func (r *reader) next(maxBytes int) (records []*kgo.Record, size int, full bool) {
+	records = make([]*kgo.Record, 0, min(len(r.pending), maxRecords))
 	for _, record := range r.pending {
 		if record.Attrs.IsControl() {
 			continue

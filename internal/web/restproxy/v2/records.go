@@ -3,13 +3,11 @@ package v2
 import (
 	"cmp"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"slices"
 	"strconv"
 	"time"
-	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -135,7 +133,7 @@ func (w *recordWriter) appendData(out, data []byte, topic, part string) ([]byte,
 	case w.format == "binary":
 		return appendBase64(out, data), nil
 	case w.format == "json":
-		if !json.Valid(data) || !utf8.Valid(data) {
+		if !rest.ValidJSON(data) {
 			return nil, errors.New("not valid JSON")
 		}
 		return append(out, data...), nil
