@@ -30,7 +30,7 @@ export RAPID_SEED ?= $(shell cat .ci/seed)
 PLANT := $(GO) run ./cmd/internal/plant build/planted
 PLANTED := -tags mutants -overlay build/planted/overlay.json
 
-.PHONY: build cross dist reproducible test race fuzz lint generate seeds build/millrace-mutants mutants package-mutants chaos demo demo-cluster compat answers oracle avro-oracle chart console screenshots durability upgrade bench figures clean
+.PHONY: build cross dist reproducible test race fuzz lint generate seeds build/millrace-mutants mutants package-mutants chaos demo demo-cluster compat answers oracle avro-oracle schemas chart console screenshots durability upgrade bench figures clean
 
 build: ## the binary, build/millrace
 	@mkdir -p build
@@ -129,6 +129,9 @@ oracle: build ## six thousand requests to Millrace and to Kafka 4.4.0, the respo
 avro-oracle: ## 20,000 generated pairs of Avro schemas, parsed and compared by Millrace and by Apache Avro's jar (JDK 17, Maven); AVRO='--seed 7'
 	$(GO) run ./cmd/dev/avrooracle --seed $(RAPID_SEED) $(AVRO)
 
+schemas: build ## the same requests to Millrace's Schema Registry and to the running, empty Karapace at KARAPACE=URL, and the table in docs/internals/registry-oracle.md
+	$(GO) run ./cmd/dev/registryoracle --karapace "$(KARAPACE)" --table docs/internals/registry-oracle.md
+
 chart: build ## the Helm chart: rendered, validated, and its commands run by real brokers as docs/deploy/kubernetes.md says (Helm or micromamba, Python 3 with venv, iproute2, root)
 	.ci/chart/run build/millrace
 
@@ -179,6 +182,7 @@ else
 	build/bench many-topics
 	build/bench move
 	build/bench console
+	build/bench http
 endif
 
 figures: build ## the tables of docs/performance.md (Java 17, Maven)

@@ -12,6 +12,7 @@
 //	bench groups                           one join and leave in a group of 200; the heartbeats of 5,000 members
 //	bench move                             partition reassignment among three nodes: duration and client impact
 //	bench quota                            the throughput of a client with a quota, on Millrace and on Apache Kafka
+//	bench http                             the Schema Registry and records over HTTP, beside Karapace; the cost of validation
 //	bench start                            the time until an embedded broker is usable
 //	bench pair                             Millrace and Apache Kafka in turn, as a comparison table
 //	bench pair --cluster                   the same with three nodes and three replicas
