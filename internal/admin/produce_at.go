@@ -35,6 +35,8 @@ const (
 	// idleProducers limits the producer ids that a Client keeps.
 	idleProducers = 16
 	producePause  = 50 * time.Millisecond
+	// anyOffset is the expected offset of a produce without a condition.
+	anyOffset = -1
 )
 
 // producerEpoch identifies one call of ProduceAt to the broker's check for duplicates.
@@ -54,6 +56,25 @@ func (k Client) ProduceAt(ctx context.Context, topic string, partition int32, ex
 	if err := k.checkConditional(expect, len(records)); err != nil {
 		return -1, err
 	}
+	return k.produce(ctx, topic, partition, expect, records)
+}
+
+// ProduceBatch is ProduceAt without a condition. Unlike franz-go's producer, it returns the broker's reason for a refusal, as the
+// Detail of a TopicError, and a refusal fails no other records.
+func (k Client) ProduceBatch(ctx context.Context, topic string, partition int32, records ...*kgo.Record) (baseOffset int64, err error) {
+	return k.produce(ctx, topic, partition, anyOffset, records)
+}
+
+// Producers holds idle producer ids of one cluster.
+type Producers chan producerEpoch
+
+// WithProducers returns a Client that shares its producer ids, for a caller whose connections change.
+func (k Client) WithProducers(p Producers) Client {
+	k.producers = p
+	return k
+}
+
+func (k Client) produce(ctx context.Context, topic string, partition int32, expect int64, records []*kgo.Record) (baseOffset int64, err error) {
 	if k.timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, k.timeout)
@@ -64,7 +85,7 @@ func (k Client) ProduceAt(ctx context.Context, topic string, partition int32, ex
 	for {
 		retry, err := c.attempt(ctx)
 		if err == nil {
-			return expect, nil
+			return c.baseOffset, nil
 		}
 		if retry {
 			select {
@@ -72,6 +93,9 @@ func (k Client) ProduceAt(ctx context.Context, topic string, partition int32, ex
 				continue
 			case <-ctx.Done():
 			}
+		}
+		if c.uncertain && expect == anyOffset {
+			return -1, fmt.Errorf("%w: %v", ErrOutcomeUnknown, err)
 		}
 		// The check for duplicates precedes the comparison, so an offset that is taken was taken by others.
 		if conflict, ok := errors.AsType[*OffsetConflict](err); c.uncertain && (!ok || conflict.Actual < expect) {
@@ -99,7 +123,7 @@ func (k Client) checkConditional(expect int64, records int) error {
 	return nil
 }
 
-// conditionalProduce is the state of one ProduceAt.
+// conditionalProduce is the state of one ProduceAt or ProduceBatch.
 type conditionalProduce struct {
 	Client
 	topic     string
@@ -111,13 +135,14 @@ type conditionalProduce struct {
 	producer producerEpoch
 	batch    []byte
 	// uncertain says that an attempt may have been appended.
-	uncertain bool
+	uncertain  bool
+	baseOffset int64
 }
 
 // attempt sends the batch to the current leader, and reports whether another attempt may succeed.
 func (c *conditionalProduce) attempt(ctx context.Context) (retry bool, _ error) {
 	leader, id, err := c.findLeader(ctx)
-	if err == nil {
+	if err == nil && c.expect != anyOffset {
 		err = requireConditional(ctx, leader)
 	}
 	if err == nil && c.batch == nil {
@@ -129,7 +154,9 @@ func (c *conditionalProduce) attempt(ctx context.Context) (retry bool, _ error) 
 		return !explained && (!coded || code.Retriable && code != kerr.UnknownTopicOrPartition), err
 	}
 	p := kmsg.ProduceRequestTopicPartition{Partition: c.partition, Records: c.batch}
-	p.UnknownTags.Set(node.ExpectTag, binary.BigEndian.AppendUint64(nil, uint64(c.expect+1)))
+	if c.expect != anyOffset {
+		p.UnknownTags.Set(node.ExpectTag, binary.BigEndian.AppendUint64(nil, uint64(c.expect+1)))
+	}
 	q := kmsg.NewPtrProduceRequest()
 	q.TimeoutMillis = 5000
 	q.Topics = []kmsg.ProduceRequestTopic{{Topic: c.topic, TopicID: id, Partitions: []kmsg.ProduceRequestTopicPartition{p}}}
@@ -146,10 +173,11 @@ func (c *conditionalProduce) attempt(ctx context.Context) (retry bool, _ error) 
 
 func (c *conditionalProduce) outcome(a *kmsg.ProduceResponseTopicPartition) (retry bool, _ error) {
 	switch err := kerr.ErrorForCode(a.ErrorCode); {
-	case err == nil && a.BaseOffset != c.expect:
+	case err == nil && c.expect != anyOffset && a.BaseOffset != c.expect:
 		c.uncertain = true
 		return false, fmt.Errorf("the broker ignored the condition and appended at offset %d", a.BaseOffset)
 	case err == nil:
+		c.baseOffset = a.BaseOffset
 		return false, nil
 	case errors.Is(err, kerr.OffsetOutOfRange):
 		return false, &OffsetConflict{Expected: c.expect, Actual: a.BaseOffset}

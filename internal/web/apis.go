@@ -8,6 +8,7 @@ import (
 	"millrace/internal/registry"
 	"millrace/internal/web/console"
 	"millrace/internal/web/endpoint"
+	"millrace/internal/web/recordapi"
 	"millrace/internal/web/registryapi"
 	"millrace/internal/web/restproxy"
 )
@@ -32,6 +33,7 @@ func (s *Server) buildAPIs() []api {
 		{Group: registryapi.New(s, schemas), also: onRegistry, index: "/subjects"},
 		{Group: restproxy.New(s, schemas), also: onREST, index: "/topics"},
 		{Group: restproxy.NewV3(s, schemas), also: onREST, index: "/v3/clusters"},
+		{Group: recordapi.New(s, schemas), also: onREST},
 	}
 	if s.config.Console != ConsoleOff {
 		list = append(list, api{Group: console.New(s, schemas, console.Options{ReadOnly: s.config.Console == ConsoleRead}), index: consolePath})

@@ -1,0 +1,21 @@
+// Package recordapi serves the plain record endpoints below /t/TOPIC. All state is in the client, as a position, or in its
+// connection, as a group membership, so any broker serves any request.
+//
+//	produce.go   POST of one value, and conditional produce
+//	lines.go     the NDJSON input format
+//	upload.go    POST of NDJSON, answered while it arrives
+//	write.go     appends batches, and isolates the records that a broker refuses
+//	position.go  positions, and where a read starts
+//	reader.go    fetches from partition leaders
+//	clients.go   keeps the readers' Kafka clients between requests
+//	render.go    records as JSON
+//	page.go      GET of a page or of one record
+//	events.go    server-sent events
+//	group.go     group membership, and commits
+//
+// Single values go through the user's shared producer, which batches concurrent requests. NDJSON is appended in batches of its own,
+// one at a time for each partition, so that a refused record neither fails nor reorders others.
+//
+// A reader sends Fetch requests itself instead of using franz-go's consumer. Its client therefore has no state and serves the next
+// request too, and the reader decides how much is decompressed at once.
+package recordapi
