@@ -8,6 +8,7 @@ import (
 	"millrace/internal/registry"
 	"millrace/internal/web/console"
 	"millrace/internal/web/endpoint"
+	"millrace/internal/web/openapi"
 	"millrace/internal/web/recordapi"
 	"millrace/internal/web/registryapi"
 	"millrace/internal/web/restproxy"
@@ -34,6 +35,7 @@ func (s *Server) buildAPIs() []api {
 		{Group: restproxy.New(s, schemas), also: onREST, index: "/topics"},
 		{Group: restproxy.NewV3(s, schemas), also: onREST, index: "/v3/clusters"},
 		{Group: recordapi.New(s, schemas), also: onREST},
+		{Group: openapi.New(), also: onREST, index: openapi.Path},
 	}
 	if s.config.Console != ConsoleOff {
 		list = append(list, api{Group: console.New(s, schemas, console.Options{ReadOnly: s.config.Console == ConsoleRead}), index: consolePath})

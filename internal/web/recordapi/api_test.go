@@ -89,13 +89,19 @@ func (s stream) want(text string) (id string) {
 }
 
 func TestOneBroker(t *testing.T) {
-	c := webtest.Start(t, webtest.Options{Properties: noJoinDelay(), Change: func(o *millrace.Options) { o.APIs.REST = "127.0.0.1:0" }})
 	for name, test := range map[string]func(*testing.T, *webtest.Cluster, webtest.Client){
 		"values": testValues, "refusals": testRefusals, "upload": testUpload, "duplex": testDuplex, "conditions": testConditions,
 		"pages": testPages, "transactions": testTransactions, "schemas": testSchemas, "events": testEvents, "compressed": testCompressed,
 	} {
-		t.Run(name, func(t *testing.T) { test(t, c, c.Admin()) })
+		t.Run(name, func(t *testing.T) {
+			c := webtest.Start(t, webtest.Options{})
+			test(t, c, c.Admin())
+		})
 	}
+}
+
+func TestRESTAddress(t *testing.T) {
+	c := webtest.Start(t, webtest.Options{Change: func(o *millrace.Options) { o.APIs.REST = "127.0.0.1:0" }})
 	c.Admin().At(c.Brokers[0].RESTURL()).Get("/t/nowhere").Want(404, "nowhere")
 }
 

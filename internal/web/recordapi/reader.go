@@ -153,7 +153,8 @@ func (r *reader) poll(ctx context.Context, wait time.Duration, deliver func(*kgo
 		}
 		u := &runs[oldest]
 		if len(u.records) == 0 {
-			u.at.offset, runs = u.next, slices.Delete(runs, oldest, oldest+1)
+			u.at.offset = u.next
+			runs = slices.Delete(runs, oldest, oldest+1)
 			continue
 		}
 		record := u.records[0]

@@ -1,0 +1,49 @@
+package openapi
+
+func records() api {
+	const lines, bytes = "application/x-ndjson", "application/octet-stream"
+	binary, etag := node{"type": "string", "format": "binary"}, responseHeader("The next offset in one partition, for If-Match.")
+	data := about(anyJSON(), `A string is text, {"base64":…} is binary, null is null, and other JSON is itself.`)
+	id := query(text(), "The id of an event of a group.")
+	id["required"] = true
+	return api{
+		tag: "records", description: "Produce and consume with plain HTTP.", mediaType: jsonType,
+		operations: []operation{
+			{pattern: "POST /t/{topic}", id: "produce", summary: "Produce a value, or a record for each line of NDJSON. Kafka-Header-NAME adds a record header",
+				parameters: "key partition tombstone schema key_schema message If-Match", optionalBody: true,
+				body:     content(node{bytes: binary, lines: ref("Record")}),
+				response: content(node{jsonType: ref("Written"), lines: node{"oneOf": []node{ref("Written"), ref("Error")}}}),
+				headers:  node{"ETag": etag, "Failed-Records": responseHeader("For NDJSON. It is a trailer if the response began before the body ended.")}},
+			{pattern: "GET /t/{topic}", id: "consume", summary: "Read a page, or server-sent events",
+				parameters: "from partition max wait raw isolation group Last-Event-ID",
+				response:   content(node{lines: ref("Record"), "text/event-stream": text()}),
+				headers:    node{"ETag": etag, "Next": responseHeader("The position after the page, for from.")}},
+			{pattern: "GET /t/{topic}/{partition}/{offset}", id: "getRecord", summary: "Read one record, or its value as it is", parameters: "raw isolation",
+				response: content(node{jsonType: ref("Record"), bytes: binary})},
+			{pattern: "POST /t/{topic}/done", id: "commitEvent", summary: "Commit up to an event of a group; 409 after a rebalance", parameters: "id",
+				response: object(node{"group": text(), "committed": text()})},
+		},
+		parameters: map[string]node{
+			"key":           query(text(), "The record's key."),
+			"partition":     query(integer(), "The only partition to write or read."),
+			"tombstone":     query(boolean(), "The value is null."),
+			"schema":        query(text(), "latest or a schema id: encodes the value from JSON."),
+			"key_schema":    query(text(), "latest or a schema id: encodes the key from JSON."),
+			"message":       query(text(), "The value's Protobuf message."),
+			"from":          query(text(), "earliest (the default), latest, a position such as 0:17,1:4, or a time such as 2026-01-31T12:00:00Z or -15m."),
+			"max":           query(integer(), "The most records; 100 for a page by default."),
+			"wait":          query(text(), "How long an empty page waits for a record, such as 30s."),
+			"raw":           query(boolean(), "Do not decode by schema id."),
+			"isolation":     query(enum("read_committed", "read_uncommitted"), "The default is read_committed."),
+			"group":         query(text(), "The stream is a member of this consumer group."),
+			"id":            id,
+			"If-Match":      header("The partition's expected next offset; 412 if it is another."),
+			"Last-Event-ID": header("The position at which a stream without a group resumes."),
+		},
+		schemas: node{
+			"Written": object(node{"partition": integer(), "offset": long()}, "partition", "offset"),
+			"Record": object(node{"partition": integer(), "offset": long(), "timestamp": about(long(), "Milliseconds since 1970."), "key": data, "value": data,
+				"key_schema": integer(), "schema": integer(), "headers": about(mapOf(anyJSON()), "A repeated name has an array.")}, "value"),
+		},
+	}
+}
