@@ -81,6 +81,8 @@ type (
 	Problem = admin.Problem
 	// ClusterDetails is the responding broker's version, and the details of all brokers.
 	ClusterDetails = admin.ClusterDetails
+	// RegistryAddress is where a broker serves the Schema Registry.
+	RegistryAddress = admin.RegistryAddress
 	// BrokerDetails is a broker's peer address and whether it is draining.
 	BrokerDetails = admin.BrokerDetails
 )

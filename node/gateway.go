@@ -5,6 +5,7 @@ import (
 
 	"millrace/node/access"
 	"millrace/node/host"
+	"millrace/node/internal/admin"
 	"millrace/node/internal/core"
 	"millrace/node/internal/security"
 )
@@ -14,6 +15,7 @@ import (
 type Gateway struct {
 	core     *core.Broker
 	security *security.Service
+	admin    *admin.Service
 }
 
 // Login is the result of authentication over HTTP.
@@ -23,7 +25,13 @@ type Login = security.Login
 const HTTPClientID = core.HTTPClientID
 
 // Gateway returns the broker's interface for the HTTP server.
-func (b *Broker) Gateway() Gateway { return Gateway{b.core, b.features.security} }
+func (b *Broker) Gateway() Gateway { return Gateway{b.core, b.features.security, b.features.admin} }
+
+// InstanceHeader is the header of a 401 response that holds RegistryAddress.Instance.
+const InstanceHeader = "Millrace-Instance"
+
+// AnnounceRegistry makes the broker tell Kafka clients where it serves the Schema Registry.
+func (g Gateway) AnnounceRegistry(at RegistryAddress) { g.admin.AnnounceRegistry(at) }
 
 // Secured reports whether HTTP clients must authenticate: a listener requires authentication, or there is an authorizer.
 func (g Gateway) Secured() bool { return g.core.Secured() }

@@ -41,6 +41,7 @@ func (f *front) authenticate(x *exchange) bool {
 	login, err := s.loginOf(r)
 	if err != nil {
 		x.response.Header().Set("WWW-Authenticate", `Basic realm="millrace cluster", charset="UTF-8"`)
+		x.response.Header().Set(node.InstanceHeader, s.instance)
 		return x.refuse(http.StatusUnauthorized, err.Error())
 	}
 	x.login, x.who.Principals[0], x.who.Token = login, login.Principal(), login.Token()

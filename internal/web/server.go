@@ -2,11 +2,13 @@ package web
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,7 +50,8 @@ type Server struct {
 	// apis builds the groups on the first call, and sets built.
 	apis  func() []api
 	built atomic.Bool
-	// secured, ownNames and pool are set before broker.
+	// instance, secured, ownNames and pool are set before broker.
+	instance string
 	secured  bool
 	ownNames []string
 	pool     *bridge.Pool
@@ -208,7 +211,9 @@ func (s *Server) Attach(b *node.Broker) {
 		return
 	}
 	s.secured, s.ownNames, s.pool = b.Gateway().Secured(), ownNames(&s.config, b), bridge.NewPool(b)
+	s.instance = rand.Text()
 	s.broker.Store(b)
+	s.announceRegistry(b)
 	if s.RESTURL() != "" {
 		b.Gateway().OnRelayed(s.serveRelayed)
 	}
@@ -216,6 +221,17 @@ func (s *Server) Attach(b *node.Broker) {
 		if s.secured && s.guard.tls == nil && addr != "" && !loopback(addr) {
 			s.config.Log.Warn("HTTP API address rejects other machines, because credentials need TLS: set millrace.http.keystore.location", "address", addr)
 		}
+	}
+}
+
+// announceRegistry lets the CLI find the registry through its Kafka connection.
+func (s *Server) announceRegistry(b *node.Broker) {
+	urls := []string{s.url(onRegistry)}
+	if s.config.APIs != APIsOff {
+		urls = append(urls, s.URL())
+	}
+	if urls = slices.DeleteFunc(urls, func(url string) bool { return url == "" }); len(urls) > 0 {
+		b.Gateway().AnnounceRegistry(node.RegistryAddress{URLs: urls, Instance: s.instance})
 	}
 }
 

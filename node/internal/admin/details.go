@@ -15,7 +15,20 @@ type ClusterDetails struct {
 	// Version is the release of the responding broker. The cluster metadata does not record those of the others.
 	Version string          `json:"version"`
 	Brokers []BrokerDetails `json:"brokers"`
+	// Registry is where the responding broker serves the Schema Registry, or nil.
+	Registry *RegistryAddress `json:"registry,omitempty"`
 }
+
+// RegistryAddress lets a client find a broker's Schema Registry, and recognize it before sending credentials.
+type RegistryAddress struct {
+	// URLs have the addresses that the server is bound to, so a host may be unspecified or loopback.
+	URLs []string `json:"urls"`
+	// Instance is a random name of the HTTP server, which it also sends when it asks for credentials.
+	Instance string `json:"instance"`
+}
+
+// AnnounceRegistry sets ClusterDetails.Registry. It may be called from any goroutine.
+func (s *Service) AnnounceRegistry(at RegistryAddress) { s.registry.Store(&at) }
 
 // BrokerDetails is what the cluster metadata records about a broker beyond Kafka's protocol.
 type BrokerDetails struct {
@@ -25,12 +38,16 @@ type BrokerDetails struct {
 	Draining bool   `json:"draining"`
 }
 
-// describeDetails adds the details for a principal that may describe the cluster. Others get the plain response, which needs no ACL.
+// describeDetails adds the details for a principal that may describe the cluster. Others learn only the address of the registry.
 func (s *Service) describeDetails(c *core.Request, image *catalog.Image, a *wire.DescribeClusterResponse) {
+	d := ClusterDetails{Registry: s.registry.Load()}
 	if !c.Authorized(core.OnCluster(access.Describe)) {
+		if d.Registry != nil {
+			a.MillraceDetails, _ = json.Marshal(d)
+		}
 		return
 	}
-	d := ClusterDetails{Version: release.Version}
+	d.Version = release.Version
 	peers := s.broker.Store.PeerList()
 	for _, b := range image.Brokers.All {
 		details := BrokerDetails{Broker: b.Node, Peer: b.Peer, Draining: catalog.Draining(image, b.Node)}

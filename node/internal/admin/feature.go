@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"sync/atomic"
+
 	"millrace/node/access"
 	"millrace/node/internal/activity"
 	"millrace/node/internal/core"
@@ -18,6 +20,7 @@ type Service struct {
 	groups       *groups.Service
 	reassignment *reassignment.Service
 	activity     *activity.Service
+	registry     atomic.Pointer[RegistryAddress]
 }
 
 // New returns the feature for a broker. Metadata creates the offsets topic through g; r checks drains and reports the balance.
