@@ -23,6 +23,7 @@ import (
 	"millrace/cmd/millrace/internal/quotacmd"
 	"millrace/cmd/millrace/internal/recordcmd"
 	"millrace/cmd/millrace/internal/recovercmd"
+	"millrace/cmd/millrace/internal/schemacmd"
 	"millrace/cmd/millrace/internal/securecmd"
 	"millrace/cmd/millrace/internal/simcmd"
 	"millrace/cmd/millrace/internal/startcmd"
@@ -60,6 +61,7 @@ func rootCommand(s *cli.Session) *cobra.Command {
 	root.AddCommand(
 		startcmd.Command(s),
 		topiccmd.Command(s),
+		schemacmd.Command(s),
 		groupcmd.Command(s),
 		transactioncmd.Command(s),
 		clustercmd.Command(s),

@@ -1,6 +1,7 @@
 package clientconfig
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -28,6 +29,11 @@ type Config struct {
 	Name      string
 	// User is the SASL user name; it is empty for OAUTHBEARER.
 	User string
+
+	// password or bearer are the SASL credentials, and properties are all settings. They serve for the Schema Registry.
+	password   string
+	bearer     func(context.Context) (string, error)
+	properties map[string]string
 }
 
 // Protocols are the values of security.protocol.
@@ -55,7 +61,7 @@ func Parse(given map[string]string) (*Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Config{Protocol: strings.ToUpper(p["security.protocol"])}
+	c := &Config{Protocol: strings.ToUpper(p["security.protocol"]), properties: p}
 	for _, b := range strings.Split(p["bootstrap.servers"], ",") {
 		if b = strings.TrimSpace(b); b != "" {
 			c.Brokers = append(c.Brokers, b)

@@ -44,7 +44,7 @@ func (c *Config) login(p map[string]string) error {
 	if c.Name == "OAUTHBEARER" {
 		return c.token(p, options)
 	}
-	c.User = options["username"]
+	c.User, c.password = options["username"], options["password"]
 	for _, name := range []string{"username", "password"} {
 		if options[name] == "" {
 			return fmt.Errorf("sasl.jaas.config must be `org.apache.kafka.common.security.%s required username=\"NAME\" password=\"PASSWORD\";`, but its %s is missing",

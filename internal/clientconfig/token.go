@@ -40,6 +40,7 @@ func (c *Config) token(p, options map[string]string) error {
 	if err != nil {
 		return err
 	}
+	c.bearer = get
 	c.Mechanism = oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
 		token, err := get(ctx)
 		if err != nil {

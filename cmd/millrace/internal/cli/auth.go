@@ -27,8 +27,11 @@ type Connection struct {
 	// ConfigFile is the path of --client-config, and Config is its content after Resolve.
 	ConfigFile string
 	Config     *clientconfig.Config
-	// profile is the name of the profile in use, if any.
-	profile string
+	// Registry is the Schema Registry's URL from --registry or the environment.
+	Registry string
+	// profile is the name of the profile in use, if any, and profileRegistry its registry. implied means that no flag named it.
+	profile, profileRegistry string
+	implied                  bool
 }
 
 // Resolve loads --client-config and selects the bootstrap brokers: from the flag or environment, else from that file, else the
@@ -39,6 +42,7 @@ func (c *Connection) Resolve() error {
 			if err := c.useProfile(os.Getenv(ProfileVariable)); err != nil {
 				return err
 			}
+			c.implied = c.profile != ""
 		}
 		c.Config = &clientconfig.Config{}
 		if c.ConfigFile != "" {

@@ -24,14 +24,19 @@ func (s *Session) AskBefore(c *cobra.Command, question func(c *cobra.Command, ar
 
 // confirm asks the pending question, once.
 func (s *Session) confirm(ctx context.Context) error {
-	if s.question == "" {
-		return nil
-	}
 	cluster := strings.Join(s.Brokers, ",")
 	if s.profile != "" {
 		cluster += ", profile " + s.profile
 	}
-	Printf(s.Err, "%s (cluster at %s)? [y/N] ", s.question, cluster)
+	return s.Confirm(ctx, "cluster at "+cluster)
+}
+
+// Confirm asks the pending question of a command that does not call [Session.Do]. where names what the command would change.
+func (s *Session) Confirm(ctx context.Context, where string) error {
+	if s.question == "" {
+		return nil
+	}
+	Printf(s.Err, "%s (%s)? [y/N] ", s.question, where)
 	s.question = ""
 	answer := make(chan string, 1)
 	go func() {

@@ -30,6 +30,9 @@ var flagAliases = map[string]string{
 	"command-config":    "client-config",
 	"bootstrap-server":  "brokers",
 	"bootstrap-servers": "brokers",
+
+	"schema-registry":     "registry",
+	"schema-registry-url": "registry",
 }
 
 // ClientFlags adds --brokers, --client-config and --profile.

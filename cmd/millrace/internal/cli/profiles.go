@@ -20,11 +20,12 @@ const (
 	ProfilesFileVariable = "MILLRACE_PROFILES_FILE"
 )
 
-// Profile is a named pair of --brokers and --client-config. It holds no secrets: those stay in the client config.
+// Profile is a name for --brokers, --client-config and --registry. It holds no secrets: those stay in the client config.
 type Profile struct {
 	Name         string   `json:"name"`
 	Brokers      []string `json:"brokers,omitempty"`
 	ClientConfig string   `json:"clientConfig,omitempty"`
+	Registry     string   `json:"registry,omitempty"`
 }
 
 // Profiles is the content of the profiles file.
@@ -116,6 +117,7 @@ func (c *Connection) useProfile(name string) error {
 		return err
 	}
 	c.profile, c.Brokers, c.ConfigFile = name, p.All[i].Brokers, p.All[i].ClientConfig
+	c.profileRegistry = p.All[i].Registry
 	return nil
 }
 
@@ -137,6 +139,9 @@ func (s *Session) ApplyProfileFlag(c *cobra.Command) error {
 	}
 	if f.Changed("client-config") {
 		s.ConfigFile = given.ConfigFile
+	}
+	if !f.Changed("registry") {
+		s.Registry = ""
 	}
 	return nil
 }

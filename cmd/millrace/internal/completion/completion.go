@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/cmd/millrace/internal/registryclient"
 	"millrace/internal/admin"
 	"millrace/node/config"
 )
@@ -56,6 +57,12 @@ var completions = map[string]completer{
 	"config describe":      configResources,
 	"config alter":         configResources,
 	"balance explain":      first(topicNames),
+	"schema get":           first(subjectNames),
+	"schema delete":        first(subjectNames),
+	"schema list":          first(subjectNames),
+	"schema register":      first(subjectNames),
+	"schema check":         first(subjectNames),
+	"schema diff":          first(subjectNames),
 	"profile use":          first(profileNames),
 	"profile delete":       first(profileNames),
 
@@ -67,7 +74,12 @@ var completions = map[string]completer{
 	"--before":                 oneOf("end"),
 	"group list --state":       oneOf("Empty", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "Stable"),
 	"transaction list --state": oneOf(admin.TransactionStates...),
-	"--type":                   oneOf("classic", "consumer"),
+	"group list --type":        oneOf("classic", "consumer"),
+	"schema register --type":   schemaTypes,
+	"schema check --type":      schemaTypes,
+	"schema diff --type":       schemaTypes,
+	"schema import --mode":     oneOf("READWRITE", "READONLY", "IMPORT"),
+	"--compatibility":          oneOf("NONE", "BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE"),
 	"--topic":                  topicNames,
 	"--profile":                profileNames,
 	"--group":                  groupNames,
@@ -79,6 +91,9 @@ var completions = map[string]completer{
 	"config alter --append":    configsOfKind("="),
 	"config alter --delete":    configsOfKind(""),
 }
+
+// takeFiles lists the commands whose arguments after the first are files.
+var takeFiles = []string{"schema register", "schema check", "schema diff"}
 
 // Keys lists the commands and flags that have completions, as "topic delete", "--acks" or "produce --format".
 func Keys() []string { return slices.Sorted(maps.Keys(completions)) }
@@ -207,6 +222,23 @@ func userNames(s *cli.Session, _ []string) []string {
 	})
 }
 
+func schemaTypes(*cli.Session, []string) []string { return []string{"avro", "protobuf", "json"} }
+
+func subjectNames(s *cli.Session, _ []string) (names []string) {
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
+	s.NoWait = true
+	r, err := registryclient.Connect(ctx, s)
+	if err != nil {
+		return nil
+	}
+	defer r.Close()
+	if r.Get(ctx, "/subjects", &names) != nil {
+		return nil
+	}
+	return names
+}
+
 func profileNames(*cli.Session, []string) (names []string) {
 	if p, err := cli.LoadProfiles(); err == nil {
 		for _, one := range p.All {
@@ -246,7 +278,12 @@ func lookup(s *cli.Session, ask func(context.Context, admin.Client) []string) []
 func Register(s *cli.Session, c *cobra.Command) {
 	path := strings.TrimPrefix(c.CommandPath(), c.Root().Name()+" ")
 	if f := completions[path]; f != nil {
-		c.ValidArgsFunction = cobraFunc(s, f)
+		c.ValidArgsFunction = func(c *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+			if len(args) > 0 && slices.Contains(takeFiles, path) {
+				return nil, cobra.ShellCompDirectiveDefault
+			}
+			return cobraFunc(s, f)(c, args, typed)
+		}
 	}
 	for name, f := range completions {
 		command, flag, isFlag := strings.Cut(name, "--")

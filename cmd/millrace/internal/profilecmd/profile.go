@@ -3,6 +3,7 @@ package profilecmd
 import (
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"regexp"
 	"slices"
@@ -20,7 +21,7 @@ func Command(s *cli.Session) *cobra.Command {
 		Use:        "profile",
 		SuggestFor: []string{"context", "profiles"},
 		Short:      "Save connection settings under a name, and switch between clusters",
-		Long: "A profile is a name for --brokers and --client-config. A command uses the profile given by --profile. Without that flag " +
+		Long: "A profile is a name for --brokers, --client-config and --registry. A command uses the profile given by --profile. Without that flag " +
 			"it uses the current profile, unless brokers or a client config are given by a flag or the environment. " + cli.ProfileVariable +
 			" overrides which profile is current.\n\n" +
 			"Profiles are stored in millrace/profiles.json in the user's configuration directory (~/.config on Linux), or in " +
@@ -64,6 +65,7 @@ func createCommand(s *cli.Session) *cobra.Command {
 	f := c.Flags()
 	f.StringSliceVarP(&given.Brokers, "brokers", "b", nil, "bootstrap brokers as host:port, comma separated (default: those of the client config)")
 	f.StringVar(&given.ConfigFile, "client-config", "", "Kafka client properties `FILE` with TLS and SASL settings")
+	f.StringVar(&given.Registry, "registry", "", "`URL` of the Schema Registry (default: that of the client config, or the brokers' own)")
 	f.BoolVar(&replace, "replace", false, "overwrite a profile of the same name")
 	f.SetNormalizeFunc(cli.NormalizeFlag)
 	return c
@@ -71,7 +73,7 @@ func createCommand(s *cli.Session) *cobra.Command {
 
 // newProfile validates the settings of a profile, without contacting the cluster.
 func newProfile(name string, given cli.Connection) (cli.Profile, error) {
-	p := cli.Profile{Name: name}
+	p := cli.Profile{Name: name, Registry: given.Registry}
 	for _, b := range given.Brokers {
 		if b = strings.TrimSpace(b); b != "" {
 			p.Brokers = append(p.Brokers, b)
@@ -79,6 +81,11 @@ func newProfile(name string, given cli.Connection) (cli.Profile, error) {
 	}
 	if !validName.MatchString(name) {
 		return p, fmt.Errorf("%q: a profile name has letters, digits, and . _ - after the first character", name)
+	}
+	if urls, err := cli.ParseRegistryURLs(p.Registry); err != nil {
+		return p, err
+	} else if slices.ContainsFunc(urls, func(u *url.URL) bool { return u.User != nil }) {
+		return p, errors.New("a profile holds no secrets: set the registry's credentials as basic.auth.user.info in the client config")
 	}
 	inFile := false
 	if given.ConfigFile != "" {

@@ -36,6 +36,7 @@ type consumeOptions struct {
 	committed     bool
 	timeout       time.Duration
 	print         printOptions
+	decode        decodeOptions
 }
 
 // ConsumeCommand returns `millrace consume`.
@@ -47,10 +48,13 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 		Short:      "Read records and print them",
 		Long: "Read records from topics and print them until interrupted, or until --count, --until-end or --timeout ends the command. " +
 			"Without --group it reads independently, by default from the end. With --group it joins a consumer group, shares the " +
-			"partitions with the other members, and resumes from the committed offsets.",
+			"partitions with the other members, and resumes from the committed offsets.\n\n" +
+			"On a terminal, keys and values with a schema id are shown as JSON. A pipe or file gets their exact bytes, unless --decode, " +
+			"--registry or --avro-json is given. --format json has both: it adds the fields keyDecoded and valueDecoded.",
 		Example: "  millrace consume orders --from-beginning --count 10\n" +
 			"  millrace consume orders:0 --offset 1000 --format json\n" +
 			"  millrace consume orders --from 15m --until-end\n" +
+			"  millrace consume orders --decode | jq .amount\n" +
 			"  millrace consume orders --group billing --format '%k: %v'",
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -60,7 +64,7 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 			if s.JSON {
 				o.print.format = "json"
 			}
-			if err := o.validate(); err != nil {
+			if err := cmp.Or(o.validate(), o.decode.resolve(s, c, o.print.format)); err != nil {
 				return cli.Usage(c, err)
 			}
 			return consume(c.Context(), s, o)
@@ -80,6 +84,7 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 	f.BoolVar(&o.committed, "read-committed", false, "skip records of open and aborted transactions")
 	f.StringVarP(&o.print.format, "format", "f", "text", "text (values), raw (no separator), hex, base64, json (one object per line), or a template with %t topic, %p partition, "+
 		"%o offset, %T timestamp, %k key, %v value, %K %S their lengths, %h headers")
+	o.decode.addFlags(s, c)
 	return c
 }
 
@@ -131,6 +136,7 @@ type consumer struct {
 	o       consumeOptions
 	client  *kgo.Client
 	out     *bufio.Writer
+	decoder decoder
 	printed int64
 	// timedOut is set when --timeout has passed without a record.
 	timedOut bool
@@ -150,7 +156,13 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 		return err
 	}
 	o.print.terminal = cli.IsTerminal(s.Out)
-	c := &consumer{s: s, o: o, out: bufio.NewWriterSize(cli.Unescaped(s.Out), 1<<16)}
+	c := &consumer{s: s, o: o, out: bufio.NewWriterSize(cli.Unescaped(s.Out), 1<<16), decoder: decoder{decodeOptions: o.decode, s: s}}
+	defer c.decoder.close()
+	if o.decode.enabled {
+		c.o.print.decode = func(r *kgo.Record, part string, data []byte) (decoded, error) {
+			return c.decoder.decode(ctx, r, part, data)
+		}
+	}
 	lookupCtx, cancel := ctx, context.CancelFunc(func() {})
 	if o.timeout > 0 {
 		lookupCtx, cancel = context.WithTimeout(ctx, max(o.timeout, s.ConnectLimit()))
@@ -320,6 +332,7 @@ func (c *consumer) printRecords(fetches kgo.Fetches) (int, error) {
 	for _, e := range fetches.Errors() {
 		return 0, admin.TopicError{Topic: e.Topic, Err: e.Err}
 	}
+	c.decoder.beginPoll()
 	n := 0
 	var failed error
 	fetches.EachRecord(func(r *kgo.Record) {

@@ -21,6 +21,8 @@ type printOptions struct {
 	format string // "text", "json", or a line with verbs
 	// terminal enables escaping. Pipes and files get the exact bytes.
 	terminal bool
+	// decode converts a key or value that has a schema. It is nil if nothing is to be decoded.
+	decode func(r *kgo.Record, part string, data []byte) (decoded, error)
 }
 
 func (o *printOptions) validate() error {
@@ -51,10 +53,37 @@ func (o *printOptions) display(data []byte) []byte {
 	return []byte(human.Escape(string(data), "\n\t"))
 }
 
+// decodeShown decodes those parts of a record that the format shows.
+func (o *printOptions) decodeShown(r *kgo.Record) (d JSONDecoded, err error) {
+	if o.decode == nil {
+		return d, nil
+	}
+	var key, value decoded
+	if o.format == "json" || strings.Contains(o.format, "%k") {
+		key, err = o.decode(r, "key", r.Key)
+	}
+	if err == nil && (o.format == "json" || o.format == "text" || strings.Contains(o.format, "%v") || strings.Contains(o.format, "%s")) {
+		value, err = o.decode(r, "value", r.Value)
+	}
+	return JSONDecoded{key.id, key.json, value.id, value.json}, err
+}
+
+// decodedOr returns the JSON of a key or value if there is any, and otherwise its bytes.
+func decodedOr(text, exact []byte) []byte {
+	if text != nil {
+		return text
+	}
+	return exact
+}
+
 func (o *printOptions) record(w *bufio.Writer, r *kgo.Record) error {
+	d, err := o.decodeShown(r)
+	if err != nil {
+		return err
+	}
 	switch o.format {
 	case "text":
-		w.Write(o.display(r.Value))
+		w.Write(o.display(decodedOr(d.ValueDecoded, r.Value)))
 	case "raw":
 		_, err := w.Write(r.Value)
 		return err
@@ -63,19 +92,21 @@ func (o *printOptions) record(w *bufio.Writer, r *kgo.Record) error {
 	case "base64":
 		w.WriteString(base64.StdEncoding.EncodeToString(r.Value))
 	case "json":
-		data, err := json.Marshal(newJSONRecord(r))
+		shown := newJSONRecord(r)
+		shown.JSONDecoded = d
+		data, err := json.Marshal(shown)
 		if err != nil {
 			return err
 		}
 		w.Write(o.display(data))
 	default:
-		o.verbs(w, r)
+		o.verbs(w, r, d)
 	}
 	return w.WriteByte('\n')
 }
 
 // verbs expands the format template, in which \n and \t are a newline and a tab.
-func (o *printOptions) verbs(w *bufio.Writer, r *kgo.Record) {
+func (o *printOptions) verbs(w *bufio.Writer, r *kgo.Record, d JSONDecoded) {
 	format := strings.NewReplacer(`\n`, "\n", `\t`, "\t").Replace(o.format)
 	for i := 0; i < len(format); i++ {
 		if format[i] != '%' {
@@ -93,9 +124,9 @@ func (o *printOptions) verbs(w *bufio.Writer, r *kgo.Record) {
 		case 'T':
 			w.WriteString(strconv.FormatInt(r.Timestamp.UnixMilli(), 10))
 		case 'k':
-			w.Write(o.display(r.Key))
+			w.Write(o.display(decodedOr(d.KeyDecoded, r.Key)))
 		case 'v', 's':
-			w.Write(o.display(r.Value))
+			w.Write(o.display(decodedOr(d.ValueDecoded, r.Value)))
 		case 'K':
 			w.WriteString(strconv.Itoa(lengthOf(r.Key)))
 		case 'S':
@@ -132,6 +163,15 @@ type JSONRecord struct {
 	Value       *string      `json:"value"`
 	ValueBase64 string       `json:"valueBase64,omitempty"`
 	Headers     []JSONHeader `json:"headers,omitempty"`
+	JSONDecoded
+}
+
+// JSONDecoded are the fields that a record has besides its bytes if its key or value was decoded with a schema.
+type JSONDecoded struct {
+	KeySchemaID   int32           `json:"keySchemaId,omitempty"`
+	KeyDecoded    json.RawMessage `json:"keyDecoded,omitempty"`
+	ValueSchemaID int32           `json:"valueSchemaId,omitempty"`
+	ValueDecoded  json.RawMessage `json:"valueDecoded,omitempty"`
 }
 
 // JSONHeader is one header; their order and repetition are kept.

@@ -37,6 +37,7 @@ type produceOptions struct {
 	whole       bool
 	expect      int64
 	hasExpect   bool
+	schemas     encoders
 	// keepPartition makes JSON records go to their own partition. partitions is then the topic's count, or 0 if unknown.
 	keepPartition bool
 	partitions    int
@@ -60,13 +61,17 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 			"A file is validated before anything is written, and may be UTF-8 or UTF-16. Carriage returns are stripped if every line " +
 			"ends in CRLF; --whole keeps every byte.\n\n" +
 			"With --format json, empty lines are skipped, and a record that names a partition goes to it. --partition overrides that; " +
-			"--partition -1 distributes the records anew.",
+			"--partition -1 distributes the records anew.\n\n" +
+			"With --schema, each value is JSON, and is written in a schema's encoding with its id; empty lines are skipped. Alone, the flag " +
+			"means the latest version of the subject TOPIC-value. It can name a SUBJECT[:VERSION], an id, or a file, which is registered " +
+			"under TOPIC-value.",
 		Example: "  millrace produce orders 'first record'\n" +
+			"  millrace produce orders --schema '{\"id\": 7}'\n" +
 			"  millrace produce orders --key-delimiter : < lines\n" +
 			"  millrace produce orders --compression zstd --header source=import --file lines",
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			o.hasKey = c.Flags().Changed("key")
+			o.hasKey, args = c.Flags().Changed("key"), o.schemas.takeArguments(args)
 			if err := o.setDestination(c, args[0]); err != nil {
 				return cli.Usage(c, err)
 			}
@@ -74,7 +79,7 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 			if o.hasExpect = c.Flags().Changed("expect"); err == nil && o.hasExpect {
 				err = o.checkExpect()
 			}
-			if err != nil {
+			if err = cmp.Or(err, o.checkSchemas()); err != nil {
 				return cli.Usage(c, err)
 			}
 			if len(args) > 1 && o.file != "" {
@@ -99,6 +104,7 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 	f.Int64Var(&o.expect, "expect", 0, "write all records as one batch, and only if the partition's next offset is this `offset`")
 	f.BoolVar(&o.whole, "whole", false, "write the whole input as one record instead of one per line")
 	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "how long a record may wait for its acknowledgement")
+	o.schemas.addFlags(s, c)
 	return c
 }
 
@@ -178,6 +184,9 @@ func (o *produceOptions) record(line []byte) (*kgo.Record, error) {
 	if o.emptyNull && len(r.Value) == 0 {
 		r.Value = nil
 	}
+	if err := o.schemas.encode(r); err != nil {
+		return nil, err
+	}
 	pairs, err := cli.ParsePairs("--header", o.headers)
 	for _, p := range pairs {
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: p.Name, Value: []byte(p.Value)})
@@ -188,7 +197,7 @@ func (o *produceOptions) record(line []byte) (*kgo.Record, error) {
 // parse takes the key and the value from a line.
 func (o *produceOptions) parse(line []byte) (*kgo.Record, error) {
 	if o.format == "json" {
-		return recordOfJSON(line)
+		return recordOfJSON(line, &o.schemas)
 	}
 	var key []byte
 	if o.hasKey {
@@ -212,6 +221,9 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	s.Timeout = o.timeout
 	largest, err := maxBatchBytes(ctx, s, o.topic)
 	if err != nil {
+		return err
+	}
+	if err := o.schemas.load(ctx, s, o.topic); err != nil {
 		return err
 	}
 	if o.keepPartition {
@@ -250,7 +262,9 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	}
 	if t.first != nil {
 		s.Note("%s not acknowledged", human.Count(t.failed, "record"))
-		err = explainProduce(ctx, s, &o, t.first)
+		if err = t.refused.askReason(ctx, s, o.topic, input, largest); err == nil {
+			err = explainProduce(ctx, s, &o, t.first)
+		}
 	}
 	if t.expired {
 		s.Note("records that were already sent may still be written")
@@ -288,7 +302,7 @@ func produceAll(ctx context.Context, c *kgo.Client, o *produceOptions, input *re
 		}
 		r, err := o.record(text)
 		if err != nil {
-			return stuck(err)
+			return stuck(fmt.Errorf("%s: %w", input.position(line), err))
 		}
 		number := line
 		if !t.begin() {

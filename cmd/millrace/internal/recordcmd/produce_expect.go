@@ -1,6 +1,7 @@
 package recordcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,10 +30,11 @@ func (o *produceOptions) checkExpect() error {
 // produceExpecting writes the whole input as one batch, at the offset of --expect or not at all.
 func produceExpecting(ctx context.Context, s *cli.Session, o *produceOptions, input *recordInput, c *kgo.Client) error {
 	defer c.Close()
-	records, err := readBatch(o, input)
+	batch, err := readBatch(o, input)
 	if err != nil {
 		return err
 	}
+	records := batch.records
 	partition := max(o.partition, 0)
 	if o.partition < 0 {
 		if n := countPartitions(ctx, s, o.topic); n > 1 {
@@ -58,34 +60,33 @@ func produceExpecting(ctx context.Context, s *cli.Session, o *produceOptions, in
 		if denied := s.ExplainProduceDenial(o.topic, err); denied != nil {
 			return denied
 		}
-		return err
+		return cmp.Or(batch.explain(err, input), err)
 	}
 	written := &producedPartition{Partition: partition, Records: len(records), FirstOffset: base, LastOffset: base + int64(len(records)) - 1}
 	return printProduced(s, o.topic, &tally{partitions: map[int32]*producedPartition{partition: written}})
 }
 
 // readBatch reads all records. The broker applies the topic's limit, after compression; this one only bounds memory.
-func readBatch(o *produceOptions, input *recordInput) (records []*kgo.Record, _ error) {
-	const perRecord = 64
-	for size := 0; size <= lineBytesMax; {
+func readBatch(o *produceOptions, input *recordInput) (batch numberedRecords, _ error) {
+	for number := 1; batch.bytes <= lineBytesMax; number++ {
 		text, err := input.next()
 		if errors.Is(err, io.EOF) {
-			return records, nil
+			return batch, nil
 		}
 		if err != nil {
-			return nil, fmt.Errorf("reading records: %w", err)
+			return batch, fmt.Errorf("reading records: %w", err)
 		}
 		if input.lines && o.skips(text) {
 			continue
 		}
 		r, err := o.record(text)
 		if err != nil {
-			return nil, err
+			return batch, fmt.Errorf("%s: %w", input.position(number), err)
 		}
 		if o.keepPartition && r.Partition > 0 {
-			return nil, fmt.Errorf("a record is for partition %d; with --expect, name the partition with --partition", r.Partition)
+			return batch, fmt.Errorf("a record is for partition %d; with --expect, name the partition with --partition", r.Partition)
 		}
-		records, size = append(records, r), size+len(text)+perRecord
+		batch.add(number, r)
 	}
-	return nil, &cli.Failure{Exit: cli.ExitUsage, Message: "--expect writes one batch, and the input is larger than " + human.Bytes(lineBytesMax)}
+	return batch, &cli.Failure{Exit: cli.ExitUsage, Message: "--expect writes one batch, and the input is larger than " + human.Bytes(lineBytesMax)}
 }

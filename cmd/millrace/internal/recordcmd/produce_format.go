@@ -52,10 +52,11 @@ type jsonInput struct {
 	Value       *string      `json:"value"`
 	ValueBase64 *string      `json:"valueBase64"`
 	Headers     []JSONHeader `json:"headers"`
+	JSONDecoded
 }
 
 // recordOfJSON parses one jsonInput. The partition is -1 if it names none.
-func recordOfJSON(line []byte) (*kgo.Record, error) {
+func recordOfJSON(line []byte, schemas *encoders) (*kgo.Record, error) {
 	var in jsonInput
 	d := json.NewDecoder(bytes.NewReader(line))
 	d.DisallowUnknownFields()
@@ -76,6 +77,12 @@ func recordOfJSON(line []byte) (*kgo.Record, error) {
 	if r.Value, err = textOrDecoded("value", in.Value, in.ValueBase64); err != nil {
 		return nil, err
 	}
+	if r.Key, err = schemas.key.choose(r.Key, in.KeyDecoded); err != nil {
+		return nil, err
+	}
+	if r.Value, err = schemas.value.choose(r.Value, in.ValueDecoded); err != nil {
+		return nil, err
+	}
 	for _, h := range in.Headers {
 		encoded := &h.ValueBase64
 		if h.ValueBase64 == "" {
@@ -91,6 +98,17 @@ func recordOfJSON(line []byte) (*kgo.Record, error) {
 		r.Timestamp = *in.Timestamp
 	}
 	return r, nil
+}
+
+// choose returns the decoded form of a key or value if it is to be encoded again, and otherwise its exact bytes.
+func (e *encoder) choose(exact, decoded []byte) ([]byte, error) {
+	switch {
+	case decoded != nil && e.parsed != nil:
+		return decoded, nil
+	case decoded != nil && exact == nil:
+		return nil, fmt.Errorf("the record has only %sDecoded, which needs a schema to encode it: see --schema and --key-schema", e.part)
+	}
+	return exact, nil
 }
 
 // textOrDecoded is the reverse of textOrBase64.

@@ -28,6 +28,7 @@ type tally struct {
 	done       atomic.Int64
 	failed     int
 	first      error
+	refused    numberedRecords
 	// line is the first one that was not acknowledged, or could not be read; 0 when all were.
 	line    int
 	waiting outstanding
@@ -44,6 +45,7 @@ func (t *tally) acknowledge(line int, r *kgo.Record, err error) {
 	t.waiting.answer(line)
 	if err != nil {
 		t.failed++
+		t.keepRefused(line, r, err)
 		t.resumeAt(line)
 		if t.first == nil {
 			t.first = err

@@ -1,0 +1,201 @@
+package recordcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/cmd/millrace/internal/registryclient"
+	"millrace/internal/human"
+	"millrace/internal/schema"
+	"millrace/node/schemas"
+)
+
+// decodeOptions are the flags of consume for records with a schema.
+type decodeOptions struct {
+	// required means that the user has asked for decoding, so a value that cannot be decoded is an error.
+	enabled, required bool
+	avroJSON          bool
+}
+
+func (o *decodeOptions) addFlags(s *cli.Session, c *cobra.Command) {
+	c.Flags().BoolVar(&o.enabled, "decode", false, "print keys and values that have a schema id as JSON, and fail if a value cannot be decoded; =false never decodes")
+	c.Flags().BoolVar(&o.avroJSON, "avro-json", false, `decode to Avro's JSON encoding, in which a union is {"int":3}`)
+	s.RegistryFlag(c)
+}
+
+// resolve applies the default, which leaves the bytes that a script receives as they are.
+func (o *decodeOptions) resolve(s *cli.Session, c *cobra.Command, format string) error {
+	if !c.Flags().Changed("decode") {
+		o.enabled = o.avroJSON || c.Flags().Changed("registry")
+	}
+	o.required = o.enabled
+	switch exact := format == "raw" || format == "hex" || format == "base64"; {
+	case exact && o.required:
+		return fmt.Errorf("--format %s prints the exact bytes, and cannot decode them", format)
+	case !exact && !c.Flags().Changed("decode"):
+		o.enabled = o.required || format == "json" || cli.IsTerminal(s.Out)
+	}
+	return nil
+}
+
+// schemaRef is how a record names its schema: by an id or by a GUID. The subject selects the context.
+type schemaRef struct {
+	subject string
+	id      int32
+	guid    schemas.GUID
+}
+
+func (r schemaRef) String() string {
+	if r.id == 0 {
+		return "schema " + r.guid.String()
+	}
+	return fmt.Sprintf("schema %d", r.id)
+}
+
+// splitSchema takes a key or value apart, as serializers write it. The reference is in a header, or else precedes the payload.
+func splitSchema(r *kgo.Record, part string, data []byte) (ref schemaRef, payload []byte, ok bool) {
+	const guidMagic = 1
+	for _, h := range r.Headers {
+		if h.Key != "__"+part+"_schema_id" || data == nil {
+			continue
+		}
+		// Protobuf's message indexes follow the reference in the header.
+		if end := 1 + len(ref.guid); len(h.Value) >= end && h.Value[0] == guidMagic {
+			return schemaRef{guid: schemas.GUID(h.Value[1:end])}, append(h.Value[end:len(h.Value):len(h.Value)], data...), true
+		}
+	}
+	id, payload, ok := schema.Split(data)
+	if !ok || id <= 0 {
+		return ref, nil, false
+	}
+	return schemaRef{subject: r.Topic + "-" + part, id: id}, payload, true
+}
+
+// foundSchema is the result of looking up a schemaRef.
+type foundSchema struct {
+	id     int32
+	parsed schema.Schema
+	err    error
+	// poll is the one in which it was looked up.
+	poll int
+}
+
+const (
+	// maxFoundSchemas bounds the decoder's memory.
+	maxFoundSchemas = 4096
+	// maxMissesPerPoll bounds the look-ups for binary data that only looks as if it had a schema id.
+	maxMissesPerPoll = 20
+)
+
+// decoder converts keys and values to JSON. It contacts no registry until a record names a schema.
+type decoder struct {
+	decodeOptions
+	s        *cli.Session
+	registry registryclient.Resolver
+	// broken is why the registry cannot be used.
+	broken error
+	found  map[schemaRef]foundSchema
+	// poll counts the polls, and misses the unknown schemas in the present one.
+	poll, misses int
+	// refreshed means that registry has all schemas of the present poll: they were registered before its records were written.
+	refreshed bool
+	warned    bool
+}
+
+func (d *decoder) beginPoll() { d.poll, d.misses, d.refreshed = d.poll+1, 0, false }
+
+func (d *decoder) close() {
+	if d.registry != nil {
+		d.registry.Close()
+	}
+}
+
+// decoded is a key or value as JSON. It is zero for one without a schema.
+type decoded struct {
+	id   int32
+	json []byte
+}
+
+// decode converts the part "key" or "value". A key never fails, since a number such as a big-endian int64 looks like a schema id.
+func (d *decoder) decode(ctx context.Context, r *kgo.Record, part string, data []byte) (decoded, error) {
+	ref, payload, ok := splitSchema(r, part, data)
+	if !ok {
+		return decoded{}, nil
+	}
+	found := d.find(ctx, ref)
+	err := found.err
+	if err == nil {
+		var text []byte
+		if text, err = found.parsed.Decode(payload, schema.Options{AvroJSON: d.avroJSON}); err == nil {
+			return decoded{found.id, text}, nil
+		}
+	}
+	if ctx.Err() != nil {
+		return decoded{}, ctx.Err()
+	}
+	if part == "key" && d.broken == nil || !d.required && d.warned {
+		return decoded{}, nil
+	}
+	f := &cli.Failure{Exit: cli.ExitFailed, Hint: "--decode=false prints the bytes as they are",
+		Message: human.OneLine(fmt.Sprintf("the %s at offset %d of %s-%d cannot be decoded with %v: %v", part, r.Offset, r.Topic, r.Partition, ref, err))}
+	if cause, ok := errors.AsType[*cli.Failure](err); ok {
+		if f.Exit = cause.Exit; d.broken != nil {
+			f.Hint = cause.Hint
+		}
+	}
+	if d.required {
+		return decoded{}, f
+	}
+	if d.warned = true; cli.IsTerminal(d.s.Err) {
+		d.s.Note("%s; such records are printed as they are", f.Message)
+	}
+	return decoded{}, nil
+}
+
+// find returns a schema. An unknown one is looked up again in a later poll, because a mirror may deliver it after its records.
+func (d *decoder) find(ctx context.Context, ref schemaRef) foundSchema {
+	found, ok := d.found[ref]
+	switch {
+	case ok && (found.err == nil || found.poll == d.poll || !registryclient.NotFound(found.err)):
+		return found
+	case d.broken != nil:
+		return foundSchema{err: d.broken}
+	case d.misses >= maxMissesPerPoll && !d.required:
+		return foundSchema{err: schemas.NoSchema()}
+	}
+	v, err := d.fetch(ctx, ref)
+	found = foundSchema{id: v.ID, err: err, poll: d.poll}
+	switch {
+	case err == nil:
+		found.parsed, found.err = registryclient.Parse(ctx, d.registry, v)
+	case registryclient.NotFound(err):
+		d.misses++
+	default:
+		d.broken = err
+	}
+	if d.found == nil || len(d.found) >= maxFoundSchemas {
+		d.found = map[schemaRef]foundSchema{}
+	}
+	d.found[ref] = found
+	return found
+}
+
+func (d *decoder) fetch(ctx context.Context, ref schemaRef) (v registryclient.Schema, err error) {
+	if d.registry == nil {
+		d.registry, err = registryclient.Open(ctx, d.s)
+	} else if !d.refreshed {
+		err = d.registry.Refresh(ctx)
+	}
+	if d.refreshed = true; err != nil {
+		return v, err
+	}
+	if ref.id == 0 {
+		return d.registry.ByGUID(ctx, ref.guid)
+	}
+	return d.registry.ByID(ctx, ref.id, ref.subject)
+}

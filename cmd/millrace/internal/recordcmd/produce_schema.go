@@ -1,0 +1,209 @@
+package recordcmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/cmd/millrace/internal/registryclient"
+	"millrace/internal/human"
+	"millrace/internal/schema"
+	"millrace/internal/textfile"
+	"millrace/node/schemas"
+)
+
+// encoder is --schema or --key-schema, and converts JSON to the bytes that a serializer would write.
+type encoder struct {
+	// part is "key" or "value".
+	part  string
+	flags *pflag.FlagSet
+	// source is the flag's value, or "" without the flag. next is the index of the argument that follows it.
+	source string
+	next   int
+
+	options schema.Options
+	id      int32
+	parsed  schema.Schema
+}
+
+func (e *encoder) String() string { return e.source }
+
+func (e *encoder) Type() string { return "schema" }
+
+func (e *encoder) Set(text string) error {
+	if e.source, e.next = text, e.flags.NArg(); text == "" {
+		return errors.New("the schema's name is empty")
+	}
+	return nil
+}
+
+// bare is the value of the flag without one.
+func (e *encoder) bare() string { return "TOPIC-" + e.part }
+
+// encoders are the flags of produce for records with a schema.
+type encoders struct {
+	key, value encoder
+	avroJSON   bool
+}
+
+func (o *encoders) addFlags(s *cli.Session, c *cobra.Command) {
+	f := c.Flags()
+	o.key, o.value = encoder{part: "key", flags: f}, encoder{part: "value", flags: f}
+	f.VarPF(&o.value, "schema", "", "encode the values, which are JSON, with this schema").NoOptDefVal = o.value.bare()
+	f.VarPF(&o.key, "key-schema", "", "the same for the keys").NoOptDefVal = o.key.bare()
+	f.StringVar(&o.value.options.Message, "message", "", "full `name` of the values' Protobuf message (default: the schema's first)")
+	f.StringVar(&o.key.options.Message, "key-message", "", "the same `name` for the keys")
+	f.BoolVar(&o.avroJSON, "avro-json", false, `read Avro's JSON encoding, in which a union is {"int":3}`)
+	s.RegistryFlag(c)
+}
+
+// takeArguments accepts `--schema NAME` for `--schema=NAME`, which pflag does not for a flag with an optional value. It returns the
+// other arguments.
+func (o *encoders) takeArguments(args []string) []string {
+	isName := func(i int) bool { return i < len(args) && strings.IndexAny(strings.TrimSpace(args[i])+"{", `{["`) > 0 }
+	last, first := &o.key, &o.value
+	if first.next > last.next {
+		last, first = first, last
+	}
+	for _, e := range []*encoder{last, first} {
+		// The first argument is the topic, unless another name follows.
+		if e.source == e.bare() && isName(e.next) && (e.next > 0 || isName(1)) {
+			e.source, args = args[e.next], slices.Delete(slices.Clone(args), e.next, e.next+1)
+			if first.next == last.next {
+				break
+			}
+		}
+	}
+	return args
+}
+
+// checkSchemas validates the flags that go with --schema and --key-schema.
+func (o *produceOptions) checkSchemas() error {
+	key, value := o.schemas.key.source != "", o.schemas.value.source != ""
+	switch {
+	case (key || value) && o.format != "text" && o.format != "json":
+		return fmt.Errorf("--format %s cannot be combined with a schema, which encodes JSON", o.format)
+	case key && !o.hasKey && o.delimiter == "" && o.format != "json":
+		return errors.New("--key-schema needs keys: from --key, --key-delimiter or --format json")
+	case !value && o.schemas.value.options.Message != "", !key && !value && o.schemas.avroJSON:
+		return errors.New("--message and --avro-json need --schema")
+	case !key && o.schemas.key.options.Message != "":
+		return errors.New("--key-message needs --key-schema")
+	}
+	return nil
+}
+
+// load finds the schemas, and registers those that are files.
+func (o *encoders) load(ctx context.Context, s *cli.Session, topic string) error {
+	for _, e := range []*encoder{&o.key, &o.value} {
+		if e.options.AvroJSON = o.avroJSON; e.source == "" {
+			continue
+		}
+		load := e.find
+		if (registryclient.HasSchemaExtension(e.source) || strings.ContainsAny(e.source, `/\`)) && cli.Exists(e.source) {
+			load = e.register
+		}
+		if err := load(ctx, s, topic+"-"+e.part); err != nil {
+			return err
+		}
+		if e.options.Message != "" && e.parsed.Type() != schema.Protobuf {
+			return &cli.Failure{Exit: cli.ExitUsage, Message: fmt.Sprintf("only Protobuf has messages, and schema %d is %s", e.id, e.parsed.Type())}
+		}
+	}
+	return nil
+}
+
+// register registers a file under the topic's subject, as serializers do.
+func (e *encoder) register(ctx context.Context, s *cli.Session, subject string) error {
+	file, err := registryclient.ReadFile(s, e.source, "")
+	if err != nil {
+		return err
+	}
+	r, err := registryclient.Connect(ctx, s)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	v, added, err := r.Register(ctx, subject, file, false)
+	if err != nil {
+		return err
+	}
+	if added {
+		s.Note("registered version %d of subject %s: %s schema with id %d", v.Version, subject, v.Format(), v.ID)
+	}
+	return e.use(ctx, r, v)
+}
+
+// find looks up an id or a version. subject is the topic's own.
+func (e *encoder) find(ctx context.Context, s *cli.Session, subject string) error {
+	r, err := registryclient.Open(ctx, s)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	var v registryclient.Schema
+	missing := &cli.Failure{Exit: cli.ExitNotFound, Hint: "see `millrace schema list`"}
+	if id, notID := strconv.ParseUint(e.source, 10, 31); notID == nil {
+		v, err = r.ByID(ctx, int32(id), subject)
+		missing.Message = fmt.Sprintf("no schema has the id %d", id)
+	} else if e.source == e.bare() || e.source == "latest" {
+		v, err = r.Version(ctx, subject, schemas.Latest)
+		missing.Message = "subject " + subject + " has no schema"
+		missing.Hint = "register one with `millrace schema register " + human.ShellArgument(subject, "SUBJECT") + " FILE`"
+	} else {
+		subject, version := registryclient.SplitVersion(e.source)
+		v, err = r.Version(ctx, subject, version)
+		missing.Message = fmt.Sprintf("%q is neither a schema file nor a registered SUBJECT[:VERSION]", e.source)
+	}
+	if registryclient.NotFound(err) {
+		return missing
+	} else if err != nil {
+		return err
+	}
+	return e.use(ctx, r, v)
+}
+
+func (e *encoder) use(ctx context.Context, r registryclient.Versions, v registryclient.Schema) (err error) {
+	e.id = v.ID
+	if e.parsed, err = registryclient.Parse(ctx, r, v); err != nil {
+		return fmt.Errorf("schema %d: %w", v.ID, err)
+	}
+	return nil
+}
+
+// encode replaces the JSON of a record's key and value. Nulls stay null.
+func (o *encoders) encode(r *kgo.Record) (err error) {
+	if r.Key, err = o.key.encode(r.Key); err == nil {
+		r.Value, err = o.value.encode(r.Value)
+	}
+	// A copied header would take precedence over the new id.
+	r.Headers = slices.DeleteFunc(r.Headers, func(h kgo.RecordHeader) bool {
+		return h.Key == "__key_schema_id" && o.key.parsed != nil || h.Key == "__value_schema_id" && o.value.parsed != nil
+	})
+	return err
+}
+
+func (e *encoder) encode(text []byte) (_ []byte, err error) {
+	if e.parsed == nil || text == nil {
+		return text, nil
+	}
+	if textfile.Marked(text) { // --whole keeps every byte
+		text, err = textfile.Decode(text)
+	}
+	if err == nil {
+		text, err = e.parsed.Encode(bytes.TrimSpace(text), e.options)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the %s does not match schema %d: %s", e.part, e.id, human.OneLine(err.Error()))
+	}
+	return schema.Frame(e.id, text), nil
+}

@@ -1,0 +1,151 @@
+package registryclient
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"millrace/internal/schema"
+	"millrace/internal/schema/formats"
+	"millrace/node/schemas"
+)
+
+// Schema is a schema in the JSON of the API. Subject and Version are zero if it was found by its id, or is not registered.
+type Schema struct {
+	Subject    string              `json:"subject,omitempty"`
+	Version    int32               `json:"version,omitempty"`
+	ID         int32               `json:"id,omitempty"`
+	Type       schema.Type         `json:"schemaType,omitempty"`
+	References []schemas.Reference `json:"references,omitempty"`
+	Metadata   schemas.Document    `json:"metadata,omitempty"`
+	RuleSet    schemas.Document    `json:"ruleSet,omitempty"`
+	Text       string              `json:"schema"`
+	Deleted    bool                `json:"deleted,omitempty"`
+}
+
+// Format returns the type, which the API omits for Avro.
+func (s Schema) Format() schema.Type { return cmp.Or(s.Type, schema.Avro) }
+
+// Versions finds the versions of subjects.
+type Versions interface {
+	// Version returns a version, which may be soft-deleted, or schemas.Latest, which is not.
+	Version(ctx context.Context, subject string, version int32) (Schema, error)
+}
+
+// Segment escapes a subject for a path.
+func Segment(subject string) string {
+	if strings.Trim(subject, ".") == "" { // servers remove the segments . and ..
+		return strings.ReplaceAll(subject, ".", "%2E")
+	}
+	return url.PathEscape(subject)
+}
+
+// VersionPath returns the path of a version, or of schemas.Latest.
+func VersionPath(subject string, version int32) string {
+	if version == schemas.Latest {
+		return "/subjects/" + Segment(subject) + "/versions/latest"
+	}
+	return fmt.Sprintf("/subjects/%s/versions/%d", Segment(subject), version)
+}
+
+// ParseVersion parses a version's number, or "latest".
+func ParseVersion(text string) (version int32, ok bool) {
+	if text == "latest" {
+		return schemas.Latest, true
+	}
+	n, err := strconv.ParseUint(text, 10, 31)
+	return int32(n), err == nil && n > 0
+}
+
+// SplitVersion parses SUBJECT[:VERSION]. The default is schemas.Latest.
+func SplitVersion(text string) (subject string, version int32) {
+	if i := strings.LastIndexByte(text, ':'); i > 0 {
+		if version, ok := ParseVersion(text[i+1:]); ok {
+			return text[:i], version
+		}
+	}
+	return text, schemas.Latest
+}
+
+// Version implements Versions.
+func (c *Client) Version(ctx context.Context, subject string, version int32) (s Schema, err error) {
+	path := VersionPath(subject, version)
+	if version != schemas.Latest {
+		path += "?deleted=true"
+	}
+	err = c.Get(ctx, path, &s)
+	return s, err
+}
+
+// ByID returns the schema with an id. The subject selects the context, and may be "".
+func (c *Client) ByID(ctx context.Context, id int32, subject string) (s Schema, err error) {
+	path := fmt.Sprintf("/schemas/ids/%d", id)
+	if subject != "" {
+		path += "?subject=" + url.QueryEscape(subject)
+	}
+	err = c.Get(ctx, path, &s)
+	s.ID = id
+	return s, err
+}
+
+// ByGUID returns the schema with a GUID.
+func (c *Client) ByGUID(ctx context.Context, guid schemas.GUID) (s Schema, err error) {
+	err = c.Get(ctx, "/schemas/guids/"+guid.String(), &s)
+	return s, err
+}
+
+// Register adds a schema to a subject, unless it has it already, and returns that version.
+func (c *Client) Register(ctx context.Context, subject string, s Schema, normalize bool) (registered Schema, added bool, err error) {
+	path, query := "/subjects/"+Segment(subject), ""
+	if normalize {
+		query = "?normalize=true"
+	}
+	// Only a look-up returns the version on every registry.
+	if c.Do(ctx, http.MethodPost, path+query, s, &registered) == nil {
+		return registered, false, nil
+	}
+	if err = c.Do(ctx, http.MethodPost, path+"/versions"+query, s, nil); err == nil {
+		err = c.Do(ctx, http.MethodPost, path+query, s, &registered)
+	}
+	return registered, true, err
+}
+
+// Parse parses a schema with its references. Those without a context are in that of s.Subject.
+func Parse(ctx context.Context, from Versions, s Schema) (schema.Schema, error) {
+	source := schema.Source{Text: s.Text, Stored: s.ID != 0}
+	seen, direct := map[string]bool{}, map[string]schemas.Reference{}
+	for _, r := range s.References {
+		r.Subject = schemas.Within(schemas.ContextOf(s.Subject), r.Subject)
+		direct[r.Name] = r
+	}
+	var visit func(Schema) error
+	visit = func(s Schema) error {
+		for _, r := range s.References {
+			if seen[r.Name] {
+				continue
+			}
+			if seen[r.Name] = true; len(seen) > schema.MaxImports {
+				return fmt.Errorf("the schema has more than %d direct and indirect references", schema.MaxImports)
+			}
+			r.Subject = schemas.Within(schemas.ContextOf(s.Subject), r.Subject)
+			r = cmp.Or(direct[r.Name], r) // as in the registry, a direct reference takes precedence
+			imported, err := from.Version(ctx, r.Subject, r.Version)
+			if err == nil {
+				err = visit(imported)
+			}
+			if err != nil {
+				return err
+			}
+			source.Imports = append(source.Imports, schema.Import{Name: r.Name, Text: imported.Text})
+		}
+		return nil
+	}
+	if err := visit(s); err != nil {
+		return nil, err
+	}
+	return formats.Parse(s.Format(), source)
+}

@@ -1,0 +1,105 @@
+package registryclient
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/schema"
+	"millrace/node/schemas"
+)
+
+// topicReader finds schemas in a copy of the topic _schemas.
+type topicReader struct {
+	s     *cli.Session
+	image *schemas.Image
+	// next is the first offset that the image lacks.
+	next int64
+}
+
+// Refresh applies the records up to the topic's present end. A cluster without the topic has no schemas.
+func (t *topicReader) Refresh(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
+	defer cancel()
+	c, err := t.s.Connect(ctx, kgo.KeepControlRecords(), kgo.FetchMaxWait(100*time.Millisecond))
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	ends, err := kadm.NewClient(c).ListEndOffsets(ctx, schemas.Topic)
+	if err == nil {
+		err = ends.Error()
+	}
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return nil
+	} else if err != nil {
+		return admin.TopicError{Topic: schemas.Topic, Err: err}
+	}
+	end := ends[schemas.Topic][0].Offset
+	if t.next < end {
+		c.AddConsumePartitions(map[string]map[int32]kgo.Offset{schemas.Topic: {0: kgo.NewOffset().At(t.next)}})
+	}
+	for t.next < end {
+		fetches := c.PollFetches(ctx)
+		for _, failed := range fetches.Errors() {
+			return admin.TopicError{Topic: schemas.Topic, Err: failed.Err}
+		}
+		fetches.EachRecord(func(r *kgo.Record) {
+			if t.next = r.Offset + 1; !r.Attrs.IsControl() {
+				t.image = t.image.Apply(r.Offset, schemas.Record{Key: r.Key, Value: r.Value})
+			}
+		})
+	}
+	return nil
+}
+
+// Version implements Versions.
+func (t *topicReader) Version(_ context.Context, subject string, version int32) (Schema, error) {
+	v, err := t.image.Version(t.image.Target(schemas.Canonical(subject)), version, version != schemas.Latest)
+	if err != nil {
+		return Schema{}, notFound(err)
+	}
+	s, err := stored(v.Schema)
+	s.Subject, s.Version = v.Subject, v.Number
+	return s, err
+}
+
+// ByID is like Client.ByID.
+func (t *topicReader) ByID(_ context.Context, id int32, subject string) (Schema, error) {
+	return stored(t.image.Find(schemas.Canonical(subject), id))
+}
+
+// ByGUID is like Client.ByGUID.
+func (t *topicReader) ByGUID(_ context.Context, guid schemas.GUID) (Schema, error) {
+	for _, s := range t.image.WithGUID(guid) {
+		return stored(s)
+	}
+	return stored(nil)
+}
+
+// stored converts a schema, which may be nil. Its subject stands for its context.
+func stored(s *schemas.Schema) (Schema, error) {
+	if s == nil {
+		return Schema{}, notFound(schemas.NoSchema())
+	}
+	return Schema{Subject: schemas.Qualify(s.Context, ""), ID: s.ID, Type: schema.Type(s.Type), References: s.References, Text: s.Text}, nil
+}
+
+// notFound gives an error of the image the form that it has over HTTP.
+func notFound(err error) error {
+	e, ok := errors.AsType[*schemas.Error](err)
+	if !ok {
+		return fmt.Errorf("reading %s: %w", schemas.Topic, err)
+	}
+	return &Error{Status: http.StatusNotFound, Code: e.Code,
+		failure: &cli.Failure{Exit: cli.ExitNotFound, Message: e.Message, Hint: listHint, Code: strconv.Itoa(int(e.Code))}}
+}
