@@ -15,7 +15,7 @@ import (
 
 	"millrace/internal/admin"
 	"millrace/internal/textfile"
-	"millrace/internal/web/restproxy/rest"
+	"millrace/internal/web/rest"
 	"millrace/node/access"
 )
 

@@ -14,7 +14,7 @@ import (
 	"millrace/internal/admin"
 	"millrace/internal/registry"
 	"millrace/internal/web/endpoint"
-	"millrace/internal/web/restproxy/rest"
+	"millrace/internal/web/rest"
 	"millrace/node/access"
 )
 

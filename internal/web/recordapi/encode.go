@@ -7,7 +7,7 @@ import (
 
 	"millrace/internal/registry"
 	"millrace/internal/schema"
-	"millrace/internal/web/restproxy/rest"
+	"millrace/internal/web/rest"
 )
 
 // part is the key or the value of a record, named as in the suffix of a subject.

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/internal/web/restproxy/rest"
+	"millrace/internal/web/rest"
 )
 
 // checkpoint is the id of a group's event: all that another broker needs to commit it.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/internal/web/restproxy/rest"
+	"millrace/internal/web/rest"
 )
 
 // line is a record of NDJSON input. It has the fields that a page has, so a page can be posted to another topic.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/web/restproxy/rest"
+	"millrace/internal/web/rest"
 )
 
 // position has the next offset to read in each partition, sorted by partition. Its text is "0:17,1:4".

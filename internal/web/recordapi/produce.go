@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/admin"
-	"millrace/internal/web/restproxy/rest"
+	"millrace/internal/web/rest"
 )
 
 const headerPrefix = "Kafka-Header-"

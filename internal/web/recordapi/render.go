@@ -13,6 +13,7 @@ import (
 
 	"millrace/internal/registry"
 	"millrace/internal/schema"
+	"millrace/internal/web/rest"
 	"millrace/node/schemas"
 )
 
@@ -125,7 +126,7 @@ func (r *renderer) lookUp(ref schemaRef) foundSchema {
 // appendValue shows JSON as JSON, unless parseData would take it for something else: a string, null, or the form for binary data.
 func appendValue(b, data []byte) []byte {
 	trimmed := bytes.TrimLeft(data, " \t\r\n")
-	if len(trimmed) > 0 && trimmed[0] != '"' && trimmed[0] != 'n' && json.Valid(trimmed) && utf8.Valid(trimmed) && base64Field(trimmed) == nil {
+	if len(trimmed) > 0 && trimmed[0] != '"' && trimmed[0] != 'n' && rest.ValidJSON(trimmed) && base64Field(trimmed) == nil {
 		return appendCompact(b, trimmed)
 	}
 	return appendText(b, data)

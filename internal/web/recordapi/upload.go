@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"millrace/internal/web/restproxy/rest"
+	"millrace/internal/web/rest"
 )
 
 const (

@@ -3,7 +3,6 @@
 //	v2         metadata, produce, and consumer instances that any broker serves
 //	v3         produce and administration
 //	consumer   one consumer instance, without HTTP
-//	rest       what both versions share
 //
 // Every handler reaches the cluster through the user's Kafka client and the registry's service, so ACLs, quotas and the audit log apply.
 package restproxy

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"millrace/internal/web/endpoint"
-	"millrace/internal/web/restproxy/rest"
+	"millrace/internal/web/rest"
 )
 
 // Config holds an instance's settings.

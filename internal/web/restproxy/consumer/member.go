@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/internal/web/restproxy/rest"
+	"millrace/internal/web/rest"
 )
 
 func (s *session) memberOptions() []kgo.Opt {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/web/endpoint"
-	"millrace/internal/web/restproxy/rest"
+	"millrace/internal/web/rest"
 )
 
 // Offset is a committed offset: that of the next record to read.

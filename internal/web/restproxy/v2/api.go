@@ -6,7 +6,7 @@ import (
 
 	"millrace/internal/registry"
 	"millrace/internal/web/endpoint"
-	"millrace/internal/web/restproxy/rest"
+	"millrace/internal/web/rest"
 )
 
 const contentType = "application/vnd.kafka.v2+json"

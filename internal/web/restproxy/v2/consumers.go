@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/web/rest"
 	"millrace/internal/web/restproxy/consumer"
-	"millrace/internal/web/restproxy/rest"
 	"millrace/node/access"
 )
 

@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
+	"millrace/internal/web/rest"
 	"millrace/internal/web/restproxy/consumer"
-	"millrace/internal/web/restproxy/rest"
 )
 
 const (

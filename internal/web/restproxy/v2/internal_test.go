@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"millrace/internal/web/rest"
 	"millrace/internal/web/restproxy/consumer"
-	"millrace/internal/web/restproxy/rest"
 )
 
 func TestInstancesAreLimitedAndExpire(t *testing.T) {

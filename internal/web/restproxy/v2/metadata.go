@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"millrace/internal/admin"
-	"millrace/internal/web/restproxy/rest"
+	"millrace/internal/web/rest"
 	"millrace/node/access"
 )
 

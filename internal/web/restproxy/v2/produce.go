@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/registry"
-	"millrace/internal/web/restproxy/rest"
+	"millrace/internal/web/rest"
 	"millrace/node/access"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"millrace/internal/registry"
 	"millrace/internal/schema"
+	"millrace/internal/web/rest"
 	"millrace/internal/web/restproxy/consumer"
-	"millrace/internal/web/restproxy/rest"
 )
 
 const (

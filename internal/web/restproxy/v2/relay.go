@@ -9,8 +9,8 @@ import (
 	"net/url"
 	"time"
 
+	"millrace/internal/web/rest"
 	"millrace/internal/web/restproxy/consumer"
-	"millrace/internal/web/restproxy/rest"
 	"millrace/node/access"
 )
 

@@ -13,7 +13,7 @@ import (
 	"millrace/internal/schema"
 	"millrace/internal/schema/formats"
 	"millrace/internal/web/endpoint"
-	"millrace/internal/web/restproxy/rest"
+	"millrace/internal/web/rest"
 )
 
 type produceRequest struct {

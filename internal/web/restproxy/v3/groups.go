@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"millrace/internal/admin"
-	"millrace/internal/web/restproxy/rest"
+	"millrace/internal/web/rest"
 	"millrace/node/access"
 )
 

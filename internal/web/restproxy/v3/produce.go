@@ -15,7 +15,7 @@ import (
 
 	"millrace/internal/registry"
 	"millrace/internal/web/endpoint"
-	"millrace/internal/web/restproxy/rest"
+	"millrace/internal/web/rest"
 	"millrace/node/access"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/internal/web/restproxy/rest"
+	"millrace/internal/web/rest"
 )
 
 func createTopic(c *call) (any, error) {
