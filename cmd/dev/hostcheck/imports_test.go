@@ -134,7 +134,6 @@ var modules = map[string][]string{
 	"github.com/bufbuild/protocompile":         {"internal/schema/protobuf"},
 	"github.com/santhosh-tekuri/jsonschema/v6": {"internal/schema/jsonschema"},
 	"github.com/dlclark/regexp2/v2":            {"internal/schema/jsonschema"},
-	"github.com/twmb/franz-go/pkg/sr":          {"cmd..."},
 	"cel.dev/cel-go":                           {"internal/browse"},
 }
 
