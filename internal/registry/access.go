@@ -69,3 +69,20 @@ func (p permission) audit(a Authorizer, format string, args ...any) {
 func visible(a Authorizer, subject string) bool {
 	return onSubject(access.Describe, subject).allowed(a)
 }
+
+// readable reports whether the user may describe the subject of a version, or of one that refers to it directly or indirectly.
+// Deserializers fetch references by subject and version, so a topic's consumers must be able to read them.
+func readable(a Authorizer, m *schemas.Image, v *schemas.Version) bool {
+	seen := map[*schemas.Version]bool{}
+	for queue := []*schemas.Version{v}; len(queue) > 0; queue = queue[1:] {
+		if visible(a, queue[0].Subject) {
+			return true
+		}
+		for referrer := range m.Referrers(queue[0]) {
+			if !seen[referrer] {
+				seen[referrer], queue = true, append(queue, referrer)
+			}
+		}
+	}
+	return false
+}

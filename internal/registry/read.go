@@ -179,11 +179,14 @@ func (s *Service) Version(ctx context.Context, a Authorizer, subject string, ver
 
 // FindVersion is like Version, and can include soft-deleted versions.
 func (s *Service) FindVersion(ctx context.Context, a Authorizer, subject string, version int32, deleted bool) (Registered, error) {
-	m, subject, err := s.describe(ctx, a, subject)
-	if err != nil {
-		return Registered{}, err
-	}
+	m := s.latest(ctx)
+	subject = m.Target(schemas.Canonical(subject))
 	v, err := m.Version(subject, version, deleted)
+	if err != nil || version == Latest || !readable(a, m, v) {
+		if denied := onSubject(access.Describe, subject).require(a); denied != nil {
+			return Registered{}, denied
+		}
+	}
 	if err != nil {
 		return Registered{}, public(err)
 	}

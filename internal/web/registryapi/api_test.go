@@ -163,6 +163,24 @@ func TestPermissions(t *testing.T) {
 	}
 }
 
+func TestReferencesOfATopicAreReadable(t *testing.T) {
+	f := newFixture()
+	f.run(t, `
+		POST /subjects/inner/versions {$int} => 200
+		POST /subjects/inner/versions {$long} => 200
+		POST /subjects/outer/versions {$int,"references":[{"name":"inner","subject":"inner","version":1}]} => 200
+		POST /subjects/orders-value/versions {$int,"references":[{"name":"outer","subject":"outer","version":1}]} => 200`)
+	f.granted = []string{"DESCRIBE orders"}
+	f.run(t, `
+		GET /subjects/outer/versions/1 => 200
+		GET /subjects/inner/versions/1 => 200
+		GET /subjects/inner/versions/2 => 403 40301
+		GET /subjects/inner/versions/3 => 403 40301
+		GET /subjects/outer/versions/latest => 403 40301`)
+	f.granted = []string{"DESCRIBE payments"}
+	f.run(t, `GET /subjects/inner/versions/1 => 403 40301`)
+}
+
 func TestReadsContinueWithoutALeader(t *testing.T) {
 	f := newFixture()
 	f.run(t, `POST /subjects/a/versions {$int} => 200`)
