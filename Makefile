@@ -113,7 +113,7 @@ demo-cluster: build ## the same on three nodes that are killed and restarted in 
 	$(GO) build -C .ci/tools -o "$(CURDIR)/build/" ./sarama
 	build/demo --nodes 3 --clients franz-go,kcat,java,sarama --phases kills,rolling $(DEMO)
 
-compat: build ## every Kafka client, and the table in docs/compatibility.md (Java 17, Maven, Python 3 with venv, Node with npm, kcat)
+compat: build ## every Kafka client, and the table in docs/compatibility.md (Java 17, Maven, Python 3 with venv, Node with npm, kcat, curl)
 	$(GO) build -o build/ ./cmd/dev/compat
 	build/compat --table docs/compatibility.md $(COMPAT)
 	$(GO) run ./cmd/dev/protocolpage

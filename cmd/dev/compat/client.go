@@ -29,6 +29,8 @@ type place struct {
 	// login is how clients come to the secure ports, nil where they come in plaintext.
 	login *access
 	ports []string
+	// urls are the brokers' HTTP addresses; nil where they serve none.
+	urls []string
 	// killsEnded is closed when all brokers run again; nil where none is killed.
 	killsEnded chan struct{}
 }
@@ -48,9 +50,10 @@ const reference = "reference"
 type kind int
 
 const (
-	library  kind = iota // a client library; libraries share their checks
-	system               // a tool or stream processor that is built on a client
-	scenario             // a suite that drives several clients
+	library    kind = iota // a client library; libraries share their checks
+	system                 // a tool or stream processor that is built on a client
+	scenario               // a suite that drives several clients
+	httpClient             // a client of the Schema Registry or the other HTTP APIs
 )
 
 // client is one client to be checked.
@@ -67,7 +70,7 @@ type client struct {
 	alone bool
 	// moves says that it moves orders in transactions while brokers are killed, see transactions_kills.go.
 	moves bool
-	// kills says that it starts a Millrace of its own, to kill it: it is left out when Kafka is checked.
+	// kills says that it starts a Millrace of its own, to kill or configure it: it is left out when Kafka is checked.
 	kills bool
 	// rotation names a group of clients of which --rotate checks one.
 	rotation string
@@ -166,8 +169,9 @@ func harness(command func(ctx context.Context, args ...string) *exec.Cmd) runner
 		defer cancel()
 		cmd := command(hctx, p.brokers(), p.prefix(r.client), reference, strconv.Itoa(p.factor), strings.Join(p.areas, ","))
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+		cmd.Env = append(os.Environ(), "COMPAT_URLS="+strings.Join(p.urls, ","))
 		if p.login != nil {
-			cmd.Env = append(os.Environ(), p.login.variables()...)
+			cmd.Env = append(cmd.Env, p.login.variables()...)
 		}
 		var said bytes.Buffer
 		cmd.Stderr = &said

@@ -14,6 +14,9 @@
 // franz-go are in this package. All harnesses generate the same records by the same rule, so that each client
 // can verify what another wrote.
 //
+// The clients of the Schema Registry and the HTTP APIs run against clusters of their own; see registry.go. Their
+// harnesses and schemas are in the directory registry.
+//
 // The directory ecosystem has configurations of third-party systems, and a program that runs them against a
 // broker that is killed halfway. compat runs those that install quickly; docs/ecosystem.md lists all.
 //

@@ -9,12 +9,7 @@ import (
 // installSystems makes some of ecosystem/run.py ready: other people's systems, run against a broker that is killed halfway.
 func installSystems(names ...string) func(context.Context) (runner, error) {
 	return func(ctx context.Context) (runner, error) {
-		venv, err := installed("ecosystem", func(dir string) error {
-			if err := do(ctx, dir, "python3", "-m", "venv", "."); err != nil {
-				return err
-			}
-			return do(ctx, dir, filepath.Join("bin", "pip"), "install", "--quiet", "-r", "requirements.txt")
-		}, nil, "ecosystem/requirements.txt")
+		venv, err := installed("ecosystem", func(dir string) error { return makeVenv(ctx, dir) }, nil, "ecosystem/requirements.txt")
 		if err != nil {
 			return nil, err
 		}

@@ -18,7 +18,7 @@ import (
 // What other software needs is beside this file: sources of the harnesses, and versions, pinned. It is installed by the
 // ordinary clients of the package registries into the user's cache directory, once for each content of those files.
 //
-//go:embed java python js ecosystem/requirements.txt
+//go:embed java python js ecosystem/requirements.txt registry
 var files embed.FS
 
 // installed returns a directory made by fn from the files below the given folders, and from further words that matter. A
@@ -180,12 +180,15 @@ func pythonHarness(script string) func(context.Context) (runner, error) {
 
 // pythonEnvironment returns a virtual environment with the Python clients.
 func pythonEnvironment(ctx context.Context) (string, error) {
-	return installed("python", func(dir string) error {
-		if err := do(ctx, dir, "python3", "-m", "venv", "."); err != nil {
-			return err
-		}
-		return do(ctx, dir, filepath.Join("bin", "pip"), "install", "--quiet", "-r", "requirements.txt")
-	}, nil, "python/requirements.txt")
+	return installed("python", func(dir string) error { return makeVenv(ctx, dir) }, nil, "python/requirements.txt")
+}
+
+// makeVenv makes a directory a virtual environment with the packages of its requirements.txt.
+func makeVenv(ctx context.Context, dir string) error {
+	if err := do(ctx, dir, "python3", "-m", "venv", "."); err != nil {
+		return err
+	}
+	return do(ctx, dir, filepath.Join("bin", "pip"), "install", "--quiet", "-r", "requirements.txt")
 }
 
 // pythonClient returns a function that runs a script of python/ in that environment.

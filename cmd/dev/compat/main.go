@@ -152,8 +152,8 @@ func installAll(ctx context.Context, chosen []*client) ([]*report, []runner) {
 
 // Areas of checks.
 var (
-	everything = []string{"records", "idempotent", "groups", "kip-848", "offsets", "admin", "compacted", "transactions", "tools", "edge cases", "authentication", quickStartArea}
-	clustered  = []string{"records", "groups", "kip-848", "offsets", "transactions", reassignmentArea}
+	everything = []string{"records", "idempotent", "groups", "kip-848", "offsets", "admin", "compacted", "transactions", "tools", "edge cases", "authentication", quickStartArea, registryArea, httpArea}
+	clustered  = []string{"records", "groups", "kip-848", "offsets", "transactions", reassignmentArea, registryArea, httpArea}
 )
 
 // startPlaces starts one broker and a cluster of three, and writes the reference topics.

@@ -14,18 +14,38 @@ A cell says where the check passed: **1** against one broker, **3** against thre
 checked. A description is that of the first client that ran the check.
 `
 
+const httpLegend = `
+## Checks of Schema Registry and HTTP clients
+
+Here **s** also means HTTPS with Basic authentication. The Protobuf and JSON schemas refer to a second subject, and the topics
+[decode every value](schema-validation.md). Flink's format contains Confluent's Java client 7.5.3, and is called without a Flink job.
+`
+
 // checkRow is one check, with its outcome for each client.
 type checkRow struct {
 	area, name, detail string
 	cells              []string
 }
 
-// writeMatrices writes the outcome of every check. The client libraries share their checks, and get
-// one table per area with a column per library. Every other suite gets a table of its own.
+// writeMatrices writes the outcome of every check. The client libraries share their checks, as do the HTTP
+// clients, and get one table per area with a column per client. Every other suite gets a table of its own.
 func writeMatrices(b *bytes.Buffer, reports []*report) {
-	libraries := ofKind(reports, library)
-	rows := checkRows(libraries)
 	b.WriteString(matrixLegend)
+	writeAreas(b, ofKind(reports, library))
+	b.WriteString(httpLegend)
+	writeAreas(b, ofKind(reports, httpClient))
+	b.WriteString("\n## Checks of tools, stream processors and scenarios\n")
+	for _, r := range slices.Concat(ofKind(reports, system), ofKind(reports, scenario)) {
+		fmt.Fprintf(b, "\n### %s\n\n| check | brokers | description |\n|---|---|---|\n", r.client)
+		for _, row := range checkRows([]*report{r}) {
+			fmt.Fprintf(b, "| %s | %s | %s |\n", row.name, row.cells[0], cell(row.detail))
+		}
+	}
+}
+
+// writeAreas writes a table for each area that the clients have checks in.
+func writeAreas(b *bytes.Buffer, reports []*report) {
+	rows := checkRows(reports)
 	var areas []string
 	for _, row := range rows {
 		if !slices.Contains(areas, row.area) {
@@ -34,14 +54,7 @@ func writeMatrices(b *bytes.Buffer, reports []*report) {
 	}
 	slices.Sort(areas)
 	for _, area := range areas {
-		writeMatrix(b, area, libraries, slices.DeleteFunc(slices.Clone(rows), func(row *checkRow) bool { return row.area != area }))
-	}
-	b.WriteString("\n## Checks of tools, stream processors and scenarios\n")
-	for _, r := range slices.Concat(ofKind(reports, system), ofKind(reports, scenario)) {
-		fmt.Fprintf(b, "\n### %s\n\n| check | brokers | description |\n|---|---|---|\n", r.client)
-		for _, row := range checkRows([]*report{r}) {
-			fmt.Fprintf(b, "| %s | %s | %s |\n", row.name, row.cells[0], cell(row.detail))
-		}
+		writeMatrix(b, area, reports, slices.DeleteFunc(slices.Clone(rows), func(row *checkRow) bool { return row.area != area }))
 	}
 }
 

@@ -38,7 +38,7 @@ const (
 // PKCS12, with the password "millrace".
 func (a *access) variables() []string {
 	return []string{
-		"COMPAT_MECHANISM=" + a.mechanism, "COMPAT_USER=" + a.user, "COMPAT_PASSWORD=" + a.password,
+		"COMPAT_MECHANISM=" + a.mechanism, "COMPAT_USER=" + a.user, "COMPAT_PASSWORD=" + a.password, "COMPAT_APPLICATION=" + applicationUser,
 		"COMPAT_AUTHORITY=" + filepath.Join(a.dir, "authority.pem"), "COMPAT_TRUST=" + filepath.Join(a.dir, "trust.p12"),
 	}
 }
@@ -176,7 +176,7 @@ func (c *client) places(all []*place, ways string, seed uint64) []*place {
 
 // prefix begins the names of what a client makes at a place.
 func (p *place) prefix(client string) string {
-	name := strings.NewReplacer(" ", "-", ".", "-", "/", "-").Replace("compat-" + client)
+	name := strings.NewReplacer(" ", "-", ".", "-", "/", "-", "@", "").Replace("compat-" + client)
 	if p.login != nil {
 		name += "-secure"
 	}

@@ -24,9 +24,10 @@ See also the [quick starts](clients.md), the [differences from Kafka](coming-fro
 
 // kindTitles are the headings of the summary. cmd/dev/protocolpage reads the first two tables for the README.
 var kindTitles = [...]string{
-	library:  "Client libraries",
-	system:   "Tools and stream processors",
-	scenario: "Scenarios with several clients",
+	library:    "Client libraries",
+	system:     "Tools and stream processors",
+	scenario:   "Scenarios with several clients",
+	httpClient: "Schema Registry and HTTP clients",
 }
 
 // suites is the hand-written end of the page, about other projects' own tests.

@@ -110,7 +110,7 @@ var bothWorlds = []string{"cmd/millrace"}
 // so is every module for packages not listed.
 var modules = map[string][]string{
 	"go.etcd.io/raft/v3":                         {"node/shard", "node/store", "wal", "net/peer", "sim", "sim/..."},
-	"google.golang.org/protobuf":                 {"node/shard", "wal", "net/peer", "internal/schema/protobuf"},
+	"google.golang.org/protobuf":                 {"node/shard", "wal", "net/peer", "internal/schema/protobuf", "cmd/dev/compat"},
 	"github.com/klauspost/compress":              {"partition..."},
 	"github.com/pierrec/lz4/v4":                  {"partition..."},
 	"github.com/prometheus/client_golang":        {"internal/web", "node/host/machine"},
@@ -130,8 +130,8 @@ var modules = map[string][]string{
 	"github.com/twmb/franz-go/pkg/kmsg": {"cmd...", "chaos", "internal/admin", "internal/browse", "internal/clientconfig", "internal/web..."},
 	"github.com/anishathalye/porcupine": {"linearizability"},
 
-	"github.com/twmb/avro":                     {"internal/schema/avro"},
-	"github.com/bufbuild/protocompile":         {"internal/schema/protobuf"},
+	"github.com/twmb/avro":                     {"internal/schema/avro", "cmd/dev/compat"},
+	"github.com/bufbuild/protocompile":         {"internal/schema/protobuf", "cmd/dev/compat"},
 	"github.com/santhosh-tekuri/jsonschema/v6": {"internal/schema/jsonschema"},
 	"github.com/dlclark/regexp2/v2":            {"internal/schema/jsonschema"},
 	"cel.dev/cel-go":                           {"internal/browse"},

@@ -1,0 +1,64 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"os/exec"
+	"path/filepath"
+	"slices"
+)
+
+// schemaFiles is the folder with the schemas that all clients use.
+const schemaFiles = "registry/schemas"
+
+// registryHarness runs a harness in its directory, and then has franz-go read what it wrote in the given formats.
+func registryHarness(dir string, command func(context.Context) *exec.Cmd, written ...orderFormat) runner {
+	return func(ctx context.Context, p *place, r *report) {
+		if !slices.Contains(p.areas, registryArea) {
+			return
+		}
+		harness(func(ctx context.Context, args ...string) *exec.Cmd {
+			cmd := command(ctx)
+			cmd.Dir, cmd.Args = dir, append(cmd.Args, args...)
+			return cmd
+		})(ctx, p, r)
+		for _, f := range written {
+			r.check(ctx, p, registryArea, f.name+", to franz-go", func(ctx context.Context) (string, error) {
+				return "", f.expect(ctx, p, 0, p.prefix(r.client), 2)
+			})
+		}
+	}
+}
+
+func installPythonSerializers(ctx context.Context) (runner, error) {
+	venv, err := installed("registry-python", func(dir string) error { return makeVenv(ctx, dir) }, nil, "registry/python/requirements.txt")
+	if err != nil {
+		return nil, err
+	}
+	python := filepath.Join(venv, "bin", "python")
+	dir, err := installed("registry-python-harness", func(dir string) (err error) {
+		for _, name := range []string{"order-1", "order-2", "order-incompatible", "shipment"} {
+			err = errors.Join(err, do(ctx, dir, python, "-m", "grpc_tools.protoc", "-I.", "--include_imports", "--descriptor_set_out="+name+".pb", name+".proto"))
+		}
+		return err
+	}, nil, "registry/python", schemaFiles)
+	if err != nil {
+		return nil, err
+	}
+	return withHTTP(registryHarness(dir, func(ctx context.Context) *exec.Cmd {
+		return exec.CommandContext(ctx, python, "serializers.py")
+	}, orderFormats...)), nil
+}
+
+func installFlinkAvro(ctx context.Context) (runner, error) {
+	dir, err := installed("registry-java", func(dir string) error {
+		if err := do(ctx, dir, "mvn", "--quiet", "--batch-mode", "dependency:copy-dependencies", "-DoutputDirectory=lib", "-DincludeScope=runtime"); err != nil {
+			return err
+		}
+		return javac(ctx, dir)
+	}, nil, "registry/java", schemaFiles)
+	if err != nil {
+		return nil, err
+	}
+	return withHTTP(registryHarness(dir, func(ctx context.Context) *exec.Cmd { return java(ctx, dir, "FlinkAvro") }, avroOrders)), nil
+}
