@@ -35,6 +35,16 @@ func (b *browser) audit(name string) {
 	}
 }
 
+// auditBoth audits a page in light and in dark, since only one of the clusters has it.
+func (b *browser) auditBoth(name string) {
+	b.t.Helper()
+	for range 2 {
+		b.scheme = map[string]string{"light": "dark", "dark": "light"}[b.scheme]
+		b.emulate(b.scheme, wide)
+		b.audit(name)
+	}
+}
+
 func (b *browser) faults() []string {
 	b.t.Helper()
 	axe, err := os.ReadFile(*axePath)

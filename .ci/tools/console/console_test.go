@@ -29,6 +29,8 @@ type task struct {
 func tasks(secured bool) []task {
 	all := []task{
 		{"overview", tour.overview}, {"topics", tour.topics}, {"keyboard", tour.keyboard}, {"groups", tour.groups}, {"hostile group", tour.hostileGroup},
+		{"browse", tour.browse}, {"stop", tour.stop}, {"produce", tour.produce}, {"hostile record", tour.hostileRecord},
+		{"schemas", tour.schemas}, {"users", tour.users}, {"ACLs", tour.acls}, {"quotas", tour.quotas},
 		{"brokers", tour.brokerLoad}, {"reassignment", tour.reassignment}, {"transaction", tour.transaction}, {"read-only", tour.readOnly},
 	}
 	if secured {
@@ -51,7 +53,7 @@ func visit(t *testing.T, secured bool, scheme string) {
 	if secured {
 		c.addUser(t, "admin")
 		u.reloadUntil("Log in")
-		u.audit("login")
+		u.auditBoth("login")
 		u.logIn("admin")
 	}
 	u.reloadUntil("ready for its first topic")

@@ -9,11 +9,11 @@ var probe = {
   /**
    * @param {string} selector
    * @param {string} name
-   * @returns {HTMLElement} the first visible element with that label, preferably in the main content
+   * @returns {HTMLElement} the first visible element with that label or text, preferably in the main content
    */
   find(selector, name) {
     const all = [...document.querySelectorAll(`main :is(${selector})`), ...document.querySelectorAll(selector)];
-    const found = all.find((e) => e.checkVisibility() && probe.label(e) === name);
+    const found = all.find((e) => e.checkVisibility() && (probe.label(e) === name || e.textContent === name));
     if (found instanceof HTMLElement) return found;
     throw new Error(`got the labels ${JSON.stringify([...new Set(all.map(probe.label))])}, want ${JSON.stringify(name)}`);
   },
