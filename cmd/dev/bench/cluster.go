@@ -44,6 +44,11 @@ func startCluster(ctx context.Context, c *broker.Cluster) error {
 	if err := c.Start(ctx); err != nil {
 		return err
 	}
+	return awaitCluster(ctx, c)
+}
+
+// awaitCluster waits until the nodes have found each other.
+func awaitCluster(ctx context.Context, c *broker.Cluster) error {
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Brokers()...))
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@
 //	bench move                             partition reassignment among three nodes: duration and client impact
 //	bench quota                            the throughput of a client with a quota, on Millrace and on Apache Kafka
 //	bench http                             the Schema Registry and records over HTTP, beside Karapace; the cost of validation
+//	bench console                          the web console with 20,000 partitions and 10,000 groups: pages, search, idle cost
 //	bench start                            the time until an embedded broker is usable
 //	bench pair                             Millrace and Apache Kafka in turn, as a comparison table
 //	bench pair --cluster                   the same with three nodes and three replicas

@@ -22,7 +22,7 @@ func main() {
 
 func dispatch(ctx context.Context, args []string) error {
 	if len(args) == 0 {
-		return fmt.Errorf("missing command: want produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, many-topics, groups, move, quota, http or start")
+		return fmt.Errorf("missing command: want produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, many-topics, groups, move, quota, console, http or start")
 	}
 	switch name, rest := args[0], args[1:]; name {
 	case "produce", "steady", "consume", "latency", "topics", "txn", "isolation", "connect":
@@ -49,6 +49,8 @@ func dispatch(ctx context.Context, args []string) error {
 		return runQuota(ctx, rest)
 	case "http":
 		return runHTTP(ctx, rest)
+	case "console":
+		return runConsole(ctx, rest)
 	case "start":
 		return runStart(ctx, rest)
 	case "send-frames": // the child process of the floor
@@ -58,7 +60,7 @@ func dispatch(ctx context.Context, args []string) error {
 		}
 		return sendFrames(rest[0], frames)
 	default:
-		return fmt.Errorf("unknown command %s: want produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, many-topics, groups, move, quota, http or start", name)
+		return fmt.Errorf("unknown command %s: want produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, many-topics, groups, move, quota, console, http or start", name)
 	}
 }
 
