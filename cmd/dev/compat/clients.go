@@ -26,6 +26,8 @@ var clients = []*client{
 	{name: "stream processors", kind: system, needs: "Python 3 with venv", install: installSystems("faust", "quix", "bytewax"), least: 3, alone: true, kills: true},
 	{name: "quick starts", kind: scenario, needs: "Java 17, Maven, Python 3 with venv, Node 18 with npm and kcat", install: installQuickStarts, least: 7, alone: true, kills: true},
 	{name: "confluent-kafka-python serializers", kind: httpClient, rotation: "serializers", needs: "Python 3 with venv", install: installPythonSerializers, least: 32, kills: true},
+	{name: "@kafkajs/confluent-schema-registry", kind: httpClient, rotation: "serializers", needs: "Node 18 with npm", install: installNodeRegistry, least: 24, kills: true},
 	{name: "flink-sql-avro-confluent-registry", kind: httpClient, rotation: "serializers", needs: "Java 17 and Maven", install: installFlinkAvro, least: 14, kills: true},
 	{name: "franz-go sr", kind: httpClient, needs: "Go", install: installFranzRegistry, least: 16, kills: true},
+	{name: "curl", kind: httpClient, needs: "curl", install: installCurl, least: 34, kills: true},
 }

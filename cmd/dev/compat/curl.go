@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
@@ -62,6 +63,34 @@ func (c curl) await(ctx context.Context, included, request string) error {
 		_, err := c.want(ctx, 200, included, request)
 		return err == nil, err
 	})
+}
+
+// events reads some server-sent events, and passes their data to fn while the stream is still open.
+func (c curl) events(ctx context.Context, request string, count int, fn func(data []byte, lastID string) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	cmd := c.command(ctx, request, "--no-buffer", "--header", "Accept: text/event-stream")
+	out, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		return err
+	}
+	defer cmd.Wait() //nolint:errcheck // cancel kills it
+	defer cancel()
+	var id, all string
+	var data []byte
+	for lines := bufio.NewScanner(out); lines.Scan(); all += lines.Text() + "\n" {
+		if text, ok := strings.CutPrefix(lines.Text(), "id: "); ok {
+			id = text
+		} else if text, ok := strings.CutPrefix(lines.Text(), "data: "); ok {
+			data, count = append(data, text...), count-1
+		} else if lines.Text() == "" && count == 0 {
+			return fn(data, id)
+		}
+	}
+	return fmt.Errorf("%s: the stream ended %d events early: %s", request, count, all)
 }
 
 // includesJSON reports whether two sequences of JSON values are equal, except for members of objects that only got has.

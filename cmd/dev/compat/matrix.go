@@ -19,6 +19,8 @@ const httpLegend = `
 
 Here **s** also means HTTPS with Basic authentication. The Protobuf and JSON schemas refer to a second subject, and the topics
 [decode every value](schema-validation.md). Flink's format contains Confluent's Java client 7.5.3, and is called without a Flink job.
+@kafkajs/confluent-schema-registry writes Protobuf without the message index of Confluent's wire format, so other clients cannot
+read those records, and its topic validates only the schema id.
 `
 
 // checkRow is one check, with its outcome for each client.

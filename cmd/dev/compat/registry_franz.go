@@ -138,7 +138,7 @@ func (f orderFormat) write(ctx context.Context, p *place, broker int, prefix str
 }
 
 func produceOrders(ctx context.Context, p *place, records ...*kgo.Record) error {
-	c, err := orderClient(p)
+	c, err := orderClient(p, kgo.ProducerBatchCompression(kgo.NoCompression())) // KafkaJS cannot read the default, Snappy
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 // schemaFiles is the folder with the schemas that all clients use.
@@ -61,4 +63,32 @@ func installFlinkAvro(ctx context.Context) (runner, error) {
 		return nil, err
 	}
 	return withHTTP(registryHarness(dir, func(ctx context.Context) *exec.Cmd { return java(ctx, dir, "FlinkAvro") }, avroOrders)), nil
+}
+
+func installNodeRegistry(ctx context.Context) (runner, error) {
+	dir, err := installed("registry-js", func(dir string) error {
+		return do(ctx, dir, "npm", "ci", "--silent", "--no-audit", "--no-fund", "--omit=dev")
+	}, nil, "registry/js", schemaFiles)
+	if err != nil {
+		return nil, err
+	}
+	run := registryHarness(dir, func(ctx context.Context) *exec.Cmd { return exec.CommandContext(ctx, "node", "harness.js") }, avroOrders, jsonOrders)
+	return withHTTP(func(ctx context.Context, p *place, r *report) {
+		// This client omits the message index of Confluent's wire format, so nobody else can decode its Protobuf records.
+		if err := validateIDsOnly(ctx, p, protobufOrders.topic(p.prefix(r.client))); err != nil {
+			r.add(p, "harness", "start", failed, err.Error())
+			return
+		}
+		run(ctx, p, r)
+	}), nil
+}
+
+func validateIDsOnly(ctx context.Context, p *place, topic string) error {
+	return onCluster(p, func(c *cluster) error {
+		altered, err := kadm.NewClient(c).AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: schemaCheck, Value: new("id")}}, topic)
+		for _, a := range altered {
+			err = errors.Join(err, a.Err)
+		}
+		return err
+	})
 }
