@@ -84,6 +84,7 @@ var probe = {
   /** @returns {string[]} signs that a user's text was not escaped */
   injections() {
     const faults = Array.from(document.querySelectorAll("[data-injected]"), (e) => `text became the element ${e.outerHTML}`);
+    // eslint-disable-next-line no-control-regex -- these are the characters that no page may contain
     const control = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/.exec(document.documentElement.textContent ?? "");
     return control ? [...faults, `the text has the control character ${control[0].charCodeAt(0)}`] : faults;
   },

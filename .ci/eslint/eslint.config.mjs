@@ -1,0 +1,10 @@
+import js from "@eslint/js";
+import globals from "globals";
+
+export default [
+  js.configs.recommended,
+  { files: ["browser/*.js"], languageOptions: { globals: globals.browser } },
+  // The tests call probe from Go, and load axe-core into the page.
+  { files: ["browser/page.js"], languageOptions: { globals: { axe: "readonly" } }, rules: { "no-unused-vars": ["error", { varsIgnorePattern: "^probe$" }] } },
+  { files: ["node/*.js"], languageOptions: { sourceType: "commonjs", globals: globals.node } },
+];
