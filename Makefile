@@ -147,8 +147,9 @@ $(AXE): .ci/tools/console/package.json .ci/tools/console/package-lock.json
 console: build $(AXE) ## the web console's tasks in a browser, on three brokers, open and secured, with axe-core on every page (Chromium, npm)
 	$(GO) test -C .ci/tools -count=1 $(TESTFLAGS) ./console
 
-screenshots: build ## a picture of every page of the console, light, dark and narrow, in SHOTS (Chromium)
+screenshots: build ## a picture of every page of the console, light, dark and narrow, in SHOTS, and the one in the README (Chromium)
 	$(GO) test -C .ci/tools -count=1 -run TestSecured ./console -screenshots "$(abspath $(SHOTS))" $(TESTFLAGS)
+	cp "$(SHOTS)/overview-light.png" docs/images/console.png
 
 durability: ## no response leaves before what it acknowledges is on disk (strace); fetch responses do not change in their sockets; a broker on a disk that fills up (root)
 	@mkdir -p build

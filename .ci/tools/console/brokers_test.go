@@ -3,7 +3,7 @@ package console
 import (
 	"cmp"
 	"crypto/rand"
-	"fmt"
+	"os"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -32,15 +32,20 @@ func (u tour) brokerLoad() {
 	u.audit("broker-configs")
 }
 
-func (u tour) reassignment() {
-	u.createTopic(u.t, "archive", 1, 1)
-	u.millrace(u.t, "move start archive:0 --to 1 --exactly --wait")
-	producer := u.client(u.t, kgo.DefaultProduceTopic("archive"))
+// fillTopic writes 8 MB, which a throttled copy does not finish during a test.
+func (u tour) fillTopic(topic string) {
+	producer := u.client(u.t, kgo.DefaultProduceTopic(topic))
 	for range 16 {
 		value := make([]byte, 500_000)
 		rand.Read(value)
 		must(u.t, producer.ProduceSync(u.t.Context(), kgo.SliceRecord(value)).FirstErr())
 	}
+}
+
+func (u tour) reassignment() {
+	u.createTopic(u.t, "archive", 1, 1)
+	u.millrace(u.t, "move start archive:0 --to 1 --exactly --wait")
+	u.fillTopic("archive")
 	u.millrace(u.t, "move start archive:0 --to 2 --exactly --throttle 20KB")
 	u.follow("Brokers", "Reassignments")
 	u.reloadUntil("archive-0 from brokers 1 to 2", "of 8.0 MB")
@@ -65,11 +70,22 @@ func (u tour) transaction() {
 	u.reloadUntil("No open transactions")
 }
 
+// failure loses a broker, and refills it with an empty disk.
 func (u tour) failure() {
+	u.createTopic(u.t, "ledger", 1, 3)
+	u.fillTopic("ledger")
 	u.brokers[2].kill()
 	u.reloadUntil("Not healthy", "Broker 3 is down", "Since", "!Not known yet", "Why", "What to do", "millrace broker replace 3", "2 of 3")
 	u.audit("overview-problems")
 	u.follow("Brokers")
-	u.reloadUntil(fmt.Sprint(u.brokers[2].kafka, " Down"))
+	u.reloadUntil(u.brokers[2].kafka + " Down")
 	u.audit("brokers-down")
+
+	u.millrace(u.t, "move throttle 20KB ledger")
+	u.millrace(u.t, "broker replace 3")
+	must(u.t, os.RemoveAll(u.data(2)))
+	u.start(u.t, 2)
+	u.follow("Reassignments")
+	u.reloadUntil("ledger-0 Refill", "of 8.0 MB")
+	u.audit("refill")
 }

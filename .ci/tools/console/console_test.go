@@ -39,7 +39,7 @@ func tasks(secured bool) []task {
 	if *screenshots != "" {
 		all = append(all, task{"gallery", tour.gallery})
 	}
-	return append(all, task{"failure", tour.failure}) // it leaves a broker down
+	return append(all, task{"failure", tour.failure}) // it leaves the cluster degraded
 }
 
 func TestOpen(t *testing.T)    { visit(t, false, "light") }
