@@ -53,7 +53,7 @@ func (u tour) acls() {
 		})
 	}
 	u.follow("Explain access")
-	u.choose("Operation", "Produce (WRITE and DESCRIBE)")
+	u.choose("Operation", "Produce")
 	u.fill("User", "bob", "Resource", "payments")
 	u.follow("Explain")
 	u.see("Denied.")
