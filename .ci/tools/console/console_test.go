@@ -36,9 +36,6 @@ func tasks(secured bool) []task {
 	if secured {
 		all = append(all, task{"few ACLs", tour.fewACLs})
 	}
-	if *screenshots != "" {
-		all = append(all, task{"gallery", tour.gallery})
-	}
 	return append(all, task{"failure", tour.failure}) // it leaves the cluster degraded
 }
 
