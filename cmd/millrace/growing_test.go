@@ -86,7 +86,7 @@ func typeStep(t *testing.T, out *written, in io.Writer, number int, step tourSte
 
 // withoutLog leaves out what brokers and the shell say meanwhile.
 func withoutLog(text string) string {
-	return regexp.MustCompile(`(?m)^(time=|stopping: |bash: line ).*\n`).ReplaceAllString(text, "")
+	return regexp.MustCompile(`(?m)^(time=|stopping: |millrace: console at |bash: line ).*\n`).ReplaceAllString(text, "")
 }
 
 // resembling finds what is printed as a page has it. There … stands for anything, and for any lines when it is one.

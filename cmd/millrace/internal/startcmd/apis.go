@@ -40,6 +40,7 @@ func (o *options) arguments(c *cobra.Command, args []string) error {
 }
 
 // announceAPIs prints the addresses of the APIs, once for a cluster in this process.
+// Scripts read one line for each broker from the standard output, so this goes to the standard error.
 func announceAPIs(s *cli.Session, n *startedNode) {
 	var parts []string
 	if url := n.broker.ConsoleURL(); url != "" {
@@ -52,6 +53,6 @@ func announceAPIs(s *cli.Session, n *startedNode) {
 		parts = append(parts, "REST proxy at "+n.broker.RESTURL())
 	}
 	if len(parts) > 0 && (!n.several || n.id == 1) {
-		fmt.Fprintln(s.Out, "millrace:", strings.Join(parts, ", "))
+		fmt.Fprintln(s.Err, "millrace:", strings.Join(parts, ", "))
 	}
 }
