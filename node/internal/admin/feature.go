@@ -1,9 +1,8 @@
 package admin
 
 import (
-	"sync/atomic"
-
 	"millrace/node/access"
+	"millrace/node/host"
 	"millrace/node/internal/activity"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
@@ -20,7 +19,7 @@ type Service struct {
 	groups       *groups.Service
 	reassignment *reassignment.Service
 	activity     *activity.Service
-	registry     atomic.Pointer[RegistryAddress]
+	registry     *host.Snapshot[RegistryAddress]
 }
 
 // New returns the feature for a broker. Metadata creates the offsets topic through g; r checks drains and reports the balance.
@@ -28,7 +27,7 @@ func New(b *core.Broker, g *groups.Service, r *reassignment.Service, a *activity
 	s := &Service{broker: b, groups: g, reassignment: r, activity: a}
 	describe, alter := core.Needs(access.Cluster, access.Describe), core.Needs(access.Cluster, access.Alter)
 	s.Feature = core.Feature{
-		Name: "admin", Metrics: s.deletedMetrics,
+		Name: "admin", Init: s.init, Metrics: s.deletedMetrics,
 		Routes: []core.Route{
 			core.NewRoute(core.Needs(access.Topic, access.Describe).And(access.Topic, access.Create).Or(access.Cluster, access.Create), s.metadata, 0, 13),
 			core.NewRoute(core.Needs(access.Group, access.Describe).And(access.TransactionalID, access.Describe), s.findCoordinator, 0, 6),
@@ -52,4 +51,9 @@ func New(b *core.Broker, g *groups.Service, r *reassignment.Service, a *activity
 		},
 	}
 	return s
+}
+
+func (s *Service) init() error {
+	s.registry = host.NewSnapshot[RegistryAddress](s.broker.Host.Tasks, nil)
+	return nil
 }
