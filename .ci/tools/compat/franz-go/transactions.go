@@ -76,7 +76,7 @@ func (c *client) move(_ *compat.Setting, m compat.Moving) error {
 
 func (c *client) session(m compat.Moving) error {
 	s, err := kgo.NewGroupTransactSession(c.options(kgo.TransactionalID(m.To), kgo.RecordPartitioner(kgo.ManualPartitioner()), isolation(true),
-		kgo.ConsumerGroup(m.Group), kgo.ConsumeTopics(m.Orders), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RequireStableFetchOffsets(),
+		kgo.ConsumerGroup(m.Group), kgo.ConsumeTopics(m.Orders), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.HeartbeatInterval(300*time.Millisecond), kgo.SessionTimeout(10*time.Second))...)
 	if err != nil {
 		return err
