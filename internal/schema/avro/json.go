@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"millrace/internal/schema"
 )
 
 type jsonKind uint8
@@ -84,31 +86,8 @@ func (v *value) set(key string, item *value) {
 
 // blankComments overwrites // and /* */ comments with spaces, so that positions in errors stay correct.
 func blankComments(text []byte) error {
-	for i := 0; i < len(text); i++ {
-		length := 0
-		switch rest := text[i:]; {
-		case rest[0] == '"':
-			for i++; i < len(text) && text[i] != '"'; i++ {
-				if text[i] == '\\' {
-					i++
-				}
-			}
-		case bytes.HasPrefix(rest, []byte("//")):
-			if length = bytes.IndexAny(rest, "\r\n"); length < 0 {
-				length = len(rest)
-			}
-		case bytes.HasPrefix(rest, []byte("/*")):
-			end := bytes.Index(rest[2:], []byte("*/"))
-			if end < 0 {
-				return fmt.Errorf("the comment at %s has no closing */", lineAndColumn(text, i))
-			}
-			length = end + 4
-		}
-		for j := i; j < i+length; j++ {
-			if text[j] != '\n' {
-				text[j] = ' '
-			}
-		}
+	if at := schema.BlankComments(text); at >= 0 {
+		return fmt.Errorf("the comment at %s has no closing */", lineAndColumn(text, at))
 	}
 	return nil
 }

@@ -52,42 +52,10 @@ func readDocument(text string) (document, error) {
 
 // blankComments overwrites // and /* */ comments with spaces, so that errors keep their line and column.
 func blankComments(data []byte) error {
-	for i := 0; i < len(data); i++ {
-		if data[i] == '"' {
-			i = endOfString(data, i)
-			continue
-		}
-		length := 0
-		switch rest := data[i:]; {
-		case bytes.HasPrefix(rest, []byte("//")):
-			if length = bytes.IndexAny(rest, "\r\n"); length < 0 {
-				length = len(rest)
-			}
-		case bytes.HasPrefix(rest, []byte("/*")):
-			end := bytes.Index(rest[2:], []byte("*/"))
-			if end < 0 {
-				return fmt.Errorf("%s: the comment is not closed", position(data, i))
-			}
-			length = end + 4
-		}
-		for j := i; j < i+length; j++ {
-			if data[j] != '\n' {
-				data[j] = ' '
-			}
-		}
+	if at := schema.BlankComments(data); at >= 0 {
+		return fmt.Errorf("%s: the comment is not closed", position(data, at))
 	}
 	return nil
-}
-
-// endOfString returns the index of the quote that closes the string at start, or an index beyond the data.
-func endOfString(data []byte, start int) int {
-	i := start + 1
-	for ; i < len(data) && data[i] != '"'; i++ {
-		if data[i] == '\\' {
-			i++
-		}
-	}
-	return i
 }
 
 // checkJSON checks that data is one JSON value within the limits for nesting and numbers, and returns its depth.
@@ -96,7 +64,7 @@ func checkJSON(data []byte, maxDepth int) (deepest int, err error) {
 	for i := 0; i < len(data); i++ {
 		switch c := data[i]; {
 		case c == '"':
-			i = endOfString(data, i)
+			i = schema.EndOfString(data, i)
 		case c == '{' || c == '[':
 			depth++
 			if deepest = max(deepest, depth); depth > maxDepth {
