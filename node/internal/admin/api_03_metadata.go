@@ -39,11 +39,7 @@ func (s *Service) metadata(c *core.Request, q *wire.MetadataRequest) wire.Messag
 	}
 	switch {
 	case q.Topics == nil || c.Version == 0 && len(q.Topics) == 0:
-		for _, t := range image.Topics.All {
-			if c.Allowed(core.OnTopic(access.Describe, t.Name)) {
-				a.Topics = append(a.Topics, d.topic(t))
-			}
-		}
+		a.Topics = d.allTopics(image)
 	case byID:
 		a.Topics = d.topicsByID(image, q)
 	default:
@@ -72,6 +68,38 @@ func (s *Service) metadata(c *core.Request, q *wire.MetadataRequest) wire.Messag
 		a.ClusterAuthorizedOperations = c.AuthorizedClusterOperations()
 	}
 	return a
+}
+
+// allTopics describes every topic that the client may see.
+//
+// A partition that is being created or deleted has no leader for a moment. Kafka never shows that state, and KafkaJS fails the
+// whole listing for it, so the listing waits, for core.LeaderWait in all.
+func (d *metadataRun) allTopics(image *catalog.Image) []wire.MetadataResponseTopic {
+	c, set := d.req, d.broker.Store
+	deadline := c.Now().Add(core.LeaderWait)
+	var list []wire.MetadataResponseTopic
+	for _, t := range image.Topics.All {
+		if !c.Allowed(core.OnTopic(access.Describe, t.Name)) {
+			continue
+		}
+		described := d.topic(t)
+		if slices.ContainsFunc(described.Partitions, expectsLeader) && c.Now() < deadline {
+			c.Blocked(func() { set.AwaitTopic(t, deadline) })
+			current, exists := set.Catalog().TopicByID(t.ID)
+			if !exists || current.Name != t.Name {
+				continue
+			}
+			described = d.topic(current)
+			described.Partitions = described.Partitions[:len(t.Partitions)] // later ones were not awaited
+		}
+		list = append(list, described)
+	}
+	return list
+}
+
+// expectsLeader reports whether a partition has no leader although all of its replicas are alive.
+func expectsLeader(p wire.MetadataResponsePartition) bool {
+	return p.LeaderId < 0 && len(p.OfflineReplicas) == 0
 }
 
 // topicsByID describes each distinct topic id, and skips entries without one.
