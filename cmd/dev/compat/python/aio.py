@@ -1,6 +1,8 @@
 """The checks of aiokafka."""
 
 import asyncio
+import concurrent.futures
+import contextlib
 import time
 
 import aiokafka
@@ -142,6 +144,12 @@ def wait(work):
     return asyncio.run_coroutine_threadsafe(work, loop).result(60)
 
 
+def stop(client):
+    """Stops a client. aiokafka's stop() raises the cancellation of its own task if that is backing off from a killed broker."""
+    with contextlib.suppress(concurrent.futures.CancelledError):
+        wait(client.stop())
+
+
 class Transactor:
     """A transactional producer, as transactions.py wants it."""
 
@@ -153,7 +161,8 @@ class Transactor:
         try:
             await asyncio.wait_for(self.producer.start(), 30)
         except BaseException:
-            await self.producer.stop()
+            with contextlib.suppress(asyncio.CancelledError):  # see stop
+                await self.producer.stop()
             raise
 
     def begin(self):
@@ -180,7 +189,7 @@ class Transactor:
         wait(self.producer.abort_transaction())
 
     def close(self):
-        wait(self.producer.stop())
+        stop(self.producer)
 
 
 class Follower:
@@ -204,7 +213,7 @@ class Follower:
         return at
 
     def close(self):
-        wait(self.consumer.stop())
+        stop(self.consumer)
 
 
 class Transactions:
