@@ -891,6 +891,1367 @@ func (m *ConsumerGroupRegularExpressionValue) Encode(w *Writer, version int16) {
 	w.noTagged()
 }
 
+// ShareGroupMetadataKey is version 0 of the key of a coordinator's record of type 11.
+type ShareGroupMetadataKey struct {
+	GroupId string
+}
+
+// NewShareGroupMetadataKey returns one with the schema's defaults.
+func NewShareGroupMetadataKey() *ShareGroupMetadataKey {
+	m := new(ShareGroupMetadataKey)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *ShareGroupMetadataKey) SetDefaults() {
+	*m = ShareGroupMetadataKey{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *ShareGroupMetadataKey) Decode(r *Reader, version int16) {
+	r.flexible = false
+	m.SetDefaults()
+	m.GroupId = r.String()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *ShareGroupMetadataKey) Encode(w *Writer, version int16) {
+	w.flexible = false
+	w.String(m.GroupId)
+}
+
+// ShareGroupMetadataValue is version 0 of the value of a coordinator's record of type 11.
+type ShareGroupMetadataValue struct {
+	Epoch        int32
+	MetadataHash int64
+}
+
+// NewShareGroupMetadataValue returns one with the schema's defaults.
+func NewShareGroupMetadataValue() *ShareGroupMetadataValue {
+	m := new(ShareGroupMetadataValue)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *ShareGroupMetadataValue) SetDefaults() {
+	*m = ShareGroupMetadataValue{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *ShareGroupMetadataValue) Decode(r *Reader, version int16) {
+	r.flexible = true
+	m.SetDefaults()
+	m.Epoch = r.Int32()
+	m.MetadataHash = r.Int64()
+	r.skipTagged()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *ShareGroupMetadataValue) Encode(w *Writer, version int16) {
+	w.flexible = true
+	w.Int32(m.Epoch)
+	w.Int64(m.MetadataHash)
+	w.noTagged()
+}
+
+// ShareGroupMemberMetadataKey is version 0 of the key of a coordinator's record of type 10.
+type ShareGroupMemberMetadataKey struct {
+	GroupId  string
+	MemberId string
+}
+
+// NewShareGroupMemberMetadataKey returns one with the schema's defaults.
+func NewShareGroupMemberMetadataKey() *ShareGroupMemberMetadataKey {
+	m := new(ShareGroupMemberMetadataKey)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *ShareGroupMemberMetadataKey) SetDefaults() {
+	*m = ShareGroupMemberMetadataKey{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *ShareGroupMemberMetadataKey) Decode(r *Reader, version int16) {
+	r.flexible = false
+	m.SetDefaults()
+	m.GroupId = r.String()
+	m.MemberId = r.String()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *ShareGroupMemberMetadataKey) Encode(w *Writer, version int16) {
+	w.flexible = false
+	w.String(m.GroupId)
+	w.String(m.MemberId)
+}
+
+// ShareGroupMemberMetadataValue is version 0 of the value of a coordinator's record of type 10.
+type ShareGroupMemberMetadataValue struct {
+	RackId               *string // nullable
+	ClientId             string
+	ClientHost           string
+	SubscribedTopicNames []string
+}
+
+// NewShareGroupMemberMetadataValue returns one with the schema's defaults.
+func NewShareGroupMemberMetadataValue() *ShareGroupMemberMetadataValue {
+	m := new(ShareGroupMemberMetadataValue)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *ShareGroupMemberMetadataValue) SetDefaults() {
+	*m = ShareGroupMemberMetadataValue{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *ShareGroupMemberMetadataValue) Decode(r *Reader, version int16) {
+	r.flexible = true
+	m.SetDefaults()
+	m.RackId = r.NullableString(true)
+	m.ClientId = r.String()
+	m.ClientHost = r.String()
+	m.SubscribedTopicNames = r.StringArray(false)
+	r.skipTagged()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *ShareGroupMemberMetadataValue) Encode(w *Writer, version int16) {
+	w.flexible = true
+	w.NullableString(m.RackId, true)
+	w.String(m.ClientId)
+	w.String(m.ClientHost)
+	w.StringArray(m.SubscribedTopicNames, false)
+	w.noTagged()
+}
+
+// ShareGroupTargetAssignmentMetadataKey is version 0 of the key of a coordinator's record of type 12.
+type ShareGroupTargetAssignmentMetadataKey struct {
+	GroupId string
+}
+
+// NewShareGroupTargetAssignmentMetadataKey returns one with the schema's defaults.
+func NewShareGroupTargetAssignmentMetadataKey() *ShareGroupTargetAssignmentMetadataKey {
+	m := new(ShareGroupTargetAssignmentMetadataKey)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *ShareGroupTargetAssignmentMetadataKey) SetDefaults() {
+	*m = ShareGroupTargetAssignmentMetadataKey{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *ShareGroupTargetAssignmentMetadataKey) Decode(r *Reader, version int16) {
+	r.flexible = false
+	m.SetDefaults()
+	m.GroupId = r.String()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *ShareGroupTargetAssignmentMetadataKey) Encode(w *Writer, version int16) {
+	w.flexible = false
+	w.String(m.GroupId)
+}
+
+// ShareGroupTargetAssignmentMetadataValue is version 0 of the value of a coordinator's record of type 12.
+type ShareGroupTargetAssignmentMetadataValue struct {
+	AssignmentEpoch     int32
+	AssignmentTimestamp int64 // tag 0
+}
+
+// NewShareGroupTargetAssignmentMetadataValue returns one with the schema's defaults.
+func NewShareGroupTargetAssignmentMetadataValue() *ShareGroupTargetAssignmentMetadataValue {
+	m := new(ShareGroupTargetAssignmentMetadataValue)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *ShareGroupTargetAssignmentMetadataValue) SetDefaults() {
+	*m = ShareGroupTargetAssignmentMetadataValue{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *ShareGroupTargetAssignmentMetadataValue) Decode(r *Reader, version int16) {
+	r.flexible = true
+	m.SetDefaults()
+	m.AssignmentEpoch = r.Int32()
+	for n := r.taggedCount(); n > 0 && r.err == nil; n-- {
+		switch tag, outer := r.beginTagged(); {
+		case tag == 0:
+			m.AssignmentTimestamp = r.Int64()
+			r.endTagged(outer)
+		default:
+			r.skipToEnd(outer)
+		}
+	}
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *ShareGroupTargetAssignmentMetadataValue) Encode(w *Writer, version int16) {
+	w.flexible = true
+	w.Int32(m.AssignmentEpoch)
+	n := 0
+	if m.AssignmentTimestamp != 0 {
+		n++
+	}
+	w.taggedCount(n)
+	if m.AssignmentTimestamp != 0 {
+		at := w.beginTagged(0)
+		w.Int64(m.AssignmentTimestamp)
+		w.endTagged(at)
+	}
+}
+
+// ShareGroupTargetAssignmentMemberKey is version 0 of the key of a coordinator's record of type 13.
+type ShareGroupTargetAssignmentMemberKey struct {
+	GroupId  string
+	MemberId string
+}
+
+// NewShareGroupTargetAssignmentMemberKey returns one with the schema's defaults.
+func NewShareGroupTargetAssignmentMemberKey() *ShareGroupTargetAssignmentMemberKey {
+	m := new(ShareGroupTargetAssignmentMemberKey)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *ShareGroupTargetAssignmentMemberKey) SetDefaults() {
+	*m = ShareGroupTargetAssignmentMemberKey{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *ShareGroupTargetAssignmentMemberKey) Decode(r *Reader, version int16) {
+	r.flexible = false
+	m.SetDefaults()
+	m.GroupId = r.String()
+	m.MemberId = r.String()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *ShareGroupTargetAssignmentMemberKey) Encode(w *Writer, version int16) {
+	w.flexible = false
+	w.String(m.GroupId)
+	w.String(m.MemberId)
+}
+
+// ShareGroupTargetAssignmentMemberValue is version 0 of the value of a coordinator's record of type 13.
+type ShareGroupTargetAssignmentMemberValue struct {
+	TopicPartitions []ShareGroupTargetAssignmentMemberValueTopicPartition
+}
+
+// NewShareGroupTargetAssignmentMemberValue returns one with the schema's defaults.
+func NewShareGroupTargetAssignmentMemberValue() *ShareGroupTargetAssignmentMemberValue {
+	m := new(ShareGroupTargetAssignmentMemberValue)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *ShareGroupTargetAssignmentMemberValue) SetDefaults() {
+	*m = ShareGroupTargetAssignmentMemberValue{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *ShareGroupTargetAssignmentMemberValue) Decode(r *Reader, version int16) {
+	r.flexible = true
+	m.SetDefaults()
+	m.TopicPartitions = decodeArray[ShareGroupTargetAssignmentMemberValueTopicPartition](r, version, 18, false)
+	r.skipTagged()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *ShareGroupTargetAssignmentMemberValue) Encode(w *Writer, version int16) {
+	w.flexible = true
+	encodeArray(w, version, m.TopicPartitions, false)
+	w.noTagged()
+}
+
+// ShareGroupTargetAssignmentMemberValueTopicPartition is a part of ShareGroupTargetAssignmentMemberValue.
+type ShareGroupTargetAssignmentMemberValueTopicPartition struct {
+	TopicId    UUID
+	Partitions []int32
+}
+
+// NewShareGroupTargetAssignmentMemberValueTopicPartition returns one with the schema's defaults.
+func NewShareGroupTargetAssignmentMemberValueTopicPartition() ShareGroupTargetAssignmentMemberValueTopicPartition {
+	return ShareGroupTargetAssignmentMemberValueTopicPartition{}
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *ShareGroupTargetAssignmentMemberValueTopicPartition) SetDefaults() {
+	*m = NewShareGroupTargetAssignmentMemberValueTopicPartition()
+}
+
+func (m *ShareGroupTargetAssignmentMemberValueTopicPartition) decode(r *Reader, version int16) {
+	m.SetDefaults()
+	m.TopicId = r.UUID()
+	m.Partitions = r.Int32Array(false)
+	r.skipTagged()
+}
+
+func (m *ShareGroupTargetAssignmentMemberValueTopicPartition) encode(w *Writer, version int16) {
+	w.UUID(m.TopicId)
+	w.Int32Array(m.Partitions, false)
+	w.noTagged()
+}
+
+// ShareGroupCurrentMemberAssignmentKey is version 0 of the key of a coordinator's record of type 14.
+type ShareGroupCurrentMemberAssignmentKey struct {
+	GroupId  string
+	MemberId string
+}
+
+// NewShareGroupCurrentMemberAssignmentKey returns one with the schema's defaults.
+func NewShareGroupCurrentMemberAssignmentKey() *ShareGroupCurrentMemberAssignmentKey {
+	m := new(ShareGroupCurrentMemberAssignmentKey)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *ShareGroupCurrentMemberAssignmentKey) SetDefaults() {
+	*m = ShareGroupCurrentMemberAssignmentKey{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *ShareGroupCurrentMemberAssignmentKey) Decode(r *Reader, version int16) {
+	r.flexible = false
+	m.SetDefaults()
+	m.GroupId = r.String()
+	m.MemberId = r.String()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *ShareGroupCurrentMemberAssignmentKey) Encode(w *Writer, version int16) {
+	w.flexible = false
+	w.String(m.GroupId)
+	w.String(m.MemberId)
+}
+
+// ShareGroupCurrentMemberAssignmentValue is version 0 of the value of a coordinator's record of type 14.
+type ShareGroupCurrentMemberAssignmentValue struct {
+	MemberEpoch         int32
+	PreviousMemberEpoch int32
+	State               int8
+	AssignedPartitions  []ShareGroupCurrentMemberAssignmentValueTopicPartitions
+}
+
+// NewShareGroupCurrentMemberAssignmentValue returns one with the schema's defaults.
+func NewShareGroupCurrentMemberAssignmentValue() *ShareGroupCurrentMemberAssignmentValue {
+	m := new(ShareGroupCurrentMemberAssignmentValue)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *ShareGroupCurrentMemberAssignmentValue) SetDefaults() {
+	*m = ShareGroupCurrentMemberAssignmentValue{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *ShareGroupCurrentMemberAssignmentValue) Decode(r *Reader, version int16) {
+	r.flexible = true
+	m.SetDefaults()
+	m.MemberEpoch = r.Int32()
+	m.PreviousMemberEpoch = r.Int32()
+	m.State = r.Int8()
+	m.AssignedPartitions = decodeArray[ShareGroupCurrentMemberAssignmentValueTopicPartitions](r, version, 18, false)
+	r.skipTagged()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *ShareGroupCurrentMemberAssignmentValue) Encode(w *Writer, version int16) {
+	w.flexible = true
+	w.Int32(m.MemberEpoch)
+	w.Int32(m.PreviousMemberEpoch)
+	w.Int8(m.State)
+	encodeArray(w, version, m.AssignedPartitions, false)
+	w.noTagged()
+}
+
+// ShareGroupCurrentMemberAssignmentValueTopicPartitions is a part of ShareGroupCurrentMemberAssignmentValue.
+type ShareGroupCurrentMemberAssignmentValueTopicPartitions struct {
+	TopicId    UUID
+	Partitions []int32
+}
+
+// NewShareGroupCurrentMemberAssignmentValueTopicPartitions returns one with the schema's defaults.
+func NewShareGroupCurrentMemberAssignmentValueTopicPartitions() ShareGroupCurrentMemberAssignmentValueTopicPartitions {
+	return ShareGroupCurrentMemberAssignmentValueTopicPartitions{}
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *ShareGroupCurrentMemberAssignmentValueTopicPartitions) SetDefaults() {
+	*m = NewShareGroupCurrentMemberAssignmentValueTopicPartitions()
+}
+
+func (m *ShareGroupCurrentMemberAssignmentValueTopicPartitions) decode(r *Reader, version int16) {
+	m.SetDefaults()
+	m.TopicId = r.UUID()
+	m.Partitions = r.Int32Array(false)
+	r.skipTagged()
+}
+
+func (m *ShareGroupCurrentMemberAssignmentValueTopicPartitions) encode(w *Writer, version int16) {
+	w.UUID(m.TopicId)
+	w.Int32Array(m.Partitions, false)
+	w.noTagged()
+}
+
+// ShareGroupStatePartitionMetadataKey is version 0 of the key of a coordinator's record of type 15.
+type ShareGroupStatePartitionMetadataKey struct {
+	GroupId string
+}
+
+// NewShareGroupStatePartitionMetadataKey returns one with the schema's defaults.
+func NewShareGroupStatePartitionMetadataKey() *ShareGroupStatePartitionMetadataKey {
+	m := new(ShareGroupStatePartitionMetadataKey)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *ShareGroupStatePartitionMetadataKey) SetDefaults() {
+	*m = ShareGroupStatePartitionMetadataKey{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *ShareGroupStatePartitionMetadataKey) Decode(r *Reader, version int16) {
+	r.flexible = false
+	m.SetDefaults()
+	m.GroupId = r.String()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *ShareGroupStatePartitionMetadataKey) Encode(w *Writer, version int16) {
+	w.flexible = false
+	w.String(m.GroupId)
+}
+
+// ShareGroupStatePartitionMetadataValue is version 0 of the value of a coordinator's record of type 15.
+type ShareGroupStatePartitionMetadataValue struct {
+	InitializingTopics []ShareGroupStatePartitionMetadataValueTopicPartitionsInfo
+	InitializedTopics  []ShareGroupStatePartitionMetadataValueTopicPartitionsInfo
+	DeletingTopics     []ShareGroupStatePartitionMetadataValueTopicInfo
+}
+
+// NewShareGroupStatePartitionMetadataValue returns one with the schema's defaults.
+func NewShareGroupStatePartitionMetadataValue() *ShareGroupStatePartitionMetadataValue {
+	m := new(ShareGroupStatePartitionMetadataValue)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *ShareGroupStatePartitionMetadataValue) SetDefaults() {
+	*m = ShareGroupStatePartitionMetadataValue{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *ShareGroupStatePartitionMetadataValue) Decode(r *Reader, version int16) {
+	r.flexible = true
+	m.SetDefaults()
+	m.InitializingTopics = decodeArray[ShareGroupStatePartitionMetadataValueTopicPartitionsInfo](r, version, 19, false)
+	m.InitializedTopics = decodeArray[ShareGroupStatePartitionMetadataValueTopicPartitionsInfo](r, version, 19, false)
+	m.DeletingTopics = decodeArray[ShareGroupStatePartitionMetadataValueTopicInfo](r, version, 18, false)
+	r.skipTagged()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *ShareGroupStatePartitionMetadataValue) Encode(w *Writer, version int16) {
+	w.flexible = true
+	encodeArray(w, version, m.InitializingTopics, false)
+	encodeArray(w, version, m.InitializedTopics, false)
+	encodeArray(w, version, m.DeletingTopics, false)
+	w.noTagged()
+}
+
+// ShareGroupStatePartitionMetadataValueTopicPartitionsInfo is a part of ShareGroupStatePartitionMetadataValue.
+type ShareGroupStatePartitionMetadataValueTopicPartitionsInfo struct {
+	TopicId    UUID
+	TopicName  string
+	Partitions []int32
+}
+
+// NewShareGroupStatePartitionMetadataValueTopicPartitionsInfo returns one with the schema's defaults.
+func NewShareGroupStatePartitionMetadataValueTopicPartitionsInfo() ShareGroupStatePartitionMetadataValueTopicPartitionsInfo {
+	return ShareGroupStatePartitionMetadataValueTopicPartitionsInfo{}
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *ShareGroupStatePartitionMetadataValueTopicPartitionsInfo) SetDefaults() {
+	*m = NewShareGroupStatePartitionMetadataValueTopicPartitionsInfo()
+}
+
+func (m *ShareGroupStatePartitionMetadataValueTopicPartitionsInfo) decode(r *Reader, version int16) {
+	m.SetDefaults()
+	m.TopicId = r.UUID()
+	m.TopicName = r.String()
+	m.Partitions = r.Int32Array(false)
+	r.skipTagged()
+}
+
+func (m *ShareGroupStatePartitionMetadataValueTopicPartitionsInfo) encode(w *Writer, version int16) {
+	w.UUID(m.TopicId)
+	w.String(m.TopicName)
+	w.Int32Array(m.Partitions, false)
+	w.noTagged()
+}
+
+// ShareGroupStatePartitionMetadataValueTopicInfo is a part of ShareGroupStatePartitionMetadataValue.
+type ShareGroupStatePartitionMetadataValueTopicInfo struct {
+	TopicId   UUID
+	TopicName string
+}
+
+// NewShareGroupStatePartitionMetadataValueTopicInfo returns one with the schema's defaults.
+func NewShareGroupStatePartitionMetadataValueTopicInfo() ShareGroupStatePartitionMetadataValueTopicInfo {
+	return ShareGroupStatePartitionMetadataValueTopicInfo{}
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *ShareGroupStatePartitionMetadataValueTopicInfo) SetDefaults() {
+	*m = NewShareGroupStatePartitionMetadataValueTopicInfo()
+}
+
+func (m *ShareGroupStatePartitionMetadataValueTopicInfo) decode(r *Reader, version int16) {
+	m.SetDefaults()
+	m.TopicId = r.UUID()
+	m.TopicName = r.String()
+	r.skipTagged()
+}
+
+func (m *ShareGroupStatePartitionMetadataValueTopicInfo) encode(w *Writer, version int16) {
+	w.UUID(m.TopicId)
+	w.String(m.TopicName)
+	w.noTagged()
+}
+
+// StreamsGroupMetadataKey is version 0 of the key of a coordinator's record of type 17.
+type StreamsGroupMetadataKey struct {
+	GroupId string
+}
+
+// NewStreamsGroupMetadataKey returns one with the schema's defaults.
+func NewStreamsGroupMetadataKey() *StreamsGroupMetadataKey {
+	m := new(StreamsGroupMetadataKey)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupMetadataKey) SetDefaults() {
+	*m = StreamsGroupMetadataKey{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *StreamsGroupMetadataKey) Decode(r *Reader, version int16) {
+	r.flexible = false
+	m.SetDefaults()
+	m.GroupId = r.String()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *StreamsGroupMetadataKey) Encode(w *Writer, version int16) {
+	w.flexible = false
+	w.String(m.GroupId)
+}
+
+// StreamsGroupMetadataValue is version 0 of the value of a coordinator's record of type 17.
+type StreamsGroupMetadataValue struct {
+	Epoch                          int32
+	MetadataHash                   int64
+	ValidatedTopologyEpoch         int32                                           // tag 0
+	LastAssignmentConfigs          []StreamsGroupMetadataValueLastAssignmentConfig // nullable, tag 1
+	StoredDescriptionTopologyEpoch int32                                           // tag 2
+	FailedDescriptionTopologyEpoch int32                                           // tag 3
+}
+
+// NewStreamsGroupMetadataValue returns one with the schema's defaults.
+func NewStreamsGroupMetadataValue() *StreamsGroupMetadataValue {
+	m := new(StreamsGroupMetadataValue)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupMetadataValue) SetDefaults() {
+	*m = StreamsGroupMetadataValue{ValidatedTopologyEpoch: -1, StoredDescriptionTopologyEpoch: -1, FailedDescriptionTopologyEpoch: -1}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *StreamsGroupMetadataValue) Decode(r *Reader, version int16) {
+	r.flexible = true
+	m.SetDefaults()
+	m.Epoch = r.Int32()
+	m.MetadataHash = r.Int64()
+	for n := r.taggedCount(); n > 0 && r.err == nil; n-- {
+		switch tag, outer := r.beginTagged(); {
+		case tag == 0:
+			m.ValidatedTopologyEpoch = r.Int32()
+			r.endTagged(outer)
+		case tag == 1:
+			m.LastAssignmentConfigs = decodeArray[StreamsGroupMetadataValueLastAssignmentConfig](r, version, 3, true)
+			r.endTagged(outer)
+		case tag == 2:
+			m.StoredDescriptionTopologyEpoch = r.Int32()
+			r.endTagged(outer)
+		case tag == 3:
+			m.FailedDescriptionTopologyEpoch = r.Int32()
+			r.endTagged(outer)
+		default:
+			r.skipToEnd(outer)
+		}
+	}
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *StreamsGroupMetadataValue) Encode(w *Writer, version int16) {
+	w.flexible = true
+	w.Int32(m.Epoch)
+	w.Int64(m.MetadataHash)
+	n := 0
+	if m.ValidatedTopologyEpoch != -1 {
+		n++
+	}
+	if m.LastAssignmentConfigs != nil {
+		n++
+	}
+	if m.StoredDescriptionTopologyEpoch != -1 {
+		n++
+	}
+	if m.FailedDescriptionTopologyEpoch != -1 {
+		n++
+	}
+	w.taggedCount(n)
+	if m.ValidatedTopologyEpoch != -1 {
+		at := w.beginTagged(0)
+		w.Int32(m.ValidatedTopologyEpoch)
+		w.endTagged(at)
+	}
+	if m.LastAssignmentConfigs != nil {
+		at := w.beginTagged(1)
+		encodeArray(w, version, m.LastAssignmentConfigs, true)
+		w.endTagged(at)
+	}
+	if m.StoredDescriptionTopologyEpoch != -1 {
+		at := w.beginTagged(2)
+		w.Int32(m.StoredDescriptionTopologyEpoch)
+		w.endTagged(at)
+	}
+	if m.FailedDescriptionTopologyEpoch != -1 {
+		at := w.beginTagged(3)
+		w.Int32(m.FailedDescriptionTopologyEpoch)
+		w.endTagged(at)
+	}
+}
+
+// StreamsGroupMetadataValueLastAssignmentConfig is a part of StreamsGroupMetadataValue.
+type StreamsGroupMetadataValueLastAssignmentConfig struct {
+	Key   string
+	Value string
+}
+
+// NewStreamsGroupMetadataValueLastAssignmentConfig returns one with the schema's defaults.
+func NewStreamsGroupMetadataValueLastAssignmentConfig() StreamsGroupMetadataValueLastAssignmentConfig {
+	return StreamsGroupMetadataValueLastAssignmentConfig{}
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupMetadataValueLastAssignmentConfig) SetDefaults() {
+	*m = NewStreamsGroupMetadataValueLastAssignmentConfig()
+}
+
+func (m *StreamsGroupMetadataValueLastAssignmentConfig) decode(r *Reader, version int16) {
+	m.SetDefaults()
+	m.Key = r.String()
+	m.Value = r.String()
+	r.skipTagged()
+}
+
+func (m *StreamsGroupMetadataValueLastAssignmentConfig) encode(w *Writer, version int16) {
+	w.String(m.Key)
+	w.String(m.Value)
+	w.noTagged()
+}
+
+// StreamsGroupMemberMetadataKey is version 0 of the key of a coordinator's record of type 19.
+type StreamsGroupMemberMetadataKey struct {
+	GroupId  string
+	MemberId string
+}
+
+// NewStreamsGroupMemberMetadataKey returns one with the schema's defaults.
+func NewStreamsGroupMemberMetadataKey() *StreamsGroupMemberMetadataKey {
+	m := new(StreamsGroupMemberMetadataKey)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupMemberMetadataKey) SetDefaults() {
+	*m = StreamsGroupMemberMetadataKey{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *StreamsGroupMemberMetadataKey) Decode(r *Reader, version int16) {
+	r.flexible = false
+	m.SetDefaults()
+	m.GroupId = r.String()
+	m.MemberId = r.String()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *StreamsGroupMemberMetadataKey) Encode(w *Writer, version int16) {
+	w.flexible = false
+	w.String(m.GroupId)
+	w.String(m.MemberId)
+}
+
+// StreamsGroupMemberMetadataValue is version 0 of the value of a coordinator's record of type 19.
+type StreamsGroupMemberMetadataValue struct {
+	InstanceId         *string // nullable
+	RackId             *string // nullable
+	ClientId           string
+	ClientHost         string
+	RebalanceTimeoutMs int32
+	TopologyEpoch      int32
+	ProcessId          string
+	UserEndpoint       *StreamsGroupMemberMetadataValueEndpoint // nullable
+	ClientTags         []StreamsGroupMemberMetadataValueKeyValue
+}
+
+// NewStreamsGroupMemberMetadataValue returns one with the schema's defaults.
+func NewStreamsGroupMemberMetadataValue() *StreamsGroupMemberMetadataValue {
+	m := new(StreamsGroupMemberMetadataValue)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupMemberMetadataValue) SetDefaults() {
+	*m = StreamsGroupMemberMetadataValue{RebalanceTimeoutMs: -1}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *StreamsGroupMemberMetadataValue) Decode(r *Reader, version int16) {
+	r.flexible = true
+	m.SetDefaults()
+	m.InstanceId = r.NullableString(true)
+	m.RackId = r.NullableString(true)
+	m.ClientId = r.String()
+	m.ClientHost = r.String()
+	m.RebalanceTimeoutMs = r.Int32()
+	m.TopologyEpoch = r.Int32()
+	m.ProcessId = r.String()
+	m.UserEndpoint = decodeNullable[StreamsGroupMemberMetadataValueEndpoint](r, version)
+	m.ClientTags = decodeArray[StreamsGroupMemberMetadataValueKeyValue](r, version, 3, false)
+	r.skipTagged()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *StreamsGroupMemberMetadataValue) Encode(w *Writer, version int16) {
+	w.flexible = true
+	w.NullableString(m.InstanceId, true)
+	w.NullableString(m.RackId, true)
+	w.String(m.ClientId)
+	w.String(m.ClientHost)
+	w.Int32(m.RebalanceTimeoutMs)
+	w.Int32(m.TopologyEpoch)
+	w.String(m.ProcessId)
+	encodeNullable(w, version, m.UserEndpoint)
+	encodeArray(w, version, m.ClientTags, false)
+	w.noTagged()
+}
+
+// StreamsGroupMemberMetadataValueEndpoint is a part of StreamsGroupMemberMetadataValue.
+type StreamsGroupMemberMetadataValueEndpoint struct {
+	Host string
+	Port uint16
+}
+
+// NewStreamsGroupMemberMetadataValueEndpoint returns one with the schema's defaults.
+func NewStreamsGroupMemberMetadataValueEndpoint() StreamsGroupMemberMetadataValueEndpoint {
+	return StreamsGroupMemberMetadataValueEndpoint{}
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupMemberMetadataValueEndpoint) SetDefaults() {
+	*m = NewStreamsGroupMemberMetadataValueEndpoint()
+}
+
+func (m *StreamsGroupMemberMetadataValueEndpoint) decode(r *Reader, version int16) {
+	m.SetDefaults()
+	m.Host = r.String()
+	m.Port = r.Uint16()
+	r.skipTagged()
+}
+
+func (m *StreamsGroupMemberMetadataValueEndpoint) encode(w *Writer, version int16) {
+	w.String(m.Host)
+	w.Uint16(m.Port)
+	w.noTagged()
+}
+
+// StreamsGroupMemberMetadataValueKeyValue is a part of StreamsGroupMemberMetadataValue.
+type StreamsGroupMemberMetadataValueKeyValue struct {
+	Key   string
+	Value string
+}
+
+// NewStreamsGroupMemberMetadataValueKeyValue returns one with the schema's defaults.
+func NewStreamsGroupMemberMetadataValueKeyValue() StreamsGroupMemberMetadataValueKeyValue {
+	return StreamsGroupMemberMetadataValueKeyValue{}
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupMemberMetadataValueKeyValue) SetDefaults() {
+	*m = NewStreamsGroupMemberMetadataValueKeyValue()
+}
+
+func (m *StreamsGroupMemberMetadataValueKeyValue) decode(r *Reader, version int16) {
+	m.SetDefaults()
+	m.Key = r.String()
+	m.Value = r.String()
+	r.skipTagged()
+}
+
+func (m *StreamsGroupMemberMetadataValueKeyValue) encode(w *Writer, version int16) {
+	w.String(m.Key)
+	w.String(m.Value)
+	w.noTagged()
+}
+
+// StreamsGroupTargetAssignmentMetadataKey is version 0 of the key of a coordinator's record of type 20.
+type StreamsGroupTargetAssignmentMetadataKey struct {
+	GroupId string
+}
+
+// NewStreamsGroupTargetAssignmentMetadataKey returns one with the schema's defaults.
+func NewStreamsGroupTargetAssignmentMetadataKey() *StreamsGroupTargetAssignmentMetadataKey {
+	m := new(StreamsGroupTargetAssignmentMetadataKey)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupTargetAssignmentMetadataKey) SetDefaults() {
+	*m = StreamsGroupTargetAssignmentMetadataKey{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *StreamsGroupTargetAssignmentMetadataKey) Decode(r *Reader, version int16) {
+	r.flexible = false
+	m.SetDefaults()
+	m.GroupId = r.String()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *StreamsGroupTargetAssignmentMetadataKey) Encode(w *Writer, version int16) {
+	w.flexible = false
+	w.String(m.GroupId)
+}
+
+// StreamsGroupTargetAssignmentMetadataValue is version 0 of the value of a coordinator's record of type 20.
+type StreamsGroupTargetAssignmentMetadataValue struct {
+	AssignmentEpoch     int32
+	AssignmentTimestamp int64 // tag 0
+}
+
+// NewStreamsGroupTargetAssignmentMetadataValue returns one with the schema's defaults.
+func NewStreamsGroupTargetAssignmentMetadataValue() *StreamsGroupTargetAssignmentMetadataValue {
+	m := new(StreamsGroupTargetAssignmentMetadataValue)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupTargetAssignmentMetadataValue) SetDefaults() {
+	*m = StreamsGroupTargetAssignmentMetadataValue{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *StreamsGroupTargetAssignmentMetadataValue) Decode(r *Reader, version int16) {
+	r.flexible = true
+	m.SetDefaults()
+	m.AssignmentEpoch = r.Int32()
+	for n := r.taggedCount(); n > 0 && r.err == nil; n-- {
+		switch tag, outer := r.beginTagged(); {
+		case tag == 0:
+			m.AssignmentTimestamp = r.Int64()
+			r.endTagged(outer)
+		default:
+			r.skipToEnd(outer)
+		}
+	}
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *StreamsGroupTargetAssignmentMetadataValue) Encode(w *Writer, version int16) {
+	w.flexible = true
+	w.Int32(m.AssignmentEpoch)
+	n := 0
+	if m.AssignmentTimestamp != 0 {
+		n++
+	}
+	w.taggedCount(n)
+	if m.AssignmentTimestamp != 0 {
+		at := w.beginTagged(0)
+		w.Int64(m.AssignmentTimestamp)
+		w.endTagged(at)
+	}
+}
+
+// StreamsGroupTargetAssignmentMemberKey is version 0 of the key of a coordinator's record of type 21.
+type StreamsGroupTargetAssignmentMemberKey struct {
+	GroupId  string
+	MemberId string
+}
+
+// NewStreamsGroupTargetAssignmentMemberKey returns one with the schema's defaults.
+func NewStreamsGroupTargetAssignmentMemberKey() *StreamsGroupTargetAssignmentMemberKey {
+	m := new(StreamsGroupTargetAssignmentMemberKey)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupTargetAssignmentMemberKey) SetDefaults() {
+	*m = StreamsGroupTargetAssignmentMemberKey{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *StreamsGroupTargetAssignmentMemberKey) Decode(r *Reader, version int16) {
+	r.flexible = false
+	m.SetDefaults()
+	m.GroupId = r.String()
+	m.MemberId = r.String()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *StreamsGroupTargetAssignmentMemberKey) Encode(w *Writer, version int16) {
+	w.flexible = false
+	w.String(m.GroupId)
+	w.String(m.MemberId)
+}
+
+// StreamsGroupTargetAssignmentMemberValue is version 0 of the value of a coordinator's record of type 21.
+type StreamsGroupTargetAssignmentMemberValue struct {
+	ActiveTasks  []StreamsGroupTargetAssignmentMemberValueTaskIds
+	StandbyTasks []StreamsGroupTargetAssignmentMemberValueTaskIds
+	WarmupTasks  []StreamsGroupTargetAssignmentMemberValueTaskIds
+}
+
+// NewStreamsGroupTargetAssignmentMemberValue returns one with the schema's defaults.
+func NewStreamsGroupTargetAssignmentMemberValue() *StreamsGroupTargetAssignmentMemberValue {
+	m := new(StreamsGroupTargetAssignmentMemberValue)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupTargetAssignmentMemberValue) SetDefaults() {
+	*m = StreamsGroupTargetAssignmentMemberValue{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *StreamsGroupTargetAssignmentMemberValue) Decode(r *Reader, version int16) {
+	r.flexible = true
+	m.SetDefaults()
+	m.ActiveTasks = decodeArray[StreamsGroupTargetAssignmentMemberValueTaskIds](r, version, 3, false)
+	m.StandbyTasks = decodeArray[StreamsGroupTargetAssignmentMemberValueTaskIds](r, version, 3, false)
+	m.WarmupTasks = decodeArray[StreamsGroupTargetAssignmentMemberValueTaskIds](r, version, 3, false)
+	r.skipTagged()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *StreamsGroupTargetAssignmentMemberValue) Encode(w *Writer, version int16) {
+	w.flexible = true
+	encodeArray(w, version, m.ActiveTasks, false)
+	encodeArray(w, version, m.StandbyTasks, false)
+	encodeArray(w, version, m.WarmupTasks, false)
+	w.noTagged()
+}
+
+// StreamsGroupTargetAssignmentMemberValueTaskIds is a part of StreamsGroupTargetAssignmentMemberValue.
+type StreamsGroupTargetAssignmentMemberValueTaskIds struct {
+	SubtopologyId string
+	Partitions    []int32
+}
+
+// NewStreamsGroupTargetAssignmentMemberValueTaskIds returns one with the schema's defaults.
+func NewStreamsGroupTargetAssignmentMemberValueTaskIds() StreamsGroupTargetAssignmentMemberValueTaskIds {
+	return StreamsGroupTargetAssignmentMemberValueTaskIds{}
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupTargetAssignmentMemberValueTaskIds) SetDefaults() {
+	*m = NewStreamsGroupTargetAssignmentMemberValueTaskIds()
+}
+
+func (m *StreamsGroupTargetAssignmentMemberValueTaskIds) decode(r *Reader, version int16) {
+	m.SetDefaults()
+	m.SubtopologyId = r.String()
+	m.Partitions = r.Int32Array(false)
+	r.skipTagged()
+}
+
+func (m *StreamsGroupTargetAssignmentMemberValueTaskIds) encode(w *Writer, version int16) {
+	w.String(m.SubtopologyId)
+	w.Int32Array(m.Partitions, false)
+	w.noTagged()
+}
+
+// StreamsGroupCurrentMemberAssignmentKey is version 0 of the key of a coordinator's record of type 22.
+type StreamsGroupCurrentMemberAssignmentKey struct {
+	GroupId  string
+	MemberId string
+}
+
+// NewStreamsGroupCurrentMemberAssignmentKey returns one with the schema's defaults.
+func NewStreamsGroupCurrentMemberAssignmentKey() *StreamsGroupCurrentMemberAssignmentKey {
+	m := new(StreamsGroupCurrentMemberAssignmentKey)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupCurrentMemberAssignmentKey) SetDefaults() {
+	*m = StreamsGroupCurrentMemberAssignmentKey{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *StreamsGroupCurrentMemberAssignmentKey) Decode(r *Reader, version int16) {
+	r.flexible = false
+	m.SetDefaults()
+	m.GroupId = r.String()
+	m.MemberId = r.String()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *StreamsGroupCurrentMemberAssignmentKey) Encode(w *Writer, version int16) {
+	w.flexible = false
+	w.String(m.GroupId)
+	w.String(m.MemberId)
+}
+
+// StreamsGroupCurrentMemberAssignmentValue is version 0 of the value of a coordinator's record of type 22.
+type StreamsGroupCurrentMemberAssignmentValue struct {
+	MemberEpoch                   int32
+	PreviousMemberEpoch           int32
+	State                         int8
+	ActiveTasks                   []StreamsGroupCurrentMemberAssignmentValueTaskIds
+	StandbyTasks                  []StreamsGroupCurrentMemberAssignmentValueTaskIds
+	WarmupTasks                   []StreamsGroupCurrentMemberAssignmentValueTaskIds
+	ActiveTasksPendingRevocation  []StreamsGroupCurrentMemberAssignmentValueTaskIds
+	StandbyTasksPendingRevocation []StreamsGroupCurrentMemberAssignmentValueTaskIds
+	WarmupTasksPendingRevocation  []StreamsGroupCurrentMemberAssignmentValueTaskIds
+}
+
+// NewStreamsGroupCurrentMemberAssignmentValue returns one with the schema's defaults.
+func NewStreamsGroupCurrentMemberAssignmentValue() *StreamsGroupCurrentMemberAssignmentValue {
+	m := new(StreamsGroupCurrentMemberAssignmentValue)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupCurrentMemberAssignmentValue) SetDefaults() {
+	*m = StreamsGroupCurrentMemberAssignmentValue{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *StreamsGroupCurrentMemberAssignmentValue) Decode(r *Reader, version int16) {
+	r.flexible = true
+	m.SetDefaults()
+	m.MemberEpoch = r.Int32()
+	m.PreviousMemberEpoch = r.Int32()
+	m.State = r.Int8()
+	m.ActiveTasks = decodeArray[StreamsGroupCurrentMemberAssignmentValueTaskIds](r, version, 3, false)
+	m.StandbyTasks = decodeArray[StreamsGroupCurrentMemberAssignmentValueTaskIds](r, version, 3, false)
+	m.WarmupTasks = decodeArray[StreamsGroupCurrentMemberAssignmentValueTaskIds](r, version, 3, false)
+	m.ActiveTasksPendingRevocation = decodeArray[StreamsGroupCurrentMemberAssignmentValueTaskIds](r, version, 3, false)
+	m.StandbyTasksPendingRevocation = decodeArray[StreamsGroupCurrentMemberAssignmentValueTaskIds](r, version, 3, false)
+	m.WarmupTasksPendingRevocation = decodeArray[StreamsGroupCurrentMemberAssignmentValueTaskIds](r, version, 3, false)
+	r.skipTagged()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *StreamsGroupCurrentMemberAssignmentValue) Encode(w *Writer, version int16) {
+	w.flexible = true
+	w.Int32(m.MemberEpoch)
+	w.Int32(m.PreviousMemberEpoch)
+	w.Int8(m.State)
+	encodeArray(w, version, m.ActiveTasks, false)
+	encodeArray(w, version, m.StandbyTasks, false)
+	encodeArray(w, version, m.WarmupTasks, false)
+	encodeArray(w, version, m.ActiveTasksPendingRevocation, false)
+	encodeArray(w, version, m.StandbyTasksPendingRevocation, false)
+	encodeArray(w, version, m.WarmupTasksPendingRevocation, false)
+	w.noTagged()
+}
+
+// StreamsGroupCurrentMemberAssignmentValueTaskIds is a part of StreamsGroupCurrentMemberAssignmentValue.
+type StreamsGroupCurrentMemberAssignmentValueTaskIds struct {
+	SubtopologyId    string
+	Partitions       []int32
+	AssignmentEpochs []int32 // nullable, tag 0
+}
+
+// NewStreamsGroupCurrentMemberAssignmentValueTaskIds returns one with the schema's defaults.
+func NewStreamsGroupCurrentMemberAssignmentValueTaskIds() StreamsGroupCurrentMemberAssignmentValueTaskIds {
+	return StreamsGroupCurrentMemberAssignmentValueTaskIds{}
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupCurrentMemberAssignmentValueTaskIds) SetDefaults() {
+	*m = NewStreamsGroupCurrentMemberAssignmentValueTaskIds()
+}
+
+func (m *StreamsGroupCurrentMemberAssignmentValueTaskIds) decode(r *Reader, version int16) {
+	m.SetDefaults()
+	m.SubtopologyId = r.String()
+	m.Partitions = r.Int32Array(false)
+	for n := r.taggedCount(); n > 0 && r.err == nil; n-- {
+		switch tag, outer := r.beginTagged(); {
+		case tag == 0:
+			m.AssignmentEpochs = r.Int32Array(true)
+			r.endTagged(outer)
+		default:
+			r.skipToEnd(outer)
+		}
+	}
+}
+
+func (m *StreamsGroupCurrentMemberAssignmentValueTaskIds) encode(w *Writer, version int16) {
+	w.String(m.SubtopologyId)
+	w.Int32Array(m.Partitions, false)
+	n := 0
+	if m.AssignmentEpochs != nil {
+		n++
+	}
+	w.taggedCount(n)
+	if m.AssignmentEpochs != nil {
+		at := w.beginTagged(0)
+		w.Int32Array(m.AssignmentEpochs, true)
+		w.endTagged(at)
+	}
+}
+
+// StreamsGroupTopologyKey is version 0 of the key of a coordinator's record of type 23.
+type StreamsGroupTopologyKey struct {
+	GroupId string
+}
+
+// NewStreamsGroupTopologyKey returns one with the schema's defaults.
+func NewStreamsGroupTopologyKey() *StreamsGroupTopologyKey {
+	m := new(StreamsGroupTopologyKey)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupTopologyKey) SetDefaults() {
+	*m = StreamsGroupTopologyKey{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *StreamsGroupTopologyKey) Decode(r *Reader, version int16) {
+	r.flexible = false
+	m.SetDefaults()
+	m.GroupId = r.String()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *StreamsGroupTopologyKey) Encode(w *Writer, version int16) {
+	w.flexible = false
+	w.String(m.GroupId)
+}
+
+// StreamsGroupTopologyValue is version 0 of the value of a coordinator's record of type 23.
+type StreamsGroupTopologyValue struct {
+	Epoch         int32
+	Subtopologies []StreamsGroupTopologyValueSubtopology
+}
+
+// NewStreamsGroupTopologyValue returns one with the schema's defaults.
+func NewStreamsGroupTopologyValue() *StreamsGroupTopologyValue {
+	m := new(StreamsGroupTopologyValue)
+	m.SetDefaults()
+	return m
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupTopologyValue) SetDefaults() {
+	*m = StreamsGroupTopologyValue{}
+}
+
+// Decode reads that version from r; what it lacks gets its default.
+func (m *StreamsGroupTopologyValue) Decode(r *Reader, version int16) {
+	r.flexible = true
+	m.SetDefaults()
+	m.Epoch = r.Int32()
+	m.Subtopologies = decodeArray[StreamsGroupTopologyValueSubtopology](r, version, 8, false)
+	r.skipTagged()
+}
+
+// Encode appends that version to w; fields that it lacks are left out.
+func (m *StreamsGroupTopologyValue) Encode(w *Writer, version int16) {
+	w.flexible = true
+	w.Int32(m.Epoch)
+	encodeArray(w, version, m.Subtopologies, false)
+	w.noTagged()
+}
+
+// StreamsGroupTopologyValueSubtopology is a part of StreamsGroupTopologyValue.
+type StreamsGroupTopologyValueSubtopology struct {
+	SubtopologyId           string
+	SourceTopics            []string
+	SourceTopicRegex        []string
+	StateChangelogTopics    []StreamsGroupTopologyValueTopicInfo
+	RepartitionSinkTopics   []string
+	RepartitionSourceTopics []StreamsGroupTopologyValueTopicInfo
+	CopartitionGroups       []StreamsGroupTopologyValueCopartitionGroup
+}
+
+// NewStreamsGroupTopologyValueSubtopology returns one with the schema's defaults.
+func NewStreamsGroupTopologyValueSubtopology() StreamsGroupTopologyValueSubtopology {
+	return StreamsGroupTopologyValueSubtopology{}
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupTopologyValueSubtopology) SetDefaults() {
+	*m = NewStreamsGroupTopologyValueSubtopology()
+}
+
+func (m *StreamsGroupTopologyValueSubtopology) decode(r *Reader, version int16) {
+	m.SetDefaults()
+	m.SubtopologyId = r.String()
+	m.SourceTopics = r.StringArray(false)
+	m.SourceTopicRegex = r.StringArray(false)
+	m.StateChangelogTopics = decodeArray[StreamsGroupTopologyValueTopicInfo](r, version, 9, false)
+	m.RepartitionSinkTopics = r.StringArray(false)
+	m.RepartitionSourceTopics = decodeArray[StreamsGroupTopologyValueTopicInfo](r, version, 9, false)
+	m.CopartitionGroups = decodeArray[StreamsGroupTopologyValueCopartitionGroup](r, version, 4, false)
+	r.skipTagged()
+}
+
+func (m *StreamsGroupTopologyValueSubtopology) encode(w *Writer, version int16) {
+	w.String(m.SubtopologyId)
+	w.StringArray(m.SourceTopics, false)
+	w.StringArray(m.SourceTopicRegex, false)
+	encodeArray(w, version, m.StateChangelogTopics, false)
+	w.StringArray(m.RepartitionSinkTopics, false)
+	encodeArray(w, version, m.RepartitionSourceTopics, false)
+	encodeArray(w, version, m.CopartitionGroups, false)
+	w.noTagged()
+}
+
+// StreamsGroupTopologyValueTopicInfo is a part of StreamsGroupTopologyValue.
+type StreamsGroupTopologyValueTopicInfo struct {
+	Name              string
+	Partitions        int32
+	ReplicationFactor int16
+	TopicConfigs      []StreamsGroupTopologyValueTopicConfig
+}
+
+// NewStreamsGroupTopologyValueTopicInfo returns one with the schema's defaults.
+func NewStreamsGroupTopologyValueTopicInfo() StreamsGroupTopologyValueTopicInfo {
+	return StreamsGroupTopologyValueTopicInfo{}
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupTopologyValueTopicInfo) SetDefaults() {
+	*m = NewStreamsGroupTopologyValueTopicInfo()
+}
+
+func (m *StreamsGroupTopologyValueTopicInfo) decode(r *Reader, version int16) {
+	m.SetDefaults()
+	m.Name = r.String()
+	m.Partitions = r.Int32()
+	m.ReplicationFactor = r.Int16()
+	m.TopicConfigs = decodeArray[StreamsGroupTopologyValueTopicConfig](r, version, 3, false)
+	r.skipTagged()
+}
+
+func (m *StreamsGroupTopologyValueTopicInfo) encode(w *Writer, version int16) {
+	w.String(m.Name)
+	w.Int32(m.Partitions)
+	w.Int16(m.ReplicationFactor)
+	encodeArray(w, version, m.TopicConfigs, false)
+	w.noTagged()
+}
+
+// StreamsGroupTopologyValueTopicConfig is a part of StreamsGroupTopologyValue.
+type StreamsGroupTopologyValueTopicConfig struct {
+	Key   string
+	Value string
+}
+
+// NewStreamsGroupTopologyValueTopicConfig returns one with the schema's defaults.
+func NewStreamsGroupTopologyValueTopicConfig() StreamsGroupTopologyValueTopicConfig {
+	return StreamsGroupTopologyValueTopicConfig{}
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupTopologyValueTopicConfig) SetDefaults() {
+	*m = NewStreamsGroupTopologyValueTopicConfig()
+}
+
+func (m *StreamsGroupTopologyValueTopicConfig) decode(r *Reader, version int16) {
+	m.SetDefaults()
+	m.Key = r.String()
+	m.Value = r.String()
+	r.skipTagged()
+}
+
+func (m *StreamsGroupTopologyValueTopicConfig) encode(w *Writer, version int16) {
+	w.String(m.Key)
+	w.String(m.Value)
+	w.noTagged()
+}
+
+// StreamsGroupTopologyValueCopartitionGroup is a part of StreamsGroupTopologyValue.
+type StreamsGroupTopologyValueCopartitionGroup struct {
+	SourceTopics            []int16
+	SourceTopicRegex        []int16
+	RepartitionSourceTopics []int16
+}
+
+// NewStreamsGroupTopologyValueCopartitionGroup returns one with the schema's defaults.
+func NewStreamsGroupTopologyValueCopartitionGroup() StreamsGroupTopologyValueCopartitionGroup {
+	return StreamsGroupTopologyValueCopartitionGroup{}
+}
+
+// SetDefaults overwrites every field with the schema's default.
+func (m *StreamsGroupTopologyValueCopartitionGroup) SetDefaults() {
+	*m = NewStreamsGroupTopologyValueCopartitionGroup()
+}
+
+func (m *StreamsGroupTopologyValueCopartitionGroup) decode(r *Reader, version int16) {
+	m.SetDefaults()
+	m.SourceTopics = r.Int16Array(false)
+	m.SourceTopicRegex = r.Int16Array(false)
+	m.RepartitionSourceTopics = r.Int16Array(false)
+	r.skipTagged()
+}
+
+func (m *StreamsGroupTopologyValueCopartitionGroup) encode(w *Writer, version int16) {
+	w.Int16Array(m.SourceTopics, false)
+	w.Int16Array(m.SourceTopicRegex, false)
+	w.Int16Array(m.RepartitionSourceTopics, false)
+	w.noTagged()
+}
+
 // ConsumerProtocolSubscription is version 0-3 of a structure that travels inside others.
 type ConsumerProtocolSubscription struct {
 	Topics          []string
