@@ -51,6 +51,7 @@ var brings = [Newest + 1][]string{
 		"relaying between brokers through a third broker while their link is down",
 		"records, administration and the console over HTTP in a cluster of several brokers",
 		"writes to the Schema Registry, schema validation on produce, and conditional produce",
+		"share groups, streams groups and client telemetry",
 	},
 }
 
