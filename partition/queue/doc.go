@@ -1,2 +1,37 @@
-// Package queue is the replicated state of a queue: what one share group (KIP-932) has in one partition.
+// Package queue is the replicated state of a queue: what one share group (KIP-932) has in one partition. It is pure:
+// package shard puts [Action] values into its entries, and every replica calls [Apply]. Timers, sessions and limits on
+// deliveries belong to the leader (package share).
+//
+// # State
+//
+// A [Queue] has the state of each offset between its start and the first offset that was never handed out, as ranges.
+// Adjacent ranges that are alike are one, and the first range is never finished.
+//
+//	Available ─ Take ─► Locked ─ Resolve ─► Available | Acknowledged | Archiving | Archived
+//	Archiving ─ Archive ─► Archived
+//	Acknowledged, Archived ─ Again ─► Available
+//
+// Acknowledged and Archived offsets are finished. They have no delivery count, so that they merge. Where the outcome of
+// a finished offset is no longer known, it reads as Acknowledged: below the start, and in a queue of more than 512
+// ranges, whose adjacent finished ranges are merged. One record that stays locked therefore does not fill the queue.
+//
+// [Trim] archives what the log no longer has, except offsets that wait for their dead letter. Only those keep the start
+// of a queue below the log start. [Rewind] fits a queue to a log that has lost its end.
+//
+// Queues and sets are immutable. A change copies the ranges of one queue, of which there are few unless records are
+// finished out of order.
+//
+// # Encodings
+//
+// u is an unsigned varint, z a zigzag varint, b a length-prefixed byte string. Offsets are stored as differences.
+//
+//	epoch     leader epoch z | offset z
+//	queue     group b | epoch | start u | owners: count u, b ... | ranges: count u, range ...
+//	range     offsets u | state + 8 × cause u8 | delivery count u | if Locked: position among the owners u
+//	set       count u, queue ... ascending by group
+//	actions   count u, { kind u8 | group b | epoch | start z | owner b | count u, span ... } ...
+//	span      first minus the end of the span before z | end minus first z | state + 8 × cause + 128 if undelivered u8
+//
+// State 5 is reserved for acknowledgements within transactions (KIP-1289). A decoder allocates in proportion to its
+// input, and rejects a queue that breaks an invariant.
 package queue
