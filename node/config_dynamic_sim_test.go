@@ -94,7 +94,7 @@ var dynamicCases = map[string]dynamicCase{
 // says that it has no effect. Security settings have their own tests, with real TLS.
 func TestEveryDynamicConfigIsObeyed(t *testing.T) {
 	run := func(kind catalog.ResourceType, resource, name string, k config.Key) {
-		if strings.Contains(k.Doc, "has no effect") || k.Name == "remote.storage.enable" || config.Security(name) {
+		if strings.Contains(k.Doc, "has no effect") || k.Name == "remote.storage.enable" || config.Security(name) || ofShareOrStreamsGroups(name) {
 			return
 		}
 		t.Run(map[string]string{"": "brokers", "t": "topic", "g": "group"}[resource]+"/"+name, func(t *testing.T) {
@@ -126,6 +126,11 @@ func TestEveryDynamicConfigIsObeyed(t *testing.T) {
 			run(catalog.ResourceBroker, "", k.Name, k)
 		}
 	}
+}
+
+// ofShareOrStreamsGroups reports whether a config affects only share groups or streams groups, which a configWorld does not run.
+func ofShareOrStreamsGroups(name string) bool {
+	return strings.Contains(name, "share.") || strings.Contains(name, "streams.") || strings.HasPrefix(name, "errors.deadletterqueue.")
 }
 
 func (c dynamicCase) runFor(kind catalog.ResourceType, resource, name string) error {

@@ -87,6 +87,9 @@ func TestNumericConfigsAtTheirExtremes(t *testing.T) {
 			if k.Name == "node.id" || k.Name == "broker.id" { // the simulated cluster assigns them
 				continue
 			}
+			if ofShareOrStreamsGroups(k.Name) {
+				continue
+			}
 			for _, end := range []string{"least", "largest"} {
 				value, numeric := extremes(k)[end]
 				if !numeric {

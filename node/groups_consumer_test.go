@@ -206,7 +206,9 @@ func TestGroupConfigs(t *testing.T) {
 	}
 	var got []string
 	for _, c := range a.Resources[0].Configs {
-		got = append(got, fmt.Sprint(c.Name, "=", *c.Value, " ", int8(c.Source)))
+		if strings.HasPrefix(c.Name, "consumer.") {
+			got = append(got, fmt.Sprint(c.Name, "=", *c.Value, " ", int8(c.Source)))
+		}
 	}
 	want := "[consumer.assignment.interval.ms=0 4 consumer.heartbeat.interval.ms=300 8 consumer.session.timeout.ms=2000 8]"
 	if fmt.Sprint(got) != want {

@@ -43,7 +43,7 @@ func (k *Key) Alter(op Op, current *string, value string) (*string, error) {
 		}
 		parts := split(old)
 		if op == Append {
-			parts = append(parts, split(value)...)
+			parts = split(old + "," + value)
 		} else {
 			gone := split(value)
 			parts = slices.DeleteFunc(parts, func(p string) bool { return slices.Contains(gone, p) })

@@ -34,7 +34,7 @@ func builtInAuthorizer(_ *Key, value string) (string, string) {
 }
 
 // brokerKeys is sorted by name and never changes.
-var brokerKeys = sortKeys(generalKeys, tlsKeys, saslKeys)
+var brokerKeys = sortKeys(generalKeys, tlsKeys, saslKeys, shareBrokerKeys, streamsBrokerKeys)
 
 var generalKeys = []Key{
 	{Name: "advertised.listeners", Kind: List, Null: true, Fixed: true,
@@ -106,6 +106,8 @@ var generalKeys = []Key{
 		Doc: "Maximum time between two matches of consumer groups' regex subscriptions against the topics."},
 	{Name: "group.consumer.session.timeout.ms", Kind: Int, Default: "45000", Fixed: true, check: atLeast(1),
 		Doc: "Session timeout of consumer group members: the time without a heartbeat after which a member is removed."},
+	{Name: rebalanceProtocols, Kind: List, Default: "classic,consumer,streams", Fixed: true, anyCase: true, check: oneOf("consumer", "classic", "share", "streams"),
+		Doc: "Enabled group protocols. classic is required. As in Kafka, share groups are available whether or not share is listed."},
 	{Name: "group.initial.rebalance.delay.ms", Kind: Int, Default: "3000", Fixed: true,
 		Doc: "Time that a new classic group waits for more members before its first rebalance."},
 	{Name: "group.max.session.timeout.ms", Kind: Int, Default: "1800000", Fixed: true, Doc: "Maximum session timeout that a member of a classic group can request."},
@@ -213,6 +215,8 @@ var generalKeys = []Key{
 		Doc:   "Replica selection for consumers that set client.rack (fetch from follower). RackAwareReplicaSelector picks an in-sync replica in the consumer's rack; LeaderSelector or an empty value always picks the leader."},
 	{Name: "socket.request.max.bytes", Kind: Int, Default: "104857600", Fixed: true, check: atLeast(1),
 		Doc: "Maximum size of a request. A connection that announces a larger one is closed."},
+	{Name: "telemetry.max.bytes", Kind: Int, Default: "1048576", Fixed: true, check: atLeast(1),
+		Doc: "Maximum size of the metrics that a client pushes in one request, both as sent and after decompression."},
 	{Name: "transaction.max.timeout.ms", Kind: Int, Default: "900000", Fixed: true, check: atLeast(1),
 		Doc: "Maximum transaction timeout that a producer can request. A transaction that stays open beyond its timeout is aborted."},
 	{Name: "transaction.remove.expired.transaction.cleanup.interval.ms", Kind: Int, Default: "3600000", Fixed: true, check: atLeast(1),

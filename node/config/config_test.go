@@ -9,7 +9,7 @@ import (
 )
 
 func TestTablesAreSortedAndTheirDefaultsValid(t *testing.T) {
-	for _, table := range [][]Key{topicKeys, brokerKeys} {
+	for _, table := range [][]Key{topicKeys, brokerKeys, groupKeys} {
 		if !slices.IsSortedFunc(table, func(a, b Key) int { return strings.Compare(a.Name, b.Name) }) {
 			t.Fatal("a table is not sorted by name")
 		}
@@ -29,8 +29,8 @@ func TestTablesAreSortedAndTheirDefaultsValid(t *testing.T) {
 			}
 		}
 	}
-	if public := len(Layers{}.DescribeTopic(Map(nil), nil)); public != 37 || len(topicKeys) != public+12 { // twelve are described only if set
-		t.Errorf("%d of %d topic configs are described by default, want Kafka's 37 of 49", public, len(topicKeys))
+	if public := len(Layers{}.DescribeTopic(Map(nil), nil)); public != 37 || len(topicKeys) != public+13 { // thirteen are described only if set
+		t.Errorf("%d of %d topic configs are described by default, want Kafka's 37 of 50", public, len(topicKeys))
 	}
 }
 

@@ -31,23 +31,10 @@ func Unsupported(name, value string) string {
 // Conflicts describes the broker configs that are within their own limits but cannot work, usually because of
 // another config.
 func (l Layers) Conflicts() []string {
-	var found []string
-	atMost := func(low, high, otherwise string) {
-		if l.Int(low) > l.Int(high) {
-			found = append(found, fmt.Sprintf("%s=%d is greater than %s=%d: %s", low, l.Int(low), high, l.Int(high), otherwise))
-		}
-	}
-	atMost("group.min.session.timeout.ms", "group.max.session.timeout.ms", "no member could join a group")
-	const heartbeat, session = "group.consumer.heartbeat.interval.ms", "group.consumer.session.timeout.ms"
-	if l.Int(heartbeat) >= l.Int(session) {
-		found = append(found, fmt.Sprintf("%s=%d must be less than %s=%d: members would expire between heartbeats",
-			heartbeat, l.Int(heartbeat), session, l.Int(session)))
-	}
-	for _, of := range []string{"assignment.interval.ms", "heartbeat.interval.ms", "session.timeout.ms"} {
-		atMost("group.consumer.min."+of, "group.consumer.max."+of, "no value would be valid for a group")
-	}
+	found := l.appendIfGreater(nil, "group.min.session.timeout.ms", "group.max.session.timeout.ms", "no member could join a group")
+	found = append(found, l.groupConflicts()...)
 	if err := l.CheckTopic(Map(nil)); err != nil {
-		atMost("log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", "records would be due for compaction before it is allowed")
+		found = l.appendIfGreater(found, "log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", "records would be due for compaction before it is allowed")
 	}
 	if l.String("group.consumer.assignors") == "" {
 		found = append(found, "group.consumer.assignors is empty: consumer groups need an assignor")
@@ -59,6 +46,14 @@ func (l Layers) Conflicts() []string {
 		found = append(found, "connections.max.idle.ms=0: every connection would be closed at once; -1 keeps idle connections open")
 	}
 	return found
+}
+
+// appendIfGreater adds a conflict and its consequence to found if the config low is greater than the config high.
+func (l Layers) appendIfGreater(found []string, low, high, consequence string) []string {
+	if l.Int(low) <= l.Int(high) {
+		return found
+	}
+	return append(found, fmt.Sprintf("%s=%d is greater than %s=%d: %s", low, l.Int(low), high, l.Int(high), consequence))
 }
 
 // ControllerAddresses returns the "host:port" of the controller listeners in a property, which is listeners

@@ -50,7 +50,7 @@ func (l Layers) DescribeBroker(names []string, onlyCluster bool) []Entry {
 	var list []Entry
 	for i := range brokerKeys {
 		k := &brokerKeys[i]
-		if !chosen(names, k.Name) {
+		if !chosen(names, k.Name) || k.unlisted && !l.Set(k.Name) {
 			continue
 		}
 		e := Entry{Key: k, Source: DefaultSource, Settings: l.settings(k)}

@@ -9,8 +9,8 @@
 // and log.retention.hours, where the finer unit takes precedence.
 //
 // Everything here is a pure function of [Layers] and the topic's own settings. [Layers.Topic] returns the
-// typed values that govern a partition. [Layers.DescribeTopic] and [Layers.DescribeBroker] serve
-// DescribeConfigs.
+// typed values that govern a partition, and [Layers.Group] those of a group. [Layers.DescribeTopic] and
+// [Layers.DescribeBroker] serve DescribeConfigs.
 //
 // # Configs without effect
 //

@@ -2,8 +2,7 @@ package config
 
 import (
 	"cmp"
-	"fmt"
-	"strconv"
+	"slices"
 	"strings"
 )
 
@@ -14,9 +13,30 @@ func GroupKey(name string) *Key { return find(groupKeys, name) }
 func GroupKeys() []Key { return groupKeys }
 
 // groupKeys is sorted by name and never changes.
-var groupKeys = []Key{
+var groupKeys = sortKeys(consumerGroupKeys, shareGroupKeys, streamsGroupKeys)
+
+// groupProtocols are the prefixes of the group configs that every protocol with server-side assignment has.
+var groupProtocols = []string{"consumer", "share", "streams"}
+
+const (
+	rebalanceProtocols = "group.coordinator.rebalance.protocols"
+	offloadDoc         = "Whether assignments are computed in the background." + noEffect
+)
+
+// RebalanceProtocol reports whether group.coordinator.rebalance.protocols enables classic, consumer or streams.
+func (l Layers) RebalanceProtocol(name string) bool {
+	return slices.Contains(split(l.String(rebalanceProtocols)), name)
+}
+
+// NeedsLevelSix reports whether a topic, group or broker config is unknown to the releases before feature level 6.
+func NeedsLevelSix(name string) bool {
+	return IsExtension(name) || GroupKey(name) != nil && !strings.HasPrefix(name, "consumer.")
+}
+
+var consumerGroupKeys = []Key{
 	{Name: "consumer.assignment.interval.ms", Kind: Int, Default: "1000", Brokers: from("group.consumer.assignment.interval.ms"),
 		check: atLeast(0), Doc: "Minimum time between two computations of the group's target assignment."},
+	{Name: "consumer.assignor.offload.enable", Kind: Boolean, Default: "true", unlisted: true, Doc: offloadDoc},
 	{Name: "consumer.heartbeat.interval.ms", Kind: Int, Default: "5000", Brokers: from("group.consumer.heartbeat.interval.ms"),
 		check: atLeast(1), Doc: "Heartbeat interval given to the members of the group."},
 	{Name: "consumer.session.timeout.ms", Kind: Int, Default: "45000", Brokers: from("group.consumer.session.timeout.ms"),
@@ -44,45 +64,23 @@ func (l Layers) DescribeGroup(overrides Values, names []string) []Entry {
 	var list []Entry
 	for i := range groupKeys {
 		k := &groupKeys[i]
-		if !chosen(names, k.Name) {
+		own, isSet := overrides.Get(k.Name)
+		if !chosen(names, k.Name) || k.unlisted && !isSet {
 			continue
 		}
-		e := Entry{Key: k}
-		if own, ok := overrides.Get(k.Name); ok {
+		e := Entry{Key: k, Source: DefaultSource}
+		if isSet {
 			e.Settings = append(e.Settings, Setting{k.Name, own, GroupSource})
 		}
-		e.Settings = append(e.Settings, l.settings(BrokerKey(k.Brokers[0].name))...)
-		e.Value, e.Source = &e.Settings[0].Value, e.Settings[0].Source
+		if len(k.Brokers) > 0 {
+			e.Settings = append(e.Settings, l.settings(BrokerKey(k.Brokers[0].name))...)
+		}
+		if len(e.Settings) > 0 {
+			e.Value, e.Source = &e.Settings[0].Value, e.Settings[0].Source
+		} else if !k.Null {
+			e.Value = &k.Default
+		}
 		list = append(list, e)
 	}
 	return list
-}
-
-// CheckGroup validates the combination of a group's configs: each must be within the broker's limits, and the
-// session timeout must exceed the heartbeat interval.
-func (l Layers) CheckGroup(overrides Values) error {
-	value := func(k *Key) int64 {
-		if own, ok := overrides.Get(k.Name); ok {
-			n, _ := strconv.ParseInt(own, 10, 64)
-			return n
-		}
-		return l.Int(k.Brokers[0].name)
-	}
-	for i := range groupKeys {
-		k := &groupKeys[i]
-		if _, ok := overrides.Get(k.Name); !ok {
-			continue
-		}
-		least := "group.consumer.min." + k.Name[len("consumer."):]
-		most := "group.consumer.max." + k.Name[len("consumer."):]
-		if n := value(k); n < l.Int(least) || n > l.Int(most) {
-			//lint:ignore ST1005 clients are shown this sentence, in Kafka's words
-			return fmt.Errorf("%s must be in the range %d to %d inclusive.", k.Name, l.Int(least), l.Int(most))
-		}
-	}
-	session, heartbeat := GroupKey("consumer.session.timeout.ms"), GroupKey("consumer.heartbeat.interval.ms")
-	if value(session) <= value(heartbeat) {
-		return fmt.Errorf("%s must be greater than %s", session.Name, heartbeat.Name)
-	}
-	return nil
 }

@@ -50,6 +50,10 @@ type Key struct {
 	check check
 	// anyCase says that Kafka takes the value in upper and lower case.
 	anyCase bool
+	// distinct says that a list with a repeated element is rejected.
+	distinct bool
+	// unlisted says that a broker or group config is described only if set: it is internal in Kafka, or not Kafka's.
+	unlisted bool
 }
 
 // BrokerNames returns the broker configs that a topic or group config falls back to, finest unit first.
@@ -67,13 +71,15 @@ type fallback struct {
 	factor int64
 }
 
+const whyDuplicates = " must not contain duplicate tag keys."
+
 // Invalid is the error for a rejected value. Kafka clients display its text.
 type Invalid struct {
 	Name, Value, Why string
 }
 
 func (e *Invalid) Error() string {
-	if e.Why == whyNoTiering || strings.HasPrefix(e.Why, "Illegal client matching pattern") {
+	if e.Why == whyNoTiering || e.Why == e.Name+whyDuplicates || strings.HasPrefix(e.Why, "Illegal client matching pattern") {
 		return e.Why
 	}
 	return fmt.Sprintf("Invalid value %s for configuration %s: %s", e.Value, e.Name, e.Why)
@@ -114,7 +120,11 @@ func (k *Key) Canonical(value string) (string, error) {
 			return refuse(value, "Not a number of type DOUBLE")
 		}
 	case List:
-		trimmed = strings.Join(split(trimmed), ",")
+		parts := split(trimmed)
+		if k.distinct && len(parts) < len(strings.FieldsFunc(trimmed, func(r rune) bool { return r == ',' })) {
+			return refuse(value, k.Name+whyDuplicates)
+		}
+		trimmed = strings.Join(parts, ",")
 	}
 	if k.anyCase {
 		trimmed = strings.ToLower(trimmed)

@@ -12,13 +12,11 @@ func MetricsKey(name string) *Key { return find(metricsKeys, name) }
 // MetricsKeys returns all configs of subscriptions to client metrics, by name.
 func MetricsKeys() []Key { return metricsKeys }
 
-const noMetrics = " Subscriptions are stored and can be described, but the broker does not collect client metrics."
-
 // metricsKeys is sorted by name and never changes.
 var metricsKeys = []Key{
-	{Name: "interval.ms", Kind: Int, Default: "300000", Doc: "Interval at which clients push their metrics." + noMetrics},
-	{Name: "match", Kind: List, Default: "", Doc: "Clients that the subscription applies to, as a list of selector=pattern." + noMetrics},
-	{Name: "metrics", Kind: List, Default: "", Doc: "Name prefixes of the subscribed metrics." + noMetrics},
+	{Name: "interval.ms", Kind: Int, Default: "300000", Doc: "Interval at which clients push their metrics: 100 ms to one hour."},
+	{Name: "match", Kind: List, Default: "", Doc: "Clients that the subscription applies to, as a list of selector=pattern, all of which must match. Empty means all clients."},
+	{Name: "metrics", Kind: List, Default: "", Doc: "Name prefixes of the subscribed metrics, or * for all. Empty means none."},
 }
 
 // selectors are what a match of client metrics can look at.

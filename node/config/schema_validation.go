@@ -76,10 +76,10 @@ var (
 	}
 )
 
-// IsExtension reports whether a config is one of topic deletion or schema validation, which Kafka does not have. These need
-// feature level 6, and are described only if set.
+// IsExtension reports whether a config is one of topic deletion, schema validation or delayed delivery, which Kafka does not have.
+// These need feature level 6, and are described only if set.
 func IsExtension(name string) bool {
-	return slices.Contains(DeletionConfigs, name) || keySchemaConfigs.has(name) || valueSchemaConfigs.has(name)
+	return name == shareDeliverAt || slices.Contains(DeletionConfigs, name) || keySchemaConfigs.has(name) || valueSchemaConfigs.has(name)
 }
 
 func (c *schemaConfigs) has(name string) bool {

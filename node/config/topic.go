@@ -31,6 +31,10 @@ type Topic struct {
 	MinLagMs, MaxLagMs, DeleteRetentionMs int64
 	// KeySchema and ValueSchema configure schema validation on produce.
 	KeySchema, ValueSchema SchemaValidation
+	// DeadLetters says that share groups may write dead letters to the topic.
+	DeadLetters bool
+	// DeliverAtTimestamp says that share groups get a record no earlier than its timestamp.
+	DeliverAtTimestamp bool
 }
 
 // Topic computes the effective configuration of a topic with the given overrides.
@@ -67,6 +71,7 @@ func (l Layers) Topic(overrides Values) Topic {
 	}
 	t.MinDirtyRatio, _ = strconv.ParseFloat(text("min.cleanable.dirty.ratio"), 64)
 	t.KeySchema, t.ValueSchema = keySchemaConfigs.effective(overrides), valueSchemaConfigs.effective(overrides)
+	t.DeadLetters, t.DeliverAtTimestamp = text("errors.deadletterqueue.group.enable") == "true", text(shareDeliverAt) == "timestamp"
 	if small := number("internal.segment.bytes"); small > 0 {
 		t.SegmentBytes = small
 	}

@@ -30,7 +30,7 @@ func page() string {
 	b.WriteString(introduction)
 	table(&b, "Topic configs", "*Broker config* supplies the value if the topic does not set one. See also [retention and compaction](retention.md).", config.TopicKeys(), true)
 	table(&b, "Broker configs", "A *static* config is read once, at startup. A *dynamic* config can also be changed at runtime.", config.BrokerKeys(), false)
-	table(&b, "Group configs", "Configs of a [consumer group](consumer-groups.md) that uses the consumer protocol (KIP-848). Set them with `millrace config alter group NAME`.", config.GroupKeys(), true)
+	table(&b, "Group configs", "Configs of a [consumer group](consumer-groups.md) that uses the consumer protocol (KIP-848), a share group or a streams group. Set them with `millrace config alter group NAME`.", config.GroupKeys(), true)
 	table(&b, "Client metrics configs", "Configs of a client metrics subscription. Set them with `millrace config alter client-metrics NAME`.", config.MetricsKeys(), false)
 	return strings.TrimRight(b.String(), "\n") + "\n"
 }

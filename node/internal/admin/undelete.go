@@ -67,11 +67,10 @@ func (s *Service) withUndeleteWindow(image *catalog.Image, t *catalog.Topic, com
 	return catalog.SoftDeleteTopic{DeleteTopic: command, At: now, Until: now + min(window, catalog.NoExpiry-max(now, 0))}
 }
 
-// refuseExtensionConfigs rejects the configs of topic deletion and schema validation while a broker of an older release might
-// ignore them.
+// refuseExtensionConfigs rejects the configs of feature level 6 while a broker of an older release might ignore them.
 func refuseExtensionConfigs(image *catalog.Image, names ...string) (wire.ErrorCode, string) {
 	for _, name := range names {
-		if at := image.Level(); at < level.Six && config.IsExtension(name) {
+		if at := image.Level(); at < level.Six && config.NeedsLevelSix(name) {
 			return wire.ErrInvalidConfig, name + ": " + level.Refusal(level.Six, at)
 		}
 	}

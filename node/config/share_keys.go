@@ -1,0 +1,79 @@
+package config
+
+const (
+	minimumOf = "Minimum value of the group config "
+	maximumOf = "Maximum value of the group config "
+	forGroups = "Default for the group config "
+
+	simpleAssignorClass = "org.apache.kafka.coordinator.group.assignor.SimpleAssignor"
+	shareDeliverAt      = "millrace.share.deliver.at"
+	shareBackoff        = "millrace.share.backoff.ms"
+	shareBackoffMax     = "millrace.share.backoff.max.ms"
+	shareOffsetReset    = "share.auto.offset.reset"
+	deadLetterTopic     = "errors.deadletterqueue.topic.name"
+)
+
+// shareBrokerKeys are the broker configs of share groups (KIP-932) and their dead letters (KIP-1191).
+var shareBrokerKeys = []Key{
+	{Name: "errors.deadletterqueue.auto.create.topics.enable", Kind: Boolean, Default: "false", Fixed: true,
+		Doc: "Whether the dead letter topic of a share group is created if it does not exist."},
+	{Name: "errors.deadletterqueue.topic.name.prefix", Kind: String, Default: "dlq.", Fixed: true,
+		Doc: "Prefix that the name of a dead letter topic must have. Empty allows any name."},
+	{Name: "group.share.assignment.interval.ms", Kind: Int, Default: "1000", check: atLeast(0), Doc: forGroups + "share.assignment.interval.ms."},
+	{Name: "group.share.assignors", Kind: List, Default: "simple", Fixed: true, Doc: "Server-side assignor for share groups. Only simple is supported."},
+	{Name: "group.share.delivery.count.limit", Kind: Int, Default: "5", Fixed: true, check: between(2, 10), Doc: forGroups + "share.delivery.count.limit."},
+	{Name: "group.share.heartbeat.interval.ms", Kind: Int, Default: "5000", Fixed: true, check: atLeast(1), Doc: forGroups + "share.heartbeat.interval.ms."},
+	{Name: "group.share.max.assignment.interval.ms", Kind: Int, Default: "15000", Fixed: true, check: atLeast(0), Doc: maximumOf + "share.assignment.interval.ms."},
+	{Name: "group.share.max.delivery.count.limit", Kind: Int, Default: "10", Fixed: true, check: between(5, 25), Doc: maximumOf + "share.delivery.count.limit."},
+	{Name: "group.share.max.heartbeat.interval.ms", Kind: Int, Default: "15000", Fixed: true, check: atLeast(1), Doc: maximumOf + "share.heartbeat.interval.ms."},
+	{Name: "group.share.max.partition.max.record.locks", Kind: Int, Default: "4000", Fixed: true, check: between(2000, 10_000),
+		Doc: maximumOf + "share.partition.max.record.locks."},
+	{Name: "group.share.max.record.lock.duration.ms", Kind: Int, Default: "60000", Fixed: true, check: between(30_000, 3_600_000),
+		Doc: maximumOf + "share.record.lock.duration.ms."},
+	{Name: "group.share.max.session.timeout.ms", Kind: Int, Default: "60000", Fixed: true, check: atLeast(1), Doc: maximumOf + "share.session.timeout.ms."},
+	{Name: "group.share.max.share.sessions", Kind: Int, Default: "2000", Fixed: true, check: atLeast(1), Doc: "Maximum number of share sessions on a broker."},
+	{Name: "group.share.max.size", Kind: Int, Default: "200", Fixed: true, check: between(1, 1000), Doc: "Maximum number of members in a share group."},
+	{Name: "group.share.min.assignment.interval.ms", Kind: Int, Default: "0", Fixed: true, check: atLeast(0), Doc: minimumOf + "share.assignment.interval.ms."},
+	{Name: "group.share.min.delivery.count.limit", Kind: Int, Default: "2", Fixed: true, check: between(2, 5), Doc: minimumOf + "share.delivery.count.limit."},
+	{Name: "group.share.min.heartbeat.interval.ms", Kind: Int, Default: "5000", Fixed: true, check: atLeast(1), Doc: minimumOf + "share.heartbeat.interval.ms."},
+	{Name: "group.share.min.partition.max.record.locks", Kind: Int, Default: "100", Fixed: true, check: between(100, 2000),
+		Doc: minimumOf + "share.partition.max.record.locks."},
+	{Name: "group.share.min.record.lock.duration.ms", Kind: Int, Default: "15000", Fixed: true, check: between(1000, 30_000),
+		Doc: minimumOf + "share.record.lock.duration.ms."},
+	{Name: "group.share.min.session.timeout.ms", Kind: Int, Default: "45000", Fixed: true, check: atLeast(1), Doc: minimumOf + "share.session.timeout.ms."},
+	{Name: "group.share.partition.max.record.locks", Kind: Int, Default: "2000", Fixed: true, check: between(100, 10_000),
+		Doc: forGroups + "share.partition.max.record.locks."},
+	{Name: "group.share.record.lock.duration.ms", Kind: Int, Default: "30000", Fixed: true, check: between(1000, 3_600_000),
+		Doc: forGroups + "share.record.lock.duration.ms."},
+	{Name: "group.share.session.timeout.ms", Kind: Int, Default: "45000", Fixed: true, check: atLeast(1), Doc: forGroups + "share.session.timeout.ms."},
+}
+
+// shareGroupKeys are the configs of a share group.
+var shareGroupKeys = []Key{
+	{Name: "errors.deadletterqueue.copy.record.enable", Kind: Boolean, Default: "false",
+		Doc: "Whether a dead letter has the key, value and headers of the original record, rather than only the headers that locate it."},
+	{Name: deadLetterTopic, Kind: String, Default: "",
+		Doc: "Dead letter topic of the share group, for records that are rejected or reach the delivery limit. Empty means none."},
+	{Name: shareBackoffMax, Kind: Int, Default: "300000", check: atLeast(0), unlisted: true,
+		Doc: "Maximum delay before a record is redelivered." + schemaConfig},
+	{Name: shareBackoff, Kind: Int, Default: "0", check: atLeast(0), unlisted: true,
+		Doc: "Delay before the first redelivery of a released or expired record. It doubles with each further delivery; 0 redelivers at once." + schemaConfig},
+	{Name: "share.assignment.interval.ms", Kind: Int, Default: "1000", Brokers: from("group.share.assignment.interval.ms"), check: atLeast(0),
+		Doc: "Minimum time between two computations of the share group's target assignment."},
+	{Name: "share.assignor.offload.enable", Kind: Boolean, Default: "true", unlisted: true, Doc: offloadDoc},
+	{Name: shareOffsetReset, Kind: String, Default: "latest", check: offsetReset,
+		Doc: "Where the share group starts in a partition that it has not read: latest, earliest, or by_duration: followed by an ISO 8601 duration such as PT1H."},
+	{Name: "share.delivery.count.limit", Kind: Int, Default: "5", Brokers: from("group.share.delivery.count.limit"), check: atLeast(2),
+		Doc: "Maximum number of deliveries of a record, after which it is archived."},
+	{Name: "share.heartbeat.interval.ms", Kind: Int, Default: "5000", Brokers: from("group.share.heartbeat.interval.ms"), check: atLeast(1),
+		Doc: "Heartbeat interval given to the members of the share group."},
+	{Name: "share.isolation.level", Kind: String, Default: "read_uncommitted", check: oneOf("read_committed", "read_uncommitted"),
+		Doc: "Whether the share group gets all records (read_uncommitted), or none of open and aborted transactions (read_committed)."},
+	{Name: "share.partition.max.record.locks", Kind: Int, Default: "2000", Brokers: from("group.share.partition.max.record.locks"), check: atLeast(100),
+		Doc: "Maximum number of records that the share group has locked in one partition."},
+	{Name: "share.record.lock.duration.ms", Kind: Int, Default: "30000", Brokers: from("group.share.record.lock.duration.ms"), check: atLeast(1000),
+		Doc: "Time for which a delivered record is locked. Without an acknowledgement it is then delivered again."},
+	{Name: "share.renew.acknowledge.enable", Kind: Boolean, Default: "true", Doc: "Whether members can renew the lock of a record."},
+	{Name: "share.session.timeout.ms", Kind: Int, Default: "45000", Brokers: from("group.share.session.timeout.ms"), check: atLeast(1),
+		Doc: "Time without a heartbeat after which a member of the share group is removed."},
+}
