@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"millrace/internal/faultrule"
 	"millrace/net/wire"
 )
 
@@ -46,4 +47,13 @@ func identifier(code wire.ErrorCode) string {
 		name.WriteString(word[:1] + strings.ToLower(word[1:]))
 	}
 	return name.String()
+}
+
+// TestRulesAllowTheTable fails when Millrace returns an error that a fault rule would refuse to inject.
+func TestRulesAllowTheTable(t *testing.T) {
+	for _, row := range Rows("") {
+		if allowed, err := faultrule.Errors(wire.Name(row.API)); !slices.Contains(allowed, row.Code.String()) {
+			t.Errorf("internal/faultrule lacks %s for %s (%v)", row.Code.String(), wire.Name(row.API), err)
+		}
+	}
 }
