@@ -19,6 +19,7 @@ const (
 	sectionMarks     = 11
 	sectionProducers = 13
 	sectionAborted   = 15
+	sectionQueues    = 17 // of a manifest, since level 6
 
 	// sectionFile is what a segment's description has since level 2.
 	sectionFile = 1

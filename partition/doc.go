@@ -176,6 +176,7 @@
 //	13 producers   as below
 //	15 aborted     u × transaction { producer id z, marker minus the marker before z, marker minus first offset z,
 //	               last stable offset after the marker minus the marker z }
+//	17 queues      of a manifest, since level 6, if there are any: a queue.Set
 //	of a segment:
 //	 1 file        base z, offsets z, bytes z, index entries z, max timestamp z, first timestamp z, first wall z, last wall z,
 //	               position of the last index entry z, generation z, flags z (1 sparse, 2 transactional), checksum z,

@@ -7,6 +7,7 @@ import (
 
 	"millrace/node/level"
 	"millrace/node/sections"
+	"millrace/partition/queue"
 )
 
 // manifestVersion is the format of an encoded manifest since level 2, drawn in the package comment.
@@ -23,6 +24,8 @@ type Manifest struct {
 	Epochs []EpochStart
 	// Producers is the encoded table of producers.
 	Producers []byte
+	// Queues are those of the share groups. A Log does not keep them; its owner does.
+	Queues *queue.Set
 }
 
 // Manifest describes the log with everything appended. Only the owner calls it.
@@ -39,14 +42,18 @@ func (l *Log) ManifestImage() (Manifest, ProducersImage) {
 
 // Encode appends the manifest as a cluster of some level has it, with its format version, to b.
 func (m *Manifest) Encode(b []byte, at level.Level) []byte {
-	if at >= level.Two {
+	if at >= level.Two || m.Queues != nil { // queues prove the level, which this node may not have seen yet
 		b = m.ID.append(append(b, manifestVersion))
 		return sections.AppendSized(b, func(b []byte) []byte {
 			b = sections.Append(b, sectionBounds, func(b []byte) []byte { return appendSigned(b, m.LogStart, m.End, m.LastStable) })
 			if len(m.Epochs) > 0 {
 				b = sections.Append(b, sectionEpochs, func(b []byte) []byte { return appendEpochs(b, m.Epochs) })
 			}
-			return sections.Append(b, sectionProducers, func(b []byte) []byte { return append(b, m.Producers...) })
+			b = sections.Append(b, sectionProducers, func(b []byte) []byte { return append(b, m.Producers...) })
+			if m.Queues != nil {
+				b = sections.Append(b, sectionQueues, m.Queues.Encode)
+			}
+			return b
 		})
 	}
 	b = m.ID.append(append(b, manifestOfOne))
@@ -75,6 +82,9 @@ func DecodeManifest(b []byte) (Manifest, error) {
 	for i, e := range m.Epochs {
 		sound = sound && e.Start <= m.End && (i == 0 || e.Start >= m.Epochs[i-1].Start && e.Epoch > m.Epochs[i-1].Epoch)
 	}
+	for _, q := range m.Queues.All {
+		sound = sound && q.Next <= m.End
+	}
 	if f.Bad || len(f.Left) != 0 || !sound {
 		return Manifest{}, f.failure("partition manifest")
 	}
@@ -89,6 +99,11 @@ func (m *Manifest) section(tag uint64, f *fields) bool {
 		m.Epochs = f.epochs()
 	case sectionProducers:
 		m.Producers = f.Bytes(len(f.Left))
+	case sectionQueues:
+		var err error
+		if m.Queues, err = queue.DecodeSet(f.Bytes(len(f.Left))); err != nil {
+			f.Fail()
+		}
 	default:
 		return false
 	}

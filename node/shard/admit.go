@@ -155,6 +155,9 @@ func (a *admitter) admit(q *request, p *proposal) {
 	case kindCopy:
 		a.admitCopy(q, p)
 		return
+	case kindQueue:
+		a.admitQueue(q, p)
+		return
 	case kindExpect:
 		a.rollBefore(q, p)
 	case kindSeal:
@@ -196,9 +199,8 @@ func (a *admitter) rollBefore(q *request, into *proposal) {
 // refuse says whether the state of the disk, or of the shard, forbids a request.
 func (a *admitter) refuse(q *request) (Result, bool) {
 	space := a.space
-	const full = "the disk is nearly full: free disk space, or delete records or topics"
 	switch q.kind {
-	case kindBatch, kindLogStart, kindRoll:
+	case kindBatch, kindLogStart, kindRoll, kindQueue:
 		if p := a.partitions.byID[q.partition]; p == nil {
 			return Result{Error: wire.ErrUnknownTopicOrPartition}, true
 		} else if !p.lives() {
@@ -211,17 +213,17 @@ func (a *admitter) refuse(q *request) (Result, bool) {
 			return Result{}, false // what waits for the end of a transaction holds more space than the marker needs
 		}
 		if q.kind == kindBatch && a.partitions.settings[q.partition].Internal {
-			return Result{Error: wire.ErrKafkaStorageError, Message: full}, !space.Coordinate
+			return Result{Error: wire.ErrKafkaStorageError, Message: diskFull}, !space.Coordinate
 		}
 		if q.kind == kindBatch && (!space.Produce || !a.o.Allowance.Take(len(q.batch.Bytes))) {
-			return Result{Error: wire.ErrKafkaStorageError, Message: full}, true
+			return Result{Error: wire.ErrKafkaStorageError, Message: diskFull}, true
 		}
 		if q.kind == kindBatch && a.others.full(a.tick) {
 			return Result{Error: wire.ErrKafkaStorageError, Message: "the disks of too many replicas are nearly full to reach a quorum: free disk space there, or delete records or topics"}, true
 		}
 	case kindCommand: // an adoption follows from one that had room: a start, which waits for it, must not fail
 		if !space.Grow && !a.machine.Frees(q.command, space.Coordinate) {
-			return Result{Error: wire.ErrKafkaStorageError, Message: full}, true
+			return Result{Error: wire.ErrKafkaStorageError, Message: diskFull}, true
 		}
 	}
 	return Result{}, false

@@ -61,6 +61,7 @@ func (r *replica) apply(entries []*raftpb.Entry) {
 		r.serving = true
 		r.measure()
 		r.publishStatus()
+		r.reportArchiving()
 	}
 }
 
@@ -82,6 +83,7 @@ func (r *replica) show() {
 	if r.machine != nil {
 		r.machine.Publish()
 	}
+	r.showQueues() // first, so that a partition that has arrived is never seen without its queues
 	if r.partitions.publish(r.places, r.passing) {
 		r.changes.Wake()
 	}
@@ -149,6 +151,8 @@ func (r *replica) applyRecord(e *raftpb.Entry, wall int64, rec *record, bytes *c
 	case kindExpire, kindEvict:
 		r.forgetProducers(rec, wall)
 		return nil
+	case kindQueue:
+		return r.partitions.applyQueue(rec, result)
 	case kindCommand:
 		value, err := r.machine.Apply(e.GetIndex(), wall, rec.command)
 		result.Value = value
@@ -187,6 +191,7 @@ func (r *replica) applyRecord(e *raftpb.Entry, wall int64, rec *record, bytes *c
 			return err
 		}
 		result.LogStart = p.log.View().LogStart
+		r.partitions.queues.trim(p.id, result.LogStart)
 		r.noteComplete(p)
 	case kindRoll:
 		p.log.Roll()

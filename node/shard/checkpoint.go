@@ -97,6 +97,7 @@ type Captured struct {
 	state       []wal.State
 	partitions  []capturedPartition
 	dropped     []*hostedPartition
+	queues      queueChange
 	// installed is set when the checkpoint is durable.
 	installed *host.Future[struct{}]
 	// level is the one whose formats the records have.
@@ -152,7 +153,7 @@ func (c *capture) handle(r *replica) {
 	c.done.Set(out)
 }
 
-// Collect waits until the segments hold everything that was captured, and makes the records of the partitions. It runs
+// Collect waits until the segments hold everything that was captured, and makes the records of partitions and queues. It runs
 // in the checkpointer's task.
 func (c *Captured) Collect() error {
 	for _, p := range c.partitions {
@@ -163,6 +164,7 @@ func (c *Captured) Collect() error {
 		record := partitionRecord{p.standing, checkpoint}
 		c.state = append(c.state, record.encode(c.level))
 	}
+	c.state = c.queues.appendRecords(c.state)
 	return nil
 }
 

@@ -28,7 +28,8 @@ const (
 	kindRelease = 21
 	kindLeave   = 22
 	kindEvict   = 23 // since level 6
-	newestKind  = kindEvict
+	kindQueue   = 24 // since level 6
+	newestKind  = kindQueue
 
 	askReadIndex = 255 // a request that becomes no record
 )
@@ -80,10 +81,10 @@ type record struct {
 	based bool
 	// value is the offset of a log start, or the milliseconds of an expiry.
 	value int64
-	// command is the bytes for the Machine, or a manifest; they lie in the entry.
+	// command is the bytes for the Machine, a manifest, or queue actions; they lie in the entry.
 	command []byte
 	// number is that of the move that the record belongs to, last says that a manifest is that of the sealed partition.
-	// Of an eviction, number is the cutoff.
+	// Of an eviction, number is the cutoff; of queue actions, the partition's home.
 	number uint64
 	last   bool
 }

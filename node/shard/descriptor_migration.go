@@ -27,7 +27,7 @@ func (r *record) putHeaded(b []byte) []byte {
 	b = append(b, r.partition.Topic[:]...)
 	b = le.AppendUint64(b, r.number)
 	switch r.kind {
-	case kindPrepare:
+	case kindPrepare, kindQueue:
 		b = append(b, r.command...)
 	case kindCopy:
 		b = le.AppendUint64(b, uint64(r.baseOffset))
@@ -50,6 +50,8 @@ func (r *record) getHeaded(b []byte) {
 	switch r.kind {
 	case kindPrepare:
 		r.last, r.command = b[1]&flagLast != 0, b[headSize:]
+	case kindQueue:
+		r.command = b[headSize:]
 	case kindCopy:
 		r.baseOffset, r.value, r.bytes = int64(le.Uint64(b[40:])), int64(le.Uint64(b[48:])), int(le.Uint32(b[56:]))
 	case kindSettle:

@@ -35,6 +35,7 @@ func goldenPassages() []record {
 	id := partition.ID{Topic: [16]byte{1, 2, 3, 15: 16}, Index: 7}
 	return []record{
 		{kind: kindExpect, partition: id, number: 1 << 33}, {kind: kindSeal, partition: id, number: 3}, {kind: kindRelease, partition: id, number: 4},
+		{kind: kindQueue, partition: id, number: 2, command: []byte("actions")},
 		{kind: kindLeave, partition: id, number: 5}, {kind: kindSettle, partition: id, number: 6, value: -7},
 		{kind: kindPrepare, partition: id, number: 7, last: true, command: []byte("manifest")}, {kind: kindPrepare, partition: id, number: 7},
 		{kind: kindCopy, partition: id, number: 8, baseOffset: 1 << 40, value: 1<<40 + 9, bytes: 1000}, {kind: kindDrop, partition: id},
@@ -100,7 +101,7 @@ func TestKindsOfLaterReleases(t *testing.T) {
 	b := append(beginEntry(nil, 1), newestKind+1, 0, 0, 0, headSize+8, 0, 0, 0)
 	b = append(b, make([]byte, headSize)...)
 	endEntry(b, 1)
-	if _, _, err := decodeRecords(b); err == nil || errors.Is(err, errMalformed) || !strings.Contains(err.Error(), "kind 24") {
+	if _, _, err := decodeRecords(b); err == nil || errors.Is(err, errMalformed) || !strings.Contains(err.Error(), "kind 25") {
 		t.Errorf("a record of a later release: %v", err)
 	}
 	b[entryHeaderSize+4] = 7

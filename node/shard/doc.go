@@ -16,6 +16,7 @@
 // The task's state is a replica, which delegates to these types:
 //
 //	partitions   the hosted partitions, their published directory, and what the next checkpoint must capture
+//	queues       the state of share groups in those partitions
 //	others       the other replicas: ISR membership, progress, full disks
 //	admitter     waiting requests: assigns offsets and builds entries, or rejects them
 //	transit      entries that are being written to the WAL
@@ -126,8 +127,8 @@
 //
 // # Snapshots
 //
-// A Raft snapshot is only a manifest: the offset bounds, epochs and producers of each partition, and all records of the
-// catalog.
+// A Raft snapshot is only a manifest: the offset bounds, epochs, producers and queues of each partition, and all records
+// of the catalog.
 //
 // The shard's task only captures immutable images of that state; another task encodes them (snapshot_image.go). The
 // leader sends the data in chunks, at most eight of them unacknowledged (snapshot_send.go), and the follower
@@ -164,6 +165,17 @@
 // take its replica out of the ISR. Its files are in a directory of their own, named after the move that brought it: its
 // home.
 //
+// # Queues
+//
+// The state of a share group in a partition (package queue) is replicated with the partition, from feature level 6 on
+// (queues.go). It changes only by entries: queue actions, a new log start, a drop. A checkpoint has a record for each
+// queue that changed, so an acknowledgement does not rewrite the partition's producers. Snapshots and the last prepare
+// of a migration carry the queues in the partition's manifest; actions are refused once the seal is admitted.
+//
+// Admission keeps every queue within its log. Actions are logged after the batches that they name, so a log that loses
+// its end loses those actions too. The size limits, and a full disk, refuse only actions that hand out or reopen records
+// or create queues. A migration may take a shard above its limit.
+//
 // # Formats
 //
 // Entry data (little endian). Version 0:
@@ -198,6 +210,7 @@
 //	settle (20)    epoch base i32 | 0 u32
 //	evict (23)     since level 6, for all partitions. In place of a move's number: the entry time i64 up to which idle
 //	               producers without an open transaction are removed
+//	queue (24)     since level 6: actions as package queue encodes them. The move's number is the partition's home
 //
 // State records of a shard in the WAL (u is an unsigned varint, z a zigzag varint, b a length-prefixed byte string):
 //
@@ -212,6 +225,7 @@
 //	"partition/<id>"   version u8 (0) | epoch base z | partition.Checkpoint
 //	                   version 1, of a partition that has moved or is moving: epoch base z | home u | stage u8 | number
 //	                   of the move u | partition.Checkpoint
+//	"queue/<id>/<h>"   since level 6: version u8 (0) | queue.Queue; h is the first 16 bytes of the SHA-256 of its group, in hex
 //	"catalog/<key>"    a catalog.Record
 //
 // The epoch base of a partition is its first leader epoch minus the term of the entry that adopted it; its leader epoch

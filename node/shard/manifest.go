@@ -39,7 +39,7 @@ func (m *manifest) size() int {
 	size := 256
 	for i := range m.partitions {
 		p := &m.partitions[i]
-		if size += 128 + 16*len(p.Epochs) + len(p.Producers); p.producers != nil {
+		if size += 128 + 16*len(p.Epochs) + len(p.Producers) + p.Queues.Size(); p.producers != nil {
 			size += p.producers.Size()
 		}
 	}

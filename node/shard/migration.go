@@ -152,7 +152,7 @@ func (s *Shard) Settle(p partition.ID, number uint64, base int32) *Pending {
 }
 
 // Prepare makes an incoming partition what a manifest says; its records are filled in by each replica. The last manifest is
-// that of the sealed partition.
+// that of the sealed partition, and brings its queues.
 func (s *Shard) Prepare(m *partition.Manifest, number uint64, last bool) *Pending {
 	return s.request(&request{
 		kind: kindPrepare, partition: m.ID, number: number, last: last,
@@ -182,7 +182,9 @@ func (s *Shard) Sealing(id partition.ID) (*host.Future[Seal], bool) {
 		if r.dead || p == nil {
 			return Seal{}
 		}
-		return Seal{Passage: p.migration, Manifest: p.log.Manifest(), LeaderEpoch: leaderEpoch(p.base, r.term)}
+		m := p.log.Manifest()
+		m.Queues = r.partitions.queues.of(id)
+		return Seal{Passage: p.migration, Manifest: m, LeaderEpoch: leaderEpoch(p.base, r.term)}
 	})
 }
 
@@ -292,6 +294,7 @@ func (s *partitions) prepare(rec *record, p *hostedPartition) error {
 		p = &hostedPartition{id: m.ID, log: log, standing: standing{home: rec.number, migration: to}}
 		s.add(p)
 		s.touch(p)
+		s.queues.set(p.id, m.Queues)
 		return nil
 	case p.migration != Passage{Incoming, rec.number} || m.End < p.log.End() || m.LogStart < p.log.View().LogStart:
 		return nil // late
@@ -299,6 +302,7 @@ func (s *partitions) prepare(rec *record, p *hostedPartition) error {
 	if err := p.log.Install(m, true); err != nil {
 		return err
 	}
+	s.queues.set(p.id, m.Queues)
 	s.enter(p, to)
 	return nil
 }

@@ -60,8 +60,9 @@ type partitions struct {
 	changed, dropped []*hostedPartition
 	// quiet were captured by the last checkpoint; those that do not change until the next give back the memory of their
 	// tail.
-	quiet []*hostedPartition
-	ahead ahead
+	quiet  []*hostedPartition
+	ahead  ahead
+	queues queues
 }
 
 func newPartitions(o *Options, tasks host.Tasks) *partitions {
@@ -106,7 +107,7 @@ func (s *partitions) open(state []wal.State) error {
 			s.change(p)
 		}
 	}
-	return nil
+	return s.queues.open(state)
 }
 
 // adopt makes an empty partition.
@@ -157,6 +158,7 @@ func (s *partitions) drop(p *hostedPartition) {
 	p.log.Drop()
 	delete(s.byID, p.id)
 	delete(s.settings, p.id)
+	s.queues.set(p.id, nil)
 	s.directory, s.passing = s.directory.Delete(p.id), s.passing.Delete(p.id)
 	s.order[slices.Index(s.order, p)] = nil
 	s.holes++
@@ -216,7 +218,9 @@ func (s *partitions) publish(places, passing *host.Snapshot[directory]) bool {
 }
 
 // unsaved says that something changed since the last capture.
-func (s *partitions) unsaved() bool { return len(s.changed) > 0 || len(s.dropped) > 0 }
+func (s *partitions) unsaved() bool {
+	return len(s.changed) > 0 || len(s.dropped) > 0 || s.queues.applied != s.queues.saved
+}
 
 // capture notes in a checkpoint what changed since the last capture.
 func (s *partitions) capture(out *Captured) {
@@ -240,6 +244,7 @@ func (s *partitions) capture(out *Captured) {
 		}
 	}
 	out.dropped = s.dropped
+	out.queues = s.queues.capture()
 	s.quiet, s.changed, s.dropped = s.changed, nil, nil
 }
 
@@ -248,6 +253,7 @@ func (s *partitions) manifests() []manifestPartition {
 	var list []manifestPartition
 	for p := range s.all {
 		m, producers := p.log.ManifestImage()
+		m.Queues = s.queues.of(p.id)
 		list = append(list, manifestPartition{p.standing, m, &producers})
 	}
 	return list
@@ -265,6 +271,7 @@ func (s *partitions) install(m *manifest) ([]wal.State, error) {
 			return nil, err
 		}
 		s.touch(have)
+		s.queues.set(p.ID, p.Queues)
 		record := partitionRecord{p.standing, have.log.Record()}
 		state = append(state, record.encode(s.o.level()))
 	}
@@ -274,7 +281,7 @@ func (s *partitions) install(m *manifest) ([]wal.State, error) {
 			s.drop(p)
 		}
 	}
-	return state, nil
+	return s.queues.capture().appendRecords(state), nil
 }
 
 func (s *partitions) installOne(p *manifestPartition) (*hostedPartition, error) {

@@ -102,6 +102,9 @@ type Options struct {
 	Checkpoint func()
 	// Fill asks for a partition to be made whole: its files lack something. It must not block, and may be nil.
 	Fill func(shard *Shard, p partition.ID)
+	// Archiving is told that this replica leads partitions with records that wait for dead letters: when it begins to
+	// serve, and when there are more. It must not block, and may be nil.
+	Archiving func(shard *Shard)
 	// Fail is called when the shard cannot go on: the node must stop. It may be called more than once.
 	Fail func(error)
 	// Numbers are what the shards of the node count together; nil makes some of the shard's own.
@@ -233,6 +236,9 @@ type Shard struct {
 	passing *host.Snapshot[directory]
 	changes *host.Watchers
 	ended   *host.Future[struct{}]
+	// queueSets are the applied queues; queueChanges wakes who waits for a change of them.
+	queueSets    *host.Snapshot[queueSets]
+	queueChanges *host.Watchers
 	// producerEntries is that of the partitions.
 	producerEntries *host.Counter
 	// unread is the size of the payloads of messages in the inbox.

@@ -2,11 +2,13 @@ package shard
 
 import "millrace/node/host"
 
+const diskFull = "the disk is nearly full: free disk space, or delete records or topics"
+
 // Space lists the kinds of writes that the free disk space allows.
 type Space struct {
 	// Produce says that batches may be appended.
 	Produce bool
-	// Coordinate says that batches of internal topics may be appended: some space is kept for them.
+	// Coordinate says that batches of internal topics may be appended, and queues may hand out records: some space is kept for them.
 	Coordinate bool
 	// Grow says that commands may take space: topics, configs. Without it only deletions are admitted.
 	Grow bool

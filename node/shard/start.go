@@ -51,6 +51,7 @@ func Start(h host.Host, w *wal.Log, o Options, recovered wal.RecoveredShard, m M
 		o: o, wal: w, machine: m, others: newOthers(&o),
 		replay: replay{log: w},
 	}
+	r.queueSets, r.queueChanges = host.NewSnapshot(h.Tasks, &queueSets{}), host.NewWatchers(h.Tasks)
 	r.partitions = newPartitions(&r.o, h.Tasks)
 	r.producerEntries = r.partitions.producerEntries
 	r.record = shardState{replica: o.Replica, members: o.Members}
@@ -160,6 +161,7 @@ func (r *replica) recover(recovered wal.RecoveredShard) (bool, error) {
 	if err := r.partitions.open(recovered.State); err != nil {
 		return false, err
 	}
+	r.showQueues()
 	r.partitions.publish(r.places, r.passing)
 	return false, nil
 }

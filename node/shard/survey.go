@@ -144,7 +144,7 @@ func (k *surveyed) add(s wal.RecoveredShard, e wal.Entry) {
 		if r.carries() {
 			at += r.bytes
 		}
-		if r.kind < headed && r.kind != kindBatch && r.kind != kindAdopt && r.kind != kindDrop {
+		if r.kind == kindQueue || r.kind < headed && r.kind != kindBatch && r.kind != kindAdopt && r.kind != kindDrop {
 			continue
 		}
 		i := slices.IndexFunc(k.surveys, func(x *Survey) bool { return x.Partition == r.partition })

@@ -105,7 +105,8 @@
 // Every acknowledged entry is in the logs of a majority. Nothing is lost, therefore, if more replicas have promised
 // than a minority has and the best log has no holes; [bestRemnant] decides that. Of two replicas one suffices, and the
 // shard is fenced automatically after the session timeout. Otherwise the partitions stay offline until their other
-// brokers return or an operator accepts the loss.
+// brokers return or an operator accepts the loss. The queues of share groups then go back with their log, and all their
+// locks end, because the lost offsets will name other records.
 //
 // # Repair
 //

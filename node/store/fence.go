@@ -10,6 +10,7 @@ import (
 	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/partition"
+	"millrace/partition/queue"
 )
 
 // The catalog fences a shard that has lost its quorum. Its remaining replicas promise never to participate in it again. The
@@ -117,6 +118,9 @@ func (s *Set) sealsOfFenced(made *catalog.Shard, leaving *shard.Shard, all []sou
 				continue
 			}
 			is.Manifest = partition.Manifest{ID: partitionOf(q.ID), Producers: partition.NewProducers().Encode(nil)}
+		}
+		if end := is.Manifest.End; !made.Fence.Clean {
+			is.Manifest.Queues = is.Manifest.Queues.Map(func(q *queue.Queue) *queue.Queue { return queue.Rewind(q, end) })
 		}
 		seals[i] = shard.Seal{
 			Passage: shard.Passage{Stage: shard.Sealed, Number: q.Number}, Manifest: is.Manifest, LeaderEpoch: p.LeaderEpoch(status.Term),

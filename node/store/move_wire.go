@@ -182,8 +182,11 @@ func (h handler) serveSource(request []byte) ([]byte, error) {
 		if !ok || !leaving.Status().Serving {
 			return nil, errNotReady
 		}
+		if is.Stage != shard.Sealed {
+			is.Manifest.Queues = nil // only the last manifest needs them
+		}
 		if is.Number == q.Number && (is.Stage == shard.Expected || is.Stage == shard.Sealed) {
-			seals[i], size = is, size+len(is.Manifest.Producers)
+			seals[i], size = is, size+len(is.Manifest.Producers)+is.Manifest.Queues.Size()
 		}
 	}
 	return encodeSeals(seals, s.Level()), nil

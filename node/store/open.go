@@ -239,6 +239,7 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 		Partitions: s.partitions, Peers: peers, Space: s.space.now, Allowance: s.space.allowance, Changes: s.changes,
 		Wrote: s.checkpointer.wrote, Full: s.checkpointer.full, Checkpoint: s.checkpointer.soon, Fill: s.fillers.fill, Fail: s.fail,
 		Numbers: s.numbers, EntryBytes: s.o.EntryBytes, LargeBatch: s.o.LargeBatch, SnapshotChunk: s.o.SnapshotChunk, Limits: s.o.ShardLimits,
+		Archiving: s.o.Archiving,
 	}
 }
 

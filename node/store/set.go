@@ -59,6 +59,8 @@ type Options struct {
 	Knows level.Level
 	// Serve answers calls of other nodes, of the kinds from FirstCall on. It may be nil.
 	Serve func(kind uint8, request []byte) ([]byte, error)
+	// Archiving is shard.Options.Archiving. It may be nil.
+	Archiving func(*shard.Shard)
 	// Opened is peer.Options.Opened. It may be nil.
 	Opened func(host.Conn)
 	// WAL are the options of the write-ahead log; Directory and Existing are filled in.

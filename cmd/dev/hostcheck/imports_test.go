@@ -24,7 +24,8 @@ var importRules = map[string][]string{
 	"node/quota":                  {"node/host", "node/ordered"},
 
 	"partition/batch":         {"node/host"},
-	"partition":               {"node/host", "node/ordered", "partition/batch"},
+	"partition/queue":         {},
+	"partition":               {"node/host", "node/ordered", "partition/batch", "partition/queue"},
 	"partition/partitiontest": {"partition..."},
 	"wal":                     {"node/host", "partition/batch"},
 

@@ -8,6 +8,7 @@ import (
 	"millrace/net/server"
 	"millrace/net/wire"
 	"millrace/node/level"
+	"millrace/node/shard"
 	"millrace/node/store"
 )
 
@@ -39,6 +40,8 @@ type Feature struct {
 	NewSASLSession func(*Listener) SASLSession
 	// ClientClosed runs when a connection that has sent a request is closed.
 	ClientClosed func(*Client)
+	// Archiving is shard.Options.Archiving, and may run before Start and after Stop. At most one feature sets it.
+	Archiving func(*shard.Shard)
 }
 
 // registry holds the tables that are built from the features. It is immutable once the broker has started.
@@ -50,6 +53,7 @@ type registry struct {
 	peerCalls      map[uint8]PeerCall
 	coordinators   map[int8]CoordinatorType
 	newSASLSession func(*Listener) SASLSession
+	archiving      func(*shard.Shard)
 	// clientStates creates the per-connection state of each ClientState.
 	clientStates []func() any
 }
@@ -85,6 +89,10 @@ func (b *Broker) install(features []Feature) error {
 		if f.NewSASLSession != nil {
 			claim(f, "SASL")
 			r.newSASLSession = f.NewSASLSession
+		}
+		if f.Archiving != nil {
+			claim(f, "dead letters")
+			r.archiving = f.Archiving
 		}
 	}
 	if len(errs) > 0 {

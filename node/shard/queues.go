@@ -1,0 +1,197 @@
+package shard
+
+import (
+	"fmt"
+	"iter"
+
+	"millrace/net/wire"
+	"millrace/node/host"
+	"millrace/node/level"
+	"millrace/node/ordered"
+	"millrace/partition"
+	"millrace/partition/queue"
+)
+
+// queueSets are the queues of the partitions that have some.
+type queueSets = ordered.Map[partition.ID, *queue.Set]
+
+// queues is the share groups' state in a shard's partitions.
+type queues struct {
+	// applied is the current state, shown what readers see, saved what the last capture or snapshot gave to the WAL.
+	applied, shown, saved queueSets
+	// bytes and archiving sum up Size and Archiving of applied.
+	bytes     int
+	archiving int64
+	// moreArchiving says that offsets have become Archiving since the last publication.
+	moreArchiving bool
+}
+
+func (s *queues) of(id partition.ID) *queue.Set {
+	set, _ := s.applied.Get(id)
+	return set
+}
+
+// set replaces the queues of a partition.
+func (s *queues) set(id partition.ID, is *queue.Set) {
+	was := s.of(id)
+	switch {
+	case is == was:
+		return
+	case is == nil:
+		s.applied = s.applied.Delete(id)
+	default:
+		s.applied = s.applied.Set(id, is)
+	}
+	s.bytes += is.Size() - was.Size()
+	s.archiving += is.Archiving() - was.Archiving()
+	s.moreArchiving = s.moreArchiving || is.Archiving() > was.Archiving()
+}
+
+// trim fits the queues of a partition to its new log start.
+func (s *queues) trim(id partition.ID, logStart int64) {
+	s.set(id, s.of(id).Map(func(q *queue.Queue) *queue.Queue { return queue.Trim(q, logStart) }))
+}
+
+// Queue changes queues of a partition. The actions take effect in order, all or none. The Pending completes like an
+// acks=all append, without min.insync.replicas. An action that queue.Apply ignores is no error. A start beyond the end
+// of the log becomes that end, and what lies below the log start is archived. The definite errors are:
+//
+//	NOT_LEADER_OR_FOLLOWER      also once the partition is sealed: look up its leader again, and retry
+//	UNKNOWN_TOPIC_OR_PARTITION  the partition was deleted, or has left this shard
+//	KAFKA_STORAGE_ERROR         the disk is full, or the queues are at their size limit; never for Resolve, Archive or Close alone
+//	OFFSET_OUT_OF_RANGE         a span of Take or Resolve ends beyond the log
+//	UNSUPPORTED_VERSION         the cluster is below feature level 6
+//	INVALID_REQUEST             an action is not valid, or they take more than a mebibyte
+func (s *Shard) Queue(id partition.ID, actions ...queue.Action) *Pending {
+	q := &request{kind: kindQueue, partition: id, command: queue.EncodeActions(make([]byte, 0, 128), actions)}
+	for i := range actions {
+		if !actions[i].Valid() {
+			q.command = nil // which does not decode
+		}
+	}
+	return s.request(q)
+}
+
+// Queues returns the applied queues of a partition, on any replica. They are current before the Pending of a change completes.
+func (s *Shard) Queues(id partition.ID) *queue.Set {
+	set, _ := s.queueSets.Load().Get(id)
+	return set
+}
+
+// AllQueues returns the partitions that have queues, in a deterministic order.
+func (s *Shard) AllQueues() iter.Seq2[partition.ID, *queue.Set] { return s.queueSets.Load().All }
+
+// WatchQueues wakes w after every change of a queue in the shard, until UnwatchQueues.
+func (s *Shard) WatchQueues(w host.Waiter) { s.queueChanges.Add(w) }
+
+// UnwatchQueues ends WatchQueues.
+func (s *Shard) UnwatchQueues(w host.Waiter) { s.queueChanges.Remove(w) }
+
+// showQueues publishes the applied queues.
+func (r *replica) showQueues() {
+	s := &r.partitions.queues
+	if s.shown == s.applied {
+		return
+	}
+	shown := s.applied
+	s.shown = shown
+	r.queueSets.Store(&shown)
+	r.queueChanges.Wake()
+	if s.moreArchiving {
+		s.moreArchiving = false
+		r.reportArchiving()
+	}
+}
+
+// reportArchiving tells the node if this replica leads partitions whose records wait for dead letters.
+func (r *replica) reportArchiving() {
+	if r.serving && r.partitions.queues.archiving > 0 && r.o.Archiving != nil {
+		r.o.Archiving(r.Shard)
+	}
+}
+
+// admitQueue puts actions into an entry, or refuses them. Apply never looks at the end of the log, which an arriving
+// snapshot may have moved ahead of the applied entry; so the actions are fitted to it here.
+func (a *admitter) admitQueue(q *request, into *proposal) {
+	if at := a.o.level(); at < level.Six {
+		q.answer(Result{Error: wire.ErrUnsupportedVersion, Message: level.Refusal(level.Six, at)})
+		return
+	}
+	actions, err := queue.DecodeActions(q.command)
+	if err != nil || len(q.command) > queue.MaxPartitionBytes {
+		q.answer(Result{Error: wire.ErrInvalidRequest, Message: "the queue actions are invalid or too large"})
+		return
+	}
+	p, clamped := a.partitions.byID[q.partition], false
+	for i := range actions {
+		action := &actions[i]
+		if refusal := a.refuseAction(p, action); refusal.Error != wire.ErrNone {
+			q.answer(refusal)
+			return
+		}
+		if action.Start > p.log.End() {
+			action.Start, clamped = p.log.End(), true
+		}
+	}
+	if clamped {
+		q.command = queue.EncodeActions(nil, actions)
+	}
+	into.data = (&record{kind: kindQueue, partition: q.partition, number: p.home, command: q.command}).put(into.data)
+	into.waits = append(into.waits, waiting{pending: q.pending, record: into.records, acks: -1})
+	into.records++
+}
+
+// refuseAction judges an action by the applied state. Actions that finish records or queues are always admitted.
+func (a *admitter) refuseAction(p *hostedPartition, action *queue.Action) Result {
+	end := int64(0)
+	for _, s := range action.Spans {
+		end = max(end, s.End)
+	}
+	switch kind := action.Kind; {
+	case (kind == queue.Take || kind == queue.Resolve) && end > p.log.End():
+		return Result{Error: wire.ErrOffsetOutOfRange, Message: fmt.Sprintf("offset %d is beyond the end of the log", end-1)}
+	case kind == queue.Resolve || kind == queue.Archive || kind == queue.Close:
+	case !a.space.Coordinate:
+		return Result{Error: wire.ErrKafkaStorageError, Message: diskFull}
+	case a.partitions.queues.tooLarge(p.id, action, end):
+		return Result{Error: wire.ErrKafkaStorageError, Message: "the state of the share groups is at its size limit: finish open records, or delete unused share groups"}
+	}
+	return Result{}
+}
+
+// tooLarge reports whether the size limits forbid an action whose spans reach up to end. New queues get only half of the
+// space, and redeliveries and queues without open records are exempt, so that the state can always shrink again.
+func (s *queues) tooLarge(id partition.ID, action *queue.Action, end int64) bool {
+	set := s.of(id)
+	exceeds := func(share int) bool {
+		return set.Size() >= queue.MaxPartitionBytes/share || s.bytes >= queue.MaxShardBytes/share
+	}
+	switch q := set.Get(action.Group); {
+	case q == nil:
+		return exceeds(2)
+	case action.Kind == queue.Again:
+		return exceeds(1) || len(q.Ranges)+2*len(action.Spans) > queue.MaxRanges
+	case action.Kind == queue.Take:
+		return exceeds(1) && end > q.Next && len(q.Ranges) > 0
+	}
+	return false
+}
+
+// applyQueue applies the actions of a record. The partition's own checkpoint record does not change.
+func (s *partitions) applyQueue(rec *record, result *Result) error {
+	actions, err := queue.DecodeActions(rec.command)
+	if err != nil {
+		return err
+	}
+	p := s.byID[rec.partition]
+	if p == nil || p.home != rec.number { // dropped by an earlier entry, or brought back by an arriving snapshot
+		*result = Result{Error: wire.ErrUnknownTopicOrPartition}
+		return nil
+	}
+	set, logStart := s.queues.of(p.id), p.log.View().LogStart
+	for _, action := range actions {
+		set = set.With(action.Group, queue.Trim(queue.Apply(set.Get(action.Group), action), logStart))
+	}
+	s.queues.set(p.id, set)
+	return nil
+}
