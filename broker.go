@@ -56,7 +56,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 		return nil, err
 	}
 	b := &Broker{}
-	if o.Dir == "" {
+	if o.Dir == "" && o.Disk == nil {
 		if o.Dir, err = b.chooseDir(o.Properties); err != nil {
 			return nil, err
 		}
@@ -108,7 +108,7 @@ func (b *Broker) start(ctx context.Context, o Options) (err error) {
 	if o.Memory == 0 {
 		o.Memory = machine.MemoryLimit()
 	}
-	if b.host, b.wait, err = machine.New(machine.Options{Dir: o.Dir, Log: o.Log, FreeMemory: node.PoolBytes(o.Memory)}); err != nil {
+	if b.host, b.wait, err = machine.New(machine.Options{Dir: o.Dir, Disk: o.Disk, Log: o.Log, FreeMemory: node.PoolBytes(o.Memory)}); err != nil {
 		return err
 	}
 	defer func() {

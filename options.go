@@ -13,6 +13,8 @@ type Options struct {
 	// Dir is the data directory, created if missing. Only one broker may use it at a time. Default: log.dirs in Properties, or else
 	// a temporary directory that is removed when the broker is closed.
 	Dir string
+	// Disk, if not nil, holds the data instead of Dir, which is then only the name that clients are told. It is for tests.
+	Disk host.Disk
 	// Listen is the HOST:PORT for Kafka clients. Port 0 chooses a free one, which Addr reports. Default: the listeners in
 	// Properties, or 127.0.0.1:0.
 	Listen string

@@ -40,9 +40,12 @@ type leadership struct {
 
 // prefer gives the leadership of shards that another node should lead to that one, when it is there, in sync and
 // not about to stop. It is repeated now and then, so that leadership goes back after a node has returned.
-func (l *leadership) prefer(image *catalog.Image) {
+func (l *leadership) prefer(image *catalog.Image, kept []uint64) {
 	fenced := fencedBrokers(image)
 	for id, shard := range l.shards.Load().All {
+		if slices.Contains(kept, uint64(id)) {
+			continue
+		}
 		made, ok := image.Shard(uint64(id))
 		if ok && made.Preferred != l.self && !slices.Contains(fenced, made.Preferred) && !l.full(made.Preferred) && l.may(shard, made.Preferred, settled) {
 			l.host.Log.Info("transferring leadership to the preferred leader", "shard", uint64(id), "node", made.Preferred)

@@ -26,6 +26,7 @@ func Open(h host.Host, o Options) (*Set, error) {
 		shards:  host.NewSnapshot(h.Tasks, &running{}),
 		changes: host.NewWatchers(h.Tasks),
 		leaving: host.NewCounter(h.Tasks),
+		kept:    host.NewSnapshot(h.Tasks, new([]uint64)),
 		numbers: shard.NewNumbers(h.Tasks),
 	}
 	s.space, s.membership = newSpace(s.tasks, &s.o, s.numbers), &membership{set: s}
@@ -158,7 +159,7 @@ func (s *Set) startTasks() {
 	s.task("relieve", s.relieveFenced)
 	s.task("ticker", (&ticker{s.tasks, s.shards, s.changes}).run)
 	if s.o.PreferredEvery > 0 {
-		s.every("preferred", s.o.PreferredEvery, func() { s.leadership.prefer(s.Catalog()) })
+		s.every("preferred", s.o.PreferredEvery, s.returnLeadership)
 	}
 }
 

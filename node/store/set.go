@@ -178,7 +178,9 @@ type Set struct {
 	changes *host.Watchers
 	space   *space
 	// leaving counts the calls of StepDown.
-	leaving      *host.Counter
+	leaving *host.Counter
+	// kept are the shards whose leadership does not return to the preferred leader.
+	kept         *host.Snapshot[[]uint64]
 	checkpointer *checkpointer
 	// links go to the other nodes, cluster is what is known of them, beats are their heartbeats, and leadership moves
 	// there; all nil in a cluster of one node that no other can join.

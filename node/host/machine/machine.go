@@ -16,10 +16,12 @@ import (
 	"millrace/node/host"
 )
 
-// Options configures a machine. Only Dir is required.
+// Options configures a machine. Only Dir or Disk is required.
 type Options struct {
 	// Dir is the data directory. It is created if missing.
 	Dir string
+	// Disk, if not nil, is used instead of Dir, which is then not touched.
+	Disk host.Disk
 	// Log receives the node's log; nil discards it.
 	Log *slog.Logger
 	// FreeMemory limits the free bytes that the buffer pool retains; 0 means 128 MiB. A quarter as much is
@@ -44,9 +46,13 @@ func New(o Options) (h host.Host, wait func(), err error) {
 	if free == 0 {
 		free = 128 << 20
 	}
-	disk, err := o.disk()
-	if err != nil {
-		return host.Host{}, nil, err
+	disk, closeDisk := o.Disk, func() {}
+	if disk == nil {
+		own, err := o.disk()
+		if err != nil {
+			return host.Host{}, nil, err
+		}
+		disk, closeDisk = own, own.close
 	}
 	c := &clock{start: time.Now()}
 	t := &tasks{clock: c, compute: make(chan struct{}, runtime.GOMAXPROCS(0))}
@@ -61,7 +67,7 @@ func New(o Options) (h host.Host, wait func(), err error) {
 		Secure:    rand.Reader,
 		Buffers:   buffers,
 		Log:       log,
-	}, func() { t.running.Wait(); disk.close(); buffers.Trim() }, nil
+	}, func() { t.running.Wait(); closeDisk(); buffers.Trim() }, nil
 }
 
 // closingDisk is a Disk that holds descriptors.
