@@ -2,11 +2,12 @@ package millracetest
 
 import (
 	"log/slog"
-	"maps"
 	"strings"
 	"testing"
 
 	"millrace"
+	"millrace/internal/testcluster"
+	"millrace/internal/testcluster/process"
 	"millrace/node"
 	"millrace/node/host"
 )
@@ -17,9 +18,9 @@ type Broker struct {
 	t       testing.TB
 	options millrace.Options
 	faults  faults
-	// broker and incarnation are those of the last Start; broker is nil after Kill.
+	// broker and process are those of the last Start; broker is nil after Kill.
 	broker      *millrace.Broker
-	incarnation *incarnation
+	process     *process.Process
 	registryURL string
 }
 
@@ -44,9 +45,7 @@ func New(t testing.TB, options ...func(*millrace.Options)) *Broker {
 	if o.Log == nil {
 		o.Log = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	}
-	properties := maps.Clone(quick)
-	maps.Copy(properties, o.Properties)
-	o.Properties = properties
+	o.Properties = testcluster.QuickProperties(o.Properties)
 	t.Cleanup(b.close)
 	b.Start()
 	return b
@@ -55,18 +54,12 @@ func New(t testing.TB, options ...func(*millrace.Options)) *Broker {
 // reserve returns a free address that stays the test's own while the broker is killed.
 func reserve(t testing.TB) string {
 	t.Helper()
-	addr, release, err := reservePort()
+	addr, release, err := testcluster.ReservePort()
 	if err != nil {
 		t.Fatalf("choose a port for the broker: %v", err)
 	}
 	t.Cleanup(release)
 	return addr
-}
-
-// quick are properties that spare tests waits.
-var quick = map[string]string{
-	"group.initial.rebalance.delay.ms": "0",
-	"offsets.topic.num.partitions":     "1",
 }
 
 // Addr returns the HOST:PORT for clients. It does not change when the broker is killed and restarted.
@@ -102,7 +95,7 @@ func (b *Broker) Kill() {
 		return
 	}
 	b.faults.end()
-	b.incarnation.end()
+	b.process.Kill()
 	_ = b.broker.Close() // it cannot write what it wants to; what counts is that nothing of it runs any more
 	b.broker = nil
 }
@@ -114,13 +107,12 @@ func (b *Broker) Start() {
 	if b.broker != nil {
 		return
 	}
-	b.incarnation = &incarnation{}
+	b.process = process.New()
 	o := b.options
-	o.Log = slog.New(&incarnationLog{o.Log.Handler(), b.incarnation})
+	o.Log = b.process.Log(o.Log)
 	o.Tune = func(c *node.Config, h *host.Host) {
-		c.WALFileBytes, c.WALFirstBytes, c.WALMaxBytes = 4<<20, 256<<10, 64<<20
-		c.ReserveHigh, c.ReserveLow = 64<<20, 32<<20 // the disks of build machines are often nearly full
-		h.Disk = &disk{h.Disk, b.incarnation}
+		testcluster.SmallFiles(c)
+		h.Disk = b.process.UnsyncedDisk(h.Disk)
 		h.Transport = &transport{h.Transport, &b.faults}
 		if b.options.Tune != nil {
 			b.options.Tune(c, h)

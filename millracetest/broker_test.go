@@ -28,7 +28,7 @@ func TestEndOfIncarnation(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.faults.end()
-	b.incarnation.end()
+	b.process.Kill()
 	killed := contents(t, b.options.Dir)
 	b.broker.Close()
 	for name, sum := range contents(t, b.options.Dir) {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"millrace/internal/testcluster/process"
 	"millrace/node/host"
 )
 
@@ -200,9 +201,7 @@ func (c *conn) Send(parts ...host.Part) (int64, error) {
 	}
 	parts = slices.Clone(parts) // they are the caller's
 	for i := range parts {
-		if f, ok := parts[i].File.(*file); ok {
-			parts[i].File = f.File // the machine sends files of its own only
-		}
+		parts[i].File = process.Unwrap(parts[i].File) // the machine sends files of its own only
 	}
 	return c.Conn.Send(parts...)
 }

@@ -1,4 +1,4 @@
-package millracetest
+package testcluster
 
 import (
 	"fmt"
@@ -6,9 +6,9 @@ import (
 	"syscall"
 )
 
-// reservePort binds a free port without listening on it. The broker can listen there, clients are refused while it does
+// ReservePort binds a free port without listening on it. The broker can listen there, clients are refused while it does
 // not, and no other program gets the port meanwhile.
-func reservePort() (addr string, release func(), err error) {
+func ReservePort() (addr string, release func(), err error) {
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return "", nil, os.NewSyscallError("socket", err)
