@@ -3,6 +3,7 @@ package sim
 import (
 	"math"
 	"slices"
+	"strings"
 )
 
 // Certainty is what of some files of a node is certain to survive a power cut, for one who looks again and again. Looking
@@ -11,7 +12,7 @@ type Certainty struct {
 	node    *Node
 	match   func(path string) bool
 	disk    *disk
-	renamed int
+	renamed int // how many of disk.renamed are reflected in files
 	files   []*CertainFile
 }
 
@@ -37,9 +38,10 @@ func (n *Node) Certainty(match func(path string) bool) *Certainty {
 	return &Certainty{node: n, match: match}
 }
 
-// Look lists the files in the order of their paths, and says whether any of them has changed, or which there are.
+// Look lists the files in the order of their paths, and says whether any of them has changed, or which there are. The list is
+// valid until the next look.
 func (c *Certainty) Look() (files []*CertainFile, changed bool) {
-	if d := c.node.disk; c.disk != d || c.renamed != d.renamed {
+	if d := c.node.disk; c.disk != d || c.renamed != len(d.renamed) {
 		changed = c.list(d)
 	}
 	for _, f := range c.files {
@@ -53,33 +55,43 @@ func (c *Certainty) Look() (files []*CertainFile, changed bool) {
 	return c.files, changed
 }
 
-// list finds the files again, and says whether others are there than before.
+// list looks up the paths whose meaning may have changed, and says whether others are there than before.
 func (c *Certainty) list(d *disk) bool {
-	var paths []string
-	for p, f := range d.stable { //host:ordered sorted below
-		if !f.dir && c.match(p) {
-			paths = append(paths, p)
+	var names []string
+	if c.disk == d {
+		names = d.renamed[c.renamed:]
+	} else {
+		names = sortedPaths(d.stable)
+		for _, x := range c.files {
+			names = append(names, x.Path)
 		}
 	}
-	slices.Sort(paths)
-	files := make([]*CertainFile, 0, len(paths))
-	for _, p := range paths {
-		f := d.stable[p]
-		i := slices.IndexFunc(c.files, func(x *CertainFile) bool { return x.inode == f && x.Path == p })
-		if i >= 0 {
-			files = append(files, c.files[i])
-			continue
-		}
-		x := &CertainFile{Path: p, inode: f}
-		f.watchers = append(f.watchers, x)
-		files = append(files, x)
-	}
-	for _, x := range c.files {
-		if !slices.Contains(files, x) {
-			x.inode.watchers = slices.DeleteFunc(x.inode.watchers, func(w *CertainFile) bool { return w == x })
+	changed := false
+	for _, p := range names {
+		if c.match(p) && c.update(p, d.stable[p]) {
+			changed = true
 		}
 	}
-	changed := !slices.Equal(files, c.files)
-	c.disk, c.renamed, c.files = d, d.renamed, files
+	c.disk, c.renamed = d, len(d.renamed)
 	return changed
+}
+
+// update makes a path mean a file, or nothing if f is nil or a directory, and says whether that is a change.
+func (c *Certainty) update(path string, f *inode) bool {
+	i, listed := slices.BinarySearchFunc(c.files, path, func(x *CertainFile, p string) int { return strings.Compare(x.Path, p) })
+	if listed {
+		x := c.files[i]
+		if x.inode == f {
+			return false
+		}
+		x.inode.watchers = slices.DeleteFunc(x.inode.watchers, func(w *CertainFile) bool { return w == x })
+		c.files = slices.Delete(c.files, i, i+1)
+	}
+	if f == nil || f.dir {
+		return listed
+	}
+	x := &CertainFile{Path: path, inode: f}
+	f.watchers = append(f.watchers, x)
+	c.files = slices.Insert(c.files, i, x)
+	return true
 }

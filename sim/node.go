@@ -32,6 +32,7 @@ type Node struct {
 
 // incarnation is the life of one process.
 type incarnation struct {
+	world   *World // that of node, one load closer for every yield
 	node    *Node
 	number  int
 	key     uint64
@@ -80,7 +81,7 @@ func (n *Node) Boot(main func(h host.Host)) {
 	n.boots++
 	n.off, n.paused, n.resumes = false, false, 0
 	w := n.world
-	inc := &incarnation{node: n, number: n.boots, key: deriveNumber(n.key, uint64(n.boots)), booted: w.now,
+	inc := &incarnation{world: w, node: n, number: n.boots, key: deriveNumber(n.key, uint64(n.boots)), booted: w.now,
 		started: make(map[string]int), sites: make(map[string]*Draws)}
 	inc.origin = inc.draws("clock").Between(0, int64(time.Hour))
 	inc.secure = drawsReader{inc.draws("secure")}
@@ -253,20 +254,20 @@ type clock struct{ inc *incarnation }
 
 // Now is the node's monotonic clock.
 func (c clock) Now() host.Instant {
-	c.inc.node.world.step()
-	return c.inc.instant(c.inc.node.world.now)
+	c.inc.world.step()
+	return c.inc.instant(c.inc.world.now)
 }
 
 // Wall is the node's wall clock.
 func (c clock) Wall() time.Time {
-	w := c.inc.node.world
+	w := c.inc.world
 	w.step()
 	return w.wallBase.Add(time.Duration(w.now) + c.inc.node.WallOffset)
 }
 
 // Sleep parks the task.
 func (c clock) Sleep(d time.Duration) {
-	w := c.inc.node.world
+	w := c.inc.world
 	w.step()
 	w.sleep(c.inc.worldTime(c.inc.instant(w.now).Add(d))-w.now, "sleeps")
 }
@@ -303,11 +304,11 @@ type logHandler struct {
 
 // Enabled says that lines from Info on are counted, and all are written where they go somewhere.
 func (l logHandler) Enabled(_ context.Context, level slog.Level) bool {
-	return !l.inc.dead && (level >= slog.LevelInfo || l.inc.node.world.options.Log != nil)
+	return !l.inc.dead && (level >= slog.LevelInfo || l.inc.world.options.Log != nil)
 }
 
 func (l logHandler) Handle(_ context.Context, r slog.Record) error {
-	w := l.inc.node.world
+	w := l.inc.world
 	if r.Level >= slog.LevelInfo {
 		w.reached[r.Message]++
 		l.inc.node.said[r.Message]++

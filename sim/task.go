@@ -47,6 +47,7 @@ func (w *World) coroutine() *coroutine {
 	c := new(coroutine)
 	c.next, c.stop = iter.Pull(func(yield func(struct{}) bool) {
 		c.yield = yield
+		growStack(0)
 		for {
 			c.run()
 			c.run = nil
@@ -58,9 +59,19 @@ func (w *World) coroutine() *coroutine {
 	return c
 }
 
+// growStack grows a new coroutine's stack to the size that most tasks need, while it is empty. Growing it later copies and
+// adjusts every frame, once for each doubling.
+//
+//go:noinline
+func growStack(i int) byte {
+	var frame [12 << 10]byte
+	frame[i]++
+	return frame[i]
+}
+
 // start makes a task of the incarnation, ready to run.
 func (inc *incarnation) start(name string, run func()) {
-	w := inc.node.world
+	w := inc.world
 	w.nextTask++
 	t := &task{world: w, inc: inc, name: name, id: w.nextTask}
 	inc.started[name]++
@@ -234,7 +245,7 @@ type tasks struct{ inc *incarnation }
 
 // Go starts a task.
 func (x tasks) Go(name string, run func()) {
-	x.inc.node.world.step()
+	x.inc.world.step()
 	if x.inc.dead {
 		return
 	}
@@ -247,7 +258,7 @@ func (x tasks) NewWaiter() host.Waiter { return &waiter{inc: x.inc} }
 // Compute takes virtual time and then runs work in one piece. It reads its input late, so that a buffer given back too
 // early is seen.
 func (x tasks) Compute(name string, cost int, work func()) {
-	w := x.inc.node.world
+	w := x.inc.world
 	w.step()
 	if x.inc.dead {
 		panic(killed)
@@ -257,7 +268,7 @@ func (x tasks) Compute(name string, cost int, work func()) {
 }
 
 // Yield is a scheduling choice.
-func (x tasks) Yield() { x.inc.node.world.step() }
+func (x tasks) Yield() { x.inc.world.step() }
 
 // waiter is host.Waiter. Times are the world's.
 type waiter struct {
@@ -272,7 +283,7 @@ type waiter struct {
 
 // Wake lets the waiting task go on.
 func (x *waiter) Wake() {
-	x.inc.node.world.step()
+	x.inc.world.step()
 	x.wake()
 }
 
@@ -282,7 +293,7 @@ func (x *waiter) wake() {
 	}
 	if t := x.parked; t != nil {
 		x.parked, x.result = nil, true
-		x.inc.node.world.ready(t)
+		x.inc.world.ready(t)
 		return
 	}
 	x.woken = true
@@ -292,7 +303,7 @@ func (x *waiter) wake() {
 func (x *waiter) expire() {
 	t := x.parked
 	x.parked, x.result = nil, false
-	x.inc.node.world.ready(t)
+	x.inc.world.ready(t)
 }
 
 // Wait parks the task until a wake.
@@ -308,7 +319,7 @@ func (x *waiter) WaitUntil(deadline host.Instant) bool {
 }
 
 func (x *waiter) wait(deadline int64) bool {
-	w := x.inc.node.world
+	w := x.inc.world
 	w.step()
 	if x.inc.dead {
 		panic(killed)
@@ -321,7 +332,7 @@ func (x *waiter) wait(deadline int64) bool {
 }
 
 func (x *waiter) waitUntil(deadline int64) bool {
-	w := x.inc.node.world
+	w := x.inc.world
 	if x.woken {
 		x.woken = false
 		return true

@@ -3,6 +3,7 @@ package catalog
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"millrace/net/wire"
@@ -226,7 +227,7 @@ func (i *Image) setFeature(c SetFeature) Result {
 
 // ResourceKey returns the key of a resource in Image.Resources.
 func ResourceKey(kind ResourceType, name string) ordered.String {
-	return ordered.String(fmt.Sprintf("%d/%s", kind, name))
+	return ordered.String(strconv.Itoa(int(kind)) + "/" + name)
 }
 
 func (i *Image) setConfigs(c SetConfigs) Result {

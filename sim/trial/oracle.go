@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"maps"
@@ -147,12 +148,12 @@ func value(id recordID, size int64) []byte {
 }
 
 func parseValue(b []byte) (recordID, bool) {
-	parts := strings.SplitN(string(b), ":", 3)
+	parts := bytes.SplitN(b, []byte(":"), 3)
 	if len(parts) != 3 {
 		return recordID{}, false
 	}
-	producer, err := strconv.ParseUint(parts[0], 10, 32)
-	count, err2 := strconv.ParseUint(parts[1], 10, 32)
+	producer, err := strconv.ParseUint(string(parts[0]), 10, 32)
+	count, err2 := strconv.ParseUint(string(parts[1]), 10, 32)
 	return recordID{uint32(producer), uint32(count)}, err == nil && err2 == nil
 }
 
