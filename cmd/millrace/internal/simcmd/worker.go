@@ -57,6 +57,7 @@ func report(r trial.Result) simReport {
 // simWorker runs the seeds and plans from its input, one per line, in sequence.
 func simWorker(in io.Reader, out io.Writer, w generator) error {
 	runtime.MemProfileRate = 0 // workers are never profiled
+	heap := newCollector()
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, 1<<20)
 	results := json.NewEncoder(out)
@@ -66,24 +67,18 @@ func simWorker(in io.Reader, out io.Writer, w generator) error {
 			return err
 		}
 		began := rusage.CPUTime()
-		r := report(trial.Run(p.Seed, trial.Options{Plan: p, Patience: cpuLimit()}))
-		collect()
+		limit := cpuLimit()
+		r := report(trial.Run(p.Seed, trial.Options{Plan: p, Patience: func() error {
+			heap.duringRun()
+			return limit()
+		}}))
+		heap.betweenRuns()
 		r.CPU = rusage.CPUTime() - began
 		if err := results.Encode(r); err != nil {
 			return err
 		}
 	}
 	return lines.Err()
-}
-
-// collect runs the garbage collector between simulations, when little is live, if there is enough garbage. Collecting after
-// every small run would release memory that the next one needs again.
-func collect() {
-	const much = 100 << 20
-	var m runtime.MemStats
-	if runtime.ReadMemStats(&m); m.HeapAlloc > much {
-		runtime.GC()
-	}
 }
 
 // workerPlan parses a line as a plan, or as a seed to generate one from.

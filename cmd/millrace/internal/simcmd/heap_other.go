@@ -1,0 +1,5 @@
+//go:build !linux
+
+package simcmd
+
+func adviseHugePages([]byte) {}
