@@ -40,7 +40,7 @@ func findDivergence(a, b simReport) divergence {
 // reportDivergences finds and prints the first differing event of up to three seeds.
 func (s *simulation) reportDivergences(ctx context.Context, list []divergence) {
 	for _, p := range list[:min(3, len(list))] {
-		args := []string{"--seed", fmt.Sprint(p.seed), "--nodes", fmt.Sprint(s.nodes), "--trace-from", fmt.Sprint(p.from)}
+		args := append([]string{"--seed", fmt.Sprint(p.seed), "--trace-from", fmt.Sprint(p.from)}, s.flags()...)
 		if s.mutant != "" {
 			args = append(args, "--mutant", s.mutant)
 		}
