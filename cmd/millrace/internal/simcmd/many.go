@@ -13,9 +13,9 @@ import (
 )
 
 // onceEnvironment is for workers that run each seed once. A simulation is single-threaded and there is one job per core, so
-// background GC threads would only interfere. Garbage is collected between runs, when there is almost nothing to mark, and
-// during one only at the memory limit. madvdontneed=0 makes released memory cheap to reuse.
-var onceEnvironment = []string{"GOGC=off", "GOMEMLIMIT=1000MiB", "GOMAXPROCS=1", "GODEBUG=madvdontneed=0"}
+// background GC threads would only interfere. A collector decides when garbage is collected, and the memory limit is a
+// fallback. madvdontneed=0 makes released memory cheap to reuse, and stacks that shrank would only grow again.
+var onceEnvironment = []string{"GOGC=off", "GOMEMLIMIT=1000MiB", "GOMAXPROCS=1", "GODEBUG=madvdontneed=0,gcshrinkstackoff=1"}
 
 // twiceEnvironments are the two worker environments of --twice. The second collects garbage often, on other threads.
 var twiceEnvironments = [][]string{onceEnvironment, {"GOGC=20", "GOMAXPROCS=3"}}
@@ -83,17 +83,17 @@ func (p pool) each(kinds []workerKind, next func() (job, bool), took func(simRep
 	return failed
 }
 
-// counter yields a job for every seed in an inclusive range and every kind of worker.
-func counter(from, to uint64, kinds int) func() (job, bool) {
-	next, done := job{seed: from}, false
+// counter yields a job for each of a shard's seeds in an inclusive range and every kind of worker.
+func counter(from, to uint64, part shard, kinds int) func() (job, bool) {
+	next, left := job{seed: from + uint64(part.Index-1)}, part.size(from, to)
 	return func() (job, bool) {
-		if done || next.seed > to {
+		if left == 0 {
 			return job{}, false
 		}
 		x := next
 		if next.kind++; next.kind == kinds {
-			done = next.seed == to
-			next = job{seed: next.seed + 1}
+			left--
+			next = job{seed: next.seed + uint64(part.Count)}
 		}
 		return x, true
 	}
@@ -106,7 +106,6 @@ func (s *simulation) simMany(ctx context.Context, from, to uint64) error {
 	failed := make(map[uint64]string)
 	var partings []divergence
 	total := newSummary()
-	total.beyond = s.beyond
 	fail := func(r simReport, what string) {
 		if failed[r.Seed] == "" {
 			failed[r.Seed] = what
@@ -133,30 +132,53 @@ func (s *simulation) simMany(ctx context.Context, from, to uint64) error {
 		}
 		first[r.Seed] = simReport{Hash: r.Hash}
 	}
-	kinds := s.kinds()
+	kinds, seeds := s.kinds(), int(s.shard.size(from, to))
 	progress := cli.Progress{Noun: "run", Done: &done}
-	progress.SetGoal(int64(to-from+1)*int64(len(kinds)), 0)
+	progress.SetGoal(int64(seeds)*int64(len(kinds)), 0)
 	stop := s.ShowProgress(progress)
-	err := (pool{ctx, s.jobs}).each(kinds, counter(from, to, len(kinds)), took)
+	err := (pool{ctx, s.jobs}).each(kinds, counter(from, to, s.shard, len(kinds)), took)
 	if stop(); err != nil {
 		return err
 	}
 	s.reportDivergences(ctx, partings)
+	header, err := s.shardHeader(campaign{From: from, To: to})
+	if err != nil {
+		return err
+	}
 	elapsed := time.Since(began)
-	if !s.JSON {
-		total.print(s.Out, elapsed)
+	if header != nil {
+		header.Summary, header.Elapsed = total, elapsed
 	}
-	seeds := int(to - from + 1)
-	for _, seed := range slices.Sorted(maps.Keys(failed)) {
-		s.Note("failed: millrace sim --seed %d%s", seed, s.suffix())
-	}
+	return s.reportSeeds(seedResults{seeds, failed, total, elapsed}, header)
+}
+
+// seedResults is the outcome of a range of seeds.
+type seedResults struct {
+	seeds   int
+	failed  map[uint64]string
+	total   *summary
+	elapsed time.Duration
+}
+
+// reportSeeds prints the results, and fails if a seed did. header is nil unless they are those of a shard.
+func (s *simulation) reportSeeds(r seedResults, header *shardHeader) error {
+	total, failed := r.total, r.failed
 	if s.JSON {
-		if err := s.PrintJSON(map[string]any{"passed": seeds - len(failed), "failed": len(failed), "failures": failed, "fired": times(total.fired),
-			"reached": times(total.reached), "never_fired": total.unfired(), "virtual_ns": total.virtual, "cpu_ns": total.cpu, "acked": total.acked, "answered": total.answered}); err != nil {
+		out := map[string]any{"passed": r.seeds - len(failed), "failed": len(failed), "failures": failed, "fired": times(total.Fired),
+			"reached": times(total.Reached), "never_fired": total.unfired(), "virtual_ns": total.Virtual, "cpu_ns": total.CPU,
+			"acked": total.Acked, "answered": total.Answered}
+		if header != nil {
+			out["shard"] = header
+		}
+		if err := s.PrintJSON(out); err != nil {
 			return err
 		}
 	} else {
-		fmt.Fprintf(s.Out, "%d passed, %d failed\n", seeds-len(failed), len(failed))
+		total.print(s.Out, r.elapsed, s.beyond)
+		for _, seed := range slices.Sorted(maps.Keys(failed)) {
+			s.Note("failed: millrace sim --seed %d%s", seed, s.suffix())
+		}
+		fmt.Fprintf(s.Out, "%d passed, %d failed\n", r.seeds-len(failed), len(failed))
 	}
 	if len(failed) > 0 {
 		return &cli.Failure{Exit: cli.ExitFailed, Message: fmt.Sprintf("%d seeds failed", len(failed))}

@@ -31,8 +31,11 @@ func (s *simulation) simMutants(ctx context.Context) error {
 		return errNoMutants
 	}
 	var results []mutantResult
-	var missed []string
-	for _, m := range s.selectMutants(mutant.All()) {
+	var names []string
+	for i, m := range s.selectMutants(mutant.All()) {
+		if names = append(names, m.Name); !s.shard.has(uint64(i)) {
+			continue
+		}
 		r := mutantResult{Name: m.Name, Alters: m.Alters}
 		for start := range s.starts {
 			n, how, err := s.search(ctx, m, uint64(start+1)*mutantStride)
@@ -44,10 +47,22 @@ func (s *simulation) simMutants(ctx context.Context) error {
 		}
 		r.Median = median(r.Seeds)
 		results = append(results, r)
-		if r.Median == 0 {
-			missed = append(missed, m.Name)
-		}
 		s.printMutant(r)
+	}
+	header, err := s.shardHeader(campaign{Mutants: names, Starts: s.starts, Limit: s.limit})
+	if err != nil {
+		return err
+	}
+	return s.reportMutants(results, header)
+}
+
+// reportMutants prints the results, and fails if a planted bug was not found. header is nil unless they are those of a shard.
+func (s *simulation) reportMutants(results []mutantResult, header *shardHeader) error {
+	var missed []string
+	for _, r := range results {
+		if r.Median == 0 {
+			missed = append(missed, r.Name)
+		}
 	}
 	if s.markdown != "" {
 		if err := os.WriteFile(s.markdown, []byte(mutantTable(results, s.simFlags)), 0o666); err != nil {
@@ -55,7 +70,11 @@ func (s *simulation) simMutants(ctx context.Context) error {
 		}
 	}
 	if s.JSON {
-		if err := s.PrintJSON(results); err != nil {
+		var out any = results
+		if header != nil {
+			out = map[string]any{"mutants": results, "shard": header}
+		}
+		if err := s.PrintJSON(out); err != nil {
 			return err
 		}
 	} else {
@@ -154,7 +173,7 @@ func (s *simulation) search(ctx context.Context, m mutant.Mutant, from uint64) (
 	defer stop()
 	found, plans := make(map[uint64]string), s.generator
 	plans.moves = plans.moves || m.Moves
-	next := counter(from, from+uint64(s.limit)-1, 1)
+	next := counter(from, from+uint64(s.limit)-1, whole, 1)
 	p := pool{hunting, s.jobs}
 	err = p.each([]workerKind{{plans, m.Name, onceEnvironment}}, func() (job, bool) {
 		if len(found) > 0 {

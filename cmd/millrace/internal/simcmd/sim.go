@@ -22,16 +22,18 @@ import (
 
 // simFlags are the flags of the sim command.
 type simFlags struct {
-	seed     uint64
-	seeds    string
-	jobs     int
-	twice    bool
-	mutant   string
-	mutants  bool
-	starts   int
-	limit    int
-	some     int
-	markdown string
+	seed      uint64
+	seeds     string
+	shardText string
+	shard     shard // parsed from shardText
+	jobs      int
+	twice     bool
+	mutant    string
+	mutants   bool
+	starts    int
+	limit     int
+	some      int
+	markdown  string
 	generator
 	printPlan bool
 	plan      string
@@ -64,6 +66,9 @@ func Command(s *cli.Session) *cobra.Command {
 			"  millrace sim --seed 7                 one run, with a summary\n" +
 			"  millrace sim --seeds 1-1000 --jobs 4  many runs, in several processes\n" +
 			"  millrace sim --seeds 1-1000 --twice   each seed twice: the hashes must match\n" +
+			"  millrace sim --seeds 1-1000 --shard 2/4 --json > 2.json\n" +
+			"                                        a quarter of the seeds, for one of four machines\n" +
+			"  millrace sim merge *.json             one report from all shards\n" +
 			"  millrace sim --plan FILE              replay the plan of a failure\n" +
 			"  millrace sim --plan FILE --shrink     minimize a failing plan\n" +
 			"  millrace sim why FILE                 explain the failure",
@@ -73,6 +78,7 @@ func Command(s *cli.Session) *cobra.Command {
 	fl := c.Flags()
 	fl.Uint64Var(&f.seed, "seed", 1, "the seed of a single run")
 	fl.StringVar(&f.seeds, "seeds", "", "run many seeds, as FIRST-LAST")
+	fl.StringVar(&f.shardText, "shard", "", "with --seeds or --mutants: run only part I of N, as I/N; sim merge combines the parts' --json output")
 	fl.IntVar(&f.jobs, "jobs", 2, "worker processes for --seeds and --mutants")
 	fl.BoolVar(&f.twice, "twice", false, "run each seed in two processes that differ in GOGC and GOMAXPROCS, and compare the hashes")
 	fl.IntVar(&f.nodes, "nodes", 0, "number of brokers: 1, 3 or 5; 0 derives it from the seed")
@@ -101,7 +107,7 @@ func Command(s *cli.Session) *cobra.Command {
 			panic(err)
 		}
 	}
-	c.AddCommand(whyCommand(s))
+	c.AddCommand(whyCommand(s), mergeCommand(s))
 	return c
 }
 
@@ -114,6 +120,9 @@ func (s *simulation) sim(c *cobra.Command) error {
 	}
 	if !slices.Contains([]int{0, 1, 3, 5}, s.nodes) {
 		return cli.Usage(c, fmt.Errorf("--nodes %d: a cluster has 1, 3 or 5", s.nodes))
+	}
+	if err := s.setShard(c.Flags().Changed); err != nil {
+		return cli.Usage(c, err)
 	}
 	switch {
 	case s.worker:

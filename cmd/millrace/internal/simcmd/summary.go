@@ -15,41 +15,65 @@ import (
 
 // frequency counts something over many runs.
 type frequency struct {
-	runs, times int
+	Runs  int `json:"runs"`
+	Times int `json:"times"`
 }
 
 // summary adds up results.
 type summary struct {
-	runs, crashes      int
-	acked, answered    int // records, operations
-	nodes              map[int]int
-	virtual, real, cpu time.Duration
-	fired, reached     map[string]frequency
-	beyond             bool
+	Runs     int                  `json:"runs"`
+	Crashes  int                  `json:"crashes"`
+	Acked    int                  `json:"acked"`    // records
+	Answered int                  `json:"answered"` // operations
+	Nodes    map[int]int          `json:"nodes"`
+	Virtual  time.Duration        `json:"virtual_ns"`
+	CPU      time.Duration        `json:"cpu_ns"`
+	Fired    map[string]frequency `json:"fired"`
+	Reached  map[string]frequency `json:"reached"`
 }
 
 func newSummary() *summary {
-	return &summary{nodes: make(map[int]int), fired: make(map[string]frequency), reached: make(map[string]frequency)}
+	return &summary{Nodes: make(map[int]int), Fired: make(map[string]frequency), Reached: make(map[string]frequency)}
 }
 
 func (x *summary) add(r simReport) {
-	x.runs++
-	x.nodes[r.Nodes]++
-	x.acked += r.Acked
-	x.answered += r.Answered
-	x.crashes += r.Crashes
-	x.virtual += r.Virtual
-	x.real += r.Real
-	x.cpu += r.CPU
-	addCounts(x.fired, r.Fired)
-	addCounts(x.reached, r.Reached)
+	x.Runs++
+	x.Nodes[r.Nodes]++
+	x.Acked += r.Acked
+	x.Answered += r.Answered
+	x.Crashes += r.Crashes
+	x.Virtual += r.Virtual
+	x.CPU += r.CPU
+	addCounts(x.Fired, r.Fired)
+	addCounts(x.Reached, r.Reached)
+}
+
+// merge adds the summary of other runs.
+func (x *summary) merge(o *summary) {
+	x.Runs += o.Runs
+	x.Crashes += o.Crashes
+	x.Acked += o.Acked
+	x.Answered += o.Answered
+	x.Virtual += o.Virtual
+	x.CPU += o.CPU
+	for nodes, runs := range o.Nodes {
+		x.Nodes[nodes] += runs
+	}
+	addFrequencies(x.Fired, o.Fired)
+	addFrequencies(x.Reached, o.Reached)
+}
+
+func addFrequencies(into, what map[string]frequency) {
+	for kind, f := range what {
+		into[kind] = frequency{into[kind].Runs + f.Runs, into[kind].Times + f.Times}
+	}
 }
 
 func addCounts(into map[string]frequency, what map[string]int) {
 	for _, kind := range slices.Sorted(maps.Keys(what)) {
 		if n := what[kind]; n > 0 {
 			t := into[kind]
-			into[kind] = frequency{t.runs + 1, t.times + n}
+			into[kind] = frequency{t.Runs + 1, t.Times + n}
 		}
 	}
 }
@@ -58,7 +82,7 @@ func addCounts(into map[string]frequency, what map[string]int) {
 func times(of map[string]frequency) map[string]int {
 	counts := make(map[string]int)
 	for kind, t := range of {
-		counts[kind] = t.times
+		counts[kind] = t.Times
 	}
 	return counts
 }
@@ -70,7 +94,7 @@ const enoughRuns = 500
 func (x *summary) unfired() []string {
 	var missing []string
 	for _, kind := range trial.Kinds() {
-		if x.fired[kind].runs == 0 {
+		if x.Fired[kind].Runs == 0 {
 			missing = append(missing, kind)
 		}
 	}
@@ -78,33 +102,33 @@ func (x *summary) unfired() []string {
 }
 
 // print writes the tables: faults, states, and the speed.
-func (x *summary) print(out io.Writer, took time.Duration) {
-	runs := float64(max(1, x.runs))
+func (x *summary) print(out io.Writer, took time.Duration, beyond bool) {
+	runs := float64(max(1, x.Runs))
 	table := func(title string, of map[string]frequency) {
 		t := cli.NewNumberTable(out, "runs", "times", "  "+title)
 		kinds := slices.SortedFunc(maps.Keys(of), func(a, b string) int {
-			return cmp.Or(cmp.Compare(of[b].runs, of[a].runs), cmp.Compare(a, b))
+			return cmp.Or(cmp.Compare(of[b].Runs, of[a].Runs), cmp.Compare(a, b))
 		})
 		for _, kind := range kinds {
-			t.Row(fmt.Sprintf("%.1f%%", 100*float64(of[kind].runs)/runs), of[kind].times, "  "+kind)
+			t.Row(fmt.Sprintf("%.1f%%", 100*float64(of[kind].Runs)/runs), of[kind].Times, "  "+kind)
 		}
 		t.Flush()
 		fmt.Fprintln(out)
 	}
-	table("faults fired", x.fired)
-	table("states reached", x.reached)
-	if missing := x.unfired(); x.runs < enoughRuns || x.beyond {
+	table("faults fired", x.Fired)
+	table("states reached", x.Reached)
+	if missing := x.unfired(); x.Runs < enoughRuns || beyond {
 		fmt.Fprintf(out, "%d of %d kinds of fault fired\n", len(trial.Kinds())-len(missing), len(trial.Kinds()))
 	} else if len(missing) > 0 {
 		fmt.Fprintf(out, "never fired: %s\n", strings.Join(missing, ", "))
 	} else {
 		fmt.Fprintf(out, "every kind of fault fired (%d kinds)\n", len(trial.Kinds()))
 	}
-	fmt.Fprintf(out, "%d runs (%d of one node, %d of three, %d of five), %d records acknowledged, %d crashes\n", x.runs, x.nodes[1],
-		x.nodes[3], x.nodes[5], x.acked, x.crashes)
-	simulated := max(1e-9, x.virtual.Seconds())
-	fmt.Fprintf(out, "%v simulated in %v and %v of CPU: %.0f times real time per core, %.0f ms of a core a run\n", x.virtual.Round(time.Second),
-		took.Round(time.Millisecond), x.cpu.Round(time.Millisecond), x.virtual.Seconds()/max(1e-9, x.cpu.Seconds()), x.cpu.Seconds()*1000/runs)
-	fmt.Fprintf(out, "a simulated second had %.1f acknowledged records and %.1f acknowledged operations\n", float64(x.acked)/simulated,
-		float64(x.answered)/simulated)
+	fmt.Fprintf(out, "%d runs (%d of one node, %d of three, %d of five), %d records acknowledged, %d crashes\n", x.Runs, x.Nodes[1],
+		x.Nodes[3], x.Nodes[5], x.Acked, x.Crashes)
+	simulated := max(1e-9, x.Virtual.Seconds())
+	fmt.Fprintf(out, "%v simulated in %v and %v of CPU: %.0f times real time per core, %.0f ms of a core a run\n", x.Virtual.Round(time.Second),
+		took.Round(time.Millisecond), x.CPU.Round(time.Millisecond), x.Virtual.Seconds()/max(1e-9, x.CPU.Seconds()), x.CPU.Seconds()*1000/runs)
+	fmt.Fprintf(out, "a simulated second had %.1f acknowledged records and %.1f acknowledged operations\n", float64(x.Acked)/simulated,
+		float64(x.Answered)/simulated)
 }
