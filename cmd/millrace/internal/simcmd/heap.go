@@ -6,27 +6,23 @@ import (
 	"runtime/metrics"
 )
 
-const (
-	// garbageBytes is how much a run may allocate between two collections. Less means more marking; more means that
-	// allocations miss the CPU's caches, and that a new worker faults in more memory.
-	garbageBytes = 48 << 20
-	// hugeHeapBytes is the part of the heap that gets huge pages: all that most runs use.
-	hugeHeapBytes = 192 << 20
-)
+// garbageBytes is how much a run may allocate between two collections. Less means more marking; more means that allocations
+// miss the CPU's caches, and that a new worker faults in more memory.
+const garbageBytes = 48 << 20
 
 // collector schedules the garbage collections of a worker that runs with GOGC=off. Unlike the runtime's own, they never overlap
-// the simulation, which therefore pays for no write barriers, and the heap keeps its size from one run to the next.
+// the simulation, which therefore pays for no write barriers.
 type collector struct {
 	on      bool
 	samples []metrics.Sample
+	ballast []byte
 }
 
 func newCollector() *collector {
 	c := &collector{on: os.Getenv("GOGC") == "off",
 		samples: []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/live:bytes"}}}
 	if c.on {
-		// Go has no setting for huge pages, but the advice outlives the slice, and the allocator reuses its addresses.
-		adviseHugePages(make([]byte, hugeHeapBytes))
+		c.ballast = useHugePages()
 		runtime.GC()
 	}
 	return c
@@ -45,7 +41,7 @@ func (c *collector) duringRun() {
 		return
 	}
 	metrics.Read(c.samples)
-	if heap, live := c.samples[0].Value.Uint64(), c.samples[1].Value.Uint64(); heap > live+max(garbageBytes, live) {
+	if heap, live := c.samples[0].Value.Uint64(), c.samples[1].Value.Uint64(); heap > live+max(garbageBytes, live-uint64(len(c.ballast))) {
 		runtime.GC()
 	}
 }
