@@ -1,0 +1,170 @@
+package verdict
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Check is a property that is checked. Its name is stable, for scripts.
+type Check string
+
+// The checks.
+const (
+	CheckProgram      Check = "program"
+	CheckLoss         Check = "lost-records"
+	CheckDuplicates   Check = "duplicates"
+	CheckOrder        Check = "order"
+	CheckSideEffects  Check = "aborted-side-effects"
+	CheckTransactions Check = "open-transactions"
+	CheckRebalances   Check = "rebalance-storm"
+	CheckStall        Check = "stall"
+)
+
+// Finding is a problem, with one example.
+type Finding struct {
+	Check Check `json:"check"`
+	// Fails is false for a warning.
+	Fails   bool   `json:"fails"`
+	Title   string `json:"title"`
+	Count   int    `json:"count"`
+	At      Time   `json:"at"`
+	Example string `json:"example,omitempty"`
+	Fault   *Fault `json:"fault,omitempty"`
+	Cause   string `json:"cause,omitempty"`
+	Fix     string `json:"fix,omitempty"`
+}
+
+// Stall is a time without progress.
+type Stall struct {
+	At     Time   `json:"at"`
+	Length Time   `json:"length"`
+	Fault  *Fault `json:"fault,omitempty"`
+	Cause  string `json:"cause,omitempty"`
+	Fix    string `json:"fix,omitempty"`
+}
+
+// Topic counts the records of a topic.
+type Topic struct {
+	Name string `json:"name"`
+	// Records are those that a read_committed consumer gets.
+	Records int `json:"records"`
+	Aborted int `json:"aborted"`
+}
+
+// Report is the result of a run.
+type Report struct {
+	Passed bool        `json:"passed"`
+	Expect Expectation `json:"expect"`
+	// Checks are those that applied. Findings has failures before warnings.
+	Checks    []Check   `json:"checks"`
+	Findings  []Finding `json:"findings"`
+	Stall     Stall     `json:"longest_stall"`
+	Topics    []Topic   `json:"topics"`
+	Clients   []Client  `json:"clients"`
+	Faults    []Fault   `json:"faults"`
+	Processes []Process `json:"processes"`
+	Took      Time      `json:"took"`
+
+	// The harness adds these.
+	Seed    uint64   `json:"seed"`
+	Command []string `json:"command"`
+	Phases  []Phase  `json:"phases"`
+	Output  string   `json:"output"` // the end of the program's standard output and error
+
+	// Activity has the events for a timeline.
+	Activity Activity `json:"-"`
+}
+
+// Activity lists when things happened.
+type Activity struct{ Input, Progress, Commits, Rebalances []Time }
+
+// Failures counts the findings that fail the run.
+func (r *Report) Failures() int {
+	n := 0
+	for _, f := range r.Findings {
+		if f.Fails {
+			n++
+		}
+	}
+	return n
+}
+
+// Analyze judges a history.
+func Analyze(h *History) *Report {
+	r := &Report{Expect: h.Expect, Took: h.End, Stall: h.longestStall(), Topics: h.topics(), Findings: []Finding{},
+		Clients: append([]Client{}, h.Clients...), Faults: append([]Fault{}, h.Faults...), Processes: h.Processes,
+		Checks: []Check{CheckProgram}, Activity: h.activity()}
+	r.Findings = append(r.Findings, h.program()...)
+	// Without any work, or with a part of the records only, the other checks would mislead.
+	if len(h.Progress) > 0 && !h.Overflow {
+		ids := h.match()
+		if h.Expect.Guarantee != "" {
+			r.Checks = append(r.Checks, CheckLoss)
+			r.Findings = append(r.Findings, h.lost(ids)...)
+		}
+		r.Checks = append(r.Checks, CheckDuplicates, CheckOrder, CheckSideEffects, CheckTransactions, CheckRebalances, CheckStall)
+		r.Findings = slices.Concat(r.Findings, h.duplicates(ids), h.order(ids), h.sideEffects(), h.abortedInput(ids),
+			h.openTransactions(), h.abandonedTransactions(), h.storms(), h.stalls(r.Stall))
+	}
+	slices.SortStableFunc(r.Findings, func(a, b Finding) int { return cmp.Compare(rank(a), rank(b)) })
+	r.Findings = append([]Finding{}, r.Findings...) // not null in JSON
+	r.Passed = r.Failures() == 0
+	return r
+}
+
+func rank(f Finding) int {
+	if f.Fails {
+		return 0
+	}
+	return 1
+}
+
+func (h *History) topics() []Topic {
+	topics, index := []Topic{}, map[string]int{}
+	for i := range h.Records {
+		r := &h.Records[i]
+		n, ok := index[r.Topic]
+		if !ok {
+			n, index[r.Topic] = len(topics), len(topics)
+			topics = append(topics, Topic{Name: r.Topic})
+		}
+		if r.visible() {
+			topics[n].Records++
+		} else if r.State == Aborted {
+			topics[n].Aborted++
+		}
+	}
+	slices.SortFunc(topics, func(a, b Topic) int { return cmp.Compare(a.Name, b.Name) })
+	return topics
+}
+
+func (h *History) activity() Activity {
+	a := Activity{Progress: h.Progress, Commits: h.Commits}
+	for i := range h.Records {
+		if r := &h.Records[i]; r.Topic == h.Expect.From {
+			a.Input = append(a.Input, r.At)
+		}
+	}
+	for _, r := range h.Rebalances {
+		a.Rebalances = append(a.Rebalances, r.At)
+	}
+	return a
+}
+
+// tally counts the records that have one problem, and keeps the earliest as the example.
+type tally struct {
+	count int
+	// other is the record that the example is compared with.
+	example, other *Record
+}
+
+func (t *tally) add(example, other *Record) {
+	if t.count++; t.example == nil || example.At < t.example.At {
+		t.example, t.other = example, other
+	}
+}
+
+// finding starts the finding of a tally that is not empty.
+func (h *History) finding(check Check, fails bool, t tally) Finding {
+	return Finding{Check: check, Fails: fails, Count: t.count, At: t.example.At, Fault: h.faultBefore(t.example.At)}
+}

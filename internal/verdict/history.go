@@ -1,0 +1,214 @@
+package verdict
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+)
+
+// MaxRecords limits the records of a history, and each of its lists of events.
+const MaxRecords = 500_000
+
+// Time is a duration, or a point in time counted from the start of the run. In JSON it is a number of seconds.
+type Time time.Duration
+
+const second = Time(time.Second)
+
+// Seconds returns t in seconds.
+func (t Time) Seconds() float64 { return time.Duration(t).Seconds() }
+
+func (t Time) String() string { return fmt.Sprintf("%.1fs", t.Seconds()) }
+
+// MarshalJSON implements json.Marshaler.
+func (t Time) MarshalJSON() ([]byte, error) {
+	return strconv.AppendFloat(nil, t.Seconds(), 'f', 3, 64), nil
+}
+
+// Guarantee is a delivery guarantee. The zero value declares none.
+type Guarantee string
+
+// The guarantees.
+const (
+	AtLeastOnce Guarantee = "at-least-once"
+	ExactlyOnce Guarantee = "exactly-once"
+)
+
+// Expectation is what the user declares: each record of From leads to a record in To with the same id.
+type Expectation struct {
+	Guarantee Guarantee `json:"guarantee,omitempty"`
+	From      string    `json:"from,omitempty"`
+	To        string    `json:"to,omitempty"`
+	// Header names the header that holds a record's id. If it is empty, the id is the key.
+	Header string `json:"header,omitempty"`
+	// Ordered requires that the records of an input partition keep their order within each output partition.
+	Ordered bool `json:"ordered,omitempty"`
+}
+
+// IDField says where records have their id.
+func (e Expectation) IDField() string {
+	if e.Header == "" {
+		return "key"
+	}
+	return "header " + e.Header
+}
+
+// Partition names a partition.
+type Partition struct {
+	Topic string
+	Index int32
+}
+
+func (p Partition) String() string { return fmt.Sprintf("%s-%d", p.Topic, p.Index) }
+
+// State is the outcome of the transaction that wrote a record.
+type State uint8
+
+// The states of a record.
+const (
+	Plain State = iota // written outside a transaction
+	Committed
+	Aborted
+	Open
+)
+
+// Record is a record in a topic.
+type Record struct {
+	Partition
+	Offset int64
+	// ID is empty if the record lacks the key or header.
+	ID string
+	// Hash covers key, value and headers.
+	Hash      uint64
+	Timestamp int64
+	// Producer is the producer id, which is negative without idempotence.
+	Producer int64
+	State    State
+	// Fed marks input that the harness wrote. Late marks input that the program wrote after the faults had ended.
+	Fed, Late bool
+	// At is when the record was appended. FirstSent is earlier if that was a retry.
+	At, FirstSent Time
+	// Client is the client id of the producer.
+	Client string
+}
+
+// visible reports whether a read_committed consumer gets the record.
+func (r *Record) visible() bool { return r.State == Plain || r.State == Committed }
+
+func (r *Record) place() string { return fmt.Sprintf("%v offset %d", r.Partition, r.Offset) }
+
+// Client is a client of the program, with the settings that its requests reveal.
+type Client struct {
+	ID                 string `json:"id"`
+	Software           string `json:"software,omitempty"`
+	Version            string `json:"version,omitempty"`
+	Consumes           bool   `json:"consumes,omitempty"`
+	ReadsUncommitted   bool   `json:"reads_uncommitted,omitempty"`
+	WeakAcks           bool   `json:"weak_acks,omitempty"` // acks is 0 or 1
+	SessionTimeout     Time   `json:"session_timeout,omitempty"`
+	TransactionTimeout Time   `json:"transaction_timeout,omitempty"`
+}
+
+// Fault is a fault that was injected, or that waited in vain for a matching request.
+type Fault struct {
+	At     Time   `json:"at"`
+	End    Time   `json:"end"`
+	Kind   string `json:"kind"`
+	Text   string `json:"text"`
+	Missed bool   `json:"missed,omitempty"`
+}
+
+// Ending says why a process of the program ended.
+type Ending string
+
+// The endings.
+const (
+	Exited  Ending = "exited"  // by itself
+	Killed  Ending = "killed"  // by a fault
+	Stopped Ending = "stopped" // at the end of the run
+)
+
+// Process is one start of the program.
+type Process struct {
+	Start  Time   `json:"start"`
+	End    Time   `json:"end"`
+	Ending Ending `json:"ending"`
+	// Error is the exit status, unless that is 0 or the result of a signal from the harness.
+	Error string `json:"error,omitempty"`
+}
+
+// Rebalance is a new generation or epoch of a group.
+type Rebalance struct {
+	At     Time
+	Group  string
+	Client string
+}
+
+// Init is a producer's registration of a transactional id, which ends that id's open transaction.
+type Init struct {
+	At       Time
+	ID       string
+	Producer int64
+}
+
+// Phase is a part of the run's duration.
+type Phase struct {
+	Name string `json:"name"`
+	Took Time   `json:"took"`
+}
+
+// History is what the brokers saw of a program. All lists of events are in order of time. There is at least one process.
+type History struct {
+	Expect Expectation
+	// Records are in order of offset within each partition.
+	Records []Record
+	// Committed has the highest final offset of any group. SkippedTo has the end offset that a consumer without a committed
+	// offset asked for.
+	Committed, SkippedTo map[Partition]int64
+	Clients              []Client
+	Faults               []Fault
+	Processes            []Process
+	Rebalances           []Rebalance
+	Inits                []Init
+	// Commits are the times of applied offset commits and of ends of transactions.
+	Commits []Time
+	// Progress are the times at which the program wrote, or, if it never wrote, read or committed something new.
+	Progress []Time
+	// Stuck is true if the harness gave up waiting for progress. Overflow is true if the program wrote too much to be checked.
+	Stuck, Overflow bool
+	// Calm is true if no faults were planned.
+	Calm bool
+	// StopAt is when the harness asked the program to stop, and End when it had.
+	StopAt, End Time
+}
+
+// processAt returns the index of the process that was started last before t.
+func (h *History) processAt(t Time) int {
+	n := 0
+	for i, p := range h.Processes {
+		if p.Start <= t {
+			n = i
+		}
+	}
+	return n
+}
+
+// faultBefore returns the last fault that was injected up to t, or nil.
+func (h *History) faultBefore(t Time) *Fault {
+	var last *Fault
+	for i := range h.Faults {
+		if f := &h.Faults[i]; !f.Missed && f.At <= t {
+			last = f
+		}
+	}
+	return last
+}
+
+// killAfter returns the time of the first kill of the program from t on.
+func (h *History) killAfter(t Time) (Time, bool) {
+	for _, p := range h.Processes {
+		if p.Ending == Killed && p.End >= t {
+			return p.End, true
+		}
+	}
+	return 0, false
+}

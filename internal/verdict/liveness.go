@@ -1,0 +1,143 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+)
+
+const (
+	// A storm is stormRebalances of a group within stormWindow, beyond one for each fault.
+	stormRebalances = 5
+	stormWindow     = 10 * second
+	// longStall is the length from which a stall is a warning.
+	longStall = 5 * second
+)
+
+// program reports a run that proves nothing.
+func (h *History) program() []Finding {
+	var all []Finding
+	fail := func(at Time, title, fix string) *Finding {
+		all = append(all, Finding{Check: CheckProgram, Fails: true, Count: 1, At: at, Title: title, Fix: fix})
+		return &all[len(all)-1]
+	}
+	for _, p := range h.Processes {
+		switch {
+		case p.Error == "":
+		case p.Ending == Stopped:
+			fail(p.End, "the program failed when it was stopped: "+p.Error, "Exit with status 0 on SIGTERM.")
+		default:
+			f := fail(p.End, "the program failed: "+p.Error, "See its output.")
+			if f.Fault = h.faultBefore(p.End); f.Fault != nil {
+				f.Fix = "See its output. If it is meant to exit on errors, run it in a loop that restarts it, as its supervisor would."
+			}
+		}
+	}
+	switch {
+	case len(all) > 0 && len(h.Progress) == 0:
+	case len(h.Clients) == 0:
+		fail(h.End, "the program never connected", "Take the bootstrap servers from MILLRACE_BROKERS, or pass {brokers} as an argument. Use no TLS or SASL.")
+	case len(h.Progress) == 0:
+		fail(h.End, "the program connected, but neither wrote nor consumed records", "Check its topic names. --from, --to and --topic create topics, and --from also feeds one.")
+	case h.Overflow:
+		fail(h.End, "the program wrote too much to be checked", fmt.Sprintf("Write fewer than %d records and 128 MiB.", MaxRecords))
+	case len(all) == 0 && !h.Calm && h.faultBefore(h.End) == nil && !h.Stuck:
+		fail(h.End, "the program ended before the first fault", "Keep it running until it gets SIGTERM.")
+	}
+	return all
+}
+
+func (h *History) storms() []Finding {
+	var groups []string
+	byGroup := map[string][]Rebalance{}
+	for _, r := range h.Rebalances {
+		if byGroup[r.Group] == nil {
+			groups = append(groups, r.Group)
+		}
+		byGroup[r.Group] = append(byGroup[r.Group], r)
+	}
+	var all []Finding
+	for _, g := range groups {
+		list := byGroup[g]
+		for first, last := 0, 0; last < len(list); last++ {
+			for list[last].At-list[first].At > stormWindow {
+				first++
+			}
+			from, to := list[first].At, list[last].At
+			if n := last - first + 1; n-h.disruptions(from, to) >= stormRebalances {
+				all = append(all, Finding{Check: CheckRebalances, Count: len(list), At: from, Fault: h.faultBefore(from),
+					Title:   fmt.Sprintf("rebalance storm: group %q rebalanced %d times", g, len(list)),
+					Example: fmt.Sprintf("%d rebalances between %v and %v", n, from, to),
+					Cause:   "Members keep leaving and joining: they poll too rarely, miss heartbeats, or the program creates new consumers.",
+					Fix:     h.library(list[first].Client).fix(pollInterval)})
+				break
+			}
+		}
+	}
+	return all
+}
+
+// disruptions counts the faults in a span of time.
+func (h *History) disruptions(from, to Time) int {
+	n := 0
+	for _, f := range h.Faults {
+		if !f.Missed && f.End >= from && f.At <= to {
+			n++
+		}
+	}
+	return n
+}
+
+// longestStall finds the longest time between two steps of progress, or from the last one until the harness gave up.
+func (h *History) longestStall() Stall {
+	times := h.Progress
+	if h.Stuck {
+		times = append(slices.Clip(times), h.End)
+	}
+	var s Stall
+	for i := 1; i < len(times); i++ {
+		if gap := times[i] - times[i-1]; gap > s.Length {
+			s.At, s.Length = times[i-1], gap
+		}
+	}
+	if s.Length == 0 {
+		return s
+	}
+	end := s.At + s.Length
+	// A fault begins at about the time of the last progress.
+	s.Fault = h.faultBefore(s.At + min(s.Length/2, second))
+	killed, ok := h.killAfter(s.At)
+	if !ok || killed > end {
+		return s
+	}
+	s.Fault, s.Cause = h.faultBefore(killed), "The program was restarted."
+	near := func(timeout Time) bool { return timeout > 0 && end-killed >= timeout*2/3 }
+	var explained Time
+	for _, c := range h.Clients {
+		if t := c.SessionTimeout; near(t) && t > explained {
+			explained, s.Fix = t, h.library(c.ID).fix(sessionTimeout)
+			s.Cause = fmt.Sprintf("The group waited for the killed member's session timeout of %v.", t)
+		}
+		if t := c.TransactionTimeout; near(t) && t > explained && len(h.abandonedTransactions()) > 0 {
+			explained, s.Fix = t, h.library(c.ID).fix(stableID)
+			s.Cause = fmt.Sprintf("The killed producer's transaction stayed open for its timeout of %v.", t)
+		}
+	}
+	return s
+}
+
+func (h *History) stalls(s Stall) []Finding {
+	f := Finding{Check: CheckStall, Count: 1, At: s.At, Fault: s.Fault, Cause: s.Cause, Fix: s.Fix,
+		Title: fmt.Sprintf("no progress for %v", s.Length), Example: fmt.Sprintf("from %v to %v", s.At, s.At+s.Length)}
+	switch {
+	case h.Stuck:
+		last := h.Progress[len(h.Progress)-1]
+		f.Fails, f.At, f.Fault = true, last, h.faultBefore(h.End)
+		f.Title, f.Example = "the program did not recover", fmt.Sprintf("its last progress was at %v, and the run gave up at %v", last, h.End)
+		f.Cause, f.Fix = "It hangs, or has given up after an error.", "See its output. If it is only slow, raise --patience."
+	case s.Length < longStall:
+		return nil
+	case f.Cause == "":
+		f.Cause, f.Fix = "The client waited for a timeout or a backoff, or had nothing to do.", h.library("").fix(backoff)
+	}
+	return []Finding{f}
+}

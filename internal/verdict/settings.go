@@ -1,0 +1,117 @@
+package verdict
+
+import "strings"
+
+// remedy is a change of a client's settings.
+type remedy int
+
+const (
+	idempotence remedy = iota
+	acksAll
+	commitLast
+	transactions
+	offsetsInTransaction
+	readCommitted
+	fromStart
+	stableID
+	sessionTimeout
+	pollInterval
+	backoff
+	remedies
+)
+
+var advice = [remedies]string{
+	idempotence:          "Make the producer idempotent",
+	acksAll:              "Wait for all replicas",
+	commitLast:           "Commit offsets only after the output is acknowledged, and check each write for errors",
+	transactions:         "For exactly-once, write the output and the input offsets in one transaction",
+	offsetsInTransaction: "Commit the input offsets in the transaction",
+	readCommitted:        "Read committed records only",
+	fromStart:            "Start at the earliest offset",
+	stableID:             "Keep the transactional id across restarts, or shorten the transaction timeout",
+	sessionTimeout:       "Shorten the session timeout, or use static membership",
+	pollInterval:         "Keep one consumer, and allow more time between polls and heartbeats",
+	backoff:              "Check the timeouts and backoffs",
+}
+
+// library is a client library with its names for the settings.
+type library struct {
+	name string
+	// marks are parts of the software name in ApiVersions, or of the default client id, in lower case.
+	marks    [3]string
+	settings [remedies]string
+}
+
+func (l *library) fix(r remedy) string {
+	return advice[r] + " (" + l.name + ": " + l.settings[r] + ")."
+}
+
+// library returns the library of a client id, or else that of the first known consumer or client. An unknown library gets
+// Kafka's names.
+func (h *History) library(id string) *library {
+	for _, wanted := range []func(Client) bool{
+		func(c Client) bool { return c.ID == id },
+		func(c Client) bool { return c.Consumes },
+		func(Client) bool { return true },
+	} {
+		for _, c := range h.Clients {
+			if l := libraryOf(c); l != nil && wanted(c) {
+				return l
+			}
+		}
+	}
+	return &library{name: "in Kafka's names", settings: libraries[0].settings}
+}
+
+func libraryOf(c Client) *library {
+	for _, name := range []string{c.Software, c.ID} {
+		for i := range libraries {
+			for _, mark := range libraries[i].marks {
+				if mark != "" && strings.Contains(strings.ToLower(name), mark) {
+					return &libraries[i]
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// libraries has librdkafka before kafka-python, whose mark is part of "confluent-kafka-python".
+var libraries = [...]library{
+	{"Java", [3]string{"apache-kafka-java"}, [remedies]string{
+		"enable.idempotence=true", "acks=all", "enable.auto.commit=false, and commitSync after flush",
+		"transactional.id and sendOffsetsToTransaction", "sendOffsetsToTransaction, enable.auto.commit=false",
+		"isolation.level=read_committed", "auto.offset.reset=earliest", "transactional.id, transaction.timeout.ms",
+		"session.timeout.ms, group.instance.id", "max.poll.interval.ms, max.poll.records, session.timeout.ms",
+		"request.timeout.ms, retry.backoff.max.ms, reconnect.backoff.max.ms"}},
+	{"librdkafka", [3]string{"rdkafka", "confluent-kafka"}, [remedies]string{
+		"enable.idempotence=true", "acks=all", "enable.auto.commit=false, and commit after flush",
+		"transactional.id and send_offsets_to_transaction", "send_offsets_to_transaction, enable.auto.commit=false",
+		"isolation.level=read_committed", "auto.offset.reset=earliest", "transactional.id, transaction.timeout.ms",
+		"session.timeout.ms, group.instance.id", "max.poll.interval.ms, session.timeout.ms",
+		"socket.timeout.ms, retry.backoff.max.ms, reconnect.backoff.max.ms"}},
+	{"franz-go", [3]string{"kgo"}, [remedies]string{
+		"remove kgo.DisableIdempotentWrite", "kgo.RequiredAcks(kgo.AllISRAcks())", "kgo.DisableAutoCommit, and commit after ProduceSync or Flush",
+		"kgo.TransactionalID and kgo.GroupTransactSession", "kgo.GroupTransactSession",
+		"kgo.FetchIsolationLevel(kgo.ReadCommitted())", "kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())", "kgo.TransactionalID, kgo.TransactionTimeout",
+		"kgo.SessionTimeout, kgo.InstanceID", "kgo.RebalanceTimeout, kgo.SessionTimeout",
+		"kgo.MetadataMinAge, kgo.RetryBackoffFn, kgo.FetchMaxWait"}},
+	{"sarama", [3]string{"sarama"}, [remedies]string{
+		"Producer.Idempotent = true, Net.MaxOpenRequests = 1", "Producer.RequiredAcks = WaitForAll", "call MarkMessage after the write has succeeded",
+		"Producer.Transaction.ID and AddMessageToTxn", "AddMessageToTxn, Consumer.Offsets.AutoCommit.Enable = false",
+		"Consumer.IsolationLevel = ReadCommitted", "Consumer.Offsets.Initial = OffsetOldest", "Producer.Transaction.ID, Producer.Transaction.Timeout",
+		"Consumer.Group.Session.Timeout, Consumer.Group.InstanceId", "Consumer.Group.Rebalance.Timeout, Consumer.Group.Session.Timeout",
+		"Net.ReadTimeout, Consumer.Retry.Backoff, Metadata.Retry.Backoff"}},
+	{"KafkaJS", [3]string{"kafkajs"}, [remedies]string{
+		"idempotent: true", "acks: -1", "await producer.send in eachMessage, or autoCommit: false",
+		"transactionalId and transaction.sendOffsets", "transaction.sendOffsets, autoCommit: false",
+		"readUncommitted: false", "fromBeginning: true", "transactionalId, transactionTimeout",
+		"sessionTimeout", "sessionTimeout, rebalanceTimeout, and call heartbeat in long handlers",
+		"requestTimeout, retry.maxRetryTime"}},
+	{"kafka-python and aiokafka", [3]string{"kafka-python", "aiokafka"}, [remedies]string{
+		"enable_idempotence=True", `acks="all"`, "enable_auto_commit=False, and commit after flush",
+		"transactional_id and send_offsets_to_transaction", "send_offsets_to_transaction, enable_auto_commit=False",
+		`isolation_level="read_committed"`, `auto_offset_reset="earliest"`, "transactional_id, transaction_timeout_ms",
+		"session_timeout_ms, group_instance_id", "max_poll_interval_ms, max_poll_records, session_timeout_ms",
+		"request_timeout_ms, retry_backoff_ms"}},
+}
