@@ -42,21 +42,24 @@ type chaosFlags struct {
 
 // Command returns `millrace chaos`.
 func Command(s *cli.Session) *cobra.Command {
-	f := &chaosFlags{}
+	f, program := &chaosFlags{}, &programFlags{}
 	c := &cobra.Command{
-		Use:   "chaos",
-		Short: "Inject faults into real broker processes and check the client history",
+		Use:   "chaos [-- COMMAND]",
+		Short: "Inject faults into real brokers, and check them or your own program",
 		Long: "Start a local cluster of broker processes with a proxy on every link, and run a client workload. A plan derived from " +
 			"the seed kills, pauses, restarts, partitions and slows down nodes, never more than a minority at once. Meanwhile two " +
 			"more brokers join and leave, disks are lost and replaced, and partitions are reassigned. Finally all faults are healed, " +
 			"all logs are read, and the client history is checked. Exit code 1 reports a violation; the history, fault diary and " +
 			"logs are then kept.\n\n" +
 			"  millrace chaos --nodes 3 --minutes 2 --seed 7\n" +
-			"  millrace chaos --against kafka   the same on Apache Kafka (Java 17, Maven)",
-		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
+			"  millrace chaos --against kafka   the same on Apache Kafka (Java 17, Maven)\n\n" + programHelp,
+		Args: program.checkMode,
+		RunE: func(c *cobra.Command, command []string) error {
 			if !c.Flags().Changed("seed") {
 				f.seed = rand.Uint64N(1_000_000)
+			}
+			if len(command) > 0 {
+				return runProgram(c, s, f, program, command)
 			}
 			if f.nodes < 1 || f.nodes > 5 {
 				return cli.Usage(c, fmt.Errorf("--nodes %d: must be 1 to 5", f.nodes))
@@ -94,6 +97,7 @@ func Command(s *cli.Session) *cobra.Command {
 	fl.BoolVar(&f.grow, "grow", true, "also add, remove and replace brokers and reassign partitions; requires three nodes of this binary")
 	fl.BoolVar(&f.keep, "keep", false, "keep data, logs and history after a clean run too")
 	fl.StringVar(&f.logs, "log-level", "info", "log level of the nodes")
+	program.register(c)
 	return c
 }
 

@@ -1,0 +1,48 @@
+//go:build unix
+
+package main
+
+import (
+	"io"
+	"os"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"millrace/internal/verdict"
+	"millrace/internal/verdict/harness"
+)
+
+// TestMain lets the test binary stand in for the service.
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == "--bug" {
+		main()
+		return
+	}
+	m.Run()
+}
+
+// TestChaos runs what `millrace chaos` runs. The runs mostly wait, so they overlap whatever -parallel is.
+func TestChaos(t *testing.T) {
+	var runs sync.WaitGroup
+	for bug, want := range map[string]verdict.Check{"none": "", "commit-before-processing": verdict.CheckLoss,
+		"no-idempotence": verdict.CheckDuplicates, "aborted-side-effects": verdict.CheckSideEffects} {
+		runs.Go(func() {
+			report, err := harness.Run(t.Context(), harness.Options{
+				Command: []string{os.Args[0], "--bug", bug}, Seed: 1, Nodes: 1, Rounds: 1, Restart: true, Feed: true,
+				Expect: verdict.Expectation{Guarantee: verdict.ExactlyOnce, From: "orders", To: "invoices"},
+				Topics: []string{"notifications"}, Partitions: 2, Patience: time.Minute, Output: io.Discard, Say: func(verdict.Time, string) {},
+			})
+			switch {
+			case err != nil:
+				t.Errorf("bug %s: %v", bug, err)
+			case want == "" && !report.Passed:
+				t.Errorf("without a bug: got %+v, want a pass; output:\n%s", report.Findings, report.Output)
+			case want != "" && !slices.ContainsFunc(report.Findings, func(f verdict.Finding) bool { return f.Fails && f.Check == want }):
+				t.Errorf("bug %s: got %+v, want a failure of %s; output:\n%s", bug, report.Findings, want, report.Output)
+			}
+		})
+	}
+	runs.Wait()
+}

@@ -1,0 +1,276 @@
+//go:build unix
+
+package harness
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"millrace/internal/faultrule"
+	"millrace/internal/verdict"
+	"millrace/net/wire"
+)
+
+const (
+	// maxBytes limits what the program may write: the brokers' disks are in memory.
+	maxBytes = 128 << 20
+	// maxNames limits the clients, members and topics that are remembered.
+	maxNames = 10_000
+)
+
+// status is what the harness steers by.
+type status struct {
+	connected bool
+	// consuming is true once a consumer has looked up its position or fetched.
+	consuming, writes bool
+	// The group, transactional id and partition that the program used last.
+	group, transactionalID string
+	partition              verdict.Partition
+	// hits counts the requests that a rule has hit.
+	hits, commits int
+	progressAt    verdict.Time
+	// The longest timeouts that the program has asked for.
+	sessionTimeout, transactionTimeout verdict.Time
+	overflow                           bool
+}
+
+// recorder condenses the program's requests.
+type recorder struct {
+	start time.Time
+
+	mu sync.Mutex
+	s  status
+	writeLog
+	clients    map[string]*verdict.Client
+	topicNames map[wire.UUID]string
+	groups     map[string]bool
+	// epochs has the last generation or the highest member epoch of each group, by name and protocol.
+	epochs                 map[[2]string]int32
+	fetched, committed     map[verdict.Partition]int64
+	skippedTo              map[verdict.Partition]int64
+	fromStart              bool
+	rebalances             []verdict.Rebalance
+	inits                  []verdict.Init
+	commits, reads, writes []verdict.Time
+}
+
+func newRecorder() *recorder {
+	return &recorder{start: time.Now(), writeLog: newWriteLog(), clients: map[string]*verdict.Client{}, topicNames: map[wire.UUID]string{},
+		groups: map[string]bool{}, epochs: map[[2]string]int32{}, fetched: map[verdict.Partition]int64{},
+		committed: map[verdict.Partition]int64{}, skippedTo: map[verdict.Partition]int64{}}
+}
+
+func (r *recorder) now() verdict.Time { return verdict.Time(time.Since(r.start)) }
+
+func (r *recorder) status() status {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.s
+}
+
+// add appends to a list of events, up to its limit.
+func add[T any](list *[]T, event T) {
+	if len(*list) < verdict.MaxRecords {
+		*list = append(*list, event)
+	}
+}
+
+// put sets an entry of a map, up to its limit.
+func put[K comparable, V any](m map[K]V, key K, value V) {
+	if _, ok := m[key]; ok || len(m) < maxNames {
+		m[key] = value
+	}
+}
+
+func millis(n int32) verdict.Time { return verdict.Time(time.Duration(n) * time.Millisecond) }
+
+// observe is the injector's observer.
+func (r *recorder) observe(e faultrule.Exchange) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.s.connected = true
+	if e.Fault != "" {
+		r.s.hits++
+	}
+	c := cmp.Or(r.clients[e.ClientID], &verdict.Client{ID: e.ClientID})
+	put(r.clients, e.ClientID, c)
+	switch q := e.Request.(type) {
+	case *wire.ApiVersionsRequest:
+		c.Software, c.Version = cmp.Or(q.ClientSoftwareName, c.Software), cmp.Or(q.ClientSoftwareVersion, c.Version)
+	case *wire.ProduceRequest:
+		c.WeakAcks = c.WeakAcks || q.Acks != -1
+		r.produce(e, q)
+	case *wire.FetchRequest:
+		c.Consumes, c.ReadsUncommitted = true, c.ReadsUncommitted || q.IsolationLevel == 0
+		r.fetch(q)
+	case *wire.JoinGroupRequest:
+		c.Consumes, c.SessionTimeout = true, millis(q.SessionTimeoutMs)
+		r.s.sessionTimeout = max(r.s.sessionTimeout, c.SessionTimeout)
+		r.useGroup(q.GroupId)
+		if a, ok := e.Response.(*wire.JoinGroupResponse); ok && a.ErrorCode == 0 {
+			r.epoch(c, q.GroupId, "", a.GenerationId)
+		}
+	case *wire.ConsumerGroupHeartbeatRequest:
+		r.useGroup(q.GroupId)
+		if a, ok := e.Response.(*wire.ConsumerGroupHeartbeatResponse); ok && a.ErrorCode == 0 && a.MemberEpoch > 0 {
+			r.epoch(c, q.GroupId, "epoch", a.MemberEpoch)
+		}
+	case *wire.OffsetCommitRequest:
+		r.offsetCommit(e, q)
+	case *wire.TxnOffsetCommitRequest:
+		r.useGroup(q.GroupId)
+	case *wire.InitProducerIdRequest:
+		if a, ok := e.Response.(*wire.InitProducerIdResponse); ok && a.ErrorCode == 0 && q.TransactionalId != nil {
+			c.TransactionTimeout, r.s.transactionalID = millis(q.TransactionTimeoutMs), *q.TransactionalId
+			r.s.transactionTimeout = max(r.s.transactionTimeout, c.TransactionTimeout)
+			add(&r.inits, verdict.Init{At: r.now(), ID: *q.TransactionalId, Producer: a.ProducerId})
+		}
+	case *wire.EndTxnRequest:
+		if a, ok := e.Response.(*wire.EndTxnResponse); ok && a.ErrorCode == 0 {
+			r.commit()
+		}
+	case *wire.ListOffsetsRequest:
+		r.listOffsets(e, q)
+	case *wire.MetadataRequest:
+		if a, ok := e.Response.(*wire.MetadataResponse); ok {
+			r.metadata(a)
+		}
+	}
+}
+
+func (r *recorder) metadata(a *wire.MetadataResponse) {
+	for _, t := range a.Topics {
+		if t.Name != nil && !t.TopicId.IsZero() {
+			put(r.topicNames, t.TopicId, *t.Name)
+		}
+	}
+}
+
+// partition names a partition of a request, which has the topic's name or its id.
+func (r *recorder) partition(name string, id wire.UUID, index int32) verdict.Partition {
+	return verdict.Partition{Topic: cmp.Or(name, r.topicNames[id]), Index: index}
+}
+
+func (r *recorder) useGroup(group string) {
+	r.s.group = group
+	put(r.groups, group, true)
+}
+
+func (r *recorder) epoch(c *verdict.Client, group, protocol string, epoch int32) {
+	if key := [2]string{group, protocol}; epoch > r.epochs[key] || protocol == "" && epoch != r.epochs[key] {
+		put(r.epochs, key, epoch)
+		add(&r.rebalances, verdict.Rebalance{At: r.now(), Group: group, Client: c.ID})
+	}
+}
+
+func (r *recorder) commit() {
+	r.s.commits++
+	add(&r.commits, r.now())
+}
+
+// read notes that a consumer has advanced. That is progress only for a program that does not write.
+func (r *recorder) read(p verdict.Partition) {
+	if !r.s.writes {
+		r.s.progressAt, r.s.partition = r.now(), p
+		add(&r.reads, r.s.progressAt)
+	}
+}
+
+func (r *recorder) fetch(q *wire.FetchRequest) {
+	r.s.consuming = true
+	for _, t := range q.Topics {
+		for _, f := range t.Partitions {
+			p := r.partition(t.Topic, t.TopicId, f.Partition)
+			if before, ok := r.fetched[p]; ok && f.FetchOffset > before {
+				r.read(p)
+			}
+			put(r.fetched, p, f.FetchOffset)
+		}
+	}
+}
+
+func (r *recorder) offsetCommit(e faultrule.Exchange, q *wire.OffsetCommitRequest) {
+	r.useGroup(q.GroupId)
+	a, ok := e.Response.(*wire.OffsetCommitResponse)
+	if !ok || !slices.ContainsFunc(a.Topics, func(t wire.OffsetCommitResponseTopic) bool {
+		return len(t.Partitions) > 0 && t.Partitions[0].ErrorCode == 0
+	}) {
+		return
+	}
+	r.commit()
+	for _, t := range q.Topics {
+		for _, c := range t.Partitions {
+			p := r.partition(t.Name, t.TopicId, c.PartitionIndex)
+			if c.CommittedOffset > r.committed[p] {
+				r.read(p)
+			}
+			put(r.committed, p, c.CommittedOffset)
+		}
+	}
+}
+
+// listOffsets notes where a consumer that resets to the latest offset starts. A program that also asks for the earliest
+// offset, or has committed, more likely measures its lag.
+func (r *recorder) listOffsets(e faultrule.Exchange, q *wire.ListOffsetsRequest) {
+	const latest = -1
+	r.s.consuming = true
+	for _, t := range q.Topics {
+		for _, p := range t.Partitions {
+			r.fromStart = r.fromStart || p.Timestamp != latest
+		}
+	}
+	a, ok := e.Response.(*wire.ListOffsetsResponse)
+	if !ok {
+		return
+	}
+	for _, t := range a.Topics {
+		for _, l := range t.Partitions {
+			p := verdict.Partition{Topic: t.Name, Index: l.PartitionIndex}
+			if _, committed := r.committed[p]; !committed && l.ErrorCode == 0 && (r.s.transactionalID == "" || r.s.commits == 0) {
+				put(r.skippedTo, p, l.Offset)
+			}
+		}
+	}
+}
+
+// commitInterval estimates the time between two commits, as the median of the recent ones.
+func (r *recorder) commitInterval() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var gaps []verdict.Time
+	for i := max(1, len(r.commits)-9); i < len(r.commits); i++ {
+		gaps = append(gaps, r.commits[i]-r.commits[i-1])
+	}
+	if len(gaps) == 0 {
+		return aimTimeout
+	}
+	slices.Sort(gaps)
+	return time.Duration(gaps[len(gaps)/2]) + 100*time.Millisecond
+}
+
+func (r *recorder) groupNames() []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Sorted(maps.Keys(r.groups))
+}
+
+// complete adds what was recorded to a history that has its records.
+func (r *recorder) complete(h *verdict.History) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	h.Rebalances, h.Inits, h.Commits = slices.Clone(r.rebalances), slices.Clone(r.inits), slices.Clone(r.commits)
+	if h.Progress = slices.Clone(r.writes); !r.s.writes {
+		h.Progress = slices.Clone(r.reads)
+	}
+	if !r.fromStart {
+		h.SkippedTo = maps.Clone(r.skippedTo)
+	}
+	for _, id := range slices.Sorted(maps.Keys(r.clients)) {
+		h.Clients = append(h.Clients, *r.clients[id])
+	}
+	h.Overflow = h.Overflow || r.s.overflow
+	r.date(h)
+}
