@@ -66,9 +66,8 @@ func Command(s *cli.Session) *cobra.Command {
 			"  millrace sim --seed 7                 one run, with a summary\n" +
 			"  millrace sim --seeds 1-1000 --jobs 4  many runs, in several processes\n" +
 			"  millrace sim --seeds 1-1000 --twice   each seed twice: the hashes must match\n" +
-			"  millrace sim --seeds 1-1000 --shard 2/4 --json > 2.json\n" +
-			"                                        a quarter of the seeds, for one of four machines\n" +
-			"  millrace sim merge *.json             one report from all shards\n" +
+			"  millrace sim --seeds 1-8 --shard 2/4  a quarter of the seeds\n" +
+			"  millrace sim merge *.json             combine the shards' --json output\n" +
 			"  millrace sim --plan FILE              replay the plan of a failure\n" +
 			"  millrace sim --plan FILE --shrink     minimize a failing plan\n" +
 			"  millrace sim why FILE                 explain the failure",
