@@ -22,7 +22,7 @@ func TestRegisteredNumbers(t *testing.T) {
 		}
 	}
 	want := []string{
-		"groups: key type 0",
+		"groups: call +32", "groups: key type 0",
 		"transactions: call +0", "transactions: call +1", "transactions: call +2", "transactions: key type 1",
 		"reassignment: call +4", "reassignment: call +5", // +3 belongs to core
 		"registry: call +22", "registry: call +23", "registry: call +24",

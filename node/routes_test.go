@@ -71,8 +71,13 @@ func TestRoutes(t *testing.T) {
 69 ConsumerGroupDescribe 0-1 GROUP:DESCRIBE, TOPIC:DESCRIBE
 74 ListConfigResources 0-1 CLUSTER:DESCRIBE_CONFIGS
 75 DescribeTopicPartitions 0-0 TOPIC:DESCRIBE
+76 ShareGroupHeartbeat 1-1 GROUP:READ, TOPIC:DESCRIBE
+77 ShareGroupDescribe 1-1 GROUP:DESCRIBE, TOPIC:DESCRIBE
 80 AddRaftVoter 0-1 CLUSTER:ALTER
-81 RemoveRaftVoter 0-0 CLUSTER:ALTER`
+81 RemoveRaftVoter 0-0 CLUSTER:ALTER
+90 DescribeShareGroupOffsets 0-1 GROUP:DESCRIBE, TOPIC:DESCRIBE
+91 AlterShareGroupOffsets 0-0 GROUP:READ, TOPIC:READ
+92 DeleteShareGroupOffsets 0-0 GROUP:DELETE, TOPIC:READ`
 	var got strings.Builder
 	for key := range int16(200) {
 		for _, r := range routes() {

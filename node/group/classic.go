@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"millrace/net/wire"
+	"millrace/node/host"
 )
 
 // state is the state of a classic group, in Kafka's names.
@@ -86,6 +87,9 @@ type classic struct {
 	topics      map[string]struct{}
 	stateMillis int64 // wall time of the last change of state; -1: unknown
 	emptied     bool  // offsets were deleted by request
+	// probed is when a member of a streams group last tried to join, and heard whether a session was renewed since.
+	probed host.Instant
+	heard  bool
 }
 
 func newClassic(id string, wallMillis int64) *classic {

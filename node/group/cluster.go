@@ -1,10 +1,10 @@
 package group
 
 import (
-	"hash/fnv"
 	"slices"
 
 	"millrace/net/wire"
+	"millrace/node/group/kind"
 )
 
 // Cluster is an immutable version of the cluster metadata, as the coordinator sees it.
@@ -22,11 +22,7 @@ type Cluster interface {
 }
 
 // Topic is the metadata of a topic.
-type Topic struct {
-	ID         [16]byte
-	Name       string
-	Partitions int32
-}
+type Topic = kind.Topic
 
 // noCluster is a cluster without topics, which is what a coordinator knows before it is told better.
 type noCluster struct{}
@@ -41,31 +37,10 @@ func (noCluster) GroupConfig(_, _ string) (int64, bool) { return 0, false }
 // SetCluster passes a new version of the metadata. created reports whether topics were created since the
 // previous version. Groups pick up the change with their members' next heartbeats.
 func (c *Coordinator) SetCluster(cluster Cluster, created bool) {
-	c.consumers.cluster, c.topics.cluster = cluster, cluster
+	c.consumers.cluster, c.kinds.cluster, c.topics.cluster = cluster, cluster, cluster
 	if created {
 		c.consumers.topicsVersion = cluster.Version()
 	}
-}
-
-// metadataHash is a hash of what of these topics matters to assignments, 0 if none of them exists. Records keep it, so
-// that a successor knows whether a target assignment was made for the topics as they are. Kafka's hash is another one:
-// who changes between the two assigns once more.
-func metadataHash(cluster Cluster, topics []string) int64 {
-	h := fnv.New64a()
-	found := false
-	for _, name := range topics {
-		t, ok := cluster.Topic(name)
-		if !ok {
-			continue
-		}
-		found = true
-		h.Write(t.ID[:])
-		h.Write([]byte{byte(t.Partitions >> 24), byte(t.Partitions >> 16), byte(t.Partitions >> 8), byte(t.Partitions)})
-	}
-	if !found {
-		return 0
-	}
-	return int64(h.Sum64())
 }
 
 // topicIDs returns the ids of those of the topics that exist, sorted.

@@ -88,7 +88,13 @@ func (o *offsets) endTransaction(tag uint64, r *EndTransactionRequest) {
 // mayCommit decides for OffsetCommit and TxnOffsetCommit whether the offsets may be committed now, and of which partitions.
 func (o *offsets) mayCommit(g *classic, r *OffsetCommitRequest) (allowed func(CommitTopic, int32) ErrorCode, code ErrorCode) {
 	if r.Transaction != nil && r.outsider() {
-		return nil, wire.ErrNone // old clients name no member; one transactional id for each partition fences them
+		// Old clients name no member; one transactional id for each partition fences them.
+		if other := o.groups.kinds.get(r.GroupID); other == nil || other.committer() != nil {
+			return nil, wire.ErrNone
+		}
+	}
+	if other := o.groups.kinds.get(r.GroupID); other != nil {
+		return other.checkCommit(r)
 	}
 	if consumers := o.groups.consumer[r.GroupID]; consumers != nil {
 		return consumers.checkCommit(r)

@@ -130,6 +130,8 @@ func (h *heartbeat) open(groupID string) *refusal {
 	switch g := c.groups.consumer[groupID]; {
 	case g != nil:
 		h.g = g
+	case c.groups.kinds.get(groupID) != nil:
+		return refuse(wire.ErrGroupIdNotFound, notConsumerGroup(groupID))
 	case !h.joins && old == nil:
 		return refuse(wire.ErrGroupIdNotFound, fmt.Sprintf("Consumer group %s not found.", groupID))
 	case old == nil:

@@ -4,13 +4,14 @@ import (
 	"fmt"
 
 	"millrace/net/wire"
+	"millrace/node/group/kind"
 )
 
 // consumerLeave handles a heartbeat with which a member leaves, for good or for a while.
 func (c *consumerProtocol) leave(r *ConsumerHeartbeatRequest) (outcome, *refusal) {
 	g := c.groups.consumer[r.GroupID]
 	switch {
-	case g == nil && c.groups.classic[r.GroupID] != nil:
+	case g == nil && c.groups.has(r.GroupID):
 		return outcome{}, refuse(wire.ErrGroupIdNotFound, notConsumerGroup(r.GroupID))
 	case g == nil:
 		return outcome{}, refuse(wire.ErrGroupIdNotFound, fmt.Sprintf("Group %s not found.", r.GroupID))
@@ -64,7 +65,7 @@ func (c *consumerProtocol) fence(g *consumerGroup, members []*consumerMember, re
 			after.removePattern(pattern)
 		}
 	}
-	w.group(g.id, g.epoch+1, metadataHash(c.cluster, after.subscribedWith(nil, nil)))
+	w.group(g.id, g.epoch+1, kind.MetadataHash(c.cluster, after.subscribedWith(nil, nil)))
 	if after.empty() {
 		w.target(g.id, g.epoch+1, c.now.WallMillis) // from when on its offsets grow old
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"millrace/net/wire"
+	"millrace/node/group/kind"
 )
 
 // patternChange is what a heartbeat does to its member's regular expression.
@@ -134,7 +135,7 @@ func (c *consumerProtocol) resolve(r *resolvePatterns) (outcome, *refusal) {
 		after.setPattern(text, resolved)
 		w.pattern(g.id, text, resolved)
 	}
-	hash := metadataHash(c.cluster, after.subscribedWith(nil, nil))
+	hash := kind.MetadataHash(c.cluster, after.subscribedWith(nil, nil))
 	begins := changed || hash != g.metadataHash
 	if begins {
 		w.group(g.id, g.epoch+1, hash)

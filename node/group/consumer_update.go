@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"millrace/net/wire"
+	"millrace/node/group/kind"
 )
 
 // update lets the member, as it wants to be from now on, into the group: records that, a new group epoch and target if
@@ -67,7 +68,7 @@ func (c *classicMember) same(o *classicMember) bool {
 // group epoch.
 func (h *heartbeat) updateEpoch(member, updated *consumerMember, bump bool) int32 {
 	h.checked = true
-	hash := metadataHash(h.c.cluster, h.g.subscribedWith(member, updated))
+	hash := kind.MetadataHash(h.c.cluster, h.g.subscribedWith(member, updated))
 	epoch := h.g.epoch
 	if bump || hash != h.g.metadataHash {
 		if !bump {

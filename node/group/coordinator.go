@@ -25,6 +25,7 @@ type Coordinator struct {
 	operations    *operations
 	classics      *classicProtocol
 	consumers     *consumerProtocol
+	kinds         *kindProtocol
 	offsets       *offsets
 	deletions     *deletions
 	electedMillis int64
@@ -41,7 +42,9 @@ func New(config Config, random host.Random) *Coordinator {
 	c.operations = &operations{call: call, journal: c.journal, groups: c.groups, queues: map[string]*queue{}, reload: c.reload}
 	c.consumers = &consumerProtocol{call: call, config: &config, ids: ids, timers: c.timers, journal: c.journal,
 		history: c.history, groups: c.groups, classics: c.classics, operations: c.operations, cluster: noCluster{}}
-	c.operations.evaluate = c.consumers.evaluate
+	c.kinds = &kindProtocol{call: call, config: &config, timers: c.timers, journal: c.journal, history: c.history,
+		groups: c.groups, classics: c.classics, operations: c.operations, topics: c.topics, cluster: noCluster{}}
+	c.operations.evaluate = c.evaluate
 	c.offsets = &offsets{call: call, config: &config, journal: c.journal, groups: c.groups, classics: c.classics, topics: c.topics}
 	c.deletions = &deletions{call: call, config: &config, journal: c.journal, history: c.history, groups: c.groups,
 		operations: c.operations, classics: c.classics, topics: c.topics}
@@ -121,7 +124,7 @@ func (c *Coordinator) Step(now Now, in Input) Output {
 	}
 	switch r := in.Request.(type) {
 	case classicRequest:
-		if id := r.group(); c.groups.consumer[id] != nil || c.operations.busy(id) {
+		if id := r.group(); c.groups.consumer[id] != nil || c.groups.kinds.get(id) != nil || c.operations.busy(id) {
 			c.operations.enter(id, operation{in.Tag, r})
 		} else {
 			c.classics.request(in.Tag, r)
@@ -132,6 +135,8 @@ func (c *Coordinator) Step(now Now, in Input) Output {
 		} else {
 			c.operations.enter(r.GroupID, operation{in.Tag, r})
 		}
+	case *KindRequest:
+		c.operations.enter(r.GroupID, operation{in.Tag, r})
 	case *ConsumerDescribeRequest:
 		c.reply(in.Tag, c.consumers.describe(r))
 	case *OffsetCommitRequest:
@@ -144,6 +149,7 @@ func (c *Coordinator) Step(now Now, in Input) Output {
 		c.deletions.deleteOffsets(in.Tag, r)
 	case *TopicsDeletedRequest:
 		c.deletions.deleteTopics(in.Tag, r)
+		c.kinds.dropDeletedTopics()
 	case *DescribeRequest:
 		c.reply(in.Tag, c.describe(r))
 	case *ListRequest:
@@ -158,6 +164,14 @@ func (c *Coordinator) Step(now Now, in Input) Output {
 		panic(fmt.Sprintf("group: a request of unknown type %T", in.Request))
 	}
 	return c.end()
+}
+
+// evaluate passes an operation to the protocol that is responsible for it.
+func (c *Coordinator) evaluate(groupID string, op operation) (outcome, *refusal) {
+	if c.kinds.handles(groupID, op.request) {
+		return c.kinds.evaluate(groupID, op)
+	}
+	return c.consumers.evaluate(groupID, op)
 }
 
 // Deadline returns when Expire should be called next, or Never if no timer is running.
@@ -182,6 +196,10 @@ func (c *Coordinator) fire(key timerKey) {
 	if key.kind == timerCleanup {
 		c.deletions.expire()
 		c.timers.start(key, c.config.OffsetsRetentionInterval)
+		return
+	}
+	if key.kind >= timerOfKind {
+		c.operations.enter(key.group, operation{request: &kindTimeout{key}})
 		return
 	}
 	if key.kind >= timerConsumer {

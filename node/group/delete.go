@@ -23,7 +23,7 @@ type deletions struct {
 
 // deleteOffsets handles OffsetDelete.
 func (d *deletions) deleteOffsets(tag uint64, r *OffsetDeleteRequest) {
-	g, consumers := d.groups.classic[r.GroupID], d.groups.consumer[r.GroupID]
+	g, consumers := d.groups.classic[r.GroupID], d.groups.reader(r.GroupID)
 	switch {
 	case r.GroupID == "":
 		d.reply(tag, &OffsetDeleteResponse{Error: wire.ErrInvalidGroupId})
@@ -89,8 +89,11 @@ func (d *deletions) deleteGroups(tag uint64, r *DeleteRequest) {
 		case slices.Contains(r.GroupIDs[:i], id):
 			out.Groups[i].Error = wire.ErrGroupIdNotFound // by then
 			continue
-		case d.groups.consumer[id] != nil || d.operations.busy(id):
+		case d.groups.consumer[id] != nil || d.groups.kinds.get(id) != nil || d.operations.busy(id):
 			wait.open++
+			if other := d.groups.kinds.get(id); other != nil {
+				out.Groups[i].Kind = other.kind.Name
+			}
 			d.operations.enter(id, operation{request: &removeGroup{groupID: id, done: func(code ErrorCode) {
 				out.Groups[i].Error = code
 				wait.done()

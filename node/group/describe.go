@@ -16,7 +16,7 @@ func (c *Coordinator) describe(r *DescribeRequest) *DescribeResponse {
 		switch {
 		case g != nil:
 			out.Groups = append(out.Groups, g.description())
-		case c.groups.consumer[id] != nil && r.GroupIDNotFound:
+		case c.groups.has(id) && r.GroupIDNotFound:
 			out.Groups = append(out.Groups, Description{GroupID: id, State: stateDead,
 				Error: wire.ErrGroupIdNotFound, ErrorMessage: "Group " + id + " is not a classic group."})
 		case r.GroupIDNotFound:
@@ -65,6 +65,11 @@ func (c *Coordinator) list(r *ListRequest) *ListResponse {
 			out.Groups = append(out.Groups, ListedGroup{GroupID: id, ProtocolType: typeConsumer, State: state, Type: typeConsumer})
 		}
 	}
+	for _, g := range c.journal.image.kinds.existing() {
+		if state := g.Summary().State; passes(r.States, state) && passes(r.Types, g.kind.Name) {
+			out.Groups = append(out.Groups, ListedGroup{GroupID: g.id, ProtocolType: g.kind.Name, State: state, Type: g.kind.Name})
+		}
+	}
 	slices.SortFunc(out.Groups, func(a, b ListedGroup) int { return cmp.Compare(a.GroupID, b.GroupID) })
 	return out
 }
@@ -77,7 +82,7 @@ func (c *consumerProtocol) describe(r *ConsumerDescribeRequest) *ConsumerDescrib
 	case r.GroupID == "":
 		out.Error = wire.ErrInvalidGroupId
 		return out
-	case g == nil && c.groups.classic[r.GroupID] != nil:
+	case g == nil && (c.groups.classic[r.GroupID] != nil || c.groups.kinds.get(r.GroupID) != nil):
 		out.Error, out.ErrorMessage = wire.ErrGroupIdNotFound, notConsumerGroup(r.GroupID)
 		return out
 	case g == nil:

@@ -22,9 +22,10 @@
 //
 //	deletions          removes groups and offsets: on request, with their topics, and on expiry
 //	offsets            commits and fetches offsets
+//	kindProtocol       share groups and streams groups, through package kind
 //	consumerProtocol   members of consumer groups
 //	classicProtocol    members of classic groups: join, sync, heartbeat, leave
-//	operations         the operation queue of each consumer group
+//	operations         the operation queue of each group that is not a classic one
 //	groups             the live groups by ID
 //	topicCheck         detects offsets of deleted topics, by topic ID
 //	history            the causes of each group's recent rebalances
@@ -50,6 +51,7 @@
 //	out.Appends   batches to append to the partition, in order; each is atomic and has a token
 //	out.Replies   responses to send now, by request tag
 //	out.Begun     rebalances that this call started, with their causes, for metrics and logs
+//	out.Work      work outside the partition, such as orders to the leaders of a share group's partitions
 //
 // Each request gets exactly one reply: immediately, with the outcome of an append (Committed, Failed), or
 // when other members or a timer end a wait (JoinGroup, SyncGroup). A reply never exposes state that is not
@@ -104,6 +106,13 @@
 // A consumer group can have members that use the classic protocol (consumer_classic.go). The first
 // consumer-protocol member upgrades a classic group to a consumer group, and when the last one leaves, the
 // group is downgraded again (migrate.go).
+//
+// # Share groups and streams groups
+//
+// These are implemented in the packages sharegroup and streamsgroup, against the interfaces of package kind.
+// Their requests arrive in a [KindRequest] and share the operation queue of consumer groups. kind_table.go
+// holds their state, and kind_protocol.go evaluates their operations. A further kind needs a package and an
+// entry in the list in kind_table.go.
 //
 // # Diagnostics beyond the Kafka protocol
 //

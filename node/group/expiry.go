@@ -32,13 +32,17 @@ func (d *deletions) expire() {
 	d.history.keep(d.groups.has)
 }
 
-// expireConsumers does so for groups of the consumer protocol. One that is empty goes when it has no offsets any more.
+// expireConsumers does so for consumer groups and streams groups. One that is empty goes when it has no offsets any more.
 func (d *deletions) expireConsumers(b *tombstones) {
-	for _, id := range sortedKeys(d.groups.consumer) {
-		if d.journal.touches(id) || d.operations.busy(id) {
+	ids := sortedKeys(d.groups.consumer)
+	for _, g := range d.groups.kinds.existing() {
+		ids = append(ids, g.id)
+	}
+	for _, id := range ids {
+		g := d.groups.reader(id)
+		if g == nil || d.journal.touches(id) || d.operations.busy(id) {
 			continue
 		}
-		g := d.groups.consumer[id]
 		for _, key := range d.journal.image.offsets.keys(id) {
 			if v, _ := d.journal.image.offsets.get(key); d.expiredConsumer(g, key, v) {
 				b.add(id, offsetTombstone(key))
@@ -52,7 +56,7 @@ func (d *deletions) expireConsumers(b *tombstones) {
 
 // expiredConsumer says whether an offset's time is over. It runs from its commit or from when the group became empty, whichever
 // was later, for topics that no member subscribes to.
-func (d *deletions) expiredConsumer(g *consumerGroup, key offsetKey, v committed) bool {
+func (d *deletions) expiredConsumer(g reader, key offsetKey, v committed) bool {
 	switch {
 	case g.subscribed(key.topic) || d.journal.image.unstable(key):
 		return false

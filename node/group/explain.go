@@ -16,7 +16,7 @@ type StoryRequest struct {
 // StoryResponse holds the diagnostics of a group. Type is empty if the group does not exist.
 type StoryResponse struct {
 	Error ErrorCode
-	Type  string // "classic", "consumer"
+	Type  string // "classic", "consumer", "share", "streams"
 	State string
 	// StateMillis is when the group entered its state. It is 0 if unknown, as for consumer groups, whose
 	// state is derived from their members. CoordinatedMillis is when this coordinator was elected.
@@ -50,6 +50,12 @@ func (c *Coordinator) story(r *StoryRequest) *StoryResponse {
 	} else if g := c.groups.consumer[r.GroupID]; g != nil {
 		out.Type, out.State, out.Epoch = typeConsumer, g.stateName(), g.epoch
 		waiting = g.waiting(c.timers, c.consumers.cluster)
+	} else if g := c.groups.kinds.get(r.GroupID); g != nil {
+		summary := g.Summary()
+		out.Type, out.State, out.Epoch = g.kind.Name, summary.State, summary.Epoch
+		for _, w := range g.Waiting(c.kinds.env(g)) {
+			waiting = append(waiting, waitingFor(w.ID, w.ClientID, w.ClientHost, shorten(w.What, maxCause), nil))
+		}
 	}
 	out.Waiting = waiting[:min(len(waiting), maxWaiting)]
 	out.MoreWaiting = len(waiting) - len(out.Waiting)

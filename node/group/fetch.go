@@ -23,6 +23,11 @@ func (o *offsets) fetched(r *OffsetFetchRequest) *OffsetFetchResponse {
 			return &OffsetFetchResponse{Error: code}
 		}
 	}
+	if g := o.journal.image.kinds.get(r.GroupID); g != nil && g.committer() != nil {
+		if code := g.committer().CheckFetch(r.MemberID, r.MemberEpoch); code != wire.ErrNone {
+			return &OffsetFetchResponse{Error: code}
+		}
+	}
 	topics := r.Topics
 	if r.All {
 		topics = nil

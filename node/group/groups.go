@@ -1,6 +1,6 @@
 package group
 
-// groups holds the groups as their leader knows them. Other replicas have none. No id is in both maps.
+// groups holds the groups as their leader knows them. Other replicas have none. An id names at most one existing group.
 type groups struct {
 	*call
 	elected  bool // whether the groups are led here
@@ -8,19 +8,24 @@ type groups struct {
 	history  *history
 	classic  map[string]*classic
 	consumer map[string]*consumerGroup
+	kinds    kindTable
 }
 
 func newGroups(c *call, j *journal, h *history) *groups {
-	return &groups{call: c, journal: j, history: h, classic: map[string]*classic{}, consumer: map[string]*consumerGroup{}}
+	return &groups{call: c, journal: j, history: h, classic: map[string]*classic{}, consumer: map[string]*consumerGroup{},
+		kinds: kindTable{}}
 }
 
 // reset forgets all of them.
 func (s *groups) reset() {
 	clear(s.classic)
 	clear(s.consumer)
+	clear(s.kinds)
 }
 
-func (s *groups) has(id string) bool { return s.classic[id] != nil || s.consumer[id] != nil }
+func (s *groups) has(id string) bool {
+	return s.classic[id] != nil || s.consumer[id] != nil || s.kinds.get(id) != nil
+}
 
 // create makes a classic group. Nothing is stored until it has something to store.
 func (s *groups) create(id string) *classic {
@@ -57,4 +62,22 @@ func (s *groups) deleted(id string) {
 	}
 	delete(s.classic, id)
 	s.follow([]string{id})
+}
+
+// reader is a group with committed offsets whose subscriptions the coordinator always knows.
+type reader interface {
+	subscribed(topic string) bool
+	empty() bool
+	emptySince() int64
+}
+
+// reader returns the consumer group or streams group with this id, or nil.
+func (s *groups) reader(id string) reader {
+	if g := s.consumer[id]; g != nil {
+		return g
+	}
+	if g := s.kinds.get(id); g != nil && g.committer() != nil {
+		return g
+	}
+	return nil
 }

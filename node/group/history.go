@@ -13,7 +13,7 @@ const (
 )
 
 // Rebalance describes a started rebalance. Epoch is the new generation of a classic group, or the new group
-// epoch of a consumer group.
+// epoch of another group.
 type Rebalance struct {
 	WallMillis int64
 	Epoch      int32
@@ -23,7 +23,7 @@ type Rebalance struct {
 // Begun is a rebalance that a call started, for the broker's metrics and log.
 type Begun struct {
 	GroupID string
-	Type    string // "classic", "consumer"
+	Type    string // "classic", "consumer", "share", "streams"
 	Rebalance
 }
 

@@ -14,6 +14,10 @@ type image struct {
 	groups map[string][]byte
 	// consumers holds the groups of the consumer protocol.
 	consumers map[string]*consumerGroup
+	// kinds holds the groups of the other kinds.
+	kinds kindTable
+	// end is the offset after the last applied record.
+	end int64
 	// offsets holds what counts as committed.
 	offsets offsetTable
 	// pending holds, by producer, what open transactions will commit.
@@ -25,7 +29,7 @@ type offsetTable map[string]map[string]map[int32]committed
 
 func newImage() image {
 	return image{groups: map[string][]byte{}, consumers: map[string]*consumerGroup{}, offsets: offsetTable{},
-		pending: map[int64]offsetTable{}}
+		kinds: kindTable{}, pending: map[int64]offsetTable{}}
 }
 
 func (t offsetTable) get(k offsetKey) (committed, bool) {
@@ -88,7 +92,10 @@ func (im *image) apply(offset int64, producer Producer, record Record) error {
 	if err != nil {
 		return err
 	}
+	im.end = offset + 1
 	switch key.kind {
+	case keyOfKind:
+		return im.kinds.apply(key, record.Value)
 	case keyGroup:
 		return im.applyGroup(key.group, record.Value)
 	case keyOffset:
@@ -174,13 +181,17 @@ func (im *image) pendingKeys(groupID string) []offsetKey {
 
 // knows says whether anything is stored for the group.
 func (im *image) knows(groupID string) bool {
-	return im.groups[groupID] != nil || im.consumers[groupID] != nil || len(im.offsets[groupID]) > 0 || len(im.pendingKeys(groupID)) > 0
+	return im.groups[groupID] != nil || im.consumers[groupID] != nil || im.kinds.get(groupID) != nil ||
+		len(im.offsets[groupID]) > 0 || len(im.pendingKeys(groupID)) > 0
 }
 
 // groupIDs returns all groups that something is stored for, sorted.
 func (im *image) groupIDs() []string {
 	ids := append(sortedKeys(im.groups), sortedKeys(im.consumers)...)
 	ids = append(ids, sortedKeys(im.offsets)...)
+	for _, g := range im.kinds.existing() {
+		ids = append(ids, g.id)
+	}
 	for _, pending := range im.pending { //host:ordered the keys are sorted below
 		ids = append(ids, sortedKeys(pending)...)
 	}

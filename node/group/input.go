@@ -1,6 +1,9 @@
 package group
 
-import "millrace/node/host"
+import (
+	"millrace/node/group/kind"
+	"millrace/node/host"
+)
 
 // Now is the time of a call: timers run on the monotonic clock, timestamps in records on the wall clock.
 type Now struct {
@@ -29,10 +32,7 @@ type Reply struct {
 }
 
 // Record is one record of __consumer_offsets. A nil value is a tombstone.
-type Record struct {
-	Key   []byte
-	Value []byte
-}
+type Record = kind.Record
 
 // Append is a batch to append atomically to the partition. Its outcome is reported by Committed or Failed.
 type Append struct {
@@ -50,6 +50,8 @@ type Output struct {
 	Replies []Reply
 	// Begun lists the rebalances that the call started.
 	Begun []Begun
+	// Work is what groups ask of the broker, such as sharegroup.Orders.
+	Work []any
 }
 
 // ErrorResponse returns a response to r with only this error, in the field where Kafka puts it. It is also
@@ -94,6 +96,8 @@ func ErrorResponse(r Request, code ErrorCode) Response {
 		return &EndTransactionResponse{Error: code}
 	case *ConsumerHeartbeatRequest:
 		return &ConsumerHeartbeatResponse{Error: code}
+	case *KindRequest:
+		return &KindResponse{Error: code}
 	case *ConsumerDescribeRequest:
 		return &ConsumerDescribeResponse{GroupID: r.GroupID, Error: code}
 	}

@@ -52,7 +52,7 @@ type ListedGroup struct {
 	GroupID      string
 	ProtocolType string // empty: a group that only commits offsets
 	State        string
-	Type         string // "classic", "consumer"
+	Type         string // "classic", "consumer", "share", "streams"
 }
 
 // DeleteRequest removes groups with their offsets (DeleteGroups, API key 42).
@@ -69,6 +69,8 @@ type DeleteResponse struct {
 type DeletedGroup struct {
 	GroupID string
 	Error   ErrorCode
+	// Kind is the type of a deleted share group or streams group.
+	Kind string
 }
 
 func (*DescribeRequest) request()   {}

@@ -184,6 +184,7 @@ func (c *classicProtocol) answerJoin(g *classic, m *member, r *JoinResponse) boo
 
 // session gives the member its session timeout from now on.
 func (c *classicProtocol) session(g *classic, m *member) {
+	g.heard = true
 	c.timers.start(memberTimer(g, m.id), m.sessionTimeout)
 }
 

@@ -10,10 +10,16 @@ func (c *Coordinator) load() {
 	for _, id := range c.journal.image.groupIDs() {
 		c.loadOne(id)
 	}
+	for _, g := range c.journal.image.kinds.all() {
+		c.kinds.load(g)
+	}
 }
 
-// loadOne makes the live group of one that the image knows.
+// loadOne makes the live classic or consumer group of one that the image knows.
 func (c *Coordinator) loadOne(id string) {
+	if c.journal.image.kinds.get(id) != nil {
+		return // its offsets do not make it a classic group (KAFKA-20254)
+	}
 	if g := c.journal.image.consumers[id]; g != nil {
 		c.groups.consumer[id] = g.clone()
 		c.consumers.sessions(c.groups.consumer[id])
@@ -34,6 +40,7 @@ func (c *Coordinator) reload(id string, code ErrorCode) {
 	if g := c.groups.consumer[id]; g != nil {
 		c.consumers.end(g)
 	}
+	c.kinds.reload(id)
 	if c.journal.image.knows(id) {
 		c.loadOne(id)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"millrace/net/wire"
+	"millrace/node/group/kind"
 )
 
 // A group of consumers changes its protocol with its members, one by one. The first member that speaks the consumer
@@ -52,7 +53,7 @@ func (h *heartbeat) upgrade(old *classic) *refusal {
 		// What its members have need not be all that there is: they may wait for their assignment, or the topics have grown
 		// since their leader assigned them. Whoever comes may come as one of them, which by itself is no reason for a new
 		// assignment. Another hash is.
-		hash := metadataHash(h.c.cluster, sortedNames(topics))
+		hash := kind.MetadataHash(h.c.cluster, sortedNames(topics))
 		hash++
 		w.group(old.id, old.generation, hash)
 		for _, m := range members {

@@ -45,6 +45,12 @@ func (c *Coordinator) observe(r *ObserveRequest) *ObserveResponse {
 		state := c.groups.consumer[id].stateName()
 		counts[typeConsumer][state]++
 	}
+	for _, g := range c.groups.kinds.existing() {
+		if counts[g.kind.Name] == nil {
+			counts[g.kind.Name] = map[string]int{}
+		}
+		counts[g.kind.Name][g.Summary().State]++
+	}
 	for _, typ := range sortedKeys(counts) {
 		for _, state := range sortedKeys(counts[typ]) {
 			out.Counts = append(out.Counts, Counted{typ, state, counts[typ][state]})

@@ -6,7 +6,7 @@ import (
 	"millrace/net/wire"
 )
 
-// operations changes consumer groups by one operation after the other. An operation looks at its group as those before it
+// operations changes groups other than classic ones by one operation after the other. An operation looks at its group as those before it
 // left it, stored or not, and is answered when all that it looked at is stored.
 //
 // Of each group one append is open at a time. What comes meanwhile waits, and goes into the next one together. If the
@@ -18,6 +18,8 @@ type operations struct {
 	queues  map[string]*queue
 	// evaluate finds out what an operation comes to. It changes nothing.
 	evaluate func(groupID string, op operation) (outcome, *refusal)
+	// staged is the number of records that precede the evaluated operation in its batch.
+	staged int
 	// reload makes a group again what the image says.
 	reload func(groupID string, code ErrorCode)
 }
@@ -113,6 +115,7 @@ func (o *operations) carryOut(groupID string, q *queue) evaluated {
 	var b evaluated
 	for len(q.waiting) > 0 && b.size < batchBytes {
 		op := q.waiting[0]
+		o.staged = len(b.records)
 		out, refused := o.evaluate(groupID, op)
 		switch {
 		case refused != nil:
@@ -143,7 +146,11 @@ func (o *operations) carryOut(groupID string, q *queue) evaluated {
 // them.
 func (o *operations) accept(r Record) {
 	key, err := decodeKey(r.Key)
-	if err == nil && key.kind >= keyConsumerGroup {
+	switch {
+	case err != nil:
+	case key.kind == keyOfKind:
+		err = o.groups.kinds.apply(key, r.Value)
+	case key.kind >= keyConsumerGroup:
 		err = applyConsumer(o.groups.consumer, key, r.Value)
 	}
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"millrace/net/wire"
+	"millrace/node/group/kind"
 )
 
 // Keys begin with a version that says which kind of record it is:
@@ -16,7 +17,7 @@ import (
 // All numbers are big-endian; strings have a 16-bit length, in version 4 a compact one. Written are, as by Kafka 4.3:
 // offsets in version 4, which has the topic id, or in version 1 when they have an expiry of their own (clients before
 // version 5 of OffsetCommit), groups in version 3. Higher key versions belong to the other kinds of groups: those of
-// consumer groups are in consumer_records.go.
+// consumer groups are in consumer_records.go, the rest in the packages of their kinds.
 const (
 	offsetKeyVersion    = 1
 	groupKeyVersion     = 2
@@ -32,6 +33,7 @@ const (
 	keyOther keyKind = iota // of a type that this package does not know
 	keyOffset
 	keyGroup
+	keyOfKind // of a share group or a streams group
 	// Of consumer groups:
 	keyConsumerGroup
 	keyConsumerTopics
@@ -56,6 +58,9 @@ type recordKey struct {
 	group   string
 	member  string
 	pattern string
+	// of and ofKind are set for keyOfKind.
+	of     *kind.Kind
+	ofKind kind.Key
 }
 
 // committed is a committed offset as the log has it.
@@ -88,6 +93,9 @@ func decodeKey(b []byte) (recordKey, error) {
 	default:
 		var known bool
 		if key, known = decodeConsumerKey(r, version); !known {
+			key, known = decodeKindKey(r, version)
+		}
+		if !known {
 			return recordKey{kind: keyOther}, nil
 		}
 	}

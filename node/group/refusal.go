@@ -15,6 +15,8 @@ func (e *refusal) to(r Request) Response {
 	switch r := r.(type) {
 	case *ConsumerHeartbeatRequest:
 		return &ConsumerHeartbeatResponse{Error: e.code, ErrorMessage: e.message}
+	case *KindRequest:
+		return &KindResponse{Error: e.code, ErrorMessage: e.message}
 	case *JoinRequest:
 		return &JoinResponse{Error: e.code, MemberID: r.MemberID, Generation: -1}
 	case *SyncRequest, *HeartbeatRequest, *LeaveRequest:

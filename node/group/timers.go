@@ -20,6 +20,8 @@ const (
 	timerRebalance    // the time to give partitions back
 	timerConsumerJoin // the time in which a member of the classic protocol must join again
 	timerConsumerSync // the time in which it must ask for its assignment
+	// timerOfKind is the first of the timers of the other kinds; see kindTimers.
+	timerOfKind
 )
 
 type timerKey struct {
@@ -77,7 +79,7 @@ func (t *timers) schedule(key timerKey, deadline host.Instant) {
 // postpone moves the timers by which members lose their partitions.
 func (t *timers) postpone(d time.Duration) {
 	for _, n := range t.heap {
-		if kind := n.key.kind; kind == timerMember || kind == timerConsumer || kind == timerRebalance {
+		if kind := n.key.kind; kind == timerMember || kind == timerConsumer || kind == timerRebalance || kind.ofKindMember() {
 			n.deadline = n.deadline.Add(d)
 		}
 	}

@@ -34,6 +34,15 @@ func (t *topicCheck) undecided(name string, id wire.UUID) bool {
 	return t.unconfirmed[id] && t.missing(name, id)
 }
 
+// purged reports whether a topic is known to be deleted, and cannot be restored under any name.
+func (t *topicCheck) purged(topic Topic) bool {
+	if !t.deleted(topic.Name, topic.ID) {
+		return false
+	}
+	_, renamed := t.cluster.TopicByID(topic.ID)
+	return !renamed && !t.cluster.Restorable(topic.Name, topic.ID)
+}
+
 // nameMissing reports whether the metadata has no topic of this name.
 func (t *topicCheck) nameMissing(name string) bool {
 	if t.cluster == nil {
@@ -43,7 +52,7 @@ func (t *topicCheck) nameMissing(name string) bool {
 	return !ok
 }
 
-// CheckTopics follows Elect. It reports whether the log has offsets of topics that the metadata lacks. If so, the caller reads
+// CheckTopics follows Elect. It reports whether the log has offsets or share group state of topics that the metadata lacks. If so, the caller reads
 // the current metadata, passes it to SetCluster, and sends a [TopicsDeletedRequest] with Current set. Until then a fetch of
 // such an offset fails with COORDINATOR_LOAD_IN_PROGRESS.
 func (c *Coordinator) CheckTopics() bool {
@@ -56,6 +65,13 @@ func (c *Coordinator) CheckTopics() bool {
 			found = true
 		}
 	})
+	for _, g := range c.groups.kinds.all() {
+		for _, topic := range g.topics() {
+			if t.missing(topic.Name, topic.ID) {
+				t.unconfirmed[topic.ID], found = true, true
+			}
+		}
+	}
 	return found
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"millrace/net/wire"
+	"millrace/node/group/kind"
 	"millrace/node/host"
 )
 
@@ -22,6 +23,10 @@ type world struct {
 	asked  map[uint64]Request // without an answer
 	// cluster is what a coordinator is told after a crash; nil: nothing.
 	cluster Cluster
+	// settings, if not nil, lets a coordinator serve the kinds after a crash; epoch counts those. work collects Output.Work.
+	settings func(string) kind.Settings
+	epoch    int32
+	work     []any
 	// seen is called with each reply, in order.
 	seen func(tag uint64, r Request, answer Response)
 }
@@ -56,7 +61,7 @@ func (w *world) ask(r Request) uint64 {
 }
 
 func (w *world) handle(out Output) {
-	w.open = append(w.open, out.Appends...)
+	w.open, w.work = append(w.open, out.Appends...), append(w.work, out.Work...)
 	for _, r := range out.Replies {
 		request, ok := w.asked[r.Tag]
 		if !ok {
@@ -113,6 +118,8 @@ func (w *world) restart() error {
 	if w.cluster != nil {
 		w.c.SetCluster(w.cluster, true)
 	}
+	w.epoch++
+	w.c.ServeKinds(w.epoch, w.settings)
 	w.handle(w.c.Elect(w.time()))
 	return nil
 }

@@ -34,13 +34,13 @@ var importRules = map[string][]string{
 	"net/peer":   {"node/host", "partition/batch"},
 	"net/ports":  {},
 
-	"node/catalog": {"node/access", "node/host", "node/ordered", "node/quota", "partition/batch", "net/wire"},
-	"node/group":   {"node/host", "node/ordered", "partition/batch", "net/wire"},
-	"node/txn":     {"node/host", "node/ordered", "partition/batch", "net/wire"},
-	"node/config":  {"node/host", "net/wire"},
-	"node/login":   {"node/catalog", "node/ordered"},
-	"node/balance": {"node/catalog"},
-	"node/schemas": {"node/ordered"},
+	"node/catalog":  {"node/access", "node/host", "node/ordered", "node/quota", "partition/batch", "net/wire"},
+	"node/group...": {"node/group...", "node/topology", "node/host", "node/ordered", "partition/batch", "net/wire"},
+	"node/txn":      {"node/host", "node/ordered", "partition/batch", "net/wire"},
+	"node/config":   {"node/host", "net/wire"},
+	"node/login":    {"node/catalog", "node/ordered"},
+	"node/balance":  {"node/catalog"},
+	"node/schemas":  {"node/ordered"},
 	// net/wire for the names of Kafka's errors
 	"node/shard": {"node/host", "node/ordered", "node/catalog", "partition...", "wal", "net/wire"},
 	"node/store": {"node/host", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
@@ -49,7 +49,7 @@ var importRules = map[string][]string{
 
 	// The broker: core imports no feature, and a feature only the features that its constructor takes.
 	"node/internal/core":         feature("node/coordinator", "node/login", "node/balance", "node/quota", "wal", "net..."),
-	"node/internal/groups":       feature("node/coordinator", "node/group"),
+	"node/internal/groups":       feature("node/coordinator", "node/group...", "node/share", "node/topology"),
 	"node/internal/transactions": feature("node/internal/groups", "node/coordinator", "node/group", "node/txn"),
 	"node/internal/records":      feature("node/internal/transactions", "node/internal/registry", "node/schemas", "node/txn", "net/server"),
 	"node/internal/security":     feature("node/login", "node/quota", "net/server"),

@@ -61,6 +61,9 @@ func (s *Service) updateFeatures(c *core.Request, q *wire.UpdateFeaturesRequest)
 // finalize sets the level of a feature.
 func finalize(c *core.Request, feature string, to int16, deadline host.Instant) catalog.Result {
 	defer c.EndWait(c.BeginWait())
+	if derivedFeature(feature) {
+		return catalog.Result{}
+	}
 	if feature == level.Feature {
 		before := c.Broker.Store.Catalog()
 		result := c.Broker.Store.Raise(level.Level(to), deadline) // no ACL can have changed: there are none yet

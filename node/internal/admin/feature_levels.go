@@ -1,7 +1,9 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -32,8 +34,20 @@ func featuresAt(at level.Level) []featureRange {
 	if at >= level.Two {
 		all[3] = featureRange{transactionFeature, 0, 2, 2, 1}
 	}
+	if at >= level.Six {
+		all = append(all, featureRange{shareFeature, 0, 2, 2, 2}, featureRange{streamsFeature, 0, 1, 1, 1})
+		slices.SortFunc(all, func(a, b featureRange) int { return cmp.Compare(a.name, b.name) })
+	}
 	return all
 }
+
+// The features of share groups (2: with dead letters) and streams groups. They follow from the cluster's level and are not stored.
+const (
+	shareFeature   = "share.version"
+	streamsFeature = "streams.version"
+)
+
+func derivedFeature(name string) bool { return name == shareFeature || name == streamsFeature }
 
 // transactionFeature selects the transaction protocol that clients use: KIP-890 from 2 on.
 const transactionFeature = "transaction.version"
@@ -75,10 +89,16 @@ func checkFeature(image *catalog.Image, node int32, name string, to int16, kind 
 		return fail("A feature version cannot be less than 0.")
 	case !known && to == 0:
 		return fail("Feature %s not found.", name)
+	case !known && derivedFeature(name):
+		return fail("This feature cannot be turned on: %s.", level.Refusal(level.Six, image.Level()))
 	case !known:
 		return fail("Local controller %d does not support this feature.", node)
 	case to < f.min || to > f.max:
 		return fail("Local controller %d only supports versions %d-%d", node, f.min, f.max)
+	case derivedFeature(name) && kind == featureUpgrade && to > 0:
+		return "" // setup scripts turn on what is already on
+	case derivedFeature(name) && to > 0 && to < f.least:
+		return fail("This feature cannot be downgraded.")
 	case to < f.current(image) && name == level.Feature:
 		return fail("The level of a cluster never falls: its data is written for programs that know it.")
 	case to < f.current(image) && kind == featureUpgrade:

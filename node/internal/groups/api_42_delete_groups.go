@@ -2,7 +2,9 @@ package groups
 
 import (
 	"millrace/net/wire"
+	"millrace/node/access"
 	"millrace/node/group"
+	"millrace/node/group/sharegroup"
 	"millrace/node/host"
 	"millrace/node/internal/core"
 )
@@ -23,6 +25,7 @@ func (s *Service) deleteGroups(c *core.Request, q *wire.DeleteGroupsRequest) wir
 		}
 	}
 	deadline := Deadline(c)
+	var shares []string
 	for i, r := range requests {
 		answer, ok := core.AwaitOutcome(c, answers[i], deadline)
 		if !ok {
@@ -30,7 +33,15 @@ func (s *Service) deleteGroups(c *core.Request, q *wire.DeleteGroupsRequest) wir
 		}
 		for _, g := range answer.(*group.DeleteResponse).Groups {
 			a.Results = append(a.Results, wire.DeleteGroupsResponseDeletableGroupResult{GroupId: g.GroupID, ErrorCode: g.Error})
+			if g.Error == wire.ErrNone && g.Kind == sharegroup.Name {
+				c.AuditChange(core.OnGroup(access.Delete, g.GroupID), "share group deleted")
+				shares = append(shares, g.GroupID)
+			}
 		}
+	}
+	deadline = c.Now().Add(sharegroup.OrderTimeout)
+	for _, id := range shares {
+		s.deliverPending(c, id, deadline)
 	}
 	return a
 }

@@ -12,7 +12,7 @@ import (
 //
 // Versions: 1 adds regular expressions and client-generated member ids.
 func (s *Service) consumerGroupHeartbeat(c *core.Request, q *wire.ConsumerGroupHeartbeatRequest) wire.Message {
-	if code := authorizeSubscription(c, q); code != wire.ErrNone {
+	if code := authorizeSubscription(c, q.GroupId, q.SubscribedTopicNames); code != wire.ErrNone {
 		a := wire.NewConsumerGroupHeartbeatResponse()
 		a.ErrorCode = code
 		return a
@@ -61,11 +61,11 @@ func (s *Service) consumerGroupHeartbeat(c *core.Request, q *wire.ConsumerGroupH
 }
 
 // authorizeSubscription requires READ on the group and DESCRIBE on every subscribed topic.
-func authorizeSubscription(c *core.Request, q *wire.ConsumerGroupHeartbeatRequest) wire.ErrorCode {
-	if code := c.Authorize(core.OnGroup(access.Read, q.GroupId)); code != wire.ErrNone {
+func authorizeSubscription(c *core.Request, groupID string, topics []string) wire.ErrorCode {
+	if code := c.Authorize(core.OnGroup(access.Read, groupID)); code != wire.ErrNone {
 		return code
 	}
-	for _, name := range q.SubscribedTopicNames {
+	for _, name := range topics {
 		if code := c.Authorize(core.OnTopic(access.Describe, name)); code != wire.ErrNone {
 			return code
 		}

@@ -30,7 +30,7 @@ func (s *Service) consumerGroupDescribe(c *core.Request, q *wire.ConsumerGroupDe
 		}
 		if !seesTopics(c, cluster, d) {
 			g = wire.NewConsumerGroupDescribeResponseDescribedGroup()
-			g.GroupId, g.ErrorCode, g.ErrorMessage = d.GroupID, wire.ErrTopicAuthorizationFailed, core.NullString("The group has described topic(s) that the client is not authorized to describe.")
+			g.GroupId, g.ErrorCode, g.ErrorMessage = d.GroupID, wire.ErrTopicAuthorizationFailed, core.NullString(hiddenTopicsMessage)
 			a.Groups = append(a.Groups, g)
 			continue
 		}

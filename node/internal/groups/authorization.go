@@ -4,13 +4,14 @@ import (
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/group"
+	"millrace/node/group/sharegroup"
 	"millrace/node/internal/core"
 )
 
 // requiredOperation returns the operation on the group that a coordinator request requires. Request types that are not listed are
 // denied.
 func requiredOperation(r group.Request) (access.Operation, bool) {
-	switch r.(type) {
+	switch r := r.(type) {
 	case *group.JoinRequest, *group.SyncRequest, *group.HeartbeatRequest, *group.LeaveRequest, *group.OffsetCommitRequest,
 		*group.ConsumerHeartbeatRequest:
 		return access.Read, true
@@ -18,6 +19,15 @@ func requiredOperation(r group.Request) (access.Operation, bool) {
 		return access.Describe, true
 	case *group.DeleteRequest, *group.OffsetDeleteRequest:
 		return access.Delete, true
+	case *group.KindRequest:
+		switch r.Body.(type) {
+		case *sharegroup.Heartbeat, *sharegroup.AlterOffsets:
+			return access.Read, true
+		case *sharegroup.Describe, *sharegroup.ListQueues:
+			return access.Describe, true
+		case *sharegroup.DeleteOffsets:
+			return access.Delete, true
+		}
 	}
 	return 0, false
 }

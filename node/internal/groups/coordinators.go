@@ -2,6 +2,7 @@ package groups
 
 import (
 	"cmp"
+	"slices"
 
 	"millrace/net/wire"
 	"millrace/node/coordinator"
@@ -13,11 +14,7 @@ import (
 
 // rebalanceStarted counts and logs a rebalance.
 func (s *Service) rebalanceStarted(e group.Begun) {
-	of := s.rebalances[0]
-	if e.Type == "consumer" {
-		of = s.rebalances[1]
-	}
-	of.Add(1)
+	s.rebalances[slices.Index(groupTypes[:], e.Type)].Add(1)
 	s.broker.Host.Log.Info("group rebalance started", "group", e.GroupID, "type", e.Type, "epoch", e.Epoch, "reason", e.Reason)
 }
 

@@ -6,6 +6,9 @@ import (
 	"millrace/node/group"
 	"millrace/node/host"
 	"millrace/node/internal/core"
+	"millrace/node/level"
+	"millrace/node/share"
+	"millrace/node/store"
 )
 
 // Service runs the group coordinators of a broker, serves the group APIs and measures consumer lag.
@@ -15,18 +18,25 @@ type Service struct {
 
 	broker       *core.Broker
 	coordinators *coordinator.Service[group.Request, group.Response]
+	leaders      share.Leaders
 	// stopping is set at shutdown, metered when the lag task has exited.
 	stopping *host.Future[struct{}]
 	metered  *host.Future[struct{}]
 	// report is the latest lag measurement of the groups that this broker coordinates.
 	report *host.Snapshot[LagReport]
-	// rebalances counts started rebalances of classic and of consumer groups; commits counts committed offsets.
-	rebalances [2]*host.Counter
+	// rebalances counts started rebalances by the index in groupTypes; commits counts committed offsets.
+	rebalances [len(groupTypes)]*host.Counter
 	commits    *host.Counter
 }
 
 // KeyType is the FindCoordinator key type of groups.
 const KeyType int8 = 0
+
+// callSubscription is the peer call that sends a subscriptionCall to a share group's coordinator.
+const callSubscription = store.FirstCall + 32
+
+// groupTypes are the types of groups, as ListGroups and the metrics name them.
+var groupTypes = [...]string{"classic", "consumer", "share", "streams"}
 
 // New returns the feature for a broker.
 func New(b *core.Broker) *Service {
@@ -47,7 +57,13 @@ func New(b *core.Broker) *Service {
 			core.NewRoute(remove.And(access.Topic, access.Read), s.offsetDelete, 0, 0),
 			core.NewRoute(read.And(access.Topic, access.Describe), s.consumerGroupHeartbeat, 0, 1),
 			core.NewRoute(describe.And(access.Topic, access.Describe), s.consumerGroupDescribe, 0, 1),
+			core.NewRoute(read.And(access.Topic, access.Describe), s.shareGroupHeartbeat, 1, 1).Since(level.Six),
+			core.NewRoute(describe.And(access.Topic, access.Describe), s.shareGroupDescribe, 1, 1).Since(level.Six),
+			core.NewRoute(describe.And(access.Topic, access.Describe), s.describeShareGroupOffsets, 0, 1).Since(level.Six),
+			core.NewRoute(read.And(access.Topic, access.Read), s.alterShareGroupOffsets, 0, 0).Since(level.Six),
+			core.NewRoute(remove.And(access.Topic, access.Read), s.deleteShareGroupOffsets, 0, 0).Since(level.Six),
 		},
+		PeerCalls: []core.PeerCall{core.JSONCall(callSubscription, s.serveSubscription)},
 		Coordinators: []core.CoordinatorType{{
 			KeyType: KeyType, Resource: access.Group, Topic: core.OffsetsTopic,
 			Prepare: s.prepareCoordinators, Partitions: s.Partitions, PartitionOf: group.PartitionOf,

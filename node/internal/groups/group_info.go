@@ -14,7 +14,7 @@ import (
 // GroupInfo is the state of a group beyond Kafka's protocol, in a tagged field of DescribeGroups. Times are Unix milliseconds.
 // Fields may be added; none changes its meaning.
 type GroupInfo struct {
-	Type  string `json:"type"` // classic or consumer
+	Type  string `json:"type"` // classic, consumer, share or streams
 	State string `json:"state"`
 	// StateSince is when the group came into its state, 0 when that is not known.
 	StateSince int64 `json:"stateSince,omitempty"`

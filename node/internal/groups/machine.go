@@ -39,10 +39,11 @@ func (m *groupMachine) Apply(h *batch.Header, r *batch.Record) error {
 	return m.Coordinator.Apply(r.Offset, producer, group.Record{Key: r.Key, Value: r.Value})
 }
 
-func (m *groupMachine) Elect(now coordinator.Now, image *catalog.Image, _ int32) groupOutput {
+func (m *groupMachine) Elect(now coordinator.Now, image *catalog.Image, epoch int32) groupOutput {
 	m.Reconfigure(m.service.groupConfig(image))
 	m.image = image
 	m.SetCluster(&groupCluster{image}, true)
+	m.ServeKinds(epoch, m.settings)
 	out := m.output(m.Coordinator.Elect(group.Now(now)))
 	if image.Brokers.Len() > 1 {
 		m.Overlap(m.service.broker.Store.Overlap())
@@ -101,6 +102,9 @@ func (m *groupMachine) Failed(now coordinator.Now, token uint64, code wire.Error
 func (m *groupMachine) output(from group.Output) groupOutput {
 	for _, e := range from.Begun {
 		m.service.rebalanceStarted(e)
+	}
+	for _, work := range from.Work {
+		m.service.work(work)
 	}
 	var out groupOutput
 	for _, r := range from.Replies {

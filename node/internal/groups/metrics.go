@@ -17,20 +17,17 @@ const (
 // metrics returns the metrics of the groups that this broker coordinates.
 func (s *Service) metrics(*store.Overview) []core.Metric {
 	report := s.report.Load()
-	groups := core.Metric{Name: "millrace_groups", Help: "Consumer groups that this node coordinates, by type and state.", Kind: core.MetricGauge}
+	groups := core.Metric{Name: "millrace_groups", Help: "Groups that this node coordinates, by type and state.", Kind: core.MetricGauge}
 	for _, c := range report.Counts {
 		groups.Samples = append(groups.Samples, core.Sample{Labels: [][2]string{{"state", c.State}, {"type", c.Type}}, Value: float64(c.Groups)})
 	}
+	rebalances := core.Metric{Name: "millrace_group_rebalances_total", Kind: core.MetricCounter,
+		Help: "Rebalances started, by group type. For all but classic groups, new group epochs."}
+	for i, typ := range groupTypes {
+		rebalances.Samples = append(rebalances.Samples, core.Sample{Labels: [][2]string{{"type", typ}}, Value: float64(s.rebalances[i].Load())})
+	}
 	list := []core.Metric{
-		groups,
-		{
-			Name: "millrace_group_rebalances_total", Kind: core.MetricCounter,
-			Help: "Rebalances started, by group type. For consumer groups, new group epochs.",
-			Samples: []core.Sample{
-				{Labels: [][2]string{{"type", "classic"}}, Value: float64(s.rebalances[0].Load())},
-				{Labels: [][2]string{{"type", "consumer"}}, Value: float64(s.rebalances[1].Load())},
-			},
-		},
+		groups, rebalances,
 		core.CounterMetric("millrace_group_offsets_committed_total", "Offsets that groups have committed.", core.MetricCounter, s.commits),
 	}
 	return append(list, report.Metrics()...)
