@@ -1,0 +1,120 @@
+package faultapi
+
+import (
+	"net/http"
+	"time"
+
+	"millrace/internal/faultrule"
+	"millrace/internal/web/rest"
+)
+
+// DefaultAddr is where the API listens unless told otherwise.
+const DefaultAddr = "127.0.0.1:9640"
+
+// State is the response to GET /state and to every fault of a broker or the network.
+type State struct {
+	BootstrapServers string   `json:"bootstrapServers"`
+	Brokers          []Broker `json:"brokers"`
+}
+
+// Broker is a broker and its faults.
+type Broker struct {
+	ID       int32  `json:"id"`
+	Address  string `json:"address"`
+	Running  bool   `json:"running"`
+	Paused   bool   `json:"paused"`
+	Isolated bool   `json:"isolated"`
+	DiskFull bool   `json:"diskFull"`
+	// HTTP is the URL of its metrics, registry and console, or "" while it is down.
+	HTTP string `json:"http"`
+}
+
+// PowerOff is the body of POST /power-off. No brokers means all.
+type PowerOff struct {
+	Brokers []int32 `json:"brokers"`
+}
+
+// Partition is the body of POST /partition.
+type Partition struct {
+	Sides [][]int32 `json:"sides"`
+}
+
+// Topic is the body of POST /topics, and its response.
+type Topic struct {
+	Name       string            `json:"name"`
+	Partitions int32             `json:"partitions,omitempty"`
+	Replicas   int16             `json:"replicas,omitempty"`
+	Configs    map[string]string `json:"configs,omitempty"`
+}
+
+// MoveLeader is the body of POST /leader. To 0 is any other broker.
+type MoveLeader struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	To        int32  `json:"to"`
+}
+
+// MoveCoordinator is the body of POST /coordinator. It has either a group or a transactional id.
+type MoveCoordinator struct {
+	Group           string `json:"group,omitempty"`
+	TransactionalID string `json:"transactionalId,omitempty"`
+	To              int32  `json:"to"`
+}
+
+// Location is the response about a leader or a coordinator.
+type Location struct {
+	Broker int32 `json:"broker"`
+}
+
+// Rule is the body of POST /rules. The fields are those of faultrule.Rule.
+type Rule struct {
+	API      string  `json:"api,omitempty"`
+	Topic    string  `json:"topic,omitempty"`
+	ClientID string  `json:"clientId,omitempty"`
+	Broker   int32   `json:"broker,omitempty"`
+	Nth      int     `json:"nth,omitempty"`
+	Times    int     `json:"times,omitempty"`
+	Chance   float64 `json:"chance,omitempty"`
+	Action   string  `json:"action,omitempty"`
+	Error    string  `json:"error,omitempty"`
+	DelayMs  float64 `json:"delayMs,omitempty"`
+	Force    bool    `json:"force,omitempty"`
+}
+
+// RuleStatus is a rule and what it has done.
+type RuleStatus struct {
+	ID int `json:"id"`
+	Rule
+	Matches int `json:"matches"`
+	Hits    int `json:"hits"`
+}
+
+// Rules is the response to GET /rules and DELETE /rules.
+type Rules struct {
+	Rules []RuleStatus `json:"rules"`
+}
+
+// Failure is the body of a response with a status of 400 or above.
+type Failure struct {
+	Error string `json:"error"`
+}
+
+// maxDelay keeps a delay far from overflowing a time.Duration.
+const maxDelay = 24 * time.Hour
+
+func (r Rule) parse() (faultrule.Rule, error) {
+	if r.DelayMs < 0 || r.DelayMs > float64(maxDelay.Milliseconds()) {
+		return faultrule.Rule{}, rest.Errorf(http.StatusBadRequest, "the delay must be between 0 and %d ms", maxDelay.Milliseconds())
+	}
+	return faultrule.Rule{
+		API: r.API, Topic: r.Topic, ClientID: r.ClientID, Broker: r.Broker, Nth: r.Nth, Times: r.Times, Chance: r.Chance,
+		Action: faultrule.Action(r.Action), Error: r.Error, Delay: time.Duration(r.DelayMs * float64(time.Millisecond)), Force: r.Force,
+	}, nil
+}
+
+func statusOf(s faultrule.Status) RuleStatus {
+	return RuleStatus{ID: s.ID, Matches: s.Matches, Hits: s.Hits, Rule: Rule{
+		API: s.API, Topic: s.Topic, ClientID: s.ClientID, Broker: s.Broker, Nth: s.Nth, Times: s.Times, Chance: s.Chance,
+		Action: string(s.Action), Error: s.Error, DelayMs: float64(s.Delay) / float64(time.Millisecond), Force: s.Force,
+	}}
+}

@@ -1,0 +1,66 @@
+package faultapi
+
+import (
+	"cmp"
+	"net/http"
+
+	"millrace/internal/web/rest"
+)
+
+// maxRules limits the memory of rules, which stay after their last hit, and the work for each request.
+const maxRules = 10_000
+
+func (a *api) addRule(_ *http.Request, r Rule) (any, error) {
+	rule, err := r.parse()
+	if err = cmp.Or(err, a.checkOptional(r.Broker)); err != nil {
+		return nil, err
+	}
+	if len(a.rules.Rules()) >= maxRules {
+		return nil, rest.Errorf(http.StatusUnprocessableEntity, "there are %d rules already; delete some", maxRules)
+	}
+	id, err := a.rules.Add(rule)
+	if err != nil {
+		return nil, rest.Errorf(http.StatusBadRequest, "%v", err)
+	}
+	return a.status(id)
+}
+
+func (a *api) status(id int) (RuleStatus, error) {
+	s, ok := a.rules.Rule(id)
+	if !ok {
+		return RuleStatus{}, rest.Errorf(http.StatusNotFound, "there is no rule %d", id)
+	}
+	return statusOf(s), nil
+}
+
+func (a *api) listRules(*http.Request) (any, error) {
+	list := Rules{Rules: []RuleStatus{}}
+	for _, s := range a.rules.Rules() {
+		list.Rules = append(list.Rules, statusOf(s))
+	}
+	return list, nil
+}
+
+func (a *api) clearRules(r *http.Request) (any, error) {
+	defer a.rules.Clear()
+	return a.listRules(r)
+}
+
+func (a *api) namedRule(r *http.Request) (RuleStatus, error) {
+	id, err := parseNumber("rule id", r.PathValue("id"))
+	if err != nil {
+		return RuleStatus{}, err
+	}
+	return a.status(int(id))
+}
+
+func (a *api) getRule(r *http.Request) (any, error) { return a.namedRule(r) }
+
+func (a *api) deleteRule(r *http.Request) (any, error) {
+	s, err := a.namedRule(r)
+	if err != nil {
+		return nil, err
+	}
+	a.rules.Remove(s.ID)
+	return s, nil
+}
