@@ -14,7 +14,7 @@ var helpGroups = []struct {
 	{"Topics and records:", []string{"topic", "produce", "consume", "schema", "group", "transaction", "config"}},
 	{"Brokers and clusters:", []string{"start", "cluster", "broker", "balance", "move", "recover", "debug"}},
 	{"Security:", []string{"secure", "user", "acl", "quota"}},
-	{"Testing:", []string{"bench", "sim", "chaos", "check"}},
+	{"Testing:", []string{"bench", "sim", "chaos", "fault", "check"}},
 }
 
 func groupCommands(root *cobra.Command) {

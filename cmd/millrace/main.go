@@ -17,6 +17,7 @@ import (
 	"millrace/cmd/millrace/internal/completion"
 	"millrace/cmd/millrace/internal/configcmd"
 	"millrace/cmd/millrace/internal/debugcmd"
+	"millrace/cmd/millrace/internal/faultcmd"
 	"millrace/cmd/millrace/internal/groupcmd"
 	"millrace/cmd/millrace/internal/movecmd"
 	"millrace/cmd/millrace/internal/profilecmd"
@@ -80,6 +81,7 @@ func rootCommand(s *cli.Session) *cobra.Command {
 		recordcmd.ConsumeCommand(s),
 		simcmd.Command(s),
 		chaoscmd.Command(s),
+		faultcmd.Command(s),
 		checkcmd.Command(s),
 		profilecmd.Command(s),
 		versionCommand(s),

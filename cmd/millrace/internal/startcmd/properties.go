@@ -97,7 +97,10 @@ func (o *options) configure() (r config.Resolved, users []catalog.User, err erro
 	if r, err = resolveProperties(given); err != nil {
 		return r, nil, err
 	}
-	if o.data, err = o.chooseData(r.Properties); err == nil && !cli.HoldsData(o.data) {
+	if o.data, err = o.chooseData(r.Properties); err == nil {
+		err = refuseFaultData(o.data)
+	}
+	if err == nil && !cli.HoldsData(o.data) {
 		err = r.Unused
 	}
 	return r, users, err

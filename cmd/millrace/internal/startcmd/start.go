@@ -42,6 +42,7 @@ type options struct {
 	certificates           millrace.Certificates
 	transition             transitionFlags
 	apis                   millrace.APIs
+	faults                 faultFlags
 }
 
 // Command returns `millrace start`.
@@ -64,10 +65,13 @@ func Command(s *cli.Session) *cobra.Command {
 			"of creating a second cluster. See docs/identity.md.\n\n" +
 			"Broker configs use Kafka's names. In order of precedence they come from --override NAME=VALUE, the environment " +
 			"(MILLRACE_LOG_RETENTION_MS is log.retention.ms; MILLRACE_LISTEN is --listen), and the properties file of --config. See " +
-			"docs/configuration.md.",
+			"docs/configuration.md.\n\n" +
+			"--faults runs a cluster for testing applications, in which `millrace fault` kills brokers and injects errors. See " +
+			"docs/testing/faults.md.",
 		Example: "  millrace start\n" +
 			"  millrace secure init && millrace start --secure\n" +
 			"  millrace start --nodes 3\n" +
+			"  millrace start --faults --nodes 3\n" +
 			"  millrace start --join 127.0.0.1:9092 --data second\n" +
 			"  millrace start --node-id 1 \\\n" +
 			"      --peers 1@10.0.0.1:9192,2@10.0.0.2:9192,3@10.0.0.3:9192 \\\n" +
@@ -82,6 +86,12 @@ func Command(s *cli.Session) *cobra.Command {
 			o.clusterIDGiven = c.Flags().Changed("cluster-id")
 			if !c.Flags().Changed("node-id") {
 				o.nodeID = -1
+			}
+			if err := o.checkFaultFlags(c.Flags()); err != nil {
+				return cli.Usage(c, err)
+			}
+			if o.faults.on {
+				return startFaults(c.Context(), s, o)
 			}
 			return start(c.Context(), s, o)
 		},
@@ -116,6 +126,7 @@ func (o *options) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.certificates.Key, "peer-key", "", "PEM file with the key of --peer-certificate")
 	f.StringVar(&o.certificates.Authority, "peer-authority", "", "PEM file with the CA certificates for peer certificates")
 	o.transition.register(f)
+	o.faults.register(f)
 	f.StringVar(&o.rack, "rack", "", "rack of this broker: replicas are spread across racks, and consumers may fetch from their own")
 	f.StringVar(&o.machine, "machine", "", "machine name, if several brokers share one (such as one per disk): replicas are spread across machines")
 	f.IntVar(&o.nodes, "nodes", 1, "run this many brokers in this process (1, 3 or 5), on consecutive ports, in DATA/1, DATA/2, ...")
