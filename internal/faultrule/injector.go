@@ -72,9 +72,15 @@ func (i *Injector) Wrap(broker int32, c host.Conn) host.Conn {
 
 // Add validates a rule and applies it from now on, also to open connections. Ids start at 1.
 func (i *Injector) Add(r Rule) (id int, err error) {
+	id, _, err = i.Track(r)
+	return id, err
+}
+
+// Track is Add, and also returns a function that counts the rule's hits, even after its removal.
+func (i *Injector) Track(r Rule) (id int, hits func() int, err error) {
 	compiled, err := compile(r)
 	if err != nil {
-		return 0, err
+		return 0, nil, err
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -82,7 +88,11 @@ func (i *Injector) Add(r Rule) (id int, err error) {
 	compiled.ID, compiled.random = i.lastID, rand.New(rand.NewPCG(i.seed, uint64(i.lastID)))
 	i.rules = append(i.rules, compiled)
 	i.publish()
-	return compiled.ID, nil
+	return compiled.ID, func() int {
+		i.mu.Lock()
+		defer i.mu.Unlock()
+		return compiled.Hits
+	}, nil
 }
 
 // Remove deletes a rule, ends the delays that it has begun, and reports whether it existed.
