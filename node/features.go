@@ -10,6 +10,7 @@ import (
 	"millrace/node/internal/records"
 	"millrace/node/internal/registry"
 	"millrace/node/internal/security"
+	"millrace/node/internal/shares"
 	"millrace/node/internal/transactions"
 )
 
@@ -23,6 +24,7 @@ type features struct {
 	registry     *registry.Service
 	activity     *activity.Service
 	security     *security.Service
+	shares       *shares.Service
 }
 
 // create returns all features of a broker. They start in this order and stop in the reverse order. The order is part of
@@ -36,6 +38,8 @@ func (f *features) create(b *core.Broker) []core.Feature {
 	f.activity = activity.New(b, f.records, f.groups)
 	f.admin = admin.New(b, f.groups, f.reassignment, f.activity)
 	f.security = security.New(b)
+	f.shares = shares.New(b, f.groups)
+	f.groups.SetLeaders(f.shares)
 	return []core.Feature{
 		f.records.Feature,
 		{Name: "quotas", Start: b.StartQuotas},
@@ -46,6 +50,7 @@ func (f *features) create(b *core.Broker) []core.Feature {
 		f.security.Feature,
 		f.registry.Feature,
 		f.activity.Feature,
+		f.shares.Feature,
 	}
 }
 

@@ -26,6 +26,7 @@ func TestRegisteredNumbers(t *testing.T) {
 		"transactions: call +0", "transactions: call +1", "transactions: call +2", "transactions: key type 1",
 		"reassignment: call +4", "reassignment: call +5", // +3 belongs to core
 		"registry: call +22", "registry: call +23", "registry: call +24",
+		"shares: call +27", "shares: call +28", "shares: call +29",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

@@ -49,6 +49,6 @@ func (b *Broker) Transfer(topic wire.UUID, index, to int32) bool {
 	if code != wire.ErrNone {
 		return false
 	}
-	found.Shard.Transfer(to)
+	b.core.Store.Transfer(found.Shard.ID(), to)
 	return true
 }

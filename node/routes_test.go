@@ -73,6 +73,8 @@ func TestRoutes(t *testing.T) {
 75 DescribeTopicPartitions 0-0 TOPIC:DESCRIBE
 76 ShareGroupHeartbeat 1-1 GROUP:READ, TOPIC:DESCRIBE
 77 ShareGroupDescribe 1-1 GROUP:DESCRIBE, TOPIC:DESCRIBE
+78 ShareFetch 1-2 GROUP:READ, TOPIC:READ
+79 ShareAcknowledge 1-2 GROUP:READ, TOPIC:READ
 80 AddRaftVoter 0-1 CLUSTER:ALTER
 81 RemoveRaftVoter 0-0 CLUSTER:ALTER
 90 DescribeShareGroupOffsets 0-1 GROUP:DESCRIBE, TOPIC:DESCRIBE

@@ -162,8 +162,12 @@ func (c *Connection) send(parts []host.Part) error {
 	parts, memory, began := c.beginSend(parts)
 	n, err := c.conn.Send(parts...)
 	c.endSend(n, memory, began)
+	c.sendFailed = c.sendFailed || err != nil
 	return err
 }
+
+// SendFailed reports that a response could not be handed to the network. It is for Finisher.Done.
+func (c *Connection) SendFailed() bool { return c.sendFailed }
 
 // beginSend puts the unsent responses before the parts, shows the send to the registry, and sets its deadline.
 func (c *Connection) beginSend(parts []host.Part) (all []host.Part, memory int64, began host.Instant) {

@@ -1,2 +1,28 @@
-// Package share is what the leader of a partition knows of share groups (KIP-932) beyond the replicated state in package queue.
+// Package share is what the leader of a partition knows of share groups (KIP-932) beyond the replicated state in package queue:
+// share sessions, lock deadlines, redelivery back-off and the writes in flight. It is pure: callers pass in the time and the
+// applied state, and propose the actions that it returns. Package shares runs it.
+//
+// # Decisions and writes
+//
+// A [Queue] decides on the applied state only. A decision that changes that state is a [Write], whose offsets are busy until
+// [Queue.Complete]: they are neither delivered nor acknowledged, and their locks do not expire. An offset therefore has at most
+// one write in flight, and a failed write needs no undo.
+//
+// A delivery has three steps. [Queue.Pick] plans the offsets, lowest first. The caller reads them, and notes in a [Read] what must
+// not be delivered. [Queue.Take] returns the write that locks the rest. Records go to the client only after that write is applied,
+// so a new leader knows every delivery.
+//
+// # Locks
+//
+// Holder and delivery count are replicated; deadlines are not. A new leader gives each lock that it finds a full duration, and
+// each released record its full back-off. It cannot know whether the holder ever received the record, so the end of an inherited
+// lock never archives it.
+//
+// share.partition.max.record.locks counts locked records, not the distance from the first unfinished record to the last. A record
+// that is held or delayed does not stop its partition.
+//
+// # The delivery limit
+//
+// As in Kafka, from half of share.delivery.count.limit on, records that were first delivered together come back in parts that
+// halve with each delivery, and the last delivery is alone. A record that crashes its consumer takes no others with it.
 package share

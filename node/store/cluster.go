@@ -93,7 +93,7 @@ func (s *Set) startCluster() error {
 	s.membership.discovery = newDiscovery(s.host.Tasks, met)
 	s.membership.announced = host.NewSnapshot(s.host.Tasks, new([]announcedAddress))
 	s.leadership = &leadership{tasks: s.tasks, self: s.o.Node, shards: s.shards, changes: s.changes, others: s.cluster.view,
-		leave: func() { s.cluster.inbox.Post(leave{}) }}
+		leave: func() { s.cluster.inbox.Post(leave{}) }, transfer: s.o.Transfer}
 	s.space.changed = func(full bool) { s.cluster.inbox.Post(fullDisk{full}) }
 	s.beats = host.NewQueue[beat](s.host.Tasks, 1, beats)
 	if err := s.membership.startLinks(); err != nil {

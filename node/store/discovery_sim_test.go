@@ -54,7 +54,7 @@ func (g *growing) strangerLeads(h host.Host, runs bool) error { // runs: the thi
 	for g.sets[0].Controller() != g.ids[4] {
 		for i, s := range g.sets {
 			if s != nil {
-				g.nodes[i].Go("transfer", func() { transfer(s.shards, 0, g.ids[4]) })
+				g.nodes[i].Go("transfer", func() { s.Transfer(0, g.ids[4]) })
 			}
 		}
 		h.Clock.Sleep(100 * time.Millisecond)

@@ -36,6 +36,8 @@ type leadership struct {
 	others *host.Snapshot[view]
 	// leave tells the other nodes that this one is not to lead.
 	leave func()
+	// transfer is Options.Transfer.
+	transfer func(*shard.Shard, int32)
 }
 
 // prefer gives the leadership of shards that another node should lead to that one, when it is there, in sync and
@@ -49,7 +51,7 @@ func (l *leadership) prefer(image *catalog.Image, kept []uint64) {
 		made, ok := image.Shard(uint64(id))
 		if ok && made.Preferred != l.self && !slices.Contains(fenced, made.Preferred) && !l.full(made.Preferred) && l.may(shard, made.Preferred, settled) {
 			l.host.Log.Info("transferring leadership to the preferred leader", "shard", uint64(id), "node", made.Preferred)
-			shard.Transfer(made.Preferred)
+			l.transfer(shard, made.Preferred)
 		}
 	}
 }
@@ -60,7 +62,7 @@ func (l *leadership) moveAway() {
 		for _, node := range shard.Status().InSync {
 			if id != 0 && node != l.self && !l.full(node) && l.may(shard, node, time.Second) {
 				l.host.Log.Info("disk nearly full; transferring leadership", "shard", uint64(id), "node", node)
-				shard.Transfer(node)
+				l.transfer(shard, node)
 				break
 			}
 		}
@@ -142,7 +144,7 @@ func (l *leadership) handOver(ask bool) int {
 		}
 		left++
 		if ask {
-			shard.Transfer(able[int(id)%len(able)])
+			l.transfer(shard, able[int(id)%len(able)])
 		}
 	}
 	return left
@@ -171,7 +173,7 @@ func (s *Set) ElectPreferred(t *catalog.Topic, index int, deadline host.Instant)
 		case ok && (!slices.Contains(leader.InSync, preferred) || !s.Alive(preferred)):
 			return wire.ErrPreferredLeaderNotAvailable, fmt.Sprintf("node %d is not in sync", preferred)
 		case ok && ask && leader.Node == s.o.Node:
-			transfer(s.shards, id, preferred)
+			s.Transfer(id, preferred)
 		case ok && ask:
 			s.askTransfer(leader.Node, id, preferred)
 		}
@@ -182,10 +184,10 @@ func (s *Set) ElectPreferred(t *catalog.Topic, index int, deadline host.Instant)
 	}
 }
 
-// transfer gives a shard that is led from here to another node.
-func transfer(shards *host.Snapshot[running], id uint64, to int32) {
-	if shard, here := shards.Load().Get(ordered.Int(id)); here {
-		shard.Transfer(to)
+// Transfer gives a shard that is led from here to another node.
+func (s *Set) Transfer(id uint64, to int32) {
+	if shard, here := s.shards.Load().Get(ordered.Int(id)); here {
+		s.o.Transfer(shard, to)
 	}
 }
 
@@ -204,6 +206,6 @@ func (h handler) serveTransfer(request []byte) error {
 	if err := f.done(); err != nil {
 		return err
 	}
-	transfer(s.shards, shard, to)
+	s.Transfer(shard, to)
 	return nil
 }

@@ -61,6 +61,8 @@ type Options struct {
 	Serve func(kind uint8, request []byte) ([]byte, error)
 	// Archiving is shard.Options.Archiving. It may be nil.
 	Archiving func(*shard.Shard)
+	// Transfer is called in place of Shard.Transfer, and may delay it by some seconds. It must not block. Nil transfers at once.
+	Transfer func(s *shard.Shard, to int32)
 	// Opened is peer.Options.Opened. It may be nil.
 	Opened func(host.Conn)
 	// WAL are the options of the write-ahead log; Directory and Existing are filled in.
@@ -113,6 +115,9 @@ type Options struct {
 func (o Options) withDefaults() Options {
 	if o.Knows == 0 {
 		o.Knows = level.Newest
+	}
+	if o.Transfer == nil {
+		o.Transfer = (*shard.Shard).Transfer
 	}
 	if o.Settings == nil {
 		o.Settings = func(*catalog.Image, *catalog.Topic) shard.Settings { return shard.DefaultSettings() }

@@ -62,6 +62,7 @@ func Start(h host.Host, c Config, features func(*Broker) []Feature) (*Broker, er
 	b.defaults = host.NewSnapshot[topicDefaults](h.Tasks, nil)
 	options := b.StoreOptions()
 	options.Serve, options.Opened, options.Archiving = b.servePeerCall, b.serveClientStream, b.registry.archiving
+	options.Transfer = b.registry.transfer
 	if b.Store, err = store.Open(h, options); err != nil {
 		return nil, fmt.Errorf("open the data directory: %w", err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"millrace/net/server"
 	"millrace/net/wire"
+	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/node/store"
@@ -30,6 +31,9 @@ type Feature struct {
 	Init func() error
 	// Start runs after the broker has registered with the cluster and before it accepts clients.
 	Start func()
+	// Drain runs when the broker begins to stop, before leaderships move and connections close. It may wait for clients until the
+	// deadline, and may be called again.
+	Drain func(deadline host.Instant)
 	// Stop runs after the last client request has completed and before the data directory is closed. Features stop in the
 	// reverse order of their start.
 	Stop func()
@@ -42,6 +46,9 @@ type Feature struct {
 	ClientClosed func(*Client)
 	// Archiving is shard.Options.Archiving, and may run before Start and after Stop. At most one feature sets it.
 	Archiving func(*shard.Shard)
+	// Transfer takes the place of Shard.Transfer for planned transfers of leadership, so that the feature can prepare them. It must
+	// not block, and may be called before Start. At most one feature sets it.
+	Transfer func(s *shard.Shard, to int32)
 }
 
 // registry holds the tables that are built from the features. It is immutable once the broker has started.
@@ -54,6 +61,7 @@ type registry struct {
 	coordinators   map[int8]CoordinatorType
 	newSASLSession func(*Listener) SASLSession
 	archiving      func(*shard.Shard)
+	transfer       func(*shard.Shard, int32)
 	// clientStates creates the per-connection state of each ClientState.
 	clientStates []func() any
 }
@@ -85,6 +93,10 @@ func (b *Broker) install(features []Feature) error {
 		for _, c := range f.Coordinators {
 			claim(f, fmt.Sprint("coordinator key type ", c.KeyType))
 			r.coordinators[c.KeyType] = c
+		}
+		if f.Transfer != nil {
+			claim(f, "Transfer")
+			r.transfer = f.Transfer
 		}
 		if f.NewSASLSession != nil {
 			claim(f, "SASL")
@@ -158,6 +170,14 @@ func (r *registry) start() {
 	for _, f := range r.features {
 		if f.Start != nil {
 			f.Start()
+		}
+	}
+}
+
+func (r *registry) drain(deadline host.Instant) {
+	for _, f := range r.features {
+		if f.Drain != nil {
+			f.Drain(deadline)
 		}
 	}
 }

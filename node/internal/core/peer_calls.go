@@ -27,13 +27,20 @@ func JSONCall[Q, A any](number uint8, serve func(received host.Instant, q *Q) A)
 	}}
 }
 
+// largeCall is the size above which a request would delay the votes on the control stream.
+const largeCall = 256 << 10
+
 // CallPeer makes a JSONCall to another broker. It returns false if there is no valid response by the deadline.
 func CallPeer[A any](b *Broker, node int32, number uint8, q any, deadline host.Instant) (a A, ok bool) {
 	request, err := json.Marshal(q)
 	if err != nil {
 		return a, false
 	}
-	response, err := b.Store.Links().Call(node, number, request, deadline)
+	call := b.Store.Links().Call
+	if len(request) > largeCall {
+		call = b.Store.Links().CallBulk
+	}
+	response, err := call(node, number, request, deadline)
 	if err != nil {
 		return a, false
 	}

@@ -155,7 +155,7 @@ func (c *Request) Ready() bool { return c.finish != nil && c.finish.Ready() }
 // Weight estimates the memory of the response from the API's recent large responses. Fetches can wait for long, so they reserve
 // memory only when they read.
 func (c *Request) Weight() int64 {
-	if c.route.API.Key == wire.KeyFetch {
+	if c.route.API.Key == wire.KeyFetch || c.route.API.Key == wire.KeyShareFetch {
 		return 0
 	}
 	return c.route.metrics.weight.Load()

@@ -9,6 +9,9 @@ import (
 // stepDownTime limits how long a stopping broker waits for its leaderships to transfer.
 const stepDownTime = 5 * time.Second
 
+// drainTime limits how long a stopping broker first waits for its clients to finish what they hold.
+const drainTime = 5 * time.Second
+
 // After stepping down, a broker keeps redirecting clients, which is faster than letting them discover that it is gone. It stops
 // after redirectPause without a redirect, and after redirectTime at the latest.
 const (
@@ -25,11 +28,14 @@ func (b *Broker) redirect() {
 	}
 }
 
-// Stop transfers leadership, redirects clients, and then calls Close.
+// Stop drains the features, transfers leadership, redirects clients, and then calls Close.
 func (b *Broker) Stop() error {
-	if _, failed := b.Store.Failed().Try(); !failed && !b.Standalone() {
-		b.Store.StepDown(b.Host.Clock.Now().Add(stepDownTime))
-		b.redirect()
+	if _, failed := b.Store.Failed().Try(); !failed {
+		b.registry.drain(b.Host.Clock.Now().Add(drainTime))
+		if !b.Standalone() {
+			b.Store.StepDown(b.Host.Clock.Now().Add(stepDownTime))
+			b.redirect()
+		}
 	}
 	return b.Close()
 }
@@ -37,6 +43,7 @@ func (b *Broker) Stop() error {
 // Close completes the requests in flight, stops the features, takes a final checkpoint and closes the data directory.
 func (b *Broker) Close() error {
 	eachRefresher(b.Config.Listeners, KeyRefresher.Stop) // first, since connections may wait for keys
+	b.registry.drain(0)
 	b.Server.Stop(b.Host.Clock.Now().Add(10 * time.Second))
 	b.KeyStores.stop()
 	b.registry.stop()

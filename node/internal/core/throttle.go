@@ -77,6 +77,9 @@ func (q *Quotas) AdmitFetch(c *Request, bytes int64) bool {
 	return v.passes
 }
 
+// Muted returns how long the connection is not read after the response. It is final once the response is encoded.
+func (c *Request) Muted() time.Duration { return c.throttling.rest }
+
 // throttle throttles the client from the response on.
 func (t *throttling) throttle(pause time.Duration) {
 	t.pause, t.rest = max(t.pause, pause), max(t.rest, pause)

@@ -1,0 +1,322 @@
+package shares
+
+import (
+	"slices"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/share"
+	"millrace/partition"
+)
+
+const (
+	// readAgain is the retry interval of a fetch that got no memory, or fewer bytes than it wants.
+	readAgain = 20 * time.Millisecond
+	// pausedWait limits a fetch while deliveries are paused, since the client's acknowledgements may be queued behind it.
+	pausedWait = 50 * time.Millisecond
+	// freeRounds is how many rounds that only archive or delay records a fetch may make after its deadline.
+	freeRounds = 8
+)
+
+// fetch is the state of one ShareFetch request.
+type fetch struct {
+	*request
+	session                        *share.Session // the leader task's
+	maxRecords, maxBytes, minBytes int64
+	exact                          bool
+	acknowledges                   bool
+	deadline                       host.Instant
+	items                          []fetchItem
+	// code is the error of the whole request.
+	code wire.ErrorCode
+
+	// The following fields describe the current round.
+	planned, bytes int64
+	// full is set if a longer wait could not add to the response.
+	full bool
+	// crowded is set if the memory budget was exhausted.
+	crowded bool
+}
+
+// fetchItem is one partition of a fetch.
+type fetchItem struct {
+	share.Partition
+	code           wire.ErrorCode
+	queue, watched *ledQueue
+	// unreadable is set if the records to deliver are missing until the partition is repaired.
+	unreadable bool
+
+	// plan has records while the fetch has the queue's turn.
+	plan   share.Plan
+	config share.Config
+	read   share.Read
+	ranges []*partition.Range
+	bytes  int64
+
+	take     *take
+	acquired []share.Delivery
+}
+
+// take is a delivery in flight.
+type take struct {
+	queue  *ledQueue
+	write  *share.Write
+	result *host.Future[takeResult]
+}
+
+type takeResult struct {
+	code     wire.ErrorCode
+	acquired []share.Delivery
+}
+
+// outcome is how a round of a fetch has ended.
+type outcome uint8
+
+const (
+	finished   outcome = iota // the fetch should respond
+	nothing                   // there is nothing to deliver
+	progressed                // records were archived or delayed, and others may follow
+	tooLittle                 // the fetch lacks bytes or memory
+)
+
+// run acquires records, and waits for the results of that and of the acknowledgements.
+func (f *fetch) run() {
+	defer f.unwatch()
+	releases := func(p namedPartition) bool {
+		return slices.ContainsFunc(p.acks, func(a share.Ack) bool { return a.Type == share.Release })
+	}
+	if slices.ContainsFunc(f.named, releases) {
+		f.awaitAcks() // released records come before new ones
+	}
+	if f.acknowledges {
+		f.deadline = f.Arrived
+	}
+	for rounds, done := 0, f.maxRecords <= 0 || len(f.items) == 0; !done; rounds++ {
+		result := f.round()
+		late := f.Now() >= f.deadline
+		switch {
+		case result == finished || f.Closing():
+			done = true
+		case result == progressed:
+			done = late && rounds >= freeRounds
+		case result == tooLittle:
+			done = late && f.crowded
+			f.sleepUntil(min(f.deadline, f.Now().Add(readAgain)))
+		case late || f.failed():
+			done = true
+		case !f.watch():
+			f.Blocked(func() { f.Waiter.WaitUntil(f.deadline) })
+		}
+	}
+	f.awaitAcks()
+	f.awaitTakes()
+}
+
+// failed reports whether errors end the wait: every partition has one, or the client must go to another leader.
+func (f *fetch) failed() bool {
+	return slices.ContainsFunc(f.items, func(item fetchItem) bool { return item.code == wire.ErrNotLeaderOrFollower }) ||
+		!slices.ContainsFunc(f.items, func(item fetchItem) bool { return item.code == wire.ErrNone })
+}
+
+func (f *fetch) sleepUntil(deadline host.Instant) {
+	defer f.EndWait(f.BeginWait())
+	for !f.Closing() && f.Waiter.WaitUntil(deadline) {
+	}
+}
+
+// watch has the request woken by changes of its queues and their logs. It returns true if it has begun to watch one, whose
+// changes since the last round it may have missed.
+func (f *fetch) watch() (more bool) {
+	for i := range f.items {
+		if item := &f.items[i]; item.queue != item.watched {
+			item.unwatch(f.Waiter)
+			if item.watched = item.queue; item.queue != nil {
+				item.queue.changed.Add(f.Waiter)
+				item.queue.at.Log.Watch(f.Waiter)
+				more = true
+			}
+		}
+	}
+	return more
+}
+
+func (f *fetch) unwatch() {
+	for i := range f.items {
+		f.items[i].unwatch(f.Waiter)
+	}
+}
+
+func (item *fetchItem) unwatch(w host.Waiter) {
+	if q := item.watched; q != nil {
+		q.changed.Remove(w)
+		q.at.Log.Unwatch(w)
+		item.watched = nil
+	}
+}
+
+// round makes one attempt to acquire records.
+func (f *fetch) round() outcome {
+	f.planned, f.bytes, f.full, f.crowded = 0, 0, false, false
+	ended := false
+	f.inLeader(func(l *leader) {
+		if ended = f.session.Ended; !ended {
+			f.pick(l)
+		}
+	})
+	if ended {
+		return finished
+	} else if f.planned == 0 {
+		return nothing
+	}
+	for i := range f.items {
+		if item := &f.items[i]; item.plan.Records > 0 {
+			f.read(item)
+		}
+	}
+	result, admitted := f.admit()
+	f.inLeader(func(l *leader) { f.take(l, admitted && !f.session.Ended) })
+	for i := range f.items {
+		if item := &f.items[i]; item.take == nil {
+			f.release(item)
+		}
+	}
+	return result
+}
+
+// pick plans the deliveries of a round and takes the turns of their queues. It runs in the leader task.
+func (f *fetch) pick(l *leader) {
+	for i := range f.items {
+		item := &f.items[i]
+		if item.code != wire.ErrNone || item.unreadable {
+			continue
+		}
+		q, code := l.lead(f.key(item.Partition), false)
+		if item.queue, item.code = q, fetchError(code); q == nil {
+			continue
+		}
+		if l.paused(q.at.Shard) {
+			f.deadline = min(f.deadline, f.Arrived.Add(pausedWait))
+		}
+		if !q.confirmed {
+			item.code = l.confirm(q)
+			continue
+		}
+		if f.full {
+			continue
+		}
+		plan := l.plan(q, f.maxRecords-f.planned, f.exact)
+		if plan.Records == 0 || plan.Isolated && f.planned > 0 {
+			continue
+		}
+		item.plan, item.config, q.reading = plan, q.state.Config(), true
+		f.planned += plan.Records
+		f.full = plan.Isolated || f.planned >= f.maxRecords
+	}
+}
+
+// fetchError maps an error of a lookup or a write to one that clients expect in a fetch.
+func fetchError(code wire.ErrorCode) wire.ErrorCode {
+	switch code {
+	case wire.ErrNone, wire.ErrUnknownTopicId, wire.ErrUnknownTopicOrPartition, wire.ErrKafkaStorageError:
+		return code
+	}
+	return wire.ErrNotLeaderOrFollower
+}
+
+// admit decides whether what was read is to be taken. ACLs and the quota are checked here, so that a refusal costs no delivery.
+func (f *fetch) admit() (result outcome, admitted bool) {
+	f.reauthorize()
+	switch {
+	case f.Closing() || f.code != wire.ErrNone:
+		return finished, false
+	case f.bytes == 0 && f.crowded:
+		return tooLittle, true
+	case f.bytes == 0:
+		return progressed, true
+	case f.bytes < f.minBytes && !f.full && f.Now() < f.deadline:
+		return tooLittle, false
+	}
+	admitted = f.Broker.Quotas.AdmitFetch(f.Request, f.bytes)
+	return finished, admitted
+}
+
+// reauthorize checks the ACLs again if they have changed since the request arrived.
+func (f *fetch) reauthorize() {
+	was := f.image
+	if f.image = f.Broker.Store.Catalog(); f.Unrestricted() || f.image.Access == was.Access {
+		return
+	}
+	code := f.Authorize(core.OnGroup(access.Read, f.member.Group))
+	if !f.acknowledges { // else the response must report their results; the next request is refused
+		f.code = code
+	}
+	for i := range f.items {
+		item := &f.items[i]
+		if item.code == wire.ErrNone {
+			item.code = f.check(item.Partition)
+		}
+		if item.code != wire.ErrNone || code != wire.ErrNone {
+			f.release(item)
+			item.read, item.unreadable = share.Read{}, true
+		}
+	}
+}
+
+// take ends the turns of a round, and proposes what was read if it is admitted. It runs in the leader task.
+func (f *fetch) take(l *leader, admitted bool) {
+	for i := range f.items {
+		item := &f.items[i]
+		if item.plan.Records == 0 {
+			continue
+		}
+		q := item.queue
+		q.reading = false
+		if admitted && !q.ended {
+			l.update(q)
+			if w := q.state.Take(f.member.ID, &item.plan, &item.read); w != nil {
+				t := &take{q, w, host.NewFuture[takeResult](l.broker.Host.Tasks)}
+				l.store(q, w, func(code wire.ErrorCode, acquired []share.Delivery) { t.result.Set(takeResult{code, acquired}) })
+				if len(w.Deliveries) > 0 {
+					item.take = t
+				}
+			}
+		}
+		item.plan, item.read = share.Plan{}, share.Read{}
+		l.settle(q)
+	}
+}
+
+// awaitTakes waits until the takes are applied. Those that are not, or whose client has gone, are left out of the response.
+func (f *fetch) awaitTakes() {
+	deadline := f.Now().Add(writeTimeout)
+	var abandoned []*take
+	for i := range f.items {
+		item := &f.items[i]
+		if item.take == nil {
+			continue
+		}
+		result, _ := core.Await(f.Request, item.take.result, deadline)
+		if item.code, item.acquired = fetchError(result.code), result.acquired; len(item.acquired) == 0 || f.Closing() {
+			abandoned, item.take = append(abandoned, item.take), nil
+			f.release(item)
+		}
+	}
+	f.abandon(abandoned)
+}
+
+// abandon makes the records of takes available again, as if they had not been delivered.
+func (r *request) abandon(takes []*take) {
+	if len(takes) == 0 {
+		return
+	}
+	r.service.post(func(l *leader) {
+		for _, t := range takes {
+			l.update(t.queue)
+			t.queue.state.Abandon(t.write, l.now)
+			l.settle(t.queue)
+		}
+	})
+}

@@ -1,0 +1,236 @@
+package shares
+
+import (
+	"slices"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/shard"
+	"millrace/node/share"
+	"millrace/partition/queue"
+)
+
+// Sweeps find what changes without a request: timers, leadership, configs, the log start. One follows every wake of the task,
+// but they are at least sweepPause apart, and sweepPausePerQueue for each queue.
+const (
+	sweepPause         = 20 * time.Millisecond
+	sweepPausePerQueue = 20 * time.Microsecond
+)
+
+// lateResult is how long a write may still complete after its queue's leadership has ended.
+const lateResult = 500 * time.Millisecond
+
+// errUnknownOutcome is the error of a write that may have taken effect.
+const errUnknownOutcome = wire.ErrRequestTimedOut
+
+// leader is the state of the task that owns the share sessions and the queues that this broker leads.
+type leader struct {
+	service *Service
+	broker  *core.Broker
+	now     host.Instant
+
+	sessions    share.Sessions
+	maxSessions int
+	queues      map[share.Key]*ledQueue
+	all         []*ledQueue // the values of queues, in a deterministic order
+	unopened    int         // of all
+	watched     []*shard.Shard
+	writes      []*write
+
+	// asking counts the tasks that ask coordinators; backlog waits for one of them.
+	asking  int
+	backlog []*ledQueue
+
+	transfers []*pendingTransfer
+	drains    []pendingDrain
+	// draining is set once the broker stops, closing when the task is to end.
+	draining, closing bool
+
+	// swept is the time of the last sweep, timer the next deadline that it found.
+	swept, timer host.Instant
+}
+
+// write is an entry in flight, or a ReadIndex.
+type write struct {
+	queue   *ledQueue
+	pending *shard.Pending
+	done    func(wire.ErrorCode)
+}
+
+func newLeader(s *Service) *leader {
+	b := s.broker
+	return &leader{
+		service: s, broker: b, queues: map[share.Key]*ledQueue{}, timer: host.Never,
+		maxSessions: int(b.Layers(b.Store.Catalog()).Int("group.share.max.share.sessions")),
+	}
+}
+
+func (l *leader) run() {
+	s, set := l.service, l.broker.Store
+	set.Watch(s.waiter)
+	set.WatchCatalog(s.waiter)
+	var work []func(*leader)
+	for !l.closing || l.asking > 0 {
+		work, _ = s.inbox.Drain(work[:0])
+		l.serve(work)
+		clear(work)
+		next := l.swept.Add(l.sweepPause())
+		if l.now >= next {
+			l.sweep()
+			next = max(l.timer, l.now.Add(l.sweepPause()))
+		}
+		if next = min(next, l.advanceTransfers()); !l.closing || l.asking > 0 {
+			s.waiter.WaitUntil(next)
+		}
+	}
+	s.inbox.Close()
+	work, _ = s.inbox.Drain(nil)
+	l.serve(work)
+	for _, w := range l.writes {
+		w.done(errUnknownOutcome)
+	}
+	l.watchShards(nil)
+	set.Unwatch(s.waiter)
+	set.UnwatchCatalog(s.waiter)
+	s.stopped.Set(struct{}{})
+}
+
+func (l *leader) sweepPause() time.Duration {
+	return max(sweepPause, time.Duration(len(l.all))*sweepPausePerQueue)
+}
+
+func (l *leader) serve(work []func(*leader)) {
+	l.now = l.broker.Host.Clock.Now()
+	l.completeWrites()
+	for _, f := range work {
+		f(l)
+	}
+}
+
+// propose sends actions to a queue's shard. done runs in this task with the outcome.
+func (l *leader) propose(q *ledQueue, done func(wire.ErrorCode), actions ...queue.Action) {
+	l.track(q, q.at.Shard.Queue(q.at.ID, actions...), done)
+}
+
+func (l *leader) track(q *ledQueue, pending *shard.Pending, done func(wire.ErrorCode)) {
+	l.writes = append(l.writes, &write{q, pending, done})
+	q.writes++
+	pending.Watch(l.service.waiter)
+	if _, set := pending.Try(); set {
+		l.service.waiter.Wake()
+	}
+}
+
+// store proposes a write of package share. done, if not nil, gets the outcome and what a take has acquired.
+func (l *leader) store(q *ledQueue, w *share.Write, done func(wire.ErrorCode, []share.Delivery)) {
+	l.propose(q, func(code wire.ErrorCode) {
+		acquired := q.state.Complete(w, code == wire.ErrNone, l.now)
+		if code == wire.ErrNone {
+			l.service.counters.countWrite(w)
+		}
+		if done != nil {
+			done(code, acquired)
+		}
+	}, w.Actions...)
+}
+
+// completeWrites handles the writes that have an outcome, in the order of their proposals.
+func (l *leader) completeWrites() {
+	for i := 0; i < len(l.writes); {
+		w := l.writes[i]
+		q := w.queue
+		result, set := w.pending.Try()
+		if !set && (!q.ended || l.now < q.endedAt.Add(lateResult)) {
+			i++
+			continue
+		}
+		if !set {
+			result.Error = errUnknownOutcome
+		}
+		l.writes = slices.Delete(l.writes, i, i+1)
+		q.writes--
+		l.update(q)
+		w.done(result.Error)
+		l.settle(q)
+	}
+}
+
+func (l *leader) sweep() {
+	l.swept, l.timer = l.now, host.Never
+	var shards []*shard.Shard
+	var delayed delayedRecords
+	l.unopened = 0
+	for _, q := range l.all {
+		if at, code := l.broker.Cluster.Lookup(q.key.Topic, q.key.Partition); code != wire.ErrNone || !q.ledAt(at) {
+			l.end(q)
+		}
+		if q.ended {
+			continue
+		}
+		l.update(q)
+		if l.settle(q); q.state.Applied() == nil {
+			l.expireUnopened(q)
+		}
+		if l.timer = min(l.timer, q.state.Next()); q.askAt > l.now {
+			l.timer = min(l.timer, q.askAt)
+		}
+		if !slices.Contains(shards, q.at.Shard) {
+			shards = append(shards, q.at.Shard)
+		}
+		delayed.add(q.key, q.state.Delayed(l.now))
+	}
+	l.all = slices.DeleteFunc(l.all, func(q *ledQueue) bool { return q.ended })
+	for _, w := range l.writes {
+		if w.queue.ended {
+			l.timer = min(l.timer, w.queue.endedAt.Add(lateResult))
+		}
+	}
+	l.watchShards(shards)
+	l.service.delayed.Store(&delayed)
+}
+
+// watchShards has the task woken by changes of the queues in exactly these shards.
+func (l *leader) watchShards(shards []*shard.Shard) {
+	for _, s := range l.watched {
+		if !slices.Contains(shards, s) {
+			s.UnwatchQueues(l.service.waiter)
+		}
+	}
+	for _, s := range shards {
+		if !slices.Contains(l.watched, s) {
+			s.WatchQueues(l.service.waiter)
+			l.service.waiter.Wake() // for what changed before
+		}
+	}
+	l.watched = shards
+}
+
+// eachOfGroup calls f with every queue of a group, and then handles what f has made due.
+func (l *leader) eachOfGroup(group string, f func(*ledQueue)) {
+	for _, q := range l.all {
+		if !q.ended && q.key.Group == group {
+			l.update(q)
+			f(q)
+			l.settle(q)
+		}
+	}
+}
+
+// endSession closes a session, and with release ends its member's locks.
+func (l *leader) endSession(s *share.Session, release bool) {
+	l.sessions.Close(s)
+	l.countSessions()
+	l.eachOfGroup(s.Member.Group, func(q *ledQueue) {
+		if release {
+			q.state.Release(s.Member.ID, l.now)
+		}
+		q.changed.Wake() // the session's fetch may be waiting on another connection
+	})
+}
+
+func (l *leader) countSessions() {
+	gauge := l.service.counters.sessions
+	gauge.Add(int64(l.sessions.Len()) - gauge.Load())
+}

@@ -1,0 +1,140 @@
+package shares
+
+import (
+	"cmp"
+	"slices"
+
+	"millrace/net/wire"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/share"
+	"millrace/node/store"
+	"millrace/partition/queue"
+)
+
+// shownQueues limits the pairs of group and topic in the metrics to the first by name, since clients can create any number.
+const shownQueues = 2_000
+
+// counters count records, except for sessions.
+type counters struct {
+	deliveries, redeliveries, expired, exhausted, sessions *host.Counter
+	acks                                                   [share.Renew + 1]*host.Counter
+}
+
+func newCounters(tasks host.Tasks) *counters {
+	counter := func() *host.Counter { return host.NewCounter(tasks) }
+	c := &counters{deliveries: counter(), redeliveries: counter(), expired: counter(), exhausted: counter(), sessions: counter()}
+	for i := range c.acks {
+		c.acks[i] = counter()
+	}
+	return c
+}
+
+func (c *counters) countDeliveries(acquired []share.Delivery) {
+	for _, d := range acquired {
+		if c.deliveries.Add(d.Len()); d.Count > 1 {
+			c.redeliveries.Add(d.Len())
+		}
+	}
+}
+
+func (c *counters) countAcks(acks []share.Ack) {
+	for _, a := range acks {
+		c.acks[a.Type].Add(a.Len())
+	}
+}
+
+func (c *counters) countWrite(w *share.Write) {
+	if w.Expired > 0 {
+		c.expired.Add(w.Expired)
+	}
+	for _, a := range w.Actions {
+		for _, s := range a.Spans {
+			if s.Cause == queue.Exhausted {
+				c.exhausted.Add(s.End - s.First)
+			}
+		}
+	}
+}
+
+// delayedRecords counts the delayed records of the queues that have some.
+type delayedRecords map[share.Key]int64
+
+func (d *delayedRecords) add(key share.Key, n int64) {
+	if n == 0 {
+		return
+	}
+	if *d == nil {
+		*d = delayedRecords{}
+	}
+	(*d)[key] = n
+}
+
+// Totals sums up the queues of a share group in the partitions of a topic that this broker leads.
+type Totals struct {
+	Group, Topic         string
+	Lag, Locked, Delayed int64
+}
+
+// Totals returns the totals of all share groups, sorted by group and topic. It includes groups without members.
+func (s *Service) Totals() (list []Totals) {
+	b := s.broker
+	image, delayed := b.Store.Catalog(), *s.delayed.Load()
+	index := map[[2]string]int{}
+	for shard := range b.Store.Shards {
+		for id, set := range shard.AllQueues() {
+			t, known := image.TopicByID(id.Topic)
+			at, code := b.Store.Lookup(id.Topic, id.Index)
+			if !known || code != wire.ErrNone || at.Shard != shard {
+				continue
+			}
+			for group, q := range set.All {
+				i, seen := index[[2]string{group, t.Name}]
+				if !seen {
+					i, index[[2]string{group, t.Name}] = len(list), len(list)
+					list = append(list, Totals{Group: group, Topic: t.Name})
+				}
+				list[i].Lag += q.Lag(at.Log.View().End)
+				list[i].Delayed += delayed[share.Key{Group: group, Topic: id.Topic, Partition: id.Index}]
+				for _, r := range q.Ranges {
+					if r.State == queue.Locked {
+						list[i].Locked += r.End - r.First
+					}
+				}
+			}
+		}
+	}
+	slices.SortFunc(list, func(a, b Totals) int { return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Topic, b.Topic)) })
+	return list
+}
+
+func (s *Service) metrics(*store.Overview) []core.Metric {
+	c := s.counters
+	acks := core.Metric{Name: "millrace_queue_acknowledgements_total", Help: "Records that share consumers have acknowledged, by type.", Kind: core.MetricCounter}
+	for t, name := range []string{share.Gap: "gap", share.Accept: "accept", share.Release: "release", share.Reject: "reject", share.Renew: "renew"} {
+		acks.Samples = append(acks.Samples, core.Sample{Labels: [][2]string{{"type", name}}, Value: float64(c.acks[t].Load())})
+	}
+	gauge := func(name, help string) core.Metric {
+		return core.Metric{Name: name, Help: help, Kind: core.MetricGauge}
+	}
+	lag := gauge("millrace_queue_lag_records", "Records of a topic that a share group has not finished, in the partitions that this node leads.")
+	locked := gauge("millrace_queue_locked_records", "Records of a topic that members of a share group hold, in the partitions that this node leads.")
+	delayed := gauge("millrace_queue_delayed_records", "Records of a topic that wait for their back-off or timestamp before a share group gets them.")
+	totals := s.Totals()
+	shown := totals[:min(len(totals), shownQueues)]
+	for _, t := range shown {
+		labels := [][2]string{{"group", t.Group}, {"topic", t.Topic}}
+		lag.Samples = append(lag.Samples, core.Sample{Labels: labels, Value: float64(t.Lag)})
+		locked.Samples = append(locked.Samples, core.Sample{Labels: labels, Value: float64(t.Locked)})
+		delayed.Samples = append(delayed.Samples, core.Sample{Labels: labels, Value: float64(t.Delayed)})
+	}
+	return []core.Metric{
+		acks, lag, locked, delayed,
+		core.GaugeMetric("millrace_queue_hidden", "Pairs of share group and topic that are not shown, since there are too many.", float64(len(totals)-len(shown))),
+		core.CounterMetric("millrace_queue_deliveries_total", "Records delivered to share consumers, including redeliveries.", core.MetricCounter, c.deliveries),
+		core.CounterMetric("millrace_queue_redeliveries_total", "Records delivered to share consumers after their first delivery.", core.MetricCounter, c.redeliveries),
+		core.CounterMetric("millrace_queue_expired_locks_total", "Records whose lock expired without an acknowledgement.", core.MetricCounter, c.expired),
+		core.CounterMetric("millrace_queue_exhausted_records_total", "Records given up at the delivery limit.", core.MetricCounter, c.exhausted),
+		core.CounterMetric("millrace_queue_sessions", "Open share sessions.", core.MetricGauge, c.sessions),
+	}
+}

@@ -1,0 +1,146 @@
+package share
+
+import (
+	"math"
+	"slices"
+
+	"millrace/net/wire"
+)
+
+// The session epochs that open and close a share session.
+const (
+	InitialEpoch = 0
+	FinalEpoch   = -1
+)
+
+// maxSessionPartitions limits the partitions of all sessions together.
+const maxSessionPartitions = 1 << 20
+
+// Member names a member of a share group.
+type Member struct{ Group, ID string }
+
+// Client is the origin of a request.
+type Client struct {
+	Connection           int64
+	User, ClientID, Host string
+}
+
+// Partition names a partition in a session. It need not exist.
+type Partition struct {
+	Topic [16]byte
+	Index int32
+}
+
+// Session is a share session: the partitions that one member fetches from this broker.
+type Session struct {
+	Member Member
+	// Client opened the session. Only its user may continue it, and it ends with that connection.
+	Client Client
+	// Partitions is replaced when it changes, so other tasks may keep reading it.
+	Partitions []Partition
+	// Fetches counts the fetches, so that the partitions can take turns.
+	Fetches uint32
+	// Ended is set once the session is closed or replaced.
+	Ended bool
+	epoch int32
+}
+
+// Sessions holds the share sessions of a broker. The zero value is empty.
+type Sessions struct {
+	byMember     map[Member]*Session
+	byConnection map[int64][]*Session
+	partitions   int
+}
+
+// Len returns the number of sessions.
+func (t *Sessions) Len() int { return len(t.byMember) }
+
+// Get returns a member's session, or nil.
+func (t *Sessions) Get(m Member) *Session { return t.byMember[m] }
+
+// Open begins a session in place of the member's earlier one, whose locks go on. limit is group.share.max.share.sessions.
+func (t *Sessions) Open(m Member, c Client, partitions []Partition, limit int) (*Session, wire.ErrorCode) {
+	sessions, held := t.Len(), t.partitions
+	old := t.byMember[m]
+	if old != nil {
+		if old.Client.User != c.User {
+			return nil, wire.ErrGroupAuthorizationFailed
+		}
+		sessions, held = sessions-1, held-len(old.Partitions)
+	}
+	if sessions >= limit || held+len(partitions) > maxSessionPartitions {
+		return nil, wire.ErrShareSessionLimitReached
+	}
+	if old != nil {
+		t.Close(old)
+	}
+	if t.byMember == nil {
+		t.byMember, t.byConnection = map[Member]*Session{}, map[int64][]*Session{}
+	}
+	s := &Session{Member: m, Client: c, Partitions: partitions, epoch: 1}
+	t.byMember[m] = s
+	t.byConnection[c.Connection] = append(t.byConnection[c.Connection], s)
+	t.partitions += len(partitions)
+	return s, wire.ErrNone
+}
+
+// Continue finds the session of a request with any epoch but the initial one, and advances its epoch.
+func (t *Sessions) Continue(m Member, user string, epoch int32) (*Session, wire.ErrorCode) {
+	s := t.byMember[m]
+	switch {
+	case epoch == InitialEpoch:
+		return nil, wire.ErrInvalidShareSessionEpoch
+	case s == nil || s.Client.User != user:
+		return nil, wire.ErrShareSessionNotFound
+	case epoch == FinalEpoch:
+	case epoch != s.epoch:
+		return nil, wire.ErrInvalidShareSessionEpoch
+	case epoch == math.MaxInt32:
+		s.epoch = 1
+	default:
+		s.epoch++
+	}
+	return s, wire.ErrNone
+}
+
+// Change adds partitions, which are distinct, to a session and then removes the forgotten ones.
+func (t *Sessions) Change(s *Session, added, forgotten []Partition) wire.ErrorCode {
+	const few = 8 // most requests name only the partitions that they acknowledge
+	isNew := func(p Partition) bool { return !slices.Contains(s.Partitions, p) }
+	if len(forgotten) == 0 && len(added) <= few && !slices.ContainsFunc(added, isNew) {
+		return wire.ErrNone
+	}
+	omit := make(map[Partition]bool, len(s.Partitions))
+	for _, p := range forgotten {
+		omit[p] = true
+	}
+	var list []Partition
+	for _, p := range slices.Concat(s.Partitions, added) {
+		if !omit[p] {
+			list, omit[p] = append(list, p), true
+		}
+	}
+	total := t.partitions - len(s.Partitions) + len(list)
+	if total > maxSessionPartitions {
+		return wire.ErrShareSessionLimitReached
+	}
+	s.Partitions, t.partitions = list, total
+	return wire.ErrNone
+}
+
+// Close ends a session.
+func (t *Sessions) Close(s *Session) {
+	if s.Ended {
+		return
+	}
+	s.Ended = true
+	t.partitions -= len(s.Partitions)
+	delete(t.byMember, s.Member)
+	id := s.Client.Connection
+	if t.byConnection[id] = slices.DeleteFunc(t.byConnection[id], func(o *Session) bool { return o == s }); len(t.byConnection[id]) == 0 {
+		delete(t.byConnection, id)
+	}
+}
+
+// OfConnection returns the sessions that a connection has opened.
+func (t *Sessions) OfConnection(id int64) []*Session { return slices.Clone(t.byConnection[id]) }

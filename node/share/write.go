@@ -1,0 +1,131 @@
+package share
+
+import (
+	"slices"
+
+	"millrace/node/host"
+	"millrace/partition/queue"
+)
+
+// Delivery is a span of records that a member acquires, with their delivery count.
+type Delivery struct {
+	Span
+	Count int16
+}
+
+// Write is a change of the replicated state. The caller proposes Actions as one entry and reports the outcome to Complete.
+type Write struct {
+	Actions []queue.Action
+	// Deliveries are the records that a take is meant to lock.
+	Deliveries []Delivery
+	// Expired counts the records whose locks ran out.
+	Expired int64
+
+	generation int
+	member     string
+	abandoned  bool
+}
+
+func (q *Queue) newWrite() *Write { return &Write{generation: q.generation} }
+
+// add appends a span to the write's action of a kind and owner.
+func (q *Queue) add(w *Write, kind queue.Kind, owner string, s queue.Span) {
+	i := slices.IndexFunc(w.Actions, func(a queue.Action) bool { return a.Kind == kind && a.Owner == owner })
+	if i < 0 {
+		i = len(w.Actions)
+		w.Actions = append(w.Actions, queue.Action{Kind: kind, Group: q.applied.Group, Epoch: q.applied.Epoch, Owner: owner})
+	}
+	a := &w.Actions[i]
+	if n := len(a.Spans); n > 0 {
+		joined := s
+		if joined.First, joined.End = a.Spans[n-1].First, s.First; joined == a.Spans[n-1] {
+			a.Spans[n-1].End = s.End
+			return
+		}
+	}
+	a.Spans = append(a.Spans, s)
+}
+
+// begin makes the offsets of a write busy. It returns nil if the write changes nothing.
+func (q *Queue) begin(w *Write) *Write {
+	if len(w.Actions) == 0 {
+		return nil
+	}
+	for _, a := range w.Actions {
+		for _, s := range a.Spans {
+			q.busy.set(Span{s.First, s.End}, struct{}{})
+		}
+	}
+	return w
+}
+
+// Complete ends a write, which was applied or has failed. Update must have been called since. For a take it returns the records
+// that may go to the member, whose locks begin now.
+func (q *Queue) Complete(w *Write, applied bool, now host.Instant) (acquired []Delivery) {
+	if w.generation != q.generation {
+		return nil
+	}
+	q.takes = slices.DeleteFunc(q.takes, func(other *Write) bool { return other == w })
+	if !applied {
+		q.retryAt = now.Add(retryAfter)
+		q.next = min(q.next, q.retryAt)
+	}
+	for _, a := range w.Actions {
+		for _, s := range a.Spans {
+			q.busy.clear(Span{s.First, s.End})
+			if applied && a.Kind == queue.Resolve {
+				q.resolved(s, now)
+			}
+		}
+	}
+	acquired = q.beginLocks(w, applied, now)
+	if w.abandoned || !applied {
+		return nil
+	}
+	return acquired
+}
+
+// resolved ends the locks of a span, and begins the back-off of the records that are available again.
+func (q *Queue) resolved(s queue.Span, now host.Instant) {
+	whole := Span{s.First, s.End}
+	q.waits.clear(whole)
+	for piece, l := range q.locks.pieces(whole) {
+		if l == nil || s.State != queue.Available {
+			continue
+		}
+		for part, r := range q.ranges(piece) {
+			w := wait{due: now, origin: l.origin}
+			if !s.Undelivered {
+				w.due = now.Add(q.config.backoff(r.Count))
+			}
+			if r.State == queue.Available && r.Count > 0 {
+				q.setWait(part, w)
+			}
+		}
+	}
+	q.locks.clear(whole)
+}
+
+// beginLocks starts the timers of what a take has locked. That can be less than it asked for, since the log start may have moved.
+func (q *Queue) beginLocks(w *Write, applied bool, now host.Instant) (acquired []Delivery) {
+	for _, d := range w.Deliveries {
+		for part, r := range q.ranges(d.Span) {
+			if r.State != queue.Locked || r.Owner != w.member {
+				continue
+			}
+			acquired = append(acquired, Delivery{part, r.Count})
+			for piece, waited := range q.waits.pieces(part) {
+				l := lock{owner: w.member, deadline: now.Add(q.config.LockDuration), origin: part}
+				if waited != nil && waited.origin.Len() > 0 {
+					l.origin = waited.origin
+				}
+				if w.abandoned || !applied {
+					l.deadline, l.end = now, undelivered
+				}
+				q.setLock(piece, l)
+			}
+			q.waits.clear(part)
+		}
+	}
+	return acquired
+}

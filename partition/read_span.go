@@ -1,0 +1,84 @@
+package partition
+
+import (
+	"fmt"
+
+	"millrace/partition/batch"
+)
+
+// ReadSpan is Read up to the batch that holds the offset end-1, which is below the end of the log. With committed it is
+// ReadCommitted, and end is not above the last stable offset.
+func (l *Log) ReadSpan(offset, end int64, maxBytes int, atLeastOne, committed bool) (*Range, error) {
+	for {
+		v := l.view.Load()
+		switch {
+		case v.Dropped:
+			return nil, ErrDropped
+		case offset < v.LogStart || offset >= end || end > v.End:
+			return nil, fmt.Errorf("read offsets %d to %d of %v, which holds %d to %d: %w", offset, end, l.id, v.LogStart, v.End, ErrOffsetOutOfRange)
+		}
+		r := &Range{}
+		stop, again, err := l.batchEnd(v, end-1)
+		if committed {
+			stop = min(stop, v.LastStable)
+		}
+		if err == nil && !again {
+			r, again, err = l.readView(v, offset, stop, maxBytes, atLeastOne, committed)
+		}
+		switch {
+		case l.left():
+			r.Release()
+			return nil, ErrDropped
+		case err != nil:
+			return nil, fmt.Errorf("read offset %d of %v: %w", offset, l.id, err)
+		case !again:
+			return r, nil
+		}
+	}
+}
+
+// batchEnd returns the first batch boundary above an offset. again is as in readView.
+func (l *Log) batchEnd(v *View, offset int64) (end int64, again bool, err error) {
+	i := v.segmentAt(offset)
+	info := &v.segment(i).info
+	if info.Base > offset || info.vacant() || offset == info.End-1 {
+		return offset + 1, false, nil
+	}
+	x := l.shared.pin(v, i)
+	if x == nil {
+		return 0, true, nil
+	}
+	defer x.close()
+	pos, h, err := x.locate(offset)
+	switch {
+	case err != nil && !l.left():
+		l.suspect(v, i, err)
+	case pos == x.size:
+		return info.End, false, err
+	}
+	return h.LastOffset() + 1, false, err
+}
+
+// Plain reports, without reading, that a range that was read from offset on has a record at every offset, and none of a
+// transaction.
+func (r *Range) Plain(offset int64) bool {
+	return r.source != nil && r.source.info.Base <= offset && !r.source.info.Sparse && !r.source.info.Transactional
+}
+
+// Batches calls do with the header of each batch of a range that was read from offset on. load reads the whole batch.
+func (r *Range) Batches(offset int64, do func(h *batch.Header, load func() ([]byte, error)) error) error {
+	x := r.source
+	if x == nil {
+		return nil
+	}
+	defer x.closePiece()
+	start, _, err := x.locate(offset)
+	for pos := start; err == nil && pos < start+int64(r.Bytes); {
+		var h batch.Header
+		if h, err = x.header(pos); err == nil {
+			err = do(&h, func() ([]byte, error) { return x.batch(pos, &h) })
+			pos += int64(h.Size())
+		}
+	}
+	return err
+}
