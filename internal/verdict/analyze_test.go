@@ -240,6 +240,7 @@ func TestRunsThatProveNothing(t *testing.T) {
 		"failed: exit status 1":  func(s *story) { s.Processes[0] = Process{Ending: Exited, Error: "exit status 1"} },
 		"when it was stopped":    func(s *story) { s.Processes[0].Error = "exit status 1" },
 		"before the first fault": func(s *story) { s.Faults[0].Missed = true },
+		"the input ended":        func(s *story) { s.Faults, s.Starved = nil, true },
 		"too much":               func(s *story) { s.Overflow = true },
 		"in has no records":      func(s *story) { s.Records = s.Records[1:] },
 		"out has no committed":   func(s *story) { s.Records = s.Records[:1] },

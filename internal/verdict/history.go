@@ -175,8 +175,10 @@ type History struct {
 	Progress []Time
 	// Stuck is true if the harness gave up waiting for progress. Overflow is true if the program wrote too much to be checked.
 	Stuck, Overflow bool
-	// Calm is true if no faults were planned.
-	Calm bool
+	// Calm is true if no faults were planned. Starved is true if the plan was cut short because the input had ended.
+	Calm, Starved bool
+	// BrokerSessionTimeout is set if the program is in a KIP-848 group.
+	BrokerSessionTimeout Time
 	// StopAt is when the harness asked the program to stop, and End when it had.
 	StopAt, End Time
 }

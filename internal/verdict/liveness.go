@@ -11,6 +11,8 @@ const (
 	stormWindow     = 10 * second
 	// longStall is the length from which a stall is a warning.
 	longStall = 5 * second
+
+	sessionCause = "The group waited for the killed member's session timeout of %v."
 )
 
 // program reports a run that proves nothing.
@@ -40,6 +42,9 @@ func (h *History) program() []Finding {
 		fail(h.End, "the program connected, but neither wrote nor consumed records", "Check its topic names. --from, --to and --topic create topics, and --from also feeds one.")
 	case h.Overflow:
 		fail(h.End, "the program wrote too much to be checked", fmt.Sprintf("Write fewer than %d records and 128 MiB.", MaxRecords))
+	case h.Starved:
+		f := fail(h.StopAt, "the input ended before all faults were injected", "Give --input more records.")
+		f.Fails = h.faultBefore(h.End) == nil
 	case len(all) == 0 && !h.Calm && h.faultBefore(h.End) == nil && !h.Stuck:
 		fail(h.End, "the program ended before the first fault", "Keep it running until it gets SIGTERM.")
 	}
@@ -112,10 +117,14 @@ func (h *History) longestStall() Stall {
 	s.Fault, s.Cause = h.faultBefore(killed), "The program was restarted."
 	near := func(timeout Time) bool { return timeout > 0 && end-killed >= timeout*2/3 }
 	var explained Time
+	if t := h.BrokerSessionTimeout; near(t) {
+		explained, s.Fix = t, "The brokers set it for KIP-848 groups: see --override group.consumer.session.timeout.ms."
+		s.Cause = fmt.Sprintf(sessionCause, t)
+	}
 	for _, c := range h.Clients {
 		if t := c.SessionTimeout; near(t) && t > explained {
 			explained, s.Fix = t, h.library(c.ID).fix(sessionTimeout)
-			s.Cause = fmt.Sprintf("The group waited for the killed member's session timeout of %v.", t)
+			s.Cause = fmt.Sprintf(sessionCause, t)
 		}
 		if t := c.TransactionTimeout; near(t) && t > explained && len(h.abandonedTransactions()) > 0 {
 			explained, s.Fix = t, h.library(c.ID).fix(stableID)

@@ -51,7 +51,7 @@ func (r *run) inject(ctx context.Context, s step) (verdict.Fault, error) {
 	}
 	f.End = r.seen.now()
 	if f.Missed {
-		f.Text = "did not apply: " + f.Text
+		f.Text = "skipped (" + f.Text + ")"
 	}
 	return f, err
 }

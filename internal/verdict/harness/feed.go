@@ -20,6 +20,9 @@ const (
 	// After feedAhead without progress the input slows down to a record per second, so that a long wait neither uses up a file
 	// nor builds a backlog.
 	feedAhead = 2 * time.Second
+	// The last feedReserve records of a file are written at reserveInterval, in case the plan takes longer than estimated.
+	feedReserve     = 100
+	reserveInterval = 250 * time.Millisecond
 	// stepTime is about how long a step takes. A file is spread over the plan.
 	stepTime = 1500 * time.Millisecond
 )
@@ -53,6 +56,9 @@ func (r *run) startFeeder(ctx context.Context, steps int) (*feeder, error) {
 		for pacing.Err() == nil && !f.exhausted() {
 			for i := 0; i < burst && !f.exhausted(); i++ {
 				f.send(ctx)
+			}
+			if r.Input != nil && len(r.Input)-int(f.sent.Load()) < feedReserve+burst {
+				interval, burst = max(interval, reserveInterval), 1
 			}
 			next := time.Now().Add(time.Second)
 			sleep(pacing, interval)

@@ -39,9 +39,10 @@ func (o *ownConns) claim(client, broker string) bool {
 	return own
 }
 
-// client returns a client that no rule affects, and that recovers quickly from broker faults.
+// client returns a client that no rule affects, and that recovers quickly from broker faults. It does not compress, because
+// the program may lack the codec.
 func (r *run) client(more ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(append(more, kgo.SeedBrokers(r.cluster.Addrs()...), kgo.Dialer(r.own.dial), kgo.ClientID("millrace-chaos"),
 		kgo.MetadataMinAge(100*time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }),
-		kgo.DisableClientMetrics())...)
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DisableClientMetrics())...)
 }

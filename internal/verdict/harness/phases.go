@@ -51,14 +51,20 @@ func (r *run) warmUp(ctx context.Context, steps int) (err error) {
 // patience is how long a healthy program may make no progress.
 func (r *run) patience() time.Duration {
 	s := r.seen.status()
-	session := s.sessionTimeout
-	if ms, err := strconv.ParseInt(r.Properties["group.consumer.session.timeout.ms"], 10, 32); err == nil && session == 0 && s.group != "" {
-		session = millis(int32(ms))
-	}
+	session := max(s.sessionTimeout, r.brokerSessionTimeout())
 	if len(r.history.Processes) == 1 {
 		return r.Patience + time.Duration(session)
 	}
 	return r.Patience + time.Duration(session+s.transactionTimeout)
+}
+
+// brokerSessionTimeout returns the session timeout of KIP-848 groups, or 0 if the program has none.
+func (r *run) brokerSessionTimeout() verdict.Time {
+	ms, err := strconv.ParseInt(r.Properties["group.consumer.session.timeout.ms"], 10, 32)
+	if err != nil || !r.seen.status().brokerSession {
+		return 0
+	}
+	return millis(int32(ms))
 }
 
 // disturb applies the plan.
@@ -72,6 +78,9 @@ func (r *run) disturb(ctx context.Context, steps []step) error {
 	}
 	for _, s := range steps {
 		if r.pause(ctx, s.gap); r.over(ctx) || r.history.Stuck {
+			break
+		}
+		if r.history.Starved = r.Feed && r.feeder.exhausted(); r.history.Starved {
 			break
 		}
 		f, err := r.inject(ctx, s)
@@ -127,7 +136,7 @@ func (r *run) conclude(ctx context.Context) error {
 		}
 	}
 	r.account("stopping")
-	r.history.End = r.accounted
+	r.history.End, r.history.BrokerSessionTimeout = r.accounted, r.brokerSessionTimeout()
 	r.seen.complete(&r.history)
 	return ctx.Err()
 }

@@ -34,12 +34,16 @@ type status struct {
 	progressAt    verdict.Time
 	// The longest timeouts that the program has asked for.
 	sessionTimeout, transactionTimeout verdict.Time
-	overflow                           bool
+	// brokerSession is true for a KIP-848 group, whose session timeout is a broker config.
+	brokerSession bool
+	overflow      bool
 }
 
 // recorder condenses the program's requests.
 type recorder struct {
 	start time.Time
+	// output, if set, is the only topic whose writes count as progress: a heartbeat does not show that a program has recovered.
+	output string
 
 	mu sync.Mutex
 	s  status
@@ -57,8 +61,8 @@ type recorder struct {
 	commits, reads, writes []verdict.Time
 }
 
-func newRecorder() *recorder {
-	return &recorder{start: time.Now(), writeLog: newWriteLog(), clients: map[string]*verdict.Client{}, topicNames: map[wire.UUID]string{},
+func newRecorder(output string) *recorder {
+	return &recorder{start: time.Now(), output: output, writeLog: newWriteLog(), clients: map[string]*verdict.Client{}, topicNames: map[wire.UUID]string{},
 		groups: map[string]bool{}, epochs: map[[2]string]int32{}, fetched: map[verdict.Partition]int64{},
 		committed: map[verdict.Partition]int64{}, skippedTo: map[verdict.Partition]int64{}}
 }
@@ -114,6 +118,7 @@ func (r *recorder) observe(e faultrule.Exchange) {
 			r.epoch(c, q.GroupId, "", a.GenerationId)
 		}
 	case *wire.ConsumerGroupHeartbeatRequest:
+		r.s.brokerSession = true
 		r.useGroup(q.GroupId)
 		if a, ok := e.Response.(*wire.ConsumerGroupHeartbeatResponse); ok && a.ErrorCode == 0 && a.MemberEpoch > 0 {
 			r.epoch(c, q.GroupId, "epoch", a.MemberEpoch)

@@ -66,7 +66,7 @@ type run struct {
 
 // Run tests a program. An error means that the run itself failed; what the program did wrong is in the report.
 func Run(ctx context.Context, o Options) (*verdict.Report, error) {
-	r := &run{Options: o, seen: newRecorder(), own: ownConns{addrs: map[[2]string]bool{}},
+	r := &run{Options: o, seen: newRecorder(o.Expect.To), own: ownConns{addrs: map[[2]string]bool{}},
 		history: verdict.History{Expect: o.Expect, Calm: o.Rounds == 0}}
 	r.injector = faultrule.NewInjector(o.Seed, r.seen.observe)
 	defer r.close()

@@ -59,7 +59,9 @@ func (r *recorder) produce(e faultrule.Exchange, q *wire.ProduceRequest) {
 				continue
 			}
 			count := max(1, int(header.LastOffsetDelta)+1)
-			wrote, r.s.partition = true, p
+			if r.output == "" || p.Topic == r.output {
+				wrote, r.s.partition = true, p
+			}
 			r.records, r.bytes = r.records+count, r.bytes+len(data.Records)
 			r.s.overflow = r.records > verdict.MaxRecords || r.bytes > maxBytes
 			if acknowledged && !r.s.overflow {

@@ -39,7 +39,7 @@ func written(t *testing.T, write func(io.Writer, *verdict.Report) error) string 
 }
 
 func TestTextKeepsItsLines(t *testing.T) {
-	if text := written(t, Text); strings.Contains(text, "\nPASSED") || !strings.Contains(text, "\nFAILED with 1 warning: exactly-once") {
+	if text := written(t, Text); strings.Contains(text, "\nPASSED") || !strings.Contains(text, "\nFAILED: exactly-once") {
 		t.Errorf("got %q, want a single result line, FAILED", text)
 	}
 }

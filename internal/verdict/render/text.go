@@ -81,14 +81,14 @@ func headline(r *verdict.Report) string {
 		claim += ", in order"
 	}
 	if e.Guarantee == "" {
-		claim = "no guarantee was declared, so lost records were not looked for"
+		claim = "no guarantee was declared, so loss was not checked"
 	}
 	result := "PASSED"
 	if !r.Passed {
 		result = "FAILED"
 	}
 	if n := len(r.Findings) - r.Failures(); n > 0 {
-		result += " with " + human.Count(n, "warning")
+		return fmt.Sprintf("%s: %s (seed %d, %s)", result, claim, r.Seed, human.Count(n, "warning"))
 	}
 	return fmt.Sprintf("%s: %s (seed %d)", result, claim, r.Seed)
 }
@@ -120,7 +120,7 @@ func summary(r *verdict.Report) []row {
 	}
 	faults := fmt.Sprintf("%d injected, %s of the program", injected, human.Count(max(0, len(r.Processes)-1), "restart"))
 	if missed := len(r.Faults) - injected; missed > 0 {
-		faults += fmt.Sprintf(", %d did not apply", missed)
+		faults += fmt.Sprintf(", %d skipped", missed)
 	}
 	return filled(row{"records", list(topics)}, row{"clients", list(clients)}, row{"faults", faults},
 		row{"longest stall", stallText(r.Stall)}, row{"time", fmt.Sprintf("%v: %s", r.Took, list(phases))})
