@@ -29,7 +29,7 @@ const programHelp = "With a COMMAND after --, test that program instead. It find
 	"reordered records, open transactions, rebalance storms and stalls, each with its likely cause. Exit code 1 means that a " +
 	"declared guarantee was broken, or that the program failed or did nothing. The seed repeats the fault plan, but not the " +
 	"program's scheduling. This mode takes --seed, --nodes, --calm and the flags marked COMMAND. See docs/testing/chaos.md.\n\n" +
-	"  millrace chaos --exactly-once --from orders --to invoices --restart -- ./billing"
+	"  millrace chaos --exactly-once --from in --to out --restart -- ./service"
 
 // programFlags are the flags of `chaos -- COMMAND`.
 type programFlags struct {
