@@ -80,6 +80,25 @@ func TestALostBrokerIsFencedAndUnregistered(t *testing.T) {
 	})
 }
 
+func TestUnregisterController(t *testing.T) {
+	nodes := startCluster(t, 3, map[string]string{"broker.session.timeout.ms": "1000"})
+	r := dialRaw(t, nodes[0].Broker)
+	answers := func(id int32, want wire.ErrorCode) {
+		t.Helper()
+		eventually(t, time.Minute, func() string {
+			if a := ask[*wire.UnregisterControllerResponse](r, &wire.UnregisterControllerRequest{ControllerId: id}, 0); a.ErrorCode != want {
+				return fmt.Sprintf("controller %d: got %v, want %v", id, a.ErrorCode, want)
+			}
+			return ""
+		})
+	}
+	answers(1, wire.ErrInvalidRequest)
+	answers(2, wire.ErrInvalidRequest)
+	nodes[2].quit()
+	answers(3, wire.ErrNone)
+	answers(3, wire.ErrControllerIdNotRegistered)
+}
+
 // TestReplicasChosenByHand creates a topic and partitions with replicas that somebody has chosen: on those brokers, in that order.
 func TestReplicasChosenByHand(t *testing.T) {
 	nodes := startCluster(t, 3, nil)

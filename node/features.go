@@ -11,6 +11,7 @@ import (
 	"millrace/node/internal/registry"
 	"millrace/node/internal/security"
 	"millrace/node/internal/shares"
+	"millrace/node/internal/telemetry"
 	"millrace/node/internal/transactions"
 )
 
@@ -25,6 +26,7 @@ type features struct {
 	activity     *activity.Service
 	security     *security.Service
 	shares       *shares.Service
+	telemetry    *telemetry.Service
 }
 
 // create returns all features of a broker. They start in this order and stop in the reverse order. The order is part of
@@ -35,7 +37,8 @@ func (f *features) create(b *core.Broker) []core.Feature {
 	f.registry = registry.New(b, f.groups)
 	f.records = records.New(b, f.transactions, f.registry)
 	f.reassignment = reassignment.New(b)
-	f.activity = activity.New(b, f.records, f.groups)
+	f.telemetry = telemetry.New(b)
+	f.activity = activity.New(b, f.records, f.groups, f.telemetry)
 	f.admin = admin.New(b, f.groups, f.reassignment, f.activity)
 	f.security = security.New(b)
 	f.shares = shares.New(b, f.groups)
@@ -51,6 +54,7 @@ func (f *features) create(b *core.Broker) []core.Feature {
 		f.registry.Feature,
 		f.activity.Feature,
 		f.shares.Feature,
+		f.telemetry.Feature,
 	}
 }
 

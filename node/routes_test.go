@@ -69,6 +69,8 @@ func TestRoutes(t *testing.T) {
 66 ListTransactions 0-2 TRANSACTIONAL_ID:DESCRIBE
 68 ConsumerGroupHeartbeat 0-1 GROUP:READ, TOPIC:DESCRIBE
 69 ConsumerGroupDescribe 0-1 GROUP:DESCRIBE, TOPIC:DESCRIBE
+71 GetTelemetrySubscriptions 0-0 open
+72 PushTelemetry 0-0 open
 74 ListConfigResources 0-1 CLUSTER:DESCRIBE_CONFIGS
 75 DescribeTopicPartitions 0-0 TOPIC:DESCRIBE
 76 ShareGroupHeartbeat 1-1 GROUP:READ, TOPIC:DESCRIBE
@@ -79,7 +81,8 @@ func TestRoutes(t *testing.T) {
 81 RemoveRaftVoter 0-0 CLUSTER:ALTER
 90 DescribeShareGroupOffsets 0-1 GROUP:DESCRIBE, TOPIC:DESCRIBE
 91 AlterShareGroupOffsets 0-0 GROUP:READ, TOPIC:READ
-92 DeleteShareGroupOffsets 0-0 GROUP:DELETE, TOPIC:READ`
+92 DeleteShareGroupOffsets 0-0 GROUP:DELETE, TOPIC:READ
+94 UnregisterController 0-0 CLUSTER:ALTER`
 	var got strings.Builder
 	for key := range int16(200) {
 		for _, r := range routes() {

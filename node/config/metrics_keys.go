@@ -37,15 +37,37 @@ func CheckMetrics(name, value string) error {
 			return fmt.Errorf("Invalid value %s for %s, interval must be between 100 and 3600000 (1 hour)", n, name)
 		}
 	case "match":
-		for _, pattern := range split(value) {
-			selector, expression, ok := strings.Cut(pattern, "=")
-			_, err := regexp.Compile(strings.TrimSpace(expression))
-			if !ok || err != nil || !selectors[strings.TrimSpace(selector)] {
-				return &Invalid{Name: name, Value: value, Why: "Illegal client matching pattern: " + pattern}
-			}
-		}
+		_, err := ParseMatch(value)
+		return err
 	}
 	return nil
+}
+
+// ClientMatch is one condition of a subscription's match config.
+type ClientMatch struct {
+	Selector string
+	pattern  *regexp.Regexp
+}
+
+// Matches reports whether the pattern matches the whole value.
+func (m ClientMatch) Matches(value string) bool {
+	at := m.pattern.FindStringIndex(value)
+	return at != nil && at[0] == 0 && at[1] == len(value)
+}
+
+// ParseMatch parses the match config of a client metrics subscription.
+func ParseMatch(value string) ([]ClientMatch, error) {
+	var list []ClientMatch
+	for _, condition := range split(value) {
+		selector, expression, ok := strings.Cut(condition, "=")
+		pattern, err := regexp.Compile(strings.TrimSpace(expression))
+		if selector = strings.TrimSpace(selector); !ok || err != nil || !selectors[selector] {
+			return nil, &Invalid{Name: "match", Value: value, Why: "Illegal client matching pattern: " + condition}
+		}
+		pattern.Longest()
+		list = append(list, ClientMatch{selector, pattern})
+	}
+	return list, nil
 }
 
 // DescribeMetrics returns the configs of a client metrics subscription, sorted by name. names selects a

@@ -1,10 +1,8 @@
 package config
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 )
 
@@ -30,28 +28,38 @@ func offsetReset(k *Key, value string) (string, string) {
 		". The value must be either 'earliest', 'latest' or of the format 'by_duration:<PnDTnHnMn.nS>'."
 }
 
-// isoDuration matches the ISO 8601 durations that Java's Duration.parse accepts, without minus signs.
-var isoDuration = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(?i)^\+?P(?:\+?(\d+)D)?(?:T(?:\+?(\d+)H)?(?:\+?(\d+)M)?(?:\+?(\d+)(?:[.,](\d{0,9}))?S)?)?$`)
-})
-
 func parseOffsetReset(value string) (reset OffsetReset, ok bool) {
 	text, byDuration := strings.CutPrefix(value, "by_duration:")
 	if !byDuration {
 		return OffsetReset{Earliest: value == "earliest"}, value == "earliest" || value == "latest"
 	}
-	parts := isoDuration().FindStringSubmatch(text)
-	if parts == nil || strings.ContainsAny(text[len(text)-1:], "PpTt") {
-		return OffsetReset{}, false
+	d, ok := parseISODuration(text)
+	return OffsetReset{ByDuration: true, Duration: d}, ok
+}
+
+// parseISODuration parses PnDTnHnMn.nS like Java's Duration.parse, but without minus signs. The result saturates at Forever.
+func parseISODuration(text string) (total time.Duration, ok bool) {
+	text, ok = strings.CutPrefix(strings.TrimPrefix(strings.ToUpper(text), "+"), "P")
+	if !ok || text == "" || strings.HasSuffix(text, "T") {
+		return 0, false
 	}
-	parts[5] += strings.Repeat("0", 9-len(parts[5]))
-	reset.ByDuration = true
-	for i, unit := range []time.Duration{24 * time.Hour, time.Hour, time.Minute, time.Second, time.Nanosecond} {
-		n, err := strconv.ParseInt("0"+parts[i+1], 10, 64)
-		if err != nil {
-			return OffsetReset{}, false
+	add := func(digits string, unit time.Duration) {
+		n, err := strconv.ParseUint(digits, 10, 63)
+		total, ok = min(total+Duration(int64(n), unit), Forever), ok && err == nil
+	}
+	take := func(from, suffix string, unit time.Duration) (rest string) {
+		number, rest, found := strings.Cut(from, suffix)
+		if !found {
+			return from
 		}
-		reset.Duration = min(reset.Duration+Duration(n, unit), Forever)
+		if whole, fraction, has := strings.Cut(strings.Replace(number, ",", ".", 1), "."); has && unit == time.Second && len(fraction) <= 9 {
+			add(fraction+strings.Repeat("0", 9-len(fraction)), time.Nanosecond)
+			number = whole
+		}
+		add(strings.TrimPrefix(number, "+"), unit)
+		return rest
 	}
-	return reset, true
+	days, clock, _ := strings.Cut(text, "T")
+	rest := take(days, "D", 24*time.Hour) + take(take(take(clock, "H", time.Hour), "M", time.Minute), "S", time.Second)
+	return total, ok && rest == ""
 }

@@ -8,7 +8,7 @@ var groups = []struct{ apis, about string }{
 	{"ListOffsets OffsetForLeaderEpoch", "all special timestamps; never served by a deposed leader"},
 	{"Metadata DescribeTopicPartitions DescribeCluster ApiVersions", "with automatic topic creation"},
 	{"CreateTopics DeleteTopics CreatePartitions DeleteRecords", "including explicit replica assignments"},
-	{"ElectLeaders DescribeQuorum UpdateFeatures UnregisterBroker", "unclean elections only on request"},
+	{"ElectLeaders DescribeQuorum UpdateFeatures UnregisterBroker UnregisterController", "unclean elections only on request"},
 	{"DescribeConfigs AlterConfigs IncrementalAlterConfigs ListConfigResources DescribeLogDirs", "all of Kafka's topic configs, and the broker configs " +
 		"that apply to Millrace: [configuration.md](configuration.md); retention by time and size, compaction, or both"},
 	{"FindCoordinator JoinGroup SyncGroup Heartbeat LeaveGroup OffsetCommit OffsetFetch OffsetDelete DescribeGroups ListGroups DeleteGroups",
@@ -23,5 +23,6 @@ var groups = []struct{ apis, about string }{
 	{"CreateDelegationToken RenewDelegationToken ExpireDelegationToken DescribeDelegationToken", "delegation tokens, if `delegation.token.secret.key` is set; feature level 3"},
 	{"AddRaftVoter RemoveRaftVoter", "changes to the controller quorum; every broker has the metadata, voter or not; feature level 4"},
 	{"AlterPartitionReassignments ListPartitionReassignments", "partition reassignment; feature level 4"},
+	{"GetTelemetrySubscriptions PushTelemetry", "[client telemetry](client-telemetry.md) (KIP-714), without a plugin; feature level 6"},
 	{"AlterReplicaLogDirs", "a broker has one log directory; any other is reported as not found"},
 }

@@ -9,6 +9,7 @@ import (
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
 	"millrace/node/internal/records"
+	"millrace/node/internal/telemetry"
 )
 
 const (
@@ -58,11 +59,12 @@ type Service struct {
 	// Feature registers the service with the broker.
 	Feature core.Feature
 
-	broker  *core.Broker
-	records *records.Service
-	groups  *groups.Service
-	history *host.Snapshot[history]
-	meter   *host.Snapshot[meter]
+	broker    *core.Broker
+	records   *records.Service
+	groups    *groups.Service
+	telemetry *telemetry.Service
+	history   *host.Snapshot[history]
+	meter     *host.Snapshot[meter]
 	// writers elects the one task that may store a snapshot.
 	writers *host.Counter
 	// stopping and stopped are nil without KeepHistory.
@@ -70,8 +72,8 @@ type Service struct {
 }
 
 // New returns the feature for a broker.
-func New(b *core.Broker, r *records.Service, g *groups.Service) *Service {
-	s := &Service{broker: b, records: r, groups: g}
+func New(b *core.Broker, r *records.Service, g *groups.Service, t *telemetry.Service) *Service {
+	s := &Service{broker: b, records: r, groups: g, telemetry: t}
 	s.Feature = core.Feature{Name: "activity", Start: s.start, Stop: s.stop}
 	return s
 }

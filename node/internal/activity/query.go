@@ -7,6 +7,7 @@ import (
 	"millrace/node/access"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
+	"millrace/node/internal/telemetry"
 )
 
 // Query selects the parts of a Report. Its JSON is longer than the other payloads of DescribeLogDirs.
@@ -21,6 +22,8 @@ type Query struct {
 	// Consumers asks for the groups of Topics, Lag for all groups that have lag.
 	Consumers bool `json:"consumers,omitempty"`
 	Lag       bool `json:"lag,omitempty"`
+	// Clients asks for the metrics that the members of a group have pushed to this broker.
+	Clients *telemetry.GroupQuery `json:"clients,omitempty"`
 }
 
 // Report is one broker's response. It omits what the principal may not see: totals, sizes and traffic need DESCRIBE on the cluster,
@@ -38,6 +41,7 @@ type Report struct {
 	// Consumers are by topic, with their lag in that topic.
 	Consumers map[string][]groups.GroupLag `json:"consumers,omitempty"`
 	Lag       []groups.GroupLag            `json:"lag,omitempty"`
+	Clients   []telemetry.Client           `json:"clients,omitempty"`
 }
 
 const maxUnstable = 20
@@ -77,6 +81,9 @@ func (s *Service) Serve(c *core.Request, payload []byte) []byte {
 	}
 	if q.Consumers {
 		r.Consumers = consumers(c, lag, q.Topics)
+	}
+	if q.Clients != nil {
+		r.Clients = s.telemetry.GroupClients(c, q.Clients)
 	}
 	text, _ := json.Marshal(r)
 	return text

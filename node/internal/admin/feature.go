@@ -48,6 +48,7 @@ func New(b *core.Broker, g *groups.Service, r *reassignment.Service, a *activity
 			core.NewRoute(core.Needs(access.Topic, access.Describe), s.describeTopicPartitions, 0, 0),
 			core.NewRoute(alter, s.addRaftVoter, 0, 1).Since(level.Four),
 			core.NewRoute(alter, s.removeRaftVoter, 0, 0).Since(level.Four),
+			core.NewRoute(alter, s.unregisterController, 0, 0).Since(level.Six),
 		},
 	}
 	return s

@@ -19,9 +19,10 @@ const (
 	MetricHistogram
 )
 
-// Metric is a metric family in the sense of Prometheus. A broker always has the same families; their samples vary.
+// Metric is a metric family in the sense of Prometheus. A broker always has the same families of its own, and their samples vary.
+// Those that clients push come and go.
 type Metric struct {
-	// Name begins with "millrace_"; Help is a sentence.
+	// Name begins with "millrace_", unless clients push the metric; Help is a sentence.
 	Name, Help string
 	Kind       MetricKind
 	Samples    []Sample

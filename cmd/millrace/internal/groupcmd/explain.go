@@ -18,7 +18,7 @@ func explainCommand(s *cli.Session) *cobra.Command {
 		Short: "Show what a group is waiting for, and why it rebalanced",
 		Long: "Show what a group is waiting for, and the time and cause of its recent rebalances: members that joined, left or timed " +
 			"out, or topics that changed. The coordinator keeps this history in memory, so it starts over when the coordinator moves " +
-			"to another broker.",
+			"to another broker. With a client metrics subscription, it also shows the metrics that the members have pushed.",
 		Example: "  millrace group explain billing",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -31,11 +31,14 @@ func explainCommand(s *cli.Session) *cobra.Command {
 					return &cli.Failure{Exit: cli.ExitRefused, Message: "the broker does not report rebalance reasons",
 						Hint: "only Millrace brokers do; `millrace group describe " + g.Group + "` works with any broker"}
 				}
-				held := k.BlockingTransactions(ctx, g)
+				held, clients := k.BlockingTransactions(ctx, g), k.GroupClients(ctx, g)
 				if s.JSON {
 					response := map[string]any{"group": g.Group, "explanation": g.Explanation}
 					if len(held) > 0 {
 						response["held"] = held
+					}
+					if len(clients) > 0 {
+						response["clients"] = clients
 					}
 					return s.PrintJSON(response)
 				}
@@ -43,6 +46,7 @@ func explainCommand(s *cli.Session) *cobra.Command {
 				for i := range held {
 					fmt.Fprintln(s.Out, strings.Join(held[i].Text, "\n  "))
 				}
+				printClients(s, clients)
 				return nil
 			})
 		},
