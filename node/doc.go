@@ -11,6 +11,7 @@
 //	internal/reassignment   partition reassignments and the balancer
 //	internal/registry       the Schema Registry's image and writes, schema validation on produce
 //	internal/activity       the last hour of totals; traffic and consumers by topic
+//	internal/deadletters    the dead letters of share groups
 //	internal/admin          ApiVersions, Metadata, FindCoordinator, topics, configs, cluster administration
 //
 // Every feature imports core, and core imports no feature. A feature that needs another one receives it in its constructor.

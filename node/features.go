@@ -5,6 +5,7 @@ import (
 	"millrace/node/internal/activity"
 	"millrace/node/internal/admin"
 	"millrace/node/internal/core"
+	"millrace/node/internal/deadletters"
 	"millrace/node/internal/groups"
 	"millrace/node/internal/reassignment"
 	"millrace/node/internal/records"
@@ -27,6 +28,7 @@ type features struct {
 	security     *security.Service
 	shares       *shares.Service
 	telemetry    *telemetry.Service
+	deadLetters  *deadletters.Service
 }
 
 // create returns all features of a broker. They start in this order and stop in the reverse order. The order is part of
@@ -43,6 +45,7 @@ func (f *features) create(b *core.Broker) []core.Feature {
 	f.security = security.New(b)
 	f.shares = shares.New(b, f.groups)
 	f.groups.SetLeaders(f.shares)
+	f.deadLetters = deadletters.New(b, f.records)
 	return []core.Feature{
 		f.records.Feature,
 		{Name: "quotas", Start: b.StartQuotas},
@@ -55,6 +58,7 @@ func (f *features) create(b *core.Broker) []core.Feature {
 		f.activity.Feature,
 		f.shares.Feature,
 		f.telemetry.Feature,
+		f.deadLetters.Feature,
 	}
 }
 

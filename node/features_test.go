@@ -27,6 +27,7 @@ func TestRegisteredNumbers(t *testing.T) {
 		"reassignment: call +4", "reassignment: call +5", // +3 belongs to core
 		"registry: call +22", "registry: call +23", "registry: call +24",
 		"shares: call +27", "shares: call +28", "shares: call +29",
+		"deadletters: call +25",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

@@ -150,6 +150,13 @@ func (l *Log) explainBatch(e *Explanation) error {
 	return l.findLater(e, key)
 }
 
+// ReadBatch returns a copy of the batch that holds an offset, or else of the next one, with its checksum verified, and the offset
+// after it. The batch is empty if there is none. The errors are those of Read.
+func (l *Log) ReadBatch(offset int64) (b []byte, next int64, err error) {
+	b, _, next, err = l.batchAt(offset)
+	return b, next, err
+}
+
 // batchAt reads the batch that holds an offset, or the next one, and returns where its range ends; nil at the end.
 func (l *Log) batchAt(offset int64) ([]byte, batch.Header, int64, error) {
 	r, err := l.Read(offset, 1, true)

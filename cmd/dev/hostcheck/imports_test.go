@@ -58,6 +58,7 @@ var importRules = map[string][]string{
 	"node/internal/registry":     feature("node/schemas", "node/internal/groups", "node/group"),
 	"node/internal/reassignment": feature("node/balance"),
 	"node/internal/activity":     feature("node/internal/groups", "node/internal/records"),
+	"node/internal/deadletters":  feature("node/internal/records"),
 	"node/internal/admin":        feature("node/internal/activity", "node/internal/groups", "node/internal/reassignment", "internal/release"),
 	"node":                       feature("node/internal/...", "node/balance", "node/schemas", "net/peer"),
 

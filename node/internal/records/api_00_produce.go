@@ -172,12 +172,8 @@ func (p *produceRun) append(part *producedPartition, topic *catalog.Topic, setti
 		return
 	}
 	part.log, part.shard = at.Log, at.Shard
-	info, err := p.validate(p.client.schemaValidator(p.service.registry, topic, settings), records, batch.Options{
-		Topic: topic.Name, Partition: part.index, Version: p.req.Version, Now: b.Host.Clock.Wall().UnixMilli(),
-		MaxBytes: max(settings.MaxMessageBytes, 1), MaxRecord: settings.MaxRecordBytes, SegmentBytes: int(settings.SegmentBytes), Compacted: settings.Compact,
-		LogAppendTime: settings.LogAppendTime, Compression: storedCodec(settings.Compression), Level: settings.Level,
-		BeforeMax: cmp.Or(settings.TimestampBeforeMs, batch.NoTolerance), AfterMax: cmp.Or(settings.TimestampAfterMs, batch.NoTolerance),
-	})
+	info, err := p.validate(p.client.schemaValidator(p.service.registry, topic, settings), records,
+		batchOptions(topic, settings, part.index, p.req.Version, b.Host.Clock.Wall().UnixMilli()))
 	joined, open := p.joins[at.ID]
 	switch {
 	case err == nil && open && info.Transactional():
@@ -244,6 +240,24 @@ func (part *producedPartition) refuse(err error) {
 	if e.Early {
 		part.log = nil
 	}
+}
+
+// batchOptions returns a topic's rules for a batch that arrives now, in a Produce request of some version.
+func batchOptions(topic *catalog.Topic, settings *config.Topic, index int32, version int16, now int64) batch.Options {
+	return batch.Options{
+		Topic: topic.Name, Partition: index, Version: version, Now: now,
+		MaxBytes: max(settings.MaxMessageBytes, 1), MaxRecord: settings.MaxRecordBytes, SegmentBytes: int(settings.SegmentBytes), Compacted: settings.Compact,
+		LogAppendTime: settings.LogAppendTime, Compression: storedCodec(settings.Compression), Level: settings.Level,
+		BeforeMax: cmp.Or(settings.TimestampBeforeMs, batch.NoTolerance), AfterMax: cmp.Or(settings.TimestampAfterMs, batch.NoTolerance),
+	}
+}
+
+// ValidateOwn validates a batch that a broker has written for a topic, without schemas and without limits on its timestamps.
+func (s *Service) ValidateOwn(topic *catalog.Topic, settings *config.Topic, index int32, records []byte) (batch.Info, error) {
+	const anyCodec = 7 // the first version of Produce with zstd
+	o := batchOptions(topic, settings, index, anyCodec, s.broker.Host.Clock.Wall().UnixMilli())
+	o.BeforeMax, o.AfterMax = 0, 0
+	return s.validators.validate(func() bool { return false }, new(time.Duration), records, o)
 }
 
 // storedCodec returns the codec for a topic's compression.type.
