@@ -28,10 +28,7 @@ type Broker struct {
 // broker's warnings go to the test log.
 func New(t testing.TB, options ...func(*millrace.Options)) *Broker {
 	t.Helper()
-	b := &Broker{t: t, options: millrace.Options{Properties: map[string]string{}}}
-	for _, set := range options {
-		set(&b.options)
-	}
+	b := &Broker{t: t, options: withOptions(t, options)}
 	o := &b.options
 	if o.Dir == "" {
 		o.Dir = t.TempDir()
@@ -42,17 +39,26 @@ func New(t testing.TB, options ...func(*millrace.Options)) *Broker {
 	if o.APIs.Registry == "" {
 		o.APIs.Registry = reserve(t)
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	}
 	o.Properties = testcluster.QuickProperties(o.Properties)
 	t.Cleanup(b.close)
 	b.Start()
 	return b
 }
 
+// withOptions applies a test's options. By default, warnings go to the test log.
+func withOptions(t TB, options []func(*millrace.Options)) millrace.Options {
+	o := millrace.Options{Properties: map[string]string{}}
+	for _, set := range options {
+		set(&o)
+	}
+	if o.Log == nil {
+		o.Log = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+	}
+	return o
+}
+
 // reserve returns a free address that stays the test's own while the broker is killed.
-func reserve(t testing.TB) string {
+func reserve(t TB) string {
 	t.Helper()
 	addr, release, err := testcluster.ReservePort()
 	if err != nil {
@@ -75,17 +81,22 @@ func (b *Broker) Topic(name string, partitions int32, configs ...string) {
 	if b.broker == nil {
 		b.t.Fatalf("create topic %s: the broker was killed", name)
 	}
+	if err := b.broker.CreateTopic(topicOf(b.t, name, partitions, configs)); err != nil {
+		b.t.Fatalf("create topic %s: %v", name, err)
+	}
+}
+
+func topicOf(t TB, name string, partitions int32, configs []string) millrace.Topic {
+	t.Helper()
 	topic := millrace.Topic{Name: name, Partitions: partitions, Configs: map[string]string{}}
 	for _, c := range configs {
 		key, value, ok := strings.Cut(c, "=")
 		if !ok {
-			b.t.Fatalf("create topic %s: %q is not NAME=VALUE", name, c)
+			t.Fatalf("create topic %s: %q is not NAME=VALUE", name, c)
 		}
 		topic.Configs[key] = value
 	}
-	if err := b.broker.CreateTopic(topic); err != nil {
-		b.t.Fatalf("create topic %s: %v", name, err)
-	}
+	return topic
 }
 
 // Kill stops the broker as kill -9 would: connections break, new ones are refused, and nothing more is

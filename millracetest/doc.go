@@ -1,4 +1,4 @@
-// Package millracetest runs an in-process Kafka-compatible broker for a test. It starts in milliseconds,
+// Package millracetest runs an in-process Kafka-compatible broker or cluster for a test. It starts in milliseconds,
 // needs no container, and stops when the test ends.
 //
 //	func TestOrders(t *testing.T) {
@@ -17,4 +17,22 @@
 // Three things differ from production, for speed. Nothing is fsynced, so data survives Kill but not a power
 // failure. A consumer group assigns partitions as soon as its first member joins. Committed offsets are
 // stored in a single partition.
+//
+// # Clusters
+//
+// [NewCluster] starts several brokers. The test can kill, pause and isolate them, cut their power, fill their disks, move leaders
+// and coordinators, and inject protocol faults by [Rule]. Inside testing/synctest the network and the disks are in memory, and
+// timeouts take no real time:
+//
+//	synctest.Test(t, func(t *testing.T) {
+//		cluster := millracetest.NewCluster(t, 3)
+//		cluster.Topic("orders", 1)
+//		client, err := kgo.NewClient(kgo.SeedBrokers(cluster.Addrs()...), kgo.Dialer(cluster.Dial))
+//		...
+//		cluster.Pause(cluster.Leader("orders", 0))
+//		time.Sleep(time.Minute)
+//		...
+//	})
+//
+// Package millrace/millracetest/schedule generates sequences of faults for property tests. docs/testing/go.md is the manual.
 package millracetest

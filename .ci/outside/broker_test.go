@@ -3,6 +3,7 @@ package main
 import (
 	"net"
 	"testing"
+	"testing/synctest"
 
 	"millrace/millracetest"
 )
@@ -17,4 +18,17 @@ func TestBroker(t *testing.T) {
 		t.Fatal(err)
 	}
 	conn.Close()
+}
+
+func TestCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := millracetest.NewCluster(t, 3)
+		cluster.Topic("orders", 1)
+		cluster.Inject(millracetest.Rule{API: "Produce", Action: millracetest.DropResponse})
+		old := cluster.Leader("orders", 0)
+		cluster.PowerOff(old)
+		if cluster.Leader("orders", 0) == old {
+			t.Errorf("broker %d still leads after its power failure", old)
+		}
+	})
 }

@@ -155,7 +155,6 @@ func (c *Cluster) Close() error {
 	for _, m := range c.members {
 		if r := m.run.Load(); r != nil {
 			errs = append(errs, r.failure())
-			r.process.Resume() // a Stop may be waiting for it
 		}
 	}
 	defer lock(c.members...)()

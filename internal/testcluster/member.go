@@ -159,7 +159,7 @@ func (m *member) options() (millrace.Options, error) {
 		return o, fmt.Errorf("the brokers of a test cluster are connected in memory: peer addresses and certificates cannot be set")
 	case serves && c.options.InMemory:
 		return o, fmt.Errorf("a cluster in memory cannot serve HTTP")
-	case !serves && o.APIs.Console == "":
+	case o.HTTP.Listen == "" && o.APIs.Console == "":
 		o.APIs.Console = "off" // which spares its history
 	}
 	return o, nil

@@ -1,0 +1,159 @@
+package millracetest
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"millrace"
+	"millrace/internal/faultrule"
+	"millrace/internal/testcluster"
+)
+
+// TB is what a Cluster needs of a test. *testing.T, *testing.B and rapid's *T implement it.
+type TB interface {
+	Helper()
+	Errorf(format string, args ...any)
+	Fatalf(format string, args ...any)
+	Cleanup(func())
+	Context() context.Context
+	Output() io.Writer
+}
+
+// Cluster is a cluster for one test, with broker ids from 1. Methods that can fail do so by failing the test, and must be called
+// from the test's own goroutine.
+type Cluster struct {
+	t        TB
+	cluster  *testcluster.Cluster
+	injector *faultrule.Injector
+	// registries are the brokers' registry URLs, nil in memory.
+	registries []string
+}
+
+// NewCluster starts 1, 3 or 5 brokers, which stop when the test ends. They listen on free ports of 127.0.0.1. Inside a
+// testing/synctest bubble, where sockets would keep the clock from advancing, it is NewInMemoryCluster.
+//
+// The options modify the settings of all brokers, such as Properties. The disks are in memory unless they set Dir. Ids and addresses
+// cannot be set. The brokers' warnings go to the test log.
+func NewCluster(t TB, brokers int, options ...func(*millrace.Options)) *Cluster {
+	t.Helper()
+	return newCluster(t, brokers, inBubble(), options)
+}
+
+// NewInMemoryCluster is NewCluster without any socket or file. Clients must connect through Dial or Dialer, and there is no
+// Schema Registry.
+func NewInMemoryCluster(t TB, brokers int, options ...func(*millrace.Options)) *Cluster {
+	t.Helper()
+	return newCluster(t, brokers, true, options)
+}
+
+// inBubble reports whether the caller runs inside testing/synctest, whose clock alone has no monotonic reading.
+func inBubble() bool { return !strings.Contains(time.Now().String(), " m=") }
+
+func newCluster(t TB, brokers int, inMemory bool, options []func(*millrace.Options)) *Cluster {
+	t.Helper()
+	c := &Cluster{t: t, injector: faultrule.NewInjector(1, nil)}
+	common := withOptions(t, options)
+	registries := map[int32]string{}
+	for id := int32(1); int(id) <= min(brokers, 5) && !inMemory && common.APIs.Registry == ""; id++ {
+		registries[id] = reserve(t)
+	}
+	var err error
+	c.cluster, err = testcluster.Start(t.Context(), testcluster.Options{
+		Nodes: brokers, Dir: common.Dir, InMemory: inMemory, Properties: common.Properties, Log: common.Log, WrapConn: c.injector.Wrap,
+		Configure: func(id int32, o *millrace.Options) {
+			*o = merge(common, *o)
+			o.APIs.Registry = cmp.Or(registries[id], o.APIs.Registry)
+		},
+	})
+	c.check("start the cluster", err)
+	t.Cleanup(func() {
+		if err := c.cluster.Close(); err != nil {
+			t.Errorf("close the cluster: %v", err)
+		}
+	})
+	for id := int32(1); int(id) <= brokers && !inMemory; id++ {
+		url := c.cluster.Broker(id).RegistryURL()
+		c.registries = append(c.registries, url)
+		_, registries[id], _ = strings.Cut(url, "://") // keeps a port that was chosen just now
+	}
+	return c
+}
+
+// merge completes the test's options with the cluster's for one broker. An id or address of the test's is kept, to be refused.
+func merge(o, own millrace.Options) millrace.Options {
+	o.Dir, o.Properties, o.Log = own.Dir, own.Properties, own.Log
+	o.NodeID, o.Listen, o.Memory = cmp.Or(o.NodeID, own.NodeID), cmp.Or(o.Listen, own.Listen), cmp.Or(o.Memory, own.Memory)
+	if o.Peers == nil {
+		o.Peers = own.Peers
+	}
+	return o
+}
+
+func (c *Cluster) check(what string, err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatalf("%s: %v", what, err)
+	}
+}
+
+// Addrs returns the HOST:PORT of each broker in the order of the ids. They do not change when brokers restart.
+func (c *Cluster) Addrs() []string { return c.cluster.Addrs() }
+
+// Dial connects to a broker, also in memory. Give it to franz-go as kgo.Dialer(cluster.Dial). Any goroutine may call it.
+func (c *Cluster) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	return c.cluster.Dial(ctx, network, addr)
+}
+
+// Dialer returns Dial in the form of sarama's Config.Net.Proxy.Dialer.
+func (c *Cluster) Dialer() Dialer { return Dialer{c} }
+
+// Dialer connects to the brokers of a cluster.
+type Dialer struct{ cluster *Cluster }
+
+// Dial is Cluster.Dial without a context.
+func (d Dialer) Dial(network, addr string) (net.Conn, error) {
+	return d.cluster.Dial(context.Background(), network, addr)
+}
+
+// RegistryURLs returns the base URL of the Schema Registry on each broker, in the order of the ids. They do not change when brokers
+// restart. Isolate, Disconnect and rules do not affect their connections.
+func (c *Cluster) RegistryURLs() []string {
+	c.t.Helper()
+	if c.registries == nil {
+		c.t.Fatalf("a cluster in memory has no Schema Registry: it needs sockets")
+	}
+	return slices.Clone(c.registries)
+}
+
+// RegistryURL returns the first of RegistryURLs.
+func (c *Cluster) RegistryURL() string {
+	c.t.Helper()
+	return c.RegistryURLs()[0]
+}
+
+// Topic creates a topic with the default replication factor. Each config has the form NAME=VALUE, such as "cleanup.policy=compact".
+func (c *Cluster) Topic(name string, partitions int32, configs ...string) {
+	c.t.Helper()
+	c.check("create topic "+name, c.cluster.CreateTopic(topicOf(c.t, name, partitions, configs)))
+}
+
+// BrokerState is a broker's id, address and faults.
+type BrokerState struct {
+	ID                                  int32
+	Addr                                string
+	Running, Paused, Isolated, DiskFull bool
+}
+
+// Brokers returns the state of each broker in the order of the ids.
+func (c *Cluster) Brokers() []BrokerState {
+	var states []BrokerState
+	for _, s := range c.cluster.Brokers() {
+		states = append(states, BrokerState(s))
+	}
+	return states
+}

@@ -1,0 +1,52 @@
+package millracetest
+
+import "millrace/internal/faultrule"
+
+// Rule selects requests and says what happens to them. Its fields:
+//
+//	API, Topic, ClientID string  what to match; empty matches all. API is Kafka's name, such as "Produce"
+//	Broker int32                 0 matches all
+//	Nth, Times int               hit from the nth match on, and at most so often; 0 is no limit
+//	Chance float64               the probability of a hit; 0 is always
+//	Action Action                may be left out if Error or Delay implies it
+//	Error string                 an error that the API can return, such as "NOT_LEADER_OR_FOLLOWER"
+//	Delay time.Duration          how long the response is held, or a dropped connection is silent before it closes
+//	Force bool                   allows an error that the API never returns
+type Rule = faultrule.Rule
+
+// Action is what a rule does to a request.
+type Action = faultrule.Action
+
+// The actions of a rule.
+const (
+	Error        = faultrule.Error        // the request is not applied, and the response has Rule.Error
+	Delay        = faultrule.Delay        // the request is applied, and the response is held for Rule.Delay
+	DropRequest  = faultrule.DropRequest  // the request is not applied, and the connection closes
+	DropResponse = faultrule.DropResponse // the request is applied, and the connection closes instead of responding
+)
+
+// Inject applies a rule from now on, also to open connections. Of several rules the first that hits a request counts.
+func (c *Cluster) Inject(r Rule) *Injection {
+	c.t.Helper()
+	id, err := c.injector.Add(r)
+	c.check("inject a fault", err)
+	return &Injection{c.injector, id}
+}
+
+// ClearRules removes all rules.
+func (c *Cluster) ClearRules() { c.injector.Clear() }
+
+// Injection is a rule in force. Any goroutine may call its methods.
+type Injection struct {
+	injector *faultrule.Injector
+	id       int
+}
+
+// Hits returns how many requests the rule has acted on, or 0 once it is removed.
+func (i *Injection) Hits() int {
+	status, _ := i.injector.Rule(i.id)
+	return status.Hits
+}
+
+// Remove removes the rule, and ends the delays that it has begun.
+func (i *Injection) Remove() { i.injector.Remove(i.id) }
