@@ -109,7 +109,8 @@ func (c *Cluster) Dial(ctx context.Context, network, addr string) (net.Conn, err
 	return c.cluster.Dial(ctx, network, addr)
 }
 
-// Dialer returns Dial in the form of sarama's Config.Net.Proxy.Dialer.
+// Dialer returns Dial in the form of sarama's Config.Net.Proxy.Dialer. Sarama can stop the clock of testing/synctest, with a
+// consumer group or a silent broker; see docs/testing/go.md.
 func (c *Cluster) Dialer() Dialer { return Dialer{c} }
 
 // Dialer connects to the brokers of a cluster.
