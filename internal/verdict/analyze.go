@@ -104,7 +104,7 @@ func Analyze(h *History) *Report {
 		}
 		r.Checks = append(r.Checks, CheckDuplicates, CheckOrder, CheckSideEffects, CheckTransactions, CheckRebalances, CheckStall)
 		r.Findings = slices.Concat(r.Findings, h.duplicates(ids), h.order(ids), h.sideEffects(), h.abortedInput(ids),
-			h.openTransactions(), h.abandonedTransactions(), h.storms(), h.stalls(r.Stall))
+			h.openTransactions(), h.openOffsets(), h.abandonedTransactions(), h.storms(), h.stalls(r.Stall))
 	}
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int { return cmp.Compare(rank(a), rank(b)) })
 	r.Findings = append([]Finding{}, r.Findings...) // not null in JSON

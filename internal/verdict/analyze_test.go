@@ -269,3 +269,27 @@ func TestSettingsHaveTheClientsNames(t *testing.T) {
 		}
 	}
 }
+
+func TestOpenTransactionWithOnlyOffsets(t *testing.T) {
+	for how, want := range map[Ending]string{Exited: "FAIL", Stopped: "WARN"} {
+		s := newStory(ExactlyOnce)
+		s.write("in", Plain, "a")
+		s.write("out", Committed, "a")
+		s.PendingOffsets = []PendingOffsets{{At: s.tick(), ID: "t", Group: "g"}}
+		s.end(how)
+		s.want(t, want+` open-transactions 1 transaction left open with offsets but no records|group "g"`)
+	}
+}
+
+// The record waits in the input through one kill, and is lost in the next.
+func TestLossNamesTheKillAfterTheCommit(t *testing.T) {
+	s := newStory(AtLeastOnce)
+	s.write("in", Plain, "a", "b")
+	s.write("out", Plain, "a")
+	s.restart()
+	s.commit(2)
+	s.Advances = map[Partition][]Advance{{Topic: "in"}: {{At: s.End, Offset: 2}}}
+	s.restart()
+	s.Faults[len(s.Faults)-1].Text = "the second kill"
+	s.want(t, "FAIL lost-records 1 input record lost|the second kill")
+}

@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"fmt"
+	"slices"
 
 	"millrace/internal/human"
 )
@@ -122,9 +123,14 @@ func (h *History) lost(ids map[string]*copies) []Finding {
 	return all
 }
 
-// lostInKill returns the time of the kill that explains a lost record: no later record of its partition had output before it.
+// lostInKill returns the time of the kill that explains a lost record: the first after its offset was committed, if no later record
+// of its partition had output before that kill.
 func (h *History) lostInKill(lost *Record) (Time, bool) {
-	at, ok := h.killAfter(lost.At)
+	taken, advances := lost.At, h.Advances[lost.Partition]
+	if n := slices.IndexFunc(advances, func(a Advance) bool { return a.Offset > lost.Offset }); n >= 0 {
+		taken = advances[n].At
+	}
+	at, ok := h.killAfter(taken)
 	if !ok {
 		return 0, false
 	}
@@ -136,7 +142,7 @@ func (h *History) lostInKill(lost *Record) (Time, bool) {
 	}
 	// Output that was in flight together with the lost record does not count.
 	for i := range h.Records {
-		if r := &h.Records[i]; r.Topic == h.Expect.To && later[r.ID] && r.At > lost.At+second/2 && r.At < at {
+		if r := &h.Records[i]; r.Topic == h.Expect.To && later[r.ID] && r.At > taken+second/2 && r.At < at {
 			return 0, false
 		}
 	}

@@ -150,6 +150,19 @@ type Init struct {
 	Producer int64
 }
 
+// Advance is a commit of an offset.
+type Advance struct {
+	At     Time
+	Offset int64
+}
+
+// PendingOffsets are the offsets in a transaction that the program never ended. At is when it sent the first of them.
+type PendingOffsets struct {
+	At                Time
+	ID, Group, Client string
+	Producer          int64
+}
+
 // Phase is a part of the run's duration.
 type Phase struct {
 	Name string `json:"name"`
@@ -164,11 +177,14 @@ type History struct {
 	// Committed has the highest final offset of any group. SkippedTo has the end offset that a consumer without a committed
 	// offset asked for.
 	Committed, SkippedTo map[Partition]int64
-	Clients              []Client
-	Faults               []Fault
-	Processes            []Process
-	Rebalances           []Rebalance
-	Inits                []Init
+	// Advances has the offset commits outside transactions that raised a partition's offset.
+	Advances       map[Partition][]Advance
+	Clients        []Client
+	Faults         []Fault
+	Processes      []Process
+	Rebalances     []Rebalance
+	Inits          []Init
+	PendingOffsets []PendingOffsets
 	// Commits are the times of applied offset commits and of ends of transactions.
 	Commits []Time
 	// Progress are the times at which the program wrote, or, if it never wrote, read or committed something new.

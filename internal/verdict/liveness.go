@@ -114,7 +114,7 @@ func (h *History) longestStall() Stall {
 	if !ok || killed > end {
 		return s
 	}
-	s.Fault, s.Cause = h.faultBefore(killed), "The program was restarted."
+	s.Fault, s.Cause = h.faultBefore(killed), "The program took this long to start again and to resume its work."
 	near := func(timeout Time) bool { return timeout > 0 && end-killed >= timeout*2/3 }
 	var explained Time
 	if t := h.BrokerSessionTimeout; near(t) {

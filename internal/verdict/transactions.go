@@ -65,7 +65,7 @@ func (h *History) sideEffects() []Finding {
 		f.At, f.Fault = end, h.faultBefore(end)
 	}
 	f.Cause = "A second producer wrote outside the transaction. An abort does not undo that, and the next attempt repeats it."
-	f.Fix = "Write these records with the transactional producer. Let a read_committed consumer of them cause effects outside Kafka."
+	f.Fix = h.library(t.example.Client).fix(sameProducer) + " Leave effects outside Kafka to a read_committed consumer of them."
 	return []Finding{f}
 }
 
@@ -104,6 +104,8 @@ func (h *History) abortedInput(ids map[string]*copies) []Finding {
 	return nil
 }
 
+const openCause = "The program neither committed nor aborted, and no later producer took over its transactional id."
+
 // openTransactions finds transactions without an end. Those that a kill or the final stop has interrupted are a warning.
 func (h *History) openTransactions() []Finding {
 	var t tally
@@ -115,8 +117,7 @@ func (h *History) openTransactions() []Finding {
 		}
 		t.add(r, nil)
 		producers[r.Producer] = true
-		p := h.Processes[h.processAt(r.At)]
-		fails = fails || p.Ending == Exited || p.Ending == Stopped && h.StopAt-r.At > 2*second
+		fails = fails || !h.interrupted(r.At)
 	}
 	if t.count == 0 {
 		return nil
@@ -127,8 +128,39 @@ func (h *History) openTransactions() []Finding {
 	}
 	f.Count, f.Title = len(producers), human.Count(len(producers), "transaction")+" left open"
 	f.Example = fmt.Sprintf("transactional id %q blocks read_committed consumers at %s", h.transactionalID(t.example.Producer), t.example.place())
-	f.Cause = "The program neither committed nor aborted, and no later producer took over its transactional id."
+	f.Cause = openCause
 	f.Fix = "End the transaction on every path, also on SIGTERM. " + h.library(t.example.Client).fix(stableID)
+	return []Finding{f}
+}
+
+// interrupted reports whether a kill or the final stop kept the program from ending a transaction that was open at t.
+func (h *History) interrupted(t Time) bool {
+	p := h.Processes[h.processAt(t)]
+	return p.Ending == Killed || p.Ending == Stopped && h.StopAt-t <= 2*second
+}
+
+// openOffsets finds transactions without an end that have offsets but no records.
+func (h *History) openOffsets() []Finding {
+	withRecords := map[int64]bool{}
+	for i := range h.Records {
+		if r := &h.Records[i]; r.State == Open {
+			withRecords[r.Producer] = true
+		}
+	}
+	open := slices.DeleteFunc(slices.Clone(h.PendingOffsets), func(p PendingOffsets) bool { return withRecords[p.Producer] })
+	if len(open) == 0 {
+		return nil
+	}
+	first := open[0]
+	f := Finding{Check: CheckTransactions, Count: len(open), At: first.At, Fault: h.faultBefore(first.At),
+		Fails:   slices.ContainsFunc(open, func(p PendingOffsets) bool { return !h.interrupted(p.At) }),
+		Title:   human.Count(len(open), "transaction") + " left open with offsets but no records",
+		Example: fmt.Sprintf("transactional id %q has offsets of group %q, whose next consumer must wait for them", first.ID, first.Group),
+		Cause:   openCause,
+		Fix:     "End the transaction on every path, also if it has no output. " + h.library(first.Client).fix(stableID)}
+	if p := h.Processes[h.processAt(first.At)]; p.Ending == Killed {
+		f.At, f.Fault = p.End, h.faultBefore(p.End)
+	}
 	return []Finding{f}
 }
 

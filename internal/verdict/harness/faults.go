@@ -18,6 +18,8 @@ const (
 	clusterTimeout = time.Minute
 	// aimTimeout is how long a rule waits for its request. It exceeds the usual auto-commit interval of 5s.
 	aimTimeout = 6 * time.Second
+	// overtakeTime delays the error of a produce request, so that later batches can be appended before its retry.
+	overtakeTime = 500 * time.Millisecond
 	// drainTime lets the brokers read the requests of a killed process while the rules still withhold them.
 	drainTime = 150 * time.Millisecond
 )
@@ -37,7 +39,8 @@ func (r *run) inject(ctx context.Context, s step) (verdict.Fault, error) {
 	case failProduce:
 		code := []string{"NOT_LEADER_OR_FOLLOWER", "NOT_ENOUGH_REPLICAS"}[s.pick%2]
 		f.Text = "a produce request failed with " + code
-		err = r.aim(ctx, &f, r.produceRules(faultrule.Rule{Action: faultrule.Error, Error: code, Times: 1}))
+		err = r.aim(ctx, &f, r.produceRules(faultrule.Rule{Action: faultrule.Error, Error: code, Times: 1, Delay: overtakeTime}))
+		r.pause(ctx, overtakeTime) // removing the rule would end the delay
 	case failCommit:
 		code := []string{"NOT_COORDINATOR", "COORDINATOR_LOAD_IN_PROGRESS"}[s.pick%2]
 		f.Text = "a commit failed with " + code
@@ -50,8 +53,12 @@ func (r *run) inject(ctx context.Context, s step) (verdict.Fault, error) {
 		err = r.breakBroker(ctx, &f, s)
 	}
 	f.End = r.seen.now()
-	if f.Missed {
+	switch {
+	case !f.Missed:
+	case s.kind == moveLeader || s.kind == moveCoordinator || r.over(ctx) || r.history.Stuck:
 		f.Text = "skipped (" + f.Text + ")"
+	default:
+		f.Text = "skipped, because the program sent no such request (" + f.Text + ")"
 	}
 	return f, err
 }
@@ -86,7 +93,16 @@ func (r *run) aim(ctx context.Context, f *verdict.Fault, rules []faultrule.Rule)
 			return err
 		}
 	}
-	f.Missed = len(rules) == 0 || !r.await(ctx, aimTimeout, func() bool { return r.seen.status().hits > before })
+	hit := func() bool { return r.seen.status().hits > before }
+	if f.Missed = len(rules) == 0 || !r.await(ctx, aimTimeout, hit); !f.Missed || len(rules) == 0 || r.feeder.exhausted() {
+		return nil
+	}
+	// A program that is stalled, by an earlier fault or a slow machine, has not shown that it sends no such request.
+	if last := r.seen.status().progressAt; r.seen.now()-last > verdict.Time(idleTime) {
+		resumed := r.await(ctx, r.patience(), func() bool { return hit() || r.seen.status().progressAt > last })
+		r.history.Stuck = !resumed && !r.over(ctx)
+		f.At, f.Missed = r.seen.now(), !resumed || !r.await(ctx, aimTimeout, hit)
+	}
 	return nil
 }
 
@@ -110,7 +126,7 @@ func (r *run) killProgram(ctx context.Context, f *verdict.Fault, k kind) error {
 		}
 	}
 	f.Text = "the program was killed" + when
-	if f.Missed = r.over(ctx); f.Missed {
+	if f.Missed = r.over(ctx) || r.history.Stuck; f.Missed {
 		return nil
 	}
 	r.endProgram(verdict.Killed)

@@ -48,6 +48,7 @@ type recorder struct {
 	mu sync.Mutex
 	s  status
 	writeLog
+	offsetLog
 	clients    map[string]*verdict.Client
 	topicNames map[wire.UUID]string
 	groups     map[string]bool
@@ -62,7 +63,8 @@ type recorder struct {
 }
 
 func newRecorder(output string) *recorder {
-	return &recorder{start: time.Now(), output: output, writeLog: newWriteLog(), clients: map[string]*verdict.Client{}, topicNames: map[wire.UUID]string{},
+	return &recorder{start: time.Now(), output: output, writeLog: newWriteLog(), offsetLog: newOffsetLog(),
+		clients: map[string]*verdict.Client{}, topicNames: map[wire.UUID]string{},
 		groups: map[string]bool{}, epochs: map[[2]string]int32{}, fetched: map[verdict.Partition]int64{},
 		committed: map[verdict.Partition]int64{}, skippedTo: map[verdict.Partition]int64{}}
 }
@@ -126,16 +128,18 @@ func (r *recorder) observe(e faultrule.Exchange) {
 	case *wire.OffsetCommitRequest:
 		r.offsetCommit(e, q)
 	case *wire.TxnOffsetCommitRequest:
-		r.useGroup(q.GroupId)
+		r.txnOffsetCommit(e, q)
 	case *wire.InitProducerIdRequest:
 		if a, ok := e.Response.(*wire.InitProducerIdResponse); ok && a.ErrorCode == 0 && q.TransactionalId != nil {
 			c.TransactionTimeout, r.s.transactionalID = millis(q.TransactionTimeoutMs), *q.TransactionalId
 			r.s.transactionTimeout = max(r.s.transactionTimeout, c.TransactionTimeout)
 			add(&r.inits, verdict.Init{At: r.now(), ID: *q.TransactionalId, Producer: a.ProducerId})
+			r.endTransaction(e, *q.TransactionalId)
 		}
 	case *wire.EndTxnRequest:
 		if a, ok := e.Response.(*wire.EndTxnResponse); ok && a.ErrorCode == 0 {
 			r.commit()
+			r.endTransaction(e, q.TransactionalId)
 		}
 	case *wire.ListOffsetsRequest:
 		r.listOffsets(e, q)
@@ -211,6 +215,7 @@ func (r *recorder) offsetCommit(e faultrule.Exchange, q *wire.OffsetCommitReques
 			p := r.partition(t.Name, t.TopicId, c.PartitionIndex)
 			if c.CommittedOffset > r.committed[p] {
 				r.read(p)
+				r.advance(e, p, c.CommittedOffset)
 			}
 			put(r.committed, p, c.CommittedOffset)
 		}
@@ -276,6 +281,7 @@ func (r *recorder) complete(h *verdict.History) {
 	for _, id := range slices.Sorted(maps.Keys(r.clients)) {
 		h.Clients = append(h.Clients, *r.clients[id])
 	}
+	h.PendingOffsets, h.Advances = r.pendingOffsets(), maps.Clone(r.advances)
 	h.Overflow = h.Overflow || r.s.overflow
 	r.date(h)
 }
