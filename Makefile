@@ -30,7 +30,7 @@ export RAPID_SEED ?= $(shell cat .ci/seed)
 PLANT := $(GO) run ./cmd/internal/plant build/planted
 PLANTED := -tags mutants -overlay build/planted/overlay.json
 
-.PHONY: build cross dist reproducible test race fuzz lint generate seeds build/millrace-mutants mutants package-mutants chaos demo demo-cluster compat answers oracle avro-oracle schemas chart console screenshots durability upgrade bench figures clean
+.PHONY: build cross dist reproducible test race fuzz lint generate seeds build/millrace-mutants mutants package-mutants chaos demo demo-cluster examples compat answers oracle avro-oracle schemas chart console screenshots durability upgrade bench figures clean
 
 build: ## the binary, build/millrace
 	@mkdir -p build
@@ -112,6 +112,9 @@ demo-cluster: build ## the same on three nodes that are killed and restarted in 
 	$(GO) build -o build/ ./cmd/dev/demo
 	$(GO) build -C .ci/tools -o "$(CURDIR)/build/" ./sarama
 	build/demo --nodes 3 --clients franz-go,kcat,java,sarama --phases kills,rolling $(DEMO)
+
+examples: build ## the services in examples/ under `millrace chaos`, correct and with each bug (JDK 17, Maven, Python 3 with venv); EXAMPLES='--seeds 20'
+	$(GO) run ./cmd/dev/examples $(EXAMPLES)
 
 compat: build ## every Kafka client, and the table in docs/compatibility.md (Java 17, Maven, Python 3 with venv, Node with npm, kcat, curl)
 	$(GO) build -o build/ ./cmd/dev/compat
