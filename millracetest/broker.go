@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"millrace"
+	"millrace/internal/faultrule"
 	"millrace/internal/testcluster"
 	"millrace/internal/testcluster/process"
 	"millrace/node"
@@ -18,6 +19,7 @@ type Broker struct {
 	t       testing.TB
 	options millrace.Options
 	faults  faults
+	rules   *faultrule.Injector
 	// broker and process are those of the last Start; broker is nil after Kill.
 	broker      *millrace.Broker
 	process     *process.Process
@@ -28,7 +30,7 @@ type Broker struct {
 // broker's warnings go to the test log.
 func New(t testing.TB, options ...func(*millrace.Options)) *Broker {
 	t.Helper()
-	b := &Broker{t: t, options: withOptions(t, options)}
+	b := &Broker{t: t, rules: faultrule.NewInjector(1, nil), options: withOptions(t, options)}
 	o := &b.options
 	if o.Dir == "" {
 		o.Dir = t.TempDir()
@@ -124,7 +126,7 @@ func (b *Broker) Start() {
 	o.Tune = func(c *node.Config, h *host.Host) {
 		testcluster.SmallFiles(c)
 		h.Disk = b.process.UnsyncedDisk(h.Disk)
-		h.Transport = &transport{h.Transport, &b.faults}
+		h.Transport = &transport{ruleTransport{h.Transport, b}, &b.faults}
 		if b.options.Tune != nil {
 			b.options.Tune(c, h)
 		}

@@ -28,9 +28,20 @@ const (
 // Inject applies a rule from now on, also to open connections. Of several rules the first that hits a request counts.
 func (c *Cluster) Inject(r Rule) *Injection {
 	c.t.Helper()
-	id, err := c.injector.Add(r)
-	c.check("inject a fault", err)
-	return &Injection{c.injector, id}
+	return inject(c.t, c.injector, r, 1, int32(len(c.Addrs())))
+}
+
+// inject adds a rule for brokers with the ids first to last.
+func inject(t TB, injector *faultrule.Injector, r Rule, first, last int32) *Injection {
+	t.Helper()
+	if r.Broker != 0 && (r.Broker < first || r.Broker > last) {
+		t.Fatalf("inject a fault: there is no broker %d", r.Broker)
+	}
+	id, hits, err := injector.Track(r)
+	if err != nil {
+		t.Fatalf("inject a fault: %v", err)
+	}
+	return &Injection{injector, id, hits}
 }
 
 // ClearRules removes all rules.
@@ -40,13 +51,11 @@ func (c *Cluster) ClearRules() { c.injector.Clear() }
 type Injection struct {
 	injector *faultrule.Injector
 	id       int
+	hits     func() int
 }
 
-// Hits returns how many requests the rule has acted on, or 0 once it is removed.
-func (i *Injection) Hits() int {
-	status, _ := i.injector.Rule(i.id)
-	return status.Hits
-}
+// Hits returns how many requests the rule has acted on. It keeps its value after the rule is removed.
+func (i *Injection) Hits() int { return i.hits() }
 
 // Remove removes the rule, and ends the delays that it has begun.
 func (i *Injection) Remove() { i.injector.Remove(i.id) }
