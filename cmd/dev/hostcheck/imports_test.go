@@ -37,6 +37,7 @@ var importRules = map[string][]string{
 	"node/catalog":  {"node/access", "node/host", "node/ordered", "node/quota", "partition/batch", "net/wire"},
 	"node/group...": {"node/group...", "node/topology", "node/host", "node/ordered", "partition/batch", "net/wire"},
 	"node/txn":      {"node/host", "node/ordered", "partition/batch", "net/wire"},
+	"node/topology": {"net/wire"},
 	"node/share":    {"node/host", "partition/queue", "net/wire"},
 	"node/config":   {"node/host", "net/wire"},
 	"node/login":    {"node/catalog", "node/ordered"},
@@ -57,7 +58,8 @@ var importRules = map[string][]string{
 	"node/internal/security":     feature("node/login", "node/quota", "net/server"),
 	"node/internal/registry":     feature("node/schemas", "node/internal/groups", "node/group"),
 	"node/internal/reassignment": feature("node/balance"),
-	"node/internal/activity":     feature("node/internal/groups", "node/internal/records"),
+	"node/internal/activity":     feature("node/internal/groups", "node/internal/records", "node/internal/telemetry"),
+	"node/internal/telemetry":    feature(),
 	"node/internal/deadletters":  feature("node/internal/records"),
 	"node/internal/admin":        feature("node/internal/activity", "node/internal/groups", "node/internal/reassignment", "internal/release"),
 	"node":                       feature("node/internal/...", "node/balance", "node/schemas", "net/peer"),
@@ -72,7 +74,18 @@ var importRules = map[string][]string{
 
 	// The root package is named by the module.
 	"millrace":     {"internal/schema", "internal/schema/formats", "node", "node/login", "node/host", "node/host/keystore", "node/host/machine", "node/config", "net/wire", "internal/web"},
-	"millracetest": {"millrace", "node", "node/host"},
+	"millracetest": {"millrace", "node", "node/host", "internal/faultrule", "internal/testcluster..."},
+
+	// Fault testing for users runs whole brokers, so it lies above the root package.
+	"millracetest/schedule":    {"millracetest"},
+	"internal/testcluster":     {"millrace", "internal/testcluster/...", "net/wire", "node", "node/host", "node/host/machine"},
+	"internal/testcluster/...": {"node/host"},
+	"internal/faultrule":       {"net/wire", "node/host"},
+	"internal/faultapi":        {"millrace", "internal/faultrule", "internal/testcluster", "internal/web/rest", "net/wire"},
+	"internal/verdict":         {"internal/human"},
+	"internal/verdict/render":  {"internal/human", "internal/verdict"},
+	"internal/verdict/harness": {"millrace", "internal/faultrule", "internal/testcluster", "internal/verdict", "net/wire", "node/host", "partition/batch"},
+	"examples/...":             {},
 
 	// The root package imports internal/web, and through it whatever a console needs: nothing here may import the root package.
 	"internal/...":          {},
@@ -93,6 +106,7 @@ var importRules = map[string][]string{
 	// It changes the answers of a broker.
 	"cmd/dev/compat/answers": {"net/wire"},
 	"cmd/dev/avrooracle":     {"internal/schema..."},
+	"cmd/dev/examples":       {"cmd/internal...", "internal/verdict"},
 	"cmd/dev/configpage":     {"node/config"},
 	"cmd/dev/protocolpage":   {"node", "net/wire"},
 	"cmd/internal/...":       {"cmd/internal...", "net/ports"},
@@ -114,7 +128,7 @@ var bothWorlds = []string{"cmd/millrace"}
 // so is every module for packages not listed.
 var modules = map[string][]string{
 	"go.etcd.io/raft/v3":                         {"node/shard", "node/store", "wal", "net/peer", "sim", "sim/..."},
-	"google.golang.org/protobuf":                 {"node/shard", "wal", "net/peer", "internal/schema/protobuf", "cmd/dev/compat"},
+	"google.golang.org/protobuf":                 {"node/shard", "wal", "net/peer", "node/internal/telemetry", "internal/schema/protobuf", "cmd/dev/compat"},
 	"github.com/klauspost/compress":              {"partition..."},
 	"github.com/pierrec/lz4/v4":                  {"partition..."},
 	"github.com/prometheus/client_golang":        {"internal/web", "node/host/machine"},
@@ -129,9 +143,10 @@ var modules = map[string][]string{
 	"github.com/spf13/pflag":                     {"cmd..."},
 	"github.com/HdrHistogram/hdrhistogram-go":    {"cmd..."},
 	// The public client: for the client's side of the command line and the tools around it, never in the broker.
-	"github.com/twmb/franz-go":          {"cmd...", "chaos", "internal/admin", "internal/browse", "internal/clientconfig", "internal/web..."},
-	"github.com/twmb/franz-go/pkg/kadm": {"cmd...", "chaos", "internal/admin", "internal/browse", "internal/clientconfig", "internal/web..."},
+	"github.com/twmb/franz-go":          {"cmd...", "examples/go", "internal/verdict/harness", "chaos", "internal/admin", "internal/browse", "internal/clientconfig", "internal/web..."},
+	"github.com/twmb/franz-go/pkg/kadm": {"cmd...", "internal/verdict/harness", "chaos", "internal/admin", "internal/browse", "internal/clientconfig", "internal/web..."},
 	"github.com/twmb/franz-go/pkg/kmsg": {"cmd...", "chaos", "internal/admin", "internal/browse", "internal/clientconfig", "internal/web..."},
+	"pgregory.net/rapid":                {"millracetest/schedule"},
 	"github.com/anishathalye/porcupine": {"linearizability"},
 
 	"github.com/twmb/avro":                     {"internal/schema/avro", "cmd/dev/compat"},

@@ -24,6 +24,8 @@ const (
 var exceptions = map[string]level{
 	"millrace":                    free,
 	"millracetest":                free,
+	"millracetest/":               free,
+	"examples/":                   free,
 	"cmd/":                        free,
 	"internal/":                   free,
 	"chaos":                       free,
