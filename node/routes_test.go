@@ -79,9 +79,12 @@ func TestRoutes(t *testing.T) {
 79 ShareAcknowledge 1-2 GROUP:READ, TOPIC:READ
 80 AddRaftVoter 0-1 CLUSTER:ALTER
 81 RemoveRaftVoter 0-0 CLUSTER:ALTER
+88 StreamsGroupHeartbeat 0-1 GROUP:READ, TOPIC:DESCRIBE, TOPIC:CREATE or CLUSTER:CREATE
+89 StreamsGroupDescribe 0-1 GROUP:DESCRIBE, TOPIC:DESCRIBE
 90 DescribeShareGroupOffsets 0-1 GROUP:DESCRIBE, TOPIC:DESCRIBE
 91 AlterShareGroupOffsets 0-0 GROUP:READ, TOPIC:READ
 92 DeleteShareGroupOffsets 0-0 GROUP:DELETE, TOPIC:READ
+93 StreamsGroupTopologyDescriptionUpdate 0-0 GROUP:READ
 94 UnregisterController 0-0 CLUSTER:ALTER`
 	var got strings.Builder
 	for key := range int16(200) {

@@ -59,9 +59,10 @@ func (p *kindProtocol) env(g *kindGroup) *kind.Env {
 	return &kind.Env{
 		GroupID: g.id, WallMillis: p.now.WallMillis, Cluster: p.cluster, Settings: p.settings(g.id), Exists: g.exists(),
 		// No append of the group is pending while an operation is evaluated, so all its earlier records are below this offset.
-		Position: kind.Position{LeaderEpoch: p.leaderEpoch, Offset: p.journal.image.end + int64(p.operations.staged)},
-		Timers:   kindTimers{p.timers, g.kindID},
-		Emit:     func(work any) { p.out.Work = append(p.out.Work, work) },
+		Position:    kind.Position{LeaderEpoch: p.leaderEpoch, Offset: p.journal.image.end + int64(p.operations.staged)},
+		Timers:      kindTimers{p.timers, g.kindID},
+		CachedBytes: p.groups.kinds.cachedBytes,
+		Emit:        func(work any) { p.out.Work = append(p.out.Work, work) },
 	}
 }
 

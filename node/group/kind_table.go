@@ -8,10 +8,11 @@ import (
 	"millrace/net/wire"
 	"millrace/node/group/kind"
 	"millrace/node/group/sharegroup"
+	"millrace/node/group/streamsgroup"
 )
 
 // kinds lists the kinds of groups that other packages implement.
-var kinds = [...]*kind.Kind{&sharegroup.Kind}
+var kinds = [...]*kind.Kind{&sharegroup.Kind, &streamsgroup.Kind}
 
 // decodeKindKey decodes what follows the type of a key; false if no kind has that type.
 func decodeKindKey(r *wire.Reader, typ int16) (recordKey, bool) {
@@ -121,11 +122,27 @@ func (t kindTable) apply(key recordKey, value []byte) error {
 	return nil
 }
 
+// cachedBytes returns the size of all caches of the groups.
+func (t kindTable) cachedBytes() int {
+	n := 0
+	for _, g := range t { //host:ordered the result is a sum
+		if cache, ok := g.Group.(kind.Cache); ok {
+			n += cache.CachedBytes()
+		}
+	}
+	return n
+}
+
 // all returns the groups sorted by ID, including deleted ones that still have records.
 func (t kindTable) all() []*kindGroup {
-	return slices.SortedFunc(maps.Values(t), func(a, b *kindGroup) int {
+	var list []*kindGroup
+	for _, g := range t { //host:ordered the list is sorted below
+		list = append(list, g)
+	}
+	slices.SortFunc(list, func(a, b *kindGroup) int {
 		return cmp.Or(cmp.Compare(a.id, b.id), cmp.Compare(a.kind.Name, b.kind.Name))
 	})
+	return list
 }
 
 // existing returns the existing groups sorted by ID.

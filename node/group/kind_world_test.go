@@ -117,8 +117,10 @@ func (w *kindWorld) commit(member string, epoch, partition int32, transaction *T
 }
 
 func (w *kindWorld) joinClassic(protocol string) *JoinResponse {
-	return w.call(&JoinRequest{GroupID: "g", SessionTimeout: 45 * time.Second, RebalanceTimeout: time.Minute,
-		ProtocolType: typeConsumer, Protocols: []Protocol{{Name: protocol}}}).(*JoinResponse)
+	w.ask(&JoinRequest{GroupID: "g", SessionTimeout: 45 * time.Second, RebalanceTimeout: time.Minute,
+		ProtocolType: typeConsumer, Protocols: []Protocol{{Name: protocol}}})
+	w.advance(time.Millisecond)
+	return w.last.(*JoinResponse)
 }
 
 func same[T comparable](t failer, what string, got, want T) {

@@ -29,6 +29,9 @@ func TestMutantsAreFound(t *testing.T) {
 		"group-offsets-expire-while-used": script("consumer-expiry"),
 		"group-static-member-locked-out":  script("consumer-static"),
 
+		"streams-task-not-awaited":      model(runStreamsModel),
+		"streams-standby-beside-active": model(runStreamsModel),
+
 		"group-transaction-generation-ignored": script("transactions"),
 	} {
 		mutanttest.Search(t, name, 20, func(seed uint64) error { return mutanttest.PropertyFailure(seed, test) })

@@ -117,6 +117,7 @@ func (o *operations) carryOut(groupID string, q *queue) evaluated {
 		op := q.waiting[0]
 		o.staged = len(b.records)
 		out, refused := o.evaluate(groupID, op)
+		o.staged = 0
 		switch {
 		case refused != nil:
 			out = outcome{reply: refused.to(op.request)}

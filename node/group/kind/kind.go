@@ -73,6 +73,11 @@ type TopicHolder interface {
 	DropTopics(env *Env, topics []Topic) Outcome
 }
 
+// Cache is a Group that keeps optional data from clients in the leader's memory.
+type Cache interface {
+	CachedBytes() int
+}
+
 // Request is an operation that a client or the broker requests.
 type Request interface {
 	// Kind returns the name of the request's kind.
@@ -93,6 +98,8 @@ type Env struct {
 	// Position orders the operation after all stored operations of the same group ID.
 	Position Position
 	Timers   Timers
+	// CachedBytes returns the total of all groups of the coordinator that are a Cache.
+	CachedBytes func() int
 	// Emit passes work to the coordinator's caller.
 	Emit func(work any)
 }

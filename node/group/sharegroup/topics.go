@@ -96,7 +96,12 @@ func (g *group) topic(id wire.UUID) *topicState {
 }
 
 func sortedIDs[V any](m map[wire.UUID]V) []wire.UUID {
-	return slices.SortedFunc(maps.Keys(m), func(a, b wire.UUID) int { return bytes.Compare(a[:], b[:]) })
+	var ids []wire.UUID
+	for id := range m {
+		ids = append(ids, id)
+	}
+	slices.SortFunc(ids, func(a, b wire.UUID) int { return bytes.Compare(a[:], b[:]) })
+	return ids
 }
 
 func (g *group) applyTopic(key kind.Key, value []byte) error {

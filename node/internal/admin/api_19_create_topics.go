@@ -60,10 +60,7 @@ func (s *Service) createOne(c *core.Request, image *catalog.Image, t *wire.Creat
 		r.ErrorCode, r.ErrorMessage = wire.ErrTopicAuthorizationFailed, core.NullString("Authorization failed.")
 		return
 	}
-	command, refused := s.checkCreate(image, t)
-	if refused.Error == wire.ErrNone && !b.Quotas.AdmitMutation(c, max(int(command.Partitions), len(command.Assignments)), 6) {
-		refused = catalog.Result{Error: wire.ErrThrottlingQuotaExceeded, Message: core.QuotaExceededMessage}
-	}
+	command, refused := s.admitCreate(c, image, t, 6)
 	if refused.Error == wire.ErrNone {
 		if validate {
 			command.ID = b.Topics.NewID()
@@ -94,6 +91,25 @@ func (s *Service) createOne(c *core.Request, image *catalog.Image, t *wire.Creat
 			Name: e.Key.Name, Value: e.Value, ConfigSource: int8(e.Source),
 		})
 	}
+}
+
+// admitCreate is checkCreate, and charges the client's quota. Requests from version strictFrom on are rejected when it is exceeded.
+func (s *Service) admitCreate(c *core.Request, image *catalog.Image, t *wire.CreateTopicsRequestCreatableTopic, strictFrom int16,
+) (catalog.CreateTopic, catalog.Result) {
+	command, refused := s.checkCreate(image, t)
+	if refused.Error == wire.ErrNone && !s.broker.Quotas.AdmitMutation(c, max(int(command.Partitions), len(command.Assignments)), strictFrom) {
+		refused = catalog.Result{Error: wire.ErrThrottlingQuotaExceeded, Message: core.QuotaExceededMessage}
+	}
+	return command, refused
+}
+
+// createStreamsTopic is the groups.TopicCreator for the internal topics of streams groups.
+func (s *Service) createStreamsTopic(c *core.Request, t *wire.CreateTopicsRequestCreatableTopic, deadline host.Instant) catalog.Result {
+	command, refused := s.admitCreate(c, s.broker.Store.Catalog(), t, 0)
+	if refused.Error != wire.ErrNone {
+		return refused
+	}
+	return s.broker.Topics.Create(c, command, deadline)
 }
 
 // checkCreate converts a request to a command and validates it by Kafka's rules. Checks that depend on the committed state are

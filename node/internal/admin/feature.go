@@ -25,6 +25,7 @@ type Service struct {
 // New returns the feature for a broker. Metadata creates the offsets topic through g; r checks drains and reports the balance.
 func New(b *core.Broker, g *groups.Service, r *reassignment.Service, a *activity.Service) *Service {
 	s := &Service{broker: b, groups: g, reassignment: r, activity: a}
+	g.SetTopicCreator(s.createStreamsTopic)
 	describe, alter := core.Needs(access.Cluster, access.Describe), core.Needs(access.Cluster, access.Alter)
 	s.Feature = core.Feature{
 		Name: "admin", Init: s.init, Metrics: s.deletedMetrics,

@@ -12,6 +12,9 @@ import (
 //
 // Versions: 1 adds regular expressions and client-generated member ids.
 func (s *Service) consumerGroupHeartbeat(c *core.Request, q *wire.ConsumerGroupHeartbeatRequest) wire.Message {
+	if why := s.protocolDisabled("consumer"); why != "" {
+		return &wire.ConsumerGroupHeartbeatResponse{ErrorCode: wire.ErrUnsupportedVersion, ErrorMessage: &why}
+	}
 	if code := authorizeSubscription(c, q.GroupId, q.SubscribedTopicNames); code != wire.ErrNone {
 		a := wire.NewConsumerGroupHeartbeatResponse()
 		a.ErrorCode = code

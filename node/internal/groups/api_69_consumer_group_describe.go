@@ -13,6 +13,7 @@ import (
 //
 // Versions: 1 adds each member's protocol.
 func (s *Service) consumerGroupDescribe(c *core.Request, q *wire.ConsumerGroupDescribeRequest) wire.Message {
+	disabled := s.protocolDisabled("consumer")
 	cluster := &groupCluster{s.broker.Store.Catalog()}
 	requests := make([]group.Request, len(q.GroupIds))
 	for i, id := range q.GroupIds {
@@ -21,6 +22,9 @@ func (s *Service) consumerGroupDescribe(c *core.Request, q *wire.ConsumerGroupDe
 	a := wire.NewConsumerGroupDescribeResponse()
 	for _, described := range s.readGroups(c, q.GroupIds, requests, Deadline(c)) {
 		d := described.(*group.ConsumerDescribeResponse)
+		if disabled != "" { // tools then fall back to DescribeGroups
+			d = &group.ConsumerDescribeResponse{GroupID: d.GroupID, Error: wire.ErrUnsupportedVersion, ErrorMessage: disabled}
+		}
 		g := wire.NewConsumerGroupDescribeResponseDescribedGroup()
 		g.ErrorCode, g.ErrorMessage, g.GroupId = d.Error, core.NullString(d.ErrorMessage), d.GroupID
 		g.GroupState, g.GroupEpoch, g.AssignmentEpoch, g.AssignorName = d.State, d.Epoch, d.AssignmentEpoch, d.Assignor

@@ -5,6 +5,7 @@ import (
 	"millrace/node/access"
 	"millrace/node/group"
 	"millrace/node/group/sharegroup"
+	"millrace/node/group/streamsgroup"
 	"millrace/node/internal/core"
 )
 
@@ -21,9 +22,9 @@ func requiredOperation(r group.Request) (access.Operation, bool) {
 		return access.Delete, true
 	case *group.KindRequest:
 		switch r.Body.(type) {
-		case *sharegroup.Heartbeat, *sharegroup.AlterOffsets:
+		case *sharegroup.Heartbeat, *sharegroup.AlterOffsets, *streamsgroup.Heartbeat, *streamsgroup.UpdateDescription:
 			return access.Read, true
-		case *sharegroup.Describe, *sharegroup.ListQueues:
+		case *sharegroup.Describe, *sharegroup.ListQueues, *streamsgroup.Describe:
 			return access.Describe, true
 		case *sharegroup.DeleteOffsets:
 			return access.Delete, true

@@ -19,6 +19,7 @@ type Service struct {
 	broker       *core.Broker
 	coordinators *coordinator.Service[group.Request, group.Response]
 	leaders      share.Leaders
+	createTopic  TopicCreator
 	// stopping is set at shutdown, metered when the lag task has exited.
 	stopping *host.Future[struct{}]
 	metered  *host.Future[struct{}]
@@ -59,9 +60,13 @@ func New(b *core.Broker) *Service {
 			core.NewRoute(describe.And(access.Topic, access.Describe), s.consumerGroupDescribe, 0, 1),
 			core.NewRoute(read.And(access.Topic, access.Describe), s.shareGroupHeartbeat, 1, 1).Since(level.Six),
 			core.NewRoute(describe.And(access.Topic, access.Describe), s.shareGroupDescribe, 1, 1).Since(level.Six),
+			core.NewRoute(read.And(access.Topic, access.Describe).And(access.Topic, access.Create).Or(access.Cluster, access.Create),
+				s.streamsGroupHeartbeat, 0, 1).Since(level.Six),
+			core.NewRoute(describe.And(access.Topic, access.Describe), s.streamsGroupDescribe, 0, 1).Since(level.Six),
 			core.NewRoute(describe.And(access.Topic, access.Describe), s.describeShareGroupOffsets, 0, 1).Since(level.Six),
 			core.NewRoute(read.And(access.Topic, access.Read), s.alterShareGroupOffsets, 0, 0).Since(level.Six),
 			core.NewRoute(remove.And(access.Topic, access.Read), s.deleteShareGroupOffsets, 0, 0).Since(level.Six),
+			core.NewRoute(read, s.updateTopologyDescription, 0, 0).Since(level.Six),
 		},
 		PeerCalls: []core.PeerCall{core.JSONCall(callSubscription, s.serveSubscription)},
 		Coordinators: []core.CoordinatorType{{

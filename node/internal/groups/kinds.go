@@ -70,3 +70,11 @@ func catalogWith(c *core.Request, topics []string) *catalog.Image {
 
 // hiddenTopicsMessage is Kafka's message for a description of a group that would name topics which the client may not describe.
 const hiddenTopicsMessage = "The group has described topic(s) that the client is not authorized to describe."
+
+// protocolDisabled returns an error message if the broker's configs disable a group protocol, otherwise "".
+func (s *Service) protocolDisabled(name string) string {
+	if s.broker.Layers(s.broker.Store.Catalog()).RebalanceProtocol(name) {
+		return ""
+	}
+	return "The " + name + " protocol is not in group.coordinator.rebalance.protocols."
+}
