@@ -15,6 +15,8 @@ const DefaultAddr = "127.0.0.1:9640"
 type State struct {
 	BootstrapServers string   `json:"bootstrapServers"`
 	Brokers          []Broker `json:"brokers"`
+	// Sides are the sides of the network partition, or empty if there is none.
+	Sides [][]int32 `json:"sides"`
 }
 
 // Broker is a broker and its faults.

@@ -43,7 +43,7 @@ func (a *api) routes() map[string]route {
 
 // StateOf describes a cluster.
 func StateOf(c *testcluster.Cluster) State {
-	state := State{BootstrapServers: strings.Join(c.Addrs(), ",")}
+	state := State{BootstrapServers: strings.Join(c.Addrs(), ","), Sides: append([][]int32{}, c.Sides()...)}
 	for _, s := range c.Brokers() {
 		b := Broker{ID: s.ID, Address: s.Addr, Running: s.Running, Paused: s.Paused, Isolated: s.Isolated, DiskFull: s.DiskFull}
 		if running := c.Broker(s.ID); running != nil {

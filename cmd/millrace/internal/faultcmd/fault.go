@@ -3,6 +3,7 @@ package faultcmd
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -57,13 +58,13 @@ func (f *client) printState(c *cobra.Command, method, path string, body any) err
 	return f.Print(state, func() error {
 		t := f.Table("BROKER", "ADDRESS", "STATE")
 		for _, b := range state.Brokers {
-			t.Row(b.ID, b.Address, describe(b))
+			t.Row(b.ID, b.Address, describe(b, state.Sides))
 		}
 		return t.Flush()
 	})
 }
 
-func describe(b faultapi.Broker) string {
+func describe(b faultapi.Broker, sides [][]int32) string {
 	text := "running"
 	if !b.Running {
 		text = "down"
@@ -72,6 +73,11 @@ func describe(b faultapi.Broker) string {
 	}
 	if b.Isolated {
 		text += ", isolated"
+	}
+	for _, side := range sides {
+		if slices.Contains(side, b.ID) {
+			text += ", partitioned (side " + human.BrokerIDs(side) + ")"
+		}
 	}
 	if b.DiskFull {
 		text += ", disk full"
@@ -144,19 +150,14 @@ func (f *client) partitionCommand() *cobra.Command {
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			var p faultapi.Partition
-			var sides []string
 			for _, arg := range args {
 				side, err := parseBrokers(c, arg)
 				if err != nil {
 					return err
 				}
-				p.Sides, sides = append(p.Sides, side), append(sides, human.BrokerIDs(side))
+				p.Sides = append(p.Sides, side)
 			}
-			if err := f.printState(c, http.MethodPost, "/partition", p); err != nil {
-				return err
-			}
-			f.Note("cut off from the other brokers: %s", strings.Join(sides, " | "))
-			return nil
+			return f.printState(c, http.MethodPost, "/partition", p)
 		},
 	}
 }
