@@ -30,7 +30,7 @@ export RAPID_SEED ?= $(shell cat .ci/seed)
 PLANT := $(GO) run ./cmd/internal/plant build/planted
 PLANTED := -tags mutants -overlay build/planted/overlay.json
 
-.PHONY: build cross dist reproducible test race fuzz lint generate seeds build/millrace-mutants mutants package-mutants chaos demo demo-cluster examples compat answers oracle avro-oracle schemas chart console screenshots durability upgrade bench figures clean
+.PHONY: build cross dist reproducible test race fuzz lint generate seeds build/millrace-mutants mutants package-mutants chaos demo demo-cluster examples compat fixtures answers oracle avro-oracle schemas chart console screenshots durability upgrade bench figures clean
 
 build: ## the binary, build/millrace
 	@mkdir -p build
@@ -120,6 +120,9 @@ compat: build ## every Kafka client, and the table in docs/compatibility.md (Jav
 	$(GO) build -o build/ ./cmd/dev/compat
 	build/compat --table docs/compatibility.md $(COMPAT)
 	$(GO) run ./cmd/dev/protocolpage
+
+fixtures: build ## the pytest, JUnit and Node fixtures with real clients, and the examples of docs/testing.md (JDK 17, Maven, Python 3 with venv, Node with npm)
+	.ci/fixtures $(FIXTURES)
 
 answers: build ## every error that clients can get, given to three of them, and the table in docs/internals/client-errors.md (Java 17, Maven, Python 3 with venv)
 	$(GO) build -o build/ ./cmd/dev/compat
