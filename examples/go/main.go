@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"net"
 	"os"
 	"os/signal"
 	"strings"
@@ -31,8 +32,13 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := serve(ctx); err != nil && ctx.Err() == nil {
-		log.Fatal(err)
+	// The client may give up on a transaction while no broker is reachable. A new client resumes at the committed offsets.
+	for err := serve(ctx); err != nil && ctx.Err() == nil; err = serve(ctx) {
+		if network := new(*net.OpError); !errors.As(err, network) {
+			log.Fatal(err)
+		}
+		log.Printf("reconnecting: %v", err)
+		time.Sleep(250 * time.Millisecond)
 	}
 }
 
