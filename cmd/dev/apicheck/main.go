@@ -13,7 +13,7 @@ import (
 
 // public lists the packages whose API is kept compatible.
 var public = []string{
-	"millrace", "millrace/millracetest", "millrace/node", "millrace/node/host", "millrace/node/host/machine",
+	"millrace", "millrace/millracetest", "millrace/millracetest/schedule", "millrace/node", "millrace/node/host", "millrace/node/host/machine",
 	"millrace/sim", "millrace/sim/client", "millrace/linearizability",
 }
 
