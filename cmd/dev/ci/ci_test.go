@@ -34,6 +34,31 @@ func TestSeedDecidesTheCases(t *testing.T) {
 	}
 }
 
+func TestEverySectionHasItsTurn(t *testing.T) {
+	runs := map[string]int{}
+	for seed := range uint64(turns) {
+		chosen, err := options{seed: seed}.choose(nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, s := range chosen {
+			runs[s.name]++
+		}
+	}
+	for _, s := range (options{}).sections() {
+		want := turns
+		if s.turn != 0 {
+			want = 1
+		}
+		if runs[s.name] != want {
+			t.Errorf("section %s runs in %d of %d gates, want %d", s.name, runs[s.name], turns, want)
+		}
+		if named, err := (options{}).choose([]string{s.name}); err != nil || len(named) != 1 {
+			t.Errorf("naming %s gives %d sections and error %v, want one section", s.name, len(named), err)
+		}
+	}
+}
+
 func TestRunner(t *testing.T) {
 	report := step{command: `echo '{"passed":5}' >>"$` + gate.CountsVariable + `"`}
 	failing := section{name: "bad", steps: commands("echo the reason; false", "true")}

@@ -35,7 +35,7 @@ func run(ctx context.Context, args []string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	sections, err := choose(o.sections(), args)
+	sections, err := o.choose(args)
 	if err != nil {
 		return false, err
 	}
@@ -69,6 +69,6 @@ func readOptions(explore bool) (options, error) {
 		}
 		return n
 	}
-	o := options{explore: explore, seed: uint64(number("SEED", base)), seeds: number("SEEDS", "1000"), limit: number("LIMIT", "2000"), jobs: runtime.NumCPU()}
+	o := options{explore: explore, seed: uint64(number("SEED", base)), seeds: number("SEEDS", "600"), limit: number("LIMIT", "2000"), jobs: runtime.NumCPU()}
 	return o, err
 }

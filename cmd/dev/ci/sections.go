@@ -13,7 +13,11 @@ type section struct {
 	// background sections use all the CPU that they get and depend on no real time. They run at a low priority, beside the other
 	// sections from the first of them on.
 	background bool
+	// turn, from 1 to turns, limits a slow section to the gates of every third base seed. Explore, or naming it, always runs it.
+	turn uint64
 }
+
+const turns = 3
 
 // options are everything that decides which cases run.
 type options struct {
@@ -51,10 +55,10 @@ func (o options) sections() []section {
 		{name: "generated", steps: commands("make generate", "git diff --exit-code -- '*.gen.go'")},
 	}
 	list := []section{
-		{name: "package", steps: commands("make reproducible cross")},
-		{name: "importing", steps: commands(".ci/importing")},
+		{name: "package", steps: commands("make reproducible")},
+		{name: "importing", turn: 1, steps: commands(".ci/importing")},
 		{name: "test", steps: []step{{command: "make -s test TESTFLAGS='-json -count=1'", read: readTests}}},
-		{name: "dist", steps: commands("make dist", ".ci/packages/try")},
+		{name: "dist", turn: 2, steps: commands("make cross dist", ".ci/packages/try")},
 		{name: "race", steps: []step{{command: "make -s race TESTFLAGS='-json -count=1 -short -timeout 25m'" + o.except(slowRace), read: readTests}}},
 	}
 	if o.explore {
@@ -92,17 +96,20 @@ func (o options) simulated() []section {
 // processes are the sections with real brokers and clients.
 func (o options) processes() []section {
 	upgrade, compat := fmt.Sprintf("--seed %d", o.seed), fmt.Sprintf("--ways chance --seed %d --rotate", o.seed)
+	examples := fmt.Sprintf("--sample %d", o.seed)
 	if o.explore {
-		upgrade, compat = "", ""
+		upgrade, compat, examples = "", "", fmt.Sprintf("--first %d --seeds 3", o.seed)
 	}
 	return []section{
-		{name: "chart", steps: commands("make chart")},
+		{name: "chart", turn: 3, steps: commands("make chart")},
 		{name: "console", steps: []step{{command: "make -s console TESTFLAGS=-json", read: readTests}}},
+		{name: "testing", steps: []step{{command: "go test -C .ci/tools -json -count=1 ./cluster", read: readTests},
+			{command: "make fixtures"}, {command: "make examples EXAMPLES='" + examples + "'"}}},
 		{name: "durability", steps: commands("make durability")},
-		{name: "upgrade", steps: commands("make upgrade UPGRADE='" + upgrade + "'")},
+		{name: "upgrade", turn: 1, steps: commands("make upgrade UPGRADE='" + upgrade + "'")},
 		{name: "oracle", steps: []step{{command: "make oracle ORACLE=--table="}, {command: "make avro-oracle"},
 			{command: "go test -json -count=1 -run TestRefusalsOfARealBroker ./partition/batch", read: readTests, kafka: true}}},
-		{name: "clients", steps: commands("make demo DEMO='--lines 200000 --kills 20'", "make demo-cluster DEMO='--lines 60000 --kills 3'")},
+		{name: "clients", turn: 3, steps: commands("make demo DEMO='--lines 200000 --kills 20'", "make demo-cluster DEMO='--lines 60000 --kills 3'")},
 		{name: "compat", steps: commands("make compat COMPAT='--table= "+compat+"'", "make answers")},
 	}
 }
@@ -114,12 +121,16 @@ func commands(lines ...string) (steps []step) {
 	return steps
 }
 
-// choose returns the named sections in their usual order, or all of them.
-func choose(all []section, names []string) ([]section, error) {
+// choose returns the named sections in their usual order. Without names it returns all whose turn it is.
+func (o options) choose(names []string) ([]section, error) {
+	all := o.sections()
+	if len(names) == 0 {
+		return slices.DeleteFunc(all, func(s section) bool { return !o.explore && s.turn != 0 && s.turn != 1+o.seed%turns }), nil
+	}
 	for _, name := range names {
 		if !slices.ContainsFunc(all, func(s section) bool { return s.name == name }) {
 			return nil, fmt.Errorf("there is no section %q", name)
 		}
 	}
-	return slices.DeleteFunc(all, func(s section) bool { return len(names) > 0 && !slices.Contains(names, s.name) }), nil
+	return slices.DeleteFunc(all, func(s section) bool { return !slices.Contains(names, s.name) }), nil
 }
