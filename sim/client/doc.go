@@ -7,6 +7,7 @@
 //     client or of librdkafka.
 //   - [Transactor]: a transactional producer.
 //   - [Fetcher]: positions in partitions, with or without a fetch session. It verifies every batch's CRC.
+//   - [StreamsMember]: a member of a streams group, which reports its tasks as the Java client does.
 //   - [Member]: a consumer group member, of the classic protocol (eager or cooperative) or the consumer protocol. It handles
 //     errors as the Java client does, revokes partitions before it reports that, and knows until when its session is
 //     certain to be valid.

@@ -44,6 +44,8 @@ type Plan struct {
 	Lasting *LastingPlan `json:",omitempty"`
 	// Upgrade, if not nil, is an upgrade of the cluster; see upgrade.go.
 	Upgrade *UpgradePlan `json:",omitempty"`
+	// Streams, if not nil, is a streams group; see streams.go.
+	Streams *StreamsPlan `json:",omitempty"`
 	// Schemas, if not nil, are clients of the Schema Registry and conditional producers; see schemas.go.
 	Schemas *SchemasPlan `json:",omitempty"`
 	// Reseed, if not nil, lets everything that the world draws from a time on be drawn anew.

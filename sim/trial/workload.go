@@ -45,6 +45,7 @@ func workloadTypes() []workloadType {
 		{name: "rights", draw: drawACLs, new: newACLChanges},
 		{name: "lasting", draw: drawLasting, validate: validateLasting, new: newLasting},
 		{name: "schemas", draw: drawSchemas, shrink: fewerSchemas, new: newRegistryClients},
+		{name: "streams", draw: drawStreams, validate: validateStreams, shrink: fewerStreams, describe: describeStreams, new: newStreamsWorkload},
 		{name: "faults", validate: validateFaults, new: newFaultInjector},
 		{name: "beyond", validate: validateBeyond, new: newMajorityLoss},
 	}
