@@ -10,9 +10,29 @@ import (
 	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/node/sections"
+	"millrace/partition/batch"
 )
 
 const callVersion = 0
+
+// tooLargeError is a leader's refusal of a batch that exceeds its limit. Brokers can have different defaults for a topic.
+type tooLargeError struct {
+	error
+	limit int
+}
+
+// tooLarge reports whether a batch was refused for its size.
+func tooLarge(err error) bool {
+	var refusal *batch.Error
+	return errors.As(err, &refusal) && (refusal.Code == batch.MessageTooLarge || refusal.Code == batch.RecordListTooLarge)
+}
+
+// limitOf returns the limit that an error names, or 0.
+func limitOf(err error) int {
+	var refusal tooLargeError
+	errors.As(err, &refusal)
+	return refusal.limit
+}
 
 // send has the leader of the target append a batch.
 func (s *Service) send(to *target, b []byte) error {
@@ -29,10 +49,14 @@ func (s *Service) send(to *target, b []byte) error {
 		return fmt.Errorf("its leader does not respond: %w", err)
 	}
 	defer response.Release()
-	if reason := response.Bytes(); len(reason) > 0 {
-		return errors.New(string(reason))
+	if len(response.Bytes()) == 0 {
+		return nil
 	}
-	return nil
+	f := sections.Fields{Left: response.Bytes()}
+	if limit := f.Int32(); limit > 0 {
+		return tooLargeError{errors.New(string(f.Left)), int(limit)}
+	}
+	return errors.New(string(f.Left))
 }
 
 func (s *Service) serveAppend(received host.Instant, request []byte) ([]byte, error) {
@@ -42,7 +66,7 @@ func (s *Service) serveAppend(received host.Instant, request []byte) ([]byte, er
 		return nil, errors.New("malformed request to append dead letters")
 	}
 	if err := s.append(topic, index, bytes.Clone(f.Left), received.Add(stepTimeout)); err != nil {
-		return []byte(err.Error()), nil
+		return append(binary.AppendVarint(nil, int64(limitOf(err))), err.Error()...), nil
 	}
 	return nil, nil
 }
@@ -63,7 +87,9 @@ func (s *Service) append(topicID [16]byte, index int32, b []byte, deadline host.
 		return err
 	}
 	info, err := s.records.ValidateOwn(topic, &config, index, b)
-	if err != nil {
+	if tooLarge(err) {
+		return tooLargeError{err, min(config.MaxMessageBytes, int(config.SegmentBytes))}
+	} else if err != nil {
 		return err
 	}
 	if err := failure(at.Shard.Append(at.ID, info, nil, -1).GetUntil(deadline)); err != nil {

@@ -25,6 +25,8 @@ type attempt struct {
 
 	// archived is job.archived.
 	archived *shard.Pending
+	// limit is job.limit.
+	limit int
 	// omitted is why a written letter lacks its record, if one does.
 	omitted string
 	err     error

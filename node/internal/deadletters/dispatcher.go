@@ -41,6 +41,8 @@ type job struct {
 	backoff time.Duration
 	// archived is the outcome, still unknown, of archiving letters that are written.
 	archived *shard.Pending
+	// limit is the size of batches that the last attempt has learned from the leader of the dead letter topic, or 0.
+	limit int
 	// failing is when the attempts began to fail.
 	failing host.Instant
 	wait    Wait
@@ -174,7 +176,7 @@ func (d *dispatcher) dispatch() host.Instant {
 		case j.due > now:
 			return min(j.due, now.Add(scanEvery))
 		default:
-			a := &attempt{Service: d.Service, job: j, queueKey: j.queueKey, at: j.at, archived: j.archived, done: host.NewFuture[struct{}](d.broker.Host.Tasks)}
+			a := &attempt{Service: d.Service, job: j, queueKey: j.queueKey, at: j.at, archived: j.archived, limit: j.limit, done: host.NewFuture[struct{}](d.broker.Host.Tasks)}
 			d.attempts = append(d.attempts, a)
 			d.broker.Host.Tasks.Go("dead-letters-attempt", func() {
 				a.err = a.run()
@@ -190,7 +192,7 @@ func (d *dispatcher) dispatch() host.Instant {
 func (d *dispatcher) finish(a *attempt) {
 	d.attempts = slices.DeleteFunc(d.attempts, func(other *attempt) bool { return other == a })
 	now, j := d.now(), a.job
-	j.archived = a.archived
+	j.archived, j.limit = a.archived, limitOf(a.err)
 	if a.omitted != "" && now >= d.warnOmitted {
 		d.warnOmitted = now.Add(warnOmittedEvery)
 		d.broker.Host.Log.Warn("wrote dead letters without a copy of their record", "group", j.group, "partition", j.id, "reason", a.omitted)

@@ -129,14 +129,12 @@ func (c *copier) clone(r *batch.Record) *batch.Record {
 func (a *attempt) encode(to *target, letters []letter) ([]letter, []byte, error) {
 	for codec := batch.None; ; {
 		b, err := a.encodeAll(to, letters, codec)
-		var refusal *batch.Error
-		tooLarge := errors.As(err, &refusal) && (refusal.Code == batch.MessageTooLarge || refusal.Code == batch.RecordListTooLarge)
 		switch {
 		case err == nil:
 			return letters, b, nil
-		case tooLarge && len(letters) > 1:
+		case tooLarge(err) && len(letters) > 1:
 			letters = letters[:len(letters)/2]
-		case tooLarge && codec == batch.None && letters[0].record != nil:
+		case tooLarge(err) && codec == batch.None && letters[0].record != nil:
 			codec = batch.Zstd
 		case codec != batch.None:
 			codec, letters[0].record, letters[0].omitted = batch.None, nil, omittedTooLarge

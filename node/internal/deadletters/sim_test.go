@@ -249,6 +249,18 @@ func TestLettersCopyTheirRecords(t *testing.T) {
 	})
 }
 
+func TestLettersFitTheLimitOfTheirLeader(t *testing.T) {
+	inCluster(t, nil, func(c *cluster) {
+		c.createTarget()
+		c.configure(catalog.ResourceBroker, "2", "message.max.bytes", "400")
+		noise := make([]byte, 1000)
+		_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
+		c.produce(batch.None, batch.Record{Timestamp: 10, Value: []byte("a")}, batch.Record{Timestamp: 11, Value: []byte("b")}, batch.Record{Timestamp: 12, Value: noise})
+		c.giveUp(0, 3, queue.Rejected)
+		expect(c.letters(1), letterOf(0, "=a(1)", "", " timestamp=10"), letterOf(1, "=b(1)", "", " timestamp=11"), letterOf(2, "", "", " record.omitted=too large"))
+	})
+}
+
 func TestLettersWaitForTheirTopic(t *testing.T) {
 	inCluster(t, nil, func(c *cluster) {
 		c.produce(batch.None, batch.Record{Timestamp: 1, Value: []byte("old")}, batch.Record{Timestamp: 2, Value: []byte("new")})

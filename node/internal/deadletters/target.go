@@ -65,6 +65,9 @@ func (a *attempt) target() (*target, error) {
 		topic: topic, index: a.id.Index % int32(len(topic.Partitions)), config: a.broker.TopicConfig(image, topic),
 		source: source.Name, copies: group.Bool(configCopy),
 	}
+	if a.limit > 0 {
+		t.config.MaxMessageBytes = min(t.config.MaxMessageBytes, a.limit)
+	}
 	if t.copies && (t.config.KeySchema.Check != config.CheckNone || t.config.ValueSchema.Check != config.CheckNone) {
 		return nil, fmt.Errorf("topic %s has schema validation, which cannot be combined with %s", name, configCopy)
 	}
