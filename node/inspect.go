@@ -8,6 +8,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/shard"
 	"millrace/partition"
+	"millrace/partition/queue"
 )
 
 // HeldTo returns the applied end of this node's replica of a partition, or -1 without one.
@@ -35,6 +36,15 @@ func (b *Broker) Reached(node int32) bool {
 
 // Newest returns the broker's newest catalog image, for external observers.
 func Newest(b *Broker) *catalog.Image { return b.core.Store.Newest() }
+
+// Queues returns the applied queues of the local replica of a partition, for external observers.
+func Queues(b *Broker, topic wire.UUID, index int32) (*queue.Set, wire.ErrorCode) {
+	found, code := b.core.Store.Follow(topic, index)
+	if code != wire.ErrNone {
+		return nil, code
+	}
+	return found.Shard.Queues(found.ID), wire.ErrNone
+}
 
 // Stage returns the state of a partition's migration into or out of a local shard, for external observers. place is nil if the
 // shard does not hold the partition; leads is set if this broker leads the shard.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -12,13 +13,14 @@ import (
 type Record struct {
 	Key, Value []byte
 	Timestamp  int64
+	Headers    []batch.RecordHeader
 }
 
 // encode makes a batch; attributes are those besides its codec.
 func encode(records []Record, codec batch.Codec, attributes int16, producer int64, epoch int16, sequence int32, coders *batch.Coders) []byte {
 	list := make([]batch.Record, len(records))
 	for i, r := range records {
-		list[i] = batch.Record{Timestamp: r.Timestamp, Key: r.Key, Value: r.Value}
+		list[i] = batch.Record{Timestamp: r.Timestamp, Key: r.Key, Value: r.Value, Headers: r.Headers}
 	}
 	h := batch.Header{LeaderEpoch: -1, Attributes: int16(codec) | attributes, ProducerID: producer, ProducerEpoch: epoch, BaseSequence: sequence}
 	b, err := batch.Encode(nil, h, list, coders)
@@ -43,6 +45,7 @@ type Fetched struct {
 	Timestamp int64
 	Key       []byte
 	Value     []byte
+	Headers   []batch.RecordHeader
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -86,7 +89,7 @@ func decode(b []byte, from int64, gaps bool, filter *abortedFilter, coders *batc
 		for r.Next(&record) {
 			if record.Offset >= from && !h.Control() && !ignored {
 				records = append(records, Fetched{Offset: record.Offset, Epoch: h.LeaderEpoch, Timestamp: record.Timestamp,
-					Key: append([]byte(nil), record.Key...), Value: append([]byte(nil), record.Value...)})
+					Key: append([]byte(nil), record.Key...), Value: append([]byte(nil), record.Value...), Headers: cloneHeaders(record.Headers)})
 			}
 		}
 		if err := r.Err(); err != nil {
@@ -95,4 +98,11 @@ func decode(b []byte, from int64, gaps bool, filter *abortedFilter, coders *batc
 		next = h.LastOffset() + 1
 	}
 	return records, next, nil
+}
+
+func cloneHeaders(headers []batch.RecordHeader) (list []batch.RecordHeader) {
+	for _, h := range headers {
+		list = append(list, batch.RecordHeader{Key: bytes.Clone(h.Key), Value: bytes.Clone(h.Value)})
+	}
+	return list
 }

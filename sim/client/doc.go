@@ -11,7 +11,9 @@
 //   - [Member]: a consumer group member, of the classic protocol (eager or cooperative) or the consumer protocol. It handles
 //     errors as the Java client does, revokes partitions before it reports that, and knows until when its session is
 //     certain to be valid.
-//   - topics.go, offsets.go: the admin and offset requests of the workloads.
+//   - [ShareConsumer]: a member of a share group, with a share session at each leader. It follows the rules of the Java client,
+//     librdkafka or franz-go, and reports every request with its outcome.
+//   - topics.go, offsets.go, share_admin.go: the admin and offset requests of the workloads.
 //
 // A Client and everything created from it belong to one task. Each connection has another task that reads responses.
 //

@@ -15,6 +15,11 @@ var survived = map[int16][]wire.ErrorCode{
 		wire.ErrOffsetNotAvailable, wire.ErrUnknownTopicOrPartition, wire.ErrUnknownTopicId, wire.ErrInconsistentTopicId,
 		wire.ErrOffsetOutOfRange, wire.ErrUnknownLeaderEpoch,
 	},
+	wire.KeyShareFetch: {
+		wire.ErrNone, wire.ErrNotLeaderOrFollower, wire.ErrReplicaNotAvailable, wire.ErrKafkaStorageError, wire.ErrFencedLeaderEpoch,
+		wire.ErrOffsetNotAvailable, wire.ErrUnknownTopicOrPartition, wire.ErrUnknownTopicId, wire.ErrInconsistentTopicId,
+		wire.ErrUnknownLeaderEpoch, wire.ErrTopicAuthorizationFailed,
+	},
 }
 
 // survive reports an error code that would end a consumer.

@@ -23,6 +23,7 @@ const (
 	classDegraded     = "plight"
 	classTransactions = "transactions"
 	classMove         = "moves"
+	classQueues       = "queues"
 	classProcess      = "process"
 	classOther        = "other"
 )
@@ -31,6 +32,39 @@ var meanings = []struct {
 	pattern *regexp.Regexp
 	Meaning
 }{
+	{regexp.MustCompile(`share group .* (was skipped without a delivery|was delivered although the queue begins|was delivered with a|although its transaction was aborted)`), Meaning{"Q1", classQueues,
+		"a share group receives the records of the log from its start offset on, and under read_committed no aborted ones",
+		"a job is lost, or a consumer acts on a record that it must not see"}},
+	{regexp.MustCompile(`share group .* was given up too early`), Meaning{"Q2", classQueues,
+		"a record is given up only at the delivery limit, and never because a lock outlived its leader",
+		"a job is dropped although it had attempts left"}},
+	{regexp.MustCompile(`share group .* while the lock of `), Meaning{"Q3", classQueues,
+		"while a lock runs, no other member receives or acknowledges the record, also after a change of leader",
+		"two consumers work on one job at the same time"}},
+	{regexp.MustCompile(`share group .* has a delivery count that `), Meaning{"Q4", classQueues,
+		"the delivery count rises by one with each delivery, and survives failovers",
+		"a failing job is retried without end, or given up early"}},
+	{regexp.MustCompile(`share group .* was delivered again after `), Meaning{"Q5", classQueues,
+		"a record whose acknowledgement finished it is never delivered again",
+		"a finished job is done twice"}},
+	{regexp.MustCompile(`share group .* (although its acknowledgement was refused|could not be acknowledged by )`), Meaning{"Q6", classQueues,
+		"the acknowledgements of a partition succeed together if the member holds the records, and otherwise change nothing",
+		"a consumer cannot tell which of its jobs will come again"}},
+	{regexp.MustCompile(`share group.*(the replicas have different queues|: the start offset )`), Meaning{"Q7", classQueues,
+		"replicas have the same queues, whose start offsets never fall and follow the log start",
+		"a failover or restart repeats or loses jobs"}},
+	{regexp.MustCompile(`share group.* dead letter`), Meaning{"Q8", classQueues,
+		"each rejected or exhausted record has a dead letter that equals it, and no other record has one",
+		"a failed job disappears without a trace"}},
+	{regexp.MustCompile(`share group.*(is not finished .* after the last fault|while an earlier record is locked|does not succeed within)`), Meaning{"Q9", classQueues,
+		"without faults every record is finished in time, and a locked record delays no other",
+		"a queue is stalled"}},
+	{regexp.MustCompile(`share group .* was delivered .*before its (back-off|timestamp)`), Meaning{"Q10", classQueues,
+		"no record is delivered before its back-off has passed or its timestamp has come",
+		"a job runs too early"}},
+	{regexp.MustCompile(`share session: `), Meaning{"Q6", classQueues,
+		"responses in a share session follow the protocol, and a request with a used epoch is refused",
+		"share consumers fail, or acknowledge a record twice"}},
 	{regexp.MustCompile(`schema registry: `), Meaning{"D21", classMetadata,
 		"a schema id is never given twice, and every broker finds what was registered or deleted",
 		"records are decoded with the wrong schema, or a registered schema is not found"}},

@@ -48,6 +48,8 @@ type Plan struct {
 	Streams *StreamsPlan `json:",omitempty"`
 	// Schemas, if not nil, are clients of the Schema Registry and conditional producers; see schemas.go.
 	Schemas *SchemasPlan `json:",omitempty"`
+	// Queues, if not nil, are share groups; see queues.go.
+	Queues *QueuesPlan `json:",omitempty"`
 	// Reseed, if not nil, lets everything that the world draws from a time on be drawn anew.
 	Reseed *ReseedPlan `json:",omitempty"`
 }

@@ -93,6 +93,7 @@ func (p *Plan) Move() {
 	if d.Chance(0.3) {
 		p.balance()
 	}
+	p.moveQueues()
 }
 
 // balanceConfig lets a cluster move partitions by itself.

@@ -91,25 +91,27 @@ func (w *registryClients) writeUnrepaired(s node.SchemaStore) error {
 	return nil
 }
 
-// acceptLoss does what `millrace recover partitions` does.
 func (w *registryClients) acceptLoss(lost []int32) bool {
 	c := w.t.newClient("registry-operator", ActorPlan{})
 	defer c.Close()
-	return w.retry("accepting the loss", func() (err error) {
-		w.t.host.Clock.Sleep(time.Second)
-		q := wire.NewElectLeadersRequest()
-		if q.MillraceRecover, err = json.Marshal(node.AskRecovery{Lost: lost, Do: true}); err != nil {
-			return err
-		}
-		response, err := c.Do(c.Any(), q)
-		if err != nil {
-			c.Turn()
-			return err
-		}
-		var result node.ToldRecovery
-		if err := json.Unmarshal(response.(*wire.ElectLeadersResponse).MillraceTold, &result); err != nil || result.Refusal == "" {
-			return err
-		}
-		return errors.New(result.Refusal)
-	})
+	return w.retry("accepting the loss", func() error { return requestRecovery(w.t, c, lost) })
+}
+
+// requestRecovery waits a second, and does what `millrace recover partitions` does.
+func requestRecovery(t *trial, c *client.Client, lost []int32) (err error) {
+	t.host.Clock.Sleep(time.Second)
+	q := wire.NewElectLeadersRequest()
+	if q.MillraceRecover, err = json.Marshal(node.AskRecovery{Lost: lost, Do: true}); err != nil {
+		return err
+	}
+	response, err := c.Do(c.Any(), q)
+	if err != nil {
+		c.Turn()
+		return err
+	}
+	var result node.ToldRecovery
+	if err := json.Unmarshal(response.(*wire.ElectLeadersResponse).MillraceTold, &result); err != nil || result.Refusal == "" {
+		return err
+	}
+	return errors.New(result.Refusal)
 }

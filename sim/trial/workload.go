@@ -44,6 +44,7 @@ func workloadTypes() []workloadType {
 		{name: "upgrade", draw: drawUpgrade, new: newUpgrade},
 		{name: "rights", draw: drawACLs, new: newACLChanges},
 		{name: "lasting", draw: drawLasting, validate: validateLasting, new: newLasting},
+		{name: "queues", draw: drawSomeQueues, validate: validateQueues, shrink: fewerQueues, describe: describeQueues, new: newQueueWorkload},
 		{name: "schemas", draw: drawSchemas, shrink: fewerSchemas, new: newRegistryClients},
 		{name: "streams", draw: drawStreams, validate: validateStreams, shrink: fewerStreams, describe: describeStreams, new: newStreamsWorkload},
 		{name: "faults", validate: validateFaults, new: newFaultInjector},

@@ -19,4 +19,6 @@ type Mutant struct {
 	// Moves reports whether the bug needs reassignments or membership changes, which few runs have by
 	// default.
 	Moves bool
+	// Queues and Transactions report the same for share groups and for transactional producers.
+	Queues, Transactions bool
 }

@@ -9,14 +9,16 @@ import (
 func All() []Mutant {
 	all := make([]Mutant, len(planted))
 	for i, m := range planted {
-		all[i] = Mutant{Name: m.name, Alters: m.alters, Room: slices.Contains(unitTested, m.name), Moves: moves(m.name)}
+		all[i] = Mutant{Name: m.name, Alters: m.alters, Room: slices.Contains(unitTested, m.name), Moves: moves(m.name),
+			Queues: strings.HasPrefix(m.name, "queue-"), Transactions: m.name == "queue-aborted-delivered"}
 	}
 	return append(all, harness...)
 }
 
 func moves(name string) bool {
 	kind, _, _ := strings.Cut(name, "-")
-	return slices.Contains([]string{"move", "join", "removed"}, kind)
+	return slices.Contains([]string{"move", "join", "removed"}, kind) ||
+		slices.Contains([]string{"queue-not-in-move", "queue-resolved-after-seal", "queue-record-outlives-leave"}, name)
 }
 
 var planted = []struct{ name, alters string }{

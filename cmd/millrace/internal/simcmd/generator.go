@@ -13,6 +13,7 @@ type generator struct {
 	beyond       bool
 	transactions bool
 	moves        bool
+	queues       bool
 }
 
 // generate returns the plan of a seed.
@@ -32,6 +33,9 @@ func (w generator) generate(seed uint64) *trial.Plan {
 		p.Move()
 		p.Build()
 	}
+	if w.queues {
+		p.Queue()
+	}
 	return p
 }
 
@@ -49,6 +53,9 @@ func (w generator) flags() []string {
 	}
 	if w.moves {
 		flags = append(flags, "--moves")
+	}
+	if w.queues {
+		flags = append(flags, "--queues")
 	}
 	return flags
 }

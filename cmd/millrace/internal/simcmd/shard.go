@@ -81,12 +81,13 @@ type campaign struct {
 	Beyond       bool     `json:"beyond,omitempty"`
 	Transactions bool     `json:"transactions,omitempty"`
 	Moves        bool     `json:"moves,omitempty"`
+	Queues       bool     `json:"queues,omitempty"`
 	Twice        bool     `json:"twice,omitempty"`
 	Mutant       string   `json:"mutant,omitempty"`
 }
 
 func (c campaign) generator() generator {
-	return generator{nodes: c.Nodes, beyond: c.Beyond, transactions: c.Transactions, moves: c.Moves}
+	return generator{nodes: c.Nodes, beyond: c.Beyond, transactions: c.Transactions, moves: c.Moves, queues: c.Queues}
 }
 
 // String returns the campaign's flags. Campaigns differ if and only if their strings do.
@@ -120,7 +121,7 @@ func (s *simulation) shardHeader(c campaign) (*shardHeader, error) {
 	if s.shardText == "" || !s.JSON {
 		return nil, nil
 	}
-	c.Nodes, c.Beyond, c.Transactions, c.Moves, c.Twice, c.Mutant = s.nodes, s.beyond, s.transactions, s.moves, s.twice, s.mutant
+	c.Nodes, c.Beyond, c.Transactions, c.Moves, c.Queues, c.Twice, c.Mutant = s.nodes, s.beyond, s.transactions, s.moves, s.queues, s.twice, s.mutant
 	build, err := buildName(release.ReadBuild())
 	if err != nil {
 		return nil, fmt.Errorf("identifying this build: %w", err)

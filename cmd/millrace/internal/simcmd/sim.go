@@ -84,6 +84,7 @@ func Command(s *cli.Session) *cobra.Command {
 	fl.BoolVar(&f.beyond, "beyond", false, "end with an unrecoverable loss, after which no response may be wrong")
 	fl.BoolVar(&f.transactions, "transactions", false, "include transactional producers in every run")
 	fl.BoolVar(&f.moves, "moves", false, "include reassignments and membership changes in every run")
+	fl.BoolVar(&f.queues, "queues", false, "include share groups in every run")
 	fl.BoolVar(&f.printPlan, "print-plan", false, "print the plan of --seed instead of running it")
 	fl.StringVar(&f.plan, "plan", "", "run the plan in a file instead of generating one from a seed")
 	fl.StringVar(&f.plans, "plans", filepath.Join("build", "plans"), "directory for the plans of failed runs")

@@ -1,0 +1,275 @@
+package trial
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node"
+	"millrace/sim/client"
+)
+
+// jobLog is what ordinary consumers read in a partition of the jobs topic, by offset.
+type jobLog struct {
+	start, end     int64
+	all, committed map[int64]*job
+}
+
+// of returns the jobs that a group is to get.
+func (l *jobLog) of(g *ShareGroupPlan) map[int64]*job {
+	if g.Committed {
+		return l.committed
+	}
+	return l.all
+}
+
+// finish ends the workload in the healed cluster.
+func (w *queueWorkload) finish() bool {
+	c := w.t.newClient("queue-auditor", ActorPlan{})
+	defer c.Close()
+	return w.removeObstacles(c) && w.drain(c, w.plan.Pins) && w.checkLetters(c, w.logs)
+}
+
+// drain lets new members process what is left, and checks that each record has come to a proper end.
+func (w *queueWorkload) drain(c *client.Client, pins bool) bool {
+	t := w.t
+	running, done := len(w.groups), false
+	for i := range w.groups {
+		name := fmt.Sprint("share-finisher-", i)
+		t.host.Tasks.Go(name, func() {
+			p := ShareMemberPlan{Group: i, Library: client.ShareJava, MaxRecords: 50, MinBytes: 1, MaxBytes: 1 << 20, MaxWait: 250 * time.Millisecond}
+			w.consume(name, p, func() bool { return done })
+			running--
+		})
+	}
+	ok := (!pins || w.passPinned(c)) && w.readJobs(c) && all(w.groups, func(g *shareGroup) bool { return w.awaitFinished(c, g.era, w.logs) })
+	for done = true; ok && running > 0; {
+		t.host.Clock.Sleep(20 * time.Millisecond)
+	}
+	return ok && w.checkHistories() && w.checkContents(w.logs) && all(w.groups, func(g *shareGroup) bool { return w.checkFinished(g.era, w.logs) })
+}
+
+// removeObstacles makes the dead letter topic take letters, aborts an open transaction, and lifts denials.
+func (w *queueWorkload) removeObstacles(c *client.Client) bool {
+	set := func(name, value string) bool {
+		return w.retry(c, "configuring "+lettersTopic, func() error { return c.AlterTopic(lettersTopic, name, &value) })
+	}
+	if w.t.plan.Transactions != nil {
+		fencing := w.t.newClient("job-transactor", ActorPlan{})
+		defer fencing.Close()
+		if !w.retry(fencing, "fencing the transactional producer", w.newTransactor(fencing).Init) {
+			return false
+		}
+	}
+	return (w.letters == nil || (!w.plan.LateLetters || set(lettersConfig, "true")) && (!w.plan.StrictLetters || set("min.insync.replicas", "1"))) &&
+		(!w.authorizes() || w.retry(c, "deleting an ACL", func() error { return deleteDenials(c) }))
+}
+
+// finishTime is how long a group may take for its records without faults. A lock that a leader has inherited adds a delivery.
+// The constant covers the sessions of crashed members, open transactions, and the retries of dead letters.
+func (w *queueWorkload) finishTime(g *ShareGroupPlan) time.Duration {
+	return time.Duration(g.Limit+1)*(g.Lock+g.maxBackoff()) + w.plan.Delay + 30*time.Second
+}
+
+// passPinned produces a job that stays locked, and behind it more jobs than may be locked. They must be delivered all the same.
+func (w *queueWorkload) passPinned(c *client.Client) bool {
+	t := w.t
+	w.pinned = true
+	defer func() { w.pinned = false }()
+	producer := client.NewProducer(c, w.producerOptions())
+	var last *client.Batch
+	for i := range maxLocks/25 + 2 {
+		last = &client.Batch{Topic: jobsTopic}
+		if i == 0 {
+			w.addJob(last, fatePinned, 0, 0)
+		}
+		for range 25 {
+			w.addJob(last, fateAccepted, 0, 0)
+		}
+		for producer.Send(last); producer.Pump(); {
+		}
+	}
+	for _, g := range w.groups {
+		q := g.era.queues[0]
+		if last.Outcome != client.Acked || last.Offset < q.owed { // the queue may begin behind them
+			continue
+		}
+		r := q.record(last.Offset)
+		for deadline := t.host.Clock.Now().Add(w.finishTime(g.plan)); len(r.deliveries) == 0; t.host.Clock.Sleep(50 * time.Millisecond) {
+			if t.host.Clock.Now() > deadline && !q.mayBeExhausted(r, w.jobs[len(w.jobs)-1].sent) {
+				return w.violated(q, r, "is not delivered while an earlier record is locked")
+			} else if t.host.Clock.Now() > deadline {
+				break
+			}
+		}
+		w.reached["locked records passed"]++
+	}
+	return true
+}
+
+// readPartition reads a partition from its start up to an end, or with -1 up to its current one.
+func (w *queueWorkload) readPartition(c *client.Client, topic string, partition int32, committed bool, end int64) (records []client.Fetched, from, to int64, ok bool) {
+	ok = w.retry(c, fmt.Sprintf("reading %s-%d", topic, partition), func() (err error) {
+		if err = c.Refresh(topic); err != nil {
+			return err
+		}
+		if from, _, err = c.ListOffset(topic, partition, client.Earliest); err != nil {
+			return err
+		}
+		if to = end; to < 0 {
+			if to, _, err = c.ListOffset(topic, partition, client.Latest); err != nil {
+				return err
+			}
+		}
+		records, err = c.ReadRange(topic, partition, from, to, committed)
+		return err
+	})
+	return records, from, to, ok
+}
+
+// readJobs reads the jobs topic with ordinary fetches.
+func (w *queueWorkload) readJobs(c *client.Client) bool {
+	w.logs = nil
+	for p := range w.plan.Partitions {
+		l := &jobLog{end: -1, all: make(map[int64]*job), committed: make(map[int64]*job)}
+		for i, jobs := range []map[int64]*job{l.all, l.committed} {
+			records, start, end, ok := w.readPartition(c, jobsTopic, p, i == 1, l.end)
+			if !ok {
+				return false
+			}
+			if l.start, l.end = max(l.start, start), end; end < w.ends[p] || start > w.deleted[p] {
+				w.t.failf("%s-%d: the log has offsets %d to %d, want at least %d to %d", jobsTopic, p, start, end, w.deleted[p], w.ends[p])
+				return false
+			}
+			for i := range records {
+				if jobs[records[i].Offset] = w.findJob(&records[i]); jobs[records[i].Offset] == nil {
+					w.t.failf("%s-%d: offset %d holds a record that was never sent there: key %q", jobsTopic, p, records[i].Offset, records[i].Key)
+					return false
+				}
+			}
+		}
+		w.logs = append(w.logs, l)
+	}
+	return true
+}
+
+// awaitFinished checks Q9: the start offsets of a group must reach the ends of the logs.
+func (w *queueWorkload) awaitFinished(c *client.Client, era *shareEra, logs []*jobLog) bool {
+	clock, bound := w.t.host.Clock, w.finishTime(era.plan)
+	for deadline := clock.Now().Add(bound); ; clock.Sleep(200 * time.Millisecond) {
+		starts, err := w.describe(c, era)
+		open := slices.IndexFunc(era.queues, func(q *queueHistory) bool { return err != nil || starts[q.partition] < logs[q.partition].end })
+		switch {
+		case open < 0:
+			return true
+		case clock.Now() > deadline:
+			q := era.queues[open]
+			return w.violated(q, q.record(q.described), "is not finished %v after the last fault; the log ends at %d (%v)\n%s", bound, logs[open].end, err,
+				strings.Join(w.replicaQueues(q.partition), "\n"))
+		case err != nil:
+			c.Turn()
+			w.liftDenial(c, err)
+		}
+	}
+}
+
+// checkContents compares what members received with what ordinary consumers read.
+func (w *queueWorkload) checkContents(logs []*jobLog) bool {
+	for _, era := range w.eras {
+		for p, q := range era.queues {
+			l := logs[p]
+			for offset := l.start; offset < l.end; offset++ {
+				r, want := q.record(offset), l.of(era.plan)[offset]
+				for _, d := range r.deliveries {
+					switch {
+					case d.job == want || w.t.rots():
+					case d.job == l.all[offset] && want == nil:
+						return w.violated(q, r, "was delivered to a read_committed group although its transaction was aborted")
+					default:
+						return w.violated(q, r, "was delivered with another record than the log has")
+					}
+				}
+			}
+		}
+	}
+	return true
+}
+
+// checkFinished checks Q1 and Q2: each record that the start offset has passed needs a reason.
+func (w *queueWorkload) checkFinished(era *shareEra, logs []*jobLog) bool {
+	for p, q := range era.queues {
+		l := logs[p]
+		for offset := max(q.owed, q.excused, l.start); offset < l.end; offset++ {
+			r, j := q.record(offset), l.of(era.plan)[offset]
+			switch {
+			case j == nil:
+				w.reached["offsets finished without a record"]++
+			case r.maybe(client.AckAccept):
+				w.reached["records finished by accept"]++
+			case r.maybe(client.AckReject):
+				w.reached["records finished by reject"]++
+			case q.mayBeExhausted(r, j.sent):
+				w.reached["records finished at the limit"]++
+			case len(r.deliveries) == 0:
+				return w.violated(q, r, "was skipped without a delivery")
+			case r.sent(client.AckAccept, client.Refused) || r.sent(client.AckReject, client.Refused):
+				return w.violated(q, r, "was finished although its acknowledgement was refused")
+			default:
+				return w.violated(q, r, "was given up too early, with a delivery limit of %d", era.plan.Limit)
+			}
+		}
+	}
+	return true
+}
+
+// replicaQueues describes the current groups' queues in a partition, once for each running replica.
+func (w *queueWorkload) replicaQueues(partition int32) (list []string) {
+	for _, b := range w.t.whole() {
+		if !b.up() {
+			continue
+		}
+		set, code := node.Queues(b.running, w.topic.id, partition)
+		if code != wire.ErrNone {
+			continue
+		}
+		text := b.node.Name() + ":"
+		for _, g := range w.groups {
+			text += fmt.Sprintf(" %+v", set.Get(g.era.name))
+		}
+		list = append(list, text)
+	}
+	return list
+}
+
+// compareQueues checks Q7: the replicas of each partition must come to the same queues. After the restart no start offset may
+// have fallen.
+func (w *queueWorkload) compareQueues(when string) bool {
+	t := w.t
+	state := func(line string) string { return line[strings.Index(line, ":"):] }
+	for p := range w.plan.Partitions {
+		for deadline := t.host.Clock.Now().Add(convergence); ; t.host.Clock.Sleep(50 * time.Millisecond) {
+			list := w.replicaQueues(p)
+			if len(list) > 0 && all(list, func(line string) bool { return state(line) == state(list[0]) }) {
+				w.reached["replicas compared"] += len(list)
+				break
+			}
+			if t.host.Clock.Now() > deadline {
+				t.failf("share groups: %s-%d: the replicas have different queues %s:\n%s", jobsTopic, p, when, strings.Join(list, "\n"))
+				return false
+			}
+		}
+	}
+	if when != afterRestart {
+		return true
+	}
+	c := t.newClient("queue-auditor", ActorPlan{})
+	defer c.Close()
+	return all(w.groups, func(g *shareGroup) bool {
+		return w.retry(c, "describing "+g.era.name, func() error {
+			_, err := w.describe(c, g.era)
+			return err
+		})
+	})
+}

@@ -1,0 +1,101 @@
+package trial
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+
+	"millrace/sim/client"
+)
+
+// letterKey names the record that a dead letter is for.
+type letterKey struct {
+	group     string
+	partition int32
+	offset    int64
+}
+
+// header returns the value of a record's header, or "".
+func header(r *client.Fetched, name string) string {
+	for _, h := range r.Headers {
+		if string(h.Key) == name {
+			return string(h.Value)
+		}
+	}
+	return ""
+}
+
+// checkLetters checks Q8, once the groups have finished all records.
+func (w *queueWorkload) checkLetters(c *client.Client, logs []*jobLog) bool {
+	if w.letters == nil {
+		return true
+	}
+	letters, _, _, ok := w.readPartition(c, lettersTopic, 0, false, -1)
+	written := make(map[letterKey]bool)
+	for i := 0; ok && i < len(letters); i++ {
+		l := &letters[i]
+		partition, err := strconv.Atoi(header(l, "__dlq.errors.partition"))
+		offset, err2 := strconv.ParseInt(header(l, "__dlq.errors.offset"), 10, 64)
+		key := letterKey{header(l, "__dlq.errors.group"), int32(partition), offset}
+		known := slices.ContainsFunc(w.eras, func(era *shareEra) bool { return era.name == key.group && era.plan.Letters })
+		if err != nil || err2 != nil || !known || header(l, "__dlq.errors.topic") != jobsTopic || partition < 0 || partition >= len(logs) {
+			w.t.failf("share groups: the dead letter at offset %d names no record: %q", l.Offset, l.Headers)
+			return false
+		}
+		written[key], ok = true, w.checkLetter(l, key, logs[partition])
+		w.reached["dead letters"]++
+	}
+	return ok && all(w.groups, func(g *shareGroup) bool { return !g.plan.Letters || w.checkWritten(g.era, logs, written) })
+}
+
+// checkLetter checks that a letter has a reason in some era of its group, and that it equals its record.
+func (w *queueWorkload) checkLetter(l *client.Fetched, key letterKey, log *jobLog) bool {
+	var q *queueHistory
+	justified := false
+	for _, era := range w.eras {
+		if era.name == key.group {
+			q = era.queues[key.partition]
+			r := q.record(key.offset)
+			justified = justified || (r.maybe(client.AckReject) || q.mayBeExhausted(r, 0)) && (key.offset < w.deleted[key.partition] || !r.accepted())
+		}
+	}
+	r, j := q.record(key.offset), log.all[key.offset]
+	omitted := header(l, "__dlq.errors.record.omitted")
+	switch {
+	case !justified:
+		return w.violated(q, r, "has a dead letter although it was neither rejected nor exhausted")
+	case key.offset < log.start || key.offset >= log.end || omitted == "unreadable" && w.t.rots():
+	case j == nil:
+		return w.violated(q, r, "has a dead letter but no record")
+	case !q.era.plan.Copies && len(l.Key)+len(l.Value) > 0,
+		q.era.plan.Copies && (!bytes.Equal(l.Key, j.Key) || !bytes.Equal(l.Value, j.Value) || header(l, "job") != string(j.Headers[0].Value) ||
+			header(l, "__dlq.errors.timestamp") != strconv.FormatInt(j.Timestamp, 10)):
+		return w.violated(q, r, "has a dead letter that differs from it: key %q, value %q, headers %q", l.Key, l.Value, l.Headers)
+	}
+	return true
+}
+
+// accepted reports whether a member accepted the record while it certainly held it.
+func (r *recordHistory) accepted() bool {
+	for i, a := range r.acks {
+		before := recordHistory{acks: r.acks[:i]}
+		if a.kind == client.AckAccept && a.outcome == client.Acked &&
+			slices.ContainsFunc(r.deliveries, func(d *shareDelivery) bool { return d.member == a.member && before.holds(d, a.interval) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// checkWritten checks that each finished record which nobody accepted has a letter.
+func (w *queueWorkload) checkWritten(era *shareEra, logs []*jobLog, written map[letterKey]bool) bool {
+	for p, q := range era.queues {
+		for offset := max(q.owed, logs[p].start); offset < logs[p].end; offset++ {
+			r := q.record(offset)
+			if logs[p].of(era.plan)[offset] != nil && !r.maybe(client.AckAccept) && !written[letterKey{era.name, q.partition, offset}] {
+				return w.violated(q, r, "has no dead letter although it was rejected or exhausted")
+			}
+		}
+	}
+	return true
+}

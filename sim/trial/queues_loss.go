@@ -1,0 +1,107 @@
+package trial
+
+import (
+	"slices"
+
+	"millrace/node"
+	"millrace/sim"
+	"millrace/sim/client"
+)
+
+// suitsLoss reports whether the cluster can lose two brokers and keep its controller quorum.
+func (w *queueWorkload) suitsLoss() bool {
+	t := w.t
+	return w.plan.Loss && t.plan.Schemas == nil && len(t.plan.Builds) == 0 && len(t.brokers) == 5 && len(t.whole()) == 5
+}
+
+// loseRecords processes jobs and alters offsets while one replica of a partition is down, destroys the other two, and accepts the
+// loss. The partition has jobs, or the records of the coordinator. Offsets of both kinds are then used a second time: new jobs
+// must not count as finished, and new orders must not count as old.
+func (w *queueWorkload) loseRecords() {
+	t := w.t
+	c, d := t.newClient("queue-rescuer", ActorPlan{}), t.world.Draws("queues/loss")
+	defer c.Close()
+	topic, _ := node.Newest(t.brokers[0].running).Topic(sim.Pick(d, jobsTopic, offsetsTopic))
+	if topic == nil {
+		return
+	}
+	replicas := topic.Partitions[d.Below(int64(len(topic.Partitions)))].Replicas
+	if len(replicas) != 3 || !w.survives(replicas[2]) {
+		return
+	}
+	survivor, g := t.brokers[replicas[2]-1], w.groups[0]
+	survivor.node.Crash(sim.Kill)
+	starts := slices.Clone(w.ends)
+	if !w.produceEverywhere(c) || !w.drain(c, false) || !w.resetTo(c, g, offsetsAltered, starts) || !w.drain(c, false) {
+		return
+	}
+	for _, id := range replicas[:2] {
+		t.brokers[id-1].node.Crash(sim.Power)
+		t.brokers[id-1].lost = "it is gone"
+	}
+	survivor.boot()
+	if !w.retry(c, "accepting the loss", func() error { return requestRecovery(t, c, replicas[:2]) }) {
+		return
+	}
+	t.world.Struck("accepted loss under share groups")
+	if w.forgetHistory(c) && w.produceEverywhere(c) && w.drain(c, false) && w.resetTo(c, g, offsetsAltered, starts) {
+		w.drain(c, false)
+	}
+}
+
+// survives reports whether the topics that share groups need have three replicas or more, so that they stay available without a
+// broker and keep a replica without two.
+func (w *queueWorkload) survives(id int32) bool {
+	image := node.Newest(w.t.brokers[id-1].running)
+	for _, name := range []string{jobsTopic, lettersTopic, offsetsTopic} {
+		topic, ok := image.Topic(name)
+		for i := 0; ok && i < len(topic.Partitions); i++ {
+			if len(topic.Partitions[i].Replicas) < 3 {
+				return false
+			}
+		}
+	}
+	return image.Moves.Len() == 0
+}
+
+// produceEverywhere adds a few jobs to each partition.
+func (w *queueWorkload) produceEverywhere(c *client.Client) bool {
+	for p := range w.plan.Partitions {
+		if !w.retry(c, "producing jobs", func() error {
+			b, producer := &client.Batch{Topic: jobsTopic, Partition: p}, client.NewProducer(c, w.producerOptions())
+			for range 3 {
+				w.addJob(b, fateAccepted, 0, 0)
+			}
+			for producer.Send(b); producer.Pump(); {
+			}
+			if b.Outcome == client.Acked {
+				return nil
+			}
+			return b.Err
+		}) {
+			return false
+		}
+	}
+	return true
+}
+
+// forgetHistory begins new eras after a loss. A queue goes back with its log, so old records may come again with any count. All
+// that is produced from now on must be delivered.
+func (w *queueWorkload) forgetHistory(c *client.Client) bool {
+	for p := range w.plan.Partitions {
+		var ok bool
+		if _, _, w.ends[p], ok = w.readPartition(c, jobsTopic, p, false, -1); !ok {
+			return false
+		}
+	}
+	w.eras = nil
+	for _, g := range w.groups {
+		g.era = w.newEra(g, g.era.name, make([]int64, w.plan.Partitions))
+		w.eras = append(w.eras, g.era)
+		for _, q := range g.era.queues {
+			q.excused = w.ends[q.partition]
+			*g.era.lost = append(*g.era.lost, slices.Repeat([]lostFetch{{interval{0, w.t.host.Clock.Now()}, q.partition}}, int(g.plan.Limit))...)
+		}
+	}
+	return true
+}

@@ -1,0 +1,204 @@
+package trial
+
+import (
+	"errors"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/level"
+	"millrace/sim"
+	"millrace/sim/client"
+)
+
+// operate is the operator's task. It spreads its deletions and resets over the load.
+func (w *queueWorkload) operate() {
+	t := w.t
+	c, d := t.newClient("queue-operator", ActorPlan{Timeout: 5 * time.Second}), t.world.Draws("actor/queue-operator")
+	defer c.Close()
+	if !w.ready && (!t.rests(patience, func() bool { return upgradedTo(t, level.Six) }) || !upgradedTo(t, level.Six) || !w.prepare(c)) {
+		return
+	}
+	due := func(done, total int) bool { return done < total && t.oracle.acked*(total+1) >= t.plan.Target*(done+1) }
+	for deletes, resets, denials := 0, 0, 0; t.rests(time.Duration(d.Skewed(100, 700))*time.Millisecond, nil); t.sitOutIdlePeriod(ActorPlan{}) {
+		g := sim.Pick(d, w.groups...)
+		switch {
+		case due(deletes, w.plan.Deletes):
+			deletes++
+			w.deleteJobs(c, d)
+		case due(resets, w.plan.Resets):
+			if resets++; !w.reset(c, d, g) {
+				return
+			}
+		case due(denials, 3) && w.authorizes():
+			denials++
+			w.deny(c, d, g.era.name)
+		}
+		if _, err := w.describe(c, g.era); err != nil {
+			c.Turn()
+		}
+	}
+}
+
+// deleteJobs moves the log start of a partition.
+func (w *queueWorkload) deleteJobs(c *client.Client, d *sim.Draws) {
+	p := int32(d.Below(int64(w.plan.Partitions)))
+	offset := sim.Pick(d, w.ends[p], d.Between(min(w.deleted[p], w.ends[p]), w.ends[p]))
+	w.deleted[p] = max(w.deleted[p], offset)
+	start, err := c.DeleteRecords(jobsTopic, p, offset)
+	w.t.world.Note("oracle: %s-%d: delete records below %d: start %d, %v", jobsTopic, p, offset, start, err)
+	if err == nil {
+		w.starts[p] = max(w.starts[p], start)
+		w.reached["log starts moved"]++
+	}
+}
+
+// describe returns the start offsets of a group, and checks Q7 for them.
+func (w *queueWorkload) describe(c *client.Client, era *shareEra) ([]int64, error) {
+	addr, err := c.Coordinator(era.name)
+	if err != nil {
+		return nil, err
+	}
+	// Until a queue has delivered, the coordinator may report its order instead of the leader's state.
+	open := make([]bool, len(era.queues))
+	for p, q := range era.queues {
+		open[p] = q.latest != nil
+	}
+	starts, err := c.ShareOffsets(addr, era.name, jobsTopic, w.plan.Partitions)
+	w.t.world.Note("oracle: share group %s starts at %v: %v", era.name, starts, err)
+	for p, start := range starts {
+		switch q := era.queues[p]; {
+		case start < q.described || start < 0 && open[p] || start >= 0 && start < q.least:
+			w.t.failf("%v: the start offset fell to %d from %d", q, start, max(q.described, q.least))
+		case open[p] && !era.plan.Letters && start < w.starts[p]: // a waiting dead letter holds the start back
+			w.t.failf("%v: the start offset %d is below the log start %d", q, start, w.starts[p])
+		case start >= 0:
+			q.described, q.owed = start, min(q.owed, start)
+			w.reached["start offsets described"]++
+		}
+	}
+	return starts, err
+}
+
+// The ways to reset a group.
+const (
+	offsetsAltered = "offsets altered"
+	offsetsDeleted = "offsets deleted"
+	groupDeleted   = "groups deleted"
+)
+
+// reset makes the members of a group leave, and resets it in some way.
+func (w *queueWorkload) reset(c *client.Client, d *sim.Draws, g *shareGroup) bool {
+	for g.era.closing = true; g.era.members > 0; {
+		w.t.host.Clock.Sleep(20 * time.Millisecond)
+	}
+	what := sim.Pick(d, offsetsAltered, offsetsAltered, offsetsDeleted, groupDeleted)
+	if what != offsetsAltered {
+		return w.resetTo(c, g, what, nil)
+	}
+	var starts []int64
+	for _, end := range w.ends {
+		starts = append(starts, d.Between(max(end-15, 0), end))
+	}
+	return w.resetTo(c, g, what, starts)
+}
+
+// resetTo resets a group whose members have stopped, and begins its next era. starts are for offsetsAltered.
+func (w *queueWorkload) resetTo(c *client.Client, g *shareGroup, what string, starts []int64) bool {
+	t, old := w.t, g.era
+	order := map[string]func(addr string) error{
+		offsetsAltered: func(addr string) error { return c.AlterShareOffsets(addr, old.name, jobsTopic, starts) },
+		offsetsDeleted: func(addr string) error { return c.DeleteShareOffsets(addr, old.name, jobsTopic) },
+		groupDeleted:   func(addr string) error { return deleteGroupAt(c, addr, old.name) },
+	}[what]
+	next, delayed := w.newEra(g, old.name, starts), false
+	if !w.retry(c, "resetting "+old.name, func() error {
+		addr, err := c.Coordinator(old.name)
+		if err != nil {
+			return err
+		}
+		b := t.brokerAt(addr)
+		at := shareSession{broker: b, boots: b.node.Boots()}
+		err = order(addr)
+		t.world.Note("oracle: share group %s: %s %v: %v", old.name, what, starts, err)
+		delayed = errors.Is(err, client.ErrUnanswered) && (!at.gone() || b.node.Boots() != at.boots && b.node.Running())
+		if delayed || starts == nil && (client.IsCode(err, wire.ErrGroupIdNotFound) || client.IsCode(err, wire.ErrUnknownTopicOrPartition)) {
+			return nil
+		}
+		return err
+	}) {
+		return false
+	}
+	if delayed { // the request could reset the group again whenever it is empty
+		w.reached["groups renamed"]++
+		return w.rename(c, g)
+	}
+	w.reached[what]++
+	g.era, w.eras = next, append(w.eras, next)
+	return true
+}
+
+func deleteGroupAt(c *client.Client, addr, group string) error {
+	response, err := c.Do(addr, &wire.DeleteGroupsRequest{GroupsNames: []string{group}})
+	if err != nil {
+		return err
+	}
+	return response.(*wire.DeleteGroupsResponse).Results[0].ErrorCode.Err()
+}
+
+// The values of ACL fields in the protocol.
+const (
+	aclAny     = 1
+	aclLiteral = 3
+	aclDeny    = 2
+	aclAllow   = 3
+)
+
+func (w *queueWorkload) authorizes() bool {
+	return w.t.plan.Broker.Properties["authorizer.class.name"] != ""
+}
+
+// createACL adds an ACL for everybody on a group, or with "" on the jobs topic.
+func createACL(c *client.Client, group string, operation access.Operation, permission int8) error {
+	acl := wire.CreateAclsRequestAclCreation{ResourceType: int8(access.Group), ResourceName: group, ResourcePatternType: aclLiteral,
+		Principal: access.Anonymous, Host: "*", Operation: int8(operation), PermissionType: permission}
+	if group == "" {
+		acl.ResourceType, acl.ResourceName = int8(access.Topic), jobsTopic
+	}
+	response, err := c.Do(c.Any(), &wire.CreateAclsRequest{Creations: []wire.CreateAclsRequestAclCreation{acl}})
+	if err != nil {
+		return err
+	}
+	return response.(*wire.CreateAclsResponse).Results[0].ErrorCode.Err()
+}
+
+// allow allows everything on a resource, so that a later denial takes away nothing else.
+func (w *queueWorkload) allow(c *client.Client, group string) bool {
+	return !w.authorizes() || w.retry(c, "creating an ACL", func() error { return createACL(c, group, access.All, aclAllow) })
+}
+
+// deny denies READ on a group or on the topic for a while. Refused requests must cost no delivery and change no record.
+func (w *queueWorkload) deny(c *client.Client, d *sim.Draws, group string) {
+	if createACL(c, sim.Pick(d, group, ""), access.Read, aclDeny) == nil {
+		w.reached["READ denied"]++
+	}
+	w.t.rests(time.Duration(d.Skewed(50, 1000))*time.Millisecond, nil)
+	w.retry(c, "deleting an ACL", func() error { return deleteDenials(c) })
+}
+
+// liftDenial deletes the denials again after an authorization error: a delayed request may have created one.
+func (w *queueWorkload) liftDenial(c *client.Client, err error) {
+	if client.IsCode(err, wire.ErrGroupAuthorizationFailed) || client.IsCode(err, wire.ErrTopicAuthorizationFailed) {
+		_ = deleteDenials(c) // the caller comes here again if it fails
+	}
+}
+
+func deleteDenials(c *client.Client) error {
+	response, err := c.Do(c.Any(), &wire.DeleteAclsRequest{Filters: []wire.DeleteAclsRequestFilter{
+		{ResourceTypeFilter: aclAny, PatternTypeFilter: aclLiteral, Operation: int8(access.Read), PermissionType: aclDeny},
+	}})
+	if err != nil {
+		return err
+	}
+	return response.(*wire.DeleteAclsResponse).FilterResults[0].ErrorCode.Err()
+}

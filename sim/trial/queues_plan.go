@@ -1,0 +1,223 @@
+package trial
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"millrace/sim"
+	"millrace/sim/client"
+)
+
+// QueuesPlan is a topic of jobs with the share groups that process them; see queues.go.
+type QueuesPlan struct {
+	Partitions int32
+	// Jobs is how many records are produced during the load, in batches of at most Batch.
+	Jobs, Batch int64
+	Codec       int `json:",omitempty"`
+	// Trouble is the share of the jobs that are not simply accepted.
+	Trouble float64 `json:",omitempty"`
+	// Delay, if not 0, delivers jobs at their timestamps, which lie at most this far in the future.
+	Delay time.Duration `json:",omitempty"`
+	// Pause is added to the pauses of all actors, so that the load lasts longer than a lock.
+	Pause   time.Duration `json:",omitempty"`
+	Groups  []ShareGroupPlan
+	Members []ShareMemberPlan
+	// LateLetters makes the dead letter topic refuse letters until the faults have ended. StrictLetters makes it refuse them
+	// while a replica is out of sync, or if it has only one.
+	LateLetters   bool `json:",omitempty"`
+	StrictLetters bool `json:",omitempty"`
+	// Resets is how often a group's offsets are altered or deleted, Deletes how often records are deleted.
+	Resets  int `json:",omitempty"`
+	Deletes int `json:",omitempty"`
+	// Strikes is how often a partition's leader crashes or is replaced just after it has responded to a member.
+	Strikes int `json:",omitempty"`
+	// Pins ends the run with a job that stays locked while more jobs than the limit of locks must pass it.
+	Pins bool `json:",omitempty"`
+	// Loss ends a run of five brokers with an accepted loss of records; see queues_loss.go.
+	Loss bool `json:",omitempty"`
+}
+
+// ShareGroupPlan has the configs of a share group.
+type ShareGroupPlan struct {
+	Lock    time.Duration
+	Limit   int16
+	Backoff time.Duration `json:",omitempty"`
+	// Latest, Committed, Letters and Copies select share.auto.offset.reset=latest, read_committed, a dead letter topic, and
+	// letters with a copy of the record.
+	Latest    bool `json:",omitempty"`
+	Committed bool `json:",omitempty"`
+	Letters   bool `json:",omitempty"`
+	Copies    bool `json:",omitempty"`
+}
+
+// ShareMemberPlan is a share consumer, from instance to instance.
+type ShareMemberPlan struct {
+	// Group is an index into QueuesPlan.Groups, and First the broker that the member asks first.
+	Group   int `json:",omitempty"`
+	First   int `json:",omitempty"`
+	Library client.ShareLibrary
+	// The following are those of client.ShareOptions.
+	MaxRecords, MinBytes, MaxBytes int32
+	MaxWait                        time.Duration
+	Exact                          bool `json:",omitempty"`
+	Stubborn                       bool `json:",omitempty"`
+	// Commits sends acknowledgements in requests of their own.
+	Commits bool `json:",omitempty"`
+	// Restless is the probability in each round that it leaves, disconnects, repeats a request or acknowledges another's record.
+	Restless float64 `json:",omitempty"`
+	// Quota is consumer_byte_rate; 0 for none.
+	Quota int64 `json:",omitempty"`
+}
+
+// The topics of the workload.
+const (
+	jobsTopic    = "jobs"
+	lettersTopic = "dlq.jobs"
+)
+
+// drawSomeQueues gives a quarter of the plans share groups.
+func drawSomeQueues(d *sim.Draws, p *Plan) {
+	if d.Chance(0.25) {
+		p.Queue()
+	}
+}
+
+// Queue gives the plan share groups, if it has none.
+func (p *Plan) Queue() {
+	if p.Queues != nil {
+		return
+	}
+	d := sim.NewDraws(p.Seed, "queues")
+	millis := func(low, high int64) time.Duration { return time.Duration(d.Skewed(low, high)) * time.Millisecond }
+	x := &QueuesPlan{Partitions: int32(d.Skewed(1, 4)), Jobs: d.Between(30, 70), Batch: d.Between(2, 8), Trouble: float64(d.Between(15, 60)) / 100,
+		LateLetters: d.Chance(0.3), StrictLetters: d.Chance(0.5), Strikes: int(d.Below(4)), Pins: d.Chance(0.1), Loss: p.Nodes == 5,
+		Resets: sim.Pick(d, 0, 0, 0, 1, 2), Deletes: sim.Pick(d, 0, 0, 1, 3), Codec: sim.Pick(d, 0, 0, 0, int(d.Between(1, 4)))}
+	if d.Chance(0.25) && !p.wallMoves() {
+		x.Delay = millis(300, 3000)
+	}
+	if len(p.Lulls) == 0 {
+		x.Pause = millis(20, 150)
+	}
+	for range sim.Pick(d, 1, 1, 2) {
+		g := ShareGroupPlan{Lock: millis(1000, 2500), Limit: int16(d.Between(2, 4)), Latest: d.Chance(0.3), Committed: d.Chance(0.6),
+			Letters: d.Chance(0.5), Copies: d.Chance(0.7)}
+		if d.Chance(0.4) {
+			g.Backoff = millis(100, 1000)
+		}
+		x.Groups = append(x.Groups, g)
+	}
+	for i := range len(x.Groups) + int(d.Between(1, 3)) {
+		m := ShareMemberPlan{Group: i % len(x.Groups), First: int(d.Below(int64(p.Nodes))), Library: sim.Pick(d, client.ShareJava, client.ShareLibrdkafka, client.ShareFranz),
+			MaxRecords: int32(d.Skewed(1, 30)), MinBytes: sim.Pick[int32](d, 1, 1, 1, 300), MaxBytes: int32(d.Skewed(200, 1<<20)), MaxWait: millis(150, 500),
+			Exact: d.Chance(0.5), Stubborn: d.Chance(0.5), Commits: d.Chance(0.4), Restless: float64(d.Skewed(10, 200)) / 1000}
+		if d.Chance(0.2) {
+			m.Quota = d.Skewed(20, 150)
+		}
+		x.Members = append(x.Members, m)
+	}
+	p.Queues = x
+	p.moveQueues()
+}
+
+// moveQueues turns half of a plan's reassignments to the partitions that have queues.
+func (p *Plan) moveQueues() {
+	if p.Queues == nil {
+		return
+	}
+	d := sim.NewDraws(p.Seed, "queues/moves")
+	for i := range p.Moves {
+		if d.Chance(0.5) {
+			p.Moves[i].Topic = jobsTopic
+		}
+	}
+}
+
+func validateQueues(p *Plan) error {
+	x := p.Queues
+	switch {
+	case x == nil:
+		return nil
+	case x.Partitions < 1 || x.Partitions > 8 || x.Batch < 1 || len(x.Groups) == 0:
+		return errors.New("queues need 1 to 8 partitions, batches of at least one record, and a group")
+	}
+	for _, m := range x.Members {
+		if m.Group < 0 || m.Group >= len(x.Groups) {
+			return fmt.Errorf("a member of share group %d of %d", m.Group, len(x.Groups))
+		}
+	}
+	return nil
+}
+
+// fewerQueues leaves the share groups out, then members, then one feature after the other.
+func fewerQueues(p *Plan) []*Plan {
+	if p.Queues == nil {
+		return nil
+	}
+	plans := append([]*Plan{p.clone(func(c *Plan) { c.Queues = nil })},
+		without(p, len(p.Queues.Members), func(c *Plan, from, to int) { c.Queues.Members = slices.Delete(c.Queues.Members, from, to) })...)
+	changes := []func(*Plan){
+		func(c *Plan) {
+			x := c.Queues
+			x.Groups, x.Members = x.Groups[:1], slices.DeleteFunc(x.Members, func(m ShareMemberPlan) bool { return m.Group > 0 })
+		},
+		func(c *Plan) { c.Queues.Partitions = 1 },
+		func(c *Plan) { c.Queues.Jobs /= 2 },
+		func(c *Plan) { c.Queues.Strikes = 0 },
+		func(c *Plan) { c.Queues.Resets = 0 },
+		func(c *Plan) { c.Queues.Deletes = 0 },
+		func(c *Plan) { c.Queues.Trouble = 0 },
+		func(c *Plan) { c.Queues.Pins = false },
+		func(c *Plan) { c.Queues.Loss = false },
+		func(c *Plan) { c.Queues.Delay, c.Queues.Codec = 0, 0 },
+		func(c *Plan) { c.Queues.LateLetters, c.Queues.StrictLetters = false, false },
+	}
+	for i := range p.Queues.Groups {
+		changes = append(changes, func(c *Plan) { c.Queues.Groups[i].Backoff = 0 }, func(c *Plan) { c.Queues.Groups[i].Letters = false },
+			func(c *Plan) { c.Queues.Groups[i].Latest = false })
+	}
+	for i := range p.Queues.Members {
+		changes = append(changes, func(c *Plan) { c.Queues.Members[i].Restless = 0 }, func(c *Plan) { c.Queues.Members[i].Quota = 0 })
+	}
+	return append(plans, changed(p, changes)...)
+}
+
+func describeQueues(p *Plan) (lines []string) {
+	x := p.Queues
+	if x == nil {
+		return nil
+	}
+	lines = append(lines, fmt.Sprintf("%s with %s get %s in %s", plural(len(x.Groups), "share group"), plural(len(x.Members), "member"),
+		plural(int(x.Jobs), "job"), plural(int(x.Partitions), "partition")))
+	if x.Strikes > 0 {
+		lines = append(lines, fmt.Sprintf("up to %d times, a leader crashes or is replaced just after it has responded to a share consumer", x.Strikes+1))
+	}
+	return lines
+}
+
+// backoff is the delay after a record's count-th delivery.
+func (g *ShareGroupPlan) backoff(count int16) time.Duration {
+	return min(g.Backoff<<min(count-1, 8), g.maxBackoff())
+}
+
+func (g *ShareGroupPlan) maxBackoff() time.Duration { return 3 * g.Backoff }
+
+// configs returns the group's configs, as name and value in turn.
+func (g *ShareGroupPlan) configs() []string {
+	list := []string{
+		"share.record.lock.duration.ms", fmt.Sprint(g.Lock.Milliseconds()), "share.delivery.count.limit", fmt.Sprint(g.Limit),
+		"millrace.share.backoff.ms", fmt.Sprint(g.Backoff.Milliseconds()), "millrace.share.backoff.max.ms", fmt.Sprint(g.maxBackoff().Milliseconds()),
+		"share.partition.max.record.locks", fmt.Sprint(maxLocks), "errors.deadletterqueue.copy.record.enable", fmt.Sprint(g.Copies),
+	}
+	if !g.Latest {
+		list = append(list, "share.auto.offset.reset", "earliest")
+	}
+	if g.Committed {
+		list = append(list, "share.isolation.level", "read_committed")
+	}
+	if g.Letters {
+		list = append(list, "errors.deadletterqueue.topic.name", lettersTopic)
+	}
+	return list
+}

@@ -1,0 +1,33 @@
+package trial
+
+import (
+	"maps"
+	"slices"
+	"testing"
+	"time"
+)
+
+// TestQueuesAreExercised runs one broker with the features of share groups switched on, and checks that each has occurred.
+func TestQueuesAreExercised(t *testing.T) {
+	missing := make(map[string]bool)
+	for _, what := range []string{"redeliveries", "records finished by accept", "records finished by reject", "records finished at the limit",
+		"dead letters", "acknowledgements: renew, acked", "acknowledgements: accept, refused", "members crashed", "log starts moved",
+		"locked records passed", "leaders crashed after a response", "transactions aborted"} {
+		missing[what] = true
+	}
+	for seed := uint64(1); seed <= 30 && len(missing) > 0; seed++ {
+		p := DrawTransactions(seed, 1)
+		p.Upgrade = nil
+		p.Queue()
+		x := p.Queues
+		x.Trouble, x.Pins, x.Strikes, x.Deletes, x.Pause, x.Groups[0].Letters = 0.6, true, 3, 1, 100*time.Millisecond, true
+		r := Run(seed, Options{Plan: p})
+		if r.Err != nil {
+			t.Fatalf("seed %d: %v", seed, r.Err)
+		}
+		maps.DeleteFunc(missing, func(what string, _ bool) bool { return r.Reached["(queues) "+what] > 0 })
+	}
+	if len(missing) > 0 {
+		t.Errorf("no run has reached %q", slices.Sorted(maps.Keys(missing)))
+	}
+}
