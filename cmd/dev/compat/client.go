@@ -68,6 +68,8 @@ type client struct {
 	least int
 	// alone clients are not run against clusters, and come in plaintext: what they check there and over TLS, others do.
 	alone bool
+	// plain clients come in plaintext, to one broker and to three.
+	plain bool
 	// moves says that it moves orders in transactions while brokers are killed, see transactions_kills.go.
 	moves bool
 	// kills says that it starts a Millrace of its own, to kill or configure it: it is left out when Kafka is checked.
@@ -167,12 +169,7 @@ func harness(command func(ctx context.Context, args ...string) *exec.Cmd) runner
 	return func(ctx context.Context, p *place, r *report) {
 		hctx, cancel := context.WithTimeout(ctx, harnessTime)
 		defer cancel()
-		cmd := command(hctx, p.brokers(), p.prefix(r.client), reference, strconv.Itoa(p.factor), strings.Join(p.areas, ","))
-		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-		cmd.Env = append(os.Environ(), "COMPAT_URLS="+strings.Join(p.urls, ","))
-		if p.login != nil {
-			cmd.Env = append(cmd.Env, p.login.variables()...)
-		}
+		cmd := harnessCommand(hctx, command, p, r.client)
 		var said bytes.Buffer
 		cmd.Stderr = &said
 		out, err := cmd.StdoutPipe()
@@ -198,6 +195,17 @@ func harness(command func(ctx context.Context, args ...string) *exec.Cmd) runner
 			})
 		}
 	}
+}
+
+// harnessCommand returns a client's program with the arguments and the environment for a place.
+func harnessCommand(ctx context.Context, command func(context.Context, ...string) *exec.Cmd, p *place, client string) *exec.Cmd {
+	cmd := command(ctx, p.brokers(), p.prefix(client), reference, strconv.Itoa(p.factor), strings.Join(p.areas, ","))
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	cmd.Env = append(os.Environ(), "COMPAT_URLS="+strings.Join(p.urls, ","))
+	if p.login != nil {
+		cmd.Env = append(cmd.Env, p.login.variables()...)
+	}
+	return cmd
 }
 
 // lines takes what a harness prints, and returns the topics that it wrote.

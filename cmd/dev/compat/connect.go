@@ -21,29 +21,11 @@ func installStreams(ctx context.Context) (runner, error) {
 		s := &suite{dir: dir, p: p}
 		defer s.end()
 		r.is(suiteVersion())
-		r.check(ctx, p, "tools", "word count", s.streams)
-		r.check(ctx, p, "kills", "exactly once", s.moveByStreams)
+		r.check(ctx, p, "tools", "word count", func(ctx context.Context) (string, error) {
+			return wordCountDetail, s.countWords(ctx, "compat-streams", "classic", "classic", nil)
+		})
+		r.check(ctx, p, "kills", "exactly once", func(ctx context.Context) (string, error) { return s.moveByStreams(ctx, "classic") })
 	}, nil
-}
-
-// streams counts words, see java/suite/Words.java.
-func (s *suite) streams(ctx context.Context) (string, error) {
-	const in, out = "compat-streams-in", "compat-streams-out"
-	for _, t := range []string{in, out} {
-		if err := s.create(ctx, t, 3); err != nil {
-			return "", err
-		}
-	}
-	state, err := os.MkdirTemp("", "compat-streams-")
-	if err != nil {
-		return "", err
-	}
-	defer os.RemoveAll(state)
-	said, err := s.command(ctx, "Words", s.p.brokers(), in, out, state).CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("%w: %.1500s", err, said)
-	}
-	return "at least once, two threads, a state store restored from its changelog topic; the same counts in the store and the topic", expect(string(said), nil, "^counted .*dog=4, fox=4")
 }
 
 func installConnect(ctx context.Context) (runner, error) {

@@ -14,6 +14,9 @@
 // franz-go are in this package. All harnesses generate the same records by the same rule, so that each client
 // can verify what another wrote.
 //
+// The checks of share consumers are written once, in shares.go. A driver in the client's language runs the consumers for them;
+// see shareDriver.
+//
 // The clients of the Schema Registry and the HTTP APIs run against clusters of their own; see registry.go. Their
 // harnesses and schemas are in the directory registry.
 //

@@ -107,7 +107,7 @@ func javaHarness(version string, folders ...string) func(context.Context) (runne
 }
 
 // java44 are the folders for the newest client.
-var java44 = []string{"common", "since28", "since43"}
+var java44 = []string{"common", "since28", "since43", "share"}
 
 // java28 are the folders for the client that is also asked to log in.
 var java28 = []string{"common", "since28", "login"}

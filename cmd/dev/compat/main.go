@@ -32,12 +32,26 @@ func main() {
 }
 
 // settings make groups and compaction quick; they are the same for Millrace and Kafka.
-var settings = []string{
+var settings = append([]string{
 	"group.initial.rebalance.delay.ms=0",
 	"group.consumer.heartbeat.interval.ms=1000",
 	"group.consumer.min.heartbeat.interval.ms=1000",
 	"log.cleaner.backoff.ms=200",
 	"log.retention.ms=-1", // the records of the rule are years old
+}, groupSettings...)
+
+// groupSettings make share groups and streams groups quick.
+var groupSettings = []string{
+	"group.share.heartbeat.interval.ms=1000",
+	"group.share.min.heartbeat.interval.ms=1000",
+	"group.share.assignment.interval.ms=0",
+	"group.share.min.record.lock.duration.ms=1000",
+	"group.streams.heartbeat.interval.ms=1000",
+	"group.streams.min.heartbeat.interval.ms=1000",
+	"group.streams.session.timeout.ms=6000",
+	"group.streams.min.session.timeout.ms=6000",
+	"group.streams.assignment.interval.ms=0",
+	"group.streams.initial.rebalance.delay.ms=0",
 }
 
 // kafkaSettings make Kafka's cleaner as quick as the checks of compaction want it.
@@ -152,8 +166,8 @@ func installAll(ctx context.Context, chosen []*client) ([]*report, []runner) {
 
 // Areas of checks.
 var (
-	everything = []string{"records", "idempotent", "groups", "kip-848", "offsets", "admin", "compacted", "transactions", "tools", "edge cases", "authentication", quickStartArea, registryArea, httpArea}
-	clustered  = []string{"records", "groups", "kip-848", "offsets", "transactions", reassignmentArea, registryArea, httpArea}
+	everything = []string{"records", "idempotent", "groups", "kip-848", "offsets", "admin", "compacted", "transactions", "tools", "edge cases", "authentication", shareArea, streamsGroupArea, quickStartArea, registryArea, httpArea}
+	clustered  = []string{"records", "groups", "kip-848", "offsets", "transactions", shareArea, streamsGroupArea, reassignmentArea, registryArea, httpArea}
 )
 
 // startPlaces starts one broker and a cluster of three, and writes the reference topics.
@@ -221,11 +235,11 @@ func makeCluster(ctx context.Context, what, dir string, nodes int, login *access
 		return nil, err
 	}
 	if nodes > 1 {
-		var kafkaConfig []string
+		kafkaConfig := groupSettings
 		if what != "kafka" {
 			what = broker.MillraceClusterLine(what) + " --config " + config
 		} else if login != nil {
-			kafkaConfig = secureSettings(login.dir)
+			kafkaConfig = append(secureSettings(login.dir), groupSettings...)
 		}
 		c, err := broker.ChooseCluster(ctx, secureLine(what, login), dir, nodes, nil, kafkaConfig...)
 		return securePorts(c, login, err)

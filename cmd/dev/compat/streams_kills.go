@@ -14,8 +14,8 @@ import (
 )
 
 // moveByStreams moves orders with Kafka Streams, see java/suite/Moves.java, while brokers are killed, and the program itself.
-func (s *suite) moveByStreams(ctx context.Context) (string, error) {
-	const orders, moves, counts = reference + live, "compat-streams-kills", "compat-streams-counts"
+func (s *suite) moveByStreams(ctx context.Context, protocol string) (string, error) {
+	orders, moves, counts := reference+live, "compat-streams-"+protocol+"-kills", "compat-streams-"+protocol+"-counts"
 	for _, t := range []string{counts, moves} {
 		if err := s.create(ctx, t, rulePartitions); err != nil {
 			return "", err
@@ -45,7 +45,7 @@ func (s *suite) moveByStreams(ctx context.Context) (string, error) {
 	// The second one finds what the first one has left of its state.
 	for _, least := range []int64{orderCount / 4, orderCount} {
 		var said bytes.Buffer
-		cmd := s.command(ctx, "Moves", s.p.brokers(), orders, moves, counts, filepath.Join(state, "state"))
+		cmd := s.command(ctx, "Moves", s.p.brokers(), orders, moves, counts, filepath.Join(state, "state"), protocol)
 		cmd.Stdout, cmd.Stderr = &said, &said
 		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 		if err := cmd.Start(); err != nil {

@@ -97,6 +97,8 @@ func (s *suite) shared(ctx context.Context, class string, args []string) (string
 		}
 		s.jvm = &jvmServer{cmd, in, bufio.NewReader(out)}
 	}
+	process := s.jvm.cmd.Process
+	defer context.AfterFunc(ctx, func() { process.Kill() })() //nolint:errcheck // the read fails either way
 	if _, err := io.WriteString(s.jvm.in, strings.Join(append([]string{class}, args...), "\x1f")+"\n"); err != nil {
 		return "", err
 	}

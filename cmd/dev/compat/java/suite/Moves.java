@@ -4,7 +4,7 @@ import org.apache.kafka.streams.*;
 import org.apache.kafka.streams.kstream.*;
 
 /**
- * Moves orders with Kafka Streams, exactly once: Moves BROKERS ORDERS MOVES COUNTS STATE. What is written for an order is said in
+ * Moves orders with Kafka Streams, exactly once: Moves BROKERS ORDERS MOVES COUNTS STATE PROTOCOL. What is written for an order is said in
  * transactions.go. It counts the orders of each partition in a state store, too, and runs until it is killed.
  */
 public final class Moves {
@@ -26,8 +26,7 @@ public final class Moves {
         p.put("commit.interval.ms", "100");
         p.put("replication.factor", "-1");
         p.put("consumer.auto.offset.reset", "earliest");
-        p.put("consumer.heartbeat.interval.ms", "300");
-        p.put("consumer.session.timeout.ms", "6000");
+        Words.groupProtocol(p, args[5]);
         p.put("producer.transaction.timeout.ms", "6000"); // how long what is killed holds readers back
         KafkaStreams s = new KafkaStreams(b.build(), p);
         s.setUncaughtExceptionHandler(e -> {

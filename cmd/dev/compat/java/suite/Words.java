@@ -8,31 +8,35 @@ import org.apache.kafka.streams.kstream.*;
 import org.apache.kafka.streams.state.*;
 
 /**
- * Counts words with Kafka Streams, at least once: Words BROKERS IN OUT STATE. It writes the text, counts with a state store,
- * stops, starts again without its local state, which it must find in the changelog topic, and counts on.
+ * Counts words with Kafka Streams, at least once: Words BROKERS APPLICATION STATE PROTOCOL PROTOCOL. It writes the text to
+ * APPLICATION-in, counts with a state store, stops, starts again with the second group protocol and without its local state, which
+ * it must find in the changelog topic, and counts on. It stops when its input ends.
  */
 public final class Words {
     private Words() {}
 
     static String brokers;
+    static String application;
     static String in;
     static String out;
 
     public static void main(String[] args) throws Exception {
         brokers = args[0];
-        in = args[1];
-        out = args[2];
+        application = args[1];
+        in = application + "-in";
+        out = application + "-out";
         try {
             Map<String, Long> want = new TreeMap<>();
             write(want, "the quick brown fox jumps over the lazy dog", "the dog barks", "fox and dog");
-            try (KafkaStreams s = start(args[3] + "/first")) {
+            try (KafkaStreams s = start(args[2] + "/first", args[3])) {
                 until(want, s);
             }
             write(want, "the fox again", "brown dog, brown fox");
-            try (KafkaStreams s = start(args[3] + "/second")) {
+            try (KafkaStreams s = start(args[2] + "/second", args[4])) {
                 until(want, s);
+                System.out.println("counted " + want);
+                System.in.readAllBytes();
             }
-            System.out.println("counted " + want);
         } catch (Throwable e) {
             System.out.println("failed: " + e);
             System.exit(1);
@@ -53,7 +57,7 @@ public final class Words {
         }
     }
 
-    private static KafkaStreams start(String state) {
+    private static KafkaStreams start(String state, String protocol) {
         StreamsBuilder b = new StreamsBuilder();
         b.stream(in, Consumed.with(Serdes.String(), Serdes.String()))
             .flatMapValues(v -> Arrays.asList(v.split("\\W+")))
@@ -61,7 +65,7 @@ public final class Words {
             .count(Materialized.<String, Long, KeyValueStore<org.apache.kafka.common.utils.Bytes, byte[]>>as("counts").withKeySerde(Serdes.String()).withValueSerde(Serdes.Long()))
             .toStream().to(out, Produced.with(Serdes.String(), Serdes.Long()));
         Properties p = new Properties();
-        p.put("application.id", "compat-streams");
+        p.put("application.id", application);
         p.put("bootstrap.servers", brokers);
         p.put("state.dir", state);
         p.put("num.stream.threads", "2");
@@ -69,12 +73,20 @@ public final class Words {
         p.put("replication.factor", "-1");
         p.put("processing.guarantee", "at_least_once");
         p.put("consumer.auto.offset.reset", "earliest");
-        p.put("consumer.heartbeat.interval.ms", "300");
-        p.put("consumer.session.timeout.ms", "6000"); // what stops does not leave its group
+        groupProtocol(p, protocol);
         p.put("statestore.cache.max.bytes", "0");
         KafkaStreams s = new KafkaStreams(b.build(), p);
         s.start();
         return s;
+    }
+
+    /** Sets the group protocol. A streams group gets its timeouts from the broker. */
+    static void groupProtocol(Properties p, String protocol) {
+        p.put("group.protocol", protocol);
+        if (protocol.equals("classic")) {
+            p.put("consumer.heartbeat.interval.ms", "300");
+            p.put("consumer.session.timeout.ms", "6000"); // what stops does not leave its group
+        }
     }
 
     /** until waits until the state store and the topic of results say what they should. */
