@@ -17,7 +17,8 @@ func (q *shareQueue) throughKills(ctx context.Context) error {
 	if err := q.configure(ctx, "share.record.lock.duration.ms=4000", "share.delivery.count.limit=10"); err != nil {
 		return err
 	}
-	m, err := q.join(ctx, memberOptions{})
+	// With a limit no client fetches ahead, which could lock a record again that it is about to accept.
+	m, err := q.join(ctx, memberOptions{limit: 50})
 	if err != nil {
 		return err
 	}
