@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -121,6 +122,25 @@ func TestShareFetch(t *testing.T) {
 	q = s.request(10)
 	q.MinBytes, q.MaxBytes = 1<<20, 1
 	s.expect(q, "@20 20-29:2")
+}
+
+func TestShareFetchDeliversAMarkerOnce(t *testing.T) {
+	b, ctx := newBroker(t), testContext(t)
+	topic := newQueue(t, b, 0)
+	configureGroup(t, b, "share.isolation.level", "read_committed")
+	cl := newClient(t, b, kgo.TransactionalID("x"))
+	for _, end := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
+		if err := errors.Join(cl.BeginTransaction(), cl.ProduceSync(ctx, &kgo.Record{Topic: "t"}).FirstErr(), cl.EndTransaction(ctx, end)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	// The marker of the commit may follow the response, but it precedes the next transaction.
+	if err := errors.Join(cl.BeginTransaction(), cl.ProduceSync(ctx, &kgo.Record{Topic: "t"}).FirstErr()); err != nil {
+		t.Fatal(err)
+	}
+	s := &rawShare{rawConn: dialRaw(t, b), member: "a", topic: topic}
+	s.expect(s.request(10), "@0 @1 @2 @3 1-3:1")
+	s.expect(s.request(10, acked(1, 1, share.Gap), acked(2, 3, share.Release)), "@2 @3 2-2:2")
 }
 
 func TestAWaitingShareFetchLosesItsPermission(t *testing.T) {

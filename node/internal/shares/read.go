@@ -27,7 +27,7 @@ const (
 func (f *fetch) read(item *fetchItem) {
 	for _, d := range item.plan.Deliveries {
 		for max(item.read.End, d.First) < d.End {
-			if !f.readRange(item, share.Span{First: max(item.read.End, d.First), End: d.End}) {
+			if !f.readRange(item, share.Span{First: max(item.read.End, d.First), End: d.End}, d.Count > 1) {
 				f.dropIfEmpty(item)
 				return
 			}
@@ -43,7 +43,8 @@ func (f *fetch) dropIfEmpty(item *fetchItem) {
 }
 
 // readRange reads the batches of a span that lie in one segment. It returns false if the item can take no more.
-func (f *fetch) readRange(item *fetchItem, s share.Span) bool {
+// again is set if the span was delivered before.
+func (f *fetch) readRange(item *fetchItem, s share.Span, again bool) bool {
 	memory := f.Connection.Share()
 	room := max(f.maxBytes-f.bytes, 0)
 	reserved := memory.Reserve(max(room, leastRead))
@@ -54,7 +55,7 @@ func (f *fetch) readRange(item *fetchItem, s share.Span) bool {
 	}
 	r, err := item.queue.at.Log.ReadSpan(s.First, s.End, int(min(reserved, room)), f.bytes == 0, item.config.Committed)
 	if err == nil {
-		if err = f.inspect(item, r, s.First); err != nil {
+		if err = f.inspect(item, r, s.First, again); err != nil {
 			r.Release()
 		}
 	}
@@ -99,9 +100,12 @@ func (f *fetch) release(item *fetchItem) {
 	item.ranges, item.bytes = nil, 0
 }
 
-// inspect notes the offsets of a range that must not be delivered: those without a record, transaction markers, aborted records
-// under read_committed, and records whose timestamp has not come.
-func (f *fetch) inspect(item *fetchItem, r *partition.Range, from int64) error {
+// inspect notes the offsets of a range that must not be delivered: those without a record, aborted records under
+// read_committed, and records whose timestamp has not come.
+//
+// A transaction marker is delivered, as in Kafka: clients acknowledge it as a gap, and Java reports its offset to the commit
+// callback. It is not delivered again, so that it never reaches the delivery limit and the dead letter topic.
+func (f *fetch) inspect(item *fetchItem, r *partition.Range, from int64, again bool) error {
 	wall := f.Broker.Host.Clock.Wall().UnixMilli()
 	early := item.config.ByTimestamp && r.View.MaxTimestamp > wall
 	if r.Plain(from) && !early {
@@ -120,6 +124,7 @@ func (f *fetch) inspect(item *fetchItem, r *partition.Range, from int64) error {
 			return t.ProducerID == h.ProducerID && t.First <= h.BaseOffset && h.BaseOffset < t.Marker
 		}
 		switch {
+		case h.Control() && !again:
 		case h.Control() || h.Count == 0:
 			item.read.Skip(s, queue.Gap)
 		case h.Transactional() && slices.ContainsFunc(aborted, holds):
