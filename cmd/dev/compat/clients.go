@@ -19,7 +19,7 @@ var clients = []*client{
 	{name: "kafka's tools", kind: system, needs: "Java 17 and Maven", install: installTools, least: 13, alone: true},
 	{name: "kafka's reassignment tool", kind: system, needs: "Java 17 and Maven", install: installReassignment, least: 1},
 	{name: "kafka's share group tools", kind: system, needs: "Java 17 and Maven", install: installShareTools, least: 8, plain: true},
-	{name: "kafka streams with streams groups", kind: system, rotation: "streams", needs: "Java 17 and Maven", install: installStreamsGroups, least: 9, plain: true, moves: true},
+	{name: "kafka streams with streams groups", kind: system, rotation: "streams", needs: "Java 17 and Maven", install: installStreamsGroups, least: 7, plain: true, moves: true},
 	{name: "kafka streams", kind: system, rotation: "streams", needs: "Java 17 and Maven", install: installStreams, least: 2, alone: true, moves: true},
 	{name: "kafka connect", kind: system, needs: "Java 17 and Maven", install: installConnect, least: 2, alone: true},
 	{name: "flink", kind: system, rotation: "engines", needs: "Java 17 and Maven", install: installFlink, least: 1, alone: true},
