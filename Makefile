@@ -188,6 +188,7 @@ else
 	build/bench crowd
 	build/bench many-topics
 	build/bench move
+	build/bench queue
 	build/bench console
 	build/bench http
 endif

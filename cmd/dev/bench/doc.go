@@ -11,6 +11,7 @@
 //	bench many-topics                      10,000 topics on one node: memory and restarts
 //	bench groups                           one join and leave in a group of 200; the heartbeats of 5,000 members
 //	bench move                             partition reassignment among three nodes: duration and client impact
+//	bench queue                            share groups on Millrace and on Apache Kafka: CPU, rate, first record, a rolling restart
 //	bench quota                            the throughput of a client with a quota, on Millrace and on Apache Kafka
 //	bench http                             the Schema Registry and records over HTTP, beside Karapace; the cost of validation
 //	bench console                          the web console with 20,000 partitions and 10,000 groups: pages, search, idle cost
@@ -72,6 +73,9 @@
 // move (move.go) produces at a steady rate to partitions that stay and to one that is reassigned. It
 // reassigns that one to a new broker, then to another leader among the same brokers, and then reassigns many
 // small partitions at once. Latency is measured from the scheduled send time.
+//
+// queue (queue.go, queue_restart.go) runs one broker after the other, since a consumer has to stay in its group
+// across the rounds: Kafka takes seconds to assign partitions to a new one. docs/performance.md has the method.
 //
 // This command and the broker share the machine's cores, as they do in the benchmarks that others compare
 // with.

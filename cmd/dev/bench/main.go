@@ -22,7 +22,7 @@ func main() {
 
 func dispatch(ctx context.Context, args []string) error {
 	if len(args) == 0 {
-		return fmt.Errorf("missing command: want produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, many-topics, groups, move, quota, console, http or start")
+		return fmt.Errorf("missing command: want produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, many-topics, groups, move, queue, quota, console, http or start")
 	}
 	switch name, rest := args[0], args[1:]; name {
 	case "produce", "steady", "consume", "latency", "topics", "txn", "isolation", "connect":
@@ -45,6 +45,8 @@ func dispatch(ctx context.Context, args []string) error {
 		return runGroups(ctx, rest)
 	case "move":
 		return runMove(ctx, rest)
+	case "queue":
+		return runQueue(ctx, rest)
 	case "quota":
 		return runQuota(ctx, rest)
 	case "http":
@@ -60,7 +62,7 @@ func dispatch(ctx context.Context, args []string) error {
 		}
 		return sendFrames(rest[0], frames)
 	default:
-		return fmt.Errorf("unknown command %s: want produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, many-topics, groups, move, quota, console, http or start", name)
+		return fmt.Errorf("unknown command %s: want produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, many-topics, groups, move, queue, quota, console, http or start", name)
 	}
 }
 
