@@ -88,13 +88,39 @@ var dynamicCases = map[string]dynamicCase{
 	"consumer.assignment.interval.ms": {run: obeysAssignmentInterval},
 	"consumer.heartbeat.interval.ms":  {run: obeysHeartbeatInterval},
 	"consumer.session.timeout.ms":     {run: obeysSessionTimeout},
+
+	"errors.deadletterqueue.copy.record.enable": {run: obeysDeadLetterCopy},
+	"errors.deadletterqueue.group.enable":       {run: obeysDeadLetterEnable},
+	"errors.deadletterqueue.topic.name":         {run: obeysDeadLetterTopic},
+	"millrace.share.backoff.max.ms":             {run: obeysMaxBackoff},
+	"millrace.share.backoff.ms":                 {run: obeysBackoff},
+	"millrace.share.deliver.at":                 {run: obeysDeliverAt},
+	"share.assignment.interval.ms":              {run: obeysShareAssignmentInterval},
+	"share.auto.offset.reset":                   {run: obeysShareOffsetReset},
+	"share.delivery.count.limit":                {run: obeysDeliveryLimit},
+	"share.heartbeat.interval.ms":               {run: obeysShareHeartbeatInterval},
+	"share.isolation.level":                     {run: obeysShareIsolation},
+	"share.partition.max.record.locks":          {run: obeysMaxLocks},
+	"share.record.lock.duration.ms":             {run: obeysLockDuration},
+	"share.renew.acknowledge.enable":            {run: obeysRenewEnable},
+	"share.session.timeout.ms":                  {run: obeysShareSessionTimeout},
+
+	"streams.acceptable.recovery.lag":    {run: obeysRecoveryLag},
+	"streams.assignment.interval.ms":     {run: obeysStreamsAssignmentInterval},
+	"streams.assignor.name":              {run: obeysStreamsAssignor},
+	"streams.heartbeat.interval.ms":      {run: obeysStreamsHeartbeatInterval},
+	"streams.initial.rebalance.delay.ms": {run: obeysStreamsInitialDelay},
+	"streams.num.standby.replicas":       {run: obeysStandbyReplicas},
+	"streams.rack.aware.assignment.tags": {run: obeysRackAwareTags},
+	"streams.session.timeout.ms":         {run: obeysStreamsSessionTimeout},
+	"streams.task.offset.interval.ms":    {run: obeysTaskOffsetInterval},
 }
 
 // TestEveryDynamicConfigIsObeyed fails for a config that the manual calls changeable at runtime and that has no case, unless the manual
 // says that it has no effect. Security settings have their own tests, with real TLS.
 func TestEveryDynamicConfigIsObeyed(t *testing.T) {
 	run := func(kind catalog.ResourceType, resource, name string, k config.Key) {
-		if strings.Contains(k.Doc, "has no effect") || k.Name == "remote.storage.enable" || config.Security(name) || ofShareOrStreamsGroups(name) {
+		if strings.Contains(k.Doc, "has no effect") || k.Name == "remote.storage.enable" || config.Security(name) {
 			return
 		}
 		t.Run(map[string]string{"": "brokers", "t": "topic", "g": "group"}[resource]+"/"+name, func(t *testing.T) {
@@ -126,11 +152,6 @@ func TestEveryDynamicConfigIsObeyed(t *testing.T) {
 			run(catalog.ResourceBroker, "", k.Name, k)
 		}
 	}
-}
-
-// ofShareOrStreamsGroups reports whether a config affects only share groups or streams groups, which a configWorld does not run.
-func ofShareOrStreamsGroups(name string) bool {
-	return strings.Contains(name, "share.") || strings.Contains(name, "streams.") || strings.HasPrefix(name, "errors.deadletterqueue.")
 }
 
 func (c dynamicCase) runFor(kind catalog.ResourceType, resource, name string) error {

@@ -65,16 +65,39 @@ var extremeFailures = map[string]string{
 	"group.consumer.session.timeout.ms least":           "group.consumer.session.timeout.ms=",
 	"group.max.session.timeout.ms least":                "group.max.session.timeout.ms=",
 	"group.min.session.timeout.ms largest":              "group.min.session.timeout.ms=",
+	"group.share.heartbeat.interval.ms largest":         "group.share.heartbeat.interval.ms=",
+	"group.share.max.heartbeat.interval.ms least":       "group.share.max.heartbeat.interval.ms=",
+	"group.share.max.session.timeout.ms least":          "group.share.max.session.timeout.ms=",
+	"group.share.min.assignment.interval.ms largest":    "group.share.min.assignment.interval.ms=",
+	"group.share.min.heartbeat.interval.ms largest":     "group.share.min.heartbeat.interval.ms=",
+	"group.share.min.session.timeout.ms largest":        "group.share.min.session.timeout.ms=",
+	"group.share.session.timeout.ms least":              "group.share.session.timeout.ms=",
+	"group.streams.heartbeat.interval.ms largest":       "group.streams.heartbeat.interval.ms=",
+	"group.streams.initial.rebalance.delay.ms largest":  "got 0 active tasks",
+	"group.streams.max.heartbeat.interval.ms least":     "group.streams.max.heartbeat.interval.ms=",
+	"group.streams.max.session.timeout.ms least":        "group.streams.max.session.timeout.ms=",
+	"group.streams.max.size least":                      "GROUP_MAX_SIZE_REACHED",
+	"group.streams.min.assignment.interval.ms largest":  "group.streams.min.assignment.interval.ms=",
+	"group.streams.min.heartbeat.interval.ms largest":   "group.streams.min.heartbeat.interval.ms=",
+	"group.streams.min.session.timeout.ms largest":      "group.streams.min.session.timeout.ms=",
+	"group.streams.num.standby.replicas largest":        "group.streams.num.standby.replicas=",
+	"group.streams.session.timeout.ms least":            "group.streams.session.timeout.ms=",
 	"internal.segment.bytes least":                      "RECORD_LIST_TOO_LARGE",
 	"log.cleaner.delete.retention.ms least":             "the tombstone is gone",
 	"log.message.timestamp.before.max.ms least":         "INVALID_TIMESTAMP",
 	"max.message.bytes least":                           "MESSAGE_TOO_LARGE",
 	"message.max.bytes least":                           "MESSAGE_TOO_LARGE",
 	"message.timestamp.before.max.ms least":             "INVALID_TIMESTAMP",
+	"millrace.share.backoff.ms largest":                 "must be less than or equal to",
 	"num.partitions largest":                            "num.partitions=",
 	"offset.metadata.max.bytes least":                   "offset.metadata.max.bytes=",
 	"offsets.topic.num.partitions largest":              "offsets.topic.num.partitions=",
+	"share.heartbeat.interval.ms largest":               "must be greater than",
+	"share.session.timeout.ms least":                    "must be greater than",
 	"socket.request.max.bytes least":                    "no answer",
+	"streams.heartbeat.interval.ms largest":             "must be greater than",
+	"streams.initial.rebalance.delay.ms largest":        "got 0 active tasks",
+	"streams.session.timeout.ms least":                  "must be greater than",
 	"transaction.max.timeout.ms least":                  "INVALID_TRANSACTION_TIMEOUT",
 	"transaction.state.log.num.partitions largest":      "transaction.state.log.num.partitions=",
 }
@@ -85,9 +108,6 @@ func TestNumericConfigsAtTheirExtremes(t *testing.T) {
 	each := func(scope string, keys []config.Key, run func(name, value string) error) {
 		for _, k := range keys {
 			if k.Name == "node.id" || k.Name == "broker.id" { // the simulated cluster assigns them
-				continue
-			}
-			if ofShareOrStreamsGroups(k.Name) {
 				continue
 			}
 			for _, end := range []string{"least", "largest"} {
@@ -112,20 +132,49 @@ func TestNumericConfigsAtTheirExtremes(t *testing.T) {
 		if strings.HasPrefix(name, "broker.") || strings.HasPrefix(name, "leader.") || strings.Contains(name, "replication") {
 			nodes = 3
 		}
-		return runConfigWorld(nodes, map[string]string{name: value}, func(x *configWorld) { x.workload(func() {}) })
+		return runConfigWorld(nodes, map[string]string{name: value}, func(x *configWorld) { x.workloadFor(name)(func() {}) })
 	})
-	wide := map[string]string{}
-	for _, of := range []string{"assignment.interval.ms", "heartbeat.interval.ms", "session.timeout.ms"} {
-		least := extremes(*config.BrokerKey("group.consumer.min." + of))["least"]
-		wide["group.consumer.min."+of], wide["group.consumer.max."+of] = least, fmt.Sprint(math.MaxInt32)
-	}
+	wide := widestGroupBounds()
 	altered := func(kind catalog.ResourceType, resource string) func(name, value string) error {
 		return func(name, value string) error {
-			return runConfigWorld(1, wide, func(x *configWorld) { x.workload(func() { x.alter(kind, resource, name, value) }) })
+			if most, bounded := wide[groupBound(name, "max")]; bounded && value == fmt.Sprint(math.MaxInt32) {
+				value = most
+			}
+			return runConfigWorld(1, wide, func(x *configWorld) { x.workloadFor(name)(func() { x.alter(kind, resource, name, value) }) })
 		}
 	}
 	each("topic", config.TopicKeys(), altered(catalog.ResourceTopic, "t"))
 	each("group", config.GroupKeys(), altered(catalog.ResourceGroup, "g"))
+}
+
+// groupBound returns the name that the broker's "min" or "max" for a group config has, if there is one.
+func groupBound(name, end string) string {
+	protocol, rest, _ := strings.Cut(name, ".")
+	return "group." + protocol + "." + end + "." + strings.TrimPrefix(rest, "num.")
+}
+
+// widestGroupBounds returns the broker configs that restrict group configs least.
+func widestGroupBounds() map[string]string {
+	wide := map[string]string{}
+	for _, k := range config.GroupKeys() {
+		for end, extreme := range map[string]string{"min": "least", "max": "largest"} {
+			if bound := config.BrokerKey(groupBound(k.Name, end)); bound != nil {
+				wide[bound.Name] = extremes(*bound)[extreme]
+			}
+		}
+	}
+	return wide
+}
+
+// workloadFor returns the workload that a config affects.
+func (x *configWorld) workloadFor(name string) func(configure func()) {
+	switch {
+	case strings.Contains(name, "share."):
+		return x.shareWorkload
+	case strings.Contains(name, "streams."):
+		return x.streamsWorkload
+	}
+	return x.workload
 }
 
 // workload uses a compacted topic, both coordinators and the background tasks, and checks that nothing has expired. configure is called

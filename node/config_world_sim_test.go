@@ -179,20 +179,32 @@ func (x *configWorld) roll(index int32) {
 }
 
 // heartbeat is that of a member of the consumer group g. Epoch 0 joins.
-func (x *configWorld) heartbeat(member string, epoch int32) (a *wire.ConsumerGroupHeartbeatResponse) {
+func (x *configWorld) heartbeat(member string, epoch int32) *wire.ConsumerGroupHeartbeatResponse {
 	q := wire.NewConsumerGroupHeartbeatRequest()
 	q.GroupId, q.MemberId, q.MemberEpoch = "g", member, epoch
 	if epoch == 0 {
 		q.RebalanceTimeoutMs, q.SubscribedTopicNames = 60_000, []string{"t"}
 		q.TopicPartitions = []wire.ConsumerGroupHeartbeatRequestTopicPartitions{}
 	}
+	return askCoordinator(x, q, func(a *wire.ConsumerGroupHeartbeatResponse) wire.ErrorCode { return a.ErrorCode })
+}
+
+// configureGroup sets configs of the group g, given as names and values.
+func (x *configWorld) configureGroup(configs ...string) {
+	for i := 0; i < len(configs); i += 2 {
+		x.alter(catalog.ResourceGroup, "g", configs[i], configs[i+1])
+	}
+}
+
+// askCoordinator sends a request to the coordinator of g until code finds no error in the response.
+func askCoordinator[R wire.Message](x *configWorld, q wire.Message, code func(R) wire.ErrorCode) (a R) {
 	x.must(x.eventually("heartbeat", func() error {
 		addr, err := x.c.Coordinator("g")
 		if err != nil {
 			return err
 		}
-		a = x.ask(addr, q).(*wire.ConsumerGroupHeartbeatResponse)
-		return a.ErrorCode.Err()
+		a = x.ask(addr, q).(R)
+		return code(a).Err()
 	}))
 	return a
 }

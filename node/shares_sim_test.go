@@ -88,11 +88,23 @@ func (m *shareMember) gets(records int32, wait time.Duration, want string) error
 	return err
 }
 
+// The types of an acknowledgement.
+const (
+	ackAccept int8 = iota + 1
+	ackRelease
+	ackReject
+	ackRenew
+)
+
 func (m *shareMember) accept(at string, first, last int64, want wire.ErrorCode) error {
+	return m.acknowledge(at, first, last, ackAccept, want)
+}
+
+func (m *shareMember) acknowledge(at string, first, last int64, kind int8, want wire.ErrorCode) error {
 	group := "g"
-	batches := []wire.ShareAcknowledgeRequestAcknowledgementBatch{{FirstOffset: first, LastOffset: last, AcknowledgeTypes: []int8{1}}}
+	batches := []wire.ShareAcknowledgeRequestAcknowledgementBatch{{FirstOffset: first, LastOffset: last, AcknowledgeTypes: []int8{kind}}}
 	a, err := m.c.Do(at, &wire.ShareAcknowledgeRequest{
-		GroupId: &group, MemberId: &m.id, ShareSessionEpoch: m.nextEpoch(at),
+		GroupId: &group, MemberId: &m.id, ShareSessionEpoch: m.nextEpoch(at), IsRenewAck: kind == ackRenew,
 		Topics: []wire.ShareAcknowledgeRequestAcknowledgeTopic{{
 			TopicId: m.x.c.Topic("t").ID, Partitions: []wire.ShareAcknowledgeRequestAcknowledgePartition{{AcknowledgementBatches: batches}},
 		}},
@@ -102,7 +114,7 @@ func (m *shareMember) accept(at string, first, last int64, want wire.ErrorCode) 
 	}
 	response := a.(*wire.ShareAcknowledgeResponse)
 	if response.ErrorCode != wire.ErrNone || response.Responses[0].Partitions[0].ErrorCode != want {
-		return fmt.Errorf("%s accepts %d to %d: got %+v, want %v", m.id, first, last, response, want)
+		return fmt.Errorf("%s acknowledges %d to %d with type %d: got %+v, want %v", m.id, first, last, kind, response, want)
 	}
 	return nil
 }
