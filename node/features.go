@@ -7,6 +7,7 @@ import (
 	"millrace/node/internal/core"
 	"millrace/node/internal/deadletters"
 	"millrace/node/internal/groups"
+	"millrace/node/internal/queues"
 	"millrace/node/internal/reassignment"
 	"millrace/node/internal/records"
 	"millrace/node/internal/registry"
@@ -40,12 +41,12 @@ func (f *features) create(b *core.Broker) []core.Feature {
 	f.records = records.New(b, f.transactions, f.registry)
 	f.reassignment = reassignment.New(b)
 	f.telemetry = telemetry.New(b)
-	f.activity = activity.New(b, f.records, f.groups, f.telemetry)
-	f.admin = admin.New(b, f.groups, f.reassignment, f.activity)
 	f.security = security.New(b)
 	f.shares = shares.New(b, f.groups)
 	f.groups.SetLeaders(f.shares)
 	f.deadLetters = deadletters.New(b, f.records)
+	f.activity = activity.New(b, f.records, f.groups, f.telemetry, queues.New(b, f.shares, f.deadLetters))
+	f.admin = admin.New(b, f.groups, f.reassignment, f.activity)
 	return []core.Feature{
 		f.records.Feature,
 		{Name: "quotas", Start: b.StartQuotas},

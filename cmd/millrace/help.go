@@ -11,7 +11,7 @@ var helpGroups = []struct {
 	title    string
 	commands []string
 }{
-	{"Topics and records:", []string{"topic", "produce", "consume", "schema", "group", "transaction", "config"}},
+	{"Topics and records:", []string{"topic", "produce", "consume", "schema", "group", "queue", "transaction", "config"}},
 	{"Brokers and clusters:", []string{"start", "cluster", "broker", "balance", "move", "recover", "debug"}},
 	{"Security:", []string{"secure", "user", "acl", "quota"}},
 	{"Testing:", []string{"bench", "sim", "chaos", "fault", "check"}},

@@ -21,6 +21,7 @@ import (
 	"millrace/cmd/millrace/internal/groupcmd"
 	"millrace/cmd/millrace/internal/movecmd"
 	"millrace/cmd/millrace/internal/profilecmd"
+	"millrace/cmd/millrace/internal/queuecmd"
 	"millrace/cmd/millrace/internal/quotacmd"
 	"millrace/cmd/millrace/internal/recordcmd"
 	"millrace/cmd/millrace/internal/recovercmd"
@@ -64,6 +65,7 @@ func rootCommand(s *cli.Session) *cobra.Command {
 		topiccmd.Command(s),
 		schemacmd.Command(s),
 		groupcmd.Command(s),
+		queuecmd.Command(s),
 		transactioncmd.Command(s),
 		clustercmd.Command(s),
 		brokercmd.Command(s),

@@ -12,7 +12,7 @@ import (
 
 // Finding is a problem or a warning, explained.
 type Finding struct {
-	// Kind is that of a node.Problem, or leader-skew, disk-filling or long-transaction.
+	// Kind is that of a node.Problem, or leader-skew, disk-filling, long-transaction or waiting-letters.
 	Kind string `json:"kind"`
 	// Warning marks a finding that does not make the cluster unhealthy.
 	Warning bool   `json:"warning,omitempty"`
@@ -24,7 +24,9 @@ type Finding struct {
 }
 
 // DiagnosisQuery is the query whose result Diagnose needs.
-func DiagnosisQuery() node.ActivityQuery { return node.ActivityQuery{History: true, Load: true} }
+func DiagnosisQuery() node.ActivityQuery {
+	return node.ActivityQuery{History: true, Load: true, Queues: &node.QueueQuery{Totals: true}}
+}
 
 // Diagnose explains the problems of a health report, and adds warnings. If traffic is uneven and the brokers have no rates yet, it
 // measures for a second.
@@ -42,6 +44,7 @@ func (k Client) Diagnose(ctx context.Context, h *node.Health, a Activity) []Find
 	}
 	all = append(all, a.leaderSkew()...)
 	all = append(all, a.fillingDisks()...)
+	all = append(all, a.waitingLetters()...)
 	if len(a.BlockedTopics()) > 0 {
 		all = append(all, k.longTransactions(ctx)...)
 	}

@@ -13,7 +13,7 @@ import (
 	"millrace/node"
 )
 
-// Group describes a consumer group with its members, offsets and lag.
+// Group describes a group of any type with its members, offsets and lag.
 type Group struct {
 	Group       string `json:"group"`
 	Type        string `json:"type"`
@@ -47,7 +47,8 @@ type GroupMember struct {
 type GroupPartition struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	// Committed, End and Lag are -1 if absent or unknown.
+	// Committed, End and Lag are -1 if absent or unknown. In a share group, Committed is the start offset and Lag counts the
+	// unfinished records.
 	Committed int64 `json:"committed"`
 	End       int64 `json:"end"`
 	Lag       int64 `json:"lag"`
@@ -57,6 +58,8 @@ type GroupPartition struct {
 	Client string   `json:"client,omitempty"`
 	Host   string   `json:"host,omitempty"`
 	Error  string   `json:"error,omitempty"`
+	// Members is the number of members of a share group that the partition is assigned to.
+	Members int `json:"members,omitempty"`
 }
 
 // GroupRebalance is a recent rebalance.
@@ -96,7 +99,7 @@ func (k Client) DescribeGroup(ctx context.Context, name string) (g *Group, err e
 	return g, nil
 }
 
-// findGroup describes a group of either protocol, without its partitions.
+// findGroup describes a group of any type, without its partitions.
 func (k Client) findGroup(ctx context.Context, name string) (*Group, error) {
 	coordinator, err := k.coordinator(ctx, name)
 	if err != nil {
@@ -105,15 +108,35 @@ func (k Client) findGroup(ctx context.Context, name string) (*Group, error) {
 	g, err := k.describeClassic(ctx, name, coordinator)
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		report := g.Explanation
-		if g, err = k.describeConsumer(ctx, name, coordinator); err == nil {
+		if g, err = k.describeOther(ctx, name, coordinator, report); err == nil {
 			g.Explanation = report
 		}
 	}
 	return g, err
 }
 
+// describeOther describes a group that is not a classic one. report is the broker's explanation, if it sends one.
+func (k Client) describeOther(ctx context.Context, name string, coordinator int32, report *node.ToldGroup) (g *Group, err error) {
+	kind := ""
+	if report != nil {
+		kind = report.Type
+	} else if kind, err = k.listedType(ctx, name, coordinator); err != nil {
+		return nil, err
+	}
+	switch kind {
+	case "share":
+		return k.describeShare(ctx, name, coordinator)
+	case "streams":
+		return k.describeStreams(ctx, name, coordinator)
+	}
+	return k.describeConsumer(ctx, name, coordinator)
+}
+
 // addGroupPartitions adds the committed offsets, end offsets and owners of the group's partitions.
 func (k Client) addGroupPartitions(ctx context.Context, g *Group) error {
+	if g.Type == "share" {
+		return k.addSharePartitions(ctx, g)
+	}
 	committed, err := k.Admin.FetchOffsets(ctx, g.Group)
 	if err != nil {
 		return GroupError{g.Group, fmt.Errorf("fetching committed offsets: %w", err)}

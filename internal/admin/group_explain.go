@@ -10,6 +10,9 @@ import (
 // BlockingTransactions finds the open transactions that would block the group's read_committed consumers. Topics that cannot be
 // queried are skipped.
 func (k Client) BlockingTransactions(ctx context.Context, g *Group) []BlockedPartition {
+	if g.Type == "share" {
+		return nil
+	}
 	behind := map[string][]int32{}
 	for _, p := range g.Partitions {
 		if p.Lag > 0 {
@@ -42,6 +45,13 @@ var stateDescriptions = map[string]string{
 	"consumer Empty":              "no members; offsets are retained until they expire",
 	"consumer Assigning":          "the group has changed, and the target assignment is not computed yet",
 	"consumer Reconciling":        "members are converging on the target assignment",
+	"share Empty":                 "no members; the state of its records is kept until the group or its offsets are deleted",
+	"share Stable":                "its members share the records of their partitions",
+	"streams Empty":               "no members; offsets are retained until they expire",
+	"streams NotReady":            "a source topic is missing or wrongly partitioned, or internal topics are being created",
+	"streams Assigning":           "the group has changed, and the target assignment is not computed yet",
+	"streams Reconciling":         "members are converging on the target assignment",
+	"streams Stable":              "every member has its target assignment",
 	"consumer Stable":             "every member has its target assignment",
 }
 

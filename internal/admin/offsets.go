@@ -57,9 +57,9 @@ func (k Client) GroupActive(ctx context.Context, name string) (bool, error) {
 
 // PlanReset computes the new offsets without committing them.
 func (k Client) PlanReset(ctx context.Context, o *ResetRequest) ([]OffsetReset, error) {
-	committed, err := k.Admin.FetchOffsets(ctx, o.Group)
+	committed, err := k.currentOffsets(ctx, o.Group)
 	if err != nil {
-		return nil, GroupError{o.Group, fmt.Errorf("fetching committed offsets: %w", err)}
+		return nil, err
 	}
 	chosen, err := k.resetPartitions(ctx, o, committed)
 	if err != nil {
@@ -160,13 +160,22 @@ func (r *OffsetReset) resolve(o *ResetRequest, timed int64) error {
 	return nil
 }
 
-// CommitReset commits the offsets of a plan.
-func (k Client) CommitReset(ctx context.Context, group string, plan []OffsetReset) error {
+func resetOffsets(plan []OffsetReset) kadm.Offsets {
 	offsets := kadm.Offsets{}
 	for _, r := range plan {
 		offsets.Add(kadm.Offset{Topic: r.Topic, Partition: r.Partition, At: r.New, LeaderEpoch: -1})
 	}
-	responses, err := k.Admin.CommitOffsets(ctx, group, offsets)
+	return offsets
+}
+
+// CommitReset commits the offsets of a plan, or makes them the start offsets if the group is a share group.
+func (k Client) CommitReset(ctx context.Context, group string, plan []OffsetReset) error {
+	if kind, err := k.GroupType(ctx, group); err != nil {
+		return err
+	} else if kind == "share" {
+		return k.CommitShareReset(ctx, group, plan)
+	}
+	responses, err := k.Admin.CommitOffsets(ctx, group, resetOffsets(plan))
 	if err != nil {
 		return GroupError{group, err}
 	}
@@ -193,6 +202,12 @@ func (k Client) DeleteOffsets(ctx context.Context, group string, topics []string
 	chosen, err := k.selectPartitions(ctx, topics)
 	if err != nil {
 		return nil, err
+	}
+	// DELETE on the group implies DESCRIBE.
+	if kind, err := k.GroupType(ctx, group); err != nil {
+		return nil, err
+	} else if kind == "share" {
+		return k.deleteShareOffsets(ctx, group, topics, chosen)
 	}
 	set := kadm.TopicsSet{}
 	for topic, list := range chosen {

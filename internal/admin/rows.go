@@ -96,10 +96,18 @@ func (k Client) CountMembers(ctx context.Context, groups []GroupSummary) map[str
 	ctx, cancel := optionalContext(ctx)
 	defer cancel()
 	counts, names := map[string]int{}, map[bool][]string{}
+	var shares []string
 	for _, g := range groups {
-		if g.State == "Empty" {
+		switch {
+		case g.State == "Empty":
 			counts[g.Group] = 0
-		} else {
+		case g.Protocol == "share":
+			shares = append(shares, g.Group)
+		case g.Protocol == "streams":
+			if d, err := k.describeStreams(ctx, g.Group, g.Coordinator); err == nil {
+				counts[g.Group] = len(d.Members)
+			}
+		default:
 			names[g.Type == "consumer"] = append(names[g.Type == "consumer"], g.Group)
 		}
 	}
@@ -113,6 +121,14 @@ func (k Client) CountMembers(ctx context.Context, groups []GroupSummary) map[str
 	}
 	if len(names[true]) > 0 {
 		described, _ := k.Admin.DescribeConsumerGroups(ctx, names[true]...)
+		for name, g := range described {
+			if g.Err == nil {
+				counts[name] = len(g.Members)
+			}
+		}
+	}
+	if len(shares) > 0 {
+		described, _ := k.Admin.DescribeShareGroups(ctx, shares...)
 		for name, g := range described {
 			if g.Err == nil {
 				counts[name] = len(g.Members)

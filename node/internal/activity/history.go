@@ -8,6 +8,7 @@ import (
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
+	"millrace/node/internal/queues"
 	"millrace/node/internal/records"
 	"millrace/node/internal/telemetry"
 )
@@ -63,6 +64,7 @@ type Service struct {
 	records   *records.Service
 	groups    *groups.Service
 	telemetry *telemetry.Service
+	queues    *queues.Service
 	history   *host.Snapshot[history]
 	meter     *host.Snapshot[meter]
 	// writers elects the one task that may store a snapshot.
@@ -72,8 +74,8 @@ type Service struct {
 }
 
 // New returns the feature for a broker.
-func New(b *core.Broker, r *records.Service, g *groups.Service, t *telemetry.Service) *Service {
-	s := &Service{broker: b, records: r, groups: g, telemetry: t}
+func New(b *core.Broker, r *records.Service, g *groups.Service, t *telemetry.Service, q *queues.Service) *Service {
+	s := &Service{broker: b, records: r, groups: g, telemetry: t, queues: q}
 	s.Feature = core.Feature{Name: "activity", Start: s.start, Stop: s.stop}
 	return s
 }

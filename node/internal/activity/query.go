@@ -7,6 +7,7 @@ import (
 	"millrace/node/access"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
+	"millrace/node/internal/queues"
 	"millrace/node/internal/telemetry"
 )
 
@@ -24,6 +25,8 @@ type Query struct {
 	Lag       bool `json:"lag,omitempty"`
 	// Clients asks for the metrics that the members of a group have pushed to this broker.
 	Clients *telemetry.GroupQuery `json:"clients,omitempty"`
+	// Queues asks about share groups, or replays their dead letters.
+	Queues *queues.Query `json:"queues,omitempty"`
 }
 
 // Report is one broker's response. It omits what the principal may not see: totals, sizes and traffic need DESCRIBE on the cluster,
@@ -42,6 +45,7 @@ type Report struct {
 	Consumers map[string][]groups.GroupLag `json:"consumers,omitempty"`
 	Lag       []groups.GroupLag            `json:"lag,omitempty"`
 	Clients   []telemetry.Client           `json:"clients,omitempty"`
+	Queues    *queues.Report               `json:"queues,omitempty"`
 }
 
 const maxUnstable = 20
@@ -84,6 +88,9 @@ func (s *Service) Serve(c *core.Request, payload []byte) []byte {
 	}
 	if q.Clients != nil {
 		r.Clients = s.telemetry.GroupClients(c, q.Clients)
+	}
+	if q.Queues != nil {
+		r.Queues = s.queues.Serve(c, q.Queues)
 	}
 	text, _ := json.Marshal(r)
 	return text

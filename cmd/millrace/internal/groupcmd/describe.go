@@ -18,9 +18,9 @@ func describeCommand(s *cli.Session) *cobra.Command {
 		Use:     "describe GROUP...",
 		Aliases: []string{"lag"},
 		Short:   "Show members, committed offsets, consumer lag and the last rebalance",
-		Long: "Describe classic and consumer (KIP-848) groups: members, committed offsets, and consumer lag in records and in seconds. " +
+		Long: "Describe classic, consumer (KIP-848), share and streams groups: members, committed offsets, and consumer lag in records and in seconds. " +
 			"Lag in seconds is the age of the first uncommitted record. It and the reason for the last rebalance are reported only " +
-			"by Millrace brokers.",
+			"by Millrace brokers. For a share group, `millrace queue describe` shows more.",
 		Example: "  millrace group describe billing\n  millrace group describe --all --json",
 		RunE: func(c *cobra.Command, names []string) error {
 			if all == (len(names) > 0) {
@@ -90,6 +90,9 @@ func printGroupHead(s *cli.Session, g *admin.Group) {
 }
 
 func printGroupPartitions(s *cli.Session, g *admin.Group) error {
+	if g.Type == "share" {
+		return printSharePartitions(s, g)
+	}
 	if len(g.Partitions) == 0 {
 		fmt.Fprintln(s.Out, "  no committed offsets and no assigned partitions")
 		return nil
@@ -101,6 +104,18 @@ func printGroupPartitions(s *cli.Session, g *admin.Group) error {
 			behind = human.Seconds(*p.Behind)
 		}
 		w.Row(p.Topic, p.Partition, human.NumberOrDash(p.Committed), human.NumberOrDash(p.End), human.NumberOrDash(p.Lag), behind, human.OrDash(p.Member), human.OrDash(p.Client), human.OrDash(p.Host), p.Error)
+	}
+	return w.Flush()
+}
+
+func printSharePartitions(s *cli.Session, g *admin.Group) error {
+	if len(g.Partitions) == 0 {
+		fmt.Fprintln(s.Out, "  no partitions")
+		return nil
+	}
+	w := s.Subtable("TOPIC", "PARTITION", "START", "END", "LAG", "MEMBERS", "")
+	for _, p := range g.Partitions {
+		w.Row(p.Topic, p.Partition, human.NumberOrDash(p.Committed), human.NumberOrDash(p.End), human.NumberOrDash(p.Lag), p.Members, p.Error)
 	}
 	return w.Flush()
 }

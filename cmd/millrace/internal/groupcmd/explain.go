@@ -86,6 +86,8 @@ func explainLag(s *cli.Session, g *admin.Group) {
 	worst := g.OldestLag()
 	switch {
 	case len(g.Partitions) == 0:
+	case g.Type == "share":
+		cli.Printf(s.Out, "lag %s; `millrace queue describe %s` shows who holds them\n", human.Count(int(g.Lag), "record"), human.ShellArgument(g.Group, "GROUP"))
 	case worst == nil:
 		fmt.Fprintln(s.Out, "no consumer lag")
 	default:

@@ -29,7 +29,7 @@ func listCommand(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "list",
 		SuggestFor: []string{"ls"},
-		Short:      "List consumer groups with their type, state and coordinator",
+		Short:      "List groups with their type, state and coordinator",
 		Args:       cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
@@ -41,8 +41,8 @@ func listCommand(s *cli.Session) *cobra.Command {
 			})
 		},
 	}
-	c.Flags().StringSliceVar(&states, "state", nil, "only groups in these states: Empty, PreparingRebalance, CompletingRebalance, Assigning, Reconciling, Stable")
-	c.Flags().StringSliceVar(&types, "type", nil, "only groups of these types: classic, consumer")
+	c.Flags().StringSliceVar(&states, "state", nil, "only groups in these states: Empty, PreparingRebalance, CompletingRebalance, Assigning, Reconciling, NotReady, Stable")
+	c.Flags().StringSliceVar(&types, "type", nil, "only groups of these types: classic, consumer, share, streams")
 	return c
 }
 

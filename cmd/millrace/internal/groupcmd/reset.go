@@ -20,7 +20,9 @@ func resetCommand(s *cli.Session) *cobra.Command {
 		Short:      "Reset a group's committed offsets; a dry run without --execute",
 		Long: "Reset a group's committed offsets, for the partitions given by --topic or for all that have a committed offset. Without " +
 			"--execute the command only shows the new offsets. The group must have no active members, because they would ignore and " +
-			"overwrite the reset. An out-of-range offset is clamped to the start or end of the partition.",
+			"overwrite the reset. An out-of-range offset is clamped to the start or end of the partition.\n\n" +
+			"For a share group it sets the start offsets, and discards all acknowledgements, delivery counts and waiting dead letters in " +
+			"those partitions.",
 		Example: "  millrace group reset-offsets billing --topic orders --to-earliest\n" +
 			"  millrace group reset-offsets billing --topic orders:0 --shift-by -9 --execute\n" +
 			"  millrace group reset-offsets billing --all-topics --by-duration 2h \\\n" +
@@ -52,6 +54,7 @@ func resetCommand(s *cli.Session) *cobra.Command {
 	f.Int64Var(&o.Offset, "to-offset", 0, "reset to this offset")
 	f.Int64Var(&o.Shift, "shift-by", 0, "shift the committed offsets by this amount; negative rewinds")
 	f.StringVar(&o.file, "from-file", "", "reset to the offsets in a `file` with lines of topic,partition,offset or group,topic,partition,offset (-: standard input)")
+	f.BoolVar(&o.share, "share", false, "if the group does not exist, create a share group instead of a consumer group")
 	f.BoolVar(&o.execute, "execute", false, "commit the new offsets")
 	f.BoolVar(&o.dryRun, "dry-run", false, "only show the new offsets (the default)")
 	f.BoolVar(&o.export, "export", false, "print the new offsets as lines for --from-file")
@@ -66,6 +69,15 @@ func reset(ctx context.Context, s *cli.Session, k admin.Client, o *resetOptions)
 	if active && o.execute {
 		return admin.GroupError{Group: o.Group, Err: kerr.NonEmptyGroup}
 	}
+	commit := k.CommitReset
+	if o.share {
+		if kind, err := k.GroupType(ctx, o.Group); err != nil {
+			return err
+		} else if kind != "" && kind != "share" {
+			return admin.NotShareGroup(o.Group, kind)
+		}
+		commit = k.CommitShareReset
+	}
 	if o.Offsets, err = offsetsFromFile(s, o); err != nil {
 		return err
 	}
@@ -74,7 +86,7 @@ func reset(ctx context.Context, s *cli.Session, k admin.Client, o *resetOptions)
 		return err
 	}
 	if o.execute {
-		if err := k.CommitReset(ctx, o.Group, plan); err != nil {
+		if err := commit(ctx, o.Group, plan); err != nil {
 			return err
 		}
 	}

@@ -19,7 +19,7 @@ type resetOptions struct {
 	datetime, duration string
 	file               string
 	execute, dryRun    bool
-	export             bool
+	export, share      bool
 	// given are the flags in resetFlags that were set.
 	given []string
 }

@@ -31,6 +31,7 @@ type consumeOptions struct {
 	partitions    []int32
 	selected      map[string][]int32 // the partitions named in the arguments
 	group         string
+	shareGroup    string
 	count         int64
 	untilEnd      bool
 	committed     bool
@@ -48,23 +49,28 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 		Short:      "Read records and print them",
 		Long: "Read records from topics and print them until interrupted, or until --count, --until-end or --timeout ends the command. " +
 			"Without --group it reads independently, by default from the end. With --group it joins a consumer group, shares the " +
-			"partitions with the other members, and resumes from the committed offsets.\n\n" +
+			"partitions with the other members, and resumes from the committed offsets. With --share-group it reads the topics as a queue, " +
+			"and accepts each record after it was written to the output.\n\n" +
 			"On a terminal, keys and values with a schema id are shown as JSON. A pipe or file gets their exact bytes, unless --decode, " +
 			"--registry or --avro-json is given. --format json has both: it adds the fields keyDecoded and valueDecoded.",
 		Example: "  millrace consume orders --from-beginning --count 10\n" +
 			"  millrace consume orders:0 --offset 1000 --format json\n" +
 			"  millrace consume orders --from 15m --until-end\n" +
 			"  millrace consume orders --decode | jq .amount\n" +
+			"  millrace consume jobs --share-group workers --count 1\n" +
 			"  millrace consume orders --group billing --format '%k: %v'",
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := o.setTopics(args); err != nil {
 				return cli.Usage(c, err)
 			}
+			if c.Flags().Changed("share-group") && o.shareGroup == "" {
+				return cli.Usage(c, errors.New("--share-group must not be empty"))
+			}
 			if s.JSON {
 				o.print.format = "json"
 			}
-			if err := cmp.Or(o.validate(), o.decode.resolve(s, c, o.print.format)); err != nil {
+			if err := cmp.Or(o.validateShare(), o.validate(), o.decode.resolve(s, c, o.print.format)); err != nil {
 				return cli.Usage(c, err)
 			}
 			return consume(c.Context(), s, o)
@@ -78,6 +84,7 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 		"an age such as 15m (with --group: where no offset is committed)")
 	f.Int32SliceVarP(&o.partitions, "partition", "p", nil, "read only these partitions, comma separated")
 	f.StringVarP(&o.group, "group", "g", "", "read as a member of this consumer group")
+	f.StringVar(&o.shareGroup, "share-group", "", "read as a member of this share group")
 	f.Int64VarP(&o.count, "count", "n", 0, "exit after this many records")
 	f.BoolVar(&o.untilEnd, "until-end", false, "exit at the end offsets found at startup")
 	f.DurationVar(&o.timeout, "timeout", 0, "exit if no record arrives for this long; an error if --count has not been reached")
@@ -137,6 +144,7 @@ type consumer struct {
 	client  *kgo.Client
 	out     *bufio.Writer
 	decoder decoder
+	acks    ackFailure
 	printed int64
 	// timedOut is set when --timeout has passed without a record.
 	timedOut bool
@@ -168,6 +176,9 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 		lookupCtx, cancel = context.WithTimeout(ctx, max(o.timeout, s.ConnectLimit()))
 	}
 	partitions, err := c.resolvePartitions(lookupCtx, kadm.NewClient(contact))
+	if err == nil && o.shareGroup != "" {
+		err = checkShareGroup(lookupCtx, admin.NewClient(contact, s.ConnectLimit()), o.shareGroup)
+	}
 	cancel()
 	contact.Close()
 	if err != nil {
@@ -227,6 +238,9 @@ func (c *consumer) resolvePartitions(ctx context.Context, a *kadm.Client) (map[s
 }
 
 func (c *consumer) clientOptions(partitions map[string][]int32) ([]kgo.Opt, error) {
+	if c.o.shareGroup != "" {
+		return c.shareOptions(), nil
+	}
 	start, err := c.o.start()
 	if err != nil {
 		return nil, err
@@ -263,7 +277,7 @@ const quietTime = time.Second
 func (c *consumer) noteWaiting() *time.Timer {
 	quiet := quietTime
 	text := "waiting for more records; Ctrl-C exits"
-	if c.o.atEnd() && c.o.group == "" {
+	if c.o.atEnd() && c.o.group == "" && c.o.shareGroup == "" {
 		quiet, text = 0, "waiting for new records; --from-beginning reads existing ones, Ctrl-C exits"
 	}
 	return time.AfterFunc(quiet, func() {
@@ -330,6 +344,9 @@ func (c *consumer) poll(ctx context.Context, limit int, last time.Time) (kgo.Fet
 // printRecords prints the records of one poll and returns how many there were.
 func (c *consumer) printRecords(fetches kgo.Fetches) (int, error) {
 	for _, e := range fetches.Errors() {
+		if e.Topic == "" && c.o.shareGroup != "" {
+			return 0, admin.GroupError{Group: c.o.shareGroup, Err: e.Err}
+		}
 		return 0, admin.TopicError{Topic: e.Topic, Err: e.Err}
 	}
 	c.decoder.beginPoll()
@@ -353,6 +370,8 @@ func (c *consumer) printRecords(fetches kgo.Fetches) (int, error) {
 	}
 	if c.o.group != "" {
 		c.client.MarkCommitRecords(fetches.Records()...)
+	} else if c.o.shareGroup != "" {
+		c.accept(fetches.Records())
 	}
 	return n, nil
 }

@@ -29,7 +29,7 @@ func (c *consumer) finish(ctx context.Context) error {
 	}
 	leaving, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	if c.timedOut && c.o.group != "" {
+	if c.timedOut && (c.o.group != "" || c.o.shareGroup != "") {
 		c.onSilentBroker(leaving, cancel)
 	}
 	err := c.leave(ctx, leaving)
@@ -60,6 +60,9 @@ func (c *consumer) onSilentBroker(ctx context.Context, giveUp func()) {
 
 // leave commits the printed records and leaves the group, until leaving ends.
 func (c *consumer) leave(ctx, leaving context.Context) error {
+	if c.o.shareGroup != "" {
+		return c.leaveShare(ctx, leaving)
+	}
 	if c.o.group == "" {
 		return nil
 	}

@@ -1,0 +1,160 @@
+package queuecmd
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+	"millrace/node"
+)
+
+// Command returns `millrace queue`.
+func Command(s *cli.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use:        "queue",
+		SuggestFor: []string{"share", "share-group", "share-groups", "dlq"},
+		Short:      "Inspect share groups and their records, replay dead letters",
+		Long: "Inspect share groups (KIP-932) and their records, and replay dead letters. To reset or delete a share group, use " +
+			"`millrace group reset-offsets`, `group delete-offsets` and `group delete`.",
+	}
+	cli.Family(c)
+	s.AddClientCommands(c, listCommand(s), describeCommand(s), explainCommand(s), replayCommand(s))
+	return c
+}
+
+func listCommand(s *cli.Session) *cobra.Command {
+	list := cli.List[admin.QueueSummary]{
+		Key:     "queues",
+		Empty:   "no share groups",
+		Columns: []string{"GROUP", "STATE", "MEMBERS", "LAG", "LOCKED", "DELAYED", "WAITING-LETTERS", "TOPICS"},
+		Row: func(q *admin.QueueSummary) []any {
+			locked, delayed, letters := cells(q.Counts)
+			return []any{q.Group, q.State, human.NumberOrDash(int64(q.Members)), human.NumberOrDash(q.Lag), locked, delayed, letters,
+				human.OrDash(strings.Join(q.Topics, ","))}
+		},
+	}
+	return &cobra.Command{
+		Use:        "list",
+		SuggestFor: []string{"ls"},
+		Short:      "List share groups with their members and unfinished records",
+		Args:       cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				queues, err := k.ListQueues(ctx)
+				if err != nil {
+					return err
+				}
+				return list.Print(s, queues)
+			})
+		},
+	}
+}
+
+// cells formats counts, which are nil if unknown.
+func cells(c *node.QueueCounts) (locked, delayed, letters any) {
+	if c == nil {
+		return "-", "-", "-"
+	}
+	return c.Locked, c.Delayed, c.Letters
+}
+
+func describeCommand(s *cli.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "describe GROUP",
+		Short: "Show a share group's partitions and members, and what they hold",
+		Long: "Show a share group's partitions and members. Below a partition's start offset all records are finished, and its lag is " +
+			"the number of unfinished records. Locked and delayed records and waiting dead letters are reported only by Millrace brokers.",
+		Example: "  millrace queue describe billing",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				g, err := k.DescribeShareGroup(ctx, args[0])
+				if err != nil {
+					return err
+				}
+				q := k.DescribeQueue(ctx, g)
+				return s.Print(q, func() error { return printQueue(s, q) })
+			})
+		},
+	}
+}
+
+func printQueue(s *cli.Session, q *admin.Queue) error {
+	cli.Printf(s.Out, "share group %s, %s, %s, coordinator %d, lag %s", q.Group, q.State, human.Count(len(q.Members), "member"), q.Coordinator,
+		human.Count(int(q.Lag), "record"))
+	if q.LetterTopic != "" {
+		cli.Printf(s.Out, ", dead letters in %s", q.LetterTopic)
+	}
+	fmt.Fprintln(s.Out)
+	if q.Counts != nil && q.Counts.LetterReason != "" {
+		cli.Printf(s.Out, "%s cannot be written: %s\n", human.Count(int(q.Counts.Letters), "dead letter"), q.Counts.LetterReason)
+	}
+	if len(q.Partitions) == 0 {
+		fmt.Fprintln(s.Out, "  no partitions")
+	} else {
+		w := s.Subtable("TOPIC", "PARTITION", "START", "END", "LAG", "LOCKED", "DELAYED", "WAITING-LETTERS", "MEMBERS", "")
+		for _, p := range q.Partitions {
+			locked, delayed, letters := cells(p.Counts)
+			w.Row(p.Topic, p.Partition, human.NumberOrDash(p.Start), human.NumberOrDash(p.End), human.NumberOrDash(p.Lag), locked, delayed, letters,
+				p.Members, p.Error)
+		}
+		if err := w.Flush(); err != nil {
+			return err
+		}
+	}
+	if len(q.Members) == 0 {
+		return nil
+	}
+	fmt.Fprintln(s.Out)
+	w := s.Subtable("MEMBER", "CLIENT", "HOST", "LOCKED", "PARTITIONS")
+	for _, m := range q.Members {
+		w.Row(m.Member, m.Client, m.Host, human.NumberOrDash(m.Locked), human.OrDash(human.Partitions(m.Assigned)))
+	}
+	return w.Flush()
+}
+
+func explainCommand(s *cli.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "explain GROUP TOPIC PARTITION [OFFSET]",
+		Short: "Show who holds a record, when it is due, or why its dead letter waits",
+		Long: "Show the unfinished records of a share group in one partition, or the state of one record: who holds it and for how long, " +
+			"how often it was delivered, when it is due, and why its dead letter waits. The partition may also be written TOPIC:PARTITION.",
+		Example: "  millrace queue explain billing orders 3\n  millrace queue explain billing orders:3 48120",
+		Args:    cobra.RangeArgs(2, 4),
+		RunE: func(c *cobra.Command, args []string) error {
+			where := args[1:]
+			var offset *int64
+			if len(where) == 3 || len(where) == 2 && strings.Contains(where[0], ":") {
+				last := where[len(where)-1]
+				n, err := strconv.ParseInt(last, 10, 64)
+				if err != nil || n < 0 {
+					return cli.Usage(c, fmt.Errorf("%q is not an offset", last))
+				}
+				offset, where = &n, where[:len(where)-1]
+			}
+			topic, partition, err := cli.PartitionArgument(c, where)
+			if err != nil {
+				return err
+			}
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				e, err := k.ExplainQueue(ctx, args[0], topic, partition, offset)
+				if err != nil {
+					return err
+				}
+				return s.Print(e, func() error {
+					cli.Printf(s.Out, "%s\n", e.Text[0])
+					for _, line := range e.Text[1:] {
+						cli.Printf(s.Out, "  %s\n", line)
+					}
+					return nil
+				})
+			})
+		},
+	}
+}

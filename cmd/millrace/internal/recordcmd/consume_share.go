@@ -1,0 +1,118 @@
+package recordcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+)
+
+// validateShare refuses the flags that a share group decides itself.
+func (o *consumeOptions) validateShare() error {
+	if o.shareGroup == "" {
+		return nil
+	}
+	set := func(config string) string {
+		return "`millrace config alter group " + human.ShellArgument(o.shareGroup, "GROUP") + " --set " + config + "`"
+	}
+	selects := false
+	for _, partitions := range o.selected {
+		selects = selects || len(partitions) > 0
+	}
+	switch {
+	case o.group != "":
+		return errors.New("--group and --share-group are mutually exclusive")
+	case selects || o.offset != "":
+		return errors.New("--share-group cannot be combined with --partition, TOPIC:PARTITION or --offset: the broker chooses the records")
+	case o.fromBeginning || o.from != "":
+		return errors.New("--share-group cannot be combined with --from-beginning or --from; the start is a config of the group: " +
+			set("share.auto.offset.reset=earliest"))
+	case o.committed:
+		return errors.New("--share-group cannot be combined with --read-committed; that is a config of the group: " +
+			set("share.isolation.level=read_committed"))
+	case o.untilEnd:
+		return errors.New("--share-group cannot be combined with --until-end, since other members may get the last records; use --timeout")
+	}
+	return nil
+}
+
+// checkShareGroup fails if the group has another type. The client library would retry its heartbeat silently.
+func checkShareGroup(ctx context.Context, k admin.Client, name string) error {
+	kind, err := k.GroupType(ctx, name)
+	if err == nil && kind != "" && kind != "share" {
+		return admin.NotShareGroup(name, kind)
+	}
+	return err
+}
+
+// shareFetchRecords limits a fetch, so that its records are printed before their locks expire.
+const shareFetchRecords = 500
+
+func (c *consumer) shareOptions() []kgo.Opt {
+	opts := []kgo.Opt{kgo.ShareGroup(c.o.shareGroup), kgo.ConsumeTopics(c.o.topics...), kgo.ShareAckCallback(c.acks.note)}
+	if c.o.count == 0 {
+		return append(opts, kgo.FetchMaxWait(500*time.Millisecond), kgo.ShareMaxRecords(shareFetchRecords))
+	}
+	// A record that is fetched but not printed costs a delivery. The strict limit also turns prefetching off: the brokers are
+	// then asked in turn, so an idle one must respond soon.
+	return append(opts, kgo.FetchMaxWait(100*time.Millisecond), kgo.ShareMaxRecords(int32(min(c.o.count, shareFetchRecords))), kgo.ShareMaxRecordsStrict())
+}
+
+// ackFailure is the first acknowledgement that has failed.
+type ackFailure struct {
+	mu  sync.Mutex
+	err error
+}
+
+func (a *ackFailure) note(_ *kgo.Client, results kgo.ShareAckResults) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, r := range results {
+		if r.Err != nil && a.err == nil {
+			a.err = fmt.Errorf("%s-%d: %w", r.Topic, r.Partition, r.Err)
+		}
+	}
+}
+
+// take returns the failure, if any, and forgets it.
+func (a *ackFailure) take() (err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	err, a.err = a.err, nil
+	return err
+}
+
+// accept acknowledges records that were written to the output. A failover or an expired lock is no reason to stop.
+func (c *consumer) accept(records []*kgo.Record) {
+	if err := c.acks.take(); err != nil {
+		c.s.Note("printed records may be delivered again: their acknowledgement failed: %v", err)
+	}
+	for _, r := range records {
+		r.Ack(kgo.AckAccept)
+	}
+}
+
+// leaveShare sends the last acknowledgements and leaves the group, which releases the records that were not printed.
+func (c *consumer) leaveShare(ctx, leaving context.Context) error {
+	err := c.client.FlushAcks(leaving)
+	if failed := c.acks.take(); failed != nil {
+		err = failed
+	}
+	_ = c.client.LeaveGroupContext(leaving) // otherwise the locks end with the connection, and the membership with its session
+	if err == nil {
+		return nil
+	}
+	f := &cli.Failure{Exit: cli.ExitFailed, Message: "acknowledging the last records: " + err.Error(),
+		Hint: "share group " + human.OneLine(c.o.shareGroup) + " may get these records again"}
+	if ctx.Err() != nil {
+		f.Exit = cli.ExitInterrupted
+	}
+	return f
+}

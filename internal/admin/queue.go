@@ -1,0 +1,247 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace/internal/human"
+	"millrace/node"
+)
+
+// QueueSummary is a share group as it is listed.
+type QueueSummary struct {
+	Group string `json:"group"`
+	State string `json:"state"`
+	// Members and Lag are -1 if unknown.
+	Members int      `json:"members"`
+	Topics  []string `json:"topics"`
+	Lag     int64    `json:"lag"`
+	// Counts is nil unless the brokers are Millrace's.
+	Counts *node.QueueCounts `json:"counts,omitempty"`
+}
+
+// ListQueues lists the share groups.
+func (k Client) ListQueues(ctx context.Context) ([]QueueSummary, error) {
+	groups, err := k.ShareGroups(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return k.SummarizeQueues(ctx, groups), nil
+}
+
+// ShareGroups is ListGroups for share groups only.
+func (k Client) ShareGroups(ctx context.Context) ([]GroupSummary, error) {
+	groups, err := k.ListGroups(ctx, nil, []string{"share"})
+	// Older brokers ignore the filter.
+	return slices.DeleteFunc(groups, func(g GroupSummary) bool { return g.Protocol != "share" }), err
+}
+
+// SummarizeQueues adds what can be found out about listed share groups.
+func (k Client) SummarizeQueues(ctx context.Context, groups []GroupSummary) []QueueSummary {
+	list, names := []QueueSummary{}, []string{}
+	if len(groups) == 0 {
+		return list
+	}
+	for _, g := range groups {
+		names = append(names, g.Group)
+	}
+	members := k.CountMembers(ctx, groups)
+	offsets, _ := k.Admin.DescribeShareGroupOffsets(ctx, names...) // the lag of a missing group is shown as unknown
+	totals, detailed := k.Activity(ctx, node.ActivityQuery{Queues: &node.QueueQuery{Totals: true}}).QueueTotals()
+	for _, g := range groups {
+		s := QueueSummary{Group: g.Group, State: g.State, Members: -1, Lag: -1, Topics: append([]string{}, sortedKeys(offsets[g.Group].Offsets)...)}
+		if n, ok := members[g.Group]; ok {
+			s.Members = n
+		}
+		for _, partitions := range offsets[g.Group].Offsets {
+			for _, o := range partitions {
+				if o.Err == nil && o.StartOffset >= 0 && o.Lag >= 0 {
+					s.Lag = max(s.Lag, 0) + o.Lag
+				}
+			}
+		}
+		if counts := totals[g.Group].QueueCounts; detailed {
+			s.Counts = &counts
+		}
+		list = append(list, s)
+	}
+	return list
+}
+
+// QueueTotals are the unfinished records of a share group.
+type QueueTotals struct {
+	Lag int64
+	node.QueueCounts
+}
+
+// QueueTotals returns the totals by share group, and whether any broker has reported them.
+func (a Activity) QueueTotals() (all map[string]QueueTotals, reported bool) {
+	all = map[string]QueueTotals{}
+	for _, r := range a {
+		if r.Queues == nil {
+			continue
+		}
+		reported = true
+		for _, t := range r.Queues.Totals {
+			sum := all[t.Group]
+			sum.Lag += t.Lag
+			sum.Add(t.Counts)
+			all[t.Group] = sum
+		}
+	}
+	return all, reported
+}
+
+// waitingLetters reports the first share groups whose dead letters cannot be written.
+func (a Activity) waitingLetters() (found []Finding) {
+	const most = 5
+	totals, _ := a.QueueTotals()
+	for _, group := range sortedKeys(totals) {
+		if t := totals[group]; t.LetterReason != "" && len(found) < most {
+			found = append(found, Finding{
+				Kind: "waiting-letters", Warning: true, Since: t.LetterSince.UTC(), Why: t.LetterReason,
+				Message: fmt.Sprintf("%s of share group %s cannot be written", human.Count(int(t.Letters), "dead letter"), human.Printable(group)),
+				Action: "create or correct the dead letter topic, and the letters follow by themselves; see `millrace queue describe " +
+					human.ShellArgument(group, "GROUP") + "`",
+			})
+		}
+	}
+	return found
+}
+
+// Queue describes a share group.
+type Queue struct {
+	Group       string `json:"group"`
+	State       string `json:"state"`
+	Coordinator int32  `json:"coordinator"`
+	// Lag is the total over the partitions whose lag is known.
+	Lag int64 `json:"lag"`
+	// Counts is nil unless the brokers are Millrace's.
+	Counts      *node.QueueCounts `json:"counts,omitempty"`
+	LetterTopic string            `json:"deadLetterTopic,omitempty"`
+	Members     []QueueMember     `json:"members"`
+	Partitions  []QueuePartition  `json:"partitions"`
+}
+
+// QueueMember is a member of a share group.
+type QueueMember struct {
+	GroupMember
+	// Locked is the number of records that it holds; -1 if unknown.
+	Locked int64 `json:"locked"`
+}
+
+// QueuePartition is a partition that a share group has subscribed to.
+type QueuePartition struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	// Start, End and Lag are -1 if absent or unknown.
+	Start   int64 `json:"start"`
+	End     int64 `json:"end"`
+	Lag     int64 `json:"lag"`
+	Members int   `json:"members"`
+	// Counts is nil unless the leader reports them.
+	Counts  *node.QueueCounts  `json:"counts,omitempty"`
+	Holders []node.QueueHolder `json:"holders,omitempty"`
+	Error   string             `json:"error,omitempty"`
+}
+
+// DescribeShareGroup is DescribeGroup, and fails for a group of another type.
+func (k Client) DescribeShareGroup(ctx context.Context, name string) (*Group, error) {
+	g, err := k.DescribeGroup(ctx, name)
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		return nil, noShareGroup(name)
+	}
+	if err == nil && g.Type != "share" {
+		return nil, NotShareGroup(name, g.Type)
+	}
+	return g, err
+}
+
+func noShareGroup(name string) error {
+	return &Error{Kind: NotFound, Code: kerr.GroupIDNotFound.Message, Message: "share group " + human.OneLine(name) + " does not exist",
+		Hint: "see `millrace queue list`; a share group is created when a member joins"}
+}
+
+// DescribeQueue adds to a share group what the leaders of its partitions know.
+func (k Client) DescribeQueue(ctx context.Context, g *Group) *Queue {
+	q := &Queue{Group: g.Group, State: g.State, Coordinator: g.Coordinator, Lag: g.Lag, Members: []QueueMember{}, Partitions: []QueuePartition{}}
+	statuses, held := map[TopicPartition]node.QueueStatus{}, map[string]int64{}
+	for _, r := range k.Activity(ctx, node.ActivityQuery{Queues: &node.QueueQuery{Group: []byte(g.Group), Describe: true}}) {
+		if r.Queues != nil {
+			q.Counts = &node.QueueCounts{}
+			for _, s := range r.Queues.Statuses {
+				statuses[TopicPartition{s.Topic, s.Partition}] = s
+			}
+		}
+	}
+	for _, p := range g.Partitions {
+		out := QueuePartition{Topic: p.Topic, Partition: p.Partition, Start: p.Committed, End: p.End, Lag: p.Lag, Members: p.Members, Error: p.Error}
+		if s, ok := statuses[TopicPartition{p.Topic, p.Partition}]; ok {
+			out.Counts, out.Holders, q.LetterTopic = &s.Counts, s.Holders, s.LetterTopic
+			q.Counts.Add(s.Counts)
+			for _, h := range s.Holders {
+				held[h.Member] += h.Records
+			}
+		}
+		q.Partitions = append(q.Partitions, out)
+	}
+	for _, m := range g.Members {
+		if q.Counts == nil {
+			held[m.Member] = -1
+		}
+		q.Members = append(q.Members, QueueMember{m, held[m.Member]})
+	}
+	return q
+}
+
+// leaderPatience is how long a query about a queue is repeated while its leader changes, or asks for that.
+const leaderPatience = 5 * time.Second
+
+// askQueue sends a query to the leader of its partition.
+func (k Client) askQueue(ctx context.Context, q *node.QueueQuery) (*node.QueueReport, error) {
+	for began := time.Now(); ; {
+		r, retry, err := k.askQueueOnce(ctx, q)
+		if !retry || time.Since(began) > leaderPatience {
+			return r, err
+		}
+		select {
+		case <-ctx.Done():
+			return r, err
+		case <-time.After(100 * time.Millisecond):
+		}
+	}
+}
+
+func (k Client) askQueueOnce(ctx context.Context, q *node.QueueQuery) (_ *node.QueueReport, retry bool, _ error) {
+	p, err := k.partitionOf(ctx, q.Topic, q.Partition)
+	if err != nil {
+		return nil, false, err
+	}
+	if leaderless(p) {
+		return nil, true, TopicError{Topic: q.Topic, Err: kerr.LeaderNotAvailable}
+	}
+	question, _ := json.Marshal(node.ActivityQuery{Queues: q})
+	_, text, err := k.describeLogDirsTagged(ctx, p.Leader, []kmsg.DescribeLogDirsRequestTopic{}, question)
+	if err != nil {
+		return nil, true, fmt.Errorf("asking broker %d: %w", p.Leader, err)
+	}
+	var report node.ActivityReport
+	if json.Unmarshal(text, &report) != nil || report.Queues == nil {
+		return nil, false, &Error{Kind: Rejected, Message: "the broker does not explain or replay the records of share groups",
+			Hint: "only Millrace brokers do; `millrace queue describe` works with any broker"}
+	}
+	switch err := kerr.ErrorForCode(report.Queues.Error); {
+	case errors.Is(err, kerr.GroupAuthorizationFailed):
+		return nil, false, GroupError{string(q.Group), err}
+	case err != nil:
+		return nil, kerr.IsRetriable(err), TopicError{Topic: q.Topic, Err: err}
+	}
+	return report.Queues, report.Queues.Retry, nil
+}

@@ -1,0 +1,137 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"millrace/internal/human"
+	"millrace/node"
+)
+
+// QueueExplanation is the state of a share group in one partition, or that of one record.
+type QueueExplanation struct {
+	Group  string `json:"group"`
+	Offset *int64 `json:"offset,omitempty"`
+	node.QueueStatus
+	// Text says the same in sentences. The first is the summary.
+	Text []string `json:"text"`
+}
+
+// ExplainQueue explains the unfinished records of a share group in a partition, or the record at offset if that is not nil.
+func (k Client) ExplainQueue(ctx context.Context, group, topic string, partition int32, offset *int64) (*QueueExplanation, error) {
+	switch kind, err := k.GroupType(ctx, group); {
+	case err != nil:
+		return nil, err
+	case kind == "":
+		return nil, noShareGroup(group)
+	case kind != "share":
+		return nil, NotShareGroup(group, kind)
+	}
+	r, err := k.askQueue(ctx, &node.QueueQuery{Group: []byte(group), Topic: topic, Partition: partition, Explain: true, Offset: offset})
+	if err != nil {
+		return nil, err
+	}
+	if len(r.Statuses) != 1 {
+		return nil, errors.New("the broker's response omits the partition")
+	}
+	e := &QueueExplanation{Group: group, Offset: offset, QueueStatus: r.Statuses[0]}
+	e.Text = e.sentences()
+	return e, nil
+}
+
+func (e *QueueExplanation) sentences() []string {
+	head := fmt.Sprintf("%s-%d of group %s: ", e.Topic, e.Partition, human.Printable(e.Group))
+	if !e.Open {
+		return []string{head + "no member has fetched from this partition; share.auto.offset.reset decides where the first one starts"}
+	}
+	text := []string{head + fmt.Sprintf("%s from offset %d on: %d available, %d locked, %d delayed, %d waiting for a dead letter",
+		human.Count(int(e.Lag), "unfinished record"), e.Start, max(e.Lag-e.Locked-e.Delayed-e.Letters, 0), e.Locked, e.Delayed, e.Letters)}
+	if e.Locked >= e.MaxLocks {
+		text = append(text, fmt.Sprintf("nothing more is delivered until a lock ends: share.partition.max.record.locks is %d", e.MaxLocks))
+	}
+	if e.Full {
+		text = append(text, "no new records are delivered: too many scattered records are unfinished")
+	}
+	if e.Paused {
+		text = append(text, "deliveries are paused while the partition's leadership moves")
+	}
+	if e.Offset != nil {
+		return append(text, fmt.Sprintf("offset %d: %s", *e.Offset, e.offsetState(*e.Offset)))
+	}
+	for i := range e.Ranges {
+		r := &e.Ranges[i]
+		offsets := fmt.Sprint("offset ", r.First)
+		if r.Last > r.First {
+			offsets = fmt.Sprintf("offsets %d to %d", r.First, r.Last)
+		}
+		text = append(text, offsets+": "+e.rangeState(r))
+	}
+	if e.MoreRanges > 0 {
+		text = append(text, "and "+human.Count(e.MoreRanges, "more range")+"; name an offset to see its state")
+	}
+	return text
+}
+
+func (e *QueueExplanation) offsetState(offset int64) string {
+	switch {
+	case len(e.Ranges) > 0:
+		return e.rangeState(&e.Ranges[0])
+	case offset < e.LogStart:
+		return fmt.Sprintf("removed from the log, which starts at offset %d", e.LogStart)
+	case offset < e.Start:
+		return "below the start offset: accepted, given up, or older than the group; the broker no longer knows which"
+	case offset < e.End:
+		return "available, not delivered yet"
+	case e.Committed:
+		return fmt.Sprintf("not written yet, or behind an open transaction: the last stable offset is %d", e.End)
+	}
+	return fmt.Sprintf("not written yet: the partition ends at offset %d", e.End)
+}
+
+// causeDescription explains a node.QueueRange.Cause.
+func causeDescription(cause string) string {
+	return map[string]string{
+		"released": "released by its consumer", "expired": "its lock ended without an acknowledgement", "rejected": "rejected by its consumer",
+		"exhausted": "it reached the delivery limit", "gap": "the log has no record there", "aborted": "its transaction was aborted",
+	}[cause]
+}
+
+func (e *QueueExplanation) rangeState(r *node.QueueRange) string {
+	seconds := func(ms int64) string { return human.Seconds(float64(ms) / 1000) }
+	parts := []string{r.State}
+	switch {
+	case r.Holder != nil:
+		by := "member " + human.Printable(r.Holder.Member)
+		if r.Holder.Host != "" {
+			by = fmt.Sprintf("%s at %s (%s)", human.Printable(cmp.Or(r.Holder.Client, "a client")), human.Printable(r.Holder.Host), by)
+		}
+		held := "for " + seconds(r.HeldMs)
+		if r.Inherited {
+			held = "since before the leader changed"
+		}
+		parts = []string{"locked by " + by + " " + held, "the lock expires in " + seconds(r.LockLeftMs)}
+	case r.DueInMs > 0 && r.ByTimestamp:
+		parts = []string{"due in " + seconds(r.DueInMs) + ", at its timestamp"}
+	case r.DueInMs > 0:
+		parts = []string{"due in " + seconds(r.DueInMs) + ", after its back-off"}
+	case r.State == "acknowledged":
+		parts = []string{"accepted"}
+	case r.State == "archiving":
+		parts = []string{"given up"}
+	}
+	if r.Deliveries > 0 {
+		parts = append(parts, fmt.Sprintf("delivered %d of at most %d times", r.Deliveries, e.DeliveryLimit))
+	}
+	if cause := causeDescription(r.Cause); cause != "" {
+		parts = append(parts, cause)
+	}
+	if r.State == "archiving" && e.LetterReason == "" {
+		parts = append(parts, "its dead letter is being written")
+	} else if r.State == "archiving" {
+		parts = append(parts, "its dead letter waits, first tried "+human.Ago(e.LetterSince.UnixMilli())+": "+e.LetterReason)
+	}
+	return strings.Join(parts, "; ")
+}

@@ -1,0 +1,17 @@
+// Package queues serves the operator's view of share groups at the leaders of partitions: who holds which records, why a record
+// waits, and the replay of dead letters.
+//
+// A [Query] and its [Report] are part of those of package activity. A broker responds only for the partitions that it leads, so
+// there are no peer calls and no tasks. Package internal/admin finds the leaders and merges their reports.
+//
+// # Replay
+//
+// The client reads the dead letter topic and sends the offsets that the letters name. The leader checks that each record is still
+// in the log, and proposes queue.Again for those that the group has finished. A request is applied entirely or not at all. It may
+// be repeated: an offset that is not finished does not change.
+//
+// # ACLs
+//
+// Totals and statuses need DESCRIBE on the group and the topic. A replay, also as a dry run, needs READ on the group, the topic and
+// the dead letter topic.
+package queues

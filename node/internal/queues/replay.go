@@ -1,0 +1,171 @@
+package queues
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/internal/core"
+	"millrace/node/store"
+	"millrace/partition"
+	"millrace/partition/batch"
+	"millrace/partition/queue"
+)
+
+// MaxLetters limits the letters of one Replay.
+const MaxLetters = 200
+
+const replayTimeout = 5 * time.Second
+
+// Replay makes the records of dead letters available again.
+type Replay struct {
+	// From is the dead letter topic.
+	From string `json:"from"`
+	// Letters ascend strictly by offset.
+	Letters []Letter `json:"letters"`
+	DryRun  bool     `json:"dryRun,omitempty"`
+}
+
+// Letter names a record.
+type Letter struct {
+	Offset int64 `json:"offset"`
+	// Timestamp is the record's, if the letter has it. It tells the record from that of a later topic with the same name.
+	Timestamp *int64 `json:"timestamp,omitempty"`
+}
+
+// Outcome is what a replay does with a letter.
+type Outcome string
+
+// The outcomes.
+const (
+	Replayed   Outcome = "replayed"
+	Unfinished Outcome = "unfinished" // the group will get the record anyway
+	Removed    Outcome = "removed"    // the record is no longer in the log
+	NoQueue    Outcome = "no-queue"   // the group has no state in the partition
+)
+
+func (r *Replay) valid() bool {
+	for i, l := range r.Letters {
+		if l.Offset < 0 || i > 0 && l.Offset <= r.Letters[i-1].Offset {
+			return false
+		}
+	}
+	return len(r.Letters) <= MaxLetters
+}
+
+func (s *Service) replay(c *core.Request, q *Query, r *Report) wire.ErrorCode {
+	if code := c.Authorize(core.OnTopic(access.Read, q.Replay.From)); code != wire.ErrNone {
+		return code
+	}
+	t, code := authorize(c, q, access.Read)
+	if code != wire.ErrNone {
+		return code
+	}
+	if !q.Replay.valid() {
+		return wire.ErrInvalidRequest
+	}
+	at, code := s.broker.Cluster.Lookup(t.ID, q.Partition)
+	if code != wire.ErrNone {
+		return code
+	}
+	deadline := c.Now().Add(replayTimeout)
+	var barrier core.ReadBarrier
+	barrier.Add(at.Shard)
+	if c.AwaitBarrier(barrier, deadline); !barrier.Passed(at.Shard) {
+		return wire.ErrNotLeaderOrFollower
+	}
+	state := at.Shard.Queues(at.ID).Get(string(q.Group))
+	if state == nil {
+		r.Outcomes = slices.Repeat([]Outcome{NoQueue}, len(q.Replay.Letters))
+		return wire.ErrNone
+	}
+	again, outcomes := s.plan(at, state, q.Replay.Letters, r)
+	if r.Refusal != "" {
+		return wire.ErrNone
+	}
+	if len(again.Spans) > 0 && !q.Replay.DryRun {
+		// The line precedes the write, whose outcome may remain unknown.
+		c.AuditChange(core.OnGroup(access.Read, state.Group), fmt.Sprintf("dead letters replayed from %s: %d of %s-%d, between offsets %d and %d",
+			q.Replay.From, len(again.Spans), t.Name, q.Partition, again.Spans[0].First, again.Spans[len(again.Spans)-1].First))
+		var code wire.ErrorCode
+		c.Blocked(func() {
+			result, ok := at.Shard.Queue(at.ID, again).GetUntil(c.Now().Add(replayTimeout))
+			if code = result.Error; !ok {
+				code = wire.ErrRequestTimedOut
+			}
+		})
+		if code != wire.ErrNone {
+			return code
+		}
+	}
+	r.Outcomes = outcomes
+	return wire.ErrNone
+}
+
+// plan returns the action for the letters and the outcome of each, or sets the report's refusal.
+func (s *Service) plan(at store.Partition, state *queue.Queue, letters []Letter, r *Report) (again queue.Action, outcomes []Outcome) {
+	again = queue.Action{Kind: queue.Again, Group: state.Group, Epoch: state.Epoch}
+	present, err := s.present(at.Log, letters)
+	if err != nil {
+		r.Refusal = "its records cannot be read: " + err.Error()
+		return again, nil
+	}
+	for i, l := range letters {
+		is := queue.Available
+		if l.Offset < state.Start {
+			is = queue.Archived
+		} else if ranges := state.From(l.Offset); len(ranges) > 0 {
+			is = ranges[0].State
+		}
+		switch {
+		case !present[i]:
+			outcomes = append(outcomes, Removed)
+		case is == queue.Archiving: // its letter is written just before it is archived
+			r.Refusal, r.Retry = fmt.Sprintf("offset %d still waits for a dead letter to be written", l.Offset), true
+		case is.Finished():
+			outcomes, again.Spans = append(outcomes, Replayed), append(again.Spans, queue.Span{First: l.Offset, End: l.Offset + 1})
+		default:
+			outcomes = append(outcomes, Unfinished)
+		}
+	}
+	if len(again.Spans) > 0 && queue.Apply(state, again).Full() {
+		r.Refusal, r.Retry = "it has too many scattered unfinished records, which its consumers must process first", true
+	}
+	return again, outcomes
+}
+
+// present reports for each letter whether the log has its record.
+func (s *Service) present(log *partition.Log, letters []Letter) ([]bool, error) {
+	found, coders := make([]bool, len(letters)), batch.NewCoders()
+	for i := 0; i < len(letters); {
+		b, next, err := log.ReadBatch(letters[i].Offset)
+		if err != nil && !errors.Is(err, partition.ErrOffsetOutOfRange) {
+			return nil, err
+		}
+		end := i + 1
+		if err == nil {
+			for end < len(letters) && letters[end].Offset < next {
+				end++
+			}
+			s.broker.Host.Tasks.Compute("queues.replay", len(b), func() { findRecords(b, coders, letters[i:end], found[i:end]) })
+		}
+		i = end
+	}
+	return found, nil
+}
+
+// findRecords marks the letters whose records are in a batch.
+func findRecords(b []byte, coders *batch.Coders, letters []Letter, found []bool) {
+	if h, err := batch.Parse(b); err != nil || h.Control() || h.Count == 0 {
+		return
+	}
+	records, err := batch.Read(b, coders, 0)
+	for i, r := 0, new(batch.Record); err == nil && i < len(letters) && records.Next(r); {
+		for ; i < len(letters) && letters[i].Offset <= r.Offset; i++ {
+			found[i] = letters[i].Offset == r.Offset && (letters[i].Timestamp == nil || *letters[i].Timestamp == r.Timestamp)
+		}
+	}
+}
