@@ -162,3 +162,26 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is refusing connections: {{ $labels.reason }}"
           action: "Find the clients that open them. Raise the limit only if the connections are legitimate."
+  - name: millrace-queues
+    rules:
+      - alert: MillraceDeadLettersWaiting
+        expr: millrace_queue_letters_waiting > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} dead letters of share groups cannot be written on {{ $labels.instance }}"
+          action: "`millrace cluster health` names the group and the reason. Create or correct its dead letter topic; the letters follow by themselves."
+      - alert: MillraceQueueLagGrowing # depends on the load
+        expr: sum by (group, topic) (millrace_queue_lag_records - millrace_queue_delayed_records) > 1000 and sum by (group, topic) (millrace_queue_lag_records) > sum by (group, topic) (millrace_queue_lag_records offset 10m)
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Share group {{ $labels.group }} has {{ $value }} unfinished records in {{ $labels.topic }}, and their number is growing"
+          action: "`millrace queue describe {{ $labels.group }}` shows its members and what they hold. Start more consumers, or find out why they are slow."
+      - alert: MillraceQueueLocksExpiring # depends on the clients
+        expr: rate(millrace_queue_expired_locks_total[5m]) > 0.05 * rate(millrace_queue_deliveries_total[5m])
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 5% of the records that {{ $labels.instance }} delivers to share groups are not acknowledged in time"
+          action: "`millrace queue explain` shows who holds them. Fetch fewer records at once, renew locks, or raise share.record.lock.duration.ms."

@@ -53,7 +53,7 @@ func formRoutes(path string, h handler) []route {
 
 func routes() []route {
 	return slices.Concat(
-		sessionRoutes(), topicRoutes(), groupRoutes(), brokerRoutes(),
+		sessionRoutes(), topicRoutes(), groupRoutes(), queueRoutes(), brokerRoutes(),
 		schemaRoutes(), securityRoutes(),
 		[]route{
 			{pattern: "GET {$}", handler: withAdmin(showOverview)},
@@ -72,6 +72,7 @@ func sections() []section {
 		{"Overview", "overview", Root},
 		{"Topics", "topics", link("topics")},
 		{"Consumer groups", "groups", link("groups")},
+		{"Queues", "queues", link("queues")},
 		{"Brokers", "brokers", link("brokers")},
 		{"Schemas", "schemas", link("schemas")},
 		{"Security", "security", link("users")},

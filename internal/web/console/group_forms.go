@@ -31,6 +31,10 @@ func deleteGroup(q *request, k admin.Client) (*page, error) {
 	}
 	f := &form{Submit: "Delete group", Danger: true, Cancel: link("groups", g.Group), Fields: []*field{confirmation(g.Group)},
 		Text: []string{"This deletes the group's committed offsets. Consumers that join it later start where their `auto.offset.reset` says."}}
+	if g.Type == "share" {
+		f.Text = []string{"This deletes the group's acknowledgements, delivery counts and waiting dead letters. Consumers that join it later " +
+			"start where its `share.auto.offset.reset` says."}
+	}
 	if q.confirmed(f, g.Group) {
 		if _, err := k.DeleteGroups(q.ctx, []string{g.Group}, false); f.succeeded(err) {
 			return q.done(link("groups"), "Deleted group %s.", g.Group)
@@ -63,6 +67,9 @@ func resetOffsets(q *request, k admin.Client) (*page, error) {
 		{Name: "value", Label: "Time, offset or number", Hint: "A time is `2026-01-31 14:00`, or an age such as `2h`. A negative number goes back."},
 		{Name: "topics", Label: "Topics", Placeholder: "All with committed offsets", Hint: "Separated by spaces. `orders:0,1` selects partitions."},
 	}}}
+	if g.Type == "share" {
+		d.Choose.Text = []string{"A reset moves the start offsets, and discards the acknowledgements, delivery counts and waiting dead letters of the partitions."}
+	}
 	apply := &form{Submit: "Reset offsets", Danger: true, Fields: []*field{{Name: "plan", Type: "hidden", Required: true}, confirmation(g.Group)}}
 	p.Template, p.Data = "group-reset", d
 	switch {

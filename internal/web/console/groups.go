@@ -38,6 +38,8 @@ func groupState(state string) badge {
 		return badge{state, "good"}
 	case "Empty", "Dead":
 		return badge{state, ""}
+	case "NotReady":
+		return badge{"Not ready", "warn"}
 	}
 	return badge{"Rebalancing", "warn"}
 }
@@ -47,7 +49,14 @@ func listGroups(q *request, k admin.Client) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	lag := k.Activity(q.ctx, node.ActivityQuery{Lag: true}).Lag()
+	a := k.Activity(q.ctx, node.ActivityQuery{Lag: true, Queues: &node.QueueQuery{Totals: true}})
+	lag := a.Lag()
+	queues, _ := a.QueueTotals()
+	for _, g := range groups {
+		if g.Protocol == "share" {
+			lag[g.Group] = admin.GroupLag{Group: g.Group, Records: queues[g.Group].Lag, Seconds: -1}
+		}
+	}
 	type summary = admin.GroupSummary
 	groups, l := paginate(q, "groups", groups, func(g summary) string { return g.Group }, orders[summary]{
 		"name":   func(a, b summary) int { return cmp.Compare(a.Group, b.Group) },
@@ -89,6 +98,9 @@ func groupPage(q *request, k admin.Client, tab string) (*page, *admin.Group, err
 		{Label: "Members", URL: link("groups", name, "members")},
 		{Label: "Rebalances", URL: link("groups", name, "rebalances")},
 	}
+	if g.Type == "share" {
+		asQueue(q, p, name)
+	}
 	if q.may(access.Read, access.Group, name) {
 		p.Actions = append(p.Actions, anchor{"Reset offsets", link("groups", name, "reset"), ""})
 	}
@@ -102,6 +114,9 @@ func showLag(q *request, k admin.Client) (*page, error) {
 	p, g, err := groupPage(q, k, "Lag")
 	if err != nil {
 		return nil, err
+	}
+	if g.Type == "share" {
+		return queueDetails(q, k, p, g), nil
 	}
 	a, behind := k.Activity(q.ctx, node.ActivityQuery{History: true, Group: &g.Group}), 0.0
 	for _, at := range g.Partitions {
@@ -141,6 +156,9 @@ func showMembers(q *request, k admin.Client) (*page, error) {
 	p, g, err := groupPage(q, k, "Members")
 	if err != nil {
 		return nil, err
+	}
+	if g.Type == "share" {
+		return queueDetails(q, k, p, g), nil
 	}
 	members, l := paginate(q, "members", g.Members, nil, nil)
 	rows := make([]memberRow, len(members))

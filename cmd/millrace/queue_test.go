@@ -1,0 +1,83 @@
+package main
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"millrace/cmd/millrace/internal/cli"
+)
+
+type brokenOutput struct{}
+
+func (brokenOutput) Write([]byte) (int, error) { return 0, errors.New("the output is closed") }
+
+// In the command lines of TestQueue, @ is the name of both the topic and the share group.
+func TestQueue(t *testing.T) {
+	at, name := testBroker(t), testTopic(t)
+	words := func(line string) []string {
+		return append(strings.Fields(strings.ReplaceAll(line, "@", name)), "-b", at)
+	}
+	do := func(line string) result {
+		r := millrace("", words(line)...)
+		r.out = strings.ReplaceAll(r.out, name, "@")
+		return r
+	}
+	await := func(line, text string) {
+		t.Helper()
+		for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
+			if r := do(line); strings.Contains(r.out, text) {
+				return
+			} else if time.Since(began) > time.Minute {
+				t.Fatalf("%s: got %+v, want %q", line, r, text)
+			}
+		}
+	}
+	const one = "consume @ --share-group @ -n 1 --timeout 1m"
+	giveUp := func() { // two deliveries that cannot be printed
+		t.Helper()
+		for range 2 {
+			if code := run(t.Context(), words(one), cli.Streams{Out: brokenOutput{}, Err: new(strings.Builder)}); code != cli.ExitFailed {
+				t.Fatalf("consuming into a closed output: got exit code %d, want %d", code, cli.ExitFailed)
+			}
+		}
+	}
+	do("topic create @ -p 1").wantOutput(t, "created")
+	do("topic create dlq.@ -p 1 -c errors.deadletterqueue.group.enable=true").wantOutput(t, "created")
+	do("config alter group @ --set share.delivery.count.limit=2 --set errors.deadletterqueue.topic.name=dlq.@ "+
+		"--set errors.deadletterqueue.copy.record.enable=true").wantOutput(t, "changed")
+	do("queue describe @").wantError(t, cli.ExitNotFound, "queue list")
+	do("group reset-offsets @ --share --topic @ --to-earliest --execute").wantOutput(t, "NEW")
+	millrace("a\nb\nc\n", words("produce @")...).wantOutput(t, "3 records")
+
+	do(one).want(t, cli.ExitOK, "a\n")
+	do("queue explain @ @ 0 1").wantOutput(t, "offset 1: available, not delivered yet")
+	giveUp()
+	giveUp()
+	await("queue describe @ --json", `"start":3`)
+	do("topic delete-records @ --before 2").wantOutput(t, "2")
+	do("queue replay dlq.@ --since 0s --dry-run --json").wantOutput(t, `"queues":\[\],"older":2`)
+	do("queue replay dlq.@ --dry-run --json").wantOutput(t, `"replayed":1,"unfinished":0,"removed":1,"copyable":1,"copied":0`)
+	do("queue list").wantOutput(t, `(?m)^@ +Empty +0 +0 `)
+	do("queue replay dlq.@ --json").wantOutput(t, `"replayed":1,"unfinished":0,"removed":1,"copyable":1,"copied":0`)
+	do("group describe @").wantOutput(t, `share, Empty.*lag 1 record\n.*START`)
+	do(one).want(t, cli.ExitOK, "c\n")
+	do("queue replay dlq.@ --json").wantOutput(t, `"queues":\[\]`)
+	do("queue replay dlq.@ -g @ --copy-removed --json").wantOutput(t, `"replayed":0,"unfinished":0,"removed":0,"copyable":0,"copied":1`)
+	do("queue replay dlq.@ --copy-removed --json").wantOutput(t, `"queues":\[\]`)
+	do(one+" -f %o:%v:%h").wantOutput(t, `^3:b:\s*$`)
+
+	do("queue explain @.replay @ 0").wantError(t, cli.ExitRefused, "not a share group")
+	do("consume @ --share-group @.replay").wantError(t, cli.ExitRefused, "not a share group")
+	do("group delete-offsets @ --topic @:0").wantError(t, cli.ExitUsage, "whole topics")
+	do("group delete-offsets @ --topic @").wantOutput(t, "deleted")
+	do("queue replay dlq.@ --from-beginning --json").wantOutput(t, `"orphaned":2`)
+	do("group delete @").wantOutput(t, "deleted")
+}
+
+func TestShareGroupRefusesFlags(t *testing.T) {
+	for _, flags := range []string{"-g g", "-p 0", "-o 1", "--from 1h", "--from-beginning", "--until-end", "--read-committed", "u:0"} {
+		millrace("", strings.Fields("consume t --share-group s "+flags)...).wantError(t, cli.ExitUsage, "--share-group")
+	}
+}
