@@ -6,6 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"millrace/cmd/millrace/internal/cli"
 )
 
@@ -49,11 +52,14 @@ func TestQueue(t *testing.T) {
 		"--set errors.deadletterqueue.copy.record.enable=true").wantOutput(t, "changed")
 	do("queue describe @").wantError(t, cli.ExitNotFound, "queue list")
 	do("group reset-offsets @ --share --topic @ --to-earliest --execute").wantOutput(t, "NEW")
-	millrace("a\nb\nc\n", words("produce @")...).wantOutput(t, "3 records")
 
+	// One record at a time: the client may fetch one more than it prints, which costs that record a delivery.
+	do("produce @ a").wantOutput(t, "wrote")
 	do(one).want(t, cli.ExitOK, "a\n")
+	do("produce @ b").wantOutput(t, "wrote")
 	do("queue explain @ @ 0 1").wantOutput(t, "offset 1: available, not delivered yet")
 	giveUp()
+	do("produce @ c").wantOutput(t, "wrote")
 	giveUp()
 	await("queue describe @ --json", `"start":3`)
 	do("topic delete-records @ --before 2").wantOutput(t, "2")
@@ -68,8 +74,16 @@ func TestQueue(t *testing.T) {
 	do("queue replay dlq.@ --copy-removed --json").wantOutput(t, `"queues":\[\]`)
 	do(one+" -f %o:%v:%h").wantOutput(t, `^3:b:\s*$`)
 
+	do("config alter topic @ --set millrace.share.deliver.at=timestamp").wantOutput(t, "changed")
+	do("produce @ later --delay 2h").wantError(t, cli.ExitRefused, "message.timestamp.after.max.ms")
+	do("produce @ later --delay 50m").wantOutput(t, "offset 4")
+	do("produce @ now").wantOutput(t, "offset 5")
+	do(one).want(t, cli.ExitOK, "now\n")
+	do("queue explain @ @:0 4").wantOutput(t, `offset 4: due in \d+m.*at its timestamp`)
+
 	do("queue explain @.replay @ 0").wantError(t, cli.ExitRefused, "not a share group")
 	do("consume @ --share-group @.replay").wantError(t, cli.ExitRefused, "not a share group")
+	do("consume @ --group @ --timeout 1m").wantError(t, cli.ExitRefused, "another type")
 	do("group delete-offsets @ --topic @:0").wantError(t, cli.ExitUsage, "whole topics")
 	do("group delete-offsets @ --topic @").wantOutput(t, "deleted")
 	do("queue replay dlq.@ --from-beginning --json").wantOutput(t, `"orphaned":2`)
@@ -80,4 +94,34 @@ func TestShareGroupRefusesFlags(t *testing.T) {
 	for _, flags := range []string{"-g g", "-p 0", "-o 1", "--from 1h", "--from-beginning", "--until-end", "--read-committed", "u:0"} {
 		millrace("", strings.Fields("consume t --share-group s "+flags)...).wantError(t, cli.ExitUsage, "--share-group")
 	}
+}
+
+func TestDescribeStreamsGroup(t *testing.T) {
+	do, name := onTopic(t), testTopic(t)
+	do("", "topic create "+name+" -p 2").wantOutput(t, "created")
+	do("", "config alter group "+name+" --set streams.initial.rebalance.delay.ms=0").wantOutput(t, "changed")
+	k, err := kgo.NewClient(kgo.SeedBrokers(testBroker(t)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer k.Close()
+	q := kmsg.NewPtrStreamsGroupHeartbeatRequest()
+	q.Group, q.MemberID, q.ProcessID, q.RebalanceTimeoutMillis = name, "m", kmsg.StringPtr("p"), 60_000
+	q.ActiveTasks, q.StandbyTasks, q.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
+	q.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{
+		Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{name}}},
+	}
+	do("", "group describe "+name).wantError(t, cli.ExitNotFound) // this also waits for the coordinator
+	coordinator := kmsg.NewPtrFindCoordinatorRequest()
+	coordinator.CoordinatorKeys = []string{name}
+	found, err := coordinator.RequestWith(t.Context(), k)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if a, err := q.RequestWith(t.Context(), k.Broker(int(found.Coordinators[0].NodeID))); err != nil || a.ErrorCode != 0 {
+		t.Fatalf("joining: got %+v, %v, want no error", a, err)
+	}
+	do("", "group describe "+name).wantOutput(t, `streams, Stable, 1 member(?s:.*)`+name+` +1 .* m +kgo`)
+	do("", "group explain "+name).wantOutput(t, "is a streams group, Stable with 1 member: every member")
+	do("", "group reset-offsets "+name+" --topic "+name+" --to-earliest --execute").wantError(t, cli.ExitRefused, "active members")
 }

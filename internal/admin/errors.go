@@ -71,6 +71,9 @@ func (e GroupError) Explain(code *kerr.Error) *Error {
 	case errors.Is(code, kerr.GroupSubscribedToTopic):
 		f.Message = "members of group " + group + " subscribe to the topic"
 		f.Hint = "stop those consumers first; `millrace group describe " + group + "` lists them"
+	case errors.Is(code, kerr.InconsistentGroupProtocol):
+		f.Message = "group " + group + " has another type, or its members use another protocol or assignor"
+		f.Hint = "see `millrace group list`; a share group is read with --share-group"
 	case errors.Is(code, kerr.InvalidGroupID):
 		f.Message = "group " + strconv.Quote(group) + ": not a valid name"
 		f.Hint = "a group name must not be empty"

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"millrace/internal/human"
 	"millrace/node"
@@ -131,7 +132,7 @@ func (e *QueueExplanation) rangeState(r *node.QueueRange) string {
 	if r.State == "archiving" && e.LetterReason == "" {
 		parts = append(parts, "its dead letter is being written")
 	} else if r.State == "archiving" {
-		parts = append(parts, "its dead letter waits, first tried "+human.Ago(e.LetterSince.UnixMilli())+": "+e.LetterReason)
+		parts = append(parts, "its dead letter has waited for "+seconds(max(time.Since(e.LetterSince).Milliseconds(), 0))+": "+e.LetterReason)
 	}
 	return strings.Join(parts, "; ")
 }

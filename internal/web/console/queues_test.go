@@ -85,7 +85,7 @@ func TestQueues(t *testing.T) {
 	c.Allow("ann", kmsg.ACLOperationRead, kmsg.ACLResourceTypeGroup, "workers")
 	c.Allow("ann", kmsg.ACLOperationRead, kmsg.ACLResourceTypeGroup, "workers.replay")
 	c.Allow("ann", kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "dlq.workers")
-	post(user, replay, form+"&apply=on").Want(403, "orders")
+	post(user, replay, form+"&apply=on").Want(403, "on the topic")
 	c.Allow("ann", kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "orders")
 	post(user, replay, form).Want(200, "Replays 1 record")
 	k.Get("/ui/queues/workers?json").Want(200, `"start":1`)

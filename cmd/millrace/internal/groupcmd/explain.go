@@ -87,7 +87,7 @@ func explainLag(s *cli.Session, g *admin.Group) {
 	switch {
 	case len(g.Partitions) == 0:
 	case g.Type == "share":
-		cli.Printf(s.Out, "lag %s; `millrace queue describe %s` shows who holds them\n", human.Count(int(g.Lag), "record"), human.ShellArgument(g.Group, "GROUP"))
+		cli.Printf(s.Out, "lag %s; `millrace queue describe %s` shows locks, delays and dead letters\n", human.Count(int(g.Lag), "record"), human.ShellArgument(g.Group, "GROUP"))
 	case worst == nil:
 		fmt.Fprintln(s.Out, "no consumer lag")
 	default:

@@ -60,8 +60,8 @@ func (c *consumer) shareOptions() []kgo.Opt {
 	if c.o.count == 0 {
 		return append(opts, kgo.FetchMaxWait(500*time.Millisecond), kgo.ShareMaxRecords(shareFetchRecords))
 	}
-	// A record that is fetched but not printed costs a delivery. The strict limit also turns prefetching off: the brokers are
-	// then asked in turn, so an idle one must respond soon.
+	// A record that is fetched but not printed costs a delivery. With the strict limit the client fetches only during a poll,
+	// and asks the brokers in turn, so an idle one must respond soon.
 	return append(opts, kgo.FetchMaxWait(100*time.Millisecond), kgo.ShareMaxRecords(int32(min(c.o.count, shareFetchRecords))), kgo.ShareMaxRecordsStrict())
 }
 
