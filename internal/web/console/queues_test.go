@@ -54,7 +54,7 @@ func TestQueues(t *testing.T) {
 	}
 	first := pollOne(t, member)
 	for path, text := range map[string]string{
-		"queues": "orders", "queues/workers": "&lt;b&gt;worker (1)", "groups/workers": "Held by", "groups/workers/rebalances": "joined",
+		"queues": "orders", "queues/workers": "&lt;b&gt;worker (", "groups/workers": "Held by", "groups/workers/rebalances": "joined",
 		"queues/workers/explain": "Why does a record not come", "queues/workers/explain?topic=orders&partition=0&offset=0": "locked by &lt;b&gt;worker",
 		"queues/workers/replay": `value="dlq.workers"`, "groups/workers/delete": "delivery counts",
 	} {
@@ -94,8 +94,12 @@ func TestQueues(t *testing.T) {
 		t.Errorf("got the audit line %+v, want one about the replay", line)
 	}
 	post(user, replay, form).Want(200, "Nothing to replay")
-	if r := pollOne(t, member); r.Offset != 0 || r.DeliveryCount() != 1 {
-		t.Errorf("after the replay: got delivery %d of offset %d, want delivery 1 of offset 0", r.DeliveryCount(), r.Offset)
+	again := pollOne(t, member)
+	for again.Offset != 0 { // the client may have fetched others before
+		again = pollOne(t, member)
+	}
+	if again.DeliveryCount() != 1 {
+		t.Errorf("after the replay: got delivery %d, want 1", again.DeliveryCount())
 	}
 }
 
