@@ -67,7 +67,7 @@ func TestQueue(t *testing.T) {
 	do("queue replay dlq.@ --dry-run --json").wantOutput(t, `"replayed":1,"unfinished":0,"removed":1,"copyable":1,"copied":0`)
 	do("queue list").wantOutput(t, `(?m)^@ +Empty +0 +0 `)
 	do("queue replay dlq.@ --json").wantOutput(t, `"replayed":1,"unfinished":0,"removed":1,"copyable":1,"copied":0`)
-	do("group describe @").wantOutput(t, `share, Empty.*lag 1 record\n.*START`)
+	do("group describe @").wantOutput(t, `(?s)share, Empty.*lag 1 record\n.*START`)
 	do(one).want(t, cli.ExitOK, "c\n")
 	do("queue replay dlq.@ --json").wantOutput(t, `"queues":\[\]`)
 	do("queue replay dlq.@ -g @ --copy-removed --json").wantOutput(t, `"replayed":0,"unfinished":0,"removed":0,"copyable":0,"copied":1`)
