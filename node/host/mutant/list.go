@@ -17,8 +17,7 @@ func All() []Mutant {
 
 func moves(name string) bool {
 	kind, _, _ := strings.Cut(name, "-")
-	return slices.Contains([]string{"move", "join", "removed"}, kind) ||
-		slices.Contains([]string{"queue-not-in-move", "queue-resolved-after-seal", "queue-record-outlives-leave"}, name)
+	return slices.Contains([]string{"move", "join", "removed"}, kind) || name == "queue-not-in-move"
 }
 
 var planted = []struct{ name, alters string }{

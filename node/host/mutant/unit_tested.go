@@ -160,4 +160,9 @@ var unitTested = []string{
 	"group-transaction-generation-ignored",
 	"quota-per-connection",
 	"throttled-fetch-is-charged",
+	"queue-unseen-given-up",
+	"queue-late-order-obeyed",
+	"queue-order-by-offset-alone",
+	"queue-resolved-after-seal",
+	"queue-record-outlives-leave",
 }
