@@ -74,6 +74,10 @@ func (l Layers) DescribeGroup(overrides Values, names []string) []Entry {
 		}
 		if len(k.Brokers) > 0 {
 			e.Settings = append(e.Settings, l.settings(BrokerKey(k.Brokers[0].name))...)
+		} else if k.Name == streamsAssignor {
+			e.Settings = append(e.Settings, l.settings(BrokerKey("group.streams.assignors"))...)
+		} else if !k.Null {
+			e.Settings = append(e.Settings, Setting{k.Name, k.Default, DefaultSource})
 		}
 		if len(e.Settings) > 0 {
 			e.Value, e.Source = &e.Settings[0].Value, e.Settings[0].Source

@@ -37,10 +37,19 @@ func CheckMetrics(name, value string) error {
 			return fmt.Errorf("Invalid value %s for %s, interval must be between 100 and 3600000 (1 hour)", n, name)
 		}
 	case "match":
+		for _, condition := range split(value) {
+			if strings.Count(condition, "=") > 1 { // ParseMatch accepts it, since older releases have stored it
+				return illegalMatch(value, condition)
+			}
+		}
 		_, err := ParseMatch(value)
 		return err
 	}
 	return nil
+}
+
+func illegalMatch(value, condition string) error {
+	return &Invalid{Name: "match", Value: value, Why: "Illegal client matching pattern: " + condition}
 }
 
 // ClientMatch is one condition of a subscription's match config.
@@ -62,7 +71,7 @@ func ParseMatch(value string) ([]ClientMatch, error) {
 		selector, expression, ok := strings.Cut(condition, "=")
 		pattern, err := regexp.Compile(strings.TrimSpace(expression))
 		if selector = strings.TrimSpace(selector); !ok || err != nil || !selectors[selector] {
-			return nil, &Invalid{Name: "match", Value: value, Why: "Illegal client matching pattern: " + condition}
+			return nil, illegalMatch(value, condition)
 		}
 		pattern.Longest()
 		list = append(list, ClientMatch{selector, pattern})

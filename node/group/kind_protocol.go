@@ -97,6 +97,8 @@ func (p *kindProtocol) handles(groupID string, r Request) bool {
 	switch r.(type) {
 	case *KindRequest, *kindTimeout, *dropTopics:
 		return true
+	case *LeaveRequest: // as for a group that does not exist, each member is unknown
+		return false
 	case *removeGroup, classicRequest:
 		return p.groups.kinds.get(groupID) != nil
 	}

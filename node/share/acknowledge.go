@@ -123,6 +123,32 @@ func (q *Queue) checkAck(member string, a Ack, repeated bool, now host.Instant) 
 	return wire.ErrNone
 }
 
+// Refusal returns Kafka's message for acknowledgements that [Queue.Acknowledge] has just refused.
+func (q *Queue) Refusal(member string, acks []Ack, now host.Instant) string {
+	for _, a := range acks {
+		if a.First = max(a.First, q.applied.Start); a.Len() <= 0 || q.checkAck(member, a, false, now) == wire.ErrNone {
+			continue
+		}
+		switch {
+		case a.End > q.applied.Next && len(q.applied.Ranges) == 0:
+			return "Batch record not found. The request batch offsets are not found in the cache."
+		case a.First >= q.applied.Next:
+			return "Batch record not found. The first offset in request is past acquired records."
+		case a.End > q.applied.Next:
+			return "Batch record not found. The last offset in request is past acquired records."
+		case a.Type == Renew && !q.config.Renew:
+			return "Renewing acquisition locks is not enabled for the group."
+		}
+		for _, l := range q.locks.pieces(a.Span) {
+			if l != nil && l.owner != member {
+				return "Member is not the owner of batch record"
+			}
+		}
+		break
+	}
+	return "The batch cannot be acknowledged. The batch is not in the acquired state."
+}
+
 // stored reports whether records are in the state that an acknowledgement leads to.
 func (q *Queue) stored(s Span, t AckType) bool {
 	for part, r := range q.ranges(s) {

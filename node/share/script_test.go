@@ -99,6 +99,21 @@ func TestAcknowledgementsSucceedOrFailTogether(t *testing.T) {
 	s.fetch("b", 10, "1-1:2 8-9:1")
 }
 
+func TestARefusalNamesItsCause(t *testing.T) {
+	s := newScript(t, 10, nil)
+	s.fetch("a", 4, "0-3:1")
+	s.fetch("b", 2, "4-5:1")
+	s.ack("a", wire.ErrNone, of(1, 1, Accept))
+	for ack, want := range map[Ack]string{
+		of(1, 1, Accept): "not in the acquired state", of(4, 4, Accept): "not the owner",
+		of(5, 6, Accept): "last offset", of(6, 6, Accept): "first offset",
+	} {
+		if got := s.q.Refusal("a", []Ack{of(0, 0, Accept), ack}, s.now); !strings.Contains(got, want) {
+			t.Errorf("%v: got %q, want %q in it", ack, got, want)
+		}
+	}
+}
+
 func TestBatchModeGoesOnToTheEndOfTheBatch(t *testing.T) {
 	s := newScript(t, 10, nil)
 	s.expect(s.apply(s.take("a", 3, false, Read{})), "0-9:1")

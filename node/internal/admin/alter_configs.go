@@ -247,7 +247,7 @@ func checkMetrics(change alteration) (wire.ErrorCode, string) {
 	switch {
 	case err == nil:
 		return wire.ErrNone, ""
-	case errors.As(err, &illegal) && change.name == "match":
+	case errors.As(err, &illegal):
 		return wire.ErrInvalidConfig, err.Error()
 	}
 	return wire.ErrInvalidRequest, err.Error()

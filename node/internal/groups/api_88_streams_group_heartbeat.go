@@ -22,7 +22,7 @@ import (
 func (s *Service) streamsGroupHeartbeat(c *core.Request, q *wire.StreamsGroupHeartbeatRequest) wire.Message {
 	refuse := func(code wire.ErrorCode, message string) wire.Message {
 		a := wire.NewStreamsGroupHeartbeatResponse()
-		a.ErrorCode, a.ErrorMessage = code, core.NullString(message)
+		a.ErrorCode, a.ErrorMessage, a.Status = code, core.NullString(message), []wire.StreamsGroupHeartbeatResponseStatus{}
 		return a
 	}
 	if why := s.protocolDisabled(streamsgroup.Name); why != "" {

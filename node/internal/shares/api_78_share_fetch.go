@@ -128,14 +128,14 @@ func (f *fetch) response() *wire.ShareFetchResponse {
 	}
 	topics := map[wire.UUID]int{}
 	for at, p := range f.named {
-		d := wire.ShareFetchResponsePartitionData{PartitionIndex: p.Index, AcknowledgeErrorCode: p.ackCode, AcknowledgeErrorMessage: errorMessage(p.ackCode)}
+		d := wire.ShareFetchResponsePartitionData{PartitionIndex: p.Index, AcknowledgeErrorCode: p.ackCode, AcknowledgeErrorMessage: p.ackMessage()}
 		if items[at] != nil {
 			f.describe(items[at], &d)
 		}
 		if codes := []wire.ErrorCode{d.ErrorCode, p.ackCode}; slices.Contains(codes, wire.ErrNotLeaderOrFollower) {
-			d.CurrentLeader.LeaderId, d.CurrentLeader.LeaderEpoch = f.currentLeader(p.Partition, wire.ErrNotLeaderOrFollower)
-		} else if d.ErrorCode != wire.ErrNone {
-			d.CurrentLeader.LeaderId, d.CurrentLeader.LeaderEpoch = -1, -1
+			d.CurrentLeader.LeaderId, d.CurrentLeader.LeaderEpoch = f.currentLeader(p.Partition)
+		} else if f.maxRecords <= 0 && len(p.batches) == 0 && d.ErrorCode == wire.ErrNone {
+			continue // neither fetched nor acknowledged
 		}
 		i, seen := topics[p.Topic]
 		if !seen {

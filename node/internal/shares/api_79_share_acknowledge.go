@@ -19,9 +19,14 @@ func (s *Service) shareAcknowledge(c *core.Request, q *wire.ShareAcknowledgeRequ
 	a := &wire.ShareAcknowledgeResponse{AcquisitionLockTimeoutMs: r.lockTimeout()}
 	topics := map[wire.UUID]int{}
 	for _, p := range r.named {
-		d := wire.ShareAcknowledgeResponsePartitionData{PartitionIndex: p.Index, ErrorCode: p.ackCode, ErrorMessage: errorMessage(p.ackCode)}
+		if len(p.batches) == 0 && p.ackCode == wire.ErrNone {
+			continue
+		}
+		d := wire.ShareAcknowledgeResponsePartitionData{PartitionIndex: p.Index, ErrorCode: p.ackCode, ErrorMessage: p.ackMessage()}
+		if p.ackCode == wire.ErrNotLeaderOrFollower {
+			d.CurrentLeader.LeaderId, d.CurrentLeader.LeaderEpoch = r.currentLeader(p.Partition)
+		}
 		if p.ackCode != wire.ErrNone {
-			d.CurrentLeader.LeaderId, d.CurrentLeader.LeaderEpoch = r.currentLeader(p.Partition, p.ackCode)
 			s.broker.CountError(p.ackCode)
 		}
 		i, seen := topics[p.Topic]

@@ -46,13 +46,22 @@ type namedPartition struct {
 	acks    []share.Ack
 	result  *host.Future[wire.ErrorCode]
 	ackCode wire.ErrorCode
+	refusal string // the message for ackCode, if there is a specific one
+}
+
+// ackMessage returns the message that goes with ackCode, or null.
+func (p *namedPartition) ackMessage() *string {
+	if p.refusal != "" {
+		return &p.refusal
+	}
+	return errorMessage(p.ackCode)
 }
 
 // newRequest checks the group and the member of a request.
 func (s *Service) newRequest(c *core.Request, group, member *string, epoch int32) (*request, wire.ErrorCode) {
 	c.ReleaseFrame()
 	m := share.Member{Group: core.StringValue(group), ID: core.StringValue(member)}
-	if m.Group == "" {
+	if group == nil {
 		return nil, wire.ErrInvalidRequest
 	}
 	if code := c.Authorize(core.OnGroup(access.Read, m.Group)); code != wire.ErrNone {
@@ -103,6 +112,8 @@ func (r *request) parseAcks(p *namedPartition, renew bool) {
 	acks, invalid := share.ParseAcks(p.batches, renew)
 	if p.ackCode = cmp.Or(r.check(p.Partition), invalid); p.ackCode == wire.ErrNone {
 		p.acks = acks
+	} else if p.ackCode == wire.ErrInvalidRecordState { // two batches share an offset
+		p.refusal = "The offset cannot be acknowledged. The offset is not acquired."
 	}
 }
 
@@ -111,6 +122,11 @@ func (r *request) acknowledge(l *leader, session *share.Session) {
 	for i := range r.named {
 		if p := &r.named[i]; len(p.acks) > 0 {
 			p.result = l.acknowledge(r.key(p.Partition), r.member.ID, p.acks, false)
+			if result, set := p.result.Try(); set && (result == wire.ErrInvalidRecordState || result == wire.ErrInvalidRequest) {
+				if q := l.queues[r.key(p.Partition)]; q != nil {
+					p.refusal = q.state.Refusal(r.member.ID, p.acks, l.now)
+				}
+			}
 		}
 	}
 	if r.epoch == share.FinalEpoch {
@@ -123,10 +139,10 @@ func (r *request) lockTimeout() int32 {
 	return int32(groupConfig(r.Broker, r.image, r.member.Group).Duration(lockDurationConfig) / time.Millisecond)
 }
 
-// currentLeader returns the leader to name with a partition's error (KIP-951), or -1 and -1.
-func (r *request) currentLeader(p share.Partition, code wire.ErrorCode) (node, epoch int32) {
+// currentLeader returns the leader to name with NOT_LEADER_OR_FOLLOWER (KIP-951), or -1 and -1.
+func (r *request) currentLeader(p share.Partition) (node, epoch int32) {
 	t, ok := r.image.TopicByID(p.Topic)
-	if code != wire.ErrNotLeaderOrFollower || !ok {
+	if !ok {
 		return -1, -1
 	}
 	if r.leaderBy == 0 {
