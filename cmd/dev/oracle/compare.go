@@ -119,7 +119,7 @@ type accepted struct {
 var acceptedText string
 
 // mostAccepted bounds the accepted differences: they are exceptions.
-const mostAccepted = 24
+const mostAccepted = 34
 
 // parseAccepted reads lines of API | case | field | reason.
 func parseAccepted(text string) ([]*accepted, error) {

@@ -13,6 +13,7 @@
 //	@b API VERSIONS | case | BODY       on another connection, named b
 //	@b> API VERSION | case | BODY       send only
 //	@b< the same case                   now take the answer and compare it
+//	until FIELD=VALUE API VERSION | ... ask again until the answer has that field, or for 15 s; the last answer is compared
 //	raw API VERSION | case | 0001 0002  a frame in hexadecimal, without its size; the answer is read as that API's
 //	topic NAME PARTITIONS k=v ...       make a topic and wait until it can be used; not compared
 //	group NAME                          wait until the group has a coordinator; not compared
@@ -58,7 +59,7 @@
 //
 // # Accepted differences
 //
-// accepted.txt lists at most 24 differences that are meant: one API, one case, one field (with what is in it), and the
+// accepted.txt lists at most 34 differences that are meant: one API, one case, one field (with what is in it), and the
 // reason. A difference
 // that is not listed fails, and so does a listed one that no longer occurs.
 package main

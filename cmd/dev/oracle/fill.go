@@ -96,6 +96,12 @@ func (v variables) fill(dst reflect.Value, value any) error {
 		dst.SetString(text)
 	case reflect.Bool:
 		dst.SetBool(text == "true")
+	case reflect.Uint16: // a port
+		n, err := strconv.ParseUint(text, 10, 16)
+		if err != nil {
+			return fmt.Errorf("%q is not a port", text)
+		}
+		dst.SetUint(n)
 	case reflect.Float64:
 		n, err := strconv.ParseFloat(text, 64)
 		if err != nil {

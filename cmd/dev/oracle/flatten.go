@@ -66,6 +66,14 @@ var unordered = map[string]string{
 	"DescribeTransactions TransactionStates.Topics":                           "Topic",
 	"DescribeTransactions TransactionStates.Topics.Partitions":                "",
 	"ListTransactions TransactionStates":                                      "TransactionalId",
+	"ShareGroupDescribe Groups.Members":                                       "MemberId",
+	"StreamsGroupDescribe Groups.Members":                                     "MemberId",
+	"StreamsGroupDescribe Groups.Topology.Subtopologies":                      "SubtopologyId",
+	"StreamsGroupHeartbeat ActiveTasks":                                       "SubtopologyId",
+	"DescribeShareGroupOffsets Groups.Topics":                                 "TopicName",
+	"DescribeShareGroupOffsets Groups.Topics.Partitions":                      "PartitionIndex",
+	"AlterShareGroupOffsets Responses":                                        "TopicName",
+	"AlterShareGroupOffsets Responses.Partitions":                             "PartitionIndex",
 	"WriteTxnMarkers Markers.Topics":                                          "Name",
 	"WriteTxnMarkers Markers.Topics.Partitions":                               "PartitionIndex",
 }
@@ -356,9 +364,11 @@ func (f *flattener) number(name string, n int64) string {
 		return "its port for users"
 	case name == "ProducerId" && n >= 0 && (n < leastScriptedProducer || n >= leastDrawnProducer):
 		return f.names.id("producer", strconv.FormatInt(n, 10))
+	case name == "SubscriptionId" && n != 0:
+		return "a subscription"
 	case name == "SessionId" && n > 0:
 		return f.names.id("session", strconv.FormatInt(n, 10))
-	case (strings.HasSuffix(name, "LeaderEpoch") || name == "CoordinatorEpoch") && n >= 0:
+	case (strings.HasSuffix(name, "LeaderEpoch") || name == "CoordinatorEpoch" || name == "EndpointInformationEpoch") && n >= 0:
 		return "an epoch"
 	case name == "FinalizedFeaturesEpoch" && n >= 0:
 		return "an epoch"

@@ -37,6 +37,7 @@ type options struct {
 	kafkaAt, ourAt string
 	table          string
 	trace, keep    bool
+	once           bool
 }
 
 func run(ctx context.Context) (bool, error) {
@@ -48,6 +49,7 @@ func run(ctx context.Context) (bool, error) {
 	flag.StringVar(&o.table, "table", "", "file to write the table to, when all suites were run and nothing failed")
 	flag.BoolVar(&o.trace, "trace", false, "print every answer")
 	flag.BoolVar(&o.keep, "keep", false, "keep the directory with data and logs")
+	flag.BoolVar(&o.once, "once", false, "report differences without confirming them with a second Kafka")
 	flag.Parse()
 	var only []string
 	if o.only != "" {
@@ -86,7 +88,7 @@ func run(ctx context.Context) (bool, error) {
 func (o *options) playAndConfirm(ctx context.Context, suites []suite, guarded bool) ([]*subject, error) {
 	now := time.Now()
 	first, err := o.play(ctx, suites, guarded, now)
-	if err != nil || o.kafkaAt != "" || o.ourAt != "" {
+	if err != nil || o.once || o.kafkaAt != "" || o.ourAt != "" {
 		return first, err
 	}
 	// A list of its own, because split counts what it has seen.
@@ -179,6 +181,12 @@ var settings = []string{
 	"transaction.abort.timed.out.transaction.cleanup.interval.ms=50",
 	"transaction.state.log.replication.factor=1",
 	"transaction.state.log.min.isr=1",
+	"share.coordinator.state.topic.num.partitions=1",
+	"group.share.max.size=2",
+	"group.share.assignment.interval.ms=0",
+	"group.streams.max.size=2",
+	"group.streams.assignment.interval.ms=0",
+	"group.streams.initial.rebalance.delay.ms=0",
 }
 
 // openSettings are those of brokers that ask nobody who he is.

@@ -35,6 +35,8 @@ type step struct {
 	body     any
 	frame    []byte
 	keep     []keep
+	// until, if set, is a field that the answer must have; the request is repeated until it does.
+	until *field
 }
 
 // keep says that a field of the answer is kept as a variable.
@@ -99,6 +101,8 @@ func parseStep(line string) (step, error) {
 	case "entries":
 		s.verb, s.args = first, []string{rest}
 		return s, nil
+	case "until":
+		return parseUntil(rest)
 	case "raw":
 		s.verb, line = "raw", rest
 	}
@@ -121,6 +125,18 @@ func parseStep(line string) (step, error) {
 		return s, err
 	}
 	return s, s.parseBody(parts[2])
+}
+
+// parseUntil reads FIELD=VALUE and the request that follows it.
+func parseUntil(text string) (step, error) {
+	condition, request, _ := strings.Cut(text, " ")
+	path, value, ok := strings.Cut(condition, "=")
+	if !ok {
+		return step{}, fmt.Errorf("%q is not FIELD=VALUE", condition)
+	}
+	s, err := parseStep(request)
+	s.until = &field{path, value}
+	return s, err
 }
 
 func (s *step) parseAPI(text string) error {

@@ -116,7 +116,7 @@ func (s *subject) play(st *step) error {
 }
 
 // ask sends a request and takes its answer, if that is wanted now. Where a transaction is being ended it asks again, as every
-// client does: how long that takes is no answer.
+// client does: how long that takes is no answer. The same goes for the condition of an until line.
 func (s *subject) ask(st *step, version int16) error {
 	for deadline := time.Now().Add(patience); ; time.Sleep(10 * time.Millisecond) {
 		c, err := s.send(st, version)
@@ -127,7 +127,9 @@ func (s *subject) ask(st *step, version int16) error {
 			return err
 		}
 		last := len(s.exchanges) - 1
-		if !slices.ContainsFunc(s.exchanges[last].fields, underWay) || time.Now().After(deadline) {
+		fields := s.exchanges[last].fields
+		early := slices.ContainsFunc(fields, underWay) || st.until != nil && !slices.Contains(fields, *st.until)
+		if !early || time.Now().After(deadline) {
 			return nil
 		}
 		s.exchanges = s.exchanges[:last]
