@@ -118,8 +118,13 @@ type accepted struct {
 //go:embed accepted.txt
 var acceptedText string
 
-// mostAccepted bounds the accepted differences: they are exceptions.
-const mostAccepted = 34
+// mostAccepted bounds the accepted differences: they are exceptions. Share groups, streams groups and telemetry differ from Kafka by
+// design, and have a bound of their own.
+const mostAccepted, mostRedesigned = 24, 12
+
+func (a *accepted) redesigned() bool {
+	return slices.ContainsFunc([]string{"Share", "Streams", "Telemetry"}, func(word string) bool { return strings.Contains(a.api, word) })
+}
 
 // parseAccepted reads lines of API | case | field | reason.
 func parseAccepted(text string) ([]*accepted, error) {
@@ -144,8 +149,9 @@ func parseAccepted(text string) ([]*accepted, error) {
 		}
 		all = append(all, a)
 	}
-	if len(all) > mostAccepted {
-		return nil, fmt.Errorf("%d differences are accepted, at most %d may be", len(all), mostAccepted)
+	others := len(slices.DeleteFunc(slices.Clone(all), (*accepted).redesigned))
+	if others > mostAccepted || len(all)-others > mostRedesigned {
+		return nil, fmt.Errorf("%d and %d differences are accepted, at most %d and %d may be", others, len(all)-others, mostAccepted, mostRedesigned)
 	}
 	return all, nil
 }

@@ -59,7 +59,7 @@
 //
 // # Accepted differences
 //
-// accepted.txt lists at most 34 differences that are meant: one API, one case, one field (with what is in it), and the
-// reason. A difference
+// accepted.txt lists at most 24 differences that are meant, and 12 more for share groups, streams groups and telemetry: one API,
+// one case, one field (with what is in it), and the reason. A difference
 // that is not listed fails, and so does a listed one that no longer occurs.
 package main
