@@ -59,7 +59,7 @@ var shareGroupKeys = []Key{
 	{Name: shareBackoff, Kind: Int, Default: "0", check: atLeast(0), unlisted: true,
 		Doc: "Delay before the first redelivery of a released or expired record. It doubles with each further delivery; 0 redelivers at once." + schemaConfig},
 	{Name: "share.assignment.interval.ms", Kind: Int, Default: "1000", Brokers: from("group.share.assignment.interval.ms"), check: atLeast(0),
-		Doc: "Minimum time between two computations of the share group's target assignment."},
+		Doc: "Minimum time between two computations of the share group's target assignment. A joining member does not wait for it."},
 	{Name: "share.assignor.offload.enable", Kind: Boolean, Default: "true", unlisted: true, Doc: offloadDoc},
 	{Name: shareOffsetReset, Kind: String, Default: "latest", check: offsetReset,
 		Doc: "Where the share group starts in a partition that it has not read: latest, earliest, or by_duration: followed by an ISO 8601 duration such as PT1H."},
