@@ -52,7 +52,8 @@ func TestSecureClusterGrows(t *testing.T) {
 		args := []string{"start", fmt.Sprintf("--secure=%s", filepath.Join(dir, fmt.Sprint("node-", node))), "--http=127.0.0.1:0", "--data", filepath.Join(data, fmt.Sprint(node))}
 		p := startProcess(t, nil, append(args, more...)...)
 		eventually(t, fmt.Sprintf("node %d listens", node), func() bool {
-			return strings.Contains(p.out.String(), " listening on ") || strings.Contains(p.err.String(), "millrace: ")
+			stderr := strings.ReplaceAll(p.err.String(), "millrace: console at ", "") // no error, and it can arrive before stdout
+			return strings.Contains(p.out.String(), " listening on ") || strings.Contains(stderr, "millrace: ")
 		})
 		return p
 	}
