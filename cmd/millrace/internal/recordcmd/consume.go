@@ -299,7 +299,8 @@ func (c *consumer) poll(ctx context.Context, limit int, last time.Time) (kgo.Fet
 
 // printRecords prints the records of one poll and returns how many there were.
 func (c *consumer) printRecords(fetches kgo.Fetches) (int, error) {
-	for _, e := range fetches.Errors() {
+	if errs := fetches.Errors(); len(errs) > 0 {
+		e := errs[0]
 		if group := cmp.Or(c.o.group, c.o.shareGroup); e.Topic == "" && group != "" {
 			return 0, admin.GroupError{Group: group, Err: e.Err}
 		}
