@@ -2,7 +2,6 @@ package trial
 
 import (
 	"encoding/binary"
-	"fmt"
 	"hash/crc32"
 	"maps"
 	"slices"
@@ -83,14 +82,14 @@ func (b *broker) firstLook(logs []*partitionLog) []leftOvers {
 	all := make([]leftOvers, len(logs))
 	dirs := make([]string, len(logs))
 	ends := make([]int64, len(logs))
+	homes := b.trial.oracle.homes.of(logs)
 	for i, l := range logs {
 		all[i].batches = make(map[int64]leftOver)
-		dirs[i] = fmt.Sprintf("%x-%d/", l.topic.id[:], l.index)
 		for _, s := range surveys {
-			if s.Partition.Topic != l.topic.id || s.Partition.Index != l.index {
+			if s.Partition.Topic != l.topic.id || s.Partition.Index != l.index || s.Shard != homes[i].shard {
 				continue
 			}
-			all[i].start, ends[i] = s.Start, s.End
+			all[i].start, ends[i], dirs[i] = s.Start, s.End, s.Directory+"/"
 			for _, x := range s.Batches {
 				if slices.ContainsFunc(x.Places, func(p wal.Place) bool {
 					data, end := images[p.File], p.At+int64(p.To-p.From)
@@ -103,7 +102,7 @@ func (b *broker) firstLook(logs []*partitionLog) []leftOvers {
 		}
 	}
 	b.node.Certain(isSegment, func(path string, data []byte) {
-		if i := slices.IndexFunc(dirs, func(dir string) bool { return strings.Contains(path, dir) }); i >= 0 {
+		if i := slices.IndexFunc(dirs, func(dir string) bool { return dir != "" && strings.Contains(path, dir) }); i >= 0 {
 			inSegment(data, ends[i], all[i].batches)
 		}
 	})
