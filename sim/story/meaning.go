@@ -170,7 +170,7 @@ var meanings = []struct {
 	{regexp.MustCompile(`if all nodes lost power now`), Meaning{"D2", classLoss,
 		"a record is durable on a majority of its replicas at the moment of its acks=all response",
 		"a power failure loses acknowledged records"}},
-	{regexp.MustCompile(`an acknowledged batch .* is not there|: lost(?:-write)?: |is gone, the log ends at|was not read`), Meaning{"D1, D2", classLoss,
+	{regexp.MustCompile(`an acknowledged batch .* is not there|: lost(?:-write)?: |is gone, the log ends at|the log has offsets \d+ to \d+, want at least|was not read`), Meaning{"D1, D2", classLoss,
 		"a record that was acknowledged or read is never lost",
 		"acknowledged records are lost"}},
 	{regexp.MustCompile(`holds record .*, and now|: inconsistent-offsets?: `), Meaning{"D1", classLoss,

@@ -30,8 +30,10 @@ type queueHistory struct {
 	refusals []*shareAck
 }
 
-func (q *queueHistory) String() string {
-	return fmt.Sprintf("share group %s, %s-%d", q.era.name, jobsTopic, q.partition)
+func (q *queueHistory) String() string { return "share group " + q.name() }
+
+func (q *queueHistory) name() string {
+	return fmt.Sprintf("%s, %s-%d", q.era.name, jobsTopic, q.partition)
 }
 
 func (q *queueHistory) record(offset int64) *recordHistory {
@@ -248,7 +250,8 @@ func (w *queueWorkload) violated(q *queueHistory, r *recordHistory, format strin
 	for _, at := range slices.Sorted(maps.Keys(lines)) {
 		history.WriteString(strings.Join(lines[at], ""))
 	}
-	w.t.failf("%v: offset %d %s%s", q, r.offset, fmt.Sprintf(format, args...), history.String())
+	what := fmt.Sprintf("offset %d %s", r.offset, fmt.Sprintf(format, args...))
+	w.t.failf("%v: %s%s", q, what, history.String())
 	return false
 }
 

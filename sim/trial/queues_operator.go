@@ -69,9 +69,9 @@ func (w *queueWorkload) describe(c *client.Client, era *shareEra) ([]int64, erro
 	for p, start := range starts {
 		switch q := era.queues[p]; {
 		case start < q.described || start < 0 && open[p] || start >= 0 && start < q.least:
-			w.t.failf("%v: the start offset fell to %d from %d", q, start, max(q.described, q.least))
+			w.t.failf("share group %s: the start offset fell to %d from %d", q.name(), start, max(q.described, q.least))
 		case open[p] && !era.plan.Letters && start < w.starts[p]: // a waiting dead letter holds the start back
-			w.t.failf("%v: the start offset %d is below the log start %d", q, start, w.starts[p])
+			w.t.failf("share group %s: the start offset %d is below the log start %d", q.name(), start, w.starts[p])
 		case start >= 0:
 			q.described, q.owed = start, min(q.owed, start)
 			w.reached["start offsets described"]++
