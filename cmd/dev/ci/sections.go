@@ -57,7 +57,7 @@ func (o options) sections() []section {
 	list := []section{
 		{name: "package", steps: commands("make reproducible")},
 		{name: "importing", turn: 1, steps: commands(".ci/importing")},
-		{name: "test", steps: []step{{command: "make -s test TESTFLAGS='-json -count=1'", read: readTests}}},
+		{name: "test", steps: []step{{command: "make -s test TESTFLAGS='-json -count=1 -timeout 25m'", read: readTests}}},
 		{name: "dist", turn: 2, steps: commands("make cross dist", ".ci/packages/try")},
 		{name: "race", steps: []step{{command: "make -s race TESTFLAGS='-json -count=1 -short -timeout 25m'" + o.except(slowRace), read: readTests}}},
 	}
