@@ -43,6 +43,10 @@ func askMillrace(p pair) (v verdict) {
 func parse(d document, stored bool) (schema.Schema, parseResult) {
 	source := schema.Source{Text: d.Text, Stored: stored}
 	for i, text := range d.Imports {
+		// A schema is validated when it is registered, and trusted as a reference after that. Java does both in one step.
+		if _, err := avro.Parse(schema.Source{Text: text, Imports: source.Imports, Stored: stored}); err != nil {
+			return nil, parseResult{Refusal: err.Error()}
+		}
 		source.Imports = append(source.Imports, schema.Import{Name: fmt.Sprint("import", i), Text: text})
 	}
 	s, err := avro.Parse(source)
