@@ -33,7 +33,7 @@ func (l *Log) BeginCheckpoint() *PendingCheckpoint {
 func (l *Log) describe() Checkpoint {
 	c := Checkpoint{ID: l.id, LogStart: l.logStart, End: l.end, LastStable: l.lastStable(), Epochs: slices.Clone(l.epochs),
 		Segments: l.planned(true), Generations: l.generations.Load(), Marks: l.marks,
-		Aborted: l.plannedAborted()}
+		Aborted: l.plannedAborted(), External: l.external()}
 	if l.taken != nil && l.taken.begun {
 		c.Marks = l.taken.marks
 	}

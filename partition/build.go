@@ -83,6 +83,11 @@ func (w *builder) note(h *batch.Header, one []byte) {
 	if h.Control() {
 		w.noteAborted(h, one[:h.Size()])
 	}
+	i.noteCompacted(h, one)
+}
+
+// noteCompacted records what a segment must know of a batch that may have been compacted, here or in another cluster.
+func (i *SegmentInfo) noteCompacted(h *batch.Header, one []byte) {
 	if horizon, ok := h.Horizon(); ok && horizon > 0 && (i.Horizon == 0 || horizon < i.Horizon) {
 		i.Horizon = horizon
 	}

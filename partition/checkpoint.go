@@ -34,6 +34,7 @@ type Checkpoint struct {
 	Producers []byte
 	// Aborted are the aborted transactions whose markers the segments hold, by their markers.
 	Aborted []AbortedTransaction
+	External
 }
 
 // SegmentInfo describes a segment file.

@@ -27,7 +27,7 @@ const (
 
 // Encode appends the checkpoint as a cluster of some level has it, with its format version, to b.
 func (c *Checkpoint) Encode(b []byte, at level.Level) []byte {
-	if at >= level.Two || len(c.Aborted) > 0 { // transactions are of level 2
+	if at >= level.Two || len(c.Aborted) > 0 || c.used() { // transactions are of level 2
 		return c.encodeSections(b)
 	}
 	b = append(b, checkpointOfOne)
@@ -59,7 +59,7 @@ func (c *Checkpoint) encodeSections(b []byte) []byte {
 		put(sectionMarks, len(c.Marks) == 0, c.appendMarks)
 		put(sectionProducers, false, func(b []byte) []byte { return append(b, c.Producers...) })
 		put(sectionAborted, len(c.Aborted) == 0, func(b []byte) []byte { return appendAborted(b, c.Aborted) })
-		return b
+		return c.appendSections(b)
 	})
 }
 
@@ -273,7 +273,7 @@ func (c *Checkpoint) section(tag uint64, f *fields) bool {
 		c.Aborted = f.aborted()
 		f.Bad = f.Bad || len(c.Aborted) == 0
 	default:
-		return false
+		return c.readSection(tag, f)
 	}
 	return true
 }

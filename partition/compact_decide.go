@@ -84,6 +84,9 @@ func (v *View) Dirt(c CompactionConfig, wall int64) Dirt {
 	case v.Compacting:
 		d.Held = "it was compacted; the new segments replace the old ones at the next checkpoint"
 		return d
+	case v.Remote != nil:
+		d.Held = "the partition has records in remote storage"
+		return d
 	case !v.Whole:
 		d.Held = "the replica is missing records and is being repaired"
 		return d

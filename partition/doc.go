@@ -158,6 +158,16 @@
 //
 // A hole may hide a marker. A log that serves despite a hole rejects committed reads before it (ErrMissing).
 //
+// # Remote storage
+//
+// The offsets that the remote list covers (package remote) are no hole: a replica need not hold them, and no fill brings them.
+// Each replica evicts its own segments by local retention. Reads below View.LocalStart go to the object store.
+//
+// # Imports
+//
+// A mirror or a restore appends batches with their own offsets and leader epochs ([Log.Import]). A gap makes the active segment
+// sparse. Apache Kafka's abort markers lack the first offset, so the log keeps it for them in External.Foreign.
+//
 // # Encodings
 //
 // Since feature level 2, checkpoints, manifests and segment descriptions consist of tagged sections (package sections),
@@ -177,6 +187,9 @@
 //	15 aborted     u × transaction { producer id z, marker minus the marker before z, marker minus first offset z,
 //	               last stable offset after the marker minus the marker z }
 //	17 queues      of a manifest, since level 6, if there are any: a queue.Set
+//	19 remote      since level 6: a remote.List
+//	21 import      since level 6: number u | flags u8 (1 active, 2 matched)
+//	23 foreign     since level 6: as section 15
 //	of a segment:
 //	 1 file        base z, offsets z, bytes z, index entries z, max timestamp z, first timestamp z, first wall z, last wall z,
 //	               position of the last index entry z, generation z, flags z (1 sparse, 2 transactional), checksum z,

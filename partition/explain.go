@@ -3,6 +3,7 @@ package partition
 import (
 	"bytes"
 	"errors"
+	"slices"
 
 	"millrace/partition/batch"
 )
@@ -43,6 +44,8 @@ type ExplainedSegment struct {
 	Active       bool  `json:"active"`
 	Compacted    bool  `json:"compacted"`
 	MaxTimestamp int64 `json:"maxTimestamp"`
+	// Remote means that it is an extent in the object store.
+	Remote bool `json:"remote,omitempty"`
 }
 
 // ExplainedBatch is a batch in an Explanation.
@@ -98,6 +101,11 @@ func (l *Log) Explain(offset int64, c *CompactionConfig, wall int64) (Explanatio
 	case offset >= v.End:
 		e.State = "beyond"
 		return e, nil
+	}
+	if offset < v.LocalStart {
+		x := v.Remote.From(offset)[0]
+		e.Segment = &ExplainedSegment{Base: x.Start, End: x.End, Bytes: x.Bytes, MaxTimestamp: x.MaxTimestamp, Remote: true}
+		return e, l.explainBatch(&e)
 	}
 	i := v.segmentAt(offset)
 	info := v.segment(i).info
@@ -159,7 +167,11 @@ func (l *Log) ReadBatch(offset int64) (b []byte, next int64, err error) {
 
 // batchAt reads the batch that holds an offset, or the next one, and returns where its range ends; nil at the end.
 func (l *Log) batchAt(offset int64) ([]byte, batch.Header, int64, error) {
-	r, err := l.Read(offset, 1, true)
+	var r *Range
+	err := l.AwaitRemote(func() (err error) {
+		r, err = l.Read(offset, 1, true)
+		return err
+	})
 	if err != nil {
 		return nil, batch.Header{}, 0, err
 	}
@@ -172,9 +184,9 @@ func (l *Log) batchAt(offset int64) ([]byte, batch.Header, int64, error) {
 	return b, h, r.Next, err
 }
 
-// bytes copies the parts and checks the batches, since they are looked into here.
-func (r *Range) bytes(l *Log) ([]byte, error) {
-	out := make([]byte, 0, r.Bytes)
+// appendTo copies the parts.
+func (r *Range) appendTo(out []byte) ([]byte, error) {
+	out = slices.Grow(out, r.Bytes)
 	for _, p := range r.Parts {
 		if p.File == nil {
 			out = append(out, p.Bytes...)
@@ -186,7 +198,16 @@ func (r *Range) bytes(l *Log) ([]byte, error) {
 			return nil, errors.Join(err, ErrCorrupt)
 		}
 	}
-	err := batch.Batches(out, func(_ *batch.Header, one []byte) error { return batch.CheckCRC(one) })
+	return out, nil
+}
+
+// bytes copies the parts and checks the batches, since they are looked into here.
+func (r *Range) bytes(l *Log) ([]byte, error) {
+	out, err := r.appendTo(nil)
+	if err != nil || r.block != nil {
+		return out, err
+	}
+	err = batch.Batches(out, func(_ *batch.Header, one []byte) error { return batch.CheckCRC(one) })
 	if err != nil {
 		err = errors.Join(err, ErrCorrupt)
 		l.suspect(r.View, r.View.segmentAt(r.Next-1), err)

@@ -217,5 +217,5 @@ func (l *Log) overlaps(s SegmentInfo) bool {
 
 // Wanted returns the holes for which no fill is pending. Only the owner calls it.
 func (l *Log) Wanted() []OffsetRange {
-	return holesIn(l.logStart, l.end, heldBy(l.planned(false)))
+	return holesIn(l.neededFrom(), l.end, heldBy(l.planned(false)))
 }

@@ -70,7 +70,7 @@ func (v *View) Holes() []OffsetRange {
 	if v.Whole {
 		return nil
 	}
-	return holesIn(v.LogStart, v.End, v.Held())
+	return holesIn(v.PendingFrom(), v.End, v.Held())
 }
 
 // infos describes the segments.
@@ -82,12 +82,15 @@ func (v *View) infos() []SegmentInfo {
 	return out
 }
 
-// Whole reports whether the published log has every offset between its start and its end.
+// Whole reports whether the published log has every offset between its start and its end, locally or in the object store.
 func (l *Log) Whole() bool { return l.view.Load().Whole }
 
 func (l *Log) isComplete() bool {
 	n := len(l.rolled)
-	return !l.gaps && l.firstBase() <= l.logStart && (n == 0 || l.rolled[n-1].info.End == l.info.Base)
+	if !l.gaps && (n == 0 || l.rolled[n-1].info.End == l.info.Base) {
+		return l.firstBase() <= l.neededFrom()
+	}
+	return l.remote != nil && len(holesIn(l.neededFrom(), l.end, heldBy(l.segments()))) == 0
 }
 
 // MarkDamaged hides a corrupt segment from readers, and reports whether the segment exists. Its range becomes a hole. The file
@@ -127,7 +130,7 @@ func (l *Log) releaseCorrupt() {
 	}
 	held := heldBy(l.planned(false))
 	l.damaged = slices.DeleteFunc(slices.Clone(l.damaged), func(r *rolledSegment) bool {
-		if len(holesIn(max(r.info.Base, l.logStart), r.info.End, held)) > 0 {
+		if len(holesIn(max(r.info.Base, l.neededFrom()), r.info.End, held)) > 0 {
 			return false
 		}
 		l.doomed = append(l.doomed, r.seg)

@@ -6,6 +6,7 @@ import (
 
 	"millrace/node/host"
 	"millrace/partition/batch"
+	"millrace/partition/remote"
 )
 
 // Batch is one committed batch as its raft entry describes it. Append uses nothing else: neither clock nor configuration.
@@ -41,6 +42,10 @@ type Log struct {
 	open    []openTransaction
 	aborted []AbortedTransaction
 
+	// remote, importing and foreign are the fields of External.
+	remote    *remote.List
+	importing ImportState
+	foreign   []AbortedTransaction
 	// entries are index entries of the active segment from number entriesFrom on; the first flushed ones are written.
 	entries     []indexEntry
 	entriesFrom int64
@@ -135,6 +140,7 @@ func (l *Log) Append(b Batch) error {
 		l.info.FirstTimestamp, l.info.FirstWall = h.MaxTimestamp, b.Wall
 	}
 	l.info.Bytes += size
+	l.info.noteCompacted(&h, b.Bytes)
 	l.info.Transactional = l.info.Transactional || h.Transactional() || h.Control()
 	l.info.MaxTimestamp = max(l.info.MaxTimestamp, h.MaxTimestamp)
 	l.info.LastWall = b.Wall
@@ -217,6 +223,16 @@ func (l *Log) SetLogStart(offset int64) error {
 	if offset == l.end {
 		l.Roll()
 	}
+	l.remote, l.foreign = l.remote.Trim(offset), markersFrom(l.foreign, offset)
+	l.deleteBelow(offset)
+	l.epochs = epochsFrom(l.epochs, offset)
+	l.dirty = true
+	l.Publish()
+	return nil
+}
+
+// deleteBelow dooms the rolled segments that end at an offset or before.
+func (l *Log) deleteBelow(offset int64) {
 	n := 0
 	for n < len(l.rolled) && l.rolled[n].info.End <= offset {
 		l.doomed = append(l.doomed, l.rolled[n].leave())
@@ -225,10 +241,6 @@ func (l *Log) SetLogStart(offset int64) error {
 	l.setRolled(slices.Clone(l.rolled[n:]))
 	l.forgetFillsBelow(offset)
 	l.tail.forgetBelow(l.firstBase())
-	l.epochs = epochsFrom(l.epochs, offset)
-	l.dirty = true
-	l.Publish()
-	return nil
 }
 
 func (l *Log) setRolled(rolled []*rolledSegment) {

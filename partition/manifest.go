@@ -26,6 +26,7 @@ type Manifest struct {
 	Producers []byte
 	// Queues are those of the share groups. A Log does not keep them; its owner does.
 	Queues *queue.Set
+	External
 }
 
 // Manifest describes the log with everything appended. Only the owner calls it.
@@ -37,12 +38,13 @@ func (l *Log) Manifest() Manifest {
 
 // ManifestImage is Manifest with the producers apart and not encoded yet, which another task can do.
 func (l *Log) ManifestImage() (Manifest, ProducersImage) {
-	return Manifest{ID: l.id, LogStart: l.logStart, End: l.end, LastStable: l.lastStable(), Epochs: slices.Clone(l.epochs)}, l.producers.Image()
+	return Manifest{ID: l.id, LogStart: l.logStart, End: l.end, LastStable: l.lastStable(), Epochs: slices.Clone(l.epochs),
+		External: l.external()}, l.producers.Image()
 }
 
 // Encode appends the manifest as a cluster of some level has it, with its format version, to b.
 func (m *Manifest) Encode(b []byte, at level.Level) []byte {
-	if at >= level.Two || m.Queues != nil { // queues prove the level, which this node may not have seen yet
+	if at >= level.Two || m.used() || m.Queues != nil { // queues prove the level, which this node may not have seen yet
 		b = m.ID.append(append(b, manifestVersion))
 		return sections.AppendSized(b, func(b []byte) []byte {
 			b = sections.Append(b, sectionBounds, func(b []byte) []byte { return appendSigned(b, m.LogStart, m.End, m.LastStable) })
@@ -53,7 +55,7 @@ func (m *Manifest) Encode(b []byte, at level.Level) []byte {
 			if m.Queues != nil {
 				b = sections.Append(b, sectionQueues, m.Queues.Encode)
 			}
-			return b
+			return m.appendSections(b)
 		})
 	}
 	b = m.ID.append(append(b, manifestOfOne))
@@ -105,7 +107,7 @@ func (m *Manifest) section(tag uint64, f *fields) bool {
 			f.Fail()
 		}
 	default:
-		return false
+		return m.readSection(tag, f)
 	}
 	return true
 }
@@ -204,6 +206,7 @@ func (l *Log) Install(m Manifest, kept bool) error {
 
 // take makes the manifest the state of a log that ends where the manifest does.
 func (l *Log) take(m Manifest) error {
+	l.setExternal(m.External)
 	producers, err := DecodeProducers(m.Producers)
 	if err != nil {
 		return fmt.Errorf("install a manifest of %v: %w", l.id, err)

@@ -65,6 +65,7 @@ func open(s *Shared, dir string, c Checkpoint) (*Log, error) {
 	}
 	l := newLog(s, dir, c.ID)
 	l.logStart, l.end, l.epochs, l.marks = c.LogStart, c.End, slices.Clone(c.Epochs), slices.Clone(c.Marks)
+	l.setExternal(c.External)
 	last := len(c.Segments) - 1
 	l.info = c.Segments[last]
 	var err error

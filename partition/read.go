@@ -7,6 +7,7 @@ import (
 
 	"millrace/node/host"
 	"millrace/partition/batch"
+	"millrace/partition/remote"
 )
 
 // Range is a piece of a log, ready to be sent: whole batches, the first of which holds the offset that was asked for (or
@@ -21,10 +22,17 @@ type Range struct {
 	View *View
 
 	source *source
+	// block and index are set instead of source if the batches are from the object store.
+	block *remote.Pin
+	index *remote.Index
 }
 
 // Release lets go of segments and buffers. The parts must not be used afterwards.
 func (r *Range) Release() {
+	if r.block != nil {
+		r.block.Release()
+		r.block, r.Parts = nil, nil
+	}
 	if r.source != nil {
 		r.source.close()
 		r.source, r.Parts = nil, nil
@@ -33,7 +41,8 @@ func (r *Range) Release() {
 
 // Read finds whole batches from the one that holds offset on, below the end, up to maxBytes; with atLeastOne the first
 // batch is given even when it is larger. A range does not cross segments, and is empty at the end of the log.
-// ErrOffsetOutOfRange below the log start and above the end; ErrMissing in a hole; ErrDropped; ErrCorrupt.
+// ErrOffsetOutOfRange below the log start and above the end; ErrMissing in a hole; ErrDropped; ErrCorrupt. It never waits
+// for the object store, but starts a download and returns a *remote.Loading.
 func (l *Log) Read(offset int64, maxBytes int, atLeastOne bool) (*Range, error) {
 	return l.read(offset, maxBytes, atLeastOne, false)
 }
@@ -75,6 +84,12 @@ func (l *Log) read(offset int64, maxBytes int, atLeastOne, committed bool) (*Ran
 func (l *Log) readView(v *View, offset, stop int64, maxBytes int, atLeastOne, committed bool) (r *Range, again bool, err error) {
 	r = &Range{View: v, Next: offset}
 	for at := offset; at < stop; at = r.Next {
+		if at < v.LocalStart {
+			if past, err := l.readRemote(r, at, stop, maxBytes, atLeastOne); !past {
+				return r, false, err
+			}
+			continue
+		}
 		i := v.segmentAt(at)
 		info := &v.segment(i).info
 		if info.Base > at {

@@ -41,7 +41,7 @@ func (l *Log) ReadSpan(offset, end int64, maxBytes int, atLeastOne, committed bo
 func (l *Log) batchEnd(v *View, offset int64) (end int64, again bool, err error) {
 	i := v.segmentAt(offset)
 	info := &v.segment(i).info
-	if info.Base > offset || info.vacant() || offset == info.End-1 {
+	if offset < v.LocalStart || info.Base > offset || info.vacant() || offset == info.End-1 {
 		return offset + 1, false, nil
 	}
 	x := l.shared.pin(v, i)
@@ -67,6 +67,11 @@ func (r *Range) Plain(offset int64) bool {
 
 // Batches calls do with the header of each batch of a range that was read from offset on. load reads the whole batch.
 func (r *Range) Batches(offset int64, do func(h *batch.Header, load func() ([]byte, error)) error) error {
+	if r.block != nil {
+		return batch.Batches(r.Parts[0].Bytes, func(h *batch.Header, one []byte) error {
+			return do(h, func() ([]byte, error) { return one, nil })
+		})
+	}
 	x := r.source
 	if x == nil {
 		return nil

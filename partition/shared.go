@@ -6,6 +6,7 @@ import (
 
 	"millrace/node/host"
 	"millrace/partition/batch"
+	"millrace/partition/remote"
 )
 
 const defaultIndexInterval = 4096
@@ -44,6 +45,8 @@ type Options struct {
 	SpareBytes int64
 	// Damaged is told when a reader found a segment damaged, from the reader's task: it must not block. Nil tells nobody.
 	Damaged func(id ID, base, generation int64)
+	// Remote reads what logs have in the object store; nil without one.
+	Remote *remote.Cache
 }
 
 func (o *Options) fill() {

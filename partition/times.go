@@ -43,7 +43,7 @@ func (v *View) lastEpoch() int32 {
 func (l *Log) EpochEnd(epoch int32) (int32, int64) { return l.view.Load().EpochEnd(epoch) }
 
 // OffsetForTime is the first record, from the log start on, whose timestamp is at least ts. false when there is none. It
-// may decompress batches, under a bound. ErrMissing when the answer may lie in a hole.
+// may decompress batches, under a bound. ErrMissing when the answer may lie in a hole; a *remote.Loading as in Read.
 func (l *Log) OffsetForTime(ts int64) (Position, bool, error) {
 	for {
 		v := l.view.Load()
@@ -63,7 +63,10 @@ func (l *Log) OffsetForTime(ts int64) (Position, bool, error) {
 
 // search looks through the segments of a view. again says that one was deleted meanwhile.
 func (l *Log) search(v *View, ts int64) (p Position, found, again bool, err error) {
-	at := v.LogStart
+	if p, found, err = l.searchRemote(v, ts); found || err != nil {
+		return p, found, false, err
+	}
+	at := v.LocalStart
 	for i := v.segmentAt(at); i < v.Segments(); i++ {
 		info := &v.segment(i).info
 		if info.Base > at {
@@ -117,8 +120,16 @@ func (x *source) searchBatch(pos int64, h *batch.Header, ts, start int64) (p Pos
 	if err != nil {
 		return p, false, err
 	}
-	coders := x.shared.coders.Get()
-	defer x.shared.coders.Put(coders)
+	if p, found, err = x.shared.searchRecords(b, h, ts, start); err != nil {
+		err = x.corrupt(pos, err)
+	}
+	return p, found, err
+}
+
+// searchRecords finds the first record of a batch from offset start on with a timestamp of at least ts.
+func (s *Shared) searchRecords(b []byte, h *batch.Header, ts, start int64) (p Position, found bool, err error) {
+	coders := s.coders.Get()
+	defer s.coders.Put(coders)
 	look := func() {
 		var records *batch.Records
 		if records, err = batch.Read(b, coders, 0); err != nil {
@@ -136,10 +147,7 @@ func (x *source) searchBatch(pos int64, h *batch.Header, ts, start int64) (p Pos
 	if h.Codec() == batch.None {
 		look()
 	} else {
-		x.shared.host.Tasks.Compute("search batch", len(b), look)
-	}
-	if err != nil {
-		err = x.corrupt(pos, err)
+		s.host.Tasks.Compute("search batch", len(b), look)
 	}
 	return p, found, err
 }
@@ -179,6 +187,10 @@ func (l *Log) MaxTimestamp() (Position, bool, error) {
 // greatest is the greatest timestamp from the log start on. Of the batch that the log start lies in all records count,
 // which is as exact as batch headers are.
 func (l *Log) greatest(v *View) (int64, bool, error) {
+	if v.LogStart < v.LocalStart {
+		greatest, err := l.greatestRemote(v)
+		return greatest, false, err
+	}
 	first := v.segmentAt(v.LogStart)
 	greatest := int64(-1)
 	for i := first + 1; i < v.Segments(); i++ {
@@ -218,6 +230,7 @@ func (l *Log) RollNeeded(incoming Incoming, c RollConfig, wall int64) bool {
 // RetentionStart is the log start that retention asks for at that wall clock, and whether it is above the present one.
 // It may be the end: then the segment being written is given up too.
 func (l *Log) RetentionStart(c RetentionConfig, wall int64) (int64, bool) {
-	start := retentionStart(l.logStart, l.segments(), l.rolledBytes+l.info.Bytes, c, wall)
+	segments, bytes := l.retained()
+	start := retentionStart(l.logStart, segments, bytes, c, wall)
 	return start, start > l.logStart
 }

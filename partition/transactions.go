@@ -57,8 +57,13 @@ func (l *Log) endTransaction(h *batch.Header, b *Batch) {
 	coders := l.shared.coders.Get()
 	m, ok := batch.Marker(b.Bytes, coders)
 	l.shared.coders.Put(coders)
-	if !ok {
+	since := l.producers.OpenSince(h.ProducerID)
+	if !ok && (h.Count > 0 || since < 0) { // compaction leaves a marker without its record once the transaction has none
 		return
+	}
+	if ok && !m.Commit && m.First < 0 && since >= 0 {
+		m.First = since
+		l.foreign = append(l.foreign, AbortedTransaction{ProducerID: h.ProducerID, First: since, Marker: h.BaseOffset})
 	}
 	l.producers.End(h.ProducerID, h.ProducerEpoch, m.CoordinatorEpoch, b.Wall)
 	l.open = slices.DeleteFunc(l.open, func(o openTransaction) bool {
@@ -129,7 +134,11 @@ func abortedIn(list []AbortedTransaction, s *SegmentInfo) []AbortedTransaction {
 func (w *builder) noteAborted(h *batch.Header, one []byte) {
 	coders := w.log.shared.coders.Get()
 	defer w.log.shared.coders.Put(coders)
-	if m, ok := batch.Marker(one, coders); ok && !m.Commit && m.First >= 0 {
+	m, ok := batch.Marker(one, coders)
+	if m.First < 0 {
+		m.First = w.log.view.Peek().foreignFirst(h.BaseOffset)
+	}
+	if ok && !m.Commit && m.First >= 0 {
 		w.aborted = append(w.aborted, AbortedTransaction{ProducerID: h.ProducerID, First: m.First, Marker: h.BaseOffset})
 	}
 }

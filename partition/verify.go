@@ -143,7 +143,8 @@ func (x *source) checkOnce(v *View, h *handle, pos, end int64) error {
 // checkAll checks a whole segment.
 func (x *source) checkAll(v *View) error {
 	x.seg.ref.Acquire() // it is pinned, so this cannot fail; the source lets go of it
-	y := &source{shared: x.shared, seg: x.seg, entries: x.entries, from: x.from, size: x.size, whole: x.size, info: x.info, rolled: true}
+	y := &source{shared: x.shared, seg: x.seg, entries: x.entries, from: x.from, size: x.size, whole: x.size, info: x.info, rolled: true,
+		chunks: x.chunks, states: make([]chunkState, len(x.chunks))} // the end of an imported segment may be only in memory
 	defer y.close()
 	return y.verify(v, x.info, func(int) bool { return true }, nil)
 }
@@ -163,7 +164,7 @@ func (x *source) checkPiece(v *View, from, to int64, memory ...*chunk) error {
 	if err != nil {
 		return err
 	}
-	pos, at := int64(e.pos), course{next: x.seg.base + int64(e.rel)}
+	pos, at := int64(e.pos), course{next: x.seg.base + int64(e.rel), sparse: x.info.Sparse}
 	buf := x.shared.host.Buffers.Get(int(min(to-pos, checkedPiece)))
 	defer func() { buf.Release() }()
 	for pos < to {

@@ -3,6 +3,8 @@ package partition
 import (
 	"slices"
 	"sort"
+
+	"millrace/partition/remote"
 )
 
 // OffsetRange is the offsets from Start up to, not including, End.
@@ -13,6 +15,12 @@ type View struct {
 	// LogStart is the first offset that may be read; End is the next offset, the high watermark; LastStable is the end
 	// of what read_committed consumers see.
 	LogStart, End, LastStable int64
+	// Remote is what the object store has. Offsets below LocalStart are read from there; it is LogStart if there are none.
+	Remote     *remote.List
+	LocalStart int64
+	// Import says whether the log copies another one, and foreign is External.Foreign.
+	Import  ImportState
+	foreign []AbortedTransaction
 	// Epochs are the known leader epochs, ascending.
 	Epochs []EpochStart
 	// MaxTimestamp is the greatest timestamp of all batches, -1 when there is none.
@@ -63,7 +71,11 @@ func (l *Log) Publish() {
 		MaxTimestamp: max(l.rolledTime, l.info.MaxTimestamp), Bytes: l.rolledBytes + l.info.Bytes,
 		rolled: l.rolled, chunks: l.tail.chunks, onDisk: l.onDisk,
 		active: rolledSegment{seg: l.active, info: l.info, entries: l.entries, from: l.entriesFrom, aborted: l.aborted}, Whole: l.isComplete(),
-		Marks: l.marks, Compacting: l.taken != nil, regress: l.regress, damaged: len(l.damaged) > 0}
+		Marks: l.marks, Compacting: l.taken != nil, regress: l.regress, damaged: len(l.damaged) > 0,
+		Remote: l.remote, LocalStart: l.localStart(), Import: l.importing, foreign: l.foreign}
+	if l.remote != nil {
+		v.MaxTimestamp = max(v.MaxTimestamp, l.remote.MaxTimestamp)
+	}
 	l.view.Store(v)
 	l.watchers.Wake()
 }

@@ -60,6 +60,8 @@ func Apply(image *Image, index uint64, c Command) (*Image, Result) {
 		result = next.setUser(c)
 	case SetToken:
 		result = next.setToken(c)
+	case interface{ apply(*Image) Result }:
+		result = c.apply(&next)
 	default:
 		result = next.applyPlacement(c)
 	}

@@ -37,6 +37,12 @@ const (
 	kindSoftDeleteTopic     = 40
 	kindUndeleteTopic       = 41
 	kindPurgeTopic          = 42
+	kindSetDocument         = 48
+	kindRestoreRecords      = 49
+	kindBeginImport         = 50
+	kindRaiseEpochs         = 51
+	kindEndImports          = 52
+	kindTruncatePartition   = 53
 )
 
 // commandLevel is the level of the cluster from which on there are commands of a kind.
@@ -51,7 +57,8 @@ func commandLevel(kind byte) level.Level {
 		return level.Four
 	case kindFenceShard, kindDecideFence:
 		return level.Five
-	case kindSoftDeleteTopic, kindUndeleteTopic, kindPurgeTopic:
+	case kindSoftDeleteTopic, kindUndeleteTopic, kindPurgeTopic,
+		kindSetDocument, kindRestoreRecords, kindBeginImport, kindRaiseEpochs, kindEndImports, kindTruncatePartition:
 		return level.Six
 	}
 	return level.One

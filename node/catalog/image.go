@@ -39,6 +39,10 @@ type Image struct {
 	Reasons ordered.Map[ordered.Int, *Reason]
 	// Resources holds the configs of everything but topics, by the key that ResourceKey gives.
 	Resources ordered.Map[ordered.String, *Resource]
+	// Imports are the topics that copy their records from elsewhere, or did so, by topic ID.
+	Imports ordered.Map[ID, *Import]
+	// Documents hold the state of remote storage, backups and mirrors.
+	Documents ordered.Map[ordered.String, *Document]
 	// Features holds the finalized feature levels by name.
 	Features ordered.Map[ordered.String, int16]
 	// Quotas holds the quotas of clients and IP addresses.

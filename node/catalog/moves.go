@@ -42,6 +42,8 @@ type Move struct {
 	Token  ID
 	Begun  int64
 	Reason string
+	// Truncation, if not nil, is where the partition ends in To.
+	Truncation *Truncation
 }
 
 // Grown is the replication factor that topics without an explicit one grow to; see Topic.Grows.
@@ -268,7 +270,10 @@ func decideMoves(i *Image, c DecideMoves) Result {
 		}
 		p := e.partition(d.ID)
 		p.Wants = wants(i, p, m)
-		i.noteSchemaLoss(m)
+		i.noteLoss(m)
+		if _, imported := i.Imports.Get(d.ID.Topic); imported { // the shard may not have followed RaiseEpochs yet
+			d.Epoch = max(d.Epoch, p.Base)
+		}
 		p.Shard, p.Replicas, p.Base, p.Moved = m.To, m.Replicas, d.Epoch+EpochStride, m.Number
 		decided := *m
 		decided.Decided = true

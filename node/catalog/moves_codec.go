@@ -68,12 +68,15 @@ func (m *Move) put(w *writer) {
 	w.id(m.Token)
 	w.int(m.Begun)
 	w.string(m.Reason)
+	if m.Truncation != nil {
+		m.Truncation.put(w)
+	}
 }
 
 func getMove(r *reader) *Move {
 	return &Move{
 		ID: getPartitionID(r), Number: r.Unsigned(), From: r.Unsigned(), To: r.Unsigned(), Replicas: r.nodes(), Was: r.nodes(),
-		Decided: r.bool(), Token: r.ID(), Begun: r.Signed(), Reason: r.string(),
+		Decided: r.bool(), Token: r.ID(), Begun: r.Signed(), Reason: r.string(), Truncation: getTruncation(r),
 	}
 }
 
@@ -97,5 +100,5 @@ func getMoveCommand(kind byte, r *reader) Command {
 	case kindDecideFence:
 		return getDecideFence(r)
 	}
-	return nil
+	return getImportCommand(kind, r)
 }

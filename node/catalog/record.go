@@ -51,7 +51,7 @@ func recordLevel(kind string) level.Level {
 		return level.Three
 	case "move", "gone", "reason":
 		return level.Four
-	case "deleted", "former":
+	case "deleted", "former", "document", "import":
 		return level.Six
 	}
 	return level.One
@@ -114,6 +114,7 @@ func Records(before, after *Image) []Record {
 		emit("user/"+string(name), is == nil, func(w *writer) { (*is).put(w) })
 	})
 	deletionRecords(before, after, emit)
+	importRecords(before, after, emit)
 	return records
 }
 
@@ -164,6 +165,10 @@ func (i *Image) restore(record Record, knows level.Level) error {
 	case "config":
 		c := &Resource{Type: ResourceType(r.int8()), Name: r.string(), Configs: r.configs()}
 		i.Resources = i.Resources.Set(ResourceKey(c.Type, c.Name), c)
+	case "document":
+		i.Documents = i.Documents.Set(ordered.String(name), &Document{r.Unsigned(), []byte(r.string())})
+	case "import":
+		i.Imports = i.Imports.Set(r.ID(), getImport(r))
 	case "feature":
 		i.Features = i.Features.Set(ordered.String(name), r.int16())
 	case "quota":

@@ -44,16 +44,24 @@ func RepairSchemas(topic ID, accepted uint64, highestID int32) SetConfigs {
 	}}
 }
 
-// noteSchemaLoss records a reassignment that is being decided, if it takes SchemasTopic from a log that may be incomplete. A fence
+// noteLoss records a reassignment that is being decided, if it takes its partition from a log that may be incomplete. A fence
 // that became clean with another source counts, since the partition may have been copied from the earlier one.
-func (i *Image) noteSchemaLoss(m *Move) {
+func (i *Image) noteLoss(m *Move) {
 	f := i.Fence(m.From)
 	if f == nil || f.Clean && len(f.Tried) == 0 || i.Level() < level.Six {
 		return
 	}
-	if t, ok := i.StoredTopic(m.ID.Topic); ok && t.Name == SchemasTopic {
+	i.holdRemote("partitions were recovered with a possible loss of records")
+	if t, ok := i.StoredTopic(m.ID.Topic); ok {
+		i.acceptSchemaLoss(t, m.Number)
+	}
+}
+
+// acceptSchemaLoss records that a topic may have lost records, if it is SchemasTopic.
+func (i *Image) acceptSchemaLoss(t *Topic, number uint64) {
+	if t.Name == SchemasTopic {
 		i.setConfigs(SetConfigs{Type: resourceSchemas, Name: t.ID.String(), Changes: []ConfigChange{
-			{Name: "accepted", Value: strconv.FormatUint(m.Number, 10)},
+			{Name: "accepted", Value: strconv.FormatUint(number, 10)},
 		}})
 	}
 }

@@ -19,6 +19,9 @@ func (i *Image) createTopic(c CreateTopic) Result {
 	if taken := i.checkNameFree(c.Name); taken.Error != wire.ErrNone {
 		return taken
 	}
+	if i.restoring(c.Name) {
+		return refuse(wire.ErrTopicAlreadyExists, "Topic '%s' is being restored from a backup.", c.Name)
+	}
 	if _, ok := i.StoredTopic(c.ID); ok || c.ID == (ID{}) {
 		return refuse(wire.ErrInvalidRequest, "topic ID %s is already in use", c.ID)
 	}
@@ -95,10 +98,14 @@ func (i *Image) hideTopic(c DeleteTopic) Result {
 	if protected, _ := t.Configs.Get(ProtectionConfig); protected == "true" {
 		return refuse(wire.ErrPolicyViolation, "Topic '%s' is protected from deletion: set %s=false first.", t.Name, ProtectionConfig)
 	}
+	i.unlistTopic(t)
+	return Result{Topic: t}
+}
+
+func (i *Image) unlistTopic(t *Topic) {
 	i.Topics = i.Topics.Delete(ordered.String(t.Name))
 	i.byID = i.byID.Delete(t.ID)
 	i.byMetric = i.byMetric.Delete(metricName(t.Name))
-	return Result{Topic: t}
 }
 
 // releaseTopic takes the partitions of a removed topic out of their shards.
@@ -108,6 +115,7 @@ func (i *Image) releaseTopic(t *Topic) {
 		i.endMove(PartitionID{t.ID, int32(n)})
 	}
 	i.setFormerNames(t.ID, nil)
+	i.Imports = i.Imports.Delete(t.ID)
 }
 
 // setTopic puts a topic into all maps that list it.

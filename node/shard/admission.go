@@ -18,6 +18,9 @@ type admission struct {
 	tail partition.Tail
 	// producers are those of the log with what is proposed; nil until somebody asks for them. applied are those of the log.
 	producers, applied *partition.Producers
+	// step is the result of the last import step, and rebases says that it changes the leader epoch.
+	step    *Pending
+	rebases bool
 }
 
 // admitted is what admission decided about one batch, with what takes the decision back.

@@ -158,6 +158,12 @@ func (a *admitter) admit(q *request, p *proposal) {
 	case kindQueue:
 		a.admitQueue(q, p)
 		return
+	case kindRemote:
+		a.admitRemote(q, p)
+		return
+	case kindImport:
+		a.admitImport(q, p)
+		return
 	case kindExpect:
 		a.rollBefore(q, p)
 	case kindSeal:
@@ -200,13 +206,16 @@ func (a *admitter) rollBefore(q *request, into *proposal) {
 func (a *admitter) refuse(q *request) (Result, bool) {
 	space := a.space
 	switch q.kind {
-	case kindBatch, kindLogStart, kindRoll, kindQueue:
+	case kindBatch, kindLogStart, kindRoll, kindQueue, kindRemote, kindImport:
 		if p := a.partitions.byID[q.partition]; p == nil {
 			return Result{Error: wire.ErrUnknownTopicOrPartition}, true
 		} else if !p.lives() {
 			return Result{Error: wire.ErrNotLeaderOrFollower, Message: "the partition is being reassigned"}, true
+		} else if refusal, refused := a.refuseImported(q, p); refused {
+			return refusal, true
 		}
-		if q.kind == kindBatch && q.acks == -1 && a.others.minInSync(a.partitions.byID[q.partition]) > a.others.inSync() {
+		grows := q.kind == kindBatch || len(q.batch.Bytes) > 0
+		if grows && q.acks == -1 && a.others.minInSync(a.partitions.byID[q.partition]) > a.others.inSync() {
 			return Result{Error: wire.ErrNotEnoughReplicas, Message: "there are fewer in-sync replicas than min.insync.replicas requires"}, true
 		}
 		if q.marker != nil {
@@ -215,10 +224,10 @@ func (a *admitter) refuse(q *request) (Result, bool) {
 		if q.kind == kindBatch && a.partitions.settings[q.partition].Internal {
 			return Result{Error: wire.ErrKafkaStorageError, Message: diskFull}, !space.Coordinate
 		}
-		if q.kind == kindBatch && (!space.Produce || !a.o.Allowance.Take(len(q.batch.Bytes))) {
+		if grows && (!space.Produce || !a.o.Allowance.Take(len(q.batch.Bytes))) {
 			return Result{Error: wire.ErrKafkaStorageError, Message: diskFull}, true
 		}
-		if q.kind == kindBatch && a.others.full(a.tick) {
+		if grows && a.others.full(a.tick) {
 			return Result{Error: wire.ErrKafkaStorageError, Message: "the disks of too many replicas are nearly full to reach a quorum: free disk space there, or delete records or topics"}, true
 		}
 	case kindCommand: // an adoption follows from one that had room: a start, which waits for it, must not fail
@@ -283,10 +292,16 @@ func (a *admitter) admitBatch(q *request, into *proposal) {
 
 // admitCopy puts batches of another shard into an entry as they are.
 func (a *admitter) admitCopy(q *request, into *proposal) {
-	b := q.batch.Bytes
-	into.data = (&record{
-		kind: kindCopy, partition: q.partition, number: q.number, baseOffset: q.batch.BaseOffset, value: q.value, bytes: len(b),
-	}).put(into.data)
+	a.carry(q, into, q.batch.Bytes)
+	into.add(&record{kind: kindCopy, partition: q.partition, number: q.number, baseOffset: q.batch.BaseOffset, value: q.value, bytes: len(q.batch.Bytes)}, q)
+}
+
+// carry adds batches to the payload of an entry, which takes over the request's hold on them.
+func (a *admitter) carry(q *request, into *proposal, b []byte) {
+	if len(b) == 0 {
+		q.drop()
+		return
+	}
 	into.payload.Parts, into.payload.Sums = append(into.payload.Parts, b), append(into.payload.Sums, crc.Checksum(b))
 	if q.hold != nil {
 		into.payload.Holds = append(into.payload.Holds, q.hold)
@@ -294,8 +309,6 @@ func (a *admitter) admitCopy(q *request, into *proposal) {
 	}
 	into.bytes += len(b)
 	a.flying.add(len(b))
-	into.waits = append(into.waits, waiting{pending: q.pending, record: into.records, acks: -1})
-	into.records++
 }
 
 // place puts an admitted batch into an entry, which takes over the hold on its bytes, and lets the request wait there for

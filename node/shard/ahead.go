@@ -166,7 +166,7 @@ func (s *partitions) stageEntry(runs []run, e *wal.Entry) []run {
 		}
 		from := at
 		at += rec.bytes
-		if rec.kind == kindCopy {
+		if rec.kind != kindBatch {
 			copies = true
 		}
 		if p == nil {

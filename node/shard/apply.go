@@ -153,6 +153,10 @@ func (r *replica) applyRecord(e *raftpb.Entry, wall int64, rec *record, bytes *c
 		return nil
 	case kindQueue:
 		return r.partitions.applyQueue(rec, result)
+	case kindRemote:
+		return r.applyRemote(rec, result)
+	case kindImport:
+		return r.applyImport(e.GetIndex(), rec, bytes, wall, result)
 	case kindCommand:
 		value, err := r.machine.Apply(e.GetIndex(), wall, rec.command)
 		result.Value = value

@@ -29,7 +29,9 @@ const (
 	kindLeave   = 22
 	kindEvict   = 23 // since level 6
 	kindQueue   = 24 // since level 6
-	newestKind  = kindQueue
+	kindRemote  = 25 // since level 6
+	kindImport  = 26 // since level 6
+	newestKind  = kindImport
 
 	askReadIndex = 255 // a request that becomes no record
 )
@@ -84,7 +86,7 @@ type record struct {
 	// command is the bytes for the Machine, a manifest, or queue actions; they lie in the entry.
 	command []byte
 	// number is that of the move that the record belongs to, last says that a manifest is that of the sealed partition.
-	// Of an eviction, number is the cutoff; of queue actions, the partition's home.
+	// Of an eviction, number is the cutoff; of the later kinds, the partition's home.
 	number uint64
 	last   bool
 }

@@ -5,7 +5,7 @@ import "encoding/binary"
 // leastSize is the length of the shortest record of a kind that begins with the common head.
 func leastSize(kind uint8) int {
 	switch kind {
-	case kindCopy:
+	case kindCopy, kindImport:
 		return copySize
 	case kindSettle:
 		return settleSize
@@ -27,13 +27,13 @@ func (r *record) putHeaded(b []byte) []byte {
 	b = append(b, r.partition.Topic[:]...)
 	b = le.AppendUint64(b, r.number)
 	switch r.kind {
-	case kindPrepare, kindQueue:
+	case kindPrepare, kindQueue, kindRemote:
 		b = append(b, r.command...)
-	case kindCopy:
+	case kindCopy, kindImport:
 		b = le.AppendUint64(b, uint64(r.baseOffset))
 		b = le.AppendUint64(b, uint64(r.value))
 		b = le.AppendUint32(b, uint32(r.bytes))
-		b = le.AppendUint32(b, 0)
+		b = append(le.AppendUint32(b, 0), r.command...)
 	case kindSettle:
 		b = le.AppendUint32(b, uint32(int32(r.value)))
 		b = le.AppendUint32(b, 0)
@@ -50,8 +50,11 @@ func (r *record) getHeaded(b []byte) {
 	switch r.kind {
 	case kindPrepare:
 		r.last, r.command = b[1]&flagLast != 0, b[headSize:]
-	case kindQueue:
+	case kindQueue, kindRemote:
 		r.command = b[headSize:]
+	case kindImport:
+		r.command = b[copySize:]
+		fallthrough
 	case kindCopy:
 		r.baseOffset, r.value, r.bytes = int64(le.Uint64(b[40:])), int64(le.Uint64(b[48:])), int(le.Uint32(b[56:]))
 	case kindSettle:
@@ -60,4 +63,6 @@ func (r *record) getHeaded(b []byte) {
 }
 
 // carries says that bytes beside the entry belong to the record.
-func (r *record) carries() bool { return r.kind == kindBatch || r.kind == kindCopy }
+func (r *record) carries() bool {
+	return r.kind == kindBatch || r.kind == kindCopy || r.kind == kindImport && r.bytes > 0
+}

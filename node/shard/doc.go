@@ -176,6 +176,12 @@
 // its end loses those actions too. The size limits, and a full disk, refuse only actions that hand out or reopen records
 // or create queues. A migration may take a shard above its limit.
 //
+// # Remote storage and imports
+//
+// A partition's list of remote extents changes only by entries (remote.go), and travels in its manifest. So does its import
+// state (import.go): while that is active, the partition takes batches as they are from a mirror or a restore, and none from
+// clients.
+//
 // # Formats
 //
 // Entry data (little endian). Version 0:
@@ -211,6 +217,9 @@
 //	evict (23)     since level 6, for all partitions. In place of a move's number: the entry time i64 up to which idle
 //	               producers without an open transaction are removed
 //	queue (24)     since level 6: actions as package queue encodes them. The move's number is the partition's home
+//	remote (25)   since level 6, with the home as well: a remote.Change
+//	import (26)   since level 6, with the home as well: as copy, and then flags u8 (1 active, 2 matched, 4 roll) | number of the
+//	              import u | epoch base z | log start z | a partition.Manifest, or nothing
 //
 // State records of a shard in the WAL (u is an unsigned varint, z a zigzag varint, b a length-prefixed byte string):
 //

@@ -35,7 +35,7 @@ func (s *partitions) grow(e *raftpb.Entry) bool {
 	entry, err := readEntry(e.GetData())
 	for more := err == nil; more; {
 		var rec record
-		if more, err = entry.next(&rec); more && err == nil && rec.kind == kindBatch && !s.settings[rec.partition].Internal {
+		if more, err = entry.next(&rec); more && err == nil && rec.carries() && rec.kind != kindCopy && !s.settings[rec.partition].Internal {
 			return true
 		}
 		more = more && err == nil

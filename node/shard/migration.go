@@ -322,7 +322,7 @@ func (s *partitions) copy(p *hostedPartition, b []byte, wall int64) error {
 			return nil
 		}
 		if h.BaseOffset == p.log.End() { // else a snapshot has shown it: see arriving.apply
-			if err := p.log.Append(partition.Batch{Bytes: b[:h.Size()], Wall: wall}); err != nil {
+			if err := p.log.Import(b[:h.Size()], 0, 0, false, wall); err != nil {
 				return err
 			}
 		}

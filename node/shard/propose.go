@@ -40,6 +40,13 @@ func (p *proposal) takes(q *request) bool {
 		p.bytes+len(q.batch.Bytes) <= p.most && len(p.data)+len(q.command) <= p.most
 }
 
+// add appends a record, and lets its request wait until it is applied.
+func (p *proposal) add(rec *record, q *request) {
+	p.data = rec.put(p.data)
+	p.waits = append(p.waits, waiting{pending: q.pending, record: p.records, acks: -1})
+	p.records++
+}
+
 // propose packs requests from the backlog into entries and steps raft with all of them at once. It returns whether it did
 // anything.
 func (r *replica) propose() bool {

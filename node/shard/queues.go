@@ -136,9 +136,7 @@ func (a *admitter) admitQueue(q *request, into *proposal) {
 	if clamped {
 		q.command = queue.EncodeActions(nil, actions)
 	}
-	into.data = (&record{kind: kindQueue, partition: q.partition, number: p.home, command: q.command}).put(into.data)
-	into.waits = append(into.waits, waiting{pending: q.pending, record: into.records, acks: -1})
-	into.records++
+	into.add(&record{kind: kindQueue, partition: q.partition, number: p.home, command: q.command}, q)
 }
 
 // refuseAction judges an action by the applied state. Actions that finish records or queues are always admitted.

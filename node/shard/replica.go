@@ -112,6 +112,7 @@ type request struct {
 	number      uint64
 	last        bool
 	command     []byte
+	step        *Import
 	// refusal is the answer once it is confirmed that this replica leads; see reads.refuse.
 	refusal *Result
 	// refusedBy is the log that must reach refusal.BaseOffset before a conditional append is refused.

@@ -127,6 +127,10 @@ type Member struct {
 type Settings struct {
 	Roll      partition.RollConfig
 	Retention partition.RetentionConfig
+	// LocalRetention limits the local copies of what is in the object store; nil keeps them.
+	LocalRetention *partition.RetentionConfig
+	// ReadOnly, if not empty, tells clients why they cannot write.
+	ReadOnly string
 	// Compaction is how the partition is compacted, nil when it is not.
 	Compaction *partition.CompactionConfig
 	// MinInSync is min.insync.replicas; 0 is 1.

@@ -128,11 +128,13 @@ func (a *arriving) applyEntry(here *partitions, payloads *replay, s *slot) error
 		}
 		switch rec.kind {
 		case kindAdopt:
-			if m, term := a.manifests[rec.partition], s.entry.GetTerm(); m != nil && m.base == rec.base(term) {
-				err = here.adopt(rec.partition, m.base, term)
+			if m, term := a.manifests[rec.partition], s.entry.GetTerm(); m != nil && (m.base == rec.base(term) || m.Import.Number > 0 && m.home == 0) {
+				err = here.adopt(rec.partition, rec.base(term), term)
 			}
 		case kindPrepare, kindCopy, kindSettle:
 			err = a.applyMigration(here, &rec, &bytes, entry.wall)
+		case kindImport:
+			err = a.applyImport(here, &rec, &bytes, entry.wall)
 		case kindBatch:
 			var b []byte
 			if b, err = bytes.take(rec.bytes); err == nil {
@@ -177,8 +179,14 @@ func epochOfBatch(b []byte) int32 {
 
 func (a *arriving) append(here *partitions, rec *record, term uint64, b []byte, wall int64) error {
 	p, m := here.byID[rec.partition], a.manifests[rec.partition]
-	if p == nil || m == nil || rec.baseOffset != p.log.End() || rec.baseOffset+int64(rec.count) > m.End ||
-		m.base != p.base || m.EpochOf(rec.baseOffset) != leaderEpoch(p.base, term) {
+	if p == nil || m == nil || rec.baseOffset != p.log.End() || rec.baseOffset+int64(rec.count) > m.End {
+		return nil
+	}
+	same, epoch := m.base == p.base, leaderEpoch(p.base, term)
+	if m.Import.Number > 0 { // imports raise the base
+		same, epoch = m.home == p.home, epochOfBatch(b)
+	}
+	if !same || m.EpochOf(rec.baseOffset) != epoch {
 		return nil
 	}
 	here.touch(p)

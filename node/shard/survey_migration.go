@@ -30,6 +30,13 @@ func (k *surveyed) addMigration(s wal.RecoveredShard, i int, r *record) {
 		return
 	}
 	x := k.surveys[i]
+	if r.kind == kindImport {
+		step, _ := decodeImport(r) //nolint:errcheck // as above
+		if x.EpochBase = max(x.EpochBase, step.Base); step.To > x.End {
+			x.Copies = append(x.Copies, SurveyCopy{step.From, step.To})
+		}
+		return
+	}
 	if r.kind == kindCopy {
 		if x.Passage == (Passage{Incoming, r.number}) && r.value > x.End {
 			x.Copies = append(x.Copies, SurveyCopy{r.baseOffset, r.value})

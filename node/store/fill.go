@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -283,6 +284,10 @@ func (f *filler) pullHole(j *fillJob, log *partition.Log, hole partition.OffsetR
 
 // pullFrom fills a hole from one node, file by file, and returns up to where it came.
 func (f *filler) pullFrom(j *fillJob, log *partition.Log, hole partition.OffsetRange, from fillSource) (int64, error) {
+	if t := from.truncation; t != nil && hole.End > t.End {
+		at, err := f.pullFrom(j, log, partition.OffsetRange{Start: hole.Start, End: t.End}, from)
+		return at, cmp.Or(err, errors.New("its later records were truncated"))
+	}
 	files := listing{ask: func() ([]partition.SegmentInfo, error) { return f.files(j, from) }}
 	unripe := f.links(from)
 	for hole.Start < hole.End {

@@ -235,8 +235,19 @@ func (m *mover) ask(from uint64, all []moveStep, seal bool) ([]shard.Seal, bool)
 	}
 	for i := range seals { // the manifest outlives the answer
 		seals[i].Manifest.Producers = append([]byte(nil), seals[i].Manifest.Producers...)
+		if t := all[i].move.Truncation; t != nil && seals[i].Stage != shard.Open && seals[i].Manifest.Truncate(truncationOf(t)) != nil {
+			return nil, false
+		}
 	}
 	return seals, true
+}
+
+func truncationOf(t *catalog.Truncation) partition.Truncation {
+	out := partition.Truncation{End: t.End}
+	for _, o := range t.Open {
+		out.Open = append(out.Open, partition.ProducerState{ID: o.ProducerID, Epoch: o.Epoch, TransactionStart: o.First})
+	}
+	return out
 }
 
 // tail reads batches of a partition that leaves, from an offset on.

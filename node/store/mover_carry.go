@@ -140,7 +140,7 @@ func (m *mover) settle(all []moveStep) bool {
 }
 
 // catchUp moves the log start of partitions that are being filled where the old shard has moved its own: nobody has the records
-// before it any more.
+// before it any more. Nor need they be copied once they are in the object store.
 func (m *mover) catchUp(from uint64, all []moveStep) bool {
 	now := m.set.host.Clock.Now()
 	if now < m.caughtUp.Add(catchUpEvery) {
@@ -153,7 +153,7 @@ func (m *mover) catchUp(from uint64, all []moveStep) bool {
 	}
 	did := false
 	for i, e := range all {
-		if seals[i].Stage != shard.Open && seals[i].Manifest.LogStart > e.place.Log.View().LogStart {
+		if there := &seals[i].Manifest; seals[i].Stage != shard.Open && max(there.LogStart, there.Remote.End()) > e.place.Log.View().PendingFrom() {
 			did = m.prepare(all[i:i+1], seals[i:i+1], false) || did
 		}
 	}

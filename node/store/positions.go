@@ -69,7 +69,9 @@ func (s *Set) ownPositions(queries []PositionQuery) []Position {
 		}
 		v := at.Log.View()
 		all[i] = Position{Known: true, Start: v.LogStart, End: v.End, Timestamp: -1}
-		if from := max(q.Offset, v.LogStart); q.Offset >= 0 && from < v.End {
+		if from := max(q.Offset, v.LogStart); q.Offset >= 0 && from < v.LocalStart {
+			all[i].Timestamp = v.RemoteTime(from)
+		} else if q.Offset >= 0 && from < v.End {
 			all[i].Timestamp = timeOf(at.Log, from)
 		}
 	}

@@ -115,6 +115,9 @@ func (r *reconciler) pass() error {
 		r.compare(image)
 		r.look()
 		r.removeShards(image)
+		if r.set.o.Reconciled != nil {
+			r.set.o.Reconciled(image)
+		}
 	}
 	r.advance()
 	r.prove()

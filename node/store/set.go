@@ -61,6 +61,8 @@ type Options struct {
 	Serve func(kind uint8, request []byte) ([]byte, error)
 	// Archiving is shard.Options.Archiving. It may be nil.
 	Archiving func(*shard.Shard)
+	// Reconciled is called with the current image whenever that or a local shard may have changed. It must not block, and may be nil.
+	Reconciled func(*catalog.Image)
 	// Transfer is called in place of Shard.Transfer, and may delay it by some seconds. It must not block. Nil transfers at once.
 	Transfer func(s *shard.Shard, to int32)
 	// Opened is peer.Options.Opened. It may be nil.

@@ -1,0 +1,113 @@
+package catalog
+
+import (
+	"encoding/json"
+	"slices"
+
+	"millrace/net/wire"
+	"millrace/node/level"
+	"millrace/node/ordered"
+)
+
+// Document is a small piece of a feature's state, as JSON that the catalog does not interpret.
+type Document struct {
+	// Version is the index of its last change.
+	Version uint64
+	Value   []byte
+}
+
+// SetDocument replaces a document if it still has a version, which is 0 if there is none. An empty value deletes it.
+type SetDocument struct {
+	Key     string
+	Version uint64
+	Value   []byte
+}
+
+// Conflict is the error of a command that was made for an earlier state.
+const Conflict = wire.ErrInvalidUpdateVersion
+
+// Document decodes a document into v, and returns its version, or 0 if there is none.
+func (i *Image) Document(key string, v any) uint64 {
+	d, ok := i.Documents.Get(ordered.String(key))
+	if !ok {
+		return 0
+	}
+	_ = json.Unmarshal(d.Value, v) // NewDocument has encoded it
+	return d.Version
+}
+
+// NewDocument returns the command that stores a value.
+func NewDocument(key string, version uint64, v any) SetDocument {
+	text, _ := json.Marshal(v) // documents are plain structs
+	return SetDocument{key, version, text}
+}
+
+func (c SetDocument) apply(i *Image) Result {
+	key := ordered.String(c.Key)
+	if was, ok := i.Documents.Get(key); ok && was.Version != c.Version || !ok && c.Version != 0 {
+		return refuse(Conflict, "%s was changed concurrently", c.Key)
+	}
+	if i.Documents = i.Documents.Delete(key); len(c.Value) > 0 {
+		i.Documents = i.Documents.Set(key, &Document{i.Index, c.Value})
+	}
+	return Result{}
+}
+
+// The documents that the catalog itself knows of.
+const (
+	// RemoteClaim exists once the cluster has claimed a bucket.
+	RemoteClaim = "remote/claim"
+	// RemoteHold exists while unlisted objects must be kept, because they may have lost records. Its value is the reason.
+	RemoteHold = "remote/hold"
+)
+
+// holdRemote sets RemoteHold if the cluster has a bucket.
+func (i *Image) holdRemote(reason string) {
+	if _, claimed := i.Documents.Get(RemoteClaim); claimed {
+		NewDocument(RemoteHold, i.Document(RemoteHold, new(string)), reason).apply(i)
+	}
+}
+
+// RestoreRecords adds users, ACLs, quotas, delegation tokens and configs from PortableRecords. What exists is kept.
+type RestoreRecords struct{ Records []Record }
+
+// PortableRecords returns the checkpoint records that do not depend on brokers or partitions.
+func (i *Image) PortableRecords() []Record {
+	from, to := Image{Features: i.Features}, Image{Features: i.Features, Users: i.Users, ACLs: i.ACLs, Quotas: i.Quotas, Tokens: i.Tokens}
+	for key, r := range i.Resources.All {
+		if r.Type != ResourceBroker || r.Name == "" {
+			to.Resources = to.Resources.Set(key, r)
+		}
+	}
+	return Records(&from, &to)
+}
+
+func (c RestoreRecords) apply(i *Image) Result {
+	from, err := Restore(c.Records, level.Six)
+	if err != nil {
+		return refuse(wire.ErrInvalidRequest, "%v", err)
+	}
+	i.Users, i.Tokens = withMissing(i.Users, from.Users), withMissing(i.Tokens, from.Tokens)
+	i.Quotas = withMissing(i.Quotas, from.Quotas)
+	for _, r := range from.Resources.All {
+		set := SetConfigs{Type: r.Type, Name: r.Name}
+		for _, c := range slices.Concat(r.Configs, i.Configs(r.Type, r.Name)) {
+			set.Changes = append(set.Changes, ConfigChange{Name: c.Name, Value: c.Value})
+		}
+		i.setConfigs(set)
+	}
+	var acls SetACLs
+	for _, a := range from.ACLs.All {
+		acls.Add = append(acls.Add, *a)
+	}
+	return i.setACLs(acls)
+}
+
+func withMissing[K ordered.Key[K], V comparable](to, from ordered.Map[K, V]) ordered.Map[K, V] {
+	for key, value := range from.All {
+		if _, exists := to.Get(key); !exists {
+			to = to.Set(key, value)
+		}
+	}
+	return to
+}

@@ -1,0 +1,192 @@
+package shard
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+
+	"millrace/net/wire"
+	"millrace/node/host"
+	"millrace/node/level"
+	"millrace/node/sections"
+	"millrace/partition"
+	"millrace/partition/batch"
+)
+
+// Import is one step of a partition that copies its records from another cluster or from a backup.
+type Import struct {
+	// State is the state after the step. A higher number begins or ends an import, and the step then has nothing but Base. Ending
+	// aborts the open transactions.
+	State partition.ImportState
+	// Base raises the partition's epoch base to that of the catalog.
+	Base int32
+	// From is the end of the log before the step, and To after it. The log must be that of Log.
+	From, To int64
+	Log      *partition.Log
+	// Batches lie between From and To, and have been verified.
+	Batches  []byte
+	LogStart int64
+	// Manifest, if not nil, has extents for an empty log to adopt, or queues that replace those of the partition.
+	Manifest *partition.Manifest
+	roll     bool
+}
+
+// Import appends a step. A partition has one in flight at most, so that admission can judge it by the applied state. A step that
+// does not fit that state fails with OffsetConflict. The shard retains hold until it is done with the batches.
+func (s *Shard) Import(id partition.ID, step Import, hold *host.Buffer) *Pending {
+	if hold != nil {
+		hold.Retain()
+	}
+	return s.request(&request{kind: kindImport, partition: id, step: &step, batch: batch.Info{Bytes: step.Batches}, hold: hold, acks: -1})
+}
+
+// The flags of an import record.
+const (
+	importActive = 1 << iota
+	importMatched
+	importRoll
+)
+
+func (x *Import) encode() []byte {
+	flags := byte(0)
+	for i, set := range []bool{x.State.Active, x.State.Matched, x.roll} {
+		if set {
+			flags |= 1 << i
+		}
+	}
+	b := binary.AppendVarint(binary.AppendVarint(binary.AppendUvarint([]byte{flags}, x.State.Number), int64(x.Base)), x.LogStart)
+	if x.Manifest != nil {
+		b = x.Manifest.Encode(b, level.Six)
+	}
+	return b
+}
+
+func decodeImport(rec *record) (Import, error) {
+	f := sections.Fields{Left: rec.command}
+	flags := f.Byte()
+	x := Import{State: partition.ImportState{Number: f.Unsigned(), Active: flags&importActive != 0, Matched: flags&importMatched != 0},
+		Base: f.Int32(), LogStart: f.Signed(), From: rec.baseOffset, To: rec.value, roll: flags&importRoll != 0}
+	if f.Bad {
+		return x, errMalformed
+	}
+	if len(f.Left) == 0 {
+		return x, nil
+	}
+	m, err := partition.DecodeManifest(f.Left)
+	x.Manifest = &m
+	return x, err
+}
+
+// stepInFlight reports whether an import step of this term is neither applied nor refused.
+func (p *hostedPartition) stepInFlight(term uint64) bool {
+	if p.admission.term != term || p.admission.step == nil {
+		return false
+	}
+	_, done := p.admission.step.Try()
+	return !done
+}
+
+// refuseImported refuses the writes of clients and coordinators to a partition that imports its records.
+func (a *admitter) refuseImported(q *request, p *hostedPartition) (Result, bool) {
+	active := p.log.ImportState().Active
+	switch {
+	case q.kind == kindRemote && p.stepInFlight(a.term) && p.admission.rebases:
+		return Result{Error: wire.ErrFencedLeaderEpoch}, true
+	case q.kind != kindBatch && q.kind != kindLogStart:
+	case q.marker != nil && active:
+		return Result{}, true // the source decides the transaction, or the end of the import aborts it
+	case active && p.settings.ReadOnly != "":
+		return Result{Error: wire.ErrPolicyViolation, Message: p.settings.ReadOnly}, true
+	case active || p.settings.ReadOnly != "" || p.stepInFlight(a.term):
+		return Result{Error: wire.ErrNotLeaderOrFollower, Message: "the partition is becoming writable or read-only"}, true
+	}
+	return Result{}, false
+}
+
+func (a *admitter) admitImport(q *request, into *proposal) {
+	p, x := a.partitions.byID[q.partition], *q.step
+	was := p.log.ImportState()
+	var err error
+	switch {
+	case p.stepInFlight(a.term) || x.State.Number < was.Number:
+		err = errors.New("another step has come first")
+	case x.State.Number > was.Number:
+		if x = (Import{State: x.State, Base: x.Base}); was.Active && !x.State.Active {
+			x.From = p.log.End()
+			x.Batches, x.To, err = p.log.AbortMarkers(leaderEpoch(max(p.base, x.Base), a.term), a.wall)
+		}
+	case !was.Active || !x.State.Active || x.Log != nil && (x.Log != p.log || x.From != p.log.End()):
+		err = errors.New("the step does not continue the log")
+	default:
+		x.State.Matched = x.State.Matched || was.Matched
+		if h, err := batch.Parse(x.Batches); err == nil {
+			x.roll = p.log.RollNeeded(partition.Incoming{LastOffset: x.To - 1, MaxTimestamp: h.MaxTimestamp, Bytes: int64(len(x.Batches))}, p.settings.Roll, a.wall)
+		}
+	}
+	if err != nil {
+		q.answer(Result{Error: OffsetConflict, Message: err.Error()})
+		return
+	}
+	given := a.leads(p, a.term)
+	given.step, given.rebases = q.pending, x.Base > p.base
+	a.carry(q, into, x.Batches)
+	into.add(&record{kind: kindImport, partition: p.id, number: p.home, baseOffset: x.From, value: x.To, bytes: len(x.Batches), command: x.encode()}, q)
+}
+
+// takeImport decodes an import record with its batches, and finds its partition, which is nil if it has left.
+func (s *partitions) takeImport(rec *record, bytes *cursor) (p *hostedPartition, x Import, err error) {
+	if x, err = decodeImport(rec); err == nil && rec.carries() {
+		x.Batches, err = bytes.take(rec.bytes)
+	}
+	if p = s.byID[rec.partition]; err != nil || p == nil || p.home != rec.number {
+		return nil, x, err
+	}
+	return p, x, nil
+}
+
+func (r *replica) applyImport(index uint64, rec *record, bytes *cursor, wall int64, result *Result) error {
+	s := r.partitions
+	p, x, err := s.takeImport(rec, bytes)
+	if p == nil {
+		*result = Result{Error: wire.ErrUnknownTopicOrPartition}
+		return err
+	}
+	if x.Manifest != nil {
+		err = p.log.AdoptRemote(x.Manifest)
+		s.queues.set(p.id, x.Manifest.Queues)
+	}
+	if x.LogStart > p.log.View().LogStart {
+		s.frees(index)
+	}
+	if err = cmp.Or(err, p.log.Import(x.Batches, x.To, x.LogStart, x.roll, wall)); err != nil {
+		return err
+	}
+	p.log.SetImportState(x.State)
+	p.admission = admission{} // nothing was admitted after the step
+	if x.Base > p.base {
+		p.base = x.Base
+		s.updatePlace(p)
+	}
+	r.showChanged(p)
+	return nil
+}
+
+// applyImport is arriving.append for the batches of an import step, which have their leader epochs in their bytes.
+func (a *arriving) applyImport(here *partitions, rec *record, bytes *cursor, wall int64) error {
+	p, x, err := here.takeImport(rec, bytes)
+	m := a.manifests[rec.partition]
+	if p == nil || m == nil || m.home != p.home || x.From != p.log.End() || x.To > m.End || x.LogStart > m.LogStart {
+		return err
+	}
+	end := x.LogStart
+	if batch.Batches(x.Batches, func(h *batch.Header, _ []byte) error {
+		if end = h.LastOffset() + 1; m.EpochOf(h.LastOffset()) != h.LeaderEpoch {
+			return errMalformed
+		}
+		return nil
+	}) != nil || end < x.To {
+		return nil
+	}
+	here.touch(p)
+	return p.log.Import(x.Batches, x.To, x.LogStart, x.roll, wall)
+}

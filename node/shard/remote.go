@@ -1,0 +1,67 @@
+package shard
+
+import (
+	"millrace/net/wire"
+	"millrace/partition"
+	"millrace/partition/remote"
+)
+
+// ChangeRemote changes a partition's remote list, provided that its leader epoch is still the given one. An object of an earlier
+// epoch that is not listed therefore never will be.
+func (s *Shard) ChangeRemote(id partition.ID, leaderEpoch int32, c remote.Change) *Pending {
+	return s.request(&request{kind: kindRemote, partition: id, value: int64(leaderEpoch), command: c.Encode()})
+}
+
+// Roll starts a new segment, unless the active one is empty.
+func (s *Shard) Roll(id partition.ID) *Pending {
+	return s.request(&request{kind: kindRoll, partition: id})
+}
+
+// Evict has this replica delete the segments that are in the object store and past their local retention.
+func (s *Shard) Evict() { s.inbox.Post(evict{}) }
+
+type evict struct{}
+
+func (evict) handle(r *replica) {
+	wall := r.host.Clock.Wall().UnixMilli()
+	for p := range r.partitions.all {
+		// The destination of a reassignment may have an older list, and needs the segments.
+		if local := p.settings.LocalRetention; !r.dead && local != nil && p.migration.Stage == Open && p.log.Evict(*local, wall) {
+			r.partitions.change(p)
+			r.partitions.frees(r.applied)
+		}
+	}
+}
+
+func (a *admitter) admitRemote(q *request, into *proposal) {
+	p := a.partitions.byID[q.partition]
+	if int32(q.value) != leaderEpoch(p.base, a.term) {
+		q.answer(Result{Error: wire.ErrFencedLeaderEpoch})
+		return
+	}
+	into.add(&record{kind: kindRemote, partition: p.id, number: p.home, command: q.command}, q)
+}
+
+func (r *replica) applyRemote(rec *record, result *Result) error {
+	c, err := remote.DecodeChange(rec.command)
+	p := r.partitions.byID[rec.partition]
+	if err != nil || p == nil || p.home != rec.number {
+		*result = Result{Error: wire.ErrUnknownTopicOrPartition}
+		return err
+	}
+	if err := p.log.ChangeRemote(c); err != nil {
+		return err
+	}
+	r.showChanged(p)
+	return nil
+}
+
+// showChanged publishes a partition whose log start or holes may have changed.
+func (r *replica) showChanged(p *hostedPartition) {
+	r.partitions.touch(p)
+	p.log.Publish()
+	r.partitions.queues.trim(p.id, p.log.View().LogStart)
+	if p.missing == p.log.Whole() {
+		r.noteHoles(p)
+	}
+}

@@ -1,0 +1,59 @@
+package partition
+
+import (
+	"slices"
+
+	"millrace/node/sections"
+	"millrace/partition/remote"
+)
+
+// Sections of checkpoints and manifests since level 6. Each is written only if it is not empty.
+const (
+	sectionRemote  = 19
+	sectionImport  = 21
+	sectionForeign = 23
+)
+
+// External is the part of a checkpoint or manifest that concerns the object store and other clusters.
+type External struct {
+	Remote *remote.List
+	Import ImportState
+	// Foreign are the aborted transactions whose markers do not name their first offset, because Apache Kafka wrote them.
+	Foreign []AbortedTransaction
+}
+
+func (l *Log) external() External { return External{l.remote, l.importing, slices.Clip(l.foreign)} }
+
+func (l *Log) setExternal(x External) {
+	l.remote, l.importing, l.foreign = x.Remote, x.Import, slices.Clip(x.Foreign)
+}
+
+// used proves level 6, which this node may not have seen yet.
+func (x *External) used() bool { return x.Remote != nil || x.Import.Number > 0 }
+
+func (x *External) appendSections(b []byte) []byte {
+	if x.Remote != nil {
+		b = sections.Append(b, sectionRemote, x.Remote.Encode)
+	}
+	if x.Import.Number > 0 {
+		b = sections.Append(b, sectionImport, x.Import.append)
+	}
+	if len(x.Foreign) > 0 {
+		b = sections.Append(b, sectionForeign, func(b []byte) []byte { return appendAborted(b, x.Foreign) })
+	}
+	return b
+}
+
+func (x *External) readSection(tag uint64, f *fields) bool {
+	switch tag {
+	case sectionRemote:
+		x.Remote = remote.DecodeList(&f.Fields)
+	case sectionImport:
+		x.Import = f.importState()
+	case sectionForeign:
+		x.Foreign = f.aborted()
+	default:
+		return false
+	}
+	return true
+}

@@ -1,0 +1,241 @@
+package remote
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"millrace/node/crc"
+	"millrace/node/host"
+	"millrace/node/tasks"
+)
+
+// Options configure a Client.
+type Options struct {
+	// BlockBytes is the size of a block; 1 MiB when 0. A part has eight of them.
+	BlockBytes int
+	// UploadParts limits the parts in memory; 8 when 0.
+	UploadParts int
+	// UploadRate and DownloadRate return the current limits in bytes per second.
+	UploadRate, DownloadRate func() int64
+}
+
+// The kinds of requests, as indexes of Client.Stats.
+const (
+	kindPut = iota
+	kindGet
+	kindList
+	kindDelete
+)
+
+// Stats counts the requests of one kind.
+type Stats struct {
+	Kind                     string
+	Succeeded, Failed, Bytes *host.Counter
+	Nanoseconds              *host.Histogram
+}
+
+// Client sends a broker's requests to its bucket. Any task may call it.
+type Client struct {
+	// Tasks are all tasks that use the bucket.
+	Tasks *tasks.Group
+	Stats []Stats
+
+	host             host.Host
+	bucket           host.Bucket
+	blockBytes       int
+	parts            *tasks.Semaphore
+	upload, download *tasks.Rate
+}
+
+// NewClient returns a client that owns a bucket.
+func NewClient(h host.Host, b host.Bucket, o Options) *Client {
+	c := &Client{Tasks: tasks.NewGroup(h), host: h, bucket: b, blockBytes: cmp.Or(o.BlockBytes, 1<<20),
+		parts: tasks.NewSemaphore(h.Tasks, cmp.Or(o.UploadParts, 8))}
+	c.upload, c.download = tasks.NewRate(c.Tasks, o.UploadRate), tasks.NewRate(c.Tasks, o.DownloadRate)
+	for _, kind := range []string{"put", "get", "list", "delete"} {
+		c.Stats = append(c.Stats, Stats{kind, host.NewCounter(h.Tasks), host.NewCounter(h.Tasks), host.NewCounter(h.Tasks), host.NewHistogram(h.Tasks)})
+	}
+	return c
+}
+
+// Close stops the tasks, and fails their requests.
+func (c *Client) Close() {
+	c.Tasks.Stop()
+	c.bucket.Close()
+}
+
+// PartBytes returns the size limit of an object.
+func (c *Client) PartBytes() int { return 8 * c.blockBytes }
+
+// Unreadable reports whether an error means that an object is missing or corrupt.
+func Unreadable(err error) bool {
+	return errors.Is(err, host.ErrNotExist) || errors.Is(err, ErrCorrupt)
+}
+
+// attempts is how often a request is sent before its caller hears of a transient error.
+const attempts = 3
+
+// do sends a request, which may take 10 s and the time for its bytes at 1 MiB/s.
+func (c *Client) do(kind int, name string, bytes int, request func(deadline host.Instant) error) error {
+	s := &c.Stats[kind]
+	for attempt := 1; ; attempt++ {
+		began := c.host.Clock.Now()
+		err := request(began.Add(10*time.Second + time.Duration(bytes>>20)*time.Second))
+		s.Nanoseconds.Observe(int64(c.host.Clock.Now().Sub(began)))
+		switch {
+		case err == nil:
+			s.Succeeded.Add(1)
+			s.Bytes.Add(int64(bytes))
+			return nil
+		case c.Tasks.Stopped():
+			return tasks.ErrStopped
+		case errors.Is(err, host.ErrNotExist) || errors.Is(err, host.ErrExist):
+			s.Succeeded.Add(1)
+			return fmt.Errorf("%s %s: %w", s.Kind, name, err)
+		}
+		if s.Failed.Add(1); errors.Is(err, host.ErrBucketRefused) {
+			return err
+		}
+		if attempt == attempts || !c.Tasks.Sleep(tasks.Backoff(c.host.Random, attempt, time.Second)) {
+			return fmt.Errorf("%s %s: %w", s.Kind, name, err)
+		}
+	}
+}
+
+// Put stores an object, and reads it back to prove that the store has it. That overwrites data.
+func (c *Client) Put(name string, data []byte, ifAbsent bool) error {
+	sum := crc.Checksum(data)
+	if err := c.do(kindPut, name, len(data), func(deadline host.Instant) error { return c.bucket.Put(name, data, ifAbsent, deadline) }); err != nil {
+		return err
+	}
+	if err := c.getVerified(name, 0, data, sum); err != nil {
+		return fmt.Errorf("verify the upload: %w", err)
+	}
+	return nil
+}
+
+// get fills a buffer, and repeats the request if valid rejects the bytes.
+func (c *Client) get(name string, position int64, into []byte, valid func([]byte) bool) error {
+	return c.do(kindGet, name, len(into), func(deadline host.Instant) error {
+		n, err := c.bucket.Get(name, position, into, deadline)
+		if err == nil && !valid(into[:n]) {
+			return ErrCorrupt
+		}
+		return err
+	})
+}
+
+func (c *Client) getVerified(name string, position int64, into []byte, sum uint32) error {
+	return c.get(name, position, into, func(b []byte) bool { return len(b) == len(into) && crc.Checksum(b) == sum })
+}
+
+// PutJSON stores a value as a line of JSON, followed by a line with its CRC32C in hexadecimal.
+func (c *Client) PutJSON(name string, v any, ifAbsent bool) error {
+	text, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	return c.Put(name, fmt.Appendf(text, "\n%08x\n", crc.Checksum(text)), ifAbsent)
+}
+
+// GetJSON reads what PutJSON stored, in an object of at most size bytes.
+func (c *Client) GetJSON(name string, size int64, v any) error {
+	return c.get(name, 0, make([]byte, min(max(size, 1), maxRead)), func(b []byte) bool {
+		text, sum, _ := bytes.Cut(b, []byte("\n"))
+		return string(sum) == fmt.Sprintf("%08x\n", crc.Checksum(text)) && json.Unmarshal(text, v) == nil
+	})
+}
+
+// Page is host.Bucket.List.
+func (c *Client) Page(prefix, after string) (page []host.Object, err error) {
+	err = c.do(kindList, prefix, 0, func(deadline host.Instant) (err error) {
+		page, err = c.bucket.List(prefix, after, deadline)
+		if len(page) > 0 && page[len(page)-1].Name <= after ||
+			slices.ContainsFunc(page, func(o host.Object) bool { return !strings.HasPrefix(o.Name, prefix) }) {
+			return errors.New("the store ignores the prefix or the start of a listing")
+		}
+		return err
+	})
+	return page, err
+}
+
+// Walk visits the objects with a prefix, a page at a time.
+func (c *Client) Walk(prefix string, visit func([]host.Object) error) error {
+	for after := ""; ; {
+		page, err := c.Page(prefix, after)
+		if err != nil || len(page) == 0 {
+			return err
+		}
+		after = page[len(page)-1].Name
+		if err := visit(page); err != nil {
+			return err
+		}
+	}
+}
+
+// TopicIDs returns the topics that have objects in the area Topics.
+func (c *Client) TopicIDs() (ids [][16]byte, err error) {
+	for after := ""; ; {
+		page, err := c.Page(Topics, after)
+		if err != nil || len(page) == 0 {
+			return slices.Compact(ids), err
+		}
+		for _, o := range page {
+			dir, _, _ := strings.Cut(o.Name[len(Topics):], "/")
+			after = o.Name
+			if id, err := hex.DecodeString(dir); err == nil && len(id) == 16 {
+				ids, after = append(ids, [16]byte(id)), max(after, Topics+dir+"/~") // skips the topic's other objects
+			}
+		}
+	}
+}
+
+// Delete deletes objects.
+func (c *Client) Delete(names ...string) error {
+	return c.Tasks.Each("remote.delete", len(names), 8, func(i int) error {
+		return c.do(kindDelete, names[i], 0, func(deadline host.Instant) error { return c.bucket.Delete(names[i], deadline) })
+	})
+}
+
+// ReadFooter returns the extent whose last part an object is. The error is ErrCorrupt for any other part.
+func (c *Client) ReadFooter(o host.Object) (e Extent, err error) {
+	dir, _ := path.Split(o.Name)
+	err = c.get(o.Name, max(o.Size-footerBytes, 0), make([]byte, footerBytes), func(b []byte) (ok bool) {
+		e, ok = decodeFooter(b)
+		return ok && e.Object(dir, e.Parts-1) == o.Name
+	})
+	return e, err
+}
+
+// ReadIndex downloads and verifies the index of an extent.
+func (c *Client) ReadIndex(dir string, e *Extent) (*Index, error) {
+	if !e.valid() {
+		return nil, ErrCorrupt
+	}
+	b := make([]byte, e.IndexBytes)
+	if err := c.getVerified(e.Object(dir, e.Parts-1), e.IndexAt, b, e.IndexSum); err != nil {
+		return nil, err
+	}
+	return decodeIndex(b)
+}
+
+// ReadBlock downloads and verifies a block. The caller releases the buffer.
+func (c *Client) ReadBlock(dir string, e *Extent, k Block) (*host.Buffer, error) {
+	if !c.download.Take(k.Bytes) {
+		return nil, tasks.ErrStopped
+	}
+	b := c.host.Buffers.GetOutside(k.Bytes)
+	if err := c.getVerified(e.Object(dir, k.Part), k.Position, b.Bytes(), k.Sum); err != nil {
+		b.Release()
+		return nil, err
+	}
+	return b, nil
+}

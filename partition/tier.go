@@ -1,0 +1,179 @@
+package partition
+
+import (
+	"fmt"
+	"slices"
+	"sort"
+
+	"millrace/partition/batch"
+	"millrace/partition/remote"
+)
+
+// Remote returns what the log has in the object store, with everything applied. Only the owner calls it.
+func (l *Log) Remote() *remote.List { return l.remote }
+
+// RemoteDir returns the prefix of the partition's objects.
+func (id ID) RemoteDir() string { return remote.Dir(remote.Topics, id.Topic, id.Index) }
+
+// neededFrom is the offset from which a replica must hold the records itself.
+func (l *Log) neededFrom() int64 { return max(l.logStart, l.remote.End()) }
+
+// PendingFrom returns the first offset that is not in the object store.
+func (v *View) PendingFrom() int64 { return max(v.LogStart, v.Remote.End()) }
+
+// localStart computes View.LocalStart. Segments before a gap are not read even if they are here, because the gap may hide the
+// markers of their transactions.
+func (l *Log) localStart() int64 {
+	end := l.neededFrom()
+	if end == l.logStart {
+		return end
+	}
+	start := min(l.info.Base, end)
+	i := sort.Search(len(l.rolled), func(i int) bool { return l.rolled[i].info.Base >= start })
+	for ; i > 0 && l.rolled[i-1].info.End >= start; i-- {
+		if !l.gaps {
+			i = 1
+		}
+		start = l.rolled[i-1].info.Base
+	}
+	return max(start, l.logStart)
+}
+
+// ChangeRemote applies a committed change of the remote list.
+func (l *Log) ChangeRemote(c remote.Change) error {
+	l.dirty = true
+	switch c.Kind {
+	case remote.Add:
+		l.remote = l.remote.With(c.Extent, l.logStart)
+	case remote.Freeze, remote.Unfreeze:
+		l.remote = remote.NewList(l.remote.All(), c.Kind == remote.Freeze)
+	case remote.Clear:
+		if l.remote != nil && l.remote.Frozen {
+			l.remote = nil
+			return l.SetLogStart(c.LogStart)
+		}
+	}
+	return nil
+}
+
+// Evict deletes the local segments that the object store has and that local retention does not keep, and reports whether there
+// were any. Their files stay until a checkpoint with the remote list is durable.
+func (l *Log) Evict(c RetentionConfig, wall int64) bool {
+	if l.remote == nil || l.remote.Frozen {
+		return false
+	}
+	start, total := l.localStart(), int64(0)
+	local := slices.DeleteFunc(l.segments(), func(s SegmentInfo) bool { return s.End <= start })
+	for i := range local {
+		total += local[i].Bytes
+	}
+	below := min(retentionStart(start, local, total, c, wall), l.remote.End())
+	if l.taken != nil || len(l.rolled) == 0 || l.rolled[0].info.End > below {
+		return false
+	}
+	l.deleteBelow(below)
+	l.dirty = true
+	l.Publish()
+	return true
+}
+
+// retained describes the whole log for retention: its extents, and then the segments that they do not cover.
+func (l *Log) retained() (all []SegmentInfo, bytes int64) {
+	if l.remote == nil {
+		return l.segments(), l.rolledBytes + l.info.Bytes
+	}
+	for _, e := range l.remote.Extents {
+		all = append(all, SegmentInfo{Base: e.Start, End: e.End, Bytes: e.Bytes, MaxTimestamp: e.MaxTimestamp, LastWall: e.Wall})
+	}
+	bytes = l.remote.Bytes
+	for _, s := range l.segments() {
+		if end := l.remote.End(); s.End > end {
+			if s.Base < end {
+				s.Bytes = min(s.Bytes, 1) // its share of the extent is unknown, and counting bytes twice would delete too much
+			}
+			all, bytes = append(all, s), bytes+s.Bytes
+		}
+	}
+	return all, bytes
+}
+
+// SegmentsFrom describes the rolled segments that end after an offset, and the active one.
+func (v *View) SegmentsFrom(offset int64) (rolled []SegmentInfo, active SegmentInfo) {
+	for _, r := range v.rolled[v.segmentAt(offset):] {
+		rolled = append(rolled, r.info)
+	}
+	return rolled, v.active.info
+}
+
+// Scan passes verified batches to do, from the one that holds an offset up to the batch boundary end, and with them the aborted
+// transactions that they belong to. It waits for remote records. The bytes are valid during the call.
+func (l *Log) Scan(offset, end int64, do func(batches []byte, aborted []AbortedTransaction) error) error {
+	var b []byte
+	verified := fileID{base: -1}
+	for offset < end {
+		var r *Range
+		if err := l.AwaitRemote(func() (err error) {
+			r, err = l.ReadSpan(offset, end, checkedPiece, true, false)
+			return err
+		}); err != nil {
+			return err
+		}
+		var err error
+		// Only the checksum of a whole sparse segment proves its offsets.
+		if x := r.source; x != nil && x.info.Sparse && nameOf(&x.info) != verified {
+			verified, err = nameOf(&x.info), x.checkAll(r.View)
+		}
+		if err == nil {
+			b, err = r.verified(b[:0], offset)
+		}
+		if err != nil && r.source != nil && !l.left() {
+			l.suspect(r.View, r.View.segmentAt(r.Next-1), err)
+		}
+		aborted := r.Aborted(offset)
+		if r.Release(); err == nil {
+			err = do(b, aborted)
+		}
+		if err != nil {
+			return err
+		}
+		offset = r.Next
+	}
+	return nil
+}
+
+// verified appends the batches of a range that was read from an offset on, and checks their CRCs, offsets and leader epochs.
+func (r *Range) verified(b []byte, offset int64) ([]byte, error) {
+	b, err := r.appendTo(b)
+	if err != nil || r.source == nil {
+		return b, err
+	}
+	first, err := batch.Parse(b)
+	at, n := course{next: first.BaseOffset, sparse: r.source.info.Sparse}, 0
+	if err == nil {
+		n, err = r.View.sound(b, &at)
+	}
+	if err != nil || n < len(b) || !at.sparse && at.next != r.Next {
+		return b, fmt.Errorf("the batches from offset %d on are invalid (%v): %w", offset, err, ErrCorrupt)
+	}
+	return b, nil
+}
+
+// Upload copies the offsets from start up to the batch boundary end into an extent in dir. Any task may call it.
+func (l *Log) Upload(c *remote.Client, dir string, epoch int32, start, end, wall int64) (remote.Extent, error) {
+	w := c.NewWriter(dir, start, epoch)
+	var all []remote.Aborted
+	seen := map[int64]bool{}
+	err := l.Scan(start, end, func(batches []byte, aborted []AbortedTransaction) error {
+		for _, a := range aborted {
+			if !seen[a.Marker] {
+				all, seen[a.Marker] = append(all, remote.Aborted{ProducerID: a.ProducerID, First: a.First, Marker: a.Marker}), true
+			}
+		}
+		return w.Write(batches)
+	})
+	if err != nil {
+		w.Abandon()
+		return remote.Extent{}, err
+	}
+	return w.Finish(end, wall, all)
+}

@@ -1,0 +1,151 @@
+package partition
+
+import (
+	"fmt"
+	"sort"
+	"time"
+
+	"millrace/node/host"
+	"millrace/partition/batch"
+	"millrace/partition/remote"
+)
+
+// remoteWait limits how long a reader without a deadline of its own waits for the object store.
+const remoteWait = 30 * time.Second
+
+// AwaitRemote repeats a read of the log while that waits for a download.
+func (l *Log) AwaitRemote(read func() error) error {
+	if l.shared.o.Remote == nil {
+		return read()
+	}
+	return l.shared.o.Remote.Await(l.shared.host.Clock.Now().Add(remoteWait), read)
+}
+
+// readRemote is Range.find for an offset below the local start. The range has batches of one block that begin below stop.
+func (l *Log) readRemote(r *Range, offset, stop int64, maxBytes int, atLeastOne bool) (past bool, err error) {
+	cache, dir, extents := l.shared.o.Remote, l.id.RemoteDir(), r.View.Remote.From(offset)
+	x, err := cache.Index(dir, &extents[0])
+	if err != nil {
+		return false, err
+	}
+	number := x.Find(offset)
+	if number == len(x.Blocks) {
+		r.Next = min(extents[0].End, stop)
+		return true, nil
+	}
+	cold := sort.Search(len(extents), func(i int) bool { return extents[i].Start >= r.View.LocalStart })
+	sequential := maxBytes > 1
+	pin, err := cache.Block(dir, extents[:cold], x, number, sequential)
+	if err != nil {
+		return false, err
+	}
+	from, to := 0, 0
+	for to < len(pin.Bytes) {
+		h, err := batch.Parse(pin.Bytes[to:])
+		if err != nil || h.Size() > len(pin.Bytes)-to {
+			pin.Release()
+			return false, fmt.Errorf("%s: %w", extents[0].Object(dir, x.Blocks[number].Part), remote.ErrCorrupt)
+		}
+		if h.BaseOffset >= stop {
+			r.Next = max(r.Next, stop)
+			break
+		}
+		if h.LastOffset() < offset {
+			from += h.Size()
+		} else if to+h.Size()-from > maxBytes && (to > from || !atLeastOne) {
+			break
+		}
+		to, r.Next = to+h.Size(), max(r.Next, h.LastOffset()+1)
+	}
+	if pin.Finished = to == len(pin.Bytes) || maxBytes == 1; from == to {
+		pin.Release()
+		return false, nil
+	}
+	r.block, r.index, r.Bytes, r.Parts = pin, x, to-from, []host.Part{{Bytes: pin.Bytes[from:to:to]}}
+	return false, nil
+}
+
+// Aborted is View.Aborted for a range that was read from an offset on, from the disk or from the object store.
+func (r *Range) Aborted(offset int64) (out []AbortedTransaction) {
+	if r.index == nil {
+		return r.View.Aborted(offset, r.Next)
+	}
+	for _, a := range r.index.Aborted {
+		if a.Marker >= offset && a.First < r.Next {
+			out = append(out, AbortedTransaction{ProducerID: a.ProducerID, First: a.First, Marker: a.Marker})
+		}
+	}
+	return out
+}
+
+// remoteBatches visits the batches from the log start to the local start whose greatest timestamp is at least *ts, until visit
+// returns true. visit may raise *ts.
+func (l *Log) remoteBatches(v *View, ts *int64, visit func(*batch.Header, []byte) (bool, error)) (found bool, err error) {
+	cache, extents := l.shared.o.Remote, v.Remote.All()
+	for ; len(extents) > 0 && max(extents[0].Start, v.LogStart) < v.LocalStart; extents = extents[1:] {
+		if extents[0].MaxTimestamp < *ts {
+			continue
+		}
+		x, err := cache.Index(l.id.RemoteDir(), &extents[0])
+		if err != nil {
+			return false, err
+		}
+		for number := x.Find(v.LogStart); number < len(x.Blocks); number++ {
+			if x.Blocks[number].MaxTimestamp < *ts {
+				continue
+			}
+			pin, err := cache.Block(l.id.RemoteDir(), extents, x, number, false)
+			if err != nil {
+				return false, err
+			}
+			err = batch.Batches(pin.Bytes, func(h *batch.Header, one []byte) (err error) {
+				if !found && h.MaxTimestamp >= *ts && h.LastOffset() >= v.LogStart {
+					found, err = visit(h, one)
+				}
+				return err
+			})
+			pin.Finished = found
+			if pin.Release(); found || err != nil {
+				return found, err
+			}
+		}
+	}
+	return false, nil
+}
+
+// searchRemote is search below the local start.
+func (l *Log) searchRemote(v *View, ts int64) (p Position, found bool, err error) {
+	found, err = l.remoteBatches(v, &ts, func(h *batch.Header, one []byte) (found bool, err error) {
+		p, found, err = l.shared.searchRecords(one, h, ts, v.LogStart)
+		return found, err
+	})
+	return p, found, err
+}
+
+// greatestRemote is greatest for a log whose start is remote. It downloads at most the block of the log start.
+func (l *Log) greatestRemote(v *View) (int64, error) {
+	x, err := l.shared.o.Remote.Index(l.id.RemoteDir(), &v.Remote.Extents[0])
+	if err != nil {
+		return 0, err
+	}
+	above := int64(0)
+	for i := v.segmentAt(v.LocalStart); i < v.Segments(); i++ {
+		above = max(above, v.segment(i).info.MaxTimestamp+1)
+	}
+	for _, e := range v.Remote.Extents[1:] {
+		above = max(above, e.MaxTimestamp+1)
+	}
+	for _, k := range x.Blocks[min(x.Find(v.LogStart)+1, len(x.Blocks)):] {
+		above = max(above, k.MaxTimestamp+1)
+	}
+	_, err = l.remoteBatches(v, &above, func(h *batch.Header, _ []byte) (bool, error) {
+		if h.BaseOffset >= v.LogStart {
+			above = max(above, latestOf(h)+1)
+		}
+		return false, nil
+	})
+	return above - 1, err
+}
+
+// RemoteTime estimates the timestamp of a remote offset without a download: it is the greatest one of its extent.
+func (v *View) RemoteTime(offset int64) int64 { return v.Remote.From(offset)[0].MaxTimestamp }

@@ -1,0 +1,101 @@
+package partition
+
+import (
+	"maps"
+	"slices"
+
+	"millrace/partition/batch"
+	"millrace/partition/queue"
+)
+
+// Truncation describes a log without its records from End on. A log is never truncated in place: the partition is reassigned
+// to another shard, which adopts the truncated manifest.
+type Truncation struct {
+	End int64
+	// Open are the transactions that are open at End.
+	Open []ProducerState
+}
+
+// PlanTruncation returns a truncation at the batch boundary end. It is earlier if the object store holds records from there on,
+// or holds the outcome of a transaction that is open there. Any task may call it; it may read the whole log.
+func (l *Log) PlanTruncation(end int64) (Truncation, error) {
+	v := l.view.Load()
+	t, err := l.truncationAt(v, end)
+	stable := t.End
+	for _, p := range t.Open {
+		stable = min(stable, p.TransactionStart)
+	}
+	if stale := v.Remote.From(stable); err == nil && len(stale) > 0 {
+		return l.truncationAt(v, v.Remote.Below(stable).End())
+	}
+	return t, err
+}
+
+// truncationAt finds the transactions that are open at an offset and end later. Manifest.Truncate knows those that never end.
+func (l *Log) truncationAt(v *View, end int64) (Truncation, error) {
+	if end <= v.LogStart {
+		return Truncation{}, nil
+	}
+	coders, from := batch.NewCoders(), end
+	open := map[int64]ProducerState{}
+	scan := func(start, stop int64, visit func(*batch.Header, []byte)) error {
+		return l.Scan(start, stop, func(batches []byte, _ []AbortedTransaction) error {
+			return batch.Batches(batches, func(h *batch.Header, one []byte) error { visit(h, one); return nil })
+		})
+	}
+	err := scan(end, v.End, func(h *batch.Header, one []byte) {
+		if h.Control() {
+			m, _ := batch.Marker(one, coders)
+			from = min(from, max(m.First, v.foreignFirst(h.BaseOffset), v.LogStart))
+		}
+	})
+	if err == nil {
+		err = scan(from, end, func(h *batch.Header, _ []byte) {
+			if _, known := open[h.ProducerID]; h.Control() {
+				delete(open, h.ProducerID)
+			} else if h.Transactional() && !known {
+				open[h.ProducerID] = ProducerState{ID: h.ProducerID, Epoch: h.ProducerEpoch, TransactionStart: h.BaseOffset}
+			}
+		})
+	}
+	t := Truncation{End: end}
+	for _, id := range slices.Sorted(maps.Keys(open)) {
+		t.Open = append(t.Open, open[id])
+	}
+	return t, err
+}
+
+// Truncate applies a truncation to the manifest of the log that it was planned for.
+func (m *Manifest) Truncate(t Truncation) error {
+	was, err := DecodeProducers(m.Producers)
+	if err != nil {
+		return err
+	}
+	m.End = min(m.End, t.End)
+	m.LogStart = min(m.LogStart, m.End)
+	kept := NewProducers()
+	for id, e := range was.Image().all {
+		p := *e
+		p.batches = slices.DeleteFunc(slices.Clone(e.batches), func(b appended) bool { return b.base >= m.End })
+		if p.transactionStart >= m.End {
+			p.transactionStart = -1
+		}
+		if len(p.batches) > 0 || p.transactionStart >= 0 {
+			kept.replace(id, &p)
+		}
+	}
+	for _, p := range t.Open {
+		if p.TransactionStart < m.End && kept.OpenSince(p.ID) < 0 {
+			kept.replace(p.ID, &producer{epoch: p.Epoch, coordinatorEpoch: -1, transactionStart: p.TransactionStart})
+		}
+	}
+	m.Producers, m.LastStable = kept.Encode(nil), m.End
+	if open := kept.openTransactions(); len(open) > 0 {
+		m.LastStable = max(open[0].first, m.LogStart)
+	}
+	m.Epochs = slices.DeleteFunc(slices.Clone(m.Epochs), func(e EpochStart) bool { return e.Start >= m.End })
+	m.Foreign = m.Foreign[:len(m.Foreign)-len(markersFrom(m.Foreign, m.End))]
+	m.Remote = m.Remote.Below(m.End)
+	m.Queues = m.Queues.Map(func(q *queue.Queue) *queue.Queue { return queue.Rewind(q, m.End) })
+	return nil
+}
