@@ -4,9 +4,11 @@ import (
 	"millrace/net/wire"
 	"millrace/node/internal/activity"
 	"millrace/node/internal/admin"
+	"millrace/node/internal/backup"
 	"millrace/node/internal/core"
 	"millrace/node/internal/deadletters"
 	"millrace/node/internal/groups"
+	"millrace/node/internal/imports"
 	"millrace/node/internal/queues"
 	"millrace/node/internal/reassignment"
 	"millrace/node/internal/records"
@@ -14,6 +16,7 @@ import (
 	"millrace/node/internal/security"
 	"millrace/node/internal/shares"
 	"millrace/node/internal/telemetry"
+	"millrace/node/internal/tiering"
 	"millrace/node/internal/transactions"
 )
 
@@ -45,7 +48,10 @@ func (f *features) create(b *core.Broker) []core.Feature {
 	f.shares = shares.New(b, f.groups)
 	f.groups.SetLeaders(f.shares)
 	f.deadLetters = deadletters.New(b, f.records)
+	tiers, importer := tiering.New(b), imports.New(b)
+	backups := backup.New(b, tiers, importer)
 	f.activity = activity.New(b, f.records, f.groups, f.telemetry, queues.New(b, f.shares, f.deadLetters))
+	f.activity.Tiering, f.activity.Backup = tiers, backups
 	f.admin = admin.New(b, f.groups, f.reassignment, f.activity)
 	return []core.Feature{
 		f.records.Feature,
@@ -60,6 +66,9 @@ func (f *features) create(b *core.Broker) []core.Feature {
 		f.shares.Feature,
 		f.telemetry.Feature,
 		f.deadLetters.Feature,
+		tiers.Feature,
+		importer.Feature,
+		backups.Feature,
 	}
 }
 

@@ -25,6 +25,7 @@ import (
 	"millrace/cmd/millrace/internal/quotacmd"
 	"millrace/cmd/millrace/internal/recordcmd"
 	"millrace/cmd/millrace/internal/recovercmd"
+	"millrace/cmd/millrace/internal/remotecmd"
 	"millrace/cmd/millrace/internal/schemacmd"
 	"millrace/cmd/millrace/internal/securecmd"
 	"millrace/cmd/millrace/internal/simcmd"
@@ -71,6 +72,8 @@ func rootCommand(s *cli.Session) *cobra.Command {
 		brokercmd.Command(s),
 		movecmd.Command(s),
 		balancecmd.Command(s),
+		remotecmd.Command(s),
+		remotecmd.BackupCommand(s),
 		recovercmd.Command(s),
 		configcmd.Command(s),
 		usercmd.Command(s),

@@ -49,7 +49,6 @@ func TestCanonical(t *testing.T) {
 		{"preallocate", "TRUE", "true", ""},
 		{"preallocate", "1", "", "Invalid value 1 for configuration preallocate: Expected value to be either true or false"},
 		{"min.cleanable.dirty.ratio", "1.5", "", "Invalid value 1.5 for configuration min.cleanable.dirty.ratio: Value must be no more than 1"},
-		{"remote.storage.enable", "true", "", "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage."},
 		{"leader.replication.throttled.replicas", "0:1,1:2", "0:1,1:2", ""},
 		{"leader.replication.throttled.replicas", "0", "", "Invalid value [0] for configuration leader.replication.throttled.replicas: leader.replication.throttled.replicas must be the literal '*' or a list of replicas in the following format: [partitionId]:[brokerId],[partitionId]:[brokerId],..."},
 	} {

@@ -20,10 +20,6 @@ func Unsupported(name, value string) string {
 		}
 	case "cordoned.log.dirs":
 		return fmt.Sprintf("%s=%s is not supported: the directory would still get new partitions; remove it and use `millrace broker drain`", name, value)
-	case "remote.log.storage.system.enable":
-		if !strings.EqualFold(value, "false") {
-			return fmt.Sprintf("%s=%s: tiered storage is not supported, so all data would stay on local disks; remove it", name, value)
-		}
 	}
 	return ""
 }
@@ -32,7 +28,7 @@ func Unsupported(name, value string) string {
 // another config.
 func (l Layers) Conflicts() []string {
 	found := l.appendIfGreater(nil, "group.min.session.timeout.ms", "group.max.session.timeout.ms", "no member could join a group")
-	found = append(found, l.groupConflicts()...)
+	found = slices.Concat(found, l.groupConflicts(), l.remoteConflicts())
 	if err := l.CheckTopic(Map(nil)); err != nil {
 		found = l.appendIfGreater(found, "log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", "records would be due for compaction before it is allowed")
 	}

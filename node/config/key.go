@@ -79,7 +79,7 @@ type Invalid struct {
 }
 
 func (e *Invalid) Error() string {
-	if e.Why == whyNoTiering || e.Why == e.Name+whyDuplicates || strings.HasPrefix(e.Why, "Illegal client matching pattern") {
+	if e.Why == e.Name+whyDuplicates || strings.HasPrefix(e.Why, "Illegal client matching pattern") {
 		return e.Why
 	}
 	return fmt.Sprintf("Invalid value %s for configuration %s: %s", e.Value, e.Name, e.Why)

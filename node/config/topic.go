@@ -35,6 +35,7 @@ type Topic struct {
 	DeadLetters bool
 	// DeliverAtTimestamp says that share groups get a record no earlier than its timestamp.
 	DeliverAtTimestamp bool
+	Tiering            Tiering
 }
 
 // Topic computes the effective configuration of a topic with the given overrides.
@@ -72,6 +73,7 @@ func (l Layers) Topic(overrides Values) Topic {
 	t.MinDirtyRatio, _ = strconv.ParseFloat(text("min.cleanable.dirty.ratio"), 64)
 	t.KeySchema, t.ValueSchema = keySchemaConfigs.effective(overrides), valueSchemaConfigs.effective(overrides)
 	t.DeadLetters, t.DeliverAtTimestamp = text("errors.deadletterqueue.group.enable") == "true", text(shareDeliverAt) == "timestamp"
+	t.Tiering = tieringOf(text, number)
 	if small := number("internal.segment.bytes"); small > 0 {
 		t.SegmentBytes = small
 	}

@@ -65,9 +65,9 @@ var topicKeys = []Key{
 	{Name: "leader.replication.throttled.replicas", Kind: List, Default: "", check: throttled,
 		Doc: "Replicas whose transfers to catching-up replicas are throttled by their broker's leader.replication.throttled.rate," + throttles},
 	{Name: "local.retention.bytes", Kind: Long, Default: "-2", Brokers: from("log.local.retention.bytes"), check: atLeast(-2),
-		Doc: "Local retention size of a topic with tiered storage." + noEffect},
+		Doc: "Size of a tiered partition on each broker, above which uploaded segments are deleted there; -2 means retention.bytes, and -1 no limit."},
 	{Name: "local.retention.ms", Kind: Long, Default: "-2", Brokers: from("log.local.retention.ms"), check: atLeast(-2),
-		Doc: "Local retention time of a topic with tiered storage." + noEffect},
+		Doc: "Age at which uploaded segments of a tiered topic are deleted from the brokers; -2 means retention.ms, and -1 no limit."},
 	{Name: "max.compaction.lag.ms", Kind: Long, Default: maxLong, Brokers: from("log.cleaner.max.compaction.lag.ms"), check: atLeast(1),
 		Doc: "Maximum time that a record waits for compaction, regardless of min.cleanable.dirty.ratio. Segments are also rolled at this age."},
 	{Name: "max.decompressed.message.bytes", Kind: Int, Default: "2147483639", Brokers: from("max.decompressed.message.bytes"), check: between(1, 2147483639),
@@ -106,15 +106,15 @@ var topicKeys = []Key{
 	{Name: "redpanda.value.subject.name.strategy", Kind: String, Default: topicNameStrategy, check: subjectStrategy,
 		Doc: "How schema validation names the subject of a value" + strategies + schemaConfig},
 	{Name: "remote.copy.lag.bytes", Kind: Long, Default: "-1", Brokers: from("log.remote.copy.lag.bytes"), check: atLeast(-1),
-		Doc: "Bytes of newer data that a segment waits for before it is uploaded to tiered storage." + noEffect},
+		Doc: "Bytes of newer data that a segment waits for before it is uploaded, unless remote.copy.lag.ms passes first; -1 means local.retention.bytes."},
 	{Name: "remote.copy.lag.ms", Kind: Long, Default: "0", Brokers: from("log.remote.copy.lag.ms"), check: atLeast(-1),
-		Doc: "Time that a segment waits before it is uploaded to tiered storage." + noEffect},
+		Doc: "Time that a segment waits after its last record before it is uploaded, unless remote.copy.lag.bytes is reached first; -1 means local.retention.ms."},
 	{Name: "remote.log.copy.disable", Kind: Boolean, Default: "false",
-		Doc: "Whether uploads to tiered storage are stopped." + noEffect},
+		Doc: "Whether uploads to tiered storage are stopped. What was uploaded stays readable until its retention ends."},
 	{Name: "remote.log.delete.on.disable", Kind: Boolean, Default: "false",
-		Doc: "Whether remote data is deleted when tiered storage is disabled." + noEffect},
-	{Name: "remote.storage.enable", Kind: Boolean, Default: "false", check: noTiering,
-		Doc: "Whether the topic uses tiered storage. Only false is accepted: tiered storage is not supported."},
+		Doc: "Must be true to set remote.storage.enable back to false, which deletes the records that are only in the object store."},
+	{Name: "remote.storage.enable", Kind: Boolean, Default: "false",
+		Doc: "Whether the topic uses tiered storage. The brokers need remote.storage.url, and the topic must not be compacted."},
 	{Name: "retention.bytes", Kind: Long, Default: "-1", Brokers: from("log.retention.bytes"),
 		Doc: "Maximum size of a partition before its oldest segments are deleted; -1 means no limit. Applies only with cleanup.policy=delete."},
 	{Name: "retention.ms", Kind: Long, Default: "604800000", check: atLeast(-1),
@@ -132,13 +132,4 @@ var topicKeys = []Key{
 		Doc:     "Age at which a segment is rolled even if it is not full."},
 	{Name: "unclean.leader.election.enable", Kind: Boolean, Default: "false", Brokers: from("unclean.leader.election.enable"),
 		Doc: "Whether a partition that has lost a majority of its replicas may resume, at the risk of losing acknowledged records, in an unclean election that does not name it: one for another partition of its shard, or `millrace topic elect-leaders --unclean` without a topic. Below feature level 6, every unclean election needs it. No unclean election is automatic."},
-}
-
-const whyNoTiering = "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage."
-
-func noTiering(_ *Key, value string) (string, string) {
-	if value == "true" {
-		return value, whyNoTiering
-	}
-	return "", ""
 }

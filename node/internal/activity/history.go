@@ -6,11 +6,13 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node/host"
+	"millrace/node/internal/backup"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
 	"millrace/node/internal/queues"
 	"millrace/node/internal/records"
 	"millrace/node/internal/telemetry"
+	"millrace/node/internal/tiering"
 )
 
 const (
@@ -59,6 +61,9 @@ type history struct {
 type Service struct {
 	// Feature registers the service with the broker.
 	Feature core.Feature
+	// These serve their parts of a Query. They are set before the broker starts.
+	Tiering *tiering.Service
+	Backup  *backup.Service
 
 	broker    *core.Broker
 	records   *records.Service

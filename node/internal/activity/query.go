@@ -5,10 +5,12 @@ import (
 	"slices"
 
 	"millrace/node/access"
+	"millrace/node/internal/backup"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
 	"millrace/node/internal/queues"
 	"millrace/node/internal/telemetry"
+	"millrace/node/internal/tiering"
 )
 
 // Query selects the parts of a Report. Its JSON is longer than the other payloads of DescribeLogDirs.
@@ -27,6 +29,9 @@ type Query struct {
 	Clients *telemetry.GroupQuery `json:"clients,omitempty"`
 	// Queues asks about share groups, or replays their dead letters.
 	Queues *queues.Query `json:"queues,omitempty"`
+	// Remote and Backup ask about remote storage, or start an operation on it.
+	Remote *tiering.Query `json:"remote,omitempty"`
+	Backup *backup.Query  `json:"backup,omitempty"`
 }
 
 // Report is one broker's response. It omits what the principal may not see: totals, sizes and traffic need DESCRIBE on the cluster,
@@ -46,6 +51,8 @@ type Report struct {
 	Lag       []groups.GroupLag            `json:"lag,omitempty"`
 	Clients   []telemetry.Client           `json:"clients,omitempty"`
 	Queues    *queues.Report               `json:"queues,omitempty"`
+	Remote    *tiering.Report              `json:"remote,omitempty"`
+	Backup    *backup.Report               `json:"backup,omitempty"`
 }
 
 const maxUnstable = 20
@@ -91,6 +98,12 @@ func (s *Service) Serve(c *core.Request, payload []byte) []byte {
 	}
 	if q.Queues != nil {
 		r.Queues = s.queues.Serve(c, q.Queues)
+	}
+	if q.Remote != nil {
+		r.Remote = s.Tiering.Serve(c, q.Remote)
+	}
+	if q.Backup != nil {
+		r.Backup = s.Backup.Serve(c, q.Backup)
 	}
 	text, _ := json.Marshal(r)
 	return text

@@ -11,6 +11,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/core"
+	"millrace/node/level"
 )
 
 // alteration is one requested config change.
@@ -108,7 +109,10 @@ func (s *Service) checkTogether(before, after *catalog.Image, kind catalog.Resou
 	b := s.broker
 	switch kind {
 	case catalog.ResourceTopic:
-		return b.Layers(after).CheckTopic(after.Configs(kind, name))
+		if tiered, _ := after.Configs(kind, name).Get("remote.storage.enable"); tiered == "true" && catalog.IsInternal(name) {
+			return errors.New("internal topics cannot use remote storage")
+		}
+		return s.checkTopic(after, before.Configs(kind, name), after.Configs(kind, name))
 	case catalog.ResourceGroup:
 		return b.Layers(after).CheckGroup(after.Configs(kind, name))
 	case catalog.ResourceBroker:
@@ -117,6 +121,16 @@ func (s *Service) checkTogether(before, after *catalog.Image, kind catalog.Resou
 		}
 	}
 	return nil
+}
+
+// checkTopic validates the configs of a topic after its creation or a change.
+func (s *Service) checkTopic(image *catalog.Image, before, after catalog.Configs) error {
+	layers := s.broker.Layers(image)
+	err := layers.CheckTopicChange(before, after)
+	if at := image.Level(); err == nil && at < level.Six && layers.Topic(after).Tiering.Enabled {
+		return errors.New("remote.storage.enable: " + level.Refusal(level.Six, at))
+	}
+	return err
 }
 
 // checkResource checks that the configs of a resource can be changed.

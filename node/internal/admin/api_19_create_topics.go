@@ -160,7 +160,7 @@ func (s *Service) checkCreate(image *catalog.Image, t *wire.CreateTopicsRequestC
 		code, why = refuseExtensionConfigs(image, configs.Names()...)
 	}
 	if code == wire.ErrNone {
-		if err := layers.CheckTopic(configs); err != nil {
+		if err := s.checkTopic(image, nil, configs); err != nil {
 			code, why = wire.ErrInvalidConfig, err.Error()
 		}
 	}

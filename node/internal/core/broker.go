@@ -7,6 +7,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/store"
+	"millrace/partition/remote"
 )
 
 // Broker is the state that all features share. Its exported methods are safe to call from any task. Store, Cluster and Topics are
@@ -21,6 +22,8 @@ type Broker struct {
 	Quotas      *Quotas
 	ProducerIDs *ProducerIDs
 	KeyStores   *ListenerStores
+	// RemoteCache reads from the object store; nil without one. A feature sets it in Init.
+	RemoteCache *remote.Cache
 
 	registry registry
 	// started is set once all features have started, and peer calls can be served.
@@ -28,6 +31,7 @@ type Broker struct {
 	counters *counters
 	auditor  *auditor
 	gateway  gateway
+	onDemand []*OnDemand
 }
 
 // Start creates the features, opens the data directory, runs recovery, and returns once the broker serves clients. See Failed for
@@ -62,8 +66,9 @@ func Start(h host.Host, c Config, features func(*Broker) []Feature) (*Broker, er
 	b.defaults = host.NewSnapshot[topicDefaults](h.Tasks, nil)
 	options := b.StoreOptions()
 	options.Serve, options.Opened, options.Archiving = b.servePeerCall, b.serveClientStream, b.registry.archiving
-	options.Transfer = b.registry.transfer
+	options.Transfer, options.Reconciled, options.Partitions.Remote = b.registry.transfer, b.registry.reconciled, b.RemoteCache
 	if b.Store, err = store.Open(h, options); err != nil {
+		b.stopOnDemand(true)
 		return nil, fmt.Errorf("open the data directory: %w", err)
 	}
 	b.opened = b.Store
@@ -73,6 +78,7 @@ func Start(h host.Host, c Config, features func(*Broker) []Feature) (*Broker, er
 	warnNoUsers(b.Store.Catalog(), c.Users, h.Log)
 	if err := b.serve(); err != nil {
 		b.Store.Close()
+		b.stopOnDemand(true)
 		return nil, err
 	}
 	return b, nil

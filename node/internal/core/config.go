@@ -74,6 +74,13 @@ type Config struct {
 	// names reject all records that have a schema id.
 	SchemaDecoder SchemaDecoder
 
+	// Bucket is the object store that remote.storage.url names. The broker closes it when it stops.
+	Bucket host.Bucket
+	// RemoteBlockBytes is the unit of reads from it; default 1 MiB. RemoteExtents is the number of extents in a partition from which
+	// small ones are merged; default 1024.
+	RemoteBlockBytes, RemoteExtents int
+	// DialSource connects mirrors to their source clusters. Without it they use the host's transport, and no TLS or SASL.
+	DialSource host.Dialer
 	// Level is the highest feature level that this broker supports (package level); 0 is the latest. Simulations use it to
 	// emulate older releases.
 	Level level.Level

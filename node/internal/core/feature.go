@@ -7,6 +7,7 @@ import (
 
 	"millrace/net/server"
 	"millrace/net/wire"
+	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/shard"
@@ -44,6 +45,8 @@ type Feature struct {
 	NewSASLSession func(*Listener) SASLSession
 	// ClientClosed runs when a connection that has sent a request is closed.
 	ClientClosed func(*Client)
+	// Reconciled is store.Options.Reconciled, and may run before Start and after Stop. See OnDemand.
+	Reconciled func(*catalog.Image)
 	// Archiving is shard.Options.Archiving, and may run before Start and after Stop. At most one feature sets it.
 	Archiving func(*shard.Shard)
 	// Transfer takes the place of Shard.Transfer for planned transfers of leadership, so that the feature can prepare them. It must
@@ -170,6 +173,14 @@ func (r *registry) start() {
 	for _, f := range r.features {
 		if f.Start != nil {
 			f.Start()
+		}
+	}
+}
+
+func (r *registry) reconciled(image *catalog.Image) {
+	for _, f := range r.features {
+		if f.Reconciled != nil {
+			f.Reconciled(image)
 		}
 	}
 }

@@ -130,3 +130,30 @@ func (b *Broker) Metrics() []Metric {
 	slices.SortStableFunc(list, func(a, b Metric) int { return cmp.Compare(a.Name, b.Name) })
 	return list
 }
+
+// Families collects the metric families of a feature.
+type Families []*Metric
+
+// Add adds a family without samples.
+func (f *Families) Add(name string, kind MetricKind, help string) *Metric {
+	m := &Metric{Name: name, Help: help, Kind: kind}
+	*f = append(*f, m)
+	return m
+}
+
+// List returns the families with their samples.
+func (f Families) List() (list []Metric) {
+	for _, m := range f {
+		list = append(list, *m)
+	}
+	return list
+}
+
+// Sample adds a sample. labels are names and values in turn, sorted by name.
+func (m *Metric) Sample(value float64, labels ...string) {
+	s := Sample{Value: value}
+	for pair := range slices.Chunk(labels, 2) {
+		s.Labels = append(s.Labels, [2]string(pair))
+	}
+	m.Samples = append(m.Samples, s)
+}

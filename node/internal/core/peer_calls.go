@@ -2,9 +2,14 @@ package core
 
 import (
 	"encoding/json"
+	"fmt"
+	"time"
 
+	"millrace/net/wire"
+	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/store"
+	"millrace/partition"
 )
 
 // PeerCall is an RPC that a feature serves to other brokers.
@@ -58,4 +63,46 @@ func (b *Broker) servePeerCall(number uint8, request []byte) ([]byte, error) {
 		return call.Serve(now, request)
 	}
 	return nil, store.ErrUnknownCall
+}
+
+// LeaderCall is a JSONCall that may also be made to this broker, and whose request or response may be large.
+type LeaderCall[Q, A any] struct {
+	Broker *Broker
+	Number uint8
+	Serve  func(*Q) A
+}
+
+// PeerCall is its server side.
+func (c LeaderCall[Q, A]) PeerCall() PeerCall {
+	return JSONCall(c.Number, func(_ host.Instant, q *Q) A { return c.Serve(q) })
+}
+
+// To calls a broker.
+func (c LeaderCall[Q, A]) To(node int32, q *Q, timeout time.Duration) (a A, err error) {
+	if node == c.Broker.Config.NodeID {
+		return c.Serve(q), nil
+	}
+	request, err := json.Marshal(q)
+	if err != nil {
+		return a, err
+	}
+	response, err := c.Broker.Store.Links().CallBulk(node, c.Number, request, c.Broker.Host.Clock.Now().Add(timeout))
+	if err != nil {
+		return a, fmt.Errorf("broker %d does not respond: %w", node, err)
+	}
+	defer response.Release()
+	return a, json.Unmarshal(response.Bytes(), &a)
+}
+
+// ToLeader calls the leader of a partition, whose topic may be hidden.
+func (c LeaderCall[Q, A]) ToLeader(id partition.ID, q *Q) (a A, err error) {
+	t, _, ok := c.Broker.Store.Catalog().Partition(catalog.PartitionID{Topic: id.Topic, Index: id.Index})
+	if !ok {
+		return a, wire.ErrUnknownTopicId
+	}
+	node, _, _, ok := c.Broker.Store.PartitionLeader(t, int(id.Index))
+	if !ok {
+		return a, &codedError{wire.ErrLeaderNotAvailable, fmt.Sprintf("%s-%d has no leader", t.Name, id.Index)}
+	}
+	return c.To(node, q, 5*time.Second)
 }

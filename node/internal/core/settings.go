@@ -171,7 +171,10 @@ func (s *Settings) ShardSettings(image *catalog.Image, t *catalog.Topic) shard.S
 			DeleteRetentionMs: c.DeleteRetentionMs, SegmentBytes: c.SegmentBytes}
 		out.Roll.SegmentMs = min(out.Roll.SegmentMs, c.MaxLagMs)
 	}
-	if c.Delete {
+	if tier := c.Tiering; tier.Enabled && !tier.CopyDisabled {
+		out.LocalRetention = &partition.RetentionConfig{RetentionMs: tier.LocalMs, RetentionBytes: tier.LocalBytes}
+	}
+	if out.ReadOnly = image.ReadOnly(t); c.Delete && out.ReadOnly == "" { // a mirror follows the log start of its source
 		out.Retention = partition.RetentionConfig{RetentionMs: c.RetentionMs, RetentionBytes: c.RetentionBytes}
 	}
 	return out

@@ -44,11 +44,14 @@ func (b *Broker) Stop() error {
 func (b *Broker) Close() error {
 	eachRefresher(b.Config.Listeners, KeyRefresher.Stop) // first, since connections may wait for keys
 	b.registry.drain(0)
+	b.stopOnDemand(false)
 	b.Server.Stop(b.Host.Clock.Now().Add(10 * time.Second))
 	b.KeyStores.stop()
 	b.registry.stop()
 	b.Quotas.stop()
 	b.ProducerIDs.stop()
 	b.auditor.stop()
-	return b.Store.Close()
+	err := b.Store.Close()
+	b.stopOnDemand(true)
+	return err
 }

@@ -120,6 +120,8 @@ func (p *produceRun) begin(t *wire.ProduceRequestTopicProduceData) {
 			refused.code = wire.ErrTopicAuthorizationFailed
 		case catalog.IsInternal(topic.Name) && (p.req.ClientID != adminClientID || !p.req.Authorized(core.OnCluster(access.ClusterAction))):
 			refused.code, refused.message = wire.ErrInvalidTopicException, "Cannot append to internal topic "+topic.Name
+		case p.image.Importing(topic.ID) != nil:
+			refused.code, refused.message = wire.ErrPolicyViolation, p.image.ReadOnly(topic)
 		default:
 			refused.topic = topic
 		}

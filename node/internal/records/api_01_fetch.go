@@ -11,6 +11,7 @@ import (
 	"millrace/node/internal/core"
 	"millrace/node/store"
 	"millrace/partition"
+	"millrace/partition/remote"
 )
 
 // fetch returns records. It waits in the connection's write task for min_bytes, an error, or max_wait_ms.
@@ -41,6 +42,7 @@ func (s *Service) fetch(c *core.Request, q *wire.FetchRequest) wire.Message {
 	f.items = s.fetchItems.get(len(list))
 	defer s.fetchItems.put(f.items)
 	f.run(list)
+	f.endLoading()
 	f.reauthorize()
 	f.leaveStandIn()
 	switch known := session != nil && q.SessionEpoch > initialEpoch; {
@@ -179,6 +181,8 @@ type fetchItem struct {
 	bytes  int64
 	// crowded is set if nothing was read for lack of memory.
 	crowded bool
+	// loading is the download that the next records wait for, or nil.
+	loading *remote.Loading
 	// full is set if the partition has more records than this response can take.
 	full bool
 	// records is the number of offsets in ranges.
@@ -280,7 +284,7 @@ func (f *fetchRun) refresh() {
 			item.code, item.log = wire.ErrNotLeaderOrFollower, nil // the client finds the new leader sooner
 			continue
 		}
-		if !item.beyond && !item.crowded && item.log.View() == item.view {
+		if !item.beyond && !item.crowded && !item.downloaded() && item.log.View() == item.view {
 			continue
 		}
 		if item.full || item.bytes >= min(int64(item.want.maxBytes), f.maxBytes) {
@@ -306,6 +310,7 @@ func (f *fetchRun) read(item *fetchItem) {
 	if item.log == nil {
 		return
 	}
+	f.forgetLoading(item)
 	read := item.log.Read
 	if f.committed {
 		read = item.log.ReadCommitted
@@ -326,6 +331,9 @@ func (f *fetchRun) read(item *fetchItem) {
 		}
 		r, err := read(offset, int(got), f.bytes == 0)
 		f.keep(r, got)
+		if f.noteLoading(item, err) {
+			return
+		}
 		if err != nil && item.bytes > 0 && (errors.Is(err, partition.ErrMissing) || errors.Is(err, partition.ErrCorrupt)) {
 			item.full = true // return what precedes it; the next fetch starts there
 			return

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
 	"millrace/partition"
+	"millrace/partition/remote"
 )
 
 // Special timestamps.
@@ -111,7 +113,25 @@ func (s *Service) listOffset(c *core.Request, asked core.ReadBarrier, image *cat
 		return
 	}
 	found, ok, err := offsetFor(at.Log, p.Timestamp, q.IsolationLevel == 1)
+	loading, cold := errors.AsType[*remote.Loading](err)
+	if cold {
+		timeout := cmp.Or(time.Duration(max(q.TimeoutMs, 0))*time.Millisecond, b.Layers(image).Duration("remote.list.offsets.request.timeout.ms"))
+		c.Blocked(func() {
+			loading, cold = errors.AsType[*remote.Loading](b.RemoteCache.Await(c.Arrived.Add(min(timeout, maxFetchWait)), func() error {
+				found, ok, err = offsetFor(at.Log, p.Timestamp, q.IsolationLevel == 1)
+				return err
+			}))
+		})
+	}
+	if p.Timestamp == earliestPendingUpload {
+		t, _ := image.Topic(topic)
+		ok = b.TopicConfig(image, t).Tiering.Enabled
+	}
 	switch {
+	case cold && loading.Permanent():
+		a.ErrorCode = wire.ErrKafkaStorageError
+	case cold:
+		a.ErrorCode = wire.ErrRequestTimedOut
 	case errors.Is(err, partition.ErrDropped):
 		a.ErrorCode = wire.ErrUnknownTopicOrPartition
 	case errors.Is(err, partition.ErrMissing) && !b.Standalone(): // repair is in progress
@@ -146,7 +166,11 @@ func timestampKnown(timestamp int64, version int16) bool {
 
 // offsetFor returns the offset for a timestamp, or false if there is none. With committed, it stays below the last stable offset.
 func offsetFor(log *partition.Log, timestamp int64, committed bool) (found partition.Position, ok bool, err error) {
-	stable := log.View().LastStable
+	v := log.View()
+	stable := v.LastStable
+	at := func(offset int64) partition.Position {
+		return partition.Position{Offset: offset, Timestamp: -1, Epoch: v.EpochOf(offset)}
+	}
 	switch timestamp {
 	case latestOffset:
 		found = log.Latest()
@@ -154,10 +178,14 @@ func offsetFor(log *partition.Log, timestamp int64, committed bool) (found parti
 			found.Offset = min(found.Offset, stable)
 		}
 		return found, true, nil
-	case earliestOffset, earliestLocalOffset:
+	case earliestOffset:
 		return log.Earliest(), true, nil
-	case latestTieredOffset, earliestPendingUpload:
-		return found, false, nil
+	case earliestLocalOffset:
+		return at(v.LocalStart), true, nil
+	case latestTieredOffset:
+		return at(v.Remote.End() - 1), v.Remote != nil, nil
+	case earliestPendingUpload:
+		return at(v.PendingFrom()), true, nil
 	case maxTimestampOffset:
 		found, ok, err = log.MaxTimestamp()
 	default:

@@ -162,6 +162,9 @@ func (f *fetchRun) until() host.Instant {
 		if f.items[i].beyond {
 			return max(f.deadline, f.req.Arrived.Add(core.ReadIndexTimeout))
 		}
+		if f.items[i].loading != nil && f.bytes == 0 {
+			return f.remoteDeadline()
+		}
 	}
 	return f.deadline
 }

@@ -127,10 +127,14 @@ func (item *fetchItem) describe(f *fetchRun, d *wire.FetchResponsePartitionData)
 // aborted returns the aborted transactions in the fetched range, which a read_committed consumer must skip.
 func (item *fetchItem) aborted() []wire.FetchResponseAbortedTransaction {
 	list := []wire.FetchResponseAbortedTransaction{}
-	if n := len(item.ranges); n > 0 {
-		for _, a := range item.view.Aborted(item.want.offset, item.ranges[n-1].Next) {
-			list = append(list, wire.FetchResponseAbortedTransaction{ProducerId: a.ProducerID, FirstOffset: a.First})
+	offset := item.want.offset
+	for i, r := range item.ranges {
+		for _, a := range r.Aborted(offset) {
+			if i == 0 || a.First >= offset { // an earlier range has the others
+				list = append(list, wire.FetchResponseAbortedTransaction{ProducerId: a.ProducerID, FirstOffset: a.First})
+			}
 		}
+		offset = r.Next
 	}
 	return list
 }

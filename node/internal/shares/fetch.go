@@ -37,7 +37,7 @@ type fetch struct {
 	planned, bytes int64
 	// full is set if a longer wait could not add to the response.
 	full bool
-	// crowded is set if the memory budget was exhausted.
+	// crowded is set if the memory budget was exhausted, or records are being downloaded.
 	crowded bool
 }
 

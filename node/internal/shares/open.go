@@ -81,11 +81,15 @@ func (s *Service) subscription(q *ledQueue) (share.Subscription, wire.ErrorCode)
 	case reset.Earliest:
 		sub.Start = view.LogStart
 	case reset.ByDuration:
-		found, ok, err := q.at.Log.OffsetForTime(max(b.Host.Clock.Wall().Add(-reset.Duration).UnixMilli(), 0))
-		if err != nil {
+		since := max(b.Host.Clock.Wall().Add(-reset.Duration).UnixMilli(), 0)
+		if q.at.Log.AwaitRemote(func() error {
+			found, ok, err := q.at.Log.OffsetForTime(since)
+			if ok {
+				sub.Start = found.Offset
+			}
+			return err
+		}) != nil {
 			return sub, wire.ErrKafkaStorageError
-		} else if ok {
-			sub.Start = found.Offset
 		}
 	}
 	return sub, wire.ErrNone

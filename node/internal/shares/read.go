@@ -12,6 +12,7 @@ import (
 	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/partition/queue"
+	"millrace/partition/remote"
 )
 
 const (
@@ -79,7 +80,9 @@ func (f *fetch) readRange(item *fetchItem, s share.Span, again bool) bool {
 
 // readFailed handles an error of the log. What was read before it is delivered, and the next fetch meets the error.
 func (f *fetch) readFailed(item *fetchItem, err error) {
-	switch {
+	switch loading, cold := errors.AsType[*remote.Loading](err); {
+	case cold && !loading.Permanent():
+		f.crowded = true
 	case item.bytes > 0 || errors.Is(err, partition.ErrOffsetOutOfRange): // the log start has moved: the next round begins there
 	case errors.Is(err, partition.ErrDropped):
 		item.code = wire.ErrNotLeaderOrFollower
@@ -113,7 +116,7 @@ func (f *fetch) inspect(item *fetchItem, r *partition.Range, from int64, again b
 	}
 	var aborted []partition.AbortedTransaction
 	if item.config.Committed {
-		aborted = r.View.Aborted(from, r.Next)
+		aborted = r.Aborted(from)
 	}
 	next := from
 	err := r.Batches(from, func(h *batch.Header, load func() ([]byte, error)) error {

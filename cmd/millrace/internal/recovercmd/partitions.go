@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/cmd/millrace/internal/remotecmd"
 	"millrace/internal/admin"
 	"millrace/internal/human"
 	"millrace/node"
@@ -25,7 +26,7 @@ func Command(s *cli.Session) *cobra.Command {
 		Short: "Recover from quorum loss; may lose acknowledged records",
 	}
 	cli.Family(c)
-	c.AddCommand(partitionsCommand(s), controllersCommand(s), showCommand(s))
+	c.AddCommand(partitionsCommand(s), controllersCommand(s), showCommand(s), remotecmd.RestoreCommand(s))
 	return c
 }
 

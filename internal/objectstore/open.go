@@ -1,0 +1,83 @@
+package objectstore
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"sync"
+
+	"millrace/node/host"
+)
+
+// Open returns the bucket of a remote.storage.url. It sends no request. Its errors never repeat the URL, which may have a secret
+// by mistake.
+func Open(address string, clock host.Clock) (host.Bucket, error) {
+	u, err := url.Parse(strings.TrimSpace(address))
+	switch {
+	case err != nil || u.Scheme != "s3" && u.Scheme != "file" || u.Opaque != "" || u.Fragment != "":
+		return nil, errors.New("want s3://BUCKET/PREFIX or file:///DIRECTORY")
+	case u.User != nil:
+		return nil, errCredentialsInURL
+	case u.Scheme == "s3":
+		return openS3(u, clock)
+	case u.Host != "" || len(u.Path) < 2 || u.RawQuery != "":
+		return nil, errors.New("a directory is written file:///DIRECTORY, with three slashes and no parameters")
+	}
+	return &directory{root: filepath.FromSlash(u.Path), requests: newRequests(clock), slots: make(chan struct{}, maxFileRequests)}, nil
+}
+
+var errCredentialsInURL = errors.New("credentials do not belong in the URL: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile or a role")
+
+// requests gives each request a context that ends at its deadline, or when the bucket is closed.
+type requests struct {
+	clock host.Clock
+	open  context.Context
+	close context.CancelFunc
+}
+
+func newRequests(clock host.Clock) requests {
+	ctx, cancel := context.WithCancel(context.Background())
+	return requests{clock, ctx, cancel}
+}
+
+func (r requests) begin(deadline host.Instant) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(r.open, deadline.Sub(r.clock.Now()))
+}
+
+// loan is a caller's buffer, which goroutines that outlive the call must no longer touch.
+type loan struct {
+	mu   sync.Mutex
+	data []byte
+}
+
+func (l *loan) ReadAt(p []byte, at int64) (int, error) {
+	return l.use(func() int { return copy(p, l.data[at:]) })
+}
+
+func (l *loan) WriteAt(p []byte, at int64) (int, error) {
+	return l.use(func() int { return copy(l.data[at:], p) })
+}
+
+func (l *loan) use(do func() int) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.data == nil {
+		return 0, context.Canceled
+	}
+	return do(), nil
+}
+
+func (l *loan) end() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.data = nil
+}
+
+// lend returns a reader of data that fails once end was called.
+func lend(data []byte) (r *io.SectionReader, end func()) {
+	l := &loan{data: data}
+	return io.NewSectionReader(l, 0, int64(len(data))), l.end
+}

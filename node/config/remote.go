@@ -1,0 +1,115 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+)
+
+// RemoteURL is the broker config that names the object store.
+const RemoteURL = "remote.storage.url"
+
+const remoteSystem = "remote.log.storage.system.enable"
+
+var remoteKeys = []Key{
+	{Name: RemoteURL, Kind: String, Null: true, Fixed: true, unlisted: true,
+		Doc: "Object store for tiered storage and backups: s3://BUCKET/PREFIX, optionally with ?region=...&endpoint=..., or file:///DIRECTORY. All brokers must name the same one."},
+	{Name: remoteSystem, Kind: Boolean, Null: true, Fixed: true, unlisted: true,
+		Doc: "Not needed: remote.storage.url turns tiered storage on. If it is set, it must agree with that."},
+	{Name: "remote.cache.bytes", Kind: Long, Default: "268435456", Fixed: true, unlisted: true, check: atLeast(1024),
+		Doc: "Memory for records that consumers read from the object store. Under a memory limit, the default is at most a sixteenth of it."},
+	{Name: "remote.fetch.max.wait.ms", Kind: Int, Default: "500", unlisted: true, check: atLeast(1),
+		Doc: "Time for which an otherwise empty fetch waits for a download, even if the client asks for less. The download continues for the next fetch."},
+	{Name: "remote.list.offsets.request.timeout.ms", Kind: Long, Default: "30000", unlisted: true, check: atLeast(1),
+		Doc: "Time for which a look-up by timestamp waits for the object store, unless the request has a timeout."},
+	{Name: "remote.log.manager.copy.max.bytes.per.second", Kind: Long, Default: maxLong, unlisted: true, check: atLeast(1),
+		Doc: "Limit on a broker's uploads, including backups."},
+	{Name: "remote.log.manager.fetch.max.bytes.per.second", Kind: Long, Default: maxLong, unlisted: true, check: atLeast(1),
+		Doc: "Limit on a broker's downloads. The verification of uploads does not count."},
+	{Name: "remote.log.manager.task.interval.ms", Kind: Long, Default: "1000", Fixed: true, unlisted: true, check: atLeast(1),
+		Doc: "Interval of the checks for segments to upload, and of local retention."},
+	{Name: "remote.sweep.interval.ms", Kind: Long, Default: "86400000", Fixed: true, unlisted: true, check: atLeast(1),
+		Doc: "Interval at which the bucket is listed, to delete orphaned objects and to find missing ones."},
+	{Name: "remote.upload.max.wait.ms", Kind: Long, Default: "3600000", unlisted: true, check: atLeast(1),
+		Doc: "Age at which the active segment of a tiered topic is rolled, so that quiet partitions are uploaded too."},
+}
+
+// Tiering is a topic's effective configuration of tiered storage. -1 means no limit, or for the lags no check.
+type Tiering struct {
+	Enabled, CopyDisabled, DeleteOnDisable bool
+	LocalMs, LocalBytes                    int64
+	LagMs, LagBytes                        int64
+}
+
+func tieringOf(text func(string) string, number func(string) int64) Tiering {
+	t := Tiering{Enabled: text("remote.storage.enable") == "true", DeleteOnDisable: text("remote.log.delete.on.disable") == "true"}
+	if !t.Enabled {
+		return t
+	}
+	resolve := func(unit string) (local, lag int64) {
+		if local = number("local.retention." + unit); local == -2 {
+			local = max(number("retention."+unit), -1)
+		}
+		if lag = number("remote.copy.lag." + unit); lag == -1 {
+			lag = local
+		}
+		return local, lag
+	}
+	t.CopyDisabled = text("remote.log.copy.disable") == "true"
+	t.LocalMs, t.LagMs = resolve("ms")
+	t.LocalBytes, t.LagBytes = resolve("bytes")
+	return t
+}
+
+// refusal is a message of Kafka's, which its tools and tests match.
+type refusal string
+
+func (r refusal) Error() string { return string(r) }
+
+// checkTiering validates a topic's configs of tiered storage by Kafka's rules.
+func (l Layers) checkTiering(overrides Values) error {
+	if enabled, _ := overrides.Get("remote.storage.enable"); enabled != "true" {
+		return nil
+	}
+	t := l.Topic(overrides)
+	switch {
+	case l.String(RemoteURL) == "":
+		return refusal("Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.")
+	case t.Compact:
+		return refusal("Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list.")
+	}
+	check := func(unit string, total, local, lag int64) error {
+		name, shown := "local.retention."+unit, fmt.Sprint(local)
+		switch {
+		case total >= 0 && local == -1:
+			return &Invalid{name, shown, fmt.Sprintf("Value must not be -1 as retention.%s value is set as %d.", unit, total)}
+		case total >= 0 && local > total:
+			return &Invalid{name, shown, fmt.Sprintf("Value must not be more than retention.%s property value: %d", unit, total)}
+		case local >= 0 && lag > local:
+			return &Invalid{"remote.copy.lag." + unit, fmt.Sprint(lag), fmt.Sprintf("Value must not exceed %s (effective value: %d)", name, local)}
+		case t.Tiering.CopyDisabled && local != max(total, -1):
+			return fmt.Errorf("with remote.log.copy.disable=true nothing more is uploaded, so %s must be -2 or equal to retention.%s", name, unit)
+		}
+		return nil
+	}
+	return cmp.Or(check("bytes", t.RetentionBytes, t.Tiering.LocalBytes, t.Tiering.LagBytes), check("ms", t.RetentionMs, t.Tiering.LocalMs, t.Tiering.LagMs))
+}
+
+// CheckTopicChange is CheckTopic for a topic that had other overrides before.
+func (l Layers) CheckTopicChange(before, after Values) error {
+	if is := l.Topic(after).Tiering; l.Topic(before).Tiering.Enabled && !is.Enabled && !is.DeleteOnDisable {
+		return refusal("It is invalid to disable remote storage without deleting remote data. " +
+			"Set remote.log.copy.disable=true to keep it readable, or add remote.log.delete.on.disable=true to delete it.")
+	}
+	return l.CheckTopic(after)
+}
+
+// remoteConflicts is the part of Conflicts that concerns tiered storage.
+func (l Layers) remoteConflicts() []string {
+	switch on := l.String(RemoteURL) != ""; {
+	case !l.Set(remoteSystem) || l.Bool(remoteSystem) == on:
+		return nil
+	case on:
+		return []string{remoteSystem + "=false contradicts " + RemoteURL + ": remove one of them"}
+	}
+	return []string{remoteSystem + "=true needs " + RemoteURL + ", which replaces Kafka's storage plugins: without it, all data would stay on local disks"}
+}

@@ -1,0 +1,83 @@
+package core
+
+import (
+	"cmp"
+	"errors"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/level"
+	"millrace/node/shard"
+	"millrace/node/tasks"
+)
+
+// ResultError returns the error of a metadata change, or nil.
+func ResultError(r catalog.Result) error {
+	if r.Error == wire.ErrNone {
+		return nil
+	}
+	return &codedError{r.Error, r.Message}
+}
+
+// codedError is a Kafka error code with a sentence that says more.
+type codedError struct {
+	code    wire.ErrorCode
+	message string
+}
+
+func (e *codedError) Error() string { return cmp.Or(e.message, e.code.Error()) }
+func (e *codedError) Unwrap() error { return e.code }
+
+// Change changes the cluster metadata on the broker's own behalf.
+func (b *Broker) Change(c catalog.Command) error {
+	return ResultError(b.Store.Change(c, b.Host.Clock.Now().Add(5*time.Second)))
+}
+
+// AwaitEntry waits for a request to a shard for as long as this broker leads it in the same term. If the outcome is unknown
+// then, it is decided before the shard serves again.
+func AwaitEntry(g *tasks.Group, s *shard.Shard, pending *shard.Pending) error {
+	for term := s.Status().Term; ; {
+		if r, ok := tasks.Await(g, pending, 100*time.Millisecond); ok {
+			return ResultError(catalog.Result{Error: r.Error, Message: r.Message})
+		}
+		if status := s.Status(); g.Stopped() {
+			return tasks.ErrStopped
+		} else if !status.Serving || status.Term != term {
+			return wire.ErrNotLeaderOrFollower
+		}
+	}
+}
+
+// Outcome is the error part of the response to one of Millrace's own requests.
+type Outcome struct {
+	// Code is a Kafka error code, or 0 for success.
+	Code    int16  `json:"errorCode,omitempty"`
+	Message string `json:"error,omitempty"`
+}
+
+// OutcomeOf converts an error, which may be nil.
+func OutcomeOf(err error) Outcome {
+	if err == nil {
+		return Outcome{}
+	}
+	code, _ := errors.AsType[wire.ErrorCode](err)
+	return Outcome{int16(cmp.Or(code, wire.ErrUnknownServerError)), err.Error()}
+}
+
+// Err is the inverse of OutcomeOf.
+func (o Outcome) Err() error {
+	return ResultError(catalog.Result{Error: wire.ErrorCode(o.Code), Message: o.Message})
+}
+
+// Permit returns an error unless the client may do something with the cluster, and the cluster is at a feature level.
+func (c *Request) Permit(to access.Operation, needs level.Level) error {
+	if code := c.Authorize(OnCluster(to)); code != wire.ErrNone {
+		return code
+	}
+	if at := c.Broker.Store.Catalog().Level(); at < needs {
+		return &codedError{wire.ErrUnsupportedVersion, level.Refusal(needs, at)}
+	}
+	return nil
+}

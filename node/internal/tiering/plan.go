@@ -1,0 +1,127 @@
+package tiering
+
+import (
+	"fmt"
+
+	"millrace/node/config"
+	"millrace/partition"
+	"millrace/partition/remote"
+)
+
+// policy is what the decisions about a topic's partitions depend on.
+type policy struct {
+	config.Topic
+	// maxWaitMs is remote.upload.max.wait.ms.
+	maxWaitMs int64
+	// partBytes is the size up to which small segments are uploaded together.
+	partBytes int64
+	// maxExtents is the length of a list from which extents are merged.
+	maxExtents int
+}
+
+// span is a range of offsets to upload.
+type span struct {
+	start, end, bytes int64
+	// oldest and newest are the times by which retention would judge its first and last segment; wall is remote.Extent.Wall.
+	oldest, newest, wall int64
+}
+
+func newSpan(start, end, bytes, maxTimestamp, wall int64) span {
+	if maxTimestamp < 0 {
+		maxTimestamp = wall
+	}
+	return span{start, end, bytes, maxTimestamp, maxTimestamp, max(wall, 0)}
+}
+
+func spanOf(e *remote.Extent) span { return newSpan(e.Start, e.End, e.Bytes, e.MaxTimestamp, e.Wall) }
+
+// join extends a span up to a size. Retention deletes whole extents, so the result is at most a sixteenth of its limits.
+func (p *policy) join(s *span, next span, maxBytes int64) bool {
+	both := span{s.start, next.end, s.bytes + next.bytes, s.oldest, max(s.newest, next.newest), max(s.wall, next.wall)}
+	if both.bytes > maxBytes || p.RetentionBytes >= 0 && both.bytes > p.RetentionBytes/16 || p.RetentionMs >= 0 && both.newest-both.oldest > p.RetentionMs/16 {
+		return false
+	}
+	*s = both
+	return true
+}
+
+// backlog describes what a partition has not uploaded.
+type backlog struct {
+	// next is what to upload now; it is empty if there is nothing. roll says that the active segment should be closed.
+	next span
+	roll bool
+	// bytes is the size of all that is not uploaded, and overdueMs for how long the oldest segment has been due.
+	bytes, overdueMs int64
+	// reason says why a closed segment cannot be uploaded.
+	reason string
+}
+
+func (p *policy) backlog(v *partition.View, wall int64) (b backlog) {
+	rolled, active := v.SegmentsFrom(v.PendingFrom())
+	b.bytes = active.Bytes
+	for i := range rolled {
+		b.bytes += rolled[i].Bytes
+	}
+	switch t := p.Tiering; {
+	case !t.Enabled:
+		return backlog{reason: "remote.storage.enable is false"}
+	case t.CopyDisabled:
+		return backlog{bytes: b.bytes, reason: "remote.log.copy.disable is true"}
+	case p.Compact:
+		return backlog{bytes: b.bytes, reason: "the topic is compacted"}
+	case active.Bytes > 0:
+		b.roll = wall-active.FirstWall > p.maxWaitMs || t.LocalBytes == 0 || t.LocalMs >= 0 && wall-active.LastWall > t.LocalMs
+	}
+	newer := b.bytes
+	for i, s := range rolled {
+		newer -= s.Bytes
+		one, reason := newSpan(max(s.Base, v.PendingFrom()), s.End, s.Bytes, s.MaxTimestamp, s.LastWall), ""
+		if p.delays(wall-min(one.newest, one.wall), newer) {
+			reason = "remote.copy.lag.ms and remote.copy.lag.bytes delay the upload"
+		} else if s.Bytes > 0 {
+			b.overdueMs = max(b.overdueMs, wall-s.LastWall-max(p.Tiering.LagMs, 0))
+		}
+		if s.End > v.LastStable {
+			reason = fmt.Sprintf("a transaction is open since offset %d", v.LastStable)
+		}
+		switch {
+		case i == 0 && reason != "":
+			b.reason = reason
+			return b
+		case i == 0:
+			b.next = one
+			b.next.start = v.PendingFrom()
+		case reason != "" || !p.join(&b.next, one, p.partBytes):
+			return b
+		}
+	}
+	return b
+}
+
+// delays reports whether the topic's configs keep a segment of some age, with newer bytes after it, from being uploaded.
+func (p *policy) delays(ageMs, newer int64) bool {
+	t := p.Tiering
+	return t.LagMs != 0 && (t.LagMs > 0 || t.LagBytes >= 0) && (t.LagMs < 0 || ageMs < t.LagMs) && (t.LagBytes < 0 || newer < t.LagBytes)
+}
+
+// maxMergedBytes limits an extent that replaces small ones.
+const maxMergedBytes = 1 << 30
+
+// merge returns the smallest run of extents that can be uploaded again as one, if the list is too long. Every checkpoint of the
+// partition repeats the list.
+func (p *policy) merge(v *partition.View) (best span) {
+	all, width := v.Remote.All(), max(p.maxExtents/32, 2)
+	if len(all) <= p.maxExtents || p.Tiering.CopyDisabled {
+		return best
+	}
+	for i := 1; i+width <= len(all); i += width / 2 {
+		s, n := spanOf(&all[i]), 1
+		for s.start = all[i-1].End; n < width && p.join(&s, spanOf(&all[i+n]), maxMergedBytes); {
+			n++
+		}
+		if n == width && (best.end == 0 || s.bytes < best.bytes) {
+			best = s
+		}
+	}
+	return best
+}

@@ -1,0 +1,63 @@
+package tiering
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/partition"
+	"millrace/partition/remote"
+)
+
+// replicaQuery is the request of callLocalStart.
+type replicaQuery struct {
+	Shard uint64
+	ID    partition.ID
+}
+
+// turnOff takes a step toward clearing the remote list of a partition whose topic is no longer tiered. The log will then start
+// where the leader and a majority of the replicas have their local records. The list is frozen first, so that this stays true.
+func (w *worker) turnOff(at led) error {
+	image, err := w.Latest() // a new leader's image may be from before the topic was tiered
+	if err != nil {
+		return err
+	}
+	if t, ok := image.TopicByID(at.ID.Topic); !ok || w.broker.TopicConfig(image, t).Tiering.Enabled {
+		return nil
+	}
+	if !at.view.Remote.Frozen {
+		return w.change(at, remote.Change{Kind: remote.Freeze})
+	}
+	q, members := replicaQuery{at.Shard.ID(), at.ID}, at.Shard.Members()
+	starts := []int64{at.view.LocalStart}
+	for _, m := range members {
+		if len(members) == 1 || m.Node == w.broker.Config.NodeID {
+			continue
+		}
+		if start, ok := core.CallPeer[int64](w.broker, m.Node, callLocalStart, q, w.now().Add(2*time.Second)); ok && start >= 0 {
+			starts = append(starts, start)
+		}
+	}
+	if len(starts) <= len(members)/2 {
+		return errors.New("turning remote storage off waits for a majority of the partition's replicas")
+	}
+	slices.Sort(starts)
+	w.sweepAt = w.now()
+	return w.change(at, remote.Change{Kind: remote.Clear, LogStart: max(at.view.LocalStart, starts[len(members)/2])})
+}
+
+// localStart serves callLocalStart. It returns -1 unless the replica is current and its list is frozen.
+func (s *Service) localStart(received host.Instant, q *replicaQuery) int64 {
+	at, code := s.broker.Store.Follow(q.ID.Topic, q.ID.Index)
+	if code != wire.ErrNone || at.Shard.ID() != q.Shard {
+		return -1
+	}
+	r, ok := at.Shard.ReadIndex().GetUntil(received.Add(time.Second))
+	if v := at.Log.View(); ok && r.Error == wire.ErrNone && v.Remote != nil && v.Remote.Frozen {
+		return v.LocalStart
+	}
+	return -1
+}
