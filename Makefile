@@ -7,9 +7,9 @@ SHELL := bash
 .DEFAULT_GOAL := build
 
 GO ?= go
-# One static binary that names its commit (millrace version) and no path of the machine that built it. It has symbols, for traces and
-# profiles, and nothing for debuggers (-w), which would be a quarter of it.
-BUILD := CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=auto -ldflags=-w
+# One static binary that names its commit (millrace version) and no path of the machine that built it. It is stripped (-s): stack traces and
+# pprof still have names. For perf or a debugger, use `go build ./cmd/millrace`.
+BUILD := CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=auto -ldflags=-s
 
 SEEDS ?= 100
 JOBS ?= $(shell nproc)

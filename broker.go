@@ -123,6 +123,7 @@ func (b *Broker) start(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	c.Files -= b.web.ExtraFiles()
+	c.DialSource = sourceDialer(&b.host)
 	var logged sync.Once
 	c.Blocked = func(reason string) {
 		b.web.Blocked(reason)

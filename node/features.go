@@ -9,6 +9,7 @@ import (
 	"millrace/node/internal/deadletters"
 	"millrace/node/internal/groups"
 	"millrace/node/internal/imports"
+	"millrace/node/internal/mirror"
 	"millrace/node/internal/queues"
 	"millrace/node/internal/reassignment"
 	"millrace/node/internal/records"
@@ -51,7 +52,8 @@ func (f *features) create(b *core.Broker) []core.Feature {
 	tiers, importer := tiering.New(b), imports.New(b)
 	backups := backup.New(b, tiers, importer)
 	f.activity = activity.New(b, f.records, f.groups, f.telemetry, queues.New(b, f.shares, f.deadLetters))
-	f.activity.Tiering, f.activity.Backup = tiers, backups
+	mirrors := mirror.New(b, importer, f.groups)
+	f.activity.Tiering, f.activity.Backup, f.activity.Mirror = tiers, backups, mirrors
 	f.admin = admin.New(b, f.groups, f.reassignment, f.activity)
 	return []core.Feature{
 		f.records.Feature,
@@ -69,6 +71,7 @@ func (f *features) create(b *core.Broker) []core.Feature {
 		tiers.Feature,
 		importer.Feature,
 		backups.Feature,
+		mirrors.Feature,
 	}
 }
 

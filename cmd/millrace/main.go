@@ -19,6 +19,7 @@ import (
 	"millrace/cmd/millrace/internal/debugcmd"
 	"millrace/cmd/millrace/internal/faultcmd"
 	"millrace/cmd/millrace/internal/groupcmd"
+	"millrace/cmd/millrace/internal/mirrorcmd"
 	"millrace/cmd/millrace/internal/movecmd"
 	"millrace/cmd/millrace/internal/profilecmd"
 	"millrace/cmd/millrace/internal/queuecmd"
@@ -74,6 +75,7 @@ func rootCommand(s *cli.Session) *cobra.Command {
 		balancecmd.Command(s),
 		remotecmd.Command(s),
 		remotecmd.BackupCommand(s),
+		mirrorcmd.Command(s),
 		recovercmd.Command(s),
 		configcmd.Command(s),
 		usercmd.Command(s),

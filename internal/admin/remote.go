@@ -160,14 +160,21 @@ type RemoteResult struct {
 
 // RemoteOperation runs a test or a check on all brokers.
 func (k Client) RemoteOperation(ctx context.Context, q node.RemoteQuery) ([]RemoteResult, error) {
-	ids, err := k.brokerIDs(ctx)
-	results, failures := make([]RemoteResult, len(ids)), make([]error, len(ids))
 	q.Token = rand.Text()
+	return onAllBrokers(ctx, k, func(id int32) (RemoteResult, error) {
+		r, err := k.askRemote(ctx, id, q)
+		return RemoteResult{id, r}, err
+	})
+}
+
+// onAllBrokers runs an operation on all live brokers at once, and fails if any of them does.
+func onAllBrokers[R any](ctx context.Context, k Client, do func(id int32) (R, error)) ([]R, error) {
+	ids, err := k.brokerIDs(ctx)
+	results, failures := make([]R, len(ids)), make([]error, len(ids))
 	var all sync.WaitGroup
 	for i, id := range ids {
 		all.Go(func() {
-			results[i].Broker = id
-			results[i].RemoteReport, failures[i] = k.askRemote(ctx, id, q)
+			results[i], failures[i] = do(id)
 			if e, ok := errors.AsType[*Error](failures[i]); ok {
 				failures[i] = &Error{Kind: e.Kind, Message: fmt.Sprintf("broker %d: %s", id, e.Message), Hint: e.Hint}
 			}

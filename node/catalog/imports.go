@@ -57,6 +57,8 @@ type RaiseEpochs struct {
 // EndImports makes importing topics writable and visible. It is atomic with the change of a document, unless its key is empty.
 type EndImports struct {
 	Topics []ID
+	// Mirror, if not empty, adds all topics that this mirror copies, also one that it has created a moment ago.
+	Mirror string
 	// Stride is added to their epoch bases, so that new records have epochs that the source does not use.
 	Stride int32
 	// SchemasLost records a SchemaLoss if SchemasTopic is among them.
@@ -156,7 +158,13 @@ func (i *Image) rebase(topic ID, change func(base int32) int32) {
 }
 
 func (c EndImports) apply(i *Image) Result {
-	for _, id := range c.Topics {
+	topics := slices.Clip(c.Topics)
+	for id, x := range i.Imports.All {
+		if x.Kind == Mirrored && x.Mirror == c.Mirror {
+			topics = append(topics, id)
+		}
+	}
+	for _, id := range topics {
 		was := i.Importing(id)
 		if was == nil {
 			continue

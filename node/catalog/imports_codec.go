@@ -46,6 +46,7 @@ func (c RaiseEpochs) put(w *writer) { w.id(c.Topic); w.int(int64(c.Base)) }
 
 func (c EndImports) put(w *writer) {
 	putList(w, c.Topics, (*writer).id)
+	w.string(c.Mirror)
 	w.int(int64(c.Stride))
 	w.bool(c.SchemasLost)
 	c.Document.put(w)
@@ -84,7 +85,7 @@ func getImportCommand(kind byte, r *reader) Command {
 	case kindRaiseEpochs:
 		return RaiseEpochs{r.ID(), r.Int32()}
 	case kindEndImports:
-		return EndImports{getList(r, func(r *reader) ID { return r.ID() }), r.Int32(), r.bool(), getSetDocument(r)}
+		return EndImports{getList(r, func(r *reader) ID { return r.ID() }), r.string(), r.Int32(), r.bool(), getSetDocument(r)}
 	case kindTruncatePartition:
 		c := TruncatePartition{ID: getPartitionID(r), Import: r.Unsigned(), Moved: r.Unsigned(), Begun: r.Signed()}
 		if t := getTruncation(r); t != nil {

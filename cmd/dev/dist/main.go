@@ -87,7 +87,7 @@ func (d *dist) run(binary string) error {
 
 // make builds the binary for a platform, and everything that holds it.
 func (d *dist) make(p platform) error {
-	build := exec.Command("go", "build", "-trimpath", "-buildvcs=auto", "-ldflags=-w", "-o", d.binary(p), "./cmd/millrace")
+	build := exec.Command("go", "build", "-trimpath", "-buildvcs=auto", "-ldflags=-s", "-o", d.binary(p), "./cmd/millrace")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+p.system, "GOARCH="+p.processor)
 	if err := run(build); err != nil {
 		return err

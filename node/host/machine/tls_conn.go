@@ -114,3 +114,22 @@ func (c *tlsConn) Identity() string {
 	}
 	return ""
 }
+
+// AdoptConn makes a TCP connection, or a TLS connection over one, a connection of a host from New. It closes it on an error.
+func AdoptConn(h host.Host, c net.Conn) (host.Conn, error) {
+	secure, encrypted := c.(*tls.Conn)
+	if encrypted {
+		c = secure.NetConn()
+	}
+	tcp, isTCP := c.(*net.TCPConn)
+	t, ok := h.Transport.(*transport)
+	if !isTCP || !ok {
+		c.Close()
+		return nil, errors.New("adopt a connection: it needs TCP and the machine's transport")
+	}
+	plain, err := newConn(t.clock, tcp)
+	if err != nil || !encrypted {
+		return plain, err
+	}
+	return t.newTLS(plain, func(c *x509.Certificate) string { return c.Subject.String() }, func(net.Conn) *tls.Conn { return secure }), nil
+}

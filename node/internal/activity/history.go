@@ -9,6 +9,7 @@ import (
 	"millrace/node/internal/backup"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
+	"millrace/node/internal/mirror"
 	"millrace/node/internal/queues"
 	"millrace/node/internal/records"
 	"millrace/node/internal/telemetry"
@@ -64,6 +65,7 @@ type Service struct {
 	// These serve their parts of a Query. They are set before the broker starts.
 	Tiering *tiering.Service
 	Backup  *backup.Service
+	Mirror  *mirror.Service
 
 	broker    *core.Broker
 	records   *records.Service

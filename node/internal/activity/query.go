@@ -8,6 +8,7 @@ import (
 	"millrace/node/internal/backup"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
+	"millrace/node/internal/mirror"
 	"millrace/node/internal/queues"
 	"millrace/node/internal/telemetry"
 	"millrace/node/internal/tiering"
@@ -32,6 +33,8 @@ type Query struct {
 	// Remote and Backup ask about remote storage, or start an operation on it.
 	Remote *tiering.Query `json:"remote,omitempty"`
 	Backup *backup.Query  `json:"backup,omitempty"`
+	// Mirror asks about mirrors, or changes one.
+	Mirror *mirror.Query `json:"mirror,omitempty"`
 }
 
 // Report is one broker's response. It omits what the principal may not see: totals, sizes and traffic need DESCRIBE on the cluster,
@@ -53,6 +56,7 @@ type Report struct {
 	Queues    *queues.Report               `json:"queues,omitempty"`
 	Remote    *tiering.Report              `json:"remote,omitempty"`
 	Backup    *backup.Report               `json:"backup,omitempty"`
+	Mirror    *mirror.Report               `json:"mirror,omitempty"`
 }
 
 const maxUnstable = 20
@@ -104,6 +108,9 @@ func (s *Service) Serve(c *core.Request, payload []byte) []byte {
 	}
 	if q.Backup != nil {
 		r.Backup = s.Backup.Serve(c, q.Backup)
+	}
+	if q.Mirror != nil {
+		r.Mirror = s.Mirror.Serve(c, q.Mirror)
 	}
 	text, _ := json.Marshal(r)
 	return text

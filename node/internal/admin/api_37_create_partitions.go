@@ -70,6 +70,9 @@ func checkGrowth(image *catalog.Image, command catalog.CreatePartitions, assigne
 	if !ok {
 		return catalog.Result{Error: wire.ErrUnknownTopicOrPartition}
 	}
+	if why := image.ReadOnly(topic); why != "" {
+		return catalog.Result{Error: wire.ErrPolicyViolation, Message: why}
+	}
 	if int(command.Count) == len(topic.Partitions) {
 		return catalog.Result{Error: wire.ErrInvalidPartitions, Message: fmt.Sprintf("Topic already has %d partition(s).", command.Count)}
 	}

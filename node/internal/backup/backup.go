@@ -16,7 +16,7 @@ import (
 func (r *run) backUp() error {
 	b := r.broker
 	m := &manifest{Version: manifestVersion, Time: b.Host.Clock.Wall().UTC()}
-	image, err := r.tiering.Latest()
+	image, err := r.broker.Latest()
 	if err != nil {
 		return err
 	}

@@ -46,7 +46,7 @@ type partitionResult struct {
 }
 
 func (s *Service) partitionCall() core.LeaderCall[partitionJob, partitionResult] {
-	return core.LeaderCall[partitionJob, partitionResult]{Broker: s.broker, Number: callPartition, Serve: s.servePartition}
+	return core.NewLeaderCall(s.broker, callPartition, s.servePartition)
 }
 
 func (s *Service) servePartition(j *partitionJob) partitionResult {

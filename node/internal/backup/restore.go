@@ -20,7 +20,7 @@ type restoreState struct {
 }
 
 func (r *run) restore() error {
-	image, err := r.tiering.Latest()
+	image, err := r.broker.Latest()
 	if err != nil {
 		return err
 	}

@@ -30,6 +30,15 @@ type codedError struct {
 func (e *codedError) Error() string { return cmp.Or(e.message, e.code.Error()) }
 func (e *codedError) Unwrap() error { return e.code }
 
+// Latest returns an image with every acknowledged change of the cluster metadata.
+func (b *Broker) Latest() (*catalog.Image, error) {
+	image, code := b.Store.ReadCatalog(b.Host.Clock.Now().Add(2 * time.Second))
+	if code != wire.ErrNone {
+		return nil, errors.New("the cluster has no reachable controller")
+	}
+	return image, nil
+}
+
 // Change changes the cluster metadata on the broker's own behalf.
 func (b *Broker) Change(c catalog.Command) error {
 	return ResultError(b.Store.Change(c, b.Host.Clock.Now().Add(5*time.Second)))

@@ -56,3 +56,12 @@ func (b *Broker) stopOnDemand(closed bool) {
 		}
 	}
 }
+
+// OnDemandJobs returns a function that, like Tasks, marks the feature as used, and returns its table of jobs.
+func OnDemandJobs[T any](o *OnDemand) func() *tasks.Jobs[T] {
+	jobs := tasks.NewJobs[T](o.group)
+	return func() *tasks.Jobs[T] {
+		o.Tasks()
+		return jobs
+	}
+}

@@ -72,6 +72,11 @@ type LeaderCall[Q, A any] struct {
 	Serve  func(*Q) A
 }
 
+// NewLeaderCall returns the call with a number.
+func NewLeaderCall[Q, A any](b *Broker, number uint8, serve func(*Q) A) LeaderCall[Q, A] {
+	return LeaderCall[Q, A]{b, number, serve}
+}
+
 // PeerCall is its server side.
 func (c LeaderCall[Q, A]) PeerCall() PeerCall {
 	return JSONCall(c.Number, func(_ host.Instant, q *Q) A { return c.Serve(q) })

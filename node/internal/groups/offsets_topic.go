@@ -15,9 +15,15 @@ func (s *Service) EnsureOffsetsTopic(c *core.Request) wire.ErrorCode {
 	if !b.Cluster.HasQuorum() { // waiting would block later fetches on the same connection
 		return wire.ErrCoordinatorNotAvailable
 	}
+	return core.EnsureCoordinators(c, s.coordinators, s.NewOffsetsTopic())
+}
+
+// NewOffsetsTopic returns the command that creates the offsets topic.
+func (s *Service) NewOffsetsTopic() catalog.CreateTopic {
+	b := s.broker
 	image := b.Store.Catalog()
 	layers := b.Layers(image)
-	return core.EnsureCoordinators(c, s.coordinators, catalog.CreateTopic{
+	return catalog.CreateTopic{
 		Name:        core.OffsetsTopic,
 		Partitions:  int32(layers.Int("offsets.topic.num.partitions")),
 		Replication: b.ReplicationFactor(image, "offsets.topic.replication.factor", true), Grows: b.ReplicationGrows("offsets.topic.replication.factor"),
@@ -26,7 +32,7 @@ func (s *Service) EnsureOffsetsTopic(c *core.Request) wire.ErrorCode {
 			{Name: "compression.type", Value: "producer"},
 			{Name: "segment.bytes", Value: layers.String("offsets.topic.segment.bytes")},
 		},
-	})
+	}
 }
 
 // ensureTopicForJoin creates the offsets topic for a member that joins without FindCoordinator, as minimal clients do.

@@ -100,7 +100,7 @@ func (s *Service) claim(image *catalog.Image, last Claim) error {
 
 // TakeOver claims the bucket from whichever cluster has it. Unlisted objects are kept, for the given reason.
 func (s *Service) TakeOver(reason string) error {
-	image, err := s.Latest()
+	image, err := s.broker.Latest()
 	if err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func (s *Service) watchClaim() {
 // catalog.RemoteHold is set.
 func (s *Service) mayDelete() (image *catalog.Image, held bool, err error) {
 	if err = s.Owns(); err == nil {
-		image, err = s.Latest() // after the claim, which follows the hold
+		image, err = s.broker.Latest() // after the claim, which follows the hold
 	}
 	return image, err == nil && image.Document(catalog.RemoteHold, new(string)) > 0, err
 }

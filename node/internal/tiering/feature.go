@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
@@ -114,15 +113,6 @@ func (s *Service) interval() time.Duration {
 
 func (s *Service) sweepInterval() time.Duration {
 	return config.Layers{Static: s.broker.Static}.Duration("remote.sweep.interval.ms")
-}
-
-// Latest returns an image with every acknowledged change of the cluster metadata.
-func (s *Service) Latest() (*catalog.Image, error) {
-	image, code := s.broker.Store.ReadCatalog(s.now().Add(2 * time.Second))
-	if code != wire.ErrNone {
-		return nil, errors.New("the cluster has no reachable controller")
-	}
-	return image, nil
 }
 
 func (s *Service) readFailed(err error) {

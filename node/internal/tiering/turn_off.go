@@ -21,7 +21,7 @@ type replicaQuery struct {
 // turnOff takes a step toward clearing the remote list of a partition whose topic is no longer tiered. The log will then start
 // where the leader and a majority of the replicas have their local records. The list is frozen first, so that this stays true.
 func (w *worker) turnOff(at led) error {
-	image, err := w.Latest() // a new leader's image may be from before the topic was tiered
+	image, err := w.broker.Latest() // a new leader's image may be from before the topic was tiered
 	if err != nil {
 		return err
 	}

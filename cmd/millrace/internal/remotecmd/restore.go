@@ -64,6 +64,12 @@ func RestoreCommand(s *cli.Session) *cobra.Command {
 	c.Flags().BoolVar(&q.DryRun, "dry-run", false, "only check the key and list the topics")
 	s.ClientFlags(c)
 	s.TimeoutFlag(c)
+	s.AskBefore(c, func(*cobra.Command, []string) string {
+		if q.DryRun {
+			return ""
+		}
+		return "Take the bucket away from the cluster that wrote it"
+	})
 	return c
 }
 

@@ -1,0 +1,115 @@
+package mirrorcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/clientconfig"
+	"millrace/internal/human"
+	"millrace/node"
+)
+
+func checkCommand(s *cli.Session) *cobra.Command {
+	var flags linkFlags
+	c := &cobra.Command{
+		Use:   "check --source HOST:PORT",
+		Short: "Report what would not carry over, before copying",
+		Long: "Read the source from this machine, and report the disk space that a mirror needs and what it does not copy. It fails if " +
+			"the mirror could not be complete. " + patternHelp,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			var link node.MirrorLink
+			if err := flags.apply(c, &link); err != nil {
+				return err
+			}
+			options := []kgo.Opt{kgo.SeedBrokers(link.Source.Brokers...), kgo.ClientID("millrace-mirror"), kgo.RequestRetries(2)}
+			if link.Source.ConfigFile != "" {
+				properties, err := clientconfig.Load(link.Source.ConfigFile)
+				if err != nil {
+					return cli.Usage(c, err)
+				}
+				options = append(options, properties.Options(s.ConnectLimit())...)
+			}
+			source, err := kgo.NewClient(options...)
+			if err != nil {
+				return cli.Usage(c, err)
+			}
+			defer source.Close()
+			return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
+				check, err := k.CheckMirror(ctx, admin.NewClient(source, s.Timeout), &link)
+				if err != nil {
+					return err
+				}
+				err = s.Print(check, func() error { printCheck(s, check); return nil })
+				if slices.ContainsFunc(check.Findings, func(f admin.MirrorFinding) bool { return f.Blocking }) {
+					return cli.CheckFailed(false, "a mirror of this source would be incomplete", "")
+				}
+				return err
+			})
+		},
+	}
+	flags.addSource(c)
+	return c
+}
+
+func printCheck(s *cli.Session, c *admin.MirrorCheck) {
+	cli.Printf(s.Out, "cluster %s: %s with %s, %s, %s\n", c.Cluster, human.Count(c.Topics, "topic"), human.Count(c.Partitions, "partition"),
+		human.Count(c.Groups, "group"), human.Count(c.ACLs, "ACL"))
+	if c.Bytes >= 0 && c.Free >= 0 {
+		cli.Printf(s.Out, "%s to copy, which takes %s of the %s that are free here\n", human.Bytes(c.Bytes), human.Bytes(c.Needed), human.Bytes(c.Free))
+	}
+	for _, f := range c.Findings {
+		cli.Printf(s.Out, "%s: %s\n", f.Kind, f.Message)
+		if names := f.Names; len(names) > 20 {
+			cli.Printf(s.Out, "  %s and %d more; --json lists all\n", strings.Join(names[:20], ", "), len(names)-20)
+		} else if len(names) > 0 {
+			cli.Printf(s.Out, "  %s\n", strings.Join(names, ", "))
+		}
+	}
+	fmt.Fprintln(s.Out, "broker and group configs are not copied, except as defaults of topics")
+}
+
+func verifyCommand(s *cli.Session) *cobra.Command {
+	var q node.MirrorQuery
+	list := cli.List[node.MirrorVerified]{
+		Key:     "partitions",
+		Columns: []string{"TOPIC", "PARTITION", "FROM", "TO", "BYTES", "CHECKSUM", "RESULT"},
+		Row: func(v *node.MirrorVerified) []any {
+			result := "same"
+			if v.Compacted > 0 {
+				result += fmt.Sprintf(", apart from %d batches that one side has compacted", v.Compacted)
+			}
+			if v.Behind > 0 {
+				result += fmt.Sprintf("; the source has %d more offsets", v.Behind)
+			}
+			return []any{v.Topic, v.Partition, human.NumberOrDash(v.Start), human.NumberOrDash(v.End), human.Bytes(v.Bytes), fmt.Sprintf("%08x", v.Checksum), cmp.Or(v.Problem, result)}
+		},
+	}
+	return operation(s, &cobra.Command{
+		Use:   "verify NAME",
+		Short: "Compare every batch with the source",
+		Long: "Read both sides in full, and compare the checksums and bytes of the offsets that both have. Each side compacts at its own " +
+			"time, so of a compacted topic only the records that both still have are compared. It fails on any difference.",
+	}, &q, func(ctx context.Context, k admin.Client) error {
+		all, err := k.VerifyMirror(ctx, q)
+		if err != nil {
+			return err
+		}
+		if len(all) == 0 {
+			return &admin.Error{Kind: admin.NotFound, Message: "the mirror has no such topic to verify"}
+		}
+		err = list.Print(s, all)
+		if slices.ContainsFunc(all, func(v node.MirrorVerified) bool { return v.Problem != "" }) {
+			return cli.CheckFailed(false, "some partitions differ from the source, or could not be compared", "")
+		}
+		return err
+	})
+}

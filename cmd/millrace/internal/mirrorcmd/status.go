@@ -1,0 +1,86 @@
+package mirrorcmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+	"millrace/node"
+)
+
+func statusCommand(s *cli.Session) *cobra.Command {
+	var wait bool
+	c := &cobra.Command{
+		Use:     "status [NAME]",
+		Aliases: []string{"list"},
+		Short:   "Show lag, progress, and why a topic is paused",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			mirrors := []node.MirrorStatus{}
+			err := s.Poll(c, wait, func(ctx context.Context, k admin.Client) (bool, error) {
+				r, err := k.Mirror(ctx, node.MirrorQuery{Link: node.MirrorLink{Name: strings.Join(args, "")}})
+				if err != nil {
+					return false, err
+				}
+				mirrors = append(mirrors[:0], r.Mirrors...)
+				return !slices.ContainsFunc(mirrors, behind), nil
+			})
+			if err == nil {
+				err = s.Print(map[string]any{"mirrors": mirrors}, func() error { return printMirrors(s, mirrors) })
+			}
+			if err == nil && wait && slices.ContainsFunc(mirrors, behind) {
+				return cli.CheckFailed(true, "the mirror has not caught up", "")
+			}
+			return err
+		},
+	}
+	c.Flags().BoolVar(&wait, "wait", false, "wait until all topics have caught up, or for an explicit --timeout")
+	return c
+}
+
+func behind(m node.MirrorStatus) bool {
+	return !m.Mirror.Ended && m.GroupsAt.IsZero() ||
+		slices.ContainsFunc(m.Topics, func(t node.MirrorTopic) bool { return t.State == node.MirrorCopying || t.State == node.MirrorPaused })
+}
+
+func printMirrors(s *cli.Session, mirrors []node.MirrorStatus) error {
+	if len(mirrors) == 0 {
+		fmt.Fprintln(s.Out, "no mirrors")
+	}
+	for _, m := range mirrors {
+		cli.Printf(s.Out, "mirror %s of %s", m.Mirror.Name, strings.Join(m.Mirror.Source.Brokers, ","))
+		if m.Mirror.Rate > 0 {
+			cli.Printf(s.Out, ", at most %s", human.ByteRate(float64(m.Mirror.Rate)))
+		}
+		if !m.GroupsAt.IsZero() {
+			cli.Printf(s.Out, ", offsets of %s copied %s ago", human.Count(m.Groups, "group"), human.Seconds(max(time.Since(m.GroupsAt).Seconds(), 0)))
+		}
+		fmt.Fprintln(s.Out)
+		for _, p := range m.Problems {
+			cli.Printf(s.Out, "  %s\n", p)
+		}
+		printInUse(s, m.GroupsInUse)
+		w := s.Subtable("TOPIC", "STATE", "LAG", "BEHIND", "COPIED", "TIME-LEFT", "REASON")
+		for _, t := range m.Topics {
+			copied, left := admin.MirrorProgress(&t)
+			w.Row(t.Topic, t.State, human.NumberOrDash(t.Lag), human.Seconds(t.LagSeconds), copied, left, human.OrDash(t.Reason))
+		}
+		if err := w.Flush(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func printInUse(s *cli.Session, groups []string) {
+	if len(groups) > 0 {
+		cli.Printf(s.Out, "  these groups have members here, and keep their own offsets: %s\n", strings.Join(groups, ", "))
+	}
+}

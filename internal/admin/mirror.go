@@ -1,0 +1,127 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"millrace/internal/human"
+	"millrace/node"
+)
+
+// askMirror sends a query about mirrors to one broker, and waits for the end of its operation.
+func (k Client) askMirror(ctx context.Context, id int32, q node.MirrorQuery) (*node.MirrorReport, error) {
+	for q.Token = rand.Text(); ; {
+		r, err := askBroker(ctx, k, id, node.ActivityQuery{Mirror: &q}, func(r *node.ActivityReport) *node.MirrorReport { return r.Mirror })
+		if err != nil {
+			return nil, err
+		}
+		if !r.Running {
+			return r, outcomeError(r.Outcome)
+		}
+	}
+}
+
+// Mirror asks for the status of mirrors, or changes one.
+func (k Client) Mirror(ctx context.Context, q node.MirrorQuery) (*node.MirrorReport, error) {
+	id, err := k.controllerID(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return k.askMirror(ctx, id, q)
+}
+
+// FailOver makes the topics of a mirror writable. A planned failover is repeated until it has nothing to wait for.
+func (k Client) FailOver(ctx context.Context, q node.MirrorQuery, notify Notify) (*node.MirrorFailover, error) {
+	q.Operation = node.MirrorFailOver
+	for last := ""; ; {
+		r, err := k.Mirror(ctx, q)
+		switch {
+		case err != nil && last != "" && errors.Is(ctx.Err(), context.DeadlineExceeded):
+			return nil, &Error{Kind: Timeout, Message: "the failover is still waiting: " + last}
+		case err != nil:
+			return nil, err
+		case len(r.Failover.Waiting) == 0:
+			return r.Failover, nil
+		}
+		waiting := r.Failover.Waiting
+		if len(waiting) > 5 {
+			waiting = append(waiting[:5], "and more")
+		}
+		if now := strings.Join(waiting, "; "); now != last {
+			last = now
+			notify("waiting: %s", now)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(500 * time.Millisecond):
+		}
+	}
+}
+
+// VerifyMirror has the leader of each partition compare it with its source.
+func (k Client) VerifyMirror(ctx context.Context, q node.MirrorQuery) ([]node.MirrorVerified, error) {
+	q.Operation = node.MirrorVerify
+	reports, err := onAllBrokers(ctx, k, func(id int32) (*node.MirrorReport, error) { return k.askMirror(ctx, id, q) })
+	if err != nil {
+		return nil, err
+	}
+	all := []node.MirrorVerified{}
+	for _, r := range reports {
+		all = append(all, r.Verified...)
+	}
+	slices.SortFunc(all, func(a, b node.MirrorVerified) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(b.End, a.End)) // the leader's first
+	})
+	return slices.CompactFunc(all, func(a, b node.MirrorVerified) bool { return a.Topic == b.Topic && a.Partition == b.Partition }), nil
+}
+
+// LostRange is a range of offsets that a mirror has truncated from a partition.
+type LostRange struct {
+	Mirror    string `json:"mirror"`
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Start     int64  `json:"startOffset"`
+	End       int64  `json:"endOffset"`
+	// KeptIn is the topic that has the records, in the same partition and at the same offsets.
+	KeptIn string `json:"keptIn"`
+}
+
+// Lost lists what a mirror has truncated, or all mirrors, also deleted ones.
+func (k Client) Lost(ctx context.Context, mirror string) ([]LostRange, error) {
+	r, err := k.Mirror(ctx, node.MirrorQuery{Link: node.MirrorLink{Name: mirror}})
+	if err != nil && (r == nil || len(r.Lost) == 0) {
+		return nil, err
+	}
+	all := []LostRange{}
+	for _, t := range r.Lost {
+		starts, err := k.Admin.ListStartOffsets(ctx, t.KeptIn)
+		ends, failed := k.Admin.ListEndOffsets(ctx, t.KeptIn)
+		if err := cmp.Or(err, failed, starts.Error(), ends.Error()); err != nil {
+			return nil, TopicError{Topic: t.KeptIn, Err: err}
+		}
+		for _, index := range sortedPartitions(ends[t.KeptIn]) {
+			if start, end := starts[t.KeptIn][index].Offset, ends[t.KeptIn][index].Offset; start < end {
+				all = append(all, LostRange{t.Mirror, t.Topic, index, start, end, t.KeptIn})
+			}
+		}
+	}
+	return all, nil
+}
+
+// MirrorProgress formats the copied share of a topic, and the time left for its first copy.
+func MirrorProgress(t *node.MirrorTopic) (copied, left string) {
+	copied, left = "-", "-"
+	if t.Lag >= 0 && t.State != node.MirrorFailedOver {
+		copied = fmt.Sprintf("%d%%", int(100*t.Progress))
+	}
+	if t.State == node.MirrorCopying && t.SecondsLeft > 0 {
+		left = human.Seconds(t.SecondsLeft)
+	}
+	return copied, left
+}

@@ -1,0 +1,223 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace/internal/human"
+	"millrace/node"
+	"millrace/node/catalog"
+	"millrace/node/config"
+)
+
+// MirrorCheck says what a mirror of a source would copy, and what not.
+type MirrorCheck struct {
+	Cluster    string `json:"cluster"`
+	Topics     int    `json:"topics"`
+	Partitions int    `json:"partitions"`
+	Groups     int    `json:"groups"`
+	ACLs       int    `json:"acls"`
+	// Bytes is the size of one replica of everything on the source's disks, Needed that of all replicas here, and Free the space
+	// that the brokers here have. Each is -1 if it is unknown.
+	Bytes    int64           `json:"bytes"`
+	Needed   int64           `json:"neededBytes"`
+	Free     int64           `json:"freeBytes"`
+	Findings []MirrorFinding `json:"findings"`
+}
+
+// MirrorFinding is something that does not carry over.
+type MirrorFinding struct {
+	// Kind is "config", "users", "acls", "feature", "disk", "topic" or "access".
+	Kind    string `json:"kind"`
+	Message string `json:"message"`
+	// Names are the topics, users or groups that it concerns.
+	Names []string `json:"names,omitempty"`
+	// Blocking means that the mirror cannot be complete.
+	Blocking bool `json:"blocking,omitempty"`
+}
+
+// add adds a finding, or names to one with the same message.
+func (c *MirrorCheck) add(kind, message string, blocking bool, names ...string) {
+	if i := slices.IndexFunc(c.Findings, func(f MirrorFinding) bool { return f.Message == message }); i >= 0 {
+		c.Findings[i].Names = append(c.Findings[i].Names, names...)
+	} else {
+		c.Findings = append(c.Findings, MirrorFinding{kind, message, names, blocking})
+	}
+}
+
+// read reports whether a request has succeeded, and otherwise notes what stays unknown.
+func (c *MirrorCheck) read(what string, err error) bool {
+	if err != nil {
+		c.add("access", fmt.Sprintf("cannot read %s: %v", what, err), false)
+	}
+	return err == nil
+}
+
+// CheckMirror compares a source with this cluster. It changes neither.
+func (k Client) CheckMirror(ctx context.Context, source Client, link *node.MirrorLink) (*MirrorCheck, error) {
+	selects, err := link.Selector()
+	if err != nil {
+		return nil, &Error{Kind: Invalid, Message: err.Error()}
+	}
+	there, err := source.Admin.Metadata(ctx)
+	if err != nil {
+		return nil, &Error{Kind: Rejected, Message: "cannot reach the source: " + err.Error(), Hint: "if it needs TLS or SASL, check --source-config"}
+	}
+	here, err := k.Admin.Metadata(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c := &MirrorCheck{Cluster: there.Cluster, Bytes: -1, Needed: -1, Free: -1, Findings: []MirrorFinding{}}
+	maps.DeleteFunc(there.Topics, func(name string, t kadm.TopicDetail) bool { return t.IsInternal || !selects(name) })
+	for _, t := range there.Topics.Sorted() {
+		if c.Topics, c.Partitions = c.Topics+1, c.Partitions+len(t.Partitions); here.Topics.Has(t.Topic) {
+			c.add("topic", "topics of these names exist here: delete them, or use --exclude or --failback", true, t.Topic)
+		}
+	}
+	served, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, source.Kafka)
+	if err != nil {
+		return nil, err
+	}
+	has := func(key kmsg.Key, version int16) bool {
+		return slices.ContainsFunc(served.ApiKeys, func(a kmsg.ApiVersionsResponseApiKey) bool { return a.ApiKey == int16(key) && a.MaxVersion >= version })
+	}
+	if !has(kmsg.Fetch, 10) {
+		c.add("feature", "the source is older than Apache Kafka 2.1", true)
+	}
+	c.checkConfigs(ctx, source, there.Topics.Names())
+	c.checkDisks(ctx, source, k, there.Topics, len(here.Brokers))
+	c.checkSecurity(ctx, source, k, has)
+	c.checkFeatures(ctx, source, has)
+	return c, nil
+}
+
+func (c *MirrorCheck) checkConfigs(ctx context.Context, source Client, topics []string) {
+	all, err := source.Admin.DescribeTopicConfigs(ctx, topics...)
+	if err != nil {
+		c.add("access", fmt.Sprintf("cannot read the topics' configs, which needs DESCRIBE_CONFIGS: %v", err), true)
+	}
+	for _, t := range all {
+		for _, v := range t.Configs {
+			why, value := node.NotMirrored(v.Key), v.MaybeValue()
+			if v.Key == "message.format.version" && strings.HasPrefix(value, "0.") && !strings.HasPrefix(value, "0.11") {
+				c.add("feature", "records in a message format from before Kafka 0.11 cannot be mirrored", true, t.Name)
+			}
+			if v.Key == "remote.storage.enable" && value == "true" {
+				c.add("disk", "records in the source's remote storage are copied too, and not counted here", false, t.Name)
+			}
+			if why == "" && v.Value != nil {
+				if _, err := config.TopicKey(v.Key).Canonical(value); err != nil {
+					c.add("config", fmt.Sprintf("%s is not copied: %v", v.Key, err), false, t.Name)
+				}
+			} else if v.Source == kmsg.ConfigSourceDynamicTopicConfig {
+				c.add("config", fmt.Sprintf("%s is not copied: %s", v.Key, why), false, t.Name)
+			}
+		}
+	}
+}
+
+func (c *MirrorCheck) checkDisks(ctx context.Context, source, target Client, topics kadm.TopicDetails, brokers int) {
+	if dirs, err := source.Admin.DescribeAllLogDirs(ctx, nil); c.read("the source's sizes", err) {
+		largest := map[TopicPartition]int64{}
+		c.Bytes = 0
+		dirs.Each(func(d kadm.DescribedLogDir) {
+			d.Topics.Each(func(p kadm.DescribedLogDirPartition) {
+				if key := (TopicPartition{Topic: p.Topic, Partition: p.Partition}); topics.Has(p.Topic) && p.Size > largest[key] {
+					c.Bytes, largest[key] = c.Bytes+p.Size-largest[key], p.Size
+				}
+			})
+		})
+		c.Needed = c.Bytes * int64(min(brokers, catalog.Grown))
+	}
+	q, free := kmsg.NewPtrDescribeLogDirsRequest(), int64(0)
+	for _, shard := range target.Kafka.RequestSharded(ctx, q) {
+		a, _ := shard.Resp.(*kmsg.DescribeLogDirsResponse)
+		if !c.read("the free space here", shard.Err) || !c.read("the free space here", kerr.ErrorForCode(a.ErrorCode)) {
+			return
+		}
+		for _, d := range a.Dirs {
+			free += max(d.UsableBytes, 0)
+		}
+	}
+	if c.Free = free; c.Needed > free {
+		c.add("disk", fmt.Sprintf("the copies need %s, but only %s are free", human.Bytes(c.Needed), human.Bytes(free)), true)
+	}
+}
+
+func (c *MirrorCheck) checkSecurity(ctx context.Context, source, target Client, has func(kmsg.Key, int16) bool) {
+	known, _ := target.Admin.DescribeUserSCRAMs(ctx) // without it, all users are listed
+	var users kadm.DescribedUserSCRAMs
+	if has(kmsg.DescribeUserSCRAMCredentials, 0) {
+		var err error
+		users, err = source.Admin.DescribeUserSCRAMs(ctx)
+		c.read("the source's users", err)
+	}
+	for _, name := range sortedKeys(users) {
+		if _, exists := known[name]; !exists {
+			c.add("users", "passwords cannot be read: create these users with `millrace user add`", false, name)
+		}
+	}
+	all := func(k Client) (*kmsg.DescribeACLsResponse, error) {
+		q := &kmsg.DescribeACLsRequest{ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
+			Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny}
+		a, err := q.RequestWith(ctx, k.Kafka)
+		if err != nil {
+			return nil, err
+		}
+		return a, kerr.ErrorForCode(a.ErrorCode)
+	}
+	acls, err := all(source)
+	if errors.Is(err, kerr.SecurityDisabled) || !c.read("the source's ACLs, so the mirror needs --skip-acls", err) {
+		return
+	}
+	others := map[string]bool{}
+	for _, r := range acls.Resources {
+		for _, a := range r.ACLs {
+			name := strings.TrimPrefix(a.Principal, "User:")
+			if c.ACLs++; name != "*" && users[name].User == "" && known[name].User == "" {
+				others[name] = true
+			}
+		}
+	}
+	if len(others) > 0 {
+		c.add("users", "these principals have ACLs but no SCRAM password: set up their certificates, tokens or passwords here", false, sortedKeys(others)...)
+	}
+	if _, err := all(target); errors.Is(err, kerr.SecurityDisabled) {
+		c.add("acls", "the source has an authorizer and this cluster has none: ACLs are copied, but not enforced", false)
+	}
+}
+
+func (c *MirrorCheck) checkFeatures(ctx context.Context, source Client, has func(kmsg.Key, int16) bool) {
+	groups, err := source.Admin.ListGroups(ctx)
+	c.read("the source's groups", err)
+	for _, g := range groups.Sorted() {
+		if g.ProtocolType == "share" {
+			c.add("feature", "the positions of share groups are not copied: set them with `millrace group reset-offsets`", false, g.Group)
+		} else {
+			c.Groups++
+		}
+	}
+	if has(kmsg.ListTransactions, 0) {
+		listed, err := source.Admin.ListTransactions(ctx, nil, nil)
+		if c.read("the source's transactional ids", err) && len(listed) > 0 {
+			c.add("feature", "transactional ids are not copied: their producers get new ids when they restart", false, sortedKeys(listed)...)
+		}
+	}
+	if has(kmsg.DescribeClientQuotas, 0) {
+		quotas, err := source.Admin.DescribeClientQuotas(ctx, false, nil)
+		if c.read("the source's quotas", err) && len(quotas) > 0 {
+			c.add("feature", "quotas are not copied: use `millrace quota export` and `quota import`", false)
+		}
+	}
+	if tokens, _ := source.Admin.DescribeDelegationTokens(ctx); len(tokens) > 0 { // it fails where they are off
+		c.add("feature", "delegation tokens are not copied: their owners must create new ones", false)
+	}
+}

@@ -1,0 +1,131 @@
+package mirror
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/catalog"
+	"millrace/node/internal/core"
+	"millrace/node/internal/mirror/source"
+)
+
+const probeTimeout = 5 * time.Second
+
+// define creates or changes a mirror, once every broker has reached its source. It returns the number of topics that it selects.
+func (s *Service) define(image *catalog.Image, l *Link, q *Query) (topics int, err error) {
+	l.Source.Brokers, l.Source.ConfigFile = q.Link.Source.Brokers, q.Link.Source.ConfigFile
+	l.Topics, l.Exclude, l.Rate, l.SkipACLs = q.Link.Topics, q.Link.Exclude, q.Link.Rate, q.Link.SkipACLs
+	if err := l.validate(); err != nil {
+		return 0, err
+	}
+	client := s.client(s.tasks.Tasks(), l.Source)
+	defer client.Close()
+	client.Timeout = probeTimeout
+	at, err := client.Metadata(nil)
+	if err != nil {
+		return 0, err
+	}
+	if l.Source.ClusterID = at.ID; at.ID == image.ClusterID {
+		return 0, errors.New("the source has this cluster's own id: a cluster cannot mirror itself")
+	}
+	for _, id := range s.liveBrokers() {
+		outcome, err := s.probe.To(id, &l.Source, 4*probeTimeout)
+		if err = cmp.Or(err, outcome.Err()); err != nil {
+			return 0, fmt.Errorf("broker %d: %w", id, err)
+		}
+	}
+	selects, _ := l.Selector()
+	for _, t := range at.Topics {
+		if t.Internal || !selects(t.Name) {
+			continue
+		}
+		topics++
+		if here, exists := image.Topic(t.Name); exists && q.Failback {
+			l.Failback = append(l.Failback, here.ID)
+		}
+	}
+	if q.Failback {
+		if err := refuseCycle(client, image.ClusterID, selects); err != nil {
+			return 0, err
+		}
+	}
+	return topics, s.broker.Change(l.command())
+}
+
+// refuseCycle fails if the source still mirrors a selected topic from this cluster. Neither side would take writes, and this one
+// would truncate what the other has not copied yet.
+func refuseCycle(client *source.Client, cluster string, selects func(string) bool) error {
+	var told struct{ Mirror Report }
+	err := client.AskMillrace(map[string]Query{"mirror": {}}, &told)
+	if err = cmp.Or(err, source.Check(wire.ErrorCode(told.Mirror.Code), "DESCRIBE on the cluster")); err != nil {
+		return err
+	}
+	for _, m := range told.Mirror.Mirrors {
+		for _, t := range m.Topics {
+			if m.Mirror.Source.ClusterID == cluster && t.State != FailedOver && len(t.Partitions) > 0 && selects(t.Topic) {
+				return fmt.Errorf("the source still mirrors %s from this cluster: run `millrace mirror failover %s` there first, or leave the topic out", t.Topic, m.Mirror.Name)
+			}
+		}
+	}
+	return nil
+}
+
+func (s *Service) serveProbe(a *source.Address) core.Outcome {
+	client := s.client(s.tasks.Tasks(), *a)
+	defer client.Close()
+	client.Timeout = probeTimeout
+	_, err := client.Metadata([]string{})
+	return core.OutcomeOf(err)
+}
+
+func (s *Service) delete(image *catalog.Image, l *Link) error {
+	for t := range image.StoredTopics {
+		if x := image.Importing(t.ID); x != nil && x.Kind == catalog.Mirrored && x.Mirror == l.Name {
+			return fmt.Errorf("mirror %s still copies the topic %s: `millrace mirror failover %[1]s` makes its topics ordinary ones", l.Name, t.Name)
+		}
+	}
+	c := s.imports.End(nil)
+	c.Mirror, c.Document = l.Name, catalog.SetDocument{Key: l.key(), Version: l.version}
+	return s.broker.Change(c)
+}
+
+// resume accepts the source as it is now for the paused topics: its ids, and the loss of the records that it lacks.
+func (s *Service) resume(image *catalog.Image, l *Link, topics string) (resumed int, err error) {
+	pattern, err := compile(cmp.Or(topics, "*"))
+	if err != nil {
+		return 0, err
+	}
+	client := s.client(s.tasks.Tasks(), source.Address{Brokers: l.Source.Brokers, ConfigFile: l.Source.ConfigFile})
+	defer client.Close()
+	at, err := client.Metadata(nil)
+	if err != nil || at.ID == image.ClusterID {
+		return 0, cmp.Or(err, errors.New("the source's address leads to this cluster"))
+	}
+	here := s.gather(l.Name)
+	for t, x := range topicsOf(image, l.Name) {
+		there := at.Topic(t.Name)
+		if !x.Active || there.Err != nil || !pattern.MatchString(t.Name) ||
+			!slices.ContainsFunc(here.topic(t).Partitions, func(p PartitionStatus) bool { return !p.Matched }) {
+			continue
+		}
+		if recreated(x, there) && at.ID == l.Source.ClusterID {
+			err = fmt.Errorf("topic %s: %w", t.Name, errRecreated)
+			continue
+		}
+		c := catalog.BeginImport{Topic: catalog.CreateTopic{ID: t.ID}, Import: *x}
+		c.Import.Source, c.Import.MayTruncate = there.ID, true
+		if err := s.broker.Change(c); err != nil {
+			return resumed, err
+		}
+		resumed++
+	}
+	if at.ID == l.Source.ClusterID {
+		return resumed, err
+	}
+	l.Source.ClusterID = at.ID
+	return resumed, s.broker.Change(l.command())
+}

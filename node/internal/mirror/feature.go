@@ -1,0 +1,106 @@
+package mirror
+
+import (
+	"reflect"
+
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/internal/groups"
+	"millrace/node/internal/imports"
+	"millrace/node/internal/mirror/source"
+	"millrace/node/ordered"
+	"millrace/node/store"
+	"millrace/node/tasks"
+)
+
+// The peer calls.
+const (
+	callStatus  = store.FirstCall + 42 // a mirror's name to any broker; returns a brokerStatus
+	callProbe   = store.FirstCall + 43 // a source.Address to any broker, which tries it
+	callOffsets = store.FirstCall + 44 // offsetsRequest to a group coordinator
+	callKeep    = store.FirstCall + 45 // keepRequest to the leader of a partition for truncated records
+)
+
+// Service runs a broker's part of the mirrors.
+type Service struct {
+	// Feature registers the service with the broker.
+	Feature core.Feature
+
+	broker  *core.Broker
+	imports *imports.Service
+	groups  *groups.Service
+	tasks   *core.OnDemand
+	jobs    func() *tasks.Jobs[Report]
+	runners *host.Snapshot[ordered.Map[ordered.String, *runner]]
+
+	status  core.LeaderCall[string, brokerStatus]
+	probe   core.LeaderCall[source.Address, core.Outcome]
+	offsets core.LeaderCall[offsetsRequest, offsetsResponse]
+	keep    core.LeaderCall[keepRequest, core.Outcome]
+}
+
+// New returns the feature for a broker.
+func New(b *core.Broker, i *imports.Service, g *groups.Service) *Service {
+	s := &Service{broker: b, imports: i, groups: g}
+	s.status, s.probe = core.NewLeaderCall(b, callStatus, s.localStatus), core.NewLeaderCall(b, callProbe, s.serveProbe)
+	s.offsets, s.keep = core.NewLeaderCall(b, callOffsets, s.serveOffsets), core.NewLeaderCall(b, callKeep, s.serveKeep)
+	s.Feature = core.Feature{
+		Name:      "mirror",
+		PeerCalls: []core.PeerCall{s.status.PeerCall(), s.probe.PeerCall(), s.offsets.PeerCall(), s.keep.PeerCall()},
+		Init: func() error {
+			s.tasks, s.runners = core.NewOnDemand(b), host.NewSnapshot(b.Host.Tasks, &ordered.Map[ordered.String, *runner]{})
+			s.jobs = core.OnDemandJobs[Report](s.tasks)
+			return nil
+		},
+		Reconciled: func(image *catalog.Image) {
+			if len(linkNames(image)) > 0 {
+				s.tasks.Start("mirror.links", s.followLinks)
+			}
+		},
+		Metrics: s.metrics,
+	}
+	return s
+}
+
+func (s *Service) now() host.Instant { return s.broker.Host.Clock.Now() }
+
+func (s *Service) client(g *tasks.Group, a source.Address) *source.Client {
+	return source.New(s.broker.Host, g, s.broker.Config.DialSource, a)
+}
+
+// followLinks is the task that keeps a runner for each mirror that has not ended.
+func (s *Service) followLinks() {
+	b, g := s.broker, s.tasks.Tasks()
+	w := b.Host.Tasks.NewWaiter()
+	g.Stopping().Watch(w)
+	b.Store.WatchCatalog(w)
+	for seen := catalog.Empty(); !g.Stopped(); w.Wait() {
+		image, runners := b.Store.Catalog(), *s.runners.Load()
+		if image.Documents == seen.Documents {
+			continue
+		}
+		seen = image
+		for name, r := range runners.All {
+			if l, err := linkOf(image, string(name)); err != nil || l.Ended || !reflect.DeepEqual(l.Source, r.link.Load().Source) {
+				r.group.Stop()
+				runners = runners.Delete(name)
+			} else {
+				r.link.Store(l)
+			}
+		}
+		for _, name := range linkNames(image) {
+			l, _ := linkOf(image, name)
+			if _, runs := runners.Get(ordered.String(name)); !runs && !l.Ended {
+				r := s.startRunner(l)
+				g.Go("mirror.link", r.group.Wait)
+				runners = runners.Set(ordered.String(name), r)
+			}
+		}
+		s.runners.Store(&runners)
+	}
+	b.Store.UnwatchCatalog(w)
+	for _, r := range s.runners.Load().All {
+		r.group.Stop()
+	}
+}

@@ -1,0 +1,44 @@
+package mirror
+
+import (
+	"millrace/node/internal/core"
+	"millrace/node/store"
+)
+
+func (s *Service) metrics(*store.Overview) []core.Metric {
+	var m core.Families
+	var (
+		bytes    = m.Add("millrace_mirror_bytes_total", core.MetricCounter, "Bytes of records that this broker has copied from the source.")
+		problems = m.Add("millrace_mirror_problems", core.MetricGauge, "On the active controller: topics, configs, ACLs or group offsets that the last round could not copy.")
+		lag      = m.Add("millrace_mirror_lag_records", core.MetricGauge, "Offsets by which the source of the led partitions was last seen to be ahead.")
+		seconds  = m.Add("millrace_mirror_lag_seconds", core.MetricGauge, "How far back a failover would take the led partitions.")
+		paused   = m.Add("millrace_mirror_paused_partitions", core.MetricGauge, "Led partitions that cannot follow their source.")
+		skipped  = m.Add("millrace_mirror_skipped_records", core.MetricGauge, "Offsets that the source deleted before their present leader could copy them.")
+	)
+	if !s.tasks.Used() {
+		return m.List()
+	}
+	for _, r := range s.runners.Load().All {
+		status := s.localStatus(&r.name)
+		if bytes.Sample(float64(r.bytes.Load()), "mirror", r.name); status.Synced != nil {
+			problems.Sample(float64(len(status.Synced.Problems)+len(status.Synced.Topics)), "mirror", r.name)
+		}
+		for _, t := range status.Topics {
+			if len(t.Partitions) == 0 || t.Partitions[0].Writable {
+				continue
+			}
+			var behind, age, stuck, lost float64
+			for _, p := range t.Partitions {
+				if behind, age, lost = behind+float64(max(p.SourceEnd-p.End, 0)), max(age, p.LagSeconds), lost+float64(p.Skipped); p.Paused {
+					stuck++
+				}
+			}
+			labels := []string{"mirror", r.name, "topic", t.Name}
+			lag.Sample(behind, labels...)
+			seconds.Sample(age, labels...)
+			paused.Sample(stuck, labels...)
+			skipped.Sample(lost, labels...)
+		}
+	}
+	return m.List()
+}

@@ -1,0 +1,84 @@
+package mirror
+
+import (
+	"cmp"
+	"time"
+
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/partition"
+)
+
+// The notes of partitions that are not paused.
+const (
+	noteTruncating = "records that the source lacks are being removed"
+	noteQuota      = "a quota of the source throttles the mirror"
+	noteRate       = "the mirror's rate limit applies"
+)
+
+// pauseAfter is for how long a partition must fail before it counts as paused. An election at the source is shorter.
+const pauseAfter = 2 * time.Second
+
+// progress is what this broker has seen of a partition's source since it leads the partition.
+type progress struct {
+	// sourceEnd is the last known high watermark, or -1.
+	sourceEnd int64
+	// current is the last time at which the source had nothing that has not been fetched by now.
+	current time.Time
+	// rate is in offsets per second. Its next measurement began at the instant since, at the offset from.
+	rate  float64
+	since host.Instant
+	from  int64
+	// skipped counts the offsets that the source deleted before they were copied.
+	skipped int64
+
+	failure error
+	failing host.Instant
+	logged  bool
+	note    string
+}
+
+func (r *runner) update(id partition.ID, change func(*progress)) {
+	r.lock.Do(func() {
+		p := r.partitions[id]
+		if p == nil {
+			p = &progress{sourceEnd: -1}
+			r.partitions[id] = p
+		}
+		change(p)
+	})
+}
+
+// fail records why a partition makes no progress.
+func (r *runner) fail(id partition.ID, err error) {
+	r.failures.Add(1)
+	r.update(id, func(p *progress) {
+		if p.failure == nil {
+			p.failing, p.logged = r.now(), false
+		}
+		if p.failure, p.rate, p.note = err, 0, ""; p.paused(r.now()) && !p.logged && !r.group.Stopped() {
+			p.logged = true
+			name := core.PartitionName(r.broker.Store.Catalog(), catalog.PartitionID{Topic: id.Topic, Index: id.Index})
+			r.broker.Host.Log.Warn("a mirrored partition is paused", "mirror", r.name, "partition", name, "reason", err)
+		}
+	})
+}
+
+func (p *progress) paused(now host.Instant) bool {
+	return p.failure != nil && now.Sub(p.failing) >= pauseAfter
+}
+
+// advance records a fetch response that has moved a partition from one offset to another.
+func (p *progress) advance(clock host.Clock, from, to, sourceEnd int64) {
+	switch now := clock.Now(); {
+	case p.sourceEnd < 0 || to < p.from:
+		p.since, p.from = now, from
+	case now.Sub(p.since) >= time.Second:
+		rate := float64(to-p.from) / now.Sub(p.since).Seconds()
+		p.rate, p.since, p.from = (cmp.Or(p.rate, rate)+rate)/2, now, to
+	}
+	if p.sourceEnd = max(sourceEnd, to); to >= sourceEnd {
+		p.current, p.note = clock.Wall(), ""
+	}
+}

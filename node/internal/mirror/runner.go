@@ -1,0 +1,157 @@
+package mirror
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/internal/mirror/source"
+	"millrace/node/tasks"
+	"millrace/partition"
+)
+
+const (
+	// planEvery is how often the led partitions are compared with the fetchers' assignments.
+	planEvery = 200 * time.Millisecond
+	// refreshEvery is how often the source is asked for what may have changed without an error.
+	refreshEvery = 5 * time.Second
+)
+
+// runner is one mirror on one broker.
+type runner struct {
+	*Service
+	name  string
+	link  *host.Snapshot[Link]
+	group *tasks.Group
+	plan  *host.Snapshot[plan]
+	rate  *tasks.Rate
+	// failures counts the errors after which the source's metadata may be stale, and bytes what was appended.
+	failures, bytes *host.Counter
+	// synced is the result of the last round of the sync task; nil unless this broker is the active controller.
+	synced     *host.Snapshot[syncStatus]
+	truncating *tasks.Semaphore
+
+	lock       tasks.Lock
+	partitions map[partition.ID]*progress
+}
+
+// plan says what the fetchers do.
+type plan struct {
+	byLeader map[string][]assignment
+	// rate is this broker's share of the mirror's limit.
+	rate int64
+}
+
+// assignment is a led partition with its source. A fetcher starts afresh when any part changes.
+type assignment struct {
+	log  *partition.Log
+	from source.Partition
+	// number is that of the import, and moved is catalog.Partition.Moved.
+	number, moved uint64
+}
+
+func (s *Service) startRunner(l *Link) *runner {
+	t := s.broker.Host.Tasks
+	r := &runner{
+		Service: s, name: l.Name, link: host.NewSnapshot(t, l), group: tasks.NewGroup(s.broker.Host), plan: host.NewSnapshot(t, &plan{}),
+		failures: host.NewCounter(t), bytes: host.NewCounter(t), synced: host.NewSnapshot[syncStatus](t, nil),
+		truncating: tasks.NewSemaphore(t, 4), lock: tasks.NewLock(t), partitions: map[partition.ID]*progress{},
+	}
+	r.rate = tasks.NewRate(r.group, func() int64 { return r.plan.Load().rate })
+	r.group.Go("mirror.runner", r.run)
+	r.group.Go("mirror.sync", r.sync)
+	return r
+}
+
+// sourceView is the runner's knowledge of the source's leaders.
+type sourceView struct {
+	client  *source.Client
+	names   []string
+	cluster *source.Cluster
+	err     error
+	// asked is the time of the last request, failures is runner.failures then, and retries counts the requests after errors.
+	asked    host.Instant
+	failures int64
+	retries  int
+}
+
+func (r *runner) run() {
+	view, fetchers := sourceView{client: r.client(r.group, r.link.Load().Source)}, map[string]*host.Future[struct{}]{}
+	view.client.Timeout = 5 * time.Second
+	for pause := time.Duration(0); r.group.Sleep(pause); {
+		image := r.broker.Store.Catalog()
+		r.refresh(&view, image)
+		began := r.now()
+		p := r.assign(image, &view)
+		r.plan.Store(p)
+		for _, leader := range slices.Sorted(maps.Keys(p.byLeader)) {
+			if running := fetchers[leader]; running != nil {
+				if _, ended := running.Try(); !ended {
+					continue
+				}
+			}
+			ended := host.NewFuture[struct{}](r.broker.Host.Tasks)
+			fetchers[leader] = ended
+			r.group.Go("mirror.fetcher", func() { r.newFetcher(leader).run(); ended.Set(struct{}{}) })
+		}
+		pause = min(max(planEvery, 50*r.now().Sub(began)), 2*time.Second)
+	}
+}
+
+// refresh asks for the source's metadata when that is due.
+func (r *runner) refresh(v *sourceView, image *catalog.Image) {
+	names := []string{}
+	for t, x := range topicsOf(image, r.name) {
+		if x.Active {
+			names = append(names, t.Name)
+		}
+	}
+	age, failures := r.now().Sub(v.asked), r.failures.Load()
+	switch {
+	case len(names) == 0:
+		return
+	case !slices.Equal(names, v.names) || age > refreshEvery:
+		v.retries = 0
+	case failures == v.failures || age < planEvery<<min(v.retries, 3):
+		return
+	default:
+		v.retries++
+		v.client.Rotate()
+	}
+	v.cluster, v.err = v.client.Metadata(names)
+	v.names, v.asked, v.failures = names, r.now(), failures
+}
+
+// assign finds the source of each led partition.
+func (r *runner) assign(image *catalog.Image, v *sourceView) *plan {
+	p, total, led := &plan{byLeader: map[string][]assignment{}}, 0, map[partition.ID]bool{}
+	for t, x := range topicsOf(image, r.name) {
+		for index := 0; x.Active && index < len(t.Partitions); index++ {
+			id := partition.ID{Topic: t.ID, Index: int32(index)}
+			at, placed, err := r.imports.Leading(image, id)
+			if total++; err != nil {
+				continue
+			}
+			led[id] = true
+			a := assignment{log: at.Log, number: x.Number, moved: placed.Moved}
+			if err = v.err; err == nil {
+				a.from, err = locate(v.cluster, t, x, id.Index)
+			}
+			switch m, moving := image.Moves.Get(catalog.PartitionID{Topic: t.ID, Index: id.Index}); {
+			case err != nil:
+				r.fail(id, err)
+			case moving && m.Truncation != nil && !m.Decided:
+				r.update(id, func(p *progress) { p.failure, p.note = nil, noteTruncating })
+			case at.Log.View().Import.Number == x.Number:
+				p.byLeader[a.from.Leader] = append(p.byLeader[a.from.Leader], a)
+			}
+		}
+	}
+	if rate := r.link.Load().Rate; rate > 0 && total > 0 {
+		p.rate = max(int64(float64(rate)/float64(total)*float64(len(led))), 1)
+	}
+	r.lock.Do(func() { maps.DeleteFunc(r.partitions, func(id partition.ID, _ *progress) bool { return !led[id] }) })
+	return p
+}

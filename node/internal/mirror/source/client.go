@@ -1,0 +1,240 @@
+package source
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/host"
+	"millrace/node/tasks"
+)
+
+const (
+	// ClientID is what quotas and logs of the source see.
+	ClientID = "millrace-mirror"
+	// maxResponse limits a response. It is above the largest request that Kafka accepts by default.
+	maxResponse = 128 << 20
+	dialTimeout = 5 * time.Second
+)
+
+// versions returns the versions of an API that the client can use.
+func versions(key int16) (low, high int16) {
+	switch key {
+	case wire.KeyMetadata:
+		return 7, 12
+	case wire.KeyFetch:
+		return 10, 13
+	case wire.KeyListOffsets:
+		return 4, 7
+	case wire.KeyOffsetForLeaderEpoch, wire.KeyDescribeConfigs, wire.KeyDescribeLogDirs:
+		return 2, 4
+	case wire.KeyOffsetFetch:
+		return 5, 8
+	case wire.KeyDescribeAcls:
+		return 1, 3
+	}
+	return 0, 4 // ListGroups and DescribeGroups
+}
+
+// Error is an error code of the source. It does not unwrap to the code, which would read as an error of this cluster.
+type Error struct {
+	Code wire.ErrorCode
+	// Needs is the permission that the request needs.
+	Needs string
+}
+
+func (e Error) Error() string {
+	switch {
+	case e.Denied():
+		return "the source denies access: the mirror's user needs " + e.Needs
+	case e.Code == wire.ErrUnknownTopicOrPartition || e.Code == wire.ErrUnknownTopicId:
+		return "it does not exist at the source"
+	}
+	return fmt.Sprintf("the source responds with %v", e.Code)
+}
+
+// Denied reports whether an ACL is the cause.
+func (e Error) Denied() bool {
+	return e.Code == wire.ErrTopicAuthorizationFailed || e.Code == wire.ErrGroupAuthorizationFailed || e.Code == wire.ErrClusterAuthorizationFailed
+}
+
+// Check returns the Error of a code, or nil.
+func Check(code wire.ErrorCode, needs string) error {
+	if code == wire.ErrNone {
+		return nil
+	}
+	return Error{code, needs}
+}
+
+// Address says how a cluster is reached.
+type Address struct {
+	Brokers []string `json:"brokers"`
+	// ConfigFile is the path of the client properties on every broker, or empty for plaintext.
+	ConfigFile string `json:"configFile,omitempty"`
+	// ClusterID, if not empty, is the only cluster that the brokers may belong to.
+	ClusterID string `json:"clusterId,omitempty"`
+}
+
+// Client belongs to one task. Its connections are closed by Close, or when its group stops.
+type Client struct {
+	// Timeout limits a silence of the source.
+	Timeout time.Duration
+
+	host    host.Host
+	group   *tasks.Group
+	dial    host.Dialer
+	address Address
+	conns   []*conn
+	// known are the brokers to ask for metadata, the last one that responded first.
+	known []string
+}
+
+// New returns a client. Without a dialer it uses the host's transport.
+func New(h host.Host, g *tasks.Group, dial host.Dialer, a Address) *Client {
+	if dial == nil {
+		dial = func(configFile, addr string, deadline host.Instant) (host.Conn, error) {
+			if configFile != "" {
+				return nil, errors.New("this broker was started without support for TLS and SASL to a source")
+			}
+			return h.Transport.Dial(addr, deadline)
+		}
+	}
+	return &Client{Timeout: 15 * time.Second, host: h, group: g, dial: dial, address: a, known: slices.Clone(a.Brokers)}
+}
+
+// Close closes the connections. The client stays usable.
+func (c *Client) Close() {
+	for _, k := range c.conns {
+		k.closing.Set(struct{}{})
+	}
+	c.conns = nil
+}
+
+type conn struct {
+	host.Conn
+	client      *Client
+	addr        string
+	closing     *host.Future[struct{}]
+	served      []wire.ApiVersionsResponseApiVersion
+	correlation int32
+}
+
+// Read extends the deadline with each piece, so that a slow link can carry a large response.
+func (k *conn) Read(p []byte) (int, error) {
+	k.SetReadDeadline(k.client.host.Clock.Now().Add(k.client.Timeout))
+	return k.Conn.Read(p)
+}
+
+func (c *Client) connect(addr string) (k *conn, fresh bool, err error) {
+	if i := slices.IndexFunc(c.conns, func(k *conn) bool { return k.addr == addr }); i >= 0 {
+		return c.conns[i], false, nil
+	}
+	if c.group.Stopped() {
+		return nil, true, tasks.ErrStopped
+	}
+	raw, err := c.dial(c.address.ConfigFile, addr, c.host.Clock.Now().Add(min(c.Timeout, dialTimeout)))
+	if err != nil {
+		return nil, true, err
+	}
+	closing := host.NewFuture[struct{}](c.host.Tasks)
+	if !c.group.Go("mirror.connection", func() { tasks.Await(c.group, closing, math.MaxInt64); raw.Close() }) {
+		raw.Close()
+	}
+	k = &conn{Conn: raw, client: c, addr: addr, closing: closing}
+	c.conns = append(c.conns, k)
+	a, frame, err := k.exchange(wire.NewApiVersionsRequest(), 0)
+	if err != nil {
+		return nil, true, err
+	}
+	frame.Release()
+	k.served = a.(*wire.ApiVersionsResponse).ApiKeys
+	return k, true, nil
+}
+
+// exchange sends a request and reads its response, whose records lie in the frame. An error closes the connection.
+func (k *conn) exchange(q wire.Message, version int16) (a wire.Message, frame *host.Buffer, err error) {
+	c := k.client
+	k.correlation++
+	parts, err := wire.EncodeRequest(nil, wire.RequestHeader{APIVersion: version, CorrelationID: k.correlation, ClientID: new(ClientID)}, q)
+	if k.SetSendDeadline(c.host.Clock.Now().Add(c.Timeout)); err == nil {
+		_, err = k.Send(parts...)
+	}
+	var prefix [4]byte
+	size, correlation := 0, int32(0)
+	if err == nil {
+		_, err = io.ReadFull(k, prefix[:])
+	}
+	if err == nil {
+		size, err = wire.ResponseFrameSize(prefix[:], maxResponse)
+	}
+	if err == nil {
+		frame = c.host.Buffers.Get(size)
+		if _, err = io.ReadFull(k, frame.Bytes()); err == nil {
+			correlation, a, err = wire.DecodeResponse(frame.Bytes(), q.APIKey(), version)
+		}
+		if err == nil && correlation == k.correlation {
+			return a, frame, nil
+		}
+		frame.Release()
+	}
+	k.closing.Set(struct{}{})
+	c.conns = slices.DeleteFunc(c.conns, func(other *conn) bool { return other == k })
+	if err = cmp.Or(err, errors.New("a response is out of order")); k.correlation <= 2 && !errors.Is(err, host.ErrTimeout) {
+		err = fmt.Errorf("%w; if its listener needs TLS or SASL, check --source-config", err)
+	}
+	return nil, nil, err
+}
+
+// version returns the highest version of an API that both sides have.
+func (k *conn) version(key int16) (int16, error) {
+	low, high := versions(key)
+	for _, s := range k.served {
+		if v := min(high, s.MaxVersion); s.ApiKey == key && v >= max(low, s.MinVersion) {
+			return v, nil
+		}
+	}
+	return 0, fmt.Errorf("%w: it lacks versions %d to %d of %s, so it is not Apache Kafka 2.1 or later", errors.ErrUnsupported, low, high, wire.Name(key))
+}
+
+// send makes a request in a version up to a limit. It is repeated once on a new connection, because a broker closes those that are
+// idle or whose SASL session has expired.
+func (c *Client) send(addr string, q wire.Message, limit int16) (a wire.Message, frame *host.Buffer, err error) {
+	for {
+		k, fresh, err := c.connect(addr)
+		version := int16(0)
+		if err == nil {
+			version, err = k.version(q.APIKey())
+		}
+		if err == nil {
+			if a, frame, err = k.exchange(q, min(version, limit)); err == nil {
+				return a, frame, nil
+			} else if !fresh && !errors.Is(err, host.ErrTimeout) {
+				continue
+			}
+		}
+		return nil, nil, fmt.Errorf("cannot reach the source at %s: %w", addr, err)
+	}
+}
+
+// speaks reports whether a connected broker has a version of an API.
+func (c *Client) speaks(addr string, key, version int16) bool {
+	return slices.ContainsFunc(c.conns, func(k *conn) bool {
+		v, err := k.version(key)
+		return k.addr == addr && err == nil && v >= version
+	})
+}
+
+// ask makes a request whose response has no byte fields that the caller needs.
+func ask[A wire.Message](c *Client, addr string, q wire.Message) (none A, _ error) {
+	a, frame, err := c.send(addr, q, math.MaxInt16)
+	if err != nil {
+		return none, err
+	}
+	frame.Release()
+	return a.(A), nil
+}

@@ -1,0 +1,195 @@
+package source
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"millrace/net/wire"
+	"millrace/node/access"
+)
+
+// Cluster is the source's metadata.
+type Cluster struct {
+	ID      string
+	Brokers []string
+	// Topics are sorted by name.
+	Topics []Topic
+}
+
+// Topic is a topic of the source. Its ID is zero before Kafka 2.8.
+type Topic struct {
+	Name       string
+	ID         [16]byte
+	Internal   bool
+	Err        error
+	Partitions []Partition
+}
+
+// Partition is a partition of the source, as of one leader epoch.
+type Partition struct {
+	Topic   string
+	TopicID [16]byte
+	Index   int32
+	// Leader is an address; it is empty if there is no leader.
+	Leader string
+	Epoch  int32
+}
+
+// Topic finds a topic. One that does not exist has an error.
+func (c *Cluster) Topic(name string) Topic {
+	if i, ok := slices.BinarySearchFunc(c.Topics, name, func(t Topic, name string) int { return cmp.Compare(t.Name, name) }); ok {
+		return c.Topics[i]
+	}
+	return Topic{Name: name, Err: Error{Code: wire.ErrUnknownTopicOrPartition}}
+}
+
+// Metadata describes some topics, or all if names is nil.
+func (c *Client) Metadata(names []string) (*Cluster, error) {
+	q := wire.NewMetadataRequest()
+	if q.AllowAutoTopicCreation, q.Topics = false, nil; names != nil {
+		q.Topics = make([]wire.MetadataRequestTopic, len(names))
+	}
+	for i := range names {
+		q.Topics[i].Name = &names[i]
+	}
+	var failure error
+	for range c.known {
+		a, err := ask[*wire.MetadataResponse](c, c.known[0], q)
+		if err == nil && len(a.Brokers) == 0 {
+			err = errors.New("the source lists no broker")
+		}
+		if err == nil {
+			found := clusterOf(a)
+			if c.address.ClusterID == "" || found.ID == c.address.ClusterID {
+				c.learn(found.Brokers)
+				return found, nil
+			}
+			err = fmt.Errorf("%s belongs to cluster %s instead of %s: if the source was restored, run `millrace mirror resume`", c.known[0], found.ID, c.address.ClusterID)
+		}
+		failure = cmp.Or(failure, err)
+		c.Rotate()
+	}
+	return nil, failure
+}
+
+// Rotate has another broker asked for metadata next, in case that of the last one is stale.
+func (c *Client) Rotate() { c.known = append(c.known[1:], c.known[0]) }
+
+func (c *Client) learn(brokers []string) {
+	all := slices.Concat(c.known[:1], c.address.Brokers, brokers)
+	c.known = slices.DeleteFunc(c.known, func(addr string) bool { return !slices.Contains(all, addr) })
+	for _, addr := range brokers {
+		if !slices.Contains(c.known, addr) {
+			c.known = append(c.known, addr)
+		}
+	}
+}
+
+func text(s *string) string {
+	if s == nil {
+		return ""
+	}
+	return *s
+}
+
+func clusterOf(a *wire.MetadataResponse) *Cluster {
+	c, addresses := &Cluster{ID: text(a.ClusterId)}, map[int32]string{}
+	for _, b := range a.Brokers {
+		if strings.Contains(b.Host, ":") && !strings.HasPrefix(b.Host, "[") {
+			b.Host = "[" + b.Host + "]"
+		}
+		addresses[b.NodeId] = fmt.Sprintf("%s:%d", b.Host, b.Port)
+		c.Brokers = append(c.Brokers, addresses[b.NodeId])
+	}
+	for _, t := range a.Topics {
+		topic := Topic{text(t.Name), t.TopicId, t.IsInternal, Check(t.ErrorCode, "DESCRIBE on the topic"), make([]Partition, len(t.Partitions))}
+		for _, p := range t.Partitions {
+			if p.PartitionIndex >= 0 && int(p.PartitionIndex) < len(t.Partitions) {
+				topic.Partitions[p.PartitionIndex] = Partition{topic.Name, topic.ID, p.PartitionIndex, addresses[p.LeaderId], p.LeaderEpoch}
+			}
+		}
+		c.Topics = append(c.Topics, topic)
+	}
+	slices.SortFunc(c.Topics, func(a, b Topic) int { return cmp.Compare(a.Name, b.Name) })
+	return c
+}
+
+// Configs are the effective configs of a topic.
+type Configs struct {
+	Err    error
+	Values []Config
+}
+
+// Config is a config of a topic. Override means that it is set on the topic itself.
+type Config struct {
+	Name, Value string
+	Override    bool
+}
+
+// Configs returns the configs of topics, by name.
+func (c *Client) Configs(names []string) (map[string]Configs, error) {
+	const topicResource, topicSource = 2, 1
+	q, all := wire.NewDescribeConfigsRequest(), map[string]Configs{}
+	for _, name := range names {
+		q.Resources = append(q.Resources, wire.DescribeConfigsRequestResource{ResourceType: topicResource, ResourceName: name})
+		all[name] = Configs{Err: errOmitted}
+	}
+	a, err := ask[*wire.DescribeConfigsResponse](c, c.known[0], q)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range a.Results {
+		of := Configs{Err: Check(r.ErrorCode, "DESCRIBE_CONFIGS on the topic")}
+		for _, v := range r.Configs {
+			if v.Value != nil {
+				of.Values = append(of.Values, Config{v.Name, *v.Value, v.ConfigSource == topicSource})
+			}
+		}
+		all[r.ResourceName] = of
+	}
+	return all, nil
+}
+
+var errOmitted = errors.New("the source has left it out of a response")
+
+// ACLs returns all ACLs. ok is false if the source has no authorizer.
+func (c *Client) ACLs() (all []access.Entry, ok bool, err error) {
+	const anything, allow = 1, 3
+	a, err := ask[*wire.DescribeAclsResponse](c, c.known[0], &wire.DescribeAclsRequest{
+		ResourceTypeFilter: anything, PatternTypeFilter: anything, Operation: anything, PermissionType: anything,
+	})
+	if err != nil || a.ErrorCode == wire.ErrSecurityDisabled {
+		return nil, false, err
+	}
+	for _, r := range a.Resources {
+		for _, e := range r.Acls {
+			all = append(all, access.Entry{Resource: access.Resource(r.ResourceType), Pattern: access.Pattern(r.PatternType), Name: r.ResourceName,
+				Principal: e.Principal, Host: e.Host, Operation: access.Operation(e.Operation), Allow: e.PermissionType == allow})
+		}
+	}
+	return all, true, Check(a.ErrorCode, "DESCRIBE on the cluster to read ACLs")
+}
+
+// AskMillrace sends one of Millrace's own queries, and decodes the report. Any other broker leaves that unchanged.
+func (c *Client) AskMillrace(query, report any) (err error) {
+	q := &wire.DescribeLogDirsRequest{Topics: []wire.DescribeLogDirsRequestDescribableLogDirTopic{}}
+	if q.MillraceExplain, err = json.Marshal(query); err != nil {
+		return err
+	}
+	a, frame, err := c.send(c.known[0], q, math.MaxInt16)
+	if errors.Is(err, errors.ErrUnsupported) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	defer frame.Release()
+	if told := a.(*wire.DescribeLogDirsResponse).MillraceExplained; len(told) > 0 {
+		return json.Unmarshal(told, report)
+	}
+	return nil
+}

@@ -1,0 +1,103 @@
+package source
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"millrace/net/wire"
+)
+
+// Group is a group of the source with its committed offsets.
+type Group struct {
+	ID string
+	// Active means that it has members.
+	Active  bool
+	Offsets []Offset
+}
+
+// Offset is a committed offset.
+type Offset struct {
+	Topic     string
+	Partition int32
+	Offset    int64
+	Metadata  string
+	// Unstable means that a transaction is about to change it. Offset is then -1.
+	Unstable bool
+}
+
+const describeGroups = "DESCRIBE on the groups"
+
+// Groups returns the groups that a broker coordinates, except share groups. With stable, offsets that a transaction is changing
+// are marked. After an error it returns those that it could read.
+func (c *Client) Groups(broker string, stable bool) (all []Group, failure error) {
+	listed, err := ask[*wire.ListGroupsResponse](c, broker, wire.NewListGroupsRequest())
+	if err != nil {
+		return nil, err
+	}
+	failure = Check(listed.ErrorCode, describeGroups)
+	groups := slices.DeleteFunc(listed.Groups, func(g wire.ListGroupsResponseListedGroup) bool { return g.ProtocolType == "share" })
+	perRequest := 1
+	if c.speaks(broker, wire.KeyOffsetFetch, 8) {
+		perRequest = 200
+	}
+	for some := range slices.Chunk(groups, perRequest) {
+		q, states := &wire.OffsetFetchRequest{GroupId: some[0].GroupId, RequireStable: stable}, map[string]string{}
+		for _, g := range some {
+			q.Groups, states[g.GroupId] = append(q.Groups, wire.OffsetFetchRequestGroup{GroupId: g.GroupId, MemberEpoch: -1}), g.GroupState
+		}
+		a, err := ask[*wire.OffsetFetchResponse](c, broker, q)
+		if err == nil && stable && some[0].GroupState == "" { // before Kafka 2.6
+			states[q.GroupId], err = c.groupState(broker, q.GroupId)
+		}
+		if err != nil {
+			return all, err
+		}
+		if len(a.Groups) == 0 {
+			a.Groups = []wire.OffsetFetchResponseGroup{singleGroup(q.GroupId, a)}
+		}
+		for _, g := range a.Groups {
+			group, err := groupOf(g, states[g.GroupId])
+			all, failure = append(all, group), cmp.Or(failure, err)
+		}
+	}
+	return all, failure
+}
+
+func (c *Client) groupState(broker, id string) (string, error) {
+	a, err := ask[*wire.DescribeGroupsResponse](c, broker, &wire.DescribeGroupsRequest{Groups: []string{id}})
+	if err != nil || len(a.Groups) == 0 {
+		return "", cmp.Or(err, errOmitted)
+	}
+	return a.Groups[0].GroupState, Check(a.Groups[0].ErrorCode, describeGroups)
+}
+
+// singleGroup converts a response from before version 8.
+func singleGroup(id string, a *wire.OffsetFetchResponse) wire.OffsetFetchResponseGroup {
+	g := wire.OffsetFetchResponseGroup{GroupId: id, ErrorCode: a.ErrorCode}
+	for _, t := range a.Topics {
+		topic := wire.OffsetFetchResponseTopics{Name: t.Name}
+		for _, p := range t.Partitions {
+			topic.Partitions = append(topic.Partitions, wire.OffsetFetchResponsePartitions(p))
+		}
+		g.Topics = append(g.Topics, topic)
+	}
+	return g
+}
+
+func groupOf(g wire.OffsetFetchResponseGroup, state string) (Group, error) {
+	group, code := Group{ID: g.GroupId, Active: state != "Empty" && state != "Dead"}, g.ErrorCode
+	for _, t := range g.Topics {
+		for _, p := range t.Partitions {
+			if unstable := p.ErrorCode == wire.ErrUnstableOffsetCommit; unstable || p.CommittedOffset >= 0 {
+				group.Offsets = append(group.Offsets, Offset{t.Name, p.PartitionIndex, p.CommittedOffset, text(p.Metadata), unstable})
+			} else {
+				code = cmp.Or(code, p.ErrorCode)
+			}
+		}
+	}
+	if code == wire.ErrNone || code == wire.ErrGroupIdNotFound {
+		return group, nil
+	}
+	return group, fmt.Errorf("group %q: %w", g.GroupId, Check(code, describeGroups))
+}

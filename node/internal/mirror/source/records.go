@@ -1,0 +1,197 @@
+package source
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/host"
+	"millrace/partition/batch"
+)
+
+// The timestamps of Offsets.
+const (
+	Latest   = -1
+	Earliest = -2
+)
+
+// ErrNoLeader is the error of a partition without a leader.
+var ErrNoLeader = errors.New("the partition has no leader at the source")
+
+type partitionKey struct {
+	topic string
+	id    [16]byte
+	index int32
+}
+
+// Offsets returns the log starts or the high watermarks of partitions.
+func (c *Client) Offsets(timestamp int64, partitions ...Partition) ([]int64, error) {
+	requests, found := map[string]*wire.ListOffsetsRequest{}, map[partitionKey]int64{}
+	for _, p := range partitions {
+		if p.Leader == "" {
+			return nil, fmt.Errorf("%s-%d: %w", p.Topic, p.Index, ErrNoLeader)
+		}
+		q := cmp.Or(requests[p.Leader], &wire.ListOffsetsRequest{ReplicaId: -1})
+		if requests[p.Leader] = q; len(q.Topics) == 0 || q.Topics[len(q.Topics)-1].Name != p.Topic {
+			q.Topics = append(q.Topics, wire.ListOffsetsRequestTopic{Name: p.Topic})
+		}
+		t := &q.Topics[len(q.Topics)-1]
+		t.Partitions = append(t.Partitions, wire.ListOffsetsRequestPartition{PartitionIndex: p.Index, CurrentLeaderEpoch: p.Epoch, Timestamp: timestamp})
+	}
+	for _, leader := range slices.Sorted(maps.Keys(requests)) {
+		a, err := ask[*wire.ListOffsetsResponse](c, leader, requests[leader])
+		if err != nil {
+			return nil, err
+		}
+		for _, t := range a.Topics {
+			for _, p := range t.Partitions {
+				if err := Check(p.ErrorCode, "DESCRIBE on the topic"); err != nil {
+					return nil, err
+				}
+				found[partitionKey{topic: t.Name, index: p.PartitionIndex}] = p.Offset
+			}
+		}
+	}
+	offsets := make([]int64, len(partitions))
+	for i, p := range partitions {
+		var ok bool
+		if offsets[i], ok = found[partitionKey{topic: p.Topic, index: p.Index}]; !ok || offsets[i] < 0 {
+			return nil, errOmitted
+		}
+	}
+	return offsets, nil
+}
+
+// EpochEnd returns the source's last leader epoch up to a given one, and where it ends; -1 for an epoch that is in its future.
+func (c *Client) EpochEnd(p Partition, epoch int32) (found int32, end int64, err error) {
+	q := &wire.OffsetForLeaderEpochRequest{ReplicaId: -1, Topics: []wire.OffsetForLeaderEpochRequestOffsetForLeaderTopic{{
+		Topic: p.Topic, Partitions: []wire.OffsetForLeaderEpochRequestOffsetForLeaderPartition{{Partition: p.Index, CurrentLeaderEpoch: p.Epoch, LeaderEpoch: epoch}},
+	}}}
+	a, err := ask[*wire.OffsetForLeaderEpochResponse](c, p.Leader, q)
+	if err != nil || len(a.Topics) == 0 || len(a.Topics[0].Partitions) == 0 {
+		return 0, 0, cmp.Or(err, errOmitted)
+	}
+	r := a.Topics[0].Partitions[0]
+	if r.EndOffset == math.MaxInt64 { // a Millrace replica that stands in for a missing leader
+		return 0, 0, ErrNoLeader
+	}
+	return r.LeaderEpoch, r.EndOffset, Check(r.ErrorCode, "DESCRIBE on the topic, and before Kafka 2.3 CLUSTER_ACTION on the cluster")
+}
+
+// Position is where a fetch reads a partition. LastEpoch is that of the record before it, or -1.
+type Position struct {
+	Partition
+	Offset    int64
+	LastEpoch int32
+}
+
+// Limits are those of a fetch.
+type Limits struct {
+	Bytes, PartitionBytes int
+	Wait                  time.Duration
+}
+
+// Fetched is a fetch response. The caller releases Frame.
+type Fetched struct {
+	// Partitions are parallel to the positions; nil for one that the response omits.
+	Partitions []*wire.FetchResponsePartitionData
+	Throttle   time.Duration
+	Frame      *host.Buffer
+}
+
+// ChecksFetches reports whether a partition's leader compares the topic id and the last epoch in each fetch, as Kafka does from 3.1 on.
+func (c *Client) ChecksFetches(p Partition) (bool, error) {
+	if _, _, err := c.connect(p.Leader); err != nil {
+		return false, fmt.Errorf("cannot reach the source at %s: %w", p.Leader, err)
+	}
+	return p.TopicID != [16]byte{} && c.speaks(p.Leader, wire.KeyFetch, 13), nil
+}
+
+// Fetch reads partitions that have one leader, up to their high watermarks.
+func (c *Client) Fetch(l Limits, positions ...Position) (*Fetched, error) {
+	q, version, places := wire.NewFetchRequest(), int16(math.MaxInt16), make(map[partitionKey]int, 2*len(positions))
+	q.ReplicaId, q.SessionEpoch, q.MinBytes, q.MaxBytes, q.MaxWaitMs = -1, -1, 1, int32(l.Bytes), int32(l.Wait.Milliseconds())
+	for i, p := range positions {
+		if p.TopicID == [16]byte{} {
+			version = 12
+		}
+		if i == 0 || positions[i-1].Topic != p.Topic {
+			q.Topics = append(q.Topics, wire.FetchRequestTopic{Topic: p.Topic, TopicId: p.TopicID})
+		}
+		t, one := &q.Topics[len(q.Topics)-1], wire.NewFetchRequestPartition()
+		one.Partition, one.CurrentLeaderEpoch, one.FetchOffset, one.LastFetchedEpoch = p.Index, p.Epoch, p.Offset, p.LastEpoch
+		one.PartitionMaxBytes = int32(l.PartitionBytes)
+		t.Partitions = append(t.Partitions, one)
+		places[partitionKey{topic: p.Topic, index: p.Index}], places[partitionKey{id: p.TopicID, index: p.Index}] = i, i
+	}
+	response, frame, err := c.send(positions[0].Leader, q, version)
+	if err != nil {
+		return nil, err
+	}
+	a := response.(*wire.FetchResponse)
+	if err := Check(a.ErrorCode, "READ on the topic"); err != nil {
+		frame.Release()
+		return nil, err
+	}
+	f := &Fetched{make([]*wire.FetchResponsePartitionData, len(positions)), time.Duration(max(a.ThrottleTimeMs, 0)) * time.Millisecond, frame}
+	for _, t := range a.Responses {
+		for i := range t.Partitions {
+			if at, ok := places[partitionKey{t.Topic, t.TopicId, t.Partitions[i].PartitionIndex}]; ok {
+				f.Partitions[at] = &t.Partitions[i]
+			}
+		}
+	}
+	return f, nil
+}
+
+// Read returns a copy of some verified batches, from the one that holds an offset or the next one on. It is empty if there are none.
+func (c *Client) Read(p Partition, offset int64, bytes int) ([]byte, error) {
+	for {
+		f, err := c.Fetch(Limits{bytes, bytes, 2 * time.Second}, Position{p, offset, -1})
+		if err != nil {
+			return nil, err
+		}
+		var batches []byte
+		if err = errOmitted; f.Partitions[0] != nil {
+			batches, err = Whole(f.Partitions[0], offset)
+			batches = slices.Clone(batches)
+		}
+		if f.Frame.Release(); f.Throttle == 0 || !c.group.Sleep(f.Throttle) || len(batches) > 0 {
+			return batches, err
+		}
+	}
+}
+
+// Whole returns the whole batches of a response that end at an offset or later, after checking their CRCs and their order. Those
+// before an invalid one are returned without an error.
+func Whole(d *wire.FetchResponsePartitionData, offset int64) ([]byte, error) {
+	b, from, to, next := d.Records.Bytes(), 0, 0, int64(0)
+	err := Check(d.ErrorCode, "READ on the topic")
+	const magicAt = 16
+	for err == nil && len(b)-to > magicAt {
+		if magic := b[to+magicAt]; magic < 2 {
+			err = fmt.Errorf("offset %d has message format v%d, from before Kafka 0.11, which cannot be mirrored", offset, magic)
+			break
+		}
+		h, invalid := batch.Parse(b[to:])
+		if len(b)-to < batch.HeaderSize || invalid == nil && h.Size() > len(b)-to {
+			break // Kafka cuts a response at its limit
+		}
+		if invalid != nil || h.BaseOffset < next || h.LastOffset()+1 <= h.BaseOffset || batch.CheckCRC(b[to:to+h.Size()]) != nil {
+			err = fmt.Errorf("the source has a corrupt batch at offset %d", offset)
+			break
+		}
+		if to, next = to+h.Size(), h.LastOffset()+1; next <= offset {
+			from = to
+		}
+	}
+	if from < to {
+		return b[from:to], nil
+	}
+	return nil, err
+}

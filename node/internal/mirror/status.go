@@ -1,0 +1,227 @@
+package mirror
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/ordered"
+	"millrace/partition"
+)
+
+// The states of a topic.
+const (
+	// Copying topics have more than a few seconds to catch up.
+	Copying    = "copying"
+	Mirroring  = "mirroring"
+	Paused     = "paused"
+	FailedOver = "failed over"
+)
+
+// Status is the state of a mirror.
+type Status struct {
+	Mirror   Link     `json:"mirror"`
+	Problems []string `json:"problems"`
+	// Groups is the number of groups whose offsets were copied at GroupsAt. GroupsInUse have members here, and keep their own.
+	Groups      int           `json:"groups"`
+	GroupsAt    time.Time     `json:"groupsCopiedAt,omitzero"`
+	GroupsInUse []string      `json:"groupsInUse,omitempty"`
+	Topics      []TopicStatus `json:"topics"`
+}
+
+// TopicStatus is the state of a mirrored topic.
+type TopicStatus struct {
+	Topic  string `json:"topic"`
+	State  string `json:"state"`
+	Reason string `json:"reason,omitempty"`
+	// Lag is the number of offsets that the source was last seen to be ahead; -1 if that is unknown. LagSeconds is how far back a
+	// failover would take the topic.
+	Lag        int64   `json:"lag"`
+	LagSeconds float64 `json:"lagSeconds"`
+	// Progress is the copied share of the offsets, and SecondsLeft an estimate for the rest; -1 without one.
+	Progress    float64           `json:"progress"`
+	SecondsLeft float64           `json:"secondsLeft"`
+	Partitions  []PartitionStatus `json:"partitions"`
+}
+
+// PartitionStatus is the state of a mirrored partition.
+type PartitionStatus struct {
+	Partition int32 `json:"partition"`
+	// Leader is -1 if no broker has reported the partition.
+	Leader      int32 `json:"leader"`
+	LeaderEpoch int32 `json:"leaderEpoch"`
+	Start       int64 `json:"startOffset"`
+	LastStable  int64 `json:"lastStableOffset"`
+	End         int64 `json:"endOffset"`
+	// SourceEnd is the last known high watermark of the source, or -1.
+	SourceEnd  int64   `json:"sourceEndOffset"`
+	LagSeconds float64 `json:"lagSeconds"`
+	// Rate is in offsets per second. Skipped counts those that the source deleted before this leader could copy them.
+	Rate    float64 `json:"rate"`
+	Skipped int64   `json:"skipped,omitempty"`
+	// Matched means that the last fetch has found the partition to be a prefix of its source.
+	Matched  bool   `json:"matched"`
+	Paused   bool   `json:"paused,omitempty"`
+	Writable bool   `json:"writable,omitempty"`
+	Reason   string `json:"reason,omitempty"`
+}
+
+// brokerStatus is the response of callStatus.
+type brokerStatus struct {
+	Topics []ledTopic
+	Synced *syncStatus
+}
+
+type ledTopic struct {
+	ID         catalog.ID
+	Name       string
+	Partitions []PartitionStatus
+}
+
+// localStatus describes the partitions of a mirror that this broker leads.
+func (s *Service) localStatus(name *string) (status brokerStatus) {
+	image := s.broker.Store.Catalog()
+	r, running := s.runners.Load().Get(ordered.String(*name))
+	if running {
+		status.Synced = r.synced.Load()
+	}
+	for t, x := range topicsOf(image, *name) {
+		led := ledTopic{ID: t.ID, Name: t.Name}
+		for index := range int32(len(t.Partitions)) {
+			at, _, err := s.imports.Leading(image, partition.ID{Topic: t.ID, Index: index})
+			if err != nil {
+				continue
+			}
+			v := at.Log.View()
+			p := PartitionStatus{Partition: index, Leader: s.broker.Config.NodeID, LeaderEpoch: at.LeaderEpoch, Start: v.LogStart, LastStable: v.LastStable,
+				End: v.End, SourceEnd: -1, Writable: !x.Active && v.Import.Number == x.Number}
+			if running && x.Active {
+				r.update(at.ID, func(seen *progress) { seen.describe(&p, v, s.broker.Host.Clock) })
+				p.Matched = p.Matched && v.Import.Number == x.Number
+			}
+			led.Partitions = append(led.Partitions, p)
+		}
+		status.Topics = append(status.Topics, led)
+	}
+	return status
+}
+
+func (p *progress) describe(out *PartitionStatus, v *partition.View, clock host.Clock) {
+	out.SourceEnd, out.Rate, out.Skipped, out.Paused, out.Reason = p.sourceEnd, p.rate, p.skipped, p.paused(clock.Now()), p.note
+	if out.Matched = v.Import.Matched && p.failure == nil && p.sourceEnd >= 0; p.failure != nil {
+		out.Reason = p.failure.Error()
+	}
+	wall, current := clock.Wall().UnixMilli(), p.current.UnixMilli()
+	if v.MaxTimestamp <= wall {
+		current = max(current, v.MaxTimestamp)
+	}
+	// An idle source confirms its end with each fetch.
+	if age := wall - current; current > 0 && (p.sourceEnd > v.End || age > 4*fetchWait.Milliseconds()) {
+		out.LagSeconds = float64(max(age, 0)) / 1000
+	}
+}
+
+// gathered is what the reachable brokers report of a mirror.
+type gathered struct {
+	partitions map[partition.ID]*PartitionStatus
+	synced     syncStatus
+}
+
+// liveBrokers returns the brokers that this one can reach.
+func (s *Service) liveBrokers() (ids []int32) {
+	for _, b := range s.broker.Store.Catalog().Brokers.All {
+		if s.broker.Store.Alive(b.Node) {
+			ids = append(ids, b.Node)
+		}
+	}
+	return ids
+}
+
+func (s *Service) gather(name string) gathered {
+	ids := s.liveBrokers()
+	reports, all := make([]brokerStatus, len(ids)), gathered{partitions: map[partition.ID]*PartitionStatus{}}
+	_ = s.tasks.Tasks().Each("mirror.status", len(ids), len(ids), func(i int) error {
+		reports[i], _ = s.status.To(ids[i], &name, 2*time.Second) // its partitions then have no leader
+		return nil
+	})
+	for _, r := range reports {
+		if r.Synced != nil {
+			all.synced = *r.Synced
+		}
+		for _, t := range r.Topics {
+			for _, p := range t.Partitions {
+				if id := (partition.ID{Topic: t.ID, Index: p.Partition}); all.partitions[id] == nil || all.partitions[id].LeaderEpoch < p.LeaderEpoch {
+					all.partitions[id] = &p
+				}
+			}
+		}
+	}
+	return all
+}
+
+func (g gathered) topic(t *catalog.Topic) TopicStatus {
+	partitions := make([]PartitionStatus, len(t.Partitions))
+	for index := range int32(len(partitions)) {
+		missing := PartitionStatus{Partition: index, Leader: -1, SourceEnd: -1, Reason: "the partition has no leader here"}
+		partitions[index] = *cmp.Or(g.partitions[partition.ID{Topic: t.ID, Index: index}], &missing)
+	}
+	status := summarize(t.Name, partitions)
+	if why := g.synced.Topics[t.Name]; why != "" && status.State != Paused {
+		status.Reason = why
+	}
+	return status
+}
+
+// summarize returns the status of a topic that has not failed over.
+func summarize(name string, partitions []PartitionStatus) TopicStatus {
+	t := TopicStatus{Topic: name, State: Mirroring, Progress: 1, Partitions: partitions}
+	held, rate, known := int64(0), 0.0, true
+	for _, p := range partitions {
+		if p.Paused && t.State != Paused || t.Reason == "" {
+			t.Reason = p.Reason
+		}
+		if p.Paused {
+			t.State = Paused
+		}
+		t.Lag, t.LagSeconds, known = t.Lag+max(p.SourceEnd-p.End, 0), max(t.LagSeconds, p.LagSeconds), known && p.SourceEnd >= 0
+		held, rate = held+p.End-p.Start, rate+p.Rate
+	}
+	switch {
+	case !known:
+		t.Lag, t.Progress, t.SecondsLeft = -1, 0, -1
+	case t.Lag > 0:
+		if t.Progress, t.SecondsLeft = float64(held)/float64(held+t.Lag), -1; rate > 0 {
+			t.SecondsLeft = min(float64(t.Lag)/rate, 1e9)
+		}
+	}
+	if t.State != Paused && (!known || t.Lag > 0 && (t.LagSeconds > 5 || t.Progress < 0.9)) {
+		t.State = Copying
+	}
+	return t
+}
+
+func (s *Service) statusOf(image *catalog.Image, l *Link) Status {
+	g := s.gather(l.Name)
+	status := Status{Mirror: *l, Problems: append([]string{}, g.synced.Problems...), Groups: g.synced.Groups, GroupsAt: g.synced.GroupsAt,
+		GroupsInUse: slices.Clone(g.synced.InUse), Topics: []TopicStatus{}}
+	status.Mirror.Failback, status.Mirror.FailedOver = nil, nil
+	absent := maps.Clone(g.synced.Topics)
+	for t, x := range topicsOf(image, l.Name) {
+		one := g.topic(t)
+		if !x.Active {
+			if _, own := slices.BinarySearch(l.FailedOver, t.Name); !own { // it was an earlier mirror of this name
+				continue
+			}
+			one = TopicStatus{Topic: t.Name, State: FailedOver, Progress: 1, Partitions: one.Partitions}
+		}
+		delete(absent, t.Name)
+		status.Topics = append(status.Topics, one)
+	}
+	for _, name := range slices.Sorted(maps.Keys(absent)) {
+		status.Topics = append(status.Topics, TopicStatus{Topic: name, State: Paused, Reason: absent[name], Lag: -1, SecondsLeft: -1, Partitions: []PartitionStatus{}})
+	}
+	return status
+}

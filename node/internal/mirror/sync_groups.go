@@ -1,0 +1,148 @@
+package mirror
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"millrace/node/catalog"
+	"millrace/node/group"
+	"millrace/node/internal/core"
+	"millrace/node/internal/mirror/source"
+	"millrace/partition"
+)
+
+type offsetKey struct {
+	group string
+	id    partition.ID
+}
+
+// committed is an offset for a group. It replaces a lower one, and a higher one only as Lowers says: a group that already reads the
+// mirror must keep its progress.
+type committed struct {
+	Topic     catalog.ID
+	Partition int32
+	Offset    int64
+	Metadata  string
+	Lowers    lowering
+}
+
+type lowering int8
+
+const (
+	lowersNone lowering = iota
+	// lowersCopies replaces an offset without a leader epoch, which a mirror has probably written.
+	lowersCopies
+	// lowersAny is for an offset that has gone back at the source.
+	lowersAny
+)
+
+type groupOffsets struct {
+	Group   string
+	Offsets []committed
+}
+
+// offsetsRequest is the request of callOffsets, for one partition of the offsets topic.
+type offsetsRequest struct {
+	Index  int32
+	Groups []groupOffsets
+	// Limits lower the offsets of all groups that are beyond them.
+	Limits []committed
+}
+
+type offsetsResponse struct {
+	core.Outcome
+	InUse []string
+}
+
+// sourceGroups returns the groups of all brokers of the source, or those that could be read.
+func (s *syncer) sourceGroups(at *source.Cluster, stable bool) (all []source.Group, failure error) {
+	for _, broker := range at.Brokers {
+		some, err := s.client.Groups(broker, stable)
+		all, failure = append(all, some...), cmp.Or(failure, err)
+	}
+	// No broker lists the groups of a coordinator that is down.
+	offsets := at.Topic(core.OffsetsTopic)
+	if slices.ContainsFunc(offsets.Partitions, func(p source.Partition) bool { return p.Leader == "" }) {
+		failure = cmp.Or(failure, errors.New("a group coordinator of the source is unavailable"))
+	}
+	return all, failure
+}
+
+// copyOffsets commits the offsets that some groups have in mirrored partitions.
+func (s *syncer) copyOffsets(groups []source.Group, here gathered) error {
+	image, copied := s.broker.Store.Catalog(), map[offsetKey]int64{}
+	var all []groupOffsets
+	for _, g := range groups {
+		var offsets []committed
+		for _, o := range g.Offsets {
+			t := s.mirrored(image, o.Topic)
+			if t == nil || o.Unstable || s.Topics[o.Topic] == errRecreated.Error() {
+				continue
+			}
+			key := offsetKey{g.ID, partition.ID{Topic: t.ID, Index: o.Partition}}
+			was, known := s.copied[key]
+			p := here.partitions[key.id]
+			if p == nil || !p.Matched {
+				if s.skipped = true; known {
+					copied[key] = was
+				}
+				continue
+			}
+			c := committed{Topic: t.ID, Partition: o.Partition, Offset: min(o.Offset, p.End), Metadata: o.Metadata}
+			if copied[key] = o.Offset; !known {
+				c.Lowers = lowersCopies
+			} else if o.Offset < was {
+				c.Lowers = lowersAny
+			}
+			offsets = append(offsets, c)
+		}
+		if len(offsets) > 0 {
+			all = append(all, groupOffsets{g.ID, offsets})
+		}
+	}
+	inUse, err := s.commit(all, nil)
+	if err == nil {
+		s.copied, s.Groups, s.InUse = copied, len(all), inUse
+	}
+	return err
+}
+
+// limitOffsets lowers the offsets of all groups without members to some limits.
+func (s *Service) limitOffsets(limits []committed) error {
+	_, err := s.commit(nil, limits)
+	return err
+}
+
+// commit sends offsets and limits to the coordinators, and returns the groups that have members.
+func (s *Service) commit(groups []groupOffsets, limits []committed) (inUse []string, err error) {
+	b := s.broker
+	t, exists := b.Store.Catalog().Topic(core.OffsetsTopic)
+	if !exists && len(groups) > 0 {
+		err = core.ResultError(b.Topics.Create(b.InternalRequest(), s.groups.NewOffsetsTopic(), s.now().Add(5*time.Second)))
+		t, exists = b.Store.Catalog().Topic(core.OffsetsTopic)
+	}
+	if !exists {
+		return nil, err
+	}
+	requests, responses := make([]offsetsRequest, len(t.Partitions)), make([]offsetsResponse, len(t.Partitions))
+	for _, g := range groups {
+		q := &requests[group.PartitionOf(g.Group, int32(len(requests)))]
+		q.Groups = append(q.Groups, g)
+	}
+	err = s.tasks.Tasks().Each("mirror.offsets", len(requests), 8, func(i int) (err error) {
+		q := &requests[i]
+		if q.Index, q.Limits = int32(i), limits; len(q.Groups)+len(limits) == 0 {
+			return nil
+		}
+		if responses[i], err = s.offsets.ToLeader(partition.ID{Topic: t.ID, Index: q.Index}, q); err != nil {
+			responses[i].Outcome = core.OutcomeOf(err) // the other coordinators still get theirs
+		}
+		return nil
+	})
+	for _, r := range responses {
+		inUse, err = append(inUse, r.InUse...), cmp.Or(err, r.Err())
+	}
+	return inUse, err
+}
