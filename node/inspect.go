@@ -9,6 +9,7 @@ import (
 	"millrace/node/shard"
 	"millrace/partition"
 	"millrace/partition/queue"
+	"millrace/partition/remote"
 )
 
 // HeldTo returns the applied end of this node's replica of a partition, or -1 without one.
@@ -61,4 +62,19 @@ func (b *Broker) Transfer(topic wire.UUID, index, to int32) bool {
 	}
 	b.core.Store.Transfer(found.Shard.ID(), to)
 	return true
+}
+
+// RemoteList returns what the local replica of a partition lists in the object store, for external observers.
+func RemoteList(b *Broker, id partition.ID) *remote.List {
+	at, code := b.core.Store.Follow(id.Topic, id.Index)
+	if code != wire.ErrNone {
+		return nil
+	}
+	return at.Log.View().Remote
+}
+
+// RemoteCacheBytes returns the memory of cold reads on a broker with an object store. Only its own tasks may call it.
+func RemoteCacheBytes(b *Broker) int64 {
+	bytes, _ := b.core.RemoteCache.Usage()
+	return bytes
 }

@@ -168,7 +168,7 @@ func (l *Log) ReadBatch(offset int64) (b []byte, next int64, err error) {
 // batchAt reads the batch that holds an offset, or the next one, and returns where its range ends; nil at the end.
 func (l *Log) batchAt(offset int64) ([]byte, batch.Header, int64, error) {
 	var r *Range
-	err := l.AwaitRemote(func() (err error) {
+	err := l.awaitRemote(func() (err error) {
 		r, err = l.Read(offset, 1, true)
 		return err
 	})

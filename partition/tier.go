@@ -112,7 +112,7 @@ func (l *Log) Scan(offset, end int64, do func(batches []byte, aborted []AbortedT
 	verified := fileID{base: -1}
 	for offset < end {
 		var r *Range
-		if err := l.AwaitRemote(func() (err error) {
+		if err := l.awaitRemote(func() (err error) {
 			r, err = l.ReadSpan(offset, end, checkedPiece, true, false)
 			return err
 		}); err != nil {

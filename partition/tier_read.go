@@ -13,8 +13,8 @@ import (
 // remoteWait limits how long a reader without a deadline of its own waits for the object store.
 const remoteWait = 30 * time.Second
 
-// AwaitRemote repeats a read of the log while that waits for a download.
-func (l *Log) AwaitRemote(read func() error) error {
+// awaitRemote repeats a read of the log while that waits for a download.
+func (l *Log) awaitRemote(read func() error) error {
 	if l.shared.o.Remote == nil {
 		return read()
 	}
@@ -78,15 +78,24 @@ func (r *Range) Aborted(offset int64) (out []AbortedTransaction) {
 	return out
 }
 
+func (l *Log) awaitIndex(e *remote.Extent, deadline host.Instant) (x *remote.Index, err error) {
+	err = l.shared.o.Remote.Await(deadline, func() error {
+		x, err = l.shared.o.Remote.Index(l.id.RemoteDir(), e)
+		return err
+	})
+	return x, err
+}
+
 // remoteBatches visits the batches from the log start to the local start whose greatest timestamp is at least *ts, until visit
-// returns true. visit may raise *ts.
-func (l *Log) remoteBatches(v *View, ts *int64, visit func(*batch.Header, []byte) (bool, error)) (found bool, err error) {
+// returns true. visit may raise *ts. It waits for each download in turn: a search that began again after each one would never end
+// unless all of its blocks fitted the cache together.
+func (l *Log) remoteBatches(v *View, ts *int64, deadline host.Instant, visit func(*batch.Header, []byte) (bool, error)) (found bool, err error) {
 	cache, extents := l.shared.o.Remote, v.Remote.All()
 	for ; len(extents) > 0 && max(extents[0].Start, v.LogStart) < v.LocalStart; extents = extents[1:] {
 		if extents[0].MaxTimestamp < *ts {
 			continue
 		}
-		x, err := cache.Index(l.id.RemoteDir(), &extents[0])
+		x, err := l.awaitIndex(&extents[0], deadline)
 		if err != nil {
 			return false, err
 		}
@@ -94,8 +103,11 @@ func (l *Log) remoteBatches(v *View, ts *int64, visit func(*batch.Header, []byte
 			if x.Blocks[number].MaxTimestamp < *ts {
 				continue
 			}
-			pin, err := cache.Block(l.id.RemoteDir(), extents, x, number, false)
-			if err != nil {
+			var pin *remote.Pin
+			if err := cache.Await(deadline, func() (err error) {
+				pin, err = cache.Block(l.id.RemoteDir(), extents, x, number, false)
+				return err
+			}); err != nil {
 				return false, err
 			}
 			err = batch.Batches(pin.Bytes, func(h *batch.Header, one []byte) (err error) {
@@ -104,7 +116,7 @@ func (l *Log) remoteBatches(v *View, ts *int64, visit func(*batch.Header, []byte
 				}
 				return err
 			})
-			pin.Finished = found
+			pin.Finished = found || deadline > 0
 			if pin.Release(); found || err != nil {
 				return found, err
 			}
@@ -114,8 +126,8 @@ func (l *Log) remoteBatches(v *View, ts *int64, visit func(*batch.Header, []byte
 }
 
 // searchRemote is search below the local start.
-func (l *Log) searchRemote(v *View, ts int64) (p Position, found bool, err error) {
-	found, err = l.remoteBatches(v, &ts, func(h *batch.Header, one []byte) (found bool, err error) {
+func (l *Log) searchRemote(v *View, ts int64, deadline host.Instant) (p Position, found bool, err error) {
+	found, err = l.remoteBatches(v, &ts, deadline, func(h *batch.Header, one []byte) (found bool, err error) {
 		p, found, err = l.shared.searchRecords(one, h, ts, v.LogStart)
 		return found, err
 	})
@@ -123,8 +135,8 @@ func (l *Log) searchRemote(v *View, ts int64) (p Position, found bool, err error
 }
 
 // greatestRemote is greatest for a log whose start is remote. It downloads at most the block of the log start.
-func (l *Log) greatestRemote(v *View) (int64, error) {
-	x, err := l.shared.o.Remote.Index(l.id.RemoteDir(), &v.Remote.Extents[0])
+func (l *Log) greatestRemote(v *View, deadline host.Instant) (int64, error) {
+	x, err := l.awaitIndex(&v.Remote.Extents[0], deadline)
 	if err != nil {
 		return 0, err
 	}
@@ -138,7 +150,7 @@ func (l *Log) greatestRemote(v *View) (int64, error) {
 	for _, k := range x.Blocks[min(x.Find(v.LogStart)+1, len(x.Blocks)):] {
 		above = max(above, k.MaxTimestamp+1)
 	}
-	_, err = l.remoteBatches(v, &above, func(h *batch.Header, _ []byte) (bool, error) {
+	_, err = l.remoteBatches(v, &above, deadline, func(h *batch.Header, _ []byte) (bool, error) {
 		if h.BaseOffset >= v.LogStart {
 			above = max(above, latestOf(h)+1)
 		}

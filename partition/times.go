@@ -3,6 +3,7 @@ package partition
 import (
 	"fmt"
 
+	"millrace/node/host"
 	"millrace/partition/batch"
 )
 
@@ -44,13 +45,16 @@ func (l *Log) EpochEnd(epoch int32) (int32, int64) { return l.view.Load().EpochE
 
 // OffsetForTime is the first record, from the log start on, whose timestamp is at least ts. false when there is none. It
 // may decompress batches, under a bound. ErrMissing when the answer may lie in a hole; a *remote.Loading as in Read.
-func (l *Log) OffsetForTime(ts int64) (Position, bool, error) {
+func (l *Log) OffsetForTime(ts int64) (Position, bool, error) { return l.OffsetForTimeUntil(ts, 0) }
+
+// OffsetForTimeUntil is OffsetForTime, and waits for downloads until a deadline.
+func (l *Log) OffsetForTimeUntil(ts int64, deadline host.Instant) (Position, bool, error) {
 	for {
 		v := l.view.Load()
 		if v.Dropped {
 			return Position{}, false, ErrDropped
 		}
-		p, found, again, err := l.search(v, ts)
+		p, found, again, err := l.search(v, ts, deadline)
 		if again || l.left() {
 			continue
 		}
@@ -62,8 +66,8 @@ func (l *Log) OffsetForTime(ts int64) (Position, bool, error) {
 }
 
 // search looks through the segments of a view. again says that one was deleted meanwhile.
-func (l *Log) search(v *View, ts int64) (p Position, found, again bool, err error) {
-	if p, found, err = l.searchRemote(v, ts); found || err != nil {
+func (l *Log) search(v *View, ts int64, deadline host.Instant) (p Position, found, again bool, err error) {
+	if p, found, err = l.searchRemote(v, ts, deadline); found || err != nil {
 		return p, found, false, err
 	}
 	at := v.LocalStart
@@ -154,7 +158,10 @@ func (s *Shared) searchRecords(b []byte, h *batch.Header, ts, start int64) (p Po
 
 // MaxTimestamp is the first record with the greatest timestamp. false when the log is empty or no record has a time.
 // ErrMissing when the log has holes.
-func (l *Log) MaxTimestamp() (Position, bool, error) {
+func (l *Log) MaxTimestamp() (Position, bool, error) { return l.MaxTimestampUntil(0) }
+
+// MaxTimestampUntil is MaxTimestamp, and waits for downloads until a deadline.
+func (l *Log) MaxTimestampUntil(deadline host.Instant) (Position, bool, error) {
 	for {
 		v := l.view.Load()
 		if v.Dropped {
@@ -166,12 +173,12 @@ func (l *Log) MaxTimestamp() (Position, bool, error) {
 		if !v.Whole {
 			return Position{}, false, fmt.Errorf("search for the maximum timestamp of %v: %w", l.id, ErrMissing)
 		}
-		p, found, again, err := l.search(v, v.MaxTimestamp)
+		p, found, again, err := l.search(v, v.MaxTimestamp, deadline)
 		if !again && !found && err == nil {
 			// The record is below the log start, in a segment that is partly above it.
 			var greatest int64
-			if greatest, again, err = l.greatest(v); !again && err == nil && greatest >= 0 {
-				p, found, again, err = l.search(v, greatest)
+			if greatest, again, err = l.greatest(v, deadline); !again && err == nil && greatest >= 0 {
+				p, found, again, err = l.search(v, greatest, deadline)
 			}
 		}
 		if again || l.left() {
@@ -186,9 +193,9 @@ func (l *Log) MaxTimestamp() (Position, bool, error) {
 
 // greatest is the greatest timestamp from the log start on. Of the batch that the log start lies in all records count,
 // which is as exact as batch headers are.
-func (l *Log) greatest(v *View) (int64, bool, error) {
+func (l *Log) greatest(v *View, deadline host.Instant) (int64, bool, error) {
 	if v.LogStart < v.LocalStart {
-		greatest, err := l.greatestRemote(v)
+		greatest, err := l.greatestRemote(v, deadline)
 		return greatest, false, err
 	}
 	first := v.segmentAt(v.LogStart)

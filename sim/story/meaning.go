@@ -24,6 +24,8 @@ const (
 	classTransactions = "transactions"
 	classMove         = "moves"
 	classQueues       = "queues"
+	classBucket       = "bucket"
+	classMirror       = "mirror"
 	classProcess      = "process"
 	classOther        = "other"
 )
@@ -32,6 +34,24 @@ var meanings = []struct {
 	pattern *regexp.Regexp
 	Meaning
 }{
+	{regexp.MustCompile(`bucket: .*(is used for other bytes|a listed object is missing|of another cluster)`), Meaning{"B2", classBucket,
+		"a listed object is never deleted or overwritten, and only its cluster changes a bucket", "tiered records are lost"}},
+	{regexp.MustCompile(`bucket: .*(at rest|the orphan)`), Meaning{"B3", classBucket,
+		"at rest the bucket has only the objects that are listed", "deleted records stay in the bucket"}},
+	{regexp.MustCompile(`bucket: .* above its budget`), Meaning{"B4", classBucket,
+		"cold reads stay within their memory budget", "many cold consumers exhaust a broker's memory"}},
+	{regexp.MustCompile(`bucket: .*(a look-up by time|without tiering)`), Meaning{"B5", classBucket,
+		"disks and the bucket give the same results", "a consumer skips records, or reads wrong ones"}},
+	{regexp.MustCompile(`^restore: `), Meaning{"B6", classBucket,
+		"a restored log is a prefix of the original with all that the backup had, and no group is beyond its end", "a backup cannot be relied on"}},
+	{regexp.MustCompile(`mirror: .* differs from its source`), Meaning{"X1", classMirror,
+		"a mirror has its source's offsets, bytes, leader epochs and gaps", "consumers read other records after a failover"}},
+	{regexp.MustCompile(`mirror: .* after a failback`), Meaning{"X2", classMirror,
+		"a failback leaves one history, and lists what it has truncated", "the clusters differ, or records vanish"}},
+	{regexp.MustCompile(`mirror: a write after a failover`), Meaning{"X3", classMirror,
+		"writes after a failover are stored, in new leader epochs", "an acknowledged record is lost"}},
+	{regexp.MustCompile(`mirror: .*(the offset of a group|after a (planned )?failover)`), Meaning{"X4", classMirror,
+		"after a failover a group continues without skipping a record or waiting for ever", "a consumer misses records"}},
 	{regexp.MustCompile(`share group .* (was skipped without a delivery|was delivered although the queue begins|was delivered with a|although its transaction was aborted)`), Meaning{"Q1", classQueues,
 		"a share group receives the records of the log from its start offset on, and under read_committed no aborted ones",
 		"a job is lost, or a consumer acts on a record that it must not see"}},

@@ -17,7 +17,7 @@ func (t *trial) createTopic(c *client.Client, p TopicPlan) (*topicState, error) 
 	tried := false
 	c.SetReplicas(p.Replicas)
 	err := c.Retry(deadline, func() error {
-		err := c.CreateTopic(p.Name, p.Partitions, p.Configs...)
+		err := c.CreateTopic(p.Name, p.Partitions, t.configsOf(&p)...)
 		t.struckIf(err == nil, "topic created")
 		t.noteChange(p.Name, "create", err)
 		if tried && client.IsCode(err, wire.ErrTopicAlreadyExists) {

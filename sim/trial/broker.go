@@ -34,6 +34,9 @@ type broker struct {
 	joins, named, leaves, tended bool
 	// refused is why the node, that has another disk than it should have, did not start.
 	refused error
+	// elsewhere, if not nil, configures a broker of a further cluster; see site.go. booting is the host of the latest start.
+	elsewhere func() node.Config
+	booting   host.Host
 }
 
 // boot starts the process. A process that ends by itself after an injected I/O error is only down; any other end fails
@@ -44,12 +47,8 @@ func (b *broker) boot() {
 	}
 	b.running = nil
 	b.node.Boot(func(h host.Host) {
-		c := b.config()
-		c.Level = level.Newest
-		for _, w := range b.trial.workloads {
-			w.configure(b, &c)
-		}
-		running, err := node.Start(h, c)
+		b.booting = h
+		running, err := node.Start(h, b.workloadConfig())
 		if err != nil {
 			b.end(fmt.Errorf("start: %w", err))
 			return
@@ -69,6 +68,19 @@ func (b *broker) boot() {
 		b.node.Arm(*b.arm)
 		b.arm = nil
 	}
+}
+
+// workloadConfig is config as the workloads have adjusted it.
+func (b *broker) workloadConfig() node.Config {
+	if b.elsewhere != nil {
+		return b.elsewhere()
+	}
+	c := b.config()
+	c.Level = level.Newest
+	for _, w := range b.trial.workloads {
+		w.configure(b, &c)
+	}
+	return c
 }
 
 // config is what the broker is started with.

@@ -160,7 +160,7 @@ func (o *outages) check(l *partitionLog, b *client.Batch, all *look, when string
 			have++
 		}
 	}
-	if have > replicas/2 {
+	if have > replicas/2 || o.trial.offDisks(l, b.Offset) {
 		return
 	}
 	var text strings.Builder

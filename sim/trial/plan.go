@@ -50,6 +50,10 @@ type Plan struct {
 	Schemas *SchemasPlan `json:",omitempty"`
 	// Queues, if not nil, are share groups; see queues.go.
 	Queues *QueuesPlan `json:",omitempty"`
+	// Mirror, if not nil, is a second cluster; see mirror.go.
+	Mirror *MirrorPlan `json:",omitempty"`
+	// Tiering, if not nil, is an object store; see tiering.go.
+	Tiering *TieringPlan `json:",omitempty"`
 	// Reseed, if not nil, lets everything that the world draws from a time on be drawn anew.
 	Reseed *ReseedPlan `json:",omitempty"`
 }

@@ -43,7 +43,7 @@ func (t *trial) compareReplicas() bool {
 				all = append(all, r)
 			}
 		}
-		if err := l.compare(all); err != nil {
+		if err := l.compare(all, func(offset int64) bool { return t.offDisks(l, offset) }); err != nil {
 			t.failf("%v: %w", l, err)
 			return false
 		}
@@ -53,11 +53,11 @@ func (t *trial) compareReplicas() bool {
 
 // mayLack says that a node may end with holes in a partition: nobody has what would fill them, or they are below its start.
 func (l *partitionLog) mayLack(t *trial, b *broker) bool {
-	return b.node.Damaged() > 0 && (t.damagesLog() || l.limitless || l.mayStart > 0)
+	return b.node.Damaged() > 0 && (t.damagesLog() || l.limitless || l.mayStart > 0 || t.tiers(&l.topic.plan))
 }
 
-// compare compares the replicas of a partition.
-func (l *partitionLog) compare(all []replica) error {
+// compare compares the replicas of a partition. remote reports the offsets that they need not have.
+func (l *partitionLog) compare(all []replica, remote func(offset int64) bool) error {
 	type origin struct {
 		stored
 		node string
@@ -66,7 +66,7 @@ func (l *partitionLog) compare(all []replica) error {
 	for _, r := range all {
 		var next int64 = -1
 		for _, x := range r.batches {
-			if next >= 0 && x.base != next && !r.damaged {
+			if next >= 0 && x.base != next && !r.damaged && !remote(x.base-1) {
 				return fmt.Errorf("on %s: offset %d follows %d", r.node, x.base, next-1)
 			}
 			next = x.next
@@ -76,7 +76,7 @@ func (l *partitionLog) compare(all []replica) error {
 			}
 			known[x.base] = origin{x, r.node}
 		}
-		if r.damaged {
+		if r.damaged || remote(l.high-1) {
 			continue
 		}
 		first := int64(-1)
@@ -84,7 +84,7 @@ func (l *partitionLog) compare(all []replica) error {
 			first = r.batches[0].base
 		}
 		// The log start may have moved since it was looked at, and what is below it may be there or not.
-		starts := first <= max(l.start, l.mayStart) || l.limitless
+		starts := first <= max(l.start, l.mayStart) || l.limitless || remote(first-1)
 		if len(r.batches) == 0 && l.high > max(l.start, l.mayStart) && !l.limitless || len(r.batches) > 0 && (!starts || next != l.high) {
 			return fmt.Errorf("on %s: offsets %d to %d are there, the log has %d to %d", r.node, first, next, l.start, l.high)
 		}

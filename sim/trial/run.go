@@ -112,7 +112,7 @@ func Run(seed uint64, o Options) Result {
 	}
 	w := sim.New(seed, sim.Options{Sends: sends, Shared: shared, Altered: altered,
 		Keep: plan.World.Keep, Priorities: plan.World.Priorities, Changes: plan.World.Changes, Over: plan.World.Over, Spurious: plan.World.Spurious,
-		Limit: 20 * time.Minute, Steps: cmp.Or(plan.World.Steps, 30e6), Patience: o.Patience, Trace: o.Trace, TraceFrom: o.TraceFrom, Log: o.Log, Watch: o.Tale.watch()})
+		Limit: 20 * time.Minute, Steps: plan.steps(), Patience: o.Patience, Trace: o.Trace, TraceFrom: o.TraceFrom, Log: o.Log, Watch: o.Tale.watch()})
 	t = &trial{plan: plan, world: w, coders: coders, names: newTopicNames()}
 	t.oracle, t.outages = newOracle(t), newOutages(t, o.looked)
 	t.workloads = newWorkloads(t)
@@ -157,6 +157,14 @@ func Run(seed uint64, o Options) Result {
 	}
 	r.Real = realTime().Sub(began)
 	return r
+}
+
+// steps returns the limit of a run's yields. Failovers and restores add nodes, and take several times as long as the load.
+func (p *Plan) steps() uint64 {
+	if p.Mirror != nil || p.Tiering != nil {
+		return cmp.Or(p.World.Steps, 150e6)
+	}
+	return cmp.Or(p.World.Steps, 30e6)
 }
 
 // enough says what a trial is missing that would make it count.

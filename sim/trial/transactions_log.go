@@ -111,6 +111,9 @@ func (r *rawReader) fetch(from, most int64, committed bool) (*wire.FetchResponse
 		if got = &f.Responses[0].Partitions[0]; got.ErrorCode != wire.ErrNone {
 			return got.ErrorCode
 		}
+		if got.Records.Size() == 0 && from < r.log.high && r.g.t.tiers(&r.log.topic.plan) {
+			return fmt.Errorf("fetch at %d: the records are not downloaded yet", from)
+		}
 		return nil
 	})
 	return got, err

@@ -47,6 +47,8 @@ func workloadTypes() []workloadType {
 		{name: "queues", draw: drawSomeQueues, validate: validateQueues, shrink: fewerQueues, describe: describeQueues, new: newQueueWorkload},
 		{name: "schemas", draw: drawSchemas, shrink: fewerSchemas, new: newRegistryClients},
 		{name: "streams", draw: drawStreams, validate: validateStreams, shrink: fewerStreams, describe: describeStreams, new: newStreamsWorkload},
+		{name: "mirror", draw: drawSomeMirror, validate: validateMirror, shrink: lessMirror, describe: describeMirror, new: newMirroring},
+		{name: "tiering", draw: drawSomeTiering, validate: validateTiering, shrink: lessTiering, describe: describeTiering, new: newTieredStorage},
 		{name: "faults", validate: validateFaults, new: newFaultInjector},
 		{name: "beyond", validate: validateBeyond, new: newMajorityLoss},
 	}

@@ -21,4 +21,6 @@ type Mutant struct {
 	Moves bool
 	// Queues and Transactions report the same for share groups and for transactional producers.
 	Queues, Transactions bool
+	// Tiering and Mirror report the same for an object store and for a second cluster.
+	Tiering, Mirror bool
 }

@@ -10,14 +10,16 @@ func All() []Mutant {
 	all := make([]Mutant, len(planted))
 	for i, m := range planted {
 		all[i] = Mutant{Name: m.name, Alters: m.alters, Room: slices.Contains(unitTested, m.name), Moves: moves(m.name),
-			Queues: strings.HasPrefix(m.name, "queue-"), Transactions: m.name == "queue-aborted-delivered"}
+			Queues: strings.HasPrefix(m.name, "queue-"), Mirror: strings.HasPrefix(m.name, "mirror-"),
+			Tiering:      strings.HasPrefix(m.name, "remote-") || strings.HasPrefix(m.alters, "backup:"),
+			Transactions: slices.Contains([]string{"queue-aborted-delivered", "remote-aborted-cut", "remote-above-stable"}, m.name)}
 	}
 	return append(all, harness...)
 }
 
 func moves(name string) bool {
 	kind, _, _ := strings.Cut(name, "-")
-	return slices.Contains([]string{"move", "join", "removed"}, kind) || name == "queue-not-in-move"
+	return slices.Contains([]string{"move", "join", "removed"}, kind) || name == "queue-not-in-move" || name == "remote-move-deletes"
 }
 
 var planted = []struct{ name, alters string }{
@@ -302,4 +304,25 @@ var planted = []struct{ name, alters string }{
 	{"queue-order-by-offset-alone", "queue: the epoch of an order is compared without its leader epoch"},
 	{"streams-task-not-awaited", "group: an active task is assigned before its previous owner has revoked it"},
 	{"streams-standby-beside-active", "group: a process is assigned two copies of one task"},
+	{"remote-name-reused", "remote: uploads from one offset in one leader epoch have the same name"},
+	{"remote-added-unchecked", "remote: an upload counts without being read back"},
+	{"remote-unknown-is-done", "remote: a PUT without a response counts as done"},
+	{"remote-block-unchecked", "remote: a downloaded block is served despite a wrong checksum"},
+	{"remote-budget-ignored", "remote: downloads start without room in the cache"},
+	{"remote-local-gone-early", "partition: local retention deletes segments that are not uploaded yet"},
+	{"remote-aborted-cut", "partition: an extent omits aborted transactions whose markers come after it"},
+	{"remote-above-stable", "tiering: records of open transactions are uploaded"},
+	{"remote-deleted-before-drop", "tiering: a sweep deletes the listed extent that holds the log start"},
+	{"remote-move-deletes", "tiering: a sweep deletes the extents that a partition had before a reassignment"},
+	{"remote-sweep-by-image", "tiering: a deposed leader sweeps the uploads of later leader epochs"},
+	{"remote-claim-ignored", "tiering: a cluster uses a bucket that another one has claimed"},
+	{"recover-offsets-kept", "backup: group offsets are copied after the records, and may be beyond their end"},
+	{"recover-tail-skipped", "backup: a restore leaves out the records that were not tiered"},
+	{"mirror-offsets-kept", "mirror: a group's offset is copied although it is beyond the end here"},
+	{"mirror-epoch-of-term", "mirror: copied batches get leader epochs that the source does not have"},
+	{"mirror-gap-closed", "mirror: the batches after a gap get new offsets"},
+	{"mirror-cut-by-offset", "mirror: a failback compares the ends of the logs instead of their leader epochs"},
+	{"mirror-lost-not-kept", "mirror: a failback truncates records without saving them"},
+	{"mirror-planned-early", "mirror: a planned failover does not wait for the last records"},
+	{"mirror-open-transaction-stays", "partition: a failover writes no abort markers"},
 }

@@ -33,7 +33,7 @@ type syncer struct {
 	syncStatus
 	// copied are the source's offsets as of the last complete round.
 	copied map[offsetKey]int64
-	// skipped is set when offsets are left out because their partition does not follow its source.
+	// skipped is set when offsets are left out because their partition is about to follow its source.
 	skipped bool
 }
 
@@ -61,7 +61,7 @@ func (r *runner) sync() {
 		if at, err := s.definitions(); err == nil {
 			groups, err := s.sourceGroups(at, false)
 			err = cmp.Or(s.copyOffsets(groups, s.gather(r.name)), err)
-			if s.problem("group offsets: ", err); err == nil {
+			if s.problem("group offsets: ", err); err == nil && !s.skipped {
 				s.GroupsAt = r.broker.Host.Clock.Wall()
 			}
 		}

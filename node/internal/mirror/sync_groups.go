@@ -67,6 +67,12 @@ func (s *syncer) sourceGroups(at *source.Cluster, stable bool) (all []source.Gro
 	if slices.ContainsFunc(offsets.Partitions, func(p source.Partition) bool { return p.Leader == "" }) {
 		failure = cmp.Or(failure, errors.New("a group coordinator of the source is unavailable"))
 	}
+	if stable && failure == nil { // nor those of one that has moved between two requests
+		var now *source.Cluster
+		if now, failure = s.client.Metadata(nil); failure == nil && !slices.Equal(now.Topic(core.OffsetsTopic).Partitions, offsets.Partitions) {
+			failure = errors.New("a group coordinator of the source has moved")
+		}
+	}
 	return all, failure
 }
 
@@ -85,7 +91,7 @@ func (s *syncer) copyOffsets(groups []source.Group, here gathered) error {
 			was, known := s.copied[key]
 			p := here.partitions[key.id]
 			if p == nil || !p.Matched {
-				if s.skipped = true; known {
+				if s.skipped = s.skipped || p == nil || !p.Paused; known {
 					copied[key] = was
 				}
 				continue

@@ -8,6 +8,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
+	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/partition"
 	"millrace/partition/remote"
@@ -112,15 +113,13 @@ func (s *Service) listOffset(c *core.Request, asked core.ReadBarrier, image *cat
 		}
 		return
 	}
-	found, ok, err := offsetFor(at.Log, p.Timestamp, q.IsolationLevel == 1)
+	found, ok, err := offsetFor(at.Log, p.Timestamp, q.IsolationLevel == 1, 0)
 	loading, cold := errors.AsType[*remote.Loading](err)
 	if cold {
 		timeout := cmp.Or(time.Duration(max(q.TimeoutMs, 0))*time.Millisecond, b.Layers(image).Duration("remote.list.offsets.request.timeout.ms"))
 		c.Blocked(func() {
-			loading, cold = errors.AsType[*remote.Loading](b.RemoteCache.Await(c.Arrived.Add(min(timeout, maxFetchWait)), func() error {
-				found, ok, err = offsetFor(at.Log, p.Timestamp, q.IsolationLevel == 1)
-				return err
-			}))
+			found, ok, err = offsetFor(at.Log, p.Timestamp, q.IsolationLevel == 1, c.Arrived.Add(min(timeout, maxFetchWait)))
+			loading, cold = errors.AsType[*remote.Loading](err)
 		})
 	}
 	if p.Timestamp == earliestPendingUpload {
@@ -165,7 +164,7 @@ func timestampKnown(timestamp int64, version int16) bool {
 }
 
 // offsetFor returns the offset for a timestamp, or false if there is none. With committed, it stays below the last stable offset.
-func offsetFor(log *partition.Log, timestamp int64, committed bool) (found partition.Position, ok bool, err error) {
+func offsetFor(log *partition.Log, timestamp int64, committed bool, deadline host.Instant) (found partition.Position, ok bool, err error) {
 	v := log.View()
 	stable := v.LastStable
 	at := func(offset int64) partition.Position {
@@ -187,9 +186,9 @@ func offsetFor(log *partition.Log, timestamp int64, committed bool) (found parti
 	case earliestPendingUpload:
 		return at(v.PendingFrom()), true, nil
 	case maxTimestampOffset:
-		found, ok, err = log.MaxTimestamp()
+		found, ok, err = log.MaxTimestampUntil(deadline)
 	default:
-		found, ok, err = log.OffsetForTime(timestamp)
+		found, ok, err = log.OffsetForTimeUntil(timestamp, deadline)
 	}
 	if committed && found.Offset >= stable {
 		ok = false

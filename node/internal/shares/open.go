@@ -82,14 +82,12 @@ func (s *Service) subscription(q *ledQueue) (share.Subscription, wire.ErrorCode)
 		sub.Start = view.LogStart
 	case reset.ByDuration:
 		since := max(b.Host.Clock.Wall().Add(-reset.Duration).UnixMilli(), 0)
-		if q.at.Log.AwaitRemote(func() error {
-			found, ok, err := q.at.Log.OffsetForTime(since)
-			if ok {
-				sub.Start = found.Offset
-			}
-			return err
-		}) != nil {
+		found, ok, err := q.at.Log.OffsetForTimeUntil(since, b.Host.Clock.Now().Add(20*time.Second))
+		if err != nil {
 			return sub, wire.ErrKafkaStorageError
+		}
+		if ok {
+			sub.Start = found.Offset
 		}
 	}
 	return sub, wire.ErrNone

@@ -14,6 +14,8 @@ type generator struct {
 	transactions bool
 	moves        bool
 	queues       bool
+	tiering      bool
+	mirror       bool
 }
 
 // generate returns the plan of a seed.
@@ -36,6 +38,12 @@ func (w generator) generate(seed uint64) *trial.Plan {
 	if w.queues {
 		p.Queue()
 	}
+	if w.tiering {
+		p.Tier()
+	}
+	if w.mirror {
+		p.AddMirror()
+	}
 	return p
 }
 
@@ -56,6 +64,12 @@ func (w generator) flags() []string {
 	}
 	if w.queues {
 		flags = append(flags, "--queues")
+	}
+	if w.tiering {
+		flags = append(flags, "--tiering")
+	}
+	if w.mirror {
+		flags = append(flags, "--mirror")
 	}
 	return flags
 }

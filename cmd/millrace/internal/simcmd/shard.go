@@ -82,12 +82,14 @@ type campaign struct {
 	Transactions bool     `json:"transactions,omitempty"`
 	Moves        bool     `json:"moves,omitempty"`
 	Queues       bool     `json:"queues,omitempty"`
+	Tiering      bool     `json:"tiering,omitempty"`
+	Mirror       bool     `json:"mirror,omitempty"`
 	Twice        bool     `json:"twice,omitempty"`
 	Mutant       string   `json:"mutant,omitempty"`
 }
 
 func (c campaign) generator() generator {
-	return generator{nodes: c.Nodes, beyond: c.Beyond, transactions: c.Transactions, moves: c.Moves, queues: c.Queues}
+	return generator{nodes: c.Nodes, beyond: c.Beyond, transactions: c.Transactions, moves: c.Moves, queues: c.Queues, tiering: c.Tiering, mirror: c.Mirror}
 }
 
 // String returns the campaign's flags. Campaigns differ if and only if their strings do.
@@ -122,6 +124,7 @@ func (s *simulation) shardHeader(c campaign) (*shardHeader, error) {
 		return nil, nil
 	}
 	c.Nodes, c.Beyond, c.Transactions, c.Moves, c.Queues, c.Twice, c.Mutant = s.nodes, s.beyond, s.transactions, s.moves, s.queues, s.twice, s.mutant
+	c.Tiering, c.Mirror = s.tiering, s.mirror
 	build, err := buildName(release.ReadBuild())
 	if err != nil {
 		return nil, fmt.Errorf("identifying this build: %w", err)

@@ -1,6 +1,7 @@
 package simcmd
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -85,6 +86,8 @@ func Command(s *cli.Session) *cobra.Command {
 	fl.BoolVar(&f.transactions, "transactions", false, "include transactional producers in every run")
 	fl.BoolVar(&f.moves, "moves", false, "include reassignments and membership changes in every run")
 	fl.BoolVar(&f.queues, "queues", false, "include share groups in every run")
+	fl.BoolVar(&f.tiering, "tiering", false, "include tiered storage and backups in every run")
+	fl.BoolVar(&f.mirror, "mirror", false, "include a mirroring cluster in every run")
 	fl.BoolVar(&f.printPlan, "print-plan", false, "print the plan of --seed instead of running it")
 	fl.StringVar(&f.plan, "plan", "", "run the plan in a file instead of generating one from a seed")
 	fl.StringVar(&f.plans, "plans", filepath.Join("build", "plans"), "directory for the plans of failed runs")
@@ -120,6 +123,9 @@ func (s *simulation) sim(c *cobra.Command) error {
 	}
 	if !slices.Contains([]int{0, 1, 3, 5}, s.nodes) {
 		return cli.Usage(c, fmt.Errorf("--nodes %d: a cluster has 1, 3 or 5", s.nodes))
+	}
+	if s.beyond && (s.tiering || s.mirror) {
+		return cli.Usage(c, errors.New("--beyond cannot be combined with --tiering or --mirror"))
 	}
 	if err := s.setShard(c.Flags().Changed); err != nil {
 		return cli.Usage(c, err)

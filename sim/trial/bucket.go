@@ -1,0 +1,213 @@
+package trial
+
+import (
+	"errors"
+	"hash/crc32"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"millrace/node/host"
+	"millrace/node/ordered"
+	"millrace/partition/remote"
+	"millrace/sim"
+)
+
+// objectStore is the simulated bucket. A request takes effect in an event of the world, so it outlives the broker that sent it.
+type objectStore struct {
+	t       *trial
+	plan    *TieringPlan
+	draws   *sim.Draws
+	objects ordered.Map[ordered.String, *object]
+	// sums are the checksums of all parts that were ever sent, by name.
+	sums map[string]uint32
+	// faulty switches the plan's faults on. Until the time downUntil no request gets a response.
+	faulty    bool
+	downUntil time.Duration
+	// pending counts the writes that have yet to take effect.
+	pending int
+	// stranger reports whether a broker belongs to a cluster that must not write.
+	stranger func(*broker) bool
+}
+
+type object struct {
+	data []byte
+	// listed is the time from which listings show it.
+	listed time.Duration
+	// batches are read from a part on first use.
+	batches *segmentBatches
+}
+
+// bucketFault is what happens to one request.
+type bucketFault string
+
+const (
+	bucketRefuses  bucketFault = "bucket: error without effect"
+	bucketLoses    bucketFault = "bucket: lost response"
+	bucketDelays   bucketFault = "bucket: late effect"
+	bucketCorrupts bucketFault = "bucket: corrupt body"
+	bucketIsSlow   bucketFault = "bucket: slow response"
+)
+
+var errBucket = errors.New("503 Slow Down")
+
+// bucketClient is the host.Bucket of one start of a broker.
+type bucketClient struct {
+	*objectStore
+	broker *broker
+	h      host.Host
+	closed *host.Future[struct{}]
+}
+
+func (c *bucketClient) Close() { c.closed.Set(struct{}{}) }
+
+// wait reports whether some time passes before the deadline and before Close.
+func (c *bucketClient) wait(d time.Duration, deadline host.Instant) bool {
+	end := c.h.Clock.Now().Add(d)
+	_, closed := c.closed.GetUntil(min(end, deadline))
+	return !closed && end <= deadline
+}
+
+// request runs an effect at the store. The caller must not use its results after an error.
+func (c *bucketClient) request(deadline host.Instant, writes bool, effect func(corrupt bool) error) error {
+	w, d, fault := c.t.world, c.draws, bucketFault("")
+	if writes && c.stranger(c.broker) {
+		c.t.failf("bucket: %s changes the bucket of another cluster", c.broker.node.Name())
+	}
+	for c.faulty && w.Now() < c.downUntil {
+		if !c.wait(200*time.Millisecond, deadline) {
+			return errBucket
+		}
+	}
+	if c.faulty && d.Chance(c.plan.Faults) {
+		fault = sim.Pick(d, bucketRefuses, bucketLoses, bucketDelays, bucketDelays, bucketCorrupts, bucketIsSlow)
+		w.Struck(string(fault))
+	}
+	there := time.Duration(d.Skewed(100, 5000)) * time.Microsecond
+	back, result := 2*there, errBucket
+	switch fault {
+	case bucketDelays:
+		there = time.Duration(d.Skewed(20, 5000)) * time.Millisecond
+	case bucketIsSlow:
+		there = time.Duration(d.Skewed(20, 2000)) * time.Millisecond
+		back = 2 * there
+	}
+	if fault != bucketRefuses {
+		if writes {
+			c.pending++
+		}
+		w.After(there, func() {
+			if result = effect(fault == bucketCorrupts); writes {
+				c.pending--
+			}
+		})
+	}
+	if !c.wait(back, deadline) || fault == bucketLoses {
+		return errBucket
+	}
+	return result
+}
+
+// damaged returns a body that is cut off or has a wrong bit.
+func (s *objectStore) damaged(data []byte) []byte {
+	if len(data) == 0 {
+		return data
+	}
+	at := s.draws.Below(int64(len(data)))
+	if s.draws.Chance(0.3) {
+		return data[:at]
+	}
+	data = slices.Clone(data)
+	data[at] ^= 1 << s.draws.Below(8)
+	return data
+}
+
+func (c *bucketClient) Put(name string, data []byte, ifAbsent bool, deadline host.Instant) error {
+	data = slices.Clone(data)
+	_, _, _, part := remote.ParseObject(name)
+	if sum := crc32.ChecksumIEEE(data); part {
+		if was, used := c.sums[name]; used && was != sum {
+			c.t.failf("bucket: the name %s is used for other bytes", name)
+		}
+		c.sums[name] = sum
+	}
+	return c.request(deadline, true, func(corrupt bool) error {
+		o := &object{data: data, listed: c.t.world.Now() + c.plan.ListLag}
+		if was, exists := c.objects.Get(ordered.String(name)); exists {
+			if o.listed = was.listed; ifAbsent && !c.plan.NoConditions {
+				return host.ErrExist
+			}
+		}
+		if corrupt && part {
+			o.data = c.damaged(data)
+		}
+		c.t.world.Note("bucket: %s puts %s", c.broker.node.Name(), name)
+		c.objects = c.objects.Set(ordered.String(name), o)
+		return nil
+	})
+}
+
+func (c *bucketClient) Get(name string, position int64, into []byte, deadline host.Instant) (int, error) {
+	var body []byte
+	if err := c.request(deadline, false, func(corrupt bool) error {
+		o, exists := c.objects.Get(ordered.String(name))
+		if !exists {
+			return host.ErrNotExist
+		}
+		body = o.data[min(int(position), len(o.data)):]
+		if body = body[:min(len(body), len(into))]; corrupt {
+			body = c.damaged(body)
+		}
+		return nil
+	}); err != nil {
+		return 0, err
+	}
+	return copy(into, body), nil
+}
+
+func (c *bucketClient) List(prefix, after string, deadline host.Instant) ([]host.Object, error) {
+	var page []host.Object
+	if err := c.request(deadline, false, func(bool) error {
+		for name, o := range c.under(prefix) {
+			if name > after && o.listed <= c.t.world.Now() && len(page) < 20 {
+				page = append(page, host.Object{Name: name, Size: int64(len(o.data))})
+			}
+		}
+		return nil
+	}); err != nil {
+		return nil, err
+	}
+	return page, nil
+}
+
+func (c *bucketClient) Delete(name string, deadline host.Instant) error {
+	return c.request(deadline, true, func(bool) error {
+		c.t.world.Note("bucket: %s deletes %s", c.broker.node.Name(), name)
+		c.objects = c.objects.Delete(ordered.String(name))
+		c.t.outages.last = nil // the next acknowledgement checks all earlier ones again
+		return nil
+	})
+}
+
+// under yields the objects with a prefix, by name.
+func (s *objectStore) under(prefix string) iter.Seq2[string, *object] {
+	return func(yield func(string, *object) bool) {
+		s.objects.From(ordered.String(prefix), func(name ordered.String, o *object) bool {
+			return strings.HasPrefix(string(name), prefix) && yield(string(name), o)
+		})
+	}
+}
+
+// holds reports whether an object has a valid batch at an offset of a partition.
+func (s *objectStore) holds(l *partitionLog, offset int64) bool {
+	for _, o := range s.under(remote.Dir(remote.Topics, l.topic.id, l.index)) {
+		if o.batches == nil {
+			o.batches = readBatches(nil, "", o.data, 0)
+		}
+		if slices.ContainsFunc(o.batches.batches, func(b segmentBatch) bool { return b.base <= offset && offset < b.next && b.whole }) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,196 @@
+package trial
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"millrace/node"
+	"millrace/sim"
+	"millrace/sim/client"
+)
+
+func (w *mirroring) at(p phase) bool {
+	if w.target.boot(); p != phaseRestarted {
+		return true
+	}
+	standby := w.target
+	if !w.startMirror(w.logs(), false) || !w.awaitEqual("differs from its source", w.logs()) || !w.verify() {
+		return false
+	}
+	for range w.plan.Failovers {
+		if !w.failOver() || !w.failBack() {
+			return false
+		}
+	}
+	return w.failOverAsPlanned() && standby.stop()
+}
+
+// operator repeats a step in the target cluster while its brokers crash.
+func (w *mirroring) operator(what string, step func(*client.Client) error) bool {
+	c := w.target.client("operator")
+	defer c.Close()
+	return w.target.under(w.d, w.plan.Crashes, func() bool { return w.t.eventually("liveness: "+what, func() error { return step(c) }) })
+}
+
+func (w *mirroring) startMirror(logs []*partitionLog, failback bool) bool {
+	return w.operator("creating a mirror", func(c *client.Client) error { return w.create(c, logs, failback) })
+}
+
+// verify checks that the target refuses writes, and has its brokers compare the bytes (X1).
+func (w *mirroring) verify() bool {
+	if slices.ContainsFunc(w.produce(w.target), func(b *client.Batch) bool { return b.Outcome == client.Acked }) {
+		w.t.failf("mirror: a topic differs from its source: it has accepted a write")
+		return false
+	}
+	c := w.target.client("verifier")
+	defer c.Close()
+	return w.t.eventually("mirror: a batch differs from its source", func() error {
+		r, err := w.ask(c, node.MirrorQuery{Operation: node.MirrorVerify})
+		for i := 0; err == nil && i < len(r.Verified); i++ {
+			if v := r.Verified[i]; v.End >= 0 && v.Problem != "" {
+				err = fmt.Errorf("%s-%d: %s", v.Topic, v.Partition, v.Problem)
+			}
+		}
+		return err
+	})
+}
+
+// commit has the group commit an offset some records after the end of its partition at the source, and returns that end.
+func (w *mirroring) commit(beyond int64) (end int64, ok bool) {
+	c, p := w.source.client("group"), w.own[0].name()
+	defer c.Close()
+	ok = w.t.eventually("liveness: a commit", func() (err error) {
+		c.Turn()
+		if end, _, err = c.ListOffset(p.Topic, p.Partition, client.Latest); err != nil {
+			return err
+		}
+		return c.CommitOffset(mirroredGroup, p.Topic, p.Partition, end+beyond, "")
+	})
+	return end, ok
+}
+
+// awaitGroup waits until the target has the group within some offsets (X4).
+func (w *mirroring) awaitGroup(low, high int64) bool {
+	c, p := w.target.client("group"), w.own[0].name()
+	defer c.Close()
+	return w.t.eventually("mirror: the offset of a group", func() error {
+		c.Turn()
+		offset, _, err := c.FetchOffset(mirroredGroup, p.Topic, p.Partition)
+		if err == nil && (offset < low || offset > high) {
+			err = fmt.Errorf("got %d, want from %d to %d", offset, low, high)
+		}
+		return err
+	})
+}
+
+// failOver separates the clusters during a transaction. The source goes on taking writes, and the target becomes writable.
+func (w *mirroring) failOver() bool {
+	t := w.t
+	copied, ok := w.commit(sim.Pick[int64](w.d, 0, 1000)) // a group that is ahead of the mirror
+	if !ok || !w.awaitGroup(copied, copied+5) {           // markers may follow
+		return false
+	}
+	end := w.begin(w.source)
+	w.produce(w.source)
+	t.host.Clock.Sleep(time.Duration(w.d.Skewed(1, 300)) * time.Millisecond)
+	w.link(t.world.Cut)
+	w.produce(w.source)
+	if end(w.d.Chance(0.7)); w.d.Chance(0.5) {
+		w.source.strike(w.d)
+	}
+	w.write(w.source)
+	if _, ok := w.commit(0); !ok || !w.operator("a failover", func(c *client.Client) error {
+		_, err := w.ask(c, node.MirrorQuery{Operation: node.MirrorFailOver})
+		return err
+	}) {
+		return false
+	}
+	t.world.Reach("(mirror) failover")
+	c, original := w.target.client("reader"), w.source.readAll(w.own)
+	defer c.Close()
+	return original != nil && all(w.own, func(l *partitionLog) bool {
+		var x contents
+		return t.eventually(fmt.Sprintf("mirror: %v after a failover", l), func() (err error) {
+			switch x, err = readContents(c, l.name()); {
+			case err != nil:
+			case x.stable < x.end:
+				err = fmt.Errorf("consumers stop at the open transaction at %d", x.stable)
+			case !l.topic.plan.compacts() && len(x.all) > 0:
+				err = x.prefixOf(original[l], x.all[len(x.all)-1].Offset)
+			}
+			return err
+		}) && (l != w.own[0] || w.awaitGroup(copied, x.end))
+	}) && w.writeToTarget()
+}
+
+// writeToTarget checks that new producers' records are stored, in later leader epochs than all copied ones (X3).
+func (w *mirroring) writeToTarget() bool {
+	var batches []*client.Batch
+	before := w.target.readAll(w.own)
+	ok := before != nil && w.t.eventually("mirror: a write after a failover", func() error {
+		batches = slices.Concat(w.write(w.target), w.write(w.target), w.write(w.target))
+		for _, b := range batches {
+			if b.Outcome != client.Acked {
+				return fmt.Errorf("%s-%d: %v: %w", b.Topic, b.Partition, b.Outcome, b.Err)
+			}
+		}
+		return nil
+	})
+	after := w.target.readAll(w.own)
+	return ok && after != nil && all(batches, func(b *client.Batch) bool {
+		l := w.own[b.Partition]
+		got, old := within(after[l].all, b.Offset, b.Offset+1), before[l].all
+		if b.Topic == l.topic.plan.Name && (len(got) == 0 || !bytes.Equal(got[0].Value, b.Records[0].Value) || len(old) > 0 && got[0].Epoch <= old[len(old)-1].Epoch) {
+			w.t.failf("mirror: a write after a failover was acknowledged at offset %d of %v, which has %+v, want %q in a new epoch", b.Offset, l, got, b.Records[0].Value)
+			return false
+		}
+		return true
+	})
+}
+
+// failBack makes the old source a mirror of the new one. It must keep exactly the records that it removes (X2).
+func (w *mirroring) failBack() bool {
+	w.source, w.target, w.name = w.target, w.source, w.name+"-back"
+	w.link(w.t.world.Heal)
+	theirs, ours := w.source.readAll(w.own), w.target.readAll(w.own)
+	if theirs == nil || ours == nil || !w.startMirror(w.own, true) || !w.awaitEqual("has two histories after a failback", w.own) {
+		return false
+	}
+	w.t.world.Reach("(mirror) failback")
+	c := w.target.client("lost")
+	defer c.Close()
+	removed := lacking(ours[w.own[0]].all, theirs[w.own[0]].all)
+	return (len(removed) == 0 || w.awaitGroup(0, removed[0].Offset)) && all(w.own[:2], func(l *partitionLog) bool {
+		return w.t.eventually(fmt.Sprintf("mirror: the lost records of %v after a failback", l), func() error {
+			var kept contents
+			r, err := w.ask(c, node.MirrorQuery{})
+			for i := 0; err == nil && i < len(r.Lost); i++ {
+				if r.Lost[i].Topic == l.topic.plan.Name {
+					kept, err = readContents(c, client.TopicPartition{Topic: r.Lost[i].KeptIn, Partition: l.index})
+				}
+			}
+			want := lacking(ours[l].all, theirs[l].all)
+			return cmp.Or(err, noneOf(lacking(want, kept.all), "is gone"), noneOf(lacking(kept.all, want), "is listed although the source has it"))
+		})
+	})
+}
+
+// failOverAsPlanned begins a planned failover while the target is behind. Nothing may be missing after it (X4).
+func (w *mirroring) failOverAsPlanned() bool {
+	w.link(w.t.world.Cut)
+	w.write(w.source)
+	offset, ok := w.commit(0)
+	w.link(w.t.world.Heal)
+	return ok && w.operator("a planned failover", func(c *client.Client) error {
+		r, err := w.ask(c, node.MirrorQuery{Operation: node.MirrorFailOver, Planned: true})
+		if err == nil && len(r.Failover.Waiting) > 0 {
+			err = errors.New(strings.Join(r.Failover.Waiting, "; "))
+		}
+		return err
+	}) && w.awaitEqual("after a planned failover", w.own) && w.awaitGroup(offset, offset) && w.writeToTarget()
+}

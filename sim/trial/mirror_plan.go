@@ -1,0 +1,70 @@
+package trial
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"millrace/sim"
+)
+
+// MirrorPlan adds a second cluster that mirrors the first; see mirror.go.
+type MirrorPlan struct {
+	// Nodes is the size of the second cluster, which begins to copy after Delay.
+	Nodes int
+	Delay time.Duration `json:",omitempty"`
+	// Faults is how often during the load it crashes, moves a partition, or loses its link to the source.
+	Faults int `json:",omitempty"`
+	// Failovers is how often the clusters change roles after a disaster, before one planned failover. Crashes happen in each step.
+	Failovers int `json:",omitempty"`
+	Crashes   int `json:",omitempty"`
+}
+
+func drawSomeMirror(d *sim.Draws, p *Plan) {
+	if d.Chance(0.03) && p.suitsOtherSites() && !slices.ContainsFunc(p.Faults, FaultPlan.lossy) {
+		p.AddMirror()
+	}
+}
+
+// AddMirror gives the plan a mirror, if it has none. It removes silent corruption: no checksum of the protocol covers the offsets
+// and leader epochs that a source sends.
+func (p *Plan) AddMirror() {
+	if p.Mirror != nil {
+		return
+	}
+	d := sim.NewDraws(p.Seed, "mirror")
+	p.suitOtherSites()
+	if p.Faults = slices.DeleteFunc(p.Faults, func(f FaultPlan) bool { return f.Files != "" }); len(p.Faults) == 0 {
+		p.Faults = nil
+	}
+	p.Mirror = &MirrorPlan{Nodes: sim.Pick(d, 1, 3), Delay: time.Duration(d.Skewed(1, 5000)) * time.Millisecond, Faults: int(d.Below(6)),
+		Failovers: sim.Pick(d, 0, 1, 1, 1, 2), Crashes: sim.Pick(d, 0, 1, 1, 2)}
+}
+
+func validateMirror(p *Plan) error {
+	if x := p.Mirror; x != nil && x.Nodes != 1 && x.Nodes != 3 {
+		return errors.New("a mirror's cluster has 1 or 3 nodes")
+	}
+	return nil
+}
+
+func lessMirror(p *Plan) []*Plan {
+	if p.Mirror == nil {
+		return nil
+	}
+	return changed(p, []func(*Plan){
+		func(c *Plan) { c.Mirror = nil },
+		func(c *Plan) { c.Mirror.Nodes = 1 },
+		func(c *Plan) { c.Mirror.Faults = 0 },
+		func(c *Plan) { c.Mirror.Crashes = 0 },
+		func(c *Plan) { c.Mirror.Failovers /= 2 },
+	})
+}
+
+func describeMirror(p *Plan) []string {
+	if x := p.Mirror; x != nil {
+		return []string{fmt.Sprintf("a cluster of %s mirrors the topics, with %s and a planned one", plural(x.Nodes, "node"), plural(x.Failovers, "unplanned failover"))}
+	}
+	return nil
+}

@@ -1,0 +1,150 @@
+package trial
+
+import (
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node"
+	"millrace/node/host"
+	"millrace/node/level"
+	"millrace/sim"
+	"millrace/sim/client"
+)
+
+// site is one of several clusters of a run. Its clients do not report to the oracle.
+type site struct {
+	t    *trial
+	name string
+	// own are the brokers of a further cluster; nil for the plan's.
+	own []*broker
+}
+
+// newSite starts a further cluster with the plan's broker options.
+func (t *trial) newSite(name string, nodes int, configure func(*broker, *node.Config)) *site {
+	s := &site{t: t, name: name}
+	for i := range nodes {
+		b := &broker{trial: t, id: i + 1, node: t.world.AddNode(fmt.Sprint(name, i+1))}
+		b.elsewhere = func() node.Config {
+			options := t.plan.Broker
+			options.SessionTimeout, options.PreferredInterval, options.FillRate = 3*time.Second, 5*time.Second, -1
+			c := options.config(b.id, nodes)
+			for j := range c.Peers {
+				c.Peers[j].Addr = fmt.Sprint(name, j+1, ":9093")
+			}
+			c.Listen, c.Level, c.Properties["default.replication.factor"] = b.node.Name()+":9092", level.Newest, fmt.Sprint(nodes)
+			configure(b, &c)
+			return c
+		}
+		s.own = append(s.own, b)
+		b.boot()
+	}
+	return s
+}
+
+func (s *site) brokers() []*broker {
+	if s.own == nil {
+		return s.t.whole()
+	}
+	return s.own
+}
+
+func (s *site) addresses() (all []string) {
+	for _, b := range s.brokers() {
+		all = append(all, b.node.Name()+":9092")
+	}
+	return all
+}
+
+func (s *site) client(name string) *client.Client {
+	t := s.t
+	return client.New(t.host, client.Options{Name: s.name + "-" + name, Brokers: s.addresses(), Timeout: 5 * time.Second, Coders: t.coders, Epochs: true,
+		Corrupt: func(error) bool { return t.rots() && !t.healed }, Violated: func(err error) { t.failf("%s-%s: %w", s.name, name, err) }})
+}
+
+// strike crashes one broker or all of them, and starts them again.
+func (s *site) strike(d *sim.Draws) {
+	victims, clock := s.brokers(), s.t.host.Clock
+	if d.Chance(0.8) {
+		victims = []*broker{sim.Pick(d, victims...)}
+	}
+	for _, b := range victims {
+		b.node.Crash(sim.Pick(d, sim.Power, sim.Power, sim.Kill))
+	}
+	clock.Sleep(time.Duration(d.Skewed(5, 1500)) * time.Millisecond)
+	s.boot()
+}
+
+func (s *site) boot() {
+	for _, b := range s.brokers() {
+		b.boot()
+	}
+}
+
+// under runs a step while some brokers crash.
+func (s *site) under(d *sim.Draws, crashes int, step func() bool) bool {
+	done := host.NewFuture[struct{}](s.t.host.Tasks)
+	s.t.host.Tasks.Go("crashes of "+s.name, func() {
+		for range crashes {
+			s.t.host.Clock.Sleep(time.Duration(d.Skewed(5, 1500)) * time.Millisecond)
+			s.strike(d)
+		}
+		done.Set(struct{}{})
+	})
+	ok := step()
+	done.Get()
+	return ok
+}
+
+// stop shuts the brokers down, which must leak nothing.
+func (s *site) stop() bool {
+	return s.t.eventually("liveness: the start of "+s.name, func() error {
+		if !all(s.brokers(), (*broker).up) {
+			return errBrokerDown
+		}
+		return nil
+	}) && all(s.brokers(), (*broker).stop)
+}
+
+// eventually repeats an attempt until it succeeds, and fails the run if that takes too long.
+func (t *trial) eventually(what string, attempt func() error) bool {
+	clock := t.host.Clock
+	for pause, deadline := 20*time.Millisecond, clock.Now().Add(patience); ; pause = min(2*pause, time.Second) {
+		err := attempt()
+		if err == nil {
+			return true
+		}
+		if clock.Now() > deadline {
+			t.failf("%s, after %v: %w", what, patience, err)
+			return false
+		}
+		clock.Sleep(pause)
+	}
+}
+
+// token returns a name for an operation.
+func (t *trial) token() string { return fmt.Sprint(t.world.Steps()) }
+
+// operate sends a query about backups or mirrors to some broker, and waits for the end of its operation.
+func operate(c *client.Client, q node.ActivityQuery) (node.ActivityReport, error) {
+	m := wire.NewDescribeLogDirsRequest()
+	m.Topics = []wire.DescribeLogDirsRequestDescribableLogDirTopic{}
+	m.MillraceExplain, _ = json.Marshal(q)
+	defer c.Turn()
+	for addr := c.Any(); ; {
+		var r node.ActivityReport
+		response, err := c.Do(addr, m)
+		if err == nil {
+			err = json.Unmarshal(response.(*wire.DescribeLogDirsResponse).MillraceExplained, &r)
+		}
+		switch {
+		case err != nil:
+			return r, err
+		case q.Backup != nil && !r.Backup.Running:
+			return r, r.Backup.Err()
+		case q.Mirror != nil && !r.Mirror.Running:
+			return r, r.Mirror.Err()
+		}
+	}
+}

@@ -1,0 +1,137 @@
+package trial
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"millrace/sim/client"
+)
+
+// contents is what consumers can read of a partition in one cluster.
+type contents struct {
+	start, stable, end int64
+	all, committed     []client.Fetched
+}
+
+// readContents reads a partition with both isolation levels.
+func readContents(c *client.Client, p client.TopicPartition) (x contents, err error) {
+	defer c.Turn()
+	if err = c.Refresh(p.Topic); err != nil {
+		return x, err
+	}
+	if x.end, _, err = c.ListOffset(p.Topic, p.Partition, client.Latest); err != nil {
+		return x, err
+	}
+	if x.start, _, err = c.ListOffset(p.Topic, p.Partition, client.Earliest); err != nil {
+		return x, err
+	}
+	if x.all, _, err = x.read(c, p, false); err == nil {
+		x.committed, x.stable, err = x.read(c, p, true)
+	}
+	return x, err
+}
+
+func (x *contents) read(c *client.Client, p client.TopicPartition, committed bool) (records []client.Fetched, end int64, err error) {
+	f := client.NewFetcher(c, client.FetchOptions{MaxWait: 100 * time.Millisecond, MinBytes: 1, MaxBytes: 1 << 20, PartitionMaxBytes: 1 << 20, Committed: committed})
+	at, empty := &client.Position{Topic: p.Topic, Partition: p.Partition, Offset: x.start, Gaps: true}, 0
+	f.Add(at)
+	for end = x.end; at.Offset < end && err == nil; {
+		var deliveries []client.Delivery
+		before := at.Offset
+		deliveries, err = f.Poll()
+		for _, d := range deliveries {
+			if err = cmp.Or(err, d.Code.Err()); err == nil && committed {
+				end = min(end, at.Stable)
+			}
+			records = append(records, d.Records...)
+		}
+		if empty++; at.Offset > before {
+			empty = 0
+		} else if empty > 30 { // a cold read may wait for room in the cache
+			err = fmt.Errorf("%v: no records at offset %d of %d", p, before, end)
+		}
+	}
+	return within(records, x.start, end), end, err
+}
+
+// within returns the records from one offset up to another.
+func within(records []client.Fetched, from, to int64) []client.Fetched {
+	return slices.DeleteFunc(slices.Clone(records), func(r client.Fetched) bool { return r.Offset < from || r.Offset >= to })
+}
+
+func sameRecord(a, b client.Fetched) bool {
+	return a.Offset == b.Offset && a.Epoch == b.Epoch && a.Timestamp == b.Timestamp && bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value)
+}
+
+// lacking returns those of some records that others lack. Both are sorted by offset.
+func lacking(records, others []client.Fetched) []client.Fetched {
+	return slices.DeleteFunc(slices.Clone(records), func(r client.Fetched) bool {
+		i, found := slices.BinarySearchFunc(others, r.Offset, func(o client.Fetched, offset int64) int { return cmp.Compare(o.Offset, offset) })
+		return found && sameRecord(r, others[i])
+	})
+}
+
+// noneOf returns an error that names the first of some records, if there is one.
+func noneOf(records []client.Fetched, problem string) error {
+	if len(records) == 0 {
+		return nil
+	}
+	r := records[0]
+	return fmt.Errorf("offset %d (epoch %d, key %q, value %.20q) %s", r.Offset, r.Epoch, r.Key, r.Value, problem)
+}
+
+// latestByKey returns the records that a complete compaction would leave.
+func latestByKey(records []client.Fetched) []client.Fetched {
+	last := map[string]int64{}
+	for _, r := range records {
+		last[string(r.Key)] = r.Offset
+	}
+	return slices.DeleteFunc(slices.Clone(records), func(r client.Fetched) bool { return r.Value == nil || last[string(r.Key)] != r.Offset })
+}
+
+// equals compares a copy with its original, from the original's start on.
+func (x *contents) equals(original *contents, compacted bool) error {
+	if x.start > original.start || x.stable != original.stable || x.end != original.end {
+		return fmt.Errorf("the copy has start %d, last stable offset %d and end %d, want %d, %d and %d", x.start, x.stable, x.end, original.start, original.stable, original.end)
+	}
+	got, want := within(x.committed, original.start, x.end), original.committed
+	if compacted {
+		got, want = latestByKey(got), latestByKey(want)
+	} else if err := x.prefixOf(original, x.end); err != nil {
+		return err
+	}
+	return cmp.Or(noneOf(lacking(want, got), "is committed only in the original"), noneOf(lacking(got, want), "is committed only in the copy"))
+}
+
+// prefixOf checks that a copy has the original's records up to an end, no others, and has committed none that the original has not.
+func (x *contents) prefixOf(original *contents, end int64) error {
+	return cmp.Or(
+		noneOf(lacking(within(x.all, original.start, x.end), original.all), "is only in the copy"),
+		noneOf(lacking(within(original.all, 0, end), x.all), "is missing from the copy"),
+		noneOf(lacking(within(x.committed, original.start, original.stable), original.committed), "is committed only in the copy"))
+}
+
+func (l *partitionLog) name() client.TopicPartition {
+	return client.TopicPartition{Topic: l.topic.plan.Name, Partition: l.index}
+}
+
+func (p *TopicPlan) compacts() bool {
+	return slices.ContainsFunc(p.Configs, func(value string) bool { return slices.Contains(strings.Split(value, ","), "compact") })
+}
+
+// readAll reads some partitions; nil after a failure of the run.
+func (s *site) readAll(logs []*partitionLog) map[*partitionLog]*contents {
+	c, read := s.client("reader"), map[*partitionLog]*contents{}
+	defer c.Close()
+	for _, l := range logs {
+		read[l] = new(contents)
+		if !s.t.eventually(fmt.Sprintf("liveness: reading %v in %s", l, s.name), func() (err error) { *read[l], err = readContents(c, l.name()); return err }) {
+			return nil
+		}
+	}
+	return read
+}

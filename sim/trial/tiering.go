@@ -1,0 +1,231 @@
+package trial
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"millrace/node"
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/ordered"
+	"millrace/partition"
+	"millrace/partition/remote"
+	"millrace/sim"
+	"millrace/sim/client"
+)
+
+// tieredStorage is the workload of a TieringPlan. The other workloads read and check the tiered topics as they do any others,
+// which is invariant B5; outage.go has B1.
+type tieredStorage struct {
+	noHooks
+	t     *trial
+	plan  *TieringPlan
+	store *objectStore
+	// backedUp is what had been acknowledged when the last successful backup began; nil without one.
+	backedUp *backupPoint
+	// commitInDoubt is set once a commit of backupGroup has failed, and may still take effect.
+	commitInDoubt bool
+	// uploaded are the offsets up to which the leaders have reported their partitions to be in the bucket.
+	uploaded map[*partitionLog]int64
+	// restoring lets a second cluster write to the bucket.
+	restoring bool
+}
+
+func newTieredStorage(t *trial) workload {
+	if t.plan.Tiering == nil || !t.plan.suitsOtherSites() {
+		return nil
+	}
+	w := &tieredStorage{t: t, plan: t.plan.Tiering, uploaded: map[*partitionLog]int64{}}
+	w.store = &objectStore{t: t, plan: w.plan, draws: t.world.Draws("bucket"), sums: map[string]uint32{}, faulty: true,
+		stranger: func(b *broker) bool { return b.elsewhere != nil && !w.restoring }}
+	return w
+}
+
+func (w *tieredStorage) configure(b *broker, c *node.Config) {
+	c.Bucket = &bucketClient{objectStore: w.store, broker: b, h: b.booting, closed: host.NewFuture[struct{}](b.booting.Tasks)}
+	c.RemoteBlockBytes, c.RemoteExtents = w.plan.BlockBytes, w.plan.Extents
+	maps.Copy(c.Properties, map[string]string{
+		"remote.storage.url": "s3://simulated", "remote.cache.bytes": fmt.Sprint(w.plan.CacheBytes), "remote.sweep.interval.ms": "3000",
+		"remote.log.manager.task.interval.ms": fmt.Sprint(w.plan.Interval.Milliseconds()), "remote.upload.max.wait.ms": "1000",
+	})
+}
+
+// tiers reports whether the run keeps a topic in the object store.
+func (t *trial) tiers(p *TopicPlan) bool {
+	return workloadOf[*tieredStorage](t) != nil && !p.compacts()
+}
+
+// configsOf returns the configs with which a topic is created.
+func (t *trial) configsOf(p *TopicPlan) []string {
+	if !t.tiers(p) {
+		return p.Configs
+	}
+	return append(slices.Clip(p.Configs), "remote.storage.enable", "true", "local.retention.bytes", fmt.Sprint(t.plan.Tiering.LocalBytes))
+}
+
+// offDisks reports whether no disk needs the batch at an offset, because the bucket has it or may have deleted it.
+func (t *trial) offDisks(l *partitionLog, offset int64) bool {
+	return t.tiers(&l.topic.plan) && (l.limitless || offset < l.mayStart || workloadOf[*tieredStorage](t).store.holds(l, offset))
+}
+
+// extraPause has the load outlast several rounds of uploads.
+func (w *tieredStorage) extraPause() time.Duration { return w.plan.Interval / 5 }
+
+func (w *tieredStorage) start() {
+	t, d := w.t, w.t.world.Draws("bucket/outages")
+	t.spawn("backups", w.backUpDuringLoad)
+	t.spawn("object store", func() {
+		if w.plan.Down {
+			w.store.downUntil = math.MaxInt64
+		}
+		for left := w.plan.Outages; !t.stop; t.host.Clock.Sleep(200 * time.Millisecond) {
+			if w.checkBudget(); left > 0 && d.Chance(0.1) {
+				left--
+				t.world.Struck("bucket: outage")
+				w.store.downUntil = max(w.store.downUntil, t.world.Now()+time.Duration(d.Skewed(100, 8000))*time.Millisecond)
+			}
+		}
+		w.store.faulty = false
+	})
+}
+
+// checkBudget checks the memory of cold reads (B4).
+func (w *tieredStorage) checkBudget() {
+	for _, b := range w.t.whole() {
+		if running := b.running; b.up() && !b.stopping {
+			b.node.Go("harness: cache", func() {
+				if used := node.RemoteCacheBytes(running); used > w.plan.CacheBytes {
+					w.t.failf("bucket: %s caches %d bytes, above its budget of %d", b.node.Name(), used, w.plan.CacheBytes)
+				}
+			})
+		}
+	}
+}
+
+func (w *tieredStorage) at(p phase) bool {
+	switch {
+	case p == phaseHealed:
+		return w.awaitUploads() && w.awaitSweeps(&site{t: w.t})
+	case p != phaseRestarted:
+		return true
+	}
+	w.checkBudget()
+	if w.lookUpTimes() && w.plan.Ending != "" {
+		w.t.world.Reach("(tiering) " + w.plan.Ending)
+		map[string]func() bool{endingOff: w.turnOff, endingDelete: w.deleteTopics, endingRestore: w.restore, endingBackup: w.restore}[w.plan.Ending]()
+	}
+	return false // the topics or the brokers may be gone
+}
+
+// earliestPendingUpload is a special timestamp of ListOffsets.
+const earliestPendingUpload = -6
+
+// awaitUploads waits until the bucket has all records of the plan's topics.
+func (w *tieredStorage) awaitUploads() bool {
+	c := w.t.newClient("uploads", ActorPlan{})
+	defer c.Close()
+	return w.t.plan.wallMoves() || all(w.t.partitions(), func(l *partitionLog) bool {
+		return w.t.eventually(fmt.Sprintf("liveness: the upload of %v", l), func() error {
+			c.Turn()
+			start, _, err := c.ListOffset(l.topic.plan.Name, l.index, client.Earliest)
+			pending, _, failed := c.ListOffset(l.topic.plan.Name, l.index, earliestPendingUpload)
+			if err = cmp.Or(err, failed); err == nil && max(start, pending) < l.high {
+				err = fmt.Errorf("it is at offset %d of %d", pending, l.high)
+			}
+			w.uploaded[l] = pending
+			return err
+		})
+	})
+}
+
+// awaitSweeps waits until the bucket has the listed objects (B2) and no others (B3).
+func (w *tieredStorage) awaitSweeps(s *site) bool {
+	for _, b := range s.brokers() {
+		// With a listing that lags, a sweep downloads the objects that it misses, and a corrupt body then looks the same.
+		if w.plan.ListLag == 0 && b.node.Said("an object in remote storage is missing or corrupt") > 0 {
+			w.t.failf("bucket: %s has found that a listed object is missing", b.node.Name())
+			return false
+		}
+	}
+	return w.t.eventually("bucket: at rest", func() error { return w.compareLists(s) })
+}
+
+func (w *tieredStorage) compareLists(s *site) error {
+	if w.store.pending > 0 || !all(s.brokers(), (*broker).up) {
+		return errors.New("writes are in flight, or a broker is down")
+	}
+	listed, image := map[string]bool{}, node.Newest(s.brokers()[0].running)
+	var backup struct{ Topics []catalog.ID }
+	image.Document("remote/backup", &backup)
+	for t := range image.StoredTopics {
+		listed[remote.TopicDir(remote.Topics, t.ID)+"topic"] = true
+		for index := range t.Partitions {
+			if err := w.addListed(s, partition.ID{Topic: t.ID, Index: int32(index)}, listed); err != nil {
+				return err
+			}
+		}
+		if _, visible := image.TopicByID(t.ID); !visible {
+			backup.Topics = append(backup.Topics, t.ID)
+		}
+	}
+	for name := range w.store.under(remote.Topics) {
+		kept := slices.ContainsFunc(backup.Topics, func(id catalog.ID) bool {
+			_, visible := image.TopicByID(id)
+			return !visible && strings.HasPrefix(name, remote.TopicDir(remote.Topics, id))
+		})
+		if !listed[name] && !kept && image.Document(catalog.RemoteHold, new(string)) == 0 {
+			return fmt.Errorf("the orphan %s is left", name)
+		}
+	}
+	return nil
+}
+
+// addListed adds the objects that any replica of a partition lists, which must exist.
+func (w *tieredStorage) addListed(s *site, id partition.ID, listed map[string]bool) error {
+	for _, b := range s.brokers() {
+		if !b.up() {
+			return errBrokerDown
+		}
+		for _, e := range node.RemoteList(b.running, id).All() {
+			for part := range e.Parts {
+				name := e.Object(id.RemoteDir(), part)
+				if o, ok := w.store.objects.Get(ordered.String(name)); !ok || crc32.ChecksumIEEE(o.data) != w.store.sums[name] {
+					return fmt.Errorf("a listed object is missing or corrupt: %s on %s", name, b.node.Name())
+				}
+				listed[name] = true
+			}
+		}
+	}
+	return nil
+}
+
+// lookUpTimes compares look-ups by time with the records (B5).
+func (w *tieredStorage) lookUpTimes() bool {
+	c, d := w.t.newClient("times", ActorPlan{Timeout: 30 * time.Second}), w.t.world.Draws("bucket/times")
+	defer c.Close()
+	l := sim.Pick(d, w.t.partitions()...)
+	return w.t.eventually(fmt.Sprintf("bucket: a look-up by time in %v", l), func() error {
+		x, err := readContents(c, l.name())
+		if err != nil || len(x.all) == 0 {
+			return err
+		}
+		at := sim.Pick(sim.NewDraws(w.t.plan.Seed, "bucket/time"), x.all...).Timestamp
+		want := x.all[slices.IndexFunc(x.all, func(r client.Fetched) bool { return r.Timestamp >= at })].Offset
+		got, _, err := c.ListOffset(l.topic.plan.Name, l.index, at)
+		if err == nil && got != want {
+			err = fmt.Errorf("got offset %d for time %d, want %d", got, at, want)
+		}
+		return err
+	})
+}
+
+func (w *tieredStorage) coverage(counts map[string]int) {
+	counts["(tiering) objects written"] = len(w.store.sums)
+}

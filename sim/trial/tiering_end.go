@@ -1,0 +1,180 @@
+package trial
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node"
+	"millrace/node/catalog"
+	"millrace/partition/remote"
+	"millrace/sim"
+	"millrace/sim/client"
+)
+
+// backupGroup commits the ends of the first partition.
+const backupGroup = "backed-up"
+
+// backupPoint is what a backup must have.
+type backupPoint struct {
+	ends      map[*partitionLog]int64
+	committed int64
+}
+
+var backupKey = bytes.Repeat([]byte{7}, 32)
+
+func (w *tieredStorage) backUpDuringLoad() {
+	t, d := w.t, w.t.world.Draws("backups")
+	c, running := (&site{t: t, name: "primary"}).client("backup"), w.plan.Backups > 0
+	defer c.Close()
+	t.spawn("backed-up group", func() { // offsets keep moving while a backup runs
+		c := t.newClient(backupGroup, ActorPlan{})
+		defer c.Close()
+		for l := t.partitions()[0]; running && t.rests(50*time.Millisecond, nil); {
+			_ = c.CommitOffset(backupGroup+"-moving", l.topic.plan.Name, l.index, l.ends, "")
+		}
+	})
+	for n := 0; n < w.plan.Backups && t.rests(time.Duration(d.Skewed(100, 2000))*time.Millisecond, nil); n++ {
+		t.world.Note("backup: %v", w.backUp(c))
+	}
+	running = false
+}
+
+func (w *tieredStorage) backUp(c *client.Client) error {
+	first := w.t.partitions()[0]
+	point := &backupPoint{ends: map[*partitionLog]int64{}, committed: first.ends}
+	if c.CommitOffset(backupGroup, first.topic.plan.Name, first.index, point.committed, "") != nil {
+		w.commitInDoubt = true
+	}
+	for _, l := range w.t.trackedPartitions(true) {
+		point.ends[l] = max(l.ends, l.high)
+	}
+	_, err := operate(c, node.ActivityQuery{Backup: &node.BackupQuery{Token: w.t.token(), Key: backupKey}})
+	if err == nil {
+		w.backedUp = point
+		w.t.world.Reach("(tiering) backup")
+	}
+	return err
+}
+
+// faultily runs a step with the plan's crashes and the store's faults.
+func (w *tieredStorage) faultily(s *site, step func() bool) bool {
+	w.store.faulty, w.store.downUntil = true, 0
+	calm := func() { w.store.faulty = false }
+	w.t.world.After(5*time.Second, calm)
+	defer calm()
+	return s.under(w.t.world.Draws("tiering/ending"), w.plan.Crashes, step)
+}
+
+// turnOff turns tiering off for the plan's topics. What is left must be the end of each log, and their objects must go.
+func (w *tieredStorage) turnOff() bool {
+	t, s := w.t, &site{t: w.t, name: "primary"}
+	c, before := s.client("operator"), s.readAll(t.partitions())
+	defer c.Close()
+	if before == nil || !w.faultily(s, func() bool {
+		return all(t.topics, func(topic *topicState) bool {
+			return t.eventually("liveness: turning tiering off", func() error {
+				c.Turn()
+				return cmp.Or(c.AlterTopic(topic.plan.Name, "remote.log.delete.on.disable", new("true")), c.AlterTopic(topic.plan.Name, "remote.storage.enable", new("false")))
+			})
+		})
+	}) {
+		return false
+	}
+	return w.awaitSweeps(s) && all(t.partitions(), func(l *partitionLog) bool {
+		return t.eventually(fmt.Sprintf("bucket: %v without tiering", l), func() error {
+			for name := range w.store.under(remote.Dir(remote.Topics, l.topic.id, l.index)) {
+				if node.Newest(s.brokers()[0].running).Document(catalog.RemoteHold, new(string)) == 0 {
+					return fmt.Errorf("the orphan %s is left", name)
+				}
+			}
+			after, err := readContents(c, l.name())
+			return cmp.Or(err, before[l].equals(&after, false))
+		})
+	})
+}
+
+// deleteTopics deletes the plan's topics. Their objects must go when no backup needs them.
+func (w *tieredStorage) deleteTopics() bool {
+	t, s := w.t, &site{t: w.t, name: "primary"}
+	c := s.client("operator")
+	defer c.Close()
+	return w.faultily(s, func() bool {
+		return all(t.topics, func(topic *topicState) bool {
+			return t.eventually("liveness: deleting a tiered topic", func() error {
+				c.Turn()
+				if err := c.DeleteTopic(topic.plan.Name); !client.IsCode(err, wire.ErrUnknownTopicOrPartition) {
+					return err
+				}
+				return nil
+			})
+		})
+	}) && t.eventually("liveness: a backup", func() error { return w.backUp(c) }) && w.awaitSweeps(s)
+}
+
+// restore destroys the cluster, and restores it on other machines (B6). Those run for a while before, with a bucket that is not theirs.
+func (w *tieredStorage) restore() bool {
+	t, old := w.t, &site{t: w.t, name: "primary"}
+	s := t.newSite("restored", sim.Pick(t.world.Draws("tiering/nodes"), 1, 1, 3), w.configure)
+	c, before := old.client("operator"), old.readAll(t.trackedPartitions(true))
+	complete := w.plan.Ending == endingBackup || w.backedUp == nil
+	if before == nil || complete && !t.eventually("liveness: a backup", func() error { return w.backUp(c) }) {
+		return false
+	}
+	c.Close()
+	t.host.Clock.Sleep(time.Second)
+	for _, b := range t.brokers {
+		b.node.Crash(sim.Power)
+	}
+	t.host.Clock.Sleep(w.plan.ListLag)
+	c, w.restoring = s.client("operator"), true
+	defer c.Close()
+	if !w.faultily(s, func() bool {
+		return t.eventually("liveness: the restore", func() error {
+			_, err := operate(c, node.ActivityQuery{Backup: &node.BackupQuery{Token: t.token(), Restore: true, Key: backupKey}})
+			if err != nil && strings.Contains(err.Error(), "needs an empty cluster") { // the response to an earlier attempt was lost
+				return nil
+			}
+			return err
+		})
+	}) {
+		return false
+	}
+	return all(t.trackedPartitions(true), func(l *partitionLog) bool {
+		_, known := w.backedUp.ends[l]
+		return !known || t.eventually(fmt.Sprintf("restore: %v", l), func() error { return w.compareRestored(c, l, before[l], complete) })
+	}) && w.awaitSweeps(s) && s.stop()
+}
+
+func (w *tieredStorage) compareRestored(c *client.Client, l *partitionLog, original *contents, complete bool) error {
+	x, err := readContents(c, l.name())
+	want := w.backedUp.ends[l]
+	if original.start < w.uploaded[l] {
+		want = max(want, w.uploaded[l])
+	}
+	if l.limitless { // retention goes on
+		original.start = max(original.start, x.start)
+		original.all, original.committed = within(original.all, original.start, original.end), within(original.committed, original.start, original.end)
+	}
+	switch {
+	case err != nil:
+	case x.end < want || x.stable < x.end:
+		err = fmt.Errorf("it ends at %d with the last stable offset %d, want at least %d for both", x.end, x.stable, want)
+	case complete && original.stable == original.end:
+		err = x.equals(original, l.topic.plan.compacts())
+	case !l.topic.plan.compacts():
+		err = x.prefixOf(original, want)
+	}
+	if err != nil || l != w.t.partitions()[0] {
+		return err
+	}
+	offset, _, err := c.FetchOffset(backupGroup, l.topic.plan.Name, l.index)
+	moving, _, failed := c.FetchOffset(backupGroup+"-moving", l.topic.plan.Name, l.index)
+	if err = cmp.Or(err, failed); err == nil && (max(offset, moving) > x.end || offset < w.backedUp.committed && !w.commitInDoubt) {
+		err = fmt.Errorf("the groups are at %d and %d, want from %d to the end %d", offset, moving, w.backedUp.committed, x.end)
+	}
+	return err
+}

@@ -1,0 +1,103 @@
+package trial
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"millrace/sim"
+)
+
+// TieringPlan gives the brokers an object store, and makes all topics tiered that are not compacted; see tiering.go.
+type TieringPlan struct {
+	// Interval is remote.log.manager.task.interval.ms, and LocalBytes local.retention.bytes.
+	Interval   time.Duration
+	LocalBytes int64
+	// BlockBytes and Extents are node.Config's RemoteBlockBytes and RemoteExtents.
+	BlockBytes, Extents int
+	// CacheBytes is remote.cache.bytes.
+	CacheBytes int64
+	// Faults is the share of the store's requests that go wrong. It hangs Outages times for a while, and with Down during the whole load.
+	Faults  float64 `json:",omitempty"`
+	Outages int     `json:",omitempty"`
+	Down    bool    `json:",omitempty"`
+	// NoConditions and ListLag describe a store with fewer guarantees.
+	NoConditions bool          `json:",omitempty"`
+	ListLag      time.Duration `json:",omitempty"`
+	// Backups is how many are attempted during the load.
+	Backups int `json:",omitempty"`
+	// Ending is what follows all other checks: "off", "delete", "restore", "backup and restore", or nothing. Crashes happen during it.
+	Ending  string `json:",omitempty"`
+	Crashes int    `json:",omitempty"`
+}
+
+const (
+	endingOff     = "off"
+	endingDelete  = "delete"
+	endingRestore = "restore"
+	endingBackup  = "backup and restore"
+)
+
+func drawSomeTiering(d *sim.Draws, p *Plan) {
+	if d.Chance(0.04) && p.suitsOtherSites() {
+		p.Tier()
+	}
+}
+
+// suitsOtherSites excludes plans that run at an older level, take permissions or data away, or measure the brokers' disks.
+func (p *Plan) suitsOtherSites() bool {
+	return p.Beyond == nil && p.Upgrade == nil && p.Plight == nil && p.Lasting == nil && !p.hasActor(kindACLs)
+}
+
+func (p *Plan) suitOtherSites() {
+	p.Upgrade, p.Plight, p.Lasting = nil, nil, nil
+	p.Actors = slices.DeleteFunc(p.Actors, func(a ActorPlan) bool { return a.Kind == kindACLs })
+}
+
+// Tier gives the plan tiered storage, if it has none.
+func (p *Plan) Tier() {
+	if p.Tiering != nil {
+		return
+	}
+	d := sim.NewDraws(p.Seed, "tiering")
+	p.suitOtherSites()
+	p.Tiering = &TieringPlan{
+		Interval: time.Duration(d.Skewed(30, 300)) * time.Millisecond, LocalBytes: sim.Pick(d, 0, 1, d.Skewed(100, 2000)),
+		BlockBytes: int(d.Skewed(300, 16<<10)), Extents: int(sim.Pick(d, 1024, d.Between(4, 12))),
+		Faults: sim.Pick(d, 0, 0.02, 0.05, 0.15), Outages: sim.Pick(d, 0, 0, 1, 2), Down: d.Chance(0.05),
+		NoConditions: d.Chance(0.3), ListLag: sim.Pick(d, 0, 0, time.Second), Backups: int(d.Below(4)),
+		Ending: sim.Pick(d, endingOff, endingDelete, endingRestore, endingRestore, endingBackup), Crashes: int(d.Below(3)),
+		CacheBytes: sim.Pick[int64](d, 16<<10, 128<<10, 1<<20, 1<<20),
+	}
+}
+
+func validateTiering(p *Plan) error {
+	if x := p.Tiering; x != nil && (x.Interval < 10*time.Millisecond || !slices.Contains([]string{"", endingOff, endingDelete, endingRestore, endingBackup}, x.Ending)) {
+		return errors.New("tiering needs an interval of at least 10 ms, and a known ending")
+	}
+	return nil
+}
+
+func lessTiering(p *Plan) []*Plan {
+	if p.Tiering == nil {
+		return nil
+	}
+	return changed(p, []func(*Plan){
+		func(c *Plan) { c.Tiering = nil },
+		func(c *Plan) { c.Tiering.Ending = "" },
+		func(c *Plan) { c.Tiering.Faults = 0 },
+		func(c *Plan) { c.Tiering.Backups = 0 },
+		func(c *Plan) { c.Tiering.Crashes = 0 },
+		func(c *Plan) { c.Tiering.Outages, c.Tiering.Down = 0, false },
+		func(c *Plan) { c.Tiering.NoConditions, c.Tiering.ListLag = false, 0 },
+	})
+}
+
+func describeTiering(p *Plan) []string {
+	if x := p.Tiering; x != nil {
+		return []string{fmt.Sprintf("topics are tiered; %.0f %% of the object store's requests go wrong; ending: %s", 100*x.Faults, cmp.Or(x.Ending, "none"))}
+	}
+	return nil
+}
