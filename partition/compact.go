@@ -334,6 +334,7 @@ func (c *Compaction) filterBatch(dst []byte, h *batch.Header, one []byte, coders
 	if last, known := c.last[h.ProducerID]; known && h.Idempotent() {
 		f.Empty = last == h.LastOffset()
 	}
+	f.Empty = f.Empty || h.LastOffset()+1 == c.view.End // without the last batch, no consumer would reach the end
 	switch {
 	case h.Control():
 		f.Ending = c.markerIsDone(h, one, coders)

@@ -1,6 +1,7 @@
 package partition_test
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -277,4 +278,21 @@ func onTransactionLog(run func(*transactionLog) error) error {
 	})
 	defer w.Close()
 	return w.Run()
+}
+
+// After a reassignment the active segment is empty. Consumers still need a batch that takes them to the end.
+func TestCompactionKeepsTheLastBatch(t *testing.T) {
+	withTransactions(t, func(x *transactionLog) error {
+		b, err := batch.Encode(nil, batch.Header{ProducerID: batch.NoProducer, ProducerEpoch: -1, BaseSequence: batch.NoSequence}, []batch.Record{{Value: []byte("no key")}}, nil)
+		_, failed := x.append(b, 1, false)
+		x.l.Roll()
+		if err = cmp.Or(err, failed, x.compactClosed(math.MaxInt64)); err != nil {
+			return err
+		}
+		last, _, err := x.l.ReadBatch(0)
+		if h, invalid := batch.Parse(last); err != nil || invalid != nil || h.Count != 0 || h.LastOffset() != 0 {
+			return fmt.Errorf("got the batch %+v (%v, %v), want an empty one at offset 0", h, err, invalid)
+		}
+		return nil
+	})
 }
