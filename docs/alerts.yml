@@ -185,3 +185,53 @@ groups:
         annotations:
           summary: "More than 5% of the records that {{ $labels.instance }} delivers to share groups are not acknowledged in time"
           action: "`millrace queue explain` shows who holds them. Fetch fewer records at once, renew locks, or raise share.record.lock.duration.ms."
+  - name: millrace-remote-storage
+    rules:
+      - alert: MillraceRemoteStorageUnavailable
+        expr: millrace_remote_available == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its bucket, so its disk fills and old records may be unreadable"
+          action: "`millrace remote test` names the cause."
+      - alert: MillraceRemoteUploadsBehind
+        expr: millrace_remote_copy_lag_seconds > 1800
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Segments of {{ $labels.topic }} have been waiting for their upload for more than 30 minutes"
+          action: "`millrace remote explain {{ $labels.topic }}` gives the reason. An open transaction also stops uploads."
+      - alert: MillraceRemoteObjectUnreadable
+        expr: increase(millrace_remote_unreadable_total[15m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has found a missing or corrupt object"
+          action: "Run `millrace remote check --read`, and remove any lifecycle rule that expires or archives the bucket's objects."
+      - alert: MillraceBackupOld # for a daily backup
+        expr: time() - max(millrace_backup_timestamp_seconds) > 26 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "The last complete backup is more than a day old"
+          action: "Run `millrace backup`, and check the job that should."
+  - name: millrace-mirrors
+    rules:
+      - alert: MillraceMirrorPaused
+        expr: millrace_mirror_paused_partitions > 0 or millrace_mirror_problems > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} cannot copy everything"
+          action: "`millrace mirror status {{ $labels.mirror }}` gives the reason."
+      - alert: MillraceMirrorBehind # expected during the first copy
+        expr: millrace_mirror_lag_seconds > 300
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A failover would lose the last {{ $value }} seconds of {{ $labels.topic }}"
+          action: "`millrace mirror status {{ $labels.mirror }}` shows whether its rate limit or a quota of the source applies."
+      - alert: MillraceMirrorSkippedRecords
+        expr: delta(millrace_mirror_skipped_records[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The source has deleted records of {{ $labels.topic }} before they were copied"
+          action: "Raise the topic's retention at the source, or the mirror's rate."

@@ -125,3 +125,6 @@ func MirrorProgress(t *node.MirrorTopic) (copied, left string) {
 	}
 	return copied, left
 }
+
+// ReadOnlyHint explains a POLICY_VIOLATION in a response whose message the client drops.
+const ReadOnlyHint = "a read-only mirror takes writes only after `millrace mirror failover`; see `millrace mirror status`"

@@ -57,6 +57,8 @@ func routes() []route {
 		schemaRoutes(), securityRoutes(),
 		[]route{
 			{pattern: "GET {$}", handler: withAdmin(showOverview)},
+			{pattern: "GET remote", handler: withAdmin(showRemote)},
+			{pattern: "GET mirrors", handler: withAdmin(showMirrors)},
 			{pattern: "GET assets/{file}", handler: serveAsset, anonymous: true},
 			{pattern: "GET ", handler: func(*request) (*page, error) { return nil, errNoPage }},
 		},
@@ -74,6 +76,8 @@ func sections() []section {
 		{"Consumer groups", "groups", link("groups")},
 		{"Queues", "queues", link("queues")},
 		{"Brokers", "brokers", link("brokers")},
+		{"Remote storage", "remote", link("remote")},
+		{"Mirrors", "move", link("mirrors")},
 		{"Schemas", "schemas", link("schemas")},
 		{"Security", "security", link("users")},
 	}

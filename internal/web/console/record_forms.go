@@ -132,6 +132,8 @@ func (q *request) produce(k admin.Client, records []*kgo.Record) error {
 	switch { // the client drops the broker's own message
 	case errors.Is(errs[0], kerr.InvalidRecord):
 		p.Message, p.Hint = "the broker refused a record as invalid", "a compacted topic needs a key, and a topic with schema validation needs a schema of its subject"
+	case errors.Is(errs[0], kerr.PolicyViolation):
+		p.Message, p.Hint = "the topic is read-only", admin.ReadOnlyHint
 	case errors.Is(errs[0], kerr.MessageTooLarge):
 		p.Message, p.Hint = "a record is larger than the topic’s `max.message.bytes`", ""
 	}

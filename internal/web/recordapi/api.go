@@ -189,6 +189,8 @@ func explain(err error) *failure {
 	switch {
 	case errors.Is(err, kerr.InvalidRecord), errors.Is(err, kerr.InvalidTimestamp):
 		f.Status = http.StatusUnprocessableEntity
+	case errors.Is(err, kerr.PolicyViolation):
+		f.Status, f.Message = http.StatusConflict, admin.ReadOnlyHint
 	case e.Code == 50002 && !errors.Is(err, kerr.UnknownServerError), e.Code == 50003: // connection errors, and retriable codes
 		f.Status = http.StatusServiceUnavailable
 	}
