@@ -189,6 +189,8 @@ else
 	build/bench many-topics
 	build/bench move
 	build/bench queue
+	build/bench tiering
+	build/bench mirror
 	build/bench console
 	build/bench http
 endif

@@ -12,6 +12,10 @@
 //	internal/registry       the Schema Registry's image and writes, schema validation on produce
 //	internal/activity       the last hour of totals; traffic and consumers by topic
 //	internal/deadletters    the dead letters of share groups
+//	internal/tiering        uploads, local retention and sweeps of tiered topics
+//	internal/backup         backups into the bucket, and restores from it
+//	internal/mirror         copies of another cluster, failover and failback
+//	internal/imports        read-only topics that a mirror or a restore fills
 //	internal/admin          ApiVersions, Metadata, FindCoordinator, topics, configs, cluster administration
 //
 // Every feature imports core, and core imports no feature. A feature that needs another one receives it in its constructor.

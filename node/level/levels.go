@@ -52,6 +52,7 @@ var brings = [Newest + 1][]string{
 		"records, administration and the console over HTTP in a cluster of several brokers",
 		"writes to the Schema Registry, schema validation on produce, and conditional produce",
 		"share groups, streams groups and client telemetry",
+		"tiered storage, backups and mirrors",
 	},
 }
 

@@ -25,6 +25,11 @@ type objectStore struct {
 	// faulty switches the plan's faults on. Until the time downUntil no request gets a response.
 	faulty    bool
 	downUntil time.Duration
+	readOnly  bool
+	// The next requests for lastName repeat lastFault.
+	lastName  string
+	lastFault bucketFault
+	repeats   int
 	// pending counts the writes that have yet to take effect.
 	pending int
 	// stranger reports whether a broker belongs to a cluster that must not write.
@@ -69,9 +74,26 @@ func (c *bucketClient) wait(d time.Duration, deadline host.Instant) bool {
 	return !closed && end <= deadline
 }
 
+// drawFault returns what happens to a request. Some faults outlast the broker's retries.
+func (s *objectStore) drawFault(name string) bucketFault {
+	switch {
+	case !s.faulty:
+		return ""
+	case name == s.lastName && s.repeats > 0:
+		s.repeats--
+	case s.draws.Chance(s.plan.Faults):
+		s.lastName, s.repeats = name, sim.Pick(s.draws, 0, 0, 5)
+		s.lastFault = sim.Pick(s.draws, bucketRefuses, bucketLoses, bucketDelays, bucketDelays, bucketCorrupts, bucketIsSlow)
+	default:
+		return ""
+	}
+	s.t.world.Struck(string(s.lastFault))
+	return s.lastFault
+}
+
 // request runs an effect at the store. The caller must not use its results after an error.
-func (c *bucketClient) request(deadline host.Instant, writes bool, effect func(corrupt bool) error) error {
-	w, d, fault := c.t.world, c.draws, bucketFault("")
+func (c *bucketClient) request(name string, deadline host.Instant, writes bool, effect func(corrupt bool) error) error {
+	w, d := c.t.world, c.draws
 	if writes && c.stranger(c.broker) {
 		c.t.failf("bucket: %s changes the bucket of another cluster", c.broker.node.Name())
 	}
@@ -80,10 +102,10 @@ func (c *bucketClient) request(deadline host.Instant, writes bool, effect func(c
 			return errBucket
 		}
 	}
-	if c.faulty && d.Chance(c.plan.Faults) {
-		fault = sim.Pick(d, bucketRefuses, bucketLoses, bucketDelays, bucketDelays, bucketCorrupts, bucketIsSlow)
-		w.Struck(string(fault))
+	if writes && c.readOnly {
+		return host.ErrBucketRefused
 	}
+	fault := c.drawFault(name)
 	there := time.Duration(d.Skewed(100, 5000)) * time.Microsecond
 	back, result := 2*there, errBucket
 	switch fault {
@@ -132,7 +154,7 @@ func (c *bucketClient) Put(name string, data []byte, ifAbsent bool, deadline hos
 		}
 		c.sums[name] = sum
 	}
-	return c.request(deadline, true, func(corrupt bool) error {
+	return c.request(name, deadline, true, func(corrupt bool) error {
 		o := &object{data: data, listed: c.t.world.Now() + c.plan.ListLag}
 		if was, exists := c.objects.Get(ordered.String(name)); exists {
 			if o.listed = was.listed; ifAbsent && !c.plan.NoConditions {
@@ -150,7 +172,7 @@ func (c *bucketClient) Put(name string, data []byte, ifAbsent bool, deadline hos
 
 func (c *bucketClient) Get(name string, position int64, into []byte, deadline host.Instant) (int, error) {
 	var body []byte
-	if err := c.request(deadline, false, func(corrupt bool) error {
+	if err := c.request(name, deadline, false, func(corrupt bool) error {
 		o, exists := c.objects.Get(ordered.String(name))
 		if !exists {
 			return host.ErrNotExist
@@ -168,7 +190,8 @@ func (c *bucketClient) Get(name string, position int64, into []byte, deadline ho
 
 func (c *bucketClient) List(prefix, after string, deadline host.Instant) ([]host.Object, error) {
 	var page []host.Object
-	if err := c.request(deadline, false, func(bool) error {
+	c.depose(prefix, deadline)
+	if err := c.request(prefix, deadline, false, func(bool) error {
 		for name, o := range c.under(prefix) {
 			if name > after && o.listed <= c.t.world.Now() && len(page) < 20 {
 				page = append(page, host.Object{Name: name, Size: int64(len(o.data))})
@@ -181,8 +204,18 @@ func (c *bucketClient) List(prefix, after string, deadline host.Instant) ([]host
 	return page, nil
 }
 
+// depose sometimes delays the listing of a partition until another broker leads it, and has uploaded more.
+func (c *bucketClient) depose(prefix string, deadline host.Instant) {
+	for _, l := range c.t.partitions() {
+		if !c.t.stop && c.plan.Faults > 0 && c.broker.up() && len(c.t.brokers) > 1 && prefix == remote.Dir(remote.Topics, l.topic.id, l.index) && c.draws.Chance(0.2) {
+			c.t.struckIf(c.broker.running.Transfer(l.topic.id, l.index, -1), "bucket: leader replaced during a sweep")
+			c.wait(time.Second, deadline)
+		}
+	}
+}
+
 func (c *bucketClient) Delete(name string, deadline host.Instant) error {
-	return c.request(deadline, true, func(bool) error {
+	return c.request(name, deadline, true, func(bool) error {
 		c.t.world.Note("bucket: %s deletes %s", c.broker.node.Name(), name)
 		c.objects = c.objects.Delete(ordered.String(name))
 		c.t.outages.last = nil // the next acknowledgement checks all earlier ones again

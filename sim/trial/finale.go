@@ -19,6 +19,9 @@ const (
 	afterRestart = "after a stop and another start"
 )
 
+// beforeRestore is a third read, of the plan's topics only, after a last backup has added to them.
+const beforeRestore = "before the restore"
+
 // verifyCluster waits until the cluster is whole, reads everything, stops the brokers in order, compares the replicas, and reads
 // everything again after another start.
 func (t *trial) verifyCluster() {
@@ -137,7 +140,7 @@ func (t *trial) readEverything(when string) bool {
 			return false
 		}
 	}
-	return all(t.workloads, func(w workload) bool { return w.readBack(when) })
+	return when == beforeRestore || all(t.workloads, func(w workload) bool { return w.readBack(when) })
 }
 
 // checkEpochs asks for every epoch of which a record is known, and for one that nobody had, where it ended.

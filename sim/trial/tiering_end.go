@@ -28,19 +28,11 @@ var backupKey = bytes.Repeat([]byte{7}, 32)
 
 func (w *tieredStorage) backUpDuringLoad() {
 	t, d := w.t, w.t.world.Draws("backups")
-	c, running := (&site{t: t, name: "primary"}).client("backup"), w.plan.Backups > 0
+	c := (&site{t: t, name: "primary"}).client("backup")
 	defer c.Close()
-	t.spawn("backed-up group", func() { // offsets keep moving while a backup runs
-		c := t.newClient(backupGroup, ActorPlan{})
-		defer c.Close()
-		for l := t.partitions()[0]; running && t.rests(50*time.Millisecond, nil); {
-			_ = c.CommitOffset(backupGroup+"-moving", l.topic.plan.Name, l.index, l.ends, "")
-		}
-	})
 	for n := 0; n < w.plan.Backups && t.rests(time.Duration(d.Skewed(100, 2000))*time.Millisecond, nil); n++ {
 		t.world.Note("backup: %v", w.backUp(c))
 	}
-	running = false
 }
 
 func (w *tieredStorage) backUp(c *client.Client) error {
@@ -115,22 +107,42 @@ func (w *tieredStorage) deleteTopics() bool {
 	}) && t.eventually("liveness: a backup", func() error { return w.backUp(c) }) && w.awaitSweeps(s)
 }
 
+// backUpLast makes a backup with records that are not tiered yet. With busy, records and commits continue meanwhile.
+func (w *tieredStorage) backUpLast(s *site, busy bool) bool {
+	t, c, writer := w.t, s.client("operator"), w.t.newClient("last writer", ActorPlan{})
+	defer c.Close()
+	defer writer.Close()
+	ok := t.everyPartitionTakes(writer)
+	t.spawn("last writer", func() {
+		for l, n := t.partitions()[0], 0; busy && n < 20 && t.everyPartitionTakes(writer); n++ {
+			_ = writer.CommitOffset(backupGroup+"-moving", l.topic.plan.Name, l.index, l.ends, "")
+		}
+	})
+	ok = ok && t.eventually("liveness: a backup", func() error { return w.backUp(c) })
+	busy = false
+	return ok && t.await("the last writer", func() bool { return t.working == 0 })
+}
+
 // restore destroys the cluster, and restores it on other machines (B6). Those run for a while before, with a bucket that is not theirs.
 func (w *tieredStorage) restore() bool {
 	t, old := w.t, &site{t: w.t, name: "primary"}
 	s := t.newSite("restored", sim.Pick(t.world.Draws("tiering/nodes"), 1, 1, 3), w.configure)
-	c, before := old.client("operator"), old.readAll(t.trackedPartitions(true))
-	complete := w.plan.Ending == endingBackup || w.backedUp == nil
-	if before == nil || complete && !t.eventually("liveness: a backup", func() error { return w.backUp(c) }) {
+	complete := w.plan.Ending == endingBackup
+	t.host.Clock.Sleep(time.Second)
+	if (complete || w.backedUp == nil || w.plan.Backups < 3) && !w.backUpLast(old, !complete) {
 		return false
 	}
-	c.Close()
-	t.host.Clock.Sleep(time.Second)
+	w.store.readOnly = true // the cluster is lost from here on
+	before := old.readAll(t.trackedPartitions(true))
+	if before == nil || !t.readEverything(beforeRestore) {
+		return false
+	}
 	for _, b := range t.brokers {
 		b.node.Crash(sim.Power)
 	}
 	t.host.Clock.Sleep(w.plan.ListLag)
-	c, w.restoring = s.client("operator"), true
+	w.restoring, w.store.readOnly = true, false
+	c := s.client("operator")
 	defer c.Close()
 	if !w.faultily(s, func() bool {
 		return t.eventually("liveness: the restore", func() error {

@@ -22,7 +22,7 @@ func main() {
 
 func dispatch(ctx context.Context, args []string) error {
 	if len(args) == 0 {
-		return fmt.Errorf("missing command: want produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, many-topics, groups, move, queue, quota, console, http or start")
+		return fmt.Errorf("missing command: want produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, many-topics, groups, move, queue, quota, tiering, mirror, console, http or start")
 	}
 	switch name, rest := args[0], args[1:]; name {
 	case "produce", "steady", "consume", "latency", "topics", "txn", "isolation", "connect":
@@ -47,6 +47,10 @@ func dispatch(ctx context.Context, args []string) error {
 		return runMove(ctx, rest)
 	case "queue":
 		return runQueue(ctx, rest)
+	case "tiering":
+		return runTiering(ctx, rest)
+	case "mirror":
+		return runMirror(ctx, rest)
 	case "quota":
 		return runQuota(ctx, rest)
 	case "http":
@@ -62,7 +66,7 @@ func dispatch(ctx context.Context, args []string) error {
 		}
 		return sendFrames(rest[0], frames)
 	default:
-		return fmt.Errorf("unknown command %s: want produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, many-topics, groups, move, queue, quota, console, http or start", name)
+		return fmt.Errorf("unknown command %s: want produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, many-topics, groups, move, queue, quota, tiering, mirror, console, http or start", name)
 	}
 }
 

@@ -63,6 +63,7 @@ func (o options) sections() []section {
 	}
 	if o.explore {
 		list = append(list, section{name: "fuzz", steps: commands("make fuzz FUZZCOUNT=40000x")},
+			section{name: "seaweedfs", steps: commands(`make compat COMPAT='--table= --clients "tiered storage" --object-store seaweedfs'`)},
 			section{name: "chaos", steps: commands(fmt.Sprintf("make chaos MINUTES=2 SEED=%d", o.seed))})
 	}
 	return slices.Concat(static, o.simulated(), list, o.processes())
@@ -83,7 +84,7 @@ func (o options) simulated() []section {
 		some = ""
 	}
 	return []section{
-		{name: "seeds", background: true, steps: []step{{command: build}, seeds(fifth, "--twice"), seeds(4*fifth, "")}},
+		{name: "seeds", background: true, steps: []step{{command: build}, seeds(fifth, "--twice"), seeds(4*fifth, ""), seeds((tenth+1)/2, "--tiering --mirror")}},
 		{name: "beyond", background: true, steps: []step{{command: build}, seeds(tenth, "--beyond")}},
 		{name: "mutants", background: true, steps: []step{
 			{command: "make build/millrace-mutants"},

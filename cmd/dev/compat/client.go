@@ -76,6 +76,8 @@ type client struct {
 	kills bool
 	// rotation names a group of clients of which --rotate checks one.
 	rotation string
+	// exclusive clients start several clusters, and run one at a time after the others.
+	exclusive bool
 }
 
 // runner runs the checks of a client at a place.

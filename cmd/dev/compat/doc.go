@@ -20,6 +20,8 @@
 // The clients of the Schema Registry and the HTTP APIs run against clusters of their own; see registry.go. Their
 // harnesses and schemas are in the directory registry.
 //
+// Tiered storage, the migration from Apache Kafka and the failback follow the manual on clusters of their own; see procedure.go.
+//
 // The directory ecosystem has configurations of third-party systems, and a program that runs them against a
 // broker that is killed halfway. compat runs those that install quickly; docs/ecosystem.md lists all.
 //

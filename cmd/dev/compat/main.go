@@ -107,7 +107,9 @@ func run(ctx context.Context) error {
 		}
 	}
 	began := time.Now()
-	runAll(ctx, *jobs, chosen, runners, func(c *client) []*place { return c.places(places, *ways, *seed) }, reports)
+	placesOf := func(c *client) []*place { return c.places(places, *ways, *seed) }
+	runAll(ctx, *jobs, false, chosen, runners, placesOf, reports)
+	runAll(ctx, 1, true, chosen, runners, placesOf, reports)
 	for _, p := range places {
 		if p.factor > 1 && p.login == nil {
 			runKills(ctx, chosen, runners, p, reports)
@@ -166,7 +168,7 @@ func installAll(ctx context.Context, chosen []*client) ([]*report, []runner) {
 
 // Areas of checks.
 var (
-	everything = []string{"records", "idempotent", "groups", "kip-848", "offsets", "admin", "compacted", "transactions", "tools", "edge cases", "authentication", shareArea, streamsGroupArea, quickStartArea, registryArea, httpArea}
+	everything = []string{"records", "idempotent", "groups", "kip-848", "offsets", "admin", "compacted", "transactions", "tools", "edge cases", "authentication", shareArea, streamsGroupArea, quickStartArea, registryArea, httpArea, tieredArea, mirrorArea}
 	clustered  = []string{"records", "groups", "kip-848", "offsets", "transactions", shareArea, streamsGroupArea, reassignmentArea, registryArea, httpArea}
 )
 
@@ -259,7 +261,7 @@ func makeCluster(ctx context.Context, what, dir string, nodes int, login *access
 }
 
 // runAll runs the clients that are ready, some at once. What a client does at one place it does in turn.
-func runAll(ctx context.Context, jobs int, chosen []*client, runners []runner, places func(*client) []*place, reports []*report) {
+func runAll(ctx context.Context, jobs int, exclusive bool, chosen []*client, runners []runner, places func(*client) []*place, reports []*report) {
 	queue := make(chan int)
 	var wg sync.WaitGroup
 	for range jobs {
@@ -278,7 +280,7 @@ func runAll(ctx context.Context, jobs int, chosen []*client, runners []runner, p
 		})
 	}
 	for i := range chosen {
-		if runners[i] != nil {
+		if runners[i] != nil && chosen[i].exclusive == exclusive {
 			queue <- i
 		}
 	}

@@ -21,11 +21,13 @@ var importRules = map[string][]string{
 	"node/level":                  {},
 	"node/sections":               {},
 	"node/crc":                    {},
+	"node/tasks":                  {"node/host", "node/ordered"},
 	"node/quota":                  {"node/host", "node/ordered"},
 
 	"partition/batch":         {"node/host"},
 	"partition/queue":         {},
-	"partition":               {"node/host", "node/ordered", "partition/batch", "partition/queue"},
+	"partition":               {"node/host", "node/ordered", "partition/batch", "partition/queue", "partition/remote"},
+	"partition/remote":        {"node/host", "node/tasks", "partition/batch"},
 	"partition/partitiontest": {"partition..."},
 	"wal":                     {"node/host", "partition/batch"},
 
@@ -59,7 +61,11 @@ var importRules = map[string][]string{
 	"node/internal/registry":     feature("node/schemas", "node/internal/groups", "node/group"),
 	"node/internal/reassignment": feature("node/balance"),
 	"node/internal/queues":       feature("node/internal/shares", "node/internal/deadletters", "node/share"),
-	"node/internal/activity":     feature("node/internal/queues", "node/internal/groups", "node/internal/records", "node/internal/telemetry"),
+	"node/internal/activity":     feature("node/internal/queues", "node/internal/groups", "node/internal/records", "node/internal/telemetry", "node/internal/tiering", "node/internal/backup", "node/internal/mirror"),
+	"node/internal/imports":      feature(),
+	"node/internal/tiering":      feature(),
+	"node/internal/backup":       feature("node/internal/imports", "node/internal/tiering"),
+	"node/internal/mirror...":    feature("node/internal/imports", "node/internal/groups", "node/group", "node/internal/mirror/source"),
 	"node/internal/telemetry":    feature(),
 	"node/internal/deadletters":  feature("node/internal/records"),
 	"node/internal/admin":        feature("node/internal/activity", "node/internal/groups", "node/internal/reassignment", "internal/release"),
@@ -74,7 +80,7 @@ var importRules = map[string][]string{
 	"chaos...": {"linearizability"},
 
 	// The root package is named by the module.
-	"millrace":     {"internal/schema", "internal/schema/formats", "node", "node/login", "node/host", "node/host/keystore", "node/host/machine", "node/config", "net/wire", "internal/web"},
+	"millrace":     {"internal/schema", "internal/schema/formats", "node", "node/login", "node/host", "node/host/keystore", "node/host/machine", "node/config", "net/wire", "internal/web", "internal/clientconfig", "internal/objectstore"},
 	"millracetest": {"millrace", "node", "node/host", "internal/faultrule", "internal/testcluster..."},
 
 	// Fault testing for users runs whole brokers, so it lies above the root package.
@@ -90,6 +96,7 @@ var importRules = map[string][]string{
 
 	// The root package imports internal/web, and through it whatever a console needs: nothing here may import the root package.
 	"internal/...":          {},
+	"internal/objectstore":  {"internal/human", "node/host"},
 	"internal/admin":        {"internal/human", "node", "node/access", "node/catalog", "node/config", "node/store", "partition"},
 	"internal/clientconfig": {"internal/textfile", "node/config", "node/host/keystore"},
 	"internal/schema...":    {"internal/schema...", "internal/textfile"},
@@ -101,7 +108,7 @@ var importRules = map[string][]string{
 
 	"cmd/millrace...": {"millrace", "node...", "net...", "partition...", "wal", "sim...", "linearizability", "chaos...", "cmd/internal...", "internal...", "cmd/millrace/internal..."},
 
-	"cmd/dev/bench":  {"millrace", "partition/batch", "net/ports", "cmd/internal...", "internal/authority"},
+	"cmd/dev/bench":  {"millrace", "partition/batch", "net/ports", "cmd/internal...", "internal/authority", "internal/objectstore", "node/host"},
 	"cmd/dev/oracle": {"net/wire", "net/ports", "partition/batch", "cmd/internal..."},
 	"cmd/dev/compat": {"cmd/dev/compat/answers", "net/wire", "net/ports", "cmd/internal...", "internal/authority", "internal/clientconfig"},
 	// It changes the answers of a broker.
@@ -116,7 +123,7 @@ var importRules = map[string][]string{
 
 // feature lists what every package of the broker may import, and more.
 func feature(more ...string) []string {
-	return append(more, "node/internal/core", "node/access", "node/catalog", "node/config", "node/host", "node/ordered", "node/shard", "node/store", "partition...", "net/wire")
+	return append(more, "node/internal/core", "node/access", "node/catalog", "node/config", "node/host", "node/ordered", "node/shard", "node/store", "node/tasks", "partition...", "net/wire")
 }
 
 // everywhere lists packages without effects of their own: the names of planted bugs, the levels of a cluster, the sections of formats, and checksums.
@@ -156,6 +163,11 @@ var modules = map[string][]string{
 	"github.com/dlclark/regexp2/v2":            {"internal/schema/jsonschema"},
 	"github.com/twmb/franz-go/pkg/sr":          {"cmd/dev/compat"},
 	"cel.dev/cel-go":                           {"internal/browse"},
+
+	"github.com/aws/aws-sdk-go-v2":            {"internal/objectstore"},
+	"github.com/aws/aws-sdk-go-v2/config":     {"internal/objectstore"},
+	"github.com/aws/aws-sdk-go-v2/service/s3": {"internal/objectstore"},
+	"github.com/aws/smithy-go":                {"internal/objectstore"},
 }
 
 // outOfTheBinary lists modules that the released binary must not hold, however they would come in. (Porcupine is in it:

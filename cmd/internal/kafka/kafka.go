@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"bytes"
 	"context"
 	_ "embed"
 	"errors"
@@ -38,7 +39,7 @@ func Fetch(ctx context.Context) (*Jars, error) {
 	}
 	j := &Jars{filepath.Join(cache, "millrace", "kafka-"+Version)}
 	done := filepath.Join(j.dir, "complete")
-	if _, err := os.Stat(done); err == nil {
+	if fetched, _ := os.ReadFile(done); bytes.Equal(fetched, pom) {
 		return j, nil
 	}
 	if _, err := exec.LookPath("mvn"); err != nil {
@@ -59,7 +60,7 @@ func Fetch(ctx context.Context) (*Jars, error) {
 	if err := mvn.Run(); err != nil {
 		return nil, fmt.Errorf("fetching Kafka's jars with Maven: %w", err)
 	}
-	return j, os.WriteFile(done, nil, 0o644)
+	return j, os.WriteFile(done, pom, 0o644)
 }
 
 // Dir is the directory that holds the jars.

@@ -17,6 +17,9 @@ const probeTimeout = 5 * time.Second
 
 // define creates or changes a mirror, once every broker has reached its source. It returns the number of topics that it selects.
 func (s *Service) define(image *catalog.Image, l *Link, q *Query) (topics int, err error) {
+	if !slices.Equal(l.Source.Brokers, q.Link.Source.Brokers) {
+		l.Source.ClusterID = "" // a source that was restored elsewhere has a new id; each topic is still compared
+	}
 	l.Source.Brokers, l.Source.ConfigFile = q.Link.Source.Brokers, q.Link.Source.ConfigFile
 	l.Topics, l.Exclude, l.Rate, l.SkipACLs = q.Link.Topics, q.Link.Exclude, q.Link.Rate, q.Link.SkipACLs
 	if err := l.validate(); err != nil {

@@ -127,6 +127,8 @@ func (s *Service) writable(repairs uint64, deadline host.Instant) error {
 	if t, ok := image.Topic(schemas.Topic); ok {
 		settings, loss := s.broker.TopicConfig(image, t), image.SchemaLoss(t.ID)
 		switch {
+		case image.ReadOnly(t) != "":
+			return fmt.Errorf("%w: %s", ErrReadOnly, image.ReadOnly(t))
 		case !settings.Compact || settings.Delete:
 			return fmt.Errorf("%w: topic %s needs cleanup.policy=compact, so that retention does not delete schemas", ErrReadOnly, t.Name)
 		case len(t.Partitions) != 1:

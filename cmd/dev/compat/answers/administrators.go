@@ -15,7 +15,7 @@ var administrators = []Errors{
 		wire.ErrUnknownTopicOrPartition, wire.ErrTopicAuthorizationFailed, wire.ErrThrottlingQuotaExceeded),
 	admin(wire.KeyDeleteRecords, 2, "internal/records/api_21_delete_records.go", wire.ErrInvalidTopicException, wire.ErrLeaderNotAvailable, wire.ErrNotLeaderOrFollower,
 		wire.ErrOffsetOutOfRange, wire.ErrPolicyViolation, wire.ErrRequestTimedOut, wire.ErrUnknownTopicOrPartition, wire.ErrTopicAuthorizationFailed),
-	admin(wire.KeyCreatePartitions, 1, "internal/admin/api_37_create_partitions.go", wire.ErrInvalidPartitions, wire.ErrInvalidReplicaAssignment, wire.ErrInvalidRequest,
+	admin(wire.KeyCreatePartitions, 1, "internal/admin/api_37_create_partitions.go", wire.ErrInvalidPartitions, wire.ErrInvalidReplicaAssignment, wire.ErrInvalidRequest, wire.ErrPolicyViolation,
 		wire.ErrRequestTimedOut, wire.ErrUnknownTopicOrPartition, wire.ErrTopicAuthorizationFailed, wire.ErrThrottlingQuotaExceeded),
 	admin(wire.KeyDescribeConfigs, 1, "internal/admin/api_32_describe_configs.go", wire.ErrInvalidRequest, wire.ErrInvalidTopicException, wire.ErrUnknownTopicOrPartition,
 		wire.ErrTopicAuthorizationFailed),

@@ -50,6 +50,7 @@ var producersAndConsumers = []Errors{
 			wire.ErrNotEnoughReplicas, wire.ErrNotEnoughReplicasAfterAppend, wire.ErrNotLeaderOrFollower, wire.ErrRecordListTooLarge,
 			wire.ErrRequestTimedOut, wire.ErrUnknownServerError, wire.ErrUnknownTopicId, wire.ErrUnknownTopicOrPartition,
 			wire.ErrUnsupportedForMessageFormat, wire.ErrInvalidProducerEpoch, wire.ErrOutOfOrderSequenceNumber, wire.ErrTopicAuthorizationFailed,
+			wire.ErrPolicyViolation,
 		},
 	},
 	{
@@ -67,7 +68,7 @@ var producersAndConsumers = []Errors{
 		API: wire.KeyListOffsets, At: []int{2}, Protocol: "classic", Sources: []string{"internal/records/api_02_list_offsets.go"},
 		Codes: []wire.ErrorCode{
 			wire.ErrInvalidRequest, wire.ErrKafkaStorageError, wire.ErrLeaderNotAvailable, wire.ErrNotLeaderOrFollower,
-			wire.ErrOffsetNotAvailable, wire.ErrUnknownTopicOrPartition, wire.ErrUnsupportedVersion, wire.ErrTopicAuthorizationFailed,
+			wire.ErrOffsetNotAvailable, wire.ErrUnknownTopicOrPartition, wire.ErrUnsupportedVersion, wire.ErrTopicAuthorizationFailed, wire.ErrRequestTimedOut,
 		},
 	},
 	{

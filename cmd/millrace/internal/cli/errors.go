@@ -192,6 +192,8 @@ func explainCode(c *cobra.Command, err error, code *kerr.Error) *Failure {
 	case errors.Is(code, kerr.MessageTooLarge), errors.Is(code, kerr.RecordListTooLarge):
 		f.Message = "a record is larger than topic" + topic + " accepts"
 		f.Hint = "the limit is the topic's max.message.bytes"
+	case errors.Is(code, kerr.PolicyViolation) && topic != "" && on.Detail == "":
+		f.Message, f.Hint = "topic"+topic+" does not allow this ("+code.Message+")", admin.ReadOnlyHint
 	case errors.Is(code, kerr.InvalidTimestamp):
 		f.Message = "topic" + topic + " does not accept a record's timestamp (" + code.Message + ")"
 		f.Hint = "the limits are the topic's message.timestamp.after.max.ms, by default one hour, and message.timestamp.before.max.ms"

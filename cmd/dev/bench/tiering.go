@@ -1,0 +1,185 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/cmd/internal/broker"
+	"millrace/cmd/internal/s3server"
+)
+
+// tieringRun measures tiered storage on three brokers and an S3 server, all on this machine.
+type tieringRun struct {
+	moving
+	binary string
+	rounds int
+	coldID [16]byte
+	// url leads to the server through a proxy that delays each request, and counts the PUTs.
+	url  string
+	puts atomic.Int64
+}
+
+const (
+	tieredConfigs = " -c remote.storage.enable=true"
+	coldTopic     = "cold"
+	coldRecords   = 2_000_000
+)
+
+func runTiering(ctx context.Context, args []string) error {
+	t := new(tieringRun)
+	flags := flag.NewFlagSet("tiering", flag.ExitOnError)
+	flags.StringVar(&t.binary, "millrace", "build/millrace", "the binary")
+	flags.IntVar(&t.rounds, "rounds", 3, "rounds of each pair")
+	flags.Float64Var(&t.gb, "gb", 10, "GB in the partition that is reassigned")
+	delay := flags.Duration("delay", 20*time.Millisecond, "added to each request to the store")
+	parts := flags.String("parts", "cold,produce,move", "what to measure")
+	flags.Parse(args) //nolint:errcheck // it exits
+	dir, err := os.MkdirTemp("", "millrace-bench-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	server, err := s3server.Start(ctx, s3server.Versity, dir)
+	if err != nil {
+		return err
+	}
+	defer server.Kill() //nolint:errcheck // the figures are printed
+	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: server.Listen})
+	forward.Transport, forward.ErrorLog = &http.Transport{MaxIdleConnsPerHost: 128}, log.New(io.Discard, "", 0)
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if time.Sleep(*delay); r.Method == http.MethodPut {
+			t.puts.Add(1)
+		}
+		forward.ServeHTTP(w, r)
+	}))
+	defer proxy.Close()
+	for variable := range strings.FieldsSeq(s3server.Environment) {
+		name, value, _ := strings.Cut(variable, "=")
+		os.Setenv(name, value)
+	}
+	t.url = s3server.URL(proxy.Listener.Addr().String())
+	return onCluster(ctx, broker.MillraceClusterLine(t.binary)+" --override remote.storage.url="+t.url, dir, 3, func(c *broker.Cluster) (err error) {
+		if t.client, err = kgo.NewClient(kgo.SeedBrokers(c.Brokers()...)); err != nil {
+			return err
+		}
+		defer t.client.Close()
+		t.cluster, t.admin = c, kadm.NewClient(t.client)
+		for name := range strings.SplitSeq(*parts, ",") {
+			part := map[string]func(context.Context) error{"cold": t.readCold, "produce": t.produce, "move": t.move}[name]
+			if part == nil {
+				return fmt.Errorf("unknown part %q", name)
+			}
+			if err := part(ctx); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (t *tieringRun) cli(ctx context.Context, line string) error {
+	_, err := runCLI(ctx, t.binary, t.cluster.Brokers(), line)
+	return err
+}
+
+func (t *tieringRun) load(kind, topic string, records int64) load {
+	l := defaults(kind)
+	l.brokers, l.pids, l.topic, l.keep, l.records = t.cluster.Brokers(), t.cluster.Pids(), topic, true, records
+	return l
+}
+
+// fill creates the topic of a load, and runs the load.
+func (t *tieringRun) fill(ctx context.Context, l load, flags string) (result, error) {
+	if err := t.cli(ctx, "topic create "+l.topic+" -c segment.bytes=33554432 "+flags); err != nil {
+		return result{}, err
+	}
+	syncDisks()
+	r, err := l.run(ctx)
+	if err == nil && r.Failed > 0 {
+		err = fmt.Errorf("%d records were not acknowledged", r.Failed)
+	}
+	return r, err
+}
+
+// awaitLocal waits until the leader of a tiered topic has at most some bytes.
+func (t *tieringRun) awaitLocal(ctx context.Context, topic string, most int64) error {
+	for {
+		var status struct {
+			Topics []struct {
+				Topic      string
+				LocalBytes int64
+			}
+		}
+		out, err := runCLI(ctx, t.binary, t.cluster.Brokers(), "remote status --json")
+		if err = cmp.Or(err, json.Unmarshal(out, &status), sleep(ctx, 500*time.Millisecond)); err != nil {
+			return err
+		}
+		for _, u := range status.Topics {
+			if u.Topic == topic && u.LocalBytes <= most {
+				return nil
+			}
+		}
+	}
+}
+
+func (t *tieringRun) produce(ctx context.Context) error {
+	var full, paced, p99 ratio
+	for round := range t.rounds {
+		var results []result
+		for i, kind := range []string{"produce", "produce", "steady", "steady"} {
+			l := t.load(kind, fmt.Sprint("produce-", round, "-", i), 1_500_000)
+			l.rate, l.duration = 20_000, 15*time.Second
+			r, err := t.fill(ctx, l, "-p 3 -r 3"+[]string{tieredConfigs, ""}[i%2])
+			if err = cmp.Or(err, l.deleteTopic(ctx, l.topic), sleep(ctx, 3*time.Second)); err != nil {
+				return err
+			}
+			results = append(results, r)
+		}
+		full.add(results[0].MBPerSecond, results[1].MBPerSecond)
+		paced.add(results[2].MBPerSecond, results[3].MBPerSecond)
+		p99.add(results[2].IntendedAckP99, results[3].IntendedAckP99)
+	}
+	full.atLeast(0.95, "MB/s of a producer at full speed, with and without uploads")
+	paced.atLeast(0.95, "MB/s at 20,000 records/s, with and without uploads")
+	p99.atMost(1.15, "its p99 in ms")
+	return nil
+}
+
+func (t *tieringRun) move(ctx context.Context) error {
+	records, local := int64(t.gb*1e9/1024), int64(t.gb*1e7)
+	_, err := t.fill(ctx, t.load("produce", largeTopic, records), fmt.Sprint("-r 1", tieredConfigs, " -c local.retention.bytes=", local))
+	_, failed := t.fill(ctx, t.load("produce", smallTopic, records/100), "-r 1")
+	if err = cmp.Or(err, failed); err == nil {
+		err = t.awaitLocal(ctx, largeTopic, local+40<<20)
+	}
+	var took ratio
+	for round := int32(0); err == nil && int(round) <= t.rounds; round++ {
+		syncDisks()
+		var large, small time.Duration
+		large, err = t.reassign(ctx, largeTopic, [][]int32{{round%3 + 1}})
+		small, failed = t.reassign(ctx, smallTopic, [][]int32{{round%3 + 1}})
+		if err = cmp.Or(err, failed); round > 0 { // the first one may have nothing to move
+			took.add(large.Seconds(), small.Seconds())
+		}
+	}
+	if err == nil {
+		took.atMost(1.5, fmt.Sprintf("seconds to move %g GB that are tiered, and 1 %% of that", t.gb))
+	}
+	return err
+}

@@ -1,0 +1,53 @@
+package main
+
+import (
+	"cmp"
+	"context"
+)
+
+// failback fails over from one Millrace cluster to another after a disaster, and back as planned.
+type failback struct {
+	*procedure
+	primary, standby *place
+}
+
+func installFailback(ctx context.Context) (runner, error) {
+	return installProcedure(ctx, mirrorArea, "", func(p *procedure) []stage {
+		x := &failback{procedure: p}
+		return []stage{
+			{"a standby takes over from a cluster that was killed", x.failOver},
+			{"a failback keeps the records that only the old primary had", x.failBack},
+			{"a planned failover returns to the primary", x.returnToPrimary},
+		}
+	})
+}
+
+func (x *failback) failOver(ctx context.Context) (err error) {
+	if x.primary, err = x.startMillrace(ctx, "primary", ""); err == nil {
+		x.standby, err = x.startMillrace(ctx, "standby", "")
+	}
+	if err != nil {
+		return err
+	}
+	if err = cmp.Or(x.shell(ctx, x.primary, "millrace topic create orders -p 3"), commitAndAbort(ctx, x.primary, 6, 300, 100, "orders"),
+		x.shell(ctx, x.standby, "millrace mirror create dr --source "+x.primary.brokers()+"; millrace mirror status --wait")); err != nil {
+		return err
+	}
+	x.standby.cluster.Kill()
+	err = x.shell(ctx, x.primary, "echo never-copied | millrace produce orders --partition 1")
+	x.primary.cluster.Kill()
+	return cmp.Or(err, x.standby.cluster.Start(ctx), awaitInSync(ctx, x.standby),
+		x.shell(ctx, x.standby, "millrace mirror failover dr --yes", "failed over 1 topic", "could not confirm"), commitAndAbort(ctx, x.standby, 3, 30, 100, "orders"))
+}
+
+func (x *failback) failBack(ctx context.Context) error {
+	return cmp.Or(x.primary.cluster.Start(ctx), awaitInSync(ctx, x.primary), x.shell(ctx, x.primary, "millrace mirror create back --failback --source "+x.standby.brokers()+`
+millrace mirror status --wait
+millrace consume "$(millrace mirror lost | grep -o '_lost[^ ]*')" --from-beginning --until-end`, "never-copied"))
+}
+
+func (x *failback) returnToPrimary(ctx context.Context) error {
+	return cmp.Or(x.shell(ctx, x.primary, "millrace mirror failover back --planned", "nothing is missing"), sameTopic(ctx, x.primary, x.standby, "orders", false),
+		commitAndAbort(ctx, x.primary, 3, 30, 100, "orders"), x.shell(ctx, x.standby, "millrace mirror delete dr; millrace mirror create dr --failback --source "+x.primary.brokers()+`
+millrace mirror status --wait; millrace mirror verify dr; millrace mirror lost`, "no records were truncated"))
+}

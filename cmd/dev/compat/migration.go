@@ -1,0 +1,213 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/cmd/internal/broker"
+)
+
+const (
+	mirrorArea    = "mirroring"
+	migrationPage = "docs/coming-from-kafka.md"
+)
+
+// migration follows the guide from three brokers of Apache Kafka to three of Millrace.
+type migration struct {
+	*procedure
+	kafka, millrace *place
+	// guide has the page's code blocks, with this run's addresses and directory.
+	guide     struct{ properties, check, create, verify, failOver, remove string }
+	consumers []*application
+	streams   *application
+	// open has a transaction open, and stopLoad ends the producers.
+	open     *kgo.Client
+	stopLoad func() error
+}
+
+func installMigration(ctx context.Context) (runner, error) {
+	return installProcedure(ctx, mirrorArea, suiteVersion(), func(p *procedure) []stage {
+		x := &migration{procedure: p}
+		return []stage{
+			{"Kafka runs with TLS, SCRAM and ACLs", x.startClusters},
+			{"producers, both kinds of groups and Kafka Streams run on Kafka", x.startApplications},
+			{"mirror check and mirror create", x.create},
+			{"mirror verify, after brokers on both sides were killed", x.killBrokers},
+			{"a planned failover leaves the same contents and offsets", x.failOver},
+			{"Java, librdkafka and franz-go continue with no record skipped or repeated", x.continueClients},
+			{"Kafka Streams continues exactly once", x.continueStreams},
+		}
+	})
+}
+
+func (x *migration) readGuide() error {
+	page, err := os.ReadFile(migrationPage)
+	steps, _, _ := strings.Cut(string(page), "\n## Commands")
+	g, blocks := &x.guide, regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(steps, -1)
+	into := []*string{&g.properties, &g.check, &g.create, &g.verify, &g.failOver, &g.remove}
+	if err != nil || len(blocks) != len(into) {
+		return cmp.Or(err, fmt.Errorf("%s has %d code blocks, want %d", migrationPage, len(blocks), len(into)))
+	}
+	here := strings.NewReplacer("millrace:9092", x.millrace.at[0], "kafka:9093", x.kafka.cluster.Nodes[0].Secure, "/etc/millrace", x.dir)
+	for i, block := range blocks {
+		*into[i] = here.Replace(block[1])
+	}
+	return os.WriteFile(filepath.Join(x.dir, "kafka.properties"), []byte(g.properties), 0o600)
+}
+
+func (x *migration) startClusters(ctx context.Context) error {
+	login, err := makeAccess(ctx, x.dir)
+	if err != nil {
+		return err
+	}
+	c, err := broker.ChooseCluster(ctx, "kafka", filepath.Join(x.dir, "kafka"), 3, nil, slices.Concat(secureSettings(x.dir), settings, kafkaSettings, []string{
+		"default.replication.factor=3", "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3", "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000"})...)
+	if c, err = securePorts(c, login, err); err == nil {
+		x.kafka, err = x.start(ctx, c)
+	}
+	if err == nil {
+		x.millrace, err = x.startMillrace(ctx, "millrace", "", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS")
+	}
+	if err != nil {
+		return err
+	}
+	return cmp.Or(x.readGuide(), x.shell(ctx, x.kafka, "echo change-me > password; millrace user add mirror --password-file password"), onCluster(x.kafka, func(c *cluster) error {
+		_, err := kadm.NewClient(c).CreateACLs(ctx, kadm.NewACLs().ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:mirror").Topics("*").Operations(kadm.OpRead, kadm.OpDescribeConfigs))
+		_, failed := kadm.NewClient(c).CreateACLs(ctx, kadm.NewACLs().ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:mirror").Groups("*").Clusters().Operations(kadm.OpDescribe))
+		return cmp.Or(err, failed)
+	}))
+}
+
+func (x *migration) startApplications(ctx context.Context) (err error) {
+	if err = cmp.Or(x.shell(ctx, x.kafka, `millrace topic create events payments orders moves counts -p 3
+millrace topic create table -p 3 -c cleanup.policy=compact -c segment.ms=500 -c min.cleanable.dirty.ratio=0`),
+		commitAndAbort(ctx, x.kafka, 6, 30, 10, "events", "payments", "table", "table"), x.order(ctx, x.kafka, 0), x.startStreams(x.kafka)); err != nil {
+		return err
+	}
+	x.startLoad()
+	if x.open, err = newProducer(x.kafka, kgo.TransactionalID("open"), kgo.TransactionTimeout(10*time.Minute)); err != nil {
+		return err
+	}
+	x.cleanups = append(x.cleanups, x.open.Close)
+	x.consumers, err = x.startConsumers(x.kafka, "events")
+	for _, a := range x.consumers {
+		err = cmp.Or(err, a.await(ctx, 200))
+	}
+	return cmp.Or(err, transact(ctx, x.open, 9, 10, "payments"), x.awaitCounts(ctx, x.kafka, orderCount/2))
+}
+
+// startLoad starts a producer for each codec.
+func (x *migration) startLoad() {
+	ctx, cancel := context.WithCancel(context.Background())
+	all := []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()}
+	var wg sync.WaitGroup
+	failures := make([]error, len(all))
+	for i, codec := range all {
+		wg.Go(func() {
+			c, err := newProducer(x.kafka, kgo.ProducerBatchCompression(codec))
+			if failures[i] = err; err != nil {
+				return
+			}
+			defer c.Close()
+			var sent kgo.FirstErrPromise
+			for n := 0; ctx.Err() == nil; n++ {
+				value := fmt.Append(nil, valuePrefix, codecs[i], n, strings.Repeat("x", compressible))
+				c.Produce(context.Background(), &kgo.Record{Topic: []string{"events", "table"}[n%2], Partition: int32(n % rulePartitions), Key: fmt.Append(nil, n%60), Value: value}, sent.Promise())
+				time.Sleep(25 * time.Millisecond)
+			}
+			defer time.AfterFunc(time.Minute, c.Close).Stop()
+			failures[i] = sent.Err()
+		})
+	}
+	x.stopLoad = func() error { cancel(); wg.Wait(); return errors.Join(failures...) }
+	x.cleanups = append(x.cleanups, cancel)
+}
+
+// order writes half of the orders for Kafka Streams.
+func (x *migration) order(ctx context.Context, p *place, first int) error {
+	c, err := newProducer(p)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	var records []*kgo.Record
+	for n := first; n < first+orderCount/2; n++ {
+		records = append(records, &kgo.Record{Topic: "orders", Partition: int32(n % rulePartitions), Key: fmt.Append(nil, n), Value: fmt.Append(nil, amount(n))})
+	}
+	return c.ProduceSync(ctx, records...).FirstErr()
+}
+
+func (x *migration) startStreams(p *place) (err error) {
+	x.streams, err = x.launch("streams", x.java.command(context.Background(), "Moves", p.brokers(), "orders", "moves", "counts", filepath.Join(x.dir, "state"), "classic"))
+	return err
+}
+
+func (x *migration) awaitCounts(ctx context.Context, p *place, orders int) error {
+	want := fmt.Sprintf("map[0:%d 1:%[1]d 2:%[1]d]", orders/rulePartitions)
+	return until(ctx, "Kafka Streams has counted "+want, func() (bool, error) {
+		got, err := (&suite{p: p}).counted(ctx, "counts")
+		return got == want, cmp.Or(err, errors.New(got))
+	})
+}
+
+func (x *migration) create(ctx context.Context) error {
+	return cmp.Or(x.shell(ctx, x.millrace, x.guide.check, `passwords cannot be read.*\s+mirror`), x.shell(ctx, x.millrace, x.guide.create, `events mirroring`),
+		x.shell(ctx, x.millrace, "millrace acl list; ! echo refused | millrace produce events", "User:mirror", "read-only mirror"))
+}
+
+func (x *migration) killBrokers(ctx context.Context) error {
+	if err := cmp.Or(crash(ctx, x.millrace.cluster.Nodes[0]), crash(ctx, x.kafka.cluster.Nodes[0]), crash(ctx, x.millrace.cluster.Nodes[1]), awaitInSync(ctx, x.kafka),
+		x.shell(ctx, x.kafka, "millrace topic create late -p 3 -c retention.ms=123456789"), commitAndAbort(ctx, x.kafka, 6, 30, 10, "events", "payments", "table", "late"),
+		awaitInSync(ctx, x.millrace)); err != nil {
+		return err
+	}
+	return cmp.Or(x.await(ctx, x.millrace, "millrace topic describe late; millrace mirror status --wait", "123456789"), x.shell(ctx, x.millrace, x.guide.verify, "same"))
+}
+
+func (x *migration) failOver(ctx context.Context) error {
+	x.streams.stop(syscall.SIGTERM)
+	for _, a := range x.consumers { // each is back in its group, so that it commits when it stops
+		if err := a.await(ctx, len(slices.Compact(a.values()))+100); err != nil {
+			return err
+		}
+		a.stop(syscall.SIGTERM)
+	}
+	time.Sleep(300 * time.Millisecond) // records that no group has read
+	if err := cmp.Or(x.stopLoad(), x.await(ctx, x.millrace, "! "+strings.TrimSpace(x.guide.failOver)+" --timeout 2s", "payments: a transaction is open"),
+		x.open.EndTransaction(ctx, kgo.TryAbort), x.shell(ctx, x.millrace, x.guide.failOver, "nothing is missing")); err != nil {
+		return err
+	}
+	for _, topic := range []string{"events", "payments", "table", "late", "orders", "moves", "counts"} {
+		if err := sameTopic(ctx, x.millrace, x.kafka, topic, topic == "table"); err != nil {
+			return err
+		}
+	}
+	x.kafka.cluster.Kill()
+	return x.shell(ctx, x.millrace, x.guide.remove)
+}
+
+func (x *migration) continueClients(ctx context.Context) error {
+	return cmp.Or(x.startStreams(x.millrace), x.produceWithAll(ctx, x.millrace, "events"), commitAndAbort(ctx, x.millrace, 3, 30, 10, "events"),
+		x.continueConsumers(ctx, x.millrace, "events", x.consumers))
+}
+
+func (x *migration) continueStreams(ctx context.Context) error {
+	if err := cmp.Or(x.order(ctx, x.millrace, orderCount/2), x.awaitCounts(ctx, x.millrace, orderCount)); err != nil {
+		return err
+	}
+	moved, all, err := readMoves(ctx, x.millrace, "orders", "moves", "moves-group")
+	return cmp.Or(err, judge(moved, all))
+}

@@ -1,0 +1,128 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/cmd/internal/broker"
+	"millrace/cmd/internal/s3server"
+)
+
+const tieredArea = "tiered storage"
+
+var objectStore = flag.String("object-store", s3server.Versity, "the S3 server of tiered storage: "+s3server.Versity+", or "+s3server.Seaweed+", which needs micromamba")
+
+// tiered reads a topic from a real S3 server, and restores a destroyed cluster from it.
+type tiered struct {
+	*procedure
+	store     *broker.Broker
+	at        *place
+	consumers []*application
+}
+
+func installTiered(ctx context.Context) (runner, error) {
+	if _, err := s3server.Install(ctx, *objectStore); err != nil {
+		return nil, err
+	}
+	return installProcedure(ctx, tieredArea, *objectStore, func(p *procedure) []stage {
+		x := &tiered{procedure: p}
+		return []stage{
+			{"the store is tested, and a wrong key is named", x.begin},
+			{"Java, librdkafka and franz-go read remote records while brokers and the store are killed", x.readCold},
+			{"a destroyed cluster is restored with the same contents", x.restore},
+			{"the groups continue where they were", func(ctx context.Context) error { return x.continueConsumers(ctx, x.at, "cold", x.consumers) }},
+		}
+	})
+}
+
+func (x *tiered) startCluster(ctx context.Context, name string) (err error) {
+	x.at, err = x.startMillrace(ctx, name, s3server.Environment, "remote.storage.url="+s3server.URL(x.store.Listen),
+		"remote.log.manager.fetch.max.bytes.per.second=1000000") // so that reads outlast the kills
+	return err
+}
+
+func (x *tiered) begin(ctx context.Context) (err error) {
+	if x.store, err = s3server.Start(ctx, *objectStore, x.dir); err != nil {
+		return err
+	}
+	x.cleanups = append(x.cleanups, func() { _ = x.store.Kill() })
+	if err = x.startCluster(ctx, "first"); err != nil {
+		return err
+	}
+	return cmp.Or(x.await(ctx, x.at, "millrace remote test"), x.shell(ctx, x.at, fmt.Sprintf(
+		"export %s AWS_SECRET_ACCESS_KEY=wrong; ! millrace recover bucket '%s' --data wrong --yes", s3server.Environment, s3server.URL(x.store.Listen)), "the secret access key is wrong"))
+}
+
+// awaitOnlyRemote waits until the leaders have no local records.
+func (x *tiered) awaitOnlyRemote(ctx context.Context) error {
+	return x.await(ctx, x.at, "millrace remote status --json", `"localBytes":\s*0\b`, `"pendingBytes":\s*0\b`)
+}
+
+func (x *tiered) readCold(ctx context.Context) error {
+	if err := cmp.Or(x.shell(ctx, x.at, "millrace topic create cold -p 3 -c segment.bytes=1048576; millrace topic create table -p 3 -c cleanup.policy=compact"),
+		commitAndAbort(ctx, x.at, 12, 300, 5000, "cold")); err != nil {
+		return err
+	}
+	want, err := sortedValues(ctx, x.at, "cold")
+	if err = cmp.Or(err, x.shell(ctx, x.at, "millrace config alter topic cold --set remote.storage.enable=true --set local.retention.ms=100"), crash(ctx, x.store)); err != nil {
+		return err
+	}
+	if err := x.awaitOnlyRemote(ctx); err != nil {
+		return err
+	}
+	if x.consumers, err = x.startConsumers(x.at, "cold"); err == nil {
+		err = cmp.Or(x.consumers[0].await(ctx, 1), crash(ctx, x.store), crash(ctx, x.at.cluster.Nodes[0]), crash(ctx, x.at.cluster.Nodes[1]), awaitInSync(ctx, x.at))
+	}
+	for _, a := range x.consumers {
+		if err == nil { // a group may read records twice after it has lost its coordinator
+			err = cmp.Or(a.await(ctx, len(want)), sameLines(a.name, slices.Compact(a.values()), want), awaitNoLag(ctx, x.at, a.name))
+		}
+		a.stop(syscall.SIGTERM)
+	}
+	return err
+}
+
+// awaitNoLag waits until a group has committed all but the last marker of each partition.
+func awaitNoLag(ctx context.Context, p *place, group string) error {
+	return until(ctx, "the group "+group+" has committed", func() (bool, error) {
+		return onClusterValue(p, func(c *cluster) (bool, error) {
+			ends, err := stableEnds(ctx, c, "cold")
+			for index, end := range ends["cold"] {
+				if at, err := committed(ctx, c, group, "cold", index); at < end.Offset-1 {
+					return false, err
+				}
+			}
+			return err == nil, err
+		})
+	})
+}
+
+func (x *tiered) restore(ctx context.Context) error {
+	contents := func() ([]string, error) {
+		log, err := contentsOf(ctx, x.at, "cold", kgo.ReadCommitted(), false)
+		table, failed := contentsOf(ctx, x.at, "table", kgo.ReadCommitted(), true)
+		return append(log, table...), cmp.Or(err, failed)
+	}
+	if err := cmp.Or(commitAndAbort(ctx, x.at, 3, 100, 10, "cold", "table"), x.shell(ctx, x.at,
+		"printf %064d 7 > backup.key; millrace user add alice --password-file backup.key; millrace backup --key-file backup.key")); err != nil {
+		return err
+	}
+	want, err := contents()
+	x.at.cluster.Kill()
+	if err = cmp.Or(err, os.RemoveAll(filepath.Join(x.dir, "first")), x.startCluster(ctx, "second")); err != nil {
+		return err
+	}
+	if err := x.shell(ctx, x.at, "millrace recover bucket --key-file backup.key --yes; millrace user list; millrace remote check", "alice"); err != nil {
+		return err
+	}
+	got, err := contents()
+	return cmp.Or(err, sameLines("the restored topics", got, want), x.produceWithAll(ctx, x.at, "cold"))
+}
