@@ -31,7 +31,7 @@ type committed struct {
 type lowering int8
 
 const (
-	lowersNone lowering = iota
+	_ lowering = iota // the zero value only raises offsets
 	// lowersCopies replaces an offset without a leader epoch, which a mirror has probably written.
 	lowersCopies
 	// lowersAny is for an offset that has gone back at the source.
