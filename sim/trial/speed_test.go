@@ -24,3 +24,15 @@ func BenchmarkSeeds(b *testing.B) {
 	b.ReportMetric(virtual.Seconds()/b.Elapsed().Seconds(), "x-real-time")
 	b.ReportMetric(float64(acked)/virtual.Seconds(), "acked/simulated-s")
 }
+
+// BenchmarkSeedsWithOtherSites is the same with an object store and a mirror in every run.
+func BenchmarkSeedsWithOtherSites(b *testing.B) {
+	for i := range b.N {
+		p := trial.DrawNodes(uint64(i)+1, 3)
+		p.Tier()
+		p.AddMirror()
+		if r := trial.Run(0, trial.Options{Plan: p}); r.Err != nil {
+			b.Fatalf("seed %d: %v", i+1, r.Err)
+		}
+	}
+}

@@ -20,7 +20,7 @@ func commandsOf(o options) (lines []string) {
 func TestSeedDecidesTheCases(t *testing.T) {
 	o := options{seed: 7, seeds: 1000, limit: 2000, jobs: 2}
 	got := commandsOf(o)
-	for _, want := range []string{"7000000-7000199 --twice", "7000200-7000999", "7001000-7001099 --beyond", "--some 10 --seed 7", "--seed 7 --rotate",
+	for _, want := range []string{"7000000-7000199 --twice", "7000200-7000999", "7001000-7001049 --tiering --mirror", "7001050-7001149 --beyond", "--some 10 --seed 7", "--seed 7 --rotate",
 		"EXCEPT='node node/store partition sim/trial wal cmd/millrace'", "EXCEPT='node/shard node'"} {
 		if !slices.ContainsFunc(got, func(line string) bool { return strings.Contains(line, want) }) {
 			t.Errorf("got commands %q, want one with %q", got, want)

@@ -34,9 +34,10 @@ type Service struct {
 	// standing is the result of the last check of the claim.
 	standing *host.Snapshot[standing]
 	// limits are those of uploads and downloads, in bytes per second.
-	limits *host.Snapshot[[2]int64]
-	turns  *tasks.Semaphore
-	checks *tasks.Jobs[Report]
+	limits   *host.Snapshot[[2]int64]
+	policies *host.Snapshot[policies]
+	turns    *tasks.Semaphore
+	checks   *tasks.Jobs[Report]
 	// unreadable counts the listed extents that were found missing or corrupt.
 	unreadable *host.Counter
 
@@ -74,6 +75,7 @@ func (s *Service) init() error {
 		BlockBytes: b.Config.RemoteBlockBytes, UploadParts: int((b.Budgets.Uploads + 8<<20 - 1) >> 23),
 		UploadRate: func() int64 { return s.limits.Load()[0] }, DownloadRate: func() int64 { return s.limits.Load()[1] },
 	})
+	s.policies = host.NewSnapshot(t, &policies{})
 	s.checks = tasks.NewJobs[Report](s.Client.Tasks)
 	budget := static.Int("remote.cache.bytes")
 	if !static.Set("remote.cache.bytes") {

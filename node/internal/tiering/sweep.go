@@ -135,8 +135,7 @@ func (w *worker) inspect(at led, e *remote.Extent, start int64, s *survey) error
 	if !remote.Unreadable(err) {
 		return err
 	}
-	// The next leader may have deleted it.
-	if err := core.AwaitEntry(w.Client.Tasks, at.Shard, at.Shard.ReadIndex()); err != nil || !at.Log.View().Remote.Has(e.Upload) {
+	if listed, err := w.stillListed(at, e.Upload); !listed {
 		return err
 	}
 	d := Damage{Topic: at.topic.Name, Partition: at.ID.Index, Start: start, End: e.End, Reason: err.Error()}
@@ -146,6 +145,19 @@ func (w *worker) inspect(at led, e *remote.Extent, start int64, s *survey) error
 	w.broker.Host.Log.Error("an object in remote storage is missing or corrupt", "topic", d.Topic, "partition", d.Partition,
 		"from", d.Start, "to", d.End, "repaired", d.Repaired, "reason", err)
 	return nil
+}
+
+// stillListed tells a lost object from one that the next leader has deleted, or the controller with its topic.
+func (w *worker) stillListed(at led, u remote.Upload) (bool, error) {
+	if err := core.AwaitEntry(w.Client.Tasks, at.Shard, at.Shard.ReadIndex()); err != nil {
+		return false, err
+	}
+	image, err := w.broker.Latest()
+	if err != nil {
+		return false, err
+	}
+	t, ok := image.TopicByID(at.ID.Topic)
+	return ok && t.Partitions[at.ID.Index].Shard == at.Shard.ID() && at.Log.View().Remote.Has(u), nil
 }
 
 // check compares all led partitions with the bucket, and on the active controller looks for deleted topics.

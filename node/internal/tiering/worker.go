@@ -9,6 +9,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
+	"millrace/node/ordered"
 	"millrace/node/store"
 	"millrace/node/tasks"
 	"millrace/partition"
@@ -41,9 +42,23 @@ type led struct {
 	view *partition.View
 }
 
+// policies caches policyOf for one image, because the scheduler visits every tiered topic at each interval.
+type policies struct {
+	image *catalog.Image
+	of    ordered.Map[catalog.ID, *policy]
+}
+
 func (s *Service) policyOf(image *catalog.Image, t *catalog.Topic) *policy {
-	b := s.broker
-	return &policy{b.TopicConfig(image, t), b.Layers(image).Int("remote.upload.max.wait.ms"), int64(s.Client.PartBytes()), cmp.Or(b.Config.RemoteExtents, 1024)}
+	b, known := s.broker, *s.policies.Load()
+	if known.image != image {
+		known = policies{image: image}
+	}
+	p, ok := known.of.Get(t.ID)
+	if !ok {
+		p = &policy{b.TopicConfig(image, t), b.Layers(image).Int("remote.upload.max.wait.ms"), int64(s.Client.PartBytes()), cmp.Or(b.Config.RemoteExtents, 1024)}
+		s.policies.Store(&policies{image, known.of.Set(t.ID, p)})
+	}
+	return p
 }
 
 // lookup finds a led partition. The caller fills in the policy.
