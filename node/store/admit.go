@@ -40,6 +40,8 @@ func admit(self *Identity, peers []int32, image *catalog.Image, hello peer.Hello
 		return nil
 	case hello.Cluster != "": // the catalog has admitted it, and this node will hear so
 		return fmt.Errorf("node %d %s", hello.Node, peer.NotYet)
+	case !known && !founder && !listsSelf(image, self): // the entries that this node still lacks may declare the peer lost
+		return fmt.Errorf("node %d %s", hello.Node, peer.NotYet)
 	case !known && !founder:
 		return errors.New(notMember(hello.Node, self.ClusterID, self.nodes()))
 	default:
@@ -49,6 +51,12 @@ func admit(self *Identity, peers []int32, image *catalog.Image, hello peer.Hello
 		return copied(registered, hello)
 	}
 	return nil
+}
+
+// listsSelf reports whether a node's metadata has caught up with the registration of its own data directory.
+func listsSelf(image *catalog.Image, self *Identity) bool {
+	b, ok := image.Broker(self.Node)
+	return ok && b.Directory == self.Directory
 }
 
 // replaced reports whether a data directory was declared lost, so that its broker may rejoin with a new one.

@@ -80,6 +80,8 @@ func TestFounding(t *testing.T) {
 func TestAdmission(t *testing.T) {
 	image, _ := catalog.Apply(catalog.Empty(), 1, catalog.RegisterBroker{Node: 2, Directory: catalog.ID{2}, Incarnation: catalog.ID{7}, Boots: 5})
 	self := &Identity{Node: 1, ClusterID: "c", Directory: catalog.ID{1}, Controllers: threeControllers()}
+	image, _ = catalog.Apply(image, 2, catalog.RegisterBroker{Node: 1, Directory: catalog.ID{1}, Incarnation: catalog.ID{6}, Boots: 1})
+	joined := &Identity{Node: 3, ClusterID: "c", Directory: catalog.ID{3}, Controllers: threeControllers()}
 	peers := []int32{1, 2, 3, 4}
 	for _, c := range []struct {
 		name  string
@@ -95,6 +97,7 @@ func TestAdmission(t *testing.T) {
 		{"an old copy", self, peer.Hello{Cluster: "c", Node: 2, Directory: [16]byte{2}, Incarnation: [16]byte{9}, Boots: 4}, "is an old copy"},
 		{"a clone", self, peer.Hello{Cluster: "c", Node: 2, Directory: [16]byte{2}, Incarnation: [16]byte{9}, Boots: 5}, "is a copy"},
 		{"no member", self, peer.Hello{Node: 4, Directory: [16]byte{4}, Boots: 1}, "is not a member"},
+		{"unknown to a node that is still catching up", joined, peer.Hello{Node: 4, Directory: [16]byte{4}, Boots: 1}, peer.NotYet},
 		{"a stranger", self, peer.Hello{Node: 5, Directory: [16]byte{5}, Boots: 1}, "is not in the peer list"},
 		{"anybody, before there is a cluster", &Identity{Node: 1}, peer.Hello{Cluster: "c", Node: 2, Directory: [16]byte{2}, Boots: 6}, ""},
 	} {

@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"bytes"
 	"context"
 	_ "embed"
 	"errors"
@@ -39,7 +38,7 @@ func Fetch(ctx context.Context) (*Jars, error) {
 	}
 	j := &Jars{filepath.Join(cache, "millrace", "kafka-"+Version)}
 	done := filepath.Join(j.dir, "complete")
-	if fetched, _ := os.ReadFile(done); bytes.Equal(fetched, pom) {
+	if _, err := os.Stat(done); err == nil {
 		return j, nil
 	}
 	if _, err := exec.LookPath("mvn"); err != nil {
@@ -60,7 +59,7 @@ func Fetch(ctx context.Context) (*Jars, error) {
 	if err := mvn.Run(); err != nil {
 		return nil, fmt.Errorf("fetching Kafka's jars with Maven: %w", err)
 	}
-	return j, os.WriteFile(done, pom, 0o644)
+	return j, os.WriteFile(done, nil, 0o644)
 }
 
 // Dir is the directory that holds the jars.
