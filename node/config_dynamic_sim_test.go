@@ -26,6 +26,7 @@ type dynamicCase struct {
 	nodes    int // 0 means 1
 	replicas int16
 	level    level.Level // 0 means the newest
+	tiered   bool        // the broker has an object store
 	run      func(*configWorld)
 }
 
@@ -69,6 +70,19 @@ var dynamicCases = map[string]dynamicCase{
 	"redpanda.key.subject.name.strategy":    {run: obeysStrategy("key")},
 	"redpanda.value.schema.id.validation":   {run: rejectsUnframed("true")},
 	"redpanda.value.subject.name.strategy":  {run: obeysStrategy("value")},
+
+	"local.retention.bytes":                         {tiered: true, run: offloadsAfter("0")},
+	"local.retention.ms":                            {tiered: true, run: offloadsAfter("1000")},
+	"remote.copy.lag.bytes":                         {tiered: true, run: holdsUpload("1000000", "1", "remote.copy.lag.ms", "3600000")},
+	"remote.copy.lag.ms":                            {tiered: true, run: holdsUpload("3600000", "1000")},
+	"remote.fetch.max.wait.ms":                      {tiered: true, run: obeysRemoteFetchWait},
+	"remote.list.offsets.request.timeout.ms":        {tiered: true, run: obeysRemoteListTimeout},
+	"remote.log.copy.disable":                       {tiered: true, run: holdsUpload("true", "false")},
+	"remote.log.delete.on.disable":                  {tiered: true, run: obeysDeleteOnDisable},
+	"remote.log.manager.copy.max.bytes.per.second":  {tiered: true, run: obeysUploadRate},
+	"remote.log.manager.fetch.max.bytes.per.second": {tiered: true, run: obeysDownloadRate},
+	"remote.storage.enable":                         {tiered: true, run: obeysRemoteEnable},
+	"remote.upload.max.wait.ms":                     {tiered: true, run: obeysUploadWait},
 
 	"balance.enable":                      {nodes: 3, run: obeysBalance},
 	"balance.leader.racks":                {nodes: 3, replicas: 3, run: obeysLeaderRacks},
@@ -120,7 +134,7 @@ var dynamicCases = map[string]dynamicCase{
 // says that it has no effect. Security settings have their own tests, with real TLS.
 func TestEveryDynamicConfigIsObeyed(t *testing.T) {
 	run := func(kind catalog.ResourceType, resource, name string, k config.Key) {
-		if strings.Contains(k.Doc, "has no effect") || k.Name == "remote.storage.enable" || config.Security(name) {
+		if strings.Contains(k.Doc, "has no effect") || config.Security(name) {
 			return
 		}
 		t.Run(map[string]string{"": "brokers", "t": "topic", "g": "group"}[resource]+"/"+name, func(t *testing.T) {
@@ -155,7 +169,11 @@ func TestEveryDynamicConfigIsObeyed(t *testing.T) {
 }
 
 func (c dynamicCase) runFor(kind catalog.ResourceType, resource, name string) error {
-	return runConfigWorldAt(c.level, max(c.nodes, 1), map[string]string{"offsets.topic.replication.factor": "1"}, func(x *configWorld) {
+	properties := map[string]string{"offsets.topic.replication.factor": "1"}
+	if c.tiered {
+		properties[config.RemoteURL], properties["remote.log.manager.task.interval.ms"] = "s3://simulated", "500"
+	}
+	return runConfigWorldAt(c.level, max(c.nodes, 1), properties, func(x *configWorld) {
 		x.set = func(value string) { x.alter(kind, resource, name, value) }
 		x.c.SetReplicas(max(c.replicas, 1))
 		x.must(x.createTopic("t", 2))

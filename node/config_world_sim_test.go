@@ -11,6 +11,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"
+	"millrace/node/config"
 	"millrace/node/level"
 	"millrace/partition"
 	"millrace/partition/batch"
@@ -19,6 +20,7 @@ import (
 // configWorld is a simulated cluster in which a test changes configs and observes the effect through the protocol.
 type configWorld struct {
 	*simBrokers
+	bucket memoryBucket
 	// set changes the config under test.
 	set func(value string)
 }
@@ -37,10 +39,15 @@ func runConfigWorldAt(at level.Level, nodes int, properties map[string]string, r
 		"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
 	}
 	maps.Copy(all, properties)
-	x := &configWorld{simBrokers: newSimBrokers(1, time.Hour, nodes, node.Config{
+	x := &configWorld{}
+	c := node.Config{
 		Lanes: 1, CheckpointInterval: time.Second, WALFirstBytes: 64 << 10, WALFileBytes: 4 << 20, Properties: all, Level: at,
 		SchemaDecoder: parseOrderSchema,
-	})}
+	}
+	if all[config.RemoteURL] != "" {
+		c.Bucket = &x.bucket
+	}
+	x.simBrokers = newSimBrokers(1, time.Hour, nodes, c)
 	return x.drive(10*time.Second, func() (err error) {
 		defer func() {
 			switch r := recover().(type) {

@@ -28,6 +28,8 @@ func TestRegisteredNumbers(t *testing.T) {
 		"registry: call +22", "registry: call +23", "registry: call +24",
 		"shares: call +27", "shares: call +28", "shares: call +29",
 		"deadletters: call +25",
+		"tiering: call +40", "backup: call +41",
+		"mirror: call +42", "mirror: call +43", "mirror: call +44", "mirror: call +45",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

@@ -101,7 +101,7 @@ func TestKindsOfLaterReleases(t *testing.T) {
 	b := append(beginEntry(nil, 1), newestKind+1, 0, 0, 0, headSize+8, 0, 0, 0)
 	b = append(b, make([]byte, headSize)...)
 	endEntry(b, 1)
-	if _, _, err := decodeRecords(b); err == nil || errors.Is(err, errMalformed) || !strings.Contains(err.Error(), "kind 25") {
+	if _, _, err := decodeRecords(b); err == nil || errors.Is(err, errMalformed) || !strings.Contains(err.Error(), "kind 27") {
 		t.Errorf("a record of a later release: %v", err)
 	}
 	b[entryHeaderSize+4] = 7

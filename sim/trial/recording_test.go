@@ -112,7 +112,7 @@ func TestFailuresAreExplained(t *testing.T) {
 			}
 			s, ok := call.Fun.(*ast.SelectorExpr)
 			literal, ok2 := call.Args[0].(*ast.BasicLit)
-			if !ok || !ok2 || s.Sel.Name != "failf" {
+			if !ok || !ok2 || s.Sel.Name != "failf" && s.Sel.Name != "eventually" {
 				return true
 			}
 			format, err := strconv.Unquote(literal.Value)

@@ -116,7 +116,7 @@ func (t *trial) eventually(what string, attempt func() error) bool {
 			return true
 		}
 		if clock.Now() > deadline {
-			t.failf("%s, after %v: %w", what, patience, err)
+			t.failf("%s (%v): %w", what, patience, err)
 			return false
 		}
 		clock.Sleep(pause)
