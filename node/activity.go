@@ -22,4 +22,4 @@ const (
 )
 
 // KeepHistory makes the broker sample its totals, and keep them for an hour. Call it at most once, right after Start.
-func (b *Broker) KeepHistory() { b.features.activity.KeepHistory() }
+func (b *Broker) KeepHistory() { partsOf(b).features.activity.KeepHistory() }

@@ -152,7 +152,7 @@ func TestDynamicConfigsOfAllKinds(t *testing.T) {
 func TestMeantBroker(t *testing.T) {
 	b := newBroker(t)
 	r := dialRaw(t, b)
-	own, other, empty := b.core.Store.Catalog().ClusterID, "other", ""
+	own, other, empty := partsOf(b).core.Store.Catalog().ClusterID, "other", ""
 	for _, c := range []struct {
 		cluster *string
 		node    int32

@@ -91,7 +91,7 @@ func TestAuditOfIdempotentProducers(t *testing.T) {
 func TestAuditOfVoters(t *testing.T) {
 	var audit auditLog
 	b := startCluster(t, 3, nil, func(c *Config) { c.Audit = audit.write })[0].Broker
-	two, _ := b.core.Store.Catalog().Broker(2)
+	two, _ := partsOf(b).core.Store.Catalog().Broker(2)
 	for range 2 { // the second one fails
 		ask[*wire.RemoveRaftVoterResponse](dialRaw(t, b), &wire.RemoveRaftVoterRequest{VoterId: 2, VoterDirectoryId: wire.UUID(two.Directory)}, 0)
 	}

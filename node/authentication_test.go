@@ -49,7 +49,7 @@ func TestUnauthenticatedClientsRetainLittle(t *testing.T) {
 	b, _ := startBroker(t, t.TempDir(), loginConfig(t))
 	heap := func() int64 {
 		var m runtime.MemStats
-		b.core.Host.Buffers.Trim()
+		partsOf(b).core.Host.Buffers.Trim()
 		runtime.GC()
 		runtime.GC()
 		runtime.ReadMemStats(&m)

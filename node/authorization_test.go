@@ -37,7 +37,7 @@ func guardedBroker(t testing.TB) *Broker {
 
 func allow(t testing.TB, b *Broker, from string, to access.Operation, on access.Resource, name string) catalog.ID {
 	t.Helper()
-	id := b.core.Topics.NewID()
+	id := partsOf(b).core.Topics.NewID()
 	setACLs(t, b, catalog.SetACLs{Add: []catalog.ACL{{ID: id, Entry: access.Entry{
 		Resource: on, Pattern: access.Literal, Name: name, Principal: access.Anonymous, Host: from, Operation: to, Allow: true}}}})
 	return id
@@ -45,7 +45,7 @@ func allow(t testing.TB, b *Broker, from string, to access.Operation, on access.
 
 func setACLs(t testing.TB, b *Broker, c catalog.SetACLs) {
 	t.Helper()
-	if r := b.core.Store.Change(c, b.core.Host.Clock.Now().Add(10*time.Second)); r.Error != wire.ErrNone {
+	if r := partsOf(b).core.Store.Change(c, partsOf(b).core.Host.Clock.Now().Add(10*time.Second)); r.Error != wire.ErrNone {
 		t.Fatal(r)
 	}
 }
@@ -210,7 +210,7 @@ func (a *told) look(v reflect.Value, id wire.UUID) {
 func TestStrangersGetNowhere(t *testing.T) {
 	b := guardedBroker(t)
 	makeTopic(t, newClient(t, b), secret, 1)
-	before := b.core.Store.Catalog()
+	before := partsOf(b).core.Store.Catalog()
 	topic, _ := before.Topic(secret)
 	id := wire.UUID(topic.ID)
 	r := dialFrom(t, b, strangerHost)
@@ -230,11 +230,11 @@ func TestStrangersGetNowhere(t *testing.T) {
 			}
 		}
 	}
-	after := b.core.Store.Catalog()
+	after := partsOf(b).core.Store.Catalog()
 	ordered.Diff(before.Topics, after.Topics, func(name ordered.String, _, _ **catalog.Topic) { t.Errorf("topic %s was changed", name) })
 	ordered.Diff(before.Resources, after.Resources, func(name ordered.String, _, _ **catalog.Resource) { t.Errorf("configs of %s were changed", name) })
 	ordered.Diff(before.ACLs, after.ACLs, func(catalog.ID, **catalog.ACL, **catalog.ACL) { t.Error("access entries were changed") })
-	if at, code := b.core.Store.Lookup(topic.ID, 0); code != wire.ErrNone || at.Log.View().End != 0 {
+	if at, code := partsOf(b).core.Store.Lookup(topic.ID, 0); code != wire.ErrNone || at.Log.View().End != 0 {
 		t.Errorf("the topic was written to: %v", code)
 	}
 }
@@ -244,9 +244,9 @@ func TestNobodyMayDoNothing(t *testing.T) {
 	b := guardedBroker(t)
 	allow(t, b, access.Anything, access.Describe, access.Cluster, access.ClusterName)
 	makes := func(c *core.Request, name string) wire.ErrorCode {
-		return b.core.Topics.Create(c, catalog.CreateTopic{Name: name, Partitions: 1, Replication: 1}, b.core.Host.Clock.Now().Add(10*time.Second)).Error
+		return partsOf(b).core.Topics.Create(c, catalog.CreateTopic{Name: name, Partitions: 1, Replication: 1}, partsOf(b).core.Host.Clock.Now().Add(10*time.Second)).Error
 	}
-	nobody, own := &core.Request{Broker: b.core}, b.core.InternalRequest()
+	nobody, own := &core.Request{Broker: partsOf(b).core}, partsOf(b).core.InternalRequest()
 	if nobody.Unrestricted() || nobody.Authorized(core.OnCluster(access.Describe)) || nobody.AllowedOnAny(access.Write, access.Topic) || nobody.AuthorizedClusterOperations() != 0 {
 		t.Error("nobody has rights")
 	}

@@ -97,7 +97,7 @@ func TestConnectionBoundsChangeAtRuntime(t *testing.T) {
 			t.Errorf("after %s=%s a connection more is let in", step.config, step.value)
 		}
 		other.conn.Close()
-		for b.core.Server.Numbers.Connections.Load() > 1 {
+		for partsOf(b).core.Server.Numbers.Connections.Load() > 1 {
 			time.Sleep(time.Millisecond)
 		}
 	}
@@ -129,13 +129,13 @@ func TestCleaningChangesAtRuntime(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for ctx := testContext(t); b.core.Store.Cleaned().Removed.Load() < 2; time.Sleep(time.Millisecond) {
+	for ctx := testContext(t); partsOf(b).core.Store.Cleaned().Removed.Load() < 2; time.Sleep(time.Millisecond) {
 		if ctx.Err() != nil {
 			t.Fatal("nothing was compacted")
 		}
 	}
 	want := store.Cleaning{Every: 10 * time.Millisecond, Rate: 1e9, Memory: 2 << 20, Threads: 2}
-	if got := b.core.StoreOptions().Cleaning(b.core.Store.Catalog()); got != want {
+	if got := partsOf(b).core.StoreOptions().Cleaning(partsOf(b).core.Store.Catalog()); got != want {
 		t.Errorf("%+v is in force, want %+v", got, want)
 	}
 }

@@ -68,7 +68,7 @@ func TestDelegationTokens(t *testing.T) {
 	if _, err := byToken(made.HMAC).BrokerMetadata(ctx); err == nil {
 		t.Error("the token is taken after its end")
 	}
-	if _, ok := b.core.Store.Catalog().TokenOf(made.HMAC); ok {
+	if _, ok := partsOf(b).core.Store.Catalog().TokenOf(made.HMAC); ok {
 		t.Error("it is still there")
 	}
 }
@@ -126,7 +126,7 @@ func TestTokenRefusals(t *testing.T) {
 	if good.MaxTimestampMs-good.IssueTimestampMs != 7*24*time.Hour.Milliseconds() {
 		t.Errorf("a token holds for %d ms at most", good.MaxTimestampMs-good.IssueTimestampMs)
 	}
-	for b.core.Host.Clock.Wall().UnixMilli() <= ended.ExpiryTimestampMs {
+	for partsOf(b).core.Host.Clock.Wall().UnixMilli() <= ended.ExpiryTimestampMs {
 		time.Sleep(time.Millisecond)
 	}
 	for _, c := range []struct {
@@ -176,7 +176,7 @@ func TestWhoSeesTokens(t *testing.T) {
 	if a, b, c, d := sees(bob), sees(eve), sees(kim), sees(kim, "bob"); a != 1 || b != 0 || c != 2 || d != 1 {
 		t.Errorf("bob sees %d tokens, eve %d, kim %d and %d of bob's", a, b, c, d)
 	}
-	id := b.core.Topics.NewID()
+	id := partsOf(b).core.Topics.NewID()
 	setACLs(t, b, catalog.SetACLs{Add: []catalog.ACL{{ID: id, Entry: access.Entry{Resource: access.User, Pattern: access.Literal,
 		Name: "User:bob", Principal: "User:eve", Host: access.Anything, Operation: access.DescribeTokens, Allow: true}}}})
 	if n := sees(eve); n != 1 {

@@ -31,14 +31,14 @@ func TestThePresentEpochEndsWhereTheLogDoes(t *testing.T) {
 	makeTopic(t, newClient(t, b), "t", 1)
 	r := dialRaw(t, b)
 	ask[*wire.ProduceResponse](r, produceRequest("t", -1, rawBatch(3, nil)), 9)
-	topic, _ := b.core.Store.Catalog().Topic("t")
-	first := b.core.Cluster.Leadership(b.core.Cluster.LiveBrokers(b.core.Store.Catalog()), topic, 0).Epoch
+	topic, _ := partsOf(b).core.Store.Catalog().Topic("t")
+	first := partsOf(b).core.Cluster.Leadership(partsOf(b).core.Cluster.LiveBrokers(partsOf(b).core.Store.Catalog()), topic, 0).Epoch
 	stop()
 	for range 2 { // so that there is an epoch without records between
 		b, stop = startBroker(t, dir, testConfig())
-		topic, _ = b.core.Store.Catalog().Topic("t")
+		topic, _ = partsOf(b).core.Store.Catalog().Topic("t")
 		r = dialRaw(t, b)
-		now := b.core.Cluster.Leadership(b.core.Cluster.LiveBrokers(b.core.Store.Catalog()), topic, 0).Epoch
+		now := partsOf(b).core.Cluster.Leadership(partsOf(b).core.Cluster.LiveBrokers(partsOf(b).core.Store.Catalog()), topic, 0).Epoch
 		for _, c := range []struct {
 			asked, epoch int32
 			end          int64
@@ -65,8 +65,8 @@ func TestADivergingFetchTellsTheOffsetsOfTheLog(t *testing.T) {
 	makeTopic(t, newClient(t, b), "t", 1)
 	r := dialRaw(t, b)
 	ask[*wire.ProduceResponse](r, produceRequest("t", -1, rawBatch(3, nil)), 9)
-	topic, _ := b.core.Store.Catalog().Topic("t")
-	epoch := b.core.Cluster.Leadership(b.core.Cluster.LiveBrokers(b.core.Store.Catalog()), topic, 0).Epoch
+	topic, _ := partsOf(b).core.Store.Catalog().Topic("t")
+	epoch := partsOf(b).core.Cluster.Leadership(partsOf(b).core.Cluster.LiveBrokers(partsOf(b).core.Store.Catalog()), topic, 0).Epoch
 	q := fetchRequest("t", 5, 0)
 	q.Topics[0].Partitions[0].LastFetchedEpoch = epoch
 	a := ask[*wire.FetchResponse](r, q, 12).Responses[0].Partitions[0]

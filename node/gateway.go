@@ -5,18 +5,13 @@ import (
 
 	"millrace/node/access"
 	"millrace/node/host"
-	"millrace/node/internal/admin"
 	"millrace/node/internal/core"
 	"millrace/node/internal/security"
 )
 
 // Gateway lets the HTTP server authenticate its clients and act on their behalf, under the broker's ACLs, quotas, connection limits
 // and audit log. Its methods are safe to call from any task.
-type Gateway struct {
-	core     *core.Broker
-	security *security.Service
-	admin    *admin.Service
-}
+type Gateway struct{ b *Broker }
 
 // Login is the result of authentication over HTTP.
 type Login = security.Login
@@ -25,85 +20,91 @@ type Login = security.Login
 const HTTPClientID = core.HTTPClientID
 
 // Gateway returns the broker's interface for the HTTP server.
-func (b *Broker) Gateway() Gateway { return Gateway{b.core, b.features.security, b.features.admin} }
+func (b *Broker) Gateway() Gateway { return Gateway{b} }
 
 // InstanceHeader is the header of a 401 response that holds RegistryAddress.Instance.
 const InstanceHeader = "Millrace-Instance"
 
 // AnnounceRegistry makes the broker tell Kafka clients where it serves the Schema Registry.
-func (g Gateway) AnnounceRegistry(at RegistryAddress) { g.admin.AnnounceRegistry(at) }
+func (g Gateway) AnnounceRegistry(at RegistryAddress) {
+	partsOf(g.b).features.admin.AnnounceRegistry(at)
+}
 
 // Secured reports whether HTTP clients must authenticate: a listener requires authentication, or there is an authorizer.
-func (g Gateway) Secured() bool { return g.core.Secured() }
+func (g Gateway) Secured() bool { return partsOf(g.b).core.Secured() }
 
 // Authenticate verifies a password, or a bearer token if name is empty, for a client at "host:port". A failure is counted, audited
 // and delayed as over SASL.
 func (g Gateway) Authenticate(remote, name, secret string) (*Login, error) {
-	return g.security.Authenticate(remote, name, secret)
+	return partsOf(g.b).features.security.Authenticate(remote, name, secret)
 }
 
 // Valid reports whether a login has not expired, and its password has neither changed nor been deleted. It is cheap.
-func (g Gateway) Valid(l *Login) bool { return g.security.Valid(l) }
+func (g Gateway) Valid(l *Login) bool { return partsOf(g.b).features.security.Valid(l) }
 
 // Seal returns a text for a session cookie, which every broker of the cluster accepts for at most lifetime.
 func (g Gateway) Seal(l *Login, lifetime time.Duration) (string, error) {
-	return g.security.Seal(l, lifetime)
+	return partsOf(g.b).features.security.Seal(l, lifetime)
 }
 
 // Unseal restores a sealed login that is still valid.
-func (g Gateway) Unseal(text string) (*Login, bool) { return g.security.Unseal(text) }
+func (g Gateway) Unseal(text string) (*Login, bool) {
+	return partsOf(g.b).features.security.Unseal(text)
+}
 
 // Allowed evaluates the ACLs without auditing.
 func (g Gateway) Allowed(who *access.Who, to access.Operation, on access.Resource, name string) bool {
-	return g.core.Allows(who, core.On(on, to, name))
+	return partsOf(g.b).core.Allows(who, core.On(on, to, name))
 }
 
 // AuditDenial records that a client of the route api lacks a permission.
 func (g Gateway) AuditDenial(who *access.Who, api string, to access.Operation, on access.Resource, name string) {
-	g.core.AuditHTTPDenial(who, api, core.On(on, to, name))
+	partsOf(g.b).core.AuditHTTPDenial(who, api, core.On(on, to, name))
 }
 
 // AuditChange records a change that a client of the route api made under a permission.
 func (g Gateway) AuditChange(who *access.Who, api string, to access.Operation, on access.Resource, name, change string) {
-	g.core.AuditHTTPChange(who, api, core.On(on, to, name), change)
+	partsOf(g.b).core.AuditHTTPChange(who, api, core.On(on, to, name), change)
 }
 
 // Serve serves the Kafka protocol on a connection for an authenticated client. It takes over the connection, also when a limit
 // rejects it.
-func (g Gateway) Serve(c host.Conn, who *access.Who) error { return g.core.ServeAs(c, who) }
+func (g Gateway) Serve(c host.Conn, who *access.Who) error { return partsOf(g.b).core.ServeAs(c, who) }
 
 // CanDial returns an error if the cluster has other brokers, and its feature level is too low for Dial and DialHTTP.
-func (g Gateway) CanDial() error { return g.core.CanDelegate() }
+func (g Gateway) CanDial() error { return partsOf(g.b).core.CanDelegate() }
 
 // Dial is Serve on another broker, which is reached through its peer listener.
 func (g Gateway) Dial(node int32, who *access.Who) (host.Conn, error) {
-	return g.core.DialAs(node, who)
+	return partsOf(g.b).core.DialAs(node, who)
 }
 
 // DialHTTP returns a connection whose other end goes to the OnRelayed function of another broker.
-func (g Gateway) DialHTTP(node int32) (host.Conn, error) { return g.core.DialHTTP(node) }
+func (g Gateway) DialHTTP(node int32) (host.Conn, error) { return partsOf(g.b).core.DialHTTP(node) }
 
 // OnRelayed sets the function that takes over connections from DialHTTP. They must be closed before the broker can stop.
-func (g Gateway) OnRelayed(serve func(host.Conn)) { g.core.OnRelayed(serve) }
+func (g Gateway) OnRelayed(serve func(host.Conn)) { partsOf(g.b).core.OnRelayed(serve) }
 
 // Seed returns an address that BrokerAt resolves to this broker.
-func (g Gateway) Seed() string { return core.NodeAddress(g.core.Config.NodeID) }
+func (g Gateway) Seed() string { return core.NodeAddress(partsOf(g.b).core.Config.NodeID) }
 
 // BrokerAt resolves an address from a response on a connection of Serve or Dial.
-func (g Gateway) BrokerAt(addr string) (node int32, ok bool) { return g.core.BrokerAt(addr) }
+func (g Gateway) BrokerAt(addr string) (node int32, ok bool) { return partsOf(g.b).core.BrokerAt(addr) }
 
 // Metadata returns a comparable value that changes with the cluster's topics, configs, ACLs and brokers.
-func (g Gateway) Metadata() any { return g.core.Store.Catalog() }
+func (g Gateway) Metadata() any { return partsOf(g.b).core.Store.Catalog() }
 
 // MaxMessageBytes returns a topic's max.message.bytes, or false if this broker does not know the topic.
 func (g Gateway) MaxMessageBytes(topic string) (int, bool) {
-	image := g.core.Store.Catalog()
+	image := partsOf(g.b).core.Store.Catalog()
 	t, ok := image.Topic(topic)
 	if !ok {
 		return 0, false
 	}
-	return g.core.MaxMessageBytes(image, t), true
+	return partsOf(g.b).core.MaxMessageBytes(image, t), true
 }
 
 // Clock returns the clock of the deadlines of connections.
-func (g Gateway) Clock() host.Clock { return g.core.Host.Clock }
+//
+//go:noinline
+func (g Gateway) Clock() host.Clock { return partsOf(g.b).core.Host.Clock }

@@ -68,7 +68,7 @@ func TestLagIsToldAndMeasured(t *testing.T) {
 	}
 
 	b := nodes[coordinator-1].Broker
-	m := b.features.groups.NewLagMeter()
+	m := partsOf(b).features.groups.NewLagMeter()
 	report := m.Round()
 	if len(report.Lags) != 6 || m.CachedTimes() != 5 || fmt.Sprint(report.Counts) != "[{classic Empty 1}]" {
 		t.Fatalf("%+v, times %v", report, m.CachedTimes())
@@ -111,7 +111,7 @@ func runLag(t *testing.T) error {
 	for i := range 10 { // record i is 100 - 10 i minutes old
 		produce(t, cl, &kgo.Record{Topic: "t", Value: []byte("v"), Timestamp: now.Add(time.Duration(10*i-100) * time.Minute)})
 	}
-	m := b.features.groups.NewLagMeter()
+	m := partsOf(b).features.groups.NewLagMeter()
 	is := func(records, minutes int64) error {
 		lags := m.Round().Lags
 		if len(lags) != 1 || lags[0].Records() != records || int64(lags[0].Seconds+1)/60 != minutes {

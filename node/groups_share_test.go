@@ -54,7 +54,7 @@ func TestShareGroupAdministration(t *testing.T) {
 		t.Errorf("offsets: got %+v, want -1 and 0", p)
 	}
 	key := share.Key{Group: "g", Topic: mustTopic(t, b, "jobs"), Partition: 1}
-	if s, code := b.features.groups.Subscription(key, b.core.Host.Clock.Now().Add(time.Minute)); code != wire.ErrNone || s.Start != 0 {
+	if s, code := partsOf(b).features.groups.Subscription(key, partsOf(b).core.Host.Clock.Now().Add(time.Minute)); code != wire.ErrNone || s.Start != 0 {
 		t.Errorf("subscription: got %+v, %v; want start 0", s, code)
 	}
 	remove := &wire.DeleteShareGroupOffsetsRequest{GroupId: "g", Topics: []wire.DeleteShareGroupOffsetsRequestTopic{{TopicName: "jobs"}}}

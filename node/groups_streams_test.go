@@ -44,7 +44,7 @@ func TestStreamsTopicsAreCreatedWithTheMembersACLs(t *testing.T) {
 	}
 	changelog.ReplicationFactor = 0
 	join("app")
-	if topic, ok := b.core.Store.Catalog().Topic("log"); !ok || len(topic.Partitions) != 2 || len(topic.Configs) != 1 {
+	if topic, ok := partsOf(b).core.Store.Catalog().Topic("log"); !ok || len(topic.Partitions) != 2 || len(topic.Configs) != 1 {
 		t.Errorf("got %+v, want a compacted changelog with 2 partitions", topic)
 	}
 }

@@ -194,7 +194,7 @@ func TestASmallRequestEarnsNoLargeAnswer(t *testing.T) {
 
 func mustTopic(t *testing.T, b *Broker, name string) [16]byte {
 	t.Helper()
-	topic, ok := b.core.Store.Catalog().Topic(name)
+	topic, ok := partsOf(b).core.Store.Catalog().Topic(name)
 	if !ok {
 		t.Fatalf("no topic %s", name)
 	}

@@ -14,7 +14,7 @@ import (
 
 // HeldTo returns the applied end of this node's replica of a partition, or -1 without one.
 func (b *Broker) HeldTo(topic wire.UUID, index int32) int64 {
-	found, code := b.core.Store.Follow(topic, index)
+	found, code := partsOf(b).core.Store.Follow(topic, index)
 	if code != wire.ErrNone {
 		return -1
 	}
@@ -23,24 +23,24 @@ func (b *Broker) HeldTo(topic wire.UUID, index int32) int64 {
 
 // Whole reports whether the local replica of a partition has no gaps between its start and its end.
 func (b *Broker) Whole(topic wire.UUID, index int32) bool {
-	found, code := b.core.Store.Follow(topic, index)
+	found, code := partsOf(b).core.Store.Follow(topic, index)
 	return code == wire.ErrNone && found.Log.Whole()
 }
 
 // Reached reports whether a peer has accepted a connection from this broker since it started, and so knows of this start.
 func (b *Broker) Reached(node int32) bool {
-	links := b.core.Store.Links()
+	links := partsOf(b).core.Store.Links()
 	return links != nil && slices.ContainsFunc(links.Numbers(), func(n peer.Numbers) bool {
 		return n.Node == node && slices.ContainsFunc(n.Streams, func(s peer.StreamNumbers) bool { return s.Connections > 0 })
 	})
 }
 
 // Newest returns the broker's newest catalog image, for external observers.
-func Newest(b *Broker) *catalog.Image { return b.core.Store.Newest() }
+func Newest(b *Broker) *catalog.Image { return partsOf(b).core.Store.Newest() }
 
 // Queues returns the applied queues of the local replica of a partition, for external observers.
 func Queues(b *Broker, topic wire.UUID, index int32) (*queue.Set, wire.ErrorCode) {
-	found, code := b.core.Store.Follow(topic, index)
+	found, code := partsOf(b).core.Store.Follow(topic, index)
 	if code != wire.ErrNone {
 		return nil, code
 	}
@@ -50,23 +50,23 @@ func Queues(b *Broker, topic wire.UUID, index int32) (*queue.Set, wire.ErrorCode
 // Stage returns the state of a partition's migration into or out of a local shard, for external observers. place is nil if the
 // shard does not hold the partition; leads is set if this broker leads the shard.
 func Stage(b *Broker, in uint64, id partition.ID) (place *shard.Place, leads bool) {
-	return b.core.Store.Look(in, id)
+	return partsOf(b).core.Store.Look(in, id)
 }
 
 // Transfer transfers the leadership of a partition, and of all others in its shard, to another broker; -1 selects the most
 // up-to-date replica. It returns false if this broker is not the leader, and does not wait for the outcome.
 func (b *Broker) Transfer(topic wire.UUID, index, to int32) bool {
-	found, code := b.core.Store.Lookup(topic, index)
+	found, code := partsOf(b).core.Store.Lookup(topic, index)
 	if code != wire.ErrNone {
 		return false
 	}
-	b.core.Store.Transfer(found.Shard.ID(), to)
+	partsOf(b).core.Store.Transfer(found.Shard.ID(), to)
 	return true
 }
 
 // RemoteList returns what the local replica of a partition lists in the object store, for external observers.
 func RemoteList(b *Broker, id partition.ID) *remote.List {
-	at, code := b.core.Store.Follow(id.Topic, id.Index)
+	at, code := partsOf(b).core.Store.Follow(id.Topic, id.Index)
 	if code != wire.ErrNone {
 		return nil
 	}
@@ -75,6 +75,6 @@ func RemoteList(b *Broker, id partition.ID) *remote.List {
 
 // RemoteCacheBytes returns the memory of cold reads on a broker with an object store. Only its own tasks may call it.
 func RemoteCacheBytes(b *Broker) int64 {
-	bytes, _ := b.core.RemoteCache.Usage()
+	bytes, _ := partsOf(b).core.RemoteCache.Usage()
 	return bytes
 }

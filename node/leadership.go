@@ -19,13 +19,13 @@ type Leadership struct {
 
 // LeadershipOf returns what a broker tells clients about a partition, or false if it does not know the partition.
 func LeadershipOf(b *Broker, topic string, index int32) (Leadership, bool) {
-	image := b.core.Store.Catalog()
+	image := partsOf(b).core.Store.Catalog()
 	t, ok := image.Topic(topic)
 	if !ok || index < 0 || int(index) >= len(t.Partitions) {
 		return Leadership{Leader: -1}, false
 	}
 	p := t.Partitions[index]
-	leader, _, inSync, _ := b.core.Store.PartitionLeader(t, int(index))
+	leader, _, inSync, _ := partsOf(b).core.Store.PartitionLeader(t, int(index))
 	if !Serves(b, leader) {
 		leader = -1
 	}
@@ -34,15 +34,17 @@ func LeadershipOf(b *Broker, topic string, index int32) (Leadership, bool) {
 
 // Serves reports whether b lists a broker in its metadata responses.
 func Serves(b *Broker, broker int32) bool {
-	return slices.Contains(b.core.Cluster.LiveBrokers(b.core.Store.Catalog()), broker)
+	return slices.Contains(partsOf(b).core.Cluster.LiveBrokers(partsOf(b).core.Store.Catalog()), broker)
 }
 
 // KeepLeadership sets whether a broker keeps the leadership of a shard instead of returning it to the preferred leader. It is for
 // tests that place leaders, and lasts until the broker stops.
-func KeepLeadership(b *Broker, shard uint64, keep bool) { b.core.Store.KeepLeadership(shard, keep) }
+func KeepLeadership(b *Broker, shard uint64, keep bool) {
+	partsOf(b).core.Store.KeepLeadership(shard, keep)
+}
 
 // ReleaseLeadership undoes KeepLeadership for all shards.
-func ReleaseLeadership(b *Broker) { b.core.Store.ReleaseLeadership() }
+func ReleaseLeadership(b *Broker) { partsOf(b).core.Store.ReleaseLeadership() }
 
 // TopicPartition names a partition.
 type TopicPartition struct {
@@ -53,12 +55,12 @@ type TopicPartition struct {
 // CoordinatorPartition returns the partition whose leader coordinates a key of a FindCoordinator key type. It creates the internal
 // topic if necessary, and returns wire.ErrCoordinatorNotAvailable if that is not possible at the moment.
 func CoordinatorPartition(b *Broker, keyType int8, key string) (TopicPartition, error) {
-	kind, ok := b.core.CoordinatorType(keyType)
+	kind, ok := partsOf(b).core.CoordinatorType(keyType)
 	if !ok {
 		return TopicPartition{}, fmt.Errorf("unknown coordinator type %d", keyType)
 	}
 	if kind.Partitions() == 0 {
-		if code, _ := kind.Prepare(b.core.InternalRequest()); code != wire.ErrNone {
+		if code, _ := kind.Prepare(partsOf(b).core.InternalRequest()); code != wire.ErrNone {
 			return TopicPartition{}, code
 		}
 	}

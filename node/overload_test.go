@@ -39,7 +39,7 @@ func TestSlowReadersHoldNoMoreThanTheBudget(t *testing.T) {
 	}
 	most := int64(0)
 	for end := time.Now().Add(300 * time.Millisecond); time.Now().Before(end); time.Sleep(time.Millisecond) {
-		most = max(most, b.core.Server.Answers.Used())
+		most = max(most, partsOf(b).core.Server.Answers.Used())
 	}
 	// A batch more than there is room for may be read, since clients could not go on otherwise.
 	if most == 0 || most > limit+int64(len(slow))*(600<<10) {
@@ -61,9 +61,9 @@ func TestSlowReadersHoldNoMoreThanTheBudget(t *testing.T) {
 	for _, s := range slow {
 		s.conn.Close()
 	}
-	for deadline := time.Now().Add(10 * time.Second); b.core.Server.Answers.Used() != 0; time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(10 * time.Second); partsOf(b).core.Server.Answers.Used() != 0; time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("%d bytes are charged when everybody has gone", b.core.Server.Answers.Used())
+			t.Fatalf("%d bytes are charged when everybody has gone", partsOf(b).core.Server.Answers.Used())
 		}
 	}
 }

@@ -130,7 +130,7 @@ func TestFetchSessions(t *testing.T) {
 func TestFetchSessionsHaveABound(t *testing.T) {
 	b := newBroker(t)
 	makeTopic(t, newClient(t, b), "t", 4)
-	b.features.records.LimitSessionPartitions(5)
+	partsOf(b).features.records.LimitSessionPartitions(5)
 	fetch := func(r *rawConn, session, epoch int32, indexes ...int32) *wire.FetchResponse {
 		t.Helper()
 		q := fetchRequest("t", 0, indexes...)

@@ -86,7 +86,7 @@ func (b *Broker) Ready() bool { return ReadyBy(b.Conditions()) }
 // While all brokers are ready, one may therefore stop. Failures of other brokers do not make this one unready as long as there is
 // a controller, and neither does a full disk, since reads continue. Both are reported.
 func (b *Broker) Conditions() []Condition {
-	return append(b.readiness.conditions(), certificateConditions(&b.core.Config, b.core.Host.Clock.Wall())...)
+	return append(partsOf(b).readiness.conditions(), certificateConditions(&partsOf(b).core.Config, partsOf(b).core.Host.Clock.Wall())...)
 }
 
 func (r *readiness) conditions() []Condition {

@@ -17,7 +17,7 @@ func TestReadiness(t *testing.T) {
 	if !b.Ready() {
 		t.Errorf("a broker that has started is not ready: %v", b.Conditions())
 	}
-	if code := b.readiness.caughtUp.Load(); code != 1 {
+	if code := partsOf(b).readiness.caughtUp.Load(); code != 1 {
 		t.Errorf("it has caught up %d times", code)
 	}
 	stop()

@@ -41,4 +41,6 @@ var (
 const SchemaRepairMargin = registry.RepairMargin
 
 // Schemas returns the state of the Schema Registry.
-func (b *Broker) Schemas() SchemaStore { return b.features.registry }
+//
+//go:noinline
+func (b *Broker) Schemas() SchemaStore { return partsOf(b).features.registry }

@@ -21,7 +21,7 @@ func TestJoinNeedsSecretWhereClientsAuthenticate(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err = store.Join(h, store.JoinOptions{Node: 2, Secret: first.Secret, Through: func() ([]peer.Address, error) {
-			return []peer.Address{{Node: 1, Addr: b.core.Store.PeerAddress()}}, nil
+			return []peer.Address{{Node: 1, Addr: partsOf(b).core.Store.PeerAddress()}}, nil
 		}})
 		wait()
 		if refused := err != nil && strings.Contains(err.Error(), "must authenticate"); refused != (key == "") || !refused && err != nil {

@@ -109,7 +109,7 @@ func TestShareFetch(t *testing.T) {
 	s.expect(q, "")
 	s.expect(q, "INVALID_SHARE_SESSION_EPOCH")
 
-	status, code := b.features.shares.Describe(share.Key{Group: "g", Topic: s.topic})
+	status, code := partsOf(b).features.shares.Describe(share.Key{Group: "g", Topic: s.topic})
 	if code != wire.ErrNone || status.Lag != 34 || status.Ranges[0].Owner != "a" || status.Ranges[0].Host == "" {
 		t.Errorf("describe: got %+v and %v, want a lag of 34 and offset 0 locked by a at its host", status, code)
 	}
@@ -179,7 +179,7 @@ func TestAThrottledShareFetchCostsNoDelivery(t *testing.T) {
 		if summary(a) != "" {
 			delivered += 10
 		}
-		if status, _ := b.features.shares.Describe(share.Key{Group: "g", Topic: topic}); status.Next != delivered {
+		if status, _ := partsOf(b).features.shares.Describe(share.Key{Group: "g", Topic: topic}); status.Next != delivered {
 			t.Fatalf("%d records were delivered, and the queue is %+v", delivered, status)
 		}
 		return
@@ -202,8 +202,8 @@ func TestShareFetchPassesCompactedOffsets(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	topic, _ := b.core.Store.Catalog().Topic("t")
-	at, _ := b.core.Store.Lookup(topic.ID, 0)
+	topic, _ := partsOf(b).core.Store.Catalog().Topic("t")
+	at, _ := partsOf(b).core.Store.Lookup(topic.ID, 0)
 	for deadline := time.Now().Add(time.Minute); at.Log.View().Cleaned() < 28 || at.Log.View().Compacting; time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("the log is compacted up to offset %d, want 28", at.Log.View().Cleaned())
@@ -213,7 +213,7 @@ func TestShareFetchPassesCompactedOffsets(t *testing.T) {
 	s.expect(s.request(1), "@7 7-7:1")
 	s.expect(s.request(1), "@27 27-27:1")
 	s.expect(s.request(0, acked(7, 7, share.Accept), acked(27, 27, share.Accept)), "")
-	if status, _ := b.features.shares.Describe(share.Key{Group: "g", Topic: s.topic}); status.Start < 28 {
+	if status, _ := partsOf(b).features.shares.Describe(share.Key{Group: "g", Topic: s.topic}); status.Start < 28 {
 		t.Errorf("the queue is %+v, want it to start at 28 or later", status)
 	}
 }

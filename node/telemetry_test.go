@@ -20,8 +20,8 @@ import (
 
 func subscribeToClients(t *testing.T, b *Broker, metrics, intervalMs string) {
 	t.Helper()
-	r := b.core.Store.Change(catalog.SetConfigs{Type: catalog.ResourceClientMetrics, Name: "all",
-		Changes: []catalog.ConfigChange{{Name: "metrics", Value: metrics}, {Name: "interval.ms", Value: intervalMs}}}, b.core.Host.Clock.Now().Add(time.Minute))
+	r := partsOf(b).core.Store.Change(catalog.SetConfigs{Type: catalog.ResourceClientMetrics, Name: "all",
+		Changes: []catalog.ConfigChange{{Name: "metrics", Value: metrics}, {Name: "interval.ms", Value: intervalMs}}}, partsOf(b).core.Host.Clock.Now().Add(time.Minute))
 	if r.Error != wire.ErrNone {
 		t.Fatal(r)
 	}

@@ -50,7 +50,7 @@ func TestUsersAreThereFromTheStartAndStay(t *testing.T) {
 	if got := described["bob"].CredInfos; len(got) != 1 || got[0].Iterations != 8192 {
 		t.Errorf("bob has %+v", got)
 	}
-	kept, _ := b.core.Store.Catalog().User("bob")
+	kept, _ := partsOf(b).core.Store.Catalog().User("bob")
 	salt := kept.Credentials[0].Salt
 	if again, _ := login.NewCredential(catalog.SCRAMSHA256, "secret", salt, 8192); !slices.Equal(again.StoredKey, kept.Credentials[0].StoredKey) {
 		t.Error("the stored key is not that of the password")
@@ -77,7 +77,7 @@ func TestBadCredentialsAreRefused(t *testing.T) {
 	if code := a.Results[0].ErrorCode; code != wire.ErrUnacceptableCredential {
 		t.Errorf("without a password: %v", code)
 	}
-	if n := b.core.Store.Catalog().Users.Len(); n != 0 {
+	if n := partsOf(b).core.Store.Catalog().Users.Len(); n != 0 {
 		t.Errorf("%d users", n)
 	}
 }

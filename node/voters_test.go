@@ -15,7 +15,7 @@ func TestVotesAreTakenAndGiven(t *testing.T) {
 	nodes := startCluster(t, 3, nil)
 	b := nodes[0].Broker
 	directory := func(node int32) wire.UUID {
-		r, _ := b.core.Store.Catalog().Broker(node)
+		r, _ := partsOf(b).core.Store.Catalog().Broker(node)
 		return wire.UUID(r.Directory)
 	}
 	remove := func(node int32, id wire.UUID) wire.ErrorCode {
@@ -45,7 +45,7 @@ func TestVotesAreTakenAndGiven(t *testing.T) {
 		return func() string {
 			for _, n := range nodes {
 				votes, learns := 0, 0
-				q, code := n.core.Store.Quorum(n.core.Host.Clock.Now().Add(time.Second))
+				q, code := partsOf(n.Broker).core.Store.Quorum(partsOf(n.Broker).core.Host.Clock.Now().Add(time.Second))
 				for _, v := range q.Voters {
 					if v.Learner {
 						learns++
@@ -79,7 +79,7 @@ func giveNeededVote(t *testing.T) error {
 	t.Helper()
 	nodes := startCluster(t, 3, nil)
 	b := nodes[0].Broker
-	third, _ := b.core.Store.Catalog().Broker(3)
+	third, _ := partsOf(b).core.Store.Catalog().Broker(3)
 	rest := wire.NewRemoveRaftVoterRequest()
 	rest.VoterId, rest.VoterDirectoryId = 3, wire.UUID(third.Directory)
 	if a := ask[*wire.RemoveRaftVoterResponse](dialRaw(t, b), rest, 0); a.ErrorCode != wire.ErrNone {
@@ -87,9 +87,9 @@ func giveNeededVote(t *testing.T) error {
 	}
 	said := ""
 	eventually(t, 30*time.Second, func() string {
-		second, _ := b.core.Store.Catalog().Broker(2)
+		second, _ := partsOf(b).core.Store.Catalog().Broker(2)
 		fence := catalog.FenceBroker{Node: 2, Epoch: second.Epoch, Fenced: true}
-		if r := b.core.Store.Change(fence, b.core.Host.Clock.Now().Add(5*time.Second)); r.Error != wire.ErrNone {
+		if r := partsOf(b).core.Store.Change(fence, partsOf(b).core.Host.Clock.Now().Add(5*time.Second)); r.Error != wire.ErrNone {
 			return r.Message
 		}
 		q := wire.NewUnregisterBrokerRequest()
@@ -103,7 +103,7 @@ func giveNeededVote(t *testing.T) error {
 	if !strings.Contains(said, "broker 2 is not given up yet: without broker 2 there would be 1 of 2 controller quorum voters available, and 2 are needed") {
 		return fmt.Errorf("answered %q", said)
 	}
-	if gone := b.core.Store.Catalog().Gone.Len(); gone != 0 {
+	if gone := partsOf(b).core.Store.Catalog().Gone.Len(); gone != 0 {
 		return fmt.Errorf("%d disks are given up", gone)
 	}
 	return nil
