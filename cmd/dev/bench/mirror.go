@@ -130,7 +130,7 @@ config.storage.replication.factor=1
 `
 
 func (m *mirrorRun) byMirrorMaker(ctx context.Context, l load, r *result) error {
-	jars, err := kafka.Fetch(ctx)
+	jars, err := kafka.FetchMirrorMaker(ctx)
 	dir, failed := os.MkdirTemp("", "millrace-bench-")
 	if err = cmp.Or(err, failed); err != nil {
 		return err

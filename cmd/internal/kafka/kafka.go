@@ -28,7 +28,18 @@ type Jars struct {
 }
 
 // Fetch returns the jars, after Maven fetched them if this user has none yet.
-func Fetch(ctx context.Context) (*Jars, error) {
+func Fetch(ctx context.Context) (*Jars, error) { return fetch(ctx, "kafka-"+Version, pom) }
+
+// mirrorMakerVersion is the newest release whose MirrorMaker 2 Maven can fetch.
+const mirrorMakerVersion = "4.3.1"
+
+// FetchMirrorMaker is Fetch for MirrorMaker 2 instead of the broker.
+func FetchMirrorMaker(ctx context.Context) (*Jars, error) {
+	project := strings.NewReplacer(Version, mirrorMakerVersion, "kafka_2.13", "connect-mirror").Replace(string(pom))
+	return fetch(ctx, "mirrormaker-"+mirrorMakerVersion, []byte(project))
+}
+
+func fetch(ctx context.Context, name string, pom []byte) (*Jars, error) {
 	if _, err := exec.LookPath("java"); err != nil {
 		return nil, errors.New("java is not installed; Kafka needs Java 17 (apt-get install openjdk-17-jre-headless)")
 	}
@@ -36,7 +47,7 @@ func Fetch(ctx context.Context) (*Jars, error) {
 	if err != nil {
 		return nil, fmt.Errorf("finding the cache directory for Kafka's jars: %w", err)
 	}
-	j := &Jars{filepath.Join(cache, "millrace", "kafka-"+Version)}
+	j := &Jars{filepath.Join(cache, "millrace", name)}
 	done := filepath.Join(j.dir, "complete")
 	if _, err := os.Stat(done); err == nil {
 		return j, nil
@@ -52,7 +63,7 @@ func Fetch(ctx context.Context) (*Jars, error) {
 			return nil, err
 		}
 	}
-	fmt.Fprintf(os.Stderr, "fetching Kafka %s with Maven into %s\n", Version, j.dir)
+	fmt.Fprintf(os.Stderr, "fetching %s with Maven into %s\n", name, j.dir)
 	mvn := exec.CommandContext(ctx, "mvn", "--quiet", "--batch-mode", "dependency:copy-dependencies", "-DoutputDirectory="+j.Dir(), "-DincludeScope=runtime")
 	mvn.Dir = j.dir
 	mvn.Stdout, mvn.Stderr = os.Stderr, os.Stderr
