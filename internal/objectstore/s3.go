@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -81,6 +82,9 @@ func openS3(u *url.URL, clock host.Clock) (host.Bucket, error) {
 	return b, nil
 }
 
+// unsignedPayload skips the SHA-256 of an upload over HTTP, as the SDK does over HTTPS. The broker reads every upload back.
+var unsignedPayload = s3.WithAPIOptions(v4.SwapComputePayloadSHA256ForUnsignedPayloadMiddleware)
+
 func (b *s3Bucket) Close() { b.close() }
 
 // do sends a request, and reduces its error to the cause.
@@ -142,7 +146,7 @@ func (b *s3Bucket) Put(name string, data []byte, ifAbsent bool, deadline host.In
 	}
 	unsupported := false
 	err := b.do("PutObject", deadline, func(ctx context.Context) error {
-		_, err := b.client.PutObject(ctx, q)
+		_, err := b.client.PutObject(ctx, q, unsignedPayload)
 		if r, ok := errors.AsType[*awshttp.ResponseError](err); ok {
 			unsupported = r.HTTPStatusCode() == http.StatusNotImplemented || r.HTTPStatusCode() == http.StatusBadRequest
 		}

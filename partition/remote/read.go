@@ -8,7 +8,7 @@ import (
 )
 
 // maxAhead is the number of blocks up to which the read-ahead of a sequential reader grows.
-const maxAhead = 16
+const maxAhead = 24
 
 // ErrNoStore is the error of a remote read on a broker without an object store.
 var ErrNoStore = errors.New("the records are in remote storage, but this broker has no remote.storage.url")
@@ -64,6 +64,9 @@ func (c *Cache) prefetch(dir string, extents []Extent, x *Index, number, n int) 
 			e := c.want(dir, &extents[0], x, number)
 			e.ahead = max(e.ahead, min(4*n, maxAhead))
 			number, left = number+1, left-1
+			if left == 0 && n == maxAhead && len(extents) > 1 { // or the read-ahead would stall at each extent's end
+				c.want(dir, &extents[1], nil, -1)
+			}
 			continue
 		}
 		if extents = extents[1:]; len(extents) == 0 {
