@@ -20,6 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"millrace/cmd/internal/broker"
 	"millrace/cmd/internal/s3server"
 )
@@ -74,7 +76,7 @@ func runTiering(ctx context.Context, args []string) error {
 		os.Setenv(name, value)
 	}
 	t.url = s3server.URL(proxy.Listener.Addr().String())
-	return onCluster(ctx, broker.MillraceClusterLine(t.binary)+" --override remote.storage.url="+t.url, dir, 3, func(c *broker.Cluster) (err error) {
+	return onCluster(ctx, broker.MillraceClusterLine(t.binary)+" --override balance.enable=false --override remote.storage.url="+t.url, dir, 3, func(c *broker.Cluster) (err error) {
 		if t.client, err = kgo.NewClient(kgo.SeedBrokers(c.Brokers()...)); err != nil {
 			return err
 		}
@@ -169,17 +171,39 @@ func (t *tieringRun) move(ctx context.Context) error {
 		err = t.awaitLocal(ctx, largeTopic, local+40<<20)
 	}
 	var took ratio
-	for round := int32(0); err == nil && int(round) <= t.rounds; round++ {
-		syncDisks()
-		var large, small time.Duration
-		large, err = t.reassign(ctx, largeTopic, [][]int32{{round%3 + 1}})
-		small, failed = t.reassign(ctx, smallTopic, [][]int32{{round%3 + 1}})
-		if err = cmp.Or(err, failed); round > 0 { // the first one may have nothing to move
-			took.add(large.Seconds(), small.Seconds())
-		}
+	for round := 0; err == nil && round < t.rounds; round++ {
+		large, unmoved := t.moveOn(ctx, largeTopic)
+		small, failed := t.moveOn(ctx, smallTopic)
+		took.add(large.Seconds(), small.Seconds())
+		err = cmp.Or(unmoved, failed)
 	}
 	if err == nil {
 		took.atMost(1.5, fmt.Sprintf("seconds to move %g GB that are tiered, and 1 %% of that", t.gb))
 	}
 	return err
+}
+
+// moveOn reassigns the only replica of a topic to the next broker, and checks that it is there.
+func (t *tieringRun) moveOn(ctx context.Context, topic string) (time.Duration, error) {
+	leader := func() (int32, error) {
+		_ = sleep(ctx, time.Second) // all brokers learn of the last move
+		q := kmsg.NewPtrMetadataRequest()
+		q.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+		r, err := q.RequestWith(ctx, t.client)
+		if err != nil {
+			return 0, err
+		}
+		return r.Topics[0].Partitions[0].Leader, nil
+	}
+	syncDisks()
+	from, err := leader()
+	if err != nil {
+		return 0, err
+	}
+	took, err := t.reassign(ctx, topic, [][]int32{{from%3 + 1}})
+	to, failed := leader()
+	if err = cmp.Or(err, failed); err == nil && to != from%3+1 {
+		err = fmt.Errorf("%s is on broker %d, want %d", topic, to, from%3+1)
+	}
+	return took, err
 }

@@ -42,7 +42,7 @@ func (t *tieringRun) readCold(ctx context.Context) error {
 	}
 	var cpu ratio
 	cpu.add(upload.CPUSecPerGB, local.CPUSecPerGB)
-	cpu.atMost(2, fmt.Sprintf("CPU-s/GB of an upload (%.0f MB/s), and of a local consumer", upload.MBPerSecond))
+	cpu.atMost(2, fmt.Sprintf("CPU-s/GB of an upload (%.0f MB/s), and of a local consumer (%.0f MB/s)", upload.MBPerSecond, local.MBPerSecond))
 	return cmp.Or(t.crowds(ctx), t.besideGets(ctx, consumer))
 }
 
