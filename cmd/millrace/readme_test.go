@@ -133,7 +133,7 @@ func TestReadmeTour(t *testing.T) {
 	mapped := strings.NewReplacer(ports...)
 
 	out, in := startShell(t, dir, mapped.Replace("MILLRACE_LISTEN=127.0.0.1:9092"), mapped.Replace("MILLRACE_HTTP=127.0.0.1:9644"),
-		mapped.Replace("MILLRACE_BROKERS=127.0.0.1:9092"), "GOFLAGS=-buildvcs=false")
+		mapped.Replace("MILLRACE_BROKERS=127.0.0.1:9092"), "GOFLAGS="+os.Getenv("GOFLAGS")+" -buildvcs=false")
 	steps := readTour(t, "README.md", "Running it")
 	for i, step := range steps {
 		begin, end := len(out.String()), fmt.Sprintf("@@ %d\n", i)

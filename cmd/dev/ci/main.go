@@ -26,6 +26,10 @@ func main() {
 	}
 }
 
+// buildFlags apply to every go command. With -trimpath, as in `make build`, vet, the tests and the binary share one set of compiled
+// packages. Without debug information, which `make build` strips anyway, and with a larger heap, the compiler takes half the time.
+const buildFlags = "-trimpath -gcflags=all=-dwarf=false '-toolexec=env GOGC=400'"
+
 func run(ctx context.Context, args []string) (bool, error) {
 	explore := len(args) > 0 && args[0] == "explore"
 	if explore {
@@ -39,9 +43,7 @@ func run(ctx context.Context, args []string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	// Binaries are built with -trimpath. Vet and tests get it, too, or every package would be compiled twice.
-	// With the flags of `make build`, the tests and the binary share one set of compiled packages.
-	env := []string{"CI=true", "CGO_ENABLED=0", fmt.Sprint("RAPID_SEED=", o.seed), "GOFLAGS=" + strings.TrimSpace(os.Getenv("GOFLAGS")+" -trimpath")}
+	env := []string{"CI=true", "CGO_ENABLED=0", fmt.Sprint("RAPID_SEED=", o.seed), "GOFLAGS=" + strings.TrimSpace(os.Getenv("GOFLAGS")+" "+buildFlags)}
 	r := &runner{dir: "build/ci", env: env, keepGoing: explore, out: os.Stdout}
 	if err := os.MkdirAll(r.dir, 0o755); err != nil {
 		return false, err

@@ -76,6 +76,9 @@ func (x *migration) startClusters(ctx context.Context) error {
 	c, err := broker.ChooseCluster(ctx, "kafka", filepath.Join(x.dir, "kafka"), 3, nil, slices.Concat(secureSettings(x.dir), settings, kafkaSettings, []string{
 		"default.replication.factor=3", "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3", "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000"})...)
 	if c, err = securePorts(c, login, err); err == nil {
+		for _, b := range c.Nodes {
+			b.JavaOptions = jvm // three JVMs that optimize their code starve the clients
+		}
 		x.kafka, err = x.start(ctx, c)
 	}
 	if err == nil {

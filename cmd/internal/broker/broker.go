@@ -18,6 +18,8 @@ import (
 
 // Broker is one broker process that can be started, killed and started again on the same data.
 type Broker struct {
+	// JavaOptions are those of the next start, if the broker is Kafka.
+	JavaOptions []string
 	// Name is how tables and messages call it.
 	Name string
 	// Listen is the address that it serves.
@@ -83,13 +85,14 @@ func KafkaNode(jars *kafka.Jars, dir string, n kafka.Node, options []string) *Br
 
 func (b *Broker) runKafka(jars *kafka.Jars, n kafka.Node, options []string) {
 	config := ""
+	b.JavaOptions = options
 	b.prepare = func(ctx context.Context) (err error) {
 		n.Secure = b.Secure
 		config, err = jars.Prepare(ctx, n)
 		return err
 	}
 	b.command = func() []string {
-		return jars.Command(context.Background(), options, "kafka.Kafka", config).Args
+		return jars.Command(context.Background(), b.JavaOptions, "kafka.Kafka", config).Args
 	}
 }
 
