@@ -78,6 +78,8 @@ type entry struct {
 	lastUse host.Instant
 	pins    int
 	unread  bool
+	// owner is the index of a block, which the block pins from its turn to download until it is read. A reader needs both at once.
+	owner *entry
 	// ahead is how many blocks to prefetch when this one is first read.
 	ahead int
 
@@ -136,6 +138,14 @@ func (e *entry) moveTo(l *list.List) {
 
 // want returns the entry of an index, or of a block of x, and queues its download if necessary.
 func (c *Cache) want(dir string, extent *Extent, x *Index, number int) *entry {
+	e, queued := c.enqueue(dir, extent, x, number)
+	if queued {
+		c.startDownloads()
+	}
+	return e
+}
+
+func (c *Cache) enqueue(dir string, extent *Extent, x *Index, number int) (_ *entry, queued bool) {
 	key := entryKey{dir, extent.Upload, number}
 	e := c.entries[key]
 	if e == nil {
@@ -151,15 +161,23 @@ func (c *Cache) want(dir string, extent *Extent, x *Index, number int) *entry {
 	case e.done == nil || e.in == &c.failed:
 		e.done = host.NewFuture[struct{}](c.client.host.Tasks)
 		e.moveTo(&c.waiting)
-		c.startDownloads()
+		return e, true
 	case e.in == &c.ready:
 		c.ready.MoveToBack(e.element)
 	}
-	return e
+	return e, false
 }
 
 func (c *Cache) startDownloads() {
-	for e := range entriesOf(&c.waiting) {
+	for c.waiting.Len() > 0 {
+		e := c.waiting.Front().Value.(*entry)
+		if e.number >= 0 && e.owner == nil {
+			e.owner, _ = c.enqueue(e.dir, &e.extent, nil, -1)
+			if e.owner.pins++; e.owner.in == &c.waiting {
+				c.waiting.MoveToFront(e.owner.element)
+			}
+			continue
+		}
 		if c.downloads == maxDownloads || !c.evictFor(e.cost) || !c.client.Tasks.Go("remote.get", func() { c.download(e) }) {
 			return
 		}
@@ -188,14 +206,17 @@ func (c *Cache) evictFor(cost int64) bool {
 }
 
 func (c *Cache) markRead(e *entry) {
+	if e.owner != nil {
+		e.owner.pins--
+		e.owner = nil
+	}
 	if e.unread {
 		e.unread, c.unread = false, c.unread-e.cost
 	}
 }
 
 func (c *Cache) remove(e *entry) {
-	if e.in == &c.ready {
-		c.markRead(e)
+	if c.markRead(e); e.in == &c.ready {
 		c.used -= e.cost
 	}
 	if e.data != nil {
