@@ -1,11 +1,13 @@
 package console
 
+import "github.com/twmb/franz-go/pkg/kgo"
+
 func (u tour) remoteStorage() {
 	u.follow("Remote storage")
 	u.reloadUntil("Available", "No tiered topics yet")
-	u.millrace(u.t, "topic create archive -c remote.storage.enable=true -c local.retention.ms=1")
-	u.millrace(u.t, "bench produce --topic archive --records 500")
-	u.reloadUntil("In the bucket", "archive")
+	u.millrace(u.t, "topic create sensor-history -c remote.storage.enable=true -c local.retention.ms=1")
+	must(u.t, u.client(u.t).ProduceSync(u.t.Context(), &kgo.Record{Topic: "sensor-history", Value: make([]byte, 500_000)}).FirstErr())
+	u.reloadUntil("In the bucket", "sensor-history")
 	u.audit("remote")
 }
 
