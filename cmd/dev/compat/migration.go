@@ -182,14 +182,19 @@ func (x *migration) killBrokers(ctx context.Context) error {
 
 func (x *migration) failOver(ctx context.Context) error {
 	x.streams.stop(syscall.SIGTERM)
-	for _, a := range x.consumers { // each is back in its group, so that it commits when it stops
-		if err := a.await(ctx, len(slices.Compact(a.values()))+100); err != nil {
+	stopped := x.stopLoad()
+	all, err := sortedValues(ctx, x.kafka, "events")
+	if err = cmp.Or(stopped, err); err != nil {
+		return err
+	}
+	for _, a := range x.consumers { // idle, because kcat commits a record that arrives during its shutdown without printing it
+		if err := a.await(ctx, len(all)); err != nil {
 			return err
 		}
 		a.stop(syscall.SIGTERM)
 	}
-	time.Sleep(300 * time.Millisecond) // records that no group has read
-	if err := cmp.Or(x.stopLoad(), x.await(ctx, x.millrace, "! "+strings.TrimSpace(x.guide.failOver)+" --timeout 2s", "payments: a transaction is open"),
+	if err := cmp.Or(commitAndAbort(ctx, x.kafka, 3, 30, 10, "events"), // records that no group has read
+		x.await(ctx, x.millrace, "! "+strings.TrimSpace(x.guide.failOver)+" --timeout 2s", "payments: a transaction is open"),
 		x.open.EndTransaction(ctx, kgo.TryAbort), x.shell(ctx, x.millrace, x.guide.failOver, "nothing is missing")); err != nil {
 		return err
 	}
