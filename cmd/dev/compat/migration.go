@@ -188,7 +188,7 @@ func (x *migration) failOver(ctx context.Context) error {
 		return err
 	}
 	for _, a := range x.consumers { // idle, because kcat commits a record that arrives during its shutdown without printing it
-		if err := a.await(ctx, len(all)); err != nil {
+		if err := cmp.Or(a.await(ctx, len(all)), awaitNoLag(ctx, x.kafka, "events", a.name)); err != nil {
 			return err
 		}
 		a.stop(syscall.SIGTERM)

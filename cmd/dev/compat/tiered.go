@@ -83,7 +83,7 @@ func (x *tiered) readCold(ctx context.Context) error {
 	}
 	for _, a := range x.consumers {
 		if err == nil { // a group may read records twice after it has lost its coordinator
-			err = cmp.Or(a.await(ctx, len(want)), sameLines(a.name, slices.Compact(a.values()), want), awaitNoLag(ctx, x.at, a.name))
+			err = cmp.Or(a.await(ctx, len(want)), sameLines(a.name, slices.Compact(a.values()), want), awaitNoLag(ctx, x.at, "cold", a.name))
 		}
 		a.stop(syscall.SIGTERM)
 	}
@@ -91,12 +91,12 @@ func (x *tiered) readCold(ctx context.Context) error {
 }
 
 // awaitNoLag waits until a group has committed all but the last marker of each partition.
-func awaitNoLag(ctx context.Context, p *place, group string) error {
+func awaitNoLag(ctx context.Context, p *place, topic, group string) error {
 	return until(ctx, "the group "+group+" has committed", func() (bool, error) {
 		return onClusterValue(p, func(c *cluster) (bool, error) {
-			ends, err := stableEnds(ctx, c, "cold")
-			for index, end := range ends["cold"] {
-				if at, err := committed(ctx, c, group, "cold", index); at < end.Offset-1 {
+			ends, err := stableEnds(ctx, c, topic)
+			for index, end := range ends[topic] {
+				if at, err := committed(ctx, c, group, topic, index); at < end.Offset-1 {
 					return false, err
 				}
 			}
