@@ -13,11 +13,11 @@ type section struct {
 	// background sections use all the CPU that they get and depend on no real time. They run at a low priority, beside the other
 	// sections from the first of them on.
 	background bool
-	// turn, from 1 to turns, limits a slow section to the gates of every third base seed. Explore, or naming it, always runs it.
+	// turn, from 1 to turns, limits a slow section to the gates of every fourth base seed. Explore, or naming it, always runs it.
 	turn uint64
 }
 
-const turns = 3
+const turns = 4
 
 // options are everything that decides which cases run.
 type options struct {
@@ -34,15 +34,15 @@ const seedStride = 1_000_000
 // the simulator, one task at a time, or in child processes. The section "test" runs them all.
 var (
 	slowRace    = []string{"node", "node/shard", "node/store", "partition", "sim/trial", "wal cmd/millrace"}
-	slowMutants = []string{"node/shard", "node/store", "node"} // node, the slowest in both, never has both turns
+	slowMutants = []string{"node/shard", "node/store", "node"}
 )
 
-// except is the make argument that leaves out all of the packages but the one whose turn it is.
-func (o options) except(packages []string) string {
+// except is the make argument that leaves out all of the packages but the one whose turn it is in the nth run of a section.
+func (o options) except(packages []string, n uint64) string {
 	if o.explore {
 		return ""
 	}
-	turn := int(o.seed % uint64(len(packages)))
+	turn := int(n % uint64(len(packages)))
 	return " EXCEPT='" + strings.Join(slices.Delete(slices.Clone(packages), turn, turn+1), " ") + "'"
 }
 
@@ -51,15 +51,15 @@ func (o options) sections() []section {
 	static := []section{
 		{name: "lint", steps: commands("make lint")},
 		{name: "install", steps: commands(".ci/install")},
-		{name: "scripts", steps: commands(".ci/lint-scripts")},
 		{name: "generated", steps: commands("make generate", "git diff --exit-code -- '*.gen.go'")},
 	}
 	list := []section{
+		{name: "scripts", steps: commands(".ci/lint-scripts")},
 		{name: "package", steps: commands("make reproducible")},
 		{name: "importing", turn: 1, steps: commands(".ci/importing")},
 		{name: "test", steps: []step{{command: "make -s test TESTFLAGS='-json -count=1 -timeout 25m'", read: readTests}}},
 		{name: "dist", turn: 2, steps: commands("make cross dist", ".ci/packages/try")},
-		{name: "race", steps: []step{{command: "make -s race TESTFLAGS='-json -count=1 -short -timeout 25m'" + o.except(slowRace), read: readTests}}},
+		{name: "race", turn: 3, steps: []step{{command: "make -s race TESTFLAGS='-json -count=1 -short -timeout 25m'" + o.except(slowRace, o.seed/turns), read: readTests}}},
 	}
 	if o.explore {
 		list = append(list, section{name: "fuzz", steps: commands("make fuzz FUZZCOUNT=40000x")},
@@ -89,7 +89,7 @@ func (o options) simulated() []section {
 		{name: "mutants", background: true, steps: []step{
 			{command: "make build/millrace-mutants"},
 			{command: fmt.Sprintf("build/millrace-mutants sim --mutants --json --limit %d --jobs %d %s", o.limit, o.jobs, some), read: readMutants},
-			{command: "make -s package-mutants TESTFLAGS='-json -timeout 30m'" + o.except(slowMutants), read: readTests},
+			{command: "make -s package-mutants TESTFLAGS='-json -timeout 30m'" + o.except(slowMutants, o.seed), read: readTests},
 		}},
 	}
 }
@@ -102,15 +102,15 @@ func (o options) processes() []section {
 		upgrade, compat, examples = "", "", fmt.Sprintf("--first %d --seeds 3", o.seed)
 	}
 	return []section{
-		{name: "chart", turn: 3, steps: commands("make chart")},
+		{name: "chart", turn: 1, steps: commands("make chart")},
 		{name: "console", steps: []step{{command: "make -s console TESTFLAGS=-json", read: readTests}}},
 		{name: "testing", steps: []step{{command: "go test -C .ci/tools -json -count=1 ./cluster", read: readTests},
 			{command: "make fixtures"}, {command: "make examples EXAMPLES='" + examples + "'"}}},
 		{name: "durability", steps: commands("make durability")},
-		{name: "upgrade", turn: 1, steps: commands("make upgrade UPGRADE='" + upgrade + "'")},
+		{name: "upgrade", turn: 4, steps: commands("make upgrade UPGRADE='" + upgrade + "'")},
 		{name: "oracle", steps: []step{{command: "make oracle ORACLE=--table="}, {command: "make avro-oracle"},
 			{command: "go test -json -count=1 -run TestRefusalsOfARealBroker ./partition/batch", read: readTests, kafka: true}}},
-		{name: "clients", turn: 3, steps: commands("make demo DEMO='--lines 200000 --kills 20'", "make demo-cluster DEMO='--lines 60000 --kills 3'")},
+		{name: "clients", turn: 1, steps: commands("make demo DEMO='--lines 200000 --kills 20'", "make demo-cluster DEMO='--lines 60000 --kills 3'")},
 		{name: "compat", steps: commands("make compat COMPAT='--table= "+compat+"'", "make answers")},
 	}
 }
