@@ -149,9 +149,12 @@ func (c *Client) Fetch(l Limits, positions ...Position) (*Fetched, error) {
 	return f, nil
 }
 
+// readAttempts limits the empty responses below the high watermark, which may also mean that compaction has left nothing there.
+const readAttempts = 10
+
 // Read returns a copy of some verified batches, from the one that holds an offset or the next one on. It is empty if there are none.
 func (c *Client) Read(p Partition, offset int64, bytes int) ([]byte, error) {
-	for {
+	for attempt := 1; ; attempt++ {
 		f, err := c.Fetch(Limits{bytes, bytes, 2 * time.Second}, Position{p, offset, -1})
 		if err != nil {
 			return nil, err
@@ -161,7 +164,9 @@ func (c *Client) Read(p Partition, offset int64, bytes int) ([]byte, error) {
 			batches, err = Whole(f.Partitions[0], offset)
 			batches = slices.Clone(batches)
 		}
-		if f.Frame.Release(); f.Throttle == 0 || !c.group.Sleep(f.Throttle) || len(batches) > 0 {
+		// A source returns nothing while it throttles, and while it downloads the records from its own remote storage.
+		loading := err == nil && len(batches) == 0 && offset < f.Partitions[0].HighWatermark && attempt < readAttempts
+		if f.Frame.Release(); f.Throttle == 0 && !loading || !c.group.Sleep(f.Throttle) || len(batches) > 0 {
 			return batches, err
 		}
 	}
