@@ -21,8 +21,9 @@ func main() {
 }
 
 func dispatch(ctx context.Context, args []string) error {
+	const commands = "produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, many-topics, groups, move, queue, quota, tiering, mirror, console, http or start"
 	if len(args) == 0 {
-		return fmt.Errorf("missing command: want produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, many-topics, groups, move, queue, quota, tiering, mirror, console, http or start")
+		return fmt.Errorf("missing command: want %s", commands)
 	}
 	switch name, rest := args[0], args[1:]; name {
 	case "produce", "steady", "consume", "latency", "topics", "txn", "isolation", "connect":
@@ -66,7 +67,7 @@ func dispatch(ctx context.Context, args []string) error {
 		}
 		return sendFrames(rest[0], frames)
 	default:
-		return fmt.Errorf("unknown command %s: want produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, many-topics, groups, move, queue, quota, tiering, mirror, console, http or start", name)
+		return fmt.Errorf("unknown command %s: want %s", name, commands)
 	}
 }
 

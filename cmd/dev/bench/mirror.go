@@ -38,7 +38,8 @@ func runMirror(ctx context.Context, args []string) error {
 		}
 		consumer := m.source
 		consumer.kind, consumer.pids = "consume", []int{os.Getpid()}
-		var speed, cpu, plain, plainCPU, direct, failover ratio
+		var speed, cpu, plain, plainCPU, failover ratio
+		var direct []float64
 		for range *rounds {
 			var ours, theirs, produced result
 			syncDisks()
@@ -52,14 +53,14 @@ func runMirror(ctx context.Context, args []string) error {
 			cpu.add(ours.CPUSecPerGB, theirs.CPUSecPerGB)
 			plain.add(ours.MBPerSecond, read.MBPerSecond)
 			plainCPU.add(ours.CPUSecPerGB, read.CPUSecPerGB)
-			direct.add(ours.MBPerSecond, produced.MBPerSecond)
+			direct = append(direct, produced.MBPerSecond)
 		}
 		speed.atLeast(2, "MB/s of the mirror and of MirrorMaker 2")
 		cpu.atMost(0.2, "CPU-s/GB of both, with the target broker")
 		plain.atLeast(0.9, "MB/s of the mirror and of a consumer")
 		plainCPU.atMost(1.3, "CPU-s/GB of both")
 		failover.atMost(1, "seconds from a planned failover to the first acknowledged write")
-		fmt.Printf("a producer writes %.0f MB/s to the same target\n", median(direct.baseline))
+		fmt.Printf("a producer writes %.0f MB/s to the same target\n", median(direct))
 		return nil
 	})
 }
