@@ -275,7 +275,11 @@ func (c clock) Sleep(d time.Duration) {
 // instant is what the node's clock shows at a time of the world.
 func (inc *incarnation) instant(world int64) host.Instant {
 	run := world - inc.booted
-	return host.Instant(inc.origin + run + run/1_000_000*inc.node.Drift)
+	ms, rest := run/1_000_000, run%1_000_000
+	if ms > 0 { // the drift is added once a millisecond; a slow clock stands still then, and does not step back
+		rest = max(rest, -inc.node.Drift)
+	}
+	return host.Instant(inc.origin + ms*(1_000_000+inc.node.Drift) + rest)
 }
 
 // worldTime is the first time of the world at which the node's clock shows t.

@@ -329,3 +329,12 @@ func TestClocksAreApart(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func TestSlowClockNeverStepsBack(t *testing.T) {
+	inc := &incarnation{node: &Node{Drift: -5000}}
+	for world := range int64(3 * time.Millisecond) {
+		if before, got := inc.instant(world), inc.instant(world+1); got < before {
+			t.Fatalf("clock after %d ns: got %d, want at least %d", world+1, got, before)
+		}
+	}
+}

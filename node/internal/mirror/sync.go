@@ -54,7 +54,7 @@ func (r *runner) sync() {
 			s.copied, due = nil, began
 			continue
 		}
-		if s.link != nil && began < due && link.version == s.link.version {
+		if began < due && link.version == s.link.version {
 			continue
 		}
 		s.link = link
