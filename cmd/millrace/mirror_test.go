@@ -3,6 +3,7 @@ package main
 import (
 	"regexp"
 	"testing"
+	"time"
 
 	"millrace/cmd/millrace/internal/cli"
 )
@@ -83,4 +84,18 @@ func TestMirrorOfASecuredSource(t *testing.T) {
 	from.must(t, "quota set --user mirror --consume 20KB")
 	to.must(t, "mirror alter m --rate 0")
 	to.await(t, "mirror status", "a quota of the source")
+}
+
+// The timeout is shorter than one attempt, which the broker finishes whether or not the command still waits.
+func TestPlannedFailoverThatTimesOutHasNoEffect(t *testing.T) {
+	t.Parallel()
+	from, to := startBroker(t), startBroker(t)
+	from.must(t, "topic create orders", "produce orders first")
+	to.must(t, "mirror create m --source "+from.Listen, "mirror status --wait")
+	r := to.ask("mirror failover m --planned --timeout 250ms")
+	if r.code != cli.ExitOK {
+		time.Sleep(time.Second)
+		r = to.ask("mirror failover m --planned")
+	}
+	r.wantOutput(t, "nothing is missing")
 }

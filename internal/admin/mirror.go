@@ -40,16 +40,18 @@ func (k Client) Mirror(ctx context.Context, q node.MirrorQuery) (*node.MirrorRep
 func (k Client) FailOver(ctx context.Context, q node.MirrorQuery, notify Notify) (*node.MirrorFailover, error) {
 	q.Operation = node.MirrorFailOver
 	for last := ""; ; {
-		r, err := k.Mirror(ctx, q)
-		switch {
-		case err != nil && last != "" && errors.Is(ctx.Err(), context.DeadlineExceeded):
-			return nil, &Error{Kind: Timeout, Message: "the failover is still waiting: " + last}
-		case err != nil:
+		id, err := k.controllerID(ctx)
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			if last != "" && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+				err = &Error{Kind: Timeout, Message: "the failover has not taken place: " + last}
+			}
 			return nil, err
-		case len(r.Failover.Waiting) == 0:
-			return r.Failover, nil
 		}
-		waiting := r.Failover.Waiting
+		f, err := k.attemptFailover(ctx, id, q)
+		if err != nil || len(f.Waiting) == 0 {
+			return f, err
+		}
+		waiting := f.Waiting
 		if len(waiting) > 5 {
 			waiting = append(waiting[:5], "and more")
 		}
@@ -61,6 +63,31 @@ func (k Client) FailOver(ctx context.Context, q node.MirrorQuery, notify Notify)
 		case <-ctx.Done():
 		case <-time.After(500 * time.Millisecond):
 		}
+	}
+}
+
+// failoverGrace returns how long the result of an attempt is awaited after its context has ended.
+func failoverGrace(ended error) time.Duration {
+	if errors.Is(ended, context.Canceled) {
+		return time.Second // an interrupted command exits soon after
+	}
+	return 15 * time.Second
+}
+
+// attemptFailover outlasts its context, because the broker finishes an attempt that it has begun. An operator who is told of a
+// timeout restarts the clients at the source, and would lose their records if the copying stopped a moment later.
+func (k Client) attemptFailover(ctx context.Context, id int32, q node.MirrorQuery) (*node.MirrorFailover, error) {
+	extended, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(failoverGrace(ctx.Err()), cancel) })()
+	switch r, err := k.askMirror(extended, id, q); {
+	case err == nil:
+		return r.Failover, nil
+	case extended.Err() != nil:
+		return nil, &Error{Kind: Timeout, Message: fmt.Sprintf("the failover may still take place: broker %d has not finished its attempt", id),
+			Hint: "check `millrace mirror status` before you start any client"}
+	default:
+		return nil, err
 	}
 }
 

@@ -2,6 +2,7 @@ package mirrorcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -25,7 +26,9 @@ func failoverCommand(s *cli.Session) *cobra.Command {
 		Example: "  millrace mirror failover kafka --planned\n  millrace mirror failover kafka --topics orders,payments",
 	}, &q, func(ctx context.Context, k admin.Client) error {
 		f, err := k.FailOver(ctx, q, s.Note)
-		if err != nil {
+		if pending, ok := errors.AsType[*admin.Error](err); ok && errors.Is(ctx.Err(), context.Canceled) {
+			return &cli.Failure{Exit: cli.ExitInterrupted, Message: "interrupted; " + pending.Message, Hint: pending.Hint}
+		} else if err != nil {
 			return err
 		}
 		err = s.Print(f, func() error { printFailover(s, f); return nil })
