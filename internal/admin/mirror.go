@@ -83,8 +83,8 @@ func (k Client) attemptFailover(ctx context.Context, id int32, q node.MirrorQuer
 	switch r, err := k.askMirror(extended, id, q); {
 	case err == nil:
 		return r.Failover, nil
-	case extended.Err() != nil:
-		return nil, &Error{Kind: Timeout, Message: fmt.Sprintf("the failover may still take place: broker %d has not finished its attempt", id),
+	case r == nil && ctx.Err() != nil:
+		return nil, &Error{Kind: Timeout, Message: fmt.Sprintf("the failover may still take place: broker %d has not reported the result of its attempt", id),
 			Hint: "check `millrace mirror status` before you start any client"}
 	default:
 		return nil, err

@@ -7,6 +7,9 @@ import (
 	"millrace/node/ordered"
 )
 
+// pollWait is well below the CLI's shortest request timeout, which is one second.
+const pollWait = 500 * time.Millisecond
+
 // keepResult is how long the result of a job stays available after it was last asked for.
 const keepResult = time.Minute
 
@@ -33,7 +36,7 @@ func (j *Jobs[T]) Has(key string) (known bool) {
 	return known
 }
 
-// Poll starts a job unless its key is known, and waits up to a second for the result.
+// Poll starts a job unless its key is known, and waits up to pollWait for the result.
 func (j *Jobs[T]) Poll(key string, run func() T) (result T, done bool) {
 	var one *job[T]
 	j.lock.Do(func() {
@@ -46,7 +49,7 @@ func (j *Jobs[T]) Poll(key string, run func() T) (result T, done bool) {
 		}
 		one.polled = now
 	})
-	return Await(j.group, one.result, time.Second)
+	return Await(j.group, one.result, pollWait)
 }
 
 func (j *Jobs[T]) tidy(now host.Instant) {
