@@ -12,7 +12,7 @@ type failback struct {
 }
 
 func installFailback(ctx context.Context) (runner, error) {
-	return installProcedure(ctx, mirrorArea, "", func(p *procedure) []stage {
+	return installProcedure(ctx, mirrorArea, "this build", func(p *procedure) []stage {
 		x := &failback{procedure: p}
 		return []stage{
 			{"a standby takes over from a cluster that was killed", x.failOver},
