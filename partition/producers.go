@@ -53,15 +53,33 @@ type producerBatch struct {
 	timestamp   int64
 }
 
-// producer is the state of one producer id. An update replaces it instead of modifying it, so tables can share it.
+// producer is the state of one producer id. It has no pointers, so the garbage collector does not scan it.
 type producer struct {
 	epoch int16
+	// batchCount <= rememberedBatches is the number of valid elements of window.
+	batchCount uint8
+	// dirty is set if the state has changed since the table was last packed. active is set if its last two writes were
+	// at most activeInterval apart. Neither is encoded.
+	dirty, active bool
 	// coordinatorEpoch is from the last marker, and transactionStart is the first offset of the open transaction; -1 if
 	// none.
 	coordinatorEpoch int32
 	transactionStart int64
 	wall             int64
-	batches          []producerBatch // oldest first, at most rememberedBatches, all of the current epoch
+	window           [rememberedBatches]producerBatch
+}
+
+// batches returns the latest batches of the current epoch, oldest first.
+func (e *producer) batches() []producerBatch { return e.window[:e.batchCount] }
+
+// remember adds a batch, and drops the oldest if the window is full.
+func (e *producer) remember(b producerBatch) {
+	if e.batchCount == rememberedBatches {
+		copy(e.window[:], e.window[1:])
+		e.batchCount--
+	}
+	e.window[e.batchCount] = b
+	e.batchCount++
 }
 
 // Producers is the table of idempotent producers of a partition: for each the epoch and the last five batches. It is a
@@ -74,7 +92,9 @@ type Producers struct {
 	pages  []producerPage
 	// count is the number of distinct producers in recent and pages. A fork does not maintain it.
 	count int
-	// A fork shrinks when len(recent) > max(shrinkAt, forkShrinkThreshold).
+	// inactive counts the producers that were new or idle when they entered recent, since the table was last packed.
+	inactive int
+	// A fork shrinks when len(recent) >= max(shrinkAt, forkShrinkThreshold).
 	shrinkAt int
 	// lastExpiry is the entry time of the last search for expired producers.
 	lastExpiry int64
@@ -88,8 +108,9 @@ func (p *Producers) find(id int64) *producer {
 		if e := p.recent[id]; e != nil {
 			return e
 		}
-		if e := findPacked(p.pages, id); e != nil {
-			return e
+		var e producer
+		if findPacked(p.pages, id, &e) {
+			return new(e)
 		}
 	}
 	return nil
@@ -98,7 +119,7 @@ func (p *Producers) find(id int64) *producer {
 // Knows reports whether the table has a batch of the producer in the given epoch.
 func (p *Producers) Knows(id int64, epoch int16) bool {
 	e := p.find(id)
-	return e != nil && e.epoch == epoch && len(e.batches) > 0
+	return e != nil && e.epoch == epoch && e.batchCount > 0
 }
 
 // Check validates a batch's epoch and sequence numbers by Kafka's rules. For a Duplicate it returns the base offset and
@@ -118,7 +139,7 @@ func (p *Producers) Check(s Sequence) (v Verdict, base, timestamp int64, err err
 		return Accept, 0, 0, nil
 	}
 	if s.Epoch == e.epoch {
-		for _, b := range e.batches {
+		for _, b := range e.batches() {
 			if b.first == s.First && b.last == s.Last() {
 				return Duplicate, b.base, b.timestamp, nil
 			}
@@ -129,8 +150,8 @@ func (p *Producers) Check(s Sequence) (v Verdict, base, timestamp int64, err err
 			s.Epoch, s.ProducerID, e.epoch)
 	}
 	last := batch.NoSequence
-	if s.Epoch == e.epoch && len(e.batches) > 0 {
-		last = e.batches[len(e.batches)-1].last
+	if s.Epoch == e.epoch && e.batchCount > 0 {
+		last = e.window[e.batchCount-1].last
 	}
 	next := int32(0)
 	if last != batch.NoSequence {
@@ -152,7 +173,7 @@ func (p *Producers) Check(s Sequence) (v Verdict, base, timestamp int64, err err
 func (m ProducersImage) lastOffsets() map[int64]int64 {
 	last := make(map[int64]int64, m.count)
 	for id, e := range m.all {
-		batches := e.batches
+		batches := e.batches()
 		if n := len(batches); n > 0 {
 			b := &batches[n-1]
 			last[id] = b.base + int64((b.last-b.first)&math.MaxInt32)
@@ -163,35 +184,24 @@ func (m ProducersImage) lastOffsets() map[int64]int64 {
 
 // Undo holds the state needed to revert one Update or End. Several must be reverted in reverse order.
 type Undo struct {
-	id       int64
-	previous *producer
-	valid    bool
+	id int64
+	// previous is meaningful only if the table itself, and not just its parent, had the producer.
+	previous       producer
+	existed, valid bool
 }
 
 // Update records an appended batch with entry time wall, unless it has no producer id. Passing the result to Undo
 // reverts it.
-func (p *Producers) Update(s Sequence, base, maxTimestamp, wall int64) Undo {
+func (p *Producers) Update(s Sequence, base, maxTimestamp, wall int64) (u Undo) {
 	if s.ProducerID <= batch.NoProducer {
-		return Undo{}
+		return u
 	}
-	previous := p.find(s.ProducerID)
-	memory := &struct { // one allocation for the producer and its batches
-		producer
-		batches [rememberedBatches]producerBatch
-	}{producer: producer{epoch: s.Epoch, coordinatorEpoch: -1, transactionStart: -1, wall: wall}}
-	next := &memory.producer
-	if previous != nil {
-		next.coordinatorEpoch, next.transactionStart = previous.coordinatorEpoch, previous.transactionStart
-		if previous.epoch == s.Epoch {
-			next.batches = previous.batches
-		}
+	e := p.modify(s.ProducerID, s.Epoch, wall, &u)
+	if s.Transactional && e.transactionStart < 0 {
+		e.transactionStart = base
 	}
-	if s.Transactional && next.transactionStart < 0 {
-		next.transactionStart = base
-	}
-	keep := next.batches[max(0, len(next.batches)-rememberedBatches+1):]
-	next.batches = append(append(memory.batches[:0], keep...), producerBatch{s.First, s.Last(), base, maxTimestamp})
-	return p.replace(s.ProducerID, next)
+	e.remember(producerBatch{s.First, s.Last(), base, maxTimestamp})
+	return u
 }
 
 // OpenSince returns the first offset of the producer's open transaction, -1 when there is none.
@@ -204,43 +214,61 @@ func (p *Producers) OpenSince(id int64) int64 {
 
 // End records a marker: it closes the producer's transaction and sets its epoch. If the epoch changes, sequence numbers
 // restart at 0. Passing the result to Undo reverts it.
-func (p *Producers) End(id int64, epoch int16, coordinatorEpoch int32, wall int64) Undo {
-	next := &producer{epoch: epoch, coordinatorEpoch: coordinatorEpoch, transactionStart: -1, wall: wall}
-	if previous := p.find(id); previous != nil && previous.epoch == epoch {
-		next.batches = previous.batches
-	}
-	return p.replace(id, next)
+func (p *Producers) End(id int64, epoch int16, coordinatorEpoch int32, wall int64) (u Undo) {
+	e := p.modify(id, epoch, wall, &u)
+	e.coordinatorEpoch = coordinatorEpoch
+	e.transactionStart = -1
+	return u
 }
 
-// replace sets a producer's state, and returns the Undo that restores the previous one.
-func (p *Producers) replace(id int64, next *producer) Undo {
-	u := Undo{id: id, previous: p.recent[id], valid: true}
-	if p.parent == nil && u.previous == nil {
-		if len(p.recent) >= maxUnpacked {
-			p.pack()
+// modify records a write of a producer in the given epoch, and returns its state for the caller to change in place. It
+// saves the previous state in u.
+func (p *Producers) modify(id int64, epoch int16, wall int64, u *Undo) *producer {
+	e, existed := p.recent[id]
+	if !existed {
+		e, existed = p.load(id, wall)
+	}
+	*u = Undo{id: id, previous: *e, existed: existed, valid: true}
+	if e.epoch != epoch {
+		e.epoch = epoch
+		e.batchCount = 0
+	}
+	e.active = existed && wall-e.wall <= activeInterval
+	e.dirty = true
+	e.wall = wall
+	return e
+}
+
+// set replaces a producer's state.
+func (p *Producers) set(id int64, e producer) { *p.modify(id, e.epoch, e.wall, new(Undo)) = e }
+
+// load adds a producer to p.recent: from the pages, from the parent, or as a new one. packed reports the first case.
+func (p *Producers) load(id, wall int64) (e *producer, packed bool) {
+	e = &producer{coordinatorEpoch: -1, transactionStart: -1}
+	if p.parent == nil {
+		packed = p.unpack(id, wall, e)
+	} else {
+		if len(p.recent) >= max(forkShrinkThreshold, p.shrinkAt) {
+			p.Shrink()
 		}
-		u.previous = findPacked(p.pages, id)
-		if u.previous == nil {
-			p.count++
+		if above := p.parent.find(id); above != nil {
+			*e = *above
 		}
 	}
-	p.recent[id] = next
-	if p.parent != nil && len(p.recent) > max(forkShrinkThreshold, p.shrinkAt) {
-		p.shrink(id)
-	}
-	return u
+	p.recent[id] = e
+	return e, packed
 }
 
 // Undo reverts the Update or End that returned u.
 func (p *Producers) Undo(u Undo) {
 	switch {
 	case !u.valid:
-	case u.previous == nil && p.parent == nil:
+	case u.existed:
+		p.recent[u.id] = new(u.previous)
+	case p.parent == nil:
 		p.remove(u.id)
-	case u.previous == nil:
-		delete(p.recent, u.id)
 	default:
-		p.recent[u.id] = u.previous
+		delete(p.recent, u.id)
 	}
 }
 
@@ -250,13 +278,10 @@ func (p *Producers) Undo(u Undo) {
 func (p *Producers) Fork() *Producers { return &Producers{parent: p, recent: map[int64]*producer{}} }
 
 // Shrink drops a fork's entries that equal those of its parent.
-func (p *Producers) Shrink() { p.shrink(batch.NoProducer) }
-
-// shrink drops a fork's entries that equal those of its parent, other than that of producer except.
-func (p *Producers) shrink(except int64) {
+func (p *Producers) Shrink() {
 	//host:ordered each deletion depends only on that entry and on the parent, which does not change
 	for id, own := range p.recent {
-		if above := p.parent.find(id); id != except && above != nil && above.same(own) {
+		if above := p.parent.find(id); above != nil && above.same(own) {
 			delete(p.recent, id)
 		}
 	}
@@ -265,10 +290,10 @@ func (p *Producers) shrink(except int64) {
 
 // same reports whether two states of a producer have the same epochs, open transaction, batch count and last batch.
 func (e *producer) same(other *producer) bool {
-	n := len(e.batches)
+	n := e.batchCount
 	return e.epoch == other.epoch && e.coordinatorEpoch == other.coordinatorEpoch &&
 		e.transactionStart == other.transactionStart &&
-		n == len(other.batches) && (n == 0 || e.batches[n-1] == other.batches[n-1])
+		n == other.batchCount && (n == 0 || e.window[n-1] == other.window[n-1])
 }
 
 // Expire evicts the producers without an open transaction that have been idle for expiration milliseconds at entry time

@@ -36,20 +36,25 @@ func (m ProducersImage) Encode(b []byte) []byte {
 
 func appendProducer(b []byte, id int64, e *producer) []byte {
 	b = appendSigned(b, id, int64(e.epoch), int64(e.coordinatorEpoch), e.transactionStart, e.wall)
-	b = binary.AppendUvarint(b, uint64(len(e.batches)))
-	for _, a := range e.batches {
+	b = binary.AppendUvarint(b, uint64(e.batchCount))
+	for _, a := range e.batches() {
 		b = appendSigned(b, int64(a.first), int64(a.last), a.base, a.timestamp)
 	}
 	return b
 }
 
-// producer reads what appendProducer wrote into e, reusing the memory of its batches, and returns the id.
+// producer reads what appendProducer wrote into e, and returns the id.
 func (f *fields) producer(e *producer) int64 {
 	id := f.Signed()
 	*e = producer{epoch: int16(f.Signed()), coordinatorEpoch: int32(f.Signed()), transactionStart: f.Signed(),
-		wall: f.Signed(), batches: e.batches[:0]}
-	for range f.Count(4) {
-		e.batches = append(e.batches, producerBatch{int32(f.Signed()), int32(f.Signed()), f.Signed(), f.Signed()})
+		wall: f.Signed()}
+	n := f.Count(4)
+	if n > rememberedBatches {
+		f.Fail()
+		return id
+	}
+	for range n {
+		e.remember(producerBatch{int32(f.Signed()), int32(f.Signed()), f.Signed(), f.Signed()})
 	}
 	return id
 }
@@ -67,7 +72,7 @@ func DecodeProducers(b []byte) (*Producers, error) {
 	last := int64(batch.NoProducer)
 	for range p.count {
 		id := f.producer(&e)
-		f.Bad = f.Bad || id <= last || len(e.batches) > rememberedBatches
+		f.Bad = f.Bad || id <= last
 		if f.Bad {
 			break
 		}

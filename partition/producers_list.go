@@ -43,8 +43,8 @@ func stateOf(id int64, e *producer) ProducerState {
 	}
 	s.Epoch, s.CoordinatorEpoch = e.epoch, e.coordinatorEpoch
 	s.TransactionStart, s.LastTimestamp = e.transactionStart, e.wall
-	if n := len(e.batches); n > 0 {
-		s.LastSequence, s.LastTimestamp = e.batches[n-1].last, e.batches[n-1].timestamp
+	if n := e.batchCount; n > 0 {
+		s.LastSequence, s.LastTimestamp = e.window[n-1].last, e.window[n-1].timestamp
 	}
 	if e.coordinatorEpoch >= 0 && e.transactionStart < 0 {
 		s.LastTimestamp = e.wall // the producer's last write was a marker

@@ -11,8 +11,12 @@ import (
 const (
 	// maxPageProducers limits the producers in a page. A lookup scans half a page on average.
 	maxPageProducers = 24
-	// maxUnpacked is how many recently updated producers a table keeps decoded.
-	maxUnpacked = 128
+	// activeInterval is the longest time between two writes of an active producer, in milliseconds. Active producers
+	// stay decoded, because decoding and encoding one for each batch would cost more than the rest of the append.
+	activeInterval = 10_000
+	// A table is packed after it has decoded maxInactive other producers, or maxUnpacked in all.
+	maxInactive = 128
+	maxUnpacked = 4096
 )
 
 // producerPage holds producers with adjacent ids in the format of an encoded table, which takes 30 to 90 bytes for
@@ -38,10 +42,10 @@ func pageOf(pages []producerPage, id int64) int {
 	return max(0, sort.Search(len(pages), func(i int) bool { return pages[i].first > id })-1)
 }
 
-// findPacked decodes a producer from its page; nil when there is none.
-func findPacked(pages []producerPage, id int64) *producer {
+// findPacked decodes a producer from its page into e, and reports whether there is one.
+func findPacked(pages []producerPage, id int64, e *producer) bool {
 	if len(pages) == 0 {
-		return nil
+		return false
 	}
 	for b := pages[pageOf(pages, id)].data; len(b) > 0; {
 		at, _ := binary.Varint(b)
@@ -49,14 +53,30 @@ func findPacked(pages []producerPage, id int64) *producer {
 			break
 		}
 		if at == id {
-			e, f := &producer{}, fieldsOf(b)
+			f := fieldsOf(b)
 			f.producer(e)
-			return e
+			return true
 		}
 		b = skipVarints(b, 5)
 		b = skipVarints(b[1:], 4*int(b[0])) // the number of batches takes one byte
 	}
-	return nil
+	return false
+}
+
+// unpack prepares a write at entry time wall by a producer that is not in p.recent. It decodes the producer into e, or
+// counts it as new and returns false.
+func (p *Producers) unpack(id, wall int64, e *producer) bool {
+	if p.inactive >= maxInactive || len(p.recent) >= maxUnpacked {
+		p.pack()
+	}
+	found := findPacked(p.pages, id, e)
+	if !found {
+		p.count++
+	}
+	if !found || wall-e.wall > activeInterval {
+		p.inactive++
+	}
+	return found
 }
 
 func skipVarints(b []byte, n int) []byte {
@@ -98,7 +118,7 @@ func (w *pageWriter) flush() {
 	}
 }
 
-// pack moves the recently updated producers into the pages. It rewrites only the pages that they belong to.
+// pack brings the pages up to date with p.recent. It rewrites only the pages of those producers.
 func (p *Producers) pack() {
 	if p.parent != nil {
 		panic("partition: a fork of a producer table is not packed")
@@ -121,7 +141,24 @@ func (p *Producers) pack() {
 		p.merge(&w, &old[i], ids[:n], &e)
 		ids, old = ids[n:], old[i+1:]
 	}
-	p.pages, p.recent = append(w.pages, old...), map[int64]*producer{}
+	p.pages = append(w.pages, old...)
+	p.keepActive()
+}
+
+// keepActive reduces p.recent, which must be packed, to the active producers that have written since the previous call.
+// It keeps none if they would soon fill the table again.
+func (p *Producers) keepActive() {
+	p.inactive = 0
+	//host:ordered each decision depends only on that entry
+	for id, e := range p.recent {
+		if !e.dirty || !e.active {
+			delete(p.recent, id)
+		}
+		e.dirty = false
+	}
+	if len(p.recent) == 0 || len(p.recent) > maxUnpacked/2 {
+		p.recent = map[int64]*producer{} // a map does not release its memory
+	}
 }
 
 // merge rewrites page to w, inserting or replacing the given ids from p.recent. A page that overflows is split evenly.
@@ -153,6 +190,7 @@ func (p *Producers) merge(w *pageWriter, page *producerPage, ids []int64, e *pro
 // remove deletes a producer, which must be in the table.
 func (p *Producers) remove(id int64) {
 	p.pack()
+	delete(p.recent, id)
 	i := pageOf(p.pages, id)
 	var w pageWriter
 	var e producer
@@ -184,6 +222,7 @@ func (p *Producers) Evict(cutoff int64) int {
 		page.each(&e, func(id int64) bool {
 			if e.idleSince(cutoff) {
 				p.count--
+				delete(p.recent, id)
 			} else {
 				w.add(id, &e)
 			}

@@ -93,3 +93,28 @@ func TestAProducerTakesLittleMemory(t *testing.T) {
 		t.Errorf("got %d bytes for each of %d producers, want at most 50", got, p.Len())
 	}
 }
+
+func TestActiveProducersStayDecoded(t *testing.T) {
+	const n = 1000
+	p, wall := NewProducers(), int64(0)
+	round := func() {
+		wall++
+		for id := range int64(n) {
+			p.Update(Sequence{ProducerID: id, First: int32(wall)}, wall, wall, wall)
+		}
+	}
+	round()
+	round()
+	p.Image()
+	if got := len(p.recent); got != n {
+		t.Errorf("got %d decoded producers after a checkpoint, want %d", got, n)
+	}
+	if got := testing.AllocsPerRun(5, round); got != 0 {
+		t.Errorf("got %v allocations for %d batches, want none", got, n)
+	}
+	p.Image()
+	p.Image()
+	if got := len(p.recent); got != 0 {
+		t.Errorf("got %d decoded producers after two checkpoints without a write between them, want none", got)
+	}
+}

@@ -83,17 +83,17 @@ func (m *Manifest) Truncate(t Truncation) error {
 	kept := NewProducers()
 	for id, e := range previous.Image().all {
 		p := *e
-		p.batches = slices.DeleteFunc(slices.Clone(e.batches), func(b producerBatch) bool { return b.base >= m.End })
+		p.batchCount = uint8(len(slices.DeleteFunc(p.batches(), func(b producerBatch) bool { return b.base >= m.End })))
 		if p.transactionStart >= m.End {
 			p.transactionStart = -1
 		}
-		if len(p.batches) > 0 || p.transactionStart >= 0 {
-			kept.replace(id, &p)
+		if p.batchCount > 0 || p.transactionStart >= 0 {
+			kept.set(id, p)
 		}
 	}
 	for _, p := range t.Open {
 		if p.TransactionStart < m.End && kept.OpenSince(p.ID) < 0 {
-			kept.replace(p.ID, &producer{epoch: p.Epoch, coordinatorEpoch: -1, transactionStart: p.TransactionStart})
+			kept.set(p.ID, producer{epoch: p.Epoch, coordinatorEpoch: -1, transactionStart: p.TransactionStart})
 		}
 	}
 	m.Producers, m.LastStable = kept.Encode(nil), m.End
