@@ -15,6 +15,8 @@ type responder struct {
 	// unsent holds short responses that leave with the following one; nil when there are none. It is never kept while the task
 	// waits.
 	unsent *host.Buffer
+	// unsentPart is the part that unsent is sent as.
+	unsentPart [1]host.Part
 }
 
 const (
@@ -172,7 +174,12 @@ func (c *Connection) SendFailed() bool { return c.sendFailed }
 // beginSend puts the unsent responses before the parts, shows the send to the registry, and sets its deadline.
 func (c *Connection) beginSend(parts []host.Part) (all []host.Part, memory int64, began host.Instant) {
 	if c.unsent != nil {
-		parts = append([]host.Part{{Bytes: c.unsent.Bytes()}}, parts...)
+		if c.fitsUnsent(parts) {
+			c.keepUnsent(parts)
+			parts = nil
+		}
+		c.unsentPart[0].Bytes = c.unsent.Bytes()
+		parts = append(c.unsentPart[:], parts...)
 	}
 	var size int64
 	for _, p := range parts {
@@ -192,6 +199,7 @@ func (c *Connection) endSend(sent, memory int64, began host.Instant) {
 	if c.unsent != nil {
 		c.unsent.Release()
 		c.unsent = nil
+		c.unsentPart[0].Bytes = nil
 	}
 }
 

@@ -53,19 +53,35 @@ type RequestHeader struct {
 // only the key, version and correlation id are read, since nothing tells what
 // follows.
 func ReadRequestHeader(r *Reader) RequestHeader {
-	h := RequestHeader{APIKey: r.Int16(), APIVersion: r.Int16(), CorrelationID: r.Int32()}
+	h, clientID, null := readRequestHeader(r)
+	if !null {
+		h.ClientID = &clientID
+	}
+	return h
+}
+
+// ReadClientID is ReadRequestHeader for a caller that knows the other fields. A null client id is returned as "".
+func ReadClientID(r *Reader) string {
+	_, clientID, _ := readRequestHeader(r)
+	return clientID
+}
+
+// readRequestHeader returns the client id separately, since a pointer to it needs an allocation.
+func readRequestHeader(r *Reader) (h RequestHeader, clientID string, null bool) {
+	h = RequestHeader{APIKey: r.Int16(), APIVersion: r.Int16(), CorrelationID: r.Int32()}
 	api, known := Lookup(h.APIKey)
 	if !known || r.err != nil {
-		return h
+		return h, "", true
 	}
 	// The client id has its old form in all versions, so that a broker can
 	// read that much of an ApiVersions request from the future.
 	r.flexible = false
-	h.ClientID = r.NullableString(true)
+	id, null := r.stringBytes(true)
+	null = null || r.err != nil
 	if api.RequestHeaderVersion(h.APIVersion) >= 2 {
 		r.skipTagged()
 	}
-	return h
+	return h, r.text(id), null
 }
 
 // DecodeRequest takes the message that follows header h. The caller has
@@ -103,8 +119,30 @@ func EncodeRequest(buf []byte, h RequestHeader, m Message) ([]host.Part, error) 
 // EncodeResponse returns a whole frame that answers the request with that
 // correlation id. It appends to buf what it does not send from where it lies.
 func EncodeResponse(buf []byte, version int16, correlationID int32, m Message) ([]host.Part, error) {
+	return NewWriter(buf).response(version, correlationID, m)
+}
+
+// ResponseEncoder encodes one response at a time. A short one needs no allocation.
+type ResponseEncoder struct {
+	writer Writer
+	parts  [1]host.Part
+	buf    [256]byte
+}
+
+// Encode is like EncodeResponse. The result is valid until the next call of Encode or Release.
+func (e *ResponseEncoder) Encode(version int16, correlationID int32, m Message) ([]host.Part, error) {
+	e.writer = Writer{buf: e.buf[:0], parts: e.parts[:0]}
+	return e.writer.response(version, correlationID, m)
+}
+
+// Release drops the references to the last response, which may be large.
+func (e *ResponseEncoder) Release() {
+	e.writer = Writer{}
+	clear(e.parts[:])
+}
+
+func (w *Writer) response(version int16, correlationID int32, m Message) ([]host.Part, error) {
 	api, _ := Lookup(m.APIKey())
-	w := NewWriter(buf)
 	w.Int32(0) // the size, known at the end
 	w.Int32(correlationID)
 	if api.ResponseHeaderVersion(version) >= 1 {

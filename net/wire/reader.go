@@ -33,6 +33,10 @@ type Reader struct {
 	pos      int
 	flexible bool // compact lengths and tagged fields
 	err      error
+	// previous holds the first strings of earlier frames, and strings counts those of this one. A client repeats its
+	// id and its topic in most requests.
+	previous [3]string
+	strings  int
 }
 
 // NewReader returns a reader of frame, which must not change as long as byte
@@ -40,7 +44,7 @@ type Reader struct {
 func NewReader(frame []byte) *Reader { return &Reader{buf: frame} }
 
 // Reset makes r a reader of another frame.
-func (r *Reader) Reset(frame []byte) { *r = Reader{buf: frame} }
+func (r *Reader) Reset(frame []byte) { *r = Reader{buf: frame, previous: r.previous} }
 
 // Err is the first error, nil so far if there was none.
 func (r *Reader) Err() error { return r.err }
@@ -180,7 +184,7 @@ func (r *Reader) stringBytes(nullable bool) (b []byte, null bool) {
 // String takes a string that may not be null.
 func (r *Reader) String() string {
 	b, _ := r.stringBytes(false)
-	return text(b)
+	return r.text(b)
 }
 
 // NullableString takes a string; nil is null, an error unless nullable.
@@ -189,8 +193,22 @@ func (r *Reader) NullableString(nullable bool) *string {
 	if null || r.err != nil {
 		return nil
 	}
-	s := text(b)
+	s := r.text(b)
 	return &s
+}
+
+// text returns b as a string, without an allocation if the previous frame had it in the same place.
+func (r *Reader) text(b []byte) string {
+	const maxReused = 256
+	i := r.strings
+	r.strings++
+	if i >= len(r.previous) || len(b) > maxReused {
+		return text(b)
+	}
+	if r.previous[i] != string(b) {
+		r.previous[i] = text(b)
+	}
+	return r.previous[i]
 }
 
 // text is b as a string. Bytes that are no UTF-8 become U+FFFD, as in Kafka,

@@ -9,6 +9,8 @@ type Future[T any] struct {
 	value   T
 	set     bool
 	waiting []Waiter
+	// first backs waiting while there is one waiter.
+	first [1]Waiter
 }
 
 // NewFuture returns an unset future.
@@ -50,6 +52,9 @@ func (f *Future[T]) Watch(w Waiter) {
 	f.mu.Lock()
 	set := f.set
 	if !set {
+		if f.waiting == nil {
+			f.waiting = f.first[:0]
+		}
 		f.waiting = append(f.waiting, w)
 	}
 	f.mu.Unlock()

@@ -89,12 +89,12 @@ func (a *admitter) backlogSmall() bool {
 // batches wait on a new entry. If no entry is built, they are returned for the caller to attach to an earlier one.
 func (a *admitter) build(term uint64, tick int) (built []*proposal, duplicates []entryWaiter) {
 	a.begin(term, tick)
-	p := a.newProposal(len(a.backlog))
+	p := a.newProposal(a.backlog)
 	taken := 0
 	for ; taken < len(a.backlog) && !a.inflight.full(); taken++ {
 		q := a.backlog[taken]
 		if !p.fits(q) {
-			built, p = append(built, p), a.newProposal(len(a.backlog)-taken)
+			built, p = append(built, p), a.newProposal(a.backlog[taken:])
 		}
 		a.admit(q, p)
 	}
@@ -112,10 +112,23 @@ func (a *admitter) build(term uint64, tick int) (built []*proposal, duplicates [
 	return built, duplicates
 }
 
-// newProposal starts an entry with capacity for the given number of batch records, up to maxRecords.
-func (a *admitter) newProposal(records int) *proposal {
-	size := entryHeaderSize + batchSize*min(records, maxRecords)
-	return &proposal{maxBytes: a.o.EntryBytes, data: beginEntry(make([]byte, 0, size), a.wall)}
+// newProposal starts an entry with capacity for those of the requests that fit, if they are batches.
+func (a *admitter) newProposal(requests []*request) *proposal {
+	records := 0
+	for bytes := 0; records < min(len(requests), maxRecords) && bytes < a.o.EntryBytes; records++ {
+		if records > 0 && requests[records].kind == kindCommand {
+			break
+		}
+		bytes += len(requests[records].batch.Bytes)
+	}
+	return &proposal{
+		maxBytes: a.o.EntryBytes,
+		data:     beginEntry(make([]byte, 0, entryHeaderSize+batchSize*records), a.wall),
+		waits:    make([]entryWaiter, 0, records),
+		payload: wal.Payload{
+			Parts: make([][]byte, 0, records), Sums: make([]uint32, 0, records), Holds: make([]*host.Buffer, 0, records),
+		},
+	}
 }
 
 // undo reverts this round's admissions and fails their requests, after Raft has rejected the proposal.

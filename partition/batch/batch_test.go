@@ -381,7 +381,7 @@ func BenchmarkValidate(b *testing.B) {
 		h, _ := Parse(data)
 		o := open()
 		for b.Loop() {
-			w := walk{options: &o, header: &h}
+			w := walk{options: o, header: h}
 			if e := w.records(data[HeaderSize:]); e != nil {
 				b.Fatal(e)
 			}

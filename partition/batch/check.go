@@ -37,7 +37,7 @@ func (w *walk) inspect(index int32, f *raw, body []byte) {
 		return
 	}
 	c := w.options.Check
-	f.fill(body, w.header, &c.record)
+	f.fill(body, &w.header, &c.record)
 	reason := c.Inspect(&c.record)
 	clear(c.record.Headers) // the Check outlives the batch, and must not keep its memory
 	c.record.Key, c.record.Value = nil, nil

@@ -33,7 +33,7 @@ func Validate(b []byte, o Options) (Info, error) {
 	}
 	rewrite = rewrite || h.Codec() != None && !o.Coders.alone
 	i.Decompressed = len(body)
-	w := walk{options: &o, header: &h, greatest: NoTimestamp}
+	w := walk{options: o, header: h, greatest: NoTimestamp}
 	if refused := w.records(body); refused != nil {
 		return Info{}, refused
 	}

@@ -7,8 +7,9 @@ import (
 
 // walk checks the records of one batch.
 type walk struct {
-	options *Options
-	header  *Header
+	// options and header are copies, because pointers would move the originals to the heap.
+	options Options
+	header  Header
 	// greatest is the greatest timestamp seen.
 	greatest int64
 	// gaps says that the records' own offsets are not 0, 1, 2…
@@ -24,7 +25,7 @@ type walk struct {
 // records walks over all records, without compression.
 func (w *walk) records(body []byte) *Error {
 	var f raw
-	h := w.header
+	h := &w.header
 	earliest, latest := w.options.window()
 	createTime := !w.options.LogAppendTime && !w.options.HeaderOnly
 	// A producer that claims LogAppendTime is believed where Kafka does: not in a topic that sets the time itself, nor

@@ -2,6 +2,7 @@ package core
 
 import (
 	"millrace/net/server"
+	"millrace/net/wire"
 	"millrace/node/access"
 )
 
@@ -10,12 +11,14 @@ type Client struct {
 	// Principal and SASL belong to the read task. SASL is nil on listeners without SASL.
 	Principal *access.Who
 	SASL      SASLSession
+	// decoder belongs to the read task.
+	decoder wire.Reader
 
 	// The following fields belong to the write task.
 	SoftwareName, SoftwareVersion string
 	Redirection                   Redirection
-	throttledFetches              int       // consecutive fetches that the fetch quota rejected
-	scratch                       [256]byte // encoding buffer for short responses
+	throttledFetches              int // consecutive fetches that the fetch quota rejected
+	encoder                       wire.ResponseEncoder
 
 	// states holds one value for each ClientState.
 	states []any

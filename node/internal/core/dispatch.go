@@ -49,14 +49,14 @@ func (b *Broker) handle(r server.Request) (server.Finisher, error) {
 		c.finish = FinishFunc(func() wire.Message { return b.Served().UnsupportedVersion() })
 		return c, nil
 	}
-	var body wire.Reader
+	body := &client.decoder
 	body.Reset(r.Frame.Bytes())
-	if header := wire.ReadRequestHeader(&body); header.ClientID != nil {
-		c.ClientID = *header.ClientID
-	}
+	c.ClientID = wire.ReadClientID(body)
 	c.message = route.NewRequest()
-	c.message.Decode(&body, r.Version)
-	if err := body.Err(); err != nil {
+	c.message.Decode(body, r.Version)
+	err = body.Err()
+	body.Reset(nil) // an idle connection must not keep the frame
+	if err != nil {
 		return nil, fmt.Errorf("decode %s: %w", route.API.Name, err)
 	}
 	if route.begin != nil {

@@ -140,7 +140,7 @@ func (c *Request) Finish(w host.Waiter) server.Response {
 	if c.CloseWithoutResponse || answer == nil {
 		return server.Response{Close: c.CloseWithoutResponse, Throttle: rest}
 	}
-	parts, err := wire.EncodeResponse(c.Client.scratch[:0], c.Version, c.Correlation, answer)
+	parts, err := c.Client.encoder.Encode(c.Version, c.Correlation, answer)
 	if err != nil { // a string is too long for the protocol
 		c.Broker.Host.Log.Error("failed to encode a response", "api", c.route.API.Name, "error", err)
 		return server.Response{Close: true}
@@ -168,6 +168,7 @@ func (c *Request) Drop() {}
 func (c *Request) Done() {
 	if c.ready != 0 {
 		c.route.metrics.sent(c)
+		c.Client.encoder.Release()
 	}
 	for _, pin := range c.pins {
 		pin.Release()

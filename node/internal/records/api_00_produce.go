@@ -41,8 +41,8 @@ func (s *Service) produce(c *core.Request, q *wire.ProduceRequest) core.SecondSt
 	for i := range q.TopicData {
 		n += len(q.TopicData[i].PartitionData)
 	}
-	p.parts = make([]producedPartition, 0, n)
-	p.topics = make([]wire.ProduceResponseTopicProduceResponse, 0, len(q.TopicData))
+	p.parts = slices.Grow(p.single.part[:0], n)
+	p.topics = slices.Grow(p.single.topic[:0], len(q.TopicData))
 	if q.TransactionalId != nil && !c.Unrestricted() && hasTransactional(q) {
 		p.denied = c.Authorize(core.OnTransactionalID(access.Write, *q.TransactionalId))
 	}
@@ -75,6 +75,13 @@ type produceRun struct {
 	leaders  core.LeaderEndpoints
 	joins    map[partition.ID]joinedBatch // the results of joining the transaction
 	denied   wire.ErrorCode               // the error of all batches when the client may not use the transactional id
+	response wire.ProduceResponse
+	// single backs the slices of a request with one batch, which is the most frequent kind.
+	single struct {
+		part   [1]producedPartition
+		topic  [1]wire.ProduceResponseTopicProduceResponse
+		answer [1]wire.ProduceResponsePartitionProduceResponse
+	}
 }
 
 // producedPartition is one partition of the request, rejected or pending.

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"slices"
 	"time"
 
 	"millrace/net/wire"
@@ -45,7 +46,7 @@ func (p *produceRun) Ready() bool {
 // Finish waits for the queued batches and builds the response.
 func (p *produceRun) Finish() wire.Message {
 	b := p.req.Broker
-	answers := make([]wire.ProduceResponsePartitionProduceResponse, len(p.parts))
+	answers := slices.Grow(p.single.answer[:0], len(p.parts))[:len(p.parts)]
 	next := 0
 	for i := range p.topics {
 		n := len(p.request.TopicData[i].PartitionData)
@@ -79,7 +80,8 @@ func (p *produceRun) Finish() wire.Message {
 	if p.acks == 0 {
 		return nil
 	}
-	a := wire.NewProduceResponse()
+	a := &p.response
+	a.SetDefaults()
 	a.Responses = p.topics
 	for _, e := range p.leaders {
 		a.NodeEndpoints = append(a.NodeEndpoints, wire.ProduceResponseNodeEndpoint{
