@@ -23,6 +23,7 @@
 //	bench pair --cluster                   the same with three nodes and three replicas
 //	bench pair --tls                       the same with TLS clients, plus new connections per second
 //	bench pair --loads defaults            the same with the Java client, librdkafka and kafka-python at their defaults
+//	bench requests                         small produce requests on Millrace, an ideal broker and Kafka; also on a limited disk
 //	bench connect                          new TLS connections to a running broker
 //
 // A single figure from one machine says little, because the machine is shared and its page cache and disk

@@ -14,7 +14,7 @@ import (
 
 // load describes one run on one broker.
 type load struct {
-	kind       string // produce, steady, consume, latency, topics, txn, isolation, connect; client-produce, client-consume, client-steady
+	kind       string // produce, steady, consume, latency, topics, txn, isolation, connect, requests; client-produce, client-consume, client-steady
 	brokers    []string
 	pids       []int
 	topic      string
@@ -31,13 +31,15 @@ type load struct {
 	rate       float64
 	duration   time.Duration
 	topics     int
-	each       int     // records of a transaction
+	each       int     // records of a transaction, or of a batch (requests)
 	pace       float64 // transactions a second of all clients together; 0: as many as go
 	committed  bool    // read with read_committed
 	tls        *tls.Config
 	resume     bool // go on with sessions of TLS
 
-	// Of defaultLoads.
+	topicConfig map[string]*string
+
+	// Of defaultLoads and requestLoads.
 	library string // java, librdkafka or kafka-python
 	caFile  string // of tls
 	groups  int    // consumer groups that follow
@@ -129,6 +131,8 @@ func (l load) run(ctx context.Context) (result, error) {
 		return l.transact(ctx)
 	case "isolation":
 		return l.isolation(ctx)
+	case "requests":
+		return l.requests(ctx)
 	case "connect":
 		return l.connect(ctx)
 	case "client-produce":
@@ -327,7 +331,7 @@ func (l load) createTopics(ctx context.Context) (result, error) {
 
 func (l load) createTopic(ctx context.Context, name string) error {
 	return l.admin(func(a *kadm.Client) error {
-		if _, err := a.CreateTopic(ctx, int32(l.partitions), int16(l.replicas), nil, name); err != nil {
+		if _, err := a.CreateTopic(ctx, int32(l.partitions), int16(l.replicas), l.topicConfig, name); err != nil {
 			return fmt.Errorf("creating topic %s: %w", name, err)
 		}
 		return nil

@@ -21,7 +21,7 @@ func main() {
 }
 
 func dispatch(ctx context.Context, args []string) error {
-	const commands = "produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, idle, bombs, failover, crowd, many-topics, groups, move, queue, quota, tiering, restore, mirror, console, http or start"
+	const commands = "produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, requests, idle, bombs, failover, crowd, many-topics, groups, move, queue, quota, tiering, restore, mirror, console, http or start"
 	if len(args) == 0 {
 		return fmt.Errorf("missing command: want %s", commands)
 	}
@@ -32,6 +32,10 @@ func dispatch(ctx context.Context, args []string) error {
 		return runFloor(ctx, rest)
 	case "pair":
 		return runPair(ctx, rest)
+	case "requests":
+		return runRequests(ctx, rest)
+	case "serve":
+		return runServe(ctx, rest)
 	case "idle":
 		return runIdle(ctx, rest)
 	case "bombs":
