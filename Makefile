@@ -35,7 +35,7 @@ export RAPID_SEED ?= $(shell cat .ci/seed)
 PLANT := $(GO) run ./cmd/internal/plant build/planted
 PLANTED := -tags mutants -overlay build/planted/overlay.json
 
-.PHONY: build cross dist reproducible test race fuzz lint generate seeds build/millrace-mutants mutants package-mutants chaos demo demo-cluster examples compat fixtures answers oracle avro-oracle schemas chart console screenshots durability upgrade bench figures clean
+.PHONY: build cross dist reproducible test race fuzz lint generate seeds sim-coverage build/millrace-mutants mutants package-mutants chaos demo demo-cluster examples compat fixtures answers oracle avro-oracle schemas chart console screenshots durability upgrade bench figures clean
 
 build: ## the binary, build/millrace
 	@mkdir -p build
@@ -94,6 +94,19 @@ seeds: build ## SEEDS fresh simulated runs, each in two processes whose hashes m
 	@first=$${FIRST:-$$(( ($$(date +%s%N) / 1000) % 1000000000000 ))}; \
 	echo "seeds from $$first on"; \
 	build/millrace sim --seeds $$first-$$((first + $(SEEDS) - 1)) --twice --jobs $(JOBS)
+
+# The generated codec and the host implementations are not counted. A binary writes counters only if its main package has some.
+SIM_COVERED = $(shell go list -deps ./node | grep -E '^millrace/(node|partition|wal|net)' | grep -vE '/(wire|host)(/|$$)' | paste -sd, -)
+
+sim-coverage: ## SEEDS simulated runs: statements executed by package, and pairs of features and faults that never met
+	rm -rf build/sim-coverage && mkdir -p build/sim-coverage
+	@go build -cover -coverpkg=millrace/cmd/millrace,$(SIM_COVERED) -o build/millrace-coverage ./cmd/millrace
+	first=$${FIRST:-1}; GOCOVERDIR=build/sim-coverage build/millrace-coverage sim --counters --jobs $(JOBS) \
+		--seeds $$first-$$((first + $(SEEDS) - 1)) > build/sim-coverage.txt
+	@go tool covdata percent -i build/sim-coverage -pkg $(SIM_COVERED)
+	@go tool covdata textfmt -i build/sim-coverage -pkg $(SIM_COVERED) -o build/sim-coverage.out
+	@awk 'NR > 1 { all += $$2; if ($$3) hit += $$2 } END { printf "total: %.1f%% of %d statements\n\n", 100 * hit / all, all }' build/sim-coverage.out
+	@sed -n '/features exercised/,$$p' build/sim-coverage.txt
 
 build/millrace-mutants:
 	@mkdir -p build

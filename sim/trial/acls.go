@@ -27,14 +27,7 @@ const (
 	aclRounds = 40 // maximum ACL changes per actor
 )
 
-// drawACLs enables the authorizer and adds an ACL actor in some plans. Topics without ACLs stay open to all clients.
-func drawACLs(d *sim.Draws, p *Plan) {
-	if p.Upgrade != nil || !d.Chance(0.15) {
-		return
-	}
-	addACLs(d, p)
-}
-
+// addACLs enables the authorizer and adds an ACL actor. Topics without ACLs stay open to all clients.
 func addACLs(d *sim.Draws, p *Plan) {
 	for _, b := range p.brokers() {
 		b.cloneProperties()

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"millrace/node/host/mutant"
-	"millrace/sim"
 )
 
 // TestMutantsOfACLsAreFound checks that the ACL workload detects planted bugs that show only when ACLs change.
@@ -22,11 +21,7 @@ func TestMutantsOfACLsAreFound(t *testing.T) {
 			mutant.Enable(m.name)
 			defer mutant.Enable("")
 			for seed := range uint64(40) {
-				p := DrawNodes(seed, m.nodes)
-				p.Upgrade = nil
-				if !p.hasActor(kindACLs) {
-					addACLs(sim.NewDraws(seed, "rights"), p)
-				}
+				p := Generate(seed, m.nodes, featureACLs)
 				r := Run(seed, Options{Plan: p})
 				if r.Err == nil || errors.Is(r.Err, ErrEmpty) {
 					continue

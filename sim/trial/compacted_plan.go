@@ -23,11 +23,8 @@ type CompactedPlan struct {
 	Keys int64
 }
 
-// drawCompacted gives some plans a compacted topic.
-func drawCompacted(d *sim.Draws, p *Plan) {
-	if !d.Chance(0.45) {
-		return
-	}
+// addCompacted adds a compacted topic.
+func addCompacted(d *sim.Draws, p *Plan) {
 	c := CompactedPlan{Name: "compacted", Partitions: int32(d.Between(1, 2)), Replicas: 1, Keys: d.Skewed(1, 60)}
 	c.DeleteRetention = time.Duration(sim.Pick(d, 0, d.Skewed(1, 1000), d.Skewed(500, 20_000), 60_000)) * time.Millisecond
 	if p.Nodes > 1 {

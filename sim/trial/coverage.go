@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"slices"
 	"strings"
 
 	"millrace/node/shard"
@@ -13,7 +14,7 @@ func Kinds() []string {
 		"start with other options", "point/yield", "point/send", "point/write", "point/sync", "point/synced",
 		"point/name", "point/removed", "lost/write", "lost/torn", "lost/name", "lost/orphan", "sync failed",
 		"durable write failed", "write failed", "no space", "disk nearly full", "slow/disk.write", "slow/disk.sync",
-		"stuck disk", "bit rot", "rot on read", "bad sector", "bad sector read", "misdirected write",
+		"stuck disk", "bit rot", "rot on read", "bad sector", "bad sector read", "stale read", "misdirected write",
 		"misdirected write to the log", "acknowledged write gone after a power cut", "priority change",
 		"disk replaced", "disk restored", "refused", "reset", "reset of a pair", "half-open", "cut", "clog",
 		"clog one way", "slow link", "slow chunk", "reader stands still", "repeated after a lost answer",
@@ -22,6 +23,46 @@ func Kinds() []string {
 		"majority lost", "move asked for", "move cancelled", lastingLink, lastingOneWay, lastingIsolated, lastingDead,
 		lastingDistant,
 	}
+}
+
+// Keys of Result.Reached that are the evidence of a feature.
+const (
+	reachedBrokerLost       = "(brokers) lost"
+	reachedAutomaticMove    = "(balance) partition reassigned by the cluster"
+	reachedMembershipChange = "(membership) change begun"
+)
+
+// Features lists the features and families of faults that default seeds draw.
+func Features() (names []string) {
+	for _, f := range features {
+		if f.chance > 0 {
+			names = append(names, f.name)
+		}
+	}
+	return names
+}
+
+// Pairs returns each pair of the named features that is not excluded, as "a + b" in alphabetical order.
+func Pairs(names []string) (pairs []string) {
+	names = slices.Sorted(slices.Values(names))
+	for i, a := range names {
+		for _, b := range names[i+1:] {
+			if whyExcluded(a, b) == "" {
+				pairs = append(pairs, a+" + "+b)
+			}
+		}
+	}
+	return pairs
+}
+
+// Exercised lists the features of the plan that took effect. A fault that was due after the load did not, for example.
+func (r *Result) Exercised() (names []string) {
+	for _, f := range r.Plan.features() {
+		if slices.ContainsFunc(f.evidence, func(key string) bool { return r.Fired[key]+r.Reached[key] > 0 }) {
+			names = append(names, f.name)
+		}
+	}
+	return names
 }
 
 // reached builds Result.Reached from the brokers' log messages and the counters of the oracle and the workloads.
@@ -38,6 +79,7 @@ func (t *trial) reached() map[string]int {
 	}
 	r["(records) acknowledged"], r["(records) read"] = t.oracle.acked, t.oracle.reads
 	r["(segments) rolled"], r["(checkpoints) taken"] = t.rolls(), t.checkpoints()
+	r[reachedBrokerLost] = len(t.brokers) - len(t.liveBrokers())
 	for _, b := range t.brokers {
 		for _, name := range b.node.Created() {
 			if strings.HasPrefix(name, shard.SparesDir) {

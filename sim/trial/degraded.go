@@ -61,11 +61,7 @@ func (p *DegradedPlan) describe() string {
 	return fmt.Sprintf("the free disk space of %s is below its reserve", nodeName(p.Node))
 }
 
-// drawDegraded adds a degraded-mode scenario to some plans.
-func drawDegraded(d *sim.Draws, p *Plan) {
-	if !d.Chance(0.12) {
-		return
-	}
+func addDegraded(d *sim.Draws, p *Plan) {
 	protocol := func() string { return sim.Pick(d, client.Eager, client.Cooperative, client.Consumer) }
 	x := &DegradedPlan{
 		Kind:  degradedFull,
@@ -83,11 +79,6 @@ func drawDegraded(d *sim.Draws, p *Plan) {
 // setDegraded adds a scenario to the plan, and adjusts the rest of the plan to it.
 func (p *Plan) setDegraded(x *DegradedPlan) {
 	p.Plight = x
-	// The scenario is skipped if any broker is lost, so remove the faults that can lose one.
-	p.Faults = slices.DeleteFunc(p.Faults, FaultPlan.mayLoseBroker)
-	if len(p.Faults) == 0 {
-		p.Faults = nil
-	}
 	for _, b := range p.brokers() {
 		if x.Kind == degradedRepair { // a small cache forces reads from the disk, where they hit the bad sector
 			b.CacheBytes = min(b.CacheBytes, 16<<10)

@@ -9,7 +9,7 @@ import (
 
 // withDegraded returns the plan of a seed with a degraded-mode scenario.
 func withDegraded(kind string, seed uint64, nodes int) *Plan {
-	p := DrawNodes(seed, nodes)
+	p := planWith(seed, nodes)
 	p.setDegraded(&DegradedPlan{
 		Kind: kind, Node: 1 + int(seed)%nodes, Early: client.Eager, Late: client.Consumer, How: sim.Kill,
 	})

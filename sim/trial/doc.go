@@ -62,11 +62,12 @@
 // buckets (careless*.go).
 //
 //  1. Describe it in the plan: a field of [Plan] with the tag omitempty, or a new kind of actor. Write a function that
-//     draws it for some seeds, and one that returns smaller plans.
+//     adds it to a plan, and one that returns smaller plans.
 //  2. Define a type that embeds noHooks and holds the state, and override the hooks of the workload interface that it
 //     needs (workload.go). Start tasks with trial.spawn, end them when trial.stop is set, and take randomness from a
 //     named stream of sim.World.Draws. Report a violation with trial.failf.
-//  3. Add one entry to workloadTypes, after the workloads that it depends on.
+//  3. Add one entry to workloadTypes, after the workloads that it depends on. Add a row to the table in features.go
+//     and to its copy in docs/simulation.md. A feature must work with all others, unless exclusions gives a reason.
 //  4. Explain each new failure message in sim/story/meaning.go, list the checks in docs/internals/simulator-checks.md,
 //     and plant a bug that they detect.
 //

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/node/level"
 	"millrace/sim"
 )
 
@@ -14,6 +15,8 @@ type faultInjector struct {
 	noHooks
 	t    *trial
 	cuts map[string]int // number of active faults that cut each link
+	// corrupting is set while a fault corrupts reads or writes at some rate.
+	corrupting bool
 }
 
 func newFaultInjector(t *trial) workload { return &faultInjector{t: t, cuts: make(map[string]int)} }
@@ -60,6 +63,11 @@ func (w *faultInjector) inject(i int, f FaultPlan) {
 	}
 	if !t.waitDuringLoad(f.Within, func() bool { return t.oracle.acked >= f.After }) {
 		return
+	}
+	if f.mayLoseBroker() && t.plan.mustFinishUpgrade() { // raising the feature level needs every broker
+		if !t.waitDuringLoad(time.Hour, func() bool { return upgradedTo(t, level.Newest) }) {
+			return
+		}
 	}
 	f.From, f.To = t.resolveNodes(f.From), t.resolveNodes(f.To)
 	t.world.Note(noteFaultBegins, i, f.describe())
@@ -175,6 +183,7 @@ func (w *faultInjector) injectNodeFault(f FaultPlan, b *broker) {
 	case faultStuckDisk:
 		n.StickDisk(f.For)
 	case faultSlowDisk:
+		t.world.Struck("disk slowed down")
 		w.withDisk(b, f.For, func(x *sim.DiskFaults) { x.Times = f.Times }, func(x *sim.DiskFaults) { x.Times = 0 })
 	case faultDiskError:
 		w.withDisk(b, f.For, func(x *sim.DiskFaults) { x.Write, x.Sync = f.Rate, f.Rate },
@@ -194,16 +203,27 @@ func (w *faultInjector) injectNodeFault(f FaultPlan, b *broker) {
 	case faultTransfer:
 		w.transfer(f)
 	case faultLoop:
-		t.world.Struck("crash loop")
-		for range f.Times {
-			if !n.Running() || !t.waitDuringLoad(f.For/time.Duration(f.Times), nil) {
-				return
-			}
-			n.Crash(sim.Power)
-			t.crashes++
-			b.restartAt = t.host.Clock.Now().Add(time.Millisecond)
-			t.changed.Wake()
+		w.crashRepeatedly(b, f)
+	}
+}
+
+// crashRepeatedly cuts a broker's power f.Times times, each shortly after it was started again.
+func (w *faultInjector) crashRepeatedly(b *broker, f FaultPlan) {
+	t := w.t
+	for left := f.Times; left > 0; {
+		if !t.waitDuringLoad(progressTimeout, b.node.Running) || !t.waitDuringLoad(f.For/time.Duration(f.Times), nil) ||
+			b.lost != "" {
+			return
 		}
+		if !b.node.Running() { // another fault came first
+			continue
+		}
+		left--
+		t.world.Struck("crash loop")
+		b.node.Crash(sim.Power)
+		t.crashes++
+		b.restartAt = t.host.Clock.Now().Add(time.Millisecond)
+		t.changed.Wake()
 	}
 }
 

@@ -16,6 +16,13 @@ func (w *faultInjector) destroyData(f FaultPlan) {
 	t := w.t
 	b := t.brokers[f.From[0]-1]
 	match, silent := f.fileFilter(), w.silentCorruptionFilter(f)
+	if f.Rate > 0 { // a disk has one file filter, so these faults must not overlap
+		if !t.waitDuringLoad(time.Hour, func() bool { return !w.corrupting }) {
+			return
+		}
+		w.corrupting = true
+		defer func() { w.corrupting = false }()
+	}
 	switch f.Kind {
 	case faultRot:
 		for range f.Times {
@@ -32,7 +39,8 @@ func (w *faultInjector) destroyData(f FaultPlan) {
 		w.withDisk(b, f.For, func(x *sim.DiskFaults) { x.Misdirect, x.Only = f.Rate, silent },
 			func(x *sim.DiskFaults) { x.Misdirect, x.Only = 0, nil })
 	case faultStaleRead:
-		w.withDisk(b, f.For, func(x *sim.DiskFaults) { x.Stale = f.Rate }, func(x *sim.DiskFaults) { x.Stale = 0 })
+		w.withDisk(b, f.For, func(x *sim.DiskFaults) { x.Stale, x.Only = f.Rate, silent },
+			func(x *sim.DiskFaults) { x.Stale = 0 })
 	case faultLying:
 		w.dropSyncedWrites(b, f, silent)
 	case faultWipe:

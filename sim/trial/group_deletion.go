@@ -23,11 +23,8 @@ const offsetDeletionGroup = "forgotten"
 // work of the linearizability search.
 const maxUnknownDeletions = 3
 
-// drawOffsetDeleters adds two or three offset deleters to some plans, and makes __consumer_offsets compact often.
-func drawOffsetDeleters(d *sim.Draws, p *Plan) {
-	if !d.Chance(0.3) {
-		return
-	}
+// addOffsetDeleters adds two or three offset deleters, and makes __consumer_offsets compact often.
+func addOffsetDeleters(d *sim.Draws, p *Plan) {
 	for range d.Between(2, 3) {
 		p.Actors = append(p.Actors, ActorPlan{
 			Kind:       kindOffsetDeleter,

@@ -36,11 +36,8 @@ const (
 	groupMixed       = "mixed" // members switch between the classic and the consumer protocol
 )
 
-// drawGroups gives half of the plans a consumer group with members, a watcher that inspects it, and often a zombie.
-func drawGroups(d *sim.Draws, p *Plan) {
-	if !d.Chance(0.5) {
-		return
-	}
+// addGroups adds a consumer group with members, a watcher that inspects it, and often a zombie.
+func addGroups(d *sim.Draws, p *Plan) {
 	kind := sim.Pick(d, groupEager, groupCooperative, groupConsumer, groupConsumer, groupMixed)
 	pauses := p.hasFault(faultPause)
 	var names []string

@@ -27,11 +27,7 @@ type idlePeriods struct {
 // often per record as in a plan without.
 const backgroundSlowdown = 5
 
-// drawIdlePeriods adds idle periods to half of the clusters; the others are always under load.
-func (p *Plan) drawIdlePeriods(d *sim.Draws) {
-	if p.Nodes == 1 || !d.Chance(0.5) {
-		return
-	}
+func addIdlePeriods(d *sim.Draws, p *Plan) {
 	p.Lulls = make([]IdlePeriodPlan, d.Between(9, 13))
 	for i := range p.Lulls {
 		p.Lulls[i] = IdlePeriodPlan{

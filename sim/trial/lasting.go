@@ -82,12 +82,8 @@ func (p *LastingPlan) describe() string {
 	return fmt.Sprintf("%s stays down in a cluster with a round trip of %v", nodeName(p.Node), p.RoundTrip)
 }
 
-// drawLasting adds a lasting fault to a fifth of the cluster plans. newLasting ignores it if the plan has membership
-// changes.
+// drawLasting adds a lasting fault to a cluster plan.
 func drawLasting(d *sim.Draws, p *Plan) {
-	if p.Nodes < 3 || !d.Chance(0.2) {
-		return
-	}
 	x := &LastingPlan{
 		Kind: sim.Pick(d, lastingKinds...), Node: 1 + int(d.Below(int64(p.Nodes))), How: sim.Pick(d, sim.Kill, sim.Power),
 	}
@@ -121,7 +117,7 @@ type lastingFault struct {
 }
 
 func newLasting(t *trial) workload {
-	if t.plan.Lasting == nil || len(t.plan.Builds) > 0 {
+	if t.plan.Lasting == nil {
 		return nil
 	}
 	return &lastingFault{t: t, plan: t.plan.Lasting, timeLimit: convergenceTimeout}

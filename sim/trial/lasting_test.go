@@ -10,8 +10,7 @@ import (
 // withLasting is a plan of three brokers that ends with a lasting fault. The seed chooses the victim and the other end
 // of the link.
 func withLasting(kind string, seed uint64) *Plan {
-	p := DrawNodes(seed, 3)
-	p.Builds, p.Faults, p.Plight, p.Upgrade = nil, nil, nil, nil
+	p := planWith(seed, 3)
 	x := &LastingPlan{Kind: kind, Node: 1 + int(seed%3), Other: 1 + int((seed+1+seed/3%2)%3), How: sim.Kill}
 	if kind == lastingDistant {
 		x.RoundTrip = 500 * time.Millisecond

@@ -2,7 +2,6 @@ package trial
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -30,27 +29,9 @@ const (
 	allCopiesCorrupt = "no copy is good" // the same segment is corrupted on all brokers
 )
 
-// DrawBeyond generates a plan that ends with unrecoverable data loss. nodes is 3 or 5, or 0 to let the seed choose.
-func DrawBeyond(seed uint64, nodes int) *Plan {
-	d := sim.NewDraws(seed, "plan/beyond")
-	if nodes == 0 {
-		nodes = sim.Pick(d, 3, 3, 3, 5)
-	}
-	p := DrawNodes(seed, nodes)
-	if nodes < 3 {
-		return p
-	}
-	p.Faults = slices.DeleteFunc(p.Faults, func(f FaultPlan) bool {
-		return f.lossy() || f.Kind == faultNoSpace || f.Kind == faultDiskError
-	})
-	p.World.FailSyncs, p.Builds = 0, nil
-	for _, o := range p.brokers() {
-		o.Properties = maps.Clone(o.Properties)
-		delete(o.Properties, balanceConfig)
-	}
-	p.Actors = slices.DeleteFunc(p.Actors, func(a ActorPlan) bool {
-		return a.Member != nil || a.Kind == "zombie" || a.Kind == "watcher"
-	})
+func addMajorityLoss(d *sim.Draws, p *Plan) {
+	nodes := p.Nodes
+	p.World.FailSyncs = 0 // excluded like the other disk errors
 	b := &MajorityLossPlan{
 		Kind:  sim.Pick(d, majorityWiped, majorityStale, majorityGone, allCopiesCorrupt),
 		Alone: time.Duration(d.Between(2000, 8000)) * time.Millisecond,
@@ -70,7 +51,6 @@ func DrawBeyond(seed uint64, nodes int) *Plan {
 	}
 	slices.Sort(b.Victims)
 	p.Beyond = b
-	return p
 }
 
 func validateMajorityLoss(p *Plan) error {
@@ -80,6 +60,9 @@ func validateMajorityLoss(p *Plan) error {
 	}
 	if !slices.Contains([]string{majorityWiped, majorityStale, majorityGone, allCopiesCorrupt}, b.Kind) {
 		return fmt.Errorf("there is no loss %q", b.Kind)
+	}
+	if len(b.Victims) == 0 {
+		return fmt.Errorf("loss %q has no victims", b.Kind)
 	}
 	for _, id := range b.Victims {
 		if id < 1 || id > nodes {

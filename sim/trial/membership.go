@@ -101,11 +101,13 @@ func (x *membershipChanges) apply(p *MembershipChangePlan) bool {
 	t := x.t
 	t.world.Note("plan: %s", p.describe())
 	if p.Kind == changeJoin {
+		t.world.Reach(reachedMembershipChange)
 		return x.join(p)
 	}
 	if p.Node > len(t.brokers) || t.brokers[p.Node-1].lost != "" || !t.brokers[p.Node-1].started {
 		return true
 	}
+	t.world.Reach(reachedMembershipChange)
 	b := t.brokers[p.Node-1]
 	switch p.Kind {
 	case changeReplace:

@@ -40,36 +40,13 @@ const (
 	changeVote    = "vote"    // a broker joins or leaves the controller quorum
 )
 
-const (
-	// membershipChangeChance is the share of cluster plans that have membership changes.
-	membershipChangeChance = 0.08
-	// maxBrokers limits the number of brokers, including those that join.
-	maxBrokers = 7
-)
+// maxBrokers limits the number of brokers, including those that join.
+const maxBrokers = 7
 
-// drawMembershipChanges adds membership changes to some plans.
-func drawMembershipChanges(d *sim.Draws, p *Plan) {
-	if d.Chance(membershipChangeChance) {
-		p.Build()
-	}
-}
-
-// Build adds membership changes to a cluster plan that has none. It does nothing if Plan.Beyond is set. It removes the
-// degraded mode and the faults that can lose a broker.
-func (p *Plan) Build() {
-	if len(p.Builds) > 0 || p.Nodes == 1 || p.Beyond != nil {
-		return
-	}
-	d := sim.NewDraws(p.Seed, "builds")
-	victim := 1 + int(d.Below(int64(p.Nodes)))
-	for _, f := range p.Faults {
-		if f.lossy() {
-			victim = f.From[0]
-		}
-	}
-	losesBroker := slices.ContainsFunc(p.Faults, FaultPlan.mayLoseBroker)
+func addMembershipChanges(d *sim.Draws, p *Plan) {
+	victim := p.victim()
 	total, members, minBrokers := p.Nodes, p.Nodes, p.minBrokers()
-	kinds := drawChangeKinds(d, losesBroker)
+	kinds := drawChangeKinds(d)
 	gone := map[int]bool{}
 	for len(kinds) > 0 {
 		i := int(d.Below(int64(len(kinds))))
@@ -121,10 +98,10 @@ func (p *Plan) Build() {
 	p.adaptToMembershipChanges(d, total)
 }
 
-// drawChangeKinds chooses which membership changes a plan has. With losesBroker they include a disk replacement.
-func drawChangeKinds(d *sim.Draws, losesBroker bool) []string {
+// drawChangeKinds chooses which membership changes a plan has.
+func drawChangeKinds(d *sim.Draws) []string {
 	var kinds []string
-	if losesBroker || d.Chance(0.5) {
+	if d.Chance(0.7) {
 		kinds = append(kinds, changeReplace)
 	}
 	for range d.Between(1, 2) {
@@ -151,15 +128,10 @@ func (p *Plan) minBrokers() int {
 	return count
 }
 
-// adaptToMembershipChanges adjusts the rest of the plan: the only node loss is the one that the operator repairs, and
-// topics have enough replicas for it.
+// adaptToMembershipChanges adjusts the rest of the plan: topics have enough replicas for a lost disk, and balancing
+// gives partitions to the brokers that join.
 func (p *Plan) adaptToMembershipChanges(d *sim.Draws, total int) {
 	slices.SortStableFunc(p.Builds, func(a, b MembershipChangePlan) int { return a.After - b.After })
-	p.Plight = nil
-	p.Faults = slices.DeleteFunc(p.Faults, FaultPlan.mayLoseBroker)
-	if len(p.Faults) == 0 {
-		p.Faults = nil
-	}
 	for i := range p.Topics {
 		p.Topics[i].Replicas = max(p.Topics[i].Replicas, 3)
 	}
@@ -183,7 +155,7 @@ func validateMembershipChanges(p *Plan) (err error) {
 
 func (b *MembershipChangePlan) check(nodes int) error {
 	if !slices.Contains([]string{changeJoin, changeRemove, changeReplace, changeVote}, b.Kind) || nodes == 1 ||
-		b.Node < 0 || b.Node > maxBrokers {
+		b.Node < 0 || b.Node == 0 && b.Kind != changeJoin || b.Node > maxBrokers {
 		return fmt.Errorf("there is no change %q of broker %d of %d", b.Kind, b.Node, nodes)
 	}
 	return nil

@@ -31,11 +31,8 @@ const (
 	maxMetadataOperations = 40
 )
 
-// drawMetadata adds two or three actors of kindMetadata to a quarter of the plans.
-func drawMetadata(d *sim.Draws, p *Plan) {
-	if !d.Chance(0.25) {
-		return
-	}
+// addMetadata adds two or three actors of kindMetadata.
+func addMetadata(d *sim.Draws, p *Plan) {
 	pause := time.Duration(d.Skewed(5, 200)) * time.Millisecond
 	for range d.Between(2, 3) {
 		p.Actors = append(p.Actors, ActorPlan{

@@ -31,7 +31,7 @@ type mirroring struct {
 const mirroredGroup = "mirrored"
 
 func newMirroring(t *trial) workload {
-	if t.plan.Mirror == nil || !t.plan.suitsOtherSites() {
+	if t.plan.Mirror == nil {
 		return nil
 	}
 	return &mirroring{

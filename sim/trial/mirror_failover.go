@@ -23,6 +23,7 @@ func (w *mirroring) at(p phase) bool {
 	if !w.startMirror(w.logs(), false) || !w.awaitEqual("differs from its source", w.logs()) || !w.verify() {
 		return false
 	}
+	w.t.world.Reach("(mirror) compared with its source")
 	for range w.plan.Failovers {
 		if !w.failOver() || !w.failBack() {
 			return false

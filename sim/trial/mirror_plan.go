@@ -3,7 +3,6 @@ package trial
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"millrace/sim"
@@ -23,25 +22,7 @@ type MirrorPlan struct {
 	Crashes   int `json:",omitempty"`
 }
 
-func drawSomeMirror(d *sim.Draws, p *Plan) {
-	if d.Chance(0.03) && p.suitsOtherSites() && !slices.ContainsFunc(p.Faults, FaultPlan.lossy) {
-		p.AddMirror()
-	}
-}
-
-// AddMirror gives the plan a mirror, if it has none. It removes the upgrade, degraded mode, lasting fault and ACL
-// actors. It also removes the faults that corrupt files: no checksum of the protocol covers the offsets and leader
-// epochs that a source sends.
-func (p *Plan) AddMirror() {
-	if p.Mirror != nil {
-		return
-	}
-	d := sim.NewDraws(p.Seed, "mirror")
-	p.suitOtherSites()
-	p.Faults = slices.DeleteFunc(p.Faults, func(f FaultPlan) bool { return f.Files != "" })
-	if len(p.Faults) == 0 {
-		p.Faults = nil
-	}
+func addMirror(d *sim.Draws, p *Plan) {
 	p.Mirror = &MirrorPlan{
 		Nodes:     sim.Pick(d, 1, 3),
 		Delay:     time.Duration(d.Skewed(1, 5000)) * time.Millisecond,

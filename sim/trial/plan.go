@@ -146,16 +146,10 @@ type CrashPlan struct {
 	Down    time.Duration
 }
 
-// Draw generates the plan of a seed.
-func Draw(seed uint64) *Plan { return DrawNodes(seed, 0) }
-
-// DrawNodes generates the plan of a seed for the given number of brokers. If nodes is 0, the seed chooses it.
-func DrawNodes(seed uint64, nodes int) *Plan {
+// drawBasicPlan generates what every plan has: brokers, topics, basic clients, crashes and background faults.
+func drawBasicPlan(seed uint64, nodes int) *Plan {
 	d := sim.NewDraws(seed, "plan")
 	p := &Plan{Seed: seed, Nodes: nodes, Target: 200 + int(d.Below(60))}
-	if nodes == 0 {
-		p.Nodes = sim.Pick(sim.NewDraws(seed, "plan/nodes"), 1, 1, 1, 1, 1, 1, 1, 1, 1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5)
-	}
 	p.World = drawWorld(sim.NewDraws(seed, "plan/world"))
 	p.Broker = drawBroker(sim.NewDraws(seed, "plan/broker"))
 	p.Topics = drawTopics(sim.NewDraws(seed, "plan/topics"))
@@ -167,11 +161,6 @@ func DrawNodes(seed uint64, nodes int) *Plan {
 	p.drawPriorityChanges(sim.NewDraws(seed, "plan/changes"))
 	drawRetries(sim.NewDraws(seed, "plan/retries"), p)
 	drawRules(sim.NewDraws(seed, "plan/rules"), p)
-	for _, kind := range workloadTypes() {
-		if kind.draw != nil {
-			kind.draw(sim.NewDraws(seed, "plan/"+kind.name), p)
-		}
-	}
 	return p
 }
 
@@ -204,9 +193,6 @@ func drawWorld(d *sim.Draws) WorldPlan {
 	}
 	if d.Chance(0.3) {
 		w.Clogs = 1 + int(d.Below(3))
-	}
-	if d.Chance(0.3) {
-		w.WallJumps = 1 + int(d.Below(3))
 	}
 	if d.Chance(0.15) {
 		w.FullDisks = 1 + int(d.Below(2))

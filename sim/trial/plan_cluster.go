@@ -27,7 +27,7 @@ const (
 	faultNoSpace   = "no space"   // leaves only Times bytes free, which may stop the broker
 	faultMisdirect = "misdirect"  // sends writes to a wrong position with probability Rate
 	faultWall      = "wall clock" // sets the offset of From's wall clock to Delay
-	faultLoop      = "crash loop" // cuts From's power up to Times times within For
+	faultLoop      = "crash loop" // cuts From's power Times times, For/Times after each start
 	faultRot       = "rot"        // flips Times bits on From's disk
 	faultBad       = "bad sector" // makes Times sectors of From's disk unreadable
 	faultRotOnRead = "rot on read"
@@ -104,8 +104,7 @@ var faultKinds = []string{
 	faultStale, faultLose, faultTransfer, faultNoSpace, faultMisdirect, faultStaleRead, faultLying,
 }
 
-// adaptToCluster adds to a single-broker plan what a cluster needs: replication factors, racks, faults and crash
-// targets.
+// adaptToCluster adds to a single-broker plan what a cluster needs: replication factors, racks and crash targets.
 func (p *Plan) adaptToCluster(seed uint64) {
 	d := sim.NewDraws(seed, "plan/cluster")
 	n := int64(p.Nodes)
@@ -126,18 +125,10 @@ func (p *Plan) adaptToCluster(seed uint64) {
 	if d.Chance(0.3) {
 		b.FillRate = d.Skewed(20<<10, 1<<20)
 	}
-	p.World.Clogs, p.World.FullDisks, p.World.WallJumps = 0, 0, 0 // clusters get these faults through Plan.Faults
-	p.Faults = drawFaults(sim.NewDraws(seed, "plan/faults"), p)
-	lossy := slices.ContainsFunc(p.Faults, FaultPlan.lossy)
-	if lossy {
-		b.scrubOften(d)
-	}
+	p.World.Clogs, p.World.FullDisks = 0, 0 // clusters get these faults through Plan.Faults
 	for i := range p.Topics {
 		t := &p.Topics[i]
 		t.Replicas = sim.Pick[int16](d, 3, 3, 3, 3, 3, 2, 1)
-		if lossy {
-			t.Replicas = 3
-		}
 		if t.Replicas == 3 && p.Nodes == 5 && d.Chance(0.3) {
 			t.Replicas = 5
 		}
@@ -185,68 +176,6 @@ func (p *Plan) spreadCrashes(d *sim.Draws) {
 	}
 }
 
-// drawFaults generates the faults of a cluster plan. Each plan uses only a random subset of the kinds.
-func drawFaults(d *sim.Draws, p *Plan) []FaultPlan {
-	var faults []FaultPlan
-	n := int64(p.Nodes)
-	node := func() []int {
-		if d.Chance(0.4) {
-			return []int{currentLeader}
-		}
-		return []int{1 + int(d.Below(n))}
-	}
-	add := func(chance float64, maxCount int64, make func() FaultPlan) {
-		if !d.Chance(chance) {
-			return
-		}
-		for range d.Between(1, maxCount) {
-			f := make()
-			f.After = int(d.Below(int64(p.Target)))
-			f.Within = time.Duration(d.Skewed(50, 10_000)) * time.Millisecond
-			if f.For == 0 {
-				f.For = time.Duration(d.Skewed(2, 5000)) * time.Millisecond
-			}
-			faults = append(faults, f)
-		}
-	}
-	pair := func(kind string) FaultPlan {
-		a := d.Below(n + 1)
-		b := (a + d.Between(1, n)) % (n + 1)
-		return FaultPlan{Kind: kind, From: []int{int(a)}, To: []int{int(b)}, Both: d.Chance(0.5)}
-	}
-	add(0.5, 3, func() FaultPlan { return drawCut(d, n) })
-	add(0.2, 3, func() FaultPlan { return pair(faultClog) })
-	add(0.3, 3, func() FaultPlan {
-		f := pair(faultSlowLink)
-		f.Delay = time.Duration(d.Skewed(1000, 1_500_000)) * time.Microsecond
-		return f
-	})
-	add(0.2, 4, func() FaultPlan { return pair(faultReset) })
-	add(0.15, 3, func() FaultPlan { return pair(faultHalfOpen) })
-	add(0.35, 3, func() FaultPlan { return FaultPlan{Kind: faultPause, From: node()} })
-	add(0.15, 2, func() FaultPlan { return FaultPlan{Kind: faultSlowDisk, From: node(), Times: d.Skewed(2, 100)} })
-	add(0.15, 2, func() FaultPlan { return FaultPlan{Kind: faultStuckDisk, From: node()} })
-	add(0.1, 2, func() FaultPlan {
-		return FaultPlan{Kind: faultDiskError, From: node(), Rate: float64(d.Skewed(1, 50)) / 1000}
-	})
-	add(0.1, 2, func() FaultPlan { return FaultPlan{Kind: faultFullDisk, From: node()} })
-	add(0.07, 1, func() FaultPlan { return FaultPlan{Kind: faultNoSpace, From: node(), Times: d.Skewed(1<<10, 256<<10)} })
-	add(0.2, 3, func() FaultPlan {
-		return FaultPlan{
-			Kind:  faultWall,
-			From:  node(),
-			Delay: time.Duration(d.Between(-maxWallSkew.Milliseconds(), maxWallSkew.Milliseconds())) * time.Millisecond,
-		}
-	})
-	add(0.2, 4, func() FaultPlan { return FaultPlan{Kind: faultRestart, From: node()} })
-	add(0.4, 2, func() FaultPlan {
-		return FaultPlan{Kind: faultTransfer, From: []int{currentLeader}, Times: d.Between(1, 6)}
-	})
-	add(0.1, 1, func() FaultPlan { return FaultPlan{Kind: faultLoop, From: node(), Times: d.Between(2, 4)} })
-	drawLosses(d, p, add)
-	return faults
-}
-
 // drawPriorityChanges makes task priorities change a few times in most plans that use priority scheduling. The changes
 // are spread over the typical number of yields for the cluster size.
 func (p *Plan) drawPriorityChanges(d *sim.Draws) {
@@ -255,94 +184,6 @@ func (p *Plan) drawPriorityChanges(d *sim.Draws) {
 	}
 	p.World.Changes = int(d.Skewed(1, 16))
 	p.World.Over = map[int]uint64{1: 120_000, 3: 400_000, 5: 800_000}[p.Nodes]
-}
-
-// drawCut generates a network partition, symmetric or one-way, for a cluster of n brokers.
-func drawCut(d *sim.Draws, n int64) FaultPlan {
-	f := FaultPlan{Kind: faultCut, Both: d.Chance(0.6)}
-	one := 1 + int(d.Below(n))
-	if d.Chance(0.4) { // cut the leader off from the other brokers, but not from the clients
-		f.From = []int{currentLeader}
-		for i := range int(n) {
-			f.To = append(f.To, i+1)
-		}
-		return f
-	}
-	switch d.Below(4) {
-	case 0: // cut one broker off from all others, and perhaps from the clients
-		f.From = []int{one}
-	case 1: // split the brokers into two random sets
-		for i := range int(n) {
-			if d.Chance(0.5) {
-				f.From = append(f.From, i+1)
-			}
-		}
-		if len(f.From) == 0 {
-			f.From = []int{one}
-		}
-	case 2: // cut one link; the other brokers reach both of its ends
-		f.From, f.To = []int{one}, []int{1 + one%int(n)}
-		return f
-	default: // cut the clients off from one broker
-		f.From, f.To = []int{0}, []int{one}
-		return f
-	}
-	for i := range int(n) + 1 {
-		if !slices.Contains(f.From, i) && (i > 0 || d.Chance(0.4)) {
-			f.To = append(f.To, i)
-		}
-	}
-	if len(f.To) == 0 {
-		f.To = []int{0}
-	}
-	if !f.Both && d.Chance(0.5) {
-		f.From, f.To = f.To, f.From
-	}
-	return f
-}
-
-// drawLosses adds at most one kind of data-destroying fault, on a single broker.
-func drawLosses(d *sim.Draws, p *Plan, add func(chance float64, maxCount int64, make func() FaultPlan)) {
-	long := func() time.Duration { return time.Duration(d.Skewed(500, 8000)) * time.Millisecond }
-	often := func() float64 { return float64(d.Skewed(20, 500)) / 1000 }
-	victim := []int{1 + int(d.Below(int64(p.Nodes)))}
-	files := func() string { return sim.Pick(d, "segments", "segments", "segments", "wal") }
-	switch d.Below(10) { // faultStaleRead is not generated: a stale read of the WAL can make a broker refuse to start
-	case 9:
-		add(1, 2, func() FaultPlan {
-			return FaultPlan{
-				Kind:  faultMisdirect,
-				From:  victim,
-				Rate:  often(),
-				For:   long(),
-				Files: sim.Pick(d, "segments", "segments", "wal"),
-			}
-		})
-	case 8:
-		add(1, 2, func() FaultPlan {
-			return FaultPlan{Kind: faultLying, From: victim, Rate: often(), For: long(), Files: files()}
-		})
-	case 0:
-		add(1, 1, func() FaultPlan { return FaultPlan{Kind: faultWipe, From: victim} })
-	case 6:
-		add(1, 1, func() FaultPlan { return FaultPlan{Kind: faultStale, From: victim} })
-	case 1:
-		add(1, 1, func() FaultPlan { return FaultPlan{Kind: faultLose, From: victim} })
-	case 2, 3:
-		add(1, 2, func() FaultPlan {
-			return FaultPlan{Kind: faultRot, From: victim, Times: d.Between(1, 4), Files: files()}
-		})
-	case 4:
-		add(1, 2, func() FaultPlan {
-			return FaultPlan{Kind: faultBad, From: victim, Times: d.Between(1, 3), Files: files()}
-		})
-	case 5:
-		add(1, 2, func() FaultPlan {
-			return FaultPlan{
-				Kind: faultRotOnRead, From: victim, Rate: float64(d.Skewed(5, 300)) / 1000, Files: "segments",
-			}
-		})
-	}
 }
 
 // scrubOften shortens the scrub interval, so that injected corruption is found during the run.

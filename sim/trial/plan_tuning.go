@@ -53,7 +53,7 @@ func drawRules(d *sim.Draws, p *Plan) {
 	}
 }
 
-// drawTuning draws broker settings and idle periods, each from a random stream of its own.
+// drawTuning draws broker settings, each from a random stream of its own.
 func drawTuning(_ *sim.Draws, p *Plan) {
 	p.drawAlternateOptions(sim.NewDraws(p.Seed, "plan/other"))
 	drawLimits(sim.NewDraws(p.Seed, "plan/knobs"), p)
@@ -61,7 +61,6 @@ func drawTuning(_ *sim.Draws, p *Plan) {
 	drawSpares(sim.NewDraws(p.Seed, "plan/spares"), p)
 	drawLinks(sim.NewDraws(p.Seed, "plan/links"), p)
 	drawSnapshotChunks(sim.NewDraws(p.Seed, "plan/snapshot-chunks"), p)
-	p.drawIdlePeriods(sim.NewDraws(p.Seed, "plan/lulls"))
 }
 
 // drawLimits replaces some default size limits and request timeouts with random values.

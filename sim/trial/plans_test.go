@@ -16,7 +16,7 @@ import (
 	"millrace/node/host/mutant"
 )
 
-var update = flag.Bool("update", false, "rewrite the plans in testdata in compact form")
+var update = flag.Bool("update", false, "rewrite the plans in testdata in compact form, and the tables of the manual")
 
 // storedPlan is a plan in testdata.
 type storedPlan struct {
@@ -117,8 +117,17 @@ func TestPlansSurviveWriting(t *testing.T) {
 			}
 		}
 	}
-	if _, err := ReadPlan([]byte(`{"Nodes": 3, "Faults": [{"Kind": "pause", "From": [4]}]}`)); err == nil {
-		t.Error("a fault of a node that does not exist was accepted")
+}
+
+func TestInvalidPlansAreRefused(t *testing.T) {
+	for field, want := range map[string]string{
+		`"Faults": [{"Kind": "pause", "From": [4]}]`: "node 4 of 3",
+		`"Builds": [{"Kind": "remove"}]`:             "broker 0 of 3",
+		`"Beyond": {"Kind": "majority gone"}`:        "no victims",
+	} {
+		if _, err := ReadPlan([]byte(`{"Nodes": 3, ` + field + "}")); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got error %v, want one with %q", field, err, want)
+		}
 	}
 }
 

@@ -8,13 +8,13 @@ import (
 	"millrace/sim/client"
 )
 
-// suitsLoss reports whether loseRecords should run. The plan must ask for it, and have neither schema registry clients
-// nor membership changes. There must be five brokers, all live, so that the controller quorum survives the loss of two.
+// suitsLoss reports whether loseRecords should run. A run has one accepted loss, and the schema registry's has priority.
 func (w *queueWorkload) suitsLoss() bool {
-	t := w.t
-	return w.plan.Loss && t.plan.Schemas == nil && len(t.plan.Builds) == 0 && len(t.brokers) == 5 &&
-		len(t.liveBrokers()) == 5
+	return w.plan.Loss && w.t.plan.Schemas == nil && w.t.canLoseTwoBrokers()
 }
+
+// canLoseTwoBrokers reports whether the controller quorum still has its five original voters.
+func (t *trial) canLoseTwoBrokers() bool { return len(t.plan.Builds) == 0 && len(t.liveBrokers()) == 5 }
 
 // loseRecords processes jobs and alters offsets while one replica of a partition is down, destroys the other two, and
 // accepts the data loss. The partition belongs to the jobs topic or to __consumer_offsets. Its lost offsets are then

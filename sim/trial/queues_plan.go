@@ -79,19 +79,7 @@ const (
 	lettersTopic = "dlq.jobs"
 )
 
-// drawSomeQueues gives a quarter of the plans share groups.
-func drawSomeQueues(d *sim.Draws, p *Plan) {
-	if d.Chance(0.25) {
-		p.Queue()
-	}
-}
-
-// Queue gives the plan share groups, if it has none.
-func (p *Plan) Queue() {
-	if p.Queues != nil {
-		return
-	}
-	d := sim.NewDraws(p.Seed, "queues")
+func addQueues(d *sim.Draws, p *Plan) {
 	millis := func(low, high int64) time.Duration { return time.Duration(d.Skewed(low, high)) * time.Millisecond }
 	x := &QueuesPlan{
 		Partitions:    int32(d.Skewed(1, 4)),
@@ -152,9 +140,6 @@ func (p *Plan) Queue() {
 
 // reassignQueues redirects half of the plan's reassignments to the jobs topic.
 func (p *Plan) reassignQueues() {
-	if p.Queues == nil {
-		return
-	}
 	d := sim.NewDraws(p.Seed, "queues/moves")
 	for i := range p.Moves {
 		if d.Chance(0.5) {

@@ -20,9 +20,7 @@ func TestQueuesAreExercised(t *testing.T) {
 		missing[what] = true
 	}
 	for seed := uint64(1); seed <= 30 && len(missing) > 0; seed++ {
-		p := DrawTransactions(seed, 1)
-		p.Upgrade = nil
-		p.Queue()
+		p := planWith(seed, 1, Transactions, ShareGroups)
 		x := p.Queues
 		x.Trouble = 0.6
 		x.Pins = true

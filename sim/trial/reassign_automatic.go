@@ -7,19 +7,11 @@ import (
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"
-	"millrace/sim"
 )
 
-// Clusters also reassign partitions on their own: half of them for balance, and all of them out of shards that lost
+// Clusters also reassign partitions on their own: some of them for balance, and all of them out of shards that lost
 // their majority. The metadata records the reason, which lets the oracle tell these reassignments from spurious replica
 // changes.
-
-// drawBalance enables automatic balancing in half of the eligible cluster plans.
-func drawBalance(d *sim.Draws, p *Plan) {
-	if p.Nodes > 1 && p.Plight == nil && p.Beyond == nil && d.Chance(0.5) {
-		p.balance()
-	}
-}
 
 // balance enables automatic balancing on all brokers.
 func (p *Plan) balance() {
@@ -30,6 +22,17 @@ func (p *Plan) balance() {
 
 // clientReasonPrefix starts the recorded reason of a reassignment that a client requested.
 const clientReasonPrefix = "asked for by "
+
+func (m *reassigner) coverage(counts map[string]int) {
+	if m.t.finalMetadata == nil {
+		return
+	}
+	for _, r := range m.t.finalMetadata.Reasons.All {
+		if !strings.HasPrefix(r.Text, clientReasonPrefix) {
+			counts[reachedAutomaticMove] += len(r.Moved)
+		}
+	}
+}
 
 // assignedByCluster reports whether the cluster itself may have chosen replicas for a partition, as its initial
 // placement or by an automatic reassignment.

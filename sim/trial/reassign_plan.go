@@ -38,25 +38,7 @@ const (
 	txnStateTopic = "__transaction_state"
 )
 
-// reassignmentChance is the share of cluster plans that have reassignments.
-const reassignmentChance = 0.2
-
-// drawReassignments adds reassignments to some plans.
-func drawReassignments(d *sim.Draws, p *Plan) {
-	if d.Chance(reassignmentChance) {
-		p.Move()
-	}
-}
-
-// ClusterOf returns a cluster size, 3 or 5, for a seed that must run with several brokers.
-func ClusterOf(seed uint64) int { return sim.Pick(sim.NewDraws(seed, "plan/moves/nodes"), 3, 5) }
-
-// Move adds reassignments to a cluster plan that has none. It does nothing if Plan.Beyond is set.
-func (p *Plan) Move() {
-	if len(p.Moves) > 0 || p.Nodes == 1 || p.Beyond != nil {
-		return
-	}
-	d := sim.NewDraws(p.Seed, "moves")
+func addReassignments(d *sim.Draws, p *Plan) {
 	topics := []string{latestTopic, offsetsTopic}
 	for _, t := range p.Topics {
 		topics = append(topics, t.Name, t.Name, t.Name)
@@ -72,7 +54,7 @@ func (p *Plan) Move() {
 	}
 	minReplicas := int64(1)
 	// Keep three replicas, so that a majority survives the loss of one broker's data.
-	if p.Plight != nil || len(p.Builds) > 0 || slices.ContainsFunc(p.Faults, FaultPlan.lossy) {
+	if p.Plight != nil || slices.ContainsFunc(p.Faults, FaultPlan.lossy) {
 		minReplicas = 3
 	}
 	replicas := func() []int32 {
@@ -98,10 +80,6 @@ func (p *Plan) Move() {
 		p.Moves = append(p.Moves, m)
 	}
 	slices.SortStableFunc(p.Moves, func(a, b ReassignmentPlan) int { return a.After - b.After })
-	if d.Chance(0.3) {
-		p.balance()
-	}
-	p.reassignQueues()
 }
 
 // balanceConfig is the broker config that enables automatic balancing.

@@ -132,6 +132,15 @@ func (p *Plan) shrinkTo(n int) {
 			t.Configs = slices.Delete(t.Configs, k, k+2)
 		}
 	}
+	for i := range p.Compacted {
+		p.Compacted[i].Replicas = min(p.Compacted[i].Replicas, int16(n))
+	}
+	if x := p.Transactions; x != nil {
+		x.Replicas = min(x.Replicas, int16(n))
+	}
+	if validateMajorityLoss(p) != nil {
+		p.Beyond = nil
+	}
 	for i := range p.Actors {
 		p.Actors[i].First %= n
 	}
@@ -229,7 +238,9 @@ func simplerSettings(p *Plan) []*Plan {
 	}
 	changes = append(changes, simplerReassignments(p)...)
 	changes = append(changes, func(p *Plan) { p.Broker.Racks = 0 },
-		func(p *Plan) { p.Broker.EntryBytes, p.Broker.InFlightRequests, p.Broker.Properties = 0, 0, nil },
+		func(p *Plan) { p.Broker.EntryBytes, p.Broker.InFlightRequests = 0, 0 },
+		func(p *Plan) { delete(p.Broker.Properties, "fetch.max.bytes") }, // workloads depend on the other properties
+		func(p *Plan) { delete(p.Broker.Properties, balanceConfig) },
 		func(p *Plan) { p.Broker.LargeBatchBytes = 0 },
 		func(p *Plan) { p.Broker.SpareBytes = 0 },
 		func(p *Plan) { p.World.BufferedDirectIO = false },

@@ -33,3 +33,18 @@ func TestReductionsMakePlansSmaller(t *testing.T) {
 		}
 	}
 }
+
+func TestReductionsKeepPlansRunnable(t *testing.T) {
+	p := planWith(1, 5, Transactions, "compaction", featureACLs, MajorityLoss)
+	for _, q := range append(fewerNodes(p), simplerSettings(p)...) {
+		if got := max(q.Transactions.Replicas, q.Compacted[0].Replicas); int(got) > q.Nodes {
+			t.Errorf("got %d replicas, want at most %d", got, q.Nodes)
+		}
+		if q.Broker.Properties["authorizer.class.name"] == "" {
+			t.Errorf("got the configs %v, want an authorizer for the ACL actor", q.Broker.Properties)
+		}
+		if _, err := ReadPlan([]byte(q.String())); err != nil {
+			t.Error(err)
+		}
+	}
+}

@@ -21,36 +21,8 @@ type SchemasPlan struct {
 	Loss bool `json:",omitempty"`
 }
 
-func drawSchemas(d *sim.Draws, p *Plan) {
-	if p.Upgrade == nil && !p.hasActor(kindACLs) && d.Chance(0.1) {
-		p.addSchemas(time.Duration(d.Skewed(20, 200)) * time.Millisecond)
-	}
-}
-
-// addSchemas adds the registry workload, and removes the workloads and faults that it cannot run with. The removal also
-// offsets its CPU cost.
-func (p *Plan) addSchemas(pause time.Duration) {
-	p.Moves, p.Builds, p.Plight, p.Lasting = nil, nil, nil, nil
-	// Use nil for empty values, so that the plan equals itself after a JSON round trip.
-	p.Faults = slices.DeleteFunc(p.Faults, FaultPlan.lossy)
-	if len(p.Faults) == 0 {
-		p.Faults = nil
-	}
-	for _, b := range p.brokers() {
-		b.Properties = maps.Clone(b.Properties)
-		delete(b.Properties, balanceConfig)
-		if len(b.Properties) == 0 {
-			b.Properties = nil
-		}
-	}
-	p.Schemas = &SchemasPlan{Pause: pause, Loss: p.Nodes == 5}
-}
-
-// suitsSchemas reports whether the registry workload can run with the plan. That rules out other reassignments,
-// balancing, membership changes, an upgrade, ACL actors, a degraded mode, a lasting fault and any loss of data.
-func (p *Plan) suitsSchemas() bool {
-	return p.Beyond == nil && p.Upgrade == nil && len(p.Builds) == 0 && len(p.Moves) == 0 && !p.balances() &&
-		!p.hasActor(kindACLs) && p.Plight == nil && p.Lasting == nil && !slices.ContainsFunc(p.Faults, FaultPlan.lossy)
+func addSchemas(d *sim.Draws, p *Plan) {
+	p.Schemas = &SchemasPlan{Pause: time.Duration(d.Skewed(20, 200)) * time.Millisecond, Loss: p.Nodes == 5}
 }
 
 func fewerSchemas(p *Plan) []*Plan {
@@ -77,7 +49,7 @@ type registryClients struct {
 const registryTimeout = 3 * time.Second
 
 func newRegistryClients(t *trial) workload {
-	if t.plan.Schemas == nil || !t.plan.suitsSchemas() {
+	if t.plan.Schemas == nil {
 		return nil
 	}
 	return &registryClients{t: t, owners: map[int32]string{}, live: map[string]int32{}}
@@ -271,7 +243,7 @@ func (w *registryClients) at(p phase) bool {
 	switch {
 	case p == phaseHealed:
 		return w.compactHighestID()
-	case p == phaseRestarted && w.t.plan.Schemas.Loss && w.t.plan.Nodes == 5:
+	case p == phaseRestarted && w.t.plan.Schemas.Loss && w.t.canLoseTwoBrokers():
 		w.loseRecords()
 		return false // end the run: two brokers are destroyed
 	}

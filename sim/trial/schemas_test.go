@@ -6,14 +6,11 @@ import (
 	"time"
 )
 
-// schemasPlan returns the first plan from a seed on that suits the registry's workload, with that workload.
+// schemasPlan returns a plan with the registry's workload.
 func schemasPlan(seed uint64, nodes int) *Plan {
-	for ; ; seed++ {
-		if p := DrawNodes(seed, nodes); p.Upgrade == nil && !p.hasActor(kindACLs) {
-			p.addSchemas(50 * time.Millisecond)
-			return p
-		}
-	}
+	p := Generate(seed, nodes, featureSchemas)
+	p.Schemas.Pause = 50 * time.Millisecond
+	return p
 }
 
 func TestSchemas(t *testing.T) {

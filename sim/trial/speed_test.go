@@ -29,9 +29,7 @@ func BenchmarkSeeds(b *testing.B) {
 // BenchmarkSeedsWithOtherSites is the same with an object store and a mirror in every run.
 func BenchmarkSeedsWithOtherSites(b *testing.B) {
 	for i := range b.N {
-		p := trial.DrawNodes(uint64(i)+1, 3)
-		p.Tier()
-		p.AddMirror()
+		p := trial.Generate(uint64(i)+1, 3, trial.Tiering, trial.Mirroring)
 		if r := trial.Run(0, trial.Options{Plan: p}); r.Err != nil {
 			b.Fatalf("seed %d: %v", i+1, r.Err)
 		}

@@ -45,11 +45,7 @@ const (
 
 func streamsChangelog(subtopology string) string { return "app-" + subtopology + "-changelog" }
 
-// drawStreams gives a sixth of the plans a streams group. Those that begin at an older feature level get none.
-func drawStreams(d *sim.Draws, p *Plan) {
-	if p.Upgrade != nil || !d.Chance(0.22) {
-		return
-	}
+func addStreams(d *sim.Draws, p *Plan) {
 	millis := func(low, high int64) time.Duration { return time.Duration(d.Skewed(low, high)) * time.Millisecond }
 	x := &StreamsPlan{
 		Partitions:   int32(d.Between(1, 3)),

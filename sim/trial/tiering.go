@@ -42,7 +42,7 @@ type tieredStorage struct {
 }
 
 func newTieredStorage(t *trial) workload {
-	if t.plan.Tiering == nil || !t.plan.suitsOtherSites() {
+	if t.plan.Tiering == nil {
 		return nil
 	}
 	w := &tieredStorage{t: t, plan: t.plan.Tiering, uploaded: map[*partitionLog]int64{}}

@@ -46,31 +46,7 @@ const (
 	endingCareless = "careless operator"
 )
 
-func drawSomeTiering(d *sim.Draws, p *Plan) {
-	if d.Chance(0.04) && p.suitsOtherSites() {
-		p.Tier()
-	}
-}
-
-// suitsOtherSites reports whether mirroring and tiering can run with the plan: it has no majority loss, upgrade,
-// degraded mode, lasting fault or ACL actor.
-func (p *Plan) suitsOtherSites() bool {
-	return p.Beyond == nil && p.Upgrade == nil && p.Plight == nil && p.Lasting == nil && !p.hasActor(kindACLs)
-}
-
-func (p *Plan) suitOtherSites() {
-	p.Upgrade, p.Plight, p.Lasting = nil, nil, nil
-	p.Actors = slices.DeleteFunc(p.Actors, func(a ActorPlan) bool { return a.Kind == kindACLs })
-}
-
-// Tier gives the plan tiered storage, if it has none. It removes the upgrade, degraded mode, lasting fault and ACL
-// actors.
-func (p *Plan) Tier() {
-	if p.Tiering != nil {
-		return
-	}
-	d := sim.NewDraws(p.Seed, "tiering")
-	p.suitOtherSites()
+func addTiering(d *sim.Draws, p *Plan) {
 	p.Tiering = &TieringPlan{
 		Interval: time.Duration(d.Skewed(30, 300)) * time.Millisecond, LocalBytes: sim.Pick(d, 0, 1, d.Skewed(100, 2000)),
 		BlockBytes: int(d.Skewed(300, 16<<10)), Extents: int(sim.Pick(d, 1024, d.Between(4, 12))),

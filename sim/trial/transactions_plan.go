@@ -51,23 +51,7 @@ type TransactorPlan struct {
 // txnTopic is the output topic of the transactional producers.
 const txnTopic = "moves"
 
-// DrawTransactions is like DrawNodes, but the plan always has transactions.
-func DrawTransactions(seed uint64, nodes int) *Plan {
-	p := DrawNodes(seed, nodes)
-	if p.Transactions == nil {
-		p.Transactions = drawTransactions(sim.NewDraws(seed, "transactions"), p)
-	}
-	return p
-}
-
-// drawSomeTransactions gives some plans transactions.
-func drawSomeTransactions(d *sim.Draws, p *Plan) {
-	if d.Chance(0.1) {
-		p.Transactions = drawTransactions(sim.NewDraws(p.Seed, "transactions"), p)
-	}
-}
-
-func drawTransactions(d *sim.Draws, p *Plan) *TransactionsPlan {
+func addTransactions(d *sim.Draws, p *Plan) {
 	x := &TransactionsPlan{Partitions: int32(d.Between(2, 5)), Replicas: 1}
 	if p.Nodes > 1 {
 		x.Replicas = 3
@@ -114,7 +98,7 @@ func drawTransactions(d *sim.Draws, p *Plan) *TransactionsPlan {
 		}
 		b.CleanInterval = cmp.Or(b.CleanInterval, clean)
 	}
-	return x
+	p.Transactions = x
 }
 
 // drawClients adds one to three transactional producers, and one to three consumers.

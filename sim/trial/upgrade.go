@@ -20,15 +20,16 @@ type UpgradePlan struct {
 	From level.Level `json:",omitempty"`
 }
 
-// drawUpgrade gives some plans an upgrade.
-func drawUpgrade(d *sim.Draws, p *Plan) {
-	if d.Chance(0.25) {
-		p.Upgrade = &UpgradePlan{
-			After: int(d.Below(int64(p.Target * 3 / 4))),
-			From:  level.Level(d.Between(int64(level.One), int64(level.Newest-1))),
-		}
+func addUpgrade(d *sim.Draws, p *Plan) {
+	p.Upgrade = &UpgradePlan{
+		After: int(d.Below(int64(p.Target * 3 / 4))),
+		From:  level.Level(d.Between(int64(level.One), int64(level.Newest-1))),
 	}
 }
+
+// mustFinishUpgrade reports whether checks after the load need the newest feature level. In other plans, an upgrade
+// that has not finished when the load ends stays unfinished.
+func (p *Plan) mustFinishUpgrade() bool { return p.Tiering != nil || p.Mirror != nil }
 
 // upgrade is the workload of a rolling upgrade.
 type upgrade struct {
@@ -84,7 +85,7 @@ func (w *upgrade) run() {
 	}
 	c := t.newClient("upgrader", ActorPlan{})
 	defer c.Close()
-	for !t.stop {
+	for !t.stop || t.plan.mustFinishUpgrade() {
 		err := c.UpdateFeature(level.Feature, int16(level.Newest))
 		t.world.Note("upgrader: finish: %v", err)
 		if err == nil {

@@ -9,12 +9,8 @@ import (
 	"millrace/sim/client"
 )
 
-// workloadType connects a workload to plans and runs. Any function may be nil.
+// workloadType connects a workload to plans and runs. Any function but new may be nil.
 type workloadType struct {
-	// name selects the random stream that draw receives.
-	name string
-	// draw adds the workload to some of the generated plans.
-	draw func(*sim.Draws, *Plan)
 	// validate checks the workload's part of a plan that was read from a file.
 	validate func(*Plan) error
 	// shrink returns smaller variants of a plan, the smallest first.
@@ -25,38 +21,29 @@ type workloadType struct {
 	new func(*trial) workload
 }
 
-// workloadTypes lists all workloads. Plans are drawn and hooks are called in this order, so reordering the list changes
-// what every seed does. Entries without new only adjust what was drawn before them.
+// workloadTypes lists all workloads. Hooks are called in this order, so reordering the list changes what every seed
+// does.
 func workloadTypes() []workloadType {
 	return []workloadType{
-		{name: "clients", new: newBasicClients},
-		{name: "groups", draw: drawGroups, new: newConsumerGroups},
-		{name: "compacted", draw: drawCompacted, shrink: fewerCompacted, new: newCompaction},
-		{name: "metadata", draw: drawMetadata, new: newTopicChanges},
-		{name: "forgetters", draw: drawOffsetDeleters},
-		{name: "tuning", draw: drawTuning},
-		{name: "plight", draw: drawDegraded, validate: validateDegraded, new: newDegraded},
-		{name: "transactions", draw: drawSomeTransactions, shrink: fewerTransactions, new: newTxnWorkload},
-		{name: "caches", draw: drawCaches},
-		{name: "balance", draw: drawBalance},
-		{name: "moves", draw: drawReassignments,
-			shrink: fewerReassignments, describe: describeReassignments, new: newReassigner},
-		{name: "builds", draw: drawMembershipChanges, validate: validateMembershipChanges,
+		{new: newBasicClients},
+		{new: newConsumerGroups},
+		{shrink: fewerCompacted, new: newCompaction},
+		{new: newTopicChanges},
+		{validate: validateDegraded, new: newDegraded},
+		{shrink: fewerTransactions, new: newTxnWorkload},
+		{shrink: fewerReassignments, describe: describeReassignments, new: newReassigner},
+		{validate: validateMembershipChanges,
 			shrink: fewerMembershipChanges, describe: describeMembershipChanges, new: newMembershipChanges},
-		{name: "upgrade", draw: drawUpgrade, new: newUpgrade},
-		{name: "rights", draw: drawACLs, new: newACLChanges},
-		{name: "lasting", draw: drawLasting, validate: validateLasting, new: newLasting},
-		{name: "queues", draw: drawSomeQueues, validate: validateQueues,
-			shrink: fewerQueues, describe: describeQueues, new: newQueueWorkload},
-		{name: "schemas", draw: drawSchemas, shrink: fewerSchemas, new: newRegistryClients},
-		{name: "streams", draw: drawStreams, validate: validateStreams,
-			shrink: fewerStreams, describe: describeStreams, new: newStreamsWorkload},
-		{name: "mirror", draw: drawSomeMirror, validate: validateMirror,
-			shrink: lessMirror, describe: describeMirror, new: newMirroring},
-		{name: "tiering", draw: drawSomeTiering, validate: validateTiering,
-			shrink: lessTiering, describe: describeTiering, new: newTieredStorage},
-		{name: "faults", validate: validateFaults, new: newFaultInjector},
-		{name: "beyond", validate: validateMajorityLoss, new: newMajorityLoss},
+		{new: newUpgrade},
+		{new: newACLChanges},
+		{validate: validateLasting, new: newLasting},
+		{validate: validateQueues, shrink: fewerQueues, describe: describeQueues, new: newQueueWorkload},
+		{shrink: fewerSchemas, new: newRegistryClients},
+		{validate: validateStreams, shrink: fewerStreams, describe: describeStreams, new: newStreamsWorkload},
+		{validate: validateMirror, shrink: lessMirror, describe: describeMirror, new: newMirroring},
+		{validate: validateTiering, shrink: lessTiering, describe: describeTiering, new: newTieredStorage},
+		{validate: validateFaults, new: newFaultInjector},
+		{validate: validateMajorityLoss, new: newMajorityLoss},
 	}
 }
 
@@ -139,9 +126,6 @@ func (noHooks) coverage(map[string]int)          {}
 // newWorkloads returns the workloads that the run's plan uses.
 func newWorkloads(t *trial) (list []workload) {
 	for _, kind := range workloadTypes() {
-		if kind.new == nil {
-			continue
-		}
 		if w := kind.new(t); w != nil {
 			list = append(list, w)
 		}

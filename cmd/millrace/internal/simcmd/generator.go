@@ -2,6 +2,7 @@ package simcmd
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"millrace/sim/trial"
@@ -18,33 +19,46 @@ type generator struct {
 	mirror       bool
 }
 
-// generate returns the plan of a seed.
+// featureFlag is a flag that requires features in every plan.
+type featureFlag struct {
+	set      bool
+	name     string
+	features []string
+}
+
+// featureFlags returns the flags that are set.
+func (w generator) featureFlags() []featureFlag {
+	return slices.DeleteFunc([]featureFlag{
+		{w.beyond, "--beyond", []string{trial.MajorityLoss}},
+		{w.transactions, "--transactions", []string{trial.Transactions}},
+		{w.moves, "--moves", []string{trial.Reassignments, trial.MembershipChanges}},
+		{w.queues, "--queues", []string{trial.ShareGroups}},
+		{w.tiering, "--tiering", []string{trial.Tiering}},
+		{w.mirror, "--mirror", []string{trial.Mirroring}},
+	}, func(f featureFlag) bool { return !f.set })
+}
+
+func (w generator) required() (features []string) {
+	for _, f := range w.featureFlags() {
+		features = append(features, f.features...)
+	}
+	return features
+}
+
+// check returns an error if no plan can honour all flags.
+func (w generator) check() error {
+	if !slices.Contains([]int{0, 1, 3, 5}, w.nodes) {
+		return fmt.Errorf("--nodes %d: a cluster has 1, 3 or 5", w.nodes)
+	}
+	if err := trial.CheckFeatures(w.nodes, w.required()...); err != nil {
+		return fmt.Errorf("%s: %w", strings.Join(w.flags(), " "), err)
+	}
+	return nil
+}
+
+// generate returns the plan of a seed. The flags must have passed check.
 func (w generator) generate(seed uint64) *trial.Plan {
-	if w.moves && w.nodes == 0 {
-		w.nodes = trial.ClusterOf(seed)
-	}
-	draw := trial.DrawNodes
-	switch {
-	case w.beyond:
-		draw = trial.DrawBeyond
-	case w.transactions:
-		draw = trial.DrawTransactions
-	}
-	p := draw(seed, w.nodes)
-	if w.moves {
-		p.Move()
-		p.Build()
-	}
-	if w.queues {
-		p.Queue()
-	}
-	if w.tiering {
-		p.Tier()
-	}
-	if w.mirror {
-		p.AddMirror()
-	}
-	return p
+	return trial.Generate(seed, w.nodes, w.required()...)
 }
 
 // flags returns the command-line flags that reproduce the generator.
@@ -53,23 +67,8 @@ func (w generator) flags() []string {
 	if w.nodes != 0 {
 		flags = append(flags, "--nodes", fmt.Sprint(w.nodes))
 	}
-	if w.beyond {
-		flags = append(flags, "--beyond")
-	}
-	if w.transactions {
-		flags = append(flags, "--transactions")
-	}
-	if w.moves {
-		flags = append(flags, "--moves")
-	}
-	if w.queues {
-		flags = append(flags, "--queues")
-	}
-	if w.tiering {
-		flags = append(flags, "--tiering")
-	}
-	if w.mirror {
-		flags = append(flags, "--mirror")
+	for _, f := range w.featureFlags() {
+		flags = append(flags, f.name)
 	}
 	return flags
 }

@@ -166,7 +166,7 @@ func (s *simulation) reportSeeds(r seedResults, header *shardHeader) error {
 	if s.JSON {
 		out := map[string]any{"passed": r.seeds - len(failed), "failed": len(failed), "failures": failed, "fired": times(total.Fired),
 			"reached": times(total.Reached), "never_fired": total.unfired(), "virtual_ns": total.Virtual, "cpu_ns": total.CPU,
-			"acked": total.Acked, "answered": total.Answered}
+			"acked": total.Acked, "answered": total.Answered, "never_met": total.unmet()}
 		if header != nil {
 			out["shard"] = header
 		}
@@ -174,6 +174,9 @@ func (s *simulation) reportSeeds(r seedResults, header *shardHeader) error {
 			return err
 		}
 	} else {
+		if s.counters {
+			total.printCounters(s.Out)
+		}
 		total.print(s.Out, r.elapsed, s.beyond)
 		for _, seed := range slices.Sorted(maps.Keys(failed)) {
 			s.Note("failed: millrace sim --seed %d%s", seed, s.suffix())

@@ -41,6 +41,7 @@ func mergeCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&f.markdown, "markdown", "", "for reports of --mutants: also write the results to a file as a Markdown table")
+	c.Flags().BoolVar(&f.counters, "counters", false, "for reports of --seeds: "+countersHelp)
 	return c
 }
 

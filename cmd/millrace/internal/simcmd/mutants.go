@@ -174,6 +174,9 @@ func (s *simulation) search(ctx context.Context, m mutant.Mutant, from uint64) (
 	found, plans := make(map[uint64]string), s.generator
 	plans.moves, plans.queues, plans.transactions = plans.moves || m.Moves, plans.queues || m.Queues, plans.transactions || m.Transactions
 	plans.tiering, plans.mirror = plans.tiering || m.Tiering, plans.mirror || m.Mirror
+	if err := plans.check(); err != nil {
+		return 0, "", fmt.Errorf("the search for %s would need %w", m.Name, err)
+	}
 	next := counter(from, from+uint64(s.limit)-1, whole, 1)
 	p := pool{hunting, s.jobs}
 	err = p.each([]workerKind{{plans, m.Name, onceEnvironment}}, func() (job, bool) {

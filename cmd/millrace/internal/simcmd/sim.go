@@ -1,7 +1,6 @@
 package simcmd
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -35,6 +34,7 @@ type simFlags struct {
 	limit     int
 	some      int
 	markdown  string
+	counters  bool
 	generator
 	printPlan bool
 	plan      string
@@ -81,6 +81,7 @@ func Command(s *cli.Session) *cobra.Command {
 	fl.StringVar(&f.shardText, "shard", "", "with --seeds or --mutants: run only part I of N, as I/N; sim merge combines the parts' --json output")
 	fl.IntVar(&f.jobs, "jobs", 2, "worker processes for --seeds and --mutants")
 	fl.BoolVar(&f.twice, "twice", false, "run each seed in two processes that differ in GOGC and GOMAXPROCS, and compare the hashes")
+	fl.BoolVar(&f.counters, "counters", false, "with --seeds: "+countersHelp)
 	fl.IntVar(&f.nodes, "nodes", 0, "number of brokers: 1, 3 or 5; 0 derives it from the seed")
 	fl.BoolVar(&f.beyond, "beyond", false, "end with an unrecoverable loss, after which no response may be wrong")
 	fl.BoolVar(&f.transactions, "transactions", false, "include transactional producers in every run")
@@ -121,13 +122,13 @@ func (s *simulation) sim(c *cobra.Command) error {
 			return cli.Usage(c, err)
 		}
 	}
-	if !slices.Contains([]int{0, 1, 3, 5}, s.nodes) {
-		return cli.Usage(c, fmt.Errorf("--nodes %d: a cluster has 1, 3 or 5", s.nodes))
-	}
-	if s.beyond && (s.tiering || s.mirror) {
-		return cli.Usage(c, errors.New("--beyond cannot be combined with --tiering or --mirror"))
+	if err := s.check(); err != nil {
+		return cli.Usage(c, err)
 	}
 	if err := s.setShard(c.Flags().Changed); err != nil {
+		return cli.Usage(c, err)
+	}
+	if err := refuseIgnoredFlags(c.Flags().Changed); err != nil {
 		return cli.Usage(c, err)
 	}
 	switch {
@@ -159,6 +160,30 @@ func (s *simulation) sim(c *cobra.Command) error {
 	default:
 		return s.simOne(p)
 	}
+}
+
+// refuseIgnoredFlags returns an error for a flag that has no effect in the mode that the others select.
+func refuseIgnoredFlags(given func(name string) bool) error {
+	singleRun := []string{"plan", "print-plan", "shrink", "trace", "trace-from", "log", "history"}
+	for _, mode := range []struct {
+		flag, does string
+		ignores    []string
+	}{
+		{"mutants", "chooses and runs many seeds", append([]string{"seeds"}, singleRun...)},
+		{"seeds", "runs many seeds", append([]string{"seed"}, singleRun...)},
+		{"plan", "takes the whole plan from a file",
+			[]string{"seed", "nodes", "beyond", "transactions", "moves", "queues", "tiering", "mirror"}},
+	} {
+		if i := slices.IndexFunc(mode.ignores, given); i >= 0 && given(mode.flag) {
+			return fmt.Errorf("--%s cannot be combined with --%s, which %s", mode.ignores[i], mode.flag, mode.does)
+		}
+	}
+	for _, name := range []string{"twice", "counters"} {
+		if given(name) && !given("seeds") {
+			return fmt.Errorf("--%s needs --seeds", name)
+		}
+	}
+	return nil
 }
 
 func parseSeeds(text string) (from, to uint64, err error) {

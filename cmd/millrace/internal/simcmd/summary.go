@@ -30,10 +30,15 @@ type summary struct {
 	CPU      time.Duration        `json:"cpu_ns"`
 	Fired    map[string]frequency `json:"fired"`
 	Reached  map[string]frequency `json:"reached"`
+	Features map[string]int       `json:"features"` // runs that exercised each feature
+	Met      map[string]int       `json:"met"`      // runs that exercised each pair of features
 }
 
 func newSummary() *summary {
-	return &summary{Nodes: make(map[int]int), Fired: make(map[string]frequency), Reached: make(map[string]frequency)}
+	return &summary{
+		Nodes: make(map[int]int), Fired: make(map[string]frequency), Reached: make(map[string]frequency),
+		Features: make(map[string]int), Met: make(map[string]int),
+	}
 }
 
 func (x *summary) add(r simReport) {
@@ -46,6 +51,12 @@ func (x *summary) add(r simReport) {
 	x.CPU += r.CPU
 	addCounts(x.Fired, r.Fired)
 	addCounts(x.Reached, r.Reached)
+	for _, name := range r.Features {
+		x.Features[name]++
+	}
+	for _, pair := range trial.Pairs(r.Features) {
+		x.Met[pair]++
+	}
 }
 
 // merge adds the summary of other runs.
@@ -56,11 +67,17 @@ func (x *summary) merge(o *summary) {
 	x.Answered += o.Answered
 	x.Virtual += o.Virtual
 	x.CPU += o.CPU
-	for nodes, runs := range o.Nodes {
-		x.Nodes[nodes] += runs
-	}
+	addRuns(x.Nodes, o.Nodes)
+	addRuns(x.Features, o.Features)
+	addRuns(x.Met, o.Met)
 	addFrequencies(x.Fired, o.Fired)
 	addFrequencies(x.Reached, o.Reached)
+}
+
+func addRuns[K comparable](into, what map[K]int) {
+	for key, runs := range what {
+		into[key] += runs
+	}
 }
 
 func addFrequencies(into, what map[string]frequency) {
@@ -101,8 +118,15 @@ func (x *summary) unfired() []string {
 	return missing
 }
 
-// print writes the tables: faults, states, and the speed.
-func (x *summary) print(out io.Writer, took time.Duration, beyond bool) {
+// unmet lists the pairs of features that can meet, but that no run exercised together.
+func (x *summary) unmet() []string {
+	return slices.DeleteFunc(trial.Pairs(trial.Features()), func(pair string) bool { return x.Met[pair] > 0 })
+}
+
+const countersHelp = "also print the counts of faults, states and features, and the pairs of features that never met"
+
+// printCounters writes the output of --counters.
+func (x *summary) printCounters(out io.Writer) {
 	runs := float64(max(1, x.Runs))
 	table := func(title string, of map[string]frequency) {
 		t := cli.NewNumberTable(out, "runs", "times", "  "+title)
@@ -117,6 +141,21 @@ func (x *summary) print(out io.Writer, took time.Duration, beyond bool) {
 	}
 	table("faults fired", x.Fired)
 	table("states reached", x.Reached)
+	t := cli.NewNumberTable(out, "runs", "  features exercised")
+	for _, name := range trial.Features() {
+		t.Row(fmt.Sprintf("%.1f%%", 100*float64(x.Features[name])/runs), "  "+name)
+	}
+	t.Flush()
+	fmt.Fprintln(out)
+	for _, pair := range x.unmet() {
+		fmt.Fprintf(out, "never met: %s\n", pair)
+	}
+}
+
+// print writes a few lines on what the runs covered, and their speed.
+func (x *summary) print(out io.Writer, took time.Duration, beyond bool) {
+	runs, pairs := float64(max(1, x.Runs)), len(trial.Pairs(trial.Features()))
+	fmt.Fprintf(out, "%d of %d pairs of features and faults met\n", pairs-len(x.unmet()), pairs)
 	if missing := x.unfired(); x.Runs < enoughRuns || beyond {
 		fmt.Fprintf(out, "%d of %d kinds of fault fired\n", len(trial.Kinds())-len(missing), len(trial.Kinds()))
 	} else if len(missing) > 0 {

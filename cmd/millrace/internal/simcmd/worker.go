@@ -41,13 +41,14 @@ type simReport struct {
 	CPU         time.Duration  `json:"cpu_ns"`
 	Fired       map[string]int `json:"fired"`
 	Reached     map[string]int `json:"reached"`
+	Features    []string       `json:"features"` // those of the plan that took effect
 	Trail       []uint64       `json:"trail,omitempty"`
 }
 
 func report(r trial.Result) simReport {
 	x := simReport{Seed: r.Seed, Nodes: r.Plan.Nodes, Hash: fmt.Sprintf("%016x", r.Hash), Events: r.Events, Yields: r.Steps, Acked: r.Acked, Read: r.Read,
 		Crashes: r.Crashes, Rolls: r.Rolls, Checkpoints: r.Checkpoints, Operations: r.Operations, Answered: r.Answered, Virtual: r.Virtual, Real: r.Real,
-		Fired: r.Fired, Reached: r.Reached, Trail: r.Trail, Empty: errors.Is(r.Err, trial.ErrEmpty)}
+		Fired: r.Fired, Reached: r.Reached, Features: r.Exercised(), Trail: r.Trail, Empty: errors.Is(r.Err, trial.ErrEmpty)}
 	if r.Err != nil {
 		x.Error = r.Err.Error()
 	}
