@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"millrace/node/catalog"
+	"millrace/node/crc"
+	"millrace/node/level"
 	"millrace/node/sections"
 	"millrace/partition/remote"
 )
@@ -64,6 +66,20 @@ func (s *objectStore) appearedLate(name string, o *object) bool {
 	return ok && o.listed > at
 }
 
+// predatesUpgrade reports whether an upload began below feature level 7. Nothing records such an upload or its removal,
+// so it may stay as an orphan. Only later uploads carry the tag of the cluster's claim.
+func (s *objectStore) predatesUpgrade(image *catalog.Image, u remote.Upload) bool {
+	if x := s.t.plan.Upgrade; x == nil || x.From >= level.Seven {
+		return false
+	}
+	var claim struct {
+		Number int
+		Token  string
+	}
+	image.Document(catalog.RemoteClaim, &claim)
+	return !u.HasTag(crc.Checksum(fmt.Appendf(nil, "%d-%s", claim.Number, claim.Token)))
+}
+
 // pinned returns what the backup manifests in the bucket protect from deletion: the name prefixes of the tiered parts
 // that they refer to, and the names of the objects that describe those parts' topics.
 func (s *objectStore) pinned() map[string]bool {
@@ -92,8 +108,8 @@ func (s *objectStore) pinned() map[string]bool {
 }
 
 // leftover returns an error if an object under prefix should have been deleted (B3): needed is false for it, no backup
-// refers to it, and it did not appear late (see appearedLate). It checks nothing if deletions are on hold or wall
-// clocks jump.
+// refers to it, and neither appearedLate nor predatesUpgrade applies. It checks nothing if deletions are on hold or
+// wall clocks jump.
 func (s *objectStore) leftover(image *catalog.Image, prefix string, needed func(name string) bool) error {
 	// A recovery with data loss cancels the decisions, and a decision with a future timestamp waits for that time.
 	if image.HasDocument(catalog.RemoteHold) || s.t.plan.wallClockJumps() {
@@ -101,7 +117,10 @@ func (s *objectStore) leftover(image *catalog.Image, prefix string, needed func(
 	}
 	pins := s.pinned()
 	for name, o := range s.under(prefix) {
-		dir, u, _, _ := remote.ParseObject(name)
+		dir, u, _, isPart := remote.ParseObject(name)
+		if isPart && s.predatesUpgrade(image, u) {
+			continue
+		}
 		if !needed(name) && !pins[name] && !pins[u.Prefix(dir)] && !s.appearedLate(name, o) {
 			return fmt.Errorf("the orphan %s is left", name)
 		}

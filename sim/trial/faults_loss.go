@@ -25,13 +25,9 @@ func (w *faultInjector) destroyData(f FaultPlan) {
 	}
 	switch f.Kind {
 	case faultRot:
-		for range f.Times {
-			t.world.Note("rot: %s: %s", b.node.Name(), b.node.Rot(silent))
-		}
+		w.damageFiles(b, f, func() string { return b.node.Rot(silent) })
 	case faultBad:
-		for range f.Times {
-			t.world.Note("bad sector: %s: %s", b.node.Name(), b.node.BadSector(match))
-		}
+		w.damageFiles(b, f, func() string { return b.node.BadSector(match) })
 	case faultRotOnRead:
 		w.withDisk(b, f.For, func(x *sim.DiskFaults) { x.Rot, x.Only = f.Rate, silent },
 			func(x *sim.DiskFaults) { x.Rot, x.Only = 0, nil })
@@ -55,6 +51,19 @@ func (w *faultInjector) destroyData(f FaultPlan) {
 		t.crashes++
 		b.lost = "it is gone"
 		t.world.Struck("node lost for good")
+	}
+}
+
+// damageFiles calls damage until it has named f.Times places, or the load ends. Segments have no synced data to damage
+// before the first checkpoint.
+func (w *faultInjector) damageFiles(b *broker, f FaultPlan, damage func() string) {
+	for left := f.Times; left > 0; {
+		if place := damage(); place != "" {
+			w.t.world.Note("%s: %s: %s", f.Kind, b.node.Name(), place)
+			left--
+		} else if !w.t.waitDuringLoad(100*time.Millisecond, nil) {
+			return
+		}
 	}
 }
 

@@ -131,7 +131,7 @@ func TestMergeSeeds(t *testing.T) {
 		code    int
 		want    []string
 	}{
-		"passed":       {[]string{two, "\ufeff" + one + "\r\n"}, 0, []string{"4 passed, 0 failed", "50.0%", "10"}},
+		"passed":       {[]string{two, "\ufeff" + one + "\r\n"}, 0, []string{"4 passed, 0 failed", "4 runs", "\n1 of "}},
 		"failed":       {[]string{one, failing("4")}, 1, []string{"3 passed, 1 failed", "a record was lost", "millrace sim --seed 4 --nodes 3"}},
 		"missing":      {[]string{one}, 2, []string{"missing 1 of 2 shards: 2"}},
 		"repeated":     {[]string{one, two, one}, 2, []string{"shard 1/2 is repeated", "3.json"}},
