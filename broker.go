@@ -221,7 +221,8 @@ func (b *Broker) Wait() error {
 }
 
 // Close shuts the broker down gracefully: it completes in-flight requests, and writes a checkpoint for a fast restart. It
-// returns once all tasks have ended and a temporary data directory has been removed.
+// returns once all tasks have ended and a temporary data directory has been removed. If the disk is stalled it returns an error
+// instead, and the shutdown continues when the disk responds.
 func (b *Broker) Close() error { return b.finish((*node.Broker).Close) }
 
 // Stop is Close for one broker of a running cluster, as in a rolling restart: it first transfers leadership and redirects
@@ -232,13 +233,34 @@ func (b *Broker) finish(how func(*node.Broker) error) error {
 	b.end.Do(func() {
 		b.web.Stopping()
 		b.web.Drain()
-		b.err = how(b.node)
-		b.waitForTasks()
+		done := make(chan error, 1)
+		go func() {
+			err := how(b.node)
+			b.waitForTasks()
+			done <- errors.Join(err, b.removeTemporary())
+		}()
+		b.err = b.awaitShutdown(done)
 		b.web.Close()
-		b.err = errors.Join(b.err, b.removeTemporary())
 		b.ended.Set(struct{}{})
 	})
 	return b.err
+}
+
+// stallCheckInterval is how often a shutdown checks whether the disk is stalled.
+const stallCheckInterval = 5 * time.Second
+
+// awaitShutdown returns the result of a shutdown, or an error once the disk is stalled.
+func (b *Broker) awaitShutdown(done <-chan error) error {
+	for {
+		select {
+		case err := <-done:
+			return err
+		case <-time.After(stallCheckInterval):
+			if disk := node.Disk(b.node); disk.Stalled {
+				return fmt.Errorf("the shutdown cannot complete, because the disk is stalled: %s", disk.Detail)
+			}
+		}
+	}
 }
 
 // shutdownTimeout limits the wait for tasks after their resources have been closed.

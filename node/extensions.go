@@ -77,6 +77,8 @@ type (
 	Health = admin.Health
 	// BrokerHealth reports whether a broker can be stopped safely.
 	BrokerHealth = admin.BrokerHealth
+	// ReplicaSet is an input of DeriveHealth.
+	ReplicaSet = admin.ReplicaSet
 	// Problem is a current problem, or one that stopping a broker would cause.
 	Problem = admin.Problem
 	// ClusterDetails is the responding broker's version, and the details of all brokers.
@@ -113,3 +115,8 @@ type (
 	// ToldStranded is a set of partitions with the same replicas that has lost its quorum.
 	ToldStranded = admin.StrandedShard
 )
+
+// DeriveHealth computes the health of a cluster whose brokers do not report it. up are the brokers that respond and are not fenced.
+func DeriveHealth(brokers, up []int32, quorum ReplicaSet, partitions []ReplicaSet) Health {
+	return admin.DeriveHealth(brokers, up, quorum, partitions)
+}

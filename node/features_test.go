@@ -54,6 +54,7 @@ func TestAdminCalls(t *testing.T) {
 		"backup.list CLUSTER:DESCRIBE",
 		"backup.restore CLUSTER:ALTER",
 		"backup.verify CLUSTER:ALTER",
+		"broker.demote CLUSTER:ALTER",
 		"mirror.alter CLUSTER:ALTER",
 		"mirror.create CLUSTER:ALTER",
 		"mirror.delete CLUSTER:ALTER",

@@ -73,12 +73,17 @@ func newReadiness(b *core.Broker) *readiness {
 	}
 }
 
+// Disk returns a broker's verdict on its disk. It never blocks, and also works during a shutdown.
+//
+//go:noinline
+func Disk(b *Broker) store.DiskCondition { return partsOf(b).core.Store.Disk().DiskCondition }
+
 // Ready reports whether the broker should receive clients.
 func (b *Broker) Ready() bool { return ReadyBy(b.Conditions()) }
 
 // Conditions returns the readiness checks. A broker is ready when
 //
-//   - its data directory has not failed, and it is not stopping,
+//   - its data directory has neither failed nor stalled, and it is not stopping,
 //   - it knows the controller, and is not fenced,
 //   - at some point since its start, all its assigned replicas and its quorum vote were in sync,
 //   - it has not fallen behind a leader since, and none of its replicas has lost its log.
@@ -98,6 +103,10 @@ func (r *readiness) conditions() []Condition {
 		{Name: "catalog", Met: standing.Controller >= 0, Message: fmt.Sprintf("led by node %d", standing.Controller)},
 		{Name: "member", Met: !standing.Fenced, Message: "the node is not fenced"},
 	}
+	disk := r.set.Disk()
+	if disk.Stalled {
+		list[0].Met, list[0].Message = false, "the disk is stalled: "+disk.Detail
+	}
 	if failed {
 		list[0].Message = err.Error()
 	}
@@ -109,6 +118,12 @@ func (r *readiness) conditions() []Condition {
 	}
 	if standing.Fenced {
 		list[3].Message = "the node is fenced"
+	}
+	if disk.Withdrawn {
+		list[3].Met, list[3].Message = false, "the node refuses clients until its disk responds and its metadata is current"
+	}
+	if disk.Slow {
+		list = append(list, Condition{Name: "disk latency", Told: true, Message: "the disk is slow: " + disk.Detail})
 	}
 	retired := Condition{Name: "whole", Met: standing.Retired == 0, Told: standing.Retired == 0, Message: "no replica here has lost its log"}
 	if standing.Retired > 0 {
@@ -151,7 +166,7 @@ func (r *readiness) awaitedReplicas(image *catalog.Image) int {
 	if n == 0 {
 		return 0
 	}
-	if usage, err := r.host.Disk.Usage(); err == nil && !balance.HasRoom(usage.Total, usage.Free) {
+	if usage, err := r.set.DiskUsage(); err == nil && !balance.HasRoom(usage.Total, usage.Free) {
 		return 0
 	}
 	return n

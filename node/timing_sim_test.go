@@ -56,14 +56,18 @@ func (x *simBrokers) startFetch(maxWait time.Duration, minBytes int64) (pendingF
 	return pendingFetch{c, call}, err
 }
 
-// wait returns the response for partition 0.
+// wait returns the response for partition 0, unless only partition 1 has an error: the first error ends a fetch.
 func (f pendingFetch) wait() (wire.FetchResponsePartitionData, error) {
 	defer f.client.Close()
 	a := f.call.Wait()
 	if a.Err != nil {
 		return wire.FetchResponsePartitionData{}, a.Err
 	}
-	return a.Message.(*wire.FetchResponse).Responses[0].Partitions[0], nil
+	partitions := a.Message.(*wire.FetchResponse).Responses[0].Partitions
+	if partitions[0].ErrorCode == wire.ErrNone && partitions[1].ErrorCode != wire.ErrNone {
+		return partitions[1], nil
+	}
+	return partitions[0], nil
 }
 
 func TestAFetchWaitsForRecords(t *testing.T) {

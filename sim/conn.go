@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"millrace/internal/diskwatch"
 	"millrace/node/host"
 )
 
@@ -92,10 +93,12 @@ func (c *conn) Send(parts ...host.Part) (int64, error) {
 	var total int64
 	for _, part := range parts {
 		size := part.Size()
+		source, _ := diskwatch.Unwrap(part.File).(*file)
 		if part.File != nil {
 			w.fired["sent/file range"]++
 		}
 		for done := int64(0); done < size; {
+			awaitReadable(part.File)
 			n, err := c.room(size - done)
 			if err != nil {
 				return total, err
@@ -103,7 +106,7 @@ func (c *conn) Send(parts ...host.Part) (int64, error) {
 			chunk := make([]byte, n)
 			if part.File == nil {
 				copy(chunk, part.Bytes[done:])
-			} else if err := part.File.(*file).late(chunk, part.Off+done); errors.Is(err, host.ErrIO) {
+			} else if err := source.late(chunk, part.Off+done); errors.Is(err, host.ErrIO) {
 				c.reset()
 				return total, err
 			} else if err != nil {
@@ -111,7 +114,7 @@ func (c *conn) Send(parts ...host.Part) (int64, error) {
 				w.Fail(fmt.Errorf("%s to %s: %w", c.inc.node.name, c.remote, err))
 				return total, err
 			} else if !part.Copy {
-				part.File.(*file).refer(c, part.Off+done, chunk)
+				source.refer(c, part.Off+done, chunk)
 			}
 			c.transmit(chunk)
 			total += n
@@ -288,3 +291,6 @@ func (c *conn) RemoteAddr() string { return c.remote }
 
 // Identity is empty: nobody asks.
 func (c *conn) Identity() string { return "" }
+
+// SendsWrappedFiles implements diskwatch.Sender.
+func (*conn) SendsWrappedFiles() {}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"time"
 
 	"millrace/node/host"
 )
@@ -64,6 +65,8 @@ type disk struct {
 	faults   DiskFaults
 	keeps    func(i int) bool // what a power cut leaves; nil: what is drawn
 	stuck    int64            // no operation ends before
+	hung     DiskOperations
+	delay    time.Duration
 	damaged  int
 	misreads int
 	last     *placed   // the last write to a durable file

@@ -60,6 +60,7 @@ func (h diskHandle) begin(site string, span [2]int64, bytes int64) error {
 	if h.inc.dead {
 		return host.ErrClosed
 	}
+	h.awaitDisk(operationAt(site))
 	draws := h.inc.draws(site)
 	ns := draws.Between(span[0], span[1]) + bytes/2
 	if draws.Chance(w.disk.slow) {

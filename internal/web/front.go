@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"millrace/node"
 )
 
 // front serves the APIs of one address.
@@ -73,6 +75,8 @@ func (f *front) admit(x *exchange, active int) bool {
 	case s.draining.Load():
 		x.response.Header().Set("Connection", "close")
 		return x.unavailable("the broker is stopping")
+	case node.Disk(b).Withdrawn: // its ACLs and schemas may be stale
+		return x.unavailable("the broker has a stalled disk or stale metadata; use another one")
 	case active > s.limits.requests:
 		return x.unavailable(fmt.Sprintf("the broker is serving its limit of %d HTTP requests", s.limits.requests))
 	case f.relayed:

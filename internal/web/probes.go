@@ -11,7 +11,7 @@ import (
 )
 
 // healthz is the liveness probe. It responds 200 while the broker starts, serves or stops, and 503 once the broker has failed and
-// needs a restart.
+// needs a restart. A stalled disk is only mentioned: a restart would hang on it too, and the broker returns by itself.
 func (s *Server) healthz(w http.ResponseWriter, r *http.Request) {
 	if b := s.broker.Load(); b != nil {
 		if err, failed := b.Failed().Try(); failed {
@@ -19,6 +19,10 @@ func (s *Server) healthz(w http.ResponseWriter, r *http.Request) {
 				err = errors.New("authenticate for details")
 			}
 			http.Error(w, "failed: "+err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		if disk := node.Disk(b); disk.Stalled && s.guard.authenticated(r) {
+			fmt.Fprintln(w, "running, but the disk is stalled:", disk.Detail)
 			return
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/internal/diskwatch"
 	"millrace/node/crc"
 	"millrace/node/host"
 )
@@ -299,7 +300,7 @@ func (in *inbound) sendAnswer(f *framer, q *answered) error {
 	}
 	f.end(flags)
 	in.conn.SetSendDeadline(now.Add(sendTimeout(f.size)))
-	_, err := in.conn.Send(f.parts...)
+	_, err := in.conn.Send(diskwatch.PartsFor(in.conn, f.parts)...)
 	f.reset()
 	return err
 }

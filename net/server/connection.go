@@ -39,6 +39,8 @@ type Connection struct {
 	share Share // of the answer under way; the write task's
 	responder
 
+	// disconnected belongs to the registry task.
+	disconnected bool
 	// sendFailed belongs to the write task.
 	sendFailed bool
 	// stopped says that the server ended the connection. The read task writes it before it closes the queue of answers.

@@ -9,15 +9,16 @@ import (
 
 // event is what the registry task hears about connections.
 type event struct {
-	dialled  host.Conn          // a new connection
-	admitted *host.Future[bool] // if not nil, receives whether it was admitted
-	listener int                // by which it came
-	closed   *Connection        // one that has ended
-	known    *Connection        // one whose client is known now
-	stop     bool
-	cut      bool // who still takes its answer has had its time
-	accepted bool // an accept task has ended
-	tight    bool // a budget is used up
+	dialled    host.Conn          // a new connection
+	admitted   *host.Future[bool] // if not nil, receives whether it was admitted
+	listener   int                // by which it came
+	closed     *Connection        // one that has ended
+	known      *Connection        // one whose client is known now
+	stop       bool
+	cut        bool // who still takes its answer has had its time
+	disconnect bool // see Server.Disconnect
+	accepted   bool // an accept task has ended
+	tight      bool // a budget is used up
 }
 
 // registry is the task that tracks the open connections. It admits new ones, closes all when the server stops, and closes
@@ -67,6 +68,8 @@ func (r *registry) run() {
 				for _, c := range inOrder(r.open) {
 					c.conn.Close()
 				}
+			case e.disconnect:
+				r.disconnect()
 			case e.tight:
 				r.relieve()
 				r.Requests.looked()
@@ -78,6 +81,16 @@ func (r *registry) run() {
 	r.stopped.Set(struct{}{})
 }
 
+// disconnect resets each connection in a task of its own, because that blocks while a sendfile hangs on the disk.
+func (r *registry) disconnect() {
+	for _, c := range inOrder(r.open) {
+		if !c.disconnected {
+			c.disconnected = true
+			r.host.Tasks.Go("server.reset", func() { reset(c.conn) })
+		}
+	}
+}
+
 // admit lets a connection in, unless there are too many.
 func (r *registry) admit(conn host.Conn, listener int) bool {
 	from := addressOf(conn.RemoteAddr())
@@ -87,7 +100,7 @@ func (r *registry) admit(conn host.Conn, listener int) bool {
 		limit = bounds.MaxPerAddress
 	}
 	switch {
-	case r.stopping:
+	case r.stopping, r.options.Unavailable != nil && r.options.Unavailable():
 		reset(conn)
 		return false
 	case len(r.open) >= bounds.MaxConnections && !r.evictUnauthenticated():

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"millrace/internal/diskwatch"
 	"millrace/node/host"
 )
 
@@ -189,7 +190,7 @@ func (c *Connection) beginSend(parts []host.Part) (all []host.Part, memory int64
 	c.answering.Add(memory)
 	c.sending.Add(int64(began))
 	c.conn.SetSendDeadline(began.Add(c.server.timeFor(size)))
-	return parts, memory, began
+	return diskwatch.PartsFor(c.conn, parts), memory, began
 }
 
 func (c *Connection) endSend(sent, memory int64, began host.Instant) {

@@ -84,6 +84,8 @@ type Options struct {
 	IdleTimeout   time.Duration // 10 minutes, Kafka's connections.max.idle.ms
 	StallTimeout  time.Duration // 30 seconds without a byte inside a frame or an answer
 	Patience      time.Duration // 5 seconds: how long a client may keep this end waiting when memory is short
+	// Unavailable, if set, is asked at each new connection. If it returns true, the connection is reset.
+	Unavailable func() bool
 	// Closed, if set, is told of every connection's end, in its write task, when nothing of it runs any more.
 	Closed func(*Connection)
 }
@@ -206,6 +208,9 @@ func (s *Server) Stop(deadline host.Instant) {
 		s.stopped.GetUntil(deadline.Add(cutPatience))
 	}
 }
+
+// Disconnect resets all open connections, without responding to their requests. It does not wait.
+func (s *Server) Disconnect() { s.events.Post(event{disconnect: true}) }
 
 // cutPatience is how long Stop waits for connections that it has cut.
 const cutPatience = 2 * time.Second

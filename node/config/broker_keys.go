@@ -75,6 +75,8 @@ var generalKeys = []Key{
 	{Name: "default.replication.factor", Kind: Int, Default: "3", Fixed: true, check: between(1, math.MaxInt16),
 		Doc: "Replication factor of topics created without one. It is capped at the number of brokers if this config is unset, and for auto-created topics."},
 	{Name: "delete.topic.enable", Kind: Boolean, Default: "true", Fixed: true, Doc: "Whether topics can be deleted."},
+	{Name: "disk.stall.timeout.ms", Kind: Int, Default: "10000", Fixed: true, check: atLeast(2000),
+		Doc: "Time without progress after which the disk counts as stalled, and for which the metadata may stay behind that of the other brokers. The broker then refuses clients and is fenced until it has recovered. A quarter of it applies to reads and WAL writes while the disks of the other brokers are fast."},
 	{Name: "fetch.max.bytes", Kind: Int, Default: "57671680", Fixed: true, check: atLeast(1024),
 		Doc: "Maximum size of a fetch response, regardless of the client's limit. The first batch is returned even if it is larger."},
 	{Name: FollowerRate, Kind: Long, Null: true, check: atLeast(0),

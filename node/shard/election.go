@@ -228,6 +228,9 @@ func (r *replica) transferIfStalled() {
 	if len(r.pipeline.storing) == 0 || !r.serving || r.transferring || r.ticks-r.pipeline.storing[0].tick < stuckTicks {
 		return
 	}
+	if r.o.PeersSlow != nil && r.o.PeersSlow() {
+		return
+	}
 	r.host.Log.Warn("WAL write stalled; transferring leadership", "shard", r.id)
 	r.transferLeadership(-1)
 }

@@ -3,6 +3,8 @@ package shard
 import (
 	"go.etcd.io/raft/v3/raftpb"
 
+	"millrace/net/wire"
+	"millrace/node/host"
 	"millrace/wal"
 )
 
@@ -77,6 +79,15 @@ func (s *Shard) Unreachable(node int32) { s.inbox.Post(unreachableEvent(node)) }
 // the call is applied locally. It waits while the shard has no leader, and fails with NOT_LEADER_OR_FOLLOWER if the
 // replica stops, retires or is fenced.
 func (s *Shard) ReadIndex() *Pending { return s.request(&request{kind: kindReadIndex}) }
+
+// PostReadIndex is ReadIndex for a caller that must not block: it ignores the limit of the inbox.
+func (s *Shard) PostReadIndex() *Pending {
+	q := &request{kind: kindReadIndex, pending: host.NewFuture[Result](s.host.Tasks)}
+	if !s.inbox.Post(q) {
+		q.answer(Result{Error: wire.ErrNotLeaderOrFollower, Message: "the node is stopping"})
+	}
+	return q.pending
+}
 
 // Transfer transfers leadership to the replica on a node or, if node is -1, to the most up-to-date one. The target must
 // be an in-sync voter. If it does not take over within an election timeout, the leader continues. Unless this replica

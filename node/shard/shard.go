@@ -112,6 +112,9 @@ type Options struct {
 	// Archiving, if not nil, is called on a leader whose queues have records to write to a dead letter topic: when it
 	// starts serving, and when their number grows. It must not block.
 	Archiving func(shard *Shard)
+	// PeersSlow, if not nil, reports whether the disks of the other nodes are slow too. A leader with a stalled WAL
+	// then keeps its leadership.
+	PeersSlow func() bool
 	// Fail is called when the shard cannot go on: the node must stop. It may be called more than once.
 	Fail func(error)
 	// Metrics are the metrics that the node's shards share. If nil, the shard creates its own.

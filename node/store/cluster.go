@@ -29,6 +29,8 @@ type cluster struct {
 	// self publishes the node's identity to the tasks that handle peer connections.
 	self *host.Snapshot[Identity]
 	view *host.Snapshot[clusterView]
+	// disks publishes the measurements of the peers.
+	disks *host.Snapshot[diskReports]
 	// refused is set to the reason when the cluster rejects this node.
 	refused *host.Future[string]
 	// directoryMismatch is set to the reason when some peers reject this empty node because they know it with another
@@ -46,6 +48,8 @@ type cluster struct {
 	sequence     uint64
 	leaving      bool
 	full         bool
+	// impaired is set while this node is stalled or withdrawn.
+	impaired bool
 	// oneWay counts the rounds for which a peer has not dialled back. previousAddress is set if this node's address has
 	// changed.
 	oneWay          map[int32]int
@@ -71,6 +75,7 @@ type peerState struct {
 	since   host.Instant
 	leaving bool
 	full    bool
+	disk    DiskCondition
 }
 
 // announcement is the newest known announcement of a shard's leader. Node is -1 if that leader was this node and has
@@ -90,6 +95,7 @@ func newCluster(s *Set, w host.Waiter, self *Identity) *cluster {
 		set: s, inbox: host.NewQueue[clusterEvent](s.host.Tasks, 1, w),
 		self: host.NewSnapshot(s.host.Tasks, self), view: host.NewSnapshot(s.host.Tasks, &clusterView{}),
 		refused: host.NewFuture[string](s.host.Tasks), directoryMismatch: host.NewFuture[string](s.host.Tasks),
+		disks:    host.NewSnapshot(s.host.Tasks, &diskReports{}),
 		refusals: map[int32]string{}, memberCounts: map[uint64]int{}, missedRounds: map[uint64]int{},
 	}
 }
@@ -102,7 +108,7 @@ func (s *Set) startCluster() error {
 	s.membership.discovery = newDiscovery(s.host.Tasks, discoveryWaiter)
 	s.membership.announced = host.NewSnapshot(s.host.Tasks, new([]announcedAddress))
 	s.leadership = &leadership{tasks: s.tasks, self: s.o.Node, shards: s.shards, changes: s.changes, others: s.cluster.view,
-		leave: func() { s.cluster.inbox.Post(shutdownEvent{}) }, transfer: s.o.Transfer}
+		leave: func() { s.cluster.inbox.Post(shutdownEvent{}) }, transfer: s.o.Transfer, demoted: s.demoted}
 	s.space.changed = func(full bool) { s.cluster.inbox.Post(fullDisk{full}) }
 	s.heartbeats = host.NewQueue[heartbeat](s.host.Tasks, 1, heartbeats)
 	if err := s.membership.startLinks(); err != nil {
@@ -144,16 +150,16 @@ func (c *cluster) run(w host.Waiter) {
 		c.unmarkIfRegistered()
 		changed := c.scanLocalShards()
 		now := c.set.host.Clock.Now()
-		// A peer ignores the flags of a message that arrives before it has seen this node connect. So a full disk is
-		// announced in every round, even by a node that leads nothing.
-		repeatFull := now >= next && c.full
+		// A peer ignores the flags of a message that arrives before it has seen this node connect. So a full or
+		// stalled disk is announced in every round, even by a node that leads nothing.
+		repeatFlags := now >= next && (c.full || c.impaired)
 		if now >= next {
 			changed = c.localAnnouncements()
 			c.expire()
 			c.announceAddress()
 			next = now.Add(announceEvery)
 		}
-		if len(changed) > 0 || repeatFull {
+		if len(changed) > 0 || repeatFlags {
 			c.announce(changed)
 		}
 		c.publish()
@@ -179,7 +185,7 @@ func (c *cluster) scanLocalShards() []*announcement {
 			c.memberCounts[uint64(id)] = n
 			for _, node := range memberNodes(s) {
 				p, alive := c.current.alive.Get(ordered.Int(node))
-				if !alive && node != self {
+				if !alive && node != self || p.disk.down() {
 					s.Suspect(node)
 				}
 				if p.full {
@@ -246,7 +252,7 @@ func (c *cluster) expire() {
 
 // announce sends leader announcements to all reachable nodes.
 func (c *cluster) announce(what []*announcement) {
-	message := encodeLeaders(c.leaving, c.full, what)
+	message := encodeLeaders(c.leaving || c.impaired, c.full, what)
 	for node := range c.current.alive.All {
 		c.set.links.Tell(int32(node), messageLeaders, message)
 	}
@@ -264,6 +270,9 @@ func (t leaderReport) handle(c *cluster) {
 	if p, alive := c.current.alive.Get(ordered.Int(t.from)); alive && (p.leaving != t.leaving || p.full != t.full) {
 		if p.full != t.full {
 			c.setPeerFull(t.from, t.full)
+		}
+		if t.leaving && !p.leaving {
+			c.wakeShards(t.from, p) // below feature level 7 this is the only sign of a stalled disk
 		}
 		p.leaving, p.full = t.leaving, t.full
 		c.current.alive = c.current.alive.Set(ordered.Int(t.from), p)
@@ -302,7 +311,7 @@ func (u peerUp) handle(c *cluster) {
 		s.Heard(u.node)
 	}
 	c.setPeerFull(u.node, false) // assume free space until the peer announces a full disk
-	c.set.links.Tell(u.node, messageLeaders, encodeLeaders(c.leaving, c.full, c.localAnnouncements()))
+	c.set.links.Tell(u.node, messageLeaders, encodeLeaders(c.leaving || c.impaired, c.full, c.localAnnouncements()))
 	c.set.host.Log.Info("peer is reachable", "peer", u.node)
 }
 

@@ -23,6 +23,8 @@
 //	stray       a partition in a shard that a recovered catalog does not name as its owner
 //	generation  of the cluster: 1, plus one for each catalog recovery; of a segment file: distinguishes its rewrites
 //	fenced      of a broker: hidden from clients; of a shard: stopped permanently after the loss of its quorum
+//	withdrawn   of a broker: refuses clients and is fenced, because its disk is stalled or its image is stale
+//	demoted     of a broker: leads only the shards that no other broker can
 //	retired     of a replica: no longer takes part in Raft, because it lost acknowledged entries or obeys a fence
 //
 // # Tasks
@@ -37,6 +39,8 @@
 //	movers        move partitions into the shards that this node leads, and drop those that have left (movers.go)
 //	ticker        ticks the Raft clock of the shards that are not quiesced
 //	space         monitors free disk space
+//	disk          detects a stalled or slow disk and stale metadata, and gives up leadership and clients (disk_monitor.go)
+//	disk-probe    writes and reads a test block, periodically and while disks are being compared
 //	writers       stops the node when segments or the WAL can no longer be written, even if the node is idle
 //	cleaner       compacts partitions (clean.go)
 //	filler        repairs partitions that are missing records (fill.go)
@@ -188,10 +192,12 @@
 // One-way messages and calls (RPCs) between nodes, carried by net/peer. u is an unsigned varint, z a zigzag
 // varint, b a length-prefixed byte string:
 //
-//	message 1, leaders    version u8 (0) | flags u8: 1 the node is shutting down, 2 its disk is nearly full | count u,
-//	                      shard u | term u | sequence u | in sync: count u, node z ...
+//	message 1, leaders    version u8 (0) | flags u8: 1 the node is shutting down, stalled or withdrawn, 2 its disk is
+//	                      nearly full | count u, shard u | term u | sequence u | in sync: count u, node z ...
 //	message 2, heartbeat  version u8 (0) | broker epoch z | incarnation 16
 //	message 3, address    since level 6: version u8 (0) | peer address b | the address before this start, if it differs b
+//	message 4, disk       since level 7: version u8 (0) | flags u8: 1 stalled, 2 slow, 4 stale, 8 demoted, 16 withdrawn,
+//	                      32 asks for measurements | latency z, ns | bytes written per second z | catalog index u | detail b
 //	call 1, introduction  JSON both ways: version (1), node, directory, peers, cluster, controllers as in meta
 //	call 2, propose       a catalog.Command; response: 0 not decided and never will be | 1 unknown | 2 and a catalog.Result
 //	call 3, transfer      version u8 (0) | shard u | node z that is to lead; the response is empty

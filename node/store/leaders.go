@@ -131,7 +131,7 @@ func (s *Set) Controller() int32 {
 	return -1
 }
 
-// Alive reports whether a node is reachable. This node always is.
+// Alive reports whether a node is reachable, and has not withdrawn with a stalled disk. This node always is alive.
 func (s *Set) Alive(node int32) bool {
 	if node == s.o.Node {
 		return true
@@ -139,6 +139,6 @@ func (s *Set) Alive(node int32) bool {
 	if s.cluster == nil {
 		return false
 	}
-	_, alive := s.cluster.view.Load().alive.Get(ordered.Int(node))
-	return alive
+	p, alive := s.cluster.view.Load().alive.Get(ordered.Int(node))
+	return alive && !p.disk.down()
 }

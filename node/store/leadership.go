@@ -36,13 +36,15 @@ type leadership struct {
 	others *host.Snapshot[clusterView]
 	// leave announces to the peers that they must not transfer leadership to this node.
 	leave func()
+	// demoted is Set.demoted.
+	demoted func(node int32) bool
 	// transfer is Options.Transfer.
 	transfer func(*shard.Shard, int32)
 }
 
 // prefer transfers each shard that this node leads, except those in kept, to its preferred leader. That node must be in
-// sync and reachable, and not fenced, full or shutting down. It runs periodically, so that a restarted node regains its
-// leaderships.
+// sync and reachable, and not fenced, demoted, full or shutting down. It runs periodically, so that a restarted node
+// regains its leaderships.
 func (l *leadership) prefer(image *catalog.Image, kept []uint64) {
 	fenced := fencedBrokers(image)
 	for id, shard := range l.shards.Load().All {
@@ -50,6 +52,9 @@ func (l *leadership) prefer(image *catalog.Image, kept []uint64) {
 			continue
 		}
 		listed, ok := image.Shard(uint64(id))
+		if ok && l.demoted(listed.Preferred) {
+			continue
+		}
 		eligible := ok && listed.Preferred != l.self && !slices.Contains(fenced, listed.Preferred)
 		if eligible && !l.full(listed.Preferred) && l.canTransfer(shard, listed.Preferred, minReachableTime) {
 			l.host.Log.Info("transferring leadership to the preferred leader", "shard", uint64(id), "node", listed.Preferred)
@@ -158,8 +163,8 @@ func (l *leadership) handOver(ask bool) int {
 }
 
 // ElectPreferred makes a partition's first replica the leader of its shard, and so of all partitions in that shard.
-// Errors: ELECTION_NOT_NEEDED if it already leads, PREFERRED_LEADER_NOT_AVAILABLE if it is unreachable or out of sync,
-// REQUEST_TIMED_OUT.
+// Errors: ELECTION_NOT_NEEDED if it already leads, PREFERRED_LEADER_NOT_AVAILABLE if it is unreachable, out of sync
+// or demoted, REQUEST_TIMED_OUT.
 func (s *Set) ElectPreferred(t *catalog.Topic, index int, deadline host.Instant) (wire.ErrorCode, string) {
 	id := t.Partitions[index].Shard
 	preferred := t.Partitions[index].Replicas[0]
@@ -180,6 +185,8 @@ func (s *Set) ElectPreferred(t *catalog.Topic, index int, deadline host.Instant)
 			return wire.ErrNone, ""
 		case ok && (!slices.Contains(leader.InSync, preferred) || !s.Alive(preferred)):
 			return wire.ErrPreferredLeaderNotAvailable, fmt.Sprintf("node %d is not in sync", preferred)
+		case s.demoted(preferred):
+			return wire.ErrPreferredLeaderNotAvailable, fmt.Sprintf("node %d is demoted", preferred)
 		case ok && ask && leader.Node == s.o.Node:
 			s.Transfer(id, preferred)
 		case ok && ask:

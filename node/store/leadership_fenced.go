@@ -22,7 +22,7 @@ func (s *Set) relieveFenced(w host.Waiter) {
 		next := s.host.Clock.Now().Add(transferRetry)
 		for id, shard := range s.shards.Load().All {
 			leader := shard.Status().LeaderNode
-			if id != 0 && slices.Contains(fenced, leader) && s.Alive(leader) && s.leaving.Load() == 0 {
+			if id != 0 && slices.Contains(fenced, leader) && s.Alive(leader) && s.leaving.Load() == 0 && !s.Disk().Withdrawn {
 				s.askTransfer(leader, uint64(id), s.o.Node)
 			}
 		}

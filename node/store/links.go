@@ -44,6 +44,7 @@ const (
 	messageLeaders   = 1
 	messageHeartbeat = 2
 	messageAddress   = 3
+	messageDisk      = 4
 )
 
 // handler is the node's peer.Handler. It has no state of its own: it serves calls, and passes messages to the shards
@@ -145,6 +146,11 @@ func (h handler) Told(from int32, kind uint8, message []byte) {
 			b.node, b.at = from, h.set.host.Clock.Now()
 			h.set.heartbeats.Post(b)
 		}
+	case messageDisk:
+		var r diskReport
+		if r, err = decodeDiskReport(message); err == nil {
+			h.set.cluster.inbox.Post(&peerDiskReport{r, from, h.set.host.Clock.Now()})
+		}
 	case messageAddress:
 		var n addressMessage
 		if n, err = decodeAddressMessage(from, message); err == nil {
@@ -189,6 +195,9 @@ type raftSender struct{ set *Set }
 
 // Send implements shard.Peers.
 func (c raftSender) Send(shard uint64, node int32, m *raftpb.Message, payloads []shard.OutgoingPayload) bool {
+	if c.set.Disk().suppresses(m.GetType()) {
+		return false
+	}
 	out := peer.Message{Shard: shard, Raft: m}
 	if len(payloads) > 0 {
 		out.Payloads = make([]peer.Payload, len(payloads))

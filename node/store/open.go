@@ -29,6 +29,7 @@ func Open(h host.Host, o Options) (*Set, error) {
 		kept:    host.NewSnapshot(h.Tasks, new([]uint64)),
 		numbers: shard.NewMetrics(h.Tasks),
 	}
+	s.observeDisk()
 	s.space, s.membership = newSpaceMonitor(s.tasks, &s.o, s.numbers), &membership{set: s}
 	if err := s.open(); err != nil {
 		s.shutDown()
@@ -141,6 +142,8 @@ func (s *Set) awaitReady() error {
 func (s *Set) startTasks() {
 	s.spawn("checkpointer", s.checkpointer.run)
 	s.taskOf("space", s.space.allowance.Waiter(), s.monitorSpace)
+	s.host.Tasks.Go("disk", s.disk.run)
+	s.taskOf("disk-probe", s.disk.probe.waiter, s.disk.probe.run)
 	s.every("retention", s.o.RetentionEvery, func() {
 		expiration := s.o.ProducerExpiration(s.Catalog()).Milliseconds()
 		for _, shard := range s.shards.Load().All {
@@ -247,7 +250,7 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 		ID: id, Replica: replica, Members: members, Level: s.level, Knows: s.o.Knows,
 		Partitions: s.partitions, Peers: peers, Space: s.space.current, Allowance: s.space.allowance, Changes: s.changes,
 		Wrote: s.checkpointer.wrote, Full: s.checkpointer.reportFull, Checkpoint: s.checkpointer.request,
-		Fill: s.fillers.fill, Fail: s.fail,
+		Fill: s.fillers.fill, Fail: s.fail, PeersSlow: func() bool { return s.Disk().peersSlow },
 		Metrics: s.numbers, EntryBytes: s.o.EntryBytes, LargeBatch: s.o.LargeBatch, SnapshotChunk: s.o.SnapshotChunk,
 		Limits: s.o.ShardLimits, Archiving: s.o.Archiving,
 	}
@@ -291,6 +294,7 @@ func (s *Set) Close() error {
 
 // shutDown stops all tasks and shards and closes all files, without a checkpoint. It also works on a partly opened set.
 func (s *Set) shutDown() error {
+	defer s.disk.closed.Set(struct{}{})
 	s.stopping.Set(struct{}{})
 	if s.checkpointer != nil {
 		s.checkpointer.requests.Close()

@@ -14,7 +14,7 @@ type Redundancy struct {
 	// Members is the number of replicas, including lost ones. A write needs a majority of them.
 	Members int
 	// Running are the reachable members that still have their replica's data directory. InSync are those of them that
-	// are in the ISR and neither fenced nor shutting down; it is empty without a leader.
+	// are in the ISR and not fenced, stalled or shutting down; it is empty without a leader.
 	Running, InSync []int32
 	// Led is set if the shard has a reachable leader and is not fenced.
 	Led bool
@@ -25,11 +25,13 @@ type BrokerState struct {
 	// Up means that the broker is reachable and not fenced, Stopping that it is shutting down, and Full that it rejects
 	// produce requests for lack of disk space.
 	Up, Stopping, Full bool
+	// Disk is known of other brokers from feature level 7 on. Below that, one with a stalled disk seems to be Stopping.
+	Disk DiskCondition
 }
 
 // BrokerState returns this node's view of a broker.
 func (s *Set) BrokerState(b *catalog.Broker) BrokerState {
-	state := BrokerState{Up: !b.Fenced && s.Alive(b.Node)}
+	state := BrokerState{Up: !b.Fenced && s.Alive(b.Node), Disk: s.diskOf(b.Node)}
 	if b.Node == s.o.Node {
 		state.Stopping, state.Full = s.leaving.Load() > 0, !s.Space().Produce
 	} else if s.cluster != nil {
@@ -61,7 +63,8 @@ func (s *Set) ShardRedundancy(image *catalog.Image, id uint64) Redundancy {
 			continue
 		}
 		r.Running = append(r.Running, m.Node)
-		if state := s.BrokerState(b); r.Led && state.Up && !state.Stopping && slices.Contains(leader.InSync, m.Node) {
+		state := s.BrokerState(b)
+		if r.Led && state.Up && !state.Stopping && !state.Disk.Stalled && slices.Contains(leader.InSync, m.Node) {
 			r.InSync = append(r.InSync, m.Node)
 		}
 	}

@@ -103,7 +103,7 @@ func (s *sessions) sendHeartbeat() {
 	leader := s.set.Controller()
 	own, ok := s.set.Catalog().Broker(s.set.o.Node)
 	registered := ok && own.Incarnation == s.set.identity.Incarnation
-	if leader < 0 || leader == s.set.o.Node || !registered || s.set.leaving.Load() > 0 {
+	if leader < 0 || leader == s.set.o.Node || !registered || s.set.leaving.Load() > 0 || s.set.Disk().Withdrawn {
 		return
 	}
 	s.set.links.Tell(leader, messageHeartbeat, encodeHeartbeat(heartbeat{epoch: own.Epoch, incarnation: own.Incarnation}))
@@ -125,7 +125,8 @@ func (s *sessions) timeout(node int32) time.Duration {
 	return s.set.o.SessionTimeout
 }
 
-// check proposes to fence the brokers whose session has expired, and to unfence those whose heartbeats have resumed.
+// check proposes to fence the brokers that have withdrawn or whose session has expired, and to unfence those whose
+// heartbeats have resumed.
 func (s *sessions) check(now host.Instant) {
 	kept := make(map[int32]*session, len(s.brokers)) // rebuilt to drop unregistered brokers
 	for node, b := range s.set.Catalog().Brokers.All {
@@ -143,14 +144,22 @@ func (s *sessions) check(now host.Instant) {
 		silent := now.Sub(known.renewedAt)
 		fence := !b.Fenced && silent > s.timeout(int32(node))
 		unfence := b.Fenced && known.gotHeartbeat && silent < min(3*maxHeartbeatInterval, s.timeout(int32(node)))
+		withdrawn := s.set.diskOf(int32(node)).Withdrawn
+		if withdrawn {
+			fence, unfence = !b.Fenced, false
+		}
 		recentlyProposed := known.proposedAt != 0 && now.Sub(known.proposedAt) < fenceRetry
 		if !fence && !unfence || recentlyProposed {
 			continue
 		}
 		known.proposedAt = now
-		if fence {
+		switch {
+		case withdrawn:
+			s.set.host.Log.Warn("fencing broker: its disk is stalled or its metadata is stale",
+				"broker", int32(node), "disk", s.set.diskOf(int32(node)).Detail)
+		case fence:
 			s.set.host.Log.Warn("fencing broker: no heartbeat within the session timeout", "broker", int32(node))
-		} else {
+		default:
 			s.set.host.Log.Info("unfencing broker: heartbeats resumed", "broker", int32(node))
 		}
 		command := catalog.FenceBroker{Node: int32(node), Epoch: b.Epoch, Fenced: fence}

@@ -53,6 +53,13 @@ type Options struct {
 	// SessionTimeout is broker.session.timeout.ms: how long a broker may send no heartbeat before it is fenced; 9 s
 	// when 0.
 	SessionTimeout time.Duration
+	// StallTimeout is disk.stall.timeout.ms: how long the disk may make no progress, or the metadata stay behind that of
+	// the peers; 10 s when 0.
+	StallTimeout time.Duration
+	// DataDir names the data directory in messages.
+	DataDir string
+	// Withdrawn is called repeatedly while the node must not serve clients. It must not block, and may be nil.
+	Withdrawn func()
 	// PreferredEvery is leader.imbalance.check.interval.seconds: how often leadership is moved to the preferred
 	// leaders; 10 s when 0, never when negative.
 	PreferredEvery time.Duration
@@ -139,6 +146,12 @@ func (o Options) withDefaults() Options {
 	if o.SessionTimeout == 0 {
 		o.SessionTimeout = 9 * time.Second
 	}
+	if o.StallTimeout == 0 {
+		o.StallTimeout = 10 * time.Second
+	}
+	if o.DataDir == "" {
+		o.DataDir = "the data directory"
+	}
 	if o.PreferredEvery == 0 {
 		o.PreferredEvery = 10 * time.Second
 	}
@@ -197,6 +210,7 @@ type Set struct {
 	// changes.
 	changes *host.Watchers
 	space   *spaceMonitor
+	disk    *diskMonitor
 	// leaving counts the calls of StepDown.
 	leaving *host.Counter
 	// kept are the shards whose leadership does not return to the preferred leader.

@@ -34,6 +34,8 @@ type spaceMonitor struct {
 	// current is which kinds of writes are allowed. allowance is how many bytes may be appended before the next check.
 	current   *host.Snapshot[shard.Space]
 	allowance *shard.Allowance
+	// usage is the last measurement.
+	usage *host.Snapshot[host.Usage]
 	// reserveFileBytes is the size of the file that is deleted to start on a full disk (reserve.go).
 	reserveFileBytes *host.Counter
 	// changed is called when the node starts or stops rejecting produce requests for lack of space.
@@ -42,7 +44,7 @@ type spaceMonitor struct {
 
 func newSpaceMonitor(t *tasks, o *Options, numbers *shard.Metrics) *spaceMonitor {
 	return &spaceMonitor{
-		tasks: t, o: o, numbers: numbers, changed: func(bool) {},
+		tasks: t, o: o, numbers: numbers, changed: func(bool) {}, usage: host.NewSnapshot(t.host.Tasks, &host.Usage{}),
 		current:   host.NewSnapshot(t.host.Tasks, &shard.Space{Produce: true, Coordinate: true, Grow: true}),
 		allowance: shard.NewAllowance(t.host.Tasks), reserveFileBytes: host.NewCounter(t.host.Tasks),
 	}
@@ -72,6 +74,7 @@ func (s *spaceMonitor) check() {
 		s.fail(fmt.Errorf("get free space of the data directory: %w", err))
 		return
 	}
+	s.usage.Store(&usage)
 	// Writes continue during the measurement, so take the larger of the reservations before and after it.
 	after := s.reservedSpace()
 	reserved := s.reserveFileBytes.Load()

@@ -21,6 +21,7 @@ var importRules = map[string][]string{
 	"node/level":                  {},
 	"node/sections":               {},
 	"node/crc":                    {},
+	"internal/diskwatch":          {"node/host"},
 	"node/tasks":                  {"node/host", "node/ordered"},
 	"node/quota":                  {"node/host", "node/ordered"},
 
@@ -130,8 +131,9 @@ func feature(more ...string) []string {
 	return append(more, "internal/adminapi", "node/internal/core", "node/access", "node/catalog", "node/config", "node/host", "node/ordered", "node/shard", "node/store", "node/tasks", "partition...", "net/wire")
 }
 
-// everywhere lists packages without effects of their own: the names of planted bugs, the levels of a cluster, the sections of formats, and checksums.
-var everywhere = []string{"node/host/mutant", "node/level", "node/sections", "node/crc"}
+// everywhere lists packages without effects of their own: the names of planted bugs, the levels of a cluster, the sections of formats, checksums,
+// and the observation of disks.
+var everywhere = []string{"node/host/mutant", "node/level", "node/sections", "node/crc", "internal/diskwatch"}
 
 // free of the rule above: nothing may import both worlds but these.
 var bothWorlds = []string{"cmd/millrace"}

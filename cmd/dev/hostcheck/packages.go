@@ -29,7 +29,8 @@ var exceptions = map[string]level{
 	"cmd/":                        free,
 	"internal/":                   free,
 	"internal/buckettest":         simulated,
-	"internal/adminapi":           simulated, // brokers run it
+	"internal/adminapi":           simulated,     // brokers run it
+	"internal/diskwatch":          hostInterface, // all tasks of a broker share its Tracker
 	"chaos":                       free,
 	"linearizability":             free,
 	"net/ports":                   free,

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -57,6 +58,8 @@ type conn struct {
 	clock *clock
 	c     *net.TCPConn
 	raw   syscall.RawConn
+	// inSendfile is set during a call of sendfile, which may hang on the disk.
+	inSendfile atomic.Bool
 }
 
 func newConn(c *clock, tcp *net.TCPConn) (host.Conn, error) {
@@ -88,8 +91,14 @@ func (c *conn) Close() error       { return c.c.Close() }
 
 // Reset implements host.Resetter.
 func (c *conn) Reset() error {
+	if c.inSendfile.Load() {
+		_ = c.c.CloseWrite() // Close waits for the call, and the peer must not
+	}
 	return errors.Join(c.c.SetLinger(0), c.c.Close())
 }
+
+// SendsWrappedFiles implements diskwatch.Sender.
+func (*conn) SendsWrappedFiles() {}
 
 func translateNet(err error) error {
 	var kind error

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"millrace/internal/diskwatch"
 	"millrace/node/host"
 )
 
@@ -86,14 +87,14 @@ func (c *conn) sendBytes(slices [][]byte, flags int) (int64, error) {
 }
 
 func (c *conn) sendFile(p *host.Part) (int64, error) {
-	f, ok := p.File.(*file)
+	f, ok := diskwatch.Unwrap(p.File).(*file)
 	if !ok {
 		return 0, fmt.Errorf("send a file range: file type %T does not belong to package machine", p.File)
 	}
 	defer runtime.KeepAlive(f)
 	f.readAhead(p.Off, p.Len)
 	if p.Copy {
-		return c.copyFile(f, p.Off, p.Len)
+		return c.copyFile(p.File, p.Off, p.Len)
 	}
 	var sent int64
 	var failed error
@@ -102,7 +103,11 @@ func (c *conn) sendFile(p *host.Part) (int64, error) {
 	for sent < p.Len && failed == nil && !refused {
 		err := c.raw.Write(func(fd uintptr) bool {
 			for sent < p.Len {
+				read := diskwatch.BeginRead(p.File) // the socket does not block, so only the disk can
+				c.inSendfile.Store(true)
 				n, err := system.sendfile(int(fd), f.fd, &off, int(min(p.Len-sent, sendfileMost)))
+				c.inSendfile.Store(false)
+				read.End()
 				switch {
 				case err == unix.EAGAIN:
 					return false
@@ -127,7 +132,7 @@ func (c *conn) sendFile(p *host.Part) (int64, error) {
 		}
 	}
 	if refused {
-		n, err := c.copyFile(f, p.Off+sent, p.Len-sent)
+		n, err := c.copyFile(p.File, p.Off+sent, p.Len-sent)
 		return sent + n, err
 	}
 	return sent, failed
@@ -137,7 +142,7 @@ func (c *conn) sendFile(p *host.Part) (int64, error) {
 const copyBytes = 256 << 10
 
 // copyFile sends a range by value, through a buffer of bounded size.
-func (c *conn) copyFile(f *file, off, length int64) (int64, error) {
+func (c *conn) copyFile(f host.File, off, length int64) (int64, error) {
 	b := make([]byte, min(length, copyBytes))
 	var sent int64
 	for sent < length {

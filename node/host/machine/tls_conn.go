@@ -133,3 +133,6 @@ func AdoptConn(h host.Host, c net.Conn) (host.Conn, error) {
 	}
 	return t.newTLS(plain, func(c *x509.Certificate) string { return c.Subject.String() }, func(net.Conn) *tls.Conn { return secure }), nil
 }
+
+// SendsWrappedFiles implements diskwatch.Sender.
+func (*tlsConn) SendsWrappedFiles() {}

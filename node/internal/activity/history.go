@@ -139,7 +139,7 @@ func (s *Service) sample(now int64, lag *groups.LagReport) *storedSample {
 	for i, n := range s.broker.Latency(wire.KeyProduce).Buckets {
 		out.Latency[min(max(i, FirstBucket), lastBucket)-FirstBucket] += n
 	}
-	if usage, err := s.broker.Host.Disk.Usage(); err == nil {
+	if usage, err := s.broker.Store.DiskUsage(); err == nil {
 		out.DiskBytes, out.FreeBytes = usage.Total, usage.Free
 	}
 	for _, g := range lag.Lagging {
@@ -159,12 +159,16 @@ func (s *Service) faults() (found []string) {
 	image := set.Catalog()
 	for _, b := range image.Brokers.All {
 		switch state := set.BrokerState(b); {
+		case state.Disk.Stalled:
+			found = append(found, fmt.Sprint("disk-stalled ", b.Node))
 		case !state.Up:
 			found = append(found, fmt.Sprint("broker-down ", b.Node))
 		case state.Stopping:
 			found = append(found, fmt.Sprint("broker-stopping ", b.Node))
 		case state.Full:
 			found = append(found, fmt.Sprint("disk-full ", b.Node))
+		case state.Disk.Slow:
+			found = append(found, fmt.Sprint("disk-slow ", b.Node))
 		}
 	}
 	if r := set.ShardRedundancy(image, 0); !r.Led || len(r.InSync) < r.Members {

@@ -26,9 +26,11 @@ func (s *Service) describeLogDirs(c *core.Request, q *wire.DescribeLogDirsReques
 	r := wire.NewDescribeLogDirsResponseResult()
 	r.LogDir = b.Config.DataDir
 	r.TotalBytes, r.UsableBytes = -1, -1
-	if usage, err := b.Host.Disk.Usage(); err == nil {
-		r.TotalBytes, r.UsableBytes = usage.Total, usage.Free
-	}
+	c.Blocked(func() {
+		if usage, err := b.Store.DiskUsage(); err == nil {
+			r.TotalBytes, r.UsableBytes = usage.Total, usage.Free
+		}
+	})
 	image := b.Store.Catalog()
 	if q.Topics == nil {
 		for _, t := range image.Topics.All {

@@ -26,7 +26,7 @@ func New(b *core.Broker, g *groups.Service, r *reassignment.Service) *Service {
 	g.SetTopicCreator(s.createStreamsTopic)
 	describe, alter := core.Needs(access.Cluster, access.Describe), core.Needs(access.Cluster, access.Alter)
 	s.Feature = core.Feature{
-		Name: "admin", Init: s.init, Metrics: s.deletedMetrics,
+		Name: "admin", AdminCalls: []core.AdminCall{demoteCall()}, Init: s.init, Metrics: s.deletedMetrics,
 		Routes: []core.Route{
 			core.NewRoute(core.Needs(access.Topic, access.Describe).And(access.Topic, access.Create).Or(access.Cluster, access.Create), s.metadata, 0, 13),
 			core.NewRoute(core.Needs(access.Group, access.Describe).And(access.TransactionalID, access.Describe), s.findCoordinator, 0, 6),

@@ -21,6 +21,8 @@ type Health struct {
 	Moving     int            `json:"movingPartitions"`
 	Problems   []Problem      `json:"problems"`
 	Brokers    []BrokerHealth `json:"brokers"`
+	// Derived is set if a client has derived the health from metadata, because no broker reports it. Disks are then unchecked.
+	Derived bool `json:"derived,omitempty"`
 }
 
 // BrokerHealth reports whether a broker can be stopped safely, and what prevents it.
@@ -29,6 +31,8 @@ type BrokerHealth struct {
 	Up       bool      `json:"up"`
 	CanStop  bool      `json:"canStop"`
 	Blockers []Problem `json:"blockers"`
+	// Demoted is why the broker gives up leadership: "operator", "disk", or "" if it does not.
+	Demoted string `json:"demoted,omitempty"`
 }
 
 // Problem is something that is wrong, or would be if a broker stopped.
@@ -65,6 +69,9 @@ func (s *Service) health(image *catalog.Image, current bool) Health {
 	h := healthCheck{Health: Health{Controller: b.Store.Controller(), Moving: image.Moves.Len(), Problems: []Problem{}}}
 	for _, r := range image.Brokers.All {
 		h.addBroker(r.Node, b.Store.BrokerState(r))
+		if image.HasDocument(store.DemotionKey(r)) {
+			h.Brokers[len(h.Brokers)-1].Demoted = "operator"
+		}
 	}
 	if image.Deleted.Len() > 0 {
 		for i := range h.Problems {
@@ -123,7 +130,17 @@ func (h *healthCheck) result() Health {
 
 func (h *healthCheck) addBroker(node int32, state store.BrokerState) {
 	h.Brokers = append(h.Brokers, BrokerHealth{Broker: node, Up: state.Up, Blockers: []Problem{}})
+	if state.Disk.Demoted {
+		h.Brokers[len(h.Brokers)-1].Demoted = "disk"
+	}
+	if state.Disk.Slow {
+		h.Problems = append(h.Problems, Problem{Kind: "disk-slow", Message: fmt.Sprintf("the disk of broker %d is slow: %s", node, state.Disk.Detail)})
+	}
 	switch {
+	case state.Disk.Stalled:
+		h.Problems = append(h.Problems, Problem{Kind: "disk-stalled", Message: fmt.Sprintf("the disk of broker %d is stalled: %s", node, state.Disk.Detail)})
+	case state.Disk.Withdrawn:
+		h.Problems = append(h.Problems, Problem{Kind: "metadata-stale", Message: fmt.Sprintf("broker %d refuses clients until its metadata is current", node)})
 	case !state.Up:
 		h.Problems = append(h.Problems, Problem{Kind: "broker-down", Message: fmt.Sprintf("broker %d is down or fenced", node)})
 	case state.Stopping:

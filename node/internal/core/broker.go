@@ -67,6 +67,7 @@ func Start(h host.Host, c Config, features func(*Broker) []Feature) (*Broker, er
 	options := b.StoreOptions()
 	options.Serve, options.Opened, options.Archiving = b.servePeerCall, b.serveClientStream, b.registry.archiving
 	options.Transfer, options.Reconciled, options.Partitions.Remote = b.registry.transfer, b.registry.reconciled, b.RemoteCache
+	options.Withdrawn = b.disconnectClients
 	if b.Store, err = store.Open(h, options); err != nil {
 		b.stopOnDemand(true)
 		return nil, fmt.Errorf("open the data directory: %w", err)
@@ -124,9 +125,18 @@ func (b *Broker) serve() error {
 	b.registry.start()
 	b.StartQuotas()
 	b.started.Set(struct{}{})
-	b.Server = server.Start(b.Host, serverListeners(b.Config.Listeners, b.Config.Properties, opened), b.serverOptions(), b.handle)
+	options := b.serverOptions()
+	options.Unavailable = func() bool { return b.Store.Disk().Withdrawn }
+	b.Server = server.Start(b.Host, serverListeners(b.Config.Listeners, b.Config.Properties, opened), options, b.handle)
 	b.gateway.serving.Add(1)
 	return nil
+}
+
+// disconnectClients makes the clients of a withdrawn broker turn to other brokers.
+func (b *Broker) disconnectClients() {
+	if b.gateway.serving.Load() > 0 {
+		b.Server.Disconnect()
+	}
 }
 
 // register records this incarnation of the broker in the catalog.

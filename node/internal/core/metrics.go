@@ -124,7 +124,7 @@ func (b *Broker) Metrics() []Metric {
 	list := slices.Concat(
 		b.counters.requestMetrics(), connectionMetrics(b.Server),
 		clusterMetrics(b.Store, &overview), peerMetrics(b.Store), levelMetrics(image.Level(), b.Store.SupportedLevel(b.Config.NodeID, 0)),
-		storageMetrics(b.Store, &overview), diskMetrics(b.Host.Disk), memoryMetrics(b.Store, b.Server, b.Host.Buffers),
+		storageMetrics(b.Store, &overview), diskMetrics(b.Store), memoryMetrics(b.Store, b.Server, b.Host.Buffers),
 		b.counters.authenticationFailures.metrics(), b.Quotas.metrics(), b.registry.metrics(&overview),
 	)
 	slices.SortStableFunc(list, func(a, b Metric) int { return cmp.Compare(a.Name, b.Name) })

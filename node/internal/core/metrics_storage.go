@@ -35,15 +35,24 @@ func storageMetrics(set *store.Set, o *store.Overview) []Metric {
 	return list
 }
 
-// diskMetrics ask the file system.
-func diskMetrics(disk host.Disk) []Metric {
+// diskMetrics cover the space and the health of the disk.
+func diskMetrics(set *store.Set) []Metric {
 	free := Metric{Name: "millrace_disk_free_bytes", Help: "Free space of the file system that holds the data directory.", Kind: MetricGauge}
 	total := Metric{Name: "millrace_disk_total_bytes", Help: "Size of the file system that holds the data directory.", Kind: MetricGauge}
-	if usage, err := disk.Usage(); err == nil {
+	if usage, err := set.DiskUsage(); err == nil {
 		free.Samples = []Sample{{Value: float64(usage.Free)}}
 		total.Samples = []Sample{{Value: float64(usage.Total)}}
 	}
-	return []Metric{free, total}
+	disk := set.Disk()
+	return []Metric{
+		free, total,
+		GaugeMetric("millrace_disk_oldest_pending_write_seconds", "Age of the oldest disk write that has not returned.", disk.OldestWrite.Seconds()),
+		GaugeMetric("millrace_disk_oldest_pending_read_seconds", "Age of the oldest disk read that has not returned.", disk.OldestRead.Seconds()),
+		GaugeMetric("millrace_disk_oldest_pending_other_seconds", "Age of the oldest other disk operation that has not returned, such as a sync.", disk.OldestOther.Seconds()),
+		GaugeMetric("millrace_disk_stalled", "1 while a disk operation hangs.", boolValue(disk.Stalled)),
+		GaugeMetric("millrace_disk_demoted", "1 while this broker gives up leadership because its disk is or recently was slow or stalled.", boolValue(disk.Demoted)),
+		GaugeMetric("millrace_withdrawn", "1 while this broker refuses clients because of a stalled disk or stale metadata.", boolValue(disk.Withdrawn)),
+	}
 }
 
 // memoryMetrics cover memory use and its limits.

@@ -97,6 +97,8 @@ func (s *Settings) StoreOptions() store.Options {
 		PeerListen: c.PeerListen, PeerHost: c.peerHost(), PeerAdvertise: c.PeerAdvertise, Secret: c.Secret, PeerTransport: c.PeerTransport, Cancel: c.Cancel,
 		Blocked:        c.Blocked,
 		SessionTimeout: static.Duration("broker.session.timeout.ms"),
+		StallTimeout:   static.Duration("disk.stall.timeout.ms"),
+		DataDir:        c.DataDir,
 		PreferredEvery: static.Duration("leader.imbalance.check.interval.seconds"),
 	}
 	s.Budgets.limitStore(&o)

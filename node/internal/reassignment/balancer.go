@@ -178,7 +178,7 @@ func (s *Service) loadOf(r *catalog.Broker) (balance.Load, bool) {
 func (s *Service) load() balance.Load {
 	b := s.broker
 	l := balance.Load{Node: b.Config.NodeID}
-	if usage, err := b.Host.Disk.Usage(); err == nil {
+	if usage, err := b.Store.DiskUsage(); err == nil {
 		l.Total, l.Free = usage.Total, usage.Free
 	}
 	for t := range b.Store.Catalog().StoredTopics {

@@ -1,0 +1,222 @@
+package store
+
+import (
+	"fmt"
+	"time"
+
+	"millrace/internal/diskwatch"
+	"millrace/node/host"
+	"millrace/node/level"
+)
+
+const (
+	// sampleDiskEvery is how often a node with peers judges its disk, and sampleAloneEvery how often one without does.
+	sampleDiskEvery  = 250 * time.Millisecond
+	sampleAloneEvery = time.Second
+	// reportDiskEvery is how often a node repeats its diskReport while no disks are being compared.
+	reportDiskEvery = time.Second
+	// probeEvery is the longest interval between two probes.
+	probeEvery = 5 * time.Second
+	// longOperation is the age of a pending operation from which all disks are probed. Peers whose latency is below it
+	// count as fast.
+	longOperation = 500 * time.Millisecond
+	// schedulingFactor times the delay of the monitor's own timer is deducted from a latency: a process that lacks CPU
+	// also notices late that a write has completed.
+	schedulingFactor = 4
+)
+
+// DiskState is the state of the local disk at the last sample. It is immutable.
+type DiskState struct {
+	DiskCondition
+	// The ages of the oldest pending operations: writes, reads, and all others, such as syncs.
+	OldestWrite, OldestRead, OldestOther time.Duration
+	// usageHangs is set while a query of the free space is pending. peersSlow is shard.Options.PeersSlow.
+	usageHangs, peersSlow bool
+}
+
+// Disk returns the state of the local disk. It neither accesses the disk nor yields.
+func (s *Set) Disk() *DiskState { return s.disk.state.Peek() }
+
+// DiskUsage is host.Disk.Usage for diagnosis. While the disk hangs it returns the last known result.
+func (s *Set) DiskUsage() (host.Usage, error) {
+	if state := s.Disk(); state.Stalled || state.usageHangs {
+		return *s.space.usage.Load(), nil
+	}
+	return s.host.Disk.Usage()
+}
+
+// diskMonitor judges the local disk, and acts on the verdict. Its task never accesses the disk.
+type diskMonitor struct {
+	set     *Set
+	tracker *diskwatch.Tracker
+	probe   *diskProbe
+	state   *host.Snapshot[DiskState]
+	// closed is set when the data directory has been closed. The monitor runs until then, since a shutdown can hang too.
+	closed *host.Future[struct{}]
+
+	// Only the monitor's task may access the remaining fields.
+	// measured are the latencies that peers compare themselves with. latencies excludes scheduling delays.
+	measured, latencies latencyHistory
+	// rate is the moving average of the bytes written per second.
+	rate       int64
+	demotion   demotion
+	withdrawal withdrawal
+	// sinceProbe is the time since a probe was last requested.
+	sinceProbe           time.Duration
+	reported, handedOver host.Instant
+}
+
+// observeDisk creates the monitor, and makes the set use an observed disk.
+func (s *Set) observeDisk() {
+	tracker := diskwatch.NewTracker(s.host.Clock)
+	s.disk = &diskMonitor{
+		set: s, tracker: tracker, withdrawal: withdrawal{set: s},
+		probe:  &diskProbe{tasks: s.tasks, disk: s.host.Disk, tracker: tracker, waiter: s.host.Tasks.NewWaiter()},
+		state:  host.NewSnapshot(s.host.Tasks, &DiskState{}),
+		closed: host.NewFuture[struct{}](s.host.Tasks),
+	}
+	s.host.Disk = diskwatch.Wrap(s.host.Disk, tracker)
+}
+
+func (m *diskMonitor) run() {
+	clock, w := m.set.host.Clock, m.set.host.Tasks.NewWaiter()
+	m.closed.Watch(w)
+	for {
+		interval := sampleDiskEvery
+		if m.set.Alone() {
+			interval = sampleAloneEvery
+		}
+		due := clock.Now().Add(interval)
+		w.WaitUntil(due)
+		if _, closed := m.closed.Try(); closed {
+			return
+		}
+		if now := clock.Now(); now >= due {
+			m.check(now, interval, now.Sub(due))
+		}
+	}
+}
+
+// check takes one sample. late is by how much the monitor's timer was delayed.
+func (m *diskMonitor) check(now host.Instant, interval, late time.Duration) {
+	s := m.set
+	previous, sample, peers := s.Disk(), m.tracker.Sample(interval), s.peerDisks(now)
+	if sample.Latency > 0 {
+		m.measured.add(sample.Latency)
+		m.latencies.add(max(sample.Latency-schedulingFactor*late, 0))
+	}
+	m.rate = (3*m.rate + sample.Written*int64(time.Second/interval)) / 4
+	state := m.judge(&sample, peers, interval)
+	if s.stopped() {
+		state.Withdrawn = previous.Withdrawn
+		m.state.Store(state)
+		return
+	}
+	if s.cluster != nil {
+		state.Stale, state.Withdrawn = m.withdrawal.update(state.Stalled, peers.index, interval)
+	}
+	m.state.Store(state)
+
+	pending := max(state.OldestWrite, state.OldestRead, state.OldestOther) >= longOperation
+	comparing := pending || peers.known && diskLoad{m.latencies[0], m.rate}.slowerThan(peers.load)
+	m.sinceProbe += interval
+	if comparing || peers.comparing || m.sinceProbe >= probeEvery {
+		m.sinceProbe = 0
+		m.probe.waiter.Wake()
+	}
+	changed := state.DiskCondition != previous.DiskCondition
+	if s.cluster != nil {
+		if changed || comparing || peers.comparing || now.Sub(m.reported) >= reportDiskEvery {
+			m.report(state, comparing, now)
+		}
+		m.stepAside(previous, state, now)
+	}
+	if changed {
+		m.logChange(previous, state)
+	}
+}
+
+// judge decides whether the disk is stalled or slow.
+func (m *diskMonitor) judge(sample *diskwatch.Sample, peers peerDisks, interval time.Duration) *DiskState {
+	o := &m.set.o
+	age := func(c diskwatch.Class) time.Duration { return sample.Oldest[c].Age }
+	state := &DiskState{
+		OldestWrite: max(age(diskwatch.DurableWrite), age(diskwatch.Write), age(diskwatch.Probe)),
+		OldestRead:  age(diskwatch.Read),
+		OldestOther: max(age(diskwatch.Metadata), age(diskwatch.Usage), age(diskwatch.Bulk)),
+		usageHangs:  age(diskwatch.Usage) > 0,
+		peersSlow:   peers.load.latency >= longOperation,
+	}
+	peersFast := peers.known && !state.peersSlow
+	// A stall that was declared early lasts until the operation returns, whatever the peers report meanwhile.
+	op, stalled := stalledOperation(sample, o.StallTimeout, peersFast || m.set.Disk().Stalled)
+	state.Stalled = stalled
+	latency, _ := m.latencies.estimates()
+	m.demotion.update(peers.known && diskLoad{latency, m.rate}.slowerThan(peers.load), interval)
+	if stalled && peersFast {
+		m.demotion.renew()
+	}
+	state.Demoted = m.demotion.active()
+	switch {
+	case stalled:
+		state.Detail = fmt.Sprintf("%s: the %v has been pending for %v", o.DataDir, op.Operation, op.Age.Truncate(time.Second))
+	case state.Demoted && m.demotion.score > slowSamples/2:
+		state.Slow = true
+		_, latency = m.measured.estimates()
+		state.Detail = fmt.Sprintf("%s: a write takes %v, and %v on the other brokers",
+			o.DataDir, latency.Round(time.Millisecond), peers.load.latency.Round(10*time.Microsecond))
+	}
+	return state
+}
+
+// report sends a diskReport to all connected peers.
+func (m *diskMonitor) report(state *DiskState, comparing bool, now host.Instant) {
+	s := m.set
+	if s.Level() < level.Seven {
+		return
+	}
+	m.reported = now
+	_, latency := m.measured.estimates()
+	// A pending read counts, so that a peer does not take this disk for fast while the reads of both hang.
+	load := diskLoad{max(latency, state.OldestRead), m.rate}
+	message := encodeDiskReport(diskReport{state.DiskCondition, load, comparing, s.Catalog().Index})
+	for node := range s.cluster.view.Load().alive.All {
+		s.links.Tell(int32(node), messageDisk, message)
+	}
+}
+
+// stepAside gives up the clients and the leaderships that the node should not have in its state.
+func (m *diskMonitor) stepAside(previous, state *DiskState, now host.Instant) {
+	s := m.set
+	if impaired := state.Stalled || state.Withdrawn; impaired != (previous.Stalled || previous.Withdrawn) {
+		s.cluster.inbox.Post(impairedEvent(impaired))
+	}
+	if state.Withdrawn && s.o.Withdrawn != nil {
+		s.o.Withdrawn()
+	}
+	if now.Sub(m.handedOver) >= transferRetry && (state.Withdrawn || s.demoted(s.o.Node)) {
+		m.handedOver = now
+		s.leadership.transferOffDemoted(s.Catalog())
+	}
+}
+
+// logChange logs in other tasks, because the log may be on the disk that hangs.
+func (m *diskMonitor) logChange(previous, state *DiskState) {
+	log := m.set.host.Log
+	when := func(happened bool, write func()) {
+		if happened {
+			m.set.host.Tasks.Go("disk-log", write)
+		}
+	}
+	when(state.Stalled && !previous.Stalled, func() { log.Error("the disk is stalled", "disk", state.Detail) })
+	when(previous.Stalled && !state.Stalled, func() { log.Info("the disk responds again") })
+	when(state.Slow && !previous.Demoted, func() {
+		log.Warn("the disk is much slower than those of the other brokers; giving up leadership", "disk", state.Detail)
+	})
+	when(previous.Demoted && !state.Demoted, func() { log.Info("the disk is normal again; accepting leadership") })
+	when(state.Withdrawn && !previous.Withdrawn, func() {
+		log.Warn("refusing clients until the disk responds and the cluster metadata is current",
+			"stalled disk", state.Stalled, "stale metadata", state.Stale)
+	})
+	when(previous.Withdrawn && !state.Withdrawn, func() { log.Info("accepting clients again") })
+}

@@ -1,0 +1,68 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+
+	"millrace/internal/diskwatch"
+	"millrace/node/host"
+)
+
+// probeName is the file that tests a disk. It is unlinked while it is open, so it is not part of the directory's format.
+const probeName = "probe"
+
+// diskProbe writes, syncs and reads one block on request, so that the tracker can measure a disk without other load.
+type diskProbe struct {
+	*tasks
+	// disk is not observed: the write and its sync are reported to tracker as one operation.
+	disk    host.Disk
+	tracker *diskwatch.Tracker
+	// waiter is woken to request a probe.
+	waiter host.Waiter
+	file   host.File
+}
+
+func (p *diskProbe) run(w host.Waiter) {
+	for !p.stoppedOrFailed() {
+		w.Wait()
+		if p.stoppedOrFailed() {
+			break
+		}
+		// A lack of space or of file descriptors is no fault of the disk, and is reported elsewhere.
+		if err := p.probe(); errors.Is(err, host.ErrIO) {
+			p.fail(fmt.Errorf("test the data directory: %w", err))
+		}
+	}
+	if p.file != nil {
+		_ = p.file.Close() // its contents do not matter
+	}
+}
+
+func (p *diskProbe) probe() error {
+	block := p.host.Buffers.Get(host.Align)
+	defer block.Release()
+	clear(block.Bytes())
+	if err := p.write(block.Bytes()); err != nil {
+		return err
+	}
+	defer p.tracker.End(p.tracker.Begin(diskwatch.Operation{Class: diskwatch.Read, Verb: "test read"}))
+	_, _ = p.file.ReadAt(block.Bytes(), 0) // only its duration matters: a failed read does not stop a broker
+	return nil
+}
+
+func (p *diskProbe) write(block []byte) error {
+	defer p.tracker.End(p.tracker.Begin(diskwatch.Operation{Class: diskwatch.Probe, Verb: "test write"}))
+	if p.file == nil {
+		_ = p.disk.Remove(probeName) // a crash may have left it; if it stays, Create fails
+		f, err := p.disk.Create(probeName, host.Align, host.Mode{Direct: true})
+		if err != nil {
+			return err
+		}
+		p.file = f
+		_ = p.disk.Remove(probeName) // Windows keeps an open file, until the next start removes it
+	}
+	if err := p.file.WriteAt(0, block); err != nil {
+		return err
+	}
+	return p.file.Sync()
+}
