@@ -22,9 +22,16 @@ const (
 	lastingDead     = "dead broker"
 	// lastingDistant adds a high latency to all links between brokers, and then crashes one broker.
 	lastingDistant = "distant brokers"
+	// The faults of disks are in lasting_disks.go. lastingSlowDisks slows all disks alike.
+	lastingHungDisk  = "hung disk"
+	lastingSlowDisk  = "one slow disk"
+	lastingSlowDisks = "equally slow disks"
 )
 
-var lastingKinds = []string{lastingLink, lastingOneWay, lastingIsolated, lastingDead, lastingDistant}
+var lastingKinds = []string{
+	lastingLink, lastingOneWay, lastingIsolated, lastingDead, lastingDistant,
+	lastingHungDisk, lastingSlowDisk, lastingSlowDisks,
+}
 
 const (
 	// lastingTimeLimit is how long an operation may take without added latency, including the client's back-off.
@@ -44,6 +51,9 @@ type LastingPlan struct {
 	Node, Other int
 	How         sim.End       // how the broker crashes, for the kinds that crash one
 	RoundTrip   time.Duration `json:",omitempty"`
+	// Hangs are the operations that block on a hung disk. Delay is added to each write of a slow one.
+	Hangs sim.DiskOperations `json:",omitempty"`
+	Delay time.Duration      `json:",omitempty"`
 }
 
 func validateLasting(p *Plan) error { return p.Lasting.check(p.Nodes) }
@@ -56,7 +66,7 @@ func (p *LastingPlan) check(nodes int) error {
 	if !slices.Contains(lastingKinds, p.Kind) || nodes < 3 || !validNodes {
 		return fmt.Errorf("there is no lasting fault %q of nodes %d and %d of %d", p.Kind, p.Node, p.Other, nodes)
 	}
-	return nil
+	return p.checkDisks()
 }
 
 // powerLossTimeout returns a short request timeout for the probes if the victim loses power, and otherwise 0. A power
@@ -76,6 +86,12 @@ func (p *LastingPlan) describe() string {
 		return fmt.Sprintf("the link from %s to %s stays broken", nodeName(p.Node), nodeName(p.Other))
 	case lastingIsolated:
 		return fmt.Sprintf("%s stays cut off from the other brokers", nodeName(p.Node))
+	case lastingHungDisk:
+		return fmt.Sprintf("the disk of %s hangs in %v", nodeName(p.Node), p.Hangs)
+	case lastingSlowDisk:
+		return fmt.Sprintf("the disk of %s takes %v for each write", nodeName(p.Node), p.Delay)
+	case lastingSlowDisks:
+		return fmt.Sprintf("all disks take %v for each write", p.Delay)
 	case lastingDead:
 		return fmt.Sprintf("%s stays down", nodeName(p.Node))
 	}
@@ -91,6 +107,7 @@ func drawLasting(d *sim.Draws, p *Plan) {
 	if x.Kind == lastingDistant {
 		x.RoundTrip = time.Duration(d.Between(100, 500)) * time.Millisecond
 	}
+	x.drawDisks(d)
 	p.setLasting(x)
 }
 
@@ -100,6 +117,9 @@ func (p *Plan) setLasting(x *LastingPlan) {
 	for _, b := range p.brokers() {
 		b.cloneProperties()
 		b.Properties["transaction.state.log.num.partitions"] = "2"
+		if x.affectsDisks() {
+			b.configureForDiskFaults()
+		}
 	}
 }
 
@@ -113,7 +133,9 @@ type lastingFault struct {
 	// timeLimit is how long a probe's operation may currently take. done stops the probes.
 	timeLimit time.Duration
 	done      bool
-	tasks     int
+	// paused keeps the probes from beginning operations.
+	paused bool
+	tasks  int
 }
 
 func newLasting(t *trial) workload {
@@ -138,6 +160,9 @@ func (x *lastingFault) at(now phase) bool {
 	t.world.Note("plan: %s", p.describe())
 	if !x.startProbes() || !x.everyProbeCompletes() {
 		return false
+	}
+	if p.affectsDisks() {
+		return x.outlastDiskFault() && x.stopProbes() && t.liveness()
 	}
 	if p.RoundTrip > 0 {
 		x.eachLink(func(a, b *broker) { t.world.SetLatency(a.node, b.node, p.RoundTrip/2) })

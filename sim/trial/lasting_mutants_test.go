@@ -16,10 +16,18 @@ func TestMutantsInLastingFaults(t *testing.T) {
 		"broken-link-not-relayed":      lastingLink,
 		"deposed-leader-holds-produce": lastingIsolated,
 		"election-timeouts-fixed":      lastingDistant,
+
+		"disk-read-not-watched":           lastingHungDisk,
+		"disk-slow-without-comparison":    lastingSlowDisks,
+		"disk-returns-before-catching-up": lastingHungDisk,
+		"disk-stalled-sends-heartbeats":   lastingHungDisk,
+		"disk-demoted-is-preferred":       lastingSlowDisk,
+		"disk-slow-keeps-leading":         lastingSlowDisk,
+		"disk-stalled-accepts-clients":    lastingHungDisk,
 	} {
 		mutanttest.Search(t, name, 12, func(seed uint64) error {
 			err := Run(seed, Options{Plan: withLasting(kind, seed)}).Err
-			if err != nil && strings.HasPrefix(err.Error(), "liveness: ") {
+			if err != nil && (strings.HasPrefix(err.Error(), "liveness: ") || strings.HasPrefix(err.Error(), "disk fault: ")) {
 				return err
 			}
 			return nil

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"millrace/net/wire"
@@ -82,7 +83,7 @@ func (x *lastingFault) startProbes() bool {
 	for _, topic := range x.topics() {
 		for i := range partitions {
 			p := &probe{name: fmt.Sprintf("a produce and fetch of %s-%d", topic.Name, i)}
-			if topic.Replicas == 2 && (x.plan.Kind == lastingDead || x.plan.Kind == lastingIsolated) {
+			if topic.Replicas == 2 && slices.Contains([]string{lastingDead, lastingIsolated, lastingHungDisk}, x.plan.Kind) {
 				// The surviving replica continues alone only after the other broker is fenced.
 				p.grace = x.session() + 2*lastingTimeLimit
 			}
@@ -119,6 +120,10 @@ func (x *lastingFault) startProbe(p *probe, prepare func(*client.Client) func() 
 			x.inTime(p)
 			p.began, p.completed = clock.Now(), began
 			clock.Sleep(300 * time.Millisecond)
+			for x.paused {
+				p.began = clock.Now()
+				clock.Sleep(300 * time.Millisecond)
+			}
 		}
 		c.Close()
 		x.tasks--

@@ -15,6 +15,12 @@ func withLasting(kind string, seed uint64) *Plan {
 	if kind == lastingDistant {
 		x.RoundTrip = 500 * time.Millisecond
 	}
+	if kind == lastingHungDisk {
+		x.Hangs = diskHangs[seed%uint64(len(diskHangs))]
+	}
+	if x.slowsDisks() {
+		x.Delay = maxDiskDelay >> (seed % 4)
+	}
 	p.setLasting(x)
 	return p
 }
