@@ -115,7 +115,7 @@ func takesAway(kind string) bool {
 			return true
 		}
 	}
-	return false
+	return IsDiskFault(kind)
 }
 
 // seat waits until one more node may be missing; false when the context ends before.
@@ -184,6 +184,8 @@ func (e *injector) strike(node int, f fault) (mend func() error, err error) {
 		}
 		e.say("node %d: %s", node, what)
 		return func() error { return nil }, e.start(node)
+	case hungDisk, slowDisk:
+		return e.delayDisk(node, f.Kind)
 	case pause:
 		return func() error { return p.Signal(syscall.SIGCONT) }, p.Signal(syscall.SIGSTOP)
 	}

@@ -6,9 +6,11 @@ import (
 )
 
 // LastingFaults are the values of Options.Lasting.
-var LastingFaults = []string{"one-link", "one-way", "isolate", "kill"}
+var LastingFaults = []string{"one-link", "one-way", "isolate", "kill", hungDisk, slowDisk}
 
-var lastingKinds = map[string]string{"one-link": severed, "one-way": oneWay, "isolate": isolate, "kill": kill}
+var lastingKinds = map[string]string{
+	"one-link": severed, "one-way": oneWay, "isolate": isolate, "kill": kill, hungDisk: hungDisk, slowDisk: slowDisk,
+}
 
 // lastingAfter is how long the load runs before the lasting fault, so that clients and brokers have settled.
 const lastingAfter = 8 * time.Second

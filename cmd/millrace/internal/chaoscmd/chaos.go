@@ -67,6 +67,9 @@ func Command(s *cli.Session) *cobra.Command {
 			if f.lasting != "" && (!slices.Contains(chaos.LastingFaults, f.lasting) || f.nodes < 3 || f.calm) {
 				return cli.Usage(c, fmt.Errorf("--lasting requires one of %s, three or more nodes, and no --calm", strings.Join(chaos.LastingFaults, ", ")))
 			}
+			if chaos.IsDiskFault(f.lasting) && f.against != "" {
+				return cli.Usage(c, fmt.Errorf("--lasting %s cannot be combined with --against", f.lasting))
+			}
 			if f.roundTrip < 0 {
 				return cli.Usage(c, fmt.Errorf("--round-trip %v is negative", f.roundTrip))
 			}
@@ -113,6 +116,9 @@ func run(ctx context.Context, s *cli.Session, f *chaosFlags) error {
 			return err
 		}
 		line = broker.MillraceClusterLine(binary) + broker.MillraceDetour + " --rack={rack} --log-level=" + f.logs
+	}
+	if chaos.IsDiskFault(f.lasting) {
+		line += " --disk-delay-file={data}" + chaos.DiskDelaySuffix
 	}
 	network := &chaos.Network{}
 	defer network.Close()

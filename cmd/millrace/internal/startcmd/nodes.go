@@ -11,6 +11,7 @@ import (
 
 	"millrace"
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/diskwatch"
 	"millrace/internal/textfile"
 	"millrace/internal/web"
 	"millrace/node"
@@ -90,6 +91,9 @@ func startNode(ctx context.Context, p setup, log *slog.Logger) (*startedNode, er
 	p.config.Log, p.config.Files = log, machine.FileLimit()/max(p.nodes, 1)
 	p.config.Tune = func(c *node.Config, h *host.Host) {
 		n.buffers, c.Users, c.Audit, c.Joinable, c.PastDamage = h.Buffers, p.users, p.audit, p.joinable, p.skipCorrupt
+		if p.diskDelay != "" {
+			h.Disk = diskwatch.Wrap(h.Disk, p.diskDelay)
+		}
 		if p.join != nil {
 			c.Join = func() ([]node.Peer, error) { return nodePeers(p.join()) }
 		}

@@ -25,6 +25,7 @@ type setup struct {
 
 	// skipCorrupt lets coordinators skip corrupt records.
 	skipCorrupt bool
+	diskDelay   diskDelay
 	// joinable lets other brokers join a single node that has no configured peer address.
 	joinable bool
 	// several is true if the process runs more than one node, and nodes is their number. Log lines then name the node.
@@ -65,7 +66,7 @@ func (o options) setups() ([]setup, error) {
 			return fail("--join %s: %w", o.join, err)
 		}
 	}
-	one := setup{data: o.data, skipCorrupt: o.skipCorrupt, users: users, secrets: resolved.Secrets,
+	one := setup{data: o.data, skipCorrupt: o.skipCorrupt, diskDelay: diskDelay(o.diskDelay), users: users, secrets: resolved.Secrets,
 		// Without a secret any local program could join as a broker, and bypass client authentication.
 		joinable: properties["authorizer.class.name"] == "" || o.certificates.Key != "" || o.secretFile != "" || properties["millrace.secret.file"] != ""}
 	one.config = millrace.Options{

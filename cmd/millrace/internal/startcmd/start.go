@@ -26,6 +26,7 @@ type options struct {
 	httpGiven, httpOpen, pprof bool
 	// skipCorrupt lets coordinators skip corrupt records.
 	skipCorrupt bool
+	diskDelay   string
 	// listenGiven and dataGiven mean that the flags override the properties. overrides are the configs from --override, and
 	// variables those from the environment.
 	listenGiven, dataGiven bool
@@ -127,6 +128,8 @@ func (o *options) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.certificates.Authority, "peer-authority", "", "PEM file with the CA certificates for peer certificates")
 	o.transition.register(f)
 	o.faults.register(f)
+	f.StringVar(&o.diskDelay, diskDelayFlag, "", "for millrace chaos: delay disk operations by the duration in this file")
+	f.Lookup(diskDelayFlag).Hidden = true
 	f.StringVar(&o.rack, "rack", "", "rack of this broker: replicas are spread across racks, and consumers may fetch from their own")
 	f.StringVar(&o.machine, "machine", "", "machine name, if several brokers share one (such as one per disk): replicas are spread across machines")
 	f.IntVar(&o.nodes, "nodes", 1, "run this many brokers in this process (1, 3 or 5), on consecutive ports, in DATA/1, DATA/2, ...")
@@ -204,7 +207,10 @@ func serve(ctx context.Context, s *cli.Session, nodes []*startedNode) error {
 	s.Note("stopping: finishing in-flight requests, writing a checkpoint")
 	close(release)
 	<-adapted
-	return stopNodes(nodes)
+	if err := stopNodes(nodes); err != nil { // any other error would be reported as the interruption
+		return &cli.Failure{Exit: cli.ExitFailed, Message: err.Error(), Hint: "check the disk; the next start recovers from the write-ahead log"}
+	}
+	return nil
 }
 
 func logger(s *cli.Session, level string) (*slog.Logger, error) {

@@ -1,0 +1,35 @@
+package startcmd
+
+import (
+	"os"
+	"strings"
+	"time"
+
+	"millrace/internal/diskwatch"
+)
+
+// diskDelayFlag lets `millrace chaos` slow or hang a broker's disk without privileges.
+const diskDelayFlag = "disk-delay-file"
+
+// diskDelayPoll is how often a delayed operation checks whether the delay has changed.
+const diskDelayPoll = 20 * time.Millisecond
+
+// diskDelay is the path of a file. While that holds a duration, each disk operation but a read is delayed by it.
+type diskDelay string
+
+// Begin implements diskwatch.Observer.
+func (d diskDelay) Begin(op diskwatch.Operation) int {
+	for began := time.Now(); op.Class != diskwatch.Read; {
+		text, _ := os.ReadFile(string(d)) // without a valid file, the delay is 0
+		delay, _ := time.ParseDuration(strings.TrimSpace(string(text)))
+		left := delay - time.Since(began)
+		if left <= 0 {
+			break
+		}
+		time.Sleep(min(left, diskDelayPoll))
+	}
+	return 0
+}
+
+// End implements diskwatch.Observer.
+func (diskDelay) End(int) {}
