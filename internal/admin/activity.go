@@ -21,15 +21,28 @@ const activityTimeout = 6 * time.Second
 func (k Client) Activity(ctx context.Context, q node.ActivityQuery) Activity {
 	ctx, cancel := context.WithTimeout(ctx, activityTimeout)
 	defer cancel()
-	all := Activity{}
-	metadata, err := k.metadata(ctx, nil)
+	ids, err := k.brokerIDs(ctx)
 	if err != nil {
-		return all
+		return Activity{}
 	}
+	return k.activityOf(ctx, ids, q)
+}
+
+// DiagnosisActivity returns the activity that Diagnose needs. It does not ask brokers that are known to be down.
+func (k Client) DiagnosisActivity(ctx context.Context, h *node.Health) Activity {
+	ctx, cancel := context.WithTimeout(ctx, activityTimeout/2)
+	defer cancel()
 	var ids []int32
-	for _, b := range metadata.Brokers {
-		ids = append(ids, b.NodeID)
+	for _, b := range h.Brokers {
+		if b.Up {
+			ids = append(ids, b.Broker)
+		}
 	}
+	return k.activityOf(ctx, ids, DiagnosisQuery())
+}
+
+func (k Client) activityOf(ctx context.Context, ids []int32, q node.ActivityQuery) Activity {
+	all := Activity{}
 	for id, r := range askEach(ctx, ids, func(ctx context.Context, id int32) (*node.ActivityReport, error) {
 		return adminapi.InvokeActivity(k.transport(ctx, id), &q)
 	}) {

@@ -45,9 +45,20 @@ func callError(err error) error {
 	return &Error{Kind: Rejected, Message: e.Error()}
 }
 
+// brokerMetadata returns the brokers and the controller, without waiting for a broker that hangs.
+func (k Client) brokerMetadata(ctx context.Context) (*kmsg.MetadataResponse, error) {
+	q := kmsg.NewPtrMetadataRequest()
+	q.Topics = []kmsg.MetadataRequestTopic{}
+	a, err := q.RequestWith(ctx, k.responsive(ctx))
+	if err != nil {
+		return nil, fmt.Errorf("listing brokers: %w", err)
+	}
+	return a, nil
+}
+
 // brokerIDs returns the live brokers, sorted.
 func (k Client) brokerIDs(ctx context.Context) (ids []int32, err error) {
-	metadata, err := k.metadata(ctx, nil)
+	metadata, err := k.brokerMetadata(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +71,7 @@ func (k Client) brokerIDs(ctx context.Context) (ids []int32, err error) {
 
 // controllerID returns a broker that takes requests for the whole cluster.
 func (k Client) controllerID(ctx context.Context) (int32, error) {
-	metadata, err := k.metadata(ctx, nil)
+	metadata, err := k.brokerMetadata(ctx)
 	if err != nil {
 		return 0, err
 	}

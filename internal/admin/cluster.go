@@ -79,7 +79,7 @@ func (k Client) DescribeCluster(ctx context.Context) (*Cluster, error) {
 	if err := d.countPartitions(ctx, broker); err != nil {
 		return nil, err
 	}
-	if err := d.addQuorum(ctx, k); err != nil {
+	if err := d.addQuorum(ctx, broker); err != nil {
 		return nil, err
 	}
 	d.probe(ctx)
@@ -89,7 +89,7 @@ func (k Client) DescribeCluster(ctx context.Context) (*Cluster, error) {
 
 // listBrokers returns the brokers, without partition counts.
 func (k Client) listBrokers(ctx context.Context) (*Cluster, error) {
-	return requestBrokers(ctx, k.Kafka)
+	return requestBrokers(ctx, k.responsive(ctx))
 }
 
 func requestBrokers(ctx context.Context, of requestor) (*Cluster, error) {
@@ -149,12 +149,12 @@ func (d *Cluster) countPartitions(ctx context.Context, of requestor) error {
 }
 
 // addQuorum adds the state of the metadata quorum, if the cluster reports it.
-func (d *Cluster) addQuorum(ctx context.Context, k Client) error {
+func (d *Cluster) addQuorum(ctx context.Context, of requestor) error {
 	q := kmsg.NewPtrDescribeQuorumRequest()
 	t := kmsg.NewDescribeQuorumRequestTopic()
 	t.Topic, t.Partitions = "__cluster_metadata", []kmsg.DescribeQuorumRequestTopicPartition{kmsg.NewDescribeQuorumRequestTopicPartition()}
 	q.Topics = append(q.Topics, t)
-	quorum, err := q.RequestWith(ctx, k.Kafka)
+	quorum, err := q.RequestWith(ctx, of)
 	if err != nil || len(quorum.Topics) == 0 || len(quorum.Topics[0].Partitions) == 0 {
 		return ctx.Err()
 	}
@@ -178,7 +178,7 @@ func (k Client) LacksQuorum(ctx context.Context) bool {
 	lacks := make(chan bool, 1)
 	go func() {
 		var d Cluster
-		lacks <- d.addQuorum(ctx, k) == nil && d.Quorum != nil && d.Quorum.Leader < 0
+		lacks <- d.addQuorum(ctx, k.Kafka) == nil && d.Quorum != nil && d.Quorum.Leader < 0
 	}()
 	select {
 	case answer := <-lacks:

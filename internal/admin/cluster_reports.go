@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,13 +21,7 @@ type brokerReport struct {
 // addReports adds the feature levels and details that the brokers report. A broker that does not respond is unreachable, even
 // if it accepts connections.
 func (d *Cluster) addReports(ctx context.Context, k Client) {
-	var ids []int32
-	for _, b := range d.Brokers {
-		if !b.Fenced {
-			ids = append(ids, b.ID)
-		}
-	}
-	reports := askEach(ctx, ids, k.requestReport)
+	reports := d.requestReports(ctx, k)
 	var details []node.BrokerDetails
 	versions := map[int32]*kmsg.ApiVersionsResponse{}
 	for i := range d.Brokers {
@@ -46,6 +41,25 @@ func (d *Cluster) addReports(ctx context.Context, k Client) {
 		}
 	}
 	d.Level = featureLevel(d.Brokers, versions)
+}
+
+// requestReports asks the brokers that are not fenced. One that has dropped out of every ISR gets only probeTimeout.
+func (d *Cluster) requestReports(ctx context.Context, k Client) map[int32]reply[brokerReport] {
+	var working, suspects []int32
+	for _, b := range d.Brokers {
+		switch {
+		case b.Fenced:
+		case b.Replicas > 0 && b.InSync == 0:
+			suspects = append(suspects, b.ID)
+		default:
+			working = append(working, b.ID)
+		}
+	}
+	reports := askEach(ctx, working, k.requestReport)
+	ctx, cancel := context.WithTimeout(ctx, 2*probeTimeout) // askEach takes half
+	defer cancel()
+	maps.Copy(reports, askEach(ctx, suspects, k.requestReport))
+	return reports
 }
 
 func (k Client) requestReport(ctx context.Context, id int32) (r brokerReport, err error) {

@@ -12,7 +12,7 @@ import (
 
 // Finding is a problem or a warning, explained.
 type Finding struct {
-	// Kind is that of a node.Problem, or leader-skew, disk-filling, long-transaction or waiting-letters.
+	// Kind is that of a node.Problem, or broker-demoted, leader-skew, disk-filling, long-transaction or waiting-letters.
 	Kind string `json:"kind"`
 	// Warning marks a finding that does not make the cluster unhealthy.
 	Warning bool   `json:"warning,omitempty"`
@@ -39,9 +39,10 @@ func (k Client) Diagnose(ctx context.Context, h *node.Health, a Activity) []Find
 		select {
 		case <-ctx.Done():
 		case <-time.After(time.Second):
-			a = k.Activity(ctx, DiagnosisQuery())
+			a = k.activityOf(ctx, a.Brokers(), DiagnosisQuery())
 		}
 	}
+	all = append(all, demotions(h)...)
 	all = append(all, a.leaderSkew()...)
 	all = append(all, a.fillingDisks()...)
 	all = append(all, a.waitingLetters()...)
@@ -62,6 +63,9 @@ func explainProblem(h *node.Health, a Activity, p node.Problem) Finding {
 	cause, action := "a replica is catching up after a restart, a reassignment or a slow disk", "wait, and check the disks and the network if it lasts"
 	if len(down) > 0 {
 		cause, action = "the replicas on "+human.Brokers(down)+" are unreachable", "start "+human.Brokers(down)
+	}
+	if slices.ContainsFunc(h.Problems, isKind("disk-stalled")) && !slices.ContainsFunc(h.Problems, isKind("broker-down")) {
+		cause, action = "the replicas on a stalled disk cannot be used", "repair that disk"
 	}
 	var id int32
 	for _, format := range []string{"broker %d", "the disk of broker %d"} {
@@ -84,6 +88,15 @@ func explainProblem(h *node.Health, a Activity, p node.Problem) Finding {
 		f.Action = "raise their retention if you need the records, then run `millrace recover retention`"
 	case "broker-stopping":
 		f.Why, f.Action = "it was asked to stop, and is handing its partitions to other leaders", "stop no other broker until it is back"
+	case "disk-stalled":
+		f.Why = "the device or the file system does not respond; the broker refuses clients if others can serve them"
+		f.Action = "check the device and the kernel log; the broker returns by itself when the disk responds"
+	case "disk-slow":
+		f.Why = "acknowledgements wait for the leader's disk, so the broker now leads only what no other can"
+		f.Action = "check the device and what else uses it; leadership returns when the disk is normal again"
+	case "metadata-stale":
+		f.Why = "it has not applied changes of topics or ACLs that the other brokers have"
+		f.Action = "check its log, its disk and its link to the controller; it returns by itself when it has caught up"
 	case "disk-full":
 		f.Why, f.Action = "it rejects writes, to keep space for recovery", freeSpace
 	case "metadata-quorum":
@@ -102,6 +115,28 @@ func explainProblem(h *node.Health, a Activity, p node.Problem) Finding {
 		}
 	}
 	return f
+}
+
+func isKind(kind string) func(node.Problem) bool {
+	return func(p node.Problem) bool { return p.Kind == kind }
+}
+
+// demotions warns of the running brokers that give up leadership.
+func demotions(h *node.Health) (found []Finding) {
+	for _, b := range h.Brokers {
+		if b.Demoted == "" || !b.Up {
+			continue
+		}
+		f := Finding{
+			Kind: "broker-demoted", Warning: true, Message: fmt.Sprintf("broker %d is demoted, and leads only what no other can", b.Broker),
+			Why: "its disk is or recently was slow or stalled", Action: "wait: that ends when the disk has been normal for a while",
+		}
+		if b.Demoted == "operator" {
+			f.Why, f.Action = "an operator has demoted it", fmt.Sprintf("`millrace broker demote %d --undo` lets it lead again", b.Broker)
+		}
+		found = append(found, f)
+	}
+	return found
 }
 
 const freeSpace = "shorten the retention of large topics, delete topics or records, enlarge the disk, or add a broker"

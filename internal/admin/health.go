@@ -13,28 +13,47 @@ import (
 	"millrace/node"
 )
 
-// Health returns the cluster's health. It tries every broker, since some may run a release without health checks.
+// Health returns the cluster's health. Some brokers may run a release without health checks. If all do, it is derived from
+// their metadata.
 func (k Client) Health(ctx context.Context) (*node.Health, error) {
+	h, brokers, err := requestHealth(ctx, k.responsive(ctx))
+	if h != nil || err != nil {
+		return h, err
+	}
+	replies := askEach(ctx, brokers, func(ctx context.Context, id int32) (*node.Health, error) {
+		h, _, err := requestHealth(ctx, k.Kafka.Broker(int(id)))
+		return h, err
+	})
+	var up []int32
+	for _, id := range brokers {
+		switch r := replies[id]; {
+		case r.value != nil:
+			return r.value, nil
+		case r.err == nil:
+			up = append(up, id)
+		}
+	}
+	return k.deriveHealth(ctx, up)
+}
+
+// requestHealth returns one broker's health report or, if it has none, the brokers that are not fenced.
+func requestHealth(ctx context.Context, of requestor) (h *node.Health, brokers []int32, err error) {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.UnknownTags.Set(node.TellTag, []byte{1}) // true
-	a, err := q.RequestWith(ctx, k.Kafka)
+	a, err := q.RequestWith(ctx, of)
 	if err == nil {
 		err = kerr.ErrorForCode(a.ErrorCode)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("checking the cluster's health: %w", err)
+		return nil, nil, fmt.Errorf("checking the cluster's health: %w", err)
 	}
-	h := new(node.Health)
-	if taggedJSON(&a.UnknownTags, h) {
-		return h, nil
+	if taggedJSON(&a.UnknownTags, &h) {
+		return h, nil, nil
 	}
 	for _, b := range a.Brokers {
-		if other, err := q.RequestWith(ctx, k.Kafka.Broker(int(b.NodeID))); err == nil && taggedJSON(&other.UnknownTags, h) {
-			return h, nil
-		}
+		brokers = append(brokers, b.NodeID)
 	}
-	return nil, &Error{Kind: Rejected, Message: "no broker reports the cluster's health",
-		Hint: "the brokers run an older release; `millrace cluster describe` shows under-replicated partitions"}
+	return nil, brokers, nil
 }
 
 // DescribeProblem formats a health problem with examples of the affected partitions.

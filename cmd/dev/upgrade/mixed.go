@@ -119,7 +119,11 @@ func (m *mixed) roll(ctx context.Context) error {
 	return m.restart(ctx, 1, m.new)
 }
 
+// restart follows the rolling restart of the manual, with the commands of the new release.
 func (m *mixed) restart(ctx context.Context, node int, binary string) error {
+	if err := m.await(ctx, "broker", "can-stop", strconv.Itoa(node+1)); err != nil {
+		return err
+	}
 	b := m.cluster.Nodes[node]
 	if err := errors.Join(b.Stop(), m.choose(node, binary), b.Start(ctx)); err != nil {
 		return err
@@ -127,7 +131,16 @@ func (m *mixed) restart(ctx context.Context, node int, binary string) error {
 	if err := b.WaitReady(ctx); err != nil {
 		return err
 	}
+	if err := m.await(ctx, "cluster", "health"); err != nil {
+		return err
+	}
 	return settled(ctx, m.cluster.Brokers())
+}
+
+// await runs a check of the new release until it passes.
+func (m *mixed) await(ctx context.Context, check ...string) error {
+	_, err := run(ctx, "", m.new, append(check, "--wait", "--timeout", "5m", "--brokers", strings.Join(m.cluster.Brokers(), ","))...)
+	return err
 }
 
 // finish is what an operator types.

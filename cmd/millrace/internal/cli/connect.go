@@ -38,7 +38,7 @@ func (s *Session) Connect(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, er
 		return nil, err
 	}
 	s.connected, s.noQuorum = false, false
-	if err := s.AwaitBroker(ctx, c.Ping); err != nil {
+	if err := s.AwaitBroker(ctx, func(ctx context.Context) error { return ping(ctx, c, s.Brokers) }); err != nil {
 		c.Close()
 		return nil, err
 	}

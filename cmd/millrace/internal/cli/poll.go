@@ -71,6 +71,9 @@ func (s *Session) AwaitHealth(c *cobra.Command, wait bool, check func(*node.Heal
 		}
 		return len(problems) == 0, err
 	})
+	if last != nil && last.Derived {
+		s.Note("the brokers have no health check of their own: disks, and topics that you may not describe, were not checked")
+	}
 	return last, err
 }
 

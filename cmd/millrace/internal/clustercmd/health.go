@@ -2,6 +2,7 @@ package clustercmd
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -16,7 +17,7 @@ func healthCommand(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "health",
 		Short: "Check that all brokers are up and all replicas are in sync",
-		Long: "Check that all brokers are up and have disk space, that the metadata quorum has a leader and all its voters, and that\n" +
+		Long: "Check that all brokers are up and have working disks with free space, that the metadata quorum has a leader and all its voters, and that\n" +
 			"every partition has a leader and all its replicas in sync. Each problem comes with its cause and remedy. Warnings, such as one\n" +
 			"broker leading every busy partition, do not change the exit code.\n\n" +
 			"The exit code is 0 when the cluster is healthy, 1 when it is not, and 7 when --wait has timed out.",
@@ -27,13 +28,15 @@ func healthCommand(s *cli.Session) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			findings := diagnose(c.Context(), s, h)
+			findings := diagnose(c.Context(), s, h, !wait)
 			switch {
 			case s.JSON:
 				err = s.PrintJSON(struct {
 					*node.Health
 					Findings []admin.Finding `json:"findings"`
 				}{h, findings})
+			case h.Healthy && h.Derived:
+				cli.Printf(s.Out, "healthy: %s up, %s in sync\n", human.Count(len(h.Brokers), "broker"), human.Count(h.Partitions, "partition"))
 			case h.Healthy:
 				cli.Printf(s.Out, "healthy: %s up, %s in sync, %d being reassigned\n", human.Count(len(h.Brokers), "broker"), human.Count(h.Partitions, "partition"), h.Moving)
 			}
@@ -51,9 +54,16 @@ func healthCommand(s *cli.Session) *cobra.Command {
 }
 
 // diagnose explains the health. If the brokers have stopped responding meanwhile, the findings are the bare problems.
-func diagnose(ctx context.Context, s *cli.Session, h *node.Health) (findings []admin.Finding) {
+// With recheck, it updates h if a broker that it lists as up does not respond: its peers may not have noticed yet.
+func diagnose(ctx context.Context, s *cli.Session, h *node.Health, recheck bool) (findings []admin.Finding) {
 	err := s.Do(ctx, func(ctx context.Context, k admin.Client) error {
-		findings = k.Diagnose(ctx, h, k.Activity(ctx, admin.DiagnosisQuery()))
+		activity := k.DiagnosisActivity(ctx, h)
+		if recheck && slices.ContainsFunc(h.Brokers, func(b node.BrokerHealth) bool { return b.Up && activity[b.Broker] == nil }) {
+			if current, err := k.Health(ctx); err == nil {
+				*h = *current
+			}
+		}
+		findings = k.Diagnose(ctx, h, activity)
 		return nil
 	})
 	if err != nil {
