@@ -114,6 +114,27 @@ groups:
           action: "The scrub should run an hour after startup and then daily. Check the log."
   - name: millrace-load
     rules:
+      - alert: MillraceDiskStalled
+        expr: millrace_disk_stalled == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "The data disk of {{ $labels.instance }} does not respond"
+          action: "/readyz names the directory and the operation. Check the device and the kernel log."
+      - alert: MillraceBrokerWithdrawn
+        expr: millrace_withdrawn == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses clients: its disk is stalled or its metadata is stale"
+          action: "Run millrace cluster health. The broker returns by itself when it has recovered."
+      - alert: MillraceDiskDemoted
+        expr: millrace_disk_demoted == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has given up leadership because of its data disk"
+          action: "The disk is or recently was much slower than the others. Check the device, and other load on it."
       - alert: MillraceSlowDisk # depends on the disk
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(millrace_wal_write_seconds_bucket[5m]))) > 0.5
         for: 10m
