@@ -18,6 +18,10 @@ type minISRWaiter struct {
 // completeApplied completes a request whose entry is applied, unless it must wait for more durable copies.
 func (r *replica) completeApplied(index uint64, w entryWaiter) {
 	if w.copies > 0 && r.tracker.durable(index) < w.copies {
+		if !r.leading { // the next leader has committed the entry, and only it can count copies
+			w.pending.Set(tooFewAfterAppend(w.result))
+			return
+		}
 		r.minISRWaiters = append(r.minISRWaiters, minISRWaiter{index, w})
 		r.progressChanged = true // the match indexes may be stale: refresh them at the end of the turn
 		return

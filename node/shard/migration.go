@@ -203,11 +203,11 @@ func (s *Shard) Migrating() iter.Seq2[partition.ID, *Place] { return s.migrating
 // acceptsRequests reports whether the partition accepts client requests in this shard.
 func (p *hostedPartition) acceptsRequests() bool { return !p.sealing && p.migration.acceptsRequests() }
 
-// beginSeal makes a partition reject requests from the moment that its seal is admitted. It does not check the move
-// number, because entries that are not applied yet may change the current one.
+// beginSeal makes a partition reject requests from the moment that its seal is admitted. It checks neither the stage
+// nor the move number, because entries that are not applied yet may change both.
 func (s *partitions) beginSeal(id partition.ID) {
 	s.sealsInFlight++
-	if p := s.byID[id]; p != nil && !p.sealing && p.acceptsRequests() {
+	if p := s.byID[id]; p != nil && !p.sealing {
 		p.sealing = true
 		s.updatePlace(p)
 	}
@@ -295,9 +295,9 @@ func (s *partitions) applyMigration(rec *record, b []byte, wall int64) error {
 	return nil
 }
 
-// setStage changes the stage of a partition.
+// setStage changes the stage of a partition. It leaves sealing to endSeals, because a seal may follow in the log.
 func (s *partitions) setStage(p *hostedPartition, to Passage) {
-	p.migration, p.sealing = to, false
+	p.migration = to
 	s.touch(p)
 	s.updatePlace(p)
 }

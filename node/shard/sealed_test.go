@@ -86,3 +86,33 @@ func dropSeal(s *scripted) error {
 		s.want("the seal", seal, wire.ErrNotLeaderOrFollower),
 		s.want("a lookup after it", lookup, wire.ErrNone))
 }
+
+// TestSealAfterAnotherStep applies an earlier step of a migration while a seal is in flight. A batch that was admitted
+// then would follow the seal in the log.
+func TestSealAfterAnotherStep(t *testing.T) {
+	if err := applyStepBeforeSeal(t); err != nil {
+		t.Error(err)
+	}
+}
+
+func applyStepBeforeSeal(t *testing.T) error {
+	h, s, _ := startAlone(t)
+	open, sealed := partition.ID{Topic: [16]byte{1}}, partition.ID{Topic: [16]byte{2}}
+	done(t, h, s.Adopt(open, -1))
+	done(t, h, s.Adopt(sealed, -1))
+	done(t, h, s.Seal(sealed, 5))
+	steps := []record{{kind: kindExpect, partition: open, number: 5}, {kind: kindRelease, partition: sealed, number: 5}}
+	result, _ := ask(s, func(r *replica) (err error) {
+		for _, step := range steps {
+			r.partitions.beginSeal(step.partition)
+			err = errors.Join(err, r.applyMigration(nil, 0, &step, nil))
+			if r.partitions.byID[step.partition].acceptsRequests() {
+				err = errors.Join(err, fmt.Errorf("after a record of kind %d the partition accepts requests "+
+					"with a seal in flight, want them rejected", step.kind))
+			}
+		}
+		r.publishApplied()
+		return err
+	})
+	return result.Get()
+}

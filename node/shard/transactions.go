@@ -213,8 +213,10 @@ func (a *admitter) admitMarker(q *request, into *proposal) {
 		return
 	case duplicate, m.IfOpen && !open:
 		tickets.noteMarker(key, m)
-		// No marker is needed, but the one that ended the transaction may not be committed yet, so wait for it.
-		into.waits = append(into.waits, entryWaiter{pending: q.pending, record: -1, acks: -1})
+		// No marker is needed, but the one that ended the transaction may not be committed yet, or lack the copies
+		// that min.insync.replicas requires, so wait for it.
+		copies := a.tracker.requiredCopies(p)
+		into.waits = append(into.waits, entryWaiter{pending: q.pending, record: -1, acks: -1, copies: copies})
 		return
 	}
 	b, err := batch.EncodeMarker(nil, batch.Header{ProducerID: m.ProducerID, ProducerEpoch: m.Epoch},
