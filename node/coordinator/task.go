@@ -117,12 +117,9 @@ func (t *task[Q, A]) refuseUntil(deadline host.Instant, early bool) bool {
 // begin reads the partition; false when it is led elsewhere by now.
 func (t *task[Q, A]) begin(at store.Partition) (bool, error) {
 	t.abandon()
-	t.image = t.cluster.Catalog()
+	t.setImage(t.cluster.Catalog())
 	t.life++
 	t.machine = t.kind.New(t.image, t.reportTo(t.life))
-	if topic, ok := t.image.TopicByID(t.topic); ok {
-		t.maxBytes = t.kind.MaxMessageBytes(t.image, topic)
-	}
 	if err := replay(t.machine, at.Log); err != nil {
 		return false, err
 	}
@@ -132,6 +129,14 @@ func (t *task[Q, A]) begin(at store.Partition) (bool, error) {
 	}
 	t.handle(t.machine.Elect(t.now(), t.image, at.LeaderEpoch))
 	return true, nil
+}
+
+// setImage switches to newer metadata, which may have another max.message.bytes.
+func (t *task[Q, A]) setImage(image *catalog.Image) {
+	t.image = image
+	if topic, ok := image.TopicByID(t.topic); ok {
+		t.maxBytes = t.kind.MaxMessageBytes(image, topic)
+	}
 }
 
 func (t *task[Q, A]) reportTo(life uint64) Report {
@@ -171,7 +176,7 @@ func (t *task[Q, A]) lead() bool {
 		}
 		// The catalog comes before the requests: a commit may be for a topic that was made again.
 		if image := t.cluster.Catalog(); image != t.image {
-			t.image = image
+			t.setImage(image)
 			t.handle(t.machine.Follow(t.now(), image))
 		}
 		for _, a := range arrived {
