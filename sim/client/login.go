@@ -17,6 +17,8 @@ import (
 type Login struct {
 	// Mechanism is PLAIN or SCRAM-SHA-512.
 	Mechanism, User, Password string
+	// Token marks User and Password as the id and the secret of a delegation token, which needs SCRAM.
+	Token bool
 }
 
 // logIn tells the broker who the client is. It can be done again before the session ends.
@@ -33,6 +35,9 @@ func (x *conn) logIn(l Login, deadline host.Instant) error {
 		return err
 	}
 	bare := fmt.Sprintf("n=%s,r=%016x", l.User, x.h.Random.Uint64("login"))
+	if l.Token {
+		bare += ",tokenauth=true"
+	}
 	offered, err := x.token("n,,"+bare, deadline)
 	if err != nil {
 		return err

@@ -26,6 +26,7 @@ const (
 	classQueues       = "queues"
 	classBucket       = "bucket"
 	classMirror       = "mirror"
+	classProcedure    = "procedures"
 	classProcess      = "process"
 	classOther        = "other"
 )
@@ -34,6 +35,42 @@ var meanings = []struct {
 	pattern *regexp.Regexp
 	Meaning
 }{
+	{regexp.MustCompile(`^procedure config changes: `), Meaning{"O1", classProcedure,
+		"open connections, partitions and running coordinators obey an acknowledged config change",
+		"a config change needs a restart"}},
+	{regexp.MustCompile(`^procedure undelete: `), Meaning{"O2", classProcedure,
+		"a restored topic has its id, records and committed offsets; a protected topic stays, and a purged one is gone",
+		"a topic that was deleted by mistake is lost"}},
+	{regexp.MustCompile(`^procedure address change: `), Meaning{"O3", classProcedure,
+		"brokers and clients learn the new addresses of a restarted broker",
+		"a broker that has moved cannot rejoin"}},
+	{regexp.MustCompile(`^procedure sasl: |^audit log: `), Meaning{"O4", classProcedure,
+		"brokers serve exactly the clients with a current password or delegation token and an unexpired session, and audit no password",
+		"a revoked credential still works, or a valid one does not"}},
+	{regexp.MustCompile(`^procedure schema validation: `), Meaning{"O5", classProcedure,
+		"a topic accepts exactly the records of its subject's schemas, with their references, as soon as they are registered",
+		"valid records are rejected, or consumers get records that they cannot decode"}},
+	{regexp.MustCompile(`^procedure dead-letter replay: `), Meaning{"O6", classProcedure,
+		"a replay delivers exactly the named records again, and its dry run changes nothing",
+		"failed records stay unprocessed, or finished ones are repeated"}},
+	{regexp.MustCompile(`^procedure transaction abort: `), Meaning{"O7", classProcedure,
+		"an open transaction is listed, and an operator's abort ends all of it and fences its producer",
+		"part of a transaction is committed"}},
+	{regexp.MustCompile(`^procedure offset lookups: `), Meaning{"O8", classProcedure,
+		"lookups by timestamp and explanations of offsets agree with the log, also after DeleteRecords",
+		"a consumer that seeks by time skips records"}},
+	{regexp.MustCompile(`^procedure monitoring: `), Meaning{"O9", classProcedure,
+		"the describe and list APIs and the metrics report the actual partitions, lag, quotas, ACLs and client metrics",
+		"dashboards and tools mislead the operator"}},
+	{regexp.MustCompile(`^procedure health checks: `), Meaning{"O10", classProcedure,
+		"the health check names every broker that is down, a broker that can stop is not needed, and preferred leaders are elected",
+		"a rolling restart causes an outage"}},
+	{regexp.MustCompile(`^procedure producer expiry: `), Meaning{"O11", classProcedure,
+		"producers expire or are evicted oldest first, never early or during a transaction, and the others are still deduplicated",
+		"retries are duplicated, or producer state grows without limit"}},
+	{regexp.MustCompile(`^procedure quorum recovery: `), Meaning{"O12", classProcedure,
+		"the last broker recovers with all its records, reports where the loss begins, reuses no producer id, and accepts replacements",
+		"disaster recovery fails, or loses more than it reports"}},
 	{regexp.MustCompile(`bucket: .*(is used for other bytes|a listed object is missing|of another cluster)`), Meaning{"B2", classBucket,
 		"a listed object is never deleted or overwritten, and only its cluster changes a bucket", "tiered records are lost"}},
 	{regexp.MustCompile(`bucket: .*(at rest|the orphan)`), Meaning{"B3", classBucket,

@@ -199,7 +199,7 @@ func (w *faultInjector) injectNodeFault(f FaultPlan, b *broker) {
 		t.waitDuringLoad(f.For, nil)
 		n.SetCapacity(0)
 	case faultRestart:
-		w.restart(b, f.For)
+		t.restart(b, f.For)
 	case faultTransfer:
 		w.transfer(f)
 	case faultLoop:
@@ -228,11 +228,11 @@ func (w *faultInjector) crashRepeatedly(b *broker, f FaultPlan) {
 }
 
 // restart shuts a broker down gracefully under load and schedules its restart. Another fault may crash it during the
-// shutdown. It does nothing if the broker is not up or is already stopping.
-func (w *faultInjector) restart(b *broker, down time.Duration) {
-	t := w.t
+// shutdown. It does nothing if the broker is not up or is already stopping. It reports whether the shutdown
+// finished.
+func (t *trial) restart(b *broker, down time.Duration) bool {
 	if !b.up() || b.stopping {
-		return
+		return false
 	}
 	boots, running, done := b.node.Boots(), b.running, false
 	b.stopping = true
@@ -245,7 +245,7 @@ func (w *faultInjector) restart(b *broker, down time.Duration) {
 	for end := t.host.Clock.Now().Add(time.Minute); !done && b.node.Running() && b.node.Boots() == boots; {
 		if t.host.Clock.Now() > end {
 			t.failf("%s does not stop", b.node.Name())
-			return
+			return false
 		}
 		t.host.Clock.Sleep(5 * time.Millisecond)
 	}
@@ -254,7 +254,9 @@ func (w *faultInjector) restart(b *broker, down time.Duration) {
 		t.world.Struck("restart in order")
 		b.node.Crash(sim.Kill)
 		b.restartAt = t.host.Clock.Now().Add(down)
+		return true
 	}
+	return false
 }
 
 // transfer transfers the leadership of f.Times random partitions. It asks every broker, and only the leader acts.

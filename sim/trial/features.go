@@ -49,7 +49,7 @@ const (
 )
 
 // features is the table from which plans are drawn, in the order in which they are added. docs/simulation.md repeats it.
-var features = []feature{
+var features = append([]feature{
 	{name: "network faults", chance: 0.8, cluster: true, add: addNetworkFaults, in: withFault(FaultPlan.network),
 		evidence: []string{"cut", "clog", "clog one way", "slow link", "reset of a pair", "half-open"}},
 	{name: "pauses", chance: 0.35, cluster: true, add: addPauses, in: withFaultKind(faultPause),
@@ -114,7 +114,7 @@ var features = []feature{
 		evidence: []string{"(tiering) objects written"}},
 
 	{name: MajorityLoss, cluster: true, add: addMajorityLoss, in: func(p *Plan) bool { return p.Beyond != nil }},
-}
+}, procedureFeatures()...)
 
 // exclusion says why no generated plan has a feature together with any of some others.
 type exclusion struct {
@@ -131,7 +131,9 @@ var exclusions = []exclusion{
 		"a drain cannot finish while a broker stays lost; the operator destroys and replaces a disk instead"},
 	{Mirroring, []string{featureBitFlips},
 		"no checksum of the Kafka protocol covers the offset and leader epoch of a fetched batch"},
-	{MajorityLoss, []string{featureDegraded, featureLasting, Mirroring, Tiering},
+	{procedureQuorum, []string{Mirroring}, "it ends the run, and a mirror is compared with its source only after that point"},
+	{MajorityLoss, []string{featureDegraded, featureLasting, Mirroring, Tiering,
+		procedureHealth, procedureExpiry, procedureQuorum},
 		"these are checked in a recovered cluster, and the run ends without one"},
 	{MajorityLoss, []string{featureDiskErrors, featureBitFlips, featureSectors, featureBrokerLoss},
 		"its check must know which copies are intact"},

@@ -49,6 +49,8 @@ type Plan struct {
 	Streams *StreamsPlan `json:",omitempty"`
 	// Schemas, if not nil, are clients of the Schema Registry and conditional producers; see schemas.go.
 	Schemas *SchemasPlan `json:",omitempty"`
+	// Procedures are scripts of an operator or an application; see procedures.go.
+	Procedures []ProcedurePlan `json:",omitempty"`
 	// Queues, if not nil, are share groups; see queues.go.
 	Queues *QueuesPlan `json:",omitempty"`
 	// Mirror, if not nil, is a second cluster; see mirror.go.

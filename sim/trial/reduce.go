@@ -104,6 +104,7 @@ func fewerNodes(p *Plan) []*Plan {
 
 func (p *Plan) shrinkTo(n int) {
 	p.Nodes = n
+	p.Procedures = slices.DeleteFunc(p.Procedures, func(x ProcedurePlan) bool { return n == 1 && x.Kind == procedureQuorum })
 	if p.Plight.check(n) != nil {
 		p.Plight = nil
 	}

@@ -118,23 +118,7 @@ var errBrokerDown = errors.New("the broker is down")
 
 // on makes a call in a broker's process, as its HTTP server would.
 func (w *registryClients) on(b *broker, call func(node.SchemaStore) error) error {
-	if !b.up() || b.stopping {
-		return errBrokerDown
-	}
-	store, boots := b.running.Schemas(), b.node.Boots()
-	var err error
-	done := false
-	b.node.Go("harness: registry", func() {
-		err = call(store)
-		done = true
-	})
-	for pause := time.Millisecond; !done; pause = min(2*pause, 50*time.Millisecond) {
-		if !b.node.Running() || b.node.Boots() != boots {
-			return errBrokerDown
-		}
-		w.t.host.Clock.Sleep(pause)
-	}
-	return err
+	return b.call("harness: registry", func(running *node.Broker) error { return call(running.Schemas()) })
 }
 
 // change retries a registry change on random brokers until one acknowledges it. The store may call decide again after a

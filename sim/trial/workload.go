@@ -37,6 +37,7 @@ func workloadTypes() []workloadType {
 		{new: newUpgrade},
 		{new: newACLChanges},
 		{validate: validateLasting, new: newLasting},
+		{validate: validateProcedures, shrink: fewerProcedures, describe: describeProcedures, new: newProcedures},
 		{validate: validateQueues, shrink: fewerQueues, describe: describeQueues, new: newQueueWorkload},
 		{shrink: fewerSchemas, new: newRegistryClients},
 		{validate: validateStreams, shrink: fewerStreams, describe: describeStreams, new: newStreamsWorkload},

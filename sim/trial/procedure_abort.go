@@ -1,0 +1,105 @@
+package trial
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/sim"
+	"millrace/sim/client"
+)
+
+// openTransaction writes one record to each topic in a transaction, and leaves it open.
+func openTransaction(r *round, c *client.Client, topics ...string) *client.Transactor {
+	const patience = 20 * time.Second
+	x := client.NewTransactor(c, client.TransactorOptions{
+		ID: r.name, Library: sim.Pick(r.d, client.JavaSecond, client.JavaFirst), Timeout: 2 * time.Minute, Patience: patience,
+		Producer: client.ProducerOptions{Delivery: patience, Done: func(*client.Batch) {}},
+	})
+	open := func() error {
+		if err := x.Init(); err != nil {
+			return err
+		}
+		if x.Repeated {
+			return errors.New("a late InitProducerId may fence the producer")
+		}
+		x.Begin()
+		for _, topic := range topics {
+			record := client.Record{Value: []byte(r.name), Timestamp: r.t.host.Clock.Wall().UnixMilli()}
+			if err := x.Send(&client.Batch{Topic: topic, Records: []client.Record{record}}); err != nil {
+				return err
+			}
+		}
+		return x.Flush()
+	}
+	r.atCoordinator(transactionKey, "open a transaction", func(string) error {
+		if err := open(); err != nil {
+			return fmt.Errorf("%w: %w", errInDoubt, err)
+		}
+		return nil
+	})
+	return x
+}
+
+// abortTransaction finds an open transaction as an operator does, and aborts it in one of its two partitions. That must
+// abort all of it, and fence its producer (O7).
+func abortTransaction(r *round) {
+	topics := []string{r.name, r.name + "-other"}
+	for _, topic := range topics {
+		r.createTopic(topic, 1)
+	}
+	c := r.newClient()
+	defer c.Close()
+	x := openTransaction(r, c, topics...)
+	findTransaction(r, x.ID, len(topics))
+	q := &wire.WriteTxnMarkersRequest{Markers: []wire.WriteTxnMarkersRequestWritableTxnMarker{{
+		ProducerId: x.ID, ProducerEpoch: x.Epoch,
+		Topics: []wire.WriteTxnMarkersRequestWritableTxnMarkerTopic{{Name: r.name, PartitionIndexes: []int32{0}}},
+	}}}
+	r.atLeader("abort", func(addr string) error {
+		return request(r.c, addr, q, func(a *wire.WriteTxnMarkersResponse) error {
+			code := a.Markers[0].Topics[0].Partitions[0].ErrorCode
+			if code == wire.ErrInvalidProducerEpoch || code == wire.ErrTransactionCoordinatorFenced {
+				return nil // an earlier attempt or the timeout has aborted it, which the next steps verify
+			}
+			return code.Err()
+		})
+	})
+	r.step("commit the aborted transaction", func() error { return mustEqual("committed", x.End(true) == nil, false) })
+	r.checkNowAndLater(func() {
+		for _, topic := range topics {
+			r.read(topic, func(got *contents) error {
+				return cmp.Or(
+					mustEqual("all and committed records", [2]int{len(got.all), len(got.committed)}, [2]int{1, 0}),
+					differs("the last stable offset", got.stable, got.end))
+			})
+		}
+	})
+}
+
+func findTransaction(r *round, producer int64, topics int) {
+	r.atLeader("describe producers", func(addr string) error {
+		sequences, err := r.describeProducers(addr)
+		return cmp.Or(err, differs("the producers", sequences, map[int64]int32{producer: 0}))
+	})
+	list := wire.NewListTransactionsRequest()
+	list.ProducerIdFilters, list.TransactionalIdPattern = []int64{producer}, new(r.name+".*")
+	r.atCoordinator(transactionKey, "list transactions", func(addr string) error {
+		return request(r.c, addr, list, func(a *wire.ListTransactionsResponse) error {
+			return cmp.Or(a.ErrorCode.Err(), differs("the number of matches", len(a.TransactionStates), 1))
+		})
+	})
+	describe := &wire.DescribeTransactionsRequest{TransactionalIds: []string{r.name}}
+	r.atCoordinator(transactionKey, "describe the transaction", func(addr string) error {
+		return request(r.c, addr, describe, func(a *wire.DescribeTransactionsResponse) error {
+			s := a.TransactionStates[0]
+			if s.ErrorCode == wire.ErrNone && s.TransactionState != "Ongoing" { // it may have timed out
+				return errInDoubt
+			}
+			return cmp.Or(s.ErrorCode.Err(), mustEqual("the producer", s.ProducerId, producer),
+				mustEqual("the number of topics", len(s.Topics), topics))
+		})
+	})
+}

@@ -1,0 +1,207 @@
+package trial
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node"
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/store"
+	"millrace/partition/batch"
+	"millrace/sim"
+	"millrace/wal"
+)
+
+// recoverQuorum destroys all brokers but one, and follows the manual's procedure for quorum loss (O12).
+func recoverQuorum(r *round) {
+	t := r.t
+	r.step("count the brokers", func() error {
+		if len(slices.DeleteFunc(t.liveBrokers(), func(b *broker) bool { return b.leaves })) < 3 {
+			return errUnsuitable
+		}
+		return nil
+	})
+	r.c.SetReplicas(3)
+	id := r.createTopic(r.name, 1)
+	written := r.write("before the loss", r.records(3)...)
+	survivor, before := chooseSurvivor(r, id, int64(len(written)))
+	if r.err != nil {
+		return
+	}
+	// A graceful shutdown makes the survivor's high watermarks durable, so the recovery must report all that as intact.
+	if !survivor.stop() {
+		r.err = errBrokerDown
+		return
+	}
+	survivor.node.Crash(sim.Power)
+	lostProducer := r.newProducer().ProducerID
+	r.write("without the survivor", r.records(2)...)
+	if r.err != nil {
+		return
+	}
+
+	victims := slices.DeleteFunc(t.liveBrokers(), func(b *broker) bool { return b == survivor })
+	t.majorityLost = true
+	for _, b := range victims {
+		b.node.Crash(sim.Power)
+		b.lost = "it is gone"
+	}
+	makeSoleVoter(r, survivor, int64(len(written)))
+	r.c.Close()
+	r.index = 0
+	survivor.boot()
+	acceptLostPartitions(r, survivor, written)
+	for _, l := range t.partitions() {
+		if want := before[l]; want != nil {
+			r.step(fmt.Sprint("read ", l), func() error {
+				got, err := readContents(r.c, l.name())
+				return cmp.Or(err, got.equals(want, false))
+			})
+		}
+	}
+	producer := r.newProducer().ProducerID
+	r.step("compare producer ids", func() error { return mustEqual("the new id is higher", producer > lostProducer, true) })
+	written = append(written, r.write("after the recovery", r.records(2)...)...)
+	if r.err == nil && len(victims)+1 == len(t.brokers) { // an empty disk must hear from every broker of its peer list
+		replaceVictims(r, survivor, victims)
+	}
+	r.expectRecords(r.name, written)
+}
+
+// chooseSurvivor returns an undamaged broker that has the round's topic up to end and that the cluster can do without,
+// and the contents of the load's partitions that it must preserve.
+func chooseSurvivor(r *round, id wire.UUID, end int64) (survivor *broker, before map[*partitionLog]*contents) {
+	r.step("choose the survivor", func() error {
+		if _, err := r.leader(r.name); err != nil {
+			return err
+		}
+		replicas := r.c.Topic(r.name).Partitions[0].Replicas
+		survivor = r.t.brokers[sim.Pick(r.d, replicas...)-1]
+		if err := r.current(survivor.addr()); err != nil {
+			return err
+		}
+		running := survivor.running
+		health, err := describeHealth(r, survivor.addr())
+		if err != nil {
+			return err
+		}
+		degraded := len(r.t.liveBrokers()) < len(r.t.brokers)
+		needed := func(p node.Problem) bool { return p.Kind == "metadata-quorum" && (p.Unavoidable || degraded) }
+		stuck := degraded && health.Moving > 0 // a reassignment to a lost broker never ends
+		if stuck || slices.ContainsFunc(healthOf(health, survivor).Blockers, needed) {
+			return errUnsuitable
+		}
+		return cmp.Or(differs("corrupt blocks", int(survivor.node.Damaged()), 0), differs("the end", running.HeldTo(id, 0), end),
+			differs("reassignments", health.Moving, 0))
+	})
+	if r.err == nil {
+		before = r.site().readAll(slices.DeleteFunc(r.t.partitions(), func(l *partitionLog) bool {
+			// The client does not read a topic that has a partition without a leader.
+			info, _ := node.Newest(survivor.running).Topic(l.topic.plan.Name)
+			elsewhere := func(p *catalog.Partition) bool { return !slices.Contains(p.Replicas, int32(survivor.id)) }
+			return l.hasRetention || slices.ContainsFunc(info.Partitions, elsewhere)
+		}))
+	}
+	return survivor, before
+}
+
+// makeSoleVoter does what `millrace recover show` and `recover controllers` do. A power failure may interrupt the first
+// attempt.
+func makeSoleVoter(r *round, b *broker, end int64) {
+	plan := b.options()
+	o := wal.Options{FileSize: plan.WALFileBytes, FirstFileSize: plan.WALFirstBytes, MaxBytes: plan.WALMaxBytes}
+	rewrite := func(h host.Host) error {
+		_, partitions, err := store.ReadOfflinePartitions(h, o)
+		if err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(partitions, func(p store.OfflinePartition) bool { return p.Name == r.name && p.End == end }) {
+			return fmt.Errorf("the directory has %+v, want %s up to offset %d", partitions, r.name, end)
+		}
+		found, err := store.RecoverCatalog(h, o, false)
+		if err != nil || slices.Equal(found.Voters, []int32{int32(b.id)}) {
+			return err
+		}
+		_, err = store.RecoverCatalog(h, o, true)
+		return err
+	}
+	b.running = nil
+	for interrupt, done := r.d.Chance(0.5), false; !done; interrupt = false {
+		b.node.Boot(func(h host.Host) {
+			err := rewrite(h)
+			if b.node.Running() {
+				r.err, done = err, true
+			}
+		})
+		if interrupt {
+			b.node.Arm(sim.CrashPoint{Point: sim.PointWrite, Count: uint64(r.d.Between(1, 12)), How: sim.Power})
+		}
+		for !done && b.node.Running() {
+			r.t.host.Clock.Sleep(10 * time.Millisecond)
+		}
+		b.node.Disarm()
+		b.node.Crash(sim.Power)
+	}
+	if r.err != nil {
+		r.t.failf("procedure %s: recover the controllers: %w", r.kind.name, r.err)
+	}
+}
+
+// acceptLostPartitions previews and accepts the loss. The preview must name the offset after the intact records.
+func acceptLostPartitions(r *round, survivor *broker, intact []batch.Record) {
+	var lost []int32
+	r.step("preview the loss", func() (err error) {
+		lost = nil
+		for _, b := range node.Newest(survivor.running).Brokers.All {
+			if int(b.Node) != survivor.id {
+				lost = append(lost, b.Node)
+			}
+		}
+		q := wire.NewElectLeadersRequest()
+		if q.MillraceRecover, err = json.Marshal(node.AskRecovery{Lost: lost, Offsets: true}); err != nil {
+			return err
+		}
+		return request(r.c, survivor.addr(), q, func(a *wire.ElectLeadersResponse) error {
+			var result node.ToldRecovery
+			if err := json.Unmarshal(a.MillraceTold, &result); err != nil {
+				return err
+			}
+			for _, s := range result.Shards {
+				if i := slices.Index(s.Partitions, r.name+"-0"); i >= 0 && i < len(s.LostFrom) {
+					return mustEqual("the first offset that may be lost", s.LostFrom[i], int64(len(intact)))
+				}
+			}
+			return fmt.Errorf("the report has no offset for %s: %+v", r.name, result)
+		})
+	})
+	r.step("accept the loss", func() error { return requestRecovery(r.t, r.c, lost) })
+}
+
+// replaceVictims starts the lost brokers with empty disks. Those with a peer list come first, because they reject all
+// others until they are in the cluster.
+func replaceVictims(r *round, survivor *broker, victims []*broker) {
+	for _, b := range victims {
+		b.node.ReplaceDisk()
+		b.hasNodeID, b.operatorManaged, b.started = true, true, false
+		b.joins = b.joins || survivor.joins // the founders alone would form a new cluster
+	}
+	for _, joins := range []bool{false, true} {
+		for _, b := range victims {
+			if b.joins == joins {
+				b.lost = ""
+			}
+		}
+		r.step("start the replacements", func() error {
+			r.t.keepRunning(nil)
+			return differs("all are up", all(r.t.liveBrokers(), (*broker).up), true)
+		})
+	}
+	r.atLeader("wait for replication", func(string) error {
+		return differs("in-sync replicas", len(r.c.Topic(r.name).Partitions[0].InSync), 3)
+	})
+}
