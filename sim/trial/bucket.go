@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"millrace/node/host"
+	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/partition/remote"
 	"millrace/sim"
@@ -55,6 +56,8 @@ type object struct {
 	data []byte
 	// listed is the time from which listings show it.
 	listed time.Duration
+	// belowLevelSeven is set if it was written before the upgrade to that feature level had finished.
+	belowLevelSeven bool
 	// batches caches the parsed data; nil until objectStore.holds needs it.
 	batches *segmentBatches
 }
@@ -175,7 +178,7 @@ func (c *bucketClient) Put(name string, data []byte, ifAbsent bool, deadline hos
 	}
 	c.noteDecision(name, data)
 	return c.request(name, deadline, true, func(corrupt bool) error {
-		o := &object{data: data, listed: c.t.world.Now() + c.plan.ListLag}
+		o := &object{data: data, listed: c.t.world.Now() + c.plan.ListLag, belowLevelSeven: !upgradedTo(c.t, level.Seven)}
 		if previous, exists := c.objects.Get(ordered.String(name)); exists {
 			o.listed = previous.listed
 			if ifAbsent && !c.plan.NoConditions {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -119,6 +120,9 @@ func (s *objectStore) leftover(image *catalog.Image, prefix string, needed func(
 	for name, o := range s.under(prefix) {
 		dir, u, _, isPart := remote.ParseObject(name)
 		if isPart && s.predatesUpgrade(image, u) {
+			continue
+		}
+		if o.belowLevelSeven && path.Base(name) == "topic" { // below that level, nothing records a topic's deletion
 			continue
 		}
 		if !needed(name) && !pins[name] && !pins[u.Prefix(dir)] && !s.appearedLate(name, o) {
