@@ -2,6 +2,7 @@ package trial
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -246,10 +247,15 @@ func (b *broker) stop() bool {
 		}
 		t.host.Clock.Sleep(10 * time.Millisecond)
 	}
-	t.host.Clock.Sleep(time.Second) // let tasks that the shutdown woke exit before checking for leaks
-	for _, leak := range b.node.Leaks() {
-		if leak != "task "+watchTask {
-			t.failf("%s: leaked after a graceful shutdown: %s", b.node.Name(), leak)
+	// Tasks that the shutdown woke get a second to exit.
+	for end := t.host.Clock.Now().Add(time.Second); ; {
+		t.host.Clock.Sleep(100 * time.Millisecond)
+		leaks := slices.DeleteFunc(b.node.Leaks(), func(leak string) bool { return leak == "task "+watchTask })
+		if len(leaks) == 0 {
+			break
+		}
+		if t.host.Clock.Now() >= end {
+			t.failf("%s: leaked after a graceful shutdown: %s", b.node.Name(), leaks[0])
 			return false
 		}
 	}

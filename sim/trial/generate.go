@@ -62,7 +62,7 @@ func drawClusterSize(seed uint64, required []string) int {
 	switch percent := d.Below(100); {
 	case percent < 30:
 		return 1
-	case percent < 96:
+	case percent < 97:
 		return 3
 	}
 	return 5

@@ -28,7 +28,7 @@ type idlePeriods struct {
 const backgroundSlowdown = 5
 
 func addIdlePeriods(d *sim.Draws, p *Plan) {
-	p.Lulls = make([]IdlePeriodPlan, d.Between(9, 13))
+	p.Lulls = make([]IdlePeriodPlan, d.Between(3, 9))
 	for i := range p.Lulls {
 		p.Lulls[i] = IdlePeriodPlan{
 			After: int(d.Below(int64(p.Target))), For: time.Duration(d.Skewed(1500, 11500)) * time.Millisecond,
@@ -42,8 +42,8 @@ func addIdlePeriods(d *sim.Draws, p *Plan) {
 	}
 }
 
-// waitOutIdlePeriod starts the next idle period if it is due, sleeps until the current one ends, and reports whether it
-// slept. A consumer group member sleeps for at most a tenth of its session timeout.
+// waitOutIdlePeriod starts the next idle period if it is due, sleeps until the current one or the load ends, and
+// reports whether it slept. A consumer group member sleeps for at most a tenth of its session timeout.
 func (t *trial) waitOutIdlePeriod(a ActorPlan) bool {
 	if len(t.plan.Lulls) == 0 || t.stop {
 		return false
@@ -63,6 +63,8 @@ func (t *trial) waitOutIdlePeriod(a ActorPlan) bool {
 	if rest <= 0 {
 		return false
 	}
-	t.host.Clock.Sleep(rest)
+	for end := now.Add(rest); now < end && !t.stop; now = t.host.Clock.Now() {
+		t.host.Clock.Sleep(min(end.Sub(now), time.Second))
+	}
 	return true
 }

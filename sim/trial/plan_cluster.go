@@ -114,7 +114,7 @@ func (p *Plan) adaptToCluster(seed uint64) {
 		}
 	}
 	b := &p.Broker
-	b.Lanes = int(d.Between(1, 2))
+	b.Lanes = sim.Pick(d, 1, 1, 1, 2) // a second lane doubles the Raft heartbeats, which dominate the cost of a run
 	b.SessionTimeout = time.Duration(d.Skewed(1000, 9000)) * time.Millisecond
 	b.PreferredInterval = time.Duration(d.Skewed(1, 10)) * time.Second
 	b.ScrubInterval = time.Duration(d.Skewed(1000, 20_000)) * time.Millisecond
