@@ -80,6 +80,7 @@ func (o *Options) startHTTP() (*web.Server, error) {
 	s, err := web.Start(web.Config{
 		Listen: o.HTTP.Listen, Optional: o.HTTP.Optional, Open: o.HTTP.Open, Profiles: o.HTTP.Profiles,
 		Registry: o.APIs.Registry, REST: o.APIs.REST, APIs: o.APIs.OnHTTP, Console: o.APIs.Console, Hosts: o.APIs.Hosts, Origins: o.APIs.Origins,
+		PublicURL:  o.APIs.PublicURL,
 		Files:      cmp.Or(o.Files, machine.FileLimit()),
 		Properties: o.Properties, Peers: web.OtherPeers(o.Peers, o.NodeID, o.Properties), Log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)),
 	})

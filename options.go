@@ -101,6 +101,8 @@ type APIs struct {
 	Hosts []string
 	// Origins are the web origins, such as "https://app.example.com", whose pages may call the APIs (CORS).
 	Origins []string
+	// PublicURL is where clients reach the APIs and the console through a reverse proxy, such as "https://example.com/kafka".
+	PublicURL string
 }
 
 // Peer is a broker of a cluster, and the HOST:PORT at which the others reach it.

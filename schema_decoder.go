@@ -13,7 +13,7 @@ import (
 // The cache of a schemaDecoder is emptied when it exceeds one of these limits.
 const (
 	maxDecoderSchemas = 1000
-	maxDecoderBytes   = 8 << 20 // of schema text
+	maxDecoderBytes   = (64 << 20) / schema.ParsedBytesPerByte // of schema text
 )
 
 // schemaDecoder parses schemas for validation on produce. Connections share its results.

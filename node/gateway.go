@@ -1,12 +1,14 @@
 package node
 
 import (
+	"errors"
 	"time"
 
 	"millrace/node/access"
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/internal/security"
+	"millrace/node/level"
 )
 
 // Gateway lets the HTTP server authenticate its clients and act on their behalf, under the broker's ACLs, quotas, connection limits
@@ -55,6 +57,19 @@ func (g Gateway) Unseal(text string) (*Login, bool) {
 // Allowed evaluates the ACLs without auditing.
 func (g Gateway) Allowed(who *access.Who, to access.Operation, on access.Resource, name string) bool {
 	return partsOf(g.b).core.Allows(who, core.On(on, to, name))
+}
+
+// Denied reports whether a deny ACL applies, as opposed to no ACL.
+func (g Gateway) Denied(who *access.Who, to access.Operation, on access.Resource, name string) bool {
+	return partsOf(g.b).core.Denies(who, core.On(on, to, name))
+}
+
+// RequireLevelSeven returns an error while the cluster's feature level is below 7.
+func (g Gateway) RequireLevelSeven() error {
+	if at := partsOf(g.b).core.Store.Catalog().Level(); at < level.Seven {
+		return errors.New(level.Refusal(level.Seven, at))
+	}
+	return nil
 }
 
 // AuditDenial records that a client of the route api lacks a permission.

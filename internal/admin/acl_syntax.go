@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -38,21 +39,38 @@ func parsePattern(text string, literal bool) (pattern, error) {
 	if text == "cluster" {
 		return pattern{access.Cluster, access.Literal, access.ClusterName}, nil
 	}
+	if name, ok := strings.CutPrefix(text, "context:"); ok {
+		return contextPattern(name, literal)
+	}
 	p := pattern{access.Topic, access.Literal, text}
-	if word, name, ok := strings.Cut(text, ":"); ok {
+	if word, name, ok := strings.Cut(text, ":"); ok && !access.IsSubject(p.kind, text) {
 		kind, known := resourceTypes[word]
 		if !known {
-			return p, fmt.Errorf("%s: unknown resource type %q; use a topic name, topic:NAME, group:NAME, transactional-id:NAME, user:NAME or cluster", human.Printable(text), word)
+			return p, fmt.Errorf("%s: unknown resource type %q; use a topic name, topic:NAME, group:NAME, transactional-id:NAME, user:NAME, "+
+				"subject:NAME, context:NAME or cluster", human.Printable(text), word)
 		}
 		p.kind, p.name = kind, name
 	}
-	if p.name == "" {
+	if p.name == "" || text == access.SubjectPrefix {
 		return p, fmt.Errorf("%s: the name is missing", human.Printable(text))
 	}
 	if begin, ok := strings.CutSuffix(p.name, "*"); ok && begin != "" && !literal {
 		p.match, p.name = access.Prefixed, begin
 	}
 	return p, nil
+}
+
+// contextPattern matches a context of the Schema Registry and its subjects, whose names begin with ":.NAME:".
+func contextPattern(name string, literal bool) (pattern, error) {
+	name = strings.TrimPrefix(name, ".")
+	if name == "" || strings.Contains(name, ":") {
+		return pattern{}, errors.New("write a context as in context:.team; for the default context, use subject:NAME or subject:PREFIX*")
+	}
+	name += ":"
+	if !literal {
+		name = strings.TrimSuffix(name, "*:")
+	}
+	return pattern{access.Topic, access.Prefixed, access.SubjectPrefix + ":." + name}, nil
 }
 
 // String is the pattern as parsePattern reads it.
@@ -66,6 +84,9 @@ func (p pattern) String() string {
 			if p.match == access.Prefixed {
 				name += "*"
 			}
+			if access.IsSubject(kind, p.name) {
+				return name
+			}
 			return word + ":" + name
 		}
 	}
@@ -75,7 +96,12 @@ func (p pattern) String() string {
 // describe returns the pattern in prose.
 func (p pattern) describe() string {
 	kind := strings.ReplaceAll(strings.ToLower(p.kind.String()), "_", " ")
+	if access.IsSubject(p.kind, p.name) {
+		kind, p.name = "subject", strings.TrimPrefix(p.name, access.SubjectPrefix)
+	}
 	switch {
+	case p.name == "":
+		return "all subjects"
 	case p.kind == access.Cluster:
 		return "the cluster"
 	case p.match == access.Prefixed:

@@ -6,13 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/schema"
+	"millrace/internal/serde"
 )
 
 // Format is how a key or value is shown.
@@ -55,81 +55,26 @@ type Match struct {
 const (
 	keyPreview   = 120
 	valuePreview = 400
-	// maxUnknownIDs bounds the lookups for binary data that only looks like the wire format.
-	maxUnknownIDs = 100
 )
 
-// Decoder decodes the keys and values of one topic. It is safe for concurrent use, and remembers its lookups.
-type Decoder struct {
-	// Lookup returns the schema with an id, for a key or for a value.
-	Lookup func(ctx context.Context, id int32, key bool) (schema.Schema, error)
-
-	mu      sync.Mutex
-	schemas map[schemaUse]lookedUp
-	unknown int
-}
-
-type schemaUse struct {
-	id  int32
-	key bool
-}
-
-type lookedUp struct {
-	schema schema.Schema
-	err    error
-}
-
-var errUnknownIDs = errors.New("too many unknown schema ids")
-
-func (d *Decoder) schema(ctx context.Context, use schemaUse) (schema.Schema, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	found, ok := d.schemas[use]
-	if ok {
-		return found.schema, found.err
-	}
-	if d.unknown >= maxUnknownIDs {
-		return nil, errUnknownIDs
-	}
-	if found.schema, found.err = d.Lookup(ctx, use.id, use.key); found.err != nil {
-		d.unknown++
-	}
-	if d.schemas == nil {
-		d.schemas = map[schemaUse]lookedUp{}
-	}
-	d.schemas[use] = found
-	return found.schema, found.err
-}
-
-// bySchema converts data in Confluent's wire format to JSON. For other data, id is 0.
-func (d *Decoder) bySchema(ctx context.Context, data []byte, key bool) (text []byte, id int32, _ schema.Type, _ error) {
-	id, payload, ok := schema.Split(data)
-	if !ok || id <= 0 {
-		return nil, 0, "", nil
-	}
-	s, err := d.schema(ctx, schemaUse{id, key})
-	if err != nil {
-		return nil, id, "", err
-	}
-	text, err = s.Decode(payload, schema.Options{})
-	return text, id, s.Type(), err
-}
-
 // Decode returns a key or value with at most limit bytes of text.
-func (d *Decoder) Decode(ctx context.Context, data []byte, key bool, as Format, limit int) Content {
+func Decode(ctx context.Context, d *serde.Decoder, r *kgo.Record, part serde.Part, as Format, limit int) Content {
+	data := part.Of(r)
 	if as != Auto {
 		return Plain(data, as, limit)
 	}
-	text, id, format, err := d.bySchema(ctx, data, key)
-	if id == 0 || err != nil {
+	decoded, err := d.Decode(ctx, r, part, schema.Options{})
+	if err != nil {
 		c := Plain(data, Auto, limit)
-		if err != nil {
-			c.Problem = fmt.Sprintf("it begins with schema id %d, but was not decoded: %v", id, err)
+		if frame := decoded.Frame; frame.InHeader {
+			c.Problem = fmt.Sprintf("its header names schema %v, but it was not decoded: %v", frame.Ref, err)
+		} else if !errors.Is(err, serde.ErrNoSchema) {
+			c.Problem = fmt.Sprintf("it begins with schema id %v, but was not decoded: %v", frame.Ref, err)
 		}
 		return c
 	}
-	c := Plain(text, Text, limit)
-	c.Format, c.Bytes, c.SchemaID = Format(format), len(data), id
+	c := Plain(decoded.JSON, Text, limit)
+	c.Format, c.Bytes, c.SchemaID = Format(decoded.Schema.Type()), len(data), decoded.Schema.ID
 	return c
 }
 
@@ -198,7 +143,7 @@ func (c Content) Indented() string {
 	return out.String()
 }
 
-func (d *Decoder) match(ctx context.Context, r *kgo.Record, as Format) Match {
+func newMatch(ctx context.Context, d *serde.Decoder, r *kgo.Record, as Format) Match {
 	return Match{Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp.UTC(), Headers: len(r.Headers),
-		Key: d.Decode(ctx, r.Key, true, as, keyPreview), Value: d.Decode(ctx, r.Value, false, as, valuePreview)}
+		Key: Decode(ctx, d, r, serde.Key, as, keyPreview), Value: Decode(ctx, d, r, serde.Value, as, valuePreview)}
 }

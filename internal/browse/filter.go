@@ -16,6 +16,9 @@ import (
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/interpreter"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/internal/schema"
+	"millrace/internal/serde"
 )
 
 const (
@@ -116,7 +119,7 @@ func (f *Filter) test(vars *variables, r *kgo.Record) (_ bool, err error) {
 // variables gives a filter the parts of a record, decoding each on first use.
 type variables struct {
 	ctx     context.Context
-	decoder *Decoder
+	decoder *serde.Decoder
 	record  *kgo.Record
 	lazy    bool
 
@@ -134,13 +137,13 @@ func (v *variables) ResolveName(name string) (any, bool) {
 	}
 	switch r := v.record; name {
 	case "key":
-		return once(&v.key, func() ref.Val { return v.decoded(r.Key, true) })
+		return once(&v.key, func() ref.Val { return v.decoded(serde.Key) })
 	case "value":
-		return once(&v.value, func() ref.Val { return v.decoded(r.Value, false) })
+		return once(&v.value, func() ref.Val { return v.decoded(serde.Value) })
 	case "keyText":
-		return once(&v.keyText, func() ref.Val { return v.text(r.Key, true) })
+		return once(&v.keyText, func() ref.Val { return v.text(serde.Key) })
 	case "valueText":
-		return once(&v.valueText, func() ref.Val { return v.text(r.Value, false) })
+		return once(&v.valueText, func() ref.Val { return v.text(serde.Value) })
 	case "headers":
 		return once(&v.headers, v.headerMap)
 	case "partition":
@@ -153,9 +156,10 @@ func (v *variables) ResolveName(name string) (any, bool) {
 	return nil, false
 }
 
-func (v *variables) decoded(data []byte, key bool) ref.Val {
-	text, id, _, err := v.decoder.bySchema(v.ctx, data, key)
-	if id == 0 || err != nil {
+func (v *variables) decoded(part serde.Part) ref.Val {
+	decoded, err := v.decoder.Decode(v.ctx, v.record, part, schema.Options{})
+	data, text := part.Of(v.record), decoded.JSON
+	if err != nil {
 		if text = data; !structured(data) {
 			return scalar(data)
 		}
@@ -169,11 +173,11 @@ func (v *variables) decoded(data []byte, key bool) ref.Val {
 	return scalar(data)
 }
 
-func (v *variables) text(data []byte, key bool) ref.Val {
-	if text, id, _, err := v.decoder.bySchema(v.ctx, data, key); id != 0 && err == nil {
-		data = text
+func (v *variables) text(part serde.Part) ref.Val {
+	if decoded, err := v.decoder.Decode(v.ctx, v.record, part, schema.Options{}); err == nil {
+		return types.String(decoded.JSON)
 	}
-	return types.String(data)
+	return types.String(part.Of(v.record))
 }
 
 // headerMap has the last header of each name.

@@ -12,6 +12,8 @@ import (
 	"cel.dev/cel-go/common/types/traits"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"pgregory.net/rapid"
+
+	"millrace/internal/serde"
 )
 
 func evaluate(t *testing.T, filter string, r *kgo.Record) (bool, error) {
@@ -20,7 +22,7 @@ func evaluate(t *testing.T, filter string, r *kgo.Record) (bool, error) {
 	if err != nil {
 		t.Fatalf("%s: got %v, want no error", filter, err)
 	}
-	return f.test(&variables{ctx: t.Context(), decoder: &Decoder{}}, r)
+	return f.test(&variables{ctx: t.Context(), decoder: &serde.Decoder{}}, r)
 }
 
 func TestFilter(t *testing.T) {

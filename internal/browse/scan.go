@@ -203,7 +203,7 @@ func (s *Search) examine(ctx context.Context, c *scan, f fetched, keep int) (o o
 		if c.next, c.scanned = r.Offset+1, c.scanned+1; !matched {
 			continue
 		}
-		m := s.decoder.match(ctx, r, s.Format)
+		m := newMatch(ctx, s.decoder, r, s.Format)
 		m.after = c.scanned - 1
 		switch c.found = append(c.found, m); {
 		case !s.backward() && len(c.found) == keep:

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/admin"
+	"millrace/internal/serde"
 )
 
 // Start says where a search begins.
@@ -99,7 +100,7 @@ const slotWait = 2 * time.Second
 type Search struct {
 	Query
 	source  source
-	decoder *Decoder
+	decoder *serde.Decoder
 	slots   Slots
 	scans   []*scan
 	// unlisted are the partitions whose offsets are unknown.
@@ -113,7 +114,7 @@ type Search struct {
 }
 
 // Open determines the offsets to search. The client must stay open while the search is used.
-func Open(ctx context.Context, client *kgo.Client, d *Decoder, slots Slots, q Query) (*Search, error) {
+func Open(ctx context.Context, client *kgo.Client, d *serde.Decoder, slots Slots, q Query) (*Search, error) {
 	s := &Search{Query: q, decoder: d, slots: slots}
 	s.source = source{client: client, topic: q.Topic, committed: q.Committed, decompressor: kgo.DefaultDecompressor()}
 	if q.Cursor != nil {

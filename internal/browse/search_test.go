@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/browse"
+	"millrace/internal/serde"
 	"millrace/internal/web/webtest"
 )
 
@@ -43,7 +44,7 @@ func number(m browse.Match) int { return int(m.Offset)*3 + int(m.Partition) }
 func pages(t testing.TB, k *kgo.Client, q browse.Query, b browse.Budget) (found []int, last browse.Update, runs int) {
 	t.Helper()
 	for q.Topic = "t"; last.State != browse.Complete; runs++ {
-		err := must(browse.Open(t.Context(), k, &browse.Decoder{}, browse.NewSlots(), q)).Run(t.Context(), b, func(u browse.Update) error {
+		err := must(browse.Open(t.Context(), k, &serde.Decoder{}, browse.NewSlots(), q)).Run(t.Context(), b, func(u browse.Update) error {
 			for _, m := range u.Matches {
 				found = append(found, number(m))
 			}
@@ -102,7 +103,7 @@ func TestSearch(t *testing.T) {
 	slots := browse.NewSlots()
 	slots <- struct{}{}
 	slots <- struct{}{}
-	third := must(browse.Open(t.Context(), k, &browse.Decoder{}, slots, browse.Query{Topic: "t", Start: browse.Oldest, Key: []byte("7")}))
+	third := must(browse.Open(t.Context(), k, &serde.Decoder{}, slots, browse.Query{Topic: "t", Start: browse.Oldest, Key: []byte("7")}))
 	if err := third.Run(t.Context(), b, nil); !errors.Is(err, browse.ErrBusy) {
 		t.Errorf("got %v for a third search, want %v", err, browse.ErrBusy)
 	}
@@ -126,7 +127,7 @@ func TestGapsAndFollow(t *testing.T) {
 	}
 
 	// Records are deleted between opening a search and running it.
-	s := must(browse.Open(t.Context(), k, &browse.Decoder{}, nil, browse.Query{Topic: "t", Start: browse.Newest, Partitions: []int32{0}}))
+	s := must(browse.Open(t.Context(), k, &serde.Decoder{}, nil, browse.Query{Topic: "t", Start: browse.Newest, Partitions: []int32{0}}))
 	before := kadm.Offsets{}
 	before.AddOffset("t", 0, 2, -1)
 	must(c.Kadm().DeleteRecords(t.Context(), before))
@@ -135,7 +136,7 @@ func TestGapsAndFollow(t *testing.T) {
 		t.Errorf("got %v, %v, want the aborted record only", got, err)
 	}
 
-	s = must(browse.Open(t.Context(), k, &browse.Decoder{}, nil, browse.Query{Topic: "t", Start: browse.End}))
+	s = must(browse.Open(t.Context(), k, &serde.Decoder{}, nil, browse.Query{Topic: "t", Start: browse.End}))
 	produce(t, k, time.Now(), 12, 112)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

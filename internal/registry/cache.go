@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	// maxCachedBytes limits the texts of the cached schemas. A parsed schema takes a small multiple of its text.
-	maxCachedBytes = 8 << 20
+	// maxCachedBytes limits the texts of the cached schemas.
+	maxCachedBytes = (64 << 20) / schema.ParsedBytesPerByte
 	// entryBytes is the least that a cached schema counts for.
-	entryBytes = 2 << 10
+	entryBytes = 512
 )
 
 type digest = [sha256.Size]byte
@@ -25,7 +25,7 @@ type cache struct {
 	mu     sync.RWMutex
 	parsed map[*schemas.Schema]cached
 	bytes  int
-	// identities outlive parsed, since each registration compares a new schema with all stored ones.
+	// identities outlive parsed, since a lookup compares a schema with all versions of its subject.
 	identities map[*schemas.Schema]digest
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"strings"
 
 	"millrace/internal/schema"
@@ -20,18 +19,30 @@ type Registration struct {
 	Text              string
 	References        []schemas.Reference
 	Metadata, RuleSet schemas.Document
-	// ID and Version are requested if they are positive.
+	// ID and Version are as in schemas.Candidate.
 	ID, Version int32
 	Normalize   bool
+	// GUID is that of an imported schema in its source, or zero.
+	GUID schemas.GUID
+	// Details adds the earlier version and the level to the reasons for an incompatibility.
+	Details bool
+}
+
+// verbatim returns the registration as a candidate that only its exact text matches.
+func (r Registration) verbatim() schemas.Candidate {
+	return schemas.Candidate{ID: r.ID, Version: r.Version, GUID: r.GUID, Content: schemas.Content{
+		Type: string(cmp.Or(r.Type, schema.Avro)), Text: r.Text, References: r.References, Metadata: r.Metadata, RuleSet: r.RuleSet,
+	}}
 }
 
 // candidate parses a registration. A lenient one may be a schema that only an earlier registry would have accepted.
 func (s *Service) candidate(m *schemas.Image, subject string, r Registration, lenient bool) (c schemas.Candidate, parsed schema.Schema, err error) {
-	c.Content = schemas.Content{Type: string(cmp.Or(r.Type, schema.Avro)), Text: r.Text, References: r.References, Metadata: r.Metadata, RuleSet: r.RuleSet}
-	c.ID, c.Version = r.ID, r.Version
+	c = r.verbatim()
+	config := m.Config(subject)
+	lenient = lenient || config.ValidateNewSchemas != nil && !*config.ValidateNewSchemas
 	if r.Text == "" {
 		latest, err := m.Version(subject, Latest, false)
-		if err != nil || r.Metadata+r.RuleSet == "" {
+		if err != nil || r.Metadata+r.RuleSet == "" && r.Version == 0 {
 			return c, nil, refuse(schemas.InvalidSchema, "Empty schema")
 		}
 		c.Type, c.Text, c.References, lenient = latest.Type, latest.Text, latest.References, true
@@ -39,32 +50,47 @@ func (s *Service) candidate(m *schemas.Image, subject string, r Registration, le
 	if c.References, err = m.Pin(schemas.ContextOf(subject), c.References, lenient); err != nil {
 		return c, nil, err
 	}
-	src, _, err := source(m, schemas.ContextOf(subject), c.Content, lenient)
-	if err != nil {
+	if parsed, err = s.parseNew(m, subject, c.Content, lenient); err != nil {
 		return c, nil, err
 	}
-	parsed, err = formats.Parse(schema.Type(c.Type), src)
+	// Normalization changes the indexes of messages that follow a declared map entry. Only a client that asks for it with a text, as
+	// Java's does, counts accordingly. One that sends a descriptor, or knows nothing of the config, does not.
+	normalize := r.Normalize || r.ID <= 0 && isSet(config.Normalize)
+	if schema.CountsMapEntries(parsed) {
+		normalize = r.Normalize && storable(c.Content)
+	}
+	switch {
+	case normalize:
+		c.Text = parsed.Normalized()
+		if parsed, err = s.parseNew(m, subject, c.Content, true); err != nil {
+			return c, nil, err
+		}
+	case r.ID <= 0 || !storable(c.Content): // an import keeps its text
+		c.Text = parsed.Canonical()
+	}
+	c.Same, c.Inlines = s.same(m, subject, parsed, normalize), s.inlines(m, parsed, normalize)
+	c.Check = s.checker(m, parsed, asRefusal, r.Details)
+	return c, parsed, nil
+}
+
+func isSet(flag *bool) bool { return flag != nil && *flag }
+
+func (s *Service) parseNew(m *schemas.Image, subject string, c schemas.Content, lenient bool) (schema.Schema, error) {
+	src, _, err := source(m, schemas.ContextOf(subject), c, lenient)
+	if err != nil {
+		return nil, err
+	}
+	parsed, err := formats.Parse(schema.Type(c.Type), src)
 	if err != nil && !lenient && schema.Type(c.Type) == schema.Avro && s.predatesChecks(m, subject) {
 		src.Stored = true
 		parsed, err = formats.Parse(schema.Avro, src)
 	}
 	if errors.Is(err, schema.ErrTooLarge) {
-		return c, nil, refuse(schemas.SchemaTooLarge, "Schema is too large: %v", err)
+		return nil, refuse(schemas.SchemaTooLarge, "Schema is too large: %v", err)
 	} else if err != nil {
-		return c, nil, refuse(schemas.InvalidSchema, "Invalid %.20s schema. Error: %v", c.Type, err)
+		return nil, refuse(schemas.InvalidSchema, "Invalid %.20s schema. Error: %v", c.Type, err)
 	}
-	identity := identityOf(parsed)
-	c.Same = func(stored *schemas.Schema) bool { return s.cache.identity(m, stored) == identity }
-	switch config := m.Config(subject); {
-	case r.ID > 0 && storable(c.Content): // an import keeps its text
-	case r.Normalize || config.Normalize != nil && *config.Normalize:
-		c.Text = parsed.Normalized()
-		c.Same = s.sameNormalized(m, subject, c.Text, c.Same)
-	default:
-		c.Text = parsed.Canonical()
-	}
-	c.Check = s.checker(m, parsed, asRefusal)
-	return c, parsed, nil
+	return parsed, nil
 }
 
 // predatesChecks reports whether a subject's latest version is an Avro schema with names or defaults that only an earlier registry
@@ -93,64 +119,37 @@ func storable(c schemas.Content) bool {
 	return json.Valid([]byte(c.Text))
 }
 
-// sameNormalized also matches those versions of the subject that were registered without normalization.
-func (s *Service) sameNormalized(m *schemas.Image, subject, text string, same func(*schemas.Schema) bool) func(*schemas.Schema) bool {
+// same implements Candidate.Same. A normalized schema also matches the subject's versions that were registered without
+// normalization, if their records have the same bytes.
+func (s *Service) same(m *schemas.Image, subject string, next schema.Schema, normalized bool) func(*schemas.Schema) bool {
+	identity := identityOf(next)
 	return func(stored *schemas.Schema) bool {
-		if m.VersionByID(subject, stored.ID) == nil {
-			return same(stored)
+		if s.cache.identity(m, stored) == identity {
+			return true
+		}
+		if !normalized || m.VersionByID(subject, stored.ID) == nil {
+			return false
 		}
 		parsed, err := s.cache.parse(m, stored)
-		return err == nil && parsed.Normalized() == text
+		return err == nil && !schema.CountsMapEntries(parsed) && parsed.Normalized() == next.Normalized()
 	}
 }
 
-// checker returns the comparison of a new schema with an earlier version.
-func (s *Service) checker(m *schemas.Image, next schema.Schema, word wording) func(schemas.Level, *schemas.Version) []string {
-	return func(level schemas.Level, v *schemas.Version) (reasons []string) {
-		if level == schemas.None {
-			return nil
-		}
-		if schema.Type(v.Type) != next.Type() {
-			return []string{fmt.Sprintf("the new schema is of type %s, and version %d is of type %s", next.Type(), v.Number, v.Type)}
-		}
-		earlier, err := s.cache.parse(m, v.Schema)
+// inlines implements Candidate.Inlines. A class that was generated from an Avro schema has the referenced types written out.
+func (s *Service) inlines(m *schemas.Image, next schema.Schema, normalized bool) func(*schemas.Schema) bool {
+	if next.Type() != schema.Avro {
+		return nil
+	}
+	return func(stored *schemas.Schema) bool {
+		parsed, err := s.cache.parse(m, stored)
 		if err != nil {
-			return []string{unparsable(v.Schema, err) + "; delete that version, or set the level NONE"}
+			return false
 		}
-		add := func(direction string, found []schema.Incompatibility) {
-			for _, i := range found {
-				reasons = append(reasons, word(direction, v.Number, i))
-			}
+		resolved, _ := parsed.Format("resolved")
+		if !normalized {
+			return resolved == next.Canonical()
 		}
-		if level.Backward() {
-			add("backward", next.CanRead(earlier))
-		}
-		if level.Forward() {
-			add("forward", earlier.CanRead(next))
-		}
-		return reasons
+		parsed, err = formats.Parse(schema.Avro, schema.Source{Text: resolved, Stored: true})
+		return err == nil && parsed.Normalized() == next.Normalized()
 	}
-}
-
-// wording puts an incompatibility into words.
-type wording func(direction string, version int32, i schema.Incompatibility) string
-
-// asSummary is the wording of other registries, unless that is only a name.
-func asSummary(_ string, _ int32, i schema.Incompatibility) string {
-	if strings.Contains(i.Summary, " ") {
-		return i.Summary
-	}
-	return i.Message
-}
-
-func asDetail(direction string, version int32, i schema.Incompatibility) string {
-	return fmt.Sprintf("not %s compatible with version %d: %s at %s: %s", direction, version, i.Kind, i.Path, i.Message)
-}
-
-// asRefusal is detailed, except for a renamed top-level type, of which the summary says everything.
-func asRefusal(direction string, version int32, i schema.Incompatibility) string {
-	if i.Path == "/name" && i.Summary != "" {
-		return i.Summary
-	}
-	return asDetail(direction, version, i)
 }

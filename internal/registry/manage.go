@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
+	"strings"
 
 	"millrace/node/access"
 	"millrace/node/schemas"
@@ -21,17 +23,17 @@ func (s *Service) manage(ctx context.Context, a Authorizer, need permission, wha
 	return err
 }
 
-func deletion(subject string, permanent bool) (need permission, verb string) {
+func deletion(a Authorizer, subject string, permanent bool) (need permission, verb string) {
 	if permanent {
-		return onCluster(access.Alter), "permanently delete"
+		return onSubject(a, access.Delete, subject), "permanently delete"
 	}
-	return onSubject(access.Write, subject), "soft-delete"
+	return onSubject(a, access.Write, subject), "soft-delete"
 }
 
 // DeleteSubject deletes all versions of a subject, and returns their numbers.
 func (s *Service) DeleteSubject(ctx context.Context, a Authorizer, subject string, permanent bool) (versions []int32, err error) {
 	subject = s.latest(ctx).Target(schemas.Canonical(subject))
-	need, verb := deletion(subject, permanent)
+	need, verb := deletion(a, subject, permanent)
 	err = s.manage(ctx, a, need, fmt.Sprintf("%s subject %q", verb, subject), func(m *schemas.Image) (records []schemas.Record, err error) {
 		versions, records, err = m.DeleteSubject(subject, permanent)
 		return records, err
@@ -42,7 +44,7 @@ func (s *Service) DeleteSubject(ctx context.Context, a Authorizer, subject strin
 // DeleteVersion deletes a version, or the Latest, and returns its number.
 func (s *Service) DeleteVersion(ctx context.Context, a Authorizer, subject string, version int32, permanent bool) (number int32, err error) {
 	subject = s.latest(ctx).Target(schemas.Canonical(subject))
-	need, verb := deletion(subject, permanent)
+	need, verb := deletion(a, subject, permanent)
 	if err := need.require(a); err != nil {
 		return 0, err
 	}
@@ -58,7 +60,8 @@ func (s *Service) DeleteVersion(ctx context.Context, a Authorizer, subject strin
 
 // DeleteContext removes an empty context.
 func (s *Service) DeleteContext(ctx context.Context, a Authorizer, name string) error {
-	return s.manage(ctx, a, onCluster(access.Alter), fmt.Sprintf("delete schema context %q", name), func(m *schemas.Image) ([]schemas.Record, error) {
+	need := onSubject(a, access.Delete, schemas.Qualify(name, ""))
+	return s.manage(ctx, a, need, fmt.Sprintf("delete schema context %q", name), func(m *schemas.Image) ([]schemas.Record, error) {
 		return m.DeleteContext(name)
 	})
 }
@@ -67,7 +70,7 @@ func (s *Service) DeleteContext(ctx context.Context, a Authorizer, name string) 
 // or context must have its own.
 func (s *Service) Config(ctx context.Context, a Authorizer, scope string, inherit bool) (schemas.Config, error) {
 	scope = schemas.Canonical(scope)
-	if err := onSubject(access.Describe, scope).require(a); err != nil {
+	if err := onSubject(a, access.Describe, scope).require(a); err != nil {
 		return schemas.Config{}, err
 	}
 	m := s.latest(ctx)
@@ -80,21 +83,42 @@ func (s *Service) Config(ctx context.Context, a Authorizer, scope string, inheri
 	return schemas.Config{}, refuse(schemas.ConfigNotFound, "Subject '%s' does not have subject-level compatibility configured", scope)
 }
 
-// SetConfig changes the settings that are set in c.
-func (s *Service) SetConfig(ctx context.Context, a Authorizer, scope string, c schemas.Config) error {
+// SetConfig changes the settings that are set in c, and removes those whose JSON names are in unset.
+func (s *Service) SetConfig(ctx context.Context, a Authorizer, scope string, c schemas.Config, unset ...string) error {
 	text, err := json.Marshal(c)
 	if err != nil {
 		return public(err)
 	}
-	return s.manage(ctx, a, onCluster(access.Alter), fmt.Sprintf("set schema config of %q to %.300s", scope, text), func(m *schemas.Image) ([]schemas.Record, error) {
-		return m.SetConfig(schemas.Canonical(scope), c)
+	scope = schemas.Canonical(scope)
+	what := fmt.Sprintf("set schema config of %q to %.300s", scope, text)
+	if len(unset) > 0 {
+		what += fmt.Sprintf(" without %.300s", strings.Join(unset, ", "))
+	}
+	return s.manage(ctx, a, onSubject(a, access.AlterConfigs, scope), what, func(m *schemas.Image) ([]schemas.Record, error) {
+		return s.updateConfig(m, scope, c, unset)
 	})
+}
+
+func (s *Service) updateConfig(m *schemas.Image, scope string, c schemas.Config, unset []string) ([]schemas.Record, error) {
+	if err := s.options.RequireLevelSeven(); err != nil {
+		// Brokers of level 6 would ignore these settings. They behave as the defaults say, so those need not be written.
+		skipsValidation := c.ValidateNewSchemas != nil && !*c.ValidateNewSchemas
+		if scope == schemas.GlobalScope || c.Policy == schemas.Lenient || isSet(c.ValidateFields) || skipsValidation {
+			return nil, refuse(schemas.NotPermitted, "%v", err)
+		}
+		if c.Policy == schemas.Strict || c.ValidateFields != nil || c.ValidateNewSchemas != nil {
+			c.Policy, c.ValidateFields, c.ValidateNewSchemas = strings.TrimPrefix(c.Policy, schemas.Strict), nil, nil
+			unset = slices.Concat(unset, []string{"compatibilityPolicy", "validateFields", "validateNewSchemas"})
+		}
+	}
+	return m.UpdateConfig(scope, c, unset)
 }
 
 // DeleteConfig removes a scope's own settings. It returns them, and the level that is then in effect.
 func (s *Service) DeleteConfig(ctx context.Context, a Authorizer, scope string) (old schemas.Config, now schemas.Level, err error) {
 	scope = schemas.Canonical(scope)
-	err = s.manage(ctx, a, onCluster(access.Alter), fmt.Sprintf("delete schema config of %q", scope), func(m *schemas.Image) (records []schemas.Record, err error) {
+	need := onSubject(a, access.AlterConfigs, scope)
+	err = s.manage(ctx, a, need, fmt.Sprintf("delete schema config of %q", scope), func(m *schemas.Image) (records []schemas.Record, err error) {
 		old, records, err = m.DeleteConfig(scope)
 		return records, err
 	})
@@ -104,7 +128,7 @@ func (s *Service) DeleteConfig(ctx context.Context, a Authorizer, scope string) 
 // Mode returns the mode of a scope. Unless inherit is set, a subject or context must have its own.
 func (s *Service) Mode(ctx context.Context, a Authorizer, scope string, inherit bool) (schemas.Mode, error) {
 	scope = schemas.Canonical(scope)
-	if err := onSubject(access.Describe, scope).require(a); err != nil {
+	if err := onSubject(a, access.Describe, scope).require(a); err != nil {
 		return "", err
 	}
 	m := s.latest(ctx)
@@ -116,16 +140,36 @@ func (s *Service) Mode(ctx context.Context, a Authorizer, scope string, inherit 
 
 // SetMode sets the mode of a scope.
 func (s *Service) SetMode(ctx context.Context, a Authorizer, scope string, mode schemas.Mode, force bool) error {
-	return s.manage(ctx, a, onCluster(access.Alter), fmt.Sprintf("set schema mode of %q to %s", scope, mode), func(m *schemas.Image) ([]schemas.Record, error) {
-		return m.SetMode(schemas.Canonical(scope), mode, force)
+	scope = schemas.Canonical(scope)
+	what := fmt.Sprintf("set schema mode of %q to %s", scope, mode)
+	return s.manage(ctx, a, onMode(a, scope, mode), what, func(m *schemas.Image) ([]schemas.Record, error) {
+		if err := s.options.RequireLevelSeven(); err != nil && scope == schemas.GlobalScope {
+			return nil, refuse(schemas.NotPermitted, "%v", err)
+		}
+		return m.SetMode(scope, mode, force)
 	})
 }
 
-// DeleteMode removes a scope's own mode, and returns it.
-func (s *Service) DeleteMode(ctx context.Context, a Authorizer, scope string) (old schemas.Mode, err error) {
-	err = s.manage(ctx, a, onCluster(access.Alter), fmt.Sprintf("delete schema mode of %q", scope), func(m *schemas.Image) (records []schemas.Record, err error) {
-		old, records, err = m.DeleteMode(schemas.Canonical(scope))
-		return records, err
+// DeleteMode removes a scope's own mode, and returns it. With recursive, it need not have one, and a context's subjects lose theirs.
+func (s *Service) DeleteMode(ctx context.Context, a Authorizer, scope string, recursive bool) (old schemas.Mode, err error) {
+	scope = schemas.Canonical(scope)
+	what := fmt.Sprintf("delete schema mode of %q", scope)
+	if recursive {
+		what += " and of its subjects"
+	}
+	err = s.manage(ctx, a, onSubject(a, access.Alter, scope), what, func(m *schemas.Image) (records []schemas.Record, err error) {
+		old, records, err = m.DeleteMode(scope)
+		if !recursive {
+			return records, err
+		}
+		for _, subject := range m.SubjectsWithMode(scope) {
+			if err := onSubject(a, access.Alter, subject).require(a); err != nil {
+				return nil, err
+			}
+			_, tombstones, _ := m.DeleteMode(subject) // it has one
+			records = append(records, tombstones...)
+		}
+		return records, nil
 	})
 	return old, err
 }

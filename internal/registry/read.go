@@ -13,7 +13,7 @@ import (
 // Latest selects the highest version of a subject.
 const Latest = schemas.Latest
 
-// Registered is a stored schema. Subject and Version are zero if it was found by its id.
+// Registered is a stored schema. Subject and Version are zero if it was found by its id alone.
 type Registered struct {
 	Subject           string
 	Version, ID       int32
@@ -26,55 +26,31 @@ type Registered struct {
 	// Offset orders versions by the time of their registration.
 	Offset int64
 
-	stored *schemas.Schema
+	// Timestamp is that time in Unix milliseconds, or 0.
+	Timestamp int64
+	// Aliases are those that Filter.Aliases has matched.
+	Aliases []string
+	stored  *schemas.Schema
 }
 
-func ofSchema(s *schemas.Schema) Registered {
-	return Registered{ID: s.ID, GUID: s.GUID, Type: schema.Type(s.Type), Text: s.Text, References: s.References,
-		Metadata: s.Metadata, RuleSet: s.RuleSet, stored: s}
+func (s *Service) ofSchema(stored *schemas.Schema) Registered {
+	r := Registered{ID: stored.ID, GUID: stored.GUID, Type: schema.Type(stored.Type), Text: stored.Text, References: stored.References,
+		Metadata: stored.Metadata, RuleSet: stored.RuleSet, stored: stored}
+	if former := stored.LevelSixGUID(); former != r.GUID && s.options.RequireLevelSeven() != nil {
+		r.GUID = former // every broker must resolve what a producer is told
+	}
+	return r
 }
 
-func ofVersion(v *schemas.Version) Registered {
-	r := ofSchema(v.Schema)
+func (s *Service) ofVersion(v *schemas.Version) Registered {
+	r := s.ofSchema(v.Schema)
 	r.Subject, r.Version, r.Deleted, r.Offset = v.Subject, v.Number, v.Deleted, v.Offset
+	r.Timestamp = v.Timestamp
 	return r
 }
 
 // Context is the context to which the schema's id belongs.
 func (r Registered) Context() string { return r.stored.Context }
-
-// ByID returns the schema with an id. The subject selects the context, and may be "".
-func (s *Service) ByID(ctx context.Context, id int32, subject string) (Registered, error) {
-	subject = schemas.Canonical(subject)
-	found := s.store().Local().Find(subject, id)
-	if found == nil {
-		found = s.latest(ctx).Find(subject, id)
-	}
-	if found == nil {
-		return Registered{}, public(schemas.NoSchema())
-	}
-	return ofSchema(found), nil
-}
-
-// ByGUID returns the schemas with a GUID: at least one.
-func (s *Service) ByGUID(ctx context.Context, guid schemas.GUID) (list []Registered, err error) {
-	for _, found := range s.latest(ctx).WithGUID(guid) {
-		list = append(list, ofSchema(found))
-	}
-	if list == nil {
-		return nil, public(schemas.NoSchema())
-	}
-	return list, nil
-}
-
-// Parsed is like ByID, and parses the schema. The result is cached.
-func (s *Service) Parsed(ctx context.Context, id int32, subject string) (schema.Schema, error) {
-	r, err := s.ByID(ctx, id, subject)
-	if err != nil {
-		return nil, err
-	}
-	return s.Parse(r)
-}
 
 // Parse parses a schema that the service has returned. The result is cached.
 func (s *Service) Parse(r Registered) (schema.Schema, error) {
@@ -90,21 +66,6 @@ func (s *Service) HighestID(ctx context.Context, schemaContext string) int32 {
 	return s.latest(ctx).HighestID(schemaContext)
 }
 
-// Uses returns the versions that have an id, and that the user may describe.
-func (s *Service) Uses(ctx context.Context, a Authorizer, id int32, subject string, deleted bool) (list []Registered, err error) {
-	m := s.latest(ctx)
-	found := m.Find(schemas.Canonical(subject), id)
-	if found == nil {
-		return nil, public(schemas.NoSchema())
-	}
-	for v := range m.Uses(found) {
-		if (deleted || !v.Deleted) && visible(a, v.Subject) {
-			list = append(list, ofVersion(v))
-		}
-	}
-	return list, nil
-}
-
 // Filter selects versions.
 type Filter struct {
 	// Prefix is the beginning of the subjects, in the default context unless it names one. ":*:" names all contexts.
@@ -112,6 +73,19 @@ type Filter struct {
 	// Deleted includes soft-deleted versions.
 	Deleted    bool
 	LatestOnly bool
+	// RuleType, if not empty, selects the versions that have a rule of that type.
+	RuleType string
+	// Aliases includes the subjects of which an alias has the prefix.
+	Aliases bool
+}
+
+func (f Filter) matches(subject string) bool {
+	if start, everywhere := strings.CutPrefix(f.Prefix, AllContexts); everywhere {
+		_, name := schemas.Split(subject)
+		return strings.HasPrefix(name, start)
+	}
+	prefix := schemas.Canonical(f.Prefix)
+	return strings.HasPrefix(subject, prefix) && schemas.ContextOf(subject) == schemas.ContextOf(prefix)
 }
 
 // AllContexts is the Filter.Prefix that matches every subject.
@@ -119,42 +93,72 @@ const AllContexts = ":*:"
 
 // List returns the versions that the user may describe, by subject and version.
 func (s *Service) List(ctx context.Context, a Authorizer, f Filter) (list []Registered) {
-	name, everywhere := strings.CutPrefix(f.Prefix, AllContexts)
-	prefix := schemas.Canonical(f.Prefix)
-	if everywhere {
+	m, prefix := s.latest(ctx), schemas.Canonical(f.Prefix)
+	if f.Aliases || strings.HasPrefix(f.Prefix, AllContexts) {
 		prefix = ""
 	}
-	for v := range s.latest(ctx).WithPrefix(prefix) {
-		_, its := schemas.Split(v.Subject)
-		matches := everywhere && strings.HasPrefix(its, name) || !everywhere && v.Context == schemas.ContextOf(prefix)
-		if !matches || v.Deleted && !f.Deleted || !visible(a, v.Subject) {
+	aliases := map[string][]string{}
+	for alias, target := range m.Aliases {
+		if f.Aliases && f.matches(alias) {
+			aliases[target] = append(aliases[target], alias)
+		}
+	}
+	for v := range m.WithPrefix(prefix) {
+		if !f.matches(v.Subject) && aliases[v.Subject] == nil || v.Deleted && !f.Deleted || !visible(a, v.Subject) {
 			continue
 		}
 		if f.LatestOnly && len(list) > 0 && list[len(list)-1].Subject == v.Subject {
 			list = list[:len(list)-1]
 		}
-		list = append(list, ofVersion(v))
+		r := s.ofVersion(v)
+		r.Aliases = aliases[v.Subject]
+		list = append(list, r)
 	}
-	return list
+	return slices.DeleteFunc(list, func(r Registered) bool { return f.RuleType != "" && !r.RuleSet.HasRuleType(f.RuleType) })
 }
 
 // Subjects returns the subjects of all contexts that the user may describe.
 func (s *Service) Subjects(ctx context.Context, a Authorizer, deleted bool) []string {
 	names := []string{}
-	for _, r := range s.List(ctx, a, Filter{AllContexts, deleted, true}) {
+	for _, r := range s.List(ctx, a, Filter{Prefix: AllContexts, Deleted: deleted, LatestOnly: true}) {
 		names = append(names, r.Subject)
 	}
 	return names
 }
 
-// Contexts returns the names of the contexts.
-func (s *Service) Contexts(ctx context.Context) []string { return s.latest(ctx).Contexts() }
+// Contexts returns the default context, and those that the user may describe, or of which the user may describe a subject.
+func (s *Service) Contexts(ctx context.Context, a Authorizer) []string {
+	m := s.latest(ctx)
+	return slices.DeleteFunc(m.Contexts(), func(name string) bool {
+		scope := schemas.Qualify(name, "")
+		if scope == "" || visible(a, scope) {
+			return false
+		}
+		for v := range m.WithPrefix(scope) {
+			if visible(a, v.Subject) {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// Namesakes returns the subjects of other contexts that a client may mean by a subject that the default context has never had.
+func (s *Service) Namesakes(subject string) []string {
+	m := s.store().Local()
+	absent := func(subject string) bool { return len(m.Versions(subject, true)) == 0 }
+	subject = m.Target(subject)
+	if !absent(subject) {
+		return nil
+	}
+	return slices.DeleteFunc(m.Namesakes(subject), absent)
+}
 
 // describe returns the latest image and the subject that a name stands for, if the user may describe it.
 func (s *Service) describe(ctx context.Context, a Authorizer, name string) (*schemas.Image, string, error) {
 	m := s.latest(ctx)
 	subject := m.Target(schemas.Canonical(name))
-	return m, subject, onSubject(access.Describe, subject).require(a)
+	return m, subject, onSubject(a, access.Describe, subject).require(a)
 }
 
 // Versions returns a subject's versions in ascending order: at least one.
@@ -164,7 +168,7 @@ func (s *Service) Versions(ctx context.Context, a Authorizer, subject string, de
 		return nil, err
 	}
 	for _, v := range m.Versions(subject, deleted) {
-		list = append(list, ofVersion(v))
+		list = append(list, s.ofVersion(v))
 	}
 	if list == nil {
 		return nil, public(schemas.NoSubject(subject))
@@ -181,16 +185,14 @@ func (s *Service) Version(ctx context.Context, a Authorizer, subject string, ver
 func (s *Service) FindVersion(ctx context.Context, a Authorizer, subject string, version int32, deleted bool) (Registered, error) {
 	m := s.latest(ctx)
 	subject = m.Target(schemas.Canonical(subject))
-	v, err := m.Version(subject, version, deleted)
-	if err != nil || version == Latest || !readable(a, m, v) {
-		if denied := onSubject(access.Describe, subject).require(a); denied != nil {
-			return Registered{}, denied
-		}
+	if err := requireVersion(a, m, subject, version); err != nil {
+		return Registered{}, err
 	}
+	v, err := m.Version(subject, version, deleted)
 	if err != nil {
 		return Registered{}, public(err)
 	}
-	return ofVersion(v), nil
+	return s.ofVersion(v), nil
 }
 
 // ReferencedBy returns the ids of the schemas that refer to a version and are not deleted.

@@ -2,6 +2,8 @@ package registry
 
 import (
 	"context"
+	"strings"
+	"time"
 
 	"millrace/node/access"
 	"millrace/node/schemas"
@@ -11,7 +13,13 @@ import (
 func (s *Service) Register(ctx context.Context, a Authorizer, subject string, r Registration) (Registered, error) {
 	m := s.latest(ctx)
 	subject = m.Target(schemas.Canonical(subject))
-	need := onSubject(access.Write, subject)
+	need := onSubject(a, access.Write, subject)
+	if topic, _ := onTopic(access.Write, subject); topic.name != "" && need == onCluster(access.Alter) && !need.allowed(a) && topic.allowed(a) {
+		// A topic's producers may use its schemas in any context, although they may not add one there.
+		if known, err := s.Lookup(ctx, a, subject, r, false); err == nil {
+			return known, nil
+		}
+	}
 	if err := need.require(a); err != nil {
 		return Registered{}, err
 	}
@@ -21,19 +29,14 @@ func (s *Service) Register(ctx context.Context, a Authorizer, subject string, r 
 	var err error
 	decide := func(m *schemas.Image) ([]schemas.Record, error) {
 		if m != decidedOn {
-			var c schemas.Candidate
-			if c, _, err = s.candidate(m, subject, r, r.ID > 0 && m.Mode(subject) == schemas.Import); err == nil {
-				v, records, err = m.Register(subject, c)
-			} else if known, lookupErr := s.lookup(m, subject, r, false); lookupErr == nil && r.ID <= 0 && r.Version <= 0 {
-				v, records, err = known, nil, nil // an earlier registry accepted it
-			}
+			v, records, err = s.decide(a, m, subject, r)
 			decidedOn = m
 		}
 		return records, err
 	}
 	// Serializers register their schema at each start. That must also work while the log cannot be written.
 	if records, err := decide(m); err == nil && len(records) == 0 {
-		return ofVersion(v), nil
+		return s.ofVersion(v), nil
 	}
 	wrote, err := s.change(ctx, decide)
 	if err != nil {
@@ -42,7 +45,36 @@ func (s *Service) Register(ctx context.Context, a Authorizer, subject string, r 
 	if wrote {
 		need.audit(a, "register version %d of subject %q with schema id %d", v.Number, subject, v.ID)
 	}
-	return ofVersion(v), nil
+	return s.ofVersion(v), nil
+}
+
+// decide returns the version of a registration, and the records that add it.
+func (s *Service) decide(a Authorizer, m *schemas.Image, subject string, r Registration) (*schemas.Version, []schemas.Record, error) {
+	if err := requireReferences(a, m, subject, r.References); err != nil {
+		return nil, nil, err
+	}
+	importing := r.ID > 0 && m.Mode(subject) == schemas.Import
+	c, parsed, err := s.candidate(m, subject, r, importing)
+	switch {
+	case err == nil:
+	case importing && r.Text != "": // records have its id, and the source's clients can parse it
+		c = r.verbatim()
+	default:
+		if known, lookupErr := s.lookup(m, subject, r, false); lookupErr == nil && r.ID <= 0 && r.Version <= 0 {
+			return known, nil, nil // an earlier registry accepted it
+		}
+		return nil, nil, err
+	}
+	if s.options.RequireLevelSeven() == nil {
+		c.Timestamp = time.Now().UnixMilli()
+	}
+	v, records, err := m.Register(subject, c)
+	if len(records) > 0 && !importing {
+		if reasons := reservedFieldConflicts(m, subject, parsed, v.Metadata); len(reasons) > 0 {
+			return nil, nil, refuse(codeIncompatible, "Incompatible schema, validateFields=true: %s", strings.Join(reasons, ", "))
+		}
+	}
+	return v, records, err
 }
 
 // Lookup returns the version of a subject that is the given schema.
@@ -51,11 +83,14 @@ func (s *Service) Lookup(ctx context.Context, a Authorizer, subject string, r Re
 	if err != nil {
 		return Registered{}, err
 	}
+	if err := requireReferences(a, m, subject, r.References); err != nil {
+		return Registered{}, err
+	}
 	v, err := s.lookup(m, subject, r, deleted)
 	if err != nil {
 		return Registered{}, public(err)
 	}
-	return ofVersion(v), nil
+	return s.ofVersion(v), nil
 }
 
 func (s *Service) lookup(m *schemas.Image, subject string, r Registration, deleted bool) (*schemas.Version, error) {
@@ -64,32 +99,11 @@ func (s *Service) lookup(m *schemas.Image, subject string, r Registration, delet
 	}
 	c, _, err := s.candidate(m, subject, r, true)
 	if err != nil {
+		// An imported schema need not parse.
+		if v, lookupErr := m.Lookup(subject, r.verbatim(), deleted); lookupErr == nil {
+			return v, nil
+		}
 		return nil, err
 	}
 	return m.Lookup(subject, c, deleted)
-}
-
-// Check returns the reasons why a schema is not compatible with a version. Version 0 and Latest compare it with the versions that a
-// registration would, so a subject without versions has no reasons. Verbose reasons have the rule, the path and the remedy.
-func (s *Service) Check(ctx context.Context, a Authorizer, subject string, version int32, r Registration, verbose bool) ([]string, error) {
-	m, subject, err := s.describe(ctx, a, subject)
-	if err != nil {
-		return nil, err
-	}
-	c, parsed, err := s.candidate(m, subject, r, false)
-	if err != nil {
-		return nil, public(err)
-	}
-	c.Check = s.checker(m, parsed, asSummary)
-	if verbose {
-		c.Check = s.checker(m, parsed, asDetail)
-	}
-	if version <= 0 {
-		return m.Incompatibilities(subject, c), nil
-	}
-	v, err := m.Version(subject, version, false)
-	if err != nil {
-		return nil, public(schemas.NoVersion(version))
-	}
-	return c.Check(m.Config(subject).Level, v), nil
 }

@@ -21,18 +21,28 @@ type Store interface {
 	Local() *schemas.Image
 	Latest(timeout time.Duration) (*schemas.Image, error)
 	Change(timeout time.Duration, decide func(*schemas.Image) ([]schemas.Record, error)) (*schemas.Image, error)
+	Writable(timeout time.Duration) error
 	NeedsRepair() bool
 	Repair(timeout time.Duration, atLeast int32) (highest int32, err error)
 }
 
 // Service is safe for concurrent use.
 type Service struct {
-	store func() Store
-	cache cache
+	store   func() Store
+	options Options
+	cache   cache
+}
+
+// Options configure a Service.
+type Options struct {
+	// AuthorizeIDs serves a schema by its id or GUID only to users who may read one of its versions.
+	AuthorizeIDs bool
+	// RequireLevelSeven returns an error while the cluster may have brokers of feature level 6.
+	RequireLevelSeven func() error
 }
 
 // OnStore returns a service that calls store at each use.
-func OnStore(store func() Store) *Service { return &Service{store: store} }
+func OnStore(store func() Store, o Options) *Service { return &Service{store: store, options: o} }
 
 // Error is a refusal, with Confluent's HTTP status and error_code.
 type Error struct {
@@ -44,9 +54,10 @@ func (e *Error) Error() string { return e.Message }
 
 // The error codes that are not decisions of node/schemas.
 const (
-	codeForbidden = 40301
-	codeStore     = 50001
-	codeTimeout   = 50002
+	codeForbidden    = 40301
+	codeIncompatible = 40901
+	codeStore        = 50001
+	codeTimeout      = 50002
 )
 
 func refuse(code schemas.Code, format string, args ...any) *Error {
@@ -66,6 +77,9 @@ func public(err error) error {
 		return e
 	}
 	if e, ok := errors.AsType[*schemas.Error](err); ok {
+		if e.Code == schemas.Incompatible {
+			return refuse(codeIncompatible, "%s", e.Message)
+		}
 		return refuse(e.Code, "%s", e.Message)
 	}
 	switch {

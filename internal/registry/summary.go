@@ -53,7 +53,7 @@ func (s *Service) Referrers(ctx context.Context, a Authorizer, subject string, v
 		switch {
 		case referrer.Deleted:
 		case visible(a, referrer.Subject):
-			list = append(list, ofVersion(referrer))
+			list = append(list, s.ofVersion(referrer))
 		default:
 			hidden++
 		}

@@ -13,5 +13,8 @@ const (
 	MaxReferenceDepth = 32
 )
 
+// ParsedBytesPerByte estimates the memory of a parsed schema for each byte of its text.
+const ParsedBytesPerByte = 40
+
 // ErrTooLarge is wrapped by the error for a schema above MaxBytes.
 var ErrTooLarge = errors.New("schema too large")

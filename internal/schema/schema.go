@@ -47,6 +47,8 @@ type Schema interface {
 	// Protobuf message, or the JSON Schema's title. A nil payload selects the first message. It is "" if there is none.
 	RecordName(payload []byte) string
 
+	// HasField reports whether the top-level record, object or one of the top-level messages has a field.
+	HasField(name string) bool
 	// CanRead lists the reasons why this schema cannot read data written with another one. It is empty if the change from writer to
 	// this schema is backward compatible.
 	CanRead(writer Schema) []Incompatibility
@@ -65,6 +67,27 @@ type Options struct {
 	AvroJSON bool
 	// Message is the full name of the Protobuf message to encode. The default is the first one.
 	Message string
+	// JSONNames decodes Protobuf fields under their JSON names, such as orderId for order_id.
+	JSONNames bool
+	// Unambiguous refuses to encode a value that several branches of an Avro union accept, instead of taking the first.
+	Unambiguous bool
+}
+
+// CountsMapEntries reports whether a Protobuf schema declares a map entry as a message before another message. Its normalized
+// text has map fields instead, and so other message indexes.
+func CountsMapEntries(s Schema) bool {
+	p, ok := s.(interface{ CountsMapEntries() bool })
+	return ok && p.CountsMapEntries()
+}
+
+// CanReadLeniently is CanRead under the compatibility policy LENIENT, which only JSON Schema distinguishes.
+func CanReadLeniently(reader, writer Schema) []Incompatibility {
+	if r, ok := reader.(interface {
+		CanReadLeniently(Schema) []Incompatibility
+	}); ok {
+		return r.CanReadLeniently(writer)
+	}
+	return reader.CanRead(writer)
 }
 
 // Incompatibility is one reason why a schema cannot read another's data.

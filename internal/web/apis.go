@@ -29,10 +29,11 @@ const consolePath = console.Root
 // buildAPIs lists the APIs. Where two have routes below one first segment, the earlier one formats the 404.
 // The console is added unless s.config.Console is ConsoleOff.
 func (s *Server) buildAPIs() []api {
-	schemas := registry.New(s.Broker)
+	schemas := registry.New(s.Broker, s.config.enabled("millrace.http.registry.authorize.ids"))
+	protoNames := s.config.enabled("millrace.http.rest.protobuf.preserve.field.names")
 	list := []api{
 		{Group: registryapi.New(s, schemas), also: onRegistry, index: "/subjects"},
-		{Group: restproxy.New(s, schemas), also: onREST, index: "/topics"},
+		{Group: restproxy.New(s, schemas, protoNames), also: onREST, index: "/topics"},
 		{Group: restproxy.NewV3(s, schemas), also: onREST, index: "/v3/clusters"},
 		{Group: recordapi.New(s, schemas), also: onREST},
 		{Group: openapi.New(), also: onREST, index: openapi.Path},

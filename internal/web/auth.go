@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"millrace/internal/web/endpoint"
 	"millrace/node"
 	"millrace/node/access"
 )
@@ -137,6 +138,6 @@ func (s *Server) LogIn(w http.ResponseWriter, r *http.Request, name, secret stri
 func (s *Server) LogOut(w http.ResponseWriter, r *http.Request) { setSession(w, r, "", -1) }
 
 func setSession(w http.ResponseWriter, r *http.Request, value string, maxAge int) {
-	http.SetCookie(w, &http.Cookie{Name: sessionCookie, Value: value, Path: "/", MaxAge: maxAge, HttpOnly: true, SameSite: http.SameSiteStrictMode,
-		Secure: r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https"})
+	http.SetCookie(w, &http.Cookie{Name: sessionCookie, Value: value, Path: endpoint.PathPrefix(r) + "/", MaxAge: maxAge,
+		HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: endpoint.HTTPS(r)})
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/internal/web/endpoint"
 	"millrace/node"
 )
 
@@ -37,22 +38,22 @@ func ownNames(c *Config, b *node.Broker) []string {
 // privateDomains cannot be registered in the public DNS. Docker and Kubernetes name services in them.
 var privateDomains = [...]string{".svc", ".cluster.local", ".internal"}
 
-// knownHost reports whether a request's Host header is one that no outsider can point at this server (DNS rebinding). A browser
+// knownHost reports whether the host of a request is one that no outsider can point at this server (DNS rebinding). A browser
 // cannot be told from other clients there: it sends no Origin to its own origin, and no Sec-Fetch-Site without TLS.
-func (s *Server) knownHost(r *http.Request, loopbackOnly bool) bool {
-	name := hostName(r.Host)
+func (f *front) knownHost(r *http.Request, host string) bool {
+	name := hostName(host)
 	if _, err := netip.ParseAddr(name); err == nil || name == "" {
 		return true
 	}
 	if r.TLS != nil && strings.EqualFold(r.TLS.ServerName, name) { // a browser has checked the certificate for this name
 		return true
 	}
-	for _, own := range s.ownNames {
+	for _, own := range f.s.ownNames {
 		if suffix, wildcard := strings.CutPrefix(own, "*"); own == name || wildcard && strings.HasSuffix(name, suffix) {
 			return true
 		}
 	}
-	return !loopbackOnly && (!strings.Contains(name, ".") ||
+	return !loopback(f.s.config.addresses()[f.kind]) && (!strings.Contains(name, ".") ||
 		slices.ContainsFunc(privateDomains[:], func(domain string) bool { return strings.HasSuffix(name, domain) }))
 }
 
@@ -65,7 +66,8 @@ func fromThisMachine(r *http.Request) bool {
 
 // proxied reports whether a reverse proxy says that it forwards the request. The headers only ever reduce access.
 func proxied(r *http.Request) bool {
-	return r.Header["X-Forwarded-For"] != nil || r.Header["Forwarded"] != nil || r.Header["X-Real-Ip"] != nil
+	return r.Header["X-Forwarded-For"] != nil || r.Header["Forwarded"] != nil || r.Header["X-Real-Ip"] != nil ||
+		r.Header[endpoint.ForwardedHost] != nil || r.Header[endpoint.ForwardedPrefix] != nil
 }
 
 // crossOrigin returns why a request that a page of another origin has caused is rejected, or "". Unlike http.CrossOriginProtection

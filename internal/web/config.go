@@ -32,6 +32,8 @@ type Config struct {
 	Console string
 	// Hosts are further names for the Host header, and Origins the origins that CORS allows.
 	Hosts, Origins []string
+	// PublicURL is where clients reach the server through a reverse proxy, or "".
+	PublicURL string
 	// More builds further groups, which are served like the REST proxy.
 	More []func(endpoint.Server) endpoint.Group
 
@@ -43,6 +45,9 @@ type Config struct {
 	Peers Peers
 	// Log must not be nil.
 	Log *slog.Logger
+
+	// public is the parsed PublicURL, or nil.
+	public *url.URL
 }
 
 // The values of Config.APIs.
@@ -91,6 +96,13 @@ func (c *Config) normalize() error {
 		}
 	}
 	c.Hosts, c.Origins = slices.Clone(c.Hosts), slices.Clone(c.Origins)
+	if c.PublicURL != "" {
+		var ok bool
+		if c.public, ok = parsePublicURL(c.PublicURL); !ok {
+			return invalid("--http-public-url", c.PublicURL, "not a URL such as https://example.com/kafka, with only letters, digits and -._~ in its path")
+		}
+		c.Hosts = append(c.Hosts, c.public.Host)
+	}
 	for i, given := range c.Hosts {
 		c.Hosts[i] = hostName(strings.TrimSpace(given))
 		if rest := strings.TrimPrefix(c.Hosts[i], "*."); rest != "*" && (rest == "" || strings.ContainsAny(rest, "*@ ") || strings.Contains(given, "/")) {
@@ -112,4 +124,9 @@ func (c *Config) normalize() error {
 
 func (c *Config) addresses() [addressKinds]string {
 	return [...]string{onMain: c.Listen, onRegistry: c.Registry, onREST: c.REST}
+}
+
+// enabled returns a Boolean broker config whose default is false. The broker refuses to start with an invalid value.
+func (c *Config) enabled(name string) bool {
+	return strings.EqualFold(strings.TrimSpace(c.Properties[name]), "true")
 }

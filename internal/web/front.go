@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"millrace/internal/web/endpoint"
 	"millrace/node"
 )
 
@@ -83,6 +84,7 @@ func (f *front) admit(x *exchange, active int) bool {
 		return true
 	}
 	why := f.refusal(r)
+	f.acceptForwardedHost(r)
 	if why == "" && !x.response.cors {
 		why = crossOrigin(r)
 	}
@@ -99,7 +101,7 @@ func (f *front) refusal(r *http.Request) string {
 	case !s.secured && f.kind == onMain && s.config.APIs != APIsOn && (!local || proxied(r)):
 		return "this cluster has no authentication, so its --http address serves the APIs and the console only to its own machine: " +
 			"start the broker with --http-apis=on to serve everyone who can reach it"
-	case !s.knownHost(r, loopback(s.config.addresses()[f.kind])):
+	case !f.knownHost(r, r.Host):
 		name := hostName(r.Host)
 		return fmt.Sprintf("the host name %q is not known to this broker, which protects against DNS rebinding: start the broker with --http-host %s", name, name)
 	}
@@ -114,7 +116,7 @@ func (x *exchange) dispatch(m match) {
 		if r.URL.RawQuery != "" {
 			m.redirect += "?" + r.URL.RawQuery
 		}
-		http.Redirect(&x.response, r, m.redirect, http.StatusTemporaryRedirect)
+		http.Redirect(&x.response, r, endpoint.PathPrefix(r)+m.redirect, http.StatusTemporaryRedirect)
 	case m.target == nil && m.allowed != nil:
 		allowed := strings.Join(m.allowed, ", ")
 		x.response.Header().Set("Allow", allowed)

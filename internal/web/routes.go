@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
+
+	"millrace/internal/web/endpoint"
 )
 
 // route is an endpoint for operators: metrics, probes and profiles.
@@ -38,8 +40,8 @@ func (r route) path() string {
 }
 
 // mainHandler serves the main address: the endpoints for operators, and the APIs unless they are switched off.
-func (s *Server) mainHandler() http.Handler {
-	operators, apis := s.operatorHandler(), s.newFront(onMain)
+func (s *Server) mainHandler(apis *front) http.Handler {
+	operators := s.operatorHandler()
 	if s.config.APIs == APIsOff {
 		return operators
 	}
@@ -49,7 +51,7 @@ func (s *Server) mainHandler() http.Handler {
 		case path == "/" && r.Method == http.MethodGet && strings.Contains(accept, "text/html"):
 			if s.offersConsole(apis, r) {
 				w.Header().Set("Vary", "Accept")
-				http.Redirect(w, r, consolePath, http.StatusFound)
+				http.Redirect(w, r, endpoint.PathPrefix(r)+consolePath, http.StatusFound)
 				return
 			}
 		case path == "/" && r.Method != http.MethodPost && !strings.Contains(accept, "json"):
@@ -91,7 +93,7 @@ func index(w http.ResponseWriter, r *http.Request, routes []route) {
 	out := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprint(out, head)
 	for _, route := range routes {
-		fmt.Fprintf(out, line, route.path(), route.summary)
+		fmt.Fprintf(out, line, endpoint.PathPrefix(r)+route.path(), route.summary)
 	}
 	out.Flush()
 }

@@ -145,13 +145,12 @@ func (s *Server) httpServer(h http.Handler) *http.Server {
 }
 
 func (s *Server) listen(kind addressKind, l net.Listener) {
-	var h http.Handler
+	apis := s.newFront(kind)
+	h := http.Handler(apis)
 	if kind == onMain {
-		h = s.mainHandler()
-	} else {
-		h = s.newFront(kind)
+		h = s.mainHandler(apis)
 	}
-	a := &address{s.connections.limit(l), s.httpServer(h)}
+	a := &address{s.connections.limit(l), s.httpServer(apis.withPublicURL(h))}
 	a.server.TLSConfig, a.server.ConnState = s.guard.tls, trackState
 	s.addresses[kind] = a
 	s.accepting.Go(func() {

@@ -39,6 +39,10 @@ func (x *exchange) Allowed(to access.Operation, on access.Resource, name string)
 	return x.s.Broker().Gateway().Allowed(x.who, to, on, name)
 }
 
+func (x *exchange) Denied(to access.Operation, on access.Resource, name string) bool {
+	return x.s.Broker().Gateway().Denied(x.who, to, on, name)
+}
+
 func (x *exchange) Authorize(to access.Operation, on access.Resource, name string) bool {
 	if x.Allowed(to, on, name) {
 		return true

@@ -40,10 +40,11 @@ func Decide(r *Rules, entries Entries, who *Who, to Operation, on Resource, name
 		return Decision{Allowed: true, Reason: SuperUser}
 	}
 	var d Decision
+	subject := IsSubject(on, name)
 	from := who.address()
 	each(who, func(principal string) bool {
 		touching(entries.all, principal, on, name, func(e *Entry, network netip.Prefix) bool {
-			if !e.appliesTo(to) || network.IsValid() && !network.Contains(from) {
+			if !e.appliesTo(to) || subject && !IsSubject(on, e.Name) || network.IsValid() && !network.Contains(from) {
 				return true
 			}
 			if d.Reason != EntryDecides || !e.Allow {
@@ -53,7 +54,7 @@ func Decide(r *Rules, entries Entries, who *Who, to Operation, on Resource, name
 		})
 		return d.Reason != EntryDecides || d.Allowed
 	})
-	if d.Reason == NoEntrySpeaks && r.Lenient && !entries.touch(on, name) {
+	if d.Reason == NoEntrySpeaks && r.Lenient && !subject && !entries.touch(on, name) {
 		return Decision{Allowed: true, Reason: NoEntryTouches}
 	}
 	return d
@@ -94,7 +95,7 @@ func DecideAny(r *Rules, entries Entries, who *Who, to Operation, on Resource) D
 			switch {
 			case e.Resource != on || e.Principal != principal:
 				return false
-			case e.Operation != to && e.Operation != All, network.IsValid() && !network.Contains(from):
+			case e.Operation != to && e.Operation != All, IsSubject(on, e.Name), network.IsValid() && !network.Contains(from):
 			case e.Allow:
 				allowing = append(allowing, e)
 			default:

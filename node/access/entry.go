@@ -38,7 +38,15 @@ const (
 	Anywhere = "*"
 	// ClusterName is the only valid name of the cluster resource.
 	ClusterName = "kafka-cluster"
+	// SubjectPrefix begins the name of a TOPIC resource that stands for a subject of the Schema Registry. Kafka's clients know no
+	// resource type for subjects, and no topic has a colon in its name.
+	SubjectPrefix = "subject:"
 )
+
+// IsSubject reports whether a resource or pattern is one of subjects. Patterns of topics, such as Anything, do not match subjects.
+func IsSubject(on Resource, name string) bool {
+	return on == Topic && strings.HasPrefix(name, SubjectPrefix)
+}
 
 // Entry is an ACL: it allows or denies a principal an operation on resources.
 type Entry struct {

@@ -2,6 +2,7 @@ package schemas
 
 import (
 	"cmp"
+	"encoding/base64"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -93,7 +94,9 @@ func (m *Image) applySchema(offset int64, k recordKey, value []byte) bool {
 	}
 	s := newSchema(ContextOf(k.Subject), v.ID, Content{cmp.Or(v.Type, Avro), *v.Text, v.References, v.Metadata, v.RuleSet})
 	if guid, ok := ParseGUID(v.GUID); ok {
-		s.GUID = guid
+		s.setGUID(guid)
+	} else if sum, _ := base64.StdEncoding.DecodeString(v.MD5); len(sum) == len(s.GUID) {
+		s.GUID = GUID(sum)
 	}
 	if known := m.Schema(s.Context, s.ID); known != nil && known.Digest == s.Digest {
 		s = known
@@ -103,7 +106,7 @@ func (m *Image) applySchema(offset int64, k recordKey, value []byte) bool {
 	} else if old != nil {
 		offset = old.Offset
 	}
-	m.insert(&Version{Schema: s, Subject: k.Subject, Number: k.Version, Deleted: v.Deleted, Offset: offset})
+	m.insert(&Version{Schema: s, Subject: k.Subject, Number: k.Version, Deleted: v.Deleted, Offset: offset, Timestamp: v.Timestamp})
 	return true
 }
 
@@ -124,7 +127,10 @@ func (m *Image) insert(v *Version) {
 func (m *Image) serve(s *Schema) {
 	id := key{name: s.Context, number: s.ID}
 	m.ids = m.ids.Set(id, s)
-	m.guids = m.guids.Set(guidKey{s.GUID, id}, s)
+	m.similar = m.similar.Set(s.fingerprintKey(), s)
+	for _, guid := range s.guids() {
+		m.guids = m.guids.Set(guidKey{guid, id}, s)
+	}
 }
 
 func (m *Image) remove(v *Version) {
@@ -143,7 +149,10 @@ func (m *Image) remove(v *Version) {
 	}
 	id := key{name: v.Context, number: v.ID}
 	m.ids = m.ids.Delete(id)
-	m.guids = m.guids.Delete(guidKey{served.GUID, id})
+	m.similar = m.similar.Delete(served.fingerprintKey())
+	for _, guid := range served.guids() {
+		m.guids = m.guids.Delete(guidKey{guid, id})
+	}
 	if successor != nil {
 		m.serve(successor)
 	}
@@ -188,7 +197,7 @@ func (m *Image) applyDeleteSubject(subject string, value []byte) bool {
 	}
 	for _, v := range m.Versions(subject, false) {
 		if v.Number <= upTo.Version || upTo.Version == 0 { // Redpanda names no version
-			m.insert(&Version{Schema: v.Schema, Subject: subject, Number: v.Number, Deleted: true, Offset: v.Offset})
+			m.insert(v.softDeleted())
 		}
 	}
 	return true

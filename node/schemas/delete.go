@@ -18,12 +18,12 @@ func (m *Image) DeleteVersion(subject string, number int32, permanent bool) (int
 		return 0, nil, refuse(VersionSoftDeleted, "Subject '%s' Version %d was soft deleted. Set permanent=true to delete permanently", subject, v.Number)
 	case !v.Deleted && permanent:
 		return 0, nil, refuse(VersionNotSoftDeleted, "Subject '%s' Version %d was not deleted first before being permanently deleted", subject, v.Number)
-	case len(slices.Collect(m.Referrers(v))) > 0:
+	case slices.ContainsFunc(slices.Collect(m.Referrers(v)), func(r *Version) bool { return permanent || !r.Deleted }):
 		return 0, nil, referenced(v)
 	case permanent:
 		return v.Number, m.purge([]*Version{v}), nil
 	}
-	return v.Number, []Record{m.putVersion(&Version{Schema: v.Schema, Subject: subject, Number: v.Number, Deleted: true})}, nil
+	return v.Number, []Record{m.putVersion(v.softDeleted())}, nil
 }
 
 // DeleteSubject deletes all versions of a subject, and returns their numbers. A permanent deletion must follow a soft one.

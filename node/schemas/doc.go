@@ -30,4 +30,9 @@
 // removes permanently deleted versions, so each permanent deletion also writes the highest ids into the value of the NOOP record, which
 // other registries ignore. That value also has the digests of the last ids deleted, so that exactly the same schema gets its id back.
 // Only an import, in which the operator chooses the ids, can assign a deleted id to another schema.
+//
+// # GUIDs
+//
+// A schema is found under the GUID that its record states, the one that Confluent computes, and the one that feature level 6 computed
+// (guid.go). [Unframe] reads an id or a GUID from a record, and [Image.Resolve] decides which context's schema it means.
 package schemas

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 )
@@ -58,10 +59,25 @@ func withoutNulls(v any) any {
 	return v
 }
 
+// object returns nil for an absent document.
+func (d Document) object() map[string]any {
+	if d == "" {
+		return nil
+	}
+	object, _ := decodeValue([]byte(d)).(map[string]any)
+	return object
+}
+
+// versionProperty is the metadata property in which a schema states its version, and so gets an id for each version.
+const versionProperty = "confluent:version"
+
+func (d Document) withVersion(number int32) Document {
+	return d.merge(Document(fmt.Sprintf(`{"properties":{%q:"%d"}}`, versionProperty, number)))
+}
+
 // Property returns a member of the "properties" of a schema's metadata.
 func (d Document) Property(name string) (value string, ok bool) {
-	object, _ := decodeValue([]byte(d)).(map[string]any)
-	properties, _ := object["properties"].(map[string]any)
+	properties, _ := d.object()["properties"].(map[string]any)
 	value, ok = properties[name].(string)
 	return value, ok
 }

@@ -26,6 +26,7 @@ const (
 	IDMismatch            Code = 42207
 	InvalidSubject        Code = 42208
 	SchemaTooLarge        Code = 42209
+	InvalidRuleSet        Code = 42210
 	ContextNotEmpty       Code = 42211
 )
 

@@ -15,7 +15,8 @@ type Image struct {
 	uses      ordered.Map[key, *Version]    // by context and id, then subject and version
 	referrers ordered.Map[key, *Version]    // by the subject and version referred to, then their own
 	ids       ordered.Map[key, *Schema]     // by context and id
-	guids     ordered.Map[guidKey, *Schema] // the same schemas as ids
+	guids     ordered.Map[guidKey, *Schema] // the same schemas as ids, under each of their GUIDs
+	similar   ordered.Map[key, *Schema]     // the same again, by context, fingerprint and id
 
 	configs  ordered.Map[ordered.String, Config] // by scope
 	modes    ordered.Map[ordered.String, Mode]   // by scope
@@ -52,21 +53,6 @@ func (m *Image) Schema(context string, id int32) *Schema {
 // Schemas iterates over all ids, by context and id.
 func (m *Image) Schemas(yield func(*Schema) bool) {
 	m.ids.All(func(_ key, s *Schema) bool { return yield(s) })
-}
-
-// Find returns the schema that a client means by an id and a subject, or nil. It looks in the subject's context. For a subject that
-// names no context it then looks for another context in which a subject of that name has the id.
-func (m *Image) Find(subject string, id int32) *Schema {
-	context, name := Split(subject)
-	if s := m.Schema(context, id); s != nil || context != DefaultContext || name == "" {
-		return s
-	}
-	for other := range m.highest.All {
-		if m.VersionByID(Qualify(string(other), name), id) != nil {
-			return m.Schema(string(other), id)
-		}
-	}
-	return nil
 }
 
 // WithGUID returns the schemas that have a GUID, by context.

@@ -2,6 +2,7 @@ package schemas
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/json"
 )
 
@@ -66,6 +67,9 @@ type schemaValue struct {
 	RuleSet    Document    `json:"ruleSet,omitempty"`
 	Text       *string     `json:"schema"`
 	Deleted    bool        `json:"deleted"`
+	Timestamp  int64       `json:"ts,omitempty"`
+	// MD5 is the GUID in base64. Confluent writes it if it has encrypted a part of the metadata.
+	MD5 string `json:"md5,omitempty"`
 }
 
 type configValue struct {
@@ -143,13 +147,15 @@ func (m *Image) tombstones(logical key) (records []Record) {
 func (m *Image) putVersion(v *Version) Record {
 	value := schemaValue{
 		Subject: v.Subject, Version: v.Number, ID: v.ID, References: v.References,
-		Metadata: v.Metadata, RuleSet: v.RuleSet, Text: &v.Text, Deleted: v.Deleted,
+		Metadata: v.Metadata, RuleSet: v.RuleSet, Text: &v.Text, Deleted: v.Deleted, Timestamp: v.Timestamp,
 	}
 	if v.Type != Avro {
 		value.Type = v.Type
 	}
-	if v.GUID != v.guid() {
+	if v.recordedGUID {
 		value.GUID = v.GUID.String()
+	} else if v.GUID != v.computedGUID {
+		value.MD5 = base64.StdEncoding.EncodeToString(v.GUID[:])
 	}
 	return m.put(schemaKey(v.Subject, v.Number), value)
 }

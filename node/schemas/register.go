@@ -13,24 +13,19 @@ import (
 // Candidate is a schema to register or look up. Its references come from [Image.Pin].
 type Candidate struct {
 	Content
-	// ID and Version are requested if they are positive.
+	// ID and Version are requested if they are positive. Version Latest requests the next one, unless the candidate is the latest.
 	ID, Version int32
+	// GUID is that of an imported schema in its source, or zero.
+	GUID GUID
+	// Timestamp is stored with a new version.
+	Timestamp int64
+	// Inlines reports whether the candidate is a stored schema with the definitions of its references written out. It may be nil.
+	Inlines func(stored *Schema) bool
 	// Same reports whether a stored schema with the same type and references, but another text, is the same schema.
 	// If it is nil, none is.
 	Same func(stored *Schema) bool
 	// Check lists the reasons why the candidate may not follow an earlier version. If it is nil, there are none.
 	Check func(level Level, earlier *Version) []string
-}
-
-func (c *Candidate) sameTypeAndReferences(s *Schema) bool {
-	return c.Type == s.Type && sameReferences(s.Context, c.References, s.References)
-}
-
-func (c *Candidate) sameText(s *Schema) bool { return c.Text == s.Text || c.Same != nil && c.Same(s) }
-
-// is reports whether the candidate can have the id of a stored schema.
-func (c *Candidate) is(s *Schema) bool {
-	return c.Metadata == s.Metadata && c.RuleSet == s.RuleSet && c.sameTypeAndReferences(s) && c.sameText(s)
 }
 
 // completed returns the candidate with the metadata and rules that it would be stored with: its own or else those of the previous
@@ -44,30 +39,6 @@ func (c Candidate) completed(config Config, previous *Version) Candidate {
 	return c
 }
 
-// Lookup returns the highest version of a subject that is the candidate, preferring one with exactly its text. Serializers know
-// nothing of metadata and rules, so a candidate without them matches a version with them.
-func (m *Image) Lookup(subject string, c Candidate, includeDeleted bool) (*Version, error) {
-	list := m.Versions(subject, includeDeleted)
-	if len(list) == 0 {
-		return nil, NoSubject(subject)
-	}
-	merged := c.completed(m.Config(subject), nil)
-	list = slices.DeleteFunc(list, func(v *Version) bool {
-		return !c.sameTypeAndReferences(v.Schema) ||
-			c.Metadata != "" && v.Metadata != c.Metadata && v.Metadata != merged.Metadata ||
-			c.RuleSet != "" && v.RuleSet != c.RuleSet && v.RuleSet != merged.RuleSet
-	})
-	slices.Reverse(list)
-	i := slices.IndexFunc(list, func(v *Version) bool { return v.Text == c.Text })
-	if i < 0 {
-		i = slices.IndexFunc(list, func(v *Version) bool { return c.sameText(v.Schema) })
-	}
-	if i < 0 {
-		return nil, NoSchema()
-	}
-	return list[i], nil
-}
-
 // Register adds a version to a subject. If the subject has the schema already, it returns that version and no records, in any mode.
 func (m *Image) Register(subject string, c Candidate) (*Version, []Record, error) {
 	if err := checkSubject(subject); err != nil {
@@ -77,15 +48,17 @@ func (m *Image) Register(subject string, c Candidate) (*Version, []Record, error
 	if mode == Import && c.ID > 0 {
 		return m.importVersion(subject, c)
 	}
-	if v, err := m.Lookup(subject, c, false); err == nil && (c.Version <= 0 || c.Version == v.Number) {
+	if v := m.registered(subject, c); v != nil {
 		if c.ID > 0 && c.ID != v.ID {
 			return nil, nil, refuse(IDMismatch, "Schema already registered with id %d instead of input id %d", v.ID, c.ID)
 		}
 		return v, nil, nil
 	}
-	switch err := m.writable(subject); {
+	switch err := cmp.Or(m.writable(subject), c.RuleSet.checkRules()); {
 	case err != nil:
 		return nil, nil, err
+	case strings.HasPrefix(subject, GlobalScope):
+		return nil, nil, refuse(InvalidSubject, "The context %s has only a config and a mode, and no subjects.", GlobalScope)
 	case mode == Import:
 		return nil, nil, refuse(NotPermitted, "Subject %s is not in read-write mode: in import mode, a schema needs an id", subject)
 	case c.ID > 0:
@@ -103,17 +76,26 @@ func (m *Image) Register(subject string, c Candidate) (*Version, []Record, error
 			m.Config(subject).Level, strings.Join(reasons, ", "))
 	}
 	previous, _ := m.Version(subject, Latest, false)
-	s, err := m.assignID(ContextOf(subject), c.completed(m.Config(subject), previous))
+	c = c.completed(m.Config(subject), previous)
+	if _, stated := c.Metadata.Property(versionProperty); stated || c.Version != 0 {
+		c.Metadata = c.Metadata.withVersion(number)
+	}
+	s, err := m.assignID(ContextOf(subject), c)
 	if err != nil {
 		return nil, nil, err
 	}
-	return m.add(&Version{Schema: s, Subject: subject, Number: number})
+	return m.add(&Version{Schema: s, Subject: subject, Number: number, Timestamp: c.Timestamp})
 }
 
 // Incompatibilities compares a candidate with the versions that the subject's level names, oldest first. It returns the reasons
 // for the first one that it may not follow.
 func (m *Image) Incompatibilities(subject string, c Candidate) []string {
-	config, earlier := m.Config(subject), m.Versions(subject, false)
+	return m.IncompatibilitiesWith(subject, c, m.Versions(subject, false))
+}
+
+// IncompatibilitiesWith is Incompatibilities as if the subject had only the given versions. It may modify the slice.
+func (m *Image) IncompatibilitiesWith(subject string, c Candidate, earlier []*Version) []string {
+	config := m.Config(subject)
 	if config.Level == None || c.Check == nil || len(earlier) == 0 {
 		return nil
 	}
@@ -154,11 +136,16 @@ func (m *Image) assignID(context string, c Candidate) (found *Schema, err error)
 			return s, nil
 		}
 	}
-	m.ids.From(key{name: context}, func(k key, s *Schema) bool {
-		if k.name == context && c.is(s) {
+	left := maxComparisons
+	m.similar.From(key{name: context, number: fresh.fingerprint}, func(k key, s *Schema) bool {
+		if k.name != context || k.number != fresh.fingerprint {
+			return false
+		}
+		if c.is(s) {
 			found = s
 		}
-		return k.name == context && found == nil
+		left--
+		return found == nil && left > 0
 	})
 	if found != nil {
 		return found, nil
@@ -174,32 +161,6 @@ func (m *Image) assignID(context string, c Candidate) (found *Schema, err error)
 	}
 	fresh.ID = m.HighestID(context) + 1
 	return fresh, nil
-}
-
-func (m *Image) importVersion(subject string, c Candidate) (*Version, []Record, error) {
-	s := m.Schema(ContextOf(subject), c.ID)
-	if s == nil {
-		s = newSchema(ContextOf(subject), c.ID, c.Content)
-	} else if !c.is(s) {
-		return nil, nil, refuse(NotPermitted, "Overwrite new schema with id %d is not permitted: the id belongs to another schema.", c.ID)
-	}
-	number := c.Version
-	if number <= 0 {
-		if v := m.VersionByID(subject, c.ID); v != nil && !v.Deleted {
-			return v, nil, nil
-		}
-		var err error
-		if number, err = m.nextVersion(subject); err != nil {
-			return nil, nil, err
-		}
-	}
-	switch v := m.version(subject, number); {
-	case v != nil && v.ID != c.ID:
-		return nil, nil, refuse(IDMismatch, "Version %d of subject '%s' is already registered with id %d instead of input id %d", number, subject, v.ID, c.ID)
-	case v != nil && !v.Deleted:
-		return v, nil, nil
-	}
-	return m.add(&Version{Schema: s, Subject: subject, Number: number})
 }
 
 func (m *Image) add(v *Version) (*Version, []Record, error) {

@@ -1,7 +1,6 @@
 package schemas
 
 import (
-	"crypto/md5"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
@@ -41,6 +40,12 @@ type Schema struct {
 	GUID    GUID
 	// Digest is equal for two schemas exactly if their contents are.
 	Digest [sha256.Size]byte
+
+	// computedGUID and formerGUID are those of the content, now and at feature level 6.
+	computedGUID, formerGUID GUID
+	// recordedGUID is set if the schema's records state its GUID.
+	recordedGUID bool
+	fingerprint  int32
 }
 
 // Version is one version of a subject. It must not be modified.
@@ -52,6 +57,8 @@ type Version struct {
 	Deleted bool
 	// Offset is that of the version's first record among those read. It can differ between brokers after a compaction.
 	Offset int64
+	// Timestamp is the time of the registration in Unix milliseconds, or 0 if the record has none.
+	Timestamp int64
 }
 
 // GUID identifies a schema's content in all contexts. Serializers can put it in a record header instead of the id.
@@ -71,15 +78,6 @@ func ParseGUID(text string) (g GUID, ok bool) {
 	return GUID(raw), true
 }
 
-// guid is the GUID of a schema whose record has none. Records carry it, so the computation must never change.
-func (c *Content) guid() GUID {
-	b := []byte(c.Text)
-	for _, r := range c.References {
-		b = binary.BigEndian.AppendUint32(append(append(b, r.Name...), r.Subject...), uint32(r.Version))
-	}
-	return md5.Sum(append(append(b, c.Metadata...), c.RuleSet...))
-}
-
 func (c *Content) digest() [sha256.Size]byte {
 	parts := []string{c.Type, c.Text, string(c.Metadata), string(c.RuleSet)}
 	for _, r := range c.References {
@@ -93,7 +91,13 @@ func (c *Content) digest() [sha256.Size]byte {
 }
 
 func newSchema(context string, id int32, c Content) *Schema {
-	return &Schema{Content: c, Context: context, ID: id, GUID: c.guid(), Digest: c.digest()}
+	guid := c.guid()
+	s := &Schema{Content: c, Context: context, ID: id, GUID: guid, Digest: c.digest(),
+		computedGUID: guid, formerGUID: guid, fingerprint: fingerprint(c.Text)}
+	if c.Metadata != "" || c.RuleSet != "" {
+		s.formerGUID = c.levelSixGUID()
+	}
+	return s
 }
 
 // sameReferences ignores the order of the references and the spelling of their subjects.
@@ -106,4 +110,10 @@ func sameReferences(context string, a, b []Reference) bool {
 		})
 	}
 	return len(a) == len(b) && within(a, b) && within(b, a)
+}
+
+func (v *Version) softDeleted() *Version {
+	deleted := *v
+	deleted.Deleted = true
+	return &deleted
 }

@@ -1,7 +1,9 @@
 package schemas
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/json"
 	"slices"
 	"strings"
 
@@ -49,6 +51,28 @@ type Config struct {
 	OverrideMetadata Document `json:"overrideMetadata,omitempty"`
 	DefaultRuleSet   Document `json:"defaultRuleSet,omitempty"`
 	OverrideRuleSet  Document `json:"overrideRuleSet,omitempty"`
+
+	// Policy is Strict, the default, or Lenient.
+	Policy string `json:"compatibilityPolicy,omitempty"`
+	// ValidateFields refuses fields that the metadata reserves. ValidateNewSchemas, true by default, checks Avro names and defaults.
+	ValidateFields     *bool `json:"validateFields,omitempty"`
+	ValidateNewSchemas *bool `json:"validateNewSchemas,omitempty"`
+}
+
+// The compatibility policies. Lenient lets a JSON Schema add and remove optional properties, whatever its content model.
+const (
+	Strict  = "STRICT"
+	Lenient = "LENIENT"
+)
+
+// without unsets the fields with the given JSON names.
+func (c Config) without(names []string) (rest Config, err error) {
+	fields := Document(encode(c)).object()
+	for _, name := range names {
+		delete(fields, name)
+	}
+	err = json.Unmarshal(encode(fields), &rest)
+	return rest, err
 }
 
 // or fills in the fields that are not set.
@@ -57,11 +81,17 @@ func (c Config) or(o Config) Config {
 		cmp.Or(c.Alias, o.Alias), cmp.Or(c.Normalize, o.Normalize), cmp.Or(c.Level, o.Level), cmp.Or(c.Group, o.Group),
 		cmp.Or(c.DefaultMetadata, o.DefaultMetadata), cmp.Or(c.OverrideMetadata, o.OverrideMetadata),
 		cmp.Or(c.DefaultRuleSet, o.DefaultRuleSet), cmp.Or(c.OverrideRuleSet, o.OverrideRuleSet),
+		cmp.Or(c.Policy, o.Policy), cmp.Or(c.ValidateFields, o.ValidateFields), cmp.Or(c.ValidateNewSchemas, o.ValidateNewSchemas),
 	}
 }
 
+// Includes reports whether c has every setting of o.
+func (c Config) Includes(o Config) bool { return bytes.Equal(encode(o.or(c)), encode(c)) }
+
 // parents lists the scopes that one inherits from, nearest first.
-func parents(scope string) [2]string { return [2]string{Qualify(ContextOf(scope), ""), ""} }
+func parents(scope string) [3]string {
+	return [3]string{Qualify(ContextOf(scope), ""), GlobalScope, ""}
+}
 
 // OwnConfig returns what is set on a scope itself.
 func (m *Image) OwnConfig(scope string) (Config, bool) { return m.configs.Get(ordered.String(scope)) }
@@ -85,9 +115,27 @@ func (m *Image) Target(subject string) string {
 	return subject
 }
 
+// Aliases iterates over the aliases and their targets.
+func (m *Image) Aliases(yield func(alias, target string) bool) {
+	m.configs.All(func(scope ordered.String, c Config) bool {
+		return c.Alias == "" || yield(string(scope), m.Target(string(scope)))
+	})
+}
+
 // SetConfig changes the fields of a scope's settings that are set in c.
 func (m *Image) SetConfig(scope string, c Config) ([]Record, error) {
-	if c.Level != "" && !c.Level.valid() || c == (Config{}) {
+	return m.UpdateConfig(scope, c, nil)
+}
+
+// UpdateConfig is SetConfig that also unsets the fields with the given JSON names.
+func (m *Image) UpdateConfig(scope string, c Config, unset []string) ([]Record, error) {
+	if c.Policy != "" && c.Policy != Strict && c.Policy != Lenient {
+		return nil, refuse(InvalidLevel, "Invalid compatibility policy. Valid values are STRICT and LENIENT.")
+	}
+	if err := cmp.Or(c.DefaultRuleSet.checkRules(), c.OverrideRuleSet.checkRules()); err != nil {
+		return nil, err
+	}
+	if c.Level != "" && !c.Level.valid() || c == (Config{}) && len(unset) == 0 {
 		return nil, refuse(InvalidLevel, "Invalid compatibility level. Valid values are none, backward, forward, full, "+
 			"backward_transitive, forward_transitive, and full_transitive")
 	}
@@ -98,6 +146,10 @@ func (m *Image) SetConfig(scope string, c Config) ([]Record, error) {
 		return nil, refuse(InvalidSubject, "Only a subject can be an alias.")
 	}
 	old, _ := m.OwnConfig(scope)
+	old, err := old.without(unset)
+	if err != nil {
+		return nil, err
+	}
 	return []Record{m.put(recordKey{Kind: kindConfig, Subject: scope}, configValue{scope, c.or(old)})}, nil
 }
 
@@ -154,6 +206,9 @@ func (m *Image) writable(scope string) error {
 
 // inScope returns the versions of a subject, a context, or the whole registry, including the soft-deleted ones.
 func (m *Image) inScope(scope string) []*Version {
+	if scope == GlobalScope {
+		scope = ""
+	}
 	if _, name := Split(scope); name != "" {
 		return m.Versions(scope, true)
 	}
@@ -181,4 +236,14 @@ func (m *Image) DeleteMode(scope string) (Mode, []Record, error) {
 		return "", nil, NoSubject(scope)
 	}
 	return cmp.Or(old, ReadWrite), m.tombstones(key{name: scope, other: kindMode}), nil
+}
+
+// SubjectsWithMode returns the subjects of a context (":.x:" or "") that have a mode of their own.
+func (m *Image) SubjectsWithMode(scope string) (scopes []string) {
+	for other := range m.modes.All {
+		if string(other) != scope && Qualify(ContextOf(string(other)), "") == scope {
+			scopes = append(scopes, string(other))
+		}
+	}
+	return scopes
 }

@@ -9,6 +9,9 @@ import (
 // DefaultContext is the context of a subject without a prefix. The subject "orders" of context ".x" is named ":.x:orders".
 const DefaultContext = "."
 
+// GlobalScope is the context that has no subjects, and from which all contexts inherit their config and mode.
+const GlobalScope = ":.__GLOBAL:"
+
 // MaxSubjectBytes limits the name of a new subject.
 const MaxSubjectBytes = 1000
 
@@ -69,4 +72,23 @@ func checkSubject(subject string) error {
 		return refuse(InvalidSubject, "The specified subject '%s' is not valid: its name is empty.", subject)
 	}
 	return checkScope(subject)
+}
+
+// TopicOf returns the topic T of the subjects T-key and T-value, or with byRecord of one such as T-com.shop.Order, or else "".
+// The record's name must have a namespace and a capital, which tells it from a word or a file name such as common-types.proto.
+func TopicOf(subject string) (topic string, byRecord bool) {
+	_, name := Split(subject)
+	hyphen := strings.LastIndexByte(name, '-')
+	if hyphen <= 0 {
+		return "", false
+	}
+	topic, suffix := name[:hyphen], name[hyphen+1:]
+	if suffix == "key" || suffix == "value" {
+		return topic, false
+	}
+	dot := strings.LastIndexByte(suffix, '.')
+	if initial, _ := utf8.DecodeRuneInString(suffix[dot+1:]); dot > 0 && unicode.IsUpper(initial) {
+		return topic, true
+	}
+	return "", false
 }

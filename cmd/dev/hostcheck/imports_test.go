@@ -105,8 +105,9 @@ var importRules = map[string][]string{
 	"internal/admin":        {"internal/adminapi", "internal/human", "node", "node/access", "node/catalog", "node/config", "node/store", "partition"},
 	"internal/clientconfig": {"internal/textfile", "node/config", "node/host/keystore"},
 	"internal/schema...":    {"internal/schema...", "internal/textfile"},
-	"internal/registry":     {"internal/schema...", "node", "node/access", "node/schemas"},
-	"internal/browse":       {"internal/admin", "internal/human", "internal/schema..."},
+	"internal/serde":        {"internal/schema", "node/schemas"},
+	"internal/registry":     {"internal/serde", "internal/schema...", "node", "node/access", "node/schemas"},
+	"internal/browse":       {"internal/serde", "internal/admin", "internal/human", "internal/schema..."},
 	"internal/web...":       {"internal...", "node", "node/access", "node/config", "node/host", "node/host/keystore", "node/host/machine", "node/schemas"},
 	// Only tests import it.
 	"internal/web/webtest": {"millrace", "net/ports", "node", "node/catalog", "node/host", "node/login"},
@@ -163,6 +164,7 @@ var modules = map[string][]string{
 	"pgregory.net/rapid":                {"millracetest/schedule"},
 	"github.com/anishathalye/porcupine": {"linearizability"},
 
+	"golang.org/x/sync":                        {"internal/schema"},
 	"github.com/twmb/avro":                     {"internal/schema/avro", "cmd/dev/compat"},
 	"github.com/bufbuild/protocompile":         {"internal/schema/protobuf", "cmd/dev/compat"},
 	"github.com/santhosh-tekuri/jsonschema/v6": {"internal/schema/jsonschema"},

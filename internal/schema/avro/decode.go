@@ -13,29 +13,31 @@ import (
 )
 
 func (s *parsed) Validate(payload []byte) error {
-	_, err := s.read(payload)
-	return err
+	return s.read(payload, func(any) {})
 }
 
-func (s *parsed) Decode(payload []byte, o schema.Options) ([]byte, error) {
-	v, err := s.read(payload)
+func (s *parsed) Decode(payload []byte, o schema.Options) (text []byte, err error) {
+	err = s.read(payload, func(v any) { text = appendJSON(make([]byte, 0, 2*len(payload)+64), s.root, v, o.AvroJSON) })
+	return text, err
+}
+
+// read calls use with the library's Go value, while the memory for that is reserved.
+func (s *parsed) read(payload []byte, use func(v any)) error {
+	cost, err := measure(s.root, payload)
 	if err != nil {
-		return nil, err
-	}
-	return appendJSON(make([]byte, 0, 2*len(payload)+64), s.root, v, o.AvroJSON), nil
-}
-
-// read returns the library's Go value, which shares the payload's memory.
-func (s *parsed) read(payload []byte) (v any, err error) {
-	if err := measure(s.root, payload); err != nil {
-		return nil, err
+		return err
 	}
 	codec, err := s.codec()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	_, err = codec.Decode(payload, &v, library.TaggedUnions(), library.AliasInput())
-	return v, err
+	defer schema.Reserve(cost)()
+	var v any
+	if _, err := codec.Decode(payload, &v, library.TaggedUnions(), library.AliasInput()); err != nil {
+		return err
+	}
+	use(v)
+	return nil
 }
 
 // appendJSON writes the library's Go value of type n, with fields in the schema's order and map keys sorted.

@@ -13,6 +13,9 @@ import (
 // defaultsBudget lets an empty object expand to the defaults of the largest schema.
 const defaultsBudget = 4 * schema.MaxBytes
 
+// likelyDefaults suffices for the defaults of several hundred fields.
+const likelyDefaults = 64 << 10
+
 // notation is a way to write values in JSON.
 type notation uint8
 
@@ -26,11 +29,23 @@ func (s *parsed) Encode(json []byte, o schema.Options) ([]byte, error) {
 	if !utf8.Valid(json) {
 		return nil, errors.New("the JSON is not valid UTF-8")
 	}
+	// What defaults add is known only afterwards. Few values need the limit, and reserving it would let few run at once.
+	limit := defaultsBudget + budgetFor(json)
+	likely := min(schema.TreeCost(json), limit-likelyDefaults) + likelyDefaults
+	payload, err := s.encode(json, o, likely)
+	if likely < limit && errors.Is(err, errExpansion) {
+		return s.encode(json, o, limit)
+	}
+	return payload, err
+}
+
+func (s *parsed) encode(json []byte, o schema.Options, budget int) ([]byte, error) {
+	defer schema.Reserve(budget)()
 	document, err := parseJSON(json)
 	if err != nil {
 		return nil, err
 	}
-	c := converter{budget: defaultsBudget + budgetFor(json)}
+	c := converter{budget: budget, unambiguous: o.Unambiguous}
 	if o.AvroJSON {
 		c.notation = avroNotation
 	}
@@ -49,6 +64,7 @@ func (s *parsed) Encode(json []byte, o schema.Options) ([]byte, error) {
 type converter struct {
 	notation      notation
 	budget, depth int
+	unambiguous   bool
 }
 
 // mismatch is a JSON value of the wrong type. It is worded on demand, since most arise while a union's branches are tried.
@@ -119,8 +135,8 @@ func scalar(n *node, v *value) (any, error) {
 		return v.text, nil
 	case k == kindEnum && v.is(jsonString) && n.hasSymbol(v.text):
 		return "s" + strconv.Itoa(n.ordinals[v.text]), nil
-	case (k == kindInt || k == kindLong) && v.isInteger():
-		if i, ok := integer(v, k.bits()); ok {
+	case (k == kindInt || k == kindLong) && wholeNumber(v) != "":
+		if i, err := strconv.ParseInt(wholeNumber(v), 10, k.bits()); err == nil {
 			return i, nil
 		}
 		return nil, fmt.Errorf("%s is out of range for the type %s", excerpt(v), k)
@@ -173,7 +189,7 @@ func (c *converter) field(f *field, v *value) (any, error) {
 		c.notation = defaultNotation
 		converted, err := c.convert(f.typ, f.defaultValue)
 		c.notation = outer
-		if err != nil && !isLimit(err) && outer != defaultNotation {
+		if err != nil && !isFinal(err) && outer != defaultNotation {
 			err = fmt.Errorf("it is missing, and its default cannot be used: %w", err)
 		}
 		return converted, err
@@ -184,7 +200,12 @@ func (c *converter) field(f *field, v *value) (any, error) {
 	return nil, errors.New("it is missing and has no default")
 }
 
-func isLimit(err error) bool { return errors.Is(err, errExpansion) || errors.Is(err, errDepth) }
+var errAmbiguous = errors.New("the value's branch of the union is not known")
+
+// isFinal reports whether an error ends the search for a union's branch.
+func isFinal(err error) bool {
+	return errors.Is(err, errExpansion) || errors.Is(err, errDepth) || errors.Is(err, errAmbiguous)
+}
 
 // union takes the first branch that accepts the value. An object such as {"int":3} may be a tagged value, a map or a record, and
 // the notation decides which is tried first.
@@ -200,7 +221,7 @@ func (c *converter) union(n *node, v *value) (any, error) {
 			return map[string]any{libraryName(branch): converted}, true
 		}
 		// The error to report is that of the branch which got furthest.
-		if err != nil && (isLimit(err) || progress(err) > progress(failure)) {
+		if err != nil && (isFinal(err) || progress(err) > progress(failure)) {
 			failure = err
 		}
 		return nil, err == nil
@@ -210,13 +231,18 @@ func (c *converter) union(n *node, v *value) (any, error) {
 			return converted, nil
 		}
 	}
-	for _, branch := range n.branches {
-		if isLimit(failure) {
+	c.budget -= len(n.branches)
+	branches := branchesFor(n, v, c.notation)
+	for i, branch := range branches {
+		if isFinal(failure) {
 			return nil, failure
 		}
 		if converted, ok := try(branch, v); ok {
-			return converted, nil
+			return converted, c.checkOnlyBranch(branch, branches[i+1:], v)
 		}
+	}
+	if isFinal(failure) {
+		return nil, failure
 	}
 	if tagged != nil && c.notation == plainNotation {
 		if converted, ok := try(tagged, v.items[0]); ok {
@@ -224,6 +250,21 @@ func (c *converter) union(n *node, v *value) (any, error) {
 		}
 	}
 	return nil, failure
+}
+
+// checkOnlyBranch implements Options.Unambiguous. A number has the same value in every branch that it fits.
+func (c *converter) checkOnlyBranch(chosen *node, others []*node, v *value) error {
+	if !c.unambiguous || c.notation == defaultNotation || v.is(jsonNumber) {
+		return nil
+	}
+	for _, other := range others {
+		if _, err := c.convert(other, v); err == nil {
+			return fmt.Errorf(`%w: it fits both %s and %s; name one, as in {%q: ...}`, errAmbiguous, chosen, other, other.label())
+		} else if isFinal(err) {
+			return err
+		}
+	}
+	return nil
 }
 
 // taggedBranch finds a branch by its full name, or else by its simple name.

@@ -80,7 +80,7 @@ func FuzzDecode(f *testing.F) {
 		o := schema.Options{AvroJSON: true}
 		first, _ := s.Decode(payload, o)
 		encoded, err := s.Encode(first, o)
-		if isLimit(err) {
+		if isFinal(err) {
 			return
 		} else if err != nil {
 			t.Fatalf("encoding %s: %v", first, err)
@@ -107,7 +107,7 @@ func FuzzEncode(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if err := s.Validate(payload); err != nil && !isLimit(err) {
+		if err := s.Validate(payload); err != nil && !isFinal(err) {
 			t.Fatalf("%s was encoded as %x, which is invalid: %v", document, payload, err)
 		}
 	})

@@ -125,7 +125,14 @@ const maxJSONValues = 1 << 20
 type treeBuilder struct {
 	rest   string
 	values int
+	// short has one value for each short literal of a large text. They are the ones that expand most.
+	short map[string]*value
 }
+
+const (
+	minValuesToShare = 1024
+	maxSharedLiteral = 4
+)
 
 // peek skips white space and separators.
 func (b *treeBuilder) peek() byte {
@@ -136,28 +143,38 @@ func (b *treeBuilder) peek() byte {
 }
 
 func (b *treeBuilder) value() *value {
-	v := &value{kind: jsonNumber}
 	switch b.peek() {
 	case '"':
-		v.kind, v.text = jsonString, b.string()
-		return v
+		return &value{kind: jsonString, text: b.string()}
 	case '[':
-		v.kind = jsonArray
-		return b.container(v, ']')
+		return b.container(&value{kind: jsonArray}, ']')
 	case '{':
-		v.kind = jsonObject
-		return b.container(v, '}')
+		return b.container(&value{kind: jsonObject}, '}')
 	case 'n':
-		v.kind = jsonNull
+		return b.literal(jsonNull)
 	case 't', 'f':
-		v.kind = jsonBool
+		return b.literal(jsonBool)
 	}
+	return b.literal(jsonNumber)
+}
+
+func (b *treeBuilder) literal(k jsonKind) *value {
 	end := strings.IndexAny(b.rest, ",]} \t\r\n")
 	if end < 0 {
 		end = len(b.rest)
 	}
-	v.text, b.rest = b.rest[:end], b.rest[end:]
-	return v
+	text := b.rest[:end]
+	b.rest = b.rest[end:]
+	if b.values < minValuesToShare || len(text) > maxSharedLiteral {
+		return &value{kind: k, text: text}
+	}
+	if b.short == nil {
+		b.short = map[string]*value{}
+	}
+	if b.short[text] == nil {
+		b.short[text] = &value{kind: k, text: text}
+	}
+	return b.short[text]
 }
 
 func (b *treeBuilder) container(v *value, closing byte) *value {

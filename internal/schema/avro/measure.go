@@ -51,15 +51,17 @@ type measurer struct {
 	budget int
 }
 
-func measure(root *node, payload []byte) error {
+// measure returns the memory that decoding a payload takes.
+func measure(root *node, payload []byte) (cost int, err error) {
 	m := measurer{payload, budgetFor(payload)}
 	if err := m.value(root, 0); err != nil {
-		return err
+		return 0, err
 	}
 	if len(m.rest) > 0 {
-		return fmt.Errorf("%d bytes remain after the end of the value: it was written with another schema", len(m.rest))
+		return 0, fmt.Errorf("%d bytes remain after the end of the value: it was written with another schema", len(m.rest))
 	}
-	return nil
+	const escapedByte = len(`\u0000`)
+	return budgetFor(payload) - m.budget + escapedByte*len(payload), nil
 }
 
 func (m *measurer) value(n *node, depth int) error {

@@ -95,3 +95,5 @@ func (s *parsed) RecordName(payload []byte) string {
 	}
 	return n.fullName
 }
+
+func (s *parsed) HasField(name string) bool { return s.root.fieldByName[name] != nil }

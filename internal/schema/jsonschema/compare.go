@@ -51,14 +51,24 @@ type comparer struct {
 	steps    int
 	depth    int
 	deadline time.Time
+	lenient  bool // open and closed content models are not told apart
 }
 
 func (s *parsed) CanRead(writer schema.Schema) []schema.Incompatibility {
+	return s.canRead(writer, false)
+}
+
+// CanReadLeniently implements schema.CanReadLeniently.
+func (s *parsed) CanReadLeniently(writer schema.Schema) []schema.Incompatibility {
+	return s.canRead(writer, true)
+}
+
+func (s *parsed) canRead(writer schema.Schema, lenient bool) []schema.Incompatibility {
 	w, ok := writer.(*parsed)
 	if !ok {
 		return findings{{Kind: "SCHEMA_TYPE_CHANGED", Path: "#", Message: fmt.Sprintf("A JSON Schema cannot read data written with a schema of type %s.", writer.Type())}}
 	}
-	c := &comparer{verdicts: map[pair]*verdict{}, steps: maxCompareSteps, deadline: time.Now().Add(timeLimit)}
+	c := &comparer{verdicts: map[pair]*verdict{}, steps: maxCompareSteps, deadline: time.Now().Add(timeLimit), lenient: lenient}
 	c.anything = (&builder{owner: w}).blank(w.empty, "#")
 	return c.roots(s, w)
 }

@@ -40,9 +40,10 @@ func (c *comparer) addedProperty(r, w *node, name string) (f findings) {
 	property, written := r.properties[name], c.matching(w, name)
 	if len(written) == 0 && w.additional.acceptsAll() {
 		// Karapace refuses even a property that accepts everything. That is followed only for a writer without any properties.
-		if !property.acceptsAll() || len(w.names) == 0 {
+		if !c.lenient && (!property.acceptsAll() || len(w.names) == 0) {
 			f.add("PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL", property.path, "The reader's schema adds the property %s, but the writer's is open, so its "+
-				`data may hold any value under that name. Properties can be added only if the writer's schema has "additionalProperties": false.`, show(name))
+				`data may hold any value under that name. Properties can be added only if the writer's schema has "additionalProperties": false, `+
+				"or under the compatibilityPolicy LENIENT.", show(name))
 		}
 		return f
 	}
@@ -70,6 +71,9 @@ func (c *comparer) writtenProperty(r, w *node, name string) (f findings) {
 		return f
 	}
 	closed := len(readers) == 0 && r.additional.acceptsNone()
+	if closed && c.lenient {
+		return nil
+	}
 	if len(readers) == 0 {
 		readers = []*node{r.additional}
 	}
@@ -108,7 +112,7 @@ func (c *comparer) undeclaredProperties(r, w *node) (f findings) {
 		}
 	}
 	switch found, path := c.compare(r.additional, w.additional), r.path+"/additionalProperties"; {
-	case len(found) == 0:
+	case len(found) == 0, c.lenient && (r.additional.acceptsNone() || w.additional.acceptsAll()):
 	case r.additional.acceptsNone():
 		f.add("ADDITIONAL_PROPERTIES_REMOVED", path, "The reader's schema allows no additional properties, but the writer's does. Allow them.")
 	case w.additional.acceptsAll():
@@ -116,7 +120,7 @@ func (c *comparer) undeclaredProperties(r, w *node) (f findings) {
 	default:
 		f.merge(found)
 	}
-	if !c.reads(r.unevaluatedProperties, w.unevaluatedProperties) {
+	if !c.lenient && !c.reads(r.unevaluatedProperties, w.unevaluatedProperties) {
 		f.add("ADDITIONAL_PROPERTIES_NARROWED", r.path+"/unevaluatedProperties", "The reader's unevaluatedProperties allows less than the writer's. Keep the writer's.")
 	}
 	return f

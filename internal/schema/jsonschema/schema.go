@@ -74,3 +74,5 @@ func (s *parsed) Decode(payload []byte, _ schema.Options) ([]byte, error) {
 func (s *parsed) Encode(text []byte, o schema.Options) ([]byte, error) {
 	return s.Decode(bytes.TrimPrefix(text, []byte("\uFEFF")), o)
 }
+
+func (s *parsed) HasField(name string) bool { return s.root.resolved().properties[name] != nil }

@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 
 	lib "github.com/santhosh-tekuri/jsonschema/v6"
+
+	"millrace/internal/schema"
 )
 
 const (
@@ -128,6 +130,7 @@ func (s *parsed) Validate(payload []byte) error {
 	if err != nil {
 		return err
 	}
+	defer schema.Reserve(schema.TreeCost(payload))()
 	value, err := lib.UnmarshalJSON(bytes.NewReader(payload))
 	if err != nil {
 		return fmt.Errorf("invalid JSON: %w", err)

@@ -17,6 +17,8 @@ const (
 	anyName = "google.protobuf.Any"
 	// maxAnyNesting limits Any inside Any. The library copies the content at each level.
 	maxAnyNesting = 8
+	// textCopies is how often Decode holds the bytes of a payload: in the message, in its JSON and in the compact JSON.
+	textCopies = 3
 	// maxJSONValues limits what Encode builds. In a google.protobuf.Struct every value becomes a message.
 	maxJSONValues = maxDecodeCost / messageCost
 )
@@ -30,17 +32,26 @@ func (s *parsed) Validate(payload []byte) error {
 	return w.check(m, data)
 }
 
-func (s *parsed) Decode(payload []byte, _ schema.Options) (_ []byte, err error) {
+func (s *parsed) Decode(payload []byte, o schema.Options) (_ []byte, err error) {
 	defer recoverAsError(&err)
 	descriptor, data, err := s.messageOf(payload)
 	if err != nil {
 		return nil, err
 	}
-	m, err := s.unmarshal(&walker{extensions: s.types, estimate: true}, descriptor, data, 0)
+	w := &walker{extensions: s.types, estimate: true}
+	if err := w.check(descriptor, data); err != nil {
+		return nil, err
+	}
+	cost := w.cost + textCopies*len(data)
+	if w.sawAny { // its content is measured only after decoding
+		cost = maxDecodeCost
+	}
+	defer schema.Reserve(cost)()
+	m, err := s.unmarshal(w, descriptor, data, 0)
 	if err != nil {
 		return nil, err
 	}
-	text, err := protojson.MarshalOptions{UseProtoNames: true, EmitDefaultValues: true, AllowPartial: true, Resolver: s.types}.Marshal(m)
+	text, err := protojson.MarshalOptions{UseProtoNames: !o.JSONNames, EmitDefaultValues: true, AllowPartial: true, Resolver: s.types}.Marshal(m)
 	if err != nil {
 		return nil, libraryError(err)
 	}
@@ -52,13 +63,10 @@ func (s *parsed) Decode(payload []byte, _ schema.Options) (_ []byte, err error) 
 	return compact.Bytes(), nil
 }
 
-// unmarshal decodes a message if the walker's budget allows it, including what the conversion to JSON will decode from its Any fields.
+// unmarshal decodes a message that the walker has checked, and checks what the conversion to JSON will decode from its Any fields.
 func (s *parsed) unmarshal(w *walker, d protoreflect.MessageDescriptor, data []byte, anyDepth int) (*dynamicpb.Message, error) {
 	if anyDepth > maxAnyNesting {
 		return nil, fmt.Errorf("%s is nested more than %d deep", anyName, maxAnyNesting)
-	}
-	if err := w.check(d, data); err != nil {
-		return nil, err
 	}
 	m := dynamicpb.NewMessage(d)
 	if err := (proto.UnmarshalOptions{AllowPartial: true, Resolver: s.types}).Unmarshal(data, m); err != nil {
@@ -81,6 +89,9 @@ func (s *parsed) checkAny(w *walker, m protoreflect.Message, anyDepth int) (err 
 		t, err := s.types.FindMessageByURL(url)
 		if err != nil {
 			return fmt.Errorf("a %s holds the type %q, which the schema neither declares nor imports", anyName, shorten(url))
+		}
+		if err := w.check(t.Descriptor(), value); err != nil {
+			return err
 		}
 		_, err = s.unmarshal(w, t.Descriptor(), value, anyDepth+1)
 		return err
@@ -114,9 +125,10 @@ func (s *parsed) Encode(text []byte, o schema.Options) (_ []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if countValues(text) > maxJSONValues {
+	if schema.CountValues(text) > maxJSONValues {
 		return nil, fmt.Errorf("the JSON has more than %d values", maxJSONValues)
 	}
+	defer schema.Reserve(schema.TreeCost(text))()
 	m := dynamicpb.NewMessage(descriptor)
 	reader := protojson.UnmarshalOptions{AllowPartial: true, Resolver: s.types, RecursionLimit: schema.MaxNesting}
 	if err := reader.Unmarshal(text, m); err != nil {
@@ -131,20 +143,4 @@ func (s *parsed) Encode(text []byte, o schema.Options) (_ []byte, err error) {
 		return nil, err
 	}
 	return payload, nil
-}
-
-// countValues returns an upper limit for the values inside the objects and arrays of a JSON text.
-func countValues(text []byte) int {
-	n, inString := 0, false
-	for i := 0; i < len(text); i++ {
-		switch c := text[i]; {
-		case c == '"':
-			inString = !inString
-		case c == '\\':
-			i++
-		case !inString && (c == ',' || c == '{' || c == '['):
-			n++
-		}
-	}
-	return n
 }

@@ -17,10 +17,9 @@ const maxIncompatibilities = 100
 //
 // Its messages say "reader" and "writer", because a check for forward compatibility has the new schema as the writer.
 type comparison struct {
-	reader, writer protoreflect.FileDescriptor
-	queue          []messagePair
-	queued         map[messagePair]bool
-	found          []schema.Incompatibility
+	queue  []messagePair
+	queued map[messagePair]bool
+	found  []schema.Incompatibility
 }
 
 type messagePair struct {
@@ -32,7 +31,7 @@ func (s *parsed) CanRead(writer schema.Schema) []schema.Incompatibility {
 	if !ok {
 		return []schema.Incompatibility{{Kind: "SCHEMA_TYPE_CHANGED", Path: "#/", Message: fmt.Sprintf("A Protobuf schema cannot read data written with a schema of type %s.", writer.Type())}}
 	}
-	c := comparison{reader: s.file, writer: w.file, queued: map[messagePair]bool{}}
+	c := comparison{queued: map[messagePair]bool{}}
 	if s.file.Package() != w.file.Package() {
 		c.report("PACKAGE_CHANGED", "#/", "The package is %q in the writer's schema and %q in the reader's. Keep the package, or use another subject.",
 			w.file.Package(), s.file.Package())
@@ -136,9 +135,8 @@ func (c *comparison) typeChange(r, w protoreflect.FieldDescriptor) string {
 		return "FIELD_KIND_CHANGED"
 	}
 	rm, wm := r.Message(), w.Message()
-	// A changed package is reported once, not for each field.
-	own := rm.ParentFile() == c.reader && wm.ParentFile() == c.writer
-	if rm.FullName() != wm.FullName() && !(own && localName(rm) == localName(wm)) {
+	// The package is not on the wire, so a message may move to another one if its fields stay compatible.
+	if localName(rm) != localName(wm) && rm.FullName() != wm.FullName() {
 		return "FIELD_NAMED_TYPE_CHANGED"
 	}
 	c.enqueue(rm, wm)

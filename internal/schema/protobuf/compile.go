@@ -25,6 +25,8 @@ type unit struct {
 	// written holds the imports as the text has them. Those of linked are the ones that were found.
 	written importList
 	linked  linker.Result
+	// implicit has the full names of the map entries that map fields declare.
+	implicit nameSet
 }
 
 // compile compiles a text or a descriptor. The first earlier references precede it in the source.
@@ -36,7 +38,7 @@ func (c *compiler) compile(name, text string, earlier int) (*unit, error) {
 	if err != nil {
 		return nil, err
 	}
-	text = string(decoded)
+	text = strings.ReplaceAll(string(decoded), "\r", "\n") // a lone CR must end a // comment too
 	if isBase64(text) {
 		return c.compileDescriptor(name, text, earlier)
 	}
@@ -60,7 +62,7 @@ func (c *compiler) compileText(name, text string, earlier int, trial bool) (*uni
 	}
 	file := result.FileDescriptorProto()
 	layOutAggregates(result)
-	u := &unit{written: importsOf(file)}
+	u := &unit{written: importsOf(file), implicit: mapEntries(file)}
 
 	// Linking rewrites names and options in place, so the canonical text is printed first.
 	syntax := file.Syntax
@@ -93,6 +95,7 @@ func (c *compiler) compileText(name, text string, earlier int, trial bool) (*uni
 // They hold no pointer into the syntax tree.
 func (c *compiler) register(u *unit) (protoreflect.FileDescriptor, []byte, error) {
 	file := proto.CloneOf(u.linked.FileDescriptorProto())
+	moveLast(file, u.implicit)
 	// Some clients refuse a descriptor with options that they cannot interpret.
 	visit(file.ProtoReflect(), func(m protoreflect.Message) {
 		if _, ok := m.Interface().(optionsMessage); ok {

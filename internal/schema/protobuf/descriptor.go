@@ -42,7 +42,7 @@ func (c *compiler) compileDescriptor(name, encoded string, earlier int) (*unit, 
 		if err != nil {
 			return nil, notDescriptor(err)
 		}
-		text, err := printFile(file, sortNothing)
+		text, err := (&printer{explicitEntries: entryPrecedesMessage(file)}).file(file)
 		if err != nil {
 			return nil, err
 		}

@@ -21,8 +21,10 @@
 // because a descriptor has neither the original spelling nor the order of options. The normalized text also sorts imports, fields
 // and enum values.
 //
-// No text reorders messages. A payload names its type by their indexes, in which map entries and groups count too, so a nested
-// message that was declared before a map field is printed before it.
+// No text reorders messages, because a payload names its type by their indexes. These count the messages and groups that the text
+// declares, and not its map fields (layout.go). So a descriptor's map entries are printed as messages if a message follows
+// one, the serialized form has those of map fields last,
+// and two schemas with different indexes have different identities.
 //
 // # Payloads
 //

@@ -16,7 +16,52 @@ import (
 // among the file's messages, and each further one among the nested messages. A count of 0 stands for the path [0].
 
 // messageOf reads the message indexes, and returns the type and the encoded message.
+//
+// The indexes count the messages that the text declares. Confluent's Go serializer also counts the entries of map fields, and its
+// JavaScript serializer leaves out declared ones. Their reading is used only if the payload contradicts the text's.
 func (s *parsed) messageOf(payload []byte) (protoreflect.MessageDescriptor, []byte, error) {
+	m, data, err := s.follow(payload, declaredAt)
+	if len(s.otherIndexes) == 0 {
+		return m, data, err
+	}
+	other, otherData, otherErr := s.follow(payload, s.otherAt)
+	if otherErr == nil && other != m && (err != nil || !s.fits(m, data) && s.fits(other, data)) {
+		return other, otherData, nil
+	}
+	return m, data, err
+}
+
+// fits reports whether data is a valid message without unknown fields.
+func (s *parsed) fits(m protoreflect.MessageDescriptor, data []byte) bool {
+	w := walker{extensions: s.types}
+	return w.check(m, data) == nil && !w.sawUnknown
+}
+
+// counting returns the message with an index, or nil. No record is a map entry.
+type counting func(messages protoreflect.MessageDescriptors, index int64) protoreflect.MessageDescriptor
+
+func declaredAt(messages protoreflect.MessageDescriptors, index int64) protoreflect.MessageDescriptor {
+	if index < 0 || index >= int64(messages.Len()) || messages.Get(int(index)).IsMapEntry() {
+		return nil
+	}
+	return messages.Get(int(index))
+}
+
+func (s *parsed) otherAt(messages protoreflect.MessageDescriptors, index int64) protoreflect.MessageDescriptor {
+	for i := range messages.Len() {
+		m := messages.Get(i)
+		its, differs := s.otherIndexes[m.FullName()]
+		if !differs {
+			its = i
+		}
+		if int64(its) == index && !m.IsMapEntry() {
+			return m
+		}
+	}
+	return nil
+}
+
+func (s *parsed) follow(payload []byte, messageAt counting) (protoreflect.MessageDescriptor, []byte, error) {
 	count, n := binary.Varint(payload)
 	if n <= 0 || count < 0 || count > schema.MaxNesting {
 		return nil, nil, errors.New("the payload does not begin with Protobuf message indexes")
@@ -42,25 +87,6 @@ func (s *parsed) messageOf(payload []byte) (protoreflect.MessageDescriptor, []by
 		m, messages = next, next.Messages()
 	}
 	return m, payload, nil
-}
-
-// messageAt counts as a descriptor does, with map entries. No record is a map entry, so an index that selects one comes from a
-// client that counts the message declarations of the text.
-func messageAt(messages protoreflect.MessageDescriptors, index int64) protoreflect.MessageDescriptor {
-	if index < 0 || index >= int64(messages.Len()) {
-		return nil
-	}
-	if m := messages.Get(int(index)); !m.IsMapEntry() {
-		return m
-	}
-	for i := range messages.Len() {
-		if m := messages.Get(i); !m.IsMapEntry() {
-			if index--; index < 0 {
-				return m
-			}
-		}
-	}
-	return nil
 }
 
 func indexesOf(m protoreflect.MessageDescriptor) []byte {

@@ -116,7 +116,7 @@ func TestTextAndDescriptorHaveOneIdentity(t *testing.T) {
 		})
 		for _, encoded := range []string{withJSONNames, encodeDescriptor(t, file), strings.TrimRight(withJSONNames, "=") + "\r\n"} {
 			d := mustParse(t, encoded)
-			if d.Identity() != s.Identity() || d.Normalized() != s.Normalized() {
+			if d.Identity() != s.Identity() || mustParse(t, d.Normalized()).Identity() != mustParse(t, s.Normalized()).Identity() {
 				t.Errorf("%s: the descriptor is another schema: got\n%s\nwant\n%s", name, d.Normalized(), s.Normalized())
 			}
 			if again := mustParse(t, d.Canonical()); again.Identity() != s.Identity() {

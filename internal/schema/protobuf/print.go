@@ -31,10 +31,16 @@ type printer struct {
 	midLine bool
 	syntax  string
 	sorting sorting
+	// explicitEntries prints map entries as messages, which keeps the indexes that a descriptor gives the other messages.
+	explicitEntries bool
 }
 
 func printFile(file *descriptorpb.FileDescriptorProto, s sorting) (string, error) {
-	p := &printer{syntax: cmp.Or(file.GetSyntax(), "proto2"), sorting: s}
+	return (&printer{sorting: s}).file(file)
+}
+
+func (p *printer) file(file *descriptorpb.FileDescriptorProto) (string, error) {
+	p.syntax = cmp.Or(file.GetSyntax(), "proto2")
 	switch {
 	case p.syntax == "editions":
 		p.line("edition = ", quote(strings.TrimPrefix(file.GetEdition().String(), "EDITION_")), ";")

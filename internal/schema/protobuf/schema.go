@@ -1,9 +1,7 @@
 package protobuf
 
 import (
-	"crypto/sha256"
 	"encoding/base64"
-	"encoding/hex"
 	"errors"
 	"fmt"
 
@@ -20,6 +18,10 @@ type parsed struct {
 	serialized []byte
 	file       protoreflect.FileDescriptor
 	types      *dynamicpb.Types // of the file and its imports, for extensions and google.protobuf.Any
+
+	// otherIndexes has the index of a message for clients that count map entries where the text does not, or the reverse.
+	otherIndexes     map[protoreflect.FullName]int
+	countsMapEntries bool
 }
 
 // Parse parses the text of a .proto file, or a FileDescriptorProto in base64.
@@ -49,19 +51,15 @@ func Parse(src schema.Source) (_ schema.Schema, err error) {
 	s.types = dynamicpb.NewTypes(&c.files)
 
 	resolved := u.resolved()
-	text, err := printFile(resolved, sortOptions)
-	if err != nil {
-		return nil, err
-	}
-	sum := sha256.Sum256([]byte(text))
-	s.identity = hex.EncodeToString(sum[:])
-
 	if s.normalized, err = printFile(resolved, sortAll); err != nil {
 		return nil, err
 	}
 	if _, err := scan(s.normalized); err != nil || s.normalized == s.canonical {
 		// Full type names can take a text past the limits.
 		s.normalized = s.canonical
+	}
+	if err := s.identify(resolved, u.implicit); err != nil {
+		return nil, err
 	}
 	return s, nil
 }
@@ -85,4 +83,13 @@ func (s *parsed) Format(name string) (string, bool) {
 		return "", false
 	}
 	return base64.StdEncoding.EncodeToString(s.serialized), true
+}
+
+func (s *parsed) HasField(name string) bool {
+	for i := range s.file.Messages().Len() {
+		if s.file.Messages().Get(i).Fields().ByName(protoreflect.Name(name)) != nil {
+			return true
+		}
+	}
+	return false
 }

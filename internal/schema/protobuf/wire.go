@@ -31,6 +31,7 @@ type walker struct {
 	cost       int
 	messages   int
 	sawAny     bool
+	sawUnknown bool
 }
 
 // fieldError is an error inside the fields of path, which lists the innermost first.
@@ -69,6 +70,7 @@ func (w *walker) message(m protoreflect.MessageDescriptor, data []byte, depth in
 		}
 		data = data[n:]
 		f := w.fieldOf(m, number)
+		w.sawUnknown = w.sawUnknown || f == nil
 		n = protowire.ConsumeFieldValue(number, wireType, data)
 		var e *fieldError
 		if n < 0 {

@@ -109,6 +109,7 @@ func (c *console) serve(r route, changes bool) endpoint.Handler {
 			in = in.WithContext(ctx)
 		}
 		q := c.newRequest(w, in, u)
+		defer q.lease.Release()
 		var p *page
 		var err error
 		switch {

@@ -80,7 +80,7 @@ func (q *request) render(p *page) {
 	q.w.Header().Set("Content-Type", contentType)
 	q.w.WriteHeader(cmp.Or(p.Status, http.StatusOK))
 	// Escaping the whole page covers a template that forgets to.
-	io.WriteString(q.w, human.Escape(body.String(), "\t\r\n"))
+	io.WriteString(q.w, human.Escape(q.publicLinks(body.String()), "\t\r\n"))
 }
 
 func (q *request) frame(p *page) frame {

@@ -12,6 +12,7 @@ import (
 
 	"millrace/internal/admin"
 	"millrace/internal/browse"
+	"millrace/internal/serde"
 )
 
 // The page of a record shows this much of it. Downloads are complete.
@@ -109,11 +110,12 @@ func showRecord(q *request, k admin.Client) (*page, error) {
 }
 
 func (q *request) describeRecord(r *kgo.Record, as browse.Format) recordDetail {
-	decoder, codecs := q.decoder(r.Topic), map[uint8]string{0: "none", 1: "gzip", 2: "snappy", 3: "lz4", 4: "zstd"}
+	decoder, codecs := q.schemas.Decoder(q.user), map[uint8]string{0: "none", 1: "gzip", 2: "snappy", 3: "lz4", 4: "zstd"}
 	d := recordDetail{
 		Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp.UTC(), LogAppendTime: r.Attrs.TimestampType() == 1,
 		ProducerID: r.ProducerID, Transactional: r.Attrs.IsTransactional(), Compression: codecs[r.Attrs.CompressionType()],
-		Key: decoder.Decode(q.ctx, r.Key, true, as, shownBytes), Value: decoder.Decode(q.ctx, r.Value, false, as, shownBytes),
+		Key:     browse.Decode(q.ctx, decoder, r, serde.Key, as, shownBytes),
+		Value:   browse.Decode(q.ctx, decoder, r, serde.Value, as, shownBytes),
 		Headers: []recordHeader{}, HeaderCount: len(r.Headers), Format: string(as), Formats: formatOptions(),
 	}
 	for _, h := range r.Headers[:min(len(r.Headers), shownHeaders)] {

@@ -15,7 +15,11 @@ import (
 
 	"millrace/internal/browse"
 	"millrace/internal/schema"
+	"millrace/internal/serde"
 )
+
+// maxAddedBytes limits by how much the records of a form may be larger than their JSON.
+const maxAddedBytes = 32 << 20
 
 // encoder converts what the user has entered to a key or value.
 type encoder func(text []byte) ([]byte, error)
@@ -65,12 +69,17 @@ func (q *request) encoderOf(f *form, topic, part string) encoder {
 		f.Field(part + "-message").Error = "Only a Protobuf schema has messages."
 		return nil
 	}
+	added := 0
 	return func(text []byte) ([]byte, error) {
 		payload, err := s.Encode(text, o)
 		if err != nil {
 			return nil, fmt.Errorf("this does not fit schema %d: %w", id, err)
 		}
-		return schema.Frame(id, payload), nil
+		added += len(payload) - len(text)
+		if added > maxAddedBytes {
+			return nil, fmt.Errorf("the defaults of the schema add more than %d MiB; use `millrace produce`", maxAddedBytes>>20)
+		}
+		return schema.Frame(id, payload), q.lease.Grow(added)
 	}
 }
 
@@ -78,7 +87,7 @@ func (q *request) encoderOf(f *form, topic, part string) encoder {
 func (q *request) findSchema(name, defaultSubject string) (int32, schema.Schema, error) {
 	if digits, ok := strings.CutPrefix(name, "#"); ok {
 		if id, err := strconv.ParseInt(digits, 10, 32); err == nil {
-			s, err := q.schemas.Parsed(q.ctx, int32(id), defaultSubject)
+			s, err := q.schemas.Parsed(q.ctx, q.user, int32(id), defaultSubject)
 			return int32(id), s, err
 		}
 	}
@@ -99,12 +108,17 @@ func parseHex(text string) ([]byte, error) {
 }
 
 // prefill sets a part's fields so that, unless edited, they encode to the same bytes. Hex is the last resort.
-func (q *request) prefill(f *form, topic, part string, data []byte) {
+func (q *request) prefill(f *form, r *kgo.Record, p serde.Part) {
+	part, data := string(p), p.Of(r)
 	set := func(format, text, id, message string) {
 		f.Field(part+"-format").Value, f.Field(part).Value = format, text
 		f.Field(part+"-schema").Value, f.Field(part+"-message").Value = id, message
 	}
-	c := q.decoder(topic).Decode(q.ctx, data, part == "key", browse.Auto, math.MaxInt)
+	c := browse.Plain(data, browse.Auto, math.MaxInt)
+	decoded, err := q.schemas.Decoder(q.user).DecodeLeased(q.ctx, r, p, schema.Options{}, &q.lease)
+	if err == nil && decoded.Reproduces() {
+		c = browse.Content{Text: string(decoded.JSON), SchemaID: decoded.Schema.ID}
+	}
 	indented := c.Indented()
 	switch {
 	case data == nil:
@@ -114,17 +128,8 @@ func (q *request) prefill(f *form, topic, part string, data []byte) {
 		set("empty", "", "", "")
 		return
 	case c.SchemaID != 0 && lines(indented) == indented:
-		id, o := fmt.Sprintf("#%d", c.SchemaID), schema.Options{}
-		if _, s, err := q.findSchema(id, topic+"-"+part); err == nil {
-			_, payload, _ := schema.Split(data)
-			if s.Type() == schema.Protobuf {
-				o.Message = s.RecordName(payload)
-			}
-			if again, err := s.Encode([]byte(indented), o); err == nil && bytes.Equal(again, payload) {
-				set("schema", indented, id, o.Message)
-				return
-			}
-		}
+		set("schema", indented, fmt.Sprintf("#%d", c.SchemaID), decoded.Message)
+		return
 	case c.Format == browse.JSON && c.Text == string(data) && lines(indented) == indented:
 		set("json", indented, "", "")
 		return

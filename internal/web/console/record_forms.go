@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/admin"
+	"millrace/internal/serde"
 	"millrace/internal/textfile"
 	"millrace/internal/web/rest"
 	"millrace/node/access"
@@ -75,8 +76,8 @@ func produceRecord(q *request, k admin.Client) (*page, error) {
 		if err != nil {
 			return nil, err
 		}
-		q.prefill(f, t.Name, "key", r.Key)
-		q.prefill(f, t.Name, "value", r.Value)
+		q.prefill(f, r, serde.Key)
+		q.prefill(f, r, serde.Value)
 		f.Field("headers").Value, f.Field("partition").Value = formatHeaders(r.Headers), fmt.Sprint(r.Partition)
 		p.Summary = fmt.Sprintf("A copy of offset %d of partition %d, with a new timestamp.", r.Offset, r.Partition)
 	}
@@ -111,6 +112,11 @@ func (q *request) enteredRecord(f *form, t *admin.Topic) *kgo.Record {
 	var err error
 	if r.Headers, err = parseHeaders(f.value("headers")); err != nil {
 		f.Field("headers").Error = err.Error()
+	}
+	for _, p := range []serde.Part{serde.Key, serde.Value} {
+		if f.value(string(p)+"-format") == "schema" {
+			p.DropSchemaHeader(r)
+		}
 	}
 	return r
 }
@@ -198,6 +204,9 @@ func (q *request) uploadedRecords(f *form, t *admin.Topic) ([]*kgo.Record, error
 	if whole {
 		value, err := encode(data)
 		return []*kgo.Record{{Topic: t.Name, Partition: partition, Value: value}}, err
+	}
+	if err := q.lease.Await(q.ctx, rest.RecordCost*min(bytes.Count(data, []byte("\n")), maxFileRecords)); err != nil {
+		return nil, err
 	}
 	var records []*kgo.Record
 	n := 0

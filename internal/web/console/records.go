@@ -15,7 +15,6 @@ import (
 	"millrace/internal/admin"
 	"millrace/internal/browse"
 	"millrace/internal/human"
-	"millrace/internal/schema"
 	"millrace/node/access"
 )
 
@@ -42,15 +41,6 @@ const (
 	// pageSearch is the time for a search that no script will continue. It is below pageTimeout.
 	pageSearch = 10 * time.Second
 )
-
-func (q *request) decoder(topic string) *browse.Decoder {
-	return &browse.Decoder{Lookup: func(ctx context.Context, id int32, key bool) (schema.Schema, error) {
-		if key {
-			return q.schemas.Parsed(ctx, id, topic+"-key")
-		}
-		return q.schemas.Parsed(ctx, id, topic+"-value")
-	}}
-}
 
 // readQuery is fromQuery for values whose spaces matter, such as keys. It also checks the options.
 func (q *request) readQuery(f *form) {
@@ -165,7 +155,7 @@ func (q *request) openSearch(ctx context.Context, s recordSearch) (_ *browse.Sea
 	if err != nil {
 		return nil, nil, err
 	}
-	search, err := browse.Open(ctx, client, q.decoder(s.Topic), q.searches, s.Query)
+	search, err := browse.Open(ctx, client, q.schemas.Decoder(q.user), q.searches, s.Query)
 	if err != nil {
 		client.Close()
 		return nil, nil, err
@@ -334,7 +324,7 @@ func streamRecords(q *request, k admin.Client) (*page, error) {
 		if err := out.Encode(struct {
 			searchProgress
 			Rows string `json:"rows"`
-		}{s.progress(u), rows.String()}); err != nil {
+		}{s.progress(u), q.publicLinks(rows.String())}); err != nil {
 			return err
 		}
 		return http.NewResponseController(q.w).Flush()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"millrace/internal/admin"
+	"millrace/internal/schema"
 	"millrace/internal/web/endpoint"
 	"millrace/node/access"
 )
@@ -22,7 +23,8 @@ type request struct {
 	ctx   context.Context
 	query url.Values
 	// user is nil on anonymous routes.
-	user endpoint.User
+	user  endpoint.User
+	lease schema.Lease
 }
 
 func (c *console) newRequest(w http.ResponseWriter, r *http.Request, u endpoint.User) *request {
@@ -81,13 +83,22 @@ func link(parts ...any) string {
 	return Root + strings.Join(segments, "/")
 }
 
+// publicLinks puts a reverse proxy's path prefix before the links of rendered HTML. Templates escape the quotes of all data, so only
+// their own attributes match.
+func (q *request) publicLinks(html string) string {
+	for _, attribute := range []string{` href="`, ` src="`, ` action="`, ` data-stream="`} {
+		html = strings.ReplaceAll(html, attribute+Root, attribute+endpoint.PathPrefix(q.r)+Root)
+	}
+	return html
+}
+
 // name returns a wildcard of the route's pattern, as it was given to link.
 func (q *request) name(wildcard string) string {
 	return strings.TrimPrefix(q.r.PathValue(wildcard), "~")
 }
 
 func (q *request) redirect(to string) {
-	q.w.Header().Set("Location", to)
+	q.w.Header().Set("Location", endpoint.PathPrefix(q.r)+to)
 	q.w.WriteHeader(http.StatusSeeOther)
 }
 
@@ -107,7 +118,8 @@ func (q *request) done(to, format string, args ...any) (*page, error) {
 
 func (q *request) setNotice(value string, maxAge int) {
 	http.SetCookie(q.w, &http.Cookie{
-		Name: noticeCookie, Value: value, Path: Root, MaxAge: maxAge, HttpOnly: true, Secure: q.r.TLS != nil, SameSite: http.SameSiteStrictMode,
+		Name: noticeCookie, Value: value, Path: endpoint.PathPrefix(q.r) + Root, MaxAge: maxAge,
+		HttpOnly: true, Secure: endpoint.HTTPS(q.r), SameSite: http.SameSiteStrictMode,
 	})
 }
 

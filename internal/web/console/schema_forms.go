@@ -44,7 +44,7 @@ func setDefaultLevel(q *request) (*page, error) {
 func setSubjectLevel(q *request) (*page, error) {
 	p, s, err := subjectPage(q, "")
 	if err == nil {
-		err = q.requireOnCluster(access.Alter)
+		err = q.require(registry.Permission(q.user, access.AlterConfigs, s.name))
 	}
 	if err != nil {
 		return nil, err
@@ -84,7 +84,7 @@ func deleteSchema(q *request) (*page, error) {
 	}
 	v, err := s.selected(q, "version", s.latest)
 	if err == nil {
-		err = q.require(s.deletionNeeds(v))
+		err = q.require(s.deletionNeeds(q, v))
 	}
 	if err != nil {
 		return nil, err

@@ -12,6 +12,7 @@ import (
 	"millrace/internal/schema"
 	"millrace/internal/schema/schematext"
 	"millrace/internal/textfile"
+	"millrace/node/access"
 	"millrace/node/schemas"
 )
 
@@ -54,7 +55,7 @@ func registerSubject(q *request) (*page, error) {
 func registerVersion(q *request) (*page, error) {
 	p, s, err := subjectPage(q, "")
 	if err == nil {
-		err = q.require(registry.WritePermission(s.name))
+		err = q.require(registry.Permission(q.user, access.Write, s.name))
 	}
 	if err != nil {
 		return nil, err
@@ -74,7 +75,7 @@ func register(q *request, f *form, p *page) (*page, error) {
 			name = strings.TrimSpace(name)
 		}
 		r := readRegistration(q, f)
-		if f.valid() && f.succeeded(q.require(registry.WritePermission(name))) {
+		if f.valid() && f.succeeded(q.require(registry.Permission(q.user, access.Write, name))) {
 			var err error
 			d.Check, err = checkSchema(q, name, r)
 			if f.succeeded(err) && d.Check.Compatible && q.r.PostForm.Has("register") {
@@ -102,7 +103,7 @@ func checkSchema(q *request, subject string, r registry.Registration) (*verdict,
 		v.Existing = existing.Version
 		return v, nil
 	}
-	reasons, err := q.schemas.Check(q.ctx, q.user, subject, registry.Latest, r, true)
+	reasons, err := q.schemas.Check(q.ctx, q.user, subject, 0, r, true)
 	if err != nil {
 		return nil, err
 	}

@@ -136,24 +136,24 @@ func subjectPage(q *request, tab string) (*page, *subject, error) {
 	if label := s.deletion(q, s.latest); label != "" {
 		p.Actions = append(p.Actions, anchor{label, link("schemas", s.name, "delete"), "danger"})
 	}
-	if q.may(registry.WritePermission(s.name)) {
+	if q.may(registry.Permission(q.user, access.Write, s.name)) {
 		p.Actions = append(p.Actions, anchor{"Register version", link("schemas", s.name, "register"), "primary"})
 	}
 	return p, s, nil
 }
 
 // deletionNeeds returns the ACL for deleting a version. Deleting it a second time is permanent.
-func (s *subject) deletionNeeds(v registry.Registered) (access.Operation, access.Resource, string) {
+func (s *subject) deletionNeeds(q *request, v registry.Registered) (access.Operation, access.Resource, string) {
 	if v.Deleted {
-		return access.Alter, access.Cluster, access.ClusterName
+		return registry.Permission(q.user, access.Delete, s.name)
 	}
-	return registry.WritePermission(s.name)
+	return registry.Permission(q.user, access.Write, s.name)
 }
 
 // deletion labels the button that deletes a version, and is empty if the user may not.
 func (s *subject) deletion(q *request, v registry.Registered) string {
 	switch {
-	case !q.may(s.deletionNeeds(v)):
+	case !q.may(s.deletionNeeds(q, v)):
 		return ""
 	case v.Deleted:
 		return "Delete permanently"
@@ -236,6 +236,7 @@ func showVersion(q *request) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
+	topic, _ := schemas.TopicOf(s.name)
 	config, configErr := q.schemas.Config(q.ctx, q.user, s.name, true)
 	mode, modeErr := q.schemas.Mode(q.ctx, q.user, s.name, true)
 	referrers, hidden, err := q.schemas.Referrers(q.ctx, q.user, s.name, v.Version)
@@ -243,9 +244,9 @@ func showVersion(q *request) (*page, error) {
 		return nil, err
 	}
 	d := &versionView{Subject: s.name, Version: v.Version, ID: v.ID, Type: v.Type, Text: v.Text, Deleted: v.Deleted, Level: config.Level, Mode: mode,
-		Metadata: v.Metadata, RuleSet: v.RuleSet, References: []schemas.Reference{}, Referrers: []subjectVersion{}, Topic: registry.TopicOf(s.name),
+		Metadata: v.Metadata, RuleSet: v.RuleSet, References: []schemas.Reference{}, Referrers: []subjectVersion{}, Topic: topic,
 		Source: sourceOf(v.Type, v.Text), Choice: s.choice("version", "Version", v), Previous: s.before(v).Version,
-		Deletion: s.deletion(q, v), MayAlter: q.mayOnCluster(access.Alter)}
+		Deletion: s.deletion(q, v), MayAlter: q.may(registry.Permission(q.user, access.AlterConfigs, s.name))}
 	for _, r := range v.References {
 		r.Subject = schemas.Within(v.Context(), r.Subject)
 		d.References = append(d.References, r)

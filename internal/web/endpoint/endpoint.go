@@ -56,6 +56,8 @@ type User interface {
 
 	// Allowed evaluates the ACLs without auditing. Use it to filter a response.
 	Allowed(to access.Operation, on access.Resource, name string) bool
+	// Denied reports whether a deny ACL applies, as opposed to no ACL.
+	Denied(to access.Operation, on access.Resource, name string) bool
 	// Authorize is Allowed for a request that is rejected otherwise: it audits a denial.
 	Authorize(to access.Operation, on access.Resource, name string) bool
 	// AuditChange records a change that was made under a permission.

@@ -74,7 +74,7 @@ func document() node {
 	return node{
 		"openapi": "3.0.3",
 		"info":    node{"title": "Millrace", "version": release.Version, "description": "Records, the Schema Registry and the REST proxy. The --http address serves all of them."},
-		"servers": []node{{"url": "/"}},
+		"servers": []node{{"url": "."}}, // relative to the document, so it holds below a path prefix
 		"tags":    tags, "paths": paths,
 		"security": []node{{}, {"basic": []string{}}, {"bearer": []string{}}},
 		"components": node{"schemas": schemas, "securitySchemes": node{

@@ -43,6 +43,8 @@ func records() api {
 		schemas: node{
 			"Written": object(node{"partition": integer(), "offset": long()}, "partition", "offset"),
 			"Record": object(node{"partition": integer(), "offset": long(), "timestamp": about(long(), "Milliseconds since 1970."), "key": data, "value": data,
+				"key_context": text(), "context": text(), "key_message": text(), "message": text(), "key_bytes": text(),
+				"bytes":      about(text(), "The value in base64, if its JSON does not restore it."),
 				"key_schema": integer(), "schema": integer(), "headers": about(mapOf(anyJSON()), "A repeated name has an array.")}, "value"),
 		},
 	}

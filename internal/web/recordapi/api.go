@@ -13,6 +13,8 @@ import (
 
 	"millrace/internal/admin"
 	"millrace/internal/registry"
+	"millrace/internal/schema"
+	"millrace/internal/serde"
 	"millrace/internal/web/endpoint"
 	"millrace/internal/web/rest"
 	"millrace/node/access"
@@ -41,10 +43,13 @@ type api struct {
 type call struct {
 	*api
 	*http.Request
-	w     http.ResponseWriter
-	user  endpoint.User
-	topic string
-	query url.Values
+	w       http.ResponseWriter
+	user    endpoint.User
+	topic   string
+	query   url.Values
+	decoder *serde.Decoder
+	// lease covers the largest key or value that the request has converted.
+	lease schema.Lease
 }
 
 // New returns the API's routes.
@@ -70,7 +75,8 @@ func New(s endpoint.Server, r *registry.Service) endpoint.Group {
 // serve checks the permission on the topic and the names of the parameters. A handler returns an error only before it has responded.
 func (a *api) serve(handle func(*call) error, needs access.Operation, parameters ...string) endpoint.Handler {
 	return func(w http.ResponseWriter, r *http.Request, u endpoint.User) {
-		c := &call{api: a, Request: r, w: w, user: u, topic: r.PathValue("topic")}
+		c := &call{api: a, Request: r, w: w, user: u, topic: r.PathValue("topic"), decoder: a.registry.Decoder(u)}
+		defer c.lease.Release()
 		w.Header().Set("Cache-Control", "no-store")
 		err := rest.Require(u, needs, access.Topic, c.topic)
 		if err == nil {

@@ -110,9 +110,9 @@ func (e *events) run() error {
 			return err
 		}
 		if len(e.reader.position) > 0 {
-			e.render.forget()
-			if _, err := e.reader.poll(ctx, longPoll, e.add); err != nil {
-				return err
+			e.decoder.Reset()
+			if _, err := e.reader.poll(ctx, longPoll, e.add); err != nil || e.render.err != nil {
+				return cmp.Or(e.render.err, err)
 			}
 		} else {
 			select {
@@ -161,7 +161,11 @@ func (e *events) followCluster(ctx context.Context) error {
 
 func (e *events) add(record *kgo.Record) bool {
 	b := append(e.reader.position.appendTo(append(e.buffer, "id: "...)), e.idSuffix...)
-	e.buffer = append(e.render.appendRecord(append(b, "\ndata: "...), record), "\n\n"...)
+	b = e.render.appendRecord(append(b, "\ndata: "...), record)
+	if e.render.err != nil {
+		return false
+	}
+	e.buffer = append(b, "\n\n"...)
 	if len(e.buffer) >= streamWriteBytes {
 		e.flush()
 	}
@@ -177,6 +181,7 @@ func (e *events) flush() {
 	}
 	_, err := e.w.Write(e.buffer)
 	e.broken = err != nil || http.NewResponseController(e.w).Flush() != nil
+	e.lease.Release()
 	if e.buffer, e.written = e.buffer[:0], time.Now(); cap(e.buffer) > 4*streamWriteBytes {
 		e.buffer = nil
 	}

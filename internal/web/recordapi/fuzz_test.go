@@ -3,8 +3,10 @@ package recordapi
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/json"
 	"io"
+	"net/http"
 	"reflect"
 	"slices"
 	"testing"
@@ -12,7 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/internal/web/rest"
+	"millrace/internal/serde"
+	"millrace/node/schemas"
 )
 
 func FuzzPosition(f *testing.F) {
@@ -35,7 +38,13 @@ func FuzzPosition(f *testing.F) {
 	})
 }
 
-func noSchema(part, *int32) (rest.Encoder, error) { return parseData, nil }
+// unregistered returns a writer whose registry is empty.
+func unregistered() *writer {
+	lookup := func(context.Context, string, schemas.Ref, bool) (serde.Schema, error) {
+		return serde.Schema{}, refuse(404, "not found")
+	}
+	return &writer{call: &call{Request: &http.Request{}, decoder: &serde.Decoder{Lookup: lookup}}}
+}
 
 // FuzzLines checks that any body is read to its end, and that a bad line is the client's error.
 func FuzzLines(f *testing.F) {
@@ -50,7 +59,7 @@ func FuzzLines(f *testing.F) {
 			if err == errLongLine {
 				continue
 			}
-			if _, err := parseLine(text, noSchema); err != nil && explain(err).Status != 422 {
+			if _, err := unregistered().parseLine(text); err != nil && explain(err).Status != 422 {
 				t.Errorf("%q: got %+v, want a record or 422", text, explain(err))
 			}
 		}
@@ -64,8 +73,8 @@ func FuzzRoundTrip(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		data = append([]byte{}, data...)
-		text := new(renderer).appendRecord(nil, &kgo.Record{Key: data, Value: data, Timestamp: time.UnixMilli(1), Headers: []kgo.RecordHeader{{Key: "h", Value: data}}})
-		r, err := parseLine(text, noSchema)
+		text := (&renderer{raw: true}).appendRecord(nil, &kgo.Record{Key: data, Value: data, Timestamp: time.UnixMilli(1), Headers: []kgo.RecordHeader{{Key: "h", Value: data}}})
+		r, err := unregistered().parseLine(text)
 		if err != nil || bytes.ContainsAny(text, "\r\n") {
 			t.Fatalf("%q: got %q (%v), want one valid line", data, text, err)
 		}

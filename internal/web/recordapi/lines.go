@@ -9,33 +9,65 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"time"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/serde"
 	"millrace/internal/web/rest"
+	"millrace/node/schemas"
 )
 
 // line is a record of NDJSON input. It has the fields that a page has, so a page can be posted to another topic.
 type line struct {
-	Key       json.RawMessage `json:"key"`
-	Value     json.RawMessage `json:"value"`
-	Headers   json.RawMessage `json:"headers"`
-	Partition *int32          `json:"partition"`
-	Timestamp *int64          `json:"timestamp"`
-	KeySchema *int32          `json:"key_schema"`
-	Schema    *int32          `json:"schema"`
-	// Offset has no effect.
-	Offset int64 `json:"offset"`
+	Key        json.RawMessage `json:"key"`
+	Value      json.RawMessage `json:"value"`
+	Headers    json.RawMessage `json:"headers"`
+	Partition  *int32          `json:"partition"`
+	Timestamp  *int64          `json:"timestamp"`
+	KeySchema  *int32          `json:"key_schema"`
+	Schema     *int32          `json:"schema"`
+	KeyContext string          `json:"key_context"`
+	Context    string          `json:"context"`
+	KeyMessage string          `json:"key_message"`
+	Message    string          `json:"message"`
+	KeyBytes   []byte          `json:"key_bytes"`
+	Bytes      []byte          `json:"bytes"`
+	// Offset marks a line of a page. It does not choose the record's offset.
+	Offset *int64 `json:"offset"`
+}
+
+// linePart has the fields of a line for its key or its value.
+type linePart struct {
+	serde.Part
+	json json.RawMessage
+	id   *int32
+	// context is that of the id, or "" for whichever the topic's readers use.
+	context string
+	message string
+	// original has the bytes of which json is a lossy view, or nil.
+	original []byte
+}
+
+func (l *line) parts() [2]linePart {
+	implied := ""
+	if l.Offset != nil { // a page omits the default context
+		implied = schemas.DefaultContext
+	}
+	return [2]linePart{
+		{serde.Key, l.Key, l.KeySchema, cmp.Or(l.KeyContext, implied), l.KeyMessage, l.KeyBytes},
+		{serde.Value, l.Value, l.Schema, cmp.Or(l.Context, implied), l.Message, l.Bytes},
+	}
 }
 
 func malformed(format string, args ...any) error {
 	return refuse(http.StatusUnprocessableEntity, format, args...)
 }
 
-// parseLine converts a line to a record. encoderOf returns the encoder for the key or the value, given the line's schema id or nil.
-func parseLine(text []byte, encoderOf func(part, *int32) (rest.Encoder, error)) (*kgo.Record, error) {
+// parseLine converts a line to a record, with the request's headers after its own.
+func (w *writer) parseLine(text []byte) (*kgo.Record, error) {
 	const form = `a line is {"key":…,"value":…,"headers":{…},"partition":…}`
 	if !utf8.Valid(text) {
 		return nil, malformed(`the line is not UTF-8; write binary data as {"base64":"…"}`)
@@ -64,21 +96,17 @@ func parseLine(text []byte, encoderOf func(part, *int32) (rest.Encoder, error)) 
 	if l.Timestamp != nil {
 		r.Timestamp = time.UnixMilli(*l.Timestamp)
 	}
-	encode := func(p part, id *int32, data json.RawMessage) ([]byte, error) {
-		if rest.IsNull(data) {
-			return nil, nil
-		}
-		encoder, err := encoderOf(p, id)
-		if err != nil {
+	headers, err := parseHeaders(l.Headers)
+	if err != nil {
+		return nil, err
+	}
+	r.Headers = slices.Concat(headers, w.headers)
+	for _, p := range l.parts() {
+		if err := w.setPart(r, p); err != nil {
 			return nil, err
 		}
-		return encoder(data)
 	}
-	var errs [3]error
-	r.Key, errs[0] = encode(keyPart, l.KeySchema, l.Key)
-	r.Value, errs[1] = encode(valuePart, l.Schema, l.Value)
-	r.Headers, errs[2] = parseHeaders(l.Headers)
-	return r, cmp.Or(errs[:]...)
+	return r, nil
 }
 
 // parseData converts valid JSON to bytes: a string to its text, {"base64":…} to what it encodes, and other JSON to its compact form.

@@ -63,7 +63,7 @@ func (p *page) add(r *kgo.Record) bool {
 	return p.hasRoom()
 }
 
-func (p *page) hasRoom() bool { return p.room > 0 && len(p.body) < pageBytes }
+func (p *page) hasRoom() bool { return p.room > 0 && len(p.body) < pageBytes && p.render.err == nil }
 
 // reservePage waits until the memory for a page is free.
 func (c *call) reservePage(ctx context.Context) (release func(), err error) {
@@ -102,7 +102,7 @@ func (c *call) getPage(from start, only int32, wait time.Duration, p *page) erro
 	} else if p.body == nil {
 		err = rest.CheckQuota(c.user) // a throttled fetch is empty
 	}
-	if err != nil {
+	if err := cmp.Or(p.render.err, err); err != nil {
 		return err
 	}
 	if len(r.position) == 1 {
@@ -171,7 +171,11 @@ func (c *call) getRecord() error {
 	case err != nil:
 		return err
 	case !c.accepts(bytesType):
-		c.send(jsonType, append(render.appendRecord(nil, record), '\n'))
+		text := append(render.appendRecord(nil, record), '\n')
+		if render.err != nil {
+			return render.err
+		}
+		c.send(jsonType, text)
 	case record.Value == nil:
 		c.w.WriteHeader(http.StatusNoContent)
 	default:

@@ -5,17 +5,20 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/admin"
+	"millrace/internal/schema"
+	"millrace/internal/serde"
+	"millrace/internal/web/endpoint"
 	"millrace/internal/web/rest"
 )
 
@@ -104,8 +107,8 @@ func (w *writer) readValue() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	body, limit, encode := io.Reader(w.Body), w.maxRecord, w.encoders[valuePart]
-	if encode != nil {
+	body, limit, s := io.Reader(w.Body), w.maxRecord, w.requested[serde.Value]
+	if s != nil {
 		body, limit = rest.Text(body), w.maxText()
 	}
 	if w.ContentLength > int64(limit) {
@@ -121,8 +124,8 @@ func (w *writer) readValue() ([]byte, error) {
 		return nil, invalid("a tombstone has no body")
 	case tombstone:
 		return nil, nil
-	case encode != nil:
-		return encode(value.Bytes())
+	case s != nil:
+		return w.encode(s, linePart{Part: serde.Value, json: value.Bytes()})
 	}
 	return value.Bytes(), nil
 }
@@ -133,6 +136,11 @@ func (w *writer) produceValue(expect int64) error {
 		return ofRecord(1, err)
 	}
 	it := &item{number: 1, record: &kgo.Record{Topic: w.topic, Partition: w.partition, Key: w.key, Value: value, Headers: w.headers}}
+	for p, s := range w.requested {
+		if s != nil {
+			p.DropSchemaHeader(it.record)
+		}
+	}
 	if expect >= 0 {
 		if err := w.appendAt(expect, []*item{it}); err != nil {
 			return err
@@ -153,7 +161,7 @@ func (w *writer) produceValue(expect int64) error {
 		return ofRecord(1, it.err)
 	}
 	w.setETag(it.record.Offset + 1)
-	w.w.Header().Set("Location", "/t/"+w.topic+"/"+strconv.Itoa(int(it.record.Partition))+"/"+strconv.FormatInt(it.record.Offset, 10))
+	w.w.Header().Set("Location", fmt.Sprintf("%s/t/%s/%d/%d", endpoint.PathPrefix(w.Request), w.topic, it.record.Partition, it.record.Offset))
 	w.send(jsonType, it.appendOutcome(nil))
 	return nil
 }
@@ -226,19 +234,21 @@ func (c *call) newWriter() (*writer, error) {
 	if n, ok := c.server.Broker().Gateway().MaxMessageBytes(c.topic); ok {
 		w.maxRecord = min(n, w.maxRecord)
 	}
-	keys, err1 := c.requestedEncoder(keyPart, "key_schema")
-	values, err2 := c.requestedEncoder(valuePart, "schema")
+	keys, err1 := c.requestedSchema(serde.Key, "key_schema")
+	values, err2 := c.requestedSchema(serde.Value, "schema")
 	if err := cmp.Or(checkPartition(w.metadata, partition), err1, err2); err != nil {
 		return nil, err
 	}
-	w.encoders = map[part]rest.Encoder{keyPart: keys, valuePart: values}
+	w.requested = map[serde.Part]*serde.Schema{serde.Key: keys, serde.Value: values}
 	if c.query.Has("key") {
 		if w.key = []byte(c.query.Get("key")); keys != nil {
-			w.key, err = keys(w.key)
+			w.key, err = w.encode(keys, linePart{Part: serde.Key, json: w.key})
 		}
 	}
 	if values == nil {
 		err = cmp.Or(err, c.without("a request without the parameter schema", "message"))
+	} else if c.query.Get("message") != "" && values.Type() != schema.Protobuf {
+		err = invalid("the parameter message applies only to Protobuf, but schema %d is %s", values.ID, values.Type())
 	}
 	return w, err
 }

@@ -2,125 +2,81 @@ package recordapi
 
 import (
 	"bytes"
-	"context"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"slices"
 	"strconv"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/internal/registry"
 	"millrace/internal/schema"
+	"millrace/internal/serde"
 	"millrace/internal/web/rest"
 	"millrace/node/schemas"
 )
 
 // renderer converts records to JSON, in the form that parseLine reads back.
 type renderer struct {
-	ctx      context.Context
-	registry *registry.Service // nil for raw
-	// found has the results of lookups, also the failed ones, which cost a request to the registry's leader.
-	found map[schemaRef]foundSchema
-	// highest is the registry's highest id once a lookup has failed. Binary data often looks as if it had a higher one.
-	highest *int32
-}
-
-// schemaRef has an id or a GUID.
-type schemaRef struct {
-	id   int32
-	guid schemas.GUID
-}
-
-type foundSchema struct {
-	id int32
-	schema.Schema
+	*call
+	raw bool
+	// err is why a record could not be rendered now. Nothing from that record on may be sent.
+	err error
 }
 
 func (c *call) newRenderer() (*renderer, error) {
-	r := &renderer{ctx: c.Context(), found: map[schemaRef]foundSchema{}}
 	raw, err := c.flag("raw")
-	if !raw {
-		r.registry = c.registry
-	}
-	return r, err
-}
-
-// forget drops the lookups, so that a stream sees new schemas.
-func (r *renderer) forget() {
-	clear(r.found)
-	r.highest = nil
+	return &renderer{call: c, raw: raw}, err
 }
 
 func (r *renderer) appendRecord(b []byte, record *kgo.Record) []byte {
 	b = strconv.AppendInt(append(b, `{"partition":`...), int64(record.Partition), 10)
 	b = strconv.AppendInt(append(b, `,"offset":`...), record.Offset, 10)
 	b = strconv.AppendInt(append(b, `,"timestamp":`...), record.Timestamp.UnixMilli(), 10)
-	b = append(b, `,"key":`...)
-	if decoded, id := r.decode(record, record.Key, "__key_schema_id"); decoded != nil {
-		b = strconv.AppendInt(append(appendCompact(b, decoded), `,"key_schema":`...), int64(id), 10)
-	} else {
-		b = appendKey(b, record.Key)
-	}
-	b = append(b, `,"value":`...)
-	if decoded, id := r.decode(record, record.Value, "__value_schema_id"); decoded != nil {
-		b = strconv.AppendInt(append(appendCompact(b, decoded), `,"schema":`...), int64(id), 10)
-	} else {
-		b = appendValue(b, record.Value)
-	}
+	b = r.appendPart(append(b, `,"key":`...), record, serde.Key, "key_", appendKey)
+	b = r.appendPart(append(b, `,"value":`...), record, serde.Value, "", appendValue)
 	return append(appendHeaders(append(b, `,"headers":`...), record.Headers), '}')
 }
 
-// decode returns the JSON of data that was written with a registered schema, or nil.
-func (r *renderer) decode(record *kgo.Record, data []byte, guidHeader string) (decoded []byte, id int32) {
-	if r.registry == nil || data == nil {
-		return nil, 0
+// appendPart appends a key or value, and the fields that restore its bytes. Their names begin with prefix.
+func (r *renderer) appendPart(b []byte, record *kgo.Record, p serde.Part, prefix string, appendPlain func(b, data []byte) []byte) []byte {
+	field := func(name string) []byte {
+		return append(append(append(append(b, `,"`...), prefix...), name...), `":`...)
 	}
-	id, payload, _ := schema.Split(data)
-	ref := schemaRef{id: id}
-	for _, h := range record.Headers {
-		// The byte 1, the GUID, and for Protobuf the message indexes.
-		if n := 1 + len(ref.guid); h.Key == guidHeader && len(h.Value) >= n && h.Value[0] == 1 {
-			ref, payload = schemaRef{guid: schemas.GUID(h.Value[1:n])}, slices.Concat(h.Value[n:], data)
+	data, start := p.Of(record), len(b)
+	var exact bool
+	if d, ok := r.decode(record, p); ok {
+		b = append(b, d.JSON...)
+		b = strconv.AppendInt(field("schema"), int64(d.Schema.ID), 10)
+		if d.Schema.Context != schemas.DefaultContext {
+			b = appendString(field("context"), d.Schema.Context)
 		}
+		if d.Message != "" {
+			b = appendString(field("message"), d.Message)
+		}
+		exact = !rest.IsNull(d.JSON) && d.Reproduces()
+	} else {
+		b = appendPlain(b, data)
+		exact = len(b)-start >= len(data) // only JSON that has lost white space is shorter
 	}
-	if ref == (schemaRef{}) || ref.id < 0 || r.highest != nil && ref.id > *r.highest {
-		return nil, 0
+	if exact {
+		return b
 	}
-	s, known := r.found[ref]
-	if !known {
-		s = r.lookUp(ref)
-		r.found[ref] = s
-	}
-	if s.Schema == nil {
-		return nil, 0
-	}
-	decoded, err := s.Decode(payload, schema.Options{})
-	if err != nil {
-		return nil, 0
-	}
-	return decoded, s.id
+	return append(base64.StdEncoding.AppendEncode(append(field("bytes"), '"'), data), '"')
 }
 
-func (r *renderer) lookUp(ref schemaRef) foundSchema {
-	var stored registry.Registered
-	var err error
-	if ref.id > 0 {
-		stored, err = r.registry.ByID(r.ctx, ref.id, "")
-	} else if list, failed := r.registry.ByGUID(r.ctx, ref.guid); failed != nil {
-		err = failed
-	} else {
-		stored = list[0]
+// decode reports false for data that is to be shown as it is.
+func (r *renderer) decode(record *kgo.Record, p serde.Part) (serde.Decoded, bool) {
+	if r.raw {
+		return serde.Decoded{}, false
 	}
-	if err == nil {
-		parsed, _ := r.registry.Parse(stored) // without a schema the data is shown as it is
-		return foundSchema{stored.ID, parsed}
+	record.Topic = r.topic
+	d, err := r.decoder.DecodeLeased(r.Context(), record, p, schema.Options{}, &r.lease)
+	if errors.Is(err, schema.ErrBusy) {
+		r.err = err
 	}
-	if r.highest == nil {
-		r.highest = new(r.registry.HighestID(r.ctx, schemas.DefaultContext))
-	}
-	return foundSchema{}
+	return d, err == nil
 }
 
 // appendValue shows JSON as JSON, unless parseData would take it for something else: a string, null, or the form for binary data.

@@ -41,10 +41,10 @@ func (w *writer) readItem(in *lineReader) *item {
 	case err != nil:
 		it.err = refuse(http.StatusServiceUnavailable, "the body was read only up to this record: %v", err)
 	default:
-		it.record, it.err = parseLine(text, w.encoderOf)
+		it.record, it.err = w.parseLine(text)
 	}
 	if r := it.record; it.err == nil {
-		if r.Headers = append(r.Headers, w.headers...); r.Partition == anyPartition {
+		if r.Partition == anyPartition {
 			r.Partition = w.partition
 		}
 		if r.Key == nil {

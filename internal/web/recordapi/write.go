@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/admin"
+	"millrace/internal/serde"
 	"millrace/internal/web/rest"
 )
 
@@ -33,7 +34,8 @@ type writer struct {
 	metadata *rest.Topic
 	// maxRecord limits a record, in bytes.
 	maxRecord int
-	encoders  map[part]rest.Encoder
+	// requested has the schemas that the parameters select.
+	requested map[serde.Part]*serde.Schema
 	// The request's partition and key are the defaults of its records, and its headers are added to each.
 	partition int32
 	key       []byte

@@ -2,6 +2,7 @@ package registryapi_test
 
 import (
 	"errors"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -22,17 +23,27 @@ import (
 type fixture struct {
 	endpoint.User
 	registry.Store
-	mux     http.ServeMux
-	image   *schemas.Image
-	offset  int64
-	down    error
-	granted []string // nil grants everything
-	audit   []string
+	mux      http.ServeMux
+	image    *schemas.Image
+	offset   int64
+	down     error
+	granted  []string // nil grants everything
+	audit    []string
+	header   http.Header
+	levelSix bool
 }
 
-func newFixture() *fixture {
+func newFixture() *fixture { return newFixtureWith(registry.Options{}) }
+
+func newFixtureWith(o registry.Options) *fixture {
 	f := &fixture{image: &schemas.Image{}}
-	for _, route := range registryapi.New(nil, registry.OnStore(func() registry.Store { return f })).Routes {
+	o.RequireLevelSeven = func() error {
+		if f.levelSix {
+			return errors.New("needs feature level 7")
+		}
+		return nil
+	}
+	for _, route := range registryapi.New(nil, registry.OnStore(func() registry.Store { return f }, o)).Routes {
 		f.mux.HandleFunc(route.Pattern, func(w http.ResponseWriter, r *http.Request) { route.Handler(w, r, f) })
 	}
 	return f
@@ -56,6 +67,8 @@ func (f *fixture) Allowed(to access.Operation, _ access.Resource, name string) b
 	return f.granted == nil || slices.Contains(f.granted, to.String()+" "+name)
 }
 
+func (f *fixture) Denied(access.Operation, access.Resource, string) bool { return false }
+
 func (f *fixture) Authorize(to access.Operation, on access.Resource, name string) bool {
 	return f.Allowed(to, on, name)
 }
@@ -72,7 +85,9 @@ func (f *fixture) run(t *testing.T, script string) (last *httptest.ResponseRecor
 		request, want, _ := strings.Cut(strings.TrimSpace(line), " => ")
 		parts := append(strings.SplitN(request, " ", 3), "")
 		last = httptest.NewRecorder()
-		f.mux.ServeHTTP(last, httptest.NewRequest(parts[0], parts[1], strings.NewReader(parts[2])))
+		r := httptest.NewRequest(parts[0], parts[1], strings.NewReader(parts[2]))
+		maps.Copy(r.Header, f.header)
+		f.mux.ServeHTTP(last, r)
 		if status, text, _ := strings.Cut(want, " "); strconv.Itoa(last.Code) != status || !strings.Contains(last.Body.String(), text) {
 			t.Errorf("%s: got %d %s, want %s", request, last.Code, last.Body, want)
 		}

@@ -29,6 +29,20 @@ type call struct {
 	user     endpoint.User
 	request  *http.Request
 	query    url.Values
+	lease    schema.Lease
+}
+
+// checkParameters refuses the parameters of Confluent's API whose features are missing here.
+func (c *call) checkParameters() error {
+	for _, name := range []string{"findTags", "resourceType", "associationType", "lifecycle"} {
+		if c.query.Get(name) != "" {
+			return unsupported("The parameter " + name)
+		}
+	}
+	if strings.EqualFold(c.query.Get("format"), "ignore_extensions") {
+		return unsupported("The format ignore_extensions")
+	}
+	return nil
 }
 
 // flag ignores case: Python clients send "True".
@@ -69,7 +83,7 @@ func (c *call) version() (int32, error) {
 }
 
 // page applies the parameters offset and limit. A negative limit means none.
-func page[T any](c *call, list []T) (any, error) {
+func page[T any](c *call, list []T) ([]T, error) {
 	offset, offsetErr := strconv.Atoi(cmp.Or(c.query.Get("offset"), "0"))
 	limit, limitErr := strconv.Atoi(cmp.Or(c.query.Get("limit"), "-1"))
 	if offsetErr != nil || limitErr != nil || offset < 0 {
@@ -92,12 +106,19 @@ func (c *call) readBody(into any) error {
 	if _, limited := errors.AsType[*http.MaxBytesError](err); limited || len(body) > maxBodyBytes {
 		return invalid(int(schemas.SchemaTooLarge), "The request is too large: a schema has at most %d bytes.", schema.MaxBytes)
 	}
+	if err := c.lease.Await(c.ctx, schema.ParsedBytesPerByte*len(body)); err != nil {
+		return err
+	}
 	if err == nil && textfile.Marked(body) {
 		body, err = textfile.Decode(body)
 	}
 	if err == nil {
 		err = json.Unmarshal(body, into)
 	}
+	return bodyError(err)
+}
+
+func bodyError(err error) error {
 	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		return invalid(http.StatusUnprocessableEntity, "Invalid request: %s cannot be a JSON %s.", cmp.Or(e.Field, "the body"), e.Value)
 	} else if err != nil {
@@ -113,6 +134,10 @@ func (c *call) registration() (registry.Registration, error) {
 		References        []schemas.Reference `json:"references"`
 		Metadata, RuleSet schemas.Document
 		ID, Version       int32
+		GUID              string
+
+		SchemaTagsToAdd, SchemaTagsToRemove []json.RawMessage
+		PropagateSchemaTags                 bool
 	}
 	if err := c.readBody(&body); err != nil {
 		return registry.Registration{}, err
@@ -120,13 +145,20 @@ func (c *call) registration() (registry.Registration, error) {
 	r := registry.Registration{
 		Type: schema.Type(cmp.Or(body.SchemaType, schemas.Avro)), References: body.References,
 		Metadata: body.Metadata, RuleSet: body.RuleSet, ID: body.ID, Version: body.Version, Normalize: c.flag("normalize"),
+		Details: c.acceptsNewFields(),
 	}
+	var validGUID bool
+	r.GUID, validGUID = schemas.ParseGUID(body.GUID)
 	switch {
-	case r.Type != schema.Avro && r.Type != schema.Protobuf && r.Type != schema.JSON:
+	case len(body.SchemaTagsToAdd)+len(body.SchemaTagsToRemove) > 0 || body.PropagateSchemaTags:
+		return r, unsupported("Adding, removing or propagating tags")
+	case body.GUID != "" && !validGUID:
+		return r, invalid(http.StatusUnprocessableEntity, "Invalid guid %.40q: it must be a UUID.", body.GUID)
+	case r.ID <= 0 && r.Type != schema.Avro && r.Type != schema.Protobuf && r.Type != schema.JSON:
 		return r, invalid(http.StatusUnprocessableEntity, "Invalid schemaType %.40q: use AVRO, PROTOBUF or JSON.", r.Type)
 	case body.Schema != nil:
 		r.Text = *body.Schema
-	case r.Metadata+r.RuleSet == "":
+	case r.Metadata+r.RuleSet == "" && r.Version == 0:
 		return r, invalid(http.StatusUnprocessableEntity, `The field "schema" is required. It holds the schema's text as a string.`)
 	}
 	return r, nil

@@ -10,7 +10,9 @@ import (
 	"strings"
 
 	"millrace/internal/registry"
+	"millrace/internal/schema"
 	"millrace/internal/web/endpoint"
+	"millrace/node/schemas"
 )
 
 const defaultMediaType = "application/vnd.schemaregistry.v1+json"
@@ -34,7 +36,13 @@ func serve(service *registry.Service, handle handler) endpoint.Handler {
 			return
 		}
 		ctx := registry.OnStale(r.Context(), func() { w.Header().Set("Millrace-Stale", "true") })
-		value, err := handle(&call{ctx: ctx, registry: service, user: u, request: r, query: r.URL.Query()})
+		c := &call{ctx: ctx, registry: service, user: u, request: r, query: r.URL.Query()}
+		defer c.lease.Release()
+		if err := c.checkParameters(); err != nil {
+			writeError(w, err)
+			return
+		}
+		value, err := handle(c)
 		if err != nil {
 			writeError(w, err)
 			return
@@ -61,7 +69,10 @@ func write(w http.ResponseWriter, value any) {
 
 func writeError(w http.ResponseWriter, err error) {
 	e, ok := errors.AsType[*registry.Error](err)
-	if !ok {
+	if errors.Is(err, schema.ErrBusy) {
+		w.Header().Set("Retry-After", "1")
+		e = &registry.Error{Status: http.StatusServiceUnavailable, Code: http.StatusServiceUnavailable, Message: err.Error()}
+	} else if !ok {
 		e = &registry.Error{Status: http.StatusInternalServerError, Code: http.StatusInternalServerError, Message: err.Error()}
 	}
 	w.WriteHeader(e.Status)
@@ -74,6 +85,15 @@ func plainError(status int) *registry.Error {
 
 func invalid(code int, format string, args ...any) error {
 	return &registry.Error{Status: http.StatusUnprocessableEntity, Code: code, Message: fmt.Sprintf(format, args...)}
+}
+
+func unsupported(what string) error {
+	return invalid(http.StatusUnprocessableEntity, "%s is not supported.", what)
+}
+
+func hasCode(err error, code schemas.Code) bool {
+	e, ok := errors.AsType[*registry.Error](err)
+	return ok && e.Code == int(code)
 }
 
 func refuseRequest(w http.ResponseWriter, r *http.Request, status int, message string) {

@@ -1,9 +1,7 @@
 package registryapi
 
 import (
-	"cmp"
 	"net/http"
-	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,6 +33,9 @@ func New(_ endpoint.Server, r *registry.Service) endpoint.Group {
 	add("DELETE /contexts/{context}", deleteContext)
 	add("GET /millrace/schemas/check", inspect)
 	add("POST /millrace/schemas/repair", repair)
+	add("POST /millrace/schemas/reserve", reserveIDs)
+	add("POST /millrace/schemas/dry-run/version", checkImport)
+	add("POST /millrace/schemas/dry-run/config", checkConfig)
 	return g
 }
 
@@ -94,18 +95,3 @@ func getClusterID(c *call) (any, error) {
 }
 
 func getVersionOfServer(*call) (any, error) { return object{"version": release.Version}, nil }
-
-func inspect(c *call) (any, error) { return c.registry.Inspect(c.ctx, c.user) }
-
-func repair(c *call) (any, error) {
-	atLeast, err := strconv.ParseUint(cmp.Or(c.query.Get("highestId"), "0"), 10, 31)
-	if err != nil {
-		return nil, invalid(http.StatusUnprocessableEntity, "The parameter highestId must be a schema id.")
-	}
-	highest, err := c.registry.EndLoss(c.user, int32(atLeast))
-	if err != nil {
-		return nil, err
-	}
-	written, err := c.registry.WriteTombstones(c.ctx, c.user)
-	return object{"tombstones": written, "highestId": highest}, err
-}

@@ -19,7 +19,9 @@ type schemaBody struct {
 	Metadata   schemas.Document    `json:"metadata,omitempty"`
 	RuleSet    schemas.Document    `json:"ruleSet,omitempty"`
 	Text       string              `json:"schema"`
-	Deleted    bool                `json:"deleted,omitempty"`
+	Timestamp  int64               `json:"ts,omitempty"`
+	Aliases    []string            `json:"aliases,omitempty"`
+	Deleted    *bool               `json:"deleted,omitempty"`
 	Subjects   []string            `json:"subjects,omitzero"`
 	MaxID      int32               `json:"maxId,omitempty"`
 }
@@ -30,7 +32,10 @@ func (c *call) acceptsNewFields() bool {
 
 // render applies the parameter format, if the schema's type has that format.
 func (c *call) render(r registry.Registered) (*schemaBody, error) {
-	b := &schemaBody{References: r.References, Metadata: r.Metadata, RuleSet: r.RuleSet, Text: r.Text, Deleted: r.Deleted}
+	b := &schemaBody{References: r.References, Metadata: r.Metadata, RuleSet: r.RuleSet, Text: r.Text, Aliases: r.Aliases}
+	if r.Deleted || c.acceptsNewFields() {
+		b.Deleted = &r.Deleted
+	}
 	if r.Subject != "" {
 		b.Subject, b.Version, b.ID = r.Subject, r.Version, &r.ID
 	}
@@ -38,7 +43,10 @@ func (c *call) render(r registry.Registered) (*schemaBody, error) {
 		b.Type = r.Type
 	}
 	if c.acceptsNewFields() {
-		b.GUID = r.GUID.String()
+		b.GUID, b.Timestamp = r.GUID.String(), r.Timestamp
+	}
+	if c.query.Get("referenceFormat") == "qualified" {
+		b.References = qualifiedReferences(r)
 	}
 	if format := c.query.Get("format"); format != "" {
 		parsed, err := c.registry.Parse(r)
@@ -52,14 +60,33 @@ func (c *call) render(r registry.Registered) (*schemaBody, error) {
 	return b, nil
 }
 
-func (c *call) byID() (r registry.Registered, b *schemaBody, err error) {
+func qualifiedReferences(r registry.Registered) []schemas.Reference {
+	list := slices.Clone(r.References)
+	for i, reference := range list {
+		if !strings.HasPrefix(reference.Subject, ":.") {
+			list[i].Subject = schemas.Qualify(r.Context(), reference.Subject)
+		}
+	}
+	return list
+}
+
+func (c *call) byID() (registry.Registered, *schemaBody, error) {
 	id, err := c.id()
-	if err == nil {
-		r, err = c.registry.ByID(c.ctx, id, c.subject())
+	if err != nil {
+		return registry.Registered{}, nil, err
 	}
-	if err == nil {
-		b, err = c.render(r)
+	return c.resolve(schemas.Ref{ID: id})
+}
+
+func (c *call) resolve(ref schemas.Ref) (registry.Registered, *schemaBody, error) {
+	r, err := c.registry.Resolve(c.ctx, c.user, c.subject(), ref)
+	if err != nil {
+		return r, nil, err
 	}
+	if !c.acceptsNewFields() {
+		r.Subject, r.Deleted = "", false
+	}
+	b, err := c.render(r)
 	return r, b, err
 }
 
@@ -119,25 +146,22 @@ func listVersionsOfID(c *call) (any, error) {
 	return page(c, list)
 }
 
-func (c *call) byGUID() ([]registry.Registered, error) {
+func (c *call) guid() schemas.GUID {
 	guid, _ := schemas.ParseGUID(c.request.PathValue("guid")) // no schema has the zero GUID
-	return c.registry.ByGUID(c.ctx, guid)
+	return guid
 }
 
+// getByGUID returns the GUID that was asked for, of the several that a schema may have.
 func getByGUID(c *call) (any, error) {
-	found, err := c.byGUID()
-	if err != nil {
-		return nil, err
-	}
-	b, err := c.render(found[0])
+	_, b, err := c.resolve(schemas.Ref{GUID: c.guid(), ByGUID: true})
 	if err == nil {
-		b.GUID = found[0].GUID.String()
+		b.GUID = c.guid().String()
 	}
 	return b, err
 }
 
 func listIDsOfGUID(c *call) (any, error) {
-	found, err := c.byGUID()
+	found, err := c.registry.WithGUID(c.ctx, c.user, c.guid())
 	var list []object
 	for _, r := range found {
 		list = append(list, object{"context": r.Context(), "id": r.ID})
@@ -146,29 +170,48 @@ func listIDsOfGUID(c *call) (any, error) {
 }
 
 // list applies the parameters subjectPrefix, deleted and deletedOnly. Without a context or a prefix, it covers all contexts.
-func (c *call) list(latestOnly bool) []registry.Registered {
+func (c *call) list(f registry.Filter) []registry.Registered {
 	prefix := c.query.Get("subjectPrefix")
-	if prefix == "" && c.request.PathValue("context") == "" {
+	// Older clients send an empty prefix for none. For the newer ones it is that of the default context.
+	given := prefix != "" || c.query.Has("subjectPrefix") && c.acceptsNewFields()
+	if !given && c.request.PathValue("context") == "" {
 		prefix = registry.AllContexts
 	} else if !strings.HasPrefix(prefix, registry.AllContexts) {
 		prefix = schemas.Within(c.context(), prefix)
 	}
-	return c.registry.List(c.ctx, c.user, registry.Filter{Prefix: prefix, Deleted: c.flag("deleted") || c.flag("deletedOnly"), LatestOnly: latestOnly})
+	f.Prefix, f.Deleted = prefix, c.flag("deleted") || c.flag("deletedOnly")
+	return c.registry.List(c.ctx, c.user, f)
 }
 
 func listSchemas(c *call) (any, error) {
-	var list []*schemaBody
-	for _, r := range c.list(c.flag("latestOnly")) {
-		b, err := c.render(r)
-		if err != nil {
+	f := registry.Filter{LatestOnly: c.flag("latestOnly"), Aliases: c.flag("aliases"), RuleType: c.query.Get("ruleType")}
+	versions := slices.DeleteFunc(c.list(f), func(r registry.Registered) bool { return c.flag("deletedOnly") && !r.Deleted })
+	versions, err := page(c, versions)
+	if err != nil {
+		return nil, err
+	}
+	const copies = 3 // while the response is encoded
+	size := 0
+	for _, r := range versions {
+		size += copies * (len(r.Text) + len(r.Metadata) + len(r.RuleSet))
+	}
+	if err := c.lease.Await(c.ctx, size); err != nil {
+		return nil, err
+	}
+	list := make([]*schemaBody, len(versions))
+	for i, r := range versions {
+		if list[i], err = c.render(r); err != nil {
 			return nil, err
 		}
-		list = append(list, b)
 	}
-	return page(c, list)
+	return list, nil
 }
 
-func listContexts(c *call) (any, error) { return page(c, c.registry.Contexts(c.ctx)) }
+func listContexts(c *call) (any, error) {
+	return page(c, slices.DeleteFunc(c.registry.Contexts(c.ctx, c.user), func(name string) bool {
+		return !strings.HasPrefix(name, c.query.Get("contextPrefix"))
+	}))
+}
 
 func deleteContext(c *call) (any, error) {
 	return noContent{}, c.registry.DeleteContext(c.ctx, c.user, c.context())

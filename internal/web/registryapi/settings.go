@@ -2,8 +2,11 @@ package registryapi
 
 import (
 	"cmp"
-	"errors"
-	"net/http"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
 	"strings"
 
 	"millrace/internal/registry"
@@ -21,22 +24,50 @@ func getConfig(c *call) (any, error) {
 	return c.registry.Config(c.ctx, c.user, c.subject(), c.flag("defaultToGlobal") || c.request.PathValue("subject") == "")
 }
 
-func putConfig(c *call) (any, error) {
-	var body struct {
-		configBody
-		ValidateFields, ValidateRules bool
-		CompatibilityPolicy           string
+// readConfig returns the settings that a request sets, and the JSON names of those that it removes with null or "".
+func (c *call) readConfig() (_ schemas.Config, unset []string, _ error) {
+	var text json.RawMessage
+	if err := c.readBody(&text); err != nil {
+		return schemas.Config{}, nil, err
 	}
-	if err := c.readBody(&body); err != nil {
-		return nil, err
+	var body configBody
+	var fields map[string]json.RawMessage
+	if err := cmp.Or(json.Unmarshal(text, &body), json.Unmarshal(text, &fields)); err != nil {
+		return body.Config, nil, bodyError(err)
 	}
-	if body.ValidateFields || body.ValidateRules || body.CompatibilityPolicy != "" && !strings.EqualFold(body.CompatibilityPolicy, "STRICT") {
-		return nil, invalid(http.StatusUnprocessableEntity, "validateFields, validateRules and a compatibilityPolicy other than STRICT are not supported.")
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		value := string(fields[name])
+		if strings.EqualFold(name, "compatibility") {
+			name = levelField
+		}
+		switch {
+		case value == "null", value == `""` && name != levelField, name == "validateRules" && value == "false":
+			unset = append(unset, name)
+		case !isConfigField(name):
+			return body.Config, nil, unsupported(fmt.Sprintf("The config %.100q", name))
+		}
 	}
 	body.Level = schemas.Level(strings.ToUpper(string(cmp.Or(body.Compatibility, body.Level))))
-	err := c.registry.SetConfig(c.ctx, c.user, c.subject(), body.Config)
-	body.Compatibility, body.Level = body.Level, ""
-	return body.configBody, err
+	body.Policy = strings.ToUpper(body.Policy)
+	return body.Config, unset, nil
+}
+
+const levelField = "compatibilityLevel"
+
+func isConfigField(name string) bool {
+	return slices.ContainsFunc(reflect.VisibleFields(reflect.TypeFor[schemas.Config]()), func(f reflect.StructField) bool {
+		return strings.EqualFold(f.Tag.Get("json"), name+",omitempty")
+	})
+}
+
+func putConfig(c *call) (any, error) {
+	config, unset, err := c.readConfig()
+	if err != nil {
+		return nil, err
+	}
+	response := configBody{config, config.Level}
+	response.Level = ""
+	return response, c.registry.SetConfig(c.ctx, c.user, c.subject(), config, unset...)
 }
 
 // deleteConfig returns the old config as Confluent does, and the level now in effect as Karapace does.
@@ -46,13 +77,13 @@ func deleteConfig(c *call) (any, error) {
 }
 
 type modeBody struct {
-	Mode schemas.Mode `json:"mode"`
+	Mode schemas.Mode `json:"mode,omitempty"`
 }
 
 func getMode(c *call) (any, error) {
 	subject := c.subject()
 	mode, err := c.registry.Mode(c.ctx, c.user, subject, c.flag("defaultToGlobal") || c.request.PathValue("subject") == "")
-	if e, ok := errors.AsType[*registry.Error](err); ok && e.Code == int(schemas.ModeNotFound) && !c.query.Has("defaultToGlobal") {
+	if hasCode(err, schemas.ModeNotFound) && !c.query.Has("defaultToGlobal") {
 		// As in Karapace, a subject that exists has the inherited mode.
 		if _, err = c.registry.FindVersion(c.ctx, c.user, subject, registry.Latest, true); err == nil {
 			mode, err = c.registry.Mode(c.ctx, c.user, subject, true)
@@ -61,16 +92,24 @@ func getMode(c *call) (any, error) {
 	return modeBody{mode}, err
 }
 
+// putMode removes the mode for an explicit null.
 func putMode(c *call) (any, error) {
-	var body modeBody
+	body := struct{ Mode *string }{new("")}
 	if err := c.readBody(&body); err != nil {
 		return nil, err
 	}
-	body.Mode = schemas.Mode(strings.ToUpper(string(body.Mode)))
-	return body, c.registry.SetMode(c.ctx, c.user, c.subject(), body.Mode, c.flag("force"))
+	if body.Mode == nil {
+		_, err := c.registry.DeleteMode(c.ctx, c.user, c.subject(), false)
+		if hasCode(err, schemas.SubjectNotFound) {
+			err = nil
+		}
+		return modeBody{}, err
+	}
+	mode := schemas.Mode(strings.ToUpper(*body.Mode))
+	return modeBody{mode}, c.registry.SetMode(c.ctx, c.user, c.subject(), mode, c.flag("force"))
 }
 
 func deleteMode(c *call) (any, error) {
-	old, err := c.registry.DeleteMode(c.ctx, c.user, c.subject())
+	old, err := c.registry.DeleteMode(c.ctx, c.user, c.subject(), c.flag("recursive"))
 	return modeBody{old}, err
 }

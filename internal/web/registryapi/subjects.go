@@ -9,10 +9,11 @@ import (
 	"millrace/node/schemas"
 )
 
-// listSubjects lists in the order of registration, as Karapace does. Pages are by name, which is the same on all brokers.
+// listSubjects lists in the order of registration, as Karapace does. Pages, and the list for Confluent's newer
+// clients, are by name, which is the same on all brokers.
 func listSubjects(c *call) (any, error) {
-	versions := c.list(false)
-	if !c.query.Has("offset") && !c.query.Has("limit") {
+	versions := c.list(registry.Filter{})
+	if !c.query.Has("offset") && !c.query.Has("limit") && !c.acceptsNewFields() {
 		slices.SortStableFunc(versions, func(a, b registry.Registered) int { return cmp.Compare(a.Offset, b.Offset) })
 	}
 	var names []string
@@ -30,18 +31,34 @@ func listSubjects(c *call) (any, error) {
 }
 
 func listVersions(c *call) (any, error) {
-	only := c.flag("deletedOnly")
-	versions, err := c.registry.Versions(c.ctx, c.user, c.subject(), only || c.flag("deleted"))
+	only, negative := c.flag("deletedOnly"), c.flag("deletedAsNegative")
+	versions, err := c.registry.Versions(c.ctx, c.user, c.subject(), only || negative || c.flag("deleted"))
 	if err != nil {
 		return nil, err
 	}
 	var numbers []int32
 	for _, r := range versions {
-		if r.Deleted || !only {
+		if r.Deleted && negative {
+			numbers = append(numbers, -r.Version)
+		} else if r.Deleted || !only || negative {
 			numbers = append(numbers, r.Version)
 		}
 	}
 	return page(c, numbers)
+}
+
+// inAnyContext tries the request's subject and then its namesakes, for clients whose URL names no context.
+func (c *call) inAnyContext(find func(subject string) (registry.Registered, error)) (registry.Registered, error) {
+	r, err := find(c.subject())
+	if err == nil {
+		return r, nil
+	}
+	for _, subject := range c.registry.Namesakes(c.subject()) {
+		if other, err := find(subject); err == nil {
+			return other, nil
+		}
+	}
+	return r, err
 }
 
 func (c *call) byVersion() (*schemaBody, error) {
@@ -49,7 +66,9 @@ func (c *call) byVersion() (*schemaBody, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := c.registry.FindVersion(c.ctx, c.user, c.subject(), version, c.flag("deleted"))
+	r, err := c.inAnyContext(func(subject string) (registry.Registered, error) {
+		return c.registry.FindVersion(c.ctx, c.user, subject, version, c.flag("deleted"))
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +137,9 @@ func lookUp(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := c.registry.Lookup(c.ctx, c.user, c.subject(), request, c.flag("deleted"))
+	r, err := c.inAnyContext(func(subject string) (registry.Registered, error) {
+		return c.registry.Lookup(c.ctx, c.user, subject, request, c.flag("deleted"))
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -135,6 +156,9 @@ func checkCompatibility(c *call) (any, error) {
 		return nil, err
 	}
 	reasons, err := c.registry.Check(c.ctx, c.user, c.subject(), version, request, c.flag("verbose"))
+	if hasCode(err, schemas.InvalidSchema) && c.flag("verbose") && c.acceptsNewFields() {
+		reasons, err = []string{err.Error()}, nil
+	}
 	result := object{"is_compatible": len(reasons) == 0}
 	if len(reasons) > 0 || c.flag("verbose") {
 		result["messages"] = append([]string{}, reasons...)

@@ -12,6 +12,7 @@ import (
 
 	"millrace/internal/admin"
 	"millrace/internal/registry"
+	"millrace/internal/schema"
 	"millrace/internal/web/endpoint"
 	"millrace/node/access"
 )
@@ -60,6 +61,9 @@ func Explain(err error) *Error {
 	}
 	if k, ok := errors.AsType[*kerr.Error](err); ok {
 		return &Error{Code: codeOf(k), Message: err.Error()}
+	}
+	if errors.Is(err, schema.ErrBusy) {
+		return Errorf(http.StatusServiceUnavailable, "%v", err)
 	}
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || errors.Is(err, kgo.ErrRecordTimeout) {
 		return Errorf(50301, "the cluster did not respond in time: %v", err)

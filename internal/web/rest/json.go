@@ -68,11 +68,3 @@ func BadJSON(err error, invalid int) error {
 
 // IsNull reports whether a field is absent or null.
 func IsNull(v json.RawMessage) bool { return len(v) == 0 || bytes.Equal(v, []byte("null")) }
-
-// BaseURL is the scheme and host under which the client reached the server.
-func BaseURL(r *http.Request) string {
-	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
-		return "https://" + r.Host
-	}
-	return "http://" + r.Host
-}

@@ -18,6 +18,9 @@ import (
 	"millrace/internal/schema"
 )
 
+// RecordCost is the memory of a record and its outcome, besides its data.
+const RecordCost = 320
+
 // Encoder converts the JSON form of a key or value, which is not null, to its bytes.
 type Encoder func(data json.RawMessage) ([]byte, error)
 

@@ -9,6 +9,15 @@ func (b *Broker) Allows(who *access.Who, n Permission) bool {
 	return b.Rules == nil || b.decide(b.Store.Catalog(), who, n).Allowed
 }
 
+// Denies reports whether a deny ACL applies to a permission.
+func (b *Broker) Denies(who *access.Who, n Permission) bool {
+	if b.Rules == nil {
+		return false
+	}
+	d := b.decide(b.Store.Catalog(), who, n)
+	return !d.Allowed && d.Reason == access.EntryDecides
+}
+
 // AuditHTTPDenial is Request.AuditDenial for an HTTP request.
 func (b *Broker) AuditHTTPDenial(who *access.Who, api string, n Permission) {
 	if b.auditor != nil {

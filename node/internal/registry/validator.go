@@ -1,7 +1,6 @@
 package registry
 
 import (
-	"encoding/binary"
 	"fmt"
 	"time"
 
@@ -57,8 +56,8 @@ func (s *Service) NewValidator(topic string, c *config.Topic) *Validator {
 	}
 	v := &Validator{
 		service: s, topic: topic,
-		key:   field{c.KeySchema, "key", topic + "-key", "__key_schema_id"},
-		value: field{c.ValueSchema, "value", topic + "-value", "__value_schema_id"},
+		key:   field{c.KeySchema, "key", topic + "-key", schemas.KeyHeader},
+		value: field{c.ValueSchema, "value", topic + "-value", schemas.ValueHeader},
 	}
 	v.check.Inspect = v.inspect
 	return v
@@ -116,31 +115,6 @@ func (v *Validator) inspect(r *batch.Record) string {
 	return reason
 }
 
-// reference is a schema id or, if byGUID is set, a GUID.
-type reference struct {
-	id     int32
-	guid   schemas.GUID
-	byGUID bool
-}
-
-func (r reference) String() string {
-	if r.byGUID {
-		return r.guid.String()
-	}
-	return fmt.Sprint(r.id)
-}
-
-// parseReference reads a magic byte and an id (0) or a GUID (1), and returns what follows.
-func parseReference(b []byte) (r reference, rest []byte, ok bool) {
-	switch {
-	case len(b) >= batch.PrefixSize && b[0] == 0:
-		return reference{id: int32(binary.BigEndian.Uint32(b[1:]))}, b[batch.PrefixSize:], true
-	case len(b) > len(r.guid) && b[0] == 1:
-		return reference{guid: schemas.GUID(b[1:]), byGUID: true}, b[1+len(r.guid):], true
-	}
-	return r, nil, false
-}
-
 // lastHeader returns the value of the last header with a name, as deserializers do, or nil.
 func lastHeader(headers []batch.RecordHeader, name string) (value []byte) {
 	for i := range headers {
@@ -155,49 +129,29 @@ func (v *Validator) inspectField(f *field, pass *batch.Pass, data []byte, header
 	if f.Check == config.CheckNone || data == nil {
 		return ""
 	}
-	if header := lastHeader(headers, f.header); header != nil {
-		ref, indexes, ok := parseReference(header)
-		if !ok {
-			return fmt.Sprintf("the header %s has no schema id: expected the byte 1 and a GUID, or the byte 0 and an id", f.header)
-		}
-		if len(indexes) > 0 && f.decodes() { // Protobuf's message indexes travel with the id
-			data = append(indexes[:len(indexes):len(indexes)], data...)
-		}
-		return v.inspectPayload(f, ref, data)
-	}
-	if pass.HasPrefix && len(data) >= batch.PrefixSize && [batch.PrefixSize]byte(data) == pass.Prefix {
+	frame, ok := schemas.Unframe(data, lastHeader(headers, f.header))
+	hasIDPrefix := !frame.InHeader && !frame.Ref.ByGUID
+	switch {
+	case !ok && frame.InHeader:
+		return fmt.Sprintf("the header %s has no schema id: expected the byte 1 and a GUID, or the byte 0 and an id", f.header)
+	case !ok:
+		return fmt.Sprintf("the %s has no schema id: it must begin with the magic byte 0 and an id of 4 bytes", f.name)
+	case f.decodes():
+		return v.inspectPayload(f, frame.Ref, frame.Payload())
+	case hasIDPrefix && pass.HasPrefix && [batch.PrefixSize]byte(data) == pass.Prefix:
 		return ""
 	}
-	ref, payload, ok := parseReference(data)
-	if !ok || ref.byGUID {
-		return fmt.Sprintf("the %s has no schema id: it must begin with the magic byte 0 and an id of 4 bytes", f.name)
-	}
-	reason := v.inspectPayload(f, ref, payload)
-	if reason == "" && !f.decodes() {
+	_, reason := v.versionUnder(f.subject, f, frame.Ref)
+	if reason == "" && hasIDPrefix {
 		pass.HasPrefix, pass.Prefix = true, [batch.PrefixSize]byte(data)
 	}
 	return reason
 }
 
-func (v *Validator) inspectPayload(f *field, ref reference, payload []byte) string {
-	subject := f.subject
-	if f.Strategy != config.TopicName {
-		var reason string
-		if subject, reason = v.recordSubject(f, ref, payload); reason != "" {
-			return reason
-		}
-	}
-	var version *schemas.Version
-	if ref.byGUID {
-		version = v.image.VersionByGUID(subject, ref.guid)
-	} else {
-		version = v.image.VersionByID(subject, ref.id)
-	}
+func (v *Validator) inspectPayload(f *field, ref schemas.Ref, payload []byte) string {
+	version, reason := v.version(f, ref, payload)
 	if version == nil {
-		if v.stale = true; v.schema(ref) == nil {
-			return notRegistered(f, ref)
-		}
-		return fmt.Sprintf("schema %v of the %s is registered, but not under the subject %s", ref, f.name, subject)
+		return reason
 	}
 	if f.Check != config.CheckFull {
 		return ""
@@ -207,51 +161,55 @@ func (v *Validator) inspectPayload(f *field, ref reference, payload []byte) stri
 		return unparsable(f, ref, p.err)
 	}
 	if err := p.schema.Validate(payload); err != nil {
+		// In a newer image, a context that takes precedence may have the id.
+		v.stale = v.stale || version.Context != schemas.DefaultContext
 		return fmt.Sprintf("the %s does not match schema %v: %.*s", f.name, ref, maxReason, err)
 	}
 	return ""
 }
 
-// recordSubject returns the subject of a strategy that uses the record's name, or the reason why there is none.
-func (v *Validator) recordSubject(f *field, ref reference, payload []byte) (subject, reason string) {
-	s := v.schema(ref)
+// version returns the version that a record names under the field's strategy, or the reason why there is none.
+func (v *Validator) version(f *field, ref schemas.Ref, payload []byte) (_ *schemas.Version, reason string) {
+	if f.Strategy == config.TopicName {
+		return v.versionUnder(f.subject, f, ref)
+	}
+	// The subject follows from the schema, so the schema is the one that readers of the topic will use.
+	s := v.image.Resolve(f.subject, ref)
 	if s == nil {
 		v.stale = true
-		return "", notRegistered(f, ref)
+		return nil, notRegistered(f, ref)
 	}
 	p := v.parse(s)
 	if p.err != nil {
-		return "", unparsable(f, ref, p.err)
+		return nil, unparsable(f, ref, p.err)
 	}
-	switch name := p.schema.RecordName(payload); {
-	case name == "":
-		return "", fmt.Sprintf("schema %v has no record name for the %s, which the subject name strategy needs", ref, f.name)
-	case f.Strategy == config.TopicRecordName:
-		return v.topic + "-" + name, ""
-	default:
-		return name, ""
+	name := p.schema.RecordName(payload)
+	if name == "" {
+		return nil, fmt.Sprintf("schema %v has no record name for the %s, which the subject name strategy needs", ref, f.name)
 	}
+	if f.Strategy == config.TopicRecordName {
+		name = v.topic + "-" + name
+	}
+	return v.versionUnder(schemas.Qualify(s.Context, name), f, ref)
 }
 
-func notRegistered(f *field, ref reference) string {
+func (v *Validator) versionUnder(subject string, f *field, ref schemas.Ref) (_ *schemas.Version, reason string) {
+	if version := v.image.VersionOf(subject, ref); version != nil {
+		return version, ""
+	}
+	v.stale = true
+	if v.image.Resolve(subject, ref) == nil {
+		return nil, notRegistered(f, ref)
+	}
+	return nil, fmt.Sprintf("schema %v of the %s is registered, but not under the subject %s", ref, f.name, subject)
+}
+
+func notRegistered(f *field, ref schemas.Ref) string {
 	return fmt.Sprintf("schema %v of the %s is not registered", ref, f.name)
 }
 
-func unparsable(f *field, ref reference, err error) string {
+func unparsable(f *field, ref schemas.Ref, err error) string {
 	return fmt.Sprintf("schema %v of the %s cannot be parsed: %.*s", ref, f.name, maxReason, err)
-}
-
-// schema returns a schema of the default context, or nil.
-func (v *Validator) schema(ref reference) *schemas.Schema {
-	if !ref.byGUID {
-		return v.image.Schema(schemas.DefaultContext, ref.id)
-	}
-	for _, s := range v.image.WithGUID(ref.guid) {
-		if s.Context == schemas.DefaultContext {
-			return s
-		}
-	}
-	return nil
 }
 
 func (v *Validator) parse(s *schemas.Schema) parsed {

@@ -17,6 +17,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
 	"millrace/internal/human"
+	"millrace/internal/serde"
 )
 
 // consumeOptions are the flags of consume.
@@ -129,8 +130,8 @@ func consume(ctx context.Context, s *cli.Session, o consumeOptions) error {
 	c := &consumer{s: s, o: o, out: bufio.NewWriterSize(cli.Unescaped(s.Out), 1<<16), decoder: decoder{decodeOptions: o.decode, s: s}}
 	defer c.decoder.close()
 	if o.decode.enabled {
-		c.o.print.decode = func(r *kgo.Record, part string, data []byte) (decoded, error) {
-			return c.decoder.decode(ctx, r, part, data)
+		c.o.print.decode = func(r *kgo.Record, part serde.Part) (serde.Decoded, error) {
+			return c.decoder.decode(ctx, r, part)
 		}
 	}
 	lookupCtx, cancel := ctx, context.CancelFunc(func() {})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -12,6 +13,7 @@ import (
 	"millrace/cmd/millrace/internal/registryclient"
 	"millrace/internal/human"
 	"millrace/internal/schema"
+	"millrace/internal/serde"
 	"millrace/node/schemas"
 )
 
@@ -46,40 +48,12 @@ func (o *decodeOptions) resolve(s *cli.Session, c *cobra.Command, format string)
 // schemaRef is how a record names its schema: by an id or by a GUID. The subject selects the context.
 type schemaRef struct {
 	subject string
-	id      int32
-	guid    schemas.GUID
-}
-
-func (r schemaRef) String() string {
-	if r.id == 0 {
-		return "schema " + r.guid.String()
-	}
-	return fmt.Sprintf("schema %d", r.id)
-}
-
-// splitSchema takes a key or value apart, as serializers write it. The reference is in a header, or else precedes the payload.
-func splitSchema(r *kgo.Record, part string, data []byte) (ref schemaRef, payload []byte, ok bool) {
-	const guidMagic = 1
-	for _, h := range r.Headers {
-		if h.Key != "__"+part+"_schema_id" || data == nil {
-			continue
-		}
-		// Protobuf's message indexes follow the reference in the header.
-		if end := 1 + len(ref.guid); len(h.Value) >= end && h.Value[0] == guidMagic {
-			return schemaRef{guid: schemas.GUID(h.Value[1:end])}, append(h.Value[end:len(h.Value):len(h.Value)], data...), true
-		}
-	}
-	id, payload, ok := schema.Split(data)
-	if !ok || id <= 0 {
-		return ref, nil, false
-	}
-	return schemaRef{subject: r.Topic + "-" + part, id: id}, payload, true
+	schemas.Ref
 }
 
 // foundSchema is the result of looking up a schemaRef.
 type foundSchema struct {
-	id     int32
-	parsed schema.Schema
+	schema serde.Schema
 	err    error
 	// poll is the one in which it was looked up.
 	poll int
@@ -115,46 +89,44 @@ func (d *decoder) close() {
 	}
 }
 
-// decoded is a key or value as JSON. It is zero for one without a schema.
-type decoded struct {
-	id   int32
-	json []byte
-}
-
-// decode converts the part "key" or "value". A key never fails, since a number such as a big-endian int64 looks like a schema id.
-func (d *decoder) decode(ctx context.Context, r *kgo.Record, part string, data []byte) (decoded, error) {
-	ref, payload, ok := splitSchema(r, part, data)
+// decode converts a key or value. The result is zero for one without a schema.
+// A key never fails, since a number such as a big-endian int64 looks like a schema id.
+func (d *decoder) decode(ctx context.Context, r *kgo.Record, part serde.Part) (serde.Decoded, error) {
+	frame, ok := part.Frame(r)
 	if !ok {
-		return decoded{}, nil
+		return serde.Decoded{}, nil
 	}
+	ref := schemaRef{part.Subject(r.Topic), frame.Ref}
 	found := d.find(ctx, ref)
 	err := found.err
 	if err == nil {
-		var text []byte
-		if text, err = found.parsed.Decode(payload, schema.Options{AvroJSON: d.avroJSON}); err == nil {
-			return decoded{found.id, text}, nil
+		var decoded serde.Decoded
+		if decoded, err = found.schema.DecodeFrame(frame, schema.Options{AvroJSON: d.avroJSON}); err == nil {
+			return decoded, nil
 		}
 	}
 	if ctx.Err() != nil {
-		return decoded{}, ctx.Err()
+		return serde.Decoded{}, ctx.Err()
 	}
-	if part == "key" && d.broken == nil || !d.required && d.warned {
-		return decoded{}, nil
+	// Any binary value may begin with the byte 1, like a GUID.
+	likelyBinary := part == serde.Key || ref.ByGUID && !frame.InHeader && found.err != nil
+	if likelyBinary && d.broken == nil || !d.required && d.warned {
+		return serde.Decoded{}, nil
 	}
 	f := &cli.Failure{Exit: cli.ExitFailed, Hint: "--decode=false prints the bytes as they are",
-		Message: human.OneLine(fmt.Sprintf("the %s at offset %d of %s-%d cannot be decoded with %v: %v", part, r.Offset, r.Topic, r.Partition, ref, err))}
+		Message: human.OneLine(fmt.Sprintf("the %s at offset %d of %s-%d cannot be decoded with schema %v: %v", part, r.Offset, r.Topic, r.Partition, ref, err))}
 	if cause, ok := errors.AsType[*cli.Failure](err); ok {
 		if f.Exit = cause.Exit; d.broken != nil {
 			f.Hint = cause.Hint
 		}
 	}
 	if d.required {
-		return decoded{}, f
+		return serde.Decoded{}, f
 	}
 	if d.warned = true; cli.IsTerminal(d.s.Err) {
 		d.s.Note("%s; such records are printed as they are", f.Message)
 	}
-	return decoded{}, nil
+	return serde.Decoded{}, nil
 }
 
 // find returns a schema. An unknown one is looked up again in a later poll, because a mirror may deliver it after its records.
@@ -169,13 +141,13 @@ func (d *decoder) find(ctx context.Context, ref schemaRef) foundSchema {
 		return foundSchema{err: schemas.NoSchema()}
 	}
 	v, err := d.fetch(ctx, ref)
-	found = foundSchema{id: v.ID, err: err, poll: d.poll}
+	found = foundSchema{schema: serde.Schema{ID: v.ID}, err: err, poll: d.poll}
 	switch {
 	case err == nil:
-		found.parsed, found.err = registryclient.Parse(ctx, d.registry, v)
+		found.schema.Schema, found.err = registryclient.Parse(ctx, d.registry, v)
 	case registryclient.NotFound(err):
 		d.misses++
-	default:
+	case registryclient.Status(err) != http.StatusForbidden: // other schemas may be allowed
 		d.broken = err
 	}
 	if d.found == nil || len(d.found) >= maxFoundSchemas {
@@ -194,8 +166,5 @@ func (d *decoder) fetch(ctx context.Context, ref schemaRef) (v registryclient.Sc
 	if d.refreshed = true; err != nil {
 		return v, err
 	}
-	if ref.id == 0 {
-		return d.registry.ByGUID(ctx, ref.guid)
-	}
-	return d.registry.ByID(ctx, ref.id, ref.subject)
+	return d.registry.Resolve(ctx, ref.subject, ref.Ref)
 }

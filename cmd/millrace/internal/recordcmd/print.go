@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/human"
+	"millrace/internal/serde"
 )
 
 // printOptions control how consume prints a record.
@@ -22,7 +23,7 @@ type printOptions struct {
 	// terminal enables escaping. Pipes and files get the exact bytes.
 	terminal bool
 	// decode converts a key or value that has a schema. It is nil if nothing is to be decoded.
-	decode func(r *kgo.Record, part string, data []byte) (decoded, error)
+	decode func(r *kgo.Record, part serde.Part) (serde.Decoded, error)
 }
 
 func (o *printOptions) validate() error {
@@ -58,14 +59,14 @@ func (o *printOptions) decodeShown(r *kgo.Record) (d JSONDecoded, err error) {
 	if o.decode == nil {
 		return d, nil
 	}
-	var key, value decoded
+	var key, value serde.Decoded
 	if o.format == "json" || strings.Contains(o.format, "%k") {
-		key, err = o.decode(r, "key", r.Key)
+		key, err = o.decode(r, serde.Key)
 	}
 	if err == nil && (o.format == "json" || o.format == "text" || strings.Contains(o.format, "%v") || strings.Contains(o.format, "%s")) {
-		value, err = o.decode(r, "value", r.Value)
+		value, err = o.decode(r, serde.Value)
 	}
-	return JSONDecoded{key.id, key.json, value.id, value.json}, err
+	return JSONDecoded{key.Schema.ID, key.JSON, value.Schema.ID, value.JSON, key.Message, value.Message}, err
 }
 
 // decodedOr returns the JSON of a key or value if there is any, and otherwise its bytes.
@@ -172,6 +173,9 @@ type JSONDecoded struct {
 	KeyDecoded    json.RawMessage `json:"keyDecoded,omitempty"`
 	ValueSchemaID int32           `json:"valueSchemaId,omitempty"`
 	ValueDecoded  json.RawMessage `json:"valueDecoded,omitempty"`
+	// The Protobuf messages, unless they are the first of their schemas.
+	KeyMessage   string `json:"keyMessage,omitempty"`
+	ValueMessage string `json:"valueMessage,omitempty"`
 }
 
 // JSONHeader is one header; their order and repetition are kept.

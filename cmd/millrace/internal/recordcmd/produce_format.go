@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/schema"
+	"millrace/internal/serde"
 )
 
 // The formats in which produce reads records.
@@ -77,12 +79,6 @@ func recordOfJSON(line []byte, schemas *encoders) (*kgo.Record, error) {
 	if r.Value, err = textOrDecoded("value", in.Value, in.ValueBase64); err != nil {
 		return nil, err
 	}
-	if r.Key, err = schemas.key.choose(r.Key, in.KeyDecoded); err != nil {
-		return nil, err
-	}
-	if r.Value, err = schemas.value.choose(r.Value, in.ValueDecoded); err != nil {
-		return nil, err
-	}
 	for _, h := range in.Headers {
 		encoded := &h.ValueBase64
 		if h.ValueBase64 == "" {
@@ -97,18 +93,31 @@ func recordOfJSON(line []byte, schemas *encoders) (*kgo.Record, error) {
 	if in.Timestamp != nil {
 		r.Timestamp = *in.Timestamp
 	}
-	return r, nil
+	if err := schemas.key.choose(r, in.KeyDecoded, in.KeySchemaID, in.KeyMessage); err != nil {
+		return nil, err
+	}
+	return r, schemas.value.choose(r, in.ValueDecoded, in.ValueSchemaID, in.ValueMessage)
 }
 
-// choose returns the decoded form of a key or value if it is to be encoded again, and otherwise its exact bytes.
-func (e *encoder) choose(exact, decoded []byte) ([]byte, error) {
-	switch {
-	case decoded != nil && e.parsed != nil:
-		return decoded, nil
-	case decoded != nil && exact == nil:
-		return nil, fmt.Errorf("the record has only %sDecoded, which needs a schema to encode it: see --schema and --key-schema", e.part)
+// choose replaces the exact bytes of a key or value with its decoded form if that is to be encoded, and notes what the form lacks.
+func (e *encoder) choose(r *kgo.Record, decoded []byte, id int32, message string) error {
+	e.line = lineSource{}
+	exact := e.part.Of(r)
+	if decoded != nil && e.parsed == nil && exact == nil {
+		return fmt.Errorf("the record has only %sDecoded, which needs a schema to encode it: see --schema and --key-schema", e.part)
 	}
-	return exact, nil
+	if decoded == nil || e.parsed == nil {
+		return nil
+	}
+	e.line = lineSource{decoded: true, message: message}
+	if frame, ok := e.part.Frame(r); ok && id == e.id {
+		d, err := serde.Schema{Schema: e.parsed}.DecodeFrame(frame, e.options)
+		if err == nil && e.options.Message == "" && (message == "" || message == d.Message) && serde.SameJSON(d.JSON, decoded) {
+			e.line.unchanged = schema.Frame(e.id, frame.Payload())
+		}
+	}
+	e.part.Set(r, decoded)
+	return nil
 }
 
 // textOrDecoded is the reverse of textOrBase64.

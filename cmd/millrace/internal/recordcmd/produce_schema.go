@@ -2,6 +2,7 @@ package recordcmd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,14 +18,14 @@ import (
 	"millrace/cmd/millrace/internal/registryclient"
 	"millrace/internal/human"
 	"millrace/internal/schema"
+	"millrace/internal/serde"
 	"millrace/internal/textfile"
 	"millrace/node/schemas"
 )
 
 // encoder is --schema or --key-schema, and converts JSON to the bytes that a serializer would write.
 type encoder struct {
-	// part is "key" or "value".
-	part  string
+	part  serde.Part
 	flags *pflag.FlagSet
 	// source is the flag's value, or "" without the flag. next is the index of the argument that follows it.
 	source string
@@ -33,6 +34,15 @@ type encoder struct {
 	options schema.Options
 	id      int32
 	parsed  schema.Schema
+	line    lineSource
+}
+
+// lineSource is what the current line of --format json says about the record that it was printed from.
+type lineSource struct {
+	decoded bool
+	message string
+	// unchanged is the result if the line has the encoder's schema and was not edited.
+	unchanged []byte
 }
 
 func (e *encoder) String() string { return e.source }
@@ -47,7 +57,7 @@ func (e *encoder) Set(text string) error {
 }
 
 // bare is the value of the flag without one.
-func (e *encoder) bare() string { return "TOPIC-" + e.part }
+func (e *encoder) bare() string { return e.part.Subject("TOPIC") }
 
 // encoders are the flags of produce for records with a schema.
 type encoders struct {
@@ -57,7 +67,7 @@ type encoders struct {
 
 func (o *encoders) addFlags(s *cli.Session, c *cobra.Command) {
 	f := c.Flags()
-	o.key, o.value = encoder{part: "key", flags: f}, encoder{part: "value", flags: f}
+	o.key, o.value = encoder{part: serde.Key, flags: f}, encoder{part: serde.Value, flags: f}
 	f.VarPF(&o.value, "schema", "", "encode the values, which are JSON, with this schema").NoOptDefVal = o.value.bare()
 	f.VarPF(&o.key, "key-schema", "", "the same for the keys").NoOptDefVal = o.key.bare()
 	f.StringVar(&o.value.options.Message, "message", "", "full `name` of the values' Protobuf message (default: the schema's first)")
@@ -112,7 +122,7 @@ func (o *encoders) load(ctx context.Context, s *cli.Session, topic string) error
 		if (registryclient.HasSchemaExtension(e.source) || strings.ContainsAny(e.source, `/\`)) && cli.Exists(e.source) {
 			load = e.register
 		}
-		if err := load(ctx, s, topic+"-"+e.part); err != nil {
+		if err := load(ctx, s, e.part.Subject(topic)); err != nil {
 			return err
 		}
 		if e.options.Message != "" && e.parsed.Type() != schema.Protobuf {
@@ -153,7 +163,7 @@ func (e *encoder) find(ctx context.Context, s *cli.Session, subject string) erro
 	var v registryclient.Schema
 	missing := &cli.Failure{Exit: cli.ExitNotFound, Hint: "see `millrace schema list`"}
 	if id, notID := strconv.ParseUint(e.source, 10, 31); notID == nil {
-		v, err = r.ByID(ctx, int32(id), subject)
+		v, err = r.Resolve(ctx, subject, schemas.Ref{ID: int32(id)})
 		missing.Message = fmt.Sprintf("no schema has the id %d", id)
 	} else if e.source == e.bare() || e.source == "latest" {
 		v, err = r.Version(ctx, subject, schemas.Latest)
@@ -181,26 +191,32 @@ func (e *encoder) use(ctx context.Context, r registryclient.Versions, v registry
 }
 
 // encode replaces the JSON of a record's key and value. Nulls stay null.
-func (o *encoders) encode(r *kgo.Record) (err error) {
-	if r.Key, err = o.key.encode(r.Key); err == nil {
-		r.Value, err = o.value.encode(r.Value)
+func (o *encoders) encode(r *kgo.Record) error {
+	for _, e := range []*encoder{&o.key, &o.value} {
+		if e.parsed == nil || e.part.Of(r) == nil {
+			continue
+		}
+		data, err := e.encode(e.part.Of(r))
+		if err != nil {
+			return err
+		}
+		e.part.Set(r, data)
+		e.part.DropSchemaHeader(r)
 	}
-	// A copied header would take precedence over the new id.
-	r.Headers = slices.DeleteFunc(r.Headers, func(h kgo.RecordHeader) bool {
-		return h.Key == "__key_schema_id" && o.key.parsed != nil || h.Key == "__value_schema_id" && o.value.parsed != nil
-	})
-	return err
+	return nil
 }
 
 func (e *encoder) encode(text []byte) (_ []byte, err error) {
-	if e.parsed == nil || text == nil {
-		return text, nil
+	if e.line.unchanged != nil {
+		return e.line.unchanged, nil
 	}
+	o := e.options
+	o.Message, o.Unambiguous = cmp.Or(o.Message, e.line.message), e.line.decoded
 	if textfile.Marked(text) { // --whole keeps every byte
 		text, err = textfile.Decode(text)
 	}
 	if err == nil {
-		text, err = e.parsed.Encode(bytes.TrimSpace(text), e.options)
+		text, err = e.parsed.Encode(bytes.TrimSpace(text), o)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the %s does not match schema %d: %s", e.part, e.id, human.OneLine(err.Error()))

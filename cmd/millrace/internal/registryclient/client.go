@@ -38,6 +38,14 @@ type Client struct {
 	authorization string
 	// credentialsHint tells the user how to authenticate.
 	credentialsHint string
+	wantsGUIDs      bool
+}
+
+// WithGUIDs returns a client on the same connections that asks for the fields which registries hide from older clients.
+func (c *Client) WithGUIDs() *Client {
+	with := *c
+	with.wantsGUIDs = true
+	return &with
 }
 
 func newClient(s *cli.Session, at *url.URL, config *tls.Config) *Client {
@@ -110,6 +118,9 @@ func (c *Client) Do(ctx context.Context, method, path string, body, into any) er
 	const mediaType = "application/vnd.schemaregistry.v1+json"
 	q.Header.Set("Accept", mediaType)
 	q.Header.Set("Content-Type", mediaType)
+	if c.wantsGUIDs {
+		q.Header.Set("Confluent-Accept-Unknown-Properties", "true")
+	}
 	if c.authorization != "" {
 		q.Header.Set("Authorization", c.authorization)
 	}

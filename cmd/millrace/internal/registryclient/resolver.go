@@ -14,8 +14,8 @@ import (
 // Resolver finds registered schemas.
 type Resolver interface {
 	Versions
-	ByID(ctx context.Context, id int32, subject string) (Schema, error)
-	ByGUID(ctx context.Context, guid schemas.GUID) (Schema, error)
+	// Resolve returns the schema with an id or a GUID. The subject selects the context, and may be "".
+	Resolve(ctx context.Context, subject string, ref schemas.Ref) (Schema, error)
 	// Refresh makes all schemas visible that have been registered so far.
 	Refresh(ctx context.Context) error
 	Close()

@@ -19,6 +19,7 @@ type Schema struct {
 	Subject    string              `json:"subject,omitempty"`
 	Version    int32               `json:"version,omitempty"`
 	ID         int32               `json:"id,omitempty"`
+	GUID       string              `json:"guid,omitempty"`
 	Type       schema.Type         `json:"schemaType,omitempty"`
 	References []schemas.Reference `json:"references,omitempty"`
 	Metadata   schemas.Document    `json:"metadata,omitempty"`
@@ -92,9 +93,14 @@ func (c *Client) ByID(ctx context.Context, id int32, subject string) (s Schema, 
 	return s, err
 }
 
-// ByGUID returns the schema with a GUID.
-func (c *Client) ByGUID(ctx context.Context, guid schemas.GUID) (s Schema, err error) {
-	err = c.Get(ctx, "/schemas/guids/"+guid.String(), &s)
+// Resolve implements Resolver. The references are qualified, because the response may not say in which context the schema is.
+func (c *Client) Resolve(ctx context.Context, subject string, ref schemas.Ref) (s Schema, err error) {
+	path := "/schemas/ids/"
+	if ref.ByGUID {
+		path = "/schemas/guids/"
+	}
+	s.ID = ref.ID
+	err = c.WithGUIDs().Get(ctx, path+ref.String()+"?referenceFormat=qualified&subject="+url.QueryEscape(subject), &s)
 	return s, err
 }
 
@@ -105,7 +111,8 @@ func (c *Client) Register(ctx context.Context, subject string, s Schema, normali
 		query = "?normalize=true"
 	}
 	// Only a look-up returns the version on every registry.
-	if c.Do(ctx, http.MethodPost, path+query, s, &registered) == nil {
+	err = c.Do(ctx, http.MethodPost, path+query, s, &registered)
+	if err == nil && !c.isNamesake(registered.Subject, subject) {
 		return registered, false, nil
 	}
 	if err = c.Do(ctx, http.MethodPost, path+"/versions"+query, s, nil); err == nil {
@@ -114,9 +121,15 @@ func (c *Client) Register(ctx context.Context, subject string, s Schema, normali
 	return registered, true, err
 }
 
+// isNamesake reports whether the registry has responded with a subject of another context, because it lacks the wanted one.
+func (c *Client) isNamesake(found, wanted string) bool {
+	_, name := schemas.Split(found)
+	return found != wanted && name == wanted && !strings.Contains(c.URL, "/contexts/")
+}
+
 // Parse parses a schema with its references. Those without a context are in that of s.Subject.
 func Parse(ctx context.Context, from Versions, s Schema) (schema.Schema, error) {
-	source := schema.Source{Text: s.Text, Stored: s.ID != 0}
+	source := schema.Source{Text: s.Text, Stored: s.ID != 0 || s.GUID != ""}
 	seen, direct := map[string]bool{}, map[string]schemas.Reference{}
 	for _, r := range s.References {
 		r.Subject = schemas.Within(schemas.ContextOf(s.Subject), r.Subject)

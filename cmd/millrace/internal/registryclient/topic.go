@@ -73,17 +73,9 @@ func (t *topicReader) Version(_ context.Context, subject string, version int32) 
 	return s, err
 }
 
-// ByID is like Client.ByID.
-func (t *topicReader) ByID(_ context.Context, id int32, subject string) (Schema, error) {
-	return stored(t.image.Find(schemas.Canonical(subject), id))
-}
-
-// ByGUID is like Client.ByGUID.
-func (t *topicReader) ByGUID(_ context.Context, guid schemas.GUID) (Schema, error) {
-	for _, s := range t.image.WithGUID(guid) {
-		return stored(s)
-	}
-	return stored(nil)
+// Resolve implements Resolver.
+func (t *topicReader) Resolve(_ context.Context, subject string, ref schemas.Ref) (Schema, error) {
+	return stored(t.image.Resolve(t.image.Target(schemas.Canonical(subject)), ref))
 }
 
 // stored converts a schema, which may be nil. Its subject stands for its context.
@@ -91,7 +83,8 @@ func stored(s *schemas.Schema) (Schema, error) {
 	if s == nil {
 		return Schema{}, notFound(schemas.NoSchema())
 	}
-	return Schema{Subject: schemas.Qualify(s.Context, ""), ID: s.ID, Type: schema.Type(s.Type), References: s.References, Text: s.Text}, nil
+	return Schema{Subject: schemas.Qualify(s.Context, ""), ID: s.ID, GUID: s.GUID.String(),
+		Type: schema.Type(s.Type), References: s.References, Text: s.Text}, nil
 }
 
 // notFound gives an error of the image the form that it has over HTTP.

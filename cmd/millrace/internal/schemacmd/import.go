@@ -3,14 +3,10 @@ package schemacmd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 
 	"github.com/spf13/cobra"
 
@@ -34,8 +30,8 @@ func importCommand(s *cli.Session) *cobra.Command {
 		Use:        "import URL",
 		SuggestFor: []string{"copy", "migrate", "sync"},
 		Short:      "Copy all schemas from another registry, with their ids",
-		Long: "Copy the registry at URL, which is only read. Ids, versions, references, contexts, compatibility levels and soft-deleted " +
-			"versions are kept. Repeating the command copies what is new. If an id or a version means something else here, nothing is " +
+		Long: "Copy the registry at URL, which is only read. Ids, GUIDs, versions, references, contexts, compatibility levels and soft-deleted " +
+			"versions are kept, and the result is verified. Repeating the command copies what is new. If an id or a version means something else here, nothing is " +
 			"changed.\n\n" +
 			"During the import this registry is in the mode IMPORT, so clients cannot register new schemas. The source's modes are not copied.",
 		Example: "  millrace schema import http://old-registry:8081 --dry-run\n" +
@@ -50,7 +46,9 @@ func importCommand(s *cli.Session) *cobra.Command {
 				return err
 			}
 			defer source.Close()
-			return withRegistry(c, s, func(ctx context.Context, target *registryclient.Client) error { return o.run(ctx, s, source, target) })
+			return withRegistry(c, s, func(ctx context.Context, target *registryclient.Client) error {
+				return o.run(ctx, s, source.WithGUIDs(), target.WithGUIDs())
+			})
 		},
 	}
 	f := c.Flags()
@@ -85,126 +83,46 @@ type imported struct {
 	Configs  int          `json:"configs"`
 	Mode     schemas.Mode `json:"mode"`
 	DryRun   bool         `json:"dryRun"`
-	Problems []string     `json:"problems"`
+	// Verified is set if the registry was read again, and has everything that was read from the source.
+	Verified bool     `json:"verified"`
+	Problems []string `json:"problems"`
 }
 
-func (o *importOptions) run(ctx context.Context, s *cli.Session, source, target *registryclient.Client) error {
+func (o *importOptions) run(ctx context.Context, s *cli.Session, from, target *registryclient.Client) error {
+	source, err := readSource(ctx, from)
+	if err != nil {
+		return err
+	}
 	plan, err := planImport(ctx, source, target)
 	if err != nil {
 		return err
 	}
-	add := slices.Concat(plan.add...)
-	scopes := slices.AppendSeq(scopesOf(slices.Concat(add, plan.remove)), maps.Keys(plan.configs))
+	scopes := slices.AppendSeq(scopesOf(slices.Concat(slices.Concat(plan.add...), plan.remove)), maps.Keys(plan.configs))
 	before, err := readModes(ctx, target, scopes)
 	if err != nil {
 		return err
 	}
-	run := &importer{target: target, plan: plan}
+	run := &importer{source: source, target: target, plan: plan, refused: map[string]string{}}
 	run.result = imported{Versions: len(plan.source), Mode: cmp.Or(schemas.Mode(o.mode), finalMode(before[""])), DryRun: o.dryRun, Problems: []string{}}
-	switch {
-	case len(plan.conflicts) > 0:
+	var failure error
+	if len(plan.conflicts) > 0 {
 		run.result.Mode, run.result.Problems = before[""], plan.conflicts
-		err = &cli.Failure{Exit: cli.ExitRefused, Message: human.Count(len(plan.conflicts), "conflict") + " with the schemas here; nothing was changed",
+		failure = &cli.Failure{Exit: cli.ExitRefused, Message: human.Count(len(plan.conflicts), "conflict") + " with the schemas here; nothing was changed",
 			Hint: "records hold ids, so an import cannot change them; `millrace schema delete SUBJECT --permanent` removes a subject here"}
-	case o.dryRun:
-		run.result.Added, run.result.Deleted, run.result.Configs = len(add), len(plan.remove), len(plan.configs)
-	case len(add)+len(plan.remove)+len(plan.configs) > 0 || run.result.Mode != before[""]:
-		progress := cli.Progress{Noun: "version", Done: &run.done}
-		progress.SetGoal(int64(len(add)), 0)
-		stop := s.ShowProgress(progress)
-		err = before.whileImporting(ctx, target, run.result.Mode, func() error { return run.apply(ctx) })
-		if stop(); err != nil {
-			return err
-		}
-		if n := len(run.result.Problems); n > 0 {
-			slices.Sort(run.result.Problems)
-			err = &cli.Failure{Exit: cli.ExitRefused, Message: "the registry rejected " + human.Count(n, "change") + "; the others were made",
-				Hint: "new schemas may be given the ids that are missing; --mode READONLY prevents that until the import is complete"}
-		}
+	} else if err := run.run(ctx, s, before); err != nil {
+		return err
+	} else if n := len(run.result.Problems); n > 0 {
+		outcome := map[bool]string{false: "the registry rejected %s; the others were made", true: "the registry would reject %s"}[o.dryRun]
+		failure = &cli.Failure{Exit: cli.ExitRefused, Message: fmt.Sprintf(outcome, human.Count(n, "change")),
+			Hint: "correct the cause, and repeat the command"}
 	}
-	return cmp.Or(s.Print(run.result, func() error { return run.result.print(s, source.URL) }), err)
+	return cmp.Or(s.Print(run.result, func() error { return run.result.print(s, from.URL) }), failure)
 }
 
 func (r imported) print(s *cli.Session, from string) error {
+	verified := map[bool]string{true: "; verified"}[r.Verified]
 	verb := map[bool]string{false: "imported", true: "would import"}[r.DryRun]
-	_, err := fmt.Fprintf(s.Out, "%s%s %d of %s from %s, %s and %s; mode %s\n", bullets(r.Problems), verb, r.Added, human.Count(r.Versions, "version"),
-		from, human.Count(r.Deleted, "deletion"), human.Count(r.Configs, "config"), r.Mode)
+	_, err := fmt.Fprintf(s.Out, "%s%s %d of %s from %s, %s and %s; mode %s%s\n", bullets(r.Problems), verb, r.Added, human.Count(r.Versions, "version"),
+		from, human.Count(r.Deleted, "deletion"), human.Count(r.Configs, "config"), r.Mode, verified)
 	return err
-}
-
-// importer carries out a plan.
-type importer struct {
-	target *registryclient.Client
-	plan   importPlan
-	done   atomic.Int64
-
-	mu     sync.Mutex
-	result imported
-}
-
-// note counts a change, or records that the registry has rejected its content. Other errors end the import.
-func (m *importer) note(count *int, what any, err error) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	refusal, _ := errors.AsType[*registryclient.Error](err)
-	switch {
-	case err == nil:
-		*count++
-	case refusal != nil && (refusal.Status == http.StatusUnprocessableEntity || refusal.Status == http.StatusConflict):
-		m.result.Problems = append(m.result.Problems, fmt.Sprintf("%v: %v", what, err))
-	default:
-		return err
-	}
-	return nil
-}
-
-func (m *importer) apply(ctx context.Context) error {
-	for _, versions := range m.plan.add {
-		err := each(versions, func(v registryclient.Schema) error {
-			defer m.done.Add(1)
-			return m.note(&m.result.Added, keyOf(v), m.add(ctx, v))
-		})
-		if err != nil {
-			return err
-		}
-	}
-	for _, v := range m.plan.remove {
-		if err := m.note(&m.result.Deleted, keyOf(v), m.softDelete(ctx, v)); err != nil {
-			return err
-		}
-	}
-	// Configs come last, since default metadata and aliases would change what a registration stores.
-	return each(slices.Collect(maps.Keys(m.plan.configs)), func(scope string) error {
-		return m.note(&m.result.Configs, "the config of "+cmp.Or(scope, "the registry"), putConfig(ctx, m.target, scope, m.plan.configs[scope]))
-	})
-}
-
-// add registers a version. A soft-deleted one is deleted at once: that is refused when a referrer has been imported.
-func (m *importer) add(ctx context.Context, v registryclient.Schema) error {
-	body := v
-	body.Subject, body.Deleted = "", false
-	err := m.target.Do(ctx, http.MethodPost, "/subjects/"+registryclient.Segment(v.Subject)+"/versions", body, nil)
-	if err == nil && v.Deleted {
-		err = m.target.Do(ctx, http.MethodDelete, registryclient.VersionPath(v.Subject, v.Version), nil, nil)
-	}
-	return err
-}
-
-// softDelete deletes a version that an earlier import has copied. Soft-deleted referrers prevent that, but not the deletion of the
-// whole subject, which is then how the source has done it.
-func (m *importer) softDelete(ctx context.Context, v registryclient.Schema) error {
-	err := m.target.Do(ctx, http.MethodDelete, registryclient.VersionPath(v.Subject, v.Version), nil, nil)
-	if registryclient.Code(err) == schemas.VersionSoftDeleted { // with its subject
-		return nil
-	} else if registryclient.Code(err) != schemas.ReferenceExists {
-		return err
-	}
-	for _, versions := range []contents{m.plan.source, m.plan.target} {
-		for key, other := range versions {
-			if key.subject == v.Subject && !other.Deleted && !m.plan.source[key].Deleted {
-				return err
-			}
-		}
-	}
-	return m.target.Do(ctx, http.MethodDelete, "/subjects/"+registryclient.Segment(v.Subject), nil, nil)
 }

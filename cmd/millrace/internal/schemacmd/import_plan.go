@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
-	"sync"
 
 	"millrace/cmd/millrace/internal/registryclient"
 	"millrace/node/schemas"
@@ -25,30 +23,38 @@ type importPlan struct {
 	conflicts []string
 }
 
-func planImport(ctx context.Context, source, target *registryclient.Client) (p importPlan, err error) {
-	if p.source, err = readContents(ctx, source, true); err != nil {
-		return p, err
-	}
+type contextID struct {
+	context string
+	id      int32
+}
+
+func idOf(v registryclient.Schema) contextID { return contextID{schemas.ContextOf(v.Subject), v.ID} }
+
+// planImport compares the target with what was read from the source.
+func planImport(ctx context.Context, source *sourceState, target *registryclient.Client) (p importPlan, err error) {
+	p.source = source.versions
 	if p.target, err = readContents(ctx, target, true); err != nil {
 		return p, err
 	}
-	type contextID struct {
-		context string
-		id      int32
-	}
 	byID := map[contextID]registryclient.Schema{}
 	for _, v := range p.target {
-		byID[contextID{schemas.ContextOf(v.Subject), v.ID}] = v
+		byID[idOf(v)] = v
 	}
 	depths := map[versionKey]int{}
 	for _, v := range p.source.sorted() {
 		present, exists := p.target[keyOf(v)]
-		other, taken := byID[contextID{schemas.ContextOf(v.Subject), v.ID}]
+		other, taken := byID[idOf(v)]
+		sameGUID, err := resolvesGUID(ctx, target, v, other)
+		if err != nil {
+			return p, err
+		}
 		switch depth := p.source.depth(v, depths); {
 		case exists && present.ID != v.ID:
 			p.conflicts = append(p.conflicts, fmt.Sprintf("%v has id %d in the source, and %d here", keyOf(v), v.ID, present.ID))
-		case taken && !p.same(ctx, v, other):
+		case taken && !p.source.same(ctx, v, p.target, other):
 			p.conflicts = append(p.conflicts, fmt.Sprintf("id %d of %v belongs to another schema here, %v", v.ID, keyOf(v), keyOf(other)))
+		case taken && !sameGUID:
+			p.conflicts = append(p.conflicts, fmt.Sprintf("%v has the GUID %s in the source, and %s here", keyOf(v), v.GUID, other.GUID))
 		case !exists || present.Deleted && !v.Deleted:
 			for len(p.add) <= depth {
 				p.add = append(p.add, nil)
@@ -59,8 +65,21 @@ func planImport(ctx context.Context, source, target *registryclient.Client) (p i
 		}
 	}
 	slices.SortStableFunc(p.remove, func(a, b registryclient.Schema) int { return depths[keyOf(b)] - depths[keyOf(a)] })
-	p.configs, err = differingConfigs(ctx, source, target, scopesOf(p.source.sorted()))
+	p.configs, err = differingConfigs(ctx, source.configs, target)
 	return p, err
+}
+
+// resolvesGUID reports whether the source's GUID of v finds the target's schema with the same id, which may have several GUIDs.
+func resolvesGUID(ctx context.Context, target *registryclient.Client, v, present registryclient.Schema) (bool, error) {
+	guid, ok := schemas.ParseGUID(v.GUID)
+	if !ok || v.GUID == present.GUID || present.ID == 0 {
+		return true, nil
+	}
+	found, err := target.Resolve(ctx, present.Subject, schemas.Ref{GUID: guid, ByGUID: true})
+	if registryclient.NotFound(err) {
+		return false, nil
+	}
+	return found.Text == present.Text && found.Metadata == present.Metadata && found.RuleSet == present.RuleSet, err
 }
 
 // depth returns the length of the longest chain of references from a version. known also ends a cycle.
@@ -76,16 +95,17 @@ func (c contents) depth(v registryclient.Schema, known map[versionKey]int) int {
 	return known[keyOf(v)]
 }
 
-// same reports whether a schema of the source is one of the target, which may have stored another spelling of it.
-func (p *importPlan) same(ctx context.Context, v, other registryclient.Schema) bool {
-	if v.Format() != other.Format() || !maps.Equal(referencesOf(v), referencesOf(other)) {
+// same reports whether a schema of c is one of another registry, which may have stored another spelling of it.
+func (c contents) same(ctx context.Context, v registryclient.Schema, in contents, other registryclient.Schema) bool {
+	if v.Format() != other.Format() || v.Metadata != other.Metadata || v.RuleSet != other.RuleSet ||
+		!maps.Equal(referencesOf(v), referencesOf(other)) {
 		return false
 	}
 	if v.Text == other.Text {
 		return true
 	}
-	a, aErr := registryclient.Parse(ctx, p.source, v)
-	b, bErr := registryclient.Parse(ctx, p.target, other)
+	a, aErr := registryclient.Parse(ctx, c, v)
+	b, bErr := registryclient.Parse(ctx, in, other)
 	return aErr == nil && bErr == nil && a.Identity() == b.Identity()
 }
 
@@ -97,9 +117,9 @@ func referencesOf(v registryclient.Schema) map[string]versionKey {
 	return all
 }
 
-// scopesOf returns the subjects of the versions, their contexts, and "" for the whole registry.
+// scopesOf returns the subjects of the versions, their contexts, the global context, and "" for the whole registry.
 func scopesOf(versions []registryclient.Schema) []string {
-	scopes := []string{""}
+	scopes := []string{"", schemas.GlobalScope}
 	for _, v := range versions {
 		scopes = append(scopes, v.Subject, schemas.Qualify(schemas.ContextOf(v.Subject), ""))
 	}
@@ -107,25 +127,10 @@ func scopesOf(versions []registryclient.Schema) []string {
 	return slices.Compact(scopes)
 }
 
-// differingConfigs returns the source's own settings of those scopes for which the target has others.
-func differingConfigs(ctx context.Context, source, target *registryclient.Client, scopes []string) (map[string]schemas.Config, error) {
-	var mu sync.Mutex
-	configs := map[string]schemas.Config{}
-	return configs, each(scopes, func(scope string) error {
-		var wanted, present schemas.Config
-		if err := source.Get(ctx, scoped("/config", scope), &wanted); unsupported(err) || err == nil && wanted == (schemas.Config{}) {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		if err := target.Get(ctx, scoped("/config", scope), &present); err != nil && !unsupported(err) {
-			return err
-		}
-		if !reflect.DeepEqual(wanted, present) {
-			mu.Lock()
-			defer mu.Unlock()
-			configs[scope] = wanted
-		}
-		return nil
-	})
+// differingConfigs returns those of the wanted configs that would change something in the target.
+func differingConfigs(ctx context.Context, wanted map[string]schemas.Config, target *registryclient.Client) (map[string]schemas.Config, error) {
+	present, err := readConfigs(ctx, target, slices.Collect(maps.Keys(wanted)))
+	differing := maps.Clone(wanted)
+	maps.DeleteFunc(differing, func(scope string, c schemas.Config) bool { return present[scope].Includes(c) })
+	return differing, err
 }

@@ -120,7 +120,7 @@ func registerCommand(s *cli.Session) *cobra.Command {
 
 func register(ctx context.Context, s *cli.Session, r *registryclient.Client, subject string, file registryclient.Schema, normalize bool) error {
 	v, added, err := r.Register(ctx, subject, file, normalize)
-	if registryclient.Code(err) == schemas.Incompatible {
+	if registryclient.Status(err) == http.StatusConflict {
 		if found, checkErr := checkCompatibility(ctx, r, subject, 0, file); checkErr == nil && !found.Compatible {
 			f := found.failure()
 			f.Message += strings.TrimSuffix("\n"+bullets(found.Reasons), "\n")

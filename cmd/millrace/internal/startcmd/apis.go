@@ -25,6 +25,7 @@ func (o *options) addAPIFlags(f *pflag.FlagSet) {
 		"serve the APIs and the console on the --http address: on, off, or auto (to other machines only if users must authenticate)")
 	f.StringSliceVar(&o.apis.Hosts, "http-host", nil, "a further host `NAME` by which clients reach the HTTP APIs, or *.DOMAIN; may be repeated")
 	f.StringSliceVar(&o.apis.Origins, "http-origin", nil, "let web pages of this `ORIGIN` call the HTTP APIs (CORS); may be repeated")
+	f.StringVar(&o.apis.PublicURL, "http-public-url", "", "the `URL`, with any path prefix, at which a reverse proxy serves the HTTP APIs and the console")
 }
 
 // arguments accepts `--registry HOST:PORT` for `--registry=HOST:PORT`, which pflag does not for a flag with an optional value.

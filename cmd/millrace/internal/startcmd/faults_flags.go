@@ -35,7 +35,7 @@ func (o *options) checkFaultFlags(flags *pflag.FlagSet) (err error) {
 	own := []string{"fault-listen", "fault-seed", "free-ports", "exit-on-eof"}
 	shared := []string{
 		"faults", "json", "nodes", "data", "listen", "config", "override", "log-level", "audit", "rack", "machine", "past-damage",
-		"http", "http-open", "http-apis", "http-host", "http-origin", "pprof", "registry", "rest", "console",
+		"http", "http-open", "http-apis", "http-host", "http-origin", "http-public-url", "pprof", "registry", "rest", "console",
 	}
 	flags.Visit(func(f *pflag.Flag) {
 		switch isOwn := slices.Contains(own, f.Name); {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"millrace/internal/registry"
+	"millrace/internal/schema"
 	"millrace/internal/web/endpoint"
 	"millrace/internal/web/rest"
 )
@@ -15,6 +16,7 @@ type api struct {
 	server    endpoint.Server
 	registry  *registry.Service
 	instances instances
+	decoding  schema.Options
 }
 
 // call is one request.
@@ -31,8 +33,8 @@ type handler func(c call) (any, error)
 type written struct{}
 
 // New returns the API's routes.
-func New(s endpoint.Server, r *registry.Service) endpoint.Group {
-	a := &api{server: s, registry: r}
+func New(s endpoint.Server, r *registry.Service, protoNames bool) endpoint.Group {
+	a := &api{server: s, registry: r, decoding: schema.Options{AvroJSON: true, JSONNames: !protoNames}}
 	g := endpoint.Group{Name: "rest-v2", Close: a.instances.close, Refuse: func(w http.ResponseWriter, _ *http.Request, status int, message string) {
 		rest.Fail(w, contentType, &rest.Error{Code: status, Message: message})
 	}}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/web/endpoint"
 	"millrace/internal/web/rest"
 	"millrace/internal/web/restproxy/consumer"
 	"millrace/node/access"
@@ -91,7 +92,7 @@ func (a *api) create(c call) (any, error) {
 			return nil, errExists(in.key)
 		}
 	}
-	return map[string]string{"instance_id": in.key.name, "base_uri": rest.BaseURL(c.Request) + in.key.path()}, nil
+	return map[string]string{"instance_id": in.key.name, "base_uri": endpoint.BaseURL(c.Request) + in.key.path()}, nil
 }
 
 func (a *api) destroy(_ call, in *instance) (any, error) {

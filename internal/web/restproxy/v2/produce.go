@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/registry"
+	"millrace/internal/schema"
 	"millrace/internal/web/rest"
 	"millrace/node/access"
 )
@@ -109,7 +110,17 @@ func (a *api) produce(c call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	q, err := readProduce(c.Body)
+	body, err := io.ReadAll(c.Body)
+	if err != nil {
+		return nil, err
+	}
+	var lease schema.Lease
+	defer lease.Release()
+	listCost := rest.RecordCost * min(1+bytes.Count(body, []byte(",")), maxRecords)
+	if err := lease.Await(c.Context(), listCost+len(body)); err != nil {
+		return nil, err
+	}
+	q, err := readProduce(bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
@@ -129,17 +140,8 @@ func (a *api) produce(c call) (any, error) {
 			return nil, err
 		}
 	}
-	size := 0
-	for i, r := range records {
-		if r.Key, err = encode(keys, q.Records[i].Key, "key", i); err != nil {
-			return nil, err
-		}
-		if r.Value, err = encode(values, q.Records[i].Value, "value", i); err != nil {
-			return nil, err
-		}
-		if size += len(r.Key) + len(r.Value); size > maxEncodedBytes {
-			return nil, rest.Errorf(413, "the encoded records exceed %d bytes", maxEncodedBytes)
-		}
+	if err := q.Records.encode(records, keys, values, &lease); err != nil {
+		return nil, err
 	}
 	errs, err := rest.Produce(c.Context(), k, records)
 	if err != nil {
@@ -210,11 +212,32 @@ func (a *api) encoder(c call, part, text string, id *number, missing int) (rest.
 		}
 		id = new(number(r.ID))
 	}
-	s, err := a.registry.Parsed(c.Context(), int32(*id), subject)
+	s, err := a.registry.Parsed(c.Context(), c.user, int32(*id), subject)
 	if err != nil {
 		return nil, nil, rest.SchemaError(fmt.Sprintf("Invalid schema. format = %s, schema_id = %d", t, *id), err)
 	}
 	return rest.SchemaEncoder(int32(*id), s), id, nil
+}
+
+// encode fills in the keys and values of the records.
+func (l recordList) encode(records []*kgo.Record, keys, values rest.Encoder, lease *schema.Lease) (err error) {
+	size := 0
+	for i, r := range records {
+		if r.Key, err = encode(keys, l[i].Key, "key", i); err != nil {
+			return err
+		}
+		if r.Value, err = encode(values, l[i].Value, "value", i); err != nil {
+			return err
+		}
+		size += len(r.Key) + len(r.Value)
+		if size > maxEncodedBytes {
+			return rest.Errorf(413, "the encoded records exceed %d bytes", maxEncodedBytes)
+		}
+		if err := lease.Grow(rest.RecordCost*len(l) + size); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func encode(e rest.Encoder, data json.RawMessage, part string, index int) ([]byte, error) {

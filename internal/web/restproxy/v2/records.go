@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/internal/registry"
 	"millrace/internal/schema"
+	"millrace/internal/serde"
 	"millrace/internal/web/rest"
 	"millrace/internal/web/restproxy/consumer"
 )
@@ -47,21 +47,18 @@ func (a *api) records(c call, in *instance) (any, error) {
 	if err := cmp.Or(badTimeout, badSize, rest.CheckQuota(c.user)); err != nil {
 		return nil, err
 	}
-	w := recordWriter{call: c, registry: a.registry, format: in.format, schemas: map[schemaKey]schema.Schema{}}
+	w := recordWriter{call: c, format: in.format, decoder: a.registry.Decoder(c.user), options: a.decoding}
+	defer w.lease.Release()
 	return written{}, in.Poll(c.Context(), c.user, time.Duration(timeout)*time.Millisecond, int(maxBytes), w.deliver)
-}
-
-type schemaKey struct {
-	id          int32
-	topic, part string
 }
 
 // recordWriter writes one response.
 type recordWriter struct {
 	call
-	registry *registry.Service
-	format   string
-	schemas  map[schemaKey]schema.Schema
+	format  string
+	decoder *serde.Decoder
+	options schema.Options
+	lease   schema.Lease
 }
 
 // deliver sends the records before the first that cannot be decoded. That one fails the response in which it comes first.
@@ -99,13 +96,13 @@ func (w *recordWriter) appendRecord(out []byte, r *kgo.Record, comma bool) ([]by
 		out = append(out, ',')
 	}
 	out = append(append(append(out, `{"topic":"`...), r.Topic...), `","key":`...) // topic names need no escaping
-	withKey, err := w.appendData(out, r.Key, r.Topic, "key")
+	withKey, err := w.appendData(out, r, serde.Key)
 	if err != nil && (w.format == "json" || rest.Explain(err).Status() == http.StatusServiceUnavailable) {
 		return nil, w.undecodable(r, "key", err)
 	} else if err != nil {
 		withKey = appendBase64(out, r.Key) // keys often have no schema
 	}
-	if out, err = w.appendData(append(withKey, `,"value":`...), r.Value, r.Topic, "value"); err != nil {
+	if out, err = w.appendData(append(withKey, `,"value":`...), r, serde.Value); err != nil {
 		return nil, w.undecodable(r, "value", err)
 	}
 	out = strconv.AppendInt(append(out, `,"partition":`...), int64(r.Partition), 10)
@@ -126,9 +123,10 @@ func appendBase64(out, data []byte) []byte {
 	return append(base64.StdEncoding.AppendEncode(append(out, '"'), data), '"')
 }
 
-func (w *recordWriter) appendData(out, data []byte, topic, part string) ([]byte, error) {
+func (w *recordWriter) appendData(out []byte, r *kgo.Record, part serde.Part) ([]byte, error) {
+	data := part.Of(r)
 	switch {
-	case data == nil, len(data) == 0 && w.format != "binary":
+	case data == nil, len(data) == 0 && w.format == "json":
 		return append(out, "null"...), nil
 	case w.format == "binary":
 		return appendBase64(out, data), nil
@@ -138,21 +136,9 @@ func (w *recordWriter) appendData(out, data []byte, topic, part string) ([]byte,
 		}
 		return append(out, data...), nil
 	}
-	id, payload, ok := schema.Split(data)
-	if !ok {
-		return nil, errors.New("no magic byte and schema id")
+	decoded, err := w.decoder.DecodeLeased(w.Context(), r, part, w.options, &w.lease)
+	if len(data) == 0 && errors.Is(err, serde.ErrNoSchema) {
+		return append(out, "null"...), nil
 	}
-	s := w.schemas[schemaKey{id, topic, part}]
-	if s == nil {
-		var err error
-		if s, err = w.registry.Parsed(w.Context(), id, topic+"-"+part); err != nil {
-			if rest.Explain(err).Status() >= 500 {
-				return nil, rest.Errorf(50301, "looking up schema %d: %v", id, err)
-			}
-			return nil, err
-		}
-		w.schemas[schemaKey{id, topic, part}] = s
-	}
-	text, err := s.Decode(payload, schema.Options{AvroJSON: true})
-	return append(out, text...), err
+	return append(out, decoded.JSON...), err
 }

@@ -149,7 +149,7 @@ func all(kind string, list lister) handler {
 		for _, o := range data {
 			o["kind"] = kind
 		}
-		return object{"kind": kind + "List", "metadata": object{"self": rest.BaseURL(c.Request) + c.URL.RequestURI(), "next": nil}, "data": append([]object{}, data...)}, err
+		return object{"kind": kind + "List", "metadata": object{"self": endpoint.BaseURL(c.Request) + c.URL.RequestURI(), "next": nil}, "data": append([]object{}, data...)}, err
 	}
 }
 
@@ -172,7 +172,7 @@ func (c *call) excludes(wildcard string, value any) bool {
 
 // url returns the address of a path below the cluster.
 func (c *call) url(path ...any) string {
-	s := rest.BaseURL(c.Request) + "/v3/clusters/" + url.PathEscape(c.id)
+	s := endpoint.BaseURL(c.Request) + "/v3/clusters/" + url.PathEscape(c.id)
 	for _, segment := range path {
 		s += "/" + url.PathEscape(fmt.Sprint(segment))
 	}

@@ -12,6 +12,7 @@ import (
 	"millrace/internal/registry"
 	"millrace/internal/schema"
 	"millrace/internal/schema/formats"
+	"millrace/internal/serde"
 	"millrace/internal/web/endpoint"
 	"millrace/internal/web/rest"
 )
@@ -86,6 +87,13 @@ func (e *partEncoder) apply(ctx context.Context, d *requestData) ([]byte, *respo
 	return out, &report, nil
 }
 
+// dropSchemaHeader removes the header that would override the id with which a part was encoded. d may be nil.
+func (d *responseData) dropSchemaHeader(r *kgo.Record, p serde.Part) {
+	if d != nil && d.ID != 0 {
+		p.DropSchemaHeader(r)
+	}
+}
+
 func encodeString(data json.RawMessage) ([]byte, error) {
 	var s string
 	if json.Unmarshal(data, &s) != nil {
@@ -123,7 +131,7 @@ func (e *partEncoder) resolve(ctx context.Context, f dataFormat) error {
 	}
 	var s schema.Schema
 	if err == nil {
-		s, err = e.registry.Parsed(ctx, r.ID, subject)
+		s, err = e.registry.Parsed(ctx, e.user, r.ID, cmp.Or(r.Subject, subject))
 	}
 	if err != nil {
 		return rest.SchemaError(e.part+": the schema of subject "+subject, err)
@@ -155,7 +163,7 @@ func (e *partEncoder) subject(ctx context.Context, f dataFormat) (string, error)
 	case f.Schema != "":
 		s, err = formats.Parse(rest.SchemaType(f.Type), schema.Source{Text: f.Schema})
 	case f.ID != 0:
-		s, err = e.registry.Parsed(ctx, f.ID, byTopic)
+		s, err = e.registry.Parsed(ctx, e.user, f.ID, byTopic)
 	default:
 		return "", rest.Errorf(400, "%s: %s needs schema or schema_id", e.part, f.Strategy)
 	}

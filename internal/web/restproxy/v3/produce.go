@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/registry"
+	"millrace/internal/serde"
 	"millrace/internal/web/endpoint"
 	"millrace/internal/web/rest"
 	"millrace/node/access"
@@ -135,6 +136,8 @@ func (p producer) read(ctx context.Context, c *call, topic *rest.Topic, items ch
 			errs[0] = c.checkPartition(topic, it.record.Partition)
 			it.record.Key, it.key, errs[1] = keys.apply(ctx, q.Key)
 			it.record.Value, it.value, errs[2] = values.apply(ctx, q.Value)
+			it.key.dropSchemaHeader(it.record, serde.Key)
+			it.value.dropSchemaHeader(it.record, serde.Value)
 			it.err, size = cmp.Or(errs[:]...), size+len(it.record.Key)+len(it.record.Value)
 		}
 		if size += int(d.InputOffset() - start); size >= batchBytes {

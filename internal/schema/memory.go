@@ -1,0 +1,101 @@
+package schema
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+)
+
+// A record takes up to a thousand times its size while it is converted, and its result can be as large. Two budgets of the process
+// bound that. They are separate because a conversion only computes, so waiting for one always ends, while a result is kept until
+// a client has read it. Whatever needs more than a budget takes all of it, and so runs alone.
+const (
+	budgetBytes = 64 << 20
+	// freeBytes are not charged, so that large records do not delay ordinary ones.
+	freeBytes    = 256 << 10
+	leaseTimeout = 10 * time.Second
+)
+
+var (
+	conversions = semaphore.NewWeighted(budgetBytes)
+	results     = semaphore.NewWeighted(budgetBytes)
+)
+
+// ErrBusy means that a request should be repeated later.
+var ErrBusy = errors.New("other requests are using the broker's memory for schemas and decoded records")
+
+func charge(bytes int) int64 {
+	if bytes <= freeBytes {
+		return 0
+	}
+	return int64(min(bytes, budgetBytes))
+}
+
+// Reserve waits until a conversion may use the memory. The caller must not reserve again before it has called release.
+func Reserve(bytes int) (release func()) {
+	n := charge(bytes)
+	if n == 0 {
+		return func() {}
+	}
+	_ = conversions.Acquire(context.Background(), n) // it fails only if the context ends
+	return func() { conversions.Release(n) }
+}
+
+// TreeCost estimates the memory for parsing a JSON text and converting it to another tree.
+func TreeCost(text []byte) int {
+	const valueCost, copies = 512, 8
+	return int(min(valueCost*int64(1+CountValues(text))+copies*int64(len(text)), math.MaxInt32))
+}
+
+// CountValues returns an upper limit for the values inside the objects and arrays of a JSON text.
+func CountValues(text []byte) (n int) {
+	for i := 0; i < len(text); i++ {
+		switch text[i] {
+		case '"':
+			i = EndOfString(text, i)
+		case ',', '{', '[':
+			n++
+		}
+	}
+	return n
+}
+
+// Lease is the memory that one request keeps. The zero value has none. It is not safe for concurrent use.
+type Lease struct{ held int64 }
+
+// Grow raises the lease to a total without waiting, or returns ErrBusy.
+func (l *Lease) Grow(total int) error {
+	if more := charge(total) - l.held; more > 0 {
+		if !results.TryAcquire(more) {
+			return ErrBusy
+		}
+		l.held += more
+	}
+	return nil
+}
+
+// Await sets the lease to a total, or returns ErrBusy after ten seconds. It releases first, so that two requests cannot deadlock.
+func (l *Lease) Await(ctx context.Context, total int) error {
+	l.Release()
+	if l.Grow(total) == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
+	defer cancel()
+	if results.Acquire(ctx, charge(total)) != nil {
+		return ErrBusy
+	}
+	l.held = charge(total)
+	return nil
+}
+
+// Release returns the memory. The lease can be used again.
+func (l *Lease) Release() {
+	if l.held > 0 {
+		results.Release(l.held)
+		l.held = 0
+	}
+}
