@@ -33,6 +33,9 @@ var clients = []*client{
 	{name: "confluent-kafka-python serializers", kind: httpClient, rotation: "serializers", needs: "Python 3 with venv", install: installPythonSerializers, least: 32, kills: true},
 	{name: "@kafkajs/confluent-schema-registry", kind: httpClient, rotation: "serializers", needs: "Node 18 with npm", install: installNodeRegistry, least: 24, kills: true},
 	{name: "flink-sql-avro-confluent-registry", kind: httpClient, rotation: "serializers", needs: "Java 17 and Maven", install: installFlinkAvro, least: 14, kills: true},
+	{name: "Confluent serializers", kind: httpClient, rotation: "serializers", needs: "Python 3 with venv, Node 20 with npm, and a C compiler",
+		install: installInterop, least: 12, plain: true, kills: true},
+	{name: "nginx", kind: httpClient, needs: "nginx and curl", install: installNginx, least: 8, plain: true, kills: true},
 	{name: "franz-go sr", kind: httpClient, needs: "Go", install: installFranzRegistry, least: 16, kills: true},
 	{name: "curl", kind: httpClient, needs: "curl", install: installCurl, least: 34, kills: true},
 }

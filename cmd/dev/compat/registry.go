@@ -51,7 +51,7 @@ func registryChecks() map[string]string {
 }
 
 // withHTTP runs a client's checks on a cluster of its own that serves HTTP.
-func withHTTP(run runner) runner {
+func withHTTP(run runner, flags ...string) runner {
 	return func(ctx context.Context, shared *place, r *report) {
 		if !slices.Contains(shared.areas, registryArea) && !slices.Contains(shared.areas, httpArea) {
 			return
@@ -65,7 +65,7 @@ func withHTTP(run runner) runner {
 		p := *shared
 		if p.cluster, err = makeCluster(ctx, p.binary, dir, p.factor, p.login); err == nil {
 			defer p.cluster.Kill()
-			err = startHTTP(ctx, &p, p.prefix(r.client))
+			err = startHTTP(ctx, &p, p.prefix(r.client), flags)
 		}
 		if err != nil {
 			r.add(shared, "harness", "start", failed, err.Error())
@@ -88,7 +88,7 @@ func (r *report) describe(checks map[string]string) {
 }
 
 // startHTTP starts the cluster of a place with HTTP addresses, and creates its users and topics.
-func startHTTP(ctx context.Context, p *place, prefix string) error {
+func startHTTP(ctx context.Context, p *place, prefix string, flags []string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
 	addresses, err := ports.Addresses(p.factor)
@@ -97,7 +97,7 @@ func startHTTP(ctx context.Context, p *place, prefix string) error {
 	}
 	p.at, p.ports = p.cluster.Brokers(), secureAddresses(p.cluster)
 	for i, b := range p.cluster.Nodes {
-		args, scheme := append(b.Args(), "--http="+addresses[i]), "http://"
+		args, scheme := slices.Concat(b.Args(), flags, []string{"--http=" + addresses[i]}), "http://"
 		if p.login != nil {
 			args, scheme = append(args, "--override", "millrace.http.keystore.location="+filepath.Join(p.login.dir, "server.pem")), "https://"
 		}

@@ -34,12 +34,17 @@ func registryHarness(dir string, command func(context.Context) *exec.Cmd, writte
 	}
 }
 
-func installPythonSerializers(ctx context.Context) (runner, error) {
+// serializersPython returns an interpreter that has Confluent's serializers.
+func serializersPython(ctx context.Context) (string, error) {
 	venv, err := installed("registry-python", func(dir string) error { return install.Venv(ctx, dir) }, nil, "registry/python/requirements.txt")
+	return filepath.Join(venv, "bin", "python"), err
+}
+
+func installPythonSerializers(ctx context.Context) (runner, error) {
+	python, err := serializersPython(ctx)
 	if err != nil {
 		return nil, err
 	}
-	python := filepath.Join(venv, "bin", "python")
 	dir, err := installed("registry-python-harness", func(dir string) (err error) {
 		for _, name := range []string{"order-1", "order-2", "order-incompatible", "shipment"} {
 			err = errors.Join(err, install.Run(ctx, dir, python, "-m", "grpc_tools.protoc", "-I.", "--include_imports", "--descriptor_set_out="+name+".pb", name+".proto"))
