@@ -15,6 +15,7 @@ import (
 
 	"millrace/internal/web/bridge"
 	"millrace/node"
+	"millrace/node/schemas"
 )
 
 // addressKind is one of the addresses of a server.
@@ -213,6 +214,9 @@ func (s *Server) Attach(b *node.Broker) {
 	s.instance = rand.Text()
 	s.broker.Store(b)
 	s.announceRegistry(b)
+	if _, exists := b.Gateway().MaxMessageBytes(schemas.Topic); exists && s.RegistryURL() != "" {
+		b.Schemas().Local() // starts reading the topic, so that the first request need not
+	}
 	if s.RESTURL() != "" {
 		b.Gateway().OnRelayed(s.serveRelayed)
 	}

@@ -32,7 +32,7 @@ func TestEncodeAndDecode(t *testing.T) {
 		{"", `{"userName":"a","counts":[1,2]}`, "\x00\x0a\x01a\x12\x02\x01\x02", "p.Event", `{"user_name":"a","counts":[1,2],"level":"LOW","flags":{}}`},
 		{"Second", `{"b":"AQ=="}`, "\x02\x02\x0a\x01\x01", "p.Second", `{"b":"AQ=="}`},
 		{"p.Event.Before", `{"n":7}`, "\x04\x00\x00\x08\x07", "p.Event.Before", `{"n":"7"}`},
-		{".p.Event.After", `{"at":"1970-01-01T00:00:01Z"}`, "\x04\x00\x04\x0a\x02\x08\x01", "p.Event.After", `{"at":"1970-01-01T00:00:01Z"}`},
+		{".p.Event.After", `{"at":"1970-01-01T00:00:01Z"}`, "\x04\x00\x02\x0a\x02\x08\x01", "p.Event.After", `{"at":"1970-01-01T00:00:01Z"}`},
 		{"", `{"detail":{"@type":"t/p.Second"}}`, "\x00\x2a\x0c\x0a\x0at/p.Second", "p.Event",
 			`{"user_name":"","counts":[],"level":"LOW","detail":{"@type":"t/p.Second","b":""},"flags":{}}`},
 	} {

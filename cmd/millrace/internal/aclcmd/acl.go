@@ -19,7 +19,7 @@ func Command(s *cli.Session) *cobra.Command {
 		Short:      "Manage ACLs and explain authorization decisions",
 		Long: "Manage access control lists (ACLs). An ACL allows or denies a principal an operation on a resource. Deny takes " +
 			"precedence over allow.\n\n" +
-			"RESOURCE is a topic name, a name prefixed with topic:, group:, transactional-id: or user:, or cluster. A trailing * " +
+			"RESOURCE is a topic name, a name prefixed with topic:, group:, transactional-id:, user:, subject: or context:, or cluster. A trailing * " +
 			"makes a name a prefix pattern; * alone matches all names. USER is given without \"User:\", and '*' matches all users. " +
 			"OPERATION is produce, consume, or a Kafka ACL operation such as describe-configs. See docs/acls.md.",
 	}

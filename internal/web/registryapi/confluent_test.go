@@ -1,0 +1,144 @@
+package registryapi_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"millrace/internal/registry"
+	"millrace/internal/web/webtest"
+)
+
+// runAsConfluent runs a script as one of Confluent's newer clients. A single quote stands for a quote within a schema.
+func (f *fixture) runAsConfluent(t *testing.T, script string) {
+	t.Helper()
+	f.header = http.Header{"Confluent-Accept-Unknown-Properties": {"true"}}
+	script = strings.NewReplacer(
+		"$price", `{'type':'record','name':'Price','fields':[{'name':'cents','type':'int'}]}`,
+		"$refs", `"references":[{"name":"Price","subject":"price","version":1}]`,
+		"$proto", `"schemaType":"PROTOBUF","schema":"syntax='proto3';`, "$json", `"schemaType":"JSON","schema":`,
+		"$entry", "repeated MEntry m=1; message MEntry {option map_entry=true; string key=1; string value=2;}",
+	).Replace(script)
+	f.run(t, strings.ReplaceAll(script, "'", `\"`))
+}
+
+func TestIdentity(t *testing.T) {
+	newFixture().runAsConfluent(t, `
+		POST /subjects/e/versions {$proto message E {$entry message A {}}"} => 200 "id":1
+		POST /subjects/e/versions {$proto message E {map<string,string> m=1; message A {}}"} => 200 "id":2
+		POST /subjects/e/versions?normalize=true {$proto message E {$entry message A {}}"} => 200 "id":2
+		PUT /config/e {"normalize":true} => 200
+		POST /subjects/e/versions {$proto message E {$entry message A {}}"} => 200 "id":1
+		POST /subjects/price/versions {"schema":"$price"} => 200 "id":3
+		POST /subjects/order/versions {"schema":"['null','Price']",$refs} => 200 "id":4
+		POST /subjects/order {"schema":"['null',$price]"} => 200 "version":1,"id":4
+		POST /subjects/order/versions?normalize=true {"schema":"['null',$price]"} => 200 "version":1,"id":4
+		POST /subjects/order {"schema":"[$price,'null']"} => 404 40403
+		DELETE /subjects/order => 200
+		DELETE /subjects/price/versions/1 => 200
+		DELETE /subjects/price/versions/1?permanent=true => 422 42206`)
+}
+
+func TestExactContextComesFirst(t *testing.T) {
+	newFixture().runAsConfluent(t, `
+		POST /subjects/a-value/versions {$int} => 200 "id":1
+		POST /subjects/:.x:b-value/versions {$long} => 200 "id":1
+		POST /subjects/:.y:c-shop.Order/versions {$string} => 200 "id":1
+		GET /schemas/ids/1?subject=b-value => 200 "subject":":.x:b-value","version":1
+		GET /schemas/ids/1?subject=c-value => 200 $string
+		GET /schemas/ids/1?subject=d-value => 200 $int
+		GET /subjects/b-value/versions/1 => 200 $long
+		GET /subjects?subjectPrefix= => 200 ["a-value"]
+		GET /contexts?contextPrefix=.y => 200 [".y"]`)
+}
+
+func TestSettingsAreHonouredOrRefused(t *testing.T) {
+	newFixture().runAsConfluent(t, `
+		POST /subjects/j/versions {$json"{'properties':{'a':{}}}"} => 200
+		POST /subjects/j/versions {$json"{'properties':{'b':{'type':'string'}}}"} => 409 40901
+		PUT /config/j {"compatibilityPolicy":"lenient","alias":"","validateFields":true} => 200
+		POST /subjects/j/versions {$json"{'properties':{'b':{'type':'string'}}}"} => 200
+		POST /subjects/j/versions {$json"{'properties':{'b':{'type':'number'}}}"} => 409 oldSchemaVersion: 2
+		POST /subjects/j/versions {"metadata":{"properties":{"confluent:reserved":"b"}}} => 409 reserves
+		PUT /config/j {"validateFields":null} => 200
+		GET /config/j => 200 {"compatibilityPolicy":"LENIENT"}
+		PUT /config/j {"normalise":true} => 422 not supported
+		GET /schemas/ids/1?findTags=PII => 422 not supported
+		POST /subjects/a/versions {$int,"schemaTagsToAdd":[{}]} => 422 not supported
+		POST /subjects/a/versions {$int,"ruleSet":{"migrationRules":[{"name":"r","type":"CEL","mode":"READ"}]}} => 422 42210
+		POST /subjects/a/versions {$int,"version":1} => 200 "confluent:version":"1"
+		POST /subjects/a/versions {$int,"version":1} => 422 42201
+		POST /subjects/a/versions {$int,"version":-1} => 200 "version":1
+		PUT /config/:.__GLOBAL: {"compatibility":"NONE","validateNewSchemas":false} => 200
+		POST /subjects/:.x:a/versions {"schema":"{'type':'fixed','name':'a-b','size':1}"} => 200
+		POST /subjects/a/versions {$string} => 200 "confluent:version":"2"
+		PUT /config/a {"compatibility":"FULL_TRANSITIVE"} => 200
+		POST /compatibility/subjects/a/versions/latest {$string} => 200 true
+		POST /compatibility/subjects/a/versions {$string} => 200 false
+		PUT /config/other {"alias":"a"} => 200
+		GET /schemas?subjectPrefix=oth&aliases=true => 200 "aliases":["other"]
+		DELETE /subjects/a/versions/1 => 200
+		GET /subjects/a/versions?deletedAsNegative=true => 200 [-1,2]
+		PUT /mode/:.__GLOBAL: {"mode":"READONLY"} => 200
+		PUT /mode/:.x:a {"mode":"READWRITE"} => 200
+		DELETE /mode/:.x:?recursive=true => 200
+		POST /subjects/:.x:a/versions {$int} => 422 42205
+		PUT /mode/:.__GLOBAL: {"mode":null} => 200
+		POST /subjects/:.x:a/versions {$int} => 200`)
+}
+
+func TestBelowLevelSeven(t *testing.T) {
+	const confluentGUID, levelSixGUID = "ff5a0c92-f0d9-1dff-2e29-bcce1f4f422a", "2330c970-3fa8-fd3e-754e-b9c2f5d52124"
+	f := newFixture()
+	f.levelSix = true
+	f.runAsConfluent(t, `
+		PUT /config {"compatibilityPolicy":"LENIENT"} => 422 level 7
+		PUT /mode/:.__GLOBAL: {"mode":"READONLY"} => 422 level 7
+		PUT /config {"compatibility":"FULL","validateFields":false} => 200
+		GET /config => 200 {"compatibilityLevel":"FULL"}
+		POST /subjects/a/versions {"schema":"$price","metadata":{"properties":{"owner":"shop"}}} => 200 `+levelSixGUID)
+	f.levelSix = false
+	f.runAsConfluent(t, "GET /schemas/ids/1 => 200 "+confluentGUID+"\nGET /schemas/guids/"+levelSixGUID+" => 200 Price")
+}
+
+func TestSubjectPermissions(t *testing.T) {
+	f := newFixtureWith(registry.Options{AuthorizeIDs: true})
+	f.runAsConfluent(t, `
+		POST /subjects/price/versions {"schema":"$price"} => 200
+		POST /subjects/:.secret:a/versions {$int} => 200
+		POST /subjects/:.x:orders-value/versions {$int} => 200`)
+	f.granted = []string{"WRITE orders", "DESCRIBE orders", "ALTER subject:orders-value"}
+	f.runAsConfluent(t, `
+		POST /subjects/orders-value/versions {$int,$refs} => 403
+		POST /compatibility/subjects/orders-value/versions {$int,$refs} => 403
+		GET /schemas/ids/1 => 403
+		GET /contexts => 200 [".",".x"]
+		POST /subjects/:.x:orders-value/versions {$int} => 200
+		POST /subjects/:.x:orders-value/versions {$long} => 403
+		POST /subjects/orders-shop.Placed/versions {$int} => 200
+		POST /subjects/orders-types.proto/versions {$int} => 403
+		PUT /mode/orders-value {"mode":"READWRITE"} => 200
+		PUT /mode/orders-value {"mode":"IMPORT"} => 403`)
+	f.granted = append(f.granted, "DESCRIBE subject:price")
+	f.runAsConfluent(t, "POST /subjects/orders-value/versions {$int,$refs} => 200\nGET /schemas/ids/1 => 200")
+}
+
+func TestSubjectACLsOnABroker(t *testing.T) {
+	c := webtest.Start(t, webtest.Options{Secured: true, Properties: map[string]string{"millrace.http.registry.authorize.ids": "true"}})
+	shop := c.User("shop")
+	denial := kadm.NewACLs().Deny("User:shop").Topics("subject:secret").ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kadm.OpAll)
+	if _, err := c.Kadm().CreateACLs(t.Context(), denial); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"*", "subject:money.proto"} {
+		c.Allow("shop", kmsg.ACLOperationWrite, kmsg.ACLResourceTypeTopic, name)
+	}
+	for subject, status := range map[string]int{"orders-value": 200, "money.proto": 200, "other.proto": 403, "secret-value": 403} {
+		shop.Do("POST", "/subjects/"+subject+"/versions", `{"schema":"\"int\""}`, "Content-Type", "application/json").Want(status)
+	}
+	shop.Get("/schemas/ids/1").Want(200)
+	c.User("other").Get("/schemas/ids/1").Want(403)
+}
