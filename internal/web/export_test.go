@@ -19,7 +19,7 @@ func Unbound(t testing.TB, c Config, b *node.Broker) (s *Server, main, registry 
 	s = newServer(guard{}, c)
 	t.Cleanup(s.Close)
 	s.Attach(b)
-	return s, s.mainHandler(), s.newFront(onRegistry)
+	return s, s.mainHandler(s.newFront(onMain)), s.newFront(onRegistry)
 }
 
 // BodyBytes returns how much of the memory for bodies is taken, and whether a request waits for more.

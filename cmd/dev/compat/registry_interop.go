@@ -165,6 +165,9 @@ func (j *interopJob) store(ctx context.Context, p *place) error {
 
 // read uses a URL without a context, so the registry must find the context by the subject.
 func (i interopProgram) read(ctx context.Context, registryURL string, written []interopJob) error {
+	if len(written) == 0 {
+		return errors.New("no record was written")
+	}
 	jobs := slices.Clone(written)
 	for n := range jobs {
 		jobs[n].URL = registryURL

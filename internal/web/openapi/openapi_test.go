@@ -55,7 +55,7 @@ func TestDescription(t *testing.T) {
 
 func (d *document) testRoutes(t *testing.T) {
 	routes, ids := map[string]bool{}, map[string]bool{}
-	for _, g := range []endpoint.Group{recordapi.New(nil, nil), registryapi.New(nil, nil), restproxy.New(nil, nil), restproxy.NewV3(nil, nil)} {
+	for _, g := range []endpoint.Group{recordapi.New(nil, nil), registryapi.New(nil, nil), restproxy.New(nil, nil, false), restproxy.NewV3(nil, nil)} {
 		for _, r := range g.Routes {
 			routes[g.Name+": "+strings.Replace(r.Pattern, "...}", "}", 1)] = true
 		}

@@ -217,7 +217,7 @@ func TestOnABroker(t *testing.T) {
 	post("/subjects/a%2Fb/versions", `{"schema":"\"int\""}`).Want(200, `{"id":1}`)
 	c.Admin().Get("/subjects/a%2Fb/versions/latest").Want(200, `"id":1`)
 	c.Admin().Get("/v1/metadata/id").Want(200, "kafka-cluster")
-	c.Admin().Get("/associations/resources/-/orders").Want(404)
+	c.Admin().Get("/associations/resources/-/orders?resourceType=topic&associationType=value").Want(404)
 	c.Admin().Get("/millrace/schemas/check").Want(200, `{"schemas":1,"problems":[]}`)
 	post("/millrace/schemas/repair", "").Want(200, `{"highestId":0,"tombstones":0}`)
 }

@@ -34,6 +34,9 @@ type call struct {
 
 // checkParameters refuses the parameters of Confluent's API whose features are missing here.
 func (c *call) checkParameters() error {
+	if strings.Contains(c.request.Pattern, "/associations/") { // serializers need its 404
+		return nil
+	}
 	for _, name := range []string{"findTags", "resourceType", "associationType", "lifecycle"} {
 		if c.query.Get(name) != "" {
 			return unsupported("The parameter " + name)
