@@ -81,7 +81,7 @@ func walkBody(pattern string) (body, contentType string, valid bool) {
 		{`^POST /v3/.*/acls:batch$`, `{"data":[` + acl + `]}`, ""},
 		{`^PUT .*/config`, `{"compatibility":"NONE"}`, ""},
 		{`^PUT .*/mode`, `{"mode":"READONLY"}`, ""},
-		{`^POST (/contexts/{context})?(/compatibility)?/subjects/`, `{"schema":"\"int\""}`, ""},
+		{`^POST (/contexts/{context})?(/compatibility)?/subjects/|/dry-run/version`, `{"schema":"\"int\""}`, ""},
 		{`^POST /(consumers|millrace)/|^DELETE `, "{}", ""},
 	} {
 		if regexp.MustCompile(b.pattern).MatchString(pattern) {

@@ -55,7 +55,9 @@ func flatten(values ...any) (parts []string) {
 		switch v := v.(type) {
 		case nil:
 		case map[string]any:
-			for _, name := range slices.SortedFunc(maps.Keys(v), compareUTF16) {
+			names := slices.Sorted(maps.Keys(v))
+			slices.SortStableFunc(names, compareUTF16)
+			for _, name := range names {
 				parts = append(parts, flatten(name, v[name])...)
 			}
 		case []any:

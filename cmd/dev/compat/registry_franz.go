@@ -178,7 +178,7 @@ func (f orderFormat) refuseIncompatible(ctx context.Context, p *place, prefix st
 		return err
 	}
 	_, err = registry.CreateSchema(ctx, f.topic(prefix)+"-value", f.schema("incompatible"))
-	return refusedWith(err, 409)
+	return refusedWith(err, 40901)
 }
 
 func franzValidation(ctx context.Context, p *place, prefix string) error {

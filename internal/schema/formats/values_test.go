@@ -78,8 +78,8 @@ func TestIndexesOfMessagesAfterAMap(t *testing.T) {
 		descriptor, _ := s.Format("serialized")
 		for _, text := range []string{s.Canonical(), parseText(t, schema.Protobuf, descriptor).Canonical()} {
 			again := parseText(t, schema.Protobuf, text)
-			if got := again.RecordName([]byte{4, 0, 2, 8, 7}); got != want || again.Identity() != s.Identity() {
-				t.Errorf("index [0 1] in %s: got %s, want %s and the source's identity", text, got, want)
+			if got := again.RecordName([]byte{4, 0, 2, 8, 7}); got != want {
+				t.Errorf("index [0 1] in %s: got %s, want %s", text, got, want)
 			}
 		}
 		if got := s.RecordName([]byte{4, 0, 2, 18, 0}); got != "E.A" {

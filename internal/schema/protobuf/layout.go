@@ -68,7 +68,7 @@ func entryPrecedesMessage(file *descriptorpb.FileDescriptorProto) bool {
 	return len(moveLast(proto.CloneOf(file), mapEntries(file))) > 0
 }
 
-// identify sets the identity: a hash of the file with map fields, and of the indexes that declared map entries change. It
+// identify sets the identity: a hash of the file with map fields, and of the indexes in both ways of counting. It
 // reorders the file.
 func (s *parsed) identify(resolved *descriptorpb.FileDescriptorProto, implicit nameSet) error {
 	s.otherIndexes = moveLast(resolved, implicit)
@@ -84,7 +84,7 @@ func (s *parsed) identify(resolved *descriptorpb.FileDescriptorProto, implicit n
 	if err != nil {
 		return err
 	}
-	sum := sha256.Sum256(fmt.Append(nil, text, shifted)) // fmt sorts the keys of a map
+	sum := sha256.Sum256(fmt.Append(nil, text, shifted, s.otherIndexes)) // fmt sorts the keys of a map
 	s.identity, s.countsMapEntries = hex.EncodeToString(sum[:]), len(shifted) > 0
 	return nil
 }

@@ -106,6 +106,10 @@ func TestLayoutDoesNotDependOnHowAFileWasSaved(t *testing.T) {
 func TestTextAndDescriptorHaveOneIdentity(t *testing.T) {
 	for name, text := range samples(t) {
 		s := mustParse(t, text)
+		if len(s.(*parsed).otherIndexes) > 0 {
+			// The serialized form has the map fields' entries last, so it stands for the text with those fields last.
+			s = mustParse(t, mustParse(t, encodeDescriptor(t, descriptorOf(t, s))).Canonical())
+		}
 		file := descriptorOf(t, s)
 		file.Name = new("another/name.proto")
 		withJSONNames := encodeDescriptor(t, file)
@@ -116,7 +120,7 @@ func TestTextAndDescriptorHaveOneIdentity(t *testing.T) {
 		})
 		for _, encoded := range []string{withJSONNames, encodeDescriptor(t, file), strings.TrimRight(withJSONNames, "=") + "\r\n"} {
 			d := mustParse(t, encoded)
-			if d.Identity() != s.Identity() || mustParse(t, d.Normalized()).Identity() != mustParse(t, s.Normalized()).Identity() {
+			if d.Identity() != s.Identity() || d.Normalized() != s.Normalized() {
 				t.Errorf("%s: the descriptor is another schema: got\n%s\nwant\n%s", name, d.Normalized(), s.Normalized())
 			}
 			if again := mustParse(t, d.Canonical()); again.Identity() != s.Identity() {

@@ -37,6 +37,7 @@ func TestIdentity(t *testing.T) {
 		POST /subjects/order {"schema":"['null',$price]"} => 200 "version":1,"id":4
 		POST /subjects/order/versions?normalize=true {"schema":"['null',$price]"} => 200 "version":1,"id":4
 		POST /subjects/order {"schema":"[$price,'null']"} => 404 40403
+		POST /subjects/f/versions {$proto message E {message A {} map<string,string> m=1;}"} => 200 "id":5
 		DELETE /subjects/order => 200
 		DELETE /subjects/price/versions/1 => 200
 		DELETE /subjects/price/versions/1?permanent=true => 422 42206`)

@@ -26,8 +26,9 @@ type schemaBody struct {
 	MaxID      int32               `json:"maxId,omitempty"`
 }
 
+// acceptsNewFields also looks for the header of the Python client, which sends the other one only with a body.
 func (c *call) acceptsNewFields() bool {
-	return c.request.Header.Get("Confluent-Accept-Unknown-Properties") != ""
+	return c.request.Header.Get("Confluent-Accept-Unknown-Properties") != "" || c.request.Header.Get("Confluent-Client-Version") != ""
 }
 
 // render applies the parameter format, if the schema's type has that format.
