@@ -29,7 +29,7 @@ const consolePath = console.Root
 // buildAPIs lists the APIs. Where two have routes below one first segment, the earlier one formats the 404.
 // The console is added unless s.config.Console is ConsoleOff.
 func (s *Server) buildAPIs() []api {
-	schemas := registry.New(s.Broker, s.config.enabled("millrace.http.registry.authorize.ids"))
+	schemas := registry.New(s.Broker, s.config.enabled("millrace.http.registry.restrict.ids"))
 	protoNames := s.config.enabled("millrace.http.rest.protobuf.preserve.field.names")
 	list := []api{
 		{Group: registryapi.New(s, schemas), also: onRegistry, index: "/subjects"},

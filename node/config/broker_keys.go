@@ -182,7 +182,7 @@ var generalKeys = []Key{
 		Doc: "SASL listener whose mechanisms, users and token issuer authenticate clients of the HTTP APIs. Default: the first SASL listener."},
 	{Name: "millrace.http.login.file", Kind: String, Null: true, Fixed: true,
 		Doc: "Credentials file for metrics, probes and profiles over HTTP, one NAME:PASSWORD per line. Unauthenticated clients get only /healthz, and /readyz without details. It does not protect the HTTP APIs."},
-	{Name: "millrace.http.registry.authorize.ids", Kind: Boolean, Default: "false", Fixed: true,
+	{Name: "millrace.http.registry.restrict.ids", Kind: Boolean, Default: "false", Fixed: true,
 		Doc: "Whether reading a schema by its id or GUID needs the permission to read a subject that has it. Otherwise every user may."},
 	{Name: "millrace.http.rest.protobuf.preserve.field.names", Kind: Boolean, Default: "false", Fixed: true,
 		Doc: "Whether consumers of the REST proxy get Protobuf fields under their names in the schema (order_id), instead of their JSON names (orderId)."},

@@ -10,7 +10,6 @@ import (
 var (
 	// honoured settings do here what they do in Kafka.
 	honoured = []string{
-		"millrace.http.registry.authorize.ids",
 		"connection.failed.authentication.delay.ms", "connections.max.reauth.ms",
 		"delegation.token.expiry.time.ms", "delegation.token.max.lifetime.ms", "delegation.token.secret.key", "listener.security.protocol.map",
 		"sasl.enabled.mechanisms", "sasl.jaas.config",

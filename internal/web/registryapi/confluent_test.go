@@ -128,7 +128,7 @@ func TestSubjectPermissions(t *testing.T) {
 }
 
 func TestSubjectACLsOnABroker(t *testing.T) {
-	c := webtest.Start(t, webtest.Options{Secured: true, Properties: map[string]string{"millrace.http.registry.authorize.ids": "true"}})
+	c := webtest.Start(t, webtest.Options{Secured: true, Properties: map[string]string{"millrace.http.registry.restrict.ids": "true"}})
 	shop := c.User("shop")
 	denial := kadm.NewACLs().Deny("User:shop").Topics("subject:secret").ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kadm.OpAll)
 	if _, err := c.Kadm().CreateACLs(t.Context(), denial); err != nil {

@@ -15,12 +15,12 @@ const placed = files.getMessage('shop.Event.Placed') ?? assert.fail('event.pb la
 
 /** @type {Step} */
 async function write (job, client) {
-  const Serializer = { AVRO: sr.AvroSerializer, JSON: sr.JsonSerializer, PROTOBUF: sr.ProtobufSerializer }[job.Format]
   const protobuf = job.Format === 'PROTOBUF'
-  const serializer = new Serializer(client, sr.SerdeType.VALUE, {
-    ...(protobuf ? { autoRegisterSchemas: true, registry: createMutableRegistry(files) } : { useLatestVersion: true, validate: true }),
-    ...(job.InHeader && { schemaIdSerializer: sr.HeaderSchemaIdSerializer }),
-  })
+  const framing = job.InHeader ? { schemaIdSerializer: sr.HeaderSchemaIdSerializer } : {}
+  const Serializer = job.Format === 'AVRO' ? sr.AvroSerializer : sr.JsonSerializer
+  const serializer = protobuf
+    ? new sr.ProtobufSerializer(client, sr.SerdeType.VALUE, { ...framing, autoRegisterSchemas: true, registry: createMutableRegistry(files) })
+    : new Serializer(client, sr.SerdeType.VALUE, { ...framing, useLatestVersion: true, validate: true })
   /** @type {Record<string, Buffer>} */
   const headers = {}
   const data = await serializer.serialize(job.Topic, protobuf ? fromJson(placed, job.Value) : job.Value, headers)
