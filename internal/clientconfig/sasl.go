@@ -13,10 +13,13 @@ import (
 )
 
 // Mechanisms are the supported values of sasl.mechanism.
-var Mechanisms = []string{"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN", "OAUTHBEARER"}
+var Mechanisms = []string{"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN", "OAUTHBEARER", mskIAM}
 
 // modules maps each mechanism to Kafka's JAAS login module.
-var modules = map[string]string{"PLAIN": "PlainLoginModule", "SCRAM-SHA-256": "ScramLoginModule", "SCRAM-SHA-512": "ScramLoginModule", "OAUTHBEARER": "OAuthBearerLoginModule"}
+var modules = map[string]string{
+	"PLAIN": "PlainLoginModule", "SCRAM-SHA-256": "ScramLoginModule", "SCRAM-SHA-512": "ScramLoginModule",
+	"OAUTHBEARER": "OAuthBearerLoginModule", mskIAM: "IAMLoginModule",
+}
 
 // login sets up SASL authentication.
 func (c *Config) login(p map[string]string) error {
@@ -40,6 +43,9 @@ func (c *Config) login(p map[string]string) error {
 			return fmt.Errorf("sasl.jaas.config: %w", err)
 		}
 		options = all[0].Options
+	}
+	if c.Name == mskIAM {
+		return c.iam(options)
 	}
 	if c.Name == "OAUTHBEARER" {
 		return c.token(p, options)
