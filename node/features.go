@@ -54,8 +54,9 @@ func (f *features) create(b *core.Broker) []core.Feature {
 	tiers, importer := tiering.New(b, stores), imports.New(b)
 	backups := backup.New(b, stores, tiers, importer, f.transactions)
 	f.activity = activity.New(b, f.records, f.groups, f.telemetry)
-	mirrors := mirror.New(b, importer, f.groups)
+	mirrors := mirror.New(b, importer, f.groups, f.registry)
 	f.admin = admin.New(b, f.groups, f.reassignment)
+	f.admin.CheckMirrored = mirror.CheckConfigChange
 	return []core.Feature{
 		f.records.Feature,
 		{Name: "quotas", Start: b.StartQuotas},

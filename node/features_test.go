@@ -30,7 +30,7 @@ func TestRegisteredNumbers(t *testing.T) {
 		"shares: call +27", "shares: call +28", "shares: call +29",
 		"deadletters: call +25",
 		"buckets: call +46", "tiering: call +40", "tiering: call +47", "backup: call +41", "backup: call +48", "backup: call +49",
-		"mirror: call +42", "mirror: call +43", "mirror: call +44", "mirror: call +45",
+		"mirror: call +42", "mirror: call +43", "mirror: call +44", "mirror: call +45", "mirror: call +55", "mirror: call +56",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
@@ -56,11 +56,18 @@ func TestAdminCalls(t *testing.T) {
 		"backup.verify CLUSTER:ALTER",
 		"broker.demote CLUSTER:ALTER",
 		"mirror.alter CLUSTER:ALTER",
+		"mirror.check CLUSTER:ALTER",
 		"mirror.create CLUSTER:ALTER",
 		"mirror.delete CLUSTER:ALTER",
 		"mirror.failover CLUSTER:ALTER",
+		"mirror.fence CLUSTER:ALTER",
+		"mirror.fetch-late CLUSTER:ALTER",
+		"mirror.history CLUSTER:DESCRIBE",
+		"mirror.owners CLUSTER:ALTER",
 		"mirror.resume CLUSTER:ALTER",
+		"mirror.settings CLUSTER:ALTER",
 		"mirror.status CLUSTER:DESCRIBE",
+		"mirror.unfence CLUSTER:ALTER",
 		"mirror.verify CLUSTER:ALTER",
 		"queue.describe GROUP:DESCRIBE, TOPIC:DESCRIBE",
 		"queue.explain GROUP:DESCRIBE, TOPIC:DESCRIBE",

@@ -16,6 +16,8 @@ type ImportState struct {
 	Active bool
 	// Matched means that the log has been found to be a prefix of its source since the import began.
 	Matched bool
+	// Fenced means that a mirror in another cluster has taken over, so that producers are refused. It needs level 7.
+	Fenced bool
 }
 
 // ImportState returns the import state, including unpublished changes. Only the owner calls it.
@@ -140,10 +142,13 @@ func (s ImportState) append(b []byte) []byte {
 	if s.Matched {
 		flags |= 2
 	}
+	if s.Fenced {
+		flags |= 4
+	}
 	return append(binary.AppendUvarint(b, s.Number), flags)
 }
 
 func (f *fields) importState() ImportState {
 	number, flags := f.Unsigned(), f.Byte()
-	return ImportState{Number: number, Active: flags&1 != 0, Matched: flags&2 != 0}
+	return ImportState{Number: number, Active: flags&1 != 0, Matched: flags&2 != 0, Fenced: flags&4 != 0}
 }

@@ -24,11 +24,25 @@ func (k Client) askMirror(ctx context.Context, id int32, q node.MirrorQuery) (*n
 
 func pollMirror(send adminapi.Transport, q node.MirrorQuery) (*node.MirrorReport, error) {
 	q.Token = rand.Text()
+	return awaitMirrorJob(func() (*node.MirrorReport, error) { return adminapi.InvokeMirror(send, &q) })
+}
+
+func awaitMirrorJob(poll func() (*node.MirrorReport, error)) (*node.MirrorReport, error) {
 	for {
-		if r, err := adminapi.InvokeMirror(send, &q); err != nil || !r.Running {
+		if r, err := poll(); err != nil || !r.Running {
 			return r, err
 		}
 	}
+}
+
+// MirrorJob runs an operation on the controller. job is the Job within the request, which gets a new token.
+func MirrorJob[Q any](ctx context.Context, k Client, call adminapi.Call[Q, node.MirrorReport], q *Q, job *adminapi.Job) (*node.MirrorReport, error) {
+	id, err := k.controllerID(ctx)
+	if err != nil {
+		return nil, err
+	}
+	job.Token = rand.Text()
+	return awaitMirrorJob(func() (*node.MirrorReport, error) { return Call(ctx, k, id, call, q) })
 }
 
 // Mirror asks for the status of mirrors, or changes one.
@@ -41,8 +55,7 @@ func (k Client) Mirror(ctx context.Context, q node.MirrorQuery) (*node.MirrorRep
 }
 
 // FailOver makes the topics of a mirror writable. A planned failover is repeated until it has nothing to wait for.
-func (k Client) FailOver(ctx context.Context, q node.MirrorQuery, notify Notify) (*node.MirrorFailover, error) {
-	q.Operation = node.MirrorFailOver
+func (k Client) FailOver(ctx context.Context, q adminapi.MirrorFailoverRequest, notify Notify) (*node.MirrorFailover, error) {
 	for last := ""; ; {
 		id, err := k.controllerID(ctx)
 		if err = cmp.Or(err, ctx.Err()); err != nil {
@@ -52,7 +65,7 @@ func (k Client) FailOver(ctx context.Context, q node.MirrorQuery, notify Notify)
 			return nil, err
 		}
 		f, err := attemptFailover(ctx, k.transport, id, q)
-		if err != nil || len(f.Waiting) == 0 {
+		if err != nil || len(f.Waiting) == 0 || q.DryRun {
 			return f, err
 		}
 		waiting := f.Waiting
@@ -81,11 +94,14 @@ func failoverGrace(ended error) time.Duration {
 // attemptFailover outlasts its context, because the broker finishes an attempt that it has begun. An operator who is told of a
 // timeout restarts the clients at the source, and would lose their records if the copying stopped a moment later.
 func attemptFailover(ctx context.Context, transport func(context.Context, int32) adminapi.Transport, id int32,
-	q node.MirrorQuery) (*node.MirrorFailover, error) {
+	q adminapi.MirrorFailoverRequest) (*node.MirrorFailover, error) {
 	extended, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(failoverGrace(ctx.Err()), cancel) })()
-	r, err := pollMirror(transport(extended, id), q)
+	q.Token = rand.Text()
+	r, err := awaitMirrorJob(func() (*node.MirrorReport, error) {
+		return adminapi.CallMirrorFailover.Invoke(transport(extended, id), &q)
+	})
 	if err == nil {
 		return r.Failover, nil
 	}
@@ -104,14 +120,35 @@ func attemptFailover(ctx context.Context, transport func(context.Context, int32)
 	return nil, unknown
 }
 
-// VerifyMirror has the leader of each partition compare it with its source.
+// VerifyMirror has the leader of each partition compare it with its source. A partition whose leadership moves meanwhile may
+// be skipped by both brokers, so its topic is tried again.
 func (k Client) VerifyMirror(ctx context.Context, q node.MirrorQuery) ([]node.MirrorVerified, error) {
+	all, err := k.verifyOnce(ctx, q, []node.MirrorVerified{})
+	for range 2 {
+		var skipped []string
+		for _, v := range all {
+			if v.End < 0 {
+				skipped = append(skipped, v.Topic)
+			}
+		}
+		q.Topics = strings.Join(slices.Compact(skipped), ",")
+		if q.Topics == "" {
+			break
+		}
+		if again, failed := k.verifyOnce(ctx, q, slices.Clone(all)); failed == nil { // otherwise they stay reported as skipped
+			all = again
+		}
+	}
+	return all, err
+}
+
+// verifyOnce merges the results of all brokers into earlier ones.
+func (k Client) verifyOnce(ctx context.Context, q node.MirrorQuery, all []node.MirrorVerified) ([]node.MirrorVerified, error) {
 	q.Operation = node.MirrorVerify
 	reports, err := onAllBrokers(ctx, k, func(id int32) (*node.MirrorReport, error) { return k.askMirror(ctx, id, q) })
 	if err != nil {
 		return nil, err
 	}
-	all := []node.MirrorVerified{}
 	for _, r := range reports {
 		all = append(all, r.Verified...)
 	}
@@ -130,6 +167,8 @@ type LostRange struct {
 	End       int64  `json:"endOffset"`
 	// KeptIn is the topic that has the records, in the same partition and at the same offsets.
 	KeptIn string `json:"keptIn"`
+	// Replaced means that the records are an outdated copy of the source, which is never put back.
+	Replaced bool `json:"replaced,omitempty"`
 }
 
 // Lost lists what a mirror has truncated, or all mirrors, also deleted ones.
@@ -147,7 +186,7 @@ func (k Client) Lost(ctx context.Context, mirror string) ([]LostRange, error) {
 		}
 		for _, index := range sortedPartitions(ends[t.KeptIn]) {
 			if start, end := starts[t.KeptIn][index].Offset, ends[t.KeptIn][index].Offset; start < end {
-				all = append(all, LostRange{t.Mirror, t.Topic, index, start, end, t.KeptIn})
+				all = append(all, LostRange{t.Mirror, t.Topic, index, start, end, t.KeptIn, t.Replaced})
 			}
 		}
 	}
@@ -167,4 +206,5 @@ func MirrorProgress(t *node.MirrorTopic) (copied, left string) {
 }
 
 // ReadOnlyHint explains a POLICY_VIOLATION in a response whose message the client drops.
-const ReadOnlyHint = "a read-only mirror takes writes only after `millrace mirror failover`; see `millrace mirror status`"
+const ReadOnlyHint = "a read-only mirror takes writes only after `millrace mirror failover`; see `millrace mirror status`. " +
+	"A topic that has failed over to another cluster is fenced until `millrace mirror unfence`"

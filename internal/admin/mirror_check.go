@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/adminapi"
 	"millrace/internal/human"
 	"millrace/node"
 	"millrace/node/catalog"
@@ -31,11 +32,13 @@ type MirrorCheck struct {
 	Needed   int64           `json:"neededBytes"`
 	Free     int64           `json:"freeBytes"`
 	Findings []MirrorFinding `json:"findings"`
+	// CopiesSettings means that users, quotas and group configs are copied.
+	CopiesSettings bool `json:"copiesSettings,omitempty"`
 }
 
 // MirrorFinding is something that does not carry over.
 type MirrorFinding struct {
-	// Kind is "config", "users", "acls", "feature", "disk", "topic" or "access".
+	// Kind is "config", "users", "acls", "feature", "disk", "topic", "access", or "mirror" for the brokers' dry run.
 	Kind    string `json:"kind"`
 	Message string `json:"message"`
 	// Names are the topics, users or groups that it concerns.
@@ -62,8 +65,8 @@ func (c *MirrorCheck) read(what string, err error) bool {
 }
 
 // CheckMirror compares a source with this cluster. It changes neither.
-func (k Client) CheckMirror(ctx context.Context, source Client, link *node.MirrorLink) (*MirrorCheck, error) {
-	selects, err := link.Selector()
+func (k Client) CheckMirror(ctx context.Context, source Client, q *adminapi.MirrorDefineRequest) (*MirrorCheck, error) {
+	selects, err := q.Link.Selector()
 	if err != nil {
 		return nil, &Error{Kind: Invalid, Message: err.Error()}
 	}
@@ -78,7 +81,8 @@ func (k Client) CheckMirror(ctx context.Context, source Client, link *node.Mirro
 	c := &MirrorCheck{Cluster: there.Cluster, Bytes: -1, Needed: -1, Free: -1, Findings: []MirrorFinding{}}
 	maps.DeleteFunc(there.Topics, func(name string, t kadm.TopicDetail) bool { return t.IsInternal || !selects(name) })
 	for _, t := range there.Topics.Sorted() {
-		if c.Topics, c.Partitions = c.Topics+1, c.Partitions+len(t.Partitions); here.Topics.Has(t.Topic) {
+		c.Topics, c.Partitions = c.Topics+1, c.Partitions+len(t.Partitions)
+		if here.Topics.Has(t.Topic) && t.Topic != catalog.SchemasTopic {
 			c.add("topic", "topics of these names exist here: delete them, or use --exclude or --failback", true, t.Topic)
 		}
 	}
@@ -92,11 +96,29 @@ func (k Client) CheckMirror(ctx context.Context, source Client, link *node.Mirro
 	if !has(kmsg.Fetch, 10) {
 		c.add("feature", "the source is older than Apache Kafka 2.1", true)
 	}
+	c.dryRun(ctx, k, q)
 	c.checkConfigs(ctx, source, there.Topics.Names())
 	c.checkDisks(ctx, source, k, there.Topics, len(here.Brokers))
 	c.checkSecurity(ctx, source, k, has)
 	c.checkFeatures(ctx, source, has)
 	return c, nil
+}
+
+// dryRun has the brokers run the mirror's own code against the source.
+func (c *MirrorCheck) dryRun(ctx context.Context, k Client, q *adminapi.MirrorDefineRequest) {
+	r, err := MirrorJob(ctx, k, adminapi.CallMirrorCheck, q, &q.Job)
+	if err != nil {
+		c.add("mirror", "the brokers could not try the source: "+err.Error(), true)
+		return
+	}
+	c.CopiesSettings = r.CopiesSettings
+	for i, text := range slices.Concat(r.Problems, r.Notes) {
+		if topic, why, ok := strings.Cut(text, ": "); ok && i < len(r.Problems) && strings.HasPrefix(topic, "topic ") {
+			c.add("mirror", why, true, strings.TrimPrefix(topic, "topic "))
+		} else {
+			c.add("mirror", text, i < len(r.Problems))
+		}
+	}
 }
 
 func (c *MirrorCheck) checkConfigs(ctx context.Context, source Client, topics []string) {
@@ -108,7 +130,7 @@ func (c *MirrorCheck) checkConfigs(ctx context.Context, source Client, topics []
 		for _, v := range t.Configs {
 			why, value := node.NotMirrored(v.Key), v.MaybeValue()
 			if v.Key == "message.format.version" && strings.HasPrefix(value, "0.") && !strings.HasPrefix(value, "0.11") {
-				c.add("feature", "records in a message format from before Kafka 0.11 cannot be mirrored", true, t.Name)
+				c.add("feature", "records in a message format from before Kafka 0.11 are converted, and take more space", false, t.Name)
 			}
 			if v.Key == "remote.storage.enable" && value == "true" {
 				c.add("disk", "records in the source's remote storage are copied too, and not counted here", false, t.Name)
@@ -161,7 +183,7 @@ func (c *MirrorCheck) checkSecurity(ctx context.Context, source, target Client, 
 		c.read("the source's users", err)
 	}
 	for _, name := range sortedKeys(users) {
-		if _, exists := known[name]; !exists {
+		if _, exists := known[name]; !exists && !c.CopiesSettings {
 			c.add("users", "passwords cannot be read: create these users with `millrace user add`", false, name)
 		}
 	}
@@ -192,6 +214,8 @@ func (c *MirrorCheck) checkSecurity(ctx context.Context, source, target Client, 
 	}
 	if _, err := all(target); errors.Is(err, kerr.SecurityDisabled) {
 		c.add("acls", "the source has an authorizer and this cluster has none: ACLs are copied, but not enforced", false)
+	} else {
+		c.add("acls", "super.users and allow.everyone.if.no.acl.found are not copied: clients that rely on them need the same here", false)
 	}
 }
 
@@ -200,7 +224,7 @@ func (c *MirrorCheck) checkFeatures(ctx context.Context, source Client, has func
 	c.read("the source's groups", err)
 	for _, g := range groups.Sorted() {
 		if g.ProtocolType == "share" {
-			c.add("feature", "the positions of share groups are not copied: set them with `millrace group reset-offsets`", false, g.Group)
+			c.add("feature", "share groups get their start offsets: records that were acknowledged above these are delivered again", false, g.Group)
 		} else {
 			c.Groups++
 		}
@@ -213,7 +237,7 @@ func (c *MirrorCheck) checkFeatures(ctx context.Context, source Client, has func
 	}
 	if has(kmsg.DescribeClientQuotas, 0) {
 		quotas, err := source.Admin.DescribeClientQuotas(ctx, false, nil)
-		if c.read("the source's quotas", err) && len(quotas) > 0 {
+		if c.read("the source's quotas", err) && len(quotas) > 0 && !c.CopiesSettings {
 			c.add("feature", "quotas are not copied: use `millrace quota export` and `quota import`", false)
 		}
 	}

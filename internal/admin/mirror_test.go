@@ -52,7 +52,7 @@ func TestFailoverReportsItsResultOrThatItIsUnknown(t *testing.T) {
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
-			f, err := attemptFailover(ctx, transport, 1, adminapi.MirrorQuery{Operation: adminapi.MirrorFailOver, Planned: true})
+			f, err := attemptFailover(ctx, transport, 1, adminapi.MirrorFailoverRequest{Planned: true})
 			got, explained := errors.AsType[*Error](err)
 			if test.want == nil {
 				if err != nil || !f.Confirmed {

@@ -1,17 +1,25 @@
 package adminapi
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // The calls for mirrors. Any broker serves them for the whole cluster, except that CallMirrorVerify covers only the
 // partitions that the broker leads.
 const (
-	CallMirrorStatus   Call[MirrorStatusRequest, MirrorReport]   = "mirror.status"
-	CallMirrorCreate   Call[MirrorDefineRequest, MirrorReport]   = "mirror.create"
-	CallMirrorAlter    Call[MirrorDefineRequest, MirrorReport]   = "mirror.alter"
-	CallMirrorDelete   Call[MirrorRequest, MirrorReport]         = "mirror.delete"
-	CallMirrorResume   Call[MirrorTopicsRequest, MirrorReport]   = "mirror.resume"
-	CallMirrorVerify   Call[MirrorTopicsRequest, MirrorReport]   = "mirror.verify"
-	CallMirrorFailover Call[MirrorFailoverRequest, MirrorReport] = "mirror.failover"
+	CallMirrorStatus    Call[MirrorStatusRequest, MirrorReport]   = "mirror.status"
+	CallMirrorCreate    Call[MirrorDefineRequest, MirrorReport]   = "mirror.create"
+	CallMirrorAlter     Call[MirrorDefineRequest, MirrorReport]   = "mirror.alter"
+	CallMirrorDelete    Call[MirrorRequest, MirrorReport]         = "mirror.delete"
+	CallMirrorResume    Call[MirrorTopicsRequest, MirrorReport]   = "mirror.resume"
+	CallMirrorVerify    Call[MirrorTopicsRequest, MirrorReport]   = "mirror.verify"
+	CallMirrorFailover  Call[MirrorFailoverRequest, MirrorReport] = "mirror.failover"
+	CallMirrorCheck     Call[MirrorDefineRequest, MirrorReport]   = "mirror.check"
+	CallMirrorOwners    Call[MirrorRequest, MirrorReport]         = "mirror.owners"
+	CallMirrorFetchLate Call[MirrorTopicsRequest, MirrorReport]   = "mirror.fetch-late"
+	// CallMirrorUnfence lifts fences at the source of the named mirror, or without a name in this cluster.
+	CallMirrorUnfence Call[MirrorTopicsRequest, MirrorReport] = "mirror.unfence"
 )
 
 // MirrorStatusRequest requests the status of one mirror, or of all if Name is empty.
@@ -23,8 +31,13 @@ type MirrorStatusRequest struct {
 type MirrorDefineRequest struct {
 	Job
 	Link MirrorLink `json:"mirror"`
+	// Options need feature level 7. A change without them keeps the present ones.
+	Options *MirrorOptions `json:"options,omitempty"`
 	// Failback turns existing topics into mirrors.
 	Failback bool `json:"failback,omitempty"`
+	// Force accepts a failback although this cluster has the newer history.
+	Force  bool `json:"force,omitempty"`
+	DryRun bool `json:"dryRun,omitempty"`
 }
 
 // MirrorRequest names the mirror of an operation.
@@ -45,6 +58,13 @@ type MirrorFailoverRequest struct {
 	MirrorTopicsRequest
 	// Planned fails over only if the source is idle and nothing is missing.
 	Planned bool `json:"planned,omitempty"`
+	DryRun  bool `json:"dryRun,omitempty"`
+	// Fence requires a fence at the source of a planned failover, and NoFence forbids one. With neither, a Millrace source is
+	// fenced if it permits that.
+	Fence   bool `json:"fence,omitempty"`
+	NoFence bool `json:"noFence,omitempty"`
+	// Groups is a pattern of groups that move instead of topics.
+	Groups string `json:"groups,omitempty"`
 }
 
 // MirrorReport is the response to the calls for mirrors.
@@ -57,6 +77,14 @@ type MirrorReport struct {
 	Topics   int              `json:"topics"`
 	Failover *MirrorFailover  `json:"failover,omitempty"`
 	Verified []MirrorVerified `json:"verified,omitempty"`
+	// Cuts are what a failback removes.
+	Cuts   []MirrorCut   `json:"cuts,omitempty"`
+	Owners []MirrorOwner `json:"owners,omitempty"`
+	// CopiesSettings means that the checked mirror would copy users, quotas and group configs.
+	CopiesSettings bool `json:"copiesSettings,omitempty"`
+	// Problems would keep a migration from finishing. Notes would not.
+	Problems []string `json:"problems,omitempty"`
+	Notes    []string `json:"notes,omitempty"`
 }
 
 // MirrorLostTopic is a topic that keeps what a mirror has truncated from another one.
@@ -64,12 +92,17 @@ type MirrorLostTopic struct {
 	Mirror string `json:"mirror"`
 	Topic  string `json:"topic"`
 	KeptIn string `json:"keptIn"`
+	// Replaced means that it has an outdated copy of the source, instead of records that the source lacks.
+	Replaced bool `json:"replaced,omitempty"`
 }
 
 // MirrorStatus is the state of a mirror.
 type MirrorStatus struct {
-	Mirror   MirrorLink `json:"mirror"`
-	Problems []string   `json:"problems"`
+	Mirror   MirrorLink     `json:"mirror"`
+	Problems []string       `json:"problems"`
+	Options  *MirrorOptions `json:"options,omitempty"`
+	// Notes say what is not copied, and why.
+	Notes []string `json:"notes,omitempty"`
 	// Groups is the number of groups whose offsets were copied at GroupsAt. GroupsInUse have members here, and keep their own.
 	Groups      int           `json:"groups"`
 	GroupsAt    time.Time     `json:"groupsCopiedAt,omitzero"`
@@ -90,6 +123,10 @@ type MirrorTopic struct {
 	Progress    float64           `json:"progress"`
 	SecondsLeft float64           `json:"secondsLeft"`
 	Partitions  []MirrorPartition `json:"partitions"`
+	// SourceDeleted marks a paused topic that the source no longer has. It does not delay a failover.
+	SourceDeleted bool `json:"sourceDeleted,omitempty"`
+	// LastWrite is set by a dry run, if it is known.
+	LastWrite time.Time `json:"lastWrite,omitzero"`
 }
 
 // MirrorPartition is the state of a mirrored partition.
@@ -116,7 +153,7 @@ type MirrorPartition struct {
 
 // MirrorFailover is the result of an attempt to fail over.
 type MirrorFailover struct {
-	// Waiting says why a planned failover cannot take place yet. Nothing else is set then.
+	// Waiting says why a planned failover cannot take place yet. Nothing else is set then, except in a dry run.
 	Waiting []string `json:"waiting,omitempty"`
 	// Topics are as they were at the failover: their lag is what is missing.
 	Topics []MirrorTopic `json:"topics"`
@@ -127,6 +164,14 @@ type MirrorFailover struct {
 	GroupsInUse []string  `json:"groupsInUse,omitempty"`
 	// RepairRegistry means that schemas are missing, so that the registry gives no ids until it is repaired.
 	RepairRegistry bool `json:"repairRegistry,omitempty"`
+	// Fenced means that every partition of the source has confirmed that it refuses all producers.
+	Fenced bool `json:"fenced,omitempty"`
+	// Missing says what is not here or may not be, besides the lag of Topics. Notes say what else an operator must know.
+	Missing []string `json:"missing,omitempty"`
+	Notes   []string `json:"notes,omitempty"`
+	// Groups are the groups that the failover concerns, and Offsets those of their offsets that differ from the source's.
+	Groups  []MirrorGroup  `json:"groups,omitempty"`
+	Offsets []MirrorOffset `json:"offsets,omitempty"`
 }
 
 // MirrorVerified is the result of comparing a partition with its source, over the offsets that both have.
@@ -145,4 +190,50 @@ type MirrorVerified struct {
 	Behind int64 `json:"behind"`
 	// Problem is the first difference, or why the comparison failed.
 	Problem string `json:"problem,omitempty"`
+}
+
+// Complete reports whether the source has confirmed that everything it had is here.
+func (f *MirrorFailover) Complete() bool {
+	uncertain := func(p MirrorPartition) bool { return p.Leader < 0 || p.Paused || p.LastStable < p.End }
+	return f.Confirmed && len(f.Missing) == 0 && !slices.ContainsFunc(f.Topics, func(t MirrorTopic) bool {
+		return t.Lag != 0 || slices.ContainsFunc(t.Partitions, uncertain)
+	})
+}
+
+// MirrorGroup is a group at the source.
+type MirrorGroup struct {
+	Group  string `json:"group"`
+	Share  bool   `json:"share,omitempty"`
+	Active bool   `json:"active"`
+	// Backlog counts the offsets from its positions to the source's ends.
+	Backlog int64 `json:"backlog"`
+}
+
+// MirrorOffset compares a group's offset in both clusters; -1 stands for none.
+type MirrorOffset struct {
+	Group     string `json:"group"`
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Source    int64  `json:"source"`
+	Here      int64  `json:"here"`
+	// Kept means that the group continues at Here.
+	Kept bool `json:"kept"`
+}
+
+// MirrorCut is a range of offsets that a failback removes. Both ends are -1 if the partition could not be compared.
+type MirrorCut struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Start     int64  `json:"startOffset"`
+	End       int64  `json:"endOffset"`
+}
+
+// MirrorOwner says which cluster owns something.
+type MirrorOwner struct {
+	// Kind is "topic", "offset", "acl", "setting" or "schema ids".
+	Kind    string    `json:"kind"`
+	Name    string    `json:"name"`
+	Cluster string    `json:"cluster"`
+	Here    bool      `json:"here"`
+	Since   time.Time `json:"since,omitzero"`
 }

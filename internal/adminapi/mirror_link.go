@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -26,6 +27,50 @@ type MirrorLink struct {
 	// FailedOver are the topics that it must not copy again. Ended means that it has failed over as a whole.
 	FailedOver []string `json:"failedOver,omitempty"`
 	Ended      bool     `json:"ended,omitempty"`
+}
+
+// MirrorOptions say what a mirror copies besides records.
+type MirrorOptions struct {
+	// Groups and Principals are patterns that select all if they are empty. Principals, such as User:shop, are those of the
+	// source, and select its ACLs, users and quotas.
+	Groups            string `json:"groups,omitempty"`
+	ExcludeGroups     string `json:"excludeGroups,omitempty"`
+	Principals        string `json:"principals,omitempty"`
+	ExcludePrincipals string `json:"excludePrincipals,omitempty"`
+	// MapPrincipals has the local names of the source's principals.
+	MapPrincipals map[string]string `json:"mapPrincipals,omitempty"`
+	// SkipSettings leaves out the users, quotas and group configs of a Millrace source.
+	SkipSettings bool `json:"skipSettings,omitempty"`
+	// RetentionMs replaces the source's retention and deletions of records: -1 keeps all, and 0 follows the source.
+	RetentionMs int64 `json:"retentionMs,omitempty"`
+}
+
+// NameFilter returns the test for names that match include, or any if that is empty, and do not match exclude.
+func NameFilter(include, exclude string) (func(string) bool, error) {
+	in, err := CompileTopicPattern(include)
+	out, invalid := CompileTopicPattern(exclude)
+	return func(name string) bool {
+		return (include == "" || in.MatchString(name)) && (exclude == "" || !out.MatchString(name))
+	}, cmp.Or(err, invalid)
+}
+
+// Check returns an error for invalid options.
+func (o MirrorOptions) Check() error {
+	if _, err := NameFilter(o.Groups, o.ExcludeGroups); err != nil {
+		return fmt.Errorf("groups: %w", err)
+	}
+	if _, err := NameFilter(o.Principals, o.ExcludePrincipals); err != nil {
+		return fmt.Errorf("principals: %w", err)
+	}
+	for _, from := range slices.Sorted(maps.Keys(o.MapPrincipals)) {
+		if to := o.MapPrincipals[from]; !strings.Contains(from, ":") || !strings.Contains(to, ":") {
+			return fmt.Errorf("cannot map %q to %q: a principal has the form User:NAME", from, to)
+		}
+	}
+	if o.RetentionMs < -1 {
+		return errors.New("the retention must not be negative")
+	}
+	return nil
 }
 
 // MirrorSource says how a cluster is reached.

@@ -44,8 +44,9 @@ type OffsetCommitValue struct {
 	LeaderEpoch     int32 // versions 3+
 	Metadata        string
 	CommitTimestamp int64
-	ExpireTimestamp int64 // versions 1
-	TopicId         UUID  // versions 4+, tag 0
+	ExpireTimestamp int64  // versions 1
+	TopicId         UUID   // versions 4+, tag 0
+	MillraceOrigin  []byte // versions 4+, tag 19794
 }
 
 // NewOffsetCommitValue returns one with the schema's defaults.
@@ -79,6 +80,9 @@ func (m *OffsetCommitValue) Decode(r *Reader, version int16) {
 			case tag == 0:
 				m.TopicId = r.UUID()
 				r.endTagged(outer)
+			case tag == 19794:
+				m.MillraceOrigin = r.Bytes(false)
+				r.endTagged(outer)
 			default:
 				r.skipToEnd(outer)
 			}
@@ -103,10 +107,18 @@ func (m *OffsetCommitValue) Encode(w *Writer, version int16) {
 		if m.TopicId != (UUID{}) {
 			n++
 		}
+		if len(m.MillraceOrigin) > 0 {
+			n++
+		}
 		w.taggedCount(n)
 		if m.TopicId != (UUID{}) {
 			at := w.beginTagged(0)
 			w.UUID(m.TopicId)
+			w.endTagged(at)
+		}
+		if len(m.MillraceOrigin) > 0 {
+			at := w.beginTagged(19794)
+			w.Bytes(m.MillraceOrigin, false)
 			w.endTagged(at)
 		}
 	}

@@ -45,6 +45,8 @@ const (
 	kindTruncatePartition   = 53
 	// Since level 7.
 	kindEndRestore = 54
+	kindSetOwner   = 58
+	kindAtomic     = 59
 )
 
 // commandLevel is the level of the cluster from which on there are commands of a kind.
@@ -62,7 +64,7 @@ func commandLevel(kind byte) level.Level {
 	case kindSoftDeleteTopic, kindUndeleteTopic, kindPurgeTopic,
 		kindSetDocument, kindRestoreRecords, kindBeginImport, kindRaiseEpochs, kindEndImports, kindTruncatePartition:
 		return level.Six
-	case kindEndRestore:
+	case kindEndRestore, kindSetOwner, kindAtomic:
 		return level.Seven
 	}
 	return level.One
@@ -164,6 +166,8 @@ func DecodeCommand(b []byte, knows level.Level) (Command, error) {
 			return nil, err
 		}
 		c = checked
+	case kindAtomic:
+		c = getAtomic(r, knows)
 	case kindSetQuotas:
 		c = getSetQuotas(r)
 	case kindSetUser:

@@ -70,6 +70,8 @@ const (
 	CompactionPause = "backup/compaction"
 	// TopicRestore, followed by a topic's ID, exists while that topic alone is being restored.
 	TopicRestore = "backup/restore/"
+	// TopicCutover, followed by a topic's ID, has the offsets at which the topic last failed over to this cluster.
+	TopicCutover = "cutover/"
 	// backupClaim is RemoteClaim for a bucket that has only backups.
 	backupClaim = "backup/claim"
 )

@@ -11,7 +11,7 @@ import (
 // Import says that a topic takes its records from another cluster or from a backup, or did so. The leaders of its partitions
 // follow it.
 type Import struct {
-	// Number is the index of the command that began or ended the import.
+	// Number is the index of the command that began or ended the import, or a fence.
 	Number uint64
 	// Active topics refuse the writes of clients.
 	Active bool
@@ -21,6 +21,8 @@ type Import struct {
 	Source ID
 	// MayTruncate permits each partition to drop the records that the source lacks, until it has once matched the source.
 	MayTruncate bool
+	// Owner is zero until SetOwner.
+	Owner Ownership
 }
 
 // ImportKind says where the records of an Import come from.
@@ -133,7 +135,10 @@ func (c BeginImport) apply(i *Image) Result {
 	if !ok {
 		return refuse(wire.ErrUnknownTopicId, "There is no topic with id %s.", id)
 	}
-	c.Import.Number, c.Import.Active = i.Index, true
+	c.Import.Number, c.Import.Active, c.Import.Owner = i.Index, true, Ownership{}
+	if was := i.Importing(id); was != nil {
+		c.Import.Owner = was.Owner
+	}
 	if i.Imports = i.Imports.Set(id, &c.Import); c.Import.Kind == Restored {
 		i.unlistTopic(t)
 		i.Deleted = i.Deleted.Set(id, &DeletedTopic{Topic: t, Number: i.Index, Until: NoExpiry})

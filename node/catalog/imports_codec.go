@@ -32,7 +32,7 @@ func (x *Import) put(w *writer) {
 }
 
 func getImport(r *reader) *Import {
-	return &Import{r.Unsigned(), r.bool(), ImportKind(r.int8()), r.string(), r.ID(), r.bool()}
+	return &Import{r.Unsigned(), r.bool(), ImportKind(r.int8()), r.string(), r.ID(), r.bool(), Ownership{}}
 }
 
 func (c BeginImport) put(w *writer) {
@@ -96,6 +96,8 @@ func getImportCommand(kind byte, r *reader) Command {
 		return RaiseEpochs{r.ID(), r.Int32()}
 	case kindEndImports:
 		return getEndImports(r)
+	case kindSetOwner:
+		return SetOwner{r.ID(), getOwnership(r)}
 	case kindEndRestore:
 		return EndRestore{getEndImports(r), getList(r, func(r *reader) ID { return r.ID() })}
 	case kindTruncatePartition:
@@ -116,6 +118,12 @@ func importRecords(before, after *Image, emit func(key string, absent bool, put 
 		emit("document/"+string(key), is == nil, func(w *writer) { w.uint((*is).Version); w.string(string((*is).Value)) })
 	})
 	ordered.Diff(before.Imports, after.Imports, func(id ID, _, is **Import) {
-		emit("import/"+id.String(), is == nil, func(w *writer) { w.id(id); (*is).put(w) })
+		emit("import/"+id.String(), is == nil, func(w *writer) {
+			w.id(id)
+			(*is).put(w)
+			if owner := (*is).Owner; owner != (Ownership{}) {
+				owner.put(w)
+			}
+		})
 	})
 }

@@ -168,7 +168,7 @@ func (i *Image) restore(record Record, knows level.Level) error {
 	case "document":
 		i.Documents = i.Documents.Set(ordered.String(name), &Document{r.Unsigned(), []byte(r.string())})
 	case "import":
-		i.Imports = i.Imports.Set(r.ID(), getImport(r))
+		i.Imports = i.Imports.Set(r.ID(), getImportRecord(r))
 	case "feature":
 		i.Features = i.Features.Set(ordered.String(name), r.int16())
 	case "quota":

@@ -117,6 +117,7 @@ func (i *Image) releaseTopic(t *Topic) {
 	i.notePurged(t)
 	i.setFormerNames(t.ID, nil)
 	i.Imports = i.Imports.Delete(t.ID)
+	i.Documents = i.Documents.Delete(ordered.String(TopicCutover + t.ID.String()))
 }
 
 // setTopic puts a topic into all maps that list it.

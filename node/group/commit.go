@@ -58,6 +58,7 @@ func (o *offsets) commit(tag uint64, r *OffsetCommitRequest) {
 					commitMillis: o.now.WallMillis,
 					expireMillis: expire,
 					topicID:      t.TopicID,
+					origin:       o.originOfCommit(r, t, p.Partition),
 				})
 				if err != nil { // a name that no record can hold
 					o.reply(tag, commitError(r, wire.ErrUnknownServerError))

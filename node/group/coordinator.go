@@ -145,6 +145,8 @@ func (c *Coordinator) Step(now Now, in Input) Output {
 		c.offsets.endTransaction(in.Tag, r)
 	case *OffsetFetchRequest:
 		c.offsets.fetch(in.Tag, r)
+	case *MirrorRequest:
+		c.offsets.mirror(in.Tag, r)
 	case *OffsetDeleteRequest:
 		c.deletions.deleteOffsets(in.Tag, r)
 	case *TopicsDeletedRequest:

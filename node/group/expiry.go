@@ -64,7 +64,7 @@ func (d *deletions) expiredConsumer(g reader, key offsetKey, v committed) bool {
 		return d.now.WallMillis >= v.expireMillis
 	}
 	since := max(v.commitMillis, g.emptySince())
-	return d.now.WallMillis-since >= d.retentionMillis()
+	return d.retentionOver(v, since)
 }
 
 // expired says whether an offset's time is over. It runs
@@ -93,7 +93,14 @@ func (d *deletions) expired(g *classic, key offsetKey, v committed) bool {
 	if v.expireMillis >= 0 {
 		return d.now.WallMillis >= v.expireMillis
 	}
-	return d.now.WallMillis-since >= d.retentionMillis()
+	return d.retentionOver(v, since)
+}
+
+// retentionOver reports whether the retention time has passed since a time. An offset in a mirrored topic is kept, because its
+// group may be running at the source. Its time begins at the failover.
+func (d *deletions) retentionOver(v committed, since int64) bool {
+	number, ownedSince := d.topics.mirrored(v.topicID)
+	return number == 0 && d.now.WallMillis-max(since, ownedSince) >= d.retentionMillis()
 }
 
 func (d *deletions) retentionMillis() int64 {

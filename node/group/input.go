@@ -70,6 +70,8 @@ func ErrorResponse(r Request, code ErrorCode) Response {
 		return commitError(r, code)
 	case *OffsetFetchRequest:
 		return &OffsetFetchResponse{Error: code}
+	case *MirrorRequest:
+		return &MirrorResponse{Error: code}
 	case *OffsetDeleteRequest:
 		return &OffsetDeleteResponse{Error: code}
 	case *DescribeRequest:

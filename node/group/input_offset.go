@@ -21,6 +21,8 @@ type OffsetCommitRequest struct {
 	// 28).
 	Transaction *Transaction
 	Topics      []CommitTopic
+	// KeepOwner is for a mirror's correction of offsets, which must not count as the commit of a local consumer.
+	KeepOwner bool
 }
 
 // Transaction identifies a producer's transaction. Handle is the caller's own data, returned with the append.

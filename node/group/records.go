@@ -71,6 +71,7 @@ type committed struct {
 	commitMillis int64
 	expireMillis int64 // -1: by the broker's rule
 	topicID      wire.UUID
+	origin       origin
 	recordOffset int64 // where in the log it stands
 }
 
@@ -133,6 +134,7 @@ func decodeCommitted(b []byte) (committed, error) {
 		commitMillis: m.CommitTimestamp,
 		expireMillis: m.ExpireTimestamp,
 		topicID:      m.TopicId,
+		origin:       decodeOrigin(m.MillraceOrigin),
 	}, nil
 }
 
@@ -169,6 +171,7 @@ func offsetRecord(k offsetKey, v committed) (Record, error) {
 		CommitTimestamp: v.commitMillis,
 		ExpireTimestamp: v.expireMillis,
 		TopicId:         v.topicID,
+		MillraceOrigin:  v.origin.encode(),
 	})
 	return Record{Key: key, Value: value}, err
 }

@@ -60,6 +60,7 @@ var brings = [Newest + 1][]string{
 		"several backups with whole transactions, on a schedule and in a bucket of their own",
 		"deletion from the bucket after a grace period (until then nothing is deleted there)",
 		"demotion of brokers, by hand or for a slow disk; faster fencing of a broker with a stalled disk or stale metadata",
+		"mirrors that record ownership, fence and watch their source, and copy users, quotas and share groups",
 	},
 }
 

@@ -54,11 +54,12 @@ const (
 	importMatched
 	importRoll
 	importResetProducers
+	importFenced
 )
 
 func (x *Import) encode() []byte {
 	flags := byte(0)
-	for i, set := range []bool{x.State.Active, x.State.Matched, x.roll, x.ResetProducers} {
+	for i, set := range []bool{x.State.Active, x.State.Matched, x.roll, x.ResetProducers, x.State.Fenced} {
 		if set {
 			flags |= 1 << i
 		}
@@ -80,6 +81,7 @@ func decodeImport(rec *record) (Import, error) {
 	},
 		Base: f.Int32(), LogStart: f.Signed(), From: rec.baseOffset, To: rec.value, roll: flags&importRoll != 0}
 	x.ResetProducers = flags&importResetProducers != 0
+	x.State.Fenced = flags&importFenced != 0
 	if f.Bad {
 		return x, errMalformed
 	}
@@ -116,6 +118,9 @@ func (p *hostedPartition) stepInFlight(term uint64) bool {
 	return !done
 }
 
+const fencedMessage = "The topic is fenced, because it has failed over to another cluster: write there, " +
+	"or run `millrace mirror unfence`."
+
 // refuseImported reports whether an import keeps a request from being proposed, and with what result. Batches and log
 // start changes fail while an import is active, a step is in flight or the partition is read-only; during an active
 // import, a marker succeeds without being written. Changes of remote extents fail while a step that raises the epoch
@@ -128,6 +133,8 @@ func (a *admitter) refuseImported(q *request, p *hostedPartition) (Result, bool)
 	case q.kind != kindBatch && q.kind != kindLogStart:
 	case q.marker != nil && active:
 		return Result{}, true // succeed without a marker: the source's marker or the import's end closes it
+	case q.kind == kindBatch && q.marker == nil && p.log.ImportState().Fenced: // open transactions can still end
+		return Result{Error: wire.ErrPolicyViolation, Message: fencedMessage}, true
 	case active && p.settings.ReadOnly != "":
 		return Result{Error: wire.ErrPolicyViolation, Message: p.settings.ReadOnly}, true
 	case active || p.settings.ReadOnly != "" || p.stepInFlight(a.term):

@@ -65,7 +65,7 @@ func runMirror(ctx context.Context, args []string) error {
 		cpu.atMost(0.2, "CPU-s/GB of both, with the target broker")
 		plain.atLeast(0.9, "MB/s of the mirror and of a consumer")
 		plainCPU.atMost(1.3, "CPU-s/GB of both")
-		failover.atMost(1, "seconds from a planned failover to the first acknowledged write")
+		failover.atMost(7, "seconds, with five of silence, from a planned failover to the first acknowledged write")
 		fmt.Printf("a producer writes %.0f MB/s to the same target\n", median(direct))
 		return nil
 	})

@@ -67,7 +67,7 @@ var importRules = map[string][]string{
 	"node/internal/buckets":      feature(),
 	"node/internal/tiering":      feature("node/internal/buckets"),
 	"node/internal/backup":       feature("node/internal/buckets", "node/internal/imports", "node/internal/tiering", "node/internal/transactions"),
-	"node/internal/mirror...":    feature("node/internal/imports", "node/internal/groups", "node/group", "node/internal/mirror/source"),
+	"node/internal/mirror...":    feature("node/internal/imports", "node/internal/groups", "node/group", "node/group/sharegroup", "node/quota", "node/internal/mirror/source"),
 	"node/internal/telemetry":    feature(),
 	"node/internal/deadletters":  feature("node/internal/records"),
 	"node/internal/admin":        feature("node/internal/groups", "node/internal/reassignment", "internal/release"),
@@ -101,7 +101,7 @@ var importRules = map[string][]string{
 	"internal/buckettest":   {"node/host", "node/ordered"},
 	"internal/backupkey":    {"internal/textfile"},
 	"internal/objectstore":  {"internal/human", "node/host"},
-	"internal/adminapi":     {"net/wire", "node/catalog"},
+	"internal/adminapi":     {"net/wire", "node/access", "node/catalog"},
 	"internal/admin":        {"internal/adminapi", "internal/human", "node", "node/access", "node/catalog", "node/config", "node/store", "partition"},
 	"internal/clientconfig": {"internal/textfile", "node/config", "node/host/keystore"},
 	"internal/schema...":    {"internal/schema...", "internal/textfile"},
@@ -173,9 +173,9 @@ var modules = map[string][]string{
 	"cel.dev/cel-go":                           {"internal/browse"},
 
 	"github.com/aws/aws-sdk-go-v2":            {"internal/objectstore"},
-	"github.com/aws/aws-sdk-go-v2/config":     {"internal/objectstore"},
+	"github.com/aws/aws-sdk-go-v2/config":     {"internal/objectstore", "internal/clientconfig"},
 	"github.com/aws/aws-sdk-go-v2/service/s3": {"internal/objectstore"},
-	"github.com/aws/smithy-go":                {"internal/objectstore"},
+	"github.com/aws/smithy-go":                {"internal/objectstore", "internal/clientconfig"},
 }
 
 // outOfTheBinary lists modules that the released binary must not hold, however they would come in. (Porcupine is in it:

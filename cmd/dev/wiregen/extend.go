@@ -28,6 +28,7 @@ var extensions = []struct {
 	{"ElectLeadersResponse", "", schemaField{Name: "MillraceTold", Type: "bytes"}},
 	{"UnregisterBrokerRequest", "", schemaField{Name: "MillraceGone", Type: "int8", Default: []byte("0")}},
 	{"TransactionLogValue", "", schemaField{Name: "MillraceLastEpoch", Type: "int16", Default: []byte("-1")}},
+	{"OffsetCommitValue", "", schemaField{Name: "MillraceOrigin", Type: "bytes"}},
 	// The expected offset plus one, so that the zero value of the structure is an unconditional produce.
 	{"ProduceRequest", "PartitionProduceData", schemaField{Name: "MillraceExpect", Type: "int64", Default: []byte("0")}},
 }

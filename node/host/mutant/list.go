@@ -364,5 +364,11 @@ var planted = []struct{ name, alters string }{
 	{"mirror-cut-by-offset", "mirror: a failback compares the ends of the logs instead of their leader epochs"},
 	{"mirror-lost-not-kept", "mirror: a failback truncates records without saving them"},
 	{"mirror-planned-early", "mirror: a planned failover does not wait for the last records"},
+	{"mirror-fence-ignored", "shard: a fenced partition accepts batches"},
+	{"mirror-short-silence", "mirror: a planned failover without a fence ignores the topic's own traffic"},
+	{"mirror-moved-group-rewound", "group: a copy replaces the offset of a group that has moved to the mirror"},
+	{"mirror-wrong-direction", "mirror: a failback is accepted on the cluster with the newer history"},
+	{"mirror-moved-acl-removed", "mirror: the source removes the ACLs of an application that has failed over"},
+	{"mirror-gap-trusted", "mirror: copying continues over a gap that had a tombstone"},
 	{"mirror-open-transaction-stays", "partition: a failover writes no abort markers"},
 }

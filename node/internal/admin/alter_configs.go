@@ -112,6 +112,9 @@ func (s *Service) checkTogether(before, after *catalog.Image, kind catalog.Resou
 		if tiered, _ := after.Configs(kind, name).Get("remote.storage.enable"); tiered == "true" && catalog.IsInternal(name) {
 			return errors.New("internal topics cannot use remote storage")
 		}
+		if err := s.CheckMirrored(before, after, name); err != nil {
+			return err
+		}
 		return s.checkTopic(after, before.Configs(kind, name), after.Configs(kind, name))
 	case catalog.ResourceGroup:
 		return b.Layers(after).CheckGroup(after.Configs(kind, name))

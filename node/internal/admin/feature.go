@@ -2,6 +2,7 @@ package admin
 
 import (
 	"millrace/node/access"
+	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
@@ -13,6 +14,8 @@ import (
 type Service struct {
 	// Feature registers the service with the broker.
 	Feature core.Feature
+	// CheckMirrored refuses a change of a topic's configs that a mirror would undo. It must be set before the start.
+	CheckMirrored func(before, after *catalog.Image, topic string) error
 
 	broker       *core.Broker
 	groups       *groups.Service

@@ -5,6 +5,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/group"
+	"millrace/node/level"
 	"millrace/node/ordered"
 )
 
@@ -26,6 +27,14 @@ func (c *groupCluster) TopicByID(id [16]byte) (group.Topic, bool) {
 func (c *groupCluster) Restorable(name string, id [16]byte) bool {
 	d, ok := c.image.Deleted.Get(id)
 	return ok && d.Topic.Name == name
+}
+
+func (c *groupCluster) Mirrored(topic [16]byte) (number uint64, since int64) {
+	x := c.image.ImportOf(topic)
+	if x.Active && x.Kind == catalog.Mirrored && c.image.Level() >= level.Seven {
+		number = x.Number
+	}
+	return number, x.Owner.Since
 }
 
 func (c *groupCluster) TopicNames(f func(string) bool) {

@@ -95,6 +95,7 @@ func (s *Service) propose(image *catalog.Image) (steps int) {
 			is := at.Log.View().Import
 			if is.Number < x.Number || is.Number == x.Number && x.Active && at.LeaderEpoch < p.LeaderEpoch(at.Shard.Status().Term) {
 				step := shard.Import{State: partition.ImportState{Number: x.Number, Active: x.Active}, Base: p.Base}
+				step.State.Fenced = x.Owner.Fenced
 				// The producers of restored records may still be running. Their next batch must not be taken for a duplicate.
 				step.ResetProducers = !x.Active && x.Kind == catalog.Restored && image.Level() >= level.Seven
 				at.Shard.Import(at.ID, step, nil)

@@ -32,6 +32,14 @@ func (s *Service) adminCalls() []core.AdminCall {
 		jobCall(s, adminapi.CallMirrorResume, s.runResume),
 		jobCall(s, adminapi.CallMirrorVerify, s.runVerify),
 		jobCall(s, adminapi.CallMirrorFailover, s.runFailover),
+		jobCall(s, adminapi.CallMirrorCheck, s.runCheck),
+		jobCall(s, adminapi.CallMirrorOwners, s.runOwners).Since(level.Seven),
+		jobCall(s, adminapi.CallMirrorFetchLate, s.runFetchLate).Since(level.Seven),
+		jobCall(s, adminapi.CallMirrorUnfence, s.runUnfence).Since(level.Seven),
+		core.Admin(adminapi.CallMirrorHistory, core.OnCluster(access.Describe), s.serveHistory),
+		core.AdminAudited(adminapi.CallMirrorFence, core.OnCluster(access.Alter), s.serveFence, auditFence).Since(level.Seven),
+		core.AdminAudited(adminapi.CallMirrorSettings, core.OnCluster(access.Alter), s.serveSettings,
+			func(*struct{}) string { return "" }),
 	}
 }
 
@@ -51,12 +59,22 @@ func jobCall[Q adminapi.JobRequest](s *Service, name adminapi.Call[Q, Report], r
 		return &r, r.Err()
 	}
 	change := func(q *Q) string {
-		if string(name) == string(adminapi.CallMirrorVerify) || s.jobs().Has((*q).JobToken()) {
+		if onlyReads(string(name), q) || s.jobs().Has((*q).JobToken()) {
 			return ""
 		}
 		return adminapi.MirrorAuditText(name, q)
 	}
 	return core.AdminAudited(name, core.OnCluster(access.Alter), poll, change).Since(level.Six)
+}
+
+func onlyReads(call string, q any) bool {
+	switch q := q.(type) {
+	case *adminapi.MirrorDefineRequest:
+		return q.DryRun || call == string(adminapi.CallMirrorCheck)
+	case *adminapi.MirrorFailoverRequest:
+		return q.DryRun
+	}
+	return call == string(adminapi.CallMirrorVerify) || call == string(adminapi.CallMirrorOwners)
 }
 
 // describe returns the lost topics of a deleted mirror along with the error.
@@ -67,8 +85,11 @@ func (s *Service) describe(c *core.Request, q *adminapi.MirrorStatusRequest) (*R
 	hidden := func(topic string) bool { return !c.Allowed(core.OnTopic(access.Describe, topic)) }
 	for _, t := range image.Topics.All {
 		if x := image.Importing(t.ID); x != nil && x.Kind == catalog.Truncated && (name == "" || x.Mirror == name) && !hidden(t.Name) {
-			_, of, _ := strings.Cut(strings.TrimPrefix(t.Name, adminapi.LostPrefix), ".")
-			r.Lost = append(r.Lost, LostTopic{Mirror: x.Mirror, Topic: of, KeptIn: t.Name})
+			label, of, _ := strings.Cut(strings.TrimPrefix(t.Name, adminapi.LostPrefix), ".")
+			if original, ok := image.TopicByID(x.Source); ok { // a long name was shortened
+				of = original.Name
+			}
+			r.Lost = append(r.Lost, LostTopic{Mirror: x.Mirror, Topic: of, KeptIn: t.Name, Replaced: strings.HasSuffix(label, replacedSuffix)})
 		}
 	}
 	names := []string{name}
@@ -88,12 +109,11 @@ func (s *Service) describe(c *core.Request, q *adminapi.MirrorStatusRequest) (*R
 	return r, nil
 }
 
-func (s *Service) runCreate(image *catalog.Image, q *adminapi.MirrorDefineRequest, r *Report) (err error) {
+func (s *Service) runCreate(image *catalog.Image, q *adminapi.MirrorDefineRequest, r *Report) error {
 	if _, err := linkOf(image, q.Link.Name); err == nil {
 		return fmt.Errorf("mirror %s already exists", q.Link.Name)
 	}
-	r.Topics, err = s.define(image, &Link{MirrorLink: adminapi.MirrorLink{Name: q.Link.Name}}, q)
-	return err
+	return s.define(image, &Link{MirrorLink: adminapi.MirrorLink{Name: q.Link.Name}}, q, r)
 }
 
 func (s *Service) runAlter(image *catalog.Image, q *adminapi.MirrorDefineRequest, r *Report) error {
@@ -101,8 +121,7 @@ func (s *Service) runAlter(image *catalog.Image, q *adminapi.MirrorDefineRequest
 	if err != nil {
 		return err
 	}
-	r.Topics, err = s.define(image, l, q)
-	return err
+	return s.define(image, l, q, r)
 }
 
 func (s *Service) runDelete(image *catalog.Image, q *adminapi.MirrorRequest, _ *Report) error {
@@ -131,20 +150,11 @@ func (s *Service) runVerify(image *catalog.Image, q *adminapi.MirrorTopicsReques
 	return err
 }
 
-func (s *Service) runFailover(image *catalog.Image, q *adminapi.MirrorFailoverRequest, r *Report) error {
-	l, err := linkOf(image, q.Name)
-	if err != nil {
-		return err
-	}
-	r.Failover, err = s.failOver(l, q)
-	return err
-}
-
 // activeLink is linkOf for a mirror that must not have failed over.
 func activeLink(image *catalog.Image, name string) (*Link, error) {
 	l, err := linkOf(image, name)
 	if err == nil && l.Ended {
-		return nil, fmt.Errorf("mirror %s has failed over: to copy its source again, create a mirror with --failback", name)
+		return nil, fmt.Errorf("mirror %s has failed over: its topics are live here; to return, create a mirror with --failback on the old source", name)
 	}
 	return l, err
 }

@@ -14,7 +14,7 @@ import (
 	"millrace/partition"
 )
 
-// coordinatorCall is the work on an offsetsRequest at its coordinator.
+// coordinatorCall is the work on a request at its coordinator. offsetsRequest is nil for a followRequest.
 type coordinatorCall struct {
 	*offsetsRequest
 	ask      func(group.Request) *host.Future[group.Response]
@@ -31,18 +31,25 @@ func awaitGroup[R group.Response](c *coordinatorCall, q group.Request, f *host.F
 	return a.(R)
 }
 
-func (s *Service) serveOffsets(q *offsetsRequest) (r offsetsResponse) {
+// atCoordinator begins a call, once this broker is confirmed to lead a partition of the offsets topic.
+func (s *Service) atCoordinator(index int32) (*coordinatorCall, error) {
 	all := s.groups.Current()
-	at, code := s.broker.Store.Lookup(all.Topic(), q.Index)
-	if code != wire.ErrNone || int(q.Index) >= all.Len() {
-		return offsetsResponse{Outcome: core.OutcomeOf(wire.ErrNotCoordinator)}
+	c := &coordinatorCall{deadline: s.now().Add(4 * time.Second)}
+	at, code := s.broker.Store.Lookup(all.Topic(), index)
+	if code != wire.ErrNone || int(index) >= all.Len() {
+		return c, wire.ErrNotCoordinator
 	}
-	c := &coordinatorCall{offsetsRequest: q, deadline: s.now().Add(4 * time.Second)}
-	c.ask = func(request group.Request) *host.Future[group.Response] { return all.Ask(q.Index, request) }
+	c.ask = func(request group.Request) *host.Future[group.Response] { return all.Ask(index, request) }
 	err := core.AwaitEntry(s.tasks.Tasks(), at.Shard, at.Shard.ReadIndex())
 	if err == nil {
 		c.image, err = s.broker.Latest() // a late request must not change offsets after a failover
 	}
+	return c, err
+}
+
+func (s *Service) serveOffsets(q *offsetsRequest) (r offsetsResponse) {
+	c, err := s.atCoordinator(q.Index)
+	c.offsetsRequest = q
 	if err == nil && len(q.Limits) > 0 {
 		err = c.addLimited()
 	}
@@ -110,7 +117,7 @@ func (c *coordinatorCall) changes(g groupOffsets) (*group.OffsetCommitRequest, e
 			}
 		}
 	}
-	q := &group.OffsetCommitRequest{GroupID: g.Group, Generation: -1, Retention: -1}
+	q := &group.OffsetCommitRequest{GroupID: g.Group, Generation: -1, Retention: -1, KeepOwner: true}
 	for _, o := range g.Offsets {
 		t, ok := c.image.TopicByID(o.Topic)
 		was, has := own[partition.ID{Topic: o.Topic, Index: o.Partition}]

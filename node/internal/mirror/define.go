@@ -15,48 +15,69 @@ import (
 
 const probeTimeout = 5 * time.Second
 
-// define creates or changes a mirror, once every broker has reached its source. It returns the number of topics that it selects.
-func (s *Service) define(image *catalog.Image, l *Link, q *adminapi.MirrorDefineRequest) (topics int, err error) {
-	if !slices.Equal(l.Source.Brokers, q.Link.Source.Brokers) {
+// configure gives the mirror the requested settings, and returns the source's metadata once every broker has reached it.
+func (s *Service) configure(image *catalog.Image, l *Link, request *adminapi.MirrorDefineRequest) (*source.Cluster, error) {
+	q := &request.Link
+	if !slices.Equal(l.Source.Brokers, q.Source.Brokers) {
 		l.Source.ClusterID = "" // a source that was restored elsewhere has a new id; each topic is still compared
 	}
-	l.Source.Brokers, l.Source.ConfigFile = q.Link.Source.Brokers, q.Link.Source.ConfigFile
-	l.Topics, l.Exclude, l.Rate, l.SkipACLs = q.Link.Topics, q.Link.Exclude, q.Link.Rate, q.Link.SkipACLs
+	l.Source.Brokers, l.Source.ConfigFile = q.Source.Brokers, q.Source.ConfigFile
+	l.Topics, l.Exclude, l.Rate, l.SkipACLs = q.Topics, q.Exclude, q.Rate, q.SkipACLs
+	l.Options = cmp.Or(request.Options, l.Options)
 	if err := l.validate(); err != nil {
-		return 0, err
+		return nil, err
+	}
+	if err := s.needsOwners(); err != nil && l.Options != nil {
+		return nil, err
 	}
 	client := s.client(s.tasks.Tasks(), l.Source)
 	defer client.Close()
 	client.Timeout = probeTimeout
 	at, err := client.Metadata(nil)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	if l.Source.ClusterID = at.ID; at.ID == image.ClusterID {
-		return 0, errors.New("the source has this cluster's own id: a cluster cannot mirror itself")
+	if at.ID == image.ClusterID {
+		return nil, errors.New("the source has this cluster's own id: a cluster cannot mirror itself")
 	}
+	l.Source.ClusterID = at.ID
 	for _, id := range s.liveBrokers() {
 		outcome, err := s.probe.To(id, &l.Source, 4*probeTimeout)
 		if err = cmp.Or(err, outcome.Err()); err != nil {
-			return 0, fmt.Errorf("broker %d: %w", id, err)
+			return nil, fmt.Errorf("broker %d: %w", id, err)
 		}
 	}
-	selects, _ := l.Selector()
-	for _, t := range at.Topics {
-		if t.Internal || !selects(t.Name) {
-			continue
-		}
-		topics++
-		if here, exists := image.Topic(t.Name); exists && q.Failback {
-			l.Failback = append(l.Failback, here.ID)
-		}
+	return at, nil
+}
+
+// define creates or changes a mirror.
+func (s *Service) define(image *catalog.Image, l *Link, q *adminapi.MirrorDefineRequest, r *Report) error {
+	at, err := s.configure(image, l, q)
+	if err != nil {
+		return err
 	}
+	d := s.newSyncer(l)
+	defer d.client.Close()
+	d.dryRun, r.Topics = q.DryRun, len(d.wanted(at))
+	var commands []catalog.Command
 	if q.Failback {
-		if err := refuseCycle(client, image.ClusterID, selects); err != nil {
-			return 0, err
+		back := &failback{syncer: d, image: image, at: at}
+		commands, err = back.plan(q.Force)
+		if err != nil {
+			return err
 		}
+		r.Cuts, r.Notes = back.cuts, d.Notes
 	}
-	return topics, s.broker.Change(l.command())
+	if err := d.change(append(commands, l.command())...); err != nil {
+		return err
+	}
+	s.awaitApplied()
+	return nil
+}
+
+// awaitApplied waits a little for the other brokers to have this one's metadata.
+func (s *Service) awaitApplied() {
+	s.broker.AwaitApplied(s.broker.Store.Catalog().Index, s.now().Add(core.ApplyTimeout))
 }
 
 // refuseCycle fails if the source still mirrors a selected topic from this cluster. Neither side would take writes, and this one
@@ -92,13 +113,19 @@ func (s *Service) serveProbe(a *source.Address) core.Outcome {
 
 func (s *Service) delete(image *catalog.Image, l *Link) error {
 	for t := range image.StoredTopics {
-		if x := image.Importing(t.ID); x != nil && x.Kind == catalog.Mirrored && x.Mirror == l.Name {
+		if l.copies(image, t.ID) {
 			return fmt.Errorf("mirror %s still copies the topic %s: `millrace mirror failover %[1]s` makes its topics ordinary ones", l.Name, t.Name)
 		}
 	}
 	c := s.imports.End(nil)
 	c.Mirror, c.Document = l.Name, catalog.SetDocument{Key: l.key(), Version: l.version}
-	return s.broker.Change(c)
+	commands := []catalog.Command{c}
+	for _, key := range []string{settingsPrefix + l.Name, sharesPrefix + l.Name, aclsPrefix + l.Name} {
+		if version := image.Document(key, new(struct{})); version > 0 {
+			commands = append(commands, catalog.SetDocument{Key: key, Version: version})
+		}
+	}
+	return s.newSyncer(l).change(commands...)
 }
 
 // resume accepts the source as it is now for the paused topics: its ids, and the loss of the records that it lacks.

@@ -13,8 +13,20 @@
 // by the contents of the last common batch (compare.go). A partition that has records which the source lacks is paused. After a
 // failback or `mirror resume` it is truncated instead (truncate.go), once these records are in a topic of their own.
 //
-// # Group offsets
+// A gap that the source has compacted may have had a tombstone or a marker. If enough time has passed for that (gaps.go), the
+// committed state of both sides is compared before the gap is copied (state.go).
 //
-// A copied offset is never above the local end of its partition, and has no leader epoch. A failover therefore has nothing to
-// correct, and is one metadata change and one entry in each shard.
+// # Ownership
+//
+// From level 7 on, everything that is copied has a recorded owner (docs/decisions/0027):
+//
+//	topics           catalog.Ownership, and a cutover document with the ends at the failover
+//	group offsets    a field of the offset's own record (package group); a document for share groups
+//	ACLs             the ACL's ID (sync_acls.go)
+//	users, quotas    a digest of the last copy (sync_settings.go)
+//
+// A failover moves them in one metadata change (promote.go), and adds them to the takeover document (owners.go), by which the
+// other cluster's failback follows (failback.go). Every change of a round is conditional on the version of the [Link].
+//
+// A copied offset is never above the local end of its partition, and has no leader epoch.
 package mirror

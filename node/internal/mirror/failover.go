@@ -2,8 +2,8 @@ package mirror
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"time"
@@ -11,14 +11,13 @@ import (
 	"millrace/internal/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/host"
-	"millrace/node/internal/core"
 	"millrace/node/internal/mirror/source"
 	"millrace/node/tasks"
 	"millrace/partition"
 )
 
 const (
-	// quietTime is for how long the source must not have changed before a planned failover.
+	// quietTime is for how long the source must not have changed before a planned failover considers a fence.
 	quietTime = 300 * time.Millisecond
 	// lastContact is how long an unplanned failover waits for the source's last offsets.
 	lastContact = 500 * time.Millisecond
@@ -27,14 +26,31 @@ const (
 // failover is one attempt.
 type failover struct {
 	*syncer
+	request *adminapi.MirrorFailoverRequest
+	// pattern selects the topics, and movers the groups.
 	pattern *regexp.Regexp
-	Failover
-	// ends are the source's high watermarks.
-	ends map[partition.ID]int64
+	movers  func(string) bool
+	result  Failover
+	// at, ends and groups are the source's metadata, high watermarks and selected offsets as they were read last.
+	at     *source.Cluster
+	ends   map[partition.ID]int64
+	groups []source.Group
+	// lift removes this attempt's fence; nil without one.
+	lift func(topics []string) error
 }
 
-func (s *Service) newFailover(l *Link, pattern *regexp.Regexp) *failover {
-	return &failover{syncer: &syncer{Service: s, link: l, client: s.client(s.tasks.Tasks(), l.Source)}, pattern: pattern}
+func (s *Service) newFailover(l *Link, q *adminapi.MirrorFailoverRequest) (*failover, error) {
+	switch {
+	case q.Fence && q.NoFence, q.Fence && (!q.Planned || q.Groups != ""):
+		return nil, errors.New("a fence is only for a planned failover of topics")
+	case q.Groups != "" && (q.Topics != "" || !q.Planned && !q.DryRun):
+		return nil, errors.New("groups move with --planned, and without --topics")
+	case q.Groups != "" && !s.recordsOwners():
+		return nil, s.needsOwners()
+	}
+	pattern, err := adminapi.CompileTopicPattern(cmp.Or(q.Topics, "*"))
+	movers, invalid := adminapi.NameFilter(q.Groups, "")
+	return &failover{syncer: s.newSyncer(l), request: q, pattern: pattern, movers: movers}, cmp.Or(err, invalid)
 }
 
 // selected returns the topics to fail over.
@@ -47,39 +63,75 @@ func (f *failover) selected(image *catalog.Image) (all []*catalog.Topic) {
 	return all
 }
 
-func (s *Service) failOver(l *Link, q *adminapi.MirrorFailoverRequest) (*Failover, error) {
-	pattern, err := adminapi.CompileTopicPattern(cmp.Or(q.Topics, "*"))
-	if err != nil {
-		return nil, err
-	}
-	f := s.newFailover(l, pattern)
-	defer f.client.Close()
-	switch none := len(f.selected(s.broker.Store.Catalog())) == 0; {
-	case l.Ended || none && slices.ContainsFunc(l.FailedOver, pattern.MatchString) && q.Topics != "":
-		return &f.Failover, nil // an earlier attempt
-	case none && q.Topics != "":
-		return nil, fmt.Errorf("mirror %s copies no topic that matches %s", l.Name, q.Topics)
-	case !q.Planned:
-		f.tryLastContact()
-		return &f.Failover, f.promote(q.Topics == "", nil)
-	}
-	at, err := f.awaitSource()
-	if err != nil {
-		f.Waiting = append(f.Waiting, err.Error())
-	}
-	if len(f.Waiting) > 0 {
-		return &Failover{Waiting: f.Waiting}, nil
-	}
-	return &f.Failover, f.promote(q.Topics == "", at)
+// living returns those of them that the source has not deleted.
+func (f *failover) living(image *catalog.Image) []*catalog.Topic {
+	return slices.DeleteFunc(f.selected(image), func(t *catalog.Topic) bool { return slices.Contains(f.Deleted, t.Name) })
 }
 
-// sample reads the source's ends of some topics.
-func (f *failover) sample(at *source.Cluster, image *catalog.Image) (map[partition.ID]int64, error) {
+func namesOf(topics []*catalog.Topic) (names []string) {
+	for _, t := range topics {
+		names = append(names, t.Name)
+	}
+	return names
+}
+
+func (f *failover) selects(id, topic string) bool {
+	return f.movers(id) && f.pattern.MatchString(topic)
+}
+
+func (f *failover) waitf(format string, args ...any) {
+	f.result.Waiting = append(f.result.Waiting, fmt.Sprintf(format, args...))
+}
+
+func (f *failover) missingf(format string, args ...any) {
+	f.result.Missing = append(f.result.Missing, fmt.Sprintf(format, args...))
+}
+
+func (s *Service) runFailover(_ *catalog.Image, q *adminapi.MirrorFailoverRequest, r *Report) error {
+	if q.Planned && !q.DryRun {
+		s.planning.Acquire()
+		defer s.planning.Release()
+	}
+	image := s.broker.Store.Catalog()
+	l, err := linkOf(image, q.Name)
+	if err != nil {
+		return err
+	}
+	f, err := s.newFailover(l, q)
+	if err != nil {
+		return err
+	}
+	defer f.client.Close()
+	r.Failover = &f.result
+	switch none := len(f.selected(image)) == 0; {
+	case l.Ended || none && slices.ContainsFunc(l.FailedOver, f.pattern.MatchString) && q.Topics != "":
+		return nil // an earlier attempt
+	case none && q.Topics != "":
+		return fmt.Errorf("mirror %s copies no topic that matches %s", l.Name, q.Topics)
+	case q.DryRun:
+		f.preview()
+	case q.Groups != "":
+		err = f.moveGroups()
+	case q.Planned:
+		err = f.planned()
+	default:
+		f.tryLastContact()
+		err = f.promote()
+	}
+	f.result.Notes = append(f.result.Notes, f.Notes...)
+	if len(f.result.Waiting) > 0 && !q.DryRun {
+		r.Failover = &Failover{Waiting: f.result.Waiting}
+	}
+	return err
+}
+
+// sample reads the source's ends of the selected topics.
+func (f *failover) sample(image *catalog.Image) (map[partition.ID]int64, error) {
 	var ids []partition.ID
 	var partitions []source.Partition
-	for _, t := range f.selected(image) {
+	for _, t := range f.living(image) {
 		for index := range int32(len(t.Partitions)) {
-			p, err := locate(at, t, image.Importing(t.ID), index)
+			p, err := locate(f.at, t, image.Importing(t.ID), index)
 			if err != nil {
 				return nil, fmt.Errorf("topic %s: %w", t.Name, err)
 			}
@@ -94,19 +146,75 @@ func (f *failover) sample(at *source.Cluster, image *catalog.Image) (map[partiti
 	return ends, err
 }
 
+// readGroups reads the source's groups that have selected offsets.
+func (f *failover) readGroups(stable bool) error {
+	all, err := f.sourceGroups(f.at, stable)
+	image := f.broker.Store.Catalog()
+	f.groups = nil
+	for _, g := range all {
+		g.Offsets = slices.DeleteFunc(g.Offsets, func(o source.Offset) bool {
+			return f.mirrored(image, o.Topic) == nil || !f.selects(g.ID, o.Topic)
+		})
+		if len(g.Offsets) > 0 {
+			f.groups = append(f.groups, g)
+		}
+	}
+	return err
+}
+
+// copyGroups copies the offsets of readGroups, and describes them in the result.
+func (f *failover) copyGroups(here gathered) error {
+	err := f.copyOffsets(f.at, f.groups, here, f.selects)
+	image := f.broker.Store.Catalog()
+	replaced := slices.DeleteFunc(f.result.Offsets, func(o adminapi.MirrorOffset) bool { return o.Kept }) // by an earlier call
+	f.result.Groups, f.result.Offsets, f.result.GroupsInUse = nil, append(replaced, f.differing...), f.InUse
+	for _, g := range f.groups {
+		described := adminapi.MirrorGroup{Group: g.ID, Share: g.Share, Active: g.Active}
+		for _, o := range g.Offsets {
+			if t, ok := image.Topic(o.Topic); ok && !o.Unstable {
+				described.Backlog += max(f.ends[partition.ID{Topic: t.ID, Index: o.Partition}]-o.Offset, 0)
+			}
+		}
+		f.result.Groups = append(f.result.Groups, described)
+	}
+	if err == nil && f.skipped {
+		err = errors.New("some group offsets are in partitions that do not follow the source yet")
+	}
+	return err
+}
+
+// uncopied describes the selected topics and partitions of the source that have no copy.
+func (f *failover) uncopied() (all []string, _ error) {
+	image := f.broker.Store.Catalog()
+	for _, name := range f.wanted(f.at) {
+		switch t := f.mirrored(image, name); {
+		case !f.pattern.MatchString(name) || f.deletedHere(name):
+		case t == nil:
+			all = append(all, fmt.Sprintf("topic %s was never copied", name))
+		case len(t.Partitions) < len(f.at.Topic(name).Partitions):
+			all = append(all, fmt.Sprintf("topic %s: the partitions from %d on were never copied", name, len(t.Partitions)))
+		}
+	}
+	hidden, err := f.hiddenTopics(f.at)
+	for _, name := range hidden {
+		if f.pattern.MatchString(name) {
+			all = append(all, fmt.Sprintf("topic %s: %s", name, hiddenText))
+		}
+	}
+	return all, err
+}
+
 // tryLastContact copies the group offsets once more and reads the ends, if the source responds at once.
 func (f *failover) tryLastContact() {
-	t, g, last := f.broker.Host.Tasks, f.tasks.Tasks(), f.newFailover(f.link, f.pattern)
+	t, g := f.broker.Host.Tasks, f.tasks.Tasks()
+	last, _ := f.newFailover(f.link, f.request) // f has the same request
 	reached, done := host.NewFuture[bool](t), host.NewFuture[struct{}](t)
 	last.client.Timeout = 2 * time.Second
 	g.Go("mirror.last-contact", func() {
-		at, err := last.client.Metadata(nil)
+		var err error
+		last.at, err = last.client.Metadata(nil)
 		if reached.Set(err == nil) && err == nil {
-			if groups, err := last.sourceGroups(at, false); cmp.Or(last.copyOffsets(groups, last.gather(last.link.Name)), err) == nil {
-				last.Failover.GroupsAt, last.GroupsInUse = f.broker.Host.Clock.Wall(), last.InUse
-			}
-			last.ends, err = last.sample(at, f.broker.Store.Catalog())
-			last.Confirmed = err == nil
+			last.readLast()
 		}
 		last.client.Close()
 		done.Set(struct{}{})
@@ -114,146 +222,19 @@ func (f *failover) tryLastContact() {
 	if ok, _ := tasks.Await(g, reached, lastContact); !ok {
 		reached.Set(false)
 	} else if _, ok := tasks.Await(g, done, 4*lastContact); ok {
-		f.Failover, f.ends = last.Failover, last.ends
+		f.result, f.at, f.ends, f.groups, f.syncStatus = last.result, last.at, last.ends, last.groups, last.syncStatus
 	}
 }
 
-// awaitSource checks that the source is no longer used and that nothing is missing here, and otherwise adds to Waiting.
-func (f *failover) awaitSource() (*source.Cluster, error) {
-	at, err := f.definitions()
-	if err != nil {
-		return nil, err
-	}
-	f.Waiting = f.Problems
-	for _, name := range slices.Sorted(maps.Keys(f.syncStatus.Topics)) {
-		if f.pattern.MatchString(name) {
-			f.Waiting = append(f.Waiting, fmt.Sprintf("topic %s: %s", name, f.syncStatus.Topics[name]))
-		}
-	}
-	image := f.broker.Store.Catalog()
-	before, err := f.sample(at, image)
-	if err != nil || len(f.Waiting) > 0 {
-		return nil, err
-	}
-	if !f.tasks.Tasks().Sleep(quietTime) {
-		return nil, tasks.ErrStopped
-	}
-	groups, err := f.sourceGroups(at, true)
-	if err == nil {
-		f.ends, err = f.sample(at, image)
-	}
-	if err != nil {
-		return nil, err
-	}
-	here := f.gather(f.link.Name)
-	for _, t := range f.selected(image) {
-		if why := f.unfinished(t, here.topic(t), before); why != "" {
-			f.Waiting = append(f.Waiting, fmt.Sprintf("topic %s: %s", t.Name, why))
-		}
-	}
-	for i := range groups {
-		g := &groups[i]
-		g.Offsets = slices.DeleteFunc(g.Offsets, func(o source.Offset) bool {
-			return f.mirrored(image, o.Topic) == nil || !f.pattern.MatchString(o.Topic)
-		})
-		if slices.ContainsFunc(g.Offsets, func(o source.Offset) bool { return g.Active || o.Unstable }) {
-			f.Waiting = append(f.Waiting, fmt.Sprintf("group %q is still active at the source: stop its consumers", g.ID))
-		}
-	}
-	if len(f.Waiting) > 0 {
-		return nil, nil
-	}
-	err = f.copyOffsets(groups, here)
-	f.Failover.GroupsAt, f.GroupsInUse, f.Confirmed = f.broker.Host.Clock.Wall(), f.InUse, true
-	return at, err
-}
-
-// unfinished returns why a topic is not ready for a planned failover, or "".
-func (f *failover) unfinished(t *catalog.Topic, status TopicStatus, before map[partition.ID]int64) string {
-	for _, p := range status.Partitions {
-		switch id := (partition.ID{Topic: t.ID, Index: p.Partition}); {
-		case !p.Matched:
-			return cmp.Or(p.Reason, "it has not been compared with the source yet")
-		case f.ends[id] != before[id]:
-			return "it is still written at the source: stop its producers"
-		case p.End != f.ends[id]:
-			return "it is catching up"
-		case p.LastStable < p.End:
-			return "a transaction is open at the source"
-		}
-	}
-	return ""
-}
-
-// promote makes the selected topics writable. With at, it asks the source once more what it has got meanwhile.
-func (f *failover) promote(all bool, at *source.Cluster) error {
-	b, image, here := f.broker, f.broker.Store.Catalog(), f.gather(f.link.Name)
-	c, link := f.imports.End(nil), *f.link
-	var limits []committed
-	for t := range image.StoredTopics { // a deleted topic may be restored
-		x := image.Importing(t.ID)
-		if x == nil || x.Kind != catalog.Mirrored || x.Mirror != link.Name || !f.pattern.MatchString(t.Name) {
-			continue
-		}
-		c.Topics, link.FailedOver = append(c.Topics, t.ID), append(link.FailedOver, t.Name)
-		for _, p := range f.missing(t, here).Partitions {
-			c.SchemasLost = c.SchemasLost || t.Name == catalog.SchemasTopic && p.SourceEnd > p.End
-			if x.MayTruncate && p.Leader >= 0 && p.SourceEnd != p.End { // it may still be copying again what a truncation has removed
-				limits = append(limits, committed{Topic: t.ID, Partition: p.Partition, Offset: p.End})
-			}
-		}
-	}
-	slices.Sort(link.FailedOver)
-	if link.Ended = all; all {
-		c.Mirror = link.Name
-	}
-	c.Document = link.command()
-	if err := f.limitOffsets(limits); err != nil {
-		return err
-	}
-	if err := b.Change(c); err != nil {
-		return err
-	}
-	b.AwaitApplied(b.Store.Catalog().Index, f.now().Add(core.ApplyTimeout))
-	f.awaitWritable(f.selected(image), here)
-	if at != nil {
-		if ends, err := f.sample(at, image); err == nil {
-			f.ends = ends
-		}
-	}
-	for _, t := range f.selected(image) {
-		f.Failover.Topics = append(f.Failover.Topics, f.missing(t, here))
-	}
-	if f.RepairRegistry = c.SchemasLost; f.Failover.GroupsAt.IsZero() {
-		f.Failover.GroupsAt, f.GroupsInUse = here.synced.GroupsAt, slices.Clone(here.synced.InUse)
-	}
-	b.Host.Log.Info("a mirror has failed over", "mirror", link.Name, "topics", len(c.Topics))
-	return nil
-}
-
-// missing returns the status of a topic, with the source's ends as they were read last.
-func (f *failover) missing(t *catalog.Topic, here gathered) TopicStatus {
-	partitions := here.topic(t).Partitions
-	for i := range partitions {
-		if end, ok := f.ends[partition.ID{Topic: t.ID, Index: int32(i)}]; ok && partitions[i].Leader >= 0 {
-			partitions[i].SourceEnd = end
-		}
-	}
-	status := summarize(t.Name, partitions)
-	status.State = FailedOver
-	return status
-}
-
-// awaitWritable waits a little for the partitions that had a leader to take writes.
-func (f *failover) awaitWritable(topics []*catalog.Topic, before gathered) {
-	for deadline := f.now().Add(5 * time.Second); f.now() < deadline && f.tasks.Tasks().Sleep(10*time.Millisecond); {
-		now := f.gather(f.link.Name)
-		if !slices.ContainsFunc(topics, func(t *catalog.Topic) bool {
-			return slices.ContainsFunc(now.topic(t).Partitions, func(p PartitionStatus) bool {
-				return !p.Writable && before.partitions[partition.ID{Topic: t.ID, Index: p.Partition}] != nil
-			})
-		}) {
-			return
-		}
+func (f *failover) readLast() {
+	f.findDeleted(f.at)
+	missing, unknown := f.uncopied()
+	ends, err := f.sample(f.broker.Store.Catalog())
+	f.ends, f.result.Missing, f.result.Confirmed = ends, missing, err == nil && unknown == nil
+	unread := f.readGroups(false)
+	if err := cmp.Or(f.copyGroups(f.gather(f.link.Name)), unread); err != nil {
+		f.missingf("group offsets may be outdated: %v", err)
+	} else {
+		f.result.GroupsAt = f.broker.Host.Clock.Wall()
 	}
 }

@@ -2,13 +2,17 @@ package mirror
 
 import (
 	"reflect"
+	"time"
 
+	"millrace/internal/adminapi"
+	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
 	"millrace/node/internal/imports"
 	"millrace/node/internal/mirror/source"
+	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/store"
 	"millrace/node/tasks"
@@ -20,6 +24,9 @@ const (
 	callProbe   = store.FirstCall + 43 // a source.Address to any broker, which tries it
 	callOffsets = store.FirstCall + 44 // offsetsRequest to a group coordinator
 	callKeep    = store.FirstCall + 45 // keepRequest to the leader of a partition for truncated records
+	// Since level 7.
+	callFollow  = store.FirstCall + 55 // followRequest to a group coordinator
+	callInspect = store.FirstCall + 56 // inspectRequest to any broker
 )
 
 // Service runs a broker's part of the mirrors.
@@ -27,31 +34,52 @@ type Service struct {
 	// Feature registers the service with the broker.
 	Feature core.Feature
 
-	broker  *core.Broker
-	imports *imports.Service
-	groups  *groups.Service
-	tasks   *core.OnDemand
-	jobs    func() *tasks.Jobs[Report]
-	runners *host.Snapshot[ordered.Map[ordered.String, *runner]]
+	broker   *core.Broker
+	imports  *imports.Service
+	groups   *groups.Service
+	registry Registry
+	tasks    *core.OnDemand
+	jobs     func() *tasks.Jobs[Report]
+	runners  *host.Snapshot[ordered.Map[ordered.String, *runner]]
 
-	status  core.LeaderCall[string, brokerStatus]
-	probe   core.LeaderCall[source.Address, core.Outcome]
-	offsets core.LeaderCall[offsetsRequest, offsetsResponse]
-	keep    core.LeaderCall[keepRequest, core.Outcome]
+	status    core.LeaderCall[string, brokerStatus]
+	probe     core.LeaderCall[source.Address, core.Outcome]
+	offsets   core.LeaderCall[offsetsRequest, offsetsResponse]
+	keep      core.LeaderCall[keepRequest, core.Outcome]
+	follow    core.LeaderCall[followRequest, followResponse]
+	inspector core.LeaderCall[inspectRequest, []inspected]
+
+	// planning admits one planned failover, and following one followRequest for each remainder of a partition's index.
+	planning  *tasks.Semaphore
+	following [8]*tasks.Semaphore
+}
+
+// Registry is the Schema Registry.
+type Registry interface {
+	HighestID(timeout time.Duration) (int32, error)
+	SkipIDs(timeout time.Duration) (highest int32, err error)
 }
 
 // New returns the feature for a broker.
-func New(b *core.Broker, i *imports.Service, g *groups.Service) *Service {
-	s := &Service{broker: b, imports: i, groups: g}
+func New(b *core.Broker, i *imports.Service, g *groups.Service, r Registry) *Service {
+	s := &Service{broker: b, imports: i, groups: g, registry: r}
 	s.status, s.probe = core.NewLeaderCall(b, callStatus, s.localStatus), core.NewLeaderCall(b, callProbe, s.serveProbe)
 	s.offsets, s.keep = core.NewLeaderCall(b, callOffsets, s.serveOffsets), core.NewLeaderCall(b, callKeep, s.serveKeep)
+	s.follow, s.inspector = core.NewLeaderCall(b, callFollow, s.serveFollow), core.NewLeaderCall(b, callInspect, s.serveInspect)
 	s.Feature = core.Feature{
 		Name:       "mirror",
 		AdminCalls: s.adminCalls(),
-		PeerCalls:  []core.PeerCall{s.status.PeerCall(), s.probe.PeerCall(), s.offsets.PeerCall(), s.keep.PeerCall()},
+		PeerCalls: []core.PeerCall{
+			s.status.PeerCall(), s.probe.PeerCall(), s.offsets.PeerCall(), s.keep.PeerCall(),
+			s.follow.PeerCall(), s.inspector.PeerCall(),
+		},
 		Init: func() error {
 			s.tasks, s.runners = core.NewOnDemand(b), host.NewSnapshot(b.Host.Tasks, &ordered.Map[ordered.String, *runner]{})
 			s.jobs = core.OnDemandJobs[Report](s.tasks)
+			s.planning = tasks.NewSemaphore(b.Host.Tasks, 1)
+			for i := range s.following {
+				s.following[i] = tasks.NewSemaphore(b.Host.Tasks, 1)
+			}
 			return nil
 		},
 		Reconciled: func(image *catalog.Image) {
@@ -59,18 +87,32 @@ func New(b *core.Broker, i *imports.Service, g *groups.Service) *Service {
 				s.tasks.Start("mirror.links", s.followLinks)
 			}
 		},
-		Metrics: s.metrics,
+		Metrics:  s.metrics,
+		Problems: s.lateProblems,
 	}
 	return s
 }
 
 func (s *Service) now() host.Instant { return s.broker.Host.Clock.Now() }
 
+func (s *Service) wall() int64 { return s.broker.Host.Clock.Wall().UnixMilli() }
+
+// recordsOwners reports whether the feature level permits records of ownership.
+func (s *Service) recordsOwners() bool { return s.broker.Store.Catalog().Level() >= level.Seven }
+
+// needsOwners refuses what needs these records.
+func (s *Service) needsOwners() error {
+	if s.recordsOwners() {
+		return nil
+	}
+	return adminapi.Errorf(wire.ErrUnsupportedVersion, "%s", level.Refusal(level.Seven, s.broker.Store.Catalog().Level()))
+}
+
 func (s *Service) client(g *tasks.Group, a source.Address) *source.Client {
 	return source.New(s.broker.Host, g, s.broker.Config.DialSource, a)
 }
 
-// followLinks is the task that keeps a runner for each mirror that has not ended.
+// followLinks is the task that keeps a runner for each mirror. That of one which has ended only watches the source.
 func (s *Service) followLinks() {
 	b, g := s.broker, s.tasks.Tasks()
 	w := b.Host.Tasks.NewWaiter()
@@ -83,7 +125,7 @@ func (s *Service) followLinks() {
 		}
 		seen = image
 		for name, r := range runners.All {
-			if l, err := linkOf(image, string(name)); err != nil || l.Ended || !reflect.DeepEqual(l.Source, r.link.Load().Source) {
+			if l, err := linkOf(image, string(name)); err != nil || !reflect.DeepEqual(l.Source, r.link.Load().Source) {
 				r.group.Stop()
 				runners = runners.Delete(name)
 			} else {
@@ -92,7 +134,7 @@ func (s *Service) followLinks() {
 		}
 		for _, name := range linkNames(image) {
 			l, _ := linkOf(image, name)
-			if _, runs := runners.Get(ordered.String(name)); !runs && !l.Ended {
+			if _, runs := runners.Get(ordered.String(name)); !runs {
 				r := s.startRunner(l)
 				g.Go("mirror.link", r.group.Wait)
 				runners = runners.Set(ordered.String(name), r)

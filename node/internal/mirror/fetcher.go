@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"millrace/net/wire"
+	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/mirror/source"
 	"millrace/node/shard"
@@ -29,6 +30,9 @@ type fetcher struct {
 	client  *source.Client
 	cursors []*cursor
 	planned *plan
+	session source.Session
+	// asked is when the last fetch was sent.
+	asked host.Instant
 }
 
 // cursor is a fetcher's state of one partition.
@@ -43,10 +47,16 @@ type cursor struct {
 	doubt bool
 	// committed waits for the step in flight; nil without one.
 	committed func() error
-	// truncation is the result of a truncation in progress; nil without one.
-	truncation *host.Future[error]
-	failures   int
-	retryAt    host.Instant
+	// task is the result of a truncation or a comparison in progress; nil without one.
+	task *host.Future[error]
+	// noEpochs means that the source has no leader epochs for the last batch, which it stores in an old format.
+	noEpochs bool
+	gaps     gapGuard
+	// retained is the log start by the mirror's own retention, which is next computed at retainAt.
+	retained int64
+	retainAt host.Instant
+	failures int
+	retryAt  host.Instant
 }
 
 func (r *runner) newFetcher(leader string) *fetcher {
@@ -102,12 +112,13 @@ func (f *fetcher) prepare() (ready []*cursor) {
 	deadline := f.now().Add(compareTime)
 	var unreachable error
 	for _, c := range f.cursors {
-		if c.truncation != nil {
-			err, done := c.truncation.Try()
+		if c.task != nil {
+			err, done := c.task.Try()
 			if !done {
 				continue
 			}
-			if c.truncation, c.retryAt = nil, f.now().Add(time.Second); err != nil {
+			c.task, c.retryAt = nil, f.now().Add(time.Second)
+			if err != nil {
 				f.retry(c, err)
 			}
 		}
@@ -135,10 +146,10 @@ func (f *fetcher) limits() source.Limits {
 	if b.Budgets.Uploads > 0 {
 		l.Bytes = int(b.Budgets.Uploads) / 8
 	}
-	if rate := f.planned.rate; rate > 0 {
+	if rate := f.limit(); rate > 0 {
 		l.Bytes = int(min(int64(l.Bytes), rate/4+1))
 	}
-	if slices.ContainsFunc(f.cursors, func(c *cursor) bool { return !c.ready && c.truncation == nil && c.failures < 3 }) {
+	if slices.ContainsFunc(f.cursors, func(c *cursor) bool { return !c.ready && c.task == nil && c.failures < 3 }) {
 		l.Wait /= 10
 	}
 	return l
@@ -147,11 +158,13 @@ func (f *fetcher) limits() source.Limits {
 func (f *fetcher) fetch(ready []*cursor) {
 	positions := make([]source.Position, len(ready))
 	for i, c := range ready {
-		if positions[i] = (source.Position{Partition: c.from, Offset: c.position, LastEpoch: c.lastEpoch}); c.position > c.end {
+		if positions[i] = (source.Position{Partition: c.from, Offset: c.position, LastEpoch: c.lastEpoch}); c.position > c.end || c.noEpochs && c.lastEpoch == 0 {
 			positions[i].LastEpoch = -1
 		}
 	}
-	response, err := f.client.Fetch(f.limits(), positions...)
+	limits := f.limits()
+	f.asked = f.now()
+	response, err := f.client.Fetch(&f.session, limits, positions...)
 	if err != nil {
 		for _, c := range ready {
 			f.retry(c, err)
@@ -159,18 +172,20 @@ func (f *fetcher) fetch(ready []*cursor) {
 		return
 	}
 	note, bytes, began := "", 0, f.now()
-	var last *cursor
+	var served []*cursor
 	for i, d := range response.Partitions {
 		if d != nil && d.Records.Size() > 0 {
 			bytes += int(d.Records.Size())
-			last = ready[i]
+			served = append(served, ready[i])
 		}
 	}
 	if response.Throttle > 0 {
 		note = noteQuota
 	}
-	admitted := bytes == 0 || f.rate.Take(bytes)
-	if f.planned.rate > 0 && f.now().Sub(began) > 10*time.Millisecond {
+	allowed := f.limits().Bytes
+	outdated := allowed < limits.Bytes && allowed < bytes // the rate was lowered during the fetch
+	admitted := !outdated && (bytes == 0 || f.rate.Take(bytes))
+	if f.limit() > 0 && f.now().Sub(began) > 10*time.Millisecond {
 		note = noteRate
 	}
 	for i, c := range ready {
@@ -182,12 +197,51 @@ func (f *fetcher) fetch(ready []*cursor) {
 		}
 	}
 	response.Frame.Release()
-	// A full response has only its first partitions, so the next request begins after them.
-	after := slices.Index(f.cursors, last) + 1
-	f.cursors = append(f.cursors[after:], f.cursors[:after]...)
+	f.moveBack(served)
 	if response.Throttle > 0 {
 		f.group.Sleep(response.Throttle)
 	}
+}
+
+// moveBack puts the partitions that have returned records last. A source sends a batch above the partition's limit only for
+// the first partition that has any (KIP-74), so each must get to be that one.
+func (f *fetcher) moveBack(served []*cursor) {
+	rest := served
+	f.cursors = append(slices.DeleteFunc(f.cursors, func(c *cursor) bool {
+		if len(rest) == 0 || rest[0] != c {
+			return false
+		}
+		rest = rest[1:]
+		return true
+	}), served...)
+}
+
+// config returns the configs of a partition's topic.
+func (f *fetcher) config(c *cursor) config.Topic {
+	image := f.broker.Store.Catalog()
+	if t, ok := image.TopicByID(c.log.ID().Topic); ok {
+		return f.broker.TopicConfig(image, t)
+	}
+	return config.Topic{}
+}
+
+// retain replaces the source's log start in a step if the mirror has a retention of its own.
+func (f *fetcher) retain(c *cursor, step *shard.Import) {
+	ms, v := f.link.Load().options().RetentionMs, c.log.View()
+	if ms == 0 || v.End == v.LogStart || f.config(c).Compact {
+		return
+	}
+	if ms > 0 && f.now() >= c.retainAt && v.MaxTimestamp >= 0 {
+		c.retainAt = f.now().Add(time.Duration(min(ms, 60_000)) * time.Millisecond)
+		switch first, found, err := c.log.OffsetForTime(max(f.wall()-ms, 0)); {
+		case err != nil: // the next attempt may find it in the cache of the remote storage
+		case found:
+			c.retained = min(first.Offset, v.LastStable)
+		default:
+			c.retained = v.LastStable
+		}
+	}
+	step.LogStart = max(v.LogStart, c.retained)
 }
 
 // take appends what a response has for a partition. d is nil if it has nothing.
@@ -208,7 +262,16 @@ func (f *fetcher) take(c *cursor, d *wire.FetchResponsePartitionData, frame *hos
 		return fmt.Errorf("the source does not continue at offset %d", c.position)
 	}
 	step, err := c.stepOf(d)
-	if v := c.log.View(); err == nil && (step.To > step.From || step.LogStart > v.LogStart || !v.Import.Matched) {
+	if err != nil {
+		return err
+	}
+	sourceStart := step.LogStart
+	f.retain(c, &step)
+	if !f.admits(c, &step, d.HighWatermark) {
+		f.checkState(c, false)
+		return nil
+	}
+	if v := c.log.View(); step.To > step.From || step.LogStart > v.LogStart || !v.Import.Matched {
 		c.committed, err = f.imports.Append(c.number, step, c.lastEpoch, frame)
 	}
 	if err != nil {
@@ -219,8 +282,8 @@ func (f *fetcher) take(c *cursor, d *wire.FetchResponsePartitionData, frame *hos
 		if p.note = note; sound || c.committed == nil { // a step that the shard refuses again is no progress
 			p.failure, c.failures = nil, 0
 		}
-		if step.From > 0 && step.LogStart > step.From {
-			p.skipped += step.LogStart - step.From
+		if step.From > 0 && sourceStart > step.From {
+			p.skipped += sourceStart - step.From
 		}
 		p.advance(f.broker.Host.Clock, c.position, max(step.To, c.position), d.HighWatermark)
 	})

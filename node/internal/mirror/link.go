@@ -1,9 +1,11 @@
 package mirror
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 
 	"millrace/internal/adminapi"
@@ -16,7 +18,10 @@ import (
 // Link is the definition of a mirror, with the version of its document in the cluster metadata.
 type Link struct {
 	adminapi.MirrorLink
-	version uint64
+	Options *adminapi.MirrorOptions `json:"options,omitempty"`
+	// FailbackAt is the index of the metadata at the definition of a failback, from level 7 on.
+	FailbackAt uint64 `json:"failbackAt,omitempty"`
+	version    uint64
 }
 
 const linkPrefix = "mirror/"
@@ -24,6 +29,38 @@ const linkPrefix = "mirror/"
 func (l *Link) key() string { return linkPrefix + l.Name }
 
 func (l *Link) command() catalog.SetDocument { return catalog.NewDocument(l.key(), l.version, l) }
+
+func (l *Link) options() adminapi.MirrorOptions { return *cmp.Or(l.Options, &adminapi.MirrorOptions{}) }
+
+func (l *Link) groupFilter() func(string) bool {
+	selects, _ := adminapi.NameFilter(l.options().Groups, l.options().ExcludeGroups) // validate has compiled it
+	return selects
+}
+
+// principalMapper returns a function that gives the local name of a principal of the source, and whether it is selected.
+func (l *Link) principalMapper() func(string) (string, bool) {
+	o := l.options()
+	selects, _ := adminapi.NameFilter(o.Principals, o.ExcludePrincipals) // validate has compiled it
+	return func(name string) (string, bool) { return cmp.Or(o.MapPrincipals[name], name), selects(name) }
+}
+
+// copies reports whether the mirror is copying a topic.
+func (l *Link) copies(image *catalog.Image, topic catalog.ID) bool {
+	x := image.Importing(topic)
+	return x != nil && x.Kind == catalog.Mirrored && x.Mirror == l.Name
+}
+
+// isLocal reports whether a topic is this cluster's own, as far as the mirror is concerned.
+func (l *Link) isLocal(image *catalog.Image, t *catalog.Topic) bool {
+	x := image.ImportOf(t.ID)
+	switch {
+	case l.copies(image, t.ID), catalog.IsInternal(t.Name), x.Kind == catalog.Truncated:
+		return false
+	case x.Owner.Fenced && x.Owner.Cluster == l.Source.ClusterID:
+		return false
+	}
+	return !slices.Contains(l.Failback, t.ID) || slices.Contains(l.FailedOver, t.Name)
+}
 
 func linkOf(image *catalog.Image, name string) (*Link, error) {
 	l := new(Link)
@@ -69,7 +106,7 @@ func (l *Link) validate() error {
 			return fmt.Errorf("the source %q is not HOST:PORT", addr)
 		}
 	}
-	return err
+	return cmp.Or(err, l.options().Check())
 }
 
 // locate finds the source of a mirrored partition.
@@ -80,7 +117,7 @@ func locate(at *source.Cluster, t *catalog.Topic, x *catalog.Import, index int32
 	case recreated(x, there):
 		return source.Partition{}, errRecreated
 	case int(index) >= len(there.Partitions):
-		return source.Partition{}, errors.New("the source has fewer partitions")
+		return source.Partition{}, errFewerPartitions
 	case there.Partitions[index].Leader == "":
 		return source.Partition{}, source.ErrNoLeader
 	default:
@@ -93,3 +130,5 @@ func recreated(x *catalog.Import, there source.Topic) bool {
 }
 
 var errRecreated = errors.New("the topic was deleted and recreated at the source: delete it here to copy the new one, or fail it over to keep it")
+
+var errFewerPartitions = errors.New("the source has fewer partitions: add them there with `millrace topic alter`")

@@ -1,6 +1,9 @@
 package mirror
 
 import (
+	"maps"
+	"slices"
+
 	"millrace/node/internal/core"
 	"millrace/node/store"
 )
@@ -14,6 +17,7 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 		seconds  = m.Add("millrace_mirror_lag_seconds", core.MetricGauge, "How far back a failover would take the led partitions.")
 		paused   = m.Add("millrace_mirror_paused_partitions", core.MetricGauge, "Led partitions that cannot follow their source.")
 		skipped  = m.Add("millrace_mirror_skipped_records", core.MetricGauge, "Offsets that the source deleted before their present leader could copy them.")
+		late     = m.Add("millrace_mirror_late_records", core.MetricGauge, "On the active controller: offsets that only the source has, of a topic that has failed over.")
 	)
 	if !s.tasks.Used() {
 		return m.List()
@@ -22,6 +26,9 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 		status := s.localStatus(&r.name)
 		if bytes.Sample(float64(r.bytes.Load()), "mirror", r.name); status.Synced != nil {
 			problems.Sample(float64(len(status.Synced.Problems)+len(status.Synced.Topics)), "mirror", r.name)
+			for _, name := range slices.Sorted(maps.Keys(status.Synced.Late)) {
+				late.Sample(float64(status.Synced.Late[name]), "mirror", r.name, "topic", name)
+			}
 		}
 		for _, t := range status.Topics {
 			if len(t.Partitions) == 0 || t.Partitions[0].Writable {

@@ -13,6 +13,7 @@ import (
 // The notes of partitions that are not paused.
 const (
 	noteTruncating = "records that the source lacks are being removed"
+	noteComparing  = "the source has compacted records that were not copied yet, and is being compared"
 	noteQuota      = "a quota of the source throttles the mirror"
 	noteRate       = "the mirror's rate limit applies"
 )
@@ -32,6 +33,12 @@ type progress struct {
 	from  int64
 	// skipped counts the offsets that the source deleted before they were copied.
 	skipped int64
+	// writes are the last times at which sourceEnd has grown, since it was first seen to be firstEnd.
+	writes   []host.Instant
+	firstEnd int64
+
+	// outdated is set once a comparison has found that a tombstone or a marker was missed.
+	outdated bool
 
 	failure error
 	failing host.Instant
@@ -71,7 +78,14 @@ func (p *progress) paused(now host.Instant) bool {
 
 // advance records a fetch response that has moved a partition from one offset to another.
 func (p *progress) advance(clock host.Clock, from, to, sourceEnd int64) {
-	switch now := clock.Now(); {
+	now := clock.Now()
+	switch n := len(p.writes); {
+	case p.sourceEnd < 0:
+		p.firstEnd = sourceEnd
+	case sourceEnd > p.sourceEnd && (n == 0 || now.Sub(p.writes[n-1]) >= time.Second):
+		p.writes = append(p.writes[max(n+1-recentWrites, 0):], now)
+	}
+	switch {
 	case p.sourceEnd < 0 || to < p.from:
 		p.since, p.from = now, from
 	case now.Sub(p.since) >= time.Second:

@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -30,8 +31,8 @@ type runner struct {
 	// failures counts the errors after which the source's metadata may be stale, and bytes what was appended.
 	failures, bytes *host.Counter
 	// synced is the result of the last round of the sync task; nil unless this broker is the active controller.
-	synced     *host.Snapshot[syncStatus]
-	truncating *tasks.Semaphore
+	synced    *host.Snapshot[syncStatus]
+	slowTasks *tasks.Semaphore
 
 	lock       tasks.Lock
 	partitions map[partition.ID]*progress
@@ -40,8 +41,8 @@ type runner struct {
 // plan says what the fetchers do.
 type plan struct {
 	byLeader map[string][]assignment
-	// rate is this broker's share of the mirror's limit.
-	rate int64
+	// share is this broker's part of the mirror's rate limit.
+	share float64
 }
 
 // assignment is a led partition with its source. A fetcher starts afresh when any part changes.
@@ -55,14 +56,19 @@ type assignment struct {
 func (s *Service) startRunner(l *Link) *runner {
 	t := s.broker.Host.Tasks
 	r := &runner{
-		Service: s, name: l.Name, link: host.NewSnapshot(t, l), group: tasks.NewGroup(s.broker.Host), plan: host.NewSnapshot(t, &plan{}),
+		Service: s, name: l.Name, link: host.NewSnapshot(t, l), group: tasks.NewGroup(s.broker.Host), plan: host.NewSnapshot(t, &plan{share: 1}),
 		failures: host.NewCounter(t), bytes: host.NewCounter(t), synced: host.NewSnapshot[syncStatus](t, nil),
-		truncating: tasks.NewSemaphore(t, 4), lock: tasks.NewLock(t), partitions: map[partition.ID]*progress{},
+		slowTasks: tasks.NewSemaphore(t, 4), lock: tasks.NewLock(t), partitions: map[partition.ID]*progress{},
 	}
-	r.rate = tasks.NewRate(r.group, func() int64 { return r.plan.Load().rate })
+	r.rate = tasks.NewRate(r.group, r.limit)
 	r.group.Go("mirror.runner", r.run)
 	r.group.Go("mirror.sync", r.sync)
 	return r
+}
+
+// limit returns this broker's bytes per second, or 0 without a limit.
+func (r *runner) limit() int64 {
+	return int64(math.Ceil(float64(r.link.Load().Rate) * r.plan.Load().share))
 }
 
 // sourceView is the runner's knowledge of the source's leaders.
@@ -149,8 +155,9 @@ func (r *runner) assign(image *catalog.Image, v *sourceView) *plan {
 			}
 		}
 	}
-	if rate := r.link.Load().Rate; rate > 0 && total > 0 {
-		p.rate = max(int64(float64(rate)/float64(total)*float64(len(led))), 1)
+	p.share = 1 / float64(max(image.Brokers.Len(), 1)) // for `mirror verify` after a failover
+	if len(led) > 0 {
+		p.share = float64(len(led)) / float64(total)
 	}
 	r.lock.Do(func() { maps.DeleteFunc(r.partitions, func(id partition.ID, _ *progress) bool { return !led[id] }) })
 	return p

@@ -124,6 +124,10 @@ func (g gathered) topic(t *catalog.Topic) TopicStatus {
 	if why := g.synced.Topics[t.Name]; why != "" && status.State != Paused {
 		status.Reason = why
 	}
+	if slices.Contains(g.synced.Deleted, t.Name) {
+		status.State, status.SourceDeleted = Paused, true
+		status.Reason = "it does not exist at the source: delete it here, or fail it over to keep it"
+	}
 	return status
 }
 
@@ -149,7 +153,7 @@ func summarize(name string, partitions []PartitionStatus) TopicStatus {
 			t.SecondsLeft = min(float64(t.Lag)/rate, 1e9)
 		}
 	}
-	if t.State != Paused && (!known || t.Lag > 0 && (t.LagSeconds > 5 || t.Progress < 0.9)) {
+	if t.State != Paused && (!known || t.Reason == noteComparing || t.Lag > 0 && (t.LagSeconds > 5 || t.Progress < 0.9)) {
 		t.State = Copying
 	}
 	return t
@@ -158,7 +162,7 @@ func summarize(name string, partitions []PartitionStatus) TopicStatus {
 func (s *Service) statusOf(image *catalog.Image, l *Link) Status {
 	g := s.gather(l.Name)
 	status := Status{Mirror: l.MirrorLink, Problems: append([]string{}, g.synced.Problems...), Groups: g.synced.Groups, GroupsAt: g.synced.GroupsAt,
-		GroupsInUse: slices.Clone(g.synced.InUse), Topics: []TopicStatus{}}
+		GroupsInUse: slices.Clone(g.synced.InUse), Options: l.Options, Notes: g.synced.Notes, Topics: []TopicStatus{}}
 	status.Mirror.Failback, status.Mirror.FailedOver = nil, nil
 	absent := maps.Clone(g.synced.Topics)
 	for t, x := range topicsOf(image, l.Name) {
@@ -168,6 +172,11 @@ func (s *Service) statusOf(image *catalog.Image, l *Link) Status {
 				continue
 			}
 			one = TopicStatus{Topic: t.Name, State: FailedOver, Progress: 1, Partitions: one.Partitions}
+			if late, known := g.synced.Late[t.Name]; !known {
+				one.Lag, one.Reason = -1, "it is unknown whether the source has taken writes since"
+			} else if late > 0 {
+				one.Lag, one.Reason = late, lateText(l.Name, late)
+			}
 		}
 		delete(absent, t.Name)
 		status.Topics = append(status.Topics, one)

@@ -2,13 +2,13 @@ package mirror
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"fmt"
+	"math"
+	"regexp"
 	"slices"
-	"strings"
 	"time"
 
-	"millrace/node/access"
+	"millrace/internal/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
 )
@@ -23,6 +23,10 @@ type syncStatus struct {
 	GroupsAt time.Time
 	// InUse are the groups whose offsets were not copied, because they have members here.
 	InUse []string
+	// Notes say what is left out on purpose, and Deleted are the mirrored topics that the source has deleted.
+	Notes, Deleted []string `json:",omitempty"`
+	// Late counts the offsets that only the source has, for the topics that have failed over and of which that is known.
+	Late map[string]int64 `json:",omitempty"`
 }
 
 // syncer copies topics, configs, ACLs and group offsets. It belongs to one task.
@@ -31,10 +35,51 @@ type syncer struct {
 	link   *Link
 	client *source.Client
 	syncStatus
-	// copied are the source's offsets as of the last complete round.
+	// copied are the source's offsets as of the last complete round, below level 7.
 	copied map[offsetKey]int64
 	// skipped is set when offsets are left out because their partition is about to follow its source.
 	skipped bool
+	dryRun  bool
+	// history is the source's, if millrace is set.
+	history                  adminapi.MirrorHistory
+	millrace, copiesSettings bool
+	// rounds counts the calls of definitions.
+	rounds int
+	// differing are the offsets that differed from the source's in the last round. contested are the groups that have
+	// consumers here, and newer offsets at the source.
+	differing []adminapi.MirrorOffset
+	contested []string
+}
+
+const (
+	// configsPerRound is about how many existing topics have their configs read in a round. Each costs the source 1.5 KB.
+	configsPerRound = 64
+	maxNotes        = 200
+)
+
+func (s *Service) newSyncer(l *Link) *syncer {
+	return &syncer{Service: s, link: l, client: s.client(s.tasks.Tasks(), l.Source)}
+}
+
+func (s *syncer) notef(format string, args ...any) {
+	switch note := fmt.Sprintf(format, args...); {
+	case len(s.Notes) == maxNotes:
+		s.Notes = append(s.Notes, "further notes are left out")
+	case len(s.Notes) < maxNotes && !slices.Contains(s.Notes, note):
+		s.Notes = append(s.Notes, note)
+	}
+}
+
+// change applies commands together, unless the mirror was changed or has failed over meanwhile. Below level 7 there must be
+// only one, which is unconditional.
+func (s *syncer) change(commands ...catalog.Command) error {
+	switch {
+	case s.dryRun || len(commands) == 0:
+		return nil
+	case !s.recordsOwners():
+		return s.broker.Change(commands[0])
+	}
+	return s.broker.Change(catalog.Atomic{Document: s.link.key(), Version: s.link.version, Commands: commands})
 }
 
 func (s *syncer) problem(what string, err error) {
@@ -58,13 +103,16 @@ func (r *runner) sync() {
 			continue
 		}
 		s.link = link
-		if at, err := s.definitions(); err == nil {
+		if link.Ended {
+			s.syncStatus, s.skipped = syncStatus{Late: s.Late}, false
+		} else if at, err := s.definitions(nil); err == nil {
 			groups, err := s.sourceGroups(at, false)
-			err = cmp.Or(s.copyOffsets(groups, s.gather(r.name)), err)
+			err = cmp.Or(s.copyOffsets(at, groups, s.gather(r.name), everything), err)
 			if s.problem("group offsets: ", err); err == nil && !s.skipped {
 				s.GroupsAt = r.broker.Host.Clock.Wall()
 			}
 		}
+		s.watch()
 		r.synced.Store(new(s.syncStatus))
 		if due = r.now().Add(refreshEvery); len(s.Problems) > 0 || s.skipped {
 			s.client.Rotate()
@@ -73,25 +121,44 @@ func (r *runner) sync() {
 	}
 }
 
-// definitions begins a round. It copies topics, configs and ACLs, and returns the source's metadata.
-func (s *syncer) definitions() (*source.Cluster, error) {
-	s.Problems, s.Topics, s.skipped = nil, map[string]string{}, false
-	at, err := s.client.Metadata(nil)
-	if s.problem("", err); err != nil {
-		return nil, err
-	}
+// wanted returns the sorted names of the source's topics that the mirror copies or should copy.
+func (s *syncer) wanted(at *source.Cluster) (names []string) {
 	selects, _ := s.link.Selector()
 	image := s.broker.Store.Catalog()
-	var names []string
 	for _, t := range at.Topics {
 		if !t.Internal && selects(t.Name) || s.mirrored(image, t.Name) != nil {
 			names = append(names, t.Name)
 		}
 	}
-	if !s.link.SkipACLs { // first, so that a new topic is never open to everyone
-		s.problem("ACLs: ", s.copyACLs(names))
+	return names
+}
+
+// definitions begins a round. It copies topics, configs, ACLs and settings, and returns the source's metadata. The configs of
+// unchanged topics are read in turns, unless they match urgent.
+func (s *syncer) definitions(urgent *regexp.Regexp) (*source.Cluster, error) {
+	failed := s.Topics
+	s.Problems, s.Notes, s.Topics, s.skipped = nil, nil, map[string]string{}, false
+	at, err := s.client.Metadata(nil)
+	if s.problem("", err); err != nil {
+		return nil, err
 	}
-	for some := range slices.Chunk(names, 500) {
+	image, names := s.broker.Store.Catalog(), s.wanted(at)
+	s.rounds++
+	var due []string
+	for i, name := range names {
+		t, there := s.mirrored(image, name), at.Topic(name)
+		changed := t == nil || len(t.Partitions) != len(there.Partitions) || recreated(image.Importing(t.ID), there)
+		if changed || failed[name] != "" || (i+s.rounds)%(len(names)/configsPerRound+1) == 0 || urgent != nil && urgent.MatchString(name) {
+			due = append(due, name)
+		}
+	}
+	err = s.readHistory(due)
+	if s.problem("", err); err != nil {
+		return nil, err
+	}
+	s.findDeleted(at)
+	s.problem("ACLs: ", s.copyACLs(at)) // first, so that a new topic is never open to everyone
+	for some := range slices.Chunk(due, 500) {
 		configs, err := s.client.Configs(some)
 		if s.problem("topic configs: ", err); err != nil {
 			return nil, err
@@ -102,63 +169,43 @@ func (s *syncer) definitions() (*source.Cluster, error) {
 			}
 		}
 	}
+	s.problem("users, quotas and group configs: ", s.copySettings(at))
+	if at.Topic(catalog.SchemasTopic).Err == nil && !slices.Contains(slices.Concat(names, s.link.FailedOver), catalog.SchemasTopic) {
+		s.notef("the source's schemas are not copied: records decode wrongly here if this registry has other schemas under their ids")
+	}
 	return at, nil
+}
+
+func (s *syncer) findDeleted(at *source.Cluster) {
+	var deleted []string
+	for t, x := range topicsOf(s.broker.Store.Catalog(), s.link.Name) {
+		if x.Active && at.Topic(t.Name).Err != nil && (slices.Contains(s.Deleted, t.Name) || s.client.Deleted(at, t.Name)) {
+			deleted = append(deleted, t.Name)
+		}
+	}
+	s.Deleted = deleted
+}
+
+// sameSource reports whether the source has all mirrored topics, or one that was copied no later than one that is gone.
+// A cluster that has lost its disks may come back under its old id, and what it lacks then was not removed on purpose.
+func (s *syncer) sameSource(at *source.Cluster) bool {
+	var oldestKept, newestGone uint64 = math.MaxUint64, 0
+	for t, x := range topicsOf(s.broker.Store.Catalog(), s.link.Name) {
+		switch there := at.Topic(t.Name); {
+		case !x.Active:
+		case there.Err == nil && !recreated(x, there):
+			oldestKept = min(oldestKept, uint64(x.Owner.Since))
+		default:
+			newestGone = max(newestGone, uint64(x.Owner.Since)+uint64(time.Second.Milliseconds()))
+		}
+	}
+	return newestGone == 0 || oldestKept <= newestGone
 }
 
 // mirrored returns the topic of a name if the mirror is copying it.
 func (s *syncer) mirrored(image *catalog.Image, name string) *catalog.Topic {
-	if t, ok := image.Topic(name); ok {
-		if x := image.Importing(t.ID); x != nil && x.Kind == catalog.Mirrored && x.Mirror == s.link.Name {
-			return t
-		}
+	if t, ok := image.Topic(name); ok && s.link.copies(image, t.ID) {
+		return t
 	}
 	return nil
-}
-
-// copyACLs adds the source's ACLs, and removes those that it has added and the source no longer has. A mirror of some topics
-// leaves out the ACLs of the cluster and of other topics.
-func (s *syncer) copyACLs(topics []string) error {
-	entries, ok, err := s.client.ACLs()
-	if err != nil || !ok {
-		return err
-	}
-	// An ACL's ID shows which mirror has added it.
-	idOf := func(e access.Entry) catalog.ID {
-		sum := sha256.Sum256(fmt.Appendf(nil, "%q %d %d %q %q %q %d %t", s.link.Name, e.Resource, e.Pattern, e.Name, e.Principal, e.Host, e.Operation, e.Allow))
-		return catalog.ID(sum[:16])
-	}
-	image, there := s.broker.Store.Catalog(), map[access.Entry]bool{}
-	var c catalog.SetACLs
-	for _, e := range entries {
-		there[e] = true
-		other := e.Resource == access.Cluster || e.Resource == access.Topic && !covers(e, topics)
-		if image.Entries.Has(e) || other && (s.link.Topics != "" || covers(e, s.link.FailedOver)) {
-			continue
-		}
-		if invalid := e.Check(); invalid != nil {
-			err = fmt.Errorf("%v: %w", e, invalid)
-		} else {
-			c.Add = append(c.Add, catalog.ACL{ID: idOf(e), Entry: e})
-		}
-	}
-	for id, a := range image.ACLs.All {
-		if !there[a.Entry] && id == idOf(a.Entry) && (covers(a.Entry, topics) || !covers(a.Entry, s.link.FailedOver)) {
-			c.Remove = append(c.Remove, id)
-		}
-	}
-	if len(c.Add)+len(c.Remove) == 0 {
-		return err
-	}
-	failed := s.broker.Change(c)
-	if failed == nil {
-		s.broker.Host.Log.Info("a mirror has changed ACLs", "mirror", s.link.Name, "added", len(c.Add), "removed", len(c.Remove))
-	}
-	return cmp.Or(failed, err)
-}
-
-// covers reports whether an ACL concerns one of some sorted topics.
-func covers(e access.Entry, topics []string) bool {
-	i, exact := slices.BinarySearch(topics, e.Name)
-	prefixed := e.Pattern == access.Prefixed && i < len(topics) && strings.HasPrefix(topics[i], e.Name)
-	return e.Resource == access.Topic && (exact || prefixed || e.Name == "*" && len(topics) > 0)
 }

@@ -59,7 +59,7 @@ type offsetsResponse struct {
 // sourceGroups returns the groups of all brokers of the source, or those that could be read.
 func (s *syncer) sourceGroups(at *source.Cluster, stable bool) (all []source.Group, failure error) {
 	for _, broker := range at.Brokers {
-		some, err := s.client.Groups(broker, stable)
+		some, err := s.client.Groups(broker, s.link.groupFilter(), stable)
 		all, failure = append(all, some...), cmp.Or(failure, err)
 	}
 	// No broker lists the groups of a coordinator that is down.
@@ -76,15 +76,15 @@ func (s *syncer) sourceGroups(at *source.Cluster, stable bool) (all []source.Gro
 	return all, failure
 }
 
-// copyOffsets commits the offsets that some groups have in mirrored partitions.
-func (s *syncer) copyOffsets(groups []source.Group, here gathered) error {
+// commitUnowned is copyOffsets below level 7, where no owner is recorded.
+func (s *syncer) commitUnowned(groups []source.Group, here gathered) error {
 	image, copied := s.broker.Store.Catalog(), map[offsetKey]int64{}
 	var all []groupOffsets
 	for _, g := range groups {
 		var offsets []committed
 		for _, o := range g.Offsets {
 			t := s.mirrored(image, o.Topic)
-			if t == nil || o.Unstable || s.Topics[o.Topic] == errRecreated.Error() {
+			if t == nil || g.Share || o.Unstable || s.Topics[o.Topic] == errRecreated.Error() {
 				continue
 			}
 			key := offsetKey{g.ID, partition.ID{Topic: t.ID, Index: o.Partition}}
@@ -123,13 +123,8 @@ func (s *Service) limitOffsets(limits []committed) error {
 
 // commit sends offsets and limits to the coordinators, and returns the groups that have members.
 func (s *Service) commit(groups []groupOffsets, limits []committed) (inUse []string, err error) {
-	b := s.broker
-	t, exists := b.Store.Catalog().Topic(core.OffsetsTopic)
-	if !exists && len(groups) > 0 {
-		err = core.ResultError(b.Topics.Create(b.InternalRequest(), s.groups.NewOffsetsTopic(), s.now().Add(5*time.Second)))
-		t, exists = b.Store.Catalog().Topic(core.OffsetsTopic)
-	}
-	if !exists {
+	t, err := s.offsetsTopic(len(groups) > 0)
+	if t == nil {
 		return nil, err
 	}
 	requests, responses := make([]offsetsRequest, len(t.Partitions)), make([]offsetsResponse, len(t.Partitions))
@@ -151,4 +146,16 @@ func (s *Service) commit(groups []groupOffsets, limits []committed) (inUse []str
 		inUse, err = append(inUse, r.InUse...), cmp.Or(err, r.Err())
 	}
 	return inUse, err
+}
+
+// offsetsTopic returns the topic of the group coordinators, or nil.
+func (s *Service) offsetsTopic(create bool) (_ *catalog.Topic, err error) {
+	b := s.broker
+	if _, exists := b.Store.Catalog().Topic(core.OffsetsTopic); !exists && create {
+		err = core.ResultError(b.Topics.Create(b.InternalRequest(), s.groups.NewOffsetsTopic(), s.now().Add(5*time.Second)))
+	}
+	if t, exists := b.Store.Catalog().Topic(core.OffsetsTopic); exists {
+		return t, nil
+	}
+	return nil, err
 }

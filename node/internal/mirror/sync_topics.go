@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -51,12 +52,60 @@ func overrides(here config.Layers, there []source.Config) (all catalog.Configs) 
 	return slices.CompactFunc(all, func(a, b catalog.Config) bool { return a.Name == b.Name })
 }
 
+// adapt adds what a source before Kafka 3.6 has under another name, and the mirror's own retention.
+func (s *syncer) adapt(there []source.Config) []source.Config {
+	values := map[string]string{}
+	for _, c := range there {
+		values[c.Name] = c.Value
+	}
+	set := func(name, value string, override bool) {
+		there = slices.DeleteFunc(there, func(c source.Config) bool { return c.Name == name })
+		there = append(there, source.Config{Name: name, Value: value, Override: override})
+	}
+	for _, name := range []string{"message.timestamp.after.max.ms", "message.timestamp.before.max.ms"} {
+		unset := values[name] == "" || values[name] == fmt.Sprint(int64(math.MaxInt64))
+		if limit := values["message.timestamp.difference.max.ms"]; limit != "" && unset {
+			set(name, limit, false)
+		}
+	}
+	if ms := s.link.options().RetentionMs; ms != 0 && !strings.Contains(values["cleanup.policy"], "compact") {
+		set("retention.ms", fmt.Sprint(ms), true)
+		set("retention.bytes", "-1", true)
+	}
+	return there
+}
+
+// CheckConfigChange refuses a change of a topic's configs that its mirror would undo.
+func CheckConfigChange(before, after *catalog.Image, topic string) error {
+	t, ok := before.Topic(topic)
+	if !ok {
+		return nil
+	}
+	x, changed := before.ImportOf(t.ID), after.Configs(catalog.ResourceTopic, topic)
+	for _, c := range slices.Concat(t.Configs, changed) {
+		copied := NotCopied(c.Name) == "" && (x.Owner.Millrace || !strings.HasPrefix(c.Name, "millrace.") && !strings.HasPrefix(c.Name, "confluent."))
+		if x.Active && x.Kind == catalog.Mirrored && copied && slices.Contains(t.Configs, c) != slices.Contains(changed, c) {
+			return fmt.Errorf("mirror %s copies %s: change it at the source, or after `millrace mirror failover`; "+
+				"`millrace mirror alter --retention` gives the copy a retention of its own", x.Mirror, c.Name)
+		}
+	}
+	return nil
+}
+
+// deletedHere reports whether the source says that this cluster owns a topic which does not exist here.
+func (s *syncer) deletedHere(name string) bool {
+	image, owner := s.broker.Store.Catalog(), s.history.Topics[name].Owner
+	_, exists := image.Topic(name)
+	return !exists && owner.Fenced && owner.Cluster == image.ClusterID
+}
+
 // copyTopic creates a topic, or gives it the partitions and configs that it has at the source.
 func (s *syncer) copyTopic(there source.Topic, configs source.Configs) error {
 	b, image := s.broker, s.broker.Store.Catalog()
 	if err := cmp.Or(there.Err, configs.Err); err != nil {
 		return err
 	}
+	configs.Values = s.adapt(configs.Values)
 	wanted := overrides(b.Layers(image), configs.Values)
 	t := s.mirrored(image, there.Name)
 	if t == nil {
@@ -65,8 +114,13 @@ func (s *syncer) copyTopic(there source.Topic, configs source.Configs) error {
 	if recreated(image.Importing(t.ID), there) {
 		return errRecreated
 	}
+	if image.Importing(t.ID).Owner.Cluster != s.link.Source.ClusterID && s.recordsOwners() {
+		if err := s.change(s.sourceOwns(t.ID, t.Name)); err != nil {
+			return err
+		}
+	}
 	if len(there.Partitions) > len(t.Partitions) {
-		if err := b.Change(catalog.CreatePartitions{Name: t.Name, Count: int32(len(there.Partitions))}); err != nil {
+		if err := s.change(catalog.CreatePartitions{Name: t.Name, Count: int32(len(there.Partitions))}); err != nil {
 			return err
 		}
 	}
@@ -87,7 +141,7 @@ func (s *syncer) copyTopic(there source.Topic, configs source.Configs) error {
 	if err := b.Layers(image).CheckTopic(after.Configs(c.Type, c.Name)); err != nil {
 		return fmt.Errorf("the source's configs conflict with those set here: %w", err)
 	}
-	return b.Change(c)
+	return s.change(c)
 }
 
 // beginTopic creates a mirrored topic, or turns a local one into a mirror for a failback.
@@ -100,6 +154,9 @@ func (s *syncer) beginTopic(image *catalog.Image, there source.Topic, configs ca
 	switch t, exists := image.Topic(there.Name); {
 	case core.TopicNameError(there.Name) != "":
 		return errors.New(core.TopicNameError(there.Name))
+	case !exists && s.deletedHere(there.Name):
+		s.notef("topic %s was deleted here after its failover: `millrace mirror unfence` at the source has it copied again", there.Name)
+		return nil
 	case !exists:
 		const factor = "default.replication.factor"
 		c.Topic = catalog.CreateTopic{ID: b.Topics.NewID(), Name: there.Name, Partitions: int32(len(there.Partitions)), Configs: configs,
@@ -111,10 +168,20 @@ func (s *syncer) beginTopic(image *catalog.Image, there source.Topic, configs ca
 			c.Import.Number = was.Number
 		}
 		c.Topic.ID, c.Import.MayTruncate = t.ID, true
+	case there.Name == catalog.SchemasTopic:
+		return errors.New("both clusters have schemas, whose ids may collide: see \"Schemas\" in docs/mirroring.md")
 	default:
-		return errors.New("a topic of this name exists here: delete it, leave it out with `millrace mirror alter --exclude`, or create the mirror with --failback")
+		return errors.New("a topic of this name exists here: delete it, or leave it out with --exclude; an old primary needs --failback")
 	}
-	err := b.Change(c)
+	commands := []catalog.Command{c}
+	if s.recordsOwners() {
+		commands = append(commands, s.sourceOwns(c.Topic.ID, there.Name))
+	}
+	if s.dryRun {
+		_, result := catalog.Apply(image, image.Index+1, c)
+		return core.ResultError(result)
+	}
+	err := s.change(commands...)
 	if s.mirrored(b.Store.Catalog(), there.Name) != nil { // also if another round was faster
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"millrace/node/internal/core"
 	"millrace/node/shard"
 	"millrace/partition"
+	"millrace/partition/batch"
 )
 
 // keepRequest is the request of callKeep: batches of a partition whose truncated records begin at Start.
@@ -22,6 +24,9 @@ type keepRequest struct {
 	Batches []byte
 }
 
+// replacedSuffix follows the number in the name of a topic that keeps an outdated copy.
+const replacedSuffix = "-old"
+
 // truncate removes the records of a partition from an offset on. They are saved first, and no group is left beyond the offset.
 func (r *runner) truncate(a assignment, common int64) error {
 	b, id, v := r.broker, a.log.ID(), a.log.View()
@@ -30,14 +35,18 @@ func (r *runner) truncate(a assignment, common int64) error {
 	if !ok || r.group.Stopped() {
 		return wire.ErrNotLeaderOrFollower
 	}
+	plan, err := a.log.PlanTruncation(common)
+	if err != nil {
+		return err
+	}
+	stable := min(plan.End, v.LastStable)
+	for _, p := range plan.Open {
+		stable = min(stable, p.TransactionStart)
+	}
 	if start := max(common, v.LogStart); start < v.End {
-		lost, err := r.lostTopic(t, a.number)
+		lost, err := r.lostTopic(t, fmt.Sprint(a.number), len(t.Partitions))
 		if err == nil {
-			err = a.log.Scan(start, v.End, func(batches []byte, _ []partition.AbortedTransaction) error {
-				to := partition.ID{Topic: lost, Index: id.Index}
-				outcome, err := r.keep.ToLeader(to, &keepRequest{to, start, slices.Clone(batches)})
-				return cmp.Or(err, outcome.Err())
-			})
+			err = r.save(scanLog(a.log), partition.ID{Topic: lost, Index: id.Index}, max(stable, v.LogStart), start, v.End)
 		}
 		if err != nil {
 			return fmt.Errorf("save the records that the source lacks: %w", err)
@@ -46,10 +55,69 @@ func (r *runner) truncate(a assignment, common int64) error {
 	if err := r.limitOffsets([]committed{{Topic: t.ID, Partition: id.Index, Offset: common}}); err != nil {
 		return err
 	}
-	end := common
 	if b.TopicConfig(image, t).Compact || v.Cleaned() > common { // a replica may have removed records in favour of the truncated ones
-		end = 0
+		return r.cut(a, t, 0)
 	}
+	return r.cut(a, t, common)
+}
+
+// replace saves and removes all records of a partition, so that it is copied again.
+func (r *runner) replace(a assignment) error {
+	id, v := a.log.ID(), a.log.View()
+	t, ok := r.broker.Store.Catalog().TopicByID(id.Topic)
+	if !ok {
+		return wire.ErrNotLeaderOrFollower
+	}
+	lost, err := r.lostTopic(t, fmt.Sprint(a.number, replacedSuffix), len(t.Partitions))
+	if err == nil {
+		err = r.save(scanLog(a.log), partition.ID{Topic: lost, Index: id.Index}, v.LogStart, v.LogStart, v.End)
+	}
+	if err != nil {
+		return fmt.Errorf("save the outdated copy: %w", err)
+	}
+	return r.cut(a, t, 0)
+}
+
+// save copies the batches in [start, end) to a partition of a lost topic. The failover has aborted the transactions that were
+// open at start, so their earlier batches are saved too. None of those is below stable.
+func (r *runner) save(scan scanner, to partition.ID, stable, start, end int64) error {
+	open := map[int64]int64{}
+	if err := scan(stable, start, func(h *batch.Header, _ []byte) error {
+		if _, known := open[h.ProducerID]; h.Control() {
+			delete(open, h.ProducerID)
+		} else if h.Transactional() && !known {
+			open[h.ProducerID] = h.BaseOffset
+		}
+		return nil
+	}); err != nil {
+		return err
+	}
+	first := slices.Min(append(slices.Sorted(maps.Values(open)), start))
+	var batches []byte
+	flush := func() error {
+		outcome, err := r.keep.ToLeader(to, &keepRequest{to, first, batches})
+		batches = nil
+		return cmp.Or(err, outcome.Err())
+	}
+	err := scan(first, end, func(h *batch.Header, one []byte) (err error) {
+		if begins, isOpen := open[h.ProducerID]; h.LastOffset() < start && (!isOpen || h.BaseOffset < begins) {
+			return nil
+		}
+		if len(batches) > 0 && len(batches)+len(one) > 1<<20 {
+			err = flush()
+		}
+		batches = append(batches, one...)
+		return err
+	})
+	if err != nil || len(batches) == 0 {
+		return err
+	}
+	return flush()
+}
+
+// cut starts the reassignment that ends a partition at an offset.
+func (r *runner) cut(a assignment, t *catalog.Topic, end int64) error {
+	b, id := r.broker, a.log.ID()
 	plan, err := a.log.PlanTruncation(end)
 	c := catalog.TruncatePartition{ID: catalog.PartitionID{Topic: t.ID, Index: id.Index}, Import: a.number, Moved: a.moved,
 		Begun: b.Host.Clock.Wall().UnixMilli(), Truncation: catalog.Truncation{End: plan.End}}
@@ -60,17 +128,17 @@ func (r *runner) truncate(a assignment, common int64) error {
 		err = b.Change(c)
 	}
 	if err == nil {
-		b.Host.Log.Warn("truncating a mirrored partition; `millrace mirror lost` shows the records", "mirror", r.name, "topic", t.Name, "partition", id.Index, "from", common, "to", v.End)
+		b.Host.Log.Warn("truncating a mirrored partition; `millrace mirror lost` shows the records", "mirror", r.name, "topic", t.Name, "partition", id.Index, "from", end, "to", a.log.View().End)
 	}
 	return err
 }
 
-// lostTopic returns the topic for the records that one import truncates from a topic, and creates it if necessary.
-func (r *runner) lostTopic(of *catalog.Topic, number uint64) (_ catalog.ID, err error) {
-	b, name := r.broker, fmt.Sprintf("%s%d.%.220s", adminapi.LostPrefix, number, of.Name)
+// lostTopic returns the topic for the records that one import sets aside for a topic, and creates it if necessary.
+func (r *runner) lostTopic(of *catalog.Topic, label string, partitions int) (_ catalog.ID, err error) {
+	b, name := r.broker, fmt.Sprintf("%s%s.%.220s", adminapi.LostPrefix, label, of.Name)
 	if _, exists := b.Store.Catalog().Topic(name); !exists {
 		err = b.Change(catalog.BeginImport{
-			Topic: catalog.CreateTopic{ID: b.Topics.NewID(), Name: name, Partitions: int32(len(of.Partitions)), Replication: int16(len(of.Partitions[0].Replicas)),
+			Topic: catalog.CreateTopic{ID: b.Topics.NewID(), Name: name, Partitions: int32(partitions), Replication: int16(len(of.Partitions[0].Replicas)),
 				Configs: catalog.Configs{{Name: "cleanup.policy", Value: "delete"}}},
 			Import: catalog.Import{Kind: catalog.Truncated, Mirror: r.name, Source: of.ID},
 		})

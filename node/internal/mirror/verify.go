@@ -2,12 +2,15 @@ package mirror
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 
 	"millrace/internal/adminapi"
+	"millrace/node/config"
 	"millrace/node/crc"
 	"millrace/node/internal/core"
 	"millrace/node/internal/mirror/source"
+	"millrace/node/ordered"
 	"millrace/partition"
 	"millrace/partition/batch"
 )
@@ -15,6 +18,10 @@ import (
 // verify compares the partitions that this broker leads.
 func (s *Service) verify(l *Link, topics string) (all []Verified, err error) {
 	pattern, err := adminapi.CompileTopicPattern(cmp.Or(topics, "*"))
+	if err != nil {
+		return nil, err
+	}
+	r, err := s.runnerOf(l)
 	if err != nil {
 		return nil, err
 	}
@@ -34,9 +41,10 @@ func (s *Service) verify(l *Link, topics string) (all []Verified, err error) {
 				all = append(all, Verified{Topic: t.Name, Partition: index, Start: -1, End: -1, Problem: "the partition has no leader here"})
 				continue
 			}
-			v := verifier{Verified: Verified{Topic: t.Name, Partition: index}, client: client, log: at.Log, compacted: s.broker.TopicConfig(image, t).Compact}
+			v := verifier{Verified: Verified{Topic: t.Name, Partition: index}, sourceLog: sourceLog{runner: r, client: client},
+				log: at.Log, config: s.broker.TopicConfig(image, t)}
 			if v.from, err = locate(there, t, x, index); err == nil {
-				err = v.run(x.Active)
+				err = v.run(x.Active, cutoverOf(image, t.ID))
 			}
 			v.Problem = core.OutcomeOf(err).Message
 			all = append(all, v.Verified)
@@ -45,18 +53,26 @@ func (s *Service) verify(l *Link, topics string) (all []Verified, err error) {
 	return all, nil
 }
 
+func (s *Service) runnerOf(l *Link) (*runner, error) {
+	if r, ok := s.runners.Load().Get(ordered.String(l.Name)); ok {
+		return r, nil
+	}
+	return nil, fmt.Errorf("mirror %s is still starting on broker %d", l.Name, s.broker.Config.NodeID)
+}
+
 type verifier struct {
 	Verified
-	client    *source.Client
-	from      source.Partition
-	log       *partition.Log
-	compacted bool
+	sourceLog
+	log    *partition.Log
+	config config.Topic
+	// thinned means that compaction has left different records of a batch on each side.
+	thinned bool
 	// theirs are the source's batches that are not compared yet, and next is the offset after those that are.
 	theirs []byte
 	next   int64
 }
 
-func (v *verifier) run(mirrored bool) error {
+func (v *verifier) run(mirrored bool, c *cutover) error {
 	here := v.log.View()
 	starts, err := v.client.Offsets(source.Earliest, v.from)
 	if err != nil {
@@ -67,13 +83,29 @@ func (v *verifier) run(mirrored bool) error {
 		return err
 	}
 	v.Start, v.End, v.Behind = max(starts[0], here.LogStart), min(ends[0], here.End), max(ends[0]-here.End, 0)
+	if end := offsetAt(c.Ends, v.Partition); !mirrored && c.version > 0 && end >= 0 { // the rest was written after the failover
+		v.End, v.Behind = min(v.End, end), max(ends[0]-offsetAt(c.Fetched, v.Partition), 0)
+	}
 	v.next = v.Start
-	err = v.log.Scan(v.Start, v.End, func(batches []byte, _ []partition.AbortedTransaction) error { return batch.Batches(batches, v.compare) })
+	err = scanLog(v.log)(v.Start, v.End, v.compare)
 	if err == nil {
 		_, err = v.sourceBatch(v.End)
 	}
-	if err == nil && mirrored && ends[0] < here.End {
-		err = fmt.Errorf("the source lacks offsets %d to %d", ends[0], here.End-1)
+	switch {
+	case err != nil:
+		return err
+	case mirrored && ends[0] < here.End:
+		return fmt.Errorf("the source lacks offsets %d to %d", ends[0], here.End-1)
+	case !mirrored && v.Behind > 0:
+		return errors.New(lateText(v.runner.name, v.Behind))
+	case v.Compacted == 0 && !v.thinned: // equal batches give consumers equal records
+		return nil
+	case here.End > v.End:
+		return errors.New("the compacted states cannot be compared, because the topic was written here since its failover")
+	}
+	difference, err := (&stateComparison{source: v.sourceLog, log: v.log, deleteRetention: v.config.DeleteRetentionMs}).run()
+	if difference != "" {
+		return errors.New(difference)
 	}
 	return err
 }
@@ -82,8 +114,8 @@ func (v *verifier) run(mirrored bool) error {
 func (v *verifier) sourceBatch(base int64) (one []byte, err error) {
 	for v.next < v.End {
 		if len(v.theirs) == 0 {
-			if v.theirs, err = v.client.Read(v.from, v.next, 4<<20); err != nil || len(v.theirs) == 0 {
-				return nil, cmp.Or(err, fmt.Errorf("the source returns nothing at offset %d", v.next))
+			if v.theirs, err = v.read(v.next); err != nil {
+				return nil, err
 			}
 		}
 		h, _ := batch.Parse(v.theirs)
@@ -93,7 +125,7 @@ func (v *verifier) sourceBatch(base int64) (one []byte, err error) {
 		if one, v.theirs, v.next = v.theirs[:h.Size()], v.theirs[h.Size():], h.LastOffset()+1; h.BaseOffset == base {
 			return one, nil
 		}
-		if v.Compacted++; !v.compacted {
+		if v.Compacted++; !v.config.Compact {
 			return nil, fmt.Errorf("the batch at offset %d is only at the source", h.BaseOffset)
 		}
 	}
@@ -104,13 +136,14 @@ func (v *verifier) compare(h *batch.Header, ours []byte) error {
 	switch theirs, err := v.sourceBatch(h.BaseOffset); {
 	case err != nil:
 		return err
-	case theirs == nil && v.compacted:
+	case theirs == nil && v.config.Compact:
 		v.Compacted++
 	case theirs == nil:
 		return fmt.Errorf("the batch at offset %d is not at the source", h.BaseOffset)
-	case !sameBatch(ours, theirs, v.compacted):
+	case !sameBatch(ours, theirs, v.config.Compact):
 		return fmt.Errorf("the batch at offset %d differs", h.BaseOffset)
 	default:
+		v.thinned = v.thinned || len(ours) != len(theirs) || batch.Checksum(theirs) != h.CRC
 		v.Batches, v.Bytes, v.Checksum = v.Batches+1, v.Bytes+int64(len(ours)), crc.Update(v.Checksum, ours)
 	}
 	return nil

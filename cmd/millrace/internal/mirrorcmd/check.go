@@ -12,6 +12,7 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
+	"millrace/internal/adminapi"
 	"millrace/internal/clientconfig"
 	"millrace/internal/human"
 	"millrace/node"
@@ -22,29 +23,22 @@ func checkCommand(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "check --source HOST:PORT",
 		Short: "Report what would not carry over, before copying",
-		Long: "Read the source from this machine, and report the disk space that a mirror needs and what it does not copy. It fails if " +
+		Long: "Read the source from this machine and with the mirror's own code on the brokers. " +
+			"Report the disk space that a mirror needs and what it does not copy. It fails if " +
 			"the mirror could not be complete. " + patternHelp,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			var link node.MirrorLink
-			if err := flags.apply(c, &link); err != nil {
+			var q adminapi.MirrorDefineRequest
+			if err := flags.apply(c, &q); err != nil {
 				return err
 			}
-			options := []kgo.Opt{kgo.SeedBrokers(link.Source.Brokers...), kgo.ClientID("millrace-mirror"), kgo.RequestRetries(2)}
-			if link.Source.ConfigFile != "" {
-				properties, err := clientconfig.Load(link.Source.ConfigFile)
-				if err != nil {
-					return cli.Usage(c, err)
-				}
-				options = append(options, properties.Options(s.ConnectLimit())...)
-			}
-			source, err := kgo.NewClient(options...)
+			source, err := connect(s, q.Link.Source, 2)
 			if err != nil {
 				return cli.Usage(c, err)
 			}
 			defer source.Close()
 			return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
-				check, err := k.CheckMirror(ctx, admin.NewClient(source, s.Timeout), &link)
+				check, err := k.CheckMirror(ctx, admin.NewClient(source, s.Timeout), &q)
 				if err != nil {
 					return err
 				}
@@ -58,6 +52,19 @@ func checkCommand(s *cli.Session) *cobra.Command {
 	}
 	flags.addSource(c)
 	return c
+}
+
+// connect returns a client of the source for this machine.
+func connect(s *cli.Session, source adminapi.MirrorSource, retries int) (*kgo.Client, error) {
+	options := []kgo.Opt{kgo.SeedBrokers(source.Brokers...), kgo.ClientID("millrace-mirror"), kgo.RequestRetries(retries)}
+	if source.ConfigFile != "" {
+		properties, err := clientconfig.Load(source.ConfigFile)
+		if err != nil {
+			return nil, err
+		}
+		options = append(options, properties.Options(s.ConnectLimit())...)
+	}
+	return kgo.NewClient(options...)
 }
 
 func printCheck(s *cli.Session, c *admin.MirrorCheck) {
@@ -74,7 +81,11 @@ func printCheck(s *cli.Session, c *admin.MirrorCheck) {
 			cli.Printf(s.Out, "  %s\n", strings.Join(names, ", "))
 		}
 	}
-	fmt.Fprintln(s.Out, "broker and group configs are not copied, except as defaults of topics")
+	which := "broker and group"
+	if c.CopiesSettings {
+		which = "broker"
+	}
+	fmt.Fprintln(s.Out, which, "configs are not copied, except as defaults of topics")
 }
 
 func verifyCommand(s *cli.Session) *cobra.Command {
@@ -97,7 +108,7 @@ func verifyCommand(s *cli.Session) *cobra.Command {
 		Use:   "verify NAME",
 		Short: "Compare every batch with the source",
 		Long: "Read both sides in full, and compare the checksums and bytes of the offsets that both have. Each side compacts at its own " +
-			"time, so of a compacted topic only the records that both still have are compared. It fails on any difference.",
+			"time, so of a compacted topic the committed value of each key is compared too. It obeys the mirror's rate. It fails on any difference.",
 	}, &q, func(ctx context.Context, k admin.Client) error {
 		all, err := k.VerifyMirror(ctx, q)
 		if err != nil {

@@ -11,35 +11,53 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
+	"millrace/internal/adminapi"
 	"millrace/internal/human"
 	"millrace/node"
 )
 
 func failoverCommand(s *cli.Session) *cobra.Command {
 	var q node.MirrorQuery
+	var request adminapi.MirrorFailoverRequest
+	var fence bool
 	c := operation(s, &cobra.Command{
 		Use:   "failover NAME",
 		Short: "Stop copying, and make the topics writable here",
 		Long: "Stop copying, and make the topics writable here. With --planned it first waits until the source's producers and consumer " +
-			"groups have stopped and nothing is missing. Without, it fails over at once, aborts open transactions, and reports what " +
+			"groups have stopped and nothing is missing, and fences a Millrace source. " +
+			"Without, it fails over at once, aborts open transactions, and reports what " +
 			"is missing. " + patternHelp,
 		Example: "  millrace mirror failover kafka --planned\n  millrace mirror failover kafka --topics orders,payments",
 	}, &q, func(ctx context.Context, k admin.Client) error {
-		f, err := k.FailOver(ctx, q, s.Note)
+		request.MirrorTopicsRequest, request.Planned = topicsRequest(q), q.Planned
+		f, err := k.FailOver(ctx, request, s.Note)
 		if pending, ok := errors.AsType[*admin.Error](err); ok && errors.Is(ctx.Err(), context.Canceled) {
 			return &cli.Failure{Exit: cli.ExitInterrupted, Message: "interrupted; " + pending.Message, Hint: pending.Hint}
 		} else if err != nil {
 			return err
 		}
-		err = s.Print(f, func() error { printFailover(s, f); return nil })
+		if request.DryRun {
+			return s.Print(f, func() error { return printPreview(s, f) })
+		}
+		err = s.Print(f, func() error { return printFailover(s, f, q.Planned) })
 		if q.Planned && slices.ContainsFunc(f.Topics, func(t node.MirrorTopic) bool { return t.Lag > 0 }) {
-			return cli.CheckFailed(false, "a producer has written to the source during the failover", "stop it, and produce the missing records here")
+			return cli.CheckFailed(false, "a producer has written to the source during the failover", "stop it, and run `millrace mirror fetch-late`")
 		}
 		return err
 	})
 	c.Flags().BoolVar(&q.Planned, "planned", false, "wait until nothing is missing, or for an explicit --timeout")
+	c.Flags().BoolVar(&request.DryRun, "dry-run", false, "only list last writes, groups, and what is not copied")
+	c.Flags().BoolVar(&fence, "fence", false, "require a fence, on Kafka by deny ACLs; --fence=false leaves the source writable")
+	c.Flags().StringVar(&request.Groups, "groups", "", "move only the groups that match `PATTERN`; their topics stay mirrors")
+	c.PreRunE = func(c *cobra.Command, _ []string) error {
+		request.Fence, request.NoFence = fence, !fence && c.Flags().Changed("fence")
+		if request.Groups == "" && c.Flags().Changed("groups") {
+			return cli.Usage(c, errors.New("--groups is empty"))
+		}
+		return nil
+	}
 	s.AskBefore(c, func(_ *cobra.Command, args []string) string {
-		if q.Planned {
+		if q.Planned || request.DryRun {
 			return ""
 		}
 		return "Fail over " + args[0] + " without waiting for missing records"
@@ -47,21 +65,75 @@ func failoverCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-func printFailover(s *cli.Session, f *node.MirrorFailover) {
-	if len(f.Topics) == 0 {
+func printFailover(s *cli.Session, f *node.MirrorFailover, planned bool) error {
+	switch {
+	case len(f.Topics) > 0:
+		printTopics(s, f, planned)
+	case len(f.Groups) > 0:
+		cli.Printf(s.Out, "moved %s: start the consumers here\n", human.Count(len(f.Groups), "group"))
+	default:
 		fmt.Fprintln(s.Out, "no topic was left to fail over")
-		return
 	}
-	cli.Printf(s.Out, "failed over %s\n", human.Count(len(f.Topics), "topic"))
-	complete, seconds := f.Confirmed, 0.0
+	return printGroups(s, f)
+}
+
+func printPreview(s *cli.Session, f *node.MirrorFailover) error {
+	w := s.Subtable("TOPIC", "STATE", "LAG", "LAST-WRITE")
 	for _, t := range f.Topics {
-		complete, seconds = complete && t.Lag == 0, max(seconds, t.LagSeconds)
+		last := "unknown"
+		if !t.LastWrite.IsZero() {
+			last = human.Ago(t.LastWrite.UnixMilli())
+		}
+		w.Row(t.Topic, t.State, human.NumberOrDash(t.Lag), last)
+	}
+	if err := w.Flush(); err != nil {
+		return err
+	}
+	err := printGroups(s, f)
+	printLines(s, "a planned failover would wait: ", f.Waiting)
+	fmt.Fprintln(s.Out, "dry run: nothing was changed")
+	return err
+}
+
+// printGroups prints all of a result that is not about single topics.
+func printGroups(s *cli.Session, f *node.MirrorFailover) (err error) {
+	if len(f.Groups) > 0 {
+		w := s.Subtable("GROUP", "TYPE", "AT-SOURCE", "BACKLOG")
+		for _, g := range f.Groups {
+			w.Row(g.Group, choose(g.Share, "share", "consumer"), choose(g.Active, "active", "stopped"), g.Backlog)
+		}
+		err = w.Flush()
+	}
+	for _, o := range f.Offsets {
+		cli.Printf(s.Out, "group %s, %s:%d: offset %s at the source and %d here; it continues at %s\n", o.Group, o.Topic, o.Partition,
+			human.NumberOrDash(o.Source), o.Here, choose(o.Kept, "its own", "the source's"))
+	}
+	printLines(s, "incomplete: ", f.Missing)
+	printLines(s, "note: ", f.Notes)
+	return err
+}
+
+func choose(condition bool, yes, no string) string {
+	if condition {
+		return yes
+	}
+	return no
+}
+
+func printTopics(s *cli.Session, f *node.MirrorFailover, planned bool) {
+	var names []string
+	for _, t := range f.Topics {
+		names = append(names, t.Topic)
+	}
+	cli.Printf(s.Out, "failed over %s\n  %s\n", human.Count(len(names), "topic"), strings.Join(names, ", "))
+	seconds := 0.0
+	for _, t := range f.Topics {
+		seconds = max(seconds, t.LagSeconds)
 		for _, p := range t.Partitions {
 			switch {
 			case p.SourceEnd > p.End:
 				cli.Printf(s.Out, "  %s:%d lacks offsets %d to %d\n", t.Topic, p.Partition, p.End, p.SourceEnd-1)
 			case p.Leader < 0 || f.Confirmed && p.Paused:
-				complete = false
 				cli.Printf(s.Out, "  %s:%d may lack records: %s\n", t.Topic, p.Partition, p.Reason)
 			}
 			if p.LastStable < p.End {
@@ -69,9 +141,14 @@ func printFailover(s *cli.Session, f *node.MirrorFailover) {
 			}
 		}
 	}
-	if complete {
-		fmt.Fprintln(s.Out, "nothing is missing")
-	} else if !f.Confirmed {
+	switch {
+	case f.Complete() && f.Fenced:
+		fmt.Fprintln(s.Out, "nothing is missing\nthe source is fenced: it refuses writes to these topics")
+	case f.Complete():
+		cli.Printf(s.Out, "nothing is missing so far, but the failover could not prove that the source's producers have stopped%s\n",
+			choose(planned, ": they were only silent", ""))
+		fmt.Fprintln(s.Out, "`millrace mirror status` shows late writes until the mirror is deleted")
+	case !f.Confirmed:
 		cli.Printf(s.Out, "the source could not confirm its ends: what it took in the last %s may be missing; --json has the ends here\n", human.Seconds(max(seconds, 2)))
 	}
 	if f.GroupsAt.IsZero() {
@@ -97,7 +174,8 @@ func lostCommand(s *cli.Session) *cobra.Command {
 		Use:   "lost [NAME]",
 		Short: "List the records that a failback has truncated",
 		Long: "List the records that a failback or `mirror resume` has removed because the source lacks them. They are kept in read-only " +
-			"topics, with their partitions and offsets: read them with `millrace consume`, and delete the topics when you are done.",
+			"topics, with their partitions and offsets: read them with `millrace consume`, put them back with " +
+			"`millrace mirror restore`, and delete the topics when you are done.",
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"io/fs"
 	"math"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
+	"millrace/internal/adminapi"
 	"millrace/internal/clientconfig"
 	"millrace/internal/human"
 	"millrace/node"
@@ -28,7 +30,8 @@ func Command(s *cli.Session) *cobra.Command {
 	}
 	cli.Family(c)
 	s.AddClientCommands(c, checkCommand(s), createCommand(s), statusCommand(s), verifyCommand(s), failoverCommand(s),
-		lostCommand(s), resumeCommand(s), alterCommand(s), deleteCommand(s))
+		ownersCommand(s), unfenceCommand(s), fetchLateCommand(s), lostCommand(s), restoreCommand(s), copyBackCommand(s),
+		resumeCommand(s), alterCommand(s), deleteCommand(s))
 	return c
 }
 
@@ -37,7 +40,8 @@ const patternHelp = "A PATTERN is a list of names in which * stands for any text
 // linkFlags are the settings of a mirror.
 type linkFlags struct {
 	node.MirrorLink
-	rate string
+	rate    string
+	options optionFlags
 }
 
 func (f *linkFlags) addSource(c *cobra.Command) {
@@ -45,16 +49,18 @@ func (f *linkFlags) addSource(c *cobra.Command) {
 	c.Flags().StringVar(&f.Source.ConfigFile, "source-config", "", "client properties `FILE` with its TLS and SASL settings")
 	c.Flags().StringVar(&f.Topics, "topics", "", "copy only the topics that match `PATTERN`, and _schemas")
 	c.Flags().StringVar(&f.Exclude, "exclude", "", "leave out the topics that match `PATTERN`")
+	c.Flags().BoolVar(&f.SkipACLs, "skip-acls", false, "do not copy ACLs")
+	f.options.add(c)
 }
 
 func (f *linkFlags) add(c *cobra.Command) {
 	f.addSource(c)
 	c.Flags().StringVar(&f.rate, "rate", "", "limit of the whole mirror in `BYTES` per second, such as 50MB; 0 for none")
-	c.Flags().BoolVar(&f.SkipACLs, "skip-acls", false, "do not copy ACLs")
 }
 
 // apply changes a mirror by the flags that were given.
-func (f *linkFlags) apply(c *cobra.Command, l *node.MirrorLink) (err error) {
+func (f *linkFlags) apply(c *cobra.Command, q *adminapi.MirrorDefineRequest) (err error) {
+	l := &q.Link
 	c.Flags().Visit(func(given *pflag.Flag) {
 		switch given.Name {
 		case "source":
@@ -77,6 +83,7 @@ func (f *linkFlags) apply(c *cobra.Command, l *node.MirrorLink) (err error) {
 			l.Rate = int64(min(math.Ceil(rate), 1e18))
 		}
 	})
+	err = cmp.Or(err, f.options.apply(c, q))
 	if len(l.Source.Brokers) == 0 {
 		err = errors.New("specify the source's brokers with --source")
 	}
@@ -97,6 +104,10 @@ func change(ctx context.Context, s *cli.Session, k admin.Client, q node.MirrorQu
 	if err != nil {
 		return err
 	}
+	return printChange(s, q, r, done)
+}
+
+func printChange(s *cli.Session, q node.MirrorQuery, r *node.MirrorReport, done string) error {
 	return s.Print(map[string]any{"mirror": q.Link.Name, "topics": r.Topics}, func() error {
 		line := done + " mirror " + q.Link.Name
 		if q.Operation != node.MirrorDelete {
@@ -109,7 +120,7 @@ func change(ctx context.Context, s *cli.Session, k admin.Client, q node.MirrorQu
 
 func createCommand(s *cli.Session) *cobra.Command {
 	var flags linkFlags
-	q := node.MirrorQuery{Operation: node.MirrorCreate}
+	var q adminapi.MirrorDefineRequest
 	c := &cobra.Command{
 		Use:   "create NAME --source HOST:PORT",
 		Short: "Start copying another cluster",
@@ -121,15 +132,66 @@ func createCommand(s *cli.Session) *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			q.Link.Name = args[0]
-			if err := flags.apply(c, &q.Link); err != nil {
+			if err := flags.apply(c, &q); err != nil {
 				return err
 			}
-			return s.DoLong(c, func(ctx context.Context, k admin.Client) error { return change(ctx, s, k, q, "created") })
+			if q.Force && !q.Failback {
+				return cli.Usage(c, errors.New("--force is only for --failback"))
+			}
+			return create(c, s, q)
 		},
 	}
 	flags.add(c)
 	c.Flags().BoolVar(&q.Failback, "failback", false, "make existing topics mirrors of the source's")
+	c.Flags().BoolVar(&q.Force, "force", false, "fail back although this cluster has the newer history")
+	c.Flags().BoolVar(&q.DryRun, "dry-run", false, "only show what a failback would remove")
+	s.AskBefore(c, func(c *cobra.Command, args []string) string {
+		if !q.Failback || q.DryRun {
+			return ""
+		}
+		preview := q
+		preview.Link.Name, preview.DryRun = args[0], true
+		if flags.apply(c, &preview) == nil {
+			_ = create(c, s, preview) // the real run reports the same error
+		}
+		return "Make the topics here read-only, and remove what the source lacks"
+	})
 	return c
+}
+
+func create(c *cobra.Command, s *cli.Session, q adminapi.MirrorDefineRequest) error {
+	return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
+		r, err := admin.MirrorJob(ctx, k, adminapi.CallMirrorCreate, &q, &q.Job)
+		if err != nil {
+			return err
+		}
+		result := map[string]any{"mirror": q.Link.Name, "topics": r.Topics}
+		if q.Failback {
+			result["cuts"], result["notes"] = append([]adminapi.MirrorCut{}, r.Cuts...), append([]string{}, r.Notes...)
+		}
+		return s.Print(result, func() error {
+			verb := "created"
+			if q.DryRun {
+				verb = "would create"
+			}
+			cli.Printf(s.Out, "%s mirror %s for %s\n", verb, q.Link.Name, human.Count(r.Topics, "topic"))
+			for _, cut := range r.Cuts {
+				if cut.End < 0 {
+					cli.Printf(s.Out, "  %s:%d: it is unknown what the source lacks\n", cut.Topic, cut.Partition)
+				} else {
+					cli.Printf(s.Out, "  %s:%d: offsets %d to %d move to a _lost topic\n", cut.Topic, cut.Partition, cut.Start, cut.End-1)
+				}
+			}
+			printLines(s, "  ", r.Notes)
+			return nil
+		})
+	})
+}
+
+func printLines(s *cli.Session, prefix string, lines []string) {
+	for _, line := range lines {
+		cli.Printf(s.Out, "%s%s\n", prefix, line)
+	}
 }
 
 func alterCommand(s *cli.Session) *cobra.Command {
@@ -146,11 +208,15 @@ func alterCommand(s *cli.Session) *cobra.Command {
 				if err != nil || args[0] == "" {
 					return cmp.Or(err, cli.Usage(c, errors.New("the name is empty")))
 				}
-				q := node.MirrorQuery{Operation: node.MirrorAlter, Link: r.Mirrors[0].Mirror}
-				if err := flags.apply(c, &q.Link); err != nil {
+				q := adminapi.MirrorDefineRequest{Link: r.Mirrors[0].Mirror, Options: r.Mirrors[0].Options}
+				if err := flags.apply(c, &q); err != nil {
 					return err
 				}
-				return change(ctx, s, k, q, "altered")
+				r, err = admin.MirrorJob(ctx, k, adminapi.CallMirrorAlter, &q, &q.Job)
+				if err != nil {
+					return err
+				}
+				return printChange(s, node.MirrorQuery{Link: q.Link}, r, "altered")
 			})
 		},
 	}
@@ -162,7 +228,8 @@ func alterCommand(s *cli.Session) *cobra.Command {
 func operation(s *cli.Session, c *cobra.Command, q *node.MirrorQuery, run func(context.Context, admin.Client) error) *cobra.Command {
 	c.Args = cobra.ExactArgs(1)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if q.Link.Name = args[0]; q.Topics == "" && c.Flags().Changed("topics") {
+		q.Link.Name = strings.Join(args, "")
+		if q.Topics == "" && c.Flags().Changed("topics") {
 			return cli.Usage(c, errors.New("--topics is empty: leave it out to select all topics"))
 		}
 		return s.DoLong(c, run)
@@ -179,7 +246,8 @@ func resumeCommand(s *cli.Session) *cobra.Command {
 		Use:   "resume NAME",
 		Short: "Continue after the source has lost records",
 		Long: "Continue the topics that are paused because their source was truncated or restored from a backup. Records that it " +
-			"lacks are removed here, and kept for `millrace mirror lost`. Other pauses end by themselves.",
+			"lacks are removed here, and kept for `millrace mirror lost`. A partition that has missed tombstones or " +
+			"transaction markers is copied again.",
 	}, &q, func(ctx context.Context, k admin.Client) error { return change(ctx, s, k, q, "resumed") })
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
+	"millrace/internal/adminapi"
 	"millrace/internal/human"
 	"millrace/node"
 )
@@ -47,7 +48,9 @@ func statusCommand(s *cli.Session) *cobra.Command {
 
 func behind(m node.MirrorStatus) bool {
 	return !m.Mirror.Ended && m.GroupsAt.IsZero() ||
-		slices.ContainsFunc(m.Topics, func(t node.MirrorTopic) bool { return t.State == node.MirrorCopying || t.State == node.MirrorPaused })
+		slices.ContainsFunc(m.Topics, func(t node.MirrorTopic) bool {
+			return t.State == node.MirrorCopying || t.State == node.MirrorPaused && !t.SourceDeleted
+		})
 }
 
 func printMirrors(s *cli.Session, mirrors []node.MirrorStatus) error {
@@ -63,9 +66,7 @@ func printMirrors(s *cli.Session, mirrors []node.MirrorStatus) error {
 			cli.Printf(s.Out, ", offsets of %s copied %s ago", human.Count(m.Groups, "group"), human.Seconds(max(time.Since(m.GroupsAt).Seconds(), 0)))
 		}
 		fmt.Fprintln(s.Out)
-		for _, p := range m.Problems {
-			cli.Printf(s.Out, "  %s\n", p)
-		}
+		printLines(s, "  ", slices.Concat(m.Problems, m.Notes))
 		printInUse(s, m.GroupsInUse)
 		w := s.Subtable("TOPIC", "STATE", "LAG", "BEHIND", "COPIED", "TIME-LEFT", "REASON")
 		for _, t := range m.Topics {
@@ -81,6 +82,32 @@ func printMirrors(s *cli.Session, mirrors []node.MirrorStatus) error {
 
 func printInUse(s *cli.Session, groups []string) {
 	if len(groups) > 0 {
-		cli.Printf(s.Out, "  these groups have members here, and keep their own offsets: %s\n", strings.Join(groups, ", "))
+		cli.Printf(s.Out, "  these groups have moved here, and keep their own offsets: %s\n", strings.Join(groups, ", "))
+	}
+}
+
+func ownersCommand(s *cli.Session) *cobra.Command {
+	list := cli.List[adminapi.MirrorOwner]{
+		Key:     "owners",
+		Empty:   "nothing was copied yet",
+		Columns: []string{"KIND", "OWNER", "SINCE", "NAME"},
+		Row: func(o *adminapi.MirrorOwner) []any {
+			return []any{o.Kind, choose(o.Here, "here", "source"), choose(o.Since.IsZero(), "-", human.Timestamp(o.Since.UnixMilli())), o.Name}
+		},
+	}
+	return &cobra.Command{
+		Use:   "owners NAME",
+		Short: "Show which cluster owns topics, offsets and ACLs",
+		Args:  cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
+				q := &adminapi.MirrorRequest{Name: args[0]}
+				r, err := admin.MirrorJob(ctx, k, adminapi.CallMirrorOwners, q, &q.Job)
+				if err != nil {
+					return err
+				}
+				return list.Print(s, r.Owners)
+			})
+		},
 	}
 }

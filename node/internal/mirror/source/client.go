@@ -32,12 +32,16 @@ func versions(key int16) (low, high int16) {
 		return 10, 13
 	case wire.KeyListOffsets:
 		return 4, 7
-	case wire.KeyOffsetForLeaderEpoch, wire.KeyDescribeConfigs, wire.KeyDescribeLogDirs:
+	case wire.KeyOffsetForLeaderEpoch, wire.KeyDescribeConfigs:
 		return 2, 4
 	case wire.KeyOffsetFetch:
 		return 5, 8
-	case wire.KeyDescribeAcls:
+	case wire.KeyDescribeAcls, wire.KeyCreateAcls, wire.KeyDeleteAcls:
 		return 1, 3
+	case wire.KeyDescribeLogDirs:
+		return 1, 4
+	case wire.KeyDescribeShareGroupOffsets:
+		return 0, 1
 	}
 	return 0, 4 // ListGroups and DescribeGroups
 }
@@ -53,7 +57,7 @@ func (e Error) Error() string {
 	switch {
 	case e.Denied():
 		return "the source denies access: the mirror's user needs " + e.Needs
-	case e.Code == wire.ErrUnknownTopicOrPartition || e.Code == wire.ErrUnknownTopicId:
+	case IsAbsent(e):
 		return "it does not exist at the source"
 	}
 	return fmt.Sprintf("the source responds with %v", e.Code)
@@ -62,6 +66,18 @@ func (e Error) Error() string {
 // Denied reports whether an ACL is the cause.
 func (e Error) Denied() bool {
 	return e.Code == wire.ErrTopicAuthorizationFailed || e.Code == wire.ErrGroupAuthorizationFailed || e.Code == wire.ErrClusterAuthorizationFailed
+}
+
+// IsAbsent reports whether an error says that the source has no such topic.
+func IsAbsent(err error) bool {
+	e, ok := errors.AsType[Error](err)
+	return ok && (e.Code == wire.ErrUnknownTopicOrPartition || e.Code == wire.ErrUnknownTopicId)
+}
+
+// IsDenied reports whether an ACL of the source is the cause of an error.
+func IsDenied(err error) bool {
+	e, ok := errors.AsType[Error](err)
+	return ok && e.Denied()
 }
 
 // Check returns the Error of a code, or nil.

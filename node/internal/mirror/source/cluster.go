@@ -176,6 +176,9 @@ func (c *Client) ACLs() (all []access.Entry, ok bool, err error) {
 
 // SendAdmin is the adminapi.Transport to a broker of the source.
 func (c *Client) SendAdmin(payload []byte) ([]byte, error) {
+	if _, _, err := c.connect(c.known[0]); err == nil && !c.speaks(c.known[0], wire.KeyDescribeLogDirs, 2) {
+		return nil, nil // older versions have no tagged fields
+	}
 	q := &wire.DescribeLogDirsRequest{Topics: []wire.DescribeLogDirsRequestDescribableLogDirTopic{}, MillraceExplain: payload}
 	a, frame, err := c.send(c.known[0], q, math.MaxInt16)
 	if errors.Is(err, errors.ErrUnsupported) {
@@ -185,4 +188,43 @@ func (c *Client) SendAdmin(payload []byte) ([]byte, error) {
 	}
 	defer frame.Release()
 	return slices.Clone(a.(*wire.DescribeLogDirsResponse).MillraceExplained), nil
+}
+
+// Deleted reports whether every broker says that a topic does not exist. A single one may have stale metadata.
+func (c *Client) Deleted(at *Cluster, name string) bool {
+	q := &wire.MetadataRequest{Topics: []wire.MetadataRequestTopic{{Name: &name}}}
+	return IsAbsent(at.Topic(name).Err) && !slices.ContainsFunc(at.Brokers, func(broker string) bool {
+		a, err := ask[*wire.MetadataResponse](c, broker, q)
+		return err != nil || !IsAbsent(clusterOf(a).Topic(name).Err)
+	})
+}
+
+// HiddenTopics returns the topics that the brokers store, but that ACLs leave out of the metadata. If the source does not
+// describe its log directories, known is false.
+func (c *Client) HiddenTopics(at *Cluster) (names []string, known bool, err error) {
+	for _, broker := range at.Brokers {
+		a, err := ask[*wire.DescribeLogDirsResponse](c, broker, &wire.DescribeLogDirsRequest{})
+		if errors.Is(err, errors.ErrUnsupported) || err == nil && len(a.Results) == 0 {
+			return nil, false, nil
+		} else if err != nil {
+			return nil, false, err
+		}
+		for _, dir := range a.Results {
+			for _, t := range dir.Topics {
+				if at.Topic(t.Name).Err != nil {
+					names = append(names, t.Name)
+				}
+			}
+		}
+	}
+	if len(names) == 0 {
+		return nil, true, nil
+	}
+	slices.Sort(names)
+	names = slices.Compact(names)
+	named, err := c.Metadata(names)
+	if err != nil {
+		return nil, false, err
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return !IsDenied(named.Topic(name).Err) }), true, nil
 }

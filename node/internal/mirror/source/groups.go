@@ -12,7 +12,9 @@ import (
 type Group struct {
 	ID string
 	// Active means that it has members.
-	Active  bool
+	Active bool
+	// Share groups have their start offsets in Offsets.
+	Share   bool
 	Offsets []Offset
 }
 
@@ -26,17 +28,30 @@ type Offset struct {
 	Unstable bool
 }
 
-const describeGroups = "DESCRIBE on the groups"
+const describeGroups = "DESCRIBE on the groups that --exclude-groups does not leave out"
 
-// Groups returns the groups that a broker coordinates, except share groups. With stable, offsets that a transaction is changing
+// Groups returns the selected groups that a broker coordinates. With stable, offsets that a transaction is changing
 // are marked. After an error it returns those that it could read.
-func (c *Client) Groups(broker string, stable bool) (all []Group, failure error) {
+func (c *Client) Groups(broker string, selects func(string) bool, stable bool) (all []Group, failure error) {
 	listed, err := ask[*wire.ListGroupsResponse](c, broker, wire.NewListGroupsRequest())
 	if err != nil {
 		return nil, err
 	}
 	failure = Check(listed.ErrorCode, describeGroups)
-	groups := slices.DeleteFunc(listed.Groups, func(g wire.ListGroupsResponseListedGroup) bool { return g.ProtocolType == "share" })
+	var groups []wire.ListGroupsResponseListedGroup
+	for _, g := range listed.Groups {
+		switch {
+		case !selects(g.GroupId):
+		case g.ProtocolType == "share":
+			offsets, err := c.startOffsets(broker, g.GroupId)
+			if err != nil {
+				failure = cmp.Or(failure, fmt.Errorf("share group %q: %w", g.GroupId, err))
+			}
+			all = append(all, Group{ID: g.GroupId, Active: hasMembers(g.GroupState), Share: true, Offsets: offsets})
+		default:
+			groups = append(groups, g)
+		}
+	}
 	perRequest := 1
 	if c.speaks(broker, wire.KeyOffsetFetch, 8) {
 		perRequest = 200
@@ -86,7 +101,7 @@ func singleGroup(id string, a *wire.OffsetFetchResponse) wire.OffsetFetchRespons
 }
 
 func groupOf(g wire.OffsetFetchResponseGroup, state string) (Group, error) {
-	group, code := Group{ID: g.GroupId, Active: state != "Empty" && state != "Dead"}, g.ErrorCode
+	group, code := Group{ID: g.GroupId, Active: hasMembers(state)}, g.ErrorCode
 	for _, t := range g.Topics {
 		for _, p := range t.Partitions {
 			if unstable := p.ErrorCode == wire.ErrUnstableOffsetCommit; unstable || p.CommittedOffset >= 0 {
@@ -100,4 +115,42 @@ func groupOf(g wire.OffsetFetchResponseGroup, state string) (Group, error) {
 		return group, nil
 	}
 	return group, fmt.Errorf("group %q: %w", g.GroupId, Check(code, describeGroups))
+}
+
+func hasMembers(state string) bool { return state != "Empty" && state != "Dead" }
+
+func (c *Client) startOffsets(broker, id string) (all []Offset, err error) {
+	q := &wire.DescribeShareGroupOffsetsRequest{Groups: []wire.DescribeShareGroupOffsetsRequestGroup{{GroupId: id}}}
+	a, err := ask[*wire.DescribeShareGroupOffsetsResponse](c, broker, q)
+	if err != nil || len(a.Groups) == 0 {
+		return nil, cmp.Or(err, errOmitted)
+	}
+	code := a.Groups[0].ErrorCode
+	for _, t := range a.Groups[0].Topics {
+		for _, p := range t.Partitions {
+			code = cmp.Or(code, p.ErrorCode)
+			if p.ErrorCode == wire.ErrNone && p.StartOffset >= 0 {
+				all = append(all, Offset{Topic: t.TopicName, Partition: p.PartitionIndex, Offset: p.StartOffset})
+			}
+		}
+	}
+	return all, Check(code, describeGroups)
+}
+
+// OffsetsOf asks a group's coordinator for its offsets. Unlike a listing, that tells a deleted group from a hidden one.
+func (c *Client) OffsetsOf(at *Cluster, id string) (_ []Offset, failure error) {
+	q := &wire.OffsetFetchRequest{GroupId: id, Groups: []wire.OffsetFetchRequestGroup{{GroupId: id, MemberEpoch: -1}}}
+	for _, broker := range at.Brokers {
+		a, err := ask[*wire.OffsetFetchResponse](c, broker, q)
+		if err != nil {
+			failure = err
+			continue
+		}
+		g, err := groupOf(append(a.Groups, singleGroup(id, a))[0], "")
+		if err == nil {
+			return g.Offsets, nil
+		}
+		failure = err
+	}
+	return nil, failure
 }

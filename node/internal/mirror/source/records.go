@@ -18,6 +18,8 @@ import (
 const (
 	Latest   = -1
 	Earliest = -2
+	// Stable is not sent: it asks for Latest as a read_committed consumer.
+	Stable = math.MinInt64
 )
 
 // ErrNoLeader is the error of a partition without a leader.
@@ -29,14 +31,18 @@ type partitionKey struct {
 	index int32
 }
 
-// Offsets returns the log starts or the high watermarks of partitions.
+// Offsets returns the log starts, the high watermarks or the last stable offsets of partitions.
 func (c *Client) Offsets(timestamp int64, partitions ...Partition) ([]int64, error) {
 	requests, found := map[string]*wire.ListOffsetsRequest{}, map[partitionKey]int64{}
+	isolation := int8(0)
+	if timestamp == Stable {
+		timestamp, isolation = Latest, 1
+	}
 	for _, p := range partitions {
 		if p.Leader == "" {
 			return nil, fmt.Errorf("%s-%d: %w", p.Topic, p.Index, ErrNoLeader)
 		}
-		q := cmp.Or(requests[p.Leader], &wire.ListOffsetsRequest{ReplicaId: -1})
+		q := cmp.Or(requests[p.Leader], &wire.ListOffsetsRequest{ReplicaId: -1, IsolationLevel: isolation})
 		if requests[p.Leader] = q; len(q.Topics) == 0 || q.Topics[len(q.Topics)-1].Name != p.Topic {
 			q.Topics = append(q.Topics, wire.ListOffsetsRequestTopic{Name: p.Topic})
 		}
@@ -112,50 +118,13 @@ func (c *Client) ChecksFetches(p Partition) (bool, error) {
 	return p.TopicID != [16]byte{} && c.speaks(p.Leader, wire.KeyFetch, 13), nil
 }
 
-// Fetch reads partitions that have one leader, up to their high watermarks.
-func (c *Client) Fetch(l Limits, positions ...Position) (*Fetched, error) {
-	q, version, places := wire.NewFetchRequest(), int16(math.MaxInt16), make(map[partitionKey]int, 2*len(positions))
-	q.ReplicaId, q.SessionEpoch, q.MinBytes, q.MaxBytes, q.MaxWaitMs = -1, -1, 1, int32(l.Bytes), int32(l.Wait.Milliseconds())
-	for i, p := range positions {
-		if p.TopicID == [16]byte{} {
-			version = 12
-		}
-		if i == 0 || positions[i-1].Topic != p.Topic {
-			q.Topics = append(q.Topics, wire.FetchRequestTopic{Topic: p.Topic, TopicId: p.TopicID})
-		}
-		t, one := &q.Topics[len(q.Topics)-1], wire.NewFetchRequestPartition()
-		one.Partition, one.CurrentLeaderEpoch, one.FetchOffset, one.LastFetchedEpoch = p.Index, p.Epoch, p.Offset, p.LastEpoch
-		one.PartitionMaxBytes = int32(l.PartitionBytes)
-		t.Partitions = append(t.Partitions, one)
-		places[partitionKey{topic: p.Topic, index: p.Index}], places[partitionKey{id: p.TopicID, index: p.Index}] = i, i
-	}
-	response, frame, err := c.send(positions[0].Leader, q, version)
-	if err != nil {
-		return nil, err
-	}
-	a := response.(*wire.FetchResponse)
-	if err := Check(a.ErrorCode, "READ on the topic"); err != nil {
-		frame.Release()
-		return nil, err
-	}
-	f := &Fetched{make([]*wire.FetchResponsePartitionData, len(positions)), time.Duration(max(a.ThrottleTimeMs, 0)) * time.Millisecond, frame}
-	for _, t := range a.Responses {
-		for i := range t.Partitions {
-			if at, ok := places[partitionKey{t.Topic, t.TopicId, t.Partitions[i].PartitionIndex}]; ok {
-				f.Partitions[at] = &t.Partitions[i]
-			}
-		}
-	}
-	return f, nil
-}
-
 // readAttempts limits the empty responses below the high watermark, which may also mean that compaction has left nothing there.
 const readAttempts = 10
 
 // Read returns a copy of some verified batches, from the one that holds an offset or the next one on. It is empty if there are none.
 func (c *Client) Read(p Partition, offset int64, bytes int) ([]byte, error) {
 	for attempt := 1; ; attempt++ {
-		f, err := c.Fetch(Limits{bytes, bytes, 2 * time.Second}, Position{p, offset, -1})
+		f, err := c.Fetch(nil, Limits{bytes, bytes, 2 * time.Second}, Position{p, offset, -1})
 		if err != nil {
 			return nil, err
 		}
@@ -169,18 +138,20 @@ func (c *Client) Read(p Partition, offset int64, bytes int) ([]byte, error) {
 		if f.Frame.Release(); f.Throttle == 0 && !loading || !c.group.Sleep(f.Throttle) || len(batches) > 0 {
 			return batches, err
 		}
+		bytes = bytes/4 + 1 // see Session.adapt
 	}
 }
 
 // Whole returns the whole batches of a response that end at an offset or later, after checking their CRCs and their order. Those
-// before an invalid one are returned without an error.
+// before an invalid one are returned without an error. Messages from before Kafka 0.11 are converted.
 func Whole(d *wire.FetchResponsePartitionData, offset int64) ([]byte, error) {
 	b, from, to, next := d.Records.Bytes(), 0, 0, int64(0)
 	err := Check(d.ErrorCode, "READ on the topic")
-	const magicAt = 16
 	for err == nil && len(b)-to > magicAt {
-		if magic := b[to+magicAt]; magic < 2 {
-			err = fmt.Errorf("offset %d has message format v%d, from before Kafka 0.11, which cannot be mirrored", offset, magic)
+		if b[to+magicAt] < batch.Magic {
+			if from == to {
+				return convert(b[to:], offset)
+			}
 			break
 		}
 		h, invalid := batch.Parse(b[to:])

@@ -1,0 +1,65 @@
+package adminapi
+
+import (
+	"millrace/node/access"
+	"millrace/node/catalog"
+)
+
+// The calls that a mirror makes to a Millrace source.
+const (
+	CallMirrorHistory  Call[MirrorHistoryRequest, MirrorHistory] = "mirror.history"
+	CallMirrorFence    Call[MirrorFenceRequest, struct{}]        = "mirror.fence"
+	CallMirrorSettings Call[struct{}, MirrorSettings]            = "mirror.settings"
+)
+
+// MirrorHistoryRequest asks who owns some topics.
+type MirrorHistoryRequest struct {
+	Topics []string `json:"topics"`
+	// TakenFrom is a cluster's ID. It asks for what failovers have taken over from that cluster.
+	TakenFrom string `json:"takenFrom,omitempty"`
+}
+
+// MirrorHistory is a cluster's record of failovers.
+type MirrorHistory struct {
+	// Topics lacks those that were never mirrored or fenced.
+	Topics map[string]MirrorTopicHistory `json:"topics"`
+	// ACLs and Settings were taken over, and may have been changed or removed since. Deleted are the IDs that topics which
+	// were taken over and then deleted have in the other cluster.
+	ACLs     []access.Entry `json:"acls,omitempty"`
+	Settings []string       `json:"settings,omitempty"`
+	Deleted  []catalog.ID   `json:"deleted,omitempty"`
+	// Copies are the ACLs that the other cluster still owns.
+	Copies []access.Entry `json:"copies,omitempty"`
+}
+
+// MirrorTopicHistory is the record of one topic. Owner is zero after a failover below feature level 7.
+type MirrorTopicHistory struct {
+	Owner     catalog.Ownership `json:"owner"`
+	Mirroring bool              `json:"mirroring,omitempty"`
+	Cutover   MirrorCutover     `json:"cutover,omitzero"`
+}
+
+// MirrorCutover says where a topic has failed over.
+type MirrorCutover struct {
+	// Source is the topic's ID at the source.
+	Source catalog.ID `json:"source"`
+	// Ends are the partitions' ends, Stable their last stable offsets, and Fetched how far the source's records are in this
+	// cluster by now. All are -1 for a partition that had no leader.
+	Ends    []int64 `json:"ends"`
+	Stable  []int64 `json:"stable"`
+	Fetched []int64 `json:"fetched"`
+}
+
+// MirrorFenceRequest makes topics refuse producers, in favour of another cluster. It succeeds once all their partitions do.
+type MirrorFenceRequest struct {
+	Topics  []string `json:"topics"`
+	Cluster string   `json:"cluster"`
+	// Lift removes that cluster's fences, except those of a later Attempt.
+	Lift    bool   `json:"lift,omitempty"`
+	Attempt uint64 `json:"attempt"`
+}
+
+// MirrorSettings are the users, quotas and group configs of a cluster.
+type MirrorSettings struct {
+	Records []catalog.Record `json:"records"`
+}

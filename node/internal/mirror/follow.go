@@ -1,0 +1,163 @@
+package mirror
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"millrace/net/wire"
+	"millrace/node/group"
+	"millrace/node/group/sharegroup"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/partition"
+)
+
+// followRequest is the request of callFollow, for one partition of the offsets topic.
+type followRequest struct {
+	Index int32
+	// Version must still be that of the mirror. A planned failover changes it, so that no older reading replaces its own.
+	Mirror  string
+	Version uint64
+	Groups  []sourceOffsets
+	DryRun  bool
+	// Survey asks only for the names of the groups.
+	Survey bool
+}
+
+type sourceOffsets struct {
+	Group   string
+	Share   bool
+	Offsets []group.SourceOffset
+}
+
+type followResponse struct {
+	core.Outcome
+	// Offsets are those in mirrored topics.
+	Offsets []ownedOffset
+	// Reset are the share groups that have got their start offsets, and InUse those that have members.
+	Reset, InUse []string
+	// MirroredGroups have offsets in mirrored topics, and LocalGroups in those that are owned here.
+	MirroredGroups, LocalGroups []string
+}
+
+type ownedOffset struct {
+	Group string
+	group.OwnedOffset
+}
+
+// parallelCalls keeps a round and a failover together below the limit of concurrent calls to one broker.
+const parallelCalls = 3
+
+// askCoordinators sends each coordinator its part of a request, and joins the responses, also after an error.
+func (s *syncer) askCoordinators(q followRequest) (all followResponse, _ error) {
+	t, err := s.offsetsTopic(len(q.Groups) > 0 && !q.DryRun)
+	if t == nil {
+		return all, err
+	}
+	parts, responses := make([][]sourceOffsets, len(t.Partitions)), make([]followResponse, len(t.Partitions))
+	for _, g := range q.Groups {
+		i := group.PartitionOf(g.Group, int32(len(parts)))
+		parts[i] = append(parts[i], g)
+	}
+	err = s.tasks.Tasks().Each("mirror.offsets", len(parts), parallelCalls, func(i int) error {
+		part := followRequest{int32(i), s.link.Name, s.link.version, parts[i], q.DryRun, q.Survey}
+		r, err := s.follow.ToLeader(partition.ID{Topic: t.ID, Index: part.Index}, &part)
+		r.Outcome = core.OutcomeOf(cmp.Or(err, r.Err())) // the other coordinators still get theirs
+		responses[i] = r
+		return nil
+	})
+	for _, r := range responses {
+		all.Offsets, err = append(all.Offsets, r.Offsets...), cmp.Or(err, r.Err())
+		all.Reset, all.InUse = append(all.Reset, r.Reset...), append(all.InUse, r.InUse...)
+		all.MirroredGroups, all.LocalGroups = append(all.MirroredGroups, r.MirroredGroups...), append(all.LocalGroups, r.LocalGroups...)
+	}
+	slices.Sort(all.MirroredGroups)
+	slices.Sort(all.LocalGroups)
+	return all, err
+}
+
+func (s *Service) serveFollow(q *followRequest) (r followResponse) {
+	turn := s.following[uint(q.Index)%uint(len(s.following))]
+	turn.Acquire()
+	defer turn.Release()
+	c, err := s.atCoordinator(q.Index)
+	if err == nil {
+		err = c.follow(q, &r)
+	}
+	r.Outcome = core.OutcomeOf(err)
+	return r
+}
+
+func (c *coordinatorCall) follow(q *followRequest, r *followResponse) error {
+	l := new(Link) // it stays empty for `mirror check`
+	if c.image.Document(linkPrefix+q.Mirror, l) != q.Version {
+		return errors.New("the mirror was changed concurrently")
+	}
+	observe := &group.ObserveRequest{Most: math.MaxInt32}
+	seen := awaitGroup[*group.ObserveResponse](c, observe, c.ask(observe))
+	for _, o := range seen.Offsets {
+		if t, ok := c.image.Topic(o.Topic); ok && l.copies(c.image, t.ID) {
+			r.MirroredGroups = append(r.MirroredGroups, o.Group)
+		} else if ok && l.isLocal(c.image, t) {
+			r.LocalGroups = append(r.LocalGroups, o.Group)
+		}
+	}
+	r.MirroredGroups, r.LocalGroups = slices.Compact(r.MirroredGroups), slices.Compact(r.LocalGroups)
+	failure := seen.Error.Err()
+	if failure != nil || q.Survey {
+		return failure
+	}
+	offsets := map[string][]group.SourceOffset{}
+	for _, id := range r.MirroredGroups {
+		offsets[id] = nil
+	}
+	for _, g := range q.Groups {
+		if !g.Share {
+			offsets[g.Group] = g.Offsets
+		} else if !q.DryRun {
+			failure = cmp.Or(c.resetShareGroup(g, r), failure)
+		}
+	}
+	var requests []*group.MirrorRequest
+	var responses []*host.Future[group.Response]
+	for _, id := range slices.Sorted(maps.Keys(offsets)) {
+		request := &group.MirrorRequest{GroupID: id, Offsets: offsets[id], DryRun: q.DryRun}
+		requests, responses = append(requests, request), append(responses, c.ask(request))
+	}
+	for i, request := range requests {
+		a := awaitGroup[*group.MirrorResponse](c, request, responses[i])
+		if a.Error != wire.ErrNone {
+			failure = fmt.Errorf("group %q: %w", request.GroupID, a.Error)
+		}
+		for _, o := range a.Offsets {
+			if t, ok := c.image.Topic(o.Topic); ok && l.copies(c.image, t.ID) {
+				r.Offsets = append(r.Offsets, ownedOffset{request.GroupID, o})
+			}
+		}
+	}
+	return failure
+}
+
+func (c *coordinatorCall) resetShareGroup(g sourceOffsets, r *followResponse) error {
+	alter := new(sharegroup.AlterOffsets)
+	for _, o := range g.Offsets {
+		if t, ok := c.image.TopicByID(o.TopicID); ok {
+			topic := group.Topic{ID: t.ID, Name: t.Name, Partitions: int32(len(t.Partitions))}
+			alter.Offsets = append(alter.Offsets, sharegroup.Offset{Topic: topic, Partition: o.Partition, Start: min(o.Offset, o.Limit)})
+		}
+	}
+	q := &group.KindRequest{GroupID: g.Group, Body: alter}
+	switch code := awaitGroup[*group.KindResponse](c, q, c.ask(q)).Error; code {
+	case wire.ErrNone:
+		r.Reset = append(r.Reset, g.Group)
+	case wire.ErrNonEmptyGroup:
+		r.InUse = append(r.InUse, g.Group)
+	default:
+		return fmt.Errorf("share group %q: %w", g.Group, code)
+	}
+	return nil
+}

@@ -1,0 +1,83 @@
+package mirror
+
+import (
+	"fmt"
+	"time"
+
+	"millrace/node/host"
+	"millrace/node/shard"
+	"millrace/partition/batch"
+)
+
+// gapGuard decides whether a partition may continue over offsets that the source has compacted away. They may have had a
+// tombstone or a transaction marker, once the source was ahead for longer than delete.retention.ms.
+type gapGuard struct {
+	// current is the last time at which nothing could have been missed, or 0.
+	current host.Instant
+	// compared means that a comparison has passed, and nothing was appended since. It has read the source up to comparedTo.
+	compared   bool
+	comparedTo int64
+	// repeat asks for another comparison at comparedTo, because the source may have compacted again.
+	repeat bool
+	// outdated is the reason for which the partition needs a new copy.
+	outdated error
+}
+
+// admits reports whether a step may be appended without a comparison.
+func (f *fetcher) admits(c *cursor, step *shard.Import, sourceEnd int64) bool {
+	g, v := &c.gaps, c.log.View()
+	empty := max(v.LogStart, step.LogStart) >= step.From
+	if !empty && !g.compared && step.To > step.From {
+		g.repeat = g.repeat || hasGap(step) && f.mayHaveExpired(c)
+		if g.repeat && step.To >= g.comparedTo {
+			return false
+		}
+	}
+	if empty || step.To >= sourceEnd {
+		g.current = f.asked
+	}
+	g.compared = g.compared && step.To == step.From && step.To < sourceEnd
+	return true
+}
+
+func (f *fetcher) mayHaveExpired(c *cursor) bool {
+	if c.position > c.end && c.log.View().LastStable < c.end { // retention may have deleted a marker
+		return true
+	}
+	margin := min(f.config(c).DeleteRetentionMs/2, time.Hour.Milliseconds()) // the source's config may have changed
+	return c.gaps.current == 0 || f.now().Sub(c.gaps.current).Milliseconds() >= margin
+}
+
+func hasGap(step *shard.Import) bool {
+	records := int64(0)
+	_ = batch.Batches(step.Batches, func(h *batch.Header, _ []byte) error { // stepOf has parsed them
+		records += int64(h.Count)
+		return nil
+	})
+	return records < step.To-step.From
+}
+
+// checkState starts a comparison of what the partition has with the source. If something was missed, it pauses the partition,
+// or with replace has it copied again.
+func (f *fetcher) checkState(c *cursor, replace bool) {
+	retention := f.config(c).DeleteRetentionMs
+	f.startTask(c, noteComparing, func() error {
+		client, began := f.runner.client(f.group, f.link.Load().Source), f.now()
+		defer client.Close()
+		x := stateComparison{source: sourceLog{f.runner, client, c.from}, log: c.log, deleteRetention: retention}
+		difference, err := x.run()
+		switch {
+		case err != nil:
+			return err
+		case difference == "":
+			c.gaps = gapGuard{current: began, compared: true, comparedTo: x.sourceEnd}
+			return nil
+		case replace:
+			return f.replace(c.assignment)
+		}
+		f.update(c.log.ID(), func(p *progress) { p.outdated = true })
+		c.gaps.outdated = fmt.Errorf("the source has removed tombstones or markers before they were copied (%s): "+
+			"`millrace mirror resume %s` copies the partition again", difference, f.name)
+		return c.gaps.outdated
+	})
+}

@@ -1,0 +1,189 @@
+package mirror
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"millrace/internal/adminapi"
+	"millrace/node/catalog"
+	"millrace/node/internal/core"
+	"millrace/node/internal/mirror/source"
+	"millrace/partition"
+)
+
+func lateText(mirror string, offsets int64) string {
+	return fmt.Sprintf("the source has %d offsets that were not copied before the failover: stop its producers, "+
+		"and run `millrace mirror fetch-late %s`", offsets, mirror)
+}
+
+// watched is a topic that has failed over, with the partitions of its source and their ends.
+type watched struct {
+	topic      *catalog.Topic
+	cutover    *cutover
+	partitions []source.Partition
+	ends       []int64
+}
+
+// watchedTopics reads the source's ends. A topic that the source has deleted or has taken back gets no partitions, and one
+// about which nothing is known is left out.
+func (s *syncer) watchedTopics() (all []watched, _ error) {
+	at, err := s.client.Metadata(s.link.FailedOver)
+	if err == nil {
+		err = s.readHistory(s.link.FailedOver)
+	}
+	if err != nil {
+		return nil, err
+	}
+	image := s.broker.Store.Catalog()
+	var partitions []source.Partition
+	for t, x := range topicsOf(image, s.link.Name) {
+		if _, own := slices.BinarySearch(s.link.FailedOver, t.Name); !own || x.Active {
+			continue
+		}
+		w, there, history := watched{topic: t, cutover: cutoverOf(image, t.ID)}, at.Topic(t.Name), s.history.Topics[t.Name]
+		switch {
+		case x.Owner.Fenced, history.Mirroring, history.Owner.Failovers > x.Owner.Failovers, source.IsAbsent(there.Err):
+		case w.cutover.version == 0, slices.Contains(w.cutover.Ends, -1), there.Err != nil:
+			continue
+		case recreated(&catalog.Import{Source: w.cutover.Source}, there):
+			s.notef("topic %s was created again at the source, perhaps by a client that is still there", t.Name)
+			continue
+		default:
+			w.partitions = there.Partitions
+		}
+		all, partitions = append(all, w), append(partitions, w.partitions...)
+	}
+	ends, err := s.client.Offsets(source.Latest, partitions...)
+	if err != nil {
+		return nil, err
+	}
+	for i, w := range all {
+		all[i].ends, ends = ends[:len(w.partitions)], ends[len(w.partitions):]
+	}
+	return all, nil
+}
+
+func (w *watched) late() (offsets int64) {
+	for index, end := range w.ends {
+		offsets += max(end-offsetAt(w.cutover.Fetched, int32(index)), 0)
+	}
+	return offsets
+}
+
+// watch looks for records at the source of the topics that have failed over.
+func (s *syncer) watch() {
+	if len(s.link.FailedOver) == 0 || !s.recordsOwners() {
+		return
+	}
+	all, err := s.watchedTopics()
+	late := map[string]int64{}
+	if err != nil {
+		s.notef("the source cannot be watched for late writes: %v", err)
+		maps.Copy(late, s.Late)
+		maps.DeleteFunc(late, func(_ string, offsets int64) bool { return offsets == 0 })
+	}
+	for _, w := range all {
+		name := w.topic.Name
+		late[name] = w.late()
+		if late[name] > 0 && s.Late[name] == 0 {
+			s.broker.Host.Log.Warn("the source has records of a topic that has failed over", "mirror", s.link.Name, "topic", name)
+		}
+	}
+	s.Late = late
+}
+
+// lateProblems reports what the active controller has seen.
+func (s *Service) lateProblems(*catalog.Image) (all []core.Problem) {
+	if !s.tasks.Used() {
+		return nil
+	}
+	for _, r := range s.runners.Load().All {
+		if len(r.link.Load().FailedOver) == 0 {
+			continue
+		}
+		status, _ := s.status.To(s.broker.Store.Controller(), &r.name, time.Second) // a missing controller is a problem of its own
+		late := cmp.Or(status.Synced, &syncStatus{}).Late
+		for _, name := range slices.Sorted(maps.Keys(late)) {
+			if late[name] > 0 {
+				all = append(all, core.Problem{Kind: "mirror-late-writes", Message: "topic " + name + ": " + lateText(r.name, late[name])})
+			}
+		}
+	}
+	return all
+}
+
+// runFetchLate copies the source's late records to lost topics.
+func (s *Service) runFetchLate(image *catalog.Image, q *adminapi.MirrorTopicsRequest, report *Report) error {
+	selects, invalid := adminapi.NameFilter(q.Topics, "")
+	l, err := linkOf(image, q.Name)
+	if err = cmp.Or(invalid, err); err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(l.FailedOver, selects) {
+		return fmt.Errorf("no such topic of mirror %s has failed over", l.Name)
+	}
+	d := s.newSyncer(l)
+	defer d.client.Close()
+	all, err := d.watchedTopics()
+	if err != nil {
+		return err
+	}
+	for _, name := range l.FailedOver {
+		switch i := slices.IndexFunc(all, func(w watched) bool { return w.topic.Name == name }); {
+		case !selects(name):
+		case i < 0:
+			d.notef("topic %s cannot be compared with the source", name)
+		case all[i].late() > 0:
+			if err := d.fetchLate(&all[i], image.ImportOf(all[i].topic.ID).Number); err != nil {
+				return fmt.Errorf("topic %s: %w", name, err)
+			}
+			report.Topics++
+		}
+	}
+	report.Notes = d.Notes
+	return nil
+}
+
+func (s *syncer) fetchLate(w *watched, number uint64) error {
+	r, err := s.runnerOf(s.link)
+	if err != nil {
+		return err
+	}
+	stable, err := s.client.Offsets(source.Stable, w.partitions...)
+	if err != nil {
+		return err
+	}
+	starts, err := s.client.Offsets(source.Earliest, w.partitions...)
+	if err != nil {
+		return err
+	}
+	if !slices.Equal(stable, w.ends) {
+		return errors.New("the source is still written, or has an open transaction: stop its producers")
+	}
+	lost, err := r.lostTopic(w.topic, fmt.Sprint(number), len(w.partitions))
+	if err != nil {
+		return err
+	}
+	for i, p := range w.partitions {
+		from, open := offsetAt(w.cutover.Fetched, p.Index), offsetAt(w.cutover.Stable, p.Index)
+		if from > offsetAt(w.cutover.Ends, p.Index) {
+			open = from
+		}
+		if from >= w.ends[i] {
+			continue
+		}
+		to := partition.ID{Topic: lost, Index: p.Index}
+		if err := r.save(sourceLog{r, s.client, p}.scan, to, max(open, starts[i]), max(from, starts[i]), w.ends[i]); err != nil {
+			return err
+		}
+		if from < starts[i] {
+			s.notef("%s:%d: the source has deleted offsets %d to %d", p.Topic, p.Index, from, starts[i]-1)
+		}
+	}
+	w.cutover.Fetched = w.ends
+	return s.change(w.cutover.command())
+}

@@ -1,0 +1,228 @@
+package mirror
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"millrace/node/catalog"
+	"millrace/node/internal/mirror/source"
+	"millrace/node/tasks"
+	"millrace/partition"
+)
+
+// planned fails over if nothing is missing and the source is fenced or silent. Otherwise it adds to Waiting.
+func (f *failover) planned() (err error) {
+	if !f.passes(f.checkSource) {
+		return nil
+	}
+	names := namesOf(f.living(f.broker.Store.Catalog()))
+	switch err = f.fenceSource(names); {
+	case err != nil && (f.lift == nil || source.IsDenied(err)) && f.request.Fence:
+		return fmt.Errorf("the source cannot be fenced: %w", err)
+	case err != nil:
+		f.waitf("fencing the source: %v", err)
+		err = nil
+	case f.passes(f.awaitSilence) && f.passes(f.renewLink) && f.passes(f.checkSource):
+		if !slices.Equal(names, namesOf(f.living(f.broker.Store.Catalog()))) {
+			f.waitf("the source's topics have changed")
+			break
+		}
+		f.result.GroupsAt, f.result.Confirmed = f.broker.Host.Clock.Wall(), true
+		if err = f.promote(); err == nil {
+			return nil
+		}
+	}
+	if f.lift != nil {
+		if failed := f.liftFence(names); failed != nil {
+			f.waitf("the source may still be fenced (%v): `millrace mirror unfence %s` lifts that", failed, f.link.Name)
+		}
+	}
+	return err
+}
+
+// passes runs a step, and reports whether there is nothing to wait for.
+func (f *failover) passes(step func() error) bool {
+	if err := step(); err != nil {
+		f.waitf("%v", err)
+	}
+	return len(f.result.Waiting) == 0
+}
+
+// checkSource checks that the source is unused, also since an earlier check, and copies all but its records.
+func (f *failover) checkSource() (err error) {
+	if f.at, err = f.definitions(f.pattern); err != nil {
+		return err
+	}
+	f.result.Waiting = slices.Clone(f.Problems)
+	for _, name := range slices.Sorted(maps.Keys(f.Topics)) {
+		if f.pattern.MatchString(name) {
+			f.waitf("topic %s: %s", name, f.Topics[name])
+		}
+	}
+	missing, err := f.uncopied()
+	f.result.Waiting = append(f.result.Waiting, missing...)
+	image, before := f.broker.Store.Catalog(), f.ends
+	if before == nil && err == nil {
+		before, err = f.sample(image)
+	}
+	if err != nil {
+		return err
+	}
+	if !f.tasks.Tasks().Sleep(quietTime) {
+		return tasks.ErrStopped
+	}
+	f.passes(func() error { return f.readGroups(true) })
+	if f.ends, err = f.sample(image); err != nil {
+		return err
+	}
+	here := f.gather(f.link.Name)
+	for _, t := range f.living(image) {
+		if why := f.unfinished(t, here.topic(t), before); why != "" {
+			f.waitf("topic %s: %s", t.Name, why)
+		}
+	}
+	return f.checkGroups(here)
+}
+
+// checkGroups copies the offsets and ACLs of the selected groups once they have stopped at the source.
+func (f *failover) checkGroups(here gathered) error {
+	for _, g := range f.groups {
+		if g.Active || slices.ContainsFunc(g.Offsets, func(o source.Offset) bool { return o.Unstable }) {
+			f.waitf("group %q is still active at the source: stop its consumers", g.ID)
+		}
+	}
+	if len(f.result.Waiting) > 0 && !f.dryRun {
+		return nil
+	}
+	if err := f.copyGroups(here); err != nil {
+		return err
+	}
+	for _, id := range f.contested {
+		f.waitf("%s", contestedText(id))
+	}
+	return f.copyACLs(f.at)
+}
+
+// unfinished returns why a topic is not ready for a planned failover, or "".
+func (f *failover) unfinished(t *catalog.Topic, status TopicStatus, before map[partition.ID]int64) string {
+	for _, p := range status.Partitions {
+		switch id := (partition.ID{Topic: t.ID, Index: p.Partition}); {
+		case !p.Matched:
+			return cmp.Or(p.Reason, "it has not been compared with the source yet")
+		case f.ends[id] != before[id]:
+			return "it is still written at the source: stop its producers"
+		case p.End != f.ends[id]:
+			return "it is catching up"
+		case p.LastStable < p.End:
+			return "a transaction is open at the source"
+		}
+	}
+	return ""
+}
+
+// awaitSilence lets time pass in which a producer that is not fenced would show itself.
+func (f *failover) awaitSilence() error {
+	if f.result.Fenced {
+		f.ends = nil // records from just before the fence are no reason to wait
+		return nil
+	}
+	if f.lift == nil {
+		f.checkSilence(f.writes())
+	}
+	if len(f.result.Waiting) == 0 && !f.tasks.Tasks().Sleep(shortestSilence) {
+		return tasks.ErrStopped
+	}
+	return nil
+}
+
+// writes returns the sorted ages of the last writes, by topic.
+func (f *failover) writes() map[string][]time.Duration {
+	topics, all := f.living(f.broker.Store.Catalog()), map[string][]time.Duration{}
+	logs := f.inspect(topics, f.link.Name)
+	for _, t := range topics {
+		for index := range int32(len(t.Partitions)) {
+			if log := logs[partition.ID{Topic: t.ID, Index: index}]; log != nil {
+				all[t.Name] = append(all[t.Name], log.Writes...)
+			} else if f.recordsOwners() {
+				f.waitf("topic %s: partition %d has no leader here", t.Name, index)
+			}
+		}
+		slices.Sort(all[t.Name])
+	}
+	return all
+}
+
+func (f *failover) checkSilence(writes map[string][]time.Duration) {
+	for _, name := range slices.Sorted(maps.Keys(writes)) {
+		ages := writes[name]
+		if needed := silenceNeeded(ages); len(ages) > 0 && ages[0]+shortestSilence < needed {
+			f.waitf("topic %s: its traffic has pauses, so without a fence it must be silent for %v", name, needed.Round(time.Second))
+		}
+	}
+}
+
+// preview reports what a failover would find, and changes nothing.
+func (f *failover) preview() {
+	f.dryRun = true
+	if f.request.Groups != "" {
+		f.passes(f.checkMovers)
+		return
+	}
+	f.passes(f.checkSource)
+	here, writes, topics := f.gather(f.link.Name), f.writes(), f.selected(f.broker.Store.Catalog())
+	if f.request.NoFence || !f.millrace && !f.request.Fence {
+		f.checkSilence(writes)
+	}
+	for _, t := range topics {
+		status := f.lacking(t, here)
+		if ages := writes[t.Name]; len(ages) > 0 {
+			status.LastWrite = f.broker.Host.Clock.Wall().Add(-ages[0])
+		}
+		f.result.Topics = append(f.result.Topics, status)
+	}
+	f.result.Confirmed, f.result.GroupsAt = len(f.ends) > 0, here.synced.GroupsAt
+	f.describeRest(topics, here)
+}
+
+// moveGroups hands over consumers whose topics stay mirrors. Their offsets are owned here from their first commit on.
+func (f *failover) moveGroups() error {
+	if !f.passes(f.checkMovers) {
+		return nil
+	}
+	if len(f.groups) == 0 {
+		return fmt.Errorf("no group that matches %s has offsets in the topics of mirror %s", f.request.Groups, f.link.Name)
+	}
+	if !f.passes(f.renewLink) || !f.passes(f.checkMovers) {
+		return nil
+	}
+	f.result.GroupsAt, f.result.Confirmed = f.broker.Host.Clock.Wall(), true
+	return f.change(append(f.takeOver(f.broker.Store.Catalog(), nil), f.link.command())...)
+}
+
+func (f *failover) checkMovers() (err error) {
+	if f.at, err = f.definitions(nil); err != nil {
+		return err
+	}
+	if err := f.readGroups(true); err != nil {
+		return err
+	}
+	image, here := f.broker.Store.Catalog(), f.gather(f.link.Name)
+	f.ends = map[partition.ID]int64{}
+	for _, g := range f.groups {
+		for _, o := range g.Offsets {
+			id := partition.ID{Index: o.Partition}
+			if t, ok := image.Topic(o.Topic); ok {
+				id.Topic = t.ID
+			}
+			if p := here.partitions[id]; p == nil || !p.Matched || p.End < o.Offset {
+				f.waitf("group %q: %s:%d is not copied up to its offset yet", g.ID, o.Topic, o.Partition)
+			} else {
+				f.ends[id] = p.SourceEnd
+			}
+		}
+	}
+	return f.checkGroups(here)
+}

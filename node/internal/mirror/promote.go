@@ -1,0 +1,240 @@
+package mirror
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"millrace/internal/adminapi"
+	"millrace/node/catalog"
+	"millrace/partition"
+)
+
+// promote makes the selected topics writable, and records that this cluster owns them.
+func (f *failover) promote() error {
+	b, image, here := f.broker, f.broker.Store.Catalog(), f.gather(f.link.Name)
+	c, link := f.imports.End(nil), *f.link
+	link.FailedOver = slices.Clone(link.FailedOver)
+	var limits []committed
+	var topics []*catalog.Topic
+	for t := range image.StoredTopics { // a deleted topic may be restored
+		if !link.copies(image, t.ID) || !f.pattern.MatchString(t.Name) {
+			continue
+		}
+		topics, c.Topics, link.FailedOver = append(topics, t), append(c.Topics, t.ID), append(link.FailedOver, t.Name)
+		status := f.lacking(t, here)
+		c.SchemasLost = c.SchemasLost || t.Name == catalog.SchemasTopic && (status.Lag != 0 || !f.result.Confirmed)
+		for _, p := range status.Partitions {
+			// It may still be copying again what a truncation has removed.
+			if image.Importing(t.ID).MayTruncate && p.Leader >= 0 && p.SourceEnd != p.End {
+				limits = append(limits, committed{Topic: t.ID, Partition: p.Partition, Offset: p.End})
+			}
+		}
+	}
+	slices.Sort(link.FailedOver)
+	if link.Ended = f.request.Topics == ""; link.Ended {
+		c.Mirror = link.Name
+	}
+	c.Document = link.command()
+	commands := []catalog.Command{c}
+	if f.recordsOwners() {
+		commands = slices.Concat(commands, f.takeOver(image, topics), f.ownTopics(image, topics, here))
+	}
+	if err := f.limitOffsets(limits); err != nil {
+		return err
+	}
+	if err := f.change(commands...); err != nil {
+		return err
+	}
+	b.Host.Log.Info("a mirror has failed over", "mirror", link.Name, "topics", len(c.Topics))
+	f.awaitApplied()
+	topics = f.selected(image)
+	f.awaitWritable(topics, here)
+	f.correctEnds(topics, here)
+	if f.result.Confirmed && !f.result.Fenced {
+		if ends, err := f.sample(image); err == nil {
+			f.ends = ends
+		}
+	}
+	for _, t := range topics {
+		status := f.lacking(t, here)
+		status.State = FailedOver
+		f.result.Topics = append(f.result.Topics, status)
+	}
+	if f.result.GroupsAt.IsZero() {
+		f.result.GroupsAt, f.result.GroupsInUse = here.synced.GroupsAt, slices.Clone(here.synced.InUse)
+	}
+	f.ownSchemas(image, c.SchemasLost)
+	f.describeRest(topics, here)
+	return nil
+}
+
+func (f *failover) ownTopics(image *catalog.Image, topics []*catalog.Topic, here gathered) (commands []catalog.Command) {
+	for _, t := range topics {
+		x, c := image.Importing(t.ID), cutoverOf(image, t.ID)
+		c.MirrorCutover = adminapi.MirrorCutover{Source: x.Source}
+		for _, p := range here.topic(t).Partitions {
+			if p.Leader < 0 {
+				p.End, p.LastStable = -1, -1
+			}
+			c.Ends, c.Stable = append(c.Ends, p.End), append(c.Stable, p.LastStable)
+		}
+		c.Fetched = c.Ends
+		owner := catalog.Ownership{Cluster: image.ClusterID, Since: f.wall(), Failovers: x.Owner.Failovers + 1}
+		commands = append(commands, catalog.SetOwner{Topic: t.ID, Owner: owner}, c.command())
+	}
+	return commands
+}
+
+// correctEnds accounts for the batches that were copied while the failover took effect. They have epochs below the new base.
+func (f *failover) correctEnds(topics []*catalog.Topic, here gathered) {
+	logs, image := f.inspect(topics, ""), f.broker.Store.Catalog()
+	var change catalog.Atomic
+	for _, t := range topics {
+		c := cutoverOf(image, t.ID)
+		for index := range int32(len(c.Ends)) {
+			id := partition.ID{Topic: t.ID, Index: index}
+			_, placed, ok := image.Partition(catalog.PartitionID{Topic: t.ID, Index: index})
+			log := logs[id]
+			if !ok || log == nil || log.Import.Active {
+				continue
+			}
+			c.Ends[index] = log.End
+			if i := slices.IndexFunc(log.Epochs, func(e partition.EpochStart) bool { return e.Epoch >= placed.Base }); i >= 0 {
+				c.Ends[index] = log.Epochs[i].Start
+			}
+			if p := here.partitions[id]; p != nil && p.LastStable == p.End && log.End == c.Ends[index] { // nothing was aborted
+				p.End, p.LastStable = log.End, log.End
+			}
+		}
+		if !slices.Equal(c.Ends, c.Fetched) {
+			c.Fetched = c.Ends
+			change.Commands = append(change.Commands, c.command())
+		}
+	}
+	if len(change.Commands) > 0 && f.broker.Change(change) != nil {
+		f.notef("the exact ends were not recorded: `millrace mirror fetch-late` may fetch records that are here already")
+	}
+}
+
+// takeOver returns the commands after which this cluster owns the ACLs and settings that move with some topics.
+func (f *failover) takeOver(image *catalog.Image, topics []*catalog.Topic) []catalog.Command {
+	record, acls := f.link.takeover(image), copiedACLs(image, f.link.Name)
+	for _, t := range topics {
+		record.Topics = append(record.Topics, takenTopic{t.Name, t.ID, image.Importing(t.ID).Source})
+	}
+	if f.request.Topics != "" || f.request.Groups != "" {
+		var groups []string
+		for _, g := range f.groups {
+			groups = append(groups, g.ID)
+		}
+		slices.Sort(groups)
+		acls = movingACLs(acls, slices.Sorted(slices.Values(namesOf(topics))), groups)
+	}
+	var c catalog.SetACLs
+	for _, e := range acls {
+		c.Remove, c.Add = append(c.Remove, aclOf(f.link.Name, e).ID), append(c.Add, aclOf("", e))
+		record.ACLs = append(record.ACLs, datedACL{e, f.wall()})
+	}
+	copied, _ := copiedSettings(image, f.link.Name)
+	for _, key := range slices.Sorted(maps.Keys(copied)) {
+		record.Settings[key] = cmp.Or(record.Settings[key], f.wall())
+	}
+	return []catalog.Command{c, record.command()}
+}
+
+// ownSchemas records from which id on this cluster assigns them. It skips those that the source may have assigned: after a
+// loss, and if the source may have begun its registry unseen. before is the metadata before the failover.
+func (f *failover) ownSchemas(before *catalog.Image, lost bool) {
+	const timeout = 5 * time.Second
+	selects, _ := f.link.Selector()
+	_, exists := before.Topic(catalog.SchemasTopic)
+	mirrored := f.mirrored(before, catalog.SchemasTopic) != nil
+	unseen := !exists && selects(catalog.SchemasTopic) && (f.at == nil || f.at.Topic(catalog.SchemasTopic).Err == nil)
+	if !f.pattern.MatchString(catalog.SchemasTopic) || !mirrored && !unseen {
+		if mirrored {
+			f.notef("the Schema Registry here is read-only until %s fails over", catalog.SchemasTopic)
+		}
+		return
+	}
+	find := f.registry.HighestID
+	if lost || unseen {
+		find = f.registry.SkipIDs
+	}
+	highest, err := find(timeout)
+	f.result.RepairRegistry = lost && err != nil
+	if err == nil && (lost || unseen) {
+		f.notef("the source may have schemas that were not copied, so new schema ids begin above %d", highest)
+	}
+	if err == nil && f.recordsOwners() {
+		record := takeoverFrom(f.broker.Store.Catalog(), f.link.Source.ClusterID)
+		record.SourceIDs, record.SchemasSince = highest, f.wall()
+		err = f.broker.Change(record.command())
+	}
+	if err != nil {
+		f.notef("the source's range of schema ids was not recorded: %v", err)
+	}
+}
+
+// describeRest reports what the lag of the topics does not show.
+func (f *failover) describeRest(topics []*catalog.Topic, here gathered) {
+	names := namesOf(topics)
+	for _, t := range topics {
+		if slices.Contains(f.Deleted, t.Name) {
+			f.missingf("topic %s was deleted at the source, and may lack its last records", t.Name)
+		} else if _, read := f.ends[partition.ID{Topic: t.ID}]; !read && f.result.Confirmed {
+			f.missingf("topic %s was created a moment ago, and may lack records", t.Name)
+		}
+	}
+	if !f.request.Planned && !f.dryRun {
+		for _, name := range slices.Sorted(maps.Keys(here.synced.Topics)) {
+			if f.pattern.MatchString(name) {
+				f.missingf("topic %s: %s", name, here.synced.Topics[name])
+			}
+		}
+		f.result.Missing = append(f.result.Missing, here.synced.Problems...)
+		for _, note := range here.synced.Notes {
+			f.notef("%s", note)
+		}
+	}
+	for _, g := range f.groups {
+		if !f.recordsOwners() && (g.Share || slices.Contains(f.result.GroupsInUse, g.ID)) {
+			f.missingf("the offsets of group %q are not copied below feature level 7", g.ID)
+		}
+	}
+	for _, a := range f.broker.Store.Catalog().ACLs.All {
+		if !a.Allow && covers(a.Entry, names) {
+			f.notef("a deny ACL applies here: %v", a.Entry)
+		}
+	}
+}
+
+// lacking returns the status of a topic, with the source's ends as they were read last.
+func (f *failover) lacking(t *catalog.Topic, here gathered) TopicStatus {
+	partitions := here.topic(t).Partitions
+	for i := range partitions {
+		if end, ok := f.ends[partition.ID{Topic: t.ID, Index: int32(i)}]; ok && partitions[i].Leader >= 0 {
+			partitions[i].SourceEnd = end
+			partitions[i].Paused = partitions[i].Paused || !partitions[i].Matched && !f.request.Planned
+			if partitions[i].Paused && partitions[i].Reason == "" {
+				partitions[i].Reason = "it has not been compared with the source"
+			}
+		}
+	}
+	return summarize(t.Name, partitions)
+}
+
+// awaitWritable waits a little for the partitions that had a leader to take writes.
+func (f *failover) awaitWritable(topics []*catalog.Topic, before gathered) {
+	for deadline := f.now().Add(5 * time.Second); f.now() < deadline && f.tasks.Tasks().Sleep(10*time.Millisecond); {
+		now := f.gather(f.link.Name)
+		if !slices.ContainsFunc(topics, func(t *catalog.Topic) bool {
+			return slices.ContainsFunc(now.topic(t).Partitions, func(p PartitionStatus) bool {
+				return !p.Writable && before.partitions[partition.ID{Topic: t.ID, Index: p.Partition}] != nil
+			})
+		}) {
+			return
+		}
+	}
+}

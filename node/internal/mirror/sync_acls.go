@@ -1,0 +1,231 @@
+package mirror
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+
+	"millrace/node/access"
+	"millrace/node/catalog"
+	"millrace/node/internal/mirror/source"
+)
+
+// aclsPrefix, followed by a mirror's name, is the document with the times at which it has added its ACLs, by their IDs.
+const aclsPrefix = "mirror-acls/"
+
+// aclOf returns an ACL whose ID records that a mirror's source owns it, or without a name that this cluster has taken it over.
+func aclOf(mirror string, e access.Entry) catalog.ACL {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %d %d %q %q %q %d %t", mirror, e.Resource, e.Pattern, e.Name, e.Principal, e.Host, e.Operation, e.Allow))
+	return catalog.ACL{ID: catalog.ID(sum[:16]), Entry: e}
+}
+
+func copiedACLs(image *catalog.Image, mirror string) (all []access.Entry) {
+	for id, a := range image.ACLs.All {
+		if id == aclOf(mirror, a.Entry).ID {
+			all = append(all, a.Entry)
+		}
+	}
+	return all
+}
+
+func isWildcard(e access.Entry) bool { return e.Pattern == access.Literal && e.Name == access.Anything }
+
+// matching returns those of some sorted names that an ACL's pattern matches.
+func matching(e access.Entry, names []string) []string {
+	if isWildcard(e) {
+		return names
+	}
+	first, _ := slices.BinarySearch(names, e.Name)
+	end := first
+	for end < len(names) && (names[end] == e.Name || e.Pattern == access.Prefixed && strings.HasPrefix(names[end], e.Name)) {
+		end++
+	}
+	return names[first:end]
+}
+
+// covers reports whether an ACL concerns one of some sorted topics.
+func covers(e access.Entry, topics []string) bool {
+	return e.Resource == access.Topic && len(matching(e, topics)) > 0
+}
+
+func overlap(a, b access.Entry) bool {
+	return a.Resource == b.Resource && len(matching(a, []string{b.Name}))+len(matching(b, []string{a.Name})) > 0
+}
+
+// selectACLs applies the mirror's filters and its mapping of principals.
+func (s *syncer) selectACLs(entries []access.Entry) (all []access.Entry) {
+	principal, groups := s.link.principalMapper(), s.link.groupFilter()
+	for _, e := range entries {
+		name, selected := principal(e.Principal)
+		selected = selected || !e.Allow && e.Principal == "User:*" // it restricts the selected principals too
+		if selected && (e.Resource != access.Group || e.Pattern == access.Prefixed || isWildcard(e) || groups(e.Name)) {
+			e.Principal = name
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+// sourceACLs returns the selected ACLs that the source owns. ok is false if it has no authorizer.
+func (s *syncer) sourceACLs() (all []access.Entry, ok bool, err error) {
+	all, ok, err = s.client.ACLs()
+	return s.selectACLs(slices.DeleteFunc(all, access.Of(s.history.Copies...).Has)), ok, err
+}
+
+// aclScope tells the resources of a mirror's source from those that are owned here. All names are sorted.
+type aclScope struct {
+	mirrored, local map[access.Resource][]string
+	// patterns are the ACLs that are owned here and name groups or transactional ids.
+	patterns []access.Entry
+	// taken were taken over by a failover. They stay revoked if they are removed here.
+	taken map[access.Entry]bool
+}
+
+func (s *syncer) newACLScope(image *catalog.Image, at *source.Cluster, groups followResponse) *aclScope {
+	local := slices.Concat(s.link.FailedOver, s.Deleted)
+	for _, t := range image.Topics.All {
+		x := image.ImportOf(t.ID)
+		if s.link.isLocal(image, t) || s.link.copies(image, t.ID) && recreated(&x, at.Topic(t.Name)) {
+			local = append(local, t.Name)
+		}
+	}
+	slices.Sort(local)
+	scope := &aclScope{
+		mirrored: map[access.Resource][]string{access.Topic: s.wanted(at), access.Group: groups.MirroredGroups},
+		local:    map[access.Resource][]string{access.Topic: local, access.Group: groups.LocalGroups},
+		taken:    map[access.Entry]bool{},
+	}
+	if len(s.link.FailedOver) > 0 {
+		scope.local[access.Cluster] = []string{access.ClusterName}
+	}
+	for _, a := range s.link.takeover(image).ACLs {
+		scope.taken[a.Entry], scope.patterns = true, append(scope.patterns, a.Entry)
+	}
+	for id, a := range image.ACLs.All {
+		if id != aclOf(s.link.Name, a.Entry).ID && !scope.taken[a.Entry] {
+			scope.patterns = append(scope.patterns, a.Entry)
+		}
+	}
+	scope.patterns = slices.DeleteFunc(scope.patterns, func(e access.Entry) bool {
+		return e.Resource == access.Topic || e.Resource == access.Cluster || isWildcard(e)
+	})
+	return scope
+}
+
+// isLocal reports whether an ACL concerns something that is owned here.
+func (x *aclScope) isLocal(e access.Entry) bool {
+	return len(matching(e, x.local[e.Resource])) > 0 || slices.ContainsFunc(x.patterns, func(p access.Entry) bool { return overlap(e, p) })
+}
+
+// narrow returns an ACL for each resource of the source that an ACL matches.
+func (x *aclScope) narrow(e access.Entry) (all []access.Entry) {
+	for _, name := range matching(e, x.mirrored[e.Resource]) {
+		e.Pattern, e.Name = access.Literal, name
+		if !x.isLocal(e) && !x.taken[e] && !isWildcard(e) {
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+// wantedACLs returns what the source's ACLs become here.
+func (s *syncer) wantedACLs(image *catalog.Image, scope *aclScope, entries []access.Entry) (all []access.Entry) {
+	partial := s.link.Topics != ""
+	for _, e := range entries {
+		unrelated := e.Resource == access.Cluster || e.Resource == access.Topic && !covers(e, scope.mirrored[access.Topic])
+		switch invalid := e.Check(); {
+		case image.Entries.Has(e):
+			all = append(all, e)
+		case partial && unrelated, scope.taken[e], source.IsFence(e) && unrelated:
+		case invalid != nil:
+			s.notef("ACL %v with host %s is not copied: %v", e, e.Host, invalid)
+		case source.IsFence(e):
+			s.notef("ACL %v is not copied: to deny all writes is to fence the source", e)
+		case scope.isLocal(e) || partial && isWildcard(e):
+			all = append(all, scope.narrow(e)...)
+			s.notef("ACL %v would apply to what this cluster owns: it is copied only for mirrored topics and their groups", e)
+		default:
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+// copyACLs adds the source's ACLs, and removes the copies of those that it no longer has. It does neither for an ACL that
+// concerns something that is owned here.
+func (s *syncer) copyACLs(at *source.Cluster) error {
+	if s.link.SkipACLs {
+		return nil
+	}
+	image := s.broker.Store.Catalog() // before the source is read, so that the change fails if a later reading came first
+	entries, ok, err := s.sourceACLs()
+	if err != nil || !ok {
+		return err
+	}
+	copies := copiedACLs(image, s.link.Name)
+	groups, unknown := followResponse{}, error(nil)
+	if s.recordsOwners() && slices.ContainsFunc(slices.Concat(entries, copies), func(e access.Entry) bool { return e.Resource == access.Group }) {
+		groups, unknown = s.askCoordinators(followRequest{Survey: true})
+	}
+	scope, wanted := s.newACLScope(image, at, groups), map[access.Entry]bool{}
+	var c catalog.SetACLs
+	for _, e := range s.wantedACLs(image, scope, entries) {
+		if !wanted[e] && !image.Entries.Has(e) && (unknown == nil || e.Resource != access.Group) {
+			c.Add = append(c.Add, aclOf(s.link.Name, e))
+		}
+		wanted[e] = true
+	}
+	hasIDs := len(at.Topics) > 0 && at.Topics[0].ID != [16]byte{}
+	trusted := s.sameSource(at) && (hasIDs || len(entries) > 0)
+	for _, e := range copies {
+		switch {
+		case wanted[e], unknown != nil && e.Resource == access.Group:
+		case !trusted:
+			s.notef("ACLs that the source lacks are kept: it lacks mirrored topics too, and may have lost its data")
+		case scope.isLocal(e):
+			s.notef("ACL %v is gone at the source, and is kept because it applies to what this cluster owns", e)
+		default:
+			c.Remove = append(c.Remove, aclOf(s.link.Name, e).ID)
+		}
+	}
+	return cmp.Or(s.changeACLs(image, c), unknown)
+}
+
+func (s *syncer) changeACLs(image *catalog.Image, c catalog.SetACLs) error {
+	if len(c.Add)+len(c.Remove) == 0 || s.dryRun {
+		return nil
+	}
+	commands, dates := []catalog.Command{c}, map[string]int64{}
+	version := image.Document(aclsPrefix+s.link.Name, &dates)
+	for _, a := range c.Add {
+		dates[a.ID.String()] = s.wall()
+	}
+	for _, id := range c.Remove {
+		delete(dates, id.String())
+	}
+	if s.recordsOwners() {
+		commands = append(commands, catalog.NewDocument(aclsPrefix+s.link.Name, version, dates))
+	}
+	err := s.change(commands...)
+	if err == nil {
+		s.broker.Host.Log.Info("a mirror has changed ACLs", "mirror", s.link.Name, "added", len(c.Add), "removed", len(c.Remove))
+	}
+	return err
+}
+
+// movingACLs returns the copies that move with some sorted topics and groups: their own, and all others of their principals
+// that do not concern topics.
+func movingACLs(copies []access.Entry, topics, groups []string) []access.Entry {
+	principals := map[string]bool{}
+	direct := func(e access.Entry) bool {
+		return covers(e, topics) || e.Resource == access.Group && len(matching(e, groups)) > 0
+	}
+	for _, e := range copies {
+		principals[e.Principal] = principals[e.Principal] || direct(e)
+	}
+	return slices.DeleteFunc(copies, func(e access.Entry) bool {
+		return !direct(e) && (e.Resource == access.Topic || !principals[e.Principal])
+	})
+}

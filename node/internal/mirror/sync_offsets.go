@@ -1,0 +1,188 @@
+package mirror
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"millrace/internal/adminapi"
+	"millrace/node/catalog"
+	"millrace/node/group"
+	"millrace/node/internal/mirror/source"
+	"millrace/partition"
+)
+
+// sharesPrefix, followed by a mirror's name, is the document with the start offsets that it has last given to share groups.
+// A queue is reset only when the source's start offset changes, so a group that has moved keeps its progress.
+const sharesPrefix = "mirror-shares/"
+
+func shareKey(id string, o group.SourceOffset) string {
+	return fmt.Sprintf("%s %d %q", catalog.ID(o.TopicID), o.Partition, id)
+}
+
+// offsetFilter selects the offsets of a group in a topic.
+type offsetFilter func(group, topic string) bool
+
+func everything(string, string) bool { return true }
+
+type position struct {
+	group, topic string
+	partition    int32
+}
+
+// offsetCopy is one call of copyOffsets.
+type offsetCopy struct {
+	*syncer
+	image *catalog.Image
+	at    *source.Cluster
+	here  gathered
+}
+
+// copyOffsets gives the groups here the offsets that the source owns. groups must have only offsets that the filter selects.
+func (s *syncer) copyOffsets(at *source.Cluster, groups []source.Group, here gathered, selects offsetFilter) error {
+	s.differing, s.contested = nil, nil
+	if !s.recordsOwners() {
+		if s.dryRun {
+			return nil
+		}
+		return s.commitUnowned(groups, here)
+	}
+	c, starts := &offsetCopy{s, s.broker.Store.Catalog(), at, here}, map[string]int64{}
+	version := c.image.Document(sharesPrefix+s.link.Name, &starts)
+	q := followRequest{DryRun: s.dryRun, Groups: c.translateAll(groups, starts)}
+	r, err := s.askCoordinators(q)
+	for _, g := range q.Groups {
+		for i := 0; g.Share && slices.Contains(r.Reset, g.Group) && i < len(g.Offsets); i++ {
+			starts[shareKey(g.Group, g.Offsets[i])] = min(g.Offsets[i].Offset, g.Offsets[i].Limit)
+		}
+	}
+	if len(r.Reset) > 0 {
+		err = cmp.Or(s.change(catalog.NewDocument(sharesPrefix+s.link.Name, version, starts)), err)
+	}
+	copies := s.link.groupFilter()
+	r.Offsets = slices.DeleteFunc(r.Offsets, func(o ownedOffset) bool { return !copies(o.Group) || !selects(o.Group, o.Topic) })
+	absent := c.compare(groups, r)
+	if err != nil || s.dryRun {
+		return err
+	}
+	return c.deleteAbsent(absent)
+}
+
+func (c *offsetCopy) translateAll(groups []source.Group, starts map[string]int64) (all []sourceOffsets) {
+	c.Groups = 0
+	for _, g := range groups {
+		var offsets []group.SourceOffset
+		for _, o := range g.Offsets {
+			if translated, ok := c.translate(o); ok {
+				offsets = append(offsets, translated)
+			}
+		}
+		c.Groups += min(len(offsets), 1)
+		if g.Share {
+			offsets = slices.DeleteFunc(offsets, func(o group.SourceOffset) bool {
+				was, known := starts[shareKey(g.ID, o)]
+				return known && was == min(o.Offset, o.Limit)
+			})
+		}
+		if len(offsets) > 0 {
+			all = append(all, sourceOffsets{g.ID, g.Share, offsets})
+		}
+	}
+	return all
+}
+
+// translate returns an offset for the coordinator, if its partition follows the source.
+func (c *offsetCopy) translate(o source.Offset) (to group.SourceOffset, ok bool) {
+	t, there := c.mirrored(c.image, o.Topic), c.at.Topic(o.Topic)
+	if t == nil || o.Unstable || there.Err != nil || recreated(c.image.Importing(t.ID), there) {
+		return to, false
+	}
+	p := c.here.partitions[partition.ID{Topic: t.ID, Index: o.Partition}]
+	if p == nil || !p.Matched {
+		c.skipped = c.skipped || p == nil || !p.Paused
+		return to, false
+	}
+	to = group.SourceOffset{Topic: t.Name, TopicID: t.ID, Partition: o.Partition, Offset: o.Offset, Limit: p.End, Metadata: o.Metadata}
+	if slices.Contains(c.link.Failback, t.ID) {
+		to.Failback = c.link.FailbackAt
+	}
+	return to, true
+}
+
+// compare records how the offsets here differ from the source's, and returns the copies that the source has not listed.
+func (c *offsetCopy) compare(groups []source.Group, r followResponse) (absent map[string][]source.Offset) {
+	there := map[position]int64{}
+	for _, g := range groups {
+		for _, o := range g.Offsets {
+			there[position{g.ID, o.Topic, o.Partition}] = o.Offset
+		}
+	}
+	absent, c.InUse, c.contested = map[string][]source.Offset{}, slices.Clone(r.InUse), r.InUse
+	for _, o := range r.Offsets {
+		offset, listed := there[position{o.Group, o.Topic, o.Partition}]
+		if !listed {
+			offset = -1
+		}
+		kept := o.Owner != group.OwnerSource
+		if offset != o.Offset && (kept || o.Replaced || c.dryRun) {
+			c.differing = append(c.differing, adminapi.MirrorOffset{
+				Group: o.Group, Topic: o.Topic, Partition: o.Partition, Source: offset, Here: o.Offset, Kept: kept,
+			})
+		}
+		switch {
+		case o.Owner == group.OwnerBoth:
+			c.contested = append(c.contested, o.Group)
+		case o.Owner > group.OwnerSource && listed:
+			c.InUse = append(c.InUse, o.Group)
+		case !kept && !listed:
+			absent[o.Group] = append(absent[o.Group], source.Offset{Topic: o.Topic, Partition: o.Partition, Offset: -1})
+		case o.Replaced && !c.dryRun:
+			c.broker.Host.Log.Info("a mirror has replaced a group's offset with the source's later commit", "mirror", c.link.Name,
+				"group", o.Group, "topic", o.Topic, "partition", o.Partition, "from", o.Offset, "to", offset)
+		}
+	}
+	c.InUse, c.contested = slices.Compact(c.InUse), slices.Compact(c.contested)
+	for _, id := range c.contested {
+		c.notef("%s", contestedText(id))
+	}
+	return absent
+}
+
+func contestedText(id string) string {
+	return fmt.Sprintf("group %q has consumers here, and has committed at the source since: stop them to take the source's "+
+		"offsets, or keep those here with `millrace mirror alter --exclude-groups`", id)
+}
+
+// deleteAbsent deletes copies once their coordinator at the source confirms that they are gone, and their topics are not.
+func (c *offsetCopy) deleteAbsent(absent map[string][]source.Offset) (failure error) {
+	var gone []source.Group
+	for _, id := range slices.Sorted(maps.Keys(absent)) {
+		offsets := slices.DeleteFunc(absent[id], func(o source.Offset) bool {
+			_, follows := c.translate(o)
+			return !follows
+		})
+		if len(offsets) == 0 {
+			continue
+		}
+		present, err := c.client.OffsetsOf(c.at, id)
+		if err == nil && slices.ContainsFunc(present, func(p source.Offset) bool {
+			return slices.Contains(offsets, source.Offset{Topic: p.Topic, Partition: p.Partition, Offset: -1})
+		}) {
+			err = fmt.Errorf("the source has not listed the offsets of group %q", id)
+		}
+		if err == nil {
+			gone = append(gone, source.Group{ID: id, Offsets: offsets})
+		}
+		failure = cmp.Or(failure, err)
+	}
+	if len(gone) == 0 {
+		return failure
+	}
+	at, err := c.client.Metadata(nil)
+	if err == nil {
+		again := &offsetCopy{c.newSyncer(c.link), c.image, at, c.here}
+		_, err = c.askCoordinators(followRequest{Groups: again.translateAll(gone, nil)})
+	}
+	return cmp.Or(failure, err)
+}
