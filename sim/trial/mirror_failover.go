@@ -9,7 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/adminapi"
 	"millrace/node"
+	"millrace/node/level"
 	"millrace/sim"
 	"millrace/sim/client"
 )
@@ -29,7 +31,7 @@ func (w *mirroring) at(p phase) bool {
 			return false
 		}
 	}
-	return w.failOverAsPlanned() && standby.stop()
+	return w.failOverAsPlanned() && standby.stop() && w.unfence() && w.moveApplication()
 }
 
 // operator retries step on the target cluster until it succeeds, while brokers of that cluster crash.
@@ -164,8 +166,8 @@ func (w *mirroring) writeToTarget() bool {
 	})
 }
 
-// failBack makes the old source a mirror of the new one. Exactly the divergent records that it truncates must be saved
-// in a separate topic (X2).
+// failBack makes the old source a mirror of the new one. The records that it truncates or aborts must be saved in a
+// separate topic, and none that the source has committed (X2).
 func (w *mirroring) failBack() bool {
 	w.source, w.target, w.name = w.target, w.source, w.name+"-back"
 	w.link(w.t.world.Heal)
@@ -188,8 +190,10 @@ func (w *mirroring) failBack() bool {
 				}
 			}
 			want := lacking(ours[l].all, theirs[l].all)
+			aborted := lacking(ours[l].committed, theirs[l].committed)
 			return cmp.Or(err, noneOf(lacking(want, kept.all), "is gone"),
-				noneOf(lacking(kept.all, want), "is listed although the source has it"))
+				noneOf(lacking(aborted, kept.all), "was committed, and is gone"),
+				noneOf(lacking(kept.all, lacking(ours[l].all, theirs[l].committed)), "is listed although the source has it"))
 		})
 	})
 }
@@ -207,4 +211,23 @@ func (w *mirroring) failOverAsPlanned() bool {
 		}
 		return err
 	}) && w.awaitEqual("after a planned failover", w.own) && w.awaitGroup(offset, offset) && w.writeToTarget()
+}
+
+// unfence gives the main cluster's topics back to the other workloads after the planned failover.
+func (w *mirroring) unfence() bool {
+	if w.source.own != nil || !upgradedTo(w.t, level.Seven) {
+		return true
+	}
+	c := w.source.client("operator")
+	defer c.Close()
+	return w.t.eventually("liveness: lifting the fences", func() error {
+		defer c.Turn()
+		var q adminapi.MirrorTopicsRequest
+		q.Token = w.t.token()
+		for send := adminTransport(c, c.Any()); ; {
+			if r, err := adminapi.CallMirrorUnfence.Invoke(send, &q); err != nil || !r.Running {
+				return err
+			}
+		}
+	})
 }

@@ -20,6 +20,8 @@ type MirrorPlan struct {
 	// the number of crashes during each operator step.
 	Failovers int `json:",omitempty"`
 	Crashes   int `json:",omitempty"`
+	// Moves is how often one application fails over between two further clusters; see mirror_application.go.
+	Moves int `json:",omitempty"`
 }
 
 func addMirror(d *sim.Draws, p *Plan) {
@@ -29,6 +31,7 @@ func addMirror(d *sim.Draws, p *Plan) {
 		Faults:    int(d.Below(6)),
 		Failovers: sim.Pick(d, 0, 1, 1, 1, 2),
 		Crashes:   sim.Pick(d, 0, 1, 1, 2),
+		Moves:     sim.Pick(d, 0, 0, 1, 2, 3),
 	}
 }
 
@@ -49,6 +52,7 @@ func lessMirror(p *Plan) []*Plan {
 		func(c *Plan) { c.Mirror.Faults = 0 },
 		func(c *Plan) { c.Mirror.Crashes = 0 },
 		func(c *Plan) { c.Mirror.Failovers /= 2 },
+		func(c *Plan) { c.Mirror.Moves /= 2 },
 	})
 }
 
