@@ -264,6 +264,12 @@ groups:
         annotations:
           summary: "Mirror {{ $labels.mirror }} cannot copy everything"
           action: "`millrace mirror status {{ $labels.mirror }}` gives the reason."
+      - alert: MillraceMirrorLateWrites
+        expr: millrace_mirror_late_records > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The source of {{ $labels.topic }} has records beyond its failover"
+          action: "Stop its producers there, and run `millrace mirror fetch-late {{ $labels.mirror }}`."
       - alert: MillraceMirrorBehind # expected during the first copy
         expr: millrace_mirror_lag_seconds > 300
         for: 10m

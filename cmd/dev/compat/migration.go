@@ -30,9 +30,11 @@ type migration struct {
 	*procedure
 	kafka, millrace *place
 	// guide has the page's code blocks, with this run's addresses and directory.
-	guide     struct{ properties, check, create, verify, failOver, remove string }
+	guide     struct{ properties, check, create, verify, failOver, remove, audit, billing, shop, back string }
 	consumers []*application
 	streams   *application
+	// rounds counts the calls of work.
+	rounds int
 	// open has a transaction open, and stopLoad ends the producers.
 	open     *kgo.Client
 	stopLoad func() error
@@ -46,6 +48,8 @@ func installMigration(ctx context.Context) (runner, error) {
 			{"producers, both kinds of groups and Kafka Streams run on Kafka", x.startApplications},
 			{"mirror check and mirror create", x.create},
 			{"mirror verify, after brokers on both sides were killed", x.killBrokers},
+			{"three applications that share topics move one after another", x.moveApplications},
+			{"they return to Kafka after writing here", x.returnApplications},
 			{"a planned failover leaves the same contents and offsets", x.failOver},
 			{"Java, librdkafka and franz-go continue with no record skipped or repeated", x.continueClients},
 			{"Kafka Streams continues exactly once", x.continueStreams},
@@ -60,7 +64,7 @@ func (x *migration) readGuide() error {
 	}
 	steps, _, _ := strings.Cut(string(page), "\n## Commands")
 	g, blocks := &x.guide, regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(steps, -1)
-	into := []*string{&g.properties, &g.check, &g.create, &g.verify, &g.failOver, &g.remove}
+	into := []*string{&g.properties, &g.check, &g.create, &g.verify, &g.failOver, &g.remove, &g.audit, &g.billing, &g.shop, &g.back}
 	if len(blocks) != len(into) {
 		return fmt.Errorf("%s has %d code blocks, want %d", migrationPage, len(blocks), len(into))
 	}
