@@ -86,6 +86,9 @@ func (a *movingApplication) setUp() bool {
 func (a *movingApplication) define(c *client.Client, name, topics string, failback bool) error {
 	q := node.MirrorQuery{Operation: node.MirrorCreate, Token: a.t.token(), Failback: failback}
 	q.Link.Name, q.Link.Topics, q.Link.Source.Brokers = name, topics, a.source.addresses()
+	if failback && a.d.Chance(0.5) {
+		q.Link.Rate = 30 // a batch in about two seconds, so that the failover begins with a lag
+	}
 	_, err := operate(c, node.ActivityQuery{Mirror: &q})
 	if err != nil && strings.Contains(err.Error(), "already exists") {
 		return nil
