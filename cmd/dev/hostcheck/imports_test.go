@@ -114,7 +114,7 @@ var importRules = map[string][]string{
 
 	"cmd/millrace...": {"millrace", "node...", "net...", "partition...", "wal", "sim...", "linearizability", "chaos...", "cmd/internal...", "internal...", "cmd/millrace/internal..."},
 
-	"cmd/dev/bench":  {"millrace", "partition/batch", "partition/remote", "net/ports", "cmd/internal...", "internal/authority", "internal/objectstore", "node/host"},
+	"cmd/dev/bench":  {"millrace", "partition/batch", "partition/remote", "net/ports", "cmd/internal...", "internal/authority", "internal/objectstore", "node", "node/host", "node/host/machine"},
 	"cmd/dev/oracle": {"net/wire", "net/ports", "partition/batch", "cmd/internal..."},
 	"cmd/dev/compat": {"cmd/dev/compat/answers", "net/wire", "net/ports", "cmd/internal...", "internal/authority", "internal/clientconfig"},
 	// It changes the answers of a broker.
