@@ -184,6 +184,7 @@ durability: ## no response leaves before what it acknowledges is on disk (strace
 	$(BUILD) -tags nosync -o build/millrace-nosync ./cmd/millrace
 	$(GO) build -o build/ ./cmd/dev/durability
 	build/durability --broker build/millrace
+	build/durability --broker build/millrace --saturated --records 2500
 	build/durability --broker build/millrace-nosync --expect-violation
 	build/durability --broker build/millrace --unread
 	.ci/on-ext4 data=journal build/durability --broker build/millrace --unread

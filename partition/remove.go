@@ -83,10 +83,19 @@ func (s *Shared) shrink(name string) error {
 	for size > piece && err == nil && s.closing.Load() == 0 {
 		size -= piece
 		if err = f.Truncate(size); err == nil {
-			s.host.Clock.Sleep(removalPause)
+			s.pauseRemoval()
 		}
 	}
 	return errors.Join(err, f.Close())
+}
+
+// pauseRemoval waits between two steps of a deletion. It waits twice as long on a saturated disk, unless further
+// deletions are queued: they must keep up with the writes.
+func (s *Shared) pauseRemoval() {
+	s.host.Clock.Sleep(removalPause)
+	if s.saturated() && s.removals.Len() == 0 {
+		s.host.Clock.Sleep(removalPause)
+	}
 }
 
 // remove deletes files; those that do not exist are no error.

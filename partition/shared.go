@@ -46,6 +46,9 @@ type Options struct {
 	// OnCorrupt, if not nil, is called when a reader detects a corrupt segment. It runs in the reader's task and must
 	// not block.
 	OnCorrupt func(id ID, base, generation int64)
+	// Saturated, if not nil, reports whether the disk is at its limit. Segment writes are then larger, and they and
+	// deletions are paced. Any task may call it.
+	Saturated func() bool
 	// Remote reads records from the object store. It is nil if none is configured.
 	Remote *remote.Cache
 }
@@ -114,8 +117,9 @@ func NewShared(h host.Host, o Options) *Shared {
 	s.spareSequence = host.NewCounter(h.Tasks)
 	s.start("segment removal", s.runRemovals)
 	for range o.Writers {
+		waiter := host.NewGatheringWaiter(h.Tasks)
 		w := &writer{shared: s, cache: cache{shared: s}, spares: spares{shared: s},
-			queue:  host.NewQueue[writeOp](h.Tasks, 1024, host.NewGatheringWaiter(h.Tasks)),
+			queue: host.NewQueue[writeOp](h.Tasks, 1024, waiter), waiter: waiter, queuedSyncs: host.NewCounter(h.Tasks),
 			syncer: &syncer{shared: s, queue: host.NewQueue[syncRequest](h.Tasks, 1024, host.NewGatheringWaiter(h.Tasks))}}
 		s.writers = append(s.writers, w)
 		s.start("segment writer", w.run)

@@ -159,6 +159,7 @@ func (l *Log) SegmentFile() string { return l.active.name + logSuffix }
 func (l *Log) SyncStaged(done func(error)) int64 {
 	t := &l.tail
 	l.active.walEnd = max(l.active.walEnd, l.tail.stage.end)
+	l.writer.queuedSyncs.Add(1)
 	if t.chunk != nil && blockFloor(t.used) > t.written {
 		t.chunk.ref.Acquire() // cannot fail: the log holds a reference
 		op := writeOp{kind: writeChunk, seg: l.active, chunk: t.chunk, from: t.written, to: blockFloor(t.used)}

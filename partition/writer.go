@@ -57,7 +57,10 @@ type writeOp struct {
 type writer struct {
 	shared *Shared
 	queue  *host.Queue[writeOp]
+	waiter host.Waiter // woken by queue
 	syncer *syncer
+	// queuedSyncs counts the syncSegment requests that have not been executed.
+	queuedSyncs *host.Counter
 	// open lists the segments open for writing, least recently used first.
 	open   []openWrite
 	cache  cache
@@ -100,9 +103,11 @@ func (w *writer) run() {
 		if !more {
 			break
 		}
+		pacing := maxPacing
 		for rest := ops; len(rest) > 0; {
 			n := coalescedOps(rest)
 			w.execute(rest[:n])
+			pacing -= w.pace(rest[:n], pacing)
 			rest = rest[n:]
 		}
 		clear(ops)
@@ -159,6 +164,9 @@ func (w *writer) execute(ops []writeOp) {
 		op := &ops[i]
 		if op.kind == writeChunk {
 			w.wrote(op)
+		}
+		if op.kind == syncSegment {
+			w.queuedSyncs.Add(-1)
 		}
 		if op.done != nil {
 			op.done.Set(w.err)

@@ -25,6 +25,8 @@ type groupWrite struct {
 	staging staging
 	slices  [][]byte
 	group   []Append
+	// payloadBytes is the size of the payloads in group, including external parts.
+	payloadBytes int64
 
 	file      *logFile
 	offset    int64
@@ -107,6 +109,9 @@ func (w *writer) copying() bool {
 
 // wakeTime returns when the writer must run even if no event or append arrives.
 func (w *writer) wakeTime() host.Instant {
+	if w.delayedUntil != 0 {
+		return w.delayedUntil
+	}
 	if len(w.pending) > 0 {
 		return host.Never
 	}
@@ -133,6 +138,7 @@ func (w *writer) onDurable(g *groupWrite) {
 	w.groupSizes.Observe(g.staging.size)
 	w.appendsPerGroup.Observe(int64(len(g.group)))
 	w.writtenBytes.Add(g.staging.size)
+	w.observeWrite(g)
 	w.deadline = g.ended.Add(w.o.MarkAfter)
 	w.retireFreed(g.firstFile)
 	g.group = notifyDone(g.group, nil)

@@ -57,6 +57,9 @@ type Options struct {
 	// Queue is the number of queued appends at which Submit blocks. Default 4096. The log does not limit their total
 	// size; callers must.
 	Queue int
+	// SaturationCycle, if positive, makes the log report a saturated disk for three quarters of each such interval. It
+	// lets light loads in tests reach the code for heavy ones.
+	SaturationCycle time.Duration
 }
 
 func (o Options) withDefaults() (Options, error) {
@@ -112,6 +115,7 @@ type Log struct {
 	fileRequests    *host.Queue[fileRequest]
 	view            *host.Snapshot[view]
 	pressure        *host.Snapshot[Pressure]
+	saturation      *host.Snapshot[publishedSaturation]
 	maxInFlight     *host.Snapshot[int]
 	writtenBytes    *host.Counter // see Pressure.Written
 	usableBytes     *host.Counter // see Pressure.Usable
@@ -134,6 +138,7 @@ func newLog(h host.Host, o Options) *Log {
 	l.view = host.NewSnapshot(h.Tasks, &view{})
 	l.pressure = host.NewSnapshot(h.Tasks, &Pressure{Limit: o.MaxBytes})
 	l.maxInFlight = host.NewSnapshot(h.Tasks, &o.MaxInFlight)
+	l.saturation = host.NewSnapshot(h.Tasks, &publishedSaturation{})
 	l.writtenBytes = host.NewCounter(h.Tasks)
 	l.usableBytes = host.NewCounter(h.Tasks)
 	l.waitingForFile = host.NewCounter(h.Tasks)

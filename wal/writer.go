@@ -43,6 +43,10 @@ type writer struct {
 	failed        error
 	pressureStale bool // the published Pressure is out of date
 
+	detector     saturationDetector
+	lastGroup    host.Instant // when the last group started under a Saturation.GroupInterval
+	delayedUntil host.Instant // when the backlog that groupDue has just delayed is due; otherwise 0
+
 	checksInvariants bool // cached result of host.ChecksInvariants
 }
 
@@ -110,6 +114,7 @@ func (w *writer) handleEvents() {
 // groupDue reports whether a group should be written now. Deferrable appends, relocated shard records, marks and the
 // group that allows freed files to be retired wait for w.deadline, which groupDue sets if necessary.
 func (w *writer) groupDue() bool {
+	w.delayedUntil = 0
 	if len(w.pending) > 0 && !w.canStartWrite() {
 		return false
 	}
@@ -118,7 +123,7 @@ func (w *writer) groupDue() bool {
 	}
 	for i := range w.backlog {
 		if !w.backlog[i].deferrable() {
-			return true
+			return !w.delaysGroup()
 		}
 	}
 	if len(w.pending) > 0 {

@@ -85,15 +85,16 @@ func (a *admitter) backlogSmall() bool {
 	return true
 }
 
-// build packs backlog requests into entries until the limit on in-flight bytes is reached. Duplicates of unapplied
-// batches wait on a new entry. If no entry is built, they are returned for the caller to attach to an earlier one.
-func (a *admitter) build(term uint64, tick int) (built []*proposal, duplicates []entryWaiter) {
+// build packs the first requests of the backlog into entries, until the limit on in-flight bytes is reached. Duplicates
+// of unapplied batches wait on a new entry. If no entry is built, they are returned for the caller to
+// attach to an earlier one.
+func (a *admitter) build(requests int, term uint64, tick int) (built []*proposal, duplicates []entryWaiter) {
 	a.begin(term, tick)
 	p := a.newProposal(a.backlog)
 	taken := 0
-	for ; taken < len(a.backlog) && !a.inflight.full(); taken++ {
+	for ; taken < requests && !a.inflight.full(); taken++ {
 		q := a.backlog[taken]
-		if !p.fits(q) {
+		if !p.fits(q) || p.mixesMarker(q, a.o.LargeBatch) {
 			built, p = append(built, p), a.newProposal(a.backlog[taken:])
 		}
 		a.admit(q, p)
@@ -163,6 +164,7 @@ func (a *admitter) admit(q *request, p *proposal) {
 	switch q.kind {
 	case kindBatch:
 		if q.marker != nil {
+			p.hasMarker = true
 			a.admitMarker(q, p)
 		} else {
 			a.admitBatch(q, p)

@@ -99,8 +99,8 @@ func (r *replica) applyEntry(e *raftpb.Entry) error {
 	}
 	s := r.window.slot(e.GetIndex())
 	bytes, err := r.replay.payload(s)
-	missing := err != nil && payloadLost(s, err)
-	if missing {
+	bytes.lost = err != nil && payloadLost(s, err)
+	if bytes.lost {
 		r.host.Log.Error("local replica lost records that were being written to their segments", "shard",
 			r.id, "entry", e.GetIndex(), "reason", err)
 	} else if err != nil {
@@ -123,7 +123,7 @@ func (r *replica) applyEntry(e *raftpb.Entry) error {
 		if len(waits) > 0 && waits[0].record == i {
 			result = &waits[0].result
 		}
-		if missing && rec.kind == kindBatch {
+		if bytes.lost && rec.kind == kindBatch {
 			err = r.partitions.skip(&rec, e.GetTerm(), entry.wall)
 		} else {
 			err = r.applyRecord(e, entry.wall, &rec, &bytes, result)
@@ -205,6 +205,8 @@ type payloadCursor struct {
 	parts [][]byte
 	// buffer backs parts if the payload was read from the WAL; otherwise it is nil.
 	buffer *host.Buffer
+	// lost is set if there are no parts because staged bytes are corrupt or missing.
+	lost bool
 }
 
 // replay reads the payloads of recovered entries from the write-ahead log, until the last of them is applied.

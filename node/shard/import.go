@@ -34,6 +34,8 @@ type Import struct {
 	// cluster has feature level 7.
 	ResetProducers bool
 	roll           bool
+	// outline, if not nil, is the partition.Outline of Batches. A step with one has no Manifest.
+	outline []byte
 }
 
 // Import replicates an import step. A partition has at most one in flight, so that admission can check it against the
@@ -55,11 +57,12 @@ const (
 	importRoll
 	importResetProducers
 	importFenced
+	importOutlined
 )
 
 func (x *Import) encode() []byte {
 	flags := byte(0)
-	for i, set := range []bool{x.State.Active, x.State.Matched, x.roll, x.ResetProducers, x.State.Fenced} {
+	for i, set := range []bool{x.State.Active, x.State.Matched, x.roll, x.ResetProducers, x.State.Fenced, x.outline != nil} {
 		if set {
 			flags |= 1 << i
 		}
@@ -70,7 +73,7 @@ func (x *Import) encode() []byte {
 	if x.Manifest != nil {
 		b = x.Manifest.Encode(b, level.Six)
 	}
-	return b
+	return append(b, x.outline...)
 }
 
 func decodeImport(rec *record) (Import, error) {
@@ -86,6 +89,10 @@ func decodeImport(rec *record) (Import, error) {
 		return x, errMalformed
 	}
 	if len(f.Left) == 0 {
+		return x, nil
+	}
+	if rec.outlined() {
+		x.outline = f.Left
 		return x, nil
 	}
 	m, err := partition.DecodeManifest(f.Left)
@@ -164,6 +171,7 @@ func (a *admitter) admitImport(q *request, into *proposal) {
 			incoming := partition.Incoming{LastOffset: x.To - 1, MaxTimestamp: h.MaxTimestamp, Bytes: int64(len(x.Batches))}
 			x.roll = p.log.RollNeeded(incoming, p.settings.Roll, a.wall)
 		}
+		x.outline = a.outline(&x, p.log)
 	}
 	if err != nil {
 		q.answer(Result{Error: OffsetConflict, Message: err.Error()})
@@ -185,7 +193,7 @@ func (a *admitter) admitImport(q *request, into *proposal) {
 // takeImport decodes an import record with its batches, and finds its partition. p is nil after an error, or if the
 // partition is not hosted or has a different home.
 func (s *partitions) takeImport(rec *record, bytes *payloadCursor) (p *hostedPartition, x Import, err error) {
-	if x, err = decodeImport(rec); err == nil && rec.hasPayload() {
+	if x, err = decodeImport(rec); err == nil && rec.hasPayload() && (!bytes.lost || !rec.outlined()) {
 		x.Batches, err = bytes.take(rec.bytes)
 	}
 	p = s.byID[rec.partition]
@@ -210,6 +218,11 @@ func (r *replica) applyImport(index uint64, rec *record, bytes *payloadCursor, w
 	}
 	if x.LogStart > p.log.View().LogStart {
 		s.frees(index)
+	}
+	if bytes.lost && rec.outlined() {
+		if err := p.log.SkipOutline(x.outline, wall); err != nil {
+			return err
+		}
 	}
 	if err := p.log.Import(x.Batches, x.To, x.LogStart, x.roll, wall); err != nil {
 		return err

@@ -26,13 +26,14 @@ const (
 
 // proposal is an entry that is being built.
 type proposal struct {
-	maxBytes int // Options.EntryBytes
-	data     []byte
-	payload  wal.Payload
-	bytes    int // payload size
-	records  int
-	seals    int // how many of the records are seals
-	waits    []entryWaiter
+	maxBytes  int // Options.EntryBytes
+	data      []byte
+	payload   wal.Payload
+	bytes     int // payload size
+	records   int
+	seals     int // how many of the records are seals
+	hasMarker bool
+	waits     []entryWaiter
 }
 
 // fits reports whether the entry stays within maxRecords and maxBytes with the request added. An empty entry takes any
@@ -40,6 +41,12 @@ type proposal struct {
 func (p *proposal) fits(q *request) bool {
 	return p.records == 0 || q.kind != kindCommand && p.records < maxRecords &&
 		p.bytes+len(q.batch.Bytes) <= p.maxBytes && len(p.data)+len(q.command) <= p.maxBytes
+}
+
+// mixesMarker reports whether the request would put a marker and largeBatch bytes into one entry, which would then be
+// written twice (see skippable).
+func (p *proposal) mixesMarker(q *request, largeBatch int) bool {
+	return p.records > 0 && (p.hasMarker || q.marker != nil) && p.bytes+len(q.batch.Bytes) >= largeBatch
 }
 
 // add appends a record, and lets its request wait until it is applied.
@@ -51,7 +58,8 @@ func (p *proposal) add(rec *record, q *request) {
 
 // propose packs requests from the backlog into entries and steps Raft with all of them at once. If the replica is not
 // serving, it fails them instead. It returns false if the backlog is empty or must wait: during a leadership transfer,
-// at the limit on in-flight bytes, while the WAL is full, or while the WAL is busy and the backlog is small.
+// at the limit on in-flight bytes, while the WAL is full, while the WAL is busy and the backlog is small, or for a
+// round of the WriteScheduler.
 func (r *replica) propose() bool {
 	a := &r.admitter
 	if len(a.backlog) == 0 {
@@ -65,7 +73,14 @@ func (r *replica) propose() bool {
 	if r.transferring || r.pipeline.inflight.full() || batching || r.walFull() {
 		return false
 	}
-	built, duplicates := a.build(r.term, r.ticks)
+	requests := len(a.backlog)
+	if r.machine == nil && r.wal.Saturation().Bandwidth {
+		if r.awaitsRound() {
+			return false
+		}
+		requests = a.arrangeRuns()
+	}
+	built, duplicates := a.build(requests, r.term, r.ticks)
 	r.attachDuplicates(duplicates)
 	if r.partitions.publish(r.places, r.migrating) { // readers must see an admitted seal before it can commit
 		r.changes.Wake()

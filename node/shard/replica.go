@@ -33,11 +33,13 @@ type replica struct {
 	tracker       replicaTracker
 	admitter      admitter
 	pipeline      appendPipeline
+	round         roundState
 	stash         stash
 	reads         reads
 	minISRWaiters minISRWaiters
 	// progressChanged is set if a follower's match index may have advanced in this turn.
 	progressChanged bool
+	unsendable      unsendableEntry
 	fastElection    fastElection
 	pace            tickScaler
 	replay          replay
@@ -106,6 +108,7 @@ type request struct {
 	hold      *host.Buffer
 	acks      int16
 	next      bool // see AppendNext
+	postponed bool // see postponeShortRuns
 	// conditional is set if the batch must get the offset in value; see AppendAt.
 	conditional bool
 	// transaction is set for a transactional batch. marker is set for a request to end a transaction; admission encodes
@@ -214,6 +217,7 @@ func (r *replica) turn() {
 			break
 		}
 	}
+	r.advanceRound()
 	r.stash.clear()
 	r.sends.latest = nil
 	if r.retired != "" {

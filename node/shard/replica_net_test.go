@@ -44,7 +44,9 @@ func (p *groupPeers) load(to *groupNode, m *raftpb.Message, payloads []OutgoingP
 	for _, c := range payloads[from:] {
 		b, err := p.n.wal.ReadPayload(c.At)
 		if err != nil {
-			if !errors.Is(err, wal.ErrGone) {
+			if p.n.g.unfilled && c.At.HasExternalParts() {
+				p.n.shard.PayloadGone(m.GetEntries()[len(bytes)].GetIndex())
+			} else if !errors.Is(err, wal.ErrGone) {
 				p.n.g.fail("node %d: read entry for a peer: %w", p.n.index+1, err)
 			}
 			p.n.shard.Unreachable(int32(to.index + 1))

@@ -73,6 +73,9 @@ func runGroup(seed uint64, change func(*sim.Options)) error {
 	if seed%2 == 1 {
 		o.large, o.wal.MaxInFlight, o.settings.Roll.SegmentBytes = 10, 2, 256<<10
 	}
+	if seed%4 == 3 {
+		o.wal.SaturationCycle = time.Second
+	}
 	l := &groupWorkload{group: newGroup(seed, n, o, so), plain: map[int64]string{}, refusals: map[string]wire.ErrorCode{}}
 	defer l.world.Close()
 	d := l.world.Draws("faults")

@@ -96,6 +96,8 @@ type Options struct {
 	EntryBytes int
 	// LargeBatch is the size from which a batch is staged in its segment instead of written to the WAL. 0 means 64 KiB.
 	LargeBatch int
+	// Scheduler orders the writes of the node's shards on a saturated disk. If nil, the shard creates its own.
+	Scheduler *WriteScheduler
 	// SnapshotChunk is the size of the chunks in which a snapshot is sent; 256 KiB when 0.
 	SnapshotChunk int
 	// Limits are the replica's memory limits.
@@ -288,8 +290,8 @@ func (s *Shard) Watch(w host.Waiter) { s.changes.Add(w) }
 // Unwatch ends Watch.
 func (s *Shard) Unwatch(w host.Waiter) { s.changes.Remove(w) }
 
-// Append appends a validated batch to a partition. Batches from one task are appended in call order. Append blocks
-// while the inbox is full.
+// Append appends a validated batch to a partition. Batches from one task to one partition are appended in call order.
+// Append blocks while the inbox is full.
 //
 // The shard stamps the base offset and leader epoch into b.Bytes, which the caller must not access afterwards. It
 // retains hold until it is done with the bytes; hold is nil if they are not reference-counted.

@@ -1,13 +1,10 @@
 package shard
 
 import (
-	"errors"
-
 	"go.etcd.io/raft/v3/raftpb"
 
 	"millrace/node/host"
 	"millrace/node/level"
-	"millrace/partition/batch"
 	"millrace/wal"
 )
 
@@ -30,8 +27,10 @@ const (
 	// the five in-flight requests of one Java producer, for which syncing the segment costs more than writing twice
 	// (decision 11).
 	largeRunFactor = 2
+	// While the disk's bandwidth is saturated, runs are staged and synced from LargeBatch/saturatedDivisor bytes.
+	saturatedDivisor = 2
 	// The WAL can refer only to segments that a checkpoint lists. A partition requests a checkpoint once it has written
-	// unlistedFactor*LargeBatch bytes twice for that reason.
+	// unlistedFactor*minSyncedBytes twice for that reason.
 	unlistedFactor = 16
 )
 
@@ -39,6 +38,8 @@ const (
 type shardStaging struct {
 	// large is the number of partitions that recently received large batches.
 	large int
+	// saturated is wal.Saturation.Bandwidth as of the current call of stage.
+	saturated bool
 	// stalled lists the partitions whose staging is suspended until some entry is applied.
 	stalled []*hostedPartition
 	// superseded lists the entries that a new leader's entries replaced in this turn.
@@ -87,10 +88,12 @@ func (r *replica) stage(s *pendingAppend) {
 	if r.o.level() < level.Five || r.machine != nil {
 		return
 	}
+	a.saturated = r.wal.Saturation().Bandwidth
+	minBytes := r.partitions.minSyncedBytes()
 	var runs []stagedRun
 	for i := range s.entries {
 		e := &s.entries[i]
-		if e.Type == uint8(raftpb.EntryNormal) && len(e.Data) > 0 && (a.large > 0 || e.Payload.Size() >= r.o.LargeBatch) {
+		if e.Type == uint8(raftpb.EntryNormal) && len(e.Data) > 0 && (a.large > 0 || e.Payload.Size() >= minBytes) {
 			runs = r.partitions.stageEntry(runs, e)
 		}
 	}
@@ -145,14 +148,14 @@ func (s *partitions) forEachRecord(data []byte, visit func(*hostedPartition, *re
 }
 
 // stageEntry stages the batches of an entry and appends their segment positions to runs. It appends none if the entry
-// also has copied or imported batches.
+// also has batches that are not skippable.
 func (s *partitions) stageEntry(runs []stagedRun, e *wal.Entry) []stagedRun {
 	entry, err := readEntry(e.Data)
 	if err != nil {
 		return runs // apply reports the malformed entry
 	}
 	bytes := payloadCursor{parts: append([][]byte(nil), e.Payload.Parts...)}
-	firstRun, at, copies := len(runs), 0, false
+	firstRun, at, inline := len(runs), 0, false
 	var rec record
 	var consecutive batchRun
 	for {
@@ -160,7 +163,7 @@ func (s *partitions) stageEntry(runs []stagedRun, e *wal.Entry) []stagedRun {
 			break
 		}
 		p := s.byID[rec.partition]
-		if consecutive.add(p, &rec) >= largeRunFactor*s.o.LargeBatch {
+		if consecutive.add(p, &rec) >= s.minRunBytes() {
 			s.markLarge(p)
 		}
 		if !rec.hasPayload() {
@@ -175,9 +178,7 @@ func (s *partitions) stageEntry(runs []stagedRun, e *wal.Entry) []stagedRun {
 		}
 		from := at
 		at += rec.bytes
-		if rec.kind != kindBatch {
-			copies = true
-		}
+		inline = inline || !skippable(&rec, b)
 		if p == nil {
 			continue
 		}
@@ -195,26 +196,25 @@ func (s *partitions) stageEntry(runs []stagedRun, e *wal.Entry) []stagedRun {
 		}
 		runs = append(runs, stagedRun{e, p, from, at, pos})
 	}
-	if copies {
-		// If staged bytes are lost, apply rebuilds the offsets from the descriptors. Those of copied or imported
-		// batches are not detailed enough, so this payload stays in the WAL.
+	if inline {
 		return runs[:firstRun]
 	}
 	return runs
 }
 
-// stageBatch stages a batch and returns its segment position. It returns false if staging is off or stalled for the
-// partition. A batch that cannot be staged stalls the partition.
+// stageBatch stages the batches of a record and returns their segment position. It returns false if staging is off or
+// stalled for the partition. A batch that cannot be staged stalls the partition.
 func (s *partitions) stageBatch(p *hostedPartition, rec *record, b []byte, index uint64) (int64, bool) {
 	x := &p.staging
-	if rec.bytes >= s.o.LargeBatch && rec.kind == kindBatch {
+	extends := rec.kind == kindBatch || rec.outlined() && rec.number == p.home
+	if rec.bytes >= s.o.LargeBatch && extends {
 		s.markLarge(p)
 	}
 	if !x.large || x.stalledUntil > 0 {
 		return 0, false
 	}
-	if !rec.roll && rec.kind == kindBatch {
-		if at, ok := p.log.Stage(b); ok {
+	if !rec.roll && extends {
+		if at, ok := stageRecord(p.log, rec, b); ok {
 			x.last = index
 			return at, true
 		}
@@ -223,11 +223,11 @@ func (s *partitions) stageBatch(p *hostedPartition, rec *record, b []byte, index
 	return 0, false
 }
 
-// syncStaged starts a sync of the partition's segment if this append staged at least LargeBatch bytes and a checkpoint
+// syncStaged starts a sync of the partition's segment if this append staged at least minSyncedBytes and a checkpoint
 // lists the segment. If none lists it, it counts the bytes toward a checkpoint request; see unlistedFactor.
 func (r *replica) syncStaged(s *pendingAppend, p *hostedPartition) {
 	x := &p.staging
-	bytes, large := x.bytes, int64(r.o.LargeBatch)
+	bytes, large := x.bytes, int64(r.partitions.minSyncedBytes())
 	x.bytes = 0
 	switch {
 	case bytes < large:
@@ -357,40 +357,5 @@ func (a *shardStaging) hardState(hard wal.HardState) *wal.HardState {
 func (r *replica) noteSettled() {
 	if a := &r.partitions.staging; a.used && a.recorded < a.settled && len(r.pipeline.storing) == 0 {
 		r.wal.Submit(wal.Append{Shard: r.id, HardState: a.hardState(r.window.hard)})
-	}
-}
-
-// payloadLost reports whether err means that an entry's staged payload is corrupt or missing in its segment.
-func payloadLost(s *slot, err error) bool {
-	return s.location.HasExternalParts() && (errors.Is(err, wal.ErrCorrupt) || errors.Is(err, wal.ErrGone))
-}
-
-// skip applies a batch whose staged bytes are lost, by leaving a hole at its offsets. The hole can be repaired from
-// another replica.
-func (s *partitions) skip(rec *record, term uint64, wall int64) error {
-	p := s.byID[rec.partition]
-	if p == nil || rec.baseOffset < p.log.End() {
-		return nil
-	}
-	s.touch(p)
-	h := batch.Header{
-		BaseOffset: rec.baseOffset, LastOffsetDelta: rec.count - 1, Count: rec.count, LeaderEpoch: leaderEpoch(p.base, term),
-		ProducerID: rec.producerID, ProducerEpoch: rec.producerEpoch, BaseSequence: rec.baseSequence,
-		MaxTimestamp: rec.maxTimestamp,
-	}
-	if rec.transactional {
-		h.Attributes = batch.TransactionalBit
-	}
-	return p.log.Skip(h, wall)
-}
-
-// PayloadGone reports that the payload of an entry can no longer be read. Followers that lack it get a snapshot.
-func (s *Shard) PayloadGone(index uint64) { s.inbox.Post(payloadGoneEvent(index)) }
-
-type payloadGoneEvent uint64
-
-func (g payloadGoneEvent) handle(r *replica) {
-	if !r.dead {
-		r.window.discardThrough(min(uint64(g), r.applied))
 	}
 }

@@ -20,6 +20,22 @@ func (r *batchRun) add(p *hostedPartition, rec *record) int {
 	return r.bytes
 }
 
+// minRunBytes returns the size of a batchRun from which its partition uses staging.
+func (s *partitions) minRunBytes() int {
+	if s.staging.saturated {
+		return s.minSyncedBytes()
+	}
+	return largeRunFactor * s.o.LargeBatch
+}
+
+// minSyncedBytes returns how much an append must stage in a segment for a sync to cost less than a copy in the WAL.
+func (s *partitions) minSyncedBytes() int {
+	if s.staging.saturated {
+		return max(s.o.LargeBatch/saturatedDivisor, 1)
+	}
+	return s.o.LargeBatch
+}
+
 // markLarge enables staging for a partition.
 func (s *partitions) markLarge(p *hostedPartition) {
 	p.staging.recent = true

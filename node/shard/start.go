@@ -121,6 +121,9 @@ func (o Options) withDefaults(h host.Host) Options {
 	if o.Metrics == nil {
 		o.Metrics = NewMetrics(h.Tasks)
 	}
+	if o.Scheduler == nil {
+		o.Scheduler = NewWriteScheduler(h)
+	}
 	o.EntryBytes = cmp.Or(o.EntryBytes, defaultEntryBytes)
 	o.Knows = cmp.Or(o.Knows, level.Newest)
 	o.LargeBatch = cmp.Or(o.LargeBatch, defaultLargeBatch)

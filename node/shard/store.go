@@ -232,6 +232,7 @@ func (r *replica) deliver(messages []*raftpb.Message) {
 func (r *replica) send(m *raftpb.Message) {
 	switch {
 	case r.o.Peers == nil:
+	case r.unsendable.suppresses(m, r.ticks):
 	case m.GetType() == raftpb.MsgApp:
 		r.sendAppend(m)
 	default:

@@ -17,6 +17,9 @@ const (
 	pollFull = 20 * time.Millisecond
 	// coalesceInterval is the minimum time between a checkpoint and a deferred one (see requestDeferred).
 	coalesceInterval = 400 * time.Millisecond
+	// A checkpoint costs about three disk operations per changed partition. On a saturated disk, the distance between
+	// checkpoints grows by CheckpointBytes for every partitionsPerStep of them, up to a quarter of the WAL's limit.
+	partitionsPerStep = 250
 )
 
 // checkpointer takes all checkpoints of a node, in a task of its own.
@@ -37,6 +40,8 @@ type checkpointer struct {
 	blockedShards *host.Counter
 	// deferredRequests counts the calls of requestDeferred since the last checkpoint began.
 	deferredRequests *host.Counter
+	// flushed is the number of partitions in the last checkpoint.
+	flushed *host.Counter
 }
 
 func newCheckpointer(s *Set) *checkpointer {
@@ -45,7 +50,7 @@ func newCheckpointer(s *Set) *checkpointer {
 		tasks: s.tasks, o: &s.o, wal: s.wal, shards: s.shards, space: s.space, numbers: s.numbers,
 		requests: host.NewQueue[*host.Future[error]](s.host.Tasks, 1, w), waiter: w,
 		written: host.NewCounter(s.host.Tasks), blockedShards: host.NewCounter(s.host.Tasks),
-		deferredRequests: host.NewCounter(s.host.Tasks),
+		deferredRequests: host.NewCounter(s.host.Tasks), flushed: host.NewCounter(s.host.Tasks),
 	}
 }
 
@@ -58,12 +63,16 @@ func (c *checkpointer) wrote(n int) {
 }
 
 // threshold returns the number of WAL bytes after which a checkpoint is due. It is lower on a nearly full disk, to keep
-// the WAL small.
+// the WAL small, and higher for many partitions on a saturated disk.
 func (c *checkpointer) threshold() int64 {
-	if c.space.current.Load().Produce {
-		return c.o.CheckpointBytes
+	bytes := c.o.CheckpointBytes
+	if !c.space.current.Load().Produce {
+		return min(bytes, 4<<20)
 	}
-	return min(c.o.CheckpointBytes, 4<<20)
+	if steps := c.flushed.Peek() / partitionsPerStep; steps > 0 && c.wal.Saturated() {
+		return max(bytes, min((1+steps)*bytes, c.wal.Pressure().Limit/4))
+	}
+	return bytes
 }
 
 // reportFull records that a shard is blocked on a full WAL, and requests a checkpoint to free space.
@@ -173,6 +182,7 @@ func (c *checkpointer) takeOne(withCatalog bool) error {
 		}
 	}
 	var all []*shard.Captured
+	partitions := 0
 	for _, f := range captures {
 		captured, ok := await(c.tasks, f)
 		switch {
@@ -185,7 +195,9 @@ func (c *checkpointer) takeOne(withCatalog bool) error {
 			return err
 		}
 		all = append(all, captured)
+		partitions += captured.Partitions()
 	}
+	c.flushed.Add(int64(partitions) - c.flushed.Peek())
 	if len(all) == 0 {
 		return nil
 	}

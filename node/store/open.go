@@ -28,6 +28,7 @@ func Open(h host.Host, o Options) (*Set, error) {
 		leaving: host.NewCounter(h.Tasks),
 		kept:    host.NewSnapshot(h.Tasks, new([]uint64)),
 		numbers: shard.NewMetrics(h.Tasks),
+		writes:  shard.NewWriteScheduler(h),
 	}
 	s.observeDisk()
 	s.space, s.membership = newSpaceMonitor(s.tasks, &s.o, s.numbers), &membership{set: s}
@@ -60,6 +61,7 @@ func (s *Set) open() error {
 	s.checkpointer, s.fillers, s.scrubber, s.cleaner = newCheckpointer(s), newFillers(s), newScrubber(s), newCleaner(s)
 	po := s.o.Partitions
 	po.OnCorrupt, po.ReferencedByWAL, po.SpareDir = s.scrubber.suspect, wal.ExternalFiles(recovered), shard.SparesDir
+	po.Saturated = s.wal.Saturated
 	s.partitions = partition.NewShared(s.host, po)
 	s.space.wal, s.space.partitions = s.wal, s.partitions
 	s.task("writers", s.watchWriters)
@@ -250,7 +252,7 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 		ID: id, Replica: replica, Members: members, Level: s.level, Knows: s.o.Knows,
 		Partitions: s.partitions, Peers: peers, Space: s.space.current, Allowance: s.space.allowance, Changes: s.changes,
 		Wrote: s.checkpointer.wrote, Full: s.checkpointer.reportFull, Checkpoint: s.checkpointer.request,
-		Fill: s.fillers.fill, Fail: s.fail, PeersSlow: func() bool { return s.Disk().peersSlow },
+		Fill: s.fillers.fill, Fail: s.fail, Scheduler: s.writes, PeersSlow: func() bool { return s.Disk().peersSlow },
 		Metrics: s.numbers, EntryBytes: s.o.EntryBytes, LargeBatch: s.o.LargeBatch, SnapshotChunk: s.o.SnapshotChunk,
 		Limits: s.o.ShardLimits, Archiving: s.o.Archiving,
 	}

@@ -230,6 +230,7 @@ type Set struct {
 	scrubber *scrubber
 	cleaner  *cleaner
 	numbers  *shard.Metrics
+	writes   *shard.WriteScheduler
 }
 
 // Identity returns the identity of the data directory.

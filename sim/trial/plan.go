@@ -263,6 +263,7 @@ func (b *BrokerPlan) config(id, nodes int) node.Config {
 		ReserveLow:         b.ReserveLow,
 		EntryBytes:         b.EntryBytes,
 		LargeBatchBytes:    b.LargeBatchBytes,
+		SaturationCycle:    b.SaturationCycle,
 		SpareBytes:         b.SpareBytes,
 		LinkBytes:          b.LinkBytes,
 		Server:             server.Options{InFlightRequests: b.InFlightRequests},

@@ -17,6 +17,8 @@ type brokerLimits struct {
 	InFlightRequests int `json:",omitempty"`
 	// LargeBatchBytes is the size from which a batch is written directly to its segment instead of the WAL.
 	LargeBatchBytes int `json:",omitempty"`
+	// SaturationCycle is the interval in which the broker begins and ends treating its disk as saturated.
+	SaturationCycle time.Duration `json:",omitempty"`
 	// SpareBytes is the size from which the file of a deleted segment is kept for reuse.
 	SpareBytes int64 `json:",omitempty"`
 	// LinkBytes is the size from which a reassignment rolls the active segment in order to hard-link it.
@@ -58,6 +60,7 @@ func drawTuning(_ *sim.Draws, p *Plan) {
 	p.drawAlternateOptions(sim.NewDraws(p.Seed, "plan/other"))
 	drawLimits(sim.NewDraws(p.Seed, "plan/knobs"), p)
 	drawLargeBatches(sim.NewDraws(p.Seed, "plan/large"), p)
+	drawSaturation(sim.NewDraws(p.Seed, "plan/saturation"), p)
 	drawSpares(sim.NewDraws(p.Seed, "plan/spares"), p)
 	drawLinks(sim.NewDraws(p.Seed, "plan/links"), p)
 	drawSnapshotChunks(sim.NewDraws(p.Seed, "plan/snapshot-chunks"), p)
@@ -120,6 +123,15 @@ func drawLargeBatches(d *sim.Draws, p *Plan) {
 		if a := &p.Actors[i]; a.Kind == "producer" && (d.Chance(0.7) || first) {
 			first = false
 			a.Bytes, a.Records = d.Between(1000, 6000), d.Between(2, 8)
+		}
+	}
+}
+
+// drawSaturation makes some brokers write as on a saturated disk, which the simulated loads are too light to cause.
+func drawSaturation(d *sim.Draws, p *Plan) {
+	for _, b := range p.brokers() {
+		if d.Chance(0.2) || b.LargeBatchBytes > 0 && d.Chance(0.4) {
+			b.SaturationCycle = time.Duration(d.Skewed(20, 5000)) * time.Millisecond
 		}
 	}
 }

@@ -242,6 +242,7 @@ func simplerSettings(p *Plan) []*Plan {
 		func(p *Plan) { p.Broker.EntryBytes, p.Broker.InFlightRequests = 0, 0 },
 		func(p *Plan) { delete(p.Broker.Properties, "fetch.max.bytes") }, // workloads depend on the other properties
 		func(p *Plan) { delete(p.Broker.Properties, balanceConfig) },
+		func(p *Plan) { p.Broker.SaturationCycle = 0 },
 		func(p *Plan) { p.Broker.LargeBatchBytes = 0 },
 		func(p *Plan) { p.Broker.SpareBytes = 0 },
 		func(p *Plan) { p.World.BufferedDirectIO = false },

@@ -22,6 +22,9 @@
 // A broker built with the tag nosync, whose syncs are no-ops, must fail the check; otherwise the check proves
 // nothing.
 //
+// With --saturated, strace delays writes and all batches have 12 KiB, so that the broker finds its disk
+// saturated and writes runs of them to their segments only.
+//
 // With --unread it checks the read path: fetch responses wait in real sockets while their segment is deleted
 // and other records are written, and must arrive unchanged. The data directory is created under TMPDIR, which
 // therefore selects the file system.

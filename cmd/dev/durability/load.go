@@ -28,9 +28,13 @@ const (
 	largeSize  = 700_000
 )
 
+// saturatedSize makes each batch exactly three blocks long. No marker then crosses a block boundary, where the broker may
+// divide it between two files.
+var saturatedSize = 3*4096 - (len(rawclient.Batch(make([]byte, 3*4096))) - 3*4096)
+
 // load sends the records, each in a request of its own, and waits for all answers. Odd connections ask for acks=1, even
 // ones for acks=all.
-func load(ctx context.Context, at string, records int) error {
+func load(ctx context.Context, at string, records int, saturated bool) error {
 	c, err := kgo.NewClient(kgo.SeedBrokers(at), kgo.RetryTimeout(time.Minute), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
 		return err
@@ -47,7 +51,7 @@ func load(ctx context.Context, at string, records int) error {
 	}
 	done := make(chan error, connections)
 	for n := range connections {
-		go func() { done <- loadOne(ctx, at, n, records) }()
+		go func() { done <- loadOne(ctx, at, n, records, saturated) }()
 	}
 	for range connections {
 		if e := <-done; e != nil && err == nil {
@@ -58,7 +62,7 @@ func load(ctx context.Context, at string, records int) error {
 }
 
 // loadOne sends the records whose number leaves n when divided by the number of connections.
-func loadOne(ctx context.Context, at string, n, records int) error {
+func loadOne(ctx context.Context, at string, n, records int, saturated bool) error {
 	c, err := rawclient.Dial(ctx, at)
 	if err != nil {
 		return err
@@ -91,7 +95,7 @@ func loadOne(ctx context.Context, at string, n, records int) error {
 	var sent error
 	for i := n; i < records && sent == nil; i += connections {
 		window <- i
-		sent = c.SendProduce(int32(answerNumbers+i), topic, int32(r.IntN(partitions)), acks, rawclient.Batch(value(r, i)))
+		sent = c.SendProduce(int32(answerNumbers+i), topic, int32(r.IntN(partitions)), acks, rawclient.Batch(value(r, i, saturated)))
 	}
 	close(window)
 	if err := <-answers; err != nil {
@@ -101,11 +105,14 @@ func loadOne(ctx context.Context, at string, n, records int) error {
 }
 
 // value makes the record with number i: filler between its two marks.
-func value(r *rand.Rand, i int) []byte {
+func value(r *rand.Rand, i int, saturated bool) []byte {
 	front, behind := mark(2*i).text(), mark(2*i+1).text()
 	size := sizes[r.IntN(len(sizes))]
 	if i%largeEvery == largeEvery-1 {
 		size = largeSize
+	}
+	if saturated {
+		size = saturatedSize
 	}
 	return append(append([]byte(front), bytes.Repeat([]byte{'.'}, size-len(front)-len(behind))...), behind...)
 }

@@ -23,6 +23,7 @@ func main() {
 	kafkaConfig := flag.String("kafka-config", "", "a line of Kafka's configuration")
 	keep := flag.Bool("keep", false, "keep the trace in the temporary directory")
 	unread := flag.Bool("unread", false, "check instead that unread fetch responses survive the deletion of their segment")
+	saturated := flag.Bool("saturated", false, "delay writes and send small batches, which the broker must then write only once")
 	flag.Parse()
 
 	dir, err := os.MkdirTemp("", "millrace-durability-")
@@ -41,7 +42,7 @@ func main() {
 		}
 		return
 	}
-	k, err := run(context.Background(), dir, *what, *kafkaConfig, *records)
+	k, err := run(context.Background(), dir, *what, *kafkaConfig, *records, *saturated)
 	if *keep {
 		fmt.Println("the trace is", filepath.Join(dir, "trace"))
 	} else {
@@ -50,7 +51,11 @@ func main() {
 	if err != nil {
 		fail(err)
 	}
-	os.Exit(k.report(*expect))
+	status := k.report(*expect)
+	if *saturated && status == 0 && k.files.bySync < k.records/10 {
+		fail(fmt.Errorf("only %d markers bypassed the write-ahead log: the check is inconclusive", k.files.bySync))
+	}
+	os.Exit(status)
 }
 
 func fail(err error) {
@@ -59,7 +64,7 @@ func fail(err error) {
 }
 
 // run starts the broker under strace, loads it, stops it and reads the trace.
-func run(ctx context.Context, dir, what, kafkaConfig string, records int) (*check, error) {
+func run(ctx context.Context, dir, what, kafkaConfig string, records int, saturated bool) (*check, error) {
 	if _, err := exec.LookPath("strace"); err != nil {
 		return nil, fmt.Errorf("strace is not installed (apt-get install strace)")
 	}
@@ -83,7 +88,7 @@ func run(ctx context.Context, dir, what, kafkaConfig string, records int) (*chec
 		return nil, err
 	}
 	trace := filepath.Join(dir, "trace")
-	if err := b.StartArgs(straceArgs(trace, b.Args())); err != nil {
+	if err := b.StartArgs(straceArgs(trace, b.Args(), saturated)); err != nil {
 		return nil, err
 	}
 	// strace that is killed lets its children run on.
@@ -96,7 +101,7 @@ func run(ctx context.Context, dir, what, kafkaConfig string, records int) (*chec
 	if err := b.WaitReady(rctx); err != nil {
 		return nil, err
 	}
-	if err := load(ctx, listen, records); err != nil {
+	if err := load(ctx, listen, records, saturated); err != nil {
 		return nil, fmt.Errorf("loading the broker: %w\n%s", err, b.LogTail())
 	}
 	// The broker is killed, not strace: so strace writes the trace to its end.

@@ -18,9 +18,13 @@ const stringBytesMax = 32 << 20
 
 // straceArgs is the command line that runs another under strace. Strings and paths are printed in hexadecimal (-xx), so
 // that nothing in them can be mistaken for syntax, and descriptors with their paths (-y).
-func straceArgs(output string, args []string) []string {
-	return append([]string{"strace", "-f", "--seccomp-bpf", "-y", "-xx", "-s", strconv.Itoa(stringBytesMax),
-		"-e", "trace=" + traced, "-e", "signal=none", "-o", output, "--"}, args...)
+func straceArgs(output string, args []string, saturated bool) []string {
+	line := []string{"strace", "-f", "--seccomp-bpf", "-y", "-xx", "-s", strconv.Itoa(stringBytesMax),
+		"-e", "trace=" + traced, "-e", "signal=none", "-o", output}
+	if saturated { // every second write takes 20 ms longer
+		line = append(line, "-e", "inject=pwrite64,pwritev:delay_enter=20000:when=2+2")
+	}
+	return append(append(line, "--"), args...)
 }
 
 // call is one system call, seen at its beginning or its end.

@@ -134,6 +134,8 @@ type Config struct {
 	SnapshotChunkBytes int
 	// LargeBatchBytes is the size from which a batch is written to its segment at once instead of to the log first; default 64 KiB.
 	LargeBatchBytes int
+	// SaturationCycle, if positive, makes the broker treat its disk as saturated for three quarters of each such interval, for tests.
+	SaturationCycle time.Duration
 	// PastDamage discards corrupt records of groups and transactions that no other replica has, so some may revert to an older
 	// state. Without it their coordinators wait for the records.
 	PastDamage bool

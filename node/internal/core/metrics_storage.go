@@ -10,10 +10,18 @@ import (
 func storageMetrics(set *store.Set, o *store.Overview) []Metric {
 	wal := set.WAL()
 	pressure, space, n := wal.Pressure(), set.Space(), set.Metrics()
+	saturated := 0.0
+	if wal.Saturated() {
+		saturated = 1
+	}
 	list := []Metric{
 		histogramMetric("millrace_wal_write_seconds", "Time of synchronous writes to the write-ahead log.", wal.WriteLatencies(), 1e-9, bucketsOfTime),
 		histogramMetric("millrace_wal_group_bytes", "Bytes that one synchronous write to the write-ahead log makes durable.", wal.GroupSizes(), 1, bucketsOfBytes),
 		histogramMetric("millrace_wal_group_appends", "Appends of shards that share one synchronous write to the write-ahead log.", wal.AppendsPerGroup(), 1, bucketsOfCount),
+		{
+			Name: "millrace_disk_saturated", Help: "1 while the broker combines writes because its disk is at its limit.", Kind: MetricGauge,
+			Samples: []Sample{{Value: saturated}},
+		},
 		{
 			Name: "millrace_wal_written_bytes_total", Help: "Bytes written to the write-ahead log, with padding.", Kind: MetricCounter,
 			Samples: []Sample{{Value: float64(pressure.Written)}},

@@ -77,7 +77,10 @@ func (s *Settings) StoreOptions() store.Options {
 	files := shareFiles(c.Files)
 	o := store.Options{
 		Node: c.NodeID, ClusterID: c.ClusterID, Pinned: c.Pinned, Users: c.Users, Knows: c.Level,
-		WAL: wal.Options{FileSize: c.WALFileBytes, FirstFileSize: c.WALFirstBytes, MaxBytes: c.WALMaxBytes},
+		WAL: wal.Options{
+			FileSize: c.WALFileBytes, FirstFileSize: c.WALFirstBytes, MaxBytes: c.WALMaxBytes,
+			SaturationCycle: c.SaturationCycle,
+		},
 		Partitions: partition.Options{
 			CacheBytes: c.CacheBytes, SmallestChunk: c.SmallestChunkBytes, LargestChunk: c.LargestChunkBytes,
 			IndexInterval: c.IndexInterval, OpenFiles: files.Open, OpenWriters: files.Writing, SpareBytes: c.SpareBytes,

@@ -1,0 +1,45 @@
+package partition
+
+import "time"
+
+// Partitions that grow at the same rate fill their chunks together, and a checkpoint flushes all of them at once. On a
+// saturated disk such a burst delays the writes that acknowledgements wait for, so the writers spread it out.
+
+const (
+	// pausePerMiB is a writer's pause after writing 1 MiB while the queues are empty. It falls to zero as they fill, so
+	// the writers keep up with any load.
+	pausePerMiB = 80 * time.Millisecond
+	// minPacedBytes is the least that a write counts as, because it uses a disk operation.
+	minPacedBytes = 32 << 10
+	// maxPacing is how long a writer may pace the requests that it took together. It limits the delay of a checkpoint.
+	maxPacing = 500 * time.Millisecond
+)
+
+// saturated reports whether background work should leave the disk to writes that acknowledgements wait for.
+func (s *Shared) saturated() bool {
+	return s.o.Saturated != nil && s.o.Saturated() && s.closing.Load() == 0
+}
+
+// pace pauses after the given writes, for at most limit, and returns the time that it took. It returns as soon as a
+// sync is queued, because an acknowledgement then waits for this writer.
+func (w *writer) pace(written []writeOp, limit time.Duration) time.Duration {
+	s := w.shared
+	if written[0].kind != writeChunk || !s.saturated() {
+		return 0
+	}
+	bytes := 0
+	for i := range written {
+		bytes += written[i].to - written[i].from
+	}
+	longest := pausePerMiB * time.Duration(max(bytes, minPacedBytes)) >> 20
+	began := s.host.Clock.Now()
+	for {
+		free := 1 - float64(s.queued.Load())/float64(s.o.QueueBytes*3/4)
+		pause := min(time.Duration(free*float64(longest)), limit)
+		took := s.host.Clock.Now().Sub(began)
+		if took >= pause || w.queuedSyncs.Load() > 0 {
+			return took
+		}
+		w.waiter.WaitUntil(began.Add(pause))
+	}
+}

@@ -1,0 +1,50 @@
+package wal
+
+import (
+	"testing"
+	"time"
+
+	"millrace/node/host"
+)
+
+func TestSaturationDetector(t *testing.T) {
+	const ms = time.Millisecond
+	// A phase repeats, for its length, 50 writes that take fast and one that takes slow.
+	type phase struct {
+		length, fast, slow time.Duration
+		appends            int
+		bytes              int64
+	}
+	throttled := phase{1000 * ms, ms / 2, 75 * ms, 4, 128 << 10}
+	for _, c := range []struct {
+		name   string
+		phases []phase
+		want   Saturation
+	}{
+		{"fast disk", []phase{{1000 * ms, ms, 10 * ms, 4, 128 << 10}}, Saturation{}},
+		{"every write slow", []phase{{1000 * ms, 10 * ms, 20 * ms, 4, 128 << 10}}, Saturation{}},
+		{"one stall", []phase{{ms, ms, 900 * ms, 4, 128 << 10}}, Saturation{}},
+		{"bandwidth", []phase{throttled}, Saturation{Bandwidth: true}},
+		{"operations", []phase{{1000 * ms, ms, 50 * ms, 4, 2 << 10}}, Saturation{GroupInterval: maxGroupInterval}},
+		{"congestion removed", []phase{throttled, {1200 * ms, ms, ms, 4, 128 << 10}}, Saturation{Bandwidth: true}},
+		{"load dropped", []phase{throttled, {1200 * ms, ms, ms, 4, 1 << 10}}, Saturation{}},
+		{"period over", []phase{throttled, {2000 * ms, ms, ms, 4, 128 << 10}}, Saturation{}},
+	} {
+		var d saturationDetector
+		var now host.Instant
+		for _, p := range c.phases {
+			write := func(took time.Duration) {
+				d.observe(now, now.Add(took), p.appends, p.bytes)
+				now = now.Add(took)
+			}
+			for end := now.Add(p.length); now < end; write(p.slow) {
+				for range 50 {
+					write(p.fast)
+				}
+			}
+		}
+		if d.Saturation != c.want {
+			t.Errorf("%s: got %+v, want %+v", c.name, d.Saturation, c.want)
+		}
+	}
+}
