@@ -87,9 +87,13 @@ func (s *objectStore) pinned() map[string]bool {
 	pins := map[string]bool{}
 	for name, o := range s.under("backups/") {
 		var m struct {
-			Topics []struct {
+			Version int
+			Topics  []struct {
 				ID     [16]byte
-				Stored []struct{ Extents []byte }
+				Stored []struct {
+					Extents       []byte
+					Start, Tiered int64
+				}
 			}
 		}
 		text, _, _ := bytes.Cut(o.data, []byte("\n"))
@@ -98,6 +102,14 @@ func (s *objectStore) pinned() map[string]bool {
 		}
 		for _, t := range m.Topics {
 			for index, p := range t.Stored {
+				if m.Version == 1 && p.Tiered > p.Start { // it names no extents, so it protects all below an offset
+					for part := range s.under(remote.Dir(remote.Topics, t.ID, int32(index))) {
+						if dir, u, _, ok := remote.ParseObject(part); ok && u.Start < p.Tiered {
+							pins[u.Prefix(dir)] = true
+							pins[remote.TopicDir(remote.Topics, t.ID)+"topic"] = true
+						}
+					}
+				}
 				for _, e := range remote.DecodeList(&sections.Fields{Left: p.Extents}).All() {
 					pins[e.Prefix(remote.Dir(remote.Topics, t.ID, int32(index)))] = true
 					pins[remote.TopicDir(remote.Topics, t.ID)+"topic"] = true
