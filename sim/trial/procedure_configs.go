@@ -34,7 +34,9 @@ func changeConfigs(r *round) {
 		Configs: []wire.AlterConfigsRequestAlterableConfig{{Name: "compression.type", Value: &codec}},
 	}}}
 	r.change("replace all configs", func() error {
-		return request(r.c, r.c.Any(), replace, func(a *wire.AlterConfigsResponse) error { return a.Responses[0].ErrorCode.Err() })
+		return request(r.c, r.c.Any(), replace, func(a *wire.AlterConfigsResponse) error {
+			return a.Responses[0].ErrorCode.Err()
+		})
 	})
 	written := r.write("without max.message.bytes", r.records(3)...)
 	r.explain(written[0].Offset, func(e *partition.Explanation) error {
@@ -75,7 +77,9 @@ func changeCoordinatorLimit(r *round, id wire.UUID) {
 		return mustRefuse(r.commit(addr, id, 2, large), wire.ErrUnknownServerError) // as in Kafka
 	})
 	r.setConfigs(catalog.ResourceTopic, topic, "max.message.bytes", "1000000")
-	r.atCoordinator(groupKey, "commit within max.message.bytes", func(addr string) error { return r.commit(addr, id, 2, large) })
+	r.atCoordinator(groupKey, "commit within max.message.bytes", func(addr string) error {
+		return r.commit(addr, id, 2, large)
+	})
 }
 
 // expectConfig checks one entry in the description of all configs of a resource. For the cluster's defaults it

@@ -50,7 +50,9 @@ func checkHealth(r *round) {
 func describeHealth(r *round, addr string) (*node.Health, error) {
 	health, q := new(node.Health), wire.NewDescribeClusterRequest()
 	q.MillraceIncludeHealth, q.MillraceIncludeDetails, q.IncludeClusterAuthorizedOperations = true, true, true
-	return health, request(r.c, addr, q, func(a *wire.DescribeClusterResponse) error { return json.Unmarshal(a.MillraceHealth, health) })
+	return health, request(r.c, addr, q, func(a *wire.DescribeClusterResponse) error {
+		return json.Unmarshal(a.MillraceHealth, health)
+	})
 }
 
 func healthOf(health *node.Health, b *broker) node.BrokerHealth {

@@ -25,7 +25,9 @@ const (
 func monitor(r *round) {
 	id := r.createTopic(r.name, monitoredPartitions)
 	r.write("records", r.records(monitoredRecords)...)
-	r.atCoordinator(groupKey, "commit", func(addr string) error { return r.commit(addr, id, monitoredRecords-monitoredLag, "") })
+	r.atCoordinator(groupKey, "commit", func(addr string) error {
+		return r.commit(addr, id, monitoredRecords-monitoredLag, "")
+	})
 	r.change("set a quota", func() error { return r.c.SetQuota(r.name, "producer_byte_rate", 12345) })
 	monitorGroups(r)
 	monitorTopic(r, id)
@@ -34,7 +36,9 @@ func monitor(r *round) {
 	}
 	monitorClient(r)
 	quotas := &wire.DescribeClientQuotasRequest{
-		Strict: true, Components: []wire.DescribeClientQuotasRequestComponentData{{EntityType: "client-id", Match: &r.name}},
+		Strict: true, Components: []wire.DescribeClientQuotasRequestComponentData{{
+			EntityType: "client-id", Match: &r.name,
+		}},
 	}
 	r.checkNowAndLater(func() {
 		query(r, quotas, func(a *wire.DescribeClientQuotasResponse) error {
@@ -66,15 +70,20 @@ func monitorTopic(r *round, id wire.UUID) {
 		})
 	}
 	r.step("compare the pages", func() error { return mustEqual("the partitions", indexes, []int32{0, 1, 2}) })
-	query(r, &wire.MetadataRequest{Topics: []wire.MetadataRequestTopic{{TopicId: id}}}, func(a *wire.MetadataResponse) error {
-		return cmp.Or(a.Topics[0].ErrorCode.Err(), mustEqual("the partitions by topic id", len(a.Topics[0].Partitions), monitoredPartitions))
+	query(r, &wire.MetadataRequest{Topics: []wire.MetadataRequestTopic{{
+		TopicId: id,
+	}}}, func(a *wire.MetadataResponse) error {
+		return cmp.Or(a.Topics[0].ErrorCode.Err(),
+			mustEqual("the partitions by topic id", len(a.Topics[0].Partitions), monitoredPartitions))
 	})
 	query(r, wire.NewListConfigResourcesRequest(), func(a *wire.ListConfigResourcesResponse) error {
 		own := func(x wire.ListConfigResourcesResponseConfigResource) bool { return x.ResourceName == r.name }
-		return cmp.Or(a.ErrorCode.Err(), mustEqual("the topic is listed", slices.ContainsFunc(a.ConfigResources, own), true))
+		return cmp.Or(a.ErrorCode.Err(),
+			mustEqual("the topic is listed", slices.ContainsFunc(a.ConfigResources, own), true))
 	})
 	r.atLeader("compare the sizes", func(addr string) error {
-		report, err := adminapi.CallActivity.Invoke(adminTransport(r.c, addr), &adminapi.ActivityRequest{Load: true, Topics: []string{r.name}})
+		report, err := adminapi.CallActivity.Invoke(adminTransport(r.c, addr),
+			&adminapi.ActivityRequest{Load: true, Topics: []string{r.name}})
 		if err != nil {
 			return err
 		}
@@ -162,13 +171,18 @@ func monitorACL(r *round) {
 		Principal: access.Anonymous, Host: "*", Operation: int8(access.All), PermissionType: deny,
 	}}}
 	r.change("create an ACL", func() error {
-		return request(r.c, r.c.Any(), create, func(a *wire.CreateAclsResponse) error { return a.Results[0].ErrorCode.Err() })
+		return request(r.c, r.c.Any(), create, func(a *wire.CreateAclsResponse) error {
+			return a.Results[0].ErrorCode.Err()
+		})
 	})
 	describe := &wire.DescribeAclsRequest{
-		ResourceTypeFilter: matchAny, ResourceNameFilter: &topic, PatternTypeFilter: match, Operation: matchAny, PermissionType: deny,
+		ResourceTypeFilter: matchAny, ResourceNameFilter: &topic, PatternTypeFilter: match,
+		Operation: matchAny, PermissionType: deny,
 	}
 	query(r, describe, func(a *wire.DescribeAclsResponse) error {
 		return cmp.Or(a.ErrorCode.Err(), mustEqual("the matching resources", len(a.Resources), 1))
 	})
-	r.step("look up a denied topic", func() error { return mustRefuse(r.c.Refresh(topic), wire.ErrTopicAuthorizationFailed) })
+	r.step("look up a denied topic", func() error {
+		return mustRefuse(r.c.Refresh(topic), wire.ErrTopicAuthorizationFailed)
+	})
 }

@@ -57,7 +57,8 @@ func forgetProducers(r *round) {
 	s.young = s.start(3)
 	r.site().withCrashes(r.d, int(r.d.Below(2)), func() bool {
 		s.await("the oldest producer to be forgotten", func(known map[int64]int32) error {
-			return differs("its state is kept", len(remembered(s.old[:1], known)) > 0 || len(known) > producerStateLimit, false)
+			return differs("its state is kept",
+				len(remembered(s.old[:1], known)) > 0 || len(known) > producerStateLimit, false)
 		})
 		return true
 	})
@@ -124,7 +125,8 @@ func (s *producerStates) await(what string, reached func(known map[int64]int32) 
 		for _, p := range s.young {
 			idle := s.t.world.Now() - p.sent
 			if _, ok := known[p.header.ProducerID]; !ok && (older > 0 || idle < s.retained) {
-				return violation("producer %d was forgotten after %v, while %d older ones are kept", p.header.ProducerID, idle, older)
+				return violation("producer %d was forgotten after %v, while %d older ones are kept",
+					p.header.ProducerID, idle, older)
 			}
 		}
 		return reached(known)

@@ -96,7 +96,7 @@ func chooseSurvivor(r *round, id wire.UUID, end int64) (survivor *broker, before
 		if stuck || slices.ContainsFunc(healthOf(health, survivor).Blockers, needed) {
 			return errUnsuitable
 		}
-		return cmp.Or(differs("corrupt blocks", int(survivor.node.Damaged()), 0), differs("the end", running.HeldTo(id, 0), end),
+		return cmp.Or(differs("corrupt blocks", survivor.node.Damaged(), 0), differs("the end", running.HeldTo(id, 0), end),
 			differs("reassignments", health.Moving, 0))
 	})
 	if r.err == nil {

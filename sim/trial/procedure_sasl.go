@@ -62,7 +62,9 @@ func authenticate(r *round) {
 		user = initialUser
 	}
 	expectLogin(r, user, true)
-	expectLogin(r, client.Login{Mechanism: user.Mechanism, User: sim.Pick(r.d, user.User, "unknown"), Password: passwordPrefix}, false)
+	expectLogin(r, client.Login{
+		Mechanism: user.Mechanism, User: sim.Pick(r.d, user.User, "unknown"), Password: passwordPrefix,
+	}, false)
 	r.step("send a request without authentication", func() error {
 		return withLogin(r, nil, mustDisconnect)
 	})
@@ -130,7 +132,9 @@ func outlastSession(r *round, c *client.Client, l client.Login) error {
 }
 
 func rotatePassword(r *round) {
-	old := client.Login{Mechanism: sim.Pick(r.d, config.Plain, config.ScramSHA512), User: r.name, Password: passwordPrefix + "old"}
+	old := client.Login{
+		Mechanism: sim.Pick(r.d, config.Plain, config.ScramSHA512), User: r.name, Password: passwordPrefix + "old",
+	}
 	current := old
 	current.Password = passwordPrefix + "new"
 	alter := func(q *wire.AlterUserScramCredentialsRequest) error {
@@ -161,14 +165,18 @@ func rotatePassword(r *round) {
 	if !kept {
 		r.change("delete the user", func() error {
 			return alter(&wire.AlterUserScramCredentialsRequest{
-				Deletions: []wire.AlterUserScramCredentialsRequestScramCredentialDeletion{{Name: r.name, Mechanism: int8(catalog.SCRAMSHA512)}},
+				Deletions: []wire.AlterUserScramCredentialsRequestScramCredentialDeletion{{
+					Name: r.name, Mechanism: int8(catalog.SCRAMSHA512),
+				}},
 			})
 		})
 		expectLogin(r, current, false)
 	}
 	r.checkNowAndLater(func() {
 		query(r, &wire.DescribeUserScramCredentialsRequest{}, func(a *wire.DescribeUserScramCredentialsResponse) error {
-			listed := slices.ContainsFunc(a.Results, func(x wire.DescribeUserScramCredentialsResponseResult) bool { return x.User == r.name })
+			listed := slices.ContainsFunc(a.Results, func(x wire.DescribeUserScramCredentialsResponseResult) bool {
+				return x.User == r.name
+			})
 			return cmp.Or(a.ErrorCode.Err(), mustEqual("the user is listed", listed, kept))
 		})
 	})

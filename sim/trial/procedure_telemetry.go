@@ -15,7 +15,8 @@ import (
 // monitorClient subscribes to a client's metrics and pushes two. The broker must export exactly the subscribed one.
 func monitorClient(r *round) {
 	const prefix, value = "org.apache.kafka.consumer.", 42
-	r.setConfigs(catalog.ResourceClientMetrics, r.name, "metrics", prefix, "interval.ms", "60000", "match", "client_id="+r.name+"-.*")
+	r.setConfigs(catalog.ResourceClientMetrics, r.name, "metrics", prefix, "interval.ms", "60000",
+		"match", "client_id="+r.name+"-.*")
 	r.expectConfig(catalog.ResourceClientMetrics, r.name, "metrics", prefix, config.MetricsSource)
 	r.step("push client metrics", func() error {
 		r.c.Close() // brokers advertise the telemetry APIs only while there is a subscription

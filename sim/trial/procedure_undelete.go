@@ -16,7 +16,9 @@ func undeleteTopic(r *round) {
 	id := r.createTopic(r.name, 2, "millrace.undelete.window.ms", "86400000", protection, "true")
 	written := r.write("before the deletion", r.records(4)...)
 	r.atCoordinator(groupKey, "commit", func(addr string) error { return r.commit(addr, id, 3, "") })
-	r.change("delete a protected topic", func() error { return mustRefuse(r.c.DeleteTopic(r.name), wire.ErrPolicyViolation) })
+	r.change("delete a protected topic", func() error {
+		return mustRefuse(r.c.DeleteTopic(r.name), wire.ErrPolicyViolation)
+	})
 	r.setConfigs(catalog.ResourceTopic, r.name, protection, "false")
 	r.change("delete", func() error { return r.c.DeleteTopic(r.name) })
 	expectTopicID(r, r.name, wire.UUID{})
@@ -30,7 +32,9 @@ func undeleteTopic(r *round) {
 	switch r.d.Below(4) {
 	case 0:
 		r.change("purge", func() error { return act(node.PurgeDeleted, "") })
-		r.step("restore a purged topic", func() error { return mustRefuse(act(node.UndeleteDeleted, ""), wire.ErrUnknownTopicId) })
+		r.step("restore a purged topic", func() error {
+			return mustRefuse(act(node.UndeleteDeleted, ""), wire.ErrUnknownTopicId)
+		})
 		r.checkNowAndLater(func() { expectRestorable(r, id, false) })
 		return
 	case 1:
@@ -79,6 +83,8 @@ func requestDeleted(r *round, asked node.DeletedTopicsRequest) (_ []node.Deleted
 		return nil, err
 	}
 	var result node.DeletedTopicsResult
-	err = request(r.c, r.c.Any(), q, func(a *wire.DeleteTopicsResponse) error { return json.Unmarshal(a.MillraceDeleted, &result) })
+	err = request(r.c, r.c.Any(), q, func(a *wire.DeleteTopicsResponse) error {
+		return json.Unmarshal(a.MillraceDeleted, &result)
+	})
 	return result.Topics, cmp.Or(err, wire.ErrorCode(result.Code).Err())
 }

@@ -83,7 +83,9 @@ func (r *round) createTopic(name string, partitions int32, configs ...string) (i
 func (r *round) setConfigs(kind catalog.ResourceType, resource string, configs ...string) {
 	one := wire.IncrementalAlterConfigsRequestAlterConfigsResource{ResourceType: int8(kind), ResourceName: resource}
 	for pair := range slices.Chunk(configs, 2) {
-		one.Configs = append(one.Configs, wire.IncrementalAlterConfigsRequestAlterableConfig{Name: pair[0], Value: &pair[1]})
+		one.Configs = append(one.Configs, wire.IncrementalAlterConfigsRequestAlterableConfig{
+			Name: pair[0], Value: &pair[1],
+		})
 	}
 	q := wire.NewIncrementalAlterConfigsRequest()
 	q.Resources = append(q.Resources, one)
@@ -109,7 +111,9 @@ func (r *round) newProducer() batch.Header {
 func (r *round) records(n int) []batch.Record {
 	records := make([]batch.Record, n)
 	for i := range records {
-		records[i] = batch.Record{Timestamp: r.t.host.Clock.Wall().UnixMilli(), Value: fmt.Appendf(nil, "%016x", r.d.Uint64())}
+		records[i] = batch.Record{
+			Timestamp: r.t.host.Clock.Wall().UnixMilli(), Value: fmt.Appendf(nil, "%016x", r.d.Uint64()),
+		}
 	}
 	return records
 }
@@ -191,7 +195,9 @@ func (r *round) commit(addr string, id wire.UUID, offset int64, metadata string)
 	q := wire.NewOffsetCommitRequest()
 	q.GroupId = r.name
 	q.Topics = []wire.OffsetCommitRequestTopic{{Name: r.name, TopicId: id, Partitions: []wire.OffsetCommitRequestPartition{p}}}
-	return request(r.c, addr, q, func(a *wire.OffsetCommitResponse) error { return a.Topics[0].Partitions[0].ErrorCode.Err() })
+	return request(r.c, addr, q, func(a *wire.OffsetCommitResponse) error {
+		return a.Topics[0].Partitions[0].ErrorCode.Err()
+	})
 }
 
 // describeProducers returns the last sequence number of each producer of the round's topic, by producer id.
