@@ -133,7 +133,13 @@ func TestFailuresAreExplained(t *testing.T) {
 			if !words.MatchString(verbs.ReplaceAllString(format, "")) || slices.Contains(unexplained, format) {
 				return true
 			}
-			if story.Explain(text).Rule == "" {
+			if rest, ok := strings.CutPrefix(text, "procedure t0-0"); ok {
+				for _, k := range procedureKinds() {
+					if got := story.Explain("procedure " + k.name + rest).Class; got != "procedures" {
+						t.Errorf("%s: %q of %s has the class %q, want procedures", name, format, k.name, got)
+					}
+				}
+			} else if story.Explain(text).Rule == "" {
 				t.Errorf("%s: %q has no meaning in sim/story/meaning.go", name, format)
 			}
 			return true
