@@ -108,6 +108,11 @@ func (p *Plan) features() []feature {
 	return slices.DeleteFunc(slices.Clone(features), func(f feature) bool { return f.in == nil || !f.in(p) })
 }
 
+// Has reports whether the plan has the named feature.
+func (p *Plan) Has(name string) bool {
+	return slices.ContainsFunc(p.features(), func(f feature) bool { return f.name == name })
+}
+
 func withActor(kind string) func(*Plan) bool {
 	return func(p *Plan) bool { return p.hasActor(kind) }
 }

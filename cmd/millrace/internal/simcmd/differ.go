@@ -37,6 +37,26 @@ func findDivergence(a, b simReport) divergence {
 		n*trailStep, a.Events, b.Events, a.Hash, b.Hash)}
 }
 
+// repeat runs a seed again in another process, and returns an error unless the two runs are the same.
+func (s *simulation) repeat(ctx context.Context, first simReport) error {
+	w, err := startWorker(ctx, workerKind{s.generator, s.mutant, twiceEnvironments[1]})
+	if err != nil {
+		return err
+	}
+	second, ok := w.run(first.Seed)
+	if !ok {
+		return errors.New(second.Error)
+	}
+	w.stop()
+	if first.Hash == second.Hash && first.Events == second.Events {
+		s.Note("a second process has the same trace hash")
+		return nil
+	}
+	where := findDivergence(first, second)
+	s.reportDivergences(ctx, []divergence{where})
+	return errors.New(where.what)
+}
+
 // reportDivergences finds and prints the first differing event of up to three seeds.
 func (s *simulation) reportDivergences(ctx context.Context, list []divergence) {
 	for _, p := range list[:min(3, len(list))] {

@@ -17,6 +17,9 @@ type generator struct {
 	queues       bool
 	tiering      bool
 	mirror       bool
+	// scenario, if not nil, was read from the file plan. Every seed then runs it.
+	plan     string
+	scenario *trial.Plan
 }
 
 // featureFlag is a flag that requires features in every plan.
@@ -28,10 +31,14 @@ type featureFlag struct {
 
 // featureFlags returns the flags that are set.
 func (w generator) featureFlags() []featureFlag {
+	moves := []string{trial.Reassignments}
+	if !w.beyond { // a majority loss excludes them
+		moves = append(moves, trial.MembershipChanges)
+	}
 	return slices.DeleteFunc([]featureFlag{
 		{w.beyond, "--beyond", []string{trial.MajorityLoss}},
 		{w.transactions, "--transactions", []string{trial.Transactions}},
-		{w.moves, "--moves", []string{trial.Reassignments, trial.MembershipChanges}},
+		{w.moves, "--moves", moves},
 		{w.queues, "--queues", []string{trial.ShareGroups}},
 		{w.tiering, "--tiering", []string{trial.Tiering}},
 		{w.mirror, "--mirror", []string{trial.Mirroring}},
@@ -56,13 +63,32 @@ func (w generator) check() error {
 	return nil
 }
 
+// checkScenario returns an error if a flag asks for what the scenario does not have.
+func (w generator) checkScenario() error {
+	if w.nodes != 0 && w.nodes != w.scenario.Nodes {
+		return fmt.Errorf("--nodes %d: the plan in %s has %d", w.nodes, w.plan, w.scenario.Nodes)
+	}
+	for _, f := range w.featureFlags() {
+		if !slices.ContainsFunc(f.features, w.scenario.Has) {
+			return fmt.Errorf("%s: the plan in %s has no %s", f.name, w.plan, strings.Join(f.features, " or "))
+		}
+	}
+	return nil
+}
+
 // generate returns the plan of a seed. The flags must have passed check.
 func (w generator) generate(seed uint64) *trial.Plan {
+	if w.scenario != nil {
+		return w.scenario.With(seed)
+	}
 	return trial.Generate(seed, w.nodes, w.required()...)
 }
 
 // flags returns the command-line flags that reproduce the generator.
 func (w generator) flags() []string {
+	if w.scenario != nil {
+		return []string{"--plan", w.plan}
+	}
 	var flags []string
 	if w.nodes != 0 {
 		flags = append(flags, "--nodes", fmt.Sprint(w.nodes))

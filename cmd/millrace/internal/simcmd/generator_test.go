@@ -1,21 +1,25 @@
 package simcmd
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"millrace/cmd/millrace/internal/cli"
 )
 
+// storedPlan has one broker and transactions.
+const storedPlan = "--plan ../../../../sim/trial/testdata/marker-beside-the-groups.plan"
+
 func TestFlagsAreHonouredOrRefused(t *testing.T) {
 	for args, want := range map[string]string{
-		"--beyond --moves":      "which brokers hold the replicas",
-		"--beyond --mirror":     "recovered cluster",
-		"--beyond --nodes 1":    "needs 3 or 5 brokers",
-		"--moves --nodes 1":     "needs 3 or 5 brokers",
-		"--plan p --tiering":    "whole plan from a file",
-		"--seeds 1-2 --trace t": "runs many seeds",
-		"--seed 1 --twice":      "needs --seeds",
+		"--beyond --mirror":       "recovered cluster",
+		"--beyond --nodes 1":      "needs 3 or 5 brokers",
+		"--moves --nodes 1":       "needs 3 or 5 brokers",
+		storedPlan + " --tiering": "has no tiered storage",
+		storedPlan + " --nodes 3": "has 1",
+		"why 1 --nodes 2":         "1, 3 or 5",
 	} {
 		if code, _, got := execute(t, false, strings.Fields(args)...); code != cli.ExitUsage || !strings.Contains(got, want) {
 			t.Errorf("%s: got exit code %d and %q, want %d and %q", args, code, got, cli.ExitUsage, want)
@@ -23,6 +27,7 @@ func TestFlagsAreHonouredOrRefused(t *testing.T) {
 	}
 	for args, fields := range map[string]string{
 		"--beyond --transactions --queues": "Beyond Transactions Queues",
+		"--beyond --moves":                 "Beyond Moves",
 		"--moves --tiering --mirror":       "Moves Builds Tiering Mirror",
 	} {
 		_, plan, errs := execute(t, false, strings.Fields(args+" --print-plan")...)
@@ -31,5 +36,26 @@ func TestFlagsAreHonouredOrRefused(t *testing.T) {
 				t.Errorf("%s: got %s%s, want a plan with %s", args, plan, errs, field)
 			}
 		}
+	}
+}
+
+func TestCombinationsOfTheFirstReleaseWork(t *testing.T) {
+	t.Setenv("MILLRACE_TEST_MAIN", "1")
+	log := filepath.Join(t.TempDir(), "log")
+	for args, want := range map[string]string{
+		"--seed 1 --nodes 1 --twice":                      "the same trace hash",
+		storedPlan + " --nodes 1 --transactions --twice":  "the same trace hash",
+		storedPlan + " --seed 77 --print-plan":            `"Seed": 77,`,
+		storedPlan + " --seeds 4-5 --shrink --log " + log: "2 passed",
+		"--seeds 4-5 --print-plan":                        `"Seed": 5,`,
+		"--seeds 4-5 --seed 1 --print-plan":               "--seed has no effect with --seeds",
+		"--twice --print-plan":                            "--twice has no effect with --print-plan",
+	} {
+		if code, out, errs := execute(t, false, strings.Fields(args)...); code != 0 || !strings.Contains(out+errs, want) {
+			t.Errorf("%s: got exit code %d and %s%s, want 0 and %q", args, code, out, errs, want)
+		}
+	}
+	if text, err := os.ReadFile(log); len(text) == 0 {
+		t.Errorf("got no log (%v), want that of the range's first seed", err)
 	}
 }

@@ -149,7 +149,30 @@ func (s *simulation) simMany(ctx context.Context, from, to uint64) error {
 	if header != nil {
 		header.Summary, header.Elapsed = total, elapsed
 	}
-	return s.reportSeeds(seedResults{seeds, failed, total, elapsed}, header)
+	verdict := s.reportSeeds(seedResults{seeds, failed, total, elapsed}, header)
+	if err := s.examine(ctx, from, slices.Sorted(maps.Keys(failed))); err != nil {
+		return err
+	}
+	return verdict
+}
+
+// examine applies the flags of a single run to a range. It shrinks the first failed seed. It records that seed too, or
+// the first of the range if none failed.
+func (s *simulation) examine(ctx context.Context, seed uint64, failed []uint64) error {
+	if len(failed) > 0 {
+		seed = failed[0]
+	}
+	if s.shrink && len(failed) > 0 {
+		if _, err := s.shrinkAndSave(ctx, s.generate(seed)); err != nil {
+			s.Note("seed %d was not shrunk: %v", seed, err)
+		}
+	}
+	if s.trace == "" && s.log == "" && s.history == "" {
+		return nil
+	}
+	s.Note("recording seed %d", seed)
+	_, err := s.runRecorded(s.generate(seed))
+	return err
 }
 
 // seedResults is the outcome of a range of seeds.

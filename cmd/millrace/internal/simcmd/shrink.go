@@ -15,18 +15,26 @@ import (
 
 // simShrink minimizes a failing plan, and saves and prints the result.
 func (s *simulation) simShrink(ctx context.Context, p *trial.Plan) error {
+	p, err := s.shrinkAndSave(ctx, p)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(s.Out, p)
+	return err
+}
+
+func (s *simulation) shrinkAndSave(ctx context.Context, p *trial.Plan) (*trial.Plan, error) {
 	ctx, stop := context.WithTimeout(ctx, s.timeLimit)
 	defer stop()
 	x := newShrinker(ctx, workerKind{mutant: s.mutant}, s.jobs, s.Note)
 	defer x.close()
 	p, err := x.begin(p)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	p = x.shrink(p)
 	s.savePlan(p, "-small")
-	_, err = fmt.Fprintln(s.Out, p)
-	return err
+	return p, nil
 }
 
 // shrinker runs plans in worker processes, since a plan may crash or hang its process.

@@ -1,6 +1,8 @@
 package simcmd
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -37,7 +39,6 @@ type simFlags struct {
 	counters  bool
 	generator
 	printPlan bool
-	plan      string
 	plans     string
 	shrink    bool
 	timeLimit time.Duration
@@ -128,9 +129,7 @@ func (s *simulation) sim(c *cobra.Command) error {
 	if err := s.setShard(c.Flags().Changed); err != nil {
 		return cli.Usage(c, err)
 	}
-	if err := refuseIgnoredFlags(c.Flags().Changed); err != nil {
-		return cli.Usage(c, err)
-	}
+	s.warnOfUnusedFlags(c.Flags().Changed)
 	switch {
 	case s.worker:
 		return simWorker(s.In, cli.Unescaped(s.Out), s.generator)
@@ -141,49 +140,73 @@ func (s *simulation) sim(c *cobra.Command) error {
 			s.seed = rand.Uint64()
 		}
 		return s.simMutants(c.Context())
-	case s.seeds != "":
-		from, to, err := parseSeeds(s.seeds)
-		if err != nil {
+	}
+	if s.plan != "" {
+		if err := s.loadScenario(c); err != nil {
+			return err
+		}
+	}
+	from, to := s.seed, s.seed
+	if s.seeds != "" {
+		var err error
+		if from, to, err = parseSeeds(s.seeds); err != nil {
 			return cli.Usage(c, err)
 		}
-		return s.simMany(c.Context(), from, to)
 	}
-	p, err := s.loadPlan()
 	switch {
-	case err != nil:
-		return err
 	case s.printPlan:
-		_, err := fmt.Fprintln(s.Out, p)
-		return err
+		return s.printPlans(c.Context(), from, to)
+	case s.seeds != "":
+		return s.simMany(c.Context(), from, to)
 	case s.shrink:
-		return s.simShrink(c.Context(), p)
+		return s.simShrink(c.Context(), s.generate(s.seed))
 	default:
-		return s.simOne(p)
+		return s.simOne(c.Context(), s.generate(s.seed))
 	}
 }
 
-// refuseIgnoredFlags returns an error for a flag that has no effect in the mode that the others select.
-func refuseIgnoredFlags(given func(name string) bool) error {
-	singleRun := []string{"plan", "print-plan", "shrink", "trace", "trace-from", "log", "history"}
-	for _, mode := range []struct {
-		flag, does string
-		ignores    []string
-	}{
-		{"mutants", "chooses and runs many seeds", append([]string{"seeds"}, singleRun...)},
-		{"seeds", "runs many seeds", append([]string{"seed"}, singleRun...)},
-		{"plan", "takes the whole plan from a file",
-			[]string{"seed", "nodes", "beyond", "transactions", "moves", "queues", "tiering", "mirror"}},
-	} {
-		if i := slices.IndexFunc(mode.ignores, given); i >= 0 && given(mode.flag) {
-			return fmt.Errorf("--%s cannot be combined with --%s, which %s", mode.ignores[i], mode.flag, mode.does)
+// warnOfUnusedFlags names the flags that have no meaning in the mode that the others select. They are no error, because
+// release 0.1.0 accepts them. Unlike notes, the warnings also appear with --json.
+func (s *simulation) warnOfUnusedFlags(given func(name string) bool) {
+	mode, unused := "", []string{"twice", "counters", "trace", "trace-from", "log", "history"}
+	switch {
+	case s.mutants:
+		mode, unused = "with --mutants", append(unused, "seeds", "plan", "print-plan", "shrink")
+	case s.printPlan:
+		mode, unused = "with --print-plan", append(unused, "shrink")
+	case s.seeds != "":
+		unused = nil
+	case s.shrink:
+		mode = "with --shrink"
+	default:
+		mode, unused = "without --seeds", []string{"counters"}
+	}
+	warn := func(mode string, names ...string) {
+		for _, name := range names {
+			if given(name) {
+				fmt.Fprintf(s.Err, "warning: --%s has no effect %s\n", name, mode)
+			}
 		}
 	}
-	for _, name := range []string{"twice", "counters"} {
-		if given(name) && !given("seeds") {
-			return fmt.Errorf("--%s needs --seeds", name)
+	warn(mode, unused...)
+	if !s.mutants {
+		warn("without --mutants", "starts", "limit", "some", "markdown")
+	}
+	if !s.mutants && s.seeds != "" {
+		warn("with --seeds", "seed")
+	}
+	if s.beyond && s.moves {
+		fmt.Fprintln(s.Err, "warning: with --beyond, --moves adds reassignments but no membership changes")
+	}
+}
+
+func (s *simulation) printPlans(ctx context.Context, from, to uint64) error {
+	for seed := from; ctx.Err() == nil; seed++ {
+		if _, err := fmt.Fprintln(s.Out, s.generate(seed)); err != nil || seed == to {
+			return err
 		}
 	}
-	return nil
+	return ctx.Err()
 }
 
 func parseSeeds(text string) (from, to uint64, err error) {
@@ -212,16 +235,22 @@ func enableMutant(name string) error {
 	return nil
 }
 
-// loadPlan reads --plan, or generates the plan of --seed.
-func (f *simFlags) loadPlan() (*trial.Plan, error) {
-	if f.plan == "" {
-		return f.generate(f.seed), nil
-	}
+// loadScenario reads --plan. The plan's own seed is the default of --seed.
+func (f *simFlags) loadScenario(c *cobra.Command) error {
 	text, err := textfile.ReadFile(f.plan)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return trial.ReadPlan(text)
+	if f.scenario, err = trial.ReadPlan(text); err != nil {
+		return err
+	}
+	if !c.Flags().Changed("seed") {
+		f.seed = f.scenario.Seed
+	}
+	if err := f.checkScenario(); err != nil {
+		return cli.Usage(c, err)
+	}
+	return nil
 }
 
 // savePlan writes a failing plan to a file and returns its name. The file still replays after the plan generator has changed.
@@ -239,8 +268,8 @@ func (s *simulation) savePlan(p *trial.Plan, suffix string) string {
 	return name
 }
 
-// simOne runs one plan and prints the result.
-func (s *simulation) simOne(p *trial.Plan) error {
+// runRecorded runs a plan in this process, and writes the files of --trace, --log and --history.
+func (s *simulation) runRecorded(p *trial.Plan) (trial.Result, error) {
 	o := trial.Options{Plan: p}
 	o.TraceFrom = s.traceFrom
 	for _, x := range []struct {
@@ -252,12 +281,23 @@ func (s *simulation) simOne(p *trial.Plan) error {
 		}
 		file, err := os.Create(x.name)
 		if err != nil {
-			return err
+			return trial.Result{}, err
 		}
 		defer file.Close()
 		*x.to = file
 	}
-	r := trial.Run(p.Seed, o)
+	return trial.Run(p.Seed, o), nil
+}
+
+// simOne runs one plan and prints the result.
+func (s *simulation) simOne(ctx context.Context, p *trial.Plan) error {
+	r, err := s.runRecorded(p)
+	if err != nil {
+		return err
+	}
+	if s.twice {
+		r.Err = errors.Join(r.Err, s.repeat(ctx, report(r)))
+	}
 	if r.Err != nil && s.plan == "" {
 		s.savePlan(p, "")
 	}

@@ -40,6 +40,9 @@ func whyCommand(s *cli.Session) *cobra.Command {
 					return cli.Usage(c, err)
 				}
 			}
+			if err := f.check(); err != nil {
+				return cli.Usage(c, err)
+			}
 			return (&simulation{s, f}).why(c.Context(), args[0], html)
 		},
 	}

@@ -154,7 +154,12 @@ func startWorker(ctx context.Context, kind workerKind) (*worker, error) {
 }
 
 // run runs one seed. If the worker exits or times out, the seed fails and ok is false: the worker must be replaced.
-func (w *worker) run(seed uint64) (r simReport, ok bool) { return w.runLine(seed, fmt.Sprint(seed)) }
+func (w *worker) run(seed uint64) (r simReport, ok bool) {
+	if w.kind.scenario != nil { // its file may be a pipe, or change meanwhile
+		return w.runPlan(w.kind.generate(seed))
+	}
+	return w.runLine(seed, fmt.Sprint(seed))
+}
 
 // runPlan is run for an explicit plan.
 func (w *worker) runPlan(p *trial.Plan) (r simReport, ok bool) {
