@@ -61,7 +61,7 @@ func (k Client) ListTopics(ctx context.Context, internal bool) ([]TopicSummary, 
 	if internal {
 		list = k.Admin.ListTopicsWithInternal
 	}
-	topics, err := list(ctx)
+	topics, err := hedged(ctx, list)
 	if err != nil {
 		return nil, fmt.Errorf("listing topics: %w", err)
 	}

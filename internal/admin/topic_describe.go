@@ -34,7 +34,7 @@ type Partition struct {
 
 // DescribeTopics describes the named topics, or without names all that are not internal.
 func (k Client) DescribeTopics(ctx context.Context, names []string) ([]Topic, error) {
-	details, err := k.Admin.ListTopicsWithInternal(ctx, names...)
+	details, err := hedged(ctx, k.Admin.ListTopicsWithInternal, names...)
 	if err != nil {
 		return nil, fmt.Errorf("describing topics: %w", err)
 	}
@@ -54,9 +54,9 @@ func (k Client) DescribeTopics(ctx context.Context, names []string) ([]Topic, er
 	// Offsets that need an unreachable leader are omitted: the rest of the description matters most during an outage.
 	optionalCtx, cancel := optionalContext(ctx)
 	defer cancel()
-	starts, startErr := k.Admin.ListStartOffsets(optionalCtx, found...)
-	ends, endErr := k.Admin.ListEndOffsets(optionalCtx, found...)
-	configs, err := k.Admin.DescribeTopicConfigs(ctx, found...)
+	starts, startErr := hedged(optionalCtx, k.Admin.ListStartOffsets, found...)
+	ends, endErr := hedged(optionalCtx, k.Admin.ListEndOffsets, found...)
+	configs, err := hedged(ctx, k.Admin.DescribeTopicConfigs, found...)
 	if err != nil {
 		return nil, fmt.Errorf("describing topic configs: %w", err)
 	}

@@ -12,11 +12,11 @@ func (k Client) MeasureTopics(ctx context.Context, topics []TopicSummary) {
 	if len(topics) == 0 {
 		return
 	}
-	brokers, err := k.Admin.ListBrokers(ctx)
+	brokers, err := k.brokerIDs(ctx)
 	if err != nil {
 		return
 	}
-	responses := askEach(ctx, brokers.NodeIDs(), func(ctx context.Context, id int32) (*kmsg.DescribeLogDirsResponse, error) {
+	responses := askEach(ctx, brokers, func(ctx context.Context, id int32) (*kmsg.DescribeLogDirsResponse, error) {
 		return kmsg.NewPtrDescribeLogDirsRequest().RequestWith(ctx, k.Kafka.Broker(int(id)))
 	})
 	sizes := map[TopicPartition]int64{}

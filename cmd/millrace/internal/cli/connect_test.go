@@ -5,10 +5,13 @@ import (
 	"context"
 	"errors"
 	"net"
+	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/spf13/cobra"
 )
 
 func TestAwaitBroker(t *testing.T) {
@@ -41,5 +44,13 @@ func TestAwaitBroker(t *testing.T) {
 				t.Errorf("%s: got %v after %v, want %v after %v", c.name, err, took, c.want, c.wantTook)
 			}
 		})
+	}
+}
+
+func TestResetConnectionPointsToTheProbe(t *testing.T) {
+	for cause, want := range map[error]string{syscall.ECONNRESET: "/readyz", syscall.ECONNREFUSED: "millrace start"} {
+		if got := new(Session).explainUnreachable(new(cobra.Command), cause).Hint; !strings.Contains(got, want) {
+			t.Errorf("%v: got the hint %q, want one with %q", cause, got, want)
+		}
 	}
 }

@@ -139,6 +139,10 @@ func (s *Session) explainUnreachable(c *cobra.Command, err error) *Failure {
 		Message: "no broker is reachable at " + strings.Join(s.Brokers, ",") + cause,
 		Hint:    "start one with `millrace start`, or specify another address with --brokers HOST:PORT",
 	}
+	if errors.Is(err, syscall.ECONNRESET) {
+		f.Hint = "a broker with a stalled disk resets connections: check its /readyz, " +
+			"or specify another address with --brokers HOST:PORT"
+	}
 	switch {
 	case c.Flags().Changed("brokers"):
 	case s.profile != "":

@@ -1,0 +1,33 @@
+package admin
+
+import (
+	"context"
+	"time"
+)
+
+const (
+	// hedgeAfter is how long a read may take before it is repeated, and maxHedges how often that happens.
+	hedgeAfter = 500 * time.Millisecond
+	maxHedges  = 3
+)
+
+// hedged repeats a slow read of topics concurrently, and returns the first result. The client library takes the brokers
+// in turn, including one that hangs and is not fenced yet, and would wait for its timeout.
+func hedged[T any](ctx context.Context, read func(context.Context, ...string) (T, error), topics ...string) (T, error) {
+	replies := make(chan reply[T], 1+maxHedges)
+	for hedges := 0; ; hedges++ {
+		go func() {
+			value, err := read(ctx, topics...)
+			replies <- reply[T]{value, err}
+		}()
+		var again <-chan time.Time
+		if hedges < maxHedges {
+			again = time.After(hedgeAfter)
+		}
+		select {
+		case r := <-replies:
+			return r.value, r.err
+		case <-again:
+		}
+	}
+}
