@@ -95,17 +95,21 @@ type introduction struct {
 	// Level 1 is omitted.
 	Level      level.Level `json:"level,omitempty"`
 	Generation uint64      `json:"generation,omitempty"`
+	// ExpectedBy is set in the response of a node without a cluster: see cluster.expectedBy.
+	ExpectedBy string `json:"expectedBy,omitempty"`
 }
 
 const introductionVersion = 1
 
-func introduce(identity *Identity, o *Options) []byte {
+func introduce(identity *Identity, o *Options, expectedBy string) []byte {
 	i := introduction{
 		Version: introductionVersion, Node: identity.Node, Directory: identity.Directory.String(), Peers: o.peerNodes(),
 		Cluster: identity.ClusterID, Controllers: controllersToMeta(identity.Controllers), Level: o.Knows,
 	}
 	if identity.formed() {
 		i.Level, i.Generation = identity.Level, identity.Generation
+	} else if o.Knows >= level.Seven {
+		i.ExpectedBy = expectedBy
 	}
 	if i.Level == level.One {
 		i.Level = 0
@@ -126,6 +130,7 @@ type peerIdentity struct {
 	controllers []catalog.Member
 	level       level.Level
 	generation  uint64
+	expectedBy  string
 }
 
 func decodeIntroduction(b []byte) (peerIdentity, error) {
@@ -139,6 +144,7 @@ func decodeIntroduction(b []byte) (peerIdentity, error) {
 	}
 	out := peerIdentity{
 		node: i.Node, peers: i.Peers, cluster: i.Cluster, level: max(i.Level, level.One), generation: i.Generation,
+		expectedBy: i.ExpectedBy,
 	}
 	var err error
 	if out.directory, err = catalog.ParseID(i.Directory); err != nil {
@@ -253,6 +259,9 @@ func (s *Set) form() error {
 			identity.ClusterID, identity.Controllers = join.cluster, join.controllers
 			identity.Level, identity.Generation = join.level, join.generation
 		case members != nil:
+			if err := f.checkNoSurvivor(s.cluster); err != nil {
+				return err
+			}
 			if err := identity.createCluster(s.host, s.o.ClusterID, members, f.level(s.o.Knows)); err != nil {
 				return err
 			}
@@ -333,7 +342,7 @@ func (f *bootstrap) unreachable() []int32 {
 
 // ask requests the identity of every peer once. It discards the responses of earlier rounds.
 func (f *bootstrap) ask(s *Set) {
-	request := introduce(&s.identity, &s.o)
+	request := introduce(&s.identity, &s.o, "")
 	clear(f.responses)
 	for _, node := range f.peers {
 		if node == s.o.Node {

@@ -36,6 +36,8 @@ type cluster struct {
 	// directoryMismatch is set to the reason when some peers reject this empty node because they know it with another
 	// data directory. Their catalogs may be stale: see bootstrap.checkMismatch.
 	directoryMismatch *host.Future[string]
+	// expectedBy names a member of an existing cluster that has dialled this empty node, and is not in its peer list.
+	expectedBy *host.Future[string]
 
 	// Only the cluster task may access the remaining fields.
 	current clusterView
@@ -95,7 +97,7 @@ func newCluster(s *Set, w host.Waiter, self *Identity) *cluster {
 		set: s, inbox: host.NewQueue[clusterEvent](s.host.Tasks, 1, w),
 		self: host.NewSnapshot(s.host.Tasks, self), view: host.NewSnapshot(s.host.Tasks, &clusterView{}),
 		refused: host.NewFuture[string](s.host.Tasks), directoryMismatch: host.NewFuture[string](s.host.Tasks),
-		disks:    host.NewSnapshot(s.host.Tasks, &diskReports{}),
+		disks: host.NewSnapshot(s.host.Tasks, &diskReports{}), expectedBy: host.NewFuture[string](s.host.Tasks),
 		refusals: map[int32]string{}, memberCounts: map[uint64]int{}, missedRounds: map[uint64]int{},
 	}
 }
@@ -344,6 +346,9 @@ func (r peerRejected) handle(c *cluster) {
 		c.logRejection(r)
 	}
 	c.refusals[r.node] = r.reason
+	if c.fromSecondCluster(r) {
+		return
+	}
 	c.markIfCopy(r)
 	self := c.self.Load()
 	if !self.formed() && strings.Contains(r.reason, replaceCommand) && len(c.refusals) < len(c.set.o.peerNodes())-1 {

@@ -45,6 +45,7 @@ func TestClusterMutantsAreFound(t *testing.T) {
 		{"join-unseen-leader-unheard", runUnknownController, 0},
 		{"join-strangers-stay-strangers", runUnknownController, 0},
 		{"address-announced-only-once", runMovedWhileOffline, 0},
+		{"founders-ignore-survivor", runEmptiedFounders, 0},
 		{"pinned-peers-create-cluster", runAllPinnedAndEmpty, 0},
 		{"unclean-election-takes-shard", runElectOnePartition, 0},
 		{"fence-best-log-only", func(uint64) error { return checkBestSurvivor() }, 0},

@@ -54,7 +54,13 @@ type handler struct{ set *Set }
 // Admit implements peer.Handler.
 func (h handler) Admit(hello peer.Hello) error {
 	s := h.set
-	return s.membership.discovery.admit(hello, admit(s.cluster.self.Load(), s.o.peerNodes(), s.Catalog(), hello))
+	self, peers := s.cluster.self.Load(), s.o.peerNodes()
+	if !self.formed() && hello.Cluster != "" && !guest(hello.Node) && !slices.Contains(peers, hello.Node) {
+		// A broker that joined later dials the replacement of a founder. Final rejections would make it exit.
+		s.cluster.expectedBy.Set(fmt.Sprintf("broker %d of cluster %s", hello.Node, hello.Cluster))
+		return fmt.Errorf("node %d %s", hello.Node, peer.NotYet)
+	}
+	return s.membership.discovery.admit(hello, admit(self, peers, s.Catalog(), hello))
 }
 
 // Receive implements peer.Handler. It drops Raft messages for shards that have not started on this node; Raft
@@ -96,7 +102,8 @@ func (h handler) Serve(from int32, kind uint8, request []byte) ([]host.Part, fun
 		if _, err := decodeIntroduction(request); err != nil {
 			return nil, nil, err
 		}
-		return []host.Part{{Bytes: introduce(h.set.cluster.self.Load(), &h.set.o)}}, nil, nil
+		expectedBy, _ := h.set.cluster.expectedBy.Try()
+		return []host.Part{{Bytes: introduce(h.set.cluster.self.Load(), &h.set.o, expectedBy)}}, nil, nil
 	case kind == callPropose:
 		response, err := h.servePropose(request)
 		return []host.Part{{Bytes: response}}, nil, err

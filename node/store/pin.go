@@ -1,9 +1,13 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+
+	"millrace/node/shard"
 )
 
 // A node without peers cannot tell a first start from a start on the wrong disk, and neither can a set of nodes that
@@ -50,6 +54,31 @@ func (f *bootstrap) checkClusterID(o *Options) error {
 			o.ClusterID, ErrNoCluster)
 	}
 	return nil
+}
+
+// checkNoSurvivor fails if a broker of an existing cluster has dialled any of the empty nodes.
+func (f *bootstrap) checkNoSurvivor(c *cluster) error {
+	survivor, _ := c.expectedBy.Try()
+	for _, node := range f.peers {
+		survivor = cmp.Or(survivor, f.responses[node].expectedBy)
+	}
+	if survivor == "" {
+		return nil
+	}
+	return fmt.Errorf("refusing to create a second cluster: all peers are empty, but %s connects to them; "+
+		"restart each of them with --join and --node-id instead of --peers, "+
+		"or, for a new cluster, stop that broker and restart all peers", survivor)
+}
+
+// fromSecondCluster reports whether a rejection comes from another cluster, at the address of a broker that is not known
+// to be a voter. After a quorum recovery that holds for all lost brokers, and this node may have the only copy of the data.
+func (c *cluster) fromSecondCluster(r peerRejected) bool {
+	if !strings.HasSuffix(r.reason, otherClusterAdvice) {
+		return false
+	}
+	metadata, started := c.set.shards.Load().Get(0)
+	votes := func(m shard.Member) bool { return m.Node == r.node && !m.Learner }
+	return !started || !slices.ContainsFunc(metadata.Members(), votes) // each redial repeats the rejection
 }
 
 // logRejection logs that a peer has rejected this node.

@@ -266,6 +266,7 @@ var planted = []struct{ name, alters string }{
 	{"join-before-meta", "store: a node participates before its identity is durable"},
 	{"join-unseen-leader-unheard", "store: a returning broker ignores a controller that joined while it was away"},
 	{"address-announced-only-once", "store: a broker announces its peer address only at the start that changed it"},
+	{"founders-ignore-survivor", "store: emptied founders create a cluster although a broker of their old one dials them"},
 	{"pinned-peers-create-cluster", "store: pinned brokers whose directories are all empty create a cluster"},
 	{"unclean-election-takes-shard", "catalog: an unclean election for one partition discards records of the others in its shard"},
 	{"join-strangers-stay-strangers", "store: a broker does not look up brokers that are missing from its metadata"},

@@ -108,6 +108,7 @@ var unitTested = []string{
 	"join-unseen-leader-unheard",
 	"move-sealed-end-believed",
 	"address-announced-only-once",
+	"founders-ignore-survivor",
 	"pinned-peers-create-cluster",
 	"unclean-election-takes-shard",
 	"join-strangers-stay-strangers",
