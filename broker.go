@@ -109,7 +109,16 @@ func (b *Broker) start(ctx context.Context, o Options) (err error) {
 	if o.Memory == 0 {
 		o.Memory = machine.MemoryLimit()
 	}
-	if b.host, b.wait, err = machine.New(machine.Options{Dir: o.Dir, Disk: o.Disk, Log: o.Log, FreeMemory: node.PoolBytes(o.Memory)}); err != nil {
+	var logged sync.Once
+	log := cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	blocked := func(reason string) {
+		b.web.Blocked(reason)
+		logged.Do(func() { log.Error("this node cannot serve clients", "reason", reason) })
+	}
+	opened := watchOpen(o.Dir, blocked)
+	b.host, b.wait, err = machine.New(machine.Options{Dir: o.Dir, Disk: o.Disk, Log: o.Log, FreeMemory: node.PoolBytes(o.Memory)})
+	opened()
+	if err != nil {
 		return err
 	}
 	defer func() {
@@ -123,11 +132,7 @@ func (b *Broker) start(ctx context.Context, o Options) (err error) {
 	}
 	c.Files -= b.web.ExtraFiles()
 	c.DialSource = sourceDialer(&b.host)
-	var logged sync.Once
-	c.Blocked = func(reason string) {
-		b.web.Blocked(reason)
-		logged.Do(func() { b.host.Log.Error("this node cannot serve clients", "reason", reason) })
-	}
+	c.Blocked = blocked
 	if o.Tune != nil {
 		o.Tune(&c, &b.host)
 	}
@@ -139,6 +144,24 @@ func (b *Broker) start(ctx context.Context, o Options) (err error) {
 		return fmt.Errorf("%w: %w", context.Cause(ctx), err)
 	}
 	return err
+}
+
+// slowOpen is the time after which opening the data directory counts as a stall.
+const slowOpen = 10 * time.Second
+
+// watchOpen reports a data directory that hangs before the disk monitor runs. The returned function ends that report.
+func watchOpen(dir string, blocked func(reason string)) (opened func()) {
+	reported := make(chan struct{})
+	timer := time.AfterFunc(slowOpen, func() {
+		blocked(fmt.Sprintf("the disk is stalled: %s: opening it has taken more than %v", dir, slowOpen))
+		close(reported)
+	})
+	return func() {
+		if !timer.Stop() {
+			<-reported
+			blocked("")
+		}
+	}
 }
 
 // node converts the options to the configuration of package node.

@@ -34,6 +34,8 @@ type Operation struct {
 	Verb, Name string
 	// Bytes is the size of a write.
 	Bytes int
+	// TestRead marks a Read of one block that bypasses the page cache, so that its duration is comparable among disks.
+	TestRead bool
 }
 
 // String formats the operation for messages.

@@ -15,6 +15,9 @@ type Tracker struct {
 	// slots grows to the highest number of concurrent operations. free lists the unused ones.
 	slots []slot
 	free  []int
+	// testRead is the duration of the last test read. It outlasts a Sample, or a disk with many fast writes would seem
+	// faster than an idle one whose reads are just as slow.
+	testRead time.Duration
 	// The remaining fields cover the time since the last Sample.
 	completed [classes]bool
 	latency   weightedMean
@@ -39,7 +42,8 @@ type Pending struct {
 type Sample struct {
 	// Oldest has the oldest pending operation of each Class.
 	Oldest [classes]Pending
-	// Latency is the mean duration of durable writes and probes, including pending ones, or 0 if there were none.
+	// Latency is the mean duration of durable writes and probes, including pending ones, or that of the last test read
+	// if it is longer. It is 0 if there was no such write, and no test read is pending.
 	Latency time.Duration
 	// Written is the number of bytes written.
 	Written int64
@@ -84,6 +88,9 @@ func (t *Tracker) End(i int) {
 	if s.Class.measuresLatency() {
 		t.latency.add(now.Sub(s.began))
 	}
+	if s.TestRead {
+		t.testRead = now.Sub(s.began)
+	}
 	t.completed[s.Class] = true
 	t.written += int64(s.Bytes)
 	s.used = false
@@ -110,12 +117,16 @@ func (t *Tracker) Sample(interval time.Duration) Sample {
 		if s.Class.measuresLatency() {
 			t.latency.add(s.Age)
 		}
+		if s.TestRead {
+			t.testRead = max(t.testRead, s.Age)
+			out.Latency = t.testRead
+		}
 		if s.Age > out.Oldest[s.Class].Age {
 			out.Oldest[s.Class] = s.Pending
 		}
 	}
 	if t.latency.sum > 0 {
-		out.Latency = time.Duration(t.latency.squares / t.latency.sum)
+		out.Latency = max(time.Duration(t.latency.squares/t.latency.sum), t.testRead)
 	}
 	t.completed, t.latency, t.written = [classes]bool{}, weightedMean{}, 0
 	return out

@@ -66,7 +66,7 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Blocked makes /readyz report why the broker's start cannot complete.
+// Blocked makes /readyz report why the broker's start cannot complete. An empty reason ends that.
 func (s *Server) Blocked(reason string) {
 	if s != nil {
 		s.blocked.Store(&reason)
@@ -74,7 +74,7 @@ func (s *Server) Blocked(reason string) {
 }
 
 func (s *Server) whyNotStarted() string {
-	if reason := s.blocked.Load(); reason != nil {
+	if reason := s.blocked.Load(); reason != nil && *reason != "" {
 		return *reason
 	}
 	return s.peers.Waiting()

@@ -53,6 +53,8 @@ type diskMonitor struct {
 	state   *host.Snapshot[DiskState]
 	// closed is set when the data directory has been closed. The monitor runs until then, since a shutdown can hang too.
 	closed *host.Future[struct{}]
+	// recovered is set when the shards have started. Until then the monitor must not access the set's other parts.
+	recovered *host.Future[struct{}]
 
 	// Only the monitor's task may access the remaining fields.
 	// measured are the latencies that peers compare themselves with. latencies excludes scheduling delays.
@@ -66,21 +68,25 @@ type diskMonitor struct {
 	reported, handedOver host.Instant
 }
 
-// observeDisk creates the monitor, and makes the set use an observed disk.
+// observeDisk starts the monitor, and makes the set use an observed disk.
 func (s *Set) observeDisk() {
 	tracker := diskwatch.NewTracker(s.host.Clock)
 	s.disk = &diskMonitor{
 		set: s, tracker: tracker, withdrawal: withdrawal{set: s},
 		probe:  &diskProbe{tasks: s.tasks, disk: s.host.Disk, tracker: tracker, waiter: s.host.Tasks.NewWaiter()},
 		state:  host.NewSnapshot(s.host.Tasks, &DiskState{}),
-		closed: host.NewFuture[struct{}](s.host.Tasks),
+		closed: host.NewFuture[struct{}](s.host.Tasks), recovered: host.NewFuture[struct{}](s.host.Tasks),
 	}
 	s.host.Disk = diskwatch.Wrap(s.host.Disk, tracker)
+	s.host.Tasks.Go("disk", s.disk.run)
 }
 
 func (m *diskMonitor) run() {
 	clock, w := m.set.host.Clock, m.set.host.Tasks.NewWaiter()
 	m.closed.Watch(w)
+	if !m.watchRecovery(w) {
+		return
+	}
 	for {
 		interval := sampleDiskEvery
 		if m.set.Alone() {
@@ -95,6 +101,34 @@ func (m *diskMonitor) run() {
 			m.check(now, interval, now.Sub(due))
 		}
 	}
+}
+
+// watchRecovery reports stalls to Options.Blocked until the directory is recovered. It returns false if that fails.
+func (m *diskMonitor) watchRecovery(w host.Waiter) bool {
+	m.recovered.Watch(w)
+	o, reported := &m.set.o, ""
+	for {
+		w.WaitUntil(m.set.host.Clock.Now().Add(sampleAloneEvery))
+		if _, closed := m.closed.Try(); closed {
+			return false
+		}
+		_, recovered := m.recovered.Try()
+		sample, reason := m.tracker.Sample(sampleAloneEvery), ""
+		if op, stalled := stalledOperation(&sample, o.StallTimeout, false); stalled && !recovered {
+			reason = "the disk is stalled: " + describeStall(o.DataDir, op)
+		}
+		if reason != reported && o.Blocked != nil {
+			reported = reason
+			o.Blocked(reason)
+		}
+		if recovered {
+			return true
+		}
+	}
+}
+
+func describeStall(dir string, op diskwatch.Pending) string {
+	return fmt.Sprintf("%s: the %v has been pending for %v", dir, op.Operation, op.Age.Truncate(time.Second))
 }
 
 // check takes one sample. late is by how much the monitor's timer was delayed.
@@ -159,11 +193,11 @@ func (m *diskMonitor) judge(sample *diskwatch.Sample, peers peerDisks, interval 
 	state.Demoted = m.demotion.active()
 	switch {
 	case stalled:
-		state.Detail = fmt.Sprintf("%s: the %v has been pending for %v", o.DataDir, op.Operation, op.Age.Truncate(time.Second))
+		state.Detail = describeStall(o.DataDir, op)
 	case state.Demoted && m.demotion.score > slowSamples/2:
 		state.Slow = true
 		_, latency = m.measured.estimates()
-		state.Detail = fmt.Sprintf("%s: a write takes %v, and %v on the other brokers",
+		state.Detail = fmt.Sprintf("%s: a write or read takes %v, and %v on the other brokers",
 			o.DataDir, latency.Round(time.Millisecond), peers.load.latency.Round(10*time.Microsecond))
 	}
 	return state

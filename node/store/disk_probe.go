@@ -45,7 +45,7 @@ func (p *diskProbe) probe() error {
 	if err := p.write(block.Bytes()); err != nil {
 		return err
 	}
-	defer p.tracker.End(p.tracker.Begin(diskwatch.Operation{Class: diskwatch.Read, Verb: "test read"}))
+	defer p.tracker.End(p.tracker.Begin(diskwatch.Operation{Class: diskwatch.Read, Verb: "test read", TestRead: true}))
 	_, _ = p.file.ReadAt(block.Bytes(), 0) // only its duration matters: a failed read does not stop a broker
 	return nil
 }

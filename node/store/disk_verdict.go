@@ -51,7 +51,7 @@ const (
 	maxDemotion = 16 * time.Minute
 )
 
-// diskLoad is the latency of a disk's durable writes, and its write rate in bytes per second.
+// diskLoad is the latency of a disk's durable writes or test reads, and its write rate in bytes per second.
 type diskLoad struct {
 	latency time.Duration
 	rate    int64

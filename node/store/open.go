@@ -144,7 +144,7 @@ func (s *Set) awaitReady() error {
 func (s *Set) startTasks() {
 	s.spawn("checkpointer", s.checkpointer.run)
 	s.taskOf("space", s.space.allowance.Waiter(), s.monitorSpace)
-	s.host.Tasks.Go("disk", s.disk.run)
+	s.disk.recovered.Set(struct{}{})
 	s.taskOf("disk-probe", s.disk.probe.waiter, s.disk.probe.run)
 	s.every("retention", s.o.RetentionEvery, func() {
 		expiration := s.o.ProducerExpiration(s.Catalog()).Milliseconds()

@@ -66,6 +66,7 @@ type Options struct {
 	// Cancel, once set, aborts an Open or Register that waits for other nodes. It may be nil.
 	Cancel *host.Future[struct{}]
 	// Blocked, if not nil, is called repeatedly while the start cannot complete without an operator. It must not block.
+	// An empty reason means that the start continues.
 	Blocked func(reason string)
 	// Knows is the highest feature level that this node supports; level.Newest when 0. Simulations lower it to model
 	// older releases.

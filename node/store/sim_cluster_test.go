@@ -29,7 +29,7 @@ type clusterWorld struct {
 	// errs are the errors with which a start ended, by node.
 	errs   []error
 	driver host.Host
-	// options changes what a node is started with; it may be nil.
+	// options changes what a node is started with, which includes its entry of hosts; it may be nil.
 	options func(node int, o *Options)
 }
 
@@ -68,7 +68,7 @@ func (c *clusterWorld) boot(i int, then func(h host.Host, s *Set)) {
 		if c.options != nil {
 			c.options(i, &o)
 		}
-		s, err := Open(h, o)
+		s, err := Open(c.hosts[i], o)
 		if err != nil {
 			c.errs[i] = err
 			return

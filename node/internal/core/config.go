@@ -59,6 +59,7 @@ type Config struct {
 	// Cancel, if not nil, aborts a Start that is waiting for other brokers when it is set.
 	Cancel *host.Future[struct{}]
 	// Blocked, if not nil, is called repeatedly while Start cannot complete without an operator. It must not block.
+	// An empty reason means that the start continues.
 	Blocked func(reason string)
 	// DataDir is the path that is reported to clients as the data directory. It is never opened.
 	DataDir string

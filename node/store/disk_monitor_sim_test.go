@@ -1,0 +1,84 @@
+package store
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"millrace/internal/diskwatch"
+	"millrace/node/host"
+	"millrace/sim"
+)
+
+func TestStartOnAHungDiskIsReported(t *testing.T) {
+	c := newClusterWorld(1, 1, clusterLimit)
+	var reason string
+	c.options = func(_ int, o *Options) {
+		o.DataDir = "/data"
+		o.Blocked = func(r string) { reason = r }
+	}
+	err := c.drive(func(h host.Host) error {
+		c.nodes[0].HangDisk(sim.DiskWrites)
+		c.boot(0, nil)
+		h.Clock.Sleep(15 * time.Second)
+		if !strings.Contains(reason, "the disk is stalled: /data") {
+			return fmt.Errorf("the start is blocked by %q, want the stalled disk", reason)
+		}
+		c.nodes[0].HangDisk(0)
+		return until(h, time.Minute, "a start, and no reason", func() bool { return c.sets[0] != nil && reason == "" })
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// readDelay is a diskwatch.Observer that delays reads.
+type readDelay struct {
+	clock host.Clock
+	delay *time.Duration
+}
+
+func (d readDelay) Begin(op diskwatch.Operation) int {
+	if op.Class == diskwatch.Read && *d.delay > 0 {
+		d.clock.Sleep(*d.delay)
+	}
+	return 0
+}
+
+func (readDelay) End(int) {}
+
+func TestSlowReadsDemote(t *testing.T) {
+	for _, slow := range []int{1, 3} {
+		for _, delay := range []time.Duration{100 * time.Millisecond, 400 * time.Millisecond, 2 * time.Second} {
+			if err := runSlowReads(slow, delay); err != nil {
+				t.Errorf("reads take %v on %d of 3 disks: %v", delay, slow, err)
+			}
+		}
+	}
+}
+
+// runSlowReads delays the reads of so many of three disks. Only a single one may be demoted, until it has recovered.
+func runSlowReads(slow int, delay time.Duration) error {
+	c := newClusterWorld(1, 3, clusterLimit)
+	var current time.Duration
+	c.options = func(i int, _ *Options) {
+		if h := &c.hosts[i]; i < slow {
+			h.Disk = diskwatch.Wrap(h.Disk, readDelay{h.Clock, &current})
+		}
+	}
+	return c.drive(func(h host.Host) error {
+		if err := c.up(h, 0, 1, 2); err != nil {
+			return err
+		}
+		current = delay
+		h.Clock.Sleep(15 * time.Second)
+		for i, s := range c.sets {
+			if got, want := s.Disk().Demoted, slow == 1 && i == 0; got != want {
+				return fmt.Errorf("node %d: demoted is %v, want %v", i+1, got, want)
+			}
+		}
+		current = 0
+		return until(h, time.Minute, "the demotion ends", func() bool { return !c.sets[0].Disk().Demoted })
+	})
+}
