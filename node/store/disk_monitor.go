@@ -114,8 +114,10 @@ func (m *diskMonitor) watchRecovery(w host.Waiter) bool {
 		}
 		_, recovered := m.recovered.Try()
 		sample, reason := m.tracker.Sample(sampleAloneEvery), ""
-		if op, stalled := stalledOperation(&sample, o.StallTimeout, false); stalled && !recovered {
-			reason = "the disk is stalled: " + describeStall(o.DataDir, op)
+		for _, op := range sample.Oldest { // of any class: no probe runs yet that could tell a long sync from a hung one
+			if op.Age >= o.StallTimeout && !recovered {
+				reason = "the disk is stalled or saturated: " + describeStall(o.DataDir, op)
+			}
 		}
 		if reason != reported && o.Blocked != nil {
 			reported = reason

@@ -12,25 +12,30 @@ import (
 )
 
 func TestStartOnAHungDiskIsReported(t *testing.T) {
+	for _, hung := range []sim.DiskOperations{sim.DiskWrites, sim.DiskSyncs, sim.DiskNames} {
+		if err := runHungStart(hung); err != nil {
+			t.Errorf("hung %v: %v", hung, err)
+		}
+	}
+}
+
+func runHungStart(hung sim.DiskOperations) error {
 	c := newClusterWorld(1, 1, clusterLimit)
 	var reason string
 	c.options = func(_ int, o *Options) {
 		o.DataDir = "/data"
 		o.Blocked = func(r string) { reason = r }
 	}
-	err := c.drive(func(h host.Host) error {
-		c.nodes[0].HangDisk(sim.DiskWrites)
+	return c.drive(func(h host.Host) error {
+		c.nodes[0].HangDisk(hung)
 		c.boot(0, nil)
 		h.Clock.Sleep(15 * time.Second)
-		if !strings.Contains(reason, "the disk is stalled: /data") {
+		if !strings.Contains(reason, "the disk is stalled or saturated: /data") {
 			return fmt.Errorf("the start is blocked by %q, want the stalled disk", reason)
 		}
 		c.nodes[0].HangDisk(0)
 		return until(h, time.Minute, "a start, and no reason", func() bool { return c.sets[0] != nil && reason == "" })
 	})
-	if err != nil {
-		t.Error(err)
-	}
 }
 
 // readDelay is a diskwatch.Observer that delays reads.
