@@ -116,7 +116,7 @@ type Search struct {
 // Open determines the offsets to search. The client must stay open while the search is used.
 func Open(ctx context.Context, client *kgo.Client, d *serde.Decoder, slots Slots, q Query) (*Search, error) {
 	s := &Search{Query: q, decoder: d, slots: slots}
-	s.source = source{client: client, topic: q.Topic, committed: q.Committed, decompressor: kgo.DefaultDecompressor()}
+	s.source = source{client: client, topic: q.Topic, committed: q.Committed}
 	if q.Cursor != nil {
 		s.totals = *q.Cursor
 	}

@@ -188,3 +188,21 @@ func BenchmarkSearch(b *testing.B) {
 		}
 	})
 }
+
+func TestSearchContinuesAfterTheDecompressionLimit(t *testing.T) {
+	c := webtest.Start(t, webtest.Options{})
+	c.Topic("t", 1)
+	k := c.Kafka(kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerLinger(0))
+	var want []int
+	for i := range 25 {
+		must(k.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: make([]byte, 900<<10)}).First())
+		want = append(want, 3*i)
+	}
+	for _, start := range []browse.Start{browse.Oldest, browse.Newest} {
+		got, _, _ := pages(t, k, browse.Query{Start: start}, browse.DefaultBudget())
+		slices.Sort(got)
+		if !slices.Equal(got, want) {
+			t.Errorf("from the %s: got the records %v, want %v", start, got, want)
+		}
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/admin"
+	"millrace/internal/serde"
 )
 
 // source sends the requests for one topic.
@@ -21,8 +22,7 @@ type source struct {
 
 	id [16]byte
 	// leaders has every partition, with -1 if it has no leader.
-	leaders      map[int32]int32
-	decompressor kgo.Decompressor
+	leaders map[int32]int32
 }
 
 // The timestamps by which ListOffsets asks for the ends of a log.
@@ -35,6 +35,8 @@ const (
 	// responseBytes and partitionBytes limit a Fetch response, and a partition's share of it.
 	responseBytes  = 8 << 20
 	partitionBytes = 1 << 20
+	// decompressedBytes limits what is decompressed of that share.
+	decompressedBytes = 8 << 20
 	// requestTimeout keeps one broker that does not respond from holding up the partitions of the others.
 	requestTimeout = 5 * time.Second
 )
@@ -159,13 +161,16 @@ func (s *source) records(data *kmsg.FetchResponseTopicPartition, offset int64) (
 	if s.committed {
 		o.IsolationLevel = kgo.ReadCommitted()
 	}
-	p, next := kgo.ProcessFetchPartition(o, data, s.decompressor, nil)
+	p, next := kgo.ProcessFetchPartition(o, data, serde.LimitDecompression(s.client, decompressedBytes), nil)
+	if errors.Is(p.Err, serde.ErrEnough) {
+		return p.Records, next, nil
+	}
 	return p.Records, next, p.Err
 }
 
 // Get returns the record at an offset, or nil if there is none.
 func Get(ctx context.Context, client *kgo.Client, topic string, partition int32, offset int64) (*kgo.Record, error) {
-	s := &source{client: client, topic: topic, decompressor: kgo.DefaultDecompressor()}
+	s := &source{client: client, topic: topic}
 	if err := s.locate(ctx); err != nil {
 		return nil, err
 	}

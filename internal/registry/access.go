@@ -45,12 +45,9 @@ func onSubject(a Authorizer, to access.Operation, scope string) permission {
 	if a.Denied(own.to, own.on, own.name) {
 		return own
 	}
-	// Consumers must find a topic's schemas in every context, but a producer must not write to another team's.
 	inherited := cluster
-	if to == access.Describe || to == access.Write && schemas.ContextOf(scope) == schemas.DefaultContext {
-		if topic, byRecord := onTopic(to, scope); topic.name != "" && (!byRecord || topic.allowed(a)) {
-			inherited = topic
-		}
+	if topic, byRecord := onTopic(to, scope); topic.name != "" && !byRecord && (to == access.Describe || to == access.Write) {
+		inherited = topic
 	}
 	if !inherited.allowed(a) && own.allowed(a) {
 		return own
@@ -65,6 +62,14 @@ func onTopic(to access.Operation, subject string) (p permission, byRecord bool) 
 		topic = ""
 	}
 	return permission{to, access.Topic, topic}, byRecord
+}
+
+// onNewSubject reports whether the user may create a subject of TopicRecordNameStrategy as a producer of its topic.
+// That gives no permission on a subject that exists.
+func onNewSubject(a Authorizer, subject string) (p permission, ok bool) {
+	topic, byRecord := onTopic(access.Write, subject)
+	denied := a.Denied(access.Write, access.Topic, access.SubjectPrefix+subject)
+	return topic, byRecord && topic.name != "" && schemas.ContextOf(subject) == schemas.DefaultContext && !denied && topic.allowed(a)
 }
 
 // onMode returns the permission to change a mode. IMPORT lets its users choose ids, which all subjects of a context share.

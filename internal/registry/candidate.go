@@ -26,11 +26,15 @@ type Registration struct {
 	GUID schemas.GUID
 	// Details adds the earlier version and the level to the reasons for an incompatibility.
 	Details bool
+	// ReuseDeletedID and MixedIndexes are as in schemas.Candidate.
+	ReuseDeletedID, MixedIndexes bool
+
+	Counting Counting
 }
 
 // verbatim returns the registration as a candidate that only its exact text matches.
 func (r Registration) verbatim() schemas.Candidate {
-	return schemas.Candidate{ID: r.ID, Version: r.Version, GUID: r.GUID, Content: schemas.Content{
+	return schemas.Candidate{ID: r.ID, Version: r.Version, GUID: r.GUID, ReuseDeletedID: r.ReuseDeletedID, Content: schemas.Content{
 		Type: string(cmp.Or(r.Type, schema.Avro)), Text: r.Text, References: r.References, Metadata: r.Metadata, RuleSet: r.RuleSet,
 	}}
 }
@@ -75,10 +79,33 @@ func (s *Service) candidate(m *schemas.Image, subject string, r Registration, le
 
 func isSet(flag *bool) bool { return flag != nil && *flag }
 
+// maxValues limits the JSON values of a schema and all its references. Parsed, each takes over a hundred bytes.
+const maxValues = 1_000_000
+
+func countValues(src schema.Source) int {
+	n := schema.CountValues([]byte(src.Text))
+	for _, i := range src.Imports {
+		n += schema.CountValues([]byte(i.Text))
+	}
+	return n
+}
+
+// SourceBytes returns the size of the texts that a registration parses. It leaves invalid references to the registration.
+func (s *Service) SourceBytes(subject string, r Registration) int {
+	m := s.store().Local()
+	context := schemas.ContextOf(m.Target(subject))
+	references, _ := m.Pin(context, r.References, true)
+	_, bytes, _ := source(m, context, schemas.Content{Text: r.Text, References: references}, true)
+	return bytes
+}
+
 func (s *Service) parseNew(m *schemas.Image, subject string, c schemas.Content, lenient bool) (schema.Schema, error) {
 	src, _, err := source(m, schemas.ContextOf(subject), c, lenient)
 	if err != nil {
 		return nil, err
+	}
+	if countValues(src) > maxValues {
+		return nil, refuse(schemas.SchemaTooLarge, "Schema is too large: with its references it has more than %d values", maxValues)
 	}
 	parsed, err := formats.Parse(schema.Type(c.Type), src)
 	if err != nil && !lenient && schema.Type(c.Type) == schema.Avro && s.predatesChecks(m, subject) {

@@ -30,13 +30,20 @@ func deletion(a Authorizer, subject string, permanent bool) (need permission, ve
 	return onSubject(a, access.Write, subject), "soft-delete"
 }
 
+func (s *Service) retireIDs(m *schemas.Image, subject string, records []schemas.Record) []schemas.Record {
+	if s.options.RequireLevelSeven() != nil {
+		return records
+	}
+	return m.RetireIDs(subject, records)
+}
+
 // DeleteSubject deletes all versions of a subject, and returns their numbers.
 func (s *Service) DeleteSubject(ctx context.Context, a Authorizer, subject string, permanent bool) (versions []int32, err error) {
 	subject = s.latest(ctx).Target(schemas.Canonical(subject))
 	need, verb := deletion(a, subject, permanent)
 	err = s.manage(ctx, a, need, fmt.Sprintf("%s subject %q", verb, subject), func(m *schemas.Image) (records []schemas.Record, err error) {
 		versions, records, err = m.DeleteSubject(subject, permanent)
-		return records, err
+		return s.retireIDs(m, subject, records), err
 	})
 	return versions, err
 }
@@ -50,7 +57,7 @@ func (s *Service) DeleteVersion(ctx context.Context, a Authorizer, subject strin
 	}
 	wrote, err := s.change(ctx, func(m *schemas.Image) (records []schemas.Record, err error) {
 		number, records, err = m.DeleteVersion(subject, version, permanent)
-		return records, err
+		return s.retireIDs(m, subject, records), err
 	})
 	if wrote {
 		need.audit(a, "%s version %d of subject %q", verb, number, subject)
@@ -97,6 +104,12 @@ func (s *Service) SetConfig(ctx context.Context, a Authorizer, scope string, c s
 	return s.manage(ctx, a, onSubject(a, access.AlterConfigs, scope), what, func(m *schemas.Image) ([]schemas.Record, error) {
 		return s.updateConfig(m, scope, c, unset)
 	})
+}
+
+// OwnConfig returns a scope's own settings after SetConfig. It checks no permission.
+func (s *Service) OwnConfig(scope string) schemas.Config {
+	c, _ := s.store().Local().OwnConfig(schemas.Canonical(scope))
+	return c
 }
 
 func (s *Service) updateConfig(m *schemas.Image, scope string, c schemas.Config, unset []string) ([]schemas.Record, error) {

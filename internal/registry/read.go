@@ -61,6 +61,9 @@ func (s *Service) Parse(r Registered) (schema.Schema, error) {
 	return parsed, nil
 }
 
+// MixedIndexes is schemas.Image.MixedIndexes for a schema that the service has returned.
+func (s *Service) MixedIndexes(r Registered) bool { return s.store().Local().MixedIndexes(r.stored) }
+
 // HighestID returns the highest id that a context has ever had.
 func (s *Service) HighestID(ctx context.Context, schemaContext string) int32 {
 	return s.latest(ctx).HighestID(schemaContext)
@@ -195,8 +198,8 @@ func (s *Service) FindVersion(ctx context.Context, a Authorizer, subject string,
 	return s.ofVersion(v), nil
 }
 
-// ReferencedBy returns the ids of the schemas that refer to a version and are not deleted.
-func (s *Service) ReferencedBy(ctx context.Context, a Authorizer, subject string, version int32) ([]int32, error) {
+// ReferencedBy returns the ids of the schemas that refer to a version and, unless deleted is set, are not soft-deleted.
+func (s *Service) ReferencedBy(ctx context.Context, a Authorizer, subject string, version int32, deleted bool) ([]int32, error) {
 	m, subject, err := s.describe(ctx, a, subject)
 	if err != nil {
 		return nil, err
@@ -207,7 +210,7 @@ func (s *Service) ReferencedBy(ctx context.Context, a Authorizer, subject string
 	}
 	ids := []int32{}
 	for referrer := range m.Referrers(v) {
-		if !referrer.Deleted {
+		if deleted || !referrer.Deleted {
 			ids = append(ids, referrer.ID)
 		}
 	}

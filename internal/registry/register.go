@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -14,11 +15,10 @@ func (s *Service) Register(ctx context.Context, a Authorizer, subject string, r 
 	m := s.latest(ctx)
 	subject = m.Target(schemas.Canonical(subject))
 	need := onSubject(a, access.Write, subject)
-	if topic, _ := onTopic(access.Write, subject); topic.name != "" && need == onCluster(access.Alter) && !need.allowed(a) && topic.allowed(a) {
-		// A topic's producers may use its schemas in any context, although they may not add one there.
-		if known, err := s.Lookup(ctx, a, subject, r, false); err == nil {
-			return known, nil
-		}
+	topic, createOnly := onNewSubject(a, subject)
+	createOnly = createOnly && !need.allowed(a) && r.Text != "" && r.ID <= 0
+	if createOnly {
+		need = topic
 	}
 	if err := need.require(a); err != nil {
 		return Registered{}, err
@@ -31,6 +31,9 @@ func (s *Service) Register(ctx context.Context, a Authorizer, subject string, r 
 		if m != decidedOn {
 			v, records, err = s.decide(a, m, subject, r)
 			decidedOn = m
+			if createOnly && (err != nil || len(records) > 0) && len(m.Versions(subject, true)) > 0 {
+				err = cmp.Or(permission{access.Write, access.Topic, access.SubjectPrefix + subject}.require(a), err)
+			}
 		}
 		return records, err
 	}
@@ -66,7 +69,7 @@ func (s *Service) decide(a Authorizer, m *schemas.Image, subject string, r Regis
 		return nil, nil, err
 	}
 	if s.options.RequireLevelSeven() == nil {
-		c.Timestamp = time.Now().UnixMilli()
+		c.Timestamp, c.MixedIndexes = time.Now().UnixMilli(), r.MixedIndexes
 	}
 	v, records, err := m.Register(subject, c)
 	if len(records) > 0 && !importing {
@@ -88,8 +91,12 @@ func (s *Service) Lookup(ctx context.Context, a Authorizer, subject string, r Re
 	}
 	v, err := s.lookup(m, subject, r, deleted)
 	if err != nil {
-		return Registered{}, public(err)
+		if v = s.lookupWithMapFields(m, subject, r, deleted); v == nil {
+			return Registered{}, public(err)
+		}
+		r.Counting = cmp.Or(r.Counting, WithEntries)
 	}
+	s.NoteCounting(a, s.ofVersion(v), r.Counting)
 	return s.ofVersion(v), nil
 }
 

@@ -57,12 +57,12 @@ func (s *Service) resolve(ctx context.Context, a Authorizer, subject string, ref
 // Decoder returns a decoder of records that reads schemas as the user.
 func (s *Service) Decoder(a Authorizer) *serde.Decoder {
 	return &serde.Decoder{Lookup: func(ctx context.Context, subject string, ref schemas.Ref, confirm bool) (serde.Schema, error) {
-		_, found, err := s.resolve(ctx, a, subject, ref, confirm)
+		m, found, err := s.resolve(ctx, a, subject, ref, confirm)
 		if err != nil {
 			return serde.Schema{}, err
 		}
 		parsed, err := s.Parse(s.ofSchema(found))
-		return serde.Schema{Schema: parsed, ID: found.ID, Context: found.Context}, err
+		return serde.Schema{Schema: parsed, ID: found.ID, Context: found.Context, MixedIndexes: m.MixedIndexes(found)}, err
 	}}
 }
 

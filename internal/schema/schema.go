@@ -71,6 +71,8 @@ type Options struct {
 	JSONNames bool
 	// Unambiguous refuses to encode a value that several branches of an Avro union accept, instead of taking the first.
 	Unambiguous bool
+	// MixedIndexes refuses to decode a Protobuf payload that is another message if its writer counted map entries differently.
+	MixedIndexes bool
 }
 
 // CountsMapEntries reports whether a Protobuf schema declares a map entry as a message before another message. Its normalized
@@ -78,6 +80,12 @@ type Options struct {
 func CountsMapEntries(s Schema) bool {
 	p, ok := s.(interface{ CountsMapEntries() bool })
 	return ok && p.CountsMapEntries()
+}
+
+// SkipsMapEntries reports whether a Protobuf schema has a map field before a message, whose index then differs from protoc's.
+func SkipsMapEntries(s Schema) bool {
+	p, ok := s.(interface{ SkipsMapEntries() bool })
+	return ok && p.SkipsMapEntries()
 }
 
 // CanReadLeniently is CanRead under the compatibility policy LENIENT, which only JSON Schema distinguishes.

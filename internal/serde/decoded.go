@@ -23,6 +23,7 @@ type Decoded struct {
 // DecodeFrame converts a payload to JSON.
 func (s Schema) DecodeFrame(f schemas.Frame, o schema.Options) (Decoded, error) {
 	payload := f.Payload()
+	o.MixedIndexes = s.MixedIndexes
 	text, err := s.Decode(payload, o)
 	if err != nil {
 		return Decoded{Frame: f}, err

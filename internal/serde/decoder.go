@@ -28,6 +28,8 @@ type Schema struct {
 	schema.Schema
 	ID      int32
 	Context string
+	// MixedIndexes is the result of schemas.Image.MixedIndexes.
+	MixedIndexes bool
 }
 
 // Decoder remembers its lookups. It is safe for concurrent use.

@@ -56,7 +56,8 @@ var brings = [Newest + 1][]string{
 		"tiered storage, backups and mirrors",
 	},
 	Seven: {
-		"in the Schema Registry: Confluent's GUIDs for schemas with metadata or rules, the global context, compatibility policies, timestamps",
+		"in the Schema Registry: Confluent's GUIDs for schemas with metadata or rules, the global context, compatibility policies, timestamps, " +
+			"records of deleted ids and of mixed Protobuf indexes",
 		"several backups with whole transactions, on a schedule and in a bucket of their own",
 		"deletion from the bucket after a grace period (until then nothing is deleted there)",
 		"demotion of brokers, by hand or for a slow disk; faster fencing of a broker with a stalled disk or stale metadata",

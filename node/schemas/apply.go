@@ -106,7 +106,8 @@ func (m *Image) applySchema(offset int64, k recordKey, value []byte) bool {
 	} else if old != nil {
 		offset = old.Offset
 	}
-	m.insert(&Version{Schema: s, Subject: k.Subject, Number: k.Version, Deleted: v.Deleted, Offset: offset, Timestamp: v.Timestamp})
+	m.insert(&Version{Schema: s, Subject: k.Subject, Number: k.Version, Deleted: v.Deleted, Offset: offset,
+		Timestamp: v.Timestamp, mixedIndexes: v.MixedIndexes})
 	return true
 }
 
@@ -227,6 +228,10 @@ func (m *Image) applyNoop(value []byte) bool {
 	var v noopValue
 	if json.Unmarshal(value, &v) != nil {
 		return false
+	}
+	if d := v.Retired; d != nil {
+		m.retired = m.retired.Set(key{name: d.Context, number: d.ID}, d)
+		return true
 	}
 	for _, context := range slices.Sorted(maps.Keys(v.IDs)) {
 		m.raise(context, v.IDs[context])

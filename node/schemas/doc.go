@@ -14,6 +14,7 @@
 //	{"keytype":"DELETE_SUBJECT","subject":"s","magic":0}              {"subject":"s","version":3}
 //	{"keytype":"CONTEXT","tenant":"default","context":".x","magic":0} {"tenant":"default","context":".x"}
 //	{"keytype":"NOOP","magic":0}                                      {"ids":{".":501},"deleted":[…]}
+//	{"keytype":"NOOP","subject":"retired-id-7","magic":0}             {"retired":{"context":".","id":7,"sha256":"…"}}
 //
 // Other registries write variations, all of which are read:
 //
@@ -29,7 +30,7 @@
 // An id belongs to a context, and never stands for two schemas: records that carry it would decode as something else. Compaction
 // removes permanently deleted versions, so each permanent deletion also writes the highest ids into the value of the NOOP record, which
 // other registries ignore. That value also has the digests of the last ids deleted, so that exactly the same schema gets its id back.
-// Only an import, in which the operator chooses the ids, can assign a deleted id to another schema.
+// From feature level 7 on, each deleted id also keeps its digest in a NOOP record of its own, against which imports are checked.
 //
 // # GUIDs
 //

@@ -23,6 +23,7 @@ type Image struct {
 	contexts ordered.Map[ordered.String, bool]   // those with a CONTEXT record
 	highest  ordered.Map[ordered.String, int32]  // by context; never decreases
 	deleted  []deletedID                         // oldest first
+	retired  ordered.Map[key, *deletedID]        // by context and id
 
 	spellings ordered.Map[key, *spellings] // by logical key
 	nextSeq   int64                        // the lowest sequence number that counts

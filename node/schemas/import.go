@@ -26,7 +26,7 @@ func (m *Image) importVersion(subject string, c Candidate) (*Version, []Record, 
 	case v != nil && !v.Deleted:
 		return v, nil, nil
 	}
-	return m.add(&Version{Schema: s, Subject: subject, Number: number, Timestamp: c.Timestamp})
+	return m.add(&Version{Schema: s, Subject: subject, Number: number, Timestamp: c.Timestamp, mixedIndexes: c.MixedIndexes})
 }
 
 // importedSchema returns the schema for the candidate's id. Neither the id nor the GUID may stand for anything else.
@@ -42,6 +42,10 @@ func (m *Image) importedSchema(context string, c Candidate) (*Schema, error) {
 		return s, nil
 	}
 	s := newSchema(context, c.ID, c.Content)
+	if !c.ReuseDeletedID && m.retiredForAnother(s) {
+		return nil, refuse(NotPermitted, "The id %d belonged to another schema, which was permanently deleted. If no record has that id, "+
+			"set reuseDeletedId=true, or use `millrace schema import --reuse-deleted-ids`.", c.ID)
+	}
 	if !hasGUID {
 		return s, nil
 	}

@@ -48,7 +48,11 @@ func (m *Image) registered(subject string, c Candidate) *Version {
 	list := m.Versions(subject, false)
 	switch {
 	case c.Version == Latest:
-		list = list[max(len(list)-1, 0):]
+		// Metadata that the candidate would inherit gains the version's number, and so makes a new version.
+		list = slices.DeleteFunc(list[max(len(list)-1, 0):], func(v *Version) bool {
+			_, numbered := v.Metadata.Property(versionProperty)
+			return c.Metadata == "" && v.Metadata != "" && !numbered
+		})
 	case c.Version > 0: // without an id, this is a compare-and-set that must fail if the version exists
 		list = slices.DeleteFunc(list, func(v *Version) bool { return v.Number != c.Version || c.ID <= 0 })
 	case len(list) > maxComparisons:

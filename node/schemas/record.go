@@ -70,6 +70,8 @@ type schemaValue struct {
 	Timestamp  int64       `json:"ts,omitempty"`
 	// MD5 is the GUID in base64. Confluent writes it if it has encrypted a part of the metadata.
 	MD5 string `json:"md5,omitempty"`
+
+	MixedIndexes bool `json:"mixedIndexes,omitempty"`
 }
 
 type configValue struct {
@@ -93,8 +95,10 @@ type contextValue struct {
 }
 
 type noopValue struct {
-	IDs     map[string]int32 `json:"ids"`
+	IDs     map[string]int32 `json:"ids,omitzero"`
 	Deleted []deletedID      `json:"deleted,omitempty"`
+	// Retired is the only field in a record of RetireIDs.
+	Retired *deletedID `json:"retired,omitempty"`
 }
 
 // deletedID is an id whose last version was deleted permanently.
@@ -148,6 +152,7 @@ func (m *Image) putVersion(v *Version) Record {
 	value := schemaValue{
 		Subject: v.Subject, Version: v.Number, ID: v.ID, References: v.References,
 		Metadata: v.Metadata, RuleSet: v.RuleSet, Text: &v.Text, Deleted: v.Deleted, Timestamp: v.Timestamp,
+		MixedIndexes: v.mixedIndexes,
 	}
 	if v.Type != Avro {
 		value.Type = v.Type

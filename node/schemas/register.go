@@ -17,6 +17,10 @@ type Candidate struct {
 	ID, Version int32
 	// GUID is that of an imported schema in its source, or zero.
 	GUID GUID
+	// ReuseDeletedID lets an import take the id of another, permanently deleted schema.
+	ReuseDeletedID bool
+	// MixedIndexes is the result of [Image.MixedIndexes] in the source of an import. It needs feature level 7.
+	MixedIndexes bool
 	// Timestamp is stored with a new version.
 	Timestamp int64
 	// Inlines reports whether the candidate is a stored schema with the definitions of its references written out. It may be nil.
@@ -164,6 +168,8 @@ func (m *Image) assignID(context string, c Candidate) (found *Schema, err error)
 }
 
 func (m *Image) add(v *Version) (*Version, []Record, error) {
+	// The mark must outlive the version that has it.
+	v.mixedIndexes = v.mixedIndexes || v.Timestamp != 0 && m.MixedIndexes(v.Schema)
 	var records []Record
 	if _, known := m.contexts.Get(ordered.String(v.Context)); !known && v.Context != DefaultContext {
 		records = append(records, m.put(contextKey(v.Context), contextValue{tenant, v.Context}))

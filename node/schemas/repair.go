@@ -15,7 +15,7 @@ func (m *Image) highestIDs() map[string]int32 {
 }
 
 func noop(ids map[string]int32, deleted []deletedID) Record {
-	return Record{encode(recordKey{Kind: kindNoop}), encode(noopValue{ids, deleted})}
+	return Record{encode(recordKey{Kind: kindNoop}), encode(noopValue{IDs: ids, Deleted: deleted})}
 }
 
 // AllContexts makes RaiseID apply to every context, including those that a loss of records has erased.

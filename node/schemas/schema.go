@@ -59,6 +59,8 @@ type Version struct {
 	Offset int64
 	// Timestamp is the time of the registration in Unix milliseconds, or 0 if the record has none.
 	Timestamp int64
+
+	mixedIndexes bool
 }
 
 // GUID identifies a schema's content in all contexts. Serializers can put it in a record header instead of the id.

@@ -37,7 +37,7 @@ func differencesOfText() []known {
 		names("body.schema"), names("proto-serialized"),
 	}, {
 		"Messages about invalid and incompatible schemas have other words.",
-		"Millrace names the place and the remedy. Karapace quotes Python's exceptions. Status and `error_code` are equal.",
+		"Millrace names the place and the remedy. Karapace quotes Python's exceptions. The status is equal.",
 		names("body.message"), slices.Concat(eachFormat("check-invalid invalid lookup-invalid incompatible no-reference"), names("other-type bad-subject-level")),
 	}, {
 		"The `messages` of a check have other words for Protobuf and JSON Schema, and list the backward direction first.",
@@ -89,6 +89,10 @@ func differencesOfBehavior() []known {
 		"The config of an unknown subject gets 40408, not 40401.",
 		"A subject can have a config before it has versions.",
 		names("body.error_code body.message"), names("no-subject-config"),
+	}, {
+		"An incompatible schema has the `error_code` 40901, not 409.",
+		"As in Confluent's registry. The status is 409 in both.",
+		names("body.error_code"), append(eachFormat("incompatible"), "other-type"),
 	}, {
 		"A body that is not JSON gets 400, not 422.",
 		"422 is for well-formed requests.",

@@ -87,3 +87,11 @@ func TestIndexesOfMessagesAfterAMap(t *testing.T) {
 		}
 	}
 }
+
+func TestJSONRecordThatExpandsTooFarIsRefused(t *testing.T) {
+	payload := "[" + strings.Repeat(`{"":{"":1}},`, 300_000) + "1]"
+	err := parseText(t, schema.JSON, "{}").Validate([]byte(payload))
+	if err == nil || !strings.Contains(err.Error(), "128 MiB") {
+		t.Errorf("got %v, want a refusal that names the limit", err)
+	}
+}

@@ -18,11 +18,21 @@ const (
 	// A validation may take baseSteps, and stepsPerByte for each byte of the record. A step applies one subschema to one value.
 	baseSteps    = 500_000
 	stepsPerByte = 2
+	// A step that fails keeps an error of stepCost bytes, so maxSteps bounds the memory.
+	maxSteps = 2_500_000
+	stepCost = 128
+	// Most records need fewer than likelySteps, and likelyStepsPerValue for each value.
+	likelySteps         = 1000
+	likelyStepsPerValue = 8
+	// maxTreeBytes limits a parsed record.
+	maxTreeBytes = 128 << 20
 	// timeLimit covers what steps do not measure, such as patterns. It is long, so that load does not decide a result.
 	timeLimit = 5 * time.Second
 )
 
 var errTooComplex = errors.New("the record is too expensive to validate: the schema applies too many subschemas or patterns to its values")
+
+var errNoCause = errors.New("$: the record does not match the schema, and is too complex to locate the cause")
 
 // meter limits the work of the library, which has no way to cancel a validation. Callbacks charge it, and it unwinds the library's
 // stack with a panic. The callbacks cannot tell validations apart, so a schema runs one at a time.
@@ -130,12 +140,41 @@ func (s *parsed) Validate(payload []byte) error {
 	if err != nil {
 		return err
 	}
-	defer schema.Reserve(schema.TreeCost(payload))()
+	values := schema.CountValues(payload)
+	if treeBytes(payload, values) > maxTreeBytes {
+		return fmt.Errorf("the record has too many objects and values: validating it would take more than %d MiB", maxTreeBytes>>20)
+	}
+	// Reserving the memory for all steps would let few validations run at once.
+	limit := min(baseSteps+stepsPerByte*len(payload), maxSteps)
+	likely := min(likelySteps+likelyStepsPerValue*values, limit)
+	err = s.validate(payload, depth, likely)
+	if likely < limit && (errors.Is(err, errTooComplex) || errors.Is(err, errNoCause)) {
+		return s.validate(payload, depth, limit)
+	}
+	return err
+}
+
+// treeBytes estimates the memory of parsed JSON, which must be valid. A Go map with any member has room for eight.
+func treeBytes(text []byte, values int) int64 {
+	const valueBytes, mapBytes = 64, 320
+	size := valueBytes * int64(values)
+	for i := 0; i < len(text); i++ {
+		if text[i] == '"' {
+			i = schema.EndOfString(text, i)
+		} else if text[i] == '{' && text[i+1] != '}' {
+			size += mapBytes
+		}
+	}
+	return size
+}
+
+func (s *parsed) validate(payload []byte, depth, steps int) error {
+	defer schema.Reserve(max(schema.TreeCost(payload), stepCost*steps))()
 	value, err := lib.UnmarshalJSON(bytes.NewReader(payload))
 	if err != nil {
 		return fmt.Errorf("invalid JSON: %w", err)
 	}
-	steps, valid := baseSteps+stepsPerByte*len(payload), false
+	valid := false
 	if _, err := s.meter.run(steps, timeLimit, func() { valid = s.accepts(s.root.compiled, value) }); err != nil || valid {
 		return err
 	}
@@ -145,5 +184,5 @@ func (s *parsed) Validate(payload []byte) error {
 	if invalid, ok := reasons.(*lib.ValidationError); ok && err == nil {
 		return errors.New(describe(invalid, jsonPath))
 	}
-	return errors.New("$: the record does not match the schema, and is too complex to locate the cause")
+	return errNoCause
 }

@@ -24,30 +24,34 @@ const (
 )
 
 func (s *parsed) Validate(payload []byte) error {
-	m, data, err := s.messageOf(payload)
+	r, err := s.messageOf(payload)
 	if err != nil {
 		return err
 	}
 	w := walker{extensions: s.types}
-	return w.check(m, data)
+	return w.check(r.message, r.data)
 }
 
 func (s *parsed) Decode(payload []byte, o schema.Options) (_ []byte, err error) {
 	defer recoverAsError(&err)
-	descriptor, data, err := s.messageOf(payload)
+	r, err := s.messageOf(payload)
 	if err != nil {
 		return nil, err
 	}
 	w := &walker{extensions: s.types, estimate: true}
-	if err := w.check(descriptor, data); err != nil {
+	if err := w.check(r.message, r.data); err != nil {
 		return nil, err
 	}
-	cost := w.cost + textCopies*len(data)
+	if r.rival != nil && (o.MixedIndexes || !r.declared) {
+		return nil, fmt.Errorf("the message is %s or %s: the schema's serializers disagree on whether message indexes count map fields",
+			r.message.FullName(), r.rival.FullName())
+	}
+	cost := w.cost + textCopies*len(r.data)
 	if w.sawAny { // its content is measured only after decoding
 		cost = maxDecodeCost
 	}
 	defer schema.Reserve(cost)()
-	m, err := s.unmarshal(w, descriptor, data, 0)
+	m, err := s.unmarshal(w, r.message, r.data, 0)
 	if err != nil {
 		return nil, err
 	}

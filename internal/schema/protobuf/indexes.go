@@ -15,78 +15,127 @@ import (
 // A payload begins with the path to its message type: a count and that many indexes, all as zigzag varints. The first index is
 // among the file's messages, and each further one among the nested messages. A count of 0 stands for the path [0].
 
-// messageOf reads the message indexes, and returns the type and the encoded message.
+// maxReadings limits the messages against which one payload is checked.
+const maxReadings = 32
+
+// reading is the type of a payload.
+type reading struct {
+	message protoreflect.MessageDescriptor
+	// rival is another message that the indexes can mean and that the data fits as well, or nil.
+	rival protoreflect.MessageDescriptor
+	// declared is set if message has the payload's indexes in the text.
+	declared bool
+	data     []byte
+}
+
+// messageOf reads the message indexes.
 //
-// The indexes count the messages that the text declares. Confluent's Go serializer also counts the entries of map fields, and its
-// JavaScript serializer leaves out declared ones. Their reading is used only if the payload contradicts the text's.
-func (s *parsed) messageOf(payload []byte) (protoreflect.MessageDescriptor, []byte, error) {
-	m, data, err := s.follow(payload, declaredAt)
-	if len(s.otherIndexes) == 0 {
-		return m, data, err
+// They count the messages that the text declares. Confluent's Go serializer also counts the entries of map fields, and its
+// JavaScript serializer leaves out declared ones. Their reading is used only if the data fits it better than the text's.
+func (s *parsed) messageOf(payload []byte) (reading, error) {
+	path, data, err := readIndexes(payload, make([]int64, 0, 4))
+	if err != nil {
+		return reading{}, err
 	}
-	other, otherData, otherErr := s.follow(payload, s.otherAt)
-	if otherErr == nil && other != m && (err != nil || !s.fits(m, data) && s.fits(other, data)) {
-		return other, otherData, nil
+	declared, err := s.declaredAt(path)
+	r := reading{message: declared, declared: true, data: data}
+	if len(s.otherIndexes) == 0 || len(path) == 1 {
+		return r, err
 	}
-	return m, data, err
+	others := slices.DeleteFunc(s.possiblyAt(s.file.Messages(), path), func(m protoreflect.MessageDescriptor) bool { return m == declared })
+	if len(others) == 0 {
+		return r, err
+	}
+	if len(others) > maxReadings {
+		r.rival = others[0]
+		return r, err
+	}
+	best := s.fitOf(declared, data)
+	for _, m := range others {
+		if fit := s.fitOf(m, data); fit > best {
+			r, best = reading{message: m, data: data}, fit
+		} else if fit == best {
+			r.rival = m
+		}
+	}
+	return r, nil
 }
 
-// fits reports whether data is a valid message without unknown fields.
-func (s *parsed) fits(m protoreflect.MessageDescriptor, data []byte) bool {
+// How well data fits a message, in ascending order.
+const (
+	noMessage = iota
+	invalidData
+	unknownFields
+	exactFit
+)
+
+func (s *parsed) fitOf(m protoreflect.MessageDescriptor, data []byte) int {
 	w := walker{extensions: s.types}
-	return w.check(m, data) == nil && !w.sawUnknown
-}
-
-// counting returns the message with an index, or nil. No record is a map entry.
-type counting func(messages protoreflect.MessageDescriptors, index int64) protoreflect.MessageDescriptor
-
-func declaredAt(messages protoreflect.MessageDescriptors, index int64) protoreflect.MessageDescriptor {
-	if index < 0 || index >= int64(messages.Len()) || messages.Get(int(index)).IsMapEntry() {
-		return nil
+	switch {
+	case m == nil:
+		return noMessage
+	case w.check(m, data) != nil:
+		return invalidData
+	case w.sawUnknown:
+		return unknownFields
 	}
-	return messages.Get(int(index))
+	return exactFit
 }
 
-func (s *parsed) otherAt(messages protoreflect.MessageDescriptors, index int64) protoreflect.MessageDescriptor {
-	for i := range messages.Len() {
-		m := messages.Get(i)
-		its, differs := s.otherIndexes[m.FullName()]
-		if !differs {
-			its = i
-		}
-		if int64(its) == index && !m.IsMapEntry() {
-			return m
-		}
-	}
-	return nil
-}
-
-func (s *parsed) follow(payload []byte, messageAt counting) (protoreflect.MessageDescriptor, []byte, error) {
+// readIndexes appends the indexes to path, and returns the rest of the payload.
+func readIndexes(payload []byte, path []int64) (_ []int64, data []byte, _ error) {
 	count, n := binary.Varint(payload)
 	if n <= 0 || count < 0 || count > schema.MaxNesting {
 		return nil, nil, errors.New("the payload does not begin with Protobuf message indexes")
 	}
-	payload = payload[n:]
-	var m protoreflect.MessageDescriptor
-	messages := s.file.Messages()
-	for range max(count, 1) {
-		var index int64
-		if count > 0 {
-			if index, n = binary.Varint(payload); n <= 0 {
-				return nil, nil, errors.New("the payload ends within its message indexes")
-			}
-			payload = payload[n:]
-		}
-		next := messageAt(messages, index)
-		if next == nil && m == nil {
-			return nil, nil, fmt.Errorf("the schema has no message with index %d", index)
-		}
-		if next == nil {
-			return nil, nil, fmt.Errorf("%s has no nested message with index %d", m.FullName(), index)
-		}
-		m, messages = next, next.Messages()
+	data = payload[n:]
+	if count == 0 {
+		return append(path, 0), data, nil
 	}
-	return m, payload, nil
+	for range count {
+		index, n := binary.Varint(data)
+		if n <= 0 {
+			return nil, nil, errors.New("the payload ends within its message indexes")
+		}
+		path, data = append(path, index), data[n:]
+	}
+	return path, data, nil
+}
+
+// declaredAt follows a path as the text counts. No record is a map entry.
+func (s *parsed) declaredAt(path []int64) (m protoreflect.MessageDescriptor, _ error) {
+	messages := s.file.Messages()
+	for _, index := range path {
+		if index < 0 || index >= int64(messages.Len()) || messages.Get(int(index)).IsMapEntry() {
+			if m == nil {
+				return nil, fmt.Errorf("the schema has no message with index %d", index)
+			}
+			return nil, fmt.Errorf("%s has no nested message with index %d", m.FullName(), index)
+		}
+		m = messages.Get(int(index))
+		messages = m.Messages()
+	}
+	return m, nil
+}
+
+// possiblyAt returns the messages that a path can mean to any serializer. The one for Go registers all map fields before the
+// messages, wherever they stood, so it may count any number of them.
+func (s *parsed) possiblyAt(messages protoreflect.MessageDescriptors, path []int64) (found []protoreflect.MessageDescriptor) {
+	for i := range messages.Len() {
+		m := messages.Get(i)
+		other, differs := s.otherIndexes[m.FullName()]
+		if !differs {
+			other = i
+		}
+		switch {
+		case m.IsMapEntry(), path[0] < int64(min(i, other)), path[0] > int64(max(i, other)):
+		case len(path) == 1:
+			found = append(found, m)
+		default:
+			found = append(found, s.possiblyAt(m.Messages(), path[1:])...)
+		}
+	}
+	return found
 }
 
 func indexesOf(m protoreflect.MessageDescriptor) []byte {
@@ -127,9 +176,9 @@ func (s *parsed) RecordName(payload []byte) string {
 	if payload == nil {
 		payload = []byte{0}
 	}
-	m, _, err := s.messageOf(payload)
+	r, err := s.messageOf(payload)
 	if err != nil {
 		return ""
 	}
-	return string(m.FullName())
+	return string(r.message.FullName())
 }

@@ -72,6 +72,7 @@ func entryPrecedesMessage(file *descriptorpb.FileDescriptorProto) bool {
 // reorders the file.
 func (s *parsed) identify(resolved *descriptorpb.FileDescriptorProto, implicit nameSet) error {
 	s.otherIndexes = moveLast(resolved, implicit)
+	s.skipsMapEntries = len(s.otherIndexes) > 0
 	shifted := moveLast(resolved, mapEntries(resolved))
 	eachMessage(resolved, func(scope protoreflect.FullName, parent *messageProto) {
 		for i, m := range parent.NestedType {
@@ -91,3 +92,6 @@ func (s *parsed) identify(resolved *descriptorpb.FileDescriptorProto, implicit n
 
 // CountsMapEntries implements schema.CountsMapEntries.
 func (s *parsed) CountsMapEntries() bool { return s.countsMapEntries }
+
+// SkipsMapEntries implements schema.SkipsMapEntries.
+func (s *parsed) SkipsMapEntries() bool { return s.skipsMapEntries }

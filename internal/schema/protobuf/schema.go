@@ -22,6 +22,7 @@ type parsed struct {
 	// otherIndexes has the index of a message for clients that count map entries where the text does not, or the reverse.
 	otherIndexes     map[protoreflect.FullName]int
 	countsMapEntries bool
+	skipsMapEntries  bool
 }
 
 // Parse parses the text of a .proto file, or a FileDescriptorProto in base64.

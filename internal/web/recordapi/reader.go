@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/serde"
 	"millrace/internal/web/rest"
 )
 
@@ -221,8 +222,7 @@ func fetch(ctx context.Context, k *kgo.Client, leader int32, q *kmsg.FetchReques
 
 // decode returns the runs that move the position.
 func (r *reader) decode(ctx context.Context, responses []fetched) (runs []run, err error) {
-	limited := &limitedDecompressor{left: pollBytes}
-	limited.Decompressor, _ = r.kafka.OptValue(kgo.WithDecompressor).(kgo.Decompressor)
+	limited := serde.LimitDecompression(r.kafka, pollBytes)
 	o := kgo.ProcessFetchPartitionOpts{Topic: *r.topic.Topic}
 	if r.committed {
 		o.IsolationLevel = kgo.ReadCommitted()
@@ -236,7 +236,7 @@ func (r *reader) decode(ctx context.Context, responses []fetched) (runs []run, e
 			switch {
 			case next > at.offset: // an error after these records recurs in the next poll
 				runs = append(runs, run{at, p.Records, next})
-			case p.Err == nil, errors.Is(p.Err, errEnough):
+			case p.Err == nil, errors.Is(p.Err, serde.ErrEnough):
 			case errors.Is(p.Err, kerr.OffsetOutOfRange):
 				first, err := r.listOffsets(ctx, []rest.TopicPartition{{Topic: o.Topic, Partition: at.partition}}, rest.Earliest, false)
 				if r.retrying = cmp.Or(r.retrying, err); err == nil && first[0].offset <= at.offset {
@@ -254,21 +254,4 @@ func (r *reader) decode(ctx context.Context, responses []fetched) (runs []run, e
 		}
 	}
 	return runs, nil
-}
-
-var errEnough = errors.New("enough has been decompressed")
-
-// limitedDecompressor fails with errEnough once it has returned a number of bytes.
-type limitedDecompressor struct {
-	kgo.Decompressor
-	left int
-}
-
-func (d *limitedDecompressor) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
-	if d.left <= 0 {
-		return nil, errEnough
-	}
-	out, err := d.Decompressor.Decompress(src, codec)
-	d.left -= len(out)
-	return out, err
 }

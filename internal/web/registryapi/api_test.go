@@ -25,7 +25,7 @@ type fixture struct {
 	registry.Store
 	mux      http.ServeMux
 	image    *schemas.Image
-	offset   int64
+	log      []schemas.Record
 	down     error
 	granted  []string // nil grants everything
 	audit    []string
@@ -58,9 +58,20 @@ func (f *fixture) Change(_ time.Duration, decide func(*schemas.Image) ([]schemas
 	}
 	records, err := decide(f.image)
 	for _, r := range records {
-		f.image, f.offset = f.image.Apply(f.offset, r), f.offset+1
+		f.image, f.log = f.image.Apply(int64(len(f.log)), r), append(f.log, r)
 	}
 	return f.image, err
+}
+
+// compact rebuilds the image from the records that compaction keeps.
+func (f *fixture) compact() {
+	f.image = &schemas.Image{}
+	for i, r := range f.log {
+		sameKey := func(later schemas.Record) bool { return string(later.Key) == string(r.Key) }
+		if r.Value != nil && !slices.ContainsFunc(f.log[i+1:], sameKey) {
+			f.image = f.image.Apply(int64(i), r)
+		}
+	}
 }
 
 func (f *fixture) Allowed(to access.Operation, _ access.Resource, name string) bool {

@@ -130,6 +130,18 @@ func bodyError(err error) error {
 	return nil
 }
 
+// counting recognizes Confluent's clients that do not count as the schema that they send.
+func (c *call) counting() registry.Counting {
+	language, _, _ := strings.Cut(c.request.Header.Get("Confluent-Client-Version"), "/")
+	switch language {
+	case "go":
+		return registry.WithEntries
+	case "javascript":
+		return registry.WithoutEntries
+	}
+	return registry.AsDeclared
+}
+
 func (c *call) registration() (registry.Registration, error) {
 	var body struct {
 		Schema            *string             `json:"schema"`
@@ -138,6 +150,7 @@ func (c *call) registration() (registry.Registration, error) {
 		Metadata, RuleSet schemas.Document
 		ID, Version       int32
 		GUID              string
+		MixedIndexes      bool
 
 		SchemaTagsToAdd, SchemaTagsToRemove []json.RawMessage
 		PropagateSchemaTags                 bool
@@ -148,7 +161,7 @@ func (c *call) registration() (registry.Registration, error) {
 	r := registry.Registration{
 		Type: schema.Type(cmp.Or(body.SchemaType, schemas.Avro)), References: body.References,
 		Metadata: body.Metadata, RuleSet: body.RuleSet, ID: body.ID, Version: body.Version, Normalize: c.flag("normalize"),
-		Details: c.acceptsNewFields(),
+		Details: c.acceptsNewFields(), Counting: c.counting(), ReuseDeletedID: c.flag("reuseDeletedId"), MixedIndexes: body.MixedIndexes,
 	}
 	var validGUID bool
 	r.GUID, validGUID = schemas.ParseGUID(body.GUID)
@@ -164,5 +177,9 @@ func (c *call) registration() (registry.Registration, error) {
 	case r.Metadata+r.RuleSet == "" && r.Version == 0:
 		return r, invalid(http.StatusUnprocessableEntity, `The field "schema" is required. It holds the schema's text as a string.`)
 	}
-	return r, nil
+	if len(r.References) == 0 {
+		return r, nil
+	}
+	size := c.registry.SourceBytes(c.subject(), r) + len(r.Metadata) + len(r.RuleSet)
+	return r, c.lease.Await(c.ctx, schema.ParsedBytesPerByte*size)
 }

@@ -1,6 +1,7 @@
 package registryapi_test
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -39,6 +40,8 @@ func TestIdentity(t *testing.T) {
 		POST /subjects/order {"schema":"[$price,'null']"} => 404 40403
 		POST /subjects/f/versions {$proto message E {message A {} map<string,string> m=1;}"} => 200 "id":5
 		DELETE /subjects/order => 200
+		GET /subjects/price/versions/1/referencedby => 200 []
+		GET /subjects/price/versions/1/referencedby?deleted=true => 200 [4]
 		DELETE /subjects/price/versions/1 => 200
 		DELETE /subjects/price/versions/1?permanent=true => 422 42206`)
 }
@@ -53,6 +56,7 @@ func TestExactContextComesFirst(t *testing.T) {
 		GET /schemas/ids/1?subject=d-value => 200 $int
 		GET /subjects/b-value/versions/1 => 200 $long
 		GET /subjects?subjectPrefix= => 200 ["a-value"]
+		GET /contexts/.x/contexts => 200 [".",".x",".y"]
 		GET /contexts?contextPrefix=.y => 200 [".y"]`)
 }
 
@@ -64,7 +68,11 @@ func TestSettingsAreHonouredOrRefused(t *testing.T) {
 		POST /subjects/j/versions {$json"{'properties':{'b':{'type':'string'}}}"} => 200
 		POST /subjects/j/versions {$json"{'properties':{'b':{'type':'number'}}}"} => 409 oldSchemaVersion: 2
 		POST /subjects/j/versions {"metadata":{"properties":{"confluent:reserved":"b"}}} => 409 reserves
-		PUT /config/j {"validateFields":null} => 200
+		PUT /config/j {"validateFields":null} => 200 {"compatibilityPolicy":"LENIENT"}
+		POST /compatibility/subjects/j/versions?verbose=true {"schema":"{"} => 200 Invalid schema
+		POST /subjects/m/versions {$int,"metadata":{"properties":{"k":"v"}}} => 200
+		POST /subjects/m/versions {$int,"version":-1} => 200 {"confluent:version":"2","k":"v"}
+		POST /subjects/m/versions {$int,"version":-1} => 200 "version":2
 		GET /config/j => 200 {"compatibilityPolicy":"LENIENT"}
 		PUT /config/j {"normalise":true} => 422 not supported
 		GET /schemas/ids/1?findTags=PII => 422 not supported
@@ -118,8 +126,6 @@ func TestSubjectPermissions(t *testing.T) {
 		GET /schemas/ids/1 => 403
 		GET /contexts => 200 [".",".x"]
 		POST /subjects/:.x:orders-value/versions {$int} => 200
-		POST /subjects/:.x:orders-value/versions {$long} => 403
-		POST /subjects/orders-shop.Placed/versions {$int} => 200
 		POST /subjects/orders-types.proto/versions {$int} => 403
 		PUT /mode/orders-value {"mode":"READWRITE"} => 200
 		PUT /mode/orders-value {"mode":"IMPORT"} => 403`)
@@ -142,4 +148,69 @@ func TestSubjectACLsOnABroker(t *testing.T) {
 	}
 	shop.Get("/schemas/ids/1").Want(200)
 	c.User("other").Get("/schemas/ids/1").Want(403)
+}
+
+func TestTopicACLsKeepTheirMeaning(t *testing.T) {
+	f := newFixture()
+	f.run(t, `POST /subjects/orders-shop.Theirs/versions {$int} => 200`)
+	f.granted = []string{"WRITE orders", "DESCRIBE orders"}
+	f.run(t, `
+		POST /contexts/.x/subjects/orders-value/versions {$int} => 200
+		DELETE /contexts/.x/subjects/orders-value => 200
+		GET /subjects/orders-shop.Theirs/versions/1 => 403
+		POST /subjects/orders-shop.Theirs/versions {$long} => 403 subject:orders-shop.Theirs
+		POST /subjects/orders-shop.Theirs/versions {$string} => 403
+		POST /subjects/orders-shop.Theirs/versions {"version":-1} => 403
+		DELETE /subjects/orders-shop.Theirs => 403
+		POST /subjects/orders-shop.Placed/versions {$long} => 200 {"id":2}
+		POST /subjects/orders-shop.Placed/versions {$long} => 200 {"id":2}
+		POST /subjects/:.x:orders-shop.Placed/versions {$long} => 403`)
+}
+
+func TestImportDoesNotGiveADeletedIDToAnotherSchema(t *testing.T) {
+	f := newFixture()
+	f.run(t, `POST /subjects/a/versions {$int} => 200
+		POST /subjects/a/versions {$long} => 200`)
+	for i := range 40 { // more than the NOOP record lists
+		f.run(t, fmt.Sprintf(`POST /subjects/a/versions {$long,"metadata":{"properties":{"n":"%d"}}} => 200`, i))
+	}
+	f.run(t, `DELETE /subjects/a => 200
+		DELETE /subjects/a/versions/1?permanent=true => 200
+		DELETE /subjects/a?permanent=true => 200
+		PUT /mode {"mode":"IMPORT"} => 200`)
+	f.compact()
+	f.run(t, `
+		POST /subjects/b/versions {$string,"id":1} => 422 permanently deleted
+		POST /subjects/b/versions {$string,"id":2} => 422 permanently deleted
+		POST /subjects/:.x:b/versions {$string,"id":1} => 200
+		POST /subjects/b/versions {$int,"id":1} => 200
+		POST /subjects/b/versions?reuseDeletedId=true {$string,"id":2} => 200`)
+}
+
+func TestLookupWithDeclaredMapEntries(t *testing.T) {
+	f := newFixture()
+	f.levelSix = true
+	f.runAsConfluent(t, `POST /subjects/old/versions {$proto message E {map<string,string> m=1; message A {}}"} => 200`)
+	f.levelSix = false
+	f.runAsConfluent(t, `
+		POST /subjects/old {$proto message E {$entry message A {}}"} => 200 "id":1
+		POST /subjects/old {$proto message E {$entry message B {}}"} => 404 40403
+		GET /schemas/ids/1 => 200 "mixedIndexes":true
+		POST /subjects/new/versions {$proto message F {map<string,string> m=1; message A {}}"} => 200 "id":2
+		POST /subjects/new {$proto message F {$entry message A {}}"} => 404 40403
+		PUT /config/new {"normalize":true} => 200
+		POST /subjects/new {$proto message F {$entry message A {}}"} => 200 "id":2`)
+	f.compact()
+	f.runAsConfluent(t, `GET /schemas/ids/2 => 200 "mixedIndexes":true`)
+}
+
+func TestReferencesCountTowardsTheSizeOfASchema(t *testing.T) {
+	f := newFixture()
+	var references []string
+	for _, name := range []string{"A", "B", "C"} {
+		f.runAsConfluent(t, fmt.Sprintf(`POST /subjects/%s/versions {"schema":"{'type':'fixed','name':'%[1]s','size':1,'x':[%s0]}"} => 200`,
+			name, strings.Repeat("0,", 340_000)))
+		references = append(references, fmt.Sprintf(`{"name":%q,"subject":%[1]q,"version":1}`, name))
+	}
+	f.run(t, `POST /subjects/all/versions {$int,"references":[`+strings.Join(references, ",")+`]} => 422 42209`)
 }

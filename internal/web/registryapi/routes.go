@@ -30,6 +30,7 @@ func New(_ endpoint.Server, r *registry.Service) endpoint.Group {
 		add(strings.Replace(route.pattern, " /", " /contexts/{context}/", 1), route.handle)
 	}
 	add("GET /contexts", listContexts)
+	add("GET /contexts/{context}/contexts", listContexts)
 	add("DELETE /contexts/{context}", deleteContext)
 	add("GET /millrace/schemas/check", inspect)
 	add("POST /millrace/schemas/repair", repair)

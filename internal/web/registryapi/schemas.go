@@ -24,6 +24,8 @@ type schemaBody struct {
 	Deleted    *bool               `json:"deleted,omitempty"`
 	Subjects   []string            `json:"subjects,omitzero"`
 	MaxID      int32               `json:"maxId,omitempty"`
+
+	MixedIndexes bool `json:"mixedIndexes,omitempty"`
 }
 
 // acceptsNewFields also looks for the header of the Python client, which sends the other one only with a body.
@@ -45,6 +47,7 @@ func (c *call) render(r registry.Registered) (*schemaBody, error) {
 	}
 	if c.acceptsNewFields() {
 		b.GUID, b.Timestamp = r.GUID.String(), r.Timestamp
+		b.MixedIndexes = c.registry.MixedIndexes(r)
 	}
 	if c.query.Get("referenceFormat") == "qualified" {
 		b.References = qualifiedReferences(r)

@@ -65,9 +65,15 @@ func putConfig(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := c.registry.SetConfig(c.ctx, c.user, c.subject(), config, unset...); err != nil {
+		return nil, err
+	}
 	response := configBody{config, config.Level}
+	if c.acceptsNewFields() {
+		response.Config = c.registry.OwnConfig(c.subject())
+	}
 	response.Level = ""
-	return response, c.registry.SetConfig(c.ctx, c.user, c.subject(), config, unset...)
+	return response, nil
 }
 
 // deleteConfig returns the old config as Confluent does, and the level now in effect as Karapace does.

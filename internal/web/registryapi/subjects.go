@@ -72,6 +72,9 @@ func (c *call) byVersion() (*schemaBody, error) {
 	if err != nil {
 		return nil, err
 	}
+	if version == registry.Latest { // use.latest.version
+		c.registry.NoteCounting(c.user, r, c.counting())
+	}
 	return c.render(r)
 }
 
@@ -110,7 +113,7 @@ func listReferrers(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	ids, err := c.registry.ReferencedBy(c.ctx, c.user, c.subject(), version)
+	ids, err := c.registry.ReferencedBy(c.ctx, c.user, c.subject(), version, c.flag("deleted"))
 	if err != nil {
 		return nil, err
 	}
@@ -123,10 +126,11 @@ func register(c *call) (any, error) {
 		return nil, err
 	}
 	r, err := c.registry.Register(c.ctx, c.user, c.subject(), request)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case c.acceptsNewFields():
+	}
+	c.registry.NoteCounting(c.user, r, request.Counting)
+	if c.acceptsNewFields() {
 		return c.render(r)
 	}
 	return object{"id": r.ID}, nil
@@ -157,7 +161,7 @@ func checkCompatibility(c *call) (any, error) {
 	}
 	reasons, err := c.registry.Check(c.ctx, c.user, c.subject(), version, request, c.flag("verbose"))
 	if hasCode(err, schemas.InvalidSchema) && c.flag("verbose") && c.acceptsNewFields() {
-		reasons, err = []string{err.Error()}, nil
+		reasons, err = []string{"Invalid schema: " + err.Error()}, nil
 	}
 	result := object{"is_compatible": len(reasons) == 0}
 	if len(reasons) > 0 || c.flag("verbose") {

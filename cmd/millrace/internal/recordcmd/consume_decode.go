@@ -141,7 +141,7 @@ func (d *decoder) find(ctx context.Context, ref schemaRef) foundSchema {
 		return foundSchema{err: schemas.NoSchema()}
 	}
 	v, err := d.fetch(ctx, ref)
-	found = foundSchema{schema: serde.Schema{ID: v.ID}, err: err, poll: d.poll}
+	found = foundSchema{schema: serde.Schema{ID: v.ID, MixedIndexes: v.MixedIndexes}, err: err, poll: d.poll}
 	switch {
 	case err == nil:
 		found.schema.Schema, found.err = registryclient.Parse(ctx, d.registry, v)

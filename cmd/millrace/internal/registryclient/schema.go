@@ -26,6 +26,8 @@ type Schema struct {
 	RuleSet    schemas.Document    `json:"ruleSet,omitempty"`
 	Text       string              `json:"schema"`
 	Deleted    bool                `json:"deleted,omitempty"`
+	// MixedIndexes is the result of schemas.Image.MixedIndexes.
+	MixedIndexes bool `json:"mixedIndexes,omitempty"`
 }
 
 // Format returns the type, which the API omits for Avro.

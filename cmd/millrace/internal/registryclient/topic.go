@@ -75,7 +75,10 @@ func (t *topicReader) Version(_ context.Context, subject string, version int32) 
 
 // Resolve implements Resolver.
 func (t *topicReader) Resolve(_ context.Context, subject string, ref schemas.Ref) (Schema, error) {
-	return stored(t.image.Resolve(t.image.Target(schemas.Canonical(subject)), ref))
+	found := t.image.Resolve(t.image.Target(schemas.Canonical(subject)), ref)
+	s, err := stored(found)
+	s.MixedIndexes = found != nil && t.image.MixedIndexes(found)
+	return s, err
 }
 
 // stored converts a schema, which may be nil. Its subject stands for its context.

@@ -22,6 +22,7 @@ type importOptions struct {
 	sourceConfig string
 	mode         string
 	dryRun       bool
+	reuseIDs     bool
 }
 
 func importCommand(s *cli.Session) *cobra.Command {
@@ -54,6 +55,7 @@ func importCommand(s *cli.Session) *cobra.Command {
 	f := c.Flags()
 	f.StringVar(&o.sourceConfig, "source-config", "", "properties `FILE` for the source, with basic.auth.user.info, bearer.auth.token or schema.registry.ssl.*")
 	f.StringVar(&o.mode, "mode", "", "this registry's `MODE` afterwards: READWRITE, READONLY or IMPORT (default: as before, but READWRITE after IMPORT)")
+	f.BoolVar(&o.reuseIDs, "reuse-deleted-ids", false, "also take the ids of other schemas that were permanently deleted here; records with such an id are then misread")
 	f.BoolVar(&o.dryRun, "dry-run", false, "show what would be imported, and change nothing")
 	return c
 }
@@ -102,13 +104,14 @@ func (o *importOptions) run(ctx context.Context, s *cli.Session, from, target *r
 	if err != nil {
 		return err
 	}
-	run := &importer{source: source, target: target, plan: plan, refused: map[string]string{}}
+	run := &importer{source: source, target: target, plan: plan, reuseIDs: o.reuseIDs, refused: map[string]string{}}
 	run.result = imported{Versions: len(plan.source), Mode: cmp.Or(schemas.Mode(o.mode), finalMode(before[""])), DryRun: o.dryRun, Problems: []string{}}
 	var failure error
 	if len(plan.conflicts) > 0 {
 		run.result.Mode, run.result.Problems = before[""], plan.conflicts
 		failure = &cli.Failure{Exit: cli.ExitRefused, Message: human.Count(len(plan.conflicts), "conflict") + " with the schemas here; nothing was changed",
-			Hint: "records hold ids, so an import cannot change them; `millrace schema delete SUBJECT --permanent` removes a subject here"}
+			Hint: "records hold ids, so an import cannot change them; if no record uses the subject here, remove it with " +
+				"`millrace schema delete SUBJECT --permanent`, and add --reuse-deleted-ids"}
 	} else if err := run.run(ctx, s, before); err != nil {
 		return err
 	} else if n := len(run.result.Problems); n > 0 {

@@ -23,6 +23,8 @@ type importer struct {
 	done   atomic.Int64
 	result imported
 
+	reuseIDs bool
+
 	mu sync.Mutex
 	// refused has the reason for each change that cannot be made, by the change's name.
 	refused map[string]string
@@ -114,7 +116,8 @@ func (m *importer) predict(ctx context.Context) error {
 	m.predictFromPlan(ctx)
 	dryRun := func(name, kind, scope string, body any) error {
 		return m.attempt(name, func() error {
-			return m.target.Do(ctx, http.MethodPost, "/millrace/schemas/dry-run/"+kind+"?subject="+url.QueryEscape(scope), body, nil)
+			path := fmt.Sprintf("/millrace/schemas/dry-run/%s?subject=%s&reuseDeletedId=%t", kind, url.QueryEscape(scope), m.reuseIDs)
+			return m.target.Do(ctx, http.MethodPost, path, body, nil)
 		})
 	}
 	err := each(slices.Concat(m.plan.add...), func(v registryclient.Schema) error { return dryRun(keyOf(v).String(), "version", v.Subject, v) })
@@ -182,7 +185,8 @@ func (m *importer) apply(ctx context.Context) error {
 func (m *importer) add(ctx context.Context, v registryclient.Schema) error {
 	body := v
 	body.Subject, body.Deleted = "", false
-	err := m.target.Do(ctx, http.MethodPost, "/subjects/"+registryclient.Segment(v.Subject)+"/versions", body, nil)
+	path := fmt.Sprintf("/subjects/%s/versions?reuseDeletedId=%t", registryclient.Segment(v.Subject), m.reuseIDs)
+	err := m.target.Do(ctx, http.MethodPost, path, body, nil)
 	if err == nil && v.Deleted {
 		err = m.softDelete(ctx, v)
 	}

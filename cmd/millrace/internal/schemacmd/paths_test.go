@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"pgregory.net/rapid"
 
+	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/registryclient"
 	"millrace/internal/schema"
 	"millrace/internal/web/webtest"
@@ -122,4 +123,26 @@ func TestACopyThatWouldChangeARecordIsRefused(t *testing.T) {
 	sh.Admin().Do("POST", "/t/other", page, "Content-Type", "application/x-ndjson").Want(422, "context")
 	edited := strings.Replace(page, `"id":7`, `"id":8`, 1)
 	sh.Admin().Do("POST", "/t/t-copy", edited, "Content-Type", "application/x-ndjson").Want(422, "fits both")
+}
+
+func TestAMessageThatSerializersIndexDifferentlyIsNotGuessed(t *testing.T) {
+	const form = "syntax = 'proto3'; message E { %s message A { int32 a = 1; int32 a2 = 2; } message B { int32 b = 1; int32 b3 = 3; } }"
+	const entry = "repeated MEntry m = 1; message MEntry { option map_entry = true; string key = 1; string value = 2; }"
+	sh := start(t, webtest.Options{})
+	for client, field := range map[string]string{"go": "map<string, string> m = 1;", "javascript": entry} {
+		s := sample{format: "PROTOBUF", text: fmt.Sprintf(form, field), indexes: []byte{4, 0, 2}, data: []byte{8, 7}}
+		value := string(sh.framed(s, "", client, false).Value)
+		sh.Admin().Do("POST", "/subjects/"+client+"-value/versions", fmt.Sprintf(`{"schemaType":"PROTOBUF","schema":%q}`, s.text),
+			"Content-Type", "application/json", "Confluent-Client-Version", client+"/1.0").Want(200)
+		for offset, c := range []struct{ more, want string }{{"", `"value":{"base64"`}, {"\x10\x01", `"a":7`}, {"\x18\x01", `"b":7`}} {
+			sh.Admin().Do("POST", "/t/"+client, value+c.more).Want(200)
+			sh.Admin().Get(fmt.Sprintf("/t/%s/0/%d", client, offset)).Want(200, c.want)
+		}
+		for _, flag := range []string{"--decode", "--registry " + sh.URL(0)} {
+			sh.run("", "consume --from-beginning -n 1 "+client+" "+flag, cli.ExitFailed, "E.A", "E.B")
+		}
+	}
+	moved := start(t, webtest.Options{})
+	moved.run("", "schema import "+sh.URL(0), 0, "verified")
+	moved.Admin().Get("/schemas/ids/1", "Confluent-Accept-Unknown-Properties", "true").Want(200, `"mixedIndexes":true`)
 }

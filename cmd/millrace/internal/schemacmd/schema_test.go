@@ -170,6 +170,10 @@ func TestImport(t *testing.T) {
 	to.run(`"long"`, "schema register mine -", 0, "id 5")
 	from.run(`"string"`, "schema register theirs -", 0, "id 5")
 	to.run("", line, cli.ExitRefused, "id 5 of version 1 of subject theirs belongs to another schema", "nothing was changed")
+	to.run("", "schema delete mine --permanent", 0)
+	to.run("", line+" --dry-run", cli.ExitRefused, "permanently deleted", "--reuse-deleted-ids")
+	to.run("", line, cli.ExitRefused, "permanently deleted")
+	to.run("", line+" --reuse-deleted-ids", 0, "imported 1 of 5", "verified")
 }
 
 func TestCredentialsGoOnlyToTheClustersRegistry(t *testing.T) {

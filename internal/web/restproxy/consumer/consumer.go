@@ -102,7 +102,7 @@ func (c *Consumer) open(u endpoint.User, topics []string, pattern string) (err e
 	if s.subscribed() {
 		options = append(options, s.memberOptions()...)
 	}
-	if s.client, err = u.NewKafka(options...); err != nil {
+	if s.client, err = u.NewKafka(append(options, kgo.MaxDecompressBatchBytes(maxBatchBytes))...); err != nil {
 		s.cancel()
 		return err
 	}

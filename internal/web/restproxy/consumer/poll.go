@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/serde"
 	"millrace/internal/web/endpoint"
 	"millrace/internal/web/rest"
 	"millrace/node/access"
@@ -20,6 +21,9 @@ const (
 	MaxBytes   = 4 << 20
 	maxRecords = 20_000
 	fetchBytes = 1 << 20
+	// maxBatchBytes limits one decompressed batch, and decompressedBytes what is decompressed between two polls of the client.
+	maxBatchBytes     = 64 << 20
+	decompressedBytes = 2 * MaxBytes
 	// fetchWait is how long a response that has records waits for more, as fetch.max.wait.ms does.
 	fetchWait = 500 * time.Millisecond
 	// lookupTimeout limits the lookup of positions, which a short poll must not interrupt every time.
@@ -33,6 +37,8 @@ type reader struct {
 	positions map[rest.TopicPartition]*position
 	fetched   map[rest.TopicPartition]int64 // the offset after the last fetched record
 	pending   []*kgo.Record                 // fetched and not delivered, with transaction markers
+
+	decompressor *serde.LimitedDecompressor
 }
 
 // Deliver sends a prefix of the records to the client, and returns its length.
@@ -106,7 +112,8 @@ func (s *session) prepare(ctx context.Context, u endpoint.User) (complete bool, 
 	s.mu.Unlock()
 	s.closeReader()
 	if len(start) > 0 {
-		if r.client, err = u.NewKafka(s.readerOptions(start)...); err != nil {
+		r.decompressor = serde.LimitDecompression(s.client, decompressedBytes)
+		if r.client, err = u.NewKafka(append(s.readerOptions(start), kgo.WithDecompressor(r.decompressor))...); err != nil {
 			return false, err
 		}
 	}
@@ -127,7 +134,7 @@ func (s *session) readerOptions(start map[string]map[int32]kgo.Offset) []kgo.Opt
 	}
 	return []kgo.Opt{
 		kgo.WithContext(s.ctx), kgo.ConsumePartitions(start), kgo.ConsumeResetOffset(reset), kgo.FetchIsolationLevel(isolation), kgo.KeepControlRecords(),
-		kgo.FetchMaxBytes(fetchBytes), kgo.FetchMaxWait(fetchWait), kgo.MaxDecompressBatchBytes(64 << 20), kgo.MetadataMinAge(retryDelay),
+		kgo.FetchMaxBytes(fetchBytes), kgo.FetchMaxWait(fetchWait), kgo.MetadataMinAge(retryDelay),
 	}
 }
 
@@ -190,12 +197,14 @@ func (s *session) fetch(ctx context.Context) (failed error) {
 	if len(fetches) == 0 {
 		fetches = r.client.PollFetches(ctx)
 	}
+	r.decompressor.Reset()
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		if n := len(p.Records); n > 0 {
 			r.pending = append(r.pending, p.Records...)
 			r.fetched[rest.TopicPartition{Topic: p.Topic, Partition: p.Partition}] = p.Records[n-1].Offset + 1
 		}
-		if _, reset := errors.AsType[*kgo.ErrDataLoss](p.Err); p.Err != nil && !reset && !errors.Is(p.Err, ctx.Err()) {
+		_, reset := errors.AsType[*kgo.ErrDataLoss](p.Err)
+		if p.Err != nil && !reset && !errors.Is(p.Err, serde.ErrEnough) && !errors.Is(p.Err, ctx.Err()) {
 			failed = fmt.Errorf("fetching %s-%d: %w", p.Topic, p.Partition, p.Err)
 		}
 	})
