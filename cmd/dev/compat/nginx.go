@@ -27,6 +27,8 @@ func installNginx(context.Context) (runner, error) {
 		program, err = exec.LookPath("/usr/sbin/nginx")
 	}
 	return withHTTP(func(ctx context.Context, p *place, r *report) {
+		banner, _ := exec.CommandContext(ctx, program, "-v").CombinedOutput() // withNginx reports a program that cannot run
+		r.is(string(regexp.MustCompile(`\d[\d.]+`).Find(banner)))
 		if err := withNginx(ctx, program, p.urls[0], func(origin string) { checkProxy(ctx, p, r, origin) }); err != nil {
 			r.add(p, "harness", "start", failed, err.Error())
 		}

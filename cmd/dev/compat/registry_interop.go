@@ -17,6 +17,9 @@ import (
 	"millrace/cmd/internal/install"
 )
 
+// interopVersions are those that the three programs pin.
+const interopVersions = "Python 2.16.1, Go 2.15.0, JavaScript 1.10.1"
+
 // interopJob is one record for a program with Confluent's serializers, which reads a list of jobs and prints it completed.
 // Without Data it serializes Value, and otherwise it deserializes.
 type interopJob struct {
@@ -69,6 +72,7 @@ func installInterop(ctx context.Context) (runner, error) {
 		{"Python", dir, []string{python, "interop.py"}}, {"Go", dir, []string{binary}}, {"JavaScript", dir, []string{"node", "interop.js"}},
 	}
 	return withHTTP(func(ctx context.Context, p *place, r *report) {
+		r.is(interopVersions)
 		const cases = "Avro, JSON Schema and a nested Protobuf message, with references; in two contexts; by id and by GUID header"
 		var written []interopJob
 		for _, program := range programs {
