@@ -80,8 +80,15 @@ func abortTransaction(r *round) {
 }
 
 func findTransaction(r *round, producer int64, topics int) {
+	aborted := false
 	r.atLeader("describe producers", func(addr string) error {
 		sequences, err := r.describeProducers(addr)
+		// The marker of a timeout raises the epoch, which resets the sequence. A new coordinator whose clock is ahead
+		// writes it at once.
+		aborted = err == nil && len(sequences) == 1 && sequences[producer] == -1
+		if aborted {
+			return nil
+		}
 		return cmp.Or(err, differs("the producers", sequences, map[int64]int32{producer: 0}))
 	})
 	list := wire.NewListTransactionsRequest()
@@ -99,7 +106,7 @@ func findTransaction(r *round, producer int64, topics int) {
 				return errInDoubt
 			}
 			return cmp.Or(s.ErrorCode.Err(), mustEqual("the producer", s.ProducerId, producer),
-				mustEqual("the number of topics", len(s.Topics), topics))
+				mustEqual("the number of topics", len(s.Topics), topics), mustEqual("aborted while it is ongoing", aborted, false))
 		})
 	})
 }
