@@ -65,7 +65,7 @@ func TestAdminCalls(t *testing.T) {
 		"mirror.history CLUSTER:DESCRIBE",
 		"mirror.owners CLUSTER:ALTER",
 		"mirror.resume CLUSTER:ALTER",
-		"mirror.settings CLUSTER:ALTER",
+		"mirror.settings CLUSTER:ALL",
 		"mirror.status CLUSTER:DESCRIBE",
 		"mirror.unfence CLUSTER:ALTER",
 		"mirror.verify CLUSTER:ALTER",

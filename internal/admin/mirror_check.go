@@ -96,7 +96,9 @@ func (k Client) CheckMirror(ctx context.Context, source Client, q *adminapi.Mirr
 	if !has(kmsg.Fetch, 10) {
 		c.add("feature", "the source is older than Apache Kafka 2.1", true)
 	}
-	c.dryRun(ctx, k, q)
+	if !c.dryRun(ctx, k, q) && here.Topics.Has(catalog.SchemasTopic) && there.Topics.Has(catalog.SchemasTopic) {
+		c.add("topic", adminapi.MirrorSchemaCollision, true, catalog.SchemasTopic)
+	}
 	c.checkConfigs(ctx, source, there.Topics.Names())
 	c.checkDisks(ctx, source, k, there.Topics, len(here.Brokers))
 	c.checkSecurity(ctx, source, k, has)
@@ -104,12 +106,17 @@ func (k Client) CheckMirror(ctx context.Context, source Client, q *adminapi.Mirr
 	return c, nil
 }
 
-// dryRun has the brokers run the mirror's own code against the source.
-func (c *MirrorCheck) dryRun(ctx context.Context, k Client, q *adminapi.MirrorDefineRequest) {
+// dryRun has the brokers run the mirror's own code against the source, and reports whether they did. They read a file and
+// connect to an address of the caller's choice for it, so it needs ALTER. The other checks do not.
+func (c *MirrorCheck) dryRun(ctx context.Context, k Client, q *adminapi.MirrorDefineRequest) bool {
 	r, err := MirrorJob(ctx, k, adminapi.CallMirrorCheck, q, &q.Job)
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) && r == nil { // a denial by the source comes with a report
+		c.add("access", "it is unknown whether the migration can finish: the brokers try the source only for a user with ALTER on this cluster", false)
+		return false
+	}
 	if err != nil {
 		c.add("mirror", "the brokers could not try the source: "+err.Error(), true)
-		return
+		return false
 	}
 	c.CopiesSettings = r.CopiesSettings
 	for i, text := range slices.Concat(r.Problems, r.Notes) {
@@ -119,6 +126,7 @@ func (c *MirrorCheck) dryRun(ctx context.Context, k Client, q *adminapi.MirrorDe
 			c.add("mirror", text, i < len(r.Problems))
 		}
 	}
+	return true
 }
 
 func (c *MirrorCheck) checkConfigs(ctx context.Context, source Client, topics []string) {

@@ -23,6 +23,9 @@ type Recopied struct {
 	// Records were produced by this run. Undecided are those of transactions without a marker, which were left out.
 	Records   int64 `json:"records"`
 	Undecided int64 `json:"undecided"`
+	// Late counts the records that other producers have written to the destination since an earlier run. The groups were
+	// left before them.
+	Late int64 `json:"late,omitempty"`
 }
 
 // recopy produces a range exactly once: each transaction also commits its progress, as the offset of a group.
@@ -35,6 +38,8 @@ type recopy struct {
 	id string
 	// sameBelow is the offset up to which both clusters have the same records.
 	sameBelow int64
+	// written is the range that the destination has got since the failover, apart from fetched late writes.
+	written Recopied
 	// beforeCommit, if not nil, gets the produced records of a transaction with their former offsets.
 	beforeCommit func(records []*kgo.Record, former []int64) error
 }
@@ -87,8 +92,12 @@ func (c *recopy) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// A read_committed consumer would stop for ever at a transaction without a marker, so the markers are read first.
-	next = max(next, c.Start)
+	return c.scanCommitted(ctx, max(next, c.Start), func(records []*kgo.Record) error { return c.write(ctx, writer, records) })
+}
+
+// scanCommitted is scan for the committed records. A read_committed consumer would stop for ever at a transaction without a
+// marker, so the markers are read first.
+func (c *recopy) scanCommitted(ctx context.Context, next int64, do func([]*kgo.Record) error) error {
 	commits := map[int64][]bool{}
 	if err := c.scan(ctx, next, func(records []*kgo.Record) error {
 		for _, r := range records {
@@ -112,7 +121,7 @@ func (c *recopy) run(ctx context.Context) error {
 				committed = append(committed, r)
 			}
 		}
-		return c.write(ctx, writer, committed)
+		return do(committed)
 	})
 }
 

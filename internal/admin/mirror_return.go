@@ -73,9 +73,10 @@ func (k Client) stoppedGroups(ctx context.Context, topics []string) (map[string]
 }
 
 func (k Client) planReturn(ctx context.Context, source Client, topics []string, history *adminapi.MirrorHistory) (all []*recopy, _ error) {
-	var starts, stable, ends, there kadm.ListedOffsets
+	var starts, stable, ends, startsThere, there kadm.ListedOffsets
 	for into, list := range map[*kadm.ListedOffsets]func(context.Context, ...string) (kadm.ListedOffsets, error){
 		&starts: k.Admin.ListStartOffsets, &stable: k.Admin.ListCommittedOffsets, &ends: k.Admin.ListEndOffsets, &there: source.Admin.ListEndOffsets,
+		&startsThere: source.Admin.ListStartOffsets,
 	} {
 		offsets, err := list(ctx, topics...)
 		if err = cmp.Or(err, offsets.Error()); err != nil {
@@ -106,6 +107,7 @@ func (k Client) planReturn(ctx context.Context, source Client, topics []string, 
 			c := &recopy{from: k, to: source, source: name, id: fmt.Sprintf("millrace-copy-back.%s.%d", name, cut)}
 			c.Recopied = Recopied{Topic: name, Partition: p, Start: max(cut, starts[name][p].Offset), End: ends[name][p].Offset}
 			c.sameBelow = cut
+			c.written = Recopied{Start: max(fetched, startsThere[name][p].Offset), End: there[name][p].Offset}
 			all = append(all, c)
 		}
 	}
@@ -147,5 +149,37 @@ func (c *recopy) runWithGroups(ctx context.Context, groups map[string]kadm.Offse
 			return err
 		}
 	}
-	return c.run(ctx)
+	late, err := c.lateRecords(ctx, done)
+	if err != nil {
+		return err
+	}
+	if late > 0 {
+		c.beforeCommit = nil // a group behind the copies would skip the late records
+	}
+	err = c.run(ctx)
+	if c.Records > 0 {
+		c.Late = late
+	}
+	return err
+}
+
+// lateRecords returns how many more records the destination has got than earlier runs have produced, which ended at done.
+func (c *recopy) lateRecords(ctx context.Context, done int64) (int64, error) {
+	if done >= c.End || c.written.Start >= c.written.End {
+		return 0, nil
+	}
+	count := func(k Client, start, end int64) (n int64, err error) {
+		reader := recopy{from: k, source: c.source, Recopied: Recopied{Partition: c.Partition, End: end}}
+		err = reader.scanCommitted(ctx, start, func(records []*kgo.Record) error {
+			n += int64(len(records))
+			return nil
+		})
+		return n, err
+	}
+	there, err := count(c.to, c.written.Start, c.written.End)
+	if err != nil {
+		return 0, err
+	}
+	produced, err := count(c.from, c.Start, done)
+	return max(there-produced, 0), err
 }

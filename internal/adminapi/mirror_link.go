@@ -82,6 +82,9 @@ type MirrorSource struct {
 	ClusterID string `json:"clusterId,omitempty"`
 }
 
+// MirrorSchemaCollision says why the Schema Registry's topic is not copied to a cluster that has one.
+const MirrorSchemaCollision = "both clusters have schemas, whose ids may collide: see \"Schemas\" in docs/mirroring.md"
+
 // LostPrefix begins the names of the topics that keep truncated records, with their partitions and offsets.
 const LostPrefix = "_lost."
 

@@ -7,9 +7,9 @@ import (
 
 // The calls that a mirror makes to a Millrace source.
 const (
-	CallMirrorHistory  Call[MirrorHistoryRequest, MirrorHistory] = "mirror.history"
-	CallMirrorFence    Call[MirrorFenceRequest, struct{}]        = "mirror.fence"
-	CallMirrorSettings Call[struct{}, MirrorSettings]            = "mirror.settings"
+	CallMirrorHistory  Call[MirrorHistoryRequest, MirrorHistory]   = "mirror.history"
+	CallMirrorFence    Call[MirrorFenceRequest, struct{}]          = "mirror.fence"
+	CallMirrorSettings Call[MirrorSettingsRequest, MirrorSettings] = "mirror.settings"
 )
 
 // MirrorHistoryRequest asks who owns some topics.
@@ -59,7 +59,13 @@ type MirrorFenceRequest struct {
 	Attempt uint64 `json:"attempt"`
 }
 
+// MirrorSettingsRequest asks for the settings, unless they still have the digest Known.
+type MirrorSettingsRequest struct {
+	Known string `json:"known,omitempty"`
+}
+
 // MirrorSettings are the users, quotas and group configs of a cluster.
 type MirrorSettings struct {
 	Records []catalog.Record `json:"records"`
+	Digest  string           `json:"digest"`
 }

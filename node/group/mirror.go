@@ -106,9 +106,12 @@ type SourceOffset struct {
 	Metadata      string
 	// Failback, unless it is 0, voids all commits that were made here before an import with a higher number.
 	Failback uint64
+	// HandOver means that the group moves: once it is copied, the offset counts as committed here.
+	HandOver bool
 }
 
-// MirrorResponse has all offsets of the group as they were before the request, with their owners after it.
+// MirrorResponse has all offsets of the group as they were before the request, with their owners after it,
+// except for a HandOver.
 type MirrorResponse struct {
 	Error   ErrorCode
 	Offsets []OwnedOffset
@@ -212,6 +215,9 @@ func followSource(was committed, s SourceOffset, consumed bool, number uint64, n
 	next := committed{
 		offset: min(s.Offset, s.Limit), leaderEpoch: -1, metadata: s.Metadata, commitMillis: now, expireMillis: -1,
 		topicID: s.TopicID, origin: origin{OwnerSource, number, from.since, s.Offset},
+	}
+	if s.HandOver && s.Offset == next.offset {
+		next.origin.owner, next.origin.since = OwnerHere, now
 	}
 	if next.offset == was.offset && next.metadata == was.metadata && next.origin == was.origin {
 		return was, OwnerSource

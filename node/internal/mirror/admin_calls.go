@@ -38,8 +38,7 @@ func (s *Service) adminCalls() []core.AdminCall {
 		jobCall(s, adminapi.CallMirrorUnfence, s.runUnfence).Since(level.Seven),
 		core.Admin(adminapi.CallMirrorHistory, core.OnCluster(access.Describe), s.serveHistory),
 		core.AdminAudited(adminapi.CallMirrorFence, core.OnCluster(access.Alter), s.serveFence, auditFence).Since(level.Seven),
-		core.AdminAudited(adminapi.CallMirrorSettings, core.OnCluster(access.Alter), s.serveSettings,
-			func(*struct{}) string { return "" }),
+		core.AdminPerResource(adminapi.CallMirrorSettings, core.Needs(access.Cluster, access.All), s.serveSettings),
 	}
 }
 

@@ -40,7 +40,7 @@ func (f *fetcher) start(c *cursor, checked bool) error {
 	case err != nil:
 		return err
 	case d.common < v.End && !mayTruncate:
-		return fmt.Errorf("the source was truncated, and lacks offsets %d to %d: `millrace mirror resume %s` sets them aside and continues", d.common, v.End-1, f.name)
+		return fmt.Errorf(truncatedText+", and lacks offsets %d to %d: `millrace mirror resume %s` sets them aside and continues", d.common, v.End-1, f.name)
 	case d.common < v.End:
 		f.startTask(c, noteTruncating, func() error { return f.truncate(c.assignment, d.common) })
 	case mayTruncate && !c.gaps.compared && v.End > v.LogStart && (f.config(c).Compact || f.wasOutdated(id)):

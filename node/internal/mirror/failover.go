@@ -127,9 +127,13 @@ func (s *Service) runFailover(_ *catalog.Image, q *adminapi.MirrorFailoverReques
 
 // sample reads the source's ends of the selected topics.
 func (f *failover) sample(image *catalog.Image) (map[partition.ID]int64, error) {
+	return f.listOffsets(image, f.living(image), source.Latest)
+}
+
+func (f *failover) listOffsets(image *catalog.Image, topics []*catalog.Topic, which int64) (map[partition.ID]int64, error) {
 	var ids []partition.ID
 	var partitions []source.Partition
-	for _, t := range f.living(image) {
+	for _, t := range topics {
 		for index := range int32(len(t.Partitions)) {
 			p, err := locate(f.at, t, image.Importing(t.ID), index)
 			if err != nil {
@@ -138,12 +142,12 @@ func (f *failover) sample(image *catalog.Image) (map[partition.ID]int64, error) 
 			ids, partitions = append(ids, partition.ID{Topic: t.ID, Index: index}), append(partitions, p)
 		}
 	}
-	offsets, err := f.client.Offsets(source.Latest, partitions...)
-	ends := make(map[partition.ID]int64, len(offsets))
-	for i, end := range offsets {
-		ends[ids[i]] = end
+	offsets, err := f.client.Offsets(which, partitions...)
+	all := make(map[partition.ID]int64, len(offsets))
+	for i, offset := range offsets {
+		all[ids[i]] = offset
 	}
-	return ends, err
+	return all, err
 }
 
 // readGroups reads the source's groups that have selected offsets.
@@ -152,6 +156,9 @@ func (f *failover) readGroups(stable bool) error {
 	image := f.broker.Store.Catalog()
 	f.groups = nil
 	for _, g := range all {
+		if g.Share && len(g.Offsets) == 0 && f.movers(g.ID) {
+			f.notef("share group %q has no start offset at the source: its share.auto.offset.reset here decides where it begins", g.ID)
+		}
 		g.Offsets = slices.DeleteFunc(g.Offsets, func(o source.Offset) bool {
 			return f.mirrored(image, o.Topic) == nil || !f.selects(g.ID, o.Topic)
 		})
@@ -232,9 +239,13 @@ func (f *failover) readLast() {
 	ends, err := f.sample(f.broker.Store.Catalog())
 	f.ends, f.result.Missing, f.result.Confirmed = ends, missing, err == nil && unknown == nil
 	unread := f.readGroups(false)
-	if err := cmp.Or(f.copyGroups(f.gather(f.link.Name)), unread); err != nil {
+	here := f.gather(f.link.Name)
+	if err := cmp.Or(f.copyGroups(here), unread); err != nil {
 		f.missingf("group offsets may be outdated: %v", err)
 	} else {
 		f.result.GroupsAt = f.broker.Host.Clock.Wall()
+	}
+	if f.result.Confirmed {
+		f.compareStarts(here)
 	}
 }

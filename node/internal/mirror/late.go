@@ -80,6 +80,9 @@ func (s *syncer) watch() {
 		return
 	}
 	all, err := s.watchedTopics()
+	if err == nil && s.link.Ended {
+		err = s.noteUncopied()
+	}
 	late := map[string]int64{}
 	if err != nil {
 		s.notef("the source cannot be watched for late writes: %v", err)
@@ -94,6 +97,20 @@ func (s *syncer) watch() {
 		}
 	}
 	s.Late = late
+}
+
+// noteUncopied names the selected topics that a mirror which has ended will never copy.
+func (s *syncer) noteUncopied() error {
+	at, err := s.client.Metadata(nil)
+	if err != nil {
+		return err
+	}
+	for _, name := range s.wanted(at) {
+		if _, exists := s.broker.Store.Catalog().Topic(name); !exists {
+			s.notef("topic %s exists only at the source: another mirror with --topics can copy it", name)
+		}
+	}
+	return nil
 }
 
 // lateProblems reports what the active controller has seen.

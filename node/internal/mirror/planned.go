@@ -103,6 +103,8 @@ func (f *failover) checkGroups(here gathered) error {
 	for _, id := range f.contested {
 		f.waitf("%s", contestedText(id))
 	}
+	f.result.Missing = nil // from an earlier check
+	f.compareStarts(here)
 	return f.copyACLs(f.at)
 }
 
@@ -187,7 +189,7 @@ func (f *failover) preview() {
 	f.describeRest(topics, here)
 }
 
-// moveGroups hands over consumers whose topics stay mirrors. Their offsets are owned here from their first commit on.
+// moveGroups hands over consumers whose topics stay mirrors. Their offsets are owned here from then on.
 func (f *failover) moveGroups() error {
 	if !f.passes(f.checkMovers) {
 		return nil
@@ -195,6 +197,7 @@ func (f *failover) moveGroups() error {
 	if len(f.groups) == 0 {
 		return fmt.Errorf("no group that matches %s has offsets in the topics of mirror %s", f.request.Groups, f.link.Name)
 	}
+	f.handOver = true
 	if !f.passes(f.renewLink) || !f.passes(f.checkMovers) {
 		return nil
 	}

@@ -180,7 +180,13 @@ func (f *failover) ownSchemas(before *catalog.Image, lost bool) {
 // describeRest reports what the lag of the topics does not show.
 func (f *failover) describeRest(topics []*catalog.Topic, here gathered) {
 	names := namesOf(topics)
+	if f.link.options().RetentionMs != 0 {
+		f.notef("the topics keep the mirror's retention.ms and retention.bytes, and a failback copies these to the other cluster")
+	}
 	for _, t := range topics {
+		if gap := f.link.skippedText(here.topic(t)); gap != "" {
+			f.missingf("%s", gap)
+		}
 		if slices.Contains(f.Deleted, t.Name) {
 			f.missingf("topic %s was deleted at the source, and may lack its last records", t.Name)
 		} else if _, read := f.ends[partition.ID{Topic: t.ID}]; !read && f.result.Confirmed {

@@ -194,14 +194,16 @@ func (x *stateComparison) pass(r keyRange) (difference string, _ error) {
 	if err := scanLog(x.log)(v.LogStart, v.End, ours.add); err != nil {
 		return "", err
 	}
-	// A source removes a marker only after all records of its transaction. decided has the open transactions whose next
+	// Compaction removes a marker only after all records of its transaction. decided has the open transactions whose next
 	// marker at the source is, or is not, known to end them as they really ended.
 	decided := map[int64]bool{}
+	// deleted means that the source's log start has passed the end here, which removes markers of any age and outcome.
+	deleted := false
 	visit := func(h *batch.Header, one []byte) error {
 		_, known := decided[h.ProducerID]
 		if open := ours.open[h.ProducerID]; open != nil && !known && h.BaseOffset >= open.first && h.Count > 0 {
 			m, isMarker := batch.Marker(one, theirs.coders)
-			decided[h.ProducerID] = h.BaseOffset < v.End || isMarker && (!m.Commit || m.First == open.first)
+			decided[h.ProducerID] = h.BaseOffset < v.End || isMarker && (!m.Commit && !deleted || m.First == open.first)
 		}
 		return theirs.add(h, one)
 	}
@@ -211,6 +213,7 @@ func (x *stateComparison) pass(r keyRange) (difference string, _ error) {
 		if err != nil {
 			return "", err
 		}
+		deleted = start > v.End
 		from := max(start, x.sourceEnd)
 		x.sourceEnd, err = x.source.offset(source.Latest)
 		if err == nil {
@@ -227,7 +230,7 @@ func (x *stateComparison) pass(r keyRange) (difference string, _ error) {
 		open := ours.open[producer]
 		_, continues := decided[producer]
 		age := x.source.runner.wall() - open.timestamp
-		recent := continues && age >= 0 && age < x.deleteRetention/2
+		recent := continues && !deleted && age >= 0 && age < x.deleteRetention/2
 		if open.first >= v.LastStable && !decided[producer] && !recent {
 			return fmt.Sprintf("the source no longer shows how the transaction at offset %d has ended", open.first), nil
 		}

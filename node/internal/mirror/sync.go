@@ -3,7 +3,6 @@ package mirror
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"regexp"
 	"slices"
 	"time"
@@ -40,6 +39,10 @@ type syncer struct {
 	// skipped is set when offsets are left out because their partition is about to follow its source.
 	skipped bool
 	dryRun  bool
+	// handOver makes this cluster the owner of the offsets that are copied.
+	handOver bool
+	// settings are the source's as it has last sent them.
+	settings adminapi.MirrorSettings
 	// history is the source's, if millrace is set.
 	history                  adminapi.MirrorHistory
 	millrace, copiesSettings bool
@@ -184,22 +187,6 @@ func (s *syncer) findDeleted(at *source.Cluster) {
 		}
 	}
 	s.Deleted = deleted
-}
-
-// sameSource reports whether the source has all mirrored topics, or one that was copied no later than one that is gone.
-// A cluster that has lost its disks may come back under its old id, and what it lacks then was not removed on purpose.
-func (s *syncer) sameSource(at *source.Cluster) bool {
-	var oldestKept, newestGone uint64 = math.MaxUint64, 0
-	for t, x := range topicsOf(s.broker.Store.Catalog(), s.link.Name) {
-		switch there := at.Topic(t.Name); {
-		case !x.Active:
-		case there.Err == nil && !recreated(x, there):
-			oldestKept = min(oldestKept, uint64(x.Owner.Since))
-		default:
-			newestGone = max(newestGone, uint64(x.Owner.Since)+uint64(time.Second.Milliseconds()))
-		}
-	}
-	return newestGone == 0 || oldestKept <= newestGone
 }
 
 // mirrored returns the topic of a name if the mirror is copying it.

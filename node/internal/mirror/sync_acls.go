@@ -71,7 +71,12 @@ func (s *syncer) selectACLs(entries []access.Entry) (all []access.Entry) {
 // sourceACLs returns the selected ACLs that the source owns. ok is false if it has no authorizer.
 func (s *syncer) sourceACLs() (all []access.Entry, ok bool, err error) {
 	all, ok, err = s.client.ACLs()
-	return s.selectACLs(slices.DeleteFunc(all, access.Of(s.history.Copies...).Has)), ok, err
+	all = slices.DeleteFunc(all, access.Of(s.history.Copies...).Has)
+	selected := s.selectACLs(all)
+	if len(selected) == 0 && len(all) > 0 {
+		s.notef("the filters select none of the source's ACLs; a principal has the form User:NAME")
+	}
+	return selected, ok, err
 }
 
 // aclScope tells the resources of a mirror's source from those that are owned here. All names are sorted.
@@ -177,17 +182,23 @@ func (s *syncer) copyACLs(at *source.Cluster) error {
 		}
 		wanted[e] = true
 	}
-	hasIDs := len(at.Topics) > 0 && at.Topics[0].ID != [16]byte{}
-	trusted := s.sameSource(at) && (hasIDs || len(entries) > 0)
 	for _, e := range copies {
 		switch {
 		case wanted[e], unknown != nil && e.Resource == access.Group:
-		case !trusted:
-			s.notef("ACLs that the source lacks are kept: it lacks mirrored topics too, and may have lost its data")
 		case scope.isLocal(e):
 			s.notef("ACL %v is gone at the source, and is kept because it applies to what this cluster owns", e)
 		default:
 			c.Remove = append(c.Remove, aclOf(s.link.Name, e).ID)
+		}
+	}
+	if len(c.Remove) > 0 {
+		hasIDs := len(at.Topics) > 0 && at.Topics[0].ID != [16]byte{}
+		switch intact, err := s.sourceIntact(at); {
+		case err != nil:
+			c.Remove, unknown = nil, err
+		case !intact || !hasIDs && len(entries) == 0:
+			c.Remove = nil
+			s.notef("ACLs that the source lacks are kept: %s", lostDataText)
 		}
 	}
 	return cmp.Or(s.changeACLs(image, c), unknown)

@@ -61,11 +61,20 @@ func (s *syncer) copyOffsets(at *source.Cluster, groups []source.Group, here gat
 		err = cmp.Or(s.change(catalog.NewDocument(sharesPrefix+s.link.Name, version, starts)), err)
 	}
 	copies := s.link.groupFilter()
+	moved := map[string]bool{}
+	for _, o := range r.Offsets {
+		moved[o.Group] = moved[o.Group] || o.Owner > group.OwnerSource
+		if !copies(o.Group) && o.Owner == group.OwnerSource && selects(o.Group, o.Topic) {
+			s.notef("group %q is left out, but has offsets from an earlier copy, which may be outdated", o.Group)
+		}
+	}
 	r.Offsets = slices.DeleteFunc(r.Offsets, func(o ownedOffset) bool { return !copies(o.Group) || !selects(o.Group, o.Topic) })
 	absent := c.compare(groups, r)
 	if err != nil || s.dryRun {
 		return err
 	}
+	// A group that has moved may never commit for a quiet partition, while its offsets expire at the source.
+	maps.DeleteFunc(absent, func(id string, _ []source.Offset) bool { return moved[id] })
 	return c.deleteAbsent(absent)
 }
 
@@ -104,6 +113,7 @@ func (c *offsetCopy) translate(o source.Offset) (to group.SourceOffset, ok bool)
 		return to, false
 	}
 	to = group.SourceOffset{Topic: t.Name, TopicID: t.ID, Partition: o.Partition, Offset: o.Offset, Limit: p.End, Metadata: o.Metadata}
+	to.HandOver = c.handOver
 	if slices.Contains(c.link.Failback, t.ID) {
 		to.Failback = c.link.FailbackAt
 	}

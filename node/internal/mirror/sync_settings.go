@@ -3,12 +3,14 @@ package mirror
 import (
 	"cmp"
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"millrace/internal/adminapi"
+	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
 	"millrace/node/internal/mirror/source"
@@ -87,8 +89,14 @@ func settingsOf(image *catalog.Image, l *Link) map[string]setting {
 	return all
 }
 
-// serveSettings includes the users' stored credentials. It needs the permission with which they could be replaced.
-func (s *Service) serveSettings(c *core.Request, _ *struct{}) (*adminapi.MirrorSettings, error) {
+// serveSettings includes the users' stored credentials. They permit guessing passwords offline, so it needs ALL, and
+// audits each response that has them.
+func (s *Service) serveSettings(c *core.Request, q *adminapi.MirrorSettingsRequest) (*adminapi.MirrorSettings, error) {
+	for _, to := range []access.Operation{access.Alter, access.All} { // an ACL that denies ALTER does not apply to ALL
+		if err := c.Authorize(core.OnCluster(to)).Err(); err != nil {
+			return nil, err
+		}
+	}
 	defer c.EndWait(c.BeginWait())
 	image, err := s.broker.Latest()
 	if err != nil {
@@ -100,7 +108,17 @@ func (s *Service) serveSettings(c *core.Request, _ *struct{}) (*adminapi.MirrorS
 			part.Resources = part.Resources.Set(key, r)
 		}
 	}
-	return &adminapi.MirrorSettings{Records: part.PortableRecords()}, nil
+	records := part.PortableRecords()
+	text, err := json.Marshal(records)
+	if err != nil {
+		return nil, err
+	}
+	r := &adminapi.MirrorSettings{Digest: fmt.Sprintf("%x", sha256.Sum256(text))}
+	if r.Digest != q.Known {
+		c.AuditChange(core.OnCluster(access.All), fmt.Sprintf("mirror settings: export the SCRAM credentials of %d users", image.Users.Len()))
+		r.Records = records
+	}
+	return r, nil
 }
 
 // copySettings follows the settings of a Millrace source that is mirrored as a whole. One that was made or changed here stays,
@@ -110,23 +128,34 @@ func (s *syncer) copySettings(at *source.Cluster) error {
 		return nil
 	}
 	image := s.broker.Store.Catalog()
-	r, err := adminapi.CallMirrorSettings.Invoke(s.client.SendAdmin, &struct{}{})
+	r, err := adminapi.CallMirrorSettings.Invoke(s.client.SendAdmin, &adminapi.MirrorSettingsRequest{Known: s.settings.Digest})
 	if unavailable(err) {
-		s.notef("users, quotas and group configs are not copied: that needs ALTER on the source cluster")
+		s.notef("users, quotas and group configs are not copied: that needs ALL on the source cluster")
 		return nil
 	} else if err != nil {
 		return err
 	}
-	from, err := catalog.Restore(r.Records, level.Newest)
+	if r.Digest != s.settings.Digest {
+		s.settings = *r
+	}
+	from, err := catalog.Restore(s.settings.Records, level.Newest)
 	if err != nil {
 		return err
 	}
 	s.copiesSettings = true
 	here, there, taken := settingsOf(image, &Link{}), settingsOf(from, s.link), s.link.takeover(image).Settings
 	copied, version := copiedSettings(image, s.link.Name)
-	privileged, trusted := s.localPrincipals(image), s.sameSource(at)
+	privileged, trusted := s.localPrincipals(image), true
 	keys := slices.Concat(slices.Sorted(maps.Keys(there)), slices.Sorted(maps.Keys(copied)))
 	slices.Sort(keys)
+	if slices.ContainsFunc(keys, func(key string) bool {
+		ours := here[key].digest()
+		return ours != "" && ours == copied[key].Digest && ours != there[key].digest() && taken[key] == 0
+	}) {
+		if trusted, err = s.sourceIntact(at); err != nil {
+			return err
+		}
+	}
 	var commands []catalog.Command
 	for _, key := range slices.Compact(keys) {
 		ours, theirs := here[key], there[key]
@@ -135,7 +164,7 @@ func (s *syncer) copySettings(at *source.Cluster) error {
 		case ours.digest() != copied[key].Digest || taken[key] > 0:
 			s.notef("%s differs from the source's, and is owned here", key)
 		case ours.set != nil && !trusted:
-			s.notef("%s is kept: the source lacks mirrored topics, and may have lost its data", key)
+			s.notef("%s is kept: %s", key, lostDataText)
 		case ours.set == nil && privileged[theirs.principal]:
 			s.notef("%s is not copied: ACLs that are owned here grant access to that name", key)
 		default:

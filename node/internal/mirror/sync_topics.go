@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/internal/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/core"
@@ -169,7 +170,7 @@ func (s *syncer) beginTopic(image *catalog.Image, there source.Topic, configs ca
 		}
 		c.Topic.ID, c.Import.MayTruncate = t.ID, true
 	case there.Name == catalog.SchemasTopic:
-		return errors.New("both clusters have schemas, whose ids may collide: see \"Schemas\" in docs/mirroring.md")
+		return errors.New(adminapi.MirrorSchemaCollision)
 	default:
 		return errors.New("a topic of this name exists here: delete it, or leave it out with --exclude; an old primary needs --failback")
 	}

@@ -133,15 +133,19 @@ func (r *runner) cut(a assignment, t *catalog.Topic, end int64) error {
 	return err
 }
 
-// lostTopic returns the topic for the records that one import sets aside for a topic, and creates it if necessary.
+// lostTopic returns the topic for the records that one import sets aside for a topic, and creates or extends it if necessary.
 func (r *runner) lostTopic(of *catalog.Topic, label string, partitions int) (_ catalog.ID, err error) {
 	b, name := r.broker, fmt.Sprintf("%s%s.%.220s", adminapi.LostPrefix, label, of.Name)
-	if _, exists := b.Store.Catalog().Topic(name); !exists {
+	if t, exists := b.Store.Catalog().Topic(name); !exists {
 		err = b.Change(catalog.BeginImport{
 			Topic: catalog.CreateTopic{ID: b.Topics.NewID(), Name: name, Partitions: int32(partitions), Replication: int16(len(of.Partitions[0].Replicas)),
 				Configs: catalog.Configs{{Name: "cleanup.policy", Value: "delete"}}},
 			Import: catalog.Import{Kind: catalog.Truncated, Mirror: r.name, Source: of.ID},
 		})
+	} else if len(t.Partitions) < partitions && b.Store.Catalog().ImportOf(t.ID).Source == of.ID {
+		if err := b.Change(catalog.CreatePartitions{Name: name, Count: int32(partitions)}); err != nil {
+			return catalog.ID{}, err
+		}
 	}
 	image := b.Store.Catalog()
 	if t, ok := image.Topic(name); ok {

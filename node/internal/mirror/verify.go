@@ -49,6 +49,27 @@ func (s *Service) verify(l *Link, topics string) (all []Verified, err error) {
 			v.Problem = core.OutcomeOf(err).Message
 			all = append(all, v.Verified)
 		}
+		if partitions := there.Topic(t.Name).Partitions; !x.Active && len(partitions) > len(t.Partitions) {
+			late, err := verifyAdded(client, l.Name, partitions[len(t.Partitions):], cutoverOf(image, t.ID))
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, late...)
+		}
+	}
+	return all, nil
+}
+
+// verifyAdded reports the late writes to partitions that only the source has.
+func verifyAdded(client *source.Client, mirror string, added []source.Partition, c *cutover) (all []Verified, _ error) {
+	ends, err := client.Offsets(source.Latest, added...)
+	if err != nil {
+		return nil, err
+	}
+	for i, p := range added {
+		if late := ends[i] - offsetAt(c.Fetched, p.Index); late > 0 {
+			all = append(all, Verified{Topic: p.Topic, Partition: p.Index, Behind: late, Problem: lateText(mirror, late)})
+		}
 	}
 	return all, nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -128,7 +129,18 @@ func copyBackCommand(s *cli.Session) *cobra.Command {
 			return err
 		}
 		s.Note("new topics, configs, ACLs and the positions of share groups are not copied back")
-		return recopiedList.Print(s, all)
+		err = recopiedList.Print(s, all)
+		var late []string
+		for _, c := range all {
+			if c.Late > 0 {
+				late = append(late, fmt.Sprintf("%s:%d", c.Topic, c.Partition))
+			}
+		}
+		if len(late) > 0 {
+			return cli.CheckFailed(false, "a producer has written to the source since an earlier run: "+strings.Join(late, ", "),
+				"everything is copied, but the groups were left before its records, and will repeat the copies behind them")
+		}
+		return err
 	})
 	c.Flags().StringVar(&file, "source-config", "", "client properties `FILE` of a user who may write to the source")
 	s.AskBefore(c, func(*cobra.Command, []string) string { return "Fence the topics here, and write to the source" })
