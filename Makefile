@@ -203,7 +203,7 @@ else
 	build/bench pair
 	build/bench pair --cluster
 	build/bench pair --tls
-	for how in "" --follow "--nodes 3" "--nodes 3 --follow"; do build/bench requests $$how || exit; done
+	for how in "" --follow "--nodes 3" "--nodes 3 --follow" --tail; do build/bench requests $$how || exit; done
 	for how in "" --tls --cluster "--cluster --tls"; do build/bench pair --loads defaults --stored 0 --rounds 3 $$how; done
 	build/bench pair --loads txn --stored 0
 	build/bench pair --loads txn --stored 0 --cluster

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -205,7 +206,12 @@ func (b *idealBroker) administer(request kmsg.Request, response kmsg.Response) e
 	case *kmsg.MetadataResponse:
 		r.Brokers = []kmsg.MetadataResponseBroker{{NodeID: 1, Host: b.address.IP.String(), Port: int32(b.address.Port)}}
 		r.ControllerID = 1
+		requested := request.(*kmsg.MetadataRequest).Topics
 		for name, partitions := range b.partitions.Range {
+			matches := func(t kmsg.MetadataRequestTopic) bool { return t.Topic != nil && *t.Topic == name }
+			if requested != nil && !slices.ContainsFunc(requested, matches) {
+				continue
+			}
 			topic := kmsg.MetadataResponseTopic{Topic: kmsg.StringPtr(name.(string))}
 			for i := range partitions.(int32) {
 				p := kmsg.MetadataResponseTopicPartition{Partition: i, Leader: 1, Replicas: []int32{1}, ISR: []int32{1}}

@@ -57,7 +57,11 @@ func runRequests(ctx context.Context, args []string) error {
 	flags.DurationVar(&r.latency, "latency", time.Millisecond, "that the limited disk adds to a write")
 	flags.BoolVar(&r.follow, "follow", false, "a consumer follows loads A to D, except on the ideal broker")
 	flags.StringVar(&r.parent, "dir", "", "directory for the brokers' data (default the temporary directory)")
+	tail := flags.Bool("tail", false, "instead of --loads and --brokers: latency beside the ideal broker, for --half, after heavy writes")
 	flags.Parse(args) //nolint:errcheck // it exits
+	if *tail {
+		return r.measureTail(ctx)
+	}
 
 	byDisk := map[bool][]requestLoad{}
 	for name := range strings.SplitSeq(*names, ",") {
@@ -74,7 +78,8 @@ func runRequests(ctx context.Context, args []string) error {
 			if len(byDisk[limited]) == 0 || limited && name == "kafka" {
 				continue
 			}
-			if err := r.measureBroker(ctx, name, byDisk[limited]); err != nil {
+			err := r.withBroker(ctx, name, limited, func(s *side) error { return r.measureLoads(ctx, s, byDisk[limited]) })
+			if err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
 		}
@@ -106,9 +111,9 @@ func (r *requestsRun) command(name string, limited bool) (line string, nodes int
 	return broker.MillraceLine(r.binary) + " --override " + frequentRetention, 1, nil
 }
 
-// measureBroker starts a broker, and runs loads that have the same disk.
-func (r *requestsRun) measureBroker(ctx context.Context, name string, loads []requestLoad) error {
-	line, nodes, err := r.command(name, loads[0].limited)
+// withBroker calls f while a new broker or cluster runs.
+func (r *requestsRun) withBroker(ctx context.Context, name string, limited bool, f func(*side) error) error {
+	line, nodes, err := r.command(name, limited)
 	if err != nil {
 		return err
 	}
@@ -127,7 +132,12 @@ func (r *requestsRun) measureBroker(ctx context.Context, name string, loads []re
 	if err := s.start(ctx); err != nil {
 		return err
 	}
-	if name == "kafka" {
+	return f(s)
+}
+
+// measureLoads runs loads one after another, each on a new topic.
+func (r *requestsRun) measureLoads(ctx context.Context, s *side, loads []requestLoad) error {
+	if s.name == "kafka" {
 		l := r.load(s, requestLoad{name: "warm-up", records: 1, producers: 12, partitions: 12})
 		l.warmUp, l.duration = 0, r.kafkaWarmUp
 		if err := l.onNewTopic(ctx, func() error { _, err := l.run(ctx); return err }); err != nil {
@@ -136,7 +146,7 @@ func (r *requestsRun) measureBroker(ctx context.Context, name string, loads []re
 	}
 	for _, rl := range loads {
 		l := r.load(s, rl)
-		if err := l.onNewTopic(ctx, func() error { return r.measure(ctx, name, l) }); err != nil {
+		if err := l.onNewTopic(ctx, func() error { return r.measure(ctx, s.name, l) }); err != nil {
 			return fmt.Errorf("load %s: %w\n%s", rl.name, err, s.nodes()[0].LogTail())
 		}
 	}
