@@ -29,7 +29,8 @@
 // Raft wants stored goes to the write-ahead log (WAL), whose completion is another event.
 //
 // Large batches are written only once (staging.go): they go to their segment, and the WAL records the position. The
-// append is durable when both writes are.
+// append is durable when both writes are. On a saturated disk, small batches are gathered into runs for the same
+// treatment (write_scheduler.go).
 //
 // An entry's Data is a list of descriptors. The batches travel beside it as a wal.Payload, by reference, from the
 // request frame to the WAL and the segment. By default an entry has at most 1 MiB of payload, or a single batch.
@@ -244,7 +245,8 @@
 //	import (26)    since level 6, with the home as well: as copy, and then flags u8 | number of the import u |
 //	               epoch base z | log start z | a partition.Manifest, or nothing
 //	               flags: 1 active, 2 matched, 4 roll; since level 7, 8 discard the partition's producer state
-//	               (importResetProducers, only in the step that ends an import)
+//	               (importResetProducers, only in the step that ends an import), 16 fenced, 32 a
+//	               partition.Outline takes the place of the manifest
 //
 // State records of a shard in the WAL (u is an unsigned varint, z a zigzag varint, b a length-prefixed byte string):
 //
