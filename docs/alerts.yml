@@ -192,6 +192,27 @@ groups:
         annotations:
           summary: "{{ $value }} dead letters of share groups cannot be written on {{ $labels.instance }}"
           action: "`millrace cluster health` names the group and the reason. Create or correct its dead letter topic; the letters follow by themselves."
+      - alert: MillraceQueueBlocked
+        expr: millrace_queue_blocked_partitions > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "A limit or the bucket holds up records of share group {{ $labels.group }} in topic {{ $labels.topic }}"
+          action: "`millrace cluster health` names the partition and the reason."
+      - alert: MillraceQueueNearRetention
+        expr: millrace_queue_retention_used_ratio >= 0.8
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Retention is about to remove unfinished records of share group {{ $labels.group }} in topic {{ $labels.topic }}"
+          action: "Add consumers, raise the topic's retention, or set the group's millrace.share.retention.hold.bytes."
+      - alert: MillraceQueueRecordsRemoved
+        expr: increase(millrace_queue_removed_records_total[1h]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Retention or DeleteRecords has removed unfinished records of share group {{ $labels.group }} in topic {{ $labels.topic }}"
+          action: "Add consumers, raise the topic's retention, or set the group's millrace.share.retention.hold.bytes."
       - alert: MillraceQueueLagGrowing # depends on the load
         expr: sum by (group, topic) (millrace_queue_lag_records - millrace_queue_delayed_records) > 1000 and sum by (group, topic) (millrace_queue_lag_records) > sum by (group, topic) (millrace_queue_lag_records offset 10m)
         for: 30m

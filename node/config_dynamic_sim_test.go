@@ -114,6 +114,8 @@ var dynamicCases = map[string]dynamicCase{
 	"errors.deadletterqueue.copy.record.enable": {run: obeysDeadLetterCopy},
 	"errors.deadletterqueue.group.enable":       {run: obeysDeadLetterEnable},
 	"errors.deadletterqueue.topic.name":         {run: obeysDeadLetterTopic},
+	config.ShareMaxWaiting:                      {run: obeysMaxWaiting},
+	config.ShareRetentionHold:                   {run: obeysRetentionHold},
 	"millrace.share.backoff.max.ms":             {run: obeysMaxBackoff},
 	"millrace.share.backoff.ms":                 {run: obeysBackoff},
 	"millrace.share.deliver.at":                 {run: obeysDeliverAt},

@@ -110,7 +110,7 @@ func TestShareFetch(t *testing.T) {
 	s.expect(q, "INVALID_SHARE_SESSION_EPOCH")
 
 	status, code := partsOf(b).features.shares.Describe(share.Key{Group: "g", Topic: s.topic})
-	if code != wire.ErrNone || status.Lag != 34 || status.Ranges[0].Owner != "a" || status.Ranges[0].Host == "" {
+	if code != wire.ErrNone || status.Lag != 34 || status.Locks[0].Owner != "a" || status.Locks[0].Host == "" {
 		t.Errorf("describe: got %+v and %v, want a lag of 34 and offset 0 locked by a at its host", status, code)
 	}
 

@@ -101,10 +101,14 @@ func (m *shareMember) accept(at string, first, last int64, want wire.ErrorCode) 
 }
 
 func (m *shareMember) acknowledge(at string, first, last int64, kind int8, want wire.ErrorCode) error {
-	group := "g"
 	batches := []wire.ShareAcknowledgeRequestAcknowledgementBatch{{FirstOffset: first, LastOffset: last, AcknowledgeTypes: []int8{kind}}}
+	return m.acknowledgeBatches(at, batches, want)
+}
+
+func (m *shareMember) acknowledgeBatches(at string, batches []wire.ShareAcknowledgeRequestAcknowledgementBatch, want wire.ErrorCode) error {
+	group := "g"
 	a, err := m.c.Do(at, &wire.ShareAcknowledgeRequest{
-		GroupId: &group, MemberId: &m.id, ShareSessionEpoch: m.nextEpoch(at), IsRenewAck: kind == ackRenew,
+		GroupId: &group, MemberId: &m.id, ShareSessionEpoch: m.nextEpoch(at), IsRenewAck: batches[0].AcknowledgeTypes[0] == ackRenew,
 		Topics: []wire.ShareAcknowledgeRequestAcknowledgeTopic{{
 			TopicId: m.x.c.Topic("t").ID, Partitions: []wire.ShareAcknowledgeRequestAcknowledgePartition{{AcknowledgementBatches: batches}},
 		}},
@@ -114,7 +118,7 @@ func (m *shareMember) acknowledge(at string, first, last int64, kind int8, want 
 	}
 	response := a.(*wire.ShareAcknowledgeResponse)
 	if response.ErrorCode != wire.ErrNone || response.Responses[0].Partitions[0].ErrorCode != want {
-		return fmt.Errorf("%s acknowledges %d to %d with type %d: got %+v, want %v", m.id, first, last, kind, response, want)
+		return fmt.Errorf("%s acknowledges %+v: got %+v, want %v", m.id, batches, response, want)
 	}
 	return nil
 }

@@ -79,7 +79,10 @@ func TestQueue(t *testing.T) {
 	do("produce @ later --delay 50m").wantOutput(t, "offset 4")
 	do("produce @ now").wantOutput(t, "offset 5")
 	do(one).want(t, cli.ExitOK, "now\n")
-	do("queue explain @ @:0 4").wantOutput(t, `offset 4: due in \d+m.*at its timestamp`)
+	do("queue explain @ @:0 4").wantOutput(t, `offset 4: due in [1-5]\dm.*at its timestamp`)
+
+	do("config alter topic @ --set cleanup.policy=compact").wantOutput(t, "changed")
+	do("queue replay dlq.@ --from-beginning --copy-removed --json").wantOutput(t, `"removed":1,"copyable":0,"copied":0,"superseded":1`)
 
 	do("queue explain @.replay @ 0").wantError(t, cli.ExitRefused, "not a share group")
 	do("consume @ --share-group @.replay").wantError(t, cli.ExitRefused, "not a share group")

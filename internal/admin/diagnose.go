@@ -12,7 +12,8 @@ import (
 
 // Finding is a problem or a warning, explained.
 type Finding struct {
-	// Kind is that of a node.Problem, or broker-demoted, leader-skew, disk-filling, long-transaction or waiting-letters.
+	// Kind is that of a node.Problem, or broker-demoted, leader-skew, disk-filling, long-transaction, waiting-letters,
+	// queue-blocked, queue-near-retention or queue-records-removed.
 	Kind string `json:"kind"`
 	// Warning marks a finding that does not make the cluster unhealthy.
 	Warning bool   `json:"warning,omitempty"`
@@ -45,7 +46,7 @@ func (k Client) Diagnose(ctx context.Context, h *node.Health, a Activity) []Find
 	all = append(all, demotions(h)...)
 	all = append(all, a.leaderSkew()...)
 	all = append(all, a.fillingDisks()...)
-	all = append(all, a.waitingLetters()...)
+	all = append(all, a.queueFindings()...)
 	if len(a.BlockedTopics()) > 0 {
 		all = append(all, k.longTransactions(ctx)...)
 	}

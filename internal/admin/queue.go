@@ -98,23 +98,6 @@ func (a Activity) QueueTotals() (all map[string]QueueTotals, reported bool) {
 	return all, reported
 }
 
-// waitingLetters reports the first share groups whose dead letters cannot be written.
-func (a Activity) waitingLetters() (found []Finding) {
-	const most = 5
-	totals, _ := a.QueueTotals()
-	for _, group := range sortedKeys(totals) {
-		if t := totals[group]; t.LetterReason != "" && len(found) < most {
-			found = append(found, Finding{
-				Kind: "waiting-letters", Warning: true, Since: t.LetterSince.UTC(), Why: t.LetterReason,
-				Message: fmt.Sprintf("%s of share group %s cannot be written", human.Count(int(t.Letters), "dead letter"), human.Printable(group)),
-				Action: "create or correct the dead letter topic, and the letters follow by themselves; see `millrace queue describe " +
-					human.ShellArgument(group, "GROUP") + "`",
-			})
-		}
-	}
-	return found
-}
-
 // Queue describes a share group.
 type Queue struct {
 	Group       string `json:"group"`

@@ -45,6 +45,9 @@ func (k Client) ExplainQueue(ctx context.Context, group, topic string, partition
 
 func (e *QueueExplanation) sentences() []string {
 	head := fmt.Sprintf("%s-%d of group %s: ", e.Topic, e.Partition, human.Printable(e.Group))
+	if !e.Open && e.Blocked != "" {
+		return []string{head + e.Blocked}
+	}
 	if !e.Open {
 		return []string{head + "no member has fetched from this partition; share.auto.offset.reset decides where the first one starts"}
 	}
@@ -53,7 +56,9 @@ func (e *QueueExplanation) sentences() []string {
 	if e.Locked >= e.MaxLocks {
 		text = append(text, fmt.Sprintf("nothing more is delivered until a lock ends: share.partition.max.record.locks is %d", e.MaxLocks))
 	}
-	if e.Full {
+	if e.Blocked != "" {
+		text = append(text, e.Blocked)
+	} else if e.Full { // an older broker gives no reason
 		text = append(text, "no new records are delivered: too many scattered records are unfinished")
 	}
 	if e.Paused {

@@ -56,7 +56,7 @@ func (l *deadLetter) hasCopy() bool { return l.Timestamp != nil }
 
 // copy returns the letter's record for producing. It gets a new timestamp, since retention would remove it again with the old one.
 func (l *deadLetter) copy() *kgo.Record {
-	r := &kgo.Record{Topic: l.queue.Topic, Key: l.record.Key, Value: l.record.Value}
+	r := &kgo.Record{Topic: l.queue.Topic, Partition: l.queue.Partition, Key: l.record.Key, Value: l.record.Value}
 	for _, h := range l.record.Headers {
 		if strings.HasPrefix(h.Key, originalPrefix+letterPrefix) {
 			r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Key[len(originalPrefix):], Value: h.Value})

@@ -25,7 +25,8 @@ type ReplayRequest struct {
 	Since time.Time
 	// FromBeginning includes the letters that earlier replays have passed.
 	FromBeginning bool
-	// CopyRemoved produces the copy in a letter to the record's topic, if the record is no longer there.
+	// CopyRemoved produces the copy in a letter to the record's partition, if the record is no longer there and the
+	// topic is not compacted.
 	CopyRemoved bool
 	DryRun      bool
 }
@@ -52,6 +53,8 @@ type ReplayedQueue struct {
 	Removed  int64 `json:"removed"`
 	Copyable int64 `json:"copyable"`
 	Copied   int64 `json:"copied"`
+	// Superseded are the removed records of a compacted topic, which are never copied.
+	Superseded int64 `json:"superseded,omitempty"`
 	// Orphaned letters name a partition that no longer exists, or in which the group has no state.
 	Orphaned int64 `json:"orphaned"`
 }
@@ -61,6 +64,7 @@ func (r *Replay) Total() (sum ReplayedQueue) {
 	for _, q := range r.Queues {
 		sum.Replayed, sum.Unfinished, sum.Removed = sum.Replayed+q.Replayed, sum.Unfinished+q.Unfinished, sum.Removed+q.Removed
 		sum.Copyable, sum.Copied, sum.Orphaned = sum.Copyable+q.Copyable, sum.Copied+q.Copied, sum.Orphaned+q.Orphaned
+		sum.Superseded += q.Superseded
 	}
 	return sum
 }
@@ -69,8 +73,9 @@ func (r *Replay) Total() (sum ReplayedQueue) {
 type replayer struct {
 	Client
 	ReplayRequest
-	result Replay
-	queues map[queueID]*ReplayedQueue
+	result   Replay
+	producer *kgo.Client // nil until the first copy
+	queues   map[queueID]*ReplayedQueue
 	// positions are those of each group in the partition that is being read.
 	partition int32
 	positions map[string]*replayPosition
@@ -107,6 +112,9 @@ func (k Client) ReplayLetters(ctx context.Context, o ReplayRequest) (*Replay, er
 		if err != nil {
 			break
 		}
+	}
+	if r.producer != nil {
+		r.producer.Close()
 	}
 	if err != nil && len(r.queues) == 0 {
 		return nil, err
@@ -192,7 +200,7 @@ func (r *replayer) replayRecords(ctx context.Context, records []*kgo.Record) err
 func (r *replayer) replayQueue(ctx context.Context, id queueID, letters []deadLetter, passed bool) error {
 	slices.SortStableFunc(letters, func(a, b deadLetter) int { return cmp.Compare(a.Offset, b.Offset) })
 	letters = slices.CompactFunc(letters, func(a, b deadLetter) bool { return a.Offset == b.Offset })
-	outcomes, err := r.askReplay(ctx, id, letters, r.DryRun || passed)
+	report, err := r.askReplay(ctx, id, letters, r.DryRun || passed)
 	if err != nil {
 		return err
 	}
@@ -201,11 +209,14 @@ func (r *replayer) replayQueue(ctx context.Context, id queueID, letters []deadLe
 	}
 	counts := r.queues[id]
 	var copies []*kgo.Record
-	for i, outcome := range outcomes {
+	for i, outcome := range report.Outcomes {
 		switch l := &letters[i]; {
-		case outcome == node.QueueRemoved && l.hasCopy() && r.CopyRemoved:
+		case outcome == node.QueueRemoved && l.hasCopy() && r.CopyRemoved && !report.Compacted:
 			copies = append(copies, l.copy())
 		case passed:
+		case outcome == node.QueueRemoved && report.Compacted:
+			counts.Removed++
+			counts.Superseded++
 		case outcome == node.QueueRemoved:
 			if counts.Removed++; l.hasCopy() {
 				counts.Copyable++
@@ -220,7 +231,7 @@ func (r *replayer) replayQueue(ctx context.Context, id queueID, letters []deadLe
 		}
 	}
 	if len(copies) > 0 && !r.DryRun {
-		if err := r.Kafka.ProduceSync(ctx, copies...).FirstErr(); err != nil {
+		if err := r.produce(ctx, copies); err != nil {
 			return TopicError{Topic: id.Topic, Err: err}
 		}
 	}
@@ -228,8 +239,19 @@ func (r *replayer) replayQueue(ctx context.Context, id queueID, letters []deadLe
 	return nil
 }
 
-// askReplay returns an outcome for each letter.
-func (r *replayer) askReplay(ctx context.Context, id queueID, letters []deadLetter, dryRun bool) ([]node.QueueOutcome, error) {
+// produce writes records to the partitions that they name.
+func (r *replayer) produce(ctx context.Context, records []*kgo.Record) (err error) {
+	if r.producer == nil {
+		options := append(slices.Clone(r.Kafka.Opts()), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		if r.producer, err = kgo.NewClient(options...); err != nil {
+			return err
+		}
+	}
+	return r.producer.ProduceSync(ctx, records...).FirstErr()
+}
+
+// askReplay returns a report with an outcome for each letter.
+func (r *replayer) askReplay(ctx context.Context, id queueID, letters []deadLetter, dryRun bool) (*node.QueueReport, error) {
 	replay := &node.QueueReplay{From: r.Topic, DryRun: dryRun}
 	for _, l := range letters {
 		replay.Letters = append(replay.Letters, l.QueueLetter)
@@ -238,7 +260,7 @@ func (r *replayer) askReplay(ctx context.Context, id queueID, letters []deadLett
 	explained, _ := errors.AsType[*Error](err)
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.InvalidTopicException), explained != nil && explained.Kind == NotFound:
-		return slices.Repeat([]node.QueueOutcome{node.QueueMissing}, len(letters)), nil
+		return &node.QueueReport{Outcomes: slices.Repeat([]node.QueueOutcome{node.QueueMissing}, len(letters))}, nil
 	case err != nil:
 		return nil, err
 	case report.Refusal != "":
@@ -247,5 +269,5 @@ func (r *replayer) askReplay(ctx context.Context, id queueID, letters []deadLett
 	case len(report.Outcomes) != len(letters):
 		return nil, fmt.Errorf("the broker responded for %d letters instead of %d", len(report.Outcomes), len(letters))
 	}
-	return report.Outcomes, nil
+	return report, nil
 }

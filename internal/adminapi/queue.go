@@ -1,6 +1,9 @@
 package adminapi
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // The calls for share groups. A broker responds only for the partitions that it leads.
 const (
@@ -64,6 +67,8 @@ type QueueReport struct {
 	Totals   []QueueTotals  `json:"totals,omitempty"`
 	Statuses []QueueStatus  `json:"statuses,omitempty"`
 	Outcomes []QueueOutcome `json:"outcomes,omitempty"`
+	// Compacted is set by a replay into a compacted topic, where a copy of a removed record would undo later ones.
+	Compacted bool `json:"compacted,omitempty"`
 }
 
 // Counts are numbers of unfinished records.
@@ -75,11 +80,20 @@ type Counts struct {
 	Letters      int64     `json:"waitingLetters"`
 	LetterReason string    `json:"letterReason,omitempty"`
 	LetterSince  time.Time `json:"letterSince,omitzero"`
+	// Blocked says why a limit or the object store holds up records.
+	Blocked string `json:"blocked,omitempty"`
+	// RetentionUsed and Removed are set in totals only. From a RetentionUsed of 1 on, retention may remove unfinished
+	// records. If it has within the last hour, Removed counts them since the broker started.
+	RetentionUsed float64 `json:"retentionUsed,omitempty"`
+	Removed       int64   `json:"removed,omitempty"`
 }
 
 // Add adds other counts, and keeps the oldest failure.
 func (c *Counts) Add(o Counts) {
 	c.Locked, c.Delayed, c.Letters = c.Locked+o.Locked, c.Delayed+o.Delayed, c.Letters+o.Letters
+	c.Blocked = cmp.Or(c.Blocked, o.Blocked)
+	c.RetentionUsed = max(c.RetentionUsed, o.RetentionUsed)
+	c.Removed += o.Removed
 	if o.LetterReason != "" && (c.LetterReason == "" || o.LetterSince.Before(c.LetterSince)) {
 		c.LetterReason, c.LetterSince = o.LetterReason, o.LetterSince
 	}
@@ -108,7 +122,7 @@ type QueueStatus struct {
 	End       int64 `json:"end"`
 	Committed bool  `json:"readCommitted,omitempty"`
 	Counts
-	// Full is set if the queue has too many ranges to deliver new records, Paused while its leadership is about to move.
+	// Full is set if the queue has too many waiting records to deliver new records, Paused while its leadership is about to move.
 	Full          bool  `json:"full,omitempty"`
 	Paused        bool  `json:"paused,omitempty"`
 	MaxLocks      int64 `json:"maxLocks"`

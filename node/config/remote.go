@@ -13,9 +13,10 @@ const (
 	RemoteGrace    = "remote.delete.grace.ms"
 )
 
-// NeedsLevelSeven reports whether a topic or broker config is unknown to the releases before feature level 7.
+// NeedsLevelSeven reports whether a config is unknown to the releases before feature level 7.
 func NeedsLevelSeven(name string) bool {
-	return name == RemoteGrace || name == RetentionPaused || strings.HasPrefix(name, "backup.")
+	return name == RemoteGrace || name == RetentionPaused || name == ShareMaxWaiting || name == ShareRetentionHold ||
+		strings.HasPrefix(name, "backup.")
 }
 
 const remoteSystem = "remote.log.storage.system.enable"

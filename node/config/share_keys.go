@@ -13,6 +13,12 @@ const (
 	deadLetterTopic     = "errors.deadletterqueue.topic.name"
 )
 
+// The configs of a share group that need feature level 7.
+const (
+	ShareMaxWaiting    = "millrace.share.partition.max.waiting"
+	ShareRetentionHold = "millrace.share.retention.hold.bytes"
+)
+
 // shareBrokerKeys are the broker configs of share groups (KIP-932) and their dead letters (KIP-1191).
 var shareBrokerKeys = []Key{
 	{Name: "errors.deadletterqueue.auto.create.topics.enable", Kind: Boolean, Default: "false", Fixed: true,
@@ -58,6 +64,12 @@ var shareGroupKeys = []Key{
 		Doc: "Maximum delay before a record is redelivered." + schemaConfig},
 	{Name: shareBackoff, Kind: Int, Default: "0", check: atLeast(0), unlisted: true,
 		Doc: "Delay before the first redelivery of a released or expired record. It doubles with each further delivery; 0 redelivers at once." + schemaConfig},
+	{Name: ShareMaxWaiting, Kind: Int, Default: "2000000", check: between(10, 4_000_000), unlisted: true,
+		Doc: "Number of delayed or backing-off records in one partition at which the share group reads no new ones. " +
+			"Adjacent records with the same due time count as one." + schemaConfig},
+	{Name: ShareRetentionHold, Kind: Long, Default: "0", check: atLeast(0), unlisted: true,
+		Doc: "Size of a partition up to which retention keeps the records that the share group has not finished; " +
+			"0 keeps none." + schemaConfig},
 	{Name: "share.assignment.interval.ms", Kind: Int, Default: "1000", Brokers: from("group.share.assignment.interval.ms"), check: atLeast(0),
 		Doc: "Minimum time between two computations of the share group's target assignment. A joining member does not wait for it."},
 	{Name: "share.assignor.offload.enable", Kind: Boolean, Default: "true", unlisted: true, Doc: offloadDoc},

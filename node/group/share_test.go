@@ -158,3 +158,12 @@ func TestShareGroupOrdersOutliveTheGroup(t *testing.T) {
 	same(t, "orders at the end", len(w.orders()), 0)
 	same(t, "groups with records", len(w.c.journal.image.kinds)+len(w.c.groups.kinds), 0)
 }
+
+func TestTopicCreatedAfterTheSubscriptionStartsAtZero(t *testing.T) {
+	w := newKindWorld(t, (*testCluster)(nil).with("b", 1))
+	w.beatShare("m1", 0, "a")
+	w.failOver(true)
+	w.setTopics(w.topics.with("a", 2))
+	w.beatShare("m2", 0, "a")
+	same(t, "start", w.start(0).Offset, int64(0))
+}

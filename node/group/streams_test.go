@@ -201,3 +201,19 @@ func TestStreamsTopologyDescription(t *testing.T) {
 	w.failOver(false)
 	same(t, "request after a failover", w.streamsResponse(streamsBeat("m1", 2)).TopologyDescriptionRequired, true)
 }
+
+func TestEmptyStreamsGroupTakesAnotherTopology(t *testing.T) {
+	w := newKindWorld(t, streamsTopics(2))
+	changed := func(member string) *streamsgroup.Heartbeat {
+		r := streamsBeat(member, 0)
+		r.Validated.Subtopologies[0].SubtopologyId = "1"
+		return r
+	}
+	w.beatStreams(streamsBeat("m1", 0))
+	w.do(changed("m2"), wire.ErrInvalidRequest)
+	w.beatStreams(streamsBeat("m1", -1))
+	same(t, "tasks", fmt.Sprint(w.streamsResponse(changed("m2")).ActiveTasks), "[{1 [0 1]}]")
+	w.failOver(true)
+	w.do(streamsBeat("m1", 0), wire.ErrInvalidRequest)
+	w.do(changed("m3"), wire.ErrNone)
+}

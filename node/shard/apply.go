@@ -192,7 +192,7 @@ func (r *replica) applyRecord(e *raftpb.Entry, wall int64, rec *record, bytes *p
 			return err
 		}
 		result.LogStart = p.log.View().LogStart
-		r.partitions.queues.trim(p.id, result.LogStart)
+		r.trimQueues(p.id, result.LogStart)
 		r.noteComplete(p)
 	case kindRoll:
 		p.log.Roll()

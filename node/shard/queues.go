@@ -48,9 +48,21 @@ func (s *queues) set(id partition.ID, current *queue.Set) {
 	s.moreArchiving = s.moreArchiving || current.Archiving() > previous.Archiving()
 }
 
-// trim discards a partition's queue state below its new log start.
-func (s *queues) trim(id partition.ID, logStart int64) {
-	s.set(id, s.of(id).Map(func(q *queue.Queue) *queue.Queue { return queue.Trim(q, logStart) }))
+// trimQueues discards a partition's queue state below its new log start, and reports the unfinished records in it.
+// Every replica logs them, since none may be serving.
+func (r *replica) trimQueues(id partition.ID, logStart int64) {
+	s := &r.partitions.queues
+	s.set(id, s.of(id).Map(func(q *queue.Queue) *queue.Queue {
+		trimmed := queue.Trim(q, logStart)
+		if removed := q.Lag(trimmed.Next) - trimmed.Lag(trimmed.Next); removed > 0 {
+			r.host.Log.Warn("records were removed before a share group finished them",
+				"group", q.Group, "partition", id, "records", removed, "log start", logStart)
+			if r.serving && r.o.QueueTrimmed != nil {
+				r.o.QueueTrimmed(id, q.Group, removed)
+			}
+		}
+		return trimmed
+	}))
 }
 
 // Queue changes queues of a partition. The actions take effect in order, all or none. The Pending completes like an
@@ -157,30 +169,46 @@ func (a *admitter) refuseAction(p *hostedPartition, action *queue.Action) Result
 	case kind == queue.Resolve || kind == queue.Archive || kind == queue.Close:
 	case !a.space.Coordinate:
 		return Result{Error: wire.ErrKafkaStorageError, Message: diskFull}
-	case a.partitions.queues.tooLarge(p.id, action, end):
-		return Result{
-			Error:   wire.ErrKafkaStorageError,
-			Message: "the state of the share groups is at its size limit: finish open records, or delete unused share groups",
-		}
+	case a.partitions.queues.tooLarge(p.id, action, end, a.o.level()):
+		return Result{Error: wire.ErrKafkaStorageError, Message: queuesTooLarge}
 	}
 	return Result{}
 }
 
-// tooLarge reports whether the size limits forbid an action whose spans reach up to end. A new queue is refused from
-// half of the limits on. In an existing queue only queue.Again and queue.Take are limited. A Take is exempt if it only
-// redelivers or the queue has no open records, so that the state can always shrink again.
-func (s *queues) tooLarge(id partition.ID, action *queue.Action, end int64) bool {
+const queuesTooLarge = "the state of the share groups is at its size limit: " +
+	"finish open records, or delete unused share groups"
+
+// The limits on the size of all queues from feature level 7 on. A reassignment sends those of a partition in one frame.
+const (
+	maxPartitionQueueBytes = 64 << 20
+	maxShardQueueBytes     = 128 << 20
+)
+
+// tooLarge reports whether the size limits forbid an action whose spans reach up to end. Large queues stop growing
+// first, which leaves space for new and small ones. In an existing queue only queue.Again and queue.Take are limited. A
+// Take is exempt if it only redelivers or the queue has no open records, so that the state can always shrink again.
+func (s *queues) tooLarge(id partition.ID, action *queue.Action, end int64, at level.Level) bool {
 	set := s.of(id)
-	exceeds := func(share int) bool {
-		return set.Size() >= queue.MaxPartitionBytes/share || s.bytes >= queue.MaxShardBytes/share
-	}
-	switch q := set.Get(action.Group); {
+	q := set.Get(action.Group)
+	partitionLimit, shardLimit, eighths := maxPartitionQueueBytes, maxShardQueueBytes, 8
+	switch {
+	case at < level.Seven && q == nil:
+		partitionLimit, shardLimit = queue.MaxPartitionBytes/2, queue.MaxShardBytes/2
+	case at < level.Seven:
+		partitionLimit, shardLimit = queue.MaxPartitionBytes, queue.MaxShardBytes
 	case q == nil:
-		return exceeds(2)
+		eighths = 7
+	case q.Full():
+		eighths = 6
+	}
+	exceeds := set.Size() >= partitionLimit/8*eighths || s.bytes >= shardLimit/8*eighths
+	switch {
+	case q == nil:
+		return exceeds
 	case action.Kind == queue.Again:
-		return exceeds(1) || len(q.Ranges)+2*len(action.Spans) > queue.MaxRanges
+		return exceeds || at < level.Seven && q.Len()+2*len(action.Spans) > queue.MaxRanges
 	case action.Kind == queue.Take:
-		return exceeds(1) && end > q.Next && len(q.Ranges) > 0
+		return exceeds && end > q.Next && q.Len() > 0
 	}
 	return false
 }

@@ -106,19 +106,47 @@ func TestQueuesStayWithinTheLog(t *testing.T) {
 	}
 }
 
-func TestQueuesOnAFullDiskAndAtTheSizeLimit(t *testing.T) {
-	q := startQueued(t)
-	q.expect(wire.ErrNone, openQueue("a", 0), takeRecords("a",
-		0, 2), openQueue(strings.Repeat("x", queue.MaxPartitionBytes/2), 0))
-	q.expect(wire.ErrKafkaStorageError, openQueue("b", 0))
-	large := takeRecords("a", 2, 3)
-	large.Owner = strings.Repeat("x", queue.MaxPartitionBytes/2)
-	q.expect(wire.ErrNone, large)
-	q.expect(wire.ErrKafkaStorageError, takeRecords("a", 3, 4))
-	q.expect(wire.ErrNone, resolveRecord("a", 0, queue.Available), takeRecords("a", 0, 1), resolveRecord("a",
-		2, queue.Acknowledged))
-	q.expect(wire.ErrNone, takeRecords("a", 3, 4))
+func TestQueueSizeLimits(t *testing.T) {
+	id := groupPartition(0)
+	small := queue.Apply(queue.Apply(nil, openQueue("small", 0)), takeRecords("small", 0, 2))
+	scatter := takeRecords("large", 0, 1)
+	for o := int64(2); o <= queue.MaxRanges; o += 2 {
+		scatter.Spans = append(scatter.Spans, queue.Span{First: o, End: o + 1})
+	}
+	large := queue.Apply(queue.Apply(nil, openQueue("large", 0)), scatter)
+	filler := strings.Repeat("x", maxPartitionQueueBytes)
+	for _, c := range []struct {
+		at      level.Level
+		others  int
+		refused string
+	}{
+		{level.Six, queue.MaxPartitionBytes / 2, "new"},
+		{level.Six, queue.MaxPartitionBytes, "large new small"},
+		{level.Seven, 47 << 20, ""},
+		{level.Seven, 48 << 20, "large"},
+		{level.Seven, 56 << 20, "large new"},
+		{level.Seven, 64 << 20, "large new small"},
+	} {
+		var s queues
+		s.set(id, queue.NewSet([]*queue.Queue{small, large, {Group: filler[:c.others]}}))
+		var refused []string
+		for _, a := range []queue.Action{takeRecords("large", 0, 1e6), openQueue("new", 0), takeRecords("small", 0, 1e6)} {
+			if s.tooLarge(id, &a, 1e6, c.at) {
+				refused = append(refused, a.Group)
+			}
+		}
+		if again := takeRecords("large", 1, 2); s.tooLarge(id, &again, 2, c.at) {
+			refused = append(refused, "redelivery")
+		}
+		if got := strings.Join(refused, " "); got != c.refused {
+			t.Errorf("level %v with %d bytes: refused %q, want %q", c.at, c.others, got, c.refused)
+		}
+	}
+}
 
+func TestQueuesOnAFullDisk(t *testing.T) {
+	q := startQueued(t)
+	q.expect(wire.ErrNone, openQueue("a", 0), takeRecords("a", 0, 4))
 	q.space.Store(&Space{})
 	q.expect(wire.ErrKafkaStorageError, takeRecords("a", 4, 5))
 	q.expect(wire.ErrNone, resolveRecord("a", 0, queue.Acknowledged), queue.Action{Kind: queue.Close, Group: "a"})

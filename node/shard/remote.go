@@ -62,7 +62,7 @@ func (r *replica) applyRemote(rec *record, result *Result) error {
 func (r *replica) showChanged(p *hostedPartition) {
 	r.partitions.touch(p)
 	p.log.Publish()
-	r.partitions.queues.trim(p.id, p.log.View().LogStart)
+	r.trimQueues(p.id, p.log.View().LogStart)
 	if p.incomplete == p.log.Whole() {
 		r.noteHoles(p)
 	}

@@ -1,5 +1,7 @@
 package shard
 
+import "millrace/partition"
+
 // Retain makes a serving leader enforce retention: it proposes new log start offsets, and the removal of producers that
 // have been idle for expiration milliseconds. Partitions that are sealed, migrating in or without settings keep their
 // log start.
@@ -22,13 +24,29 @@ func (e retentionEvent) handle(r *replica) {
 		if _, known := r.partitions.settings[p.id]; !known || !p.acceptsRequests() {
 			continue // without settings from the catalog, the zero limits would delete everything
 		}
-		if start, ok := p.log.RetentionStart(p.settings.Retention, wall); ok {
+		if start, ok := r.retentionStart(p, wall); ok {
 			e.submit(r, &request{kind: kindLogStart, partition: p.id, value: start})
 		}
 	}
 	if producers {
 		e.submit(r, &request{kind: kindExpire, value: e.expiration})
 	}
+}
+
+// retentionStart is Log.RetentionStart, held back by the share groups that ask for it.
+func (r *replica) retentionStart(p *hostedPartition, wall int64) (int64, bool) {
+	start, ok := p.log.RetentionStart(p.settings.Retention, wall)
+	if !ok || r.o.RetentionHold == nil {
+		return start, ok
+	}
+	for group, q := range r.partitions.queues.of(p.id).All {
+		if hold := r.o.RetentionHold(group); hold > 0 && q.Start < start {
+			bySize, _ := p.log.RetentionStart(partition.RetentionConfig{RetentionMs: -1, RetentionBytes: hold}, wall)
+			start = min(start, max(q.Start, bySize))
+			ok = start > p.log.View().LogStart
+		}
+	}
+	return start, ok
 }
 
 // submit adds a request to the backlog and wakes the shard if it is quiesced.

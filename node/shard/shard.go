@@ -114,6 +114,12 @@ type Options struct {
 	// Archiving, if not nil, is called on a leader whose queues have records to write to a dead letter topic: when it
 	// starts serving, and when their number grows. It must not block.
 	Archiving func(shard *Shard)
+	// QueueTrimmed, if not nil, is called on a leader whose log start has passed records that a share group has not
+	// finished. It must not block.
+	QueueTrimmed func(id partition.ID, group string, records int64)
+	// RetentionHold, if not nil, returns the size of a partition up to which retention keeps the unfinished records of
+	// a share group; 0 if it does not. It must not block.
+	RetentionHold func(group string) int64
 	// PeersSlow, if not nil, reports whether the disks of the other nodes are slow too. A leader with a stalled WAL
 	// then keeps its leadership.
 	PeersSlow func() bool

@@ -2,13 +2,11 @@ package share
 
 import (
 	"iter"
+	"sort"
 
 	"millrace/node/host"
 	"millrace/partition/queue"
 )
-
-// maxWaits limits the spans of delayed records. At the limit the leader reads no further until some are delivered.
-const maxWaits = 10_000
 
 // Want is what a fetch asks of a queue.
 type Want struct {
@@ -40,24 +38,30 @@ type candidate struct {
 	origin Span
 }
 
+// TooManyRanges reports that the replicated state is at its limit. No records from its Next on are delivered.
+func (q *Queue) TooManyRanges() bool {
+	return q.applied != nil && q.config.MaxRanges > 0 && q.applied.Len() >= q.config.MaxRanges
+}
+
+// TooManyWaiting reports that the schedule is at its limit. No records after those in it are read.
+func (q *Queue) TooManyWaiting() bool {
+	return q.config.MaxWaiting > 0 && q.waits.entries > q.config.MaxWaiting // one entry is the unread end of the log
+}
+
+// unread returns the offset from which no record was delivered or found to be delayed.
+func (q *Queue) unread() int64 { return max(q.applied.Next, q.delayedEnd) }
+
 // due yields what may be delivered now, in ascending order.
 func (q *Queue) due(log Span, now host.Instant) iter.Seq[candidate] {
 	return func(yield func(candidate) bool) {
-		if q.applied.Full() {
+		if q.TooManyRanges() {
 			log.End = min(log.End, q.applied.Next)
-		} else if n := len(q.waits); n >= maxWaits {
-			log.End = min(log.End, max(q.applied.Next, q.waits[n-1].End))
+		} else if q.TooManyWaiting() {
+			log.End = min(log.End, q.unread())
 		}
-		for part, r := range q.idle(log) {
-			if r.State != queue.Available {
-				continue
-			}
-			for piece, w := range q.waits.pieces(part) {
-				c := candidate{piece, r.Count, Span{r.First, r.End}}
-				if w != nil && w.origin.Len() > 0 {
-					c.origin = w.origin
-				}
-				if (w == nil || w.due <= now) && !yield(c) {
+		for span := range q.waits.due(log, now) {
+			for part, r := range q.idle(span) {
+				if r.State == queue.Available && !q.candidates(part, r, yield) {
 					return
 				}
 			}
@@ -65,18 +69,46 @@ func (q *Queue) due(log Span, now host.Instant) iter.Seq[candidate] {
 	}
 }
 
+// candidates yields a part of an available range, divided by origin. It returns false once yield has.
+func (q *Queue) candidates(part Span, r queue.Range, yield func(candidate) bool) bool {
+	if r.Count == 0 {
+		return yield(candidate{Span: part})
+	}
+	for piece, origin := range q.origins.pieces(part) {
+		c := candidate{piece, r.Count, Span{r.First, r.End}}
+		if origin != nil {
+			c.origin = *origin
+		}
+		if !yield(c) {
+			return false
+		}
+	}
+	return true
+}
+
 // Pick plans a delivery. The plan has no records if there is nothing to deliver.
 func (q *Queue) Pick(want Want, now host.Instant) Plan {
+	if q.cursor > want.Log.First {
+		rest := want
+		rest.Log.First = q.cursor
+		if p := q.pick(rest, now); p.Records > 0 {
+			return p
+		}
+	}
+	return q.pick(want, now)
+}
+
+func (q *Queue) pick(want Want, now host.Instant) Plan {
 	p := Plan{exact: want.Exact, generation: q.generation}
 	if q.applied == nil || now < q.retryAt {
 		return p
 	}
 	most := min(want.Records, q.config.MaxLocks-q.locked())
 	limit := q.config.DeliveryLimit
-	threshold := max(2, (limit+1)/2)
+	threshold := max(1, (limit+1)/2)
 	var origin Span
 	for c := range q.due(want.Log, now) {
-		near, last := limit > 2 && c.count >= threshold, limit > 2 && c.count >= limit-1
+		near, last := c.count >= threshold, c.count >= max(1, limit-1)
 		if p.Records >= most || p.Records > 0 && (last || near != p.Isolated || p.Isolated && c.origin != origin) {
 			break
 		}
@@ -96,6 +128,24 @@ func (q *Queue) Pick(want Want, now host.Instant) Plan {
 		}
 	}
 	return p
+}
+
+// Within returns the offsets of s that the plan delivers unless they are withheld, in ascending order.
+func (p *Plan) Within(s Span) (spans []Span, records int64) {
+	last := len(p.Deliveries) - 1
+	for i := sort.Search(last, func(i int) bool { return p.Deliveries[i].End > s.First }); i <= last; i++ {
+		d := p.Deliveries[i].Span
+		if i == last && !p.exact {
+			d.End = p.reach
+		}
+		d = Span{max(d.First, s.First), min(d.End, s.End)}
+		if d.Len() <= 0 {
+			break
+		}
+		spans = append(spans, d)
+		records += d.Len()
+	}
+	return spans, records
 }
 
 // Read is what a fetch found when it read a plan.
@@ -118,7 +168,7 @@ func (r *Read) Skip(s Span, cause queue.Cause) {
 	}
 }
 
-// Delay keeps records whose timestamp has not come.
+// Delay keeps records whose timestamp has not come. They may lie beyond the plan and beyond End.
 func (r *Read) Delay(s Span, due host.Instant) { r.withheld.set(s, withheld{due: due}) }
 
 // outcomes yields the offsets that a read decides, each with the reason not to deliver it or nil.
@@ -158,6 +208,7 @@ func (q *Queue) Take(member string, p *Plan, r *Read) *Write {
 	}
 	w := q.newWrite()
 	w.member = member
+	q.advance(p, r)
 	for d, why := range p.outcomes(r) {
 		switch {
 		case why == nil:
@@ -165,12 +216,40 @@ func (q *Queue) Take(member string, p *Plan, r *Read) *Write {
 			q.add(w, queue.Take, member, queue.Span{First: d.First, End: d.End})
 		case why.cause != queue.NoCause:
 			q.add(w, queue.Resolve, "", queue.Span{First: d.First, End: d.End, State: queue.Archived, Cause: why.cause})
-		default:
-			q.setWait(d.Span, wait{due: why.due, byTimestamp: true})
+		}
+	}
+	for _, e := range r.withheld {
+		if e.value.cause == queue.NoCause {
+			q.delay(e.Span, e.value.due)
 		}
 	}
 	if len(w.Deliveries) > 0 {
 		q.takes = append(q.takes, w)
 	}
 	return q.begin(w)
+}
+
+// advance moves the cursor past a plan if the backlog is large, and back to the start once new records have had their
+// turn. Lowest first, records that keep falling due would starve those after them, and each would cost a read of its
+// batch; in passes, a read serves all that fell due in the batch since the last pass.
+func (q *Queue) advance(p *Plan, r *Read) {
+	q.cursor = 0
+	if n := len(p.Deliveries); n > 0 && len(q.waits.buckets) > 1 {
+		if end := min(p.Deliveries[n-1].End, r.End); end <= q.unread() {
+			q.cursor = end
+		}
+	}
+}
+
+// delay makes the available records of a span wait for their timestamp, unless they wait longer for their back-off.
+func (q *Queue) delay(s Span, due host.Instant) {
+	if s.First >= q.unread() && q.TooManyWaiting() {
+		return
+	}
+	for _, e := range q.waits.slice(s) {
+		if e.value.due() < due {
+			q.setWait(e.Span, timestampAt(due))
+			q.delayedEnd = max(q.delayedEnd, e.End)
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"iter"
 	"time"
 
 	"millrace/node/host"
@@ -20,39 +21,50 @@ type RangeStatus struct {
 	ByTimestamp bool
 }
 
-// Ranges describes the offsets from the start up to the last one that was delivered or found to be delayed.
-func (q *Queue) Ranges(now host.Instant) (list []RangeStatus) {
-	if q.applied == nil {
-		return nil
-	}
-	all := Span{q.applied.Start, q.applied.Next}
-	if n := len(q.waits); n > 0 {
-		all.End = max(all.End, q.waits[n-1].End)
-	}
-	for part, r := range q.ranges(all) {
-		for piece, l := range q.locks.pieces(part) {
-			for span, w := range q.waits.pieces(piece) {
-				s := RangeStatus{Range: *r}
-				s.First, s.End = span.First, span.End
-				if l != nil && r.State == queue.Locked {
-					s.LockLeft, s.Inherited = max(l.deadline.Sub(now), 0), l.inherited
-				}
-				if w != nil && r.State == queue.Available && w.due > now {
-					s.DueIn, s.ByTimestamp = w.due.Sub(now), w.byTimestamp
-				}
-				list = append(list, s)
+// Ranges describes the offsets of a span from the start up to the last one that was delivered or found to be delayed.
+func (q *Queue) Ranges(within Span, now host.Instant) iter.Seq[RangeStatus] {
+	return func(yield func(RangeStatus) bool) {
+		if q.applied == nil {
+			return
+		}
+		for part, r := range q.ranges(Span{within.First, min(within.End, q.unread())}) {
+			if !q.describe(part, r, now, yield) {
+				return
 			}
 		}
 	}
-	return list
+}
+
+// describe yields a part of a range, divided by its timers. It returns false once yield has.
+func (q *Queue) describe(part Span, r queue.Range, now host.Instant, yield func(RangeStatus) bool) bool {
+	if r.State == queue.Available {
+		for piece, w := range q.waits.within(part, nil) {
+			r.First, r.End = piece.First, piece.End
+			s := RangeStatus{Range: r}
+			if w.due() > now {
+				s.DueIn, s.ByTimestamp = w.due().Sub(now), w.byTimestamp()
+			}
+			if !yield(s) {
+				return false
+			}
+		}
+		return true
+	}
+	for piece, l := range q.locks.pieces(part) {
+		r.First, r.End = piece.First, piece.End
+		s := RangeStatus{Range: r}
+		if l != nil && r.State == queue.Locked {
+			s.LockLeft, s.Inherited = max(l.deadline.Sub(now), 0), l.inherited
+		}
+		if !yield(s) {
+			return false
+		}
+	}
+	return true
 }
 
 // Delayed counts the records that wait for their back-off or their timestamp.
-func (q *Queue) Delayed(now host.Instant) (n int64) {
-	for _, e := range q.waits {
-		if e.value.due > now {
-			n += e.Len()
-		}
-	}
-	return n
+func (q *Queue) Delayed(now host.Instant) int64 {
+	delayed, _ := q.waits.pending(now)
+	return delayed
 }

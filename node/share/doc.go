@@ -8,7 +8,7 @@
 // [Queue.Complete]: they are neither delivered nor acknowledged, and their locks do not expire. An offset therefore has at most
 // one write in flight, and a failed write needs no undo.
 //
-// A delivery has three steps. [Queue.Pick] plans the offsets, lowest first. The caller reads them, and notes in a [Read] what must
+// A delivery has three steps. [Queue.Pick] plans the offsets, ascending. The caller reads them, and notes in a [Read] what must
 // not be delivered. [Queue.Take] returns the write that locks the rest. Records go to the client only after that write is applied,
 // so a new leader knows every delivery.
 //
@@ -20,6 +20,12 @@
 //
 // share.partition.max.record.locks counts locked records, not the distance from the first unfinished record to the last. A record
 // that is held or delayed does not stop its partition.
+//
+// # Waiting records
+//
+// The schedule has the due time of every available offset, in the leader's memory only. A new leader builds it from the
+// replicated ranges, and learns timestamps again as fetches read the log. A timestamp is compared with the wall clock at
+// each delivery, so a wrong due time cannot make a record early.
 //
 // # The delivery limit
 //

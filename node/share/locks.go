@@ -44,12 +44,7 @@ func (q *Queue) Expire(now host.Instant) *Write {
 	if q.next = q.retryAt; now < q.retryAt {
 		return nil
 	}
-	q.next = host.Never
-	for _, e := range q.waits {
-		if e.value.due > now {
-			q.next = min(q.next, e.value.due)
-		}
-	}
+	_, q.next = q.waits.pending(now)
 	w := q.newWrite()
 	for _, e := range q.locks {
 		if e.value.deadline > now {

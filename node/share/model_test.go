@@ -178,7 +178,7 @@ func (m *model) finish(t *rapid.T) {
 			t.Fatalf("offset %d, which is %+v, never came", offset, r)
 		}
 	}
-	if q := m.q; m.applied.Start != int64(len(m.rows)) || len(q.locks)+len(q.waits)+len(q.busy)+len(q.takes) > 0 {
+	if q := m.q; m.applied.Start != int64(len(m.rows)) || len(q.locks)+(q.waits.entries-1)+len(q.origins)+len(q.busy)+len(q.takes) > 0 {
 		t.Fatalf("at the end the queue is %+v and its leader has %+v, want nothing left", m.applied, q)
 	}
 }

@@ -2,7 +2,7 @@ package share
 
 import (
 	"iter"
-	"slices"
+	"math"
 	"time"
 
 	"millrace/node/host"
@@ -24,6 +24,8 @@ type Config struct {
 	Committed bool
 	// ByTimestamp delays each record until its timestamp.
 	ByTimestamp bool
+	// MaxWaiting limits the entries of the schedule, and MaxRanges the ranges of the replicated state. 0 is no limit.
+	MaxWaiting, MaxRanges int
 }
 
 // backoff returns the delay after a record's count-th delivery.
@@ -46,20 +48,21 @@ type Queue struct {
 	generation int
 	busy       spanMap[struct{}]
 	locks      spanMap[lock]
-	waits      spanMap[wait]
 	takes      []*Write // in flight
+	// waits has every available offset, including those that are not written yet.
+	waits schedule
+	// origins has the spans in which released records were first delivered, for at most maxOrigins of them.
+	origins spanMap[Span]
+	// delayedEnd is the offset after the last record that was found to wait for its timestamp.
+	delayedEnd int64
+	// cursor is where the next plan begins to look for due records.
+	cursor int64
 	// next is no later than the next lock deadline or due time.
 	next    host.Instant
 	retryAt host.Instant
 }
 
-// wait is what the leader remembers of available records.
-type wait struct {
-	due         host.Instant
-	byTimestamp bool
-	// origin is the span in which the records were first delivered; empty if that is unknown.
-	origin Span
-}
+const maxOrigins = 10_000
 
 // NewQueue returns the state of a new leader. Call Update before anything else.
 func NewQueue() *Queue { return &Queue{next: host.Never} }
@@ -73,7 +76,7 @@ func (q *Queue) Config() Config { return q.config }
 // Update sets the applied state, nil if there is none, and the configuration.
 func (q *Queue) Update(applied *queue.Queue, c Config, now host.Instant) {
 	if q.config.ByTimestamp && !c.ByTimestamp {
-		q.waits = slices.DeleteFunc(q.waits, func(e spanEntry[wait]) bool { return e.value.byTimestamp })
+		q.waits.changeTimestamps(func(wait) wait { return noWait })
 	}
 	was := q.applied
 	q.applied, q.config = applied, c
@@ -87,49 +90,96 @@ func (q *Queue) Update(applied *queue.Queue, c Config, now host.Instant) {
 	default:
 		finished := Span{0, applied.Start}
 		q.locks.clear(finished)
-		q.waits.clear(finished)
+		q.origins.clear(finished)
+		if applied.Start > 0 {
+			q.waits.clear(finished)
+		}
 	}
 }
 
 // inherit starts the timers of the locks and back-offs that an earlier leader began.
 func (q *Queue) inherit(now host.Instant) {
-	for _, r := range q.applied.Ranges {
+	for r := range q.applied.Scan(0) {
 		s := Span{r.First, r.End}
 		switch {
 		case r.State == queue.Locked:
 			q.setLock(s, lock{owner: r.Owner, deadline: now.Add(q.config.LockDuration), inherited: true, origin: s})
 		case r.State == queue.Available && r.Count > 0 && r.Cause != queue.NoCause:
-			q.setWait(s, wait{due: now.Add(q.config.backoff(r.Count)), origin: s})
+			q.backOff(s, r.Count, now)
+			q.setOrigin(s)
+		case r.State == queue.Available:
+			q.waits.set(s, noWait)
 		}
+	}
+	q.waits.set(Span{q.applied.Next, math.MaxInt64}, noWait)
+}
+
+// backOff schedules records that have come back from their count-th delivery.
+func (q *Queue) backOff(s Span, count int16, now host.Instant) {
+	if d := q.config.backoff(count); d > 0 {
+		q.setWait(s, backoffUntil(now.Add(d)))
+	} else {
+		q.waits.set(s, noWait)
 	}
 }
 
 func (q *Queue) setWait(s Span, w wait) {
 	q.waits.set(s, w)
-	q.next = min(q.next, w.due)
+	q.next = min(q.next, w.due())
+}
+
+func (q *Queue) setOrigin(s Span) {
+	q.origins.set(s, s)
+	q.origins = q.origins[max(len(q.origins)-maxOrigins, 0):]
+}
+
+// Replayed schedules the records that a queue.Again may have made available. Update must have been called since.
+func (q *Queue) Replayed(spans []queue.Span) {
+	if q.applied == nil {
+		return
+	}
+	for _, s := range spans {
+		for part, r := range q.ranges(Span{s.First, s.End}) {
+			if r.State == queue.Available && r.Count == 0 {
+				q.waits.set(part, noWait)
+			}
+		}
+	}
+}
+
+// Trim discards the waits below a log start. Dead letters can keep the start of the queue below it.
+func (q *Queue) Trim(logStart int64) {
+	if q.applied != nil && q.applied.Start < logStart {
+		q.waits.clear(Span{0, logStart})
+	}
+}
+
+// WallClockJumped moves the due times of timestamps after the wall clock has jumped ahead by d, or back.
+func (q *Queue) WallClockJumped(d time.Duration, now host.Instant) {
+	q.waits.changeTimestamps(func(w wait) wait { return timestampAt(w.due().Add(-d)) })
+	q.next = min(q.next, now)
 }
 
 // ranges yields the applied ranges within s, from the start offset on. What was never delivered is available.
-func (q *Queue) ranges(s Span) iter.Seq2[Span, *queue.Range] {
-	return func(yield func(Span, *queue.Range) bool) {
+func (q *Queue) ranges(s Span) iter.Seq2[Span, queue.Range] {
+	return func(yield func(Span, queue.Range) bool) {
 		if s.Len() <= 0 {
 			return
 		}
-		all := q.applied.From(s.First)
-		for i := 0; i < len(all) && all[i].First < s.End; i++ {
-			if !yield(Span{max(s.First, all[i].First), min(s.End, all[i].End)}, &all[i]) {
+		for r := range q.applied.Scan(s.First) {
+			if r.First >= s.End || !yield(Span{max(s.First, r.First), min(s.End, r.End)}, r) {
 				return
 			}
 		}
 		if first := max(s.First, q.applied.Next); first < s.End {
-			yield(Span{first, s.End}, &queue.Range{First: first, End: s.End, State: queue.Available})
+			yield(Span{first, s.End}, queue.Range{First: first, End: s.End, State: queue.Available})
 		}
 	}
 }
 
 // idle is ranges without the busy offsets.
-func (q *Queue) idle(s Span) iter.Seq2[Span, *queue.Range] {
-	return func(yield func(Span, *queue.Range) bool) {
+func (q *Queue) idle(s Span) iter.Seq2[Span, queue.Range] {
+	return func(yield func(Span, queue.Range) bool) {
 		for piece, busy := range q.busy.pieces(s) {
 			if busy != nil {
 				continue

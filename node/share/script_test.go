@@ -160,7 +160,8 @@ func TestANewLeaderKeepsLocksAndBackoff(t *testing.T) {
 	s.fetch("a", 1, "0-0:1")
 	s.ack("a", wire.ErrNone, of(0, 0, Release))
 	s.pass(10 * time.Second)
-	s.fetch("a", 2, "0-0:2 1-1:1")
+	s.fetch("a", 2, "0-0:2")
+	s.fetch("a", 2, "1-1:1")
 	s.ack("a", wire.ErrNone, of(1, 1, Release))
 	s.elect()
 	s.pass(9 * time.Second)
@@ -207,7 +208,7 @@ func TestWithheldRecords(t *testing.T) {
 	read.Skip(Span{2, 4}, queue.Aborted)
 	read.Delay(Span{5, 6}, s.now.Add(2*time.Second))
 	s.expect(s.apply(s.take("a", 6, true, read)), "1-1:1 4-4:1")
-	ranges := s.q.Ranges(s.now)
+	ranges := slices.Collect(s.q.Ranges(Span{0, s.end}, s.now))
 	if last := ranges[len(ranges)-1]; s.q.Delayed(s.now) != 2 || last.First != 5 || last.DueIn != 2*time.Second || !last.ByTimestamp {
 		t.Errorf("got %d delayed in %+v, want 2, the last at offset 5 for 2s", s.q.Delayed(s.now), ranges)
 	}

@@ -53,6 +53,10 @@ func (m *spanMap[T]) clear(s Span) int {
 // set maps the offsets of s, which is not empty, to v.
 func (m *spanMap[T]) set(s Span, v T) {
 	i := m.clear(s)
+	if i < len(*m) && (*m)[i].First == s.End && (*m)[i].value == v {
+		s.End = (*m)[i].End
+		*m = slices.Delete(*m, i, i+1)
+	}
 	if i > 0 && (*m)[i-1].End == s.First && (*m)[i-1].value == v {
 		(*m)[i-1].End = s.End
 		return

@@ -89,18 +89,19 @@ func (q *Queue) Complete(w *Write, applied bool, now host.Instant) (acquired []D
 func (q *Queue) resolved(s queue.Span, now host.Instant) {
 	whole := Span{s.First, s.End}
 	q.waits.clear(whole)
-	for piece, l := range q.locks.pieces(whole) {
-		if l == nil || s.State != queue.Available {
-			continue
+	// The applied state decides, not the span: a replay may have followed the write.
+	for part, r := range q.ranges(whole) {
+		switch {
+		case r.State != queue.Available:
+		case s.Undelivered || r.Count == 0:
+			q.waits.set(part, noWait)
+		default:
+			q.backOff(part, r.Count, now)
 		}
-		for part, r := range q.ranges(piece) {
-			w := wait{due: now, origin: l.origin}
-			if !s.Undelivered {
-				w.due = now.Add(q.config.backoff(r.Count))
-			}
-			if r.State == queue.Available && r.Count > 0 {
-				q.setWait(part, w)
-			}
+	}
+	for _, l := range q.locks.pieces(whole) {
+		if l != nil && s.State == queue.Available {
+			q.setOrigin(l.origin)
 		}
 	}
 	q.locks.clear(whole)
@@ -114,10 +115,10 @@ func (q *Queue) beginLocks(w *Write, applied bool, now host.Instant) (acquired [
 				continue
 			}
 			acquired = append(acquired, Delivery{part, r.Count})
-			for piece, waited := range q.waits.pieces(part) {
+			for piece, origin := range q.origins.pieces(part) {
 				l := lock{owner: w.member, deadline: now.Add(q.config.LockDuration), origin: part}
-				if waited != nil && waited.origin.Len() > 0 {
-					l.origin = waited.origin
+				if origin != nil && r.Count > 1 {
+					l.origin = *origin
 				}
 				if w.abandoned || !applied {
 					l.deadline, l.end = now, undelivered

@@ -255,6 +255,7 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 		Fill: s.fillers.fill, Fail: s.fail, Scheduler: s.writes, PeersSlow: func() bool { return s.Disk().peersSlow },
 		Metrics: s.numbers, EntryBytes: s.o.EntryBytes, LargeBatch: s.o.LargeBatch, SnapshotChunk: s.o.SnapshotChunk,
 		Limits: s.o.ShardLimits, Archiving: s.o.Archiving,
+		QueueTrimmed: s.o.QueueTrimmed, RetentionHold: s.retentionHold,
 	}
 }
 
@@ -322,4 +323,11 @@ func (s *Set) shutDown() error {
 		err = errors.Join(err, s.lock.Close())
 	}
 	return err
+}
+
+func (s *Set) retentionHold(group string) int64 {
+	if s.o.RetentionHold == nil {
+		return 0
+	}
+	return s.o.RetentionHold(s.Catalog(), group)
 }

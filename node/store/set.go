@@ -75,6 +75,9 @@ type Options struct {
 	Serve func(kind uint8, request []byte) ([]byte, error)
 	// Archiving is shard.Options.Archiving. It may be nil.
 	Archiving func(*shard.Shard)
+	// QueueTrimmed and RetentionHold are those of shard.Options. They may be nil.
+	QueueTrimmed  func(id partition.ID, group string, records int64)
+	RetentionHold func(image *catalog.Image, group string) int64
 	// Reconciled is called with the current image whenever that or a local shard may have changed. It must not block,
 	// and may be nil.
 	Reconciled func(*catalog.Image)

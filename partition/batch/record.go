@@ -259,7 +259,7 @@ func (r *Records) Next(into *Record) bool {
 	var f raw
 	next := f.parse(r.body, r.at)
 	if next == bad {
-		r.err = refuse(InvalidRecord, "a record of the batch at offset %d has an invalid structure", r.header.BaseOffset)
+		r.err = r.invalid()
 		return false
 	}
 	f.fill(r.body, &r.header, into)

@@ -24,6 +24,9 @@ const (
 	leastSpan   = 3
 )
 
+// maxPagedBytes is more than the pages of any queue that a leader admits.
+const maxPagedBytes = 64 << 20
+
 var (
 	errCorruptQueue   = errors.New("queue state is corrupt, or was written by a newer release")
 	errCorruptActions = errors.New("queue actions are corrupt, or were written by a newer release")
@@ -44,8 +47,7 @@ func (q *Queue) Encode(b []byte) []byte {
 	b = binary.AppendUvarint(q.Epoch.append(appendString(b, q.Group)), uint64(q.Start))
 	var owners []string
 	positions := map[string]uint64{}
-	for i := range q.Ranges {
-		r := &q.Ranges[i]
+	for r := range q.InFlight {
 		if _, known := positions[r.Owner]; !known && r.State == Locked {
 			positions[r.Owner], owners = uint64(len(owners)), append(owners, r.Owner)
 		}
@@ -54,15 +56,20 @@ func (q *Queue) Encode(b []byte) []byte {
 	for _, owner := range owners {
 		b = appendString(b, owner)
 	}
-	b = binary.AppendUvarint(b, uint64(len(q.Ranges)))
-	for i := range q.Ranges {
-		r := &q.Ranges[i]
-		b = append(binary.AppendUvarint(b, uint64(r.End-r.First)), byte(r.State)|byte(r.Cause)<<causeShift)
-		if b = binary.AppendUvarint(b, uint64(r.Count)); r.State == Locked {
+	b = binary.AppendUvarint(b, uint64(q.Len()))
+	for r := range q.Scan(0) {
+		b = appendRange(b, &r)
+		if r.State == Locked {
 			b = binary.AppendUvarint(b, positions[r.Owner])
 		}
 	}
 	return b
+}
+
+// appendRange appends a range without its owner.
+func appendRange(b []byte, r *Range) []byte {
+	b = append(binary.AppendUvarint(b, uint64(r.End-r.First)), byte(r.State)|byte(r.Cause)<<causeShift)
+	return binary.AppendUvarint(b, uint64(r.Count))
 }
 
 // Decode reads what Queue.Encode wrote, which must be all of b. The result does not refer to b.
@@ -83,16 +90,19 @@ func takeQueue(f *sections.Fields) *Queue {
 	for i := range owners {
 		owners[i] = string(f.Sized())
 	}
-	if n := f.Count(leastRange); n > 0 {
-		q.Ranges = make([]Range, n)
-	}
-	for i := 0; i < len(q.Ranges) && !f.Bad; i++ {
+	var e editor
+	for i, n := 0, f.Count(leastRange); i < n && !f.Bad; i++ {
 		r := takeRange(f, q.Next, owners)
-		if i == 0 && r.State.Finished() || i > 0 && alike(&q.Ranges[i-1], &r) {
+		if i == 0 && r.State.Finished() || i > 0 && alike(&e.out[len(e.out)-1], &r) {
 			f.Fail()
 		}
-		q.Ranges[i], q.Next = r, r.End
+		e.out, q.Next = append(e.out, r), r.End
+		// Pages repeat the owner in each range, so long owners could multiply the size of the input.
+		if n > MaxRanges && e.paged.bytes < maxPagedBytes {
+			e.packLong()
+		}
 	}
+	q.pages, q.paged, q.Ranges = e.pages, e.paged, e.out
 	return q
 }
 

@@ -18,8 +18,9 @@
 // [Trim] archives what the log no longer has, except offsets that wait for their dead letter. Only those keep the start
 // of a queue below the log start. [Rewind] fits a queue to a log that has lost its end.
 //
-// Queues and sets are immutable. A change copies the ranges of one queue, of which there are few unless records are
-// finished out of order.
+// Queues and sets are immutable. A change copies the ranges of a small queue. A queue of more than [MaxRanges] ranges
+// packs all but its last into pages; a change then copies only the pages that it touches, and the list of pages. The
+// encoding is the same for both.
 //
 // # Encodings
 //

@@ -2,12 +2,12 @@ package queue
 
 import (
 	"fmt"
-	"sort"
+	"slices"
 )
 
-// Limits of the state. The leader enforces them by handing out no new records; Apply never refuses.
+// Limits of the state below feature level 7. The leader enforces them by handing out no new records; Apply never refuses.
 const (
-	// MaxRanges is the number of ranges at which a queue is Full.
+	// MaxRanges is the number of ranges at which a queue is Full. A queue with more keeps them in pages.
 	MaxRanges = 10_000
 	// MaxPartitionBytes and MaxShardBytes limit the Size of all queues of a partition, and of a shard.
 	MaxPartitionBytes = 1 << 20
@@ -77,27 +77,54 @@ type Queue struct {
 	Epoch Epoch
 	// Below Start all is finished; from Next on nothing was handed out.
 	Start, Next int64
-	// Ranges cover [Start, Next) without gaps.
+	// Ranges cover [Start, Next) without gaps. Of more than MaxRanges they are only the last: Scan yields all.
 	Ranges []Range
+
+	// pages precede Ranges, and paged is their sum. Replicas may divide the same ranges into different pages.
+	pages []*page
+	paged tally
 }
 
-// Full reports that the queue has too many ranges: no records from Next on may be handed out.
-func (q *Queue) Full() bool { return len(q.Ranges) >= MaxRanges }
+// Len is the number of ranges.
+func (q *Queue) Len() int { return int(q.paged.ranges) + len(q.Ranges) }
+
+// Full reports that the queue has too many ranges to hand out records from Next on below feature level 7.
+func (q *Queue) Full() bool { return q.Len() >= MaxRanges }
+
+func (q *Queue) tally() tally {
+	t := tallyOf(q.Ranges)
+	t.add(q.paged, 1)
+	return t
+}
+
+// Locked is the number of locked offsets.
+func (q *Queue) Locked() int64 { return q.tally().locked }
+
+// Archiving is the number of offsets that wait for their dead letter.
+func (q *Queue) Archiving() int64 { return q.tally().archiving }
 
 // Lag is the number of unfinished offsets below end.
 func (q *Queue) Lag(end int64) int64 {
-	lag := max(end-q.Next, 0)
-	for i := range q.Ranges {
-		if r := &q.Ranges[i]; !r.State.Finished() {
-			lag += max(min(r.End, end)-r.First, 0)
+	lag := max(end-q.Next, 0) + q.tally().unfinished
+	for r := range q.Scan(end) {
+		if !r.State.Finished() {
+			lag -= r.End - max(r.First, end)
 		}
 	}
 	return lag
 }
 
-// From returns the ranges from the one that contains offset on: all for an offset below Start, none from Next on.
+// From returns what Scan yields. It copies the ranges of a queue that has more than MaxRanges.
 func (q *Queue) From(offset int64) []Range {
-	return q.Ranges[sort.Search(len(q.Ranges), func(i int) bool { return q.Ranges[i].End > offset }):]
+	if len(q.pages) == 0 {
+		return rangesFrom(q.Ranges, offset)
+	}
+	return slices.Collect(q.Scan(offset))
+}
+
+// String describes the state, however it is divided into pages.
+func (q *Queue) String() string {
+	return fmt.Sprintf("{Group:%s Epoch:%+v Start:%d Next:%d Ranges:%+v}", q.Group, q.Epoch, q.Start, q.Next, q.From(0))
 }
 
 // usage is what a Set sums up of its queues.
@@ -116,12 +143,6 @@ func (q *Queue) usage() usage {
 	if q == nil {
 		return usage{}
 	}
-	u := usage{bytes: queueBytes + len(q.Group) + rangeBytes*len(q.Ranges)}
-	for i := range q.Ranges {
-		r := &q.Ranges[i]
-		if u.bytes += len(r.Owner); r.State == Archiving {
-			u.archiving += r.End - r.First
-		}
-	}
-	return u
+	t := q.tally()
+	return usage{bytes: queueBytes + len(q.Group) + int(t.bytes), archiving: t.archiving}
 }

@@ -28,6 +28,7 @@ import (
 //	Q8  rejected and exhausted records have dead letters that equal them, and no others have (queues_letters.go)
 //	Q9  without faults every record is finished in time, and a locked record delays no other
 //	Q10 no record is delivered before its back-off has passed or its timestamp has come
+//	Q11 a ready job is delivered within a bound whatever else waits, unless its group reports a limit (queues_backlog.go)
 type queueWorkload struct {
 	noHooks
 	t    *trial
@@ -36,6 +37,8 @@ type queueWorkload struct {
 	// groups are configured as well.
 	topic, letters *topicState
 	ready          bool
+	// backlog is the topic of checkBacklog, or nil.
+	backlog *topicState
 
 	jobs []*job
 	// logs holds the contents of each partition of the jobs topic, from the latest call of readJobs.
@@ -220,7 +223,7 @@ func (w *queueWorkload) awaitCatalog() {
 }
 
 func (w *queueWorkload) ownTopics() (list []ownTopic) {
-	for _, s := range []*topicState{w.topic, w.letters} {
+	for _, s := range []*topicState{w.topic, w.letters, w.backlog} {
 		if s != nil {
 			list = append(list, ownTopic{topicState: s})
 		}

@@ -29,7 +29,7 @@ func (l *jobLog) of(g *ShareGroupPlan) map[int64]*job {
 func (w *queueWorkload) finish() bool {
 	c := w.t.newClient("queue-auditor", ActorPlan{})
 	defer c.Close()
-	return w.removeObstacles(c) && w.drain(c, w.plan.Pins) && w.checkLetters(c, w.logs)
+	return w.removeObstacles(c) && w.drain(c, w.plan.Pins) && w.checkLetters(c, w.logs) && w.checkBacklog(c)
 }
 
 // drain starts a new member in each group, waits until all records are finished, and checks their histories. With pins

@@ -36,6 +36,8 @@ type QueuesPlan struct {
 	Strikes int `json:",omitempty"`
 	// Pins ends the run with a check that one locked job does not block later ones; see passPinned.
 	Pins bool `json:",omitempty"`
+	// Backlog, if not 0, ends the run with so many jobs of which half wait; see queues_backlog.go.
+	Backlog int `json:",omitempty"`
 	// Loss ends a run of five brokers with an accepted loss of records; see queues_loss.go.
 	Loss bool `json:",omitempty"`
 }
@@ -134,6 +136,9 @@ func addQueues(d *sim.Draws, p *Plan) {
 		}
 		x.Members = append(x.Members, m)
 	}
+	if d := sim.NewDraws(p.Seed, "queues/backlog"); d.Chance(0.3) {
+		x.Backlog = sim.Pick(d, 100, 100, 200, 200, 1500, 11_500)
+	}
 	p.Queues = x
 	p.reassignQueues()
 }
@@ -186,6 +191,7 @@ func fewerQueues(p *Plan) []*Plan {
 		func(c *Plan) { c.Queues.Deletes = 0 },
 		func(c *Plan) { c.Queues.Trouble = 0 },
 		func(c *Plan) { c.Queues.Pins = false },
+		func(c *Plan) { c.Queues.Backlog = 0 },
 		func(c *Plan) { c.Queues.Loss = false },
 		func(c *Plan) { c.Queues.Delay, c.Queues.Codec = 0, 0 },
 		func(c *Plan) { c.Queues.LateLetters, c.Queues.StrictLetters = false, false },

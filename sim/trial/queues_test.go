@@ -16,6 +16,7 @@ func TestQueuesAreExercised(t *testing.T) {
 		"dead letters", "acknowledgements: renew, acked", "acknowledgements: accept, refused", "members crashed",
 		"log starts moved",
 		"locked records passed", "leaders crashed after a response", "transactions aborted",
+		"backlogs passed", "backlog limits reported",
 	} {
 		missing[what] = true
 	}
@@ -24,6 +25,7 @@ func TestQueuesAreExercised(t *testing.T) {
 		x := p.Queues
 		x.Trouble = 0.6
 		x.Pins = true
+		x.Backlog = 100
 		x.Strikes = 3
 		x.Deletes = 1
 		x.Pause = 100 * time.Millisecond

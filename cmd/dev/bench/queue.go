@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,6 +34,7 @@ type queueBench struct {
 	rounds           int
 	rate             float64 // records per second during the rolling restart
 	dir              string
+	spread           time.Duration
 }
 
 // queueFigures are the results of one broker.
@@ -53,22 +53,28 @@ func runQueue(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("queue", flag.ExitOnError)
 	other := flags.String("other", "kafka", "broker to compare with: kafka, another binary of Millrace, or empty for none")
 	ours := flags.String("broker", "build/millrace", "binary of Millrace; flags of start may follow it")
-	loads := flags.String("loads", "batches,single,first,restart", "loads to run")
+	loads := flags.String("loads", "batches,single,first,restart,backlog", "loads to run")
 	q := queueBench{}
 	flags.Int64Var(&q.records, "records", 400_000, "records of a round in batches")
 	flags.Int64Var(&q.singles, "singles", 4000, "records of a round with single acknowledgements")
 	flags.IntVar(&q.rounds, "rounds", 3, "measured rounds, after two warm-up rounds")
 	flags.Float64Var(&q.rate, "rate", 1000, "records per second during the rolling restart")
 	flags.StringVar(&q.dir, "dir", os.TempDir(), "directory for the brokers' data")
+	backlogs := flags.String("backlogs", "100000,1000000", "numbers of waiting jobs of the load backlog, which only --broker runs")
+	flags.DurationVar(&q.spread, "spread", time.Minute, "time within which a million waiting jobs fall due; fewer take less, at least a quarter")
 	flags.Parse(args) //nolint:errcheck // it exits
 	q.loads = strings.Split(*loads, ",")
 	for _, name := range q.loads {
-		if !slices.Contains([]string{"batches", "single", "first", "restart"}, name) {
-			return fmt.Errorf("unknown load %q: want batches, single, first or restart", name)
+		if !slices.Contains([]string{"batches", "single", "first", "restart", "backlog"}, name) {
+			return fmt.Errorf("unknown load %q: want batches, single, first, restart or backlog", name)
 		}
 	}
-	if q.records < 1 || q.singles < 1 || q.rounds < 1 || q.rate <= 0 {
-		return errors.New("--records, --singles, --rounds and --rate must be positive")
+	if q.records < 1 || q.singles < 1 || q.rounds < 1 || q.rate <= 0 || q.spread <= 0 {
+		return errors.New("--records, --singles, --rounds, --rate and --spread must be positive")
+	}
+	sizes, err := parseBacklogs(*backlogs)
+	if err != nil {
+		return err
 	}
 	sides := [2]queueFigures{{name: "-"}, {}}
 	for i, what := range []string{*other, *ours} {
@@ -80,7 +86,10 @@ func runQueue(ctx context.Context, args []string) error {
 		}
 	}
 	q.print(sides[0], sides[1])
-	return nil
+	if !q.runs("backlog") {
+		return nil
+	}
+	return q.measureBacklogs(ctx, *ours, sizes)
 }
 
 func (q *queueBench) runs(load string) bool { return slices.Contains(q.loads, load) }
@@ -140,32 +149,37 @@ func fillQueue(ctx context.Context, l load, records int64) error {
 }
 
 // shareConsumer returns a member of a share group that reads the topic of l.
-func shareConsumer(l load, group string) (*kgo.Client, error) {
-	return kgo.NewClient(append(l.clientOptions(), kgo.ShareGroup(group), kgo.ConsumeTopics(l.topic),
+func shareConsumer(l load, group string, more ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(append(slices.Concat(l.clientOptions(), more), kgo.ShareGroup(group), kgo.ConsumeTopics(l.topic),
 		kgo.ShareMaxRecords(queueFetchRecords), kgo.FetchMaxWait(500*time.Millisecond))...)
 }
 
 // configureQueue makes a share group start at the earliest offset, with the shortest locks that Kafka allows by default.
 func configureQueue(ctx context.Context, l load, group string) error {
+	return setConfigs(ctx, l, kmsg.ConfigResourceTypeGroupConfig, group,
+		"share.auto.offset.reset=earliest", "share.record.lock.duration.ms=15000")
+}
+
+// setConfigs sets configs, given as name=value, of a group or topic.
+func setConfigs(ctx context.Context, l load, kind kmsg.ConfigResourceType, resource string, configs ...string) error {
 	c, err := kgo.NewClient(l.clientOptions()...)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	q.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group,
-		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
-			{Name: "share.auto.offset.reset", Value: kadm.StringPtr("earliest")},
-			{Name: "share.record.lock.duration.ms", Value: kadm.StringPtr("15000")},
-		},
-	}}
+	r := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind, ResourceName: resource}
+	for _, config := range configs {
+		name, value, _ := strings.Cut(config, "=")
+		r.Configs = append(r.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})
+	}
+	q.Resources = append(q.Resources, r)
 	a, err := q.RequestWith(ctx, c)
 	if err == nil {
 		err = kerr.ErrorForCode(a.Resources[0].ErrorCode)
 	}
 	if err != nil {
-		return fmt.Errorf("configuring group %s: %w", group, err)
+		return fmt.Errorf("configuring %s: %w", resource, err)
 	}
 	return nil
 }

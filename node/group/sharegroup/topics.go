@@ -23,7 +23,7 @@ const startDeleted = -2
 type topicState struct {
 	name string
 	// A member first subscribed at epoch, when the topic had initial partitions. partitions is their number when a member last
-	// subscribed. Both are 0 if there is no subscription.
+	// subscribed. Both are 0 if there is no subscription, and initial is 0 for a topic that was created after it.
 	epoch               kind.Position
 	initial, partitions int32
 	orders              []order // sorted by partition
@@ -163,11 +163,20 @@ func (g *group) subscribe(env *kind.Env, out *kind.Outcome, topics []kind.Topic)
 		}
 		if t.partitions == 0 {
 			t.epoch, t.initial = env.Position, topic.Partitions
+			if g.awaited(topic.Name) {
+				t.initial = 0
+			}
 		}
 		t.name, t.partitions = topic.Name, max(t.partitions, topic.Partitions)
 		changed[topic.ID] = &t
 	}
 	g.putTopics(out, changed)
+}
+
+// awaited reports whether a stored member subscribes to a topic. If the group has no state for that topic, it was
+// created after the subscription, and all its records are meant for the group.
+func (g *group) awaited(topic string) bool {
+	return slices.ContainsFunc(g.memberIDs(), func(id string) bool { return slices.Contains(g.members[id].topics, topic) })
 }
 
 // assignable returns the partitions of a topic that have no unconfirmed order.

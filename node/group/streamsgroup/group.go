@@ -91,13 +91,17 @@ type layout struct {
 	hash    int64
 }
 
-// layoutOf returns the layout of the group's topology t, from the cache if its topics have not changed.
+// layoutOf returns the layout of t, from the cache if t is the group's topology and its topics have not changed.
 func (g *group) layoutOf(t *storedTopology, cluster kind.Cluster) layout {
-	if g.layout.cluster == cluster {
-		return g.layout
+	cached := g.layout
+	if t != g.topology {
+		cached = layout{}
 	}
-	l := layout{g.layout.Layout, cluster, kind.MetadataHash(cluster, t.topics)}
-	if l.Layout == nil || l.hash != g.layout.hash {
+	if cached.cluster == cluster {
+		return cached
+	}
+	l := layout{cached.Layout, cluster, kind.MetadataHash(cluster, t.topics)}
+	if l.Layout == nil || l.hash != cached.hash {
 		l.Layout = topology.Configure(t.Topology, func(name string) int32 {
 			topic, _ := cluster.Topic(name)
 			return topic.Partitions

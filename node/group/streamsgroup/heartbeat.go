@@ -57,12 +57,13 @@ func (h *heartbeat) status(code int8, format string, args ...any) {
 	h.statuses = append(h.statuses, wire.StreamsGroupHeartbeatResponseStatus{StatusCode: code, StatusDetail: fmt.Sprintf(format, args...)})
 }
 
-// updateTopology stores the topology of the first member, and checks those of later members and the reported tasks against it.
+// updateTopology stores the topology of an empty group's first member, and checks those of later members and the reported
+// tasks against it.
 func (h *heartbeat) updateTopology() kind.Outcome {
 	switch h.topology = h.g.topology; {
 	case h.topology == nil && !h.joins: // its record was discarded as corrupt
 		return kind.Refuse(wire.ErrFencedMemberEpoch, "The group has no topology. The member must abandon all its tasks and rejoin.")
-	case h.topology == nil:
+	case h.topology == nil, h.joins && len(h.g.members) == 0 && !topology.Equal(h.Validated, h.topology.Topology):
 		h.topology = newTopology(h.Validated)
 		h.out.Put(kind.GroupKey(keyTopology, h.g.id), h.Validated)
 	case h.m.TopologyEpoch < h.topology.Epoch:

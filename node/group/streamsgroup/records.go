@@ -46,6 +46,7 @@ func (g *group) Apply(key kind.Key, value []byte) error {
 		if err := kind.Decode(key, value, v); err != nil {
 			return err
 		}
+		g.description = description{}
 		if g.topology, g.layout = newTopology(v), (layout{}); value == nil {
 			g.topology = nil
 		}

@@ -66,6 +66,7 @@ func Start(h host.Host, c Config, features func(*Broker) []Feature) (*Broker, er
 	b.topicConfigs = host.NewSnapshot(h.Tasks, new(topicConfigCache))
 	options := b.StoreOptions()
 	options.Serve, options.Opened, options.Archiving = b.servePeerCall, b.serveClientStream, b.registry.archiving
+	options.QueueTrimmed = b.registry.queueTrimmed
 	options.Transfer, options.Reconciled, options.Partitions.Remote = b.registry.transfer, b.registry.reconciled, b.RemoteCache
 	options.Withdrawn = b.disconnectClients
 	if b.Store, err = store.Open(h, options); err != nil {

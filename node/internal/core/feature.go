@@ -12,6 +12,7 @@ import (
 	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/node/store"
+	"millrace/partition"
 )
 
 // Feature is everything that a feature package registers with the broker. Every field except Name is optional.
@@ -53,6 +54,8 @@ type Feature struct {
 	Reconciled func(*catalog.Image)
 	// Archiving is shard.Options.Archiving, and may run before Start and after Stop. At most one feature sets it.
 	Archiving func(*shard.Shard)
+	// QueueTrimmed is shard.Options.QueueTrimmed, under the same conditions.
+	QueueTrimmed func(id partition.ID, group string, records int64)
 	// Transfer takes the place of Shard.Transfer for planned transfers of leadership, so that the feature can prepare them. It must
 	// not block, and may be called before Start. At most one feature sets it.
 	Transfer func(s *shard.Shard, to int32)
@@ -69,6 +72,7 @@ type registry struct {
 	coordinators   map[int8]CoordinatorType
 	newSASLSession func(*Listener) SASLSession
 	archiving      func(*shard.Shard)
+	queueTrimmed   func(id partition.ID, group string, records int64)
 	transfer       func(*shard.Shard, int32)
 	// clientStates creates the per-connection state of each ClientState.
 	clientStates []func() any
@@ -122,6 +126,10 @@ func (b *Broker) install(features []Feature) error {
 		if f.Archiving != nil {
 			claim(f, "dead letters")
 			r.archiving = f.Archiving
+		}
+		if f.QueueTrimmed != nil {
+			claim(f, "trimmed queues")
+			r.queueTrimmed = f.QueueTrimmed
 		}
 	}
 	if len(errs) > 0 {

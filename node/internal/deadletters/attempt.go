@@ -29,6 +29,8 @@ type attempt struct {
 	limit int
 	// omitted is why a written letter lacks its record, if one does.
 	omitted string
+	// looping counts the records that were archived without a letter.
+	looping int
 	err     error
 	done    *host.Future[struct{}]
 }
@@ -46,10 +48,16 @@ func (a *attempt) run() error {
 	if err != nil {
 		return err
 	}
-	if to.copies {
+	if to.copies || to.chained {
 		if letters, err = a.copyRecords(letters, to.batchBytes()); err != nil {
 			return err
 		}
+	}
+	letters, looping := to.chain(letters)
+	if len(looping) > 0 {
+		a.looping = len(looping)
+		a.archive(q.Epoch, looping)
+		return a.awaitArchived()
 	}
 	letters, encoded, err := a.encode(to, letters)
 	if err != nil {

@@ -10,7 +10,6 @@ import (
 	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/node/store"
-	"millrace/partition/queue"
 )
 
 const (
@@ -56,8 +55,8 @@ type dispatcher struct {
 	jobs     []*job
 	attempts []*attempt
 	// warned are the groups whose waiting letters are in the log.
-	warned      map[string]bool
-	warnOmitted host.Instant
+	warned                   map[string]bool
+	warnOmitted, warnLooping host.Instant
 }
 
 func (d *dispatcher) run() {
@@ -121,7 +120,7 @@ func (d *dispatcher) scanShard(sh *shard.Shard, known map[queueKey]*job) (archiv
 			continue
 		}
 		for group, q := range set.All {
-			letters := countArchiving(q)
+			letters := q.Archiving()
 			if letters == 0 {
 				continue
 			}
@@ -135,15 +134,6 @@ func (d *dispatcher) scanShard(sh *shard.Shard, known map[queueKey]*job) (archiv
 		}
 	}
 	return archiving
-}
-
-func countArchiving(q *queue.Queue) (n int64) {
-	for _, r := range q.Ranges {
-		if r.State == queue.Archiving {
-			n += r.End - r.First
-		}
-	}
-	return n
 }
 
 // publish shows the jobs to other tasks, and warns once for each group whose letters keep failing.
@@ -196,6 +186,11 @@ func (d *dispatcher) finish(a *attempt) {
 	if a.omitted != "" && now >= d.warnOmitted {
 		d.warnOmitted = now.Add(warnOmittedEvery)
 		d.broker.Host.Log.Warn("wrote dead letters without a copy of their record", "group", j.group, "partition", j.id, "reason", a.omitted)
+	}
+	if a.looping > 0 && now >= d.warnLooping {
+		d.warnLooping = now.Add(warnOmittedEvery)
+		d.broker.Host.Log.Warn("dead letters that were given up get no further letter, which would loop",
+			"group", j.group, "partition", j.id, "records", a.looping)
 	}
 	if a.err == nil {
 		j.due, j.backoff, j.wait = now, 0, Wait{}

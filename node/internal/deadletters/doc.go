@@ -15,10 +15,10 @@
 //
 // A letter that cannot be written is never dropped. It is retried with a back-off of up to five seconds, also if the
 // group no longer has a dead letter topic, and [Service.Waiting] says why. It holds no lock, but it holds the start
-// offset of its queue, and takes ranges there: a queue with thousands of scattered letters becomes full and hands out no
+// offset of its queue, and takes ranges there: a queue with too many scattered letters becomes full and hands out no
 // new records. Only resetting or deleting the group's offsets, or deleting the topic, discards waiting letters.
 //
-// A waiting letter does not hold back retention, compaction or DeleteRecords: a mistyped topic name must neither fill the
+// A waiting letter does not by itself hold back retention, compaction or DeleteRecords: a mistyped topic name must neither fill the
 // disk nor keep data beyond its limit. The letter itself outlives the record (queue.Trim). It is then written without
 // the copy, says so in a header, and the broker logs a warning.
 //
@@ -27,6 +27,7 @@
 // Its timestamp is the time of writing. All headers are text:
 //
 //	__dlq.errors.topic, .partition, .offset, .group, .delivery.count, .message    as in Kafka
+//	__dlq.errors.hops    if the record is a letter too: how many letters precede this one (chain.go)
 //
 // With errors.deadletterqueue.copy.record.enable it has the record's key and value, and these headers:
 //

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"millrace/partition"
@@ -35,6 +36,8 @@ type letter struct {
 	// record is the copy; omitted says why there is none although the group asks for it.
 	record  *batch.Record
 	omitted string
+	// hops is how many letters precede this one: 0 unless its record is a letter too.
+	hops int
 }
 
 // firstLetters returns the letters of a queue's lowest Archiving offsets. q may be nil.
@@ -42,7 +45,10 @@ func firstLetters(q *queue.Queue) (letters []letter) {
 	if q == nil {
 		return nil
 	}
-	for _, r := range q.Ranges {
+	for r := range q.InFlight {
+		if len(letters) == maxLetters {
+			break
+		}
 		for offset := r.First; r.State == queue.Archiving && offset < r.End && len(letters) < maxLetters; offset++ {
 			letters = append(letters, letter{offset: offset, count: r.Count, cause: r.Cause})
 		}
@@ -99,7 +105,7 @@ func (c *copier) copyBatch(b []byte, end int64) {
 			return
 		}
 		if l := &c.letters[c.done]; l.offset == r.Offset {
-			l.record = c.clone(r)
+			l.record, l.hops = c.clone(r), hopsAfter(r)
 			c.done++
 		}
 	}
@@ -113,9 +119,16 @@ func (c *copier) copyBatch(b []byte, end int64) {
 func (c *copier) clone(r *batch.Record) *batch.Record {
 	out := &batch.Record{Timestamp: r.Timestamp, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value)}
 	c.budget -= len(r.Key) + len(r.Value)
+	// Only the first letter of a chain is kept, so that letters do not grow.
+	hasOriginal := slices.ContainsFunc(r.Headers, func(h batch.RecordHeader) bool {
+		return bytes.HasPrefix(h.Key, []byte(originalPrefix+headerPrefix))
+	})
 	for _, h := range r.Headers {
 		key := bytes.Clone(h.Key)
 		if bytes.HasPrefix(key, []byte(headerPrefix)) {
+			if hasOriginal {
+				continue
+			}
 			key = append([]byte(originalPrefix), key...)
 		}
 		out.Headers = append(out.Headers, batch.RecordHeader{Key: key, Value: bytes.Clone(h.Value)})
@@ -175,6 +188,9 @@ func (a *attempt) recordOf(l *letter, source string, now int64) batch.Record {
 		header("message", "Offset rejected by client.")
 	} else {
 		header("message", "Offset delivery count exceeded the threshold.")
+	}
+	if l.hops > 0 {
+		header("hops", strconv.Itoa(l.hops))
 	}
 	if l.omitted != "" {
 		header("record.omitted", l.omitted)

@@ -28,6 +28,8 @@ type target struct {
 	// source is the name of the queue's topic; copies says that letters have a copy of their record.
 	source string
 	copies bool
+	// chained is set if the source is a dead letter topic too.
+	chained bool
 }
 
 // batchBytes is the size at which no more letters are added to a batch.
@@ -63,7 +65,7 @@ func (a *attempt) target() (*target, error) {
 	}
 	t := &target{
 		topic: topic, index: a.id.Index % int32(len(topic.Partitions)), config: a.broker.TopicConfig(image, topic),
-		source: source.Name, copies: group.Bool(configCopy),
+		source: source.Name, copies: group.Bool(configCopy), chained: a.broker.TopicConfig(image, source).DeadLetters,
 	}
 	if a.limit > 0 {
 		t.config.MaxMessageBytes = min(t.config.MaxMessageBytes, a.limit)

@@ -106,6 +106,10 @@ func (s *Service) totals(c *core.Request) (list []Totals) {
 		if visible(c, t.Group, t.Topic) {
 			counts := letters[[2]string{t.Group, t.Topic}]
 			counts.Locked, counts.Delayed = t.Locked, t.Delayed
+			counts.Blocked, counts.RetentionUsed = t.Blocked, t.RetentionUsed
+			if s.broker.Host.Clock.Wall().Sub(t.RemovedAt) < shares.RemovalReported {
+				counts.Removed = t.Removed
+			}
 			list = append(list, Totals{Group: t.Group, Topic: t.Topic, Lag: t.Lag, Counts: counts})
 		}
 	}

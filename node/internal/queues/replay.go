@@ -10,6 +10,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/internal/core"
+	"millrace/node/share"
 	"millrace/node/store"
 	"millrace/partition"
 	"millrace/partition/batch"
@@ -64,7 +65,17 @@ func (s *Service) replay(c *core.Request, q *adminapi.QueueReplayRequest, r *Rep
 		r.Outcomes = slices.Repeat([]Outcome{NoQueue}, len(q.Replay.Letters))
 		return wire.ErrNone
 	}
+	key := share.Key{Group: state.Group, Topic: t.ID, Partition: q.Partition}
+	led, code := s.shares.Describe(key)
+	if code != wire.ErrNone {
+		return code
+	}
+	// Compaction may have removed records before the policy was changed.
+	r.Compacted = s.broker.TopicConfig(s.broker.Store.Catalog(), t).Compact || at.Log.View().Cleaned() > at.Log.View().LogStart
 	again, outcomes := s.plan(at, state, q.Replay.Letters, r)
+	if len(again.Spans) > 0 && queue.Apply(state, again).Len() >= led.Config.MaxRanges {
+		r.Refusal, r.Retry = "it has too many scattered unfinished records, which its consumers must process first", true
+	}
 	if r.Refusal != "" {
 		return wire.ErrNone
 	}
@@ -72,13 +83,7 @@ func (s *Service) replay(c *core.Request, q *adminapi.QueueReplayRequest, r *Rep
 		// The line precedes the write, whose outcome may remain unknown.
 		c.AuditChange(core.OnGroup(access.Read, state.Group), fmt.Sprintf("dead letters replayed from %s: %d of %s-%d, between offsets %d and %d",
 			q.Replay.From, len(again.Spans), t.Name, q.Partition, again.Spans[0].First, again.Spans[len(again.Spans)-1].First))
-		var code wire.ErrorCode
-		c.Blocked(func() {
-			result, ok := at.Shard.Queue(at.ID, again).GetUntil(c.Now().Add(replayTimeout))
-			if code = result.Error; !ok {
-				code = wire.ErrRequestTimedOut
-			}
-		})
+		c.Blocked(func() { code = s.shares.Replay(key, again, c.Now().Add(replayTimeout)) })
 		if code != wire.ErrNone {
 			return code
 		}
@@ -96,13 +101,7 @@ func (s *Service) plan(at store.Partition, state *queue.Queue, letters []Letter,
 		return again, nil
 	}
 	for i, l := range letters {
-		is := queue.Available
-		if l.Offset < state.Start {
-			is = queue.Archived
-		} else if ranges := state.From(l.Offset); len(ranges) > 0 {
-			is = ranges[0].State
-		}
-		switch {
+		switch is := state.At(l.Offset); {
 		case !present[i]:
 			outcomes = append(outcomes, Removed)
 		case is == queue.Archiving: // its letter is written just before it is archived
@@ -112,9 +111,6 @@ func (s *Service) plan(at store.Partition, state *queue.Queue, letters []Letter,
 		default:
 			outcomes = append(outcomes, Unfinished)
 		}
-	}
-	if len(again.Spans) > 0 && queue.Apply(state, again).Full() {
-		r.Refusal, r.Retry = "it has too many scattered unfinished records, which its consumers must process first", true
 	}
 	return again, outcomes
 }

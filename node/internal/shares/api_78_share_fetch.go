@@ -160,8 +160,8 @@ func (f *fetch) describe(item *fetchItem, d *wire.ShareFetchResponsePartitionDat
 		return
 	}
 	f.takes = append(f.takes, item.take)
+	d.Records.Parts = item.parts
 	for _, r := range item.ranges {
-		d.Records.Parts = append(d.Records.Parts, r.Parts...)
 		f.Pin(r)
 	}
 	var records int64

@@ -1,13 +1,19 @@
 package shares
 
 import (
+	"math"
+
 	"millrace/net/wire"
 	"millrace/node/share"
+	"millrace/partition/queue"
 )
+
+// maxRanges limits the ranges of a QueueStatus.
+const maxRanges = 100
 
 // QueueStatus is a queue as its leader sees it.
 type QueueStatus struct {
-	// Open is false if the group has no state in the partition; only LogStart, End, LeaderEpoch and Config are set then.
+	// Open is false if the group has no state in the partition; only LogStart, End, LeaderEpoch, Config and Blocked are set then.
 	Open bool
 	// Below Start all records are finished; from Next on none was delivered.
 	Start, Next, Lag int64
@@ -15,10 +21,17 @@ type QueueStatus struct {
 	LogStart, End int64
 	LeaderEpoch   int32
 	Config        share.Config
-	// Full is set if the queue has too many ranges to deliver new records, Paused while its leadership is about to move.
+	// Full is set if the queue has too many waiting records to deliver new records, Paused while its leadership is about to move.
 	Full, Paused bool
-	// Ranges ascend from Start. They go beyond Next if records there wait for their timestamps.
-	Ranges []RangeStatus
+	// Blocked says why records are held up, if they are.
+	Blocked            string
+	Delayed, Archiving int64
+	// Locks are the locked ranges, without their timers.
+	Locks []RangeStatus
+	// Ranges are the first unfinished ones, or that of the requested offset. They go beyond Next if records there wait for
+	// their timestamps. MoreRanges counts the others.
+	Ranges     []RangeStatus
+	MoreRanges int
 }
 
 // RangeStatus is a range of records with the client that holds it. ClientID and Host are empty unless the range is locked by a
@@ -29,31 +42,69 @@ type RangeStatus struct {
 }
 
 // Describe returns the status of a queue whose partition this broker leads. The errors are those of store.Set.Lookup.
-func (s *Service) Describe(key share.Key) (status QueueStatus, code wire.ErrorCode) {
+// It lists no ranges.
+func (s *Service) Describe(key share.Key) (QueueStatus, wire.ErrorCode) {
+	return s.describe(key, share.Span{})
+}
+
+// Explain is Describe with the first unfinished ranges, or with the range of an offset if that is not nil.
+func (s *Service) Explain(key share.Key, offset *int64) (QueueStatus, wire.ErrorCode) {
+	if offset == nil {
+		return s.describe(key, share.Span{End: math.MaxInt64})
+	}
+	return s.describe(key, share.Span{First: *offset, End: min(*offset, math.MaxInt64-1) + 1})
+}
+
+func (s *Service) describe(key share.Key, listed share.Span) (status QueueStatus, code wire.ErrorCode) {
 	code = wire.ErrNotLeaderOrFollower
 	s.ask(func(l *leader) {
 		var q *ledQueue
 		if q, code = l.lead(key, true); code == wire.ErrNone {
-			status = l.describe(q)
+			status = l.describe(q, listed)
 		}
 	})
 	return status, code
 }
 
-func (l *leader) describe(q *ledQueue) QueueStatus {
+func (l *leader) describe(q *ledQueue, listed share.Span) QueueStatus {
 	view, applied := q.at.Log.View(), q.state.Applied()
-	s := QueueStatus{LogStart: view.LogStart, LeaderEpoch: q.at.LeaderEpoch, Config: q.state.Config()}
+	s := QueueStatus{LogStart: view.LogStart, LeaderEpoch: q.at.LeaderEpoch, Config: q.state.Config(), Blocked: q.blocked(l.now)}
 	if s.End = readableEnd(view, s.Config.Committed); applied == nil {
 		return s
 	}
 	s.Open, s.Start, s.Next, s.Lag = true, applied.Start, applied.Next, applied.Lag(view.End)
-	s.Full, s.Paused = applied.Full(), l.paused(q.at.Shard)
-	for _, r := range q.state.Ranges(l.now) {
-		held := RangeStatus{RangeStatus: r}
-		if session := l.sessions.Get(share.Member{Group: q.key.Group, ID: r.Owner}); session != nil {
-			held.ClientID, held.Host = session.Client.ClientID, session.Client.Host
+	s.Full, s.Paused = q.state.TooManyRanges() || q.state.TooManyWaiting(), l.paused(q.at.Shard)
+	s.Delayed, s.Archiving = q.state.Delayed(l.now), applied.Archiving()
+	for r := range applied.InFlight {
+		if r.State == queue.Locked {
+			s.Locks = append(s.Locks, l.withClient(q, share.RangeStatus{Range: r}))
 		}
-		s.Ranges = append(s.Ranges, held)
+	}
+	scanned := listed
+	if listed.Len() == 1 { // an offset is shown with the range that it is part of
+		scanned = share.Span{First: applied.Next, End: math.MaxInt64}
+		for r := range applied.Scan(listed.First) {
+			scanned = share.Span{First: r.First, End: r.End}
+			break
+		}
+	}
+	for r := range q.state.Ranges(scanned, l.now) {
+		switch {
+		case r.End <= listed.First || r.First >= listed.End:
+		case listed.Len() > 1 && (r.State.Finished() || r.First >= applied.Next && r.DueIn == 0):
+		case len(s.Ranges) == maxRanges:
+			s.MoreRanges++
+		default:
+			s.Ranges = append(s.Ranges, l.withClient(q, r))
+		}
 	}
 	return s
+}
+
+func (l *leader) withClient(q *ledQueue, r share.RangeStatus) RangeStatus {
+	held := RangeStatus{RangeStatus: r}
+	if session := l.sessions.Get(share.Member{Group: q.key.Group, ID: r.Owner}); session != nil {
+		held.ClientID, held.Host = session.Client.ClientID, session.Client.Host
+	}
+	return held
 }

@@ -13,7 +13,8 @@
 //	write task  responds when acknowledgements and takes are applied
 //
 // Accepts and the next take are proposed without a wait between them, so they usually share a write to the disk. Batches go out by
-// reference, and their headers are read only in segments that are compacted or have transactions, or for delivery at a timestamp.
+// reference, unless less than half of one is acquired or some of it is early: the response then has a new batch of only the
+// acquired records (inspect.go). Plans go around records that cannot be delivered for now (obstacles.go).
 // A delivery whose response is not sent does not count.
 //
 // # Coordinators

@@ -7,6 +7,7 @@ import (
 	"millrace/node/level"
 	"millrace/node/share"
 	"millrace/node/store"
+	"millrace/node/tasks"
 	"millrace/partition/batch"
 )
 
@@ -26,7 +27,10 @@ type Service struct {
 	clients      core.ClientState[clientState]
 	coders       *host.Spares[*batch.Coders]
 	counters     *counters
-	delayed      *host.Snapshot[delayedRecords]
+	waiting      *host.Snapshot[[]waitState]
+	// removedLock orders the shards that replace removed.
+	removed     *host.Snapshot[[]removal]
+	removedLock tasks.Lock
 
 	// inbox holds the work of the leader task, and waiter is its waiter. started is above 0 once the task runs.
 	inbox   *host.Queue[func(*leader)]
@@ -64,19 +68,21 @@ func New(b *core.Broker, coordinators share.Coordinators) *Service {
 		Stop:         s.stop,
 		Transfer:     s.transfer,
 		Metrics:      s.metrics,
+		QueueTrimmed: s.queueTrimmed,
 		ClientClosed: s.clientClosed,
 	}
 	return s
 }
 
 func (s *Service) init() error {
+	s.removedLock = tasks.NewLock(s.broker.Host.Tasks)
 	tasks := s.broker.Host.Tasks
 	s.waiter = tasks.NewWaiter()
 	s.inbox = host.NewQueue[func(*leader)](tasks, 1, s.waiter)
 	s.started, s.stopping, s.stopped = host.NewCounter(tasks), host.NewCounter(tasks), host.NewFuture[struct{}](tasks)
 	s.coders = batch.NewSpareCoders(tasks, 2)
 	s.counters = newCounters(tasks)
-	s.delayed = host.NewSnapshot(tasks, new(delayedRecords))
+	s.waiting, s.removed = host.NewSnapshot(tasks, new([]waitState)), host.NewSnapshot(tasks, new([]removal))
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"millrace/node/internal/core"
 	"millrace/node/share"
 	"millrace/partition"
+	"millrace/partition/remote"
 )
 
 const (
@@ -49,15 +50,28 @@ type fetchItem struct {
 	// unreadable is set if the records to deliver are missing until the partition is repaired.
 	unreadable bool
 
-	// plan has records while the fetch has the queue's turn.
-	plan   share.Plan
-	config share.Config
-	read   share.Read
+	turn
+	// parts are the batches of the response, and ranges what they refer to.
+	parts  []host.Part
 	ranges []*partition.Range
 	bytes  int64
 
 	take     *take
 	acquired []share.Delivery
+}
+
+// turn is the state of an item from the pick of a round to its take.
+type turn struct {
+	// plan has records while the fetch has the queue's turn.
+	plan   share.Plan
+	config share.Config
+	clock  wallClock
+	read   share.Read
+	// delayed counts the delays in read.
+	delayed int
+	// readRemote is set if records came from the object store, and loading if some have yet to.
+	readRemote bool
+	loading    *remote.Loading
 }
 
 // take is a delivery in flight.
@@ -211,7 +225,7 @@ func (f *fetch) pick(l *leader) {
 		if plan.Records == 0 || plan.Isolated && f.planned > 0 {
 			continue
 		}
-		item.plan, item.config, q.reading = plan, q.state.Config(), true
+		item.turn, q.reading = turn{plan: plan, config: q.state.Config(), clock: q.clock}, true
 		f.planned += plan.Records
 		f.full = plan.Isolated || f.planned >= f.maxRecords
 	}
@@ -273,7 +287,7 @@ func (f *fetch) take(l *leader, admitted bool) {
 			continue
 		}
 		q := item.queue
-		q.reading = false
+		q.noteDownload(&item.turn, l.now)
 		if admitted && !q.ended {
 			l.update(q)
 			if w := q.state.Take(f.member.ID, &item.plan, &item.read); w != nil {
@@ -284,7 +298,7 @@ func (f *fetch) take(l *leader, admitted bool) {
 				}
 			}
 		}
-		item.plan, item.read = share.Plan{}, share.Read{}
+		item.turn, q.reading = turn{}, false
 		l.settle(q)
 	}
 }

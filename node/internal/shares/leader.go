@@ -152,6 +152,9 @@ func (l *leader) completeWrites() {
 		l.writes = slices.Delete(l.writes, i, i+1)
 		q.writes--
 		l.update(q)
+		if result.Error == wire.ErrKafkaStorageError {
+			q.refused = obstacle{result.Message, l.now}
+		}
 		w.done(result.Error)
 		l.settle(q)
 	}
@@ -160,7 +163,7 @@ func (l *leader) completeWrites() {
 func (l *leader) sweep() {
 	l.swept, l.timer = l.now, host.Never
 	var shards []*shard.Shard
-	var delayed delayedRecords
+	var states []waitState
 	l.unopened = 0
 	for _, q := range l.all {
 		if at, code := l.broker.Cluster.Lookup(q.key.Topic, q.key.Partition); code != wire.ErrNone || !q.ledAt(at) {
@@ -170,6 +173,7 @@ func (l *leader) sweep() {
 			continue
 		}
 		l.update(q)
+		q.state.Trim(q.at.Log.View().LogStart)
 		if l.settle(q); q.state.Applied() == nil {
 			l.expireUnopened(q)
 		}
@@ -179,7 +183,9 @@ func (l *leader) sweep() {
 		if !slices.Contains(shards, q.at.Shard) {
 			shards = append(shards, q.at.Shard)
 		}
-		delayed.add(q.key, q.state.Delayed(l.now))
+		if w := (waitState{q.key, q.state.Delayed(l.now), l.warnIfBlocked(q)}); w.delayed > 0 || w.blocked != "" {
+			states = append(states, w)
+		}
 	}
 	l.all = slices.DeleteFunc(l.all, func(q *ledQueue) bool { return q.ended })
 	for _, w := range l.writes {
@@ -188,7 +194,7 @@ func (l *leader) sweep() {
 		}
 	}
 	l.watchShards(shards)
-	l.service.delayed.Store(&delayed)
+	l.service.waiting.Store(&states)
 }
 
 // watchShards has the task woken by changes of the queues in exactly these shards.

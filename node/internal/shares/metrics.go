@@ -1,10 +1,6 @@
 package shares
 
 import (
-	"cmp"
-	"slices"
-
-	"millrace/net/wire"
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/share"
@@ -57,57 +53,6 @@ func (c *counters) countWrite(w *share.Write) {
 	}
 }
 
-// delayedRecords counts the delayed records of the queues that have some.
-type delayedRecords map[share.Key]int64
-
-func (d *delayedRecords) add(key share.Key, n int64) {
-	if n == 0 {
-		return
-	}
-	if *d == nil {
-		*d = delayedRecords{}
-	}
-	(*d)[key] = n
-}
-
-// Totals sums up the queues of a share group in the partitions of a topic that this broker leads.
-type Totals struct {
-	Group, Topic         string
-	Lag, Locked, Delayed int64
-}
-
-// Totals returns the totals of all share groups, sorted by group and topic. It includes groups without members.
-func (s *Service) Totals() (list []Totals) {
-	b := s.broker
-	image, delayed := b.Store.Catalog(), *s.delayed.Load()
-	index := map[[2]string]int{}
-	for shard := range b.Store.Shards {
-		for id, set := range shard.AllQueues() {
-			t, known := image.TopicByID(id.Topic)
-			at, code := b.Store.Lookup(id.Topic, id.Index)
-			if !known || code != wire.ErrNone || at.Shard != shard {
-				continue
-			}
-			for group, q := range set.All {
-				i, seen := index[[2]string{group, t.Name}]
-				if !seen {
-					i, index[[2]string{group, t.Name}] = len(list), len(list)
-					list = append(list, Totals{Group: group, Topic: t.Name})
-				}
-				list[i].Lag += q.Lag(at.Log.View().End)
-				list[i].Delayed += delayed[share.Key{Group: group, Topic: id.Topic, Partition: id.Index}]
-				for _, r := range q.Ranges {
-					if r.State == queue.Locked {
-						list[i].Locked += r.End - r.First
-					}
-				}
-			}
-		}
-	}
-	slices.SortFunc(list, func(a, b Totals) int { return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Topic, b.Topic)) })
-	return list
-}
-
 func (s *Service) metrics(*store.Overview) []core.Metric {
 	c := s.counters
 	acks := core.Metric{Name: "millrace_queue_acknowledgements_total", Help: "Records that share consumers have acknowledged, by type.", Kind: core.MetricCounter}
@@ -120,16 +65,31 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 	lag := gauge("millrace_queue_lag_records", "Records of a topic that a share group has not finished, in the partitions that this node leads.")
 	locked := gauge("millrace_queue_locked_records", "Records of a topic that members of a share group hold, in the partitions that this node leads.")
 	delayed := gauge("millrace_queue_delayed_records", "Records of a topic that wait for their back-off or timestamp before a share group gets them.")
+	blocked := gauge("millrace_queue_blocked_partitions",
+		"Partitions in which a limit or the object store holds up records of a share group.")
+	age := gauge("millrace_queue_oldest_unfinished_seconds",
+		"Age of the first record that a share group has not finished, in the partition where it is highest.")
+	used := gauge("millrace_queue_retention_used_ratio",
+		"How close retention is to a record that a share group has not finished; from 1 on it may be removed.")
+	removed := core.Metric{Name: "millrace_queue_removed_records_total", Kind: core.MetricCounter,
+		Help: "Records that retention or DeleteRecords removed before a share group had finished them."}
 	totals := s.Totals()
 	shown := totals[:min(len(totals), shownQueues)]
 	for _, t := range shown {
 		labels := [][2]string{{"group", t.Group}, {"topic", t.Topic}}
-		lag.Samples = append(lag.Samples, core.Sample{Labels: labels, Value: float64(t.Lag)})
-		locked.Samples = append(locked.Samples, core.Sample{Labels: labels, Value: float64(t.Locked)})
-		delayed.Samples = append(delayed.Samples, core.Sample{Labels: labels, Value: float64(t.Delayed)})
+		add := func(m *core.Metric, value float64) {
+			m.Samples = append(m.Samples, core.Sample{Labels: labels, Value: value})
+		}
+		add(&lag, float64(t.Lag))
+		add(&locked, float64(t.Locked))
+		add(&delayed, float64(t.Delayed))
+		add(&blocked, float64(t.BlockedPartitions))
+		add(&age, t.Oldest.Seconds())
+		add(&used, t.RetentionUsed)
+		add(&removed, float64(t.Removed))
 	}
 	return []core.Metric{
-		acks, lag, locked, delayed,
+		acks, lag, locked, delayed, blocked, age, used, removed,
 		core.GaugeMetric("millrace_queue_hidden", "Pairs of share group and topic that are not shown, since there are too many.", float64(len(totals)-len(shown))),
 		core.CounterMetric("millrace_queue_deliveries_total", "Records delivered to share consumers, including redeliveries.", core.MetricCounter, c.deliveries),
 		core.CounterMetric("millrace_queue_redeliveries_total", "Records delivered to share consumers after their first delivery.", core.MetricCounter, c.redeliveries),

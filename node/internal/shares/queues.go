@@ -8,9 +8,11 @@ import (
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/core"
+	"millrace/node/level"
 	"millrace/node/share"
 	"millrace/node/store"
 	"millrace/partition"
+	"millrace/partition/queue"
 )
 
 // A client can name any group, so the leader keeps at most maxUnopened queues that have no replicated state, each for
@@ -35,7 +37,9 @@ type ledQueue struct {
 	reading bool
 	ended   bool
 	endedAt host.Instant
+	clock   wallClock
 	subscription
+	obstacles
 }
 
 func (q *ledQueue) ledAt(at store.Partition) bool {
@@ -80,7 +84,11 @@ func (l *leader) end(q *ledQueue) {
 }
 
 func (l *leader) expireUnopened(q *ledQueue) {
-	if until := q.usedAt.Add(unopenedLife); l.now < until || q.writes > 0 || q.asking {
+	until := q.usedAt.Add(unopenedLife)
+	if q.refused.reason != "" {
+		until = max(until, q.refused.met.Add(reportFor))
+	}
+	if l.now < until || q.writes > 0 || q.asking {
 		l.unopened++
 		l.timer = min(l.timer, until)
 	} else {
@@ -95,7 +103,13 @@ func (l *leader) update(q *ledQueue) {
 		q.image, c = image, queueConfig(l.broker, image, q.key)
 	}
 	applied := q.at.Shard.Queues(q.at.ID).Get(q.key.Group)
+	if was := q.state.Applied(); applied != nil && (was == nil || applied.Next > was.Next) {
+		q.refused = obstacle{}
+	}
 	q.state.Update(applied, c, l.now)
+	if c.ByTimestamp && !q.reading { // a turn converts timestamps with the clock of its pick
+		l.readWallClock(q)
+	}
 	q.confirmed = q.confirmed && applied != nil
 }
 
@@ -121,9 +135,7 @@ func (l *leader) plan(q *ledQueue, records int64, exact bool) share.Plan {
 	if q.reading || l.paused(q.at.Shard) {
 		return share.Plan{}
 	}
-	view := q.at.Log.View()
-	log := share.Span{First: view.LogStart, End: readableEnd(view, q.state.Config().Committed)}
-	return q.state.Pick(share.Want{Log: log, Records: records, Exact: exact}, l.now)
+	return q.state.Pick(share.Want{Log: q.deliverable(l.now), Records: records, Exact: exact}, l.now)
 }
 
 func readableEnd(v *partition.View, committed bool) int64 {
@@ -150,6 +162,11 @@ func queueConfig(b *core.Broker, image *catalog.Image, key share.Key) share.Conf
 		Renew:         g.Bool("share.renew.acknowledge.enable"),
 		DeadLetters:   g.String("errors.deadletterqueue.topic.name") != "",
 		Committed:     g.String("share.isolation.level") == "read_committed",
+	}
+	// Each scattered waiting record takes two ranges. The rest is for records in flight.
+	c.MaxWaiting, c.MaxRanges = int(g.Int(config.ShareMaxWaiting)), queue.MaxRanges
+	if image.Level() >= level.Seven {
+		c.MaxRanges += 2 * c.MaxWaiting
 	}
 	if t, ok := image.TopicByID(key.Topic); ok {
 		c.ByTimestamp = b.TopicConfig(image, t).DeliverAtTimestamp

@@ -92,6 +92,9 @@ func printQueue(s *cli.Session, q *admin.Queue) error {
 		cli.Printf(s.Out, ", dead letters in %s", q.LetterTopic)
 	}
 	fmt.Fprintln(s.Out)
+	if q.Counts != nil && q.Counts.Blocked != "" {
+		cli.Printf(s.Out, "%s\n", q.Counts.Blocked)
+	}
 	if q.Counts != nil && q.Counts.LetterReason != "" {
 		cli.Printf(s.Out, "%s cannot be written: %s\n", human.Count(int(q.Counts.Letters), "dead letter"), q.Counts.LetterReason)
 	}

@@ -77,7 +77,8 @@ func printReplay(s *cli.Session, r *admin.Replay) error {
 		noun, text string
 	}{
 		{total.Copyable, "record", "no longer in the log; --copy-removed produces the copies in the letters"},
-		{total.Removed - total.Copyable, "record", "no longer in the log, and without a copy in the letter"},
+		{total.Superseded, "record", "no longer in a compacted topic; a copy could undo a later update or deletion, so none is made"},
+		{total.Removed - total.Copyable - total.Superseded, "record", "no longer in the log, and without a copy in the letter"},
 		{total.Orphaned, "letter", "skipped: the topic or the group's offsets in it were deleted"},
 		{r.Older, "letter", "skipped: older than --since"},
 		{r.Malformed, "record", "skipped: without the headers of a dead letter"},

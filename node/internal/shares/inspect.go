@@ -1,0 +1,161 @@
+package shares
+
+import (
+	"slices"
+
+	"millrace/node/host"
+	"millrace/node/share"
+	"millrace/partition"
+	"millrace/partition/batch"
+	"millrace/partition/queue"
+)
+
+const (
+	// maxInspected limits the decompressed size of a batch whose records are read. A larger one is sent whole, and
+	// waits for its latest timestamp.
+	maxInspected = 16 << 20
+	// minTrimmed is the size up to which a batch is sent whole, however few of its records are acquired.
+	minTrimmed = 256
+	// bulkRecords is the length from which a first delivery that ends with a batch is sent without reading headers.
+	bulkRecords = 100
+)
+
+// loader reads a whole batch.
+type loader = func() ([]byte, error)
+
+// selection is what a response has of a range.
+type selection struct {
+	parts []host.Part
+	// borrows is set if parts refer to the range.
+	borrows bool
+}
+
+// borrow adds the bytes of a range between two positions.
+func (s *selection) borrow(r *partition.Range, from, to int64) {
+	for _, p := range r.Parts {
+		size := p.Size()
+		if first, end := max(from, 0), min(to, size); first < end {
+			if p.File == nil {
+				p.Bytes = p.Bytes[first:end]
+			} else {
+				p.Off, p.Len = p.Off+first, end-first
+			}
+			s.parts, s.borrows = append(s.parts, p), true
+		}
+		from, to = from-size, to-size
+	}
+}
+
+// inspect returns what to send of a range, and notes the offsets that must not be delivered: those without a record,
+// aborted records under read_committed, and records whose timestamp has not come.
+//
+// A transaction marker is delivered, as in Kafka: clients acknowledge it as a gap, and Java reports its offset to the commit
+// callback. It is not delivered again, so that it never reaches the delivery limit and the dead letter topic.
+func (f *fetch) inspect(item *fetchItem, r *partition.Range, from int64, again bool) (out selection, err error) {
+	_, planned := item.plan.Within(share.Span{First: from, End: r.Next})
+	bulk := !again && planned == r.Next-from && planned >= bulkRecords
+	if r.Plain(from) && !item.early(r.View.MaxTimestamp) && (bulk || r.Bytes <= minTrimmed) {
+		return selection{r.Parts, true}, nil
+	}
+	aborted := item.aborted(r, from)
+	next := from
+	var unchanged, position int64 // the batches between these positions go out as they are
+	err = r.Batches(from, func(h *batch.Header, load loader) error {
+		s := share.Span{First: max(h.BaseOffset, from), End: h.LastOffset() + 1}
+		item.read.Skip(share.Span{First: next, End: s.First}, queue.Gap)
+		next = s.End
+		position += int64(h.Size())
+		switch {
+		case h.Control() && !again:
+		case h.Control() || h.Count == 0:
+			item.read.Skip(s, queue.Gap)
+		case isAborted(h, aborted):
+			item.read.Skip(s, queue.Aborted)
+		default:
+			trimmed, whole, err := f.trim(item, h, s, load)
+			if whole || err != nil {
+				return err
+			}
+			out.borrow(r, unchanged, position-int64(h.Size()))
+			unchanged = position
+			if trimmed != nil {
+				out.parts = append(out.parts, host.Part{Bytes: trimmed})
+			}
+		}
+		return nil
+	})
+	if err == nil {
+		out.borrow(r, unchanged, position)
+		item.read.Skip(share.Span{First: next, End: r.Next}, queue.Gap)
+	}
+	return out, err
+}
+
+// aborted returns the aborted transactions in a range that the group must not get.
+func (item *fetchItem) aborted(r *partition.Range, from int64) []partition.AbortedTransaction {
+	if !item.config.Committed {
+		return nil
+	}
+	return r.Aborted(from)
+}
+
+func isAborted(h *batch.Header, aborted []partition.AbortedTransaction) bool {
+	return h.Transactional() && slices.ContainsFunc(aborted, func(t partition.AbortedTransaction) bool {
+		return t.ProducerID == h.ProducerID && t.First <= h.BaseOffset && h.BaseOffset < t.Marker
+	})
+}
+
+// trim delays the early records among the planned offsets of a batch, which lie within s. Unless the batch should be
+// sent whole, it returns one of only the records to deliver, or nil if there are none.
+func (f *fetch) trim(item *fetchItem, h *batch.Header, s share.Span, load loader) (trimmed []byte, whole bool, err error) {
+	spans, planned := item.plan.Within(s)
+	early := item.early(h.MaxTimestamp)
+	switch {
+	case planned == 0:
+		return nil, false, nil
+	case early && oneTimestamp(h):
+		item.delay(s, h.MaxTimestamp)
+		return nil, false, nil
+	case !early && (2*planned >= int64(h.Count) || h.Size() <= minTrimmed):
+		return nil, true, nil
+	}
+	b, err := load()
+	if err != nil && early {
+		return nil, false, err
+	}
+	if err == nil {
+		trimmed, err = f.service.selectRecords(b, spans[len(spans)-1].End, func(offset, timestamp int64) bool {
+			for offset >= spans[0].End {
+				spans = spans[1:]
+			}
+			if offset >= spans[0].First && item.early(timestamp) {
+				item.delay(share.Span{First: offset, End: offset + 1}, timestamp)
+				planned--
+				return false
+			}
+			return offset >= spans[0].First
+		})
+	}
+	if err != nil && early {
+		item.delay(s, h.MaxTimestamp)
+		return nil, false, nil //nolint:nilerr // the client gets the batch when all of it is due
+	}
+	// A batch that cannot be read is left to the client. So is one in which compaction has removed all acquired
+	// records, since a client reports gaps only together with a batch.
+	return trimmed, trimmed == nil && planned > 0 || len(trimmed) >= h.Size(), nil
+}
+
+func oneTimestamp(h *batch.Header) bool { return h.Count == 1 || h.LogAppendTime() }
+
+// selectRecords is batch.Records.Select for an encoded batch.
+func (s *Service) selectRecords(b []byte, end int64, keep func(offset, timestamp int64) bool) (out []byte, err error) {
+	coders := s.coders.Get()
+	defer s.coders.Put(coders)
+	s.broker.Host.Tasks.Compute("shares.records", len(b), func() {
+		var records *batch.Records
+		if records, err = batch.Read(b, coders, maxInspected); err == nil {
+			out, err = records.Select(end, coders, keep)
+		}
+	})
+	return out, err
+}

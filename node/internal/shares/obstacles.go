@@ -1,0 +1,114 @@
+package shares
+
+import (
+	"fmt"
+	"time"
+
+	"millrace/node/config"
+	"millrace/node/host"
+	"millrace/node/level"
+	"millrace/node/share"
+)
+
+const (
+	// downloadPatience is how long local records wait for earlier ones from the object store.
+	downloadPatience = time.Second
+	// avoidFor is how long plans avoid an obstacle before one tries it again.
+	avoidFor = time.Second
+	// reportFor is how long an obstacle counts after a fetch last met it.
+	reportFor = 30 * time.Second
+	// warnEvery limits the warnings about one queue.
+	warnEvery = time.Minute
+)
+
+// obstacle is a failure that keeps some records of a queue from being delivered. The zero value is none.
+type obstacle struct {
+	reason string
+	met    host.Instant
+}
+
+func (o obstacle) within(d time.Duration, now host.Instant) bool {
+	return o.reason != "" && now < o.met.Add(d)
+}
+
+// obstacles is what a leader knows of the failures of a queue.
+type obstacles struct {
+	// refused is the shard's refusal to store more, and remote a download that fails or stalls.
+	refused, remote obstacle
+	// Fetches have waited for downloads in vain from loadingSince to loadingLast.
+	loadingSince, loadingLast host.Instant
+	warnAt                    host.Instant
+}
+
+// noteDownload records what a turn got from the object store.
+func (o *obstacles) noteDownload(t *turn, now host.Instant) {
+	if t.readRemote {
+		o.remote, o.loadingSince = obstacle{}, 0
+	}
+	if t.loading == nil {
+		return
+	}
+	if o.loadingSince == 0 || now.Sub(o.loadingLast) > reportFor {
+		o.loadingSince = now
+	}
+	o.loadingLast = now
+	// The failure is not quoted: it names the bucket, which those who may describe a group need not know.
+	if t.loading.Failure != nil || now.Sub(o.loadingSince) >= downloadPatience {
+		o.remote = obstacle{"records in the object store wait for a download that fails or is slow; local records go on", now}
+	}
+}
+
+// deliverable returns the part of the log that a plan may use now.
+func (q *ledQueue) deliverable(now host.Instant) share.Span {
+	view := q.at.Log.View()
+	log := share.Span{First: view.LogStart, End: readableEnd(view, q.state.Config().Committed)}
+	if q.remote.within(avoidFor, now) {
+		log.First = max(log.First, view.LocalStart)
+	}
+	if applied := q.state.Applied(); applied != nil && q.refused.within(avoidFor, now) {
+		log.End = min(log.End, applied.Next)
+	}
+	return log
+}
+
+// nextAttempt returns when plans stop avoiding an obstacle.
+func (o *obstacles) nextAttempt(now host.Instant) host.Instant {
+	next := host.Never
+	for _, each := range []obstacle{o.refused, o.remote} {
+		if each.within(avoidFor, now) {
+			next = min(next, each.met.Add(avoidFor))
+		}
+	}
+	return next
+}
+
+// blocked says why records of a queue are held up, or returns "".
+func (q *ledQueue) blocked(now host.Instant) string {
+	const stopped = "no new records are delivered: "
+	switch {
+	case q.state.TooManyRanges() && q.image.Level() < level.Seven:
+		return stopped + "too many scattered records are unfinished; feature level 7 raises the limit"
+	case q.state.TooManyRanges() || q.state.TooManyWaiting():
+		return fmt.Sprintf(stopped+"too many records wait; %s is %d", config.ShareMaxWaiting, q.state.Config().MaxWaiting)
+	case q.refused.within(reportFor, now):
+		return stopped + q.refused.reason
+	case q.remote.within(reportFor, now):
+		return q.remote.reason
+	}
+	return ""
+}
+
+// warnIfBlocked logs and returns the result of blocked.
+func (l *leader) warnIfBlocked(q *ledQueue) string {
+	reason := q.blocked(l.now)
+	if reason == "" {
+		return ""
+	}
+	l.timer = min(l.timer, q.nextAttempt(l.now), l.now.Add(reportFor))
+	if l.now >= q.warnAt {
+		q.warnAt = l.now.Add(warnEvery)
+		l.broker.Host.Log.Warn("records of a share group are held up",
+			"group", q.key.Group, "partition", q.at.ID, "reason", reason)
+	}
+	return reason
+}

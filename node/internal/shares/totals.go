@@ -1,0 +1,87 @@
+package shares
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/share"
+)
+
+// waitState is what the leader task publishes of a queue that has delayed or blocked records.
+type waitState struct {
+	key     share.Key
+	delayed int64
+	blocked string
+}
+
+// Totals sums up the queues of a share group in the partitions of a topic that this broker leads.
+type Totals struct {
+	Group, Topic         string
+	Lag, Locked, Delayed int64
+	// Blocked names one of the BlockedPartitions, with the reason.
+	BlockedPartitions int
+	Blocked           string
+	// Oldest and RetentionUsed are the highest of the partitions.
+	Oldest        time.Duration
+	RetentionUsed float64
+	// Removed counts the unfinished records that were removed since this broker started, last at RemovedAt.
+	Removed   int64
+	RemovedAt time.Time
+}
+
+// Totals returns the totals of all share groups, sorted by group and topic. It includes groups without members, and
+// reads the timestamp of each queue's first unfinished record.
+func (s *Service) Totals() (list []Totals) {
+	b := s.broker
+	image := b.Store.Catalog()
+	index := map[[2]string]int{}
+	of := func(group, topic string) *Totals {
+		i, seen := index[[2]string{group, topic}]
+		if !seen {
+			i, index[[2]string{group, topic}] = len(list), len(list)
+			list = append(list, Totals{Group: group, Topic: topic})
+		}
+		return &list[i]
+	}
+	for shard := range b.Store.Shards {
+		for id, set := range shard.AllQueues() {
+			t, known := image.TopicByID(id.Topic)
+			at, code := b.Store.Lookup(id.Topic, id.Index)
+			if !known || code != wire.ErrNone || at.Shard != shard {
+				continue
+			}
+			for group, q := range set.All {
+				sum := of(group, t.Name)
+				sum.Lag += q.Lag(at.Log.View().End)
+				sum.Locked += q.Locked()
+				age, used := s.exposure(image, t, at.Log, q)
+				sum.Oldest, sum.RetentionUsed = max(sum.Oldest, age), max(sum.RetentionUsed, used)
+			}
+		}
+	}
+	for _, w := range *s.waiting.Load() {
+		if t, known := image.TopicByID(w.key.Topic); known {
+			sum := of(w.key.Group, t.Name)
+			sum.Delayed += w.delayed
+			if w.blocked != "" {
+				sum.BlockedPartitions++
+				sum.Blocked = fmt.Sprintf("%s-%d: %s", t.Name, w.key.Partition, w.blocked)
+			}
+		}
+	}
+	for _, r := range *s.removed.Load() {
+		t, known := image.TopicByID(r.topic)
+		if !known {
+			continue
+		}
+		if _, led := index[[2]string{r.group, t.Name}]; led || b.Host.Clock.Wall().Sub(r.at) < RemovalReported {
+			sum := of(r.group, t.Name)
+			sum.Removed, sum.RemovedAt = r.records, r.at
+		}
+	}
+	slices.SortFunc(list, func(a, b Totals) int { return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Topic, b.Topic)) })
+	return list
+}
