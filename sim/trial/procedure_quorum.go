@@ -179,7 +179,25 @@ func acceptLostPartitions(r *round, survivor *broker, intact []batch.Record) {
 			return fmt.Errorf("the report has no offset for %s: %+v", r.name, result)
 		})
 	})
+	if r.d.Chance(0.5) {
+		electUnclean(r)
+		r.expectRecords(r.name, intact)
+	}
 	r.step("accept the loss", func() error { return requestRecovery(r.t, r.c, lost) })
+}
+
+// electUnclean recovers only the round's partition, as kafka-leader-election.sh does.
+func electUnclean(r *round) {
+	q := wire.NewElectLeadersRequest()
+	q.ElectionType, q.TimeoutMs = 1, 4000
+	q.TopicPartitions = []wire.ElectLeadersRequestTopicPartitions{{Topic: r.name, Partitions: []int32{0}}}
+	query(r, q, func(a *wire.ElectLeadersResponse) error {
+		if code := a.ReplicaElectionResults[0].PartitionResult[0].ErrorCode; code != wire.ErrElectionNotNeeded {
+			return code.Err()
+		}
+		_, err := r.leader(r.name)
+		return err
+	})
 }
 
 // replaceVictims starts the lost brokers with empty disks. Those with a peer list come first, because they reject all

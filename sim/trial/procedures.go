@@ -33,9 +33,10 @@ type procedureKind struct {
 
 // The procedures that exclusions refer to.
 const (
-	procedureHealth = "health checks"
-	procedureExpiry = "producer expiry"
-	procedureQuorum = "quorum recovery"
+	procedureInvalid = "invalid requests"
+	procedureHealth  = "health checks"
+	procedureExpiry  = "producer expiry"
+	procedureQuorum  = "quorum recovery"
 )
 
 func procedureKinds() []procedureKind {
@@ -49,6 +50,7 @@ func procedureKinds() []procedureKind {
 		{name: "transaction abort", level: level.Two, run: abortTransaction, configure: fewCoordinators},
 		{name: "offset lookups", run: lookUpOffsets},
 		{name: "monitoring", level: level.Six, run: monitor},
+		{name: procedureInvalid, atEnd: true, run: sendInvalidRequests},
 		{name: procedureHealth, atEnd: true, run: checkHealth},
 		{name: procedureExpiry, level: level.Six, atEnd: true, run: forgetProducers, configure: fewCoordinators},
 		{name: procedureQuorum, level: level.Six, atEnd: true, destructive: true, run: recoverQuorum},

@@ -39,3 +39,10 @@ func TestMutantsOfProceduresAreFound(t *testing.T) {
 		})
 	}
 }
+
+// TestMutantsOfRequestValidationAreFound accepts any failure: a missing check shows as a panic of the broker.
+func TestMutantsOfRequestValidationAreFound(t *testing.T) {
+	mutanttest.Search(t, "negative-partition-elected", 60, func(seed uint64) error {
+		return Run(seed, Options{Plan: planWith(seed, 1, procedureInvalid)}).Err
+	})
+}
