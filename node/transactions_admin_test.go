@@ -75,6 +75,9 @@ func TestAnAdministratorEndsAWholeTransaction(t *testing.T) {
 	if got := committedValues(t, b, 2, "x"); !slices.Equal(got, []string{"later", "later"}) {
 		t.Errorf("committed are %q", got)
 	}
+	if err := abortMarker(ctx, plain, -1, 0, false); !errors.Is(err, kerr.InvalidRequest) {
+		t.Errorf("a marker without a producer: got %v, want %v", err, kerr.InvalidRequest)
+	}
 	if err := abortMarker(ctx, plain, 1<<40, 0, false); err != nil {
 		t.Errorf("a marker for what nobody knows: %v", err)
 	}

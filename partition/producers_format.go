@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
-
-	"millrace/partition/batch"
 )
 
 // producersVersion is the format version of an encoded producer table. The package comment describes the format.
@@ -69,10 +67,11 @@ func DecodeProducers(b []byte) (*Producers, error) {
 	p.lastExpiry, p.count = f.Signed(), f.Count(6)
 	var w pageWriter
 	var e producer
-	last := int64(batch.NoProducer)
-	for range p.count {
+	var last int64
+	for i := range p.count {
 		id := f.producer(&e)
-		f.Bad = f.Bad || id <= last
+		// Ids ascend. They can be negative: a marker from release 0.1.0 or from a mirror's source may have any id.
+		f.Bad = f.Bad || i > 0 && id <= last
 		if f.Bad {
 			break
 		}

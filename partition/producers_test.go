@@ -221,3 +221,19 @@ func FuzzCheckpoint(f *testing.F) {
 		_, _ = DecodeProducers(c.Producers)
 	})
 }
+
+func TestMarkersOfNegativeIDsSurviveACheckpoint(t *testing.T) { checkNegativeIDs(t) }
+
+func checkNegativeIDs(t testing.TB) {
+	p := NewProducers()
+	for _, id := range []int64{-1, -1 << 63, 5} {
+		p.End(id, 0, 0, 1000)
+	}
+	q, err := DecodeProducers(p.Encode(nil))
+	if err != nil {
+		t.Fatalf("got %v, want the table that was encoded", err)
+	}
+	if got, want := q.List(), p.List(); !reflect.DeepEqual(got, want) {
+		t.Fatalf("got %+v, want %+v", got, want)
+	}
+}

@@ -67,6 +67,8 @@
 //	command   kind byte | version byte | fields of the command in the order of its struct
 //	record    version byte | fields
 //
+// A key that would exceed MaxRecordKey is <kind>/<SHA-256 of that key, in hex>.
+//
 //	key                        fields of the value
 //	image                      index u | cluster id | next producer id z | next shard u | next replica u | since version 1:
 //	                           controllers: (node z | directory 16 | replica u | generation u) ... | since version 2:

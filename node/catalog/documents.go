@@ -44,6 +44,9 @@ func NewDocument(key string, version uint64, v any) SetDocument {
 }
 
 func (c SetDocument) apply(i *Image) Result {
+	if limit := MaxRecordKey - len("document/"); len(c.Key) > limit { // its record has the name only in the key
+		return refuse(wire.ErrInvalidRequest, "the name %.40q... is longer than %d bytes", c.Key, limit)
+	}
 	key := ordered.String(c.Key)
 	if was, ok := i.Documents.Get(key); ok && was.Version != c.Version || !ok && c.Version != 0 {
 		return refuse(Conflict, "%s was changed concurrently", c.Key)

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -15,6 +16,19 @@ import (
 type Record struct {
 	Key   string
 	Value []byte
+}
+
+// MaxRecordKey is the longest key of a Record, in bytes. A longer one would fail the WAL of every broker.
+const MaxRecordKey = 1<<15 - 8
+
+// boundedKey replaces the name in a key that is too long by its hash. Clients choose the names of users, quota entities
+// and config resources, and those records repeat the name in their value.
+func boundedKey(key string) string {
+	if len(key) <= MaxRecordKey {
+		return key
+	}
+	kind, _, _ := strings.Cut(key, "/")
+	return fmt.Sprintf("%s/%x", kind, sha256.Sum256([]byte(key)))
 }
 
 // recordVersion is the version in which a cluster of some level has records of a kind; it begins the value. Older ones are
@@ -65,14 +79,14 @@ func Records(before, after *Image) []Record {
 	var records []Record
 	emit := func(key string, absent bool, put func(*writer)) {
 		if absent {
-			records = append(records, Record{Key: key})
+			records = append(records, Record{Key: boundedKey(key)})
 			return
 		}
 		w := &writer{at: after.Level()}
 		kind, _, _ := strings.Cut(key, "/")
 		w.byte(recordVersion(kind, after.Level()))
 		put(w)
-		records = append(records, Record{Key: key, Value: w.b})
+		records = append(records, Record{Key: boundedKey(key), Value: w.b})
 	}
 	if before.Index != after.Index {
 		emit("image", false, after.putCounters)

@@ -12,6 +12,9 @@ import (
 // stateCatalog is the key prefix of the catalog's records in a checkpoint of shard 0.
 const stateCatalog = "catalog/"
 
+// This does not compile if a record's key could exceed the WAL's limit.
+const _ = uint(wal.MaxKey - len(stateCatalog) - catalog.MaxRecordKey)
+
 // metadata is the state machine (shard.Machine) of shard 0. It applies commands to the catalog.
 type metadata struct {
 	image     *catalog.Image // includes every applied command, published or not

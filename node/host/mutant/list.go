@@ -341,6 +341,8 @@ var planted = []struct{ name, alters string }{
 	{"manual-abort-of-one-partition", "transactions: an operator's abort writes one marker and bypasses the coordinator"},
 	{"time-lookup-skips-equal", "partition: a lookup by time skips the record with exactly that timestamp"},
 	{"producer-forgotten-in-transaction", "partition: expiry and eviction discard a producer with an open transaction"},
+	{"negative-producer-corrupt", "partition: a checkpoint with the marker of a negative producer id cannot be read"},
+	{"record-key-too-long", "catalog: a long name gives a checkpoint record a key that the WAL rejects"},
 	{"negative-partition-elected", "admin: ElectLeaders does not reject a negative partition index"},
 	{"health-ignores-down-broker", "admin: the health check reports no problem for a broker that is down"},
 	{"telemetry-exports-unsubscribed", "telemetry: client metrics are exported without a subscription"},

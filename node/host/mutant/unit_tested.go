@@ -6,6 +6,8 @@ var unitTested = []string{
 	"expect-kept-over-term",
 	"id-given-again-after-loss",
 	"schema-write-not-recognized",
+	"negative-producer-corrupt",
+	"record-key-too-long",
 	"wal-elsewhere-believed",
 	"wal-cut-forgotten",
 	"shard-run-passes-marker",

@@ -64,6 +64,9 @@ func (m *manualMarker) end(name string, index int32) wire.ErrorCode {
 	if _, code := b.Cluster.Lookup(topic.ID, index); code != wire.ErrNone {
 		return code
 	}
+	if q.ProducerId < 0 { // a replica of release 0.1.0 could not restart after such a marker
+		return wire.ErrInvalidRequest
+	}
 	defer m.req.EndWait(m.req.BeginWait())
 	if m.aborted == nil {
 		a := m.service.abort(&abortCall{ProducerID: q.ProducerId, Epoch: q.ProducerEpoch, Look: q.TransactionResult}, m.deadline)

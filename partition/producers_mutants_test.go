@@ -1,0 +1,13 @@
+//go:build mutants
+
+package partition
+
+import (
+	"testing"
+
+	"millrace/node/host/mutant/mutanttest"
+)
+
+func TestMutantsOfNegativeIDsAreFound(t *testing.T) {
+	mutanttest.Search(t, "negative-producer-corrupt", 1, func(uint64) error { return mutanttest.Failure(checkNegativeIDs) })
+}
