@@ -25,6 +25,10 @@ const (
 	longestDemotion = 17 * time.Minute
 	// slowWrites is the number of writes to a slow disk that are added to the time limit of an operation.
 	slowWrites = 40
+	// probedSegmentBytes is the segment size of the topics that probes write to. A segment costs three writes. At a plan's
+	// tiny sizes the probes would fill segments faster than a slow disk stores them, so each checkpoint would take longer
+	// than the last, and the WAL would stay full.
+	probedSegmentBytes = "16384"
 
 	minDiskDelay, maxDiskDelay = 50 * time.Millisecond, 400 * time.Millisecond
 	allDiskOperations          = sim.DiskWrites | sim.DiskSyncs | sim.DiskReads | sim.DiskNames
@@ -64,6 +68,13 @@ func (b *BrokerPlan) configureForDiskFaults() {
 	b.Properties["disk.stall.timeout.ms"] = fmt.Sprint(diskStallTimeout.Milliseconds())
 	b.Properties["authorizer.class.name"] = config.StandardAuthorizer
 	b.Properties["allow.everyone.if.no.acl.found"] = "true"
+}
+
+func (x *lastingFault) configure(_ *broker, c *node.Config) {
+	if x.plan.affectsDisks() {
+		c.Properties["transaction.state.log.segment.bytes"] = probedSegmentBytes
+		c.Properties["offsets.topic.segment.bytes"] = probedSegmentBytes
+	}
 }
 
 // outlastDiskFault injects the fault while the probes run, checks the reaction, and heals it.

@@ -77,9 +77,7 @@ func (x *lastingFault) startProbes() bool {
 	if !x.admin(wire.ErrTopicAlreadyExists, func(c *client.Client, topic TopicPlan) error {
 		c.SetReplicas(topic.Replicas)
 		if x.plan.affectsDisks() {
-			// A segment costs three writes. At the plan's tiny sizes, the probes would fill segments faster than a slow
-			// disk can write them, and its broker could never catch up.
-			return c.CreateTopic(topic.Name, partitions, "internal.segment.bytes", "16384")
+			return c.CreateTopic(topic.Name, partitions, "internal.segment.bytes", probedSegmentBytes)
 		}
 		return c.CreateTopic(topic.Name, partitions)
 	}) {
