@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"millrace/net/wire"
@@ -25,12 +26,20 @@ func (w *registryClients) reassign() {
 	}
 }
 
+// converge waits for the reassignments. As in Kafka, one to a lost broker does not finish.
 func (w *registryClients) converge(time.Duration) bool {
+	lost := func(id int32) bool { return w.t.brokers[id-1].lost != "" }
 	return w.retry("reassigning "+schemas.Topic, func() error {
 		w.t.keepRunning(nil)
 		for _, b := range w.t.liveBrokers() {
-			if !b.up() || node.Newest(b.running).Moves.Len() > 0 {
-				return fmt.Errorf("%s is down or has reassignments", b.node.Name())
+			if !b.up() {
+				return errBrokerDown
+			}
+			for _, m := range node.Newest(b.running).Moves.All {
+				if !slices.ContainsFunc(m.Replicas, lost) {
+					return fmt.Errorf("%s still has a reassignment from %v to %v", b.node.Name(), m.Was, m.Replicas)
+				}
+				w.t.world.Note("a reassignment from %v to %v waits for a lost broker", m.Was, m.Replicas)
 			}
 		}
 		return nil
