@@ -102,6 +102,47 @@ func TestShareGroupPassesAnUnreachableBucket(t *testing.T) {
 	}})
 }
 
+func TestShareGroupPassesUnreadableObjects(t *testing.T) {
+	runShareCase(t, dynamicCase{tiered: true, run: func(x *configWorld) {
+		m := x.holdFirstRecord()
+		x.acknowledge(m, 0, ackAccept)
+		x.tier("local.retention.bytes", "0")
+		for range 3 {
+			x.offload(1)
+		}
+		objects := x.objects("topics/")
+		x.offload(1)
+		invert := func() {
+			for _, o := range objects {
+				data := make([]byte, o.Size)
+				_, err := x.bucket.Get(o.Name, 0, data, 0)
+				x.must(err)
+				for i := range data {
+					data[i] ^= 0xff
+				}
+				x.must(x.bucket.Put(o.Name, data, false, 0))
+			}
+		}
+		invert()
+		x.must(m.gets(10, 2*time.Second, "4-4:1"))
+		x.acknowledge(m, 4, ackAccept)
+		for range 4 {
+			x.wantBlocked("from offset 1 ")
+			x.must(m.gets(10, 10*time.Second, ""))
+		}
+		invert()
+		got := 0
+		for range 6 {
+			got += x.acceptFetch(m)
+			if got == 3 {
+				break
+			}
+		}
+		x.want(got == 3, "got %d records after the repair, want 3", got)
+		x.wantBlocked("")
+	}})
+}
+
 // scatter produces batches in which every second record is for three minutes later, and has m accept the others. It
 // returns how many of them m got.
 func (x *configWorld) scatter(m *shareMember, batches int) (accepted int) {

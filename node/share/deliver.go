@@ -59,7 +59,7 @@ func (q *Queue) due(log Span, now host.Instant) iter.Seq[candidate] {
 		} else if q.TooManyWaiting() {
 			log.End = min(log.End, q.unread())
 		}
-		for span := range q.waits.due(log, now) {
+		for span := range q.readableDue(log, now) {
 			for part, r := range q.idle(span) {
 				if r.State == queue.Available && !q.candidates(part, r, yield) {
 					return
@@ -210,6 +210,7 @@ func (q *Queue) Take(member string, p *Plan, r *Read) *Write {
 	w.member = member
 	q.advance(p, r)
 	for d, why := range p.outcomes(r) {
+		q.markRead(d.Span)
 		switch {
 		case why == nil:
 			w.Deliveries = append(w.Deliveries, d)

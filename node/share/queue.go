@@ -53,6 +53,8 @@ type Queue struct {
 	waits schedule
 	// origins has the spans in which released records were first delivered, for at most maxOrigins of them.
 	origins spanMap[Span]
+	// unreadable has the spans whose read has failed, with the time of the next attempt.
+	unreadable spanMap[host.Instant]
 	// delayedEnd is the offset after the last record that was found to wait for its timestamp.
 	delayedEnd int64
 	// cursor is where the next plan begins to look for due records.
@@ -91,6 +93,7 @@ func (q *Queue) Update(applied *queue.Queue, c Config, now host.Instant) {
 		finished := Span{0, applied.Start}
 		q.locks.clear(finished)
 		q.origins.clear(finished)
+		q.unreadable.clear(finished)
 		if applied.Start > 0 {
 			q.waits.clear(finished)
 		}
@@ -151,6 +154,7 @@ func (q *Queue) Replayed(spans []queue.Span) {
 func (q *Queue) Trim(logStart int64) {
 	if q.applied != nil && q.applied.Start < logStart {
 		q.waits.clear(Span{0, logStart})
+		q.unreadable.clear(Span{0, logStart})
 	}
 }
 

@@ -72,6 +72,8 @@ type turn struct {
 	// readRemote is set if records came from the object store, and loading if some have yet to.
 	readRemote bool
 	loading    *remote.Loading
+	// badExtent is the rest of an extent with an object that is missing, corrupt or archived.
+	badExtent share.Span
 }
 
 // take is a delivery in flight.

@@ -41,9 +41,14 @@ type obstacles struct {
 }
 
 // noteDownload records what a turn got from the object store.
-func (o *obstacles) noteDownload(t *turn, now host.Instant) {
-	if t.readRemote {
+func (q *ledQueue) noteDownload(t *turn, now host.Instant) {
+	o, bad := &q.obstacles, t.badExtent.Len() > 0
+	if t.readRemote || bad { // the store responds
 		o.remote, o.loadingSince = obstacle{}, 0
+	}
+	if bad {
+		q.state.MarkUnreadable(t.badExtent, now)
+		return
 	}
 	if t.loading == nil {
 		return
@@ -71,10 +76,13 @@ func (q *ledQueue) deliverable(now host.Instant) share.Span {
 	return log
 }
 
-// nextAttempt returns when plans stop avoiding an obstacle.
-func (o *obstacles) nextAttempt(now host.Instant) host.Instant {
+// nextAttempt returns when plans may stop avoiding an obstacle.
+func (q *ledQueue) nextAttempt(now host.Instant) host.Instant {
 	next := host.Never
-	for _, each := range []obstacle{o.refused, o.remote} {
+	if _, ok := q.state.FirstUnreadable(); ok {
+		next = now.Add(avoidFor)
+	}
+	for _, each := range []obstacle{q.refused, q.remote} {
 		if each.within(avoidFor, now) {
 			next = min(next, each.met.Add(avoidFor))
 		}
@@ -94,6 +102,10 @@ func (q *ledQueue) blocked(now host.Instant) string {
 		return stopped + q.refused.reason
 	case q.remote.within(reportFor, now):
 		return q.remote.reason
+	}
+	if offset, ok := q.state.FirstUnreadable(); ok {
+		return fmt.Sprintf("records from offset %d on are in an object that is missing, corrupt or archived; "+
+			"those of other extents go on; run `millrace remote check --read`", offset)
 	}
 	return ""
 }

@@ -55,7 +55,7 @@ func (f *fetch) readRange(item *fetchItem, s share.Span, again bool) bool {
 	}
 	if err != nil {
 		memory.Give(reserved)
-		f.readFailed(item, err)
+		f.readFailed(item, s.First, err)
 		return false
 	}
 	memory.Give(reserved - server.InMemory(out.parts))
@@ -80,10 +80,14 @@ func (f *fetch) readRange(item *fetchItem, s share.Span, again bool) bool {
 }
 
 // readFailed handles an error of the log. What was read before it is delivered, and the next fetch meets the error.
-func (f *fetch) readFailed(item *fetchItem, err error) {
+func (f *fetch) readFailed(item *fetchItem, offset int64, err error) {
 	loading, cold := errors.AsType[*remote.Loading](err)
 	item.loading = loading
 	switch {
+	case cold && remote.Unreadable(loading.Failure):
+		if view := item.queue.at.Log.View(); view.LogStart <= offset && offset < view.LocalStart {
+			item.badExtent = share.Span{First: offset, End: min(view.Remote.From(offset)[0].End, view.LocalStart)}
+		}
 	case cold && !loading.Permanent():
 		f.crowded = true
 	case item.bytes > 0 || errors.Is(err, partition.ErrOffsetOutOfRange): // the log start has moved: the next round begins there
