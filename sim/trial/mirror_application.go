@@ -197,7 +197,12 @@ func (a *movingApplication) moveGroup() bool {
 		return a.on(s, "liveness: a commit", func(c *client.Client) error { return c.CommitOffset(movingGroup, movingTopic, 0, offset, "") })
 	}
 	first, steps := a.d.Below(3), a.d.Below(3)
-	ok := a.mustAppend(a.source) && a.mustAppend(a.source) && commit(a.source, first)
+	for range 2 {
+		if !a.mustAppend(a.source) {
+			return false
+		}
+	}
+	ok := commit(a.source, first)
 	if ok && steps > 0 {
 		ok = a.failOver(adminapi.MirrorFailoverRequest{Groups: movingGroup}) && a.checkGroup() && commit(a.target, (first+1)%3)
 	}
