@@ -167,7 +167,11 @@ func (s *Service) statusOf(image *catalog.Image, l *Link) Status {
 	absent := maps.Clone(g.synced.Topics)
 	for t, x := range topicsOf(image, l.Name) {
 		one := g.topic(t)
-		one.Reason = cmp.Or(one.Reason, l.skippedText(one))
+		if gap := l.skippedText(one); one.Reason == "" {
+			one.Reason = gap
+		} else if gap != "" {
+			one.Reason += "; " + gap
+		}
 		if !x.Active {
 			if _, own := slices.BinarySearch(l.FailedOver, t.Name); !own { // it was an earlier mirror of this name
 				continue
