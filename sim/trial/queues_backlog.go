@@ -122,7 +122,8 @@ func (w *queueWorkload) newBacklogMember(group string) *backlogMember {
 	return m
 }
 
-func (m *backlogMember) failf(format string, args ...any) {
+// stopf fails the run and ends the member's waits.
+func (m *backlogMember) stopf(format string, args ...any) {
 	m.failed = true
 	m.w.t.failf("share group %s with a backlog: %s", m.group, fmt.Sprintf(format, args...))
 }
@@ -130,7 +131,7 @@ func (m *backlogMember) failf(format string, args ...any) {
 func (m *backlogMember) exchanged(e *client.ShareExchange) {
 	for _, a := range e.Acquired {
 		if a.Record == nil || string(a.Record.Value) != fmt.Sprint(a.Offset) {
-			m.failf("offset %d came with the record %+v", a.Offset, a.Record)
+			m.stopf("offset %d came with the record %+v", a.Offset, a.Record)
 			return
 		}
 		ack := client.ShareAck{Addr: e.Session.Addr, Offset: a.Offset, Type: client.AckAccept}
@@ -158,7 +159,7 @@ func (m *backlogMember) await(when string, end int, want [4]int) bool {
 	for offset := range min(end, len(m.deliveries)) {
 		for deadline := clock.Now().Add(backlogBound); m.deliveries[offset] < want[offset%4] && !m.failed; m.poll() {
 			if clock.Now() > deadline {
-				m.failf("offset %d is not delivered within %v %s", offset, backlogBound, when)
+				m.stopf("offset %d is not delivered within %v %s", offset, backlogBound, when)
 			}
 		}
 	}
@@ -185,7 +186,7 @@ func (m *backlogMember) awaitLimit() bool {
 			}
 		}
 		if t.host.Clock.Now() > deadline {
-			m.failf("no broker reports its limit after %d deliveries", m.total)
+			m.stopf("no broker reports its limit after %d deliveries", m.total)
 		}
 	}
 	m.w.reached["backlog limits reported"]++
