@@ -77,7 +77,7 @@ func (s *Session) changes(q *wire.FetchRequest, positions []Position) (changed [
 		return changed
 	}
 	order := func(a, b sessionKey) int { return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.index, b.index)) }
-	for _, key := range slices.SortedFunc(maps.Keys(s.known), order) {
+	for _, key := range slices.SortedFunc(maps.Keys(s.known), order) { //host:ordered the order compares the whole key
 		if p := s.known[key]; p.epoch != s.epoch {
 			q.ForgottenTopicsData = append(q.ForgottenTopicsData,
 				wire.FetchRequestForgottenTopic{Topic: p.Topic, TopicId: p.TopicID, Partitions: []int32{p.Index}})
