@@ -225,7 +225,7 @@ figures: build ## the tables on default clients, large batches and many topics i
 	build/bench many-topics
 	build/bench many-topics --topics 10 --partitions 1000
 	build/bench pair --rounds 2 --warm 2
-	build/bench pair --cluster --rounds 2 --warm 1 --steady 0 --loads p1k12 --floor=false
+	build/bench pair --cluster --rounds 3 --warm 0 --steady 0 --loads java12,rd12,p1k12 --scale 0.7 --floor=false
 	build/bench failover --times 3 --how kill
 	build/bench failover --times 3 --how kill --broker kafka
 
