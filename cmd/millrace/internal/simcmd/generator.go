@@ -29,16 +29,16 @@ type featureFlag struct {
 	features []string
 }
 
-// featureFlags returns the flags that are set.
+// featureFlags returns the flags that are set. With one broker, --beyond and --moves only cause a warning.
 func (w generator) featureFlags() []featureFlag {
 	moves := []string{trial.Reassignments}
 	if !w.beyond { // a majority loss excludes them
 		moves = append(moves, trial.MembershipChanges)
 	}
 	return slices.DeleteFunc([]featureFlag{
-		{w.beyond, "--beyond", []string{trial.MajorityLoss}},
+		{w.beyond && w.nodes != 1, "--beyond", []string{trial.MajorityLoss}},
 		{w.transactions, "--transactions", []string{trial.Transactions}},
-		{w.moves, "--moves", moves},
+		{w.moves && w.nodes != 1, "--moves", moves},
 		{w.queues, "--queues", []string{trial.ShareGroups}},
 		{w.tiering, "--tiering", []string{trial.Tiering}},
 		{w.mirror, "--mirror", []string{trial.Mirroring}},

@@ -15,8 +15,6 @@ const storedPlan = "--plan ../../../../sim/trial/testdata/marker-beside-the-grou
 func TestFlagsAreHonouredOrRefused(t *testing.T) {
 	for args, want := range map[string]string{
 		"--beyond --mirror":       "recovered cluster",
-		"--beyond --nodes 1":      "needs 3 or 5 brokers",
-		"--moves --nodes 1":       "needs 3 or 5 brokers",
 		storedPlan + " --tiering": "has no tiered storage",
 		storedPlan + " --nodes 3": "has 1",
 		"why 1 --nodes 2":         "1, 3 or 5",
@@ -49,6 +47,8 @@ func TestCombinationsOfTheFirstReleaseWork(t *testing.T) {
 		storedPlan + " --seeds 4-5 --shrink --log " + log: "2 passed",
 		"--seeds 4-5 --print-plan":                        `"Seed": 5,`,
 		"--seeds 4-5 --seed 1 --print-plan":               "--seed has no effect with --seeds",
+		"--moves --nodes 1":                               "--moves has no effect with --nodes 1",
+		"--beyond --nodes 1 --print-plan":                 "--beyond has no effect with --nodes 1",
 		"--twice --print-plan":                            "--twice has no effect with --print-plan",
 	} {
 		if code, out, errs := execute(t, false, strings.Fields(args)...); code != 0 || !strings.Contains(out+errs, want) {

@@ -195,7 +195,9 @@ func (s *simulation) warnOfUnusedFlags(given func(name string) bool) {
 	if !s.mutants && s.seeds != "" {
 		warn("with --seeds", "seed")
 	}
-	if s.beyond && s.moves {
+	if s.nodes == 1 {
+		warn("with --nodes 1", "beyond", "moves")
+	} else if s.beyond && s.moves {
 		fmt.Fprintln(s.Err, "warning: with --beyond, --moves adds reassignments but no membership changes")
 	}
 }
