@@ -3,6 +3,7 @@ package trial
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"millrace/net/wire"
@@ -335,7 +336,7 @@ func (w *basicClients) commitOffsets(_ int, name string, d *sim.Draws, a ActorPl
 	t := w.t
 	c := t.newClient(name, a)
 	defer c.Close()
-	possible := map[int64]bool{-1: true} // offsets that OffsetFetch may return
+	possible := newPossibleOffsets()
 	l := t.topics[0].logs[0]
 	group := "group-" + name
 	for next := int64(0); !t.stop; t.pause(d, a) {
@@ -343,11 +344,7 @@ func (w *basicClients) commitOffsets(_ int, name string, d *sim.Draws, a ActorPl
 			next++
 			err := c.CommitOffset(group, l.topic.plan.Name, l.index, next, fmt.Sprint("m", next))
 			t.check(group, "commit offset", err)
-			if err == nil {
-				possible = map[int64]bool{next: true}
-			} else {
-				possible[next] = true
-			}
+			possible.commit(next, err)
 			continue
 		}
 		w.checkOffset(c, group, l, possible)
@@ -359,16 +356,44 @@ func (w *basicClients) commitOffsets(_ int, name string, d *sim.Draws, a ActorPl
 	}
 }
 
-// checkOffset fetches the committed offset, and checks that it is in possible: the last acknowledged commit, or a later
-// one with an unknown outcome.
-func (w *basicClients) checkOffset(c *client.Client, group string, l *partitionLog, possible map[int64]bool) error {
+// checkOffset fetches the committed offset, and checks that it is possible.
+func (w *basicClients) checkOffset(c *client.Client, group string, l *partitionLog, possible *possibleOffsets) error {
 	offset, metadata, err := c.FetchOffset(group, l.topic.plan.Name, l.index)
 	w.t.check(group, "fetch offset", err)
 	if err != nil {
 		return err
 	}
-	if !possible[offset] || offset >= 0 && metadata != fmt.Sprint("m", offset) {
-		w.t.failf("%s: the committed offset is %d (%q), it may be %v", group, offset, metadata, possible)
+	if !possible.observe(offset) || offset >= 0 && metadata != fmt.Sprint("m", offset) {
+		w.t.failf("%s: the committed offset is %d (%q), it may be %v", group, offset, metadata, possible.allowed)
 	}
 	return nil
+}
+
+// possibleOffsets tracks what OffsetFetch may return to the only client that commits for a group.
+type possibleOffsets struct {
+	allowed map[int64]bool
+	// inFlight holds the commits without a response that no fetch has returned. Connections are not ordered with each
+	// other, so each may take effect once, even after a later commit was acknowledged.
+	inFlight map[int64]bool
+}
+
+func newPossibleOffsets() *possibleOffsets {
+	return &possibleOffsets{allowed: map[int64]bool{-1: true}, inFlight: map[int64]bool{}}
+}
+
+// commit records the outcome of a commit.
+func (p *possibleOffsets) commit(offset int64, err error) {
+	var code wire.ErrorCode
+	if err == nil {
+		p.allowed = maps.Clone(p.inFlight)
+	} else if !errors.As(err, &code) {
+		p.inFlight[offset] = true
+	}
+	p.allowed[offset] = true
+}
+
+// observe records a fetched offset, and reports whether it is allowed.
+func (p *possibleOffsets) observe(offset int64) bool {
+	delete(p.inFlight, offset)
+	return p.allowed[offset]
 }
