@@ -55,10 +55,9 @@ func (w *queueWorkload) checkBacklog(c *client.Client) bool {
 			b.node.Go("harness: transfer", func() { running.Transfer(w.backlog.id, 0, -1) })
 		}
 	}
-	for end := t.host.Clock.Now().Add(backlogBound); t.host.Clock.Now() < end; {
-		free.poll() // a new leader begins the back-offs at the first fetch
+	if !free.awaitBackoffs(c) {
+		return false
 	}
-	t.host.Clock.Sleep(backlogWait)
 	w.reached["backlogs passed"]++
 	all := [4]int{1, 1, 2, 1}
 	return free.await("after its wait", w.plan.Backlog, all) && limited.await("at the limit", backlogLimit, all)
@@ -151,6 +150,36 @@ func (m *backlogMember) poll() {
 	later, _ := m.consumer.Fetch(acks)
 	m.acks = append(m.acks, later...)
 	m.w.t.host.Clock.Sleep(20 * time.Millisecond)
+}
+
+// awaitBackoffs lets the back-offs pass under one leader. Each new leader begins them again at its first fetch, and the
+// preferred one may take over late, when its disk counts as normal again.
+func (m *backlogMember) awaitBackoffs(c *client.Client) bool {
+	const attempts = 3
+	clock := m.w.t.host.Clock
+	poll := func() {
+		for end := clock.Now().Add(backlogBound / 2); clock.Now() < end; {
+			m.poll()
+		}
+	}
+	epoch := func() int32 {
+		if !m.w.retry(c, "finding the backlog's leader", func() error { return c.Refresh(backlogTopic) }) {
+			m.failed = true
+			return -1
+		}
+		return c.Topic(backlogTopic).Partitions[0].LeaderEpoch
+	}
+	for range attempts {
+		poll() // a transfer that is under way ends
+		before := epoch()
+		poll()
+		clock.Sleep(backlogWait)
+		if epoch() == before || m.failed {
+			return !m.failed
+		}
+	}
+	m.stopf("the leader has changed during each of %d waits", attempts)
+	return false
 }
 
 // await polls until each job below end has had the deliveries that want lists for its place among four.
