@@ -37,6 +37,9 @@ type carelessOperator struct {
 	oldDisk *sim.Image
 }
 
+// keptBackups is backup.keep.count in the clusters of carelessOperator.
+const keptBackups = 3
+
 // completeBackup records a backup that was reported complete, for checking its restores.
 type completeBackup struct {
 	report *adminapi.BackupReport
@@ -90,7 +93,7 @@ func (o *carelessOperator) newSiteOn(name string, nodes int, tier, vault *object
 		}
 		o.w.configure(b, c)
 		c.Bucket, c.CleanInterval = tier.clientFor(b), 300*time.Millisecond
-		c.Properties["backup.keep.count"], c.Properties["remote.sweep.interval.ms"] = "3", "600000"
+		c.Properties["backup.keep.count"], c.Properties["remote.sweep.interval.ms"] = fmt.Sprint(keptBackups), "600000"
 		c.Properties["remote.log.manager.task.interval.ms"] = "200"
 		// The load outruns a backup that reads through a cache as small as one index of its merged extents.
 		c.Properties["remote.cache.bytes"] = fmt.Sprint(1 << 20)
@@ -150,7 +153,8 @@ func (o *carelessOperator) backUp() bool {
 }
 
 // listed returns the numbers of the backups that a cluster lists, and that were reported complete. It retries until
-// there is at least one, and fails the run on a timeout.
+// there is at least one, and fails the run on a timeout. For production it omits those that are due for pruning, which
+// may vanish during a restore.
 func (o *carelessOperator) listed(c *client.Client) (numbers []int32, ok bool) {
 	o.t.host.Clock.Sleep(o.w.plan.ListLag)
 	ok = o.t.eventually("backup: listing a complete one", func() error {
@@ -158,9 +162,13 @@ func (o *carelessOperator) listed(c *client.Client) (numbers []int32, ok bool) {
 		if err != nil {
 			return err
 		}
-		for _, b := range r.Backups {
-			if o.complete[b.Number] != nil {
-				numbers = append(numbers, b.Number)
+		newer := 0
+		for _, b := range slices.Backward(r.Backups) {
+			if o.complete[b.Number] != nil && (c != o.c || newer < keptBackups) {
+				numbers = slices.Insert(numbers, 0, b.Number)
+			}
+			if b.State == adminapi.BackupComplete {
+				newer++
 			}
 		}
 		if len(numbers) == 0 {
