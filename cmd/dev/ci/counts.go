@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 
 	"millrace/cmd/internal/gate"
@@ -79,8 +81,21 @@ func readTests(in io.Reader, log io.Writer) (sum gate.Counts, err error) {
 	return sum, err
 }
 
-// readSeeds reads millrace sim --seeds --json, which describes failures on its standard error.
-func readSeeds(in io.Reader, _ io.Writer) (gate.Counts, error) { return readReports(in) }
+// readSeeds reads millrace sim --seeds --json.
+func readSeeds(in io.Reader, log io.Writer) (sum gate.Counts, err error) {
+	type report struct {
+		gate.Counts
+		Failures map[string]string
+	}
+	err = each(in, func(r report) {
+		sum.Add(r.Counts)
+		for _, seed := range slices.Sorted(maps.Keys(r.Failures)) {
+			reason, _, _ := strings.Cut(r.Failures[seed], "\n")
+			fmt.Fprintf(log, "seed %s: %s\n", seed, reason)
+		}
+	})
+	return sum, err
+}
 
 // readMutants reads millrace sim --mutants --json.
 func readMutants(in io.Reader, log io.Writer) (sum gate.Counts, err error) {
