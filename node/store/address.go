@@ -108,8 +108,9 @@ func (m *membership) withAnnounced(list []peer.Address, image *catalog.Image) []
 	return list
 }
 
-// announceAddress sends this node's address to the peers that it can dial but that do not dial back. It yields only
-// when it sends, so that it leaves other simulated schedules unchanged.
+// announceAddress sends this node's address to the peers that it can dial but that do not dial back. A changed address
+// goes to all peers, because one that lacks it may be up through a relay. It yields only when it sends, so that it
+// leaves other simulated schedules unchanged.
 func (c *cluster) announceAddress() {
 	s, m := c.set, c.set.membership
 	if !c.self.Peek().formed() {
@@ -121,17 +122,18 @@ func (c *cluster) announceAddress() {
 	before := c.oneWay
 	c.oneWay = nil
 	for _, node := range s.links.Dialled() {
-		if _, up := c.current.alive.Get(ordered.Int(node)); up {
+		rounds, mayAnnounce := before[node]+1, *s.level.Peek() >= level.Six
+		_, up := c.current.alive.Get(ordered.Int(node))
+		if mayAnnounce && (c.previousAddress != "" || !up && rounds >= announceAddressAfter) {
+			s.links.Tell(node, messageAddress, addressMessage{address: m.address, previous: c.previousAddress}.encode())
+		}
+		if up {
 			continue
 		}
-		rounds, mayAnnounce := before[node]+1, *s.level.Peek() >= level.Six
 		if c.oneWay == nil {
 			c.oneWay = map[int32]int{}
 		}
 		c.oneWay[node] = rounds
-		if mayAnnounce && (c.previousAddress != "" || rounds >= announceAddressAfter) {
-			s.links.Tell(node, messageAddress, addressMessage{address: m.address, previous: c.previousAddress}.encode())
-		}
 		switch {
 		case rounds%warnOneWayEvery != warnOneWayAfter:
 		case !mayAnnounce && c.previousAddress != "":
