@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"millrace/node/host/mutant/mutanttest"
+	"millrace/sim"
 )
 
 // TestMutantsInLastingFaults plants bugs that heal when the fault ends, so that only a lasting one shows them.
@@ -26,7 +27,11 @@ func TestMutantsInLastingFaults(t *testing.T) {
 		"disk-stalled-accepts-clients":    lastingHungDisk,
 	} {
 		mutanttest.Search(t, name, 12, func(seed uint64) error {
-			err := Run(seed, Options{Plan: withLasting(kind, seed)}).Err
+			plan := withLasting(kind, seed)
+			if name == "disk-returns-before-catching-up" {
+				plan.Lasting.Hangs = sim.DiskWrites | sim.DiskSyncs // so that the broker's metadata falls behind
+			}
+			err := Run(seed, Options{Plan: plan}).Err
 			if err != nil && (strings.HasPrefix(err.Error(), "liveness: ") || strings.HasPrefix(err.Error(), "disk fault: ")) {
 				return err
 			}
