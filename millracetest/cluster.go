@@ -58,17 +58,14 @@ func newCluster(t TB, brokers int, inMemory bool, options []func(*millrace.Optio
 	t.Helper()
 	c := &Cluster{t: t, injector: faultrule.NewInjector(1, nil)}
 	common := withOptions(t, options)
-	registries := map[int32]string{}
-	for id := int32(1); int(id) <= min(brokers, 5) && !inMemory && common.APIs.Registry == ""; id++ {
-		registries[id] = reserve(t)
+	registry := common.APIs.Registry
+	if registry == "" && !inMemory {
+		registry = "127.0.0.1:0"
 	}
 	var err error
 	c.cluster, err = testcluster.Start(t.Context(), testcluster.Options{
 		Nodes: brokers, Dir: common.Dir, InMemory: inMemory, Properties: common.Properties, Log: common.Log, WrapConn: c.injector.Wrap,
-		Configure: func(id int32, o *millrace.Options) {
-			*o = merge(common, *o)
-			o.APIs.Registry = cmp.Or(registries[id], o.APIs.Registry)
-		},
+		Registry: registry, Configure: func(_ int32, o *millrace.Options) { *o = merge(common, *o) },
 	})
 	c.check("start the cluster", err)
 	t.Cleanup(func() {
@@ -77,9 +74,7 @@ func newCluster(t TB, brokers int, inMemory bool, options []func(*millrace.Optio
 		}
 	})
 	for id := int32(1); int(id) <= brokers && !inMemory; id++ {
-		url := c.cluster.Broker(id).RegistryURL()
-		c.registries = append(c.registries, url)
-		_, registries[id], _ = strings.Cut(url, "://") // keeps a port that was chosen just now
+		c.registries = append(c.registries, c.cluster.Broker(id).RegistryURL())
 	}
 	return c
 }
@@ -125,16 +120,23 @@ func (d Dialer) Dial(network, addr string) (net.Conn, error) {
 // restart. Isolate, Disconnect and rules do not affect their connections.
 func (c *Cluster) RegistryURLs() []string {
 	c.t.Helper()
-	if c.registries == nil {
-		c.t.Fatalf("a cluster in memory has no Schema Registry: it needs sockets")
-	}
+	c.needRegistry()
 	return slices.Clone(c.registries)
 }
 
-// RegistryURL returns the first of RegistryURLs.
+// RegistryURL returns the base URL of a Schema Registry that survives the faults of any broker: it passes each request to a broker
+// of the quorum. While all brokers are down, a request waits for up to 30 seconds.
 func (c *Cluster) RegistryURL() string {
 	c.t.Helper()
-	return c.RegistryURLs()[0]
+	c.needRegistry()
+	return c.cluster.RegistryURL()
+}
+
+func (c *Cluster) needRegistry() {
+	c.t.Helper()
+	if c.registries == nil {
+		c.t.Fatalf("a cluster in memory has no Schema Registry: it needs sockets")
+	}
 }
 
 // Topic creates a topic with the default replication factor. Each config has the form NAME=VALUE, such as "cleanup.policy=compact".

@@ -59,7 +59,7 @@ func TestClusterFailover(t *testing.T) {
 	expect(t, client, "2 apples", "1 pear")
 
 	cluster.Recover()
-	for _, url := range cluster.RegistryURLs() {
+	for _, url := range append(cluster.RegistryURLs(), cluster.RegistryURL()) {
 		response, err := http.Get(url + "/subjects")
 		if err != nil {
 			t.Fatal(err)

@@ -61,12 +61,13 @@ func TestFaultCommands(t *testing.T) {
 	c.fault("kill 1").wantOutput(t, `(?m)^1 .* down$`)
 	c.fault("restart 1").wantOutput(t, `(?m)^1 .* running$`)
 	c.fault("recover").wantOutput(t, "running")
+	c.fault("kill 1").wantOutput(t, "down")
 	response, err := http.Get(c.Registry + "/subjects")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if response.Body.Close(); response.StatusCode != http.StatusOK {
-		t.Errorf("after a restart the registry responds with %s; want 200", response.Status)
+		t.Errorf("without broker 1 the registry responds with %s; want 200", response.Status)
 	}
 	c.closeInput(t)
 }

@@ -43,6 +43,9 @@ type Options struct {
 	// Listen are the client addresses, in the order of the ids. Nil or port 0 chooses free ports of 127.0.0.1, which are kept across
 	// restarts.
 	Listen []string
+	// Registry, if not empty, is the HOST:PORT of a Schema Registry that survives the faults of single brokers. Port 0 chooses a
+	// free one, which Cluster.RegistryURL reports.
+	Registry string
 	// Properties are broker configs. They override QuickProperties.
 	Properties map[string]string
 	// Log receives the logs of all brokers, with the attribute "broker". Nil discards them.
@@ -57,7 +60,7 @@ func (o *Options) check() error {
 	switch {
 	case !slices.Contains([]int{1, 3, maxNodes}, o.Nodes):
 		return fmt.Errorf("%w: a test cluster has 1, 3 or 5 brokers, not %d", millrace.ErrConfig, o.Nodes)
-	case o.InMemory && (o.Dir != "" || len(o.Listen) > 0):
+	case o.InMemory && (o.Dir != "" || len(o.Listen) > 0 || o.Registry != ""):
 		return fmt.Errorf("%w: a cluster in memory can have neither a directory nor listen addresses", millrace.ErrConfig)
 	case len(o.Listen) > 0 && len(o.Listen) != o.Nodes:
 		return fmt.Errorf("%w: %d listen addresses for %d brokers", millrace.ErrConfig, len(o.Listen), o.Nodes)
@@ -72,6 +75,8 @@ type Cluster struct {
 	members []*member
 	network memnet.Network
 	links   *links
+	// registry is nil without Options.Registry.
+	registry *registryProxy
 	// calls are the goroutines that wait inside a broker.
 	calls  sync.WaitGroup
 	closed atomic.Bool
@@ -100,6 +105,9 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 	for id := int32(1); err == nil && int(id) <= o.Nodes; id++ {
 		err = c.addMember(id)
 	}
+	if err == nil && o.Registry != "" {
+		err = c.startRegistry()
+	}
 	if err == nil {
 		err = c.Recover(ctx)
 	}
@@ -113,6 +121,11 @@ func (c *Cluster) addMember(id int32) (err error) {
 	m := &member{cluster: c, id: id, dir: fmt.Sprintf("/memory/broker-%d", id), busy: make(chan struct{}, 1)}
 	if m.addr, err = c.chooseAddr(id); err != nil {
 		return fmt.Errorf("broker %d: %w", id, err)
+	}
+	if c.options.Registry != "" {
+		if m.registryAddr, err = c.reservePort(); err != nil {
+			return fmt.Errorf("broker %d: %w", id, err)
+		}
 	}
 	var below host.Disk = disk.NewMemory(memoryDiskBytes)
 	if c.options.Dir != "" {
@@ -138,6 +151,10 @@ func (c *Cluster) chooseAddr(id int32) (string, error) {
 			return addr, err
 		}
 	}
+	return c.reservePort()
+}
+
+func (c *Cluster) reservePort() (string, error) {
 	addr, release, err := ReservePort()
 	if err == nil {
 		c.release = append(c.release, release)

@@ -1,6 +1,7 @@
 package testcluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -27,6 +28,8 @@ type member struct {
 	id        int32
 	addr, dir string
 	disk      *disk.Volatile
+	// registryAddr is where the registry proxy reaches the broker, or "".
+	registryAddr string
 	// busy is held to start or end a run.
 	busy chan struct{}
 	// run is nil while the broker is down.
@@ -151,6 +154,7 @@ func (m *member) options() (millrace.Options, error) {
 	if c.options.Configure != nil {
 		c.options.Configure(m.id, &o)
 	}
+	o.APIs.Registry = cmp.Or(m.registryAddr, o.APIs.Registry)
 	serves := o.HTTP.Listen != "" || o.APIs.Registry != "" || o.APIs.REST != ""
 	switch {
 	case o.NodeID != m.id || o.Dir != m.dir || o.Disk != nil || o.Listen != m.addr:

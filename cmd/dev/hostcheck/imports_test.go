@@ -87,7 +87,7 @@ var importRules = map[string][]string{
 
 	// Fault testing for users runs whole brokers, so it lies above the root package.
 	"millracetest/schedule":    {"millracetest"},
-	"internal/testcluster":     {"millrace", "internal/testcluster/...", "net/wire", "node", "node/host", "node/host/machine"},
+	"internal/testcluster":     {"millrace", "internal/testcluster/...", "net/wire", "node", "node/host", "node/host/keystore", "node/host/machine"},
 	"internal/testcluster/...": {"node/host"},
 	"internal/faultrule":       {"net/wire", "node/host"},
 	"internal/faultapi":        {"millrace", "internal/faultrule", "internal/testcluster", "internal/web/rest", "net/wire"},

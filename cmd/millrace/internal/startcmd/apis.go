@@ -42,13 +42,13 @@ func (o *options) arguments(c *cobra.Command, args []string) error {
 
 // announceAPIs prints the addresses of the APIs, once for a cluster in this process.
 // Scripts read one line for each broker from the standard output, so this goes to the standard error.
-func announceAPIs(s *cli.Session, n *startedNode) {
+func announceAPIs(s *cli.Session, n *startedNode, registryURL string) {
 	var parts []string
 	if url := n.broker.ConsoleURL(); url != "" {
 		parts = append(parts, "console at "+url)
 	}
-	if url := n.broker.RegistryURL(); url != "" {
-		parts = append(parts, "schema registry at "+url)
+	if registryURL != "" {
+		parts = append(parts, "schema registry at "+registryURL)
 	}
 	if n.config.APIs.REST != "" {
 		parts = append(parts, "REST proxy at "+n.broker.RESTURL())

@@ -13,6 +13,7 @@ import (
 	"millrace/internal/faultapi"
 	"millrace/internal/faultrule"
 	"millrace/internal/testcluster"
+	"millrace/internal/web"
 	"millrace/node"
 	"millrace/node/host"
 )
@@ -81,6 +82,10 @@ func (t *testSetup) start(ctx context.Context, log *slog.Logger, rules *faultrul
 		}
 	}
 	c := testcluster.Options{Nodes: t.nodes, Dir: t.data, Listen: t.clientAddrs, Properties: t.resolved.Properties, Log: log, WrapConn: rules.Wrap}
+	c.Registry = t.apis.Registry
+	if c.Registry == "" && t.http != "" && t.apis.OnHTTP != web.APIsOff {
+		c.Registry = "127.0.0.1:0"
+	}
 	c.Configure = func(id int32, b *millrace.Options) {
 		b.Rack, b.Machine, b.APIs = t.rack, t.machine, t.apis
 		b.HTTP = millrace.HTTP{Listen: t.httpAddrs[id-1], Optional: !t.httpGiven, Open: t.httpOpen}
@@ -91,7 +96,7 @@ func (t *testSetup) start(ctx context.Context, log *slog.Logger, rules *faultrul
 			b.Rack = fmt.Sprintf("rack-%d", id)
 		}
 		if id > 1 {
-			b.APIs.Registry, b.APIs.REST = "", ""
+			b.APIs.REST = ""
 		}
 		b.Tune = func(c *node.Config, _ *host.Host) { c.Audit, c.PastDamage = audit, t.skipCorrupt }
 	}
@@ -117,10 +122,10 @@ func (t *testSetup) announce(s *cli.Session, c *testcluster.Cluster, url string)
 		REST     string `json:"rest"`
 		Console  string `json:"console"`
 		Data     string `json:"data"`
-	}{State: faultapi.StateOf(c), FaultAPI: url, Data: t.data}
+	}{State: faultapi.StateOf(c), FaultAPI: url, Registry: c.RegistryURL(), Data: t.data}
 	first := c.Broker(1) // nil if a client of the API was quicker
 	if first != nil {
-		ready.Registry, ready.REST, ready.Console = first.RegistryURL(), first.RESTURL(), first.ConsoleURL()
+		ready.REST, ready.Console = first.RESTURL(), first.ConsoleURL()
 	}
 	if s.JSON {
 		s.PrintJSON(ready)
@@ -132,6 +137,6 @@ func (t *testSetup) announce(s *cli.Session, c *testcluster.Cluster, url string)
 	}
 	fmt.Fprintf(s.Out, "millrace: test cluster listening on %s, data in %s, fault API at %s\n", strings.Join(c.Addrs(), ","), data, url)
 	if first != nil {
-		announceAPIs(s, &startedNode{broker: first, setup: setup{config: millrace.Options{APIs: t.apis}}})
+		announceAPIs(s, &startedNode{broker: first, setup: setup{config: millrace.Options{APIs: t.apis}}}, ready.Registry)
 	}
 }

@@ -132,7 +132,7 @@ func (t *testSetup) chooseAddresses() error {
 
 // reservePorts replaces port 0 in the HTTP addresses, so that a broker keeps its URLs across restarts.
 func (t *testSetup) reservePorts() error {
-	addrs := []*string{&t.apis.Registry, &t.apis.REST}
+	addrs := []*string{&t.apis.REST}
 	for i := range t.httpAddrs {
 		addrs = append(addrs, &t.httpAddrs[i])
 	}

@@ -174,7 +174,7 @@ func announce(s *cli.Session, n *startedNode) {
 		line += ", metrics at " + n.broker.HTTPURL() + "/metrics"
 	}
 	fmt.Fprintln(s.Out, line)
-	announceAPIs(s, n)
+	announceAPIs(s, n, n.broker.RegistryURL())
 }
 
 // addressInUse reports whether err is a failure to bind an address that is in use.
