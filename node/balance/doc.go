@@ -26,6 +26,9 @@
 // Package store restores the replicas of a broker that returns without its data directory. It does so
 // immediately, even while balancing is paused.
 //
+// [SpreadLanes] plans reassignments between the shards of one leader. They change no replicas, so they neither
+// wait for that hour nor start it.
+//
 // # Concurrency limit
 //
 // A broker receives at most two transfers (fills) at a time and sends at most four. A partition of 128 MiB or

@@ -47,6 +47,8 @@ const (
 	kindEndRestore = 54
 	kindSetOwner   = 58
 	kindAtomic     = 59
+
+	kindSpreadPartitions = 88
 )
 
 // commandLevel is the level of the cluster from which on there are commands of a kind.
@@ -64,7 +66,7 @@ func commandLevel(kind byte) level.Level {
 	case kindSoftDeleteTopic, kindUndeleteTopic, kindPurgeTopic,
 		kindSetDocument, kindRestoreRecords, kindBeginImport, kindRaiseEpochs, kindEndImports, kindTruncatePartition:
 		return level.Six
-	case kindEndRestore, kindSetOwner, kindAtomic:
+	case kindEndRestore, kindSetOwner, kindAtomic, kindSpreadPartitions:
 		return level.Seven
 	}
 	return level.One

@@ -85,6 +85,8 @@ func getMoveCommand(kind byte, r *reader) Command {
 	switch kind {
 	case kindMovePartitions:
 		return getMovePartitions(r)
+	case kindSpreadPartitions:
+		return getSpreadPartitions(r)
 	case kindCancelMoves:
 		return CancelMoves{Partitions: getList(r, getPartitionID)}
 	case kindDecideMoves:

@@ -356,6 +356,8 @@ var planted = []struct{ name, alters string }{
 	{"remote-budget-ignored", "remote: downloads start without room in the cache"},
 	{"remote-local-gone-early", "partition: local retention deletes segments that are not uploaded yet"},
 	{"remote-aborted-cut", "partition: an extent omits aborted transactions whose markers come after it"},
+	{"spread-replaces-reassignment", "catalog: spreading over lanes replaces a reassignment in progress"},
+	{"spread-into-own-shard", "catalog: spreading over lanes reassigns a partition to the shard that has it"},
 	{"remote-above-stable", "tiering: records of open transactions are uploaded"},
 	{"remote-deleted-before-drop", "remote: the extent that holds the log start is retired with those before it"},
 	{"remote-claim-ignored", "buckets: a cluster uses a bucket that another one has claimed"},

@@ -8,6 +8,8 @@ var unitTested = []string{
 	"schema-write-not-recognized",
 	"negative-producer-corrupt",
 	"record-key-too-long",
+	"spread-replaces-reassignment",
+	"spread-into-own-shard",
 	"wal-elsewhere-believed",
 	"wal-cut-forgotten",
 	"shard-run-passes-marker",

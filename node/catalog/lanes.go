@@ -1,0 +1,67 @@
+package catalog
+
+// SpreadReason is the recorded reason of the reassignments that SpreadPartitions starts.
+const SpreadReason = "the leader's lanes were used unevenly"
+
+// SpreadPartitions reassigns partitions to the least loaded lane of their preferred leader, on the same replicas. A lane
+// is one of the shards that have the same members and preferred leader. Missing lanes are created, up to Broker.Lanes.
+//
+// A partition is skipped if it has left the given shard or is being reassigned, so a late or repeated command never
+// replaces another reassignment.
+type SpreadPartitions struct {
+	// Token and Begun are as in Move.
+	Token      ID
+	Begun      int64
+	Partitions []LaneMove
+}
+
+// LaneMove is a partition and the shard that it should leave.
+type LaneMove struct {
+	ID   PartitionID
+	From uint64
+}
+
+func (c SpreadPartitions) apply(i *Image) Result {
+	placer := i.newPlacer(nil)
+	var moved []Moved
+	for _, m := range c.Partitions {
+		_, p, ok := i.Partition(m.ID)
+		if !ok || p.Unborn || p.Shard != m.From || !i.current(p.Shard) {
+			continue
+		}
+		if _, moving := i.Moves.Get(m.ID); moving {
+			continue
+		}
+		to := placer.put(p.Replicas)
+		if to == p.Shard {
+			i.addLoad(to, -1)
+			continue
+		}
+		i.Moves = i.Moves.Set(m.ID, &Move{
+			ID: m.ID, Number: i.Index, From: p.Shard, To: to, Replicas: p.Replicas, Was: p.Replicas,
+			Token: c.Token, Begun: c.Begun, Reason: SpreadReason,
+		})
+		moved = append(moved, Moved{m.ID, p.Replicas, p.Replicas})
+	}
+	reason := MovePartitions{Begun: c.Begun, Reason: SpreadReason}
+	reason.remember(i, moved)
+	return Result{}
+}
+
+func (SpreadPartitions) kind() byte { return kindSpreadPartitions }
+
+func (c SpreadPartitions) put(w *writer) {
+	w.id(c.Token)
+	w.int(c.Begun)
+	putList(w, c.Partitions, func(w *writer, m LaneMove) {
+		m.ID.put(w)
+		w.uint(m.From)
+	})
+}
+
+func getSpreadPartitions(r *reader) SpreadPartitions {
+	return SpreadPartitions{
+		Token: r.ID(), Begun: r.Signed(),
+		Partitions: getList(r, func(r *reader) LaneMove { return LaneMove{getPartitionID(r), r.Unsigned()} }),
+	}
+}
