@@ -10,7 +10,7 @@ import (
 	"millrace/node/shard"
 )
 
-// Every broker has a replica of the catalog. One, three or five of them, as many as the cluster allows and in different
+// Every broker has a replica of the catalog. One, three or five of them, as many as the cluster allows and spread over the
 // racks, are the voters of the controller quorum. The active controller proposes one configuration change after the
 // other until that holds.
 
@@ -62,11 +62,15 @@ type catalogMember struct {
 // nextConfChange returns the next membership change that the catalog needs, or false if there is none. It is a pure
 // function.
 func nextConfChange(image *catalog.Image, members []shard.Member, self int32, alive func(int32) bool) (shard.ConfChange, bool) {
+	var joined []shard.Member
 	for _, m := range image.Controllers {
 		if !slices.ContainsFunc(members, func(member shard.Member) bool { return member.Replica == m.Replica }) &&
 			m.Node != self && alive(m.Node) {
-			return shard.ConfChange{AddLearners: []shard.Member{{Replica: m.Replica, Node: m.Node, Directory: m.Directory}}}, true
+			joined = append(joined, shard.Member{Replica: m.Replica, Node: m.Node, Directory: m.Directory})
 		}
+	}
+	if len(joined) > 0 {
+		return shard.ConfChange{AddLearners: joined}, true
 	}
 	var voters, spare, lost []catalogMember
 	for _, m := range members {
@@ -139,7 +143,7 @@ func replaceVoter(image *catalog.Image, voters, spare []catalogMember, lost cata
 	return change, true
 }
 
-// spreadVoters gives more replicas a vote when there are enough brokers, and moves a vote into a rack that has none.
+// spreadVoters gives more replicas a vote when there are enough brokers, and then evens out the votes per rack.
 func spreadVoters(voters, spare []catalogMember, self int32) (shard.ConfChange, bool) {
 	want := 1
 	for want+2 <= min(len(voters)+len(spare), 5) {
@@ -154,33 +158,49 @@ func spreadVoters(voters, spare []catalogMember, self int32) (shard.ConfChange, 
 	if len(change.Promote) > 0 {
 		return change, true
 	}
+	return transferVote(voters, spare, self)
+}
+
+// transferVote moves a vote from the rack with the most to one with at least two fewer. Five voters in three racks must
+// end as 2, 2 and 1: with 3, 1 and 1, the loss of one rack takes the quorum.
+func transferVote(voters, spare []catalogMember, self int32) (shard.ConfChange, bool) {
+	spare = slices.DeleteFunc(slices.Clone(spare), func(c catalogMember) bool { return c.rack == "" })
+	to := bestSpare(voters, spare, -1)
+	if to < 0 {
+		return shard.ConfChange{}, false
+	}
+	from, most := -1, votesInRack(voters, spare[to].rack)+2
 	for i, v := range voters {
-		shares := v.Node != self && slices.ContainsFunc(voters[:i], func(o catalogMember) bool { return o.rack == v.rack })
-		for _, c := range spare {
-			if shares && c.rack != "" &&
-				!slices.ContainsFunc(voters, func(o catalogMember) bool { return o.rack == c.rack }) {
-				return shard.ConfChange{Promote: []uint64{c.Replica}, Demote: []uint64{v.Replica}}, true
-			}
+		if n := votesInRack(voters, v.rack); v.Node != self && n >= most {
+			from, most = i, n
 		}
 	}
-	return shard.ConfChange{}, false
+	if from < 0 {
+		return shard.ConfChange{}, false
+	}
+	return shard.ConfChange{Promote: []uint64{spare[to].Replica}, Demote: []uint64{voters[from].Replica}}, true
 }
 
 // bestSpare returns the index of the learner to promote, or -1 if there is none. It prefers one on the given node, and
-// then one in a rack without a voter.
+// then one in a rack with the fewest voters.
 func bestSpare(voters, spare []catalogMember, node int32) int {
-	best, rank := -1, -1
+	best := -1
 	for i, c := range spare {
-		score := 0
-		if !slices.ContainsFunc(voters, func(v catalogMember) bool { return v.rack == c.rack }) {
-			score = 1
-		}
 		if c.Node == node {
-			score = 2
+			return i
 		}
-		if score > rank {
-			best, rank = i, score
+		if best < 0 || votesInRack(voters, c.rack) < votesInRack(voters, spare[best].rack) {
+			best = i
 		}
 	}
 	return best
+}
+
+func votesInRack(voters []catalogMember, rack string) (votes int) {
+	for _, v := range voters {
+		if v.rack == rack {
+			votes++
+		}
+	}
+	return votes
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"slices"
 	"testing"
+	"unicode"
 
 	"millrace/node/catalog"
 	"millrace/node/ordered"
@@ -85,5 +86,44 @@ func TestVotesAreCounted(t *testing.T) {
 	image.Brokers = image.Brokers.Delete(ordered.Int(3))
 	if b := countVotes(image, voters, -1, func(n int32) bool { return n != 4 }); !b.transferPending {
 		t.Errorf("broker 3 unregistered: got %+v, want a pending transfer", b)
+	}
+}
+
+// clusterInRacks returns a cluster with a broker for each letter, which names its rack. Capitals are voters.
+func clusterInRacks(racks string) (image *catalog.Image, members []shard.Member) {
+	image = &catalog.Image{}
+	for i, rack := range racks {
+		m := shard.Member{Replica: uint64(i + 1), Node: int32(i + 1), Directory: catalog.ID{byte(i + 1)}, Learner: unicode.IsLower(rack)}
+		members = append(members, m)
+		image.Controllers = append(image.Controllers, catalog.Member{Replica: m.Replica, Node: m.Node, Directory: m.Directory})
+		image.Brokers = image.Brokers.Set(ordered.Int(m.Node), &catalog.Broker{
+			Node: m.Node, Directory: m.Directory, Rack: string(unicode.ToLower(rack)),
+		})
+	}
+	return image, members
+}
+
+func TestVotersAreSpreadEvenlyOverRacks(t *testing.T) {
+	for racks, want := range map[string]shard.ConfChange{
+		"ABCaab":   {Promote: []uint64{4, 6}},
+		"ABCAAb":   {Promote: []uint64{6}, Demote: []uint64{5}},
+		"BCAAAad":  {Promote: []uint64{7}, Demote: []uint64{5}},
+		"BBAAAc":   {Promote: []uint64{6}, Demote: []uint64{5}},
+		"ABCABcab": {},
+		"AAABBb":   {},
+	} {
+		image, members := clusterInRacks(racks)
+		got, needed := nextConfChange(image, members, 1, func(int32) bool { return true })
+		if needed != (want.Promote != nil) || !slices.Equal(got.Promote, want.Promote) || !slices.Equal(got.Demote, want.Demote) {
+			t.Errorf("%s: got %+v, want %+v", racks, got, want)
+		}
+	}
+}
+
+func TestReachableLearnersAreAddedTogether(t *testing.T) {
+	image, members := clusterInRacks("ABCabca")
+	got, _ := nextConfChange(image, members[:3], 1, func(n int32) bool { return n != 5 })
+	if len(got.AddLearners) != 3 {
+		t.Errorf("got %+v, want brokers 4, 6 and 7 as learners", got)
 	}
 }
