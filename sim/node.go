@@ -21,6 +21,7 @@ type Node struct {
 	off   bool           // without power
 	said  map[string]int // log lines by their message
 
+	yields  uint64
 	paused  bool
 	resumes int64 // when
 
@@ -72,6 +73,22 @@ func (n *Node) Running() bool { return n.inc != nil }
 
 // Boots counts the processes that were started.
 func (n *Node) Boots() int { return n.boots }
+
+// Yields counts the yields of all processes that the node has run.
+func (n *Node) Yields() uint64 { return n.yields }
+
+// Connections returns the remote addresses of the running process's open connections.
+func (n *Node) Connections() (addrs []string) {
+	if n.inc == nil {
+		return nil
+	}
+	for _, c := range n.inc.conns {
+		if !c.closed && c.broken == nil {
+			addrs = append(addrs, c.remote)
+		}
+	}
+	return addrs
+}
 
 // Boot starts a process whose first task is main. The node must not be running.
 func (n *Node) Boot(main func(h host.Host)) {

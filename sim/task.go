@@ -145,6 +145,7 @@ func (w *World) step() {
 	}
 	w.now += yieldCost
 	w.steps++
+	t.inc.node.yields++
 	t.inc.reach(PointYield)
 	if t.inc.node.paused {
 		w.ready(t)

@@ -99,7 +99,7 @@ func (b *broker) config() node.Config {
 	}
 	c.Join = func() (peers []node.Peer, _ error) {
 		for _, x := range t.liveBrokers() {
-			if x != b && x.started {
+			if x != b && x.started && len(peers) < maxJoinAddresses {
 				peers = append(peers, node.Peer{Node: int32(x.id), Addr: x.node.Name() + ":9093"})
 			}
 		}

@@ -1,4 +1,4 @@
-// Package trial runs one seed of the simulator: one, three or five brokers under load and faults, with checks of what
+// Package trial runs one seed of the simulator: a cluster of any size under load and faults, with checks of what
 // their clients observed. docs/internals/simulator-checks.md defines the checks, which comments cite by number (M5,
 // T9, Q3).
 //
@@ -8,7 +8,8 @@
 //
 //  1. Load (drive.go). The workloads' clients run. Each crash of the plan follows a number of acknowledged records. It
 //     kills a process, or cuts the power of one node or all. The other faults affect links, processes and disks; those
-//     that destroy data affect one node.
+//     that destroy data affect one node. A plan with cluster scenarios (scenarios.go) runs those instead, and
+//     measures their costs (cost.go).
 //  2. Repair. Faults end. Every outstanding batch must get a response, and every group must become stable.
 //  3. Liveness, in a cluster (liveness.go). Every partition must accept records, and every replica must catch up.
 //  4. In some plans, a degraded mode (degraded.go) or a lasting fault (lasting.go), with deadlines for clients. After

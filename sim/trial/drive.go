@@ -9,8 +9,8 @@ import (
 
 // drive is the driver's task: it follows the plan from the first boot to the last check.
 func (t *trial) drive() {
-	for _, b := range t.brokers {
-		b.boot()
+	if !t.formCluster() {
+		return
 	}
 	created := false
 	t.host.Tasks.Go("creator", func() {
@@ -37,7 +37,7 @@ func (t *trial) drive() {
 		// Stop anyway far beyond the target: large segments may never roll.
 		return t.oracle.acked > 20*t.plan.Target
 	}
-	if !t.await("the load", enough) {
+	if !t.await("the load", enough) || !t.enter(phaseLoaded) {
 		return
 	}
 	t.stop = true
@@ -84,7 +84,8 @@ func (t *trial) await(what string, reached func() bool) bool {
 		if t.oracle.acked != last {
 			last, since, steps = t.oracle.acked, now, t.world.Steps()
 		}
-		if t.world.Steps()-steps > maxStalledYields+maxStalledYieldsPerSecond*uint64(now.Sub(since)/time.Second) {
+		allowed := maxStalledYields + maxStalledYieldsPerSecond*uint64(now.Sub(since)/time.Second)
+		if t.world.Steps()-steps > allowed*uint64(LimitFactor(t.plan.Nodes)) {
 			t.failf("no progress: still waiting for %s after %v and %d yields (%d records acknowledged)",
 				what, now.Sub(since), t.world.Steps()-steps, last)
 			return false

@@ -72,7 +72,7 @@ func (s *diskInspector) inspect(logs []*partitionLog, owners []owningShard, insp
 	b := s.broker
 	faulty := b.lost != "" || b.node.Damaged() > 0 || b.node.Misread() > 0
 	logged, filed := s.readLog(), s.readSegments()
-	if !logged && !filed && slices.Equal(logs, s.lastLogs) && slices.Equal(owners, s.lastOwners) {
+	if !logged && !filed && slices.Equal(logs, s.lastLogs) && slices.EqualFunc(owners, s.lastOwners, owningShard.equal) {
 		if s.faulty == faulty {
 			return s.last
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"millrace/node/level"
 	"millrace/sim"
 )
 
@@ -33,7 +34,10 @@ func CheckFeatures(nodes int, required ...string) error {
 			return fmt.Errorf("there is no feature %q", name)
 		}
 		if features[i].cluster && nodes == 1 {
-			return fmt.Errorf("a run with %s needs 3 or 5 brokers", name)
+			return fmt.Errorf("a run with %s needs at least 3 brokers", name)
+		}
+		if name == MajorityLoss && nodes > founders(nodes) {
+			return fmt.Errorf("a run with %s needs 3 or 5 brokers: its check assumes that all are voters", name)
 		}
 		for _, other := range required {
 			if reason := whyExcluded(name, other); reason != "" {
@@ -94,6 +98,9 @@ func planWith(seed uint64, nodes int, names ...string) *Plan {
 		if f.in == nil || slices.Contains(names, f.name) {
 			f.add(sim.NewDraws(seed, "plan/"+f.name), p)
 		}
+	}
+	if p.Upgrade != nil && nodes > founders(nodes) {
+		p.Upgrade.From = max(p.Upgrade.From, level.Four) // brokers cannot join below it
 	}
 	for _, f := range p.features() {
 		if p.Upgrade != nil {

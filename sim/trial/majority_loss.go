@@ -61,6 +61,9 @@ func validateMajorityLoss(p *Plan) error {
 	if !slices.Contains([]string{majorityWiped, majorityStale, majorityGone, allCopiesCorrupt}, b.Kind) {
 		return fmt.Errorf("there is no loss %q", b.Kind)
 	}
+	if err := CheckFeatures(max(nodes, 3), MajorityLoss); err != nil {
+		return err
+	}
 	if len(b.Victims) == 0 {
 		return fmt.Errorf("loss %q has no victims", b.Kind)
 	}
@@ -86,7 +89,10 @@ func newMajorityLoss(t *trial) workload {
 }
 
 // at injects the loss and ends the run, since the later phases need a cluster that can heal.
-func (w *majorityLoss) at(phase) bool {
+func (w *majorityLoss) at(p phase) bool {
+	if p != phaseRepaired {
+		return true
+	}
 	w.run()
 	return false
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // In some plans the cluster's membership changes under load and faults. Brokers join with empty directories, up to
-// seven in all. Some are decommissioned (drained, stopped and removed) and then started again. One loses its disk,
+// maxBrokers. Some are decommissioned (drained, stopped and removed) and then started again. One loses its disk,
 // which is declared lost, and returns with an empty one. The operator sends the same requests as the CLI.
 // membership_end.go checks that every change has completed.
 

@@ -41,7 +41,7 @@ const (
 )
 
 // maxBrokers limits the number of brokers, including those that join.
-const maxBrokers = 7
+func maxBrokers(nodes int) int { return max(7, nodes+2) }
 
 func addMembershipChanges(d *sim.Draws, p *Plan) {
 	victim := p.victim()
@@ -69,7 +69,7 @@ func addMembershipChanges(d *sim.Draws, p *Plan) {
 		}
 		switch b.Kind {
 		case changeJoin:
-			if total == maxBrokers {
+			if total == maxBrokers(p.Nodes) {
 				kinds = slices.Delete(kinds, i, i+1)
 				continue
 			}
@@ -155,7 +155,7 @@ func validateMembershipChanges(p *Plan) (err error) {
 
 func (b *MembershipChangePlan) check(nodes int) error {
 	if !slices.Contains([]string{changeJoin, changeRemove, changeReplace, changeVote}, b.Kind) || nodes == 1 ||
-		b.Node < 0 || b.Node == 0 && b.Kind != changeJoin || b.Node > maxBrokers {
+		b.Node < 0 || b.Node == 0 && b.Kind != changeJoin || b.Node > maxBrokers(nodes) {
 		return fmt.Errorf("there is no change %q of broker %d of %d", b.Kind, b.Node, nodes)
 	}
 	return nil

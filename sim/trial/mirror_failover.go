@@ -17,7 +17,9 @@ import (
 )
 
 func (w *mirroring) at(p phase) bool {
-	w.target.boot()
+	if p >= phaseRepaired {
+		w.target.boot()
+	}
 	if p != phaseRestarted {
 		return true
 	}

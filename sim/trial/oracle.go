@@ -144,7 +144,7 @@ func newOracle(t *trial) *oracle {
 
 func newTopicState(p TopicPlan, id wire.UUID, partitions int32) *topicState {
 	s := &topicState{plan: p, id: id, partitions: partitions}
-	for i := range int32(8) { // preallocate logs for partitions that CreatePartitions adds later
+	for i := range max(8, partitions) { // preallocate logs for partitions that CreatePartitions adds later
 		l := &partitionLog{
 			topic: s, index: i, records: make(map[int64]*observedRecord), served: make(map[string]offsetBounds),
 		}

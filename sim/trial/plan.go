@@ -16,7 +16,7 @@ import (
 // timing, derive from Seed. The field names are the JSON format of plan files and must not change.
 type Plan struct {
 	Seed   uint64
-	Nodes  int // 1, 3 or 5
+	Nodes  int // 1, or 3 and more
 	Target int // minimum number of acknowledged records before the load ends
 	World  WorldPlan
 	Broker BrokerPlan
@@ -57,6 +57,8 @@ type Plan struct {
 	Mirror *MirrorPlan `json:",omitempty"`
 	// Tiering, if not nil, is an object store; see tiering.go.
 	Tiering *TieringPlan `json:",omitempty"`
+	// Scenarios are events that affect the whole cluster; see scenarios.go.
+	Scenarios []string `json:",omitempty"`
 	// Reseed, if not nil, changes the world's random streams in the middle of the run.
 	Reseed *ReseedPlan `json:",omitempty"`
 }
@@ -283,7 +285,7 @@ func (b *BrokerPlan) config(id, nodes int) node.Config {
 			c.Rack = rack(id % b.Racks)
 		}
 		c.FillRate, c.ScrubRate, c.ScrubInterval = b.FillRate, b.ScrubRate, b.ScrubInterval
-		for i := range nodes {
+		for i := range founders(nodes) {
 			c.Peers = append(c.Peers, node.Peer{Node: int32(i + 1), Addr: fmt.Sprintf("n%d:9093", i+1)})
 		}
 	}

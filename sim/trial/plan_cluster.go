@@ -126,10 +126,13 @@ func (p *Plan) adaptToCluster(seed uint64) {
 		b.FillRate = d.Skewed(20<<10, 1<<20)
 	}
 	p.World.Clogs, p.World.FullDisks = 0, 0 // clusters get these faults through Plan.Faults
+	if p.Nodes > maxDrawnNodes {
+		p.Topics[0].Partitions += int32(p.Nodes / 3) // so that most faults hit a broker with replicas
+	}
 	for i := range p.Topics {
 		t := &p.Topics[i]
 		t.Replicas = sim.Pick[int16](d, 3, 3, 3, 3, 3, 2, 1)
-		if t.Replicas == 3 && p.Nodes == 5 && d.Chance(0.3) {
+		if t.Replicas == 3 && p.Nodes >= 5 && d.Chance(0.3) {
 			t.Replicas = 5
 		}
 		if t.Replicas >= 3 && d.Chance(0.3) {
@@ -183,7 +186,7 @@ func (p *Plan) drawPriorityChanges(d *sim.Draws) {
 		return
 	}
 	p.World.Changes = int(d.Skewed(1, 16))
-	p.World.Over = map[int]uint64{1: 120_000, 3: 400_000, 5: 800_000}[p.Nodes]
+	p.World.Over = max(120_000, 200_000*uint64(p.Nodes-1))
 }
 
 // scrubOften shortens the scrub interval, so that injected corruption is found during the run.

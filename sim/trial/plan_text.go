@@ -23,8 +23,8 @@ func ReadPlan(b []byte) (*Plan, error) {
 	if err := d.Decode(p); err != nil {
 		return nil, fmt.Errorf("read plan: %w", err)
 	}
-	if p.Nodes != 1 && p.Nodes != 3 && p.Nodes != 5 {
-		return nil, fmt.Errorf("read plan: %d nodes instead of 1, 3 or 5", p.Nodes)
+	if err := CheckNodes(p.Nodes); err != nil {
+		return nil, fmt.Errorf("read plan: %d nodes: %w", p.Nodes, err)
 	}
 	for _, c := range p.Crashes {
 		if c.Node < currentLeader || c.Node == 0 || c.Node > p.Nodes {

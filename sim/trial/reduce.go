@@ -93,7 +93,7 @@ func without(p *Plan, n int, drop func(c *Plan, from, to int)) []*Plan {
 // fewerNodes returns variants of p with a smaller cluster, and without the faults of the removed brokers.
 func fewerNodes(p *Plan) []*Plan {
 	var plans []*Plan
-	for _, n := range []int{1, 3} {
+	for _, n := range []int{1, 3, 7, 12, 30} {
 		if n >= p.Nodes {
 			continue
 		}
@@ -149,6 +149,11 @@ func (p *Plan) shrinkTo(n int) {
 	if n == 1 {
 		p.Builds = nil
 	}
+	p.Builds = slices.DeleteFunc(p.Builds, func(b MembershipChangePlan) bool { return b.check(n) != nil })
+	p.Broker.Racks = min(p.Broker.Racks, max(n, minRacks))
+	if validateScenarios(p) != nil {
+		p.Scenarios = nil
+	}
 }
 
 // variants returns a copy of p for each change, omitting those that equal p.
@@ -157,7 +162,7 @@ func variants(p *Plan, changes []func(*Plan)) []*Plan {
 	previous, _ := json.Marshal(p)
 	for _, change := range changes {
 		c := p.clone(change)
-		if now, _ := json.Marshal(c); string(now) != string(previous) {
+		if now, _ := json.Marshal(c); string(now) != string(previous) && validateScenarios(c) == nil {
 			plans = append(plans, c)
 		}
 	}

@@ -61,6 +61,8 @@ type Result struct {
 	Acked, Read, Crashes, Rolls, Checkpoints, Operations int
 	// Answered counts the operations of the history that took effect and were acknowledged.
 	Answered int
+	// Costs has an entry for each cluster scenario that ran.
+	Costs []Cost
 }
 
 // trial is the state of a run that all workloads share.
@@ -71,6 +73,7 @@ type trial struct {
 	workloads  []workload
 	oracle     *oracle
 	durability *durabilityChecker
+	meter      costMeter
 	coders     *batch.Coders
 	host       host.Host // host of the node that runs all clients and the driver
 	clients    *sim.Node
@@ -112,17 +115,8 @@ func Run(seed uint64, o Options) Result {
 		w.Reseed(plan.Reseed.At, plan.Reseed.Number)
 	}
 	t.startRecording(o)
-	for i := range plan.Nodes {
-		n := w.AddNode(fmt.Sprintf("n%d", i+1))
-		n.SetBufferedDirectIO(plan.World.BufferedDirectIO)
-		n.Drift = plan.World.Drift
-		if n.Drift != 0 {
-			w.Struck("drift")
-		}
-		if i > 0 && i <= len(plan.World.Drifts) {
-			n.Drift = plan.World.Drifts[i-1]
-		}
-		t.brokers = append(t.brokers, &broker{trial: t, id: i + 1, node: n})
+	for range founders(plan.Nodes) {
+		t.addBroker()
 	}
 	t.clients = w.AddNode("c")
 	t.clients.Boot(func(h host.Host) {
@@ -146,6 +140,7 @@ func Run(seed uint64, o Options) Result {
 		Fired:   w.Fired(),
 		Reached: t.reached(),
 		Acked:   t.oracle.acked,
+		Costs:   t.meter.finished,
 		Read:    t.oracle.reads,
 	}
 	r.Crashes, r.Answered = t.crashes, t.oracle.answered()
@@ -166,7 +161,10 @@ func Run(seed uint64, o Options) Result {
 // newTrial creates the world, the checkers and the workloads of a run. The world has no nodes yet.
 func newTrial(plan *Plan, o Options) *trial {
 	var t *trial
-	sends := func(_ *sim.Node, to string, parts []host.Part) { t.durability.onSend(to, parts) }
+	sends := func(from *sim.Node, to string, parts []host.Part) {
+		t.durability.onSend(to, parts)
+		t.meter.onSend(from, to, parts)
+	}
 	shared := func(n *sim.Node, path string) {
 		t.failf("%s modified %s, which is shared with another shard", n.Name(), path)
 	}
@@ -182,7 +180,7 @@ func newTrial(plan *Plan, o Options) *trial {
 		Changes:        plan.World.Changes,
 		Over:           plan.World.Over,
 		Spurious:       plan.World.Spurious,
-		Limit:          20 * time.Minute,
+		Limit:          max(20*time.Minute, time.Duration(plan.Nodes)*scenarioTimeout),
 		Steps:          plan.maxYields(),
 		Patience:       o.Patience,
 		Trace:          o.Trace,
@@ -193,6 +191,7 @@ func newTrial(plan *Plan, o Options) *trial {
 	})
 	t = &trial{plan: plan, world: w, coders: coders, names: newTopicNames()}
 	t.oracle, t.durability = newOracle(t), newDurabilityChecker(t, o.onInspection)
+	t.meter.t = t
 	t.workloads = newWorkloads(t)
 	return t
 }
@@ -200,10 +199,11 @@ func newTrial(plan *Plan, o Options) *trial {
 // maxYields returns the limit of a run's yields. Failovers and restores add nodes, and take several times as long as
 // the load.
 func (p *Plan) maxYields() uint64 {
+	factor := uint64(LimitFactor(p.Nodes))
 	if p.Mirror != nil || p.Tiering != nil {
-		return cmp.Or(p.World.Steps, 150e6)
+		return cmp.Or(p.World.Steps, 150e6*factor)
 	}
-	return cmp.Or(p.World.Steps, 30e6)
+	return cmp.Or(p.World.Steps, 30e6*factor)
 }
 
 // checkCoverage returns an error that wraps ErrEmpty if the run had too few records, crashes, segment rolls or

@@ -30,15 +30,19 @@ type shardTracker struct {
 type owningShard struct {
 	shard    uint64
 	replicas int
-	nodes    uint64 // bit n is set if broker n has a replica
+	nodes    []int // the brokers with a replica
 	// gone is the subset of nodes whose data directories were declared lost.
-	gone uint64
+	gone []int
 }
 
-func (o owningShard) has(node int) bool { return o.replicas == 0 || o.nodes&(1<<node) != 0 }
+func (o owningShard) has(node int) bool { return o.replicas == 0 || slices.Contains(o.nodes, node) }
 
 // lost reports whether the broker's replica is in a data directory that was declared lost.
-func (o owningShard) lost(node int) bool { return o.gone&(1<<node) != 0 }
+func (o owningShard) lost(node int) bool { return slices.Contains(o.gone, node) }
+
+func (o owningShard) equal(other owningShard) bool {
+	return o.shard == other.shard && slices.Equal(o.nodes, other.nodes) && slices.Equal(o.gone, other.gone)
+}
 
 // newest updates the tracker from the running brokers and returns the newest metadata image, or nil. It does not affect
 // the trace.
@@ -75,9 +79,9 @@ func (o *shardTracker) owners(logs []*partitionLog) []owningShard {
 		s, _ := image.Shard(p.Shard)
 		all[i] = owningShard{shard: p.Shard, replicas: len(s.Members)}
 		for _, m := range s.Members {
-			all[i].nodes |= 1 << m.Node
+			all[i].nodes = append(all[i].nodes, int(m.Node))
 			if _, gone := image.Gone.Get(m.Directory); gone {
-				all[i].gone |= 1 << m.Node
+				all[i].gone = append(all[i].gone, int(m.Node))
 			}
 		}
 	}

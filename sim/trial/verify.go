@@ -47,9 +47,9 @@ func (t *trial) verifyCluster() {
 	for i := range list {
 		j := i + int(d.Below(int64(len(list)-i)))
 		list[i], list[j] = list[j], list[i]
-		if !list[i].stop() {
-			return
-		}
+	}
+	if !t.stopAll(list) {
+		return
 	}
 	// A broker may have found WAL corruption while stopping.
 	list = slices.DeleteFunc(list, func(b *broker) bool { return b.lost != "" })

@@ -43,6 +43,7 @@ func workloadTypes() []workloadType {
 		{validate: validateStreams, shrink: fewerStreams, describe: describeStreams, new: newStreamsWorkload},
 		{validate: validateMirror, shrink: lessMirror, describe: describeMirror, new: newMirroring},
 		{validate: validateTiering, shrink: lessTiering, describe: describeTiering, new: newTieredStorage},
+		{validate: validateScenarios, shrink: fewerScenarios, describe: describeScenarios, new: newClusterScenarios},
 		{validate: validateFaults, new: newFaultInjector},
 		{validate: validateMajorityLoss, new: newMajorityLoss},
 	}
@@ -83,11 +84,12 @@ type workload interface {
 	coverage(counts map[string]int)
 }
 
-// phase is a stage of a run after the load. The constants are in chronological order.
+// phase is a stage of a run from the end of the load on. The constants are in chronological order.
 type phase int
 
 const (
-	phaseRepaired   phase = iota // load and faults have ended, and the brokers run
+	phaseLoaded     phase = iota // the load has reached its target, and still runs
+	phaseRepaired                // load and faults have ended, and the brokers run
 	phaseStable                  // all replicas are in sync; a workload may inject a fault of its own, and heal it
 	phaseHealed                  // no fault will follow, and all data was read back
 	phaseReplicated              // every replica has applied everything

@@ -11,15 +11,17 @@ import (
 // generator holds the flags that determine which plan a seed generates.
 type generator struct {
 	nodes        int
+	racks        int
+	scenarios    []string
 	beyond       bool
 	transactions bool
 	moves        bool
 	queues       bool
 	tiering      bool
 	mirror       bool
-	// scenario, if not nil, was read from the file plan. Every seed then runs it.
-	plan     string
-	scenario *trial.Plan
+	// stored, if not nil, was read from the file plan. Every seed then runs it.
+	plan   string
+	stored *trial.Plan
 }
 
 // featureFlag is a flag that requires features in every plan.
@@ -52,24 +54,44 @@ func (w generator) required() (features []string) {
 	return features
 }
 
+// allScenarios is the value of --scenario that selects every one.
+const allScenarios = "all"
+
+func (w generator) spec() trial.Spec {
+	s := trial.Spec{Nodes: w.nodes, Racks: w.racks, Features: w.required()}
+	for _, name := range w.scenarios {
+		if name == allScenarios {
+			s.Scenarios = append(s.Scenarios, trial.Scenarios()...)
+		} else {
+			s.Scenarios = append(s.Scenarios, name)
+		}
+	}
+	return s
+}
+
 // check returns an error if no plan can honour all flags.
 func (w generator) check() error {
-	if !slices.Contains([]int{0, 1, 3, 5}, w.nodes) {
-		return fmt.Errorf("--nodes %d: a cluster has 1, 3 or 5", w.nodes)
-	}
-	if err := trial.CheckFeatures(w.nodes, w.required()...); err != nil {
+	if err := w.spec().Check(); err != nil {
 		return fmt.Errorf("%s: %w", strings.Join(w.flags(), " "), err)
 	}
 	return nil
 }
 
-// checkScenario returns an error if a flag asks for what the scenario does not have.
-func (w generator) checkScenario() error {
-	if w.nodes != 0 && w.nodes != w.scenario.Nodes {
-		return fmt.Errorf("--nodes %d: the plan in %s has %d", w.nodes, w.plan, w.scenario.Nodes)
+// checkStored returns an error if a flag asks for what the stored plan does not have.
+func (w generator) checkStored() error {
+	if w.nodes != 0 && w.nodes != w.stored.Nodes {
+		return fmt.Errorf("--nodes %d: the plan in %s has %d", w.nodes, w.plan, w.stored.Nodes)
+	}
+	if w.racks != 0 && w.racks != w.stored.Broker.Racks {
+		return fmt.Errorf("--racks %d: the plan in %s has %d", w.racks, w.plan, w.stored.Broker.Racks)
+	}
+	for _, name := range w.spec().Scenarios {
+		if !slices.Contains(w.stored.Scenarios, name) {
+			return fmt.Errorf("--scenario: the plan in %s has no %q", w.plan, name)
+		}
 	}
 	for _, f := range w.featureFlags() {
-		if !slices.ContainsFunc(f.features, w.scenario.Has) {
+		if !slices.ContainsFunc(f.features, w.stored.Has) {
 			return fmt.Errorf("%s: the plan in %s has no %s", f.name, w.plan, strings.Join(f.features, " or "))
 		}
 	}
@@ -78,20 +100,26 @@ func (w generator) checkScenario() error {
 
 // generate returns the plan of a seed. The flags must have passed check.
 func (w generator) generate(seed uint64) *trial.Plan {
-	if w.scenario != nil {
-		return w.scenario.With(seed)
+	if w.stored != nil {
+		return w.stored.With(seed)
 	}
-	return trial.Generate(seed, w.nodes, w.required()...)
+	return w.spec().Generate(seed)
 }
 
 // flags returns the command-line flags that reproduce the generator.
 func (w generator) flags() []string {
-	if w.scenario != nil {
+	if w.stored != nil {
 		return []string{"--plan", w.plan}
 	}
 	var flags []string
 	if w.nodes != 0 {
 		flags = append(flags, "--nodes", fmt.Sprint(w.nodes))
+	}
+	if w.racks != 0 {
+		flags = append(flags, "--racks", fmt.Sprint(w.racks))
+	}
+	if len(w.scenarios) > 0 {
+		flags = append(flags, "--scenario", strings.Join(w.scenarios, ","))
 	}
 	for _, f := range w.featureFlags() {
 		flags = append(flags, f.name)

@@ -14,19 +14,28 @@ const storedPlan = "--plan ../../../../sim/trial/testdata/marker-beside-the-grou
 
 func TestFlagsAreHonouredOrRefused(t *testing.T) {
 	for args, want := range map[string]string{
-		"--beyond --mirror":       "recovered cluster",
-		storedPlan + " --tiering": "has no tiered storage",
-		storedPlan + " --nodes 3": "has 1",
-		"why 1 --nodes 2":         "1, 3 or 5",
+		"--beyond --mirror":                  "recovered cluster",
+		storedPlan + " --tiering":            "has no tiered storage",
+		storedPlan + " --nodes 3":            "has 1",
+		"why 1 --nodes 2":                    "1 broker, or 3 to 1000",
+		"--nodes 1001":                       "1 broker, or 3 to 1000",
+		"--nodes 7 --beyond":                 "needs 3 or 5 brokers",
+		"--racks 3":                          "cluster size of 3 or more",
+		"--nodes 4 --racks 5":                "1 to 4 racks",
+		"--nodes 9 --scenario all,flood":     `no scenario "flood"`,
+		"--nodes 9 --scenario all --racks 2": "at least 3 racks",
+		"--nodes 9 --scenario idle --moves":  "cannot be combined",
 	} {
 		if code, _, got := execute(t, false, strings.Fields(args)...); code != cli.ExitUsage || !strings.Contains(got, want) {
 			t.Errorf("%s: got exit code %d and %q, want %d and %q", args, code, got, cli.ExitUsage, want)
 		}
 	}
 	for args, fields := range map[string]string{
-		"--beyond --transactions --queues": "Beyond Transactions Queues",
-		"--beyond --moves":                 "Beyond Moves",
-		"--moves --tiering --mirror":       "Moves Builds Tiering Mirror",
+		"--beyond --transactions --queues":        "Beyond Transactions Queues",
+		"--nodes 8 --racks 4 --queues":            "Racks Queues",
+		"--nodes 8 --scenario all --transactions": "Racks Scenarios Transactions",
+		"--beyond --moves":                        "Beyond Moves",
+		"--moves --tiering --mirror":              "Moves Builds Tiering Mirror",
 	} {
 		_, plan, errs := execute(t, false, strings.Fields(args+" --print-plan")...)
 		for field := range strings.FieldsSeq(fields) {

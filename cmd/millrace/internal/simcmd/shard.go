@@ -78,6 +78,8 @@ type campaign struct {
 	Starts       int      `json:"starts,omitempty"`
 	Limit        int      `json:"limit,omitempty"`
 	Nodes        int      `json:"nodes,omitempty"`
+	Racks        int      `json:"racks,omitempty"`
+	Scenarios    []string `json:"scenarios,omitempty"`
 	Beyond       bool     `json:"beyond,omitempty"`
 	Transactions bool     `json:"transactions,omitempty"`
 	Moves        bool     `json:"moves,omitempty"`
@@ -89,7 +91,8 @@ type campaign struct {
 }
 
 func (c campaign) generator() generator {
-	return generator{nodes: c.Nodes, beyond: c.Beyond, transactions: c.Transactions, moves: c.Moves, queues: c.Queues, tiering: c.Tiering, mirror: c.Mirror}
+	return generator{nodes: c.Nodes, racks: c.Racks, scenarios: c.Scenarios,
+		beyond: c.Beyond, transactions: c.Transactions, moves: c.Moves, queues: c.Queues, tiering: c.Tiering, mirror: c.Mirror}
 }
 
 // String returns the campaign's flags. Campaigns differ if and only if their strings do.
@@ -124,7 +127,7 @@ func (s *simulation) shardHeader(c campaign) (*shardHeader, error) {
 		return nil, nil
 	}
 	c.Nodes, c.Beyond, c.Transactions, c.Moves, c.Queues, c.Twice, c.Mutant = s.nodes, s.beyond, s.transactions, s.moves, s.queues, s.twice, s.mutant
-	c.Tiering, c.Mirror = s.tiering, s.mirror
+	c.Tiering, c.Mirror, c.Racks, c.Scenarios = s.tiering, s.mirror, s.racks, s.scenarios
 	build, err := buildName(release.ReadBuild())
 	if err != nil {
 		return nil, fmt.Errorf("identifying this build: %w", err)

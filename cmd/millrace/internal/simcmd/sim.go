@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -62,7 +63,7 @@ func Command(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "sim",
 		Short: "Run brokers and clients in a deterministic simulator with fault injection",
-		Long: "Run one, three or five brokers with their disks, network and clients in one thread under a seeded scheduler, inject " +
+		Long: "Run any number of brokers with their disks, network and clients in one thread under a seeded scheduler, inject " +
 			"faults, and check everything that the clients observed. A seed is deterministic: the trace hash covers every scheduling " +
 			"decision and the content and time of all I/O. See docs/simulation.md.\n\n" +
 			"  millrace sim --seed 7                 one run, with a summary\n" +
@@ -83,7 +84,10 @@ func Command(s *cli.Session) *cobra.Command {
 	fl.IntVar(&f.jobs, "jobs", 2, "worker processes for --seeds and --mutants")
 	fl.BoolVar(&f.twice, "twice", false, "run each seed in two processes that differ in GOGC and GOMAXPROCS, and compare the hashes")
 	fl.BoolVar(&f.counters, "counters", false, "with --seeds: "+countersHelp)
-	fl.IntVar(&f.nodes, "nodes", 0, "number of brokers: 1, 3 or 5; 0 derives it from the seed")
+	fl.IntVar(&f.nodes, "nodes", 0, "number of brokers: 1, or 3 to 1000; 0 lets the seed choose 1, 3 or 5")
+	fl.IntVar(&f.racks, "racks", 0, "with --nodes: number of racks; 0 derives it from the seed, or is 3 with --scenario")
+	fl.StringSliceVar(&f.scenarios, "scenario", nil, "with --nodes: run cluster scenarios instead of random faults, and report their costs: "+
+		strings.Join(trial.Scenarios(), ", ")+", or "+allScenarios)
 	fl.BoolVar(&f.beyond, "beyond", false, "end with an unrecoverable loss, after which no response may be wrong")
 	fl.BoolVar(&f.transactions, "transactions", false, "include transactional producers in every run")
 	fl.BoolVar(&f.moves, "moves", false, "include reassignments and membership changes in every run")
@@ -142,7 +146,7 @@ func (s *simulation) sim(c *cobra.Command) error {
 		return s.simMutants(c.Context())
 	}
 	if s.plan != "" {
-		if err := s.loadScenario(c); err != nil {
+		if err := s.loadPlan(c); err != nil {
 			return err
 		}
 	}
@@ -237,19 +241,19 @@ func enableMutant(name string) error {
 	return nil
 }
 
-// loadScenario reads --plan. The plan's own seed is the default of --seed.
-func (f *simFlags) loadScenario(c *cobra.Command) error {
+// loadPlan reads --plan. The plan's own seed is the default of --seed.
+func (f *simFlags) loadPlan(c *cobra.Command) error {
 	text, err := textfile.ReadFile(f.plan)
 	if err != nil {
 		return err
 	}
-	if f.scenario, err = trial.ReadPlan(text); err != nil {
+	if f.stored, err = trial.ReadPlan(text); err != nil {
 		return err
 	}
 	if !c.Flags().Changed("seed") {
-		f.seed = f.scenario.Seed
+		f.seed = f.stored.Seed
 	}
-	if err := f.checkScenario(); err != nil {
+	if err := f.checkStored(); err != nil {
 		return cli.Usage(c, err)
 	}
 	return nil
@@ -327,7 +331,21 @@ func (s *simulation) printTrial(r trial.Result) {
 	fmt.Fprintf(out, "%v simulated in %v (%.0f times real time), %d yields, %d events\n", r.Virtual.Round(time.Millisecond),
 		r.Real.Round(time.Millisecond), r.Virtual.Seconds()/max(1e-9, r.Real.Seconds()), r.Steps, r.Events)
 	fmt.Fprintf(out, "faults: %s\n", faults(r.Fired))
+	printCosts(out, r.Costs)
 	fmt.Fprintf(out, "trace hash %016x\n", r.Hash)
+}
+
+func printCosts(out io.Writer, costs []trial.Cost) {
+	if len(costs) == 0 {
+		return
+	}
+	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "SCENARIO\tTIME\tBROKERS\tCONNECTIONS\tMESSAGES\tBYTES\tYIELDS\tCONTROLLER: MESSAGES\tBYTES\tYIELDS")
+	for _, c := range costs {
+		fmt.Fprintf(table, "%s\t%.1fs\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%d\n", c.Scenario, c.Duration.Seconds(), c.Brokers, c.Connections,
+			c.Total.Messages, c.Total.Bytes, c.Total.Yields, c.Controller.Messages, c.Controller.Bytes, c.Controller.Yields)
+	}
+	table.Flush()
 }
 
 func faults(fired map[string]int) string {

@@ -163,8 +163,13 @@ func (x *summary) print(out io.Writer, took time.Duration, beyond bool) {
 	} else {
 		fmt.Fprintf(out, "every kind of fault fired (%d kinds)\n", len(trial.Kinds()))
 	}
-	fmt.Fprintf(out, "%d runs (%d of one node, %d of three, %d of five), %d records acknowledged, %d crashes\n", x.Runs, x.Nodes[1],
-		x.Nodes[3], x.Nodes[5], x.Acked, x.Crashes)
+	sizes := fmt.Sprintf("%d of one node, %d of three, %d of five", x.Nodes[1], x.Nodes[3], x.Nodes[5])
+	for nodes, count := range x.Nodes {
+		if count == x.Runs && (nodes == 4 || nodes > 5) {
+			sizes = fmt.Sprintf("%d nodes each", nodes)
+		}
+	}
+	fmt.Fprintf(out, "%d runs (%s), %d records acknowledged, %d crashes\n", x.Runs, sizes, x.Acked, x.Crashes)
 	simulated := max(1e-9, x.Virtual.Seconds())
 	fmt.Fprintf(out, "%v simulated in %v and %v of CPU: %.0f times real time per core, %.0f ms of a core a run\n", x.Virtual.Round(time.Second),
 		took.Round(time.Millisecond), x.CPU.Round(time.Millisecond), x.Virtual.Seconds()/max(1e-9, x.CPU.Seconds()), x.CPU.Seconds()*1000/runs)

@@ -209,7 +209,7 @@ func recordRun(ctx context.Context, mutant string, p *trial.Plan, looks []time.D
 	if err != nil {
 		return nil, err
 	}
-	ctx, stop := context.WithTimeout(ctx, seedTime)
+	ctx, stop := context.WithTimeout(ctx, scaled(seedTime, p.Nodes))
 	defer stop()
 	args := []string{"sim", "--tell"}
 	if mutant != "" {

@@ -42,13 +42,14 @@ type simReport struct {
 	Fired       map[string]int `json:"fired"`
 	Reached     map[string]int `json:"reached"`
 	Features    []string       `json:"features"` // those of the plan that took effect
+	Costs       []trial.Cost   `json:"costs,omitempty"`
 	Trail       []uint64       `json:"trail,omitempty"`
 }
 
 func report(r trial.Result) simReport {
 	x := simReport{Seed: r.Seed, Nodes: r.Plan.Nodes, Hash: fmt.Sprintf("%016x", r.Hash), Events: r.Events, Yields: r.Steps, Acked: r.Acked, Read: r.Read,
 		Crashes: r.Crashes, Rolls: r.Rolls, Checkpoints: r.Checkpoints, Operations: r.Operations, Answered: r.Answered, Virtual: r.Virtual, Real: r.Real,
-		Fired: r.Fired, Reached: r.Reached, Features: r.Exercised(), Trail: r.Trail, Empty: errors.Is(r.Err, trial.ErrEmpty)}
+		Fired: r.Fired, Reached: r.Reached, Features: r.Exercised(), Costs: r.Costs, Trail: r.Trail, Empty: errors.Is(r.Err, trial.ErrEmpty)}
 	if r.Err != nil {
 		x.Error = r.Err.Error()
 	}
@@ -68,7 +69,7 @@ func simWorker(in io.Reader, out io.Writer, w generator) error {
 			return err
 		}
 		began := rusage.CPUTime()
-		limit := cpuLimit()
+		limit := cpuLimit(scaled(seedCPU, p.Nodes))
 		r := report(trial.Run(p.Seed, trial.Options{Plan: p, Patience: func() error {
 			heap.duringRun()
 			return limit()
@@ -103,12 +104,17 @@ const (
 	stackTime = 5 * time.Second
 )
 
-// cpuLimit returns a function that fails once the run has used seedCPU.
-func cpuLimit() func() error {
+// scaled adapts a time limit to the size of a cluster.
+func scaled(limit time.Duration, nodes int) time.Duration {
+	return limit * time.Duration(trial.LimitFactor(nodes))
+}
+
+// cpuLimit returns a function that fails once the run has used that much CPU time.
+func cpuLimit(limit time.Duration) func() error {
 	began := rusage.CPUTime()
 	return func() error {
-		if took := rusage.CPUTime() - began; took > seedCPU {
-			return fmt.Errorf("the run used %v of CPU time; the limit is %v", took.Round(time.Millisecond), seedCPU)
+		if took := rusage.CPUTime() - began; took > limit {
+			return fmt.Errorf("the run used %v of CPU time; the limit is %v", took.Round(time.Millisecond), limit)
 		}
 		return nil
 	}
@@ -155,10 +161,10 @@ func startWorker(ctx context.Context, kind workerKind) (*worker, error) {
 
 // run runs one seed. If the worker exits or times out, the seed fails and ok is false: the worker must be replaced.
 func (w *worker) run(seed uint64) (r simReport, ok bool) {
-	if w.kind.scenario != nil { // its file may be a pipe, or change meanwhile
+	if w.kind.stored != nil { // its file may be a pipe, or change meanwhile
 		return w.runPlan(w.kind.generate(seed))
 	}
-	return w.runLine(seed, fmt.Sprint(seed))
+	return w.runLine(seed, fmt.Sprint(seed), scaled(seedTime, w.kind.nodes))
 }
 
 // runPlan is run for an explicit plan.
@@ -167,16 +173,16 @@ func (w *worker) runPlan(p *trial.Plan) (r simReport, ok bool) {
 	if err != nil {
 		panic(err) // it was read from JSON, or could have been
 	}
-	return w.runLine(p.Seed, string(line))
+	return w.runLine(p.Seed, string(line), scaled(seedTime, p.Nodes))
 }
 
-func (w *worker) runLine(seed uint64, line string) (r simReport, ok bool) {
+func (w *worker) runLine(seed uint64, line string, limit time.Duration) (r simReport, ok bool) {
 	if _, err := fmt.Fprintln(w.in, line); err != nil {
-		return w.lost(seed, err), false
+		return w.lost(seed, limit, err), false
 	}
 	// cpuLimit cannot interrupt a task that never yields, so ask the process for its stacks.
-	late := time.AfterFunc(seedTime, func() { w.cmd.Process.Signal(syscall.SIGQUIT) })
-	dead := time.AfterFunc(seedTime+stackTime, func() { w.cmd.Process.Kill() })
+	late := time.AfterFunc(limit, func() { w.cmd.Process.Signal(syscall.SIGQUIT) })
+	dead := time.AfterFunc(limit+stackTime, func() { w.cmd.Process.Kill() })
 	response, err := w.out.ReadBytes('\n')
 	late.Stop()
 	dead.Stop()
@@ -184,19 +190,19 @@ func (w *worker) runLine(seed uint64, line string) (r simReport, ok bool) {
 		err = json.Unmarshal(response, &r)
 	}
 	if err != nil {
-		return w.lost(seed, err), false
+		return w.lost(seed, limit, err), false
 	}
 	return r, true
 }
 
-func (w *worker) lost(seed uint64, err error) simReport {
+func (w *worker) lost(seed uint64, limit time.Duration, err error) simReport {
 	w.in.Close()
 	w.cmd.Wait()
 	text := w.stderr.String()
 	if len(text) > 4000 {
 		text = text[:4000]
 	}
-	return simReport{Seed: seed, Error: strings.TrimSpace(fmt.Sprintf("the worker exited (%v, limit %v per seed): %s", err, seedTime, text))}
+	return simReport{Seed: seed, Error: strings.TrimSpace(fmt.Sprintf("the worker exited (%v, limit %v per seed): %s", err, limit, text))}
 }
 
 func (w *worker) stop() {
