@@ -27,6 +27,8 @@ func TestClusterMutantsAreFound(t *testing.T) {
 		{"full-follower-takes-batches", runFullFollower, 0},
 		{"full-follower-not-told", runFullFollower, 0},
 		{"no-room-for-internal-topics", runFullFollower, 0},
+		{"shutdown-skips-removed-shard", runShutdownDuringRemoval, 0},
+		{"voters-crowd-one-rack", func(uint64) error { return mutanttest.Failure(checkVoterSpread) }, 0},
 		{"reserve-not-used", runReserve, 0},
 		{"full-disk-announced-once", runMissedFullDisk, 0},
 		{"fill-damage-kept-when-whole", runPassed, 0},

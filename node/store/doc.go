@@ -88,7 +88,7 @@
 // replicate the news. The broker then gets the member list from any other broker, with a join request, and accepts the
 // controller (discovery.go).
 //
-// The active controller also chooses the voters (voters.go): one, three or five replicas, in different racks. A
+// The active controller also chooses the voters (voters.go): one, three or five replicas, spread over racks. A
 // directory that was declared lost never returns; the catalog records it permanently. Its broker joins with a new
 // directory and regains the vote through joint consensus. Its partitions are reassigned to shards that include the new
 // directory (lost_replicas.go).

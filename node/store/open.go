@@ -312,6 +312,11 @@ func (s *Set) shutDown() error {
 	for _, shard := range s.shards.Load().All {
 		shard.Stop()
 	}
+	for _, x := range s.removals {
+		if x.checkpoint != nil { // otherwise the shard is still in s.shards
+			x.shard.Stop()
+		}
+	}
 	var err error
 	if s.partitions != nil {
 		s.partitions.Close()

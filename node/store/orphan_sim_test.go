@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -66,5 +67,50 @@ func (c *clusterWorld) orphaned(h host.Host) error {
 		names, err := c.hosts[0].Disk.List(shard.PartitionsDir)
 		_, runs := c.sets[0].shards.Load().Get(ordered.Int(old))
 		return err == nil && len(names) == 1 && !runs
+	})
+}
+
+// TestShutdownDuringShardRemoval stops a node while a removed shard has left Set.shards and waits for a checkpoint.
+func TestShutdownDuringShardRemoval(t *testing.T) {
+	if err := runShutdownDuringRemoval(0); err != nil {
+		t.Error(err)
+	}
+}
+
+func runShutdownDuringRemoval(seed uint64) error {
+	c := newClusterWorld(seed, 3, clusterLimit)
+	return c.drive(func(h host.Host) error {
+		if err := c.up(h, 0, 1, 2); err != nil {
+			return err
+		}
+		r, err := c.change(h, 2, catalog.CreateTopic{ID: catalog.ID{7}, Name: "t", Assignments: [][]int32{{1}}})
+		if err != nil || r.Error != wire.ErrNone {
+			return errors.Join(err, fmt.Errorf("create: %s", r.Message))
+		}
+		s, old, stopped := c.sets[0], r.Topic.Partitions[0].Shard, false
+		if err := c.produce(h, s, r.Topic, 0, "value"); err != nil {
+			return err
+		}
+		var stopErr error
+		c.nodes[0].Go("stop", func() {
+			w := s.host.Tasks.NewWaiter()
+			s.changes.Add(w)
+			for runs := true; runs; _, runs = s.shards.Load().Get(ordered.Int(old)) {
+				w.Wait()
+			}
+			stopErr, stopped = s.shutDown(), true
+		})
+		for _, command := range []catalog.Command{catalog.DeleteTopic{ID: r.Topic.ID}, catalog.RemoveShards{Shards: []uint64{old}}} {
+			if r, err := c.change(h, 2, command); err != nil || r.Error != wire.ErrNone {
+				return errors.Join(err, fmt.Errorf("%T: %s", command, r.Message))
+			}
+		}
+		if err := until(h, time.Minute, "the shutdown", func() bool { return stopped }); err != nil {
+			return err
+		}
+		if leaks := strings.Join(c.nodes[0].Leaks(), ", "); strings.Contains(leaks, "task shard-") {
+			return fmt.Errorf("got %s after the shutdown, want no shard", leaks)
+		}
+		return stopErr
 	})
 }

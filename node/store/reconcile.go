@@ -80,6 +80,7 @@ func newReconciler(s *Set, w host.Waiter, ready *host.Future[error]) *reconciler
 
 // run reconciles after every change of the catalog or a shard, and polls while work is unfinished.
 func (r *reconciler) run() {
+	defer func() { r.set.removals = r.removals }()
 	r.set.changes.Add(r.waiter)
 	r.set.metadata.changes.Add(r.waiter)
 	for !r.set.stopped() {

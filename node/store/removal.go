@@ -62,7 +62,7 @@ func (r *reconciler) remove(x *removal) bool {
 			return false
 		}
 		if err != nil {
-			return true // the checkpoint failed, so the node is stopping
+			return false // the checkpoint failed, so the node is stopping, and shutDown stops the shard
 		}
 		x.shard.Stop()
 		r.set.host.Log.Info("stopped a shard that was removed from the cluster metadata", "shard", x.shard.ID())
@@ -80,7 +80,8 @@ func (r *reconciler) remove(x *removal) bool {
 			r.set.publish(r.set.shards.Load().Delete(ordered.Int(x.shard.ID())))
 			x.checkpoint = host.NewFuture[error](r.set.host.Tasks)
 			x.checkpoint.Watch(r.waiter)
-			return !r.set.checkpointer.requests.Post(x.checkpoint)
+			r.set.checkpointer.requests.Post(x.checkpoint) // fails only during shutDown
+			return false
 		} else if !answered || r.set.host.Clock.Now().Sub(x.asked) < retryEvery {
 			return false
 		}

@@ -210,6 +210,8 @@ type Set struct {
 	catalog    *shard.Shard
 	// shards are the running shards, including shard 0. Open writes it first, and afterwards only the reconciler.
 	shards *host.Snapshot[shardMap]
+	// removals are those that the reconciler left unfinished when it ended. Their shards may have left shards.
+	removals []*removal
 	// changes wakes its waiters when a shard starts or stops, its status or partitions change, or the cluster view
 	// changes.
 	changes *host.Watchers

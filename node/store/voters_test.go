@@ -103,7 +103,9 @@ func clusterInRacks(racks string) (image *catalog.Image, members []shard.Member)
 	return image, members
 }
 
-func TestVotersAreSpreadEvenlyOverRacks(t *testing.T) {
+func TestVotersAreSpreadEvenlyOverRacks(t *testing.T) { checkVoterSpread(t) }
+
+func checkVoterSpread(t testing.TB) {
 	for racks, want := range map[string]shard.ConfChange{
 		"ABCaab":   {Promote: []uint64{4, 6}},
 		"ABCAAb":   {Promote: []uint64{6}, Demote: []uint64{5}},
