@@ -5,6 +5,7 @@
 //	bench txn|isolation                    the same with transactions: commits, and reads at both isolation levels
 //	bench floor                            the minimum cost of this machine's kernel and disk
 //	bench failover                         the longest gap between acknowledgements when the leader of three nodes fails
+//	bench rack-loss                        sixty brokers: their cost at rest, and the loss of a rack under a checked load
 //	bench idle                             the cost of 10,000 idle connections
 //	bench bombs                            memory use under decompression bombs from many connections
 //	bench crowd                            20,000 partitions on three nodes: creation, idling, loss of a node

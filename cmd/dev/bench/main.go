@@ -21,7 +21,7 @@ func main() {
 }
 
 func dispatch(ctx context.Context, args []string) error {
-	const commands = "produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, requests, idle, bombs, failover, crowd, many-topics, groups, move, queue, quota, tiering, restore, mirror, console, http or start"
+	const commands = "produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, requests, idle, bombs, failover, rack-loss, crowd, many-topics, groups, move, queue, quota, tiering, restore, mirror, console, http or start"
 	if len(args) == 0 {
 		return fmt.Errorf("missing command: want %s", commands)
 	}
@@ -42,6 +42,8 @@ func dispatch(ctx context.Context, args []string) error {
 		return runBombs(ctx, rest)
 	case "failover":
 		return runFailover(ctx, rest)
+	case "rack-loss":
+		return runRackLoss(ctx, rest)
 	case "crowd":
 		return runCrowd(ctx, rest)
 	case "many-topics":
