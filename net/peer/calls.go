@@ -65,10 +65,28 @@ func (l *Links) CallBulk(node int32, kind uint8, request []byte, deadline host.I
 }
 
 func (l *Links) call(s stream, node int32, kind uint8, request []byte, deadline host.Instant) (*host.Buffer, error) {
-	c := &call{deadline: deadline, answer: host.NewFuture[reply](l.host.Tasks)}
 	p := l.peer(node)
-	if p == nil || !p.streams[s].put(outgoing{note: request, kind: kind, call: c, size: callSize + len(request)}) {
+	if p == nil {
 		return nil, fmt.Errorf("call node %d: %w", node, ErrNotConnected)
+	}
+	// A link that is not configured here may close during the call, so calls avoid it. One that is may still be opening.
+	if (p.link.Peek().configured == OnDemand || p.streams[s].ready.Peek() == 0) && l.options.Reachable(node) {
+		return l.callOnDemand(p, s, kind, request, deadline)
+	}
+	return p.streams[s].call(kind, request, deadline)
+}
+
+// call sends a call on the stream, and waits for its response.
+func (s *sender) call(kind uint8, request []byte, deadline host.Instant) (*host.Buffer, error) {
+	l, node := s.l, s.node
+	c := &call{deadline: deadline, answer: host.NewFuture[reply](l.host.Tasks)}
+	if !s.put(outgoing{note: request, kind: kind, call: c, size: callSize + len(request)}) {
+		return nil, fmt.Errorf("call node %d: %w", node, ErrNotConnected)
+	}
+	if s.peer.link.Peek().configured != Fast {
+		if _, answered := c.answer.GetUntil(min(deadline, l.host.Clock.Now().Add(watchAfter))); !answered {
+			s.suspect(kind)
+		}
 	}
 	r, ok := c.answer.GetUntil(deadline)
 	if !ok && !c.answer.Set(reply{}) { // it came just now

@@ -20,13 +20,24 @@ func (c *clientStream) Close() error {
 }
 
 // Open dials a connection to a peer, whose Options.Opened receives the other end. Brokers below feature level 6 reject it. The
-// caller closes it; it also breaks when the links give up on the peer.
+// caller closes it; it also breaks when the links give up on the peer. To detect that, it keeps at least a Slow link open.
 func (l *Links) Open(node int32) (host.Conn, error) {
 	p := l.peer(node)
-	if p == nil || p.up.Load() == 0 {
-		return nil, fmt.Errorf("node %d: %w", node, ErrNotConnected)
+	var c host.Conn
+	var err error
+	switch {
+	case p != nil && p.up.Load() != 0:
+		c, err = l.dial(p, handshakeTimeout)
+	case p != nil && l.options.Reachable(node):
+		err = l.untilConnected(p, host.Never, func() error {
+			if c, err = l.dial(p, watchAfter); err != nil {
+				return fmt.Errorf("%w: %w", ErrNotConnected, err)
+			}
+			return nil
+		})
+	default:
+		err = ErrNotConnected
 	}
-	c, err := l.dial(p, handshakeTimeout)
 	if err != nil {
 		return nil, fmt.Errorf("node %d: %w", node, err)
 	}

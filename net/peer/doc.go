@@ -4,7 +4,7 @@
 //
 // # Connections
 //
-// Each node dials three connections to each other node:
+// A link consists of three connections in each direction:
 //
 //	control  votes, heartbeats, Raft responses, read indexes; notes; calls with small responses; pings
 //	append   MsgApp with the payloads of its entries
@@ -15,6 +15,17 @@
 // the control connection is established. A closed connection is redialled after 20 ms, with exponential back-off up to
 // 500 ms; immediately when the other node dials in; and no sooner than 500 ms after either side rejected the other.
 //
+// # Interests
+//
+// By default a node keeps a link with every peer. Since level 7, [Links.SetInterests] can make a link Slow, or do without
+// it (interest.go). A node states its [Interest] on the control connection that it dials, unless that is Fast. The peer
+// pings at that pace, and dials back even if it needs no link itself. A link that neither end needs is closed, which the
+// Handler sees as Down.
+//
+// Raft messages and notes need a link. A call does not: if Options.Reachable allows it, the call dials an on-demand
+// connection, which has no pings and closes after an idle minute (on_demand.go). A call that cannot connect, is slow or is
+// relayed makes the link Fast for a while, so that failure detection and relays apply.
+//
 // # Tasks
 //
 //	peer-accept   accepts connections; above 128 unauthenticated ones the oldest are closed
@@ -24,6 +35,7 @@
 //	peer-answers  one per dialled connection: reads responses and wakes the callers
 //	peer-route    one per peer: chooses between the direct link and a relay; peer-relay forwards for other nodes
 //	peer-measure  one per peer: estimates the round-trip time
+//	peer-probe    one per slow on-demand call: closes the connection unless it answers an echo
 //	peer-keeper   tracks all connections, calls Handler.Admit, and decides which peers are up
 //
 // Links.Send enqueues a message on a stream and returns. The queue has a byte limit; a message that does not fit, or
@@ -104,7 +116,7 @@
 //	offset  size
 //	     0     2  version: the newest that the dialler speaks; in a reply the one that the listener has chosen
 //	     2     2  the oldest version that the sender speaks
-//	     4     1  stream: 0 control, 1 append, 2 bulk, 3 tunnel, 4 client
+//	     4     1  stream: 0 control, 1 append, 2 bulk, 3 tunnel, 4 client; since level 7: 5 calls, 6 bulk calls
 //	     5     1  length of the cluster id, at most 64
 //	     6     2  0
 //	     8     4  node
@@ -133,7 +145,7 @@
 // Head and payload section together are at most Options.MaxFrameBytes long. A frame with neither is a ping. Queued
 // items share a frame up to 64 KiB. An item:
 //
-//	0     1  kind: 1 message, 2 heartbeats, 3 note, 4 call, 5 response
+//	0     1  kind: 1 message, 2 heartbeats, 3 note, 4 call, 5 response, 6 interest (since level 7)
 //	1     1  of a message: raft's type; of a note or call: the Handler's kind; of a response: 0 ok, 1 failed, 2 busy
 //	2     1  flags of a message: 1 reject, 2 with a snapshot
 //	3     1  0
@@ -152,6 +164,8 @@
 // A note's bytes follow its header. A call continues with its id (8), its remaining timeout in nanoseconds or 0 (8),
 // and the request. A response is alone in its frame: the id of the call (8), then the error text, if any; a successful
 // result is the payload section.
+//
+// An interest is a bare header whose second byte is 0 Fast, 1 Slow or 2 OnDemand.
 //
 // Anything else closes the connection.
 package peer

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -221,12 +222,13 @@ func (e peers) handle(k *keeper) {
 			k.dismiss(p)
 		}
 	}
+	slices.SortFunc(table, func(a, b *peer) int { return cmp.Compare(a.node, b.node) })
 	k.l.table.Store(&table)
 }
 
 // dismiss ends the streams to a peer.
 func (k *keeper) dismiss(p *peer) {
-	for _, s := range p.streams {
+	for _, s := range slices.Concat(p.streams[:], p.callers[:]) {
 		s.stop.Add(1)
 		s.queue.Close()
 	}

@@ -27,11 +27,12 @@ const (
 
 // The kinds of items.
 const (
-	itemMessage = 1
-	itemBeats   = 2
-	itemNote    = 3
-	itemCall    = 4
-	itemAnswer  = 5
+	itemMessage  = 1
+	itemBeats    = 2
+	itemNote     = 3
+	itemCall     = 4
+	itemAnswer   = 5
+	itemInterest = 6
 )
 
 // What an answer begins with.

@@ -16,6 +16,7 @@ import (
 type inbound struct {
 	l      *Links
 	conn   host.Conn
+	id     uint64
 	node   int32
 	stream stream
 	vitals *vitals
@@ -74,10 +75,10 @@ func (l *Links) receive(c host.Conn) {
 	} else {
 		l.events.Post(joined{id})
 		in := &inbound{
-			l: l, conn: c, node: h.Node, stream: s, vitals: v, reader: newReader(c, l.host.Buffers, l.options.MaxFrameBytes),
+			l: l, conn: c, id: id, node: h.Node, stream: s, vitals: v, reader: newReader(c, l.host.Buffers, l.options.MaxFrameBytes),
 			out: host.NewQueue[answered](l.host.Tasks, 1<<30, nil), running: host.NewCounter(l.host.Tasks), limit: int64(l.options.Calls),
 		}
-		if s == streamBulk {
+		if s == streamBulk || s == streamBulkCalls {
 			in.limit = int64(l.options.BulkCalls)
 		}
 		l.brokenBy(h.Node, in.run())
@@ -88,7 +89,7 @@ func (l *Links) receive(c host.Conn) {
 }
 
 func (in *inbound) run() error {
-	for {
+	for first := true; ; first = false {
 		f, err := in.reader.next()
 		if err != nil {
 			return err
@@ -98,6 +99,9 @@ func (in *inbound) run() error {
 		}
 		err = in.open(&f)
 		if err == nil {
+			if first && in.stream == streamControl && (len(in.items) == 0 || in.items[0].kind != itemInterest) {
+				in.l.events.Post(remoteInterest{in.id, Fast})
+			}
 			err = in.deliver()
 		}
 		f.release()
@@ -162,6 +166,7 @@ func (in *inbound) item(b []byte) error {
 		return nil
 	case b[0] == itemNote && in.stream == streamControl:
 		i.bytes = c.b
+	case b[0] == itemInterest && in.stream == streamControl && Interest(i.sub) <= OnDemand && len(c.b) == 0:
 	case b[0] == itemCall && in.stream != streamAppend:
 		i.id, i.timeout = c.u64(), time.Duration(c.u64())
 		i.bytes = c.b
@@ -184,6 +189,8 @@ func (in *inbound) deliver() error {
 			in.l.handler.Receive(in.node, i.message)
 		case itemNote:
 			in.l.handler.Told(in.node, i.sub, i.bytes)
+		case itemInterest:
+			in.l.events.Post(remoteInterest{in.id, Interest(i.sub)})
 		case itemCall:
 			if err := in.call(i); err != nil {
 				return err

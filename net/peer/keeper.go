@@ -2,6 +2,7 @@ package peer
 
 import (
 	"slices"
+	"time"
 
 	"millrace/node/host"
 )
@@ -38,6 +39,9 @@ type node struct {
 	// in and out are the control connections that it has dialled and that were dialled to it; nil when there is none.
 	in, out *tracked
 	up      bool
+	// connected is set if it has any connection, and hasClients if this node has opened a client stream to it. Both are
+	// valid during look.
+	connected, hasClients bool
 	// excused is when it was heard otherwise than vitals say; doubted when it will have been doubted for long enough.
 	excused, doubted host.Instant
 }
@@ -53,6 +57,9 @@ type tracked struct {
 	stream   stream
 	joined   bool
 	dropped  bool
+	// interest is the dialler's, on an inbound control connection. stated is set from its first frame on.
+	interest Interest
+	stated   bool
 }
 
 type complaint struct {
@@ -94,16 +101,24 @@ const (
 
 // look finds who has fallen silent, and returns when to look again.
 func (k *keeper) look(now host.Instant) (due host.Instant) {
-	due = host.Never
+	k.markConnected()
+	due = k.updateLinks(now)
 	for _, n := range k.nodes {
-		if !slices.ContainsFunc(k.conns, func(c *tracked) bool { return c.node == n && !c.dropped }) {
+		if !n.connected {
 			continue
 		}
-		silence := k.l.options.Silence
-		if p := k.l.peer(n.id); p != nil { // TCP takes that long to send a lost packet again
-			silence += 2 * p.roundTrip()
+		silence, slack := k.l.options.Silence, time.Duration(0)
+		if p := k.l.peer(n.id); p != nil {
+			link := p.link.Peek()
+			if !link.open && n.in == nil { // on-demand connections have no pings
+				continue
+			}
+			if link.local != Fast {
+				slack = (slowSilenceFactor - 1) * silence
+			}
+			silence += 2 * p.roundTrip() // TCP takes that long to send a lost packet again
 		}
-		last := max(n.excused, min(host.Instant(n.vitals.heard.Load()), now))
+		last := max(n.excused, min(host.Instant(n.vitals.heard.Load()), now)).Add(slack)
 		end := last.Add(silence)
 		if n.in != nil && n.vitals.quiet.Load() == 0 {
 			switch {
@@ -133,6 +148,19 @@ func (k *keeper) look(now host.Instant) (due host.Instant) {
 		due = min(due, end)
 	}
 	return due
+}
+
+// markConnected sets connected and hasClients of all nodes.
+func (k *keeper) markConnected() {
+	for _, n := range k.nodes {
+		n.connected, n.hasClients = false, false
+	}
+	for _, c := range k.conns {
+		if n := c.node; n != nil && !c.dropped {
+			n.connected = true
+			n.hasClients = n.hasClients || c.outbound && c.stream == streamClient
+		}
+	}
 }
 
 // abandon closes the connections of a node; if h is not nil, only those of other incarnations.

@@ -1,8 +1,10 @@
 package peer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"millrace/node/host"
@@ -20,6 +22,9 @@ const (
 	streamTunnel = streams
 	// streamClient is none either: it carries the bytes of one client; see Links.Open.
 	streamClient = streams + 1
+	// streamCalls and streamBulkCalls carry the calls to a peer without a link; see on_demand.go.
+	streamCalls     = streams + 2
+	streamBulkCalls = streams + 3
 )
 
 // Links are a node's connections to its peers. All methods may be called from any task.
@@ -30,7 +35,8 @@ type Links struct {
 	handler         Handler
 	addr            string
 	self            *host.Snapshot[Hello]
-	table           *host.Snapshot[[]*peer]
+	table           *host.Snapshot[[]*peer] // sorted by node
+	interests       *host.Snapshot[Interests]
 	events          *host.Queue[event]
 	keeping         host.Waiter // the keeper's
 	running         *host.Ref   // held by every task but the keeper
@@ -56,6 +62,9 @@ func (o Options) withDefaults(h host.Host) Options {
 	or(&o.BulkCalls, 8)
 	if o.Relay == nil {
 		o.Relay = func() bool { return false }
+	}
+	if o.Reachable == nil {
+		o.Reachable = func(int32) bool { return false }
 	}
 	if o.Measured == nil {
 		o.Measured = func(int32, time.Duration) {}
@@ -88,6 +97,7 @@ func Start(h host.Host, o Options, handler Handler) (*Links, error) {
 		host: h, options: o, secrets: o.Transition.secrets(o.Secret), handler: handler,
 		self:            host.NewSnapshot(t, &o.Self),
 		table:           host.NewSnapshot(t, new([]*peer)),
+		interests:       host.NewSnapshot(t, &o.Interests),
 		keeping:         t.NewWaiter(),
 		ended:           host.NewFuture[struct{}](t),
 		numbers:         host.NewCounter(t),
@@ -170,10 +180,9 @@ func (l *Links) accept(listener host.Listener) {
 }
 
 func (l *Links) peer(node int32) *peer {
-	for _, p := range *l.table.Load() {
-		if p.node == node {
-			return p
-		}
+	table := *l.table.Load()
+	if i, found := slices.BinarySearchFunc(table, node, func(p *peer, node int32) int { return cmp.Compare(p.node, node) }); found {
+		return table[i]
 	}
 	return nil
 }

@@ -9,9 +9,12 @@ type Numbers struct {
 	// RoundTrip is the latest estimate. Relayed says that the node is dialled through another one.
 	RoundTrip time.Duration
 	Relayed   bool
+	// Up is set while the link works, and Fast if this node wants it Fast. OnDemand counts the connections dialled for calls.
+	Up, Fast bool
+	OnDemand int
 }
 
-// StreamNumbers are those of one stream.
+// StreamNumbers are those of one stream, including the on-demand connections that stand in for it.
 type StreamNumbers struct {
 	Name string
 	// Queued is what waits to be sent, in bytes, Limit its bound.
@@ -29,6 +32,14 @@ func (l *Links) Numbers() []Numbers {
 			n.Streams = append(n.Streams, StreamNumbers{
 				Name: s.stream.name(), Queued: s.bytes.Load(), Limit: s.limit, Sent: s.sent.Load(), Connections: s.begun.Load(),
 			})
+		}
+		n.Up, n.Fast = p.up.Peek() != 0, p.link.Peek().local == Fast
+		for i, replaced := range [...]stream{streamControl, streamBulk} {
+			s, sum := p.callers[i], &n.Streams[replaced]
+			n.OnDemand += int(s.ready.Peek())
+			sum.Queued += s.bytes.Peek()
+			sum.Sent += s.sent.Peek()
+			sum.Connections += s.begun.Peek()
 		}
 		all = append(all, n)
 	}

@@ -14,6 +14,11 @@ type peer struct {
 	node    int32
 	addr    *host.Snapshot[string]
 	streams [streams]*sender
+	// callers are the on-demand streams: for small calls, and for bulk calls.
+	callers [2]*sender
+	// link is stored by the keeper, which also owns the two instants.
+	link                    *host.Snapshot[linkState]
+	watchUntil, lingerUntil host.Instant
 	// via is the relay through which it is dialled, nil for none. Only its router stores it.
 	via *host.Snapshot[peer]
 	// up is 1 while the keeper takes it for up. Its router and the task that measures are woken when that changes.
@@ -63,6 +68,8 @@ type sender struct {
 	kicks  *host.Counter // reasons to dial at once
 	sent   *host.Counter // bytes
 	begun  *host.Counter // connections
+	// calls and finished count the calls of an on-demand stream. The first call starts its task.
+	calls, finished *host.Counter
 
 	// Of its task.
 	framer framer
@@ -80,19 +87,27 @@ func newPeer(l *Links, a Address) *peer {
 	if len(l.secrets) > 1 {
 		p.secret = host.NewSnapshot(t, new(int))
 	}
+	interest := l.interests.Peek().In(a.Node)
+	p.link = host.NewSnapshot(t, &linkState{configured: interest, local: interest, open: interest != OnDemand})
 	for i := range p.streams {
-		s := &sender{
-			l: l, peer: p, node: a.Node, stream: stream(i), limit: int64(l.options.SmallQueueBytes), waiter: t.NewWaiter(),
-			bytes: host.NewCounter(t), ready: host.NewCounter(t), stop: host.NewCounter(t), kicks: host.NewCounter(t),
-			sent: host.NewCounter(t), begun: host.NewCounter(t),
-		}
-		if s.stream == streamAppend {
-			s.limit = int64(l.options.QueueBytes)
-		}
-		s.queue = host.NewQueue[outgoing](t, 1<<30, s.waiter)
-		p.streams[i] = s
+		p.streams[i] = newSender(l, p, stream(i))
 	}
+	p.callers = [...]*sender{newSender(l, p, streamCalls), newSender(l, p, streamBulkCalls)}
 	return p
+}
+
+func newSender(l *Links, p *peer, kind stream) *sender {
+	t := l.host.Tasks
+	s := &sender{
+		l: l, peer: p, node: p.node, stream: kind, limit: int64(l.options.SmallQueueBytes), waiter: t.NewWaiter(),
+		bytes: host.NewCounter(t), ready: host.NewCounter(t), stop: host.NewCounter(t), kicks: host.NewCounter(t),
+		sent: host.NewCounter(t), begun: host.NewCounter(t), calls: host.NewCounter(t), finished: host.NewCounter(t),
+	}
+	if s.stream == streamAppend {
+		s.limit = int64(l.options.QueueBytes)
+	}
+	s.queue = host.NewQueue[outgoing](t, 1<<30, s.waiter)
+	return s
 }
 
 func (s *sender) kick() {
@@ -102,7 +117,7 @@ func (s *sender) kick() {
 
 // put queues something, unless nothing can be sent or too much waits. What is larger than the bound may wait alone.
 func (s *sender) put(o outgoing) bool {
-	if s.ready.Load() == 0 {
+	if s.ready.Load() == 0 && !s.stream.onDemand() {
 		return false
 	}
 	n := int64(o.size)
@@ -150,7 +165,9 @@ func (s *sender) run() {
 	for s.stop.Load() == 0 {
 		kicks := s.kicks.Load()
 		until := host.Never // the control stream kicks the others when it is there
-		if s.stream == streamControl || s.peer.streams[streamControl].ready.Load() != 0 {
+		if !s.peer.link.Peek().open {
+			pause, s.failed = shortPause, 0
+		} else if s.stream == streamControl || s.peer.streams[streamControl].ready.Load() != 0 {
 			begun, err := s.connect(len(s.l.secrets) - 1)
 			if begun {
 				pause = shortPause
@@ -240,12 +257,21 @@ func (s *sender) serve(c host.Conn, id uint64) error {
 
 func (s *sender) send(c host.Conn, a *answers) error {
 	l := s.l
-	quietUntil := l.host.Clock.Now()
+	lastSent := l.host.Clock.Now().Add(-Slow.paced(l.options.Ping)) // the first ping is due at once
+	stated := Fast                                                  // what the peer assumes of a new connection
 	for {
+		link := s.peer.link.Peek()
+		if s.stream == streamControl && link.local != stated {
+			stated = link.local
+			if err := s.sendInterest(c, stated); err != nil {
+				return err
+			}
+			continue
+		}
 		var more bool
 		s.batch, more = s.queue.Drain(s.batch[:0])
 		switch {
-		case !more || s.stop.Load() != 0:
+		case !more || s.stop.Load() != 0 || !link.open && !s.stream.onDemand():
 			s.abort(s.batch)
 			return host.ErrClosed
 		case a.over.Load() != 0:
@@ -255,15 +281,19 @@ func (s *sender) send(c host.Conn, a *answers) error {
 			if err := s.sendAll(c, a); err != nil {
 				return err
 			}
-			quietUntil = l.host.Clock.Now().Add(l.options.Ping)
+			lastSent = l.host.Clock.Now()
+		case s.stream.onDemand():
+			if !s.awaitCalls() {
+				return host.ErrClosed
+			}
 		case s.stream != streamControl:
 			s.waiter.Wait()
-		case !s.waiter.WaitUntil(quietUntil):
+		case !s.waiter.WaitUntil(lastSent.Add(link.remote.paced(l.options.Ping))):
 			s.framer.ping()
 			if err := s.flush(c); err != nil {
 				return err
 			}
-			quietUntil = l.host.Clock.Now().Add(l.options.Ping)
+			lastSent = l.host.Clock.Now()
 		}
 	}
 }

@@ -99,6 +99,12 @@ type Options struct {
 	Relay    func() bool
 	Measured func(node int32, roundTrip time.Duration)
 
+	// Interests apply until the first SetInterests.
+	Interests Interests
+	// Reachable reports whether a peer is believed to run, with or without a link. Only then is it dialled on demand; nil
+	// means never. It must not block.
+	Reachable func(node int32) bool
+
 	// Opened, if not nil, takes over a connection that a peer has made with Open. It runs in a task of its own, and whoever gets the
 	// connection must close it.
 	Opened func(c host.Conn)

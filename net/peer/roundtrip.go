@@ -30,7 +30,7 @@ func (l *Links) measure(p *peer) {
 			continue
 		}
 		began := l.host.Clock.Now()
-		answer, err := l.Call(p.node, callEcho, nil, began.Add(4*longestRoundTrip))
+		answer, err := p.streams[streamControl].call(callEcho, nil, began.Add(4*longestRoundTrip))
 		if err == nil {
 			answer.Release()
 		} else if errors.Is(err, ErrLate) && p.up.Load() != 0 { // the peer is heard, and does not hear this node
@@ -49,6 +49,6 @@ func (l *Links) measure(p *peer) {
 				continue
 			}
 		}
-		p.measuring.WaitUntil(l.host.Clock.Now().Add(measureEvery))
+		p.measuring.WaitUntil(l.host.Clock.Now().Add(p.link.Peek().local.paced(measureEvery)))
 	}
 }

@@ -22,8 +22,8 @@ const (
 type router struct {
 	l    *Links
 	peer *peer
-	// turn rotates through the possible relays.
-	turn int
+	// turn rotates through the possible relays, and preferredTurn through Interests.Relays.
+	turn, preferredTurn int
 }
 
 // relays reports that the node can serve as a relay, or be the destination of one: it is up on a direct link.
@@ -32,7 +32,11 @@ func (p *peer) relays() bool { return p.up.Load() != 0 && p.via.Load() == nil }
 func (r *router) run() {
 	p, pause := r.peer, firstSearch
 	for !p.dismissed() {
-		if p.relays() {
+		open := p.link.Peek().open
+		if !open {
+			p.via.Store(nil) // nothing would notice that the direct route works again
+		}
+		if !open || p.relays() {
 			pause = firstSearch
 			p.routing.Wait()
 			continue
@@ -46,7 +50,7 @@ func (r *router) run() {
 			}
 			continue
 		}
-		if pause = min(2*pause, searchEvery); !p.dismissed() && r.l.options.Relay() {
+		if pause = min(2*pause, searchEvery); !p.dismissed() && p.link.Peek().open && r.l.options.Relay() {
 			r.choose()
 		}
 	}
@@ -81,9 +85,20 @@ func (r *router) findRelay(current *peer) *peer {
 	if slices.Contains(others, current) && r.probe(current) {
 		return current
 	}
-	for range min(len(others), relaysPerSearch) {
-		r.turn++
-		if relay := others[r.turn%len(others)]; relay != current && r.probe(relay) {
+	// Without a full mesh, most of the others have no link with the peer.
+	preferred := r.l.preferredRelays(others)
+	tries := min(len(preferred), relaysPerSearch-1)
+	if relay := r.tryRelays(preferred, tries, &r.preferredTurn, current); relay != nil {
+		return relay
+	}
+	return r.tryRelays(others, relaysPerSearch-tries, &r.turn, current)
+}
+
+// tryRelays probes the next few candidates except current, and returns the first through which the peer answers.
+func (r *router) tryRelays(candidates []*peer, tries int, turn *int, current *peer) *peer {
+	for range min(len(candidates), tries) {
+		*turn++
+		if relay := candidates[*turn%len(candidates)]; relay != current && r.probe(relay) {
 			return relay
 		}
 	}

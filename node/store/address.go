@@ -7,7 +7,6 @@ import (
 	"millrace/net/peer"
 	"millrace/node/catalog"
 	"millrace/node/level"
-	"millrace/node/ordered"
 )
 
 // A node registers its peer address in the catalog, but it can do so only once the others dial that address: Raft needs
@@ -22,6 +21,9 @@ const (
 	warnOneWayAfter      = 5
 	warnOneWayEvery      = 30
 )
+
+// repeatAddress is how often a changed address is sent to a peer after its link has come up.
+const repeatAddress = 3
 
 const oneWayWarning = "a peer accepts connections from this node but does not connect back; " +
 	"check that it can reach this node's peer address"
@@ -109,8 +111,8 @@ func (m *membership) withAnnounced(list []peer.Address, image *catalog.Image) []
 }
 
 // announceAddress sends this node's address to the peers that it can dial but that do not dial back. A changed address
-// goes to all peers, because one that lacks it may be up through a relay. It yields only when it sends, so that it
-// leaves other simulated schedules unchanged.
+// also goes to each peer that comes up, because one that lacks it may be up through a relay. It yields only when it
+// sends, so that it leaves other simulated schedules unchanged.
 func (c *cluster) announceAddress() {
 	s, m := c.set, c.set.membership
 	if !c.self.Peek().formed() {
@@ -123,8 +125,10 @@ func (c *cluster) announceAddress() {
 	c.oneWay = nil
 	for _, node := range s.links.Dialled() {
 		rounds, mayAnnounce := before[node]+1, *s.level.Peek() >= level.Six
-		_, up := c.current.alive.Get(ordered.Int(node))
-		if mayAnnounce && (c.previousAddress != "" || !up && rounds >= announceAddressAfter) {
+		up := c.linked(node)
+		changed := c.previousAddress != "" && (!up || c.addressRepeats[node] < repeatAddress)
+		if mayAnnounce && (changed || !up && rounds >= announceAddressAfter) {
+			c.addressRepeats[node]++
 			s.links.Tell(node, messageAddress, addressMessage{address: m.address, previous: c.previousAddress}.encode())
 		}
 		if up {

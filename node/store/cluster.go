@@ -41,6 +41,10 @@ type cluster struct {
 
 	// Only the cluster task may access the remaining fields.
 	current clusterView
+	// topology selects the links. subscription and publisher are the two ends of the controller's view.
+	topology     topology
+	subscription subscription
+	publisher    publisher
 	// refusals holds each peer's reason for rejecting this node. Do not iterate: map order is not deterministic.
 	refusals map[int32]string
 	// memberCounts is each shard's number of members when it was last given the state of its peers.
@@ -56,6 +60,8 @@ type cluster struct {
 	// changed.
 	oneWay          map[int32]int
 	previousAddress string
+	// addressRepeats counts the address messages to each peer since its link came up.
+	addressRepeats map[int32]int
 	// markedAsCopy is set while this task has marked the data directory as a refused copy (refused_copy.go).
 	markedAsCopy bool
 }
@@ -69,12 +75,16 @@ type clusterView struct {
 	leaders          ordered.Map[ordered.Int, *announcement]
 	// stretches are the factors by which Raft timeouts are multiplied for peers with a long round trip (shard.Stretch).
 	stretches ordered.Map[ordered.Int, int]
+	// partialMesh is set while brokers keep only the links that they need (topology.go).
+	partialMesh bool
 }
 
 // peerState describes a reachable node.
 type peerState struct {
 	// since is when the peer last became reachable.
-	since   host.Instant
+	since host.Instant
+	// linked is set while the link with the peer is up. Otherwise the state comes from a voter's view.
+	linked  bool
 	leaving bool
 	full    bool
 	disk    DiskCondition
@@ -99,6 +109,7 @@ func newCluster(s *Set, w host.Waiter, self *Identity) *cluster {
 		refused: host.NewFuture[string](s.host.Tasks), directoryMismatch: host.NewFuture[string](s.host.Tasks),
 		disks: host.NewSnapshot(s.host.Tasks, &diskReports{}), expectedBy: host.NewFuture[string](s.host.Tasks),
 		refusals: map[int32]string{}, memberCounts: map[uint64]int{}, missedRounds: map[uint64]int{},
+		addressRepeats: map[int32]int{}, topology: newTopology(self), subscription: subscription{source: -1},
 	}
 }
 
@@ -142,7 +153,7 @@ func (c *cluster) run(w host.Waiter) {
 		if c.set.Alone() {
 			w.Wait()
 		} else {
-			w.WaitUntil(next)
+			w.WaitUntil(min(next, c.publisher.due(&c.current)))
 		}
 		events, _ = c.inbox.Drain(events[:0])
 		for i, e := range events {
@@ -155,7 +166,8 @@ func (c *cluster) run(w host.Waiter) {
 		// A peer ignores the flags of a message that arrives before it has seen this node connect. So a full or
 		// stalled disk is announced in every round, even by a node that leads nothing.
 		repeatFlags := now >= next && (c.full || c.impaired)
-		if now >= next {
+		round := now >= next
+		if round {
 			changed = c.localAnnouncements()
 			c.expire()
 			c.announceAddress()
@@ -164,6 +176,8 @@ func (c *cluster) run(w host.Waiter) {
 		if len(changed) > 0 || repeatFlags {
 			c.announce(changed)
 		}
+		c.updateTopology(round)
+		c.sendView(now, round)
 		c.publish()
 	}
 }
@@ -185,6 +199,7 @@ func (c *cluster) scanLocalShards() []*announcement {
 	for id, s := range c.set.shards.Load().All {
 		if n := len(s.Members()); c.memberCounts[uint64(id)] != n {
 			c.memberCounts[uint64(id)] = n
+			c.topology.outdated = true
 			for _, node := range memberNodes(s) {
 				p, alive := c.current.alive.Get(ordered.Int(node))
 				if !alive && node != self || p.disk.down() {
@@ -239,24 +254,37 @@ func (c *cluster) localAnnouncements() []*announcement {
 // pause of this process expires nothing.
 func (c *cluster) expire() {
 	for id, a := range c.current.leaders.All {
+		if c.vouchedFor(a) {
+			c.setOffline(a, false) // it may have expired while a link with its node was failing
+			continue
+		}
 		if a.Node < 0 || a.Node == c.set.o.Node || a.Offline {
 			continue
 		}
 		c.missedRounds[uint64(id)]++
 		if c.missedRounds[uint64(id)] > expireAfterRounds {
-			lapsed := *a
-			lapsed.Offline = true
-			c.current.leaders = c.current.leaders.Set(id, &lapsed)
-			delete(c.missedRounds, uint64(id))
+			c.setOffline(a, true)
 		}
 	}
 }
 
-// announce sends leader announcements to all reachable nodes.
+// setOffline expires or renews an announcement of the view.
+func (c *cluster) setOffline(a *announcement, offline bool) {
+	delete(c.missedRounds, a.Shard)
+	if a.Offline != offline {
+		updated := *a
+		updated.Offline = offline
+		c.current.leaders = c.current.leaders.Set(ordered.Int(a.Shard), &updated)
+	}
+}
+
+// announce sends leader announcements to all linked nodes.
 func (c *cluster) announce(what []*announcement) {
 	message := encodeLeaders(c.leaving || c.impaired, c.full, what)
-	for node := range c.current.alive.All {
-		c.set.links.Tell(int32(node), messageLeaders, message)
+	for node, p := range c.current.alive.All {
+		if p.linked {
+			c.set.links.Tell(int32(node), messageLeaders, message)
+		}
 	}
 }
 
@@ -281,16 +309,21 @@ func (t leaderReport) handle(c *cluster) {
 	}
 	for _, current := range t.leaders {
 		current.Node = t.from
-		previous, known := c.current.leaders.Get(ordered.Int(current.Shard))
-		repeated := known && current.Node == previous.Node && current.Term == previous.Term &&
-			current.sequence == previous.sequence
-		fresh := !known || current.newer(previous)
-		if fresh || repeated {
-			delete(c.missedRounds, current.Shard)
-		}
-		if fresh || repeated && previous.Offline {
-			c.current.leaders = c.current.leaders.Set(ordered.Int(current.Shard), current)
-		}
+		c.recordLeader(current)
+	}
+}
+
+// recordLeader takes an announcement into the view unless a newer one is known. A repeated one postpones its expiry.
+func (c *cluster) recordLeader(current *announcement) {
+	previous, known := c.current.leaders.Get(ordered.Int(current.Shard))
+	repeated := known && current.Node == previous.Node && current.Term == previous.Term &&
+		current.sequence == previous.sequence
+	fresh := !known || current.newer(previous)
+	if fresh || repeated {
+		delete(c.missedRounds, current.Shard)
+	}
+	if fresh || repeated && previous.Offline {
+		c.current.leaders = c.current.leaders.Set(ordered.Int(current.Shard), current)
 	}
 }
 
@@ -300,34 +333,6 @@ func (a *announcement) newer(previous *announcement) bool {
 		return a.Term > previous.Term
 	}
 	return a.Node == previous.Node && a.sequence > previous.sequence
-}
-
-// peerUp reports that a node is reachable.
-type peerUp struct{ node int32 }
-
-func (u peerUp) handle(c *cluster) {
-	c.current.alive = c.current.alive.Set(ordered.Int(u.node), peerState{since: c.set.host.Clock.Now()})
-	c.current.unreachableSince = c.current.unreachableSince.Delete(ordered.Int(u.node))
-	delete(c.refusals, u.node)
-	for _, s := range c.set.shards.Load().All {
-		s.Heard(u.node)
-	}
-	c.setPeerFull(u.node, false) // assume free space until the peer announces a full disk
-	c.set.links.Tell(u.node, messageLeaders, encodeLeaders(c.leaving || c.impaired, c.full, c.localAnnouncements()))
-	c.set.host.Log.Info("peer is reachable", "peer", u.node)
-}
-
-// peerDown reports that a node is no longer reachable.
-type peerDown struct{ node int32 }
-
-func (d peerDown) handle(c *cluster) {
-	c.current.alive = c.current.alive.Delete(ordered.Int(d.node))
-	c.current.unreachableSince = c.current.unreachableSince.Set(ordered.Int(d.node), c.set.host.Clock.Now())
-	for _, s := range c.set.shards.Load().All {
-		s.Suspect(d.node)
-		s.Unreachable(d.node)
-	}
-	c.set.host.Log.Warn("peer is unreachable", "peer", d.node)
 }
 
 // peerRejected reports that a peer rejected this node's handshake.

@@ -205,7 +205,7 @@ func (m *diskMonitor) judge(sample *diskwatch.Sample, peers peerDisks, interval 
 	return state
 }
 
-// report sends a diskReport to all connected peers.
+// report sends a diskReport to all linked peers.
 func (m *diskMonitor) report(state *DiskState, comparing bool, now host.Instant) {
 	s := m.set
 	if s.Level() < level.Seven {
@@ -216,8 +216,10 @@ func (m *diskMonitor) report(state *DiskState, comparing bool, now host.Instant)
 	// A pending read counts, so that a peer does not take this disk for fast while the reads of both hang.
 	load := diskLoad{max(latency, state.OldestRead), m.rate}
 	message := encodeDiskReport(diskReport{state.DiskCondition, load, comparing, s.Catalog().Index})
-	for node := range s.cluster.view.Load().alive.All {
-		s.links.Tell(int32(node), messageDisk, message)
+	for node, p := range s.cluster.view.Load().alive.All {
+		if p.linked {
+			s.links.Tell(int32(node), messageDisk, message)
+		}
 	}
 }
 

@@ -45,7 +45,7 @@
 //	cleaner       compacts partitions (clean.go)
 //	filler        repairs partitions that are missing records (fill.go)
 //	scrub         reads and verifies all segments (scrub.go)
-//	cluster       tracks which nodes are reachable and which shards they lead
+//	cluster       tracks which nodes are reachable and which shards they lead, and chooses the links
 //	sessions      sends this broker's heartbeats; on the active controller, fences brokers
 //	preferred     returns leadership to preferred leaders
 //	relieve       takes leadership from fenced brokers
@@ -105,9 +105,17 @@
 // (admit.go). Further starts would raise the count until it passes, so a rejected node creates the empty file
 // "refused-copy", and does not start while that exists (refused_copy.go).
 //
+// # Links
+//
+// Up to six brokers, and below level 7, every node has a link with every other. In a larger cluster a node keeps links with
+// the members of its shards and with the voters (topology.go). It learns the state and the leaderships of all others from
+// one voter, normally the active controller (view_subscription.go, view_publisher.go). [Set.Alive], [Set.Leader] and calls
+// work for every broker, but one-way messages reach only linked ones. A node that gets no view links with all brokers.
+// docs/decisions/0031 gives the reasons.
+//
 // # Leaders, metadata changes and broker sessions
 //
-// Nodes announce their leaderships directly, not through the catalog: every second, and whenever a leader, an ISR or
+// Nodes announce their leaderships on links, not through the catalog: every second, and whenever a leader, an ISR or
 // the set of reachable nodes changes. The highest term wins, and within a term the leader's latest announcement. An
 // announcement expires if it is not repeated for three seconds. The catalog stores the epoch base of each partition, so
 // every node can derive leader epochs.
@@ -198,6 +206,10 @@
 //	message 3, address    since level 6: version u8 (0) | peer address b | the address before this start, if it differs b
 //	message 4, disk       since level 7: version u8 (0) | flags u8: 1 stalled, 2 slow, 4 stale, 8 demoted, 16 withdrawn,
 //	                      32 asks for measurements | latency z, ns | bytes written per second z | catalog index u | detail b
+//	message 5, subscribe  since level 7, every second: version u8 (0) | 1 to get the full view u8
+//	message 6, view       since level 7: version u8 (0) | number of the view that it changes u (0: the empty one) | new number u |
+//	                      count u, { node z | flags u8: 1 reachable, 2 leaving, 4 full, 8 stalled, 16 slow, 32 stale, 64 demoted,
+//	                      128 withdrawn | detail b } ... | count u, { a shard as in message 1 | leader z | 1 when offline u8 } ...
 //	call 1, introduction  JSON both ways: version (1), node, directory, peers, cluster, controllers as in meta
 //	call 2, propose       a catalog.Command; response: 0 not decided and never will be | 1 unknown | 2 and a catalog.Result
 //	call 3, transfer      version u8 (0) | shard u | node z that is to lead; the response is empty

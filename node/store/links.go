@@ -45,6 +45,8 @@ const (
 	messageHeartbeat = 2
 	messageAddress   = 3
 	messageDisk      = 4
+	messageSubscribe = 5
+	messageView      = 6
 )
 
 // handler is the node's peer.Handler. It has no state of its own: it serves calls, and passes messages to the shards
@@ -157,6 +159,16 @@ func (h handler) Told(from int32, kind uint8, message []byte) {
 		var r diskReport
 		if r, err = decodeDiskReport(message); err == nil {
 			h.set.cluster.inbox.Post(&peerDiskReport{r, from, h.set.host.Clock.Now()})
+		}
+	case messageSubscribe:
+		var r subscribeRequest
+		if r, err = decodeSubscribeRequest(from, message); err == nil {
+			h.set.cluster.inbox.Post(r)
+		}
+	case messageView:
+		var u *viewUpdate
+		if u, err = decodeViewUpdate(from, message); err == nil {
+			h.set.cluster.inbox.Post(u)
 		}
 	case messageAddress:
 		var n addressMessage

@@ -41,15 +41,29 @@ func encodeLeaders(leaving, full bool, leaders []*announcement) []byte {
 	}
 	b = binary.AppendUvarint(b, uint64(len(leaders)))
 	for _, a := range leaders {
-		b = binary.AppendUvarint(b, a.Shard)
-		b = binary.AppendUvarint(b, a.Term)
-		b = binary.AppendUvarint(b, a.sequence)
-		b = binary.AppendUvarint(b, uint64(len(a.InSync)))
-		for _, n := range a.InSync {
-			b = binary.AppendVarint(b, int64(n))
-		}
+		b = appendAnnouncement(b, a)
 	}
 	return b
+}
+
+// appendAnnouncement encodes an announcement without its node.
+func appendAnnouncement(b []byte, a *announcement) []byte {
+	b = binary.AppendUvarint(b, a.Shard)
+	b = binary.AppendUvarint(b, a.Term)
+	b = binary.AppendUvarint(b, a.sequence)
+	b = binary.AppendUvarint(b, uint64(len(a.InSync)))
+	for _, n := range a.InSync {
+		b = binary.AppendVarint(b, int64(n))
+	}
+	return b
+}
+
+func (f *fields) announcement() *announcement {
+	a := &announcement{Leader: Leader{Shard: f.Unsigned(), Term: f.Unsigned()}, sequence: f.Unsigned()}
+	for n := f.Count(1); n > 0; n-- {
+		a.InSync = append(a.InSync, f.Int32())
+	}
+	return a
 }
 
 func decodeLeaders(b []byte) (leaving, full bool, leaders []*announcement, err error) {
@@ -60,10 +74,7 @@ func decodeLeaders(b []byte) (leaving, full bool, leaders []*announcement, err e
 	flags := f.Byte()
 	leaving, full = flags&flagLeaving != 0, flags&flagFull != 0
 	for n := f.Count(4); n > 0; n-- {
-		a := &announcement{Leader: Leader{Shard: f.Unsigned(), Term: f.Unsigned()}, sequence: f.Unsigned()}
-		for n := f.Count(1); n > 0; n-- {
-			a.InSync = append(a.InSync, f.Int32())
-		}
+		a := f.announcement()
 		if f.Bad {
 			break
 		}

@@ -54,15 +54,19 @@ func peerMetrics(set *store.Set) []Metric {
 	dials := Metric{Name: "millrace_peer_connections_total", Help: "Connections made to a node, by stream.", Kind: MetricCounter}
 	roundTrip := Metric{Name: "millrace_peer_round_trip_seconds", Help: "Round trip to a node, from which election timeouts are derived.", Kind: MetricGauge}
 	relayed := Metric{Name: "millrace_peer_relayed", Help: "1 while the link to a node is broken and its traffic goes through a third one.", Kind: MetricGauge}
+	var fast, slow, onDemand float64
 	if links := set.Links(); links != nil {
 		for _, p := range links.Numbers() {
-			peer := strconv.Itoa(int(p.Node))
-			node := [][2]string{{"peer", peer}}
+			fast += boolValue(p.Up && p.Fast)
+			slow += boolValue(p.Up && !p.Fast)
+			onDemand += float64(p.OnDemand)
+			id := strconv.Itoa(int(p.Node))
+			node := [][2]string{{"peer", id}}
 			up.Samples = append(up.Samples, Sample{Labels: node, Value: boolValue(set.Alive(p.Node))})
 			roundTrip.Samples = append(roundTrip.Samples, Sample{Labels: node, Value: p.RoundTrip.Seconds()})
 			relayed.Samples = append(relayed.Samples, Sample{Labels: node, Value: boolValue(p.Relayed)})
 			for _, s := range p.Streams {
-				labels := [][2]string{{"peer", peer}, {"stream", s.Name}}
+				labels := [][2]string{{"peer", id}, {"stream", s.Name}}
 				waiting.Samples = append(waiting.Samples, Sample{Labels: labels, Value: float64(s.Queued)})
 				limit.Samples = append(limit.Samples, Sample{Labels: labels, Value: float64(s.Limit)})
 				sent.Samples = append(sent.Samples, Sample{Labels: labels, Value: float64(s.Sent)})
@@ -70,5 +74,7 @@ func peerMetrics(set *store.Set) []Metric {
 			}
 		}
 	}
-	return []Metric{up, roundTrip, relayed, waiting, limit, sent, dials}
+	open := familyMetric("millrace_peer_links", "Working links with other brokers, by kind: with fast or slow heartbeats, or connections dialled on demand.",
+		MetricGauge, "kind", labelled{"fast", fast}, labelled{"slow", slow}, labelled{"on demand", onDemand})
+	return []Metric{up, open, roundTrip, relayed, waiting, limit, sent, dials}
 }
