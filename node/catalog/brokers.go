@@ -132,25 +132,33 @@ func (c LoseDirectory) lose(i *Image) Result {
 }
 
 // Holds counts the partitions that have a replica on a broker or are being reassigned to it.
-func Holds(i *Image, node int32) int {
-	n := 0
+func Holds(i *Image, node int32) int { return Holdings(i)[node] }
+
+// Holdings is Holds for all brokers, in one pass over the partitions.
+func Holdings(i *Image) map[int32]int {
+	counts := map[int32]int{}
 	for t := range i.StoredTopics {
-		for p := range t.Partitions {
-			if slices.Contains(t.Partitions[p].Replicas, node) {
-				n++
+		for _, p := range t.Partitions {
+			for _, node := range p.Replicas {
+				counts[node]++
 			}
 		}
 	}
 	for _, m := range i.Moves.All {
-		if !m.Decided && slices.Contains(m.Replicas, node) && !slices.Contains(m.Was, node) {
-			n++
+		for _, node := range m.Replicas {
+			if !m.Decided && !slices.Contains(m.Was, node) {
+				counts[node]++
+			}
 		}
 	}
-	return n
+	return counts
 }
 
 // needed refuses to forget a broker that has replicas, from level 4 on, when they can be moved.
 func needed(i *Image, b *Broker) Result {
+	if i.placed.broker(b.Node).sets.Len() == 0 { // it is in no shard, so the scan would find nothing
+		return Result{}
+	}
 	if n := Holds(i, b.Node); n > 0 && i.Level() >= level.Four {
 		result := refuse(wire.ErrInvalidRequest, "broker %d still has replicas of %d partitions: reassign them to other brokers first", b.Node, n)
 		if i.Deleted.Len() > 0 {

@@ -42,6 +42,12 @@
 // many brokers as there are replicas. A draining broker (the config [DrainConfig], from feature level 4) gets
 // no new partitions.
 //
+// The ring changes as brokers join or are fenced. From level 7, a copyset that would give a broker more than
+// [MaxNeighbours] neighbours is replaced by another set, if one spans as many failure domains.
+//
+// Placement runs in Apply, so its result at a released level must never change. It reads an index of the shards
+// and a cache of the copysets. Both are part of the image, but not of a checkpoint.
+//
 // # Deleted topics
 //
 // [SoftDeleteTopic] moves a topic from Image.Topics to Image.Deleted. Its name is free at once, and lookups for clients

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"millrace/net/wire"
-	"millrace/node/ordered"
 )
 
 // FenceShard retires a shard that has lost its quorum. Its members promise never to participate in it again,
@@ -112,7 +111,7 @@ func (c FenceShard) fence(i *Image) Result {
 	f.Elected = slices.Compact(slices.SortedFunc(slices.Values(slices.Concat(f.Elected, c.Elected)), PartitionID.Compare))
 	s := *was
 	s.Fence = &f
-	i.Shards = i.Shards.Set(ordered.Int(s.ID), &s)
+	i.setShard(&s)
 	for id, m := range i.Moves.All {
 		if m.To == s.ID && !m.Decided { // it will not arrive
 			i.endMove(id)
@@ -132,7 +131,7 @@ func (c DecideFence) decide(i *Image) Result {
 	}
 	f.Source, f.Clean, f.Lost = c.Source, c.Clean, c.Lost
 	s.Fence = &f
-	i.Shards = i.Shards.Set(ordered.Int(s.ID), &s)
+	i.setShard(&s)
 	return Result{}
 }
 

@@ -71,6 +71,9 @@ type Image struct {
 	// former is by topic ID, and byFormer is its inverse, with keys NAME/ID.
 	former   ordered.Map[ID, *formerNames]
 	byFormer ordered.Map[ordered.String, ID]
+
+	placed shardIndex
+	layout layout
 }
 
 // Topic is the metadata of a topic.

@@ -227,8 +227,8 @@ func (c TruncatePartition) apply(i *Image) Result {
 	if result := i.CheckReplicas(p.Replicas); result.Error != wire.ErrNone {
 		return result
 	}
-	placer, key := i.newPlacer(nil), leaderKey(p.Replicas[0], slices.Sorted(slices.Values(p.Replicas)))
-	placer.shards[key] = slices.DeleteFunc(placer.shards[key], func(shard uint64) bool { return shard == p.Shard })
+	placer := i.newPlacer(nil)
+	placer.avoid = p.Shard
 	i.Moves = i.Moves.Set(c.ID, &Move{
 		ID: c.ID, Number: i.Index, From: p.Shard, To: placer.put(p.Replicas), Replicas: p.Replicas, Was: p.Replicas, Begun: c.Begun,
 		Reason: fmt.Sprintf("mirror %s truncates it at offset %d", x.Mirror, c.Truncation.End), Truncation: &c.Truncation,

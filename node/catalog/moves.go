@@ -308,7 +308,7 @@ func bearPartitions(i *Image, c BearPartitions) Result {
 func removeShards(i *Image, c RemoveShards) Result {
 	for _, id := range c.Shards {
 		if s, ok := i.Shard(id); ok && s.Partitions == 0 {
-			i.Shards = i.Shards.Delete(ordered.Int(id))
+			i.deleteShard(s)
 		}
 	}
 	return Result{}

@@ -17,3 +17,7 @@ func TestMutantsOfLanesAreFound(t *testing.T) {
 		mutanttest.Search(t, name, 1, func(uint64) error { return mutanttest.Failure(checkStaleSpread) })
 	}
 }
+
+func TestMutantsOfTheShardIndexAreFound(t *testing.T) {
+	mutanttest.Search(t, "shard-index-unsorted", 1, func(uint64) error { return mutanttest.Failure(checkRestoredImage) })
+}

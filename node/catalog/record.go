@@ -136,15 +136,21 @@ func Records(before, after *Image) []Record {
 // given level would.
 func Restore(records []Record, knows level.Level) (*Image, error) {
 	image := Empty()
+	var topics []*Topic
+	collect := func(t *Topic) { topics = append(topics, t) }
 	for _, record := range records {
-		if err := image.restore(record, knows); err != nil {
+		if err := image.restore(record, knows, collect); err != nil {
 			return nil, fmt.Errorf("catalog: restore checkpoint record %q: %w", record.Key, err)
 		}
 	}
+	image.Topics = ordered.Build(topics, func(t *Topic) ordered.String { return ordered.String(t.Name) })
+	image.byID = ordered.Build(topics, func(t *Topic) ID { return t.ID })
+	image.byMetric = ordered.Build(topics, func(t *Topic) ordered.String { return metricName(t.Name) })
 	return image, nil
 }
 
-func (i *Image) restore(record Record, knows level.Level) error {
+// restore adds a record to the image, except that it passes a topic to addTopic.
+func (i *Image) restore(record Record, knows level.Level, addTopic func(*Topic)) error {
 	r := readerOf(record.Value)
 	kind, name, _ := strings.Cut(record.Key, "/")
 	version := r.Byte()
@@ -158,7 +164,7 @@ func (i *Image) restore(record Record, knows level.Level) error {
 	case "image":
 		i.getCounters(r, version)
 	case "topic":
-		i.setTopic(getTopic(r, version))
+		addTopic(getTopic(r, version))
 	case "deleted", "former":
 		i.restoreDeletion(kind, r, version)
 	case "broker":
@@ -175,7 +181,7 @@ func (i *Image) restore(record Record, knows level.Level) error {
 		if version >= 1 {
 			s.Fence = getFence(r)
 		}
-		i.Shards = i.Shards.Set(ordered.Int(s.ID), s)
+		i.setShard(s)
 	case "config":
 		c := &Resource{Type: ResourceType(r.int8()), Name: r.string(), Configs: r.configs()}
 		i.Resources = i.Resources.Set(ResourceKey(c.Type, c.Name), c)

@@ -4,6 +4,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"math/rand/v2"
+	"reflect"
+	"slices"
 	"testing"
 
 	"millrace/node/level"
@@ -102,8 +104,8 @@ func (h *history) brokerCommand() Command {
 }
 
 // Every replica places partitions when it applies a command, whatever its release, and again when it replays its log.
-// A different digest means that replicas would disagree. Never update one: change placement in a new command.
-func TestPlacementOfExistingCommandsNeverChanges(t *testing.T) {
+// A different digest means that replicas would disagree. Never update one: change placement at a new feature level.
+func TestPlacementOfReleasedLevelsNeverChanges(t *testing.T) {
 	for at, want := range map[level.Level]string{
 		level.One:   "78e20a67e126fc38895604b3",
 		level.Three: "ea46e8991162a4e66c8f1f99",
@@ -124,6 +126,56 @@ func TestPlacementOfExistingCommandsNeverChanges(t *testing.T) {
 		}
 		if got := fmt.Sprintf("%x", digest.Sum(nil)[:12]); got != want {
 			t.Errorf("level %d: got digest %s, want %s", at, got, want)
+		}
+	}
+}
+
+func TestARestoredImagePlacesAlike(t *testing.T) { checkRestoredImage(t) }
+
+// checkRestoredImage compares the indexes that commands have updated with those built from a snapshot.
+func checkRestoredImage(t testing.TB) {
+	for seed := range uint64(6) {
+		h := newHistory(level.Newest, seed)
+		for range 50 {
+			for range 10 {
+				h.step()
+			}
+			records := Records(Empty(), h.image)
+			slices.Reverse(records) // a checkpoint has them in any order
+			restored, err := Restore(records, level.Newest)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if !reflect.DeepEqual(restored.placed, h.image.placed) {
+				t.Fatalf("seed %d, command %d: got another shard index from the snapshot, want the same", seed, h.image.Index)
+			}
+			c := CreateTopic{ID: ID{2}, Name: "probe", Partitions: 30, Replication: 3}
+			_, got := Apply(restored, 0, c)
+			_, want := Apply(h.image, 0, c)
+			if !reflect.DeepEqual(got, want) {
+				t.Fatalf("seed %d: got placement %x, want %x", seed, EncodeResult(got, level.Newest), EncodeResult(want, level.Newest))
+			}
+		}
+	}
+}
+
+func TestLocalTopicsFollowAnyImage(t *testing.T) {
+	h := newHistory(level.Newest, 1)
+	var images []*Image
+	var local LocalTopics
+	for n := range 500 {
+		h.step()
+		if n%20 == 0 {
+			h.image, _ = Apply(h.image, h.image.Index+1, SoftDeleteTopic{DeleteTopic: DeleteTopic{Name: fmt.Sprint("t", n/20)}})
+		}
+		images = append(images, h.image)
+		image := images[h.IntN(len(images))]
+		local = local.At(image, 1)
+		want := slices.DeleteFunc(slices.Collect(image.StoredTopics), func(t *Topic) bool {
+			return !slices.ContainsFunc(t.Partitions, func(p *Partition) bool { return slices.Contains(p.Replicas, 1) })
+		})
+		if got := slices.Collect(local.Stored); !slices.Equal(got, want) {
+			t.Fatalf("image %d: got topics %v, want %v", image.Index, got, want)
 		}
 	}
 }

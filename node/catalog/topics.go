@@ -142,7 +142,7 @@ func (i *Image) addLoad(shard uint64, d int32) {
 	was, _ := i.Shard(shard)
 	s := *was
 	s.Partitions += d
-	i.Shards = i.Shards.Set(ordered.Int(shard), &s)
+	i.setShard(&s)
 }
 
 // place appends count new partitions to a topic's, on the replicas that assignments list or on chosen ones.

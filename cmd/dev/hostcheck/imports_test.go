@@ -63,6 +63,7 @@ var importRules = map[string][]string{
 	"node/internal/reassignment": feature("node/balance"),
 	"node/internal/queues":       feature("node/internal/shares", "node/internal/deadletters", "node/share"),
 	"node/internal/activity":     feature("node/internal/groups", "node/internal/records", "node/internal/telemetry"),
+	"node/internal/catalogtest":  feature(),
 	"node/internal/imports":      feature(),
 	"node/internal/buckets":      feature(),
 	"node/internal/tiering":      feature("node/internal/buckets"),
