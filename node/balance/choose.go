@@ -64,8 +64,13 @@ func (p *planner) fit(q *part, replicas []int32) bool {
 			return false
 		}
 	}
+	return p.canSend(q)
+}
+
+// canSend reports whether the concurrency limit of a partition's source allows a reassignment.
+func (p *planner) canSend(q *part) bool {
 	b := p.source(q.replicas)
-	return b != nil && b.from+cost <= maxFrom
+	return b != nil && b.from+fill(q.bytes) <= maxFrom
 }
 
 // move plans a reassignment if the concurrency limits allow it.
@@ -81,6 +86,10 @@ func (p *planner) move(q *part, replicas []int32, reason string) bool {
 			}
 		}
 	}
+	counts := q.spread.counts()
+	counts.add(q.replicas, -1)
+	counts.add(replicas, 1)
+	p.link(replicas)
 	q.replicas, q.moving = replicas, true
 	p.addSet(slices.Sorted(slices.Values(replicas)))
 	p.out.Moves = append(p.out.Moves, Move{catalog.Reassignment{ID: q.id, Replicas: replicas}, reason})
@@ -90,9 +99,7 @@ func (p *planner) move(q *part, replicas []int32, reason string) bool {
 // add gives a broker a replica, or takes one, by the sign.
 func (b *broker) add(q *part, leads bool, sign int) {
 	b.weight += int64(sign) * q.weight()
-	q.spread.replicas[b.index] += sign
 	if leads {
-		q.spread.leads[b.index] += sign
 		b.leads += sign
 		b.traffic += int64(sign) * q.traffic
 	}
@@ -135,13 +142,15 @@ func (p *fleet) domains(nodes []int32) (machines, racks int) {
 type candidate struct {
 	*broker
 	machines, racks int
+	// crowding is 1 if the choice exceeds the limit of neighbours.
+	crowding int
 	// load is what the broker has, in thousandths of its part.
 	load int64
 }
 
 // better compares candidates: failure domains come first.
 func (c *candidate) better(d *candidate) bool {
-	return d.broker == nil || cmp.Or(cmp.Compare(d.machines, c.machines), cmp.Compare(d.racks, c.racks), cmp.Compare(c.load, d.load)) < 0
+	return d.broker == nil || cmp.Or(cmp.Compare(d.machines, c.machines), cmp.Compare(d.racks, c.racks), c.crowding-d.crowding, cmp.Compare(c.load, d.load)) < 0
 }
 
 // strange is what a member set that nobody has weighs, in thousandths of a broker's part.
@@ -151,23 +160,25 @@ const strange = 200
 const maxSets = 3
 
 // next selects a broker for one more replica of a partition, in addition to stay, towards a total of size.
-// With strict, which is for optional reassignments, the broker must have ample free space and, if there are
-// many, share a known member set with them. The result has no broker if none qualifies.
+// With strict, which is for optional reassignments, the broker must have ample free space and form an allowed
+// member set with them. The result has no broker if none qualifies.
 func (p *planner) next(stay, not []int32, bytes int64, size int, strict bool) (best candidate) {
-	eased := strict
-	strict = strict && p.many(size)
+	nodes := append(slices.Clone(stay), 0)
 	for i := range p.brokers {
 		b := &p.brokers[i]
-		if !b.open || !b.room(bytes) || eased && !p.ease(b, bytes) || slices.Contains(stay, b.Node) || slices.Contains(not, b.Node) {
+		if !b.open || !b.room(bytes) || strict && !p.ease(b, bytes) || slices.Contains(stay, b.Node) || slices.Contains(not, b.Node) {
 			continue
 		}
-		nodes := append(slices.Clone(stay), b.Node)
-		c := candidate{broker: b, load: 1000 * (b.weight >> 10) / max(b.fair>>10, 1)}
+		nodes[len(stay)] = b.Node
+		c := candidate{broker: b, machines: len(nodes), racks: len(nodes), load: 1000 * (b.weight >> 10) / max(b.fair>>10, 1)}
+		if !c.better(&best) || strict && !p.allowsFilling(nodes, b) { // the checks below can only make c worse
+			continue
+		}
 		if !p.known(nodes, size) {
-			if strict {
-				continue
-			}
 			c.load += strange
+		}
+		if p.crowds(nodes, p.maxNeighbours) {
+			c.crowding = 1
 		}
 		if c.machines, c.racks = p.domains(nodes); c.better(&best) {
 			best = c
@@ -216,7 +227,7 @@ func compareLeaders(q *part, a, b *broker) int {
 	case b.preferred && !a.preferred:
 		return 1
 	}
-	return cmp.Compare(q.spread.leads[a.index]+own(q, a.Node), q.spread.leads[b.index]+own(q, b.Node))
+	return cmp.Compare(q.spread.counts().leads[a.index]+own(q, a.Node), q.spread.counts().leads[b.index]+own(q, b.Node))
 }
 
 // own is what a partition counts among those that a node leads.

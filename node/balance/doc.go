@@ -40,4 +40,12 @@
 //
 // If possible, data goes to a set of brokers that placement uses anyway (catalog.MemberSets) or that already
 // exists. This keeps the number of partitions affected by the loss of a few brokers small.
+//
+// # Large clusters
+//
+// With more than 17 brokers, plans limit each broker's neighbours (catalog.MaxNeighbours). An optional reassignment
+// creates a member set only within half of the limit, or within all of it for a broker with less than 80% of its
+// share. A required one prefers brokers within the limit, after failure domains. When all brokers of a copyset have
+// too little, whole partitions move there before topics are spread. The replicas of a topic count as even if brokers
+// differ by no more than its replication factor.
 package balance

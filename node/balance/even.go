@@ -36,7 +36,7 @@ func (p *planner) by(of func(*part) int64) []*part {
 	for i := range p.parts {
 		list[i] = &p.parts[i]
 	}
-	slices.SortStableFunc(list, func(a, b *part) int { return cmp.Compare(of(b), of(a)) })
+	slices.SortFunc(list, func(a, b *part) int { return cmp.Or(cmp.Compare(of(b), of(a)), cmp.Compare(a.position, b.position)) })
 	return list
 }
 
@@ -95,22 +95,54 @@ func (p *planner) spreadBytes() {
 	if !p.uneven() {
 		return
 	}
+	receivers, choices := p.receivers(), map[shardMember]candidate{}
 	for _, q := range p.largest() {
-		if !p.steady(q) {
+		if !p.canSend(q) || !slices.ContainsFunc(q.replicas, func(node int32) bool { return receivers[node] >= fill(q.bytes) }) || !p.steady(q) {
 			continue
 		}
 		for _, node := range q.replicas {
-			from, stay := p.broker(node), without(q.replicas, node)
-			to := p.next(stay, q.replicas, q.bytes, len(q.replicas), true)
+			from, to := p.broker(node), p.nextCached(q, node, choices)
 			if to.broker == nil || !gains(q.weight(), from, to.broker) || p.worse(q, &to) || p.leavesRacks(q, from, to.broker) ||
 				!p.large(q) && !p.keepsSpread(q, from, to.broker) {
 				continue
 			}
-			if p.move(q, p.led(q, append(stay, to.Node)), p.differ(from, to.broker)) {
+			if p.move(q, p.led(q, append(without(q.replicas, node), to.Node)), p.differ(from, to.broker)) {
+				receivers = p.receivers()
+				clear(choices)
 				break
 			}
 		}
 	}
+}
+
+// nextCached is next for the optional move of one replica. Until another move is planned, the partitions of a shard get
+// the same broker, unless they are too large for it.
+func (p *planner) nextCached(q *part, node int32, choices map[shardMember]candidate) candidate {
+	key := shardMember{q.shard, node}
+	c, ok := choices[key]
+	if !ok {
+		c = p.next(without(q.replicas, node), q.replicas, 0, len(q.replicas), true)
+		choices[key] = c
+	}
+	if c.broker == nil || c.room(q.bytes) && p.ease(c.broker, q.bytes) {
+		return c
+	}
+	return p.next(without(q.replicas, node), q.replicas, q.bytes, len(q.replicas), true)
+}
+
+// receivers returns for each node the largest fill that a broker with much less data can still receive.
+func (p *fleet) receivers() map[int32]int {
+	fills := make(map[int32]int, len(p.brokers))
+	for i := range p.brokers {
+		from, largest := &p.brokers[i], 0
+		for j := range p.brokers {
+			if to := &p.brokers[j]; to.open && maxInto-to.into > largest && tooMuch(from, to) {
+				largest = maxInto - to.into
+			}
+		}
+		fills[from.Node] = largest
+	}
+	return fills
 }
 
 // uneven says that two brokers differ too much.

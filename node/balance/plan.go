@@ -94,6 +94,8 @@ type broker struct {
 	had had
 	// into and from are the fills under way, in hundredths.
 	into, from int
+	// neighbours are the brokers that it shares a shard with, or will.
+	neighbours []int32
 }
 
 // had is what reasons tell of a broker.
@@ -111,10 +113,14 @@ type part struct {
 	bytes, traffic int64
 	// moving says that it is under way, resting that it has moved lately, pinned that a client has asked for that move.
 	moving, resting, pinned bool
+	// redirected says that its move has a target that is leaving, and needs another.
+	redirected bool
 	// spread is shared by the partitions of the topic.
 	spread *spread
 	// wants is catalog.Partition.Wants.
 	wants int32
+	// position is the index in planner.parts.
+	position int32
 }
 
 func (q *part) weight() int64 { return q.bytes + overhead }
@@ -125,10 +131,15 @@ type planner struct {
 	options Options
 	parts   []part
 	topics  []spread
-	// sets are the known member sets.
-	sets  [][]int32
-	stuck []stuck
-	out   Planned
+	// sets are the known member sets of each node, and setCounts their number by size. copysets are those that placement
+	// uses. The maps are read by key only.
+	sets          map[int32][][]int32
+	setCounts     map[int]int
+	copysets      [][]int32
+	substituted   map[shardMember][]*broker
+	maxNeighbours int
+	stuck         []stuck
+	out           Planned
 }
 
 // fleet is all brokers.
@@ -153,7 +164,7 @@ type Options struct {
 // one receives nothing. now is the wall clock in Unix milliseconds, as in catalog.Move.
 func (o Options) Plan(image *catalog.Image, loads []Load, now int64) Planned {
 	return o.plan(image, loads, now, (*planner).restore, (*planner).grow, (*planner).regrow, (*planner).mourn, (*planner).drain,
-		(*planner).relieve, (*planner).spreadTopicReplicas, (*planner).preferRacks, (*planner).spreadTopicLeaders,
+		(*planner).relieve, (*planner).fillSets, (*planner).spreadTopicReplicas, (*planner).preferRacks, (*planner).spreadTopicLeaders,
 		(*planner).spreadLeaders, (*planner).spreadBytes, (*planner).spreadTraffic)
 }
 
@@ -180,6 +191,7 @@ func (o Options) plan(image *catalog.Image, loads []Load, now int64, reasons ...
 	p.addMoves(first, now)
 	p.weigh()
 	p.addSets()
+	p.addNeighbours()
 	for _, move := range reasons {
 		move(p)
 	}
@@ -249,15 +261,18 @@ func (p *planner) addParts() map[catalog.ID]int {
 		all += len(t.Partitions)
 	}
 	p.parts, p.topics = make([]part, 0, all), make([]spread, 0, p.image.Topics.Len()+p.image.Deleted.Len())
+	shared := p.newTally()
 	for t := range p.image.StoredTopics {
 		first[t.ID] = len(p.parts)
-		p.topics = append(p.topics, spread{
-			parts: p.parts[len(p.parts) : len(p.parts)+len(t.Partitions)], leads: make([]int, len(p.brokers)), replicas: make([]int, len(p.brokers)),
-		})
+		topic := spread{parts: p.parts[len(p.parts) : len(p.parts)+len(t.Partitions)], tally: shared}
+		if len(t.Partitions) >= len(p.brokers) {
+			topic.tally = p.newTally()
+		}
+		p.topics = append(p.topics, topic)
 		for i := range t.Partitions {
 			p.parts = append(p.parts, part{
 				id: catalog.PartitionID{Topic: t.ID, Index: int32(i)}, topic: t, shard: t.Partitions[i].Shard, replicas: t.Partitions[i].Replicas,
-				wants: t.Partitions[i].Wants, spread: &p.topics[len(p.topics)-1],
+				wants: t.Partitions[i].Wants, position: int32(len(p.parts)), spread: &p.topics[len(p.topics)-1],
 			})
 		}
 	}
@@ -294,7 +309,8 @@ func (p *planner) addMoves(first map[catalog.ID]int, now int64) {
 		}
 		q.replicas = m.Replicas
 		late := func(n int32) bool { return !m.Decided && p.leaves(n) && !slices.Contains(m.Was, n) }
-		if slices.ContainsFunc(m.Replicas, p.lost) || slices.ContainsFunc(m.Replicas, late) { // it goes elsewhere
+		if slices.ContainsFunc(m.Replicas, p.lost) || slices.ContainsFunc(m.Replicas, late) {
+			q.redirected = true
 			continue
 		}
 		q.moving = true

@@ -26,7 +26,7 @@ func drawWorld(t *rapid.T) *world {
 		}
 		w.broker(node, rack, machine, rapid.Int64Range(50, 1000).Draw(t, "disk")<<30)
 	}
-	first := rapid.Int32Range(1, 7).Draw(t, "brokers")
+	first := rapid.SampledFrom([]int32{1, 2, 3, 4, 5, 6, 7, 20}).Draw(t, "brokers")
 	for node := range first {
 		register(node + 1)
 	}
@@ -39,7 +39,7 @@ func drawWorld(t *rapid.T) *world {
 			w.traffic[id] = rapid.SampledFrom([]int64{0, 0, 1 << 10, 1 << 20, 30 << 20}).Draw(t, "traffic")
 		}
 	}
-	for node := range rapid.Int32Range(0, 3).Draw(t, "new") {
+	for node := range rapid.SampledFrom([]int32{0, 1, 2, 3, 18}).Draw(t, "new") {
 		register(first + node + 1)
 	}
 	for node := range w.image.Brokers.All {

@@ -6,12 +6,6 @@ import (
 	"slices"
 )
 
-// spread is how one topic is distributed, including the moves that are under way or planned. Counts are by broker.index.
-type spread struct {
-	parts           []part
-	leads, replicas []int
-}
-
 // evenness measures how the replicas of a topic are spread.
 type evenness struct {
 	*spread
@@ -25,15 +19,31 @@ func (p *fleet) evenness(t *spread) evenness {
 	replicas, brokers := 0, 0
 	for i := range p.brokers {
 		if p.brokers[i].counts {
-			replicas, brokers = replicas+t.replicas[i], brokers+1
+			replicas, brokers = replicas+t.counts().replicas[i], brokers+1
 		}
 	}
-	return evenness{t, float64(replicas), max(1.5, float64(replicas)/float64(max(brokers, 1))*off/100)}
+	least := 1.5
+	if p.largeCluster() && len(t.parts) > 0 {
+		// A broker is in as many copysets as there are replicas, so placement leaves gaps of that size. Closing them would
+		// copy a part of every new topic, and use up the neighbours of all brokers.
+		least = float64(len(t.parts[0].topic.Partitions[0].Replicas)) + 0.5
+	}
+	return evenness{t, float64(replicas), max(least, float64(replicas)/float64(max(brokers, 1))*off/100)}
 }
 
 // gap is by how many replicas a is further above its share than b.
 func (e evenness) gap(a, b *broker) float64 {
-	return float64(e.replicas[a.index]-e.replicas[b.index]) - e.total*(a.share-b.share)
+	return float64(e.counts().replicas[a.index]-e.counts().replicas[b.index]) - e.total*(a.share-b.share)
+}
+
+// widestGap is the largest gap between any two brokers.
+func (p *fleet) widestGap(e evenness) float64 {
+	var lowest, highest float64
+	for i := range p.brokers {
+		gap := e.gap(&p.brokers[i], &p.brokers[0])
+		lowest, highest = min(lowest, gap), max(highest, gap)
+	}
+	return highest - lowest
 }
 
 // keepsSpread reports whether moving a replica gives spreadTopicReplicas no reason to undo it.
@@ -63,6 +73,9 @@ func (p *planner) spreadTopicReplicas() {
 			continue
 		}
 		e := p.evenness(t)
+		if p.widestGap(e) < e.tolerance {
+			continue
+		}
 		for n := range t.parts {
 			q := &t.parts[n]
 			if from, to := p.replicaMove(q, e); from != nil {
@@ -75,16 +88,17 @@ func (p *planner) spreadTopicReplicas() {
 
 // replicaMove finds the move of one replica that closes the largest gap above the tolerance; nil when there is none.
 func (p *planner) replicaMove(q *part, e evenness) (from, to *broker) {
+	if !p.canSend(q) {
+		return nil, nil
+	}
 	tolerance := e.tolerance
 	for _, node := range q.replicas {
 		source := p.broker(node)
 		if source == nil {
 			return nil, nil
 		}
-		for i := range p.brokers {
-			target := &p.brokers[i]
-			gap := e.gap(source, target)
-			if gap > tolerance && !slices.Contains(q.replicas, target.Node) && p.movable(q) && p.accepts(q, source, target) && p.keepsBytes(q, source, target) {
+		for _, target := range p.substitutes(q, node) {
+			if gap := e.gap(source, target); gap > tolerance && p.movable(q) && p.accepts(q, source, target) && p.keepsBytes(q, source, target) {
 				from, to, tolerance = source, target, gap
 			}
 		}
@@ -93,15 +107,20 @@ func (p *planner) replicaMove(q *part, e evenness) (from, to *broker) {
 }
 
 // accepts reports whether a replica may go from one broker to another without need: the disk does not get nearly full, and the
-// partition keeps its failure domains and uses a known member set when there are many.
+// partition keeps its failure domains and gets an allowed member set.
 func (p *planner) accepts(q *part, from, to *broker) bool {
 	if !to.open || !to.room(q.bytes) || !p.ease(to, q.bytes) || p.leavesRacks(q, from, to) {
 		return false
 	}
 	nodes := append(without(q.replicas, from.Node), to.Node)
-	c := candidate{broker: to}
+	return p.keepsDomains(q, nodes) && p.allowsSet(nodes)
+}
+
+// keepsDomains reports whether some nodes span as many machines and racks as the partition does.
+func (p *planner) keepsDomains(q *part, nodes []int32) bool {
+	var c candidate
 	c.machines, c.racks = p.domains(nodes)
-	return !p.worse(q, &c) && (!p.many(len(nodes)) || p.known(nodes, len(nodes)))
+	return !p.worse(q, &c)
 }
 
 // keepsBytes reports whether a move gives neither spreadBytes nor relieve a reason to undo it.
@@ -155,17 +174,17 @@ func (p *planner) spreadTopicLeaders() {
 func (p *planner) evenLeaders(t *spread) bool {
 	fewest := len(t.parts)
 	for i := range p.brokers {
-		if p.brokers[i].counts && t.replicas[i] > 0 {
-			fewest = min(fewest, t.leads[i])
+		if p.brokers[i].counts && t.counts().replicas[i] > 0 {
+			fewest = min(fewest, t.counts().leads[i])
 		}
 	}
 	var sources []*broker
 	for i := range p.brokers {
-		if p.brokers[i].counts && t.leads[i] >= fewest+2 {
+		if p.brokers[i].counts && t.counts().leads[i] >= fewest+2 {
 			sources = append(sources, &p.brokers[i])
 		}
 	}
-	slices.SortStableFunc(sources, func(a, b *broker) int { return cmp.Compare(t.leads[b.index], t.leads[a.index]) })
+	slices.SortStableFunc(sources, func(a, b *broker) int { return cmp.Compare(t.counts().leads[b.index], t.counts().leads[a.index]) })
 	for _, from := range sources {
 		chain := p.leaderChain(t, from)
 		for _, h := range chain {
@@ -194,12 +213,12 @@ func (p *planner) leaderChain(t *spread, from *broker) (chain []handover) {
 	for queue := []*broker{from}; len(queue) > 0; queue = queue[1:] {
 		var end *broker
 		for _, h := range p.handovers(t, queue[0]) {
-			if h.part == nil || h.to == from || via[h.to.index] != nil || t.leads[h.to.index] > t.leads[from.index] {
+			if h.part == nil || h.to == from || via[h.to.index] != nil || t.counts().leads[h.to.index] > t.counts().leads[from.index] {
 				continue
 			}
 			via[h.to.index], queue = h.part, append(queue, h.to)
-			if t.leads[h.to.index]+2 <= t.leads[from.index] &&
-				(end == nil || cmp.Or(cmp.Compare(t.leads[h.to.index], t.leads[end.index]), cmp.Compare(h.to.leads, end.leads)) < 0) {
+			if t.counts().leads[h.to.index]+2 <= t.counts().leads[from.index] &&
+				(end == nil || cmp.Or(cmp.Compare(t.counts().leads[h.to.index], t.counts().leads[end.index]), cmp.Compare(h.to.leads, end.leads)) < 0) {
 				end = h.to
 			}
 		}
