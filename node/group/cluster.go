@@ -15,8 +15,8 @@ type Cluster interface {
 	TopicByID(id [16]byte) (Topic, bool)
 	// Restorable reports whether a topic was deleted under this name, and can still be restored.
 	Restorable(name string, id [16]byte) bool
-	// TopicNames calls f for each topic name in sorted order, until f returns false.
-	TopicNames(f func(name string) bool)
+	// TopicNames calls f for each topic name with a prefix, in sorted order, until f returns false.
+	TopicNames(prefix string, f func(name string) bool)
 	// GroupConfig returns a config that was set for a group, in milliseconds.
 	GroupConfig(groupID, name string) (ms int64, ok bool)
 }
@@ -31,7 +31,7 @@ func (noCluster) Version() int64                        { return 0 }
 func (noCluster) Topic(string) (Topic, bool)            { return Topic{}, false }
 func (noCluster) TopicByID([16]byte) (Topic, bool)      { return Topic{}, false }
 func (noCluster) Restorable(string, [16]byte) bool      { return false }
-func (noCluster) TopicNames(func(string) bool)          {}
+func (noCluster) TopicNames(string, func(string) bool)  {}
 func (noCluster) GroupConfig(_, _ string) (int64, bool) { return 0, false }
 
 // SetCluster passes a new version of the metadata. created reports whether topics were created since the

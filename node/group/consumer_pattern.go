@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"regexp/syntax"
 	"slices"
+	"strings"
 
 	"millrace/net/wire"
 	"millrace/node/group/kind"
@@ -88,6 +89,8 @@ const (
 type pattern struct {
 	*regexp.Regexp
 	instructions int
+	// prefix begins every name that matches.
+	prefix string
 }
 
 // compilePattern compiles a regular expression in the syntax of RE2.
@@ -114,7 +117,8 @@ func compilePattern(text string) (pattern, *refusal) {
 	if err != nil {
 		return pattern{}, refused(err.Error())
 	}
-	return pattern{whole, len(program.Inst)}, nil
+	prefix, _ := program.Prefix()
+	return pattern{whole, len(program.Inst), prefix}, nil
 }
 
 // resolve matches the topics with the group's regular expressions. A group whose topics have changed by that begins a new
@@ -160,7 +164,7 @@ func matchTopics(cluster Cluster, visible func(string) bool, texts []string) [][
 	}
 	out := make([][]string, len(texts))
 	steps := 0
-	cluster.TopicNames(func(name string) bool {
+	cluster.TopicNames(commonPrefix(patterns), func(name string) bool {
 		if visible != nil && !visible(name) {
 			return true
 		}
@@ -178,4 +182,17 @@ func matchTopics(cluster Cluster, visible func(string) bool, texts []string) [][
 		return true
 	})
 	return out
+}
+
+// commonPrefix returns a prefix of every name that any of the patterns matches.
+func commonPrefix(patterns []pattern) (prefix string) {
+	for i, p := range patterns {
+		if i == 0 {
+			prefix = p.prefix
+		}
+		for !strings.HasPrefix(p.prefix, prefix) {
+			prefix = prefix[:len(prefix)-1]
+		}
+	}
+	return prefix
 }

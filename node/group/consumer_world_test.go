@@ -32,9 +32,9 @@ func (c *testCluster) TopicByID(id [16]byte) (Topic, bool) {
 
 func (c *testCluster) Restorable(string, [16]byte) bool { return false }
 
-func (c *testCluster) TopicNames(f func(string) bool) {
+func (c *testCluster) TopicNames(prefix string, f func(string) bool) {
 	for _, name := range sortedKeys(c.topics) {
-		if !f(name) {
+		if strings.HasPrefix(name, prefix) && !f(name) {
 			return
 		}
 	}

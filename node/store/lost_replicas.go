@@ -66,14 +66,22 @@ func lostReplicas(image *catalog.Image, limit int) []catalog.Reassignment {
 			}
 		}
 		// An ordinary move needs a quorum in its source shard.
-		lost[uint64(id)] = back > 0 && gone <= (len(listed.Members)-1)/2
+		if back > 0 && gone <= (len(listed.Members)-1)/2 && listed.Partitions > 0 {
+			lost[uint64(id)] = true
+		}
 	}
 	limit -= image.Moves.Len()
+	if len(lost) == 0 || limit <= 0 {
+		return nil
+	}
 	var all []catalog.Reassignment
 	for t := range image.StoredTopics {
 		for p := range t.Partitions {
 			id := catalog.PartitionID{Topic: t.ID, Index: int32(p)}
-			if _, moves := image.Moves.Get(id); moves || !lost[t.Partitions[p].Shard] || len(all) >= limit {
+			if !lost[t.Partitions[p].Shard] || len(all) >= limit {
+				continue
+			}
+			if _, moves := image.Moves.Get(id); moves {
 				continue
 			}
 			all = append(all, catalog.Reassignment{ID: id, Replicas: t.Partitions[p].Replicas})

@@ -20,6 +20,7 @@ type metadata struct {
 	image     *catalog.Image // includes every applied command, published or not
 	captured  *catalog.Image // as of the last checkpoint
 	published *host.Snapshot[catalog.Image]
+	local     *host.Snapshot[catalog.LocalTopics] // the last result of Set.LocalTopics
 	changes   *host.Watchers
 	knows     level.Level // the highest feature level that this release supports
 }
@@ -31,9 +32,20 @@ func newMetadata(tasks host.Tasks, state []wal.State, knows level.Level) (*metad
 		return nil, err
 	}
 	return &metadata{
-		image: image, captured: image,
+		image: image, captured: image, local: host.NewSnapshot(tasks, &catalog.LocalTopics{}),
 		published: host.NewSnapshot(tasks, image), changes: host.NewWatchers(tasks), knows: knows,
 	}, nil
+}
+
+// LocalTopics returns the topics of an image that have a replica on this node. It costs by the changes since the last
+// call. Any task may call it: a lost update only repeats some work.
+func (s *Set) LocalTopics(image *catalog.Image) catalog.LocalTopics {
+	cached := s.metadata.local.Load()
+	local := cached.At(image, s.o.Node)
+	if local != *cached {
+		s.metadata.local.Store(&local)
+	}
+	return local
 }
 
 // Records implements shard.Machine.

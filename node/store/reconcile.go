@@ -285,7 +285,7 @@ func (r *reconciler) publishTerm(id ordered.Int, term uint64) {
 
 // createMissing plans the creation of every partition in the image that its shard lacks.
 func (r *reconciler) createMissing(image *catalog.Image) {
-	for t := range image.StoredTopics {
+	for t := range r.set.LocalTopics(image).Stored {
 		r.each(t, r.plan)
 	}
 }

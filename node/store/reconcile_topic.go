@@ -2,6 +2,8 @@ package store
 
 import (
 	"reflect"
+	"slices"
+	"strconv"
 
 	"millrace/node/catalog"
 	"millrace/node/ordered"
@@ -12,12 +14,9 @@ import (
 // compare applies the differences between the last compared image and this one: it updates partition settings, and
 // plans creations and drops.
 func (r *reconciler) compare(image *catalog.Image) {
-	all := false
-	ordered.Diff(r.image.Resources, image.Resources, func(ordered.String, **catalog.Resource, **catalog.Resource) {
-		all = true
-	})
+	all := topicDefaultsChanged(r.image, image, r.set.o.Node)
 	if all {
-		for t := range image.StoredTopics {
+		for t := range r.set.LocalTopics(image).Stored {
 			r.configure(image, t)
 		}
 	}
@@ -34,6 +33,14 @@ func (r *reconciler) compare(image *catalog.Image) {
 	})
 	r.compareDeleted(image)
 	r.image = image
+}
+
+// topicDefaultsChanged reports whether the broker configs that a node's topics inherit differ between two images.
+func topicDefaultsChanged(before, after *catalog.Image, node int32) bool {
+	changed := func(name string) bool {
+		return !slices.Equal(before.Configs(catalog.ResourceBroker, name), after.Configs(catalog.ResourceBroker, name))
+	}
+	return before.Resources != after.Resources && (changed("") || changed(strconv.Itoa(int(node))))
 }
 
 // configure gives the partitions of a topic their settings.

@@ -95,8 +95,8 @@ type Backlog struct {
 	Vote bool
 }
 
-// Backlog returns what the image assigns to this node that it does not have yet. The cost is linear in the number of
-// partitions.
+// Backlog returns what the image assigns to this node that it does not have yet. The cost is linear in the partitions of
+// the local topics.
 func (s *Set) Backlog(image *catalog.Image) Backlog {
 	var out Backlog
 	own, ok := image.Broker(s.o.Node)
@@ -107,7 +107,7 @@ func (s *Set) Backlog(image *catalog.Image) Backlog {
 	out.Vote = slices.ContainsFunc(s.catalog.Members(), func(m shard.Member) bool {
 		return m.Node == own.Node && slices.Contains(votes, m.Replica)
 	})
-	for t := range image.StoredTopics {
+	for t := range s.LocalTopics(image).Stored {
 		for i, p := range t.Partitions {
 			assigned := len(p.Replicas) > 1 && !p.Unborn && slices.Contains(p.Replicas, own.Node)
 			if assigned && s.lacks(image, own, catalog.PartitionID{Topic: t.ID, Index: int32(i)}, p) {

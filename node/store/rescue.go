@@ -8,6 +8,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/level"
+	"millrace/node/ordered"
 )
 
 const (
@@ -29,6 +30,8 @@ type rescuer struct {
 	leaderSince host.Instant
 	// logged holds the fence numbers for which the warning about offline partitions was logged.
 	logged map[uint64]bool
+	// healthy is the image of the last pass if no shard was fenced or without a quorum, and otherwise nil.
+	healthy *catalog.Image
 }
 
 // rescueShards is the task that runs the rescuer while this node is the active controller.
@@ -43,7 +46,7 @@ func (s *Set) rescueShards(w host.Waiter) {
 		own, ok := s.shards.Load().Get(0)
 		switch {
 		case !ok || !own.Status().Serving:
-			r.leaderSince, seen, again = 0, nil, 0
+			r.leaderSince, r.healthy, seen, again = 0, nil, nil, 0
 			w.Wait()
 			continue
 		case r.leaderSince == 0:
@@ -60,10 +63,29 @@ func (s *Set) rescueShards(w host.Waiter) {
 	}
 }
 
+// allHealthy reports whether no shard needs the rescuer. While the brokers stay the same, it checks only changed shards.
+func (r *rescuer) allHealthy(image *catalog.Image) bool {
+	var checked ordered.Map[ordered.Int, *catalog.Shard]
+	if r.healthy != nil && r.healthy.Brokers == image.Brokers {
+		checked = r.healthy.Shards
+	}
+	r.healthy = image
+	ordered.Diff(checked, image.Shards, func(_ ordered.Int, _, current **catalog.Shard) {
+		if current == nil || r.healthy == nil {
+			return
+		}
+		s := *current
+		if lost, _ := quorumLost(len(s.Members), len(image.Present(s))); s.Fence != nil || lost && s.Partitions > 0 {
+			r.healthy = nil
+		}
+	})
+	return r.healthy != nil
+}
+
 // pass fences shards that have lost their quorum, chooses their authoritative replicas, reassigns their partitions, and
 // removes them once they are empty. It returns the pause before the next pass, or 0 to wait for a catalog change.
 func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
-	if image.Level() < level.Five {
+	if image.Level() < level.Five || r.allHealthy(image) {
 		return 0
 	}
 	soon := func(after time.Duration) {

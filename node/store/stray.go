@@ -208,7 +208,7 @@ func (r *reconciler) logLost(image *catalog.Image) {
 	}
 	var names []string
 	lost := 0
-	for t := range image.StoredTopics {
+	for t := range r.set.LocalTopics(image).Stored {
 		r.each(t, func(s *shard.Shard, id partition.ID, p *catalog.Partition) {
 			_, held := s.Held(id)
 			if _, leads := r.led[ordered.Int(s.ID())]; held || !leads || p.Moved == 0 {

@@ -2,6 +2,7 @@ package groups
 
 import (
 	"strconv"
+	"strings"
 
 	"millrace/node/catalog"
 	"millrace/node/group"
@@ -37,12 +38,10 @@ func (c *groupCluster) Mirrored(topic [16]byte) (number uint64, since int64) {
 	return number, x.Owner.Since
 }
 
-func (c *groupCluster) TopicNames(f func(string) bool) {
-	for name := range c.image.Topics.All {
-		if !f(string(name)) {
-			return
-		}
-	}
+func (c *groupCluster) TopicNames(prefix string, f func(string) bool) {
+	c.image.Topics.From(ordered.String(prefix), func(name ordered.String, _ *catalog.Topic) bool {
+		return strings.HasPrefix(string(name), prefix) && f(string(name))
+	})
 }
 
 func (c *groupCluster) GroupConfig(groupID, name string) (int64, bool) {

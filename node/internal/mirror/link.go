@@ -13,6 +13,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
 	"millrace/node/internal/mirror/source"
+	"millrace/node/ordered"
 )
 
 // Link is the definition of a mirror, with the version of its document in the cluster metadata.
@@ -72,19 +73,31 @@ func linkOf(image *catalog.Image, name string) (*Link, error) {
 
 // linkNames returns the names of all mirrors, sorted.
 func linkNames(image *catalog.Image) (names []string) {
-	for key := range image.Documents.All {
-		if name, ok := strings.CutPrefix(string(key), linkPrefix); ok {
+	image.Documents.From(linkPrefix, func(key ordered.String, _ *catalog.Document) bool {
+		name, ok := strings.CutPrefix(string(key), linkPrefix)
+		if ok {
 			names = append(names, name)
 		}
-	}
+		return ok
+	})
 	return names
 }
 
 // topicsOf yields the visible topics that a mirror copies or has copied, by name.
 func topicsOf(image *catalog.Image, mirror string) iter.Seq2[*catalog.Topic, *catalog.Import] {
 	return func(yield func(*catalog.Topic, *catalog.Import) bool) {
-		for _, t := range image.Topics.All {
-			if x, ok := image.Imports.Get(t.ID); ok && x.Mirror == mirror && x.Kind == catalog.Mirrored && !yield(t, x) {
+		var topics []*catalog.Topic
+		for id, x := range image.Imports.All {
+			if x.Mirror != mirror || x.Kind != catalog.Mirrored {
+				continue
+			}
+			if t, visible := image.TopicByID(id); visible {
+				topics = append(topics, t)
+			}
+		}
+		slices.SortFunc(topics, func(a, b *catalog.Topic) int { return strings.Compare(a.Name, b.Name) })
+		for _, t := range topics {
+			if x, _ := image.Imports.Get(t.ID); !yield(t, x) {
 				return
 			}
 		}

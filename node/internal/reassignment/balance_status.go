@@ -183,14 +183,14 @@ func (s *Service) loads(image *catalog.Image) []balance.Load {
 }
 
 func (told *BalanceStatus) addBrokers(image *catalog.Image, loads []balance.Load) {
-	leads := map[int32]int{}
+	leads, holds := map[int32]int{}, catalog.Holdings(image)
 	for t := range image.StoredTopics {
 		for i := range t.Partitions {
 			leads[t.Partitions[i].Replicas[0]]++
 		}
 	}
 	for _, r := range image.Brokers.All {
-		is := BrokerLoad{Node: r.Node, Rack: r.Rack, Machine: r.Machine, Draining: catalog.Draining(image, r.Node), Leads: leads[r.Node], Partitions: catalog.Holds(image, r.Node)}
+		is := BrokerLoad{Node: r.Node, Rack: r.Rack, Machine: r.Machine, Draining: catalog.Draining(image, r.Node), Leads: leads[r.Node], Partitions: holds[r.Node]}
 		if i := slices.IndexFunc(loads, func(l balance.Load) bool { return l.Node == r.Node }); i >= 0 && loads[i].Silent == 0 {
 			is.Answers, is.Total, is.Free = true, loads[i].Total, loads[i].Free
 			for _, t := range loads[i].Topics {

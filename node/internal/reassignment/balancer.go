@@ -181,7 +181,7 @@ func (s *Service) load() balance.Load {
 	if usage, err := b.Store.DiskUsage(); err == nil {
 		l.Total, l.Free = usage.Total, usage.Free
 	}
-	for t := range b.Store.Catalog().StoredTopics {
+	for t := range b.Store.LocalTopics(b.Store.Catalog()).Stored {
 		holds := balance.TopicLoad{Topic: t.ID}
 		for i := range t.Partitions {
 			if at, code := b.Store.FollowStored(t.ID, int32(i)); code == wire.ErrNone {

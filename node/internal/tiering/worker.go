@@ -73,7 +73,7 @@ func (s *Service) lookup(image *catalog.Image, id partition.ID) (led, bool) {
 // eachLed visits the led partitions that have objects, or may have.
 func (s *Service) eachLed(image *catalog.Image, visit func(led)) {
 	shared := s.sharedPolicy(image)
-	for _, t := range image.Topics.All {
+	for _, t := range s.broker.Store.LocalTopics(image).Topics.All {
 		enabled, _ := t.Configs.Get("remote.storage.enable")
 		deletes, _ := t.Configs.Get("remote.log.delete.on.disable")
 		var p *policy
