@@ -1,11 +1,13 @@
 package store
 
 import (
+	"maps"
 	"slices"
 	"time"
 
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/partition"
 )
@@ -20,6 +22,44 @@ const awaitTimeout = time.Second
 // A producer pipelines batches. If a partition appeared in the middle of them, the first would be rejected, and a later
 // one accepted as the start of the producer's sequence.
 func (s *Set) AwaitTopic(topic *catalog.Topic, deadline host.Instant) bool {
+	return s.awaitTopic(topic, deadline, func(leader int32) bool { return s.askTopicsReady(leader, []*catalog.Topic{topic}, deadline) })
+}
+
+// AwaitTopics is AwaitTopic for many topics, and asks each leader about many at once. It reports whether all are ready.
+func (s *Set) AwaitTopics(topics []*catalog.Topic, deadline host.Instant) bool {
+	ready, batched := true, len(topics) > 1 && s.Catalog().Level() >= level.Seven
+	awaitEach := func(topics []*catalog.Topic) {
+		for _, t := range topics {
+			ready = s.AwaitTopic(t, deadline) && ready
+		}
+	}
+	if !batched {
+		awaitEach(topics)
+		return ready
+	}
+	// A leader reports only on the shards that it leads at that time, so all leaders must be known before any is asked.
+	led := map[int32][]*catalog.Topic{}
+	for _, t := range topics {
+		ready = s.awaitTopic(t, deadline, func(leader int32) bool {
+			led[leader] = append(led[leader], t)
+			return true
+		}) && ready
+	}
+	for _, leader := range slices.Sorted(maps.Keys(led)) {
+		for batch := range slices.Chunk(led[leader], maxBatchCommands) {
+			if s.host.Clock.Now() >= deadline {
+				return false
+			}
+			if !s.askTopicsReady(leader, batch, deadline) {
+				awaitEach(batch)
+			}
+		}
+	}
+	return ready
+}
+
+// awaitTopic is AwaitTopic with a function that reports whether a peer has created the partitions that it leads.
+func (s *Set) awaitTopic(topic *catalog.Topic, deadline host.Instant, created func(leader int32) bool) bool {
 	w := s.host.Tasks.NewWaiter()
 	s.changes.Add(w)
 	defer s.changes.Remove(w)
@@ -45,7 +85,7 @@ func (s *Set) AwaitTopic(topic *catalog.Topic, deadline host.Instant) bool {
 		switch {
 		case next == len(topic.Partitions):
 			return true
-		case ask >= 0 && s.askTopicReady(ask, topic.ID, deadline):
+		case ask >= 0 && created(ask):
 			if asked == nil {
 				asked = map[int32]bool{}
 			}
@@ -84,12 +124,16 @@ func (s *Set) partitionReady(topic *catalog.Topic, index int) (ready bool, leade
 	return false, led.Node
 }
 
-// askTopicReady reports whether a peer has created all partitions of the topic that it leads.
-func (s *Set) askTopicReady(node int32, topic catalog.ID, deadline host.Instant) bool {
+// askTopicsReady reports whether a peer has created all partitions of the topics that it leads. Several topics need
+// level 7.
+func (s *Set) askTopicsReady(node int32, topics []*catalog.Topic, deadline host.Instant) bool {
 	if s.links == nil {
 		return false
 	}
-	request := append([]byte{messageVersion}, topic[:]...)
+	request := []byte{messageVersion}
+	for _, t := range topics {
+		request = append(request, t.ID[:]...)
+	}
 	response, err := s.links.Call(node, callTopicReady, request, min(deadline, s.host.Clock.Now().Add(awaitTimeout)))
 	if err != nil {
 		return false
@@ -98,7 +142,7 @@ func (s *Set) askTopicReady(node int32, topic catalog.ID, deadline host.Instant)
 	return len(response.Bytes()) == 1 && response.Bytes()[0] == 1
 }
 
-// serveTopicReady waits until this node has created all partitions of a topic that it leads. It responds with 1, or
+// serveTopicReady waits until this node has created all partitions of some topics that it leads. It responds with 1, or
 // with 0 after awaitTimeout.
 func (h handler) serveTopicReady(request []byte) ([]byte, error) {
 	s := h.set
@@ -106,7 +150,10 @@ func (h handler) serveTopicReady(request []byte) ([]byte, error) {
 	if f.Byte() != messageVersion {
 		return nil, errMalformed
 	}
-	id := f.ID()
+	ids := []catalog.ID{f.ID()}
+	for len(f.Left) > 0 && len(ids) < maxBatchCommands {
+		ids = append(ids, f.ID())
+	}
 	if err := f.done(); err != nil {
 		return nil, err
 	}
@@ -114,8 +161,12 @@ func (h handler) serveTopicReady(request []byte) ([]byte, error) {
 	s.changes.Add(w)
 	defer s.changes.Remove(w)
 	if s.until(w, s.host.Clock.Now().Add(awaitTimeout), func() bool {
-		topic, ok := s.Catalog().TopicByID(id)
-		return ok && hostsLedPartitions(s.shards.Load(), topic)
+		for ; len(ids) > 0; ids = ids[1:] {
+			if topic, ok := s.Catalog().TopicByID(ids[0]); !ok || !hostsLedPartitions(s.shards.Load(), topic) {
+				return false
+			}
+		}
+		return true
 	}) {
 		return []byte{1}, nil
 	}

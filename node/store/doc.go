@@ -212,11 +212,14 @@
 //	                      128 withdrawn | detail b } ... | count u, { a shard as in message 1 | leader z | 1 when offline u8 } ...
 //	call 1, introduction  JSON both ways: version (1), node, directory, peers, cluster, controllers as in meta
 //	call 2, propose       a catalog.Command; response: 0 not decided and never will be | 1 unknown | 2 and a catalog.Result
+//	call 28, batch        since level 7: version u8 (0) | count u, at most 256, request of call 2 b ...; response: likewise,
+//	                      with the responses of call 2
 //	call 3, transfer      version u8 (0) | shard u | node z that is to lead; the response is empty
 //	call 4, quorum        empty; response: version u8 (0) | term u | commit u | count u,
 //	                      node z | directory 16 | match u | last contact z | last caught up z, ms since 1970;
 //	                      in version 1, with learners, each ends with u8: 1 it has no vote
-//	call 5, topic ready   version u8 (0) | topic id 16; response: 1 the partitions that the node leads exist | 0 timed out
+//	call 5, topic ready   version u8 (0) | topic id 16; response: 1 the partitions that the node leads exist | 0 timed out;
+//	                      since level 7, up to 256 topic ids
 //	call 7, level         empty; response: version u8 (0) | highest supported feature level u
 //	call 8, join          JSON both ways: version (1), node (-1: any), directory, peer, knows; refused, or node, replica, cluster,
 //	                      generation, level, controllers and peers as in meta

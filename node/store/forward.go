@@ -34,43 +34,65 @@ func (s *Set) Change(c catalog.Command, deadline host.Instant) catalog.Result {
 // those that allowed it; if they have changed, allowed is called again. If it denies the command, the result is
 // catalog.AccessChanged.
 func (s *Set) ChangeIf(c catalog.Command, allowed func(*catalog.Image) bool, deadline host.Instant) catalog.Result {
-	if refused := s.refuseLevel(c); refused != nil {
-		return *refused
-	}
-	change := change{set: s, command: c, allowed: allowed, deadline: deadline, waiter: s.host.Tasks.NewWaiter()}
-	s.changes.Add(change.waiter)
-	defer s.changes.Remove(change.waiter)
-	if d, ok := c.(catalog.DeleteTopic); ok {
-		change.deleted, _ = s.Catalog().TopicByID(d.ID)
-	}
-	for {
-		if !change.encode() {
-			return catalog.Result{Error: catalog.AccessChanged}
+	return s.changeBatch([]Proposal{{c, allowed}}, deadline)[0]
+}
+
+// changeBatch proposes commands together, and retries together those that have no result yet.
+func (s *Set) changeBatch(proposals []Proposal, deadline host.Instant) []catalog.Result {
+	changes := make([]*change, len(proposals))
+	var open []*change
+	waiter := s.host.Tasks.NewWaiter()
+	for i, p := range proposals {
+		c := &change{set: s, command: p.Command, allowed: p.Allowed, deadline: deadline, waiter: waiter}
+		changes[i] = c
+		if refused := s.refuseLevel(p.Command); refused != nil {
+			c.result = *refused
+			continue
 		}
-		result, fate := change.try()
-		switch {
-		case fate == decided && allowed != nil && result.Error == catalog.AccessChanged:
-			if _, ok := change.await(result.Index); ok {
-				continue
-			}
-		case fate == decided:
-			return change.finish(result)
-		case fate == unknown && !idempotent(c):
-			return catalog.Result{
-				Error: wire.ErrRequestTimedOut, Message: "the active controller was lost before it responded",
-			}
-		case fate == unknown:
-			if err := change.prepareRetry(); err != nil {
-				return catalog.Result{
-					Error: wire.ErrRequestTimedOut, Message: "the active controller was lost before it responded",
-				}
-			}
+		if d, ok := p.Command.(catalog.DeleteTopic); ok {
+			c.deleted, _ = s.Catalog().TopicByID(d.ID)
+		}
+		open = append(open, c)
+	}
+	s.changes.Add(waiter)
+	defer s.changes.Remove(waiter)
+	for len(open) > 0 {
+		open = slices.DeleteFunc(open, func(c *change) bool { return !c.encode() })
+		s.tryAll(open, deadline)
+		open = slices.DeleteFunc(open, (*change).settle)
+		if !slices.ContainsFunc(open, func(c *change) bool { return c.outcome != decided }) {
+			continue // any that remain only need authorization by the new ACLs
 		}
 		if now := s.host.Clock.Now(); now >= deadline || s.stoppedOrFailed() {
-			return catalog.Result{Error: wire.ErrRequestTimedOut, Message: "timed out waiting for the controller"}
+			break
 		}
-		change.waiter.WaitUntil(min(deadline, s.host.Clock.Now().Add(retryAfter)))
+		waiter.WaitUntil(min(deadline, s.host.Clock.Now().Add(retryAfter)))
 	}
+	for _, c := range open {
+		c.result = catalog.Result{Error: wire.ErrRequestTimedOut, Message: "timed out waiting for the controller"}
+	}
+	results := make([]catalog.Result, len(changes))
+	for i, c := range changes {
+		results[i] = c.result
+	}
+	return results
+}
+
+// settle handles the outcome of an attempt, and reports whether c.result is final.
+func (c *change) settle() bool {
+	switch {
+	case c.outcome == decided && c.allowed != nil && c.result.Error == catalog.AccessChanged:
+		if _, ok := c.await(c.result.Index); !ok {
+			c.outcome = failed
+		}
+	case c.outcome == decided:
+		c.result = c.finish(c.result)
+		return true
+	case c.outcome == unknown && (!idempotent(c.command) || c.prepareRetry() != nil):
+		c.result = catalog.Result{Error: wire.ErrRequestTimedOut, Message: "the active controller was lost before it responded"}
+		return true
+	}
+	return false
 }
 
 // outcome is what is known about one attempt to propose a command.
@@ -85,7 +107,7 @@ const (
 	decided
 )
 
-// change is the state of one call of Change, across its attempts.
+// change is the state of one command, across its attempts.
 type change struct {
 	set      *Set
 	command  catalog.Command
@@ -93,6 +115,9 @@ type change struct {
 	bytes    []byte
 	deadline host.Instant
 	waiter   host.Waiter
+	// outcome and result are those of the last attempt.
+	outcome outcome
+	result  catalog.Result
 	// repeated is set if an earlier attempt had an unknown outcome. deleted is the topic that a DeleteTopic names, and
 	// earlierIDs are the topic ids of earlier attempts of a CreateTopic.
 	repeated   bool
@@ -100,12 +125,14 @@ type change struct {
 	earlierIDs []catalog.ID
 }
 
-// encode serializes the command for the next attempt. It returns false if the current ACLs deny it.
+// encode serializes the command for the next attempt. If the current ACLs deny it, it sets the final result and
+// returns false.
 func (c *change) encode() bool {
 	next := c.command
 	if c.allowed != nil {
 		image := c.set.Catalog()
 		if !c.allowed(image) {
+			c.result = catalog.Result{Error: catalog.AccessChanged}
 			return false
 		}
 		if image.Level() >= level.Three { // lower levels have no ACLs
@@ -151,16 +178,7 @@ func idempotent(c catalog.Command) bool {
 func (c *change) try() (catalog.Result, outcome) {
 	s := c.set
 	if status := s.catalog.Status(); status.Serving || s.Alone() {
-		result, ok := c.propose(status.Term)
-		switch {
-		case !ok:
-			return catalog.Result{}, unknown
-		case result.Error == wire.ErrNotLeaderOrFollower:
-			return catalog.Result{}, failed
-		case result.Error != wire.ErrNone:
-			return catalog.Result{Error: result.Error, Message: result.Message}, decided
-		}
-		return result.Value.(catalog.Result), decided
+		return localOutcome(c.awaitProposal(s.catalog.Propose(c.bytes), status.Term))
 	}
 	leader := s.Controller()
 	if leader < 0 || leader == s.o.Node {
@@ -177,13 +195,26 @@ func (c *change) try() (catalog.Result, outcome) {
 	return decodeOutcome(response.Bytes())
 }
 
-// propose proposes the command to the local catalog replica, which leads in term. It returns false if the outcome is
-// unknown.
+// localOutcome interprets the response of the local catalog replica. ok is false if there was none.
+func localOutcome(result shard.Result, ok bool) (catalog.Result, outcome) {
+	switch {
+	case !ok:
+		return catalog.Result{}, unknown
+	case result.Error == wire.ErrNotLeaderOrFollower:
+		return catalog.Result{}, failed
+	case result.Error != wire.ErrNone:
+		return catalog.Result{Error: result.Error, Message: result.Message}, decided
+	}
+	return result.Value.(catalog.Result), decided
+}
+
+// awaitProposal waits for a proposal to the local catalog replica, which leads in term. It returns false if the outcome
+// is unknown.
 //
 // A deposed leader may never learn the outcome, because its successor may send a snapshot instead of the entries. So it
 // stops waiting for an idempotent command, which can be retried. For other commands it waits until the deadline.
-func (c *change) propose(term uint64) (shard.Result, bool) {
-	s, pending := c.set, c.set.catalog.Propose(c.bytes)
+func (c *change) awaitProposal(pending *shard.Pending, term uint64) (shard.Result, bool) {
+	s := c.set
 	for {
 		result, ok := awaitUntil(s.tasks, pending, min(c.deadline, s.host.Clock.Now().Add(proposalTimeout)))
 		if ok || s.stoppedOrFailed() || s.host.Clock.Now() >= c.deadline {
@@ -264,26 +295,21 @@ const (
 
 // servePropose proposes a command of another node, if this one leads the catalog.
 func (h handler) servePropose(command []byte) ([]byte, error) {
-	s := h.set
-	if _, err := catalog.DecodeCommand(command, s.o.Knows); err != nil {
-		return nil, err // once committed, an undecodable command would stop every node
+	outcomes, err := h.set.proposeForwarded([][]byte{command})
+	if err != nil {
+		return nil, err
 	}
-	shard, ok := s.shards.Load().Get(0)
-	if !ok || !shard.Status().Serving {
-		return []byte{responseFailed}, nil
+	return outcomes[0], nil
+}
+
+func encodeOutcome(result catalog.Result, fate outcome, at level.Level) []byte {
+	switch fate {
+	case failed:
+		return []byte{responseFailed}
+	case unknown:
+		return []byte{responseUnknown}
 	}
-	at := s.Catalog().Level()
-	result, ok := awaitUntil(s.tasks, shard.Propose(append([]byte(nil), command...)), s.host.Clock.Now().Add(proposalTimeout))
-	switch {
-	case !ok:
-		return []byte{responseUnknown}, nil
-	case result.Error == wire.ErrNotLeaderOrFollower:
-		return []byte{responseFailed}, nil
-	case result.Error != wire.ErrNone:
-		return append([]byte{responseDecided},
-			catalog.EncodeResult(catalog.Result{Error: result.Error, Message: result.Message}, at)...), nil
-	}
-	return append([]byte{responseDecided}, catalog.EncodeResult(result.Value.(catalog.Result), at)...), nil
+	return append([]byte{responseDecided}, catalog.EncodeResult(result, at)...)
 }
 
 func decodeOutcome(b []byte) (catalog.Result, outcome) {

@@ -29,6 +29,8 @@ const (
 	callMovesEnd   = 24
 	callFill       = 32
 	callFillEnd    = 40
+	// callProposeBatch forwards several commands, from level 7: see forward_batch.go.
+	callProposeBatch = 28
 	// FirstCall is the lowest kind of call that is passed to Options.Serve.
 	FirstCall = 64
 )
@@ -108,6 +110,9 @@ func (h handler) Serve(from int32, kind uint8, request []byte) ([]host.Part, fun
 		return []host.Part{{Bytes: introduce(h.set.cluster.self.Load(), &h.set.o, expectedBy)}}, nil, nil
 	case kind == callPropose:
 		response, err := h.servePropose(request)
+		return []host.Part{{Bytes: response}}, nil, err
+	case kind == callProposeBatch:
+		response, err := h.serveProposeBatch(request)
 		return []host.Part{{Bytes: response}}, nil, err
 	case kind == callQuorum:
 		response, err := h.serveQuorum()

@@ -50,6 +50,7 @@ func procedureKinds() []procedureKind {
 		{name: "transaction abort", level: level.Two, run: abortTransaction, configure: fewCoordinators},
 		{name: "offset lookups", run: lookUpOffsets},
 		{name: "monitoring", level: level.Six, run: monitor},
+		{name: "topic batches", run: changeTopicsTogether},
 		{name: procedureInvalid, atEnd: true, run: sendInvalidRequests},
 		{name: procedureHealth, atEnd: true, run: checkHealth},
 		{name: procedureExpiry, level: level.Six, atEnd: true, run: forgetProducers, configure: fewCoordinators},

@@ -26,6 +26,7 @@ func TestMutantsOfProceduresAreFound(t *testing.T) {
 		{"manual-abort-of-one-partition", "transaction abort", 1},
 		{"time-lookup-skips-equal", "offset lookups", 1},
 		{"telemetry-exports-unsubscribed", "monitoring", 1},
+		{"batch-shares-first-result", "topic batches", 3},
 		{"health-ignores-down-broker", procedureHealth, 3},
 		{"producer-forgotten-in-transaction", procedureExpiry, 1},
 		{"recovered-producer-ids-reused", procedureQuorum, 3},

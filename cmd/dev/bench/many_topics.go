@@ -80,6 +80,7 @@ func fillTopics(ctx context.Context, address string, topics int, partitions int3
 			records = append(records, &kgo.Record{Topic: names[i], Partition: p, Value: make([]byte, 100)})
 		}
 	}
+	began := time.Now()
 	for some := range slices.Chunk(names, max(1, 500/int(partitions))) {
 		created, err := kadm.NewClient(c).CreateTopics(ctx, partitions, 1, nil, some...)
 		if err == nil {
@@ -89,5 +90,6 @@ func fillTopics(ctx context.Context, address string, topics int, partitions int3
 			return fmt.Errorf("creating topics: %w", err)
 		}
 	}
+	fmt.Printf("created %d topics in %.2f s\n\n", topics, time.Since(began).Seconds())
 	return c.ProduceSync(ctx, records...).FirstErr()
 }

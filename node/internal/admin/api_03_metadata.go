@@ -128,6 +128,7 @@ func (d *metadataRun) namedTopics(image *catalog.Image, q *wire.MetadataRequest,
 	b, c := d.broker, d.req
 	list := make([]wire.MetadataResponseTopic, 0, len(q.Topics))
 	seen := make(map[string]bool, len(q.Topics))
+	var absent []int // positions in list
 	for i := range q.Topics {
 		if q.Topics[i].Name == nil {
 			list = append(list, missingTopic(core.NullString(""), wire.UUID{}, wire.ErrInvalidRequest))
@@ -157,10 +158,7 @@ func (d *metadataRun) namedTopics(image *catalog.Image, q *wire.MetadataRequest,
 			t, ok = b.Store.Catalog().Topic(name)
 		case catalog.IsInternal(name): // created by its own coordinator only
 		case create:
-			result := b.Topics.AutoCreate(c, image, name, c.Now().Add(5*time.Second))
-			if t, ok, code = result.Topic, result.Error == wire.ErrNone, result.Error; ok {
-				b.Quotas.AdmitMutation(c, len(t.Partitions), math.MaxInt16) // clients do not know the error here
-			}
+			absent = append(absent, len(list))
 		}
 		if ok {
 			list = append(list, d.topic(t))
@@ -168,7 +166,26 @@ func (d *metadataRun) namedTopics(image *catalog.Image, q *wire.MetadataRequest,
 			list = append(list, missingTopic(&name, wire.UUID{}, code))
 		}
 	}
+	if len(absent) > 0 {
+		d.autoCreate(image, list, absent)
+	}
 	return list
+}
+
+// autoCreate creates the topics at some positions of a response, and describes them there.
+func (d *metadataRun) autoCreate(image *catalog.Image, list []wire.MetadataResponseTopic, positions []int) {
+	b, c := d.broker, d.req
+	names := make([]string, len(positions))
+	for i, at := range positions {
+		names[i] = *list[at].Name
+	}
+	for i, result := range b.Topics.AutoCreate(c, image, names, c.Now().Add(5*time.Second)) {
+		list[positions[i]].ErrorCode = result.Error
+		if result.Error == wire.ErrNone {
+			b.Quotas.AdmitMutation(c, len(result.Topic.Partitions), math.MaxInt16) // clients do not know the error here
+			list[positions[i]] = d.topic(result.Topic)
+		}
+	}
 }
 
 // missing reports whether the request names a topic that the image lacks.
@@ -202,11 +219,8 @@ func (d *metadataRun) topic(t *catalog.Topic) wire.MetadataResponseTopic {
 	a.Partitions = make([]wire.MetadataResponsePartition, len(t.Partitions))
 	for i := range t.Partitions {
 		l := d.broker.Cluster.Leadership(d.present, t, i)
-		if node := core.StandIn(d.present, t.Partitions[i].Replicas); l.Leader < 0 && node >= 0 {
-			if other := d.req.RedirectTarget(d.broker.Store.Catalog(), d.present, t.Partitions[i].Replicas); other >= 0 {
-				node = other
-			}
-			l.Leader, l.Epoch, l.InSync, l.Error = node, d.broker.Cluster.LastEpoch(t, i), nil, wire.ErrNone
+		if l.Leader < 0 {
+			d.nameStandIn(&l, t, i)
 		}
 		d.offline = d.offline || l.Leader < 0
 		p := &a.Partitions[i]
@@ -215,6 +229,18 @@ func (d *metadataRun) topic(t *catalog.Topic) wire.MetadataResponseTopic {
 		p.ReplicaNodes, p.IsrNodes, p.OfflineReplicas = t.Partitions[i].Replicas, l.InSync, l.Offline
 	}
 	return a
+}
+
+// nameStandIn gives a partition without a leader its stand-in, if it has one.
+func (d *metadataRun) nameStandIn(l *core.Leadership, t *catalog.Topic, index int) {
+	node := core.StandIn(d.present, t.Partitions[index].Replicas)
+	if node < 0 {
+		return
+	}
+	if other := d.req.RedirectTarget(d.broker.Store.Catalog(), d.present, t.Partitions[index].Replicas); other >= 0 {
+		node = other
+	}
+	l.Leader, l.Epoch, l.InSync, l.Error = node, d.broker.Cluster.LastEpoch(t, index), nil, wire.ErrNone
 }
 
 func missingTopic(name *string, id wire.UUID, code wire.ErrorCode) wire.MetadataResponseTopic {

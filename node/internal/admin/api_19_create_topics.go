@@ -15,7 +15,7 @@ import (
 	"millrace/node/ordered"
 )
 
-// createTopics creates topics, or only validates them. It responds when the partitions are usable.
+// createTopics creates topics, or only validates them. It responds when the partitions are usable, or at the deadline.
 //
 // Versions: 4 allows defaults for partitions and replication factor (older clients that send -1 get them too); 5 returns the
 // created topic with its configs; 7 returns topic ids.
@@ -28,6 +28,9 @@ func (s *Service) createTopics(c *core.Request, q *wire.CreateTopicsRequest) wir
 	}
 	deadline := c.ChangeDeadline(q.TimeoutMs)
 	image, failed := c.LinearizableCatalog(deadline)
+	var commands []catalog.CreateTopic
+	var requested []*wire.CreateTopicsRequestCreatableTopic
+	var positions []int // of the commands in the response
 	for i := range q.Topics {
 		t := &q.Topics[i]
 		r := wire.NewCreateTopicsResponseCreatableTopicResult()
@@ -42,37 +45,43 @@ func (s *Service) createTopics(c *core.Request, q *wire.CreateTopicsRequest) wir
 			continue // already rejected
 		} else if failed.Error != wire.ErrNone {
 			r.ErrorCode, r.ErrorMessage = failed.Error, core.NullString(failed.Message)
+		} else if command, result := s.prepareCreate(c, image, t, q.ValidateOnly); result.Error != wire.ErrNone || q.ValidateOnly {
+			s.describeCreated(c, image, t, result, &r)
 		} else {
-			s.createOne(c, image, t, q.ValidateOnly, deadline, &r)
+			commands, requested, positions = append(commands, command), append(requested, t), append(positions, len(a.Topics))
 		}
 		a.Topics = append(a.Topics, r)
+	}
+	for i, result := range s.broker.Topics.CreateAll(c, commands, deadline) {
+		s.describeCreated(c, image, requested[i], result, &a.Topics[positions[i]])
 	}
 	a.Topics = append(a.Topics, double...)
 	return a
 }
 
-// createOne creates or validates one topic.
-func (s *Service) createOne(c *core.Request, image *catalog.Image, t *wire.CreateTopicsRequestCreatableTopic, validate bool, deadline host.Instant,
+// prepareCreate authorizes and checks one topic. With validate, the result is the one that its creation would have.
+func (s *Service) prepareCreate(c *core.Request, image *catalog.Image, t *wire.CreateTopicsRequestCreatableTopic, validate bool,
+) (catalog.CreateTopic, catalog.Result) {
+	if !c.Authorized(core.ToCreateTopic(t.Name)...) {
+		return catalog.CreateTopic{}, catalog.Result{Error: wire.ErrTopicAuthorizationFailed, Message: "Authorization failed."}
+	}
+	command, result := s.admitCreate(c, image, t, 6)
+	if result.Error == wire.ErrNone && validate {
+		command.ID = s.broker.Topics.NewID()
+		_, result = catalog.Apply(image, image.Index+1, command)
+	}
+	return command, result
+}
+
+// describeCreated fills in the response for one topic.
+func (s *Service) describeCreated(c *core.Request, image *catalog.Image, t *wire.CreateTopicsRequestCreatableTopic, result catalog.Result,
 	r *wire.CreateTopicsResponseCreatableTopicResult,
 ) {
-	b := s.broker
-	if !c.Authorized(core.ToCreateTopic(t.Name)...) {
-		r.ErrorCode, r.ErrorMessage = wire.ErrTopicAuthorizationFailed, core.NullString("Authorization failed.")
+	r.ErrorCode, r.ErrorMessage = result.Error, core.NullString(result.Message)
+	if r.ErrorCode != wire.ErrNone {
 		return
 	}
-	command, refused := s.admitCreate(c, image, t, 6)
-	if refused.Error == wire.ErrNone {
-		if validate {
-			command.ID = b.Topics.NewID()
-			_, refused = catalog.Apply(image, image.Index+1, command)
-		} else {
-			refused = b.Topics.Create(c, command, deadline)
-		}
-	}
-	if r.ErrorCode, r.ErrorMessage = refused.Error, core.NullString(refused.Message); r.ErrorCode != wire.ErrNone {
-		return
-	}
-	topic := refused.Topic
+	b, topic := s.broker, result.Topic
 	if r.TopicId = wire.UUID(topic.ID); !c.Allowed(core.OnTopic(access.DescribeConfigs, topic.Name)) {
 		r.TopicConfigErrorCode = wire.ErrTopicAuthorizationFailed
 		return

@@ -4,7 +4,6 @@ import (
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
-	"millrace/node/host"
 	"millrace/node/internal/core"
 )
 
@@ -29,6 +28,8 @@ func (s *Service) deleteTopics(c *core.Request, q *wire.DeleteTopicsRequest) wir
 		image = b.Store.Catalog() // only for validating the request
 	}
 	double := duplicateTopics(c, image, wanted)
+	var changes []core.CatalogChange
+	var positions []int // of the changes in the response
 	for i := range wanted {
 		t := &wanted[i]
 		r := wire.NewDeleteTopicsResponseDeletableTopicResult()
@@ -50,9 +51,16 @@ func (s *Service) deleteTopics(c *core.Request, q *wire.DeleteTopicsRequest) wir
 		case failed.Error != wire.ErrNone:
 			r.ErrorCode, r.ErrorMessage = failed.Error, core.NullString(failed.Message)
 		default:
-			s.deleteOne(c, image, t, deadline, &r)
+			if change, refused := s.admitDelete(c, image, t); refused.Error != wire.ErrNone {
+				describeDeleted(refused, &r)
+			} else {
+				changes, positions = append(changes, change), append(positions, len(a.Responses))
+			}
 		}
 		a.Responses = append(a.Responses, r)
+	}
+	for i, result := range c.ChangeCatalogAll(changes, deadline) {
+		describeDeleted(result, &a.Responses[positions[i]])
 	}
 	return a
 }
@@ -133,21 +141,22 @@ func rejectUnauthorizedDelete(c *core.Request, image *catalog.Image, t *wire.Del
 
 const notHostedID = "This server does not host this topic ID."
 
-func (s *Service) deleteOne(c *core.Request, image *catalog.Image, t *wire.DeleteTopicsRequestDeleteTopicState, deadline host.Instant, r *wire.DeleteTopicsResponseDeletableTopicResult) {
-	command := catalog.DeleteTopic{ID: catalog.ID(t.TopicId)}
-	if t.Name != nil {
-		command.Name = *t.Name
+// admitDelete returns the change that deletes a topic and charges the client's quota, or returns why it is refused.
+func (s *Service) admitDelete(c *core.Request, image *catalog.Image, t *wire.DeleteTopicsRequestDeleteTopicState) (core.CatalogChange, catalog.Result) {
+	command, topic := catalog.DeleteTopic{ID: catalog.ID(t.TopicId), Name: core.StringValue(t.Name)}, wantedTopic(image, t)
+	if t.Name == nil && topic == nil { // there is no name to authorize
+		return core.CatalogChange{}, catalog.Result{Error: wire.ErrUnknownTopicId}
 	}
-	if t.Name == nil && wantedTopic(image, t) == nil { // there is no name to authorize
-		r.ErrorCode, r.ErrorMessage = wire.ErrUnknownTopicId, core.NullString(notHostedID)
-		return
+	if current := wantedTopic(s.broker.Store.Catalog(), t); current != nil && !s.broker.Quotas.AdmitMutation(c, len(current.Partitions), 5) {
+		return core.CatalogChange{}, catalog.Result{Error: wire.ErrThrottlingQuotaExceeded, Message: core.QuotaExceededMessage}
 	}
-	if topic := wantedTopic(s.broker.Store.Catalog(), t); topic != nil && !s.broker.Quotas.AdmitMutation(c, len(topic.Partitions), 5) {
-		r.ErrorCode, r.ErrorMessage = wire.ErrThrottlingQuotaExceeded, core.NullString(core.QuotaExceededMessage)
-		return
-	}
-	topic := wantedTopic(image, t)
-	result := c.ChangeCatalog(s.withUndeleteWindow(image, topic, command), deadline, toDeleteTopic(core.TopicName(topic, command.Name))...)
+	return core.CatalogChange{
+		Command: s.withUndeleteWindow(image, topic, command), Any: toDeleteTopic(core.TopicName(topic, command.Name)),
+	}, catalog.Result{}
+}
+
+// describeDeleted fills in the response for one topic.
+func describeDeleted(result catalog.Result, r *wire.DeleteTopicsResponseDeletableTopicResult) {
 	switch r.ErrorCode = result.Error; result.Error {
 	case wire.ErrNone:
 		r.Name, r.TopicId = &result.Topic.Name, wire.UUID(result.Topic.ID)

@@ -19,6 +19,8 @@ func (s *Service) createPartitions(c *core.Request, q *wire.CreatePartitionsRequ
 	}
 	deadline := c.ChangeDeadline(q.TimeoutMs)
 	_, failed := c.LinearizableCatalog(deadline)
+	var changes []core.CatalogChange
+	var positions []int // of the changes in the response
 	for i := range q.Topics {
 		t := &q.Topics[i]
 		r := wire.NewCreatePartitionsResponseTopicResult()
@@ -35,7 +37,7 @@ func (s *Service) createPartitions(c *core.Request, q *wire.CreatePartitionsRequ
 		case failed.Error != wire.ErrNone:
 			r.ErrorCode, r.ErrorMessage = failed.Error, core.NullString(failed.Message)
 		default:
-			image := b.Store.Catalog() // includes the changes for earlier topics
+			image := b.Store.Catalog()
 			command := catalog.CreatePartitions{Name: t.Name, Count: t.Count}
 			for j := range t.Assignments {
 				command.Assignments = append(command.Assignments, t.Assignments[j].BrokerIds)
@@ -45,13 +47,18 @@ func (s *Service) createPartitions(c *core.Request, q *wire.CreatePartitionsRequ
 				result = catalog.Result{Error: wire.ErrThrottlingQuotaExceeded, Message: core.QuotaExceededMessage}
 			}
 			if result.Error == wire.ErrNone && !q.ValidateOnly {
-				if result = c.ChangeCatalog(command, deadline, core.OnTopic(access.Alter, t.Name)); result.Error == wire.ErrNone {
-					c.Blocked(func() { b.Store.AwaitTopic(result.Topic, deadline) })
-				}
+				changes = append(changes, core.CatalogChange{Command: command, Any: []core.Permission{core.OnTopic(access.Alter, t.Name)}})
+				positions = append(positions, len(a.Results))
 			}
 			r.ErrorCode, r.ErrorMessage = result.Error, core.NullString(result.Message)
 		}
 		a.Results = append(a.Results, r)
+	}
+	results := c.ChangeCatalogAll(changes, deadline)
+	b.Topics.Await(c, results, deadline)
+	for i, result := range results {
+		r := &a.Results[positions[i]]
+		r.ErrorCode, r.ErrorMessage = result.Error, core.NullString(result.Message)
 	}
 	return a
 }

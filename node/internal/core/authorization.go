@@ -8,6 +8,7 @@ import (
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/store"
 )
 
 // rulesOf returns the configured authorizer rules, or nil without an authorizer.
@@ -189,20 +190,37 @@ func (c *Request) AuthorizedClusterOperations() int32 {
 
 // ChangeCatalog commits a metadata change, provided that the client has any of the permissions when it is applied.
 func (c *Request) ChangeCatalog(command catalog.Command, deadline host.Instant, any ...Permission) catalog.Result {
+	return c.ChangeCatalogAll([]CatalogChange{{command, any}}, deadline)[0]
+}
+
+// CatalogChange is a metadata change with the permissions of which any one allows it.
+type CatalogChange struct {
+	Command catalog.Command
+	Any     []Permission
+}
+
+// ChangeCatalogAll is ChangeCatalog for independent changes, which share their durable writes.
+func (c *Request) ChangeCatalogAll(changes []CatalogChange, deadline host.Instant) []catalog.Result {
+	if len(changes) == 0 {
+		return nil
+	}
 	defer c.EndWait(c.BeginWait())
-	before := c.Broker.Store.Catalog()
-	if c.Unrestricted() {
-		result := c.Broker.Store.Change(command, deadline)
-		c.AuditCommand(before, command, result)
-		return result
+	before, unrestricted := c.Broker.Store.Catalog(), c.Unrestricted()
+	proposals := make([]store.Proposal, len(changes))
+	for i, change := range changes {
+		proposals[i].Command = change.Command
+		if !unrestricted {
+			proposals[i].Allowed = func(image *catalog.Image) bool { return c.AllowedIn(image, change.Any) }
+		}
 	}
-	allowed := func(image *catalog.Image) bool { return c.AllowedIn(image, any) }
-	result := c.Broker.Store.ChangeIf(command, allowed, deadline)
-	c.AuditCommand(before, command, result)
-	if result.Error == catalog.AccessChanged {
-		result = catalog.Result{Error: AuthorizationError(any[len(any)-1].Resource), Message: "Authorization failed."}
+	results := c.Broker.Store.ChangeAll(proposals, deadline)
+	for i, change := range changes {
+		c.AuditCommand(before, change.Command, results[i])
+		if !unrestricted && results[i].Error == catalog.AccessChanged {
+			results[i] = catalog.Result{Error: AuthorizationError(change.Any[len(change.Any)-1].Resource), Message: "Authorization failed."}
+		}
 	}
-	return result
+	return results
 }
 
 // ToCreateTopic returns the permissions of which any one allows creating a topic.

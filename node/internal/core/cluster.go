@@ -55,16 +55,20 @@ func (v *View) Leadership(present []int32, t *catalog.Topic, index int) Leadersh
 	replicas := t.Partitions[index].Replicas
 	l := Leadership{Leader: -1, Epoch: -1, Error: wire.ErrLeaderNotAvailable}
 	node, epoch, inSync, ok := v.PartitionLeader(t, index)
-	if ok && slices.Contains(present, node) {
+	isPresent := func(node int32) bool { _, found := slices.BinarySearch(present, node); return found }
+	if ok && isPresent(node) {
 		l.Leader, l.Epoch, l.Error = node, epoch, wire.ErrNone
 	} else {
 		inSync = present // there is no ISR without a leader: report the replicas that could lead
 	}
 	for _, node := range replicas { // in the order in which Kafka lists them
-		if !slices.Contains(present, node) {
+		if !isPresent(node) {
 			l.Offline = append(l.Offline, node)
 		}
 		if node == l.Leader || slices.Contains(inSync, node) {
+			if l.InSync == nil {
+				l.InSync = make([]int32, 0, len(replicas))
+			}
 			l.InSync = append(l.InSync, node)
 		}
 	}

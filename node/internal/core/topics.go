@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -100,43 +101,76 @@ func (m *Topics) awaitBrokers(replication int16, deadline host.Instant) {
 
 // Create creates a topic for a client and waits until its partitions are usable.
 func (m *Topics) Create(c *Request, t catalog.CreateTopic, deadline host.Instant) catalog.Result {
+	return m.CreateAll(c, []catalog.CreateTopic{t}, deadline)[0]
+}
+
+// CreateAll is Create for topics with distinct names, which share their durable writes.
+func (m *Topics) CreateAll(c *Request, topics []catalog.CreateTopic, deadline host.Instant) []catalog.Result {
+	results := m.commit(c, topics, deadline)
+	m.Await(c, results, deadline)
+	return results
+}
+
+// commit adds topics to the cluster metadata.
+func (m *Topics) commit(c *Request, topics []catalog.CreateTopic, deadline host.Instant) []catalog.Result {
 	defer c.EndWait(c.BeginWait())
-	t.ID = m.NewID()
-	m.awaitBrokers(t.Replication, min(deadline, m.host.Clock.Now().Add(5*time.Second)))
-	result := c.ChangeCatalog(t, deadline, ToCreateTopic(t.Name)...)
-	if result.Error == wire.ErrNone {
-		result.Topic = m.await(result.Topic, deadline)
+	changes := make([]CatalogChange, len(topics))
+	registered := min(deadline, m.host.Clock.Now().Add(5*time.Second))
+	for i, t := range topics {
+		t.ID = m.NewID()
+		m.awaitBrokers(t.Replication, registered)
+		changes[i] = CatalogChange{t, ToCreateTopic(t.Name)}
 	}
-	return result
+	return c.ChangeCatalogAll(changes, deadline)
 }
 
-// await waits until the partitions of a topic are usable, and returns its current state.
-func (m *Topics) await(topic *catalog.Topic, deadline host.Instant) *catalog.Topic {
-	m.set.AwaitTopic(topic, deadline)
-	if now, ok := m.set.Catalog().TopicByID(topic.ID); ok {
-		return now
-	}
-	return topic
-}
-
-// AutoCreate creates a topic with the defaults. It succeeds if the topic already exists.
-func (m *Topics) AutoCreate(c *Request, image *catalog.Image, name string, deadline host.Instant) catalog.Result {
-	if why := TopicNameError(name); why != "" {
-		return catalog.Result{Error: wire.ErrInvalidTopicException, Message: why}
-	}
-	layers := m.settings.Layers(image)
-	t := catalog.CreateTopic{
-		Name: name, Partitions: int32(layers.Int("num.partitions")),
-		Replication: m.settings.ReplicationFactor(image, "default.replication.factor", true), Grows: m.settings.ReplicationGrows("default.replication.factor"),
-	}
-	result := m.Create(c, t, deadline)
-	if result.Error == wire.ErrTopicAlreadyExists {
-		topic, ok := m.set.Catalog().Topic(name)
-		if !ok {
-			return catalog.Result{Error: wire.ErrUnknownTopicOrPartition}
+// Await waits until the partitions of the successful results are usable, and updates their topics. A result stays
+// successful at the deadline: the change is durable, and a retry would be told that the topic exists.
+func (m *Topics) Await(c *Request, results []catalog.Result, deadline host.Instant) {
+	var topics []*catalog.Topic
+	for _, r := range results {
+		if r.Error == wire.ErrNone {
+			topics = append(topics, r.Topic)
 		}
-		defer c.EndWait(c.BeginWait())
-		return catalog.Result{Topic: m.await(topic, deadline)}
 	}
-	return result
+	if len(topics) == 0 {
+		return
+	}
+	defer c.EndWait(c.BeginWait())
+	if !m.set.AwaitTopics(topics, deadline) && c.Now() >= deadline {
+		m.host.Log.Warn("new partitions have no leader yet", "topics", len(topics), "first", topics[0].Name)
+	}
+	image := m.set.Catalog()
+	for i, r := range results {
+		if r.Error != wire.ErrNone {
+			continue
+		}
+		if current, ok := image.TopicByID(r.Topic.ID); ok {
+			results[i].Topic = current
+		}
+	}
+}
+
+// AutoCreate creates topics with valid, distinct names and the defaults. It succeeds for a topic that already exists.
+func (m *Topics) AutoCreate(c *Request, image *catalog.Image, names []string, deadline host.Instant) []catalog.Result {
+	topics := slices.Repeat([]catalog.CreateTopic{{
+		Partitions:  int32(m.settings.Layers(image).Int("num.partitions")),
+		Replication: m.settings.ReplicationFactor(image, "default.replication.factor", true),
+		Grows:       m.settings.ReplicationGrows("default.replication.factor"),
+	}}, len(names))
+	for i, name := range names {
+		topics[i].Name = name
+	}
+	results := m.commit(c, topics, deadline)
+	for i, name := range names {
+		if results[i].Error != wire.ErrTopicAlreadyExists {
+			continue
+		}
+		results[i] = catalog.Result{Error: wire.ErrUnknownTopicOrPartition}
+		if topic, ok := m.set.Catalog().Topic(name); ok {
+			results[i] = catalog.Result{Topic: topic}
+		}
+	}
+	m.Await(c, results, deadline)
+	return results
 }

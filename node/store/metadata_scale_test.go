@@ -1,0 +1,128 @@
+package store
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/internal/catalogtest"
+	"millrace/node/shard"
+	"millrace/sim"
+	"millrace/wal"
+)
+
+func TestAConfigChangeVisitsOnlyTheTopicsThatItAffects(t *testing.T) {
+	visits := make([]int, 3)
+	count := func(i int, o *Options) {
+		o.Settings = func(*catalog.Image, *catalog.Topic) shard.Settings { visits[i]++; return shard.DefaultSettings() }
+	}
+	err := onThreeNodes(0, count, func(_ *clusterWorld, s *Set) error {
+		if _, err := mustChangeAll(s, creations(30, 1)); err != nil {
+			return err
+		}
+		s.host.Clock.Sleep(2 * time.Second)
+		for _, c := range []struct {
+			kind       catalog.ResourceType
+			name, want string
+		}{
+			{catalog.ResourceGroup, "g", "[0 0 0]"}, {catalog.ResourceBroker, "2", "[0 0 0]"},
+			{catalog.ResourceBroker, "1", "[30 0 0]"}, {catalog.ResourceBroker, "", "[30 0 0]"},
+		} {
+			clear(visits)
+			r := s.Change(catalog.SetConfigs{Type: c.kind, Name: c.name, Changes: []catalog.ConfigChange{{Name: "x", Value: "1"}}}, deadline(s.host))
+			s.host.Clock.Sleep(300 * time.Millisecond)
+			if got := fmt.Sprint(visits); got != c.want || r.Error != 0 {
+				return fmt.Errorf("resource %d %q: got %v and %s topics by broker, want %s", c.kind, c.name, r.Error, got, c.want)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+func TestTheRescuerChecksOnlyChangedShards(t *testing.T) {
+	before := catalogtest.Cluster(t, 30, 2000)
+	after := catalogtest.Apply(t, before, catalogtest.Create("new"))
+	got := testing.AllocsPerRun(1, func() { (&rescuer{healthy: before}).pass(after) })
+	if want := 3.0 * catalogtest.TopicPartitions; got > want {
+		t.Errorf("got %.0f allocations with %d shards, want at most %.0f", got, after.Shards.Len(), want)
+	}
+}
+
+// BenchmarkScale runs three simulated nodes whose metadata lists 100 other brokers with all the partitions. It measures
+// the real time that the simulation takes to start a node, which is CPU time without any waiting.
+func BenchmarkScale(b *testing.B) {
+	for _, partitions := range []int{100_000, 1_000_000} {
+		for _, from := range []string{"snapshot", "checkpoint"} {
+			b.Run(fmt.Sprint(partitions, "/", from), func(b *testing.B) {
+				b.StopTimer()
+				for range b.N {
+					c := newClusterWorld(1, 3, time.Hour)
+					c.options = func(_ int, o *Options) {
+						o.WAL, o.SessionTimeout = wal.Options{}, time.Hour // the listed brokers send no heartbeats
+						o.ShardLimits.Window = 64 << 10                    // so that 10,000 missed entries need a snapshot
+					}
+					if err := c.drive(func(h host.Host) error { return c.startAtScale(b, h, partitions, from == "snapshot") }); err != nil {
+						b.Fatal(err)
+					}
+				}
+			})
+		}
+	}
+}
+
+// openUnregistered starts nodes without registering them, so that they get no partitions.
+func (c *clusterWorld) openUnregistered(h host.Host, topics int, nodes ...int) error {
+	for _, i := range nodes {
+		c.boot(i, nil)
+	}
+	for _, i := range nodes {
+		if err := until(h, time.Minute, "all topics", func() bool { return c.sets[i] != nil && c.sets[i].Catalog().Topics.Len() == topics }); err != nil {
+			return fmt.Errorf("node %d: %w (start: %v)", i+1, err, c.errs[i])
+		}
+	}
+	return nil
+}
+
+func (c *clusterWorld) startAtScale(b *testing.B, h host.Host, partitions int, snapshot bool) error {
+	if err := c.openUnregistered(h, 0, 0, 1, 2); err != nil {
+		return err
+	}
+	c.crash(2, sim.Kill)
+	topics := partitions / catalogtest.TopicPartitions
+	var brokers, create []Proposal
+	for node := range int32(100) {
+		brokers = append(brokers, Proposal{Command: catalogtest.Register(node + 10)})
+	}
+	for n := range topics {
+		create = append(create, Proposal{Command: catalogtest.Create(catalogtest.Name(n))})
+	}
+	for _, proposals := range [][]Proposal{brokers, create} {
+		if err := c.inTaskOf(0, func(s *Set) error { _, err := mustChangeAll(s, proposals); return err }); err != nil {
+			return err
+		}
+	}
+	h.Clock.Sleep(time.Second)
+	for i := range 2 {
+		if err := c.inTaskOf(i, func(s *Set) error { return s.checkpointer.take(host.Never) }); err != nil {
+			return err
+		}
+	}
+	if !snapshot { // the node restarts from the checkpoint that it wrote for the snapshot
+		if err := c.openUnregistered(h, topics, 2); err != nil {
+			return err
+		}
+		c.crash(2, sim.Power)
+	}
+	b.StartTimer()
+	err := c.openUnregistered(h, topics, 2)
+	b.StopTimer()
+	if err == nil && (c.sets[2].numbers.Snapshots.Load() > 0) != snapshot {
+		return fmt.Errorf("got %d snapshots, want any: %v", c.sets[2].numbers.Snapshots.Load(), snapshot)
+	}
+	return err
+}
