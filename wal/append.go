@@ -1,6 +1,9 @@
 package wal
 
-import "millrace/node/host"
+import (
+	"millrace/node/host"
+	"millrace/partition/batch"
+)
 
 // HardState is the Raft state that a shard persists in addition to its entries.
 type HardState struct {
@@ -26,7 +29,7 @@ type Payload struct {
 
 // MinSummedPart is the minimum length of a part for which Payload.Sums is used. For a shorter part, computing the checksum is
 // cheaper than combining two checksums.
-const MinSummedPart = 8 << 10
+const MinSummedPart = batch.MinJoinBytes
 
 // Size is the number of payload bytes.
 func (p Payload) Size() int {

@@ -22,7 +22,7 @@ const (
 	// aheadSize is what a reader keeps for bytes that are not asked for yet.
 	aheadSize = 16 << 10
 	// joinFrom is the length from which two checksums are sooner joined than bytes summed.
-	joinFrom = 8 << 10
+	joinFrom = batch.MinJoinBytes
 )
 
 // The kinds of items.

@@ -56,3 +56,21 @@ func BenchmarkJoinSums(b *testing.B) {
 		}
 	})
 }
+
+func TestMultiplyMatchesTheBitwiseProduct(t *testing.T) {
+	factors := []uint32{0, 1, one, 0xffffffff, 0x11111111, 0x88888888} // dense ones cause the most carries
+	for i := range uint32(200) {
+		factors = append(factors, i*0x9e3779b9)
+	}
+	for _, a := range factors {
+		for _, b := range factors {
+			var want uint32
+			for x, y := a, b; x != 0; x, y = x<<1, y>>1^polynomial&-(y&1) {
+				want ^= y & -(x >> 31)
+			}
+			if got := multiply(a, b); got != want {
+				t.Fatalf("%#x * %#x: got %#x, want %#x", a, b, got, want)
+			}
+		}
+	}
+}
