@@ -25,6 +25,7 @@
 //	bench pair --tls                       the same with TLS clients, plus new connections per second
 //	bench pair --loads defaults            the same with the Java client, librdkafka and kafka-python at their defaults
 //	bench requests                         small produce requests on Millrace, an ideal broker and Kafka; also on a limited disk
+//	bench tasks [-- BROKER FLAGS]          the CPU time of each kind of task per request and per byte, from profiles
 //	bench connect                          new TLS connections to a running broker
 //
 // A single figure from one machine says little, because the machine is shared and its page cache and disk

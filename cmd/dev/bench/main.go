@@ -21,7 +21,7 @@ func main() {
 }
 
 func dispatch(ctx context.Context, args []string) error {
-	const commands = "produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, requests, idle, bombs, failover, rack-loss, crowd, many-topics, groups, move, queue, quota, tiering, restore, mirror, console, http or start"
+	const commands = "produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, requests, tasks, idle, bombs, failover, rack-loss, crowd, many-topics, groups, move, queue, quota, tiering, restore, mirror, console, http or start"
 	if len(args) == 0 {
 		return fmt.Errorf("missing command: want %s", commands)
 	}
@@ -34,6 +34,8 @@ func dispatch(ctx context.Context, args []string) error {
 		return runPair(ctx, rest)
 	case "requests":
 		return runRequests(ctx, rest)
+	case "tasks":
+		return runTasks(ctx, rest)
 	case "serve":
 		return runServe(ctx, rest)
 	case "idle":

@@ -1,0 +1,140 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"millrace/cmd/internal/broker"
+	"millrace/net/ports"
+)
+
+// taskLoads differ in their batch size: the first shows the cost of a request, the others that of a byte with and without
+// a copy in the WAL.
+var taskLoads = []requestLoad{
+	{name: "1KiB", records: 1, producers: 201, partitions: 96},
+	{name: "15KiB", records: 15, producers: 48, partitions: 12},
+	{name: "512KiB", records: 512, producers: 6, partitions: 12},
+}
+
+// tasksRun is one run of `bench tasks`.
+type tasksRun struct {
+	requestsRun
+	// http has the brokers' HTTP addresses, and profiles is the directory for their CPU profiles.
+	http     []string
+	profiles string
+}
+
+func runTasks(ctx context.Context, args []string) error {
+	var r tasksRun
+	flags := flag.NewFlagSet("tasks", flag.ExitOnError)
+	flags.StringVar(&r.binary, "binary", "build/millrace", "the broker")
+	flags.IntVar(&r.nodes, "nodes", 3, "brokers and replicas, 1 or 3")
+	seconds := flags.Int("seconds", 20, "length of each load")
+	flags.StringVar(&r.parent, "dir", "", "directory for the brokers' data (default the temporary directory)")
+	flags.StringVar(&r.profiles, "profiles", "build/profiles", "directory in which the profiles are left")
+	flags.Parse(args) //nolint:errcheck // it exits
+	if *seconds < 1 || r.nodes != 1 && r.nodes != 3 {
+		return fmt.Errorf("got --seconds %d and --nodes %d: want at least 1 second, and 1 or 3 nodes", *seconds, r.nodes)
+	}
+	r.duration = time.Duration(*seconds) * time.Second
+	if err := os.MkdirAll(r.profiles, 0o755); err != nil {
+		return err
+	}
+	line, err := r.commandLine(flags.Args())
+	if err != nil {
+		return err
+	}
+	return onCluster(ctx, line, r.parent, r.nodes, func(c *broker.Cluster) error {
+		for _, rl := range taskLoads {
+			l := r.load(&side{cluster: c}, rl)
+			if err := l.onNewTopic(ctx, func() error { return r.profileLoad(ctx, l) }); err != nil {
+				return fmt.Errorf("load %s: %w", rl.name, err)
+			}
+		}
+		return nil
+	})
+}
+
+// commandLine starts a broker that serves profiles on a port whose last digit is its id.
+func (r *tasksRun) commandLine(more []string) (string, error) {
+	var above []int
+	for i := range 10 + r.nodes {
+		above = append(above, i+1)
+	}
+	port, err := ports.Claim(above...)
+	if err != nil {
+		return "", err
+	}
+	prefix := ports.Address(port/10 + 1)
+	for i := range r.nodes {
+		r.http = append(r.http, prefix+strconv.Itoa(i+1))
+	}
+	return fmt.Sprintf("%s --http=%s{node} --pprof --override %s %s",
+		broker.MillraceClusterLine(r.binary), prefix, frequentRetention, strings.Join(more, " ")), nil
+}
+
+// profileLoad profiles all brokers under a load, and prints the CPU time of each kind of task.
+func (r *tasksRun) profileLoad(ctx context.Context, l load) error {
+	producers, err := l.rawProducers(ctx)
+	defer closeProducers(producers)
+	if err != nil {
+		return err
+	}
+	send := func(length time.Duration) (result, error) {
+		end := time.Now().Add(length)
+		return l.sendRequests(producers, func() bool { return time.Until(end) > 0 && ctx.Err() == nil })
+	}
+	if _, err := send(l.warmUp); err != nil {
+		return err
+	}
+	files, errs := make([]string, r.nodes), make([]error, r.nodes)
+	var downloads sync.WaitGroup
+	for i, address := range r.http {
+		files[i] = filepath.Join(r.profiles, fmt.Sprintf("%s-%d.pprof", l.topic, i+1))
+		downloads.Go(func() { errs[i] = saveProfile(ctx, address, l.duration, files[i]) })
+	}
+	sent, err := send(l.duration)
+	downloads.Wait()
+	if err := errors.Join(append(errs, err)...); err != nil {
+		return err
+	}
+	times, err := readTaskTimes(ctx, files)
+	if err != nil {
+		return err
+	}
+	requests := float64(sent.Records) / float64(l.each)
+	fmt.Printf("\nBatches of %s: %.0f requests/s, %.0f MB/s, %.1f CPU seconds\n\n", l.topic, requests/sent.Seconds, sent.MBPerSecond, sent.CPUSec)
+	times.print(requests, float64(sent.Records)*float64(l.size))
+	return nil
+}
+
+func saveProfile(ctx context.Context, address string, length time.Duration, file string) error {
+	url := fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%.0f", address, length.Seconds())
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("GET %s: %s", url, response.Status)
+	}
+	profile, err := io.ReadAll(response.Body)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(file, profile, 0o644)
+}
