@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"time"
@@ -176,6 +177,8 @@ func (o *Options) node(h host.Host) (node.Config, error) {
 		NodeID: o.NodeID, Rack: o.Rack, Machine: o.Machine, PeerListen: o.PeerListen, PeerAdvertise: o.PeerAdvertise, Secret: o.Secret,
 		PeerTransition: node.PeerTransition(o.PeerTransition),
 		ClusterID:      o.ClusterID, Pinned: o.ClusterID != "",
+		// GOMAXPROCS respects a container's CPU limit. `millrace start` lowers it only after its brokers have started.
+		Cores: runtime.GOMAXPROCS(0),
 	}
 	if c.Listen == "" && o.Properties["listeners"] == "" {
 		c.Listen = "127.0.0.1:0"

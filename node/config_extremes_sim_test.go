@@ -31,6 +31,9 @@ func extremes(k config.Key) map[string]string {
 	valid, err := strconv.ParseInt(k.Default, 10, 64)
 	if err != nil {
 		valid = 1000
+		if !accepts("1000") {
+			valid = 1
+		}
 	}
 	edge := func(beyond int64) string {
 		good := valid

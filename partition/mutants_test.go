@@ -120,3 +120,7 @@ func TestMutants(t *testing.T) {
 		mutanttest.Search(t, name, 3000, func(seed uint64) error { return run(seed, 150) })
 	}
 }
+
+func TestMutantsOfDeletionAreFound(t *testing.T) {
+	mutanttest.Search(t, "deletion-at-fixed-rate", 2, runDeletionUnderLoad)
+}

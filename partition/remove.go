@@ -17,6 +17,7 @@ type removal struct {
 
 // A large file is truncated in steps of removedChunks*Options.LargestChunk bytes, with a pause after each, before it is
 // unlinked. A file system mounted with the discard option stalls all durable writes by about 50 ms per GB freed.
+// Steps grow with the rate of writes, or the disk of a fast broker would fill with expired segments.
 const (
 	removedChunks = 4
 	removalPause  = 10 * time.Millisecond
@@ -80,11 +81,13 @@ func (s *Shared) shrink(name string) error {
 	if size <= piece || !host.Detach(f) {
 		return errors.Join(err, f.Close())
 	}
-	for size > piece && err == nil && s.closing.Load() == 0 {
-		size -= piece
+	for step := piece; size > step && err == nil && s.closing.Load() == 0; {
+		size -= step
+		before := s.written.Peek()
 		if err = f.Truncate(size); err == nil {
 			s.pauseRemoval()
 		}
+		step = max(piece, (s.written.Peek()-before)*5/4)
 	}
 	return errors.Join(err, f.Close())
 }

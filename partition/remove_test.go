@@ -106,3 +106,54 @@ func sizeOf(h host.Host) int64 {
 	}
 	return n
 }
+
+func TestDeletionKeepsUpWithWrites(t *testing.T) {
+	if err := runDeletionUnderLoad(1); err != nil {
+		t.Error(err)
+	}
+}
+
+func runDeletionUnderLoad(seed uint64) error {
+	w := sim.New(seed, sim.Options{})
+	defer w.Close()
+	w.AddNode("n").Boot(func(h host.Host) {
+		if err := deleteUnderLoad(h); err != nil {
+			w.Fail(err)
+		}
+		w.Stop()
+	})
+	return w.Run()
+}
+
+// deleteUnderLoad writes a log at about five times the minimum rate of deletion, and drops it. It must be gone when another
+// log has reached the same size.
+func deleteUnderLoad(h host.Host) error {
+	s := partition.NewShared(h, partition.Options{CacheBytes: 1, LargestChunk: 4096})
+	for index, dir := range []string{"p", "q"} {
+		l, err := partition.Create(s, dir, partition.ID{Topic: topic, Index: int32(index)}, 0)
+		if err != nil {
+			return err
+		}
+		for i := range int64(500) {
+			b, err := batch.Encode(nil, batch.Header{BaseOffset: i, ProducerID: batch.NoProducer, ProducerEpoch: -1,
+				BaseSequence: batch.NoSequence}, []batch.Record{{Value: make([]byte, 8000)}}, nil)
+			if err != nil {
+				return err
+			}
+			if err := l.Append(partition.Batch{Bytes: b, Wall: 1}); err != nil {
+				return err
+			}
+			l.Publish()
+			h.Clock.Sleep(1e6)
+		}
+		if _, err := l.Checkpoint(); err != nil {
+			return err
+		}
+		l.Drop()
+		l.Checkpointed()
+	}
+	if size := sizeOf(h); size >= 0 {
+		return fmt.Errorf("the dropped segment still has %d bytes, want it deleted", size)
+	}
+	return nil
+}

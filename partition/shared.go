@@ -9,7 +9,10 @@ import (
 	"millrace/partition/remote"
 )
 
-const defaultIndexInterval = 4096
+const (
+	defaultIndexInterval = 4096
+	defaultWriters       = 4
+)
 
 // Options configure all partitions of a node. Zero fields select the defaults.
 type Options struct {
@@ -73,7 +76,7 @@ func (o *Options) setDefaults() {
 	set(&o.IndexInterval, defaultIndexInterval)
 	set(&o.OpenFiles, 1000)
 	set(&o.OpenWriters, 250)
-	set(&o.Writers, 4)
+	set(&o.Writers, defaultWriters)
 }
 
 // Shared holds the resources that all logs of a node share: the writers with their chunk caches, the file cache, and
@@ -91,6 +94,8 @@ type Shared struct {
 	closing *host.Counter
 	// queued is the number of bytes that wait to be written; tails is the memory of chunks that logs append to.
 	queued, tails *host.Counter
+	// written counts the bytes written to segments.
+	written *host.Counter
 	// spareLimit is the limit on spareBytes that AllowSpares set.
 	spareLimit *host.Snapshot[int64]
 	// spareBytes counts the bytes of spares, and those of recycled files that are not overwritten yet. spareSequence
@@ -113,6 +118,7 @@ func NewShared(h host.Host, o Options) *Shared {
 	s.start("segment files", s.files.run)
 	s.removals, s.closing = host.NewQueue[removal](h.Tasks, 1024, nil), host.NewCounter(h.Tasks)
 	s.spareLimit = host.NewSnapshot(h.Tasks, new(int64))
+	s.written = host.NewCounter(h.Tasks)
 	s.spareBytes = host.NewCounter(h.Tasks)
 	s.spareSequence = host.NewCounter(h.Tasks)
 	s.start("segment removal", s.runRemovals)

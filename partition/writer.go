@@ -234,6 +234,7 @@ func (w *writer) writeChunks(ops []writeOp) error {
 // wrote releases the buffers of a finished write, and moves a complete chunk to the cache unless the writer has failed.
 func (w *writer) wrote(op *writeOp) {
 	w.shared.queued.Add(-int64(op.to - op.from))
+	w.shared.written.Add(int64(op.to - op.from))
 	if op.paddedBlock != nil {
 		op.paddedBlock.Release()
 	}

@@ -32,6 +32,7 @@ func (w *writer) pace(written []writeOp, limit time.Duration) time.Duration {
 		bytes += written[i].to - written[i].from
 	}
 	longest := pausePerMiB * time.Duration(max(bytes, minPacedBytes)) >> 20
+	longest = longest * time.Duration(s.o.Writers) / defaultWriters // the same total rate for any number of writers
 	began := s.host.Clock.Now()
 	for {
 		free := 1 - float64(s.queued.Load())/float64(s.o.QueueBytes*3/4)

@@ -46,7 +46,7 @@ const shardCount = 4
 // run opens the log, checks it against the history, and submits n appends unless the node crashes first.
 func (hi *history) run(h host.Host, n int) {
 	o := smallOptions
-	o.MaxInFlight = 1 + int(hi.draws.Below(4))
+	o.MaxInFlight = 1 + int(hi.draws.Below(8))
 	log, shards, err := wal.Open(h, o)
 	if err != nil {
 		hi.failed(fmt.Errorf("open %d: %w", hi.opens, err))

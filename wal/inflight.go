@@ -95,7 +95,19 @@ func (w *writer) startWrite(g *groupWrite) {
 }
 
 // canStartWrite reports whether another group may be in flight.
-func (w *writer) canStartWrite() bool { return len(w.pending) < *w.maxInFlight.Load() }
+func (w *writer) canStartWrite() bool {
+	if len(w.pending) >= w.MaxInFlight() {
+		return false
+	}
+	if len(w.pending) < 2 {
+		return true
+	}
+	missing := w.o.ExtraWriteBytes
+	for i := 0; i < len(w.backlog) && missing > 0; i++ {
+		missing -= appendSize(&w.backlog[i])
+	}
+	return missing <= 0
+}
 
 // copying reports whether a group with relocated entries or keyed records is in flight.
 func (w *writer) copying() bool {
@@ -152,12 +164,15 @@ func (w *writer) onDurable(g *groupWrite) {
 	w.publishPressure()
 }
 
-// releaseWorker makes the worker of a completed group idle. The worker keeps enough staging memory for a full group, or
-// only one chunk if the group had only deferred work, which indicates an idle log.
+// releaseWorker makes the worker of a completed group idle. The worker keeps enough staging memory for a full group. A
+// group with only deferred work indicates an idle log: its worker then keeps one chunk, and the others none.
 func (w *writer) releaseWorker(g *groupWrite) {
 	g.staging.shrink(w.o.GroupBytes/g.staging.chunkSize + 1)
 	if !g.needsMark {
 		g.staging.shrink(1)
+		for _, other := range w.idle {
+			other.write.staging.shrink(0)
+		}
 	}
 	g.slices, g.file, g.done = nil, nil, false
 	w.idle = append(w.idle, g.worker)

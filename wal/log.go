@@ -54,6 +54,9 @@ type Options struct {
 	// MaxInFlight is the maximum number of groups in flight. Default 1, the only value that releases below feature level 5
 	// can recover from. Log.SetMaxInFlight changes it at run time.
 	MaxInFlight int
+	// ExtraWriteBytes is the backlog that a group needs to start while two or more are in flight. Concurrency then follows
+	// the disk's latency times the load, and small appends still share their writes. Default 0.
+	ExtraWriteBytes int
 	// Queue is the number of queued appends at which Submit blocks. Default 4096. The log does not limit their total
 	// size; callers must.
 	Queue int
@@ -168,6 +171,9 @@ func (l *Log) Submit(a Append) bool {
 	a.release()
 	return false
 }
+
+// MaxInFlight returns the maximum number of groups in flight.
+func (l *Log) MaxInFlight() int { return *l.maxInFlight.Load() }
 
 // SetMaxInFlight sets the maximum number of groups in flight (Options.MaxInFlight), clamped to the valid range.
 func (l *Log) SetMaxInFlight(groups int) {

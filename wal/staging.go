@@ -77,5 +77,6 @@ func (s *staging) shrink(chunks int) {
 		s.chunks[last] = nil
 		s.chunks = s.chunks[:last]
 	}
+	clear(s.slices[:cap(s.slices)]) // or they would keep released chunks from the garbage collector
 	s.slices = s.slices[:0]
 }

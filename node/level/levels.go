@@ -63,6 +63,7 @@ var brings = [Newest + 1][]string{
 		"demotion of brokers, by hand or for a slow disk; faster fencing of a broker with a stalled disk or stale metadata",
 		"mirrors that record ownership, fence and watch their source, and copy users, quotas and share groups",
 		"fewer connections and heartbeats in clusters of more than six brokers",
+		"existing partitions spread over the lanes of a larger machine",
 		"mirrored and restored batches written to disk only once",
 		"share groups with millions of waiting records, and their hold on retention",
 	},

@@ -275,7 +275,7 @@ func (s *Set) form() error {
 				return err
 			}
 			s.identity = identity
-			s.level.Store(&identity.Level)
+			s.useLevel(identity.Level)
 			s.cluster.formed(identity)
 			s.host.Log.Info("cluster formed",
 				"cluster", identity.ClusterID, "nodes", listNodes(identity.nodes()), "founder", members != nil)

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -65,7 +66,7 @@ func (c *checkpointer) wrote(n int) {
 // threshold returns the number of WAL bytes after which a checkpoint is due. It is lower on a nearly full disk, to keep
 // the WAL small, and higher for many partitions on a saturated disk.
 func (c *checkpointer) threshold() int64 {
-	bytes := c.o.CheckpointBytes
+	bytes := cmp.Or(c.o.CheckpointBytes, defaultLogBytes/checkpointsPerLog)
 	if !c.space.current.Load().Produce {
 		return min(bytes, 4<<20)
 	}

@@ -38,9 +38,7 @@ func (s *Set) followLevel(w host.Waiter) {
 		if raised {
 			// Enable the new formats only now that the meta file is durable. After a crash, an older release must
 			// refuse the directory instead of misreading them.
-			at := identity.Level
-			s.level.Store(&at)
-			s.wal.SetMaxInFlight(walMaxInFlight(at))
+			s.useLevel(identity.Level)
 			s.host.Log.Info("feature level raised; older releases can no longer open this data directory",
 				"level", int(identity.Level))
 		}
@@ -48,13 +46,10 @@ func (s *Set) followLevel(w host.Waiter) {
 	}
 }
 
-// walMaxInFlight returns how many WAL groups may be written concurrently. Releases below level 5 would mistake what a
-// crash leaves of concurrent writes for corruption.
-func walMaxInFlight(at level.Level) int {
-	if at < level.Five {
-		return 1
-	}
-	return 2
+// useLevel enables the formats of a feature level, which the meta file must have recorded durably.
+func (s *Set) useLevel(at level.Level) {
+	s.level.Store(&at)
+	s.wal.SetMaxInFlight(s.o.walMaxInFlight(at))
 }
 
 // refuseLevel returns UNSUPPORTED_VERSION for a command that needs a higher feature level than the cluster has, and

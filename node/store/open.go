@@ -49,11 +49,14 @@ func (s *Set) open() error {
 	if err := s.host.Disk.Mkdir(shard.PartitionsDir); err != nil {
 		return fmt.Errorf("create the partitions directory: %w", err)
 	}
+	if err := s.o.growLog(s.host.Disk); err != nil {
+		return err
+	}
 	o, err := fitLog(s.host.Disk, s.o.WAL)
 	if err != nil {
 		return err
 	}
-	o.Directory, o.Existing, o.MaxInFlight = s.identity.Directory, s.identity.Used, walMaxInFlight(s.identity.Level)
+	o.Directory, o.Existing, o.MaxInFlight = s.identity.Directory, s.identity.Used, s.o.walMaxInFlight(s.identity.Level)
 	var recovered []wal.RecoveredShard
 	if s.wal, recovered, err = wal.Open(s.host, o); err != nil {
 		return fmt.Errorf("open the write-ahead log: %w", err)

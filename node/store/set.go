@@ -128,6 +128,8 @@ type Options struct {
 	// ShardLimits limit the memory of each shard, and PeerQueueBytes the send queue of each peer; the defaults when 0.
 	ShardLimits    shard.Limits
 	PeerQueueBytes int
+	// WantedWALBytes raises the defaults of WAL.MaxBytes and CheckpointBytes, as far as the size of the disk allows.
+	WantedWALBytes int64
 	// LargeBatch is the minimum size of a batch that is written directly to its segment, without a copy in the WAL; 64
 	// KiB when 0.
 	LargeBatch int
@@ -158,9 +160,6 @@ func (o Options) withDefaults() Options {
 	}
 	if o.PreferredEvery == 0 {
 		o.PreferredEvery = 10 * time.Second
-	}
-	if o.CheckpointBytes == 0 {
-		o.CheckpointBytes = 64 << 20
 	}
 	if o.LinkBytes == 0 {
 		o.LinkBytes = 1 << 20

@@ -186,7 +186,7 @@ func fitLog(disk host.Disk, o wal.Options) (wal.Options, error) {
 		return o, fmt.Errorf("get the file system size of the data directory: %w", err)
 	}
 	limit := usage.Total / logShare
-	if limit >= 1<<30 { // the WAL's default size fits
+	if limit >= defaultLogBytes {
 		return o, nil
 	}
 	o.FileSize = max(limit/logFiles&^(host.Align-1), minLogFileBytes)

@@ -90,6 +90,7 @@ func (b *broker) workloadConfig() node.Config {
 func (b *broker) config() node.Config {
 	t := b.trial
 	c := b.options().config(b.id, t.plan.Nodes)
+	c.Lanes += min(max(b.node.Boots()-1, 0), t.plan.Broker.AddedLanes)
 	if !b.joins {
 		return c
 	}

@@ -91,7 +91,9 @@ var features = append([]feature{
 		evidence: []string{"(transactions) committed", "(transactions) aborted"}},
 	{name: "caches", add: drawCaches},
 	{name: featureBalancing, chance: 0.4, cluster: true, add: func(_ *sim.Draws, p *Plan) { p.balance() },
-		in: (*Plan).balances, evidence: []string{reachedAutomaticMove}},
+		in: func(p *Plan) bool { return p.Nodes > 1 && p.balances() }, evidence: []string{reachedAutomaticMove}},
+	{name: featureLanes, chance: 0.1, add: addLanes,
+		in: func(p *Plan) bool { return p.Broker.AddedLanes > 0 }, evidence: []string{reachedLaneMove}},
 	{name: Reassignments, chance: 0.2, cluster: true, add: addReassignments,
 		in: func(p *Plan) bool { return len(p.Moves) > 0 }, evidence: []string{"move asked for"}},
 	{name: MembershipChanges, chance: 0.1, cluster: true, add: addMembershipChanges,
@@ -137,6 +139,6 @@ var exclusions = []exclusion{
 		"these are checked in a recovered cluster, and the run ends without one"},
 	{MajorityLoss, []string{featureDiskErrors, featureBitFlips, featureSectors, featureBrokerLoss},
 		"its check must know which copies are intact"},
-	{MajorityLoss, []string{featureBalancing, MembershipChanges},
+	{MajorityLoss, []string{featureBalancing, featureLanes, MembershipChanges},
 		"its check must know which brokers hold the replicas and form a majority"},
 }

@@ -229,6 +229,8 @@ type BrokerPlan struct {
 	// CleanInterval is log.cleaner.backoff.ms. CleanMemory limits the memory that compaction uses for keys.
 	CleanInterval time.Duration `json:",omitempty"`
 	CleanMemory   int64         `json:",omitempty"`
+	// AddedLanes is the number of restarts that each add a lane.
+	AddedLanes int `json:",omitempty"`
 	brokerLimits
 	// Properties are additional broker configs, by their Kafka names.
 	Properties map[string]string `json:",omitempty"`

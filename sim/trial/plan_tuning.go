@@ -62,6 +62,7 @@ func drawTuning(_ *sim.Draws, p *Plan) {
 	drawLargeBatches(sim.NewDraws(p.Seed, "plan/large"), p)
 	drawSaturation(sim.NewDraws(p.Seed, "plan/saturation"), p)
 	drawSpares(sim.NewDraws(p.Seed, "plan/spares"), p)
+	drawWriteConcurrency(sim.NewDraws(p.Seed, "plan/write-concurrency"), p)
 	drawLinks(sim.NewDraws(p.Seed, "plan/links"), p)
 	drawSnapshotChunks(sim.NewDraws(p.Seed, "plan/snapshot-chunks"), p)
 }

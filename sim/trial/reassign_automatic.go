@@ -31,6 +31,9 @@ func (m *reassigner) coverage(counts map[string]int) {
 		if !strings.HasPrefix(r.Text, clientReasonPrefix) {
 			counts[reachedAutomaticMove] += len(r.Moved)
 		}
+		if r.Text == catalog.SpreadReason {
+			counts[reachedLaneMove] += len(r.Moved)
+		}
 	}
 }
 

@@ -368,6 +368,8 @@ var planted = []struct{ name, alters string }{
 	{"remote-budget-ignored", "remote: downloads start without room in the cache"},
 	{"remote-local-gone-early", "partition: local retention deletes segments that are not uploaded yet"},
 	{"remote-aborted-cut", "partition: an extent omits aborted transactions whose markers come after it"},
+	{"deletion-at-fixed-rate", "partition: segments are deleted more slowly than they are written"},
+	{"founder-keeps-one-wal-write", "store: a founding broker has one WAL write in flight until it restarts"},
 	{"spread-replaces-reassignment", "catalog: spreading over lanes replaces a reassignment in progress"},
 	{"spread-into-own-shard", "catalog: spreading over lanes reassigns a partition to the shard that has it"},
 	{"remote-above-stable", "tiering: records of open transactions are uploaded"},

@@ -11,6 +11,8 @@ var unitTested = []string{
 	"voters-crowd-one-rack",
 	"shutdown-skips-removed-shard",
 	"record-key-too-long",
+	"deletion-at-fixed-rate",
+	"founder-keeps-one-wal-write",
 	"spread-replaces-reassignment",
 	"spread-into-own-shard",
 	"batch-lost-taken-for-failed",

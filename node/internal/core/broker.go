@@ -37,7 +37,6 @@ type Broker struct {
 // Start creates the features, opens the data directory, runs recovery, and returns once the broker serves clients. See Failed for
 // fatal errors after that.
 func Start(h host.Host, c Config, features func(*Broker) []Feature) (*Broker, error) {
-	c = c.withDefaults()
 	c.ownID(h)
 	static, err := c.properties(h)
 	if err != nil {
@@ -145,7 +144,7 @@ func (b *Broker) register(opened []host.Listener) (err error) {
 	id := b.Store.Identity()
 	c := catalog.RegisterBroker{
 		Node: b.Config.NodeID, Incarnation: id.Incarnation, Boots: id.Boots, Directory: id.Directory,
-		Rack: b.Config.Rack, Machine: b.Config.Machine, Lanes: int32(b.Config.Lanes),
+		Rack: b.Config.Rack, Machine: b.Config.Machine, Lanes: int32(b.concurrency().lanes),
 		Peer: b.Store.PeerAddress(),
 	}
 	if !b.Standalone() {

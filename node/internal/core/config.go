@@ -93,8 +93,11 @@ type Config struct {
 	// exhaust epochs sooner.
 	LastEpoch int16
 
-	// Lanes is the number of data shards that partitions are spread over. Default 4.
+	// Lanes is the number of shards that this broker leads for each set of replicas. Default: millrace.lanes.
 	Lanes int
+	// Cores is the number of processors that the broker may use; 0 means few. The defaults for lanes, concurrent writes and the
+	// size of the WAL derive from it.
+	Cores int
 	// Files is the limit on file descriptors; 0 means unknown. Connections are rejected before the limit is reached.
 	Files int
 	// Memory is the memory limit in bytes; 0 means none. The defaults of all memory budgets derive from it.
@@ -153,11 +156,4 @@ type Config struct {
 type Peer struct {
 	Node int32
 	Addr string
-}
-
-func (c Config) withDefaults() Config {
-	if c.Lanes <= 0 {
-		c.Lanes = 4
-	}
-	return c
 }

@@ -2,17 +2,15 @@ package core
 
 // fileShares divides the process's file descriptors, so that neither clients nor segments starve the WAL.
 type fileShares struct {
-	// Connections is for clients, Open for segments that are open for reading, and Writing for the segments of each writer.
+	// Connections is for clients, Open for segments that are open for reading, and Writing for those of all writers.
 	Connections, Open, Writing int
 }
 
 const (
 	// fixedFiles are reserved for the WAL, peer connections, HTTP and the runtime.
 	fixedFiles = 160
-	// segmentFiles is the most that segments and their indexes can use. segmentWriters is the number of tasks that share the
-	// written ones.
-	segmentFiles   = 4000
-	segmentWriters = 4
+	// segmentFiles is the most that segments and their indexes can use.
+	segmentFiles = 4000
 	// fetchFiles is the most that running fetches hold for segments that were evicted from the open set.
 	fetchFiles = 4096
 )
@@ -28,6 +26,14 @@ func shareFiles(files int) fileShares {
 	return fileShares{
 		Connections: max(rest-min(rest/2, fetchFiles), 8),
 		Open:        max(segments/4, 8),
-		Writing:     max(segments/4/segmentWriters, 2),
+		Writing:     max(segments/4, 8),
 	}
+}
+
+// perWriter returns how many segments each of the writers may keep open; 0 keeps the default.
+func (s fileShares) perWriter(writers int) int {
+	if s.Writing == 0 {
+		return 0
+	}
+	return max(s.Writing/writers, 1)
 }

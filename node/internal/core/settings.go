@@ -74,7 +74,7 @@ func (s *Settings) Reconfigured(before, after *catalog.Image) bool {
 // StoreOptions returns the options of the data directory, without the handler of peer calls.
 func (s *Settings) StoreOptions() store.Options {
 	c, static := s.Config, config.Layers{Static: s.Static}
-	files := shareFiles(c.Files)
+	files, tasks := shareFiles(c.Files), s.concurrency()
 	o := store.Options{
 		Node: c.NodeID, ClusterID: c.ClusterID, Pinned: c.Pinned, Users: c.Users, Knows: c.Level,
 		WAL: wal.Options{
@@ -83,7 +83,7 @@ func (s *Settings) StoreOptions() store.Options {
 		},
 		Partitions: partition.Options{
 			CacheBytes: c.CacheBytes, SmallestChunk: c.SmallestChunkBytes, LargestChunk: c.LargestChunkBytes,
-			IndexInterval: c.IndexInterval, OpenFiles: files.Open, OpenWriters: files.Writing, SpareBytes: c.SpareBytes,
+			IndexInterval: c.IndexInterval, OpenFiles: files.Open, OpenWriters: files.perWriter(tasks.segmentWriters), SpareBytes: c.SpareBytes,
 		},
 		Settings:        s.ShardSettings,
 		CheckpointBytes: c.CheckpointBytes,
@@ -108,6 +108,7 @@ func (s *Settings) StoreOptions() store.Options {
 		PreferredEvery: static.Duration("leader.imbalance.check.interval.seconds"),
 	}
 	s.Budgets.limitStore(&o)
+	tasks.configureStore(&o)
 	o.RefuseJoins, o.PeerTransition = c.peersBypassAuthentication(), c.PeerTransition
 	o.Cleaning, o.PastDamage = s.cleaning, c.PastDamage
 	if !static.Bool("auto.leader.rebalance.enable") {

@@ -31,8 +31,8 @@ type survey struct {
 
 func (s *Service) stopped() bool { _, over := s.stopping.Try(); return over }
 
-// run is the balancer task. It plans only while this broker is the controller. With a single broker, or below level 4, it just
-// waits for another image.
+// run is the balancer task. It plans only while this broker is the controller. A single broker only spreads its
+// partitions over its lanes.
 func (s *Service) run() {
 	b := s.broker
 	defer s.ended.Set(struct{}{})
@@ -47,7 +47,7 @@ func (s *Service) run() {
 	for !s.stopped() {
 		now, image := b.Host.Clock.Now(), b.Store.Catalog()
 		if !Balances(image) {
-			w.Wait()
+			w.WaitUntil(s.spreadOwnLanes(image))
 			continue
 		}
 		if image.Brokers != seen.Brokers || image.Resources != seen.Resources { // a broker was added, or is to be drained
@@ -214,6 +214,9 @@ func (s *Service) plan() {
 	}
 	p := plan(image, s.survey.Load().loads, wall)
 	s.more, s.planned = len(p.Moves)+p.Later+image.Moves.Len() > 0, image.Moves
+	if !s.more {
+		s.more = s.spreadLanes(image, s.acceptsLaneMoves)
+	}
 	for _, c := range byReason(p.Moves) {
 		if s.stopped() {
 			return

@@ -1,0 +1,17 @@
+package config
+
+// The broker configs whose defaults follow from the machine.
+const (
+	Lanes             = "millrace.lanes"
+	SegmentWriters    = "millrace.segment.writers"
+	WALWritesInFlight = "millrace.wal.writes.in.flight"
+)
+
+var concurrencyKeys = []Key{
+	{Name: Lanes, Kind: Int, Null: true, Fixed: true, check: between(1, 64),
+		Doc: "Number of shards that this broker leads for each set of replicas. A shard uses at most one core. Default: half the cores, from 4 to 32. After an increase the balancer spreads existing partitions; a decrease removes no shards."},
+	{Name: SegmentWriters, Kind: Int, Null: true, Fixed: true, check: between(1, 64),
+		Doc: "Maximum number of concurrent writes to segment files. Default: half the cores, from 4 to 32."},
+	{Name: WALWritesInFlight, Kind: Int, Null: true, Fixed: true, check: between(1, 8),
+		Doc: "Maximum number of concurrent writes to the write-ahead log; one below feature level 5. Default: two, and up to half the cores, at most 8, while 256 KiB wait for the disk."},
+}

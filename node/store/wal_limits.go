@@ -1,0 +1,43 @@
+package store
+
+import (
+	"cmp"
+	"fmt"
+
+	"millrace/node/host"
+	"millrace/node/level"
+)
+
+const (
+	// defaultLogBytes is the default of wal.Options.MaxBytes.
+	defaultLogBytes = 1 << 30
+	// Beyond that, the WAL takes at most 1/grownLogShare of the disk.
+	grownLogShare = 128
+	// checkpointsPerLog is the ratio of the WAL's limit to the default of Options.CheckpointBytes.
+	checkpointsPerLog = 16
+)
+
+// growLog raises the WAL's size limit towards WantedWALBytes, and the distance between checkpoints with it. Writes stop
+// when the WAL fills during a checkpoint, so its size limits the throughput.
+func (o *Options) growLog(disk host.Disk) error {
+	if o.WantedWALBytes <= defaultLogBytes || o.WAL.MaxBytes != 0 || o.WAL.FileSize != 0 {
+		return nil
+	}
+	usage, err := disk.Usage()
+	if err != nil {
+		return fmt.Errorf("get the file system size of the data directory: %w", err)
+	}
+	if limit := min(o.WantedWALBytes, usage.Total/grownLogShare); limit > defaultLogBytes {
+		o.WAL.MaxBytes, o.CheckpointBytes = limit, cmp.Or(o.CheckpointBytes, limit/checkpointsPerLog)
+	}
+	return nil
+}
+
+// walMaxInFlight returns how many WAL groups may be written concurrently. Releases below level 5 would mistake what a
+// crash leaves of concurrent writes for corruption.
+func (o *Options) walMaxInFlight(at level.Level) int {
+	if at < level.Five {
+		return 1
+	}
+	return cmp.Or(o.WAL.MaxInFlight, 2)
+}

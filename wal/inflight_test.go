@@ -1,0 +1,46 @@
+package wal
+
+import (
+	"testing"
+	"time"
+
+	"millrace/node/host"
+	"millrace/sim"
+)
+
+func TestExtraWritesNeedABacklog(t *testing.T) {
+	for _, c := range []struct{ threshold, size, want int }{{0, 100, 8}, {64 << 10, 100, 2}, {64 << 10, 64 << 10, 8}} {
+		o := Options{FileSize: 4 << 20, MaxInFlight: 8, ExtraWriteBytes: c.threshold}
+		w := sim.New(1, sim.Options{})
+		n := w.AddNode("n")
+		n.Boot(func(h host.Host) {
+			defer w.Stop()
+			l, _, err := Open(h, o)
+			if err != nil {
+				w.Fail(err)
+				return
+			}
+			h.Clock.Sleep(10 * time.Second)
+			n.DelayDisk(time.Minute)
+			before := h.Buffers.Out()
+			for i := range uint64(10) {
+				l.Submit(Append{Shard: 1, Entries: []Entry{{Index: i + 1, Term: 1, Data: make([]byte, c.size)}}})
+				h.Clock.Sleep(10 * time.Millisecond)
+			}
+			// Each write in flight has one staging chunk.
+			chunks := func() int { return int(h.Buffers.Out()-before) / l.o.chunkBytes() }
+			if got := chunks(); got != c.want {
+				t.Errorf("%+v: got %d writes in flight, want %d", c, got, c.want)
+			}
+			n.DelayDisk(0)
+			h.Clock.Sleep(3 * time.Minute)
+			if got := chunks(); got != 1 {
+				t.Errorf("%+v: the idle log keeps %d staging chunks, want 1", c, got)
+			}
+		})
+		if err := w.Run(); err != nil {
+			t.Error(err)
+		}
+		w.Close()
+	}
+}
