@@ -28,6 +28,7 @@ type TB interface {
 // from the test's own goroutine.
 type Cluster struct {
 	t        TB
+	config   ClusterConfig
 	cluster  *testcluster.Cluster
 	injector *faultrule.Injector
 	// registries are the brokers' registry URLs, nil in memory.
@@ -41,30 +42,49 @@ type Cluster struct {
 // cannot be set. The brokers' warnings go to the test log.
 func NewCluster(t TB, brokers int, options ...func(*millrace.Options)) *Cluster {
 	t.Helper()
-	return newCluster(t, brokers, inBubble(), options)
+	return StartCluster(t, ClusterConfig{Brokers: brokers}, options...)
 }
 
 // NewInMemoryCluster is NewCluster without any socket or file. Clients must connect through Dial or Dialer, and there is no
 // Schema Registry.
 func NewInMemoryCluster(t TB, brokers int, options ...func(*millrace.Options)) *Cluster {
 	t.Helper()
-	return newCluster(t, brokers, true, options)
+	return StartCluster(t, ClusterConfig{Brokers: brokers, InMemory: true}, options...)
 }
 
 // inBubble reports whether the caller runs inside testing/synctest, whose clock alone has no monotonic reading.
 func inBubble() bool { return !strings.Contains(time.Now().String(), " m=") }
 
-func newCluster(t TB, brokers int, inMemory bool, options []func(*millrace.Options)) *Cluster {
+// ClusterConfig has the settings of a cluster as a whole. Only Brokers is required.
+type ClusterConfig struct {
+	// Brokers is 1, 3 or 5.
+	Brokers int
+	// InMemory is as for NewInMemoryCluster. It is implied inside testing/synctest.
+	InMemory bool
+	// TLS makes clients use TLS. See Cluster.ClientOptions and Cluster.TLSConfig.
+	TLS bool
+	// SASL makes clients authenticate by "PLAIN", "SCRAM-SHA-256" or "SCRAM-SHA-512". See Cluster.Credentials.
+	SASL string
+	// Seed determines which requests the rules hit by chance and, in memory, the brokers' election timeouts, backoffs and ids.
+	// The default is 1.
+	Seed uint64
+}
+
+// StartCluster is NewCluster with TLS, SASL or another seed.
+func StartCluster(t TB, config ClusterConfig, options ...func(*millrace.Options)) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, injector: faultrule.NewInjector(1, nil)}
+	config.InMemory, config.Seed = config.InMemory || inBubble(), cmp.Or(config.Seed, 1)
+	c := &Cluster{t: t, config: config, injector: faultrule.NewInjector(config.Seed, nil)}
 	common := withOptions(t, options)
 	registry := common.APIs.Registry
-	if registry == "" && !inMemory {
+	if registry == "" && !config.InMemory {
 		registry = "127.0.0.1:0"
 	}
 	var err error
 	c.cluster, err = testcluster.Start(t.Context(), testcluster.Options{
-		Nodes: brokers, Dir: common.Dir, InMemory: inMemory, Properties: common.Properties, Log: common.Log, WrapConn: c.injector.Wrap,
+		Nodes: config.Brokers, InMemory: config.InMemory, VirtualTime: inBubble(), Seed: config.Seed,
+		Security: testcluster.Security{TLS: config.TLS, SASL: config.SASL},
+		Dir:      common.Dir, Properties: common.Properties, Log: common.Log, WrapConn: c.injector.Wrap,
 		Registry: registry, Configure: func(_ int32, o *millrace.Options) { *o = merge(common, *o) },
 	})
 	c.check("start the cluster", err)
@@ -73,7 +93,7 @@ func newCluster(t TB, brokers int, inMemory bool, options []func(*millrace.Optio
 			t.Errorf("close the cluster: %v", err)
 		}
 	})
-	for id := int32(1); int(id) <= brokers && !inMemory; id++ {
+	for id := int32(1); int(id) <= config.Brokers && !config.InMemory; id++ {
 		c.registries = append(c.registries, c.cluster.Broker(id).RegistryURL())
 	}
 	return c
@@ -99,7 +119,7 @@ func (c *Cluster) check(what string, err error) {
 // Addrs returns the HOST:PORT of each broker in the order of the ids. They do not change when brokers restart.
 func (c *Cluster) Addrs() []string { return c.cluster.Addrs() }
 
-// Dial connects to a broker, also in memory. Give it to franz-go as kgo.Dialer(cluster.Dial). Any goroutine may call it.
+// Dial connects to a broker, also in memory. It does no TLS handshake; ClientOptions has a dialer that does. Any goroutine may call it.
 func (c *Cluster) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	return c.cluster.Dial(ctx, network, addr)
 }

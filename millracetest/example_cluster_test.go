@@ -20,7 +20,7 @@ import (
 var _ millracetest.TB = (*rapid.T)(nil)
 
 func connect(t *testing.T, cluster *millracetest.Cluster, options ...kgo.Opt) *kgo.Client {
-	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(cluster.Addrs()...), kgo.Dialer(cluster.Dial), kgo.DefaultProduceTopic("orders"))...)
+	client, err := kgo.NewClient(append(cluster.ClientOptions(options...), kgo.DefaultProduceTopic("orders"))...)
 	if err != nil {
 		t.Fatal(err)
 	}

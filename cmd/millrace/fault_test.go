@@ -77,6 +77,7 @@ func TestFaultDataDirectory(t *testing.T) {
 	c := startFaults(t, "--data", data)
 	c.fault("create-topic kept").wantOutput(t, "created")
 	c.closeInput(t)
+	millrace("", "start", "--faults", "--free-ports", "--data", data, "--client-sasl=PLAIN").wantError(t, cli.ExitUsage, "has no user")
 	startFaults(t, "--data", data).fault("leader kept:0").want(t, cli.ExitOK, "1\n")
 
 	if err := os.WriteFile(filepath.Join(other, "meta"), nil, 0o600); err != nil {
@@ -91,12 +92,14 @@ func TestFaultDataDirectory(t *testing.T) {
 
 func TestFaultsRefuseFlags(t *testing.T) {
 	for flags, want := range map[string]string{
-		"--faults=false":     "requires --faults",
-		"--listen 0.0.0.0:0": "loopback",
-		"--fault-listen :0":  "loopback",
-		"--http 0.0.0.0:0":   "loopback",
-		"--node-id 2":        "--node-id cannot",
-		"--nodes 2":          "one, three or five",
+		"--faults=false":       "requires --faults",
+		"--listen 0.0.0.0:0":   "loopback",
+		"--fault-listen :0":    "loopback",
+		"--http 0.0.0.0:0":     "loopback",
+		"--node-id 2":          "--node-id cannot",
+		"--client-sasl GSSAPI": "SCRAM-SHA-512, not",
+		"--client-tls --override ssl.client.auth=required": "ssl.client.auth cannot be set",
+		"--nodes 2": "one, three or five",
 		"--override listeners=PLAINTEXT://127.0.0.1:0": "listeners (from --override)",
 	} {
 		millrace("", strings.Fields("start --faults --free-ports --exit-on-eof "+flags)...).wantError(t, cli.ExitUsage, want)

@@ -40,12 +40,19 @@ type Options struct {
 	// InMemory puts the clients' network in memory too. They must connect with Cluster.Dial. No file or socket is used, so the
 	// cluster works inside testing/synctest.
 	InMemory bool
+	// VirtualTime says that the cluster runs inside testing/synctest. Brokers that wake at the same instant then run in a fixed order.
+	VirtualTime bool
 	// Listen are the client addresses, in the order of the ids. Nil or port 0 chooses free ports of 127.0.0.1, which are kept across
 	// restarts.
 	Listen []string
 	// Registry, if not empty, is the HOST:PORT of a Schema Registry that survives the faults of single brokers. Port 0 chooses a
 	// free one, which Cluster.RegistryURL reports.
 	Registry string
+	// Security enables TLS and SASL for clients.
+	Security Security
+	// Seed determines the brokers' random numbers and ids if InMemory is set. Other clusters can meet each other, or the data of an
+	// earlier run, so their ids must be unique.
+	Seed uint64
 	// Properties are broker configs. They override QuickProperties.
 	Properties map[string]string
 	// Log receives the logs of all brokers, with the attribute "broker". Nil discards them.
@@ -65,21 +72,27 @@ func (o *Options) check() error {
 	case len(o.Listen) > 0 && len(o.Listen) != o.Nodes:
 		return fmt.Errorf("%w: %d listen addresses for %d brokers", millrace.ErrConfig, len(o.Listen), o.Nodes)
 	}
+	if err := o.Security.Check(o.Properties); err != nil {
+		return fmt.Errorf("%w: %w", millrace.ErrConfig, err)
+	}
 	return nil
 }
 
 // Cluster is a running cluster of brokers with the ids 1 to Options.Nodes. Its methods are safe for concurrent use. Those that
 // take an id return an error for an unknown one.
 type Cluster struct {
-	options Options
-	members []*member
-	network memnet.Network
-	links   *links
+	options     Options
+	members     []*member
+	network     memnet.Network
+	links       *links
+	credentials credentials
 	// registry is nil without Options.Registry.
 	registry *registryProxy
 	// calls are the goroutines that wait inside a broker.
 	calls  sync.WaitGroup
 	closed atomic.Bool
+	// dialed is set by the first client in memory.
+	dialed atomic.Bool
 	// release frees ports and directories.
 	release []func()
 }
@@ -105,11 +118,20 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 	for id := int32(1); err == nil && int(id) <= o.Nodes; id++ {
 		err = c.addMember(id)
 	}
+	if err == nil && o.Security.TLS {
+		err = c.issueCertificate()
+	}
+	if err == nil && o.Security.SASL != "" {
+		err = c.prepareSASL()
+	}
 	if err == nil && o.Registry != "" {
 		err = c.startRegistry()
 	}
 	if err == nil {
 		err = c.Recover(ctx)
+	}
+	if err == nil && o.Security.SASL != "" {
+		err = c.checkUser()
 	}
 	if err != nil {
 		return nil, errors.Join(err, c.Close())
@@ -205,6 +227,13 @@ func (c *Cluster) Dial(ctx context.Context, network, addr string) (net.Conn, err
 	i := slices.Index(c.Addrs(), addr)
 	if i < 0 {
 		return fail(fmt.Errorf("%s is not a broker of this cluster", addr))
+	}
+	if !c.dialed.Swap(true) {
+		for _, m := range c.members {
+			if r := m.run.Load(); r != nil {
+				r.process.Serve()
+			}
+		}
 	}
 	for timeout := time.After(dialTimeout); ctx.Err() == nil; {
 		up, changed := c.links.up(c.members[i].id, clients)

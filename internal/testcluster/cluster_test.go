@@ -37,7 +37,7 @@ func start(t testing.TB, o Options) *Cluster {
 }
 
 func inBubble(t *testing.T, nodes int, test func(*testing.T, *Cluster)) {
-	synctest.Test(t, func(t *testing.T) { test(t, start(t, Options{Nodes: nodes, InMemory: true})) })
+	synctest.Test(t, func(t *testing.T) { test(t, start(t, Options{Nodes: nodes, InMemory: true, VirtualTime: true})) })
 }
 
 func client(t testing.TB, c *Cluster, options ...kgo.Opt) *kgo.Client {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"millrace/internal/testcluster/memnet"
+	"millrace/internal/testcluster/process"
 	"millrace/node/host"
 )
 
@@ -65,6 +66,9 @@ func (c *conn) Read(p []byte) (int, error) {
 		return n, nil
 	}
 	n, err := c.Conn.Read(p)
+	if err != nil && c.remote != clients { // all peers learn of a kill at the same instant
+		c.transport.process.AwaitTurn(process.Turn(1+c.remote), true)
+	}
 	if cut := c.await(&c.reads); cut != nil {
 		c.held = slices.Clone(p[:n])
 		return 0, cut

@@ -7,7 +7,8 @@
 //	disk          package disk: in memory or in files, below a layer that loses unsynced changes and can be full. Nothing is
 //	              synced to a real device
 //	network       links.go and conn.go: partitions. Brokers always reach each other through package memnet; clients use either that
-//	              or sockets
+//	              or sockets. tls.go adds TLS to both
+//	randomness    random.go: seeded, if the cluster is in memory
 //
 // # Partitions
 //

@@ -32,6 +32,8 @@ type member struct {
 	registryAddr string
 	// busy is held to start or end a run.
 	busy chan struct{}
+	// runs counts the starts. It is guarded by busy.
+	runs int
 	// run is nil while the broker is down.
 	run atomic.Pointer[run]
 }
@@ -110,11 +112,17 @@ func (m *member) start() (*run, error) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	r := &run{process: process.New(), cancel: cancel, started: make(chan struct{})}
+	if c.options.VirtualTime {
+		r.process = process.NewOrdered(m.id)
+	}
 	t := &transport{id: m.id, links: c.links, process: r.process, wrap: c.options.WrapConn, killed: make(chan struct{})}
 	r.transport, o.Disk = t, r.process.Disk(m.disk)
 	if o.Log != nil {
 		o.Log = r.process.Log(o.Log)
 	}
+	restart := m.runs > 0
+	m.runs++
+	random := newSeededRandom(c.options.Seed, m.id, m.runs)
 	tune := o.Tune
 	o.Tune = func(config *node.Config, h *host.Host) {
 		SmallFiles(config)
@@ -123,7 +131,10 @@ func (m *member) start() (*run, error) {
 		t.clock, t.peers, t.toClient = h.Clock, c.network.Transport(peerHost(m.id), h.Clock), h.Transport
 		if c.options.InMemory {
 			t.toClient = t.peers
+			h.Random, h.Secure = random, random
 		}
+		t.tls, t.log = c.credentials.tls, h.Log
+		c.secure(config, t)
 		h.Transport, h.Buffers = t, host.NewPool(h.Tasks, poolBytes, false)
 		if tune != nil {
 			tune(config, h)
@@ -132,6 +143,10 @@ func (m *member) start() (*run, error) {
 	m.run.Store(r)
 	go func() {
 		defer close(r.started)
+		r.process.AwaitTurn(0, false)
+		if restart { // the first run serves from the first Dial on
+			defer r.process.Serve()
+		}
 		if r.broker, r.err = millrace.Start(ctx, o); r.err != nil {
 			r.err = fmt.Errorf("start broker %d: %w", m.id, r.err)
 		}

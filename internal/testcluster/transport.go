@@ -1,7 +1,9 @@
 package testcluster
 
 import (
+	"crypto/tls"
 	"fmt"
+	"log/slog"
 	"net"
 	"sync"
 	"time"
@@ -37,6 +39,8 @@ type transport struct {
 	// These are set before the broker uses the transport.
 	clock           host.Clock
 	peers, toClient host.Transport
+	tls             *tls.Config // nil for plaintext
+	log             *slog.Logger
 
 	mu        sync.Mutex
 	listeners []host.Listener
@@ -83,7 +87,7 @@ func (t *transport) Dial(addr string, until host.Instant) (host.Conn, error) {
 
 // awaitLink blocks until the broker runs and reaches remote.
 func (t *transport) awaitLink(remote int32, d *deadline, closed <-chan struct{}) error {
-	for {
+	for delayed := t.process.Paused(); ; delayed = true {
 		if t.process.Proceed() != nil {
 			return host.ErrClosed
 		}
@@ -94,6 +98,7 @@ func (t *transport) awaitLink(remote int32, d *deadline, closed <-chan struct{})
 		}
 		up, changed := t.links.up(t.id, remote)
 		if up {
+			t.process.AwaitTurn(process.Turn(1+remote), delayed && remote != clients)
 			return nil
 		}
 		left := host.Instant(d.at.Load()).Sub(t.clock.Now())
@@ -148,7 +153,11 @@ func (l *listener) Accept() (host.Conn, error) {
 	if l.forPeers {
 		return t.track(below, peerAt(below.RemoteAddr())), nil
 	}
-	c := t.track(below, clients)
+	tracked := t.track(below, clients)
+	var c host.Conn = tracked
+	if t.tls != nil {
+		c = serveTLS(tracked, t.tls, t.log)
+	}
 	if t.wrap == nil {
 		return c, nil
 	}

@@ -32,6 +32,12 @@ type fastElection struct {
 	voting int
 }
 
+// ElectionTimeoutSetter is an optional interface of host.Random, for test clusters whose runs must repeat. It is called before each
+// tick, and may replace the election timeout that Raft drew from crypto/rand with another in [ticks, 2*ticks).
+type ElectionTimeoutSetter interface {
+	SetElectionTimeout(node *raft.RawNode, shard uint64, ticks int)
+}
+
 // tickEvent is a tick of Raft's clock.
 type tickEvent struct{}
 
@@ -45,6 +51,9 @@ func (tickEvent) handle(r *replica) {
 	}
 	if r.quiesce() {
 		return
+	}
+	if setter, ok := r.host.Random.(ElectionTimeoutSetter); ok {
+		setter.SetElectionTimeout(r.node, uint64(r.o.ID), electionTicks)
 	}
 	r.node.Tick()
 	if m := r.tracker.lookup(r.leader); m != nil && r.ticks-m.contactTick == wakeLeaderTicks {

@@ -88,7 +88,7 @@ var importRules = map[string][]string{
 
 	// Fault testing for users runs whole brokers, so it lies above the root package.
 	"millracetest/schedule":    {"millracetest"},
-	"internal/testcluster":     {"millrace", "internal/testcluster/...", "net/wire", "node", "node/host", "node/host/keystore", "node/host/machine"},
+	"internal/testcluster":     {"millrace", "internal/authority", "internal/testcluster/...", "net/wire", "node", "node/catalog", "node/config", "node/login", "node/host", "node/host/keystore", "node/host/machine"},
 	"internal/testcluster/...": {"node/host"},
 	"internal/faultrule":       {"net/wire", "node/host"},
 	"internal/faultapi":        {"millrace", "internal/faultrule", "internal/testcluster", "internal/web/rest", "net/wire"},
@@ -143,7 +143,7 @@ var bothWorlds = []string{"cmd/millrace"}
 // modules says which packages may import a module of others, outside tests. Modules not listed are for tests only, and
 // so is every module for packages not listed.
 var modules = map[string][]string{
-	"go.etcd.io/raft/v3":                         {"node/shard", "node/store", "wal", "net/peer", "sim", "sim/..."},
+	"go.etcd.io/raft/v3":                         {"node/shard", "node/store", "wal", "net/peer", "sim", "sim/...", "internal/testcluster"},
 	"google.golang.org/protobuf":                 {"node/shard", "wal", "net/peer", "node/internal/telemetry", "internal/schema/protobuf", "cmd/dev/compat"},
 	"github.com/klauspost/compress":              {"partition..."},
 	"github.com/pierrec/lz4/v4":                  {"partition..."},
@@ -159,7 +159,7 @@ var modules = map[string][]string{
 	"github.com/spf13/pflag":                     {"cmd..."},
 	"github.com/HdrHistogram/hdrhistogram-go":    {"cmd..."},
 	// The public client: for the client's side of the command line and the tools around it, never in the broker.
-	"github.com/twmb/franz-go":          {"internal/serde", "cmd...", "examples/go", "internal/verdict/harness", "chaos", "internal/admin", "internal/browse", "internal/clientconfig", "internal/web..."},
+	"github.com/twmb/franz-go":          {"millracetest", "internal/serde", "cmd...", "examples/go", "internal/verdict/harness", "chaos", "internal/admin", "internal/browse", "internal/clientconfig", "internal/web..."},
 	"github.com/twmb/franz-go/pkg/kadm": {"cmd...", "internal/verdict/harness", "chaos", "internal/admin", "internal/browse", "internal/clientconfig", "internal/web..."},
 	"github.com/twmb/franz-go/pkg/kmsg": {"cmd...", "chaos", "internal/admin", "internal/browse", "internal/clientconfig", "internal/web..."},
 	"pgregory.net/rapid":                {"millracetest/schedule"},

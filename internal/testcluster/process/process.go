@@ -21,6 +21,7 @@ type Process struct {
 	resumed atomic.Pointer[chan struct{}]
 	// woken is closed and replaced by WakeTimers.
 	woken atomic.Pointer[chan struct{}]
+	turns turns
 }
 
 // New returns a running process.

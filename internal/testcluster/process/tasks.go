@@ -29,7 +29,7 @@ func (c *clock) Now() host.Instant {
 }
 
 func (c *clock) Sleep(d time.Duration) {
-	w := waiter{clock: c}
+	w := waiter{clock: c, turn: c.process.newTurn()}
 	for deadline := c.Now().Add(d); w.WaitUntil(deadline); {
 	}
 }
@@ -40,14 +40,35 @@ type tasks struct {
 	clock *clock
 }
 
+func (t *tasks) Go(name string, run func()) {
+	p := t.clock.process
+	turn := p.newTurn()
+	t.Tasks.Go(name, func() {
+		p.AwaitTurn(turn, false)
+		run()
+	})
+}
+
 func (t *tasks) NewWaiter() host.Waiter {
-	return &waiter{clock: t.clock, permit: make(chan struct{}, 1)}
+	return &waiter{clock: t.clock, turn: t.clock.process.newTurn(), permit: make(chan struct{}, 1)}
 }
 
 type waiter struct {
 	clock  *clock
 	permit chan struct{}
 	timer  *time.Timer
+	turn   Turn
+}
+
+// proceed ends a wait. It is delayed if a timer ended it.
+func (w *waiter) proceed(delayed bool) {
+	p := w.clock.process
+	delayed = delayed || p.Paused()
+	p.awaitResume()
+	if p.awaitTurn(w.turn, delayed, w.permit) {
+		w.Wake()
+	}
+	p.awaitResume()
 }
 
 func (w *waiter) Wake() {
@@ -59,7 +80,7 @@ func (w *waiter) Wake() {
 
 func (w *waiter) Wait() {
 	<-w.permit
-	w.clock.process.awaitResume()
+	w.proceed(false)
 }
 
 func (w *waiter) WaitUntil(deadline host.Instant) bool {
@@ -68,7 +89,8 @@ func (w *waiter) WaitUntil(deadline host.Instant) bool {
 		return true
 	}
 	p := w.clock.process
-	defer p.awaitResume()
+	delayed := false
+	defer func() { w.proceed(delayed) }()
 	select {
 	case <-w.permit:
 		return true
@@ -89,9 +111,11 @@ func (w *waiter) WaitUntil(deadline host.Instant) bool {
 	}
 	select {
 	case <-w.timer.C:
+		delayed = true
 		return false
 	case <-w.permit:
 	case <-woken:
+		delayed = true
 	}
 	w.timer.Stop()
 	return true

@@ -28,7 +28,7 @@ func startFaults(ctx context.Context, s *cli.Session, o options) error {
 	if err != nil {
 		return cli.UsageError{Err: err, Command: "millrace start"}
 	}
-	defer t.releasePorts()
+	defer t.cleanUp()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	if o.faults.exitOnEOF {
@@ -50,11 +50,15 @@ func startFaults(ctx context.Context, s *cli.Session, o options) error {
 		}
 		return t.explain(err)
 	}
+	security, err := t.clientSecurity(cluster)
+	if err != nil {
+		return errors.Join(err, cluster.Close())
+	}
 	server := faultapi.NewServer(cluster, rules)
 	server.ErrorLog = slog.NewLogLogger(log.Handler(), slog.LevelDebug)
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(listener) }()
-	t.announce(s, cluster, "http://"+listener.Addr().String())
+	t.announce(s, cluster, "http://"+listener.Addr().String(), security)
 	select {
 	case <-ctx.Done():
 	case err = <-served:
@@ -82,7 +86,7 @@ func (t *testSetup) start(ctx context.Context, log *slog.Logger, rules *faultrul
 		}
 	}
 	c := testcluster.Options{Nodes: t.nodes, Dir: t.data, Listen: t.clientAddrs, Properties: t.resolved.Properties, Log: log, WrapConn: rules.Wrap}
-	c.Registry = t.apis.Registry
+	c.Registry, c.Security = t.apis.Registry, t.faults.security
 	if c.Registry == "" && t.http != "" && t.apis.OnHTTP != web.APIsOff {
 		c.Registry = "127.0.0.1:0"
 	}
@@ -114,15 +118,16 @@ func (t *testSetup) explain(err error) error {
 }
 
 // announce prints the one line that says that the cluster is ready.
-func (t *testSetup) announce(s *cli.Session, c *testcluster.Cluster, url string) {
+func (t *testSetup) announce(s *cli.Session, c *testcluster.Cluster, url string, security *clientSecurity) {
 	ready := struct {
 		faultapi.State
-		FaultAPI string `json:"faultApi"`
-		Registry string `json:"registry"`
-		REST     string `json:"rest"`
-		Console  string `json:"console"`
-		Data     string `json:"data"`
-	}{State: faultapi.StateOf(c), FaultAPI: url, Registry: c.RegistryURL(), Data: t.data}
+		FaultAPI string          `json:"faultApi"`
+		Registry string          `json:"registry"`
+		REST     string          `json:"rest"`
+		Console  string          `json:"console"`
+		Data     string          `json:"data"`
+		Security *clientSecurity `json:"security,omitempty"`
+	}{State: faultapi.StateOf(c), FaultAPI: url, Registry: c.RegistryURL(), Data: t.data, Security: security}
 	first := c.Broker(1) // nil if a client of the API was quicker
 	if first != nil {
 		ready.REST, ready.Console = first.RESTURL(), first.ConsoleURL()
@@ -136,6 +141,9 @@ func (t *testSetup) announce(s *cli.Session, c *testcluster.Cluster, url string)
 		data = "memory"
 	}
 	fmt.Fprintf(s.Out, "millrace: test cluster listening on %s, data in %s, fault API at %s\n", strings.Join(c.Addrs(), ","), data, url)
+	if security != nil {
+		fmt.Fprintln(s.Err, "millrace: clients need", security)
+	}
 	if first != nil {
 		announceAPIs(s, &startedNode{broker: first, setup: setup{config: millrace.Options{APIs: t.apis}}}, ready.Registry)
 	}

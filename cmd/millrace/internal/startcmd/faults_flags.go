@@ -19,12 +19,15 @@ type faultFlags struct {
 	on, freePorts, exitOnEOF bool
 	listen                   string
 	seed                     uint64
+	security                 testcluster.Security
 }
 
 func (o *faultFlags) register(f *pflag.FlagSet) {
 	f.BoolVar(&o.on, "faults", false, "run a test cluster whose faults are controlled by millrace fault or over HTTP; loopback only, and in memory without --data")
 	f.StringVar(&o.listen, "fault-listen", faultapi.DefaultAddr, "with --faults: `HOST:PORT` of the fault API")
 	f.Uint64Var(&o.seed, "fault-seed", 1, "with --faults: seed of the rules that hit by chance")
+	f.BoolVar(&o.security.TLS, "client-tls", false, "with --faults: clients must use TLS, and trust a generated CA")
+	f.StringVar(&o.security.SASL, "client-sasl", "", "with --faults: clients must authenticate by this `MECHANISM`: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512")
 	f.BoolVar(&o.freePorts, "free-ports", false, "with --faults: choose free ports instead of the default ones")
 	f.BoolVar(&o.exitOnEOF, "exit-on-eof", false, "with --faults: exit when standard input closes, as it does when a parent process dies")
 }
@@ -32,7 +35,7 @@ func (o *faultFlags) register(f *pflag.FlagSet) {
 // checkFaultFlags refuses the flags that the chosen mode would ignore, and applies --free-ports. A new flag is refused with
 // --faults until it is listed here.
 func (o *options) checkFaultFlags(flags *pflag.FlagSet) (err error) {
-	own := []string{"fault-listen", "fault-seed", "free-ports", "exit-on-eof"}
+	own := []string{"fault-listen", "fault-seed", "free-ports", "exit-on-eof", "client-tls", "client-sasl"}
 	shared := []string{
 		"faults", "json", "nodes", "data", "listen", "config", "override", "log-level", "audit", "rack", "machine", "past-damage",
 		"http", "http-open", "http-apis", "http-host", "http-origin", "http-public-url", "pprof", "registry", "rest", "console",
@@ -42,7 +45,7 @@ func (o *options) checkFaultFlags(flags *pflag.FlagSet) (err error) {
 		case isOwn && !o.faults.on:
 			err = fmt.Errorf("--%s requires --faults", f.Name)
 		case o.faults.on && !isOwn && !slices.Contains(shared, f.Name):
-			err = fmt.Errorf("--%s cannot be combined with --faults: a test cluster runs in one process, on loopback, without authentication", f.Name)
+			err = fmt.Errorf("--%s cannot be combined with --faults: a test cluster runs in one process, on loopback; for security it has --client-tls and --client-sasl", f.Name)
 		}
 	})
 	if o.faults.freePorts {
@@ -86,6 +89,9 @@ func (o options) testSetup() (*testSetup, error) {
 		if t.resolved.Properties[name] != "" {
 			return nil, fmt.Errorf("%s (from %s) cannot be combined with --faults: a test cluster sets its own IDs and listeners", name, o.origin(name))
 		}
+	}
+	if err := o.faults.security.Check(t.resolved.Properties); err != nil {
+		return nil, err
 	}
 	if t.data, err = o.dataDirectory(t.resolved.Properties); err != nil {
 		return nil, err
@@ -149,7 +155,7 @@ func (t *testSetup) reservePorts() error {
 	return nil
 }
 
-func (t *testSetup) releasePorts() {
+func (t *testSetup) cleanUp() {
 	for _, release := range t.release {
 		release()
 	}
