@@ -46,7 +46,7 @@ cross: ## the binary for macOS and Windows (a sync for each file, no direct I/O,
 	GOOS=darwin GOARCH=arm64 $(BUILD) -o build/cross/millrace-darwin-arm64 ./cmd/millrace
 	GOOS=windows GOARCH=amd64 $(BUILD) -o build/cross/millrace-windows-amd64.exe ./cmd/millrace
 
-dist: ## everything that is released, in build/dist: archives, deb, rpm, container images, SHA256SUMS; SYSTEM=linux, darwin or windows builds only that
+dist: ## everything that is released, in build/dist: archives, deb, rpm, container images, test fixtures (JDK 17, Maven), SHA256SUMS; SYSTEM=linux, darwin or windows builds only that
 	@mkdir -p build
 ifeq ($(filter-out linux,$(SYSTEM)),)
 	$(GO) build -C .ci/packages -trimpath -o "$(CURDIR)/build/" github.com/goreleaser/nfpm/v2/cmd/nfpm

@@ -46,7 +46,7 @@ func (o options) sections() []section {
 	}
 	list = append(list, o.raceSections()...)
 	list = append(list,
-		section{name: "dist", turns: []int{1}, steps: commands("make dist SYSTEM=linux", ".ci/packages/try")},
+		section{name: "dist", turns: []int{1}, steps: commands("make dist SYSTEM=linux", ".ci/packages/try", ".ci/fixtures packages")},
 		section{name: "dist-darwin", turns: []int{2}, steps: commands("make dist SYSTEM=darwin")},
 		section{name: "dist-windows", turns: []int{3}, steps: commands("make dist SYSTEM=windows")},
 		section{name: "importing", turns: []int{4}, steps: commands(".ci/importing")})

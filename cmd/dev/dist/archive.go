@@ -24,6 +24,9 @@ type entry struct {
 // source is a file or directory to ship, and its path in the archive or package.
 type source struct{ from, to string }
 
+// licencesFile goes into everything that has the binary.
+const licencesFile = "cmd/millrace/licences.txt"
+
 // documents are the same in every archive and in /usr/share/doc/millrace. They keep the
 // repository's layout, so that relative links between the pages work.
 var documents = []source{
@@ -31,7 +34,7 @@ var documents = []source{
 	{"CHANGELOG.md", "CHANGELOG.md"},
 	{"CONTRIBUTING.md", "CONTRIBUTING.md"},
 	{"docs", "docs"},
-	{"cmd/millrace/licences.txt", "licences.txt"},
+	{licencesFile, "licences.txt"},
 }
 
 // archiveEntries returns the contents of a platform's archive: one folder with the binary,
@@ -48,7 +51,11 @@ func (d *dist) archiveEntries(p platform) ([]entry, error) {
 	if p.system == "linux" {
 		files = append(files, source{"docs/deploy/millrace.service", "millrace.service"})
 	}
-	folder := path.Base(filepath.ToSlash(d.result(p, "")))
+	return d.readEntries(p, filepath.Base(d.result(p, "")), files)
+}
+
+// readEntries loads files into a folder of an archive. Only the platform's binary is executable.
+func (d *dist) readEntries(p platform, folder string, files []source) ([]entry, error) {
 	var entries []entry
 	for _, f := range files {
 		err := filepath.WalkDir(f.from, func(name string, e fs.DirEntry, err error) error {

@@ -25,12 +25,14 @@ var platforms = []platform{{"linux", "amd64"}, {"linux", "arm64"}, {"darwin", "a
 
 // dist is one run.
 type dist struct {
-	out     string // where the results go
-	work    string // what they are made of, below out until the end
-	nfpm    string // the tool that makes packages
-	system  string // the only operating system to build for, or empty
-	version string
-	date    time.Time // of the commit: every file bears it
+	out    string // where the results go
+	work   string // what they are made of, below out until the end
+	nfpm   string // the tool that makes packages
+	system string // the only operating system to build for, or empty
+	// onlyFixtures selects what is made of a given binary.
+	onlyFixtures bool
+	version      string
+	date         time.Time // of the commit: every file bears it
 }
 
 func main() {
@@ -41,6 +43,7 @@ func main() {
 	flag.StringVar(&d.nfpm, "nfpm", filepath.Join("build", "nfpm"), "the packager")
 	flag.StringVar(&d.version, "version", release.Version, "number of the release")
 	flag.StringVar(&d.system, "system", "", "build only for linux, darwin or windows")
+	flag.BoolVar(&d.onlyFixtures, "fixtures", false, "with -binary: make the wheel, the npm package and the jar instead of the deb")
 	flag.Parse()
 	var err error
 	if *licencesTo != "" {
@@ -59,6 +62,9 @@ func (d *dist) run(binary string) error {
 	if len(chosen) == 0 {
 		return fmt.Errorf("unknown system %q: want linux, darwin or windows", d.system)
 	}
+	if d.onlyFixtures && binary == "" {
+		return errors.New("-fixtures requires -binary")
+	}
 	seconds, err := output("git", "log", "-1", "--format=%ct")
 	if err != nil {
 		return err
@@ -73,6 +79,9 @@ func (d *dist) run(binary string) error {
 	if err := errors.Join(os.RemoveAll(d.out), os.MkdirAll(d.work, 0o755)); err != nil {
 		return err
 	}
+	if d.onlyFixtures {
+		return d.fixturesOf(binary)
+	}
 	if err := d.manual(); err != nil {
 		return fmt.Errorf("manual pages: %w", err)
 	}
@@ -83,6 +92,9 @@ func (d *dist) run(binary string) error {
 		}
 		return errors.Join(d.packages(here, "deb"), os.RemoveAll(d.work))
 	}
+	if err := d.compileJava(); err != nil {
+		return err
+	}
 	for _, p := range chosen {
 		if err := d.make(p); err != nil {
 			return fmt.Errorf("%s/%s: %w", p.system, p.processor, err)
@@ -91,11 +103,26 @@ func (d *dist) run(binary string) error {
 	return errors.Join(os.RemoveAll(d.work), d.sums())
 }
 
+// fixturesOf packages the fixtures with a binary for this machine.
+func (d *dist) fixturesOf(binary string) error {
+	here := platform{runtime.GOOS, runtime.GOARCH}
+	if err := copyFile(binary, d.binary(here)); err != nil {
+		return err
+	}
+	if err := d.compileJava(); err != nil {
+		return err
+	}
+	return errors.Join(d.fixtures(here), os.RemoveAll(d.work))
+}
+
 // make builds the binary for a platform, and everything that holds it.
 func (d *dist) make(p platform) error {
 	build := exec.Command("go", "build", "-trimpath", "-buildvcs=auto", "-ldflags=-s", "-o", d.binary(p), "./cmd/millrace")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+p.system, "GOARCH="+p.processor)
 	if err := run(build); err != nil {
+		return err
+	}
+	if err := d.fixtures(p); err != nil {
 		return err
 	}
 	if err := d.archive(p); err != nil || p.system != "linux" {
