@@ -104,7 +104,11 @@ func readTopic(ctx context.Context, admin *kadm.Client, brokers []string, t kadm
 		if p.Records, err = readPartition(ctx, brokers, t.Topic, int32(i), p.Start, p.End); err != nil {
 			return nil, fmt.Errorf("partition %d: %w", i, err)
 		}
-		for _, a := range producers[t.Topic].Partitions[int32(i)].ActiveProducers.Sorted() {
+		described := producers[t.Topic].Partitions[int32(i)]
+		if described.Err != nil {
+			return nil, fmt.Errorf("describe the producers of partition %d: %w", i, described.Err)
+		}
+		for _, a := range described.ActiveProducers.Sorted() {
 			p.Producers = append(p.Producers, fmt.Sprintf("%d/%d: %d", a.ProducerID, a.ProducerEpoch, a.LastSequence))
 		}
 	}

@@ -12,8 +12,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/net/ports"
@@ -87,10 +89,33 @@ func (o *opened) stop(t *testing.T) {
 	}
 }
 
-// expect compares what clients see with what there was.
+// errUnlisted is temporary if the group's coordinator moves between the ListGroups requests to two brokers.
+var errUnlisted = errors.New("no broker lists it")
+
+// readAll is read, and fails if a group of want is missing.
+func (o *opened) readAll(ctx context.Context, want *contents) (*contents, error) {
+	got, err := read(ctx, o.listen)
+	if err != nil {
+		return nil, err
+	}
+	for name := range want.Groups {
+		if got.Groups[name] == nil {
+			return nil, fmt.Errorf("group %s: %w", name, errUnlisted)
+		}
+	}
+	return got, nil
+}
+
+// expect compares what clients see with what there was. Leaders move while the test data's corrupt segments are repaired, so it
+// retries what a client would. A wrong record or offset fails at once.
 func (o *opened) expect(t *testing.T, when string, want *contents) {
 	t.Helper()
-	got, err := read(t.Context(), o.listen)
+	got, err := o.readAll(t.Context(), want)
+	for try := 0; try < 100 && (kerr.IsRetriable(err) || errors.Is(err, errUnlisted)); try++ {
+		t.Logf("%s: retrying: %v", when, err)
+		time.Sleep(100 * time.Millisecond)
+		got, err = o.readAll(t.Context(), want)
+	}
 	if err != nil {
 		t.Fatalf("%s: %v", when, err)
 	}
