@@ -84,8 +84,9 @@ func typeStep(t *testing.T, out *written, in io.Writer, number int, step tourSte
 	}
 }
 
-// withoutLog leaves out what brokers and the shell say meanwhile.
+// withoutLog leaves out what brokers and the shell say meanwhile, and the warning that the disk of this machine is filling up.
 func withoutLog(text string) string {
+	text = regexp.MustCompile(`(?m)^warning: the disk of broker \d+ is \d+% full\n(  .*\n)*`).ReplaceAllString(text, "")
 	return regexp.MustCompile(`(?m)^(time=|stopping: |millrace: console at |bash: line ).*\n`).ReplaceAllString(text, "")
 }
 
