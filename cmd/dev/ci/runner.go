@@ -124,6 +124,8 @@ func excerpt(path string) string {
 	}
 	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
 	cut := max(len(lines)-logTail, 0)
-	earlier := slices.DeleteFunc(slices.Clone(lines[:cut]), func(line string) bool { return !strings.Contains(line, "FAIL") })
+	earlier := slices.DeleteFunc(slices.Clone(lines[:cut]), func(line string) bool {
+		return !strings.Contains(line, "FAIL") && !strings.Contains(line, "_test.go:")
+	})
 	return strings.Join(append(earlier[:min(len(earlier), logTail)], lines[cut:]...), "\n")
 }
