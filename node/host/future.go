@@ -98,6 +98,7 @@ func (f *Future[T]) GetUntil(deadline Instant) (T, bool) {
 		if deadline == Never {
 			w.Wait()
 		} else if !w.WaitUntil(deadline) {
+			f.Unwatch(w)
 			return f.Try()
 		}
 	}
