@@ -23,8 +23,8 @@ func (id ID) String() string { return fmt.Sprintf("%s-%d", hex.EncodeToString(id
 
 // Compare implements ordered.Key.
 func (id ID) Compare(other ID) int {
-	if c := bytes.Compare(id.Topic[:], other.Topic[:]); c != 0 {
-		return c
+	if id.Topic != other.Topic {
+		return bytes.Compare(id.Topic[:], other.Topic[:])
 	}
 	return cmp.Compare(id.Index, other.Index)
 }

@@ -50,8 +50,9 @@ type Connection struct {
 	heard bool // a frame has come
 	// unauthenticated is true until Known; tokens is true while frames have no header. See Guard.
 	unauthenticated, tokens bool
-	ahead                   [4096]byte // bytes read and not yet part of a frame: a small request arrives with one read
-	length                  int
+	ahead                   [4096]byte // a small request arrives with one read
+	unread                  []byte     // bytes that were read and are not yet part of a frame, in ahead or in burst.buffer
+	burst                   burstReader
 	held                    host.Instant // until when the Handler wants no further request
 }
 
@@ -59,6 +60,7 @@ type Connection struct {
 type inFlight struct {
 	finisher Finisher
 	charge   charge
+	inBurst  bool // see burstReader
 }
 
 var (
@@ -102,6 +104,7 @@ func (c *Connection) drain() {
 // readLoop reads frames and hands them to the handler until the stream ends.
 func (c *Connection) readLoop() {
 	err := c.read()
+	c.burst.release()
 	if err != io.EOF && !errors.Is(err, errDraining) {
 		c.server.host.Log.Debug("client connection closed", "remote", c.RemoteAddr, "error", err)
 	}
@@ -139,7 +142,7 @@ func (c *Connection) read() error {
 			return fmt.Errorf("request of API %d version %d: %w", r.Key, r.Version, err)
 		}
 		c.waiting.Add(1)
-		c.answers.Put(inFlight{finisher, charge})
+		c.answers.Put(inFlight{finisher, charge, c.burst.active})
 	}
 }
 
@@ -174,8 +177,8 @@ func (c *Connection) readFrame() (frame *host.Buffer, charge int64, err error) {
 	if err := c.awaitThrottle(); err != nil {
 		return nil, 0, err
 	}
-	size := int64(int32(binary.BigEndian.Uint32(c.ahead[:])))
-	charge, ok := c.charge(size, int16(binary.BigEndian.Uint16(c.ahead[4:])))
+	size := int64(int32(binary.BigEndian.Uint32(c.unread)))
+	charge, ok := c.charge(size, c.nextKey())
 	if !ok {
 		s.Numbers.Malformed.Add(1)
 		return nil, 0, fmt.Errorf("%w: %d", errFrameSize, size)
@@ -184,18 +187,36 @@ func (c *Connection) readFrame() (frame *host.Buffer, charge int64, err error) {
 		return nil, 0, errDraining
 	}
 	c.charged.Add(charge)
+	if frame = c.sliceFrame(int(size)); frame != nil {
+		return frame, charge, nil
+	}
 	frame = s.host.Buffers.Get(int(size))
-	at := copy(frame.Bytes(), c.ahead[4:c.length])
-	c.length = copy(c.ahead[:], c.ahead[4+at:c.length])
+	at := c.copyUnread(frame)
 	if at == int(size) {
 		return frame, charge, nil
 	}
+	c.burst.noteIncomplete(int(size))
 	if err := c.completeFrame(frame, at); err != nil {
 		frame.Release()
 		c.refund(charge)
 		return nil, 0, err
 	}
 	return frame, charge, nil
+}
+
+// nextKey returns the API of the next frame, or Token if fill did not have to read that far.
+func (c *Connection) nextKey() int16 {
+	if len(c.unread) < 6 {
+		return Token
+	}
+	return int16(binary.BigEndian.Uint16(c.unread[4:]))
+}
+
+// copyUnread consumes the size of the next frame, and as much of the frame as was read. It returns the length of that.
+func (c *Connection) copyUnread(frame *host.Buffer) int {
+	n := copy(frame.Bytes(), c.unread[4:])
+	c.unread = c.unread[4+n:]
+	return n
 }
 
 // completeFrame reads a frame from at on. The buffer's spare capacity takes the start of the next frame, which saves a read for
@@ -205,7 +226,7 @@ func (c *Connection) completeFrame(frame *host.Buffer, at int) error {
 	frame.Resize(min(frame.Cap(), size+len(c.ahead)))
 	at, err := c.readRest(frame.Bytes(), at, size, s.host.Clock.Now().Add(s.timeFor(int64(size))))
 	if err == nil {
-		c.length = copy(c.ahead[:], frame.Bytes()[size:at])
+		c.unread = append(c.ahead[:0], frame.Bytes()[size:at]...)
 	}
 	frame.Resize(size)
 	return err
@@ -233,28 +254,35 @@ func (c *Connection) readRest(frame []byte, at, size int, deadline host.Instant)
 // fill reads until the size and the API of the next frame are there, which may take as long as a connection may be idle.
 func (c *Connection) fill() error {
 	s := c.server
-	for c.length < 6 {
-		if c.length >= 4 && c.tokens {
+	if c.burst.active && len(c.unread) == 0 {
+		if err := c.readBurst(); err != nil {
+			return err
+		}
+	}
+	for len(c.unread) < 6 {
+		if len(c.unread) >= 4 && c.tokens {
 			return nil
 		}
-		if c.length >= 4 {
-			if size := int32(binary.BigEndian.Uint32(c.ahead[:])); size < 8 || int(size) > s.options.MaxFrameBytes {
+		if len(c.unread) >= 4 {
+			if size := int32(binary.BigEndian.Uint32(c.unread)); size < 8 || int(size) > s.options.MaxFrameBytes {
 				return nil // no frame, and nothing more may come
 			}
 		}
 		timeout := c.listener().IdleTimeout
-		if c.length > 0 || c.unauthenticated {
+		if len(c.unread) > 0 || c.unauthenticated {
 			timeout = s.options.StallTimeout
 		}
 		c.conn.SetReadDeadline(s.host.Clock.Now().Add(timeout))
 		if c.Closing() {
 			return errDraining
 		}
-		n, err := c.conn.Read(c.ahead[c.length:])
-		c.length += n
+		c.unread = append(c.ahead[:0], c.unread...)
+		c.burst.release()
+		n, err := c.conn.Read(c.ahead[len(c.unread):])
+		c.unread = c.ahead[:len(c.unread)+n]
 		switch {
 		case n > 0:
-		case errors.Is(err, host.ErrTimeout) && c.length == 0 && c.waiting.Load() > 0 && !c.Closing():
+		case errors.Is(err, host.ErrTimeout) && len(c.unread) == 0 && c.waiting.Load() > 0 && !c.Closing():
 			// Not idle: an answer is still awaited.
 		case err != nil:
 			return err

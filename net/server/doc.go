@@ -23,7 +23,8 @@
 //
 // All numbers are big-endian. The bytes after the size are read once, into a reference-counted [host.Buffer] of the
 // frame's length; code that keeps part of it, such as a batch on the write path, retains the buffer. A size below 8 or
-// above Options.MaxFrameBytes closes the connection before anything is allocated.
+// above Options.MaxFrameBytes closes the connection before anything is allocated. Small frames that a client sends
+// in a burst are read together, and share one buffer.
 //
 // # Memory limits and backpressure
 //

@@ -26,4 +26,5 @@ func TestStrangerMutants(t *testing.T) {
 
 func TestResponseMutants(t *testing.T) {
 	mutanttest.Search(t, "response-held-behind-a-wait", 1, func(uint64) error { return pipelineResponses() })
+	mutanttest.Search(t, "burst-buffer-leaks", 3, sendBursts)
 }

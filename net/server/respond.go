@@ -18,6 +18,9 @@ type responder struct {
 	unsent *host.Buffer
 	// unsentPart is the part that unsent is sent as.
 	unsentPart [1]host.Part
+	// inBurst is that of the last request. gathering is for awaitRest.
+	inBurst   bool
+	gathering host.Waiter
 }
 
 const (
@@ -42,6 +45,7 @@ func (c *Connection) writeLoop() {
 			request := c.dequeued[c.started]
 			c.dequeued[c.started] = inFlight{}
 			c.started++
+			c.inBurst = request.inBurst
 			if err == nil {
 				fresh = false
 				if err = c.answer(request.finisher); err != nil {
@@ -106,10 +110,11 @@ func (c *Connection) answer(f Finisher) error {
 // the two stack frames do not add up: every connection has this task.
 func (c *Connection) finish(f Finisher) (parts []host.Part, kept, last bool) {
 	response := f.Finish(c.writer)
-	c.share.settle(InMemory(response.Parts))
 	c.throttle(response.Throttle)
 	if kept = !response.Close && c.fitsUnsent(response.Parts) && c.nextReady(); kept {
 		c.keepUnsent(response.Parts)
+	} else {
+		c.share.settle(InMemory(response.Parts))
 	}
 	return response.Parts, kept, response.Close
 }
@@ -129,7 +134,15 @@ func (c *Connection) nextReady() bool {
 		return false
 	}
 	p, ok := c.dequeued[c.started].finisher.(Pipelined)
-	return ok && p.Ready()
+	if !ok {
+		return false
+	}
+	ready := p.Ready()
+	if !ready && c.inBurst {
+		c.awaitRest()
+		ready = p.Ready()
+	}
+	return ready
 }
 
 func (c *Connection) fitsUnsent(parts []host.Part) bool {

@@ -23,7 +23,7 @@ func (s *Share) Reserve(n int64) int64 {
 
 // Give gives back what was reserved and is not needed.
 func (s *Share) Give(n int64) {
-	if s != nil {
+	if s != nil && n != 0 {
 		s.budget.give(n)
 		s.taken -= n
 	}

@@ -95,7 +95,7 @@ func (c *Connection) readUnauthenticated() (*host.Buffer, int64, error) {
 	if err := c.fill(); err != nil {
 		return nil, 0, err
 	}
-	size := int(int32(binary.BigEndian.Uint32(c.ahead[:])))
+	size := int(int32(binary.BigEndian.Uint32(c.unread)))
 	least, most := 8, c.listener().LoginBytes
 	if c.tokens {
 		least = 0
@@ -104,7 +104,7 @@ func (c *Connection) readUnauthenticated() (*host.Buffer, int64, error) {
 		s.Numbers.Malformed.Add(1)
 		return nil, 0, fmt.Errorf("%w before authentication: %d", errFrameSize, size)
 	}
-	key := int16(binary.BigEndian.Uint16(c.ahead[4:]))
+	key := c.nextKey()
 	if !c.tokens && (s.options.BeforeLogin == nil || !s.options.BeforeLogin(key)) {
 		s.Numbers.Malformed.Add(1)
 		return nil, 0, fmt.Errorf("request of API %d: %w", key, errNotAuthenticated)
@@ -118,8 +118,7 @@ func (c *Connection) grow(size int) (_ *host.Buffer, _ int64, err error) {
 	s := c.server
 	deadline := s.host.Clock.Now().Add(s.timeFor(int64(size)))
 	frame := s.host.Buffers.Get(min(size, firstPiece))
-	at := copy(frame.Bytes(), c.ahead[4:c.length])
-	c.length = copy(c.ahead[:], c.ahead[4+at:c.length])
+	at := c.copyUnread(frame)
 	taken := int64(0)
 	defer func() {
 		if err != nil {

@@ -44,6 +44,8 @@ type Buffer struct {
 	// region is where the memory lies, at an offset; nil for the heap.
 	region *region
 	offset int
+	// whole is the buffer that owns the memory of a Slice; otherwise nil.
+	whole *Buffer
 }
 
 // Get returns a buffer of length n with undefined contents.
@@ -141,6 +143,15 @@ func (b *Buffer) Outside() bool { return b.region != nil }
 // reference.
 func (b *Buffer) Resize(n int) { b.data = b.mem[:n] }
 
+// Slice returns a buffer for bytes from to to of b, without copying them. It is not aligned, and holds a reference to b
+// until its own last Release.
+func (b *Buffer) Slice(from, to int) *Buffer {
+	mem := b.data[from:to:to]
+	s := &Buffer{pool: b.pool, mem: mem, data: mem, whole: b.Retain()}
+	s.count.Store(1)
+	return s
+}
+
 // Retain adds a reference. The caller must already hold one.
 func (b *Buffer) Retain() *Buffer {
 	if b.count.Add(1) < 2 {
@@ -161,13 +172,17 @@ func (b *Buffer) Release() {
 	}
 	p, mem, used := b.pool, b.mem, b.data
 	b.mem, b.data = nil, nil
-	p.out.Add(-int64(len(mem)))
 	if p.poison && len(used) > 0 {
 		used[0] = 0xdb
 		for n := 1; n < len(used); n *= 2 {
 			copy(used[n:], used[:n])
 		}
 	}
+	if b.whole != nil {
+		b.whole.Release()
+		return
+	}
+	p.out.Add(-int64(len(mem)))
 	if b.region != nil {
 		p.regions.give(b.region, b.offset)
 		return

@@ -191,3 +191,40 @@ func TestHistogram(t *testing.T) {
 		t.Errorf("counts %v", c)
 	}
 }
+
+func TestSliceKeepsItsBuffer(t *testing.T) {
+	pool := newHost(t).Buffers
+	whole := pool.Get(6)
+	copy(whole.Bytes(), "abcdef")
+	first, second := whole.Slice(0, 2), whole.Slice(2, 6)
+	whole.Release()
+	first.Release()
+	if got := string(second.Bytes()); got != "cdef" || pool.Out() != host.Align {
+		t.Errorf("got %q and %d bytes in use, want cdef and %d", got, pool.Out(), host.Align)
+	}
+	second.Release()
+	if pool.Out() != 0 {
+		t.Errorf("got %d bytes in use after the last release, want 0", pool.Out())
+	}
+}
+
+// countingTasks counts the wakes of its waiters, whose waits all time out.
+type countingTasks struct {
+	host.Tasks
+	host.Waiter
+	wakes int
+}
+
+func (c *countingTasks) NewWaiter() host.Waiter      { return c }
+func (c *countingTasks) WaitUntil(host.Instant) bool { return false }
+func (c *countingTasks) Wake()                       { c.wakes++ }
+
+func TestFutureForgetsWaitsThatTimedOut(t *testing.T) {
+	tasks := &countingTasks{Tasks: newHost(t).Tasks}
+	f := host.NewFuture[int](tasks)
+	f.GetUntil(1)
+	f.Set(1)
+	if tasks.wakes != 0 {
+		t.Errorf("Set woke %d waiters, want 0", tasks.wakes)
+	}
+}

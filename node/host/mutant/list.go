@@ -207,6 +207,7 @@ var planted = []struct{ name, alters string }{
 	{"password-remembered-for-ever", "node: an old password is still accepted after it was changed"},
 	{"login-not-awaited", "server: an unauthenticated client can send any request"},
 	{"strangers-stay", "server: unauthenticated connections are not evicted when others need the capacity"},
+	{"burst-buffer-leaks", "server: the buffer that the frames of a burst share is never released"},
 	{"response-held-behind-a-wait", "server: a response is kept for a joint write with one that is not ready"},
 	{"told-first-listener", "node: clients are given each broker's first listener instead of the one they connected to"},
 	{"peer-drop-not-reported", "peer: unsent messages are not reported"},

@@ -149,6 +149,7 @@ var unitTested = []string{
 	"password-remembered-for-ever",
 	"strangers-stay",
 	"response-held-behind-a-wait",
+	"burst-buffer-leaks",
 	"fetch-session-keeps-lookup",
 	"told-first-listener",
 	"fill-generation-not-checked",

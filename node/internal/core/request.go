@@ -37,8 +37,10 @@ type Request struct {
 	begun, ready host.Instant
 	Waited       time.Duration
 	waitDepth    int
-	Times        shard.Times
-	throttling   throttling
+	// untimed is set if neither a quota nor a metric needs begun and Waited, which saves reading the clock.
+	untimed    bool
+	Times      shard.Times
+	throttling throttling
 }
 
 // InternalRequest returns a request of the embedding program. It bypasses authorization and quotas.
@@ -108,12 +110,18 @@ func waitUntil(w host.Waiter, deadline host.Instant, giveUp, done func() bool) b
 //
 //	defer c.EndWait(c.BeginWait())
 func (c *Request) BeginWait() host.Instant {
+	if c.untimed {
+		return 0
+	}
 	c.waitDepth++
 	return c.Now()
 }
 
 // EndWait ends the wait that BeginWait began.
 func (c *Request) EndWait(began host.Instant) {
+	if c.untimed {
+		return
+	}
 	if c.waitDepth--; c.waitDepth == 0 {
 		c.Waited += c.Now().Sub(began)
 	}
@@ -127,7 +135,10 @@ func (c *Request) Blocked(f func()) {
 
 // Finish runs the handler and encodes the response, in the write task.
 func (c *Request) Finish(w host.Waiter) server.Response {
-	c.Waiter, c.begun = w, c.Now()
+	c.Waiter = w
+	if !c.untimed {
+		c.begun = c.Now()
+	}
 	var answer wire.Message
 	if c.finish != nil {
 		answer = c.finish.Finish()

@@ -36,6 +36,8 @@ func (q *Quotas) begin(c *Request) {
 	if _, timed := q.limit(c, quota.Request); timed {
 		began := c.Now()
 		defer func() { c.throttling.worked = c.Now().Sub(began) - c.Waited }()
+	} else {
+		c.untimed = c.route.metrics.phases[phaseSync] != nil
 	}
 	c.finish = c.route.begin(c, c.message)
 }
