@@ -1,27 +1,5 @@
 package mutant
 
-import (
-	"slices"
-	"strings"
-)
-
-// All lists every mutant, in the order in which they were planted.
-func All() []Mutant {
-	all := make([]Mutant, len(planted))
-	for i, m := range planted {
-		all[i] = Mutant{Name: m.name, Alters: m.alters, Room: slices.Contains(unitTested, m.name), Moves: moves(m.name),
-			Queues: strings.HasPrefix(m.name, "queue-"), Mirror: strings.HasPrefix(m.name, "mirror-"),
-			Tiering:      strings.HasPrefix(m.name, "remote-") || strings.HasPrefix(m.alters, "backup:"),
-			Transactions: slices.Contains([]string{"queue-aborted-delivered", "remote-aborted-cut", "remote-above-stable"}, m.name)}
-	}
-	return append(all, harness...)
-}
-
-func moves(name string) bool {
-	kind, _, _ := strings.Cut(name, "-")
-	return slices.Contains([]string{"move", "join", "removed"}, kind) || name == "queue-not-in-move"
-}
-
 var planted = []struct{ name, alters string }{
 	{"index-off-by-one-batch", "partition: an index entry points past its batch"},
 	{"index-first-entry-after-start-off", "partition: the first index entry after a restart points past its batch"},
