@@ -66,6 +66,7 @@ var brings = [Newest + 1][]string{
 		"existing partitions spread over the lanes of a larger machine",
 		"mirrored and restored batches written to disk only once",
 		"share groups with millions of waiting records, and their hold on retention",
+		"faster creation and deletion of many topics in a cluster; a limit on the brokers that each shares partitions with",
 	},
 }
 

@@ -62,7 +62,8 @@ func BenchmarkScale(b *testing.B) {
 				b.StopTimer()
 				for range b.N {
 					c := newClusterWorld(1, 3, time.Hour)
-					c.options = func(_ int, o *Options) {
+					c.options = func(i int, o *Options) {
+						c.hosts[i].Tasks = uncheckedTasks{c.hosts[i].Tasks}
 						o.WAL, o.SessionTimeout = wal.Options{}, time.Hour // the listed brokers send no heartbeats
 						o.ShardLimits.Window = 64 << 10                    // so that 10,000 missed entries need a snapshot
 					}
@@ -74,6 +75,9 @@ func BenchmarkScale(b *testing.B) {
 		}
 	}
 }
+
+// uncheckedTasks turns off the invariant checks, which visit every record of the WAL after each write.
+type uncheckedTasks struct{ host.Tasks }
 
 // openUnregistered starts nodes without registering them, so that they get no partitions.
 func (c *clusterWorld) openUnregistered(h host.Host, topics int, nodes ...int) error {
