@@ -130,4 +130,9 @@ func (c *conn) end() {
 	}
 }
 
-func (c *conn) markGone() { c.goneOnce.Do(func() { close(c.gone) }) }
+func (c *conn) markGone() {
+	c.goneOnce.Do(func() {
+		c.injector.open.Delete(c.id)
+		close(c.gone)
+	})
+}

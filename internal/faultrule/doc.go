@@ -1,5 +1,6 @@
 // Package faultrule injects Kafka protocol faults by rule into the connections that a broker has accepted: an error code, a
-// delay, a lost request or a lost response. It can also report every request with its response to an observer.
+// delay, a lost request or a lost response. It can also report every request with its response to an observer, and select
+// requests by their content ([Injector.TrackIf]).
 //
 // # Connections
 //

@@ -36,6 +36,7 @@ type Injector struct {
 	seed    uint64
 	observe func(Exchange)
 	conns   atomic.Uint64
+	open    sync.Map // the numbers of the connections that neither side has ended
 	topics  sync.Map // wire.UUID to name
 	// active are the rules that can still hit. The slice is immutable, and is replaced under mu.
 	active atomic.Pointer[[]*rule]
@@ -52,6 +53,7 @@ type rule struct {
 	code    wire.ErrorCode
 	random  *rand.Rand
 	removed chan struct{}
+	selects func(wire.Message) bool // nil matches all
 }
 
 // NewInjector returns an injector without rules. The seed determines which matches of a rule with a Chance are hit. observe may
@@ -64,10 +66,26 @@ func NewInjector(seed uint64, observe func(Exchange)) *Injector {
 
 // Wrap returns the connection that a broker must use instead of c, which it has just accepted from a client.
 func (i *Injector) Wrap(broker int32, c host.Conn) host.Conn {
+	id := i.conns.Add(1)
+	i.open.Store(id, true)
 	return &conn{
-		Conn: c, injector: i, broker: broker, id: i.conns.Add(1), gone: make(chan struct{}),
+		Conn: c, injector: i, broker: broker, id: id, gone: make(chan struct{}),
 		in: bufio.NewReaderSize(c, headBytes), sendDeadline: host.Never,
 	}
+}
+
+// Open reports whether the connection of an Exchange is still open, as far as its broker has read.
+func (i *Injector) Open(conn uint64) bool {
+	_, open := i.open.Load(conn)
+	return open
+}
+
+// Idle reports whether no connection is open.
+func (i *Injector) Idle() bool {
+	for range i.open.Range {
+		return false
+	}
+	return true
 }
 
 // Add validates a rule and applies it from now on, also to open connections. Ids start at 1.
@@ -78,12 +96,19 @@ func (i *Injector) Add(r Rule) (id int, err error) {
 
 // Track is Add, and also returns a function that counts the rule's hits, even after its removal.
 func (i *Injector) Track(r Rule) (id int, hits func() int, err error) {
+	return i.TrackIf(r, nil)
+}
+
+// TrackIf is Track for a rule that matches only the requests that selects accepts. That is called, possibly concurrently, before
+// the broker gets a request that the rule otherwise matches. It must neither keep nor modify the request.
+func (i *Injector) TrackIf(r Rule, selects func(wire.Message) bool) (id int, hits func() int, err error) {
 	compiled, err := compile(r)
 	if err != nil {
 		return 0, nil, err
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
+	compiled.selects = selects
 	i.lastID++
 	compiled.ID, compiled.random = i.lastID, rand.New(rand.NewPCG(i.seed, uint64(i.lastID)))
 	i.rules = append(i.rules, compiled)

@@ -242,7 +242,7 @@ func (c *conn) applyRules(k *call, rules []*rule, responds bool) (changed bool) 
 				continue
 			}
 		}
-		if !c.injector.count(r) {
+		if r.selects != nil && !r.selects(k.request) || !c.injector.count(r) {
 			continue
 		}
 		k.rule, k.withheld = r, r.Action == DropRequest
