@@ -13,7 +13,7 @@ import (
 
 func TestChaosRefusesBadCommandLines(t *testing.T) {
 	input := filepath.Join(t.TempDir(), "input")
-	if err := os.WriteFile(input, []byte("\ufeff"+`{"key":"a"}`+"\r\n\r\n"+`{"key":"a"}`), 0o600); err != nil {
+	if err := os.WriteFile(input, []byte("\ufeff"+`{"key":"a","value":"{\"n\":1}"}`+"\r\n\r\n"+`{"key":"a","value":"{\"n\":1}"}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	declared := "--at-least-once --from a --to b --input " + input
@@ -23,10 +23,15 @@ func TestChaosRefusesBadCommandLines(t *testing.T) {
 		"--restart":                       "--restart requires a program",
 		"--minutes 1 -- sh":               "--minutes does not apply",
 		"--exactly-once --from a -- sh":   "requires --from and --to",
-		"--id value -- sh":                "key or header:NAME",
+		"--id value -- sh":                "key, header:NAME or value:FIELD",
 		"--override no.such=1 -- sh":      "not a broker config",
 		"-- ./no-such-program":            "cannot run",
-		declared + " -- sh":               `line 3: key "a" is also in line 1`,
+		declared + " --id value:n -- sh":  `line 3: field n "1" is also in line 1`,
+		declared + " --compare all -- sh": "must be records or last",
+		declared + " --keys 3 -- sh":      "generated input",
+		"--compare last -- sh":            "a comparison requires",
+		"--faults kill -- sh":             `unknown fault "kill"`,
+		"--instances 4 -- sh":             "at most --partitions",
 		declared + " --id header:h -- sh": "line 1: the record has no header h",
 	} {
 		millrace("", strings.Fields("chaos "+line)...).wantError(t, cli.ExitUsage, want)

@@ -23,7 +23,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// TestChaos runs what `millrace chaos` runs. The runs mostly wait, so they overlap whatever -parallel is.
+// TestChaos runs what `millrace chaos` runs. The runs mostly wait, so they overlap whatever -parallel is. They have
+// only the faults that expose the bugs, which is not enough for a pass; `make examples` has all.
 func TestChaos(t *testing.T) {
 	var runs sync.WaitGroup
 	for bug, want := range map[string]verdict.Check{"none": "", "commit-before-processing": verdict.CheckLoss,
@@ -32,13 +33,14 @@ func TestChaos(t *testing.T) {
 			report, err := harness.Run(t.Context(), harness.Options{
 				Command: []string{os.Args[0], "--bug", bug}, Seed: 1, Nodes: 1, Rounds: 1, Restart: true, Feed: true,
 				Expect: verdict.Expectation{Guarantee: verdict.ExactlyOnce, From: "orders", To: "invoices"},
+				Faults: []string{"lose-produce-response:invoices", "kill-before-output:invoices", "kill-before-commit:EndTxn", "reject:TxnOffsetCommit"},
 				Topics: []string{"notifications"}, Partitions: 2, Patience: time.Minute, Output: io.Discard, Say: func(verdict.Time, string) {},
 			})
 			switch {
 			case err != nil:
 				t.Errorf("bug %s: %v", bug, err)
-			case want == "" && !report.Passed:
-				t.Errorf("without a bug: got %+v, want a pass; output:\n%s", report.Findings, report.Output)
+			case want == "" && (!report.Inconclusive || len(report.Faults) < 4):
+				t.Errorf("without a bug: got %+v, want four faults and no failure; output:\n%s", report.Findings, report.Output)
 			case want != "" && !slices.ContainsFunc(report.Findings, func(f verdict.Finding) bool { return f.Fails && f.Check == want }):
 				t.Errorf("bug %s: got %+v, want a failure of %s; output:\n%s", bug, report.Findings, want, report.Output)
 			}

@@ -13,6 +13,8 @@ const (
 	CheckProgram      Check = "program"
 	CheckLoss         Check = "lost-records"
 	CheckDuplicates   Check = "duplicates"
+	CheckValues       Check = "values"
+	CheckCommand      Check = "check-command"
 	CheckOrder        Check = "order"
 	CheckSideEffects  Check = "aborted-side-effects"
 	CheckTransactions Check = "open-transactions"
@@ -53,8 +55,16 @@ type Topic struct {
 
 // Report is the result of a run.
 type Report struct {
-	Passed bool        `json:"passed"`
-	Expect Expectation `json:"expect"`
+	Passed bool `json:"passed"`
+	// Inconclusive is true if nothing failed, but evidence is missing. Passed is then false.
+	Inconclusive bool     `json:"inconclusive"`
+	Skipped      []Skip   `json:"skipped"`
+	Cycle        []string `json:"cycle"`
+	Coverage     []Target `json:"coverage"`
+	// Suspects names the faults that a replay of the failure needs. Replay is that command line, which the caller adds.
+	Suspects []string    `json:"suspects,omitempty"`
+	Replay   string      `json:"replay,omitempty"`
+	Expect   Expectation `json:"expect"`
 	// Checks are those that applied. Findings has failures before warnings.
 	Checks    []Check   `json:"checks"`
 	Findings  []Finding `json:"findings"`
@@ -93,22 +103,39 @@ func (r *Report) Failures() int {
 func Analyze(h *History) *Report {
 	r := &Report{Expect: h.Expect, Took: h.End, Stall: h.longestStall(), Topics: h.topics(), Findings: []Finding{},
 		Clients: append([]Client{}, h.Clients...), Faults: append([]Fault{}, h.Faults...), Processes: h.Processes,
+		Skipped: []Skip{}, Cycle: append([]string{}, h.Cycle...), Coverage: append([]Target{}, h.Coverage...),
 		Checks: []Check{CheckProgram}, Activity: h.activity()}
 	r.Findings = append(r.Findings, h.program()...)
 	// Without any work, or with a part of the records only, the other checks would mislead.
 	if len(h.Progress) > 0 && !h.Overflow {
 		ids := h.match()
-		if h.Expect.Guarantee != "" {
+		var doubts []Skip
+		switch {
+		case h.Expect.ByID():
 			r.Checks = append(r.Checks, CheckLoss)
-			r.Findings = append(r.Findings, h.lost(ids)...)
+			r.Findings, doubts = append(r.Findings, h.lost(ids)...), h.repeatedIDs(ids)
+		case h.Expect.Compare != "":
+			c := h.compare(ids)
+			r.Checks = append(r.Checks, CheckLoss, CheckValues)
+			r.Findings, doubts = append(r.Findings, c.findings...), c.doubts
+		}
+		if h.Expect.Check != "" {
+			r.Checks = append(r.Checks, CheckCommand)
 		}
 		r.Checks = append(r.Checks, CheckDuplicates, CheckOrder, CheckSideEffects, CheckTransactions, CheckRebalances, CheckStall)
-		r.Findings = slices.Concat(r.Findings, h.duplicates(ids), h.order(ids), h.sideEffects(), h.abortedInput(ids),
-			h.openTransactions(), h.openOffsets(), h.abandonedTransactions(), h.storms(), h.stalls(r.Stall))
+		r.Findings = slices.Concat(r.Findings, h.command(), h.duplicates(ids), h.order(ids), h.sideEffects(), h.abortedInput(ids),
+			h.openTransactions(), h.openOffsets(), h.abandonedTransactions(), h.storms(), h.stalls(r.Stall), h.habits())
+		for _, f := range r.Findings {
+			if !slices.Contains(r.Checks, f.Check) {
+				r.Checks = append(r.Checks, f.Check)
+			}
+		}
+		r.Skipped = h.skipped(r, doubts)
 	}
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int { return cmp.Compare(rank(a), rank(b)) })
 	r.Findings = append([]Finding{}, r.Findings...) // not null in JSON
-	r.Passed = r.Failures() == 0
+	r.Inconclusive = r.Failures() == 0 && slices.ContainsFunc(r.Skipped, func(s Skip) bool { return s.Needed })
+	r.Passed, r.Suspects = r.Failures() == 0 && !r.Inconclusive, h.suspects(r.Findings)
 	return r
 }
 
@@ -128,7 +155,7 @@ func (h *History) topics() []Topic {
 			n, index[r.Topic] = len(topics), len(topics)
 			topics = append(topics, Topic{Name: r.Topic})
 		}
-		if r.visible() {
+		if r.Visible() {
 			topics[n].Records++
 		} else if r.State == Aborted {
 			topics[n].Aborted++

@@ -3,6 +3,7 @@ package verdict
 import (
 	"fmt"
 	"hash/crc64"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -23,7 +24,7 @@ func (s *story) tick() Time {
 }
 
 func (s *story) fault(text string) {
-	s.Faults = append(s.Faults, Fault{At: s.tick(), End: s.End, Text: text})
+	s.Faults = append(s.Faults, Fault{At: s.tick(), End: s.End, Name: text, Text: text})
 }
 
 // write appends records by an idempotent producer, and returns the last.
@@ -74,6 +75,9 @@ func (s *story) want(t *testing.T, findings ...string) {
 		severity := map[bool]string{true: "FAIL", false: "WARN"}[f.Fails]
 		got = append(got, fmt.Sprintln(severity, f.Check, f.Title, f.Example, f.Fault, f.Cause, f.Fix))
 	}
+	if i := slices.IndexFunc(report.Skipped, func(s Skip) bool { return s.Needed }); report.Inconclusive {
+		got = append(got, fmt.Sprintln("INCONCLUSIVE", report.Skipped[i]))
+	}
 	if len(got) != len(findings) {
 		t.Fatalf("got findings %q, want %q", got, findings)
 	}
@@ -84,7 +88,8 @@ func (s *story) want(t *testing.T, findings ...string) {
 			}
 		}
 	}
-	if want := !strings.Contains(strings.Join(findings, ""), "FAIL"); report.Passed != want {
+	all := strings.Join(findings, "")
+	if want := !strings.Contains(all, "FAIL") && !strings.Contains(all, "INCONCLUSIVE"); report.Passed != want {
 		t.Errorf("got passed %v, want %v", report.Passed, want)
 	}
 }
@@ -215,7 +220,7 @@ func TestOpenTransactions(t *testing.T) {
 	s.register("second", 1)
 	s.End += 10 * second
 	s.write("out", Committed, "a").Producer = 1
-	s.want(t, `WARN|until the transaction timeout|"first"`, "WARN stall|timeout of 10.0s")
+	s.want(t, `WARN|until the transaction timeout|"first"`, "WARN stall")
 }
 
 func TestStormsAndStalls(t *testing.T) {
@@ -228,7 +233,7 @@ func TestStormsAndStalls(t *testing.T) {
 	for range stormRebalances - 1 {
 		s.Rebalances = append(s.Rebalances, Rebalance{At: s.tick(), Group: "g"})
 	}
-	s.want(t, "WARN stall no progress for 44.0s|session timeout of 45.0s|session.timeout.ms")
+	s.want(t, "WARN stall no progress for 44.0s|to start again")
 	s.Rebalances, s.Stuck = append(s.Rebalances, Rebalance{At: s.tick(), Group: "g"}), true
 	s.want(t, "FAIL|did not recover", "WARN rebalance-storm|max.poll.interval.ms")
 }
@@ -239,8 +244,8 @@ func TestRunsThatProveNothing(t *testing.T) {
 		"neither wrote":          func(s *story) { s.Progress = nil },
 		"failed: exit status 1":  func(s *story) { s.Processes[0] = Process{Ending: Exited, Error: "exit status 1"} },
 		"when it was stopped":    func(s *story) { s.Processes[0].Error = "exit status 1" },
-		"before the first fault": func(s *story) { s.Faults[0].Missed = true },
-		"the input ended":        func(s *story) { s.Faults, s.Starved = nil, true },
+		"before the first fault": func(s *story) { s.Faults[0].Missed, s.Processes[0].Ending = true, Exited },
+		"exited before it was":   func(s *story) { s.end(Exited) },
 		"too much":               func(s *story) { s.Overflow = true },
 		"in has no records":      func(s *story) { s.Records = s.Records[1:] },
 		"out has no committed":   func(s *story) { s.Records = s.Records[:1] },
@@ -271,12 +276,12 @@ func TestSettingsHaveTheClientsNames(t *testing.T) {
 }
 
 func TestOpenTransactionWithOnlyOffsets(t *testing.T) {
-	for how, want := range map[Ending]string{Exited: "FAIL", Stopped: "WARN"} {
+	for open, want := range map[Time]string{3 * second: "FAIL", 0: "WARN"} {
 		s := newStory(ExactlyOnce)
 		s.write("in", Plain, "a")
 		s.write("out", Committed, "a")
 		s.PendingOffsets = []PendingOffsets{{At: s.tick(), ID: "t", Group: "g"}}
-		s.end(how)
+		s.End += open
 		s.want(t, want+` open-transactions 1 transaction left open with offsets but no records|group "g"`)
 	}
 }

@@ -13,9 +13,9 @@ type copies struct {
 	abortedIn *Record
 }
 
-// match groups the input and output by id. It returns nil without a guarantee.
+// match groups the input and output by id. It returns nil without a guarantee between topics.
 func (h *History) match() map[string]*copies {
-	if h.Expect.Guarantee == "" {
+	if !h.Expect.Pipeline() {
 		return nil
 	}
 	ids := map[string]*copies{}
@@ -31,9 +31,9 @@ func (h *History) match() map[string]*copies {
 			ids[r.ID] = c
 		}
 		switch {
-		case r.visible() && input:
+		case r.Visible() && input:
 			c.in = append(c.in, r)
-		case r.visible():
+		case r.Visible():
 			c.out = append(c.out, r)
 		case r.State == Aborted && input:
 			c.abortedIn = r
@@ -44,18 +44,18 @@ func (h *History) match() map[string]*copies {
 
 // missing calls do for each input record that has no output.
 func (h *History) missing(ids map[string]*copies, do func(r *Record, committed bool)) {
-	seen := map[string]int{}
+	seen, contents := map[string]int{}, map[uint64]bool{}
 	for i := range h.Records {
 		r := &h.Records[i]
-		if r.Topic != h.Expect.From || !r.visible() || r.ID == "" {
+		if r.Topic != h.Expect.From || !r.Visible() || r.ID == "" {
 			continue
 		}
-		needed := 1
-		if h.Expect.Guarantee == ExactlyOnce {
+		// At least once, one output is enough for input that a retry has repeated.
+		if h.Expect.Guarantee == ExactlyOnce || !contents[r.Hash] {
 			seen[r.ID]++
-			needed = seen[r.ID]
 		}
-		if len(ids[r.ID].out) < needed && !r.Late {
+		contents[r.Hash] = true
+		if len(ids[r.ID].out) < seen[r.ID] && !r.Late {
 			do(r, r.Offset < h.Committed[r.Partition])
 		}
 	}
@@ -64,7 +64,7 @@ func (h *History) missing(ids map[string]*copies, do func(r *Record, committed b
 // Backlog counts the input records without output: those that the program has yet to consume, and those whose offsets it has
 // committed already.
 func (h *History) Backlog() (waiting, committed int) {
-	if h.Expect.Guarantee == "" {
+	if !h.Expect.ByID() {
 		return 0, 0
 	}
 	h.missing(h.match(), func(_ *Record, c bool) {
@@ -103,19 +103,22 @@ func (h *History) lost(ids map[string]*copies) []Finding {
 		if offset, ok := h.Committed[t.example.Partition]; ok {
 			f.Example += fmt.Sprintf("; the group's committed offset is %d", offset)
 		}
-		if at, ok := h.lostInKill(t.example); ok {
-			f.At, f.Fault = at, h.faultBefore(at)
-		}
+		f.At = h.lostAt(t.example)
+		f.Fault = h.faultBefore(f.At)
 		all = append(all, f)
 	}
 	lib := h.library("")
 	add(skipped, "skipped", "The consumer had no committed offset, and started at the end of the partition.", lib.fix(fromStart))
 	cause, fix := "The offsets were committed before the output was acknowledged, or a failed write was ignored.", lib.fix(commitLast)
 	if committed.count > 0 {
-		if _, killed := h.lostInKill(committed.example); killed {
+		if at := h.lostAt(committed.example); len(h.Faults) > 0 && at < h.Faults[0].At || h.Calm {
+			cause, fix = "The program left records out before any fault.", "If it filters or routes its input, use --compare records."
+		} else if _, killed := h.lostInKill(committed.example); killed {
 			cause = "The offsets were committed before the output was acknowledged, so the restarted program began after these records."
 		} else if c := h.weakAcks(); c != nil {
 			cause, fix = "The producer does not wait for all replicas, so a failover loses its last writes.", h.library(c.ID).fix(acksAll)
+		} else if h.Habits.OffsetsInTransaction {
+			cause, fix = "The program went on after a failed transaction without reading its input again.", "After an abort, seek back to the committed offsets, or exit."
 		}
 	}
 	add(committed, "lost: offsets were committed with no output", cause, fix)
@@ -123,15 +126,30 @@ func (h *History) lost(ids map[string]*copies) []Finding {
 	return all
 }
 
+// committedAt returns when an input record's offset was first committed, or else when it was written.
+func (h *History) committedAt(in *Record) Time {
+	advances := h.Advances[in.Partition]
+	if n := slices.IndexFunc(advances, func(a Advance) bool { return a.Offset > in.Offset }); n >= 0 {
+		return advances[n].At
+	}
+	return in.At
+}
+
+// lostAt returns when the loss of an input record became permanent.
+func (h *History) lostAt(in *Record) Time {
+	if at, ok := h.lostInKill(in); ok {
+		return at
+	}
+	return h.committedAt(in)
+}
+
 // lostInKill returns the time of the kill that explains a lost record: the first after its offset was committed, if no later record
 // of its partition had output before that kill.
 func (h *History) lostInKill(lost *Record) (Time, bool) {
-	taken, advances := lost.At, h.Advances[lost.Partition]
-	if n := slices.IndexFunc(advances, func(a Advance) bool { return a.Offset > lost.Offset }); n >= 0 {
-		taken = advances[n].At
-	}
+	taken := h.committedAt(lost)
 	at, ok := h.killAfter(taken)
-	if !ok {
+	// The commit may precede the fault by a moment, but not by the pause between two faults.
+	if f := h.faultBefore(at); !ok || f != nil && f.At > taken+second/10 {
 		return 0, false
 	}
 	later := map[string]bool{}
@@ -156,7 +174,7 @@ func (h *History) unmatched(ids map[string]*copies) *Finding {
 	matched := false
 	for i := range h.Records {
 		switch r := &h.Records[i]; {
-		case !r.visible():
+		case !r.Visible():
 		case r.Topic == e.From && r.ID == "":
 			anonymous.add(r, nil)
 		case r.Topic == e.From:
@@ -167,7 +185,7 @@ func (h *History) unmatched(ids map[string]*copies) *Finding {
 		}
 	}
 	f := &Finding{Check: CheckLoss, Fails: true, Count: 1, At: h.End,
-		Fix: "Copy the " + e.IDField() + " from each input record to its output, or name another place of the id with --id."}
+		Fix: "Copy the " + e.IDField() + " from each input record to its output, name another place of the id with --id, or use --compare."}
 	switch {
 	case anonymous.count > 0:
 		f.Title = fmt.Sprintf("%s without a %s cannot be checked", human.Count(anonymous.count, "input record"), e.IDField())

@@ -18,7 +18,7 @@ func (h *History) repeats(ids map[string]*copies, do func(again, before *Record)
 	last, seen := map[content]*Record{}, map[string]int{}
 	for i := range h.Records {
 		r := &h.Records[i]
-		if !r.visible() || r.Fed {
+		if !r.Visible() || r.Fed {
 			continue
 		}
 		if c := ids[r.ID]; c != nil && r.Topic == h.Expect.To {
@@ -43,7 +43,13 @@ func (h *History) duplicates(ids map[string]*copies) []Finding {
 	}
 	var order []group
 	tallies := map[group]*tally{}
+	if !h.Expect.ByID() {
+		ids = nil
+	}
 	h.repeats(ids, func(again, before *Record) {
+		if h.Expect.Compare != "" && h.Expect.IsOutput(again.Topic) || h.streamsInternal(again.Topic) {
+			return
+		}
 		g := group{again.Topic, h.duplicateCause(again, before)}
 		if tallies[g] == nil {
 			tallies[g], order = &tally{}, append(order, g)
@@ -52,29 +58,35 @@ func (h *History) duplicates(ids map[string]*copies) []Finding {
 	})
 	var all []Finding
 	for _, g := range order {
-		t := *tallies[g]
-		declared := ids != nil && g.topic == h.Expect.To
-		f := h.finding(CheckDuplicates, declared && h.Expect.Guarantee == ExactlyOnce, t)
-		f.Title = fmt.Sprintf("%s written twice to %s", human.Count(t.count, "record"), g.topic)
-		f.Example = fmt.Sprintf("%s is at %s and again at %s", h.name(t.example), t.other.place(), t.example.place())
-		lib := h.library(t.example.Client)
-		switch g.cause {
-		case retried:
-			f.Title += " by retries"
-			f.Cause, f.Fix = "The producer is not idempotent: it got no response to a write that had succeeded, and sent it again.", lib.fix(idempotence)
-		case reprocessed:
-			f.Cause = "The program did the same work again after a restart, a rebalance or an error, and no transaction undid the first attempt."
-			f.Fix = lib.fix(transactions)
-		default:
-			f.Cause = "Both transactions were committed: the input offsets are not part of the transaction, or the program repeated a commit that had succeeded."
-			f.Fix = lib.fix(offsetsInTransaction)
-		}
-		if declared && h.Expect.Guarantee == AtLeastOnce {
-			f.Title += ", which at-least-once allows"
-		}
-		all = append(all, f)
+		all = append(all, h.duplicate(*tallies[g], ids != nil && g.topic == h.Expect.To))
 	}
 	return all
+}
+
+// duplicate describes repeated records. declared says that the guarantee covers their topic.
+func (h *History) duplicate(t tally, declared bool) Finding {
+	f := h.finding(CheckDuplicates, declared && h.Expect.Guarantee == ExactlyOnce, t)
+	f.Title = fmt.Sprintf("%s written twice to %s", human.Count(t.count, "record"), t.example.Topic)
+	f.Example = fmt.Sprintf("%s is at %s and again at %s", h.name(t.example), t.other.place(), t.example.place())
+	lib := h.library(t.example.Client)
+	switch h.duplicateCause(t.example, t.other) {
+	case retried:
+		f.Title += " by retries"
+		f.Cause, f.Fix = "The producer is not idempotent: it got no response to a write that had succeeded, and sent it again.", lib.fix(idempotence)
+	case reprocessed:
+		f.Cause = "The program did the same work again after a restart, a rebalance or an error, and no transaction undid the first attempt."
+		f.Fix = lib.fix(transactions)
+	default:
+		f.Cause = "Both transactions were committed: the input offsets are not part of the transaction, or the program repeated a commit that had succeeded."
+		f.Fix = lib.fix(offsetsInTransaction)
+	}
+	if declared && h.Expect.Guarantee == AtLeastOnce {
+		f.Title += ", which at-least-once allows"
+	}
+	if declared && h.Expect.ByID() && f.Fault == nil {
+		f.Cause, f.Fix = "The program repeated an id before any fault.", "If it writes several records for one, use --compare records."
+	}
+	return f
 }
 
 // The causes of duplicates.

@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -33,19 +34,61 @@ const (
 	ExactlyOnce Guarantee = "exactly-once"
 )
 
-// Expectation is what the user declares: each record of From leads to a record in To with the same id.
+// Comparison says what must equal the output of a run without faults. The zero value matches input and output by id instead.
+type Comparison string
+
+// The comparisons.
+const (
+	CompareRecords Comparison = "records"
+	CompareLast    Comparison = "last" // the last value of each key
+)
+
+// Expectation is what the user declares.
 type Expectation struct {
 	Guarantee Guarantee `json:"guarantee,omitempty"`
 	From      string    `json:"from,omitempty"`
 	To        string    `json:"to,omitempty"`
-	// Header names the header that holds a record's id. If it is empty, the id is the key.
+	// AlsoTo are further output topics of a comparison.
+	AlsoTo  []string   `json:"also_to,omitempty"`
+	Compare Comparison `json:"compare,omitempty"`
+	// Ignore names the fields that a comparison leaves out.
+	Ignore []string `json:"ignore,omitempty"`
+	// Check is a shell command that judges the result.
+	Check string `json:"check,omitempty"`
+	// Field names the field of a JSON value that holds a record's id, and Header the header. Without either, the id is the key.
+	Field  string `json:"field,omitempty"`
 	Header string `json:"header,omitempty"`
 	// Ordered requires that the records of an input partition keep their order within each output partition.
 	Ordered bool `json:"ordered,omitempty"`
 }
 
+// Outputs returns the declared output topics.
+func (e Expectation) Outputs() []string {
+	if e.To == "" {
+		return nil
+	}
+	return append([]string{e.To}, e.AlsoTo...)
+}
+
+// IsOutput reports whether writes to a topic are the program's results. Unless some are declared, all but the input are.
+func (e Expectation) IsOutput(topic string) bool {
+	return topic == e.To || slices.Contains(e.AlsoTo, topic) || e.To == "" && topic != e.From
+}
+
+// Declared reports whether a pass claims something about the program's results, and so needs evidence.
+func (e Expectation) Declared() bool { return e.Guarantee != "" || e.Check != "" }
+
+// Pipeline reports whether the guarantee is checked in the topics, and not only by the command.
+func (e Expectation) Pipeline() bool { return e.Guarantee != "" && e.From != "" && e.To != "" }
+
+// ByID reports whether each input record must have output with its id.
+func (e Expectation) ByID() bool { return e.Pipeline() && e.Compare == "" }
+
 // IDField says where records have their id.
 func (e Expectation) IDField() string {
+	if e.Field != "" {
+		return "field " + e.Field
+	}
 	if e.Header == "" {
 		return "key"
 	}
@@ -75,8 +118,11 @@ const (
 type Record struct {
 	Partition
 	Offset int64
-	// ID is empty if the record lacks the key or header.
+	// ID is empty if the record has none.
 	ID string
+	// Key and Value are kept only for a comparison or a check command. Null marks a null value in any case.
+	Key, Value []byte
+	Null       bool
 	// Hash covers key, value and headers.
 	Hash      uint64
 	Timestamp int64
@@ -91,30 +137,36 @@ type Record struct {
 	Client string
 }
 
-// visible reports whether a read_committed consumer gets the record.
-func (r *Record) visible() bool { return r.State == Plain || r.State == Committed }
+// Visible reports whether a read_committed consumer gets the record.
+func (r *Record) Visible() bool { return r.State == Plain || r.State == Committed }
 
 func (r *Record) place() string { return fmt.Sprintf("%v offset %d", r.Partition, r.Offset) }
 
 // Client is a client of the program, with the settings that its requests reveal.
 type Client struct {
-	ID                 string `json:"id"`
-	Software           string `json:"software,omitempty"`
-	Version            string `json:"version,omitempty"`
-	Consumes           bool   `json:"consumes,omitempty"`
-	ReadsUncommitted   bool   `json:"reads_uncommitted,omitempty"`
-	WeakAcks           bool   `json:"weak_acks,omitempty"` // acks is 0 or 1
+	ID               string `json:"id"`
+	Software         string `json:"software,omitempty"`
+	Version          string `json:"version,omitempty"`
+	Consumes         bool   `json:"consumes,omitempty"`
+	ReadsUncommitted bool   `json:"reads_uncommitted,omitempty"`
+	WeakAcks         bool   `json:"weak_acks,omitempty"` // acks is 0 or 1
+	// Library is set if only the form of its requests reveals the library.
+	Library            string `json:"-"`
 	SessionTimeout     Time   `json:"session_timeout,omitempty"`
 	TransactionTimeout Time   `json:"transaction_timeout,omitempty"`
 }
 
 // Fault is a fault that was injected, or that waited in vain for a matching request.
 type Fault struct {
-	At     Time   `json:"at"`
-	End    Time   `json:"end"`
-	Kind   string `json:"kind"`
-	Text   string `json:"text"`
-	Missed bool   `json:"missed,omitempty"`
+	At   Time   `json:"at"`
+	End  Time   `json:"end"`
+	Kind string `json:"kind"`
+	// Name selects the fault for a replay.
+	Name string `json:"name"`
+	// Refuses is true if writes failed in a way that no retry could mend.
+	Refuses bool   `json:"-"`
+	Text    string `json:"text"`
+	Missed  bool   `json:"missed,omitempty"`
 }
 
 // Ending says why a process of the program ended.
@@ -122,9 +174,10 @@ type Ending string
 
 // The endings.
 const (
-	Exited  Ending = "exited"  // by itself
-	Killed  Ending = "killed"  // by a fault
-	Stopped Ending = "stopped" // at the end of the run
+	Exited     Ending = "exited"     // by itself
+	Killed     Ending = "killed"     // by a fault
+	Terminated Ending = "terminated" // by SIGTERM, as a fault
+	Stopped    Ending = "stopped"    // at the end of the run
 )
 
 // Process is one start of the program.
@@ -134,6 +187,12 @@ type Process struct {
 	Ending Ending `json:"ending"`
 	// Error is the exit status, unless that is 0 or the result of a signal from the harness.
 	Error string `json:"error,omitempty"`
+	// Instance counts from 1.
+	Instance int `json:"instance"`
+	// Tolerated marks an exit after a fault, for which a supervisor would restart the program.
+	Tolerated bool `json:"tolerated,omitempty"`
+	// Lingered is true if SIGTERM did not end the process in time.
+	Lingered bool `json:"lingered,omitempty"`
 }
 
 // Rebalance is a new generation or epoch of a group.
@@ -177,7 +236,7 @@ type History struct {
 	// Committed has the highest final offset of any group. SkippedTo has the end offset that a consumer without a committed
 	// offset asked for.
 	Committed, SkippedTo map[Partition]int64
-	// Advances has the offset commits outside transactions that raised a partition's offset.
+	// Advances has the offset commits that raised a partition's offset.
 	Advances       map[Partition][]Advance
 	Clients        []Client
 	Faults         []Fault
@@ -193,8 +252,18 @@ type History struct {
 	Stuck, Overflow bool
 	// Calm is true if no faults were planned. Starved is true if the plan was cut short because the input had ended.
 	Calm, Starved bool
-	// BrokerSessionTimeout is set if the program is in a KIP-848 group.
-	BrokerSessionTimeout Time
+	// Halted is true if the plan was cut short because a part of the program's work had stopped.
+	Halted bool
+	// Cycle names the requests that the program repeats, and Coverage the faults that apply to them.
+	Cycle    []string
+	Coverage []Target
+	Habits   Habits
+	// References has the records of up to two runs without faults on the same input. ReferenceError says why one is missing.
+	References     [][]Record
+	ReferenceError string
+	// Checked is the result of Expect.Check, if it ran.
+	Checked          *CommandResult
+	Nodes, Instances int
 	// StopAt is when the harness asked the program to stop, and End when it had.
 	StopAt, End Time
 }

@@ -11,8 +11,6 @@ const (
 	stormWindow     = 10 * second
 	// longStall is the length from which a stall is a warning.
 	longStall = 5 * second
-
-	sessionCause = "The group waited for the killed member's session timeout of %v."
 )
 
 // program reports a run that proves nothing.
@@ -24,13 +22,16 @@ func (h *History) program() []Finding {
 	}
 	for _, p := range h.Processes {
 		switch {
+		case p.Tolerated || p.Ending == Terminated:
+		case p.Error == "" && p.Ending == Exited && h.faultBefore(p.End) != nil:
+			fail(p.End, "the program exited before it was stopped", "Keep it running until it gets SIGTERM.").Fault = h.faultBefore(p.End)
 		case p.Error == "":
 		case p.Ending == Stopped:
 			fail(p.End, "the program failed when it was stopped: "+p.Error, "Exit with status 0 on SIGTERM.")
 		default:
 			f := fail(p.End, "the program failed: "+p.Error, "See its output.")
-			if f.Fault = h.faultBefore(p.End); f.Fault != nil {
-				f.Fix = "See its output. If it is meant to exit on errors, run it in a loop that restarts it, as its supervisor would."
+			if f.Fault = h.faultBefore(p.End); f.Fault != nil && !h.Expect.Declared() {
+				f.Fix = "See its output. If it is meant to exit on errors, add --restart."
 			}
 		}
 	}
@@ -42,11 +43,11 @@ func (h *History) program() []Finding {
 		fail(h.End, "the program connected, but neither wrote nor consumed records", "Check its topic names. --from, --to and --topic create topics, and --from also feeds one.")
 	case h.Overflow:
 		fail(h.End, "the program wrote too much to be checked", fmt.Sprintf("Write fewer than %d records and 128 MiB.", MaxRecords))
-	case h.Starved:
-		f := fail(h.StopAt, "the input ended before all faults were injected", "Give --input more records.")
-		f.Fails = h.faultBefore(h.End) == nil
-	case len(all) == 0 && !h.Calm && h.faultBefore(h.End) == nil && !h.Stuck:
+	case len(all) == 0 && !h.Calm && h.faultBefore(h.End) == nil && !h.Stuck && !h.Starved && h.Processes[0].Ending == Exited:
 		fail(h.End, "the program ended before the first fault", "Keep it running until it gets SIGTERM.")
+	}
+	if i := slices.IndexFunc(h.Processes, func(p Process) bool { return p.Lingered }); i >= 0 {
+		fail(h.Processes[i].End, "the program did not exit on SIGTERM, and was killed", "Finish the current records, close the clients, and exit.").Fails = false
 	}
 	return all
 }
@@ -81,7 +82,7 @@ func (h *History) storms() []Finding {
 	return all
 }
 
-// disruptions counts the faults in a span of time.
+// disruptions counts the faults and restarts in a span of time.
 func (h *History) disruptions(from, to Time) int {
 	n := 0
 	for _, f := range h.Faults {
@@ -89,7 +90,21 @@ func (h *History) disruptions(from, to Time) int {
 			n++
 		}
 	}
+	for _, p := range h.Processes {
+		if p.Ending != Stopped && p.End >= from && p.End <= to {
+			n += max(1, h.Instances)
+		}
+	}
 	return n
+}
+
+// imposed reports whether a time without progress is long only because a fault lasted.
+func (h *History) imposed(from, to Time) bool {
+	free := to - from
+	for _, f := range h.Faults {
+		free -= max(0, min(to, f.End)-max(from, f.At))
+	}
+	return to-from >= longStall && free < longStall
 }
 
 // longestStall finds the longest time between two steps of progress, or from the last one until the harness gave up.
@@ -100,7 +115,7 @@ func (h *History) longestStall() Stall {
 	}
 	var s Stall
 	for i := 1; i < len(times); i++ {
-		if gap := times[i] - times[i-1]; gap > s.Length {
+		if gap := times[i] - times[i-1]; gap > s.Length && !h.imposed(times[i-1], times[i]) {
 			s.At, s.Length = times[i-1], gap
 		}
 	}
@@ -115,22 +130,6 @@ func (h *History) longestStall() Stall {
 		return s
 	}
 	s.Fault, s.Cause = h.faultBefore(killed), "The program took this long to start again and to resume its work."
-	near := func(timeout Time) bool { return timeout > 0 && end-killed >= timeout*2/3 }
-	var explained Time
-	if t := h.BrokerSessionTimeout; near(t) {
-		explained, s.Fix = t, "The brokers set it for KIP-848 groups: see --override group.consumer.session.timeout.ms."
-		s.Cause = fmt.Sprintf(sessionCause, t)
-	}
-	for _, c := range h.Clients {
-		if t := c.SessionTimeout; near(t) && t > explained {
-			explained, s.Fix = t, h.library(c.ID).fix(sessionTimeout)
-			s.Cause = fmt.Sprintf(sessionCause, t)
-		}
-		if t := c.TransactionTimeout; near(t) && t > explained && len(h.abandonedTransactions()) > 0 {
-			explained, s.Fix = t, h.library(c.ID).fix(stableID)
-			s.Cause = fmt.Sprintf("The killed producer's transaction stayed open for its timeout of %v.", t)
-		}
-	}
 	return s
 }
 

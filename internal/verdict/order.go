@@ -1,7 +1,9 @@
 package verdict
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	"millrace/internal/human"
 )
@@ -11,6 +13,10 @@ func (h *History) order(ids map[string]*copies) []Finding {
 	if ids != nil {
 		t = h.overtakenInput(ids)
 	}
+	return h.disorder(t)
+}
+
+func (h *History) disorder(t tally) []Finding {
 	if t.count == 0 {
 		return nil
 	}
@@ -24,24 +30,38 @@ func (h *History) order(ids map[string]*copies) []Finding {
 	return []Finding{f}
 }
 
-// overtakenInput finds output that follows the output of a later record of the same input partition. Only an id's first output
-// counts, because processing a range again is a duplicate.
+// overtakenInput finds output that follows the output of a later record of the same input partition.
 func (h *History) overtakenInput(ids map[string]*copies) (t tally) {
-	latest := map[[2]Partition]*copies{}
+	routes := map[[2]Partition][]*Record{}
 	for i := range h.Records {
 		r := &h.Records[i]
-		c := ids[r.ID]
-		if c == nil || len(c.in) != 1 || len(c.out) == 0 || c.out[0] != r {
-			continue
-		}
-		route := [2]Partition{c.in[0].Partition, r.Partition}
-		if l := latest[route]; l != nil && l.in[0].Offset > c.in[0].Offset {
-			t.add(r, l.out[0])
-		} else {
-			latest[route] = c
+		if c := ids[r.ID]; c != nil && len(c.in) == 1 && r.Topic == h.Expect.To && r.Visible() {
+			route := [2]Partition{c.in[0].Partition, r.Partition}
+			routes[route] = append(routes[route], r)
 		}
 	}
+	for _, output := range routes {
+		t.addOvertaken(output, func(r *Record) int64 { return ids[r.ID].in[0].Offset })
+	}
 	return t
+}
+
+// addOvertaken counts the records of one partition that no copy of their successor follows. The output is in order if removing
+// duplicates can make it so: after a failed write, a correct program repeats everything from that record on.
+func (t *tally) addOvertaken(output []*Record, rank func(*Record) int64) {
+	sorted := slices.Clone(output)
+	slices.SortStableFunc(sorted, func(a, b *Record) int { return cmp.Compare(rank(a), rank(b)) })
+	var previous *Record
+	for i, r := range sorted {
+		switch {
+		case previous != nil && rank(previous) == rank(r):
+		case previous == nil || r.Offset > previous.Offset:
+			previous = r
+		case i+1 == len(sorted) || rank(sorted[i+1]) != rank(r):
+			t.add(previous, r)
+			previous = r
+		}
+	}
 }
 
 // overtakenRetries finds retried records that follow one which the same client sent later.

@@ -83,7 +83,7 @@ func (h *History) abortedInput(ids map[string]*copies) []Finding {
 	var t tally
 	for i := range h.Records {
 		r := &h.Records[i]
-		if c := ids[r.ID]; c != nil && c.abortedIn != nil && len(c.in) == 0 && r.Topic == h.Expect.To && r.visible() {
+		if c := ids[r.ID]; c != nil && c.abortedIn != nil && len(c.in) == 0 && r.Topic == h.Expect.To && r.Visible() {
 			t.add(r, c.abortedIn)
 		}
 	}
@@ -97,12 +97,15 @@ func (h *History) abortedInput(ids map[string]*copies) []Finding {
 	}
 	for _, c := range h.Clients {
 		if c.ReadsUncommitted && len(h.Inits) > 0 {
-			return []Finding{{Check: CheckSideEffects, Count: 1, Title: "the program uses transactions, but would process aborted input",
+			fails := h.Habits.UncommittedInput && h.Expect.Guarantee == ExactlyOnce
+			return []Finding{{Check: CheckSideEffects, Fails: fails, Count: 1, Title: "the program uses transactions, but would process aborted input",
 				Example: fmt.Sprintf("client %q fetches with read_uncommitted", c.ID), Cause: cause, Fix: h.library(c.ID).fix(readCommitted)}}
 		}
 	}
 	return nil
 }
+
+const closeStreams = "Call KafkaStreams.close in a shutdown hook."
 
 const openCause = "The program neither committed nor aborted, and no later producer took over its transactional id."
 
@@ -130,13 +133,18 @@ func (h *History) openTransactions() []Finding {
 	f.Example = fmt.Sprintf("transactional id %q blocks read_committed consumers at %s", h.transactionalID(t.example.Producer), t.example.place())
 	f.Cause = openCause
 	f.Fix = "End the transaction on every path, also on SIGTERM. " + h.library(t.example.Client).fix(stableID)
+	if h.streams() {
+		f.Fix = closeStreams
+	}
 	return []Finding{f}
 }
 
 // interrupted reports whether a kill or the final stop kept the program from ending a transaction that was open at t.
 func (h *History) interrupted(t Time) bool {
-	p := h.Processes[h.processAt(t)]
-	return p.Ending == Killed || p.Ending == Stopped && h.StopAt-t <= 2*second
+	return slices.ContainsFunc(h.Processes, func(p Process) bool {
+		// A request can be applied shortly after the end of its process.
+		return p.Start <= t && t <= p.End+second && (p.Ending == Killed || p.Ending == Terminated || p.Tolerated || p.Ending == Stopped && h.StopAt-t <= 2*second)
+	})
 }
 
 // openOffsets finds transactions without an end that have offsets but no records.
@@ -158,6 +166,9 @@ func (h *History) openOffsets() []Finding {
 		Example: fmt.Sprintf("transactional id %q has offsets of group %q, whose next consumer must wait for them", first.ID, first.Group),
 		Cause:   openCause,
 		Fix:     "End the transaction on every path, also if it has no output. " + h.library(first.Client).fix(stableID)}
+	if h.streams() {
+		f.Fix = closeStreams
+	}
 	if p := h.Processes[h.processAt(first.At)]; p.Ending == Killed {
 		f.At, f.Fault = p.End, h.faultBefore(p.End)
 	}
@@ -166,6 +177,10 @@ func (h *History) openOffsets() []Finding {
 
 // abandonedTransactions finds transactions of a killed process that only their timeout could end.
 func (h *History) abandonedTransactions() []Finding {
+	// Kafka Streams chooses its ids itself, and with several instances a record's process is not known.
+	if h.streams() || h.Instances > 1 {
+		return nil
+	}
 	lastProcess, owner := map[string]int{}, map[int64]string{}
 	for _, in := range h.Inits {
 		lastProcess[in.ID], owner[in.Producer] = h.processAt(in.At), in.ID
@@ -190,7 +205,7 @@ func (h *History) abandonedTransactions() []Finding {
 	f.At = h.attemptEnd(t.example.At)
 	f.Count, f.Fault = len(producers), h.faultBefore(f.At)
 	f.Title = human.Count(len(producers), "transaction") + " left open until the transaction timeout"
-	f.Example = fmt.Sprintf("transactional id %q blocked read_committed consumers at %s", owner[t.example.Producer], t.example.place())
+	f.Example = fmt.Sprintf("transactional id %q would block read_committed consumers at %s", owner[t.example.Producer], t.example.place())
 	f.Cause, f.Fix = "The restarted program used another transactional id.", h.library(t.example.Client).fix(stableID)
 	return []Finding{f}
 }

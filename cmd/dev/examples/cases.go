@@ -36,14 +36,15 @@ var services = []service{
 		[...]string{"Java: enable.auto.commit=false", "Java: enable.idempotence=true", "Java: transactional.id"}},
 }
 
-// bugs are the values of --bug, with the check that finds each.
+// bugs are the values of --bug, with the check that finds each and the fault that exposes it.
 var bugs = [...]struct {
 	name  string
 	check verdict.Check
+	fault string
 }{
-	{"commit-before-processing", verdict.CheckLoss},
-	{"no-idempotence", verdict.CheckDuplicates},
-	{"aborted-side-effects", verdict.CheckSideEffects},
+	{"commit-before-processing", verdict.CheckLoss, "kill-before-output"},
+	{"no-idempotence", verdict.CheckDuplicates, "lose-produce-response"},
+	{"aborted-side-effects", verdict.CheckSideEffects, "kill-before-commit:EndTxn"},
 }
 
 // testCase is one run. A correct service has no check and no setting.
@@ -55,6 +56,20 @@ type testCase struct {
 	setting string
 	// repeats is how often the run is repeated if the bug did not show.
 	repeats int
+	// short limits the run to the fault that exposes its bug, or to those that a pass requires.
+	short bool
+}
+
+func (c testCase) flags() []string {
+	if !c.short {
+		return nil
+	}
+	for _, bug := range bugs {
+		if bug.name == c.bug {
+			return []string{"--faults", bug.fault}
+		}
+	}
+	return []string{"--quick", "--outage", "1s"}
 }
 
 func (c testCase) String() string { return fmt.Sprintf("%s-%s-%d", c.service.language, c.bug, c.seed) }
@@ -91,16 +106,18 @@ func sample(base uint64) []testCase {
 		s := &services[i]
 		seed := uint64(1 + gate.Pick(base, "examples "+s.language, 1_000_000))
 		buggy := s.withBug((i+shift)%len(bugs), seed)
-		buggy.repeats = 2
-		cases = append(cases, s.correct(seed), buggy)
+		correct := s.correct(seed)
+		buggy.repeats, buggy.short, correct.short = 2, true, true
+		cases = append(cases, correct, buggy)
 	}
 	return cases
 }
 
 // report is the part of the output of `millrace chaos --json` that is judged.
 type report struct {
-	Passed   bool
-	Findings []finding
+	Passed       bool
+	Findings     []finding
+	Inconclusive bool
 }
 
 type finding struct {

@@ -31,13 +31,13 @@ func TestJudge(t *testing.T) {
 		r    report
 		want bool
 	}{
-		"slow pass":     {correct, report{true, []finding{{Check: verdict.CheckStall}}}, true},
-		"false warning": {correct, report{true, []finding{{Check: verdict.CheckDuplicates}}}, false},
-		"false alarm":   {correct, report{false, []finding{lost}}, false},
-		"found":         {buggy, report{false, []finding{lost}}, true},
+		"slow pass":     {correct, report{Passed: true, Findings: []finding{{Check: verdict.CheckStall}}}, true},
+		"false warning": {correct, report{Passed: true, Findings: []finding{{Check: verdict.CheckDuplicates}}}, false},
+		"false alarm":   {correct, report{Passed: false, Findings: []finding{lost}}, false},
+		"found":         {buggy, report{Passed: false, Findings: []finding{lost}}, true},
 		"missed":        {buggy, report{Passed: true}, false},
-		"wrong setting": {buggy, report{false, []finding{{Check: verdict.CheckLoss, Fails: true, Fix: "acks"}}}, false},
-		"also a crash":  {buggy, report{false, []finding{lost, {Check: verdict.CheckProgram, Fails: true}}}, false},
+		"wrong setting": {buggy, report{Passed: false, Findings: []finding{{Check: verdict.CheckLoss, Fails: true, Fix: "acks"}}}, false},
+		"also a crash":  {buggy, report{Passed: false, Findings: []finding{lost, {Check: verdict.CheckProgram, Fails: true}}}, false},
 	} {
 		if err := test.c.judge(test.r); (err == nil) != test.want {
 			t.Errorf("%s: got the error %v, want accepted %t", name, err, test.want)

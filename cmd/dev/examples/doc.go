@@ -5,6 +5,6 @@
 // It runs in the root of the repository, and needs build/millrace, Python 3 with venv, JDK 17 and Maven. The runs mostly wait, so
 // several overlap. Each leaves its JSON report, its timeline and the service's output in build/examples.
 //
-//	examples --seeds 20 --bug-seeds 3   the campaign of docs/testing/chaos.md
-//	examples --sample 39                each correct service and one of its bugs, chosen by this seed
+//	examples --seeds 20 --bug-seeds 3   full runs of each service and each bug
+//	examples --sample 39                short runs of each correct service and one of its bugs, chosen by this seed
 package main

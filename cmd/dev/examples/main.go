@@ -117,9 +117,9 @@ func (c testCase) file(extension string) string { return filepath.Join(outDir, c
 
 // run runs the command of examples/README.md, with enough patience for an overloaded machine.
 func (c testCase) run(ctx context.Context, binary string) error {
-	args := []string{"chaos", "--exactly-once", "--from", "orders", "--to", "invoices", "--topic", "notifications", "--restart",
-		"--seed", fmt.Sprint(c.seed), "--patience", "2m", "--json", "--html", c.file(".html"), "--output", c.file(".log"), "--"}
-	cmd := exec.CommandContext(ctx, binary, slices.Concat(args, c.service.command, []string{"--bug", c.bug})...)
+	args := []string{"chaos", "--exactly-once", "--from", "orders", "--to", "invoices", "--topic", "notifications",
+		"--seed", fmt.Sprint(c.seed), "--patience", "2m", "--json", "--html", c.file(".html"), "--output", c.file(".log")}
+	cmd := exec.CommandContext(ctx, binary, slices.Concat(args, c.flags(), []string{"--"}, c.service.command, []string{"--bug", c.bug})...)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, exit := cmd.Output()
@@ -130,7 +130,7 @@ func (c testCase) run(ctx context.Context, binary string) error {
 	if err := os.WriteFile(c.file(".json"), out, 0o644); err != nil {
 		return err
 	}
-	if code := cmd.ProcessState.ExitCode(); r.Passed && code != 0 || !r.Passed && code != 1 {
+	if code := cmd.ProcessState.ExitCode(); r.Passed && code != 0 || r.Inconclusive && code != 8 || !r.Passed && !r.Inconclusive && code != 1 {
 		return fmt.Errorf("got exit code %d for a report with passed=%t", code, r.Passed)
 	}
 	return c.judge(r)

@@ -161,7 +161,7 @@ var modules = map[string][]string{
 	// The public client: for the client's side of the command line and the tools around it, never in the broker.
 	"github.com/twmb/franz-go":          {"millracetest", "internal/serde", "cmd...", "examples/go", "internal/verdict/harness", "chaos", "internal/admin", "internal/browse", "internal/clientconfig", "internal/web..."},
 	"github.com/twmb/franz-go/pkg/kadm": {"cmd...", "internal/verdict/harness", "chaos", "internal/admin", "internal/browse", "internal/clientconfig", "internal/web..."},
-	"github.com/twmb/franz-go/pkg/kmsg": {"cmd...", "chaos", "internal/admin", "internal/browse", "internal/clientconfig", "internal/web..."},
+	"github.com/twmb/franz-go/pkg/kmsg": {"cmd...", "internal/verdict/harness", "chaos", "internal/admin", "internal/browse", "internal/clientconfig", "internal/web..."},
 	"pgregory.net/rapid":                {"millracetest/schedule"},
 	"github.com/anishathalye/porcupine": {"linearizability"},
 

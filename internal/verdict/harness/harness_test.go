@@ -4,27 +4,12 @@ package harness
 
 import (
 	"io"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"millrace/internal/verdict"
 )
-
-func TestPlanFollowsTheSeed(t *testing.T) {
-	of := func(seed uint64, restart bool) []step {
-		return plan(&Options{Seed: seed, Nodes: 3, Rounds: 2, Restart: restart})
-	}
-	if a := of(1, true); !slices.Equal(a, of(1, true)) || slices.Equal(a, of(2, true)) {
-		t.Errorf("got %v, want the same plan for the same seed, and another for another", a)
-	}
-	for _, restart := range []bool{false, true} {
-		if got := slices.ContainsFunc(of(1, restart), func(s step) bool { return s.kind == killBeforeOutput }); got != restart {
-			t.Errorf("restart %v: got a kill %v", restart, got)
-		}
-	}
-}
 
 func TestIdleAndFailingProgramsFail(t *testing.T) {
 	for script, want := range map[string]string{"echo {brokers}": "never connected", "echo $MILLRACE_BROKERS; exit 3": "exit status 3"} {

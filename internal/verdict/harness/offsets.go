@@ -4,6 +4,7 @@ package harness
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"millrace/internal/faultrule"
@@ -16,13 +17,14 @@ import (
 type offsetLog struct {
 	advances     map[verdict.Partition][]verdict.Advance
 	advanceCount int
-	// sent and ended are by transactional id.
-	sent  map[string]verdict.PendingOffsets
-	ended map[string]verdict.Time
+	// staged, sent and ended are by transactional id.
+	staged map[string]map[verdict.Partition]int64
+	sent   map[string]verdict.PendingOffsets
+	ended  map[string]verdict.Time
 }
 
 func newOffsetLog() offsetLog {
-	return offsetLog{advances: map[verdict.Partition][]verdict.Advance{},
+	return offsetLog{advances: map[verdict.Partition][]verdict.Advance{}, staged: map[string]map[verdict.Partition]int64{},
 		sent: map[string]verdict.PendingOffsets{}, ended: map[string]verdict.Time{}}
 }
 
@@ -30,20 +32,81 @@ func (r *recorder) began(e faultrule.Exchange) verdict.Time {
 	return verdict.Time(e.Began.Sub(r.start))
 }
 
-func (r *recorder) advance(e faultrule.Exchange, p verdict.Partition, offset int64) {
-	if r.advanceCount++; r.advanceCount <= verdict.MaxRecords {
-		put(r.advances, p, append(r.advances[p], verdict.Advance{At: r.began(e), Offset: offset}))
+// advance notes committed offsets, and reports whether one has risen.
+func (r *recorder) advance(e faultrule.Exchange, offsets map[verdict.Partition]int64) (rose bool) {
+	for p, offset := range offsets {
+		if offset > r.committed[p] {
+			rose, r.s.committedAt = true, r.began(e)
+			r.read(p)
+			if r.advanceCount++; r.advanceCount <= verdict.MaxRecords {
+				put(r.advances, p, append(r.advances[p], verdict.Advance{At: r.began(e), Offset: offset}))
+			}
+		}
+		put(r.committed, p, offset)
 	}
+	return rose
+}
+
+func (r *recorder) offsetsOf(q *wire.OffsetCommitRequest) map[verdict.Partition]int64 {
+	offsets := map[verdict.Partition]int64{}
+	for _, t := range q.Topics {
+		for _, c := range t.Partitions {
+			offsets[r.partition(t.Name, t.TopicId, c.PartitionIndex)] = c.CommittedOffset
+		}
+	}
+	return offsets
+}
+
+func (r *recorder) offsetCommit(e faultrule.Exchange, q *wire.OffsetCommitRequest) {
+	r.useGroup(q.GroupId)
+	r.heardFrom(e, q.GroupId, q.MemberId)
+	a, ok := e.Response.(*wire.OffsetCommitResponse)
+	if !ok || !slices.ContainsFunc(a.Topics, func(t wire.OffsetCommitResponseTopic) bool {
+		return len(t.Partitions) > 0 && t.Partitions[0].ErrorCode == 0
+	}) {
+		return
+	}
+	r.commit()
+	if r.s.plainCommits = true; r.advance(e, r.offsetsOf(q)) {
+		r.habits.PlainCommit = true
+		r.repeat(e, request{api: offsetCommit})
+	}
+}
+
+func (r *recorder) endTxn(e faultrule.Exchange, q *wire.EndTxnRequest) {
+	if a, ok := e.Response.(*wire.EndTxnResponse); !ok || a.ErrorCode != 0 {
+		return
+	}
+	if r.commit(); q.Committed {
+		r.advance(e, r.staged[q.TransactionalId])
+		r.repeat(e, request{api: endTxn})
+	}
+	r.endTransaction(e, q.TransactionalId)
 }
 
 func (r *recorder) txnOffsetCommit(e faultrule.Exchange, q *wire.TxnOffsetCommitRequest) {
 	r.useGroup(q.GroupId)
+	r.inTransaction(e, q.TransactionalId, q.ProducerId, q.ProducerEpoch)
 	a, ok := e.Response.(*wire.TxnOffsetCommitResponse)
 	if !ok || !slices.ContainsFunc(a.Topics, func(t wire.TxnOffsetCommitResponseTopic) bool {
 		return len(t.Partitions) > 0 && t.Partitions[0].ErrorCode == 0
 	}) {
 		return
 	}
+	r.repeat(e, request{api: txnOffsetCommit})
+	r.habits.OffsetsInTransaction = true
+	// Older versions have no generation, and a member that is rejoining may briefly have none either.
+	if e.Version >= 3 && r.s.heartbeat != "" && r.s.committedAt == 0 {
+		r.habits.NoGeneration = q.GenerationIdOrMemberEpoch < 0
+	}
+	offsets := map[verdict.Partition]int64{}
+	maps.Copy(offsets, r.staged[q.TransactionalId])
+	for _, t := range q.Topics {
+		for _, c := range t.Partitions {
+			put(offsets, r.partition(t.Name, t.TopicId, c.PartitionIndex), c.CommittedOffset)
+		}
+	}
+	put(r.staged, q.TransactionalId, offsets)
 	// An id whose end could not be remembered would look open forever.
 	if ended, known := r.ended[q.TransactionalId]; known && r.sent[q.TransactionalId].At <= ended {
 		r.sent[q.TransactionalId] = verdict.PendingOffsets{At: r.began(e), ID: q.TransactionalId, Group: q.GroupId,
@@ -53,6 +116,8 @@ func (r *recorder) txnOffsetCommit(e faultrule.Exchange, q *wire.TxnOffsetCommit
 
 // endTransaction notes a commit, an abort, or a registration of the id.
 func (r *recorder) endTransaction(e faultrule.Exchange, id string) {
+	delete(r.staged, id)
+	delete(r.transactions, id)
 	put(r.ended, id, max(r.ended[id], r.began(e)))
 }
 

@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"millrace/internal/faultrule"
+	"millrace/internal/verdict"
 	"millrace/net/wire"
 )
 
 func TestOffsetsArePendingUntilTheirTransactionEnds(t *testing.T) {
-	r, id := newRecorder(""), "t"
+	r, id := newRecorder(verdict.Expectation{}), "t"
 	register := faultrule.Exchange{Request: &wire.InitProducerIdRequest{TransactionalId: &id}, Response: &wire.InitProducerIdResponse{}}
 	end := faultrule.Exchange{Request: &wire.EndTxnRequest{TransactionalId: id}, Response: &wire.EndTxnResponse{}}
 	offsets := faultrule.Exchange{Request: &wire.TxnOffsetCommitRequest{TransactionalId: id, GroupId: "g"},

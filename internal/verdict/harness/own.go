@@ -6,6 +6,7 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,6 +18,8 @@ type ownConns struct {
 	// connection without the broker's help.
 	mu    sync.Mutex
 	addrs map[[2]string]bool // client's and broker's address
+	// all is set while a command of the user runs instead of the program.
+	all atomic.Bool
 }
 
 func (o *ownConns) dial(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -36,7 +39,7 @@ func (o *ownConns) claim(client, broker string) bool {
 	key := [2]string{client, broker}
 	own := o.addrs[key]
 	delete(o.addrs, key)
-	return own
+	return own || o.all.Load()
 }
 
 // client returns a client that no rule affects, and that recovers quickly from broker faults. It does not compress, because

@@ -4,9 +4,6 @@ package harness
 
 import (
 	"context"
-	"fmt"
-	"strconv"
-	"syscall"
 	"time"
 
 	"millrace/internal/verdict"
@@ -15,30 +12,41 @@ import (
 const (
 	// idleTime is how long the harness waits for a program that may have nothing to do.
 	idleTime = 2 * time.Second
-	// quietTime without progress means that a program has done all its work.
+	// quietTime without progress means that a program whose output is complete has done all its work.
 	quietTime = 400 * time.Millisecond
-	// stopTimeout is the time between SIGTERM and SIGKILL.
-	stopTimeout = 10 * time.Second
-	// calmTime is how long a program runs if there are no faults.
-	calmTime = 2 * time.Second
+	// learnTime includes two commits at the usual interval.
+	learnTime = 2*autoCommitInterval + time.Second
+	// slowStart is the margin for the start of a program, such as a JVM on a busy machine.
+	slowStart = 3
+	// maxChanges limits the wait for a program that feeds itself.
+	maxChanges = 3000
+	// maxChecks limits the runs of the check command for a program whose lag cannot be seen.
+	maxChecks = 5
 )
 
-// warmUp starts the input once the program is ready for it, and waits for the first progress.
-func (r *run) warmUp(ctx context.Context, steps int) (err error) {
+// warmUp starts the program, starts the input once it is ready for that, and waits for the first progress.
+func (r *run) warmUp(ctx context.Context) (err error) {
 	defer r.account("starting")
-	if !r.await(ctx, r.Patience, func() bool { return r.seen.status().connected }) {
+	r.startAll()
+	if !r.await(ctx, slowStart*r.Patience, func() bool { return r.seen.status().connected }) {
 		return nil
 	}
+	// Each restart takes about as long again.
+	r.Patience += slowStart * time.Duration(r.seen.now()-r.startedAt())
 	if r.Feed {
-		// A consumer that starts at the latest offset would skip earlier input.
-		r.await(ctx, r.Patience, func() bool { return r.seen.status().consuming })
-		r.pause(ctx, 300*time.Millisecond)
-		if r.Expect.Guarantee == verdict.ExactlyOnce && r.Input == nil {
+		r.awaitConsumers(ctx)
+		// The isolation level of a share group is not the program's choice.
+		if r.abortedInput && r.seen.status().heartbeat != shareHeartbeat {
 			if err := r.feedAborted(ctx); err != nil {
 				return err
 			}
 		}
-		if r.feeder, err = r.startFeeder(ctx, steps); err != nil {
+		if r.feeder, err = r.newFeeder(); err != nil {
+			return err
+		}
+		if r.reference == 0 {
+			r.feeder.start(ctx)
+		} else if err := r.feedAgain(ctx); err != nil {
 			return err
 		}
 	}
@@ -48,68 +56,62 @@ func (r *run) warmUp(ctx context.Context, steps int) (err error) {
 	return nil
 }
 
-// patience is how long a healthy program may make no progress.
-func (r *run) patience() time.Duration {
-	s := r.seen.status()
-	session := max(s.sessionTimeout, r.brokerSessionTimeout())
-	if len(r.history.Processes) == 1 {
-		return r.Patience + time.Duration(session)
+// awaitConsumers waits until the input is being read: a consumer that starts at the latest offset would skip earlier records.
+func (r *run) awaitConsumers(ctx context.Context) {
+	r.await(ctx, r.Patience, func() bool { return r.seen.status().consuming })
+	if r.Instances > 1 {
+		r.awaitMembers(ctx, 0, r.Instances)
+		r.pause(ctx, heartbeatTime) // the first member learns of the others
 	}
-	return r.Patience + time.Duration(session+s.transactionTimeout)
+	r.await(ctx, r.Patience/2, func() bool {
+		positioned := r.seen.positions().positioned
+		for i := range r.Partitions {
+			if !positioned[verdict.Partition{Topic: r.Expect.From, Index: i}] {
+				return false
+			}
+		}
+		return true
+	})
+	r.pause(ctx, quietTime)
 }
 
-// brokerSessionTimeout returns the session timeout of KIP-848 groups, or 0 if the program has none.
-func (r *run) brokerSessionTimeout() verdict.Time {
-	ms, err := strconv.ParseInt(r.Properties["group.consumer.session.timeout.ms"], 10, 32)
-	if err != nil || !r.seen.status().brokerSession {
-		return 0
-	}
-	return millis(int32(ms))
+// knowsCommits reports whether the program's commits, if it has any, have been timed.
+func (r *run) knowsCommits() bool {
+	return r.seen.status().group == "" || r.seen.cycle().commit().measured
 }
 
-// disturb applies the plan.
-func (r *run) disturb(ctx context.Context, steps []step) error {
-	if r.seen.status().progressAt == 0 {
-		return nil
-	}
-	if len(steps) == 0 {
-		r.pause(ctx, calmTime)
-		r.account("running")
-	}
-	for _, s := range steps {
-		if r.pause(ctx, s.gap); r.over(ctx) || r.history.Stuck {
-			break
-		}
-		if r.history.Starved = r.Feed && r.feeder.exhausted(); r.history.Starved {
-			break
-		}
-		f, err := r.inject(ctx, s)
-		if err != nil {
-			return fmt.Errorf("injecting %s: %w", s.kind, err)
-		}
-		r.history.Faults = append(r.history.Faults, f)
-		r.Say(f.At, f.Text)
-		r.account("injecting faults")
-		if !f.Missed {
-			r.awaitRecovery(ctx, s.kind == killBeforeOutput || s.kind == killBeforeCommit)
-			r.account("waiting for the program to recover")
-		}
-	}
-	return nil
-}
-
-// awaitRecovery waits for progress after a fault. Only a program that has input waiting can be found stuck.
-func (r *run) awaitRecovery(ctx context.Context, restarted bool) {
-	since, fed := r.seen.now(), !r.feeder.exhausted()
-	recovered := func() bool { return r.seen.status().progressAt > since }
-	if r.await(ctx, idleTime, recovered) || !fed && !restarted || r.await(ctx, idleTime, recovered) || r.over(ctx) {
+// learn watches the program without faults.
+func (r *run) learn(ctx context.Context) {
+	defer r.account("running")
+	if r.pause(ctx, idleTime); r.Rounds == 0 {
 		return
 	}
-	r.Say(r.seen.now(), fmt.Sprintf("waiting up to %v for the program to make progress", r.patience()))
-	r.history.Stuck = !r.await(ctx, r.patience(), recovered) && fed && !r.over(ctx)
+	r.await(ctx, learnTime-idleTime, func() bool {
+		c := r.seen.cycle()
+		for _, topic := range r.Expect.Outputs() {
+			if !c.of(request{produce, topic}).measured {
+				return false
+			}
+		}
+		return r.knowsCommits()
+	})
+	r.seen.enter(mildFaults)
 }
 
-// conclude lets the program catch up, stops it, and completes the history.
+// prepareForRestarts waits for a rare commit, which a program that is restarted more often would never send.
+func (r *run) prepareForRestarts(ctx context.Context) {
+	r.prepared = true
+	if r.Restart {
+		r.await(ctx, maxInterval-r.seen.working(), r.knowsCommits)
+	}
+	if r.seen.cycle().commitInterval() <= rareInterval {
+		r.settle(ctx)
+	}
+	r.seen.enter(severeFaults)
+	r.account("running")
+}
+
+// conclude lets the program catch up, stops it, runs the check command, and completes the history.
 func (r *run) conclude(ctx context.Context) error {
 	if r.feeder != nil {
 		if err := r.feeder.finish(ctx); err != nil {
@@ -121,72 +123,127 @@ func (r *run) conclude(ctx context.Context) error {
 		return err
 	}
 	defer topics.client.Close()
-	if err := r.catchUp(ctx, topics); err != nil {
-		return err
-	}
-	r.account("catching up")
-	r.stopProgram(ctx)
-	// The markers of a transaction are written after its end is acknowledged.
-	for began := time.Now(); ; sleep(ctx, 50*time.Millisecond) {
-		if err := r.read(ctx, topics); err != nil {
+	for n := 1; ; n++ {
+		if err := r.catchUp(ctx, topics); err != nil {
 			return err
 		}
-		if len(topics.open) == 0 || time.Since(began) > idleTime {
+		if err := r.stop(ctx, topics); err != nil {
+			return err
+		}
+		before, s := r.history.Checked, r.seen.status()
+		if r.Expect.Check == "" || s.progressAt == 0 || r.history.Overflow {
 			break
 		}
+		if err := r.check(ctx); err != nil {
+			return err
+		}
+		r.account("checking")
+		// A consumer that stores its offsets elsewhere may not have finished. It gets more time while that changes the result.
+		now := r.history.Checked
+		if now.Error == "" || !r.Feed || s.committedAt > 0 || r.interrupted(ctx) || !r.Restart || n == maxChecks || before != nil && *before == *now {
+			break
+		}
+		r.seen.abandon()
+		r.startAll()
+		r.await(ctx, r.Patience, func() bool { return r.seen.status().fetchedAt > r.startedAt() })
 	}
-	r.account("stopping")
-	r.history.End, r.history.BrokerSessionTimeout = r.accounted, r.brokerSessionTimeout()
+	r.history.End = r.accounted
 	r.seen.complete(&r.history)
-	return ctx.Err()
+	r.noteCoverage()
+	return nil
+}
+
+func (r *run) stop(ctx context.Context, topics *reader) error {
+	defer r.account("stopping")
+	r.history.StopAt = r.seen.now()
+	r.terminate(ctx, verdict.Stopped, 0)
+	// The markers of a transaction are written after its end is acknowledged.
+	for began := time.Now(); ; sleep(ctx, 50*time.Millisecond) {
+		if err := r.read(ctx, topics); err != nil || len(topics.open) == 0 || time.Since(began) > idleTime {
+			return err
+		}
+	}
 }
 
 func (r *run) read(ctx context.Context, topics *reader) (err error) {
-	r.history.Committed, err = topics.update(ctx, r.seen.groupNames())
+	r.history.Committed, err = topics.update(ctx, r.seen.positions().groups)
 	r.history.Records, r.history.Overflow = topics.records, topics.overflow
 	return err
 }
 
-// catchUp waits as long as the backlog shrinks, and then until the program is quiet.
+// lag counts the records that the program has yet to commit, and those of them that it has not even fetched. Besides the input,
+// it covers the topics between the program's stages.
+func (r *run) lag() (uncommitted, unfetched int) {
+	fetched := r.seen.positions().fetched
+	for i := range r.history.Records {
+		record := &r.history.Records[i]
+		offset, consumed := r.history.Committed[record.Partition]
+		if (consumed && r.Feed || record.Topic == r.Expect.From) && record.Visible() && !record.Late && record.Offset >= offset {
+			if uncommitted++; record.Offset >= fetched[record.Partition] {
+				unfetched++
+			}
+		}
+	}
+	return uncommitted, unfetched
+}
+
+// catchUp waits as long as the remaining work changes, and then until the program is quiet.
 func (r *run) catchUp(ctx context.Context, topics *reader) error {
-	least, shrank := verdict.MaxRecords, time.Now()
-	for r.seen.status().progressAt > 0 && !r.history.Stuck && !r.over(ctx) {
+	defer r.account("catching up")
+	var before [4]int
+	var waited time.Duration
+	for changes := 0; r.seen.status().progressAt > 0 && !r.history.Stuck && !r.over(ctx); {
 		began := time.Now()
 		if err := r.read(ctx, topics); err != nil {
 			return err
 		}
 		waiting, committed := r.history.Backlog()
-		if waiting+committed < least {
-			least, shrank = waiting+committed, time.Now()
+		uncommitted, unfetched := r.lag()
+		now := [4]int{waiting, committed, uncommitted, unfetched}
+		if !r.Feed { // the output of later input with the same ids would make up for lost records
+			now[1] = 0
 		}
-		// Output may follow its commit. That wait can be short, because the program can still flush when it is stopped.
-		limit := r.patience()
-		if waiting == 0 {
-			limit = min(limit, 2*idleTime)
+		if now != before && changes < maxChanges {
+			before, waited, changes = now, 0, changes+1
 		}
-		if least == 0 || time.Since(shrank) > limit {
-			r.await(ctx, idleTime, func() bool { return r.seen.now()-r.seen.status().progressAt > verdict.Time(quietTime) })
+		var limit time.Duration
+		switch c := r.seen.cycle(); {
+		case r.Expect.ByID() && r.Expect.Check == "" && waiting+committed == 0 && (uncommitted == 0 || c.commitInterval() > frequentInterval):
+		case r.history.Halted:
+			limit = aimTimeout
+		case waiting+unfetched > 0:
+			limit = r.patience()
+		case uncommitted > 0 && (c.commit().api != "" || r.knownInterval > 0): // some programs never commit their last records
+			limit = r.Patience/4 + max(c.commit().interval, r.knownInterval)
+		case uncommitted+committed > 0: // output may follow its commit
+			limit = 2 * idleTime
+		}
+		if waited >= limit {
+			r.history.Stuck = unfetched > 0 && limit > 0 && !r.history.Halted && !r.Expect.ByID()
+			r.awaitQuiet(ctx)
 			break
 		}
-		r.pause(ctx, min(idleTime, 100*time.Millisecond+time.Since(began)))
+		pause := min(idleTime, 100*time.Millisecond+time.Since(began))
+		r.pause(ctx, pause)
+		waited += pause
 	}
 	return nil
 }
 
-func (r *run) stopProgram(ctx context.Context) {
-	r.history.StopAt = r.seen.now()
-	p := r.program
-	if closed(p.exited) {
-		r.endProgram(verdict.Exited)
-		return
+// awaitQuiet waits for output that follows the last commit, such as that of an outbox. A program with work of its own is never quiet.
+func (r *run) awaitQuiet(ctx context.Context) {
+	quiet, limit := quietTime, idleTime
+	if waiting, committed := r.history.Backlog(); r.Feed && (r.Expect.Compare != "" || r.Expect.Check != "" || waiting+committed > 0) {
+		quiet, limit = idleTime+min(rareInterval, r.seen.cycle().writeInterval(r.Expect)), r.Patience
 	}
-	// A shell that wraps the program ends at once. Its children have ended when the output is closed.
-	p.signal(syscall.SIGTERM)
-	for began := time.Now(); !(closed(p.exited) && closed(p.drained)) && ctx.Err() == nil; sleep(ctx, 10*time.Millisecond) {
-		if time.Since(began) > stopTimeout {
-			r.Say(r.seen.now(), fmt.Sprintf("killing the program: it still runs %v after SIGTERM", stopTimeout))
-			break
+	for began := time.Now(); time.Since(began) < limit; {
+		s := r.seen.status()
+		wait := quiet
+		if s.failedAt > s.wroteAt { // a retry is due
+			wait += aimTimeout
+		}
+		if !r.await(ctx, wait, func() bool { return r.seen.status().progressAt > s.progressAt }) {
+			return
 		}
 	}
-	r.endProgram(verdict.Stopped)
 }

@@ -24,6 +24,9 @@ type process struct {
 	exited, drained chan struct{}
 	output          *os.File
 	lifeline        io.Closer // the watchdog's standard input
+	// mu orders signals from other goroutines before the end of the group.
+	mu     sync.Mutex
+	killed bool
 }
 
 func (p *process) startWatchdog() (err error) {
@@ -74,7 +77,16 @@ func startProcess(args, env []string, output io.Writer) (*process, error) {
 }
 
 func (p *process) signal(s syscall.Signal) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.killed {
+		return
+	}
+	p.killed = s == syscall.SIGKILL
 	_ = syscall.Kill(-p.watchdog.Process.Pid, s) // the group may be empty
+	if s == syscall.SIGSTOP {
+		_ = p.watchdog.Process.Signal(syscall.SIGCONT) // it must still notice the end of the harness
+	}
 }
 
 func closed(c chan struct{}) bool {

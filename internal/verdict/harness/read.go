@@ -20,6 +20,8 @@ import (
 // maxID is the length from which an id is shortened, and completed by a hash.
 const maxID = 100
 
+var internalTopics = map[string]bool{"__consumer_offsets": true, "__transaction_state": true, "_schemas": true}
+
 // transaction identifies the open transaction of a producer in a partition.
 type transaction struct {
 	verdict.Partition
@@ -36,6 +38,7 @@ type reader struct {
 	late     bool
 	records  []verdict.Record
 	overflow bool
+	kept     int // bytes of keys and values
 	next     map[verdict.Partition]int64
 	open     map[transaction][]int // indexes of records
 	seed     maphash.Seed
@@ -48,7 +51,7 @@ func (r *run) newReader() (*reader, error) {
 }
 
 // update reads up to the current end of every topic, and returns the offsets that the groups had committed before.
-func (r *reader) update(ctx context.Context, groups []string) (committed map[verdict.Partition]int64, err error) {
+func (r *reader) update(ctx context.Context, groups map[string]bool) (committed map[verdict.Partition]int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
 	for {
@@ -65,20 +68,28 @@ func (r *reader) update(ctx context.Context, groups []string) (committed map[ver
 	}
 }
 
-func (r *reader) committed(ctx context.Context, groups []string) (map[verdict.Partition]int64, error) {
-	committed := map[verdict.Partition]int64{}
-	if r.expect.Guarantee == "" || len(groups) == 0 {
-		return committed, nil
-	}
-	for _, group := range kadm.NewClient(r.client).FetchManyOffsets(ctx, groups...) {
-		if group.Err != nil && !errors.Is(group.Err, kerr.GroupIDNotFound) {
-			return nil, group.Err
+// committed returns the highest offset of any group. That of a share group is its first unfinished record.
+func (r *reader) committed(ctx context.Context, groups map[string]bool) (map[verdict.Partition]int64, error) {
+	committed, admin := map[verdict.Partition]int64{}, kadm.NewClient(r.client)
+	note := func(topic string, index int32, offset int64, err error) {
+		if p := (verdict.Partition{Topic: topic, Index: index}); err == nil && offset >= 0 {
+			committed[p] = max(committed[p], offset)
 		}
-		group.Fetched.Each(func(o kadm.OffsetResponse) {
-			if p := (verdict.Partition{Topic: o.Topic, Index: o.Partition}); o.Err == nil && o.At >= 0 {
-				committed[p] = max(committed[p], o.At)
-			}
-		})
+	}
+	for group, share := range groups {
+		var err error
+		if share {
+			var described kadm.DescribedShareGroupsOffsets
+			described, err = admin.DescribeShareGroupOffsets(ctx, group)
+			described[group].Offsets.Each(func(o kadm.ShareOffset) { note(o.Topic, o.Partition, o.StartOffset, o.Err) })
+		} else {
+			var fetched kadm.OffsetResponses
+			fetched, err = admin.FetchOffsets(ctx, group)
+			fetched.Each(func(o kadm.OffsetResponse) { note(o.Topic, o.Partition, o.At, o.Err) })
+		}
+		if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+			return nil, err
+		}
 	}
 	return committed, nil
 }
@@ -93,7 +104,7 @@ func (r *reader) readToEnd(ctx context.Context) error {
 	wanted := map[verdict.Partition]int64{}
 	ends.Each(func(end kadm.ListedOffset) {
 		p := verdict.Partition{Topic: end.Topic, Index: end.Partition}
-		if start, _ := starts.Lookup(p.Topic, p.Index); start.Offset >= end.Offset || p.Topic == "__consumer_offsets" || p.Topic == "__transaction_state" {
+		if start, _ := starts.Lookup(p.Topic, p.Index); start.Offset >= end.Offset || internalTopics[p.Topic] {
 			return
 		}
 		if _, known := r.next[p]; !known {
@@ -127,12 +138,16 @@ func (r *reader) add(k *kgo.Record) {
 		delete(r.open, txn)
 		return
 	}
-	if r.overflow = len(r.records) >= verdict.MaxRecords; r.overflow {
+	if r.overflow = len(r.records) >= verdict.MaxRecords || r.kept > 2*maxBytes; r.overflow {
 		return
 	}
 	input := k.Topic == r.expect.From
 	record := verdict.Record{Partition: p, Offset: k.Offset, ID: string(ID(r.expect, k)), Hash: r.hash(k), Timestamp: k.Timestamp.UnixMilli(),
-		Producer: k.ProducerID, Fed: input && r.feeding, Late: input && r.late}
+		Producer: k.ProducerID, Fed: input && r.feeding, Late: input && r.late, Null: k.Value == nil}
+	if r.expect.Check != "" || r.expect.Compare != "" && r.expect.IsOutput(k.Topic) {
+		record.Key, record.Value = bytes.Clone(k.Key), bytes.Clone(k.Value)
+		r.kept += len(k.Key) + len(k.Value)
+	}
 	if len(record.ID) > maxID {
 		record.ID = fmt.Sprintf("%s...%016x", record.ID[:maxID], maphash.String(r.seed, record.ID))
 	}
@@ -144,6 +159,9 @@ func (r *reader) add(k *kgo.Record) {
 
 // ID returns the id of a record, which is empty if it has none.
 func ID(e verdict.Expectation, r *kgo.Record) (id []byte) {
+	if e.Field != "" {
+		return []byte(verdict.Fields(r.Value)[e.Field])
+	}
 	if e.Header == "" {
 		return r.Key
 	}

@@ -12,6 +12,7 @@ import (
 	"millrace/internal/faultrule"
 	"millrace/internal/verdict"
 	"millrace/net/wire"
+	"millrace/partition/batch"
 )
 
 const (
@@ -29,29 +30,45 @@ type status struct {
 	// The group, transactional id and partition that the program used last.
 	group, transactionalID string
 	partition              verdict.Partition
-	// hits counts the requests that a rule has hit.
-	hits, commits int
-	progressAt    verdict.Time
+	// applied counts the writes and commits that succeeded although a rule had hit them.
+	applied             int
+	commits, rebalances int
+	// progressAt is the last write of output or, if there was none, the last read or commit. The others are the last of each.
+	progressAt, wroteAt, committedAt, readAt verdict.Time
+	// failedAt is the last write that failed.
+	failedAt verdict.Time
+	// fetchedAt is the last fetch, also an empty one.
+	fetchedAt verdict.Time
+	// heartbeat is the API that keeps the program in its group.
+	heartbeat string
+	// redeliveredAt is when a share group last got a record that it had got many times.
+	redeliveredAt                                     verdict.Time
+	unacknowledged, transactionalOutput, plainCommits bool
+	// commitsEarly is true once output has followed the commit of its input.
+	commitsEarly bool
 	// The longest timeouts that the program has asked for.
 	sessionTimeout, transactionTimeout verdict.Time
-	// brokerSession is true for a KIP-848 group, whose session timeout is a broker config.
-	brokerSession bool
-	overflow      bool
+	overflow                           bool
 }
 
 // recorder condenses the program's requests.
 type recorder struct {
-	start time.Time
-	// output, if set, is the only topic whose writes count as progress: a heartbeat does not show that a program has recovered.
-	output string
+	start  time.Time
+	expect verdict.Expectation
 
 	mu sync.Mutex
 	s  status
 	writeLog
 	offsetLog
+	cycleLog
+	sessionLog
+	traceLog
+	habits verdict.Habits
+	// positioned has the partitions in which a consumer has found its first offset.
+	positioned map[verdict.Partition]bool
 	clients    map[string]*verdict.Client
 	topicNames map[wire.UUID]string
-	groups     map[string]bool
+	groups     map[string]bool // true for a share group
 	// epochs has the last generation or the highest member epoch of each group, by name and protocol.
 	epochs                 map[[2]string]int32
 	fetched, committed     map[verdict.Partition]int64
@@ -62,8 +79,10 @@ type recorder struct {
 	commits, reads, writes []verdict.Time
 }
 
-func newRecorder(output string) *recorder {
-	return &recorder{start: time.Now(), output: output, writeLog: newWriteLog(), offsetLog: newOffsetLog(),
+func newRecorder(expect verdict.Expectation) *recorder {
+	return &recorder{start: time.Now(), expect: expect, positioned: map[verdict.Partition]bool{}, sessionLog: newSessionLog(),
+		traceLog: traceLog{map[string]position{}, batch.NewCoders()},
+		writeLog: newWriteLog(), offsetLog: newOffsetLog(),
 		clients: map[string]*verdict.Client{}, topicNames: map[wire.UUID]string{},
 		groups: map[string]bool{}, epochs: map[[2]string]int32{}, fetched: map[verdict.Partition]int64{},
 		committed: map[verdict.Partition]int64{}, skippedTo: map[verdict.Partition]int64{}}
@@ -98,9 +117,6 @@ func (r *recorder) observe(e faultrule.Exchange) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.s.connected = true
-	if e.Fault != "" {
-		r.s.hits++
-	}
 	c := cmp.Or(r.clients[e.ClientID], &verdict.Client{ID: e.ClientID})
 	put(r.clients, e.ClientID, c)
 	switch q := e.Request.(type) {
@@ -112,18 +128,20 @@ func (r *recorder) observe(e faultrule.Exchange) {
 	case *wire.FetchRequest:
 		c.Consumes, c.ReadsUncommitted = true, c.ReadsUncommitted || q.IsolationLevel == 0
 		r.fetch(q)
-	case *wire.JoinGroupRequest:
-		c.Consumes, c.SessionTimeout = true, millis(q.SessionTimeoutMs)
-		r.s.sessionTimeout = max(r.s.sessionTimeout, c.SessionTimeout)
-		r.useGroup(q.GroupId)
-		if a, ok := e.Response.(*wire.JoinGroupResponse); ok && a.ErrorCode == 0 {
-			r.epoch(c, q.GroupId, "", a.GenerationId)
+	case *wire.ShareFetchRequest:
+		c.Consumes = true
+		r.shareFetch(e, q)
+	case *wire.ShareAcknowledgeRequest:
+		r.shareAcknowledge(e, q)
+	case *wire.AddPartitionsToTxnRequest:
+		r.inTransaction(e, q.V3AndBelowTransactionalId, q.V3AndBelowProducerId, q.V3AndBelowProducerEpoch)
+		if e.Response != nil {
+			r.repeat(e, request{api: addPartitions})
 		}
-	case *wire.ConsumerGroupHeartbeatRequest:
-		r.s.brokerSession = true
-		r.useGroup(q.GroupId)
-		if a, ok := e.Response.(*wire.ConsumerGroupHeartbeatResponse); ok && a.ErrorCode == 0 && a.MemberEpoch > 0 {
-			r.epoch(c, q.GroupId, "epoch", a.MemberEpoch)
+	case *wire.AddOffsetsToTxnRequest:
+		r.inTransaction(e, q.TransactionalId, q.ProducerId, q.ProducerEpoch)
+		if a, ok := e.Response.(*wire.AddOffsetsToTxnResponse); ok && a.ErrorCode == 0 {
+			r.repeat(e, request{api: addOffsets})
 		}
 	case *wire.OffsetCommitRequest:
 		r.offsetCommit(e, q)
@@ -137,16 +155,15 @@ func (r *recorder) observe(e faultrule.Exchange) {
 			r.endTransaction(e, *q.TransactionalId)
 		}
 	case *wire.EndTxnRequest:
-		if a, ok := e.Response.(*wire.EndTxnResponse); ok && a.ErrorCode == 0 {
-			r.commit()
-			r.endTransaction(e, q.TransactionalId)
-		}
+		r.endTxn(e, q)
 	case *wire.ListOffsetsRequest:
 		r.listOffsets(e, q)
 	case *wire.MetadataRequest:
 		if a, ok := e.Response.(*wire.MetadataResponse); ok {
 			r.metadata(a)
 		}
+	default:
+		r.membership(e, c)
 	}
 }
 
@@ -165,12 +182,13 @@ func (r *recorder) partition(name string, id wire.UUID, index int32) verdict.Par
 
 func (r *recorder) useGroup(group string) {
 	r.s.group = group
-	put(r.groups, group, true)
+	put(r.groups, group, r.groups[group])
 }
 
 func (r *recorder) epoch(c *verdict.Client, group, protocol string, epoch int32) {
-	if key := [2]string{group, protocol}; epoch > r.epochs[key] || protocol == "" && epoch != r.epochs[key] {
+	if key := [2]string{group, protocol}; epoch > r.epochs[key] || protocol == classicHeartbeat && epoch != r.epochs[key] {
 		put(r.epochs, key, epoch)
+		r.s.rebalances++
 		add(&r.rebalances, verdict.Rebalance{At: r.now(), Group: group, Client: c.ID})
 	}
 }
@@ -182,14 +200,15 @@ func (r *recorder) commit() {
 
 // read notes that a consumer has advanced. That is progress only for a program that does not write.
 func (r *recorder) read(p verdict.Partition) {
-	if !r.s.writes {
+	r.firstWork = cmp.Or(r.firstWork, r.now())
+	if r.s.readAt = r.now(); !r.s.writes {
 		r.s.progressAt, r.s.partition = r.now(), p
 		add(&r.reads, r.s.progressAt)
 	}
 }
 
 func (r *recorder) fetch(q *wire.FetchRequest) {
-	r.s.consuming = true
+	r.s.consuming, r.s.fetchedAt = true, r.now()
 	for _, t := range q.Topics {
 		for _, f := range t.Partitions {
 			p := r.partition(t.Topic, t.TopicId, f.Partition)
@@ -197,27 +216,8 @@ func (r *recorder) fetch(q *wire.FetchRequest) {
 				r.read(p)
 			}
 			put(r.fetched, p, f.FetchOffset)
-		}
-	}
-}
-
-func (r *recorder) offsetCommit(e faultrule.Exchange, q *wire.OffsetCommitRequest) {
-	r.useGroup(q.GroupId)
-	a, ok := e.Response.(*wire.OffsetCommitResponse)
-	if !ok || !slices.ContainsFunc(a.Topics, func(t wire.OffsetCommitResponseTopic) bool {
-		return len(t.Partitions) > 0 && t.Partitions[0].ErrorCode == 0
-	}) {
-		return
-	}
-	r.commit()
-	for _, t := range q.Topics {
-		for _, c := range t.Partitions {
-			p := r.partition(t.Name, t.TopicId, c.PartitionIndex)
-			if c.CommittedOffset > r.committed[p] {
-				r.read(p)
-				r.advance(e, p, c.CommittedOffset)
-			}
-			put(r.committed, p, c.CommittedOffset)
+			put(r.positioned, p, true)
+			r.habits.UncommittedInput = r.habits.UncommittedInput || p.Topic == r.expect.From && q.IsolationLevel == 0
 		}
 	}
 }
@@ -239,6 +239,7 @@ func (r *recorder) listOffsets(e faultrule.Exchange, q *wire.ListOffsetsRequest)
 	for _, t := range a.Topics {
 		for _, l := range t.Partitions {
 			p := verdict.Partition{Topic: t.Name, Index: l.PartitionIndex}
+			put(r.positioned, p, r.positioned[p] || l.ErrorCode == 0)
 			if _, committed := r.committed[p]; !committed && l.ErrorCode == 0 && (r.s.transactionalID == "" || r.s.commits == 0) {
 				put(r.skippedTo, p, l.Offset)
 			}
@@ -246,25 +247,17 @@ func (r *recorder) listOffsets(e faultrule.Exchange, q *wire.ListOffsetsRequest)
 	}
 }
 
-// commitInterval estimates the time between two commits, as the median of the recent ones.
-func (r *recorder) commitInterval() time.Duration {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	var gaps []verdict.Time
-	for i := max(1, len(r.commits)-9); i < len(r.commits); i++ {
-		gaps = append(gaps, r.commits[i]-r.commits[i-1])
-	}
-	if len(gaps) == 0 {
-		return aimTimeout
-	}
-	slices.Sort(gaps)
-	return time.Duration(gaps[len(gaps)/2]) + 100*time.Millisecond
+// positions is a copy of what the recorder knows about the consumers.
+type positions struct {
+	groups             map[string]bool
+	positioned         map[verdict.Partition]bool
+	fetched, committed map[verdict.Partition]int64
 }
 
-func (r *recorder) groupNames() []string {
+func (r *recorder) positions() positions {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Sorted(maps.Keys(r.groups))
+	return positions{maps.Clone(r.groups), maps.Clone(r.positioned), maps.Clone(r.fetched), maps.Clone(r.committed)}
 }
 
 // complete adds what was recorded to a history that has its records.
@@ -278,6 +271,8 @@ func (r *recorder) complete(h *verdict.History) {
 	if !r.fromStart {
 		h.SkippedTo = maps.Clone(r.skippedTo)
 	}
+	h.Habits = r.habits
+	h.Habits.NeverCommits = r.s.heartbeat != "" && r.s.committedAt == 0
 	for _, id := range slices.Sorted(maps.Keys(r.clients)) {
 		h.Clients = append(h.Clients, *r.clients[id])
 	}

@@ -8,9 +8,9 @@ import (
 	"io"
 	"log/slog"
 	"maps"
+	"os"
 	"slices"
-	"strings"
-	"syscall"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -24,14 +24,26 @@ import (
 
 // Options describe a run.
 type Options struct {
-	// Command is the program and its arguments, in which {brokers} stands for the bootstrap servers.
+	// Command is the program and its arguments, in which {brokers}, {registry}, {dir} and {instance} are replaced.
 	Command []string
 	Expect  verdict.Expectation
 	Seed    uint64
 	Nodes   int
 	// Rounds is how often each class of fault is injected. With 0 none is.
 	Rounds int
-	// Restart adds kills of the program to the plan.
+	// Faults, if not empty, limits the plan to these kinds or names.
+	Faults []string
+	// Quick leaves out the faults that no guarantee requires.
+	Quick bool
+	// Outage is how long the longest faults last.
+	Outage time.Duration
+	// Instances is how many processes of the program run. 0 means one.
+	Instances int
+	// Setup is a shell command that runs before the program.
+	Setup string
+	// Keys, if not 0, is the number of different keys in generated input.
+	Keys int
+	// Restart adds kills of the program to the plan, and restarts it if it exits after any fault.
 	Restart bool
 	// Feed makes the harness write Expect.From: the records of Input, or generated ones if that is nil.
 	Feed  bool
@@ -52,12 +64,25 @@ type Options struct {
 // run is the state of one Run.
 type run struct {
 	Options
-	cluster   *testcluster.Cluster
-	injector  *faultrule.Injector
-	seen      *recorder
-	own       ownConns
-	feeder    *feeder // nil without Feed
-	program   *process
+	cluster  *testcluster.Cluster
+	injector *faultrule.Injector
+	seen     *recorder
+	own      ownConns
+	feeder   *feeder // nil without Feed
+	supervisor
+	dir string // removed after the run
+	// reference counts the runs without faults from 1, and is 0 in the run that is judged.
+	reference int
+	// abortedInput makes the input begin with an aborted transaction.
+	abortedInput bool
+	stopReaper   context.CancelFunc
+	reaper       sync.WaitGroup
+	admin        *kgo.Client
+	// knownInterval is, in a run without faults, the commit interval that the judged run has measured.
+	knownInterval time.Duration
+	// reached has an entry for each step that was tried. prepared is set before the first that may end the program.
+	reached   map[string]bool
+	prepared  bool
 	output    tail
 	history   verdict.History
 	phases    []verdict.Phase
@@ -66,55 +91,78 @@ type run struct {
 
 // Run tests a program. An error means that the run itself failed; what the program did wrong is in the report.
 func Run(ctx context.Context, o Options) (*verdict.Report, error) {
-	r := &run{Options: o, seen: newRecorder(o.Expect.To), own: ownConns{addrs: map[[2]string]bool{}},
-		history: verdict.History{Expect: o.Expect, Calm: o.Rounds == 0}}
-	r.injector = faultrule.NewInjector(o.Seed, r.seen.observe)
-	defer r.close()
-	if err := r.startCluster(ctx); err != nil {
+	r := newRun(o)
+	if err := r.execute(ctx); err != nil {
 		return nil, err
 	}
-	if err := r.startProgram(); err != nil {
-		return nil, err
-	}
-	steps := plan(&o)
-	if err := r.warmUp(ctx, len(steps)); err != nil {
-		return nil, err
-	}
-	if err := r.disturb(ctx, steps); err != nil {
-		return nil, err
-	}
-	if err := r.conclude(ctx); err != nil {
+	if err := r.addReferences(ctx); err != nil {
 		return nil, err
 	}
 	report := verdict.Analyze(&r.history)
 	report.Seed, report.Command, report.Phases, report.Output = o.Seed, o.Command, r.phases, r.output.String()
+	report.Took = r.accounted
 	return report, nil
 }
 
+func newRun(o Options) *run {
+	o.Instances = max(1, o.Instances)
+	r := &run{Options: o, seen: newRecorder(o.Expect), own: ownConns{addrs: map[[2]string]bool{}}, reached: map[string]bool{},
+		abortedInput: o.Expect.Guarantee == verdict.ExactlyOnce && o.Input == nil, supervisor: supervisor{instances: make([]instance, o.Instances)},
+		history: verdict.History{Expect: o.Expect, Calm: o.Rounds == 0, Nodes: o.Nodes, Instances: o.Instances}}
+	r.injector = faultrule.NewInjector(o.Seed, r.seen.observe)
+	return r
+}
+
+// execute goes through the phases, and completes the history.
+func (r *run) execute(ctx context.Context) error {
+	defer r.close()
+	for _, phase := range []func(context.Context) error{r.startCluster, r.startReaper, r.setUp, r.warmUp, r.disturb, r.conclude} {
+		if err := phase(ctx); err != nil {
+			return err
+		}
+		if r.startError != nil {
+			return fmt.Errorf("starting the program: %w", r.startError)
+		}
+	}
+	return ctx.Err()
+}
+
 func (r *run) close() {
-	if r.program != nil {
-		r.program.kill()
+	for _, p := range r.running() {
+		p.kill()
 	}
 	if r.feeder != nil {
 		r.feeder.close()
 	}
+	if r.admin != nil {
+		r.stopReaper()
+		r.reaper.Wait()
+		r.admin.Close()
+	}
 	if r.cluster != nil {
 		_ = r.cluster.Close() // its data is discarded
 	}
+	_ = os.RemoveAll(r.dir) // it is a temporary directory
 }
 
 func (r *run) startCluster(ctx context.Context) error {
 	// These shorten waits that no client setting can, and allow short session timeouts.
 	properties := map[string]string{
 		"group.min.session.timeout.ms":             "1000",
-		"group.consumer.min.session.timeout.ms":    "1000",
-		"group.consumer.session.timeout.ms":        "6000",
-		"group.consumer.min.heartbeat.interval.ms": "500",
-		"group.consumer.heartbeat.interval.ms":     "500",
+		"group.streams.initial.rebalance.delay.ms": "0",
+		"group.share.min.record.lock.duration.ms":  "1000",
+		"group.share.record.lock.duration.ms":      "10000",
+		"group.share.delivery.count.limit":         "10",
+	}
+	for _, group := range []string{"group.consumer.", "group.share.", "group.streams."} {
+		properties[group+"min.session.timeout.ms"], properties[group+"session.timeout.ms"] = "1000", "6000"
+		properties[group+"min.heartbeat.interval.ms"], properties[group+"heartbeat.interval.ms"] = "500", "500"
+		properties[group+"assignment.interval.ms"] = "0"
 	}
 	maps.Copy(properties, r.Properties)
 	r.Properties = properties
 	cluster, err := testcluster.Start(ctx, testcluster.Options{Nodes: r.Nodes, Properties: r.Properties, Log: slog.New(slog.DiscardHandler),
+		Registry: "127.0.0.1:0",
 		WrapConn: func(broker int32, c host.Conn) host.Conn {
 			if r.own.claim(c.RemoteAddr(), c.LocalAddr()) {
 				return c
@@ -125,7 +173,7 @@ func (r *run) startCluster(ctx context.Context) error {
 		return fmt.Errorf("starting the cluster: %w", err)
 	}
 	r.cluster = cluster
-	topics := append([]string{r.Expect.From, r.Expect.To}, r.Topics...)
+	topics := slices.Concat([]string{r.Expect.From}, r.Expect.Outputs(), r.Topics)
 	for i, name := range topics {
 		if name == "" || slices.Contains(topics[:i], name) {
 			continue
@@ -137,40 +185,23 @@ func (r *run) startCluster(ctx context.Context) error {
 	return nil
 }
 
-func (r *run) startProgram() (err error) {
-	brokers := strings.Join(r.cluster.Addrs(), ",")
-	args := slices.Clone(r.Command)
-	for i := range args {
-		args[i] = strings.ReplaceAll(args[i], "{brokers}", brokers)
-	}
-	r.history.Processes = append(r.history.Processes, verdict.Process{Start: r.seen.now()})
-	env := []string{"MILLRACE_BROKERS=" + brokers, "KAFKA_BOOTSTRAP_SERVERS=" + brokers}
-	if r.program, err = startProcess(args, env, io.MultiWriter(&r.output, r.Output)); err != nil {
-		return fmt.Errorf("starting the program: %w", err)
-	}
-	return nil
-}
-
-// endProgram kills what is left of the program, and records how it ended.
-func (r *run) endProgram(how verdict.Ending) {
-	r.program.kill()
-	p := &r.history.Processes[len(r.history.Processes)-1]
-	sent := map[verdict.Ending][]syscall.Signal{verdict.Killed: {syscall.SIGKILL}, verdict.Stopped: {syscall.SIGTERM, syscall.SIGKILL}}
-	p.End, p.Ending, p.Error = r.seen.now(), how, r.program.failure(sent[how]...)
-	r.program = nil
-}
-
 // over reports whether the run cannot go on.
 func (r *run) over(ctx context.Context) bool {
-	return ctx.Err() != nil || r.program == nil || closed(r.program.exited) || r.seen.status().overflow
+	return ctx.Err() != nil || r.ended || r.seen.status().overflow
 }
 
-// await reports whether a condition became true before the timeout, and before the run was over.
+const pollInterval = 10 * time.Millisecond
+
+// await supervises the program, and reports whether a condition became true before the timeout, and before the run was over. Time
+// in which the harness got no processor does not count, because the brokers and the program probably got none either.
 func (r *run) await(ctx context.Context, timeout time.Duration, condition func() bool) bool {
-	for began := time.Now(); !condition(); time.Sleep(10 * time.Millisecond) {
-		if r.over(ctx) || time.Since(began) > timeout {
+	for !condition() {
+		if r.supervise(); r.over(ctx) || timeout <= 0 {
 			return condition()
 		}
+		began := time.Now()
+		time.Sleep(min(timeout, pollInterval))
+		timeout -= min(time.Since(began), 5*pollInterval)
 	}
 	return true
 }

@@ -52,15 +52,22 @@ func (r *recorder) produce(e faultrule.Exchange, q *wire.ProduceRequest) {
 				continue
 			}
 			p := r.partition(t.Name, t.TopicId, data.Index)
+			r.noteSettings(e, q, p.Topic, header)
 			first, acknowledged := offsets[p]
 			firstSent := cmp.Or(r.rejected[header.CRC], now)
 			if !acknowledged && (q.Acks != 0 || e.Fault != "") {
+				r.s.failedAt = now
 				put(r.rejected, header.CRC, firstSent)
 				continue
 			}
 			count := max(1, int(header.LastOffsetDelta)+1)
-			if r.output == "" || p.Topic == r.output {
+			if p.Topic != r.expect.From {
+				r.repeat(e, request{produce, p.Topic})
+			}
+			// A heartbeat in another topic does not show that a program has recovered.
+			if r.expect.IsOutput(p.Topic) {
 				wrote, r.s.partition = true, p
+				r.traceOutput(data.Records)
 			}
 			r.records, r.bytes = r.records+count, r.bytes+len(data.Records)
 			r.s.overflow = r.records > verdict.MaxRecords || r.bytes > maxBytes
@@ -70,8 +77,23 @@ func (r *recorder) produce(e faultrule.Exchange, q *wire.ProduceRequest) {
 		}
 	}
 	if wrote {
-		r.s.writes, r.s.progressAt = true, now
+		r.s.writes, r.s.progressAt, r.s.wroteAt = true, now, now
 		add(&r.writes, now)
+	}
+}
+
+// noteSettings records what a batch shows of its producer, whether or not it is appended.
+func (r *recorder) noteSettings(e faultrule.Exchange, q *wire.ProduceRequest, topic string, header batch.Header) {
+	if q.TransactionalId != nil && header.Transactional() {
+		r.inTransaction(e, *q.TransactionalId, header.ProducerID, header.ProducerEpoch)
+	}
+	if !r.expect.IsOutput(topic) {
+		return
+	}
+	r.s.unacknowledged = r.s.unacknowledged || q.Acks == 0
+	r.s.transactionalOutput = r.s.transactionalOutput || header.Transactional()
+	if q.Acks != -1 && r.habits.WeakWrite == nil {
+		r.habits.WeakWrite = &verdict.WeakWrite{Client: e.ClientID, Topic: topic, Acks: q.Acks}
 	}
 }
 

@@ -61,7 +61,7 @@ func HTML(w io.Writer, r *verdict.Report) error {
 		return err
 	}
 	return page.Execute(w, map[string]any{"Report": r, "Headline": headline(r), "Summary": summary(r), "Timeline": newTimeline(r),
-		"Command": strings.Join(r.Command, " "), "Output": human.Escape(r.Output, "\n\t")})
+		"Doubts": doubts(r), "Command": strings.Join(r.Command, " "), "Output": human.Escape(r.Output, "\n\t")})
 }
 
 func newTimeline(r *verdict.Report) *timeline {

@@ -14,6 +14,7 @@ type junitSuite struct {
 	Name     string      `xml:"name,attr"`
 	Tests    int         `xml:"tests,attr"`
 	Failures int         `xml:"failures,attr"`
+	Skipped  int         `xml:"skipped,attr"`
 	Errors   int         `xml:"errors,attr"`
 	Time     string      `xml:"time,attr"`
 	Cases    []junitCase `xml:"testcase"`
@@ -25,6 +26,7 @@ type junitCase struct {
 	Name    string        `xml:"name,attr"`
 	Class   string        `xml:"classname,attr"`
 	Failure *junitFailure `xml:"failure"`
+	Skipped *junitFailure `xml:"skipped"`
 	Out     string        `xml:"system-out,omitempty"`
 }
 
@@ -58,6 +60,12 @@ func JUnit(w io.Writer, r *verdict.Report) error {
 				c.Failure = &junitFailure{human.OneLine(f.Title), b.String()}
 			default:
 				c.Failure.Text += b.String()
+			}
+		}
+		for _, s := range r.Skipped {
+			if s.Check == check {
+				suite.Skipped++
+				c.Skipped = &junitFailure{human.OneLine(s.Reason), human.OneLine(s.Fix)}
 			}
 		}
 		suite.Cases = append(suite.Cases, c)

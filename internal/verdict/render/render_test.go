@@ -68,3 +68,15 @@ func TestJUnit(t *testing.T) {
 		t.Errorf("got %+v, want a warning that passes", c)
 	}
 }
+
+func TestInconclusiveInEveryFormat(t *testing.T) {
+	r := &verdict.Report{Inconclusive: true, Checks: []verdict.Check{verdict.CheckLoss},
+		Skipped: []verdict.Skip{{Check: verdict.CheckLoss, Needed: true, Reason: "no kill" + hostile, Fix: hostile}}}
+	for want, write := range map[string]func(io.Writer, *verdict.Report) error{
+		"\nINCONCLUSIVE: ": Text, `<skipped message="no kill&lt;`: JUnit, "INCONCLUSIVE: no kill&lt;": HTML} {
+		var b strings.Builder
+		if err := write(&b, r); err != nil || !strings.Contains(b.String(), want) || strings.Contains(b.String(), "\x1b") {
+			t.Errorf("got %q and %v, want %q and no control characters", b.String(), err, want)
+		}
+	}
+}

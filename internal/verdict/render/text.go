@@ -3,6 +3,7 @@ package render
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"millrace/internal/human"
@@ -21,6 +22,11 @@ func Text(w io.Writer, r *verdict.Report) error {
 		writeRows(&b, "      ", details(f))
 		b.WriteByte('\n')
 		showOutput = showOutput || f.Fails && (f.Check == verdict.CheckProgram || f.Check == verdict.CheckStall)
+	}
+	for _, s := range doubts(r) {
+		fmt.Fprintf(&b, "INCONCLUSIVE  %s\n", human.OneLine(s.Reason))
+		writeRows(&b, "      ", filled(row{"fix", s.Fix}))
+		b.WriteByte('\n')
 	}
 	if output := strings.TrimSpace(r.Output); showOutput && output != "" {
 		b.WriteString("The program's last output:\n")
@@ -74,18 +80,43 @@ func faultText(f *verdict.Fault) string {
 	return fmt.Sprintf("%s (at %v)", f.Text, f.At)
 }
 
-func headline(r *verdict.Report) string {
-	e := r.Expect
-	claim := fmt.Sprintf("%s from %s to %s, by %s", e.Guarantee, e.From, e.To, e.IDField())
+// doubts returns the distinct reasons why a run is inconclusive.
+func doubts(r *verdict.Report) (all []verdict.Skip) {
+	for _, s := range r.Skipped {
+		if r.Inconclusive && s.Needed && !slices.ContainsFunc(all, func(o verdict.Skip) bool { return o.Reason == s.Reason }) {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+func claimOf(e verdict.Expectation) string {
+	switch {
+	case !e.Declared():
+		return "no guarantee was declared, so loss was not checked"
+	case e.Guarantee == "":
+		return "the check command"
+	case !e.Pipeline():
+		return string(e.Guarantee) + ", by the check command"
+	}
+	method := map[verdict.Comparison]string{"": e.IDField(), verdict.CompareRecords: "the records of a calm run",
+		verdict.CompareLast: "the last values of a calm run"}[e.Compare]
+	claim := fmt.Sprintf("%s from %s to %s, by %s", e.Guarantee, e.From, strings.Join(e.Outputs(), " and "), method)
+	if e.Check != "" {
+		claim += " and the check command"
+	}
 	if e.Ordered {
 		claim += ", in order"
 	}
-	if e.Guarantee == "" {
-		claim = "no guarantee was declared, so loss was not checked"
-	}
-	result := "PASSED"
-	if !r.Passed {
-		result = "FAILED"
+	return claim
+}
+
+func headline(r *verdict.Report) string {
+	result, claim := "FAILED", claimOf(r.Expect)
+	if r.Passed {
+		result = "PASSED"
+	} else if r.Inconclusive {
+		result = "INCONCLUSIVE"
 	}
 	if n := len(r.Findings) - r.Failures(); n > 0 {
 		return fmt.Sprintf("%s: %s (seed %d, %s)", result, claim, r.Seed, human.Count(n, "warning"))
@@ -118,12 +149,46 @@ func summary(r *verdict.Report) []row {
 			injected++
 		}
 	}
-	faults := fmt.Sprintf("%d injected, %s of the program", injected, human.Count(max(0, len(r.Processes)-1), "restart"))
-	if missed := len(r.Faults) - injected; missed > 0 {
-		faults += fmt.Sprintf(", %d skipped", missed)
+	instances, exits := 0, 0
+	for _, p := range r.Processes {
+		if instances = max(instances, p.Instance); p.Tolerated {
+			exits++
+		}
 	}
-	return filled(row{"records", list(topics)}, row{"clients", list(clients)}, row{"faults", faults},
-		row{"longest stall", stallText(r.Stall)}, row{"time", fmt.Sprintf("%v: %s", r.Took, list(phases))})
+	faults := fmt.Sprintf("%d injected, %s of the program", injected, human.Count(len(r.Processes)-instances, "restart"))
+	if exits > 0 {
+		faults += fmt.Sprintf(" (%d after it exited)", exits)
+	}
+	var reached, missed []string
+	for _, t := range r.Coverage {
+		if t.Reached {
+			reached = append(reached, t.Name)
+		} else {
+			missed = append(missed, t.Name)
+		}
+	}
+	return filled(row{"records", list(topics)}, row{"clients", list(clients)}, row{"cycle", strings.Join(r.Cycle, ", ")}, row{"faults", faults},
+		row{"reached", strings.Join(reached, ", ")}, row{"not reached", list(missed)}, row{"not checked", list(unchecked(r, instances))},
+		row{"longest stall", stallText(r.Stall)}, row{"time", fmt.Sprintf("%v: %s", r.Took, list(phases))}, row{"replay", r.Replay})
+}
+
+// unchecked lists what the result says nothing about.
+func unchecked(r *verdict.Report, instances int) (all []string) {
+	if r.Expect.ByID() {
+		all = append(all, "values (see --compare)")
+	}
+	if r.Expect.Declared() && instances == 1 {
+		all = append(all, "several instances (see --instances)")
+	}
+	for _, t := range r.Topics {
+		if r.Expect.Pipeline() && t.Name != r.Expect.From && !r.Expect.IsOutput(t.Name) {
+			all = append(all, "loss in "+t.Name+" (see --to)")
+		}
+	}
+	for _, s := range r.Skipped {
+		all = append(all, string(s.Check))
+	}
+	return all
 }
 
 func stallText(s verdict.Stall) string {

@@ -23,8 +23,9 @@ const (
 	maxInputLine    = 900 << 10
 )
 
-// readInput reads the records of --input. With a guarantee their ids must be unique, or a duplicate could hide a loss.
-func readInput(name string, e verdict.Expectation) ([]*kgo.Record, error) {
+// readInput reads the records of --input. If their keys repeat, it switches to a comparison with a calm run.
+// Other ids must be unique, or a duplicate could hide a loss.
+func readInput(name string, e *verdict.Expectation) ([]*kgo.Record, error) {
 	file, err := os.Open(name)
 	if err != nil {
 		return nil, fmt.Errorf("--input: %w", err)
@@ -45,12 +46,14 @@ func readInput(name string, e verdict.Expectation) ([]*kgo.Record, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s, line %d: %w", name, n, err)
 		}
-		switch id := string(harness.ID(e, r)); {
-		case e.Guarantee == "":
+		switch id := string(harness.ID(*e, r)); {
+		case !e.ByID():
+		case lineOf[id] > 0 && e.IDField() == "key":
+			e.Compare = verdict.CompareRecords
 		case id == "":
-			return nil, fmt.Errorf("%s, line %d: the record has no %s to identify it; see --id", name, n, e.IDField())
+			return nil, fmt.Errorf("%s, line %d: the record has no %s to identify it; see --id and --compare", name, n, e.IDField())
 		case lineOf[id] > 0:
-			return nil, fmt.Errorf("%s, line %d: %s %.60q is also in line %d; ids must be unique, see --id", name, n, e.IDField(), id, lineOf[id])
+			return nil, fmt.Errorf("%s, line %d: %s %.60q is also in line %d; ids must be unique, see --id and --compare", name, n, e.IDField(), id, lineOf[id])
 		default:
 			lineOf[id] = n
 		}

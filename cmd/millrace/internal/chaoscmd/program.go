@@ -25,37 +25,50 @@ import (
 )
 
 const programHelp = "With a COMMAND after --, test that program instead. It finds a cluster in MILLRACE_BROKERS and " +
-	"KAFKA_BOOTSTRAP_SERVERS, or in an argument {brokers}. Faults are injected by the seed, and the report lists lost, duplicated and " +
+	"KAFKA_BOOTSTRAP_SERVERS, or in an argument {brokers}. Faults are aimed at its requests, and the report lists lost, duplicated and " +
 	"reordered records, open transactions, rebalance storms and stalls, each with its likely cause. Exit code 1 means that a " +
-	"declared guarantee was broken, or that the program failed or did nothing. The seed repeats the fault plan, but not the " +
+	"declared guarantee was broken, or that the program failed or did nothing; 8 means that the run lacks the evidence for a pass. " +
+	"The seed repeats the fault plan, but not the " +
 	"program's scheduling. This mode takes --seed, --nodes, --calm and the flags marked COMMAND. See docs/testing/chaos.md.\n\n" +
-	"  millrace chaos --exactly-once --from in --to out --restart -- ./service"
+	"  millrace chaos --exactly-once --from in --to out -- ./service"
 
 // programFlags are the flags of `chaos -- COMMAND`.
 type programFlags struct {
 	set                               *pflag.FlagSet
 	atLeastOnce, exactlyOnce, ordered bool
-	restart                           bool
-	from, to, id, input               string
+	restart, quick, minimize          bool
+	from, id, input, compare          string
+	setup, check                      string
+	to, ignore, faults                []string
 	topics, overrides                 []string
 	partitions                        int32
-	rounds                            int
-	patience                          time.Duration
+	rounds, instances, keys           int
+	patience, outage                  time.Duration
 	junit, html, output               string
 }
 
 func (p *programFlags) register(c *cobra.Command) {
 	fl := pflag.NewFlagSet("", pflag.ContinueOnError)
-	fl.BoolVar(&p.atLeastOnce, "at-least-once", false, "require that each record of --from has a record with its id in --to")
-	fl.BoolVar(&p.exactlyOnce, "exactly-once", false, "require that each record of --from has exactly one record with its id in --to")
+	fl.BoolVar(&p.atLeastOnce, "at-least-once", false, "require that no record is lost: by --id, --compare or --check")
+	fl.BoolVar(&p.exactlyOnce, "exactly-once", false, "require that no record is lost or duplicated: by --id, --compare or --check")
 	fl.BoolVar(&p.ordered, "ordered", false, "also require that the output keeps the order of each input partition")
 	fl.StringVar(&p.from, "from", "", "input `TOPIC`, which is created and fed")
-	fl.StringVar(&p.to, "to", "", "output `TOPIC`, which is created")
-	fl.StringVar(&p.id, "id", "key", "where records have their id: key, or header:NAME")
+	fl.StringSliceVar(&p.to, "to", nil, "output `TOPIC`, which is created; several imply --compare records")
+	fl.StringVar(&p.id, "id", "key", "where records have their id: key, header:NAME, or value:FIELD of a JSON value")
+	fl.StringVar(&p.compare, "compare", "", "compare the output with that of a run without faults: records, or last (value of each key)")
+	fl.StringSliceVar(&p.ignore, "ignore", nil, "`FIELD` of a JSON value that --compare leaves out, or key or value; repeatable")
+	fl.StringVar(&p.setup, "setup", "", "shell `COMMAND` to run on each new cluster, before the program")
+	fl.StringVar(&p.check, "check", "", "shell `COMMAND` that judges the result, after the program has caught up and stopped")
+	fl.IntVar(&p.keys, "keys", 0, "number of different keys in generated input (default: each record has its own)")
+	fl.IntVar(&p.instances, "instances", 1, "processes of the program; with several, one is paused past its session, and one is killed")
+	fl.StringSliceVar(&p.faults, "faults", nil, "inject only these faults, by kind or by the `NAME` in a report")
+	fl.BoolVar(&p.quick, "quick", false, "inject only the faults that a guarantee requires")
+	fl.BoolVar(&p.minimize, "minimize", false, "after a failure, run again with fewer faults to find those that cause it")
+	fl.DurationVar(&p.outage, "outage", 15*time.Second, "length of the outage, which should exceed the program's timeouts")
 	fl.StringVar(&p.input, "input", "generate", "records for --from: generate, none (the program writes them), or a `FILE` as consume --json prints it")
 	fl.StringSliceVar(&p.topics, "topic", nil, "another `TOPIC` to create; repeatable")
 	fl.Int32Var(&p.partitions, "partitions", 3, "partitions of each created topic")
-	fl.BoolVar(&p.restart, "restart", false, "also kill the program with SIGKILL, and restart it")
+	fl.BoolVar(&p.restart, "restart", false, "also kill the program, and restart it after any exit (default with a guarantee or --check)")
 	fl.IntVar(&p.rounds, "rounds", 1, "how often each class of fault is injected")
 	fl.DurationVar(&p.patience, "patience", 40*time.Second, "how long the program may make no progress, beyond its session and transaction timeouts")
 	fl.StringArrayVar(&p.overrides, "override", nil, "broker config as `NAME=VALUE`; repeatable")
@@ -89,7 +102,14 @@ func (p *programFlags) checkMode(c *cobra.Command, args []string) (err error) {
 
 // expectation checks and returns what the user has declared.
 func (p *programFlags) expectation() (verdict.Expectation, error) {
-	e := verdict.Expectation{From: p.from, To: p.to, Ordered: p.ordered}
+	e := verdict.Expectation{From: p.from, Ordered: p.ordered, Compare: verdict.Comparison(p.compare), Ignore: p.ignore, Check: p.check}
+	for _, topic := range p.to {
+		if e.To == "" {
+			e.To = topic
+		} else if topic != "" && !e.IsOutput(topic) {
+			e.AlsoTo = append(e.AlsoTo, topic)
+		}
+	}
 	if p.atLeastOnce {
 		e.Guarantee = verdict.AtLeastOnce
 	} else if p.exactlyOnce {
@@ -97,18 +117,33 @@ func (p *programFlags) expectation() (verdict.Expectation, error) {
 	}
 	if name, ok := strings.CutPrefix(p.id, "header:"); ok {
 		e.Header = name
+	} else if name, ok := strings.CutPrefix(p.id, "value:"); ok {
+		e.Field = name
+	}
+	if e.ByID() && (len(e.AlsoTo) > 0 || len(e.Ignore) > 0 || p.keys > 0 && p.id == "key") {
+		e.Compare = verdict.CompareRecords
 	}
 	switch {
 	case p.atLeastOnce && p.exactlyOnce:
 		return e, errors.New("--at-least-once and --exactly-once exclude each other")
-	case e.Guarantee != "" && (e.From == "" || e.To == ""):
-		return e, fmt.Errorf("--%s requires --from and --to", e.Guarantee)
-	case e.From != "" && e.From == e.To:
+	case e.Guarantee != "" && !e.Pipeline() && e.Check == "":
+		return e, fmt.Errorf("--%s requires --from and --to, or --check", e.Guarantee)
+	case e.From != "" && slices.Contains(p.to, e.From):
 		return e, errors.New("--from and --to must be different topics")
-	case p.ordered && e.Guarantee == "":
-		return e, errors.New("--ordered requires --at-least-once or --exactly-once")
-	case p.id != "key" && e.Header == "":
-		return e, fmt.Errorf("--id %q: must be key or header:NAME", p.id)
+	case p.ordered && !e.Pipeline():
+		return e, errors.New("--ordered requires --at-least-once or --exactly-once, with --from and --to")
+	case p.id != "key" && e.Header == "" && e.Field == "":
+		return e, fmt.Errorf("--id %q: must be key, header:NAME or value:FIELD", p.id)
+	case e.Compare != "" && e.Compare != verdict.CompareRecords && e.Compare != verdict.CompareLast:
+		return e, fmt.Errorf("--compare %q: must be records or last", p.compare)
+	case (e.Compare != "" || len(e.Ignore) > 0) && (!e.Pipeline() || p.input == "none"):
+		return e, errors.New("a comparison requires --at-least-once or --exactly-once, --from, --to, and an --input other than none")
+	case e.Compare == verdict.CompareLast && (p.ordered || slices.Contains(e.Ignore, "key")):
+		return e, errors.New("--compare last excludes --ordered and --ignore key")
+	case p.keys < 0 || p.keys > 0 && (e.From == "" || p.input != "generate"):
+		return e, errors.New("--keys must be positive, and requires --from with generated input")
+	case e.Field != "" && e.Field != "id" && e.Field != "n" && e.ByID() && p.input == "generate":
+		return e, fmt.Errorf("--id %q: generated input has only the fields id and n; see --input", p.id)
 	case p.set.Changed("input") && e.From == "":
 		return e, errors.New("--input requires --from")
 	}
@@ -138,7 +173,8 @@ func (p *programFlags) properties() (map[string]string, error) {
 // options checks the flags and converts them.
 func (p *programFlags) options(f *chaosFlags, command []string) (o harness.Options, err error) {
 	o = harness.Options{Command: command, Seed: f.seed, Nodes: f.nodes, Rounds: p.rounds, Restart: p.restart, Topics: p.topics,
-		Partitions: p.partitions, Patience: p.patience, Feed: p.from != "" && p.input != "none"}
+		Partitions: p.partitions, Patience: p.patience, Feed: p.from != "" && p.input != "none",
+		Faults: p.faults, Quick: p.quick, Outage: p.outage, Instances: p.instances, Setup: p.setup, Keys: p.keys}
 	switch {
 	case f.nodes != 1 && f.nodes != 3 && f.nodes != 5:
 		return o, fmt.Errorf("--nodes %d: must be 1, 3 or 5", f.nodes)
@@ -148,8 +184,12 @@ func (p *programFlags) options(f *chaosFlags, command []string) (o harness.Optio
 		return o, fmt.Errorf("--partitions %d: must be 1 to 100", p.partitions)
 	case p.patience <= 0:
 		return o, fmt.Errorf("--patience %v: must be positive", p.patience)
-	case f.calm && (p.restart || p.set.Changed("rounds")):
-		return o, errors.New("--calm excludes --restart and --rounds")
+	case p.outage <= 0 || p.outage > 30*time.Minute:
+		return o, fmt.Errorf("--outage %v: must be positive, and at most 30m", p.outage)
+	case p.instances < 1 || p.instances > min(5, int(p.partitions)):
+		return o, fmt.Errorf("--instances %d: must be 1 to 5, and at most --partitions", p.instances)
+	case f.calm && (p.restart || slices.ContainsFunc([]string{"rounds", "faults", "outage", "quick", "minimize"}, p.set.Changed)):
+		return o, errors.New("--calm excludes --restart and --rounds, and --faults, --outage, --quick and --minimize")
 	case f.calm:
 		o.Rounds = 0
 	}
@@ -159,11 +199,19 @@ func (p *programFlags) options(f *chaosFlags, command []string) (o harness.Optio
 	if o.Expect, err = p.expectation(); err != nil {
 		return o, err
 	}
+	if !p.set.Changed("restart") {
+		o.Restart = o.Expect.Declared() && !f.calm
+	}
+	for _, name := range p.faults {
+		if err := harness.CheckFault(name); err != nil {
+			return o, fmt.Errorf("--faults: %w", err)
+		}
+	}
 	if _, err := exec.LookPath(command[0]); err != nil {
 		return o, fmt.Errorf("cannot run %q: %w", command[0], human.RootCause(err))
 	}
 	if o.Feed && p.input != "generate" {
-		o.Input, err = readInput(p.input, o.Expect)
+		o.Input, err = readInput(p.input, &o.Expect)
 	}
 	return o, err
 }
@@ -196,6 +244,9 @@ func runProgram(c *cobra.Command, s *cli.Session, f *chaosFlags, p *programFlags
 	o.Say = func(at verdict.Time, text string) { s.Note("%6v  %s", at, human.OneLine(text)) }
 	s.Note("seed %d, %s", o.Seed, human.Count(o.Nodes, "broker"))
 	report, err := harness.Run(c.Context(), o)
+	if err == nil && report.Failures() > 0 {
+		err = p.addReplay(c, o, report)
+	}
 	if err != nil {
 		return cmp.Or(c.Context().Err(), error(&cli.Failure{Exit: cli.ExitFailed, Message: err.Error()}))
 	}
@@ -203,6 +254,10 @@ func runProgram(c *cobra.Command, s *cli.Session, f *chaosFlags, p *programFlags
 	err = errors.Join(s.Print(report, func() error { return render.Text(s.Out, report) }), render.JUnit(junit, report), render.HTML(html, report))
 	if err != nil || report.Passed {
 		return err
+	}
+	if report.Inconclusive {
+		return &cli.Failure{Exit: cli.ExitInconclusive, Message: "inconclusive: nothing failed, but the run lacks the evidence for a pass",
+			Hint: "the report says what to change"}
 	}
 	return &cli.Failure{Exit: cli.ExitFailed, Message: fmt.Sprintf("%s with seed %d", human.Count(report.Failures(), "failure"), o.Seed),
 		Hint: fmt.Sprintf("--seed %d repeats the fault plan, but not the program's scheduling", o.Seed)}

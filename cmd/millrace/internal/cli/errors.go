@@ -21,15 +21,16 @@ import (
 
 // Exit codes. Scripts depend on them; docs/cli.md lists their meanings.
 const (
-	ExitOK          = 0
-	ExitFailed      = 1
-	ExitUsage       = 2
-	ExitNoBroker    = 3
-	ExitNotFound    = 4
-	ExitExists      = 5
-	ExitRefused     = 6
-	ExitTimeout     = 7
-	ExitInterrupted = 130
+	ExitOK           = 0
+	ExitFailed       = 1
+	ExitUsage        = 2
+	ExitNoBroker     = 3
+	ExitNotFound     = 4
+	ExitExists       = 5
+	ExitRefused      = 6
+	ExitTimeout      = 7
+	ExitInconclusive = 8
+	ExitInterrupted  = 130
 )
 
 // Failure is an error as the user sees it: message, hint and exit code.

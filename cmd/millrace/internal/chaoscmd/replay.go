@@ -1,0 +1,59 @@
+//go:build unix
+
+package chaoscmd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"millrace/internal/human"
+	"millrace/internal/verdict"
+	"millrace/internal/verdict/harness"
+)
+
+// addReplay gives a failed report the command line that injects only its suspects.
+func (p *programFlags) addReplay(c *cobra.Command, o harness.Options, report *verdict.Report) error {
+	if p.minimize && len(report.Suspects) > 0 {
+		faults, err := harness.Minimize(c.Context(), o, report)
+		if err != nil {
+			return err
+		}
+		if faults != nil {
+			report.Suspects = faults
+		}
+	}
+	words := []string{"millrace", "chaos", "--seed", fmt.Sprint(o.Seed)}
+	dropped := []string{"seed", "faults", "calm", "quick", "minimize", "json", "junit", "html", "output"}
+	if len(report.Suspects) == 0 {
+		words, dropped = append(words, "--calm"), append(dropped, "restart", "rounds", "outage")
+	} else {
+		words = append(words, "--faults", strings.Join(report.Suspects, ","))
+	}
+	if len(report.Suspects) > 1 && !p.minimize {
+		words = append(words, "--minimize")
+	}
+	c.Flags().Visit(func(f *pflag.Flag) {
+		list, isList := f.Value.(pflag.SliceValue)
+		switch {
+		case slices.Contains(dropped, f.Name) || p.set.Lookup(f.Name) == nil && f.Name != "nodes":
+		case isList:
+			for _, value := range list.GetSlice() {
+				words = append(words, "--"+f.Name, value)
+			}
+		case f.Value.Type() == "bool":
+			words = append(words, strings.TrimSuffix("--"+f.Name+"="+f.Value.String(), "=true"))
+		default:
+			words = append(words, "--"+f.Name, f.Value.String())
+		}
+	})
+	words = slices.Concat(words, []string{"--"}, o.Command)
+	for i, word := range words {
+		words[i] = strings.TrimPrefix(human.ShellArgument(word, "ARGUMENT"), "-- ") // flags must stay flags
+	}
+	report.Replay = strings.Join(words, " ")
+	return nil
+}

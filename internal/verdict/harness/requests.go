@@ -1,0 +1,171 @@
+//go:build unix
+
+package harness
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"millrace/internal/faultrule"
+	"millrace/internal/verdict"
+	"millrace/net/wire"
+)
+
+const (
+	// aimTimeout is how long a rule waits for a frequent request while the program works.
+	aimTimeout = 6 * time.Second
+	// overtakeTime delays the error of a produce request, so that later batches can be appended before its retry.
+	overtakeTime = 500 * time.Millisecond
+	// denyTime outlasts a program's own few retries.
+	denyTime = 3 * time.Second
+	// untilRemoved is a delay that only the removal of its rule ends.
+	untilRemoved = time.Hour
+	// The additional input before a fault.
+	smallBurst, largeBurst = 10, 60
+)
+
+// retriableError returns an error that clients retry.
+func retriableError(api string, pick int32) string {
+	switch api {
+	case produce:
+		return []string{"NOT_ENOUGH_REPLICAS", "NOT_LEADER_OR_FOLLOWER"}[pick%2]
+	case fetch, shareFetch, acknowledge:
+		return "NOT_LEADER_OR_FOLLOWER"
+	case offsetCommit, endTxn, txnOffsetCommit:
+		return []string{"COORDINATOR_LOAD_IN_PROGRESS", "NOT_COORDINATOR"}[pick%2]
+	}
+	return "NOT_COORDINATOR"
+}
+
+// After an abortable error the client stays usable; after a final one it may not. None blames a record, which a correct program
+// could then drop.
+var (
+	abortableErrors = map[string]string{produce: "TOPIC_AUTHORIZATION_FAILED", addPartitions: "TOPIC_AUTHORIZATION_FAILED",
+		addOffsets: "GROUP_AUTHORIZATION_FAILED", txnOffsetCommit: "ILLEGAL_GENERATION", offsetCommit: "REBALANCE_IN_PROGRESS"}
+	finalErrors = map[string]string{produce: "TOPIC_AUTHORIZATION_FAILED", acknowledge: "TOPIC_AUTHORIZATION_FAILED",
+		offsetCommit: "GROUP_AUTHORIZATION_FAILED"}
+)
+
+// fenced is the final error of a transaction that all versions know.
+const fenced = "INVALID_PRODUCER_EPOCH"
+
+func (q request) describe() string {
+	if q.api == produce {
+		return "a write to " + q.topic
+	}
+	return q.api
+}
+
+// aim adds a rule for a request that has work, and waits until it hits. The rule stays in force. accept, if not nil, decides
+// last, before the broker gets the request.
+// If the rule lets the request through, only one that succeeds counts.
+func (r *run) aim(ctx context.Context, f *verdict.Fault, q request, rule faultrule.Rule, accept func(wire.Message) bool) error {
+	applied, c := r.seen.status().applied, r.seen.cycle()
+	afterOutput := r.Expect.Pipeline() || c.writeInterval(r.Expect) > 0 && c.writeInterval(r.Expect) <= frequentInterval
+	apis := []string{q.api}
+	if q.api == acknowledge {
+		apis = append(apis, shareFetch)
+	}
+	var counters []func() int
+	for _, api := range apis {
+		rule.API, rule.Topic = api, q.topic
+		_, hits, err := r.injector.TrackIf(rule, func(m wire.Message) bool {
+			return r.seen.hasWork(q, m, afterOutput) && (accept == nil || accept(m))
+		})
+		if err != nil {
+			return err
+		}
+		counters = append(counters, hits)
+	}
+	r.feeder.burst(smallBurst)
+	interval := c.of(q).interval
+	if q.commits() && afterOutput {
+		interval = max(interval, c.writeInterval(r.Expect))
+	}
+	f.Missed = !r.awaitRequest(ctx, q, interval, func() bool {
+		return slices.ContainsFunc(counters, func(hits func() int) bool { return hits() > 0 })
+	})
+	if !f.Missed && c.has(q.api) && (rule.Action == faultrule.DropResponse || rule.Action == faultrule.Delay) {
+		f.Missed = !r.await(ctx, aimTimeout, func() bool { return r.seen.status().applied > applied })
+	}
+	return nil
+}
+
+// awaitRequest waits for a hit. A program that is stalled, by an earlier fault or a slow machine, has not shown that it sends no
+// such request, so the wait begins again when it resumes.
+func (r *run) awaitRequest(ctx context.Context, q request, interval time.Duration, hit func() bool) bool {
+	if r.feeder != nil && q.api == produce && r.seen.cycle().writeInterval(r.Expect) <= frequentInterval {
+		r.feeder.urgent.Store(true)
+		defer r.feeder.urgent.Store(false)
+	}
+	timeout := aimTimeout + 2*interval
+	if r.await(ctx, timeout, hit) {
+		return true
+	}
+	last := r.workedAt()
+	if r.seen.now()-last < verdict.Time(idleTime) {
+		return false
+	}
+	return r.awaitWork(ctx, func() bool { return hit() || r.workedAt() > last }) && r.await(ctx, timeout, hit)
+}
+
+// failOnce makes one request fail, or loses its response.
+func (r *run) failOnce(ctx context.Context, f *verdict.Fault, s step) error {
+	rule := faultrule.Rule{Times: 1}
+	switch s.kind {
+	case failProduce:
+		rule.Error, rule.Delay = retriableError(produce, s.pick), overtakeTime
+	case failCommit, failRequest:
+		rule.Error = retriableError(s.on.api, s.pick)
+	case reject:
+		rule.Error, f.Refuses = abortableErrors[s.on.api], true
+	case deny:
+		rule.Error = cmp.Or(finalErrors[s.on.api], fenced)
+	default:
+		rule.Action = faultrule.DropResponse
+	}
+	if f.Text = s.on.describe() + " failed with " + rule.Error; rule.Error == "" {
+		f.Text = s.on.describe() + " was applied, but its response was lost"
+	}
+	if err := r.aim(ctx, f, s.on, rule, nil); err != nil || f.Missed {
+		return err
+	}
+	if rule.Delay > 0 {
+		r.feeder.burst(smallBurst)
+		r.pause(ctx, rule.Delay) // removing the rule would end the delay
+	}
+	if rule.Error == fenced { // a real fencing aborts the transaction, and the program may never use its id again
+		r.seen.abandon()
+	}
+	return nil
+}
+
+// failFor makes every request of a kind fail or wait, for a time that begins with the first.
+func (r *run) failFor(ctx context.Context, f *verdict.Fault, s step) error {
+	rule, length := faultrule.Rule{Error: retriableError(s.on.api, 0)}, r.Outage
+	if s.kind == deny {
+		rule.Error, length = finalErrors[produce], min(length, denyTime)
+	}
+	f.Text, f.Refuses = fmt.Sprintf("%s kept failing with %s for up to %v", s.on.describe(), rule.Error, length), true
+	if s.kind == delayCommit {
+		rule = faultrule.Rule{Action: faultrule.Delay, Delay: untilRemoved}
+		f.Text = fmt.Sprintf("a transaction was committed, but the response was held back for up to %v", length)
+	}
+	if err := r.aim(ctx, f, s.on, rule, nil); err != nil || f.Missed {
+		return err
+	}
+	// A program that exits has shown how it handles the error.
+	hitAt := r.seen.now()
+	if r.await(ctx, length, func() bool { return r.exits > 0 || r.seen.status().redeliveredAt > hitAt }) {
+		return nil
+	}
+	// What it has committed meanwhile, here or in a database, may exist only in its buffers.
+	if s.kind == outage && s.on.api == produce && r.Restart && (r.seen.status().committedAt > hitAt || r.Expect.Check != "") && !r.over(ctx) {
+		f.Text += ", and then the program was killed"
+		r.killAndRestart(r.Instances)
+	}
+	return nil
+}
