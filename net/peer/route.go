@@ -2,6 +2,7 @@ package peer
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"millrace/node/host"
@@ -115,7 +116,8 @@ func (r *router) probe(hop *peer) bool {
 	if err == nil {
 		t.Close()
 	}
-	return err == nil
+	// While one side has yet to learn that the other has joined, the direct route works, and a relay would not help.
+	return err == nil || hop == r.peer && strings.HasSuffix(err.Error(), NotYet)
 }
 
 // dial connects to the peer by its route.

@@ -29,7 +29,7 @@ type topology struct {
 // answers the peers that need it.
 func newTopology(self *Identity) topology {
 	t := topology{controller: -1}
-	if self.formed() && !fullMesh(self.Level, len(self.Controllers)) {
+	if self.formed() && !fullMesh(self.Level, max(len(self.Controllers), len(self.Peers))) {
 		t.interests.Default = peer.OnDemand
 	}
 	return t
@@ -47,8 +47,7 @@ func (c *cluster) updateTopology(round bool) {
 	t.outdated, t.controller = false, controller
 	var next peer.Interests
 	at := *c.set.level.Peek()
-	// The first test is cheaper, but counts a broker twice while its disk is being replaced.
-	c.current.partialMesh = !fullMesh(at, c.memberCounts[0]) && !fullMesh(at, len(memberNodes(own)))
+	c.current.partialMesh = !fullMesh(at, c.brokerCount())
 	if !c.current.partialMesh {
 		t.voter, c.subscription = false, subscription{source: -1}
 	} else {
@@ -75,6 +74,15 @@ func (c *cluster) updateTopology(round bool) {
 	if round {
 		c.expireOpeningLinks()
 	}
+}
+
+// brokerCount returns the size of the cluster, including admitted brokers that have no catalog replica yet.
+func (c *cluster) brokerCount() int {
+	image, self := c.set.PeekCatalog(), c.self.Peek()
+	if listsSelf(image, self) {
+		return image.Brokers.Len()
+	}
+	return max(image.Brokers.Len(), len(self.Controllers), len(self.Peers)) // the meta file is newer than the image
 }
 
 // announcedController returns the active controller according to the cluster task's own view, or -1.

@@ -152,8 +152,15 @@ func (c *largeCluster) rests(h host.Host) error {
 		}
 		h.Clock.Sleep(time.Second)
 	}
+	return c.checkNoWarnings()
+}
+
+func (c *largeCluster) checkNoWarnings() error {
 	for _, n := range c.nodes {
-		for _, warning := range []string{"peer is unreachable", "peer connection failed", "peer heartbeat timed out", oneWayWarning} {
+		for _, warning := range []string{
+			"peer is unreachable", "peer connection failed", "peer heartbeat timed out", oneWayWarning,
+			"direct link to peer failed; relaying through another node",
+		} {
 			if got := n.Said(warning); got > 0 {
 				return fmt.Errorf("%s logged %q %d times, want no warning in a healthy cluster", n.Name(), warning, got)
 			}
@@ -259,6 +266,30 @@ func TestPartialMesh(t *testing.T) {
 			t.Errorf("seed %d: %v", seed, err)
 		}
 	}
+}
+
+func TestConcurrentJoinsLogNoWarning(t *testing.T) {
+	for seed := range seedCount(3, 1) {
+		c := &largeCluster{growingCluster: newGrowing(seed, 16)}
+		if err := c.drive(c.joinAtOnce); err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
+	}
+}
+
+func (c *largeCluster) joinAtOnce(h host.Host) error {
+	if err := c.restart(h, 0); err != nil {
+		return err
+	}
+	var others []int
+	for i := 1; i < len(c.nodes); i++ {
+		others = append(others, i)
+	}
+	if err := c.restart(h, others...); err != nil {
+		return err
+	}
+	h.Clock.Sleep(10 * time.Second)
+	return c.checkNoWarnings()
 }
 
 func TestFullMeshBelowLevelSeven(t *testing.T) {
