@@ -49,17 +49,9 @@ func (s *Set) open() error {
 	if err := s.host.Disk.Mkdir(shard.PartitionsDir); err != nil {
 		return fmt.Errorf("create the partitions directory: %w", err)
 	}
-	if err := s.o.growLog(s.host.Disk); err != nil {
-		return err
-	}
-	o, err := fitLog(s.host.Disk, s.o.WAL)
+	recovered, err := s.openWAL()
 	if err != nil {
 		return err
-	}
-	o.Directory, o.Existing, o.MaxInFlight = s.identity.Directory, s.identity.Used, s.o.walMaxInFlight(s.identity.Level)
-	var recovered []wal.RecoveredShard
-	if s.wal, recovered, err = wal.Open(s.host, o); err != nil {
-		return fmt.Errorf("open the write-ahead log: %w", err)
 	}
 	s.checkpointer, s.fillers, s.scrubber, s.cleaner = newCheckpointer(s), newFillers(s), newScrubber(s), newCleaner(s)
 	po := s.o.Partitions
@@ -113,6 +105,23 @@ func (s *Set) open() error {
 	}
 	s.task("level", s.followLevel) // from here on, only this task writes the meta file
 	return nil
+}
+
+// openWAL sizes the write-ahead log for the machine and its disk, and recovers it.
+func (s *Set) openWAL() ([]wal.RecoveredShard, error) {
+	if err := s.o.growLog(s.host.Disk); err != nil {
+		return nil, err
+	}
+	o, err := fitLog(s.host.Disk, s.o.WAL)
+	if err != nil {
+		return nil, err
+	}
+	o.Directory, o.Existing, o.MaxInFlight = s.identity.Directory, s.identity.Used, s.o.walMaxInFlight(s.identity.Level)
+	var recovered []wal.RecoveredShard
+	if s.wal, recovered, err = wal.Open(s.host, o); err != nil {
+		return nil, fmt.Errorf("open the write-ahead log: %w", err)
+	}
+	return recovered, nil
 }
 
 // splitRecovered separates shard 0 from the other recovered shards. It fails if there are shards without shard 0, or in
