@@ -34,3 +34,28 @@ func TestLargePlansStayValid(t *testing.T) {
 		}
 	}
 }
+
+// TestIdleCostGrowsLinearly doubles a cluster. With a full mesh, connections and messages would more than quadruple.
+func TestIdleCostGrowsLinearly(t *testing.T) {
+	idle := func(nodes int) Cost {
+		r := Run(1, Options{Plan: Spec{Nodes: nodes, Scenarios: []string{scenarioIdle}}.Generate(1)})
+		if r.Err != nil {
+			t.Fatalf("%d brokers: %.600v", nodes, r.Err)
+		}
+		return r.Costs[0]
+	}
+	const maxGrowth = 3
+	small, large := idle(12), idle(24)
+	for what, counts := range map[string][2]uint64{
+		"connections":         {uint64(small.Connections), uint64(large.Connections)},
+		"messages":            {small.Total.Messages, large.Total.Messages},
+		"bytes":               {small.Total.Bytes, large.Total.Bytes},
+		"yields":              {small.Total.Yields, large.Total.Yields},
+		"controller's bytes":  {small.Controller.Bytes, large.Controller.Bytes},
+		"controller's yields": {small.Controller.Yields, large.Controller.Yields},
+	} {
+		if counts[1] >= maxGrowth*counts[0] {
+			t.Errorf("%s: got %d with 12 brokers and %d with 24, want less than %d times as many", what, counts[0], counts[1], maxGrowth)
+		}
+	}
+}

@@ -24,7 +24,7 @@ func TestSeedDecidesTheCases(t *testing.T) {
 	o := options{seed: 7, rotation: turns + 1, seeds: 1000, limit: 2000, jobs: 2}
 	got := commandsOf(o)
 	for _, want := range []string{"7000000-7000199 --twice", "7000200-7000999", "7001000-7001049 --tiering --mirror", "7001050-7001149 --beyond", "--some 10 --seed 7", "--seed 2 --rotate",
-		"-short' PACKAGES='./node/shard'"} {
+		"7001150-7001150 --nodes 30 --scenario all", "-short' PACKAGES='./node/shard'"} {
 		if !slices.ContainsFunc(got, func(line string) bool { return strings.Contains(line, want) }) {
 			t.Errorf("got commands %q, want one with %q", got, want)
 		}

@@ -72,9 +72,17 @@ func (o options) simulated() []section {
 	if o.explore {
 		some = ""
 	}
+	large := func() []step {
+		steps := []step{{command: build}, seeds(1, "--nodes 30 --scenario all"), seeds(4, "--nodes 7"), seeds(2, "--nodes 12 --racks 4")}
+		if o.explore {
+			steps = append(steps, seeds(tenth, "--nodes 9"), seeds(4, "--nodes 30"), seeds(2, "--nodes 100 --scenario all"))
+		}
+		return steps
+	}
 	return []section{
 		{name: "seeds", background: true, steps: []step{{command: build}, seeds(fifth, "--twice"), seeds(4*fifth, ""), seeds((tenth+1)/2, "--tiering --mirror")}},
 		{name: "beyond", background: true, steps: []step{{command: build}, seeds(tenth, "--beyond")}},
+		{name: "large", background: true, steps: large()},
 		{name: "mutants", background: true, steps: []step{
 			{command: "make build/millrace-mutants"},
 			{command: fmt.Sprintf("build/millrace-mutants sim --mutants --json --limit %d --jobs %d %s", o.limit, o.jobs, some), read: readMutants},
