@@ -57,9 +57,11 @@ func (s *discovery) admit(hello peer.Hello, refusal error) error {
 // ones.
 func (m *membership) knownReplicas() []shard.Member {
 	var all []shard.Member
+	seen := map[shard.Member]bool{}
 	for _, c := range slices.Concat(m.set.Catalog().Controllers, m.discovery.reported.Load().members) {
 		member := shard.Member{Replica: c.Replica, Node: c.Node, Directory: c.Directory}
-		if _, gone := m.set.Catalog().Gone.Get(c.Directory); !gone && !slices.Contains(all, member) {
+		if _, gone := m.set.Catalog().Gone.Get(c.Directory); !gone && !seen[member] {
+			seen[member] = true
 			all = append(all, member)
 		}
 	}

@@ -22,7 +22,9 @@ import (
 
 // membership tracks the brokers of the cluster and their peer addresses, and admits new brokers.
 type membership struct {
-	set *Set
+	// recorded are the members that updateIdentity saw last. Only the level task uses it.
+	recorded []shard.Member
+	set      *Set
 	// address is this node's advertised peer address. It is empty until startLinks has run.
 	address string
 	// discovery tracks the peers that the local catalog does not list yet. startCluster initializes it.
@@ -182,33 +184,32 @@ func (s *Set) PeerAddress() string { return s.membership.address }
 // data directory that was known at startup.
 func (m *membership) peerList() []peer.Address {
 	s := m.set
-	image, list := s.Catalog(), slices.Clone(s.o.Peers)
-	find := func(node int32) int {
-		return slices.IndexFunc(list, func(p peer.Address) bool { return p.Node == node })
-	}
-	for _, p := range s.identity.Peers {
-		if find(p.Node) < 0 {
+	image := s.Catalog()
+	list, positions := make([]peer.Address, 0, image.Brokers.Len()), make(map[int32]int, image.Brokers.Len())
+	put := func(p peer.Address, replace bool) {
+		if at, listed := positions[p.Node]; !listed {
+			positions[p.Node] = len(list)
 			list = append(list, p)
+		} else if replace {
+			list[at] = p
 		}
 	}
-	given := len(s.o.Peers)
+	for _, p := range slices.Concat(s.o.Peers, s.identity.Peers) {
+		put(p, false)
+	}
 	for _, b := range image.Brokers.All {
-		at := find(b.Node)
-		previous, known := s.identity.controller(b.Node)
-		switch {
-		case b.Peer == "":
-		case at < 0:
-			list = append(list, peer.Address{Node: b.Node, Addr: b.Peer})
-		case at >= given || known && previous.Directory != b.Directory:
-			list[at].Addr = b.Peer
+		if b.Peer == "" {
+			continue
 		}
+		replace := true
+		if at, listed := positions[b.Node]; listed && at < len(s.o.Peers) {
+			previous, known := s.identity.controller(b.Node)
+			replace = known && previous.Directory != b.Directory
+		}
+		put(peer.Address{Node: b.Node, Addr: b.Peer}, replace)
 	}
 	for _, p := range m.discovery.reported.Load().addresses(image) {
-		if at := find(p.Node); at >= 0 {
-			list[at] = p
-		} else {
-			list = append(list, p)
-		}
+		put(p, true)
 	}
 	return slices.DeleteFunc(m.withAnnounced(list, image), func(p peer.Address) bool {
 		_, registered := image.Broker(p.Node)
@@ -240,9 +241,12 @@ func (m *membership) followPeers(w host.Waiter) {
 		}
 		now := m.peerList()
 		// Keep dialling an unregistered broker: it may return, unless its directory was declared lost.
+		listed := make(map[int32]bool, len(now))
+		for _, p := range now {
+			listed[p.Node] = true
+		}
 		for _, p := range list {
-			if !slices.ContainsFunc(now, func(o peer.Address) bool { return o.Node == p.Node }) &&
-				!hasLostDirectory(s.Catalog(), p.Node) {
+			if !listed[p.Node] && !hasLostDirectory(s.Catalog(), p.Node) {
 				now = append(now, p)
 			}
 		}
@@ -288,6 +292,10 @@ func (s *Set) awaitPeers(w host.Waiter) {
 // whether it changed anything. The initial membership needs no update.
 func (m *membership) updateIdentity(i *Identity) bool {
 	all := m.set.catalog.Members()
+	if slices.Equal(all, m.recorded) {
+		return false
+	}
+	m.recorded = all
 	members, own := newestMembers(all), uint64(0)
 	for _, c := range all {
 		if c.Node == i.Node && c.Directory == i.Directory {
@@ -304,18 +312,14 @@ func (m *membership) updateIdentity(i *Identity) bool {
 // newestMembers returns the newest catalog replica of each node, sorted by node. A node has two while its disk is being
 // replaced.
 func newestMembers(all []shard.Member) []catalog.Member {
-	var members []catalog.Member
-	for _, m := range all {
-		at := slices.IndexFunc(members, func(o catalog.Member) bool { return o.Node == m.Node })
-		switch member := (catalog.Member{Node: m.Node, Directory: m.Directory, Replica: m.Replica, Generation: 1}); {
-		case at < 0:
-			members = append(members, member)
-		case members[at].Replica < m.Replica:
-			members[at] = member
-		}
+	members := make([]catalog.Member, len(all))
+	for i, m := range all {
+		members[i] = catalog.Member{Node: m.Node, Directory: m.Directory, Replica: m.Replica, Generation: 1}
 	}
-	slices.SortFunc(members, func(a, b catalog.Member) int { return cmp.Compare(a.Node, b.Node) })
-	return members
+	slices.SortFunc(members, func(a, b catalog.Member) int {
+		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(b.Replica, a.Replica))
+	})
+	return slices.CompactFunc(members, func(a, b catalog.Member) bool { return a.Node == b.Node })
 }
 
 // memberNodes returns the sorted nodes of a shard's replicas.
