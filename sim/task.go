@@ -8,7 +8,7 @@ import (
 	"millrace/node/host"
 )
 
-// yieldCost is the virtual time that passes at a yield, in nanoseconds.
+// yieldCost is the default of Options.YieldTime, in nanoseconds.
 const yieldCost = 100
 
 // killed is the panic that unwinds the tasks of a dead node.
@@ -143,7 +143,7 @@ func (w *World) step() {
 	if t == nil || t.inc.dead {
 		return
 	}
-	w.now += yieldCost
+	w.now += int64(w.options.YieldTime)
 	w.steps++
 	t.inc.node.yields++
 	t.inc.reach(PointYield)

@@ -28,6 +28,8 @@ type Options struct {
 	Over    uint64
 	// Spurious is the probability that a Wait returns without a wake.
 	Spurious float64
+	// YieldTime is the virtual time that passes at a yield, for all nodes; 0 means 100 ns.
+	YieldTime time.Duration
 	// Limit is the virtual time after which Run gives up; 0 means an hour.
 	Limit time.Duration
 	// Steps bounds the number of yields of a run; 0 means 50 million.
@@ -105,6 +107,9 @@ func (e *ErrPanic) Error() string {
 func New(seed uint64, o Options) *World {
 	if o.Limit == 0 {
 		o.Limit = time.Hour
+	}
+	if o.YieldTime <= 0 {
+		o.YieldTime = yieldCost
 	}
 	if o.Steps == 0 {
 		o.Steps = 50e6

@@ -3,6 +3,7 @@ package trial
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"millrace/node"
 	"millrace/partition"
@@ -36,6 +37,13 @@ func founders(nodes int) int {
 // LimitFactor multiplies a run's limits on yields and CPU time. It is 1 up to five brokers. The work of a rolling restart
 // is quadratic, since all brokers run while each one restarts.
 func LimitFactor(nodes int) int { return max(1, nodes/4+nodes*nodes/1000) }
+
+// yieldTime returns sim.Options.YieldTime. Every yield delays all nodes, as if they shared one CPU, so it must get
+// cheaper as the cluster grows. Otherwise a large cluster would miss deadlines that separate machines meet.
+func yieldTime(nodes int) time.Duration {
+	const usual, nodesPerCPU = 100 * time.Nanosecond, 12
+	return usual * nodesPerCPU / time.Duration(max(nodes, nodesPerCPU))
+}
 
 // addBroker adds the machine of the next broker, with an empty disk.
 func (t *trial) addBroker() *broker {

@@ -180,6 +180,7 @@ func newTrial(plan *Plan, o Options) *trial {
 		Changes:        plan.World.Changes,
 		Over:           plan.World.Over,
 		Spurious:       plan.World.Spurious,
+		YieldTime:      yieldTime(plan.Nodes),
 		Limit:          max(20*time.Minute, time.Duration(plan.Nodes)*scenarioTimeout),
 		Steps:          plan.maxYields(),
 		Patience:       o.Patience,

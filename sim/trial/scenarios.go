@@ -18,7 +18,7 @@ import (
 //	C2  every running broker learns of that change, and of a running leader for every partition
 //	C3  the controller fences the brokers that are down, and no others
 //	C4  a restarted broker is back in sync within scenarioTimeout
-//	C5  brokers that join together are all up within joinTimeout, and balancing gives replicas to each
+//	C5  brokers that join together are all up within joinTimeout, and balancing leaves none empty that has a donor
 
 const (
 	// scenarioTimeout limits each step of a scenario, except joining and balancing.
@@ -26,6 +26,8 @@ const (
 	joinTimeout     = 5 * time.Second
 	// balanceTimeout allows for several of the balancer's load surveys.
 	balanceTimeout = 2 * time.Minute
+	// secondSurvey is when the balancer has planned twice for new brokers.
+	secondSurvey = 35 * time.Second
 	// idleTime is how long a cluster gets to quiesce, and how long its cost is then measured.
 	idleTime = 5 * time.Second
 
@@ -256,26 +258,43 @@ func (x *clusterScenarios) restartEach() bool {
 	return true
 }
 
-// double starts as many new brokers as there are, and waits until balancing has given replicas to all of them.
+// double starts as many new brokers as there are, and waits until balancing has given replicas to them.
 func (x *clusterScenarios) double() bool {
-	t := x.t
+	t, began := x.t, x.t.world.Now()
 	t.growTo(2 * len(t.brokers))
 	return x.await(joinTimeout, x.absentBroker) && x.await(balanceTimeout, func() string {
 		image := t.oracle.shards.newest()
 		if n := image.Moves.Len(); n > 0 {
 			return fmt.Sprintf("%d reassignments are in progress", n)
 		}
-		replicas, empty := 0, 0
-		for _, b := range t.brokers {
-			n := catalog.Holds(image, int32(b.id))
-			replicas += n
-			if n == 0 {
-				empty++
+		for _, b := range image.Brokers.All {
+			if catalog.Holds(image, b.Node) == 0 && (t.world.Now()-began < secondSurvey || hasDonor(image, b.Rack)) {
+				return fmt.Sprintf("broker %d has no replica", b.Node)
 			}
-		}
-		if empty > max(0, len(t.brokers)-replicas) { // a shrunk plan can have fewer replicas than brokers
-			return fmt.Sprintf("%d brokers have none of the %d replicas", empty, replicas)
 		}
 		return ""
 	})
+}
+
+// hasDonor reports whether a broker in a rack must give a replica to an empty one: it has three or more, of which one was
+// never reassigned. The balancer leaves the others alone for an hour.
+func hasDonor(image *catalog.Image, rack string) bool {
+	reassigned := make(map[catalog.PartitionID]bool)
+	for _, r := range image.Reasons.All {
+		for _, m := range r.Moved {
+			reassigned[m.ID] = true
+		}
+	}
+	donates := func(id int32) bool {
+		b, _ := image.Broker(id)
+		return b.Rack == rack && catalog.Holds(image, id) >= 3
+	}
+	for _, topic := range image.Topics.All {
+		for i, p := range topic.Partitions {
+			if !reassigned[catalog.PartitionID{Topic: topic.ID, Index: int32(i)}] && slices.ContainsFunc(p.Replicas, donates) {
+				return true
+			}
+		}
+	}
+	return false
 }
