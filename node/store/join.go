@@ -243,8 +243,9 @@ func requestJoin(
 	g := &joinHandler{
 		reason: host.NewSnapshot(h.Tasks, new(string)), wanted: o.ClusterID, other: host.NewSnapshot(h.Tasks, new(string)),
 	}
+	contacts := newJoinContacts(h, through)
 	links, err := peer.Start(h, peer.Options{
-		Self: self, Peers: through, Secret: o.Secret, Transport: o.Transport, Certified: o.Transport != nil,
+		Self: self, Peers: contacts.dialled(), Secret: o.Secret, Transport: o.Transport, Certified: o.Transport != nil,
 		Transition: o.Transition,
 	}, g)
 	if err != nil {
@@ -266,7 +267,10 @@ func requestJoin(
 	// a warning.
 	lastError := "no broker responded"
 	for remind := h.Clock.Now().Add(remindEvery); h.Clock.Now() < deadline; {
-		for _, p := range through {
+		if contacts.widen(h.Clock.Now()) {
+			links.SetPeers(contacts.dialled())
+		}
+		for _, p := range contacts.dialled() {
 			if o.ClusterID != "" && !links.Connected(p.Node) {
 				// Wait for the handshake, which shows whether the peer belongs to the pinned cluster.
 				continue

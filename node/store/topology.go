@@ -53,7 +53,9 @@ func (c *cluster) updateTopology(round bool) {
 	} else {
 		var voters []int32
 		// A node that has just joined does not know who votes. The voters dial it.
-		if c.self.Peek().Replica == 0 || c.set.PeekCatalog().Brokers.Len() > 0 {
+		self := c.self.Peek()
+		c.subscription.joining = self.Replica != 0 && c.set.PeekCatalog().Brokers.Len() == 0
+		if !c.subscription.joining {
 			for _, m := range own.Members() {
 				if !m.Learner {
 					voters = append(voters, m.Node)

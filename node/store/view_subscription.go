@@ -4,8 +4,12 @@ import (
 	"millrace/node/ordered"
 )
 
-// viewLostAfter is the number of rounds without a view after which a node opens links with all brokers.
-const viewLostAfter = 3
+// viewLostAfter is the number of rounds without a view after which a node opens links with all brokers. A joining node
+// waits longer: it has no clients, and its links would add to the load that delays it.
+const (
+	viewLostAfter        = 3
+	joiningViewLostAfter = 15
+)
 
 // subscription is this node's copy of a voter's view. It is kept when the source is lost, until another one replaces it.
 type subscription struct {
@@ -15,10 +19,17 @@ type subscription struct {
 	// received is set once any source has sent a view. silentRounds counts the rounds since the last update.
 	received     bool
 	silentRounds int
+	// joining is set while this node awaits its first catalog state.
+	joining bool
 	sharedView
 }
 
-func (s *subscription) lost() bool { return s.silentRounds > viewLostAfter }
+func (s *subscription) lost() bool {
+	if s.joining {
+		return s.silentRounds > joiningViewLostAfter
+	}
+	return s.silentRounds > viewLostAfter
+}
 
 // subscribe switches to a source, and renews the subscription in each round.
 func (c *cluster) subscribe(source int32, round bool) {
