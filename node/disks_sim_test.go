@@ -19,7 +19,12 @@ const wholeDisk = sim.DiskWrites | sim.DiskSyncs | sim.DiskReads | sim.DiskNames
 // runDiskWorld runs a test on idle brokers that all have the one partition of the topic t, with a record.
 func runDiskWorld(t *testing.T, at level.Level, nodes int, run func(*configWorld)) {
 	t.Helper()
-	err := runConfigWorldAt(at, nodes, nil, func(x *configWorld) {
+	runDiskWorldWith(t, at, nodes, nil, run)
+}
+
+func runDiskWorldWith(t *testing.T, at level.Level, nodes int, configs map[string]string, run func(*configWorld)) {
+	t.Helper()
+	err := runConfigWorldAt(at, nodes, configs, func(x *configWorld) {
 		x.c.SetReplicas(int16(nodes))
 		x.must(x.createTopic("t", 1))
 		x.produce(x.record("k", 1))
@@ -101,7 +106,7 @@ func (x *configWorld) wantStallReported(n *sim.Node, b *node.Broker) {
 // TestStaleBrokerWithdraws needs a disk that lags without stalling: the writes of the WAL wait for each other, and the other
 // disks are too slow for a stall to be declared early.
 func TestStaleBrokerWithdraws(t *testing.T) {
-	runDiskWorld(t, level.Newest, 3, func(x *configWorld) {
+	runDiskWorldWith(t, level.Newest, 3, map[string]string{"millrace.wal.writes.in.flight": "1"}, func(x *configWorld) {
 		x.brokers[0].DelayDisk(600 * time.Millisecond)
 		x.brokers[1].DelayDisk(600 * time.Millisecond)
 		x.h.Clock.Sleep(10 * time.Second)
