@@ -180,6 +180,7 @@ func TestScheduledBackupsInTheirOwnBucket(t *testing.T) {
 	b.tier(t, "first")
 	b.await(t, "cluster health", "a backup is overdue")
 	b.must(t, "config alter brokers --set backup.interval.ms=3600000")
+	b.await(t, "backup list", `1 +complete`) // health does not wait for the first scheduled backup
 	b.await(t, "cluster health", "^healthy")
 	b.destroy()
 	noError(t, os.RemoveAll(bucket))
