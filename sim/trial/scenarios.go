@@ -27,7 +27,7 @@ const (
 	// balanceTimeout allows for several of the balancer's load surveys.
 	balanceTimeout = 2 * time.Minute
 	// secondSurvey is when the balancer has planned twice for new brokers.
-	secondSurvey = 35 * time.Second
+	secondSurvey = 40 * time.Second
 	// idleTime is how long a cluster gets to quiesce, and how long its cost is then measured.
 	idleTime = 5 * time.Second
 

@@ -43,6 +43,7 @@ func (s *Service) run() {
 	s.requests.Add(w)
 	defer s.requests.Remove(w)
 	var surveyAt, planAt host.Instant
+	var joins joinDelay
 	seen, served := b.Store.Catalog(), s.requested.Load()
 	for !s.stopped() {
 		now, image := b.Host.Clock.Now(), b.Store.Catalog()
@@ -56,6 +57,8 @@ func (s *Service) run() {
 		if image.Topics.Len() > seen.Topics.Len() && len(s.options(image).LeaderRacks) > 0 { // placement ignores the preferred racks
 			surveyAt = min(surveyAt, now.Add(planEvery))
 		}
+		joins.observe(now, seen.Brokers.Len(), image.Brokers.Len())
+		surveyAt, planAt = max(surveyAt, joins.until), max(planAt, joins.until)
 		if request := s.requested.Load(); request != served {
 			served, surveyAt = request, now
 		}
