@@ -1,12 +1,11 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -120,21 +119,9 @@ func (r *tasksRun) profileLoad(ctx context.Context, l load) error {
 
 func saveProfile(ctx context.Context, address string, length time.Duration, file string) error {
 	url := fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%.0f", address, length.Seconds())
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return err
+	var profile bytes.Buffer
+	if err := readPage(ctx, url, &profile); err != nil {
+		return fmt.Errorf("GET %s: %w", url, err)
 	}
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("GET %s: %s", url, response.Status)
-	}
-	profile, err := io.ReadAll(response.Body)
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(file, profile, 0o644)
+	return os.WriteFile(file, profile.Bytes(), 0o644)
 }
