@@ -23,7 +23,7 @@ type joinContacts struct {
 }
 
 func newJoinContacts(h host.Host, all []peer.Address) *joinContacts {
-	if len(all) <= maxFullMesh {
+	if len(all) <= MaxFullMesh {
 		return &joinContacts{all: all, count: len(all)}
 	}
 	// A random start keeps repeated attempts from trying the same failed brokers.

@@ -9,8 +9,8 @@ import (
 	"millrace/node/ordered"
 )
 
-// maxFullMesh is the largest cluster in which every broker keeps a fast link with every other.
-const maxFullMesh = 6
+// MaxFullMesh is the largest cluster in which every broker keeps a fast link with every other.
+const MaxFullMesh = 6
 
 // topology is the cluster task's choice of links. docs/decisions/0031 gives the reasons.
 type topology struct {
@@ -35,7 +35,7 @@ func newTopology(self *Identity) topology {
 	return t
 }
 
-func fullMesh(at level.Level, brokers int) bool { return at < level.Seven || brokers <= maxFullMesh }
+func fullMesh(at level.Level, brokers int) bool { return at < level.Seven || brokers <= MaxFullMesh }
 
 // updateTopology chooses the links and the source of the view: in each round, and when an input has changed.
 func (c *cluster) updateTopology(round bool) {

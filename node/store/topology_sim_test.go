@@ -299,7 +299,7 @@ func TestFullMeshBelowLevelSeven(t *testing.T) {
 }
 
 func runFullMeshAtLevelSix(seed uint64) error {
-	c := &largeCluster{growingCluster: newGrowing(seed, maxFullMesh+2)}
+	c := &largeCluster{growingCluster: newGrowing(seed, MaxFullMesh+2)}
 	return c.drive(func(h host.Host) error {
 		for i := range c.nodes {
 			c.start(i, func(o *Options) { o.Knows = level.Six })

@@ -4,12 +4,12 @@ import (
 	"time"
 
 	"millrace/node/host"
+	"millrace/node/store"
 )
 
 const (
-	// In a cluster of more than smallCluster brokers, the balancer plans joinPause after the last join, and at most
+	// In a cluster of more than store.MaxFullMesh brokers, the balancer plans joinPause after the last join, and at most
 	// maxJoinDelay after the first.
-	smallCluster = 6
 	joinPause    = 5 * time.Second
 	maxJoinDelay = time.Minute
 )
@@ -20,7 +20,7 @@ type joinDelay struct{ until, latest host.Instant }
 
 // observe takes the previous and the current number of brokers.
 func (d *joinDelay) observe(now host.Instant, before, brokers int) {
-	if brokers <= max(before, smallCluster) {
+	if brokers <= max(before, store.MaxFullMesh) {
 		return
 	}
 	if now >= d.until {
