@@ -8,6 +8,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/level"
+	"millrace/node/tasks"
 )
 
 const (
@@ -17,6 +18,8 @@ const (
 	planEvery = time.Second
 	// surveyTime limits the wait for one broker.
 	surveyTime = 2 * time.Second
+	// surveyWidth is how many brokers are asked at once.
+	surveyWidth = 16
 	// emptyFor is how long a shard without partitions is kept.
 	emptyFor = 10 * time.Minute
 	// maxMovesPerPlanCommand limits the reassignments in one command of the balancer.
@@ -29,15 +32,14 @@ type survey struct {
 	at    host.Instant
 }
 
-func (s *Service) stopped() bool { _, over := s.stopping.Try(); return over }
+func (s *Service) stopped() bool { return s.tasks.Stopped() }
 
 // run is the balancer task. It plans only while this broker is the controller. A single broker only spreads its
 // partitions over its lanes.
 func (s *Service) run() {
 	b := s.broker
-	defer s.ended.Set(struct{}{})
 	w := b.Host.Tasks.NewWaiter()
-	s.stopping.Watch(w)
+	s.tasks.Stopping().Watch(w)
 	b.Store.WatchCatalog(w)
 	defer b.Store.UnwatchCatalog(w)
 	s.requests.Add(w)
@@ -107,17 +109,21 @@ func (s *Service) reset() {
 // surveyBrokers collects the load of all brokers.
 func (s *Service) surveyBrokers(image *catalog.Image) {
 	b := s.broker
-	var loads []balance.Load
+	var brokers []*catalog.Broker
 	for _, r := range image.Brokers.All {
-		if s.stopped() {
-			return
-		}
-		l, ok := s.loadOf(r)
-		now := b.Host.Clock.Now()
+		brokers = append(brokers, r)
+	}
+	reports, err := collectLoads(s.tasks, b.Host.Clock, brokers, s.loadOf)
+	if err != nil { // the broker is stopping
+		return
+	}
+	var loads []balance.Load
+	for i, r := range brokers {
+		l, now := reports[i].load, reports[i].at
 		if _, known := s.lastSeen[r.Node]; !known || b.Store.Alive(r.Node) && !r.Fenced {
 			s.lastSeen[r.Node] = now
 		}
-		if !ok {
+		if !reports[i].ok {
 			l = balance.Load{Node: r.Node, Silent: max(now.Sub(s.lastSeen[r.Node]), 1)}
 		} else {
 			m := s.meters[r.Node]
@@ -130,6 +136,24 @@ func (s *Service) surveyBrokers(image *catalog.Image) {
 		loads = append(loads, l)
 	}
 	s.survey.Store(&survey{loads, b.Host.Clock.Now()})
+}
+
+// loadReport is the result of asking one broker for its load.
+type loadReport struct {
+	load balance.Load
+	ok   bool
+	at   host.Instant
+}
+
+// collectLoads asks brokers concurrently, so that the waits for slow ones overlap.
+func collectLoads(g *tasks.Group, clock host.Clock, brokers []*catalog.Broker, ask func(*catalog.Broker) (balance.Load, bool)) ([]loadReport, error) {
+	reports := make([]loadReport, len(brokers))
+	err := g.Each("node.balancer.survey", len(brokers), surveyWidth, func(i int) error {
+		load, ok := ask(brokers[i])
+		reports[i] = loadReport{load, ok, clock.Now()}
+		return nil
+	})
+	return reports, err
 }
 
 // sweep removes shards that have been empty for emptyFor. Until then a new topic can reuse them.

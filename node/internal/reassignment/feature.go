@@ -9,6 +9,7 @@ import (
 	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/store"
+	"millrace/node/tasks"
 )
 
 // Service serves the reassignment APIs and runs the balancer.
@@ -17,8 +18,7 @@ type Service struct {
 	Feature core.Feature
 
 	broker *core.Broker
-	// stopping is set at shutdown, ended when the balancer task has exited.
-	stopping, ended *host.Future[struct{}]
+	tasks  *tasks.Group
 	// survey is the latest load survey. It is empty while another broker is the controller.
 	survey *host.Snapshot[survey]
 	// requested is the latest request to balance now; requests wakes the balancer task for it.
@@ -65,14 +65,14 @@ func New(b *core.Broker) *Service {
 }
 
 func (s *Service) start() {
-	tasks := s.broker.Host.Tasks
-	s.stopping, s.ended = host.NewFuture[struct{}](tasks), host.NewFuture[struct{}](tasks)
-	s.survey, s.lastSeen, s.meters = host.NewSnapshot(tasks, &survey{}), map[int32]host.Instant{}, map[int32]*balance.Meters{}
-	s.requested, s.requests = host.NewSnapshot(tasks, &balanceRequest{}), host.NewWatchers(tasks)
-	tasks.Go("node.balancer", s.run)
+	h := s.broker.Host
+	s.tasks = tasks.NewGroup(h)
+	s.survey, s.lastSeen, s.meters = host.NewSnapshot(h.Tasks, &survey{}), map[int32]host.Instant{}, map[int32]*balance.Meters{}
+	s.requested, s.requests = host.NewSnapshot(h.Tasks, &balanceRequest{}), host.NewWatchers(h.Tasks)
+	s.tasks.Go("node.balancer", s.run)
 }
 
 func (s *Service) stop() {
-	s.stopping.Set(struct{}{})
-	s.ended.Get()
+	s.tasks.Stop()
+	s.tasks.Wait()
 }
