@@ -68,7 +68,7 @@ func (r *router) choose() {
 	if next != nil && r.probe(p) { // last, so that a peer which has just started is not relayed
 		next = nil
 	}
-	if next == was {
+	if next == was || p.relays() { // the direct link may have come up while a busy peer let the probe time out
 		return
 	}
 	if next == nil {
