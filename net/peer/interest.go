@@ -152,6 +152,21 @@ func (i Interest) paced(fast time.Duration) time.Duration {
 	return slowPingFactor * fast
 }
 
+// Align rounds the time of a periodic message down to a multiple of Options.Ping, in a cluster without a full mesh. A node
+// then wakes once for all its links, and once for the messages of all peers whose wall clocks agree with its own.
+func (l *Links) Align(t host.Instant) host.Instant {
+	if len(l.interests.Peek().Relays) == 0 {
+		return t
+	}
+	return t.Add(-max(0, t.Sub(l.phase)%l.options.Ping))
+}
+
+// wallPhase returns a past instant at which the wall clock was a multiple of interval.
+func wallPhase(clock host.Clock, interval time.Duration) host.Instant {
+	wall := clock.Wall()
+	return clock.Now().Add(wall.Truncate(interval).Sub(wall))
+}
+
 // sendInterest tells the peer this node's interest in it.
 func (s *sender) sendInterest(c host.Conn, interest Interest) error {
 	b := s.framer.begin(itemSize)

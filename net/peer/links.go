@@ -43,6 +43,7 @@ type Links struct {
 	ended           *host.Future[struct{}]
 	numbers         *host.Counter // of connections, as names
 	unauthenticated *host.Counter // connections that have not proven who they are
+	phase           host.Instant  // see Align
 }
 
 // Above unauthenticatedSoftLimit, each new unauthenticated connection closes the oldest. Above unauthenticatedHardLimit, new
@@ -95,6 +96,7 @@ func Start(h host.Host, o Options, handler Handler) (*Links, error) {
 	t := h.Tasks
 	l := &Links{
 		host: h, options: o, secrets: o.Transition.secrets(o.Secret), handler: handler,
+		phase:           wallPhase(h.Clock, o.Ping),
 		self:            host.NewSnapshot(t, &o.Self),
 		table:           host.NewSnapshot(t, new([]*peer)),
 		interests:       host.NewSnapshot(t, &o.Interests),

@@ -288,7 +288,7 @@ func (s *sender) send(c host.Conn, a *answers) error {
 			}
 		case s.stream != streamControl:
 			s.waiter.Wait()
-		case !s.waiter.WaitUntil(lastSent.Add(link.remote.paced(l.options.Ping))):
+		case !s.waiter.WaitUntil(l.Align(lastSent.Add(link.remote.paced(l.options.Ping)))):
 			s.framer.ping()
 			if err := s.flush(c); err != nil {
 				return err

@@ -49,6 +49,6 @@ func (l *Links) measure(p *peer) {
 				continue
 			}
 		}
-		p.measuring.WaitUntil(l.host.Clock.Now().Add(p.link.Peek().local.paced(measureEvery)))
+		p.measuring.WaitUntil(l.Align(l.host.Clock.Now().Add(p.link.Peek().local.paced(measureEvery))))
 	}
 }

@@ -171,7 +171,7 @@ func (c *cluster) run(w host.Waiter) {
 			changed = c.localAnnouncements()
 			c.expire()
 			c.announceAddress()
-			next = now.Add(announceEvery)
+			next = c.set.links.Align(now.Add(announceEvery))
 		}
 		if len(changed) > 0 || repeatFlags {
 			c.announce(changed)
