@@ -10,8 +10,12 @@ import (
 	"millrace/node/shard"
 )
 
-// createTimeout limits one attempt to register new partitions.
-const createTimeout = 2 * time.Second
+// createTimeout limits the first attempt to register new partitions. It doubles up to maxCreateTimeout, because each retry
+// is another entry for a controller that is already slow.
+const (
+	createTimeout    = 2 * time.Second
+	maxCreateTimeout = 8 * time.Second
+)
 
 // creator registers the epoch base of new partitions in the catalog, so that their leader epoch is 0 in the term in
 // which this node leads their shard. A partition has no leader before that, so all brokers report the same epoch to
@@ -31,6 +35,7 @@ type newPartition struct {
 // run registers queued partitions in batches, and retries after failures, until the node stops.
 func (b *creator) run(w host.Waiter) {
 	var waiting []newPartition
+	timeout := createTimeout
 	for !b.set.stopped() {
 		if len(waiting) == 0 {
 			w.Wait()
@@ -39,14 +44,15 @@ func (b *creator) run(w host.Waiter) {
 		}
 		waiting, _ = b.requests.Drain(waiting)
 		if c := b.command(waiting); len(c.Births) > 0 {
-			if result := b.set.Change(c, b.set.host.Clock.Now().Add(createTimeout)); result.Error != wire.ErrNone {
+			if result := b.set.Change(c, b.set.host.Clock.Now().Add(timeout)); result.Error != wire.ErrNone {
 				b.set.host.Log.Warn("failed to register new partitions with the controller; retrying",
 					"error", result.Error, "reason", result.Message)
+				timeout = min(2*timeout, maxCreateTimeout)
 				continue
 			}
 		}
 		clear(waiting)
-		waiting = waiting[:0]
+		waiting, timeout = waiting[:0], createTimeout
 	}
 }
 
