@@ -113,10 +113,10 @@
 // after the other, in an order that is rotated per shard. A leader whose WAL has not completed a write for 30 ticks
 // transfers leadership.
 //
-// A leader that has been idle for six ticks quiesces the shard (quiesce.go): it notifies the followers, and all
-// replicas stop ticking. Requests, suspicions and messages wake a replica. A replica that was not woken by its leader,
-// or hears nothing from it, asks the leader to wake up too. These signals are one-byte message contexts, which Raft
-// never sees:
+// A leader that has been idle for two to six ticks quiesces the shard (quiesce.go): it notifies the followers, and
+// all replicas stop ticking. Requests, suspicions and messages wake a replica. A replica that was not woken by its
+// leader, or hears nothing from it, asks the leader to wake up too. These signals are one-byte message contexts, which
+// Raft never sees:
 //
 //	heartbeat           1 quiesce, all replicas are caught up | 2 quiesce, a suspected replica is behind
 //	heartbeat response  3 wake up | 4 this replica's partitions are complete | 5 some are incomplete

@@ -1,12 +1,18 @@
 package shard
 
 import (
+	"cmp"
+
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// quiesceAfter is the number of idle ticks after which a leader quiesces its shard.
-const quiesceAfter = 6
+// A leader quiesces its shard after quiesceAfter idle ticks, or from quiesceEarlyAfter on if its followers have responded
+// since it became idle. Each tick costs four messages, so these ticks are most of the cost of an occasional write.
+const (
+	quiesceAfter      = 6
+	quiesceEarlyAfter = 2
+)
 
 // Signals are one-byte message contexts that this package handles itself, not Raft.
 const (
@@ -58,7 +64,7 @@ func (r *replica) quiesce() bool {
 		return false
 	}
 	r.idleTicks++
-	if r.idleTicks < quiesceAfter {
+	if r.idleTicks < quiesceEarlyAfter || r.idleTicks < quiesceAfter && !r.followersRespondedWhileIdle() {
 		return false
 	}
 	r.quiesced = true
@@ -74,6 +80,15 @@ func (r *replica) quiesce() bool {
 		}
 	}
 	r.publishProgress()
+	return true
+}
+
+func (r *replica) followersRespondedWhileIdle() bool {
+	for _, m := range r.tracker.peers {
+		if !m.suspected && r.ticks-m.contactTick >= r.idleTicks {
+			return false
+		}
+	}
 	return true
 }
 
@@ -157,7 +172,8 @@ func (r *replica) wake(m *raftpb.Message) {
 		return
 	}
 	r.quiesced = false
-	r.publishStatus() // stores the status before it wakes the node's ticker, which reads Quiet
+	r.publishProgress() // before the node's ticker wakes, which reads Quiet
+	cmp.Or(r.o.Resumed, r.changes).Wake()
 	if !r.leading && r.leader != raft.None && (m == nil || m.GetFrom() != r.leader) {
 		r.signal(raftpb.MsgHeartbeatResp, r.leader, r.term, signalWake)
 	}

@@ -123,6 +123,8 @@ type Options struct {
 	// PeersSlow, if not nil, reports whether the disks of the other nodes are slow too. A leader with a stalled WAL
 	// then keeps its leadership.
 	PeersSlow func() bool
+	// Resumed, if not nil, is woken instead of the watchers when a quiesced shard needs ticks again.
+	Resumed *host.Watchers
 	// Fail is called when the shard cannot go on: the node must stop. It may be called more than once.
 	Fail func(error)
 	// Metrics are the metrics that the node's shards share. If nil, the shard creates its own.

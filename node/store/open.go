@@ -24,7 +24,7 @@ func Open(h host.Host, o Options) (*Set, error) {
 	s := &Set{
 		tasks: newTasks(h), o: o.withDefaults(),
 		shards:  host.NewSnapshot(h.Tasks, &shardMap{}),
-		changes: host.NewWatchers(h.Tasks),
+		changes: host.NewWatchers(h.Tasks), resumed: host.NewWatchers(h.Tasks),
 		leaving: host.NewCounter(h.Tasks),
 		kept:    host.NewSnapshot(h.Tasks, new([]uint64)),
 		numbers: shard.NewMetrics(h.Tasks),
@@ -181,7 +181,7 @@ func (s *Set) startTasks() {
 	s.task("renew", s.renewShards)
 	s.task("rescue", s.rescueShards)
 	s.task("relieve", s.relieveFenced)
-	s.task("ticker", (&ticker{s.tasks, s.shards, s.changes}).run)
+	s.task("ticker", (&ticker{s.tasks, s.shards, s.changes, s.resumed}).run)
 	if s.o.PreferredEvery > 0 {
 		s.every("preferred", s.o.PreferredEvery, s.returnLeadership)
 	}
@@ -263,7 +263,7 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 	return shard.Options{
 		ID: id, Replica: replica, Members: members, Level: s.level, Knows: s.o.Knows,
 		Partitions: s.partitions, Peers: peers, Space: s.space.current, Allowance: s.space.allowance, Changes: s.changes,
-		Wrote: s.checkpointer.wrote, Full: s.checkpointer.reportFull, Checkpoint: s.checkpointer.request,
+		Wrote: s.checkpointer.wrote, Full: s.checkpointer.reportFull, Checkpoint: s.checkpointer.request, Resumed: s.resumed,
 		Fill: s.fillers.fill, Fail: s.fail, Scheduler: s.writes, PeersSlow: func() bool { return s.Disk().peersSlow },
 		Metrics: s.numbers, EntryBytes: s.o.EntryBytes, LargeBatch: s.o.LargeBatch, SnapshotChunk: s.o.SnapshotChunk,
 		Limits: s.o.ShardLimits, Archiving: s.o.Archiving,

@@ -214,6 +214,8 @@ type Set struct {
 	// changes wakes its waiters when a shard starts or stops, its status or partitions change, or the cluster view
 	// changes.
 	changes *host.Watchers
+	// resumed is woken when a quiesced shard needs ticks again.
+	resumed *host.Watchers
 	space   *spaceMonitor
 	disk    *diskMonitor
 	// leaving counts the calls of StepDown.

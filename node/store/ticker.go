@@ -9,13 +9,14 @@ import (
 // status changes.
 type ticker struct {
 	*tasks
-	shards  *host.Snapshot[shardMap]
-	changes *host.Watchers
+	shards           *host.Snapshot[shardMap]
+	changes, resumed *host.Watchers
 }
 
 // run ticks the active shards every shard.TickEvery, until the node stops.
 func (t *ticker) run(w host.Waiter) {
 	t.changes.Add(w)
+	t.resumed.Add(w)
 	next := t.host.Clock.Now().Add(shard.TickEvery)
 	for !t.stopped() {
 		if allQuiesced(t.shards.Load()) {
