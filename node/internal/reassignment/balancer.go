@@ -249,13 +249,21 @@ func (s *Service) plan() {
 			return
 		}
 		c.Token, c.Begun = b.Topics.NewID(), wall
-		result := b.Store.Change(c, b.Host.Clock.Now().Add(surveyTime))
-		if result.Error != wire.ErrNone {
-			b.Host.Log.Warn("failed to reassign partitions", "reason", c.Reason, "partitions", len(c.Moves), "error", result.Message)
+		if !s.propose(c, c.Reason, len(c.Moves)) {
 			return
 		}
-		b.Host.Log.Info("reassigning partitions", "reason", c.Reason, "partitions", len(c.Moves))
 	}
+}
+
+// propose submits a command that reassigns partitions, logs its result, and reports whether it succeeded.
+func (s *Service) propose(c catalog.Command, reason string, partitions int) bool {
+	result := s.broker.Store.Change(c, s.broker.Host.Clock.Now().Add(surveyTime))
+	if result.Error != wire.ErrNone {
+		s.broker.Host.Log.Warn("failed to reassign partitions", "reason", reason, "partitions", partitions, "error", result.Message)
+		return false
+	}
+	s.broker.Host.Log.Info("reassigning partitions", "reason", reason, "partitions", partitions)
+	return true
 }
 
 // byReason groups reassignments into commands by reason, in order of first appearance, and splits large ones.

@@ -3,7 +3,6 @@ package reassignment
 import (
 	"slices"
 
-	"millrace/net/wire"
 	"millrace/node/balance"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -20,11 +19,7 @@ func (s *Service) spreadLanes(image *catalog.Image, ready func(node int32) bool)
 		return false
 	}
 	c := catalog.SpreadPartitions{Token: b.Topics.NewID(), Begun: b.Host.Clock.Wall().UnixMilli(), Partitions: moves}
-	if result := b.Store.Change(c, b.Host.Clock.Now().Add(surveyTime)); result.Error != wire.ErrNone {
-		b.Host.Log.Warn("failed to reassign partitions", "reason", catalog.SpreadReason, "partitions", len(moves), "error", result.Message)
-	} else {
-		b.Host.Log.Info("reassigning partitions", "reason", catalog.SpreadReason, "partitions", len(moves))
-	}
+	s.propose(c, catalog.SpreadReason, len(moves))
 	return true
 }
 
