@@ -69,6 +69,7 @@ type complaint struct {
 
 func (k *keeper) run() {
 	var batch []event
+	var nextLook host.Instant
 	for !k.done {
 		batch, _ = k.l.events.Drain(batch[:0])
 		for i, e := range batch {
@@ -78,7 +79,11 @@ func (k *keeper) run() {
 		if len(batch) > 0 {
 			continue
 		}
-		if due := k.look(k.l.host.Clock.Now()); due == host.Never {
+		due := nextLook
+		if now := k.l.host.Clock.Now(); now >= nextLook {
+			due, nextLook = k.look(now), now.Add(k.lookInterval())
+		}
+		if due == host.Never {
 			k.l.keeping.Wait()
 		} else {
 			k.l.keeping.WaitUntil(due)
@@ -86,6 +91,16 @@ func (k *keeper) run() {
 	}
 	k.l.events.Close()
 	k.l.ended.Set(struct{}{})
+}
+
+// lookInterval returns the minimum time between calls of look, which visits all peers and connections. Without it, the
+// events of many peers that reconnect together would cost quadratic time.
+func (k *keeper) lookInterval() time.Duration {
+	const fewConnections, perConnection = 64, 20 * time.Microsecond
+	if len(k.conns) <= fewConnections {
+		return 0
+	}
+	return min(time.Duration(len(k.conns))*perConnection, k.l.options.Silence/doubtFor)
 }
 
 // After how many times Silence everything that belongs to a silent node is closed, so that it is dialled anew: a
