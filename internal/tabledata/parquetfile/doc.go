@@ -1,0 +1,2 @@
+// Package parquetfile implements tabledata.Files with Parquet.
+package parquetfile
