@@ -100,6 +100,7 @@ var importRules = map[string][]string{
 	// The root package imports internal/web, and through it whatever a console needs: nothing here may import the root package.
 	"internal/...":          {},
 	"internal/buckettest":   {"node/host", "node/ordered"},
+	"internal/iceberg/...":  {"internal/iceberg"},
 	"internal/backupkey":    {"internal/textfile"},
 	"internal/objectstore":  {"internal/human", "node/host"},
 	"internal/adminapi":     {"net/wire", "node/access", "node/catalog"},
@@ -145,7 +146,7 @@ var bothWorlds = []string{"cmd/millrace"}
 var modules = map[string][]string{
 	"go.etcd.io/raft/v3":                         {"node/shard", "node/store", "wal", "net/peer", "sim", "sim/...", "internal/testcluster"},
 	"google.golang.org/protobuf":                 {"node/shard", "wal", "net/peer", "node/internal/telemetry", "internal/schema/protobuf", "cmd/dev/compat"},
-	"github.com/klauspost/compress":              {"partition..."},
+	"github.com/klauspost/compress":              {"partition...", "internal/iceberg"},
 	"github.com/pierrec/lz4/v4":                  {"partition..."},
 	"github.com/prometheus/client_golang":        {"internal/web", "node/host/machine"},
 	"github.com/pavlo-v-chernykh/keystore-go/v4": {"node/host/keystore"},
@@ -166,15 +167,15 @@ var modules = map[string][]string{
 	"github.com/anishathalye/porcupine": {"linearizability"},
 
 	"golang.org/x/sync":                        {"internal/schema"},
-	"github.com/twmb/avro":                     {"internal/schema/avro", "cmd/dev/compat"},
+	"github.com/twmb/avro":                     {"internal/schema/avro", "cmd/dev/compat", "internal/iceberg"},
 	"github.com/bufbuild/protocompile":         {"internal/schema/protobuf", "cmd/dev/compat"},
 	"github.com/santhosh-tekuri/jsonschema/v6": {"internal/schema/jsonschema"},
 	"github.com/dlclark/regexp2/v2":            {"internal/schema/jsonschema"},
 	"github.com/twmb/franz-go/pkg/sr":          {"cmd/dev/compat"},
 	"cel.dev/cel-go":                           {"internal/browse"},
 
-	"github.com/aws/aws-sdk-go-v2":            {"internal/objectstore"},
-	"github.com/aws/aws-sdk-go-v2/config":     {"internal/objectstore", "internal/clientconfig"},
+	"github.com/aws/aws-sdk-go-v2":            {"internal/objectstore", "internal/iceberg/restclient"},
+	"github.com/aws/aws-sdk-go-v2/config":     {"internal/objectstore", "internal/clientconfig", "internal/iceberg/restclient"},
 	"github.com/aws/aws-sdk-go-v2/service/s3": {"internal/objectstore"},
 	"github.com/aws/smithy-go":                {"internal/objectstore", "internal/clientconfig"},
 }

@@ -28,6 +28,7 @@ var exceptions = map[string]level{
 	"examples/":                   free,
 	"cmd/":                        free,
 	"internal/":                   free,
+	"internal/iceberg":            simulated,
 	"internal/buckettest":         simulated,
 	"internal/adminapi":           simulated,     // brokers run it
 	"internal/diskwatch":          hostInterface, // all tasks of a broker share its Tracker
