@@ -129,15 +129,28 @@ func (v *View) SegmentsFrom(offset int64) (rolled []SegmentInfo, active SegmentI
 // transactions that overlap them. Each read waits up to 30 seconds for the object store. The bytes are valid only
 // during the call.
 func (l *Log) Scan(offset, end int64, do func(batches []byte, aborted []AbortedTransaction) error) error {
+	return l.scanSpan(offset, end, false, do)
+}
+
+// ScanCommitted is like Scan, with the errors of ReadCommitted. It requires end <= View.LastStable.
+func (l *Log) ScanCommitted(offset, end int64, do func(batches []byte, aborted []AbortedTransaction) error) error {
+	return l.scanSpan(offset, end, true, do)
+}
+
+func (l *Log) scanSpan(offset, end int64, committed bool, do func(batches []byte, aborted []AbortedTransaction) error) error {
 	var b []byte
 	verified := fileID{base: -1}
 	for offset < end {
 		var r *Range
 		if err := l.awaitRemote(func() (err error) {
-			r, err = l.ReadSpan(offset, end, checkedPiece, true, false)
+			r, err = l.ReadSpan(offset, end, checkedPiece, true, committed)
 			return err
 		}); err != nil {
 			return err
+		}
+		if committed && end > r.View.LastStable {
+			r.Release()
+			return fmt.Errorf("offset %d of %v is not stable: %w", end-1, l.id, ErrOffsetOutOfRange)
 		}
 		var err error
 		// Only the checksum of a whole sparse segment proves its offsets.

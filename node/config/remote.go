@@ -16,7 +16,7 @@ const (
 // NeedsLevelSeven reports whether a config is unknown to the releases before feature level 7.
 func NeedsLevelSeven(name string) bool {
 	return name == RemoteGrace || name == RetentionPaused || name == ShareMaxWaiting || name == ShareRetentionHold ||
-		strings.HasPrefix(name, "backup.")
+		strings.HasPrefix(name, "backup.") || IsTableConfig(name) && TopicKey(name) != nil
 }
 
 const remoteSystem = "remote.log.storage.system.enable"

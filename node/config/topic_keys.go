@@ -26,7 +26,9 @@ func from(names ...string) []fallback {
 }
 
 // topicKeys is sorted by name and never changes.
-var topicKeys = []Key{
+var topicKeys = sortKeys(generalTopicKeys, tableTopicKeys)
+
+var generalTopicKeys = []Key{
 	{Name: "cleanup.policy", Kind: List, Default: "delete", Brokers: from("log.cleanup.policy"), check: oneOf("compact", "delete"),
 		Doc: "Cleanup policy for old records: delete removes segments past their retention, and compact keeps the latest record of each key. The two can be combined; an empty list keeps everything."},
 	{Name: "compression.gzip.level", Kind: Int, Default: "-1", Brokers: from("compression.gzip.level"), check: gzipLevel,

@@ -67,6 +67,7 @@ var brings = [Newest + 1][]string{
 		"mirrored and restored batches written to disk only once",
 		"share groups with millions of waiting records, and their hold on retention",
 		"faster creation and deletion of many topics in a cluster; a limit on the brokers that each shares partitions with",
+		"topics as Iceberg tables",
 	},
 }
 

@@ -86,6 +86,11 @@ func (s *Service) alter(c *core.Request, kind int8, name string, full bool, chan
 	if err := s.checkTogether(image, after, command.Type, name); err != nil {
 		return wire.ErrInvalidConfig, err.Error()
 	}
+	if command.Type == catalog.ResourceTopic {
+		if refused := admitTable(c, name, was, after.Configs(command.Type, name)); refused.Error != wire.ErrNone {
+			return refused.Error, refused.Message
+		}
+	}
 	began := c.BeginWait()
 	code, why := s.reassignment.CheckDrain(image, command, c.ChangeDeadline(0))
 	if c.EndWait(began); code != wire.ErrNone {
@@ -102,6 +107,18 @@ func (s *Service) alter(c *core.Request, kind int8, name string, full bool, chan
 		s.broker.KeyStores.Reload(command)
 	}
 	return result.Error, result.Message
+}
+
+// admitTable checks a change that enables a topic's table. It needs READ, since access to the bucket bypasses ACLs.
+func admitTable(c *core.Request, topic string, before, after catalog.Configs) catalog.Result {
+	switch {
+	case config.TableEnabled(before) || !config.TableEnabled(after):
+	case catalog.IsInternal(topic):
+		return catalog.Result{Error: wire.ErrInvalidConfig, Message: "internal topics cannot have a table"}
+	case !c.Authorized(core.OnTopic(access.Read, topic)):
+		return catalog.Result{Error: wire.ErrTopicAuthorizationFailed, Message: config.TableEnable + "=true needs READ on the topic"}
+	}
+	return catalog.Result{}
 }
 
 // checkTogether validates the combination of a resource's configs after a change.

@@ -106,6 +106,9 @@ func (s *Service) describeCreated(c *core.Request, image *catalog.Image, t *wire
 func (s *Service) admitCreate(c *core.Request, image *catalog.Image, t *wire.CreateTopicsRequestCreatableTopic, strictFrom int16,
 ) (catalog.CreateTopic, catalog.Result) {
 	command, refused := s.checkCreate(image, t)
+	if refused.Error == wire.ErrNone {
+		refused = admitTable(c, t.Name, nil, command.Configs)
+	}
 	if refused.Error == wire.ErrNone && !s.broker.Quotas.AdmitMutation(c, max(int(command.Partitions), len(command.Assignments)), strictFrom) {
 		refused = catalog.Result{Error: wire.ErrThrottlingQuotaExceeded, Message: core.QuotaExceededMessage}
 	}

@@ -84,6 +84,9 @@ type Config struct {
 	// RemoteBlockBytes is the unit of reads from it; default 1 MiB. RemoteExtents is the number of extents in a partition from which
 	// small ones are merged; default 1024.
 	RemoteBlockBytes, RemoteExtents int
+	// Tables has the storage, the catalog client and the encoders of Iceberg tables. Its type is internal, and package millrace
+	// sets it. Without it, tables pause.
+	Tables any
 	// DialSource connects mirrors to their source clusters. Without it they use the host's transport, and no TLS or SASL.
 	DialSource host.Dialer
 	// Level is the highest feature level that this broker supports (package level); 0 is the latest. Simulations use it to

@@ -29,6 +29,8 @@ type MemoryBudgets struct {
 	Decompressed, Validations int64
 	// RemoteCache is for downloads from the object store, and Uploads for uploads.
 	RemoteCache, Uploads int64
+	// Tables is for the data files of Iceberg tables that are being written or merged.
+	Tables int64
 }
 
 const (
@@ -59,7 +61,7 @@ func BudgetsFor(limit int64) MemoryBudgets {
 		entry: share(2048, 1<<20), peerQueue: share(16, 64<<20), walGroup: share(256, 4<<20),
 		shard:      shard.Limits{InflightBytes: share(32, 32<<20), Unread: share(16, 128<<20), Window: share(256, 8<<20)},
 		compaction: share(16, 128<<20), Decompressed: share(4, 128<<20), Validations: share(32<<20, 256),
-		RemoteCache: share(16, 256<<20), Uploads: share(16, 64<<20),
+		RemoteCache: share(16, 256<<20), Uploads: share(16, 64<<20), Tables: share(8, 256<<20),
 	}
 	if n := share(1024, 1<<20); n > 0 {
 		b.chunk = 1 << (bits.Len64(uint64(n)) - 1)

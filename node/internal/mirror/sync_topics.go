@@ -23,6 +23,8 @@ func NotCopied(name string) string {
 		return "Millrace does not have it"
 	case strings.HasPrefix(name, "remote.") || strings.HasPrefix(name, "local."):
 		return "tiered storage is set up in each cluster"
+	case config.IsTableConfig(name):
+		return "tables are set up in each cluster"
 	case strings.HasSuffix(name, ".throttled.replicas"):
 		return "it names brokers of the source"
 	case slices.Contains(config.DeletionConfigs, name):

@@ -1,0 +1,140 @@
+package adminapi
+
+import "encoding/json"
+
+// The calls for Iceberg tables. Any broker serves them. A table that does not exist is UNKNOWN_TOPIC_OR_PARTITION.
+const (
+	// CallTableStatus asks the active controller. It needs DESCRIBE on a topic, and omits the other tables.
+	CallTableStatus Call[TableRequest, TableReport] = "table.status"
+	// CallTableNames lists the tables of the built-in catalog for whose topics the client has DESCRIBE.
+	CallTableNames Call[struct{}, TableNames] = "table.names"
+	// CallTableLoad reads a table of the built-in catalog. It needs READ on the topic.
+	CallTableLoad Call[TableRequest, TableMetadata] = "table.load"
+	// CallTableRebuild records that a table is to be rebuilt from the log. TableStatus.Rebuilding is set until the table
+	// has started again. It needs READ and ALTER_CONFIGS on the topic.
+	CallTableRebuild Call[TableRebuildRequest, struct{}] = "table.rebuild"
+)
+
+// TableRequest names a table by its topic. For CallTableStatus, an empty one selects all, without columns and partitions.
+type TableRequest struct {
+	Topic string `json:"topic,omitempty"`
+}
+
+// TableRebuildRequest starts a table again from the beginning of the log.
+type TableRebuildRequest struct {
+	Topic string `json:"topic"`
+	// TakeOver permits it for a table in an external catalog that another cluster has written. It needs ALTER on the cluster.
+	TakeOver bool `json:"takeOver,omitempty"`
+}
+
+// TableNames are the tables of the built-in catalog, sorted. They include those of deleted topics.
+type TableNames struct {
+	Namespace string   `json:"namespace"`
+	Tables    []string `json:"tables"`
+}
+
+// TableMetadata is the current metadata file of a table.
+type TableMetadata struct {
+	Namespace string          `json:"namespace"`
+	Location  string          `json:"metadataLocation"`
+	Metadata  json.RawMessage `json:"metadata"`
+	Storage   TableStorage    `json:"storage"`
+}
+
+// TableStorage is table.url, taken apart for readers.
+type TableStorage struct {
+	// URL has no parameters. It is empty if there is no storage for tables.
+	URL      string `json:"url"`
+	Endpoint string `json:"endpoint,omitempty"`
+	Region   string `json:"region,omitempty"`
+}
+
+// TableCatalog describes the catalog, without secrets.
+type TableCatalog struct {
+	Namespace string `json:"namespace"`
+	// URL is empty for the built-in catalog.
+	URL       string `json:"url,omitempty"`
+	Warehouse string `json:"warehouse,omitempty"`
+	Auth      string `json:"auth,omitempty"`
+}
+
+// TableReport is the status of tables, sorted by topic.
+type TableReport struct {
+	Catalog TableCatalog  `json:"catalog"`
+	Storage TableStorage  `json:"storage"`
+	Tables  []TableStatus `json:"tables"`
+}
+
+// TableState says whether a table follows its topic.
+type TableState string
+
+// The states of a table.
+const (
+	// TableStarting means that the active controller has not completed a commit interval for the table yet.
+	TableStarting TableState = "starting"
+	TableActive   TableState = "active"
+	// TableRetrying means that the last attempt has failed, at least for one partition.
+	TableRetrying TableState = "retrying"
+	// TablePaused needs an operator.
+	TablePaused TableState = "paused"
+	// TableStopped means that the topic is deleted, or has table.enable=false.
+	TableStopped TableState = "stopped"
+)
+
+// TableStatus is what the active controller last saw of a table. Times are in milliseconds since 1970, or 0.
+type TableStatus struct {
+	Topic string     `json:"topic"`
+	State TableState `json:"state"`
+	// Reason explains the states retrying, paused and stopped.
+	Reason     string `json:"reason,omitempty"`
+	Rebuilding bool   `json:"rebuilding,omitempty"`
+	// Warnings concern a table in any state: retention that is about to leave a gap, or failing maintenance.
+	Warnings   []string `json:"warnings,omitempty"`
+	IntervalMs int64    `json:"intervalMs"`
+
+	// UUID is empty if the table has not been loaded. The fields below are unknown then.
+	UUID             string `json:"uuid,omitempty"`
+	Location         string `json:"location,omitempty"`
+	MetadataLocation string `json:"metadataLocation,omitempty"`
+	Snapshots        int    `json:"snapshots"`
+	Rows             int64  `json:"rows"`
+	Files            int64  `json:"files"`
+	Bytes            int64  `json:"bytes"`
+	// ErrorRows counts the rows that were written with a kafka_error.
+	ErrorRows    int64 `json:"errorRows"`
+	LastCommitMs int64 `json:"lastCommitMs,omitempty"`
+	// Lag is the number of offsets that read_committed consumers can read and the table lacks.
+	Lag int64 `json:"lag"`
+
+	Gaps       []TableGap       `json:"gaps,omitempty"`
+	Columns    []TableColumn    `json:"columns,omitempty"`
+	Partitions []TablePartition `json:"partitions,omitempty"`
+}
+
+// TableColumn is a top-level column.
+type TableColumn struct {
+	Name string `json:"name"`
+	Type string `json:"type"`
+}
+
+// TablePartition compares a table with one partition of its topic.
+type TablePartition struct {
+	Partition int32 `json:"partition"`
+	// Offset is the first one that the table lacks.
+	Offset int64 `json:"offset"`
+	// LogStart and StableEnd are -1 if the leader has not responded.
+	LogStart  int64 `json:"logStart"`
+	StableEnd int64 `json:"stableEnd"`
+	// OpenTransaction means that the log has records after StableEnd.
+	OpenTransaction bool `json:"openTransaction,omitempty"`
+	// AtRisk means that the record at Offset has used up half of its retention, or is deleted.
+	AtRisk bool   `json:"atRisk,omitempty"`
+	Error  string `json:"error,omitempty"`
+}
+
+// TableGap is a range of offsets, without End, that was deleted before it reached the table.
+type TableGap struct {
+	Partition int32 `json:"partition"`
+	First     int64 `json:"first"`
+	End       int64 `json:"end"`
+}

@@ -1,0 +1,138 @@
+package config
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Topic configs of Iceberg tables.
+const (
+	TableEnable            = "table.enable"
+	tableColumns           = "table.columns"
+	tableCommitInterval    = "table.commit.interval.ms"
+	tableMerge             = "table.merge.enable"
+	tablePartitioning      = "table.partitioning"
+	tableSnapshotRetention = "table.snapshot.retention.ms"
+)
+
+// Broker configs of Iceberg tables.
+const (
+	TableURL               = "table.url"
+	TableNamespace         = "table.namespace"
+	TableCatalogURL        = "table.catalog.url"
+	TableCatalogWarehouse  = "table.catalog.warehouse"
+	TableCatalogAuth       = "table.catalog.auth"
+	TableCatalogToken      = "table.catalog.token"
+	TableOAuthURL          = "table.catalog.oauth.url"
+	TableOAuthClientID     = "table.catalog.oauth.client.id"
+	TableOAuthClientSecret = "table.catalog.oauth.client.secret"
+	TableOAuthScope        = "table.catalog.oauth.scope"
+	TableSigV4Region       = "table.catalog.sigv4.region"
+	TableSigV4Service      = "table.catalog.sigv4.service"
+)
+
+// IsTableConfig reports whether a topic or broker config concerns Iceberg tables.
+func IsTableConfig(name string) bool { return strings.HasPrefix(name, "table.") }
+
+const dayMs = 86_400_000
+
+var tableTopicKeys = []Key{
+	{Name: TableEnable, Kind: Boolean, Default: "false",
+		Doc: "Whether the topic's committed records are also written to an Iceberg table. Enabling it needs READ on the topic."},
+	{Name: tableColumns, Kind: String, Default: "auto", check: oneOf("auto", "raw"),
+		Doc: "With auto, the fields of values that have a registered schema become columns of the table. With raw, values stay bytes."},
+	{Name: tableCommitInterval, Kind: Long, Default: "60000", check: between(100, dayMs),
+		Doc: "Interval at which new records are committed to the table."},
+	{Name: tableMerge, Kind: Boolean, Default: "true",
+		Doc: "Whether the table's small files are merged. Turn it off if the catalog does that."},
+	{Name: tablePartitioning, Kind: String, Default: "day", check: oneOf("day", "hour"),
+		Doc: "Whether the table's files are partitioned by the day or the hour of the records' timestamps."},
+	{Name: tableSnapshotRetention, Kind: Long, Default: "86400000", check: between(-1, 36500*dayMs),
+		Doc: "Age at which the table's old snapshots expire; -1 means never."},
+}
+
+var tableBrokerKeys = []Key{
+	staticTableKey(TableURL, String, "Object store for Iceberg tables, written like remote.storage.url. All brokers must name the same one. "+
+		"For a single broker, or brokers in one process, the default is the directory `tables` in the data directory."),
+	{Name: TableNamespace, Kind: String, Default: "millrace", Fixed: true, unlisted: true, check: namespaceName,
+		Doc: "Namespace of the tables in the catalog."},
+	staticTableKey(TableCatalogURL, String, "URL of an external Iceberg REST catalog, without /v1. By default the tables are in the built-in catalog."),
+	staticTableKey(TableCatalogWarehouse, String, "Warehouse that the external catalog is asked for."),
+	{Name: TableCatalogAuth, Kind: String, Default: "none", Fixed: true, unlisted: true, check: oneOf("none", "bearer", "oauth", "sigv4"),
+		Doc: "Authentication at the external catalog: none, bearer, oauth or sigv4."},
+	staticTableKey(TableCatalogToken, Password, "Token for table.catalog.auth=bearer."),
+	staticTableKey(TableOAuthURL, String, "Token endpoint for table.catalog.auth=oauth. The default is the catalog's own."),
+	staticTableKey(TableOAuthClientID, String, "Client id for table.catalog.auth=oauth."),
+	staticTableKey(TableOAuthClientSecret, Password, "Client secret for table.catalog.auth=oauth."),
+	staticTableKey(TableOAuthScope, String, "Scope for table.catalog.auth=oauth."),
+	staticTableKey(TableSigV4Region, String, "AWS region for table.catalog.auth=sigv4."),
+	staticTableKey(TableSigV4Service, String, "Signing name for table.catalog.auth=sigv4, such as glue."),
+}
+
+func staticTableKey(name string, kind Kind, doc string) Key {
+	return Key{Name: name, Kind: kind, Null: true, Fixed: true, unlisted: true, Doc: doc}
+}
+
+func namespaceName(_ *Key, value string) (string, string) {
+	if ok, _ := regexp.MatchString(`^[\w-]{1,128}$`, value); !ok {
+		return value, "Value must be 1 to 128 ASCII letters, digits, '_' or '-'"
+	}
+	return "", ""
+}
+
+// Table is the effective configuration of a topic's Iceberg table.
+type Table struct {
+	Enabled, Raw, Hourly, Merge bool
+	CommitInterval              time.Duration
+	// SnapshotRetention is negative if snapshots never expire.
+	SnapshotRetention time.Duration
+}
+
+// TableEnabled is TableOf(overrides).Enabled, but cheaper.
+func TableEnabled(overrides Values) bool {
+	value, _ := overrides.Get(TableEnable)
+	return value == "true"
+}
+
+// TableOf returns the configuration of a topic's table. None of it falls back to a broker config.
+func TableOf(overrides Values) Table {
+	text := func(name string) string {
+		s, _ := Layers{}.topic(TopicKey(name), overrides)
+		return s.Value
+	}
+	duration := func(name string) time.Duration {
+		n, _ := strconv.ParseInt(text(name), 10, 64)
+		return time.Duration(n) * time.Millisecond
+	}
+	return Table{
+		Enabled: TableEnabled(overrides), Raw: text(tableColumns) == "raw", Hourly: text(tablePartitioning) == "hour",
+		Merge: text(tableMerge) == "true", CommitInterval: duration(tableCommitInterval), SnapshotRetention: duration(tableSnapshotRetention),
+	}
+}
+
+// tableConflicts is the part of Conflicts that concerns tables.
+func (l Layers) tableConflicts() (conflicts []string) {
+	for _, other := range []string{RemoteURL, BackupURL} {
+		if overlap(l.String(TableURL), l.String(other)) {
+			conflicts = append(conflicts, TableURL+" overlaps "+other+": use another bucket or prefix, since readers of tables need access to it")
+		}
+	}
+	auth := l.String(TableCatalogAuth)
+	for _, k := range tableBrokerKeys {
+		rest, ofCatalog := strings.CutPrefix(k.Name, "table.catalog.")
+		method, _, ofMethod := strings.Cut(rest, ".")
+		if k.Name == TableCatalogToken {
+			method, ofMethod = "bearer", true
+		}
+		switch {
+		case !ofCatalog || l.String(k.Name) == k.Default:
+		case l.String(TableCatalogURL) == "":
+			conflicts = append(conflicts, k.Name+" needs "+TableCatalogURL)
+		case ofMethod && method != auth:
+			conflicts = append(conflicts, k.Name+" needs "+TableCatalogAuth+"="+method)
+		}
+	}
+	return conflicts
+}
