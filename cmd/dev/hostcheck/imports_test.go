@@ -111,6 +111,8 @@ var importRules = map[string][]string{
 	"internal/registry":     {"internal/serde", "internal/schema...", "node", "node/access", "node/schemas"},
 	"internal/browse":       {"internal/serde", "internal/admin", "internal/human", "internal/schema..."},
 	"internal/web...":       {"internal...", "node", "node/access", "node/config", "node/host", "node/host/keystore", "node/host/machine", "node/schemas"},
+
+	"internal/tabledata/parquetfile": {"internal/iceberg", "internal/tabledata"},
 	// Only tests import it.
 	"internal/web/webtest": {"millrace", "net/ports", "node", "node/catalog", "node/host", "node/login"},
 
@@ -173,6 +175,7 @@ var modules = map[string][]string{
 	"github.com/dlclark/regexp2/v2":            {"internal/schema/jsonschema"},
 	"github.com/twmb/franz-go/pkg/sr":          {"cmd/dev/compat"},
 	"cel.dev/cel-go":                           {"internal/browse"},
+	"github.com/parquet-go/parquet-go":         {"internal/tabledata/parquetfile"},
 
 	"github.com/aws/aws-sdk-go-v2":            {"internal/objectstore", "internal/iceberg/restclient"},
 	"github.com/aws/aws-sdk-go-v2/config":     {"internal/objectstore", "internal/clientconfig", "internal/iceberg/restclient"},

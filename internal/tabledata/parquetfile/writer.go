@@ -1,0 +1,147 @@
+package parquetfile
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/compress/zstd"
+
+	"millrace/internal/iceberg"
+	"millrace/internal/tabledata"
+)
+
+const (
+	// The columns of a writer share pageBudget for their uncompressed pages, so a wide schema has small pages.
+	pageBudget   = 2 << 20
+	minPageBytes = 4 << 10
+	maxPageBytes = 64 << 10
+	// chunkBytes is the unit in which a column allocates memory for its compressed pages.
+	chunkBytes = 4 << 10
+	// columnOverhead estimates the memory of a column without its values.
+	columnOverhead = 12 << 10
+	// Rows are passed to parquet-go in batches, because each call has a fixed cost for each column.
+	batchRows  = 64
+	batchBytes = 64 << 10
+	valueBytes = 24 // the size of a parquet.Value
+)
+
+var (
+	codec      = &zstd.Codec{Level: zstd.SpeedFastest}
+	pageChunks = parquet.NewChunkBufferPool(chunkBytes)
+
+	errFinished = errors.New("the Parquet file is already finished")
+)
+
+// Files implements tabledata.Files. It is safe for concurrent use; its writers and readers are not.
+type Files struct{}
+
+type writer struct {
+	batch   batch
+	file    *parquet.Writer
+	out     bytes.Buffer
+	rows    int64
+	encoded int64 // the size of the pages after the last batch
+	// pageLimit is the size at which the uncompressed pages of all columns are full.
+	pageLimit int64
+	// written is the size of all batches so far.
+	written int64
+	err     error
+}
+
+// NewWriter starts a file. A row that does not fit the schema is refused, and leaves the writer usable.
+func (Files) NewWriter(schema iceberg.Schema) (_ tabledata.Writer, err error) {
+	defer recoverError(&err)
+	root, err := groupNode(schema.Fields, 0)
+	if err != nil {
+		return nil, err
+	}
+	w := &writer{}
+	w.batch.fields = w.batch.addFields(schema.Fields, 0)
+	pageBytes := min(max(pageBudget/len(w.batch.columns), minPageBytes), maxPageBytes)
+	w.pageLimit = int64(pageBytes * len(w.batch.columns))
+	w.file = parquet.NewWriter(&w.out, parquet.NewSchema("table", root),
+		parquet.CreatedBy("millrace", "1.0.0", "parquet-go"), // the default differs between builds
+		parquet.Compression(codec),
+		parquet.DataPageVersion(1),
+		parquet.DataPageStatistics(false),
+		parquet.PageBufferSize(pageBytes),
+		parquet.ColumnPageBuffers(pageChunks),
+		parquet.WriteBufferSize(0))
+	return w, nil
+}
+
+func (w *writer) Write(row tabledata.Row) error {
+	if w.err != nil {
+		return w.err
+	}
+	if err := w.batch.add(row); err != nil {
+		return err
+	}
+	w.rows++
+	if w.batch.rows >= batchRows || w.batch.size() >= batchBytes {
+		w.err = w.flush()
+	}
+	return w.err
+}
+
+func (w *writer) flush() (err error) {
+	defer recoverError(&err)
+	for i, out := range w.file.ColumnWriters() {
+		c := w.batch.columns[i]
+		if c.stats != nil {
+			c.stats.observe(c.values)
+		}
+		if _, err := out.WriteRowValues(c.values); err != nil {
+			return err
+		}
+	}
+	w.written += w.batch.size()
+	w.encoded = w.file.Size()
+	w.batch.reset()
+	return nil
+}
+
+// Memory includes the spare capacity of page buffers, but not the file that Finish allocates.
+func (w *writer) Memory() int64 {
+	return int64(len(w.batch.columns))*columnOverhead + min(w.written, w.pageLimit) + w.encoded + w.batch.size()
+}
+
+func (w *writer) Finish() (_ []byte, _ iceberg.DataFile, err error) {
+	defer recoverError(&err)
+	if w.err != nil {
+		return nil, iceberg.DataFile{}, w.err
+	}
+	w.err = errFinished
+	if err := w.close(); err != nil {
+		return nil, iceberg.DataFile{}, err
+	}
+	info := iceberg.DataFile{Rows: w.rows, Bytes: int64(w.out.Len())}
+	for _, c := range w.batch.columns {
+		if c.stats != nil {
+			info.Columns = append(info.Columns, c.stats.result())
+		}
+	}
+	slices.SortFunc(info.Columns, func(a, b iceberg.ColumnStats) int { return a.FieldID - b.FieldID })
+	file := w.out.Bytes()
+	*w = writer{err: errFinished}
+	return file, info, nil
+}
+
+func (w *writer) close() error {
+	if err := w.flush(); err != nil {
+		return err
+	}
+	for _, c := range w.file.ColumnWriters() {
+		if err := c.Flush(); err != nil {
+			return err
+		}
+	}
+	// With room for the page indexes and the footer, the buffer is normally allocated once.
+	w.out.Grow(int(w.file.Size()+w.written/128) + 512*len(w.batch.columns))
+	if err := w.file.Close(); err != nil {
+		return err
+	}
+	return w.trimFooter()
+}
