@@ -74,6 +74,10 @@ var importRules = map[string][]string{
 	"node/internal/admin":        feature("node/internal/groups", "node/internal/reassignment", "internal/release"),
 	"node":                       feature("node/internal/...", "node/balance", "node/schemas", "net/peer"),
 
+	// The commit protocol of tables knows no broker.
+	"node/internal/tables/commit":  {"internal/iceberg", "internal/tabledata", "node/host"},
+	"internal/iceberg/icebergtest": {"internal/iceberg", "node/host"},
+
 	"linearizability": {},
 	// The simulated world knows nothing of what runs in it but the host interface; what drives a node through it lies below.
 	"sim":        {"node/host"},

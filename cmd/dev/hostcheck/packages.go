@@ -22,29 +22,30 @@ const (
 // exceptions lists the packages that are not simulated, by import path without the module's name. Every other package of the
 // module is, so that a new one starts under the rule. A name that ends in a slash stands for everything below it.
 var exceptions = map[string]level{
-	"millrace":                    free,
-	"millracetest":                free,
-	"millracetest/":               free,
-	"examples/":                   free,
-	"cmd/":                        free,
-	"internal/":                   free,
-	"internal/iceberg":            simulated,
-	"internal/buckettest":         simulated,
-	"internal/adminapi":           simulated,     // brokers run it
-	"internal/diskwatch":          hostInterface, // all tasks of a broker share its Tracker
-	"chaos":                       free,
-	"linearizability":             free,
-	"net/ports":                   free,
-	"node/host":                   hostInterface,
-	"node/host/hosttest":          free,
-	"node/host/keystore":          free,
-	"node/host/machine":           free,
-	"node/host/mutant/mutanttest": free,
-	"node/crc":                    repeatable, // it asks what the processor can do, which changes no result
-	"sim":                         repeatable,
-	"sim/examples/":               free,
-	"sim/story":                   free,
-	"sim/trial":                   repeatable,
+	"millrace":                     free,
+	"millracetest":                 free,
+	"millracetest/":                free,
+	"examples/":                    free,
+	"cmd/":                         free,
+	"internal/":                    free,
+	"internal/iceberg":             simulated,
+	"internal/iceberg/icebergtest": simulated,
+	"internal/buckettest":          simulated,
+	"internal/adminapi":            simulated,     // brokers run it
+	"internal/diskwatch":           hostInterface, // all tasks of a broker share its Tracker
+	"chaos":                        free,
+	"linearizability":              free,
+	"net/ports":                    free,
+	"node/host":                    hostInterface,
+	"node/host/hosttest":           free,
+	"node/host/keystore":           free,
+	"node/host/machine":            free,
+	"node/host/mutant/mutanttest":  free,
+	"node/crc":                     repeatable, // it asks what the processor can do, which changes no result
+	"sim":                          repeatable,
+	"sim/examples/":                free,
+	"sim/story":                    free,
+	"sim/trial":                    repeatable,
 }
 
 // module is the name of this module, with the slash that follows it in import paths.

@@ -1,0 +1,101 @@
+package commit
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"millrace/internal/iceberg"
+)
+
+// Change is what Append commits atomically.
+type Change struct {
+	// Batches continue the position, in order.
+	Batches []Batch
+	// ErrorRows is added to that of the position.
+	ErrorRows int64
+	// Schema replaces the current one, unless it is nil. New fields need ids above Metadata.LastColumnID.
+	Schema     *iceberg.Schema
+	Properties map[string]string
+	// Partitioning is the unit of the files' Partition: iceberg.Day, iceberg.Hour, or empty for the table's current one.
+	Partitioning string
+}
+
+// Append adds a snapshot, unless the change is empty. It takes over the files whatever the outcome: the caller must
+// neither delete them nor offer them again. After an error the commit may still take effect.
+func (t *Table) Append(s *State, c Change) error {
+	var files []iceberg.DataFile
+	for _, b := range c.Batches {
+		files = append(files, b.Files...)
+	}
+	position, err := s.Position.Advance(c.Batches...)
+	if err != nil || s.used {
+		t.Discard(s, files)
+		return cmp.Or(err, errUsed)
+	}
+	if len(files) == 0 && c.Schema == nil && len(c.Properties) == 0 && slices.Equal(position.Offsets, s.Position.Offsets) {
+		return nil
+	}
+	return t.addSnapshot(s, "append", func(d *draft) error {
+		d.objects = t.claim(s, files)
+		if len(d.objects) != len(files) {
+			return fmt.Errorf("a data file is offered twice, or its URL does not start with %s", t.url(s.DataPrefix()))
+		}
+		d.position = position
+		d.position.ErrorRows += c.ErrorRows
+		d.setColumns(c.Schema, c.Properties)
+		spec, err := d.setPartitioning(cmp.Or(c.Partitioning, s.Metadata.DefaultSpec().Transform()))
+		if err != nil {
+			return err
+		}
+		if err := d.inherit(); err != nil {
+			return err
+		}
+		if err := d.mergeManifests(); err != nil {
+			return err
+		}
+		return d.addFiles(spec, files)
+	})
+}
+
+// RebuildTagPrefix, with a sequence number, names the tag that keeps the rows from before a rebuild.
+const RebuildTagPrefix = "millrace_before_rebuild_"
+
+// Rebuild is a request to empty a table, so that it is filled from the log again.
+type Rebuild struct {
+	// ID makes the request idempotent: nothing happens if the table's last rebuild had it.
+	ID string
+	// TakeOver accepts a table of another cluster, which then pauses.
+	TakeOver bool
+	// Columns, if not nil, returns the schema to start again with, and properties to set.
+	Columns func(*iceberg.Metadata) (iceberg.Schema, map[string]string)
+}
+
+// Rebuild commits an empty snapshot at the start of the topic, and tags the old head so that it does not expire. It
+// needs no position and reads no file, so it works on a paused table.
+func (t *Table) Rebuild(r Rebuild) error {
+	if r.ID == "" {
+		return errors.New("a rebuild needs an id")
+	}
+	s, err := t.loadOwned(r.TakeOver)
+	if err != nil {
+		return err
+	}
+	m := s.Metadata
+	if m.Properties[RebuildKey] == r.ID && m.Properties[OwnerKey] == t.source.Owner {
+		return nil
+	}
+	return t.addSnapshot(s, "delete", func(d *draft) error {
+		if r.Columns != nil {
+			schema, properties := r.Columns(m)
+			d.setColumns(&schema, properties)
+		}
+		d.position = Position{TopicID: t.source.TopicID}
+		d.properties[OwnerKey], d.properties[RebuildKey] = t.source.Owner, r.ID
+		if head, exists := m.Head(); exists {
+			d.update(iceberg.SetRef{Name: fmt.Sprint(RebuildTagPrefix, d.snapshot.SequenceNumber), Ref: iceberg.Ref{SnapshotID: head.ID, Type: iceberg.Tag}})
+		}
+		return nil
+	})
+}

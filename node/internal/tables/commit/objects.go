@@ -1,0 +1,131 @@
+package commit
+
+import (
+	"bytes"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"millrace/internal/iceberg"
+	"millrace/node/host"
+)
+
+const (
+	// ownPrefix starts the base name of every object that this package may rewrite or delete.
+	ownPrefix = "millrace-"
+	// maxManifestBytes limits manifests and manifest lists. Other engines aim at 8 MiB.
+	maxManifestBytes = 32 << 20
+	// readBackBytes limits the buffer that verifies an upload.
+	readBackBytes = 4 << 20
+)
+
+// canonicalURL removes the differences between engines in how they spell a location.
+func canonicalURL(url string) string {
+	scheme, rest, found := strings.Cut(url, ":")
+	switch {
+	case !found || strings.HasPrefix(url, "/"):
+		scheme, rest = "file", url
+	case scheme == "s3a" || scheme == "s3n":
+		scheme = "s3"
+	}
+	return scheme + ":" + path.Clean("/"+rest)
+}
+
+// objectName returns the name in the bucket of a URL.
+func (t *Table) objectName(url string) (string, error) {
+	name, inside := strings.CutPrefix(canonicalURL(url), strings.TrimSuffix(canonicalURL(t.env.URL), "/")+"/")
+	if !inside {
+		return "", paused(OutsideBucket, "the table uses %q, which is not below table.url (%s)", url, t.env.URL)
+	}
+	return name, nil
+}
+
+func (t *Table) url(name string) string { return strings.TrimSuffix(t.env.URL, "/") + "/" + name }
+
+// owns reports whether Millrace named an object for this table.
+func (t *Table) owns(s *State, url string) bool {
+	name, err := t.objectName(url)
+	return err == nil && (strings.HasPrefix(name, s.dir+"/data/"+ownPrefix) || strings.HasPrefix(name, s.dir+"/metadata/"+ownPrefix))
+}
+
+func (t *Table) deadline() host.Instant { return t.env.Host.Clock.Now().Add(t.env.Timeout) }
+
+// get downloads an object whose size is probably hint.
+func (t *Table) get(url string, hint, limit int64) ([]byte, error) {
+	name, err := t.objectName(url)
+	if err != nil {
+		return nil, err
+	}
+	data := make([]byte, 0, min(max(hint, 0), limit)+1)
+	for {
+		n, err := t.env.Bucket.Get(name, int64(len(data)), data[len(data):cap(data)], t.deadline())
+		if err != nil {
+			return nil, fmt.Errorf("read %q: %w", url, err)
+		}
+		data = data[:len(data)+n]
+		if int64(len(data)) > limit {
+			return nil, fmt.Errorf("%q is larger than %d bytes", url, limit)
+		}
+		if len(data) < cap(data) {
+			return data, nil
+		}
+		data = slices.Grow(data, min(3*len(data), int(limit)+1-len(data)))
+	}
+}
+
+// Read downloads a data file, unless it is larger than limit bytes.
+func (t *Table) Read(file iceberg.DataFile, limit int64) ([]byte, error) {
+	if file.Bytes < 0 || file.Bytes > limit {
+		return nil, fmt.Errorf("%q has %d bytes, and the limit is %d", file.Path, file.Bytes, limit)
+	}
+	data, err := t.get(file.Path, file.Bytes, file.Bytes)
+	if err == nil && int64(len(data)) != file.Bytes {
+		return nil, fmt.Errorf("%q has %d bytes, but its manifest records %d", file.Path, len(data), file.Bytes)
+	}
+	return data, err
+}
+
+// Put uploads an object under a name that is used once, and reads it back unless the store has verified a checksum.
+// It uses only the environment's Host, Bucket and Timeout.
+func (e Env) Put(name string, data []byte) error {
+	var verified bool
+	var err error
+	if b, ok := e.Bucket.(host.VerifyingBucket); ok {
+		verified, err = b.PutVerified(name, data, e.Host.Clock.Now().Add(e.Timeout))
+	} else {
+		err = e.Bucket.Put(name, data, false, e.Host.Clock.Now().Add(e.Timeout))
+	}
+	if err != nil {
+		return fmt.Errorf("write %s: %w", name, err)
+	}
+	if verified {
+		return nil
+	}
+	buffer := make([]byte, min(len(data), readBackBytes))
+	for at := 0; at < len(data); at += len(buffer) {
+		n, err := e.Bucket.Get(name, int64(at), buffer, e.Host.Clock.Now().Add(e.Timeout))
+		if err != nil {
+			return fmt.Errorf("verify the upload of %s: %w", name, err)
+		}
+		if !bytes.Equal(buffer[:n], data[at:min(len(data), at+len(buffer))]) {
+			return fmt.Errorf("verify the upload of %s: the store returned other bytes", name)
+		}
+	}
+	return nil
+}
+
+// remove is the only function that deletes. It skips objects that Millrace did not name.
+func (t *Table) remove(s *State, urls []string, work *Work) error {
+	for _, url := range urls {
+		name, err := t.objectName(url)
+		if err != nil || !t.owns(s, url) {
+			continue
+		}
+		if err := t.env.Bucket.Delete(name, t.deadline()); err != nil {
+			return fmt.Errorf("delete %q: %w", url, err)
+		}
+		work.Deleted++
+	}
+	return nil
+}

@@ -1,0 +1,177 @@
+package commit
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"millrace/internal/iceberg"
+)
+
+// The table properties that Millrace writes. OffsetsKey is also a key of snapshot summaries.
+const (
+	OffsetsKey = "millrace.offsets"
+	OwnerKey   = "millrace.owner"
+	GapsKey    = "millrace.gaps"
+	RebuildKey = "millrace.rebuild"
+	expiredKey = "millrace.expired"
+)
+
+const (
+	positionVersion = 1
+	maxPartitions   = 1 << 20
+	maxGaps         = 4096
+)
+
+// Offset is where a partition continues.
+type Offset struct {
+	Next int64
+	// Epoch is the leader epoch of the last batch before Next, or -1 if it is unknown.
+	Epoch int32
+}
+
+// Gap is a range of offsets that the log dropped before the table had them. To is exclusive.
+type Gap struct {
+	Partition int32 `json:"partition"`
+	From      int64 `json:"from"`
+	To        int64 `json:"to"`
+}
+
+// Position is the prefix of a topic that a snapshot holds.
+type Position struct {
+	TopicID string
+	// Offsets is indexed by partition. It may be shorter than the topic: use Of.
+	Offsets []Offset
+	// Gaps lists the latest 4,096 gaps, and Missing counts the offsets of all.
+	Gaps    []Gap
+	Missing int64
+	// ErrorRows counts the appended rows whose value did not decode.
+	ErrorRows int64
+}
+
+// Of returns where a partition continues: {0, -1} if the table has nothing of it.
+func (p Position) Of(partition int32) Offset {
+	if partition < 0 || int(partition) >= len(p.Offsets) {
+		return Offset{Epoch: -1}
+	}
+	return p.Offsets[partition]
+}
+
+// Range is the part of a partition that a batch covers, including markers, aborted records and gaps.
+type Range struct {
+	Partition int32
+	From      int64
+	To        Offset
+	Gaps      []Gap
+}
+
+// Batch is the result of one conversion. Its files hold exactly the committed records of its ranges.
+type Batch struct {
+	Ranges []Range
+	Files  []iceberg.DataFile
+}
+
+// Advance returns the position after some batches. Each range must start exactly where its partition continues.
+func (p Position) Advance(batches ...Batch) (Position, error) {
+	p.Offsets, p.Gaps = slices.Clone(p.Offsets), slices.Clone(p.Gaps)
+	for _, b := range batches {
+		var offsets, rows int64
+		for _, r := range b.Ranges {
+			if err := p.add(r); err != nil {
+				return Position{}, err
+			}
+			offsets += r.To.Next - r.From
+		}
+		for _, f := range b.Files {
+			rows += f.Rows
+		}
+		if rows > offsets {
+			return Position{}, fmt.Errorf("a batch has %d rows for %d offsets", rows, offsets)
+		}
+	}
+	p.Gaps = p.Gaps[max(0, len(p.Gaps)-maxGaps):]
+	return p, nil
+}
+
+func (p *Position) add(r Range) error {
+	next := p.Of(r.Partition).Next
+	if r.Partition < 0 || r.Partition >= maxPartitions || r.From != next || r.To.Next < next {
+		return fmt.Errorf("partition %d continues at offset %d, but a batch covers %d to %d", r.Partition, next, r.From, r.To.Next)
+	}
+	for _, g := range r.Gaps {
+		if g.From < next || g.To <= g.From || g.To > r.To.Next {
+			return fmt.Errorf("the gap from %d to %d is outside offsets %d to %d of partition %d", g.From, g.To, next, r.To.Next, r.Partition)
+		}
+		g.Partition, next = r.Partition, g.To
+		p.Gaps = append(p.Gaps, g)
+		p.Missing += g.To - g.From
+	}
+	if r.To.Next == r.From {
+		return nil
+	}
+	for len(p.Offsets) <= int(r.Partition) {
+		p.Offsets = append(p.Offsets, Offset{Epoch: -1})
+	}
+	p.Offsets[r.Partition] = r.To
+	return nil
+}
+
+// storedPosition is the value of OffsetsKey.
+type storedPosition struct {
+	Version int    `json:"version"`
+	TopicID string `json:"topic-id"`
+	// Snapshot and Sequence identify the commit. Both are 0 in a new table.
+	Snapshot  int64   `json:"snapshot-id"`
+	Sequence  int64   `json:"sequence-number"`
+	Next      []int64 `json:"next,omitempty"`
+	Epochs    []int32 `json:"epochs,omitempty"`
+	Missing   int64   `json:"missing,omitempty"`
+	ErrorRows int64   `json:"error-rows,omitempty"`
+}
+
+func (p Position) encode(snapshot, sequence int64) string {
+	s := storedPosition{Version: positionVersion, TopicID: p.TopicID, Snapshot: snapshot, Sequence: sequence, Missing: p.Missing, ErrorRows: p.ErrorRows}
+	for _, o := range p.Offsets {
+		s.Next = append(s.Next, o.Next)
+		s.Epochs = append(s.Epochs, o.Epoch)
+	}
+	return jsonText(s)
+}
+
+func decodePosition(text string) (storedPosition, error) {
+	var s storedPosition
+	err := json.Unmarshal([]byte(text), &s)
+	switch {
+	case text == "":
+		err = errors.New("it is missing")
+	case err != nil:
+	case s.Version != positionVersion:
+		err = fmt.Errorf("it has version %d, and this release reads version %d", s.Version, positionVersion)
+	case len(s.Next) != len(s.Epochs) || len(s.Next) > 0 && slices.Min(s.Next) < 0:
+		err = errors.New("its offsets are invalid")
+	default:
+		return s, nil
+	}
+	return s, paused(PositionUnknown, "cannot read %s in the table's metadata: %v", OffsetsKey, err)
+}
+
+// position adds the value of GapsKey, without the gaps that a rollback has undone.
+func (s storedPosition) position(gaps string) Position {
+	p := Position{TopicID: s.TopicID, Missing: s.Missing, ErrorRows: s.ErrorRows}
+	for i, next := range s.Next {
+		p.Offsets = append(p.Offsets, Offset{Next: next, Epoch: s.Epochs[i]})
+	}
+	// The list only informs, so an edited one does not stop the table. Missing still counts its offsets.
+	var listed []Gap
+	if s.Missing > 0 && json.Unmarshal([]byte(gaps), &listed) == nil {
+		p.Gaps = slices.DeleteFunc(listed, func(g Gap) bool { return g.To > p.Of(g.Partition).Next })
+	}
+	return p
+}
+
+// jsonText encodes a value that consists of strings and integers, which cannot fail.
+func jsonText(v any) string {
+	text, _ := json.Marshal(v)
+	return string(text)
+}
