@@ -18,7 +18,14 @@ func (c Commit) MarshalJSON() ([]byte, error) {
 		requirements = append(requirements, r.request())
 	}
 	for _, u := range c.Updates {
-		updates = append(updates, u.request())
+		removal, ok := u.(RemoveSnapshots)
+		if !ok {
+			updates = append(updates, u.request())
+		}
+		// Older Java catalogs accept only one snapshot in each removal.
+		for _, id := range removal.IDs {
+			updates = append(updates, RemoveSnapshots{[]int64{id}}.request())
+		}
 	}
 	return json.Marshal(object{"requirements": requirements, "updates": updates})
 }

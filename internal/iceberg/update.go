@@ -183,7 +183,7 @@ func (u RemoveSnapshots) apply(b *builder) error {
 }
 
 func (u RemoveSnapshots) request() object {
-	return object{"action": "remove-snapshots", "snapshot-ids": append([]int64{}, u.IDs...)}
+	return object{"action": "remove-snapshots", "snapshot-ids": u.IDs}
 }
 
 func (u SetProperties) apply(b *builder) error {
