@@ -30,4 +30,6 @@
 //
 // Encoding accepts both forms of a union, a date, a time and a timestamp. A missing field takes its default, or null if its type
 // allows that. An unknown field is an error.
+//
+// row.go decodes payloads for Iceberg tables. It does without the library, whose Go values cost an allocation each.
 package avro

@@ -57,11 +57,18 @@ func measure(root *node, payload []byte) (cost int, err error) {
 	if err := m.value(root, 0); err != nil {
 		return 0, err
 	}
-	if len(m.rest) > 0 {
-		return 0, fmt.Errorf("%d bytes remain after the end of the value: it was written with another schema", len(m.rest))
+	if err := m.end(); err != nil {
+		return 0, err
 	}
 	const escapedByte = len(`\u0000`)
 	return budgetFor(payload) - m.budget + escapedByte*len(payload), nil
+}
+
+func (m *measurer) end() error {
+	if len(m.rest) > 0 {
+		return fmt.Errorf("%d bytes remain after the end of the value: it was written with another schema", len(m.rest))
+	}
+	return nil
 }
 
 func (m *measurer) value(n *node, depth int) error {
@@ -123,6 +130,18 @@ func (m *measurer) blocks(n *node, depth int) error {
 	if n.kind == kindMap {
 		m.budget -= containerCost
 	}
+	return m.eachItem(func() error {
+		if n.kind == kindMap {
+			if err := m.bytes(); err != nil {
+				return err
+			}
+		}
+		return m.value(n.element, depth+1)
+	})
+}
+
+// eachItem reads the blocks of an array or a map. Items can be empty, so read must charge a budget.
+func (m *measurer) eachItem(read func() error) error {
 	for {
 		count, err := m.long()
 		if err != nil || count == 0 {
@@ -136,12 +155,7 @@ func (m *measurer) blocks(n *node, depth int) error {
 			}
 		}
 		for range items {
-			if n.kind == kindMap {
-				if err := m.bytes(); err != nil {
-					return err
-				}
-			}
-			if err := m.value(n.element, depth+1); err != nil {
+			if err := read(); err != nil {
 				return err
 			}
 		}

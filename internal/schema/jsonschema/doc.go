@@ -13,6 +13,8 @@
 // A few lines of $ref and allOf can make validation exponential, so each subschema and pattern charges a meter (validate.go). A schema
 // validates one record at a time, although records are parsed concurrently. The keyword "format" is an annotation in all drafts.
 //
+// For Iceberg tables, row_types.go derives column types, and row.go decodes records without validating them.
+//
 // # Compatibility
 //
 // model.go converts the compiled schema to nodes that are the same for all drafts, and the files compare*.go decide whether a reader

@@ -155,6 +155,7 @@ func (l *loader) compile(doc document, m *meter) ([]*lib.Schema, error) {
 	compiler := lib.NewCompiler()
 	compiler.DefaultDraft(lib.Draft7)
 	compiler.UseLoader(l)
+	compiler.AssertFormat() // only so that all drafts keep the format's name: meter.instrument replaces the check
 	compiler.UseRegexpEngine((&patterns{meter: m, compiled: map[string]*pattern{}}).compile)
 	if err := compiler.AddResource(rootURL, doc.value); err != nil {
 		return nil, l.explain(err)

@@ -33,6 +33,7 @@ type node struct {
 	// compiled is the subschema that the node is, or is one part of. Only plain nodes use its keywords.
 	compiled   *lib.Schema
 	hasDefault bool
+	format     string // if the library knows it
 
 	types       typeSet // that the node accepts
 	written     typeSet // that a writer is assumed to write: without "type", those that its keywords are for
@@ -185,6 +186,9 @@ func (b *builder) plain(whole *node, alone bool) *node {
 	s := whole.compiled
 	n := b.blank(s, whole.path)
 	n.values, n.finite = allowedValues(s)
+	if s.Format != nil {
+		n.format = s.Format.Name
+	}
 	var implied typeSet
 	if o := b.object(n, alone); !reflect.ValueOf(o).IsZero() {
 		n.objectKeywords, implied = &o, objectType

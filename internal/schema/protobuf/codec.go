@@ -42,16 +42,20 @@ func (s *parsed) Decode(payload []byte, o schema.Options) (_ []byte, err error) 
 	if err := w.check(r.message, r.data); err != nil {
 		return nil, err
 	}
-	if r.rival != nil && (o.MixedIndexes || !r.declared) {
-		return nil, fmt.Errorf("the message is %s or %s: the schema's serializers disagree on whether message indexes count map fields",
-			r.message.FullName(), r.rival.FullName())
+	if err := r.checkAmbiguity(o.MixedIndexes); err != nil {
+		return nil, err
 	}
-	cost := w.cost + textCopies*len(r.data)
+	return s.toJSON(w, r.message, r.data, o)
+}
+
+// toJSON converts a message that the walker has checked.
+func (s *parsed) toJSON(w *walker, d protoreflect.MessageDescriptor, data []byte, o schema.Options) ([]byte, error) {
+	cost := w.cost + textCopies*len(data)
 	if w.sawAny { // its content is measured only after decoding
 		cost = maxDecodeCost
 	}
 	defer schema.Reserve(cost)()
-	m, err := s.unmarshal(w, r.message, r.data, 0)
+	m, err := s.unmarshal(w, d, data, 0)
 	if err != nil {
 		return nil, err
 	}

@@ -28,6 +28,14 @@ type reading struct {
 	data     []byte
 }
 
+func (r reading) checkAmbiguity(mixedIndexes bool) error {
+	if r.rival != nil && (mixedIndexes || !r.declared) {
+		return fmt.Errorf("the message is %s or %s: the schema's serializers disagree on whether message indexes count map fields",
+			r.message.FullName(), r.rival.FullName())
+	}
+	return nil
+}
+
 // messageOf reads the message indexes.
 //
 // They count the messages that the text declares. Confluent's Go serializer also counts the entries of map fields, and its

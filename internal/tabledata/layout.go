@@ -1,0 +1,118 @@
+package tabledata
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"millrace/internal/iceberg"
+)
+
+// ColumnsProperty is the table property that holds Layout.Columns.
+const ColumnsProperty = "millrace.columns"
+
+// Layout is what conversion needs of a table's metadata.
+type Layout struct {
+	Schema iceberg.Schema
+	// LastColumnID is the highest field id that the table ever had. Only Evolve needs it.
+	LastColumnID int
+	// Columns is the value of ColumnsProperty, or "". It must be committed together with the schema.
+	Columns string
+}
+
+// The positions of the columns in BaseSchema.
+const (
+	basePartition = iota
+	baseOffset
+	baseTimestamp
+	baseKey
+	baseHeaders
+	baseValue
+	baseError
+	baseColumns
+)
+
+// BaseSchema returns the schema of a new table. A catalog may assign other field ids.
+func BaseSchema() iceberg.Schema {
+	field := func(id int, name string, required bool, kind iceberg.Kind, fields ...iceberg.Field) iceberg.Field {
+		return iceberg.Field{ID: id, Name: name, Required: required, Type: iceberg.Type{Kind: kind, Fields: fields}}
+	}
+	header := field(8, "element", true, iceberg.Struct, field(9, "key", true, iceberg.String), field(10, "value", false, iceberg.Binary))
+	return iceberg.Schema{Fields: []iceberg.Field{
+		field(1, PartitionColumn, true, iceberg.Int),
+		field(2, OffsetColumn, true, iceberg.Long),
+		field(3, TimestampColumn, true, iceberg.TimestampTZ),
+		field(4, KeyColumn, false, iceberg.Binary),
+		field(5, HeadersColumn, false, iceberg.List, header),
+		field(6, ValueColumn, false, iceberg.Binary),
+		field(7, ErrorColumn, false, iceberg.String),
+	}}
+}
+
+// ColumnIndex returns the position of a top-level column in a Row, or -1.
+func ColumnIndex(s iceberg.Schema, name string) int {
+	return slices.IndexFunc(s.Fields, func(f iceberg.Field) bool { return f.Name == name })
+}
+
+// findBase returns the positions of the base columns. It fails if a user has altered the table so that some record has no row.
+func findBase(s iceberg.Schema) (at [baseColumns]int, _ error) {
+	for i, want := range BaseSchema().Fields {
+		at[i] = ColumnIndex(s, want.Name)
+		if at[i] < 0 {
+			return at, fmt.Errorf("the table's column %s was dropped or renamed", want.Name)
+		}
+		if !holdsBase(s.Fields[at[i]], want) {
+			return at, fmt.Errorf("the type of the table's column %s was changed", want.Name)
+		}
+	}
+	for i, f := range s.Fields {
+		if f.Required && !slices.Contains(at[:], i) {
+			return at, fmt.Errorf("the table's column %q is required: make it optional", f.Name)
+		}
+	}
+	return at, nil
+}
+
+func holdsBase(got, want iceberg.Field) bool {
+	sameKind := got.Type.Kind == want.Type.Kind || got.Type.Kind == iceberg.Long && want.Type.Kind == iceberg.Int
+	return sameKind && (want.Required || !got.Required) && slices.EqualFunc(got.Type.Fields, want.Type.Fields, holdsBase)
+}
+
+// origin records which fields of registered schemas a column holds. ColumnsProperty is a JSON object of them, by field id.
+type origin struct {
+	// Keys are "name:" with a field's name, or "number:" with a Protobuf message and field number. Later ones take precedence.
+	Keys []string `json:"keys"`
+	// Name is the field after which the column was last named, and Schema the id of its schema.
+	Name   string `json:"name"`
+	Schema int32  `json:"schema"`
+}
+
+func parseOrigins(property string) (map[int]origin, error) {
+	var origins map[int]origin
+	if property != "" {
+		if err := json.Unmarshal([]byte(property), &origins); err != nil {
+			return nil, fmt.Errorf("the table property %s is corrupt: %w", ColumnsProperty, err)
+		}
+	}
+	if origins == nil {
+		origins = map[int]origin{}
+	}
+	return origins, nil
+}
+
+func cloneFields(fields []iceberg.Field) []iceberg.Field {
+	fields = slices.Clone(fields)
+	for i := range fields {
+		fields[i].Type.Fields = cloneFields(fields[i].Type.Fields)
+	}
+	return fields
+}
+
+// measureFields includes nested fields.
+func measureFields(fields []iceberg.Field) (count, maxID int) {
+	for _, f := range fields {
+		n, id := measureFields(f.Type.Fields)
+		count, maxID = count+1+n, max(maxID, f.ID, id)
+	}
+	return count, maxID
+}

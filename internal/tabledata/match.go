@@ -1,0 +1,179 @@
+package tabledata
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"millrace/internal/iceberg"
+)
+
+const maxColumnNameBytes = 200
+
+// reservedNames are those of the partition fields, and of the metadata columns of query engines.
+var reservedNames = []string{
+	TimestampColumn + "_day", TimestampColumn + "_hour",
+	"_file", "_pos", "_deleted", "_spec_id", "_partition", "_row_id", "_last_updated_sequence_number",
+}
+
+func nameKey(name string) string { return "name:" + name }
+
+// keyOf returns what identifies a field across the versions of its schema.
+func keyOf(parent SourceType, f SourceField) string {
+	if f.Number == 0 {
+		return nameKey(f.Name)
+	}
+	return "number:" + parent.Message + ":" + strconv.Itoa(f.Number)
+}
+
+// matcher assigns the fields of one struct to its columns.
+type matcher struct {
+	*evolution
+	parent  *iceberg.Type
+	holders map[string]int  // a key to the position of the newest column that has it
+	taken   map[int]bool    // positions that a field of the source has
+	names   map[string]bool // in use, folded
+}
+
+// match returns the position of each field's column, which it adds or renames as needed. A field that is always null has -1.
+func (e *evolution) match(parent *iceberg.Type, source SourceType, top bool) []int {
+	m := matcher{e, parent, map[string]int{}, map[int]bool{}, map[string]bool{}}
+	var candidates []int
+	for at, f := range parent.Fields {
+		m.names[fold(f.Name)] = true
+		if !top || !slices.Contains(e.base[:], at) {
+			candidates = append(candidates, at)
+		}
+	}
+	if top {
+		for _, name := range reservedNames {
+			m.names[name] = true
+		}
+	}
+	// A user can reorder columns, but not change their ids.
+	slices.SortFunc(candidates, func(a, b int) int { return cmp.Compare(parent.Fields[a].ID, parent.Fields[b].ID) })
+	positions := m.byKey(source, candidates)
+	for i, f := range source.Fields {
+		if positions[i] < 0 && f.Type.Kind != 0 {
+			positions[i] = m.byOtherName(keyOf(source, f), f)
+		}
+		if positions[i] >= 0 {
+			m.rename(positions[i], f.Name)
+		}
+	}
+	for i, f := range source.Fields {
+		if positions[i] < 0 && f.Type.Kind != 0 {
+			positions[i] = m.add(keyOf(source, f), f.Name)
+		}
+	}
+	for i, f := range source.Fields {
+		if positions[i] >= 0 {
+			m.recordNames(positions[i], f)
+		}
+	}
+	return positions
+}
+
+// originAt treats a column that a user added as holding the field of its name.
+func (m *matcher) originAt(at int) origin {
+	f := m.parent.Fields[at]
+	if o, ok := m.origins[f.ID]; ok {
+		return o
+	}
+	return origin{Keys: []string{nameKey(f.Name)}, Name: f.Name}
+}
+
+func (m *matcher) byKey(source SourceType, candidates []int) []int {
+	positions := slices.Repeat([]int{-1}, len(source.Fields))
+	unmatched := make(map[string]int, len(source.Fields))
+	for i, f := range source.Fields {
+		if f.Type.Kind != 0 {
+			unmatched[keyOf(source, f)] = i
+		}
+	}
+	for _, at := range candidates {
+		for _, key := range slices.Backward(m.originAt(at).Keys) {
+			m.holders[key] = at
+			if i, ok := unmatched[key]; ok && !m.taken[at] {
+				positions[i], m.taken[at] = at, true
+				delete(unmatched, key)
+			}
+		}
+	}
+	return positions
+}
+
+// byOtherName finds the column of an alias, or for a new Protobuf number that of the field's name.
+func (m *matcher) byOtherName(key string, f SourceField) int {
+	if _, known := m.holders[key]; known {
+		return -1
+	}
+	for _, name := range append([]string{f.Name}, f.Aliases...) {
+		if at, ok := m.holders[nameKey(name)]; ok && !m.taken[at] {
+			o := m.originAt(at)
+			o.Keys = append(o.Keys, key)
+			m.origins[m.parent.Fields[at].ID] = o
+			m.holders[key], m.taken[at], m.extended = at, true, true
+			return at
+		}
+	}
+	return -1
+}
+
+func (m *matcher) add(key, name string) int {
+	at, f := len(m.parent.Fields), m.newField(m.freeName(name))
+	m.parent.Fields = append(m.parent.Fields, f)
+	m.origins[f.ID] = origin{Keys: []string{key}, Name: name, Schema: m.schemaID}
+	m.holders[key] = at
+	return at
+}
+
+// recordNames lets the records of an older schema find the column, if they are converted later.
+func (m *matcher) recordNames(at int, f SourceField) {
+	var keys []string
+	for _, name := range append([]string{f.Name}, f.Aliases...) {
+		if _, known := m.holders[nameKey(name)]; !known {
+			keys = append(keys, nameKey(name))
+			m.holders[nameKey(name)] = at
+		}
+	}
+	if len(keys) > 0 {
+		o := m.originAt(at)
+		o.Keys = append(keys, o.Keys...)
+		m.origins[m.parent.Fields[at].ID], m.extended = o, true
+	}
+}
+
+func (m *matcher) rename(at int, name string) {
+	o, f := m.originAt(at), &m.parent.Fields[at]
+	if o.Name == name || o.Schema >= m.schemaID {
+		return
+	}
+	delete(m.names, fold(f.Name))
+	f.Name = m.freeName(name)
+	o.Name, o.Schema = name, m.schemaID
+	m.origins[f.ID], m.renamed = o, true
+}
+
+// freeName takes a name that engines can tell from the others: they ignore case, and read a dot as a path.
+func (m *matcher) freeName(field string) string {
+	stem := strings.Map(func(r rune) rune {
+		if r == '.' || !unicode.IsPrint(r) {
+			return '_'
+		}
+		return r
+	}, cmp.Or(truncate(field, maxColumnNameBytes), "_"))
+	name := stem
+	for n := 2; m.names[fold(name)]; n++ {
+		name = stem + "_" + strconv.Itoa(n)
+	}
+	m.names[fold(name)] = true
+	return name
+}
+
+func fold(name string) string { return strings.ToLower(strings.ToUpper(name)) }
+
+// truncate returns valid UTF-8 of at most limit bytes.
+func truncate(s string, limit int) string { return strings.ToValidUTF8(s[:min(len(s), limit)], "") }

@@ -1,0 +1,109 @@
+package tabledata
+
+import (
+	"errors"
+	"fmt"
+
+	"millrace/internal/iceberg"
+)
+
+// Limits on the columns that schemas add to a table. Nested fields, list elements, map keys and map values count as columns.
+const (
+	MaxColumns = 1000
+	MaxNesting = 24
+)
+
+// MaxPrecision is the most digits that an Iceberg decimal can have.
+const MaxPrecision = 38
+
+// Source is a parsed schema. The schemas of internal/schema implement it. It is safe for concurrent use.
+type Source interface {
+	// RowMessage returns the Protobuf message of a payload, or "" in other formats, and the data for its Decoder.
+	RowMessage(payload []byte, mixedIndexes bool) (message string, data []byte, err error)
+	// RowDecoder fails if the schema exceeds MaxColumns or MaxNesting. The message "" is the first one.
+	RowDecoder(message string) (Decoder, error)
+}
+
+// Decoder reads the values of one type.
+type Decoder struct {
+	Type SourceType
+	// Decode returns a value of Type, which may share the memory of data. Its Items come from the arena, and the caller changes
+	// them. The caller also checks UTF-8, the range of decimals, and duplicate map keys. It is not safe for concurrent use.
+	Decode func(data []byte, a *Arena) (Value, error)
+}
+
+// SourceType is a type of a registered schema, in Iceberg's terms. The zero SourceType has only the value null.
+type SourceType struct {
+	Kind                     iceberg.Kind
+	Precision, Scale, Length int
+	// Message is the Protobuf message to which the numbers of a Struct's fields belong.
+	Message string
+	// Fields are as in iceberg.Type. Their names are unique.
+	Fields []SourceField
+}
+
+// SourceField is a field of a registered schema.
+type SourceField struct {
+	Name    string
+	Aliases []string
+	// Number is a Protobuf field number, or 0.
+	Number int
+	Type   SourceType
+}
+
+// ListOf returns the type of a list.
+func ListOf(element SourceType) SourceType {
+	return SourceType{Kind: iceberg.List, Fields: []SourceField{{Name: "element", Type: element}}}
+}
+
+// MapOf returns the type of a map.
+func MapOf(key, value SourceType) SourceType {
+	return SourceType{Kind: iceberg.Map, Fields: []SourceField{{Name: "key", Type: key}, {Name: "value", Type: value}}}
+}
+
+// TypeBudget applies the limits while a SourceType is built: a short schema that reuses its types can expand exponentially.
+type TypeBudget struct{ columns int }
+
+// Add counts a type. The value itself has depth 0.
+func (b *TypeBudget) Add(depth int) error {
+	if depth > MaxNesting {
+		return fmt.Errorf("it is nested more than %d levels deep, the limit of a table", MaxNesting)
+	}
+	if depth > 0 {
+		b.columns++
+	}
+	if b.columns > MaxColumns {
+		return fmt.Errorf("it has more than %d columns, the limit of a table", MaxColumns)
+	}
+	return nil
+}
+
+// Registered is a schema of the registry.
+type Registered struct {
+	ID int32
+	// Source is nil if the schema cannot be parsed, and Invalid is then the reason.
+	Source  Source
+	Invalid error
+	// MixedIndexes is the result of schemas.Image.MixedIndexes.
+	MixedIndexes bool
+}
+
+// ErrNotRegistered means that an up-to-date registry does not have a schema.
+var ErrNotRegistered = errors.New("it is not registered")
+
+// fieldError locates an error in a value or a type.
+type fieldError struct {
+	path  string
+	cause error
+}
+
+func (e *fieldError) Error() string { return "field " + e.path + ": " + e.cause.Error() }
+func (e *fieldError) Unwrap() error { return e.cause }
+
+// InField prefixes an error's path with the name of the enclosing field.
+func InField(name string, err error) error {
+	if inner, ok := err.(*fieldError); ok {
+		return &fieldError{name + "." + inner.path, inner.cause}
+	}
+	return &fieldError{name, err}
+}
