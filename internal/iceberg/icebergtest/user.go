@@ -70,6 +70,8 @@ func (u User) Rewrite(n int) error {
 			if err != nil {
 				return err
 			}
+			e.Status = iceberg.Deleted
+			bySpec[e.File.SpecID] = append(bySpec[e.File.SpecID], e)
 			e = iceberg.ManifestEntry{Status: iceberg.Added, SequenceNumber: ancestors[0].SequenceNumber, File: e.File}
 			e.File.Path = fmt.Sprintf("%s/data/user-%d-%d.parquet", m.Location, next, i)
 			if err := u.put(e.File.Path, data); err != nil {

@@ -44,12 +44,16 @@ func (t *Table) headManifests(s *State) ([]iceberg.ManifestFile, error) {
 	return t.readList(s, head.ManifestList)
 }
 
-func (t *Table) liveEntries(s *State, m iceberg.ManifestFile) ([]iceberg.ManifestEntry, error) {
+func (t *Table) readEntries(s *State, m iceberg.ManifestFile) ([]iceberg.ManifestEntry, error) {
 	data, err := t.getAvro(s, m.Path, m.Bytes)
 	if err != nil {
 		return nil, err
 	}
-	entries, err := iceberg.ReadManifest(data, m)
+	return iceberg.ReadManifest(data, m)
+}
+
+func (t *Table) liveEntries(s *State, m iceberg.ManifestFile) ([]iceberg.ManifestEntry, error) {
+	entries, err := t.readEntries(s, m)
 	return slices.DeleteFunc(entries, func(e iceberg.ManifestEntry) bool { return e.Status == iceberg.Deleted }), err
 }
 

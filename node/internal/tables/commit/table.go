@@ -162,7 +162,7 @@ func (t *Table) establish(s *State) (storedPosition, error) {
 func hasPosition(snapshot iceberg.Snapshot) bool { return snapshot.Summary[OffsetsKey] != "" }
 
 // descends looks for proof that a commit is an ancestor of a snapshot. A file has the commit's sequence number only if
-// the commit added it, or if it comes from a rewrite that started there.
+// the commit added it, or if it comes from a rewrite that started there. Files that a rewrite marks as deleted count too.
 func (t *Table) descends(s *State, snapshot iceberg.Snapshot, from storedPosition) (bool, error) {
 	if snapshot.ParentID == from.Snapshot {
 		return true, nil
@@ -172,10 +172,10 @@ func (t *Table) descends(s *State, snapshot iceberg.Snapshot, from storedPositio
 		return false, err
 	}
 	for _, m := range manifests {
-		if from.Sequence < m.MinSequenceNumber || from.Sequence > m.SequenceNumber {
+		if from.Sequence < m.MinSequenceNumber && m.DeletedFiles == 0 || from.Sequence > m.SequenceNumber {
 			continue
 		}
-		entries, err := t.liveEntries(s, m)
+		entries, err := t.readEntries(s, m)
 		if err != nil {
 			return false, err
 		}
