@@ -33,13 +33,14 @@ type matcher struct {
 	*evolution
 	parent  *iceberg.Type
 	holders map[string]int  // a key to the position of the newest column that has it
+	current map[string]int  // a field's name to the position of the column that is named after it
 	taken   map[int]bool    // positions that a field of the source has
 	names   map[string]bool // in use, folded
 }
 
 // match returns the position of each field's column, which it adds or renames as needed. A field that is always null has -1.
 func (e *evolution) match(parent *iceberg.Type, source SourceType, top bool) []int {
-	m := matcher{e, parent, map[string]int{}, map[int]bool{}, map[string]bool{}}
+	m := matcher{e, parent, map[string]int{}, map[string]int{}, map[int]bool{}, map[string]bool{}}
 	var candidates []int
 	for at, f := range parent.Fields {
 		m.names[fold(f.Name)] = true
@@ -59,10 +60,8 @@ func (e *evolution) match(parent *iceberg.Type, source SourceType, top bool) []i
 		if positions[i] < 0 && f.Type.Kind != 0 {
 			positions[i] = m.byOtherName(keyOf(source, f), f)
 		}
-		if positions[i] >= 0 {
-			m.rename(positions[i], f.Name)
-		}
 	}
+	m.rename(source, positions)
 	for i, f := range source.Fields {
 		if positions[i] < 0 && f.Type.Kind != 0 {
 			positions[i] = m.add(keyOf(source, f), f.Name)
@@ -94,7 +93,9 @@ func (m *matcher) byKey(source SourceType, candidates []int) []int {
 		}
 	}
 	for _, at := range candidates {
-		for _, key := range slices.Backward(m.originAt(at).Keys) {
+		o := m.originAt(at)
+		m.current[o.Name] = at
+		for _, key := range slices.Backward(o.Keys) {
 			m.holders[key] = at
 			if i, ok := unmatched[key]; ok && !m.taken[at] {
 				positions[i], m.taken[at] = at, true
@@ -111,7 +112,11 @@ func (m *matcher) byOtherName(key string, f SourceField) int {
 		return -1
 	}
 	for _, name := range append([]string{f.Name}, f.Aliases...) {
-		if at, ok := m.holders[nameKey(name)]; ok && !m.taken[at] {
+		at, ok := m.current[name]
+		if !ok {
+			at, ok = m.holders[nameKey(name)]
+		}
+		if ok && !m.taken[at] {
 			o := m.originAt(at)
 			o.Keys = append(o.Keys, key)
 			m.origins[m.parent.Fields[at].ID] = o
@@ -146,15 +151,24 @@ func (m *matcher) recordNames(at int, f SourceField) {
 	}
 }
 
-func (m *matcher) rename(at int, name string) {
-	o, f := m.originAt(at), &m.parent.Fields[at]
-	if o.Name == name || o.Schema >= m.schemaID {
-		return
+// rename releases all old names first, since one field may take that of another.
+func (m *matcher) rename(source SourceType, positions []int) {
+	var due []int
+	for i, at := range positions {
+		if at < 0 {
+			continue
+		}
+		if o := m.originAt(at); o.Name != source.Fields[i].Name && o.Schema < m.schemaID {
+			due = append(due, i)
+			delete(m.names, fold(m.parent.Fields[at].Name))
+		}
 	}
-	delete(m.names, fold(f.Name))
-	f.Name = m.freeName(name)
-	o.Name, o.Schema = name, m.schemaID
-	m.origins[f.ID], m.renamed = o, true
+	for _, i := range due {
+		o, column := m.originAt(positions[i]), &m.parent.Fields[positions[i]]
+		o.Name, o.Schema = source.Fields[i].Name, m.schemaID
+		column.Name = m.freeName(o.Name)
+		m.origins[column.ID], m.renamed = o, true
+	}
 }
 
 // freeName takes a name that engines can tell from the others: they ignore case, and read a dot as a path.
