@@ -104,6 +104,7 @@ func TestUnusualPayloads(t *testing.T) {
 		{"deep recursion", schema.Avro, record("R", `r ["null","R"]`), strings.Repeat("\x02", 5000) + "\x00", "error: nested more than"},
 		{"repeated key", schema.Avro, `{"type":"map","values":"int"}`, "\x06\x02a\x02\x02b\x04\x02a\x06\x00", "value=[a 3 b 2]"},
 		{"merged message", schema.Protobuf, proto, "\x00\x0a\x02\x08\x01\x0a\x02\x10\x02", "p={x=1 y=2} r=[]"},
+		{"field split over occurrences", schema.Protobuf, proto, "\x00\x0a\x01\x08\x0a\x01\x01", "error: field p: the value is truncated"},
 		{"last of oneof", schema.Protobuf, proto, "\x00\x18\x01\x10\x02", "a=2 r=[]"},
 		{"packed and not", schema.Protobuf, proto, "\x00\x20\x01\x22\x02\x02\x03", "r=[1 2 3]"},
 		{"unknown field", schema.Protobuf, proto, "\x00\x48\x01", "r=[] +raw"},

@@ -116,12 +116,25 @@ func (f *fieldReader) readOne(v *tabledata.Value, data []byte, a *tabledata.Aren
 		}
 	case f.message == nil:
 		err = f.set(v, bits, content, a)
-	case v.Valid: // The occurrences of a message merge, so finish decodes their concatenation.
-		v.Bytes, err = append(v.Bytes, content...), a.Charge(len(content))
+	case v.Valid:
+		err = merge(v, content, a)
 	default:
 		v.Valid, v.Bytes = true, slices.Clip(content)
 	}
 	return data[n:], err
+}
+
+// merge appends another occurrence of a message, for finish to decode. The previous one, which begins at v.Int, must be complete.
+func merge(v *tabledata.Value, content []byte, a *tabledata.Arena) error {
+	for previous := v.Bytes[v.Int:]; len(previous) > 0; {
+		_, _, n := protowire.ConsumeField(previous)
+		if n < 0 {
+			return errMalformed
+		}
+		previous = previous[n:]
+	}
+	v.Int, v.Bytes = int64(len(v.Bytes)), append(v.Bytes, content...)
+	return a.Charge(len(content))
 }
 
 func (f *fieldReader) consume(data []byte) (bits uint64, content []byte, n int) {
