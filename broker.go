@@ -189,6 +189,9 @@ func (o *Options) node(h host.Host) (node.Config, error) {
 	if err := o.openBuckets(&c, h); err != nil {
 		return c, err
 	}
+	if err := o.openTables(&c, h); err != nil {
+		return c, err
+	}
 	if c.Files == 0 {
 		c.Files = machine.FileLimit()
 	}

@@ -17,6 +17,7 @@ import (
 	"millrace/node/internal/registry"
 	"millrace/node/internal/security"
 	"millrace/node/internal/shares"
+	"millrace/node/internal/tables"
 	"millrace/node/internal/telemetry"
 	"millrace/node/internal/tiering"
 	"millrace/node/internal/transactions"
@@ -76,6 +77,7 @@ func (f *features) create(b *core.Broker) []core.Feature {
 		backups.Feature,
 		mirrors.Feature,
 		queues.New(b, f.shares, f.deadLetters).Feature,
+		tables.New(b, f.registry).Feature,
 	}
 }
 

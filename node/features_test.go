@@ -79,6 +79,10 @@ func TestAdminCalls(t *testing.T) {
 		"remote.release CLUSTER:ALTER",
 		"remote.status CLUSTER:DESCRIBE",
 		"remote.test CLUSTER:ALTER",
+		"table.load TOPIC:READ",
+		"table.names TOPIC:DESCRIBE",
+		"table.rebuild TOPIC:READ, TOPIC:ALTER_CONFIGS",
+		"table.status TOPIC:DESCRIBE",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

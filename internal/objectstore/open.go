@@ -29,6 +29,11 @@ func Open(address string, clock host.Clock) (host.Bucket, error) {
 	return openDirectory(filepath.FromSlash(u.Path), clock), nil
 }
 
+// DirectoryURL returns the URL of a directory with an absolute path.
+func DirectoryURL(dir string) string {
+	return (&url.URL{Scheme: "file", Path: "/" + strings.TrimPrefix(filepath.ToSlash(dir), "/")}).String()
+}
+
 var errCredentialsInURL = errors.New("credentials do not belong in the URL: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile or a role")
 
 // loan is a caller's buffer, which goroutines that outlive the call must no longer touch.

@@ -2,6 +2,7 @@ package testcluster
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -14,8 +15,10 @@ import (
 	"time"
 
 	"millrace"
+	"millrace/internal/objectstore"
 	"millrace/internal/testcluster/disk"
 	"millrace/internal/testcluster/memnet"
+	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/host/machine"
 )
@@ -114,6 +117,7 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 	}
 	o.Properties = QuickProperties(o.Properties)
 	c := &Cluster{options: o, links: newLinks()}
+	c.shareTables()
 	var err error
 	for id := int32(1); err == nil && int(id) <= o.Nodes; id++ {
 		err = c.addMember(id)
@@ -207,6 +211,21 @@ func (c *Cluster) Close() error {
 		release()
 	}
 	return errors.Join(errs...)
+}
+
+// shareTables gives all brokers the same directory for Iceberg tables. The first table creates it.
+func (c *Cluster) shareTables() {
+	if c.options.InMemory || c.options.Properties[config.TableURL] != "" {
+		return
+	}
+	dir := filepath.Join(c.options.Dir, "tables")
+	if c.options.Dir == "" {
+		dir = filepath.Join(os.TempDir(), "millrace-tables-"+rand.Text())
+		c.release = append(c.release, func() { _ = os.RemoveAll(dir) })
+	}
+	if absolute, err := filepath.Abs(dir); err == nil { // otherwise tables pause, and name the config
+		c.options.Properties[config.TableURL] = objectstore.DirectoryURL(absolute)
+	}
 }
 
 // Addrs returns the client addresses in the order of the ids. They never change.

@@ -69,6 +69,7 @@ var importRules = map[string][]string{
 	"node/internal/tiering":      feature("node/internal/buckets"),
 	"node/internal/backup":       feature("node/internal/buckets", "node/internal/imports", "node/internal/tiering", "node/internal/transactions"),
 	"node/internal/mirror...":    feature("node/internal/imports", "node/internal/groups", "node/group", "node/group/sharegroup", "node/quota", "node/internal/mirror/source"),
+	"node/internal/tables":       feature("node/internal/tables/commit", "node/schemas", "net/peer", "internal/iceberg", "internal/tabledata", "internal/tablebackend"),
 	"node/internal/telemetry":    feature(),
 	"node/internal/deadletters":  feature("node/internal/records"),
 	"node/internal/admin":        feature("node/internal/groups", "node/internal/reassignment", "internal/release"),
@@ -87,12 +88,12 @@ var importRules = map[string][]string{
 	"chaos...": {"linearizability"},
 
 	// The root package is named by the module.
-	"millrace":     {"internal/schema", "internal/schema/formats", "node", "node/login", "node/host", "node/host/keystore", "node/host/machine", "node/config", "net/wire", "internal/web", "internal/clientconfig", "internal/objectstore", "internal/backupkey"},
+	"millrace":     {"internal/schema", "internal/schema/formats", "node", "node/login", "node/host", "node/host/keystore", "node/host/machine", "node/config", "net/wire", "internal/web", "internal/clientconfig", "internal/objectstore", "internal/backupkey", "internal/tablebackend", "internal/iceberg/restclient", "internal/tabledata/parquetfile"},
 	"millracetest": {"millrace", "node", "node/host", "internal/faultrule", "internal/testcluster..."},
 
 	// Fault testing for users runs whole brokers, so it lies above the root package.
 	"millracetest/schedule":    {"millracetest"},
-	"internal/testcluster":     {"millrace", "internal/authority", "internal/testcluster/...", "net/wire", "node", "node/catalog", "node/config", "node/login", "node/host", "node/host/keystore", "node/host/machine"},
+	"internal/testcluster":     {"millrace", "internal/authority", "internal/objectstore", "internal/testcluster/...", "net/wire", "node", "node/catalog", "node/config", "node/login", "node/host", "node/host/keystore", "node/host/machine"},
 	"internal/testcluster/...": {"node/host"},
 	"internal/faultrule":       {"net/wire", "node/host"},
 	"internal/faultapi":        {"millrace", "internal/faultrule", "internal/testcluster", "internal/web/rest", "net/wire"},
@@ -105,6 +106,7 @@ var importRules = map[string][]string{
 	"internal/...":          {},
 	"internal/buckettest":   {"node/host", "node/ordered"},
 	"internal/iceberg/...":  {"internal/iceberg"},
+	"internal/tablebackend": {"internal/iceberg", "internal/tabledata", "node/host"},
 	"internal/backupkey":    {"internal/textfile"},
 	"internal/objectstore":  {"internal/human", "node/host"},
 	"internal/adminapi":     {"net/wire", "node/access", "node/catalog"},

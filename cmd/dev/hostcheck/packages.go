@@ -31,6 +31,7 @@ var exceptions = map[string]level{
 	"internal/tabledata":           simulated,
 	"internal/iceberg":             simulated,
 	"internal/iceberg/icebergtest": simulated,
+	"internal/tablebackend":        simulated,
 	"internal/buckettest":          simulated,
 	"internal/adminapi":            simulated,     // brokers run it
 	"internal/diskwatch":           hostInterface, // all tasks of a broker share its Tracker

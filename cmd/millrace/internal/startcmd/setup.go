@@ -12,6 +12,7 @@ import (
 
 	"millrace"
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/objectstore"
 	"millrace/internal/textfile"
 	"millrace/node"
 	"millrace/node/catalog"
@@ -135,6 +136,9 @@ func (o options) localCluster(one setup) ([]setup, error) {
 		}
 		defer l.Close() // held until all are chosen, so that no two are the same
 		peers = append(peers, millrace.Peer{Node: int32(i + 1), Addr: l.Addr().String()})
+	}
+	if one.config.Properties[config.TableURL] == "" {
+		one.config.Properties[config.TableURL] = objectstore.DirectoryURL(filepath.Join(one.config.Dir, "tables"))
 	}
 	var all []setup
 	for i := range o.nodes {

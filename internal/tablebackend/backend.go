@@ -1,0 +1,22 @@
+package tablebackend
+
+import (
+	"millrace/internal/iceberg"
+	"millrace/internal/tabledata"
+	"millrace/node/host"
+)
+
+// Backend is where and how a broker writes tables.
+type Backend struct {
+	// Bucket is closed when the broker stops.
+	Bucket host.Bucket
+	// URL is the root of Bucket as readers address it: without parameters, escapes or a final slash.
+	URL string
+	// Endpoint and Region are passed on to readers of an S3 bucket.
+	Endpoint, Region string
+	Files            tabledata.Files
+	// Catalog is nil for the built-in one.
+	Catalog iceberg.Catalog
+	// CloseCatalog, if not nil, fails the catalog's requests in flight. It may be called repeatedly.
+	CloseCatalog func()
+}

@@ -1,0 +1,197 @@
+package tables
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"millrace/internal/iceberg"
+	"millrace/node/catalog"
+	"millrace/node/config"
+	"millrace/node/crc"
+	"millrace/node/host"
+	"millrace/node/internal/tables/commit"
+	"millrace/node/ordered"
+)
+
+const (
+	pointerDocuments = "tables/pointer/"
+	// keptMetadataFiles is the number of earlier metadata files that stay, for readers that have just been told of one.
+	keptMetadataFiles = 10
+	// maxObsolete limits the deletions that a pointer remembers. Further files stay in the bucket.
+	maxObsolete = 16
+	// corruptReads is how often an object is read before it counts as corrupt.
+	corruptReads = 3
+)
+
+// pointer names the current metadata file of a table. Replacing it is the commit.
+type pointer struct {
+	Location string `json:"location"`
+	Number   int64  `json:"number"`
+	Bytes    int    `json:"bytes"`
+	Checksum uint32 `json:"checksum"`
+	// Obsolete are the files that have left the metadata log. The next commit deletes them.
+	Obsolete []string `json:"obsolete,omitempty"`
+
+	version uint64
+}
+
+func pointerOf(image *catalog.Image, topic string) (p pointer) {
+	version := image.Document(pointerDocuments+topic, &p)
+	p.version = version
+	return p
+}
+
+// documentNames returns what follows a prefix in the keys of documents, sorted.
+func documentNames(image *catalog.Image, prefix string) (names []string) {
+	image.Documents.From(ordered.String(prefix), func(key ordered.String, _ *catalog.Document) bool {
+		name, ok := strings.CutPrefix(string(key), prefix)
+		if ok {
+			names = append(names, name)
+		}
+		return ok
+	})
+	return names
+}
+
+// builtinCatalog is an iceberg.Catalog in the cluster metadata, for one task. It has a single namespace.
+type builtinCatalog struct {
+	*Service
+	cached iceberg.Table
+}
+
+func (c *builtinCatalog) Load(id iceberg.Identifier, timeout time.Duration) (iceberg.Table, error) {
+	_, table, err := c.current(id.Name, timeout)
+	return table, err
+}
+
+func (c *builtinCatalog) current(topic string, timeout time.Duration) (pointer, iceberg.Table, error) {
+	p, text, err := c.readCurrent(topic, timeout)
+	if err != nil || p.Location == c.cached.MetadataLocation {
+		return p, c.cached, err
+	}
+	var m *iceberg.Metadata
+	c.compute("tables.metadata", len(text), func() { m, err = iceberg.ParseMetadata(text) })
+	if err != nil {
+		return p, iceberg.Table{}, fmt.Errorf("%s: %w", p.Location, err)
+	}
+	c.cached = iceberg.Table{MetadataLocation: p.Location, Metadata: m}
+	return p, c.cached, nil
+}
+
+// readCurrent returns the latest pointer and, unless it is cached, its file.
+func (c *builtinCatalog) readCurrent(topic string, timeout time.Duration) (p pointer, _ []byte, _ error) {
+	for range corruptReads { // later commits may also have deleted the file
+		image, err := c.broker.Latest()
+		if err != nil {
+			return p, nil, err
+		}
+		p = pointerOf(image, topic)
+		if p.version == 0 {
+			return p, nil, iceberg.ErrNotFound
+		}
+		name, err := c.objectName(p.Location)
+		if err != nil || p.Location == c.cached.MetadataLocation {
+			return p, nil, err
+		}
+		text := make([]byte, p.Bytes)
+		n, err := c.backend.Bucket.Get(name, 0, text, c.now().Add(timeout))
+		if err != nil && !errors.Is(err, host.ErrNotExist) {
+			return p, nil, fmt.Errorf("read %s: %w", p.Location, err)
+		}
+		if n == p.Bytes && crc.Checksum(text) == p.Checksum {
+			return p, text, nil
+		}
+	}
+	return p, nil, pausef(metadataLost, "the table's metadata file %s is missing or corrupt", p.Location)
+}
+
+func (c *builtinCatalog) objectName(url string) (string, error) {
+	if err := c.checkStorage(); err != nil {
+		return "", err
+	}
+	name, inside := strings.CutPrefix(url, c.backend.URL+"/")
+	if !inside {
+		return "", pausef(commit.OutsideBucket, "the table is at %s, which is not below %s (%s)", url, config.TableURL, c.backend.URL)
+	}
+	return name, nil
+}
+
+func (c *builtinCatalog) Create(id iceberg.Identifier, def iceberg.Definition, _ time.Duration) (iceberg.Table, error) {
+	uuid, err := c.newUUID()
+	if err != nil {
+		return iceberg.Table{}, err
+	}
+	m, err := iceberg.NewMetadata(def, uuid, c.wall())
+	if err != nil {
+		return iceberg.Table{}, err
+	}
+	table, err := c.replace(id.Name, pointer{}, m)
+	if errors.Is(err, iceberg.ErrConflict) {
+		err = iceberg.ErrExists
+	}
+	return table, err
+}
+
+func (c *builtinCatalog) Commit(id iceberg.Identifier, change iceberg.Commit, timeout time.Duration) (iceberg.Table, error) {
+	p, base, err := c.current(id.Name, timeout)
+	if err != nil {
+		return iceberg.Table{}, err
+	}
+	m, err := base.Metadata.Apply(change, c.wall())
+	if err != nil {
+		return iceberg.Table{}, err
+	}
+	p.Obsolete = c.deleteObsolete(p.Obsolete)
+	m.MetadataLog = append(m.MetadataLog, iceberg.MetadataLogEntry{File: p.Location, TimestampMs: base.Metadata.LastUpdatedMs})
+	for len(m.MetadataLog) > keptMetadataFiles {
+		p.Obsolete = append(p.Obsolete, m.MetadataLog[0].File)
+		m.MetadataLog = slices.Delete(m.MetadataLog, 0, 1)
+	}
+	return c.replace(id.Name, p, m)
+}
+
+// deleteObsolete returns the files that are left. A bucket that refuses deletions must not stop commits.
+func (c *builtinCatalog) deleteObsolete(urls []string) []string {
+	for ; len(urls) > 0; urls = urls[1:] {
+		name, err := c.objectName(urls[0])
+		if err == nil && c.backend.Bucket.Delete(name, c.deadline()) != nil {
+			break
+		}
+	}
+	return urls[max(len(urls)-maxObsolete, 0):]
+}
+
+// replace writes a metadata file, and makes it the successor of p. After an error the file stays, as it may be current.
+func (c *builtinCatalog) replace(topic string, p pointer, m *iceberg.Metadata) (none iceberg.Table, _ error) {
+	uuid, err := c.newUUID()
+	if err != nil {
+		return none, err
+	}
+	var text []byte
+	c.compute("tables.metadata", p.Bytes, func() { text, err = json.Marshal(m) })
+	if err != nil {
+		return none, err
+	}
+	p.Number++
+	p.Location = fmt.Sprintf("%s/metadata/%05d-%s.metadata.json", m.Location, p.Number, uuid)
+	p.Bytes, p.Checksum = len(text), crc.Checksum(text)
+	name, err := c.objectName(p.Location)
+	if err != nil {
+		return none, err
+	}
+	if err := c.env().Put(name, text); err != nil {
+		return none, err
+	}
+	err = c.broker.Change(catalog.NewDocument(pointerDocuments+topic, p.version, p))
+	if errors.Is(err, catalog.Conflict) {
+		return none, iceberg.ErrConflict
+	} else if err != nil {
+		return none, fmt.Errorf("record the commit in the cluster metadata: %w", err)
+	}
+	c.cached = iceberg.Table{MetadataLocation: p.Location, Metadata: m}
+	return c.cached, nil
+}

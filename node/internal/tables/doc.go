@@ -1,0 +1,30 @@
+// Package tables keeps an Iceberg table for each topic with table.enable=true. Package commit has the commit protocol
+// and the maintenance; this package runs them in a cluster.
+//
+// # A round
+//
+// The active controller runs a committer for each table (committer.go). In each commit interval it
+//
+//  1. checks that the cluster may write (owner.go), and loads the table, which records its own offsets;
+//  2. asks the leaders where their logs end, and whether they still match these offsets (survey.go);
+//  3. has the leaders with new records convert and upload them (worker.go);
+//  4. commits their files together with any new columns (round.go), and runs the maintenance that is due.
+//
+// Workers keep nothing between rounds: the log is the buffer. Two committers may run during a failover, which is safe
+// because each commit requires the snapshot that it was made for. Memory depends on the number of concurrent rounds and
+// conversions, not on the number of tables.
+//
+// # Documents in the cluster metadata
+//
+//	tables/owner             the id under which the cluster owns tables, and its last heartbeat
+//	tables/pointer/TOPIC     the current metadata file of a table in the built-in catalog
+//	tables/rebuild/TOPIC     a rebuild that was requested and has not been committed
+//	tables/diverged/TOPIC    an offset of the table that the log no longer matches
+//
+// Backups and mirrors copy none of them, so a restored or mirrored cluster is another owner.
+//
+// # Objects, besides those of package commit
+//
+//	owners/OWNER                                      the heartbeat
+//	tables/RANDOM/metadata/NUMBER-UUID.metadata.json  a metadata file of the built-in catalog
+package tables

@@ -1,0 +1,185 @@
+package tables
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"time"
+
+	"millrace/internal/adminapi"
+	"millrace/internal/iceberg"
+	"millrace/internal/tablebackend"
+	"millrace/node/catalog"
+	"millrace/node/config"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/internal/tables/commit"
+	"millrace/node/ordered"
+	"millrace/node/schemas"
+	"millrace/node/store"
+	"millrace/node/tasks"
+)
+
+// The peer calls, since level 7.
+const (
+	callSurvey  = store.FirstCall + 57
+	callConvert = store.FirstCall + 58
+	callStatus  = store.FirstCall + 59
+)
+
+const (
+	// requestTimeout applies to each request to the bucket or the catalog.
+	requestTimeout = 15 * time.Second
+	defaultBudget  = 256 << 20
+	minSlotBytes   = 16 << 20
+	maxSlots       = 4
+	roundsPerSlot  = 4
+)
+
+// Registry is the Schema Registry.
+type Registry interface {
+	Latest(timeout time.Duration) (*schemas.Image, error)
+}
+
+type (
+	topicMap     = ordered.Map[ordered.String, *catalog.Topic]
+	committerMap = ordered.Map[ordered.String, *committer]
+)
+
+// Service runs a broker's part of the tables.
+type Service struct {
+	// Feature registers the service with the broker.
+	Feature core.Feature
+
+	broker   *core.Broker
+	registry Registry
+	// backend has no Bucket if there is no storage for tables.
+	backend tablebackend.Backend
+	tasks   *core.OnDemand
+	owner   ownerGuard
+
+	// seenTopics belongs to the task that calls reconciled.
+	seenTopics topicMap
+	enabled    *host.Snapshot[topicMap]
+	committers *host.Snapshot[committerMap]
+
+	// Each of the slots permits slotBytes of memory for data files.
+	slots     *tasks.Semaphore
+	slotBytes int64
+	// rounds limits the tables whose metadata is in memory, and retries the share of those whose last round has failed.
+	// loads is the same as rounds for clients.
+	rounds, retries, loads *tasks.Semaphore
+	// cores leaves half of Tasks.Compute to produce requests.
+	cores *tasks.Semaphore
+
+	jobsLock tasks.Lock
+	jobs     map[string]*job
+
+	surveyCall  core.LeaderCall[[]topicCursors, [][]partitionSurvey]
+	convertCall core.LeaderCall[jobRequest, *convertResponse]
+	statusCall  core.LeaderCall[adminapi.TableRequest, statusResponse]
+}
+
+// New returns the feature for a broker.
+func New(b *core.Broker, r Registry) *Service {
+	s := &Service{broker: b, registry: r}
+	s.surveyCall = core.NewLeaderCall(b, callSurvey, s.serveSurvey)
+	s.convertCall = core.NewLeaderCall(b, callConvert, s.serveJob)
+	s.statusCall = core.NewLeaderCall(b, callStatus, s.controllerStatus)
+	s.Feature = core.Feature{
+		Name:       "tables",
+		AdminCalls: s.adminCalls(),
+		PeerCalls:  []core.PeerCall{s.surveyCall.PeerCall(), s.convertCall.PeerCall(), s.statusCall.PeerCall()},
+		Init:       s.init, Reconciled: s.reconciled, Drain: s.drain, Metrics: s.metrics,
+	}
+	return s
+}
+
+func (s *Service) init() error {
+	b, t := s.broker, s.broker.Host.Tasks
+	if backend, ok := b.Config.Tables.(*tablebackend.Backend); ok {
+		s.backend = *backend
+	} else if b.Config.Tables != nil || s.static().String(config.TableURL) != "" {
+		return fmt.Errorf("%w: %s needs the Config.Tables that package millrace sets", core.ErrConfig, config.TableURL)
+	}
+	s.tasks = core.NewOnDemand(b)
+	s.owner = ownerGuard{Service: s, lock: tasks.NewLock(t), shared: host.NewSnapshot(t, new(string))}
+	s.enabled, s.committers = host.NewSnapshot(t, new(topicMap)), host.NewSnapshot(t, new(committerMap))
+	s.jobsLock, s.jobs = tasks.NewLock(t), map[string]*job{}
+
+	budget := cmp.Or(b.Budgets.Tables, defaultBudget)
+	slots := int(min(max(budget/minSlotBytes, 2), maxSlots))
+	s.slots, s.slotBytes = tasks.NewSemaphore(t, slots), budget/int64(slots)
+	s.rounds, s.retries, s.loads = tasks.NewSemaphore(t, slots*roundsPerSlot), tasks.NewSemaphore(t, slots-1), tasks.NewSemaphore(t, slots)
+	s.cores = tasks.NewSemaphore(t, max(b.Config.Cores/2, 1))
+	return nil
+}
+
+// reconciled keeps the set of topics that have a table, at a cost that does not grow with the other topics.
+func (s *Service) reconciled(image *catalog.Image) {
+	before := *s.enabled.Peek()
+	enabled := before
+	ordered.Diff(s.seenTopics, image.Topics, func(name ordered.String, _, is **catalog.Topic) {
+		if is != nil && config.TableEnabled((*is).Configs) {
+			enabled = enabled.Set(name, *is)
+		} else if _, was := enabled.Get(name); was {
+			enabled = enabled.Delete(name)
+		}
+	})
+	s.seenTopics = image.Topics
+	if enabled != before {
+		s.enabled.Store(new(enabled))
+		s.tasks.Start("tables.supervisor", s.supervise)
+	}
+}
+
+func (s *Service) drain(host.Instant) {
+	if s.tasks.Used() {
+		s.tasks.Tasks().Stop()
+	}
+	if s.backend.Bucket != nil {
+		s.backend.Bucket.Close()
+	}
+	if s.backend.CloseCatalog != nil {
+		s.backend.CloseCatalog()
+	}
+}
+
+func (s *Service) static() config.Layers { return config.Layers{Static: s.broker.Static} }
+
+func (s *Service) now() host.Instant { return s.broker.Host.Clock.Now() }
+
+func (s *Service) wall() int64 { return s.broker.Host.Clock.Wall().UnixMilli() }
+
+func (s *Service) deadline() host.Instant { return s.now().Add(requestTimeout) }
+
+func (s *Service) controls() bool { return s.broker.Store.Controller() == s.broker.Config.NodeID }
+
+func (s *Service) compute(name string, cost int, work func()) {
+	s.cores.Acquire()
+	s.broker.Host.Tasks.Compute(name, cost, work)
+	s.cores.Release()
+}
+
+func (s *Service) newUUID() (string, error) {
+	var b [16]byte
+	if _, err := io.ReadFull(s.broker.Host.Secure, b[:]); err != nil {
+		return "", err
+	}
+	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80 // version 4
+	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]), nil
+}
+
+func (s *Service) identifier(topic string) iceberg.Identifier {
+	return iceberg.Identifier{Namespace: s.static().String(config.TableNamespace), Name: topic}
+}
+
+// env returns the environment for one task.
+func (s *Service) env() commit.Env {
+	b := &s.backend
+	e := commit.Env{Host: s.broker.Host, Catalog: b.Catalog, Bucket: b.Bucket, URL: b.URL, Files: b.Files, Timeout: requestTimeout}
+	if e.Catalog == nil {
+		e.Catalog = &builtinCatalog{Service: s}
+	}
+	return e
+}

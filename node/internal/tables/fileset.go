@@ -1,0 +1,140 @@
+package tables
+
+import (
+	"bytes"
+	"slices"
+
+	"millrace/internal/iceberg"
+	"millrace/internal/tabledata"
+)
+
+const (
+	// maxWriters limits the open writers, each of which has buffers for every column.
+	maxWriters = 4
+	// recordOverhead is about the memory of a record or a header, without its bytes.
+	recordOverhead = 100
+	// minInput is what a set takes even if an empty writer for a wide schema exceeds its memory.
+	minInput = 1 << 20
+)
+
+// fileSet sorts records into one data file for each day or hour. Producers choose the timestamps, so only the first few
+// files get a writer at once, and the records of the others are copied. It only computes.
+type fileSet struct {
+	encoder   tabledata.Files
+	schema    iceberg.Schema
+	converter *tabledata.Converter
+	transform string
+	maxMemory int64
+	maxFiles  int
+
+	files         []*pendingFile
+	byTime        map[int32]*pendingFile
+	memory, input int64
+}
+
+type pendingFile struct {
+	time      int32
+	writer    tabledata.Writer
+	memory    int64 // of the writer
+	copied    []tabledata.Record
+	errorRows int64
+}
+
+// add takes a record unless the set is full. Its errors are those of Converter.Convert, or a writer's.
+func (s *fileSet) add(r *tabledata.Record) (taken bool, _ error) {
+	time := iceberg.PartitionOf(s.transform, r.Micros())
+	f := s.byTime[time]
+	if f == nil && len(s.files) >= s.maxFiles || s.memory >= s.maxMemory && (s.input >= minInput || s.memory >= 2*s.maxMemory+minSlotBytes) {
+		return false, nil
+	}
+	row, err := s.converter.Convert(*r)
+	if err != nil {
+		return false, err
+	}
+	if f == nil {
+		if f, err = s.open(time); err != nil {
+			return false, err
+		}
+	}
+	size := recordSize(r)
+	s.input += size
+	if f.writer == nil {
+		f.copied = append(f.copied, cloneRecord(*r))
+		s.memory += size
+		return true, nil
+	}
+	if err := s.write(f, r, row); err != nil {
+		return false, err
+	}
+	memory := f.writer.Memory()
+	s.memory += memory - f.memory
+	f.memory = memory
+	return true, nil
+}
+
+func (s *fileSet) open(time int32) (_ *pendingFile, err error) {
+	f := &pendingFile{time: time}
+	if len(s.files) < maxWriters && s.memory <= s.maxMemory/2 {
+		if f.writer, err = s.encoder.NewWriter(s.schema); err != nil {
+			return nil, err
+		}
+	}
+	if s.byTime == nil {
+		s.byTime = map[int32]*pendingFile{}
+	}
+	s.files, s.byTime[time] = append(s.files, f), f
+	return f, nil
+}
+
+// write falls back to an error row if the file format cannot hold the decoded value.
+func (s *fileSet) write(f *pendingFile, r *tabledata.Record, row tabledata.Row) error {
+	if refused := f.writer.Write(row); refused != nil {
+		row = s.converter.Raw(*r)
+		row[tabledata.ColumnIndex(s.schema, tabledata.ErrorColumn)] = tabledata.BytesValue([]byte(refused.Error()))
+		if err := f.writer.Write(row); err != nil {
+			return err
+		}
+	}
+	if s.converter.Reason(row) != "" {
+		f.errorRows++
+	}
+	return nil
+}
+
+// finish encodes a file, and frees its writer and records.
+func (s *fileSet) finish(f *pendingFile) (data []byte, info iceberg.DataFile, err error) {
+	if f.writer == nil {
+		if f.writer, err = s.encoder.NewWriter(s.schema); err != nil {
+			return nil, info, err
+		}
+	}
+	for i := range f.copied {
+		row, err := s.converter.Convert(f.copied[i])
+		if err != nil {
+			return nil, info, err
+		}
+		if err := s.write(f, &f.copied[i], row); err != nil {
+			return nil, info, err
+		}
+	}
+	data, info, err = f.writer.Finish()
+	info.Partition = f.time
+	f.writer, f.copied = nil, nil
+	return data, info, err
+}
+
+func recordSize(r *tabledata.Record) int64 {
+	size := recordOverhead + len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += recordOverhead + len(h.Key) + len(h.Value)
+	}
+	return int64(size)
+}
+
+func cloneRecord(r tabledata.Record) tabledata.Record {
+	r.Key, r.Value, r.Headers = bytes.Clone(r.Key), bytes.Clone(r.Value), slices.Clone(r.Headers)
+	for i, h := range r.Headers {
+		r.Headers[i] = tabledata.Header{Key: bytes.Clone(h.Key), Value: bytes.Clone(h.Value)}
+	}
+	return r
+}

@@ -1,0 +1,174 @@
+package tables
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"time"
+
+	"millrace/node/catalog"
+	"millrace/node/config"
+	"millrace/node/crc"
+	"millrace/node/host"
+	"millrace/node/tasks"
+)
+
+const (
+	ownerDocument = "tables/owner"
+	ownerObjects  = "owners/"
+	// The interval of heartbeats is the shortest commit interval, within these limits.
+	minHeartbeat = time.Second
+	maxHeartbeat = 5 * time.Second
+)
+
+// heartbeat tells a cluster from a copy of its data directories, which has the same Owner. It is committed to the
+// cluster metadata before it is written to the bucket, so only a copy can find the bucket ahead.
+type heartbeat struct {
+	Owner    string `json:"owner"`
+	Sequence int64  `json:"sequence"`
+	// Nonce differs between copies that have reached the same sequence number.
+	Nonce uint64 `json:"nonce"`
+}
+
+func (h heartbeat) encode() []byte {
+	text := fmt.Appendf(nil, "%d %d", h.Sequence, h.Nonce)
+	return fmt.Appendf(text, " %08x\n", crc.Checksum(text))
+}
+
+func recordedHeartbeat(image *catalog.Image) (h heartbeat, version uint64) {
+	version = image.Document(ownerDocument, &h)
+	return h, version
+}
+
+// ownerGuard decides whether this cluster may write its tables.
+type ownerGuard struct {
+	*Service
+	// shared is the owner whose heartbeat this broker has found in its bucket.
+	shared *host.Snapshot[string]
+
+	// lock guards the result of the last heartbeat.
+	lock    tasks.Lock
+	checked host.Instant
+	id      string
+	failure error
+}
+
+// confirm returns the cluster's owner id, after a heartbeat unless the last one is recent.
+func (g *ownerGuard) confirm(maxAge time.Duration) (id string, err error) {
+	if err := g.checkWritable(); err != nil {
+		return "", err
+	}
+	g.lock.Do(func() {
+		recorded, _ := recordedHeartbeat(g.broker.Store.Catalog())
+		if g.failure != nil {
+			maxAge = minHeartbeat
+		}
+		changed := g.failure == nil && (g.id == "" || g.id != recorded.Owner)
+		if changed || g.now().Sub(g.checked) >= min(max(maxAge, minHeartbeat), maxHeartbeat) {
+			g.id, g.failure = g.beat()
+			g.checked = g.now()
+		}
+		id, err = g.id, g.failure
+	})
+	return id, err
+}
+
+func (g *ownerGuard) beat() (owner string, _ error) {
+	if !g.broker.Store.Catalog().HasDocument(ownerDocument) {
+		if err := g.newOwner(0); err != nil {
+			return "", err
+		}
+	}
+	stored, last, version, err := g.compare()
+	if err != nil {
+		return "", err
+	}
+	// The metadata stays at most one step ahead. A copy that cannot write could otherwise overtake the original.
+	if stored.Sequence < last.Sequence {
+		if err := g.write(last); err != nil {
+			return "", err
+		}
+	}
+	next := heartbeat{Owner: last.Owner, Sequence: last.Sequence + 1, Nonce: g.broker.Host.Random.Uint64("tables.heartbeat")}
+	if err := g.broker.Change(catalog.NewDocument(ownerDocument, version, next)); err != nil {
+		return "", fmt.Errorf("record the heartbeat of the tables: %w", err)
+	}
+	return next.Owner, g.write(next)
+}
+
+// compare reads the heartbeat in the bucket, and then the one in the metadata. It returns a pause for a copy.
+func (g *ownerGuard) compare() (stored, last heartbeat, version uint64, _ error) {
+	known, version := recordedHeartbeat(g.broker.Store.Catalog())
+	if version == 0 {
+		return stored, last, 0, errNoOwner
+	}
+	stored, err := g.read(known.Owner)
+	if err != nil && !errors.Is(err, host.ErrNotExist) {
+		return stored, last, version, err
+	}
+	image, err := g.broker.Latest()
+	if err != nil {
+		return stored, last, version, err
+	}
+	last, version = recordedHeartbeat(image)
+	if last.Owner != known.Owner {
+		err = errNoOwner
+	} else if stored.Sequence > last.Sequence || stored.Sequence == last.Sequence && stored.Nonce != last.Nonce {
+		err = pausef(copiedCluster, "the tables are ahead of this cluster's metadata: its data directories are an old copy, "+
+			"or a copy of them has written the tables")
+	}
+	return stored, last, version, err
+}
+
+var errNoOwner = errors.New("the cluster has not recorded its ownership of tables yet")
+
+func (g *ownerGuard) read(owner string) (heartbeat, error) {
+	name, text := ownerObjects+owner, make([]byte, 64)
+	for range corruptReads {
+		h := heartbeat{Owner: owner}
+		n, err := g.backend.Bucket.Get(name, 0, text, g.deadline())
+		if err != nil {
+			return h, fmt.Errorf("read %s/%s: %w", g.backend.URL, name, err)
+		}
+		if _, err := fmt.Sscan(string(text[:n]), &h.Sequence, &h.Nonce); err == nil && bytes.Equal(text[:n], h.encode()) {
+			return h, nil
+		}
+	}
+	return heartbeat{}, fmt.Errorf("%s/%s is corrupt: delete it if no copy of this cluster exists", g.backend.URL, name)
+}
+
+func (g *ownerGuard) write(h heartbeat) error {
+	if err := g.backend.Bucket.Put(ownerObjects+h.Owner, h.encode(), false, g.deadline()); err != nil {
+		return fmt.Errorf("write to %s: %w", g.backend.URL, err)
+	}
+	return nil
+}
+
+// newOwner gives the cluster an id that no table has.
+func (g *ownerGuard) newOwner(version uint64) error {
+	id, err := g.newUUID()
+	if err != nil {
+		return err
+	}
+	return g.broker.Change(catalog.NewDocument(ownerDocument, version, heartbeat{Owner: id}))
+}
+
+// checkShared proves that this broker writes to the committer's bucket. Equal URLs do not: a directory may be local.
+func (g *ownerGuard) checkShared(url, owner string) error {
+	if err := g.checkWritable(); err != nil {
+		return err
+	}
+	differs := url != g.backend.URL
+	if !differs && *g.shared.Load() != owner {
+		_, err := g.read(owner)
+		if differs = errors.Is(err, host.ErrNotExist); err != nil && !differs {
+			return err
+		}
+	}
+	if differs {
+		return fmt.Errorf("%s on broker %d is not the active controller's %s: all brokers need the same %s, on shared storage",
+			g.backend.URL, g.broker.Config.NodeID, url, config.TableURL)
+	}
+	g.shared.Store(&owner)
+	return nil
+}

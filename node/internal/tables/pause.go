@@ -1,0 +1,59 @@
+package tables
+
+import (
+	"errors"
+	"fmt"
+
+	"millrace/node/config"
+	"millrace/node/internal/tables/commit"
+)
+
+// The reasons for a pause that package commit does not know of.
+const (
+	misconfigured commit.Reason = "misconfigured"
+	copiedCluster commit.Reason = "copied-cluster"
+	logDiverged   commit.Reason = "log-diverged"
+	tableAltered  commit.Reason = "table-altered"
+	metadataLost  commit.Reason = "metadata-lost"
+)
+
+func pausef(reason commit.Reason, format string, args ...any) error {
+	return &commit.Pause{Reason: reason, Message: fmt.Sprintf(format, args...)}
+}
+
+// pauseReason returns "" unless the error is a pause.
+func pauseReason(err error) commit.Reason {
+	if p, ok := errors.AsType[*commit.Pause](err); ok {
+		return p.Reason
+	}
+	return ""
+}
+
+// explain adds the way out of a pause to its message.
+func (s *Service) explain(topic string, err error) string {
+	switch reason, external := pauseReason(err), s.backend.Catalog != nil; {
+	case reason == "" || reason == misconfigured:
+		return err.Error()
+	case reason == commit.ForeignTable || reason == commit.OutsideBucket && external:
+		return fmt.Sprintf("%v; rename that table in the catalog, or change %s or %s", err, config.TableNamespace, config.TableURL)
+	case reason == copiedCluster || reason == commit.OtherOwner && external:
+		return fmt.Sprintf("%v; if this cluster is the one to keep, run `millrace table rebuild %s --take-over`", err, topic)
+	}
+	return fmt.Sprintf("%v; `millrace table rebuild %s` starts again from the log", err, topic)
+}
+
+func (s *Service) checkStorage() error {
+	if s.backend.Bucket == nil {
+		return pausef(misconfigured, "broker %d has no storage for tables: start all brokers with --override %s=s3://BUCKET/PREFIX",
+			s.broker.Config.NodeID, config.TableURL)
+	}
+	return nil
+}
+
+func (s *Service) checkWritable() error {
+	if s.static().Bool(config.RemoteReadOnly) {
+		return pausef(misconfigured, "broker %d has %s=true, as in a restore drill, and writes no tables",
+			s.broker.Config.NodeID, config.RemoteReadOnly)
+	}
+	return s.checkStorage()
+}

@@ -1,0 +1,232 @@
+package tables
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"millrace/internal/iceberg"
+	"millrace/internal/tabledata"
+	"millrace/node/catalog"
+	"millrace/node/config"
+	"millrace/node/internal/tables/commit"
+)
+
+const (
+	// idleIntervals is the number of commit intervals between two loads of an idle table in the built-in catalog.
+	idleIntervals = 10
+	// Workers and maintenance each get a quarter of the commit interval, within these limits.
+	minWork, maxWork = time.Second, 15 * time.Second
+	// minMaintenanceSteps gives each job of Table.Maintain a turn, however slow the bucket is.
+	minMaintenanceSteps = 4
+)
+
+// round is one attempt to bring a table up to date.
+type round struct {
+	*committer
+	topic    *catalog.Topic
+	settings config.Table
+	state    *commit.State
+	// committed means that the round has added a snapshot, and more that the next can continue at once.
+	committed, more bool
+	// incomplete is why a partition was left out. The others are committed regardless.
+	incomplete error
+}
+
+func (r *round) run() error {
+	owner, err := r.owner.confirm(r.settings.CommitInterval)
+	if err != nil {
+		return err
+	}
+	if owner != r.ownerID {
+		r.ownerID = owner
+		r.table = commit.New(r.env, r.identifier(r.name), commit.Source{Owner: owner, TopicID: r.topicID.String()})
+	} else if r.idle() {
+		return nil
+	}
+	r.skipUntil = 0
+	if err := r.open(); err != nil {
+		return err
+	}
+	surveyed := &tableSurvey{topic: r.topic, position: r.state.Position}
+	r.survey(surveyTimeout, surveyed)
+	if err := r.checkDivergence(surveyed.partitions); err != nil {
+		return err
+	}
+	if err := r.append(r.convert(surveyed.partitions)); err != nil {
+		return err
+	}
+	if finished := r.maintain(); finished && r.backend.Catalog == nil {
+		r.skipUntil = r.now().Add(idleIntervals * r.settings.CommitInterval)
+	}
+	return r.incomplete
+}
+
+// idle reports whether loading the table can be skipped. Users can change a table in an external catalog at any time.
+func (r *round) idle() bool {
+	if r.now() >= r.skipUntil || pointerOf(r.broker.Store.Catalog(), r.name).Location != r.progress.status.MetadataLocation {
+		return false
+	}
+	surveyed := &tableSurvey{topic: r.topic, position: *r.progress.position}
+	r.survey(surveyTimeout, surveyed)
+	return !slices.ContainsFunc(surveyed.partitions, func(p partitionSurvey) bool { return p.Offset != p.StableEnd })
+}
+
+func (r *round) partitioning() string {
+	if r.settings.Hourly {
+		return iceberg.Hour
+	}
+	return iceberg.Day
+}
+
+func (r *round) workTime() time.Duration {
+	return min(max(r.settings.CommitInterval/4, minWork), maxWork)
+}
+
+// open loads the table, after rebuilding or creating it if necessary.
+func (r *round) open() error {
+	if err := r.rebuildIfRequested(); err != nil {
+		return err
+	}
+	err := r.load()
+	if errors.Is(err, iceberg.ErrNotFound) {
+		if err := r.table.Create(tabledata.BaseSchema(), r.partitioning()); err != nil && !errors.Is(err, iceberg.ErrExists) {
+			return fmt.Errorf("create the table: %w", err)
+		}
+		err = r.load()
+	}
+	if err != nil {
+		return err
+	}
+	if _, err := tabledata.NewConverter(layoutOf(r.state.Metadata), tabledata.Options{}); err != nil {
+		return pausef(tableAltered, "%v", err)
+	}
+	return nil
+}
+
+func (r *round) load() (err error) {
+	if r.state, err = r.table.Load(); err != nil {
+		return err
+	}
+	r.progress.position = new(r.state.Position)
+	describeTable(&r.progress.status, r.state)
+	r.publish()
+	return nil
+}
+
+// convert calls the leaders that have new records.
+func (r *round) convert(partitions []partitionSurvey) []convertResponse {
+	cursors := map[int32][]cursor{}
+	for _, p := range partitions {
+		if p.Error != "" && r.incomplete == nil {
+			r.incomplete = fmt.Errorf("partition %d: %s", p.Partition, p.Error)
+		}
+		if p.Offset < p.StableEnd {
+			cursors[p.Leader] = append(cursors[p.Leader], cursor{p.Partition, r.state.Position.Of(p.Partition)})
+		}
+	}
+	leaders := slices.Sorted(maps.Keys(cursors))
+	responses, failures := make([]convertResponse, len(leaders)), make([]error, len(leaders))
+	stopped := r.tasks.Tasks().Each("tables.convert", len(leaders), parallelCalls, func(i int) error {
+		responses[i] = r.convertOn(leaders[i], &convertRequest{
+			topicCursors: topicCursors{r.topicID, cursors[leaders[i]]}, Name: r.name,
+			URL: r.backend.URL, Owner: r.ownerID, Prefix: r.state.DataPrefix(),
+			Layout: layoutOf(r.state.Metadata), Raw: r.settings.Raw, Partitioning: r.partitioning(), Duration: r.workTime(),
+		})
+		failures[i] = responses[i].Err()
+		return nil
+	})
+	r.incomplete = cmp.Or(cmp.Or(failures...), r.incomplete, stopped)
+	return responses
+}
+
+// append commits what the workers have written, and the columns that they need to continue.
+func (r *round) append(responses []convertResponse) error {
+	change := commit.Change{Partitioning: r.partitioning()}
+	var needs []tabledata.Need
+	var more bool
+	for _, response := range responses {
+		r.table.Discard(r.state, response.Abandoned)
+		change.Batches = append(change.Batches, response.Batches...)
+		change.ErrorRows += response.ErrorRows
+		needs = append(needs, response.Needs...)
+		more = more || response.More
+	}
+	if len(needs) > 0 {
+		r.incomplete = cmp.Or(r.evolve(&change, needs), r.incomplete)
+	}
+	if len(change.Batches) == 0 && change.Schema == nil {
+		return nil
+	}
+	if err := r.table.Append(r.state, change); err != nil {
+		return fmt.Errorf("commit to the table: %w", err)
+	}
+	r.committed, r.more = true, more || change.Schema != nil
+	r.progress.commits++
+	r.logGaps(change.Batches)
+	return r.load()
+}
+
+func (r *round) evolve(change *commit.Change, needs []tabledata.Need) error {
+	options, err := r.rowOptions(r.name, false)
+	if err != nil {
+		return err
+	}
+	layout, evolved := layoutOf(r.state.Metadata), false
+	for i, need := range needs {
+		if slices.Contains(needs[:i], need) {
+			continue
+		}
+		r.compute("tables.evolve", len(layout.Columns), func() {
+			var schema tabledata.Registered
+			if schema, err = options.Lookup(need.Ref); err == nil {
+				var changed bool
+				layout, changed, err = layout.Evolve(schema, need.Message)
+				evolved = evolved || changed
+			}
+		})
+	}
+	// A schema that conflicts with one before it gives error rows in the next round.
+	if !evolved {
+		return errors.Join(&needs[len(needs)-1], err)
+	}
+	change.Schema, change.Properties = &layout.Schema, map[string]string{tabledata.ColumnsProperty: layout.Columns}
+	return nil
+}
+
+func (r *round) logGaps(batches []commit.Batch) {
+	var missing int64
+	for _, b := range batches {
+		for _, covered := range b.Ranges {
+			for _, gap := range covered.Gaps {
+				missing += gap.To - gap.From
+			}
+		}
+	}
+	if missing > 0 {
+		r.broker.Host.Log.Warn("records were deleted before they reached their table", "topic", r.name, "offsets", missing)
+	}
+}
+
+// maintain reports whether nothing is left to do. Its failures do not stop commits.
+func (r *round) maintain() (finished bool) {
+	jobs := commit.Maintenance{Merge: r.settings.Merge, MergeMemory: r.slotBytes, Retention: r.settings.SnapshotRetention}
+	until := r.now().Add(r.workTime())
+	for step := 0; !r.stopped() && (step < minMaintenanceSteps || r.now() < until); step++ {
+		r.slots.Acquire()
+		work, err := r.table.Maintain(r.state, jobs)
+		r.slots.Release()
+		r.progress.maintenance = err
+		if !work.More {
+			return err == nil
+		}
+		if err := r.load(); err != nil {
+			r.progress.maintenance = err
+			break
+		}
+	}
+	return false
+}

@@ -1,0 +1,98 @@
+package tables
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"millrace/internal/iceberg"
+	"millrace/internal/tabledata"
+	"millrace/node/internal/core"
+	"millrace/node/schemas"
+	"millrace/partition/batch"
+)
+
+const (
+	registryTimeout = 3 * time.Second
+	// maxIDsBehind separates the ids that a mirrored registry may still get from bytes that only resemble an id.
+	maxIDsBehind = 10_000
+)
+
+func layoutOf(m *iceberg.Metadata) tabledata.Layout {
+	return tabledata.Layout{Schema: m.CurrentSchema(), LastColumnID: m.LastColumnID, Columns: m.Properties[tabledata.ColumnsProperty]}
+}
+
+// setRecord points a record at the bytes of r, and reuses its headers.
+func setRecord(into *tabledata.Record, partition int32, r *batch.Record) {
+	headers := into.Headers[:0]
+	for _, h := range r.Headers {
+		headers = append(headers, tabledata.Header(h))
+	}
+	*into = tabledata.Record{Partition: partition, Offset: r.Offset, Timestamp: r.Timestamp, Key: r.Key, Value: r.Value, Headers: headers}
+}
+
+// rowOptions returns the options for converting the records that a topic has now. A later record may have a schema that
+// they lack, so the caller must determine its end offsets first.
+func (s *Service) rowOptions(topic string, raw bool) (tabledata.Options, error) {
+	if raw {
+		return tabledata.Options{}, nil
+	}
+	l := schemaLookup{subject: topic + "-value", decoder: s.broker.Config.SchemaDecoder}
+	metadata := s.broker.Store.Catalog()
+	if t, ok := metadata.Topic(schemas.Topic); ok {
+		l.mirrored = metadata.Importing(t.ID) != nil
+	}
+	var err error
+	if l.image, err = s.registry.Latest(registryTimeout); err != nil {
+		return tabledata.Options{}, err
+	}
+	return tabledata.Options{Lookup: l.find, HasSubject: len(l.image.Versions(l.subject, false)) > 0}, nil
+}
+
+// schemaLookup finds the schemas of a topic's values. It never waits, so it can run inside Tasks.Compute.
+type schemaLookup struct {
+	image   *schemas.Image
+	subject string
+	decoder core.SchemaDecoder
+	// mirrored means that a record can arrive before its schema.
+	mirrored bool
+}
+
+func (l schemaLookup) find(ref schemas.Ref) (tabledata.Registered, error) {
+	stored := l.image.Resolve(l.subject, ref)
+	if stored == nil {
+		ahead := int64(ref.ID) - int64(l.image.HighestID(schemas.DefaultContext))
+		if l.mirrored && ahead > 0 && ahead <= maxIDsBehind {
+			return tabledata.Registered{}, fmt.Errorf("the mirror has not copied schema %v yet; table.columns=raw continues without it", ref)
+		}
+		return tabledata.Registered{}, tabledata.ErrNotRegistered
+	}
+	r := tabledata.Registered{ID: stored.ID, MixedIndexes: l.image.MixedIndexes(stored)}
+	r.Source, r.Invalid = l.parse(stored)
+	return r, nil
+}
+
+var errNoDecoder = errors.New("this broker has no decoder for it")
+
+func (l schemaLookup) parse(stored *schemas.Schema) (tabledata.Source, error) {
+	if l.decoder == nil {
+		return nil, errNoDecoder
+	}
+	imports, err := l.image.Imports(stored.Context, stored.References)
+	if err != nil {
+		return nil, err
+	}
+	text := core.SchemaSource{Type: stored.Type, Text: stored.Text}
+	for _, i := range imports {
+		text.Imports = append(text.Imports, core.SchemaImport{Name: i.Name, Text: i.Text})
+	}
+	parsed, err := l.decoder(text)
+	if err != nil {
+		return nil, err
+	}
+	source, ok := parsed.(tabledata.Source)
+	if !ok {
+		return nil, errNoDecoder
+	}
+	return source, nil
+}

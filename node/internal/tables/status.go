@@ -1,0 +1,150 @@
+package tables
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"millrace/internal/adminapi"
+	"millrace/net/wire"
+	"millrace/node/catalog"
+	"millrace/node/config"
+	"millrace/node/internal/core"
+	"millrace/node/internal/tables/commit"
+	"millrace/node/ordered"
+)
+
+const (
+	// statusStep limits each wait of a status request for a leader or the catalog.
+	statusStep    = time.Second
+	statusTimeout = 5 * time.Second
+)
+
+type statusResponse struct {
+	core.Outcome
+	Tables []adminapi.TableStatus
+}
+
+// describeTable fills in what a table's metadata says.
+func describeTable(status *adminapi.TableStatus, state *commit.State) {
+	m, totals := state.Metadata, state.Totals()
+	head, _ := m.Head()
+	status.UUID, status.Location, status.MetadataLocation = m.UUID, m.Location, state.MetadataLocation
+	status.Rows, status.Files, status.Bytes, status.ErrorRows = totals.Rows, totals.Files, totals.Bytes, state.Position.ErrorRows
+	status.Snapshots, status.LastCommitMs = len(m.Snapshots), head.TimestampMs
+}
+
+// controllerStatus serves a status request on the active controller.
+func (s *Service) controllerStatus(q *adminapi.TableRequest) (r statusResponse) {
+	if !s.controls() {
+		return statusResponse{Outcome: core.OutcomeOf(wire.ErrNotController)}
+	}
+	image := s.broker.Store.Catalog()
+	var running []*committer
+	for _, name := range s.tableNames(image, q.Topic) {
+		t, exists := image.Topic(name)
+		c, runs := s.committers.Load().Get(ordered.String(name))
+		switch {
+		case !exists:
+			r.Tables = append(r.Tables, adminapi.TableStatus{Topic: name, State: adminapi.TableStopped, Reason: "the topic was deleted"})
+		case !config.TableEnabled(t.Configs):
+			r.Tables = append(r.Tables, adminapi.TableStatus{Topic: name, State: adminapi.TableStopped, Reason: config.TableEnable + " is false"})
+		case !runs || c.topicID != t.ID:
+			r.Tables = append(r.Tables, adminapi.TableStatus{Topic: name, State: adminapi.TableStarting})
+		default:
+			running = append(running, c)
+		}
+	}
+	r.Tables = append(r.Tables, s.surveyedStatus(running, statusStep)...)
+	slices.SortFunc(r.Tables, func(a, b adminapi.TableStatus) int { return strings.Compare(a.Topic, b.Topic) })
+	for i := range r.Tables {
+		status := &r.Tables[i]
+		if t, exists := image.Topic(status.Topic); exists {
+			status.IntervalMs = config.TableOf(t.Configs).CommitInterval.Milliseconds()
+			status.Rebuilding = image.HasDocument(rebuildDocuments + status.Topic)
+		}
+		if q.Topic == "" {
+			status.Partitions = nil
+		}
+	}
+	return r
+}
+
+// tableNames returns the topics that have or had a table, or only the given one. Of an external catalog it knows only
+// the tables whose topics still have table.enable set.
+func (s *Service) tableNames(image *catalog.Image, only string) (names []string) {
+	inCatalog := func(name string) bool { return s.backend.Catalog == nil && image.HasDocument(pointerDocuments+name) }
+	configured := func(t *catalog.Topic) bool {
+		_, set := t.Configs.Get(config.TableEnable)
+		return set
+	}
+	if only != "" {
+		if t, exists := image.Topic(only); exists && configured(t) || inCatalog(only) {
+			return []string{only}
+		}
+		return nil
+	}
+	for _, t := range image.Topics.All {
+		if configured(t) && !inCatalog(t.Name) {
+			names = append(names, t.Name)
+		}
+	}
+	return append(names, s.builtinNames(image)...)
+}
+
+func (s *Service) builtinNames(image *catalog.Image) []string {
+	if s.backend.Catalog != nil {
+		return nil
+	}
+	return documentNames(image, pointerDocuments)
+}
+
+// surveyedStatus compares the last known positions of tables with the logs as they are now.
+func (s *Service) surveyedStatus(committers []*committer, timeout time.Duration) []adminapi.TableStatus {
+	image, all := s.broker.Store.Catalog(), make([]adminapi.TableStatus, len(committers))
+	var surveys []*tableSurvey
+	var surveyed []*adminapi.TableStatus
+	for i, c := range committers {
+		p := c.published.Load()
+		all[i] = p.status
+		if p.maintenance != nil {
+			all[i].Warnings = []string{"maintenance has failed: " + p.maintenance.Error()}
+		}
+		if t, exists := image.TopicByID(c.topicID); exists && p.position != nil {
+			surveys, surveyed = append(surveys, &tableSurvey{topic: t, position: *p.position}), append(surveyed, &all[i])
+		}
+	}
+	s.survey(timeout, surveys...)
+	for i, status := range surveyed {
+		for _, gap := range surveys[i].position.Gaps {
+			status.Gaps = append(status.Gaps, adminapi.TableGap{Partition: gap.Partition, First: gap.From, End: gap.To})
+		}
+		for _, p := range surveys[i].partitions {
+			status.Partitions = append(status.Partitions, p.TablePartition)
+			status.Lag += p.lag()
+			if p.Error != "" && status.State == adminapi.TableActive { // its lag is unknown
+				status.State, status.Reason = adminapi.TableRetrying, fmt.Sprintf("partition %d: %s", p.Partition, p.Error)
+			}
+		}
+		if n := measureLag(*status).atRisk; n > 0 {
+			status.Warnings = append(status.Warnings, fmt.Sprintf("in %d of %d partitions, records that the table lacks have used up "+
+				"half of their retention: raise retention.ms or retention.bytes to avoid a gap", n, len(status.Partitions)))
+		}
+	}
+	return all
+}
+
+// addColumns loads a table, since committers keep no schemas between rounds. The status is useful without them.
+func (s *Service) addColumns(status *adminapi.TableStatus) {
+	table, err := s.env().Catalog.Load(s.identifier(status.Topic), statusStep)
+	if err != nil {
+		return
+	}
+	if status.UUID == "" && status.State != adminapi.TableStarting {
+		describeTable(status, &commit.State{Table: table})
+	}
+	for _, f := range table.Metadata.CurrentSchema().Fields {
+		status.Columns = append(status.Columns, adminapi.TableColumn{Name: f.Name, Type: f.Type.String()})
+	}
+}

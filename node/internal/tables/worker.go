@@ -1,0 +1,213 @@
+package tables
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"millrace/internal/iceberg"
+	"millrace/internal/tabledata"
+	"millrace/node/host"
+	"millrace/node/internal/core"
+	"millrace/node/internal/tables/commit"
+	"millrace/partition"
+	"millrace/partition/batch"
+)
+
+const (
+	// convertTimeout is how long the committer waits for a worker. Half of it may be spent waiting for a slot.
+	convertTimeout = 4 * time.Minute
+	// The files of a response are limited in number, and by the column metrics that they have together.
+	minFiles, maxFiles = 8, 1024
+	maxColumnMetrics   = 16 << 10
+	parallelUploads    = 8
+)
+
+// convertRequest asks a leader for data files with the records after some cursors.
+type convertRequest struct {
+	topicCursors
+	Name string
+	// URL and Owner identify the committer's bucket. Prefix starts the names of the files.
+	URL, Owner, Prefix string
+	Layout             tabledata.Layout
+	Raw                bool
+	Partitioning       string
+	// Duration is the time after which the worker returns what it has.
+	Duration time.Duration
+}
+
+// convertResponse has valid batches even with an error.
+type convertResponse struct {
+	core.Outcome
+	Batches   []commit.Batch
+	ErrorRows int64
+	// Abandoned are the files of a batch whose upload has failed.
+	Abandoned []iceberg.DataFile
+	// Needs are the schemas at which partitions have stopped.
+	Needs []tabledata.Need
+	// More means that the worker has stopped at a limit.
+	More bool
+}
+
+// conversion is the work on one convertRequest.
+type conversion struct {
+	*Service
+	request   *convertRequest
+	response  convertResponse
+	converter *tabledata.Converter
+	// sources are the partitions that have records left.
+	sources   []*source
+	filesLeft int
+	until     host.Instant
+	// failure is the first error of a partition, which does not stop the others.
+	failure error
+}
+
+// source is a partition up to the last stable offset of a view.
+type source struct {
+	cursor
+	log  *partition.Log
+	view *partition.View
+}
+
+func (s *Service) runConversion(q *convertRequest) convertResponse {
+	received := s.now()
+	c := &conversion{Service: s, request: q, filesLeft: min(max(maxColumnMetrics/max(q.Layout.LastColumnID, 1), minFiles), maxFiles)}
+	err := c.prepare()
+	if err == nil {
+		s.slots.Acquire()
+		if s.now().Sub(received) > convertTimeout/2 {
+			err = fmt.Errorf("broker %d is busy with other tables", s.broker.Config.NodeID)
+		} else {
+			err = c.run()
+		}
+		s.slots.Release()
+	}
+	c.response.Outcome = core.OutcomeOf(cmp.Or(err, c.failure))
+	return c.response
+}
+
+func (c *conversion) prepare() error {
+	q := c.request
+	if err := c.owner.checkShared(q.URL, q.Owner); err != nil {
+		return err
+	}
+	// The first partition varies, so that none starves during a backfill.
+	first := int(c.broker.Host.Random.Uint64("tables.first") % uint64(max(len(q.Cursors), 1)))
+	for _, at := range slices.Concat(q.Cursors[first:], q.Cursors[:first]) {
+		if log, view, err := c.logAt(q.Topic, at); err != nil {
+			c.fail(at.Partition, err)
+		} else if at.Next < view.LastStable {
+			c.sources = append(c.sources, &source{at, log, view})
+		}
+	}
+	options, err := c.rowOptions(q.Name, q.Raw)
+	if err != nil {
+		return err
+	}
+	c.converter, err = tabledata.NewConverter(q.Layout, options)
+	return err
+}
+
+func (c *conversion) fail(partition int32, err error) {
+	if c.failure == nil {
+		c.failure = fmt.Errorf("partition %d: %w", partition, err)
+	}
+}
+
+func (c *conversion) inTime() bool { return c.now() < c.until }
+
+func (c *conversion) run() error {
+	q := c.request
+	c.until = c.now().Add(q.Duration)
+	for len(c.sources) > 0 && c.filesLeft > 0 && c.inTime() {
+		// Finishing a file copies it, hence half of the slot.
+		set := &fileSet{encoder: c.backend.Files, schema: q.Layout.Schema, converter: c.converter, transform: q.Partitioning,
+			maxMemory: c.slotBytes / 2, maxFiles: c.filesLeft}
+		ranges := c.fill(set)
+		if len(ranges) == 0 {
+			continue
+		}
+		files, err := c.upload(set)
+		if err != nil {
+			c.response.Abandoned = files
+			return err
+		}
+		c.response.Batches = append(c.response.Batches, commit.Batch{Ranges: ranges, Files: files})
+		c.filesLeft -= len(files)
+		for _, f := range set.files {
+			c.response.ErrorRows += f.errorRows
+		}
+	}
+	c.response.More = len(c.sources) > 0
+	return nil
+}
+
+// fill reads partitions in turn, until the set is full or the time is over.
+func (c *conversion) fill(set *fileSet) (ranges []commit.Range) {
+	for len(c.sources) > 0 && c.inTime() {
+		from := c.sources[0]
+		r, err := c.read(from, set)
+		if r.To.Next > r.From {
+			ranges = append(ranges, r)
+			from.Offset = r.To
+		}
+		need, outdated := errors.AsType[*tabledata.Need](err)
+		switch {
+		case outdated:
+			c.response.Needs = append(c.response.Needs, *need)
+		case err != nil:
+			c.fail(from.Partition, err)
+		case from.Next < from.view.LastStable:
+			return ranges
+		}
+		c.sources = c.sources[1:]
+	}
+	return ranges
+}
+
+// read adds records of a partition to the set. Also after an error, the range covers exactly those.
+func (c *conversion) read(from *source, set *fileSet) (commit.Range, error) {
+	r := commit.Range{Partition: from.Partition, From: from.Next}
+	start := min(max(from.Next, from.log.View().LogStart), from.view.LastStable)
+	if start > from.Next {
+		r.Gaps = []commit.Gap{{Partition: from.Partition, From: from.Next, To: start}}
+	}
+	var record tabledata.Record
+	var refused error
+	next, err := c.readWhile(from.log, start, from.view.LastStable, func(read *batch.Record) (taken bool) {
+		setRecord(&record, from.Partition, read)
+		taken, refused = set.add(&record)
+		return taken
+	}, c.inTime)
+	r.To = commit.Offset{Next: next, Epoch: from.view.EpochOf(next - 1)}
+	return r, cmp.Or(err, refused)
+}
+
+// upload encodes and writes the files of a set. After an error it returns those that may exist.
+func (c *conversion) upload(set *fileSet) (files []iceberg.DataFile, _ error) {
+	for group := range slices.Chunk(set.files, parallelUploads) {
+		names, contents := make([]string, len(group)), make([][]byte, len(group))
+		for i, f := range group {
+			id, err := c.newUUID()
+			if err != nil {
+				return files, err
+			}
+			var info iceberg.DataFile
+			c.compute("tables.finish", int(set.input)/len(set.files), func() { contents[i], info, err = set.finish(f) })
+			if err != nil {
+				return files, err
+			}
+			names[i] = c.request.Prefix + id + ".parquet"
+			info.Path = c.backend.URL + "/" + names[i]
+			files = append(files, info)
+		}
+		err := c.tasks.Tasks().Each("tables.upload", len(group), len(group), func(i int) error { return c.env().Put(names[i], contents[i]) })
+		if err != nil {
+			return files, err
+		}
+	}
+	return files, nil
+}

@@ -1,0 +1,59 @@
+package millrace
+
+import (
+	"fmt"
+	"net/url"
+	"path/filepath"
+	"strings"
+
+	"millrace/internal/iceberg/restclient"
+	"millrace/internal/objectstore"
+	"millrace/internal/tablebackend"
+	"millrace/internal/tabledata/parquetfile"
+	"millrace/node"
+	"millrace/node/config"
+	"millrace/node/host"
+)
+
+// openTables sets up the storage and the catalog of Iceberg tables. It sends no request and creates no directory.
+func (o *Options) openTables(c *node.Config, h host.Host) error {
+	b := &tablebackend.Backend{Files: parquetfile.Files{}}
+	if err := o.openTableCatalog(b); err != nil {
+		return fmt.Errorf("%w: %s: %w", ErrConfig, config.TableCatalogURL, err)
+	}
+	address := strings.TrimSpace(o.Properties[config.TableURL])
+	if address == "" {
+		if o.Disk != nil || len(o.Peers) > 1 {
+			return nil
+		}
+		address = objectstore.DirectoryURL(filepath.Join(c.DataDir, "tables"))
+	}
+	bucket, err := objectstore.Open(address, h.Clock)
+	if err != nil {
+		return fmt.Errorf("%w: %s: %w", ErrConfig, config.TableURL, err)
+	}
+	u, _ := url.Parse(address) // Open has parsed it
+	b.Bucket, b.URL = bucket, strings.TrimSuffix(u.Scheme+"://"+u.Host+"/"+strings.Trim(u.Path, "/"), "/")
+	b.Endpoint, b.Region = u.Query().Get("endpoint"), u.Query().Get("region")
+	c.Tables = b
+	return nil
+}
+
+func (o *Options) openTableCatalog(b *tablebackend.Backend) error {
+	get := func(name string) string { return strings.TrimSpace(o.Properties[name]) }
+	if get(config.TableCatalogURL) == "" {
+		return nil
+	}
+	client, err := restclient.New(restclient.Config{
+		URL: get(config.TableCatalogURL), Warehouse: get(config.TableCatalogWarehouse),
+		Auth: get(config.TableCatalogAuth), Token: get(config.TableCatalogToken),
+		OAuthURL: get(config.TableOAuthURL), Scope: get(config.TableOAuthScope),
+		ClientID: get(config.TableOAuthClientID), ClientSecret: get(config.TableOAuthClientSecret),
+		Region: get(config.TableSigV4Region), Service: get(config.TableSigV4Service),
+	})
+	if err != nil {
+		return err
+	}
+	b.Catalog, b.CloseCatalog = client, client.Close
+	return nil
+}
