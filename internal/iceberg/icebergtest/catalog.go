@@ -13,6 +13,7 @@ import (
 type Fault int
 
 const (
+	// None is a request that gets its response.
 	None Fault = iota
 	// LostRequest fails without an effect.
 	LostRequest

@@ -13,7 +13,8 @@ import (
 
 const (
 	// Every commit and every query reads all snapshots. Those beyond these limits stay only for minRetention.
-	maxSnapshots     = 2000
+	// A day with an append and a merge each minute has 2,880.
+	maxSnapshots     = 3000
 	maxPositionBytes = 4 << 20
 	minRetention     = 5 * time.Minute
 
@@ -72,7 +73,8 @@ func (t *Table) expire(s *State, retention time.Duration, work *Work) error {
 // snapshot for as long as it is the head. To share the cost of collect, none is due until there is a full batch, or one
 // has exceeded the retention by a tenth.
 func dueSnapshots(m *iceberg.Metadata, nowMs int64, retention time.Duration) (due []iceberg.Snapshot) {
-	newestFirst := slices.SortedFunc(slices.Values(m.Snapshots), func(a, b iceberg.Snapshot) int { return cmp.Compare(b.SequenceNumber, a.SequenceNumber) })
+	newestFirst := slices.Clone(m.Snapshots)
+	slices.SortFunc(newestFirst, func(a, b iceberg.Snapshot) int { return cmp.Compare(b.SequenceNumber, a.SequenceNumber) })
 	keep := protected(m, nowMs)
 	overdue, positionBytes := false, 0
 	for i := 1; i < len(newestFirst); i++ {
@@ -99,11 +101,12 @@ func protected(m *iceberg.Metadata, nowMs int64) map[int64]bool {
 	for _, name := range slices.Sorted(maps.Keys(m.Refs)) {
 		ref := m.Refs[name]
 		keep[ref.SnapshotID] = true
-		if ref.Type == iceberg.Tag {
+		count := cmp.Or(ref.MinSnapshotsToKeep, tableMin)
+		if ref.Type == iceberg.Tag || count <= 1 && ref.MaxSnapshotAgeMs == 0 {
 			continue
 		}
 		for i, s := range m.Ancestors(ref.SnapshotID) {
-			if i < cmp.Or(ref.MinSnapshotsToKeep, tableMin) || nowMs-s.TimestampMs < ref.MaxSnapshotAgeMs {
+			if i < count || nowMs-s.TimestampMs < ref.MaxSnapshotAgeMs {
 				keep[s.ID] = true
 			}
 		}

@@ -2,11 +2,14 @@ package commit
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"millrace/internal/iceberg"
+	"millrace/internal/iceberg/icebergtest"
 	"millrace/node/host"
 )
 
@@ -91,7 +94,7 @@ func TestRetentionCountsFromTheNextCommit(t *testing.T) {
 
 func TestSnapshotLimits(t *testing.T) {
 	for _, c := range []struct{ snapshots, positionBytes, minToKeep, want int }{
-		{maxSnapshots, 1, 0, 0}, {3000, 1, 0, expiryBatch}, {500, 64 << 10, 0, expiryBatch}, {3000, 1, 3000, 0},
+		{maxSnapshots, 1, 0, 0}, {4000, 1, 0, expiryBatch}, {500, 64 << 10, 0, expiryBatch}, {4000, 1, 4000, 0},
 	} {
 		m := &iceberg.Metadata{Refs: map[string]iceberg.Ref{iceberg.Main: {SnapshotID: int64(c.snapshots), MinSnapshotsToKeep: c.minToKeep}}}
 		summary := map[string]string{OffsetsKey: strings.Repeat("x", c.positionBytes)}
@@ -153,6 +156,45 @@ func TestCorruptFileDoesNotStopMerges(t *testing.T) {
 		t.Fatalf("got error %v, want one that names %s", err, bad)
 	}
 	f.want("merged files", f.maintain(allJobs).Merged, fanIn)
+}
+
+func TestRefusedExpiryDoesNotStopMerges(t *testing.T) {
+	f := newFixture(t)
+	f.appendFiles(fanIn)
+	f.clock.Sleep(2 * time.Hour)
+	f.fault = icebergtest.LostRequest
+	_, err := f.table.Maintain(f.load(), allJobs)
+	f.want("error of the expiry", err, icebergtest.ErrTimeout)
+	work, err := f.table.Maintain(f.load(), allJobs)
+	f.must(err)
+	f.want("next work", work, Work{Merged: fanIn, More: true})
+}
+
+func TestLargeFilesMergeWithinTheMemory(t *testing.T) {
+	f := newFixture(t)
+	s := f.load()
+	f.must(f.table.Append(s, f.change(s, slices.Repeat([]int64{3 * rowsPerCompute}, fanIn+1)...)))
+	small := Maintenance{Merge: true, MergeMemory: 2 * f.load().Totals().Bytes}
+	group, err := f.table.planMerge(f.load(), small.MergeMemory/4)
+	f.must(err)
+	f.want("files that fit into half of the bytes", len(group), 4)
+	if _, _, err := f.table.concatenate(testSchema, group, 1000); err == nil || !strings.Contains(err.Error(), "memory") {
+		t.Errorf("got error %v with 1,000 bytes, want one about memory", err)
+	}
+	f.want("merged files", f.maintain(allJobs).Merged, fanIn)
+	f.check()
+}
+
+func TestWideTableMerges(t *testing.T) {
+	f := newFixture(t)
+	wide := iceberg.Schema{Fields: slices.Clone(testSchema.Fields)}
+	for id := 4; id <= 1000; id++ {
+		wide.Fields = append(wide.Fields, iceberg.Field{ID: id, Name: fmt.Sprint("c", id), Type: iceberg.Type{Kind: iceberg.Long}})
+	}
+	s := f.load()
+	f.must(f.table.Append(s, Change{Schema: &wide, Batches: f.change(s, slices.Repeat([]int64{64}, fanIn)...).Batches}))
+	f.want("merged files", f.maintain(Maintenance{Merge: true, MergeMemory: 8 << 20}).Merged, fanIn)
+	f.check()
 }
 
 // BenchmarkCommit runs one minute per iteration, with the default retention: two days with -benchtime 2880x.

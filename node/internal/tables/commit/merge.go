@@ -66,6 +66,7 @@ func (t *Table) concatenate(schema iceberg.Schema, group []candidate, memory int
 	if err != nil {
 		return nil, merged, err
 	}
+	memory += w.Memory() // fewer files would not reduce the cost of a wide schema
 	for _, f := range group {
 		input, err := t.get(f.Path, f.Bytes, f.Bytes)
 		if err == nil {

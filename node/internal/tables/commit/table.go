@@ -35,6 +35,8 @@ type Table struct {
 
 	attempts []attempt
 	merger   merger
+	// firstJob is where the next Maintain starts.
+	firstJob int
 }
 
 // New returns a handle without sending a request.
@@ -140,6 +142,9 @@ func (t *Table) loadOwned(takeOver bool) (*State, error) {
 // establish finds the position of the head. Summaries follow a rollback, but expire. The property does neither, so it
 // counts only if the head descends from the commit that set it.
 func (t *Table) establish(s *State) (storedPosition, error) {
+	if head, _ := s.Metadata.Head(); hasPosition(head) {
+		return decodePosition(head.Summary[OffsetsKey]) // without indexing all snapshots
+	}
 	ancestors := s.Metadata.Ancestors(s.Metadata.CurrentSnapshotID)
 	for _, snapshot := range ancestors {
 		if hasPosition(snapshot) {
