@@ -102,28 +102,48 @@ func (c *cursor) close() error {
 	return c.pages.Close()
 }
 
-// checkPages checks the sizes in a chunk's page headers. They have no checksum, and parquet-go allocates what they say.
-func checkPages(file []byte, chunk *format.ColumnMetaData) error {
+// chunkReader serves the bytes of a column chunk at their position in the file.
+type chunkReader struct {
+	data  []byte
+	start int64
+}
+
+func (r chunkReader) ReadAt(p []byte, position int64) (int, error) {
+	return bytes.NewReader(r.data).ReadAt(p, position-r.start)
+}
+
+// checkedPages checks the sizes in a chunk's page headers, which have no checksum: parquet-go allocates what they say.
+// It leaves out empty version 2 pages, which Arrow writes and parquet-go cannot read.
+func checkedPages(file []byte, chunk *format.ColumnMetaData) (io.ReaderAt, error) {
 	start := chunk.DataPageOffset
 	if chunk.DictionaryPageOffset > 0 {
 		start = chunk.DictionaryPageOffset
 	}
 	if start < 0 || chunk.TotalCompressedSize < 0 || chunk.TotalCompressedSize > int64(len(file))-start {
-		return errors.New("a column chunk is outside the file")
+		return nil, errors.New("a column chunk is outside the file")
 	}
-	rest := bytes.NewBuffer(file[start : start+chunk.TotalCompressedSize])
+	data := file[start : start+chunk.TotalCompressedSize]
+	rest := bytes.NewBuffer(data)
+	var kept []byte // the pages before data, which starts after the last empty one
 	decoder := thrift.NewDecoder(new(thrift.CompactProtocol).NewReader(rest))
 	for rest.Len() > 0 {
+		pageStart := len(data) - rest.Len()
 		var h format.PageHeader
 		if err := decoder.Decode(&h); err != nil {
-			return err
+			return nil, err
 		}
 		values := max(h.DataPageHeader.V.NumValues, h.DataPageHeaderV2.V.NumValues, h.DictionaryPageHeader.V.NumValues)
 		if h.CompressedPageSize < 0 || int(h.CompressedPageSize) > rest.Len() || h.UncompressedPageSize < 0 ||
 			int64(h.UncompressedPageSize) > min(chunk.TotalUncompressedSize, maxReadPageBytes) || values > maxReadPageValues {
-			return fmt.Errorf("a page of %d bytes and %d values is corrupt or too large", h.UncompressedPageSize, values)
+			return nil, fmt.Errorf("a page of %d bytes and %d values is corrupt or too large", h.UncompressedPageSize, values)
 		}
 		rest.Next(int(h.CompressedPageSize))
+		if h.Type == format.DataPageV2 && values == 0 {
+			kept, data = append(kept, data[:pageStart]...), rest.Bytes()
+		}
 	}
-	return nil
+	if kept != nil {
+		data = append(kept, data...)
+	}
+	return chunkReader{data, start}, nil
 }

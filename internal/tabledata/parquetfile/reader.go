@@ -102,10 +102,11 @@ func (r *reader) openGroup() error {
 	}
 	current := r.nextGroup - 1
 	for _, c := range r.cursors {
-		if err := checkPages(r.content, &r.file.Metadata().RowGroups[current].Columns[c.column].MetaData); err != nil {
+		pages, err := checkedPages(r.content, &r.file.Metadata().RowGroups[current].Columns[c.column].MetaData)
+		if err != nil {
 			return err
 		}
-		*c = cursor{column: c.column, pages: groups[current].ColumnChunks()[c.column].Pages()}
+		*c = cursor{column: c.column, pages: groups[current].ColumnChunks()[c.column].(*parquet.FileColumnChunk).PagesFrom(pages)}
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package parquetfile
 import (
 	"bytes"
 	"fmt"
+	"os"
 	"testing"
 
 	"github.com/parquet-go/parquet-go"
@@ -46,6 +47,16 @@ func TestOtherEncodingsAndRowGroups(t *testing.T) {
 		}
 		expectRows(t, file.Bytes(), schemaOf(optional(1, typeOf(iceberg.String)), optional(2, typeOf(iceberg.Long))), want...)
 	}
+}
+
+// pyarrow wrote the file with data_page_version="2.0", data_page_size=1 and write_batch_size=1.
+func TestChunkWithAnEmptyPage(t *testing.T) {
+	file, err := os.ReadFile("testdata/empty-page.parquet")
+	if err != nil {
+		t.Fatal(err)
+	}
+	expectRows(t, file, schemaOf(optional(1, typeOf(iceberg.List, optional(2, typeOf(iceberg.Int))))),
+		tabledata.Row{{}}, tabledata.Row{items()}, tabledata.Row{items(integer(1), value{}, integer(3))})
 }
 
 func TestInexactReadsAreRefused(t *testing.T) {
