@@ -8,6 +8,7 @@ import (
 	"millrace/internal/registry"
 	"millrace/internal/web/console"
 	"millrace/internal/web/endpoint"
+	"millrace/internal/web/icebergapi"
 	"millrace/internal/web/openapi"
 	"millrace/internal/web/recordapi"
 	"millrace/internal/web/registryapi"
@@ -36,6 +37,7 @@ func (s *Server) buildAPIs() []api {
 		{Group: restproxy.New(s, schemas, protoNames), also: onREST, index: "/topics"},
 		{Group: restproxy.NewV3(s, schemas), also: onREST, index: "/v3/clusters"},
 		{Group: recordapi.New(s, schemas), also: onREST},
+		{Group: icebergapi.New(s), index: icebergapi.ConfigPath},
 		{Group: openapi.New(), also: onREST, index: openapi.Path},
 	}
 	if s.config.Console != ConsoleOff {
