@@ -92,6 +92,13 @@ var dynamicCases = map[string]dynamicCase{
 	"millrace.retention.paused": {run: obeysRetentionPause},
 	"remote.delete.grace.ms":    {tiered: true, run: obeysGrace},
 
+	"table.columns":               {run: obeysTableColumns},
+	"table.commit.interval.ms":    {run: obeysTableInterval},
+	"table.enable":                {run: obeysTableEnable},
+	"table.merge.enable":          {run: obeysTableMerge},
+	"table.partitioning":          {run: obeysTablePartitioning},
+	"table.snapshot.retention.ms": {run: obeysTableSnapshotRetention},
+
 	"balance.enable":                      {nodes: 3, run: obeysBalance},
 	"balance.leader.racks":                {nodes: 3, replicas: 3, run: obeysLeaderRacks},
 	"broker.drain":                        {nodes: 3, run: obeysDrain},

@@ -22,6 +22,7 @@ import (
 type configWorld struct {
 	*simBrokers
 	bucket buckettest.Memory
+	tables tableBucket
 	// set changes the config under test.
 	set func(value string)
 }
@@ -43,7 +44,7 @@ func runConfigWorldAt(at level.Level, nodes int, properties map[string]string, r
 	x := &configWorld{}
 	c := node.Config{
 		Lanes: 1, CheckpointInterval: time.Second, WALFirstBytes: 64 << 10, WALFileBytes: 4 << 20, Properties: all, Level: at,
-		SchemaDecoder: parseOrderSchema,
+		SchemaDecoder: parseOrderSchema, Tables: x.tables.backend(),
 	}
 	if all[config.RemoteURL] != "" {
 		c.Bucket = &x.bucket

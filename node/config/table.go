@@ -50,7 +50,7 @@ var tableTopicKeys = []Key{
 	{Name: tablePartitioning, Kind: String, Default: "day", check: oneOf("day", "hour"),
 		Doc: "Whether the table's files are partitioned by the day or the hour of the records' timestamps."},
 	{Name: tableSnapshotRetention, Kind: Long, Default: "86400000", check: between(-1, 36500*dayMs),
-		Doc: "Age at which the table's old snapshots expire; -1 means never."},
+		Doc: "Age at which the table's old snapshots expire; -1 means never. A table with thousands of snapshots expires the oldest ones sooner, unless it is -1."},
 }
 
 var tableBrokerKeys = []Key{

@@ -129,6 +129,10 @@ func (c *builtinCatalog) Create(id iceberg.Identifier, def iceberg.Definition, _
 	if err != nil {
 		return iceberg.Table{}, err
 	}
+	// Locations are random. With this object a user finds the table after the cluster metadata is lost.
+	if err := c.env().Put("topics/"+id.Name+"/"+uuid, []byte(m.Location+"\n")); err != nil {
+		return iceberg.Table{}, err
+	}
 	table, err := c.replace(id.Name, pointer{}, m)
 	if errors.Is(err, iceberg.ErrConflict) {
 		err = iceberg.ErrExists

@@ -33,7 +33,9 @@ const (
 	defaultBudget  = 256 << 20
 	minSlotBytes   = 16 << 20
 	maxSlots       = 4
-	roundsPerSlot  = 4
+	// roundBytes is an allowance for the metadata of a table with the most snapshots.
+	roundBytes           = 8 << 20
+	minRounds, maxRounds = 3, 16
 )
 
 // Registry is the Schema Registry.
@@ -110,7 +112,8 @@ func (s *Service) init() error {
 	budget := cmp.Or(b.Budgets.Tables, defaultBudget)
 	slots := int(min(max(budget/minSlotBytes, 2), maxSlots))
 	s.slots, s.slotBytes = tasks.NewSemaphore(t, slots), budget/int64(slots)
-	s.rounds, s.retries, s.loads = tasks.NewSemaphore(t, slots*roundsPerSlot), tasks.NewSemaphore(t, slots-1), tasks.NewSemaphore(t, slots)
+	s.rounds = tasks.NewSemaphore(t, int(min(max(budget/roundBytes, minRounds), maxRounds)))
+	s.retries, s.loads = tasks.NewSemaphore(t, slots-1), tasks.NewSemaphore(t, slots)
 	s.cores = tasks.NewSemaphore(t, max(b.Config.Cores/2, 1))
 	return nil
 }

@@ -61,13 +61,16 @@ func (r *round) run() error {
 	}
 	if finished := r.maintain(); finished && r.backend.Catalog == nil {
 		r.skipUntil = r.now().Add(idleIntervals * r.settings.CommitInterval)
+	} else if finished && r.progress.status.Snapshots == 0 { // its rounds are more frequent than the interval
+		r.skipUntil = r.now().Add(r.settings.CommitInterval)
 	}
 	return r.incomplete
 }
 
 // idle reports whether loading the table can be skipped. Users can change a table in an external catalog at any time.
 func (r *round) idle() bool {
-	if r.now() >= r.skipUntil || pointerOf(r.broker.Store.Catalog(), r.name).Location != r.progress.status.MetadataLocation {
+	changed := r.backend.Catalog == nil && pointerOf(r.broker.Store.Catalog(), r.name).Location != r.progress.status.MetadataLocation
+	if changed || r.now() >= r.skipUntil {
 		return false
 	}
 	surveyed := &tableSurvey{topic: r.topic, position: *r.progress.position}
