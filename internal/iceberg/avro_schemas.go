@@ -51,6 +51,7 @@ func manifestSchema(partition PartitionField) string {
 		avroRequired(102, "partition", avroRecord("r102", avroOptional(partition.FieldID, avroName(partition.Name), partitionType))),
 		avroRequired(103, "record_count", avroLong),
 		avroRequired(104, "file_size_in_bytes", avroLong),
+		avroOptional(108, "column_sizes", avroMap(117, 118, avroLong)),
 		avroOptional(109, "value_counts", avroMap(119, 120, avroLong)),
 		avroOptional(110, "null_value_counts", avroMap(121, 122, avroLong)),
 		avroOptional(137, "nan_value_counts", avroMap(138, 139, avroLong)),

@@ -25,6 +25,7 @@ type fileRecord struct {
 	Partition   avro.ArrayRecord `avro:"partition"`
 	Rows        int64            `avro:"record_count"`
 	Bytes       int64            `avro:"file_size_in_bytes"`
+	Sizes       []metric[int64]  `avro:"column_sizes"`
 	Values      []metric[int64]  `avro:"value_counts"`
 	Nulls       []metric[int64]  `avro:"null_value_counts"`
 	NaNs        []metric[int64]  `avro:"nan_value_counts"`
@@ -47,6 +48,8 @@ func appendMetric[T any](list []metric[T], known bool, fieldID int, value T) []m
 
 func newEntryRecord(e ManifestEntry, snapshotID int64) *entryRecord {
 	f := fileRecord{Path: e.File.Path, Format: "PARQUET", Partition: avro.ArrayRecord{e.File.Partition}, Rows: e.File.Rows, Bytes: e.File.Bytes}
+	// The sizes are unknown, but pyiceberg cannot list the entries of a table in which they are null.
+	f.Sizes = []metric[int64]{}
 	for _, c := range e.File.Columns {
 		f.Values = appendMetric(f.Values, c.Values >= 0, c.FieldID, c.Values)
 		f.Nulls = appendMetric(f.Nulls, c.Nulls >= 0, c.FieldID, c.Nulls)

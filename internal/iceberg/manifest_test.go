@@ -114,3 +114,12 @@ func BenchmarkManifestRoundTrip(b *testing.B) {
 		noError(b, err)
 	}
 }
+
+func TestColumnSizesAreNotNull(t *testing.T) {
+	data, _, err := WriteManifest(sampleManifest(Day))
+	noError(t, err)
+	noError(t, readAvro(data, func(r *entryRecord) error {
+		equal(t, "column sizes are null", r.File.Sizes == nil, false)
+		return nil
+	}))
+}
