@@ -278,6 +278,33 @@ groups:
           action: "Raise their retention if you need the records, then run `millrace recover retention`."
   - name: millrace-mirrors
     rules:
+      - alert: MillraceTableFailing
+        expr: millrace_table_paused > 0 or millrace_table_maintenance_failing > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The table of {{ $labels.topic }} is paused, or its maintenance fails"
+          action: "`millrace table explain {{ $labels.topic }}` gives the reason."
+      - alert: MillraceTableBehind # expected during a backfill; keep the threshold above table.commit.interval.ms
+        expr: millrace_table_lag_seconds > 900
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The table of {{ $labels.topic }} was last complete {{ $value }} seconds ago"
+          action: "`millrace table explain {{ $labels.topic }}` gives the reason."
+      - alert: MillraceTableNearRetention
+        expr: millrace_table_partitions_at_risk > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Retention is about to delete records that the table of {{ $labels.topic }} lacks"
+          action: "Raise the topic's retention, and run `millrace table explain {{ $labels.topic }}`."
+      - alert: MillraceTableGap
+        expr: delta(millrace_table_missing_records[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Records of {{ $labels.topic }} were deleted before they reached its table"
+          action: "`millrace table explain {{ $labels.topic }}` lists the offsets."
       - alert: MillraceMirrorPaused
         expr: millrace_mirror_paused_partitions > 0 or millrace_mirror_problems > 0
         for: 5m

@@ -83,6 +83,8 @@ func TestAdminCalls(t *testing.T) {
 		"table.names TOPIC:DESCRIBE",
 		"table.rebuild TOPIC:READ, TOPIC:ALTER_CONFIGS",
 		"table.status TOPIC:DESCRIBE",
+		"table.verify.page TOPIC:READ",
+		"table.verify.plan TOPIC:READ",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

@@ -20,6 +20,7 @@ var deletions = []struct {
 	{"topic purge", "Remove the deleted topic %s permanently", []string{"id"}},
 	{"group delete", "Delete group %s with all committed offsets", nil},
 	{"group delete-offsets", "Delete committed offsets of group %s", []string{"topic"}},
+	{"table rebuild", "Replace the rows of table %s with the records that the log has now", []string{"take-over"}},
 	{"schema delete", "Delete subject %s", []string{"version", "permanent"}},
 	{"user delete", "Delete user %s", nil},
 	{"acl remove", "Remove the ACLs of %s", []string{"all"}},

@@ -11,7 +11,7 @@ var helpGroups = []struct {
 	title    string
 	commands []string
 }{
-	{"Topics and records:", []string{"topic", "produce", "consume", "schema", "group", "queue", "transaction", "config"}},
+	{"Topics and records:", []string{"topic", "produce", "consume", "schema", "group", "queue", "table", "transaction", "config"}},
 	{"Brokers and clusters:", []string{"start", "cluster", "broker", "balance", "move", "recover", "debug"}},
 	{"Backups, tiered storage and mirroring:", []string{"backup", "remote", "mirror"}},
 	{"Security:", []string{"secure", "user", "acl", "quota"}},

@@ -31,6 +31,7 @@ import (
 	"millrace/cmd/millrace/internal/securecmd"
 	"millrace/cmd/millrace/internal/simcmd"
 	"millrace/cmd/millrace/internal/startcmd"
+	"millrace/cmd/millrace/internal/tablecmd"
 	"millrace/cmd/millrace/internal/topiccmd"
 	"millrace/cmd/millrace/internal/transactioncmd"
 	"millrace/cmd/millrace/internal/usercmd"
@@ -76,6 +77,7 @@ func rootCommand(s *cli.Session) *cobra.Command {
 		remotecmd.Command(s),
 		remotecmd.BackupCommand(s),
 		mirrorcmd.Command(s),
+		tablecmd.Command(s),
 		recovercmd.Command(s),
 		configcmd.Command(s),
 		usercmd.Command(s),

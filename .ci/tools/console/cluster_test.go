@@ -58,7 +58,7 @@ func startCluster(t *testing.T, secured bool) *cluster {
 		b.kafka, b.http = freeAddress(t), freeAddress(t)
 		b.args = []string{"start", "--node-id", fmt.Sprint(i + 1), "--peers", peers, "--secret-file", secret, "--data", c.data(i), "--http", b.http}
 		configs := []string{"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3",
-			"remote.storage.url=file://" + filepath.Join(c.dir, "bucket")}
+			"remote.storage.url=file://" + filepath.Join(c.dir, "bucket"), "table.url=file://" + filepath.Join(c.dir, "tables")}
 		if secured {
 			configs = append(configs, "listeners=TEST://"+b.kafka+",USERS://"+freeAddress(t), "listener.security.protocol.map=TEST:PLAINTEXT,USERS:SASL_PLAINTEXT",
 				"sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512", "super.users=User:admin;User:ANONYMOUS",

@@ -32,7 +32,7 @@ func tasks(secured bool) []task {
 		{"browse", tour.browse}, {"stop", tour.stop}, {"produce", tour.produce}, {"hostile record", tour.hostileRecord},
 		{"queues", tour.queues}, {"schemas", tour.schemas}, {"users", tour.users}, {"ACLs", tour.acls}, {"quotas", tour.quotas},
 		{"brokers", tour.brokerLoad}, {"reassignment", tour.reassignment}, {"transaction", tour.transaction}, {"read-only", tour.readOnly},
-		{"remote storage", tour.remoteStorage}, {"mirrors", tour.mirrors},
+		{"remote storage", tour.remoteStorage}, {"mirrors", tour.mirrors}, {"tables", tour.tables},
 	}
 	if secured {
 		all = append(all, task{"few ACLs", tour.fewACLs})

@@ -22,3 +22,16 @@ func (u tour) mirrors() {
 	u.millrace(u.t, "mirror failover old-site --yes")
 	u.reloadUntil("Failed over")
 }
+
+func (u tour) tables() {
+	u.follow("Tables")
+	u.see("No tables")
+	u.millrace(u.t, "topic create page-views -c table.enable=true -c table.commit.interval.ms=200")
+	u.millrace(u.t, "produce page-views home")
+	u.millrace(u.t, "table describe page-views --wait --timeout 1m")
+	u.reloadUntil("page-views", "Active")
+	u.audit("tables")
+	u.follow("page-views")
+	u.see("kafka_offset", "Query with duckdb")
+	u.audit("table")
+}

@@ -22,6 +22,8 @@ func (s *Service) adminCalls() []core.AdminCall {
 		core.AdminPerResource(adminapi.CallTableNames, describe, s.serveNames).Since(level.Seven),
 		core.AdminPerResource(adminapi.CallTableLoad, read, s.serveLoad).Since(level.Seven),
 		core.AdminPerResource(adminapi.CallTableRebuild, read.And(access.Topic, access.AlterConfigs), s.serveRebuild).Since(level.Seven),
+		s.verifyCall(adminapi.CallTableVerifyPlan, (*verifyStep).plan),
+		s.verifyCall(adminapi.CallTableVerifyPage, (*verifyStep).page),
 	}
 }
 

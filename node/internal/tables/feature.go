@@ -60,6 +60,8 @@ type Service struct {
 	tasks   *core.OnDemand
 	owner   ownerGuard
 
+	verifications *verifier
+
 	// seenTopics belongs to the task that calls reconciled.
 	seenTopics topicMap
 	enabled    *host.Snapshot[topicMap]
@@ -105,6 +107,7 @@ func (s *Service) init() error {
 		return fmt.Errorf("%w: %s needs the Config.Tables that package millrace sets", core.ErrConfig, config.TableURL)
 	}
 	s.tasks = core.NewOnDemand(b)
+	s.verifications = newVerifier(s)
 	s.owner = ownerGuard{Service: s, lock: tasks.NewLock(t), shared: host.NewSnapshot(t, new(string))}
 	s.enabled, s.committers = host.NewSnapshot(t, new(topicMap)), host.NewSnapshot(t, new(committerMap))
 	s.jobsLock, s.jobs = tasks.NewLock(t), map[string]*job{}

@@ -1,0 +1,80 @@
+package tablecmd
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+)
+
+func verifyCommand(s *cli.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "verify TOPIC",
+		Short: "Compare a table's rows with the log",
+		Long: "Compare the content of a table's rows with the committed records that the log still has. The brokers read both, " +
+			"including tiered records. The exit code is 1 if they differ, and 8 if nothing could be compared.",
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			return s.DoLong(c, func(ctx context.Context, k admin.Client) error { return verify(ctx, s, k, args[0]) })
+		},
+	}
+}
+
+func verify(ctx context.Context, s *cli.Session, k admin.Client, topic string) error {
+	var done, total atomic.Int64
+	stop := s.ShowProgress(cli.Progress{Noun: "row", Done: &done, Fraction: func(time.Duration) float64 {
+		return float64(done.Load()) / float64(max(total.Load(), 1))
+	}})
+	v, err := k.VerifyTable(ctx, topic, func(compared, rows int64) {
+		total.Store(rows)
+		done.Store(compared)
+	})
+	stop()
+	if err != nil {
+		return err
+	}
+	if err := s.Print(v, func() error { return printVerification(s, v) }); err != nil {
+		return err
+	}
+	switch argument := human.ShellArgument(topic, "TOPIC"); v.Result {
+	case admin.TableDiffers:
+		return cli.CheckFailed(false, "the table differs from the log", "`millrace table rebuild "+argument+"` writes it again from the log")
+	case admin.TableInconclusive:
+		return &cli.Failure{Exit: cli.ExitInconclusive, Message: "nothing was compared: no record is in both the table and the log",
+			Hint: "see `millrace table explain " + argument + "`"}
+	}
+	return nil
+}
+
+func printVerification(s *cli.Session, v *admin.TableVerification) error {
+	cli.Printf(s.Out, "%d of %s matched the log of %s\n", v.Matched, human.Count(int(v.Rows), "row"), v.Topic)
+	for _, line := range []struct {
+		n          int64
+		noun, text string
+	}{
+		{v.Missing, "record", "without a row"},
+		{v.Different, "row", "with other content than the record"},
+		{v.Duplicates, "row", "repeating another row's offset"},
+		{v.Unexpected, "row", "without a committed record"},
+		{v.Unchecked, "row", "not compared: the log no longer has the records"},
+		{v.GapOffsets, "offset", "in recorded gaps: deleted before reaching the table"},
+		{v.Pending, "offset", "not in the table yet"},
+	} {
+		if line.n > 0 {
+			cli.Printf(s.Out, "  %s %s\n", human.Count(int(line.n), line.noun), line.text)
+		}
+	}
+	if len(v.Examples) == 0 {
+		return nil
+	}
+	w := s.Subtable("DIFFERENCE", "PARTITION", "OFFSET", "FILE")
+	for _, d := range v.Examples {
+		w.Row(d.Kind, d.Partition, d.Offset, human.OrDash(d.File))
+	}
+	return w.Flush()
+}

@@ -1,0 +1,137 @@
+package main
+
+import (
+	"encoding/json"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/cmd/millrace/internal/cli"
+)
+
+const (
+	withTable  = " -c table.enable=true -c table.commit.interval.ms=100"
+	awaitTable = "table describe --wait --timeout 2m "
+)
+
+func TestTableCommands(t *testing.T) {
+	t.Parallel()
+	b := startBroker(t)
+	schema := filepath.Join(t.TempDir(), "order.avsc")
+	if err := os.WriteFile(schema, []byte(`{"type":"record","name":"Order","fields":[{"name":"total","type":"int"}]}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	b.must(t, "topic create orders", "schema register orders-value "+schema, `produce orders --schema {"total":7} {"total":8}`, "produce orders junk")
+	b.ask("table list --json").want(t, cli.ExitOK, `{"tables":[]}`+"\n")
+	for _, command := range []string{"describe", "explain", "verify", "rebuild"} {
+		b.ask("table "+command+" orders").wantError(t, cli.ExitNotFound, "table.enable=true")
+	}
+	b.ask("table describe orders --reader excel").wantError(t, cli.ExitUsage, "duckdb")
+
+	b.must(t, "config alter topic orders --set table.enable=true --set table.commit.interval.ms=100")
+	b.ask(awaitTable+"orders").wantOutput(t, `(?s)table millrace.orders, active.*rows: 3, of which 1 with.*total +int.*# duckdb.*# pyiceberg.*# spark`)
+	b.ask("table list").wantOutput(t, `orders +active +3 `)
+	b.ask("table explain orders").wantOutput(t, "up to date\n1 record could not be decoded")
+	b.ask("table verify orders").want(t, cli.ExitOK, "3 of 3 rows matched the log of orders\n")
+
+	_, endpoint, _ := strings.Cut(b.ask("table describe orders --reader duckdb").out, "ENDPOINT '")
+	endpoint, _, _ = strings.Cut(endpoint, "'")
+	response, err := http.Get(endpoint + "/v1/namespaces/millrace/tables/orders")
+	if err != nil || response.StatusCode != http.StatusOK {
+		t.Fatalf("loading the table from %q: got %v, %v, want 200", endpoint, response, err)
+	}
+	response.Body.Close()
+
+	b.must(t, "topic delete-records orders --before 1")
+	b.ask("table verify orders").wantOutput(t, "2 of 3 rows matched.*\n  1 row not compared")
+	b.must(t, "topic delete-records orders --before end")
+	wantVerdict(t, b, "orders", cli.ExitInconclusive, `"result":"inconclusive"`, `"unchecked":3`)
+
+	b.must(t, "topic delete orders")
+	b.ask(awaitTable+"orders").wantError(t, cli.ExitFailed, "the topic was deleted")
+	b.must(t, "topic create orders"+withTable, "produce orders again")
+	b.ask(awaitTable+"orders").wantError(t, cli.ExitFailed, "paused", "table rebuild orders")
+	b.ask("table verify orders").wantError(t, cli.ExitRefused, "table rebuild orders")
+	b.must(t, "table rebuild orders", awaitTable+"orders")
+	b.ask("table verify orders").want(t, cli.ExitOK, "1 of 1 row matched the log of orders\n")
+}
+
+// wantVerdict expects a verification that completes and fails.
+func wantVerdict(t *testing.T, b *ownBroker, topic string, code int, texts ...string) {
+	t.Helper()
+	r := b.ask("table verify --json " + topic)
+	for _, text := range texts {
+		if r.code != code || !strings.Contains(r.out, text) {
+			t.Errorf("table verify: got %+v, want exit code %d and %s", r, code, text)
+		}
+	}
+}
+
+func tableProducer(t *testing.T, b *ownBroker, options ...kgo.Opt) *kgo.Client {
+	t.Helper()
+	k, err := kgo.NewClient(append(options, kgo.SeedBrokers(b.Listen), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(k.Close)
+	return k
+}
+
+func TestTableVerifyReadsTheFiles(t *testing.T) {
+	t.Parallel()
+	b := startBroker(t)
+	k, files := tableProducer(t, b), map[string]string{}
+	for _, topic := range []string{"a", "b"} {
+		b.must(t, "topic create -c retention.ms=-1 "+topic+withTable)
+		// A fixed timestamp makes the files' sizes repeatable.
+		if err := k.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: []byte(topic), Timestamp: time.Unix(1e9, 0)}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		var table struct{ Location string }
+		err := json.Unmarshal([]byte(b.ask(awaitTable+"--json "+topic).out), &table)
+		found, _ := filepath.Glob(strings.TrimPrefix(table.Location, "file://") + "/data/*.parquet")
+		if len(found) != 1 {
+			t.Fatalf("got the files %v in %q (%v), want one", found, table.Location, err)
+		}
+		files[topic] = found[0]
+	}
+	if err := os.Rename(files["b"], files["a"]); err != nil {
+		t.Fatal(err)
+	}
+	wantVerdict(t, b, "a", cli.ExitFailed, `"result":"differs"`, `"kind":"different","partition":0,"offset":0`)
+	b.ask("table verify b").wantError(t, cli.ExitRefused, "cannot verify", filepath.Base(files["b"]))
+}
+
+// A page has at most 350,000 records.
+func TestTableVerifyInPages(t *testing.T) {
+	t.Parallel()
+	b := startBroker(t)
+	b.must(t, "topic create events --partitions 3"+withTable)
+	k := tableProducer(t, b, kgo.TransactionalID("writer"), kgo.TransactionTimeout(5*time.Minute))
+	for _, transaction := range []struct {
+		records int
+		end     kgo.TransactionEndTry
+	}{{180_000, kgo.TryCommit}, {100, kgo.TryAbort}, {180_000, kgo.TryCommit}} {
+		records := make([]*kgo.Record, transaction.records)
+		for i := range records {
+			records[i] = &kgo.Record{Topic: "events", Partition: int32(min(i%10, 1)), Value: []byte{byte(i)}}
+		}
+		if err := k.BeginTransaction(); err != nil {
+			t.Fatal(err)
+		}
+		if err := k.ProduceSync(t.Context(), records...).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		if err := k.EndTransaction(t.Context(), transaction.end); err != nil {
+			t.Fatal(err)
+		}
+	}
+	b.await(t, "table list", ` 360000 `)
+	b.must(t, awaitTable+"events")
+	b.ask("table verify events").want(t, cli.ExitOK, "360000 of 360000 rows matched the log of events\n")
+}

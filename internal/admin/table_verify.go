@@ -1,0 +1,132 @@
+package admin
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"millrace/internal/adminapi"
+)
+
+// The results of VerifyTable.
+const (
+	// TableMatches means that the table has exactly the committed records that the log still holds, up to the table's offsets.
+	TableMatches = "matches"
+	TableDiffers = "differs"
+	// TableInconclusive means that there are rows or records, but none that could be compared.
+	TableInconclusive = "inconclusive"
+)
+
+// A step of a verification is repeated for long enough to outlast a leader election.
+const verifyAttempts, verifyPause = 10, time.Second
+
+// TableVerification is the comparison of a table with its topic.
+type TableVerification struct {
+	Topic  string `json:"topic"`
+	Result string `json:"result"`
+	adminapi.TableComparison
+	// Unchecked counts the rows whose records retention or compaction has removed.
+	Unchecked int64 `json:"unchecked"`
+}
+
+// VerifyTable has the leaders compare a table's rows with their logs. progress gets the rows compared, and those of the table.
+func (k Client) VerifyTable(ctx context.Context, topic string, progress func(done, total int64)) (*TableVerification, error) {
+	plan, err := retryVerifyStep(ctx, func() (*adminapi.TableVerifyResponse, error) {
+		id, err := k.controllerID(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return k.verifyStep(ctx, id, adminapi.CallTableVerifyPlan, adminapi.TableVerifyRequest{Topic: topic})
+	})
+	if err != nil {
+		return nil, tableError(err)
+	}
+	v := &TableVerification{Topic: topic, TableComparison: plan.TableComparison}
+	q := adminapi.TableVerifyRequest{Topic: topic, Identity: plan.Identity, Ranges: plan.Ranges}
+	for len(q.Ranges) > 0 {
+		progress(v.Matched+v.Different, v.Rows)
+		page, err := retryVerifyStep(ctx, func() (*adminapi.TableVerifyResponse, error) { return k.verifyPage(ctx, q) })
+		if err != nil {
+			return nil, tableError(err)
+		}
+		v.Add(page.TableComparison)
+		q.Ranges = page.Ranges
+	}
+	v.Unchecked = max(v.Rows-v.Matched-v.Different-v.Duplicates-v.Unexpected, 0)
+	switch {
+	case v.Differences() > 0:
+		v.Result = TableDiffers
+	case v.Matched == 0 && v.Unchecked+v.Pending+v.GapOffsets > 0:
+		v.Result = TableInconclusive
+	default:
+		v.Result = TableMatches
+	}
+	return v, nil
+}
+
+// verifyPage sends the leader of the first range all its ranges, since they share data files. The response has what remains of q.
+func (k Client) verifyPage(ctx context.Context, q adminapi.TableVerifyRequest) (*adminapi.TableVerifyResponse, error) {
+	m, err := k.Admin.Metadata(ctx, q.Topic)
+	if err == nil {
+		err = m.Topics[q.Topic].Err
+	}
+	if err != nil {
+		return nil, fmt.Errorf("finding the leaders of %s: %w", q.Topic, err)
+	}
+	partitions := m.Topics[q.Topic].Partitions
+	first, ok := partitions[q.Ranges[0].Partition]
+	if !ok || first.Leader < 0 {
+		return nil, fmt.Errorf("partition %d of %s has no leader", q.Ranges[0].Partition, q.Topic)
+	}
+	var led, others []adminapi.TableRange
+	for _, r := range q.Ranges {
+		if partitions[r.Partition].Leader == first.Leader {
+			led = append(led, r)
+		} else {
+			others = append(others, r)
+		}
+	}
+	q.Ranges = led
+	page, err := k.verifyStep(ctx, first.Leader, adminapi.CallTableVerifyPage, q)
+	if err != nil {
+		return nil, err
+	}
+	page.Ranges = append(page.Ranges, others...)
+	slices.SortFunc(page.Ranges, func(a, b adminapi.TableRange) int { return int(a.Partition - b.Partition) })
+	return page, nil
+}
+
+func (k Client) verifyStep(ctx context.Context, broker int32, call adminapi.Call[adminapi.TableVerifyRequest, adminapi.TableVerifyResponse],
+	q adminapi.TableVerifyRequest) (*adminapi.TableVerifyResponse, error) {
+	q.Token = rand.Text()
+	for {
+		r, err := call.Invoke(k.transport(ctx, broker), &q)
+		if err != nil || !r.Running {
+			return r, err
+		}
+	}
+}
+
+func retryVerifyStep(ctx context.Context, step func() (*adminapi.TableVerifyResponse, error)) (*adminapi.TableVerifyResponse, error) {
+	for attempt := 1; ; attempt++ {
+		r, err := step()
+		if err == nil || attempt == verifyAttempts {
+			return r, err
+		}
+		if e, decided := errors.AsType[*adminapi.Error](err); decided {
+			if code := kerr.TypedErrorForCode(int16(e.Code)); !code.Retriable || code == kerr.UnknownTopicOrPartition {
+				return nil, err
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(verifyPause):
+		}
+	}
+}

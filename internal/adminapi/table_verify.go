@@ -1,0 +1,96 @@
+package adminapi
+
+import "errors"
+
+// The calls that compare a table with its topic. Both need READ on the topic.
+const (
+	// CallTableVerifyPlan returns the offsets that the table's current snapshot covers. Any broker serves it.
+	CallTableVerifyPlan Call[TableVerifyRequest, TableVerifyResponse] = "table.verify.plan"
+	// CallTableVerifyPage compares the beginning of some ranges, as much as fits in memory. It goes to their leader.
+	CallTableVerifyPage Call[TableVerifyRequest, TableVerifyResponse] = "table.verify.page"
+)
+
+// TableVerifyRequest is one step of a verification.
+type TableVerifyRequest struct {
+	Job
+	Topic string `json:"topic"`
+	// Identity and Ranges are those of an earlier response, for a page. Ranges are sorted by partition.
+	Identity string       `json:"identity,omitempty"`
+	Ranges   []TableRange `json:"ranges,omitempty"`
+}
+
+// Validate rejects ranges that no response has.
+func (q TableVerifyRequest) Validate() error {
+	last := int32(-1)
+	for _, r := range q.Ranges {
+		if r.Partition <= last || r.First < 0 || r.End < r.First {
+			return errors.New("the ranges are invalid, or not sorted by partition")
+		}
+		last = r.Partition
+	}
+	return q.Job.Validate()
+}
+
+// TableRange is a range of offsets, without End.
+type TableRange struct {
+	Partition int32 `json:"partition"`
+	First     int64 `json:"first"`
+	End       int64 `json:"end"`
+}
+
+// TableVerifyResponse is the result of a step, unless Running is set.
+type TableVerifyResponse struct {
+	Running bool `json:"running,omitempty"`
+	// Identity changes if the table is rebuilt or replaced.
+	Identity string `json:"identity,omitempty"`
+	// Ranges remain to be compared.
+	Ranges []TableRange `json:"ranges,omitempty"`
+	TableComparison
+}
+
+// TableComparison counts what a verification has found.
+type TableComparison struct {
+	// Rows is the size of the table, and GapOffsets that of its recorded gaps. Only a plan has them.
+	Rows       int64 `json:"rows"`
+	GapOffsets int64 `json:"gapOffsets"`
+	// Matched rows equal their record, and Different ones do not. Duplicates are further rows of a record.
+	Matched    int64 `json:"matched"`
+	Different  int64 `json:"different"`
+	Duplicates int64 `json:"duplicates"`
+	// Missing records have no row, and Unexpected rows have no committed record.
+	Missing    int64 `json:"missing"`
+	Unexpected int64 `json:"unexpected"`
+	// Pending counts the committed offsets after those that were compared.
+	Pending int64 `json:"pending"`
+	// Examples are the first MaxTableExamples differences.
+	Examples []TableDifference `json:"examples,omitempty"`
+}
+
+// MaxTableExamples limits TableComparison.Examples.
+const MaxTableExamples = 20
+
+// TableDifference locates a difference between a table and its topic.
+type TableDifference struct {
+	// Kind is different, duplicate, missing or unexpected.
+	Kind      string `json:"kind"`
+	Partition int64  `json:"partition"`
+	Offset    int64  `json:"offset"`
+	File      string `json:"file,omitempty"`
+}
+
+// Add includes the result of a page.
+func (c *TableComparison) Add(page TableComparison) {
+	c.Matched += page.Matched
+	c.Different += page.Different
+	c.Duplicates += page.Duplicates
+	c.Missing += page.Missing
+	c.Unexpected += page.Unexpected
+	c.Pending += page.Pending
+	c.Examples = append(c.Examples, page.Examples...)
+	c.Examples = c.Examples[:min(len(c.Examples), MaxTableExamples)]
+}
+
+// Differences counts those of all kinds.
+func (c TableComparison) Differences() int64 {
+	return c.Different + c.Duplicates + c.Missing + c.Unexpected
+}

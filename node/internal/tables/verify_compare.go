@@ -1,0 +1,179 @@
+package tables
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"io"
+	"math"
+	"slices"
+
+	"millrace/internal/adminapi"
+	"millrace/internal/iceberg"
+	"millrace/internal/tabledata"
+)
+
+// expectedRow is a committed record. Its row is raw if it was not decoded when it was written.
+type expectedRow struct {
+	offset     int64
+	typed, raw tabledata.Digest
+	seen       bool
+}
+
+const expectedRowBytes = 48
+
+// verifyWindow is the part of a partition that one page compares. A verification's windows do not overlap, so no row counts twice.
+type verifyWindow struct {
+	partition  int64
+	first, end int64
+	records    []expectedRow
+	// completeFrom is the offset from which the log has every record, so that a row without one is wrong.
+	completeFrom int64
+	// A partition's last window also reports the rows outside the offsets from 0 to tableEnd.
+	last     bool
+	tableEnd int64
+}
+
+// rowSpan has inclusive bounds of some rows of a file.
+type rowSpan struct{ minPartition, maxPartition, minOffset, maxOffset int64 }
+
+// rowComparison compares data files with windows of the log. It does no I/O.
+type rowComparison struct {
+	schema iceberg.Schema
+	// partitions is their number in the topic. The last window of partition 0 reports the rows of any other.
+	partitions int64
+	// windows are sorted by partition, and there is at least one.
+	windows []verifyWindow
+	result  adminapi.TableComparison
+}
+
+func (c *rowComparison) findWindow(partition int64) (int, bool) {
+	return slices.BinarySearchFunc(c.windows, partition, func(w verifyWindow, p int64) int { return cmp.Compare(w.partition, p) })
+}
+
+// concerns reports whether a span may have rows that this page counts.
+func (c *rowComparison) concerns(s rowSpan) bool {
+	if w := &c.windows[0]; w.partition == 0 && w.last && (s.minPartition < 0 || s.maxPartition >= c.partitions) {
+		return true
+	}
+	for i, _ := c.findWindow(s.minPartition); i < len(c.windows) && c.windows[i].partition <= s.maxPartition; i++ {
+		w := &c.windows[i]
+		if max(s.minOffset, w.first) <= min(s.maxOffset, w.end-1) || w.last && (s.minOffset < 0 || s.maxOffset >= w.tableEnd) {
+			return true
+		}
+	}
+	return false
+}
+
+// boundsOf returns what a file's manifest says about its rows.
+func (c *rowComparison) boundsOf(file iceberg.DataFile) rowSpan {
+	s := rowSpan{math.MinInt64, math.MaxInt64, math.MinInt64, math.MaxInt64}
+	partition, _ := c.schema.Column(tabledata.PartitionColumn)
+	offset, _ := c.schema.Column(tabledata.OffsetColumn)
+	for _, column := range file.Columns {
+		switch column.FieldID {
+		case partition.ID:
+			s.minPartition, s.maxPartition = integerBound(column.Lower, s.minPartition), integerBound(column.Upper, s.maxPartition)
+		case offset.ID:
+			s.minOffset, s.maxOffset = integerBound(column.Lower, s.minOffset), integerBound(column.Upper, s.maxOffset)
+		}
+	}
+	return s
+}
+
+func integerBound(b []byte, unknown int64) int64 {
+	switch len(b) {
+	case 4:
+		return int64(int32(binary.LittleEndian.Uint32(b)))
+	case 8:
+		return int64(binary.LittleEndian.Uint64(b))
+	}
+	return unknown
+}
+
+// fileScan is a position in a data file.
+type fileScan struct {
+	path   string
+	reader tabledata.Reader
+	rows   int64
+	done   bool
+	// spans has one span for each partition of the rows, in order.
+	spans []rowSpan
+}
+
+func (f *fileScan) add(partition, offset int64) {
+	i, found := slices.BinarySearchFunc(f.spans, partition, func(s rowSpan, p int64) int { return cmp.Compare(s.minPartition, p) })
+	if !found {
+		f.spans = slices.Insert(f.spans, i, rowSpan{partition, partition, offset, offset})
+	}
+	s := &f.spans[i]
+	s.minOffset, s.maxOffset = min(s.minOffset, offset), max(s.maxOffset, offset)
+	f.rows++
+}
+
+// rowsPerStep limits how long other work waits for a core.
+const rowsPerStep = 512
+
+// compareRows advances a scan by one step.
+func (c *rowComparison) compareRows(f *fileScan) error {
+	partitionAt, offsetAt := tabledata.ColumnIndex(c.schema, tabledata.PartitionColumn), tabledata.ColumnIndex(c.schema, tabledata.OffsetColumn)
+	for range rowsPerStep {
+		row, err := f.reader.Next()
+		if f.done = errors.Is(err, io.EOF); f.done {
+			break
+		} else if err != nil {
+			return err
+		}
+		partition, offset := row[partitionAt].Int, row[offsetAt].Int
+		c.compareRow(row, adminapi.TableDifference{Partition: partition, Offset: offset, File: f.path})
+		f.add(min(max(partition, -1), c.partitions), offset) // partitions that do not exist share two spans
+	}
+	return nil
+}
+
+func (c *rowComparison) compareRow(row tabledata.Row, at adminapi.TableDifference) {
+	if !c.concerns(rowSpan{at.Partition, at.Partition, at.Offset, at.Offset}) {
+		return
+	}
+	i, found := c.findWindow(at.Partition)
+	if !found || at.Offset < 0 || at.Offset >= c.windows[i].tableEnd {
+		c.report(&c.result.Unexpected, "unexpected", at)
+		return
+	}
+	w := &c.windows[i]
+	i, found = slices.BinarySearchFunc(w.records, at.Offset, func(e expectedRow, offset int64) int { return cmp.Compare(e.offset, offset) })
+	if !found {
+		if at.Offset >= w.completeFrom {
+			c.report(&c.result.Unexpected, "unexpected", at)
+		}
+		return
+	}
+	record := &w.records[i]
+	switch digest := tabledata.Hash(c.schema, row); {
+	case record.seen:
+		c.report(&c.result.Duplicates, "duplicate", at)
+	case digest == record.typed || digest == record.raw:
+		c.result.Matched++
+	default:
+		c.report(&c.result.Different, "different", at)
+	}
+	record.seen = true
+}
+
+// reportMissing follows the last file.
+func (c *rowComparison) reportMissing() {
+	for _, w := range c.windows {
+		for _, record := range w.records {
+			if !record.seen {
+				c.report(&c.result.Missing, "missing", adminapi.TableDifference{Partition: w.partition, Offset: record.offset})
+			}
+		}
+	}
+}
+
+func (c *rowComparison) report(counter *int64, kind string, d adminapi.TableDifference) {
+	*counter++
+	if d.Kind = kind; len(c.result.Examples) < adminapi.MaxTableExamples {
+		c.result.Examples = append(c.result.Examples, d)
+	}
+}

@@ -1,0 +1,181 @@
+package tables
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"millrace/internal/adminapi"
+	"millrace/internal/iceberg"
+	"millrace/internal/tabledata"
+	"millrace/net/wire"
+	"millrace/node/catalog"
+	"millrace/partition"
+	"millrace/partition/batch"
+)
+
+const (
+	// maxPageBytes limits the keys and values of a page, and so the work that continues after its client has gone.
+	maxPageBytes = 1 << 30
+	// A cached file also counts as spansPerPath.
+	maxCachedSpans, spansPerPath = 128 << 10, 8
+)
+
+// spanCache has the offsets of each partition in the files that earlier pages have read. A file's own bounds cover all its
+// partitions together. If those grow at different rates, the bounds alone would have every page read much of the table.
+type spanCache struct {
+	files map[string][]rowSpan
+	size  int
+}
+
+func (c *spanCache) add(path string, spans []rowSpan) {
+	if c.files == nil {
+		c.files = map[string][]rowSpan{}
+	}
+	if size := c.size + spansPerPath + len(spans); size <= maxCachedSpans {
+		c.files[path], c.size = spans, size
+	}
+}
+
+// verifySource is a range to compare, from where its log starts.
+type verifySource struct {
+	adminapi.TableRange
+	log *partition.Log
+}
+
+// page uses a quarter of a slot for the digests of records, and the rest for one data file at a time.
+func (s *verifyStep) page() (*adminapi.TableVerifyResponse, error) {
+	image := s.broker.Store.Catalog()
+	t, exists := image.Topic(s.request.Topic)
+	if !exists || t.ID.String() != s.state.Position.TopicID || s.identity() != s.request.Identity {
+		return nil, errTableChanged
+	}
+	sources, offsets, err := s.sources(t.ID)
+	if err != nil {
+		return nil, err
+	}
+	layout := layoutOf(s.state.Metadata)
+	converter, err := s.converter(layout)
+	if err != nil {
+		return nil, err
+	}
+	s.slots.Acquire()
+	defer s.slots.Release()
+
+	r := &adminapi.TableVerifyResponse{}
+	c := &rowComparison{schema: layout.Schema, partitions: int64(len(t.Partitions))}
+	compacted := s.broker.TopicConfig(image, t).Compact
+	for _, from := range sources {
+		// Equal fractions of the partitions tend to be in the same files.
+		w, err := s.readWindow(from, converter, c.schema, float64(from.End-from.First)/max(offsets, 1))
+		if err != nil {
+			return nil, adminapi.Errorf(wire.ErrKafkaStorageError, "read partition %d: %v", from.Partition, err)
+		}
+		view := from.log.View()
+		if w.completeFrom = view.LogStart; compacted {
+			w.completeFrom = math.MaxInt64
+		}
+		if w.last {
+			c.result.Pending += max(view.LastStable-from.End, 0)
+		} else {
+			r.Ranges = append(r.Ranges, adminapi.TableRange{Partition: from.Partition, First: w.end, End: from.End})
+		}
+		c.windows = append(c.windows, w)
+	}
+	err = s.dataFiles(func(f iceberg.DataFile) error { return s.compareFile(c, f) })
+	if err != nil || len(r.Ranges) == 0 {
+		s.spans = spanCache{}
+	}
+	if err != nil {
+		return nil, err
+	}
+	c.reportMissing()
+	r.TableComparison = c.result
+	return r, nil
+}
+
+var errTableChanged = errors.New("the table was rebuilt, replaced or rolled back during the verification: run it again")
+
+// sources also returns how many offsets they have together.
+func (s *verifyStep) sources(topic catalog.ID) (sources []verifySource, offsets float64, _ error) {
+	if len(s.request.Ranges) == 0 {
+		return nil, 0, adminapi.Errorf(wire.ErrInvalidRequest, "a page needs a range")
+	}
+	for _, r := range s.request.Ranges {
+		at := cursor{r.Partition, s.state.Position.Of(r.Partition)}
+		if at.Next < r.End {
+			return nil, 0, errTableChanged
+		}
+		log, view, err := s.logAt(topic, at)
+		if err != nil {
+			return nil, 0, fmt.Errorf("partition %d: %w", r.Partition, err)
+		}
+		r.First = min(max(r.First, view.LogStart), r.End)
+		sources, offsets = append(sources, verifySource{r, log}), offsets+float64(r.End-r.First)
+	}
+	return sources, offsets, nil
+}
+
+// converter decodes values if the table has typed columns, whatever table.columns is now.
+func (s *verifyStep) converter(layout tabledata.Layout) (*tabledata.Converter, error) {
+	options, err := s.rowOptions(s.request.Topic, len(layout.Schema.Fields) == len(tabledata.BaseSchema().Fields))
+	if err != nil {
+		return nil, err
+	}
+	options.IgnoreRenames = true
+	return tabledata.NewConverter(layout, options)
+}
+
+// readWindow reads a share of a page's records, and at least one.
+func (s *verifyStep) readWindow(from verifySource, converter *tabledata.Converter, schema iceberg.Schema, share float64) (verifyWindow, error) {
+	records, bytes := int64(share*float64(s.slotBytes/4/expectedRowBytes))+1, int(share*maxPageBytes)
+	w := verifyWindow{partition: int64(from.Partition), first: from.First, tableEnd: s.state.Position.Of(from.Partition).Next,
+		records: make([]expectedRow, 0, min(records, from.End-from.First))}
+	var record tabledata.Record
+	var failure error
+	end, err := s.readCommitted(from.log, from.First, from.End, func(read *batch.Record) bool {
+		if int64(len(w.records)) == records || bytes < 0 {
+			return false
+		}
+		bytes -= len(read.Key) + len(read.Value)
+		setRecord(&record, from.Partition, read)
+		raw := tabledata.Hash(schema, converter.Raw(record))
+		want := expectedRow{offset: read.Offset, typed: raw, raw: raw}
+		if row, err := converter.Convert(record); err == nil {
+			want.typed = tabledata.Hash(schema, row)
+		} else if _, noColumns := errors.AsType[*tabledata.Need](err); !noColumns {
+			failure = err
+			return false
+		}
+		w.records = append(w.records, want)
+		return true
+	})
+	w.end, w.last = end, end == from.End
+	return w, errors.Join(err, failure)
+}
+
+func (s *verifyStep) compareFile(c *rowComparison, f iceberg.DataFile) error {
+	spans, cached := s.spans.files[f.Path]
+	if !c.concerns(c.boundsOf(f)) || cached && !slices.ContainsFunc(spans, c.concerns) {
+		return nil
+	}
+	data, err := s.table.Read(f, s.slotBytes-s.slotBytes/4)
+	if err != nil {
+		return fmt.Errorf("cannot verify a data file: %w", err)
+	}
+	scan := fileScan{path: f.Path}
+	s.compute("tables.verify", 0, func() { scan.reader, err = s.backend.Files.NewReader(data, c.schema) })
+	for err == nil && !scan.done {
+		s.compute("tables.verify", rowsPerStep, func() { err = c.compareRows(&scan) })
+	}
+	switch {
+	case err != nil:
+		return fmt.Errorf("cannot read the data file %q: %w", f.Path, err)
+	case scan.rows != f.Rows:
+		return fmt.Errorf("the data file %q has %d rows, but its manifest records %d", f.Path, scan.rows, f.Rows)
+	case !cached:
+		s.spans.add(f.Path, scan.spans)
+	}
+	return nil
+}
