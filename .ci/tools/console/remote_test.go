@@ -26,12 +26,12 @@ func (u tour) mirrors() {
 func (u tour) tables() {
 	u.follow("Tables")
 	u.see("No tables")
-	u.millrace(u.t, "topic create page-views -c table.enable=true -c table.commit.interval.ms=200")
-	u.millrace(u.t, "produce page-views home")
-	u.millrace(u.t, "table describe page-views --wait --timeout 1m")
-	u.reloadUntil("page-views", "Active")
+	u.millrace(u.t, "topic create ad-impressions -c table.enable=true -c table.commit.interval.ms=200")
+	u.millrace(u.t, "produce ad-impressions home")
+	u.millrace(u.t, "table describe ad-impressions --wait --timeout 1m")
+	u.reloadUntil("ad-impressions", "Active")
 	u.audit("tables")
-	u.follow("page-views")
+	u.follow("ad-impressions")
 	u.see("kafka_offset", "Query with duckdb")
 	u.audit("table")
 }
