@@ -155,7 +155,7 @@ var bothWorlds = []string{"cmd/millrace"}
 var modules = map[string][]string{
 	"go.etcd.io/raft/v3":                         {"node/shard", "node/store", "wal", "net/peer", "sim", "sim/...", "internal/testcluster"},
 	"google.golang.org/protobuf":                 {"node/shard", "wal", "net/peer", "node/internal/telemetry", "internal/schema/protobuf", "cmd/dev/compat"},
-	"github.com/klauspost/compress":              {"partition...", "internal/iceberg"},
+	"github.com/klauspost/compress":              {"partition...", "internal/iceberg", "internal/tabledata/parquetfile"},
 	"github.com/pierrec/lz4/v4":                  {"partition..."},
 	"github.com/prometheus/client_golang":        {"internal/web", "node/host/machine"},
 	"github.com/pavlo-v-chernykh/keystore-go/v4": {"node/host/keystore"},

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/parquet-go/parquet-go"
-	"github.com/parquet-go/parquet-go/compress/zstd"
 
 	"millrace/internal/iceberg"
 	"millrace/internal/tabledata"
@@ -28,7 +27,7 @@ const (
 )
 
 var (
-	codec      = &zstd.Codec{Level: zstd.SpeedFastest}
+	codec      = new(pageCodec)
 	pageChunks = parquet.NewChunkBufferPool(chunkBytes)
 
 	errFinished = errors.New("the Parquet file is already finished")
