@@ -27,6 +27,7 @@ func TestTables(t *testing.T) {
 		"recreated topic":                    {run: tableOutlivesTopic},
 		"copied cluster":                     {run: tableRefusesCopy(false)},
 		"copied cluster, external catalog":   {run: tableRefusesCopy(true)},
+		"fresh copy beside the original":     {run: tableRefusesFreshCopy},
 		"truncated log":                      {run: tablePausesAfterTruncation},
 		"drill":                              {run: tablePausesInDrill},
 		"storage that is not shared":         {nodes: 3, run: tableNeedsSharedStorage},
@@ -173,6 +174,28 @@ func tableRefusesCopy(external bool) func(*configWorld) {
 			x.want(string(location) == original.Location+"\n", "the bucket's index: got %q (%v), want %q", location, err, original.Location)
 		}
 	}
+}
+
+// tableRefusesFreshCopy starts a copy that has the last heartbeat, and replays the original's next one after ten seconds.
+func tableRefusesFreshCopy(x *configWorld) {
+	x.set("true")
+	x.awaitRows(1)
+	owners, err := x.tables.List("owners/", "", 0)
+	x.must(err)
+	heartbeat := func() []byte {
+		text, err := icebergtest.Reader{Bucket: &x.tables, URL: tableURL}.Get(tableURL + "/" + owners[0].Name)
+		x.must(err)
+		return text
+	}
+	becomeCopy, last := x.saveDisk(), heartbeat()
+	x.awaitRows(1)
+	next, changes := heartbeat(), x.tables.changes
+	becomeCopy()
+	x.must(x.tables.Memory.Put(owners[0].Name, last, false, 0))
+	x.h.Clock.Sleep(10 * time.Second)
+	x.must(x.tables.Memory.Put(owners[0].Name, next, false, 0))
+	x.awaitTableState(adminapi.TablePaused, "old copy")
+	x.want(x.tables.changes == changes, "got %d writes by the copy, want none", x.tables.changes-changes)
 }
 
 // tablePausesAfterTruncation takes the log back behind the table. Without the heartbeat, only the log can show that.

@@ -108,7 +108,7 @@ func (s *Service) init() error {
 	}
 	s.tasks = core.NewOnDemand(b)
 	s.verifications = newVerifier(s)
-	s.owner = ownerGuard{Service: s, lock: tasks.NewLock(t), shared: host.NewSnapshot(t, new(string))}
+	s.owner = ownerGuard{Service: s, lock: tasks.NewLock(t), shared: host.NewSnapshot(t, new(string)), silentUntil: s.now().Add(startSilence)}
 	s.enabled, s.committers = host.NewSnapshot(t, new(topicMap)), host.NewSnapshot(t, new(committerMap))
 	s.jobsLock, s.jobs = tasks.NewLock(t), map[string]*job{}
 

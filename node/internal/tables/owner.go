@@ -19,6 +19,9 @@ const (
 	// The interval of heartbeats is the shortest commit interval, within these limits.
 	minHeartbeat = time.Second
 	maxHeartbeat = 5 * time.Second
+	// startSilence is how long a broker runs before it continues a heartbeat. If it runs on a fresh copy, the original
+	// has written two more by then.
+	startSilence = 2*maxHeartbeat + 2*time.Second
 )
 
 // heartbeat tells a cluster from a copy of its data directories, which has the same Owner. It is committed to the
@@ -51,6 +54,8 @@ type ownerGuard struct {
 	checked host.Instant
 	id      string
 	failure error
+	// silentUntil is the end of startSilence.
+	silentUntil host.Instant
 }
 
 // confirm returns the cluster's owner id, after a heartbeat unless the last one is recent.
@@ -78,6 +83,12 @@ func (g *ownerGuard) beat() (owner string, _ error) {
 		if err := g.newOwner(0); err != nil {
 			return "", err
 		}
+		g.silentUntil = g.now() // no other cluster has the new id
+	}
+	// A copy of the data directory includes the default directory of tables, so it cannot reach the original's.
+	private := g.backend.URL == "file://"+g.broker.Config.DataDir+"/tables"
+	if wait := g.silentUntil.Sub(g.now()); wait > 0 && !private && !g.tasks.Tasks().Sleep(wait) {
+		return "", tasks.ErrStopped
 	}
 	stored, last, version, err := g.compare()
 	if err != nil {
