@@ -38,6 +38,8 @@ type committer struct {
 	env      commit.Env
 	table    *commit.Table
 	ownerID  string
+	// shortenedRetention is the snapshot retention for which early expiry was last logged.
+	shortenedRetention time.Duration
 	// skipUntil is when the table must be loaded again even if the topic has no new records.
 	skipUntil   host.Instant
 	failures    int

@@ -223,6 +223,10 @@ func (r *round) maintain() (finished bool) {
 		work, err := r.table.Maintain(r.state, jobs)
 		r.slots.Release()
 		r.progress.maintenance = err
+		if work.ExpiredEarly && r.shortenedRetention != jobs.Retention {
+			r.shortenedRetention = jobs.Retention
+			r.broker.Host.Log.Warn("a table has too many snapshots; the oldest expire early", "topic", r.name, "retention", jobs.Retention)
+		}
 		if !work.More {
 			return err == nil
 		}

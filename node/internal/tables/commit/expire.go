@@ -44,7 +44,8 @@ func (t *Table) expire(s *State, retention time.Duration, work *Work) error {
 	if retention < 0 || s.disabled("gc.enabled") {
 		return nil
 	}
-	due := dueSnapshots(s.Metadata, t.env.Host.Clock.Wall().UnixMilli(), retention)
+	nowMs := t.env.Host.Clock.Wall().UnixMilli()
+	due := dueSnapshots(s.Metadata, nowMs, retention)
 	if len(due) == 0 {
 		return nil
 	}
@@ -65,7 +66,7 @@ func (t *Table) expire(s *State, retention time.Duration, work *Work) error {
 	if err := t.send(s, c); err != nil {
 		return err
 	}
-	work.Expired = len(due)
+	work.Expired, work.ExpiredEarly = len(due), nowMs-due[0].TimestampMs < retention.Milliseconds()
 	return nil
 }
 

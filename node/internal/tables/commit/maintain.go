@@ -19,6 +19,8 @@ type Maintenance struct {
 type Work struct {
 	// Merged counts replaced data files, Expired snapshots, and Deleted objects.
 	Merged, Expired, Deleted int
+	// ExpiredEarly means that the limits on metadata made a snapshot expire within its retention.
+	ExpiredEarly bool
 	// More means that a commit succeeded, and that another call with a new State may find more to do.
 	More bool
 }
