@@ -89,7 +89,7 @@ func decode(b []byte, from int64, gaps bool, filter *abortedFilter, coders *batc
 		for r.Next(&record) {
 			if record.Offset >= from && !h.Control() && !ignored {
 				records = append(records, Fetched{Offset: record.Offset, Epoch: h.LeaderEpoch, Timestamp: record.Timestamp,
-					Key: append([]byte(nil), record.Key...), Value: append([]byte(nil), record.Value...), Headers: cloneHeaders(record.Headers)})
+					Key: bytes.Clone(record.Key), Value: bytes.Clone(record.Value), Headers: cloneHeaders(record.Headers)})
 			}
 		}
 		if err := r.Err(); err != nil {

@@ -25,6 +25,7 @@ const (
 	classMove         = "moves"
 	classQueues       = "queues"
 	classBucket       = "bucket"
+	classTables       = "tables"
 	classMirror       = "mirror"
 	classProcedure    = "procedures"
 	classProcess      = "process"
@@ -35,6 +36,18 @@ var meanings = []struct {
 	pattern *regexp.Regexp
 	Meaning
 }{
+	{regexp.MustCompile(`^table \S+: no progress `), Meaning{"I4", classTables,
+		"a table catches up after faults, and pauses only if its position is unknown", "queries miss recent records"}},
+	{regexp.MustCompile(`^table \S+: .*(of another cluster|another topic of)`), Meaning{"I6", classTables,
+		"only its own cluster and topic change a table", "a table mixes the records of two logs"}},
+	{regexp.MustCompile(`^table \S+: a filter on `), Meaning{"I5", classTables,
+		"bounds, null counts and partition values cover every row", "filtered queries miss rows"}},
+	{regexp.MustCompile(`^table \S+: .* file is (missing|deleted|unreadable|overwritten)`), Meaning{"I3", classTables,
+		"every file of a snapshot exists, and a user's files are never deleted", "queries fail, and rows are lost"}},
+	{regexp.MustCompile(`^table \S+: .* recorded (offsets|gap)`), Meaning{"I2", classTables,
+		"a partition's rows are a prefix below the recorded offset, except for recorded gaps", "rows are missing without notice"}},
+	{regexp.MustCompile(`^table \S+: `), Meaning{"I1", classTables,
+		"a table has each committed record exactly once", "queries return wrong results"}},
 	{regexp.MustCompile(`^procedure config changes: `), Meaning{"O1", classProcedure,
 		"open connections, partitions and running coordinators obey an acknowledged config change",
 		"a config change needs a restart"}},

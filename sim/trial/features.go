@@ -31,6 +31,7 @@ const (
 	ShareGroups       = "share groups"
 	Mirroring         = "mirroring"
 	Tiering           = "tiered storage"
+	Tables            = "Iceberg tables"
 	MajorityLoss      = "majority loss"
 )
 
@@ -114,6 +115,8 @@ var features = append([]feature{
 		evidence: []string{"(mirror) compared with its source"}},
 	{name: Tiering, chance: 0.12, level: level.Six, add: addTiering, in: func(p *Plan) bool { return p.Tiering != nil },
 		evidence: []string{"(tiering) objects written"}},
+	{name: Tables, chance: 0.12, level: level.Six, add: addTables, in: func(p *Plan) bool { return p.Tables != nil },
+		evidence: []string{reachedTableRows}},
 
 	{name: MajorityLoss, cluster: true, add: addMajorityLoss, in: func(p *Plan) bool { return p.Beyond != nil }},
 }, procedureFeatures()...)
@@ -134,7 +137,7 @@ var exclusions = []exclusion{
 	{Mirroring, []string{featureBitFlips},
 		"no checksum of the Kafka protocol covers the offset and leader epoch of a fetched batch"},
 	{procedureQuorum, []string{Mirroring}, "it ends the run, and a mirror is compared with its source only after that point"},
-	{MajorityLoss, []string{featureDegraded, featureLasting, Mirroring, Tiering,
+	{MajorityLoss, []string{featureDegraded, featureLasting, Mirroring, Tiering, Tables,
 		procedureInvalid, procedureHealth, procedureExpiry, procedureQuorum},
 		"these are checked in a recovered cluster, and the run ends without one"},
 	{MajorityLoss, []string{featureDiskErrors, featureBitFlips, featureSectors, featureBrokerLoss},

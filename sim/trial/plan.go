@@ -57,6 +57,8 @@ type Plan struct {
 	Mirror *MirrorPlan `json:",omitempty"`
 	// Tiering, if not nil, is an object store; see tiering.go.
 	Tiering *TieringPlan `json:",omitempty"`
+	// Tables, if not nil, are Iceberg tables; see tables.go.
+	Tables *TablesPlan `json:",omitempty"`
 	// Scenarios are events that affect the whole cluster; see scenarios.go.
 	Scenarios []string `json:",omitempty"`
 	// Reseed, if not nil, changes the world's random streams in the middle of the run.

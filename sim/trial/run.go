@@ -201,7 +201,7 @@ func newTrial(plan *Plan, o Options) *trial {
 // the load.
 func (p *Plan) maxYields() uint64 {
 	factor := uint64(LimitFactor(p.Nodes))
-	if p.Mirror != nil || p.Tiering != nil {
+	if p.Mirror != nil || p.Tiering != nil || p.Tables != nil {
 		return cmp.Or(p.World.Steps, 150e6*factor)
 	}
 	return cmp.Or(p.World.Steps, 30e6*factor)

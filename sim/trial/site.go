@@ -36,6 +36,9 @@ func (t *trial) newSite(name string, nodes int, configure func(*broker, *node.Co
 			c.Level = level.Newest
 			c.Properties["default.replication.factor"] = fmt.Sprint(nodes)
 			configure(b, &c)
+			if w := workloadOf[*icebergTables](t); w != nil {
+				w.configure(b, &c)
+			}
 			return c
 		}
 		s.own = append(s.own, b)

@@ -29,7 +29,9 @@ func addUpgrade(d *sim.Draws, p *Plan) {
 
 // mustFinishUpgrade reports whether checks after the load need the newest feature level. In other plans, an upgrade
 // that has not finished when the load ends stays unfinished.
-func (p *Plan) mustFinishUpgrade() bool { return p.Tiering != nil || p.Mirror != nil }
+func (p *Plan) mustFinishUpgrade() bool {
+	return p.Tiering != nil || p.Mirror != nil || p.Tables != nil
+}
 
 // upgrade is the workload of a rolling upgrade.
 type upgrade struct {

@@ -43,6 +43,7 @@ func workloadTypes() []workloadType {
 		{validate: validateStreams, shrink: fewerStreams, describe: describeStreams, new: newStreamsWorkload},
 		{validate: validateMirror, shrink: lessMirror, describe: describeMirror, new: newMirroring},
 		{validate: validateTiering, shrink: lessTiering, describe: describeTiering, new: newTieredStorage},
+		{validate: validateTables, shrink: fewerTables, describe: describeTables, new: newIcebergTables},
 		{validate: validateScenarios, shrink: fewerScenarios, describe: describeScenarios, new: newClusterScenarios},
 		{validate: validateFaults, new: newFaultInjector},
 		{validate: validateMajorityLoss, new: newMajorityLoss},

@@ -11,7 +11,8 @@ func All() []Mutant {
 	for i, m := range planted {
 		all[i] = Mutant{Name: m.name, Alters: m.alters, Room: slices.Contains(unitTested, m.name), Moves: moves(m.name),
 			Queues: strings.HasPrefix(m.name, "queue-"), Mirror: strings.HasPrefix(m.name, "mirror-"),
-			Tiering:      strings.HasPrefix(m.name, "remote-") || strings.HasPrefix(m.alters, "backup:"),
+			Tables:       strings.HasPrefix(m.name, "table-"),
+			Tiering:      strings.HasPrefix(m.name, "remote-") || strings.HasPrefix(m.alters, "backup:") || m.name == "table-owner-ignored",
 			Transactions: slices.Contains([]string{"queue-aborted-delivered", "remote-aborted-cut", "remote-above-stable"}, m.name)}
 	}
 	return append(all, harness...)

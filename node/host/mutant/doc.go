@@ -23,4 +23,6 @@ type Mutant struct {
 	Queues, Transactions bool
 	// Tiering and Mirror report the same for an object store and for a second cluster.
 	Tiering, Mirror bool
+	// Tables reports the same for Iceberg tables.
+	Tables bool
 }

@@ -19,6 +19,7 @@ type generator struct {
 	queues       bool
 	tiering      bool
 	mirror       bool
+	tables       bool
 	// stored, if not nil, was read from the file plan. Every seed then runs it.
 	plan   string
 	stored *trial.Plan
@@ -44,6 +45,7 @@ func (w generator) featureFlags() []featureFlag {
 		{w.queues, "--queues", []string{trial.ShareGroups}},
 		{w.tiering, "--tiering", []string{trial.Tiering}},
 		{w.mirror, "--mirror", []string{trial.Mirroring}},
+		{w.tables, "--tables", []string{trial.Tables}},
 	}, func(f featureFlag) bool { return !f.set })
 }
 

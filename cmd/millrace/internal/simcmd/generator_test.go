@@ -35,6 +35,7 @@ func TestFlagsAreHonouredOrRefused(t *testing.T) {
 		"--nodes 8 --racks 4 --queues":            "Racks Queues",
 		"--nodes 8 --scenario all --transactions": "Racks Scenarios Transactions",
 		"--beyond --moves":                        "Beyond Moves",
+		"--tables --tiering":                      "Tables Tiering",
 		"--moves --tiering --mirror":              "Moves Builds Tiering Mirror",
 	} {
 		_, plan, errs := execute(t, false, strings.Fields(args+" --print-plan")...)

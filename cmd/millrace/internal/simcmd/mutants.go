@@ -174,6 +174,7 @@ func (s *simulation) search(ctx context.Context, m mutant.Mutant, from uint64) (
 	found, plans := make(map[uint64]string), s.generator
 	plans.moves, plans.queues, plans.transactions = plans.moves || m.Moves, plans.queues || m.Queues, plans.transactions || m.Transactions
 	plans.tiering, plans.mirror = plans.tiering || m.Tiering, plans.mirror || m.Mirror
+	plans.tables = plans.tables || m.Tables
 	if err := plans.check(); err != nil {
 		return 0, "", fmt.Errorf("the search for %s would need %w", m.Name, err)
 	}

@@ -92,6 +92,7 @@ func Command(s *cli.Session) *cobra.Command {
 	fl.BoolVar(&f.transactions, "transactions", false, "include transactional producers in every run")
 	fl.BoolVar(&f.moves, "moves", false, "include reassignments and membership changes in every run")
 	fl.BoolVar(&f.queues, "queues", false, "include share groups in every run")
+	fl.BoolVar(&f.tables, "tables", false, "include Iceberg tables in every run")
 	fl.BoolVar(&f.tiering, "tiering", false, "include tiered storage and backups in every run")
 	fl.BoolVar(&f.mirror, "mirror", false, "include a mirroring cluster in every run")
 	fl.BoolVar(&f.printPlan, "print-plan", false, "print the plan of --seed instead of running it")

@@ -1,0 +1,189 @@
+package trial
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"millrace/internal/iceberg"
+	"millrace/internal/tabledata"
+	"millrace/internal/tabledata/parquetfile"
+	"millrace/sim/client"
+)
+
+// tableRow is a row in a comparable form.
+type tableRow struct {
+	partition, offset, micros int64
+	key, value                nullableBytes
+	headers                   string
+	// typed lists the columns from schemas that are not null, sorted by name.
+	typed    string
+	hasError bool
+}
+
+type nullableBytes struct {
+	valid bool
+	bytes string
+}
+
+// expectedRow converts a record without the broker's code.
+func expectedRow(p client.TopicPartition, r client.Fetched) tableRow {
+	var headers []string
+	for _, h := range r.Headers {
+		value := formatValue(iceberg.Type{Kind: iceberg.Binary}, tabledata.Value{Valid: h.Value != nil, Bytes: h.Value})
+		headers = append(headers, fmt.Sprintf("[%q %s]", h.Key, value))
+	}
+	row := tableRow{
+		partition: int64(p.Partition), offset: r.Offset, micros: r.Timestamp * 1000, headers: fmt.Sprint(headers),
+		key: nullableBytes{r.Key != nil, string(r.Key)}, value: nullableBytes{r.Value != nil, string(r.Value)},
+	}
+	if p.Topic == eventsTopic && r.Value != nil {
+		row.typed = eventColumns(r.Value)
+		row.hasError = row.typed == ""
+		if !row.hasError {
+			row.value = nullableBytes{}
+		}
+	}
+	return row
+}
+
+func (r tableRow) String() string {
+	return fmt.Sprintf("{time %d, key %.30q (%t), value %.30q (%t), headers %s, columns {%s}, error %t}",
+		r.micros, r.key.bytes, r.key.valid, r.value.bytes, r.value.valid, r.headers, r.typed, r.hasError)
+}
+
+func formatValue(t iceberg.Type, v tabledata.Value) string {
+	switch {
+	case !v.Valid:
+		return "null"
+	case t.Kind == iceberg.String || t.Kind == iceberg.Binary:
+		return fmt.Sprintf("%q", v.Bytes)
+	case len(t.Fields) == 0:
+		return fmt.Sprint(v.Int)
+	}
+	var items []string
+	for i, item := range v.Items {
+		items = append(items, formatValue(t.Fields[i%len(t.Fields)].Type, item))
+	}
+	return fmt.Sprint(items)
+}
+
+func newTableRow(schema iceberg.Schema, values tabledata.Row) *tableRow {
+	row := &tableRow{}
+	var typed []string
+	for i, f := range schema.Fields {
+		if !values[i].Valid {
+			continue
+		}
+		switch v := values[i]; f.Name {
+		case tabledata.PartitionColumn:
+			row.partition = v.Int
+		case tabledata.OffsetColumn:
+			row.offset = v.Int
+		case tabledata.TimestampColumn:
+			row.micros = v.Int
+		case tabledata.KeyColumn:
+			row.key = nullableBytes{true, string(v.Bytes)}
+		case tabledata.ValueColumn:
+			row.value = nullableBytes{true, string(v.Bytes)}
+		case tabledata.HeadersColumn:
+			row.headers = formatValue(f.Type, v)
+		case tabledata.ErrorColumn:
+			row.hasError = true
+		default:
+			if _, renamed := schema.Column("label"); f.Name == "name" && !renamed {
+				f.Name = "label"
+			}
+			typed = append(typed, f.Name+"="+formatValue(f.Type, v))
+		}
+	}
+	slices.Sort(typed)
+	row.typed = strings.Join(typed, " ")
+	return row
+}
+
+// fileVersion is a data file as one manifest describes it and one schema reads it.
+type fileVersion struct {
+	manifest, file string
+	schema         int
+}
+
+// readRows reads a data file with the current schema, and checks that no filter would skip a matching row (I5).
+func (s *tableStorage) readRows(m *iceberg.Metadata, manifest iceberg.ManifestFile, file iceberg.DataFile) ([]*tableRow, error) {
+	data, err := s.get(file.Path)
+	key, schema := fileVersion{manifest.Path, file.Path, m.CurrentSchemaID}, m.CurrentSchema()
+	rows, cached := s.rows[key]
+	if err != nil || cached {
+		return rows, err
+	}
+	spec, _ := m.Spec(manifest.SpecID)
+	period := time.Hour.Microseconds()
+	if spec.Transform() == iceberg.Day {
+		period *= 24
+	}
+	reader, err := parquetfile.Files{}.NewReader(data, schema)
+	for err == nil {
+		var values tabledata.Row
+		if values, err = reader.Next(); err != nil {
+			break
+		}
+		row := newTableRow(schema, values)
+		column := excludingColumn(schema, file, values)
+		if start := int64(file.Partition) * period; row.micros < start || row.micros >= start+period || !summaryCovers(manifest, file) {
+			column = "the partition"
+		}
+		if column != "" {
+			return nil, fmt.Errorf("a filter on %s would skip the row %v in %s", column, row, file.Path)
+		}
+		rows = append(rows, row)
+	}
+	if err != io.EOF || int64(len(rows)) != file.Rows || int64(len(data)) != file.Bytes {
+		return nil, fmt.Errorf("a live file is unreadable: %s: got %d rows in %d bytes (%v), want %d in %d",
+			file.Path, len(rows), len(data), err, file.Rows, file.Bytes)
+	}
+	s.rows[key] = rows
+	return rows, nil
+}
+
+func summaryCovers(manifest iceberg.ManifestFile, file iceberg.DataFile) bool {
+	return manifest.Partitions == nil || all(*manifest.Partitions, func(s iceberg.PartitionSummary) bool {
+		v := tabledata.IntValue(int64(file.Partition))
+		return s.Lower != nil && s.Upper != nil && compareBound(iceberg.Int, *s.Lower, v) <= 0 && compareBound(iceberg.Int, *s.Upper, v) >= 0
+	})
+}
+
+// excludingColumn returns a column whose metrics say that the file does not have the row, or "".
+func excludingColumn(schema iceberg.Schema, file iceberg.DataFile, row tabledata.Row) string {
+	for _, c := range file.Columns {
+		i := slices.IndexFunc(schema.Fields, func(f iceberg.Field) bool { return f.ID == c.FieldID })
+		if i < 0 {
+			continue
+		}
+		f, v := schema.Fields[i], row[i]
+		excluded := c.Nulls == 0
+		if v.Valid {
+			excluded = c.Nulls >= 0 && c.Nulls == c.Values ||
+				c.Lower != nil && compareBound(f.Type.Kind, c.Lower, v) > 0 || c.Upper != nil && compareBound(f.Type.Kind, c.Upper, v) < 0
+		}
+		if excluded {
+			return f.Name
+		}
+	}
+	return ""
+}
+
+// compareBound supports the types of the workload's columns. A widened column keeps its four-byte bounds.
+func compareBound(kind iceberg.Kind, bound []byte, v tabledata.Value) int {
+	switch {
+	case kind == iceberg.String || kind == iceberg.Binary:
+		return bytes.Compare(bound, v.Bytes)
+	case len(bound) == 4:
+		return cmp.Compare(int64(int32(binary.LittleEndian.Uint32(bound))), v.Int)
+	}
+	return cmp.Compare(int64(binary.LittleEndian.Uint64(bound)), v.Int)
+}
