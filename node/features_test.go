@@ -83,6 +83,7 @@ func TestAdminCalls(t *testing.T) {
 		"table.names TOPIC:DESCRIBE",
 		"table.rebuild TOPIC:READ, TOPIC:ALTER_CONFIGS",
 		"table.status TOPIC:DESCRIBE",
+		"table.verify.files TOPIC:READ",
 		"table.verify.page TOPIC:READ",
 		"table.verify.plan TOPIC:READ",
 	}

@@ -86,10 +86,14 @@ func TestTableVerifyReadsTheFiles(t *testing.T) {
 	t.Parallel()
 	b := startBroker(t)
 	k, files := tableProducer(t, b), map[string]string{}
-	for _, topic := range []string{"a", "b"} {
+	for _, topic := range []string{"a", "b", "c"} {
 		b.must(t, "topic create -c retention.ms=-1 "+topic+withTable)
-		// A fixed timestamp makes the files' sizes repeatable.
-		if err := k.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: []byte(topic), Timestamp: time.Unix(1e9, 0)}).FirstErr(); err != nil {
+		// A fixed timestamp makes the files' sizes repeatable. Headers have no bounds, so only the log tells a from b.
+		record := &kgo.Record{Topic: topic, Timestamp: time.Unix(1e9, 0), Headers: []kgo.RecordHeader{{Key: topic}}}
+		if topic == "c" {
+			record.Timestamp = record.Timestamp.Add(time.Second)
+		}
+		if err := k.ProduceSync(t.Context(), record).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
 		var table struct{ Location string }
@@ -104,6 +108,12 @@ func TestTableVerifyReadsTheFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantVerdict(t, b, "a", cli.ExitFailed, `"result":"differs"`, `"kind":"different","partition":0,"offset":0`)
+
+	if err := os.Rename(files["a"], files["c"]); err != nil {
+		t.Fatal(err)
+	}
+	b.must(t, "topic delete-records b c --before end") // files that are older than the log are checked too
+	b.ask("table verify c").wantError(t, cli.ExitRefused, "kafka_timestamp", "outside the bounds")
 	b.ask("table verify b").wantError(t, cli.ExitRefused, "cannot verify", filepath.Base(files["b"]))
 }
 

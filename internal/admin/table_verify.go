@@ -34,22 +34,28 @@ type TableVerification struct {
 	Unchecked int64 `json:"unchecked"`
 }
 
-// VerifyTable has the leaders compare a table's rows with their logs. progress gets the rows compared, and those of the table.
+// VerifyTable has the leaders compare a table's rows with their logs. progress gets the rows read, and an upper limit.
 func (k Client) VerifyTable(ctx context.Context, topic string, progress func(done, total int64)) (*TableVerification, error) {
-	plan, err := retryVerifyStep(ctx, func() (*adminapi.TableVerifyResponse, error) {
-		id, err := k.controllerID(ctx)
+	plan, err := k.verifyOnController(ctx, adminapi.CallTableVerifyPlan, adminapi.TableVerifyRequest{Topic: topic})
+	if err != nil {
+		return nil, err
+	}
+	var read int64
+	for q := (adminapi.TableVerifyRequest{Topic: topic, Identity: plan.Identity}); ; {
+		progress(read, 2*plan.Rows)
+		files, err := k.verifyOnController(ctx, adminapi.CallTableVerifyFiles, q)
 		if err != nil {
 			return nil, err
 		}
-		return k.verifyStep(ctx, id, adminapi.CallTableVerifyPlan, adminapi.TableVerifyRequest{Topic: topic})
-	})
-	if err != nil {
-		return nil, tableError(err)
+		read += files.Rows
+		if q.After = files.After; q.After == "" {
+			break
+		}
 	}
 	v := &TableVerification{Topic: topic, TableComparison: plan.TableComparison}
 	q := adminapi.TableVerifyRequest{Topic: topic, Identity: plan.Identity, Ranges: plan.Ranges}
 	for len(q.Ranges) > 0 {
-		progress(v.Matched+v.Different, v.Rows)
+		progress(read+v.Matched+v.Different, read+v.Rows)
 		page, err := retryVerifyStep(ctx, func() (*adminapi.TableVerifyResponse, error) { return k.verifyPage(ctx, q) })
 		if err != nil {
 			return nil, tableError(err)
@@ -67,6 +73,19 @@ func (k Client) VerifyTable(ctx context.Context, topic string, progress func(don
 		v.Result = TableMatches
 	}
 	return v, nil
+}
+
+type verifyCall = adminapi.Call[adminapi.TableVerifyRequest, adminapi.TableVerifyResponse]
+
+func (k Client) verifyOnController(ctx context.Context, call verifyCall, q adminapi.TableVerifyRequest) (*adminapi.TableVerifyResponse, error) {
+	r, err := retryVerifyStep(ctx, func() (*adminapi.TableVerifyResponse, error) {
+		id, err := k.controllerID(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return k.verifyStep(ctx, id, call, q)
+	})
+	return r, tableError(err)
 }
 
 // verifyPage sends the leader of the first range all its ranges, since they share data files. The response has what remains of q.
@@ -101,8 +120,7 @@ func (k Client) verifyPage(ctx context.Context, q adminapi.TableVerifyRequest) (
 	return page, nil
 }
 
-func (k Client) verifyStep(ctx context.Context, broker int32, call adminapi.Call[adminapi.TableVerifyRequest, adminapi.TableVerifyResponse],
-	q adminapi.TableVerifyRequest) (*adminapi.TableVerifyResponse, error) {
+func (k Client) verifyStep(ctx context.Context, broker int32, call verifyCall, q adminapi.TableVerifyRequest) (*adminapi.TableVerifyResponse, error) {
 	q.Token = rand.Text()
 	for {
 		r, err := call.Invoke(k.transport(ctx, broker), &q)

@@ -2,10 +2,12 @@ package adminapi
 
 import "errors"
 
-// The calls that compare a table with its topic. Both need READ on the topic.
+// The calls that compare a table with its topic. They need READ on the topic.
 const (
 	// CallTableVerifyPlan returns the offsets that the table's current snapshot covers. Any broker serves it.
 	CallTableVerifyPlan Call[TableVerifyRequest, TableVerifyResponse] = "table.verify.plan"
+	// CallTableVerifyFiles fails if one of the next data files is unreadable, or contradicts its manifest. Any broker serves it.
+	CallTableVerifyFiles Call[TableVerifyRequest, TableVerifyResponse] = "table.verify.files"
 	// CallTableVerifyPage compares the beginning of some ranges, as much as fits in memory. It goes to their leader.
 	CallTableVerifyPage Call[TableVerifyRequest, TableVerifyResponse] = "table.verify.page"
 )
@@ -14,7 +16,8 @@ const (
 type TableVerifyRequest struct {
 	Job
 	Topic string `json:"topic"`
-	// Identity and Ranges are those of an earlier response, for a page. Ranges are sorted by partition.
+	// The other fields are those of earlier responses. Ranges are sorted by partition.
+	After    string       `json:"after,omitempty"`
 	Identity string       `json:"identity,omitempty"`
 	Ranges   []TableRange `json:"ranges,omitempty"`
 }
@@ -43,6 +46,8 @@ type TableVerifyResponse struct {
 	Running bool `json:"running,omitempty"`
 	// Identity changes if the table is rebuilt or replaced.
 	Identity string `json:"identity,omitempty"`
+	// After is the last file that was checked, or empty if none remains.
+	After string `json:"after,omitempty"`
 	// Ranges remain to be compared.
 	Ranges []TableRange `json:"ranges,omitempty"`
 	TableComparison
@@ -50,7 +55,7 @@ type TableVerifyResponse struct {
 
 // TableComparison counts what a verification has found.
 type TableComparison struct {
-	// Rows is the size of the table, and GapOffsets that of its recorded gaps. Only a plan has them.
+	// Rows counts those of the table, or for CallTableVerifyFiles of the checked files. GapOffsets is the size of the table's gaps.
 	Rows       int64 `json:"rows"`
 	GapOffsets int64 `json:"gapOffsets"`
 	// Matched rows equal their record, and Different ones do not. Duplicates are further rows of a record.

@@ -23,6 +23,7 @@ func (s *Service) adminCalls() []core.AdminCall {
 		core.AdminPerResource(adminapi.CallTableLoad, read, s.serveLoad).Since(level.Seven),
 		core.AdminPerResource(adminapi.CallTableRebuild, read.And(access.Topic, access.AlterConfigs), s.serveRebuild).Since(level.Seven),
 		s.verifyCall(adminapi.CallTableVerifyPlan, (*verifyStep).plan),
+		s.verifyCall(adminapi.CallTableVerifyFiles, (*verifyStep).files),
 		s.verifyCall(adminapi.CallTableVerifyPage, (*verifyStep).page),
 	}
 }

@@ -3,8 +3,6 @@ package tables
 import (
 	"cmp"
 	"encoding/binary"
-	"errors"
-	"io"
 	"math"
 	"slices"
 
@@ -91,44 +89,31 @@ func integerBound(b []byte, unknown int64) int64 {
 	return unknown
 }
 
-// fileScan is a position in a data file.
+// fileScan compares the rows of one data file.
 type fileScan struct {
-	path   string
-	reader tabledata.Reader
-	rows   int64
-	done   bool
+	*rowComparison
+	path                  string
+	partitionAt, offsetAt int
 	// spans has one span for each partition of the rows, in order.
 	spans []rowSpan
 }
 
-func (f *fileScan) add(partition, offset int64) {
+func (c *rowComparison) scan(path string) *fileScan {
+	return &fileScan{rowComparison: c, path: path,
+		partitionAt: tabledata.ColumnIndex(c.schema, tabledata.PartitionColumn), offsetAt: tabledata.ColumnIndex(c.schema, tabledata.OffsetColumn)}
+}
+
+func (f *fileScan) add(row tabledata.Row) {
+	partition, offset := row[f.partitionAt].Int, row[f.offsetAt].Int
+	f.compareRow(row, adminapi.TableDifference{Partition: partition, Offset: offset, File: f.path})
+
+	partition = min(max(partition, -1), f.partitions) // those that do not exist share two spans
 	i, found := slices.BinarySearchFunc(f.spans, partition, func(s rowSpan, p int64) int { return cmp.Compare(s.minPartition, p) })
 	if !found {
 		f.spans = slices.Insert(f.spans, i, rowSpan{partition, partition, offset, offset})
 	}
 	s := &f.spans[i]
 	s.minOffset, s.maxOffset = min(s.minOffset, offset), max(s.maxOffset, offset)
-	f.rows++
-}
-
-// rowsPerStep limits how long other work waits for a core.
-const rowsPerStep = 512
-
-// compareRows advances a scan by one step.
-func (c *rowComparison) compareRows(f *fileScan) error {
-	partitionAt, offsetAt := tabledata.ColumnIndex(c.schema, tabledata.PartitionColumn), tabledata.ColumnIndex(c.schema, tabledata.OffsetColumn)
-	for range rowsPerStep {
-		row, err := f.reader.Next()
-		if f.done = errors.Is(err, io.EOF); f.done {
-			break
-		} else if err != nil {
-			return err
-		}
-		partition, offset := row[partitionAt].Int, row[offsetAt].Int
-		c.compareRow(row, adminapi.TableDifference{Partition: partition, Offset: offset, File: f.path})
-		f.add(min(max(partition, -1), c.partitions), offset) // partitions that do not exist share two spans
-	}
-	return nil
 }
 
 func (c *rowComparison) compareRow(row tabledata.Row, at adminapi.TableDifference) {

@@ -2,7 +2,6 @@ package tables
 
 import (
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -11,32 +10,24 @@ import (
 	"millrace/internal/tabledata"
 )
 
-// listedRows is a data file with rows written as "PARTITION:OFFSET=VALUE".
-type listedRows []string
-
-func (l *listedRows) Next() (tabledata.Row, error) {
-	if len(*l) == 0 {
-		return nil, io.EOF
-	}
+// rawRow parses "PARTITION:OFFSET=VALUE".
+func rawRow(t *testing.T, text string) tabledata.Row {
+	t.Helper()
 	var r tabledata.Record
-	if _, err := fmt.Sscanf((*l)[0], "%d:%d=%s", &r.Partition, &r.Offset, &r.Value); err != nil {
-		return nil, err
+	if _, err := fmt.Sscanf(text, "%d:%d=%s", &r.Partition, &r.Offset, &r.Value); err != nil {
+		t.Fatal(err)
 	}
-	*l = (*l)[1:]
 	c, err := tabledata.NewConverter(tabledata.Layout{Schema: tabledata.BaseSchema()}, tabledata.Options{})
 	if err != nil {
-		return nil, err
+		t.Fatal(err)
 	}
-	return c.Raw(r), nil
+	return c.Raw(r)
 }
 
 func TestRowsAreComparedOnceAcrossPages(t *testing.T) {
 	schema := tabledata.BaseSchema()
 	record := func(offset int64, value string) expectedRow {
-		row, err := (&listedRows{fmt.Sprintf("0:%d=%s", offset, value)}).Next()
-		if err != nil {
-			t.Fatal(err)
-		}
+		row := rawRow(t, fmt.Sprintf("0:%d=%s", offset, value))
 		return expectedRow{offset: offset, raw: tabledata.Hash(schema, row)}
 	}
 	const all = "0:2=a 0:4=b 0:5=c"
@@ -61,10 +52,10 @@ func TestRowsAreComparedOnceAcrossPages(t *testing.T) {
 			{first: 5, end: 6, records: []expectedRow{record(5, "c")}, last: true},
 		} {
 			w.completeFrom, w.tableEnd = c.completeFrom, 8
-			page, rows := rowComparison{schema: schema, partitions: 2, windows: []verifyWindow{w}}, listedRows(strings.Fields(c.rows))
-			scan := fileScan{reader: &rows}
-			if err := page.compareRows(&scan); err != nil {
-				t.Fatal(err)
+			page := rowComparison{schema: schema, partitions: 2, windows: []verifyWindow{w}}
+			scan := page.scan("file")
+			for text := range strings.FieldsSeq(c.rows) {
+				scan.add(rawRow(t, text))
 			}
 			if page.result.Matched+page.result.Differences() > 0 && !slices.ContainsFunc(scan.spans, page.concerns) {
 				t.Errorf("%s: got the spans %v, want one that concerns offsets %d to %d", c.name, scan.spans, w.first, w.end)

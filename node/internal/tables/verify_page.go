@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// maxPageBytes limits the keys and values of a page, and so the work that continues after its client has gone.
+	// maxPageBytes limits the records or files of a page, and so the work that continues after its client has gone.
 	maxPageBytes = 1 << 30
 	// A cached file also counts as spansPerPath.
 	maxCachedSpans, spansPerPath = 128 << 10, 8
@@ -160,22 +160,13 @@ func (s *verifyStep) compareFile(c *rowComparison, f iceberg.DataFile) error {
 	if !c.concerns(c.boundsOf(f)) || cached && !slices.ContainsFunc(spans, c.concerns) {
 		return nil
 	}
-	data, err := s.table.Read(f, s.slotBytes-s.slotBytes/4)
-	if err != nil {
-		return fmt.Errorf("cannot verify a data file: %w", err)
-	}
-	scan := fileScan{path: f.Path}
-	s.compute("tables.verify", 0, func() { scan.reader, err = s.backend.Files.NewReader(data, c.schema) })
-	for err == nil && !scan.done {
-		s.compute("tables.verify", rowsPerStep, func() { err = c.compareRows(&scan) })
-	}
-	switch {
-	case err != nil:
-		return fmt.Errorf("cannot read the data file %q: %w", f.Path, err)
-	case scan.rows != f.Rows:
-		return fmt.Errorf("the data file %q has %d rows, but its manifest records %d", f.Path, scan.rows, f.Rows)
-	case !cached:
+	scan := c.scan(f.Path)
+	err := s.readRows(f, c.schema, func(row tabledata.Row) error {
+		scan.add(row)
+		return nil
+	})
+	if err == nil && !cached {
 		s.spans.add(f.Path, scan.spans)
 	}
-	return nil
+	return err
 }
