@@ -28,6 +28,8 @@ func TestTables(t *testing.T) {
 		"copied cluster":                     {run: tableRefusesCopy(false)},
 		"copied cluster, external catalog":   {run: tableRefusesCopy(true)},
 		"fresh copy beside the original":     {run: tableRefusesFreshCopy},
+		"take-over":                          {run: tableKeepsRowsInTakeOver},
+		"record beyond the memory limit":     {run: tableRefusesHugeRecord},
 		"truncated log":                      {run: tablePausesAfterTruncation},
 		"drill":                              {run: tablePausesInDrill},
 		"storage that is not shared":         {nodes: 3, run: tableNeedsSharedStorage},
@@ -174,6 +176,51 @@ func tableRefusesCopy(external bool) func(*configWorld) {
 			x.want(string(location) == original.Location+"\n", "the bucket's index: got %q (%v), want %q", location, err, original.Location)
 		}
 	}
+}
+
+func tableKeepsRowsInTakeOver(x *configWorld) {
+	takeOver := func() error {
+		_, err := adminapi.CallTableRebuild.Invoke(x.admin, &adminapi.TableRebuildRequest{Topic: "t", KeepRows: true})
+		return err
+	}
+	x.enableTable()
+	x.awaitRows(1)
+	_, err := x.c.DeleteRecords("t", 0, 1)
+	x.must(err)
+	goBack := x.saveDisk()
+	x.awaitRows(1)
+	goBack()
+	x.awaitTableState(adminapi.TablePaused, "table take-over t")
+	x.must(takeOver())
+	x.configureTopic("table.snapshot.retention.ms", "0")
+	x.produce(x.record("second", 1))
+	x.awaitRows(2)
+	x.awaitTable("one snapshot and no warning", func(s adminapi.TableStatus) bool { return s.Snapshots == 1 && len(s.Warnings) == 0 })
+	x.wantTableKeys("first", "second")
+
+	goBack = x.saveDisk()
+	x.produce(x.record("other", 1))
+	x.awaitRows(3)
+	goBack()
+	x.awaitTableState(adminapi.TablePaused, "old copy")
+	err = takeOver()
+	x.want(err != nil && strings.Contains(err.Error(), "is newer"), "after the other's commit: got %v, want a refusal", err)
+}
+
+func tableRefusesHugeRecord(x *configWorld) {
+	h := plainBatch
+	h.Attributes = int16(batch.Gzip)
+	_, err := x.tryProduce(0, h, x.record("huge", 3<<20))
+	x.must(err)
+	x.config.Memory = 64 << 20
+	x.blackout()
+	x.produceTo(1, x.record("other", 1))
+	x.enableTable()
+	x.awaitTableState(adminapi.TableRetrying, "the record at offset 1")
+	x.wantTableKeys("first", "other")
+	x.config.Memory = 256 << 20
+	x.blackout()
+	x.awaitRows(3)
 }
 
 // tableRefusesFreshCopy starts a copy that has the last heartbeat, and replays the original's next one after ten seconds.

@@ -25,6 +25,9 @@ type TableRebuildRequest struct {
 	Topic string `json:"topic"`
 	// TakeOver permits it for a table in an external catalog that another cluster has written. It needs ALTER on the cluster.
 	TakeOver bool `json:"takeOver,omitempty"`
+	// KeepRows takes over a table of the built-in catalog without emptying it, before the call returns. It fails if the
+	// other cluster has committed to that table.
+	KeepRows bool `json:"keepRows,omitempty"`
 }
 
 // TableNames are the tables of the built-in catalog, sorted. They include those of deleted topics.

@@ -60,14 +60,22 @@ func (Files) NewWriter(schema iceberg.Schema) (_ tabledata.Writer, err error) {
 	w.batch.fields = w.batch.addFields(schema.Fields, 0)
 	pageBytes := min(max(pageBudget/len(w.batch.columns), minPageBytes), maxPageBytes)
 	w.pageLimit = int64(pageBytes * len(w.batch.columns))
-	w.file = parquet.NewWriter(&w.out, parquet.NewSchema("table", root),
+	fileSchema := parquet.NewSchema("table", root)
+	options := []parquet.WriterOption{fileSchema,
 		parquet.CreatedBy("millrace", "1.0.0", "parquet-go"), // the default differs between builds
 		parquet.Compression(codec),
 		parquet.DataPageVersion(1),
 		parquet.DataPageStatistics(false),
 		parquet.PageBufferSize(pageBytes),
 		parquet.ColumnPageBuffers(pageChunks),
-		parquet.WriteBufferSize(0))
+		parquet.WriteBufferSize(0)}
+	// parquet-go keeps the untruncated bounds of every page until the file is closed: two copies of each large value.
+	for i, path := range fileSchema.Columns() {
+		if w.batch.columns[i].physical == parquet.ByteArray {
+			options = append(options, parquet.SkipPageBounds(path...))
+		}
+	}
+	w.file = parquet.NewWriter(&w.out, options...)
 	return w, nil
 }
 

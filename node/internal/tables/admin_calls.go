@@ -105,7 +105,7 @@ func (s *Service) serveLoad(c *core.Request, q *adminapi.TableRequest) (*adminap
 
 func (s *Service) serveRebuild(c *core.Request, q *adminapi.TableRebuildRequest) (*struct{}, error) {
 	needs := []core.Permission{core.OnTopic(access.AlterConfigs, q.Topic), core.OnTopic(access.Read, q.Topic)}
-	if q.TakeOver {
+	if q.TakeOver || q.KeepRows {
 		needs = append(needs, core.OnCluster(access.Alter))
 	}
 	for _, p := range needs {
@@ -113,7 +113,7 @@ func (s *Service) serveRebuild(c *core.Request, q *adminapi.TableRebuildRequest)
 			return nil, err
 		}
 	}
-	c.AuditChange(needs[0], fmt.Sprintf("table rebuild, take over: %t", q.TakeOver))
+	c.AuditChange(needs[0], fmt.Sprintf("table rebuild, take over: %t, keep rows: %t", q.TakeOver, q.KeepRows))
 	defer c.EndWait(c.BeginWait())
 	if err := s.requestRebuild(q); err != nil {
 		return nil, err

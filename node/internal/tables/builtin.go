@@ -129,15 +129,20 @@ func (c *builtinCatalog) Create(id iceberg.Identifier, def iceberg.Definition, _
 	if err != nil {
 		return iceberg.Table{}, err
 	}
-	// Locations are random. With this object a user finds the table after the cluster metadata is lost.
-	if err := c.env().Put("topics/"+id.Name+"/"+uuid, []byte(m.Location+"\n")); err != nil {
-		return iceberg.Table{}, err
-	}
-	table, err := c.replace(id.Name, pointer{}, m)
+	table, err := c.register(id.Name, 0, m)
 	if errors.Is(err, iceberg.ErrConflict) {
 		err = iceberg.ErrExists
 	}
 	return table, err
+}
+
+// register puts a new table in the place of the pointer with a version, which is 0 if there is none.
+func (c *builtinCatalog) register(topic string, version uint64, m *iceberg.Metadata) (iceberg.Table, error) {
+	// Locations are random. With this object a user finds the table after the cluster metadata is lost.
+	if err := c.env().Put("topics/"+topic+"/"+m.UUID, []byte(m.Location+"\n")); err != nil {
+		return iceberg.Table{}, err
+	}
+	return c.replace(topic, pointer{version: version}, m)
 }
 
 func (c *builtinCatalog) Commit(id iceberg.Identifier, change iceberg.Commit, timeout time.Duration) (iceberg.Table, error) {

@@ -2,6 +2,7 @@ package tables
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 
 	"millrace/internal/iceberg"
@@ -15,6 +16,8 @@ const (
 	recordOverhead = 100
 	// minInput is what a set takes even if an empty writer for a wide schema exceeds its memory.
 	minInput = 1 << 20
+	// recordShare divides the memory limit into that of a record, which the encoder copies several times.
+	recordShare = 32
 )
 
 // fileSet sorts records into one data file for each day or hour. Producers choose the timestamps, so only the first few
@@ -26,6 +29,8 @@ type fileSet struct {
 	transform string
 	maxMemory int64
 	maxFiles  int
+	// maxRecord is 0 if the size of a record has no limit.
+	maxRecord int64
 
 	files         []*pendingFile
 	byTime        map[int32]*pendingFile
@@ -47,6 +52,11 @@ func (s *fileSet) add(r *tabledata.Record) (taken bool, _ error) {
 	if f == nil && len(s.files) >= s.maxFiles || s.memory >= s.maxMemory && (s.input >= minInput || s.memory >= 2*s.maxMemory+minSlotBytes) {
 		return false, nil
 	}
+	size := recordSize(r)
+	if s.maxRecord > 0 && size > s.maxRecord {
+		return false, fmt.Errorf("the record at offset %d takes %d bytes, and the broker's memory limit allows %d for a row: "+
+			"raise that limit, or delete the records up to this one", r.Offset, size, s.maxRecord)
+	}
 	row, err := s.converter.Convert(*r)
 	if err != nil {
 		return false, err
@@ -56,7 +66,6 @@ func (s *fileSet) add(r *tabledata.Record) (taken bool, _ error) {
 			return false, err
 		}
 	}
-	size := recordSize(r)
 	s.input += size
 	if f.writer == nil {
 		f.copied = append(f.copied, cloneRecord(*r))

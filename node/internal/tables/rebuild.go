@@ -69,6 +69,9 @@ func (s *Service) requestRebuild(q *adminapi.TableRebuildRequest) error {
 	if !exists || !config.TableEnabled(t.Configs) {
 		return adminapi.Errorf(wire.ErrUnknownTopicOrPartition, "there is no topic %q with %s=true", q.Topic, config.TableEnable)
 	}
+	if q.KeepRows {
+		return s.takeOver(q.Topic)
+	}
 	if err := s.admitRebuild(q); err != nil {
 		return errors.New(s.explain(q.Topic, err))
 	}
@@ -84,14 +87,15 @@ func (s *Service) requestRebuild(q *adminapi.TableRebuildRequest) error {
 	return s.broker.Change(catalog.NewDocument(key, image.Document(key, new(rebuildRequest)), request))
 }
 
-// admitRebuild also makes a copied cluster an owner of its own. Each of its tables then stays paused until it is rebuilt.
 func (s *Service) admitRebuild(q *adminapi.TableRebuildRequest) error {
 	if err := s.checkWritable(); err != nil {
 		return err
 	}
-	_, _, version, err := s.owner.compare()
-	if pauseReason(err) == copiedCluster && q.TakeOver {
-		err = s.owner.newOwner(version)
+	var err error
+	if q.TakeOver {
+		err = s.owner.separateIfCopy()
+	} else {
+		_, _, _, err = s.owner.compare()
 	}
 	if err != nil || s.backend.Catalog == nil {
 		return err

@@ -222,7 +222,7 @@ func (r *round) maintain() (finished bool) {
 		r.slots.Acquire()
 		work, err := r.table.Maintain(r.state, jobs)
 		r.slots.Release()
-		r.progress.maintenance = err
+		r.progress.maintenance = cmp.Or(r.table.Damage(), err)
 		if work.ExpiredEarly && r.shortenedRetention != jobs.Retention {
 			r.shortenedRetention = jobs.Retention
 			r.broker.Host.Log.Warn("a table has too many snapshots; the oldest expire early", "topic", r.name, "retention", jobs.Retention)

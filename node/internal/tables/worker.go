@@ -125,7 +125,7 @@ func (c *conversion) run() error {
 	for len(c.sources) > 0 && c.filesLeft > 0 && c.inTime() {
 		// Finishing a file copies it, hence half of the slot.
 		set := &fileSet{encoder: c.backend.Files, schema: q.Layout.Schema, converter: c.converter, transform: q.Partitioning,
-			maxMemory: c.slotBytes / 2, maxFiles: c.filesLeft}
+			maxMemory: c.slotBytes / 2, maxFiles: c.filesLeft, maxRecord: c.broker.Config.Memory / recordShare}
 		ranges := c.fill(set)
 		if len(ranges) == 0 {
 			continue

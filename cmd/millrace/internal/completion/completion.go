@@ -43,6 +43,7 @@ var completions = map[string]completer{
 	"table describe":       first(topicNames),
 	"table explain":        first(topicNames),
 	"table verify":         first(topicNames),
+	"table take-over":      first(topicNames),
 	"table rebuild":        first(topicNames),
 	"group describe":       repeated(groupNames),
 	"group delete":         repeated(groupNames),

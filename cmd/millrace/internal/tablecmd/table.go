@@ -22,7 +22,7 @@ func Command(s *cli.Session) *cobra.Command {
 			"See docs/tables.md.",
 	}
 	cli.Family(c)
-	s.AddClientCommands(c, listCommand(s), describeCommand(s), explainCommand(s), verifyCommand(s), rebuildCommand(s))
+	s.AddClientCommands(c, listCommand(s), describeCommand(s), explainCommand(s), verifyCommand(s), rebuildCommand(s), takeOverCommand(s))
 	return c
 }
 
@@ -125,4 +125,25 @@ func rebuildCommand(s *cli.Session) *cobra.Command {
 	}
 	c.Flags().BoolVar(&q.TakeOver, "take-over", false, "rebuild a table that another cluster has written")
 	return c
+}
+
+func takeOverCommand(s *cli.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "take-over TOPIC",
+		Short: "Continue a table that a copy of the cluster has paused",
+		Long: "Continue a table of the built-in catalog with its rows, after a copy of the data directories has paused it. " +
+			"It fails if the other cluster has committed to the table. Stop that cluster for good first: it could delete the table's files.",
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				if err := k.RebuildTable(ctx, adminapi.TableRebuildRequest{Topic: args[0], KeepRows: true}); err != nil {
+					return err
+				}
+				return s.Print(map[string]any{"topic": args[0], "owned": true}, func() error {
+					_, err := cli.Printf(s.Out, "this cluster owns table %s, with its rows\n", args[0])
+					return err
+				})
+			})
+		},
+	}
 }

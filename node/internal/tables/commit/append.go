@@ -86,6 +86,7 @@ func (t *Table) Rebuild(r Rebuild) error {
 	if m.Properties[RebuildKey] == r.ID && m.Properties[OwnerKey] == t.source.Owner {
 		return nil
 	}
+	t.merger = merger{}
 	return t.addSnapshot(s, "delete", func(d *draft) error {
 		if r.Columns != nil {
 			schema, properties := r.Columns(m)

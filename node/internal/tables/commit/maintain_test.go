@@ -156,6 +156,11 @@ func TestCorruptFileDoesNotStopMerges(t *testing.T) {
 		t.Fatalf("got error %v, want one that names %s", err, bad)
 	}
 	f.want("merged files", f.maintain(allJobs).Merged, fanIn)
+	if err := f.table.Damage(); err == nil || !strings.Contains(err.Error(), bad) {
+		t.Fatalf("got the damage %v after later merges, want it to name %s", err, bad)
+	}
+	f.must(f.table.Rebuild(Rebuild{ID: "repair"}))
+	f.must(f.table.Damage())
 }
 
 func TestRefusedExpiryDoesNotStopMerges(t *testing.T) {

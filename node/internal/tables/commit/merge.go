@@ -14,6 +14,11 @@ import (
 // rowsPerCompute keeps a merge from holding a compute slot for long: produce requests use them too.
 const rowsPerCompute = 4096
 
+var errMergeMemory = errors.New("the merged file needs more memory")
+
+// Damage returns the error of the last live data file that a merge found missing or corrupt, or nil.
+func (t *Table) Damage() error { return t.merger.damage }
+
 // merge replaces one group of small files by one file, in a commit that keeps the position.
 func (t *Table) merge(s *State, m Maintenance, work *Work) error {
 	if !m.Merge || s.Totals().Files < 2 {
@@ -80,7 +85,13 @@ func (t *Table) concatenate(schema iceberg.Schema, group []candidate, memory int
 				t.merger.skipped = map[string]bool{}
 			}
 			t.merger.skipped[f.Path] = true
+			if !errors.Is(err, errMergeMemory) {
+				t.merger.damaged, t.merger.damage = f.Path, fmt.Errorf("a merge could not read %q, so queries may fail or be wrong: %w", f.Path, err)
+			}
 			return nil, merged, fmt.Errorf("merge %q: %w", f.Path, err)
+		}
+		if f.Path == t.merger.damaged {
+			t.merger.damage = nil
 		}
 	}
 	t.env.Host.Tasks.Compute("table merge", int(w.Memory()), func() { data, merged, err = w.Finish() })
@@ -98,7 +109,7 @@ func (t *Table) copyRows(w tabledata.Writer, file []byte, schema iceberg.Schema,
 				}
 				copied++
 				if copied%64 == 0 && w.Memory() > memory {
-					err = fmt.Errorf("the merged file needs more than %d bytes of memory", memory)
+					err = fmt.Errorf("%w than %d bytes", errMergeMemory, memory)
 					return
 				}
 			}

@@ -26,6 +26,9 @@ type merger struct {
 	fullSearch host.Instant
 	// skipped has the files that could not be merged since the last full search.
 	skipped map[string]bool
+	// damage is why the file damaged could not be read. It stays until that file is read, or has left the table.
+	damaged string
+	damage  error
 }
 
 // candidate is a small data file, without its column metrics.
@@ -73,6 +76,7 @@ func (t *Table) smallFiles(s *State, maxBytes int64, full bool) (found []candida
 		return nil, err
 	}
 	var lastDelete int64
+	damageGone := full
 	for _, m := range manifests {
 		if m.Content != iceberg.Data && (liveFiles(m) > 0 || m.DeletedFiles == 0) {
 			lastDelete = max(lastDelete, m.SequenceNumber)
@@ -81,18 +85,22 @@ func (t *Table) smallFiles(s *State, maxBytes int64, full bool) (found []candida
 	manifests = slices.DeleteFunc(manifests, func(m iceberg.ManifestFile) bool { return liveFiles(m) == 0 || !t.owns(s, m.Path) })
 	for i, m := range manifests {
 		if !full && i >= recentManifests || len(found) >= maxCandidates {
-			break
+			return found, nil
 		}
 		entries, err := t.liveEntries(s, m)
 		if err != nil {
 			return nil, err
 		}
 		for _, e := range entries {
+			damageGone = damageGone && e.File.Path != t.merger.damaged
 			if e.SequenceNumber > lastDelete && e.File.Bytes <= maxBytes && !t.merger.skipped[e.File.Path] {
 				e.File.Columns = nil
 				found = append(found, candidate{e.File, e.SequenceNumber, &manifests[i]})
 			}
 		}
+	}
+	if damageGone {
+		t.merger.damage = nil
 	}
 	return found, nil
 }
