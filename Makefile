@@ -35,7 +35,7 @@ export RAPID_SEED ?= $(shell cat .ci/seed)
 PLANT := $(GO) run ./cmd/internal/plant build/planted
 PLANTED := -tags mutants -overlay build/planted/overlay.json
 
-.PHONY: build cross dist reproducible test race fuzz lint generate seeds sim-coverage build/millrace-mutants mutants package-mutants chaos rack-loss demo demo-cluster examples compat fixtures answers oracle avro-oracle schemas chart console screenshots durability upgrade bench figures clean
+.PHONY: build cross dist reproducible test race fuzz lint generate seeds sim-coverage build/millrace-mutants mutants package-mutants chaos rack-loss demo demo-cluster examples compat tables fixtures answers oracle avro-oracle schemas chart console screenshots durability upgrade bench figures clean
 
 build: ## the binary, build/millrace
 	@mkdir -p build
@@ -144,6 +144,12 @@ compat: build ## every Kafka client, and the table in docs/compatibility.md (Jav
 	$(GO) build -o build/ ./cmd/dev/compat
 	build/compat --table docs/compatibility.md $(COMPAT)
 	$(GO) run ./cmd/dev/protocolpage
+ifndef COMPAT
+	$(GO) run ./cmd/dev/tables --spark
+endif
+
+tables: build ## Iceberg tables on S3, read by pyiceberg and DuckDB through both catalogs (JDK 17, Maven, Python 3.11 with venv); TABLES=--spark adds Spark
+	$(GO) run ./cmd/dev/tables $(TABLES)
 
 fixtures: build ## the pytest, JUnit and Node fixtures with real clients, and the examples of docs/testing.md (JDK 17, Maven, Python 3 with venv, Node with npm)
 	.ci/fixtures $(FIXTURES)

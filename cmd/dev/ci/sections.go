@@ -103,7 +103,9 @@ func (o options) processes() []section {
 	upgrade := fmt.Sprintf("--seed %d", o.rotation.sample())
 	compat := fmt.Sprintf("--ways chance --seed %d --rotate", o.rotation.sample())
 	examples := fmt.Sprintf("--sample %d", o.seed)
+	tables := "make tables"
 	if o.explore {
+		tables += " TABLES=--spark"
 		upgrade, compat, examples = "", "", fmt.Sprintf("--first %d --seeds 3", o.seed)
 	}
 	return []section{
@@ -125,6 +127,7 @@ func (o options) processes() []section {
 		{name: "clients", turns: []int{7}, steps: commands(
 			"make demo DEMO='--lines 200000 --kills 20'",
 			"make demo-cluster DEMO='--lines 60000 --kills 3'")},
+		{name: "tables", steps: commands(tables)},
 		{name: "compat", steps: commands("make compat COMPAT='--table= " + compat + "'")},
 		{name: "answers", turns: []int{2}, steps: commands("make answers ANSWERS=build/client-errors.md")},
 	}

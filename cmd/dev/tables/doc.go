@@ -1,0 +1,16 @@
+// Command tables checks Millrace's Iceberg tables with real query engines. Run it from the repository's root:
+//
+//	tables [--spark] [built-in] [reference] [directory]
+//
+// It starts an S3 server and Apache Iceberg's reference REST catalog, and runs checks/main.py, which starts the brokers of each setup:
+//
+//	built-in   three brokers with SASL and ACLs, their own catalog, and S3
+//	reference  three brokers, the reference catalog, and S3
+//	directory  one broker with the default configuration
+//
+// Confluent's Python serializers produce the records. pyiceberg, DuckDB and, with --spark, Spark read the tables. Every row is compared
+// with what the producer sent and the offset that it was told, so the expected values depend on none of Millrace's decoders.
+//
+// DuckDB's extensions come from PyPI, where a third party packages them, because DuckDB publishes them only on its own server.
+// DuckDB checks its signature on each when it loads them.
+package main

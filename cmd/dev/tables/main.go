@@ -1,0 +1,90 @@
+package main
+
+import (
+	"context"
+	"embed"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"millrace/cmd/internal/icebergtools"
+	"millrace/cmd/internal/install"
+	"millrace/cmd/internal/s3server"
+	"millrace/net/ports"
+)
+
+//go:embed requirements.txt
+var requirements embed.FS
+
+var (
+	binary = flag.String("millrace", "build/millrace", "the binary")
+	spark  = flag.Bool("spark", false, "also read, roll back, rewrite and expire the tables with Spark")
+)
+
+func main() {
+	flag.Parse()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if err := run(ctx); err != nil {
+		fmt.Fprintln(os.Stderr, "tables:", err)
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context) error {
+	spec := install.Spec{Name: "tables-python", Files: requirements, Sources: []string{"requirements.txt"}}
+	venv, err := spec.Dir(func(dir string) error { return install.Venv(ctx, dir) })
+	if err != nil {
+		return err
+	}
+	checks := exec.CommandContext(ctx, filepath.Join(venv, "bin", "python"), "-B", "-u", "cmd/dev/tables/checks/main.py", "--millrace", *binary)
+	// The developer's own AWS profiles and catalogs must not redirect the checks.
+	checks.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "AWS_") || strings.HasPrefix(v, "PYICEBERG_") })
+	checks.Env = append(checks.Env, strings.Fields(icebergtools.Environment)...)
+	if *spark {
+		home, err := icebergtools.InstallSpark(ctx)
+		if err != nil {
+			return err
+		}
+		checks.Args = append(checks.Args, "--spark", home)
+	}
+	dir, err := os.MkdirTemp("", "millrace-tables-")
+	if err != nil {
+		return err
+	}
+	if err := withServers(ctx, dir, checks); err != nil {
+		return fmt.Errorf("%w; logs and data are in %s", err, dir)
+	}
+	return os.RemoveAll(dir)
+}
+
+// withServers runs the checks while the S3 server and the reference catalog are up.
+func withServers(ctx context.Context, dir string, checks *exec.Cmd) error {
+	s3, err := s3server.Start(ctx, s3server.Versity, dir)
+	if err != nil {
+		return err
+	}
+	defer s3.Kill() //nolint:errcheck // the checks decide the result
+	catalog, err := icebergtools.StartCatalog(ctx, dir, s3.Listen)
+	if err != nil {
+		return err
+	}
+	defer catalog.Kill()             //nolint:errcheck // the checks decide the result
+	free, err := ports.Addresses(27) // three setups of up to three brokers, each with a client, a peer and an HTTP address
+	if err != nil {
+		return err
+	}
+	checks.Args = append(checks.Args, "--dir", dir, "--s3", s3.Listen, "--catalog", catalog.Listen, "--addresses", strings.Join(free, ","))
+	checks.Args = append(checks.Args, flag.Args()...)
+	checks.Stdout, checks.Stderr = os.Stdout, os.Stderr
+	// An interrupt lets the checks stop their brokers.
+	checks.Cancel, checks.WaitDelay = func() error { return checks.Process.Signal(os.Interrupt) }, time.Minute
+	return checks.Run()
+}
