@@ -224,6 +224,7 @@ else
 	build/bench tiering
 	build/bench restore
 	build/bench mirror
+	build/bench tables
 	build/bench console
 	build/bench http
 endif

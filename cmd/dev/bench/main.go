@@ -21,7 +21,7 @@ func main() {
 }
 
 func dispatch(ctx context.Context, args []string) error {
-	const commands = "produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, requests, tasks, idle, bombs, failover, rack-loss, crowd, many-topics, groups, move, queue, quota, tiering, restore, mirror, console, http or start"
+	const commands = "produce, steady, consume, latency, topics, txn, isolation, connect, floor, pair, requests, tasks, idle, bombs, failover, rack-loss, crowd, many-topics, groups, move, queue, quota, tiering, restore, mirror, tables, console, http or start"
 	if len(args) == 0 {
 		return fmt.Errorf("missing command: want %s", commands)
 	}
@@ -62,6 +62,8 @@ func dispatch(ctx context.Context, args []string) error {
 		return runRestore(ctx, rest)
 	case "mirror":
 		return runMirror(ctx, rest)
+	case "tables":
+		return runTables(ctx, rest)
 	case "quota":
 		return runQuota(ctx, rest)
 	case "http":

@@ -180,7 +180,7 @@ var modules = map[string][]string{
 	"github.com/bufbuild/protocompile":         {"internal/schema/protobuf", "cmd/dev/compat"},
 	"github.com/santhosh-tekuri/jsonschema/v6": {"internal/schema/jsonschema"},
 	"github.com/dlclark/regexp2/v2":            {"internal/schema/jsonschema"},
-	"github.com/twmb/franz-go/pkg/sr":          {"cmd/dev/compat"},
+	"github.com/twmb/franz-go/pkg/sr":          {"cmd/dev/compat", "cmd/dev/bench"},
 	"cel.dev/cel-go":                           {"internal/browse"},
 	"github.com/parquet-go/parquet-go":         {"internal/tabledata/parquetfile"},
 
