@@ -19,7 +19,7 @@ func (w *icebergTables) readBack(when string) bool {
 	defer c.Close()
 	if when == afterRestart {
 		w.events.produce(c, 1)
-		defer func() { w.finished = true }()
+		defer w.finish(c)
 	}
 	if !all(w.tables, func(table *icebergTable) bool { return w.awaitTable(c, table) }) {
 		return false
@@ -31,6 +31,14 @@ func (w *icebergTables) readBack(when string) bool {
 	}
 	// The third log is longer than the second and has the same leader epochs, so only its id reveals the change.
 	return !w.plan.Recreate || w.recreate(c, w.tables[0], 1) && w.recreate(c, w.tables[0], 4)
+}
+
+// finish ends the observation. A longer interval saves CPU time in the endings of other workloads, which can take minutes.
+func (w *icebergTables) finish(c *client.Client) {
+	w.finished = true
+	for _, table := range w.tables {
+		w.t.world.Note("table %s: slow down: %v", table.id.Name, c.AlterTopic(table.id.Name, "table.commit.interval.ms", new("3000")))
+	}
 }
 
 // await retries a step of a table until it succeeds. A violation fails the run at once.
