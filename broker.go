@@ -144,6 +144,9 @@ func (b *Broker) start(ctx context.Context, o Options) (err error) {
 	if err != nil && ctx.Err() != nil {
 		return fmt.Errorf("%w: %w", context.Cause(ctx), err)
 	}
+	if err == nil {
+		o.markTableOrigin(&c, b.host)
+	}
 	return err
 }
 

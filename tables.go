@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"millrace/internal/dirorigin"
 	"millrace/internal/iceberg/restclient"
 	"millrace/internal/objectstore"
 	"millrace/internal/tablebackend"
@@ -36,7 +37,33 @@ func (o *Options) openTables(c *node.Config, h host.Host) error {
 	b.Bucket, b.URL = bucket, strings.TrimSuffix(u.Scheme+"://"+u.Host+"/"+strings.Trim(u.Path, "/"), "/")
 	b.Endpoint, b.Region = u.Query().Get("endpoint"), u.Query().Get("region")
 	c.Tables = b
+	if marker := o.tableMarker(c); marker != "" {
+		copied, err := dirorigin.Copied(marker, b.URL)
+		if copied {
+			b.CopiedMarker = marker
+		}
+		return err
+	}
 	return nil
+}
+
+// tableMarker returns the file that tells the data directory from its copies, or "". The default storage needs none,
+// because it is copied with the directory.
+func (o *Options) tableMarker(c *node.Config) string {
+	if o.Disk != nil || strings.TrimSpace(o.Properties[config.TableURL]) == "" {
+		return ""
+	}
+	return filepath.Join(c.DataDir, "tables.origin")
+}
+
+// markTableOrigin runs after the start, because a new data directory must be empty. A full disk must not prevent a start.
+func (o *Options) markTableOrigin(c *node.Config, h host.Host) {
+	b, ok := c.Tables.(*tablebackend.Backend)
+	if marker := o.tableMarker(c); ok && marker != "" {
+		if err := dirorigin.Mark(marker, b.URL); err != nil {
+			h.Log.Warn("cannot mark the data directory as the writer of its tables", "error", err)
+		}
+	}
 }
 
 func (o *Options) openTableCatalog(b *tablebackend.Backend) error {

@@ -15,6 +15,8 @@ type Backend struct {
 	// Endpoint and Region are passed on to readers of an S3 bucket.
 	Endpoint, Region string
 	Files            tabledata.Files
+	// CopiedMarker, if not empty, is the file which shows that the data directory is a copy of one that uses URL.
+	CopiedMarker string
 	// Catalog is nil for the built-in one.
 	Catalog iceberg.Catalog
 	// CloseCatalog, if not nil, fails the catalog's requests in flight. It may be called repeatedly.

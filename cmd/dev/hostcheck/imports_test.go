@@ -88,7 +88,7 @@ var importRules = map[string][]string{
 	"chaos...": {"linearizability"},
 
 	// The root package is named by the module.
-	"millrace":     {"internal/schema", "internal/schema/formats", "node", "node/login", "node/host", "node/host/keystore", "node/host/machine", "node/config", "net/wire", "internal/web", "internal/clientconfig", "internal/objectstore", "internal/backupkey", "internal/tablebackend", "internal/iceberg/restclient", "internal/tabledata/parquetfile"},
+	"millrace":     {"internal/schema", "internal/schema/formats", "node", "node/login", "node/host", "node/host/keystore", "node/host/machine", "node/config", "net/wire", "internal/web", "internal/clientconfig", "internal/objectstore", "internal/backupkey", "internal/dirorigin", "internal/tablebackend", "internal/iceberg/restclient", "internal/tabledata/parquetfile"},
 	"millracetest": {"millrace", "node", "node/host", "internal/faultrule", "internal/testcluster..."},
 
 	// Fault testing for users runs whole brokers, so it lies above the root package.
@@ -106,6 +106,7 @@ var importRules = map[string][]string{
 	"internal/...":          {},
 	"internal/buckettest":   {"node/host", "node/ordered"},
 	"internal/iceberg/...":  {"internal/iceberg"},
+	"internal/dirorigin":    {},
 	"internal/tablebackend": {"internal/iceberg", "internal/tabledata", "node/host"},
 	"internal/backupkey":    {"internal/textfile"},
 	"internal/objectstore":  {"internal/human", "node/host"},
@@ -162,7 +163,7 @@ var modules = map[string][]string{
 	"software.sslmate.com/src/go-pkcs12":         {"node/host/keystore"},
 	"github.com/go-jose/go-jose/v4":              {"node/login"},
 	"golang.org/x/crypto/x509roots/fallback":     {"cmd/dev/dist"},
-	"golang.org/x/sys":                           {"node/host/machine", "node/crc", "cmd..."},
+	"golang.org/x/sys":                           {"node/host/machine", "node/crc", "internal/dirorigin", "cmd..."},
 	"golang.org/x/text":                          {"internal/textfile"},
 	"golang.org/x/tools":                         {"cmd/dev/hostcheck"},
 	"github.com/spf13/cobra":                     {"cmd..."},

@@ -58,5 +58,9 @@ func (s *Service) checkWritable() error {
 		return pausef(misconfigured, "broker %d has %s=true, as in a restore drill, and writes no tables",
 			s.broker.Config.NodeID, config.RemoteReadOnly)
 	}
+	if s.backend.CopiedMarker != "" {
+		return pausef(misconfigured, "the data directory of broker %d is a copy, and writes no tables to the original's %s: "+
+			"if the original will never start again, delete %s and restart the broker", s.broker.Config.NodeID, config.TableURL, s.backend.CopiedMarker)
+	}
 	return s.checkStorage()
 }
