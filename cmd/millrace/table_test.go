@@ -145,3 +145,17 @@ func TestTableVerifyInPages(t *testing.T) {
 	b.must(t, awaitTable+"events")
 	b.ask("table verify events").want(t, cli.ExitOK, "360000 of 360000 rows matched the log of events\n")
 }
+
+func TestTableLagIsReportedWhenItsTopicIsDeleted(t *testing.T) {
+	t.Parallel()
+	b := startBroker(t)
+	b.must(t, "topic create complete behind", "produce complete first", "produce behind first")
+	for _, topic := range []string{"complete", "behind"} {
+		b.must(t, "config alter topic "+topic+" --set table.enable=true --set table.commit.interval.ms=3600000", awaitTable+topic)
+	}
+	b.must(t, "produce behind second third")
+	r := b.ask("topic delete complete behind")
+	if want := "the table of behind is kept, but lacked 2 offsets just before the deletion\n"; r.code != cli.ExitOK || r.err != want {
+		t.Errorf("got %+v, want success and the note %q", r, want)
+	}
+}

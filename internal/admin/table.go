@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -166,4 +167,35 @@ func TablePartitionRemark(p adminapi.TablePartition) string {
 		return "open transaction"
 	}
 	return ""
+}
+
+// TableLags returns the lag of those topics that have an enabled table, with -1 if it is unknown. It is for advice: each of its
+// two requests has a time limit, and it omits a topic of which neither tells anything.
+func (k Client) TableLags(ctx context.Context, topics []string, limit time.Duration) map[string]int64 {
+	lags := map[string]int64{}
+	limited, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	tables, err := k.Tables(limited)
+	for _, t := range tables {
+		if t.State != adminapi.TableStopped && slices.Contains(topics, t.Topic) {
+			lags[t.Topic] = -1
+			if t.State == adminapi.TableActive {
+				lags[t.Topic] = t.Lag
+			}
+		}
+	}
+	if err == nil {
+		return lags
+	}
+	limited, cancel = context.WithTimeout(ctx, limit)
+	defer cancel()
+	described, _ := k.Admin.DescribeTopicConfigs(limited, topics...)
+	for _, topic := range described {
+		for _, c := range topic.Configs {
+			if c.Key == config.TableEnable && c.MaybeValue() == "true" {
+				lags[topic.Name] = -1
+			}
+		}
+	}
+	return lags
 }

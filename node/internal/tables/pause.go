@@ -34,7 +34,12 @@ func (s *Service) explain(topic string, err error) string {
 	switch reason, external := pauseReason(err), s.backend.Catalog != nil; {
 	case reason == "" || reason == misconfigured:
 		return err.Error()
-	case reason == commit.ForeignTable || reason == commit.OutsideBucket && external:
+	case reason == commit.OutsideBucket && external:
+		return fmt.Sprintf("%v; if %s has changed, restore it; otherwise rename that table in the catalog", err, config.TableURL)
+	case reason == commit.OutsideBucket || reason == metadataLost:
+		return fmt.Sprintf("%v; first restore the mount, the files or the previous %s; if the table is lost for good, "+
+			"`millrace table rebuild %s` starts again with only the records in the log", err, config.TableURL, topic)
+	case reason == commit.ForeignTable:
 		return fmt.Sprintf("%v; rename that table in the catalog, or change %s or %s", err, config.TableNamespace, config.TableURL)
 	case !external && (reason == copiedCluster || reason == commit.OtherOwner):
 		return fmt.Sprintf("%v; if the other cluster is stopped for good, `millrace table take-over %[2]s` keeps the rows; "+

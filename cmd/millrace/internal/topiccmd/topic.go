@@ -79,13 +79,30 @@ func deleteCommand(s *cli.Session) *cobra.Command {
 		Args:       cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, names []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				var lags map[string]int64
+				if !s.JSON {
+					lags = k.TableLags(ctx, names, min(s.OptionalTimeout(), s.Timeout/8))
+				}
 				d, err := k.DeleteTopics(ctx, names, ifExists)
+				if d != nil {
+					noteIncompleteTables(s, d.Deleted, lags)
+				}
 				return s.PrintDeletion("topic", d, err)
 			})
 		},
 	}
 	c.Flags().BoolVar(&ifExists, "if-exists", false, "ignore topics that do not exist")
 	return c
+}
+
+func noteIncompleteTables(s *cli.Session, deleted []string, lags map[string]int64) {
+	for _, name := range deleted {
+		if lag := lags[name]; lag > 0 {
+			s.Note("the table of %s is kept, but lacked %s just before the deletion", name, human.Count(int(lag), "offset"))
+		} else if lag < 0 {
+			s.Note("the table of %s is kept, but may lack records: its lag was unknown", name)
+		}
+	}
 }
 
 // alterCommand returns `topic alter`, which adds partitions. `millrace config alter` changes configs.
