@@ -90,6 +90,13 @@ func (s *verifyStep) page() (*adminapi.TableVerifyResponse, error) {
 	if err != nil {
 		return nil, err
 	}
+	if compacted {
+		for i, from := range sources {
+			if err := s.skipCompactable(&c.windows[i], from.log); err != nil {
+				return nil, adminapi.Errorf(wire.ErrKafkaStorageError, "read partition %d: %v", from.Partition, err)
+			}
+		}
+	}
 	c.reportMissing()
 	r.TableComparison = c.result
 	return r, nil
