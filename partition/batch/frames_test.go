@@ -64,8 +64,8 @@ func TestFramesThatOthersCannotRead(t *testing.T) {
 		{Gzip, "an empty member in front", join(zipped(nil), zipped(plain)), anew},
 		{Gzip, "records behind", join(zipped(plain), zipped(plain)), refused},
 		{Snappy, "a block", s2.EncodeSnappy(nil, plain), asTheyCame},
-		{Snappy, "a block of S2", s2.EncodeBest(nil, plain), refused},
-		{Snappy, "framed blocks of S2", join(xerialMagic, make([]byte, 8), sized(s2.EncodeBest(nil, plain))), refused},
+		{Snappy, "a block of S2", s2Block(plain), refused},
+		{Snappy, "framed blocks of S2", join(xerialMagic, make([]byte, 8), sized(s2Block(plain))), refused},
 		{Zstd, "one frame", standard(plain), asTheyCame},
 		{Zstd, "two frames", join(standard(plain[:half]), standard(plain[half:])), anew},
 		{Zstd, "skipped in front", join(skipped, standard(plain)), anew},
@@ -151,4 +151,9 @@ func BenchmarkSnappy(b *testing.B) {
 			}
 		})
 	}
+}
+
+func s2Block(plain []byte) []byte {
+	//lint:ignore SA1019 the test needs a block of this format, which the broker must refuse
+	return s2.EncodeBest(nil, plain)
 }

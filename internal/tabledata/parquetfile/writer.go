@@ -38,7 +38,7 @@ type Files struct{}
 
 type writer struct {
 	batch   batch
-	file    *parquet.Writer
+	file    *parquet.GenericWriter[any]
 	out     bytes.Buffer
 	rows    int64
 	encoded int64 // the size of the pages after the last batch
@@ -75,7 +75,7 @@ func (Files) NewWriter(schema iceberg.Schema) (_ tabledata.Writer, err error) {
 			options = append(options, parquet.SkipPageBounds(path...))
 		}
 	}
-	w.file = parquet.NewWriter(&w.out, options...)
+	w.file = parquet.NewGenericWriter[any](&w.out, options...)
 	return w, nil
 }
 
