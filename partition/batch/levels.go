@@ -56,11 +56,11 @@ func (c *compressors) lz4To(out io.Writer) (*lz4.Writer, error) {
 	return w, nil
 }
 
-// zstdEncoder returns the nearest of the four levels that the library has.
+// zstdEncoder returns the nearest of four levels. The library has a fifth, which is too slow for the produce path.
 func (c *compressors) zstdEncoder() (w *zstd.Encoder, err error) {
 	level := zstd.SpeedDefault
 	if c.level != 0 {
-		level = zstd.EncoderLevelFromZstd(c.level)
+		level = min(zstd.EncoderLevelFromZstd(c.level), zstd.SpeedBestCompression)
 	}
 	if c.zstd[level] == nil {
 		c.zstd[level], err = zstd.NewWriter(nil, zstd.WithEncoderLevel(level), zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true),
