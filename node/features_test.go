@@ -31,6 +31,7 @@ func TestRegisteredNumbers(t *testing.T) {
 		"deadletters: call +25",
 		"buckets: call +46", "tiering: call +40", "tiering: call +47", "backup: call +41", "backup: call +48", "backup: call +49",
 		"mirror: call +42", "mirror: call +43", "mirror: call +44", "mirror: call +45", "mirror: call +55", "mirror: call +56",
+		"tables: call +57", "tables: call +58", "tables: call +59",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
