@@ -31,16 +31,20 @@ func TestMutantsOfSchemasAreFound(t *testing.T) {
 				}
 				t.Logf("run %d, seed %d: %.120q", runs, p.Seed, r.Err)
 				text := r.Err.Error()
-				if !strings.Contains(text, "schema registry: ") && !strings.Contains(text, "conditional produce: ") {
+				// A bug that refuses every write stalls the clients. That does not test the checks, so the search continues.
+				stalled := strings.HasPrefix(text, "no progress: ")
+				if !stalled && !strings.Contains(text, "schema registry: ") && !strings.Contains(text, "conditional produce: ") {
 					t.Errorf("got %.300v, want a schema registry or conditional produce violation", r.Err)
 				}
 				mutant.Enable("")
 				if r := Run(p.Seed, Options{Plan: p}); r.Err != nil && !errors.Is(r.Err, ErrEmpty) {
 					t.Errorf("without the bug: got %v, want no error", r.Err)
 				}
-				return
+				if !stalled {
+					return
+				}
 			}
-			t.Error("all 60 runs passed, want a violation")
+			t.Error("all 60 runs passed or stalled, want a violation")
 		})
 	}
 }
