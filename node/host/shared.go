@@ -3,34 +3,34 @@ package host
 import (
 	"math/bits"
 	"sync/atomic"
+	"unsafe"
 )
 
 // Snapshot publishes immutable values from one writer to any number of readers.
 type Snapshot[T any] struct {
 	tasks Tasks
-	value atomic.Pointer[T]
+	// value is a *T. The methods of atomic.Pointer[T] would be compiled for each T in every package that can reach it.
+	value unsafe.Pointer
 }
 
 // NewSnapshot returns a snapshot that holds v. The value that v points to must not be modified afterwards.
 func NewSnapshot[T any](tasks Tasks, v *T) *Snapshot[T] {
-	s := &Snapshot[T]{tasks: tasks}
-	s.value.Store(v)
-	return s
+	return &Snapshot[T]{tasks: tasks, value: unsafe.Pointer(v)}
 }
 
 // Load returns the value last stored.
 func (s *Snapshot[T]) Load() *T {
 	s.tasks.Yield()
-	return s.value.Load()
+	return s.Peek()
 }
 
 // Peek is like Load but does not yield, for observers outside the node.
-func (s *Snapshot[T]) Peek() *T { return s.value.Load() }
+func (s *Snapshot[T]) Peek() *T { return (*T)(atomic.LoadPointer(&s.value)) }
 
 // Store publishes v. Only the writer may call it.
 func (s *Snapshot[T]) Store(v *T) {
 	s.tasks.Yield()
-	s.value.Store(v)
+	atomic.StorePointer(&s.value, unsafe.Pointer(v))
 }
 
 // Counter is an integer that any task may update and read, used as a total or a gauge.

@@ -4,7 +4,7 @@ import "slices"
 
 // Build returns the map of values by their keys. It is the same tree that a Set of each value in order gives, but copies
 // no paths.
-func Build[K Key[K], V comparable](values []V, key func(V) K) Map[K, V] {
+func Build[K Key[K], V any](values []V, key func(V) K) Map[K, V] {
 	nodes := make([]*node[K, V], len(values))
 	for i, v := range values {
 		k := key(v)
@@ -29,15 +29,15 @@ func Build[K Key[K], V comparable](values []V, key func(V) K) Map[K, V] {
 	if len(spine) == 0 {
 		return Map[K, V]{}
 	}
-	spine[0].recount()
+	recount(spine[0])
 	return Map[K, V]{spine[0]}
 }
 
 // recount sets the sizes in a tree that is not shared yet.
-func (n *node[K, V]) recount() int {
+func recount[K Key[K], V any](n *node[K, V]) int {
 	if n == nil {
 		return 0
 	}
-	n.count = 1 + n.left.recount() + n.right.recount()
+	n.count = 1 + recount(n.left) + recount(n.right)
 	return n.count
 }

@@ -9,11 +9,14 @@ type Key[K any] interface {
 	Hash() uint64
 }
 
-// Map is an immutable ordered map that any number of tasks may read. The zero value is empty. Values are
-// compared with ==, so they should be numbers or pointers to immutable data.
-type Map[K Key[K], V comparable] struct{ root *node[K, V] }
+// Map is an immutable ordered map that any number of tasks may read. The zero value is empty. Diff compares
+// values with ==, so they should be numbers or pointers to immutable data.
+//
+// The compiler instantiates a generic type again in every package that can reach it. To keep that cheap, V is any,
+// which lets all pointer values share their code, and node has no methods, which would each need a wrapper.
+type Map[K Key[K], V any] struct{ root *node[K, V] }
 
-type node[K Key[K], V comparable] struct {
+type node[K Key[K], V any] struct {
 	key         K
 	value       V
 	priority    uint64
@@ -21,7 +24,7 @@ type node[K Key[K], V comparable] struct {
 	left, right *node[K, V]
 }
 
-func (n *node[K, V]) size() int {
+func size[K Key[K], V any](n *node[K, V]) int {
 	if n == nil {
 		return 0
 	}
@@ -29,15 +32,15 @@ func (n *node[K, V]) size() int {
 }
 
 // with returns a copy of n that has other children.
-func (n *node[K, V]) with(left, right *node[K, V]) *node[K, V] {
+func with[K Key[K], V any](n, left, right *node[K, V]) *node[K, V] {
 	return &node[K, V]{
 		key: n.key, value: n.value, priority: n.priority,
-		count: 1 + left.size() + right.size(), left: left, right: right,
+		count: 1 + size(left) + size(right), left: left, right: right,
 	}
 }
 
 // Len is the number of keys.
-func (m Map[K, V]) Len() int { return m.root.size() }
+func (m Map[K, V]) Len() int { return size(m.root) }
 
 // Get returns the value of a key.
 func (m Map[K, V]) Get(key K) (value V, ok bool) {
@@ -60,16 +63,16 @@ func (m Map[K, V]) Set(key K, value V) Map[K, V] {
 }
 
 // insert puts a new node into a tree. Only the path to its place is copied, and what it divides below.
-func insert[K Key[K], V comparable](n, fresh *node[K, V]) *node[K, V] {
+func insert[K Key[K], V any](n, fresh *node[K, V]) *node[K, V] {
 	if n == nil || n.key == fresh.key || above(fresh, n) {
 		fresh.left, _, fresh.right = split(n, fresh.key)
-		fresh.count = 1 + fresh.left.size() + fresh.right.size()
+		fresh.count = 1 + size(fresh.left) + size(fresh.right)
 		return fresh
 	}
 	if fresh.key.Compare(n.key) < 0 {
-		return n.with(insert(n.left, fresh), n.right)
+		return with(n, insert(n.left, fresh), n.right)
 	}
-	return n.with(n.left, insert(n.right, fresh))
+	return with(n, n.left, insert(n.right, fresh))
 }
 
 // Delete returns the map without the key.
@@ -81,14 +84,14 @@ func (m Map[K, V]) Delete(key K) Map[K, V] {
 }
 
 // remove takes a key out of a tree that has it.
-func remove[K Key[K], V comparable](n *node[K, V], key K) *node[K, V] {
+func remove[K Key[K], V any](n *node[K, V], key K) *node[K, V] {
 	switch c := key.Compare(n.key); {
 	case c == 0:
 		return merge(n.left, n.right)
 	case c < 0:
-		return n.with(remove(n.left, key), n.right)
+		return with(n, remove(n.left, key), n.right)
 	default:
-		return n.with(n.left, remove(n.right, key))
+		return with(n, n.left, remove(n.right, key))
 	}
 }
 
@@ -98,7 +101,7 @@ func (m Map[K, V]) From(start K, yield func(K, V) bool) { from(m.root, &start, y
 // All calls yield for each key in order until yield returns false. Its method value ranges: for k, v := range m.All.
 func (m Map[K, V]) All(yield func(K, V) bool) { from(m.root, nil, yield) }
 
-func from[K Key[K], V comparable](n *node[K, V], start *K, yield func(K, V) bool) bool {
+func from[K Key[K], V any](n *node[K, V], start *K, yield func(K, V) bool) bool {
 	for n != nil {
 		if start != nil && (*start).Compare(n.key) > 0 {
 			n = n.right
@@ -113,7 +116,7 @@ func from[K Key[K], V comparable](n *node[K, V], start *K, yield func(K, V) bool
 }
 
 // split divides a tree into the keys before key, the node of the key itself, and the keys after it.
-func split[K Key[K], V comparable](n *node[K, V], key K) (left, middle, right *node[K, V]) {
+func split[K Key[K], V any](n *node[K, V], key K) (left, middle, right *node[K, V]) {
 	if n == nil {
 		return nil, nil, nil
 	}
@@ -122,30 +125,30 @@ func split[K Key[K], V comparable](n *node[K, V], key K) (left, middle, right *n
 		return n.left, n, n.right
 	case c < 0:
 		left, middle, right = split(n.left, key)
-		return left, middle, n.with(right, n.right)
+		return left, middle, with(n, right, n.right)
 	default:
 		left, middle, right = split(n.right, key)
-		return n.with(n.left, left), middle, right
+		return with(n, n.left, left), middle, right
 	}
 }
 
 // merge joins two trees; every key of left is before every key of right.
-func merge[K Key[K], V comparable](left, right *node[K, V]) *node[K, V] {
+func merge[K Key[K], V any](left, right *node[K, V]) *node[K, V] {
 	switch {
 	case left == nil:
 		return right
 	case right == nil:
 		return left
 	case above(left, right):
-		return left.with(left.left, merge(left.right, right))
+		return with(left, left.left, merge(left.right, right))
 	default:
-		return right.with(merge(left, right.left), right.right)
+		return with(right, merge(left, right.left), right.right)
 	}
 }
 
 // above says whether a is to be an ancestor of b. Equal priorities fall back to the order of keys, so that the shape
 // stays a function of the keys alone.
-func above[K Key[K], V comparable](a, b *node[K, V]) bool {
+func above[K Key[K], V any](a, b *node[K, V]) bool {
 	if a.priority != b.priority {
 		return a.priority > b.priority
 	}

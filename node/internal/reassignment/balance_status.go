@@ -145,7 +145,7 @@ func (s *Service) status(q *balanceQuery) BalanceStatus {
 		}
 		return told
 	}
-	told.addBrokers(image, loads)
+	addBrokers(&told, image, loads)
 	options := s.options(image)
 	if q.Now != 0 {
 		options.Released = image.Index
@@ -182,7 +182,9 @@ func (s *Service) loads(image *catalog.Image) []balance.Load {
 	return loads
 }
 
-func (told *BalanceStatus) addBrokers(image *catalog.Image, loads []balance.Load) {
+// addBrokers is not a method, because clients use BalanceStatus: a method that names catalog.Image would make the
+// compiler instantiate the maps of the image in each of their packages.
+func addBrokers(told *BalanceStatus, image *catalog.Image, loads []balance.Load) {
 	leads, holds := map[int32]int{}, catalog.Holdings(image)
 	for t := range image.StoredTopics {
 		for i := range t.Partitions {
