@@ -20,7 +20,7 @@ import (
 	"unicode/utf8"
 )
 
-var update = flag.Bool("update", false, "rewrite testdata/ratchet.txt")
+var update = flag.Bool("update", false, "rewrite the ratchets in testdata")
 
 // The size limits count lines of code, so that no comment is cut to fit.
 // Existing or justified exceptions are listed with their sizes in testdata/ratchet.txt. They may
@@ -32,6 +32,8 @@ const (
 )
 
 const ratchetFile = "testdata/ratchet.txt"
+
+const ratchetHead = "# Files and functions above the size limits, in lines. They may only shrink; see tidy_test.go.\n"
 
 // source is one Go file of the repository, parsed.
 type source struct {
@@ -138,9 +140,9 @@ func TestSizes(t *testing.T) {
 		}
 	}
 	if *update {
-		writeRatchet(t, over)
+		writeRatchet(t, ratchetFile, ratchetHead, over)
 	}
-	allowed := readRatchet(t)
+	allowed := readRatchet(t, ratchetFile)
 	for name, n := range over {
 		if n > allowed[name] {
 			t.Errorf("%s has %d lines of code, above the limit or its recorded size: split it", name, n)
@@ -178,9 +180,9 @@ func receiver(f *ast.FuncDecl) string {
 	}
 }
 
-func readRatchet(t *testing.T) map[string]int {
+func readRatchet(t *testing.T, file string) map[string]int {
 	t.Helper()
-	data, err := os.ReadFile(ratchetFile)
+	data, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,22 +194,21 @@ func readRatchet(t *testing.T) map[string]int {
 		}
 		n, err := strconv.Atoi(fields[0])
 		if err != nil || len(fields) != 2 {
-			t.Fatalf("%s: cannot parse %q", ratchetFile, line)
+			t.Fatalf("%s: cannot parse %q", file, line)
 		}
 		allowed[fields[1]] = n
 	}
 	return allowed
 }
 
-func writeRatchet(t *testing.T, over map[string]int) {
+func writeRatchet(t *testing.T, file, head string, over map[string]int) {
 	t.Helper()
 	var lines []string
 	for name, n := range over {
 		lines = append(lines, fmt.Sprintf("%d %s\n", n, name))
 	}
 	sort.Slice(lines, func(i, j int) bool { return strings.Fields(lines[i])[1] < strings.Fields(lines[j])[1] })
-	head := "# Files and functions above the size limits, in lines. They may only shrink; see tidy_test.go.\n"
-	if err := os.WriteFile(ratchetFile, []byte(head+strings.Join(lines, "")), 0o644); err != nil {
+	if err := os.WriteFile(file, []byte(head+strings.Join(lines, "")), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }
