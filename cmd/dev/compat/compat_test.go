@@ -48,7 +48,7 @@ func TestLines(t *testing.T) {
 		t.Fatalf("%+v, wrote %v, rest %q", r, wrote, rest.String())
 	}
 	table := string(tableOf([]*report{r, {client: "gone"}}))
-	for _, want := range []string{"| kafkajs | 1.2 | 2 | 1 | 1 | 0 |", "| gone | not run | 0 |", `| kafkajs | groups: static, one node | bad \| worse |`, "### groups\n\n| check | kafkajs | description |", "| static | **FAIL** 1 | bad"} {
+	for _, want := range []string{"| kafkajs | 1.2 | 2 | 1 | 1 | 0 |", "| gone | not run | 0 |", `| kafkajs | groups: static, one node | bad \| worse |`, "### groups\n\n- **eager**: fine. *kafkajs (1)*\n", `- **static**: bad \| worse. *kafkajs (**FAIL** 1)*`} {
 		if !strings.Contains(table, want) {
 			t.Errorf("%q is not in the table:\n%s", want, table)
 		}

@@ -10,8 +10,9 @@ import (
 const matrixLegend = `
 ## Checks of client libraries
 
-A cell says where the check passed: **1** against one broker, **3** against three; **s** means over TLS with SASL. An empty cell was not
-checked. A description is that of the first client that ran the check.
+Each check names the clients that passed it against one broker and against three, both in plaintext and over TLS with SASL. Otherwise
+parentheses say where: **1** against one broker, **3** against three, and **s** over TLS with SASL. Other clients did not run the check.
+A description is that of the first client that ran it.
 `
 
 const httpLegend = `
@@ -29,8 +30,11 @@ type checkRow struct {
 	cells              []string
 }
 
+// everywhere is the cell of a check that passed in all four places.
+const everywhere = "1 1s 3 3s"
+
 // writeMatrices writes the outcome of every check. The client libraries share their checks, as do the HTTP
-// clients, and get one table per area with a column per client. Every other suite gets a table of its own.
+// clients, and get one list per area. Every other suite gets a list of its own.
 func writeMatrices(b *bytes.Buffer, reports []*report) {
 	b.WriteString(matrixLegend)
 	writeAreas(b, ofKind(reports, library))
@@ -38,14 +42,13 @@ func writeMatrices(b *bytes.Buffer, reports []*report) {
 	writeAreas(b, ofKind(reports, httpClient))
 	b.WriteString("\n## Checks of tools, stream processors and scenarios\n")
 	for _, r := range slices.Concat(ofKind(reports, system), ofKind(reports, scenario)) {
-		fmt.Fprintf(b, "\n### %s\n\n| check | brokers | description |\n|---|---|---|\n", r.client)
-		for _, row := range checkRows([]*report{r}) {
-			fmt.Fprintf(b, "| %s | %s | %s |\n", row.name, row.cells[0], cell(row.detail))
-		}
+		writeChecks(b, r.client, checkRows([]*report{r}), func(row *checkRow) string {
+			return strings.TrimSuffix(" ("+row.cells[0]+"): "+cell(row.detail), ": ")
+		})
 	}
 }
 
-// writeAreas writes a table for each area that the clients have checks in.
+// writeAreas writes a list for each area that the clients have checks in.
 func writeAreas(b *bytes.Buffer, reports []*report) {
 	rows := checkRows(reports)
 	var areas []string
@@ -56,28 +59,57 @@ func writeAreas(b *bytes.Buffer, reports []*report) {
 	}
 	slices.Sort(areas)
 	for _, area := range areas {
-		writeMatrix(b, area, reports, slices.DeleteFunc(slices.Clone(rows), func(row *checkRow) bool { return row.area != area }))
+		inArea := slices.DeleteFunc(slices.Clone(rows), func(row *checkRow) bool { return row.area != area })
+		writeChecks(b, area, inArea, func(row *checkRow) string {
+			return ": " + cell(row.detail) + ". *" + clientsOf(row, reports) + "*"
+		})
 	}
 }
 
-// writeMatrix writes the table of one area, without the clients that have no check in it.
-func writeMatrix(b *bytes.Buffer, area string, reports []*report, rows []*checkRow) {
-	var columns []int
-	fmt.Fprintf(b, "\n### %s\n\n| check |", area)
-	for i, r := range reports {
-		if slices.ContainsFunc(rows, func(row *checkRow) bool { return row.cells[i] != "" }) {
-			columns = append(columns, i)
-			fmt.Fprintf(b, " %s |", r.client)
-		}
-	}
-	b.WriteString(" description |\n|---|---|" + strings.Repeat("---|", len(columns)) + "\n")
+// writeChecks writes a list of checks. Those for which describe returns the same text share an item.
+func writeChecks(b *bytes.Buffer, title string, rows []*checkRow, describe func(*checkRow) string) {
+	var texts []string
+	names := map[string][]string{}
 	for _, row := range rows {
-		fmt.Fprintf(b, "| %s |", row.name)
-		for _, i := range columns {
-			fmt.Fprintf(b, " %s |", row.cells[i])
+		text := describe(row)
+		if names[text] == nil {
+			texts = append(texts, text)
 		}
-		fmt.Fprintf(b, " %s |\n", cell(row.detail))
+		names[text] = append(names[text], row.name)
 	}
+	fmt.Fprintf(b, "\n### %s\n\n", title)
+	for _, text := range texts {
+		fmt.Fprintf(b, "- **%s**%s\n", strings.Join(names[text], "; "), text)
+	}
+}
+
+// clientsOf names the clients that ran a check, grouped by their outcome.
+func clientsOf(row *checkRow, reports []*report) string {
+	var groups []string
+	for i, places := range row.cells {
+		if places == "" || slices.Index(row.cells, places) < i {
+			continue
+		}
+		var same, others []string
+		for j, r := range reports {
+			if row.cells[j] == places {
+				same = append(same, r.client)
+			} else {
+				others = append(others, r.client)
+			}
+		}
+		group := strings.Join(same, ", ")
+		if len(others) == 0 {
+			group = "all"
+		} else if len(others) < len(same) {
+			group = "all but " + strings.Join(others, ", ")
+		}
+		if places != everywhere {
+			group += " (" + places + ")"
+		}
+		groups = append(groups, group)
+	}
+	return strings.Join(groups, "; ")
 }
 
 func checkRows(reports []*report) []*checkRow {

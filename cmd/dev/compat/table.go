@@ -66,15 +66,26 @@ func ofKind(reports []*report, k kind) []*report {
 	return slices.DeleteFunc(slices.Clone(reports), func(r *report) bool { return r.kind != k })
 }
 
-// writeReasons lists the checks that ended with a status, and why.
+// writeReasons lists the checks that ended with a status, and why. The places in which a check ended for the same reason share a row.
 func writeReasons(b *bytes.Buffer, title, status string, reports []*report) {
-	fmt.Fprintf(b, "\n## %s\n\n| client | check | reason |\n|---|---|---|\n", title)
+	type reason struct{ client, area, name, detail string }
+	var reasons []reason
+	places := map[reason][]string{}
 	for _, r := range reports {
 		for _, x := range r.results {
-			if x.status == status {
-				fmt.Fprintf(b, "| %s | %s: %s, %s | %s |\n", r.client, x.area, x.name, x.place, cell(x.detail))
+			if x.status != status {
+				continue
 			}
+			key := reason{r.client, x.area, x.name, x.detail}
+			if places[key] == nil {
+				reasons = append(reasons, key)
+			}
+			places[key] = append(places[key], x.place)
 		}
+	}
+	fmt.Fprintf(b, "\n## %s\n\n| client | check | reason |\n|---|---|---|\n", title)
+	for _, r := range reasons {
+		fmt.Fprintf(b, "| %s | %s: %s, %s | %s |\n", r.client, r.area, r.name, strings.Join(places[r], "; "), cell(r.detail))
 	}
 }
 
