@@ -34,7 +34,22 @@ func (c Condition) String() string {
 	case !c.Met:
 		mark = "NO "
 	}
-	return fmt.Sprintf("%s %s: %s", mark, c.Name, c.Message)
+	return fmt.Sprintf("%s %s: %s", mark, c.label(), c.Message)
+}
+
+// label is the condition's name in text. Name itself is part of the JSON, and cannot change.
+func (c Condition) label() string {
+	switch c.Name {
+	case "staying":
+		return "running"
+	case "catalog":
+		return "controller quorum"
+	case "whole":
+		return "replicas"
+	case "room":
+		return "disk space"
+	}
+	return c.Name
 }
 
 // ReadyBy reports whether all conditions that affect readiness are met.
@@ -150,7 +165,7 @@ func (r *readiness) caughtUpCondition(standing store.Readiness) Condition {
 		c.Message += fmt.Sprintf("; %d partitions are still being replicated", missing)
 	}
 	if backlog.Vote {
-		c.Message += "; the node is not yet a voter of the metadata quorum"
+		c.Message += "; the node is not yet a voter of the controller quorum"
 	}
 	lagging := r.lagsForLong(standing.Lagging > 0)
 	c.Told = r.hasCaughtUp(c.Met) && !lagging

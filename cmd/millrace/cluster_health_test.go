@@ -88,7 +88,7 @@ func TestRollingRestart(t *testing.T) {
 			t.Fatalf("produce without broker %d: got %+v, want exit code 0", id, r)
 		}
 		c.want("cluster health", cli.ExitFailed, fmt.Sprintf("broker %d is down", id))
-		c.want(fmt.Sprint("broker can-stop --allow-downtime ", id%3+1), cli.ExitFailed, "metadata quorum")
+		c.want(fmt.Sprint("broker can-stop --allow-downtime ", id%3+1), cli.ExitFailed, "controller quorum")
 		c.start(id)
 		c.want("cluster health --wait --timeout 2m", cli.ExitOK, "healthy: 3 brokers up, 6 partitions in sync")
 		c.awaitReady(id)

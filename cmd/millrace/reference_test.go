@@ -18,7 +18,8 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 )
 
-// referenceHead is the beginning of docs/cli.md, as a format with the connect timeout and the table of connection flags.
+// referenceHead is the beginning of docs/cli.md, as a format with the commands that do not connect, the connect timeout
+// and the connection flags.
 //
 //go:embed testdata/cli-head.md
 var referenceHead string
@@ -41,24 +42,44 @@ func TestCLIReference(t *testing.T) {
 func reference(root *cobra.Command) string {
 	client := &cobra.Command{Use: "any"}
 	cli.NewSession(cli.Streams{}).AddClientCommands(&cobra.Command{}, client)
-	var b strings.Builder
-	fmt.Fprintf(&b, referenceHead, cli.ConnectTimeout, flagTable(client.Flags(), nil))
 	root.InitDefaultCompletionCmd()
-	b.WriteString("## Commands\n\n| command | purpose |\n|---|---|\n")
+	var b strings.Builder
+	b.WriteString("## Commands\n\n")
 	for _, c := range root.Commands() {
-		fmt.Fprintf(&b, "| [%s](#millrace-%[1]s) | %s |\n", c.Name(), markdown(c.Short))
+		fmt.Fprintf(&b, "- [%s](#millrace-%[1]s): %s\n", c.Name(), markdown(c.Short))
 	}
+	var unconnected []string
 	for _, c := range root.Commands() {
 		if c.Name() == "completion" { // cobra's own texts are for terminals
 			b.WriteString("\n## millrace completion\n\nPrint the completion script for bash, zsh, fish or powershell. `--help` after the shell's name shows how to install it.\n")
-			continue
+		} else {
+			describeCommand(&b, c, "##", client.Flags(), map[string]bool{})
 		}
-		describeCommand(&b, c, "##", client.Flags())
+		unconnected = append(unconnected, withoutConnectionFlags(c)...)
 	}
-	return b.String()
+	connectionFlags := flagList(client.Flags(), nil, map[string]bool{})
+	return fmt.Sprintf(referenceHead, strings.Join(unconnected, ", "), cli.ConnectTimeout, connectionFlags) + b.String()
 }
 
-func describeCommand(b *strings.Builder, c *cobra.Command, heading string, common *pflag.FlagSet) {
+// connects reports whether c or a command below it takes the connection flags.
+func connects(c *cobra.Command) bool {
+	return c.Flags().Lookup("profile") != nil || slices.ContainsFunc(c.Commands(), connects)
+}
+
+// withoutConnectionFlags names the largest families of commands, from c down, in which none takes the connection flags.
+func withoutConnectionFlags(c *cobra.Command) []string {
+	if !connects(c) {
+		return []string{"`" + strings.TrimPrefix(c.CommandPath(), "millrace ") + "`"}
+	}
+	var names []string
+	for _, sub := range c.Commands() {
+		names = append(names, withoutConnectionFlags(sub)...)
+	}
+	return names
+}
+
+// describeCommand writes the sections of c and its subcommands. described has the flags that its family has listed so far.
+func describeCommand(b *strings.Builder, c *cobra.Command, heading string, common *pflag.FlagSet, described map[string]bool) {
 	fmt.Fprintf(b, "\n%s %s\n\n", heading, c.CommandPath())
 	// Indented lines at the end of a description are examples with remarks. They stay indented, as a code block.
 	text, remarks, _ := strings.Cut(cmp.Or(c.Long, c.Short+"."), "\n\n  ")
@@ -66,8 +87,8 @@ func describeCommand(b *strings.Builder, c *cobra.Command, heading string, commo
 	if remarks != "" {
 		b.WriteString("\n    " + strings.ReplaceAll(remarks, "\n", "\n  ") + "\n")
 	}
-	if !c.HasSubCommands() {
-		fmt.Fprintf(b, "\nUsage: `%s`\n", strings.TrimSpace(strings.TrimPrefix(c.Parent().CommandPath(), "millrace")+" "+c.Use))
+	if !c.HasSubCommands() && c.Use != c.Name() {
+		fmt.Fprintf(b, "\nUsage: `%s`\n", c.Use)
 	}
 	if len(c.Aliases) > 0 {
 		fmt.Fprintf(b, "\nAliases: `%s`\n", strings.Join(c.Aliases, "`, `"))
@@ -76,45 +97,52 @@ func describeCommand(b *strings.Builder, c *cobra.Command, heading string, commo
 		examples := regexp.MustCompile(`\\\n\s*`).ReplaceAllString(c.Example, "")
 		fmt.Fprintf(b, "\n```%s\n```\n", strings.ReplaceAll("\n"+examples, "\n  ", "\n"))
 	}
-	if table := flagTable(c.LocalFlags(), common); table != "" {
-		b.WriteString("\n" + table)
+	if list := flagList(c.LocalFlags(), common, described); list != "" {
+		b.WriteString("\n" + list)
 	}
-	if c.Flags().Lookup("profile") != nil {
-		b.WriteString("\nTakes the [connection flags](#connection-flags)")
-		if c.Flags().Lookup("timeout") == nil {
-			b.WriteString(", except `--timeout`")
-		}
-		b.WriteString(".\n")
+	if c.Flags().Lookup("profile") != nil && c.Flags().Lookup("timeout") == nil {
+		b.WriteString("\nIt has no `--timeout`.\n")
 	}
 	for _, sub := range c.Commands() {
-		describeCommand(b, sub, heading+"#", common)
+		describeCommand(b, sub, heading+"#", common, described)
 	}
 }
 
-// flagTable lists the visible flags, except those that common has with the same meaning.
-func flagTable(flags, common *pflag.FlagSet) string {
-	rows := ""
+// flagList lists the visible flags, except those that common has with the same meaning. A flag whose line is in described is
+// only named; the other lines are added to described.
+func flagList(flags, common *pflag.FlagSet, described map[string]bool) string {
+	list := ""
+	var repeated []string
 	flags.VisitAll(func(f *pflag.Flag) {
-		if f.Hidden || common != nil && common.Lookup(f.Name) != nil && common.Lookup(f.Name).Usage == f.Usage {
+		isCommon := common != nil && common.Lookup(f.Name) != nil && common.Lookup(f.Name).Usage == f.Usage
+		if f.Hidden || isCommon {
 			return
 		}
-		value, usage := pflag.UnquoteUsage(f)
-		fallback := strings.Trim(f.DefValue, "[]")
-		if slices.Contains([]string{"", "false", "0", "0s"}, fallback) {
-			fallback = ""
-		} else {
-			fallback = "`" + fallback + "`"
+		line := flagLine(f)
+		if described[line] {
+			repeated = append(repeated, "`--"+f.Name+"`")
+			return
 		}
-		name := "--" + f.Name
-		if f.Shorthand != "" {
-			name = "-" + f.Shorthand + ", " + name
-		}
-		rows += fmt.Sprintf("| `%s` | %s | %s |\n", strings.TrimSpace(name+" "+value), fallback, markdown(usage))
+		described[line] = true
+		list += line
 	})
-	if rows == "" {
-		return ""
+	if len(repeated) > 0 {
+		list += "- " + strings.Join(repeated, ", ") + ": as above\n"
 	}
-	return "| flag | default | description |\n|---|---|---|\n" + rows
+	return list
+}
+
+func flagLine(f *pflag.Flag) string {
+	value, usage := pflag.UnquoteUsage(f)
+	name := "--" + f.Name
+	if f.Shorthand != "" {
+		name = "-" + f.Shorthand + ", " + name
+	}
+	line := fmt.Sprintf("- `%s`: %s", strings.TrimSpace(name+" "+value), markdown(usage))
+	if fallback := strings.Trim(f.DefValue, "[]"); !slices.Contains([]string{"", "false", "0", "0s"}, fallback) {
+		line += " (default `" + fallback + "`)"
+	}
+	return line + "\n"
 }
 
 // markdown escapes the characters of help texts that Markdown would interpret.

@@ -127,7 +127,7 @@ func (k Client) UnregisterBroker(ctx context.Context, id int32, how byte, note N
 	return nil
 }
 
-// retryUnregister repeats the request while the metadata quorum is being reconfigured, and reports the wait once.
+// retryUnregister repeats the request while the controller quorum is being reconfigured, and reports the wait once.
 func (k Client) retryUnregister(ctx context.Context, q *kmsg.UnregisterBrokerRequest, note Notify) (*kmsg.UnregisterBrokerResponse, error) {
 	for began, waited := time.Now(), false; ; waited = true {
 		a, err := q.RequestWith(ctx, k.Kafka)

@@ -15,7 +15,7 @@ import (
 	"millrace/internal/human"
 )
 
-// Cluster describes a cluster's brokers, partitions and metadata quorum.
+// Cluster describes a cluster's brokers, partitions and controller quorum.
 type Cluster struct {
 	ID         string   `json:"cluster"`
 	Controller int32    `json:"controller"`
@@ -51,7 +51,7 @@ type Broker struct {
 	heardNow bool
 }
 
-// Quorum is the state of the metadata quorum.
+// Quorum is the state of the controller quorum.
 type Quorum struct {
 	Leader    int32   `json:"leader"`
 	Epoch     int32   `json:"epoch"`
@@ -61,7 +61,7 @@ type Quorum struct {
 	received time.Time
 }
 
-// Voter is one member of the metadata quorum. Times are Unix milliseconds, or -1 if unknown.
+// Voter is one member of the controller quorum. Times are Unix milliseconds, or -1 if unknown.
 type Voter struct {
 	Node         int32 `json:"node"`
 	End          int64 `json:"end"`
@@ -69,7 +69,7 @@ type Voter struct {
 	LastCaughtUp int64 `json:"lastCaughtUp"`
 }
 
-// DescribeCluster returns the brokers with their reachability and partition counts, the feature level and the metadata quorum.
+// DescribeCluster returns the brokers with their reachability and partition counts, the feature level and the controller quorum.
 func (k Client) DescribeCluster(ctx context.Context) (*Cluster, error) {
 	broker := k.responsive(ctx)
 	d, err := requestBrokers(ctx, broker)
@@ -148,7 +148,7 @@ func (d *Cluster) countPartitions(ctx context.Context, of requestor) error {
 	return nil
 }
 
-// addQuorum adds the state of the metadata quorum, if the cluster reports it.
+// addQuorum adds the state of the controller quorum, if the cluster reports it.
 func (d *Cluster) addQuorum(ctx context.Context, of requestor) error {
 	q := kmsg.NewPtrDescribeQuorumRequest()
 	t := kmsg.NewDescribeQuorumRequestTopic()
@@ -171,7 +171,7 @@ func (d *Cluster) addQuorum(ctx context.Context, of requestor) error {
 	return nil
 }
 
-// LacksQuorum reports whether the cluster says that its metadata quorum has no leader. It waits for at most probeTimeout.
+// LacksQuorum reports whether the cluster says that its controller quorum has no leader. It waits for at most probeTimeout.
 func (k Client) LacksQuorum(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()

@@ -20,7 +20,7 @@ var backupKeys = []Key{
 	{Name: BackupKeyFile, Kind: String, Null: true, Fixed: true, unlisted: true,
 		Doc: "File with the key for scheduled backups, and for commands without --key-file. It is read at the start."},
 	{Name: BackupInterval, Kind: Long, Default: "0", unlisted: true, check: atLeast(0),
-		Doc: "Interval at which the active controller makes a backup; 0 means never."},
+		Doc: "Interval at which the controller makes a backup; 0 means never."},
 	{Name: BackupMaxAge, Kind: Long, Default: "0", unlisted: true, check: atLeast(0),
 		Doc: "Age of the last complete backup at which the cluster counts as unhealthy. 0 means twice backup.interval.ms, or no limit without a schedule."},
 	{Name: BackupKeepCount, Kind: Int, Default: "7", unlisted: true, check: atLeast(1),

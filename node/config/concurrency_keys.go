@@ -13,5 +13,5 @@ var concurrencyKeys = []Key{
 	{Name: SegmentWriters, Kind: Int, Null: true, Fixed: true, check: between(1, 64),
 		Doc: "Maximum number of concurrent writes to segment files. Default: half the cores, from 4 to 32."},
 	{Name: WALWritesInFlight, Kind: Int, Null: true, Fixed: true, check: between(1, 8),
-		Doc: "Maximum number of concurrent writes to the write-ahead log; one below feature level 5. Default: two, and up to half the cores, at most 8, while 256 KiB wait for the disk."},
+		Doc: "Maximum number of concurrent writes to the write-ahead log. Default: two, and up to half the cores, at most 8, while 256 KiB wait for the disk."},
 }

@@ -135,5 +135,5 @@ var generalTopicKeys = []Key{
 		Brokers: []fallback{{"log.roll.ms", 1}, {"log.roll.hours", 3_600_000}},
 		Doc:     "Age at which a segment is rolled even if it is not full."},
 	{Name: "unclean.leader.election.enable", Kind: Boolean, Default: "false", Brokers: from("unclean.leader.election.enable"),
-		Doc: "Whether a partition that has lost a majority of its replicas may resume, at the risk of losing acknowledged records, in an unclean election that does not name it: one for another partition of its shard, or `millrace topic elect-leaders --unclean` without a topic. Below feature level 6, every unclean election needs it. No unclean election is automatic."},
+		Doc: "Whether a partition that has lost a majority of its replicas may resume, at the risk of losing acknowledged records, in an unclean election that does not name it: one for another partition of its shard, or `millrace topic elect-leaders --unclean` without a topic. No unclean election is automatic."},
 }

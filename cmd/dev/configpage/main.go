@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	_ "embed"
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"millrace/node/config"
@@ -28,37 +30,65 @@ var introduction string
 func page() string {
 	var b strings.Builder
 	b.WriteString(introduction)
-	table(&b, "Topic configs", "*Broker config* supplies the value if the topic does not set one. See also [retention and compaction](retention.md).", config.TopicKeys(), true)
-	table(&b, "Broker configs", "A *static* config is read once, at startup. A *dynamic* config can also be changed at runtime.", config.BrokerKeys(), false)
-	table(&b, "Group configs", "Configs of a [consumer group](consumer-groups.md) that uses the consumer protocol (KIP-848), a share group or a streams group. Set them with `millrace config alter group NAME`.", config.GroupKeys(), true)
-	table(&b, "Client metrics configs", "Configs of a client metrics subscription. Set them with `millrace config alter client-metrics NAME`.", config.MetricsKeys(), false)
+	inheritedTable(&b, "Topic configs", "*Broker config* supplies the value if the topic does not set one; of several, the first that is set. See also [retention and compaction](retention.md).", config.TopicKeys())
+	table(&b, "Broker configs", "Those that only supply a default are listed with their [topic](#topic-configs) or [group](#group-configs) config.", ownBrokerKeys())
+	inheritedTable(&b, "Group configs", "Configs of a [consumer group](consumer-groups.md) that uses the consumer protocol (KIP-848), a share group or a streams group. Set them with `millrace config alter group NAME`.", config.GroupKeys())
+	table(&b, "Client metrics configs", "Configs of a client metrics subscription. Set them with `millrace config alter client-metrics NAME`.", config.MetricsKeys())
 	return strings.TrimRight(b.String(), "\n") + "\n"
 }
 
-// table writes the configs of one resource type.
-func table(b *strings.Builder, title, intro string, keys []config.Key, fallbacks bool) {
-	fmt.Fprintf(b, "## %s\n\n%s\n\n| config | type | default |", title, intro)
-	if fallbacks {
-		b.WriteString(" broker config |")
-	} else {
-		b.WriteString(" update mode |")
+// ownBrokerKeys returns the broker configs, without those that only supply the default of a topic or group config.
+func ownBrokerKeys() []config.Key {
+	var defaults []string
+	for _, k := range slices.Concat(config.TopicKeys(), config.GroupKeys()) {
+		defaults = append(defaults, k.BrokerNames()...)
 	}
-	b.WriteString(" description |\n|---|---|---|---|---|\n")
-	for i := range keys {
-		k := &keys[i]
+	var own []config.Key
+	for _, k := range config.BrokerKeys() {
+		onlyDefault := slices.Contains(defaults, k.Name) && strings.HasPrefix(k.Doc, "Default for the ")
+		if !onlyDefault {
+			own = append(own, k)
+		}
+	}
+	return own
+}
+
+// table writes configs that inherit no value.
+func table(b *strings.Builder, title, intro string, keys []config.Key) {
+	fmt.Fprintf(b, "## %s\n\n%s\n\n| config | type | default | description |\n|---|---|---|---|\n", title, intro)
+	for _, k := range keys {
+		fmt.Fprintf(b, "| %s | %s | %s | %s |\n", markedName(&k), strings.ToLower(k.Kind.String()), defaultOf(&k), description.Replace(k.Doc))
+	}
+	b.WriteString("\n")
+}
+
+// inheritedTable writes configs that may take their value from broker configs.
+func inheritedTable(b *strings.Builder, title, intro string, keys []config.Key) {
+	brokerNames := map[string]string{}
+	for _, k := range config.BrokerKeys() {
+		brokerNames[k.Name] = markedName(&k)
+	}
+	fmt.Fprintf(b, "## %s\n\n%s\n\n| config | type | default | broker config | description |\n|---|---|---|---|---|\n", title, intro)
+	for _, k := range keys {
 		if k.Name == "internal.segment.bytes" {
 			continue // for tests only, as in Kafka
 		}
-		third := "static"
-		if !k.Fixed {
-			third = "dynamic"
+		var sources []string
+		for _, name := range k.BrokerNames() {
+			sources = append(sources, cmp.Or(brokerNames[name], "`"+name+"`"))
 		}
-		if fallbacks {
-			third = code(k.BrokerNames()...)
-		}
-		fmt.Fprintf(b, "| `%s` | %s | %s | %s | %s |\n", k.Name, strings.ToLower(k.Kind.String()), defaultOf(k), third, cell(k.Doc))
+		fmt.Fprintf(b, "| `%s` | %s | %s | %s | %s |\n",
+			k.Name, strings.ToLower(k.Kind.String()), defaultOf(&k), strings.Join(sources, ", "), description.Replace(k.Doc))
 	}
 	b.WriteString("\n")
+}
+
+// markedName is a config's name, with a dagger if it is dynamic.
+func markedName(k *config.Key) string {
+	if k.Fixed {
+		return "`" + k.Name + "`"
+	}
+	return "`" + k.Name + "`†"
 }
 
 func defaultOf(k *config.Key) string {
@@ -68,15 +98,18 @@ func defaultOf(k *config.Key) string {
 	case k.Default == "":
 		return "empty"
 	}
-	return code(k.Default)
+	return "`" + k.Default + "`"
 }
 
-func code(words ...string) string {
-	if len(words) == 0 {
-		return ""
-	}
-	return "`" + strings.Join(words, "`, `") + "`"
-}
-
-// cell escapes text for a table cell.
-func cell(text string) string { return strings.ReplaceAll(text, "|", `\|`) }
+// description escapes a config's documentation for a table cell, and replaces the sentences that many configs share with the
+// marks that the introduction explains.
+var description = strings.NewReplacer(
+	"|", `\|`,
+	" To set it per listener, prefix it with listener.name.NAME and a dot. With that prefix it can be changed at runtime.", " *Per listener†.*",
+	" To set it per listener, prefix it with listener.name.NAME and a dot.", " *Per listener.*",
+	" To set it per mechanism, prefix it with the lowercase mechanism name and a dot.", " *Per mechanism.*",
+	" Not a Kafka config; described only if set.", " *Extension.*",
+	" Accepted for compatibility with Kafka; has no effect.", " *No effect.*",
+	"Minimum value of the group config ", "Minimum of ",
+	"Maximum value of the group config ", "Maximum of ",
+)

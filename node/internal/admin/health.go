@@ -154,7 +154,7 @@ func (h *healthCheck) addBroker(node int32, state store.BrokerState) {
 func (h *healthCheck) addQuorum(r store.Redundancy, changing bool) {
 	const kind = "metadata-quorum"
 	if !r.Led { // then this broker's view is unreliable
-		p := Problem{Kind: kind, Message: "the metadata quorum has no leader"}
+		p := Problem{Kind: kind, Message: "the controller quorum has no leader"}
 		h.Problems = append(h.Problems, p)
 		for i := range h.Brokers {
 			h.Brokers[i].Blockers = append(h.Brokers[i].Blockers, p)
@@ -163,16 +163,16 @@ func (h *healthCheck) addQuorum(r store.Redundancy, changing bool) {
 	}
 	switch {
 	case len(r.InSync) < r.Members:
-		h.Problems = append(h.Problems, Problem{Kind: kind, Message: fmt.Sprintf("%d of %d metadata voters are in sync", len(r.InSync), r.Members)})
+		h.Problems = append(h.Problems, Problem{Kind: kind, Message: fmt.Sprintf("%d of %d controller quorum voters are in sync", len(r.InSync), r.Members)})
 	case changing:
-		h.Problems = append(h.Problems, Problem{Kind: kind, Message: "the metadata voters are changing"})
+		h.Problems = append(h.Problems, Problem{Kind: kind, Message: "the controller quorum voters are changing"})
 	}
 	for i := range h.Brokers {
 		b := &h.Brokers[i]
 		if left := countOthers(r.InSync, b.Broker, nil); slices.Contains(r.Running, b.Broker) && left <= r.Members/2 {
 			b.Blockers = append(b.Blockers, Problem{
 				Kind: kind, Unavoidable: len(r.InSync) == r.Members && !changing,
-				Message: fmt.Sprintf("the metadata quorum would have %d of %d voters in sync, and needs %d", left, r.Members, r.Members/2+1),
+				Message: fmt.Sprintf("the controller quorum would have %d of %d voters in sync, and needs %d", left, r.Members, r.Members/2+1),
 			})
 		}
 	}

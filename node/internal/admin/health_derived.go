@@ -6,7 +6,7 @@ import (
 	"millrace/node/store"
 )
 
-// ReplicaSet is a partition or the metadata quorum, as Kafka's APIs describe it.
+// ReplicaSet is a partition or the controller quorum, as Kafka's APIs describe it.
 type ReplicaSet struct {
 	Topic            string
 	Partition        int

@@ -72,7 +72,7 @@ func (r *recovery) run(timeoutMs int32) RecoveryResult {
 	b, deadline := r.broker, r.req.ChangeDeadline(timeoutMs)
 	image, failed := r.req.LinearizableCatalog(deadline)
 	if failed.Error != wire.ErrNone {
-		told.Refusal = failed.Message + ": without a majority of the controllers see `millrace recover controllers`"
+		told.Refusal = failed.Message + ": if the controller quorum has lost its majority, see `millrace recover controllers`"
 		return told
 	}
 	if told.Refusal = r.refusal(image); told.Refusal != "" {

@@ -30,7 +30,7 @@ type Claim struct {
 
 const claims = "claims/"
 
-var errUnchecked = errors.New("the active controller has not claimed the bucket yet")
+var errUnchecked = errors.New("the controller has not claimed the bucket yet")
 
 // Refusal is an error that a retry does not help with.
 type Refusal string

@@ -12,12 +12,12 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 	var m core.Families
 	var (
 		bytes    = m.Add("millrace_mirror_bytes_total", core.MetricCounter, "Bytes of records that this broker has copied from the source.")
-		problems = m.Add("millrace_mirror_problems", core.MetricGauge, "On the active controller: topics, configs, ACLs or group offsets that the last round could not copy.")
+		problems = m.Add("millrace_mirror_problems", core.MetricGauge, "On the controller: topics, configs, ACLs or group offsets that the last round could not copy.")
 		lag      = m.Add("millrace_mirror_lag_records", core.MetricGauge, "Offsets by which the source of the led partitions was last seen to be ahead.")
 		seconds  = m.Add("millrace_mirror_lag_seconds", core.MetricGauge, "How far back a failover would take the led partitions.")
 		paused   = m.Add("millrace_mirror_paused_partitions", core.MetricGauge, "Led partitions that cannot follow their source.")
 		skipped  = m.Add("millrace_mirror_skipped_records", core.MetricGauge, "Offsets that the source deleted before their present leader could copy them.")
-		late     = m.Add("millrace_mirror_late_records", core.MetricGauge, "On the active controller: offsets that only the source has, of a topic that has failed over.")
+		late     = m.Add("millrace_mirror_late_records", core.MetricGauge, "On the controller: offsets that only the source has, of a topic that has failed over.")
 	)
 	if !s.tasks.Used() {
 		return m.List()

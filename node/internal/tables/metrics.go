@@ -7,7 +7,7 @@ import (
 )
 
 func (s *Service) metrics(*store.Overview) []core.Metric {
-	const on = "On the active controller: "
+	const on = "On the controller: "
 	var m core.Families
 	var (
 		paused      = m.Add("millrace_table_paused", core.MetricGauge, on+"1 while an Iceberg table waits for an operator.")

@@ -177,7 +177,7 @@ func (g *ownerGuard) checkShared(url, owner string) error {
 		}
 	}
 	if differs {
-		return fmt.Errorf("%s on broker %d is not the active controller's %s: all brokers need the same %s, on shared storage",
+		return fmt.Errorf("%s on broker %d is not the controller's %s: all brokers need the same %s, on shared storage",
 			g.backend.URL, g.broker.Config.NodeID, url, config.TableURL)
 	}
 	g.shared.Store(&owner)

@@ -9,7 +9,7 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 	var m core.Families
 	var (
 		unreadable = m.Add("millrace_remote_unreadable_total", core.MetricCounter, "Reads and checks that found a listed object missing or corrupt.")
-		orphans    = m.Add("millrace_remote_orphan_bytes", core.MetricGauge, "Size of the objects that the cluster does not know, at the active controller's last search.")
+		orphans    = m.Add("millrace_remote_orphan_bytes", core.MetricGauge, "Size of the objects that the cluster does not know, at the controller's last search.")
 		cache      = m.Add("millrace_remote_cache_bytes", core.MetricGauge, "Memory that holds records from the object store.")
 		waiting    = m.Add("millrace_remote_readers_waiting", core.MetricGauge, "Downloads that wait for memory or for a free connection.")
 		size       = m.Add("millrace_remote_size_bytes", core.MetricGauge, "Size of the led partitions in the object store.")

@@ -17,7 +17,7 @@ func canStopCommand(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "can-stop ID",
 		Short: "Check that a broker can stop without downtime, for a rolling restart",
-		Long: "Check that, without the broker, the metadata quorum and every partition keep an in-sync majority, no partition falls " +
+		Long: "Check that, without the broker, the controller quorum and every partition keep an in-sync majority, no partition falls " +
 			"below min.insync.replicas, and no partition loses its only replica. The check reserves nothing: in a rolling restart, " +
 			"stop one broker at a time.\n\n" +
 			"The exit code is 0 if the broker can stop, 1 if it cannot, and 7 if --wait timed out.",

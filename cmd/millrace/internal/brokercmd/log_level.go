@@ -22,7 +22,7 @@ func logLevelCommand(s *cli.Session) *cobra.Command {
 		SuggestFor: []string{"log", "logging", "loggers"},
 		Short:      "Show or change the log level of running brokers",
 		Long: "Show the log level of running brokers, or set it to debug, info, warn or error. The change lasts until a broker " +
-			"restarts, and works without a metadata quorum.",
+			"restarts, and works without a controller quorum.",
 		Example:   "  millrace broker log-level\n  millrace broker log-level debug --id 2",
 		Args:      cobra.MaximumNArgs(1),
 		ValidArgs: logLevels,

@@ -17,7 +17,7 @@ func replaceCommand(s *cli.Session) *cobra.Command {
 		Use:   "replace BROKER",
 		Short: "Declare a broker's disk lost, so that it can rejoin with an empty one",
 		Long: "Permanently declare a broker's data directory lost. Then start the broker with an empty directory and either its " +
-			"previous ID and flags, or --join and its --node-id. It regains its quorum vote and its replicas automatically.\n\n" +
+			"previous ID and flags, or --join and its --node-id. It regains its controller quorum vote and its replicas automatically.\n\n" +
 			"Data that existed only on the lost disk is lost. The cluster never accepts the old directory again, even if it reappears.",
 		Example: "  millrace broker replace 3",
 		Args:    cobra.ExactArgs(1),

@@ -27,7 +27,7 @@ type Session struct {
 	NoWait bool
 	// connected is true if the last Connect has reached a bootstrap broker.
 	connected bool
-	// noQuorum is true if the last Do failed while the metadata quorum had no leader.
+	// noQuorum is true if the last Do failed while the controller quorum had no leader.
 	noQuorum bool
 	// question is what Do has yet to ask before a deletion.
 	question string
@@ -52,7 +52,7 @@ func (s *Session) Execute(ctx context.Context, root *cobra.Command, args []strin
 	}
 	f := s.explain(ctx, c, err)
 	if s.noQuorum && (f.Exit == ExitNoBroker || f.Exit == ExitTimeout) {
-		f.Hint = "the metadata quorum has no leader: a majority of its voters must be running; `millrace cluster describe` shows which are down"
+		f.Hint = "the controller quorum has no leader: a majority of its voters must be running; `millrace cluster describe` shows which are down"
 	}
 	s.printFailure(f)
 	return f.Exit

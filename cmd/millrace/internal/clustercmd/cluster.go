@@ -25,8 +25,8 @@ func Command(s *cli.Session) *cobra.Command {
 func describeCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "describe",
-		Short: "Show brokers, their versions, partition leadership and the metadata quorum",
-		Long: "Show the brokers with their state, partitions, versions and peer addresses, and the metadata quorum. Versions, peer " +
+		Short: "Show brokers, their versions, partition leadership and the controller quorum",
+		Long: "Show the brokers with their state, partitions, versions and peer addresses, and the controller quorum. Versions, peer " +
 			"addresses, draining and the quorum require DESCRIBE on the cluster. Only a running broker reports its version.",
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {

@@ -17,7 +17,7 @@ func healthCommand(s *cli.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "health",
 		Short: "Check that all brokers are up and all replicas are in sync",
-		Long: "Check that all brokers are up and have working disks with free space, that the metadata quorum has a leader and all its voters, and that\n" +
+		Long: "Check that all brokers are up and have working disks with free space, that the controller quorum has a leader and all its voters, and that\n" +
 			"every partition has a leader and all its replicas in sync. Each problem comes with its cause and remedy. Warnings, such as one\n" +
 			"broker leading every busy partition, do not change the exit code.\n\n" +
 			"The exit code is 0 when the cluster is healthy, 1 when it is not, and 7 when --wait has timed out.",

@@ -61,7 +61,7 @@ func parseQuorumPeers(a *kmsg.DescribeQuorumResponse, at string) ([]millrace.Pee
 	for _, t := range a.Topics {
 		for _, p := range t.Partitions {
 			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-				return nil, fmt.Errorf("the metadata quorum has no leader: %w", err)
+				return nil, fmt.Errorf("the controller quorum has no leader: %w", err)
 			}
 		}
 	}
