@@ -11,12 +11,16 @@
 //	internal/reassignment   partition reassignments and the balancer
 //	internal/registry       the Schema Registry's image and writes, schema validation on produce
 //	internal/activity       the last hour of totals; traffic and consumers by topic
+//	internal/telemetry      the metrics that clients push (KIP-714)
+//	internal/shares         ShareFetch and ShareAcknowledge at the leaders of partitions
 //	internal/queues         the operator's view of share groups, replay of dead letters
 //	internal/deadletters    the dead letters of share groups
+//	internal/buckets        which cluster may write to a bucket, and every deletion from it
 //	internal/tiering        uploads, local retention and sweeps of tiered topics
 //	internal/backup         backups into the bucket, and restores from it
 //	internal/mirror         copies of another cluster, failover and failback
 //	internal/imports        read-only topics that a mirror or a restore fills
+//	internal/tables         Iceberg tables: conversion, commits and maintenance
 //	internal/admin          ApiVersions, Metadata, FindCoordinator, topics, configs, cluster administration
 //
 // Every feature imports core, and core imports no feature. A feature that needs another one receives it in its constructor.

@@ -19,8 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestGrowingTour types the commands of docs/scaling.md into one shell, word for word but for the ports, while a producer writes. What
-// was acknowledged is read back once after each stage. A command that shows a state is repeated until that is the page's.
+// TestGrowingTour types the commands of docs/scaling-walkthrough.md into one shell, word for word but for the ports, while a producer writes.
+// What was acknowledged is read back once after each stage. A command that shows a state is repeated until that is the page's.
 func TestGrowingTour(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds the binary, and waits until a dead broker is missed")
@@ -40,7 +40,7 @@ func TestGrowingTour(t *testing.T) {
 	out, in := startShell(t, dir, "PATH="+filepath.Join(dir, "bin")+":"+os.Getenv("PATH"), "MILLRACE_BROKERS="+brokers[0], "MILLRACE_HTTP=127.0.0.1:0")
 	fmt.Fprintln(in, "exec 2>&1")
 
-	steps := readTour(t, "docs/scaling.md", "What can go wrong")
+	steps := readTour(t, "docs/scaling-walkthrough.md", "Next steps")
 	var w *witness
 	for i, step := range steps {
 		step.command, step.output = mapped.Replace(step.command), mapped.Replace(step.output)

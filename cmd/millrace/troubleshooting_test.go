@@ -12,25 +12,35 @@ import (
 	"testing"
 )
 
-// TestTroubleshootingQuotesTheCode checks that each message in the first column of docs/troubleshooting.md is part of a string
-// literal, so that a reworded message cannot leave the page behind.
+// TestTroubleshootingQuotesTheCode checks that each message in the first column of the troubleshooting pages is part of a string
+// literal, so that a reworded message cannot leave the manual behind.
 func TestTroubleshootingQuotesTheCode(t *testing.T) {
 	if testing.Short() {
 		t.Skip("reads all source files")
 	}
-	page, err := os.ReadFile("../../docs/troubleshooting.md")
+	pages, err := filepath.Glob("../../docs/troubleshooting*.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := regexp.MustCompile("(?m)^\\| `([^`]+)`").FindAllStringSubmatch(string(page), -1)
-	if len(rows) < 40 {
-		t.Fatalf("found %d messages, want at least 40", len(rows))
-	}
+	firstCell, quoted := regexp.MustCompile("(?m)^\\| `[^|]+"), regexp.MustCompile("`([^`]+)`")
 	literals := sourceStringLiterals(t, "../..")
-	for _, row := range rows {
-		if !strings.Contains(literals, row[1]) {
-			t.Errorf("docs/troubleshooting.md quotes %q, which is in no string literal", row[1])
+	messages := 0
+	for _, page := range pages {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
 		}
+		for _, cell := range firstCell.FindAllString(string(text), -1) {
+			for _, message := range quoted.FindAllStringSubmatch(cell, -1) {
+				messages++
+				if !strings.Contains(literals, message[1]) {
+					t.Errorf("docs/%s quotes %q, which is in no string literal", filepath.Base(page), message[1])
+				}
+			}
+		}
+	}
+	if messages < 150 {
+		t.Errorf("found %d messages, want at least 150", messages)
 	}
 }
 

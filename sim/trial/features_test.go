@@ -99,7 +99,7 @@ func TestPageOfFeatures(t *testing.T) {
 // checkTable compares the rows of a table in the manual with want, or with -update replaces them.
 func checkTable(t *testing.T, header, want string) {
 	t.Helper()
-	const path = "../../docs/simulation.md"
+	const path = "../../docs/simulation-plans.md"
 	header += "\n|---|---|---|"
 	page := readPage(t, path)
 	_, rest, found := strings.Cut(page, header)

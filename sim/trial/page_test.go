@@ -18,7 +18,7 @@ func readPage(t *testing.T, path string) string {
 
 // TestPageOfScenarios runs the scenario in the manual, and checks that the page names every kind of actor and fault.
 func TestPageOfScenarios(t *testing.T) {
-	_, section, _ := strings.Cut(readPage(t, "../../docs/simulation.md"), "\n## Writing a scenario\n")
+	_, section, _ := strings.Cut(readPage(t, "../../docs/simulation-plans.md"), "\n## Writing a scenario\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	_, text, _ := strings.Cut(section, "```json\n")
 	text, _, _ = strings.Cut(text, "```")

@@ -16,7 +16,7 @@ func TestProceduresComplete(t *testing.T) {
 	if r.Err != nil && !errors.Is(r.Err, ErrEmpty) {
 		t.Fatalf("got %v, want no error", r.Err)
 	}
-	page := readPage(t, "../../docs/simulation.md")
+	page := readPage(t, "../../docs/simulation-plans.md")
 	for _, k := range procedureKinds() {
 		if got := r.Reached[k.completed()]; got != 1 {
 			t.Errorf("%s: got %d completions, want 1", k.name, got)

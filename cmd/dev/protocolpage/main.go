@@ -69,8 +69,8 @@ const introduction = `# Kafka protocol support
 
 <!-- Written by cmd/dev/protocolpage from the routes in node/internal/*/feature.go: do not edit. ` + "`go generate ./node`" + ` writes it again. -->
 
-The Kafka APIs and versions that every broker supports. A client uses the newest version that both sides know. Some APIs need a minimum
-[feature level](concepts.md#feature-levels); a new cluster starts at the highest.
+The Kafka APIs and versions that every broker supports. A client uses the newest version that both sides know. Some APIs need a finished
+[upgrade](upgrading.md#feature-levels).
 
 | APIs and versions | notes |
 |---|---|
