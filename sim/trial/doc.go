@@ -68,7 +68,7 @@
 //     needs (workload.go). Start tasks with trial.spawn, end them when trial.stop is set, and take randomness from a
 //     named stream of sim.World.Draws. Report a violation with trial.failf.
 //  3. Add one entry to workloadTypes, after the workloads that it depends on. Add a row to the table in features.go
-//     and to its copy in docs/simulation.md. A feature must work with all others, unless exclusions gives a reason.
+//     and to its copy in docs/simulation-plans.md. A feature must work with all others, unless exclusions gives a reason.
 //  4. Explain each new failure message in sim/story/meaning.go, list the checks in docs/internals/simulator-checks.md,
 //     and plant a bug that they detect.
 //

@@ -49,7 +49,7 @@ const (
 	featureUpgrade    = "upgrade"
 )
 
-// features is the table from which plans are drawn, in the order in which they are added. docs/simulation.md repeats it.
+// features is the table from which plans are drawn, in the order in which they are added. docs/simulation-plans.md repeats it.
 var features = append([]feature{
 	{name: "network faults", chance: 0.8, cluster: true, add: addNetworkFaults, in: withFault(FaultPlan.network),
 		evidence: []string{"cut", "clog", "clog one way", "slow link", "reset of a pair", "half-open"}},
@@ -128,7 +128,7 @@ type exclusion struct {
 	reason  string
 }
 
-// exclusions lists all pairs of features that cannot meet. docs/simulation.md repeats it.
+// exclusions lists all pairs of features that cannot meet. docs/simulation-plans.md repeats it.
 var exclusions = []exclusion{
 	{featureBrokerLoss, []string{featureDegraded, featureLasting},
 		"these check availability while one broker fails, and a second failed broker leaves three replicas no majority"},

@@ -51,7 +51,7 @@ func (u tour) reassignment() {
 	u.until("document.querySelector('progress').position < 1")
 	u.audit("reassignments")
 	u.millrace(u.t, "move throttle off")
-	u.reloadUntil("No partition is being moved")
+	u.reloadUntil("No partition is being reassigned")
 	eventually(u.t, func() error {
 		all, err := u.admin.ListTopics(u.t.Context(), "archive")
 		if err != nil {

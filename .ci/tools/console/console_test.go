@@ -80,7 +80,7 @@ func (u tour) emptyPages() {
 	for _, p := range []struct{ name, path, text string }{
 		{"topics-empty", "topics", "No topics yet"},
 		{"groups-empty", "groups", "No consumer groups yet"},
-		{"reassignments-empty", "brokers/reassignments", "No partition is being moved"},
+		{"reassignments-empty", "brokers/reassignments", "No partition is being reassigned"},
 		{"transactions-empty", "brokers/transactions", "No open transactions"},
 		{"not-found", "topics/missing", "Go to the overview"},
 	} {

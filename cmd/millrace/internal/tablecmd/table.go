@@ -107,7 +107,7 @@ func rebuildCommand(s *cli.Session) *cobra.Command {
 		Use:   "rebuild TOPIC",
 		Short: "Empty a table and fill it again from the log",
 		Long: "Empty a table and fill it again from the beginning of the log. Rows whose records the log no longer has do not return. " +
-			"The old rows are not deleted from the bucket: see docs/tables.md.",
+			"The old rows are not deleted from the bucket: see docs/table-operations.md.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			q.Topic = args[0]
