@@ -1,0 +1,202 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	kib = 1 << 10
+	mib = 1 << 20
+	// idleIOCeiling, in KiB/s, is several times what heartbeats cost, and far less than rereading a topic does.
+	idleIOCeiling = 128
+	// idleAttempts is how many windows the brokers get to finish their background work.
+	idleAttempts = 3
+)
+
+// resource is something that is sampled once a day.
+type resource struct {
+	name   string
+	limits limits
+}
+
+var (
+	heap        = resource{"live heap, MiB", limits{noise: 4, share: 0.1}}
+	resident    = resource{"resident memory, MiB", limits{noise: 48, share: 0.25}}
+	goroutines  = resource{"goroutines", limits{noise: 10}}
+	descriptors = resource{"descriptors", limits{noise: 12}}
+	diskUsage   = resource{"disk usage, MiB", limits{noise: 16, ceiling: diskBytes * 0.85 / mib}}
+	files       = resource{"files", limits{noise: 24}}
+	idleIO      = resource{"idle I/O, KiB/s", limits{noise: 8, share: 0.5, ceiling: idleIOCeiling}}
+	bucketUsage = resource{"usage, MiB", limits{noise: 2, share: 0.5}}
+)
+
+// series is the samples of one resource of a broker or of the bucket.
+type series struct {
+	owner string
+	resource
+	values []float64
+}
+
+// samples has all series, in the order of their first values.
+type samples []*series
+
+func (s *samples) add(owner string, r resource, value float64) {
+	for _, existing := range *s {
+		if existing.owner == owner && existing.resource == r {
+			existing.values = append(existing.values, value)
+			return
+		}
+	}
+	*s = append(*s, &series{owner, r, []float64{value}})
+}
+
+// latest returns the last value of a resource for each of its owners.
+func (s samples) latest(r resource) string {
+	var values []string
+	for _, one := range s {
+		if one.resource == r {
+			values = append(values, fmt.Sprintf("%.0f", one.values[len(one.values)-1]))
+		}
+	}
+	return strings.Join(values, "/")
+}
+
+// take measures an idle cluster, and adds one value to every series.
+func (s *samples) take(ctx context.Context, c *cluster, window time.Duration) error {
+	rates, err := measureIdleIO(ctx, c, window)
+	if err != nil {
+		return err
+	}
+	for i, n := range c.nodes {
+		if err := s.takeProcess(ctx, n); err != nil {
+			return fmt.Errorf("sample %s: %w", n.Name, err)
+		}
+		if err := s.takeDisk(n.Name, n.disk, diskUsage); err != nil {
+			return err
+		}
+		s.add(n.Name, idleIO, rates[i])
+	}
+	return s.takeDisk("bucket", c.bucket, bucketUsage)
+}
+
+func (s *samples) takeDisk(owner string, d *disk, usage resource) error {
+	bytes, inodes, err := d.used()
+	if err != nil {
+		return err
+	}
+	s.add(owner, usage, float64(bytes)/mib)
+	s.add(owner, files, float64(inodes))
+	return nil
+}
+
+func (s *samples) takeProcess(ctx context.Context, n *node) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	// The second collection empties the sync.Pools.
+	for range 2 {
+		if _, err := get(ctx, n.url("/debug/pprof/heap?gc=1")); err != nil {
+			return err
+		}
+	}
+	metrics, err := get(ctx, n.url("/metrics"))
+	if err != nil {
+		return err
+	}
+	for _, m := range []struct {
+		resource resource
+		name     string
+		unit     float64
+	}{
+		{heap, "go_memstats_heap_alloc_bytes", mib},
+		{resident, "process_resident_memory_bytes", mib},
+		{goroutines, "go_goroutines", 1},
+		{descriptors, "process_open_fds", 1},
+	} {
+		value, err := valueOf(metrics, m.name)
+		if err != nil {
+			return err
+		}
+		s.add(n.Name, m.resource, value/m.unit)
+	}
+	return nil
+}
+
+// valueOf returns the number in the line "NAME NUMBER".
+func valueOf(text []byte, name string) (float64, error) {
+	for line := range strings.Lines(string(text)) {
+		if value, found := strings.CutPrefix(line, name+" "); found {
+			return strconv.ParseFloat(strings.TrimSpace(value), 64)
+		}
+	}
+	return 0, fmt.Errorf("%s is not reported", name)
+}
+
+// measureIdleIO returns the KiB/s that each broker reads and writes, through files and sockets. It measures again if the day's
+// background work has not ended yet.
+func measureIdleIO(ctx context.Context, c *cluster, window time.Duration) ([]float64, error) {
+	rates := make([]float64, len(c.nodes))
+	for range idleAttempts {
+		began := time.Now()
+		before, err := transferredBytes(c)
+		if err != nil {
+			return nil, err
+		}
+		if err := sleep(ctx, window); err != nil {
+			return nil, err
+		}
+		after, err := transferredBytes(c)
+		if err != nil {
+			return nil, err
+		}
+		for i := range rates {
+			rates[i] = (after[i] - before[i]) / kib / time.Since(began).Seconds()
+		}
+		if slices.Max(rates) <= idleIOCeiling {
+			break
+		}
+	}
+	return rates, nil
+}
+
+func transferredBytes(c *cluster) ([]float64, error) {
+	totals := make([]float64, len(c.nodes))
+	for i, n := range c.nodes {
+		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", n.Pid()))
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range []string{"rchar:", "wchar:"} {
+			value, err := valueOf(text, name)
+			if err != nil {
+				return nil, err
+			}
+			totals[i] += value
+		}
+	}
+	return totals, nil
+}
+
+// saveProfiles keeps the heap and goroutine profiles of a broker, for `go tool pprof -diff_base`.
+func saveProfiles(ctx context.Context, n *node, dir, label string) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for _, kind := range []string{"heap", "goroutine"} {
+		profile, err := get(ctx, n.url("/debug/pprof/"+kind))
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(filepath.Join(dir, kind+"-"+label+".pprof"), profile, 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
+}
