@@ -129,7 +129,8 @@ func (c *cluster) startNode(n *node) error {
 	for _, p := range c.nodes {
 		peers = append(peers, fmt.Sprintf("%d@%s:9192", p.id, hostName(p.id)))
 	}
-	args := []string{c.binary, "start", "--node-id", fmt.Sprint(n.id), "--rack", rackName(n.id), "--data", filepath.Join(n.disk.path, "data"),
+	// The heap profile samples four times as often as by default, which halves its noise.
+	args := []string{"env", "GODEBUG=memprofilerate=131072", c.binary, "start", "--node-id", fmt.Sprint(n.id), "--rack", rackName(n.id), "--data", filepath.Join(n.disk.path, "data"),
 		"--peers", strings.Join(peers, ","), "--peer-listen", n.ip + ":9192", "--secret-file", filepath.Join(c.dir, "secret"),
 		"--listen", n.ip + ":9092", "--http", n.ip + ":9644", "--pprof", "--log-level", "info",
 		"--override", "remote.storage.url=file://" + c.bucket.path}

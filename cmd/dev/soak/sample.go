@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -29,8 +30,10 @@ type resource struct {
 }
 
 var (
-	heap        = resource{"live heap, MiB", limits{noise: 4, share: 0.1}}
-	resident    = resource{"resident memory, MiB", limits{noise: 48, share: 0.25}}
+	heap    = resource{"heap without buffers, MiB", limits{noise: 3, share: 0.1}}
+	buffers = resource{"buffers outside the cache, MiB", limits{noise: 4}}
+	// resident may rise by the cache, the free buffers, and the garbage collector's headroom for both.
+	resident    = resource{"resident memory, MiB", limits{noise: 192}}
 	goroutines  = resource{"goroutines", limits{noise: 10}}
 	descriptors = resource{"descriptors", limits{noise: 12}}
 	diskUsage   = resource{"disk usage, MiB", limits{noise: 16, ceiling: diskBytes * 0.85 / mib}}
@@ -101,33 +104,58 @@ func (s *samples) takeDisk(owner string, d *disk, usage resource) error {
 func (s *samples) takeProcess(ctx context.Context, n *node) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	// The second collection empties the sync.Pools.
-	for range 2 {
-		if _, err := get(ctx, n.url("/debug/pprof/heap?gc=1")); err != nil {
-			return err
-		}
+	// It takes two collections to empty a sync.Pool.
+	if _, err := get(ctx, n.url("/debug/pprof/heap?gc=1")); err != nil {
+		return err
+	}
+	profile, err := get(ctx, n.url("/debug/pprof/heap?gc=1&debug=1"))
+	if err != nil {
+		return err
+	}
+	live, err := unpooledHeap(string(profile))
+	if err != nil {
+		return err
 	}
 	metrics, err := get(ctx, n.url("/metrics"))
 	if err != nil {
 		return err
 	}
-	for _, m := range []struct {
-		resource resource
-		name     string
-		unit     float64
-	}{
-		{heap, "go_memstats_heap_alloc_bytes", mib},
-		{resident, "process_resident_memory_bytes", mib},
-		{goroutines, "go_goroutines", 1},
-		{descriptors, "process_open_fds", 1},
-	} {
-		value, err := valueOf(metrics, m.name)
-		if err != nil {
-			return err
-		}
-		s.add(n.Name, m.resource, value/m.unit)
+	var missing []error
+	metric := func(name string) float64 {
+		value, err := valueOf(metrics, name)
+		missing = append(missing, err)
+		return value
 	}
-	return nil
+	s.add(n.Name, heap, live/mib)
+	s.add(n.Name, buffers, (metric("millrace_buffers_out_bytes")-metric(`millrace_memory_bytes{use="cache"}`))/mib)
+	s.add(n.Name, resident, metric("process_resident_memory_bytes")/mib)
+	s.add(n.Name, goroutines, metric("go_goroutines"))
+	count, err := countDescriptors(n.Pid())
+	s.add(n.Name, descriptors, float64(count))
+	return errors.Join(append(missing, err)...)
+}
+
+// countDescriptors leaves out one reader and one writer of each segment file that still exists. The broker caches those, and how many
+// depends on which replica was read last. The resource files limits them.
+func countDescriptors(pid int) (count int, err error) {
+	dir := fmt.Sprintf("/proc/%d/fd", pid)
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return 0, err
+	}
+	opened := map[string]int{}
+	for _, e := range entries {
+		target, err := os.Readlink(filepath.Join(dir, e.Name()))
+		if err != nil {
+			continue // it was closed meanwhile
+		}
+		opened[target]++
+		segment := strings.Contains(target, "/data/partitions/") && !strings.HasSuffix(target, " (deleted)")
+		if !segment || opened[target] > 2 {
+			count++
+		}
+	}
+	return count, nil
 }
 
 // valueOf returns the number in the line "NAME NUMBER".
