@@ -35,7 +35,7 @@ export RAPID_SEED ?= $(shell cat .ci/seed)
 PLANT := $(GO) run ./cmd/internal/plant build/planted
 PLANTED := -tags mutants -overlay build/planted/overlay.json
 
-.PHONY: build cross dist reproducible test race fuzz lint generate seeds sim-coverage build/millrace-mutants mutants package-mutants chaos rack-loss demo demo-cluster examples compat tables fixtures answers oracle avro-oracle schemas chart console screenshots durability upgrade bench figures clean
+.PHONY: build cross dist reproducible test race fuzz lint generate seeds sim-coverage build/millrace-mutants mutants package-mutants chaos soak rack-loss demo demo-cluster examples compat tables fixtures answers oracle avro-oracle schemas chart console screenshots durability upgrade bench figures clean
 
 build: ## the binary, build/millrace
 	@mkdir -p build
@@ -122,6 +122,10 @@ package-mutants: ## the planted bugs that the tests of their own packages find
 
 chaos: build ## three real nodes, with faults for MINUTES; checks what their clients saw
 	build/millrace chaos --nodes 3 --minutes $(MINUTES) $(if $(SEED),--seed $(SEED)) $(CHAOS)
+
+soak: build ## three real brokers through a compressed month of MINUTES, by default 60 (Linux, root); fails on wrong contents or rising resource use
+	$(GO) build -o build/ ./cmd/dev/soak
+	build/soak $(if $(filter file,$(origin MINUTES)),,--minutes $(MINUTES)) $(SOAK)
 
 rack-loss: build ## sixty real brokers (Linux), of which one rack is killed under load; fails if a record is lost; RACK='--nodes 30 --freeze'
 	$(GO) run ./cmd/dev/bench rack-loss $(RACK)
