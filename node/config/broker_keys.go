@@ -1,6 +1,10 @@
 package config
 
-import "math"
+import (
+	"math"
+
+	"millrace/node/level"
+)
 
 // BrokerKey returns the named broker config, or nil if Millrace does not use it.
 func BrokerKey(name string) *Key { return find(brokerKeys, name) }
@@ -192,7 +196,7 @@ var generalKeys = []Key{
 		Doc: "If strict, the broker refuses to start with an insecure configuration: plaintext or unauthenticated listeners reachable from other machines, no authorizer, or exposed passwords. Otherwise it logs a warning at each start."},
 	{Name: "millrace.secret.file", Kind: String, Null: true, Fixed: true,
 		Doc: "File with the shared secret that authenticates the nodes of the cluster to each other."},
-	{Name: brokerUndeleteWindow, Kind: Long, Default: "0", check: atLeast(0), Doc: forTopics + undeleteWindow + "."},
+	{Name: brokerUndeleteWindow, Kind: Long, Since: level.Six, Default: "0", check: atLeast(0), Doc: forTopics + undeleteWindow + "."},
 	{Name: "min.insync.replicas", Kind: Int, Default: "1", check: atLeast(1), Doc: forTopics + "min.insync.replicas."},
 	{Name: "node.id", Kind: Int, Null: true, Fixed: true, check: atLeast(0), Doc: "ID of this node in its cluster."},
 	{Name: "num.partitions", Kind: Int, Default: "1", Fixed: true, check: atLeast(1), Doc: "Number of partitions of topics created without a partition count."},

@@ -9,9 +9,6 @@ const (
 	brokerUndeleteWindow = "millrace.topic.undelete.window.ms"
 )
 
-// DeletionConfigs are the topic and broker configs of deletion. They need feature level 6 or later.
-var DeletionConfigs = []string{deletionProtection, undeleteWindow, brokerUndeleteWindow, RetentionPaused}
-
 // UndeleteWindowMs returns for how long a topic with the given overrides can be restored after its deletion.
 func (l Layers) UndeleteWindowMs(overrides Values) int64 {
 	s, _ := l.topic(TopicKey(undeleteWindow), overrides)

@@ -26,7 +26,7 @@ func (l Layers) DescribeTopic(overrides Values, names []string) []Entry {
 		if s, ok := l.topic(k, overrides); ok {
 			e.Value, e.Source = &s.Value, s.Source
 		}
-		if e.Source == DefaultSource && (IsExtension(k.Name) || IsTableConfig(k.Name)) { // clients see Kafka's list unless they are used
+		if e.Source == DefaultSource && k.unlisted { // clients see Kafka's list unless they are used
 			continue
 		}
 		if isSet {

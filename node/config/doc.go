@@ -18,6 +18,11 @@
 // apply to Millrace are known by name only ([ForeignKey]): they are ignored at startup, and stored and
 // described if set at runtime. Unknown topic configs are rejected.
 //
+// # Adding a config
+//
+// A [Key] declares all properties of a config: its type and limits, whether it can change at runtime, from which
+// feature level, whether it is described when unset, and whether mirrors copy it.
+//
 // docs/configuration.md is generated from the tables in this package.
 package config
 

@@ -28,11 +28,6 @@ func (l Layers) RebalanceProtocol(name string) bool {
 	return slices.Contains(split(l.String(rebalanceProtocols)), name)
 }
 
-// NeedsLevelSix reports whether a topic, group or broker config is unknown to the releases before feature level 6.
-func NeedsLevelSix(name string) bool {
-	return IsExtension(name) || GroupKey(name) != nil && !strings.HasPrefix(name, "consumer.")
-}
-
 var consumerGroupKeys = []Key{
 	{Name: "consumer.assignment.interval.ms", Kind: Int, Default: "1000", Brokers: from("group.consumer.assignment.interval.ms"),
 		check: atLeast(0), Doc: "Minimum time between two computations of the group's target assignment."},

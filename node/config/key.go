@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"millrace/node/level"
 )
 
 // Kind is the type of a config's value, with the numbers that DescribeConfigs uses.
@@ -45,6 +47,11 @@ type Key struct {
 	Brokers []fallback
 	// Fixed marks a static broker config, which cannot be changed at runtime.
 	Fixed bool
+	// Since is the feature level from which the config may be set at runtime, because a broker of an older release
+	// would ignore it. Zero means any level.
+	Since level.Level
+	// NotMirrored is the reason for which a mirror does not copy this topic config, or "".
+	NotMirrored string
 	// Doc describes the config in one or two sentences.
 	Doc   string
 	check check
@@ -52,8 +59,19 @@ type Key struct {
 	anyCase bool
 	// distinct says that a list with a repeated element is rejected.
 	distinct bool
-	// unlisted says that a broker or group config is described only if set: it is internal in Kafka, or not Kafka's.
+	// unlisted reports that the config is described only if set: it is internal in Kafka, or not Kafka's.
 	unlisted bool
+}
+
+// Since returns the feature level that setting the named topic, group or broker config needs, or zero.
+func Since(name string) level.Level {
+	var since level.Level
+	for _, k := range []*Key{TopicKey(name), GroupKey(name), BrokerKey(name), MetricsKey(name)} {
+		if k != nil {
+			since = max(since, k.Since)
+		}
+	}
+	return since
 }
 
 // BrokerNames returns the broker configs that a topic or group config falls back to, finest unit first.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+
+	"millrace/node/level"
 )
 
 // Broker configs of the object stores.
@@ -13,12 +15,6 @@ const (
 	RemoteGrace    = "remote.delete.grace.ms"
 )
 
-// NeedsLevelSeven reports whether a config is unknown to the releases before feature level 7.
-func NeedsLevelSeven(name string) bool {
-	return name == RemoteGrace || name == RetentionPaused || name == ShareMaxWaiting || name == ShareRetentionHold ||
-		strings.HasPrefix(name, "backup.") || IsTableConfig(name) && TopicKey(name) != nil
-}
-
 const remoteSystem = "remote.log.storage.system.enable"
 
 var remoteKeys = []Key{
@@ -26,7 +22,7 @@ var remoteKeys = []Key{
 		Doc: "Object store for tiered storage and backups: s3://BUCKET/PREFIX, optionally with ?region=...&endpoint=..., or file:///DIRECTORY. All brokers must name the same one."},
 	{Name: RemoteReadOnly, Kind: Boolean, Default: "false", Fixed: true, unlisted: true,
 		Doc: "Whether the broker never writes to its object stores, as in a restore drill. Records of tiered topics then stay on local disks."},
-	{Name: RemoteGrace, Kind: Long, Default: "86400000", unlisted: true, check: atLeast(0),
+	{Name: RemoteGrace, Kind: Long, Since: level.Seven, Default: "86400000", unlisted: true, check: atLeast(0),
 		Doc: "Time for which objects stay in the bucket after they have expired, or after their topic or backup was deleted."},
 	{Name: remoteSystem, Kind: Boolean, Null: true, Fixed: true, unlisted: true,
 		Doc: "Not needed: remote.storage.url turns tiered storage on. If it is set, it must agree with that."},

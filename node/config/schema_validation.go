@@ -76,16 +76,6 @@ var (
 	}
 )
 
-// IsExtension reports whether a config is one of topic deletion, schema validation or delayed delivery, which Kafka does not have.
-// These need feature level 6, and are described only if set.
-func IsExtension(name string) bool {
-	return name == shareDeliverAt || slices.Contains(DeletionConfigs, name) || keySchemaConfigs.has(name) || valueSchemaConfigs.has(name)
-}
-
-func (c *schemaConfigs) has(name string) bool {
-	return slices.Contains(c.enable[:], name) || slices.Contains(c.strategy[:], name) || c.check != "" && name == c.check
-}
-
 // effective returns the strictest validation that any of the configs asks for.
 func (c *schemaConfigs) effective(overrides Values) (v SchemaValidation) {
 	for i := range c.enable {

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"millrace/node/level"
 )
 
 // Topic configs of Iceberg tables.
@@ -33,23 +35,20 @@ const (
 	TableSigV4Service      = "table.catalog.sigv4.service"
 )
 
-// IsTableConfig reports whether a topic or broker config concerns Iceberg tables.
-func IsTableConfig(name string) bool { return strings.HasPrefix(name, "table.") }
-
 const dayMs = 86_400_000
 
 var tableTopicKeys = []Key{
-	{Name: TableEnable, Kind: Boolean, Default: "false",
+	{Name: TableEnable, Kind: Boolean, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "false",
 		Doc: "Whether the topic's committed records are also written to an Iceberg table. Enabling it needs READ on the topic."},
-	{Name: tableColumns, Kind: String, Default: "auto", check: oneOf("auto", "raw"),
+	{Name: tableColumns, Kind: String, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "auto", check: oneOf("auto", "raw"),
 		Doc: "With auto, the fields of values that have a registered schema become columns of the table. With raw, values stay bytes."},
-	{Name: tableCommitInterval, Kind: Long, Default: "60000", check: between(100, dayMs),
+	{Name: tableCommitInterval, Kind: Long, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "60000", check: between(100, dayMs),
 		Doc: "Interval at which new records are committed to the table."},
-	{Name: tableMerge, Kind: Boolean, Default: "true",
+	{Name: tableMerge, Kind: Boolean, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "true",
 		Doc: "Whether the table's small files are merged. Turn it off if the catalog does that."},
-	{Name: tablePartitioning, Kind: String, Default: "day", check: oneOf("day", "hour"),
+	{Name: tablePartitioning, Kind: String, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "day", check: oneOf("day", "hour"),
 		Doc: "Whether the table's files are partitioned by the day or the hour of the records' timestamps."},
-	{Name: tableSnapshotRetention, Kind: Long, Default: "86400000", check: between(-1, 36500*dayMs),
+	{Name: tableSnapshotRetention, Kind: Long, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "86400000", check: between(-1, 36500*dayMs),
 		Doc: "Age at which the table's old snapshots expire; -1 means never. A table with thousands of snapshots expires the oldest ones sooner, unless it is -1."},
 }
 

@@ -1,6 +1,10 @@
 package config
 
-import "math"
+import (
+	"math"
+
+	"millrace/node/level"
+)
 
 // TopicKey returns the topic config of that name, nil if there is none.
 func TopicKey(name string) *Key { return find(topicKeys, name) }
@@ -15,6 +19,14 @@ const (
 
 	schemaConfig = " Not a Kafka config; described only if set."
 	strategies   = ": TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy, with or without Confluent's package name."
+)
+
+// Values of Key.NotMirrored.
+const (
+	ownTiering  = "tiered storage is set up in each cluster"
+	ownTables   = "tables are set up in each cluster"
+	ownBrokers  = "it names brokers of the source"
+	ownDeletion = "deletion is guarded in each cluster"
 )
 
 func from(names ...string) []fallback {
@@ -40,13 +52,13 @@ var generalTopicKeys = []Key{
 		Doc:   "Compression codec of record batches in the log. With producer, batches are stored as received; with any other value the broker recompresses batches that use a different codec."},
 	{Name: "compression.zstd.level", Kind: Int, Default: "3", Brokers: from("compression.zstd.level"), check: between(-131072, 22),
 		Doc: "Compression level when compression.type is zstd."},
-	{Name: "confluent.key.schema.validation", Kind: Boolean, Default: "false",
+	{Name: "confluent.key.schema.validation", Kind: Boolean, Since: level.Six, unlisted: true, Default: "false",
 		Doc: "Whether a record is rejected unless its key has a schema id that is registered under its subject." + schemaConfig},
-	{Name: "confluent.key.subject.name.strategy", Kind: String, Default: topicNameStrategy, check: subjectStrategy,
+	{Name: "confluent.key.subject.name.strategy", Kind: String, Since: level.Six, unlisted: true, Default: topicNameStrategy, check: subjectStrategy,
 		Doc: "How schema validation names the subject of a key" + strategies + schemaConfig},
-	{Name: "confluent.value.schema.validation", Kind: Boolean, Default: "false",
+	{Name: "confluent.value.schema.validation", Kind: Boolean, Since: level.Six, unlisted: true, Default: "false",
 		Doc: "Whether a record is rejected unless its value has a schema id that is registered under its subject." + schemaConfig},
-	{Name: "confluent.value.subject.name.strategy", Kind: String, Default: topicNameStrategy, check: subjectStrategy,
+	{Name: "confluent.value.subject.name.strategy", Kind: String, Since: level.Six, unlisted: true, Default: topicNameStrategy, check: subjectStrategy,
 		Doc: "How schema validation names the subject of a value" + strategies + schemaConfig},
 	{Name: "delete.retention.ms", Kind: Long, Default: "86400000", Brokers: from("log.cleaner.delete.retention.ms"), check: atLeast(0),
 		Doc: "Time for which a tombstone (a record that deletes its key) is retained after compaction. A consumer that reads from the beginning must reach it within this time. Tombstones are kept longer while a replica is offline."},
@@ -58,17 +70,17 @@ var generalTopicKeys = []Key{
 		Doc: "Number of records between fsyncs of the log." + noEffect + " Every acknowledged record is already on disk."},
 	{Name: "flush.ms", Kind: Long, Default: maxLong, Brokers: from("log.flush.interval.ms", "log.flush.scheduler.interval.ms"), check: atLeast(0),
 		Doc: "Time between fsyncs of the log." + noEffect + " Every acknowledged record is already on disk."},
-	{Name: "follower.replication.throttled.replicas", Kind: List, Default: "", check: throttled,
+	{Name: "follower.replication.throttled.replicas", Kind: List, NotMirrored: ownBrokers, Default: "", check: throttled,
 		Doc: "Replicas whose catch-up is throttled by their broker's follower.replication.throttled.rate," + throttles},
 	{Name: "index.interval.bytes", Kind: Int, Default: "4096", Brokers: from("log.index.interval.bytes"), check: atLeast(0),
 		Doc: "Bytes of log between two offset index entries." + noEffect + " The broker uses one interval for all topics."},
 	{Name: "internal.segment.bytes", Kind: Int, Null: true, check: atLeast(14),
 		Doc: "Segment size below the minimum of segment.bytes, for tests."},
-	{Name: "leader.replication.throttled.replicas", Kind: List, Default: "", check: throttled,
+	{Name: "leader.replication.throttled.replicas", Kind: List, NotMirrored: ownBrokers, Default: "", check: throttled,
 		Doc: "Replicas whose transfers to catching-up replicas are throttled by their broker's leader.replication.throttled.rate," + throttles},
-	{Name: "local.retention.bytes", Kind: Long, Default: "-2", Brokers: from("log.local.retention.bytes"), check: atLeast(-2),
+	{Name: "local.retention.bytes", Kind: Long, NotMirrored: ownTiering, Default: "-2", Brokers: from("log.local.retention.bytes"), check: atLeast(-2),
 		Doc: "Size of a tiered partition on each broker, above which uploaded segments are deleted there; -2 means retention.bytes, and -1 no limit."},
-	{Name: "local.retention.ms", Kind: Long, Default: "-2", Brokers: from("log.local.retention.ms"), check: atLeast(-2),
+	{Name: "local.retention.ms", Kind: Long, NotMirrored: ownTiering, Default: "-2", Brokers: from("log.local.retention.ms"), check: atLeast(-2),
 		Doc: "Age at which uploaded segments of a tiered topic are deleted from the brokers; -2 means retention.ms, and -1 no limit."},
 	{Name: "max.compaction.lag.ms", Kind: Long, Default: maxLong, Brokers: from("log.cleaner.max.compaction.lag.ms"), check: atLeast(1),
 		Doc: "Maximum time that a record waits for compaction, regardless of min.cleanable.dirty.ratio. Segments are also rolled at this age."},
@@ -83,15 +95,15 @@ var generalTopicKeys = []Key{
 	{Name: "message.timestamp.type", Kind: String, Default: "CreateTime", Brokers: from("log.message.timestamp.type"),
 		check: oneOf("CreateTime", "LogAppendTime"),
 		Doc:   "Whether a record keeps the producer's timestamp (CreateTime) or gets the broker's time of append (LogAppendTime)."},
-	{Name: deletionProtection, Kind: Boolean, Default: "false",
+	{Name: deletionProtection, Kind: Boolean, Since: level.Six, unlisted: true, NotMirrored: ownDeletion, Default: "false",
 		Doc: "Whether requests to delete the topic are rejected, with POLICY_VIOLATION. Not a Kafka config; described only if set."},
-	{Name: RetentionPaused, Kind: Boolean, Default: "false",
+	{Name: RetentionPaused, Kind: Boolean, Since: level.Seven, unlisted: true, NotMirrored: ownDeletion, Default: "false",
 		Doc: "Whether retention.ms and retention.bytes delete nothing. A restore sets it where they would delete restored records. Not a Kafka config; described only if set."},
-	{Name: shareDeliverAt, Kind: String, Default: "once", check: oneOf("once", "timestamp"), anyCase: true,
+	{Name: shareDeliverAt, Kind: String, Since: level.Six, unlisted: true, Default: "once", check: oneOf("once", "timestamp"), anyCase: true,
 		Doc: "When share groups get a record: at once (once), or not before the record's timestamp (timestamp). Other consumers are not affected." + schemaConfig},
-	{Name: undeleteWindow, Kind: Long, Default: "0", Brokers: from(brokerUndeleteWindow), check: atLeast(0),
+	{Name: undeleteWindow, Kind: Long, Since: level.Six, unlisted: true, NotMirrored: ownDeletion, Default: "0", Brokers: from(brokerUndeleteWindow), check: atLeast(0),
 		Doc: "Time for which the topic can be restored after its deletion, and keeps its disk space; 0 deletes it at once. Not a Kafka config; described only if set."},
-	{Name: valueSchemaCheck, Kind: String, Default: "none", check: oneOf("none", "id", "full"), anyCase: true,
+	{Name: valueSchemaCheck, Kind: String, Since: level.Six, unlisted: true, Default: "none", check: oneOf("none", "id", "full"), anyCase: true,
 		Doc: "Schema validation of values on produce: none, id (the schema id is registered under the subject) or full (the value also decodes completely)." + schemaConfig},
 	{Name: "min.cleanable.dirty.ratio", Kind: Double, Default: "0.5", Brokers: from("log.cleaner.min.cleanable.ratio"), check: ratio,
 		Doc: "Minimum ratio of uncompacted (dirty) bytes at which a log is compacted again. The active segment does not count: only closed segments are compacted."},
@@ -101,23 +113,23 @@ var generalTopicKeys = []Key{
 		Doc: "Minimum number of replicas that must have a record before a write with acks=all is acknowledged. A majority is always required."},
 	{Name: "preallocate", Kind: Boolean, Default: "false", Brokers: from("log.preallocate"),
 		Doc: "Whether segment files are preallocated on creation." + noEffect},
-	{Name: "redpanda.key.schema.id.validation", Kind: Boolean, Default: "false",
+	{Name: "redpanda.key.schema.id.validation", Kind: Boolean, Since: level.Six, unlisted: true, Default: "false",
 		Doc: "Whether a record is rejected unless its key has a schema id that is registered under its subject." + schemaConfig},
-	{Name: "redpanda.key.subject.name.strategy", Kind: String, Default: topicNameStrategy, check: subjectStrategy,
+	{Name: "redpanda.key.subject.name.strategy", Kind: String, Since: level.Six, unlisted: true, Default: topicNameStrategy, check: subjectStrategy,
 		Doc: "How schema validation names the subject of a key" + strategies + schemaConfig},
-	{Name: "redpanda.value.schema.id.validation", Kind: Boolean, Default: "false",
+	{Name: "redpanda.value.schema.id.validation", Kind: Boolean, Since: level.Six, unlisted: true, Default: "false",
 		Doc: "Whether a record is rejected unless its value has a schema id that is registered under its subject." + schemaConfig},
-	{Name: "redpanda.value.subject.name.strategy", Kind: String, Default: topicNameStrategy, check: subjectStrategy,
+	{Name: "redpanda.value.subject.name.strategy", Kind: String, Since: level.Six, unlisted: true, Default: topicNameStrategy, check: subjectStrategy,
 		Doc: "How schema validation names the subject of a value" + strategies + schemaConfig},
-	{Name: "remote.copy.lag.bytes", Kind: Long, Default: "-1", Brokers: from("log.remote.copy.lag.bytes"), check: atLeast(-1),
+	{Name: "remote.copy.lag.bytes", Kind: Long, NotMirrored: ownTiering, Default: "-1", Brokers: from("log.remote.copy.lag.bytes"), check: atLeast(-1),
 		Doc: "Bytes of newer data that a segment waits for before it is uploaded, unless remote.copy.lag.ms passes first; -1 means local.retention.bytes."},
-	{Name: "remote.copy.lag.ms", Kind: Long, Default: "0", Brokers: from("log.remote.copy.lag.ms"), check: atLeast(-1),
+	{Name: "remote.copy.lag.ms", Kind: Long, NotMirrored: ownTiering, Default: "0", Brokers: from("log.remote.copy.lag.ms"), check: atLeast(-1),
 		Doc: "Time that a segment waits after its last record before it is uploaded, unless remote.copy.lag.bytes is reached first; -1 means local.retention.ms."},
-	{Name: "remote.log.copy.disable", Kind: Boolean, Default: "false",
+	{Name: "remote.log.copy.disable", Kind: Boolean, NotMirrored: ownTiering, Default: "false",
 		Doc: "Whether uploads to tiered storage are stopped. What was uploaded stays readable until its retention ends."},
-	{Name: "remote.log.delete.on.disable", Kind: Boolean, Default: "false",
+	{Name: "remote.log.delete.on.disable", Kind: Boolean, NotMirrored: ownTiering, Default: "false",
 		Doc: "Must be true to set remote.storage.enable back to false, which deletes the records that are only in the object store."},
-	{Name: "remote.storage.enable", Kind: Boolean, Default: "false",
+	{Name: "remote.storage.enable", Kind: Boolean, NotMirrored: ownTiering, Default: "false",
 		Doc: "Whether the topic uses tiered storage. The brokers need remote.storage.url, and the topic must not be compacted."},
 	{Name: "retention.bytes", Kind: Long, Default: "-1", Brokers: from("log.retention.bytes"),
 		Doc: "Maximum size of a partition before its oldest segments are deleted; -1 means no limit. Applies only with cleanup.policy=delete."},

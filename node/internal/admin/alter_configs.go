@@ -72,7 +72,7 @@ func (s *Service) alter(c *core.Request, kind int8, name string, full bool, chan
 		seen[change.name] = true
 		done, code, why := checkAlteration(command.Type, was, change)
 		if code == wire.ErrNone && change.op != config.Delete {
-			code, why = refuseExtensionConfigs(image, change.name)
+			code, why = refuseNewerConfigs(image, change.name)
 		}
 		if code != wire.ErrNone {
 			return code, why
@@ -306,4 +306,14 @@ func throttlesMoves(image *catalog.Image, kind int8, name string, changes []alte
 	return len(changes) > 0 && !slices.ContainsFunc(changes, func(c alteration) bool {
 		return c.name != catalog.DrainConfig && !slices.Contains(config.MoveRates, c.name)
 	})
+}
+
+// refuseNewerConfigs rejects the configs of a higher feature level, which a broker of an older release might ignore.
+func refuseNewerConfigs(image *catalog.Image, names ...string) (wire.ErrorCode, string) {
+	for _, name := range names {
+		if since := config.Since(name); since > image.Level() {
+			return wire.ErrInvalidConfig, name + ": " + level.Refusal(since, image.Level())
+		}
+	}
+	return wire.ErrNone, ""
 }

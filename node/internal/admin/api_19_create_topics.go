@@ -169,7 +169,7 @@ func (s *Service) checkCreate(image *catalog.Image, t *wire.CreateTopicsRequestC
 	}
 	configs, code, why := topicConfigs(t.Configs)
 	if code == wire.ErrNone {
-		code, why = refuseExtensionConfigs(image, configs.Names()...)
+		code, why = refuseNewerConfigs(image, configs.Names()...)
 	}
 	if code == wire.ErrNone {
 		if err := s.checkTopic(image, nil, configs); err != nil {

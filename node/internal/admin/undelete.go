@@ -9,10 +9,8 @@ import (
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
-	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/core"
-	"millrace/node/level"
 	"millrace/node/store"
 )
 
@@ -65,19 +63,6 @@ func (s *Service) withUndeleteWindow(image *catalog.Image, t *catalog.Topic, com
 	}
 	now := s.broker.Host.Clock.Wall().UnixMilli()
 	return catalog.SoftDeleteTopic{DeleteTopic: command, At: now, Until: now + min(window, catalog.NoExpiry-max(now, 0))}
-}
-
-// refuseExtensionConfigs rejects the configs of feature levels 6 and 7 while a broker of an older release might ignore them.
-func refuseExtensionConfigs(image *catalog.Image, names ...string) (wire.ErrorCode, string) {
-	for _, name := range names {
-		if at := image.Level(); at < level.Seven && config.NeedsLevelSeven(name) {
-			return wire.ErrInvalidConfig, name + ": " + level.Refusal(level.Seven, at)
-		}
-		if at := image.Level(); at < level.Six && config.NeedsLevelSix(name) {
-			return wire.ErrInvalidConfig, name + ": " + level.Refusal(level.Six, at)
-		}
-	}
-	return wire.ErrNone, ""
 }
 
 // serveDeletedTopics serves a DeleteTopics request that carries a DeletedTopicsRequest.

@@ -18,19 +18,11 @@ import (
 
 // NotCopied returns why a mirror does not copy a topic config, or "".
 func NotCopied(name string) string {
-	switch {
-	case config.TopicKey(name) == nil:
+	k := config.TopicKey(name)
+	if k == nil {
 		return "Millrace does not have it"
-	case strings.HasPrefix(name, "remote.") || strings.HasPrefix(name, "local."):
-		return "tiered storage is set up in each cluster"
-	case config.IsTableConfig(name):
-		return "tables are set up in each cluster"
-	case strings.HasSuffix(name, ".throttled.replicas"):
-		return "it names brokers of the source"
-	case slices.Contains(config.DeletionConfigs, name):
-		return "deletion is guarded in each cluster"
 	}
-	return ""
+	return k.NotMirrored
 }
 
 // overrides returns the configs that make a topic behave here as at the source: its own, and the source's defaults where they differ.
