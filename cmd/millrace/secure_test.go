@@ -44,7 +44,7 @@ func TestSecureInit(t *testing.T) {
 		}
 		return err
 	})
-	if err != nil || files != 2+3*5+4 {
+	if err != nil || files != 1+2+3*5+4 {
 		t.Errorf("%d files, %v", files, err)
 	}
 	node := filepath.Join(dir, "node-2")

@@ -24,6 +24,9 @@ import (
 // DefaultDir is the default directory for the files of a secure cluster.
 const DefaultDir = "secure"
 
+// ignoreAll is the .gitignore of that directory, which is often created inside a repository.
+const ignoreAll = "# This directory holds private keys and passwords.\n*\n"
+
 // Certificate lifetimes. Brokers reload their certificates without a restart, but replacing a CA involves every client.
 const (
 	certificateDays = 365
@@ -183,6 +186,9 @@ func createCluster(s *cli.Session, dir string, nodes []secureNode, hosts []strin
 		return err
 	}
 	defer os.RemoveAll(staging)
+	if err := writePrivate(filepath.Join(staging, ".gitignore"), []byte(ignoreAll)); err != nil {
+		return err
+	}
 	now := time.Now()
 	var signers [2]*authority.Authority
 	for i, name := range bothCAs {
