@@ -5,14 +5,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -21,86 +18,7 @@ import (
 	"millrace/internal/admin"
 	"millrace/internal/release"
 	"millrace/net/ports"
-	"millrace/node/config"
 )
-
-// The tests of the client commands run against a broker: the one at MILLRACE_TEST_BROKERS, such as a real Kafka, or
-// else this binary itself, started again as `millrace start`.
-func TestMain(m *testing.M) {
-	if os.Getenv("MILLRACE_TEST_MAIN") != "" {
-		main()
-		return
-	}
-	// Commands without --brokers must not reach the cluster of a developer's current profile.
-	os.Setenv(cli.ProfilesFileVariable, filepath.Join(os.DevNull, "profiles.json"))
-	os.Unsetenv(cli.ProfileVariable)
-	code := m.Run()
-	if own.stop != nil {
-		own.stop()
-	}
-	os.Exit(code)
-}
-
-// own is the broker that the tests started themselves, once for all of them.
-var own struct {
-	once sync.Once
-	addr string
-	err  error
-	pid  int
-	stop func()
-}
-
-func testBroker(t *testing.T) string {
-	t.Helper()
-	if addr := os.Getenv("MILLRACE_TEST_BROKERS"); addr != "" {
-		return addr
-	}
-	if c, _, err := rootCommand(cli.NewSession(cli.Streams{})).Find([]string{"start"}); err != nil || c.Name() != "start" {
-		t.Skip("this build has no broker: set MILLRACE_TEST_BROKERS")
-	}
-	own.once.Do(startOwn)
-	if own.err != nil {
-		t.Fatal(own.err)
-	}
-	return own.addr
-}
-
-func startOwn() {
-	dir, err := os.MkdirTemp("", "millrace-test")
-	if err != nil {
-		own.err = err
-		return
-	}
-	port, err := ports.Claim()
-	if err != nil {
-		own.err = err
-		return
-	}
-	own.addr = ports.Address(port)
-	cmd := exec.Command(os.Args[0], "start", "--data", filepath.Join(dir, "data"), "--listen", own.addr, "--http=",
-		"--override", "authorizer.class.name="+config.StandardAuthorizer, "--override", "super.users=User:ANONYMOUS") // rights can be given, and these tests have all
-	cmd.Env = append(os.Environ(), "MILLRACE_TEST_MAIN=1")
-	var log bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &log, &log
-	if own.err = cmd.Start(); own.err != nil {
-		return
-	}
-	own.pid = cmd.Process.Pid
-	own.stop = func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-		os.RemoveAll(dir)
-	}
-	for range 500 {
-		if conn, err := net.Dial("tcp", own.addr); err == nil {
-			conn.Close()
-			return
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-	own.stop()
-	own.err = fmt.Errorf("no broker at %s; it printed:\n%s", own.addr, log.String())
-}
 
 // result is what one invocation left.
 type result struct {
@@ -110,7 +28,7 @@ type result struct {
 
 // millrace runs one command line, with input as standard input.
 func millrace(input string, args ...string) result {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), hang)
 	defer cancel()
 	var out, err bytes.Buffer
 	code := run(ctx, args, cli.Streams{In: strings.NewReader(input), Out: &out, Err: &err})
@@ -166,12 +84,8 @@ func TestWrongUsage(t *testing.T) {
 }
 
 func TestNobodyListens(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := l.Addr().String()
-	l.Close()
+	t.Parallel()
+	addr := ports.For(t, 1)[0]
 	for _, args := range [][]string{{"topic", "list"}, {"produce", "x", "y"}, {"consume", "x"}} {
 		millrace("", append(args, "--brokers", addr, "--timeout=1s")...).wantError(t, cli.ExitNoBroker, addr, "millrace start")
 	}
@@ -316,6 +230,7 @@ func TestChangeTopics(t *testing.T) {
 }
 
 func TestProduceAndConsume(t *testing.T) {
+	t.Parallel()
 	at, topic := "--brokers="+testBroker(t), testTopic(t)
 	millrace("", "topic", "create", topic, "--partitions", "2", at).want(t, 0, "created topic "+topic+" with 2 partitions\n")
 
@@ -333,10 +248,10 @@ func TestProduceAndConsume(t *testing.T) {
 		want(t, 0, "wrote 1 record to topic "+topic+": partition 0\n")
 
 	all := "one\ntwo\nthree\n\nfive\nsix\n"
-	millrace("", "consume", topic, "--partition", "0", "--from-beginning", "--count", "6", "--timeout", "20s", at).want(t, 0, all)
+	millrace("", "consume", topic, "--partition", "0", "--from-beginning", "--count", "6", "--timeout", "5m", at).want(t, 0, all)
 	millrace("", "consume", topic, "--partition", "0", "--from-beginning", "--until-end", at).want(t, 0, all)
 	millrace("", "consume", topic, "--partition", "0", "--offset", "-2", "--timeout", "1s", at).want(t, 0, "five\nsix\n")
-	millrace("", "consume", topic, "--partition", "0", "--offset", "4", "--count", "1", "--timeout", "20s", at).want(t, 0, "five\n")
+	millrace("", "consume", topic, "--partition", "0", "--offset", "4", "--count", "1", "--timeout", "5m", at).want(t, 0, "five\n")
 	millrace("", "consume", topic, "--partition", "1", "--offset", "earliest", "--until-end", "--format", `%p %o [%k] [%v] %h`, at).
 		want(t, 0, "1 0 [a] [x\r] from=test\n1 1 [b] [] from=test\n1 2 [] [z] from=test\n")
 	millrace("", "consume", topic, "--partition", "0", "--from-beginning", "--count", "9", "--timeout", "1s", at).
@@ -347,7 +262,7 @@ func TestProduceAndConsume(t *testing.T) {
 	millrace("", "consume", topic+"-none", at).wantError(t, cli.ExitNotFound, "topic create")
 	millrace("no delimiter\n", "produce", topic, "--key-delimiter", ":", at).wantError(t, cli.ExitFailed, "no key delimiter")
 
-	r := millrace("", "consume", topic, "--partition", "1", "--offset", "0", "--count", "1", "--timeout", "20s", "--json", at)
+	r := millrace("", "consume", topic, "--partition", "1", "--offset", "0", "--count", "1", "--timeout", "5m", "--json", at)
 	var shown recordcmd.JSONRecord
 	if err := json.Unmarshal([]byte(r.out), &shown); err != nil || *shown.Key != "a" || *shown.Value != "x\r" || shown.Headers[0].Name != "from" {
 		t.Fatalf("%+v: %v", r, err)
@@ -369,7 +284,7 @@ func TestConsumeFromTime(t *testing.T) {
 	for _, from := range []string{"2h", "PT2H", time.Now().Add(-2 * time.Hour).UTC().Format("2006-01-02T15:04:05")} {
 		millrace("", "consume", topic, "--from", from, "--until-end", at).want(t, 0, "new\n")
 	}
-	millrace("", "consume", topic, "--from", "4h", "--count", "2", "--timeout", "20s", "--format", "%o", at).want(t, 0, "0\n1\n")
+	millrace("", "consume", topic, "--from", "4h", "--count", "2", "--timeout", "5m", "--format", "%o", at).want(t, 0, "0\n1\n")
 	millrace("", "consume", topic, "--from", "1m", "--until-end", at).want(t, 0, "")
 	millrace("", "consume", topic, "--from", "soon").wantError(t, cli.ExitUsage, "not a time")
 	millrace("", "consume", topic, "--from", "1h", "--from-beginning").wantError(t, cli.ExitUsage, "cannot be combined")
@@ -382,10 +297,11 @@ func TestProduceTooLarge(t *testing.T) {
 }
 
 func TestConsumeInGroup(t *testing.T) {
+	t.Parallel()
 	at, topic := "--brokers="+testBroker(t), testTopic(t)
 	millrace("", "topic", "create", topic, "--partitions", "1", at)
 	millrace("1\n2\n3\n4\n5\n", "produce", topic, at).want(t, 0, "wrote 5 records to topic "+topic+": partition 0 at offsets 0 to 4\n")
-	group := []string{"consume", topic, "--group", topic, "--from-beginning", "--timeout", "20s", at}
+	group := []string{"consume", topic, "--group", topic, "--from-beginning", "--timeout", "5m", at}
 	millrace("", append(group, "--count", "2")...).want(t, 0, "1\n2\n")
 	millrace("", append(group, "--count", "3")...).want(t, 0, "3\n4\n5\n")
 	millrace("", "produce", topic, "6", at)

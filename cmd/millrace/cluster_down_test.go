@@ -28,6 +28,7 @@ func readyz(t *testing.T, address string) string {
 
 // TestBrokersGone kills two brokers of three, one after the other, and reads what is told about them.
 func TestBrokersGone(t *testing.T) {
+	t.Parallel()
 	at, dir := ports.For(t, 9), t.TempDir()
 	peers := fmt.Sprintf("1@%s,2@%s,3@%s", at[0], at[1], at[2])
 	var nodes []*process
@@ -69,6 +70,7 @@ func TestBrokersGone(t *testing.T) {
 
 // TestWrongPeer starts a node with an address at which nobody listens.
 func TestWrongPeer(t *testing.T) {
+	t.Parallel()
 	at := ports.For(t, 6)
 	peers := fmt.Sprintf("1@%s,2@%s,3@%s", at[0], at[1], at[2])
 	one := startProcess(t, nil, "start", "--node-id=1", "--peers", peers, "--listen", at[3], "--http", at[4], "--data", filepath.Join(t.TempDir(), "data"))

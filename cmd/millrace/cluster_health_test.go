@@ -79,6 +79,7 @@ func (c *processCluster) awaitReady(id int) {
 
 // TestRollingRestart follows the procedure in docs/operations.md.
 func TestRollingRestart(t *testing.T) {
+	t.Parallel()
 	c := startProcessCluster(t)
 	c.must("topic create orders --partitions 6 --config min.insync.replicas=2")
 	for id := 1; id <= 3; id++ {
@@ -107,6 +108,7 @@ func TestRollingRestart(t *testing.T) {
 
 // TestReplacedBrokerIsNotReady throttles the copy to a broker with a new disk.
 func TestReplacedBrokerIsNotReady(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("it waits until a dead broker is fenced")
 	}
@@ -143,6 +145,7 @@ func TestReplacedBrokerIsNotReady(t *testing.T) {
 
 // TestFourthBrokerAndBalanceNow adds a broker without a vote, and takes back an uneven assignment that was made by hand.
 func TestFourthBrokerAndBalanceNow(t *testing.T) {
+	t.Parallel()
 	c := startProcessCluster(t)
 	c.must("topic create orders --partitions 4")
 	c.must("balance pause")
@@ -185,6 +188,7 @@ func (c *processCluster) rejectsBadPlans() {
 // TestOlderCopySaysWhy starts a broker on a copy of its directory that was made one start earlier: twice, and once more
 // after overriding the refusal.
 func TestOlderCopySaysWhy(t *testing.T) {
+	t.Parallel()
 	c := startProcessCluster(t)
 	c.stop(3, syscall.SIGTERM)
 	old := filepath.Join(c.dir, "old")

@@ -19,6 +19,7 @@ import (
 )
 
 func TestLogLevelAtRuntime(t *testing.T) {
+	t.Parallel()
 	b := startBroker(t)
 	at := "--brokers=" + b.Listen
 	millrace("", "broker", "log-level", "--json", at).want(t, 0, `{"brokers":[{"broker":1,"level":"warn"}]}`+"\n")
@@ -77,6 +78,7 @@ func readBundle(t *testing.T, name string) map[string]string {
 }
 
 func TestDebugBundleHasNoSecrets(t *testing.T) {
+	t.Parallel()
 	const secret = "hunter2-hunter2-hunter2-hunter2-hunter2"
 	dir := t.TempDir()
 	for name, text := range map[string]string{"logins": "scraper:" + secret + "\n", "secret": secret + "\n"} {

@@ -45,6 +45,7 @@ func manual(t *testing.T) []string {
 
 // TestDocsLinks follows the links between the pages, also to their headings.
 func TestDocsLinks(t *testing.T) {
+	t.Parallel()
 	link, heading := regexp.MustCompile(`\]\(([^)#\s]*)(?:#([^)\s]+))?\)`), regexp.MustCompile(`(?m)^#+ (.*)$`)
 	for _, page := range manual(t) {
 		text, err := os.ReadFile(page)
@@ -109,6 +110,7 @@ func TestDocsProperties(t *testing.T) {
 // TestDocsCommands reads the command lines of the README and the pages as the command does: each line of a block must be one that
 // can be pasted, and a command that a sentence names must be there, with its flags.
 func TestDocsCommands(t *testing.T) {
+	t.Parallel()
 	block, named := regexp.MustCompile(`^(?:\$ )?millrace ([^:].*)`), regexp.MustCompile("`millrace ([^`]+)`")
 	lines := 0
 	for _, page := range manual(t) {

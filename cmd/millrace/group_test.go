@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -123,7 +122,7 @@ func TestGroupWithMembers(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer client.Close()
-			ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+			ctx, cancel := context.WithTimeout(context.Background(), hang)
 			defer cancel()
 			var d admin.Group
 			for n := 0; d.State != "Stable" || len(d.Members) != 1 || len(d.Members[0].Assigned[topic]) != 2; {

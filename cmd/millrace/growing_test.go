@@ -5,9 +5,7 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -22,14 +20,12 @@ import (
 // TestGrowingTour types the commands of docs/scaling-walkthrough.md into one shell, word for word but for the ports, while a producer writes.
 // What was acknowledged is read back once after each stage. A command that shows a state is repeated until that is the page's.
 func TestGrowingTour(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
-		t.Skip("it builds the binary, and waits until a dead broker is missed")
+		t.Skip("it waits until a dead broker is missed")
 	}
 	dir := t.TempDir()
-	build := exec.Command("go", "build", "-buildvcs=false", "-o", filepath.Join(dir, "bin", "millrace"), ".")
-	if text, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, text)
-	}
+	writeScript(t, filepath.Join(dir, "bin", "millrace"), selfScript(t))
 	first := freePorts(t, 5)
 	var ports, brokers []string
 	for i := range 5 {
@@ -37,14 +33,14 @@ func TestGrowingTour(t *testing.T) {
 		brokers = append(brokers, fmt.Sprintf("127.0.0.1:%d", first+i))
 	}
 	mapped := strings.NewReplacer(ports...)
-	out, in := startShell(t, dir, "PATH="+filepath.Join(dir, "bin")+":"+os.Getenv("PATH"), "MILLRACE_BROKERS="+brokers[0], "MILLRACE_HTTP=127.0.0.1:0")
-	fmt.Fprintln(in, "exec 2>&1")
+	sh := startShell(t, dir, "PATH="+filepath.Join(dir, "bin")+":"+os.Getenv("PATH"), "MILLRACE_BROKERS="+brokers[0], "MILLRACE_HTTP=127.0.0.1:0")
+	sh.run("exec 2>&1")
 
 	steps := readTour(t, "docs/scaling-walkthrough.md", "Next steps")
 	var w *witness
 	for i, step := range steps {
 		step.command, step.output = mapped.Replace(step.command), mapped.Replace(step.output)
-		typeStep(t, out, in, i, step)
+		typeStep(t, sh, step)
 		if i+1 < len(steps) && steps[i+1].heading == step.heading {
 			continue
 		}
@@ -63,21 +59,20 @@ func TestGrowingTour(t *testing.T) {
 var showsState = regexp.MustCompile(`^millrace (cluster (describe|health)|balance (status|explain)|move list|topic describe)`)
 
 // typeStep types a command and waits until it has printed what the page has.
-func typeStep(t *testing.T, out *written, in io.Writer, number int, step tourStep) {
+func typeStep(t *testing.T, sh *shell, step tourStep) {
 	t.Helper()
 	began, want := time.Now(), resembling(step.output)
-	for try := 0; ; try++ {
-		begin, end := len(out.String()), fmt.Sprintf("@@ %d.%d\n", number, try)
-		fmt.Fprintf(in, "%s\nprintf '@@ %d.%d\\n'\n", step.command, number, try)
-		printed := func() string { return withoutLog(strings.Replace(out.String()[begin:], end, "", 1)) }
+	for {
+		typed := sh.enter(step.command)
+		printed := func() string { return withoutLog(typed.printed()) }
 		eventually(t, step.command, func() bool {
-			return strings.Contains(out.String()[begin:], end) && (!strings.HasSuffix(step.command, "&") || want.MatchString(printed()))
+			return typed.returned() && (!strings.HasSuffix(step.command, "&") || want.MatchString(printed()))
 		})
 		if want.MatchString(printed()) {
 			t.Logf("%5.1fs %s", time.Since(began).Seconds(), step.command)
 			return
 		}
-		if !showsState.MatchString(step.command) || time.Since(began) > time.Minute {
+		if !showsState.MatchString(step.command) || time.Since(began) > hang {
 			t.Fatalf("%s\nprints:\n%s\nthe page has:\n%s", step.command, printed(), step.output)
 		}
 		time.Sleep(100 * time.Millisecond)
@@ -155,7 +150,7 @@ func (w *witness) readBack(t *testing.T, stage string) {
 	if !writes {
 		t.Fatalf("%s: the producer has failed: %v", stage, <-w.ended)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), hang)
 	defer cancel()
 	admin := kadm.NewClient(w.client)
 	ends, err := admin.ListEndOffsets(ctx, "orders")

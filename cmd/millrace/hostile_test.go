@@ -14,6 +14,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"millrace/cmd/internal/children"
+	"millrace/net/ports"
 )
 
 // startLimited runs a broker of its own in a process that may have so many files open.
@@ -22,18 +25,14 @@ func startLimited(t *testing.T, files int) (addr, web string) {
 	if runtime.GOOS != "linux" {
 		t.Skip("the shell's ulimit is as Linux has it")
 	}
-	free := func() string {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
-		return l.Addr().String()
+	free, err := ports.Addresses(2)
+	if err != nil {
+		t.Fatal(err)
 	}
-	addr, web = free(), free()
+	addr, web = free[0], free[1]
 	shell := fmt.Sprintf("ulimit -n %d && exec %q start --data %q --listen %s --http %s", files, os.Args[0], filepath.Join(t.TempDir(), "data"), addr, web)
 	c := exec.Command("sh", "-c", shell)
-	c.Env = append(os.Environ(), "MILLRACE_TEST_MAIN=1")
+	children.Of(t).Add(c)
 	var log bytes.Buffer
 	c.Stdout, c.Stderr = &log, &log
 	if err := c.Start(); err != nil {
@@ -46,17 +45,15 @@ func startLimited(t *testing.T, files int) (addr, web string) {
 			t.Logf("the broker printed:\n%s", log.String())
 		}
 	})
-	for range 1000 {
-		if r, err := http.Get("http://" + web + "/readyz"); err == nil {
-			r.Body.Close()
-			if r.StatusCode == http.StatusOK {
-				return addr, web
-			}
+	eventually(t, "the broker is ready", func() bool {
+		r, err := http.Get("http://" + web + "/readyz")
+		if err != nil {
+			return false
 		}
-		time.Sleep(10 * time.Millisecond)
-	}
-	t.Fatal("the broker does not become ready")
-	return "", ""
+		r.Body.Close()
+		return r.StatusCode == http.StatusOK
+	})
+	return addr, web
 }
 
 // TestConnectionsCannotTakeAllFiles floods a broker that may have 300 files open with 400 connections, at both its ports.
@@ -88,12 +85,10 @@ func TestConnectionsCannotTakeAllFiles(t *testing.T) {
 		fmt.Fprintf(&lines, "value %d\n", i)
 	}
 	var r result
-	for range 100 { // it hears of the flood's end a moment later
-		if r = millrace(lines.String(), "produce", "t", "--brokers", addr); r.code == 0 {
-			break
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
+	eventually(t, "the broker has noticed the end of the flood", func() bool {
+		r = millrace(lines.String(), "produce", "t", "--brokers", addr)
+		return r.code == 0
+	})
 	if r.code != 0 || !strings.HasPrefix(r.out, "wrote 2000 records") {
 		t.Fatalf("after the flood: %+v", r)
 	}

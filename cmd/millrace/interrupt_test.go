@@ -11,6 +11,7 @@ import (
 
 // TestInterrupted ends commands by a signal while nobody answers them.
 func TestInterrupted(t *testing.T) {
+	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -29,6 +30,7 @@ func TestInterrupted(t *testing.T) {
 
 // TestInterruptedCommit ends a member of a group whose broker stands still.
 func TestInterruptedCommit(t *testing.T) {
+	t.Parallel()
 	b, topic := startBroker(t, "--override", "group.initial.rebalance.delay.ms=0"), testTopic(t)
 	millrace("", "produce", topic, "one", "--brokers", b.Listen).want(t, cli.ExitOK, "wrote 1 record to topic "+topic+": partition 0 at offset 0\n")
 	p := startProcess(t, nil, "consume", topic, "--group", "g", "--from-beginning", "--brokers", b.Listen)

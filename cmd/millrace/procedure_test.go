@@ -28,13 +28,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/cmd/internal/children"
 	"millrace/net/ports"
 )
 
@@ -46,7 +46,7 @@ type procedure struct {
 	// brokers are the client addresses that cluster has assigned.
 	brokers []string
 	pairs   []string
-	groups  []int
+	group   *children.Group
 }
 
 // machineRoot is the working directory of whichever process opens the path, which is the directory of its machine.
@@ -96,25 +96,19 @@ func newProcedure(t *testing.T) *procedure {
 	if _, err := os.Stat(machineRoot); err != nil {
 		t.Skip(err)
 	}
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := &procedure{t: t, dir: t.TempDir()}
+	p := &procedure{t: t, dir: t.TempDir(), group: children.Of(t)}
 	for _, path := range []string{"/etc/millrace", "/var/lib/millrace", "/var/log/millrace"} {
 		p.replace(path, machineRoot+path)
 	}
 	unit := regexp.MustCompile(`(?m)^ExecStart=(.*)$`).FindStringSubmatch(pageText(t, "docs/deploy/millrace.service"))
-	p.standIn("millrace", fmt.Sprintf(`MILLRACE_TEST_MAIN=1 exec '%s' "$@"`, self))
+	p.standIn("millrace", selfScript(t))
 	p.standIn("systemctl", fmt.Sprintf(systemctlStandIn, p.mapped(unit[1])))
 	p.standIn("ssh", sshStandIn)
 	p.standIn("scp", scpStandIn)
 	p.standIn("sudo", `if [ "$1" = -u ]; then shift 2; fi; exec "$@"`)
 	p.standIn("chown", "")
 	t.Cleanup(func() {
-		for _, group := range p.groups {
-			syscall.Kill(-group, syscall.SIGKILL)
-		}
+		p.group.Kill()
 		if journals, _ := filepath.Glob(p.path("*", "journal")); t.Failed() {
 			for _, name := range journals {
 				text, _ := os.ReadFile(name)
@@ -128,14 +122,7 @@ func newProcedure(t *testing.T) *procedure {
 // standIn makes a bash script a command of the shell.
 func (p *procedure) standIn(name, script string) {
 	p.t.Helper()
-	if err := os.MkdirAll(filepath.Join(p.dir, ".bin"), 0o755); err != nil {
-		p.t.Fatal(err)
-	}
-	syscall.ForkLock.RLock() // a process that another test forks now would hold the file open, and running it would fail
-	defer syscall.ForkLock.RUnlock()
-	if err := os.WriteFile(filepath.Join(p.dir, ".bin", name), []byte("#!/usr/bin/env bash\n"+script+"\n"), 0o755); err != nil {
-		p.t.Fatal(err)
-	}
+	writeScript(p.t, filepath.Join(p.dir, ".bin", name), script)
 }
 
 // replace substitutes a text in all later commands and expected output. Where two match at one place, the earlier applies.
@@ -175,7 +162,7 @@ func (p *procedure) cluster(n int, flags string) {
 		p.sh(fmt.Sprintf(`echo 'MILLRACE_FLAGS=--node-id %[1]d --peers %s --listen broker%[1]d:9092 %[3]s' |
 			ssh broker%[1]d 'cat >>/etc/millrace/environment && systemctl start millrace'`, id, strings.Join(peers, ","), flags))
 	}
-	p.sh("export MILLRACE_BROKERS=" + strings.Join(p.brokers, ",") + "\nmillrace cluster health --wait --timeout 2m")
+	p.sh("export MILLRACE_BROKERS=" + strings.Join(p.brokers, ",") + "\nmillrace cluster health --wait --timeout 5m")
 }
 
 // try runs a script in the operator's directory, after the substitutions, and returns all that it printed. The first failing
@@ -187,19 +174,17 @@ func (p *procedure) try(script string) (string, error) {
 		p.t.Fatal(err)
 	}
 	defer out.Close()
-	ctx, cancel := context.WithTimeout(p.t.Context(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(p.t.Context(), hang)
 	defer cancel()
 	shell := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c",
 		"[ ! -e .exported ] || { unset ${!MILLRACE_*}; . ./.exported; }; break() { exit 1; }\n"+p.mapped(script)+"\nexport -p >\"$PROCEDURE/.exported\"")
-	shell.Dir, shell.Stdout, shell.Stderr, shell.SysProcAttr = p.dir, out, out, &syscall.SysProcAttr{Setpgid: true}
+	shell.Dir, shell.Stdout, shell.Stderr = p.dir, out, out
 	shell.Env = append(os.Environ(), "PROCEDURE="+p.dir, "PATH="+filepath.Join(p.dir, ".bin")+":"+os.Getenv("PATH"), "MILLRACE_HTTP=127.0.0.1:0")
+	p.group.Add(shell)
 	if err := shell.Start(); err != nil {
 		p.t.Fatal(err)
 	}
 	failed := shell.Wait()
-	if syscall.Kill(-shell.Process.Pid, 0) == nil { // it has left a broker running
-		p.groups = append(p.groups, shell.Process.Pid)
-	}
 	text, err := os.ReadFile(out.Name())
 	if err != nil {
 		p.t.Fatal(err)
@@ -305,7 +290,7 @@ func (p *procedure) run(block string) (all string) {
 				all += out
 				break
 			}
-			if !showsState.MatchString(command) || time.Since(began) > time.Minute {
+			if !showsState.MatchString(command) || time.Since(began) > hang {
 				p.t.Fatalf("%s\nprints (error: %v):\n%s\nthe page has:\n%s", command, err, out, want)
 			}
 		}
@@ -397,7 +382,7 @@ func (w *producer) verify() {
 func (w *producer) missing(options ...kgo.Opt) (lost []*kgo.Record) {
 	w.t.Helper()
 	w.stop()
-	ctx, cancel := context.WithTimeout(w.t.Context(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(w.t.Context(), hang)
 	defer cancel()
 	reader := w.client(slices.Concat(options, []kgo.Opt{kgo.ConsumeTopics(w.topic), kgo.FetchMaxWait(100 * time.Millisecond)})...)
 	defer reader.Close()

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"millrace/cmd/internal/children"
 )
 
 // process is this binary as a process of its own. What it writes can be read while it runs.
@@ -40,7 +42,7 @@ func (w *written) String() string {
 func startProcess(t *testing.T, in io.Reader, args ...string) *process {
 	t.Helper()
 	p := &process{Cmd: exec.Command(os.Args[0], args...)}
-	p.Env = append(os.Environ(), "MILLRACE_TEST_MAIN=1")
+	children.Of(t).Add(p.Cmd)
 	p.Stdin, p.Stdout, p.Stderr = in, &p.out, &p.err
 	if err := p.Start(); err != nil {
 		t.Fatal(err)
@@ -60,13 +62,12 @@ func startProcess(t *testing.T, in io.Reader, args ...string) *process {
 // eventually waits until something holds, for as long as a test may take.
 func eventually(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	const long = 2 * time.Minute // a test that hangs says where
-	for began := time.Now(); time.Since(began) < long; time.Sleep(10 * time.Millisecond) {
+	for began := time.Now(); time.Since(began) < hang; time.Sleep(10 * time.Millisecond) {
 		if holds() {
 			return
 		}
 	}
-	t.Fatalf("still not so after %v: %s", long, what)
+	t.Fatalf("still not so after %v: %s", hang, what)
 }
 
 // ownBroker is a broker of one test.

@@ -10,6 +10,7 @@ import (
 
 // TestProduceToFullDisk writes to a broker whose disk has less room than it wants to keep.
 func TestProduceToFullDisk(t *testing.T) {
+	t.Parallel()
 	h, wait, err := machine.New(machine.Options{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)

@@ -32,7 +32,7 @@ func TestQueue(t *testing.T) {
 		for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 			if r := do(line); strings.Contains(r.out, text) {
 				return
-			} else if time.Since(began) > time.Minute {
+			} else if time.Since(began) > hang {
 				t.Fatalf("%s: got %+v, want %q", line, r, text)
 			}
 		}

@@ -3,184 +3,222 @@
 package main
 
 import (
+	"flag"
 	"fmt"
-	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
-
-	"millrace/net/ports"
 )
 
-// tourStep is a command of a page, what it prints there, and the heading above it.
-type tourStep struct{ command, output, heading string }
+var readmeBuilds = flag.Bool("readme.build", false, "run the README's make and go commands, instead of using this binary")
 
-// readTour takes the commands out of a page, up to a heading: the lines that begin with a prompt.
-func readTour(t *testing.T, page, end string) []tourStep {
-	t.Helper()
-	text, err := os.ReadFile("../../" + page)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var steps []tourStep
-	inside, heading := false, ""
-	for line := range strings.Lines(string(text)) {
-		command, prompt := strings.CutPrefix(line, "$ ")
-		switch {
-		case strings.HasPrefix(line, "```"):
-			inside = !inside
-		case strings.HasPrefix(line, "## "):
-			heading = strings.TrimSpace(line[3:])
-		case inside && prompt:
-			steps = append(steps, tourStep{command: strings.TrimSpace(command), heading: heading})
-		case inside && len(steps) > 0:
-			steps[len(steps)-1].output += line
-		}
-		if heading == end {
-			return steps
-		}
-	}
-	t.Fatalf("%s has no heading %q", page, end)
-	return nil
+// readmeStatus has the commands that do not exit with 0.
+var readmeStatus = map[string]string{"kill -9 ": "137", "curl -N ": "28"}
+
+// readmeWords has what commands must print whose output the README does not show, or shows only in part.
+var readmeWords = map[string]string{
+	"millrace consume invoices ":      `{"total":7}`,
+	"curl 'localhost:9644/t/invoices": `"offset":1`,
+	"curl localhost:9644/t/invoices":  `{"total":3}`,
+	"make build/millrace-mutants ":    "Check D2 failed: a record is durable on a majority",
 }
 
-// freePorts finds so many free ports in a row.
-func freePorts(t *testing.T, n int) int {
-	t.Helper()
-	var above []int
-	for i := 1; i < n; i++ {
-		above = append(above, i)
-	}
-	first, err := ports.Claim(above...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return first
-}
-
-// shape leaves out of a line what differs from run to run: directories, ids, and the numbers of a table.
-func shape(line string, table bool) string {
-	line = regexp.MustCompile(`data in \S*/(millrace-)`).ReplaceAllString(line, "data in $1")
-	if table {
-		line = regexp.MustCompile(`id \S{22}`).ReplaceAllString(line, "id ID")
-		line = regexp.MustCompile(`\[[0-9 ]+\]|[0-9]+`).ReplaceAllString(line, "N")
-	}
-	return strings.Join(strings.Fields(line), " ")
-}
-
-// startShell runs a shell, which ends with all that it has started when the test does. Out is its standard output.
-func startShell(t *testing.T, dir string, env ...string) (out *written, in io.Writer) {
-	t.Helper()
-	shell := exec.Command("bash")
-	shell.Dir, shell.SysProcAttr = dir, &syscall.SysProcAttr{Setpgid: true}
-	shell.Env = append(os.Environ(), env...)
-	var errs written
-	out = &written{}
-	shell.Stdout, shell.Stderr = out, &errs
-	in, err := shell.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := shell.Start(); err != nil {
-		t.Skip(err)
-	}
-	t.Cleanup(func() {
-		syscall.Kill(-shell.Process.Pid, syscall.SIGKILL) // with the brokers that it has started
-		shell.Wait()
-		if t.Failed() {
-			t.Logf("the shell printed:\n%s%s", out.String(), errs.String())
-		}
-	})
-	return out, in
-}
-
-// TestReadmeSimulator runs the README's seed and compares the wording of the output. The figures, the faults and the trace
-// hash change with every build.
-func TestReadmeSimulator(t *testing.T) {
+// TestReadme types the README's commands into one shell from top to bottom, and checks their exit status, their output,
+// and that git ignores all that they create. It differs from a reader in this:
+//   - Ports are replaced by free ones. Where a command names none, the environment does.
+//   - After a command that starts brokers, it waits until they listen.
+//   - Without -readme.build, which the gate sets, make and go run give this binary, and the planted bug is left out.
+//   - It leaves out `make test`, which runs this test, and DuckDB, which `make tables` checks.
+func TestReadme(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the simulator is slow under the race detector")
 	}
-	step := readTour(t, "README.md", "A minute's tour")[0]
-	got := millrace("", strings.Fields(step.command)[1:]...)
-	varying := regexp.MustCompile(`(faults:|trace hash) .*|[0-9][0-9.a-z]*`)
-	if got.code != 0 || varying.ReplaceAllString(got.out, "$1 N") != varying.ReplaceAllString(step.output, "$1 N") {
-		t.Errorf("%s exits with %d and prints:\n%s%s\nwant 0 and, as in the README:\n%s",
-			step.command, got.code, got.out, got.err, step.output)
+	t.Parallel()
+	for _, tool := range []string{"curl", "git"} {
+		if _, err := exec.LookPath(tool); err != nil {
+			t.Skip(err)
+		}
+	}
+	r := newReader(t)
+	untracked := fmt.Sprintf("git --git-dir '%s' --work-tree . ls-files --others --exclude-standard", r.gitDir)
+	before := r.sh.run(untracked)
+	steps := readmeSteps(t)
+	if len(steps) < 30 {
+		t.Errorf("got %d commands, want at least 30", len(steps))
+	}
+	for _, step := range steps {
+		if !leftOut(step.command) {
+			r.follow(step)
+		}
+	}
+	if running := r.sh.run("jobs -r"); running != "" {
+		t.Errorf("got the jobs %s at the end, want none", running)
+	}
+	for name := range strings.Lines(r.sh.run(untracked)) {
+		if !strings.Contains(before, name) {
+			t.Errorf("git add -A would take %s, want it ignored", strings.TrimSpace(name))
+		}
+	}
+	if sql := r.sh.run("cat lake.sql"); !strings.Contains(sql, "ATTACH") {
+		t.Errorf("got %q in lake.sql, want DuckDB's ATTACH statement", sql)
 	}
 }
 
-// TestReadmeTour types the README's commands into one shell, word for word, and compares what they print. These rules keep it
-// away from other brokers:
-//   - The directory is a new one, with links to what the checkout holds.
-//   - A port that a command names is replaced by a free one. Where a command names none, the environment does.
-//   - The next command comes when the brokers of one that ends in & listen.
-func TestReadmeTour(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it builds the binary")
+func leftOut(command string) bool {
+	if strings.HasPrefix(command, "make build/millrace-mutants") {
+		return !*readmeBuilds
 	}
-	dir := t.TempDir()
-	root, err := filepath.Abs("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	held, err := os.ReadDir(root)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, e := range held {
-		if name := e.Name(); name != "build" && name != ".git" && !strings.HasPrefix(name, "millrace-") {
-			if err := os.Symlink(filepath.Join(root, name), filepath.Join(dir, name)); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	one, cluster, web := freePorts(t, 2), freePorts(t, 3), freePorts(t, 3)
-	var ports []string
-	for i, port := range []int{one, one + 1, cluster, cluster + 1, cluster + 2, web, web + 1, web + 2} {
-		ports = append(ports, []string{":9092", ":9644", ":9192", ":9193", ":9194", ":9744", ":9745", ":9746"}[i], fmt.Sprintf(":%d", port))
-	}
-	mapped := strings.NewReplacer(ports...)
+	return strings.HasPrefix(command, "make test") || strings.HasPrefix(command, "duckdb ")
+}
 
-	out, in := startShell(t, dir, mapped.Replace("MILLRACE_LISTEN=127.0.0.1:9092"), mapped.Replace("MILLRACE_HTTP=127.0.0.1:9644"),
-		mapped.Replace("MILLRACE_BROKERS=127.0.0.1:9092"), "GOFLAGS="+os.Getenv("GOFLAGS")+" -buildvcs=false")
-	steps := readTour(t, "README.md", "Running it")
-	steps = slices.DeleteFunc(steps, func(s tourStep) bool { return s.heading != "A minute's tour" })
-	for i, step := range steps {
-		begin, end := len(out.String()), fmt.Sprintf("@@ %d\n", i)
-		if _, err := io.WriteString(in, mapped.Replace(step.command)+"\nprintf '"+strings.TrimSpace(end)+"\\n'\n"); err != nil {
-			t.Fatal(err)
-		}
-		printed := func() string { return strings.Replace(out.String()[begin:], end, "", 1) }
-		background := strings.HasSuffix(step.command, "&")
-		if strings.HasPrefix(step.command, "make ") {
-			for !strings.Contains(out.String(), end) { // it takes as long as it takes
-				time.Sleep(10 * time.Millisecond)
+// readmeSteps returns the lines of sh blocks, and the lines with a prompt. Any other block must be a synopsis.
+func readmeSteps(t *testing.T) (steps []tourStep) {
+	t.Helper()
+	placeholder := regexp.MustCompile(`\b(DIR|HOST|your-service)\b`)
+	for _, m := range regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```").FindAllStringSubmatch(pageText(t, "README.md"), -1) {
+		language, block := m[1], m[2]
+		switch {
+		case language == "sh":
+			for line := range strings.Lines(block) {
+				steps = append(steps, tourStep{command: strings.TrimSpace(line), output: anyOutput})
 			}
-			continue
-		}
-		eventually(t, step.command, func() bool {
-			return strings.Contains(out.String()[begin:], end) &&
-				(!background || strings.Count(printed(), " listening on ") == strings.Count(step.output, " listening on "))
-		})
-		table := strings.Contains(step.command, " describe")
-		want, got := strings.Split(mapped.Replace(step.output), "\n"), strings.Split(printed(), "\n")
-		if background { // nodes may be there in any order
-			slices.Sort(want)
-			slices.Sort(got)
-		}
-		for j := range max(len(want), len(got)) {
-			if j >= len(want) || j >= len(got) || shape(want[j], table) != shape(got[j], table) {
-				t.Fatalf("%s\nprints:\n%s\nthe README has:\n%s", step.command, printed(), step.output)
+		case strings.HasPrefix(block, "$ "):
+			for _, text := range regexp.MustCompile(`(?m)^\$ `).Split(block, -1)[1:] {
+				command, output, _ := strings.Cut(text, "\n")
+				steps = append(steps, tourStep{command: command, output: output})
 			}
+		case !placeholder.MatchString(block):
+			t.Errorf("got a block that is not run:\n%swant prompts, the language sh, or a placeholder", block)
 		}
 	}
-	if len(steps) < 10 {
-		t.Errorf("the tour has %d commands", len(steps))
+	return steps
+}
+
+// anyOutput stands for the output of a command in a block without prompts.
+const anyOutput = "..."
+
+// reader is a shell in a directory that stands for a clone.
+type reader struct {
+	t      *testing.T
+	sh     *shell
+	mapped *strings.Replacer
+	gitDir string
+}
+
+func newReader(t *testing.T) *reader {
+	dir, bin := t.TempDir(), t.TempDir()
+	if *readmeBuilds {
+		copyCheckout(t, dir)
+	} else {
+		noError(t, os.WriteFile(filepath.Join(dir, ".gitignore"), []byte(pageText(t, ".gitignore")), 0o644))
+		writeScript(t, filepath.Join(bin, "built"), selfScript(t))
+		writeScript(t, filepath.Join(bin, "make"), `[ "$*" = build ] && mkdir -p build && cp "${0%/*}/built" build/millrace`)
+		writeScript(t, filepath.Join(bin, "go"), `[ "$1 $2" = "run ./cmd/millrace" ] && shift 2 && exec built "$@"`)
 	}
+	var pairs []string
+	for _, row := range [][]int{{9092}, {9644}, {9192, 9193, 9194}, {9744, 9745, 9746}} {
+		first := freePorts(t, len(row))
+		for i, port := range row {
+			pairs = append(pairs, fmt.Sprint(":", port), fmt.Sprint(":", first+i))
+		}
+	}
+	ports := strings.NewReplacer(pairs...)
+	brokers := ports.Replace("MILLRACE_BROKERS=127.0.0.1:9092")
+	pairs = append(pairs, "unset MILLRACE_BROKERS", "export "+brokers,
+		"millrace secure init", ports.Replace("unset MILLRACE_LISTEN; millrace secure init --nodes 1@localhost:9092"))
+	r := &reader{t: t, mapped: strings.NewReplacer(pairs...), gitDir: t.TempDir()}
+	r.sh = startShell(t, dir, brokers, ports.Replace("MILLRACE_LISTEN=127.0.0.1:9092"), ports.Replace("MILLRACE_HTTP=127.0.0.1:9644"),
+		"PATH="+bin+":"+os.Getenv("PATH"))
+	// The trap keeps the shell alive through Ctrl-C, as an interactive one is.
+	r.sh.run(fmt.Sprintf("trap : INT; unset %s; git init -q --bare '%s'", mainVariable, r.gitDir))
+	return r
+}
+
+// copyCheckout copies the files that git knows or would add.
+func copyCheckout(t *testing.T, dir string) {
+	names, err := exec.Command("git", "-C", "../..", "ls-files", "--cached", "--others", "--exclude-standard").Output()
+	noError(t, err)
+	for name := range strings.FieldsFuncSeq(string(names), func(r rune) bool { return r == '\n' }) {
+		data, err := fs.ReadFile(os.DirFS("../.."), name)
+		if os.IsNotExist(err) {
+			continue // removed, and not yet committed
+		}
+		noError(t, err)
+		noError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755))
+		noError(t, os.WriteFile(filepath.Join(dir, name), data, 0o644))
+	}
+}
+
+// follow types a command, waits for it, and checks the result.
+func (r *reader) follow(step tourStep) {
+	r.t.Helper()
+	began, e := time.Now(), r.sh.enter(r.mapped.Replace(step.command))
+	brokers := max(1, strings.Count(step.output, " listening on "))
+	listening := func() bool { return strings.Count(e.printed(), " listening on ") >= brokers }
+	if strings.HasPrefix(step.command, "make ") || strings.HasPrefix(step.command, "go ") {
+		for !e.returned() && !listening() { // a compiler takes as long as it takes
+			time.Sleep(10 * time.Millisecond)
+		}
+	}
+	wantStatus := lookUp(readmeStatus, step.command, "0")
+	switch {
+	case strings.Contains(step.command, "Ctrl-C"):
+		if !listening() {
+			r.t.Fatalf("%s: got exit status %s, want a broker", step.command, e.status())
+		}
+		noError(r.t, r.sh.group.Interrupt())
+		eventually(r.t, step.command, e.returned)
+		return // go run reports the interrupt as a failure
+	case strings.HasSuffix(step.command, "&"):
+		eventually(r.t, step.command, listening)
+	}
+	eventually(r.t, step.command, e.returned)
+	got := e.printed()
+	if words := lookUp(readmeWords, step.command, ""); !strings.Contains(got, words) {
+		r.t.Fatalf("%s\nprints:\n%s\nwant %s in it", step.command, got, words)
+	}
+	if e.status() != wantStatus {
+		r.t.Fatalf("%s: got exit status %s, want %s", step.command, e.status(), wantStatus)
+	}
+	want := r.mapped.Replace(step.output)
+	if !strings.HasPrefix(want, anyOutput) && !slices.Equal(shape(step.command, got), shape(step.command, want)) {
+		r.t.Fatalf("%s\nprints:\n%s\nthe README has:\n%s", step.command, got, want)
+	}
+	r.t.Logf("%5.1fs %s", time.Since(began).Seconds(), step.command)
+}
+
+// lookUp returns the value whose key begins the command.
+func lookUp(values map[string]string, command, otherwise string) string {
+	for prefix, value := range values {
+		if strings.HasPrefix(command, prefix) {
+			return value
+		}
+	}
+	return otherwise
+}
+
+// shape returns the lines of a command's output without what differs between runs or builds: directories, ids, the
+// numbers of a table, the simulator's figures, and the order in which brokers start.
+func shape(command, output string) (lines []string) {
+	output = regexp.MustCompile(`data in \S*/(millrace-)`).ReplaceAllString(output, "data in $1")
+	switch {
+	case strings.Contains(command, " describe"):
+		output = regexp.MustCompile(`id \S{22}`).ReplaceAllString(output, "id ID")
+		output = regexp.MustCompile(`\[[0-9 ]+\]|[0-9]+`).ReplaceAllString(output, "N")
+	case strings.Contains(command, " sim "):
+		output = regexp.MustCompile(`(faults:|trace hash) .*|[0-9][0-9.a-z]*`).ReplaceAllString(output, "$1 N")
+	}
+	for line := range strings.Lines(output) {
+		lines = append(lines, strings.Join(strings.Fields(line), " "))
+	}
+	if strings.HasSuffix(command, "&") {
+		slices.Sort(lines)
+	}
+	return lines
 }

@@ -12,6 +12,7 @@ import (
 
 // TestRecoverPartitions kills two brokers of five, with most replicas of some partitions, and lets those go on.
 func TestRecoverPartitions(t *testing.T) {
+	t.Parallel()
 	at, dir := ports.For(t, 10), t.TempDir()
 	var peers []string
 	for i := range 5 {
@@ -71,6 +72,7 @@ func TestRecoverPartitions(t *testing.T) {
 
 // TestRecoverControllers loses two of three brokers with their disks, and has the third one go on alone.
 func TestRecoverControllers(t *testing.T) {
+	t.Parallel()
 	at, dir := ports.For(t, 6), t.TempDir()
 	start := func(i int) *process {
 		return startProcess(t, nil, "start", "--node-id", fmt.Sprint(i+1), "--peers", fmt.Sprintf("1@%s,2@%s,3@%s", at[0], at[1], at[2]), "--listen", at[3+i],

@@ -26,17 +26,17 @@ func impossible() *trial.Plan {
 
 // TestWhy: of a failing plan hardly anything but what makes it fail is left, and the story says so.
 func TestWhy(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("this runs a plan again and again")
 	}
-	t.Setenv("MILLRACE_TEST_MAIN", "1")
 	dir := t.TempDir()
 	plan, html := filepath.Join(dir, "plan"), filepath.Join(dir, "page.html")
 	if err := os.WriteFile(plan, []byte(impossible().String()), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	var out, errs bytes.Buffer
-	if code := run(t.Context(), []string{"sim", "why", plan, "--time", "3m", "--html", html, "--plans", dir}, cli.Streams{Out: &out, Err: &errs}); code != 0 {
+	if code := run(t.Context(), []string{"sim", "why", plan, "--time", "1h", "--html", html, "--plans", dir}, cli.Streams{Out: &out, Err: &errs}); code != 0 {
 		t.Fatalf("exit code %d: %s", code, errs.String())
 	}
 	for _, want := range []string{"no progress", "Check D17", "n2 is lost permanently", "n3 is lost permanently", "REPLICA STATE", "VIOLATION"} {

@@ -11,17 +11,17 @@ import (
 // The broker is still the process that was started, and each of its threads has the slack.
 func TestStartedProcessIsRelaxed(t *testing.T) {
 	testBroker(t)
-	if own.pid == 0 {
+	if own.cmd == nil {
 		t.Skip("the broker is not our own")
 	}
-	name, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", own.pid))
+	name, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", own.cmd.Process.Pid))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if want := filepath.Base(os.Args[0]); !strings.HasPrefix(want, strings.TrimSpace(string(name))) {
 		t.Errorf("it is called %q, not %q", name, want)
 	}
-	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", own.pid))
+	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", own.cmd.Process.Pid))
 	if err != nil {
 		t.Fatal(err)
 	}

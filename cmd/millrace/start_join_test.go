@@ -15,6 +15,7 @@ import (
 // TestJoinAtOnce pastes three lines into a shell: the broker that the others join does not listen yet, and those choose their ports at
 // the same moment. Who is let in a moment later than the other does not warn of it.
 func TestJoinAtOnce(t *testing.T) {
+	t.Parallel()
 	at, dir := ports.For(t, 1)[0], t.TempDir()
 	var joining []*process
 	for _, name := range []string{"second", "third"} {

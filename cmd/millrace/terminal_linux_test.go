@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"millrace/cmd/internal/children"
 )
 
 // terminal returns a new one: what a process writes to its end for programs is read from the other.
@@ -45,7 +47,8 @@ func TestConsumeSaysThatItWaits(t *testing.T) {
 	} {
 		reader, end := terminal(t)
 		p := exec.Command(os.Args[0], "consume", topic, c.flag, "--brokers", at)
-		p.Env, p.Stderr = append(os.Environ(), "MILLRACE_TEST_MAIN=1"), end
+		p.Stderr = end
+		children.Of(t).Add(p)
 		if err := p.Start(); err != nil {
 			t.Fatal(err)
 		}

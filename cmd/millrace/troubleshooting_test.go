@@ -15,6 +15,7 @@ import (
 // TestTroubleshootingQuotesTheCode checks that each message in the first column of the troubleshooting pages is part of a string
 // literal, so that a reworded message cannot leave the manual behind.
 func TestTroubleshootingQuotesTheCode(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("reads all source files")
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"millrace/cmd/internal/children"
 	"millrace/node/level"
 )
 
@@ -23,11 +25,13 @@ type oldBucket struct {
 
 // TestOldBucket runs the manual's commands on the bucket of each release that has one.
 func TestOldBucket(t *testing.T) {
+	t.Parallel()
 	binary := filepath.Join(t.TempDir(), "millrace")
-	_, err := run(t.Context(), "", "go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s", "-o", binary,
-		"millrace/cmd/millrace")
-	if err != nil {
-		t.Fatal(err)
+	// With the flags of the test itself, all packages are in the build cache, and this only links.
+	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s", "-o", binary, "millrace/cmd/millrace")
+	children.Of(t).Add(build)
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
 	}
 	for _, r := range releases {
 		if r.level < level.Six {

@@ -18,11 +18,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/cmd/internal/children"
 	"millrace/net/ports"
 	"millrace/node"
 	"millrace/node/host/machine"
 	"millrace/node/level"
 )
+
+func TestMain(m *testing.M) {
+	children.RaiseParallel()
+	m.Run()
+}
 
 // opened is this build on data directories 1, 2, ... below dir.
 type opened struct {
@@ -111,7 +117,8 @@ func (o *opened) readAll(ctx context.Context, want *contents) (*contents, error)
 func (o *opened) expect(t *testing.T, when string, want *contents) {
 	t.Helper()
 	got, err := o.readAll(t.Context(), want)
-	for try := 0; try < 100 && (kerr.IsRetriable(err) || errors.Is(err, errUnlisted)); try++ {
+	const hang = 5 * time.Minute
+	for began := time.Now(); time.Since(began) < hang && (kerr.IsRetriable(err) || errors.Is(err, errUnlisted)); {
 		t.Logf("%s: retrying: %v", when, err)
 		time.Sleep(100 * time.Millisecond)
 		got, err = o.readAll(t.Context(), want)
@@ -138,6 +145,7 @@ func (o *opened) finish(ctx context.Context) error {
 
 // TestOldData opens what each old release was killed on, finishes the upgrade, and opens it again.
 func TestOldData(t *testing.T) {
+	t.Parallel()
 	for _, r := range releases {
 		for name, nodes := range clusters {
 			name = r.dataOf(name)

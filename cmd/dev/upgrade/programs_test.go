@@ -7,11 +7,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"millrace/cmd/internal/children"
 )
 
 // TestOldProgram builds and runs the example program of the first release against this one: testdata/ledger takes the place of
 // sim/examples/ledger. It uses the documented packages, and implements the door.
 func TestOldProgram(t *testing.T) {
+	t.Parallel()
 	root, err := filepath.Abs("../../..")
 	if err != nil {
 		t.Fatal(err)
@@ -37,8 +40,9 @@ func TestOldProgram(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-v", "-overlay", overlay, "./"+place)
+	c := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-count=1", "-v", "-overlay", overlay, "./"+place)
 	c.Dir = root
+	children.Of(t).Add(c)
 	if out, err := c.CombinedOutput(); err != nil || !strings.Contains(string(out), "--- PASS") {
 		t.Errorf("%v\n%s", err, out)
 	}
