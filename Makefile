@@ -7,12 +7,14 @@ SHELL := bash
 .DEFAULT_GOAL := build
 
 GO ?= go
+# With a larger heap the compiler and the linker spend less time collecting garbage. Their output is the same.
+QUICK := '-toolexec=env GOGC=400'
 # One static binary that names its commit (millrace version) and no path of the machine that built it. It is stripped (-s): stack traces and
 # pprof still have names. For perf or a debugger, use `go build ./cmd/millrace`.
-BUILD := CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=auto -ldflags=-s
+BUILD := CGO_ENABLED=0 $(GO) build $(QUICK) -trimpath -buildvcs=auto -ldflags=-s
 
 SEEDS ?= 100
-JOBS ?= $(shell nproc)
+JOBS ?= $(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
 STARTS ?= 3
 LIMIT ?= 2000
 TESTFLAGS ?=
@@ -65,8 +67,10 @@ reproducible: build ## the binary twice, the second time from another directory:
 	[ "$$(build/millrace version --json | grep -c "$$(git rev-parse HEAD)")" = 1 ]
 	@rm -rf build/again
 
+# The flags compile nothing differently, so `go run`, `go test` and this target share one build cache. Vet is part of `lint`. Many tests
+# wait for brokers, so two packages run on each core. The timeout is for hangs, and no busy machine reaches it.
 test: ## everything that needs no other software
-	$(GO) test $(TESTFLAGS) ./...
+	$(GO) test $(QUICK) -vet=off -p $$((2 * $(JOBS))) -timeout 2h $(TESTFLAGS) ./...
 
 race: ## the same under the race detector
 	CGO_ENABLED=1 $(GO) test -race $(TESTFLAGS) $(or $(SELECTED),$(error no package is selected))
@@ -79,6 +83,7 @@ lint: ## gofmt, tidy modules, vet, the host interface rule, staticcheck
 	for module in . .ci/tools .ci/packages; do $(GO) mod tidy -C $$module -diff; done
 	$(GO) vet ./...
 	$(GO) vet -tags nosync ./node/host/machine/
+	$(GO) vet -tags plantedrace ./cmd/millrace/
 	$(PLANT)
 	$(GO) vet $(PLANTED) ./...
 	$(GO) run ./cmd/dev/hostcheck ./...

@@ -23,7 +23,7 @@ func commandsOf(o options) (lines []string) {
 func TestSeedDecidesTheCases(t *testing.T) {
 	o := options{seed: 7, rotation: turns + 1, seeds: 1000, limit: 2000, jobs: 2}
 	got := commandsOf(o)
-	for _, want := range []string{"7000000-7000199 --twice", "7000200-7000999", "7001000-7001049 --tiering --mirror", "7001050-7001149 --beyond", "--some 10 --seed 7", "--seed 2 --rotate",
+	for _, want := range []string{"7000000-7000199 --twice", "7000200-7000999", "7001000-7001049 --tiering --mirror", "7001050-7001149 --beyond", "--some 10 --seed 10", "--seed 2 --rotate",
 		"7001150-7001150 --nodes 30 --scenario all", "-short' PACKAGES='./node/shard'"} {
 		if !slices.ContainsFunc(got, func(line string) bool { return strings.Contains(line, want) }) {
 			t.Errorf("got commands %q, want one with %q", got, want)
@@ -51,7 +51,7 @@ func TestEverySectionHasItsTurn(t *testing.T) {
 	}
 	for _, s := range all {
 		want := len(s.turns)
-		if want == 0 || s.name == "test" || s.name == "race" {
+		if want == 0 || slices.Contains([]string{"test", "readme", "race", "race-cli"}, s.name) {
 			want = turns
 		}
 		if runs[s.name] != want {

@@ -4,8 +4,8 @@
 //	.ci/run explore [SECTION...]  fresh seeds, fuzzing, chaos, and everything of which the gate runs a sample
 //	.ci/run --list ...            print the sections and commands of either, and run nothing
 //
-// The gate is repeatable. The base seed in .ci/seed selects simulator seeds, property tests and the planted bugs that
-// the simulator searches for. The rotation, a number derived from the hash of HEAD's tree, selects the slow sections,
+// The gate is repeatable. The base seed in .ci/seed selects simulator seeds and property tests. The rotation, a number
+// derived from the hash of HEAD's tree, selects the slow sections, the planted bugs that the simulator searches for,
 // and the clients, old releases and packages that sections sample. Rotations 1 to 9 are the nine turns.
 //
 // The gate runs the cheap sections first and stops at the first failure. After the static checks the simulator runs

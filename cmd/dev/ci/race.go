@@ -18,7 +18,7 @@ var (
 		"./cmd/millrace/internal/benchcmd", "./cmd/millrace/internal/cli", "./cmd/millrace/internal/recordcmd",
 		"./cmd/millrace/internal/schemacmd", "./cmd/millrace/internal/startcmd", "./cmd/millrace/internal/debugcmd",
 	}
-	// cliPackages spend most of their tests' time in child processes and in the simulator.
+	// cliPackages start brokers as child processes. Only there do backups, mirrors, tiering and tables run on goroutines.
 	cliPackages = []string{"./cmd/millrace", "./cmd/millrace/internal/simcmd"}
 	// simulatedPackages are slow under the race detector, and most of their tests run one task at a time.
 	simulatedPackages = []string{"./node", "./node/shard", "./node/store", "./partition", "./sim/trial", "./wal"}
@@ -28,6 +28,8 @@ var (
 func (o options) raceSections() []section {
 	planted := raceStep("PACKAGES", "./cmd/dev/ci/testdata/race")
 	planted.wantFailure = "WARNING: DATA RACE"
+	plantedInChild := tests("make -s race TESTFLAGS='" + testFlags + " -tags plantedrace -run TestPlantedRace' PACKAGES=./cmd/millrace")
+	plantedInChild.wantFailure = planted.wantFailure
 	simulated := simulatedPackages
 	if !o.explore {
 		simulated = []string{simulated[(o.rotation.sample()-1)%len(simulated)]}
@@ -35,7 +37,7 @@ func (o options) raceSections() []section {
 	listed := slices.Concat(concurrentPackages, cliPackages, simulatedPackages)
 	return []section{
 		{name: "race", steps: []step{planted, raceStep("PACKAGES", concurrentPackages...)}},
-		{name: "race-cli", turns: []int{7}, steps: []step{raceStep("PACKAGES", cliPackages...)}},
+		{name: "race-cli", steps: []step{plantedInChild, raceStep("PACKAGES", cliPackages...)}},
 		{name: "race-rest", turns: []int{8}, steps: []step{raceStep("EXCEPT", listed...)}},
 		{name: "race-simulated", turns: []int{9}, steps: []step{raceStep("PACKAGES", simulated...)}},
 	}

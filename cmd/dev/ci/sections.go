@@ -43,6 +43,7 @@ func (o options) sections() []section {
 		{name: "scripts", steps: commands(".ci/lint-scripts")},
 		{name: "package", steps: commands("make reproducible")},
 		{name: "test", steps: []step{tests("make -s test TESTFLAGS='" + testFlags + "'")}},
+		{name: "readme", steps: []step{tests("go test " + testFlags + " -run 'TestReadme$' ./cmd/millrace -readme.build")}},
 	}
 	list = append(list, o.raceSections()...)
 	list = append(list,
@@ -68,7 +69,7 @@ func (o options) simulated() []section {
 		return step{command: fmt.Sprintf("build/ci/millrace sim --json --jobs %d --seeds %d-%d %s", o.jobs, from, first-1, flags), read: readSeeds}
 	}
 	fifth, tenth := (o.seeds+4)/5, (o.seeds+9)/10
-	some := fmt.Sprintf("--some 10 --seed %d", o.seed)
+	some := fmt.Sprintf("--some 10 --seed %d", o.rotation)
 	if o.explore {
 		some = ""
 	}
