@@ -32,6 +32,7 @@ type network struct {
 	links     map[string]*link     // by sender and receiver
 	conns     uint64
 	ports     int
+	addresses int
 }
 
 func (n *network) init(w *World) {
@@ -114,7 +115,7 @@ func (t transport) Listen(addr string) (host.Listener, error) {
 	return l, nil
 }
 
-// Dial connects to a node by its name.
+// Dial connects to a node by its name or its address.
 func (t transport) Dial(addr string, deadline host.Instant) (host.Conn, error) {
 	w := t.inc.node.world
 	w.step()
@@ -125,11 +126,13 @@ func (t transport) Dial(addr string, deadline host.Instant) (host.Conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("dial %s: %w", addr, err)
 	}
-	if name == "127.0.0.1" || name == "localhost" {
-		name = t.inc.node.name
-	}
 	draws := t.inc.draws("net.dial")
 	last := min(t.inc.worldTime(deadline), w.now+int64(time.Minute))
+	name, err = t.destination(name, last)
+	if err != nil {
+		return nil, fmt.Errorf("dial %s: %w", addr, err)
+	}
+	addr = net.JoinHostPort(name, port) // traces name the node
 	arrives := w.network.reaches(t.inc.node.name, name, last, "dials "+addr) + draws.Between(20_000, 300_000)
 	target := w.network.node(name)
 	w.sleep(min(arrives, last)-w.now, "dials "+addr)

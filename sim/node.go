@@ -21,6 +21,11 @@ type Node struct {
 	off   bool           // without power
 	said  map[string]int // log lines by their message
 
+	// address is the node's IP address. staleNames has the answers of its name server while names.Stale is set.
+	address    string
+	names      NameFaults
+	staleNames map[string]string
+
 	yields  uint64
 	paused  bool
 	resumes int64 // when
@@ -60,6 +65,7 @@ type incarnation struct {
 // AddNode adds a node, without power, with an empty disk. Its name is also its network name.
 func (w *World) AddNode(name string) *Node {
 	n := &Node{world: w, name: name, key: derive(w.key, name), off: true, said: make(map[string]int)}
+	n.address = w.network.newAddress()
 	n.disk = newDisk(n)
 	w.nodes = append(w.nodes, n)
 	return n

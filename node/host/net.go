@@ -10,6 +10,8 @@ var (
 	ErrTimeout = errors.New("deadline exceeded")
 	ErrReset   = errors.New("connection lost")
 	ErrRefused = errors.New("connection refused")
+	// ErrUnreachable means that the network has no route to the address.
+	ErrUnreachable = errors.New("host unreachable")
 )
 
 // Part is one piece of data to send: a byte slice or a file range.
@@ -39,7 +41,7 @@ func (p Part) Size() int64 {
 type Transport interface {
 	// Listen opens a listener. Port 0 chooses a free port; see Listener.Addr.
 	Listen(addr string) (Listener, error)
-	// Dial connects to addr. It returns ErrTimeout at the deadline, or ErrRefused.
+	// Dial connects to addr. It returns ErrTimeout at the deadline, ErrRefused or ErrUnreachable.
 	Dial(addr string, deadline Instant) (Conn, error)
 }
 

@@ -22,6 +22,7 @@ var importRules = map[string][]string{
 	"node/sections":               {},
 	"node/crc":                    {},
 	"internal/diskwatch":          {"node/host"},
+	"internal/loglimit":           {"node/host"},
 	"node/tasks":                  {"node/host", "node/ordered"},
 	"node/quota":                  {"node/host", "node/ordered"},
 
@@ -32,10 +33,11 @@ var importRules = map[string][]string{
 	"partition/partitiontest": {"partition..."},
 	"wal":                     {"node/host", "partition/batch"},
 
-	"net/wire":   {"node/host", "partition/batch"},
-	"net/server": {"node/host", "net/wire"},
-	"net/peer":   {"node/host", "partition/batch"},
-	"net/ports":  {},
+	"net/wire":    {"node/host", "partition/batch"},
+	"net/server":  {"node/host", "net/wire"},
+	"net/resolve": {"node/host"},
+	"net/peer":    {"node/host", "net/resolve", "partition/batch"},
+	"net/ports":   {},
 
 	"node/catalog":  {"node/access", "node/host", "node/ordered", "node/quota", "partition/batch", "net/wire"},
 	"node/group...": {"node/group...", "node/topology", "node/host", "node/ordered", "partition/batch", "net/wire"},
@@ -88,7 +90,7 @@ var importRules = map[string][]string{
 	"chaos...": {"linearizability"},
 
 	// The root package is named by the module.
-	"millrace":     {"internal/schema", "internal/schema/formats", "node", "node/login", "node/host", "node/host/keystore", "node/host/machine", "node/config", "net/wire", "internal/web", "internal/clientconfig", "internal/objectstore", "internal/backupkey", "internal/dirorigin", "internal/tablebackend", "internal/iceberg/restclient", "internal/tabledata/parquetfile"},
+	"millrace":     {"net/resolve", "internal/schema", "internal/schema/formats", "node", "node/login", "node/host", "node/host/keystore", "node/host/machine", "node/config", "net/wire", "internal/web", "internal/clientconfig", "internal/objectstore", "internal/backupkey", "internal/dirorigin", "internal/tablebackend", "internal/iceberg/restclient", "internal/tabledata/parquetfile"},
 	"millracetest": {"millrace", "node", "node/host", "internal/faultrule", "internal/testcluster..."},
 
 	// Fault testing for users runs whole brokers, so it lies above the root package.
@@ -145,8 +147,8 @@ func feature(more ...string) []string {
 }
 
 // everywhere lists packages without effects of their own: the names of planted bugs, the levels of a cluster, the sections of formats, checksums,
-// and the observation of disks.
-var everywhere = []string{"node/host/mutant", "node/level", "node/sections", "node/crc", "internal/diskwatch"}
+// the observation of disks, and limits on logging.
+var everywhere = []string{"node/host/mutant", "node/level", "node/sections", "node/crc", "internal/diskwatch", "internal/loglimit"}
 
 // free of the rule above: nothing may import both worlds but these.
 var bothWorlds = []string{"cmd/millrace"}

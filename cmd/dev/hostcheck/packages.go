@@ -32,6 +32,7 @@ var exceptions = map[string]level{
 	"internal/iceberg":             simulated,
 	"internal/iceberg/icebergtest": simulated,
 	"internal/tablebackend":        simulated,
+	"internal/loglimit":            simulated,
 	"internal/buckettest":          simulated,
 	"internal/adminapi":            simulated,     // brokers run it
 	"internal/diskwatch":           hostInterface, // all tasks of a broker share its Tracker

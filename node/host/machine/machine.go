@@ -62,7 +62,7 @@ func New(o Options) (h host.Host, wait func(), err error) {
 		Clock:     c,
 		Tasks:     t,
 		Disk:      disk,
-		Transport: &transport{clock: c, buffers: buffers},
+		Transport: &transport{clock: c, tasks: t, buffers: buffers},
 		Random:    random{},
 		Secure:    rand.Reader,
 		Buffers:   buffers,

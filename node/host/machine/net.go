@@ -15,6 +15,7 @@ import (
 
 type transport struct {
 	clock   *clock
+	tasks   host.Tasks
 	buffers *host.Pool // for what TLS needs while it sends
 }
 
@@ -111,6 +112,8 @@ func translateNet(err error) error {
 		kind = host.ErrClosed
 	case errors.Is(err, syscall.ECONNREFUSED):
 		kind = host.ErrRefused
+	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
+		kind = host.ErrUnreachable
 	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
 		kind = host.ErrReset
 	default:
