@@ -3,8 +3,11 @@ package millrace
 import (
 	"fmt"
 	"os"
+	"sync"
+	"time"
 
 	"millrace/internal/clientconfig"
+	"millrace/net/resolve"
 	"millrace/node/host"
 	"millrace/node/host/machine"
 )
@@ -13,9 +16,9 @@ import (
 // need no restart.
 func sourceDialer(h *host.Host) host.Dialer {
 	real := *h // Options.Tune may replace the transport, which plaintext connections then use
-	return func(file, addr string, deadline host.Instant) (host.Conn, error) {
+	return withLookups(h, func(file, addr, resolved string, deadline host.Instant) (host.Conn, error) {
 		if file == "" {
-			return h.Transport.Dial(addr, deadline)
+			return h.Transport.Dial(resolved, deadline)
 		}
 		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() || info.Size() > 1<<20 {
 			return nil, fmt.Errorf("%s is not a properties file on this broker: every broker needs the file of --source-config at that path", file)
@@ -25,10 +28,31 @@ func sourceDialer(h *host.Host) host.Dialer {
 			h.Log.Debug("invalid client properties of a mirror", "reason", err)
 			return nil, fmt.Errorf("%s or a file that it names is unreadable or invalid on this broker: `millrace mirror check` there shows why", file)
 		}
-		conn, err := c.Dial(addr, deadline.Sub(real.Clock.Now()))
+		conn, err := c.Dial(addr, resolved, deadline.Sub(real.Clock.Now()))
 		if err != nil {
 			return nil, err
 		}
 		return machine.AdoptConn(real, conn)
+	})
+}
+
+// A connection to a source waits this long for a look-up, depending on whether an earlier one has succeeded.
+const (
+	sourceLookupIfKnown   = 500 * time.Millisecond
+	sourceLookupIfUnknown = 10 * time.Second
+)
+
+// withLookups resolves the names of sources outside the dial timeout, and keeps the results for when look-ups fail.
+func withLookups(h *host.Host, dial func(file, addr, resolved string, deadline host.Instant) (host.Conn, error)) host.Dialer {
+	var endpoints sync.Map // by address
+	return func(file, addr string, deadline host.Instant) (host.Conn, error) {
+		timeout := deadline.Sub(h.Clock.Now())
+		cached, _ := endpoints.LoadOrStore(addr, resolve.New(*h, h.Transport, addr))
+		endpoint := cached.(*resolve.Endpoint)
+		endpoint.Refresh(sourceLookupIfKnown, sourceLookupIfUnknown)
+		c, _, err := endpoint.Dial(h.Clock.Now().Add(timeout), func(resolved string, deadline host.Instant) (host.Conn, error) {
+			return dial(file, addr, resolved, deadline)
+		})
+		return c, err
 	}
 }

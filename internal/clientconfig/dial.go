@@ -1,7 +1,9 @@
 package clientconfig
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -16,15 +18,19 @@ import (
 // maxHandshake limits a response during authentication.
 const maxHandshake = 1 << 20
 
-// Dial returns an authenticated connection to a broker, on which no request is outstanding.
-func (c *Config) Dial(addr string, timeout time.Duration) (net.Conn, error) {
+// Dial returns an authenticated connection to a broker, on which no request is outstanding. It connects to resolved,
+// and expects the certificate of addr.
+func (c *Config) Dial(addr, resolved string, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	dial := new(net.Dialer).DialContext
 	if c.TLS != nil {
-		dial = c.dialer(timeout)
+		secure := c.TLS.Clone()
+		name, _, _ := net.SplitHostPort(addr)
+		secure.ServerName = cmp.Or(secure.ServerName, name)
+		dial = (&tls.Dialer{Config: secure}).DialContext
 	}
-	conn, err := dial(ctx, "tcp", addr)
+	conn, err := dial(ctx, "tcp", resolved)
 	if err != nil || c.Mechanism == nil {
 		return conn, err
 	}

@@ -46,7 +46,7 @@ func TestIAMSignsWithStaticKeys(t *testing.T) {
 			conn.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(body))), body...))
 		}
 	}()
-	conn, err := c.Dial(mock.Addr().String(), time.Hour)
+	conn, err := c.Dial(mock.Addr().String(), mock.Addr().String(), time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}

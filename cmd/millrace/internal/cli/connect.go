@@ -18,12 +18,12 @@ const ConnectTimeout = 5 * time.Second
 // responseTimeout is the client library's default timeout for one response.
 const responseTimeout = 10 * time.Second
 
-// ConnectLimit is ConnectTimeout, or --timeout if that is shorter, but at least one second.
+// ConnectLimit is ConnectTimeout, or --timeout if that is shorter, but at least one second. LookupTime is added.
 func (s *Session) ConnectLimit() time.Duration {
 	if s.Timeout <= 0 {
-		return ConnectTimeout
+		return ConnectTimeout + s.LookupTime
 	}
-	return min(ConnectTimeout, max(s.Timeout, time.Second))
+	return min(ConnectTimeout, max(s.Timeout, time.Second)) + s.LookupTime
 }
 
 // OptionalTimeout limits an optional request, so that it adds little to a short --timeout.

@@ -21,7 +21,9 @@ type Session struct {
 	Streams
 	Connection
 	Timeout time.Duration
-	JSON    bool
+	// LookupTime is the time that connecting is known to spend on name resolution.
+	LookupTime time.Duration
+	JSON       bool
 	// NoWait makes Connect fail at once if the connection is refused. The first connection attempt sets it: only a broker that
 	// has never been contacted may still be starting.
 	NoWait bool

@@ -19,6 +19,7 @@ import (
 	"millrace"
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
+	"millrace/net/resolve"
 	"millrace/node"
 	"millrace/node/host/machine"
 )
@@ -32,6 +33,9 @@ func peerFinder(ctx context.Context, s *cli.Session, at string, log *slog.Logger
 		one := &cli.Session{Streams: s.Streams, Connection: cli.Connection{Brokers: []string{at}, ConfigFile: s.ConfigFile}, Timeout: joinTimeout, NoWait: true}
 		var peers []millrace.Peer
 		err := joinRetry{at: at, session: s, log: log, serves: serves}.run(ctx, func() error {
+			// An attempt looks up several names: that of --join, and those that its broker advertises.
+			one.LookupTime = 2 * timeLookup(ctx, at)
+			one.Timeout = joinTimeout + 2*one.LookupTime
 			return one.Do(ctx, func(ctx context.Context, k admin.Client) (err error) {
 				peers, err = requestPeers(ctx, k.Kafka, at)
 				return err
@@ -39,6 +43,18 @@ func peerFinder(ctx context.Context, s *cli.Session, at string, log *slog.Logger
 		})
 		return peers, err
 	}
+}
+
+// timeLookup returns how long the name of an address takes to resolve. The attempt that follows reports any error.
+func timeLookup(ctx context.Context, addr string) time.Duration {
+	ctx, cancel := context.WithTimeout(ctx, resolve.LookupTimeout)
+	defer cancel()
+	name, _, _ := net.SplitHostPort(addr)
+	began := time.Now()
+	if _, err := net.DefaultResolver.LookupHost(ctx, name); err != nil {
+		return 0
+	}
+	return time.Since(began)
 }
 
 func requestPeers(ctx context.Context, client *kgo.Client, at string) ([]millrace.Peer, error) {

@@ -164,7 +164,40 @@ func (c *Client) connect(addr string) (k *conn, fresh bool, err error) {
 	}
 	frame.Release()
 	k.served = a.(*wire.ApiVersionsResponse).ApiKeys
+	if err := k.checkCluster(); err != nil {
+		k.close()
+		return nil, true, err
+	}
 	return k, true, nil
+}
+
+// checkCluster fails if the broker does not belong to the source. Another cluster may have got its address since the
+// last Metadata response, and have topics of the same names.
+func (k *conn) checkCluster() error {
+	wanted := k.client.address.ClusterID
+	if wanted == "" {
+		return nil
+	}
+	q := wire.NewMetadataRequest()
+	q.AllowAutoTopicCreation, q.Topics = false, []wire.MetadataRequestTopic{}
+	version, err := k.version(q.APIKey())
+	if err != nil {
+		return err
+	}
+	a, frame, err := k.exchange(q, version)
+	if err != nil {
+		return err
+	}
+	defer frame.Release()
+	if found := text(a.(*wire.MetadataResponse).ClusterId); found != wanted {
+		return fmt.Errorf("%s belongs to cluster %s instead of %s: if the source was restored, run `millrace mirror resume`", k.addr, found, wanted)
+	}
+	return nil
+}
+
+func (k *conn) close() {
+	k.closing.Set(struct{}{})
+	k.client.conns = slices.DeleteFunc(k.client.conns, func(other *conn) bool { return other == k })
 }
 
 // exchange sends a request and reads its response, whose records lie in the frame. An error closes the connection.
@@ -193,8 +226,7 @@ func (k *conn) exchange(q wire.Message, version int16) (a wire.Message, frame *h
 		}
 		frame.Release()
 	}
-	k.closing.Set(struct{}{})
-	c.conns = slices.DeleteFunc(c.conns, func(other *conn) bool { return other == k })
+	k.close()
 	if err = cmp.Or(err, errors.New("a response is out of order")); k.correlation <= 2 && !errors.Is(err, host.ErrTimeout) {
 		err = fmt.Errorf("%w; if its listener needs TLS or SASL, check --source-config", err)
 	}

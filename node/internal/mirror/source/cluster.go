@@ -64,11 +64,8 @@ func (c *Client) Metadata(names []string) (*Cluster, error) {
 		}
 		if err == nil {
 			found := clusterOf(a)
-			if c.address.ClusterID == "" || found.ID == c.address.ClusterID {
-				c.learn(found.Brokers)
-				return found, nil
-			}
-			err = fmt.Errorf("%s belongs to cluster %s instead of %s: if the source was restored, run `millrace mirror resume`", c.known[0], found.ID, c.address.ClusterID)
+			c.learn(found.Brokers)
+			return found, nil
 		}
 		failure = cmp.Or(failure, err)
 		c.Rotate()
