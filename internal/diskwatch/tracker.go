@@ -22,6 +22,8 @@ type Tracker struct {
 	completed [classes]bool
 	latency   weightedMean
 	written   int64
+	reading   time.Duration
+	sampledAt host.Instant
 }
 
 type slot struct {
@@ -47,6 +49,8 @@ type Sample struct {
 	Latency time.Duration
 	// Written is the number of bytes written.
 	Written int64
+	// Reading is the total time for which reads other than test reads were pending.
+	Reading time.Duration
 }
 
 // weightedMean weights each duration by itself. That is the latency that a request sees which arrives at a random
@@ -91,10 +95,18 @@ func (t *Tracker) End(i int) {
 	if s.TestRead {
 		t.testRead = now.Sub(s.began)
 	}
+	t.countReading(s, now)
 	t.completed[s.Class] = true
 	t.written += int64(s.Bytes)
 	s.used = false
 	t.free = append(t.free, i)
+}
+
+// countReading adds the time since the last Sample for which a read has been pending.
+func (t *Tracker) countReading(s *slot, now host.Instant) {
+	if s.Class == Read && !s.TestRead {
+		t.reading += max(now.Sub(max(s.began, t.sampledAt)), 0)
+	}
 }
 
 // Sample returns the measurements since the last call. Pending operations age by at most interval, so that a pause of
@@ -109,6 +121,7 @@ func (t *Tracker) Sample(interval time.Duration) Sample {
 		if !s.used {
 			continue
 		}
+		t.countReading(s, now)
 		s.Age = min(s.Age+interval, now.Sub(s.began))
 		s.Blocked = min(s.Blocked+interval, s.Age)
 		if t.completed[s.Class] || s.Class == Probe && t.completed[DurableWrite] {
@@ -128,6 +141,7 @@ func (t *Tracker) Sample(interval time.Duration) Sample {
 	if t.latency.sum > 0 {
 		out.Latency = max(time.Duration(t.latency.squares/t.latency.sum), t.testRead)
 	}
+	out.Reading, t.reading, t.sampledAt = t.reading, 0, now
 	t.completed, t.latency, t.written = [classes]bool{}, weightedMean{}, 0
 	return out
 }

@@ -3,6 +3,7 @@ package peer
 import (
 	"fmt"
 
+	"millrace/net/resolve"
 	"millrace/node/host"
 )
 
@@ -24,13 +25,14 @@ func (c *clientStream) Close() error {
 func (l *Links) Open(node int32) (host.Conn, error) {
 	p := l.peer(node)
 	var c host.Conn
+	var attempt resolve.Attempt
 	var err error
 	switch {
 	case p != nil && p.up.Load() != 0:
-		c, err = l.dial(p, handshakeTimeout)
+		c, attempt, err = l.dial(p, handshakeTimeout)
 	case p != nil && l.options.Reachable(node):
 		err = l.untilConnected(p, host.Never, func() error {
-			if c, err = l.dial(p, watchAfter); err != nil {
+			if c, attempt, err = l.dial(p, watchAfter); err != nil {
 				return fmt.Errorf("%w: %w", ErrNotConnected, err)
 			}
 			return nil
@@ -43,7 +45,9 @@ func (l *Links) Open(node int32) (host.Conn, error) {
 	}
 	id := l.track(c, true, p)
 	stream := &clientStream{c, func() { l.events.Post(ended{id}) }}
-	if err := l.dialHandshake(c, id, p, streamClient, l.host.Clock.Now().Add(handshakeTimeout)); err != nil {
+	err = l.dialHandshake(c, id, p, streamClient, l.host.Clock.Now().Add(handshakeTimeout))
+	settle(attempt, err)
+	if err != nil {
 		stream.Close()
 		return nil, fmt.Errorf("node %d: %w", node, err)
 	}

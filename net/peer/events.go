@@ -2,10 +2,7 @@ package peer
 
 import (
 	"cmp"
-	"errors"
 	"slices"
-	"strings"
-	"time"
 
 	"millrace/node/host"
 )
@@ -31,10 +28,6 @@ type (
 	joined  struct{ id uint64 }
 	ended   struct{ id uint64 }
 	heard   struct{ node int32 }
-	refused struct {
-		who string
-		err error
-	}
 	peers   struct{ list []Address }
 	stop    struct{}
 	stopped struct{}
@@ -157,37 +150,6 @@ func (k *keeper) markAlive(n *node) {
 	n.vitals.quiet.Add(-n.vitals.quiet.Load())
 }
 
-// complaintEvery is how often the same refusal is logged.
-const complaintEvery = 30 * time.Second
-
-func (e refused) handle(k *keeper) {
-	now := k.l.host.Clock.Now()
-	text := e.err.Error()
-	if away(e.err) {
-		text = "away" // the text of the error differs from time to time
-	}
-	was, again := k.complains[e.who]
-	if again = again && was.text == text; again && now.Sub(was.at) < complaintEvery {
-		return
-	}
-	if len(k.complains) > 1000 { // unauthenticated peers can use any number of addresses
-		clear(k.complains)
-	}
-	k.complains[e.who] = complaint{text, now}
-	if errors.Is(e.err, host.ErrClosed) {
-		return
-	}
-	if away(e.err) {
-		k.l.host.Log.Info("cannot connect to peer", "peer", e.who, "reason", e.err)
-		return
-	}
-	if strings.HasSuffix(text, NotYet) && !again {
-		k.l.host.Log.Info("peer handshake failed: membership not propagated yet", "peer", e.who, "reason", e.err)
-		return
-	}
-	k.l.host.Log.Warn("peer connection failed", "peer", e.who, "reason", e.err)
-}
-
 func (e peers) handle(k *keeper) {
 	if k.closing {
 		return
@@ -212,8 +174,8 @@ func (e peers) handle(k *keeper) {
 		}
 		p := old[i]
 		table = append(table, p)
-		if *p.addr.Load() != a.Addr {
-			p.addr.Store(&a.Addr)
+		if p.addr.Load().String() != a.Addr {
+			p.addr.Store(k.l.endpoint(a))
 			p.streams[streamControl].kick()
 		}
 	}

@@ -17,7 +17,9 @@ const (
 
 var (
 	errNotAdmitted = errors.New("rejected by this node")
-	errSecret      = errors.New("the cluster secrets of the two nodes differ")
+	// errWrongNode means that another node answers at the address. It says nothing about the dialler.
+	errWrongNode = errors.New("wrong node at the address")
+	errSecret    = errors.New("the cluster secrets of the two nodes differ")
 )
 
 // refusedError is the reason for which a peer refused.
@@ -49,6 +51,24 @@ type oldCopyRefusal struct {
 }
 
 func (e *oldCopyRefusal) Unwrap() error { return e.refusedError }
+
+// identifiedRefusal is a refusal by a node that has stated its identity.
+type identifiedRefusal struct {
+	Refusal
+	error
+}
+
+func (e *identifiedRefusal) Unwrap() error { return e.error }
+
+// refusedBy attributes a refusal to its sender. It returns other errors unchanged.
+func refusedBy(sender Hello, err error) error {
+	reason, refused := errors.AsType[refusedError](err)
+	if !refused {
+		return err
+	}
+	_, oldCopy := errors.AsType[*oldCopyRefusal](err)
+	return &identifiedRefusal{Refusal{sender, string(reason), oldCopy}, err}
+}
 
 // writeHandshake sends a handshake message and returns its bytes.
 func writeHandshake(c host.Conn, kind uint8, rest []byte) ([]byte, error) {
@@ -152,6 +172,9 @@ func (l *Links) dialHandshake(c host.Conn, id uint64, p *peer, s stream, deadlin
 	if theirs.version < oldest || theirs.version > version || theirs.stream != s {
 		return fmt.Errorf("%w: reply with version %d, stream %d", errMalformed, theirs.version, theirs.stream)
 	}
+	if theirs.hello.Node != node {
+		return fmt.Errorf("%w: got node %d, expected node %d", errWrongNode, theirs.hello.Node, node)
+	}
 	if _, err := writeHandshake(c, noteProof, proof(secret, roleDialer, opening, reply)); err != nil {
 		return err
 	}
@@ -160,7 +183,7 @@ func (l *Links) dialHandshake(c host.Conn, id uint64, p *peer, s stream, deadlin
 		if secretRefused(err) {
 			l.tryNextSecret(p, chosen)
 		}
-		return verified(err, secret, opening, reply)
+		return refusedBy(theirs.hello, verified(err, secret, opening, reply))
 	}
 	if !proven(secret, roleListener, opening, reply, verdict[envelopeSize:]) {
 		return errSecret
@@ -190,7 +213,7 @@ func (l *Links) acceptHandshake(c host.Conn, id uint64) (Hello, stream, *vitals,
 	v, secret, reply, err := l.examine(c, id, &theirs, opening)
 	if err == nil {
 		_, err = readHandshake(c, noteBegin)
-		err = verified(err, secret, opening, reply)
+		err = refusedBy(theirs.hello, verified(err, secret, opening, reply))
 	}
 	l.deadlines(c, host.Never)
 	return theirs.hello, theirs.stream, v, err
@@ -221,7 +244,8 @@ func (l *Links) examine(c host.Conn, id uint64, theirs *greeting, opening []byte
 		return nil, nil, nil, errSecret
 	}
 	if self := mine.hello.Node; theirs.target != self {
-		err := fmt.Errorf("this is node %d, not %d", self, theirs.target)
+		// Only diallers up to release 0.2.0 get here. Without the suffix they would count this as a reason to exit.
+		err := fmt.Errorf("this is node %d, and a node %d at this address %s", self, theirs.target, NotYet)
 		refuse(c, err)
 		return nil, nil, nil, err
 	}
@@ -234,21 +258,6 @@ func (l *Links) examine(c host.Conn, id uint64, theirs *greeting, opening []byte
 		return nil, nil, nil, err
 	}
 	return v, secret, reply, nil
-}
-
-// away says that an error is no more than the absence of a peer.
-func away(err error) bool {
-	return errors.Is(err, host.ErrRefused) || errors.Is(err, host.ErrReset) || errors.Is(err, host.ErrTimeout) || errors.Is(err, host.ErrClosed) ||
-		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, errNoTunnel)
-}
-
-// complain says that there is no connection with a node, if it is known, and why.
-func (l *Links) complain(node int32, who string, err error) {
-	if reason, ok := errors.AsType[refusedError](err); ok {
-		_, old := errors.AsType[*oldCopyRefusal](err)
-		l.handler.Refused(node, string(reason), old)
-	}
-	l.events.Post(refused{who, err})
 }
 
 // admit asks whether a peer that has proven to know the secret may be who it says. dialled is the node that this one

@@ -211,10 +211,10 @@ func (w *witness) Admit(h Hello) error {
 	return nil
 }
 
-func (w *witness) Refused(node int32, reason string, oldCopy bool) {
+func (w *witness) Refused(r Refusal) {
 	w.mu.Lock()
-	w.counts(node).refused = reason
-	w.counts(node).oldCopy = oldCopy
+	w.counts(r.By.Node).refused = r.Reason
+	w.counts(r.By.Node).oldCopy = r.OldCopy
 	w.mu.Unlock()
 }
 

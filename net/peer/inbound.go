@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"millrace/internal/diskwatch"
@@ -56,15 +57,16 @@ func (l *Links) receive(c host.Conn) {
 	l.unauthenticated.Add(-1)
 	if err != nil {
 		who := c.RemoteAddr()
+		who = who[:max(strings.LastIndexByte(who, ':'), 0)] // the port differs with each attempt
 		if h.Node != 0 {
 			who = fmt.Sprintf("node %d", h.Node)
 		}
 		if v == nil && away(err) { // a scanner of ports, or a process that ended
 			l.brokenBy(h.Node, err)
 		} else if v == nil { // what it says of itself is not proven: only the log hears of it
-			l.events.Post(refused{who, err})
+			l.events.Post(refused{who: who, err: err, misdirected: l.otherCluster(h)})
 		} else {
-			l.complain(h.Node, who, err)
+			l.complain(who, err)
 		}
 	} else if _, nested := c.(*tunnel); s == streamTunnel {
 		if !nested {

@@ -21,14 +21,14 @@ type verdict struct {
 
 // keeper is the task that tracks all connections. It decides which peers are admitted and which are up.
 type keeper struct {
-	l         *Links
-	listener  host.Listener
-	nodes     []*node // by number
-	conns     []*tracked
-	senders   []*sender
-	complains map[string]complaint
-	closing   bool
-	done      bool
+	l          *Links
+	listener   host.Listener
+	nodes      []*node // by number
+	conns      []*tracked
+	senders    []*sender
+	complaints map[complaintKey]complaint
+	closing    bool
+	done       bool
 }
 
 // node is what the keeper knows of a peer.
@@ -60,11 +60,6 @@ type tracked struct {
 	// interest is the dialler's, on an inbound control connection. stated is set from its first frame on.
 	interest Interest
 	stated   bool
-}
-
-type complaint struct {
-	text string
-	at   host.Instant
 }
 
 func (k *keeper) run() {
@@ -146,7 +141,7 @@ func (k *keeper) look(now host.Instant) (due host.Instant) {
 				end = n.doubted
 			default:
 				n.vitals.quiet.Add(1)
-				k.l.host.Log.Warn("peer heartbeat timed out", "peer", n.id)
+				k.l.host.Log.Info("peer heartbeat timed out", "peer", n.id)
 				k.updateStatus(n)
 			}
 		}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/loglimit"
+	"millrace/net/resolve"
 	"millrace/node/host"
 )
 
@@ -31,6 +33,7 @@ const (
 type Links struct {
 	host            host.Host
 	options         Options
+	limited         *loglimit.Log
 	secrets         [][]byte // that are accepted, the node's own first
 	handler         Handler
 	addr            string
@@ -96,6 +99,7 @@ func Start(h host.Host, o Options, handler Handler) (*Links, error) {
 	t := h.Tasks
 	l := &Links{
 		host: h, options: o, secrets: o.Transition.secrets(o.Secret), handler: handler,
+		limited:         loglimit.New(h),
 		phase:           wallPhase(h.Clock, o.Ping),
 		self:            host.NewSnapshot(t, &o.Self),
 		table:           host.NewSnapshot(t, new([]*peer)),
@@ -107,7 +111,7 @@ func Start(h host.Host, o Options, handler Handler) (*Links, error) {
 	}
 	l.events = host.NewQueue[event](t, 1<<30, l.keeping)
 	l.running = host.NewRef(t, func() { l.events.Post(stopped{}) })
-	k := &keeper{l: l, complains: make(map[string]complaint)}
+	k := &keeper{l: l, complaints: make(map[complaintKey]complaint)}
 	if o.Listen != "" {
 		listener, err := o.Transport.Listen(o.Listen)
 		if err != nil {
@@ -147,6 +151,19 @@ func (l *Links) SetSelf(h Hello) { l.self.Store(&h) }
 // goes on where it is until it breaks.
 func (l *Links) SetPeers(list []Address) { l.events.Post(peers{list}) }
 
+// LastGood returns the address at which a peer last proved its identity, so that other links can do without a look-up.
+// It returns a itself if there is none.
+func (l *Links) LastGood(a Address) Address {
+	if p := l.peer(a.Node); p != nil && p.addr.Peek().String() == a.Addr {
+		a.Addr = p.addr.Peek().LastGood()
+	}
+	return a
+}
+
+func (l *Links) endpoint(a Address) *resolve.Endpoint {
+	return resolve.New(l.host, l.options.Transport, a.Addr)
+}
+
 // Addr is where it listens, "" when it does not.
 func (l *Links) Addr() string { return l.addr }
 
@@ -165,7 +182,7 @@ func (l *Links) accept(listener host.Listener) {
 		case errors.Is(err, host.ErrClosed):
 			return
 		case err != nil:
-			l.host.Log.Error("cannot accept a peer connection", "error", err)
+			l.limited.Error("cannot accept a peer connection", "error", err)
 			l.host.Clock.Sleep(100 * time.Millisecond)
 			continue
 		}

@@ -111,8 +111,8 @@ type sink struct {
 	up       atomic.Int64
 }
 
-func (s *sink) Admit(Hello) error           { return nil }
-func (s *sink) Refused(int32, string, bool) {}
+func (s *sink) Admit(Hello) error { return nil }
+func (s *sink) Refused(Refusal)   {}
 func (s *sink) Receive(_ int32, m Message) {
 	for _, p := range m.Payloads {
 		s.bytes.Add(int64(p.Size))

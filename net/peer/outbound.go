@@ -6,13 +6,14 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"millrace/net/resolve"
 	"millrace/node/host"
 )
 
 // peer is what is sent to one node.
 type peer struct {
 	node    int32
-	addr    *host.Snapshot[string]
+	addr    *host.Snapshot[resolve.Endpoint]
 	streams [streams]*sender
 	// callers are the on-demand streams: for small calls, and for bulk calls.
 	callers [2]*sender
@@ -82,7 +83,7 @@ type sender struct {
 
 func newPeer(l *Links, a Address) *peer {
 	t := l.host.Tasks
-	p := &peer{node: a.Node, addr: host.NewSnapshot(t, &a.Addr), via: host.NewSnapshot[peer](t, nil),
+	p := &peer{node: a.Node, addr: host.NewSnapshot(t, l.endpoint(a)), via: host.NewSnapshot[peer](t, nil),
 		up: host.NewCounter(t), routing: t.NewWaiter(), measuring: t.NewWaiter(), measured: host.NewCounter(t)}
 	if len(l.secrets) > 1 {
 		p.secret = host.NewSnapshot(t, new(int))
@@ -156,7 +157,7 @@ const (
 )
 
 // dialTimeouts are used in turn. A short one finds a node soon after a partition has healed; a long one finds a distant node whose
-// round trip is not known yet.
+// round trip is not known yet. They do not limit the look-up of a name.
 var dialTimeouts = [...]time.Duration{500 * time.Millisecond, 500 * time.Millisecond, 2 * time.Second}
 
 // run is the task of a stream.
@@ -202,9 +203,9 @@ func (s *sender) backOff() {
 // again at once with up to so many other secrets.
 func (s *sender) connect(otherSecrets int) (begun bool, err error) {
 	l := s.l
-	addr := *s.peer.addr.Load()
+	addr := s.peer.addr.Load().String()
 	timeout := dialTimeouts[s.failed%len(dialTimeouts)] + 4*s.peer.roundTrip()
-	c, err := l.dial(s.peer, timeout)
+	c, attempt, err := l.dial(s.peer, timeout)
 	if err != nil {
 		s.reportDialFailure(addr, err)
 		return false, err
@@ -212,6 +213,9 @@ func (s *sender) connect(otherSecrets int) (begun bool, err error) {
 	id := l.track(c, true, s.peer)
 	err = l.dialHandshake(c, id, s.peer, s.stream, l.host.Clock.Now().Add(min(4*timeout, handshakeTimeout+timeout)))
 	again := otherSecrets > 0 && secretRefused(err)
+	if !again { // all secrets are tried at one address
+		settle(attempt, err)
+	}
 	if err == nil {
 		begun, s.failed = true, 0
 		err = s.serve(c, id)
@@ -229,7 +233,7 @@ func (s *sender) connect(otherSecrets int) (begun bool, err error) {
 // reportDialFailure reports a failed connection attempt; an unreachable peer only after several in a row.
 func (s *sender) reportDialFailure(addr string, err error) {
 	if s.failed++; s.stop.Load() == 0 && (s.failed > patientDials || !away(err)) {
-		s.l.complain(s.node, addr, err)
+		s.l.complain(addr, err)
 	}
 }
 
@@ -334,7 +338,7 @@ func (l *Links) Send(node int32, m Message) bool {
 		size += m.Payloads[i].Size
 	}
 	if size > l.options.MaxFrameBytes {
-		l.host.Log.Error("dropped a peer message that exceeds the frame size limit", "peer", node, "shard", m.Shard, "bytes", size)
+		l.limited.Error("dropped a peer message that exceeds the frame size limit", "peer", node, "shard", m.Shard, "bytes", size)
 		return false
 	}
 	return p.streams[s].put(outgoing{message: m, size: size})

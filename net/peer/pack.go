@@ -83,7 +83,7 @@ func (s *sender) left(c *call) time.Duration {
 func (s *sender) addMessage(o *outgoing) {
 	m := &o.message
 	if err := s.load(m); err != nil {
-		s.l.host.Log.Warn("cannot read an entry payload for a peer", "peer", s.node, "shard", m.Shard, "error", err)
+		s.logLoadFailure(m.Shard, err)
 		s.l.handler.Dropped(s.node, m.Shard, m.Raft)
 		m.Raft = nil
 		return
@@ -92,6 +92,14 @@ func (s *sender) addMessage(o *outgoing) {
 	for i := range m.Payloads {
 		s.framer.carry(m.Payloads[i].Parts, m.Payloads[i].Sums)
 	}
+}
+
+func (s *sender) logLoadFailure(shard uint64, err error) {
+	if errors.Is(err, ErrPayloadGone) { // the follower will get a snapshot instead
+		s.l.host.Log.Debug("an entry payload for a peer was deleted", "peer", s.node, "shard", shard, "error", err)
+		return
+	}
+	s.l.limited.Warn("cannot read an entry payload for a peer", "peer", s.node, "shard", shard, "error", err)
 }
 
 // load brings the payloads that are not in memory.

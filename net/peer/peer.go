@@ -47,16 +47,28 @@ type Address struct {
 	Addr string
 }
 
+// Refusal is a node's rejection of this one.
+type Refusal struct {
+	// By is the identity that the sender has claimed. It need not be proven, because differing secrets are one of the
+	// reasons. The sender may belong to another cluster.
+	By     Hello
+	Reason string
+	// OldCopy is set if the sender has seen a later start of this node's data directory. That is proven.
+	OldCopy bool
+}
+
+// ErrPayloadGone is the error of a Payload.Load whose bytes were deleted in the normal course of events.
+var ErrPayloadGone = errors.New("the payload was deleted")
+
 // Handler receives the traffic and events of Links. Its methods run in the links' tasks and, except for Serve, must not block
 // for long. Calls for one stream of one node are sequential; others are concurrent.
 type Handler interface {
 	// Admit returns nil to let a node in, or the reason to refuse it, which the peer is told. It is asked about peers that dial
 	// and about peers that were dialled.
 	Admit(h Hello) error
-	// Refused says that a peer did not let this node in, and why. Whoever is at the other end gives the reason, and need not
-	// have proven to be that peer: differing secrets are one of the reasons. oldCopy says that the peer has seen a later
-	// start of this node's data directory; that is proven.
-	Refused(node int32, reason string, oldCopy bool)
+	// Refused reports that a node has rejected this one. It is not called if a node with another id answered a dial, or
+	// something that is no node.
+	Refused(r Refusal)
 	// Receive takes a raft message. The Parts of a payload lie in its Holds, which the callee retains if it keeps the
 	// bytes; the rest of the message is the callee's.
 	Receive(from int32, m Message)

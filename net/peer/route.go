@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/net/resolve"
 	"millrace/node/host"
 )
 
@@ -19,12 +20,16 @@ const (
 	probeRoundTrips = 8
 )
 
+const relaying = "direct link to peer failed; relaying through another node"
+
 // router is the task that decides whether a peer is dialled directly or through a relay. The direct link is preferred.
 type router struct {
 	l    *Links
 	peer *peer
 	// turn rotates through the possible relays, and preferredTurn through Interests.Relays.
 	turn, preferredTurn int
+	// warnAt is when the use of a relay becomes a warning, or host.Never once it has.
+	warnAt host.Instant
 }
 
 // relays reports that the node can serve as a relay, or be the destination of one: it is up on a direct link.
@@ -68,13 +73,20 @@ func (r *router) choose() {
 	if next != nil && r.probe(p) { // last, so that a peer which has just started is not relayed
 		next = nil
 	}
+	if next != nil && was != nil && p.up.Load() != 0 && r.l.host.Clock.Now() >= r.warnAt {
+		r.warnAt = host.Never
+		r.l.host.Log.Warn(relaying, "peer", p.node, "relay", next.node)
+	}
 	if next == was || p.relays() { // the direct link may have come up while a busy peer let the probe time out
 		return
 	}
 	if next == nil {
 		r.l.host.Log.Info("direct link to peer restored", "peer", p.node)
 	} else {
-		r.l.host.Log.Warn("direct link to peer failed; relaying through another node", "peer", p.node, "relay", next.node)
+		r.l.host.Log.Info(relaying, "peer", p.node, "relay", next.node)
+	}
+	if was == nil {
+		r.warnAt = r.l.host.Clock.Now().Add(transientFor)
 	}
 	p.via.Store(next)
 	r.l.events.Post(rerouted{p})
@@ -121,16 +133,25 @@ func (r *router) probe(hop *peer) bool {
 }
 
 // dial connects to the peer by its route.
-func (l *Links) dial(p *peer, timeout time.Duration) (host.Conn, error) {
+func (l *Links) dial(p *peer, timeout time.Duration) (host.Conn, resolve.Attempt, error) {
 	relay := p.via.Load()
 	if relay == nil {
-		return l.options.Transport.Dial(*p.addr.Load(), l.host.Clock.Now().Add(timeout))
+		return p.addr.Load().Dial(l.host.Clock.Now().Add(timeout), l.options.Transport.Dial)
 	}
 	t, err := l.openTunnel(relay, l.self.Load().Node, p.node, l.host.Clock.Now().Add(handshakeTimeout+timeout))
 	if err != nil {
-		return nil, err
+		return nil, resolve.Attempt{}, err
 	}
-	return t, nil
+	return t, resolve.Attempt{}, nil
+}
+
+// settle records the outcome of a handshake for the address that was dialled.
+func settle(a resolve.Attempt, handshake error) {
+	if handshake == nil {
+		a.Verified()
+	} else {
+		a.Failed()
+	}
 }
 
 // rerouted closes the connections that were dialled to a peer by a route that has changed or is in doubt. Those from the peer are

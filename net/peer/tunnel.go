@@ -36,12 +36,14 @@ func (t *tunnel) Close() error {
 // openTunnel connects to hop and asks it for a tunnel between two nodes. When hop is the destination, success shows that it can be
 // reached directly.
 func (l *Links) openTunnel(hop *peer, from, to int32, deadline host.Instant) (*tunnel, error) {
-	c, err := l.options.Transport.Dial(*hop.addr.Load(), deadline)
+	c, attempt, err := hop.addr.Load().Dial(deadline, l.options.Transport.Dial)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errNoTunnel, err)
 	}
 	t := &tunnel{Conn: c, l: l, id: l.track(c, true, nil), far: to}
-	if err = l.dialHandshake(c, t.id, hop, streamTunnel, deadline); err == nil {
+	err = l.dialHandshake(c, t.id, hop, streamTunnel, deadline)
+	settle(attempt, err)
+	if err == nil {
 		l.deadlines(c, deadline)
 		_, err = writeHandshake(c, noteTunnel, binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(nil, uint32(from)), uint32(to)))
 	}

@@ -67,11 +67,11 @@ var strangers = []struct {
 		}
 		return nil
 	}, "old copy"},
-	{"another number", func(o *Options, _ *witness) { o.Self.Node = 3 }, nil, "node 3"},
+	{"another number", func(o *Options, _ *witness) { o.Self.Node = 3 }, nil, ""},
 	{"this node's number", func(o *Options, _ *witness) {
 		o.Self.Node = 1
 		o.Peers = []Address{{2, "n1:9"}}
-	}, nil, "not 2"},
+	}, nil, ""},
 }
 
 func TestStrangers(t *testing.T) {

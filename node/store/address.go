@@ -18,8 +18,10 @@ const (
 	// announceAddressAfter is when a node announces an address that has not changed at this start: the peer may have
 	// been offline during an earlier change.
 	announceAddressAfter = 3
-	warnOneWayAfter      = 5
-	warnOneWayEvery      = 30
+	logOneWayAfter       = 5
+	logOneWayEvery       = 30
+	// warnOneWayAfter allows for a peer's stale name cache.
+	warnOneWayAfter = 60
 )
 
 // repeatAddress is how often a changed address is sent to a peer after its link has come up.
@@ -139,10 +141,12 @@ func (c *cluster) announceAddress() {
 		}
 		c.oneWay[node] = rounds
 		switch {
-		case rounds%warnOneWayEvery != warnOneWayAfter:
+		case rounds%logOneWayEvery != logOneWayAfter:
 		case !mayAnnounce && c.previousAddress != "":
 			s.host.Log.Warn("the peer address cannot change below feature level 6; restart with the previous one, and finish the upgrade",
 				"address", m.address, "previous", c.previousAddress)
+		case rounds < warnOneWayAfter:
+			s.host.Log.Info(oneWayWarning, "peer", node, "address", m.address)
 		default:
 			s.host.Log.Warn(oneWayWarning, "peer", node, "address", m.address)
 		}

@@ -19,11 +19,11 @@ func admit(self *Identity, peers []int32, image *catalog.Image, hello peer.Hello
 	}
 	sameCluster := self.formed() && hello.Cluster == self.ClusterID
 	switch {
-	case self.formed() && hello.Node < 0: // a guest, which may send only join requests
-		return nil
 	case self.formed() && hello.Cluster != "" && hello.Cluster != self.ClusterID:
 		return fmt.Errorf("node %d belongs to cluster %s, node %d to cluster %s: %s",
 			hello.Node, hello.Cluster, self.Node, self.ClusterID, otherClusterAdvice)
+	case self.formed() && hello.Node < 0: // a guest, which may send only join requests
+		return nil
 	case !known && !founder && !slices.Contains(peers, hello.Node) && !sameCluster:
 		return fmt.Errorf("node %d is not in the peer list (%s) of node %d", hello.Node, listNodes(peers), self.Node)
 	case !self.formed():

@@ -23,9 +23,6 @@ const (
 	askTimeout = time.Second
 	// remindEvery is how often a blocked startup logs what it is waiting for.
 	remindEvery = 10 * time.Second
-	// mismatchGrace is how long an empty node keeps trying after some, but not all, peers have rejected it for having
-	// the wrong data directory.
-	mismatchGrace = 5 * time.Second
 	// maxControllers limits the number of nodes that bootstrap a cluster.
 	maxControllers = 7
 )
@@ -159,10 +156,8 @@ type bootstrap struct {
 	self      Identity
 	peers     []int32
 	responses map[int32]peerIdentity
-	// mismatchDeadline is when a rejection for the wrong data directory becomes final, unless a cluster member has
-	// responded by then (reachedMember).
-	mismatchDeadline host.Instant
-	reachedMember    bool
+	// reachedMember is set once a member of a cluster has responded.
+	reachedMember bool
 }
 
 // decide evaluates the peers' responses. It returns the peer whose cluster this node joins, or the members of a cluster
@@ -285,7 +280,7 @@ func (s *Set) form() error {
 			remind = now.Add(remindEvery)
 			f.logWaiting(s.host.Log, undecided)
 		}
-		if err := f.checkMismatch(s); err != nil {
+		if err := f.checkLastingRejection(s); err != nil {
 			return err
 		}
 		if err := s.pause(w, askEvery); err != nil {
@@ -294,20 +289,14 @@ func (s *Set) form() error {
 	}
 }
 
-// checkMismatch fails if peers have rejected this node's data directory, and no cluster member has responded within
-// mismatchGrace. A partitioned peer may not know yet that the old directory was declared lost. If any member responds,
-// the catalog decides instead.
-func (f *bootstrap) checkMismatch(s *Set) error {
+// checkLastingRejection fails if a peer has kept rejecting this node, and no cluster member has responded. A partitioned
+// peer may not know yet that the old directory was declared lost. If any member responds, the catalog decides instead.
+func (f *bootstrap) checkLastingRejection(s *Set) error {
 	f.reachedMember = f.reachedMember || slices.ContainsFunc(f.peers, func(n int32) bool {
 		return len(f.responses[n].controllers) > 0
 	})
-	reason, missed := s.cluster.directoryMismatch.Try()
-	now := s.host.Clock.Now()
-	switch {
-	case !missed || f.reachedMember:
-	case f.mismatchDeadline == 0:
-		f.mismatchDeadline = now.Add(mismatchGrace)
-	case now >= f.mismatchDeadline:
+	reason, rejected := s.cluster.lastingRejection.Try()
+	if rejected && !f.reachedMember {
 		return errors.New(reason)
 	}
 	return nil
@@ -355,7 +344,7 @@ func (f *bootstrap) ask(s *Set) {
 		i, err := decodeIntroduction(response.Bytes())
 		response.Release()
 		if err != nil {
-			s.host.Log.Warn("cannot decode the bootstrap response of a peer", "peer", node, "error", err)
+			s.limited.Warn("cannot decode the bootstrap response of a peer", "peer", node, "error", err)
 			continue
 		}
 		f.responses[node] = i

@@ -1,9 +1,7 @@
 package store
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"millrace/net/peer"
@@ -33,9 +31,9 @@ type cluster struct {
 	disks *host.Snapshot[diskReports]
 	// refused is set to the reason when the cluster rejects this node.
 	refused *host.Future[string]
-	// directoryMismatch is set to the reason when some peers reject this empty node because they know it with another
-	// data directory. Their catalogs may be stale: see bootstrap.checkMismatch.
-	directoryMismatch *host.Future[string]
+	// lastingRejection is set to the reason when a member of a cluster has rejected this empty node for rejectionGrace.
+	// Its catalog may be stale: see bootstrap.checkLastingRejection.
+	lastingRejection *host.Future[string]
 	// expectedBy names a member of an existing cluster that has dialled this empty node, and is not in its peer list.
 	expectedBy *host.Future[string]
 
@@ -45,8 +43,9 @@ type cluster struct {
 	topology     topology
 	subscription subscription
 	publisher    publisher
-	// refusals holds each peer's reason for rejecting this node. Do not iterate: map order is not deterministic.
-	refusals map[int32]string
+	refusals     rejections
+	// warnedUnreachable is when the loss of each peer was last logged as a warning.
+	warnedUnreachable map[int32]host.Instant
 	// memberCounts is each shard's number of members when it was last given the state of its peers.
 	memberCounts map[uint64]int
 	// missedRounds counts, for each shard, the rounds since its leader's last announcement.
@@ -106,9 +105,10 @@ func newCluster(s *Set, w host.Waiter, self *Identity) *cluster {
 	return &cluster{
 		set: s, inbox: host.NewQueue[clusterEvent](s.host.Tasks, 1, w),
 		self: host.NewSnapshot(s.host.Tasks, self), view: host.NewSnapshot(s.host.Tasks, &clusterView{}),
-		refused: host.NewFuture[string](s.host.Tasks), directoryMismatch: host.NewFuture[string](s.host.Tasks),
+		refused: host.NewFuture[string](s.host.Tasks), lastingRejection: host.NewFuture[string](s.host.Tasks),
 		disks: host.NewSnapshot(s.host.Tasks, &diskReports{}), expectedBy: host.NewFuture[string](s.host.Tasks),
-		refusals: map[int32]string{}, memberCounts: map[uint64]int{}, missedRounds: map[uint64]int{},
+		refusals: rejections{}, warnedUnreachable: map[int32]host.Instant{},
+		memberCounts: map[uint64]int{}, missedRounds: map[uint64]int{},
 		addressRepeats: map[int32]int{}, topology: newTopology(self), subscription: subscription{source: -1},
 	}
 }
@@ -124,6 +124,7 @@ func (s *Set) startCluster() error {
 		leave: func() { s.cluster.inbox.Post(shutdownEvent{}) }, transfer: s.o.Transfer, demoted: s.demoted}
 	s.space.changed = func(full bool) { s.cluster.inbox.Post(fullDisk{full}) }
 	s.heartbeats = host.NewQueue[heartbeat](s.host.Tasks, 1, heartbeats)
+	s.expiredSessions = host.NewSnapshot(s.host.Tasks, new([]int32))
 	if err := s.membership.startLinks(); err != nil {
 		return err
 	}
@@ -333,43 +334,6 @@ func (a *announcement) newer(previous *announcement) bool {
 		return a.Term > previous.Term
 	}
 	return a.Node == previous.Node && a.sequence > previous.sequence
-}
-
-// peerRejected reports that a peer rejected this node's handshake.
-type peerRejected struct {
-	node    int32
-	reason  string
-	oldCopy bool
-}
-
-func (r peerRejected) handle(c *cluster) {
-	if strings.HasSuffix(r.reason, peer.NotYet) {
-		// The peer's catalog does not list this node yet. Package peer logs a warning if that persists.
-		return
-	}
-	if c.refusals[r.node] != r.reason {
-		c.logRejection(r)
-	}
-	c.refusals[r.node] = r.reason
-	if c.fromSecondCluster(r) {
-		return
-	}
-	c.markIfCopy(r)
-	self := c.self.Load()
-	if !self.formed() && strings.Contains(r.reason, replaceCommand) && len(c.refusals) < len(c.set.o.peerNodes())-1 {
-		c.directoryMismatch.Set(r.reason)
-		return
-	}
-	// One peer may be misconfigured itself, so it normally takes a majority to reject a member. One suffices if it
-	// knows that this directory was declared lost, or has seen a higher boot count. It may be the only peer that knows,
-	// and the others would count the votes of a node that lacks acknowledged records.
-	conclusive := r.oldCopy || strings.HasSuffix(r.reason, declaredLostSuffix)
-	if !self.formed() || conclusive || len(c.refusals) > len(self.Controllers)/2 {
-		c.refused.Set(r.reason)
-		if self.formed() {
-			c.set.fail(fmt.Errorf("the cluster rejected this node: %s", r.reason))
-		}
-	}
 }
 
 // shutdownEvent announces that this node is shutting down, so that no leadership is transferred to it.

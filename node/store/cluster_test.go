@@ -114,6 +114,8 @@ func TestAdmission(t *testing.T) {
 		{"a member that has not heard yet", self, peer.Hello{Node: 3, Directory: [16]byte{3}, Boots: 1}, ""},
 		{"another cluster", self, peer.Hello{Cluster: "d", Node: 2, Directory: [16]byte{2}, Boots: 6},
 			"belongs to cluster d"},
+		{"a guest", self, peer.Hello{Node: -5}, ""},
+		{"a guest from another cluster", self, peer.Hello{Cluster: "d", Node: -3}, "belongs to cluster d"},
 		{"a wiped disk", self, peer.Hello{Node: 2, Directory: [16]byte{8}, Boots: 1}, "started with another"},
 		{"an old copy", self, peer.Hello{Cluster: "c",
 			Node: 2, Directory: [16]byte{2}, Incarnation: [16]byte{9}, Boots: 4}, "is an old copy"},

@@ -45,7 +45,11 @@ func (b *creator) run(w host.Waiter) {
 		waiting, _ = b.requests.Drain(waiting)
 		if c := b.command(waiting); len(c.Births) > 0 {
 			if result := b.set.Change(c, b.set.host.Clock.Now().Add(timeout)); result.Error != wire.ErrNone {
-				b.set.host.Log.Warn("failed to register new partitions with the controller; retrying",
+				log := b.set.limited.Warn
+				if timeout == createTimeout { // a change of the controller fails one attempt
+					log = b.set.host.Log.Info
+				}
+				log("failed to register new partitions with the controller; retrying",
 					"error", result.Error, "reason", result.Message)
 				timeout = min(2*timeout, maxCreateTimeout)
 				continue

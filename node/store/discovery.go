@@ -106,9 +106,12 @@ func (m *membership) runDiscovery(w host.Waiter) {
 func (m *membership) discover() bool {
 	s := m.set
 	through := slices.DeleteFunc(m.peerList(), func(p peer.Address) bool { return p.Node == s.o.Node })
+	for i, p := range through { // a look-up may take longer than the attempt
+		through[i] = s.links.LastGood(p)
+	}
 	o := JoinOptions{
 		Secret: s.o.Secret, Transport: s.o.PeerTransport, Transition: s.o.PeerTransition, Cancel: s.stopping,
-		Knows: s.o.Knows,
+		Knows: s.o.Knows, ClusterID: s.cluster.self.Load().ClusterID,
 	}
 	a, err := requestJoin(s.host, s.cluster.self.Load(), &o, through, m.address, s.host.Clock.Now().Add(discoveryTimeout))
 	if err != nil {
@@ -117,7 +120,7 @@ func (m *membership) discover() bool {
 	}
 	reported := &reportedMembers{}
 	if reported.members, err = controllersFromMeta(a.Controllers); err != nil {
-		s.host.Log.Warn("cannot decode the membership response of a broker", "error", err)
+		s.limited.Warn("cannot decode the membership response of a broker", "error", err)
 		return false
 	}
 	for _, p := range a.Peers {

@@ -62,6 +62,7 @@ type diskMonitor struct {
 	// rate is the moving average of the bytes written per second.
 	rate       int64
 	demotion   demotion
+	readers    readLoad
 	withdrawal withdrawal
 	// sinceProbe is the time since a probe was last requested.
 	sinceProbe           time.Duration
@@ -149,7 +150,7 @@ func (m *diskMonitor) check(now host.Instant, interval, late time.Duration) {
 		return
 	}
 	if s.cluster != nil {
-		state.Stale, state.Withdrawn = m.withdrawal.update(state.Stalled, peers.index, interval)
+		state.Stale, state.Withdrawn = m.withdrawal.update(state.Stalled, peers, interval)
 	}
 	m.state.Store(state)
 
@@ -183,12 +184,16 @@ func (m *diskMonitor) judge(sample *diskwatch.Sample, peers peerDisks, interval 
 		usageHangs:  age(diskwatch.Usage) > 0,
 		peersSlow:   peers.load.latency >= longOperation,
 	}
-	peersFast := peers.known && !state.peersSlow
+	latency, _ := m.latencies.estimates()
+	slow := peers.known && diskLoad{latency, m.rate}.slowerThan(peers.load)
+	inherited := m.readers.update(sample.Reading, interval, slow && peers.recovered && !m.demotion.active())
+	// The peers' disks are no measure for this one while they hang too, or while it serves readers that slowed one of them.
+	comparable := peers.known && !peers.mostHung && !inherited
+	peersFast := comparable && !state.peersSlow
 	// A stall that was declared early lasts until the operation returns, whatever the peers report meanwhile.
 	op, stalled := stalledOperation(sample, o.StallTimeout, peersFast || m.set.Disk().Stalled)
 	state.Stalled = stalled
-	latency, _ := m.latencies.estimates()
-	m.demotion.update(peers.known && diskLoad{latency, m.rate}.slowerThan(peers.load), interval)
+	m.demotion.update(comparable && slow, interval)
 	if stalled && peersFast {
 		m.demotion.renew()
 	}

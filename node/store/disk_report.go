@@ -74,6 +74,9 @@ type peerDiskReport struct {
 	diskReport
 	from int32
 	at   host.Instant
+	// hungUntil is until when the peer's disk counts as hung. That outlasts the last report of a hung operation, because
+	// the disks of shared storage do not resume in the same instant.
+	hungUntil host.Instant
 }
 
 // diskReports has the last report of each peer. They are not part of clusterView, whose changes wake many tasks.
@@ -83,6 +86,12 @@ func (r *peerDiskReport) handle(c *cluster) {
 	p, alive := c.current.alive.Get(ordered.Int(r.from))
 	if !alive {
 		return
+	}
+	if previous, ok := c.disks.Peek().Get(ordered.Int(r.from)); ok {
+		r.hungUntil = previous.hungUntil
+	}
+	if early := c.set.o.StallTimeout / earlyStallDivisor; r.load.latency >= max(early, 2*longOperation) {
+		r.hungUntil = r.at.Add(early)
 	}
 	reports := c.disks.Peek().Set(ordered.Int(r.from), r)
 	c.disks.Store(&reports)
@@ -130,6 +139,12 @@ type peerDisks struct {
 	comparing bool
 	// index is the highest catalog index of a peer that serves clients.
 	index uint64
+	// hung lists the peers whose disks hang or did a moment ago, whether or not they have declared a stall yet. mostHung
+	// is set if they are the majority.
+	hung     []int32
+	mostHung bool
+	// recovered is set if a peer is demoted, but its disk is normal now.
+	recovered bool
 }
 
 func (s *Set) peerDisks(now host.Instant) (out peerDisks) {
@@ -145,7 +160,12 @@ func (s *Set) peerDisks(now host.Instant) (out peerDisks) {
 		latencies, rates = append(latencies, r.load.latency), append(rates, r.load.rate)
 		out.comparing = out.comparing || r.comparing
 		out.index = max(out.index, r.index)
+		out.recovered = out.recovered || (r.Demoted && !r.Slow && !r.Stalled)
+		if now < r.hungUntil {
+			out.hung = append(out.hung, r.from)
+		}
 	}
+	out.mostHung = len(out.hung) > len(latencies)/2
 	if n := len(latencies); n > 0 {
 		slices.Sort(latencies)
 		slices.Sort(rates)

@@ -119,3 +119,29 @@ func (d *demotion) renew() {
 	}
 	d.remaining, d.sinceEnd = d.duration, 0
 }
+
+// readLoad recognizes readers that saturate whichever disk they read from. One node cannot tell them from a bad disk, so
+// the first is demoted. If that node's disk recovers and its successor's turns slow under reads, the cause has followed
+// the leadership, and another demotion would only pass it on.
+type readLoad struct {
+	// waiting is the moving average of the time per sample that reads were pending.
+	waiting time.Duration
+	// inheritedFor is how much longer the reads count as inherited if they pause now.
+	inheritedFor time.Duration
+}
+
+// busyReadingDivisor is the fraction of the time for which reads must be pending to count as load. Reads from the page
+// cache stay far below it.
+const busyReadingDivisor = 4
+
+// update takes one sample, and reports whether inherited readers explain a slow disk. succeeded is whether the disk is
+// slow while that of a demoted peer has recovered.
+func (l *readLoad) update(reading, interval time.Duration, succeeded bool) bool {
+	l.waiting = (3*l.waiting + min(reading, interval)) / 4
+	busy := l.waiting >= interval/busyReadingDivisor
+	l.inheritedFor = max(l.inheritedFor-interval, 0)
+	if busy && (succeeded || l.inheritedFor > 0) {
+		l.inheritedFor = minDemotion
+	}
+	return busy && l.inheritedFor > 0
+}

@@ -11,8 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"go.etcd.io/raft/v3/raftpb"
-
 	"millrace/net/peer"
 	"millrace/node/host"
 	"millrace/node/level"
@@ -240,9 +238,7 @@ func requestJoin(
 ) (*joinResponse, error) {
 	self := identity.hello()
 	self.Node = guestNode(identity)
-	g := &joinHandler{
-		reason: host.NewSnapshot(h.Tasks, new(string)), wanted: o.ClusterID, other: host.NewSnapshot(h.Tasks, new(string)),
-	}
+	g := newJoinHandler(h.Tasks, o.ClusterID)
 	contacts := newJoinContacts(h, through)
 	links, err := peer.Start(h, peer.Options{
 		Self: self, Peers: contacts.dialled(), Secret: o.Secret, Transport: o.Transport, Certified: o.Transport != nil,
@@ -271,13 +267,6 @@ func requestJoin(
 			links.SetPeers(contacts.dialled())
 		}
 		for _, p := range contacts.dialled() {
-			if o.ClusterID != "" && !links.Connected(p.Node) {
-				// Wait for the handshake, which shows whether the peer belongs to the pinned cluster.
-				continue
-			}
-			if err := g.checkCluster(); err != nil {
-				return nil, err
-			}
 			response, err := links.Call(p.Node, callAdmit, request, min(deadline, h.Clock.Now().Add(2*proposalTimeout)))
 			if err != nil {
 				if errors.Is(err, peer.ErrServed) {
@@ -288,9 +277,11 @@ func requestJoin(
 			}
 			return readJoinResponse(p.Node, response)
 		}
-		if reason := *g.reason.Load(); reason != "" {
+		reason, final := g.verdict(through, len(links.Dialled()) > 0, h.Clock.Now())
+		if final {
 			return nil, fmt.Errorf("the cluster rejected the join request: %s", reason)
 		}
+		lastError = cmp.Or(reason, lastError)
 		if now := h.Clock.Now(); now >= remind {
 			remind = now.Add(remindEvery)
 			h.Log.Warn("still waiting for a broker to admit this node", "peers", through, "reason", lastError)
@@ -304,43 +295,3 @@ func requestJoin(
 	}
 	return nil, errors.New(lastError)
 }
-
-// joinHandler is the peer.Handler of a joining node.
-type joinHandler struct {
-	// wanted is the cluster to join, or "" for any.
-	wanted string
-	// reason is the latest rejection, and other the id of another cluster that has responded.
-	reason, other *host.Snapshot[string]
-}
-
-// Admit implements peer.Handler. It records a wrong cluster id but accepts the peer, because a rejection would stop the
-// broker of a single-node cluster.
-func (v *joinHandler) Admit(hello peer.Hello) error {
-	if v.wanted != "" && hello.Cluster != "" && hello.Cluster != v.wanted {
-		v.other.Store(&hello.Cluster)
-	}
-	return nil
-}
-
-// Refused implements peer.Handler.
-func (v *joinHandler) Refused(_ int32, reason string, _ bool) { v.reason.Store(&reason) }
-
-// Receive implements peer.Handler.
-func (*joinHandler) Receive(int32, peer.Message) {}
-
-// Serve implements peer.Handler.
-func (*joinHandler) Serve(int32, uint8, []byte) ([]host.Part, func(), error) {
-	return nil, nil, ErrUnknownCall
-}
-
-// Told implements peer.Handler.
-func (*joinHandler) Told(int32, uint8, []byte) {}
-
-// Dropped implements peer.Handler.
-func (*joinHandler) Dropped(int32, uint64, *raftpb.Message) {}
-
-// Up implements peer.Handler.
-func (*joinHandler) Up(int32, peer.Hello) {}
-
-// Down implements peer.Handler.
-func (*joinHandler) Down(int32) {}

@@ -163,7 +163,7 @@ func (h handler) Told(from int32, kind uint8, message []byte) {
 	case messageDisk:
 		var r diskReport
 		if r, err = decodeDiskReport(message); err == nil {
-			h.set.cluster.inbox.Post(&peerDiskReport{r, from, h.set.host.Clock.Now()})
+			h.set.cluster.inbox.Post(&peerDiskReport{diskReport: r, from: from, at: h.set.host.Clock.Now()})
 		}
 	case messageSubscribe:
 		var r subscribeRequest
@@ -182,7 +182,7 @@ func (h handler) Told(from int32, kind uint8, message []byte) {
 		}
 	}
 	if err != nil {
-		h.set.host.Log.Warn("cannot decode a peer message", "peer", from, "kind", kind, "error", err)
+		h.set.limited.Warn("cannot decode a peer message", "peer", from, "kind", kind, "error", err)
 	}
 }
 
@@ -194,9 +194,7 @@ func (h handler) Dropped(to int32, shard uint64, m *raftpb.Message) {
 }
 
 // Refused implements peer.Handler. It is called when a peer rejects this node's handshake.
-func (h handler) Refused(node int32, reason string, oldCopy bool) {
-	h.set.cluster.inbox.Post(peerRejected{node, reason, oldCopy})
-}
+func (h handler) Refused(r peer.Refusal) { h.set.cluster.inbox.Post(peerRejected(r)) }
 
 // Up implements peer.Handler.
 func (h handler) Up(node int32, _ peer.Hello) { h.set.cluster.inbox.Post(peerUp{node}) }
@@ -210,6 +208,11 @@ func (c raftSender) load(id, index uint64, at wal.Location) (*host.Buffer, error
 	b, err := c.set.wal.ReadPayload(at)
 	if s, ok := c.set.shards.Load().Get(ordered.Int(id)); ok && err != nil && at.HasExternalParts() {
 		s.PayloadGone(index)
+	}
+	// The file of a deleted segment may have been reused. Corruption of a live one is found by its readers and the scrub.
+	reused := at.HasExternalParts() && errors.Is(err, wal.ErrCorrupt)
+	if reused || errors.Is(err, wal.ErrGone) {
+		return nil, fmt.Errorf("%w: %w", peer.ErrPayloadGone, err)
 	}
 	return b, err
 }

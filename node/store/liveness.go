@@ -1,6 +1,7 @@
 package store
 
 import (
+	"millrace/internal/loglimit"
 	"millrace/net/peer"
 	"millrace/node/ordered"
 )
@@ -76,16 +77,29 @@ func (c *cluster) markReachable(node int32) peerState {
 
 // markUnreachable removes a node from the view.
 func (c *cluster) markUnreachable(node int32) {
+	p, _ := c.current.alive.Get(ordered.Int(node))
 	c.current.alive = c.current.alive.Delete(ordered.Int(node))
 	c.current.unreachableSince = c.current.unreachableSince.Set(ordered.Int(node), c.set.host.Clock.Now())
 	for _, s := range c.set.shards.Load().All {
 		s.Suspect(node)
 		s.Unreachable(node)
 	}
-	if c.needsLink(node) {
-		c.set.host.Log.Warn("peer is unreachable", "peer", node)
-	} else {
-		c.set.host.Log.Info("peer is unreachable according to the controller quorum", "peer", node)
+	c.logUnreachable(node, p.leaving)
+}
+
+// logUnreachable warns of the loss of a peer, unless one of the two has announced its shutdown or the link is flapping.
+func (c *cluster) logUnreachable(node int32, leaving bool) {
+	log, now := c.set.host.Log, c.set.host.Clock.Now()
+	last, warned := c.warnedUnreachable[node]
+	repeated := warned && now.Sub(last) < loglimit.Every
+	switch {
+	case !c.needsLink(node):
+		log.Info("peer is unreachable according to the controller quorum", "peer", node)
+	case leaving || c.leaving || repeated:
+		log.Info("peer is unreachable", "peer", node)
+	default:
+		c.warnedUnreachable[node] = now
+		log.Warn("peer is unreachable", "peer", node)
 	}
 }
 

@@ -40,7 +40,7 @@ func (s *Set) renewShards(w host.Waiter) {
 			return
 		}
 		if r := s.Change(c, s.host.Clock.Now().Add(proposalTimeout)); r.Error != wire.ErrNone {
-			s.host.Log.Warn("failed to reassign the partitions of a lost disk; retrying",
+			s.limited.Warn("failed to reassign the partitions of a lost disk; retrying",
 				"error", r.Error, "reason", r.Message)
 		}
 		s.host.Clock.Sleep(renewEvery)

@@ -272,7 +272,7 @@ func (m *membership) registerAddress() {
 		Lanes: own.Lanes, Boots: own.Boots, Machine: own.Machine, Peer: m.address,
 	}, s.host.Clock.Now().Add(proposalTimeout))
 	if r.Error != wire.ErrNone {
-		s.host.Log.Warn("failed to register the peer address with the controller", "error", r.Error, "reason", r.Message)
+		s.limited.Warn("failed to register the peer address with the controller", "error", r.Error, "reason", r.Message)
 	}
 }
 

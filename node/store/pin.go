@@ -4,10 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
-
-	"millrace/node/shard"
 )
 
 // A node without peers cannot tell a first start from a start on the wrong disk, and neither can a set of nodes that
@@ -20,19 +16,11 @@ var ErrNoCluster = errors.New("a pinned broker never creates a cluster")
 const OtherClusterWarning = "another cluster answers at the address of a broker, " +
 	"which may have started on an empty data directory; stop it, and see docs/identity.md"
 
-// otherClusterAdvice is the suffix that identifies the rejection of a node of a different cluster.
+// otherClusterAdvice is the suffix by which release 0.2.0 identifies the rejection of a node of a different cluster.
 const otherClusterAdvice = "check the peer list and the data directories"
 
 func errEmptyDirectory(cluster string) error {
 	return fmt.Errorf("this broker is pinned to cluster %s, but its data directory is empty, and %w", cluster, ErrNoCluster)
-}
-
-// checkCluster fails if the joining node has met a broker of another cluster than the wanted one.
-func (v *joinHandler) checkCluster() error {
-	if other := *v.other.Peek(); other != "" {
-		return fmt.Errorf("the other brokers belong to cluster %s, but this broker is pinned to cluster %s", other, v.wanted)
-	}
-	return nil
 }
 
 // checkClusterID fails if a peer belongs to a cluster other than the configured one, or if this node is pinned and all
@@ -68,24 +56,4 @@ func (f *bootstrap) checkNoSurvivor(c *cluster) error {
 	return fmt.Errorf("refusing to create a second cluster: all peers are empty, but %s connects to them; "+
 		"restart each of them with --join and --node-id instead of --peers, "+
 		"or, for a new cluster, stop that broker and restart all peers", survivor)
-}
-
-// fromSecondCluster reports whether a rejection comes from another cluster, at the address of a broker that is not known
-// to be a voter. After a quorum recovery that holds for all lost brokers, and this node may have the only copy of the data.
-func (c *cluster) fromSecondCluster(r peerRejected) bool {
-	if !strings.HasSuffix(r.reason, otherClusterAdvice) {
-		return false
-	}
-	metadata, started := c.set.shards.Load().Get(0)
-	votes := func(m shard.Member) bool { return m.Node == r.node && !m.Learner }
-	return !started || !slices.ContainsFunc(metadata.Members(), votes) // each redial repeats the rejection
-}
-
-// logRejection logs that a peer has rejected this node.
-func (c *cluster) logRejection(r peerRejected) {
-	if strings.HasSuffix(r.reason, otherClusterAdvice) {
-		c.set.host.Log.Error(OtherClusterWarning, "broker", r.node, "reason", r.reason)
-		return
-	}
-	c.set.host.Log.Warn("peer rejected this node", "peer", r.node, "reason", r.reason)
 }

@@ -366,7 +366,7 @@ func (r *reconciler) advanceStep(s *partitionStep) bool {
 			return true
 		}
 		if result.Error != wire.ErrNotLeaderOrFollower {
-			r.set.host.Log.Warn("failed to create or delete a partition; retrying",
+			r.set.limited.Warn("failed to create or delete a partition; retrying",
 				"partition", s.partition, "drop", s.drop, "error", result.Error)
 		}
 		return s.obsolete

@@ -60,8 +60,8 @@ func unmarkRefusedCopy(d host.Disk) error {
 // node: the others may be down. A rejection for an equal boot count is ignored once this process has registered, since
 // the other process with that count is then the clone.
 func (c *cluster) markIfCopy(r peerRejected) {
-	unregisteredCopy := rejectsCopy(r.reason) && !c.registered()
-	if !c.markedAsCopy && (r.oldCopy || unregisteredCopy) {
+	unregisteredCopy := rejectsCopy(r.Reason) && !c.registered()
+	if !c.markedAsCopy && (r.OldCopy || unregisteredCopy) {
 		markRefusedCopy(c.set.host)
 		c.markedAsCopy = true
 	}

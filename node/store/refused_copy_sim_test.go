@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"millrace/net/peer"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/sim"
@@ -123,7 +124,7 @@ func TestOriginalStartsOnceUnmarked(t *testing.T) {
 // TestRegistrationDecidesTheMarker checks that the catalog's verdict on a start overrules one peer that has met a clone.
 func TestRegistrationDecidesTheMarker(t *testing.T) {
 	reject := func(_ host.Host, s *Set) error {
-		handler{s}.Refused(1, "node 3 runs twice on copies of data directory", false)
+		handler{s}.Refused(peer.Refusal{By: peer.Hello{Node: 1}, Reason: "node 3 runs twice on copies of data directory", OldCopy: false})
 		return nil
 	}
 	registerClone := func(_ host.Host, s *Set) error {

@@ -100,6 +100,8 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 		switch {
 		case listed.Fence != nil && listed.Partitions == 0:
 			empty.Shards = append(empty.Shards, listed.ID)
+		case listed.Fence != nil && slices.ContainsFunc(r.undecided(image, listed), r.set.Alive):
+			soon(rescueLater) // a replica that is only withdrawn for a moment must not be left out
 		case listed.Fence != nil:
 			fenced = append(fenced, listed)
 		case listed.Partitions > 0:
@@ -108,7 +110,8 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 				continue
 			}
 			soon(rescueLater)
-			if provable && r.leaderless(listed) && succeeded(r.fence(listed)) {
+			gone := len(r.undecided(image, listed)) == 0
+			if provable && gone && r.leaderless(listed) && succeeded(r.fence(listed)) {
 				ended++
 				soon(rescueSoon)
 			}
@@ -133,6 +136,18 @@ func (r *rescuer) pass(image *catalog.Image) (again time.Duration) {
 		r.evacuate(image, fenced)
 	}
 	return again
+}
+
+// undecided returns the brokers that have a replica of the shard and are fenced, but whose session has not expired.
+func (r *rescuer) undecided(image *catalog.Image, listed *catalog.Shard) (nodes []int32) {
+	for _, m := range listed.Members {
+		b, registered := image.Broker(m.Node)
+		intact := registered && b.Directory == m.Directory && !declaredLost(image, m.Directory)
+		if intact && b.Fenced && !r.set.sessionExpired(m.Node) {
+			nodes = append(nodes, m.Node)
+		}
+	}
+	return nodes
 }
 
 // leaderless reports whether a shard has no reachable leader. It is false until this node has been the active
@@ -226,7 +241,7 @@ func (r *rescuer) evacuate(image *catalog.Image, fenced []*catalog.Shard) {
 			return
 		}
 		if result := r.set.Change(c, r.set.host.Clock.Now().Add(proposalTimeout)); !succeeded(result) {
-			r.set.host.Log.Warn("failed to reassign partitions off a fenced shard; retrying",
+			r.set.limited.Warn("failed to reassign partitions off a fenced shard; retrying",
 				"shard", listed.ID, "error", result.Error, "reason", result.Message)
 		}
 	}

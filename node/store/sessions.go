@@ -1,6 +1,7 @@
 package store
 
 import (
+	"slices"
 	"time"
 
 	"millrace/node/catalog"
@@ -31,6 +32,8 @@ type sessions struct {
 	// term is the term in which this node leads the catalog, or 0 if it does not.
 	term    uint64
 	brokers map[int32]*session
+	// checkedAt is the time of the last check in this term.
+	checkedAt host.Instant
 }
 
 // session is the active controller's record of a broker's heartbeats.
@@ -44,6 +47,8 @@ type session struct {
 	fenced bool
 	// proposedAt is when fencing or unfencing the broker was last proposed.
 	proposedAt host.Instant
+	// fencing is set while a proposal to fence the broker has neither taken effect nor been revoked.
+	fencing bool
 }
 
 func newSessions(s *Set) *sessions { return &sessions{set: s, brokers: map[int32]*session{}} }
@@ -66,13 +71,17 @@ func (s *sessions) run(w host.Waiter) {
 		if now < next {
 			continue
 		}
-		next = now.Add(min(max(s.set.o.SessionTimeout/3, minHeartbeatInterval), maxHeartbeatInterval))
+		next = now.Add(s.interval())
 		if leads {
 			s.check(now)
 		} else {
 			s.sendHeartbeat()
 		}
 	}
+}
+
+func (s *sessions) interval() time.Duration {
+	return min(max(s.set.o.SessionTimeout/3, minHeartbeatInterval), maxHeartbeatInterval)
 }
 
 // lead reports whether this node is the active controller. In a new term it restarts all sessions with a full timeout,
@@ -85,10 +94,12 @@ func (s *sessions) lead(now host.Instant) bool {
 	status := shard.Status()
 	if !status.Serving {
 		s.term = 0
+		s.publishExpired(nil)
 		return false
 	}
 	if s.term != status.Term {
-		s.term = status.Term
+		s.term, s.checkedAt = status.Term, now
+		s.publishExpired(nil)
 		clear(s.brokers)
 		for node, b := range s.set.Catalog().Brokers.All {
 			heard := now
@@ -125,45 +136,84 @@ func (s *sessions) timeout(node int32) time.Duration {
 	return s.set.o.SessionTimeout
 }
 
+// unobserved returns how much of the time since the last check does not count against the brokers, because this process
+// was paused or its own disk was stalled. The brokers may have suffered the same.
+func (s *sessions) unobserved(now host.Instant) time.Duration {
+	elapsed := now.Sub(s.checkedAt)
+	if s.set.Disk().Stalled {
+		return elapsed
+	}
+	return max(elapsed-2*maxHeartbeatInterval, 0)
+}
+
 // check proposes to fence the brokers that have withdrawn or whose session has expired, and to unfence those whose
 // heartbeats have resumed.
 func (s *sessions) check(now host.Instant) {
 	kept := make(map[int32]*session, len(s.brokers)) // rebuilt to drop unregistered brokers
-	for node, b := range s.set.Catalog().Brokers.All {
-		known := s.brokers[int32(node)]
+	unobserved := s.unobserved(now)
+	var expired []int32
+	for _, b := range s.set.Catalog().Brokers.All {
+		known := s.brokers[b.Node]
 		if known == nil || known.epoch != b.Epoch { // a new registration starts a new session
 			known = &session{epoch: b.Epoch, renewedAt: now}
 		}
-		kept[int32(node)] = known
+		kept[b.Node] = known
+		known.renewedAt = min(known.renewedAt.Add(unobserved), now)
 		if b.Fenced != known.fenced { // only a heartbeat received after the fencing may unfence the broker
-			known.fenced, known.gotHeartbeat = b.Fenced, false
+			known.fenced, known.gotHeartbeat, known.fencing = b.Fenced, false, false
 		}
-		if int32(node) == s.set.o.Node {
+		if b.Node == s.set.o.Node {
 			known.renewedAt, known.gotHeartbeat = now, s.set.leaving.Load() == 0
 		}
-		silent := now.Sub(known.renewedAt)
-		fence := !b.Fenced && silent > s.timeout(int32(node))
-		unfence := b.Fenced && known.gotHeartbeat && silent < min(3*maxHeartbeatInterval, s.timeout(int32(node)))
-		withdrawn := s.set.diskOf(int32(node)).Withdrawn
-		if withdrawn {
-			fence, unfence = !b.Fenced, false
+		timedOut := now.Sub(known.renewedAt) > s.timeout(b.Node)
+		if timedOut {
+			expired = append(expired, b.Node)
 		}
-		recentlyProposed := known.proposedAt != 0 && now.Sub(known.proposedAt) < fenceRetry
-		if !fence && !unfence || recentlyProposed {
-			continue
-		}
-		known.proposedAt = now
-		switch {
-		case withdrawn:
-			s.set.host.Log.Warn("fencing broker: its disk is stalled or its metadata is stale",
-				"broker", int32(node), "disk", s.set.diskOf(int32(node)).Detail)
-		case fence:
-			s.set.host.Log.Warn("fencing broker: no heartbeat within the session timeout", "broker", int32(node))
-		default:
-			s.set.host.Log.Info("unfencing broker: heartbeats resumed", "broker", int32(node))
-		}
-		command := catalog.FenceBroker{Node: int32(node), Epoch: b.Epoch, Fenced: fence}
-		s.set.catalog.Propose(catalog.Encode(command, s.set.Catalog().Level()))
+		s.decide(b, known, timedOut, now)
 	}
-	s.brokers = kept
+	s.brokers, s.checkedAt = kept, now
+	s.publishExpired(expired)
+}
+
+// decide proposes to fence or unfence one broker, if that is due.
+func (s *sessions) decide(b *catalog.Broker, known *session, timedOut bool, now host.Instant) {
+	disk, log := s.set.diskOf(b.Node), s.set.host.Log
+	unfit := timedOut || disk.Withdrawn
+	resumed := !unfit && known.gotHeartbeat && now.Sub(known.renewedAt) < 3*maxHeartbeatInterval
+	// A proposal would wait in a stalled WAL, and take effect when its reason may have passed.
+	fence := unfit && !b.Fenced && !s.set.Disk().Stalled
+	// One that is already waiting cannot be removed from the log, so its reversal is queued after it.
+	unfence := resumed && (b.Fenced || known.fencing)
+	recentlyProposed := known.proposedAt != 0 && now.Sub(known.proposedAt) < fenceRetry
+	if recentlyProposed || (!fence && !unfence) {
+		return
+	}
+	switch {
+	case unfence:
+		log.Info("unfencing broker: heartbeats resumed", "broker", b.Node)
+	case known.fencing: // a retry
+	case disk.Withdrawn:
+		log.Warn("fencing broker: its disk is stalled or its metadata is stale", "broker", b.Node, "disk", disk.Detail)
+	default:
+		log.Warn("fencing broker: no heartbeat within the session timeout", "broker", b.Node)
+	}
+	if fence {
+		known.gotHeartbeat = false
+	}
+	known.proposedAt, known.fencing = now, fence
+	command := catalog.FenceBroker{Node: b.Node, Epoch: b.Epoch, Fenced: fence}
+	s.set.catalog.Propose(catalog.Encode(command, s.set.Catalog().Level()))
+}
+
+func (s *sessions) publishExpired(nodes []int32) {
+	if !slices.Equal(nodes, *s.set.expiredSessions.Peek()) {
+		s.set.expiredSessions.Store(&nodes)
+	}
+}
+
+// sessionExpired reports whether this node is the active controller, and has had no heartbeat from a broker for a
+// session timeout. Expensive reactions need this evidence. Being fenced is not enough: a broker is fenced at once when
+// it withdraws or shuts down, and stays so for a moment after its return.
+func (s *Set) sessionExpired(node int32) bool {
+	return slices.Contains(*s.expiredSessions.Peek(), node)
 }

@@ -227,7 +227,9 @@ type Set struct {
 	links      *peer.Links
 	cluster    *cluster
 	heartbeats *host.Queue[heartbeat]
-	leadership *leadership
+	// expiredSessions lists the brokers for which sessionExpired holds.
+	expiredSessions *host.Snapshot[[]int32]
+	leadership      *leadership
 	// membership is never nil.
 	membership *membership
 

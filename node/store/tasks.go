@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"millrace/internal/loglimit"
 	"millrace/node/host"
 )
 
@@ -13,14 +14,18 @@ var errStopped = errors.New("the node is stopping")
 
 // tasks manages the background tasks of a node. All end when the node stops. The first fatal error is kept in failed.
 type tasks struct {
-	host     host.Host
+	host host.Host
+	// limited is the log for warnings whose cause can repeat quickly.
+	limited  *loglimit.Log
 	failed   *host.Future[error]
 	stopping *host.Future[struct{}]
 	ended    []*host.Future[struct{}] // one for each task; appended to only during Open
 }
 
 func newTasks(h host.Host) *tasks {
-	return &tasks{host: h, failed: host.NewFuture[error](h.Tasks), stopping: host.NewFuture[struct{}](h.Tasks)}
+	return &tasks{
+		host: h, limited: loglimit.New(h), failed: host.NewFuture[error](h.Tasks), stopping: host.NewFuture[struct{}](h.Tasks),
+	}
 }
 
 // Failed returns a future that is set to the node's first fatal error, such as a failed disk write.

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -21,9 +22,9 @@ type withdrawal struct {
 	read *shard.Pending
 }
 
-// update returns the new state. peerIndex is the highest catalog index that a serving peer has reported.
-func (w *withdrawal) update(stalled bool, peerIndex uint64, interval time.Duration) (stale, withdrawn bool) {
-	s := w.set
+// update returns the new state.
+func (w *withdrawal) update(stalled bool, peers peerDisks, interval time.Duration) (stale, withdrawn bool) {
+	s, peerIndex := w.set, peers.index
 	image, hasController := s.Catalog(), s.Controller() >= 0
 	own, listed := image.Broker(s.o.Node)
 	registered := listed && own.Incarnation == s.identity.Incarnation
@@ -39,9 +40,10 @@ func (w *withdrawal) update(stalled bool, peerIndex uint64, interval time.Durati
 		w.active, w.read = true, nil
 	case stalled:
 		// If the others have no quorum, the metadata cannot change, and clients have nowhere better to go.
-		w.active, w.read = s.othersHaveQuorum() || w.active && behind, nil
+		othersServe := s.othersHaveQuorum(peers.hung)
+		w.active, w.read = othersServe || (w.active && behind), nil
 	case w.active:
-		w.active = (hasController || s.othersHaveQuorum()) && !w.caughtUp()
+		w.active = (hasController || s.othersHaveQuorum(nil)) && !w.caughtUp()
 	}
 	return stale, w.active
 }
@@ -58,16 +60,17 @@ func (w *withdrawal) caughtUp() bool {
 	return done && result.Error == wire.ErrNone
 }
 
-// othersHaveQuorum reports whether a majority of the catalog's voters are peers that are connected, and neither stalled
-// nor shutting down.
-func (s *Set) othersHaveQuorum() bool {
+// othersHaveQuorum reports whether a majority of the catalog's voters are peers that are connected, and neither stalled,
+// shutting down nor among hung.
+func (s *Set) othersHaveQuorum(hung []int32) bool {
 	voters, working := 0, 0
 	for _, m := range s.catalog.Members() {
 		if m.Learner {
 			continue
 		}
 		voters++
-		if p, alive := s.cluster.view.Load().alive.Get(ordered.Int(m.Node)); alive && !p.leaving {
+		p, alive := s.cluster.view.Load().alive.Get(ordered.Int(m.Node))
+		if alive && !p.leaving && !slices.Contains(hung, m.Node) {
 			working++
 		}
 	}

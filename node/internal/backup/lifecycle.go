@@ -102,7 +102,10 @@ func (c *creation) unchangedSince(m *manifest, settings []catalog.Record) bool {
 // checkDirector returns the progress of the running backup. If its director is gone, it records the interruption.
 func (s *Service) checkDirector(running *buckets.RunningBackup) (progress, error) {
 	p, err := s.progressCall().To(running.Broker, &running.Run, 2*time.Second)
-	if p.Active || err != nil && s.broker.Cluster.Alive(running.Broker) {
+	director, registered := s.broker.Store.Catalog().Broker(running.Broker)
+	// A link that is down for a moment must not end a backup.
+	mayBeRunning := s.broker.Cluster.Alive(running.Broker) || (registered && !director.Fenced)
+	if p.Active || (err != nil && mayBeRunning) {
 		return p, nil
 	}
 	return p, s.endRun(running.Run, fmt.Sprintf("it was interrupted on broker %d", running.Broker))
