@@ -245,8 +245,14 @@ func runRollingRestart(seed uint64, lookup time.Duration) error {
 }
 
 func TestLinksReturnWithoutANameServer(t *testing.T) {
-	c := newClusterWorld(1, 3, clusterLimit)
-	err := c.drive(func(h host.Host) error {
+	if err := runWithoutNameServer(1); err != nil {
+		t.Error(err)
+	}
+}
+
+func runWithoutNameServer(seed uint64) error {
+	c := newClusterWorld(seed, 3, clusterLimit)
+	return c.drive(func(h host.Host) error {
 		if err := errors.Join(c.up(h, c.indexes()...), c.connects(h, time.Second)); err != nil {
 			return err
 		}
@@ -262,7 +268,4 @@ func TestLinksReturnWithoutANameServer(t *testing.T) {
 		}
 		return nil
 	})
-	if err != nil {
-		t.Error(err)
-	}
 }
