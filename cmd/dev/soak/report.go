@@ -17,8 +17,8 @@ import (
 
 func (r *run) printDay(day int, restart string) {
 	s := r.samples
-	fmt.Printf("%7v day %2d: heap %s MiB, goroutines %s, descriptors %s, disk %s MiB, idle I/O %s KiB/s; %s\n", time.Since(r.began).Round(time.Second),
-		day, s.latest(heap), s.latest(goroutines), s.latest(descriptors), s.latest(diskUsage), s.latest(idleIO), restart)
+	fmt.Printf("%7v day %2d: heap %s MiB, goroutines %s, descriptors %s, disk %s + WAL %s MiB, idle I/O %s KiB/s; %s\n", time.Since(r.began).Round(time.Second),
+		day, s.latest(heap), s.latest(goroutines), s.latest(descriptors), s.latest(diskUsage), s.latest(walUsage), s.latest(idleIO), restart)
 }
 
 // report prints the tables, saves the samples, and returns the problems that they show.

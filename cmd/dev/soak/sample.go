@@ -36,10 +36,14 @@ var (
 	resident    = resource{"resident memory, MiB", limits{noise: 192}}
 	goroutines  = resource{"goroutines", limits{noise: 10}}
 	descriptors = resource{"descriptors", limits{noise: 12}}
-	diskUsage   = resource{"disk usage, MiB", limits{noise: 16, ceiling: diskBytes * 0.85 / mib}}
-	files       = resource{"files", limits{noise: 24}}
+	diskUsage   = resource{"disk usage without the WAL, MiB", limits{noise: 16, ceiling: diskBytes * 0.8 / mib}}
+	// The WAL grows in steps up to its limit, an eighth of the disk. It may have two spare files more.
+	walUsage = resource{"WAL, MiB", limits{noise: diskBytes / 8 / mib, ceiling: diskBytes / 6 / mib}}
+	// Compaction may leave the 28 segments of customers half full, which takes 56 more files.
+	files       = resource{"files", limits{noise: 56 + 24}}
 	idleIO      = resource{"idle I/O, KiB/s", limits{noise: 8, share: 0.5, ceiling: idleIOCeiling}}
 	bucketUsage = resource{"usage, MiB", limits{noise: 2, share: 0.5}}
+	bucketFiles = resource{"objects and directories", limits{noise: 24, share: 0.25}}
 )
 
 // series is the samples of one resource of a broker or of the bucket.
@@ -83,21 +87,35 @@ func (s *samples) take(ctx context.Context, c *cluster, window time.Duration) er
 		if err := s.takeProcess(ctx, n); err != nil {
 			return fmt.Errorf("sample %s: %w", n.Name, err)
 		}
-		if err := s.takeDisk(n.Name, n.disk, diskUsage); err != nil {
+		if err := s.takeDisk(n); err != nil {
 			return err
 		}
 		s.add(n.Name, idleIO, rates[i])
 	}
-	return s.takeDisk("bucket", c.bucket, bucketUsage)
+	bytes, inodes, err := c.bucket.used()
+	s.add("bucket", bucketUsage, float64(bytes)/mib)
+	s.add("bucket", bucketFiles, float64(inodes))
+	return err
 }
 
-func (s *samples) takeDisk(owner string, d *disk, usage resource) error {
-	bytes, inodes, err := d.used()
+func (s *samples) takeDisk(n *node) error {
+	bytes, inodes, err := n.disk.used()
 	if err != nil {
 		return err
 	}
-	s.add(owner, usage, float64(bytes)/mib)
-	s.add(owner, files, float64(inodes))
+	entries, err := os.ReadDir(filepath.Join(n.disk.path, "data", "wal"))
+	if err != nil {
+		return err
+	}
+	var wal int64
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil { // otherwise it was deleted meanwhile
+			wal += info.Size()
+		}
+	}
+	s.add(n.Name, diskUsage, float64(bytes-wal)/mib)
+	s.add(n.Name, walUsage, float64(wal)/mib)
+	s.add(n.Name, files, float64(inodes))
 	return nil
 }
 
