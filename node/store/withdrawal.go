@@ -15,11 +15,32 @@ import (
 type withdrawal struct {
 	set    *Set
 	active bool
-	// target is a catalog index that a peer has applied, and lag for how long this node has not.
-	target uint64
-	lag    time.Duration
+	// missing are the catalog indexes that a peer has applied and this node has not, the oldest first.
+	missing []missingIndex
+	// sampled is the sum of the sampling intervals. Unlike the clock, it stands still while the process is paused.
+	sampled time.Duration
 	// read is the read index that must complete before the node returns, or nil.
 	read *shard.Pending
+}
+
+// missingIndex is a catalog index, and the value of withdrawal.sampled when a peer first reported it.
+type missingIndex struct {
+	index uint64
+	since time.Duration
+}
+
+// lag returns for how long the oldest change that a peer has applied is missing from the local image.
+func (w *withdrawal) lag(local, peer uint64, interval time.Duration) time.Duration {
+	w.sampled += interval
+	w.missing = slices.DeleteFunc(w.missing, func(m missingIndex) bool { return m.index <= local })
+	newest, lag := local, time.Duration(0)
+	if n := len(w.missing); n > 0 {
+		newest, lag = w.missing[n-1].index, w.sampled-w.missing[0].since
+	}
+	if peer > newest && lag < w.set.o.StallTimeout { // the second condition limits the list
+		w.missing = append(w.missing, missingIndex{peer, w.sampled})
+	}
+	return lag
 }
 
 // update returns the new state.
@@ -28,12 +49,11 @@ func (w *withdrawal) update(stalled bool, peers peerDisks, interval time.Duratio
 	image, hasController := s.Catalog(), s.Controller() >= 0
 	own, listed := image.Broker(s.o.Node)
 	registered := listed && own.Incarnation == s.identity.Incarnation
-	w.lag += interval
 	// Without a controller no node can catch up, and each serves what it has.
-	if image.Index >= w.target || !hasController || !registered {
-		w.target, w.lag = peerIndex, 0
+	if !hasController || !registered {
+		w.missing = nil
 	}
-	stale = w.lag >= s.o.StallTimeout
+	stale = w.lag(image.Index, peerIndex, interval) >= s.o.StallTimeout
 	behind := image.Index < peerIndex
 	switch {
 	case stale:
