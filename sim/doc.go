@@ -45,6 +45,9 @@
 // updates travel over the opposite link, so a node that can send but not receive stops when its window is full. One end of
 // a connection can break alone ([World.HalfOpen]).
 //
+// A node has a name and an address, which it can change or swap with another ([World.MoveAddress], [World.SwapAddresses]).
+// Its look-ups can be slow, fail, or return the addresses of an earlier time ([NameFaults]).
+//
 // # Pauses
 //
 // [Node.Pause] stops a node's tasks, while time, the other nodes and its kernel (which accepts connections and bytes) continue.

@@ -15,6 +15,17 @@
 // the control connection is established. A closed connection is redialled after 20 ms, with exponential back-off up to
 // 500 ms; immediately when the other node dials in; and no sooner than 500 ms after either side rejected the other.
 //
+// # Addresses
+//
+// An address is not an identity. If a node with another id answers, or something that is no node, the dialler closes
+// the connection and redials; the Handler does not hear of it. A rejection reaches the Handler with the identity that
+// its sender claimed, which may be that of another cluster.
+//
+// Names are looked up in the background (package resolve), outside the dial timeout. An address becomes the last good
+// one when a handshake succeeds there, and a failed handshake makes the next dial start with another.
+//
+// Failures that restarts and stale names cause are logged as warnings only when they have lasted a minute (complaints.go).
+//
 // # Interests
 //
 // By default a node keeps a link with every peer. Since level 7, [Links.SetInterests] can make a link Slow, or do without

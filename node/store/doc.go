@@ -105,6 +105,28 @@
 // (admit.go). Further starts would raise the count until it passes, so a rejected node creates the empty file
 // "refused-copy", and does not start while that exists (refused_copy.go).
 //
+// # Exits caused by peers
+//
+// Anything may answer at a peer's address, so a node exits only on evidence about itself (rejection.go). These are all
+// the cases. A member exits if:
+//
+//   - a peer proves, with the cluster secret, that it has seen a later start of this data directory;
+//   - a peer of its cluster says that this data directory, named by its id, was declared lost;
+//   - it has not registered since its start, and a majority of the voters reject it at the same time, for example for its
+//     secret. Each must claim this cluster, and the node id and data directory of that voter;
+//   - the catalog refuses its registration, or replicates to it another cluster id or a format that it does not support.
+//
+// An empty node has no cluster by which to tell strangers from peers, and no data to lose. Its start fails if:
+//
+//   - all configured peers reject it at the same time, or a majority of the contacts of a join;
+//   - a member of a cluster has rejected it for a minute, and no other has responded;
+//   - the catalog refuses to admit it;
+//   - a peer that has passed the handshake has another peer list, or another cluster id than the configured one;
+//   - it is pinned and all peers are empty, or it would create a cluster while a broker of an existing one dials it.
+//
+// A rejection lapses after five seconds unless it is repeated. The identity that it claims is not authenticated: these
+// rules protect against accidents, and TLS against forgery.
+//
 // # Links
 //
 // Up to six brokers, and below level 7, every node has a link with every other. In a larger cluster a node keeps links with
@@ -124,7 +146,11 @@
 // ([Set.Change]). An attempt with an unknown outcome is retried if the command is idempotent.
 //
 // The active controller fences a broker that sent no heartbeat for a session timeout. A new controller grants every
-// broker a full timeout.
+// broker a full timeout, and time in which it was paused or its own disk stalled does not count.
+//
+// A broker that withdraws or shuts down is fenced at once. Readers of "fenced", "unreachable" and "demoted" may therefore
+// only do what is cheap to undo: route clients, transfer leadership, choose among candidates, or wait. Discarding a
+// replica needs an expired session (sessionExpired), and replacing one needs the balancer's half hour.
 //
 // # Reassignment
 //
