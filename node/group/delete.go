@@ -19,6 +19,7 @@ type deletions struct {
 	operations *operations
 	classics   *classicProtocol
 	topics     *topicCheck
+	future     futureTimes
 }
 
 // deleteOffsets handles OffsetDelete.

@@ -3,6 +3,7 @@ package group
 // expire removes offsets that nobody has committed or used for the retention time, and groups that have nothing left.
 // Groups with an open append are left for the next time: what it stores is younger than what would be removed.
 func (d *deletions) expire() {
+	d.future.beginSearch()
 	nothing := func() {}
 	b := tombstones{journal: d.journal, groups: d.groups, wait: &gathering{open: 1, answer: nothing}, failed: func(ErrorCode) {}}
 	d.expireConsumers(&b)
@@ -61,10 +62,10 @@ func (d *deletions) expiredConsumer(g reader, key offsetKey, v committed) bool {
 	case g.subscribed(key.topic) || d.journal.image.unstable(key):
 		return false
 	case v.expireMillis >= 0:
-		return d.now.WallMillis >= v.expireMillis
+		return d.ownRetentionOver(key, v)
 	}
 	since := max(v.commitMillis, g.emptySince())
-	return d.retentionOver(v, since)
+	return d.retentionOver(key, v, since)
 }
 
 // expired says whether an offset's time is over. It runs
@@ -91,16 +92,21 @@ func (d *deletions) expired(g *classic, key offsetKey, v committed) bool {
 		return false
 	}
 	if v.expireMillis >= 0 {
-		return d.now.WallMillis >= v.expireMillis
+		return d.ownRetentionOver(key, v)
 	}
-	return d.retentionOver(v, since)
+	return d.retentionOver(key, v, since)
 }
 
 // retentionOver reports whether the retention time has passed since a time. An offset in a mirrored topic is kept, because its
 // group may be running at the source. Its time begins at the failover.
-func (d *deletions) retentionOver(v committed, since int64) bool {
+func (d *deletions) retentionOver(key offsetKey, v committed, since int64) bool {
 	number, ownedSince := d.topics.mirrored(v.topicID)
-	return number == 0 && d.now.WallMillis-max(since, ownedSince) >= d.retentionMillis()
+	return number == 0 && d.future.ageMillis(key, max(since, ownedSince), d.now) >= d.retentionMillis()
+}
+
+// ownRetentionOver reports whether the retention time that a commit has named has passed.
+func (d *deletions) ownRetentionOver(key offsetKey, v committed) bool {
+	return d.future.ageMillis(key, v.commitMillis, d.now) >= v.expireMillis-v.commitMillis
 }
 
 func (d *deletions) retentionMillis() int64 {

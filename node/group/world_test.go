@@ -27,6 +27,8 @@ type world struct {
 	settings func(string) kind.Settings
 	epoch    int32
 	work     []any
+	// clockError is added to the wall clock.
+	clockError time.Duration
 	// seen is called with each reply, in order.
 	seen func(tag uint64, r Request, answer Response)
 }
@@ -49,7 +51,7 @@ func newWorld(config Config) *world {
 const start = 1_700_000_000_000
 
 func (w *world) time() Now {
-	return Now{Instant: w.now, WallMillis: start + int64(w.now)/int64(time.Millisecond)}
+	return Now{Instant: w.now, WallMillis: start + int64(w.now)/int64(time.Millisecond) + w.clockError.Milliseconds()}
 }
 
 func (w *world) ask(r Request) uint64 {

@@ -44,9 +44,9 @@ type Transaction struct {
 	Partitions    []Partition
 }
 
-func (r *record) tell(id string) Transaction {
+func (c *Coordinator) describe(id string, r *record) Transaction {
 	t := Transaction{ID: id, State: r.state, ProducerID: r.producer, Epoch: r.epoch, Timeout: time.Duration(r.timeout) * time.Millisecond,
-		StartedMillis: r.startedMilli, Partitions: r.partitions}
+		StartedMillis: c.reportedStart(id, r), Partitions: r.partitions}
 	if r.state == Empty {
 		t.StartedMillis = -1 // the record keeps that of the last one, so that the next has a higher number
 	}
@@ -58,14 +58,14 @@ func (c *Coordinator) look(tag uint64, r Request) bool {
 	switch q := r.(type) {
 	case *DescribeRequest:
 		if known := c.known[q.ID]; known != nil {
-			c.reply(tag, Response{Found: []Transaction{known.tell(q.ID)}})
+			c.reply(tag, Response{Found: []Transaction{c.describe(q.ID, known)}})
 		} else {
 			c.refuse(tag, wire.ErrTransactionalIdNotFound)
 		}
 	case *ListRequest:
 		a := Response{}
 		for _, id := range slices.Sorted(maps.Keys(c.known)) {
-			if one := c.known[id].tell(id); q.Wanted(&one) {
+			if one := c.describe(id, c.known[id]); q.Wanted(&one) {
 				a.Found = append(a.Found, one)
 			}
 		}

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"time"
 
 	"millrace/net/wire"
 	"millrace/node/host"
@@ -30,6 +29,7 @@ type Coordinator struct {
 	ids     []int64 // producer ids in stock
 	wanted  int     // that are asked for
 	sweep   host.Instant
+	future  map[string]futureUpdate
 
 	// Of the call under way.
 	now Now
@@ -66,7 +66,8 @@ type flight struct {
 
 // New returns the coordinator of an empty log.
 func New(c Config) *Coordinator {
-	return &Coordinator{config: c, known: map[string]*record{}, live: map[string]*live{}, newest: map[string]int64{}}
+	return &Coordinator{config: c, known: map[string]*record{}, live: map[string]*live{}, newest: map[string]int64{},
+		future: map[string]futureUpdate{}}
 }
 
 // Apply applies a record of the log.
@@ -95,8 +96,7 @@ func (c *Coordinator) Elect(now Now, leaderEpoch int32) Output {
 		r := c.known[id]
 		switch {
 		case r.state == Ongoing:
-			rest := time.Duration(r.startedMilli+int64(r.timeout)-now.WallMillis) * time.Millisecond
-			c.of(id).deadline = now.Instant.Add(min(max(rest, 0), time.Duration(r.timeout)*time.Millisecond))
+			c.of(id).deadline = c.deadlineOf(r)
 		case r.state.preparing():
 			c.carryOut(id)
 		}
@@ -114,6 +114,7 @@ func (c *Coordinator) Resign(now Now) Output {
 		}
 	}
 	c.live, c.newest = map[string]*live{}, map[string]int64{}
+	clear(c.future)
 	return c.end()
 }
 
@@ -144,8 +145,10 @@ func (c *Coordinator) Committed(now Now, token uint64) Output {
 	if !ok {
 		return c.end()
 	}
+	previous := c.known[f.id]
 	if f.next == nil {
 		delete(c.known, f.id)
+		delete(c.future, f.id)
 		delete(c.newest, f.id)
 	} else {
 		c.known[f.id] = f.next
@@ -155,16 +158,16 @@ func (c *Coordinator) Committed(now Now, token uint64) Output {
 	}
 	if c.elected {
 		l := c.of(f.id)
-		late := l.deadline <= now.Instant
+		deadline := l.deadline
 		l.open, l.deadline, l.pause = false, host.Never, 0
 		switch {
 		case f.next == nil:
+		case f.next.state == Ongoing && previous != nil && previous.state == Ongoing:
+			l.deadline = deadline // adding partitions does not move it, whatever the wall clock has done
 		case f.next.state == Ongoing:
-			passed := time.Duration(now.WallMillis-f.next.startedMilli) * time.Millisecond
-			rest := time.Duration(f.next.timeout) * time.Millisecond
-			l.deadline = now.Instant.Add(rest - min(max(passed, 0), rest))
+			l.deadline = c.deadlineOf(f.next)
 		case f.next.state.preparing():
-			c.ended(&f, late)
+			c.ended(&f, deadline <= now.Instant)
 			c.carryOut(f.id)
 		}
 		c.proceed(f.id)
@@ -256,7 +259,7 @@ func (c *Coordinator) forget() {
 		r := c.known[id]
 		idle := r.state != Ongoing && !r.state.preparing()
 		l := c.live[id]
-		if idle && (l == nil || !l.open) && c.now.WallMillis-r.updated >= c.config.Expiration.Milliseconds() {
+		if idle && (l == nil || !l.open) && c.idleMillis(id, r) >= c.config.Expiration.Milliseconds() {
 			c.append(id, nil, 0, Response{})
 		}
 	}

@@ -21,8 +21,11 @@ func (c *Coordinator) observe() *Observed {
 	for id, r := range c.known {
 		o.States[r.state]++
 		switch {
-		case r.state == Ongoing && (o.Oldest < 0 || r.startedMilli < o.Oldest):
-			o.Oldest = r.startedMilli
+		case r.state == Ongoing:
+			start := c.reportedStart(id, r)
+			if o.Oldest < 0 || start < o.Oldest {
+				o.Oldest = start
+			}
 		case r.state.preparing():
 			o.Unmarked += len(c.of(id).unmarked)
 		}

@@ -31,7 +31,9 @@ type description struct {
 }
 
 func (d *description) due(wallMillis int64) bool {
-	return d.encoded == nil && !d.rejected && (d.requestedMillis == 0 || wallMillis-d.requestedMillis >= descriptionRetryMillis)
+	since := wallMillis - d.requestedMillis // negative if the clock was set back
+	recent := d.requestedMillis != 0 && since >= 0 && since < descriptionRetryMillis
+	return d.encoded == nil && !d.rejected && !recent
 }
 
 // CachedBytes implements kind.Cache.

@@ -6,6 +6,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/config"
+	"millrace/node/host"
 	"millrace/partition"
 	"millrace/partition/batch"
 	"millrace/partition/queue"
@@ -19,7 +20,7 @@ type removal struct {
 	group   string
 	topic   [16]byte
 	records int64
-	at      time.Time
+	at      host.Instant
 }
 
 // queueTrimmed runs in a shard's task. It keeps the shownQueues latest removals.
@@ -30,7 +31,7 @@ func (s *Service) queueTrimmed(id partition.ID, group string, records int64) {
 			records += list[i].records
 			list = slices.Delete(list, i, i+1)
 		}
-		list = append(list, removal{group, id.Topic, records, s.broker.Host.Clock.Wall()})
+		list = append(list, removal{group, id.Topic, records, s.broker.Host.Clock.Now()})
 		list = list[max(len(list)-shownQueues, 0):]
 		s.removed.Store(&list)
 	})

@@ -77,9 +77,10 @@ func (s *Service) Totals() (list []Totals) {
 		if !known {
 			continue
 		}
-		if _, led := index[[2]string{r.group, t.Name}]; led || b.Host.Clock.Wall().Sub(r.at) < RemovalReported {
+		age := b.Host.Clock.Now().Sub(r.at)
+		if _, led := index[[2]string{r.group, t.Name}]; led || age < RemovalReported {
 			sum := of(r.group, t.Name)
-			sum.Removed, sum.RemovedAt = r.records, r.at
+			sum.Removed, sum.RemovedAt = r.records, b.Host.Clock.Wall().Add(-age)
 		}
 	}
 	slices.SortFunc(list, func(a, b Totals) int { return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Topic, b.Topic)) })
