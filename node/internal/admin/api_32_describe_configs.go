@@ -78,7 +78,7 @@ func (s *Service) describeResource(image *catalog.Image, r *wire.DescribeConfigs
 			return nil, wire.ErrInvalidRequest,
 				fmt.Sprintf("Unexpected broker id, expected %d or empty string, but received %d", b.Config.NodeID, id)
 		}
-		return layers.DescribeBroker(names, false), wire.ErrNone, ""
+		return s.capToCluster(image, layers.DescribeBroker(names, false)), wire.ErrNone, ""
 	case catalog.ResourceGroup:
 		if r.ResourceName == "" {
 			return nil, wire.ErrInvalidRequest, "Group name must not be empty"
