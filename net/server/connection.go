@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -35,6 +36,8 @@ type Connection struct {
 
 	// throttled is until when answers have said that no request is taken; 0: never.
 	throttled *host.Counter
+	// responded is when the last response was sent.
+	responded *host.Counter
 
 	share Share // of the answer under way; the write task's
 	responder
@@ -79,6 +82,7 @@ func newConnection(s *Server, id int64, conn host.Conn, listener int) *Connectio
 	c.unauthenticated = c.listener().Guard != Open
 	counter := func() *host.Counter { return host.NewCounter(s.host.Tasks) }
 	c.charged, c.answering, c.receiving, c.sending, c.throttled = counter(), counter(), counter(), counter(), counter()
+	c.responded = counter()
 	c.share.budget = s.Answers
 	c.answers = host.NewQueue[inFlight](s.host.Tasks, s.options.InFlightRequests, c.writer)
 	return c
@@ -259,6 +263,7 @@ func (c *Connection) fill() error {
 			return err
 		}
 	}
+	var idleUntil host.Instant // 0: a whole timeout from now
 	for len(c.unread) < 6 {
 		if len(c.unread) >= 4 && c.tokens {
 			return nil
@@ -272,7 +277,8 @@ func (c *Connection) fill() error {
 		if len(c.unread) > 0 || c.unauthenticated {
 			timeout = s.options.StallTimeout
 		}
-		c.conn.SetReadDeadline(s.host.Clock.Now().Add(timeout))
+		c.conn.SetReadDeadline(cmp.Or(idleUntil, s.host.Clock.Now().Add(timeout)))
+		idleUntil = 0
 		if c.Closing() {
 			return errDraining
 		}
@@ -282,8 +288,14 @@ func (c *Connection) fill() error {
 		c.unread = c.ahead[:len(c.unread)+n]
 		switch {
 		case n > 0:
-		case errors.Is(err, host.ErrTimeout) && len(c.unread) == 0 && c.waiting.Load() > 0 && !c.Closing():
-			// Not idle: an answer is still awaited.
+		case errors.Is(err, host.ErrTimeout) && len(c.unread) == 0 && !c.Closing():
+			if c.waiting.Load() > 0 {
+				continue // not idle: a response is still awaited
+			}
+			idleUntil = host.Instant(c.responded.Load()).Add(timeout)
+			if idleUntil <= s.host.Clock.Now() {
+				return err
+			}
 		case err != nil:
 			return err
 		}

@@ -56,7 +56,7 @@ func (c *Connection) writeLoop() {
 			}
 			request.finisher.Done()
 			c.release(request.charge)
-			c.waiting.Add(-1)
+			c.noteResponse()
 		}
 		if err != nil {
 			c.conn.Close() // ends the read task, which closes the queue
@@ -74,6 +74,12 @@ func (c *Connection) writeLoop() {
 		s.options.Closed(c)
 	}
 	s.events.Post(event{closed: c})
+}
+
+// noteResponse restarts the idle time. It does so before the request stops counting, so that the read task sees one or the other.
+func (c *Connection) noteResponse() {
+	c.responded.Add(int64(c.server.host.Clock.Now()) - c.responded.Load())
+	c.waiting.Add(-1)
 }
 
 // reset ends a connection that was never answered because the server stops. Some clients take a clean end there for a mistake in their

@@ -117,6 +117,24 @@ func TestIdleAndStalledConnectionsEnd(t *testing.T) {
 	})
 }
 
+func TestIdleTimeCountsFromTheResponse(t *testing.T) {
+	const timeout, responseAfter = 10*time.Minute + time.Second, 10 * time.Minute
+	inSimulator(t, Options{IdleTimeout: timeout}, nil, func(s *simulated) error {
+		c, request := s.dial(), frame(1, 1, 20)
+		c.send(request)
+		s.h.Clock.Sleep(responseAfter)
+		switch {
+		case !c.receives(request):
+			return errors.New("got no response")
+		case c.closedWithin(timeout - time.Second):
+			return fmt.Errorf("the connection was closed early, want it open for %v after the response", timeout)
+		case !c.closedWithin(2 * time.Second):
+			return fmt.Errorf("the connection is still open, want it closed %v after the response", timeout)
+		}
+		return nil
+	})
+}
+
 func TestStopAnswersWhatIsInFlight(t *testing.T) {
 	inSimulator(t, Options{}, nil, func(s *simulated) error {
 		c, requests := s.dial(), append(frame(1, 1, 20), frame(0, 2, 20)...)
