@@ -37,12 +37,18 @@ func awaitMirrorJob(poll func() (*node.MirrorReport, error)) (*node.MirrorReport
 
 // MirrorJob runs an operation on the controller. job is the Job within the request, which gets a new token.
 func MirrorJob[Q any](ctx context.Context, k Client, call adminapi.Call[Q, node.MirrorReport], q *Q, job *adminapi.Job) (*node.MirrorReport, error) {
+	r, err := invokeMirrorJob(ctx, k, call, q, job)
+	return r, callError(err)
+}
+
+// invokeMirrorJob is MirrorJob with the broker's own errors.
+func invokeMirrorJob[Q any](ctx context.Context, k Client, call adminapi.Call[Q, node.MirrorReport], q *Q, job *adminapi.Job) (*node.MirrorReport, error) {
 	id, err := k.controllerID(ctx)
 	if err != nil {
 		return nil, err
 	}
 	job.Token = rand.Text()
-	return awaitMirrorJob(func() (*node.MirrorReport, error) { return Call(ctx, k, id, call, q) })
+	return awaitMirrorJob(func() (*node.MirrorReport, error) { return call.Invoke(k.transport(ctx, id), q) })
 }
 
 // Mirror asks for the status of mirrors, or changes one.

@@ -109,7 +109,18 @@ func (k Client) CheckMirror(ctx context.Context, source Client, q *adminapi.Mirr
 // dryRun has the brokers run the mirror's own code against the source, and reports whether they did. They read a file and
 // connect to an address of the caller's choice for it, so it needs ALTER. The other checks do not.
 func (c *MirrorCheck) dryRun(ctx context.Context, k Client, q *adminapi.MirrorDefineRequest) bool {
-	r, err := MirrorJob(ctx, k, adminapi.CallMirrorCheck, q, &q.Job)
+	r, err := invokeMirrorJob(ctx, k, adminapi.CallMirrorCheck, q, &q.Job)
+	return c.addDryRun(r, err)
+}
+
+// addDryRun adds the result of dryRun.
+func (c *MirrorCheck) addDryRun(r *node.MirrorReport, err error) bool {
+	if adminapi.IsUnknown(err) {
+		c.add("mirror", "not checked: whether the brokers can reach the source, and may read its records, groups and ACLs and fence it. "+
+			"That needs a current release on the brokers: "+err.Error(), false)
+		return false
+	}
+	err = callError(err)
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) && r == nil { // a denial by the source comes with a report
 		c.add("access", "it is unknown whether the migration can finish: the brokers try the source only for a user with ALTER on this cluster", false)
 		return false
