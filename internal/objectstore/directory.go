@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"millrace/internal/volume"
 	"millrace/node/host"
 )
 
@@ -213,6 +214,7 @@ func (d *directory) list(page []host.Object, dir, prefix, after string) ([]host.
 		case err != nil || len(page) == pageSize:
 			return page, err
 		case !strings.HasPrefix(name, prefix) || name == staging+"/":
+		case prefix == "" && dir == "" && volume.IsSystemEntry(name): // a .snapshot has copies of all objects
 		case isDir && (name > after || strings.HasPrefix(after, name)):
 			page, err = d.list(page, name, prefix, after)
 		case name > after:

@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 
+	"millrace/internal/volume"
 	"millrace/net/peer"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -168,11 +169,11 @@ func inUse(err error) error {
 		err)
 }
 
-// checkEmpty returns an error if a directory without a meta file contains anything but lost+found and the leftovers of
-// an interrupted first start.
+// checkEmpty returns an error if a directory without a meta file contains anything but the volume's own entries and
+// the leftovers of an interrupted first start.
 func checkEmpty(names []string) error {
 	for _, name := range names {
-		if name != lockName && name != metaTemporary && name != "lost+found/" {
+		if name != lockName && name != metaTemporary && !volume.IsSystemEntry(name) {
 			return fmt.Errorf("the data directory has no file %q but contains %q, so it is not a Millrace data directory: "+
 				"use an empty directory", metaName, name)
 		}

@@ -248,6 +248,22 @@ func TestDirectoriesAreGuarded(t *testing.T) {
 	}
 }
 
+func TestVolumeEntriesDoNotPreventTheFirstStart(t *testing.T) {
+	h := newMachine(t, t.TempDir())
+	for _, name := range []string{".snapshot", ".gitkeep", "#recycle"} {
+		if err := h.Disk.Mkdir(name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s, err := Open(h, smallOptions())
+	if err != nil {
+		t.Fatalf("got %v, want the directory to count as empty", err)
+	}
+	if err := s.Close(); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestSpaceMarks(t *testing.T) {
 	const gib = 1 << 30
 	for _, c := range []struct {

@@ -22,6 +22,7 @@ var importRules = map[string][]string{
 	"node/sections":               {},
 	"node/crc":                    {},
 	"internal/diskwatch":          {"node/host"},
+	"internal/volume":             {},
 	"internal/loglimit":           {"node/host"},
 	"node/tasks":                  {"node/host", "node/ordered"},
 	"node/quota":                  {"node/host", "node/ordered"},
@@ -50,7 +51,7 @@ var importRules = map[string][]string{
 	"node/schemas":  {"node/ordered"},
 	// net/wire for the names of Kafka's errors
 	"node/shard": {"node/host", "node/ordered", "node/catalog", "partition...", "wal", "net/wire"},
-	"node/store": {"node/host", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
+	"node/store": {"internal/volume", "node/host", "node/ordered", "node/shard", "node/catalog", "partition...", "wal", "net/peer", "net/wire"},
 	// What runs the machines of coordinators knows none of them.
 	"node/coordinator": {"node/host", "node/catalog", "node/shard", "node/store", "partition...", "net/wire"},
 
@@ -111,7 +112,7 @@ var importRules = map[string][]string{
 	"internal/dirorigin":    {},
 	"internal/tablebackend": {"internal/iceberg", "internal/tabledata", "node/host"},
 	"internal/backupkey":    {"internal/textfile"},
-	"internal/objectstore":  {"internal/human", "node/host"},
+	"internal/objectstore":  {"internal/volume", "internal/human", "node/host"},
 	"internal/adminapi":     {"net/wire", "node/access", "node/catalog"},
 	"internal/admin":        {"internal/adminapi", "internal/human", "node", "node/access", "node/catalog", "node/config", "node/store", "partition"},
 	"internal/clientconfig": {"internal/textfile", "node/config", "node/host/keystore"},

@@ -28,6 +28,7 @@ var exceptions = map[string]level{
 	"examples/":                    free,
 	"cmd/":                         free,
 	"internal/":                    free,
+	"internal/volume":              simulated,
 	"internal/tabledata":           simulated,
 	"internal/iceberg":             simulated,
 	"internal/iceberg/icebergtest": simulated,

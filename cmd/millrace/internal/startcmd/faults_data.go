@@ -6,9 +6,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/volume"
 )
 
 // faultMarker is the file that marks the data directory of a test cluster, whose brokers never sync and may lose writes on
@@ -25,6 +27,7 @@ func claimForFaults(dir string, nodes int) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return refuse("%v", err)
 	}
+	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return volume.IsSystemEntry(e.Name()) })
 	if len(entries) == 0 {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return err
