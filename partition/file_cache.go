@@ -3,6 +3,7 @@ package partition
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"millrace/node/host"
 )
@@ -42,6 +43,10 @@ type fileCache struct {
 	queue  *host.Queue[filesOp]
 	// open holds the cached handles; the first is the next candidate for eviction.
 	open []openRead
+	// handles counts the open handles, including evicted ones that readers still hold.
+	handles *host.Counter
+	// nextLog is the earliest time at which a failure to open is logged again.
+	nextLog host.Instant
 }
 
 type openRead struct {
@@ -88,12 +93,24 @@ func (f *fileCache) execute(op *filesOp) {
 	if h == nil {
 		var err error
 		if h, err = f.openHandle(op.open); err != nil {
+			f.logFailure(err)
 			op.opened.Set(openResult{err: err})
 			return
 		}
 	}
 	h.ref.Acquire() // the reader's reference; cannot fail while the handle is cached
 	op.opened.Set(openResult{handle: h})
+}
+
+// logFailure logs at most once a minute, since clients retry at once. A missing file may belong to a partition that is being dropped.
+func (f *fileCache) logFailure(err error) {
+	h := f.shared.host
+	now := h.Clock.Now()
+	if errors.Is(err, host.ErrNotExist) || now < f.nextLog {
+		return
+	}
+	f.nextLog = now.Add(time.Minute)
+	h.Log.Error("cannot open a segment for reading", "error", err, "open segments", f.handles.Load())
 }
 
 func (f *fileCache) openHandle(g *segment) (*handle, error) {
@@ -117,7 +134,11 @@ func (f *fileCache) openHandle(g *segment) (*handle, error) {
 		file.Close()
 		return nil, fmt.Errorf("open index of segment %s: %w", g.name, err)
 	}
-	h.ref = host.NewRef(f.shared.host.Tasks, h.close)
+	f.handles.Add(1)
+	h.ref = host.NewRef(f.shared.host.Tasks, func() {
+		h.close()
+		f.handles.Add(-1)
+	})
 	g.handle.Store(h)
 	f.open = append(f.open, openRead{seg: g, handle: h})
 	return h, nil

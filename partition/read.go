@@ -39,6 +39,16 @@ func (r *Range) Release() {
 	}
 }
 
+// OverFileLimit reports whether the range holds a segment open while readers together hold more than twice Options.OpenFiles. A
+// caller that collects ranges must then release them before it reads more.
+func (r *Range) OverFileLimit() bool {
+	if r.source == nil || r.source.handle == nil {
+		return false
+	}
+	s := r.source.shared
+	return s.files.handles.Load() > 2*int64(s.o.OpenFiles)
+}
+
 // Read returns up to maxBytes of complete batches, starting with the one that contains offset. With atLeastOne it
 // returns the first batch even if that is larger. A range never spans segments, and is empty at the log end.
 //

@@ -114,7 +114,7 @@ func NewShared(h host.Host, o Options) *Shared {
 		tails: host.NewCounter(h.Tasks), failed: host.NewFuture[error](h.Tasks)}
 	s.checksInvariants = host.ChecksInvariants(h)
 	s.cacheBudget = newCacheBudget(h, o.CacheBytes, o.CacheLimit)
-	s.files = &fileCache{shared: s, queue: host.NewQueue[filesOp](h.Tasks, 1024, nil)}
+	s.files = &fileCache{shared: s, queue: host.NewQueue[filesOp](h.Tasks, 1024, nil), handles: host.NewCounter(h.Tasks)}
 	s.start("segment files", s.files.run)
 	s.removals, s.closing = host.NewQueue[removal](h.Tasks, 1024, nil), host.NewCounter(h.Tasks)
 	s.spareLimit = host.NewSnapshot(h.Tasks, new(int64))

@@ -22,7 +22,7 @@ import (
 // replicas.
 //
 // The response has whole batches, and at least one even if it exceeds the client's limits. The bytes are not copied: the response
-// refers to segments and cached chunks, which are pinned until it is sent.
+// refers to segments and cached chunks, which are pinned until it is sent. So it also ends when too many segments are open.
 func (s *Service) fetch(c *core.Request, q *wire.FetchRequest) wire.Message {
 	b := s.broker
 	a := wire.NewFetchResponse()
@@ -162,6 +162,7 @@ type fetchRun struct {
 	leaders            core.LeaderEndpoints
 	leaderBy           host.Instant // deadline for finding leaders to name
 	tight              bool         // the memory budget was exhausted
+	outOfFiles         bool         // readers hold too many segments open, so this fetch reads no more
 }
 
 // fetchItem is one partition of a fetch and what was read from it so far.
@@ -207,6 +208,9 @@ func (f *fetchRun) run(list []*fetchPartition) {
 		f.read(&f.items[i])
 	}
 	if f.enough() || len(f.items) == 0 {
+		if f.bytes == 0 {
+			f.refresh() // a fetch that does not wait must also learn that its follower has left the ISR
+		}
 		return
 	}
 	w := f.req.Waiter
@@ -253,7 +257,7 @@ func (f *fetchRun) unwatch() {
 // Whole batches rarely add up to a limit exactly, so a full partition counts with its whole limit. Otherwise a fetch whose
 // min_bytes is near its limits would wait for the deadline with plenty to read.
 func (f *fetchRun) enough() bool {
-	if f.bytes >= f.minBytes {
+	if f.bytes >= f.minBytes || f.outOfFiles {
 		return true
 	}
 	var filled int64
@@ -284,10 +288,14 @@ func (f *fetchRun) refresh() {
 			item.code, item.log = wire.ErrNotLeaderOrFollower, nil // the client finds the new leader sooner
 			continue
 		}
+		if item.bytes == 0 && item.want.offset >= item.log.View().End && f.outsideISR(item) {
+			item.code, item.log = wire.ErrNotLeaderOrFollower, nil
+			continue
+		}
 		if !item.beyond && !item.crowded && !item.downloaded() && item.log.View() == item.view {
 			continue
 		}
-		if item.full || item.bytes >= min(int64(item.want.maxBytes), f.maxBytes) {
+		if item.full || f.outOfFiles || item.bytes >= min(int64(item.want.maxBytes), f.maxBytes) {
 			continue
 		}
 		item.release(f)
@@ -323,7 +331,7 @@ func (f *fetchRun) read(item *fetchItem) {
 	if offset == item.view.End && !item.view.Dropped { // most partitions of a consumer that follows
 		return
 	}
-	for {
+	for !f.outOfFiles {
 		got, ok := f.reserve(max(limit-item.bytes, 0))
 		if !ok {
 			item.crowded = item.bytes == 0
@@ -350,6 +358,7 @@ func (f *fetchRun) read(item *fetchItem) {
 			return
 		}
 		item.ranges = append(item.ranges, r)
+		f.outOfFiles = r.OverFileLimit()
 		item.bytes += int64(r.Bytes)
 		item.records += r.Next - offset
 		f.bytes += int64(r.Bytes)

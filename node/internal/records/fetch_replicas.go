@@ -1,6 +1,8 @@
 package records
 
 import (
+	"slices"
+
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -17,6 +19,10 @@ import (
 //
 // A replica may lag, so a fetch at or beyond its applied end waits. OFFSET_OUT_OF_RANGE makes consumers reset, and is returned
 // only after a ReadIndex has confirmed that the replica is up to date.
+//
+// A follower outside the ISR may have stopped replicating, and an empty response would tell its consumers that they are at the end. It
+// responds with NOT_LEADER_OR_FOLLOWER, which returns them to the leader: at once if they came for their rack, and otherwise when it
+// has no more records for them.
 
 // find looks the partition up and checks the epochs that the client knows.
 func (f *fetchRun) find(item *fetchItem) {
@@ -67,6 +73,10 @@ func (f *fetchRun) find(item *fetchItem) {
 		return
 	}
 	item.at = at
+	if f.rack != "" && f.outsideISR(item) {
+		item.code = wire.ErrNotLeaderOrFollower
+		return
+	}
 	if f.rack != "" && item.leads && want.offset <= at.Log.View().End {
 		item.preferred = b.Cluster.ReadReplica(f.image, item.topic, want.index, f.rack)
 	}
@@ -75,6 +85,25 @@ func (f *fetchRun) find(item *fetchItem) {
 		return
 	}
 	item.log = at.Log
+}
+
+// outsideISR reports whether a partition has a reachable leader that does not count the local replica as in sync.
+func (f *fetchRun) outsideISR(item *fetchItem) bool {
+	if item.leads || item.standIn {
+		return false
+	}
+	self := f.broker.Config.NodeID
+	leader, _, isr, known := f.broker.Cluster.PartitionLeader(item.topic, int(item.want.index))
+	return known && leader != self && !slices.Contains(isr, self)
+}
+
+// leaderUnknown reports whether a follower may be cut off from its leader.
+func (f *fetchRun) leaderUnknown(item *fetchItem) bool {
+	if item.at.Shard.Status().Leader == 0 {
+		return true
+	}
+	_, _, _, known := f.broker.Cluster.PartitionLeader(item.topic, int(item.want.index))
+	return !known && !item.standIn // leaveStandIn decides for a stand-in
 }
 
 // topicByID saves the search for consecutive partitions of one topic.
@@ -179,8 +208,7 @@ func (f *fetchRun) giveUp() {
 			item.code = wire.ErrNotLeaderOrFollower
 		case item.beyond:
 			item.code = wire.ErrOffsetNotAvailable
-		case !item.leads && item.at.Shard.Status().Leader == 0:
-			// This replica may be cut off: the client should try another.
+		case !item.leads && f.leaderUnknown(item):
 			item.code = wire.ErrNotLeaderOrFollower
 		}
 	}

@@ -40,6 +40,8 @@ type fetch struct {
 	full bool
 	// crowded is set if the memory budget was exhausted, or records are being downloaded.
 	crowded bool
+	// outOfFiles is set if readers hold too many segments open, so that the round reads no more.
+	outOfFiles bool
 }
 
 // fetchItem is one partition of a fetch.
@@ -175,7 +177,8 @@ func (item *fetchItem) unwatch(w host.Waiter) {
 
 // round makes one attempt to acquire records.
 func (f *fetch) round() outcome {
-	f.planned, f.bytes, f.full, f.crowded = 0, 0, false, false
+	f.planned, f.bytes = 0, 0
+	f.full, f.crowded, f.outOfFiles = false, false, false
 	ended := false
 	f.inLeader(func(l *leader) {
 		if ended = f.session.Ended; !ended {

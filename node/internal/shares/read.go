@@ -38,6 +38,9 @@ func (f *fetch) readPlan(item *fetchItem) bool {
 // readRange reads the batches of a span that lie in one segment. It returns false if the item can take no more.
 // again is set if the span was delivered before.
 func (f *fetch) readRange(item *fetchItem, s share.Span, again bool) bool {
+	if f.outOfFiles {
+		return false
+	}
 	memory := f.Connection.Share()
 	room := max(f.maxBytes-f.bytes, 0)
 	reserved := memory.Reserve(max(room, leastRead))
@@ -68,6 +71,8 @@ func (f *fetch) readRange(item *fetchItem, s share.Span, again bool) bool {
 	}
 	if out.borrows {
 		item.ranges = append(item.ranges, r)
+		f.outOfFiles = r.OverFileLimit()
+		f.full = f.full || f.outOfFiles
 	} else {
 		r.Release()
 	}
