@@ -56,15 +56,20 @@ func (s *Shard) ExpireProducers(expiration int64) {
 		if r.dead || !r.serving {
 			return false
 		}
-		cutoff := r.host.Clock.Wall().UnixMilli() - expiration
-		for p := range r.partitions.all {
-			if p.log.Producers().IdleSince(cutoff) {
-				(&request{kind: kindExpire, value: expiration}).handle(r)
-				return true
-			}
-		}
-		return false
+		return r.expireProducers(r.host.Clock.Wall().UnixMilli(), expiration)
 	})
+}
+
+// expireProducers proposes an expiry only if it removes a producer. The entry wakes a quiesced shard, and has every
+// partition with producers written to the next checkpoint.
+func (r *replica) expireProducers(wall, expiration int64) (proposed bool) {
+	for p := range r.partitions.all {
+		if p.log.Producers().IdleSince(wall - expiration) {
+			(&request{kind: kindExpire, value: expiration}).handle(r)
+			return true
+		}
+	}
+	return false
 }
 
 // forgetProducers applies an expiry or an eviction to all partitions.

@@ -18,9 +18,7 @@ func (e retentionEvent) handle(r *replica) {
 		return
 	}
 	wall := r.host.Clock.Wall().UnixMilli()
-	producers := false
 	for p := range r.partitions.all {
-		producers = producers || p.log.Producers().Len() > 0
 		if _, known := r.partitions.settings[p.id]; !known || !p.acceptsRequests() {
 			continue // without settings from the catalog, the zero limits would delete everything
 		}
@@ -28,9 +26,7 @@ func (e retentionEvent) handle(r *replica) {
 			e.submit(r, &request{kind: kindLogStart, partition: p.id, value: start})
 		}
 	}
-	if producers {
-		e.submit(r, &request{kind: kindExpire, value: e.expiration})
-	}
+	r.expireProducers(wall, e.expiration)
 }
 
 // retentionStart is Log.RetentionStart, held back by the share groups that ask for it.
