@@ -30,6 +30,9 @@ const (
 // errRefused means that the shard rejected a fetched file: the log start has passed it, or it overlaps local batches.
 var errRefused = errors.New("the fetched data does not fit the local log")
 
+// errNearlyFull means that a repair has paused, because it would use the reserved disk space.
+var errNearlyFull = errors.New("the disk is nearly full")
+
 // fillRequest asks for the repair of a partition.
 type fillRequest struct {
 	shard *shard.Shard
@@ -167,7 +170,7 @@ func (f *filler) attempt(j *fillJob) bool {
 		}
 		err = f.pullHole(j, l.Log, hole)
 	}
-	stalled := err != nil && !f.set.stopped()
+	stalled := err != nil && !errors.Is(err, errNearlyFull) && !f.set.stopped()
 	if stalled && (f.mayDiscardInternal(j) || j.delay > discardAfter && f.set.lossAccepted(j.shard, j.id)) {
 		err = f.discardMissing(j, l)
 	}
@@ -218,7 +221,7 @@ func (f *filler) logStalled(j *fillJob, l shard.Lack, err error) {
 	if !owned && len(f.sources(j)) == 0 {
 		return // the move into this shard was cancelled or redirected
 	}
-	if !owned || len(j.shard.Members()) > 1 {
+	if !owned || len(j.shard.Members()) > 1 || errors.Is(err, errNearlyFull) {
 		f.set.host.Log.Warn("partition is missing records and cannot be repaired yet; retrying",
 			"partition", j.id, "missing", l.Wanted, "reason", err)
 		return
@@ -235,7 +238,7 @@ func (f *filler) logStalled(j *fillJob, l shard.Lack, err error) {
 		"partition", j.id, "missing", l.Wanted)
 }
 
-// salvage copies the valid batches of corrupt files into new files. Each file is tried once.
+// salvage copies the valid batches of corrupt files into new files. Each file is tried once, unless the disk fills up.
 func (f *filler) salvage(j *fillJob, l shard.Lack) error {
 	for _, d := range l.Damaged {
 		info := d.Info()
@@ -245,10 +248,18 @@ func (f *filler) salvage(j *fillJob, l shard.Lack) error {
 		}
 		f.set.host.Log.Warn("salvaging valid batches from a corrupt segment",
 			"file", d.Name(), "from", info.Base, "to", info.End)
-		err := d.Salvage(l.Wanted, func(bytes int) bool { return f.pace(j.id, -1, bytes) }, func(fill *partition.Fill) error {
+		fits := true
+		pace := func(bytes int) bool {
+			fits = fits && f.set.space.allowance.Take(bytes)
+			return fits && f.pace(j.id, -1, bytes)
+		}
+		err := d.Salvage(l.Wanted, pace, func(fill *partition.Fill) error {
 			_, err := f.submit(j, fill) // if the shard rejects the file, any remaining hole is fetched from peers
 			return err
 		})
+		if !fits {
+			return errNearlyFull
+		}
 		if err != nil && !f.set.stopped() {
 			f.set.host.Log.Warn("salvage of a corrupt segment is incomplete", "file", d.Name(), "error", err)
 			j.salvageIncomplete = true
@@ -284,6 +295,9 @@ func (f *filler) pullHole(j *fillJob, log *partition.Log, hole partition.OffsetR
 		at, err := f.pullFrom(j, log, hole, from)
 		if err == nil {
 			return nil
+		}
+		if errors.Is(err, errNearlyFull) {
+			return err
 		}
 		last = fmt.Errorf("node %d: %w", from.node, err)
 		hole.Start = at

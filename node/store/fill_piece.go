@@ -36,7 +36,7 @@ func (f *filler) pullPiece(
 	}
 	batches := response[n:]
 	if !f.set.space.allowance.Take(len(batches)) {
-		return position, false, errors.New("the disk is nearly full")
+		return position, false, errNearlyFull
 	}
 	for rest := batches; ; {
 		part := batchPrefix(rest, fillWriteBytes)
