@@ -86,6 +86,20 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} will be full within a day"
           action: "Shorten retention (millrace_topic_bytes shows the largest topics) or enlarge the disk."
+      - alert: MillraceCompactionStuck
+        expr: millrace_compaction_stuck_partitions > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot compact {{ $value }} partitions; reason: {{ $labels.reason }}"
+          action: "`millrace cluster health` names a partition and the cause. Free disk space, or check the disk and the broker's log."
+      - alert: MillraceCompactionBehind # depends on the load
+        expr: min_over_time(millrace_compaction_backlog_bytes[6h]) > 0 and delta(millrace_compaction_backlog_bytes[6h]) >= 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The compaction backlog of {{ $labels.instance }} has not shrunk for six hours"
+          action: "Raise log.cleaner.threads or log.cleaner.io.max.bytes.per.second, and check that log.cleaner.enable is true and no backup hangs."
       - alert: MillraceDamagedSegments
         expr: increase(millrace_damaged_segments_total[1h]) > 0
         labels: {severity: warning}

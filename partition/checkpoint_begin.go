@@ -36,11 +36,8 @@ func (l *Log) BeginCheckpoint() *PendingCheckpoint {
 // before the last BeginCheckpoint.
 func (l *Log) describe() Checkpoint {
 	c := Checkpoint{ID: l.id, LogStart: l.logStart, End: l.end, LastStable: l.lastStable(), Epochs: slices.Clone(l.epochs),
-		Segments: l.plannedSegments(true), Generations: l.generations.Load(), Marks: l.marks,
+		Segments: l.plannedSegments(true), Generations: l.generations.Load(), Marks: l.checkpointMarks(),
 		Aborted: l.plannedAborted(), External: l.external()}
-	if l.compaction != nil && l.compaction.begun {
-		c.Marks = l.compaction.marks
-	}
 	for _, r := range l.damaged {
 		c.Damaged = append(c.Damaged, r.info)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"millrace/partition/batch"
 )
@@ -16,7 +17,7 @@ const compactStep = 1 << 20
 //
 // The first pass scans the dirty range and maps each key to its last offset. It stops early if the map fills up,
 // leaving the rest to the next run. The second pass rewrites the log up to that point without the superseded records.
-// The new files replace the old ones atomically once the checkpoint after TakeCompaction is durable.
+// It installs the new files in steps, oldest first (CompactOptions.Install); TakeCompaction installs the last ones.
 type Compaction struct {
 	log     *Log
 	view    *View
@@ -36,10 +37,19 @@ type Compaction struct {
 	end     int64
 	aborted map[int64][]AbortedTransaction
 	// open holds the producers for which the second pass has seen a transactional batch, but not yet its marker.
-	open    map[int64]bool
-	outputs []*compactionOutput
-	pins    []*segment
-	stats   CompactStats
+	open map[int64]bool
+	// outputs are the files that are not installed yet. uninstalled is the size of the segments that were processed
+	// since the last step was installed.
+	outputs     []*compactionOutput
+	uninstalled int64
+	// compactedTo is the offset below which the log is compacted once outputs are installed. It never passes a group of
+	// segments that was skipped.
+	compactedTo int64
+	// complete is set when the run has processed every group that it had to.
+	complete bool
+	// pins are the input segments that the second pass has not reached, in offset order.
+	pins  []*segment
+	stats CompactStats
 }
 
 // compactionOutput is a compacted file, with the segments that it replaces.
@@ -58,6 +68,22 @@ type CompactOptions struct {
 	// Pace is called with the size of each read and write before it starts. It may sleep to throttle the run, or return
 	// false to cancel it.
 	Pace func(bytes int) bool
+	// SkipDirty leaves the dirty range as it is. The run then reads only the segments in which a delete horizon has
+	// passed or must be shortened.
+	SkipDirty bool
+	// Install, if set, is called with the files of each step but the last. It must pass step to TakeCompaction or
+	// abandon it, and return once a durable checkpoint has installed the files. Without it the whole run is one step.
+	Install func(step *Compaction) error
+	// Space, if set, limits the disk space of the output.
+	Space CompactionSpace
+}
+
+// CompactionSpace is the disk space that a compaction may use.
+type CompactionSpace interface {
+	// Fits reports whether so many more bytes may be written now.
+	Fits(bytes int64) bool
+	// Reclaim waits, for a limited time, until the files that earlier steps replaced are deleted.
+	Reclaim()
 }
 
 // CompactStats are the statistics of a compaction run.
@@ -72,6 +98,8 @@ type CompactStats struct {
 	Files int
 	// Full is true if the key map filled up before the end of the dirty range.
 	Full bool
+	// Needed is the size of the smallest output that was skipped for lack of disk space; 0 if none was.
+	Needed int64
 }
 
 // ErrEnded is returned by a compaction that CompactOptions.Pace cancelled.
@@ -86,11 +114,11 @@ var errKeyMapFull = errors.New("the key map is full")
 func (l *Log) BeginCompaction(c CompactionConfig, wall int64) *Compaction {
 	v := l.view.Load()
 	d := v.CompactionBacklog(c, wall)
-	if l.closed || l.dropped || l.compaction != nil || d.Offsets <= 0 && !d.Expired {
+	if l.closed || l.dropped || l.compaction != nil || (d.Offsets <= 0 && !d.Due) {
 		return nil
 	}
 	run := &Compaction{log: l, view: v, backlog: d, config: c, wall: wall, end: d.To, producers: l.producers.Image(),
-		open: map[int64]bool{}}
+		open: map[int64]bool{}, compactedTo: d.From}
 	for _, r := range v.rolled {
 		if r.info.End > v.LogStart && r.info.Base < d.To {
 			r.seg.ref.Acquire() // cannot fail: the log holds a reference
@@ -107,14 +135,34 @@ func (c *Compaction) LetsGo() bool { return c.options.Safe > 0 }
 // matter.
 func (c *Compaction) Expired() bool { return c.backlog.Expired }
 
-// Futile reports whether a run with these options cannot remove anything: the dirty range is empty, and o.Safe permits
-// no removal of tombstones or markers.
-func (c *Compaction) Futile(o CompactOptions) bool { return c.backlog.Offsets <= 0 && o.Safe <= 0 }
+// Futile reports whether a run with these options cannot change anything: it has no dirty range and no delete horizon
+// to shorten, and o.Safe permits no removal of tombstones or markers.
+func (c *Compaction) Futile(o CompactOptions) bool {
+	hasDirty := c.backlog.Offsets > 0 && !o.SkipDirty
+	if hasDirty || c.backlog.Overlong {
+		return false
+	}
+	return !slices.ContainsFunc(c.view.rolled, func(r *rolledSegment) bool { return c.mayExpire(&r.info, o.Safe) })
+}
+
+// mayExpire reports whether a pass over a compacted segment may remove tombstones or markers below safe. The expired
+// ones in a segment that extends beyond safe may all be above it, so such a segment is tried once for each value.
+func (c *Compaction) mayExpire(s *SegmentInfo, safe int64) bool {
+	compacted := s.End > c.view.LogStart && s.End <= c.backlog.From
+	if !compacted || !s.expired(c.wall) || s.Base >= safe {
+		return false
+	}
+	return s.End <= safe || safe > c.view.expiredBelow
+}
 
 // Run performs both passes. On error it abandons the run. It returns ErrCorrupt for a corrupt segment, which it also
-// reports to Options.OnCorrupt, ErrEnded if cancelled, ErrDropped, or a disk error.
+// reports to Options.OnCorrupt, ErrEnded if cancelled, ErrDropped, or the error of the disk or of o.Install. Steps that
+// were installed stay. Lack of space is no error: see CompactStats.Needed.
 func (c *Compaction) Run(o CompactOptions) error {
 	c.options, c.producerLastOffsets = o, c.producers.lastOffsets()
+	if o.SkipDirty {
+		c.backlog.To, c.backlog.Offsets, c.end = c.backlog.From, 0, c.backlog.From
+	}
 	err := c.run()
 	if c.log.isDropped() {
 		err = ErrDropped
@@ -137,14 +185,10 @@ func (c *Compaction) run() error {
 	if err := c.mapKeys(); err != nil {
 		return err
 	}
-	c.stats.From, c.stats.To = c.backlog.From, c.end
-	for _, g := range c.view.groups(c.end, c.config) {
-		if err := c.compactGroup(g); err != nil {
-			return err
-		}
-	}
+	err := c.compactGroups()
+	c.stats.From, c.stats.To = c.backlog.From, c.compactedTo
 	c.keys, c.batchKeys = nil, nil
-	return nil
+	return err
 }
 
 // Stats returns the statistics of the run.
@@ -156,113 +200,23 @@ func (c *Compaction) Abandon() {
 		out.abandon()
 	}
 	c.outputs, c.keys, c.batchKeys = nil, nil, nil
-	c.unpin()
+	c.unpin(len(c.pins))
 }
 
-func (c *Compaction) unpin() {
-	for _, g := range c.pins {
+// unpin releases the first n input segments.
+func (c *Compaction) unpin(n int) {
+	for _, g := range c.pins[:n] {
 		g.ref.Release()
 	}
-	c.pins = nil
-}
-
-// scanSegment verifies a segment's batches and calls do for each, starting with the one that contains offset. A sparse
-// segment is always scanned from its beginning, to verify its offset checksum. do runs inside Tasks.Compute and must
-// not do I/O. after, if not nil, is called outside Compute with the position and size of each processed buffer.
-func (c *Compaction) scanSegment(
-	r *rolledSegment, offset int64, do batchWork, after func(x *segmentReader, pos int64, n int) error,
-) error {
-	if r.info.vacant() {
-		return nil
-	}
-	i := c.view.segmentAt(r.info.Base)
-	x := c.log.shared.pin(c.view, i)
-	if x == nil {
-		return ErrDropped // unreachable: BeginCompaction pinned the segment
-	}
-	defer x.close()
-	walk := segmentWalk{Compaction: c, x: x, at: scanPosition{next: r.info.Base, sparse: r.info.Sparse}, do: do,
-		after: after}
-	if offset > r.info.Base && !r.info.Sparse {
-		pos, h, err := x.locate(offset)
-		if err != nil {
-			return err
-		}
-		walk.pos, walk.at.next = pos, h.BaseOffset
-	}
-	err := walk.run()
-	if err == nil {
-		err = walk.at.checkEnd(&r.info)
-	}
-	if errors.Is(err, ErrCorrupt) && !c.log.isDropped() {
-		c.log.reportCorrupt(c.view, i, err)
-	}
-	return err
-}
-
-// segmentWalk is the state of one scanSegment call.
-type segmentWalk struct {
-	*Compaction
-	x     *segmentReader
-	pos   int64
-	at    scanPosition
-	do    batchWork
-	after func(x *segmentReader, pos int64, n int) error
-}
-
-// batchWork processes one batch inside Tasks.Compute, so it must not use the host.
-type batchWork func(h *batch.Header, raw []byte, coders *batch.Coders) error
-
-func (w *segmentWalk) run() error {
-	buffers := w.log.shared.host.Buffers
-	buf := buffers.Get(compactStep)
-	defer func() { buf.Release() }()
-	for w.pos < w.x.size {
-		h, err := w.x.header(w.pos)
-		if err != nil {
-			return err
-		}
-		n := max(int(min(w.x.size-w.pos, compactStep)), h.Size())
-		if n > buf.Cap() {
-			buf.Release()
-			buf = buffers.Get(n)
-		}
-		if !w.options.Pace(n) {
-			return ErrEnded
-		}
-		buf.Resize(n)
-		if err := w.x.read(buf.Bytes(), w.pos); err != nil {
-			return err
-		}
-		done, err := w.compute(buf.Bytes())
-		if err == nil && w.after != nil {
-			err = w.after(w.x, w.pos, done)
-		}
-		if err != nil {
-			return err
-		}
-		w.pos += int64(done)
-	}
-	return nil
-}
-
-// compute verifies and processes the complete batches at the start of b, and returns their total size.
-func (w *segmentWalk) compute(b []byte) (done int, err error) {
-	coders := w.log.shared.coders.Get()
-	defer w.log.shared.coders.Put(coders)
-	w.log.shared.host.Tasks.Compute("compaction", len(b), func() {
-		if done, err = w.view.verifyBatches(b, &w.at); err != nil {
-			err = w.x.corrupt(w.pos+int64(done), err)
-			return
-		}
-		err = batch.Batches(b[:done], func(h *batch.Header, raw []byte) error { return w.do(h, raw, coders) })
-	})
-	return done, err
+	c.pins = c.pins[n:]
 }
 
 // mapKeys performs the first pass: it records the last offset of each key in the dirty range, ignoring control batches
 // and aborted records. If the key map fills up, it lowers c.end to the first unmapped offset and returns nil.
 func (c *Compaction) mapKeys() error {
+	if c.backlog.Offsets <= 0 {
+		return nil
+	}
 	for _, r := range c.view.rolled {
 		if r.info.End <= c.backlog.From || r.info.Base >= c.backlog.To {
 			continue
@@ -341,6 +295,9 @@ func (c *Compaction) filterBatch(
 	horizon, has := h.Horizon()
 	expired := clean && has && horizon <= c.wall && h.LastOffset() < c.options.Safe
 	f := batch.Filter{Horizon: c.config.horizon(c.wall), Renew: !clean}
+	if has && horizon > f.Horizon { // delete.retention.ms was lowered, or the clock was ahead
+		f.Renew = true
+	}
 	if last, known := c.producerLastOffsets[h.ProducerID]; known && h.Idempotent() {
 		f.Empty = last == h.LastOffset()
 	}

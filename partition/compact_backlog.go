@@ -1,9 +1,6 @@
 package partition
 
-import (
-	"math"
-	"slices"
-)
+import "math"
 
 // CompactionConfig are the topic's settings for compaction.
 type CompactionConfig struct {
@@ -32,9 +29,12 @@ type CompactionBacklog struct {
 	Waiting int64
 	// [From, To) is the dirty offset range that can be compacted now.
 	From, To int64
-	// Due is true if a run should start: min.cleanable.dirty.ratio or max.compaction.lag.ms is exceeded, or Expired is
-	// set.
+	// Due is true if a run should start, because DirtyDue, Expired or Overlong is.
 	Due bool
+	// DirtyDue is true if the dirty range exceeds min.cleanable.dirty.ratio or max.compaction.lag.ms.
+	DirtyDue bool
+	// Overlong is true if a delete horizon is further away than delete.retention.ms.
+	Overlong bool
 	// Expired is true if a compacted segment has a tombstone or marker whose delete horizon has passed.
 	Expired bool
 	// Held explains why compaction cannot proceed beyond To. It is empty if no rolled segment is blocked.
@@ -48,33 +48,6 @@ func (d *CompactionBacklog) Ratio() float64 {
 	}
 	return float64(d.Dirty) / float64(d.Clean+d.Dirty)
 }
-
-// Cleaned returns the offset below which the log is compacted.
-func (v *View) Cleaned() int64 {
-	if n := len(v.Marks); n > 0 {
-		return max(v.LogStart, v.Marks[n-1].Offset)
-	}
-	return v.LogStart
-}
-
-// Settled returns the offset below which this replica is compacted and all delete horizons have passed at time wall, so
-// that consumers are no longer entitled to its tombstones. It returns 0 if the log has holes or corrupt files, or is
-// dropped.
-func (v *View) Settled(wall int64) (settled int64) {
-	if !v.Whole || v.damaged || v.Dropped {
-		return 0
-	}
-	for _, m := range v.Marks {
-		if m.Horizon <= wall {
-			settled = m.Offset
-		}
-	}
-	return settled
-}
-
-// Incarnation returns an opaque number that changes when the log is reopened, loses records or is repaired, any of
-// which may invalidate an earlier result of Settled or Cleaned.
-func (v *View) Incarnation() int64 { return v.incarnation }
 
 // CompactionBacklog computes the compaction backlog. The range ends at the first segment that is active, extends beyond
 // the last stable offset, is not covered by a durable checkpoint, or has a record younger than min.compaction.lag.ms.
@@ -101,8 +74,9 @@ func (v *View) CompactionBacklog(c CompactionConfig, wall int64) CompactionBackl
 		if s.End <= v.LogStart {
 			continue
 		}
-		d.Expired = d.Expired || s.Horizon > 0 && s.Horizon <= wall && s.End <= from
 		if s.End <= from {
+			d.Expired = d.Expired || s.expired(wall)
+			d.Overlong = d.Overlong || s.Horizon > c.horizon(wall)
 			d.Clean += s.Bytes
 			continue
 		}
@@ -126,9 +100,16 @@ func (v *View) CompactionBacklog(c CompactionConfig, wall int64) CompactionBackl
 	}
 	d.Offsets = d.To - d.From
 	late := c.MaxLagMs > 0 && oldest < math.MaxInt64 && oldest < wall-c.MaxLagMs
-	d.Due = d.Offsets > 0 && (late || d.Ratio() > c.MinDirtyRatio) || d.Expired
+	d.DirtyDue = d.Offsets > 0 && (late || d.Ratio() > c.MinDirtyRatio)
+	if n := len(v.Marks); n > 0 && v.Marks[n-1].Horizon > c.horizon(wall) {
+		d.Overlong = true
+	}
+	d.Due = d.DirtyDue || d.Expired || d.Overlong
 	return d
 }
+
+// expired reports whether a delete horizon in the segment has passed.
+func (s *SegmentInfo) expired(wall int64) bool { return s.Horizon > 0 && s.Horizon <= wall }
 
 const blockedByCheckpoint = "it is not covered by a checkpoint yet"
 
@@ -152,13 +133,25 @@ func (v *View) blockedReason(s *SegmentInfo, c CompactionConfig, wall int64) str
 // segmentGroup is a list of adjacent segments that compaction merges into one file.
 type segmentGroup []*rolledSegment
 
+func (g segmentGroup) bytes() (sum int64) {
+	for _, r := range g {
+		sum += r.info.Bytes
+	}
+	return sum
+}
+
+// groupBytes returns the size limit of a group.
+func (c *CompactionConfig) groupBytes() int64 {
+	if c.SegmentBytes <= 0 {
+		return math.MaxInt32
+	}
+	return min(c.SegmentBytes, math.MaxInt32)
+}
+
 // groups splits the rolled segments that overlap [LogStart, end) into groups. A segment joins the previous group if
 // their total size fits segment.bytes and their offset range fits 31 bits.
 func (v *View) groups(end int64, c CompactionConfig) (out []segmentGroup) {
-	limit := int64(math.MaxInt32)
-	if c.SegmentBytes > 0 {
-		limit = min(limit, c.SegmentBytes)
-	}
+	limit := c.groupBytes()
 	var bytes int64
 	for _, r := range v.rolled {
 		if r.info.End <= v.LogStart {
@@ -174,47 +167,6 @@ func (v *View) groups(end int64, c CompactionConfig) (out []segmentGroup) {
 		}
 		out[n-1] = append(out[n-1], r)
 		bytes += r.info.Bytes
-	}
-	return out
-}
-
-// marksBelow returns marks clamped to offset, for a log whose records from offset on are no longer known to be
-// compacted.
-func marksBelow(marks []CleanMark, offset int64) []CleanMark {
-	n := 0
-	for n < len(marks) && marks[n].Offset <= offset {
-		n++
-	}
-	if n == len(marks) {
-		return marks
-	}
-	out := slices.Clone(marks[:n+1])
-	out[n].Offset = offset
-	return out
-}
-
-// maxMarks limits the number of compaction marks. Beyond it, addMark merges two adjacent ones.
-const maxMarks = 16
-
-// addMark returns marks extended by a mark at offset with the given delete horizon. Of the marks whose horizon has
-// passed at time wall, it keeps only the last. It returns marks unchanged if offset is not above the last mark.
-func addMark(marks []CleanMark, offset, horizon, wall int64) []CleanMark {
-	if n := len(marks); n > 0 && offset <= marks[n-1].Offset {
-		return marks
-	}
-	var out []CleanMark
-	for i, m := range marks {
-		if m.Horizon <= wall && i+1 < len(marks) && marks[i+1].Horizon <= wall {
-			continue
-		}
-		out = append(out, m)
-	}
-	if n := len(out); n > 0 {
-		horizon = max(horizon, out[n-1].Horizon)
-	}
-	out = append(out, CleanMark{offset, horizon})
-	if n := len(out); n > maxMarks {
-		out = slices.Delete(out, n-3, n-2)
 	}
 	return out
 }

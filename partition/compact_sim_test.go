@@ -32,7 +32,9 @@ type compactModel struct {
 	runs    int
 	changed int
 	scans   int
-	kernel  *oldKernel
+	// installed counts the steps that were installed before the end of their run.
+	installed int
+	kernel    *oldKernel
 }
 
 // compactRun simulates one seed.
@@ -122,21 +124,42 @@ func (m *compactModel) clean(h host.Host, l *partition.Log, orders *host.Queue[f
 			continue
 		}
 		slow := time.Duration(d.Skewed(0, int64(time.Millisecond)))
-		err := run.Run(partition.CompactOptions{MapBytes: m.memory, Safe: 1 << 60, Pace: func(int) bool {
+		take := func(c *partition.Compaction) bool {
+			taken := host.NewFuture[bool](h.Tasks)
+			orders.Put(func(l *partition.Log) { taken.Set(l.TakeCompaction(c)) })
+			return taken.Get()
+		}
+		o := partition.CompactOptions{MapBytes: m.memory, Safe: 1 << 60, SkipDirty: d.Chance(0.1)}
+		o.Space = limitedSpace(sim.Pick(d, 1<<30, 1<<30, d.Skewed(100, 3000)))
+		o.Pace = func(int) bool {
 			h.Clock.Sleep(slow)
 			return true
-		}})
-		if err != nil {
+		}
+		o.Install = func(step *partition.Compaction) error {
+			if !take(step) {
+				return errors.New("TakeCompaction refused a step")
+			}
+			m.installed++
+			for l.View().Compacting {
+				h.Clock.Sleep(time.Millisecond)
+			}
+			return nil
+		}
+		if err := run.Run(o); err != nil {
 			m.fail("compaction: %w", err)
 			return
 		}
 		m.runs++
 		m.changed += run.Stats().Files
-		taken := host.NewFuture[bool](h.Tasks)
-		orders.Put(func(l *partition.Log) { taken.Set(l.TakeCompaction(run)) })
-		taken.Get()
+		take(run)
 	}
 }
+
+// limitedSpace is a disk on which no file may exceed a size.
+type limitedSpace int64
+
+func (s limitedSpace) Fits(bytes int64) bool { return bytes <= int64(s) }
+func (limitedSpace) Reclaim()                {}
 
 // ownCompacted is the owner's task.
 func (m *compactModel) ownCompacted(h host.Host, l *partition.Log, orders *host.Queue[func(*partition.Log)]) {
@@ -379,13 +402,17 @@ func TestCompactionModel(t *testing.T) {
 	if testing.Short() {
 		seeds = 10
 	}
-	runs, changed, scans := 0, 0, 0
+	runs, changed, scans, steps := 0, 0, 0, 0
 	for seed := range seeds {
 		m, err := compactRun(seed, 400)
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 		runs, changed, scans = runs+m.runs, changed+m.changed, scans+m.scans
+		steps += m.installed
+	}
+	if steps < int(seeds) {
+		t.Errorf("got %d steps installed during runs, want at least %d", steps, seeds)
 	}
 	t.Logf("%d runs replaced %d files, %d scans", runs, changed, scans)
 	if runs < int(seeds) || changed < int(seeds) || scans < int(seeds) {

@@ -11,15 +11,21 @@ type pendingCompaction struct {
 	begun bool
 }
 
-// TakeCompaction accepts the output of a run, which joins the log once the next checkpoint to begin is durable. Output
+// TakeCompaction accepts the output of a run or of one of its steps, which joins the log once the next checkpoint to begin is durable. Output
 // entirely below the log start is discarded. If another compaction is pending, an input segment was lost, or the log
-// was repaired or closed during the run, it abandons the whole run and returns false. Only the owner calls it.
+// was repaired or closed during the run, it abandons the output and returns false. Only the owner calls it.
 func (l *Log) TakeCompaction(c *Compaction) bool {
-	c.unpin()
+	c.unpin(len(c.pins))
 	outdated := c.log != l || l.closed || l.dropped || l.incarnation != c.view.incarnation
 	if outdated || l.compaction != nil || !l.hasInputs(c.outputs) {
 		c.Abandon()
 		return false
+	}
+	if len(c.outputs) > 0 {
+		l.compactionReach = max(l.compactionReach, c.end)
+	}
+	if c.complete && c.LetsGo() {
+		l.expiredBelow = c.options.Safe
 	}
 	fills := slices.Clip(l.fills)
 	for _, out := range c.outputs {
@@ -32,7 +38,7 @@ func (l *Log) TakeCompaction(c *Compaction) bool {
 	}
 	c.outputs = nil
 	l.fills = fills
-	marks := addMark(l.marks, c.end, c.config.horizon(c.wall), c.wall)
+	marks := addMark(l.marks, c.compactedTo, c.config.horizon(c.wall), c.wall)
 	l.compaction = &pendingCompaction{marks: marks}
 	l.dirty = true
 	l.Publish()

@@ -39,6 +39,24 @@ func (c *Compaction) compactGroup(g segmentGroup) error {
 	return nil
 }
 
+// measure returns the size that a segment would have after compaction, and whether any batch would change. It updates
+// c.open as compactGroup does.
+func (c *Compaction) measure(r *rolledSegment) (size int64, changed bool, err error) {
+	var scratch []byte
+	filter := func(h *batch.Header, raw []byte, coders *batch.Coders) error {
+		filtered, result, err := c.filterBatch(scratch[:0], h, raw, coders)
+		if err != nil {
+			return fmt.Errorf("%w: %w", ErrCorrupt, err)
+		}
+		scratch = filtered
+		size += int64(len(filtered))
+		changed = changed || !result.Same
+		return nil
+	}
+	err = c.scanSegment(r, r.info.Base, filter, nil)
+	return size, changed, err
+}
+
 // groupWriter writes the surviving records of a segmentGroup.
 type groupWriter struct {
 	*Compaction
@@ -120,9 +138,14 @@ func (w *groupWriter) flush() error {
 	if w.out.info.Bytes+int64(len(w.pending)) > maxSegmentBytes {
 		return fmt.Errorf("segment %s exceeds the maximum size", w.out.seg.name)
 	}
+	if !w.fits(int64(len(w.pending))) {
+		return errNoSpace
+	}
+	w.out.seg.charge.add(w.log.shared.compactionOutput, int64(len(w.pending)))
 	if err := w.out.write(w.pending); err != nil {
 		return err
 	}
+	w.log.shared.compactionWritten.Add(int64(len(w.pending)))
 	w.stats.Written += int64(len(w.pending))
 	w.pending = w.pending[:0]
 	return nil

@@ -122,26 +122,27 @@
 //
 //	BeginCompaction   by the owner
 //	Run               in any task: scans the dirty part for the last offset of each key, with a key map of limited size,
-//	                  then rewrites everything up to there into new files, in Compute
-//	TakeCompaction    by the owner
-//	checkpoint        the next one names the new files
-//	Checkpointed      the new files atomically replace the old ones, which are deleted after their last reader
+//	                  then rewrites everything up to there into new files, in Compute, oldest first
+//	TakeCompaction    by the owner, for each step of a few segments
+//	checkpoint        the next one names the step's files
+//	Checkpointed      they atomically replace the old ones, which are deleted after their last reader
 //
-// A crash before that leaves files that Open deletes.
+// A crash keeps the installed steps, and leaves files that Open deletes. A segment whose output does not fit on the
+// disk is skipped, and the mark stays before it.
 //
 // The rules are Kafka's:
 //
 //   - A record is removed if a later one has the same key, or if it has no key.
 //   - A rewritten batch keeps its offsets, leader epoch, producer, sequence and codec.
 //   - The first compaction of a tombstone stores a delete horizon in place of the base timestamp (attributes bit 6).
-//     The tombstone is removed once the horizon has passed.
+//     The tombstone is removed once the horizon has passed, and the horizon with the batch's last tombstone.
 //   - The last batch of a known producer is kept, without records.
 //   - Records of aborted transactions are removed. A marker is removed after its own horizon, once nothing of its
 //     transaction remains.
 //
-// One rule is not Kafka's: a replica removes a tombstone only below CompactOptions.Safe. The other replicas must also
-// be compacted up to there, and have kept their tombstones as long (View.Settled). docs/decisions/0006 gives the
-// reasons.
+// Two rules are not Kafka's. A replica removes a tombstone only below CompactOptions.Safe: the other replicas must also
+// be compacted up to there, and have kept their tombstones as long (View.Settled). And a horizon that is further away
+// than delete.retention.ms is shortened. docs/decisions/0006 gives the reasons.
 //
 // A compacted segment is sparse: there may be offset gaps between its batches, before the first and after the last. It
 // may be vacant: an offset range without a file. A read in a gap returns the next batch.
@@ -150,7 +151,8 @@
 // a checksum over the first 16 bytes of all its batches, and the segment is verified as a whole.
 //
 // Marks record how far the log is compacted, with the latest delete horizons. A fill that adds offsets below a mark
-// moves the mark back.
+// moves the mark back. A checkpoint repeats the last mark if records were removed in favor of ones beyond it
+// (View.CompactionReach).
 //
 // # Files
 //

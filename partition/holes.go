@@ -165,12 +165,14 @@ func (l *Log) commitFills() (replaced []*rolledSegment) {
 			rolled = slices.DeleteFunc(slices.Clone(rolled), func(old *rolledSegment) bool {
 				gone := slices.ContainsFunc(f.replaces, func(r *rolledSegment) bool { return r.seg == old.seg })
 				if gone {
+					old.seg.charge.add(l.shared.compactionReplaced, old.info.Bytes)
 					replaced = append(replaced, old)
 					l.tail.discardChunks(old.seg)
 				}
 				return gone
 			})
 		}
+		f.seg.charge.release()
 		i, _ := slices.BinarySearchFunc(rolled, f.info.Base, func(a *rolledSegment, base int64) int {
 			return compareForInsert(a.info, base)
 		})

@@ -68,6 +68,10 @@ type Log struct {
 
 	// marks record how far the log is compacted. They are ascending and copy-on-write.
 	marks []CleanMark
+	// compactionReach is the highest offset up to which an installed compaction has mapped keys.
+	compactionReach int64
+	// expiredBelow is CompactOptions.Safe of the last complete compaction that had one.
+	expiredBelow int64
 	// compaction is the finished compaction that waits for a durable checkpoint, or nil.
 	compaction *pendingCompaction
 	// incarnation changes when compaction marks may have become invalid, as after corruption or a repair. It starts at

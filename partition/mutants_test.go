@@ -101,6 +101,11 @@ func TestMarkerMutants(t *testing.T) {
 	})
 }
 
+// skipLargeSegment detects a tombstone that is removed before its value.
+func TestSkippedSegmentMutants(t *testing.T) {
+	mutanttest.Search(t, "compaction-mark-passes-skipped", 1, func(uint64) error { return onTransactionLog(skipLargeSegment) })
+}
+
 // The compaction model detects the planted bugs in compaction.
 func TestCompactionMutants(t *testing.T) {
 	for _, name := range []string{"compaction-keeps-older", "compaction-drops-tombstones-early",

@@ -64,7 +64,8 @@ func open(s *Shared, dir string, c Checkpoint) (*Log, error) {
 		return nil, fmt.Errorf("invalid checkpoint: %w", ErrCorrupt)
 	}
 	l := newLog(s, dir, c.ID)
-	l.logStart, l.end, l.epochs, l.marks = c.LogStart, c.End, slices.Clone(c.Epochs), slices.Clone(c.Marks)
+	l.logStart, l.end, l.epochs = c.LogStart, c.End, slices.Clone(c.Epochs)
+	l.restoreMarks(&c)
 	l.setExternal(c.External)
 	last := len(c.Segments) - 1
 	l.info = c.Segments[last]

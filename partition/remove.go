@@ -44,6 +44,7 @@ func (s *Shared) runRemovals() {
 					err = s.removeLarge(r.seg.name + logSuffix)
 				}
 				err = errors.Join(err, s.remove(r.seg.name+indexSuffix))
+				r.seg.charge.release()
 				r.seg.dirRef.Release()
 			}
 			if err != nil {

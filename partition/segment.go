@@ -36,6 +36,8 @@ type segment struct {
 	handle *host.Snapshot[handle]
 	// deleteOnRelease has the files deleted after the last release of ref. Its setter must still hold a reference.
 	deleteOnRelease bool
+	// charge is set while the file is a compaction's pending output, or was replaced by one.
+	charge spaceCharge
 	// stale describes the contents of a deleted segment whose file may become a spare; otherwise it is zero. The log
 	// sets it before releasing ref.
 	stale staleContents

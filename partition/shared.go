@@ -96,6 +96,8 @@ type Shared struct {
 	queued, tails *host.Counter
 	// written counts the bytes written to segments.
 	written *host.Counter
+	// These are the counters of CompactionUsage.
+	compactionOutput, compactionReplaced, compactionRead, compactionWritten *host.Counter
 	// spareLimit is the limit on spareBytes that AllowSpares set.
 	spareLimit *host.Snapshot[int64]
 	// spareBytes counts the bytes of spares, and those of recycled files that are not overwritten yet. spareSequence
@@ -119,6 +121,8 @@ func NewShared(h host.Host, o Options) *Shared {
 	s.removals, s.closing = host.NewQueue[removal](h.Tasks, 1024, nil), host.NewCounter(h.Tasks)
 	s.spareLimit = host.NewSnapshot(h.Tasks, new(int64))
 	s.written = host.NewCounter(h.Tasks)
+	s.compactionOutput, s.compactionReplaced = host.NewCounter(h.Tasks), host.NewCounter(h.Tasks)
+	s.compactionRead, s.compactionWritten = host.NewCounter(h.Tasks), host.NewCounter(h.Tasks)
 	s.spareBytes = host.NewCounter(h.Tasks)
 	s.spareSequence = host.NewCounter(h.Tasks)
 	s.start("segment removal", s.runRemovals)

@@ -41,6 +41,8 @@ type View struct {
 	// incarnation is the result of Incarnation. damaged is true if the log has corrupt files.
 	incarnation int64
 	damaged     bool
+	// compactionReach and expiredBelow are those of the Log.
+	compactionReach, expiredBelow int64
 
 	// durableEnd is the base offset and size of the active segment as of the durable checkpoint.
 	durableEnd filePosition
@@ -96,6 +98,7 @@ func (l *Log) Publish() {
 			seg: l.active, info: l.info, entries: l.entries, entriesFrom: l.entriesFrom, aborted: l.aborted,
 		},
 	}
+	v.compactionReach, v.expiredBelow = l.compactionReach, l.expiredBelow
 	if l.remote != nil {
 		v.MaxTimestamp = max(v.MaxTimestamp, l.remote.MaxTimestamp)
 	}

@@ -357,6 +357,7 @@ func (w *writer) end(g *segment) error {
 	if g.deleteOnRelease {
 		w.shared.removals.Post(removal{seg: g})
 	} else {
+		g.charge.release()
 		g.dirRef.Release()
 	}
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 
 // Finding is a problem or a warning, explained.
 type Finding struct {
-	// Kind is that of a node.Problem, or broker-demoted, leader-skew, disk-filling, long-transaction, waiting-letters,
-	// queue-blocked, queue-near-retention or queue-records-removed.
+	// Kind is that of a node.Problem, or broker-demoted, leader-skew, disk-filling, compaction-stuck, long-transaction,
+	// waiting-letters, queue-blocked, queue-near-retention or queue-records-removed.
 	Kind string `json:"kind"`
 	// Warning marks a finding that does not make the cluster unhealthy.
 	Warning bool   `json:"warning,omitempty"`
@@ -46,6 +46,7 @@ func (k Client) Diagnose(ctx context.Context, h *node.Health, a Activity) []Find
 	all = append(all, demotions(h)...)
 	all = append(all, a.leaderSkew()...)
 	all = append(all, a.fillingDisks()...)
+	all = append(all, a.stuckCompactions()...)
 	all = append(all, a.queueFindings()...)
 	if len(a.BlockedTopics()) > 0 {
 		all = append(all, k.longTransactions(ctx)...)
@@ -206,6 +207,28 @@ func (a Activity) fillingDisks() (found []Finding) {
 			Message: fmt.Sprintf("the disk of broker %d is %.0f%% full", id, DiskPercent(now)),
 			Why:     human.Bytes(now.FreeBytes) + " are free, and the broker rejects writes before they run out",
 		})
+	}
+	return found
+}
+
+// stuckCompactions are warnings, so that they do not hold up a rolling restart.
+func (a Activity) stuckCompactions() (found []Finding) {
+	for _, id := range a.Brokers() {
+		stuck := a[id].Compaction
+		if stuck == nil {
+			continue
+		}
+		f := Finding{
+			Kind: "compaction-stuck", Warning: true, Since: time.UnixMilli(stuck.Since).UTC(), Action: freeSpace,
+			Message: fmt.Sprintf("compaction of %s is stuck on broker %d, such as %s",
+				human.Count(stuck.Partitions, "partition"), id, human.Printable(stuck.Example)),
+			Why: "it needs " + human.Bytes(stuck.NeededBytes) + " of free disk space above the reserve to rewrite one segment",
+		}
+		if stuck.Error != "" {
+			f.Why = "its last run failed: " + human.Printable(stuck.Error)
+			f.Action = "check the disk and the broker's log; the broker tries again within five minutes"
+		}
+		found = append(found, f)
 	}
 	return found
 }

@@ -31,6 +31,8 @@ type ActivityReport struct {
 	Topics   map[string]ActivityLoad `json:"topics,omitempty"`
 	// Unstable are the first topics in which a transaction is open.
 	Unstable []string `json:"unstable,omitempty"`
+	// Compaction describes the partitions whose compaction cannot finish on this broker; nil if there is none.
+	Compaction *StuckCompactions `json:"compaction,omitempty"`
 	// Consumers are by topic, with their lag in that topic.
 	Consumers map[string][]GroupLag `json:"consumers,omitempty"`
 	Lag       []GroupLag            `json:"lag,omitempty"`
@@ -40,6 +42,17 @@ type ActivityReport struct {
 	Remote *RemoteReport `json:"remote,omitempty"`
 	Backup *BackupReport `json:"backup,omitempty"`
 	Mirror *MirrorReport `json:"mirror,omitempty"`
+}
+
+// StuckCompactions summarizes the partitions of a broker whose compaction is due and cannot finish.
+type StuckCompactions struct {
+	Partitions int `json:"partitions"`
+	// Example is the one that has been stuck the longest, and Since when that began, in Unix milliseconds.
+	Example string `json:"example"`
+	Since   int64  `json:"since"`
+	// Error is why its last run failed. If it is empty, the disk lacks NeededBytes above its reserve.
+	Error       string `json:"error,omitempty"`
+	NeededBytes int64  `json:"neededBytes,omitempty"`
 }
 
 // ActivitySample is a broker's totals at one time. Counters count from the broker's start.

@@ -208,6 +208,10 @@
 // the condition must hold for all of them at one instant. A member that is asked compacts soon. docs/decisions/0006
 // gives the reasons.
 //
+// A run installs a few segments at a time, each step with a checkpoint (clean_run.go). It may use the free space down
+// to the low mark, and what it holds between the two marks does not count against produce requests (space.go). A run
+// that lacks space is not repeated until there is enough, or the partition has new records.
+//
 // # Formats
 //
 // Package shard describes the formats of a shard.

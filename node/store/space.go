@@ -69,6 +69,7 @@ func (s *Set) monitorSpace(w host.Waiter) {
 // disk, so the space that accepted but unwritten data will need counts as used.
 func (s *spaceMonitor) check() {
 	left, before := s.allowance.Left(), s.reservedSpace()
+	temporary := s.partitions.CompactionUsage().Temporary()
 	usage, err := s.host.Disk.Usage()
 	if err != nil {
 		s.fail(fmt.Errorf("get free space of the data directory: %w", err))
@@ -79,12 +80,16 @@ func (s *spaceMonitor) check() {
 	after := s.reservedSpace()
 	reserved := s.reserveFileBytes.Load()
 	free := func(more int64) int64 { return usage.Free + reserved - max(before.with(more), after.with(more)) }
+	// Compaction borrows the space between the two marks, so that its temporary files stop no producer.
+	temporary = max(temporary, s.partitions.CompactionUsage().Temporary())
+	high, low := highMark(usage.Total, s.o.ReserveHigh), lowMark(usage.Total, s.o.ReserveLow)
+	produceMark := high - min(temporary, max(high-low, 0))
 	previous := *s.current.Load()
-	current := decideSpace(free(0), usage.Total, s.o.ReserveHigh, s.o.ReserveLow)
+	current := decideSpace(free(0), usage.Total, produceMark, low)
 	current.Coordinate = current.Grow ||
 		!before.configured && usage.Free-max(before.segments(), after.segments()) >= minInternalSpace(usage.Total)
-	s.partitions.AllowSpares(max(free(0)-2*highMark(usage.Total, s.o.ReserveHigh), 0) / spareShare)
-	s.allowance.Set(maxAdmissible(free, highMark(usage.Total, s.o.ReserveHigh)), left)
+	s.partitions.AllowSpares(max(free(0)-2*high, 0) / spareShare)
+	s.allowance.Set(maxAdmissible(free, produceMark), left)
 	if current == previous {
 		return
 	}
@@ -106,6 +111,24 @@ func (s *spaceMonitor) check() {
 	default:
 		s.host.Log.Info("disk space recovered; accepting writes", "free MiB", mebibytes)
 	}
+}
+
+// compactionRoom returns how many bytes compaction may write now: all but the low mark. Once produce requests are
+// rejected, internal topics may use more, because they go on growing. Any task may call it.
+func (s *spaceMonitor) compactionRoom(internal bool) int64 {
+	reserved := s.reservedSpace()
+	usage, err := s.host.Disk.Usage()
+	if err != nil {
+		return 0 // check reports the error
+	}
+	room := usage.Free + s.reserveFileBytes.Load() - reserved.with(0) - lowMark(usage.Total, s.o.ReserveLow)
+	if room < 2*highMark(usage.Total, s.o.ReserveHigh) {
+		s.allowance.Waiter().Wake() // appends must not count on the space that compaction is using
+	}
+	if internal && !reserved.configured && !s.current.Load().Produce {
+		room = max(room, usage.Free-reserved.segments()-2*minInternalSpace(usage.Total))
+	}
+	return room
 }
 
 // reservedSpace is the free space that accepted writes will use: records queued for segments, entries in flight to the
@@ -153,10 +176,14 @@ func maxAdmissible(free func(more int64) int64, high int64) int64 {
 // decideSpace compares the free space with the thresholds for produce requests (high) and new partitions (low). A zero
 // threshold means the default for the disk's size.
 func decideSpace(free, total, high, low int64) shard.Space {
+	return shard.Space{Produce: free >= highMark(total, high), Grow: free >= lowMark(total, low)}
+}
+
+func lowMark(total, low int64) int64 {
 	if low == 0 {
-		low = min(defaultLow, total/20)
+		return min(defaultLow, total/20)
 	}
-	return shard.Space{Produce: free >= highMark(total, high), Grow: free >= low}
+	return low
 }
 
 func highMark(total, high int64) int64 {

@@ -93,7 +93,7 @@ type Filtered struct {
 //
 // A batch that changes keeps its base offset and last offset delta; its greatest timestamp is that of the records that
 // are left (with LogAppendTime it stays). A delete horizon takes the place of the base timestamp, and the records' times
-// are written anew relative to it, as Apache Kafka does.
+// are written anew relative to it, as Apache Kafka does. A batch in which nothing is left to expire loses its horizon.
 func (f *Filter) Apply(dst, b []byte, c *Coders) ([]byte, Filtered, error) {
 	h, body, err := opened(b, c)
 	if err != nil {
@@ -105,15 +105,19 @@ func (f *Filter) Apply(dst, b []byte, c *Coders) ([]byte, Filtered, error) {
 	}
 	c.kept = w.kept[:0]
 	horizon, has := h.Horizon()
-	set := f.Renew || !has
-	if set = set && w.result.Kept > 0 && (w.result.Tombstones > 0 || f.Ending); set {
-		horizon, has = f.Horizon, true
+	expires := w.result.Kept > 0 && (w.result.Tombstones > 0 || f.Ending)
+	set := expires && (f.Renew || !has)
+	// A horizon that stayed after its tombstones would make compaction due forever.
+	unset := has && !expires
+	if set {
+		horizon = f.Horizon
 	}
-	if w.result.Horizon = -1; has && w.result.Kept > 0 {
+	w.result.Horizon = -1
+	if expires {
 		w.result.Horizon = horizon
 	}
 	switch {
-	case w.result.Kept == w.result.Records && !set && (h.Count > 0 || f.Empty):
+	case w.result.Kept == w.result.Records && !set && !unset && (h.Count > 0 || f.Empty):
 		w.result.Same = true
 		return append(dst, b...), w.result, nil
 	case w.result.Kept == 0 && !f.Empty:
@@ -124,14 +128,19 @@ func (f *Filter) Apply(dst, b []byte, c *Coders) ([]byte, Filtered, error) {
 		dst, err = seal(dst, h, nil, c)
 		return dst, w.result, err
 	}
-	body = w.rebuild(c, horizon, set)
-	h.Count = int32(w.result.Kept)
+	base := h.BaseTimestamp
+	switch {
+	case set:
+		h.Attributes |= DeleteHorizonBit
+		base = horizon
+	case unset:
+		h.Attributes &^= DeleteHorizonBit
+		base = w.first
+	}
+	body = w.rebuild(c, base, base != h.BaseTimestamp)
+	h.BaseTimestamp, h.Count = base, int32(w.result.Kept)
 	if !h.LogAppendTime() {
 		h.MaxTimestamp = w.greatest
-	}
-	if set {
-		h.Attributes |= DeleteHorizonBit
-		h.BaseTimestamp = horizon
 	}
 	dst, err = seal(dst, h, body, c)
 	return dst, w.result, err
@@ -143,9 +152,10 @@ type refilter struct {
 	header *Header
 	body   []byte
 	// kept are where kept records lie: begin and end of each run of them.
-	kept     []int
-	greatest int64
-	result   Filtered
+	kept []int
+	// first and greatest are timestamps of the kept records.
+	first, greatest int64
+	result          Filtered
 }
 
 func (w *refilter) walk() error {
@@ -159,6 +169,9 @@ func (w *refilter) walk() error {
 		}
 		w.result.Records++
 		if w.filter.Keep != nil && w.filter.Keep(f.keyed(w.body, w.header)) {
+			if w.result.Kept == 0 {
+				w.first = w.header.BaseTimestamp + f.timestampDelta
+			}
 			w.result.Kept++
 			if f.valueLen < 0 {
 				w.result.Tombstones++

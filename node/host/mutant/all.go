@@ -12,6 +12,7 @@ func All() []Mutant {
 		all[i] = Mutant{Name: m.name, Alters: m.alters, Room: slices.Contains(unitTested, m.name), Moves: moves(m.name),
 			Queues: strings.HasPrefix(m.name, "queue-"), Mirror: strings.HasPrefix(m.name, "mirror-"),
 			Tables:       strings.HasPrefix(m.name, "table-"),
+			Rest:         strings.HasPrefix(m.name, "rest-"),
 			Tiering:      strings.HasPrefix(m.name, "remote-") || strings.HasPrefix(m.alters, "backup:") || m.name == "table-owner-ignored",
 			Transactions: slices.Contains([]string{"queue-aborted-delivered", "remote-aborted-cut", "remote-above-stable"}, m.name)}
 	}

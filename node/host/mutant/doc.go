@@ -25,4 +25,6 @@ type Mutant struct {
 	Tiering, Mirror bool
 	// Tables reports the same for Iceberg tables.
 	Tables bool
+	// Rest reports whether the bug shows only in a cluster that is left alone.
+	Rest bool
 }

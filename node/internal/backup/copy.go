@@ -123,7 +123,7 @@ func (c *copier) check() error {
 		return wire.ErrNotLeaderOrFollower
 	}
 	truncated := v.End < end || v.LogStart < end && v.EpochOf(end-1) != c.cut.Epoch
-	if truncated || v.Cleaned() > max(end, v.LogStart) { // a record may have been removed for one after the cut
+	if truncated || v.CompactionReach() > max(end, v.LogStart) { // a record may have been removed for one after the cut
 		return errOvertaken
 	}
 	return nil

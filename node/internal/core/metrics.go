@@ -125,6 +125,7 @@ func (b *Broker) Metrics() []Metric {
 		b.counters.requestMetrics(), connectionMetrics(b.Server),
 		clusterMetrics(b.Store, &overview), peerMetrics(b.Store), levelMetrics(image.Level(), b.Store.SupportedLevel(b.Config.NodeID, 0)),
 		storageMetrics(b.Store, &overview), diskMetrics(b.Store), memoryMetrics(b.Store, b.Server, b.Host.Buffers),
+		compactionMetrics(b.Store),
 		b.counters.authenticationFailures.metrics(), b.Quotas.metrics(), b.concurrencyMetrics(), b.registry.metrics(&overview),
 	)
 	slices.SortStableFunc(list, func(a, b Metric) int { return cmp.Compare(a.Name, b.Name) })

@@ -55,7 +55,7 @@ func (r *runner) truncate(a assignment, common int64) error {
 	if err := r.limitOffsets([]committed{{Topic: t.ID, Partition: id.Index, Offset: common}}); err != nil {
 		return err
 	}
-	if b.TopicConfig(image, t).Compact || v.Cleaned() > common { // a replica may have removed records in favour of the truncated ones
+	if b.TopicConfig(image, t).Compact || v.CompactionReach() > common { // a replica may have removed records in favour of the truncated ones
 		return r.cut(a, t, 0)
 	}
 	return r.cut(a, t, common)

@@ -71,7 +71,7 @@ func (s *Service) replay(c *core.Request, q *adminapi.QueueReplayRequest, r *Rep
 		return code
 	}
 	// Compaction may have removed records before the policy was changed.
-	r.Compacted = s.broker.TopicConfig(s.broker.Store.Catalog(), t).Compact || at.Log.View().Cleaned() > at.Log.View().LogStart
+	r.Compacted = s.broker.TopicConfig(s.broker.Store.Catalog(), t).Compact || at.Log.View().CompactionReach() > at.Log.View().LogStart
 	again, outcomes := s.plan(at, state, q.Replay.Letters, r)
 	if len(again.Spans) > 0 && queue.Apply(state, again).Len() >= led.Config.MaxRanges {
 		r.Refusal, r.Retry = "it has too many scattered unfinished records, which its consumers must process first", true

@@ -1,0 +1,123 @@
+package store
+
+import (
+	"errors"
+	"time"
+
+	"millrace/node/host"
+	"millrace/node/shard"
+	"millrace/partition"
+)
+
+const (
+	// reclaimTimeout limits the wait for the deletion of replaced files, which a slow consumer can delay.
+	reclaimTimeout = 10 * time.Second
+	reclaimPoll    = 5 * time.Millisecond
+)
+
+// errLogChanged means that the shard did not install compacted files.
+var errLogChanged = errors.New("the log changed during compaction")
+
+// cleanRun is the compaction of one partition.
+type cleanRun struct {
+	compactedPartition
+	// skipDirty is partition.CompactOptions.SkipDirty. alone keeps other runs from sharing the free space.
+	skipDirty, alone bool
+	// stats and err are the outcome; both are nil if there was nothing to compact.
+	stats *partition.CompactStats
+	err   error
+	took  time.Duration
+}
+
+// clean compacts one partition, in any task. sharing is the number of concurrent compactions, which divide the memory,
+// the I/O rate and the free space.
+func (c *cleaner) clean(r *cleanRun, sharing int) {
+	s, id, began := c.set, r.log.ID(), c.set.host.Clock.Now()
+	begun, ok := r.shard.BeginCompaction(id, s.host.Clock.Wall().UnixMilli())
+	if !ok {
+		return
+	}
+	run, ok := await(s.tasks, begun)
+	if !ok || run == nil {
+		return
+	}
+	space := &compactionSpace{set: s, internal: r.internal, sharing: int64(sharing)}
+	o := partition.CompactOptions{
+		MapBytes: max(c.config().Memory/int64(sharing), 1), SkipDirty: r.skipDirty, Space: space,
+		Pace:    func(bytes int) bool { return c.pace(bytes, sharing) },
+		Install: func(step *partition.Compaction) error { return c.installStep(r, step, space) },
+	}
+	place, held := r.shard.Held(id)
+	if run.Expired() && held && place.Stage == shard.Open {
+		o.Safe = c.safeOffset(r.shard, id)
+	}
+	if run.Futile(o) {
+		run.Abandon()
+		return
+	}
+	r.err = run.Run(o)
+	stats := run.Stats()
+	if r.err == nil {
+		r.err = c.submit(r.shard, id, run)
+	}
+	r.stats, r.took = &stats, s.host.Clock.Now().Sub(began)
+}
+
+// pace throttles a compaction to its share of the current rate limit. It returns false if the node is stopping.
+func (c *cleaner) pace(bytes, sharing int) bool {
+	return c.set.paceBy(bytes*sharing, func() int64 { return c.config().Rate })
+}
+
+// installStep installs a part of a run's output. The files that it replaces are deleted while the next step is written.
+func (c *cleaner) installStep(r *cleanRun, step *partition.Compaction, space *compactionSpace) error {
+	space.Reclaim()
+	if err := c.submit(r.shard, r.log.ID(), step); err != nil {
+		return err
+	}
+	if c.set.checkpointer.take(host.Never) != nil {
+		return partition.ErrEnded
+	}
+	if r.log.View().Compacting { // the shard is being stopped or replaced, and has no checkpoints
+		return errLogChanged
+	}
+	return nil
+}
+
+// submit passes the compacted files to the shard, which installs them unless the log has changed meanwhile.
+func (c *cleaner) submit(shard *shard.Shard, id partition.ID, run *partition.Compaction) error {
+	response, ok := shard.TakeCompaction(id, run)
+	if !ok {
+		run.Abandon()
+		return partition.ErrEnded
+	}
+	taken, ok := await(c.set.tasks, response)
+	switch {
+	case !ok:
+		return partition.ErrEnded
+	case !taken:
+		return errLogChanged
+	}
+	return nil
+}
+
+// compactionSpace is the partition.CompactionSpace of one run.
+type compactionSpace struct {
+	set      *Set
+	internal bool
+	sharing  int64
+	// pinned is set once Reclaim has timed out, so that a file which stays open delays the run only once.
+	pinned bool
+}
+
+func (c *compactionSpace) Fits(bytes int64) bool {
+	return bytes*c.sharing <= c.set.space.compactionRoom(c.internal)
+}
+
+func (c *compactionSpace) Reclaim() {
+	clock := c.set.host.Clock
+	deadline := clock.Now().Add(reclaimTimeout)
+	for !c.pinned && c.set.partitions.CompactionUsage().Replaced > 0 && !c.set.stopped() {
+		clock.Sleep(reclaimPoll)
+		c.pinned = clock.Now() > deadline
+	}
+}

@@ -1,0 +1,71 @@
+package store
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"millrace/node/host"
+	"millrace/node/shard"
+	"millrace/partition"
+)
+
+// settledTimeout limits the call that asks another replica how far it is compacted.
+const settledTimeout = 3 * time.Second
+
+// safeOffset returns the offset below which expired tombstones may be removed: no other replica still has a record that
+// they delete, or must still show them to consumers. It returns 0 if that is unknown.
+//
+// The condition must hold for all replicas at one instant. So each is asked twice, and the incarnation of its log must
+// not change in between (see docs/decisions/0006).
+func (c *cleaner) safeOffset(shard *shard.Shard, id partition.ID) int64 {
+	safe, incarnations := int64(math.MaxInt64), map[int32]int64{}
+	for round := range 2 {
+		for _, m := range shard.Members() {
+			if m.Node == c.set.o.Node {
+				continue
+			}
+			settled, incarnation, err := c.askSettled(shard, id, m.Node)
+			if err != nil || round > 0 && incarnations[m.Node] != incarnation {
+				return 0
+			}
+			safe, incarnations[m.Node] = min(safe, settled), incarnation
+		}
+	}
+	return safe
+}
+
+// askSettled returns the offset up to which another replica is compacted, and the incarnation of its log, which changes
+// whenever earlier responses become invalid.
+func (c *cleaner) askSettled(shard *shard.Shard, id partition.ID, node int32) (settled, incarnation int64, err error) {
+	if c.set.links == nil || node < 0 {
+		return 0, 0, errors.New("the replica is unreachable")
+	}
+	w := segmentRequest{shard: shard.ID(), id: id}
+	b, err := c.set.links.Call(node, callSettled, w.encode(), c.set.host.Clock.Now().Add(settledTimeout))
+	if err != nil {
+		return 0, 0, err
+	}
+	defer b.Release()
+	response, err := readFillResponse(b.Bytes())
+	if err != nil {
+		return 0, 0, err
+	}
+	f := fieldsOf(response)
+	settled, incarnation = f.Signed(), f.Signed()
+	if f.done() != nil {
+		return 0, 0, fmt.Errorf("malformed response")
+	}
+	return settled, incarnation, nil
+}
+
+// serveSettled responds to askSettled, in any task. It also queues the partition for compaction, since the peer cannot
+// remove tombstones until this replica is compacted.
+func (c *cleaner) serveSettled(log *partition.Log) []host.Part {
+	c.compactionRequests.TryPut(log.ID())
+	v := log.View()
+	b := binary.AppendVarint([]byte{fillVersion, fillOK}, v.Settled(c.set.host.Clock.Wall().UnixMilli()))
+	return []host.Part{{Bytes: binary.AppendVarint(b, v.Incarnation())}}
+}

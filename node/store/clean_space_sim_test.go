@@ -1,0 +1,191 @@
+package store
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"millrace/net/wire"
+	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/node/shard"
+	"millrace/partition"
+	"millrace/partition/partitiontest"
+	"millrace/sim"
+)
+
+// tightDisk is a single node with a compacted topic in which every second record is superseded.
+type tightDisk struct {
+	h     host.Host
+	node  *sim.Node
+	set   *Set
+	topic *catalog.Topic
+	// paused holds the cleaner back until the test has limited the disk.
+	paused bool
+}
+
+const (
+	tightHigh, tightLow = 2 << 20, 1 << 20
+	tightValueBytes     = 16 << 10
+	tightKeys           = 120
+)
+
+func onTightDisk(seed uint64, segmentBytes int64, run func(*tightDisk) error) error {
+	w := sim.New(seed, sim.Options{Limit: 30 * time.Minute})
+	defer w.Close()
+	d := &tightDisk{node: w.AddNode("n"), paused: true}
+	o := smallOptions()
+	o.ReserveHigh, o.ReserveLow = tightHigh, tightLow
+	o.Cleaning = func(*catalog.Image) CompactionOptions {
+		return CompactionOptions{Every: time.Second, Rate: 4 << 20, Paused: d.paused}
+	}
+	o.Settings = func(_ *catalog.Image, t *catalog.Topic) shard.Settings {
+		s := shard.DefaultSettings()
+		s.Roll.SegmentBytes, s.Retention.RetentionMs = segmentBytes, -1
+		if t.Name == "compacted" {
+			s.Compaction = &partition.CompactionConfig{MinDirtyRatio: 0.1, SegmentBytes: segmentBytes}
+		}
+		return s
+	}
+	d.node.Boot(func(h host.Host) {
+		defer w.Stop()
+		d.h = h
+		err := d.fill(o)
+		if err == nil {
+			err = run(d)
+		}
+		if err != nil {
+			w.Fail(err)
+		}
+	})
+	return w.Run()
+}
+
+func (d *tightDisk) fill(o Options) (err error) {
+	if d.set, err = Open(d.h, o); err != nil {
+		return err
+	}
+	if d.topic, err = makeTopic(d.h, d.set, "compacted", 1); err != nil {
+		return err
+	}
+	value := strings.Repeat("v", tightValueBytes)
+	for key := range tightKeys {
+		if err := d.produce(d.topic, fmt.Sprint(key, "=", value), "superseded="+value); err != nil {
+			return err
+		}
+	}
+	d.h.Clock.Sleep(2 * time.Second)
+	return nil
+}
+
+func (d *tightDisk) produce(topic *catalog.Topic, values ...string) error {
+	p, err := send(d.set, topic, 0, -1, partitiontest.Producer{}, values...)
+	if err != nil {
+		return err
+	}
+	if r, ok := p.GetUntil(deadline(d.h)); !ok || r.Error != wire.ErrNone {
+		return fmt.Errorf("produce to %s: got %+v, want success", topic.Name, r)
+	}
+	return nil
+}
+
+// startWithFree limits the disk, and lets the cleaner run.
+func (d *tightDisk) startWithFree(bytes int64) {
+	d.node.SetCapacity(d.node.Used() + bytes)
+	d.paused = false
+}
+
+func (d *tightDisk) compacted() bool { return d.set.CompactionCounters().Runs.Load() > 0 }
+
+func (d *tightDisk) segmentFiles() (n int) {
+	for _, name := range d.node.Files() {
+		if strings.HasSuffix(name, ".log") {
+			n++
+		}
+	}
+	return n
+}
+
+// compactInFewSegments checks that a compaction of 60 segments never has more than two steps of extra files.
+func compactInFewSegments(seed uint64) error {
+	return onTightDisk(seed, 70<<10, func(d *tightDisk) error {
+		before := d.segmentFiles()
+		d.paused = false
+		for limit := deadline(d.h); !d.compacted(); d.h.Clock.Sleep(time.Millisecond) {
+			if got := d.segmentFiles(); got > before+8 {
+				return fmt.Errorf("got %d segment files, want at most 8 more than the %d before", got, before)
+			}
+			if d.h.Clock.Now() > limit {
+				return fmt.Errorf("the compaction does not finish: %+v", d.set.CompactionStatus())
+			}
+		}
+		d.h.Clock.Sleep(time.Second)
+		if got := d.set.CompactionStatus(); got.Temporary() != 0 || got.Due != 0 {
+			return fmt.Errorf("got %+v, want no temporary files and nothing due", got)
+		}
+		return nil
+	})
+}
+
+func TestCompactionNeedsFewSegments(t *testing.T) {
+	if err := compactInFewSegments(1); err != nil {
+		t.Error(err)
+	}
+}
+
+// compactBesideAProducer has a compaction write more than the space above the high mark. No produce request may fail.
+func compactBesideAProducer(seed uint64) error {
+	return onTightDisk(seed, 1500<<10, func(d *tightDisk) error {
+		other, err := makeTopic(d.h, d.set, "other", 1)
+		if err != nil {
+			return err
+		}
+		d.startWithFree(tightHigh + 300<<10)
+		for limit := deadline(d.h); !d.compacted(); d.h.Clock.Sleep(10 * time.Millisecond) {
+			if err := d.produce(other, "x"); err != nil {
+				return err
+			}
+			if d.h.Clock.Now() > limit {
+				return fmt.Errorf("the compaction does not finish: %+v", d.set.StuckCompactions())
+			}
+		}
+		return nil
+	})
+}
+
+func TestCompactionStopsNoProducer(t *testing.T) {
+	if err := compactBesideAProducer(1); err != nil {
+		t.Error(err)
+	}
+}
+
+// compactWithoutSpace checks that a compaction which does not fit writes nothing, is reported, and is repeated only once
+// it fits.
+func compactWithoutSpace(seed uint64) error {
+	return onTightDisk(seed, 1500<<10, func(d *tightDisk) error {
+		d.startWithFree(tightLow + 300<<10)
+		d.h.Clock.Sleep(10 * time.Second)
+		first := d.set.CompactionStatus()
+		d.h.Clock.Sleep(10 * time.Minute)
+		if got := d.set.CompactionStatus(); got.Written != 0 || got.Read != first.Read || got.Due == 0 {
+			return fmt.Errorf("got %+v, and ten minutes earlier %+v; want a backlog, no writes and no more reads", got, first)
+		}
+		stuck := d.set.StuckCompactions()
+		if len(stuck) != 1 || stuck[0].Err != nil || stuck[0].Needed < 700<<10 || stuck[0].Needed > 800<<10 {
+			return fmt.Errorf("got the stuck partitions %+v, want one that needs half a segment", stuck)
+		}
+		d.startWithFree(tightLow + 800<<10)
+		d.h.Clock.Sleep(10 * time.Second)
+		if stuck := d.set.StuckCompactions(); !d.compacted() || len(stuck) > 0 {
+			return fmt.Errorf("with enough space: got %+v and the stuck partitions %+v, want a finished run", d.set.CompactionStatus(), stuck)
+		}
+		return nil
+	})
+}
+
+func TestCompactionWaitsForSpace(t *testing.T) {
+	if err := compactWithoutSpace(1); err != nil {
+		t.Error(err)
+	}
+}
