@@ -60,6 +60,9 @@ func (h diskHandle) begin(site string, span [2]int64, bytes int64) error {
 	if h.inc.dead {
 		return host.ErrClosed
 	}
+	if w.options.Accesses != nil {
+		w.options.Accesses(h.inc.node, site, bytes)
+	}
 	h.awaitDisk(operationAt(site))
 	draws := h.inc.draws(site)
 	ns := draws.Between(span[0], span[1]) + bytes/2

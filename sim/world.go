@@ -43,6 +43,9 @@ type Options struct {
 	// Sends, if not nil, is told when a process hands bytes to the network, before they leave, and the address that they
 	// go to. It must not touch the world.
 	Sends func(from *Node, to string, parts []host.Part)
+	// Accesses, if not nil, is told when a task begins a disk operation: "disk.read", "disk.write", "disk.sync",
+	// "disk.truncate" or "disk.name", which includes asking for the free space. It must not touch the world.
+	Accesses func(n *Node, operation string, bytes int64)
 	// Shared, if not nil, is told when a node changes a file that has two names.
 	Shared func(n *Node, path string)
 	// Altered, if not nil, is told when a node changes bytes of a file that it has sent and that the peer has not read yet.
@@ -160,6 +163,14 @@ var (
 
 // Draws is a stream of random numbers for the harness, keyed by its name.
 func (w *World) Draws(site string) *Draws { return &Draws{key: derive(w.key, site)} }
+
+// Task returns the name of the running task, or "" outside tasks.
+func (w *World) Task() string {
+	if w.current == nil {
+		return ""
+	}
+	return w.current.name
+}
 
 // Now is the time since the world began.
 func (w *World) Now() time.Duration { return time.Duration(w.now) }

@@ -28,7 +28,7 @@ func (c *cleaner) safeOffset(shard *shard.Shard, id partition.ID) int64 {
 				continue
 			}
 			settled, incarnation, err := c.askSettled(shard, id, m.Node)
-			if err != nil || round > 0 && incarnations[m.Node] != incarnation {
+			if err != nil || (round > 0 && incarnations[m.Node] != incarnation) {
 				return 0
 			}
 			safe, incarnations[m.Node] = min(safe, settled), incarnation

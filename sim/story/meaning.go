@@ -28,6 +28,7 @@ const (
 	classTables       = "tables"
 	classMirror       = "mirror"
 	classProcedure    = "procedures"
+	classRest         = "rest"
 	classProcess      = "process"
 	classOther        = "other"
 )
@@ -48,6 +49,11 @@ var meanings = []struct {
 		"a partition's rows are a prefix below the recorded offset, except for recorded gaps", "rows are missing without notice"}},
 	{regexp.MustCompile(`^table \S+: `), Meaning{"I1", classTables,
 		"a table has each committed record exactly once", "queries return wrong results"}},
+	{regexp.MustCompile(`^rest: in `), Meaning{"R1", classRest,
+		"without clients and faults, a broker's work falls to a floor that does not depend on its data",
+		"an idle cluster uses disk bandwidth, network or bucket requests, or fills its log"}},
+	{regexp.MustCompile(`^rest: `), Meaning{"R2", classRest,
+		"disk usage falls to what the configs imply, also on a nearly full disk", "the disks fill up"}},
 	{regexp.MustCompile(`^procedure config changes: `), Meaning{"O1", classProcedure,
 		"open connections, partitions and running coordinators obey an acknowledged config change",
 		"a config change needs a restart"}},

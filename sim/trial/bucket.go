@@ -115,6 +115,7 @@ func (s *objectStore) drawFault(name string) bucketFault {
 // changes the bucket, which fails the run if the broker's cluster must not write.
 func (c *bucketClient) request(name string, deadline host.Instant, writes bool, effect func(corrupt bool) error) error {
 	w, d := c.t.world, c.draws
+	c.t.spending.onBucket(c.broker.node, w.Task(), name)
 	if writes && c.stranger(c.broker) {
 		c.t.failf("bucket: %s changes the bucket of another cluster", c.broker.node.Name())
 	}

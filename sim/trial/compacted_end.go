@@ -102,7 +102,7 @@ func (w *compaction) readReplica(b *broker, l *compactedLog, dir string) (got *t
 			continue
 		}
 		there = true
-		if err := w.readSegment(b.node.Contents(name), found); err != nil {
+		if err := readRecords(b.node.Contents(name), w.t.coders, found); err != nil {
 			return nil, true, fmt.Errorf("%s: %w", path.Base(name), err)
 		}
 	}
@@ -117,8 +117,8 @@ func (w *compaction) readReplica(b *broker, l *compactedLog, dir string) (got *t
 	return got, there, nil
 }
 
-// readSegment decodes a segment file and adds its records to into, by offset.
-func (w *compaction) readSegment(data []byte, into map[int64]batch.Record) error {
+// readRecords decodes a segment file and adds its records to into, by offset.
+func readRecords(data []byte, coders *batch.Coders, into map[int64]batch.Record) error {
 	for len(data) >= batch.HeaderSize {
 		size := int(binary.BigEndian.Uint32(data[8:]))
 		if size == 0 {
@@ -133,7 +133,7 @@ func (w *compaction) readSegment(data []byte, into map[int64]batch.Record) error
 		if crc32.Checksum(one[21:], castagnoli) != binary.BigEndian.Uint32(one[17:]) {
 			return fmt.Errorf("the batch at %d has a wrong checksum", binary.BigEndian.Uint64(one))
 		}
-		records, err := batch.Read(one, w.t.coders, 0)
+		records, err := batch.Read(one, coders, 0)
 		if err != nil {
 			return err
 		}

@@ -14,8 +14,9 @@
 //  3. Liveness, in a cluster (liveness.go). Every partition must accept records, and every replica must catch up.
 //  4. In some plans, a degraded mode (degraded.go) or a lasting fault (lasting.go), with deadlines for clients. After
 //     this step the cluster counts as healed.
-//  5. Verification (verify.go). Everything is read from the start. The brokers shut down gracefully and must leak
-//     nothing, their segments must be identical (replicas.go), and everything is read again after a restart.
+//  5. Verification (verify.go). Everything is read from the start. In some plans the cluster must then come to rest
+//     (rest.go). The brokers shut down gracefully and must leak nothing, their segments must be identical
+//     (replicas.go), and everything is read again after a restart.
 //
 // Throughout, the oracle (oracle.go) compares each response with what was sent, acknowledged and read before. At every
 // acks=all response, the durability checker (durability.go) makes an inspection: it computes what a power failure of

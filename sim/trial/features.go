@@ -32,6 +32,7 @@ const (
 	Mirroring         = "mirroring"
 	Tiering           = "tiered storage"
 	Tables            = "Iceberg tables"
+	Rest              = "coming to rest"
 	MajorityLoss      = "majority loss"
 )
 
@@ -117,6 +118,7 @@ var features = append([]feature{
 		evidence: []string{"(tiering) objects written"}},
 	{name: Tables, chance: 0.12, level: level.Six, add: addTables, in: func(p *Plan) bool { return p.Tables != nil },
 		evidence: []string{reachedTableRows}},
+	{name: Rest, chance: 0.2, add: addRest, in: func(p *Plan) bool { return p.Rest != nil }, evidence: []string{reachedRest}},
 
 	{name: MajorityLoss, cluster: true, add: addMajorityLoss, in: func(p *Plan) bool { return p.Beyond != nil }},
 }, procedureFeatures()...)
@@ -137,7 +139,7 @@ var exclusions = []exclusion{
 	{Mirroring, []string{featureBitFlips},
 		"no checksum of the Kafka protocol covers the offset and leader epoch of a fetched batch"},
 	{procedureQuorum, []string{Mirroring}, "it ends the run, and a mirror is compared with its source only after that point"},
-	{MajorityLoss, []string{featureDegraded, featureLasting, Mirroring, Tiering, Tables,
+	{MajorityLoss, []string{featureDegraded, featureLasting, Mirroring, Tiering, Tables, Rest,
 		procedureInvalid, procedureHealth, procedureExpiry, procedureQuorum},
 		"these are checked in a recovered cluster, and the run ends without one"},
 	{MajorityLoss, []string{featureDiskErrors, featureBitFlips, featureSectors, featureBrokerLoss},

@@ -43,7 +43,7 @@ func TestPageOfScenarios(t *testing.T) {
 // TestPageOfChecks checks that the page defines every check number that a failure report can show.
 func TestPageOfChecks(t *testing.T) {
 	page := readPage(t, "../../docs/internals/simulator-checks.md")
-	for _, check := range regexp.MustCompile(`\b[DITMO]\d+\b`).FindAllString(readPage(t, "../story/meaning.go"), -1) {
+	for _, check := range regexp.MustCompile(`\b[DITMOR]\d+\b`).FindAllString(readPage(t, "../story/meaning.go"), -1) {
 		if !regexp.MustCompile(`(?m)^\| [^|]*\b` + check + `\b`).MatchString(page) {
 			t.Errorf("the page has no row for check %s", check)
 		}

@@ -74,6 +74,7 @@ type trial struct {
 	oracle     *oracle
 	durability *durabilityChecker
 	meter      costMeter
+	spending   spending // nil unless a resting cluster is being measured
 	coders     *batch.Coders
 	host       host.Host // host of the node that runs all clients and the driver
 	clients    *sim.Node
@@ -164,6 +165,10 @@ func newTrial(plan *Plan, o Options) *trial {
 	sends := func(from *sim.Node, to string, parts []host.Part) {
 		t.durability.onSend(to, parts)
 		t.meter.onSend(from, to, parts)
+		t.spending.onSend(from, parts)
+	}
+	accesses := func(n *sim.Node, operation string, bytes int64) {
+		t.spending.onDisk(n, t.world.Task(), operation, bytes)
 	}
 	shared := func(n *sim.Node, path string) {
 		t.failf("%s modified %s, which is shared with another shard", n.Name(), path)
@@ -173,6 +178,7 @@ func newTrial(plan *Plan, o Options) *trial {
 	}
 	w := sim.New(plan.Seed, sim.Options{
 		Sends:          sends,
+		Accesses:       accesses,
 		Shared:         shared,
 		Altered:        altered,
 		Keep:           plan.World.Keep,

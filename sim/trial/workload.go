@@ -47,6 +47,7 @@ func workloadTypes() []workloadType {
 		{validate: validateScenarios, shrink: fewerScenarios, describe: describeScenarios, new: newClusterScenarios},
 		{validate: validateFaults, new: newFaultInjector},
 		{validate: validateMajorityLoss, new: newMajorityLoss},
+		{shrink: lessRest, describe: describeRest, new: newResting},
 	}
 }
 

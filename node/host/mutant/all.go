@@ -7,6 +7,7 @@ import (
 
 // All lists every mutant, in the order in which they were planted.
 func All() []Mutant {
+	planted := slices.Concat(plantedInCore, plantedInFeatures)
 	all := make([]Mutant, len(planted))
 	for i, m := range planted {
 		all[i] = Mutant{Name: m.name, Alters: m.alters, Room: slices.Contains(unitTested, m.name), Moves: moves(m.name),

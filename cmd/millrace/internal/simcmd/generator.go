@@ -20,6 +20,7 @@ type generator struct {
 	tiering      bool
 	mirror       bool
 	tables       bool
+	rest         bool
 	// stored, if not nil, was read from the file plan. Every seed then runs it.
 	plan   string
 	stored *trial.Plan
@@ -46,6 +47,7 @@ func (w generator) featureFlags() []featureFlag {
 		{w.tiering, "--tiering", []string{trial.Tiering}},
 		{w.mirror, "--mirror", []string{trial.Mirroring}},
 		{w.tables, "--tables", []string{trial.Tables}},
+		{w.rest, "--rest", []string{trial.Rest}},
 	}, func(f featureFlag) bool { return !f.set })
 }
 

@@ -93,6 +93,7 @@ func Command(s *cli.Session) *cobra.Command {
 	fl.BoolVar(&f.moves, "moves", false, "include reassignments and membership changes in every run")
 	fl.BoolVar(&f.queues, "queues", false, "include share groups in every run")
 	fl.BoolVar(&f.tables, "tables", false, "include Iceberg tables in every run")
+	fl.BoolVar(&f.rest, "rest", false, "check in every run that the cluster comes to rest")
 	fl.BoolVar(&f.tiering, "tiering", false, "include tiered storage and backups in every run")
 	fl.BoolVar(&f.mirror, "mirror", false, "include a mirroring cluster in every run")
 	fl.BoolVar(&f.printPlan, "print-plan", false, "print the plan of --seed instead of running it")

@@ -1,0 +1,154 @@
+package trial
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"millrace/node"
+	"millrace/node/host"
+	"millrace/partition/batch"
+)
+
+// awaitDiskUsage waits until the brokers' files hold only what the configs imply (R2).
+func (w *resting) awaitDiskUsage() bool {
+	t := w.t
+	for deadline := t.host.Clock.Now().Add(restTimeout); ; t.host.Clock.Sleep(time.Second) {
+		err := w.checkDiskUsage()
+		if err == nil {
+			return true
+		}
+		if t.host.Clock.Now() > deadline {
+			t.failf("rest: disk usage after %v: %w", restTimeout, err)
+			return false
+		}
+	}
+}
+
+func (w *resting) checkDiskUsage() error {
+	replicas := 0
+	for _, b := range w.t.liveBrokers() {
+		records, hosted, err := w.closedRecords(b)
+		if err != nil {
+			return err
+		}
+		if hosted {
+			replicas++
+			err = w.checkLiveKeys(records)
+		}
+		if err == nil {
+			err = w.checkExpired(b)
+		}
+		if err == nil {
+			err = w.checkOrphans(b)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", b.node.Name(), err)
+		}
+	}
+	if replicas == 0 {
+		return fmt.Errorf("no broker has segments of %s", restCompacted)
+	}
+	return nil
+}
+
+// checkCompacted returns nil once no replica of the compacted topic has two records with one key.
+func (w *resting) checkCompacted() error {
+	for _, b := range w.t.liveBrokers() {
+		records, _, err := w.closedRecords(b)
+		if err != nil {
+			return err
+		}
+		seen := map[string]bool{}
+		for _, r := range records {
+			if seen[string(r.Key)] {
+				return fmt.Errorf("%s has two records of %s", b.node.Name(), r.Key)
+			}
+			seen[string(r.Key)] = true
+		}
+	}
+	return nil
+}
+
+// checkLiveKeys compares the closed segments of a replica with the keys that were not deleted. A tombstone may stay
+// while a replica is lost, because that one may still have the value.
+func (w *resting) checkLiveKeys(records []batch.Record) error {
+	keepsTombstones := len(w.t.liveBrokers()) < len(w.t.brokers)
+	var got []string
+	for _, r := range records {
+		switch {
+		case string(r.Key) == closingKey:
+		case r.Value != nil:
+			got = append(got, string(r.Key))
+		case !keepsTombstones:
+			return fmt.Errorf("%s still has the tombstone of %s", restCompacted, r.Key)
+		}
+	}
+	slices.Sort(got)
+	if want := slices.Sorted(maps.Keys(w.live)); !slices.Equal(got, want) {
+		return fmt.Errorf("%s has the keys %v, want %v", restCompacted, got, want)
+	}
+	return nil
+}
+
+// closedRecords returns the records in all files of a broker's replica of the compacted topic, except the active
+// segment. A record occurs once for each file that has it.
+func (w *resting) closedRecords(b *broker) (all []batch.Record, hosted bool, err error) {
+	names := w.segmentFiles(b, w.compacted)
+	for _, name := range names[:max(len(names)-1, 0)] {
+		found := map[int64]batch.Record{}
+		if err := readRecords(b.node.Contents(name), w.t.coders, found); err != nil {
+			return nil, true, fmt.Errorf("%s: %s: %w", b.node.Name(), name, err)
+		}
+		for _, offset := range slices.Sorted(maps.Keys(found)) {
+			all = append(all, found[offset])
+		}
+	}
+	return all, len(names) > 0, nil
+}
+
+func (w *resting) checkExpired(b *broker) error {
+	for _, name := range w.segmentFiles(b, w.expiring) {
+		if size := len(b.node.Contents(name)); size > 0 {
+			return fmt.Errorf("%s still has %d bytes in %s", restExpiring, size, name)
+		}
+	}
+	return nil
+}
+
+// segmentFiles returns the segment files of a topic's only partition, by base offset.
+func (w *resting) segmentFiles(b *broker, topic *topicState) []string {
+	dir := w.t.oracle.shards.directoryOf(topic.id, 0) + "/"
+	return slices.DeleteFunc(b.node.Files(), func(name string) bool { return !strings.Contains(name, dir) || !isSegment(name) })
+}
+
+// checkOrphans compares the segment files of all topics with the size of the broker's logs. A file may be padded to a
+// block. The check is skipped if files may be recycled, or kept because they are corrupt.
+func (w *resting) checkOrphans(b *broker) error {
+	recycles := slices.ContainsFunc(w.t.plan.brokers(), func(p *BrokerPlan) bool { return p.SpareBytes > 0 })
+	if recycles || b.node.Damaged() > 0 {
+		return nil
+	}
+	var logs float64
+	err := b.call("harness: metrics", func(running *node.Broker) error {
+		metrics := running.Metrics()
+		i := slices.IndexFunc(metrics, func(m node.Metric) bool { return m.Name == "millrace_segment_bytes" })
+		logs = metrics[i].Samples[0].Value
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	files := 0
+	for _, name := range b.node.Files() {
+		if isSegment(name) {
+			files += max(len(b.node.Contents(name))-host.Align, 0)
+		}
+	}
+	if files > int(logs) {
+		return fmt.Errorf("its segment files have at least %d bytes, and its logs %d", files, int(logs))
+	}
+	return nil
+}
