@@ -11,7 +11,9 @@ import (
 // TestFetchMutantsAreFound plants the bugs of when and from whom clients can fetch.
 func TestFetchMutantsAreFound(t *testing.T) {
 	for name, run := range map[string]func() error{
-		"fetch-full-waits": runFullFetches,
+		"fetch-full-waits":                 runFullFetches,
+		"fetch-opens-every-segment":        runManySegments,
+		"fetch-follower-outside-isr-waits": func() error { return runStoppedFollower("full disk") },
 		"fetch-repairing-leader-refuses": func() error {
 			_, err := runRepair(1)
 			return err

@@ -15,4 +15,5 @@ func TestMutantsAreFound(t *testing.T) {
 		"txn-old-connection-heard"} {
 		mutanttest.Search(t, name, 20_000, play)
 	}
+	mutanttest.Search(t, "txn-timeout-follows-wall-clock", 1, func(uint64) error { return runTimeout(t, year, 0) })
 }
