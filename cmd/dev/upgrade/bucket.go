@@ -32,9 +32,11 @@ type bucketContents struct {
 type bucketBroker struct {
 	*broker.Broker
 	binary, dir string
+	// registry is the URL of its Schema Registry.
+	registry string
 }
 
-func startBucketBroker(ctx context.Context, r release, binary, dir, data, bucket string) (*bucketBroker, error) {
+func startBucketBroker(ctx context.Context, r release, binary, dir, data, bucket string, overrides ...string) (*bucketBroker, error) {
 	files := map[string]string{"backup.key": strings.Repeat("07", 32), "password": password, "order.avsc": orderSchema}
 	for name, text := range files {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
@@ -45,18 +47,18 @@ func startBucketBroker(ctx context.Context, r release, binary, dir, data, bucket
 	if err != nil {
 		return nil, err
 	}
-	line := strings.Join([]string{
+	line := strings.Join(append([]string{
 		broker.MillraceLine(binary) + " --registry=" + free[1] + fewPartitions(r),
 		"remote.storage.url=file://" + filepath.Join(dir, bucket), "log.cleaner.backoff.ms=50",
 		// The test data must not expire as it ages.
 		"offsets.retention.minutes=2147483647", "producer.id.expiration.ms=2147483647",
-	}, " --override ")
-	b := &bucketBroker{broker.Command("millrace", line, dir, free[0]), binary, dir}
-	b.Data = filepath.Join(dir, data)
+	}, overrides...), " --override ")
+	b := &bucketBroker{broker.Command("millrace", line, dir, free[0]), binary, dir, "http://" + free[1]}
+	b.Data, b.WorkDir = filepath.Join(dir, data), dir
 	if err := b.Start(ctx); err != nil {
 		return nil, err
 	}
-	if err := b.WaitURL(ctx, "http://"+free[1]+"/subjects"); err != nil {
+	if err := b.WaitURL(ctx, b.registry+"/subjects"); err != nil {
 		return nil, errors.Join(err, b.Kill())
 	}
 	return b, nil

@@ -23,16 +23,10 @@ type oldBucket struct {
 	binary, dir string
 }
 
-// TestOldBucket runs the manual's commands on the bucket of each release that has one.
+// TestOldBucket runs the manual's commands on the bucket and the tables of each release that has them.
 func TestOldBucket(t *testing.T) {
 	t.Parallel()
-	binary := filepath.Join(t.TempDir(), "millrace")
-	// With the flags of the test itself, all packages are in the build cache, and this only links.
-	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s", "-o", binary, "millrace/cmd/millrace")
-	children.Of(t).Add(build)
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	binary := linkBroker(t)
 	for _, r := range releases {
 		if r.level < level.Six {
 			continue
@@ -45,7 +39,25 @@ func TestOldBucket(t *testing.T) {
 				test(unpackBucket(t, r, binary), t)
 			})
 		}
+		if r.level >= level.Seven {
+			t.Run(r.commit+"/tables", func(t *testing.T) {
+				t.Parallel()
+				continueTables(t, r, binary)
+			})
+		}
 	}
+}
+
+// linkBroker returns the binary of this build.
+func linkBroker(t *testing.T) string {
+	binary := filepath.Join(t.TempDir(), "millrace")
+	// With the flags of the test itself, all packages are in the build cache, and this only links.
+	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s", "-o", binary, "millrace/cmd/millrace")
+	children.Of(t).Add(build)
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return binary
 }
 
 func unpackBucket(t *testing.T, r release, binary string) *oldBucket {

@@ -40,7 +40,10 @@ func makeData(ctx context.Context, r release, binary, work, dir string) error {
 	if r.level < level.Six {
 		return nil
 	}
-	return makeBucket(ctx, r, binary, work, dir)
+	if err := makeBucket(ctx, r, binary, work, dir); err != nil || r.level < level.Seven {
+		return err
+	}
+	return makeTables(ctx, r, binary, work, dir)
 }
 
 // save writes the expected contents to NAME.json, and the data below a directory to NAME.tar.gz.

@@ -17,7 +17,8 @@
 // TestOldProgram runs against the current packages.
 //
 // From level 6 on, testdata also has a bucket with the data directory that owns it. TestOldBucket restores the
-// bucket, and upgrades and backs up the directory.
+// bucket, and upgrades and backs up the directory. From level 7 on it has Iceberg tables, which the
+// same test verifies and continues.
 //
 // Exit status: 0 if everything was preserved, 1 if not, 2 if the test could not run.
 package main

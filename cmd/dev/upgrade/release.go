@@ -21,7 +21,7 @@ type release struct {
 
 // releases has at least the last one of each level that is closed, oldest first.
 var releases = []release{{"f96a813", level.One}, {"221a25c", level.Two}, {"ad40617", level.Three}, {"629a70c", level.Four},
-	{"20edfb8", level.Five}, {"8f7026e", level.Five}, {"03988c53", level.Six}}
+	{"20edfb8", level.Five}, {"8f7026e", level.Five}, {"03988c53", level.Six}, {"8bd45b27", level.Seven}}
 
 // dataOf names the data that a release has left with so many brokers.
 func (r release) dataOf(brokers string) string {

@@ -18,6 +18,8 @@ import (
 
 // Broker is one broker process that can be started, killed and started again on the same data.
 type Broker struct {
+	// WorkDir is the working directory of the process; if it is empty, that of the caller.
+	WorkDir string
 	// JavaOptions are those of the next start, if the broker is Kafka.
 	JavaOptions []string
 	// Name is how tables and messages call it.
@@ -145,6 +147,7 @@ func (b *Broker) StartArgs(args []string) error {
 	}
 	defer log.Close()
 	b.proc = exec.Command(args[0], args[1:]...)
+	b.proc.Dir = b.WorkDir
 	b.proc.Stdout, b.proc.Stderr = log, log
 	b.proc.SysProcAttr = attributes()
 	if err := b.proc.Start(); err != nil {

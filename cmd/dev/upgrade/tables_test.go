@@ -1,0 +1,60 @@
+package main
+
+import (
+	"encoding/json"
+	"maps"
+	"os"
+	"path/filepath"
+	"runtime"
+	"testing"
+)
+
+// continueTables checks that this build reads the tables of a release, and appends to them.
+func continueTables(t *testing.T, r release, binary string) {
+	if runtime.GOOS != "linux" {
+		t.Skip("the paths in the tables need /proc")
+	}
+	b, want := startOnOldTables(t, r, binary)
+	got, err := b.tableStates(t.Context())
+	if err != nil || !maps.Equal(got, want) {
+		t.Fatalf("got the tables %v and %v, want %v\n%s", got, err, want, b.LogTail())
+	}
+	b.must(t, "cluster upgrade --finish")
+	if got, err = b.appendRows(t.Context(), 100); err != nil {
+		t.Fatalf("%v\n%s", err, b.LogTail())
+	}
+	for topic, state := range want {
+		state.Rows++
+		if got[topic] != state {
+			t.Errorf("%s after another record: got %+v, want %+v", topic, got[topic], state)
+		}
+		var verified struct{ Matched int64 }
+		if err := b.cliJSON(t.Context(), "table verify "+topic, &verified); err != nil || verified.Matched != state.Rows {
+			t.Errorf("table verify %s: got %d matching rows and %v, want %d", topic, verified.Matched, err, state.Rows)
+		}
+	}
+}
+
+func startOnOldTables(t *testing.T, r release, binary string) (b *bucketBroker, want map[string]tableState) {
+	t.Helper()
+	dir, name := t.TempDir(), filepath.Join("testdata", r.dataOf("tables"))
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	text, err := os.ReadFile(name + ".json")
+	check(err)
+	check(json.Unmarshal(text, &want))
+	check(unpack(name+".tar.gz", dir))
+	// The tables return to their recorded path. The manual says to delete the marker after moving a data directory.
+	check(os.Rename(filepath.Join(dir, "lake"), filepath.Join(dir, "unpacked")))
+	check(os.Mkdir(filepath.Join(dir, "lake"), 0o755))
+	check(os.Rename(filepath.Join(dir, "unpacked"), filepath.Join(dir, tablesDir)))
+	check(os.RemoveAll(filepath.Join(dir, "1", "tables.origin")))
+	b, err = startBucketBroker(t.Context(), r, binary, dir, "1", "unused", tablesURL, noTiering)
+	check(err)
+	t.Cleanup(func() { check(b.Kill()) })
+	return b, want
+}
