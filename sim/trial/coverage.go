@@ -21,7 +21,8 @@ func Kinds() []string {
 		"wall clock forward", "wall clock back", "drift", "leader transfer", "topic created", "topic deleted",
 		"partition added", "nearly full disk under groups", "nearly full follower", "repairing leader",
 		"majority lost", "move asked for", "move cancelled", lastingLink, lastingOneWay, lastingIsolated, lastingDead,
-		lastingDistant, lastingHungDisk, lastingSlowDisk, lastingSlowDisks,
+		lastingDistant, lastingHungDisk, lastingSlowDisk, lastingSlowDisks, lastingSlowNames,
+		"slow look-up", "failed look-up", "stale look-up", "new address", "swapped addresses",
 	}
 }
 

@@ -138,6 +138,8 @@ func (f FaultPlan) describe() string {
 	case faultLying:
 		return fmt.Sprintf("one in %.0f writes of %s is lost at a power failure despite fsync, for %v (%s)",
 			1/f.Rate, from, d, f.Files)
+	case faultSlowNames, faultFailingNames, faultStaleNames, faultSwappedNames:
+		return f.describeNames(from, d)
 	case faultLose:
 		return fmt.Sprintf("%s is lost permanently", from)
 	}

@@ -74,6 +74,8 @@ func (w *faultInjector) inject(i int, f FaultPlan) {
 	switch {
 	case f.network():
 		w.disconnect(f)
+	case f.affectsNames():
+		w.disturbNames(f)
 	case f.lossy():
 		w.destroyData(f)
 	default:

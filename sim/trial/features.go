@@ -58,6 +58,8 @@ var features = append([]feature{
 		evidence: []string{"pause"}},
 	{name: "restarts", chance: 0.28, cluster: true, add: addRestarts, in: withFaultKind(faultRestart, faultLoop),
 		evidence: []string{"restart in order", "crash loop"}},
+	{name: "name resolution", chance: 0.2, cluster: true, add: addNameFaults, in: withFault(FaultPlan.affectsNames),
+		evidence: []string{"slow look-up", "failed look-up", "stale look-up"}},
 	{name: "leader transfers", chance: 0.4, cluster: true, add: addTransfers, in: withFaultKind(faultTransfer),
 		evidence: []string{"leader transfer"}},
 	{name: "clock jumps", chance: 0.2, add: addClockJumps, in: (*Plan).wallClockJumps,

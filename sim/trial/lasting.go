@@ -26,11 +26,13 @@ const (
 	lastingHungDisk  = "hung disk"
 	lastingSlowDisk  = "one slow disk"
 	lastingSlowDisks = "equally slow disks"
+	// lastingSlowNames makes all look-ups slow, and restarts one broker.
+	lastingSlowNames = "slow name server"
 )
 
 var lastingKinds = []string{
 	lastingLink, lastingOneWay, lastingIsolated, lastingDead, lastingDistant,
-	lastingHungDisk, lastingSlowDisk, lastingSlowDisks,
+	lastingHungDisk, lastingSlowDisk, lastingSlowDisks, lastingSlowNames,
 }
 
 const (
@@ -92,6 +94,8 @@ func (p *LastingPlan) describe() string {
 		return fmt.Sprintf("the disk of %s takes %v for each write", nodeName(p.Node), p.Delay)
 	case lastingSlowDisks:
 		return fmt.Sprintf("all disks take %v for each write", p.Delay)
+	case lastingSlowNames:
+		return fmt.Sprintf("%s restarts while all look-ups take %v", nodeName(p.Node), slowLookup)
 	case lastingDead:
 		return fmt.Sprintf("%s stays down", nodeName(p.Node))
 	}
@@ -163,6 +167,9 @@ func (x *lastingFault) at(now phase) bool {
 	}
 	if p.affectsDisks() {
 		return x.outlastDiskFault() && x.stopProbes() && t.liveness()
+	}
+	if p.Kind == lastingSlowNames {
+		return x.outlastSlowNames() && x.stopProbes() && t.liveness()
 	}
 	if p.RoundTrip > 0 {
 		x.eachLink(func(a, b *broker) { t.world.SetLatency(a.node, b.node, p.RoundTrip/2) })

@@ -17,6 +17,7 @@ func TestMutantsInLastingFaults(t *testing.T) {
 		"broken-link-not-relayed":      lastingLink,
 		"deposed-leader-holds-produce": lastingIsolated,
 		"election-timeouts-fixed":      lastingDistant,
+		"lookup-within-dial-timeout":   lastingSlowNames,
 
 		"disk-read-not-watched":           lastingHungDisk,
 		"disk-slow-without-comparison":    lastingSlowDisks,

@@ -38,6 +38,11 @@ const (
 	faultTransfer  = "transfer"   // transfers the leadership of a random partition, Times times
 	faultStale     = "stale"      // replaces From's disk with a copy from the start of the load
 	faultLose      = "lose"       // powers From off permanently
+
+	faultSlowNames    = "slow names"    // makes look-ups take Delay, and restarts From at a new address
+	faultFailingNames = "failing names" // makes look-ups fail, and restarts From
+	faultStaleNames   = "stale names"   // restarts From at a new address, to which its name resolves only after For
+	faultSwappedNames = "swapped names" // likewise, but the two brokers of From get each other's address
 )
 
 // currentLeader is a placeholder node id for the broker that leads partition 0 of the first topic when a fault begins.
@@ -73,6 +78,9 @@ func (f FaultPlan) check(nodes int) error {
 	if len(f.From) == 0 {
 		return fmt.Errorf("fault %q has no target", f.Kind)
 	}
+	if f.Kind == faultSwappedNames && len(f.From) != 2 {
+		return fmt.Errorf("fault %q needs two brokers, not %d", f.Kind, len(f.From))
+	}
 	for _, n := range slices.Concat(f.From, f.To) {
 		unknown := n < currentLeader || n > nodes
 		unsuitable := n == 0 && !f.network() || n == currentLeader && f.lossy()
@@ -102,6 +110,7 @@ var faultKinds = []string{
 	faultCut, faultClog, faultSlowLink, faultReset, faultHalfOpen, faultPause, faultSlowDisk, faultStuckDisk,
 	faultDiskError, faultFullDisk, faultWall, faultLoop, faultRot, faultBad, faultRotOnRead, faultRestart, faultWipe,
 	faultStale, faultLose, faultTransfer, faultNoSpace, faultMisdirect, faultStaleRead, faultLying,
+	faultSlowNames, faultFailingNames, faultStaleNames, faultSwappedNames,
 }
 
 // adaptToCluster adds to a single-broker plan what a cluster needs: replication factors, racks and crash targets.
