@@ -75,6 +75,7 @@ var plantedInFeatures = []bug{
 	{"remote-orphans-deleted", "tiering: objects that the cluster does not know are deleted without an operator"},
 	{"backup-damage-reused", "backup: earlier objects are reused without being read"},
 	{"learners-added-one-by-one", "store: brokers that join together become learners half a second apart"},
+	{"balance-empty-broker-skipped", "balance: optional reassignments pass over a broker without replicas, so new brokers stay empty"},
 	{"voters-crowd-one-rack", "store: three of five voters can be in one of three racks"},
 	{"shutdown-skips-removed-shard", "store: a shutdown does not stop a shard whose removal waits for a checkpoint"},
 	{"backup-without-cut", "backup: each partition ends where it is when it is copied"},

@@ -8,6 +8,7 @@ var unitTested = []string{
 	"schema-write-not-recognized",
 	"negative-producer-corrupt",
 	"learners-added-one-by-one",
+	"balance-empty-broker-skipped",
 	"voters-crowd-one-rack",
 	"shutdown-skips-removed-shard",
 	"record-key-too-long",
