@@ -1,7 +1,10 @@
 package store
 
 import (
+	"flag"
 	"fmt"
+	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -148,11 +151,19 @@ func (s *Set) shardOf(id partition.ID) (*shard.Shard, bool) {
 	return s.shards.Load().Get(ordered.Int(p.Shard))
 }
 
-// seedCount returns how many seeds a simulated test runs: all, or few with -short. The race build uses -short, and
-// gains little from more seeds, because the simulator runs one task at a time.
+// seedCount returns how many seeds a simulated test runs: all in the gate's section long-tests or if a flag sets a
+// number of seeds, at most quickSeeds otherwise, and few with -short. The race build uses -short, and gains little from
+// more seeds, because the simulator runs one task at a time.
 func seedCount(all, few uint64) uint64 {
 	if testing.Short() {
 		return min(all, few)
 	}
+	long := os.Getenv("MILLRACE_TEST_LONG") != "" || os.Getenv("SEED") != ""
+	flag.Visit(func(f *flag.Flag) { long = long || strings.HasSuffix(f.Name, "seeds") })
+	if !long {
+		return min(all, max(few, quickSeeds))
+	}
 	return all
 }
+
+const quickSeeds = 10

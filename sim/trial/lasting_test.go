@@ -27,8 +27,12 @@ func withLasting(kind string, seed uint64) *Plan {
 
 // TestLastingFaults injects each kind of lasting fault into each of three brokers.
 func TestLastingFaults(t *testing.T) {
+	seeds := uint64(1)
+	if long() {
+		seeds = 3
+	}
 	for _, kind := range lastingKinds[:sample(uint64(len(lastingKinds)), 1)] {
-		for seed := range sample(3, 1) {
+		for seed := range seeds {
 			if r := Run(seed, Options{Plan: withLasting(kind, seed)}); r.Err != nil || r.Fired[kind] != 1 {
 				t.Errorf("%s, seed %d: injected %d times, want once; error: %.600v", kind, seed, r.Fired[kind], r.Err)
 			}

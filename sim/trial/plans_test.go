@@ -68,11 +68,12 @@ func storedPairs(t *testing.T) map[string]pair {
 	return pairs
 }
 
-// TestPlans runs the stored plans. TestMutantsOfPlans shows that the paired ones fail with their own bugs.
+// TestPlans runs two stored plans, or all with MILLRACE_TEST_LONG=1. TestMutantsOfPlans shows that the paired ones fail
+// with their own bugs.
 func TestPlans(t *testing.T) {
 	for _, p := range storedPlans(t) {
 		// One node with transactions, and a cluster with reassignments and membership changes.
-		if testing.Short() && p.name != "marker-beside-the-groups" && p.name != "one-voter-left" {
+		if !long() && p.name != "marker-beside-the-groups" && p.name != "one-voter-left" {
 			continue
 		}
 		t.Run(p.name, func(t *testing.T) {

@@ -17,6 +17,9 @@ func sample(full, short uint64) uint64 {
 	return full
 }
 
+// long reports whether the slowest cases run too, as they do in the gate's section long-tests.
+func long() bool { return os.Getenv("MILLRACE_TEST_LONG") != "" && !testing.Short() }
+
 // TestSeeds runs a few seeds; .ci/run runs many. SIM_SEEDS sets how many, SIM_NODES with how many nodes.
 func TestSeeds(t *testing.T) {
 	n, nodes := int(sample(12, 1)), 0

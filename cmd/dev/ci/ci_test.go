@@ -51,7 +51,7 @@ func TestEverySectionHasItsTurn(t *testing.T) {
 	}
 	for _, s := range all {
 		want := len(s.turns)
-		if want == 0 || slices.Contains([]string{"test", "readme", "race", "race-cli"}, s.name) {
+		if want == 0 || slices.Contains([]string{"test", "long-tests", "readme", "race", "race-cli"}, s.name) {
 			want = turns
 		}
 		if runs[s.name] != want {

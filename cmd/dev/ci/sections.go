@@ -82,6 +82,7 @@ func (o options) simulated() []section {
 	}
 	return []section{
 		{name: "seeds", background: true, steps: []step{{command: build}, seeds(fifth, "--twice"), seeds(4*fifth, ""), seeds((tenth+1)/2, "--tiering --mirror")}},
+		{name: "long-tests", background: true, steps: []step{tests("MILLRACE_TEST_LONG=1 go test " + testFlags + " -timeout 2h ./node/store ./sim/trial")}},
 		{name: "beyond", background: true, steps: []step{{command: build}, seeds(tenth, "--beyond")}},
 		{name: "large", background: true, steps: large()},
 		{name: "mutants", background: true, steps: []step{
