@@ -21,6 +21,9 @@ const (
 	patience = 3 * time.Minute
 	// attemptTimeout limits one attempt of retry.
 	attemptTimeout = 30 * time.Second
+	// maxEmptyPolls is how often a reader may get nothing from a cluster that answers other requests. Without this limit, retention
+	// would end the wait of a reader that is stuck.
+	maxEmptyPolls = 30
 )
 
 func newClient(more ...kgo.Opt) (*kgo.Client, error) {
@@ -152,7 +155,7 @@ func readTopic(ctx context.Context, topic, rack string, ends []int64, visit func
 	}
 	defer client.Close()
 	next := make([]int64, len(ends))
-	progressed := time.Now()
+	emptyPolls := 0
 	for !reached(next, ends) {
 		fetches := poll(ctx, client)
 		for _, r := range fetches.Records() {
@@ -160,7 +163,7 @@ func readTopic(ctx context.Context, topic, rack string, ends []int64, visit func
 				return fmt.Errorf("%s-%d: got offset %d, want at least %d", topic, r.Partition, r.Offset, next[r.Partition])
 			}
 			next[r.Partition] = r.Offset + 1
-			progressed = time.Now()
+			emptyPolls = 0
 			if r.Attrs.IsControl() {
 				continue
 			}
@@ -171,7 +174,8 @@ func readTopic(ctx context.Context, topic, rack string, ends []int64, visit func
 		if fetches.NumRecords() > 0 {
 			continue
 		}
-		if time.Since(progressed) > patience {
+		emptyPolls++
+		if emptyPolls > maxEmptyPolls {
 			return fmt.Errorf("%s, read in %s: stuck at offsets %v, want %v: %v", topic, rack, next, ends, fetches.Err())
 		}
 		// Retention may have deleted the rest.

@@ -16,7 +16,7 @@
 //  3. Idle period. No client is connected. The brokers' I/O is measured, and then one sample of each resource is taken (sample.go).
 //
 // Broker 1 is never restarted, so that restarts cannot hide a leak. The first days are a warm-up, and trend.go judges the samples of
-// the others. A run also fails if it has too few samples, if a workload makes no progress, if a broker exits, or if free space falls
+// the others. A run also fails if it has too few samples, if a workload or a reader makes no progress, if a broker exits, or if free space falls
 // below half of the brokers' reserve.
 //
 // The brokers' logs, the samples, and profiles of broker 1 after the warm-up and on the last day are kept in a new directory below --dir.
