@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"millrace/net/wire"
+	"millrace/node/level"
 	"millrace/sim"
 )
 
@@ -73,6 +74,12 @@ func runStoppedFollower(fault string) error {
 			x.produce(x.record("k", 1000))
 		}
 		x.want(!preferred(), "the leader still prefers the follower, want it to serve the consumer itself")
+		if fault == "full disk" { // otherwise it has no leader to name, or refuses clients
+			p, err = x.fetchFrom(follower, rack, 1, time.Second)
+			x.must(err)
+			x.want(p.PreferredReadReplica > 0 && x.listens[p.PreferredReadReplica-1] == leader,
+				"the follower prefers broker %d, want the leader %s", p.PreferredReadReplica, leader)
+		}
 		x.wantNoEndOfLog(follower, rack)
 		x.wantNoEndOfLog(follower, "")
 		x.started[i].Ready() // a broker is unready once probes have seen it lag for some seconds
@@ -85,6 +92,29 @@ func runStoppedFollower(fault string) error {
 			p, err := x.fetchFrom(follower, rack, 20, time.Second)
 			return err == nil && p.Records.Size() > 0
 		})
+	})
+}
+
+// TestConsumerInARackCanResetItsOffset fetches below the log start. Clients that get OFFSET_OUT_OF_RANGE from a follower ask the
+// leader, and would alternate between the two if that sent them back.
+func TestConsumerInARackCanResetItsOffset(t *testing.T) {
+	runDiskWorld(t, level.Newest, 3, func(x *configWorld) {
+		x.racks = true
+		x.blackout()
+		x.produce(x.record("k", 1))
+		x.h.Clock.Sleep(30 * time.Second)
+		x.must(x.c.Refresh("t"))
+		_, err := x.c.DeleteRecords("t", 0, 1)
+		x.must(err)
+		x.h.Clock.Sleep(5 * time.Second)
+		leader := x.c.Leader("t", 0)
+		i := (slices.Index(x.listens, leader) + 1) % 3
+		for _, at := range []string{leader, x.listens[i]} {
+			p, err := x.fetchFrom(at, fmt.Sprint("r", i+1), 0, time.Second)
+			x.must(err)
+			x.wantCode("a fetch from "+at, p.ErrorCode.Err(), wire.ErrOffsetOutOfRange)
+			x.want(at == leader || p.LogStartOffset == 1, "the follower reports the log start offset %d, want 1", p.LogStartOffset)
+		}
 	})
 }
 

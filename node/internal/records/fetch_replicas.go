@@ -9,6 +9,7 @@ import (
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/store"
+	"millrace/partition"
 )
 
 // Fetching from followers.
@@ -77,7 +78,8 @@ func (f *fetchRun) find(item *fetchItem) {
 		item.code = wire.ErrNotLeaderOrFollower
 		return
 	}
-	if f.rack != "" && item.leads && want.offset <= at.Log.View().End {
+	// Clients reset their offset only if the leader says that it is out of range, so such a fetch is not redirected.
+	if f.rack != "" && item.leads && inRange(at.Log.View(), want.offset) {
 		item.preferred = b.Cluster.ReadReplica(f.image, item.topic, want.index, f.rack)
 	}
 	if item.preferred >= 0 {
@@ -85,6 +87,25 @@ func (f *fetchRun) find(item *fetchItem) {
 		return
 	}
 	item.log = at.Log
+}
+
+func inRange(v *partition.View, offset int64) bool { return v.LogStart <= offset && offset <= v.End }
+
+// returnToLeader adds to a follower's error what some clients need before they leave their preferred replica. franz-go stays after
+// NOT_LEADER_OR_FOLLOWER while the leader is the same, and after OFFSET_OUT_OF_RANGE unless it is below the log start (KIP-392).
+func (f *fetchRun) returnToLeader(item *fetchItem, d *wire.FetchResponsePartitionData) {
+	if item.leads || item.topic == nil || f.rack == "" {
+		return
+	}
+	switch item.code {
+	case wire.ErrOffsetOutOfRange:
+		d.HighWatermark, d.LogStartOffset = item.view.End, item.view.LogStart
+	case wire.ErrNotLeaderOrFollower:
+		leader, _, _, known := f.broker.Cluster.PartitionLeader(item.topic, int(item.want.index))
+		if known && leader != f.broker.Config.NodeID {
+			d.PreferredReadReplica = leader
+		}
+	}
 }
 
 // outsideISR reports whether a partition has a reachable leader that does not count the local replica as in sync.

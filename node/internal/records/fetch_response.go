@@ -99,6 +99,7 @@ func (item *fetchItem) describe(f *fetchRun, d *wire.FetchResponsePartitionData)
 		if item.code == wire.ErrFencedLeaderEpoch || item.code == wire.ErrNotLeaderOrFollower {
 			f.setCurrentLeader(item, d)
 		}
+		f.returnToLeader(item, d)
 		return
 	}
 	d.PreferredReadReplica = item.preferred
