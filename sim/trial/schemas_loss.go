@@ -51,7 +51,7 @@ func (w *registryClients) converge(time.Duration) bool {
 func (w *registryClients) loseRecords() {
 	t := w.t
 	d := t.world.Draws("registry/loss")
-	if !w.register(d, "before-loss") {
+	if !w.coordinatorsSurvive() || !w.register(d, "before-loss") {
 		return
 	}
 	topic, _ := node.Newest(t.brokers[0].running).Topic(schemas.Topic)
@@ -84,6 +84,21 @@ func (w *registryClients) loseRecords() {
 		w.register(d, "after-loss") {
 		w.readBack("after the loss")
 	}
+}
+
+// coordinatorsSurvive reports whether each partition of __consumer_offsets keeps a replica when two brokers are
+// destroyed. The repair needs a group coordinator, and a reassignment may have left fewer than three replicas.
+func (w *registryClients) coordinatorsSurvive() bool {
+	topic, exists := node.Newest(w.t.brokers[0].running).Topic(offsetsTopic)
+	if !exists {
+		return true
+	}
+	for _, p := range topic.Partitions {
+		if len(p.Replicas) < 3 {
+			return false
+		}
+	}
+	return true
 }
 
 // writeUnrepaired tries to register a schema after the data loss and before the repair, which must be refused as
