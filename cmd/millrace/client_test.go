@@ -35,6 +35,17 @@ func millrace(input string, args ...string) result {
 	return result{code, out.String(), err.String()}
 }
 
+// untilTimeout runs a command that ends when its --timeout expires. It doubles the timeout for as long as the machine is too
+// slow for the command to print some text within it.
+func untilTimeout(text string, args ...string) result {
+	for timeout := time.Second; ; timeout *= 2 {
+		r := millrace("", append(args, "--timeout", timeout.String())...)
+		if strings.Contains(r.out+r.err, text) || timeout > time.Minute {
+			return r
+		}
+	}
+}
+
 func (r result) want(t *testing.T, code int, out string) {
 	t.Helper()
 	if r.code != code || r.out != out {
@@ -250,11 +261,11 @@ func TestProduceAndConsume(t *testing.T) {
 	all := "one\ntwo\nthree\n\nfive\nsix\n"
 	millrace("", "consume", topic, "--partition", "0", "--from-beginning", "--count", "6", "--timeout", "5m", at).want(t, 0, all)
 	millrace("", "consume", topic, "--partition", "0", "--from-beginning", "--until-end", at).want(t, 0, all)
-	millrace("", "consume", topic, "--partition", "0", "--offset", "-2", "--timeout", "1s", at).want(t, 0, "five\nsix\n")
+	untilTimeout("six", "consume", topic, "--partition", "0", "--offset", "-2", at).want(t, 0, "five\nsix\n")
 	millrace("", "consume", topic, "--partition", "0", "--offset", "4", "--count", "1", "--timeout", "5m", at).want(t, 0, "five\n")
 	millrace("", "consume", topic, "--partition", "1", "--offset", "earliest", "--until-end", "--format", `%p %o [%k] [%v] %h`, at).
 		want(t, 0, "1 0 [a] [x\r] from=test\n1 1 [b] [] from=test\n1 2 [] [z] from=test\n")
-	millrace("", "consume", topic, "--partition", "0", "--from-beginning", "--count", "9", "--timeout", "1s", at).
+	untilTimeout("6 records", "consume", topic, "--partition", "0", "--from-beginning", "--count", "9", at).
 		wantError(t, cli.ExitTimeout, "6 records of 9")
 	millrace("", "consume", topic, "--partition", "7", at).wantError(t, cli.ExitNotFound, "no partition 7")
 	millrace("", "produce", topic, "x", "--partition", "7", at).wantError(t, cli.ExitNotFound, "no partition 7")

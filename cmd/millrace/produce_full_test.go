@@ -34,5 +34,5 @@ func TestProduceToFullDisk(t *testing.T) {
 	})
 	at := "--brokers=" + b.Addr()
 	millrace("", "topic", "create", "t", at).want(t, cli.ExitOK, "created topic t with 1 partition\n")
-	millrace("", "produce", "t", "x", "--timeout", "1s", at).wantError(t, cli.ExitRefused, "the disk of broker 1 is nearly full", "MiB are free", "free disk space")
+	untilTimeout("nearly full", "produce", "t", "x", at).wantError(t, cli.ExitRefused, "the disk of broker 1 is nearly full", "MiB are free", "free disk space")
 }
