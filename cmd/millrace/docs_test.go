@@ -45,6 +45,7 @@ func manual(t *testing.T) []string {
 
 // TestDocsLinks follows the links between the pages, also to their headings.
 func TestDocsLinks(t *testing.T) {
+	skipTextCheck(t)
 	t.Parallel()
 	link, heading := regexp.MustCompile(`\]\(([^)#\s]*)(?:#([^)\s]+))?\)`), regexp.MustCompile(`(?m)^#+ (.*)$`)
 	for _, page := range manual(t) {
@@ -110,6 +111,7 @@ func TestDocsProperties(t *testing.T) {
 // TestDocsCommands reads the command lines of the README and the pages as the command does: each line of a block must be one that
 // can be pasted, and a command that a sentence names must be there, with its flags.
 func TestDocsCommands(t *testing.T) {
+	skipTextCheck(t)
 	t.Parallel()
 	block, named := regexp.MustCompile(`^(?:\$ )?millrace ([^:].*)`), regexp.MustCompile("`millrace ([^`]+)`")
 	lines := 0
@@ -159,4 +161,12 @@ func readTyped(words []string, whole bool) error {
 		return c.ValidateArgs(args)
 	}
 	return nil
+}
+
+// skipTextCheck skips a test of text under -short. The race detector makes it take minutes, and has nothing to find in it.
+func skipTextCheck(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("it only reads text")
+	}
 }

@@ -11,6 +11,7 @@ import (
 
 // TestHelpFits prints the help of every command and measures its lines.
 func TestHelpFits(t *testing.T) {
+	skipTextCheck(t)
 	t.Parallel()
 	var visit func(*cobra.Command)
 	visit = func(c *cobra.Command) {

@@ -187,7 +187,8 @@ func (r *reader) follow(step tourStep) {
 		r.t.Fatalf("%s: got exit status %s, want %s", step.command, e.status(), wantStatus)
 	}
 	want := r.mapped.Replace(step.output)
-	if !strings.HasPrefix(want, anyOutput) && !slices.Equal(shape(step.command, got), shape(step.command, want)) {
+	isShown := !strings.HasPrefix(want, anyOutput) && !strings.HasPrefix(step.command, "make ") // make prints its commands
+	if isShown && !slices.Equal(shape(step.command, got), shape(step.command, want)) {
 		r.t.Fatalf("%s\nprints:\n%s\nthe README has:\n%s", step.command, got, want)
 	}
 	r.t.Logf("%5.1fs %s", time.Since(began).Seconds(), step.command)

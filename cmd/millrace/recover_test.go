@@ -61,12 +61,15 @@ func TestRecoverPartitions(t *testing.T) {
 	if r := millrace("", "recover", "show", filepath.Join(dir, "1"), one); r.code != 0 || !strings.Contains(r.out, "the directory of broker 2 has") || strings.Contains(r.out, "not compared") {
 		t.Errorf("%+v", r)
 	}
+	// `move explain` has only the newest reason, which becomes the balancer's once it restores the replicas.
 	eventually(t, "the reason is told", func() bool {
-		all := ""
+		history, newest := "", ""
 		for p := range 10 {
-			all += millrace("", "move", "explain", "t", fmt.Sprint(p), one).out
+			history += millrace("", "balance", "explain", fmt.Sprint("t:", p), one).out
+			newest += millrace("", "move", "explain", "t", fmt.Sprint(p), one).out
 		}
-		return strings.Contains(all, "lost may be") && strings.Contains(all, "the loss was accepted")
+		return strings.Contains(history, "lost may be") && strings.Contains(history, "the loss was accepted") &&
+			strings.Contains(newest, "reassigned from")
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 // TestRequestPathsNamesFunctions looks for each function that docs/internals/request-paths.md names. A name without a
 // package, in a table row after one with a package, is looked for in the package of that one.
 func TestRequestPathsNamesFunctions(t *testing.T) {
+	skipTextCheck(t)
 	t.Parallel()
 	declared := declaredNames(t, "net", "node", "partition", "wal")
 	qualified := regexp.MustCompile(`^(\w+)\.(?:\(\*(\w+)\)\.|(\w+)\.)?(\w+)$`)
