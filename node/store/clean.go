@@ -17,6 +17,8 @@ const (
 	maxCompactionBackoff = 5 * time.Minute
 	// maxCompactionRequests limits the queued partitions whose compaction other replicas wait for.
 	maxCompactionRequests = 1024
+	// maxWaitRounds limits the rounds between two queries of replicas that hold back tombstones.
+	maxWaitRounds = 240
 	// maxUninstalledBytes is how much output of finished compactions may wait for a common checkpoint.
 	maxUninstalledBytes = 8 << 20
 )
@@ -46,6 +48,8 @@ type cleaner struct {
 	// setbacks has the partitions whose last compaction did not finish. stuck publishes those that need an operator.
 	setbacks map[partition.ID]*setback
 	stuck    *host.Snapshot[[]StuckCompaction]
+	// waits has the partitions whose expired tombstones other replicas hold back.
+	waits map[partition.ID]tombstoneWait
 	// needsCheckpoint is set when a compaction has finished: only a checkpoint makes its result permanent.
 	needsCheckpoint bool
 	settings        settingsCache
@@ -63,6 +67,10 @@ type setback struct {
 	since  int64
 	warned bool
 }
+
+// tombstoneWait spaces the queries of other replicas. They may hold back a tombstone for a long time: while one is
+// offline, or has it in an active segment that nothing closes.
+type tombstoneWait struct{ since, next host.Instant }
 
 func newCleaner(s *Set) *cleaner {
 	c := &cleaner{
@@ -162,7 +170,8 @@ func (c *cleaner) plan() (runs []*cleanRun) {
 	for _, id := range requests {
 		requested[id] = true
 	}
-	setbacks := map[partition.ID]*setback{}
+	setbacks, waits := map[partition.ID]*setback{}, map[partition.ID]tombstoneWait{}
+	now := c.set.host.Clock.Now()
 	var stuck []StuckCompaction
 	for p := range c.set.compactedPartitions(&c.settings) {
 		id := p.log.ID()
@@ -179,6 +188,13 @@ func (c *cleaner) plan() (runs []*cleanRun) {
 		if !dirty && !p.backlog.Due {
 			continue
 		}
+		wait, waiting := c.waits[id]
+		if waiting && !dirty && !p.backlog.Overlong {
+			waits[id] = wait
+			if now < wait.next {
+				continue
+			}
+		}
 		retry, problem := c.judgeSetback(p, last)
 		if problem != nil {
 			stuck = append(stuck, *problem)
@@ -187,7 +203,7 @@ func (c *cleaner) plan() (runs []*cleanRun) {
 			runs = append(runs, &cleanRun{compactedPartition: p, skipDirty: !dirty, alone: last != nil && last.err == nil})
 		}
 	}
-	c.setbacks = setbacks
+	c.setbacks, c.waits = setbacks, waits
 	c.stuck.Store(&stuck)
 	slices.SortStableFunc(runs, func(a, b *cleanRun) int { return cmp.Compare(b.backlog.Ratio(), a.backlog.Ratio()) })
 	return runs
@@ -251,6 +267,7 @@ func (c *cleaner) recordOutcome(r *cleanRun) {
 	switch {
 	case r.stats == nil:
 		delete(c.setbacks, id)
+		c.recordWait(id)
 	case errors.Is(r.err, partition.ErrEnded), errors.Is(r.err, partition.ErrDropped):
 	case errors.Is(r.err, errLogChanged):
 		log.Info("log compaction will start again, because the partition was repaired or reassigned", "partition", id)
@@ -261,6 +278,18 @@ func (c *cleaner) recordOutcome(r *cleanRun) {
 	default:
 		c.recordStats(r)
 	}
+}
+
+// recordWait delays the next query by a quarter of the time that the partition has waited.
+func (c *cleaner) recordWait(id partition.ID) {
+	now := c.set.host.Clock.Now()
+	wait, waiting := c.waits[id]
+	if !waiting {
+		wait.since = now
+	}
+	limit := maxWaitRounds * min(c.config().Every, time.Hour/maxWaitRounds)
+	wait.next = now.Add(min(now.Sub(wait.since)/4, limit))
+	c.waits[id] = wait
 }
 
 func (c *cleaner) recordSetback(r *cleanRun) {
@@ -278,6 +307,7 @@ func (c *cleaner) recordSetback(r *cleanRun) {
 func (c *cleaner) recordStats(r *cleanRun) {
 	stats, id := r.stats, r.log.ID()
 	c.needsCheckpoint = true
+	delete(c.waits, id)
 	c.counters.Removed.Add(stats.Records - stats.Kept)
 	if stats.Needed > 0 {
 		c.recordSetback(r)

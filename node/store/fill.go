@@ -289,7 +289,7 @@ func (f *filler) pullHole(j *fillJob, log *partition.Log, hole partition.OffsetR
 	if len(others) == 0 {
 		return errors.New("there is no other replica")
 	}
-	var last error
+	var failures error
 	for range others {
 		from := others[j.source%len(others)]
 		at, err := f.pullFrom(j, log, hole, from)
@@ -299,11 +299,15 @@ func (f *filler) pullHole(j *fillJob, log *partition.Log, hole partition.OffsetR
 		if errors.Is(err, errNearlyFull) {
 			return err
 		}
-		last = fmt.Errorf("node %d: %w", from.node, err)
+		err = fmt.Errorf("node %d: %w", from.node, err)
+		if failures != nil {
+			err = fmt.Errorf("%w; %w", failures, err)
+		}
+		failures = err
 		hole.Start = at
 		j.source++
 	}
-	return last
+	return failures
 }
 
 // pullFrom fetches the records of a hole from one source, file by file, and returns the first offset that is still

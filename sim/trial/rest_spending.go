@@ -120,8 +120,9 @@ func (w *resting) floors() map[resource]int64 {
 		rounds := int64(restWindow/p.Tables.Interval) + 2
 		floors[spentBucketRequests] += 40 + rounds*int64(len(tables.tables))
 		floors[spentMessages] += rounds * int64(len(tables.tables)) * links
+		floors[spentMessageBytes] += 300 * rounds * int64(len(tables.tables)) // it asks where each of its partitions ends
 	}
-	floors[spentMessageBytes] = 100 * floors[spentMessages]
+	floors[spentMessageBytes] += 100 * floors[spentMessages]
 	return floors
 }
 
