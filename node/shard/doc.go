@@ -118,7 +118,7 @@
 // leader, or hears nothing from it, asks the leader to wake up too. These signals are one-byte message contexts, which
 // Raft never sees:
 //
-//	heartbeat           1 quiesce, all replicas are caught up | 2 quiesce, a suspected replica is behind
+//	heartbeat           1 quiesce, all replicas are caught up | 2 quiesce, a suspected replica or the receiver is behind
 //	heartbeat response  3 wake up | 4 this replica's partitions are complete | 5 some are incomplete
 //	append response     5 some of this replica's partitions are incomplete
 //

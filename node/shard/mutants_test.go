@@ -27,6 +27,7 @@ func TestMutantsAreFound(t *testing.T) {
 		"fence-forgotten":                      func() error { return inGroups(nil, keepPromise) },
 		"shard-cut-off-leader-rests":           func() error { return inGroups(noCheckpoints, cutOffAtRest) },
 		"shard-retention-at-rest":              func() error { return inGroups(noCheckpoints, retainAtRest) },
+		"shard-stale-incomplete-kept":          func() error { return inGroups(noCheckpoints, reportIncompleteLate) },
 		"shard-takes-after-refused":            func() error { return followRefused(t) },
 		"shard-duplicate-with-too-few-copies":  func() error { return inGroups(threeCopies, retryWithTwoCopies) },
 		"shard-import-manifest-unchecked":      func() error { return inGroups(nil, importInvalidManifests) },

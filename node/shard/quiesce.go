@@ -19,7 +19,8 @@ const (
 	// signalQuiesce in a heartbeat: the shard is idle, all replicas have the log up to the commit index, and no
 	// heartbeats follow.
 	signalQuiesce = 1
-	// signalQuiesceBehind is signalQuiesce while a suspected replica lacks entries.
+	// signalQuiesceBehind is signalQuiesce while a suspected replica lacks entries, or the receiver is believed to have
+	// incomplete partitions. A receiver that has none responds with signalComplete.
 	signalQuiesceBehind = 2
 	// signalWake in a heartbeat response: the sender needs heartbeats from the leader.
 	signalWake = 3
@@ -75,7 +76,11 @@ func (r *replica) quiesce() bool {
 		}
 	}
 	for _, m := range r.tracker.peers {
-		if !m.suspected {
+		switch {
+		case m.suspected:
+		case m.incomplete:
+			r.signal(raftpb.MsgHeartbeat, m.Replica, r.term, signalQuiesceBehind)
+		default:
 			r.signal(raftpb.MsgHeartbeat, m.Replica, r.term, signal)
 		}
 	}
@@ -115,12 +120,14 @@ func (r *replica) handleQuiesce(m *raftpb.Message) bool {
 		if m.GetTerm() < r.term && m.GetContext()[0] == signalWake && r.tracker.lookup(m.GetFrom()).Learner {
 			r.wake(m) // a learner that just started has an old term, and cannot wake the shard by campaigning
 		}
-		if m.GetTerm() == r.term {
+		if m.GetTerm() != r.term {
+			return true
+		}
+		what := m.GetContext()[0]
+		if what == signalComplete || what == signalIncomplete {
+			r.setIncomplete(r.tracker.lookup(m.GetFrom()), what == signalIncomplete)
+		} else {
 			r.wake(m)
-			if what := m.GetContext()[0]; what == signalComplete || what == signalIncomplete {
-				r.tracker.lookup(m.GetFrom()).incomplete = what == signalIncomplete
-				r.updateISR()
-			}
 		}
 		return true
 	case r.leading && m.GetTerm() == r.term && !m.GetReject() &&
@@ -129,6 +136,17 @@ func (r *replica) handleQuiesce(m *raftpb.Message) bool {
 	}
 	r.wake(m)
 	return false
+}
+
+// setIncomplete records what a peer reports of its partitions. Reports can be lost, or overtake each other on different
+// streams. So a change wakes the leader, which checks its belief when it quiesces again.
+func (r *replica) setIncomplete(peer *peerState, incomplete bool) {
+	if peer.incomplete == incomplete {
+		return
+	}
+	peer.incomplete = incomplete
+	r.wake(nil)
+	r.updateISR()
 }
 
 // quiesceFollower obeys the leader's quiesce signal if term and leader match, the local log ends at the signal's commit
@@ -144,6 +162,8 @@ func (r *replica) quiesceFollower(m *raftpb.Message) {
 	r.quiesced = true
 	if m.GetContext()[0] == signalQuiesce {
 		r.replicatedIndex = m.GetCommit()
+	} else if r.partitions.incomplete == 0 {
+		r.signal(raftpb.MsgHeartbeatResp, m.GetFrom(), m.GetTerm(), signalComplete)
 	}
 	r.publishProgress()
 }

@@ -55,6 +55,38 @@ func (s *scripted) awaitRest() error {
 	})
 }
 
+// TestLateReportOfHolesLapses checks that a replica returns to the ISR of an idle shard, although an append response from
+// before its repair arrives after the news that it is complete.
+func TestLateReportOfHolesLapses(t *testing.T) {
+	if err := inGroups(noCheckpoints, reportIncompleteLate); err != nil {
+		t.Error(err)
+	}
+}
+
+func reportIncompleteLate(s *scripted) error {
+	if err := s.awaitRest(); err != nil {
+		return err
+	}
+	leader, reported := s.leader(), false
+	leader.withShard("late report", func(shard *Shard) {
+		ask(shard, func(r *replica) bool {
+			r.setIncomplete(r.tracker.peers[0], true)
+			reported = r.tracker.inSync() < len(s.nodes)
+			return true
+		})
+	})
+	err := s.await("a complete ISR", 5*time.Second, func() error {
+		if got := leader.shard.Status().InSync; !reported || len(got) != len(s.nodes) {
+			return fmt.Errorf("got the ISR %v (it has shrunk: %t), want all replicas after it has shrunk", got, reported)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return s.awaitRest()
+}
+
 // TestCutOffLeaderStepsDown checks that a quiesced leader steps down when it is isolated.
 func TestCutOffLeaderStepsDown(t *testing.T) {
 	if err := inGroups(noCheckpoints, cutOffAtRest); err != nil {

@@ -48,7 +48,7 @@ func (e *messageEvent) handle(r *replica) {
 	}
 	from.contact, from.contactTick = r.host.Clock.Now(), r.ticks
 	if m.GetType() == raftpb.MsgAppResp {
-		from.incomplete = len(m.GetContext()) > 0
+		r.setIncomplete(from, len(m.GetContext()) > 0)
 	}
 	if r.handleQuiesce(m) {
 		return

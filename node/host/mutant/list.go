@@ -31,6 +31,7 @@ var plantedInCore = []bug{
 	{"compaction-does-not-ask", "shard: tombstones are dropped without checking whether other replicas still have the deleted records"},
 	{"compaction-replaces-before-checkpoint", "partition: compacted files are deleted before a durable checkpoint names their replacements"},
 	{"compaction-forgets-full-map", "partition: a compaction counts as complete although its key map filled up early"},
+	{"shard-stale-incomplete-kept", "shard: a leader quiesces without checking a report of incomplete partitions"},
 	{"compaction-in-one-step", "store: a compaction keeps all its new files until it ends"},
 	{"compaction-ignores-reserve", "store: a compaction writes without checking the free space"},
 	{"compaction-stops-producers", "store: the temporary files of a compaction count against produce requests"},

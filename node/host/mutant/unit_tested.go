@@ -70,6 +70,7 @@ var unitTested = []string{
 	"segment-deleted-while-pinned",
 	"compaction-replaces-before-checkpoint",
 	"compaction-forgets-full-map",
+	"shard-stale-incomplete-kept",
 	"compaction-in-one-step",
 	"compaction-ignores-reserve",
 	"compaction-stops-producers",
