@@ -131,6 +131,12 @@ func (l *Log) BeginCompaction(c CompactionConfig, wall int64) *Compaction {
 // LetsGo reports whether the run was allowed to remove tombstones or markers.
 func (c *Compaction) LetsGo() bool { return c.options.Safe > 0 }
 
+// PermittedBy reports whether a topic's current settings, which are nil if it is no longer compacted, protect no more
+// records than those with which the run began.
+func (c *Compaction) PermittedBy(current *CompactionConfig) bool {
+	return current != nil && current.MinLagMs <= c.config.MinLagMs && current.DeleteRetentionMs <= c.config.DeleteRetentionMs
+}
+
 // Expired reports whether a delete horizon in the compacted range has passed. Only then does CompactOptions.Safe
 // matter.
 func (c *Compaction) Expired() bool { return c.backlog.Expired }

@@ -72,6 +72,9 @@ func (v *View) Holes() []OffsetRange {
 	return holesIn(v.PendingFrom(), v.End, v.Held())
 }
 
+// HasCorruptRange reports whether the log lacks records because a segment is corrupt.
+func (v *View) HasCorruptRange() bool { return v.damaged && !v.Whole }
+
 // infos describes the rolled segments, followed by the active one.
 func (v *View) infos() []SegmentInfo {
 	out := make([]SegmentInfo, v.Segments())

@@ -225,8 +225,8 @@ func (a Activity) stuckCompactions() (found []Finding) {
 			Why: "it needs " + human.Bytes(stuck.NeededBytes) + " of free disk space above the reserve to rewrite one segment",
 		}
 		if stuck.Error != "" {
-			f.Why = "its last run failed: " + human.Printable(stuck.Error)
-			f.Action = "check the disk and the broker's log; the broker tries again within five minutes"
+			f.Why = human.Printable(stuck.Error)
+			f.Action = "check the disk, and the broker's log for the remedy; compaction resumes within five minutes"
 		}
 		found = append(found, f)
 	}

@@ -27,6 +27,10 @@ func (s *Shard) TakeCompaction(id partition.ID, run *partition.Compaction) (*hos
 			run.Abandon()
 			return false
 		}
+		if !run.PermittedBy(p.settings.Compaction) {
+			run.Abandon()
+			return false
+		}
 		return p.log.TakeCompaction(run)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"strings"
 )
 
 // logger adapts the node's logger for Raft, and lowers Info to Debug. Fatal and Panic report a broken Raft invariant,
@@ -22,15 +23,24 @@ func (l logger) printf(level slog.Level, format string, v []any) {
 	}
 }
 
-func (l logger) Debug(v ...any)                   { l.print(slog.LevelDebug, v) }
-func (l logger) Debugf(format string, v ...any)   { l.printf(slog.LevelDebug, format, v) }
-func (l logger) Info(v ...any)                    { l.print(slog.LevelDebug, v) }
-func (l logger) Infof(format string, v ...any)    { l.printf(slog.LevelDebug, format, v) }
-func (l logger) Warning(v ...any)                 { l.print(slog.LevelWarn, v) }
-func (l logger) Warningf(format string, v ...any) { l.printf(slog.LevelWarn, format, v) }
-func (l logger) Error(v ...any)                   { l.print(slog.LevelError, v) }
-func (l logger) Errorf(format string, v ...any)   { l.printf(slog.LevelError, format, v) }
-func (l logger) Fatal(v ...any)                   { panic(fmt.Sprint(v...)) }
-func (l logger) Fatalf(format string, v ...any)   { panic(fmt.Sprintf(format, v...)) }
-func (l logger) Panic(v ...any)                   { panic(fmt.Sprint(v...)) }
-func (l logger) Panicf(format string, v ...any)   { panic(fmt.Sprintf(format, v...)) }
+func (l logger) Debug(v ...any)                 { l.print(slog.LevelDebug, v) }
+func (l logger) Debugf(format string, v ...any) { l.printf(slog.LevelDebug, format, v) }
+func (l logger) Info(v ...any)                  { l.print(slog.LevelDebug, v) }
+func (l logger) Infof(format string, v ...any)  { l.printf(slog.LevelDebug, format, v) }
+func (l logger) Warning(v ...any)               { l.print(slog.LevelWarn, v) }
+func (l logger) Error(v ...any)                 { l.print(slog.LevelError, v) }
+func (l logger) Errorf(format string, v ...any) { l.printf(slog.LevelError, format, v) }
+func (l logger) Fatal(v ...any)                 { panic(fmt.Sprint(v...)) }
+func (l logger) Fatalf(format string, v ...any) { panic(fmt.Sprintf(format, v...)) }
+func (l logger) Panic(v ...any)                 { panic(fmt.Sprint(v...)) }
+func (l logger) Panicf(format string, v ...any) { panic(fmt.Sprintf(format, v...)) }
+
+// Warningf lowers the loss of a quorum to Info: every restart causes it in a shard of two replicas, and a lasting one has
+// warnings and metrics of its own.
+func (l logger) Warningf(format string, v ...any) {
+	level := slog.LevelWarn
+	if strings.Contains(format, "since quorum is not active") {
+		level = slog.LevelInfo
+	}
+	l.printf(level, format, v)
+}

@@ -23,6 +23,9 @@ const (
 	maxUninstalledBytes = 8 << 20
 )
 
+// errCorruptRange is why a partition is not compacted until it is repaired.
+var errCorruptRange = errors.New("a corrupt segment has not been repaired")
+
 // CompactionOptions configures log compaction.
 type CompactionOptions struct {
 	// Every is log.cleaner.backoff.ms, the interval between searches for partitions to compact; 15 s when 0. A negative
@@ -181,6 +184,12 @@ func (c *cleaner) plan() (runs []*cleanRun) {
 		}
 		dirty := p.backlog.DirtyDue || (requested[id] && p.servesRequest())
 		last := c.setbacks[id]
+		if p.view.HasCorruptRange() {
+			last = cmp.Or(last, &setback{since: p.wall})
+			last.err, setbacks[id] = errCorruptRange, last
+			stuck = append(stuck, StuckCompaction{ID: id, Since: last.since, Err: last.err})
+			continue
+		}
 		pending := p.backlog.Due || p.backlog.Offsets > 0 || p.view.Compacting
 		if last != nil && pending {
 			setbacks[id] = last
@@ -270,7 +279,7 @@ func (c *cleaner) recordOutcome(r *cleanRun) {
 		c.recordWait(id)
 	case errors.Is(r.err, partition.ErrEnded), errors.Is(r.err, partition.ErrDropped):
 	case errors.Is(r.err, errLogChanged):
-		log.Info("log compaction will start again, because the partition was repaired or reassigned", "partition", id)
+		log.Info("log compaction stopped, because the partition was repaired, reassigned or reconfigured", "partition", id)
 	case r.err != nil:
 		c.counters.Failed.Add(1)
 		c.recordSetback(r)

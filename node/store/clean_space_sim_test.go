@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -23,6 +24,8 @@ type tightDisk struct {
 	topic *catalog.Topic
 	// paused holds the cleaner back until the test has limited the disk.
 	paused bool
+	// policyChanged ends the compaction of the topic, from the next change of the metadata on.
+	policyChanged bool
 }
 
 const (
@@ -43,7 +46,7 @@ func onTightDisk(seed uint64, segmentBytes int64, run func(*tightDisk) error) er
 	o.Settings = func(_ *catalog.Image, t *catalog.Topic) shard.Settings {
 		s := shard.DefaultSettings()
 		s.Roll.SegmentBytes, s.Retention.RetentionMs = segmentBytes, -1
-		if t.Name == "compacted" {
+		if t.Name == "compacted" && !d.policyChanged {
 			s.Compaction = &partition.CompactionConfig{MinDirtyRatio: 0.1, SegmentBytes: segmentBytes}
 		}
 		return s
@@ -186,6 +189,43 @@ func compactWithoutSpace(seed uint64) error {
 
 func TestCompactionWaitsForSpace(t *testing.T) {
 	if err := compactWithoutSpace(1); err != nil {
+		t.Error(err)
+	}
+}
+
+// A run that began under cleanup.policy=compact removes nothing after the policy has changed.
+func TestCompactionStopsWithItsPolicy(t *testing.T) {
+	err := onTightDisk(1, 1500<<10, func(d *tightDisk) error {
+		at, _ := d.set.Lookup(d.topic.ID, 0)
+		before := at.Log.View().Bytes
+		d.paused = false
+		for d.set.CompactionStatus().Read == 0 {
+			d.h.Clock.Sleep(time.Millisecond)
+		}
+		d.policyChanged = true
+		at.Shard.Configure(at.ID, d.set.o.Settings(d.set.Catalog(), d.topic))
+		d.h.Clock.Sleep(10 * time.Second)
+		if got, status := at.Log.View().Bytes, d.set.CompactionStatus(); got != before || status.Temporary() != 0 {
+			return fmt.Errorf("got a log of %d bytes and %+v, want the %d bytes from before and no temporary files", got, status, before)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+func TestCorruptSegmentIsReportedAsStuck(t *testing.T) {
+	err := onTightDisk(1, 1500<<10, func(d *tightDisk) error {
+		d.node.Rot(func(name string) bool { return strings.HasSuffix(name, "00000000000000000000.log") })
+		d.paused = false
+		d.h.Clock.Sleep(10 * time.Minute)
+		if stuck := d.set.StuckCompactions(); len(stuck) != 1 || !errors.Is(stuck[0].Err, errCorruptRange) {
+			return fmt.Errorf("got the stuck partitions %+v, want one with a corrupt segment", stuck)
+		}
+		return nil
+	})
+	if err != nil {
 		t.Error(err)
 	}
 }

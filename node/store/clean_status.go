@@ -20,12 +20,12 @@ type CompactionCounters struct {
 // CompactionCounters returns the compaction counters.
 func (s *Set) CompactionCounters() CompactionCounters { return s.cleaner.counters }
 
-// StuckCompaction is a local partition whose compaction is due and cannot finish.
+// StuckCompaction is a local partition whose compaction cannot finish.
 type StuckCompaction struct {
 	ID partition.ID
 	// Since is when that began, in Unix milliseconds.
 	Since int64
-	// Err is the failure of the last run. If it is nil, the disk lacks Needed bytes above its reserve.
+	// Err is the failure of the last run, or what prevents one. If it is nil, the disk lacks Needed bytes above its reserve.
 	Err    error
 	Needed int64
 }
