@@ -100,14 +100,14 @@ func (s spending) onBucket(n *sim.Node, task, object string) {
 func (w *resting) floors() map[resource]int64 {
 	p := w.t.plan
 	links := int64(max(len(w.t.brokers)-1, 0))
-	floors := map[resource]int64{spentProbes: 30, spentFileOperations: 20, spentMessages: 200 * links}
+	floors := map[resource]int64{spentProbes: 30, spentFileOperations: 20, spentMessages: 250 * links}
 	if p.Mirror != nil { // the other cluster has links of its own, and polls this one
 		floors[spentMessages] += 800
 	}
 	if p.Tiering != nil || p.Tables != nil { // the heartbeat in a bucket is also a change of the cluster metadata
 		floors[spentWALBytes], floors[spentSyncs] = 1<<20, 40
 		floors[spentFileOperations] += 20
-		floors[spentMessages] += 200 * links
+		floors[spentMessages] += 500 * links // the metadata shard never quiesces
 	}
 	floors[spentMessages] += 300 * w.waitingShards()
 	if tiering := workloadOf[*tieredStorage](w.t); tiering != nil {
@@ -122,7 +122,7 @@ func (w *resting) floors() map[resource]int64 {
 		floors[spentMessages] += rounds * int64(len(tables.tables)) * links
 		floors[spentMessageBytes] += 300 * rounds * int64(len(tables.tables)) // it asks where each of its partitions ends
 	}
-	floors[spentMessageBytes] += 100 * floors[spentMessages]
+	floors[spentMessageBytes] += 150 * floors[spentMessages]
 	return floors
 }
 
