@@ -222,7 +222,7 @@ func (a Activity) stuckCompactions() (found []Finding) {
 			Kind: "compaction-stuck", Warning: true, Since: time.UnixMilli(stuck.Since).UTC(), Action: freeSpace,
 			Message: fmt.Sprintf("compaction of %s is stuck on broker %d, such as %s",
 				human.Count(stuck.Partitions, "partition"), id, human.Printable(stuck.Example)),
-			Why: "it needs " + human.Bytes(stuck.NeededBytes) + " of free disk space above the reserve to rewrite one segment",
+			Why: "it needs at least " + human.Bytes(stuck.NeededBytes) + " more free disk space to rewrite one segment",
 		}
 		if stuck.Error != "" {
 			f.Why = human.Printable(stuck.Error)

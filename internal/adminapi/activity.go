@@ -50,7 +50,7 @@ type StuckCompactions struct {
 	// Example is the one that has been stuck the longest, and Since when that began, in Unix milliseconds.
 	Example string `json:"example"`
 	Since   int64  `json:"since"`
-	// Error is the cause. If it is empty, the disk lacks NeededBytes above its reserve.
+	// Error is the cause. If it is empty, NeededBytes more must be free.
 	Error       string `json:"error,omitempty"`
 	NeededBytes int64  `json:"neededBytes,omitempty"`
 }

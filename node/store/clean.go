@@ -15,6 +15,8 @@ import (
 const (
 	// maxCompactionBackoff limits the wait before a failed compaction of a partition is retried.
 	maxCompactionBackoff = 5 * time.Minute
+	// maxSpaceDoublings limits how often that wait doubles while a partition lacks space.
+	maxSpaceDoublings = 4
 	// maxCompactionRequests limits the queued partitions whose compaction other replicas wait for.
 	maxCompactionRequests = 1024
 	// maxWaitRounds limits the rounds between two queries of replicas that hold back tombstones.
@@ -66,8 +68,10 @@ type setback struct {
 	// retryAt is the earliest time at which the run is repeated after a failure, or for records after the offset to.
 	retryAt host.Instant
 	to      int64
-	// since is the Unix milliseconds of the first of consecutive setbacks. warned is set once lack of space is logged.
+	// since is the Unix milliseconds of the first of consecutive setbacks, and count their number. warned is set once
+	// lack of space is logged.
 	since  int64
+	count  int
 	warned bool
 }
 
@@ -231,19 +235,20 @@ func (c *cleaner) judgeSetback(p compactedPartition, last *setback) (retry bool,
 	if last == nil {
 		return true, nil
 	}
-	problem = &StuckCompaction{ID: p.log.ID(), Since: last.since, Err: last.err, Needed: last.needed}
+	problem = &StuckCompaction{ID: p.log.ID(), Since: last.since, Err: last.err}
 	waited := c.set.host.Clock.Now() >= last.retryAt
 	if last.err != nil {
 		return waited, problem
 	}
 	// The run itself may have freed the space that it lacked.
-	if last.needed <= c.set.space.compactionRoom(p.internal) {
+	problem.Needed = last.needed - c.set.space.compactionRoom(p.internal)
+	if problem.Needed <= 0 {
 		return true, nil
 	}
 	if !last.warned {
 		last.warned = true
 		c.set.host.Log.Warn("log compaction needs more free disk space: delete topics or records, or enlarge the disk",
-			"partition", p.log.ID(), "bytes above the reserve", last.needed)
+			"partition", p.log.ID(), "missing bytes", problem.Needed)
 	}
 	// New records may supersede enough old ones to make the output fit.
 	return waited && p.backlog.To > last.to, problem
@@ -309,7 +314,12 @@ func (c *cleaner) recordSetback(r *cleanRun) {
 		c.setbacks[id] = s
 	}
 	s.err, s.needed, s.to = r.err, r.stats.Needed, r.backlog.To
-	s.retryAt = clock.Now().Add(20 * min(maxCompactionBackoff/20, c.config().Every))
+	backoff := 20 * min(maxCompactionBackoff/20, c.config().Every)
+	if r.err == nil { // each attempt reads the whole partition, and free space ends the wait anyway
+		backoff <<= min(s.count, maxSpaceDoublings)
+	}
+	s.count++
+	s.retryAt = clock.Now().Add(backoff)
 }
 
 // recordStats handles a run without an error, whose last files wait for a checkpoint.

@@ -175,8 +175,8 @@ func compactWithoutSpace(seed uint64) error {
 			return fmt.Errorf("got %+v, and ten minutes earlier %+v; want a backlog, no writes and no more reads", got, first)
 		}
 		stuck := d.set.StuckCompactions()
-		if len(stuck) != 1 || stuck[0].Err != nil || stuck[0].Needed < 700<<10 || stuck[0].Needed > 800<<10 {
-			return fmt.Errorf("got the stuck partitions %+v, want one that needs half a segment", stuck)
+		if len(stuck) != 1 || stuck[0].Err != nil || stuck[0].Needed < 400<<10 || stuck[0].Needed > 500<<10 {
+			return fmt.Errorf("got the stuck partitions %+v, want one that lacks half a segment less the 300 KiB", stuck)
 		}
 		d.startWithFree(tightLow + 800<<10)
 		d.h.Clock.Sleep(10 * time.Second)

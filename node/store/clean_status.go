@@ -25,7 +25,7 @@ type StuckCompaction struct {
 	ID partition.ID
 	// Since is when that began, in Unix milliseconds.
 	Since int64
-	// Err is the failure of the last run, or what prevents one. If it is nil, the disk lacks Needed bytes above its reserve.
+	// Err is the failure of the last run, or what prevents one. If it is nil, Needed more bytes must be free.
 	Err    error
 	Needed int64
 }

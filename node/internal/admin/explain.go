@@ -3,11 +3,13 @@ package admin
 import (
 	"encoding/binary"
 	"encoding/json"
+	"slices"
 
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/internal/core"
 	"millrace/node/internal/reassignment"
+	"millrace/node/store"
 )
 
 // DiskStatus is the state of the disk, in a tagged field of DescribeLogDirs.
@@ -76,6 +78,10 @@ func (s *Service) explainOffset(c *core.Request, q *wire.DescribeLogDirsRequest)
 	if err != nil {
 		b.Host.Log.Warn("failed to explain an offset", "partition", at.ID, "offset", offset, "reason", err)
 		return nil
+	}
+	stuck := slices.ContainsFunc(b.Store.StuckCompactions(), func(x store.StuckCompaction) bool { return x.ID == at.ID })
+	if stuck && e.Compaction != nil {
+		e.Compaction.To, e.Compaction.Held = e.Cleaned, "compaction is stuck; see `millrace cluster health`"
 	}
 	if e.Compaction != nil && !c.Allowed(core.OnTopic(access.DescribeConfigs, topic.Name)) {
 		e.Compaction.MinRatio, e.Compaction.DeleteRetentionMs = -1, -1
