@@ -234,6 +234,7 @@ func (m *compactModel) checkpoint(h host.Host, l *partition.Log, durable *host.Q
 
 // newKeyedBatch generates a batch whose keys come from a small set, and adds its records to the model.
 func (m *compactModel) newKeyedBatch(h host.Host) entry {
+	m.records = m.records[:m.end] // a crash may have interrupted the last append before it was recorded
 	n := int(m.d.Skewed(1, 12))
 	keys := sim.Pick(m.d, int64(3), 30, 300)
 	b := &written{base: m.end, next: m.end + int64(n), epoch: m.epoch, wall: h.Clock.Wall().UnixMilli(),

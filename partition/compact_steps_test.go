@@ -137,6 +137,21 @@ func skipLargeSegment(x *transactionLog) error {
 
 func TestCompactionSkipsWhatDoesNotFit(t *testing.T) { withTransactions(t, skipLargeSegment) }
 
+// compactWithinRetention compacts a tombstone twice before its horizon.
+func compactWithinRetention(x *transactionLog) error {
+	if err := x.putSegments([]string{"gone", "v"}, []string{"gone", ""}); err != nil {
+		return err
+	}
+	for range 2 {
+		if err := x.compact(math.MaxInt64); err != nil {
+			return err
+		}
+	}
+	return x.expectKeys("gone")
+}
+
+func TestTombstoneStaysUntilItsHorizon(t *testing.T) { withTransactions(t, compactWithinRetention) }
+
 // Removing a tombstone reads only its segment, and ends the need for compaction although its batch stays.
 func TestExpiredTombstoneBesideALiveRecord(t *testing.T) {
 	withTransactions(t, func(x *transactionLog) error {

@@ -106,10 +106,15 @@ func TestSkippedSegmentMutants(t *testing.T) {
 	mutanttest.Search(t, "compaction-mark-passes-skipped", 1, func(uint64) error { return onTransactionLog(skipLargeSegment) })
 }
 
+// compactWithinRetention detects a tombstone that is removed before its horizon.
+func TestTombstoneMutants(t *testing.T) {
+	mutanttest.Search(t, "compaction-drops-tombstones-early", 1, func(uint64) error { return onTransactionLog(compactWithinRetention) })
+}
+
 // The compaction model detects the planted bugs in compaction.
 func TestCompactionMutants(t *testing.T) {
-	for _, name := range []string{"compaction-keeps-older", "compaction-drops-tombstones-early",
-		"compaction-replaces-before-checkpoint", "compaction-forgets-full-map"} {
+	for _, name := range []string{"compaction-keeps-older", "compaction-replaces-before-checkpoint",
+		"compaction-forgets-full-map"} {
 		mutanttest.Search(t, name, 600, func(seed uint64) error {
 			_, err := compactRun(seed, 400)
 			return err
