@@ -194,7 +194,11 @@ func (w *resting) lineFloor(message string) int {
 
 // excess describes the first node and resource above its floor, with the main cause; nil if there is none.
 func (s spending) excess(floors map[resource]int64, clients string) error {
-	expenses := slices.SortedFunc(maps.Keys(s), func(a, b expense) int {
+	var expenses []expense
+	for e := range s { //host:ordered they are sorted next
+		expenses = append(expenses, e)
+	}
+	slices.SortFunc(expenses, func(a, b expense) int {
 		return cmp.Or(strings.Compare(a.node, b.node), cmp.Compare(a.resource, b.resource), cmp.Compare(s[b], s[a]),
 			strings.Compare(a.cause, b.cause))
 	})

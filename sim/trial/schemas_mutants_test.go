@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"millrace/node/host/mutant"
+	"millrace/sim"
 )
 
 // TestMutantsOfSchemasAreFound plants the bugs of the Schema Registry and of conditional produce.
@@ -32,7 +33,7 @@ func TestMutantsOfSchemasAreFound(t *testing.T) {
 				t.Logf("run %d, seed %d: %.120q", runs, p.Seed, r.Err)
 				text := r.Err.Error()
 				// A bug that refuses every write stalls the clients. That does not test the checks, so the search continues.
-				stalled := strings.HasPrefix(text, "no progress: ")
+				stalled := strings.HasPrefix(text, "no progress: ") || errors.Is(r.Err, sim.ErrLivelock)
 				if !stalled && !strings.Contains(text, "schema registry: ") && !strings.Contains(text, "conditional produce: ") {
 					t.Errorf("got %.300v, want a schema registry or conditional produce violation", r.Err)
 				}
