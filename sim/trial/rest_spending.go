@@ -195,7 +195,7 @@ func (w *resting) lineFloor(message string) int {
 // excess describes the first node and resource above its floor, with the main cause; nil if there is none.
 func (s spending) excess(floors map[resource]int64, clients string) error {
 	var expenses []expense
-	for e := range s { //host:ordered they are sorted next
+	for e := range s {
 		expenses = append(expenses, e)
 	}
 	slices.SortFunc(expenses, func(a, b expense) int {
