@@ -102,9 +102,9 @@ func (t transport) Resolve(name string, deadline host.Instant) *host.Future[host
 		answer.Addresses = []string{address}
 	}
 	if delay == 0 {
-		return host.Done(tasks{t.inc}, answer)
+		return host.Done(tasks(t), answer)
 	}
-	result := host.NewFuture[host.Resolution](tasks{t.inc})
+	result := host.NewFuture[host.Resolution](tasks(t))
 	w.After(delay, func() { result.Set(answer) })
 	return result
 }
