@@ -203,10 +203,12 @@ func (h handler) Up(node int32, _ peer.Hello) { h.set.cluster.inbox.Post(peerUp{
 func (h handler) Down(node int32) { h.set.cluster.inbox.Post(peerDown{node}) }
 
 // load reads the payload of a Raft entry from disk, for a follower. A large batch is stored in a segment, which may
-// have been deleted since; the shard is then notified that the entry can no longer be sent.
+// have been deleted since. The shard is then notified that the entry can no longer be sent, as it is if the WAL's copy
+// is corrupt.
 func (c raftSender) load(id, index uint64, at wal.Location) (*host.Buffer, error) {
 	b, err := c.set.wal.ReadPayload(at)
-	if s, ok := c.set.shards.Load().Get(ordered.Int(id)); ok && err != nil && at.HasExternalParts() {
+	unsendable := err != nil && (at.HasExternalParts() || errors.Is(err, wal.ErrCorrupt))
+	if s, ok := c.set.shards.Load().Get(ordered.Int(id)); ok && unsendable {
 		s.PayloadGone(index)
 	}
 	// The file of a deleted segment may have been reused. Corruption of a live one is found by its readers and the scrub.
