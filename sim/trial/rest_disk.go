@@ -131,13 +131,7 @@ func (w *resting) checkOrphans(b *broker) error {
 	if recycles || b.node.Damaged() > 0 {
 		return nil
 	}
-	var logs float64
-	err := b.call("harness: metrics", func(running *node.Broker) error {
-		metrics := running.Metrics()
-		i := slices.IndexFunc(metrics, func(m node.Metric) bool { return m.Name == "millrace_segment_bytes" })
-		logs = metrics[i].Samples[0].Value
-		return nil
-	})
+	logs, err := b.gauge("millrace_segment_bytes")
 	if err != nil {
 		return err
 	}
@@ -151,4 +145,25 @@ func (w *resting) checkOrphans(b *broker) error {
 		return fmt.Errorf("its segment files have at least %d bytes, and its logs %d", files, int(logs))
 	}
 	return nil
+}
+
+// gauge returns a metric without labels.
+func (b *broker) gauge(name string) (value float64, err error) {
+	err = b.call("harness: metrics", func(running *node.Broker) error {
+		metrics := running.Metrics()
+		i := slices.IndexFunc(metrics, func(m node.Metric) bool { return m.Name == name })
+		value = metrics[i].Samples[0].Value
+		return nil
+	})
+	return value, err
+}
+
+// dirtyBytes returns how much the live brokers have left to compact.
+func (w *resting) dirtyBytes() (sum float64) {
+	for _, b := range w.t.liveBrokers() {
+		if dirty, err := b.gauge("millrace_compaction_dirty_bytes"); err == nil {
+			sum += dirty
+		}
+	}
+	return sum
 }

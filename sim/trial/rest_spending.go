@@ -149,14 +149,20 @@ func (w *resting) waitingShards() (n int64) {
 func (w *resting) awaitFloor() bool {
 	t := w.t
 	deadline := t.host.Clock.Now().Add(restTimeout)
+	backlog := math.Inf(1)
 	for quiet := 0; quiet < restWindows; quiet++ {
 		err := w.measureWindow()
 		if err == nil {
 			continue
 		}
 		if t.host.Clock.Now() > deadline {
-			t.failf("rest: in %v, after %v without clients and faults, %w", restWindow, restTimeout, err)
-			return false
+			// With a tiny key map, compaction needs many rounds. That is no failure while its backlog falls.
+			dirty := w.dirtyBytes()
+			if dirty >= backlog {
+				t.failf("rest: in %v, after over %v without clients and faults, %w", restWindow, restTimeout, err)
+				return false
+			}
+			backlog, deadline = dirty, t.host.Clock.Now().Add(time.Minute)
 		}
 		quiet = -1
 	}
@@ -186,7 +192,7 @@ func (w *resting) lineFloor(message string) int {
 	switch {
 	case slices.Contains(scheduledLines, message):
 		return math.MaxInt
-	case message == "cannot connect to peer":
+	case message == "cannot connect to peer", message == "peer connection failed": // another may have its address
 		return lost * len(w.t.brokers)
 	}
 	return 0
