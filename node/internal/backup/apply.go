@@ -71,7 +71,7 @@ func (r *restoration) record() error {
 	}
 	state, other := r.state(), restoreState{}
 	version := image.Document(r.document(), &other)
-	if other.Options != "" && (other.Options != state.Options || other.Number != state.Number || other.Lossy && !state.Lossy) {
+	if !state.continues(other) {
 		return buckets.Refusef("another restore has begun: `%s`", other.Options)
 	}
 	if version == 0 && r.earlier != nil {
@@ -175,12 +175,8 @@ func (r *restoration) end() error {
 		if report.RetentionPaused {
 			end.PauseRetention = append(end.PauseRetention, t.target)
 		}
-		isSchemas := t.Name == catalog.SchemasTopic
-		hasSchemas = hasSchemas || isSchemas
-		for index, p := range t.reports { // records may have ids that the registry lacks
-			newer := p.End > t.stored(int32(index)).End
-			end.SchemasLost = end.SchemasLost || newer || isSchemas && (len(p.Missing) > 0 || p.Failure != "")
-		}
+		hasSchemas = hasSchemas || t.Name == catalog.SchemasTopic
+		end.SchemasLost = end.SchemasLost || t.mayLackSchemas()
 	}
 	r.report.RepairRegistry = end.SchemasLost && hasSchemas
 	if end.Document.Version == 0 { // an attempt whose response was lost has ended it
@@ -194,12 +190,28 @@ func (r *restoration) end() error {
 	return r.broker.Change(end)
 }
 
+// mayLackSchemas reports whether the restored topic shows that records may have ids which the restored registry lacks:
+// it has records from after the backup, or it is the registry's topic and incomplete.
+func (t *storedTopic) mayLackSchemas() bool {
+	for index, p := range t.reports {
+		if p.End > t.stored(int32(index)).End {
+			return true
+		}
+		incomplete := len(p.Missing) > 0 || p.Failure != ""
+		if t.Name == catalog.SchemasTopic && incomplete {
+			return true
+		}
+	}
+	return false
+}
+
 // inherit makes the restored backup this cluster's last one, so that the next backup reuses its copies. The other backups
 // in the bucket stay until an operator deletes them.
 func (r *restoration) inherit() error {
 	return r.bucket.UpdateBackups(func(_ *catalog.Image, state *buckets.Backups) error {
 		state.Begun = max(state.Begun, r.inventory.highest)
-		if r.m.Number == 0 || r.source != r.bucket || r.entry.deleted || len(r.losses) > 0 || len(state.Kept) > 0 {
+		reusable := r.m.Number > 0 && r.source == r.bucket && !r.entry.deleted
+		if !reusable || len(r.losses) > 0 || len(state.Kept) > 0 {
 			return nil
 		}
 		state.Complete, state.Time = r.m.Number, r.m.Time

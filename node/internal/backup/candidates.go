@@ -29,6 +29,9 @@ type location struct {
 	Extent remote.Extent
 }
 
+// isTiered reports whether a restored partition can list the extent where it is.
+func (l location) isTiered() bool { return l.InTier && l.Area == remote.Topics }
+
 func candidatesOf(inTier bool, area string, extents []remote.Extent) (all []*candidate) {
 	for _, e := range extents {
 		all = append(all, &candidate{location: location{inTier, area, e}})
@@ -127,10 +130,14 @@ func (l *tieredLog) replaces(earlier *tieredLog, end int64) bool {
 	if l.Claim.Token == earlier.Claim.Token {
 		return true
 	}
-	return l.Closed || l.LogStart > max(earlier.LogStart, end) || slices.ContainsFunc(l.extents, func(c *candidate) bool {
-		same := func(other *candidate) bool { return other.Extent.Upload == c.Extent.Upload }
-		return c.Extent.End > end && !slices.ContainsFunc(earlier.extents, same)
-	})
+	if l.Closed || l.LogStart > max(earlier.LogStart, end) {
+		return true
+	}
+	return slices.ContainsFunc(l.extents, func(c *candidate) bool { return c.Extent.End > end && !earlier.has(c.Extent.Upload) })
+}
+
+func (l *tieredLog) has(u remote.Upload) bool {
+	return slices.ContainsFunc(l.extents, func(c *candidate) bool { return c.Extent.Upload == u })
 }
 
 // complete adds the uploads that are newer than a log's list, and reports whether the log continues the backup.
@@ -154,8 +161,11 @@ func (p *planner) complete(l *tieredLog, alone bool) (bool, error) {
 	}
 	same, proved, err := p.sameHistory(l.extents)
 	unproved := otherCluster && stored.End > stored.Start && !proved
-	if err != nil || len(same) == len(l.extents) && !unproved {
-		return true, err
+	if err != nil {
+		return false, err
+	}
+	if len(same) == len(l.extents) && !unproved {
+		return true, nil
 	}
 	p.Warning = "the bucket has newer records that do not continue this backup; they are left out, and kept there"
 	l.extents = same
@@ -192,7 +202,8 @@ func (p *planner) readLists() (logs []*tieredLog, err error) {
 		return err
 	})
 	listed := slices.ContainsFunc(logs, func(l *tieredLog) bool { return l.Claim == p.Claim })
-	if len(logs) == 0 || !listed && (p.Version == versionUnnamed || p.Version == versionNamed && p.Claim.Number > 0) {
+	mayHaveUploaded := p.Version == versionUnnamed || (p.Version == versionNamed && p.Claim.Number > 0)
+	if len(logs) == 0 || (mayHaveUploaded && !listed) {
 		logs = slices.Insert(logs, 0, &tieredLog{PublishedList: tiering.PublishedList{Claim: p.Claim}})
 	}
 	return logs, err

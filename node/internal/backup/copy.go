@@ -100,7 +100,8 @@ func (c *copier) copyRecords(compacted bool) error {
 			return err
 		}
 		e, err := c.nextCopy(earlier)
-		if start := min(c.at.Log.View().LogStart, c.cut.End); err != nil && start > p.End { // retention was faster
+		start := min(c.at.Log.View().LogStart, c.cut.End)
+		if err != nil && start > p.End { // retention was faster
 			*p = storedPartition{Start: start, Tiered: start, End: start}
 			continue
 		}
@@ -115,18 +116,29 @@ func (c *copier) copyRecords(compacted bool) error {
 // check returns an error if the backup has ended, or the log no longer has the records of the cut.
 func (c *copier) check() error {
 	state, v, end := c.bucket.Backups(c.broker.Store.Catalog()), c.at.Log.View(), c.cut.End
-	// The director of a job without a cut may run release 0.1.0, which does not set Running.
-	if state.Begun > c.job.Backup || state.Begun == c.job.Backup && state.Running == nil && c.job.Cut != nil {
+	if c.job.ended(&state) {
 		return errEnded
 	}
 	if v.Dropped {
 		return wire.ErrNotLeaderOrFollower
 	}
-	truncated := v.End < end || v.LogStart < end && v.EpochOf(end-1) != c.cut.Epoch
-	if truncated || v.CompactionReach() > max(end, v.LogStart) { // a record may have been removed for one after the cut
+	rewritten := v.LogStart < end && v.EpochOf(end-1) != c.cut.Epoch
+	if v.End < end || rewritten {
+		return errOvertaken
+	}
+	if v.CompactionReach() > max(end, v.LogStart) { // a record may have been removed for one after the cut
 		return errOvertaken
 	}
 	return nil
+}
+
+// ended reports whether the backup of a job is over.
+func (j *partitionJob) ended(state *buckets.Backups) bool {
+	if state.Begun != j.Backup {
+		return state.Begun > j.Backup // otherwise this broker's metadata lags
+	}
+	// The director of a job without a cut may run release 0.1.0, which does not set Running.
+	return state.Running == nil && j.Cut != nil
 }
 
 // nameTiered begins the stored partition with the tiered extents whose transactions had all ended at the cut. It has an
@@ -194,21 +206,12 @@ type earlierCopy struct {
 
 // earlierCopies returns the copies of the previous backup and of unfinished ones, those that reach furthest first.
 func (c *copier) earlierCopies() (all []earlierCopy, err error) {
-	client, named := c.bucket.Client, c.job.Stored.Copies
+	client := c.bucket.Client
 	listed, err := listUploads(client, c.dir)
 	if err != nil {
 		return nil, err
 	}
-	small := len(named)
-	for small > 0 && named[small-1].Bytes < int64(client.PartBytes()) {
-		small--
-	}
-	switch {
-	case c.job.Stored.LastEpoch < 0:
-		named = nil
-	case len(named)-small > maxSmallCopies:
-		named = named[:small]
-	}
+	named := c.job.Stored.reusableCopies(int64(client.PartBytes()))
 	for _, e := range named {
 		all = append(all, earlierCopy{Extent: e, listedParts: listed[e.Upload].parts, named: true})
 	}
@@ -220,12 +223,29 @@ func (c *copier) earlierCopies() (all []earlierCopy, err error) {
 	return all, err
 }
 
+// reusableCopies returns the copies that the next backup may name again. It leaves out a long run of small copies at the
+// end, so that they are written again as one.
+func (p *storedPartition) reusableCopies(partBytes int64) []remote.Extent {
+	if p.LastEpoch < 0 {
+		return nil
+	}
+	firstSmall := len(p.Copies)
+	for firstSmall > 0 && p.Copies[firstSmall-1].Bytes < partBytes {
+		firstSmall--
+	}
+	if len(p.Copies)-firstSmall > maxSmallCopies {
+		return p.Copies[:firstSmall]
+	}
+	return p.Copies
+}
+
 // nextCopy returns an intact copy that continues the stored partition.
 func (c *copier) nextCopy(earlier []earlierCopy) (remote.Extent, error) {
 	client, from := c.bucket.Client, c.result.Stored.End
 	for i := range earlier {
 		e := &earlier[i]
-		if e.tried || e.Start > from || e.End <= from || e.End > c.cut.End {
+		continues := e.Start <= from && from < e.End
+		if e.tried || !continues || e.End > c.cut.End {
 			continue
 		}
 		e.tried = true

@@ -88,8 +88,10 @@ func (c *creation) save() error {
 	if err != nil {
 		return err
 	}
-	if failures := c.m.failures(); c.m.Version == versionUnnamed && len(failures) > 0 {
-		return errors.New(summarize(failures)) // that format cannot say so
+	// A level 6 manifest cannot mark a backup as partial, so fail instead of storing one.
+	failures := c.m.failures()
+	if c.m.Version == versionUnnamed && len(failures) > 0 {
+		return errors.New(summarize(failures))
 	}
 	if err := c.retry(func() error {
 		if err := c.stillRunning(); err != nil {
@@ -219,7 +221,8 @@ func (c *creation) toLeader(id partition.ID, j *partitionJob) (partitionResult, 
 // pauseCompaction keeps all replicas from removing a record below the cut because of one above it.
 func (s *Service) pauseCompaction(number int32) error {
 	b := s.broker
-	if err := b.Change(catalog.NewDocument(catalog.CompactionPause, b.Store.Catalog().Document(catalog.CompactionPause, new(int32)), number)); err != nil {
+	version := b.Store.Catalog().Document(catalog.CompactionPause, new(int32))
+	if err := b.Change(catalog.NewDocument(catalog.CompactionPause, version, number)); err != nil {
 		return err
 	}
 	b.AwaitApplied(b.Store.Catalog().Index, b.Host.Clock.Now().Add(core.ApplyTimeout))

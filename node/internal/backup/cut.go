@@ -45,7 +45,7 @@ func phaseOf(topic string) int {
 // cut is the state of a cluster that a backup saves.
 type cut struct {
 	image *catalog.Image
-	// ends lacks the partitions that no leader has reported. offline says that there are some.
+	// ends lacks the partitions that no leader has reported. offline is set if there are any.
 	ends    map[partition.ID]*partitionCut
 	offline bool
 	// settled means that no commit marker was outstanding, and none was written, while the ends were read.
@@ -151,7 +151,7 @@ func (s *Service) readEnds() (*cut, error) {
 	c := &cut{image: image, ends: map[partition.ID]*partitionCut{}}
 	for phase := range phases {
 		for attempt := 0; c.lacks(phase, s.broker.Store.Catalog()); attempt++ {
-			if attempt == 3 || attempt > 0 && !s.tasks.Sleep(50*time.Millisecond) {
+			if !s.awaitAttempt(attempt) {
 				c.offline = true
 				break
 			}
@@ -163,6 +163,14 @@ func (s *Service) readEnds() (*cut, error) {
 		}
 	}
 	return c, nil
+}
+
+// awaitAttempt pauses before a repeated request for ends, and reports whether to make it.
+func (s *Service) awaitAttempt(attempt int) bool {
+	if attempt == 0 {
+		return true
+	}
+	return attempt < 3 && s.tasks.Sleep(50*time.Millisecond)
 }
 
 // lacks reports whether a partition of a phase has no end, although its topic still exists.
@@ -189,7 +197,7 @@ func (s *Service) takeCut() (*cut, error) {
 		late := clock.Now() >= deadline
 		if err == nil && (!c.offline || late) {
 			c, err = s.tryCut(time.Duration(attempt) * time.Second)
-			if err == nil && (c.settled && (!c.offline || late) || attempt >= maxCutAttempts || c.offline && late && attempt > 1) {
+			if err == nil && c.acceptable(attempt, late) {
 				return c, nil
 			}
 			attempt++
@@ -201,6 +209,21 @@ func (s *Service) takeCut() (*cut, error) {
 			return nil, tasks.ErrStopped
 		}
 	}
+}
+
+// acceptable reports whether a backup uses the cut of an attempt, which counts from 1. late means that the wait for
+// leaders is over.
+func (c *cut) acceptable(attempt int, late bool) bool {
+	switch {
+	case attempt >= maxCutAttempts:
+		return true // holding commits for longer would harm the producers
+	case !c.offline:
+		return c.settled
+	case !late:
+		return false // an election may still end
+	}
+	// A marker for an offline partition cannot be written, so further attempts would hold commits in vain.
+	return c.settled || attempt > 1
 }
 
 // tryCut reads the ends while commits are held. The hold only makes success likely. The proof is that every coordinator
@@ -217,15 +240,21 @@ func (s *Service) tryCut(hold time.Duration) (*cut, error) {
 	if err != nil {
 		return nil, err
 	}
+	t, used := image.Topic(core.TransactionsTopic)
+	c.settled = !used || countIdle(before, after) == len(t.Partitions)
+	return c, nil
+}
+
+// countIdle returns the number of transaction coordinators that wrote no commit marker between two responses of each broker.
+func countIdle(before, after []cutResponse) int {
 	idle := map[int32]bool{}
 	for i := range before {
-		if reflect.DeepEqual(before[i].Commits, after[i].Commits) {
-			for _, coordinator := range before[i].Commits.Idle {
-				idle[coordinator.Partition] = true
-			}
+		if !reflect.DeepEqual(before[i].Commits, after[i].Commits) {
+			continue
+		}
+		for _, coordinator := range before[i].Commits.Idle {
+			idle[coordinator.Partition] = true
 		}
 	}
-	t, used := image.Topic(core.TransactionsTopic)
-	c.settled = !used || len(idle) == len(t.Partitions)
-	return c, nil
+	return len(idle)
 }

@@ -14,31 +14,47 @@ import (
 	"millrace/node/store"
 )
 
-// overdue says why the cluster lacks a backup as recent as its configs demand, or returns "".
-func (s *Service) overdue(image *catalog.Image) string {
+// backupPolicy is what the configs demand of backups. A zero duration demands nothing.
+type backupPolicy struct {
+	interval, maxAge time.Duration
+}
+
+func (s *Service) policy(image *catalog.Image) backupPolicy {
 	l := s.broker.Layers(image)
-	interval, limit := l.Duration(config.BackupInterval), l.Duration(config.BackupMaxAge)
-	if limit == 0 && interval > 0 {
-		limit = max(2*min(interval, math.MaxInt64/2), 10*time.Second)
+	p := backupPolicy{interval: l.Duration(config.BackupInterval), maxAge: l.Duration(config.BackupMaxAge)}
+	if p.maxAge == 0 && p.interval > 0 {
+		p.maxAge = max(2*min(p.interval, math.MaxInt64/2), 10*time.Second)
 	}
-	if limit == 0 || s.buckets.ReadOnly() {
-		return ""
-	}
-	if s.bucket == nil {
-		return "backups are configured, but neither remote.storage.url nor backup.storage.url is set"
-	}
-	state, now := s.bucket.Backups(image), s.broker.Host.Clock.Wall()
-	text := "the last complete backup is from " + state.Time.Format(time.RFC3339)
+	return p
+}
+
+// overdue returns why the cluster lacks a backup as recent as its configs demand, or "".
+func (s *Service) overdue(image *catalog.Image) string {
+	p := s.policy(image)
 	switch {
-	case interval > 0 && image.Level() < level.Seven:
-		return "" // the rolling restart of an upgrade waits for a healthy cluster
-	case !state.Time.IsZero() && now.Sub(state.Time) <= limit:
+	case p.maxAge == 0 || s.buckets.ReadOnly():
 		return ""
-	case !state.Time.IsZero():
-	case interval > 0 && state.Failure == "" && (state.Attempt.IsZero() || now.Sub(state.Attempt) <= limit):
-		return "" // the first one is about to begin, or running
-	default:
-		text = "there is no complete backup"
+	case s.bucket == nil:
+		return "backups are configured, but neither remote.storage.url nor backup.storage.url is set"
+	case p.interval > 0 && image.Level() < level.Seven:
+		return "" // the rolling restart of an upgrade waits for a healthy cluster
+	}
+	state := s.bucket.Backups(image)
+	return p.overdue(&state, s.broker.Host.Clock.Wall())
+}
+
+func (p backupPolicy) overdue(state *buckets.Backups, now time.Time) string {
+	text := "there is no complete backup"
+	if state.Time.IsZero() {
+		timely := state.Attempt.IsZero() || now.Sub(state.Attempt) <= p.maxAge
+		if p.interval > 0 && state.Failure == "" && timely {
+			return "" // the first one is about to begin, or running
+		}
+	} else {
+		if now.Sub(state.Time) <= p.maxAge {
+			return ""
+		}
+		text = "the last complete backup is from " + state.Time.Format(time.RFC3339)
 	}
 	if state.Failure != "" {
 		text += "; the last attempt: " + state.Failure

@@ -129,11 +129,20 @@ func (s *Service) holding(number int32) (k *buckets.Bucket, v *inventory, err er
 		if v, err = s.inventoryOf(k); err != nil {
 			return nil, nil, err
 		}
-		if _, missing := v.find(number); missing == nil || number == 0 && len(v.listed()) > 0 {
+		if v.has(number) {
 			break
 		}
 	}
 	return k, v, nil
+}
+
+// has reports whether the bucket has a backup, or for the number 0 whether it lists any.
+func (v *inventory) has(number int32) bool {
+	if number == 0 {
+		return len(v.listed()) > 0
+	}
+	_, missing := v.find(number)
+	return missing == nil
 }
 
 // skips reports whether an error is that of a lost bucket of tiered storage, which the backups in their own bucket outlive.

@@ -63,18 +63,25 @@ func (c *creation) join(number int32, beganLater bool) (bool, error) {
 		return false, nil
 	}
 	m, err := readManifest(c.bucket.Client, number, kept.Size)
-	if err != nil || m.Quick && !c.quick {
+	if err != nil {
+		return false, nil
+	}
+	if m.Quick && !c.quick {
 		return false, nil
 	}
 	settings, err := m.open(c.key)
-	if err != nil || !beganLater && !c.unchangedSince(m, settings) {
+	if err != nil {
+		return false, nil
+	}
+	if !beganLater && !c.unchangedSince(m, settings) {
 		return false, nil
 	}
 	c.m = m
 	return true, nil
 }
 
-// unchangedSince reports whether a backup that began before the request still has everything.
+// unchangedSince reports whether the topics, configs, log ends, queues and settings still equal those in m, and no
+// transaction is open.
 func (c *creation) unchangedSince(m *manifest, settings []catalog.Record) bool {
 	if m.Version < versionNamed || len(m.failures()) > 0 {
 		return false
@@ -89,14 +96,19 @@ func (c *creation) unchangedSince(m *manifest, settings []catalog.Record) bool {
 			return false
 		}
 		for index, p := range stored.Stored {
-			// An open transaction may be committed already, and only lack its marker.
 			end := now.ends[stored.partition(int32(index))]
-			if end == nil || end.End != p.End || end.Stable < end.End || !bytes.Equal(end.Queues, p.Queues) {
+			if end == nil || !p.covers(end) {
 				return false
 			}
 		}
 	}
 	return slices.EqualFunc(settings, now.image.PortableRecords(), func(a, b catalog.Record) bool { return reflect.DeepEqual(a, b) })
+}
+
+// covers reports whether a backup at a cut would save nothing more of the partition.
+func (p *storedPartition) covers(c *partitionCut) bool {
+	open := c.Stable < c.End // such a transaction may be committed already, and only lack its marker
+	return c.End == p.End && !open && bytes.Equal(c.Queues, p.Queues)
 }
 
 // checkDirector returns the progress of the running backup. If its director is gone, it records the interruption.
@@ -154,8 +166,7 @@ func (c *creation) begin() error {
 			c.m.Version = versionUnnamed
 		}
 		c.unfinished, kept = state.Unfinished, state.Kept
-		// A listing would accept the objects that are already known to be corrupt.
-		c.quick = c.quick && len(state.Damaged) == 0 && (len(kept) == 0 || !kept[len(kept)-1].Partial)
+		c.quick = c.quick && !mayBeDamaged(state)
 		return nil
 	}); err != nil {
 		return err
@@ -173,6 +184,16 @@ func (c *creation) begin() error {
 	}
 	c.base = base
 	return err
+}
+
+// mayBeDamaged reports whether the bucket may have objects that are known to be corrupt, which a listing would accept.
+func mayBeDamaged(state *buckets.Backups) bool {
+	return len(state.Damaged) > 0 || lastIsPartial(state)
+}
+
+func lastIsPartial(state *buckets.Backups) bool {
+	n := len(state.Kept)
+	return n > 0 && state.Kept[n-1].Partial
 }
 
 func (c *creation) recordBegin(image *catalog.Image, state *buckets.Backups, v *inventory, highest int32) {

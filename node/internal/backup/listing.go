@@ -51,7 +51,8 @@ func readFooters(r remote.Reader, listed map[remote.Upload]listedUpload, wanted 
 			}
 			return err
 		})
-		if errors.Is(err, host.ErrArchived) || err != nil && !remote.Unreadable(err) {
+		unfinished := remote.Unreadable(err) && !errors.Is(err, host.ErrArchived)
+		if err != nil && !unfinished {
 			return nil, err
 		}
 	}

@@ -16,7 +16,8 @@ func (p *plan) restoredMarker(offset int64, m batch.EndMarker) batch.EndMarker {
 	}
 	for _, g := range p.Missing {
 		asByRetention := g.Expired && (len(p.Pieces) == 0 || g.End <= p.Pieces[0].From)
-		if !asByRetention && m.First >= 0 && m.First < g.End && g.End <= offset {
+		spansGap := m.First >= 0 && m.First < g.End && g.End <= offset
+		if spansGap && !asByRetention {
 			m.Commit, m.First = false, g.End
 		}
 	}
@@ -26,8 +27,8 @@ func (p *plan) restoredMarker(offset int64, m batch.EndMarker) batch.EndMarker {
 	return m
 }
 
-// rewrite returns the batches with offsets from <= offset < to, with their restored markers. same says that the result is
-// a part of the argument.
+// rewrite returns the batches with offsets from <= offset < to, with their restored markers. same reports whether the
+// result is a part of the argument.
 func (p *plan) rewrite(batches []byte, from, to int64, coders *batch.Coders) (out []byte, same bool, err error) {
 	start, end := 0, 0
 	err = batch.Batches(batches, func(h *batch.Header, one []byte) (err error) {

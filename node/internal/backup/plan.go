@@ -214,15 +214,12 @@ func (p *planner) read(c *candidate, from, to int64) (int64, error) {
 	if err := p.readIndex(c); err != nil {
 		return from, err
 	}
-	dir, quick := p.dir(c.Area), p.job.Quick
+	dir := p.dir(c.Area)
 	prefix := c.Extent.Prefix(dir)
-	adoptable := p.Adopt && c.InTier && c.Area == remote.Topics
-	// Only its records show whether a later extent has transactions that the backup's cut does not cover.
-	undecided := c.Area == remote.Topics && to > p.job.Stored.Tiered && !(quick && p.KeepCommits)
 	if p.verified[prefix] {
 		return to, nil
 	}
-	if !undecided && !(adoptable && !quick) && !(p.ReadAll && !adoptable) {
+	if !p.mustRead(c.location, to) {
 		listed, err := p.listing(c.InTier, c.Area)
 		if err != nil {
 			return from, err
@@ -245,21 +242,31 @@ func (p *planner) read(c *candidate, from, to int64) (int64, error) {
 	return to, nil
 }
 
+// mustRead reports whether the plan needs the records of an extent up to an offset. Otherwise a listing of its parts is enough.
+func (p *planner) mustRead(l location, to int64) bool {
+	// Only its records show whether a later extent has transactions that the backup's cut does not cover.
+	later := l.Area == remote.Topics && to > p.job.Stored.Tiered
+	outcomesIgnored := p.job.Quick && p.KeepCommits
+	if later && !outcomesIgnored {
+		return true
+	}
+	if p.Adopt && l.isTiered() { // the load will not read it
+		return !p.job.Quick
+	}
+	return p.ReadAll
+}
+
 // adopt chooses the pieces that stay in the bucket: whole, intact extents whose transactions keep their outcome.
 func (p *planner) adopt() error {
 	limit := p.scan.firstChanged()
 	for i, c := range p.used {
 		whole := c.unreadableUntil == 0 && p.Pieces[i].To == c.Extent.End
 		ascends := i == 0 || c.Extent.Start > p.used[i-1].Extent.Start
-		if !c.InTier || c.Area != remote.Topics || !whole || !ascends || c.Extent.End > limit {
+		if !c.isTiered() || !whole || !ascends || c.Extent.End > limit {
 			break
 		}
 		p.Adopted++
-		for _, e := range c.index.Epochs {
-			if n := len(p.Epochs); e.Epoch >= 0 && (n == 0 || e.Epoch > p.Epochs[n-1].Epoch && e.Start > p.Epochs[n-1].Start) {
-				p.Epochs = append(p.Epochs, partition.EpochStart(e))
-			}
-		}
+		p.Epochs = appendEpochs(p.Epochs, c.index.Epochs)
 	}
 	if p.tier == nil {
 		return nil
@@ -275,4 +282,16 @@ func (p *planner) adopt() error {
 		p.Epoch = max(p.Epoch, p.Epochs[n-1].Epoch)
 	}
 	return err
+}
+
+// appendEpochs appends those of an extent's leader epochs that keep the list ascending.
+func appendEpochs(all []partition.EpochStart, epochs []remote.Epoch) []partition.EpochStart {
+	for _, e := range epochs {
+		n := len(all)
+		ascends := n == 0 || (e.Epoch > all[n-1].Epoch && e.Start > all[n-1].Start)
+		if e.Epoch >= 0 && ascends {
+			all = append(all, partition.EpochStart(e))
+		}
+	}
+	return all
 }

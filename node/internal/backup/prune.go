@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"millrace/internal/adminapi"
 	"millrace/net/wire"
@@ -45,21 +46,26 @@ func (s *Service) maintain() {
 	}
 }
 
-// expired returns the backups that neither backup.keep.count nor backup.keep.ms keeps. Partial and damaged backups never
-// take the place of a complete one.
-func (s *Service) expired(image *catalog.Image, state *buckets.Backups) (numbers []int32) {
+// expired returns the backups to prune now.
+func (s *Service) expired(image *catalog.Image, state *buckets.Backups) []int32 {
 	if image.Level() < level.Seven || image.HasDocument(catalog.RemoteHold) {
 		return nil
 	}
-	l, now := s.broker.Layers(image), s.broker.Host.Clock.Wall()
+	l := s.broker.Layers(image)
+	numbers := surplus(state, l.Int(config.BackupKeepCount), l.Duration(config.BackupKeepAge), s.broker.Host.Clock.Wall())
+	return slices.DeleteFunc(numbers, func(number int32) bool { return isBeingRestored(image, number) })
+}
+
+// surplus returns the backups that neither backup.keep.count nor backup.keep.ms keeps. Partial and damaged backups never
+// take the place of a complete one.
+func surplus(state *buckets.Backups, keepCount int64, keepAge time.Duration, now time.Time) (numbers []int32) {
 	var newer, newerComplete int64
 	for _, kept := range slices.Backward(state.Kept) {
 		successors := newerComplete
 		if kept.Partial {
 			successors = newer
 		}
-		old := successors >= l.Int(config.BackupKeepCount) && now.Sub(kept.Time) >= l.Duration(config.BackupKeepAge)
-		if old && !isBeingRestored(image, kept.Number) {
+		if successors >= keepCount && now.Sub(kept.Time) >= keepAge {
 			numbers = append(numbers, kept.Number)
 		}
 		newer++

@@ -34,6 +34,15 @@ type restoreState struct {
 	Lossy bool `json:"lossy,omitempty"`
 }
 
+// continues reports whether a restore may take the place of a recorded one.
+func (s restoreState) continues(recorded restoreState) bool {
+	if recorded.Options == "" { // there is none, or it has recorded nothing to agree on
+		return true
+	}
+	hidesLoss := recorded.Lossy && !s.Lossy
+	return s.Options == recorded.Options && s.Number == recorded.Number && !hidesLoss
+}
+
 // restoration is a run that restores a cluster or a topic.
 type restoration struct {
 	*run
@@ -57,7 +66,8 @@ type restoration struct {
 
 func (run *run) restore(q *adminapi.RestoreRequest) error {
 	r := &restoration{run: run, q: *q}
-	r.q.ReadOnly = q.ReadOnly || q.Topic != "" || r.buckets.ReadOnly() && !q.DryRun
+	cannotWrite := r.buckets.ReadOnly() && !q.DryRun // a dry run with --data previews a takeover on a read-only broker
+	r.q.ReadOnly = q.ReadOnly || q.Topic != "" || cannotWrite
 	r.report.ReadOnly, r.report.Quick = r.q.ReadOnly, q.Quick
 	if err := r.checkTarget(); err != nil {
 		return err
@@ -134,7 +144,7 @@ func (r *restoration) checkTarget() error {
 	return nil
 }
 
-// giveUp says how to abandon the unfinished restore.
+// giveUp returns how to abandon the unfinished restore.
 func (r *restoration) giveUp() string {
 	if r.q.Topic != "" {
 		return "discard it with `millrace topic purge " + r.targetName() + "`"
@@ -254,7 +264,7 @@ func (r *restoration) planAll() error {
 	}
 	common := planOptions{Claim: r.m.Claim, Superseded: r.superseded,
 		InTier: r.source == r.buckets.Tier, KeepCommits: r.q.PartialTransactions,
-		ReadAll: r.q.AcceptLoss || !r.q.Quick && (r.q.DryRun || size <= readFirstBytes)}
+		ReadAll: readsFirst(&r.q, size)}
 	for _, t := range r.m.Topics {
 		t.plans = make([]*plan, t.Partitions)
 	}
@@ -280,6 +290,17 @@ func (r *restoration) planAll() error {
 			return err
 		})
 	})
+}
+
+// readsFirst reports whether a restore verifies all of a backup of some size before it changes anything.
+func readsFirst(q *adminapi.RestoreRequest, size int64) bool {
+	switch {
+	case q.AcceptLoss:
+		return true // the plan must know every gap
+	case q.Quick:
+		return false
+	}
+	return q.DryRun || size <= readFirstBytes
 }
 
 // judge reports the plans, and returns an error if they lack records whose loss was not accepted.

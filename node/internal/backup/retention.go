@@ -34,8 +34,12 @@ func (r *restoration) retentionWouldDelete(t *storedTopic) bool {
 	limits := retentionOf(&t.Topic)
 	interval := config.Layers{Static: r.broker.Static}.Duration("log.retention.check.interval.ms")
 	firstCheck := r.broker.Host.Clock.Wall().Add(time.Minute + min(interval, time.Hour)).UnixMilli()
-	return slices.ContainsFunc(t.plans, func(p *plan) bool {
-		old := limits.ms >= 0 && p.Oldest > 0 && firstCheck-p.Oldest > limits.ms
-		return old || limits.bytes >= 0 && p.Bytes > limits.bytes
-	})
+	return slices.ContainsFunc(t.plans, func(p *plan) bool { return limits.deletes(p, firstCheck) })
+}
+
+// deletes reports whether a check at a time, in Unix milliseconds, may delete records of a plan.
+func (r retention) deletes(p *plan, at int64) bool {
+	tooOld := r.ms >= 0 && p.Oldest > 0 && at-p.Oldest > r.ms
+	tooLarge := r.bytes >= 0 && p.Bytes > r.bytes
+	return tooOld || tooLarge
 }

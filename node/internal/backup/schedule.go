@@ -6,7 +6,6 @@ import (
 
 	"millrace/internal/adminapi"
 	"millrace/node/catalog"
-	"millrace/node/config"
 	"millrace/node/internal/buckets"
 	"millrace/node/level"
 )
@@ -19,9 +18,13 @@ func (s *Service) schedule() {
 	clock := s.broker.Host.Clock
 	for notBefore := clock.Now(); s.tasks.Sleep(s.buckets.Interval()); {
 		image := s.broker.Store.Catalog()
-		interval := s.broker.Layers(image).Duration(config.BackupInterval)
+		policy := s.policy(image)
 		usable := image.Level() >= level.Seven && !buckets.Restoring(image) && s.bucket.Status().Err == nil
-		if interval == 0 || !usable || !s.buckets.Controls() || clock.Now() < notBefore || !s.isDue(image, interval) {
+		if policy.interval == 0 || !usable || !s.buckets.Controls() {
+			continue
+		}
+		state := s.bucket.Backups(image)
+		if clock.Now() < notBefore || !policy.isDue(&state, clock.Wall()) {
 			continue
 		}
 		report := s.direct("", func(r *run) error { return r.backUp(new(adminapi.BackupRequest)) })
@@ -30,7 +33,7 @@ func (s *Service) schedule() {
 			s.broker.Host.Log.Info("a scheduled backup is complete", "backup", report.Number)
 		case !s.tasks.Stopped():
 			s.broker.Host.Log.Warn("a scheduled backup has failed", "reason", err)
-			notBefore = clock.Now().Add(min(interval, retryAfter))
+			notBefore = clock.Now().Add(min(policy.interval, retryAfter))
 			s.buckets.Warn(s.bucket.UpdateBackups(func(_ *catalog.Image, state *buckets.Backups) error {
 				state.Failure = err.Error()
 				return nil
@@ -39,9 +42,15 @@ func (s *Service) schedule() {
 	}
 }
 
-func (s *Service) isDue(image *catalog.Image, interval time.Duration) bool {
-	state := s.bucket.Backups(image)
-	last := cmp.Or(state.Attempt, state.Time)
+// isDue reports whether the schedule begins a backup now.
+func (p backupPolicy) isDue(state *buckets.Backups, now time.Time) bool {
+	switch {
+	case state.Running != nil:
+		return false
+	case len(state.Unfinished) > 0:
+		return true
+	}
 	// The absolute value keeps a clock that was far ahead once from stopping all backups.
-	return state.Running == nil && (len(state.Unfinished) > 0 || s.broker.Host.Clock.Wall().Sub(last).Abs() >= interval)
+	age := now.Sub(cmp.Or(state.Attempt, state.Time)).Abs()
+	return age >= p.interval
 }

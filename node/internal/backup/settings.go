@@ -27,7 +27,10 @@ func newCipher(key []byte) (cipher.AEAD, error) {
 
 // hasSecrets reports whether a backup would have credentials.
 func hasSecrets(image *catalog.Image) bool {
-	return image.Users.Len()+image.Tokens.Len() > 0 || slices.ContainsFunc(image.Configs(catalog.ResourceBroker, ""), func(c catalog.Config) bool {
+	if image.Users.Len()+image.Tokens.Len() > 0 {
+		return true
+	}
+	return slices.ContainsFunc(image.Configs(catalog.ResourceBroker, ""), func(c catalog.Config) bool {
 		k := cmp.Or(config.BrokerKey(c.Name), config.ForeignKey(c.Name))
 		return k == nil || k.Sensitive()
 	})
@@ -63,7 +66,7 @@ func (m *manifest) open(key []byte) ([]catalog.Record, error) {
 		return nil, nil
 	case m.Nonce != nil && key == nil:
 		return nil, errors.New("the backup is encrypted: add --key-file")
-	case m.Nonce == nil && key != nil: // whoever can write to the bucket could otherwise add users
+	case m.Nonce == nil && key != nil: // a principal that can write to the bucket could otherwise add users
 		return nil, errors.New("the backup was made without a key: leave out --key-file if that is expected")
 	case key != nil:
 		aead, err := newCipher(key)

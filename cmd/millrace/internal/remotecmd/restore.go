@@ -91,7 +91,7 @@ func checkRestoreFlags(c *cobra.Command, q *adminapi.RestoreRequest, hasURL, has
 		return errors.New("specify both the URL and --data, or neither")
 	case f.Changed("backup-url") && !hasDir:
 		return errors.New("--backup-url needs --data; running brokers use their backup.storage.url")
-	case f.Changed("topic") && q.Topic == "" || f.Changed("as") && q.As == "":
+	case f.Changed("topic") && q.Topic == "", f.Changed("as") && q.As == "":
 		return errors.New("--topic and --as need a name")
 	case f.Changed("backup") && q.Backup == 0:
 		return errors.New("--backup must be the number of a backup")

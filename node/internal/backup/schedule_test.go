@@ -1,0 +1,84 @@
+package backup
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"millrace/node/internal/buckets"
+)
+
+var testNow = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+
+func ago(d time.Duration) time.Time { return testNow.Add(-d) }
+
+func TestIsDue(t *testing.T) {
+	policy := backupPolicy{interval: time.Hour}
+	for _, c := range []struct {
+		name  string
+		state buckets.Backups
+		want  bool
+	}{
+		{"no backup yet", buckets.Backups{}, true},
+		{"a recent one", buckets.Backups{Attempt: ago(time.Minute)}, false},
+		{"a recent one of the restored cluster", buckets.Backups{Time: ago(time.Minute)}, false},
+		{"the interval is over", buckets.Backups{Attempt: ago(time.Hour)}, true},
+		{"the clock was far ahead", buckets.Backups{Attempt: ago(-2 * time.Hour)}, true},
+		{"one is running", buckets.Backups{Attempt: ago(2 * time.Hour), Running: new(buckets.RunningBackup), Unfinished: []int32{1}}, false},
+		{"one was interrupted", buckets.Backups{Attempt: ago(time.Minute), Unfinished: []int32{1}}, true},
+	} {
+		if got := policy.isDue(&c.state, testNow); got != c.want {
+			t.Errorf("%s: got %t, want %t", c.name, got, c.want)
+		}
+	}
+}
+
+func TestOverdue(t *testing.T) {
+	scheduled, byCron := backupPolicy{interval: time.Hour, maxAge: 2 * time.Hour}, backupPolicy{maxAge: 2 * time.Hour}
+	for _, c := range []struct {
+		name   string
+		policy backupPolicy
+		state  buckets.Backups
+		want   string
+	}{
+		{"recent", scheduled, buckets.Backups{Time: ago(2 * time.Hour)}, ""},
+		{"old", scheduled, buckets.Backups{Time: ago(3 * time.Hour)}, "is from 2026-03-01T09:00:00Z"},
+		{"old, with a failure", scheduled, buckets.Backups{Time: ago(3 * time.Hour), Failure: "no space"}, "the last attempt: no space"},
+		{"the first is about to begin", scheduled, buckets.Backups{}, ""},
+		{"the first is running", scheduled, buckets.Backups{Attempt: ago(time.Minute)}, ""},
+		{"the first takes too long", scheduled, buckets.Backups{Attempt: ago(3 * time.Hour)}, "no complete backup"},
+		{"the first has failed", scheduled, buckets.Backups{Attempt: ago(time.Minute), Failure: "no space"}, "no complete backup"},
+		{"cron has made none", byCron, buckets.Backups{}, "no complete backup"},
+	} {
+		got := c.policy.overdue(&c.state, testNow)
+		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+func TestSurplus(t *testing.T) {
+	// kept returns backups with the numbers 1, 2 and so on, one an hour: c is complete, and p partial.
+	kept := func(kinds string) (all []buckets.KeptBackup) {
+		for i, kind := range kinds {
+			all = append(all, buckets.KeptBackup{Number: int32(i + 1), Time: ago(time.Duration(len(kinds)-i) * time.Hour), Partial: kind == 'p'})
+		}
+		return all
+	}
+	for _, c := range []struct {
+		name    string
+		state   buckets.Backups
+		keepAge time.Duration
+		want    []int32
+	}{
+		{"beyond the count", buckets.Backups{Kept: kept("cccc")}, 0, []int32{2, 1}},
+		{"beyond the count, but young", buckets.Backups{Kept: kept("cccc")}, 4 * time.Hour, []int32{1}},
+		{"partial ones replace only each other", buckets.Backups{Kept: kept("cppp")}, 0, []int32{2}},
+		{"a damaged one replaces none", buckets.Backups{Kept: kept("ccc"), Damaged: []int32{3}}, 0, nil},
+	} {
+		if got := surplus(&c.state, 2, c.keepAge, testNow); !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
+		}
+	}
+}
