@@ -28,7 +28,9 @@ func (f *fetcher) start(c *cursor, checked bool) error {
 	if v.End > v.LogStart {
 		c.lastEpoch = v.EpochOf(v.End - 1)
 	}
-	if c.ready = !c.doubt && (v.End == 0 || checked && v.Import.Matched); c.ready {
+	trusted := checked && v.Import.Matched
+	c.ready = !c.doubt && (v.End == 0 || trusted)
+	if c.ready {
 		return nil
 	}
 	mayTruncate := f.broker.Store.Catalog().ImportOf(id.Topic).MayTruncate && !v.Import.Matched
@@ -106,7 +108,8 @@ func (d *divergence) compareEpochs(client *source.Client, from source.Partition,
 	for _, own := range slices.Backward(log.Epochs) {
 		if own.Epoch <= limit && own.Start < end {
 			found, sourceEnd, err := client.EpochEnd(from, own.Epoch)
-			if err != nil || found == own.Epoch && sourceEnd >= 0 {
+			shared := found == own.Epoch && sourceEnd >= 0
+			if err != nil || shared {
 				d.common = min(end, sourceEnd)
 				return err
 			}
@@ -165,16 +168,21 @@ func sameBatch(a, b []byte, compacted bool) bool {
 	if err != nil || invalid != nil {
 		return false
 	}
-	sameHeader := func(a, b batch.RecordHeader) bool { return bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value) }
 	for l, r := (batch.Record{}), (batch.Record{Offset: -1}); left.Next(&l); {
 		for r.Offset < l.Offset {
 			if !right.Next(&r) {
 				return right.Err() == nil
 			}
 		}
-		if l.Offset == r.Offset && !(bytes.Equal(l.Key, r.Key) && bytes.Equal(l.Value, r.Value) && l.Timestamp == r.Timestamp && slices.EqualFunc(l.Headers, r.Headers, sameHeader)) {
+		if l.Offset == r.Offset && !sameRecord(&l, &r) {
 			return false
 		}
 	}
 	return left.Err() == nil
+}
+
+func sameRecord(a, b *batch.Record) bool {
+	sameHeader := func(a, b batch.RecordHeader) bool { return bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value) }
+	return a.Timestamp == b.Timestamp && bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value) &&
+		slices.EqualFunc(a.Headers, b.Headers, sameHeader)
 }

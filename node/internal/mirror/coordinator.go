@@ -84,8 +84,10 @@ func (c *coordinatorCall) commit() (inUse []string, failure error) {
 	var responses []*host.Future[group.Response]
 	for _, g := range c.Groups {
 		q, err := c.changes(g)
-		if failure = cmp.Or(failure, err); err == nil && len(q.Topics) > 0 {
-			requests, responses = append(requests, q), append(responses, c.ask(q))
+		failure = cmp.Or(failure, err)
+		if err == nil && len(q.Topics) > 0 {
+			requests = append(requests, q)
+			responses = append(responses, c.ask(q))
 		}
 	}
 	for i, q := range requests {
@@ -120,9 +122,11 @@ func (c *coordinatorCall) changes(g groupOffsets) (*group.OffsetCommitRequest, e
 	q := &group.OffsetCommitRequest{GroupID: g.Group, Generation: -1, Retention: -1, KeepOwner: true}
 	for _, o := range g.Offsets {
 		t, ok := c.image.TopicByID(o.Topic)
+		if !ok || c.image.Importing(o.Topic) == nil {
+			continue
+		}
 		was, has := own[partition.ID{Topic: o.Topic, Index: o.Partition}]
-		lowers := o.Lowers == lowersAny || o.Lowers == lowersCopies && was.LeaderEpoch < 0
-		if !ok || c.image.Importing(o.Topic) == nil || has && (o.Offset < was.Offset && !lowers || o.Offset == was.Offset && o.Metadata == was.Metadata) {
+		if has && !replacesOffset(o, was) {
 			continue
 		}
 		if n := len(q.Topics); n == 0 || q.Topics[n-1].Topic != t.Name {
@@ -132,4 +136,17 @@ func (c *coordinatorCall) changes(g groupOffsets) (*group.OffsetCommitRequest, e
 		last.Partitions = append(last.Partitions, group.CommitPartition{Partition: o.Partition, Offset: o.Offset, LeaderEpoch: -1, Metadata: o.Metadata})
 	}
 	return q, a.Error.Err()
+}
+
+// replacesOffset reports whether a copied offset is committed over the one that the group has here.
+func replacesOffset(o committed, was group.FetchedPartition) bool {
+	switch {
+	case o.Offset > was.Offset:
+		return true
+	case o.Offset == was.Offset:
+		return o.Metadata != was.Metadata
+	case o.Lowers == lowersCopies:
+		return was.LeaderEpoch < 0 // a mirror commits without a leader epoch
+	}
+	return o.Lowers == lowersAny
 }

@@ -60,21 +60,46 @@ func (f *failback) plan(force bool) ([]catalog.Command, error) {
 
 // isNewer reports whether a topic has failed over to this cluster later than to the source.
 func (f *failback) isNewer(t *catalog.Topic) bool {
-	here := f.image.ImportOf(t.ID)
-	there, hasHistory := f.history.Topics[t.Name]
-	switch recorded := here.Owner.Since > 0 && there.Owner.Since > 0; {
-	case here.Mirror == "" || here.Owner.Fenced:
+	there := f.at.Topic(t.Name)
+	record, recorded := f.history.Topics[t.Name]
+	d := direction{
+		here:          f.image.ImportOf(t.ID),
+		there:         record.Owner,
+		neverMirrored: f.millrace && !recorded,
+		takenThere:    record.Cutover.Source == t.ID,
+		takenHere:     cutoverOf(f.image, t.ID).Source == there.ID,
+		higherEpochs:  len(there.Partitions) == 0 || t.Partitions[0].Base > there.Partitions[0].Epoch,
+	}
+	return d.newerHere()
+}
+
+// direction is what both clusters know about the failovers of a topic.
+type direction struct {
+	here  catalog.Import
+	there catalog.Ownership
+	// neverMirrored means that the source keeps records of failovers, and has none for the topic.
+	neverMirrored bool
+	// takenThere means that the source's last failover was from the topic here, and takenHere the reverse.
+	takenThere, takenHere bool
+	// higherEpochs means that the epoch base here is above the source's leader epoch.
+	higherEpochs bool
+}
+
+// newerHere reports whether the last failover was to this cluster.
+func (d direction) newerHere() bool {
+	recorded := d.here.Owner.Since > 0 && d.there.Since > 0
+	switch {
+	case d.here.Mirror == "" || d.here.Owner.Fenced:
 		return false
-	case f.millrace && !hasHistory, there.Owner.Fenced:
+	case d.neverMirrored || d.there.Fenced:
 		return true
-	case there.Cutover.Source == t.ID && cutoverOf(f.image, t.ID).Source != f.at.Topic(t.Name).ID && recorded:
+	case recorded && d.takenThere && !d.takenHere:
 		return false
-	case recorded && here.Owner.Failovers != there.Owner.Failovers:
-		return here.Owner.Failovers > there.Owner.Failovers
+	case recorded && d.here.Owner.Failovers != d.there.Failovers:
+		return d.here.Owner.Failovers > d.there.Failovers
 	}
 	// Without records on both sides, the epochs remain: each failover raises them above those of its source.
-	partitions := f.at.Topic(t.Name).Partitions
-	return len(partitions) == 0 || t.Partitions[0].Base > partitions[0].Epoch
+	return d.higherEpochs
 }
 
 func (f *failback) cutsOf(t *catalog.Topic, logs map[partition.ID]*inspected) (cuts []adminapi.MirrorCut) {
@@ -113,9 +138,13 @@ func (f *failback) returnACLs() (c catalog.SetACLs, _ error) {
 	}
 	there, taken := access.Of(entries...), access.Of(f.selectACLs(f.history.ACLs)...)
 	for id, a := range f.image.ACLs.All {
-		returns := taken.Has(a.Entry) || len(f.history.ACLs) == 0 && there.Has(a.Entry)
+		returns := taken.Has(a.Entry)
+		if len(f.history.ACLs) == 0 {
+			returns = there.Has(a.Entry)
+		}
 		if returns {
-			c.Remove, c.Add = append(c.Remove, id), append(c.Add, aclOf(f.link.Name, a.Entry))
+			c.Remove = append(c.Remove, id)
+			c.Add = append(c.Add, aclOf(f.link.Name, a.Entry))
 		}
 		switch {
 		case there.Has(a.Entry):

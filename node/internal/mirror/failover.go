@@ -39,13 +39,28 @@ type failover struct {
 	lift func(topics []string) error
 }
 
+// checkFailoverRequest refuses options that contradict each other.
+func checkFailoverRequest(q *adminapi.MirrorFailoverRequest) error {
+	if q.Fence && (q.NoFence || !q.Planned || q.Groups != "") {
+		return errors.New("a fence is only for a planned failover of topics")
+	}
+	unplanned := !q.Planned && !q.DryRun
+	if q.Groups != "" && (q.Topics != "" || unplanned) {
+		return errors.New("groups move with --planned, and without --topics")
+	}
+	return nil
+}
+
+// triesFence reports whether a planned failover asks for a fence. By default it does so only at a Millrace source.
+func triesFence(q *adminapi.MirrorFailoverRequest, millrace bool) bool {
+	return !q.NoFence && (millrace || q.Fence)
+}
+
 func (s *Service) newFailover(l *Link, q *adminapi.MirrorFailoverRequest) (*failover, error) {
-	switch {
-	case q.Fence && q.NoFence, q.Fence && (!q.Planned || q.Groups != ""):
-		return nil, errors.New("a fence is only for a planned failover of topics")
-	case q.Groups != "" && (q.Topics != "" || !q.Planned && !q.DryRun):
-		return nil, errors.New("groups move with --planned, and without --topics")
-	case q.Groups != "" && !s.recordsOwners():
+	if err := checkFailoverRequest(q); err != nil {
+		return nil, err
+	}
+	if q.Groups != "" && !s.recordsOwners() {
 		return nil, s.needsOwners()
 	}
 	pattern, err := adminapi.CompileTopicPattern(cmp.Or(q.Topics, "*"))
@@ -103,10 +118,11 @@ func (s *Service) runFailover(_ *catalog.Image, q *adminapi.MirrorFailoverReques
 	}
 	defer f.client.Close()
 	r.Failover = &f.result
-	switch none := len(f.selected(image)) == 0; {
-	case l.Ended || none && slices.ContainsFunc(l.FailedOver, f.pattern.MatchString) && q.Topics != "":
-		return nil // an earlier attempt
-	case none && q.Topics != "":
+	noMatch := q.Topics != "" && len(f.selected(image)) == 0
+	switch {
+	case l.Ended, noMatch && slices.ContainsFunc(l.FailedOver, f.pattern.MatchString):
+		return nil // an earlier attempt has succeeded
+	case noMatch:
 		return fmt.Errorf("mirror %s copies no topic that matches %s", l.Name, q.Topics)
 	case q.DryRun:
 		f.preview()
@@ -220,7 +236,8 @@ func (f *failover) tryLastContact() {
 	g.Go("mirror.last-contact", func() {
 		var err error
 		last.at, err = last.client.Metadata(nil)
-		if reached.Set(err == nil) && err == nil {
+		inTime := reached.Set(err == nil)
+		if inTime && err == nil {
 			last.readLast()
 		}
 		last.client.Close()
@@ -237,7 +254,8 @@ func (f *failover) readLast() {
 	f.findDeleted(f.at)
 	missing, unknown := f.uncopied()
 	ends, err := f.sample(f.broker.Store.Catalog())
-	f.ends, f.result.Missing, f.result.Confirmed = ends, missing, err == nil && unknown == nil
+	f.ends, f.result.Missing = ends, missing
+	f.result.Confirmed = err == nil && unknown == nil
 	unread := f.readGroups(false)
 	here := f.gather(f.link.Name)
 	if err := cmp.Or(f.copyGroups(here), unread); err != nil {

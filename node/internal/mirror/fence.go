@@ -129,7 +129,7 @@ func (s *syncer) askFence(topics []string, lift bool) error {
 
 // fenceSource fences the selected topics as far as the request asks for that. It sets lift if it may have changed the source.
 func (f *failover) fenceSource(names []string) error {
-	if f.request.NoFence || !f.millrace && !f.request.Fence {
+	if !triesFence(f.request, f.millrace) {
 		return nil
 	}
 	if err := f.renewLink(); err != nil {

@@ -155,12 +155,22 @@ func (f *fetcher) limits() source.Limits {
 	return l
 }
 
+// fetchPosition returns where the next fetch reads. It leaves out the last epoch where the source could not confirm it: after
+// offsets that the source has deleted, and after a batch that it stores in a format without epochs.
+func (c *cursor) fetchPosition() source.Position {
+	p := source.Position{Partition: c.from, Offset: c.position, LastEpoch: c.lastEpoch}
+	skips := c.position > c.end
+	converted := c.noEpochs && c.lastEpoch == 0
+	if skips || converted {
+		p.LastEpoch = -1
+	}
+	return p
+}
+
 func (f *fetcher) fetch(ready []*cursor) {
 	positions := make([]source.Position, len(ready))
 	for i, c := range ready {
-		if positions[i] = (source.Position{Partition: c.from, Offset: c.position, LastEpoch: c.lastEpoch}); c.position > c.end || c.noEpochs && c.lastEpoch == 0 {
-			positions[i].LastEpoch = -1
-		}
+		positions[i] = c.fetchPosition()
 	}
 	limits := f.limits()
 	f.asked = f.now()
@@ -246,8 +256,9 @@ func (f *fetcher) retain(c *cursor, step *shard.Import) {
 
 // take appends what a response has for a partition. d is nil if it has nothing.
 func (f *fetcher) take(c *cursor, d *wire.FetchResponsePartitionData, frame *host.Buffer, note string) error {
-	id, sound := c.log.ID(), c.committed != nil
-	if sound {
+	id := c.log.ID()
+	confirmed := c.committed != nil // the previous step is awaited here
+	if confirmed {
 		if err := c.committed(); err != nil {
 			return err
 		}
@@ -279,7 +290,8 @@ func (f *fetcher) take(c *cursor, d *wire.FetchResponsePartitionData, frame *hos
 	}
 	f.bytes.Add(int64(len(step.Batches)))
 	f.update(id, func(p *progress) {
-		if p.note = note; sound || c.committed == nil { // a step that the shard refuses again is no progress
+		p.note = note
+		if confirmed || c.committed == nil { // a step that the shard refuses again is no progress
 			p.failure, c.failures = nil, 0
 		}
 		if step.From > 0 && sourceStart > step.From {

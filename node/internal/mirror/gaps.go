@@ -23,20 +23,38 @@ type gapGuard struct {
 	outdated error
 }
 
-// admits reports whether a step may be appended without a comparison.
+// admits reports whether fetched batches may be appended at once. If they skip offsets that may have held a tombstone or a
+// marker, the caller must run checkState first. It updates c.gaps.
 func (f *fetcher) admits(c *cursor, step *shard.Import, sourceEnd int64) bool {
-	g, v := &c.gaps, c.log.View()
-	empty := max(v.LogStart, step.LogStart) >= step.From
-	if !empty && !g.compared && step.To > step.From {
-		g.repeat = g.repeat || hasGap(step) && f.mayHaveExpired(c)
-		if g.repeat && step.To >= g.comparedTo {
+	s := gapStep{from: step.From, to: step.To, sourceEnd: sourceEnd, asked: f.asked}
+	s.emptyLog = max(c.log.View().LogStart, step.LogStart) >= step.From
+	return c.gaps.admits(s, func() bool { return hasGap(step) && f.mayHaveExpired(c) })
+}
+
+// gapStep is what a gapGuard needs to know of a fetch response, which was requested at the instant asked.
+type gapStep struct {
+	from, to, sourceEnd int64
+	// emptyLog means that no record is left before the step, so that a missed tombstone has nothing to delete.
+	emptyLog bool
+	asked    host.Instant
+}
+
+// admits is the decision of fetcher.admits. suspicious reports whether the step has a gap that is old enough to matter.
+func (g *gapGuard) admits(s gapStep, suspicious func() bool) bool {
+	if !s.emptyLog && !g.compared && s.to > s.from {
+		g.repeat = g.repeat || suspicious()
+		// The last comparison has covered the offsets below comparedTo.
+		if g.repeat && s.to >= g.comparedTo {
 			return false
 		}
 	}
-	if empty || step.To >= sourceEnd {
-		g.current = f.asked
+	caughtUp := s.to >= s.sourceEnd
+	if s.emptyLog || caughtUp {
+		g.current = s.asked
 	}
-	g.compared = g.compared && step.To == step.From && step.To < sourceEnd
+	if s.to > s.from || caughtUp {
+		g.compared = false
+	}
 	return true
 }
 

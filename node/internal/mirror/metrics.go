@@ -24,7 +24,8 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 	}
 	for _, r := range s.runners.Load().All {
 		status := s.localStatus(&r.name)
-		if bytes.Sample(float64(r.bytes.Load()), "mirror", r.name); status.Synced != nil {
+		bytes.Sample(float64(r.bytes.Load()), "mirror", r.name)
+		if status.Synced != nil {
 			problems.Sample(float64(len(status.Synced.Problems)+len(status.Synced.Topics)), "mirror", r.name)
 			for _, name := range slices.Sorted(maps.Keys(status.Synced.Late)) {
 				late.Sample(float64(status.Synced.Late[name]), "mirror", r.name, "topic", name)
@@ -36,7 +37,10 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 			}
 			var behind, age, stuck, lost float64
 			for _, p := range t.Partitions {
-				if behind, age, lost = behind+float64(max(p.SourceEnd-p.End, 0)), max(age, p.LagSeconds), lost+float64(p.Skipped); p.Paused {
+				behind += float64(max(p.SourceEnd-p.End, 0))
+				age = max(age, p.LagSeconds)
+				lost += float64(p.Skipped)
+				if p.Paused {
 					stuck++
 				}
 			}

@@ -111,16 +111,25 @@ func (f *failover) checkGroups(here gathered) error {
 // unfinished returns why a topic is not ready for a planned failover, or "".
 func (f *failover) unfinished(t *catalog.Topic, status TopicStatus, before map[partition.ID]int64) string {
 	for _, p := range status.Partitions {
-		switch id := (partition.ID{Topic: t.ID, Index: p.Partition}); {
-		case !p.Matched:
-			return cmp.Or(p.Reason, "it has not been compared with the source yet")
-		case f.ends[id] != before[id]:
-			return "it is still written at the source: stop its producers"
-		case p.End != f.ends[id]:
-			return "it is catching up"
-		case p.LastStable < p.End:
-			return "a transaction is open at the source"
+		id := partition.ID{Topic: t.ID, Index: p.Partition}
+		if why := whyUnfinished(p, before[id], f.ends[id]); why != "" {
+			return why
 		}
+	}
+	return ""
+}
+
+// whyUnfinished is unfinished for one partition, whose source had the given ends at two successive readings.
+func whyUnfinished(p PartitionStatus, earlierEnd, sourceEnd int64) string {
+	switch {
+	case !p.Matched:
+		return cmp.Or(p.Reason, "it has not been compared with the source yet")
+	case sourceEnd != earlierEnd:
+		return "it is still written at the source: stop its producers"
+	case p.End != sourceEnd:
+		return "it is catching up"
+	case p.LastStable < p.End:
+		return "a transaction is open at the source"
 	}
 	return ""
 }
@@ -175,7 +184,7 @@ func (f *failover) preview() {
 	}
 	f.passes(f.checkSource)
 	here, writes, topics := f.gather(f.link.Name), f.writes(), f.selected(f.broker.Store.Catalog())
-	if f.request.NoFence || !f.millrace && !f.request.Fence {
+	if !triesFence(f.request, f.millrace) {
 		f.checkSilence(writes)
 	}
 	for _, t := range topics {

@@ -64,7 +64,8 @@ func (r *runner) fail(id partition.ID, err error) {
 		if p.failure == nil {
 			p.failing, p.logged = r.now(), false
 		}
-		if p.failure, p.rate, p.note = err, 0, ""; p.paused(r.now()) && !p.logged && !r.group.Stopped() {
+		p.failure, p.rate, p.note = err, 0, ""
+		if p.paused(r.now()) && !p.logged && !r.group.Stopped() {
 			p.logged = true
 			name := core.PartitionName(r.broker.Store.Catalog(), catalog.PartitionID{Topic: id.Topic, Index: id.Index})
 			r.broker.Host.Log.Warn("a mirrored partition is paused", "mirror", r.name, "partition", name, "reason", err)
@@ -92,7 +93,8 @@ func (p *progress) advance(clock host.Clock, from, to, sourceEnd int64) {
 		rate := float64(to-p.from) / now.Sub(p.since).Seconds()
 		p.rate, p.since, p.from = (cmp.Or(p.rate, rate)+rate)/2, now, to
 	}
-	if p.sourceEnd = max(sourceEnd, to); to >= sourceEnd {
+	p.sourceEnd = max(sourceEnd, to)
+	if to >= sourceEnd {
 		p.current, p.note = clock.Wall(), ""
 	}
 }

@@ -22,9 +22,13 @@ func (f *failover) promote() error {
 		if !link.copies(image, t.ID) || !f.pattern.MatchString(t.Name) {
 			continue
 		}
-		topics, c.Topics, link.FailedOver = append(topics, t), append(c.Topics, t.ID), append(link.FailedOver, t.Name)
+		topics = append(topics, t)
+		c.Topics = append(c.Topics, t.ID)
+		link.FailedOver = append(link.FailedOver, t.Name)
 		status := f.lacking(t, here)
-		c.SchemasLost = c.SchemasLost || t.Name == catalog.SchemasTopic && (status.Lag != 0 || !f.result.Confirmed)
+		if t.Name == catalog.SchemasTopic && (status.Lag != 0 || !f.result.Confirmed) {
+			c.SchemasLost = true
+		}
 		for _, p := range status.Partitions {
 			// It may still be copying again what a truncation has removed.
 			if image.Importing(t.ID).MayTruncate && p.Leader >= 0 && p.SourceEnd != p.End {
@@ -152,7 +156,8 @@ func (f *failover) ownSchemas(before *catalog.Image, lost bool) {
 	_, exists := before.Topic(catalog.SchemasTopic)
 	mirrored := f.mirrored(before, catalog.SchemasTopic) != nil
 	unseen := !exists && selects(catalog.SchemasTopic) && (f.at == nil || f.at.Topic(catalog.SchemasTopic).Err == nil)
-	if !f.pattern.MatchString(catalog.SchemasTopic) || !mirrored && !unseen {
+	takenOver := f.pattern.MatchString(catalog.SchemasTopic) && (mirrored || unseen)
+	if !takenOver {
 		if mirrored {
 			f.notef("the Schema Registry here is read-only until %s fails over", catalog.SchemasTopic)
 		}
@@ -222,7 +227,9 @@ func (f *failover) lacking(t *catalog.Topic, here gathered) TopicStatus {
 	for i := range partitions {
 		if end, ok := f.ends[partition.ID{Topic: t.ID, Index: int32(i)}]; ok && partitions[i].Leader >= 0 {
 			partitions[i].SourceEnd = end
-			partitions[i].Paused = partitions[i].Paused || !partitions[i].Matched && !f.request.Planned
+			if !partitions[i].Matched && !f.request.Planned {
+				partitions[i].Paused = true
+			}
 			if partitions[i].Paused && partitions[i].Reason == "" {
 				partitions[i].Reason = "it has not been compared with the source"
 			}

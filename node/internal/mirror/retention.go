@@ -17,7 +17,9 @@ func (f *failover) compareStarts(here gathered) {
 		for _, o := range g.Offsets {
 			if t, ok := image.Topic(o.Topic); ok {
 				id := partition.ID{Topic: t.ID, Index: o.Partition}
-				unread[id] = unread[id] || here.partitions[id] != nil && o.Offset < here.partitions[id].Start
+				if p := here.partitions[id]; p != nil && o.Offset < p.Start {
+					unread[id] = true
+				}
 			}
 		}
 	}

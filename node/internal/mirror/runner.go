@@ -100,7 +100,10 @@ func (r *runner) run() {
 			}
 			ended := host.NewFuture[struct{}](r.broker.Host.Tasks)
 			fetchers[leader] = ended
-			r.group.Go("mirror.fetcher", func() { r.newFetcher(leader).run(); ended.Set(struct{}{}) })
+			r.group.Go("mirror.fetcher", func() {
+				r.newFetcher(leader).run()
+				ended.Set(struct{}{})
+			})
 		}
 		pause = min(max(planEvery, 50*r.now().Sub(began)), 2*time.Second)
 	}
@@ -137,7 +140,8 @@ func (r *runner) assign(image *catalog.Image, v *sourceView) *plan {
 		for index := 0; x.Active && index < len(t.Partitions); index++ {
 			id := partition.ID{Topic: t.ID, Index: int32(index)}
 			at, placed, err := r.imports.Leading(image, id)
-			if total++; err != nil {
+			total++
+			if err != nil {
 				continue
 			}
 			led[id] = true

@@ -203,7 +203,8 @@ func (x *stateComparison) pass(r keyRange) (difference string, _ error) {
 		_, known := decided[h.ProducerID]
 		if open := ours.open[h.ProducerID]; open != nil && !known && h.BaseOffset >= open.first && h.Count > 0 {
 			m, isMarker := batch.Marker(one, theirs.coders)
-			decided[h.ProducerID] = h.BaseOffset < v.End || isMarker && (!m.Commit && !deleted || m.First == open.first)
+			endsIt := isMarker && markerEnds(m.Commit, m.First, open.first, deleted)
+			decided[h.ProducerID] = h.BaseOffset < v.End || endsIt
 		}
 		return theirs.add(h, one)
 	}
@@ -236,6 +237,16 @@ func (x *stateComparison) pass(r keyRange) (difference string, _ error) {
 		}
 	}
 	return difference, nil
+}
+
+// markerEnds reports whether a producer's next marker at the source proves the outcome of its transaction that is open here
+// from openAt. A marker that names that offset does. So does any abort, unless the source has deleted offsets in between:
+// compaction would have kept the records of a commit.
+func markerEnds(commit bool, markerFirst, openAt int64, deleted bool) bool {
+	if markerFirst == openAt {
+		return true
+	}
+	return !commit && !deleted
 }
 
 func (t *table) differs(theirs *table, start int64, v *partition.View) string {

@@ -63,7 +63,8 @@ func (s *Service) localStatus(name *string) (status brokerStatus) {
 
 func (p *progress) describe(out *PartitionStatus, v *partition.View, clock host.Clock) {
 	out.SourceEnd, out.Rate, out.Skipped, out.Paused, out.Reason = p.sourceEnd, p.rate, p.skipped, p.paused(clock.Now()), p.note
-	if out.Matched = v.Import.Matched && p.failure == nil && p.sourceEnd >= 0; p.failure != nil {
+	out.Matched = v.Import.Matched && p.failure == nil && p.sourceEnd >= 0
+	if p.failure != nil {
 		out.Reason = p.failure.Error()
 	}
 	wall, current := clock.Wall().UnixMilli(), p.current.UnixMilli()
@@ -136,24 +137,30 @@ func summarize(name string, partitions []PartitionStatus) TopicStatus {
 	t := TopicStatus{Topic: name, State: Mirroring, Progress: 1, Partitions: partitions}
 	held, rate, known := int64(0), 0.0, true
 	for _, p := range partitions {
-		if p.Paused && t.State != Paused || t.Reason == "" {
+		firstPaused := p.Paused && t.State != Paused
+		if firstPaused || t.Reason == "" {
 			t.Reason = p.Reason
 		}
 		if p.Paused {
 			t.State = Paused
 		}
-		t.Lag, t.LagSeconds, known = t.Lag+max(p.SourceEnd-p.End, 0), max(t.LagSeconds, p.LagSeconds), known && p.SourceEnd >= 0
-		held, rate = held+p.End-p.Start, rate+p.Rate
+		t.Lag += max(p.SourceEnd-p.End, 0)
+		t.LagSeconds = max(t.LagSeconds, p.LagSeconds)
+		known = known && p.SourceEnd >= 0
+		held += p.End - p.Start
+		rate += p.Rate
 	}
 	switch {
 	case !known:
 		t.Lag, t.Progress, t.SecondsLeft = -1, 0, -1
 	case t.Lag > 0:
-		if t.Progress, t.SecondsLeft = float64(held)/float64(held+t.Lag), -1; rate > 0 {
+		t.Progress, t.SecondsLeft = float64(held)/float64(held+t.Lag), -1
+		if rate > 0 {
 			t.SecondsLeft = min(float64(t.Lag)/rate, 1e9)
 		}
 	}
-	if t.State != Paused && (!known || t.Reason == noteComparing || t.Lag > 0 && (t.LagSeconds > 5 || t.Progress < 0.9)) {
+	farBehind := t.Lag > 0 && (t.LagSeconds > 5 || t.Progress < 0.9)
+	if t.State != Paused && (!known || t.Reason == noteComparing || farBehind) {
 		t.State = Copying
 	}
 	return t
@@ -167,7 +174,8 @@ func (s *Service) statusOf(image *catalog.Image, l *Link) Status {
 	absent := maps.Clone(g.synced.Topics)
 	for t, x := range topicsOf(image, l.Name) {
 		one := g.topic(t)
-		if gap := l.skippedText(one); one.Reason == "" {
+		gap := l.skippedText(one)
+		if one.Reason == "" {
 			one.Reason = gap
 		} else if gap != "" {
 			one.Reason += "; " + gap

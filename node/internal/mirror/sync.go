@@ -111,13 +111,15 @@ func (r *runner) sync() {
 		} else if at, err := s.definitions(nil); err == nil {
 			groups, err := s.sourceGroups(at, false)
 			err = cmp.Or(s.copyOffsets(at, groups, s.gather(r.name), everything), err)
-			if s.problem("group offsets: ", err); err == nil && !s.skipped {
+			s.problem("group offsets: ", err)
+			if err == nil && !s.skipped {
 				s.GroupsAt = r.broker.Host.Clock.Wall()
 			}
 		}
 		s.watch()
 		r.synced.Store(new(s.syncStatus))
-		if due = r.now().Add(refreshEvery); len(s.Problems) > 0 || s.skipped {
+		due = r.now().Add(refreshEvery)
+		if len(s.Problems) > 0 || s.skipped {
 			s.client.Rotate()
 			due = r.now().Add(2 * time.Second)
 		}
@@ -129,7 +131,8 @@ func (s *syncer) wanted(at *source.Cluster) (names []string) {
 	selects, _ := s.link.Selector()
 	image := s.broker.Store.Catalog()
 	for _, t := range at.Topics {
-		if !t.Internal && selects(t.Name) || s.mirrored(image, t.Name) != nil {
+		selected := !t.Internal && selects(t.Name)
+		if selected || s.mirrored(image, t.Name) != nil {
 			names = append(names, t.Name)
 		}
 	}
@@ -142,7 +145,8 @@ func (s *syncer) definitions(urgent *regexp.Regexp) (*source.Cluster, error) {
 	failed := s.Topics
 	s.Problems, s.Notes, s.Topics, s.skipped = nil, nil, map[string]string{}, false
 	at, err := s.client.Metadata(nil)
-	if s.problem("", err); err != nil {
+	if err != nil {
+		s.problem("", err)
 		return nil, err
 	}
 	image, names := s.broker.Store.Catalog(), s.wanted(at)
@@ -151,19 +155,23 @@ func (s *syncer) definitions(urgent *regexp.Regexp) (*source.Cluster, error) {
 	for i, name := range names {
 		t, there := s.mirrored(image, name), at.Topic(name)
 		changed := t == nil || len(t.Partitions) != len(there.Partitions) || recreated(image.Importing(t.ID), there)
-		if changed || failed[name] != "" || (i+s.rounds)%(len(names)/configsPerRound+1) == 0 || urgent != nil && urgent.MatchString(name) {
+		itsTurn := (i+s.rounds)%(len(names)/configsPerRound+1) == 0
+		isUrgent := urgent != nil && urgent.MatchString(name)
+		if changed || failed[name] != "" || itsTurn || isUrgent {
 			due = append(due, name)
 		}
 	}
 	err = s.readHistory(due)
-	if s.problem("", err); err != nil {
+	if err != nil {
+		s.problem("", err)
 		return nil, err
 	}
 	s.findDeleted(at)
 	s.problem("ACLs: ", s.copyACLs(at)) // first, so that a new topic is never open to everyone
 	for some := range slices.Chunk(due, 500) {
 		configs, err := s.client.Configs(some)
-		if s.problem("topic configs: ", err); err != nil {
+		if err != nil {
+			s.problem("topic configs: ", err)
 			return nil, err
 		}
 		for _, name := range some {

@@ -39,10 +39,17 @@ func matching(e access.Entry, names []string) []string {
 	}
 	first, _ := slices.BinarySearch(names, e.Name)
 	end := first
-	for end < len(names) && (names[end] == e.Name || e.Pattern == access.Prefixed && strings.HasPrefix(names[end], e.Name)) {
+	for end < len(names) && matchesName(e, names[end]) {
 		end++
 	}
 	return names[first:end]
+}
+
+func matchesName(e access.Entry, name string) bool {
+	if e.Pattern == access.Prefixed {
+		return strings.HasPrefix(name, e.Name)
+	}
+	return name == e.Name
 }
 
 // covers reports whether an ACL concerns one of some sorted topics.
@@ -59,8 +66,9 @@ func (s *syncer) selectACLs(entries []access.Entry) (all []access.Entry) {
 	principal, groups := s.link.principalMapper(), s.link.groupFilter()
 	for _, e := range entries {
 		name, selected := principal(e.Principal)
-		selected = selected || !e.Allow && e.Principal == "User:*" // it restricts the selected principals too
-		if selected && (e.Resource != access.Group || e.Pattern == access.Prefixed || isWildcard(e) || groups(e.Name)) {
+		deniesEveryone := !e.Allow && e.Principal == "User:*" // it restricts the selected principals too
+		namesGroup := e.Resource == access.Group && e.Pattern != access.Prefixed && !isWildcard(e)
+		if (selected || deniesEveryone) && (!namesGroup || groups(e.Name)) {
 			e.Principal = name
 			all = append(all, e)
 		}
@@ -92,7 +100,8 @@ func (s *syncer) newACLScope(image *catalog.Image, at *source.Cluster, groups fo
 	local := slices.Concat(s.link.FailedOver, s.Deleted)
 	for _, t := range image.Topics.All {
 		x := image.ImportOf(t.ID)
-		if s.link.isLocal(image, t) || s.link.copies(image, t.ID) && recreated(&x, at.Topic(t.Name)) {
+		orphaned := s.link.copies(image, t.ID) && recreated(&x, at.Topic(t.Name))
+		if s.link.isLocal(image, t) || orphaned {
 			local = append(local, t.Name)
 		}
 	}
@@ -139,7 +148,8 @@ func (x *aclScope) narrow(e access.Entry) (all []access.Entry) {
 func (s *syncer) wantedACLs(image *catalog.Image, scope *aclScope, entries []access.Entry) (all []access.Entry) {
 	partial := s.link.Topics != ""
 	for _, e := range entries {
-		unrelated := e.Resource == access.Cluster || e.Resource == access.Topic && !covers(e, scope.mirrored[access.Topic])
+		otherTopic := e.Resource == access.Topic && !covers(e, scope.mirrored[access.Topic])
+		unrelated := e.Resource == access.Cluster || otherTopic
 		switch invalid := e.Check(); {
 		case image.Entries.Has(e):
 			all = append(all, e)
@@ -148,7 +158,7 @@ func (s *syncer) wantedACLs(image *catalog.Image, scope *aclScope, entries []acc
 			s.notef("ACL %v with host %s is not copied: %v", e, e.Host, invalid)
 		case source.IsFence(e):
 			s.notef("ACL %v is not copied: to deny all writes is to fence the source", e)
-		case scope.isLocal(e) || partial && isWildcard(e):
+		case scope.isLocal(e), partial && isWildcard(e):
 			all = append(all, scope.narrow(e)...)
 			s.notef("ACL %v would apply to what this cluster owns: it is copied only for mirrored topics and their groups", e)
 		default:
@@ -196,7 +206,7 @@ func (s *syncer) copyACLs(at *source.Cluster) error {
 		switch intact, err := s.sourceIntact(at); {
 		case err != nil:
 			c.Remove, unknown = nil, err
-		case !intact || !hasIDs && len(entries) == 0:
+		case !intact, !hasIDs && len(entries) == 0: // without topic IDs, a new cluster looks like the old one
 			c.Remove = nil
 			s.notef("ACLs that the source lacks are kept: %s", lostDataText)
 		}
@@ -231,7 +241,10 @@ func (s *syncer) changeACLs(image *catalog.Image, c catalog.SetACLs) error {
 func movingACLs(copies []access.Entry, topics, groups []string) []access.Entry {
 	principals := map[string]bool{}
 	direct := func(e access.Entry) bool {
-		return covers(e, topics) || e.Resource == access.Group && len(matching(e, groups)) > 0
+		if e.Resource == access.Group {
+			return len(matching(e, groups)) > 0
+		}
+		return covers(e, topics)
 	}
 	for _, e := range copies {
 		principals[e.Principal] = principals[e.Principal] || direct(e)

@@ -159,15 +159,18 @@ func (s *syncer) copySettings(at *source.Cluster) error {
 	var commands []catalog.Command
 	for _, key := range slices.Compact(keys) {
 		ours, theirs := here[key], there[key]
-		switch {
-		case ours.digest() == theirs.digest():
-		case ours.digest() != copied[key].Digest || taken[key] > 0:
+		state := settingState{
+			here: ours.digest(), there: theirs.digest(), copied: copied[key].Digest,
+			takenOver: taken[key] > 0, sourceIntact: trusted, privileged: privileged[theirs.principal],
+		}
+		switch state.decide() {
+		case settingOwnedHere:
 			s.notef("%s differs from the source's, and is owned here", key)
-		case ours.set != nil && !trusted:
+		case settingKept:
 			s.notef("%s is kept: %s", key, lostDataText)
-		case ours.set == nil && privileged[theirs.principal]:
+		case settingPrivileged:
 			s.notef("%s is not copied: ACLs that are owned here grant access to that name", key)
-		default:
+		case settingCopied:
 			commands = append(commands, ours.remove, theirs.set)
 			copied[key] = copiedSetting{theirs.digest(), cmp.Or(copied[key].Since, s.wall())}
 		}
@@ -178,6 +181,41 @@ func (s *syncer) copySettings(at *source.Cluster) error {
 	maps.DeleteFunc(copied, func(_ string, c copiedSetting) bool { return c.Digest == "" })
 	commands = slices.DeleteFunc(commands, func(c catalog.Command) bool { return c == nil })
 	return s.change(append(commands, catalog.NewDocument(settingsPrefix+s.link.Name, version, copied))...)
+}
+
+// settingState is what a round knows of one setting. An empty digest stands for an absent setting.
+type settingState struct {
+	// here and there are the digests in both clusters, and copied is that of the mirror's last copy.
+	here, there, copied string
+	takenOver           bool
+	sourceIntact        bool
+	// privileged means that ACLs which are owned here grant access to the user's name.
+	privileged bool
+}
+
+type settingAction int
+
+const (
+	settingEqual settingAction = iota
+	settingOwnedHere
+	settingKept
+	settingPrivileged
+	// settingCopied adds, replaces or removes the setting here.
+	settingCopied
+)
+
+func (s settingState) decide() settingAction {
+	switch {
+	case s.here == s.there:
+		return settingEqual
+	case s.here != s.copied || s.takenOver:
+		return settingOwnedHere
+	case s.here != "" && !s.sourceIntact:
+		return settingKept
+	case s.here == "" && s.privileged:
+		return settingPrivileged
+	}
+	return settingCopied
 }
 
 func (s *syncer) localPrincipals(image *catalog.Image) map[string]bool {

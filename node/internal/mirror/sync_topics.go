@@ -39,7 +39,9 @@ func overrides(here config.Layers, there []source.Config) (all catalog.Configs) 
 		standard, described := defaults[c.Name]
 		// A default of the source's replication does not suit another cluster.
 		inherits := !described || c.Name == "min.insync.replicas" || c.Name == "unclean.leader.election.enable"
-		if value, err := k.Canonical(c.Value); err == nil && (c.Override || !inherits && value != standard) {
+		value, err := k.Canonical(c.Value)
+		otherDefault := !inherits && value != standard
+		if err == nil && (c.Override || otherDefault) {
 			all = append(all, catalog.Config{Name: c.Name, Value: value})
 		}
 	}
@@ -78,8 +80,10 @@ func CheckConfigChange(before, after *catalog.Image, topic string) error {
 	}
 	x, changed := before.ImportOf(t.ID), after.Configs(catalog.ResourceTopic, topic)
 	for _, c := range slices.Concat(t.Configs, changed) {
-		copied := NotCopied(c.Name) == "" && (x.Owner.Millrace || !strings.HasPrefix(c.Name, "millrace.") && !strings.HasPrefix(c.Name, "confluent."))
-		if x.Active && x.Kind == catalog.Mirrored && copied && slices.Contains(t.Configs, c) != slices.Contains(changed, c) {
+		extension := strings.HasPrefix(c.Name, "millrace.") || strings.HasPrefix(c.Name, "confluent.")
+		copied := NotCopied(c.Name) == "" && (x.Owner.Millrace || !extension)
+		differs := slices.Contains(t.Configs, c) != slices.Contains(changed, c)
+		if x.Active && x.Kind == catalog.Mirrored && copied && differs {
 			return fmt.Errorf("mirror %s copies %s: change it at the source, or after `millrace mirror failover`; "+
 				"`millrace mirror alter --retention` gives the copy a retention of its own", x.Mirror, c.Name)
 		}

@@ -83,7 +83,8 @@ func (r *runner) replace(a assignment) error {
 func (r *runner) save(scan scanner, to partition.ID, stable, start, end int64) error {
 	open := map[int64]int64{}
 	if err := scan(stable, start, func(h *batch.Header, _ []byte) error {
-		if _, known := open[h.ProducerID]; h.Control() {
+		_, known := open[h.ProducerID]
+		if h.Control() {
 			delete(open, h.ProducerID)
 		} else if h.Transactional() && !known {
 			open[h.ProducerID] = h.BaseOffset

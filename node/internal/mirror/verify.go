@@ -143,10 +143,13 @@ func (v *verifier) sourceBatch(base int64) (one []byte, err error) {
 		if h.BaseOffset > base {
 			break
 		}
-		if one, v.theirs, v.next = v.theirs[:h.Size()], v.theirs[h.Size():], h.LastOffset()+1; h.BaseOffset == base {
+		one, v.theirs = v.theirs[:h.Size()], v.theirs[h.Size():]
+		v.next = h.LastOffset() + 1
+		if h.BaseOffset == base {
 			return one, nil
 		}
-		if v.Compacted++; !v.config.Compact {
+		v.Compacted++
+		if !v.config.Compact {
 			return nil, fmt.Errorf("the batch at offset %d is only at the source", h.BaseOffset)
 		}
 	}

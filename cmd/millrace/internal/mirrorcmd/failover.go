@@ -133,7 +133,7 @@ func printTopics(s *cli.Session, f *node.MirrorFailover, planned bool) {
 			switch {
 			case p.SourceEnd > p.End:
 				cli.Printf(s.Out, "  %s:%d lacks offsets %d to %d\n", t.Topic, p.Partition, p.End, p.SourceEnd-1)
-			case p.Leader < 0 || f.Confirmed && p.Paused:
+			case p.Leader < 0, f.Confirmed && p.Paused:
 				cli.Printf(s.Out, "  %s:%d may lack records: %s\n", t.Topic, p.Partition, p.Reason)
 			}
 			if p.LastStable < p.End {
@@ -156,7 +156,8 @@ func printTopics(s *cli.Session, f *node.MirrorFailover, planned bool) {
 	} else {
 		cli.Printf(s.Out, "group offsets are as of %s\n", human.Timestamp(f.GroupsAt.UnixMilli()))
 	}
-	if printInUse(s, f.GroupsInUse); f.RepairRegistry {
+	printInUse(s, f.GroupsInUse)
+	if f.RepairRegistry {
 		fmt.Fprintln(s.Out, "schemas are missing: the registry gives no new ids until it is repaired (docs/schema-registry.md)")
 	}
 }

@@ -47,10 +47,13 @@ func statusCommand(s *cli.Session) *cobra.Command {
 }
 
 func behind(m node.MirrorStatus) bool {
-	return !m.Mirror.Ended && m.GroupsAt.IsZero() ||
-		slices.ContainsFunc(m.Topics, func(t node.MirrorTopic) bool {
-			return t.State == node.MirrorCopying || t.State == node.MirrorPaused && !t.SourceDeleted
-		})
+	if !m.Mirror.Ended && m.GroupsAt.IsZero() {
+		return true
+	}
+	return slices.ContainsFunc(m.Topics, func(t node.MirrorTopic) bool {
+		stuck := t.State == node.MirrorPaused && !t.SourceDeleted
+		return t.State == node.MirrorCopying || stuck
+	})
 }
 
 func printMirrors(s *cli.Session, mirrors []node.MirrorStatus) error {

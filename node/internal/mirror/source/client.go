@@ -153,7 +153,11 @@ func (c *Client) connect(addr string) (k *conn, fresh bool, err error) {
 		return nil, true, err
 	}
 	closing := host.NewFuture[struct{}](c.host.Tasks)
-	if !c.group.Go("mirror.connection", func() { tasks.Await(c.group, closing, math.MaxInt64); raw.Close() }) {
+	watched := c.group.Go("mirror.connection", func() {
+		tasks.Await(c.group, closing, math.MaxInt64)
+		raw.Close()
+	})
+	if !watched {
 		raw.Close()
 	}
 	k = &conn{Conn: raw, client: c, addr: addr, closing: closing}
@@ -205,7 +209,8 @@ func (k *conn) exchange(q wire.Message, version int16) (a wire.Message, frame *h
 	c := k.client
 	k.correlation++
 	parts, err := wire.EncodeRequest(nil, wire.RequestHeader{APIVersion: version, CorrelationID: k.correlation, ClientID: new(ClientID)}, q)
-	if k.SetSendDeadline(c.host.Clock.Now().Add(c.Timeout)); err == nil {
+	k.SetSendDeadline(c.host.Clock.Now().Add(c.Timeout))
+	if err == nil {
 		_, err = k.Send(parts...)
 	}
 	var prefix [4]byte
@@ -227,7 +232,9 @@ func (k *conn) exchange(q wire.Message, version int16) (a wire.Message, frame *h
 		frame.Release()
 	}
 	k.close()
-	if err = cmp.Or(err, errors.New("a response is out of order")); k.correlation <= 2 && !errors.Is(err, host.ErrTimeout) {
+	err = cmp.Or(err, errors.New("a response is out of order"))
+	handshake := k.correlation <= 2
+	if handshake && !errors.Is(err, host.ErrTimeout) {
 		err = fmt.Errorf("%w; if its listener needs TLS or SASL, check --source-config", err)
 	}
 	return nil, nil, err

@@ -50,7 +50,8 @@ func (c *Cluster) Topic(name string) Topic {
 // Metadata describes some topics, or all if names is nil.
 func (c *Client) Metadata(names []string) (*Cluster, error) {
 	q := wire.NewMetadataRequest()
-	if q.AllowAutoTopicCreation, q.Topics = false, nil; names != nil {
+	q.AllowAutoTopicCreation, q.Topics = false, nil
+	if names != nil {
 		q.Topics = make([]wire.MetadataRequestTopic, len(names))
 	}
 	for i := range names {
@@ -201,10 +202,13 @@ func (c *Client) Deleted(at *Cluster, name string) bool {
 func (c *Client) HiddenTopics(at *Cluster) (names []string, known bool, err error) {
 	for _, broker := range at.Brokers {
 		a, err := ask[*wire.DescribeLogDirsResponse](c, broker, &wire.DescribeLogDirsRequest{})
-		if errors.Is(err, errors.ErrUnsupported) || err == nil && len(a.Results) == 0 {
+		switch {
+		case errors.Is(err, errors.ErrUnsupported):
 			return nil, false, nil
-		} else if err != nil {
+		case err != nil:
 			return nil, false, err
+		case len(a.Results) == 0: // the response to a user without DESCRIBE on the cluster
+			return nil, false, nil
 		}
 		for _, dir := range a.Results {
 			for _, t := range dir.Topics {

@@ -43,7 +43,8 @@ func (c *Client) Offsets(timestamp int64, partitions ...Partition) ([]int64, err
 			return nil, fmt.Errorf("%s-%d: %w", p.Topic, p.Index, ErrNoLeader)
 		}
 		q := cmp.Or(requests[p.Leader], &wire.ListOffsetsRequest{ReplicaId: -1, IsolationLevel: isolation})
-		if requests[p.Leader] = q; len(q.Topics) == 0 || q.Topics[len(q.Topics)-1].Name != p.Topic {
+		requests[p.Leader] = q
+		if len(q.Topics) == 0 || q.Topics[len(q.Topics)-1].Name != p.Topic {
 			q.Topics = append(q.Topics, wire.ListOffsetsRequestTopic{Name: p.Topic})
 		}
 		t := &q.Topics[len(q.Topics)-1]
@@ -129,13 +130,19 @@ func (c *Client) Read(p Partition, offset int64, bytes int) ([]byte, error) {
 			return nil, err
 		}
 		var batches []byte
-		if err = errOmitted; f.Partitions[0] != nil {
+		err = errOmitted
+		if f.Partitions[0] != nil {
 			batches, err = Whole(f.Partitions[0], offset)
 			batches = slices.Clone(batches)
 		}
 		// A source returns nothing while it throttles, and while it downloads the records from its own remote storage.
 		loading := err == nil && len(batches) == 0 && offset < f.Partitions[0].HighWatermark && attempt < readAttempts
-		if f.Frame.Release(); f.Throttle == 0 && !loading || !c.group.Sleep(f.Throttle) || len(batches) > 0 {
+		f.Frame.Release()
+		if f.Throttle == 0 && !loading {
+			return batches, err
+		}
+		running := c.group.Sleep(f.Throttle)
+		if !running || len(batches) > 0 {
 			return batches, err
 		}
 		bytes = bytes/4 + 1 // see Session.adapt
@@ -155,8 +162,9 @@ func Whole(d *wire.FetchResponsePartitionData, offset int64) ([]byte, error) {
 			break
 		}
 		h, invalid := batch.Parse(b[to:])
-		if len(b)-to < batch.HeaderSize || invalid == nil && h.Size() > len(b)-to {
-			break // Kafka cuts a response at its limit
+		partial := invalid == nil && h.Size() > len(b)-to
+		if len(b)-to < batch.HeaderSize || partial {
+			break // Kafka truncates a response at its limit
 		}
 		if invalid != nil || h.BaseOffset < next || h.LastOffset()+1 <= h.BaseOffset || batch.CheckCRC(b[to:to+h.Size()]) != nil {
 			err = fmt.Errorf("the source has a corrupt batch at offset %d", offset)
