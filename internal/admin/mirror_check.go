@@ -81,7 +81,8 @@ func (k Client) CheckMirror(ctx context.Context, source Client, q *adminapi.Mirr
 	c := &MirrorCheck{Cluster: there.Cluster, Bytes: -1, Needed: -1, Free: -1, Findings: []MirrorFinding{}}
 	maps.DeleteFunc(there.Topics, func(name string, t kadm.TopicDetail) bool { return t.IsInternal || !selects(name) })
 	for _, t := range there.Topics.Sorted() {
-		c.Topics, c.Partitions = c.Topics+1, c.Partitions+len(t.Partitions)
+		c.Topics++
+		c.Partitions += len(t.Partitions)
 		if here.Topics.Has(t.Topic) && t.Topic != catalog.SchemasTopic {
 			c.add("topic", "topics of these names exist here: delete them, or use --exclude or --failback", true, t.Topic)
 		}
@@ -96,7 +97,8 @@ func (k Client) CheckMirror(ctx context.Context, source Client, q *adminapi.Mirr
 	if !has(kmsg.Fetch, 10) {
 		c.add("feature", "the source is older than Apache Kafka 2.1", true)
 	}
-	if !c.dryRun(ctx, k, q) && here.Topics.Has(catalog.SchemasTopic) && there.Topics.Has(catalog.SchemasTopic) {
+	ran := c.dryRun(ctx, k, q) // it finds the collision itself
+	if !ran && here.Topics.Has(catalog.SchemasTopic) && there.Topics.Has(catalog.SchemasTopic) {
 		c.add("topic", adminapi.MirrorSchemaCollision, true, catalog.SchemasTopic)
 	}
 	c.checkConfigs(ctx, source, there.Topics.Names())
@@ -147,22 +149,33 @@ func (c *MirrorCheck) checkConfigs(ctx context.Context, source Client, topics []
 	}
 	for _, t := range all {
 		for _, v := range t.Configs {
-			why, value := node.NotMirrored(v.Key), v.MaybeValue()
-			if v.Key == "message.format.version" && strings.HasPrefix(value, "0.") && !strings.HasPrefix(value, "0.11") {
-				c.add("feature", "records in a message format from before Kafka 0.11 are converted, and take more space", false, t.Name)
-			}
-			if v.Key == "remote.storage.enable" && value == "true" {
-				c.add("disk", "records in the source's remote storage are copied too, and not counted here", false, t.Name)
-			}
-			if why == "" && v.Value != nil {
-				if _, err := config.TopicKey(v.Key).Canonical(value); err != nil {
-					c.add("config", fmt.Sprintf("%s is not copied: %v", v.Key, err), false, t.Name)
-				}
-			} else if v.Source == kmsg.ConfigSourceDynamicTopicConfig {
-				c.add("config", fmt.Sprintf("%s is not copied: %s", v.Key, why), false, t.Name)
+			for _, f := range configFindings(v) {
+				c.add(f.Kind, f.Message, false, t.Name)
 			}
 		}
 	}
+}
+
+// configFindings returns what an operator must know about one config of a topic at the source.
+func configFindings(v kadm.Config) (all []MirrorFinding) {
+	add := func(kind, message string) { all = append(all, MirrorFinding{Kind: kind, Message: message}) }
+	value := v.MaybeValue()
+	beforeBatches := strings.HasPrefix(value, "0.") && !strings.HasPrefix(value, "0.11")
+	if v.Key == "message.format.version" && beforeBatches {
+		add("feature", "records in a message format from before Kafka 0.11 are converted, and take more space")
+	}
+	if v.Key == "remote.storage.enable" && value == "true" {
+		add("disk", "records in the source's remote storage are copied too, and not counted here")
+	}
+	why := node.NotMirrored(v.Key)
+	if why == "" && v.Value != nil {
+		if _, err := config.TopicKey(v.Key).Canonical(value); err != nil {
+			add("config", fmt.Sprintf("%s is not copied: %v", v.Key, err))
+		}
+	} else if v.Source == kmsg.ConfigSourceDynamicTopicConfig {
+		add("config", fmt.Sprintf("%s is not copied: %s", v.Key, why))
+	}
+	return all
 }
 
 func (c *MirrorCheck) checkDisks(ctx context.Context, source, target Client, topics kadm.TopicDetails, brokers int) {
@@ -171,8 +184,10 @@ func (c *MirrorCheck) checkDisks(ctx context.Context, source, target Client, top
 		c.Bytes = 0
 		dirs.Each(func(d kadm.DescribedLogDir) {
 			d.Topics.Each(func(p kadm.DescribedLogDirPartition) {
-				if key := (TopicPartition{Topic: p.Topic, Partition: p.Partition}); topics.Has(p.Topic) && p.Size > largest[key] {
-					c.Bytes, largest[key] = c.Bytes+p.Size-largest[key], p.Size
+				key := TopicPartition{Topic: p.Topic, Partition: p.Partition}
+				if topics.Has(p.Topic) && p.Size > largest[key] {
+					c.Bytes += p.Size - largest[key]
+					largest[key] = p.Size
 				}
 			})
 		})
@@ -188,7 +203,8 @@ func (c *MirrorCheck) checkDisks(ctx context.Context, source, target Client, top
 			free += max(d.UsableBytes, 0)
 		}
 	}
-	if c.Free = free; c.Needed > free {
+	c.Free = free
+	if c.Needed > free {
 		c.add("disk", fmt.Sprintf("the copies need %s, but only %s are free", human.Bytes(c.Needed), human.Bytes(free)), true)
 	}
 }
@@ -223,7 +239,8 @@ func (c *MirrorCheck) checkSecurity(ctx context.Context, source, target Client, 
 	for _, r := range acls.Resources {
 		for _, a := range r.ACLs {
 			name := strings.TrimPrefix(a.Principal, "User:")
-			if c.ACLs++; name != "*" && users[name].User == "" && known[name].User == "" {
+			c.ACLs++
+			if name != "*" && users[name].User == "" && known[name].User == "" {
 				others[name] = true
 			}
 		}

@@ -171,7 +171,7 @@ func (m *Image) applyConfig(scope ordered.String, value []byte) bool {
 		return true
 	}
 	var v configValue
-	if json.Unmarshal(value, &v) != nil || v.Level != "" && !v.Level.valid() {
+	if json.Unmarshal(value, &v) != nil || (v.Level != "" && !v.Level.valid()) {
 		return false
 	}
 	m.configs = m.configs.Set(scope, v.Config)

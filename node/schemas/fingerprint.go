@@ -31,7 +31,7 @@ func fingerprint(text string) int32 {
 }
 
 func isWordByte(c byte) bool {
-	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '_' || c >= utf8.RuneSelf
+	return ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z') || ('0' <= c && c <= '9') || c == '_' || c >= utf8.RuneSelf
 }
 
 // dependsOnSpelling reports whether a word can be implicit, as those of a Protobuf map entry are.

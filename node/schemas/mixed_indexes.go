@@ -10,7 +10,7 @@ func (m *Image) MixedIndexes(s *Schema) bool {
 	// Feature level 6, which wrote no timestamps, gave the text with map fields to all clients, however they count.
 	hasMapField := strings.Contains(s.Text, "map<") || strings.Contains(s.Text, "map <")
 	for v := range m.Uses(s) {
-		if v.mixedIndexes || hasMapField && v.Timestamp == 0 {
+		if v.mixedIndexes || (hasMapField && v.Timestamp == 0) {
 			return true
 		}
 	}

@@ -64,7 +64,8 @@ func (m *model) delete(t *rapid.T) {
 	var chosen, live []int32
 	for number := range int32(200) {
 		if v, ok := m.subjects[subject][number]; ok && (only == 0 || only == number) {
-			if chosen = append(chosen, number); !v.deleted {
+			chosen = append(chosen, number)
+			if !v.deleted {
 				live = append(live, number)
 			}
 		}
@@ -93,7 +94,8 @@ func (m *model) compact(t *rapid.T) {
 	old, end := m.log, rapid.IntRange(0, len(m.log)).Draw(t, "end")
 	m.log, m.image = nil, &Image{}
 	for i, r := range old {
-		if i >= end || r.Value != nil && !slices.ContainsFunc(old[i+1:end], func(later Record) bool { return string(later.Key) == string(r.Key) }) {
+		sameKey := func(later Record) bool { return string(later.Key) == string(r.Key) }
+		if i >= end || (r.Value != nil && !slices.ContainsFunc(old[i+1:end], sameKey)) {
 			m.write([]Record{r})
 		}
 	}

@@ -169,7 +169,7 @@ func (m *Image) assignID(context string, c Candidate) (found *Schema, err error)
 
 func (m *Image) add(v *Version) (*Version, []Record, error) {
 	// The mark must outlive the version that has it.
-	v.mixedIndexes = v.mixedIndexes || v.Timestamp != 0 && m.MixedIndexes(v.Schema)
+	v.mixedIndexes = v.mixedIndexes || (v.Timestamp != 0 && m.MixedIndexes(v.Schema))
 	var records []Record
 	if _, known := m.contexts.Get(ordered.String(v.Context)); !known && v.Context != DefaultContext {
 		records = append(records, m.put(contextKey(v.Context), contextValue{tenant, v.Context}))

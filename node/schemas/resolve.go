@@ -57,7 +57,7 @@ func (m *Image) Resolve(subject string, ref Ref) *Schema {
 		return m.Schema(v.Context, v.ID)
 	}
 	named := m.named(ref)
-	if ContextOf(subject) == DefaultContext && (len(named) > 1 || len(named) == 1 && named[0].Context != DefaultContext) {
+	if ContextOf(subject) == DefaultContext && (len(named) > 1 || (len(named) == 1 && named[0].Context != DefaultContext)) {
 		if i := slices.IndexFunc(named, func(s *Schema) bool { return m.isRecordOfTopic(s, subject) }); i >= 0 {
 			return named[i]
 		}

@@ -84,7 +84,7 @@ func (r rule) defect() string {
 
 func validRuleName(name string) bool {
 	for i, c := range name {
-		valid := unicode.IsLetter(c) || c == '_' || i > 0 && (unicode.IsDigit(c) || c == '-')
+		valid := unicode.IsLetter(c) || c == '_' || (i > 0 && (unicode.IsDigit(c) || c == '-'))
 		if !valid {
 			return false
 		}

@@ -135,7 +135,9 @@ func (m *Image) UpdateConfig(scope string, c Config, unset []string) ([]Record, 
 	if err := cmp.Or(c.DefaultRuleSet.checkRules(), c.OverrideRuleSet.checkRules()); err != nil {
 		return nil, err
 	}
-	if c.Level != "" && !c.Level.valid() || c == (Config{}) && len(unset) == 0 {
+	invalid := c.Level != "" && !c.Level.valid()
+	empty := c == (Config{}) && len(unset) == 0
+	if invalid || empty {
 		return nil, refuse(InvalidLevel, "Invalid compatibility level. Valid values are none, backward, forward, full, "+
 			"backward_transitive, forward_transitive, and full_transitive")
 	}

@@ -58,7 +58,8 @@ func (s *syncer) askCoordinators(q followRequest) (all followResponse, _ error) 
 	if t == nil {
 		return all, err
 	}
-	parts, responses := make([][]sourceOffsets, len(t.Partitions)), make([]followResponse, len(t.Partitions))
+	parts := make([][]sourceOffsets, len(t.Partitions))
+	responses := make([]followResponse, len(t.Partitions))
 	for _, g := range q.Groups {
 		i := group.PartitionOf(g.Group, int32(len(parts)))
 		parts[i] = append(parts[i], g)
@@ -71,9 +72,12 @@ func (s *syncer) askCoordinators(q followRequest) (all followResponse, _ error) 
 		return nil
 	})
 	for _, r := range responses {
-		all.Offsets, err = append(all.Offsets, r.Offsets...), cmp.Or(err, r.Err())
-		all.Reset, all.InUse = append(all.Reset, r.Reset...), append(all.InUse, r.InUse...)
-		all.MirroredGroups, all.LocalGroups = append(all.MirroredGroups, r.MirroredGroups...), append(all.LocalGroups, r.LocalGroups...)
+		err = cmp.Or(err, r.Err())
+		all.Offsets = append(all.Offsets, r.Offsets...)
+		all.Reset = append(all.Reset, r.Reset...)
+		all.InUse = append(all.InUse, r.InUse...)
+		all.MirroredGroups = append(all.MirroredGroups, r.MirroredGroups...)
+		all.LocalGroups = append(all.LocalGroups, r.LocalGroups...)
 	}
 	slices.Sort(all.MirroredGroups)
 	slices.Sort(all.LocalGroups)
@@ -100,17 +104,22 @@ func (c *coordinatorCall) follow(q *followRequest, r *followResponse) error {
 	observe := &group.ObserveRequest{Most: math.MaxInt32}
 	seen := awaitGroup[*group.ObserveResponse](c, observe, c.ask(observe))
 	for _, o := range seen.Offsets {
-		if t, ok := c.image.Topic(o.Topic); ok && l.copies(c.image, t.ID) {
+		t, exists := c.image.Topic(o.Topic)
+		switch {
+		case !exists:
+		case l.copies(c.image, t.ID):
 			r.MirroredGroups = append(r.MirroredGroups, o.Group)
-		} else if ok && l.isLocal(c.image, t) {
+		case l.isLocal(c.image, t):
 			r.LocalGroups = append(r.LocalGroups, o.Group)
 		}
 	}
-	r.MirroredGroups, r.LocalGroups = slices.Compact(r.MirroredGroups), slices.Compact(r.LocalGroups)
+	r.MirroredGroups = slices.Compact(r.MirroredGroups)
+	r.LocalGroups = slices.Compact(r.LocalGroups)
 	failure := seen.Error.Err()
 	if failure != nil || q.Survey {
 		return failure
 	}
+	// A group that the source has not listed gets a request too, whose response has the offsets that it has here.
 	offsets := map[string][]group.SourceOffset{}
 	for _, id := range r.MirroredGroups {
 		offsets[id] = nil
@@ -126,7 +135,8 @@ func (c *coordinatorCall) follow(q *followRequest, r *followResponse) error {
 	var responses []*host.Future[group.Response]
 	for _, id := range slices.Sorted(maps.Keys(offsets)) {
 		request := &group.MirrorRequest{GroupID: id, Offsets: offsets[id], DryRun: q.DryRun}
-		requests, responses = append(requests, request), append(responses, c.ask(request))
+		requests = append(requests, request)
+		responses = append(responses, c.ask(request))
 	}
 	for i, request := range requests {
 		a := awaitGroup[*group.MirrorResponse](c, request, responses[i])
@@ -142,12 +152,13 @@ func (c *coordinatorCall) follow(q *followRequest, r *followResponse) error {
 	return failure
 }
 
+// resetShareGroup gives a share group its start offsets, which discards the state of its queues here.
 func (c *coordinatorCall) resetShareGroup(g sourceOffsets, r *followResponse) error {
 	alter := new(sharegroup.AlterOffsets)
 	for _, o := range g.Offsets {
 		if t, ok := c.image.TopicByID(o.TopicID); ok {
 			topic := group.Topic{ID: t.ID, Name: t.Name, Partitions: int32(len(t.Partitions))}
-			alter.Offsets = append(alter.Offsets, sharegroup.Offset{Topic: topic, Partition: o.Partition, Start: min(o.Offset, o.Limit)})
+			alter.Offsets = append(alter.Offsets, sharegroup.Offset{Topic: topic, Partition: o.Partition, Start: startOf(o)})
 		}
 	}
 	q := &group.KindRequest{GroupID: g.Group, Body: alter}

@@ -41,32 +41,72 @@ func (s *syncer) watchedTopics() (all []watched, _ error) {
 	image := s.broker.Store.Catalog()
 	var partitions []source.Partition
 	for t, x := range topicsOf(image, s.link.Name) {
-		if _, own := slices.BinarySearch(s.link.FailedOver, t.Name); !own || x.Active {
+		_, failedOver := slices.BinarySearch(s.link.FailedOver, t.Name)
+		if !failedOver || x.Active {
 			continue
 		}
-		w, there, history := watched{topic: t, cutover: cutoverOf(image, t.ID)}, at.Topic(t.Name), s.history.Topics[t.Name]
-		switch {
-		case x.Owner.Fenced, history.Mirroring, history.Owner.Failovers > x.Owner.Failovers, source.IsAbsent(there.Err):
-		case w.cutover.version == 0, slices.Contains(w.cutover.Ends, -1), there.Err != nil:
+		w := watched{topic: t, cutover: cutoverOf(image, t.ID)}
+		there := at.Topic(t.Name)
+		switch sourceStateOf(x.Owner, w.cutover, s.history.Topics[t.Name], there) {
+		case sourceUnknown:
 			continue
-		case recreated(&catalog.Import{Source: w.cutover.Source}, there):
+		case sourceRecreated:
 			s.notef("topic %s was created again at the source, perhaps by a client that is still there", t.Name)
 			continue
-		default:
+		case sourceComparable:
 			w.partitions = there.Partitions
 		}
-		all, partitions = append(all, w), append(partitions, w.partitions...)
+		all = append(all, w)
+		partitions = append(partitions, w.partitions...)
 	}
 	ends, err := s.client.Offsets(source.Latest, partitions...)
 	if err != nil {
 		return nil, err
 	}
 	for i, w := range all {
-		all[i].ends, ends = ends[:len(w.partitions)], ends[len(w.partitions):]
+		all[i].ends = ends[:len(w.partitions)]
+		ends = ends[len(w.partitions):]
 	}
 	return all, nil
 }
 
+// sourceState says whether the source of a topic that has failed over can be searched for late writes.
+type sourceState int
+
+const (
+	// sourceComparable means that every offset of the source beyond the cutover is a late write.
+	sourceComparable sourceState = iota
+	// sourceWithoutLateWrites means that the source has deleted the topic, mirrors it, or owns it again.
+	sourceWithoutLateWrites
+	sourceRecreated
+	sourceUnknown
+)
+
+func sourceStateOf(owner catalog.Ownership, c *cutover, theirs adminapi.MirrorTopicHistory, there source.Topic) sourceState {
+	returned := owner.Fenced || theirs.Owner.Failovers > owner.Failovers
+	recorded := c.version != 0 && !slices.Contains(c.Ends, -1)
+	switch {
+	case returned, theirs.Mirroring, source.IsAbsent(there.Err):
+		return sourceWithoutLateWrites
+	case !recorded, there.Err != nil:
+		return sourceUnknown
+	case recreated(&catalog.Import{Source: c.Source}, there):
+		return sourceRecreated
+	}
+	return sourceComparable
+}
+
+// unfetchedRange returns the first offset of a partition's source that is not in this cluster, and the lowest offset at which a
+// transaction that is open there may begin. Only the failover has cut through transactions: a fetch ends at a stable offset.
+func unfetchedRange(c adminapi.MirrorCutover, index int32) (from, open int64) {
+	from = offsetAt(c.Fetched, index)
+	if from > offsetAt(c.Ends, index) {
+		return from, from
+	}
+	return from, offsetAt(c.Stable, index)
+}
+
+// late returns the number of offsets that only the source has.
 func (w *watched) late() (offsets int64) {
 	for index, end := range w.ends {
 		offsets += max(end-offsetAt(w.cutover.Fetched, int32(index)), 0)
@@ -150,7 +190,8 @@ func (s *Service) runFetchLate(image *catalog.Image, q *adminapi.MirrorTopicsReq
 		return err
 	}
 	for _, name := range l.FailedOver {
-		switch i := slices.IndexFunc(all, func(w watched) bool { return w.topic.Name == name }); {
+		i := slices.IndexFunc(all, func(w watched) bool { return w.topic.Name == name })
+		switch {
 		case !selects(name):
 		case i < 0:
 			d.notef("topic %s cannot be compared with the source", name)
@@ -186,10 +227,7 @@ func (s *syncer) fetchLate(w *watched, number uint64) error {
 		return err
 	}
 	for i, p := range w.partitions {
-		from, open := offsetAt(w.cutover.Fetched, p.Index), offsetAt(w.cutover.Stable, p.Index)
-		if from > offsetAt(w.cutover.Ends, p.Index) {
-			open = from
-		}
+		from, open := unfetchedRange(w.cutover.MirrorCutover, p.Index)
 		if from >= w.ends[i] {
 			continue
 		}

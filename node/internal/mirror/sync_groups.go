@@ -31,7 +31,7 @@ type committed struct {
 type lowering int8
 
 const (
-	_ lowering = iota // the zero value only raises offsets
+	lowersNone lowering = iota
 	// lowersCopies replaces an offset without a leader epoch, which a mirror has probably written.
 	lowersCopies
 	// lowersAny is for an offset that has gone back at the source.
@@ -60,20 +60,37 @@ type offsetsResponse struct {
 func (s *syncer) sourceGroups(at *source.Cluster, stable bool) (all []source.Group, failure error) {
 	for _, broker := range at.Brokers {
 		some, err := s.client.Groups(broker, s.link.groupFilter(), stable)
-		all, failure = append(all, some...), cmp.Or(failure, err)
+		all = append(all, some...)
+		failure = cmp.Or(failure, err)
 	}
 	// No broker lists the groups of a coordinator that is down.
 	offsets := at.Topic(core.OffsetsTopic)
 	if slices.ContainsFunc(offsets.Partitions, func(p source.Partition) bool { return p.Leader == "" }) {
 		failure = cmp.Or(failure, errors.New("a group coordinator of the source is unavailable"))
 	}
-	if stable && failure == nil { // nor those of one that has moved between two requests
-		var now *source.Cluster
-		if now, failure = s.client.Metadata(nil); failure == nil && !slices.Equal(now.Topic(core.OffsetsTopic).Partitions, offsets.Partitions) {
-			failure = errors.New("a group coordinator of the source has moved")
-		}
+	if !stable || failure != nil {
+		return all, failure
 	}
-	return all, failure
+	// Nor does any list those of a coordinator that has moved between two requests.
+	now, err := s.client.Metadata(nil)
+	if err != nil {
+		return all, err
+	}
+	if !slices.Equal(now.Topic(core.OffsetsTopic).Partitions, offsets.Partitions) {
+		return all, errors.New("a group coordinator of the source has moved")
+	}
+	return all, nil
+}
+
+// loweringFor says which higher offsets an offset of the source replaces. previous is the one that was copied last, if known.
+func loweringFor(offset, previous int64, known bool) lowering {
+	switch {
+	case !known:
+		return lowersCopies
+	case offset < previous:
+		return lowersAny
+	}
+	return lowersNone
 }
 
 // commitUnowned is copyOffsets below level 7, where no owner is recorded.
@@ -91,17 +108,15 @@ func (s *syncer) commitUnowned(groups []source.Group, here gathered) error {
 			was, known := s.copied[key]
 			p := here.partitions[key.id]
 			if p == nil || !p.Matched {
-				if s.skipped = s.skipped || p == nil || !p.Paused; known {
+				s.skipped = s.skipped || awaitsMatch(p)
+				if known {
 					copied[key] = was
 				}
 				continue
 			}
 			c := committed{Topic: t.ID, Partition: o.Partition, Offset: min(o.Offset, p.End), Metadata: o.Metadata}
-			if copied[key] = o.Offset; !known {
-				c.Lowers = lowersCopies
-			} else if o.Offset < was {
-				c.Lowers = lowersAny
-			}
+			c.Lowers = loweringFor(o.Offset, was, known)
+			copied[key] = o.Offset
 			offsets = append(offsets, c)
 		}
 		if len(offsets) > 0 {
@@ -115,6 +130,10 @@ func (s *syncer) commitUnowned(groups []source.Group, here gathered) error {
 	return err
 }
 
+// awaitsMatch reports whether a partition that does not follow its source is expected to do so soon. p is nil if no leader
+// has reported it.
+func awaitsMatch(p *PartitionStatus) bool { return p == nil || !p.Paused }
+
 // limitOffsets lowers the offsets of all groups without members to some limits.
 func (s *Service) limitOffsets(limits []committed) error {
 	_, err := s.commit(nil, limits)
@@ -127,23 +146,27 @@ func (s *Service) commit(groups []groupOffsets, limits []committed) (inUse []str
 	if t == nil {
 		return nil, err
 	}
-	requests, responses := make([]offsetsRequest, len(t.Partitions)), make([]offsetsResponse, len(t.Partitions))
+	requests := make([]offsetsRequest, len(t.Partitions))
+	responses := make([]offsetsResponse, len(t.Partitions))
 	for _, g := range groups {
 		q := &requests[group.PartitionOf(g.Group, int32(len(requests)))]
 		q.Groups = append(q.Groups, g)
 	}
 	err = s.tasks.Tasks().Each("mirror.offsets", len(requests), 8, func(i int) (err error) {
 		q := &requests[i]
-		if q.Index, q.Limits = int32(i), limits; len(q.Groups)+len(limits) == 0 {
+		q.Index, q.Limits = int32(i), limits
+		if len(q.Groups)+len(limits) == 0 {
 			return nil
 		}
-		if responses[i], err = s.offsets.ToLeader(partition.ID{Topic: t.ID, Index: q.Index}, q); err != nil {
+		responses[i], err = s.offsets.ToLeader(partition.ID{Topic: t.ID, Index: q.Index}, q)
+		if err != nil {
 			responses[i].Outcome = core.OutcomeOf(err) // the other coordinators still get theirs
 		}
 		return nil
 	})
 	for _, r := range responses {
-		inUse, err = append(inUse, r.InUse...), cmp.Or(err, r.Err())
+		inUse = append(inUse, r.InUse...)
+		err = cmp.Or(err, r.Err())
 	}
 	return inUse, err
 }

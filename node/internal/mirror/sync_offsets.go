@@ -21,6 +21,9 @@ func shareKey(id string, o group.SourceOffset) string {
 	return fmt.Sprintf("%s %d %q", catalog.ID(o.TopicID), o.Partition, id)
 }
 
+// startOf returns the start offset that a share group gets here: the source's, as far as the records are copied.
+func startOf(o group.SourceOffset) int64 { return min(o.Offset, o.Limit) }
+
 // offsetFilter selects the offsets of a group in a topic.
 type offsetFilter func(group, topic string) bool
 
@@ -48,13 +51,17 @@ func (s *syncer) copyOffsets(at *source.Cluster, groups []source.Group, here gat
 		}
 		return s.commitUnowned(groups, here)
 	}
-	c, starts := &offsetCopy{s, s.broker.Store.Catalog(), at, here}, map[string]int64{}
+	c := &offsetCopy{s, s.broker.Store.Catalog(), at, here}
+	starts := map[string]int64{}
 	version := c.image.Document(sharesPrefix+s.link.Name, &starts)
 	q := followRequest{DryRun: s.dryRun, Groups: c.translateAll(groups, starts)}
 	r, err := s.askCoordinators(q)
 	for _, g := range q.Groups {
-		for i := 0; g.Share && slices.Contains(r.Reset, g.Group) && i < len(g.Offsets); i++ {
-			starts[shareKey(g.Group, g.Offsets[i])] = min(g.Offsets[i].Offset, g.Offsets[i].Limit)
+		if !g.Share || !slices.Contains(r.Reset, g.Group) {
+			continue
+		}
+		for _, o := range g.Offsets {
+			starts[shareKey(g.Group, o)] = startOf(o)
 		}
 	}
 	if len(r.Reset) > 0 {
@@ -78,6 +85,7 @@ func (s *syncer) copyOffsets(at *source.Cluster, groups []source.Group, here gat
 	return c.deleteAbsent(absent)
 }
 
+// translateAll returns the offsets to send to the coordinators. It leaves out the start offsets that share groups already have.
 func (c *offsetCopy) translateAll(groups []source.Group, starts map[string]int64) (all []sourceOffsets) {
 	c.Groups = 0
 	for _, g := range groups {
@@ -91,7 +99,7 @@ func (c *offsetCopy) translateAll(groups []source.Group, starts map[string]int64
 		if g.Share {
 			offsets = slices.DeleteFunc(offsets, func(o group.SourceOffset) bool {
 				was, known := starts[shareKey(g.ID, o)]
-				return known && was == min(o.Offset, o.Limit)
+				return known && was == startOf(o)
 			})
 		}
 		if len(offsets) > 0 {
@@ -109,7 +117,7 @@ func (c *offsetCopy) translate(o source.Offset) (to group.SourceOffset, ok bool)
 	}
 	p := c.here.partitions[partition.ID{Topic: t.ID, Index: o.Partition}]
 	if p == nil || !p.Matched {
-		c.skipped = c.skipped || p == nil || !p.Paused
+		c.skipped = c.skipped || awaitsMatch(p)
 		return to, false
 	}
 	to = group.SourceOffset{Topic: t.Name, TopicID: t.ID, Partition: o.Partition, Offset: o.Offset, Limit: p.End, Metadata: o.Metadata}
@@ -128,7 +136,9 @@ func (c *offsetCopy) compare(groups []source.Group, r followResponse) (absent ma
 			there[position{g.ID, o.Topic, o.Partition}] = o.Offset
 		}
 	}
-	absent, c.InUse, c.contested = map[string][]source.Offset{}, slices.Clone(r.InUse), r.InUse
+	absent = map[string][]source.Offset{}
+	c.InUse = slices.Clone(r.InUse)
+	c.contested = r.InUse
 	for _, o := range r.Offsets {
 		offset, listed := there[position{o.Group, o.Topic, o.Partition}]
 		if !listed {
@@ -140,23 +150,62 @@ func (c *offsetCopy) compare(groups []source.Group, r followResponse) (absent ma
 				Group: o.Group, Topic: o.Topic, Partition: o.Partition, Source: offset, Here: o.Offset, Kept: kept,
 			})
 		}
-		switch {
-		case o.Owner == group.OwnerBoth:
+		switch offsetStateOf(o.OwnedOffset, listed, c.dryRun) {
+		case offsetContested:
 			c.contested = append(c.contested, o.Group)
-		case o.Owner > group.OwnerSource && listed:
+		case offsetInUse:
 			c.InUse = append(c.InUse, o.Group)
-		case !kept && !listed:
+		case offsetAbsent:
 			absent[o.Group] = append(absent[o.Group], source.Offset{Topic: o.Topic, Partition: o.Partition, Offset: -1})
-		case o.Replaced && !c.dryRun:
+		case offsetReplaced:
 			c.broker.Host.Log.Info("a mirror has replaced a group's offset with the source's later commit", "mirror", c.link.Name,
 				"group", o.Group, "topic", o.Topic, "partition", o.Partition, "from", o.Offset, "to", offset)
 		}
 	}
-	c.InUse, c.contested = slices.Compact(c.InUse), slices.Compact(c.contested)
+	c.InUse = slices.Compact(c.InUse)
+	c.contested = slices.Compact(c.contested)
 	for _, id := range c.contested {
 		c.notef("%s", contestedText(id))
 	}
 	return absent
+}
+
+// offsetState is what a round has found of a group's offset here.
+type offsetState int
+
+const (
+	offsetSettled offsetState = iota
+	// offsetContested means that the group has committed in both clusters, and has members here.
+	offsetContested
+	// offsetInUse means that this cluster owns an offset which the source has too.
+	offsetInUse
+	// offsetAbsent is a copy of an offset that the source has not listed.
+	offsetAbsent
+	// offsetReplaced means that the round has replaced a commit here with a later one of the source.
+	offsetReplaced
+)
+
+func offsetStateOf(o group.OwnedOffset, listedAtSource, dryRun bool) offsetState {
+	switch {
+	case o.Owner == group.OwnerBoth:
+		return offsetContested
+	case o.Owner > group.OwnerSource && listedAtSource:
+		return offsetInUse
+	case o.Owner == group.OwnerSource && !listedAtSource:
+		return offsetAbsent
+	case o.Replaced && !dryRun:
+		return offsetReplaced
+	}
+	return offsetSettled
+}
+
+// hasAnyPartition reports whether one of the offsets is in the partition of one of the others.
+func hasAnyPartition(offsets, others []source.Offset) bool {
+	return slices.ContainsFunc(offsets, func(o source.Offset) bool {
+		return slices.ContainsFunc(others, func(other source.Offset) bool {
+			return o.Topic == other.Topic && o.Partition == other.Partition
+		})
+	})
 }
 
 func contestedText(id string) string {
@@ -176,9 +225,7 @@ func (c *offsetCopy) deleteAbsent(absent map[string][]source.Offset) (failure er
 			continue
 		}
 		present, err := c.client.OffsetsOf(c.at, id)
-		if err == nil && slices.ContainsFunc(present, func(p source.Offset) bool {
-			return slices.Contains(offsets, source.Offset{Topic: p.Topic, Partition: p.Partition, Offset: -1})
-		}) {
+		if err == nil && hasAnyPartition(present, offsets) {
 			err = fmt.Errorf("the source has not listed the offsets of group %q", id)
 		}
 		if err == nil {

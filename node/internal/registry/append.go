@@ -145,13 +145,13 @@ func (s *Service) send(node int32, q *appendRequest) (result appendResult) {
 // resolve finds out whether the batch at a position is the write with this id. If resolved is false, the caller tries again.
 func (s *Service) resolve(node int32, at position, id []byte, timeout time.Duration) (resolved bool, outcome error) {
 	c := s.read(node, &readRequest{at, true, timeout})
-	if c.err() != nil || !c.Diverged && c.Next <= at.Next {
+	if c.err() != nil || (!c.Diverged && c.Next <= at.Next) {
 		return false, nil
 	}
 	ours, taken := false, false
 	err := c.records(func(r *batch.Record, _ bool) {
 		taken = taken || r.Offset == at.Next
-		ours = ours || len(r.Headers) == 1 && bytes.Equal(r.Headers[0].Value, id)
+		ours = ours || (len(r.Headers) == 1 && bytes.Equal(r.Headers[0].Value, id))
 	})
 	switch {
 	case ours:

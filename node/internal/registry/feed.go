@@ -145,7 +145,8 @@ func (f *feed) watch(log *partition.Log) {
 	if f.watched != nil {
 		f.watched.Unwatch(f.feedWaiter)
 	}
-	if f.watched = log; log != nil {
+	f.watched = log
+	if log != nil {
 		log.Watch(f.feedWaiter)
 	}
 }
@@ -228,10 +229,11 @@ func (f *feed) catchUp(node int32, h history, confirm bool) error {
 			from = c.Files
 		}
 		next, complete, err := f.apply(at, &c)
+		gapsAllowed := rebuilding && c.Files == from
 		switch {
 		case err != nil:
 			return fmt.Errorf("%w: %v", ErrUnavailable, err)
-		case c.Diverged || !complete && (!rebuilding || c.Files != from):
+		case c.Diverged, !complete && !gapsAllowed:
 			f.rebuilds.Add(1)
 			at, rebuilding, end = fresh, true, -1
 			continue
@@ -262,7 +264,8 @@ func (f *feed) apply(at *state, c *chunk) (_ *state, complete bool, err error) {
 			if r.Offset < at.Next {
 				return
 			}
-			if count++; committed {
+			count++
+			if committed {
 				image = image.Apply(r.Offset, schemas.Record{Key: r.Key, Value: r.Value})
 			}
 		})

@@ -130,7 +130,7 @@ func (s *Service) replica(h history) (store.Partition, bool) {
 
 func (s *Service) serveRead(received host.Instant, q *readRequest) chunk {
 	at, ok := s.replica(q.History)
-	if !ok || q.Confirm && !confirm(at, received.Add(q.Timeout)) {
+	if !ok || (q.Confirm && !confirm(at, received.Add(q.Timeout))) {
 		return chunk{Failure: noLeader}
 	}
 	v := at.Log.View()

@@ -118,7 +118,9 @@ func TestProduceAt(t *testing.T) {
 	for _, step := range []struct{ expect, next int64 }{{1, 0}, {0, 0}, {0, 2}, {3, 2}, {2, 2}} {
 		base, err := f.client.ProduceAt(t.Context(), "t", 0, step.expect, kgo.StringRecord("a"), kgo.StringRecord("b"))
 		conflict, _ := errors.AsType[*admin.OffsetConflict](err)
-		if step.expect == step.next && (err != nil || base != step.next) || step.expect != step.next && (conflict == nil || conflict.Actual != step.next) {
+		appended := err == nil && base == step.next
+		refused := conflict != nil && conflict.Actual == step.next
+		if (step.expect == step.next && !appended) || (step.expect != step.next && !refused) {
 			t.Errorf("expecting %d where the next offset is %d: got offset %d and %v", step.expect, step.next, base, err)
 		}
 	}
@@ -170,7 +172,8 @@ func TestValidation(t *testing.T) {
 			next[c.topic] += 2
 		}
 		refusal, _ := errors.AsType[admin.TopicError](err)
-		if c.want == "" && err != nil || c.want != "" && (!errors.Is(err, kerr.InvalidRecord) || !strings.Contains(refusal.Detail, c.want)) {
+		refused := errors.Is(err, kerr.InvalidRecord) && strings.Contains(refusal.Detail, c.want)
+		if (c.want == "" && err != nil) || (c.want != "" && !refused) {
 			t.Errorf("%s, value %q: got %v (%s), want %q", c.topic, c.record.Value, err, refusal.Detail, c.want)
 		}
 	}

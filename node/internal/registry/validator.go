@@ -51,7 +51,8 @@ type parsed struct {
 
 // NewValidator returns the validator of a topic, or nil if its records are not validated.
 func (s *Service) NewValidator(topic string, c *config.Topic) *Validator {
-	if c.KeySchema.Check == config.CheckNone && c.ValueSchema.Check == config.CheckNone || topic == schemas.Topic || catalog.IsInternal(topic) {
+	unchecked := c.KeySchema.Check == config.CheckNone && c.ValueSchema.Check == config.CheckNone
+	if unchecked || topic == schemas.Topic || catalog.IsInternal(topic) {
 		return nil
 	}
 	v := &Validator{
@@ -67,7 +68,7 @@ func (s *Service) NewValidator(topic string, c *config.Topic) *Validator {
 func (v *Validator) Decodes() bool { return v.key.decodes() || v.value.decodes() }
 
 func (f *field) decodes() bool {
-	return f.Check == config.CheckFull || f.Check == config.CheckID && f.Strategy != config.TopicName
+	return f.Check == config.CheckFull || (f.Check == config.CheckID && f.Strategy != config.TopicName)
 }
 
 // Begin returns the check for the next batch, against the broker's current image.

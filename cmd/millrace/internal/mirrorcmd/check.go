@@ -42,7 +42,10 @@ func checkCommand(s *cli.Session) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				err = s.Print(check, func() error { printCheck(s, check); return nil })
+				err = s.Print(check, func() error {
+					printCheck(s, check)
+					return nil
+				})
 				if slices.ContainsFunc(check.Findings, func(f admin.MirrorFinding) bool { return f.Blocking }) {
 					return cli.CheckFailed(false, "a mirror of this source would be incomplete", "")
 				}

@@ -57,9 +57,11 @@ func (c *Client) Groups(broker string, selects func(string) bool, stable bool) (
 		perRequest = 200
 	}
 	for some := range slices.Chunk(groups, perRequest) {
-		q, states := &wire.OffsetFetchRequest{GroupId: some[0].GroupId, RequireStable: stable}, map[string]string{}
+		q := &wire.OffsetFetchRequest{GroupId: some[0].GroupId, RequireStable: stable}
+		states := map[string]string{}
 		for _, g := range some {
-			q.Groups, states[g.GroupId] = append(q.Groups, wire.OffsetFetchRequestGroup{GroupId: g.GroupId, MemberEpoch: -1}), g.GroupState
+			q.Groups = append(q.Groups, wire.OffsetFetchRequestGroup{GroupId: g.GroupId, MemberEpoch: -1})
+			states[g.GroupId] = g.GroupState
 		}
 		a, err := ask[*wire.OffsetFetchResponse](c, broker, q)
 		if err == nil && stable && some[0].GroupState == "" { // before Kafka 2.6
@@ -73,7 +75,8 @@ func (c *Client) Groups(broker string, selects func(string) bool, stable bool) (
 		}
 		for _, g := range a.Groups {
 			group, err := groupOf(g, states[g.GroupId])
-			all, failure = append(all, group), cmp.Or(failure, err)
+			all = append(all, group)
+			failure = cmp.Or(failure, err)
 		}
 	}
 	return all, failure
@@ -100,11 +103,14 @@ func singleGroup(id string, a *wire.OffsetFetchResponse) wire.OffsetFetchRespons
 	return g
 }
 
+// groupOf returns a group's committed and unstable offsets, along with the first error of the others.
 func groupOf(g wire.OffsetFetchResponseGroup, state string) (Group, error) {
-	group, code := Group{ID: g.GroupId, Active: hasMembers(state)}, g.ErrorCode
+	group := Group{ID: g.GroupId, Active: hasMembers(state)}
+	code := g.ErrorCode
 	for _, t := range g.Topics {
 		for _, p := range t.Partitions {
-			if unstable := p.ErrorCode == wire.ErrUnstableOffsetCommit; unstable || p.CommittedOffset >= 0 {
+			unstable := p.ErrorCode == wire.ErrUnstableOffsetCommit
+			if unstable || p.CommittedOffset >= 0 {
 				group.Offsets = append(group.Offsets, Offset{t.Name, p.PartitionIndex, p.CommittedOffset, text(p.Metadata), unstable})
 			} else {
 				code = cmp.Or(code, p.ErrorCode)
