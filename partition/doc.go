@@ -220,6 +220,7 @@
 //	21 import      since level 6: number u | flags u8 (1 active, 2 matched)
 //	23 foreign     since level 6: as section 15
 //	25 ledger      since level 7: a remote.Ledger
+//	27 history     since level 8: the spans of a history.History
 //	of a segment:
 //	 1 file        base z, offsets z, bytes z, index entries z, max timestamp z, first timestamp z, first wall z, last wall z,
 //	               position of the last index entry z, generation z, flags z (1 sparse, 2 transactional), checksum z,

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"millrace/node/sections"
+	"millrace/partition/history"
 	"millrace/partition/remote"
 )
 
@@ -13,6 +14,7 @@ const (
 	sectionImport  = 21
 	sectionForeign = 23
 	sectionLedger  = 25 // since level 7
+	sectionHistory = 27 // since level 8
 )
 
 // External is the part of a checkpoint or manifest that concerns the object store and other clusters.
@@ -24,20 +26,24 @@ type External struct {
 	Foreign []AbortedTransaction
 	// Ledger records the upload in progress, and those that await deletion. It is nil before feature level 7.
 	Ledger *remote.Ledger
+	// Spans are those of the history. They are nil before feature level 8.
+	Spans []history.Span
 }
 
 func (l *Log) external() External {
-	return External{l.remote, l.importing, slices.Clip(l.foreign), l.ledger}
+	return External{l.remote, l.importing, slices.Clip(l.foreign), l.ledger, l.spans}
 }
 
 func (l *Log) setExternal(x External) {
 	l.remote, l.importing, l.foreign = x.Remote, x.Import, slices.Clip(x.Foreign)
-	l.ledger = x.Ledger
+	l.ledger, l.spans = x.Ledger, x.Spans
 }
 
-// used reports whether x has remote or import state. If so, the cluster is at feature level 6 or higher, even if this
+// used reports whether x has remote state, import state or a history. If so, the cluster is at feature level 6 or higher, even if this
 // node's metadata does not show that yet.
-func (x *External) used() bool { return x.Remote != nil || x.Import.Number > 0 || x.Ledger != nil }
+func (x *External) used() bool {
+	return x.Remote != nil || x.Import.Number > 0 || x.Ledger != nil || len(x.Spans) > 0
+}
 
 func (x *External) appendSections(b []byte) []byte {
 	if x.Remote != nil {
@@ -52,6 +58,9 @@ func (x *External) appendSections(b []byte) []byte {
 	if x.Ledger != nil {
 		b = sections.Append(b, sectionLedger, x.Ledger.Encode)
 	}
+	if len(x.Spans) > 0 {
+		b = sections.Append(b, sectionHistory, func(b []byte) []byte { return history.AppendSpans(b, x.Spans) })
+	}
 	return b
 }
 
@@ -65,6 +74,8 @@ func (x *External) readSection(tag uint64, f *fields) bool {
 		x.Foreign = f.aborted()
 	case sectionLedger:
 		x.Ledger = remote.DecodeLedger(&f.Fields)
+	case sectionHistory:
+		x.Spans = history.ReadSpans(&f.Fields)
 	default:
 		return false
 	}

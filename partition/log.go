@@ -6,6 +6,7 @@ import (
 
 	"millrace/node/host"
 	"millrace/partition/batch"
+	"millrace/partition/history"
 	"millrace/partition/remote"
 )
 
@@ -44,11 +45,12 @@ type Log struct {
 	// aborted lists the aborted transactions whose markers are in the active segment. It is shared with views.
 	aborted []AbortedTransaction
 
-	// ledger, remote, importing and foreign are the fields of External.
+	// ledger, remote, importing, foreign and spans are the fields of External.
 	ledger    *remote.Ledger
 	remote    *remote.List
 	importing ImportState
 	foreign   []AbortedTransaction
+	spans     []history.Span
 	// entries holds the active segment's index entries from number entriesFrom on. Those numbered below flushedEntries
 	// have been submitted to the writer.
 	//

@@ -219,5 +219,6 @@ func (l *Log) UploadTo(w *remote.Writer, end, wall, maxBytes int64) (remote.Exte
 		w.Abandon()
 		return remote.Extent{}, err
 	}
+	w.SetHistory(l.View().History().Until(end))
 	return w.Finish(end, wall, all)
 }

@@ -101,6 +101,7 @@ func (m *Manifest) Truncate(t Truncation) error {
 		m.LastStable = max(open[0].first, m.LogStart)
 	}
 	m.Epochs = slices.DeleteFunc(slices.Clone(m.Epochs), func(e EpochStart) bool { return e.Start >= m.End })
+	m.Spans = m.History().Spans
 	m.Foreign = m.Foreign[:len(m.Foreign)-len(markersFrom(m.Foreign, m.End))]
 	below := m.Remote.Below(m.End)
 	m.Ledger, m.Remote = m.Ledger.Retire(m.Remote, below), below

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sort"
 
+	"millrace/partition/history"
 	"millrace/partition/remote"
 )
 
@@ -23,6 +24,8 @@ type View struct {
 	// Import is the state of a mirror or restore into this log, and foreign is External.Foreign.
 	Import  ImportState
 	foreign []AbortedTransaction
+	// spans is External.Spans.
+	spans []history.Span
 	// Epochs are the known leader epochs, ascending.
 	Epochs []EpochStart
 	// MaxTimestamp is the greatest timestamp in the segments and extents, or -1. Its record may be below LogStart.
@@ -83,6 +86,7 @@ func (l *Log) Publish() {
 		LocalStart:   l.localStart(),
 		Import:       l.importing,
 		foreign:      l.foreign,
+		spans:        l.spans,
 		Epochs:       l.epochs,
 		MaxTimestamp: max(l.rolledMaxTimestamp, l.info.MaxTimestamp),
 		Bytes:        l.rolledBytes + l.info.Bytes,

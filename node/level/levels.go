@@ -14,8 +14,9 @@ const (
 	Five  Level = 5
 	Six   Level = 6
 	Seven Level = 7
+	Eight Level = 8
 	// Newest is the highest level that this release can write.
-	Newest = Seven
+	Newest = Eight
 )
 
 // Feature is the name under which Kafka clients see the feature level.
@@ -68,6 +69,9 @@ var brings = [Newest + 1][]string{
 		"share groups with millions of waiting records, and their hold on retention",
 		"faster creation and deletion of many topics in a cluster; a limit on the brokers that each shares partitions with",
 		"topics as Iceberg tables",
+	},
+	Eight: {
+		"a recorded history of each partition, by which restores, mirrors and tables tell a copy of a cluster from its original",
 	},
 }
 

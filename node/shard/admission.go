@@ -22,6 +22,8 @@ type admission struct {
 	// step is the pending result of the last admitted import step. rebases is set if that step raises the epoch base.
 	step    *Pending
 	rebases bool
+	// hasSpan is set once this leadership has a span in the partition's history.
+	hasSpan bool
 }
 
 // admissionDecision is the admission decision for one batch, with the previous state that is needed to undo it.
@@ -31,6 +33,8 @@ type admissionDecision struct {
 	tail partition.Tail
 	// roll is set if the batch begins a new segment.
 	roll bool
+	// beginsSpan is set if a history record precedes the batch.
+	beginsSpan bool
 	// producer undoes the update of the producer table. sequence has the batch's producer ID, epoch and sequence
 	// numbers.
 	producer partition.Undo
@@ -84,6 +88,9 @@ func (a *admission) admit(b *batch.Info, m *Marker, c partition.RollConfig, wall
 // undo reverts an admission. Several admissions must be undone in reverse order.
 func (a *admission) undo(d *admissionDecision) {
 	a.next, a.tail = d.next, d.tail
+	if d.beginsSpan {
+		a.hasSpan = false
+	}
 	if a.producers != nil {
 		a.producers.Undo(d.producer)
 	}

@@ -359,6 +359,10 @@ func (a *admitter) addPayload(q *request, into *proposal, b []byte) {
 // request completes now; otherwise it waits on the entry.
 func (a *admitter) addBatch(q *request, into *proposal, p *hostedPartition, d admissionDecision) {
 	b, base := &q.batch, d.next
+	if !p.admission.hasSpan {
+		d.beginsSpan = a.beginSpan(p, base, into)
+		p.admission.hasSpan = d.beginsSpan
+	}
 	a.roundBatches = append(a.roundBatches, admittedBatch{p, d})
 	epoch := leaderEpoch(p.base, a.term)
 	batch.StampOffset(b.Bytes, base, epoch)

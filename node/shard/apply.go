@@ -154,6 +154,8 @@ func (r *replica) applyRecord(e *raftpb.Entry, wall int64, rec *record, bytes *p
 		return r.applyRemote(rec, result)
 	case kindImport:
 		return r.applyImport(e.GetIndex(), rec, bytes, wall, result)
+	case kindHistory:
+		return r.partitions.applyHistory(rec)
 	case kindCommand:
 		value, err := r.machine.Apply(e.GetIndex(), wall, rec.command)
 		result.Value = value

@@ -31,7 +31,8 @@ const (
 	kindQueue       = 24 // since level 6
 	kindRemote      = 25 // since level 6
 	kindImport      = 26 // since level 6
-	newestKind      = kindImport
+	kindHistory     = 27 // since level 8
+	newestKind      = kindHistory
 
 	kindReadIndex = 255 // a request kind only; never written to an entry
 )
@@ -88,7 +89,7 @@ type record struct {
 	// entry's data.
 	command []byte
 	// number is the move number of a migration record, the cutoff time of an evict record, or the partition's home in
-	// queue, remote and import records. last is flagLast.
+	// queue, remote, import and history records. last is flagLast.
 	number uint64
 	last   bool
 }

@@ -206,6 +206,11 @@
 // import state (import.go): while that is active, the partition takes batches as they are from a mirror or a restore,
 // and none from clients.
 //
+// # History
+//
+// From feature level 8 on, a leader's first batch in a partition follows a record with a random ID (history.go, package
+// history). An import step follows one with its source's IDs, unless the partition's last ID goes on.
+//
 // # Formats
 //
 // Entry data (little endian). Version 0:
@@ -247,6 +252,7 @@
 //	               flags: 1 active, 2 matched, 4 roll; since level 7, 8 discard the partition's producer state
 //	               (importResetProducers, only in the step that ends an import), 16 fenced, 32 a
 //	               partition.Outline takes the place of the manifest
+//	history (27)   since level 8, with the home as well: the spans of the offsets that the next batch or import adds
 //
 // State records of a shard in the WAL (u is an unsigned varint, z a zigzag varint, b a length-prefixed byte string):
 //

@@ -11,6 +11,7 @@ import (
 	"millrace/node/sections"
 	"millrace/partition"
 	"millrace/partition/batch"
+	"millrace/partition/history"
 )
 
 // Import is one step of an import, which copies a partition's records from another cluster or from a backup.
@@ -27,6 +28,10 @@ type Import struct {
 	// Batches have offsets in [From, To). The caller must have validated them.
 	Batches  []byte
 	LogStart int64
+	// History is that of the source. The added offsets take its IDs; those beyond its end get history.NoID. The caller
+	// must have established that the log is a prefix of the source. A step whose History conflicts with the log's fails
+	// with INVALID_REQUEST.
+	History history.History
 	// Manifest, if not nil, has remote extents for an empty log to take over, and the queues that replace those of the
 	// partition. A step with an inconsistent manifest fails with INVALID_REQUEST.
 	Manifest *partition.Manifest
@@ -177,12 +182,17 @@ func (a *admitter) admitImport(q *request, into *proposal) {
 		q.answer(Result{Error: OffsetConflict, Message: err.Error()})
 		return
 	}
+	if err := x.checkHistory(p.log.History()); err != nil {
+		q.answer(Result{Error: wire.ErrInvalidRequest, Message: err.Error()})
+		return
+	}
 	if err := x.checkManifest(); err != nil {
 		q.answer(Result{Error: wire.ErrInvalidRequest, Message: err.Error()})
 		return
 	}
 	appended := a.admissionFor(p, a.term)
 	appended.step, appended.rebases = q.pending, x.Base > p.base
+	a.addImportHistory(p, &x, x.State.Number > previous.Number, into)
 	a.addPayload(q, into, x.Batches)
 	into.add(&record{
 		kind: kindImport, partition: p.id, number: p.home, baseOffset: x.From, value: x.To, bytes: len(x.Batches),
@@ -259,5 +269,6 @@ func (a *pendingSnapshot) applyImport(hosted *partitions, rec *record, bytes *pa
 		return nil
 	}
 	hosted.touch(p)
+	followHistory(p, m.History(), x.To)
 	return p.log.Import(x.Batches, x.To, x.LogStart, x.roll, wall)
 }

@@ -39,7 +39,7 @@ func (m *manifest) size() int {
 	size := 256
 	for i := range m.partitions {
 		p := &m.partitions[i]
-		size += 128 + 16*len(p.Epochs) + len(p.Producers) + p.Queues.Size()
+		size += 128 + 16*len(p.Epochs) + 16*len(p.Spans) + len(p.Producers) + p.Queues.Size()
 		if p.producers != nil {
 			size += p.producers.Size()
 		}

@@ -192,6 +192,7 @@ func (a *pendingSnapshot) append(hosted *partitions, rec *record, term uint64, b
 		return nil
 	}
 	hosted.touch(p)
+	followHistory(p, m.History(), rec.baseOffset+int64(rec.count))
 	return p.log.Append(partition.Batch{Bytes: b, Wall: wall, Roll: rec.roll})
 }
 

@@ -162,6 +162,9 @@ func (s *partitions) stageEntry(runs []stagedRun, e *wal.Entry) []stagedRun {
 		if more, err := entry.next(&rec); err != nil || !more {
 			break
 		}
+		if rec.kind == kindHistory { // it changes no segment
+			continue
+		}
 		p := s.byID[rec.partition]
 		if consecutive.add(p, &rec) >= s.minRunBytes() {
 			s.markLarge(p)
@@ -299,7 +302,7 @@ func (r *replica) restage(p *hostedPartition) {
 					return
 				}
 			}
-			if rec.partition != p.id {
+			if rec.partition != p.id || rec.kind == kindHistory {
 				continue
 			}
 			if !rec.hasPayload() {

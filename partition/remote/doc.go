@@ -20,6 +20,7 @@
 //	index   version u8 (0) | blocks: count u, { end offset z, part z, position z, bytes z, max timestamp z, CRC32C z } ... |
 //	        aborted transactions with records in the extent: count u, { producer id z, first offset z, marker z } ... |
 //	        leader epochs: count u, { epoch z, start z } ...
+//	        version 1, since level 8: followed by the log's history.History up to the extent's end
 //	footer  an extent, padded with zeros to 124 bytes | CRC32C of that, little endian
 //
 // # Replicated state

@@ -6,7 +6,11 @@ import (
 	"sort"
 
 	"millrace/node/sections"
+	"millrace/partition/history"
 )
+
+// indexWithHistory is the version of an index that ends with a history, since feature level 8.
+const indexWithHistory = 1
 
 // Index describes the contents of an extent.
 type Index struct {
@@ -14,6 +18,9 @@ type Index struct {
 	// Aborted are all aborted transactions with records in the extent, also those whose markers come after it.
 	Aborted []Aborted
 	Epochs  []Epoch
+	// History is that of the log up to the extent's end. If nothing of it is recorded, it has no spans and ends with
+	// the last block.
+	History history.History
 }
 
 // Block is a run of whole batches: the unit of reading, verifying and caching.
@@ -54,12 +61,17 @@ func (x *Index) encode() []byte {
 	for _, e := range x.Epochs {
 		b = appendNumbers(b, int64(e.Epoch), e.Start)
 	}
+	if x.History.Recorded() {
+		b[0] = indexWithHistory
+		b = x.History.Encode(b)
+	}
 	return b
 }
 
 func decodeIndex(b []byte) (*Index, error) {
 	f, x := sections.Fields{Left: b}, new(Index)
-	if version := f.Byte(); version != 0 {
+	version := f.Byte()
+	if version > indexWithHistory {
 		return nil, fmt.Errorf("index version %d is from a newer release", version)
 	}
 	for range f.Count(6) {
@@ -74,6 +86,12 @@ func decodeIndex(b []byte) (*Index, error) {
 	}
 	for range f.Count(2) {
 		x.Epochs = append(x.Epochs, Epoch{f.Int32(), f.Signed()})
+	}
+	if version == indexWithHistory {
+		x.History = history.Read(&f)
+	} else if n := len(x.Blocks); n > 0 {
+		// The zero History would be an ancestor of every other.
+		x.History = history.Unrecorded(x.Blocks[n-1].End)
 	}
 	if !f.Whole() {
 		return nil, ErrCorrupt

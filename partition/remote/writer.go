@@ -7,6 +7,7 @@ import (
 	"millrace/node/crc"
 	"millrace/node/host"
 	"millrace/partition/batch"
+	"millrace/partition/history"
 )
 
 // abandonWait is how long a failed upload waits for its requests in flight, so that they rarely create objects after
@@ -47,6 +48,9 @@ func (c *Client) NewWriter(dir string, start int64, epoch int32) *Writer {
 func (w *Writer) SetTag(tag uint32) {
 	w.extent.Nonce = uint64(tag)<<tagShift | w.extent.Nonce&(1<<tagShift-1)
 }
+
+// SetHistory stores the log's history up to the extent's end in the index. It must precede Finish.
+func (w *Writer) SetHistory(h history.History) { w.index.History = h }
 
 // Upload returns the identity of the extent. No object is written before the first Write.
 func (w *Writer) Upload() Upload { return w.extent.Upload }

@@ -29,6 +29,7 @@ var importRules = map[string][]string{
 
 	"partition/batch":         {"node/host"},
 	"partition/queue":         {},
+	"partition/history":       {},
 	"partition":               {"node/host", "node/ordered", "partition/batch", "partition/queue", "partition/remote"},
 	"partition/remote":        {"node/host", "node/tasks", "partition/batch"},
 	"partition/partitiontest": {"partition..."},
@@ -148,8 +149,8 @@ func feature(more ...string) []string {
 }
 
 // everywhere lists packages without effects of their own: the names of planted bugs, the levels of a cluster, the sections of formats, checksums,
-// the observation of disks, and limits on logging.
-var everywhere = []string{"node/host/mutant", "node/level", "node/sections", "node/crc", "internal/diskwatch", "internal/loglimit"}
+// the observation of disks, limits on logging, and the comparison of histories.
+var everywhere = []string{"node/host/mutant", "node/level", "node/sections", "node/crc", "internal/diskwatch", "internal/loglimit", "partition/history"}
 
 // free of the rule above: nothing may import both worlds but these.
 var bothWorlds = []string{"cmd/millrace"}
