@@ -16,10 +16,10 @@ type Report struct {
 
 // Problem is one finding of Inspect.
 type Problem struct {
-	// Kind is RECORDS_LOST, UNPARSABLE_SCHEMA, ID_CONFLICT, MISSING_TOMBSTONES or UNREADABLE_RECORDS.
+	// Kind is RECORDS_LOST, UNPARSABLE_SCHEMA, ID_CONFLICT, ID_OVERWRITTEN, MISSING_TOMBSTONES or UNREADABLE_RECORDS.
 	Kind    string `json:"kind"`
 	Message string `json:"message"`
-	// Repairable problems are fixed by EndLoss and WriteTombstones.
+	// Repairable problems are fixed by EndLoss, RestoreOverwritten and WriteTombstones.
 	Repairable bool `json:"repairable"`
 }
 
@@ -31,7 +31,8 @@ func (s *Service) Inspect(ctx context.Context, a Authorizer) (Report, error) {
 	m := s.latest(ctx)
 	report := Report{Schemas: m.Len(), Problems: []Problem{}}
 	add := func(kind, format string, args ...any) {
-		report.Problems = append(report.Problems, Problem{kind, fmt.Sprintf(format, args...), kind == "MISSING_TOMBSTONES" || kind == "RECORDS_LOST"})
+		repairable := kind == "MISSING_TOMBSTONES" || kind == "RECORDS_LOST" || kind == "ID_OVERWRITTEN"
+		report.Problems = append(report.Problems, Problem{kind, fmt.Sprintf(format, args...), repairable})
 	}
 	if s.store().NeedsRepair() {
 		add("RECORDS_LOST", "%s may have lost records, so the registry is read-only until a repair raises its ids", schemas.Topic)
@@ -47,6 +48,13 @@ func (s *Service) Inspect(ctx context.Context, a Authorizer) (Report, error) {
 			if v.Digest != stored.Digest {
 				add("ID_CONFLICT", "version %d of subject %q has id %d, which is served with another text", v.Number, v.Subject, v.ID)
 			}
+		}
+	}
+	for _, v := range m.Overwritten() {
+		if m.Schema(v.Context, v.ID) == nil {
+			add("ID_OVERWRITTEN", "version %d of subject %q was overwritten, so records with its id %d cannot be decoded", v.Number, v.Subject, v.ID)
+		} else {
+			add("ID_CONFLICT", "version %d of subject %q was overwritten, and its id %d now stands for another schema", v.Number, v.Subject, v.ID)
 		}
 	}
 	if n := len(m.MissingTombstones()); n > 0 {
@@ -69,6 +77,16 @@ func (s *Service) EndLoss(a Authorizer, atLeast int32) (highest int32, err error
 		need.audit(a, "raise the highest schema ids to %d after a loss", highest)
 	}
 	return highest, public(err)
+}
+
+// RestoreOverwritten makes the ids of overwritten versions resolve again, and returns their number.
+func (s *Service) RestoreOverwritten(ctx context.Context, a Authorizer) (restored int, err error) {
+	err = s.manage(ctx, a, onCluster(access.Alter), "restore overwritten schemas", func(m *schemas.Image) ([]schemas.Record, error) {
+		merge := m.RestoreOverwritten()
+		restored = len(merge.Added)
+		return merge.Records, nil
+	})
+	return restored, err
 }
 
 // tombstonesPerBatch keeps a batch below the topic's size limit.

@@ -22,11 +22,10 @@ func (m *Image) Apply(offset int64, r Record) *Image {
 
 // apply, like the other methods in this file, modifies an image that is not yet shared. It reports whether the record was readable.
 func (m *Image) apply(offset int64, r Record) bool {
-	var k recordKey
-	if json.Unmarshal(r.Key, &k) != nil {
+	k, ok := parseKey(r.Key)
+	if !ok {
 		return false
 	}
-	k.Subject = Canonical(k.Subject)
 	if k.Kind == kindSchema || k.Kind == kindConfig || k.Kind == kindMode || k.Kind == kindContext {
 		m.noteSpelling(k, r)
 	}
@@ -108,6 +107,9 @@ func (m *Image) applySchema(offset int64, k recordKey, value []byte) bool {
 	}
 	m.insert(&Version{Schema: s, Subject: k.Subject, Number: k.Version, Deleted: v.Deleted, Offset: offset,
 		Timestamp: v.Timestamp, mixedIndexes: v.MixedIndexes})
+	if old != nil {
+		m.noteOverwritten(old)
+	}
 	return true
 }
 
@@ -128,6 +130,9 @@ func (m *Image) insert(v *Version) {
 func (m *Image) serve(s *Schema) {
 	id := key{name: s.Context, number: s.ID}
 	m.ids = m.ids.Set(id, s)
+	if old, ok := m.overwritten.Get(id); ok && old.fingerprint == s.fingerprint {
+		m.overwritten = m.overwritten.Delete(id)
+	}
 	m.similar = m.similar.Set(s.fingerprintKey(), s)
 	for _, guid := range s.guids() {
 		m.guids = m.guids.Set(guidKey{guid, id}, s)

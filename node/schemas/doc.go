@@ -32,6 +32,9 @@
 // other registries ignore. That value also has the digests of the last ids deleted, so that exactly the same schema gets its id back.
 // From feature level 7 on, each deleted id also keeps its digest in a NOOP record of its own, against which imports are checked.
 //
+// Two clusters that share a registry's past give different schemas the same version number, and so the same key. The records of one
+// are therefore never appended to the other's: [Image.Merge] decides what it takes over.
+//
 // # GUIDs
 //
 // A schema is found under the GUID that its record states, the one that Confluent computes, and the one that feature level 6 computed

@@ -25,6 +25,8 @@ type Image struct {
 	deleted  []deletedID                         // oldest first
 	retired  ordered.Map[key, *deletedID]        // by context and id
 
+	overwritten ordered.Map[key, *Version] // by context and id
+
 	spellings ordered.Map[key, *spellings] // by logical key
 	nextSeq   int64                        // the lowest sequence number that counts
 

@@ -37,6 +37,14 @@ type recordKey struct {
 	Seq     *int64 `json:"seq,omitempty"` // written by Redpanda
 }
 
+func parseKey(raw []byte) (k recordKey, ok bool) {
+	if json.Unmarshal(raw, &k) != nil {
+		return recordKey{}, false
+	}
+	k.Subject = Canonical(k.Subject)
+	return k, true
+}
+
 func schemaKey(subject string, version int32) recordKey {
 	return recordKey{Kind: kindSchema, Subject: subject, Version: version, Magic: 1}
 }

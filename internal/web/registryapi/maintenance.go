@@ -29,8 +29,16 @@ func repair(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	restored, err := c.registry.RestoreOverwritten(c.ctx, c.user)
+	if err != nil {
+		return nil, err
+	}
 	written, err := c.registry.WriteTombstones(c.ctx, c.user)
-	return object{"tombstones": written, "highestId": highest}, err
+	result := object{"tombstones": written, "highestId": highest}
+	if restored > 0 {
+		result["restored"] = restored
+	}
+	return result, err
 }
 
 func reserveIDs(c *call) (any, error) {

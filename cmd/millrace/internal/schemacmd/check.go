@@ -30,7 +30,7 @@ func checkCommand(s *cli.Session) *cobra.Command {
 		Short:      "Check that a schema is compatible, or check the registry itself",
 		Long: "With SUBJECT and FILE, check whether the subject would accept the schema, without registering it. The exit code is 6 if not.\n\n" +
 			"Without arguments, check what the registry has stored. The exit code is 1 if there are problems. --repair writes missing " +
-			"tombstones, and makes the registry writable after an accepted loss of records.",
+			"tombstones, restores overwritten schemas, and makes the registry writable after an accepted loss of records.",
 		Example: "  millrace schema check orders-value order.avsc\n  millrace schema check\n  millrace schema check --repair",
 		Args:    subjectArgs(0, 2),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -143,6 +143,8 @@ type repaired struct {
 	Tombstones int `json:"tombstones"`
 	// HighestID is 0 unless there was a loss.
 	HighestID int32 `json:"highestId"`
+	// Restored counts the overwritten schemas whose ids resolve again.
+	Restored int `json:"restored,omitempty"`
 }
 
 func checkRegistry(ctx context.Context, s *cli.Session, r *registryclient.Client, repair bool, highestID uint32) (err error) {
@@ -167,6 +169,9 @@ func checkRegistry(ctx context.Context, s *cli.Session, r *registryclient.Client
 			fmt.Fprintf(&text, "the registry is writable again; new schemas get ids above %d\n", done.HighestID)
 		} else if highestID > 0 {
 			s.Note("--highest-id has no effect: there is no loss to repair")
+		}
+		if done.Restored > 0 {
+			fmt.Fprintf(&text, "restored %s\n", human.Count(done.Restored, "overwritten schema"))
 		}
 		if done.Tombstones > 0 {
 			fmt.Fprintf(&text, "wrote %s\n", human.Count(done.Tombstones, "tombstone"))
