@@ -65,6 +65,7 @@ func TestAdminCalls(t *testing.T) {
 		"mirror.fetch-late CLUSTER:ALTER",
 		"mirror.history CLUSTER:DESCRIBE",
 		"mirror.owners CLUSTER:ALTER",
+		"mirror.queue GROUP:DESCRIBE, TOPIC:DESCRIBE",
 		"mirror.resume CLUSTER:ALTER",
 		"mirror.settings CLUSTER:ALL",
 		"mirror.status CLUSTER:DESCRIBE",

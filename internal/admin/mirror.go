@@ -175,6 +175,8 @@ type LostRange struct {
 	KeptIn string `json:"keptIn"`
 	// Replaced means that the records are an outdated copy of the source, which is never put back.
 	Replaced bool `json:"replaced,omitempty"`
+	// TopicDeleted means that the topic which the records came from is gone.
+	TopicDeleted bool `json:"topicDeleted,omitempty"`
 }
 
 // Lost lists what a mirror has truncated, or all mirrors, also deleted ones.
@@ -192,7 +194,7 @@ func (k Client) Lost(ctx context.Context, mirror string) ([]LostRange, error) {
 		}
 		for _, index := range sortedPartitions(ends[t.KeptIn]) {
 			if start, end := starts[t.KeptIn][index].Offset, ends[t.KeptIn][index].Offset; start < end {
-				all = append(all, LostRange{t.Mirror, t.Topic, index, start, end, t.KeptIn, t.Replaced})
+				all = append(all, LostRange{t.Mirror, t.Topic, index, start, end, t.KeptIn, t.Replaced, t.TopicDeleted})
 			}
 		}
 	}

@@ -260,7 +260,8 @@ func (c *MirrorCheck) checkFeatures(ctx context.Context, source Client, has func
 	c.read("the source's groups", err)
 	for _, g := range groups.Sorted() {
 		if g.ProtocolType == "share" {
-			c.add("feature", "share groups get their start offsets: records that were acknowledged above these are delivered again", false, g.Group)
+			c.add("feature", "unless a planned failover from Millrace carries their finished records, share groups get only their "+
+				"start offsets: records that were acknowledged above these are delivered again", false, g.Group)
 		} else {
 			c.Groups++
 		}

@@ -94,6 +94,8 @@ type MirrorLostTopic struct {
 	KeptIn string `json:"keptIn"`
 	// Replaced means that it has an outdated copy of the source, instead of records that the source lacks.
 	Replaced bool `json:"replaced,omitempty"`
+	// TopicDeleted means that the topic which the records came from is gone. One that has its name now is another topic.
+	TopicDeleted bool `json:"topicDeleted,omitempty"`
 }
 
 // MirrorStatus is the state of a mirror.

@@ -86,7 +86,7 @@ var randomCalls = []randomCall{
 	randomized(adminapi.CallMirrorHistory), randomized(adminapi.CallMirrorFailover),
 	randomized(adminapi.CallQueueDescribe), randomized(adminapi.CallQueueExplain),
 	randomized(adminapi.CallQueueReplay), randomized(adminapi.CallRemoteStatus),
-	randomized(adminapi.CallRemoteCheck),
+	randomized(adminapi.CallRemoteCheck), randomized(adminapi.CallMirrorQueue),
 	randomized(adminapi.CallRemoteClaim), randomized(adminapi.CallRemoteOrphans),
 }
 

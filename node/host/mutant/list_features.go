@@ -108,5 +108,7 @@ var plantedInFeatures = []bug{
 	{"mirror-wrong-direction", "mirror: a failback is accepted on the cluster with the newer history"},
 	{"mirror-moved-acl-removed", "mirror: the source removes the ACLs of an application that has failed over"},
 	{"mirror-gap-trusted", "mirror: copying continues over a gap that had a tombstone"},
+	{"mirror-schemas-appended", "schemas: the lost records of _schemas are appended to the live ones"},
+	{"mirror-finished-jobs-dropped", "mirror: a planned failover copies only the start offset of a queue"},
 	{"mirror-open-transaction-stays", "partition: a failover writes no abort markers"},
 }

@@ -39,6 +39,7 @@ func (s *Service) adminCalls() []core.AdminCall {
 		core.Admin(adminapi.CallMirrorHistory, core.OnCluster(access.Describe), s.serveHistory),
 		core.AdminAudited(adminapi.CallMirrorFence, core.OnCluster(access.Alter), s.serveFence, auditFence).Since(level.Seven),
 		core.AdminPerResource(adminapi.CallMirrorSettings, core.Needs(access.Cluster, access.All), s.serveSettings),
+		core.AdminPerResource(adminapi.CallMirrorQueue, core.Needs(access.Group, access.Describe).And(access.Topic, access.Describe), s.serveQueue),
 	}
 }
 
@@ -85,10 +86,13 @@ func (s *Service) describe(c *core.Request, q *adminapi.MirrorStatusRequest) (*R
 	for _, t := range image.Topics.All {
 		if x := image.Importing(t.ID); x != nil && x.Kind == catalog.Truncated && (name == "" || x.Mirror == name) && !hidden(t.Name) {
 			label, of, _ := strings.Cut(strings.TrimPrefix(t.Name, adminapi.LostPrefix), ".")
-			if original, ok := image.TopicByID(x.Source); ok { // a long name was shortened
+			original, exists := image.TopicByID(x.Source)
+			if exists { // a long name was shortened
 				of = original.Name
 			}
-			r.Lost = append(r.Lost, LostTopic{Mirror: x.Mirror, Topic: of, KeptIn: t.Name, Replaced: strings.HasSuffix(label, replacedSuffix)})
+			r.Lost = append(r.Lost, LostTopic{
+				Mirror: x.Mirror, Topic: of, KeptIn: t.Name, Replaced: strings.HasSuffix(label, replacedSuffix), TopicDeleted: !exists,
+			})
 		}
 	}
 	names := []string{name}

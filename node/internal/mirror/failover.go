@@ -35,6 +35,8 @@ type failover struct {
 	at     *source.Cluster
 	ends   map[partition.ID]int64
 	groups []source.Group
+	// carried counts, by shareKey, the finished offsets of the queues that have got them from the source.
+	carried map[string]int64
 	// lift removes this attempt's fence; nil without one.
 	lift func(topics []string) error
 }

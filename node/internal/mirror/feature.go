@@ -27,6 +27,8 @@ const (
 	// Since level 7.
 	callFollow  = store.FirstCall + 55 // followRequest to a group coordinator
 	callInspect = store.FirstCall + 56 // inspectRequest to any broker
+	// Since level 8.
+	callFinish = store.FirstCall + 63 // finishRequest to the leader of a queue's partition
 )
 
 // Service runs a broker's part of the mirrors.
@@ -48,6 +50,7 @@ type Service struct {
 	keep      core.LeaderCall[keepRequest, core.Outcome]
 	follow    core.LeaderCall[followRequest, followResponse]
 	inspector core.LeaderCall[inspectRequest, []inspected]
+	finisher  core.LeaderCall[finishRequest, core.Outcome]
 
 	// planning admits one planned failover, and following one followRequest for each remainder of a partition's index.
 	planning  *tasks.Semaphore
@@ -66,12 +69,13 @@ func New(b *core.Broker, i *imports.Service, g *groups.Service, r Registry) *Ser
 	s.status, s.probe = core.NewLeaderCall(b, callStatus, s.localStatus), core.NewLeaderCall(b, callProbe, s.serveProbe)
 	s.offsets, s.keep = core.NewLeaderCall(b, callOffsets, s.serveOffsets), core.NewLeaderCall(b, callKeep, s.serveKeep)
 	s.follow, s.inspector = core.NewLeaderCall(b, callFollow, s.serveFollow), core.NewLeaderCall(b, callInspect, s.serveInspect)
+	s.finisher = core.NewLeaderCall(b, callFinish, s.serveFinish)
 	s.Feature = core.Feature{
 		Name:       "mirror",
 		AdminCalls: s.adminCalls(),
 		PeerCalls: []core.PeerCall{
 			s.status.PeerCall(), s.probe.PeerCall(), s.offsets.PeerCall(), s.keep.PeerCall(),
-			s.follow.PeerCall(), s.inspector.PeerCall(),
+			s.follow.PeerCall(), s.inspector.PeerCall(), s.finisher.PeerCall(),
 		},
 		Init: func() error {
 			s.tasks, s.runners = core.NewOnDemand(b), host.NewSnapshot(b.Host.Tasks, &ordered.Map[ordered.String, *runner]{})

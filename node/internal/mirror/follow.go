@@ -26,6 +26,8 @@ type followRequest struct {
 	DryRun  bool
 	// Survey asks only for the names of the groups.
 	Survey bool
+	// SharesOnly leaves the offsets of consumer groups alone. It needs level 8.
+	SharesOnly bool `json:",omitempty"`
 }
 
 type sourceOffsets struct {
@@ -65,7 +67,7 @@ func (s *syncer) askCoordinators(q followRequest) (all followResponse, _ error) 
 		parts[i] = append(parts[i], g)
 	}
 	err = s.tasks.Tasks().Each("mirror.offsets", len(parts), parallelCalls, func(i int) error {
-		part := followRequest{int32(i), s.link.Name, s.link.version, parts[i], q.DryRun, q.Survey}
+		part := followRequest{int32(i), s.link.Name, s.link.version, parts[i], q.DryRun, q.Survey, q.SharesOnly}
 		r, err := s.follow.ToLeader(partition.ID{Topic: t.ID, Index: part.Index}, &part)
 		r.Outcome = core.OutcomeOf(cmp.Or(err, r.Err())) // the other coordinators still get theirs
 		responses[i] = r
@@ -130,6 +132,9 @@ func (c *coordinatorCall) follow(q *followRequest, r *followResponse) error {
 		} else if !q.DryRun {
 			failure = cmp.Or(c.resetShareGroup(g, r), failure)
 		}
+	}
+	if q.SharesOnly {
+		return failure
 	}
 	var requests []*group.MirrorRequest
 	var responses []*host.Future[group.Response]

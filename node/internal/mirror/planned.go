@@ -103,7 +103,13 @@ func (f *failover) checkGroups(here gathered) error {
 	for _, id := range f.contested {
 		f.waitf("%s", contestedText(id))
 	}
-	f.result.Missing = nil // from an earlier check
+	if err := f.carryQueues(here); err != nil {
+		return err
+	}
+	f.result.Missing = nil      // from an earlier check
+	if f.request.Groups != "" { // describeRest does so for topics
+		f.describeQueues(here)
+	}
 	f.compareStarts(here)
 	return f.copyACLs(f.at)
 }

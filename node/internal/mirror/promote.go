@@ -209,6 +209,7 @@ func (f *failover) describeRest(topics []*catalog.Topic, here gathered) {
 			f.notef("%s", note)
 		}
 	}
+	f.describeQueues(here)
 	for _, g := range f.groups {
 		if !f.recordsOwners() && (g.Share || slices.Contains(f.result.GroupsInUse, g.ID)) {
 			f.missingf("the offsets of group %q are not copied below feature level 7", g.ID)

@@ -17,6 +17,13 @@ import (
 // A queue is reset only when the source's start offset changes, so a group that has moved keeps its progress.
 const sharesPrefix = "mirror-shares/"
 
+// shareStarts returns that document, by shareKey, and its version.
+func shareStarts(image *catalog.Image, mirror string) (starts map[string]int64, version uint64) {
+	starts = map[string]int64{}
+	version = image.Document(sharesPrefix+mirror, &starts)
+	return starts, version
+}
+
 func shareKey(id string, o group.SourceOffset) string {
 	return fmt.Sprintf("%s %d %q", catalog.ID(o.TopicID), o.Partition, id)
 }
@@ -52,8 +59,7 @@ func (s *syncer) copyOffsets(at *source.Cluster, groups []source.Group, here gat
 		return s.commitUnowned(groups, here)
 	}
 	c := &offsetCopy{s, s.broker.Store.Catalog(), at, here}
-	starts := map[string]int64{}
-	version := c.image.Document(sharesPrefix+s.link.Name, &starts)
+	starts, version := shareStarts(c.image, s.link.Name)
 	q := followRequest{DryRun: s.dryRun, Groups: c.translateAll(groups, starts)}
 	r, err := s.askCoordinators(q)
 	for _, g := range q.Groups {
@@ -62,6 +68,7 @@ func (s *syncer) copyOffsets(at *source.Cluster, groups []source.Group, here gat
 		}
 		for _, o := range g.Offsets {
 			starts[shareKey(g.Group, o)] = startOf(o)
+			delete(starts, carriedPrefix+shareKey(g.Group, o))
 		}
 	}
 	if len(r.Reset) > 0 {

@@ -2,9 +2,11 @@ package source
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
+	"millrace/internal/adminapi"
 	"millrace/net/wire"
 )
 
@@ -26,6 +28,8 @@ type Offset struct {
 	Metadata  string
 	// Unstable means that a transaction is about to change it. Offset is then -1.
 	Unstable bool
+	// Lag is the number of offsets that a share group has not finished, or -1 if the source does not say.
+	Lag int64
 }
 
 const describeGroups = "DESCRIBE on the groups that --exclude-groups does not leave out"
@@ -111,7 +115,9 @@ func groupOf(g wire.OffsetFetchResponseGroup, state string) (Group, error) {
 		for _, p := range t.Partitions {
 			unstable := p.ErrorCode == wire.ErrUnstableOffsetCommit
 			if unstable || p.CommittedOffset >= 0 {
-				group.Offsets = append(group.Offsets, Offset{t.Name, p.PartitionIndex, p.CommittedOffset, text(p.Metadata), unstable})
+				group.Offsets = append(group.Offsets, Offset{
+					Topic: t.Name, Partition: p.PartitionIndex, Offset: p.CommittedOffset, Metadata: text(p.Metadata), Unstable: unstable,
+				})
 			} else {
 				code = cmp.Or(code, p.ErrorCode)
 			}
@@ -136,11 +142,34 @@ func (c *Client) startOffsets(broker, id string) (all []Offset, err error) {
 		for _, p := range t.Partitions {
 			code = cmp.Or(code, p.ErrorCode)
 			if p.ErrorCode == wire.ErrNone && p.StartOffset >= 0 {
-				all = append(all, Offset{Topic: t.TopicName, Partition: p.PartitionIndex, Offset: p.StartOffset})
+				all = append(all, Offset{Topic: t.TopicName, Partition: p.PartitionIndex, Offset: p.StartOffset, Lag: p.Lag})
 			}
 		}
 	}
 	return all, Check(code, describeGroups)
+}
+
+// Finished asks a Millrace source which offsets a share group has finished above the start offset that Groups has returned.
+func (c *Client) Finished(at *Cluster, id string, start Offset) (all []adminapi.OffsetRange, _ error) {
+	partitions := at.Topic(start.Topic).Partitions
+	if int(start.Partition) >= len(partitions) || partitions[start.Partition].Leader == "" {
+		return nil, Error{Code: wire.ErrLeaderNotAvailable}
+	}
+	q := &adminapi.MirrorQueueRequest{Queue: adminapi.QueueID{Group: []byte(id), Topic: start.Topic, Partition: start.Partition}}
+	for {
+		page, err := adminapi.CallMirrorQueue.Invoke(c.AdminAt(partitions[start.Partition].Leader), q)
+		if err != nil {
+			return nil, err
+		}
+		if page.Start >= 0 && page.Start != start.Offset {
+			return nil, errors.New("its start offset is still changing at the source")
+		}
+		all = append(all, page.Finished...)
+		if !page.More || len(page.Finished) == 0 {
+			return all, nil
+		}
+		q.From = all[len(all)-1].End
+	}
 }
 
 // OffsetsOf asks a group's coordinator for its offsets. Unlike a listing, that tells a deleted group from a hidden one.
