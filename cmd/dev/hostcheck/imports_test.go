@@ -69,18 +69,19 @@ var importRules = map[string][]string{
 	"node/internal/activity":     feature("node/internal/groups", "node/internal/records", "node/internal/telemetry"),
 	"node/internal/catalogtest":  feature(),
 	"node/internal/imports":      feature(),
-	"node/internal/buckets":      feature(),
+	"node/internal/buckets":      feature("node/internal/copyguard"),
+	"node/internal/copyguard":    {},
 	"node/internal/tiering":      feature("node/internal/buckets"),
 	"node/internal/backup":       feature("node/internal/buckets", "node/internal/imports", "node/internal/tiering", "node/internal/transactions"),
 	"node/internal/mirror...":    feature("node/internal/imports", "node/internal/groups", "node/group", "node/group/sharegroup", "node/share", "node/quota", "node/internal/mirror/source"),
-	"node/internal/tables":       feature("node/internal/tables/commit", "node/schemas", "net/peer", "internal/iceberg", "internal/tabledata", "internal/tablebackend"),
+	"node/internal/tables":       feature("node/internal/copyguard", "node/internal/tables/commit", "node/schemas", "net/peer", "internal/iceberg", "internal/tabledata", "internal/tablebackend"),
 	"node/internal/telemetry":    feature(),
 	"node/internal/deadletters":  feature("node/internal/records"),
 	"node/internal/admin":        feature("node/internal/groups", "node/internal/reassignment", "internal/release"),
 	"node":                       feature("node/internal/...", "node/balance", "node/schemas", "net/peer"),
 
 	// The commit protocol of tables knows no broker.
-	"node/internal/tables/commit":  {"internal/iceberg", "internal/tabledata", "node/host"},
+	"node/internal/tables/commit":  {"node/internal/copyguard", "internal/iceberg", "internal/tabledata", "node/host"},
 	"internal/iceberg/icebergtest": {"internal/iceberg", "node/host"},
 
 	"linearizability": {},

@@ -6,12 +6,12 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"millrace/node/crc"
 	"strconv"
 	"strings"
 	"time"
 
 	"millrace/node/catalog"
+	"millrace/node/crc"
 	"millrace/node/host"
 	"millrace/node/level"
 	"millrace/node/tasks"
@@ -86,10 +86,12 @@ func LastClaim(r remote.Reader) (Claim, error) {
 func lastClaimFrom(r remote.Reader, from int) (last Claim, err error) {
 	for number := from; ; number++ {
 		var c Claim
-		switch err := remote.Confirm(func() error { return r.GetJSON(claimName(number), 1024, &c) }); {
+		err := remote.Confirm(func() error { return r.GetJSON(claimName(number), 1024, &c) })
+		misplaced := err == nil && c.Number != number
+		switch {
 		case errors.Is(err, host.ErrNotExist):
 			return last, nil
-		case remote.Unreadable(err) || err == nil && c.Number != number:
+		case remote.Unreadable(err) || misplaced:
 			c = Claim{Number: number}
 		case err != nil:
 			return last, err
@@ -147,12 +149,30 @@ func (k *Bucket) observe() (o observation, err error) {
 
 // judge compares what was read from the bucket with the metadata.
 func (k *Bucket) judge(o *observation) error {
-	recorded, version := k.recorded(o.image)
-	last, own := o.claim, claimOf(o.image, o.claim.Number)
+	recorded, _ := k.recorded(o.image)
+	return ownership{
+		config: k.Config, last: o.claim, own: claimOf(o.image, o.claim.Number), recorded: recorded,
+		heartbeatAhead: o.beat.aheadOf(k.recordedHeartbeat(o.image, o.claim)),
+	}.check()
+}
+
+// ownership is what decides whether a cluster may write to a bucket.
+type ownership struct {
+	// config names the bucket's URL in messages.
+	config string
+	// last is the bucket's last claim, and own the one that this cluster would have made with that number. recorded is
+	// the claim in the cluster metadata. last and recorded are zero if there is none.
+	last, own, recorded Claim
+	heartbeatAhead      bool
+}
+
+func (o ownership) check() error {
+	last, own := o.last, o.own
+	hasRecord := o.recorded != Claim{}
 	switch {
-	case last.Number == 0 && version > 0:
+	case last.Number == 0 && hasRecord:
 		return fmt.Errorf("the bucket lacks this cluster's claim: all brokers need the same %s; "+
-			"`millrace remote claim` accepts a new bucket", k.Config)
+			"`millrace remote claim` accepts a new bucket", o.config)
 	case last.Number == 0:
 		return errUnchecked
 	case last.Token == "":
@@ -161,11 +181,11 @@ func (k *Bucket) judge(o *observation) error {
 		return Refusef("the bucket belongs to cluster %s: use another prefix, or restore that cluster with `millrace recover bucket`", last.Cluster)
 	case last.Generation < own.Generation:
 		return Refusal("the bucket was claimed before `recover controllers`: take it over with `millrace remote claim`")
-	case last != own || o.beat.aheadOf(k.recordedHeartbeat(o.image, last)):
+	case last != own || o.heartbeatAhead:
 		return errAhead
-	case version == 0 && last.Number == 1: // the controller has written the first claim, and not recorded it yet
+	case !hasRecord && last.Number == 1: // the controller has written the first claim, and not recorded it yet
 		return errUnchecked
-	case last != recorded:
+	case last != o.recorded:
 		return errAhead
 	}
 	return nil

@@ -65,7 +65,7 @@ func (c *collector) pass(scope string) error {
 		return err
 	}
 	backups := c.Backups(image)
-	due = slices.DeleteFunc(due, func(d *Decision) bool { return backups.Running != nil && backups.Begun <= d.Backup })
+	due = slices.DeleteFunc(due, func(d *Decision) bool { return d.awaitsBackup(backups) })
 
 	// A manifest goes before the objects that it names, so every manifest in the bucket can be restored.
 	var refused error
@@ -136,10 +136,9 @@ func (c *collector) carryOut(d *Decision, pins *Pins, unfinished []int32) error 
 			continue
 		}
 		if err := remote.Each(c.Client, prefix, func(o host.Object) error {
-			switch kind := kindOf(o.Name); {
-			case pins.Has(o.Name):
+			if pins.Has(o.Name) {
 				waits = true
-			case kind == extentPart || kind == description && !waits || kind == decisionRecord:
+			} else if deletable(kindOf(o.Name), waits) {
 				return add(o.Name)
 			}
 			return nil
@@ -150,8 +149,7 @@ func (c *collector) carryOut(d *Decision, pins *Pins, unfinished []int32) error 
 	if len(d.Copies) > 0 {
 		// A pinned copy does not keep the decision: it is decided again when the backup that names it is dropped.
 		if err := remote.Each(c.Client, remote.Copies, func(o host.Object) error {
-			_, u, _, ok := remote.ParseObject(o.Name)
-			if ok && slices.Contains(d.Copies, u.Epoch) && !slices.Contains(unfinished, u.Epoch) && !pins.Has(o.Name) {
+			if d.namesCopy(o.Name, unfinished) && !pins.Has(o.Name) {
 				return add(o.Name)
 			}
 			return nil
@@ -168,6 +166,31 @@ func (c *collector) carryOut(d *Decision, pins *Pins, unfinished []int32) error 
 	}
 	return c.remove(d, []string{d.name})
 }
+
+// deletable reports whether a decision covers an unpinned object below one of its prefixes. afterPinned means that an
+// earlier object of the decision is pinned.
+func deletable(kind objectKind, afterPinned bool) bool {
+	switch kind {
+	case extentPart, decisionRecord:
+		return true
+	case description:
+		// A restore needs it for as long as extents remain. A listing has a topic's extents before its description, and
+		// the decision has the topic's prefix before that of its lists.
+		return !afterPinned
+	}
+	return false
+}
+
+// namesCopy reports whether an object was uploaded by one of the decision's backups. The uploads of an unfinished
+// backup stay, because its next attempt continues with them.
+func (d *Decision) namesCopy(name string, unfinished []int32) bool {
+	_, upload, _, isPart := remote.ParseObject(name)
+	backup := upload.Epoch
+	return isPart && slices.Contains(d.Copies, backup) && !slices.Contains(unfinished, backup)
+}
+
+// awaitsBackup reports whether the running backup may have found the decision's objects in use, and so may name them.
+func (d *Decision) awaitsBackup(b Backups) bool { return b.Running != nil && b.Begun <= d.Backup }
 
 // remove is the only function that deletes from a bucket. It first checks that the decision is still in force.
 func (k *Bucket) remove(d *Decision, names []string) error {

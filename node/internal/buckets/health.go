@@ -66,7 +66,8 @@ func (s *Service) Warnings() (all []string) {
 // problems asks all running brokers, if the cluster uses a bucket.
 func (s *Service) problems(image *catalog.Image) (all []core.Problem) {
 	b := s.broker
-	if image.Level() < level.Six || s.Backup == nil && !image.HasDocument(catalog.RemoteClaim) {
+	usesBucket := s.Backup != nil || image.HasDocument(catalog.RemoteClaim)
+	if image.Level() < level.Six || !usesBucket {
 		return nil
 	}
 	brokers := []int32{b.Config.NodeID}

@@ -9,6 +9,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/copyguard"
 	"millrace/node/level"
 	"millrace/node/tasks"
 	"millrace/partition/remote"
@@ -26,10 +27,8 @@ var errUnrecorded = errors.New("the bucket's heartbeat could not be recorded in 
 
 // heartbeat shows that the owner of a bucket is running. The metadata has the last one, without the times and Backup.
 type heartbeat struct {
-	Claim    Claim `json:"claim"`
-	Sequence int64 `json:"sequence"`
-	// Nonce tells apart two copies of a cluster that have reached the same sequence number.
-	Nonce uint64 `json:"nonce"`
+	Claim Claim `json:"claim"`
+	copyguard.Beat
 	// WriteOnce means that the store refuses to overwrite objects, so each heartbeat takes the next one.
 	WriteOnce bool `json:"writeOnce,omitempty"`
 	// TimeMs changes even while the metadata cannot. IntervalMs is the time until the next heartbeat.
@@ -40,7 +39,16 @@ type heartbeat struct {
 }
 
 func (h heartbeat) aheadOf(recorded heartbeat) bool {
-	return h.Sequence > recorded.Sequence || h.Sequence == recorded.Sequence && h.Nonce != recorded.Nonce
+	return h.Beat.AheadOf(recorded.Beat)
+}
+
+// next returns the heartbeat that follows h. With locked it changes to WriteOnce.
+func (h heartbeat) next(nonce uint64, locked bool) heartbeat {
+	next := heartbeat{Claim: h.Claim, Beat: copyguard.Beat{Sequence: h.Sequence + 1, Nonce: nonce}}
+	if locked || h.WriteOnce {
+		next.Sequence, next.WriteOnce = (h.Sequence/beatsPerObject+1)*beatsPerObject, true
+	}
+	return next
 }
 
 func heartbeatDir(c Claim) string { return fmt.Sprintf("%s%06d-%s/", heartbeats, c.Number, c.Token) }
@@ -81,7 +89,9 @@ func (k *Bucket) readHeartbeat(dir string, sequence int64) (last heartbeat, err 
 			return heartbeat{}, err
 		}
 		last = h
-		if full := (h.Sequence+1)%beatsPerObject == 0; !full && !h.WriteOnce && k == k.service.Tier {
+		// In a bucket of backups, a lock may have moved the heartbeat to the next object at any time.
+		full := (h.Sequence+1)%beatsPerObject == 0
+		if !full && !h.WriteOnce && k == k.service.Tier {
 			break
 		}
 	}
@@ -130,18 +140,14 @@ func (k *Bucket) beat() error {
 
 // advance records the next heartbeat, and then writes it. With locked it changes to heartbeat.WriteOnce.
 func (k *Bucket) advance(o observation, locked bool) error {
-	// The metadata stays at most one step ahead. A copy that cannot write could otherwise overtake the original.
 	last := k.recordedHeartbeat(o.image, o.claim)
-	if o.beat.Sequence < last.Sequence && !locked {
+	if o.beat.Lacks(last.Beat) && !locked {
 		if err := k.writeHeartbeat(last); err != nil {
 			return err
 		}
 	}
 	key := k.documents + "heartbeat"
-	next := heartbeat{Claim: o.claim, Sequence: last.Sequence + 1, Nonce: k.broker.Host.Random.Uint64("buckets.heartbeat")}
-	if locked || last.WriteOnce {
-		next.Sequence, next.WriteOnce = (last.Sequence/beatsPerObject+1)*beatsPerObject, true
-	}
+	next := last.next(k.broker.Host.Random.Uint64("buckets.heartbeat"), locked)
 	failed := k.broker.Change(catalog.NewDocument(key, o.image.Document(key, new(heartbeat)), next))
 	if failed == nil {
 		return k.writeHeartbeat(next)
@@ -182,7 +188,7 @@ func (k *Bucket) AwaitSilence() (o Owner, err error) {
 	if err != nil {
 		return o, err
 	}
-	claimed := o.Number
+	claimed := o.Claim
 	first, clock := heartbeat{}, k.broker.Host.Clock
 	for deadline := host.Never; ; {
 		last := clock.Now() >= deadline
@@ -194,11 +200,7 @@ func (k *Bucket) AwaitSilence() (o Owner, err error) {
 			interval := time.Duration(min(h.IntervalMs, maxHeartbeatInterval.Milliseconds())) * time.Millisecond
 			first, deadline = h, clock.Now().Add(max(3*interval, 6*time.Second))
 		}
-		if h.Claim.Number > o.Number { // a replica of a bucket may lack the claims
-			o.Claim = h.Claim
-		}
-		o.Running, o.Unknown = h != first, h == heartbeat{}
-		o.Unknown = o.Unknown || o.Number > claimed // an owner that misses its claim writes no heartbeats
+		o = ownerOf(claimed, first, h)
 		if o.Running || last {
 			return o, nil
 		}
@@ -206,6 +208,18 @@ func (k *Bucket) AwaitSilence() (o Owner, err error) {
 			return o, tasks.ErrStopped
 		}
 	}
+}
+
+// ownerOf describes a bucket's owner by its last claim and two readings of its heartbeat.
+func ownerOf(claimed Claim, first, latest heartbeat) Owner {
+	o := Owner{Claim: claimed}
+	o.Running, o.Unknown = latest != first, latest == heartbeat{}
+	// A replica of a bucket may lack the claims. An owner that misses its claim writes no heartbeats, so its silence
+	// proves nothing.
+	if latest.Claim.Number > claimed.Number {
+		o.Claim, o.Unknown = latest.Claim, true
+	}
+	return o
 }
 
 // findHeartbeat returns where the last heartbeat in the bucket is, given its last claim.

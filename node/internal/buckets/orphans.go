@@ -151,7 +151,8 @@ func (x *explanations) explains(name string) bool {
 	purged := x.decided[remote.TopicDir(remote.Topics, topic)] || x.image.HasDocument(catalog.RemotePurged+topic.String())
 	switch kindOf(name) {
 	case extentPart:
-		if _, u, _, _ := remote.ParseObject(name); strings.HasPrefix(name, remote.Copies) {
+		if strings.HasPrefix(name, remote.Copies) {
+			_, u, _, _ := remote.ParseObject(name)
 			return x.pins.Has(name) || slices.Contains(x.copies, u.Epoch)
 		}
 		return x.pins.Has(name) || purged

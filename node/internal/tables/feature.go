@@ -12,6 +12,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
+	"millrace/node/internal/copyguard"
 	"millrace/node/internal/core"
 	"millrace/node/internal/tables/commit"
 	"millrace/node/ordered"
@@ -108,7 +109,7 @@ func (s *Service) init() error {
 	}
 	s.tasks = core.NewOnDemand(b)
 	s.verifications = newVerifier(s)
-	s.owner = ownerGuard{Service: s, lock: tasks.NewLock(t), shared: host.NewSnapshot(t, new(string)), silentUntil: s.now().Add(startSilence)}
+	s.owner = ownerGuard{Service: s, lock: tasks.NewLock(t), shared: host.NewSnapshot(t, new(string)), silentUntil: s.now().Add(copyguard.Silence(maxHeartbeat))}
 	s.enabled, s.committers = host.NewSnapshot(t, new(topicMap)), host.NewSnapshot(t, new(committerMap))
 	s.jobsLock, s.jobs = tasks.NewLock(t), map[string]*job{}
 

@@ -10,6 +10,7 @@ import (
 	"millrace/node/config"
 	"millrace/node/crc"
 	"millrace/node/host"
+	"millrace/node/internal/copyguard"
 	"millrace/node/tasks"
 )
 
@@ -19,18 +20,13 @@ const (
 	// The interval of heartbeats is the shortest commit interval, within these limits.
 	minHeartbeat = time.Second
 	maxHeartbeat = 5 * time.Second
-	// startSilence is how long a broker runs before it continues a heartbeat. If it runs on a fresh copy, the original
-	// has written two more by then.
-	startSilence = 2*maxHeartbeat + 2*time.Second
 )
 
 // heartbeat tells a cluster from a copy of its data directories, which has the same Owner. It is committed to the
 // cluster metadata before it is written to the bucket, so only a copy can find the bucket ahead.
 type heartbeat struct {
-	Owner    string `json:"owner"`
-	Sequence int64  `json:"sequence"`
-	// Nonce differs between copies that have reached the same sequence number.
-	Nonce uint64 `json:"nonce"`
+	Owner string `json:"owner"`
+	copyguard.Beat
 }
 
 func (h heartbeat) encode() []byte {
@@ -54,7 +50,7 @@ type ownerGuard struct {
 	checked host.Instant
 	id      string
 	failure error
-	// silentUntil is the end of startSilence.
+	// silentUntil is the end of copyguard.Silence after the start.
 	silentUntil host.Instant
 }
 
@@ -94,13 +90,12 @@ func (g *ownerGuard) beat() (owner string, _ error) {
 	if err != nil {
 		return "", err
 	}
-	// The metadata stays at most one step ahead. A copy that cannot write could otherwise overtake the original.
-	if stored.Sequence < last.Sequence {
+	if stored.Lacks(last.Beat) {
 		if err := g.write(last); err != nil {
 			return "", err
 		}
 	}
-	next := heartbeat{Owner: last.Owner, Sequence: last.Sequence + 1, Nonce: g.broker.Host.Random.Uint64("tables.heartbeat")}
+	next := heartbeat{last.Owner, copyguard.Beat{Sequence: last.Sequence + 1, Nonce: g.broker.Host.Random.Uint64("tables.heartbeat")}}
 	if err := g.broker.Change(catalog.NewDocument(ownerDocument, version, next)); err != nil {
 		return "", fmt.Errorf("record the heartbeat of the tables: %w", err)
 	}
@@ -124,7 +119,7 @@ func (g *ownerGuard) compare() (stored, last heartbeat, version uint64, _ error)
 	last, version = recordedHeartbeat(image)
 	if last.Owner != known.Owner {
 		err = errNoOwner
-	} else if stored.Sequence > last.Sequence || stored.Sequence == last.Sequence && stored.Nonce != last.Nonce {
+	} else if stored.AheadOf(last.Beat) {
 		err = pausef(copiedCluster, "the tables are ahead of this cluster's metadata: its data directories are an old copy, "+
 			"or a copy of them has written the tables")
 	}
@@ -172,7 +167,8 @@ func (g *ownerGuard) checkShared(url, owner string) error {
 	differs := url != g.backend.URL
 	if !differs && *g.shared.Load() != owner {
 		_, err := g.read(owner)
-		if differs = errors.Is(err, host.ErrNotExist); err != nil && !differs {
+		differs = errors.Is(err, host.ErrNotExist)
+		if err != nil && !differs {
 			return err
 		}
 	}

@@ -40,7 +40,9 @@ func spanOf(e *remote.Extent) span { return newSpan(e.Start, e.End, e.Bytes, e.M
 // join extends a span up to a size. Retention deletes whole extents, so the result is at most a sixteenth of its limits.
 func (p *policy) join(s *span, next span, maxBytes int64) bool {
 	both := span{s.start, next.end, s.bytes + next.bytes, s.oldest, max(s.newest, next.newest), max(s.wall, next.wall)}
-	if both.bytes > maxBytes || p.RetentionBytes >= 0 && both.bytes > p.RetentionBytes/16 || p.RetentionMs >= 0 && both.newest-both.oldest > p.RetentionMs/16 {
+	tooLarge := p.RetentionBytes >= 0 && both.bytes > p.RetentionBytes/16
+	tooLong := p.RetentionMs >= 0 && both.newest-both.oldest > p.RetentionMs/16
+	if both.bytes > maxBytes || tooLarge || tooLong {
 		return false
 	}
 	*s = both
@@ -60,8 +62,13 @@ type backlog struct {
 	reason string
 }
 
-func (p *policy) backlog(v *partition.View, wall int64) (b backlog) {
+func (p *policy) backlog(v *partition.View, wall int64) backlog {
 	rolled, active := v.SegmentsFrom(v.PendingFrom())
+	return p.backlogOf(v, rolled, active, wall)
+}
+
+// backlogOf is backlog, given the segments that end after the uploaded offsets.
+func (p *policy) backlogOf(v *partition.View, rolled []partition.SegmentInfo, active partition.SegmentInfo, wall int64) (b backlog) {
 	b.bytes = active.Bytes
 	for i := range rolled {
 		b.bytes += rolled[i].Bytes
@@ -74,9 +81,7 @@ func (p *policy) backlog(v *partition.View, wall int64) (b backlog) {
 	case p.Compact:
 		return backlog{bytes: b.bytes, reason: "the topic is compacted"}
 	case active.Bytes > 0:
-		old := wall-active.FirstWall > p.maxWaitMs || t.LocalMs >= 0 && wall-active.LastWall > t.LocalMs
-		b.rollSmall = t.LocalBytes == 0
-		b.roll = old || b.rollSmall && active.Bytes >= p.partBytes
+		b.roll, b.rollSmall = p.rolls(active, wall), t.LocalBytes == 0
 	}
 	newer := b.bytes
 	for i, s := range rolled {
@@ -104,10 +109,25 @@ func (p *policy) backlog(v *partition.View, wall int64) (b backlog) {
 	return b
 }
 
+// rolls reports whether an active segment with records is closed, so that it can be uploaded.
+func (p *policy) rolls(active partition.SegmentInfo, wall int64) bool {
+	t := p.Tiering
+	waitedEnough := wall-active.FirstWall > p.maxWaitMs
+	expiredLocally := t.LocalMs >= 0 && wall-active.LastWall > t.LocalMs
+	fillsPart := t.LocalBytes == 0 && active.Bytes >= p.partBytes
+	return waitedEnough || expiredLocally || fillsPart
+}
+
 // delays reports whether the topic's configs keep a segment of some age, with newer bytes after it, from being uploaded.
+// A negative limit is off, and the first limit that is reached ends the delay.
 func (p *policy) delays(ageMs, newer int64) bool {
 	t := p.Tiering
-	return t.LagMs != 0 && (t.LagMs > 0 || t.LagBytes >= 0) && (t.LagMs < 0 || ageMs < t.LagMs) && (t.LagBytes < 0 || newer < t.LagBytes)
+	if t.LagMs < 0 && t.LagBytes < 0 {
+		return false
+	}
+	oldEnough := t.LagMs == 0 || (t.LagMs > 0 && ageMs >= t.LagMs)
+	farEnough := t.LagBytes >= 0 && newer >= t.LagBytes
+	return !oldEnough && !farEnough
 }
 
 // maxMergedBytes limits an extent that replaces small ones.
@@ -122,7 +142,8 @@ func (p *policy) merge(v *partition.View) (best span) {
 	}
 	for i := 1; i+width <= len(all); i += width / 2 {
 		s, n := spanOf(&all[i]), 1
-		for s.start = all[i-1].End; n < width && p.join(&s, spanOf(&all[i+n]), maxMergedBytes); {
+		s.start = all[i-1].End
+		for n < width && p.join(&s, spanOf(&all[i+n]), maxMergedBytes) {
 			n++
 		}
 		if n == width && (best.end == 0 || s.bytes < best.bytes) {

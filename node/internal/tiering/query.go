@@ -175,7 +175,8 @@ func (s *Service) status(c *core.Request, q *adminapi.RemoteStatusRequest) (*Rep
 		return r, nil
 	}
 	all := slices.DeleteFunc(s.usage(image), func(p PartitionUsage) bool {
-		return q.Topic != "" && p.Topic != q.Topic || !c.Allowed(core.OnTopic(access.Describe, p.Topic))
+		otherTopic := q.Topic != "" && p.Topic != q.Topic
+		return otherTopic || !c.Allowed(core.OnTopic(access.Describe, p.Topic))
 	})
 	r.Topics = byTopic(all)
 	if q.Topic != "" {

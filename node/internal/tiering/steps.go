@@ -13,32 +13,113 @@ import (
 // deletion cannot be recorded.
 const maxLedger = 4096
 
+// action is one step of a worker.
+type action int
+
+const (
+	idle action = iota
+	// abandonUpload also gives a partition its ledger.
+	abandonUpload
+	describeTopic
+	turnTieringOff
+	unfreezeList
+	publishList
+	sweepObjects
+	uploadSegments
+	rollSegment
+	mergeExtents
+)
+
+// situation is what decides a partition's next step.
+type situation struct {
+	// unsettled means that the ledger is missing, or has an upload of an earlier attempt.
+	unsettled bool
+	// hasExtents and frozen describe the remote list.
+	hasExtents, frozen bool
+	// turningOff means that the topic is no longer tiered, and that its remote records may be deleted.
+	turningOff bool
+	// published means that the bucket has the current list.
+	published           bool
+	uploadDue, mergeDue bool
+	// These need a lock or the clock, and are called only if they matter. described means that the bucket has the
+	// current topic object.
+	described, sweepDue, rollDue func() bool
+}
+
+// action orders the steps. A restore needs the topic's description and the list before the extents that follow them.
+func (s situation) action() action {
+	switch {
+	case s.unsettled:
+		return abandonUpload
+	case (s.uploadDue || s.hasExtents) && !s.described():
+		return describeTopic
+	case s.turningOff && s.hasExtents:
+		return turnTieringOff
+	case s.frozen:
+		return unfreezeList
+	case !s.published:
+		return publishList
+	case s.sweepDue() && s.hasExtents:
+		return sweepObjects
+	case s.uploadDue:
+		return uploadSegments
+	case s.rollDue():
+		return rollSegment
+	case s.mergeDue:
+		return mergeExtents
+	}
+	return idle
+}
+
 // next returns the partition's next step, or nil. No upload of this broker is in progress.
 func (w *worker) next(at led) func() error {
-	v := at.view
-	b := at.policy.backlog(v, w.broker.Host.Clock.Wall().UnixMilli())
-	switch enabled := at.policy.Tiering.Enabled; {
-	case at.recordsUploads() && (v.Ledger == nil || v.Ledger.Pending != nil):
-		return func() error { return w.change(at, remote.Change{Kind: remote.Abandon}) }
-	case (b.next.end > 0 || v.Remote != nil) && !w.isDescribed(at):
-		return func() error { return w.describe(at) }
-	case !enabled && at.policy.Tiering.DeleteOnDisable && v.Remote != nil:
-		return func() error { return w.turnOff(at) }
-	case v.Remote != nil && v.Remote.Frozen:
-		return func() error { return w.change(at, remote.Change{Kind: remote.Unfreeze}) }
-	case w.published != listVersionOf(at):
-		return func() error { return w.publish(at) }
-	case w.now() >= w.sweepAt && v.Remote != nil:
-		return func() error { return w.sweep(at) }
-	case b.next.end > 0:
-		return func() error { return w.upload(at, b.next) }
-	case w.now() >= w.retryAt && (b.roll || b.rollSmall && w.now().Sub(w.rolledAt) >= w.rollPause):
-		return func() error { return w.roll(at) }
+	v, configs := at.view, at.policy.Tiering
+	b, merged := at.policy.backlog(v, w.broker.Host.Clock.Wall().UnixMilli()), at.policy.merge(v)
+	s := situation{
+		unsettled:  at.recordsUploads() && (v.Ledger == nil || v.Ledger.Pending != nil),
+		hasExtents: v.Remote != nil,
+		frozen:     v.Remote != nil && v.Remote.Frozen,
+		turningOff: !configs.Enabled && configs.DeleteOnDisable,
+		published:  w.published == listVersionOf(at),
+		uploadDue:  b.next.end > 0,
+		mergeDue:   merged.end > 0,
+		described:  func() bool { return w.isDescribed(at) },
+		sweepDue:   func() bool { return w.now() >= w.sweepAt },
+		rollDue:    func() bool { return w.rollDue(b) },
 	}
-	if merged := at.policy.merge(v); merged.end > 0 {
-		return func() error { return w.upload(at, merged) }
+	if next := s.action(); next != idle {
+		return func() error { return w.take(next, at, b.next, merged) }
 	}
 	return nil
+}
+
+func (w *worker) take(a action, at led, segments, extents span) error {
+	switch a {
+	case abandonUpload:
+		return w.change(at, remote.Change{Kind: remote.Abandon})
+	case describeTopic:
+		return w.describe(at)
+	case turnTieringOff:
+		return w.turnOff(at)
+	case unfreezeList:
+		return w.change(at, remote.Change{Kind: remote.Unfreeze})
+	case publishList:
+		return w.publish(at)
+	case sweepObjects:
+		return w.sweep(at)
+	case uploadSegments:
+		return w.upload(at, segments)
+	case rollSegment:
+		return w.roll(at)
+	}
+	return w.upload(at, extents)
+}
+
+func (w *worker) rollDue(b backlog) bool {
+	if w.now() < w.retryAt {
+		return false
+	}
+	return b.roll || (b.rollSmall && w.now().Sub(w.rolledAt) >= w.rollPause)
 }
 
 // roll closes the active segment. Requests cost money, so the pause between small segments doubles while records trickle in.

@@ -41,11 +41,20 @@ func (w *worker) turnOff(at led) error {
 			starts = append(starts, start)
 		}
 	}
-	if len(starts) <= len(members)/2 {
+	start, known := startOnMajority(starts, len(members))
+	if !known {
 		return errors.New("turning remote storage off waits for a majority of the partition's replicas")
 	}
-	slices.Sort(starts)
-	return w.change(at, remote.Change{Kind: remote.Clear, LogStart: max(at.view.LocalStart, starts[len(members)/2])})
+	return w.change(at, remote.Change{Kind: remote.Clear, LogStart: start})
+}
+
+// startOnMajority returns the lowest offset from which the leader and a majority of the replicas have all records
+// locally. starts has the local starts of the replicas that responded, the leader's first.
+func startOnMajority(starts []int64, replicas int) (start int64, known bool) {
+	if len(starts) <= replicas/2 {
+		return 0, false
+	}
+	return max(starts[0], slices.Sorted(slices.Values(starts))[replicas/2]), true
 }
 
 // localStart serves callLocalStart. It returns -1 unless the replica is current and its list is frozen.

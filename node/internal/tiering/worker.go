@@ -64,7 +64,9 @@ func (p policy) with(topic config.Topic) *policy {
 func (s *Service) lookup(image *catalog.Image, id partition.ID) (led, bool) {
 	at, code := s.broker.Store.Lookup(id.Topic, id.Index)
 	t, ok := image.TopicByID(id.Topic)
-	if x := image.Importing(id.Topic); code != wire.ErrNone || !ok || x != nil && x.Kind == catalog.Restored {
+	x := image.Importing(id.Topic)
+	restoring := x != nil && x.Kind == catalog.Restored
+	if code != wire.ErrNone || !ok || restoring {
 		return led{}, false
 	}
 	return led{Partition: at, image: image, topic: t, view: at.Log.View()}, true
@@ -79,7 +81,12 @@ func (s *Service) eachLed(image *catalog.Image, visit func(led)) {
 		var p *policy
 		for index := range t.Partitions {
 			at, ok := s.lookup(image, partition.ID{Topic: t.ID, Index: int32(index)})
-			if !ok || enabled != "true" && deletes != "true" && at.view.Remote == nil && at.view.Ledger.Empty() {
+			if !ok {
+				continue
+			}
+			configured := enabled == "true" || deletes == "true"
+			hasObjects := at.view.Remote != nil || !at.view.Ledger.Empty()
+			if !configured && !hasObjects {
 				continue
 			}
 			if p == nil {
@@ -123,7 +130,10 @@ func (s *Service) schedule() {
 		leads := map[partition.ID]bool{}
 		s.eachLed(image, func(at led) {
 			leads[at.ID] = true
-			if w, only := s.use(at.ID); !only || s.now() < w.retryAt || w.next(at) == nil || !s.client.Tasks.Go("tiering.worker", w.run) {
+			w, only := s.use(at.ID)
+			hasWork := only && s.now() >= w.retryAt && w.next(at) != nil
+			started := hasWork && s.client.Tasks.Go("tiering.worker", w.run)
+			if !started {
 				w.done()
 			}
 		})
@@ -174,10 +184,12 @@ func (w *worker) exclusively(do func(led) error) (err error) {
 	w.step.Do(func() {
 		image := w.broker.Store.Catalog()
 		at, ok := w.lookup(image, w.id)
-		if err = wire.ErrNotLeaderOrFollower; ok && !w.client.Tasks.Stopped() {
-			at.policy = w.sharedPolicy(image).with(w.broker.TopicConfig(image, at.topic))
-			err = do(at)
+		if !ok || w.client.Tasks.Stopped() {
+			err = wire.ErrNotLeaderOrFollower
+			return
 		}
+		at.policy = w.sharedPolicy(image).with(w.broker.TopicConfig(image, at.topic))
+		err = do(at)
 	})
 	return err
 }

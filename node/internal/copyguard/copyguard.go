@@ -1,0 +1,27 @@
+package copyguard
+
+import "time"
+
+// Beat identifies a heartbeat.
+type Beat struct {
+	Sequence int64 `json:"sequence"`
+	// Nonce tells apart two copies of a cluster that have reached the same sequence number.
+	Nonce uint64 `json:"nonce"`
+}
+
+// AheadOf reports whether b, read from the bucket, was written by another copy of the cluster. recorded is from metadata
+// that is at least as new as that read.
+func (b Beat) AheadOf(recorded Beat) bool {
+	if b.Sequence == recorded.Sequence {
+		return b.Nonce != recorded.Nonce
+	}
+	return b.Sequence > recorded.Sequence
+}
+
+// Lacks reports whether the recorded heartbeat has not reached the bucket, which has b. It must be written before the next
+// one is recorded. A copy that cannot write could otherwise overtake the original.
+func (b Beat) Lacks(recorded Beat) bool { return b.Sequence < recorded.Sequence }
+
+// Silence returns how long a broker runs before it continues a heartbeat with that interval. If it runs on a fresh copy,
+// the original has written two more by then.
+func Silence(interval time.Duration) time.Duration { return 2*interval + min(interval, 2*time.Second) }
