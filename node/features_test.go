@@ -64,6 +64,7 @@ func TestAdminCalls(t *testing.T) {
 		"mirror.fence CLUSTER:ALTER",
 		"mirror.fetch-late CLUSTER:ALTER",
 		"mirror.history CLUSTER:DESCRIBE",
+		"mirror.logs TOPIC:READ",
 		"mirror.owners CLUSTER:ALTER",
 		"mirror.queue GROUP:DESCRIBE, TOPIC:DESCRIBE",
 		"mirror.resume CLUSTER:ALTER",

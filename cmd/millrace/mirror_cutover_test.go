@@ -60,7 +60,7 @@ func TestFailbackKeepsRecordsBelowTheSourcesLogStart(t *testing.T) {
 	to.ask("mirror create wrong --failback --source "+from.Listen).wantError(t, cli.ExitRefused, "wrong direction")
 	from.ask("mirror create back --failback --dry-run --source "+to.Listen).wantOutput(t, "offsets 1 to 1 move")
 	from.must(t, "mirror create back --failback --source "+to.Listen, "mirror failover back --planned", "mirror restore back")
-	from.ask(readOrders).want(t, cli.ExitOK, "c\nuncopied\n")
+	from.ask(readOrders).want(t, cli.ExitOK, "both\nc\nuncopied\n")
 }
 
 func TestFailoverSkipsSchemaIDsThatTheSourceMayHaveAssigned(t *testing.T) {

@@ -11,8 +11,8 @@ const (
 	CallMirrorStatus    Call[MirrorStatusRequest, MirrorReport]   = "mirror.status"
 	CallMirrorCreate    Call[MirrorDefineRequest, MirrorReport]   = "mirror.create"
 	CallMirrorAlter     Call[MirrorDefineRequest, MirrorReport]   = "mirror.alter"
-	CallMirrorDelete    Call[MirrorRequest, MirrorReport]         = "mirror.delete"
-	CallMirrorResume    Call[MirrorTopicsRequest, MirrorReport]   = "mirror.resume"
+	CallMirrorDelete    Call[MirrorDeleteRequest, MirrorReport]   = "mirror.delete"
+	CallMirrorResume    Call[MirrorResumeRequest, MirrorReport]   = "mirror.resume"
 	CallMirrorVerify    Call[MirrorTopicsRequest, MirrorReport]   = "mirror.verify"
 	CallMirrorFailover  Call[MirrorFailoverRequest, MirrorReport] = "mirror.failover"
 	CallMirrorCheck     Call[MirrorDefineRequest, MirrorReport]   = "mirror.check"
@@ -38,6 +38,24 @@ type MirrorDefineRequest struct {
 	// Force accepts a failback although this cluster has the newer history.
 	Force  bool `json:"force,omitempty"`
 	DryRun bool `json:"dryRun,omitempty"`
+	// Accept is the Code of a failback's preview.
+	Accept string `json:"accept,omitempty"`
+	// FollowRetention gives the topics of a failback the source's retention and deletions. It needs feature level 8.
+	FollowRetention bool `json:"followRetention,omitempty"`
+}
+
+// MirrorResumeRequest continues paused topics, at the cost of the records that their source lacks.
+type MirrorResumeRequest struct {
+	MirrorTopicsRequest
+	DryRun bool `json:"dryRun,omitempty"`
+	// Accept is the Code of the preview.
+	Accept string `json:"accept,omitempty"`
+}
+
+// MirrorDeleteRequest deletes a mirror that has failed over. Force does so although its source has late writes.
+type MirrorDeleteRequest struct {
+	MirrorRequest
+	Force bool `json:"force,omitempty"`
 }
 
 // MirrorRequest names the mirror of an operation.
@@ -77,9 +95,10 @@ type MirrorReport struct {
 	Topics   int              `json:"topics"`
 	Failover *MirrorFailover  `json:"failover,omitempty"`
 	Verified []MirrorVerified `json:"verified,omitempty"`
-	// Cuts are what a failback removes.
-	Cuts   []MirrorCut   `json:"cuts,omitempty"`
-	Owners []MirrorOwner `json:"owners,omitempty"`
+	// Cuts are the last records that a failback or a resume moves to lost topics. Preview has all else that it removes or replaces.
+	Cuts    []MirrorCut    `json:"cuts,omitempty"`
+	Preview *MirrorPreview `json:"preview,omitempty"`
+	Owners  []MirrorOwner  `json:"owners,omitempty"`
 	// CopiesSettings means that the checked mirror would copy users, quotas and group configs.
 	CopiesSettings bool `json:"copiesSettings,omitempty"`
 	// Problems would keep a migration from finishing. Notes would not.
@@ -228,6 +247,29 @@ type MirrorCut struct {
 	Partition int32  `json:"partition"`
 	Start     int64  `json:"startOffset"`
 	End       int64  `json:"endOffset"`
+}
+
+// MirrorPreview is what an operation removes or replaces, besides its cuts.
+type MirrorPreview struct {
+	// Replaced are records that the source has or once had, and that move to lost topics. Deleted are first records that are not kept.
+	Replaced []MirrorCut `json:"replaced,omitempty"`
+	Deleted  []MirrorCut `json:"deleted,omitempty"`
+	// Offsets are the committed offsets that change.
+	Offsets []MirrorOffsetChange `json:"offsets,omitempty"`
+	// Changes name the ACLs, users, quotas, configs and schemas that are removed or replaced.
+	Changes []string `json:"changes,omitempty"`
+	// Risks are the reasons for which the operation is refused unless its request has Code.
+	Risks []string `json:"risks,omitempty"`
+	Code  string   `json:"code,omitempty"`
+}
+
+// MirrorOffsetChange is a change of a group's offset. To is -1 if the offset is deleted.
+type MirrorOffsetChange struct {
+	Group     string `json:"group"`
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	From      int64  `json:"from"`
+	To        int64  `json:"to"`
 }
 
 // MirrorOwner says which cluster owns something.

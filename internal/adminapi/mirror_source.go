@@ -1,8 +1,10 @@
 package adminapi
 
 import (
+	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
+	"millrace/partition/history"
 )
 
 // The calls that a mirror makes to a Millrace source.
@@ -10,7 +12,36 @@ const (
 	CallMirrorHistory  Call[MirrorHistoryRequest, MirrorHistory]   = "mirror.history"
 	CallMirrorFence    Call[MirrorFenceRequest, struct{}]          = "mirror.fence"
 	CallMirrorSettings Call[MirrorSettingsRequest, MirrorSettings] = "mirror.settings"
+	// CallMirrorLogs goes to the leader of the partitions, and needs READ on their topics.
+	CallMirrorLogs Call[MirrorLogsRequest, MirrorLogs] = "mirror.logs"
 )
+
+// MirrorLogsRequest asks for the recorded histories of partitions. With Confirm, the broker first confirms that it leads them.
+type MirrorLogsRequest struct {
+	Logs    []MirrorLogQuery `json:"logs"`
+	Confirm bool             `json:"confirm,omitempty"`
+}
+
+// MirrorLogQuery names a partition as a fetch does. The writers of the offsets below From may be left out.
+type MirrorLogQuery struct {
+	Topic       string     `json:"topic"`
+	TopicID     catalog.ID `json:"topicId"`
+	Partition   int32      `json:"partition"`
+	LeaderEpoch int32      `json:"leaderEpoch"`
+	From        int64      `json:"from,omitempty"`
+}
+
+// MirrorLogs has an entry for each query.
+type MirrorLogs struct {
+	Logs []MirrorLog `json:"logs"`
+}
+
+// MirrorLog is a partition's log start and history. Below feature level 8, the history has only the end.
+type MirrorLog struct {
+	Error   wire.ErrorCode  `json:"error,omitempty"`
+	Start   int64           `json:"startOffset"`
+	History history.History `json:"history"`
+}
 
 // MirrorHistoryRequest asks who owns some topics.
 type MirrorHistoryRequest struct {

@@ -135,9 +135,9 @@ func InvokeMirror(send Transport, q *MirrorQuery) (*MirrorReport, error) {
 	case MirrorAlter:
 		return CallMirrorAlter.Invoke(send, &define)
 	case MirrorDelete:
-		return CallMirrorDelete.Invoke(send, &mirror)
+		return CallMirrorDelete.Invoke(send, &MirrorDeleteRequest{MirrorRequest: mirror})
 	case MirrorResume:
-		return CallMirrorResume.Invoke(send, &topics)
+		return CallMirrorResume.Invoke(send, &MirrorResumeRequest{MirrorTopicsRequest: topics})
 	case MirrorVerify:
 		return CallMirrorVerify.Invoke(send, &topics)
 	case MirrorFailOver:

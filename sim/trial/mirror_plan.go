@@ -22,6 +22,8 @@ type MirrorPlan struct {
 	Crashes   int `json:",omitempty"`
 	// Moves is how often one application fails over between two further clusters; see mirror_application.go.
 	Moves int `json:",omitempty"`
+	// Returns is how often the source of yet another pair of clusters returns to a snapshot; see mirror_history.go.
+	Returns int `json:",omitempty"`
 }
 
 func addMirror(d *sim.Draws, p *Plan) {
@@ -32,6 +34,7 @@ func addMirror(d *sim.Draws, p *Plan) {
 		Failovers: sim.Pick(d, 0, 1, 1, 1, 2),
 		Crashes:   sim.Pick(d, 0, 1, 1, 2),
 		Moves:     sim.Pick(d, 0, 0, 1, 2, 3),
+		Returns:   sim.Pick(d, 0, 1, 1, 2),
 	}
 }
 
@@ -53,6 +56,7 @@ func lessMirror(p *Plan) []*Plan {
 		func(c *Plan) { c.Mirror.Crashes = 0 },
 		func(c *Plan) { c.Mirror.Failovers /= 2 },
 		func(c *Plan) { c.Mirror.Moves /= 2 },
+		func(c *Plan) { c.Mirror.Returns /= 2 },
 	})
 }
 

@@ -83,7 +83,7 @@ var randomCalls = []randomCall{
 	randomized(adminapi.CallBackupDelete), randomized(adminapi.CallBackupRestore),
 	randomized(adminapi.CallMirrorStatus), randomized(adminapi.CallMirrorCheck),
 	randomized(adminapi.CallMirrorOwners), randomized(adminapi.CallMirrorSettings),
-	randomized(adminapi.CallMirrorHistory), randomized(adminapi.CallMirrorFailover),
+	randomized(adminapi.CallMirrorHistory), randomized(adminapi.CallMirrorFailover), randomized(adminapi.CallMirrorLogs),
 	randomized(adminapi.CallQueueDescribe), randomized(adminapi.CallQueueExplain),
 	randomized(adminapi.CallQueueReplay), randomized(adminapi.CallRemoteStatus),
 	randomized(adminapi.CallRemoteCheck), randomized(adminapi.CallMirrorQueue),

@@ -110,5 +110,8 @@ var plantedInFeatures = []bug{
 	{"mirror-gap-trusted", "mirror: copying continues over a gap that had a tombstone"},
 	{"mirror-schemas-appended", "schemas: the lost records of _schemas are appended to the live ones"},
 	{"mirror-finished-jobs-dropped", "mirror: a planned failover copies only the start offset of a queue"},
+	{"mirror-history-assumed", "mirror: a partition that has once matched its source is not compared after a new connection"},
+	{"mirror-failback-shortens", "mirror: a failback follows the source's retention and log start, and its preview omits that"},
+	{"mirror-unrelated-accepted", "mirror: a failback or a resume takes any cluster for the source"},
 	{"mirror-open-transaction-stays", "partition: a failover writes no abort markers"},
 }

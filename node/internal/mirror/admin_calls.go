@@ -40,6 +40,7 @@ func (s *Service) adminCalls() []core.AdminCall {
 		core.AdminAudited(adminapi.CallMirrorFence, core.OnCluster(access.Alter), s.serveFence, auditFence).Since(level.Seven),
 		core.AdminPerResource(adminapi.CallMirrorSettings, core.Needs(access.Cluster, access.All), s.serveSettings),
 		core.AdminPerResource(adminapi.CallMirrorQueue, core.Needs(access.Group, access.Describe).And(access.Topic, access.Describe), s.serveQueue),
+		core.AdminPerResource(adminapi.CallMirrorLogs, core.Needs(access.Topic, access.Read), s.serveLogs),
 	}
 }
 
@@ -72,6 +73,8 @@ func onlyReads(call string, q any) bool {
 	case *adminapi.MirrorDefineRequest:
 		return q.DryRun || call == string(adminapi.CallMirrorCheck)
 	case *adminapi.MirrorFailoverRequest:
+		return q.DryRun
+	case *adminapi.MirrorResumeRequest:
 		return q.DryRun
 	}
 	return call == string(adminapi.CallMirrorVerify) || call == string(adminapi.CallMirrorOwners)
@@ -127,21 +130,12 @@ func (s *Service) runAlter(image *catalog.Image, q *adminapi.MirrorDefineRequest
 	return s.define(image, l, q, r)
 }
 
-func (s *Service) runDelete(image *catalog.Image, q *adminapi.MirrorRequest, _ *Report) error {
+func (s *Service) runDelete(image *catalog.Image, q *adminapi.MirrorDeleteRequest, r *Report) error {
 	l, err := linkOf(image, q.Name)
 	if err != nil {
 		return err
 	}
-	return s.delete(image, l)
-}
-
-func (s *Service) runResume(image *catalog.Image, q *adminapi.MirrorTopicsRequest, r *Report) error {
-	l, err := activeLink(image, q.Name)
-	if err != nil {
-		return err
-	}
-	r.Topics, err = s.resume(image, l, q.Topics)
-	return err
+	return s.delete(image, l, q.Force, r)
 }
 
 func (s *Service) runVerify(image *catalog.Image, q *adminapi.MirrorTopicsRequest, r *Report) error {

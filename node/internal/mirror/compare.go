@@ -2,104 +2,134 @@ package mirror
 
 import (
 	"bytes"
-	"fmt"
 	"math"
 	"slices"
 
 	"millrace/internal/adminapi"
 	"millrace/node/catalog"
-	"millrace/node/host"
 	"millrace/node/internal/mirror/source"
-	"millrace/partition"
 	"millrace/partition/batch"
+	"millrace/partition/history"
 )
 
-func differsAt(offset int64) error {
-	return fmt.Errorf("the source has other records at offset %d, so it is not the same topic: delete it here to copy the source's, or fail it over to keep it", offset)
-}
-
-// start makes a cursor ready, or starts a task for it. checked says that the source will compare the last epoch in each fetch.
-func (f *fetcher) start(c *cursor, checked bool) error {
-	if c.gaps.outdated != nil {
-		return c.gaps.outdated
-	}
-	v, id := c.log.View(), c.log.ID()
-	c.end, c.position, c.lastEpoch = v.End, v.End, -1
-	if v.End > v.LogStart {
-		c.lastEpoch = v.EpochOf(v.End - 1)
-	}
-	trusted := checked && v.Import.Matched
-	c.ready = !c.doubt && (v.End == 0 || trusted)
-	if c.ready {
-		return nil
-	}
-	mayTruncate := f.broker.Store.Catalog().ImportOf(id.Topic).MayTruncate && !v.Import.Matched
-	d, err := findDivergence(f.client, c.from, id.Topic, &outline{v.LogStart, v.End, v.Epochs}, mayTruncate)
-	if err == nil && d.common > max(d.sourceStart, v.LogStart) {
-		err = f.compareBatch(c, d.common-1)
-	}
-	switch {
-	case err != nil:
-		return err
-	case d.common < v.End && !mayTruncate:
-		return fmt.Errorf(truncatedText+", and lacks offsets %d to %d: `millrace mirror resume %s` sets them aside and continues", d.common, v.End-1, f.name)
-	case d.common < v.End:
-		f.startTask(c, noteTruncating, func() error { return f.truncate(c.assignment, d.common) })
-	case mayTruncate && !c.gaps.compared && v.End > v.LogStart && (f.config(c).Compact || f.wasOutdated(id)):
-		f.checkState(c, true)
-	default:
-		c.ready, c.doubt, c.position, c.noEpochs = true, false, max(v.End, d.sourceStart), d.noEpochs
-	}
-	return nil
-}
-
-// wasOutdated reports whether a partition has been paused for a missed tombstone or marker.
-func (f *fetcher) wasOutdated(id partition.ID) (was bool) {
-	f.update(id, func(p *progress) { was = p.outdated })
-	return was
-}
-
-// startTask runs slow work for a cursor. The fetcher leaves the cursor's gapGuard to it meanwhile.
-func (f *fetcher) startTask(c *cursor, note string, run func() error) {
-	result := host.NewFuture[error](f.broker.Host.Tasks)
-	c.ready, c.task = false, result
-	f.update(c.log.ID(), func(p *progress) { p.note = note })
-	f.group.Go("mirror.partition", func() {
-		f.slowTasks.Acquire()
-		result.Set(run())
-		f.slowTasks.Release()
-	})
+// comparison finds where a log and its source part. It uses their recorded histories as far as these go, then leader epochs,
+// and then the batches themselves: a source that was restored repeats its epochs.
+type comparison struct {
+	client *source.Client
+	from   source.Partition
+	// topic, log and history describe this cluster's side.
+	topic   catalog.ID
+	log     outline
+	history history.History
+	// read returns its batch at an offset, or the next one. It is nil if this broker cannot read them.
+	read func(offset int64) ([]byte, error)
+	// written means that the log may have taken writes of its own.
+	written bool
 }
 
 // divergence says that a log agrees with its source below common.
 type divergence struct {
 	common, sourceStart int64
-	noEpochs            bool
+	// shared means that a history or a batch has shown some offsets to be equal, and foreign that none can be.
+	shared, foreign bool
+	// compacted means that only one side still has the batch before common.
+	compacted bool
+	noEpochs  bool
 }
 
-// findDivergence compares a log with its source. diverged means that the log may have taken writes of its own.
-func findDivergence(client *source.Client, from source.Partition, topic catalog.ID, log *outline, diverged bool) (d divergence, _ error) {
-	if err := d.compareEpochs(client, from, log); err != nil {
-		return d, err
+// divergenceRange returns the lowest and the highest offset at which two histories can part, or the shorter one ends.
+func divergenceRange(here, there history.History) (low, high int64) {
+	c := history.Compare(here, there)
+	if c.Conflicts() {
+		return c.Common, c.Differs
 	}
-	starts, err := client.Offsets(source.Earliest, from)
+	return c.Common, min(here.End, there.End)
+}
+
+func (x *comparison) run() (d divergence, _ error) {
+	logs, err := x.client.Histories(true, source.Position{Partition: x.from})
 	if err != nil {
 		return d, err
 	}
-	d.sourceStart = starts[0]
-	if !diverged || d.common > d.sourceStart || d.common <= log.Start {
-		return d, nil
+	proved, limit := int64(0), x.log.End
+	if logs != nil {
+		if logs[0].Err != nil {
+			return d, logs[0].Err
+		}
+		proved, limit = divergenceRange(x.history, logs[0].History)
+		if proved == limit {
+			return divergence{common: proved, sourceStart: logs[0].Start, shared: proved > 0, foreign: proved == 0}, nil
+		}
 	}
-	// The source has deleted the epochs that would show the divergence. Only the record of its failover can.
-	h, err := adminapi.CallMirrorHistory.Invoke(client.SendAdmin, &adminapi.MirrorHistoryRequest{Topics: []string{from.Topic}})
-	copied := log.Start
-	if err != nil && !unavailable(err) {
+	if err := d.compareEpochs(x.client, x.from, &x.log); err != nil {
 		return d, err
-	} else if err == nil && h.Topics[from.Topic].Cutover.Source == topic {
-		copied = max(copied, offsetAt(h.Topics[from.Topic].Cutover.Ends, from.Index))
 	}
-	d.common = min(d.common, copied)
-	return d, nil
+	starts, err := x.client.Offsets(source.Earliest, x.from)
+	if err != nil {
+		return d, err
+	}
+	d.common = min(max(d.common, proved), limit)
+	d.sourceStart, d.shared = starts[0], proved > 0
+	return d, x.checkRecords(&d, max(proved, x.log.Start))
+}
+
+// checkRecords lowers d.common to where the records agree. The offsets below floor need no check.
+func (x *comparison) checkRecords(d *divergence, floor int64) error {
+	low := max(floor, d.sourceStart)
+	switch {
+	case d.common <= floor:
+		d.foreign = d.common == 0
+		return nil
+	case d.common <= low && x.written:
+		return x.limitToFailover(d, floor)
+	case d.common <= low || x.read == nil:
+		return nil
+	}
+	last, _, err := x.probe(d.common - 1)
+	if err != nil || last != batchesDiffer {
+		d.shared = d.shared || last == batchesEqual
+		d.compacted = last == batchMissing
+		return err
+	}
+	d.common, err = equalUntil(low, d.common-1, x.probe)
+	if d.common > low {
+		d.shared = true
+	} else {
+		d.common, d.foreign = floor, low == 0
+	}
+	return err
+}
+
+// limitToFailover is for a source that has deleted the records which would show the divergence. Only the record of its failover
+// can, and without one the log counts as different from floor on.
+func (x *comparison) limitToFailover(d *divergence, floor int64) error {
+	h, err := adminapi.CallMirrorHistory.Invoke(x.client.SendAdmin, &adminapi.MirrorHistoryRequest{Topics: []string{x.from.Topic}})
+	if err != nil && !source.Unavailable(err) {
+		return err
+	}
+	if err == nil && h.Topics[x.from.Topic].Cutover.Source == x.topic {
+		floor = max(floor, offsetAt(h.Topics[x.from.Topic].Cutover.Ends, x.from.Index))
+	}
+	d.common = min(d.common, floor)
+	return nil
+}
+
+// equalUntil bisects the offsets in [low, high), and returns the end of the last batch that both sides have, or low. probe
+// compares the batches at an offset, and returns the end of this side's.
+func equalUntil(low, high int64, probe func(int64) (batchMatch, int64, error)) (int64, error) {
+	for low < high {
+		middle := low + (high-low)/2
+		match, end, err := probe(middle)
+		switch {
+		case err != nil:
+			return low, err
+		case match == batchesEqual:
+			low = end
+		default: // a missing batch proves nothing, and the lower result only saves more records
+			high = middle
+		}
+	}
+	return low, nil
 }
 
 // compareEpochs sets common to the earlier end of the last leader epoch that both sides have.
@@ -129,25 +159,40 @@ func (d *divergence) compareEpochs(client *source.Client, from source.Partition,
 	return err
 }
 
-// compareBatch checks that both sides have the same batch at an offset. Epochs alone do not tell unrelated topics apart.
-func (f *fetcher) compareBatch(c *cursor, offset int64) error {
-	here, _, err := c.log.ReadBatch(offset)
+type batchMatch int8
+
+const (
+	// batchMissing means that compaction has removed the batch on at least one side.
+	batchMissing batchMatch = iota
+	batchesEqual
+	batchesDiffer
+)
+
+// probe compares the batches at an offset, and returns the end of the local one.
+func (x *comparison) probe(offset int64) (_ batchMatch, end int64, _ error) {
+	here, err := x.read(offset)
 	if err != nil {
-		return err
+		return batchMissing, 0, err
 	}
-	there, err := f.client.Read(c.from, offset, 1)
+	there, err := x.client.Read(x.from, offset, 1)
 	if err != nil {
-		return err
+		return batchMissing, 0, err
 	}
+	h, _ := batch.Parse(here) // the end matters only for equal batches
+	return compareBatches(offset, here, there), h.LastOffset() + 1, nil
+}
+
+// compareBatches compares the first batches that both sides have returned for an offset.
+func compareBatches(offset int64, here, there []byte) batchMatch {
 	ours, err := batch.Parse(here)
 	theirs, missing := batch.Parse(there)
-	if err != nil || missing != nil || ours.BaseOffset > offset || theirs.BaseOffset > offset { // compaction has removed it
-		return nil
+	switch {
+	case err != nil || missing != nil || ours.BaseOffset > offset || theirs.BaseOffset > offset:
+		return batchMissing
+	case sameBatch(here, there[:theirs.Size()], true):
+		return batchesEqual
 	}
-	if !sameBatch(here, there[:theirs.Size()], true) {
-		return differsAt(offset)
-	}
-	return nil
+	return batchesDiffer
 }
 
 // sameBatch reports whether two valid batches are the same. With compacted, each may lack records that the other has.

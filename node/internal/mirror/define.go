@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"millrace/internal/adminapi"
@@ -52,21 +54,32 @@ func (s *Service) configure(image *catalog.Image, l *Link, request *adminapi.Mir
 
 // define creates or changes a mirror.
 func (s *Service) define(image *catalog.Image, l *Link, q *adminapi.MirrorDefineRequest, r *Report) error {
+	retention := l.options().RetentionMs
 	at, err := s.configure(image, l, q)
 	if err != nil {
 		return err
+	}
+	if q.FollowRetention {
+		if err := s.followRetention(l, q.Failback); err != nil {
+			return err
+		}
 	}
 	d := s.newSyncer(l)
 	defer d.client.Close()
 	d.dryRun, r.Topics = q.DryRun, len(d.wanted(at))
 	var commands []catalog.Command
-	if q.Failback {
-		back := &failback{syncer: d, image: image, at: at}
-		commands, err = back.plan(q.Force)
-		if err != nil {
-			return err
-		}
-		r.Cuts, r.Notes = back.cuts, d.Notes
+	switch {
+	case q.Failback:
+		back := &failback{newPreview(d, image, at)}
+		commands, err = back.plan(q)
+		back.report(r)
+	case l.version > 0 && (q.FollowRetention || l.options().RetentionMs != retention):
+		p := newPreview(d, image, at)
+		err = p.addRetention(activeTopics(image, l.Name))
+		p.report(r)
+	}
+	if err != nil {
+		return err
 	}
 	if err := d.change(append(commands, l.command())...); err != nil {
 		return err
@@ -111,12 +124,20 @@ func (s *Service) serveProbe(a *source.Address) core.Outcome {
 	return core.OutcomeOf(err)
 }
 
-func (s *Service) delete(image *catalog.Image, l *Link) error {
+func (s *Service) delete(image *catalog.Image, l *Link, force bool, r *Report) error {
 	for t := range image.StoredTopics {
 		if l.copies(image, t.ID) {
 			return fmt.Errorf("mirror %s still copies the topic %s: `millrace mirror failover %[1]s` makes its topics ordinary ones", l.Name, t.Name)
 		}
 	}
+	d := s.newSyncer(l)
+	defer d.client.Close()
+	late := d.unfetched()
+	if len(late) > 0 && !force {
+		return fmt.Errorf("deleting mirror %s would end the alarm on late writes (%s): run `millrace mirror fetch-late %[1]s` "+
+			"or fail back first, or add --force", l.Name, strings.Join(late, "; "))
+	}
+	r.Notes = slices.Concat(late, d.Notes)
 	c := s.imports.End(nil)
 	c.Mirror, c.Document = l.Name, catalog.SetDocument{Key: l.key(), Version: l.version}
 	commands := []catalog.Command{c}
@@ -125,42 +146,18 @@ func (s *Service) delete(image *catalog.Image, l *Link) error {
 			commands = append(commands, catalog.SetDocument{Key: key, Version: version})
 		}
 	}
-	return s.newSyncer(l).change(commands...)
+	return d.change(commands...)
 }
 
-// resume accepts the source as it is now for the paused topics: its ids, and the loss of the records that it lacks.
-func (s *Service) resume(image *catalog.Image, l *Link, topics string) (resumed int, err error) {
-	pattern, err := adminapi.CompileTopicPattern(cmp.Or(topics, "*"))
-	if err != nil {
-		return 0, err
-	}
-	client := s.client(s.tasks.Tasks(), source.Address{Brokers: l.Source.Brokers, ConfigFile: l.Source.ConfigFile})
-	defer client.Close()
-	at, err := client.Metadata(nil)
-	if err != nil || at.ID == image.ClusterID {
-		return 0, cmp.Or(err, errors.New("the source's address leads to this cluster"))
-	}
-	here := s.gather(l.Name)
-	for t, x := range topicsOf(image, l.Name) {
-		there := at.Topic(t.Name)
-		if !x.Active || there.Err != nil || !pattern.MatchString(t.Name) ||
-			!slices.ContainsFunc(here.topic(t).Partitions, func(p PartitionStatus) bool { return !p.Matched }) {
-			continue
+// unfetched describes the late writes at the source now or, if that is unreachable, as they were seen last.
+func (s *syncer) unfetched() (all []string) {
+	s.client.Timeout = probeTimeout
+	s.Late = s.gather(s.link.Name).synced.Late
+	s.watch()
+	for _, name := range slices.Sorted(maps.Keys(s.Late)) {
+		if s.Late[name] > 0 {
+			all = append(all, fmt.Sprintf("topic %s: only the source has %d offsets", name, s.Late[name]))
 		}
-		if recreated(x, there) && at.ID == l.Source.ClusterID {
-			err = fmt.Errorf("topic %s: %w", t.Name, errRecreated)
-			continue
-		}
-		c := catalog.BeginImport{Topic: catalog.CreateTopic{ID: t.ID}, Import: *x}
-		c.Import.Source, c.Import.MayTruncate = there.ID, true
-		if err := s.broker.Change(c); err != nil {
-			return resumed, err
-		}
-		resumed++
 	}
-	if at.ID == l.Source.ClusterID {
-		return resumed, err
-	}
-	l.Source.ClusterID = at.ID
-	return resumed, s.broker.Change(l.command())
+	return all
 }

@@ -9,9 +9,13 @@
 //
 // # Divergence
 //
-// A partition is always a prefix of its source. That is checked by leader epochs, as between Kafka's replicas, and at first also
-// by the contents of the last common batch (compare.go). A partition that has records which the source lacks is paused. After a
-// failback or `mirror resume` it is truncated instead (truncate.go), once these records are in a topic of their own.
+// A partition is always a prefix of its source. That is checked by recorded histories, and where these are unknown by leader
+// epochs and the contents of batches (compare.go). A result holds for one connection and leader epoch (match.go), and each step
+// takes its history from the connection that has fetched it. A verdict needs a fetch later than its own connections (confirm.go).
+//
+// A partition that has records which the source lacks is paused. After a failback or `mirror resume` it is truncated instead
+// (truncate.go), once these records are in a topic of their own. Both first list their losses (preview.go), and need evidence
+// that the source is related (relation.go). A failback does not shorten a topic's retention (own_retention.go).
 //
 // A gap that the source has compacted may have had a tombstone or a marker. If enough time has passed for that (gaps.go), the
 // committed state of both sides is compared before the gap is copied (state.go).

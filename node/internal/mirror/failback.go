@@ -7,20 +7,16 @@ import (
 	"millrace/internal/adminapi"
 	"millrace/node/access"
 	"millrace/node/catalog"
+	"millrace/node/group"
 	"millrace/node/internal/mirror/source"
 	"millrace/partition"
 )
 
 // failback plans how existing topics become mirrors.
-type failback struct {
-	*syncer
-	image *catalog.Image
-	at    *source.Cluster
-	cuts  []adminapi.MirrorCut
-}
+type failback struct{ *preview }
 
-// plan adds the topics to the link, finds what they will lose, and returns the commands that hand the rest to the source.
-func (f *failback) plan(force bool) ([]catalog.Command, error) {
+// plan adds the topics to the link, previews what they will lose, and returns the commands that hand the rest to the source.
+func (f *failback) plan(q *adminapi.MirrorDefineRequest) ([]catalog.Command, error) {
 	selects, _ := f.link.Selector()
 	if err := refuseCycle(f.client, f.image.ClusterID, selects); err != nil {
 		return nil, err
@@ -35,27 +31,94 @@ func (f *failback) plan(force bool) ([]catalog.Command, error) {
 			topics, f.link.Failback = append(topics, t), append(f.link.Failback, t.ID)
 		}
 	}
-	logs := f.inspect(topics, "")
 	for _, t := range topics {
-		if !force && f.isNewer(t) {
+		if !q.Force && f.isNewer(t) {
 			return nil, fmt.Errorf("wrong direction: %s has failed over to this cluster, which has the newer history: "+
 				"create the mirror on the other cluster, or add --force to discard what was written here", t.Name)
 		}
-		f.cuts = append(f.cuts, f.cutsOf(t, logs)...)
 	}
+	f.compareTopics(topics)
+	if err := f.protectTopics(q.FollowRetention); err != nil {
+		return nil, err
+	}
+	if err := f.addRecords(topics, q.Force); err != nil {
+		return nil, err
+	}
+	f.addOffsets(f.localOffsets(namesOf(topics)), true)
+	commands, err := f.returnOwnership(selects)
+	if err != nil {
+		return nil, err
+	}
+	return commands, f.approve(q.Accept, q.DryRun)
+}
+
+// protectTopics lets the topics follow the source's retention that have nothing to lose by it, and names the others.
+func (f *failback) protectTopics(follow bool) error {
+	for some := range slices.Chunk(f.topics, 500) {
+		var names []string
+		for _, t := range some {
+			names = append(names, t.Name)
+		}
+		configs, err := f.client.Configs(names)
+		if err != nil {
+			return err
+		}
+		for _, t := range some {
+			there := configs[t.Name]
+			kept := shorterConfigs(f.broker.TopicConfig(f.image, t.Topic), there.Values, f.link.options().RetentionMs != 0)
+			needsProtection := len(kept) > 0 || there.Err != nil || t.mayHaveOlderRecords()
+			if (follow || !needsProtection) && f.recordsHistory() {
+				f.link.Follows = append(f.link.Follows, t.ID)
+				continue
+			}
+			for _, c := range kept {
+				f.notef("topic %s keeps its own %s instead of the source's %s", t.Name, c.Name, c.Value)
+			}
+			if t.mayHaveOlderRecords() && f.link.options().RetentionMs == 0 {
+				f.notef("topic %s keeps the records that the source has deleted, as long as its own retention does", t.Name)
+			}
+		}
+	}
+	return nil
+}
+
+// localOffsets returns the groups' offsets in some sorted topics that are not mirrored yet.
+func (f *failback) localOffsets(topics []string) (all []ownedOffset) {
+	t, _ := f.offsetsTopic(false)
+	for index := 0; t != nil && index < len(t.Partitions); index++ {
+		a, err := f.queryLog(logQuery{ID: partition.ID{Topic: t.ID, Index: int32(index)}, Kind: queryOffsets, Topics: topics})
+		if err != nil {
+			f.notef("not every group whose offsets are replaced is listed: %v", err)
+		}
+		for _, o := range a.Offsets {
+			all = append(all, ownedOffset{o.Group, group.OwnedOffset{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset}})
+		}
+	}
+	return all
+}
+
+// returnOwnership returns the commands after which the source owns the ACLs, settings and topics that it has taken over.
+func (f *failback) returnOwnership(selects func(string) bool) ([]catalog.Command, error) {
 	if !f.recordsOwners() {
 		return nil, nil
 	}
 	f.link.FailbackAt = f.image.Index
 	acls, err := f.returnACLs()
+	if err != nil {
+		return nil, err
+	}
 	commands := []catalog.Command{acls, f.returnSettings(f.image), f.forgetTakeover(acls.Add)}
+	after, _ := catalog.Apply(f.image, f.image.Index+1, catalog.Atomic{Commands: commands})
+	if err := f.addSettings(after); err != nil {
+		return nil, err
+	}
 	for _, id := range f.history.Deleted {
 		if t, ok := f.image.TopicByID(id); ok && selects(t.Name) && f.image.Importing(id) == nil {
 			f.notef("topic %s was deleted at the source after its failover: it is fenced here until you delete it", t.Name)
 			commands = append(commands, f.fenceCommand(f.image, t, &adminapi.MirrorFenceRequest{Cluster: f.at.ID}))
 		}
 	}
-	return commands, err
+	return commands, nil
 }
 
 // isNewer reports whether a topic has failed over to this cluster later than to the source.
@@ -102,27 +165,6 @@ func (d direction) newerHere() bool {
 	return d.higherEpochs
 }
 
-func (f *failback) cutsOf(t *catalog.Topic, logs map[partition.ID]*inspected) (cuts []adminapi.MirrorCut) {
-	for index := range int32(len(t.Partitions)) {
-		cut := adminapi.MirrorCut{Topic: t.Name, Partition: index, Start: -1, End: -1}
-		from, err := locate(f.at, t, &catalog.Import{}, index)
-		if log := logs[partition.ID{Topic: t.ID, Index: index}]; log != nil && err == nil {
-			var d divergence
-			d, err = findDivergence(f.client, from, t.ID, &log.outline, true)
-			if err == nil {
-				cut.Start, cut.End = max(d.common, log.Start), log.End
-			}
-		}
-		if err != nil {
-			f.notef("%s:%d: %v", t.Name, index, err)
-		}
-		if cut.Start < cut.End || cut.End < 0 {
-			cuts = append(cuts, cut)
-		}
-	}
-	return cuts
-}
-
 // returnACLs makes copies of the ACLs that the source has taken over, so that its revocations apply here. If it has no record
 // of them, those that it still has are taken.
 func (f *failback) returnACLs() (c catalog.SetACLs, _ error) {
@@ -149,7 +191,7 @@ func (f *failback) returnACLs() (c catalog.SetACLs, _ error) {
 		switch {
 		case there.Has(a.Entry):
 		case returns:
-			f.notef("ACL %v was revoked at the source since the failover", a.Entry)
+			f.result.Changes = append(f.result.Changes, fmt.Sprintf("ACL %v is removed: the source has revoked it since the failover", a.Entry))
 		case f.link.Topics == "":
 			f.notef("ACL %v exists only here, and stays", a.Entry)
 		}

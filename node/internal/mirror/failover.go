@@ -249,6 +249,22 @@ func (f *failover) tryLastContact() {
 		reached.Set(false)
 	} else if _, ok := tasks.Await(g, done, 4*lastContact); ok {
 		f.result, f.at, f.ends, f.groups, f.syncStatus = last.result, last.at, last.ends, last.groups, last.syncStatus
+		f.reportUnconfirmed(last.syncer)
+	}
+}
+
+// reportUnconfirmed names the partitions whose records may not be those of the source whose ends another syncer has read.
+func (f *failover) reportUnconfirmed(reader *syncer) {
+	if !f.result.Confirmed {
+		return
+	}
+	here := reader.gatherConfirmed()
+	for _, t := range f.living(f.broker.Store.Catalog()) {
+		for _, p := range here.topic(t).Partitions {
+			if p.Reason == unconfirmedText {
+				f.missingf("%s:%d: %s", t.Name, p.Partition, p.Reason)
+			}
+		}
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"millrace/node/internal/mirror/source"
 	"millrace/node/level"
 	"millrace/node/ordered"
+	"millrace/node/schemas"
 	"millrace/node/store"
 	"millrace/node/tasks"
 )
@@ -29,6 +30,7 @@ const (
 	callInspect = store.FirstCall + 56 // inspectRequest to any broker
 	// Since level 8.
 	callFinish = store.FirstCall + 63 // finishRequest to the leader of a queue's partition
+	callQuery  = store.FirstCall + 64 // logQuery to the leader of a partition
 )
 
 // Service runs a broker's part of the mirrors.
@@ -51,6 +53,7 @@ type Service struct {
 	follow    core.LeaderCall[followRequest, followResponse]
 	inspector core.LeaderCall[inspectRequest, []inspected]
 	finisher  core.LeaderCall[finishRequest, core.Outcome]
+	query     core.LeaderCall[logQuery, logAnswer]
 
 	// planning admits one planned failover, and following one followRequest for each remainder of a partition's index.
 	planning  *tasks.Semaphore
@@ -59,6 +62,7 @@ type Service struct {
 
 // Registry is the Schema Registry.
 type Registry interface {
+	Latest(timeout time.Duration) (*schemas.Image, error)
 	HighestID(timeout time.Duration) (int32, error)
 	SkipIDs(timeout time.Duration) (highest int32, err error)
 }
@@ -70,12 +74,13 @@ func New(b *core.Broker, i *imports.Service, g *groups.Service, r Registry) *Ser
 	s.offsets, s.keep = core.NewLeaderCall(b, callOffsets, s.serveOffsets), core.NewLeaderCall(b, callKeep, s.serveKeep)
 	s.follow, s.inspector = core.NewLeaderCall(b, callFollow, s.serveFollow), core.NewLeaderCall(b, callInspect, s.serveInspect)
 	s.finisher = core.NewLeaderCall(b, callFinish, s.serveFinish)
+	s.query = core.NewLeaderCall(b, callQuery, s.serveQuery)
 	s.Feature = core.Feature{
 		Name:       "mirror",
 		AdminCalls: s.adminCalls(),
 		PeerCalls: []core.PeerCall{
 			s.status.PeerCall(), s.probe.PeerCall(), s.offsets.PeerCall(), s.keep.PeerCall(),
-			s.follow.PeerCall(), s.inspector.PeerCall(), s.finisher.PeerCall(),
+			s.follow.PeerCall(), s.inspector.PeerCall(), s.finisher.PeerCall(), s.query.PeerCall(),
 		},
 		Init: func() error {
 			s.tasks, s.runners = core.NewOnDemand(b), host.NewSnapshot(b.Host.Tasks, &ordered.Map[ordered.String, *runner]{})

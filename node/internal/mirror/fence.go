@@ -115,7 +115,7 @@ func (s *Service) runUnfence(image *catalog.Image, q *adminapi.MirrorTopicsReque
 		return err
 	}
 	r.Topics = len(names)
-	if err := d.askFence(names, true); !unavailable(err) {
+	if err := d.askFence(names, true); !source.Unavailable(err) {
 		return err
 	}
 	return d.client.AllowWrites(names)
@@ -137,7 +137,7 @@ func (f *failover) fenceSource(names []string) error {
 	}
 	err := f.askFence(names, false)
 	switch {
-	case !unavailable(err):
+	case !source.Unavailable(err):
 		f.result.Fenced = err == nil
 		f.lift = func(names []string) error { return f.askFence(names, true) }
 		return err

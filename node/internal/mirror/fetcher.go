@@ -14,6 +14,7 @@ import (
 	"millrace/node/shard"
 	"millrace/node/tasks"
 	"millrace/partition/batch"
+	"millrace/partition/history"
 )
 
 const (
@@ -33,6 +34,8 @@ type fetcher struct {
 	session source.Session
 	// asked is when the last fetch was sent.
 	asked host.Instant
+	// connection is the one on which the ready cursors were compared.
+	connection uint64
 }
 
 // cursor is a fetcher's state of one partition.
@@ -43,20 +46,20 @@ type cursor struct {
 	ready         bool
 	end, position int64
 	lastEpoch     int32
-	// doubt asks for a comparison although the source checks each fetch.
+	// history is the source's, from the log's last offset on. It is empty if the source has none.
+	history history.History
+	// doubt asks for the full comparison of start.
 	doubt bool
 	// committed waits for the step in flight; nil without one.
 	committed func() error
 	// task is the result of a truncation or a comparison in progress; nil without one.
 	task *host.Future[error]
 	// noEpochs means that the source has no leader epochs for the last batch, which it stores in an old format.
-	noEpochs bool
-	gaps     gapGuard
-	// retained is the log start by the mirror's own retention, which is next computed at retainAt.
-	retained int64
-	retainAt host.Instant
-	failures int
-	retryAt  host.Instant
+	noEpochs  bool
+	gaps      gapGuard
+	retention ownRetention
+	failures  int
+	retryAt   host.Instant
 }
 
 func (r *runner) newFetcher(leader string) *fetcher {
@@ -109,30 +112,21 @@ func (f *fetcher) retry(c *cursor, err error) {
 
 // prepare returns the partitions to fetch.
 func (f *fetcher) prepare() (ready []*cursor) {
-	deadline := f.now().Add(compareTime)
-	var unreachable error
 	for _, c := range f.cursors {
-		if c.task != nil {
-			err, done := c.task.Try()
-			if !done {
-				continue
-			}
+		if c.task == nil {
+			continue
+		}
+		if err, done := c.task.Try(); done {
 			c.task, c.retryAt = nil, f.now().Add(time.Second)
 			if err != nil {
 				f.retry(c, err)
 			}
 		}
-		if now := f.now(); !c.ready && now >= c.retryAt && (now < deadline || unreachable != nil) {
-			checked := false
-			if unreachable == nil {
-				checked, unreachable = f.client.ChecksFetches(c.from)
-			}
-			if unreachable != nil {
-				f.retry(c, unreachable)
-			} else if err := f.start(c, checked); err != nil {
-				f.retry(c, err)
-			}
-		}
+	}
+	if len(f.due()) > 0 {
+		f.match()
+	}
+	for _, c := range f.cursors {
 		if c.ready {
 			ready = append(ready, c)
 		}
@@ -181,6 +175,11 @@ func (f *fetcher) fetch(ready []*cursor) {
 		}
 		return
 	}
+	f.label(ready, response)
+	if !f.keptConnection() {
+		response.Frame.Release()
+		return
+	}
 	note, bytes, began := "", 0, f.now()
 	var served []*cursor
 	for i, d := range response.Partitions {
@@ -199,8 +198,8 @@ func (f *fetcher) fetch(ready []*cursor) {
 		note = noteRate
 	}
 	for i, c := range ready {
-		if !admitted {
-			break
+		if !admitted || !c.ready {
+			continue
 		}
 		if err := f.take(c, response.Partitions[i], response.Frame, note); err != nil {
 			f.retry(c, err)
@@ -235,25 +234,6 @@ func (f *fetcher) config(c *cursor) config.Topic {
 	return config.Topic{}
 }
 
-// retain replaces the source's log start in a step if the mirror has a retention of its own.
-func (f *fetcher) retain(c *cursor, step *shard.Import) {
-	ms, v := f.link.Load().options().RetentionMs, c.log.View()
-	if ms == 0 || v.End == v.LogStart || f.config(c).Compact {
-		return
-	}
-	if ms > 0 && f.now() >= c.retainAt && v.MaxTimestamp >= 0 {
-		c.retainAt = f.now().Add(time.Duration(min(ms, 60_000)) * time.Millisecond)
-		switch first, found, err := c.log.OffsetForTime(max(f.wall()-ms, 0)); {
-		case err != nil: // the next attempt may find it in the cache of the remote storage
-		case found:
-			c.retained = min(first.Offset, v.LastStable)
-		default:
-			c.retained = v.LastStable
-		}
-	}
-	step.LogStart = max(v.LogStart, c.retained)
-}
-
 // take appends what a response has for a partition. d is nil if it has nothing.
 func (f *fetcher) take(c *cursor, d *wire.FetchResponsePartitionData, frame *host.Buffer, note string) error {
 	id := c.log.ID()
@@ -265,6 +245,8 @@ func (f *fetcher) take(c *cursor, d *wire.FetchResponsePartitionData, frame *hos
 		c.committed = nil
 	}
 	switch {
+	case c.log.View().End > c.end: // a step from before the comparison
+		return shard.OffsetConflict
 	case d == nil:
 		f.update(id, func(p *progress) { p.note = note })
 		return nil
@@ -293,6 +275,7 @@ func (f *fetcher) take(c *cursor, d *wire.FetchResponsePartitionData, frame *hos
 		p.note = note
 		if confirmed || c.committed == nil { // a step that the shard refuses again is no progress
 			p.failure, c.failures = nil, 0
+			p.confirmed, p.surplus = f.asked, 0
 		}
 		if step.From > 0 && sourceStart > step.From {
 			p.skipped += sourceStart - step.From
@@ -306,14 +289,14 @@ func (f *fetcher) take(c *cursor, d *wire.FetchResponsePartitionData, frame *hos
 // stepOf returns the step that a response asks for, and advances lastEpoch.
 func (c *cursor) stepOf(d *wire.FetchResponsePartitionData) (shard.Import, error) {
 	batches, err := source.Whole(d, c.position)
-	step := shard.Import{Log: c.log, From: c.end, To: c.end, Batches: batches, LogStart: min(d.LogStartOffset, c.position)}
+	step := shard.Import{Log: c.log, From: c.end, To: c.end, Batches: batches, LogStart: min(d.LogStartOffset, c.position), History: c.history}
 	if err != nil {
 		return step, err
 	}
 	err = batch.Batches(batches, func(h *batch.Header, one []byte) error {
 		if h.BaseOffset < step.To {
 			c.doubt = true
-			return differsAt(h.BaseOffset)
+			return fmt.Errorf("the source has other records at offset %d", h.BaseOffset)
 		}
 		// Kafka before 2.1 could write a lower epoch after a higher one. No CRC covers the field.
 		step.To, c.lastEpoch = h.LastOffset()+1, max(c.lastEpoch, h.LeaderEpoch)

@@ -22,7 +22,11 @@ type Link struct {
 	Options *adminapi.MirrorOptions `json:"options,omitempty"`
 	// FailbackAt is the index of the metadata at the definition of a failback, from level 7 on.
 	FailbackAt uint64 `json:"failbackAt,omitempty"`
-	version    uint64
+	// Follows are the topics of Failback that take the source's retention; see protects. RemovedSchemaID is the highest id that
+	// a truncation of the registry's topic has removed. Both are recorded from level 8 on.
+	Follows         []catalog.ID `json:"follows,omitempty"`
+	RemovedSchemaID int32        `json:"removedSchemaId,omitempty"`
+	version         uint64
 }
 
 const linkPrefix = "mirror/"
@@ -102,6 +106,16 @@ func topicsOf(image *catalog.Image, mirror string) iter.Seq2[*catalog.Topic, *ca
 			}
 		}
 	}
+}
+
+// activeTopics returns the visible topics that a mirror copies, by name.
+func activeTopics(image *catalog.Image, mirror string) (all []*catalog.Topic) {
+	for t, x := range topicsOf(image, mirror) {
+		if x.Active {
+			all = append(all, t)
+		}
+	}
+	return all
 }
 
 func (l *Link) validate() error {

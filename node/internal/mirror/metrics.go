@@ -6,6 +6,7 @@ import (
 
 	"millrace/node/internal/core"
 	"millrace/node/store"
+	"millrace/partition"
 )
 
 func (s *Service) metrics(*store.Overview) []core.Metric {
@@ -13,7 +14,7 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 	var (
 		bytes    = m.Add("millrace_mirror_bytes_total", core.MetricCounter, "Bytes of records that this broker has copied from the source.")
 		problems = m.Add("millrace_mirror_problems", core.MetricGauge, "On the controller: topics, configs, ACLs or group offsets that the last round could not copy.")
-		lag      = m.Add("millrace_mirror_lag_records", core.MetricGauge, "Offsets by which the source of the led partitions was last seen to be ahead.")
+		lag      = m.Add("millrace_mirror_lag_records", core.MetricGauge, "Offsets by which the source of the led partitions was last seen to be ahead, or at which it has other records.")
 		seconds  = m.Add("millrace_mirror_lag_seconds", core.MetricGauge, "How far back a failover would take the led partitions.")
 		paused   = m.Add("millrace_mirror_paused_partitions", core.MetricGauge, "Led partitions that cannot follow their source.")
 		skipped  = m.Add("millrace_mirror_skipped_records", core.MetricGauge, "Offsets that the source deleted before their present leader could copy them.")
@@ -38,6 +39,7 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 			var behind, age, stuck, lost float64
 			for _, p := range t.Partitions {
 				behind += float64(max(p.SourceEnd-p.End, 0))
+				r.update(partition.ID{Topic: t.ID, Index: p.Partition}, func(seen *progress) { behind += float64(seen.surplus) })
 				age = max(age, p.LagSeconds)
 				lost += float64(p.Skipped)
 				if p.Paused {

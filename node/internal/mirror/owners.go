@@ -2,18 +2,17 @@ package mirror
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"millrace/internal/adminapi"
-	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/group"
 	"millrace/node/internal/core"
+	"millrace/node/internal/mirror/source"
 )
 
 // takeover records what failovers have taken over from one cluster. It outlives their mirrors, because a failback needs it.
@@ -115,18 +114,12 @@ func (s *Service) serveHistory(c *core.Request, q *adminapi.MirrorHistoryRequest
 	return h, nil
 }
 
-// unavailable reports whether the source lacks an admin call, or does not permit it.
-func unavailable(err error) bool {
-	e, ok := errors.AsType[*adminapi.Error](err)
-	return ok && (e.Code == wire.ErrUnsupportedVersion || e.Code == wire.ErrClusterAuthorizationFailed)
-}
-
 // readHistory asks the source for its record of some topics. That of Kafka is empty.
 func (s *syncer) readHistory(topics []string) error {
 	q := &adminapi.MirrorHistoryRequest{Topics: topics, TakenFrom: s.broker.Store.Catalog().ClusterID}
 	h, err := adminapi.CallMirrorHistory.Invoke(s.client.SendAdmin, q)
 	s.history, s.millrace = *cmp.Or(h, &adminapi.MirrorHistory{}), err == nil
-	if unavailable(err) {
+	if source.Unavailable(err) {
 		return nil
 	}
 	return err

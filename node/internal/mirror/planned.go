@@ -78,7 +78,7 @@ func (f *failover) checkSource() (err error) {
 	if f.ends, err = f.sample(image); err != nil {
 		return err
 	}
-	here := f.gather(f.link.Name)
+	here := f.gatherConfirmed()
 	for _, t := range f.living(image) {
 		if why := f.unfinished(t, here.topic(t), before); why != "" {
 			f.waitf("topic %s: %s", t.Name, why)
@@ -132,7 +132,7 @@ func whyUnfinished(p PartitionStatus, earlierEnd, sourceEnd int64) string {
 		return cmp.Or(p.Reason, "it has not been compared with the source yet")
 	case sourceEnd != earlierEnd:
 		return "it is still written at the source: stop its producers"
-	case p.End != sourceEnd:
+	case p.End != sourceEnd || p.End < p.SourceEnd:
 		return "it is catching up"
 	case p.LastStable < p.End:
 		return "a transaction is open at the source"
@@ -189,7 +189,7 @@ func (f *failover) preview() {
 		return
 	}
 	f.passes(f.checkSource)
-	here, writes, topics := f.gather(f.link.Name), f.writes(), f.selected(f.broker.Store.Catalog())
+	here, writes, topics := f.gatherConfirmed(), f.writes(), f.selected(f.broker.Store.Catalog())
 	if !triesFence(f.request, f.millrace) {
 		f.checkSilence(writes)
 	}
@@ -227,7 +227,7 @@ func (f *failover) checkMovers() (err error) {
 	if err := f.readGroups(true); err != nil {
 		return err
 	}
-	image, here := f.broker.Store.Catalog(), f.gather(f.link.Name)
+	image, here := f.broker.Store.Catalog(), f.gatherConfirmed()
 	f.ends = map[partition.ID]int64{}
 	for _, g := range f.groups {
 		for _, o := range g.Offsets {

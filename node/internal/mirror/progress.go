@@ -27,6 +27,10 @@ type progress struct {
 	sourceEnd int64
 	// current is the last time at which the source had nothing that has not been fetched by now.
 	current time.Time
+	// confirmed is when the last fetch was sent that has found the partition to be a prefix of its source.
+	confirmed host.Instant
+	// surplus counts the last offsets here whose records the source does not have.
+	surplus int64
 	// rate is in offsets per second. Its next measurement began at the instant since, at the offset from.
 	rate  float64
 	since host.Instant
@@ -72,6 +76,9 @@ func (r *runner) fail(id partition.ID, err error) {
 		}
 	})
 }
+
+// diverge records that the source lacks the last offsets here. Its end then says nothing about the lag.
+func (p *progress) diverge(surplus int64) { p.sourceEnd, p.surplus = -1, surplus }
 
 func (p *progress) paused(now host.Instant) bool {
 	return p.failure != nil && now.Sub(p.failing) >= pauseAfter

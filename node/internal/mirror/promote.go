@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"millrace/internal/adminapi"
@@ -26,7 +27,7 @@ func (f *failover) promote() error {
 		c.Topics = append(c.Topics, t.ID)
 		link.FailedOver = append(link.FailedOver, t.Name)
 		status := f.lacking(t, here)
-		if t.Name == catalog.SchemasTopic && (status.Lag != 0 || !f.result.Confirmed) {
+		if t.Name == catalog.SchemasTopic && (status.Lag != 0 || status.State == Paused || !f.result.Confirmed) {
 			c.SchemasLost = true
 		}
 		for _, p := range status.Partitions {
@@ -148,8 +149,8 @@ func (f *failover) takeOver(image *catalog.Image, topics []*catalog.Topic) []cat
 	return []catalog.Command{c, record.command()}
 }
 
-// ownSchemas records from which id on this cluster assigns them. It skips those that the source may have assigned: after a
-// loss, and if the source may have begun its registry unseen. before is the metadata before the failover.
+// ownSchemas records from which id on this cluster assigns them. It skips those that the source may have assigned, after a
+// loss or in a registry that it has begun unseen, and those that it can still assign without a fence. before is the metadata before the failover.
 func (f *failover) ownSchemas(before *catalog.Image, lost bool) {
 	const timeout = 5 * time.Second
 	selects, _ := f.link.Selector()
@@ -163,13 +164,18 @@ func (f *failover) ownSchemas(before *catalog.Image, lost bool) {
 		}
 		return
 	}
+	skips := lost || unseen || !f.result.Fenced
 	find := f.registry.HighestID
-	if lost || unseen {
+	if skips {
 		find = f.registry.SkipIDs
 	}
 	highest, err := find(timeout)
+	for err == nil && highest < f.link.RemovedSchemaID { // records in lost topics carry these ids
+		skips = true
+		highest, err = f.registry.SkipIDs(timeout)
+	}
 	f.result.RepairRegistry = lost && err != nil
-	if err == nil && (lost || unseen) {
+	if err == nil && skips {
 		f.notef("the source may have schemas that were not copied, so new schema ids begin above %d", highest)
 	}
 	if err == nil && f.recordsOwners() {
@@ -186,7 +192,7 @@ func (f *failover) ownSchemas(before *catalog.Image, lost bool) {
 func (f *failover) describeRest(topics []*catalog.Topic, here gathered) {
 	names := namesOf(topics)
 	if f.link.options().RetentionMs != 0 {
-		f.notef("the topics keep the mirror's retention.ms and retention.bytes, and a failback copies these to the other cluster")
+		f.notef("the topics keep the mirror's retention.ms and retention.bytes")
 	}
 	for _, t := range topics {
 		if gap := f.link.skippedText(here.topic(t)); gap != "" {
@@ -227,7 +233,9 @@ func (f *failover) lacking(t *catalog.Topic, here gathered) TopicStatus {
 	partitions := here.topic(t).Partitions
 	for i := range partitions {
 		if end, ok := f.ends[partition.ID{Topic: t.ID, Index: int32(i)}]; ok && partitions[i].Leader >= 0 {
-			partitions[i].SourceEnd = end
+			if !strings.HasPrefix(partitions[i].Reason, truncatedText) { // the end of other records is no measure of the lag
+				partitions[i].SourceEnd = end
+			}
 			if !partitions[i].Matched && !f.request.Planned {
 				partitions[i].Paused = true
 			}

@@ -85,7 +85,7 @@ func (f *failover) carryQueues(here gathered) error {
 		return nil
 	}
 	queues, err := f.readQueues(here)
-	if unavailable(err) {
+	if source.Unavailable(err) {
 		return nil
 	}
 	if err == nil && !f.dryRun && len(f.result.Waiting) == 0 {

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
 	"millrace/partition"
 )
@@ -20,16 +19,14 @@ const (
 // sourceIntact reports whether what the source lacks was removed on purpose. A cluster may come back under its old id with
 // empty disks, or with an older copy of them. It reads the ends of all partitions, so it is for rounds that remove something.
 func (s *syncer) sourceIntact(at *source.Cluster) (bool, error) {
+	if s.previews {
+		return true, nil
+	}
 	if !s.hasTopics(at) {
 		return false, nil
 	}
-	image, here := s.broker.Store.Catalog(), s.gather(s.link.Name)
-	var topics []*catalog.Topic
-	for t, x := range topicsOf(image, s.link.Name) {
-		if x.Active {
-			topics = append(topics, t)
-		}
-	}
+	image, here := s.broker.Store.Catalog(), s.gatherConfirmed()
+	topics := activeTopics(image, s.link.Name)
 	var partitions []source.Partition
 	var copied []int64
 	logs, leaderless := s.inspect(topics, ""), false
@@ -41,6 +38,8 @@ func (s *syncer) sourceIntact(at *source.Cluster) (bool, error) {
 			case log == nil || !log.Import.Matched || log.Import.Number != x.Number: // a failback or a resume accepts the loss
 			case strings.HasPrefix(status.Reason, truncatedText): // it may have grown again
 				return false, nil
+			case err == nil && !status.Matched && !status.Paused:
+				return false, errors.New(unconfirmedText)
 			case err == nil:
 				partitions, copied = append(partitions, p), append(copied, log.End)
 			case errors.Is(err, source.ErrNoLeader):
@@ -68,4 +67,33 @@ func (s *syncer) hasTopics(at *source.Cluster) bool {
 		}
 	}
 	return newestGone == 0 || oldestKept <= newestGone
+}
+
+// noteRestoredSource advises a resume if another cluster at the source's address has records in the very topics that were copied.
+func (s *syncer) noteRestoredSource(failure error) {
+	if _, other := errors.AsType[source.OtherClusterError](failure); !other {
+		return
+	}
+	client := s.anyCluster(s.link.Source)
+	defer client.Close()
+	at, err := client.Metadata(nil)
+	if err != nil {
+		return
+	}
+	var partitions []source.Partition
+	for t, x := range topicsOf(s.broker.Store.Catalog(), s.link.Name) {
+		if there := at.Topic(t.Name); x.Active && there.ID != [16]byte{} && there.ID == x.Source {
+			partitions = append(partitions, there.Partitions...)
+		}
+	}
+	ends, _ := client.Offsets(source.Latest, partitions...) // without them there is no advice
+	if slices.ContainsFunc(ends, func(end int64) bool { return end > 0 }) {
+		s.notef("that cluster seems to be restored from the source: see `millrace mirror resume %s --dry-run`", s.link.Name)
+	}
+}
+
+// anyCluster returns a client that accepts whichever cluster is at an address.
+func (s *Service) anyCluster(a source.Address) *source.Client {
+	a.ClusterID = ""
+	return s.client(s.tasks.Tasks(), a)
 }

@@ -24,7 +24,7 @@ func scanLog(log *partition.Log) scanner {
 	}
 }
 
-// sourceLog reads a partition of the source within the mirror's rate limit.
+// sourceLog reads a partition of the source within the rate limit of its runner, if it has one.
 type sourceLog struct {
 	runner *runner
 	client *source.Client
@@ -42,8 +42,8 @@ func (s sourceLog) offset(which int64) (int64, error) {
 // read returns at least one batch.
 func (s sourceLog) read(offset int64) ([]byte, error) {
 	size := int64(1 << 20)
-	if rate := s.runner.limit(); rate > 0 {
-		size = min(size, rate/4+1)
+	if s.runner != nil && s.runner.limit() > 0 {
+		size = min(size, s.runner.limit()/4+1)
 	}
 	batches, err := s.client.Read(s.from, offset, int(size))
 	switch {
@@ -51,7 +51,7 @@ func (s sourceLog) read(offset int64) ([]byte, error) {
 		return nil, err
 	case len(batches) == 0:
 		return nil, fmt.Errorf("the source returns nothing at offset %d", offset)
-	case !s.runner.rate.Take(len(batches)):
+	case s.runner != nil && !s.runner.rate.Take(len(batches)):
 		return nil, tasks.ErrStopped
 	}
 	return batches, nil

@@ -8,6 +8,7 @@ import (
 
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/partition"
 )
@@ -31,6 +32,8 @@ type ledTopic struct {
 	ID         catalog.ID
 	Name       string
 	Partitions []PartitionStatus
+	// Confirmed has the age of progress.confirmed for each partition, from level 8 on.
+	Confirmed []time.Duration `json:",omitempty"`
 }
 
 // localStatus describes the partitions of a mirror that this broker leads.
@@ -50,11 +53,18 @@ func (s *Service) localStatus(name *string) (status brokerStatus) {
 			v := at.Log.View()
 			p := PartitionStatus{Partition: index, Leader: s.broker.Config.NodeID, LeaderEpoch: at.LeaderEpoch, Start: v.LogStart, LastStable: v.LastStable,
 				End: v.End, SourceEnd: -1, Writable: !x.Active && v.Import.Number == x.Number}
+			var confirmed host.Instant
 			if running && x.Active {
-				r.update(at.ID, func(seen *progress) { seen.describe(&p, v, s.broker.Host.Clock) })
+				r.update(at.ID, func(seen *progress) {
+					seen.describe(&p, v, s.broker.Host.Clock)
+					confirmed = seen.confirmed
+				})
 				p.Matched = p.Matched && v.Import.Number == x.Number
 			}
 			led.Partitions = append(led.Partitions, p)
+			if image.Level() >= level.Eight {
+				led.Confirmed = append(led.Confirmed, s.now().Sub(confirmed))
+			}
 		}
 		status.Topics = append(status.Topics, led)
 	}
@@ -72,7 +82,7 @@ func (p *progress) describe(out *PartitionStatus, v *partition.View, clock host.
 		current = max(current, v.MaxTimestamp)
 	}
 	// An idle source confirms its end with each fetch.
-	if age := wall - current; current > 0 && (p.sourceEnd > v.End || age > 4*fetchWait.Milliseconds()) {
+	if age := wall - current; current > 0 && (p.sourceEnd > v.End || age > idleAge.Milliseconds()) {
 		out.LagSeconds = float64(max(age, 0)) / 1000
 	}
 }
@@ -80,7 +90,9 @@ func (p *progress) describe(out *PartitionStatus, v *partition.View, clock host.
 // gathered is what the reachable brokers report of a mirror.
 type gathered struct {
 	partitions map[partition.ID]*PartitionStatus
-	synced     syncStatus
+	// confirmed is an instant by which a matched partition was still a prefix of its source.
+	confirmed map[partition.ID]host.Instant
+	synced    syncStatus
 }
 
 // liveBrokers returns the brokers that this one can reach.
@@ -95,7 +107,8 @@ func (s *Service) liveBrokers() (ids []int32) {
 
 func (s *Service) gather(name string) gathered {
 	ids := s.liveBrokers()
-	reports, all := make([]brokerStatus, len(ids)), gathered{partitions: map[partition.ID]*PartitionStatus{}}
+	reports, began := make([]brokerStatus, len(ids)), s.now()
+	all := gathered{partitions: map[partition.ID]*PartitionStatus{}, confirmed: map[partition.ID]host.Instant{}}
 	_ = s.tasks.Tasks().Each("mirror.status", len(ids), len(ids), func(i int) error {
 		reports[i], _ = s.status.To(ids[i], &name, 2*time.Second) // its partitions then have no leader
 		return nil
@@ -105,9 +118,15 @@ func (s *Service) gather(name string) gathered {
 			all.synced = *r.Synced
 		}
 		for _, t := range r.Topics {
-			for _, p := range t.Partitions {
-				if id := (partition.ID{Topic: t.ID, Index: p.Partition}); all.partitions[id] == nil || all.partitions[id].LeaderEpoch < p.LeaderEpoch {
-					all.partitions[id] = &p
+			for i, p := range t.Partitions {
+				id := partition.ID{Topic: t.ID, Index: p.Partition}
+				if other := all.partitions[id]; other != nil && other.LeaderEpoch >= p.LeaderEpoch {
+					continue
+				}
+				all.partitions[id] = &p
+				delete(all.confirmed, id)
+				if age, known := t.confirmationAge(i); known {
+					all.confirmed[id] = began.Add(-age)
 				}
 			}
 		}
@@ -169,8 +188,9 @@ func summarize(name string, partitions []PartitionStatus) TopicStatus {
 func (s *Service) statusOf(image *catalog.Image, l *Link) Status {
 	g := s.gather(l.Name)
 	status := Status{Mirror: l.MirrorLink, Problems: append([]string{}, g.synced.Problems...), Groups: g.synced.Groups, GroupsAt: g.synced.GroupsAt,
-		GroupsInUse: slices.Clone(g.synced.InUse), Options: l.Options, Notes: g.synced.Notes, Topics: []TopicStatus{}}
+		GroupsInUse: slices.Clone(g.synced.InUse), Options: l.Options, Topics: []TopicStatus{}}
 	status.Mirror.Failback, status.Mirror.FailedOver = nil, nil
+	status.Notes = slices.Concat(g.synced.Notes, l.protectionNotes(image))
 	absent := maps.Clone(g.synced.Topics)
 	for t, x := range topicsOf(image, l.Name) {
 		one := g.topic(t)

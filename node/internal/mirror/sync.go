@@ -39,6 +39,9 @@ type syncer struct {
 	// skipped is set when offsets are left out because their partition is about to follow its source.
 	skipped bool
 	dryRun  bool
+	// previews makes a dry run assume that the source's losses are accepted. removed are the ACLs and settings that it would lose.
+	previews bool
+	removed  []string
 	// handOver makes this cluster the owner of the offsets that are copied.
 	handOver bool
 	// settings are the source's as it has last sent them.
@@ -110,7 +113,7 @@ func (r *runner) sync() {
 			s.syncStatus, s.skipped = syncStatus{Late: s.Late}, false
 		} else if at, err := s.definitions(nil); err == nil {
 			groups, err := s.sourceGroups(at, false)
-			err = cmp.Or(s.copyOffsets(at, groups, s.gather(r.name), everything), err)
+			err = cmp.Or(s.copyOffsets(at, groups, s.gatherConfirmed(), everything), err)
 			s.problem("group offsets: ", err)
 			if err == nil && !s.skipped {
 				s.GroupsAt = r.broker.Host.Clock.Wall()
@@ -147,6 +150,7 @@ func (s *syncer) definitions(urgent *regexp.Regexp) (*source.Cluster, error) {
 	at, err := s.client.Metadata(nil)
 	if err != nil {
 		s.problem("", err)
+		s.noteRestoredSource(err)
 		return nil, err
 	}
 	image, names := s.broker.Store.Catalog(), s.wanted(at)
@@ -180,7 +184,7 @@ func (s *syncer) definitions(urgent *regexp.Regexp) (*source.Cluster, error) {
 			}
 		}
 	}
-	s.problem("users, quotas and group configs: ", s.copySettings(at))
+	s.problem("users, quotas and group configs: ", s.copySettings(s.broker.Store.Catalog(), at))
 	if at.Topic(catalog.SchemasTopic).Err == nil && !slices.Contains(slices.Concat(names, s.link.FailedOver), catalog.SchemasTopic) {
 		s.notef("the source's schemas are not copied: records decode wrongly here if this registry has other schemas under their ids")
 	}

@@ -215,6 +215,11 @@ func (s *syncer) copyACLs(at *source.Cluster) error {
 }
 
 func (s *syncer) changeACLs(image *catalog.Image, c catalog.SetACLs) error {
+	for _, id := range c.Remove {
+		if a, ok := image.ACLs.Get(id); ok && s.previews {
+			s.removed = append(s.removed, fmt.Sprintf("ACL %v is removed", a.Entry))
+		}
+	}
 	if len(c.Add)+len(c.Remove) == 0 || s.dryRun {
 		return nil
 	}

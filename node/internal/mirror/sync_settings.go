@@ -123,13 +123,12 @@ func (s *Service) serveSettings(c *core.Request, q *adminapi.MirrorSettingsReque
 
 // copySettings follows the settings of a Millrace source that is mirrored as a whole. One that was made or changed here stays,
 // and after the first failover all do.
-func (s *syncer) copySettings(at *source.Cluster) error {
+func (s *syncer) copySettings(image *catalog.Image, at *source.Cluster) error {
 	if !s.millrace || !s.recordsOwners() || s.link.Topics != "" || s.link.options().SkipSettings {
 		return nil
 	}
-	image := s.broker.Store.Catalog()
 	r, err := adminapi.CallMirrorSettings.Invoke(s.client.SendAdmin, &adminapi.MirrorSettingsRequest{Known: s.settings.Digest})
-	if unavailable(err) {
+	if source.Unavailable(err) {
 		s.notef("users, quotas and group configs are not copied: that needs ALL on the source cluster")
 		return nil
 	} else if err != nil {
@@ -171,6 +170,7 @@ func (s *syncer) copySettings(at *source.Cluster) error {
 		case settingPrivileged:
 			s.notef("%s is not copied: ACLs that are owned here grant access to that name", key)
 		case settingCopied:
+			s.previewSetting(key, state)
 			commands = append(commands, ours.remove, theirs.set)
 			copied[key] = copiedSetting{theirs.digest(), cmp.Or(copied[key].Since, s.wall())}
 		}
@@ -216,6 +216,16 @@ func (s settingState) decide() settingAction {
 		return settingPrivileged
 	}
 	return settingCopied
+}
+
+func (s *syncer) previewSetting(key string, state settingState) {
+	switch {
+	case !s.previews || state.here == "":
+	case state.there == "":
+		s.removed = append(s.removed, key+" is removed")
+	default:
+		s.removed = append(s.removed, key+" is replaced by the source's")
+	}
 }
 
 func (s *syncer) localPrincipals(image *catalog.Image) map[string]bool {

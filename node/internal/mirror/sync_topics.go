@@ -105,8 +105,13 @@ func (s *syncer) copyTopic(there source.Topic, configs source.Configs) error {
 		return err
 	}
 	configs.Values = s.adapt(configs.Values)
-	wanted := overrides(b.Layers(image), configs.Values)
 	t := s.mirrored(image, there.Name)
+	if t != nil && s.link.protects(t.ID) {
+		own := s.link.options().RetentionMs != 0
+		kept := shorterConfigs(b.TopicConfig(image, t), configs.Values, own)
+		configs.Values = slices.DeleteFunc(configs.Values, func(c source.Config) bool { return slices.Contains(kept, c) })
+	}
+	wanted := overrides(b.Layers(image), configs.Values)
 	if t == nil {
 		return s.beginTopic(image, there, wanted)
 	}

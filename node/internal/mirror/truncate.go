@@ -27,9 +27,9 @@ type keepRequest struct {
 // replacedSuffix follows the number in the name of a topic that keeps an outdated copy.
 const replacedSuffix = "-old"
 
-// truncate removes the records of a partition from an offset on. They are saved first, and no group is left beyond the offset.
-func (r *runner) truncate(a assignment, common int64) error {
-	b, id, v := r.broker, a.log.ID(), a.log.View()
+// truncate removes the records of a partition that its source lacks. They are saved first, and no group is left beyond them.
+func (r *runner) truncate(a assignment, d divergence) error {
+	b, id, v, common := r.broker, a.log.ID(), a.log.View(), d.common
 	image := b.Store.Catalog()
 	t, ok := image.TopicByID(id.Topic)
 	if !ok || r.group.Stopped() {
@@ -55,10 +55,39 @@ func (r *runner) truncate(a assignment, common int64) error {
 	if err := r.limitOffsets([]committed{{Topic: t.ID, Partition: id.Index, Offset: common}}); err != nil {
 		return err
 	}
-	if b.TopicConfig(image, t).Compact || v.CompactionReach() > common { // a replica may have removed records in favour of the truncated ones
-		return r.cut(a, t, 0)
+	plan, err = planCut(a.log, b.TopicConfig(image, t).Compact, common)
+	if err != nil {
+		return err
 	}
-	return r.cut(a, t, common)
+	if start, end := d.irreplaceable(v.LogStart, plan.End); start < end {
+		if err := r.saveCopy(a, t, start, end); err != nil {
+			return fmt.Errorf("save the records that the source has deleted: %w", err)
+		}
+	}
+	return r.cut(a, t, plan)
+}
+
+// planCut plans the truncation of a log that diverges at common. It may end earlier, and a compacted log starts afresh: a replica
+// may have removed records in favour of the truncated ones.
+func planCut(log *partition.Log, compact bool, common int64) (partition.Truncation, error) {
+	if compact || log.View().CompactionReach() > common {
+		return partition.Truncation{}, nil
+	}
+	return log.PlanTruncation(common)
+}
+
+// irreplaceable returns the offsets below the divergence that a truncation at cut removes, and that the source has deleted.
+func (d divergence) irreplaceable(logStart, cut int64) (start, end int64) {
+	return max(logStart, cut), min(d.common, d.sourceStart)
+}
+
+// saveCopy saves records that the source has or once had. `mirror restore` does not put these back.
+func (r *runner) saveCopy(a assignment, t *catalog.Topic, start, end int64) error {
+	lost, err := r.lostTopic(t, fmt.Sprint(a.number, replacedSuffix), len(t.Partitions))
+	if err != nil {
+		return err
+	}
+	return r.save(scanLog(a.log), partition.ID{Topic: lost, Index: a.log.ID().Index}, start, start, end)
 }
 
 // replace saves and removes all records of a partition, so that it is copied again.
@@ -68,14 +97,10 @@ func (r *runner) replace(a assignment) error {
 	if !ok {
 		return wire.ErrNotLeaderOrFollower
 	}
-	lost, err := r.lostTopic(t, fmt.Sprint(a.number, replacedSuffix), len(t.Partitions))
-	if err == nil {
-		err = r.save(scanLog(a.log), partition.ID{Topic: lost, Index: id.Index}, v.LogStart, v.LogStart, v.End)
-	}
-	if err != nil {
+	if err := r.saveCopy(a, t, v.LogStart, v.End); err != nil {
 		return fmt.Errorf("save the outdated copy: %w", err)
 	}
-	return r.cut(a, t, 0)
+	return r.cut(a, t, partition.Truncation{})
 }
 
 // save copies the batches in [start, end) to a partition of a lost topic. The failover has aborted the transactions that were
@@ -116,20 +141,17 @@ func (r *runner) save(scan scanner, to partition.ID, stable, start, end int64) e
 	return flush()
 }
 
-// cut starts the reassignment that ends a partition at an offset.
-func (r *runner) cut(a assignment, t *catalog.Topic, end int64) error {
+// cut starts the reassignment that truncates a partition.
+func (r *runner) cut(a assignment, t *catalog.Topic, plan partition.Truncation) error {
 	b, id := r.broker, a.log.ID()
-	plan, err := a.log.PlanTruncation(end)
 	c := catalog.TruncatePartition{ID: catalog.PartitionID{Topic: t.ID, Index: id.Index}, Import: a.number, Moved: a.moved,
 		Begun: b.Host.Clock.Wall().UnixMilli(), Truncation: catalog.Truncation{End: plan.End}}
 	for _, p := range plan.Open {
 		c.Truncation.Open = append(c.Truncation.Open, catalog.OpenTransaction{ProducerID: p.ID, Epoch: p.Epoch, First: p.TransactionStart})
 	}
+	err := b.Change(c)
 	if err == nil {
-		err = b.Change(c)
-	}
-	if err == nil {
-		b.Host.Log.Warn("truncating a mirrored partition; `millrace mirror lost` shows the records", "mirror", r.name, "topic", t.Name, "partition", id.Index, "from", end, "to", a.log.View().End)
+		b.Host.Log.Warn("truncating a mirrored partition; `millrace mirror lost` shows the records", "mirror", r.name, "topic", t.Name, "partition", id.Index, "from", plan.End, "to", a.log.View().End)
 	}
 	return err
 }

@@ -73,6 +73,8 @@ func (f *linkFlags) apply(c *cobra.Command, q *adminapi.MirrorDefineRequest) (er
 			l.Topics = f.Topics
 		case "exclude":
 			l.Exclude = f.Exclude
+		case "retention":
+			q.FollowRetention = f.options.retention == "source"
 		case "skip-acls":
 			l.SkipACLs = f.SkipACLs
 		case "rate":
@@ -98,26 +100,6 @@ func (f *linkFlags) apply(c *cobra.Command, q *adminapi.MirrorDefineRequest) (er
 	return nil
 }
 
-// change sends an operation, and prints a line with the number of topics that it concerns.
-func change(ctx context.Context, s *cli.Session, k admin.Client, q node.MirrorQuery, done string) error {
-	r, err := k.Mirror(ctx, q)
-	if err != nil {
-		return err
-	}
-	return printChange(s, q, r, done)
-}
-
-func printChange(s *cli.Session, q node.MirrorQuery, r *node.MirrorReport, done string) error {
-	return s.Print(map[string]any{"mirror": q.Link.Name, "topics": r.Topics}, func() error {
-		line := done + " mirror " + q.Link.Name
-		if q.Operation != node.MirrorDelete {
-			line += " for " + human.Count(r.Topics, "topic")
-		}
-		_, err := cli.Printf(s.Out, "%s\n", line)
-		return err
-	})
-}
-
 func createCommand(s *cli.Session) *cobra.Command {
 	var flags linkFlags
 	var q adminapi.MirrorDefineRequest
@@ -127,7 +109,7 @@ func createCommand(s *cli.Session) *cobra.Command {
 		Long: "Start copying another cluster. Its topics are read-only here until a failover. Every broker reads the file of " +
 			"--source-config itself, at that path. " + patternHelp + "\n\n" +
 			"With --failback, topics that exist here become mirrors too. Only the difference is copied. Records that the source lacks " +
-			"are removed from them, and kept for `millrace mirror lost`.",
+			"are removed from them, and kept for `millrace mirror lost`. A topic that keeps more than the source's keeps its retention.",
 		Example: "  millrace mirror create kafka --source kafka-1:9092 --topics 'orders*'\n  millrace mirror create back --source standby-1:9092 --failback",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -138,6 +120,9 @@ func createCommand(s *cli.Session) *cobra.Command {
 			if q.Force && !q.Failback {
 				return cli.Usage(c, errors.New("--force is only for --failback"))
 			}
+			if q.Accept != "" && !q.Failback {
+				return cli.Usage(c, errors.New("--accept-unknown-history is only for --failback"))
+			}
 			return create(c, s, q)
 		},
 	}
@@ -145,6 +130,7 @@ func createCommand(s *cli.Session) *cobra.Command {
 	c.Flags().BoolVar(&q.Failback, "failback", false, "make existing topics mirrors of the source's")
 	c.Flags().BoolVar(&q.Force, "force", false, "fail back although this cluster has the newer history")
 	c.Flags().BoolVar(&q.DryRun, "dry-run", false, "only show what a failback would remove")
+	addAcceptFlag(c, &q.Accept)
 	s.AskBefore(c, func(c *cobra.Command, args []string) string {
 		if !q.Failback || q.DryRun {
 			return ""
@@ -159,33 +145,30 @@ func createCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
+func addAcceptFlag(c *cobra.Command, code *string) {
+	c.Flags().StringVar(code, "accept-unknown-history", "", "go on without evidence of a common history; --dry-run prints the `CODE`")
+}
+
 func create(c *cobra.Command, s *cli.Session, q adminapi.MirrorDefineRequest) error {
 	return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
-		r, err := admin.MirrorJob(ctx, k, adminapi.CallMirrorCreate, &q, &q.Job)
+		q.FollowRetention = q.FollowRetention && q.Failback
+		r, err := define(ctx, k, adminapi.CallMirrorCreate, q)
 		if err != nil {
 			return err
 		}
-		result := map[string]any{"mirror": q.Link.Name, "topics": r.Topics}
-		if q.Failback {
-			result["cuts"], result["notes"] = append([]adminapi.MirrorCut{}, r.Cuts...), append([]string{}, r.Notes...)
-		}
-		return s.Print(result, func() error {
-			verb := "created"
-			if q.DryRun {
-				verb = "would create"
-			}
-			cli.Printf(s.Out, "%s mirror %s for %s\n", verb, q.Link.Name, human.Count(r.Topics, "topic"))
-			for _, cut := range r.Cuts {
-				if cut.End < 0 {
-					cli.Printf(s.Out, "  %s:%d: it is unknown what the source lacks\n", cut.Topic, cut.Partition)
-				} else {
-					cli.Printf(s.Out, "  %s:%d: offsets %d to %d move to a _lost topic\n", cut.Topic, cut.Partition, cut.Start, cut.End-1)
-				}
-			}
-			printLines(s, "  ", r.Notes)
-			return nil
-		})
+		return printChange(s, choose(q.DryRun, "would create", "created"), q.Link.Name, r, q.Failback)
 	})
+}
+
+// define sends a mirror's settings. Older brokers do not know FollowRetention, and always follow the source's.
+func define(ctx context.Context, k admin.Client, call adminapi.Call[adminapi.MirrorDefineRequest, node.MirrorReport],
+	q adminapi.MirrorDefineRequest) (*node.MirrorReport, error) {
+	r, err := admin.MirrorJob(ctx, k, call, &q, &q.Job)
+	if err != nil && q.FollowRetention && strings.Contains(err.Error(), "followRetention") {
+		q.FollowRetention = false
+		return admin.MirrorJob(ctx, k, call, &q, &q.Job)
+	}
+	return r, err
 }
 
 func printLines(s *cli.Session, prefix string, lines []string) {
@@ -196,32 +179,44 @@ func printLines(s *cli.Session, prefix string, lines []string) {
 
 func alterCommand(s *cli.Session) *cobra.Command {
 	var flags linkFlags
+	var dryRun bool
 	c := &cobra.Command{
-		Use:     "alter NAME",
-		Short:   "Change a mirror's rate, topics or address",
-		Long:    "Change the given settings of a mirror. A topic that it already copies continues until it is failed over or deleted.",
+		Use:   "alter NAME",
+		Short: "Change a mirror's rate, topics or address",
+		Long: "Change the given settings of a mirror. A topic that it already copies continues until it is failed over or deleted. " +
+			"A change of --retention lists the records that it deletes.",
 		Example: "  millrace mirror alter kafka --rate 20MB",
 		Args:    cobra.ExactArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
-				r, err := k.Mirror(ctx, node.MirrorQuery{Link: node.MirrorLink{Name: args[0]}})
-				if err != nil || args[0] == "" {
-					return cmp.Or(err, cli.Usage(c, errors.New("the name is empty")))
-				}
-				q := adminapi.MirrorDefineRequest{Link: r.Mirrors[0].Mirror, Options: r.Mirrors[0].Options}
-				if err := flags.apply(c, &q); err != nil {
-					return err
-				}
-				r, err = admin.MirrorJob(ctx, k, adminapi.CallMirrorAlter, &q, &q.Job)
-				if err != nil {
-					return err
-				}
-				return printChange(s, node.MirrorQuery{Link: q.Link}, r, "altered")
-			})
-		},
+		RunE:    func(c *cobra.Command, args []string) error { return alter(c, s, args[0], &flags, dryRun) },
 	}
 	flags.add(c)
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "only show what another retention would delete")
+	s.AskBefore(c, func(c *cobra.Command, args []string) string {
+		if dryRun || !c.Flags().Changed("retention") || flags.options.retention == "forever" {
+			return ""
+		}
+		_ = alter(c, s, args[0], &flags, true) // the real run reports the same error
+		return "Change the retention, and delete what it does not keep"
+	})
 	return c
+}
+
+func alter(c *cobra.Command, s *cli.Session, name string, flags *linkFlags, dryRun bool) error {
+	return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
+		r, err := k.Mirror(ctx, node.MirrorQuery{Link: node.MirrorLink{Name: name}})
+		if err != nil || name == "" {
+			return cmp.Or(err, cli.Usage(c, errors.New("the name is empty")))
+		}
+		q := adminapi.MirrorDefineRequest{Link: r.Mirrors[0].Mirror, Options: r.Mirrors[0].Options, DryRun: dryRun}
+		if err := flags.apply(c, &q); err != nil {
+			return err
+		}
+		r, err = define(ctx, k, adminapi.CallMirrorAlter, q)
+		if err != nil {
+			return err
+		}
+		return printChange(s, choose(dryRun, "would alter", "altered"), name, r, false)
+	})
 }
 
 // operation completes a command that takes a mirror's name and, unless it deletes that, --topics.
@@ -241,18 +236,56 @@ func operation(s *cli.Session, c *cobra.Command, q *node.MirrorQuery, run func(c
 }
 
 func resumeCommand(s *cli.Session) *cobra.Command {
-	q := node.MirrorQuery{Operation: node.MirrorResume}
-	return operation(s, &cobra.Command{
+	var q node.MirrorQuery
+	var request adminapi.MirrorResumeRequest
+	resume := func(ctx context.Context, k admin.Client, request adminapi.MirrorResumeRequest) error {
+		request.MirrorTopicsRequest = topicsRequest(q)
+		r, err := admin.MirrorJob(ctx, k, adminapi.CallMirrorResume, &request, &request.Job)
+		if err != nil {
+			return err
+		}
+		return printChange(s, choose(request.DryRun, "would resume", "resumed"), q.Link.Name, r, true)
+	}
+	c := operation(s, &cobra.Command{
 		Use:   "resume NAME",
 		Short: "Continue after the source has lost records",
 		Long: "Continue the topics that are paused because their source was truncated or restored from a backup. Records that it " +
-			"lacks are removed here, and kept for `millrace mirror lost`. A partition that has missed tombstones or " +
-			"transaction markers is copied again.",
-	}, &q, func(ctx context.Context, k admin.Client) error { return change(ctx, s, k, q, "resumed") })
+			"lacks are removed here, and kept for `millrace mirror lost`. Its group offsets, users and ACLs replace the copies. " +
+			"A partition that has missed tombstones or transaction markers is copied again. An unrelated or empty source is refused.",
+	}, &q, func(ctx context.Context, k admin.Client) error { return resume(ctx, k, request) })
+	c.Flags().BoolVar(&request.DryRun, "dry-run", false, "only show what it would remove")
+	addAcceptFlag(c, &request.Accept)
+	s.AskBefore(c, func(c *cobra.Command, args []string) string {
+		if request.DryRun {
+			return ""
+		}
+		q.Link.Name = args[0]
+		_ = s.DoLong(c, func(ctx context.Context, k admin.Client) error { // the real run reports the same error
+			return resume(ctx, k, adminapi.MirrorResumeRequest{DryRun: true})
+		})
+		return "Remove what the source lacks"
+	})
+	return c
 }
 
 func deleteCommand(s *cli.Session) *cobra.Command {
 	q := node.MirrorQuery{Operation: node.MirrorDelete}
-	return operation(s, &cobra.Command{Use: "delete NAME", Short: "Forget a mirror that has failed over; its topics stay"},
-		&q, func(ctx context.Context, k admin.Client) error { return change(ctx, s, k, q, "deleted") })
+	var request adminapi.MirrorDeleteRequest
+	c := operation(s, &cobra.Command{
+		Use:   "delete NAME",
+		Short: "Forget a mirror that has failed over; its topics stay",
+	}, &q, func(ctx context.Context, k admin.Client) error {
+		request.Name = q.Link.Name
+		r, err := admin.MirrorJob(ctx, k, adminapi.CallMirrorDelete, &request, &request.Job)
+		if err != nil {
+			return err
+		}
+		return s.Print(map[string]any{"mirror": request.Name, "topics": r.Topics, "notes": append([]string{}, r.Notes...)}, func() error {
+			cli.Printf(s.Out, "deleted mirror %s\n", request.Name)
+			printLines(s, "  ", r.Notes)
+			return nil
+		})
+	})
+	c.Flags().BoolVar(&request.Force, "force", false, "delete it although the source has late writes that were not fetched")
+	return c
 }

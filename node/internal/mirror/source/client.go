@@ -103,6 +103,9 @@ type Client struct {
 	conns   []*conn
 	// known are the brokers to ask for metadata, the last one that responded first.
 	known []string
+	// dials counts the connections, and dialed is when the last one was made.
+	dials  uint64
+	dialed host.Instant
 }
 
 // New returns a client. Without a dialer it uses the host's transport.
@@ -133,6 +136,9 @@ type conn struct {
 	closing     *host.Future[struct{}]
 	served      []wire.ApiVersionsResponseApiVersion
 	correlation int32
+	number      uint64
+	// lacksHistories is set once the broker has refused a request for them.
+	lacksHistories bool
 }
 
 // Read extends the deadline with each piece, so that a slow link can carry a large response.
@@ -141,9 +147,35 @@ func (k *conn) Read(p []byte) (int, error) {
 	return k.Conn.Read(p)
 }
 
-func (c *Client) connect(addr string) (k *conn, fresh bool, err error) {
+// Connect makes a connection to a broker, unless there is one.
+func (c *Client) Connect(addr string) error {
+	if _, _, err := c.connect(addr); err != nil {
+		return fmt.Errorf("cannot reach the source at %s: %w", addr, err)
+	}
+	return nil
+}
+
+// Connection identifies the present connection to a broker, or is 0. Responses on one connection come from one process.
+func (c *Client) Connection(addr string) uint64 {
+	if k := c.connected(addr); k != nil {
+		return k.number
+	}
+	return 0
+}
+
+// Dialed returns when the newest connection was made.
+func (c *Client) Dialed() host.Instant { return c.dialed }
+
+func (c *Client) connected(addr string) *conn {
 	if i := slices.IndexFunc(c.conns, func(k *conn) bool { return k.addr == addr }); i >= 0 {
-		return c.conns[i], false, nil
+		return c.conns[i]
+	}
+	return nil
+}
+
+func (c *Client) connect(addr string) (k *conn, fresh bool, err error) {
+	if k := c.connected(addr); k != nil {
+		return k, false, nil
 	}
 	if c.group.Stopped() {
 		return nil, true, tasks.ErrStopped
@@ -160,7 +192,8 @@ func (c *Client) connect(addr string) (k *conn, fresh bool, err error) {
 	if !watched {
 		raw.Close()
 	}
-	k = &conn{Conn: raw, client: c, addr: addr, closing: closing}
+	c.dials++
+	k = &conn{Conn: raw, client: c, addr: addr, closing: closing, number: c.dials}
 	c.conns = append(c.conns, k)
 	a, frame, err := k.exchange(wire.NewApiVersionsRequest(), 0)
 	if err != nil {
@@ -172,6 +205,7 @@ func (c *Client) connect(addr string) (k *conn, fresh bool, err error) {
 		k.close()
 		return nil, true, err
 	}
+	c.dialed = c.host.Clock.Now()
 	return k, true, nil
 }
 
@@ -194,7 +228,7 @@ func (k *conn) checkCluster() error {
 	}
 	defer frame.Release()
 	if found := text(a.(*wire.MetadataResponse).ClusterId); found != wanted {
-		return fmt.Errorf("%s belongs to cluster %s instead of %s: if the source was restored, run `millrace mirror resume`", k.addr, found, wanted)
+		return OtherClusterError{k.addr, found, wanted}
 	}
 	return nil
 }

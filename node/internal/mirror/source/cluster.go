@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -170,29 +169,6 @@ func (c *Client) ACLs() (all []access.Entry, ok bool, err error) {
 		}
 	}
 	return all, true, Check(a.ErrorCode, "DESCRIBE on the cluster to read ACLs")
-}
-
-// SendAdmin is the adminapi.Transport to a broker of the source.
-func (c *Client) SendAdmin(payload []byte) ([]byte, error) { return c.sendAdmin(c.known[0], payload) }
-
-// AdminAt is SendAdmin for one broker.
-func (c *Client) AdminAt(broker string) func([]byte) ([]byte, error) {
-	return func(payload []byte) ([]byte, error) { return c.sendAdmin(broker, payload) }
-}
-
-func (c *Client) sendAdmin(broker string, payload []byte) ([]byte, error) {
-	if _, _, err := c.connect(broker); err == nil && !c.speaks(broker, wire.KeyDescribeLogDirs, 2) {
-		return nil, nil // older versions have no tagged fields
-	}
-	q := &wire.DescribeLogDirsRequest{Topics: []wire.DescribeLogDirsRequestDescribableLogDirTopic{}, MillraceExplain: payload}
-	a, frame, err := c.send(broker, q, math.MaxInt16)
-	if errors.Is(err, errors.ErrUnsupported) {
-		return nil, nil
-	} else if err != nil {
-		return nil, err
-	}
-	defer frame.Release()
-	return slices.Clone(a.(*wire.DescribeLogDirsResponse).MillraceExplained), nil
 }
 
 // Deleted reports whether every broker says that a topic does not exist. A single one may have stale metadata.

@@ -111,12 +111,10 @@ type Fetched struct {
 	Frame      *host.Buffer
 }
 
-// ChecksFetches reports whether a partition's leader compares the topic id and the last epoch in each fetch, as Kafka does from 3.1 on.
-func (c *Client) ChecksFetches(p Partition) (bool, error) {
-	if _, _, err := c.connect(p.Leader); err != nil {
-		return false, fmt.Errorf("cannot reach the source at %s: %w", p.Leader, err)
-	}
-	return p.TopicID != [16]byte{} && c.speaks(p.Leader, wire.KeyFetch, 13), nil
+// ChecksFetches reports whether a partition's connected leader compares the topic id and the last epoch in each fetch, as Kafka
+// does from 3.1 on.
+func (c *Client) ChecksFetches(p Partition) bool {
+	return p.TopicID != [16]byte{} && c.speaks(p.Leader, wire.KeyFetch, 13)
 }
 
 // readAttempts limits the empty responses below the high watermark, which may also mean that compaction has left nothing there.

@@ -1,0 +1,194 @@
+package mirror
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"millrace/internal/adminapi"
+	"millrace/net/wire"
+	"millrace/node/catalog"
+	"millrace/node/config"
+	"millrace/node/host"
+	"millrace/node/internal/mirror/source"
+	"millrace/node/level"
+	"millrace/node/shard"
+	"millrace/partition"
+)
+
+// protects reports whether a topic keeps the retention that it had before its failback. It loses a record only when both the
+// source and that retention have expired it. Below level 8 no exception can be recorded, so every topic of a failback does.
+func (l *Link) protects(topic catalog.ID) bool {
+	return slices.Contains(l.Failback, topic) && !slices.Contains(l.Follows, topic)
+}
+
+func (l *Link) protectionNotes(image *catalog.Image) []string {
+	if len(l.Failback) == len(l.Follows) || l.options().RetentionMs != 0 {
+		return nil
+	}
+	topics := slices.DeleteFunc(activeTopics(image, l.Name), func(t *catalog.Topic) bool { return !l.protects(t.ID) })
+	if len(topics) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("%d of the topics keep their retention from before the failback, whatever the source deletes: "+
+		"`millrace mirror alter %s --retention source` ends that", len(topics), l.Name)}
+}
+
+// followRetention ends the protection of all topics. failback means that the request adds further ones.
+func (s *Service) followRetention(l *Link, failback bool) error {
+	if !s.recordsHistory() && (failback || len(l.Failback) > 0) {
+		return adminapi.Errorf(wire.ErrUnsupportedVersion, "--retention source for a failback: %s",
+			level.Refusal(level.Eight, s.broker.Store.Catalog().Level()))
+	}
+	l.Follows = slices.Clone(l.Failback)
+	return nil
+}
+
+// shorterConfigs returns the source's configs under which a topic would lose records earlier than it does here. ownRetention
+// means that the operator has chosen the time and the size, for a topic that is not compacted.
+func shorterConfigs(here config.Topic, there []source.Config, ownRetention bool) (shorter []source.Config) {
+	limits := map[string]int64{"min.compaction.lag.ms": here.MinLagMs, "delete.retention.ms": here.DeleteRetentionMs}
+	if !here.Compact {
+		clear(limits)
+	}
+	if !ownRetention || here.Compact {
+		limits["retention.ms"], limits["retention.bytes"] = here.RetentionMs, here.RetentionBytes
+	}
+	for _, c := range there {
+		ours, isLimit := limits[c.Name]
+		theirs, err := strconv.ParseInt(c.Value, 10, 64)
+		startsCompaction := strings.Contains(c.Value, "compact") && !here.Compact
+		startsDeletion := strings.Contains(c.Value, "delete") && !here.Delete
+		switch {
+		case c.Name == "cleanup.policy" && (startsCompaction || startsDeletion):
+			shorter = append(shorter, c)
+		case isLimit && err == nil && isShorter(theirs, ours):
+			shorter = append(shorter, c)
+		}
+	}
+	return shorter
+}
+
+// isShorter compares two limits, of which a negative one stands for none.
+func isShorter(a, b int64) bool { return a >= 0 && (b < 0 || a < b) }
+
+// keepRule says which first records a mirrored partition deletes.
+type keepRule struct {
+	// followsSource means that the source's log start is the only rule.
+	followsSource bool
+	// ms and bytes are the limits otherwise; -1 for none. With belowSource they apply only to what the source has deleted.
+	ms, bytes   int64
+	belowSource bool
+}
+
+// keepRuleOf returns the rule for a topic with some configs, in a mirror with an option RetentionMs.
+func keepRuleOf(optionMs int64, protected bool, c config.Topic) keepRule {
+	switch {
+	case optionMs != 0 && !c.Compact:
+		return keepRule{ms: optionMs, bytes: -1}
+	case !protected:
+		return keepRule{followsSource: true}
+	case !c.Delete || c.RetentionPaused:
+		return keepRule{ms: -1, bytes: -1, belowSource: true}
+	}
+	return keepRule{ms: c.RetentionMs, bytes: c.RetentionBytes, belowSource: true}
+}
+
+// ownRetention is a cursor's state of retain. It is valid for one version of the mirror.
+type ownRetention struct {
+	link      *Link
+	protected bool
+	// start is the log start by the limits of the rule, which is next computed at due.
+	start int64
+	due   host.Instant
+}
+
+// retain replaces the source's log start in a step, unless the partition follows that.
+func (f *fetcher) retain(c *cursor, step *shard.Import) {
+	r, link, v := &c.retention, f.link.Load(), c.log.View()
+	if r.link != link {
+		*r = ownRetention{link: link, protected: link.protects(c.log.ID().Topic)}
+	}
+	optionMs := link.options().RetentionMs
+	atRisk := r.protected && step.LogStart > v.LogStart
+	if v.End == v.LogStart || (optionMs == 0 && !atRisk) {
+		return
+	}
+	rule := keepRuleOf(optionMs, r.protected, f.config(c))
+	if rule.followsSource {
+		return
+	}
+	if now := f.now(); now >= r.due {
+		r.start, r.due = f.retainedStart(c.log, rule), now.Add(time.Minute)
+		if rule.ms >= 0 && rule.ms < time.Minute.Milliseconds() {
+			r.due = now.Add(time.Duration(rule.ms) * time.Millisecond)
+		}
+	}
+	start := r.start
+	if rule.belowSource {
+		start = min(start, step.LogStart)
+	}
+	step.LogStart = max(v.LogStart, start)
+}
+
+// retainedStart returns the log start by the limits of a rule.
+func (f *fetcher) retainedStart(log *partition.Log, rule keepRule) (start int64) {
+	v := log.View()
+	if rule.ms >= 0 {
+		start, _ = startAtTime(log, f.wall()-rule.ms) // the next attempt may find it in the cache of the remote storage
+	}
+	if rule.bytes >= 0 {
+		start = max(start, min(startForSize(piecesOf(v), rule.bytes), v.LastStable))
+	}
+	return start
+}
+
+// startAtTime returns the log start without the first records whose timestamps are before a time, or 0.
+func startAtTime(log *partition.Log, timestamp int64) (int64, error) {
+	v := log.View()
+	if v.MaxTimestamp < 0 {
+		return 0, nil
+	}
+	switch first, found, err := log.OffsetForTime(max(timestamp, 0)); {
+	case err != nil:
+		return 0, err
+	case found:
+		return min(first.Offset, v.LastStable), nil
+	}
+	return v.LastStable, nil
+}
+
+// piece is a remote extent or a segment.
+type piece struct{ end, bytes int64 }
+
+// piecesOf returns the pieces of a log in order. One that is partly uploaded has no size, so that no byte counts twice.
+func piecesOf(v *partition.View) (all []piece) {
+	for _, e := range v.Remote.From(v.LogStart) {
+		all = append(all, piece{e.End, e.Bytes})
+	}
+	rolled, active := v.SegmentsFrom(v.PendingFrom())
+	for _, s := range append(rolled, active) {
+		if s.Base < v.Remote.End() {
+			s.Bytes = 0
+		}
+		all = append(all, piece{s.End, s.Bytes})
+	}
+	return all
+}
+
+// startForSize returns the end of the last piece that can be deleted while at least limit bytes remain, or 0.
+func startForSize(pieces []piece, limit int64) (start int64) {
+	excess := -limit
+	for _, p := range pieces {
+		excess += p.bytes
+	}
+	for _, p := range pieces {
+		if excess <= 0 || p.bytes > excess {
+			break
+		}
+		start, excess = p.end, excess-p.bytes
+	}
+	return start
+}
