@@ -33,7 +33,7 @@ func (w *mirroring) at(p phase) bool {
 			return false
 		}
 	}
-	return w.failOverAsPlanned() && standby.stop() && w.unfence() && w.moveApplication() && w.returnInTime()
+	return w.failOverAsPlanned() && standby.stop() && w.unfence() && w.moveApplication() && w.returnInTime() && w.keepState()
 }
 
 // operator retries step on the target cluster until it succeeds, while brokers of that cluster crash.

@@ -24,6 +24,8 @@ type MirrorPlan struct {
 	Moves int `json:",omitempty"`
 	// Returns is how often the source of yet another pair of clusters returns to a snapshot; see mirror_history.go.
 	Returns int `json:",omitempty"`
+	// State takes a Schema Registry and a queue through failovers between a last pair of clusters; see failover_state.go.
+	State bool `json:",omitempty"`
 }
 
 func addMirror(d *sim.Draws, p *Plan) {
@@ -35,6 +37,7 @@ func addMirror(d *sim.Draws, p *Plan) {
 		Crashes:   sim.Pick(d, 0, 1, 1, 2),
 		Moves:     sim.Pick(d, 0, 0, 1, 2, 3),
 		Returns:   sim.Pick(d, 0, 1, 1, 2),
+		State:     d.Chance(0.5),
 	}
 }
 
@@ -57,6 +60,7 @@ func lessMirror(p *Plan) []*Plan {
 		func(c *Plan) { c.Mirror.Failovers /= 2 },
 		func(c *Plan) { c.Mirror.Moves /= 2 },
 		func(c *Plan) { c.Mirror.Returns /= 2 },
+		func(c *Plan) { c.Mirror.State = false },
 	})
 }
 
