@@ -3,10 +3,9 @@ package admin
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,151 +13,128 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Recopied is a range of a partition whose committed records were produced again.
-type Recopied struct {
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-	Start     int64  `json:"startOffset"`
-	End       int64  `json:"endOffset"`
-	// Records were produced by this run. Undecided are those of transactions without a marker, which were left out.
-	Records   int64 `json:"records"`
-	Undecided int64 `json:"undecided"`
-	// Late counts the records that other producers have written to the destination since an earlier run. The groups were
-	// left before them.
-	Late int64 `json:"late,omitempty"`
-}
-
 // recopy produces a range exactly once: each transaction also commits its progress, as the offset of a group.
 type recopy struct {
 	Recopied
-	from, to Client
-	// source is the topic to read. The destination must have a topic of that name too, for the progress.
-	source string
+	// read is the range. The destination must have a topic of its name too, for the progress.
+	read logRange
+	to   Client
+	into *destination
 	// id is the transactional id and the group.
-	id string
-	// sameBelow is the offset up to which both clusters have the same records.
-	sameBelow int64
-	// written is the range that the destination has got since the failover, apart from fetched late writes.
-	written Recopied
+	id       string
+	progress copyProgress
+	// copyOf returns the record to produce, or nil if the destination already has it.
+	copyOf func(*kgo.Record) *kgo.Record
 	// beforeCommit, if not nil, gets the produced records of a transaction with their former offsets.
 	beforeCommit func(records []*kgo.Record, former []int64) error
 }
 
-// scan passes all records from an offset to the end of the range, with aborted ones and markers.
-func (c *recopy) scan(ctx context.Context, next int64, do func([]*kgo.Record) error) error {
-	reader, err := kgo.NewClient(append(slices.Clone(c.from.Kafka.Opts()), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
-		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{c.source: {c.Partition: kgo.NewOffset().At(next)}}))...)
-	if err != nil {
-		return err
-	}
-	defer reader.Close()
-	for next < c.End {
-		limited, cancel := context.WithTimeout(ctx, time.Minute)
-		fetches := reader.PollFetches(limited)
-		cancel()
-		if err := fetches.Err(); err != nil {
-			return fmt.Errorf("read offset %d: %w", next, err)
-		}
-		fetches.EachRecord(func(r *kgo.Record) { next = r.Offset + 1 })
-		if err := do(slices.DeleteFunc(fetches.Records(), func(r *kgo.Record) bool { return r.Offset >= c.End })); err != nil {
-			return err
-		}
-	}
-	return nil
+// copyProgress is what earlier runs have committed. The exported fields are the offset's metadata.
+type copyProgress struct {
+	// next is the first offset that they have not copied, or -1 if there was no run.
+	next int64
+	// Producers are the producer ids of their copies, and Groups is a digest of the positions that they have moved.
+	Producers []int64 `json:"producers,omitempty"`
+	Groups    string  `json:"groups,omitempty"`
 }
 
-// progress returns the offset up to which earlier runs have copied, or -1.
-func (c *recopy) progress(ctx context.Context) (int64, error) {
+func (p *copyProgress) metadata() string {
+	text, _ := json.Marshal(p) // it has only numbers and strings
+	return string(text)
+}
+
+func (c *recopy) readProgress(ctx context.Context) error {
+	c.progress = copyProgress{next: -1}
 	offsets, err := c.to.Admin.FetchOffsets(kadm.RequireStable(ctx), c.id)
-	if o, ok := offsets.Lookup(c.source, c.Partition); ok {
-		return o.At, o.Err
-	} else if errors.Is(err, kerr.GroupIDNotFound) {
-		err = nil
+	o, found := offsets.Lookup(c.read.topic, c.Partition)
+	switch {
+	case found:
+		c.progress.next = o.At
+		_ = json.Unmarshal([]byte(o.Metadata), &c.progress) // release 0.2.0 has written none
+		return o.Err
+	case errors.Is(err, kerr.GroupIDNotFound):
+		return nil
 	}
-	return -1, err
+	return err
 }
 
-func (c *recopy) run(ctx context.Context) error {
+// pending returns the part of the range that no run has copied.
+func (c *recopy) pending() logRange { return c.read.from(max(c.read.start, c.progress.next)) }
+
+// saveProgress commits the progress outside of a transaction.
+func (c *recopy) saveProgress(ctx context.Context, next int64) error {
+	var offsets kadm.Offsets
+	offsets.Add(kadm.Offset{Topic: c.read.topic, Partition: c.Partition, At: next, LeaderEpoch: -1, Metadata: c.progress.metadata()})
+	return c.to.Admin.CommitAllOffsets(ctx, c.id, offsets)
+}
+
+// run copies what is pending. begin, if not nil, runs first, once no other run can interfere.
+func (c *recopy) run(ctx context.Context, begin func() error) error {
 	writer, err := kgo.NewClient(append(slices.Clone(c.to.Kafka.Opts()), kgo.TransactionalID(c.id), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.ProducerBatchMaxBytes(64<<20), kgo.ProducerLinger(0))...)
+		kgo.ProducerBatchMaxBytes(64<<20), kgo.ProducerLinger(0), kgo.WithCompressor(c.into))...)
 	if err != nil {
 		return err
 	}
 	defer writer.Close()
-	if _, _, err := writer.ProducerID(ctx); err != nil { // it fences a concurrent run, and aborts an interrupted one
-		return err
-	}
-	next, err := c.progress(ctx)
+	producer, _, err := writer.ProducerID(ctx) // it fences a concurrent run, and aborts an interrupted one
 	if err != nil {
 		return err
 	}
-	return c.scanCommitted(ctx, max(next, c.Start), func(records []*kgo.Record) error { return c.write(ctx, writer, records) })
-}
-
-// scanCommitted is scan for the committed records. A read_committed consumer would stop for ever at a transaction without a
-// marker, so the markers are read first.
-func (c *recopy) scanCommitted(ctx context.Context, next int64, do func([]*kgo.Record) error) error {
-	commits := map[int64][]bool{}
-	if err := c.scan(ctx, next, func(records []*kgo.Record) error {
-		for _, r := range records {
-			if r.Attrs.IsControl() {
-				commits[r.ProducerID] = append(commits[r.ProducerID], len(r.Key) >= 4 && r.Key[3] == 1)
-			}
-		}
-		return nil
-	}); err != nil {
+	if err := c.readProgress(ctx); err != nil {
 		return err
 	}
-	return c.scan(ctx, next, func(records []*kgo.Record) error {
-		var committed []*kgo.Record
-		for _, r := range records {
-			switch outcomes := commits[r.ProducerID]; {
-			case r.Attrs.IsControl():
-				commits[r.ProducerID] = outcomes[min(1, len(outcomes)):]
-			case r.Attrs.IsTransactional() && len(outcomes) == 0:
-				c.Undecided++
-			case !r.Attrs.IsTransactional() || outcomes[0]:
-				committed = append(committed, r)
-			}
+	c.noteProducer(producer)
+	if begin != nil {
+		if err := begin(); err != nil {
+			return err
 		}
-		return do(committed)
-	})
+	}
+	c.Records = 0 // the plan's count
+	err = c.pending().scanCommitted(ctx, func(committed, _ []*kgo.Record) error { return c.write(ctx, writer, committed) })
+	if err != nil {
+		return err
+	}
+	return c.saveProgress(ctx, max(c.read.end, c.progress.next))
 }
 
+func (c *recopy) noteProducer(id int64) {
+	if !slices.Contains(c.progress.Producers, id) {
+		c.progress.Producers = append(c.progress.Producers, id)
+	}
+}
+
+// write produces records in one transaction.
 func (c *recopy) write(ctx context.Context, writer *kgo.Client, records []*kgo.Record) error {
-	if len(records) == 0 {
+	var copies []*kgo.Record
+	var former []int64
+	for _, r := range records {
+		if produced := c.copyOf(r); produced != nil {
+			copies = append(copies, produced)
+			former = append(former, r.Offset)
+		}
+	}
+	if len(copies) == 0 {
 		return nil
 	}
 	if err := writer.BeginTransaction(); err != nil {
 		return err
 	}
-	former, sent, size := make([]int64, len(records)), 0, 0
-	for i, r := range records {
-		former[i] = r.Offset
-		records[i] = &kgo.Record{Topic: c.Topic, Partition: c.Partition, Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp}
-		// Small batches fit the topic's limit, and a large record goes alone.
-		size += recordSize(r)
-		if i+1 == len(records) || size+recordSize(records[i+1]) > 64<<10 {
-			if err := writer.ProduceSync(ctx, records[sent:i+1]...).FirstErr(); err != nil {
-				return errors.Join(err, writer.EndTransaction(ctx, kgo.TryAbort))
-			}
-			sent, size = i+1, 0
+	for _, batch := range splitBatches(copies, c.into.batchSize()) {
+		if err := writer.ProduceSync(ctx, batch...).FirstErr(); err != nil {
+			return errors.Join(err, writer.EndTransaction(ctx, kgo.TryAbort))
 		}
 	}
 	err := c.addProgress(ctx, writer, former[len(former)-1]+1)
 	if err == nil && c.beforeCommit != nil {
-		err = c.beforeCommit(records, former)
+		err = c.beforeCommit(copies, former)
 	}
-	c.Records += int64(len(records))
+	c.Records += int64(len(copies))
 	return errors.Join(err, writer.EndTransaction(ctx, err == nil))
 }
 
-func recordSize(r *kgo.Record) int {
-	size := 16 + len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += len(h.Key) + len(h.Value)
-	}
-	return size
+// newRecord returns a record's copy for the destination.
+func (c *recopy) newRecord(r *kgo.Record, headers []kgo.RecordHeader) *kgo.Record {
+	return &kgo.Record{Topic: c.Topic, Partition: c.Partition, Key: r.Key, Value: r.Value, Headers: headers, Timestamp: r.Timestamp}
 }
 
 func (c *recopy) addProgress(ctx context.Context, writer *kgo.Client, next int64) error {
@@ -166,45 +142,27 @@ func (c *recopy) addProgress(ctx context.Context, writer *kgo.Client, next int64
 	if err != nil {
 		return err
 	}
+	c.noteProducer(id) // the coordinator assigns another one when the epoch is exhausted
 	add := &kmsg.AddOffsetsToTxnRequest{TransactionalID: c.id, ProducerID: id, ProducerEpoch: epoch, Group: c.id}
 	added, err := add.RequestWith(ctx, writer)
 	if err != nil {
 		return err
-	} else if added.ErrorCode != 0 {
+	}
+	if added.ErrorCode != 0 {
 		return kerr.ErrorForCode(added.ErrorCode)
 	}
-	topics, err := c.to.Admin.ListTopics(ctx, c.source)
+	topics, err := c.to.Admin.ListTopics(ctx, c.read.topic)
 	if err != nil {
 		return err
 	}
+	offset := kmsg.TxnOffsetCommitRequestTopicPartition{Partition: c.Partition, Offset: next, LeaderEpoch: -1, Metadata: new(c.progress.metadata())}
 	commit := &kmsg.TxnOffsetCommitRequest{TransactionalID: c.id, Group: c.id, ProducerID: id, ProducerEpoch: epoch, Generation: -1,
 		Topics: []kmsg.TxnOffsetCommitRequestTopic{{
-			Topic: c.source, TopicID: topics[c.source].ID,
-			Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Partition: c.Partition, Offset: next, LeaderEpoch: -1}},
+			Topic: c.read.topic, TopicID: topics[c.read.topic].ID, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{offset},
 		}}}
 	a, err := commit.RequestWith(ctx, writer)
 	if err != nil || len(a.Topics) == 0 || len(a.Topics[0].Partitions) == 0 {
 		return cmp.Or(err, errors.New("the commit of the progress has no result"))
 	}
 	return kerr.ErrorForCode(a.Topics[0].Partitions[0].ErrorCode)
-}
-
-// RestoreLost appends the committed records of lost topics to the selected topics that they came from.
-func (k Client) RestoreLost(ctx context.Context, mirror string, selects func(string) bool) ([]Recopied, error) {
-	ranges, err := k.Lost(ctx, mirror)
-	all := []Recopied{}
-	for _, r := range ranges {
-		if r.Replaced || !selects(r.Topic) {
-			continue
-		}
-		c := recopy{from: k, to: k, source: r.KeptIn, id: "millrace-restore." + r.KeptIn}
-		c.Recopied = Recopied{Topic: r.Topic, Partition: r.Partition, Start: r.Start, End: r.End}
-		if err := c.run(ctx); errors.Is(err, kerr.PolicyViolation) {
-			return nil, &Error{Kind: Rejected, Message: "topic " + r.Topic + " is read-only", Hint: ReadOnlyHint}
-		} else if err != nil {
-			return nil, fmt.Errorf("%s:%d: %w", r.KeptIn, r.Partition, err)
-		}
-		all = append(all, c.Recopied)
-	}
-	return all, err
 }

@@ -1,185 +1,234 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/adminapi"
 	"millrace/node"
+	"millrace/node/catalog"
 )
 
+// copyBack is one call of CopyBack.
+type copyBack struct {
+	here, source Client
+	mirror       *node.MirrorStatus
+	selects      func(string) bool
+	// topics are the selected ones that have failed over, and mirrored the selected ones that have not.
+	topics, mirrored []string
+	history          *adminapi.MirrorHistory
+
+	// The rest is the plan, which was made for state.
+	state      returnState
+	report     RecopyReport
+	registry   []*schemaCopy
+	partitions []*returningPartition
+	// movers are the groups that have moved here in topics that are still mirrors.
+	movers []*groupMove
+}
+
+// returnState is all that a plan depends on, besides the records.
+type returnState struct {
+	here, there map[TopicPartition]logBounds
+	groups      map[string]kadm.OffsetResponses
+}
+
 // CopyBack returns topics that have failed over to a source that cannot mirror them. It fences them here, produces their
-// newer records there, and gives their groups the offsets that these records get.
-func (k Client) CopyBack(ctx context.Context, source Client, link *node.MirrorLink, topics []string) ([]Recopied, error) {
-	if there, err := source.Admin.BrokerMetadata(ctx); err != nil || there.Cluster != link.Source.ClusterID {
-		return nil, cmp.Or(err, fmt.Errorf("the source's address leads to cluster %s instead of %s", there.Cluster, link.Source.ClusterID))
-	}
-	groups, err := k.stoppedGroups(ctx, topics)
-	if err != nil {
-		return nil, err
-	}
-	id, err := k.controllerID(ctx)
-	if err != nil {
-		return nil, err
-	}
-	history, err := Call(ctx, k, id, adminapi.CallMirrorHistory, &adminapi.MirrorHistoryRequest{Topics: topics})
-	if err != nil {
-		return nil, err
-	}
-	if _, err := k.planReturn(ctx, source, topics, history); err != nil { // a refusal leaves the topics writable
-		return nil, err
-	}
-	if _, err := Call(ctx, k, id, adminapi.CallMirrorFence, &adminapi.MirrorFenceRequest{Topics: topics, Cluster: link.Source.ClusterID}); err != nil {
-		return nil, err
-	}
-	copies, err := k.planReturn(ctx, source, topics, history)
-	var all []Recopied
-	for _, c := range copies {
-		if err := c.runWithGroups(ctx, groups); err != nil {
-			return nil, &Error{Kind: Rejected, Message: fmt.Sprintf("%s:%d: %v", c.Topic, c.Partition, err),
-				Hint: "the topics are fenced here: correct the cause and repeat the command, which continues"}
+// newer records there, and gives their groups the offsets that these records get. It checks everything before the fence.
+func (k Client) CopyBack(ctx context.Context, source Client, mirror *node.MirrorStatus, o RecopyOptions) (*RecopyReport, error) {
+	b := &copyBack{here: k, source: source, mirror: mirror, selects: o.Selects}
+	for _, t := range mirror.Topics {
+		switch {
+		case !o.Selects(t.Topic):
+		case t.State == node.MirrorFailedOver:
+			b.topics = append(b.topics, t.Topic)
+		default:
+			b.mirrored = append(b.mirrored, t.Topic)
 		}
-		all = append(all, c.Recopied)
 	}
-	return all, err
+	controller, err := k.controllerID(ctx)
+	if err != nil {
+		return nil, err
+	}
+	b.history, err = Call(ctx, k, controller, adminapi.CallMirrorHistory, &adminapi.MirrorHistoryRequest{Topics: b.topics})
+	if err != nil {
+		return nil, err
+	}
+	if err := b.plan(ctx, o); err != nil {
+		return nil, err
+	}
+	if o.DryRun {
+		return b.describe(), nil
+	}
+	fence := &adminapi.MirrorFenceRequest{Topics: b.topics, Cluster: mirror.Mirror.Source.ClusterID}
+	if _, err := Call(ctx, k, controller, adminapi.CallMirrorFence, fence); err != nil {
+		return nil, err
+	}
+	err = b.plan(ctx, o) // a client may have written just before the fence
+	if err == nil {
+		err = b.run(ctx)
+	}
+	if err != nil {
+		return nil, refusef("the topics are fenced here: correct the cause and repeat the command, which continues, "+
+			"or lift the fence with `millrace mirror unfence`", "%v", err)
+	}
+	return b.describe(), nil
 }
 
-// stoppedGroups returns the offsets of the groups that read some topics. It fails if one has members.
-func (k Client) stoppedGroups(ctx context.Context, topics []string) (map[string]kadm.OffsetResponses, error) {
-	listed, err := k.Admin.ListGroups(ctx)
+func (b *copyBack) readState(ctx context.Context) (s returnState, err error) {
+	if s.groups, err = b.here.groupOffsets(ctx); err != nil {
+		return s, err
+	}
+	if s.here, err = b.here.boundsOf(ctx, b.topics...); err != nil {
+		return s, err
+	}
+	s.there, err = b.source.boundsOf(ctx, b.topics...)
+	return s, err
+}
+
+// plan reads both clusters and changes neither. It keeps an earlier plan if they are as they were.
+func (b *copyBack) plan(ctx context.Context, o RecopyOptions) error {
+	there, err := b.source.Admin.Metadata(ctx, b.topics...)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	all := map[string]kadm.OffsetResponses{}
-	for _, g := range listed.Sorted() {
-		if g.ProtocolType == "share" {
-			continue
-		}
-		offsets, err := k.Admin.FetchOffsets(ctx, g.Group)
-		if err = cmp.Or(err, offsets.Error()); err != nil {
-			return nil, err
-		}
-		if g.State != "Empty" && slices.ContainsFunc(topics, func(t string) bool { return offsets[t] != nil }) {
-			return nil, &Error{Kind: Rejected, Message: fmt.Sprintf("group %q is still active here: stop its consumers", g.Group)}
-		}
-		all[g.Group] = offsets
+	if want := b.mirror.Mirror.Source.ClusterID; there.Cluster != want {
+		return fmt.Errorf("the source's address leads to cluster %s instead of %s", there.Cluster, want)
 	}
-	return all, nil
+	state, err := b.readState(ctx)
+	if err != nil || reflect.DeepEqual(state, b.state) {
+		return err
+	}
+	b.state, b.report = state, RecopyReport{Partitions: []Recopied{}}
+	b.registry, b.partitions, b.movers = nil, nil, nil
+	if err := b.planRegistry(ctx); err != nil {
+		return err
+	}
+	for _, id := range slices.SortedFunc(maps.Keys(state.here), comparePartitions) {
+		if err := b.planPartition(ctx, id, there.Topics[id.Topic].ID); err != nil {
+			return err
+		}
+	}
+	if !b.selects(catalog.SchemasTopic) {
+		if slices.ContainsFunc(b.registry, func(c *schemaCopy) bool { return c.needed }) {
+			return refusef("add "+catalog.SchemasTopic+" to --topics: the registry here is then read-only",
+				"the records have schemas that were registered here since the failover")
+		}
+		b.registry = nil
+	}
+	if err := b.planGroups(ctx); err != nil {
+		return err
+	}
+	if len(b.topics)+len(b.movers) == 0 {
+		return &Error{Kind: NotFound, Message: "no such topic of the mirror has failed over"}
+	}
+	b.nameOmissions()
+	return b.report.approve(o)
 }
 
-func (k Client) planReturn(ctx context.Context, source Client, topics []string, history *adminapi.MirrorHistory) (all []*recopy, _ error) {
-	var starts, stable, ends, startsThere, there kadm.ListedOffsets
-	for into, list := range map[*kadm.ListedOffsets]func(context.Context, ...string) (kadm.ListedOffsets, error){
-		&starts: k.Admin.ListStartOffsets, &stable: k.Admin.ListCommittedOffsets, &ends: k.Admin.ListEndOffsets, &there: source.Admin.ListEndOffsets,
-		&startsThere: source.Admin.ListStartOffsets,
-	} {
-		offsets, err := list(ctx, topics...)
-		if err = cmp.Or(err, offsets.Error()); err != nil {
-			return nil, err
-		}
-		*into = offsets
+func comparePartitions(a, b TopicPartition) int {
+	if a.Topic != b.Topic {
+		return strings.Compare(a.Topic, b.Topic)
 	}
-	for _, name := range topics {
-		h := history.Topics[name]
-		for _, p := range sortedPartitions(ends[name]) {
-			cut, fetched, why := int64(0), int64(0), ""
-			if int(p) < len(h.Cutover.Ends) {
-				cut, fetched = h.Cutover.Ends[p], h.Cutover.Fetched[p]
-			}
-			switch theirs, exists := there[name][p]; {
-			case len(h.Cutover.Ends) == 0 || cut < 0:
-				why = "the offset of its failover is not recorded"
-			case !exists:
-				why = "the source lacks this partition: add it there"
-			case stable[name][p].Offset != ends[name][p].Offset:
-				why = "it is still written here, or has an open transaction"
-			case !h.Owner.Fenced && theirs.Offset != fetched:
-				why = "the source has changed since the failover: run `millrace mirror fetch-late` and `mirror restore` first"
-			}
-			if why != "" {
-				return nil, &Error{Kind: Rejected, Message: fmt.Sprintf("%s:%d: %s", name, p, why)}
-			}
-			c := &recopy{from: k, to: source, source: name, id: fmt.Sprintf("millrace-copy-back.%s.%d", name, cut)}
-			c.Recopied = Recopied{Topic: name, Partition: p, Start: max(cut, starts[name][p].Offset), End: ends[name][p].Offset}
-			c.sameBelow = cut
-			c.written = Recopied{Start: max(fetched, startsThere[name][p].Offset), End: there[name][p].Offset}
-			all = append(all, c)
-		}
-	}
-	return all, nil
+	return int(a.Partition - b.Partition)
 }
 
-// runWithGroups moves each group at the destination behind the last record that it has processed.
-func (c *recopy) runWithGroups(ctx context.Context, groups map[string]kadm.OffsetResponses) error {
-	commit := func(translate func(int64) (int64, bool)) error {
-		for _, id := range sortedKeys(groups) {
-			o, reads := groups[id].Lookup(c.Topic, c.Partition)
-			if at, changes := translate(o.At); reads && changes && o.At >= 0 {
-				var offsets kadm.Offsets
-				offsets.Add(kadm.Offset{Topic: c.Topic, Partition: c.Partition, At: at, LeaderEpoch: -1, Metadata: o.Metadata})
-				if err := c.to.Admin.CommitAllOffsets(ctx, id, offsets); err != nil {
-					return fmt.Errorf("group %q: %w", id, err)
-				}
-			}
+// planRegistry finds the schemas that the source lacks, also if _schemas is not selected: the records may need them.
+func (b *copyBack) planRegistry(ctx context.Context) error {
+	const name = catalog.SchemasTopic
+	i := slices.IndexFunc(b.mirror.Topics, func(t node.MirrorTopic) bool { return t.Topic == name })
+	if i < 0 {
+		if topics, err := b.here.Admin.ListTopics(ctx, name); err == nil && topics.Has(name) {
+			addOnce(&b.report.LeftOut, "the Schema Registry here, which is no copy of the source's: "+
+				"records keep its schema ids, which `millrace schema import` can copy")
 		}
 		return nil
 	}
-	c.beforeCommit = func(records []*kgo.Record, former []int64) error {
-		return commit(func(at int64) (int64, bool) {
-			processed, _ := slices.BinarySearch(former, at)
-			return records[max(processed-1, 0)].Offset + 1, processed > 0
-		})
+	if b.mirror.Topics[i].State != node.MirrorFailedOver {
+		return nil
 	}
-	done, err := c.progress(ctx)
-	if err != nil {
+	c, err := b.readRegistry(ctx)
+	switch {
+	case err == nil:
+		b.registry = append(b.registry, c)
+	case b.selects(name):
 		return err
+	default:
+		addOnce(&b.report.Risks, "the schema ids of the records cannot be checked (%v)", err)
 	}
-	if done < 0 { // the progress is set at once, so that a later run does not rewind the groups
-		if err := commit(func(at int64) (int64, bool) { return min(at, c.sameBelow), true }); err != nil {
-			return err
-		}
-		var begun kadm.Offsets
-		begun.AddOffset(c.Topic, c.Partition, c.Start, -1)
-		if err := c.to.Admin.CommitAllOffsets(ctx, c.id, begun); err != nil {
-			return err
-		}
-	}
-	late, err := c.lateRecords(ctx, done)
-	if err != nil {
-		return err
-	}
-	if late > 0 {
-		c.beforeCommit = nil // a group behind the copies would skip the late records
-	}
-	err = c.run(ctx)
-	if c.Records > 0 {
-		c.Late = late
-	}
-	return err
+	return nil
 }
 
-// lateRecords returns how many more records the destination has got than earlier runs have produced, which ended at done.
-func (c *recopy) lateRecords(ctx context.Context, done int64) (int64, error) {
-	if done >= c.End || c.written.Start >= c.written.End {
-		return 0, nil
-	}
-	count := func(k Client, start, end int64) (n int64, err error) {
-		reader := recopy{from: k, source: c.source, Recopied: Recopied{Partition: c.Partition, End: end}}
-		err = reader.scanCommitted(ctx, start, func(records []*kgo.Record) error {
-			n += int64(len(records))
-			return nil
-		})
-		return n, err
-	}
-	there, err := count(c.to, c.written.Start, c.written.End)
+func (b *copyBack) readRegistry(ctx context.Context) (*schemaCopy, error) {
+	const name = catalog.SchemasTopic
+	controller, err := b.here.controllerID(ctx)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	produced, err := count(c.from, c.Start, done)
-	return max(there-produced, 0), err
+	history, err := Call(ctx, b.here, controller, adminapi.CallMirrorHistory, &adminapi.MirrorHistoryRequest{Topics: []string{name}})
+	if err != nil {
+		return nil, err
+	}
+	bounds, err := b.here.boundsOf(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	cut, here := cutoverAt(history.Topics[name].Cutover, 0).end, bounds[TopicPartition{Topic: name}]
+	return planSchemaCopy(ctx, logRange{b.here, name, 0, max(cut, here.start), here.end}, b.source, cut)
+}
+
+func (b *copyBack) nameOmissions() {
+	var staying []string
+	for _, t := range b.mirror.Topics {
+		if t.State == node.MirrorFailedOver && !b.selects(t.Topic) {
+			staying = append(staying, t.Topic)
+		}
+	}
+	if len(staying) > 0 {
+		addOnce(&b.report.LeftOut, "the topics that --topics does not select: %s", strings.Join(staying, ", "))
+	}
+	addOnce(&b.report.LeftOut, "new topics, configs, ACLs and users")
+}
+
+func (b *copyBack) run(ctx context.Context) error {
+	for _, c := range b.registry { // first, so that no consumer sees an unknown id
+		if err := c.run(ctx); err != nil {
+			return fmt.Errorf("%s: %w", catalog.SchemasTopic, err)
+		}
+	}
+	for _, p := range b.partitions {
+		if err := p.runWithGroups(ctx); err != nil {
+			return fmt.Errorf("%s:%d: %w", p.Topic, p.Partition, err)
+		}
+	}
+	for _, m := range b.movers {
+		if err := m.commit(ctx, b.source, m.Here); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *copyBack) describe() *RecopyReport {
+	r := &b.report
+	for _, c := range b.registry {
+		c.describe(r)
+	}
+	for _, p := range b.partitions {
+		r.Partitions = append(r.Partitions, p.Recopied)
+	}
+	for _, m := range b.allMoves() {
+		r.Groups = append(r.Groups, m.MovedGroup)
+		if m.Repeats > 0 {
+			addOnce(&r.Problems, "%s:%d: group %q stays before a late write to the source, and will repeat at least %d records after it",
+				m.Topic, m.Partition, m.Group, m.Repeats)
+		}
+	}
+	return r
 }

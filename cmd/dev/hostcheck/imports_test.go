@@ -116,7 +116,7 @@ var importRules = map[string][]string{
 	"internal/backupkey":    {"internal/textfile"},
 	"internal/objectstore":  {"internal/volume", "internal/human", "node/host"},
 	"internal/adminapi":     {"net/wire", "node/access", "node/catalog", "partition/history"},
-	"internal/admin":        {"internal/adminapi", "internal/human", "node", "node/access", "node/catalog", "node/config", "node/store", "partition"},
+	"internal/admin":        {"internal/adminapi", "internal/human", "node", "node/access", "node/catalog", "node/config", "node/schemas", "node/store", "partition", "partition/history"},
 	"internal/clientconfig": {"internal/textfile", "node/config", "node/host/keystore"},
 	"internal/schema...":    {"internal/schema...", "internal/textfile", "internal/iceberg", "internal/tabledata"},
 	"internal/tabledata":    {"internal/iceberg", "node/schemas"},

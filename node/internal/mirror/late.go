@@ -192,7 +192,7 @@ func (s *Service) runFetchLate(image *catalog.Image, q *adminapi.MirrorTopicsReq
 	for _, name := range l.FailedOver {
 		i := slices.IndexFunc(all, func(w watched) bool { return w.topic.Name == name })
 		switch {
-		case !selects(name):
+		case !selects(name) && name != catalog.SchemasTopic: // the selected records may have late schemas
 		case i < 0:
 			d.notef("topic %s cannot be compared with the source", name)
 		case all[i].late() > 0:

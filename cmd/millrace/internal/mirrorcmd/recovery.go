@@ -3,8 +3,6 @@ package mirrorcmd
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -61,88 +59,80 @@ func fetchLateCommand(s *cli.Session) *cobra.Command {
 	}, adminapi.CallMirrorFetchLate, "fetched the late records of")
 }
 
-var recopiedList = cli.List[admin.Recopied]{
-	Key:     "partitions",
-	Empty:   "there are no such records",
-	Columns: []string{"TOPIC", "PARTITION", "FROM", "TO", "PRODUCED", "UNDECIDED"},
-	Row: func(r *admin.Recopied) []any {
-		return []any{r.Topic, r.Partition, r.Start, r.End, r.Records, r.Undecided}
-	},
-}
-
-func restoreCommand(s *cli.Session) *cobra.Command {
+// recopyCommand completes a command that produces records again. On a terminal, its question follows a dry run.
+func recopyCommand(s *cli.Session, c *cobra.Command, question string,
+	run func(ctx context.Context, k admin.Client, mirror string, o admin.RecopyOptions) (*admin.RecopyReport, error)) *cobra.Command {
 	var q node.MirrorQuery
-	c := operation(s, &cobra.Command{
-		Use:   "restore NAME",
-		Short: "Append lost records to their topics",
-		Long: "Append the committed records that `millrace mirror lost` lists to their partitions, which must be writable. They " +
-			"get new offsets, and in a compacted topic replace newer values. A repeated run continues the last one.",
-	}, &q, func(ctx context.Context, k admin.Client) error {
-		selects, err := adminapi.NameFilter(q.Topics, "")
-		if err != nil {
+	var options admin.RecopyOptions
+	perform := func(ctx context.Context, k admin.Client, o admin.RecopyOptions) (err error) {
+		if o.Selects, err = adminapi.NameFilter(q.Topics, ""); err != nil {
 			return &admin.Error{Kind: admin.Invalid, Message: err.Error()}
 		}
-		all, err := k.RestoreLost(ctx, q.Link.Name, selects)
+		r, err := run(ctx, k, q.Link.Name, o)
 		if err != nil {
 			return err
 		}
-		return recopiedList.Print(s, all)
+		err = s.Print(r, func() error { return printRecopied(s, r) })
+		if len(r.Problems) > 0 && !o.DryRun {
+			return cli.CheckFailed(false, strings.Join(r.Problems, "; "), "everything else is copied")
+		}
+		return err
+	}
+	operation(s, c, &q, func(ctx context.Context, k admin.Client) error { return perform(ctx, k, options) })
+	c.Flags().BoolVar(&options.DryRun, "dry-run", false, "only show what it would write, replace and leave out")
+	addAcceptFlag(c, &options.Accept)
+	s.AskBefore(c, func(c *cobra.Command, args []string) string {
+		if options.DryRun {
+			return ""
+		}
+		q.Link.Name = args[0]
+		_ = s.DoLong(c, func(ctx context.Context, k admin.Client) error { // the real run reports the same error
+			return perform(ctx, k, admin.RecopyOptions{DryRun: true})
+		})
+		return question
 	})
-	s.AskBefore(c, func(*cobra.Command, []string) string { return "Append the lost records behind the newer ones" })
 	return c
 }
 
+func restoreCommand(s *cli.Session) *cobra.Command {
+	return recopyCommand(s, &cobra.Command{
+		Use:   "restore NAME",
+		Short: "Append lost records to their topics",
+		Long: "Append the committed records that `millrace mirror lost` lists to their partitions, which must be writable. They " +
+			"get new offsets, and in a compacted topic replace newer values. Lost schemas are added to the registry with their ids. " +
+			"A repeated run continues the last one.",
+	}, "Append the lost records after the newer ones",
+		func(ctx context.Context, k admin.Client, mirror string, o admin.RecopyOptions) (*admin.RecopyReport, error) {
+			return k.RestoreLost(ctx, mirror, o)
+		})
+}
+
 func copyBackCommand(s *cli.Session) *cobra.Command {
-	var q node.MirrorQuery
 	var file string
-	c := operation(s, &cobra.Command{
+	c := recopyCommand(s, &cobra.Command{
 		Use:   "copy-back NAME",
 		Short: "Return to Kafka after a failover",
-		Long: "Fence the topics that have failed over, produce their newer records to the source from this machine, and move " +
-			"their consumer groups there. Stop the applications first. A repeated run continues the last one.",
-	}, &q, func(ctx context.Context, k admin.Client) error {
-		selects, err := adminapi.NameFilter(q.Topics, "")
-		if err != nil || q.Link.Name == "" {
-			return &admin.Error{Kind: admin.Invalid, Message: cmp.Or(err, errors.New("the name is empty")).Error()}
-		}
-		r, err := k.Mirror(ctx, q)
-		if err != nil {
-			return err
-		}
-		link, topics := r.Mirrors[0].Mirror, []string(nil)
-		for _, t := range r.Mirrors[0].Topics {
-			if t.State == node.MirrorFailedOver && selects(t.Topic) {
-				topics = append(topics, t.Topic)
+		Long: "Fence the topics that have failed over, produce their newer records and schemas to the source from this machine, and move " +
+			"their consumer groups there, also those that have moved in topics which are still mirrors. Stop the applications first. " +
+			"A repeated run continues the last one.",
+	}, "Fence the topics here, and write to the source",
+		func(ctx context.Context, k admin.Client, mirror string, o admin.RecopyOptions) (*admin.RecopyReport, error) {
+			if mirror == "" {
+				return nil, &admin.Error{Kind: admin.Invalid, Message: "the name is empty"}
 			}
-		}
-		if len(topics) == 0 {
-			return &admin.Error{Kind: admin.NotFound, Message: "no such topic of the mirror has failed over"}
-		}
-		link.Source.ConfigFile = cmp.Or(file, link.Source.ConfigFile)
-		source, err := connect(s, link.Source, 20)
-		if err != nil {
-			return err
-		}
-		defer source.Close()
-		all, err := k.CopyBack(ctx, admin.NewClient(source, s.Timeout), &link, topics)
-		if err != nil {
-			return err
-		}
-		s.Note("new topics, configs, ACLs and the positions of share groups are not copied back")
-		err = recopiedList.Print(s, all)
-		var late []string
-		for _, c := range all {
-			if c.Late > 0 {
-				late = append(late, fmt.Sprintf("%s:%d", c.Topic, c.Partition))
+			r, err := k.Mirror(ctx, node.MirrorQuery{Link: node.MirrorLink{Name: mirror}})
+			if err != nil {
+				return nil, err
 			}
-		}
-		if len(late) > 0 {
-			return cli.CheckFailed(false, "a producer has written to the source since an earlier run: "+strings.Join(late, ", "),
-				"everything is copied, but the groups were left before its records, and will repeat the copies behind them")
-		}
-		return err
-	})
+			address := r.Mirrors[0].Mirror.Source
+			address.ConfigFile = cmp.Or(file, address.ConfigFile)
+			source, err := connect(s, address, 20)
+			if err != nil {
+				return nil, err
+			}
+			defer source.Close()
+			return k.CopyBack(ctx, admin.NewClient(source, s.Timeout), &r.Mirrors[0], o)
+		})
 	c.Flags().StringVar(&file, "source-config", "", "client properties `FILE` of a user who may write to the source")
-	s.AskBefore(c, func(*cobra.Command, []string) string { return "Fence the topics here, and write to the source" })
 	return c
 }

@@ -1,0 +1,54 @@
+package mirrorcmd
+
+import (
+	"fmt"
+
+	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/admin"
+	"millrace/internal/human"
+)
+
+var recopiedList = cli.List[admin.Recopied]{
+	Empty:   "there are no such records",
+	Columns: []string{"TOPIC", "PARTITION", "FROM", "TO", "PRODUCED", "UNDECIDED"},
+	Row: func(r *admin.Recopied) []any {
+		return []any{r.Topic, r.Partition, r.Start, r.End, r.Records, r.Undecided}
+	},
+}
+
+// printRecopied prints the result of `mirror restore` or `copy-back`.
+func printRecopied(s *cli.Session, r *admin.RecopyReport) error {
+	err := recopiedList.Print(s, r.Partitions)
+	for _, p := range r.Partitions {
+		count := func(n int64, format, noun string) {
+			if n > 0 {
+				cli.Printf(s.Out, "%s:%d: %s\n", p.Topic, p.Partition, fmt.Sprintf(format, human.Count(int(n), noun)))
+			}
+		}
+		count(p.Present, "the destination already has %s", "record")
+		count(p.ReplacedKeys, "the copies replace the destination's own values of %s", "key")
+		count(p.Late, "only the source has %s", "late write")
+	}
+	for _, v := range r.Schemas {
+		how := ""
+		if v.Version != v.FormerVersion {
+			how = fmt.Sprintf(", formerly %d", v.FormerVersion)
+		}
+		cli.Printf(s.Out, "schema id %d: subject %s, version %d%s%s\n", v.ID, v.Subject, v.Version, how, choose(v.SoftDeleted, ", soft-deleted", ""))
+	}
+	for _, g := range r.Groups {
+		cli.Printf(s.Out, "group %s, %s:%d: offset %d here; at the source it moves from %s to %s\n", g.Group, g.Topic, g.Partition, g.Here,
+			human.NumberOrDash(g.Former), choose(g.Moved < 0, "the end of the copies that it has processed", fmt.Sprint(g.Moved)))
+	}
+	printLines(s, "left out: ", r.LeftOut)
+	printLines(s, "unknown: ", r.Risks)
+	if !r.DryRun {
+		return err
+	}
+	printLines(s, "problem: ", r.Problems)
+	if r.Code != "" {
+		cli.Printf(s.Out, "to go on nevertheless, add --accept-unknown-history %s\n", r.Code)
+	}
+	fmt.Fprintln(s.Out, "dry run: nothing was changed")
+	return err
+}

@@ -1,0 +1,95 @@
+package admin
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// RecopyOptions are those of RestoreLost and CopyBack.
+type RecopyOptions struct {
+	Selects func(topic string) bool
+	DryRun  bool
+	// Accept is the Code of a dry run that has Risks.
+	Accept string
+}
+
+// RecopyReport is what RestoreLost or CopyBack has done, or in a dry run would do.
+type RecopyReport struct {
+	DryRun     bool           `json:"dryRun,omitempty"`
+	Partitions []Recopied     `json:"partitions"`
+	Groups     []MovedGroup   `json:"groups,omitempty"`
+	Schemas    []MergedSchema `json:"schemas,omitempty"`
+	// LeftOut names what the operation does not cover. Problems name what needs the operator's attention afterwards.
+	LeftOut  []string `json:"leftOut,omitempty"`
+	Problems []string `json:"problems,omitempty"`
+	// Risks are the reasons for which the operation is refused unless it is given Code.
+	Risks []string `json:"risks,omitempty"`
+	Code  string   `json:"code,omitempty"`
+}
+
+// Recopied is a range of a partition whose committed records were produced again.
+type Recopied struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Start     int64  `json:"startOffset"`
+	End       int64  `json:"endOffset"`
+	// Records were produced by this run. Undecided are those of transactions without a marker, which were left out.
+	Records   int64 `json:"records"`
+	Undecided int64 `json:"undecided"`
+	// Present counts the records that the destination already had.
+	Present int64 `json:"present,omitempty"`
+	// ReplacedKeys counts the keys of a compacted topic that had got a value at the destination since the histories diverged.
+	ReplacedKeys int64 `json:"replacedKeys,omitempty"`
+	// Late counts the records that other producers have written to the source since the failover, and that are not here.
+	Late int64 `json:"late,omitempty"`
+}
+
+// MovedGroup is a consumer group's position in a partition.
+type MovedGroup struct {
+	Group     string `json:"group"`
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	// Here is its offset in this cluster. Former is that at the source, or -1.
+	Here   int64 `json:"here"`
+	Former int64 `json:"former"`
+	// Moved is its new offset at the source. In a dry run it is -1 if that depends on the offsets of the copies.
+	Moved int64 `json:"moved"`
+	// Repeats counts the records that it has processed and gets again, because it must not skip a late write.
+	Repeats int64 `json:"repeats,omitempty"`
+}
+
+// MergedSchema is a version that the destination's registry has got, with its id.
+type MergedSchema struct {
+	Subject string `json:"subject"`
+	ID      int32  `json:"id"`
+	Version int32  `json:"version"`
+	// FormerVersion differs from Version if the destination has given that number to another schema.
+	FormerVersion int32 `json:"formerVersion"`
+	SoftDeleted   bool  `json:"softDeleted,omitempty"`
+}
+
+func addOnce(list *[]string, format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(*list, text) {
+		*list = append(*list, text)
+	}
+}
+
+// approve sets Code, and refuses an operation whose risks the operator has not accepted with it.
+func (r *RecopyReport) approve(o RecopyOptions) error {
+	r.DryRun = o.DryRun
+	if len(r.Risks) == 0 {
+		return nil
+	}
+	risks := strings.Join(r.Risks, "; ")
+	sum := digestOf([]byte(risks))
+	r.Code = fmt.Sprintf("%x", sum[:4])
+	if o.DryRun || o.Accept == r.Code {
+		return nil
+	}
+	return &Error{Kind: Rejected, Message: risks, Hint: "nothing was changed: --dry-run shows what would be, and the code for --accept-unknown-history"}
+}
+
+func refusef(hint, format string, args ...any) error {
+	return &Error{Kind: Rejected, Message: fmt.Sprintf(format, args...), Hint: hint}
+}

@@ -1,0 +1,209 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/node/catalog"
+)
+
+// lostAction is what a restore does with a lost range.
+type lostAction int
+
+const (
+	appendRecords lostAction = iota
+	// mergeSchemas applies also if _schemas is not selected, since the selected records may need its schemas.
+	mergeSchemas
+	skipUnselected
+	skipOutdated
+	// skipState is for the topics of coordinators, whose old records would replace their present state.
+	skipState
+)
+
+func lostActionOf(r LostRange, selected bool) lostAction {
+	switch {
+	case r.Topic == catalog.SchemasTopic && !r.Replaced:
+		return mergeSchemas
+	case !selected:
+		return skipUnselected
+	case r.Replaced:
+		return skipOutdated
+	case catalog.IsInternal(r.Topic):
+		return skipState
+	}
+	return appendRecords
+}
+
+// restore is one call of RestoreLost.
+type restore struct {
+	Client
+	report   RecopyReport
+	registry []*schemaCopy
+	copies   []*recopy
+}
+
+// RestoreLost appends the committed records of lost topics to the selected topics that they came from, and merges lost schemas
+// into the registry. It checks everything before it writes.
+func (k Client) RestoreLost(ctx context.Context, mirror string, o RecopyOptions) (*RecopyReport, error) {
+	ranges, err := k.Lost(ctx, mirror)
+	if err != nil {
+		return nil, err
+	}
+	x := &restore{Client: k, report: RecopyReport{Partitions: []Recopied{}}}
+	if err := x.plan(ctx, ranges, o.Selects); err != nil {
+		return nil, err
+	}
+	if err := x.report.approve(o); err != nil {
+		return nil, err
+	}
+	for _, c := range x.registry { // first, so that no consumer sees an unknown id
+		if !o.DryRun {
+			if err := c.run(ctx); err != nil {
+				return nil, restoreError(c.row, err)
+			}
+		}
+		c.describe(&x.report)
+	}
+	for _, c := range x.copies {
+		if pending := c.pending(); !o.DryRun && pending.start < pending.end {
+			if err := c.run(ctx, nil); err != nil {
+				return nil, restoreError(c.Recopied, err)
+			}
+		}
+		x.report.Partitions = append(x.report.Partitions, c.Recopied)
+	}
+	return &x.report, nil
+}
+
+func restoreError(r Recopied, err error) error {
+	if errors.Is(err, kerr.PolicyViolation) {
+		return refusef(ReadOnlyHint, "topic %s is read-only", r.Topic)
+	}
+	return fmt.Errorf("%s:%d: %w", r.Topic, r.Partition, err)
+}
+
+func (x *restore) plan(ctx context.Context, ranges []LostRange, selects func(string) bool) error {
+	var appended []LostRange
+	for _, r := range ranges {
+		action := lostActionOf(r, selects(r.Topic))
+		switch action {
+		case skipUnselected:
+			addOnce(&x.report.LeftOut, "%s, which --topics does not select", r.KeptIn)
+		case skipOutdated:
+			addOnce(&x.report.LeftOut, "%s, which is an outdated copy of the source", r.KeptIn)
+		case skipState:
+			addOnce(&x.report.LeftOut, "%s, which has the former state of an internal topic", r.KeptIn)
+		case appendRecords:
+			appended = append(appended, r)
+		case mergeSchemas:
+			c, err := planSchemaCopy(ctx, x.lostRange(r), x.Client, -1)
+			if err != nil && selects(r.Topic) {
+				return err
+			}
+			if err != nil {
+				addOnce(&x.report.Risks, "the schema ids of the lost records cannot be checked (%v)", err)
+				continue
+			}
+			x.registry = append(x.registry, c)
+		}
+		if r.TopicDeleted && action == appendRecords {
+			addOnce(&x.report.Risks, "the topic that %s came from was deleted, so the present %s has another history", r.KeptIn, r.Topic)
+		}
+	}
+	for _, r := range appended {
+		if err := x.planRange(ctx, r); err != nil {
+			return err
+		}
+	}
+	x.registry = slices.DeleteFunc(x.registry, func(c *schemaCopy) bool {
+		unused := !selects(catalog.SchemasTopic) && !c.needed
+		if unused && len(c.merge.Added) > 0 {
+			addOnce(&x.report.LeftOut, "the lost schemas, which the selected records do not need")
+		}
+		return unused
+	})
+	return nil
+}
+
+func (x *restore) lostRange(r LostRange) logRange {
+	return logRange{x.Client, r.KeptIn, r.Partition, r.Start, r.End}
+}
+
+func (x *restore) planRange(ctx context.Context, r LostRange) error {
+	c := &recopy{read: x.lostRange(r), to: x.Client, id: "millrace-restore." + r.KeptIn}
+	c.Recopied = Recopied{Topic: r.Topic, Partition: r.Partition, Start: r.Start, End: r.End}
+	x.copies = append(x.copies, c)
+	if err := c.readProgress(ctx); err != nil || c.progress.next >= r.End {
+		return err
+	}
+	bounds, err := x.boundsOf(ctx, r.Topic)
+	if err != nil {
+		return err
+	}
+	b, exists := bounds[TopicPartition{Topic: r.Topic, Partition: r.Partition}]
+	if !exists {
+		return refusef("add it with `millrace topic alter`", "topic %s has no partition %d", r.Topic, r.Partition)
+	}
+	c.into = x.describeDestination(ctx, r.Topic)
+	newer := logRange{x.Client, r.Topic, r.Partition, max(r.Start, b.start), b.end}
+	present, err := restoredIn(ctx, newer, r.Start, c.pending().start)
+	if errors.Is(err, kerr.TopicAuthorizationFailed) || (err == nil && !c.into.described) {
+		addOnce(&x.report.LeftOut, "a part of the checks of topic %s, which need READ and DESCRIBE_CONFIGS on it", r.Topic)
+		c.into.compacted = false
+	} else if err != nil {
+		return err
+	}
+	c.copyOf = func(r *kgo.Record) *kgo.Record {
+		if len(present) > 0 && present[idOf(r)] {
+			return nil
+		}
+		return c.newRecord(r, withOrigin(r))
+	}
+	return x.survey(ctx, c, newer)
+}
+
+// restoredIn returns the restored records of a range, except those that came from the offsets in [from, to).
+func restoredIn(ctx context.Context, x logRange, from, to int64) (map[recordID]bool, error) {
+	all := map[recordID]bool{}
+	_, err := x.eachCommitted(ctx, func(r *kgo.Record) {
+		origin, restored := originOf(r)
+		if restored && (origin < from || origin >= to) {
+			all[idOf(r)] = true
+		}
+	})
+	return all, err
+}
+
+// survey checks and counts what a copy will produce. newer is what its destination has got since the histories diverged.
+func (x *restore) survey(ctx context.Context, c *recopy, newer logRange) (err error) {
+	var refusal error
+	keys := map[digest]bool{}
+	c.Undecided, err = c.pending().eachCommitted(ctx, func(r *kgo.Record) {
+		produced := c.copyOf(r)
+		if produced == nil {
+			c.Present++
+			return
+		}
+		c.Records++
+		refusal = cmp.Or(refusal, checkRecord(produced, r.Offset, c.into, x.registry))
+		if c.into.compacted {
+			keys[digestOf(r.Key)] = true
+		}
+	})
+	if err != nil || refusal != nil || len(keys) == 0 {
+		return cmp.Or(err, refusal)
+	}
+	_, err = newer.eachCommitted(ctx, func(r *kgo.Record) {
+		if key := digestOf(r.Key); keys[key] {
+			c.ReplacedKeys++
+			delete(keys, key)
+		}
+	})
+	return err
+}

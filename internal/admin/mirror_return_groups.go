@@ -1,0 +1,220 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"millrace/internal/adminapi"
+	"millrace/node"
+)
+
+// groupMove is the plan for one offset of a group.
+type groupMove struct {
+	MovedGroup
+	metadata string
+	// processed counts the pending copies below Here. limit is the offset at the source that the group must not pass.
+	processed, limit int64
+}
+
+func newGroupMove(group string, o kadm.OffsetResponse) *groupMove {
+	return &groupMove{MovedGroup: MovedGroup{Group: group, Topic: o.Topic, Partition: o.Partition, Here: o.At, Former: -1}, metadata: o.Metadata}
+}
+
+func (m *groupMove) commit(ctx context.Context, to Client, offset int64) error {
+	var offsets kadm.Offsets
+	offsets.Add(kadm.Offset{Topic: m.Topic, Partition: m.Partition, At: offset, LeaderEpoch: -1, Metadata: m.metadata})
+	if err := to.Admin.CommitAllOffsets(ctx, m.Group, offsets); err != nil {
+		return fmt.Errorf("group %q: %w", m.Group, err)
+	}
+	m.Moved = offset
+	return nil
+}
+
+// firstPosition returns a group's offset at the source before any record is copied. Up to the cut, offsets are the same in both
+// clusters. Beyond it, the group passes only the late writes that it has processed here.
+func firstPosition(here, cut, sourceEnd, limit int64) int64 {
+	if here <= cut {
+		return min(here, limit)
+	}
+	return min(sourceEnd, limit)
+}
+
+// groupOffsets returns the offsets of all consumer groups.
+func (k Client) groupOffsets(ctx context.Context) (map[string]kadm.OffsetResponses, error) {
+	listed, err := k.Admin.ListGroups(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]kadm.OffsetResponses{}
+	for _, g := range listed.Sorted() {
+		if g.ProtocolType == "share" {
+			continue
+		}
+		offsets, err := k.Admin.FetchOffsets(ctx, g.Group)
+		if err := cmp.Or(err, offsets.Error()); err != nil {
+			return nil, GroupError{Group: g.Group, Err: err}
+		}
+		all[g.Group] = offsets
+	}
+	return all, nil
+}
+
+// planMoves selects the groups to move. After an earlier run, these are only the groups that are in the part still to be copied:
+// the others may be running at the source by now.
+func (p *returningPartition) planMoves(groups map[string]kadm.OffsetResponses, report *RecopyReport) {
+	var positions []byte
+	var placed []string
+	for _, id := range sortedKeys(groups) {
+		o, reads := groups[id].Lookup(p.Topic, p.Partition)
+		if !reads || o.At < 0 {
+			continue
+		}
+		positions = fmt.Appendf(positions, "%q %d ", id, o.At)
+		if p.progress.next < 0 || (o.At > p.progress.next && p.progress.next < p.End) {
+			p.moves = append(p.moves, newGroupMove(id, o))
+		} else {
+			placed = append(placed, id)
+		}
+	}
+	p.positions = fmt.Sprintf("%x", digestOf(positions))
+	if p.progress.Groups != "" && p.progress.Groups != p.positions && len(placed) > 0 {
+		addOnce(&report.Problems, "%s:%d: offsets here have changed since an earlier run, but the groups %q stay where that run has put them",
+			p.Topic, p.Partition, placed)
+	}
+}
+
+func (p *returningPartition) countProcessed(offset int64) {
+	for _, m := range p.moves {
+		if offset < m.Here {
+			m.processed++
+		}
+	}
+}
+
+// settleMoves completes the moves once the records are surveyed.
+func (p *returningPartition) settleMoves() {
+	if p.progress.next >= 0 {
+		p.moves = slices.DeleteFunc(p.moves, func(m *groupMove) bool { return m.processed == 0 })
+	}
+	for _, m := range p.moves {
+		m.limit = p.late.limit(m.Here)
+		m.Moved = firstPosition(m.Here, p.cut, p.there.end, m.limit)
+		switch {
+		case m.limit < p.there.end:
+			m.Repeats = m.processed + p.late.repeats(m.Here)
+		case m.processed > 0:
+			m.Moved = -1
+		}
+	}
+}
+
+func (b *copyBack) allMoves() (all []*groupMove) {
+	for _, p := range b.partitions {
+		all = append(all, p.moves...)
+	}
+	return append(all, b.movers...)
+}
+
+// planGroups completes the plan for the groups, and checks that those which move have stopped in both clusters.
+func (b *copyBack) planGroups(ctx context.Context) error {
+	for _, p := range b.partitions {
+		p.settleMoves()
+	}
+	if err := b.planMovers(ctx); err != nil {
+		return err
+	}
+	formerly := map[string]kadm.OffsetResponses{}
+	for _, m := range b.allMoves() {
+		if _, read := formerly[m.Group]; !read {
+			offsets, err := b.source.Admin.FetchOffsets(ctx, m.Group)
+			if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+				return GroupError{Group: m.Group, Err: err}
+			}
+			formerly[m.Group] = offsets
+		}
+		if o, has := formerly[m.Group].Lookup(m.Topic, m.Partition); has {
+			m.Former = o.At
+		}
+	}
+	b.movers = slices.DeleteFunc(b.movers, func(m *groupMove) bool {
+		if m.Former > m.Here { // it may have returned already
+			addOnce(&b.report.LeftOut, "group %q in %s:%d, which is at offset %d at the source, and only at %d here", m.Group, m.Topic, m.Partition, m.Former, m.Here)
+		}
+		return m.Former >= m.Here
+	})
+	return b.checkStopped(ctx)
+}
+
+// planMovers finds the offsets that this cluster owns in topics which are still mirrors. They mean the same at the source.
+func (b *copyBack) planMovers(ctx context.Context) error {
+	if !slices.ContainsFunc(b.mirror.Topics, func(t node.MirrorTopic) bool { return t.State != node.MirrorFailedOver }) {
+		return nil
+	}
+	q := &adminapi.MirrorRequest{Name: b.mirror.Mirror.Name}
+	r, err := MirrorJob(ctx, b.here, adminapi.CallMirrorOwners, q, &q.Job)
+	if err != nil {
+		return err
+	}
+	owned := map[string]bool{}
+	for _, o := range r.Owners {
+		if o.Kind == "offset" && o.Here {
+			owned[o.Name] = true
+		}
+	}
+	for _, id := range sortedKeys(b.state.groups) {
+		for _, o := range b.state.groups[id].Sorted() {
+			switch {
+			case !owned[fmt.Sprintf("%s %s:%d", id, o.Topic, o.Partition)]:
+			case slices.Contains(b.mirrored, o.Topic):
+				m := newGroupMove(id, o)
+				m.Moved = m.Here
+				b.movers = append(b.movers, m)
+			default:
+				addOnce(&b.report.LeftOut, "group %q in topic %s, which --topics does not select: at the source it would repeat what it has read here", id, o.Topic)
+			}
+		}
+	}
+	return nil
+}
+
+func (b *copyBack) checkStopped(ctx context.Context) error {
+	here, err := b.here.Admin.ListGroups(ctx)
+	if err != nil {
+		return err
+	}
+	there, err := b.source.Admin.ListGroups(ctx)
+	if err != nil {
+		return err
+	}
+	moving := map[string]bool{}
+	for _, m := range b.allMoves() {
+		moving[m.Group] = true
+	}
+	for _, g := range here.Sorted() {
+		reads := slices.ContainsFunc(b.topics, func(t string) bool { return b.state.groups[g.Group][t] != nil })
+		switch {
+		case g.ProtocolType == "share":
+			addOnce(&b.report.LeftOut, "share group %q: at the source it continues where it was, and gets every copied record of its topics", g.Group)
+		case hasMembers(g) && (reads || moving[g.Group]):
+			return refusef("", "group %q is still active here: stop its consumers", g.Group)
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(moving)) {
+		if hasMembers(there[id]) {
+			return refusef("", "group %q is active at the source: stop its consumers", id)
+		}
+	}
+	return nil
+}
+
+// hasMembers is false if the state is unknown, as before Kafka 2.6. The coordinator then refuses the commit.
+func hasMembers(g kadm.ListedGroup) bool {
+	return g.State != "" && g.State != "Empty" && g.State != "Dead"
+}
