@@ -53,7 +53,7 @@ func (f *features) create(b *core.Broker) []core.Feature {
 	f.deadLetters = deadletters.New(b, f.records)
 	stores := buckets.New(b)
 	tiers, importer := tiering.New(b, stores), imports.New(b)
-	backups := backup.New(b, stores, tiers, importer, f.transactions)
+	backups := backup.New(b, stores, tiers, importer, f.transactions, f.registry)
 	f.activity = activity.New(b, f.records, f.groups, f.telemetry)
 	mirrors := mirror.New(b, importer, f.groups, f.registry)
 	f.admin = admin.New(b, f.groups, f.reassignment)

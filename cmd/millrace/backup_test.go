@@ -79,7 +79,7 @@ func TestBackupOutlivesMistakes(t *testing.T) {
 
 	b.ask("recover bucket --topic orders").wantError(t, cli.ExitRefused, "overwrites nothing")
 	b.must(t, "topic delete orders", "topic create other", "backup")
-	b.ask("recover bucket --topic orders").wantError(t, cli.ExitNotFound, "use --backup 1")
+	b.ask("recover bucket --topic orders --backup 2").wantError(t, cli.ExitNotFound, "use --backup 1")
 	b.must(t, "backup")
 	eventually(t, "pruning releases the object", func() bool { return len(parts(bucket)) == 1 })
 }
@@ -99,6 +99,8 @@ func TestRestorePausesRetention(t *testing.T) {
 	drill.await(t, "consume witness --from-beginning --until-end", "^$")
 	drill.ask(readOrders).want(t, cli.ExitOK, "first\n")
 	drill.await(t, "cluster health", "retention is paused for: orders")
+	drill.ask("recover retention --dry-run").wantOutput(t, "partition 0: offsets 0 to 0 are older than retention.ms")
+	drill.ask(readOrders).want(t, cli.ExitOK, "first\n")
 	drill.must(t, "recover retention", "cluster health")
 	drill.await(t, readOrders, "^$")
 }
@@ -126,7 +128,8 @@ func TestRestoreAfterRollback(t *testing.T) {
 	drill := startDrill(t, bucket)
 	drill.await(t, "recover bucket", "nothing was restored: orders-0 lacks offsets 2 to 2")
 	noError(t, os.Rename(bucket+"/late", late))
-	drill.ask("recover bucket").wantOutput(t, "do not continue this backup")
+	drill.await(t, "recover bucket", "nothing was restored: orders-0 would lack offsets 1 to 4 in the bucket, which do not continue this backup")
+	drill.ask("recover bucket --accept-loss").wantOutput(t, "do not continue this backup")
 	drill.ask(readOrders).want(t, cli.ExitOK, "first\nsecond\nthird\nfourth\n")
 }
 

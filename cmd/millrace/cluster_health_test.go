@@ -26,12 +26,13 @@ type processCluster struct {
 	t                  *testing.T
 	dir                string
 	peer, listen, http []string
+	flags              []string
 	brokers            [4]*process
 }
 
-func startProcessCluster(t *testing.T) *processCluster {
+func startProcessCluster(t *testing.T, flags ...string) *processCluster {
 	at := ports.For(t, 11)
-	c := &processCluster{t: t, dir: t.TempDir(), peer: at[:3], listen: at[3:7], http: at[7:]}
+	c := &processCluster{t: t, dir: t.TempDir(), peer: at[:3], listen: at[3:7], http: at[7:], flags: flags}
 	for id := 1; id <= 3; id++ {
 		c.start(id)
 	}
@@ -46,7 +47,8 @@ func (c *processCluster) start(id int) {
 	if id > 3 {
 		how = "--join=" + c.listen[0]
 	}
-	c.brokers[id-1] = startProcess(c.t, nil, "start", "--node-id", fmt.Sprint(id), how, "--listen", c.listen[id-1], "--http", c.http[id-1], "--data", c.data(id))
+	args := []string{"start", "--node-id", fmt.Sprint(id), how, "--listen", c.listen[id-1], "--http", c.http[id-1], "--data", c.data(id)}
+	c.brokers[id-1] = startProcess(c.t, nil, append(args, c.flags...)...)
 }
 
 func (c *processCluster) stop(id int, signal os.Signal) {

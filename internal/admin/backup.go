@@ -29,17 +29,16 @@ func RunBackupJob[Q any](ctx context.Context, k Client, call adminapi.Call[Q, no
 	return r, err
 }
 
-// ResumeRetention ends the pause of retention for some topics, or for all without names. It returns those that it has changed.
-func (k Client) ResumeRetention(ctx context.Context, names []string) ([]string, error) {
-	kind, err := ConfigKindNamed("topic")
-	if err != nil {
-		return nil, err
+// pausedTopics returns those of some topics whose retention is paused, or all of them without names.
+func (k Client) pausedTopics(ctx context.Context, names []string) (kind ConfigKind, paused []string, err error) {
+	if kind, err = ConfigKindNamed("topic"); err != nil {
+		return kind, nil, err
 	}
 	topics, err := k.ListConfigs(ctx, []ConfigKind{kind})
 	if err != nil {
-		return nil, err
+		return kind, nil, err
 	}
-	paused := []string{}
+	paused = []string{}
 	for _, t := range topics {
 		isPause := func(c Config) bool { return c.Name == config.RetentionPaused && c.Value != nil && *c.Value == "true" }
 		if slices.ContainsFunc(t.Configs, isPause) && (len(names) == 0 || slices.Contains(names, t.Name)) {
@@ -48,8 +47,17 @@ func (k Client) ResumeRetention(ctx context.Context, names []string) ([]string, 
 	}
 	for _, name := range names {
 		if !slices.Contains(paused, name) {
-			return nil, &Error{Kind: NotFound, Message: fmt.Sprintf("there is no topic %q whose retention is paused", name)}
+			return kind, nil, &Error{Kind: NotFound, Message: fmt.Sprintf("there is no topic %q whose retention is paused", name)}
 		}
+	}
+	return kind, paused, nil
+}
+
+// ResumeRetention ends the pause of retention for some topics, or for all without names. It returns those that it has changed.
+func (k Client) ResumeRetention(ctx context.Context, names []string) ([]string, error) {
+	kind, paused, err := k.pausedTopics(ctx, names)
+	if err != nil {
+		return nil, err
 	}
 	resume := []ConfigChange{{Name: config.RetentionPaused, Op: kmsg.IncrementalAlterConfigOpDelete}}
 	for i, name := range paused {

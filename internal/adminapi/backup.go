@@ -9,12 +9,13 @@ import (
 
 // The calls for backups. Any broker serves them for the whole cluster.
 const (
-	CallBackupCreate  Call[BackupRequest, BackupReport]       = "backup.create"
-	CallBackupList    Call[BackupListRequest, BackupReport]   = "backup.list"
-	CallBackupVerify  Call[BackupVerifyRequest, BackupReport] = "backup.verify"
-	CallBackupCancel  Call[BackupCancelRequest, BackupReport] = "backup.cancel"
-	CallBackupDelete  Call[BackupDeleteRequest, BackupReport] = "backup.delete"
-	CallBackupRestore Call[RestoreRequest, BackupReport]      = "backup.restore"
+	CallBackupCreate  Call[BackupRequest, BackupReport]        = "backup.create"
+	CallBackupList    Call[BackupListRequest, BackupReport]    = "backup.list"
+	CallBackupVerify  Call[BackupVerifyRequest, BackupReport]  = "backup.verify"
+	CallBackupCancel  Call[BackupCancelRequest, BackupReport]  = "backup.cancel"
+	CallBackupDelete  Call[BackupDeleteRequest, BackupReport]  = "backup.delete"
+	CallBackupPreview Call[BackupPreviewRequest, BackupReport] = "backup.preview"
+	CallBackupRestore Call[RestoreRequest, BackupReport]       = "backup.restore"
 )
 
 // BackupRequest starts a backup, or joins the running one.
@@ -64,6 +65,16 @@ type BackupDeleteRequest struct {
 // Change describes the request for the audit log.
 func (q BackupDeleteRequest) Change() string { return fmt.Sprint("delete backup ", q.Number) }
 
+// BackupPreviewRequest asks which records the deletion of a backup would remove from the bucket's backups. It is a call of
+// its own, because an older broker would ignore a field of BackupDeleteRequest, and delete.
+type BackupPreviewRequest struct {
+	Job
+	Number int32 `json:"number"`
+}
+
+// Change is empty, since the request only reads.
+func (BackupPreviewRequest) Change() string { return "" }
+
 // RestoreRequest starts or continues a restore.
 type RestoreRequest struct {
 	Job
@@ -73,6 +84,12 @@ type RestoreRequest struct {
 	Key []byte `json:"key,omitempty"`
 	// Backup is the number of the backup. 0 means the last one, with what tiered topics have uploaded since.
 	Backup int32 `json:"backup,omitempty"`
+	// Newer adds those uploads also to a backup that is chosen by its number.
+	Newer bool `json:"newer,omitempty"`
+	// Expired also restores the tiered records below the backup's start that are still in the bucket.
+	Expired bool `json:"expired,omitempty"`
+	// AcceptUnknownHistory adds uploads although nothing shows that they continue the backup.
+	AcceptUnknownHistory bool `json:"acceptUnknownHistory,omitempty"`
 	// ReadOnly downloads all records, and leaves the buckets to their owner.
 	ReadOnly bool `json:"readOnly,omitempty"`
 	// Topic restores only that topic, into a cluster that need not be empty. As gives it another name.
@@ -86,6 +103,9 @@ type RestoreRequest struct {
 	Quick bool `json:"quick,omitempty"`
 }
 
+// AddsNewer reports whether the restore uses tiered extents that its backup does not name.
+func (q RestoreRequest) AddsNewer() bool { return q.Backup == 0 || q.Newer }
+
 // Validate rejects options that contradict each other.
 func (q RestoreRequest) Validate() error {
 	switch {
@@ -93,8 +113,10 @@ func (q RestoreRequest) Validate() error {
 		return errors.New("--backup must be the number of a backup")
 	case q.As != "" && q.Topic == "":
 		return errors.New("--as needs --topic")
-	case q.PartialTransactions && q.Backup > 0:
-		return errors.New("--partial-transactions concerns records after the last backup, which --backup leaves out")
+	case q.PartialTransactions && !q.AddsNewer():
+		return errors.New("--partial-transactions concerns records after the last backup, which --backup leaves out without --newer")
+	case (q.Expired || q.AcceptUnknownHistory) && !q.AddsNewer():
+		return errors.New("--expired and --accept-unknown-history concern records outside the backup, which --backup leaves out without --newer")
 	}
 	return q.Job.Validate()
 }
@@ -158,6 +180,14 @@ type BackupReport struct {
 	Topics  []BackupTopic `json:"topics"`
 	// RepairRegistry means that restored records may have schema ids that the restored registry lacks.
 	RepairRegistry bool `json:"repairRegistry,omitempty"`
+	// SkippedSchemaIDs is the id above which the restored registry continues.
+	SkippedSchemaIDs int32 `json:"skippedSchemaIds,omitempty"`
+	// Newer means that a restore has looked for tiered records outside its backup.
+	Newer bool `json:"newer,omitempty"`
+	// LeftOut names what the bucket has and a restore does not use, besides BackupPartition.LeftOut.
+	LeftOut []string `json:"leftOut,omitempty"`
+	// SoleCopies are the records of a backup to delete that no other backup is known to have.
+	SoleCopies []BackupRange `json:"soleCopies,omitempty"`
 	// Joined means that another request had begun the backup.
 	Joined bool `json:"joined,omitempty"`
 	// Quick means that some objects were only listed, and ReadOnly that a restore has left the buckets as they were.
@@ -197,6 +227,18 @@ type BackupPartition struct {
 	Aborted int `json:"abortedTransactions,omitempty"`
 	// Failure says why the backup lacks records of the partition.
 	Failure string `json:"failure,omitempty"`
+	// LeftOut names the offsets that the bucket has of another history, or of an unknown one.
+	LeftOut []string `json:"leftOut,omitempty"`
+	// RewoundGroups had committed offsets above End, and continue at End.
+	RewoundGroups []string `json:"rewoundGroups,omitempty"`
+}
+
+// BackupRange is some offsets of a partition in a backup.
+type BackupRange struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Start     int64  `json:"startOffset"`
+	End       int64  `json:"endOffset"`
 }
 
 // Gap is a range of missing offsets.

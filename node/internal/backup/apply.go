@@ -27,6 +27,9 @@ func (r *restoration) apply(owners []buckets.Owner) error {
 	} else if r.q.Topic != "" {
 		r.m.Topics[0].target = r.broker.Topics.NewID()
 	}
+	if err := r.retry(r.reserveSchemaIDs); err != nil {
+		return err
+	}
 	if err := r.retry(r.record); err != nil {
 		return err
 	}
@@ -52,6 +55,9 @@ func (r *restoration) apply(owners []buckets.Owner) error {
 	}
 	err := r.retry(r.end)
 	r.broker.AwaitApplied(r.broker.Store.Catalog().Index, r.broker.Host.Clock.Now().Add(core.ApplyTimeout))
+	if err == nil {
+		r.skipAssignedIDs()
+	}
 	return err
 }
 
@@ -139,6 +145,9 @@ func (r *restoration) load(t *storedTopic, index int32) error {
 	if r.q.Topic == "" { // a single topic comes without the positions of groups
 		job.Stored.Queues = stored.Queues
 	}
+	if t.Name == core.OffsetsTopic {
+		job.Limits = r.limits
+	}
 	return r.retry(func() error {
 		if r.broker.Store.Catalog().Importing(t.target) == nil {
 			return errRestoreEnded
@@ -164,7 +173,6 @@ func (r *restoration) end() error {
 	}
 	end := catalog.EndRestore{EndImports: r.imports.End(nil)}
 	end.Document = r.deleteDocument(image)
-	hasSchemas := false
 	for i, t := range r.m.Topics {
 		if _, stored := image.StoredTopic(t.target); !stored {
 			return errRestoreEnded
@@ -175,10 +183,7 @@ func (r *restoration) end() error {
 		if report.RetentionPaused {
 			end.PauseRetention = append(end.PauseRetention, t.target)
 		}
-		hasSchemas = hasSchemas || t.Name == catalog.SchemasTopic
-		end.SchemasLost = end.SchemasLost || t.mayLackSchemas()
 	}
-	r.report.RepairRegistry = end.SchemasLost && hasSchemas
 	if end.Document.Version == 0 { // an attempt whose response was lost has ended it
 		return nil
 	}
@@ -187,22 +192,13 @@ func (r *restoration) end() error {
 			return err
 		}
 	}
-	return r.broker.Change(end)
-}
-
-// mayLackSchemas reports whether the restored topic shows that records may have ids which the restored registry lacks:
-// it has records from after the backup, or it is the registry's topic and incomplete.
-func (t *storedTopic) mayLackSchemas() bool {
-	for index, p := range t.reports {
-		if p.End > t.stored(int32(index)).End {
-			return true
-		}
-		incomplete := len(p.Missing) > 0 || p.Failure != ""
-		if t.Name == catalog.SchemasTopic && incomplete {
-			return true
+	if t := r.m.topic(catalog.SchemasTopic); t != nil {
+		end.SchemasLost = true
+		if err := r.broker.Change(catalog.RepairSchemas(t.target, 0, r.assignedIDs)); err != nil { // the repair begins above it
+			return err
 		}
 	}
-	return false
+	return r.broker.Change(end)
 }
 
 // inherit makes the restored backup this cluster's last one, so that the next backup reuses its copies. The other backups

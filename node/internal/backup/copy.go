@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"millrace/node/internal/buckets"
 	"millrace/node/internal/core"
 	"millrace/node/store"
+	"millrace/partition/history"
 	"millrace/partition/remote"
 )
 
@@ -34,6 +34,8 @@ type copier struct {
 	cut    *partitionCut
 	// dir is the prefix of the partition's copies.
 	dir string
+	// previousSame is the result of continuesPrevious, once previousCompared is set.
+	previousCompared, previousSame bool
 }
 
 // copyPartition makes the bucket complete up to the cut. An extent is reused only if it is found intact.
@@ -62,6 +64,10 @@ func (s *Service) copyPartition(j *partitionJob, r *partitionResult) error {
 		}
 	}
 	p.LastEpoch, p.LeaderEpoch, p.Queues = c.cut.Epoch, at.LeaderEpoch, c.cut.Queues
+	p.History = recordedOnly(at.Log.View().History().Until(c.cut.End))
+	if history.Compare(p.History, c.cut.Last).Conflicts() {
+		return errOvertaken
+	}
 	if compacted {
 		p.LastEpoch = -1
 	}
@@ -194,79 +200,4 @@ func (c *copier) verify(dir string, e *remote.Extent, parts int) error {
 		return err
 	}
 	return remote.Verify(c.bucket.Client, dir, e)
-}
-
-// earlierCopy is a copy that the backup may reuse.
-type earlierCopy struct {
-	remote.Extent
-	listedParts int
-	// named means that the previous backup has it, and tried that it was already considered.
-	named, tried bool
-}
-
-// earlierCopies returns the copies of the previous backup and of unfinished ones, those that reach furthest first.
-func (c *copier) earlierCopies() (all []earlierCopy, err error) {
-	client := c.bucket.Client
-	listed, err := listUploads(client, c.dir)
-	if err != nil {
-		return nil, err
-	}
-	named := c.job.Stored.reusableCopies(int64(client.PartBytes()))
-	for _, e := range named {
-		all = append(all, earlierCopy{Extent: e, listedParts: listed[e.Upload].parts, named: true})
-	}
-	unfinished, err := readFooters(client, listed, func(u remote.Upload) bool { return slices.Contains(c.job.Unfinished, u.Epoch) })
-	for _, e := range unfinished {
-		all = append(all, earlierCopy{Extent: e}) // always read: its last part may never have been verified
-	}
-	slices.SortStableFunc(all, func(a, b earlierCopy) int { return cmp.Compare(b.End, a.End) })
-	return all, err
-}
-
-// reusableCopies returns the copies that the next backup may name again. It leaves out a long run of small copies at the
-// end, so that they are written again as one.
-func (p *storedPartition) reusableCopies(partBytes int64) []remote.Extent {
-	if p.LastEpoch < 0 {
-		return nil
-	}
-	firstSmall := len(p.Copies)
-	for firstSmall > 0 && p.Copies[firstSmall-1].Bytes < partBytes {
-		firstSmall--
-	}
-	if len(p.Copies)-firstSmall > maxSmallCopies {
-		return p.Copies[:firstSmall]
-	}
-	return p.Copies
-}
-
-// nextCopy returns an intact copy that continues the stored partition.
-func (c *copier) nextCopy(earlier []earlierCopy) (remote.Extent, error) {
-	client, from := c.bucket.Client, c.result.Stored.End
-	for i := range earlier {
-		e := &earlier[i]
-		continues := e.Start <= from && from < e.End
-		if e.tried || !continues || e.End > c.cut.End {
-			continue
-		}
-		e.tried = true
-		x, err := remote.ConfirmedIndex(client, c.dir, &e.Extent)
-		// After a truncation, or a recovery with a loss, the same offsets name other records.
-		if err == nil && epochAt(x, e.End-1) != c.at.Log.View().EpochOf(e.End-1) {
-			continue
-		}
-		if err == nil {
-			err = c.verify(c.dir, &e.Extent, e.listedParts)
-		}
-		if !remote.Unreadable(err) {
-			return e.Extent, err
-		}
-		c.result.BaseDamaged = c.result.BaseDamaged || e.named
-	}
-	// Copies grow with what is already saved, so an interruption loses at most a third of the work.
-	part := int64(client.PartBytes())
-	w := client.NewWriter(c.dir, from, c.job.Backup)
-	w.Check = c.check
-	e, err := c.at.Log.UploadTo(w, c.cut.End, 0, min(max(c.result.Report.Bytes/2, part), maxCopyParts*part))
-	c.result.Report.Bytes += e.Bytes
-	return e, err
 }

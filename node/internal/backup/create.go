@@ -22,6 +22,8 @@ type creation struct {
 	quick bool
 
 	m *manifest
+	// began is the index of the cluster metadata before the backup began, or 0 below feature level 8.
+	began uint64
 	// base is the previous backup, or empty.
 	base       *manifest
 	unfinished []int32

@@ -12,6 +12,7 @@ import (
 	"millrace/node/store"
 	"millrace/node/tasks"
 	"millrace/partition"
+	"millrace/partition/history"
 )
 
 const (
@@ -59,6 +60,8 @@ type partitionCut struct {
 	Start, Stable, End int64
 	Epoch              int32
 	Queues             []byte `json:",omitempty"`
+	// Last has the writer of offset End-1, if that is recorded.
+	Last history.History `json:",omitzero"`
 }
 
 // cutStep is the request of callCut. With neither Hold nor Release it asks for the ends of the led partitions of a phase.
@@ -124,6 +127,7 @@ func cutOf(at store.Partition) *partitionCut {
 	queues := at.Shard.Queues(at.ID) // first, so that no share group is ahead of the end
 	v := at.Log.View()
 	c := &partitionCut{ID: at.ID, Start: v.LogStart, Stable: v.LastStable, End: v.End, Epoch: v.EpochOf(v.End - 1)}
+	c.Last = recordedOnly(v.History().Last())
 	if queues != nil {
 		c.Queues = queues.Encode(nil)
 	}

@@ -6,6 +6,7 @@ import (
 	"millrace/node/internal/buckets"
 	"millrace/node/internal/core"
 	"millrace/node/internal/imports"
+	"millrace/node/internal/registry"
 	"millrace/node/internal/tiering"
 	"millrace/node/internal/transactions"
 	"millrace/node/level"
@@ -41,6 +42,7 @@ type Service struct {
 	tiering      *tiering.Service
 	imports      *imports.Service
 	transactions *transactions.Service
+	registry     *registry.Service
 	// bucket is where backups go. It is nil without an object store, and so is all that follows.
 	bucket     *buckets.Bucket
 	tasks      *tasks.Group
@@ -52,8 +54,8 @@ type Service struct {
 }
 
 // New returns the feature for a broker.
-func New(b *core.Broker, stores *buckets.Service, t *tiering.Service, i *imports.Service, x *transactions.Service) *Service {
-	s := &Service{broker: b, buckets: stores, tiering: t, imports: i, transactions: x}
+func New(b *core.Broker, stores *buckets.Service, t *tiering.Service, i *imports.Service, x *transactions.Service, r *registry.Service) *Service {
+	s := &Service{broker: b, buckets: stores, tiering: t, imports: i, transactions: x, registry: r}
 	stores.ReadPins, t.CheckBackups, t.Warnings = s.readPins, s.checkAll, s.problems
 	s.Feature = core.Feature{
 		Name: "backup", Init: s.init, Start: s.start, AdminCalls: s.adminCalls(), Metrics: s.metrics, Problems: s.problems,
@@ -84,6 +86,7 @@ func (s *Service) adminCalls() []core.AdminCall {
 		jobCall(s, adminapi.CallBackupVerify, access.Alter, (*run).verify).Since(level.Six),
 		jobCall(s, adminapi.CallBackupCancel, access.Alter, (*run).cancel).Since(level.Seven),
 		jobCall(s, adminapi.CallBackupDelete, access.Alter, (*run).delete).Since(level.Seven),
+		jobCall(s, adminapi.CallBackupPreview, access.Describe, (*run).previewDeletion).Since(level.Seven),
 		jobCall(s, adminapi.CallBackupRestore, access.Alter, (*run).restore).Since(level.Seven),
 	}
 }

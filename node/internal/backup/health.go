@@ -17,22 +17,57 @@ import (
 // backupPolicy is what the configs demand of backups. A zero duration demands nothing.
 type backupPolicy struct {
 	interval, maxAge time.Duration
+	// readOnly means that the cluster cannot make backups.
+	readOnly bool
+	// outdated is why the last complete backup no longer describes the cluster, or "".
+	outdated string
 }
 
 func (s *Service) policy(image *catalog.Image) backupPolicy {
 	l := s.broker.Layers(image)
-	p := backupPolicy{interval: l.Duration(config.BackupInterval), maxAge: l.Duration(config.BackupMaxAge)}
+	p := backupPolicy{interval: l.Duration(config.BackupInterval), maxAge: l.Duration(config.BackupMaxAge), readOnly: s.buckets.ReadOnly()}
 	if p.maxAge == 0 && p.interval > 0 {
 		p.maxAge = max(2*min(p.interval, math.MaxInt64/2), 10*time.Second)
 	}
+	if p.maxAge > 0 && s.bucket != nil {
+		p.outdated = s.outdated(image)
+	}
 	return p
+}
+
+// outdated returns what has happened since the last complete backup that may have replaced records in it, or "".
+func (s *Service) outdated(image *catalog.Image) string {
+	since := s.bucket.BackedUpAt(image)
+	if s.bucket.ClaimedAt(image) > since {
+		return "the bucket was claimed"
+	}
+	if image.Document(catalog.RemoteLoss, new(string)) > since {
+		return "partitions were recovered with a possible loss"
+	}
+	for id, x := range image.Imports.All {
+		t, ok := image.StoredTopic(id)
+		if ok && mayBeTruncated(x, t, since) {
+			return "a mirror may have truncated " + t.Name
+		}
+	}
+	return ""
+}
+
+// mayBeTruncated reports whether a mirror may have truncated a topic after an index of the cluster metadata. A truncation
+// is a reassignment, and the end of a mirror discards whether it was allowed to truncate.
+func mayBeTruncated(x *catalog.Import, t *catalog.Topic, since uint64) bool {
+	endedSince := !x.Active && x.Kind == catalog.Mirrored && x.Number > since
+	if !x.MayTruncate && !endedSince {
+		return false
+	}
+	return slices.ContainsFunc(t.Partitions, func(p *catalog.Partition) bool { return p.Moved > since && p.Moved != catalog.Recovered })
 }
 
 // overdue returns why the cluster lacks a backup as recent as its configs demand, or "".
 func (s *Service) overdue(image *catalog.Image) string {
 	p := s.policy(image)
 	switch {
-	case p.maxAge == 0 || s.buckets.ReadOnly():
+	case p.maxAge == 0:
 		return ""
 	case s.bucket == nil:
 		return "backups are configured, but neither remote.storage.url nor backup.storage.url is set"
@@ -44,17 +79,23 @@ func (s *Service) overdue(image *catalog.Image) string {
 }
 
 func (p backupPolicy) overdue(state *buckets.Backups, now time.Time) string {
-	text := "there is no complete backup"
-	if state.Time.IsZero() {
+	var text string
+	switch {
+	case state.Time.IsZero():
 		timely := state.Attempt.IsZero() || now.Sub(state.Attempt) <= p.maxAge
-		if p.interval > 0 && state.Failure == "" && timely {
+		if p.interval > 0 && !p.readOnly && state.Failure == "" && timely {
 			return "" // the first one is about to begin, or running
 		}
-	} else {
-		if now.Sub(state.Time) <= p.maxAge {
-			return ""
-		}
+		text = "there is no complete backup"
+	case now.Sub(state.Time) > p.maxAge:
 		text = "the last complete backup is from " + state.Time.Format(time.RFC3339)
+	case p.outdated != "":
+		text = p.outdated + " after the last complete backup"
+	default:
+		return ""
+	}
+	if p.readOnly {
+		text += "; none can be made with " + config.RemoteReadOnly + "=true"
 	}
 	if state.Failure != "" {
 		text += "; the last attempt: " + state.Failure

@@ -100,6 +100,8 @@ type partitionJob struct {
 	// Plan asks any broker to plan the restore. Load asks the leader to carry a plan out.
 	Plan *planOptions `json:",omitempty"`
 	Load *plan        `json:",omitempty"`
+	// Limits go with the Load of a partition of the offsets topic.
+	Limits offsetLimits `json:",omitempty"`
 }
 
 type partitionResult struct {

@@ -14,6 +14,7 @@ import (
 	"millrace/node/internal/buckets"
 	"millrace/node/level"
 	"millrace/node/tasks"
+	"millrace/partition/history"
 	"millrace/partition/remote"
 )
 
@@ -108,7 +109,8 @@ func (c *creation) unchangedSince(m *manifest, settings []catalog.Record) bool {
 // covers reports whether a backup at a cut would save nothing more of the partition.
 func (p *storedPartition) covers(c *partitionCut) bool {
 	open := c.Stable < c.End // such a transaction may be committed already, and only lack its marker
-	return c.End == p.End && !open && bytes.Equal(c.Queues, p.Queues)
+	rewritten := history.Compare(c.Last, p.History).Conflicts()
+	return c.End == p.End && !open && !rewritten && bytes.Equal(c.Queues, p.Queues)
 }
 
 // checkDirector returns the progress of the running backup. If its director is gone, it records the interruption.
@@ -164,6 +166,9 @@ func (c *creation) begin() error {
 		c.m = &manifest{Version: versionNamed, Cluster: image.ClusterID, Number: state.Begun, Time: state.Attempt}
 		if image.Level() < level.Seven {
 			c.m.Version = versionUnnamed
+		}
+		if image.Level() >= level.Eight {
+			c.began = image.Index
 		}
 		c.unfinished, kept = state.Unfinished, state.Kept
 		c.quick = c.quick && !mayBeDamaged(state)
@@ -254,7 +259,7 @@ func (c *creation) finish() error {
 			state.Running, state.Unfinished, state.Failure = nil, nil, summarize(failures)
 			state.Kept = append(state.Kept, buckets.KeptBackup{Number: m.Number, Time: m.Time, Size: size, Partial: len(failures) > 0})
 			if len(failures) == 0 {
-				state.Complete, state.Time = m.Number, m.Time
+				state.Complete, state.Time, state.Index = m.Number, m.Time, c.began
 			}
 			if damaged {
 				state.SetDamaged(c.base.Number, true)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"millrace/net/wire"
+	"millrace/node/host"
 	"millrace/node/internal/buckets"
 	"millrace/node/shard"
 	"millrace/node/store"
@@ -21,6 +22,7 @@ type loader struct {
 	*plan
 	from   readers
 	id     partition.ID
+	limits offsetLimits
 	coders *batch.Coders
 	report *PartitionReport
 }
@@ -31,7 +33,7 @@ func (s *Service) loadPartition(j *partitionJob, r *partitionResult) error {
 	if err != nil {
 		return err
 	}
-	l := &loader{Service: s, plan: j.Load, from: from, id: j.ID, coders: batch.NewCoders(), report: &r.Report}
+	l := &loader{Service: s, plan: j.Load, from: from, id: j.ID, limits: j.Limits, coders: batch.NewCoders(), report: &r.Report}
 	if err := l.adoptExtents(); err != nil {
 		return err
 	}
@@ -53,7 +55,7 @@ func (s *Service) loadPartition(j *partitionJob, r *partitionResult) error {
 		last.Queues = last.Queues.Map(func(q *queue.Queue) *queue.Queue { return queue.Rewind(q, j.Stored.End) })
 	}
 	// Offsets that the backup has seen are never given again, even if their records are missing.
-	if err := s.imports.Copy(j.ID, shard.Import{To: l.End, LogStart: l.Start, Manifest: &last}, l.Epoch, nil); err != nil {
+	if err := l.copy(shard.Import{To: l.End, LogStart: l.Start, Manifest: &last}, l.Epoch, nil); err != nil {
 		return err
 	}
 	at, err := l.leading()
@@ -62,6 +64,14 @@ func (s *Service) loadPartition(j *partitionJob, r *partitionResult) error {
 		r.Report.Start, r.Report.End, r.Report.Open = v.LogStart, v.End, v.LastStable < v.End
 	}
 	return err
+}
+
+// copy appends a step of the import.
+func (l *loader) copy(step shard.Import, epoch int32, hold *host.Buffer) error {
+	if len(l.limits) == 0 { // otherwise the records differ from their source's
+		step.History = l.History
+	}
+	return l.imports.Copy(l.id, step, epoch, hold)
 }
 
 func (l *loader) leading() (store.Partition, error) {
@@ -86,7 +96,7 @@ func (l *loader) adoptExtents() error {
 	m := partition.Manifest{ID: l.id, LogStart: l.Start, Epochs: l.Epochs}
 	m.Remote = remote.NewList(extents, false)
 	m.End, m.LastStable = m.Remote.End(), m.Remote.End()
-	return l.imports.Copy(l.id, shard.Import{Manifest: &m}, l.Epoch, nil)
+	return l.copy(shard.Import{Manifest: &m}, l.Epoch, nil)
 }
 
 func (l *loader) loadPiece(p piece) error {
@@ -114,11 +124,17 @@ func (l *loader) loadPiece(p piece) error {
 			return err
 		}
 		l.report.Bytes += int64(len(batches))
+		if len(l.limits) > 0 {
+			same = false
+			if batches, err = l.limits.apply(batches, l.coders); err != nil {
+				return err
+			}
+		}
 		hold := k.Buffer
 		if !same {
 			hold = nil
 		}
-		return l.imports.Copy(l.id, shard.Import{Batches: batches, LogStart: l.Start}, 0, hold)
+		return l.copy(shard.Import{Batches: batches, LogStart: l.Start}, 0, hold)
 	})
 }
 
@@ -139,7 +155,7 @@ func (l *loader) closeLastGap() error {
 	if err != nil {
 		return err
 	}
-	return l.imports.Copy(l.id, shard.Import{Batches: marker, LogStart: l.Start}, 0, nil)
+	return l.copy(shard.Import{Batches: marker, LogStart: l.Start}, 0, nil)
 }
 
 // abortOpen ends the open transactions with markers in a gap. If their own markers were in it, the producer's next
@@ -165,5 +181,5 @@ func (l *loader) abortOpen(at store.Partition, gapEnd int64) (err error) {
 		}
 		offset++
 	}
-	return l.imports.Copy(l.id, shard.Import{Batches: markers, LogStart: l.Start}, 0, nil)
+	return l.copy(shard.Import{Batches: markers, LogStart: l.Start}, 0, nil)
 }

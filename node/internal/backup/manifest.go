@@ -10,6 +10,7 @@ import (
 	"millrace/node/internal/tiering"
 	"millrace/node/sections"
 	"millrace/partition"
+	"millrace/partition/history"
 	"millrace/partition/remote"
 )
 
@@ -84,6 +85,29 @@ type storedPartition struct {
 	Extents []byte `json:"extents,omitempty"`
 	// Failure says why records are missing. The other fields may then be those of the previous backup.
 	Failure string `json:"failure,omitempty"`
+	// History is the partition's up to End, since feature level 8. It is zero if none is recorded.
+	History history.History `json:"history,omitzero"`
+}
+
+func (p *storedPartition) history() history.History {
+	if p.History.Recorded() {
+		return p.History
+	}
+	return history.Unrecorded(p.End)
+}
+
+// recordedOnly returns the zero value for a history without IDs, so that JSON below feature level 8 omits it.
+func recordedOnly(h history.History) history.History {
+	if h.Recorded() {
+		return h
+	}
+	return history.History{}
+}
+
+// extents returns the tiered extents and the copies. A list of tiered ones that is malformed counts as empty.
+func (p *storedPartition) extents() []remote.Extent {
+	tiered, _ := decodeExtents(p.Extents)
+	return append(tiered, p.Copies...)
 }
 
 // decodeExtents reads an encoded remote.List, which may be empty.
@@ -97,6 +121,25 @@ func decodeExtents(b []byte) ([]remote.Extent, error) {
 		return nil, remote.ErrCorrupt
 	}
 	return list.All(), nil
+}
+
+// topic returns the topic with a name, or nil.
+func (m *manifest) topic(name string) *storedTopic {
+	for _, t := range m.Topics {
+		if t.Name == name {
+			return t
+		}
+	}
+	return nil
+}
+
+// eachStored visits the partitions that existed at the backup.
+func (m *manifest) eachStored(visit func(t *storedTopic, index int32)) {
+	for _, t := range m.Topics {
+		for index := range t.Stored {
+			visit(t, int32(index))
+		}
+	}
 }
 
 // eachExtent visits the extents that a manifest names.
@@ -118,7 +161,7 @@ func (m *manifest) eachExtent(visit func(area, dir string, e *remote.Extent)) er
 	return nil
 }
 
-// failures says why a backup is partial. It is empty for a complete one.
+// failures returns why a backup is partial. It is empty for a complete one.
 func (m *manifest) failures() (all []string) {
 	for _, t := range m.Topics {
 		for index, p := range t.Stored {

@@ -15,9 +15,8 @@ func (p *plan) restoredMarker(offset int64, m batch.EndMarker) batch.EndMarker {
 		m.Commit = false
 	}
 	for _, g := range p.Missing {
-		asByRetention := g.Expired && (len(p.Pieces) == 0 || g.End <= p.Pieces[0].From)
 		spansGap := m.First >= 0 && m.First < g.End && g.End <= offset
-		if spansGap && !asByRetention {
+		if spansGap && !p.isAsByRetention(g) {
 			m.Commit, m.First = false, g.End
 		}
 	}

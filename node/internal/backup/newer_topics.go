@@ -1,7 +1,7 @@
 package backup
 
 import (
-	"crypto/sha256"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -22,20 +22,28 @@ type tieredTopic struct {
 	unreadable  error
 	// listed is the number of partitions according to the published lists. The description may be older.
 	listed int32
+	// undisputed means that it has a list which no copy of the cluster can have published.
+	undisputed bool
 }
 
 func (r *restoration) readTiered(tier remote.Reader) ([]tieredTopic, error) {
-	history, err := buckets.ReadHistory(tier)
+	claims, err := buckets.ReadHistory(tier)
 	if err != nil {
 		return nil, err
 	}
-	r.superseded = history.Superseded(r.m.Claim)
-	listed := map[catalog.ID]int32{}
+	r.superseded, r.disputed = claims.Superseded(r.m.Claim), claims.Disputed()
+	for _, c := range claims.Abandoned() {
+		if c.Number > r.m.Claim.Number {
+			r.leaveOut("what cluster %s has uploaded, from which an earlier owner has taken the bucket back", c.Cluster)
+		}
+	}
+	listed, undisputed := map[catalog.ID]int32{}, map[catalog.ID]bool{}
 	if err := remote.Each(tier, buckets.Lists, func(o host.Object) error {
 		id := buckets.PartitionOf(o.Name)
-		superseded := slices.ContainsFunc(r.superseded, func(c buckets.Claim) bool { return o.Name == buckets.ListObject(id, c) })
-		if strings.HasPrefix(o.Name, buckets.ListPrefix(id)) && !superseded && id.Index < maxPartitions {
+		isList := func(c buckets.Claim) bool { return o.Name == buckets.ListObject(id, c) }
+		if strings.HasPrefix(o.Name, buckets.ListPrefix(id)) && !slices.ContainsFunc(r.superseded, isList) && id.Index < maxPartitions {
 			listed[id.Topic] = max(listed[id.Topic], id.Index+1)
+			undisputed[id.Topic] = undisputed[id.Topic] || !slices.ContainsFunc(r.disputed, isList)
 		}
 		return nil
 	}); err != nil {
@@ -48,7 +56,7 @@ func (r *restoration) readTiered(tier remote.Reader) ([]tieredTopic, error) {
 	all := make([]tieredTopic, len(ids))
 	return all, r.tasks.Each("backup.topic", len(ids), parallel, func(i int) (err error) {
 		t := &all[i]
-		t.id, t.listed = ids[i], listed[ids[i]]
+		t.id, t.listed, t.undisputed = ids[i], listed[ids[i]], undisputed[ids[i]]
 		if t.description, err = tiering.ReadTopic(tier, t.id); remote.Unreadable(err) {
 			t.unreadable, err = err, nil
 		}
@@ -61,10 +69,18 @@ const maxPartitions = 1 << 20
 
 // addTiered adds the tiered topics and partitions that are newer than the backup, and marks those that may have newer
 // uploads. Configs stay as the backup has them, since a later change may be the mistake that the restore undoes.
-func (r *restoration) addTiered(tier remote.Reader) error {
-	found, err := r.readTiered(tier)
+//
+// With deleted it also adds the topic of the request if that was deleted before the backup.
+func (r *restoration) addTiered(deleted bool) error {
+	if !r.q.AddsNewer() || r.buckets.Tier == nil {
+		return nil
+	}
+	found, err := r.readTiered(r.buckets.Tier.Client)
 	if err != nil {
 		return err
+	}
+	if deleted { // of several with one name, the latest keeps it
+		slices.SortStableFunc(found, func(a, b tieredTopic) int { return cmp.Compare(b.description.Backup, a.description.Backup) })
 	}
 	byID, names, schemas := map[catalog.ID]*storedTopic{}, map[string]bool{}, false
 	for _, t := range r.m.Topics {
@@ -83,9 +99,12 @@ func (r *restoration) addTiered(tier remote.Reader) error {
 		case f.unreadable != nil:
 			r.noteUndescribed(&f)
 			continue
-		case !current && f.listed == 0, live.Purged && live.Name != r.q.Topic:
+		case !current && f.listed == 0:
 			continue
-		case live.Backup < r.m.Number: // it existed before the backup, which does not have it: it was deleted
+		case !r.wantsUnsaved(live, deleted):
+			continue
+		case r.q.Topic == "" && slices.Contains(r.disputed, live.Claim) && !f.undisputed:
+			r.lose("the topic %s is left out: it was tiered before `remote claim`, perhaps by a copy of the cluster (--topic restores it)", live.Name)
 			continue
 		default:
 			t = r.addTopic(live, names)
@@ -99,11 +118,23 @@ func (r *restoration) addTiered(tier remote.Reader) error {
 	return nil
 }
 
+// wantsUnsaved reports whether to restore a tiered topic that the backup lacks.
+func (r *restoration) wantsUnsaved(live *tiering.Topic, deleted bool) bool {
+	requested := r.q.Topic == live.Name || r.q.Topic == secondName(live)
+	if live.Backup < r.m.Number { // it existed before the backup, which does not have it: it was deleted
+		return requested && deleted
+	}
+	return requested || !live.Purged
+}
+
+// secondName is what a topic is called if its name is taken.
+func secondName(t *tiering.Topic) string { return fmt.Sprintf("%.200s-%x", t.Name, t.ID[:4]) }
+
 // addTopic adds a topic that the backup lacks, under a name that is not among names.
 func (r *restoration) addTopic(live *tiering.Topic, names map[string]bool) *storedTopic {
 	t := &storedTopic{Topic: *live}
-	if names[t.Name] {
-		t.Name = fmt.Sprintf("%.200s-%x", t.Name, t.ID[:4])
+	if names[t.Name] || r.q.Topic == secondName(live) {
+		t.Name = secondName(live)
 		r.warn("the topic %s was deleted and created again; the other topic of that name is called %s", live.Name, t.Name)
 	}
 	if live.Claim.Number == 0 && len(r.superseded) > 0 && (r.q.Topic == "" || r.q.Topic == t.Name) {
@@ -113,14 +144,6 @@ func (r *restoration) addTopic(live *tiering.Topic, names map[string]bool) *stor
 	names[t.Name] = true
 	r.m.Topics = append(r.m.Topics, t)
 	return t
-}
-
-// emptySchemasTopic stands for a registry that was first used after the backup. The loss of its schemas is recorded under
-// this topic, and keeps their ids from being assigned again. Its id is fixed, so that a restore can be continued.
-func emptySchemasTopic() *storedTopic {
-	sum := sha256.Sum256([]byte(catalog.SchemasTopic))
-	return &storedTopic{Topic: tiering.Topic{ID: catalog.ID(sum[:16]), Name: catalog.SchemasTopic, Partitions: 1, Replication: 3,
-		Configs: catalog.SchemasTopicConfigs()}}
 }
 
 // noteUndescribed handles the objects of a topic whose name and configs are unknown. They are a loss unless nothing but

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"cmp"
+	"errors"
 	"math"
 	"slices"
 
@@ -9,8 +10,11 @@ import (
 	"millrace/node/config"
 	"millrace/node/internal/buckets"
 	"millrace/partition"
+	"millrace/partition/history"
 	"millrace/partition/remote"
 )
+
+var errOtherHistory = errors.New("the only object with these offsets has the records of another history")
 
 // planOptions say what to restore of a partition.
 type planOptions struct {
@@ -19,6 +23,8 @@ type planOptions struct {
 	Claim   buckets.Claim
 	// Superseded are the claims whose uploads are left out.
 	Superseded buckets.History
+	// Disputed are the claims under which a copy of their cluster may have uploaded.
+	Disputed buckets.History `json:",omitempty"`
 	// InTier means that the backup is in the bucket of remote.storage.url.
 	InTier bool
 	// Newer adds what tiered storage has uploaded since. Expires says that the topic has a retention limit, and Purged
@@ -30,6 +36,11 @@ type planOptions struct {
 	ReadAll bool
 	// KeepCommits is adminapi.RestoreRequest.PartialTransactions.
 	KeepCommits bool
+	// Expired and AcceptUnknown are the request's Expired and AcceptUnknownHistory.
+	Expired       bool `json:",omitempty"`
+	AcceptUnknown bool `json:",omitempty"`
+	// AcceptDisputed uses uploads under a disputed claim, with a warning. Within one topic that mixes no histories.
+	AcceptDisputed bool `json:",omitempty"`
 }
 
 // plan says where the records of a partition come from. Its pieces and gaps cover all offsets from Start to End.
@@ -51,6 +62,9 @@ type plan struct {
 	Oldest, Newest int64
 	Bytes          int64
 	Warning        string
+	// History describes the offsets that are restored as they were written. It is zero if none is recorded.
+	History history.History `json:",omitzero"`
+	Omitted []omission      `json:",omitempty"`
 }
 
 // piece is the offsets From <= offset < To of an extent.
@@ -89,7 +103,10 @@ type planner struct {
 	// verified, if not nil, has the extents that need not be read again, by their prefix.
 	verified map[string]bool
 
-	candidates []*candidate
+	// saved are the candidates that the backup names.
+	candidates, saved []*candidate
+	// unproved means that newer extents are used without evidence that they continue the backup.
+	unproved bool
 	// used is the candidate of each piece.
 	used     []*candidate
 	listings map[location]map[remote.Upload]listedUpload
@@ -126,10 +143,31 @@ func (s *Service) planPartition(j *partitionJob, verified map[string]bool) (*pla
 	if len(p.Pieces) > 0 {
 		p.Start = p.Pieces[0].From
 	}
+	p.History = recordedOnly(p.History.Until(p.unchangedUntil()))
 	if p.Adopt {
 		err = p.adopt()
 	}
 	return &p.plan, err
+}
+
+// unchangedUntil returns the first offset at which the restored log may differ from its source. From there on it must not
+// keep the source's history, which would prove to others that it has the same records.
+func (p *plan) unchangedUntil() int64 {
+	until := p.End
+	if p.Aborted > 0 {
+		until = min(until, p.AbortFrom)
+	}
+	for _, g := range p.Missing {
+		if !p.isAsByRetention(g) {
+			until = min(until, g.Start)
+		}
+	}
+	return until
+}
+
+// isAsByRetention reports whether a gap only raises the log start.
+func (p *plan) isAsByRetention(g Gap) bool {
+	return g.Expired && (len(p.Pieces) == 0 || g.End <= p.Pieces[0].From)
 }
 
 func (p *planner) listing(inTier bool, area string) (listed map[remote.Upload]listedUpload, err error) {
@@ -159,6 +197,8 @@ func (p *planner) addGap(offset int64) int64 {
 		}
 	}
 	switch {
+	case offset < p.job.Stored.Start: // with planOptions.Expired
+		g.End, g.Expired, g.Reason = min(g.End, p.job.Stored.Start), true, ""
 	case offset < backedUp:
 		g.End = min(g.End, backedUp)
 	case offset < p.expiredBelow:
@@ -180,16 +220,22 @@ func (p *planner) addGap(offset int64) int64 {
 func (p *planner) addPiece(c *candidate, from int64) (int64, error) {
 	e := &c.Extent
 	to, err := p.read(c, from, min(e.End, p.End))
-	if remote.Unreadable(err) {
+	switch {
+	case errors.Is(err, errOtherHistory):
+		c.unreadableUntil, c.cause = e.End, err
+	case remote.Unreadable(err):
 		c.unreadableUntil, c.cause = e.End, err
 		if c.index != nil && c.index.Find(to) < len(c.index.Blocks)-1 {
 			c.unreadableUntil = c.index.Blocks[c.index.Find(to)].End
 		}
-	} else if err != nil {
+	case err != nil:
 		return 0, err
 	}
 	if to == from {
 		return to, nil
+	}
+	if c.index.History.End > p.History.End && c.index.History.Recorded() && !p.unproved {
+		p.History = c.index.History
 	}
 	p.Pieces, p.used = append(p.Pieces, piece{c.location, from, to}), append(p.used, c)
 	for _, k := range blocksOf(c.index, from, to) {
@@ -213,6 +259,9 @@ func blocksOf(x *remote.Index, from, to int64) []remote.Block {
 func (p *planner) read(c *candidate, from, to int64) (int64, error) {
 	if err := p.readIndex(c); err != nil {
 		return from, err
+	}
+	if history.Compare(c.index.History, p.History).Conflicts() {
+		return from, errOtherHistory
 	}
 	dir := p.dir(c.Area)
 	prefix := c.Extent.Prefix(dir)

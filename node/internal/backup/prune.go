@@ -165,6 +165,9 @@ func (r *run) delete(q *adminapi.BackupDeleteRequest) error {
 	if err := k.Owns(); err != nil {
 		return err
 	}
+	if err := r.findSoleCopies(v, e); err != nil {
+		return err
+	}
 	if err := k.UpdateBackups(func(image *catalog.Image, state *buckets.Backups) error {
 		if buckets.Restoring(image) || isBeingRestored(image, q.Number) {
 			return buckets.ErrRestoring

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 	"time"
 
@@ -60,15 +59,25 @@ type restoration struct {
 	settings []catalog.Record
 	// superseded are the claims of the bucket of tiered storage whose uploads do not continue the backup.
 	superseded buckets.History
+	// disputed are its claims under which a copy of their cluster may have uploaded.
+	disputed buckets.History
 	// losses say what the restore would lack.
 	losses []string
+	limits offsetLimits
+
+	// assignedIDs is the schema id up to which a restored cluster must assign none.
+	assignedIDs int32
+	// savedRegistry is the backup's topic of the registry, or nil, and uses are those of its schemas that the records need.
+	// Both belong to the restore of one topic.
+	savedRegistry *storedTopic
+	uses          []schemaUse
 }
 
 func (run *run) restore(q *adminapi.RestoreRequest) error {
 	r := &restoration{run: run, q: *q}
 	cannotWrite := r.buckets.ReadOnly() && !q.DryRun // a dry run with --data previews a takeover on a read-only broker
 	r.q.ReadOnly = q.ReadOnly || q.Topic != "" || cannotWrite
-	r.report.ReadOnly, r.report.Quick = r.q.ReadOnly, q.Quick
+	r.report.ReadOnly, r.report.Quick, r.report.Newer = r.q.ReadOnly, q.Quick, q.AddsNewer()
 	if err := r.checkTarget(); err != nil {
 		return err
 	}
@@ -81,6 +90,9 @@ func (run *run) restore(q *adminapi.RestoreRequest) error {
 	}
 	planned := r.broker.Host.Clock.Now()
 	if err := r.planAll(); err != nil {
+		return err
+	}
+	if err := r.checkSchemas(); err != nil {
 		return err
 	}
 	if err := r.judge(); err != nil || q.DryRun {
@@ -105,6 +117,15 @@ func (r *restoration) state() restoreState {
 	options := "millrace recover bucket"
 	if r.q.Backup > 0 {
 		options += fmt.Sprint(" --backup ", r.q.Backup)
+	}
+	if r.q.Backup > 0 && r.q.Newer {
+		options += " --newer"
+	}
+	if r.q.Expired {
+		options += " --expired"
+	}
+	if r.q.AcceptUnknownHistory {
+		options += " --accept-unknown-history"
 	}
 	if r.q.Topic != "" {
 		options += " --topic " + r.q.Topic + " --as " + r.targetName()
@@ -218,18 +239,17 @@ func (r *restoration) readSource() (err error) {
 			return err
 		}
 	}
-	if r.q.Backup == 0 && r.buckets.Tier != nil {
-		if err := r.addTiered(r.buckets.Tier.Client); err != nil {
-			return err
-		}
+	if err := r.addTiered(false); err != nil {
+		return err
 	}
-	if r.m.Number == 0 && len(r.m.Topics)+len(r.losses) == 0 {
+	if r.m.Number == 0 && len(r.m.Topics)+len(r.losses) == 0 && r.q.Topic == "" {
 		return fmt.Errorf("the bucket has neither a backup nor a tiered topic: check %s", r.source.Config)
 	}
 	if r.q.Topic != "" {
 		return r.selectTopic()
 	}
-	return nil
+	r.noteLaterBackups()
+	return r.findAssignedIDs()
 }
 
 // checkOwners returns the owner of each bucket that the restore takes over, if none of them is running.
@@ -262,7 +282,8 @@ func (r *restoration) planAll() error {
 	if err := r.m.eachExtent(func(_, _ string, e *remote.Extent) { size += e.Bytes }); err != nil {
 		return err
 	}
-	common := planOptions{Claim: r.m.Claim, Superseded: r.superseded,
+	common := planOptions{Claim: r.m.Claim, Superseded: r.superseded, Disputed: r.disputed,
+		Expired: r.q.Expired, AcceptUnknown: r.q.AcceptUnknownHistory, AcceptDisputed: r.q.Topic != "",
 		InTier: r.source == r.buckets.Tier, KeepCommits: r.q.PartialTransactions,
 		ReadAll: readsFirst(&r.q, size)}
 	for _, t := range r.m.Topics {
@@ -301,66 +322,4 @@ func readsFirst(q *adminapi.RestoreRequest, size int64) bool {
 		return false
 	}
 	return q.DryRun || size <= readFirstBytes
-}
-
-// judge reports the plans, and returns an error if they lack records whose loss was not accepted.
-func (r *restoration) judge() error {
-	failures, advice := r.m.failures(), lossAdvice
-	if len(failures) > 0 {
-		advice = "add --accept-loss to restore the rest"
-	}
-	if r.m.Unsettled {
-		r.warn("%s", failures[len(failures)-1])
-	}
-	r.losses = append(r.losses, failures...)
-	for _, t := range r.m.Topics {
-		report := r.describeTopic(t)
-		report.RetentionPaused = r.retentionWouldDelete(t)
-		r.report.Topics = append(r.report.Topics, report)
-		for index, p := range t.plans {
-			for _, g := range p.Missing {
-				if !g.Expired {
-					r.losses = append(r.losses, describeGap(t.Name, int32(index), g))
-				}
-			}
-			if p.Aborted > 0 && r.m.Number == 0 && !r.q.PartialTransactions {
-				r.losses = append(r.losses, fmt.Sprintf("%s-%d has transactions, and no backup shows that they are whole", t.Name, index))
-				advice = "add --partial-transactions to keep them as uploaded, or --accept-loss to abort them all"
-			}
-		}
-	}
-	if len(r.losses) == 0 || r.q.AcceptLoss {
-		return nil
-	}
-	if len(r.inventory.listed()) > 1 && r.earlier == nil {
-		advice = "choose another of `millrace backup list` with --backup, or " + advice
-	}
-	return fmt.Errorf("records would be missing, so nothing was restored: %s; %s", summarize(r.losses), advice)
-}
-
-func describeGap(topic string, index int32, g Gap) string {
-	return fmt.Sprintf("%s-%d lacks offsets %d to %d (%s)", topic, index, g.Start, g.End-1, g.Reason)
-}
-
-// describeTopic sets the reports of a topic's partitions from their plans.
-func (r *restoration) describeTopic(t *storedTopic) TopicReport {
-	complete := int64(math.MaxInt64)
-	for index, p := range t.plans {
-		stored := t.stored(int32(index))
-		t.reports = append(t.reports, PartitionReport{Partition: int32(index), Start: p.Start, End: p.End, Missing: p.Missing,
-			Newest: p.Newest, Aborted: p.Aborted, Failure: stored.Failure})
-		until := r.m.Time.UnixMilli()
-		if p.Aborted == 0 {
-			until = max(until, p.Newest)
-		}
-		complete = min(complete, until)
-		if p.Warning != "" {
-			r.warn("%s: %s", t.Name, p.Warning)
-		}
-	}
-	report := TopicReport{Topic: t.Name, Partitions: t.reports}
-	if complete > 0 {
-		report.Complete = time.UnixMilli(complete).UTC()
-	}
-	return report
 }

@@ -52,5 +52,9 @@ func (p backupPolicy) isDue(state *buckets.Backups, now time.Time) bool {
 	}
 	// The absolute value keeps a clock that was far ahead once from stopping all backups.
 	age := now.Sub(cmp.Or(state.Attempt, state.Time)).Abs()
-	return age >= p.interval
+	if state.Failure != "" { // also of a partial backup
+		return age >= min(p.interval, retryAfter)
+	}
+	cancelled := state.Cancelled > 0 && state.Cancelled == state.Begun
+	return age >= p.interval || (p.outdated != "" && !cancelled)
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"millrace/node/catalog"
 	"millrace/node/internal/buckets"
 )
 
@@ -26,6 +27,8 @@ func TestIsDue(t *testing.T) {
 		{"the interval is over", buckets.Backups{Attempt: ago(time.Hour)}, true},
 		{"the clock was far ahead", buckets.Backups{Attempt: ago(-2 * time.Hour)}, true},
 		{"one is running", buckets.Backups{Attempt: ago(2 * time.Hour), Running: new(buckets.RunningBackup), Unfinished: []int32{1}}, false},
+		{"one was partial a moment ago", buckets.Backups{Attempt: ago(time.Minute), Failure: "no leader"}, false},
+		{"one was partial", buckets.Backups{Attempt: ago(retryAfter), Failure: "no leader"}, true},
 		{"one was interrupted", buckets.Backups{Attempt: ago(time.Minute), Unfinished: []int32{1}}, true},
 	} {
 		if got := policy.isDue(&c.state, testNow); got != c.want {
@@ -34,8 +37,48 @@ func TestIsDue(t *testing.T) {
 	}
 }
 
+func TestOutdatedBackupIsDue(t *testing.T) {
+	policy := backupPolicy{interval: time.Hour, outdated: "the bucket was claimed"}
+	for _, c := range []struct {
+		name  string
+		state buckets.Backups
+		want  bool
+	}{
+		{"a recent backup", buckets.Backups{Begun: 3, Attempt: ago(time.Minute)}, true},
+		{"the attempt since has just failed", buckets.Backups{Begun: 3, Attempt: ago(time.Minute), Failure: "no space"}, false},
+		{"the attempt since was cancelled", buckets.Backups{Begun: 3, Attempt: ago(time.Minute), Cancelled: 3}, false},
+	} {
+		if got := policy.isDue(&c.state, testNow); got != c.want {
+			t.Errorf("%s: got %t, want %t", c.name, got, c.want)
+		}
+	}
+}
+
+func TestMayBeTruncated(t *testing.T) {
+	const since = 10
+	for _, c := range []struct {
+		name  string
+		x     catalog.Import
+		moved uint64
+		want  bool
+	}{
+		{"a failback has truncated it", catalog.Import{Kind: catalog.Mirrored, Active: true, MayTruncate: true}, 11, true},
+		{"it did so before the backup", catalog.Import{Kind: catalog.Mirrored, Active: true, MayTruncate: true}, 9, false},
+		{"the failback has ended", catalog.Import{Kind: catalog.Mirrored, Number: 12}, 11, true},
+		{"it was reassigned after an earlier failover", catalog.Import{Kind: catalog.Mirrored, Number: 9}, 11, false},
+		{"an ordinary mirror was reassigned", catalog.Import{Kind: catalog.Mirrored, Active: true}, 11, false},
+	} {
+		topic := &catalog.Topic{Partitions: []*catalog.Partition{{Moved: c.moved}}}
+		if got := mayBeTruncated(&c.x, topic, since); got != c.want {
+			t.Errorf("%s: got %t, want %t", c.name, got, c.want)
+		}
+	}
+}
+
 func TestOverdue(t *testing.T) {
 	scheduled, byCron := backupPolicy{interval: time.Hour, maxAge: 2 * time.Hour}, backupPolicy{maxAge: 2 * time.Hour}
+	readOnly, outdated := scheduled, byCron
+	readOnly.readOnly, outdated.outdated = true, "the bucket was claimed"
 	for _, c := range []struct {
 		name   string
 		policy backupPolicy
@@ -49,6 +92,10 @@ func TestOverdue(t *testing.T) {
 		{"the first is running", scheduled, buckets.Backups{Attempt: ago(time.Minute)}, ""},
 		{"the first takes too long", scheduled, buckets.Backups{Attempt: ago(3 * time.Hour)}, "no complete backup"},
 		{"the first has failed", scheduled, buckets.Backups{Attempt: ago(time.Minute), Failure: "no space"}, "no complete backup"},
+		{"read-only, with a recent one", readOnly, buckets.Backups{Time: ago(time.Hour)}, ""},
+		{"read-only, with an old one", readOnly, buckets.Backups{Time: ago(3 * time.Hour)}, "remote.storage.read.only=true"},
+		{"read-only, with none", readOnly, buckets.Backups{}, "remote.storage.read.only=true"},
+		{"recent, but outdated", outdated, buckets.Backups{Time: ago(time.Hour)}, "the bucket was claimed after"},
 		{"cron has made none", byCron, buckets.Backups{}, "no complete backup"},
 	} {
 		got := c.policy.overdue(&c.state, testNow)

@@ -6,6 +6,7 @@ import (
 
 	"millrace/internal/adminapi"
 	"millrace/net/wire"
+	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/buckets"
 	"millrace/partition/remote"
@@ -44,7 +45,7 @@ func (r *restoration) chooseBackup(number int32) (err error) {
 	if r.m.Version == versionUnnamed {
 		r.warn("backup %d was made below feature level 7: a transaction that ended while it ran may be partial", number)
 	}
-	if len(r.m.Topics) == 0 && len(listed) > 1 && r.q.Backup == 0 {
+	if len(r.m.Topics) == 0 && len(listed) > 1 && r.q.Backup == 0 && r.q.Topic == "" {
 		return fmt.Errorf("the last backup, number %d, has no topics: choose one of `millrace backup list` with --backup", number)
 	}
 	return nil
@@ -67,12 +68,52 @@ func (r *restoration) chooseLast() error {
 		r.lose("the cluster's last backup, number %d, is not in this bucket: it is in a %s (with --data: --backup-url), "+
 			"or %s is missing", announced, config.BackupURL, buckets.ManifestName(announced))
 	}
-	history, err := buckets.ReadHistory(r.inventory.reader)
-	if slices.ContainsFunc(history.Abandoned(), func(c buckets.Claim) bool { return c.Cluster == r.m.Cluster }) {
-		return fmt.Errorf("the last backup, number %d, is of cluster %s, from which an earlier owner has taken the bucket back: "+
-			"choose one of `millrace backup list` with --backup", r.m.Number, r.m.Cluster)
+	claims, err := buckets.ReadHistory(r.inventory.reader)
+	if err != nil {
+		return err
 	}
-	return err
+	return checkOwnersBackup(r.m, claims, announced)
+}
+
+// checkOwnersBackup returns an error if the last backup may not be one of the cluster that has claimed the bucket last.
+// announced is that cluster's last complete backup, or 0.
+//
+// A copy of the data directories has its original's id and token, and may have no tiered records whose history would tell
+// the two apart. But the cluster that is kept has to claim the bucket again, and has no record of the other one's backups.
+func checkOwnersBackup(m *manifest, claims buckets.History, announced int32) error {
+	choice := "choose one of `millrace backup list` with --backup"
+	if 0 < announced && announced < m.Number {
+		choice = fmt.Sprintf("`--backup %d --newer` restores the last owner's records, and `--backup %d` the others", announced, m.Number)
+	}
+	if slices.ContainsFunc(claims.Abandoned(), func(c buckets.Claim) bool { return c.Cluster == m.Cluster }) {
+		return fmt.Errorf("the last backup, number %d, is of cluster %s, from which an earlier owner has taken the bucket back: %s",
+			m.Number, m.Cluster, choice)
+	}
+	knowsClaim := !m.OwnBucket && m.Claim.Number > 0
+	disputed := slices.ContainsFunc(claims.Disputed(), func(c buckets.Claim) bool {
+		if knowsClaim {
+			return c == m.Claim
+		}
+		return c.Cluster == m.Cluster
+	})
+	if disputed && announced < m.Number {
+		return fmt.Errorf("the bucket's last owner has no record of the last backup, number %d, which a copy of its data directories "+
+			"may have made before `remote claim`: %s", m.Number, choice)
+	}
+	return nil
+}
+
+// noteLaterBackups names the backups after the chosen one.
+func (r *restoration) noteLaterBackups() {
+	var later []string
+	for _, e := range r.inventory.listed() {
+		if e.number > r.m.Number {
+			later = append(later, fmt.Sprint("backup ", e.number))
+		}
+	}
+	if len(later) > 0 {
+		r.leaveOut("what is newer than the chosen backup: %s", summarize(later))
+	}
 }
 
 // unusable adds the way out to an error of the bucket of tiered storage, if the backups are in another one.
@@ -81,12 +122,6 @@ func (r *restoration) unusable(k *buckets.Bucket, err error) error {
 		return err
 	}
 	return fmt.Errorf("%w; if that bucket is lost, restart the brokers with a new, empty %s", err, k.Config)
-}
-
-// lose records what stops the restore unless the loss is accepted, and is a warning then.
-func (r *restoration) lose(format string, args ...any) {
-	r.losses = append(r.losses, fmt.Sprintf(format, args...))
-	r.warn(format, args...)
 }
 
 // keyFor returns the key of the request, or for an encrypted backup that of the broker.
@@ -99,17 +134,59 @@ func (s *Service) keyFor(m *manifest, requested []byte) []byte {
 
 // selectTopic leaves only the topic of the request, under its new name.
 func (r *restoration) selectTopic() error {
-	i := slices.IndexFunc(r.m.Topics, func(t *storedTopic) bool { return t.Name == r.q.Topic })
-	if i >= 0 {
-		r.m.Topics = r.m.Topics[i : i+1]
-		r.m.Topics[0].Name = r.targetName()
-		return nil
-	}
-	for _, e := range slices.Backward(r.inventory.listed()) {
-		m, err := r.inventory.read(e)
-		if err == nil && slices.ContainsFunc(m.Topics, func(t *storedTopic) bool { return t.Name == r.q.Topic }) {
-			return adminapi.Errorf(wire.ErrResourceNotFound, "backup %d has no topic %s, but backup %d has: use --backup %[3]d", r.m.Number, r.q.Topic, e.number)
+	if r.m.topic(r.q.Topic) == nil {
+		if err := r.findDeleted(); err != nil {
+			return err
 		}
 	}
+	t := r.m.topic(r.q.Topic)
+	r.savedRegistry = r.m.topic(catalog.SchemasTopic)
+	r.m.Topics, t.Name = []*storedTopic{t}, r.targetName()
+	return nil
+}
+
+// findDeleted looks for a topic that the chosen backup lacks: in the last backup that has it, and else among the tiered
+// topics whose objects are still in the bucket. It returns an error unless r.m has the topic afterwards.
+func (r *restoration) findDeleted() error {
+	number, err := r.inventory.lastWith(r.q.Topic)
+	if err != nil {
+		return err
+	}
+	mayChoose := r.q.Backup == 0 && r.earlier == nil
+	if number > 0 && mayChoose {
+		r.warn("the last backup, number %d, has no topic %s, so backup %d is used", r.m.Number, r.q.Topic, number)
+		if err := r.chooseBackup(number); err != nil {
+			return err
+		}
+		return r.addTiered(false)
+	}
+	if number == 0 || r.earlier != nil {
+		if err := r.addTiered(true); err != nil {
+			return err
+		}
+	}
+	switch {
+	case r.m.topic(r.q.Topic) != nil:
+		return nil
+	case number > 0:
+		return adminapi.Errorf(wire.ErrResourceNotFound, "backup %d has no topic %s, but backup %d has: use --backup %[3]d", r.m.Number, r.q.Topic, number)
+	}
 	return adminapi.Errorf(wire.ErrResourceNotFound, "no readable backup has a topic %q", r.q.Topic)
+}
+
+// lastWith returns the number of the last readable backup that has a topic, or 0.
+func (v *inventory) lastWith(topic string) (int32, error) {
+	for _, e := range slices.Backward(v.listed()) {
+		m, err := v.read(e)
+		if remote.Unreadable(err) {
+			continue
+		}
+		if err != nil {
+			return 0, err
+		}
+		if m.topic(topic) != nil {
+			return e.number, nil
+		}
+	}
+	return 0, nil
 }

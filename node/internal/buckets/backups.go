@@ -1,6 +1,7 @@
 package buckets
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -32,6 +33,8 @@ type Backups struct {
 	Begun    int32     `json:"begun"`
 	Complete int32     `json:"complete"`
 	Time     time.Time `json:"time,omitzero"`
+	// Index is that of the cluster metadata when the last complete backup began. It is 0 below feature level 8.
+	Index uint64 `json:"index,omitempty"`
 	// Topics are the tiered topics of these backups, whose objects brokers of release 0.1.0 must not delete. It is empty
 	// from feature level 7 on.
 	Topics []catalog.ID `json:"topics,omitempty"`
@@ -108,6 +111,18 @@ func (s *Backups) Drop(numbers ...int32) {
 func (k *Bucket) Backups(image *catalog.Image) (s Backups) {
 	image.Document(k.documents+"backup", &s)
 	return s
+}
+
+// BackedUpAt returns an index of the cluster metadata. No change after it is in the last complete backup.
+func (k *Bucket) BackedUpAt(image *catalog.Image) uint64 {
+	var s Backups
+	version := image.Document(k.documents+"backup", &s)
+	return cmp.Or(s.Index, version)
+}
+
+// ClaimedAt returns the index of the cluster metadata at which the cluster last claimed the bucket, or 0.
+func (k *Bucket) ClaimedAt(image *catalog.Image) uint64 {
+	return image.Document(k.documents+"claim", new(Claim))
 }
 
 // UpdateBackups changes the state atomically. It calls change again after a concurrent update.

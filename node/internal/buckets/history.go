@@ -47,3 +47,26 @@ func (h History) Abandoned() History {
 func (h History) Superseded(by Claim) History {
 	return slices.Concat(h[:max(slices.Index(h, by), 0)], h.Abandoned())
 }
+
+// Disputed returns the claims after which their own cluster has claimed the bucket again. It has to do that if a copy of its
+// data directories has used the bucket, so what was written under them may be of either one.
+func (h History) Disputed() (disputed History) {
+	for i, c := range h {
+		if slices.ContainsFunc(h[i+1:], func(later Claim) bool { return later.Token == c.Token }) {
+			disputed = append(disputed, c)
+		}
+	}
+	return disputed
+}
+
+// Successors counts the clusters that have claimed the bucket after one cluster first did, except for another one.
+func (h History) Successors(cluster, except string) int {
+	first := slices.IndexFunc(h, func(c Claim) bool { return c.Cluster == cluster })
+	seen := map[string]bool{}
+	for _, c := range h[first+1:] {
+		if c.Cluster != cluster && c.Cluster != except {
+			seen[c.Cluster] = true
+		}
+	}
+	return len(seen)
+}

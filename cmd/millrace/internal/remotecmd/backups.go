@@ -142,26 +142,55 @@ func cancelCommand(s *cli.Session) *cobra.Command {
 
 func deleteCommand(s *cli.Session) *cobra.Command {
 	var q adminapi.BackupDeleteRequest
+	var dryRun bool
 	c := &cobra.Command{
 		Use:   "delete NUMBER",
 		Short: "Delete a backup",
 		Long: "Remove a backup from the list. The objects that only it needs are deleted after remote.delete.grace.ms. " +
-			"Until then `millrace recover bucket` can still restore it by its number.",
+			"Until then `millrace recover bucket` can still restore it by its number. It lists the records that no other backup has.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if q.Number, err = backupNumber(c, args[0]); err != nil {
 				return err
 			}
 			q.Job = admin.NewJob()
-			return manage(s, c, adminapi.CallBackupDelete, &q, func(r *node.BackupReport) error {
-				return s.Print(map[string]any{"deleted": r.Number, "deleteAfter": r.DeleteAfter}, func() error {
-					cli.Printf(s.Out, "deleted backup %d; its objects stay until %s\n", r.Number, human.Timestamp(r.DeleteAfter.UnixMilli()))
-					return nil
+			if dryRun {
+				preview := &adminapi.BackupPreviewRequest{Job: q.Job, Number: q.Number}
+				return manage(s, c, adminapi.CallBackupPreview, preview, func(r *node.BackupReport) error {
+					return printDeletion(s, r, map[string]any{"wouldDelete": r.Number}, fmt.Sprintf("would delete backup %d", r.Number))
 				})
+			}
+			return manage(s, c, adminapi.CallBackupDelete, &q, func(r *node.BackupReport) error {
+				heading := fmt.Sprintf("deleted backup %d; its objects stay until %s", r.Number, human.Timestamp(r.DeleteAfter.UnixMilli()))
+				return printDeletion(s, r, map[string]any{"deleted": r.Number, "deleteAfter": r.DeleteAfter}, heading)
 			})
 		},
 	}
 	c.Flags().BoolVar(&q.Force, "force", false, "delete it even if no complete backup is left")
-	s.AskBefore(c, func(_ *cobra.Command, args []string) string { return "Delete backup " + args[0] })
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "list the records that no other backup has, and delete nothing")
+	s.AskBefore(c, func(_ *cobra.Command, args []string) string {
+		if dryRun {
+			return ""
+		}
+		return "Delete backup " + args[0]
+	})
 	return c
+}
+
+func printDeletion(s *cli.Session, r *node.BackupReport, result map[string]any, heading string) error {
+	result["soleCopies"] = append([]adminapi.BackupRange{}, r.SoleCopies...)
+	if len(r.Warnings) > 0 {
+		result["warnings"] = r.Warnings
+	}
+	return s.Print(result, func() error {
+		cli.Printf(s.Out, "%s\n", heading)
+		if !r.Time.IsZero() {
+			cli.Printf(s.Out, "it has the users, ACLs, configs, schemas and group offsets of %s\n", human.Timestamp(r.Time.UnixMilli()))
+		}
+		for _, sole := range r.SoleCopies {
+			cli.Printf(s.Out, "no other backup is known to have %s of %s:%d\n", offsets(sole.Start, sole.End), sole.Topic, sole.Partition)
+		}
+		printWarnings(s, r.Warnings)
+		return nil
+	})
 }

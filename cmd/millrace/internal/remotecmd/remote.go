@@ -240,7 +240,8 @@ func claimCommand(s *cli.Session) *cobra.Command {
 				}
 				return s.Print(map[string]bool{"claimed": true}, func() error {
 					printWarnings(s, r.Warnings)
-					_, err := fmt.Fprintln(s.Out, "the bucket belongs to this cluster: now run `millrace remote check`")
+					_, err := fmt.Fprintln(s.Out, "the bucket belongs to this cluster: now run `millrace remote check`, and then `millrace backup`: "+
+						"earlier backups may have other records than this cluster")
 					return err
 				})
 			})

@@ -64,6 +64,9 @@ func RestoreCommand(s *cli.Session) *cobra.Command {
 	f.StringVar(&dir, "data", "", "data `DIRECTORY` to create")
 	f.StringVar(&backupURL, "backup-url", "", "with --data: the cluster's backup.storage.url, if it had such a `URL`")
 	f.Int32Var(&q.Backup, "backup", 0, "restore exactly the backup with this `NUMBER`")
+	f.BoolVar(&q.Newer, "newer", false, "add to --backup what tiered storage has uploaded since")
+	f.BoolVar(&q.Expired, "expired", false, "also restore older tiered records that have expired, but are still in the bucket")
+	f.BoolVar(&q.AcceptUnknownHistory, "accept-unknown-history", false, "add later uploads although nothing shows that they continue the backup")
 	f.StringVar(&q.Topic, "topic", "", "restore only this `TOPIC`, into a cluster that may be in use")
 	f.StringVar(&q.As, "as", "", "the `NAME` under which --topic is restored")
 	f.BoolVar(&q.ReadOnly, "read-only", false, "download all records and leave the bucket to its owner, as for a drill")
@@ -103,6 +106,10 @@ func restore(ctx context.Context, s *cli.Session, k admin.Client, q *adminapi.Re
 	r, err := run(ctx, s, k, adminapi.CallBackupRestore, q)
 	if err != nil && (r == nil || len(r.Topics) == 0) {
 		return err
+	}
+	hasNewOptions := q.Newer || q.Expired || q.AcceptUnknownHistory
+	if err == nil && hasNewOptions && !r.Newer {
+		err = errors.New("the broker runs an older release, and has ignored --newer, --expired and --accept-unknown-history")
 	}
 	verb := "restored"
 	if err != nil {
@@ -169,6 +176,9 @@ func printRestore(s *cli.Session, r *node.BackupReport, verb string) error {
 	if r.Number > 0 {
 		from = fmt.Sprintf("backup %d of %s", r.Number, human.Timestamp(r.Time.UnixMilli()))
 	}
+	if r.Number > 0 && r.Newer {
+		from += ", and any later uploads of tiered topics"
+	}
 	cli.Printf(s.Out, "%s cluster %s from %s\n", verb, r.Cluster, from)
 	w := s.Table("TOPIC", "PARTITIONS", "OFFSETS", "MISSING")
 	var paused []string
@@ -189,6 +199,9 @@ func printRestore(s *cli.Session, r *node.BackupReport, verb string) error {
 		}
 	}
 	err := w.Flush()
+	for _, text := range r.LeftOut {
+		cli.Printf(s.Out, "left out: %s\n", text)
+	}
 	if len(paused) > 0 {
 		cli.Printf(s.Out, "retention would delete restored records, so it is paused until `millrace recover retention`: %s\n", strings.Join(paused, ", "))
 	}
@@ -196,7 +209,9 @@ func printRestore(s *cli.Session, r *node.BackupReport, verb string) error {
 		fmt.Fprintln(s.Out, "the objects that stay in the bucket were not all read: `millrace remote check --read` does that")
 	}
 	if r.RepairRegistry {
-		fmt.Fprintln(s.Out, "some records are newer than the schemas: the registry gives no new ids until it is repaired (docs/schema-registry.md)")
+		fmt.Fprintln(s.Out, "some records may be newer than the schemas: the registry gives no new ids until it is repaired (docs/schema-registry.md)")
+	} else if r.SkippedSchemaIDs > 0 {
+		cli.Printf(s.Out, "schemas may have been registered after the backup, so new schema ids begin above %d\n", r.SkippedSchemaIDs)
 	}
 	printWarnings(s, r.Warnings)
 	return err
@@ -212,6 +227,10 @@ func missingOf(p *adminapi.BackupPartition) (lines []string) {
 			why = "which no backup has, and which have expired"
 		}
 		lines = append(lines, offsets(g.Start, g.End)+", "+why)
+	}
+	lines = append(lines, p.LeftOut...)
+	if len(p.RewoundGroups) > 0 {
+		lines = append(lines, fmt.Sprintf("these groups were further, and continue at offset %d: %s", p.End, strings.Join(p.RewoundGroups, ", ")))
 	}
 	if p.Aborted > 0 {
 		lines = append(lines, human.Count(p.Aborted, "committed transaction")+" that may not be whole, restored as aborted")

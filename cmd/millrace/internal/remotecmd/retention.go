@@ -9,10 +9,12 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/admin"
+	"millrace/internal/human"
 )
 
 // RetentionCommand returns `millrace recover retention`.
 func RetentionCommand(s *cli.Session) *cobra.Command {
+	var dryRun bool
 	c := &cobra.Command{
 		Use:   "retention [TOPIC...]",
 		Short: "Resume the retention that a restore has paused",
@@ -20,6 +22,9 @@ func RetentionCommand(s *cli.Session) *cobra.Command {
 			"the records beyond retention.ms and retention.bytes, so raise those first if you need the records.",
 		RunE: func(c *cobra.Command, args []string) error {
 			return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
+				if dryRun {
+					return previewRetention(ctx, s, k, args)
+				}
 				resumed, err := k.ResumeRetention(ctx, args)
 				if err != nil {
 					return err
@@ -33,6 +38,34 @@ func RetentionCommand(s *cli.Session) *cobra.Command {
 	}
 	s.ClientFlags(c)
 	s.TimeoutFlag(c)
-	s.AskBefore(c, func(*cobra.Command, []string) string { return "Let retention delete restored records" })
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "list the records that retention may delete, and change nothing")
+	s.AskBefore(c, func(*cobra.Command, []string) string {
+		if dryRun {
+			return ""
+		}
+		return "Let retention delete restored records"
+	})
 	return c
+}
+
+func previewRetention(ctx context.Context, s *cli.Session, k admin.Client, topics []string) error {
+	previews, err := k.PreviewRetention(ctx, topics)
+	if err != nil {
+		return err
+	}
+	return s.Print(map[string]any{"wouldResume": previews}, func() error {
+		if len(previews) == 0 {
+			cli.Printf(s.Out, "retention is not paused for any topic\n")
+		}
+		for _, p := range previews {
+			cli.Printf(s.Out, "would resume retention for %s\n", p.Topic)
+			for _, e := range p.Expired {
+				cli.Printf(s.Out, "  partition %d: %s are older than retention.ms\n", e.Partition, offsets(e.Start, e.End))
+			}
+			if p.MaxBytes >= 0 {
+				cli.Printf(s.Out, "  each partition loses its oldest records beyond %s\n", human.Bytes(p.MaxBytes))
+			}
+		}
+		return nil
+	})
 }

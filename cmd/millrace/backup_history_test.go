@@ -1,0 +1,149 @@
+package main
+
+import (
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+
+	"millrace/cmd/millrace/internal/cli"
+)
+
+// A copy of the data directory makes a backup while its original is stopped. Returning to a copy leaves the same bucket.
+func TestRestoreAfterASnapshot(t *testing.T) {
+	t.Parallel()
+	bucket, data, copied := t.TempDir(), t.TempDir()+"/data", t.TempDir()+"/data"
+	b := startTiered(t, bucket, "--data", data)
+	b.must(t, createTiered, "config alter brokers --set backup.max.age.ms=86400000")
+	b.tier(t, "early")
+	b.must(t, "backup")
+	b.destroy()
+	noError(t, exec.Command("cp", "-a", data, copied).Run())
+	other := startTiered(t, bucket, "--data", copied)
+	other.tier(t, "test")
+	other.must(t, "backup")
+	other.destroy()
+
+	b = startTiered(t, bucket, "--data", data)
+	b.ask("remote claim").wantOutput(t, "millrace backup")
+	b.await(t, "cluster health", "the bucket was claimed after the last complete backup")
+	b.tier(t, "real", "more")
+	b.ask("backup delete 2 --dry-run").wantOutput(t, "no other backup is known to have offsets 1 to 1 of orders:0")
+
+	drill := startDrill(t, bucket)
+	drill.ask("recover bucket").wantError(t, cli.ExitRefused, "`--backup 1 --newer` restores the last owner's records")
+	drill.await(t, "recover bucket --backup 2 --newer", "nothing was restored: orders-0 would lack offsets 1 to 2")
+	drill.ask("recover bucket --backup 1 --newer --read-only --dry-run").wantOutput(t, "left out: what is newer than the chosen backup: backup 2")
+	drill.ask("recover bucket --backup 1 --newer").wantOutput(t, "offsets 1 to 1 in the bucket, which a later owner of the bucket does not have")
+	drill.ask(readOrders).want(t, cli.ExitOK, "early\nreal\nmore\n")
+
+	b.must(t, "backup", "cluster health", "recover bucket --topic orders --as restored")
+	b.ask("consume restored --from-beginning --until-end").want(t, cli.ExitOK, "early\nreal\nmore\n")
+}
+
+// After a truncation by a mirror, the bucket has fewer records than the last backup, but newer ones.
+func TestRestoreAfterATruncation(t *testing.T) {
+	t.Parallel()
+	sourceBucket := t.TempDir()
+	from, to := startTiered(t, sourceBucket), startTiered(t, t.TempDir())
+	from.must(t, "topic create orders", "produce orders kept", "backup", "produce orders lost lost")
+	to.must(t, "config alter brokers --set backup.max.age.ms=86400000", "mirror create m --source "+from.Listen, "mirror status --wait")
+	to.must(t, "config alter topic orders --set remote.storage.enable=true", "backup")
+	from = startDrill(t, sourceBucket)
+	from.must(t, "recover bucket", "produce orders new")
+	to.must(t, "mirror alter m --source "+from.Listen)
+	to.await(t, "mirror status", "paused.*the source was truncated")
+	to.must(t, "mirror resume m")
+	to.await(t, readOrders, "^kept\nnew\n$")
+	to.await(t, "remote explain orders", "everything is uploaded")
+	to.await(t, "cluster health", "a mirror may have truncated orders after the last complete backup")
+	to.await(t, "recover bucket --topic orders --as restored", "nothing was restored: restored-0 would lack offsets [01] to 1")
+	to.must(t, "backup", "recover bucket --topic orders --as restored")
+	to.ask("consume restored --from-beginning --until-end").want(t, cli.ExitOK, "kept\nnew\n")
+}
+
+func TestRestoreKeepsSchemaIDsApart(t *testing.T) {
+	t.Parallel()
+	register := func(b *ownBroker, subject, first, second string) {
+		t.Helper()
+		schema := `{"type":"record","name":"r","fields":[{"name":"` + first + `","type":"int"},{"name":"` + second + `","type":"int"}]}`
+		b.must(t, "schema register "+subject+" --type avro "+writeProperties(t, schema)+" --registry http://"+b.HTTP)
+	}
+	bucket := t.TempDir()
+	old := startTiered(t, bucket)
+	old.must(t, "topic create notes payments", "produce notes text", "backup")
+	register(old, "payments-value", "account", "cents")
+	old.must(t, `produce payments --schema {"account":7,"cents":500} --registry http://`+old.HTTP, "backup")
+
+	restored := startDrill(t, bucket)
+	restored.ask("recover bucket --backup 1").wantOutput(t, "new schema ids begin above 100001")
+	register(restored, "refunds-value", "cents", "account")
+	restored.ask("recover bucket --backup 2 --topic payments --as paid").wantOutput(t, "left out: the schemas with the ids 1,")
+
+	unrelated := startDrill(t, bucket)
+	register(unrelated, "refunds-value", "cents", "account")
+	unrelated.ask("recover bucket --topic payments").wantError(t, cli.ExitRefused, "stand for other schemas in this cluster (1)")
+	unrelated.must(t, "recover bucket --topic notes")
+	unrelated.ask("recover bucket --topic _schemas").wantError(t, cli.ExitRefused, "internal topic")
+
+	empty := startDrill(t, bucket)
+	empty.must(t, "recover bucket --topic payments")
+	register(empty, "refunds-value", "cents", "account")
+	empty.ask("recover bucket --topic payments --as again").wantOutput(t, "left out: the schemas with the ids 1,")
+}
+
+func TestRestoreWithinTheGracePeriod(t *testing.T) {
+	t.Parallel()
+	b := startTiered(t, t.TempDir(), "--override=log.retention.check.interval.ms=20")
+	restores := func(flags, want string) {
+		t.Helper()
+		b.must(t, "recover bucket --topic orders --as restored "+flags)
+		b.ask("consume restored --from-beginning --until-end").want(t, cli.ExitOK, strings.ReplaceAll(want, " ", "\n")+"\n")
+		b.must(t, "topic delete restored")
+	}
+	b.must(t, createTiered)
+	b.tier(t, "saved")
+	b.must(t, "backup")
+	b.tier(t, "expired")
+	b.must(t, "config alter topic orders --set retention.ms=30")
+	b.await(t, readOrders, "^$")
+	b.must(t, "config alter topic orders --set retention.ms=-1")
+	b.tier(t, "later")
+	restores("", "saved expired later")
+
+	b.must(t, "backup")
+	restores("", "later")
+	restores("--expired", "saved expired later")
+	restores("--backup 1 --newer", "saved expired later")
+
+	b.tier(t, "last")
+	b.must(t, "topic delete orders", "topic create other", "backup")
+	restores("", "later last")
+
+	b.must(t, createTiered)
+	b.tier(t, "unsaved")
+	b.must(t, "topic delete orders", "backup", "backup delete 1", "backup delete 2")
+	restores("", "unsaved")
+}
+
+func TestPartialBackupRewindsGroups(t *testing.T) {
+	t.Parallel()
+	bucket := t.TempDir()
+	c := startProcessCluster(t, "--override=remote.storage.url=file://"+bucket)
+	c.must("topic create orders --partitions 3 -r 1")
+	for _, step := range []string{"backup", "group reset-offsets billing --topic orders --to-latest --execute"} {
+		for _, partition := range []string{"0", "1", "2"} {
+			c.must("produce orders:" + partition + " record")
+		}
+		c.must(step)
+	}
+	c.stop(3, syscall.SIGKILL)
+	eventually(t, "a partial backup", func() bool { return strings.Contains(millrace("", c.args("backup")...).err, "is partial: orders") })
+
+	drill := startDrill(t, bucket)
+	drill.ask("recover bucket --accept-loss").wantOutput(t, "these groups were further, and continue at offset 1: billing")
+	for _, partition := range []string{"0", "1", "2"} {
+		drill.must(t, "produce orders:"+partition+" new")
+	}
+	drill.ask("consume orders --group billing --count 3").want(t, cli.ExitOK, "new\nnew\nnew\n")
+}
