@@ -110,6 +110,8 @@ var meanings = []struct {
 		"an object is deleted only on a recorded decision, after its grace period", "records that exist nowhere else are lost"}},
 	{regexp.MustCompile(`^backup: `), Meaning{"B8", classBucket,
 		"every listed backup that was reported complete restores exactly, or verify and restore say why not", "a backup cannot be relied on"}},
+	{regexp.MustCompile(`^snapshots: `), Meaning{"B9", classBucket,
+		"a restore has the records of one run of a cluster, or is refused", "a copy's records take the place of the real ones"}},
 	{regexp.MustCompile(`mirror: .* differs from its source`), Meaning{"X1", classMirror,
 		"a mirror has its source's offsets, bytes, leader epochs and gaps", "consumers read other records after a failover"}},
 	{regexp.MustCompile(`mirror: a move was reported as complete`), Meaning{"X5", classMirror,

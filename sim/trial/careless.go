@@ -9,6 +9,7 @@ import (
 
 	"millrace/internal/adminapi"
 	"millrace/node"
+	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/sim"
 	"millrace/sim/client"
@@ -35,6 +36,8 @@ type carelessOperator struct {
 	unknown []string
 	// oldDisk is a copy of a single broker's data directory from before the load.
 	oldDisk *sim.Image
+	// level limits the feature level of the clusters, unless it is 0.
+	level level.Level
 }
 
 // keptBackups is backup.keep.count in the clusters of carelessOperator.
@@ -48,7 +51,8 @@ type completeBackup struct {
 	deleted int64
 }
 
-func (w *tieredStorage) runCarelessOperator() bool {
+// newOperator ends the main cluster, and returns an operator with new buckets and no cluster yet.
+func (w *tieredStorage) newOperator() *carelessOperator {
 	t := w.t
 	for _, b := range t.brokers {
 		b.node.Crash(sim.Power)
@@ -59,6 +63,11 @@ func (w *tieredStorage) runCarelessOperator() bool {
 	if o.d.Chance(0.25) {
 		o.vault = o.newStore("vault")
 	}
+	return o
+}
+
+func (w *tieredStorage) runCarelessOperator() bool {
+	t, o := w.t, w.newOperator()
 	o.production = o.newSite("production", sim.Pick(o.d, 1, 1, 3))
 	o.owner, o.c = o.production, o.production.client("operator")
 	defer o.c.Close()
@@ -92,6 +101,7 @@ func (o *carelessOperator) newSiteOn(name string, nodes int, tier, vault *object
 			"transaction.state.log.num.partitions": "2", "broker.session.timeout.ms": "3000", balanceConfig: "false",
 		}
 		o.w.configure(b, c)
+		c.Level = cmp.Or(o.level, c.Level)
 		c.Bucket, c.CleanInterval = tier.clientFor(b), 300*time.Millisecond
 		c.Properties["backup.keep.count"], c.Properties["remote.sweep.interval.ms"] = fmt.Sprint(keptBackups), "600000"
 		c.Properties["remote.log.manager.task.interval.ms"] = "200"

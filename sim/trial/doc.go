@@ -61,7 +61,8 @@
 //
 // A workload is one kind of load or fault with its own state and checks; compacted.go is an example, and workloadTypes
 // lists them all. The tiering workload (tiering*.go) can end with a scenario of operator mistakes with backups and
-// buckets (careless*.go). A sequential script needs less: a function and an entry in procedureKinds (procedures.go).
+// buckets (careless*.go), or with two runs from one snapshot (snapshots*.go). A sequential script needs less: a function
+// and an entry in procedureKinds (procedures.go).
 //
 //  1. Describe it in the plan: a field of [Plan] with the tag omitempty, or a new kind of actor. Write a function that
 //     adds it to a plan, and one that returns smaller plans.

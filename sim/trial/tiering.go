@@ -127,7 +127,7 @@ func (w *tieredStorage) at(p phase) bool {
 		w.t.world.Reach("(tiering) " + w.plan.Ending)
 		map[string]func() bool{
 			endingOff: w.turnOff, endingDelete: w.deleteTopics, endingRestore: w.restore, endingBackup: w.restore,
-			endingCareless: w.runCarelessOperator,
+			endingCareless: w.runCarelessOperator, endingSnapshots: w.runSnapshotOperator,
 		}[w.plan.Ending]()
 	}
 	return false // the topics or the brokers may be gone

@@ -33,17 +33,18 @@ type TieringPlan struct {
 	// Backups is the maximum number of backups that are attempted during the load.
 	Backups int `json:",omitempty"`
 	// Ending is what follows all other checks: "off", "delete", "restore", "backup and restore", "careless operator",
-	// or nothing. Crashes is the number of broker crashes in each of its steps that injects them.
+	// "snapshots", or nothing. Crashes is the number of broker crashes in each of its steps that injects them.
 	Ending  string `json:",omitempty"`
 	Crashes int    `json:",omitempty"`
 }
 
 const (
-	endingOff      = "off"
-	endingDelete   = "delete"
-	endingRestore  = "restore"
-	endingBackup   = "backup and restore"
-	endingCareless = "careless operator"
+	endingOff       = "off"
+	endingDelete    = "delete"
+	endingRestore   = "restore"
+	endingBackup    = "backup and restore"
+	endingCareless  = "careless operator"
+	endingSnapshots = "snapshots"
 )
 
 func addTiering(d *sim.Draws, p *Plan) {
@@ -52,7 +53,7 @@ func addTiering(d *sim.Draws, p *Plan) {
 		BlockBytes: int(d.Skewed(300, 16<<10)), Extents: int(sim.Pick(d, 1024, d.Between(4, 12))),
 		Faults: sim.Pick(d, 0, 0.02, 0.05, 0.15), Outages: sim.Pick(d, 0, 0, 1, 2), Down: d.Chance(0.05),
 		NoConditions: d.Chance(0.3), ListLag: sim.Pick(d, 0, 0, time.Second), Backups: int(d.Below(4)),
-		Ending:     sim.Pick(d, endingOff, endingDelete, endingRestore, endingRestore, endingBackup, endingCareless, endingCareless),
+		Ending:     sim.Pick(d, endingOff, endingDelete, endingRestore, endingRestore, endingBackup, endingCareless, endingCareless, endingSnapshots),
 		Crashes:    int(d.Below(3)),
 		CacheBytes: sim.Pick[int64](d, 16<<10, 128<<10, 1<<20, 1<<20),
 		Grace:      sim.Pick(d, 0, 2*time.Second),
@@ -60,7 +61,7 @@ func addTiering(d *sim.Draws, p *Plan) {
 }
 
 func validateTiering(p *Plan) error {
-	endings := []string{"", endingOff, endingDelete, endingRestore, endingBackup, endingCareless}
+	endings := []string{"", endingOff, endingDelete, endingRestore, endingBackup, endingCareless, endingSnapshots}
 	if x := p.Tiering; x != nil && (x.Interval < 10*time.Millisecond || !slices.Contains(endings, x.Ending)) {
 		return errors.New("tiering needs an interval of at least 10 ms, and a known ending")
 	}
