@@ -89,7 +89,7 @@ func (o *oldBucket) takeOver(t *testing.T) {
 func (o *oldBucket) drill(t *testing.T) {
 	b := o.start(t, "new")
 	b.must(t, "recover bucket --backup 2 --read-only --key-file backup.key")
-	b.expectRecords(t, "after the restore", withoutProducers(o.AtBackup))
+	b.expectRecords(t, "after the restore", b.withSkippedIDs(t, withoutProducers(o.AtBackup)))
 	b.expectQueueSchemaAndUser(t)
 }
 
@@ -103,9 +103,26 @@ func (o *oldBucket) upgrade(t *testing.T) {
 	for number, want := range map[string]*contents{"2": o.AtBackup, "3": o.AtEnd} {
 		drill := o.start(t, "drill-"+number)
 		drill.must(t, "recover bucket --read-only --key-file backup.key --backup "+number)
-		drill.expectRecords(t, "restored from backup "+number, withoutProducers(want))
+		drill.expectRecords(t, "restored from backup "+number, drill.withSkippedIDs(t, withoutProducers(want)))
 		drill.expectQueueSchemaAndUser(t)
 	}
+}
+
+// withSkippedIDs adds the one record that a restore appends to the registry, after checking that it skips ids.
+func (b *bucketBroker) withSkippedIDs(t *testing.T, c *contents) *contents {
+	t.Helper()
+	p := &c.Topics["_schemas"].Partitions[0]
+	got, err := (&opened{listen: b.brokers()}).readAll(t.Context(), c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	records := got.Topics["_schemas"].Partitions[0].Records
+	last := records[len(records)-1]
+	if !strings.Contains(string(last.Key), "NOOP") || !strings.Contains(string(last.Value), ":100001") {
+		t.Fatalf("the last record of _schemas is %s %s, want one that skips the ids up to 100001", last.Key, last.Value)
+	}
+	p.End, p.Records = p.End+1, append(p.Records, last)
+	return c
 }
 
 // withoutProducers removes the producer state, which a restore does not bring back.
