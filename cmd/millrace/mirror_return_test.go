@@ -147,6 +147,7 @@ func TestCopyBackRefusesASourceWithAnotherHistory(t *testing.T) {
 	from.must(t, "produce orders other")
 	to.ask("mirror copy-back m").wantError(t, cli.ExitRefused, "orders:0", "another history")
 	to.must(t, "produce orders unfenced")
+	to.ask("mirror fetch-late m").wantError(t, cli.ExitFailed, "other records below offset 2")
 }
 
 func TestRestorePreviewsReplacedValuesAndRefusesAnotherTopic(t *testing.T) {

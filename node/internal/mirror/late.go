@@ -195,15 +195,29 @@ func (s *Service) runFetchLate(image *catalog.Image, q *adminapi.MirrorTopicsReq
 		case !selects(name) && name != catalog.SchemasTopic: // the selected records may have late schemas
 		case i < 0:
 			d.notef("topic %s cannot be compared with the source", name)
-		case all[i].late() > 0:
-			if err := d.fetchLate(&all[i], image.ImportOf(all[i].topic.ID).Number); err != nil {
+		default:
+			fetched, err := d.fetchIfContinued(&all[i], image.ImportOf(all[i].topic.ID).Number)
+			if err != nil {
 				return fmt.Errorf("topic %s: %w", name, err)
 			}
-			report.Topics++
+			if fetched {
+				report.Topics++
+			}
 		}
 	}
 	report.Notes = d.Notes
 	return nil
+}
+
+func (s *syncer) fetchIfContinued(w *watched, number uint64) (fetched bool, _ error) {
+	why, err := s.whyNotContinued(w)
+	if why != "" {
+		s.notef("topic %s was restored or replaced at the source (%s): a failback there sets aside what only it has", w.topic.Name, why)
+	}
+	if err != nil || why != "" || w.late() == 0 {
+		return false, err
+	}
+	return true, s.fetchLate(w, number)
 }
 
 func (s *syncer) fetchLate(w *watched, number uint64) error {
