@@ -179,6 +179,20 @@ func TestFailbackNeverGivesASchemaIDAnotherMeaning(t *testing.T) {
 	from.must(t, failback+" --exclude _schemas")
 }
 
+func TestResumeNeverGivesASchemaIDAnotherMeaning(t *testing.T) {
+	t.Parallel()
+	data := t.TempDir()
+	from, to := startBroker(t, "--data="+data), startBroker(t)
+	registerAvro(t, from, "first", `"string"`).wantOutput(t, `"id": ?1\b`)
+	from, snapshot := snapshotBroker(t, from, data)
+	registerAvro(t, from, "lost", `"int"`).wantOutput(t, `"id": ?2\b`)
+	to.must(t, "mirror create m --source "+from.Listen, "mirror status --wait")
+	from = replaceBroker(t, from, snapshot)
+	registerAvro(t, from, "other", `"long"`).wantOutput(t, `"id": ?2\b`)
+	to.await(t, "mirror status", `(?s)may decode wrongly here.*_schemas +paused.*truncated`)
+	to.ask("mirror resume m").wantError(t, cli.ExitRefused, "schema id 2 (lost, version 1) stands for another schema")
+}
+
 func TestSchemaIDsOfADrillAreNotAssignedAgain(t *testing.T) {
 	t.Parallel()
 	from, to := startBroker(t), startBroker(t)

@@ -133,7 +133,7 @@ func (p *preview) addRecords(topics []*catalog.Topic, force bool) (err error) {
 	if err := p.addRetention(topics); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(p.cuts, func(c adminapi.MirrorCut) bool { return c.Topic == catalog.SchemasTopic }) {
+	if slices.Contains(namesOf(topics), catalog.SchemasTopic) {
 		return p.addSchemas(force)
 	}
 	return nil

@@ -34,7 +34,7 @@ func compareSchemas(here, there *schemas.Image) (loss schemaLoss) {
 	return loss
 }
 
-// addSchemas lists the schemas that a truncation of the registry's topic removes. It fails if an id would change its meaning,
+// addSchemas lists the schemas that the registry loses by following the source's. It fails if an id would change its meaning,
 // because records that stay here, or move to lost topics, would then decode wrongly.
 func (p *preview) addSchemas(force bool) error {
 	here, err := p.registry.Latest(10 * time.Second)

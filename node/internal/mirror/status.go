@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"millrace/node/catalog"
@@ -210,6 +211,10 @@ func (s *Service) statusOf(image *catalog.Image, l *Link) Status {
 			} else if late > 0 {
 				one.Lag, one.Reason = late, lateText(l.Name, late)
 			}
+		}
+		if t.Name == catalog.SchemasTopic && strings.HasPrefix(one.Reason, truncatedText) {
+			status.Problems = append(status.Problems, "the source has lost schemas, and may assign their ids again: "+
+				"records that are copied from now on may decode wrongly here")
 		}
 		delete(absent, t.Name)
 		status.Topics = append(status.Topics, one)
