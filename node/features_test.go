@@ -31,6 +31,7 @@ func TestRegisteredNumbers(t *testing.T) {
 		"deadletters: call +25",
 		"buckets: call +46", "tiering: call +40", "tiering: call +47", "backup: call +41", "backup: call +48", "backup: call +49",
 		"mirror: call +42", "mirror: call +43", "mirror: call +44", "mirror: call +45", "mirror: call +55", "mirror: call +56",
+		"mirror: call +63", "mirror: call +64",
 		"tables: call +57", "tables: call +58", "tables: call +59",
 	}
 	if !slices.Equal(got, want) {
@@ -53,6 +54,7 @@ func TestAdminCalls(t *testing.T) {
 		"backup.create CLUSTER:ALTER",
 		"backup.delete CLUSTER:ALTER",
 		"backup.list CLUSTER:DESCRIBE",
+		"backup.preview CLUSTER:DESCRIBE",
 		"backup.restore CLUSTER:ALTER",
 		"backup.verify CLUSTER:ALTER",
 		"broker.demote CLUSTER:ALTER",

@@ -64,8 +64,8 @@ func (p *preview) addSchemas(force bool) error {
 }
 
 func describeSchema(m *schemas.Image, s *schemas.Schema) string {
-	for v := range m.Uses(s) {
-		return fmt.Sprintf("schema id %d (%s, version %d)", s.ID, v.Subject, v.Number)
+	if uses := slices.Collect(m.Uses(s)); len(uses) > 0 {
+		return fmt.Sprintf("schema id %d (%s, version %d)", s.ID, uses[0].Subject, uses[0].Number)
 	}
 	return fmt.Sprint("schema id ", s.ID)
 }
