@@ -112,10 +112,7 @@ func (o *oldBucket) upgrade(t *testing.T) {
 func (b *bucketBroker) withSkippedIDs(t *testing.T, c *contents) *contents {
 	t.Helper()
 	p := &c.Topics["_schemas"].Partitions[0]
-	got, err := (&opened{listen: b.brokers()}).readAll(t.Context(), c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	got := (&opened{listen: b.brokers()}).mustRead(t, "after the restore", c)
 	records := got.Topics["_schemas"].Partitions[0].Records
 	last := records[len(records)-1]
 	if !strings.Contains(string(last.Key), "NOOP") || !strings.Contains(string(last.Value), ":100001") {

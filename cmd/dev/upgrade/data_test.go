@@ -112,9 +112,9 @@ func (o *opened) readAll(ctx context.Context, want *contents) (*contents, error)
 	return got, nil
 }
 
-// expect compares what clients see with what there was. Leaders move while the test data's corrupt segments are repaired, so it
-// retries what a client would. A wrong record or offset fails at once.
-func (o *opened) expect(t *testing.T, when string, want *contents) {
+// mustRead returns what clients see. Leaders move while the test data's corrupt segments are repaired, so it retries what a
+// client would.
+func (o *opened) mustRead(t *testing.T, when string, want *contents) *contents {
 	t.Helper()
 	got, err := o.readAll(t.Context(), want)
 	const hang = 5 * time.Minute
@@ -126,7 +126,13 @@ func (o *opened) expect(t *testing.T, when string, want *contents) {
 	if err != nil {
 		t.Fatalf("%s: %v", when, err)
 	}
-	if list := want.differences(got); len(list) > 0 {
+	return got
+}
+
+// expect compares what clients see with what there was. A wrong record or offset fails at once.
+func (o *opened) expect(t *testing.T, when string, want *contents) {
+	t.Helper()
+	if list := want.differences(o.mustRead(t, when, want)); len(list) > 0 {
 		t.Fatalf("%s:\n%s", when, strings.Join(list, "\n"))
 	}
 }
