@@ -179,10 +179,7 @@ func tableRefusesCopy(external bool) func(*configWorld) {
 }
 
 func tableKeepsRowsInTakeOver(x *configWorld) {
-	takeOver := func() error {
-		_, err := adminapi.CallTableRebuild.Invoke(x.admin, &adminapi.TableRebuildRequest{Topic: "t", KeepRows: true})
-		return err
-	}
+	x.alter(catalog.ResourceBroker, "", config.RemoteGrace, "0")
 	x.enableTable()
 	x.awaitRows(1)
 	_, err := x.c.DeleteRecords("t", 0, 1)
@@ -191,7 +188,7 @@ func tableKeepsRowsInTakeOver(x *configWorld) {
 	x.awaitRows(1)
 	goBack()
 	x.awaitTableState(adminapi.TablePaused, "table take-over t")
-	x.must(takeOver())
+	x.must(x.takeOverTable())
 	x.configureTopic("table.snapshot.retention.ms", "0")
 	x.produce(x.record("second", 1))
 	x.awaitRows(2)
@@ -200,11 +197,11 @@ func tableKeepsRowsInTakeOver(x *configWorld) {
 
 	goBack = x.saveDisk()
 	x.produce(x.record("other", 1))
-	x.awaitRows(3)
+	x.awaitTable("the other's row, and no earlier snapshot", func(s adminapi.TableStatus) bool { return s.Rows == 3 && s.Snapshots == 1 })
 	goBack()
 	x.awaitTableState(adminapi.TablePaused, "old copy")
-	err = takeOver()
-	x.want(err != nil && strings.Contains(err.Error(), "is newer"), "after the other's commit: got %v, want a refusal", err)
+	err = x.takeOverTable()
+	x.want(err != nil && strings.Contains(err.Error(), "--take-over"), "after the other's deletions: got %v, want a refusal", err)
 }
 
 func tableRefusesHugeRecord(x *configWorld) {

@@ -23,7 +23,7 @@ var remoteKeys = []Key{
 	{Name: RemoteReadOnly, Kind: Boolean, Default: "false", Fixed: true, unlisted: true,
 		Doc: "Whether the broker never writes to its object stores, as in a restore drill. Records of tiered topics then stay on local disks."},
 	{Name: RemoteGrace, Kind: Long, Since: level.Seven, Default: "86400000", unlisted: true, check: atLeast(0),
-		Doc: "Time for which objects stay in the bucket after they have expired, or after their topic or backup was deleted."},
+		Doc: "Time for which objects stay in the bucket after they have expired, or after their topic or backup was deleted. For this time after a start, nothing older is deleted from the bucket or from tables."},
 	{Name: remoteSystem, Kind: Boolean, Null: true, Fixed: true, unlisted: true,
 		Doc: "Not needed: remote.storage.url turns tiered storage on. If it is set, it must agree with that."},
 	{Name: "remote.cache.bytes", Kind: Long, Default: "268435456", Fixed: true, unlisted: true, check: atLeast(1024),

@@ -31,6 +31,7 @@ func TestMutantsAreFound(t *testing.T) {
 		"shard-takes-after-refused":            func() error { return followRefused(t) },
 		"shard-duplicate-with-too-few-copies":  func() error { return inGroups(threeCopies, retryWithTwoCopies) },
 		"shard-import-manifest-unchecked":      func() error { return inGroups(nil, importInvalidManifests) },
+		"shard-import-splices-histories":       func() error { return inGroups(nil, importHistories) },
 		"shard-unreadable-entry-stalls":        func() error { return inGroups(stagingOptions, leadWithUnreadableEntry) },
 		"shard-marker-staged":                  func() error { return inGroups(stagingOptions, stageMarker) },
 		"shard-lost-import-vacant":             func() error { return inGroups(stagingOptions, loseImport) },

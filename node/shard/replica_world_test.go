@@ -12,6 +12,7 @@ import (
 	"millrace/node/level"
 	"millrace/partition"
 	"millrace/partition/batch"
+	"millrace/partition/history"
 	"millrace/partition/partitiontest"
 	"millrace/sim"
 	"millrace/wal"
@@ -78,8 +79,9 @@ type groupOptions struct {
 const groupPartitions = 2
 
 type visible struct {
-	value string
-	epoch int32
+	value  string
+	epoch  int32
+	writer history.ID
 }
 
 // groupNode is one node; shard is nil while it is down.
@@ -357,7 +359,7 @@ func (n *groupNode) auditSome(i int, log *partition.Log) error {
 		}
 		var record batch.Record
 		for records.Next(&record) {
-			if err := n.g.see(i, record.Offset, visible{string(record.Value), h.LeaderEpoch}); err != nil {
+			if err := n.g.see(i, record.Offset, visible{string(record.Value), h.LeaderEpoch, r.View.History().At(record.Offset)}); err != nil {
 				return err
 			}
 		}
@@ -375,9 +377,9 @@ func (g *group) see(i int, offset int64, v visible) error {
 	case offset == known:
 		g.truth[i] = append(g.truth[i], v)
 	case g.truth[i][offset] != v:
-		return fmt.Errorf("offset %d holds %.40q of epoch %d, and elsewhere or before %.40q of epoch %d",
-			offset, v.value, v.epoch,
-			g.truth[i][offset].value, g.truth[i][offset].epoch)
+		was := g.truth[i][offset]
+		return fmt.Errorf("offset %d holds %.40q of epoch %d and leadership %x, and elsewhere or before %.40q of epoch %d and leadership %x",
+			offset, v.value, v.epoch, v.writer, was.value, was.epoch, was.writer)
 	}
 	return nil
 }

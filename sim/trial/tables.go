@@ -12,6 +12,7 @@ import (
 	"millrace/internal/tabledata/parquetfile"
 	"millrace/net/wire"
 	"millrace/node"
+	"millrace/node/config"
 	"millrace/sim"
 	"millrace/sim/client"
 )
@@ -69,6 +70,9 @@ func (w *icebergTables) configure(b *broker, c *node.Config) {
 	}
 	c.Tables = backend
 	configureEventDecoder(c)
+	if w.t.plan.Tiering == nil { // by default a restarted broker would expire no older snapshot for a day
+		c.Properties[config.RemoteGrace] = "5000"
+	}
 	fewCoordinators(nil, b, c)
 }
 

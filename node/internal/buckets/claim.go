@@ -259,6 +259,13 @@ func (k *Bucket) TakeOver(from Owner) error {
 // watchClaim is the task that keeps the status current, and on the active controller writes the heartbeats.
 func (k *Bucket) watchClaim() {
 	s := k.service
+	// A broker that is refused the bucket says so at once.
+	if err := k.Owns(); errors.As(err, new(Refusal)) {
+		k.setStatus(err)
+	}
+	if k.awaitEndOfSilence() != nil {
+		return
+	}
 	for failures, pause := 0, time.Duration(0); s.Tasks.Sleep(pause); {
 		var err error
 		if s.Controls() {

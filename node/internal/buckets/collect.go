@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"millrace/node/host"
+	"millrace/node/internal/copyguard"
 	"millrace/node/level"
 	"millrace/partition/remote"
 )
@@ -108,8 +109,12 @@ func (c *collector) dueDecisions(scope string) ([]*Decision, error) {
 		}
 	}
 	count, now, grace := 0, clock.Wall(), c.service.Grace()
+	afterStart := copyguard.Grace{Period: grace, Uptime: c.service.uptime()}
 	return c.readDecisions(scope, func(name string, at time.Time) bool {
 		if now.Sub(at) < grace || c.pinned[name] {
+			return false
+		}
+		if afterStart.Holds(now.Sub(at) - grace) {
 			return false
 		}
 		count++

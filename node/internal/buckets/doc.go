@@ -8,7 +8,8 @@
 //
 //   - A takeover watches it, and is refused if it changes.
 //   - Its sequence number is committed to the metadata before it is written, so bucket <= metadata. A cluster that finds
-//     a higher number runs on an old copy of its data directories, and stops writing.
+//     a higher number runs on an old copy of its data directories, and stops writing. A broker that has just
+//     started first waits for the heartbeats of a possible original (silence.go).
 //
 // # Deletion
 //
@@ -17,7 +18,7 @@
 //   - A [Decision] names it. Decisions are objects, written after the replicated state has dropped what they name.
 //   - The decision is in the current scope. A takeover, or a recovery with a loss, can bring objects back into use, and
 //     therefore begins a new scope.
-//   - The decision is older than remote.delete.grace.ms.
+//   - The decision is older than remote.delete.grace.ms, and the controller has run that long (copyguard.Grace).
 //   - No backup names the object, and none is running that began before the decision.
 //
 // # Objects

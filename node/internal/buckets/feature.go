@@ -28,7 +28,8 @@ type Service struct {
 	// ReadPins returns what the backups in a bucket need. The backup feature sets it.
 	ReadPins func(*Bucket) (*Pins, error)
 
-	broker *core.Broker
+	broker  *core.Broker
+	started host.Instant
 	// limits are those of uploads and downloads, in bytes per second.
 	limits *host.Snapshot[[2]int64]
 	// lock guards nextWarning, which limits the log lines about failed requests.
@@ -51,6 +52,8 @@ type Bucket struct {
 	stuck *host.Snapshot[error]
 	// beating serializes the heartbeats of this broker.
 	beating tasks.Lock
+	// silent is true until awaitEndOfSilence has succeeded.
+	silent *host.Snapshot[bool]
 }
 
 // Status says whether this broker can write to a bucket, and since when that is so.
@@ -82,6 +85,7 @@ func (s *Service) init() (err error) {
 	}
 	if s.Backup != nil {
 		s.Tasks, s.lock = s.Backup.Client.Tasks, tasks.NewLock(b.Host.Tasks)
+		s.started = b.Host.Clock.Now()
 		s.limits = host.NewSnapshot(b.Host.Tasks, &[2]int64{})
 	}
 	return nil
@@ -98,6 +102,7 @@ func (s *Service) open(name, documents string, store host.Bucket) (*Bucket, erro
 	t := b.Host.Tasks
 	k := &Bucket{URL: url, Config: name, service: s, broker: b, documents: documents, beating: tasks.NewLock(t),
 		status: host.NewSnapshot(t, &Status{Err: errUnchecked}), stuck: host.NewSnapshot(t, new(error))}
+	k.silent = host.NewSnapshot(t, new(true))
 	options := remote.Options{
 		BlockBytes: b.Config.RemoteBlockBytes, UploadParts: int((b.Budgets.Uploads + 8<<20 - 1) >> 23),
 		UploadRate:   func() int64 { return s.limits.Load()[0] },

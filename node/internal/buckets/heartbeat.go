@@ -109,6 +109,9 @@ func (k *Bucket) readOwnHeartbeat(image *catalog.Image, c Claim) (heartbeat, err
 // Beat is Owns followed by a heartbeat, after which every existing copy of the data directories is refused. The active
 // controller also claims an empty bucket.
 func (k *Bucket) Beat() (err error) {
+	if err := k.awaitEndOfSilence(); err != nil {
+		return err
+	}
 	k.beating.Do(func() { err = k.beat() })
 	return err
 }

@@ -25,3 +25,21 @@ func (b Beat) Lacks(recorded Beat) bool { return b.Sequence < recorded.Sequence 
 // Silence returns how long a broker runs before it continues a heartbeat with that interval. If it runs on a fresh copy,
 // the original has written two more by then.
 func Silence(interval time.Duration) time.Duration { return 2*interval + min(interval, 2*time.Second) }
+
+// MaxHolds limits for how many grace periods restarts can delay a deletion. Without it, a cluster that restarts in every
+// period would never delete anything.
+const MaxHolds = 7
+
+// Grace delays the deletion of what is older than a broker's start. The zero value delays nothing.
+type Grace struct {
+	// Period is remote.delete.grace.ms.
+	Period time.Duration
+	// Uptime is how long this broker has run. Its cluster has run at least as long, so it is no younger copy.
+	Uptime time.Duration
+}
+
+// Holds reports whether such a deletion waits, given for how long it has been due. What the original still needs was not
+// due at the start, and so waits for the whole period.
+func (g Grace) Holds(overdue time.Duration) bool {
+	return g.Uptime < g.Period && overdue/MaxHolds < g.Period
+}

@@ -1,6 +1,7 @@
 package copyguard
 
 import (
+	"math"
 	"testing"
 	"time"
 )
@@ -30,6 +31,27 @@ func TestSilenceIsBetweenTwoAndThreeIntervals(t *testing.T) {
 	for _, interval := range []time.Duration{500 * time.Millisecond, 5 * time.Second, 30 * time.Second} {
 		if got := Silence(interval); got <= 2*interval || got > 3*interval {
 			t.Errorf("got a silence of %v for the interval %v, want more than two intervals and at most three", got, interval)
+		}
+	}
+}
+
+func TestGrace(t *testing.T) {
+	const day = 24 * time.Hour
+	for _, c := range []struct {
+		name    string
+		grace   Grace
+		overdue time.Duration
+		want    bool
+	}{
+		{"no grace period", Grace{}, 0, false},
+		{"right after the start", Grace{day, time.Second}, 0, true},
+		{"due since before the start", Grace{day, time.Second}, 6 * day, true},
+		{"the end of the period", Grace{day, day}, 0, false},
+		{"restarted daily for a week", Grace{day, time.Second}, MaxHolds * day, false},
+		{"the longest period", Grace{math.MaxInt64, day}, 1000 * day, true},
+	} {
+		if got := c.grace.Holds(c.overdue); got != c.want {
+			t.Errorf("%s: got %t, want %t", c.name, got, c.want)
 		}
 	}
 }

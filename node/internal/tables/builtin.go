@@ -21,8 +21,9 @@ const (
 	pointerDocuments = "tables/pointer/"
 	// keptMetadataFiles is the number of earlier metadata files that stay, for readers that have just been told of one.
 	keptMetadataFiles = 10
-	// maxObsolete limits the deletions that a pointer remembers. Further files stay in the bucket.
-	maxObsolete = 16
+	// maxObsolete limits the deletions that a pointer remembers. Further files stay in the bucket. Each restart within a
+	// grace period adds about keptMetadataFiles.
+	maxObsolete = 48
 	// corruptReads is how often an object is read before it counts as corrupt.
 	corruptReads = 3
 )
@@ -61,6 +62,8 @@ func documentNames(image *catalog.Image, prefix string) (names []string) {
 type builtinCatalog struct {
 	*Service
 	cached iceberg.Table
+	// inherited are the metadata files from before this handle. It is nil until the first commit.
+	inherited []string
 }
 
 func (c *builtinCatalog) Load(id iceberg.Identifier, timeout time.Duration) (iceberg.Table, error) {
@@ -133,6 +136,9 @@ func (c *builtinCatalog) Create(id iceberg.Identifier, def iceberg.Definition, _
 	if errors.Is(err, iceberg.ErrConflict) {
 		err = iceberg.ErrExists
 	}
+	if err == nil {
+		c.inherited = []string{}
+	}
 	return table, err
 }
 
@@ -154,6 +160,12 @@ func (c *builtinCatalog) Commit(id iceberg.Identifier, change iceberg.Commit, ti
 	if err != nil {
 		return iceberg.Table{}, err
 	}
+	if c.inherited == nil {
+		c.inherited = append(slices.Clone(p.Obsolete), p.Location)
+		for _, earlier := range base.Metadata.MetadataLog {
+			c.inherited = append(c.inherited, earlier.File)
+		}
+	}
 	p.Obsolete = c.deleteObsolete(p.Obsolete)
 	m.MetadataLog = append(m.MetadataLog, iceberg.MetadataLogEntry{File: p.Location, TimestampMs: base.Metadata.LastUpdatedMs})
 	for len(m.MetadataLog) > keptMetadataFiles {
@@ -165,13 +177,20 @@ func (c *builtinCatalog) Commit(id iceberg.Identifier, change iceberg.Commit, ti
 
 // deleteObsolete returns the files that are left. A bucket that refuses deletions must not stop commits.
 func (c *builtinCatalog) deleteObsolete(urls []string) []string {
-	for ; len(urls) > 0; urls = urls[1:] {
-		name, err := c.objectName(urls[0])
+	holding := c.grace().Holds(0)
+	var left []string
+	for i, url := range urls {
+		if holding && slices.Contains(c.inherited, url) {
+			left = append(left, url)
+			continue
+		}
+		name, err := c.objectName(url)
 		if err == nil && c.backend.Bucket.Delete(name, c.deadline()) != nil {
+			left = append(left, urls[i:]...)
 			break
 		}
 	}
-	return urls[max(len(urls)-maxObsolete, 0):]
+	return left[max(len(left)-maxObsolete, 0):]
 }
 
 // replace writes a metadata file, and makes it the successor of p. After an error the file stays, as it may be current.

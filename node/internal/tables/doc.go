@@ -14,6 +14,8 @@
 // because each commit requires the snapshot that it was made for. Memory depends on the number of concurrent rounds and
 // conversions, not on the number of tables.
 //
+// Package copyguard explains how a copy of the cluster is kept from harming the tables, and takeover.go takes them back.
+//
 // # Documents in the cluster metadata
 //
 //	tables/owner             the id under which the cluster owns tables, and its last heartbeat

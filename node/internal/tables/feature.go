@@ -60,6 +60,7 @@ type Service struct {
 	backend tablebackend.Backend
 	tasks   *core.OnDemand
 	owner   ownerGuard
+	started host.Instant
 
 	verifications *verifier
 
@@ -76,6 +77,9 @@ type Service struct {
 	rounds, retries, loads *tasks.Semaphore
 	// cores leaves half of Tasks.Compute to produce requests.
 	cores *tasks.Semaphore
+
+	// takingOver makes a repeated request wait for the first, whose heartbeat it would take for another cluster's.
+	takingOver tasks.Lock
 
 	jobsLock tasks.Lock
 	jobs     map[string]*job
@@ -109,8 +113,11 @@ func (s *Service) init() error {
 	}
 	s.tasks = core.NewOnDemand(b)
 	s.verifications = newVerifier(s)
-	s.owner = ownerGuard{Service: s, lock: tasks.NewLock(t), shared: host.NewSnapshot(t, new(string)), silentUntil: s.now().Add(copyguard.Silence(maxHeartbeat))}
+	s.started = s.now()
+	s.owner = ownerGuard{Service: s, lock: tasks.NewLock(t), shared: host.NewSnapshot(t, new(string)), silentUntil: s.started.Add(copyguard.Silence(maxHeartbeat))}
+	s.owner.seen = host.NewSnapshot(t, new(sighting))
 	s.enabled, s.committers = host.NewSnapshot(t, new(topicMap)), host.NewSnapshot(t, new(committerMap))
+	s.takingOver = tasks.NewLock(t)
 	s.jobsLock, s.jobs = tasks.NewLock(t), map[string]*job{}
 
 	budget := cmp.Or(b.Budgets.Tables, defaultBudget)

@@ -44,6 +44,8 @@ type ownerGuard struct {
 	*Service
 	// shared is the owner whose heartbeat this broker has found in its bucket.
 	shared *host.Snapshot[string]
+	// seen is the last heartbeat of another cluster that this broker has read.
+	seen *host.Snapshot[sighting]
 
 	// lock guards the result of the last heartbeat.
 	lock    tasks.Lock
@@ -81,9 +83,7 @@ func (g *ownerGuard) beat() (owner string, _ error) {
 		}
 		g.silentUntil = g.now() // no other cluster has the new id
 	}
-	// A copy of the data directory includes the default directory of tables, so it cannot reach the original's.
-	private := g.backend.URL == "file://"+g.broker.Config.DataDir+"/tables"
-	if wait := g.silentUntil.Sub(g.now()); wait > 0 && !private && !g.tasks.Tasks().Sleep(wait) {
+	if wait := g.silentUntil.Sub(g.now()); wait > 0 && !g.private() && !g.tasks.Tasks().Sleep(wait) {
 		return "", tasks.ErrStopped
 	}
 	stored, last, version, err := g.compare()
@@ -100,6 +100,19 @@ func (g *ownerGuard) beat() (owner string, _ error) {
 		return "", fmt.Errorf("record the heartbeat of the tables: %w", err)
 	}
 	return next.Owner, g.write(next)
+}
+
+// private reports whether the tables are in the default directory. A copy of the data directory includes that, so it
+// cannot reach the original's.
+func (s *Service) private() bool { return s.backend.URL == "file://"+s.broker.Config.DataDir+"/tables" }
+
+// grace says for how long the files from before this broker's start stay.
+func (s *Service) grace() copyguard.Grace {
+	if s.private() {
+		return copyguard.Grace{}
+	}
+	period := s.broker.Layers(s.broker.Store.Catalog()).Duration(config.RemoteGrace)
+	return copyguard.Grace{Period: period, Uptime: s.now().Sub(s.started)}
 }
 
 // compare reads the heartbeat in the bucket, and then the one in the metadata. It returns a pause for a copy.
@@ -120,6 +133,7 @@ func (g *ownerGuard) compare() (stored, last heartbeat, version uint64, _ error)
 	if last.Owner != known.Owner {
 		err = errNoOwner
 	} else if stored.AheadOf(last.Beat) {
+		g.unchangedFor(stored)
 		err = pausef(copiedCluster, "the tables are ahead of this cluster's metadata: its data directories are an old copy, "+
 			"or a copy of them has written the tables")
 	}

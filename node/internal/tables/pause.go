@@ -41,11 +41,9 @@ func (s *Service) explain(topic string, err error) string {
 			"`millrace table rebuild %s` starts again with only the records in the log", err, config.TableURL, topic)
 	case reason == commit.ForeignTable:
 		return fmt.Sprintf("%v; rename that table in the catalog, or change %s or %s", err, config.TableNamespace, config.TableURL)
-	case !external && (reason == copiedCluster || reason == commit.OtherOwner):
-		return fmt.Sprintf("%v; if the other cluster is stopped for good, `millrace table take-over %[2]s` keeps the rows; "+
-			"`millrace table rebuild %[2]s --take-over` starts a new table from the log", err, topic)
 	case reason == copiedCluster || reason == commit.OtherOwner:
-		return fmt.Sprintf("%v; if this cluster is the one to keep, run `millrace table rebuild %s --take-over`", err, topic)
+		return fmt.Sprintf("%v; if the other cluster is stopped for good, `millrace table take-over %[2]s` keeps this cluster's rows; "+
+			"`millrace table rebuild %[2]s --take-over` starts again from the log", err, topic)
 	}
 	return fmt.Sprintf("%v; `millrace table rebuild %s` starts again from the log", err, topic)
 }

@@ -70,7 +70,8 @@ func (s *Service) requestRebuild(q *adminapi.TableRebuildRequest) error {
 		return adminapi.Errorf(wire.ErrUnknownTopicOrPartition, "there is no topic %q with %s=true", q.Topic, config.TableEnable)
 	}
 	if q.KeepRows {
-		return s.takeOver(q.Topic)
+		s.takingOver.Do(func() { err = s.takeOver(t) })
+		return err
 	}
 	if err := s.admitRebuild(q); err != nil {
 		return errors.New(s.explain(q.Topic, err))

@@ -135,7 +135,7 @@ func (r *round) convert(partitions []partitionSurvey) []convertResponse {
 	responses, failures := make([]convertResponse, len(leaders)), make([]error, len(leaders))
 	stopped := r.tasks.Tasks().Each("tables.convert", len(leaders), parallelCalls, func(i int) error {
 		responses[i] = r.convertOn(leaders[i], &convertRequest{
-			topicCursors: topicCursors{r.topicID, cursors[leaders[i]]}, Name: r.name,
+			topicCursors: topicCursors{Topic: r.topicID, Cursors: cursors[leaders[i]]}, Name: r.name,
 			URL: r.backend.URL, Owner: r.ownerID, Prefix: r.state.DataPrefix(),
 			Layout: layoutOf(r.state.Metadata), Raw: r.settings.Raw, Partitioning: r.partitioning(), Duration: r.workTime(),
 		})
@@ -216,7 +216,7 @@ func (r *round) logGaps(batches []commit.Batch) {
 
 // maintain reports whether nothing is left to do. Its failures do not stop commits.
 func (r *round) maintain() (finished bool) {
-	jobs := commit.Maintenance{Merge: r.settings.Merge, MergeMemory: r.slotBytes, Retention: r.settings.SnapshotRetention}
+	jobs := commit.Maintenance{Merge: r.settings.Merge, MergeMemory: r.slotBytes, Retention: r.settings.SnapshotRetention, Grace: r.grace()}
 	until := r.now().Add(r.workTime())
 	for step := 0; !r.stopped() && (step < minMaintenanceSteps || r.now() < until); step++ {
 		r.slots.Acquire()

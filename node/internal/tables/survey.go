@@ -11,6 +11,7 @@ import (
 	"millrace/node/config"
 	"millrace/node/internal/tables/commit"
 	"millrace/partition"
+	"millrace/partition/history"
 )
 
 const (
@@ -27,6 +28,8 @@ type cursor struct {
 type topicCursors struct {
 	Topic   catalog.ID
 	Cursors []cursor
+	// WithHistory asks for partitionSurvey.History.
+	WithHistory bool `json:",omitempty"`
 }
 
 // partitionSurvey is a leader's comparison of its log with a cursor.
@@ -34,7 +37,8 @@ type partitionSurvey struct {
 	adminapi.TablePartition
 	Leader int32
 	// Diverged means that the log has lost records which the table has. Error has the evidence.
-	Diverged bool `json:",omitempty"`
+	Diverged bool            `json:",omitempty"`
+	History  history.History `json:",omitzero"`
 }
 
 func (p partitionSurvey) lag() int64 { return max(p.StableEnd-max(p.Offset, p.LogStart), 0) }
@@ -45,9 +49,10 @@ func unsurveyed(at cursor, reason string) partitionSurvey {
 
 // tableSurvey is the input and the result of survey for one table.
 type tableSurvey struct {
-	topic      *catalog.Topic
-	position   commit.Position
-	partitions []partitionSurvey
+	topic       *catalog.Topic
+	position    commit.Position
+	withHistory bool
+	partitions  []partitionSurvey
 }
 
 // survey fills in the partitions of tables, with one call to each leader. It needs neither the bucket nor the catalog.
@@ -60,7 +65,7 @@ func (s *Service) survey(timeout time.Duration, tables ...*tableSurvey) {
 			at := cursor{int32(i), t.position.Of(int32(i))}
 			t.partitions[i] = unsurveyed(at, "it has no leader that responds")
 			if leader, _, _, ok := s.broker.Store.PartitionLeader(t.topic, i); ok {
-				requests[leader] = withCursor(requests[leader], t.topic.ID, at)
+				requests[leader] = withCursor(requests[leader], t, at)
 			}
 		}
 	}
@@ -79,9 +84,9 @@ func (s *Service) survey(timeout time.Duration, tables ...*tableSurvey) {
 	})
 }
 
-func withCursor(list []topicCursors, topic catalog.ID, at cursor) []topicCursors {
-	if len(list) == 0 || list[len(list)-1].Topic != topic {
-		list = append(list, topicCursors{Topic: topic})
+func withCursor(list []topicCursors, t *tableSurvey, at cursor) []topicCursors {
+	if len(list) == 0 || list[len(list)-1].Topic != t.topic.ID {
+		list = append(list, topicCursors{Topic: t.topic.ID, WithHistory: t.withHistory})
 	}
 	last := &list[len(list)-1]
 	last.Cursors = append(last.Cursors, at)
@@ -103,6 +108,9 @@ func (s *Service) serveSurvey(q *[]topicCursors) [][]partitionSurvey {
 			} else {
 				p.Leader, p.LogStart, p.StableEnd = s.broker.Config.NodeID, v.LogStart, v.LastStable
 				p.OpenTransaction, p.AtRisk = v.End > v.LastStable, atRisk(v, at.Next, &settings, s.wall())
+				if asked.WithHistory {
+					p.History = v.History()
+				}
 			}
 			response[i] = append(response[i], p)
 		}
@@ -135,10 +143,13 @@ func (s *Service) logAt(topic catalog.ID, at cursor) (*partition.Log, *partition
 	return led.Log, v, checkCursor(v, at)
 }
 
-// checkCursor detects a log that was cut, as by an unclean election or a mirror's failback.
+// checkCursor detects a log that was truncated, as by an unclean election, a mirror's failback or a return to a snapshot.
 func checkCursor(v *partition.View, at cursor) error {
 	if at.Next > v.End {
 		return pausef(logDiverged, "the log was truncated: it ends at offset %d, and the table at %d", v.End, at.Next)
+	}
+	if history.Compare(at.History(), v.History()).Conflicts() {
+		return pausef(logDiverged, "the log was truncated: offset %d has another record than when the table got it", at.Next-1)
 	}
 	if epoch := v.EpochOf(at.Next - 1); at.Epoch >= 0 && epoch >= 0 && epoch != at.Epoch {
 		return pausef(logDiverged, "the log was truncated: offset %d has leader epoch %d, and had %d when the table got it", at.Next-1, epoch, at.Epoch)
@@ -176,5 +187,7 @@ func atRisk(v *partition.View, offset int64, c *config.Topic, wall int64) bool {
 	for _, segment := range append(rolled, active) {
 		add(segment.MaxTimestamp, segment.LastWall, segment.Bytes)
 	}
-	return c.RetentionMs >= 0 && wall-newest > c.RetentionMs/2 || c.RetentionBytes >= 0 && following > c.RetentionBytes/2
+	byTime := c.RetentionMs >= 0 && wall-newest > c.RetentionMs/2
+	bySize := c.RetentionBytes >= 0 && following > c.RetentionBytes/2
+	return byTime || bySize
 }

@@ -182,7 +182,7 @@ func (c *conversion) read(from *source, set *fileSet) (commit.Range, error) {
 		taken, refused = set.add(&record)
 		return taken
 	}, c.inTime)
-	r.To = commit.Offset{Next: next, Epoch: from.view.EpochOf(next - 1)}
+	r.To = commit.Offset{Next: next, Epoch: from.view.EpochOf(next - 1), Writer: from.view.History().At(next - 1)}
 	return r, cmp.Or(err, refused)
 }
 

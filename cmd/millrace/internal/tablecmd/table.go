@@ -131,8 +131,9 @@ func takeOverCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "take-over TOPIC",
 		Short: "Continue a table that a copy of the cluster has paused",
-		Long: "Continue a table of the built-in catalog with its rows, after a copy of the data directories has paused it. " +
-			"It fails if the other cluster has committed to the table. Stop that cluster for good first: it could delete the table's files.",
+		Long: "Continue a table with this cluster's rows, after a copy of the data directories has paused it. " +
+			"The rows that the other cluster has added leave the table, and its files are kept. " +
+			"It fails while the other cluster runs, which takes up to 13 s to tell, and if that cluster has deleted files of the table.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {

@@ -17,7 +17,7 @@ func TestRollbackReplays(t *testing.T) {
 	f := newFixture(t)
 	f.appendFiles(3)
 	f.must(f.user.Rollback(2))
-	f.want("offsets", f.load().Position.Offsets, []Offset{{1, 7}})
+	f.want("offsets", f.load().Position.Offsets, []Offset{{1, 7, 0}})
 	f.appendFiles(1)
 	f.check()
 }
@@ -145,12 +145,12 @@ func unknownOutcomes(t testing.TB) {
 func TestGapsFollowRollback(t *testing.T) {
 	f := newFixture(t)
 	for _, from := range []int64{0, 10} {
-		r := Range{Partition: 2, From: from, To: Offset{from + 10, 1}, Gaps: []Gap{{From: from, To: from + 4}}}
+		r := Range{Partition: 2, From: from, To: Offset{from + 10, 1, 9}, Gaps: []Gap{{From: from, To: from + 4}}}
 		f.must(f.table.Append(f.load(), Change{Batches: []Batch{{Ranges: []Range{r}}}, ErrorRows: 1}))
 	}
-	f.want("position", f.load().Position, Position{"topic", []Offset{{0, -1}, {0, -1}, {20, 1}}, []Gap{{2, 0, 4}, {2, 10, 14}}, 8, 2})
+	f.want("position", f.load().Position, Position{"topic", []Offset{{0, -1, 0}, {0, -1, 0}, {20, 1, 9}}, []Gap{{2, 0, 4}, {2, 10, 14}}, 8, 2})
 	f.must(f.user.Rollback(1))
-	f.want("position", f.load().Position, Position{"topic", []Offset{{0, -1}, {0, -1}, {10, 1}}, []Gap{{2, 0, 4}}, 4, 1})
+	f.want("position", f.load().Position, Position{"topic", []Offset{{0, -1, 0}, {0, -1, 0}, {10, 1, 9}}, []Gap{{2, 0, 4}}, 4, 1})
 }
 
 func TestSchemaAndPartitioningChangeWithData(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"millrace/internal/iceberg"
+	"millrace/node/internal/copyguard"
 )
 
 const (
@@ -40,12 +41,12 @@ func (s *State) expired() (record expired) {
 }
 
 // expire removes old snapshots, and records them in the same commit.
-func (t *Table) expire(s *State, retention time.Duration, work *Work) error {
+func (t *Table) expire(s *State, retention time.Duration, grace copyguard.Grace, work *Work) error {
 	if retention < 0 || s.disabled("gc.enabled") {
 		return nil
 	}
 	nowMs := t.env.Host.Clock.Wall().UnixMilli()
-	due := dueSnapshots(s.Metadata, nowMs, retention)
+	due := dueSnapshots(s.Metadata, nowMs, retention, hold{t.inherited, grace})
 	if len(due) == 0 {
 		return nil
 	}
@@ -73,7 +74,7 @@ func (t *Table) expire(s *State, retention time.Duration, work *Work) error {
 // dueSnapshots returns the oldest snapshots to expire. Age counts from the next commit, because queries start on a
 // snapshot for as long as it is the head. To share the cost of collect, none is due until there is a full batch, or one
 // has exceeded the retention by a tenth.
-func dueSnapshots(m *iceberg.Metadata, nowMs int64, retention time.Duration) (due []iceberg.Snapshot) {
+func dueSnapshots(m *iceberg.Metadata, nowMs int64, retention time.Duration, held hold) (due []iceberg.Snapshot) {
 	newestFirst := slices.Clone(m.Snapshots)
 	slices.SortFunc(newestFirst, func(a, b iceberg.Snapshot) int { return cmp.Compare(b.SequenceNumber, a.SequenceNumber) })
 	keep := protected(m, nowMs)
@@ -84,7 +85,12 @@ func dueSnapshots(m *iceberg.Metadata, nowMs int64, retention time.Duration) (du
 		if i >= maxSnapshots || positionBytes > maxPositionBytes {
 			limit = min(limit, minRetention.Milliseconds())
 		}
-		if age := nowMs - newestFirst[i-1].TimestampMs; age >= limit && !keep[snapshot.ID] {
+		age := nowMs - newestFirst[i-1].TimestampMs
+		excessive := i >= heldFactor*maxSnapshots || positionBytes > heldFactor*maxPositionBytes
+		if held.keeps(snapshot, time.Duration(age-limit)*time.Millisecond, excessive) {
+			continue
+		}
+		if age >= limit && !keep[snapshot.ID] {
 			due = append(due, snapshot)
 			overdue = overdue || age >= retention.Milliseconds()*11/10
 		}
@@ -103,7 +109,7 @@ func protected(m *iceberg.Metadata, nowMs int64) map[int64]bool {
 		ref := m.Refs[name]
 		keep[ref.SnapshotID] = true
 		count := cmp.Or(ref.MinSnapshotsToKeep, tableMin)
-		if ref.Type == iceberg.Tag || count <= 1 && ref.MaxSnapshotAgeMs == 0 {
+		if ref.Type == iceberg.Tag || (count <= 1 && ref.MaxSnapshotAgeMs == 0) {
 			continue
 		}
 		for i, s := range m.Ancestors(ref.SnapshotID) {

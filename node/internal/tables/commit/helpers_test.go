@@ -15,6 +15,7 @@ import (
 	"millrace/internal/tabledata"
 	"millrace/internal/tabledata/parquetfile"
 	"millrace/node/host"
+	"millrace/partition/history"
 )
 
 const bucketURL = "s3://lake/prefix"
@@ -72,6 +73,8 @@ type fixture struct {
 	user  icebergtest.User
 	table *Table
 	files int
+	// writer is the leadership that has written the next records.
+	writer history.ID
 }
 
 func newFixture(t testing.TB) *fixture {
@@ -134,7 +137,7 @@ func (f *fixture) change(s *State, records ...int64) (c Change) {
 		name := fmt.Sprint(s.DataPrefix(), f.files, ".parquet")
 		f.must(f.bucket.Memory.Put(name, data, true, host.Never))
 		file.Path, file.Partition = bucketURL+"/"+name, iceberg.PartitionOf(iceberg.Day, now)
-		c.Batches = append(c.Batches, Batch{[]Range{{Partition: int32(p), From: from, To: Offset{from + n, 7}}}, []iceberg.DataFile{file}})
+		c.Batches = append(c.Batches, Batch{[]Range{{Partition: int32(p), From: from, To: Offset{from + n, 7, f.writer}}}, []iceberg.DataFile{file}})
 	}
 	return c
 }

@@ -3,6 +3,8 @@ package commit
 import (
 	"errors"
 	"time"
+
+	"millrace/node/internal/copyguard"
 )
 
 // Maintenance selects the jobs of Maintain.
@@ -13,6 +15,8 @@ type Maintenance struct {
 	MergeMemory int64
 	// Retention is how long a snapshot stays after the next one was committed. If negative, none expires.
 	Retention time.Duration
+	// Grace keeps the snapshots that the table had at the first Load.
+	Grace copyguard.Grace
 }
 
 // Work is what Maintain has done.
@@ -41,7 +45,7 @@ func (t *Table) Maintain(s *State, m Maintenance) (Work, error) {
 	}
 	jobs := []func() error{
 		func() error { return t.collect(s, &work) },
-		func() error { return t.expire(s, m.Retention, &work) },
+		func() error { return t.expire(s, m.Retention, m.Grace, &work) },
 		func() error { return t.merge(s, m, &work) },
 	}
 	for i := range jobs {

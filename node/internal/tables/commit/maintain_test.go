@@ -101,7 +101,7 @@ func TestSnapshotLimits(t *testing.T) {
 		for i := range int64(c.snapshots) {
 			m.Snapshots = append(m.Snapshots, iceberg.Snapshot{ID: i + 1, ParentID: i, SequenceNumber: i + 1, TimestampMs: i * 1000, Summary: summary})
 		}
-		if due := dueSnapshots(m, int64(c.snapshots)*1000, 24*time.Hour); len(due) != c.want {
+		if due := dueSnapshots(m, int64(c.snapshots)*1000, 24*time.Hour, hold{}); len(due) != c.want {
 			t.Errorf("%+v: got %d due snapshots", c, len(due))
 		}
 	}

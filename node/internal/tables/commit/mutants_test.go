@@ -25,5 +25,6 @@ func TestMutantsByScripts(t *testing.T) {
 	search("table-descent-assumed", unknownPosition)
 	search("table-absent-means-failed", func(f *fixture) { unknownOutcomes(f.TB) })
 	search("table-tagged-files-deleted", expiryKeeps)
+	search("table-inherited-files-deleted", inheritedSnapshotsStay)
 	search("table-merge-ignores-deletes", filesWithDeletes)
 }

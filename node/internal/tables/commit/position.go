@@ -1,12 +1,14 @@
 package commit
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 
 	"millrace/internal/iceberg"
+	"millrace/partition/history"
 )
 
 // The table properties that Millrace writes. OffsetsKey is also a key of snapshot summaries.
@@ -22,6 +24,7 @@ const (
 	positionVersion = 1
 	maxPartitions   = 1 << 20
 	maxGaps         = 4096
+	writerBytes     = 8
 )
 
 // Offset is where a partition continues.
@@ -29,6 +32,16 @@ type Offset struct {
 	Next int64
 	// Epoch is the leader epoch of the last batch before Next, or -1 if it is unknown.
 	Epoch int32
+	// Writer is the leadership that wrote the offset before Next. It is recorded from feature level 8 on.
+	Writer history.ID `json:",omitzero"`
+}
+
+// History returns what is known of the history of the offsets before Next.
+func (o Offset) History() history.History {
+	if o.Writer == history.NoID {
+		return history.Unrecorded(o.Next)
+	}
+	return history.Of([]history.Span{{ID: o.Writer, Start: o.Next - 1}}, o.Next)
 }
 
 // Gap is a range of offsets that the log dropped before the table had them. To is exclusive.
@@ -128,11 +141,17 @@ type storedPosition struct {
 	Epochs    []int32 `json:"epochs,omitempty"`
 	Missing   int64   `json:"missing,omitempty"`
 	ErrorRows int64   `json:"error-rows,omitempty"`
+	// Writers has each partition's Offset.Writer, little endian. It is empty if none is known.
+	Writers []byte `json:"writers,omitempty"`
 }
 
 func (p Position) encode(snapshot, sequence int64) string {
 	s := storedPosition{Version: positionVersion, TopicID: p.TopicID, Snapshot: snapshot, Sequence: sequence, Missing: p.Missing, ErrorRows: p.ErrorRows}
+	recorded := slices.ContainsFunc(p.Offsets, func(o Offset) bool { return o.Writer != history.NoID })
 	for _, o := range p.Offsets {
+		if recorded {
+			s.Writers = binary.LittleEndian.AppendUint64(s.Writers, uint64(o.Writer))
+		}
 		s.Next = append(s.Next, o.Next)
 		s.Epochs = append(s.Epochs, o.Epoch)
 	}
@@ -148,7 +167,9 @@ func decodePosition(text string) (storedPosition, error) {
 	case err != nil:
 	case s.Version != positionVersion:
 		err = fmt.Errorf("it has version %d, and this release reads version %d", s.Version, positionVersion)
-	case len(s.Next) != len(s.Epochs) || len(s.Next) > 0 && slices.Min(s.Next) < 0:
+	case len(s.Next) != len(s.Epochs),
+		len(s.Next) > 0 && slices.Min(s.Next) < 0,
+		len(s.Writers) > 0 && len(s.Writers) != writerBytes*len(s.Next):
 		err = errors.New("its offsets are invalid")
 	default:
 		return s, nil
@@ -160,7 +181,11 @@ func decodePosition(text string) (storedPosition, error) {
 func (s storedPosition) position(gaps string) Position {
 	p := Position{TopicID: s.TopicID, Missing: s.Missing, ErrorRows: s.ErrorRows}
 	for i, next := range s.Next {
-		p.Offsets = append(p.Offsets, Offset{Next: next, Epoch: s.Epochs[i]})
+		o := Offset{Next: next, Epoch: s.Epochs[i]}
+		if len(s.Writers) > 0 {
+			o.Writer = history.ID(binary.LittleEndian.Uint64(s.Writers[writerBytes*i:]))
+		}
+		p.Offsets = append(p.Offsets, o)
 	}
 	// The list only informs, so an edited one does not stop the table. Missing still counts its offsets.
 	var listed []Gap

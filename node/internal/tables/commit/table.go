@@ -37,6 +37,9 @@ type Table struct {
 	merger   merger
 	// firstJob is where the next Maintain starts.
 	firstJob int
+	// inherited is set by the first Load.
+	inherited inheritance
+	loaded    bool
 }
 
 // New returns a handle without sending a request.
@@ -112,6 +115,10 @@ func (t *Table) Load() (*State, error) {
 		return nil, paused(OtherTopic, "the table has the records of topic id %q, but the topic's id is %q", stored.TopicID, t.source.TopicID)
 	}
 	s.Position = stored.position(s.Metadata.Properties[GapsKey])
+	if !t.loaded {
+		t.loaded = true
+		t.inherited = inheritance{lastSequence: s.Metadata.LastSequenceNumber, headID: s.Metadata.CurrentSnapshotID}
+	}
 	return s, nil
 }
 
