@@ -152,7 +152,7 @@ func (p *preview) addCuts(t *comparedTopic) {
 			continue
 		case one.common >= one.log.End:
 			if compact {
-				p.notef("a compacted partition that has missed a tombstone is copied again, and its records move to a _lost topic")
+				p.notef("if a compacted partition has missed a tombstone, it is copied again, and its records move to a _lost topic")
 			}
 			continue
 		}
