@@ -13,7 +13,7 @@ import (
 
 const (
 	failoverJobs, failoverWorkers = "failover-jobs", "failover-workers"
-	anyRepeats           = math.MaxInt
+	anyRepeats                    = math.MaxInt
 )
 
 // jobState is what the workers know of a job.
