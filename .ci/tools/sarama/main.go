@@ -13,6 +13,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"strings"
 	"sync"
@@ -90,6 +91,20 @@ func produce(at []string, topic string, c *sarama.Config, in io.Reader) error {
 	return first
 }
 
+// start begins to read a partition. sarama retries its first offset request only once, and leaves a further change of the
+// leader, or its restart, to the application.
+func start(consumer sarama.Consumer, topic string, partition int32, c *sarama.Config) (sarama.PartitionConsumer, error) {
+	for attempt := 0; ; attempt++ {
+		p, err := consumer.ConsumePartition(topic, partition, sarama.OffsetOldest)
+		moved := errors.Is(err, sarama.ErrNotLeaderForPartition) || errors.Is(err, sarama.ErrLeaderNotAvailable)
+		disconnected := errors.Is(err, io.EOF) || errors.As(err, new(*net.OpError))
+		if (!moved && !disconnected) || attempt == c.Metadata.Retry.Max {
+			return p, err
+		}
+		time.Sleep(c.Metadata.Retry.Backoff)
+	}
+}
+
 // consume prints a record a line.
 func consume(at []string, topic string, c *sarama.Config, count int64, out io.Writer) error {
 	c.Consumer.Return.Errors = true
@@ -111,7 +126,7 @@ func consume(at []string, topic string, c *sarama.Config, count int64, out io.Wr
 		}
 	}
 	for _, partition := range partitions {
-		p, err := consumer.ConsumePartition(topic, partition, sarama.OffsetOldest)
+		p, err := start(consumer, topic, partition, c)
 		if err != nil {
 			return fmt.Errorf("partition %d: %w", partition, err)
 		}
