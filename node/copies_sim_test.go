@@ -19,6 +19,7 @@ import (
 var copyCases = map[string]dynamicCase{
 	"a table returns":                       {run: tableReturns(false)},
 	"a table returns, external catalog":     {run: tableReturns(true)},
+	"only the copy has a table":             {run: tableOfTheCopyOnly},
 	"a running owner keeps its table":       {run: tableStaysWithRunningOwner},
 	"a table notices a repeated epoch":      {run: tableNoticesOtherRecords},
 	"a bucket keeps older objects":          {tiered: true, run: bucketKeepsOlderObjects},
@@ -91,6 +92,20 @@ func tableReturns(external bool) func(*configWorld) {
 		x.h.Clock.Sleep(time.Minute)
 		x.want(x.tables.changes == changes, "got %d writes by the copy after the takeover, want none", x.tables.changes-changes)
 	}
+}
+
+// tableOfTheCopyOnly returns to an original that has a heartbeat, but has not created the table of t.
+func tableOfTheCopyOnly(x *configWorld) {
+	x.must(x.c.CreateTopic("other", 1, config.TableEnable, "true"))
+	x.await("a heartbeat", func() bool { return len(x.tableObjects("owners/")) > 0 })
+	becomeOriginal := x.saveDisk()
+	x.enableTable()
+	x.awaitRows(1)
+	becomeOriginal()
+	x.enableTable()
+	x.awaitTableState(adminapi.TablePaused, "table take-over t")
+	x.must(x.takeOverTable())
+	x.awaitRows(1)
 }
 
 // tableStaysWithRunningOwner writes the heartbeats of another cluster during a takeover.

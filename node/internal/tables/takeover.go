@@ -29,6 +29,9 @@ func (s *Service) takeOver(topic *catalog.Topic) error {
 		return err
 	}
 	_, state, err := s.loadAny(topic, recorded.Owner)
+	if errors.Is(err, iceberg.ErrNotFound) { // the next round creates it, once this cluster is an owner
+		return s.owner.separateIfCopy()
+	}
 	if err != nil {
 		return onlyRebuild(topic, err)
 	}
