@@ -134,5 +134,10 @@ func (k *stateKeeper) returnAndRestore() bool {
 		return false
 	}
 	k.t.world.Reach("(mirror) a queue and a registry have failed back")
-	return k.restoreSchemas() && k.restoreSchemas() && k.registerSome(k.target) && k.checkSchemas()
+	for range 2 { // a repeated restore must change nothing
+		if !k.restoreSchemas() {
+			return false
+		}
+	}
+	return k.registerSome(k.target) && k.checkSchemas()
 }
