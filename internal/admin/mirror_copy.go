@@ -133,8 +133,8 @@ func (c *recopy) write(ctx context.Context, writer *kgo.Client, records []*kgo.R
 }
 
 // newRecord returns a record's copy for the destination.
-func (c *recopy) newRecord(r *kgo.Record, headers []kgo.RecordHeader) *kgo.Record {
-	return &kgo.Record{Topic: c.Topic, Partition: c.Partition, Key: r.Key, Value: r.Value, Headers: headers, Timestamp: r.Timestamp}
+func (c *recopy) newRecord(r *kgo.Record) *kgo.Record {
+	return &kgo.Record{Topic: c.Topic, Partition: c.Partition, Key: r.Key, Value: r.Value, Headers: withOrigin(r), Timestamp: r.Timestamp}
 }
 
 func (c *recopy) addProgress(ctx context.Context, writer *kgo.Client, next int64) error {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"millrace/node/schemas"
 )
 
 // recordAt returns the record KEY=VALUE.
@@ -130,6 +132,62 @@ func TestLostActionOf(t *testing.T) {
 	} {
 		if got := lostActionOf(LostRange{Topic: test.topic, Replaced: test.replaced}, test.selected); got != test.want {
 			t.Errorf("%+v: got action %d, want %d", test, got, test.want)
+		}
+	}
+}
+
+func TestSortByLoss(t *testing.T) {
+	ranges := []LostRange{{KeptIn: "_lost.100.a.1"}, {KeptIn: "_lost.13.a.1"}, {KeptIn: "_lost.7.a.1"}, {KeptIn: "_lost.7.a.1", Partition: 1}}
+	want := []LostRange{ranges[2], ranges[3], ranges[1], ranges[0]}
+	sortByLoss(ranges)
+	if !slices.Equal(ranges, want) {
+		t.Errorf("got %v, want %v", ranges, want)
+	}
+}
+
+func TestCopySearch(t *testing.T) {
+	original := recordAt(15, "a=1")
+	later := *original
+	later.Timestamp = original.Timestamp.Add(time.Second)
+	for name, test := range map[string]struct {
+		lost, here *kgo.Record
+		present    bool
+	}{
+		"its copy":                    {original, restoredAt(10, original), true},
+		"its original":                {restoredAt(20, original), original, true},
+		"another copy":                {restoredAt(20, original), restoredAt(30, original), true},
+		"equal, without a header":     {original, original, false},
+		"equal, from another offset":  {original, restoredAt(20, recordAt(16, "a=1")), false},
+		"equal, from another history": {original, restoredAt(20, &later), false},
+	} {
+		s := newCopySearch()
+		s.add(test.lost)
+		s.visit(test.here)
+		if got := s.present[test.lost.Offset]; got != test.present || s.unproved() != 0 {
+			t.Errorf("%s: got present=%v and %d unproved, want %v and 0", name, got, s.unproved(), test.present)
+		}
+	}
+}
+
+func TestMayBeReused(t *testing.T) {
+	none, registry := imageOf(nil), imageOf([]schemas.Record{{
+		Key:   []byte(`{"keytype":"SCHEMA","subject":"t-value","version":1,"magic":1}`),
+		Value: []byte(`{"subject":"t-value","version":1,"id":2,"schema":"\"int\"","ts":1000}`),
+	}})
+	for name, test := range map[string]struct {
+		evidence idEvidence
+		written  int64
+		want     bool
+	}{
+		"registered before the record":   {idEvidence{present: registry, lost: none}, 1001, false},
+		"registered after the record":    {idEvidence{present: registry, lost: none}, 999, true},
+		"the lost schema is left":        {idEvidence{present: registry, lost: registry}, 999, false},
+		"not an id of this registry":     {idEvidence{present: none, lost: none}, 999, false},
+		"registered after the failover":  {idEvidence{present: registry, lost: none, common: none}, 1001, true},
+		"registered before the failover": {idEvidence{present: registry, lost: none, common: registry}, 1001, false},
+	} {
+		if got := test.evidence.mayBeReused("t-value", 2, test.written); got != test.want {
+			t.Errorf("%s: got %v, want %v", name, got, test.want)
 		}
 	}
 }

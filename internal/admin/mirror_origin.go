@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// originHeader is the header in which a restored record has the offset at which it was first written, in decimal.
+// originHeader is the header in which a restored or copied-back record has the offset at which it was first written, in decimal.
 const originHeader = "millrace.origin.offset"
 
 // originOf returns the offset at which a record was first written.
@@ -26,7 +26,7 @@ func originOf(r *kgo.Record) (offset int64, restored bool) {
 	return r.Offset, false
 }
 
-// withOrigin returns the headers of a record's restored copy.
+// withOrigin returns the headers of a record's copy.
 func withOrigin(r *kgo.Record) []kgo.RecordHeader {
 	if _, restored := originOf(r); restored {
 		return r.Headers

@@ -6,10 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/adminapi"
 	"millrace/node/catalog"
 )
 
@@ -40,12 +43,26 @@ func lostActionOf(r LostRange, selected bool) lostAction {
 	return appendRecords
 }
 
+// lossNumber returns the number in the name of a lost topic, which is higher for a later loss.
+func lossNumber(r LostRange) uint64 {
+	label, _, _ := strings.Cut(strings.TrimPrefix(r.KeptIn, adminapi.LostPrefix), ".")
+	number, _ := strconv.ParseUint(label, 10, 64) // it is 0 for an outdated copy, which is not restored
+	return number
+}
+
+// sortByLoss orders ranges as they were lost, so that the latest value of a key is restored last.
+func sortByLoss(ranges []LostRange) {
+	slices.SortStableFunc(ranges, func(a, b LostRange) int { return cmp.Compare(lossNumber(a), lossNumber(b)) })
+}
+
 // restore is one call of RestoreLost.
 type restore struct {
 	Client
 	report   RecopyReport
 	registry []*schemaCopy
 	copies   []*recopy
+	// evidence is read for the first record that has a schema id.
+	evidence *idEvidence
 }
 
 // RestoreLost appends the committed records of lost topics to the selected topics that they came from, and merges lost schemas
@@ -55,6 +72,7 @@ func (k Client) RestoreLost(ctx context.Context, mirror string, o RecopyOptions)
 	if err != nil {
 		return nil, err
 	}
+	sortByLoss(ranges)
 	x := &restore{Client: k, report: RecopyReport{Partitions: []Recopied{}}}
 	if err := x.plan(ctx, ranges, o.Selects); err != nil {
 		return nil, err
@@ -151,37 +169,38 @@ func (x *restore) planRange(ctx context.Context, r LostRange) error {
 		return refusef("add it with `millrace topic alter`", "topic %s has no partition %d", r.Topic, r.Partition)
 	}
 	c.into = x.describeDestination(ctx, r.Topic)
-	newer := logRange{x.Client, r.Topic, r.Partition, max(r.Start, b.start), b.end}
-	present, err := restoredIn(ctx, newer, r.Start, c.pending().start)
+	whole := logRange{x.Client, r.Topic, r.Partition, b.start, b.end}
+	before := logRange{x.Client, r.Topic, r.Partition, b.start, min(r.Start, b.end)}
+	search := newCopySearch()
+	err = search.run(ctx, c.pending(), whole)
 	if errors.Is(err, kerr.TopicAuthorizationFailed) || (err == nil && !c.into.described) {
 		addOnce(&x.report.LeftOut, "a part of the checks of topic %s, which need READ and DESCRIBE_CONFIGS on it", r.Topic)
 		c.into.compacted = false
+		before.end = before.start
 	} else if err != nil {
 		return err
 	}
+	if n := search.unproved(); n > 0 {
+		addOnce(&x.report.Risks, "%s:%d may already have %d of the records of %s: it has equal ones, as release 0.2.0 has copied them",
+			r.Topic, r.Partition, n, r.KeptIn)
+	}
+	present := search.present
 	c.copyOf = func(r *kgo.Record) *kgo.Record {
-		if len(present) > 0 && present[idOf(r)] {
+		if present[r.Offset] {
 			return nil
 		}
-		return c.newRecord(r, withOrigin(r))
+		return c.newRecord(r)
 	}
-	return x.survey(ctx, c, newer)
+	used := usedIDs{}
+	if err := x.survey(ctx, c, whole.from(max(r.Start, b.start)), used); err != nil {
+		return err
+	}
+	return x.checkIDs(ctx, used, before)
 }
 
-// restoredIn returns the restored records of a range, except those that came from the offsets in [from, to).
-func restoredIn(ctx context.Context, x logRange, from, to int64) (map[recordID]bool, error) {
-	all := map[recordID]bool{}
-	_, err := x.eachCommitted(ctx, func(r *kgo.Record) {
-		origin, restored := originOf(r)
-		if restored && (origin < from || origin >= to) {
-			all[idOf(r)] = true
-		}
-	})
-	return all, err
-}
-
-// survey checks and counts what a copy will produce. newer is what its destination has got since the histories diverged.
-func (x *restore) survey(ctx context.Context, c *recopy, newer logRange) (err error) {
+// survey checks and counts what a copy will produce, and adds its schema ids to used. newer is what its destination has got
+// since the histories diverged.
+func (x *restore) survey(ctx context.Context, c *recopy, newer logRange, used usedIDs) (err error) {
 	var refusal error
 	keys := map[digest]bool{}
 	c.Undecided, err = c.pending().eachCommitted(ctx, func(r *kgo.Record) {
@@ -191,6 +210,7 @@ func (x *restore) survey(ctx context.Context, c *recopy, newer logRange) (err er
 			return
 		}
 		c.Records++
+		used.add(r)
 		refusal = cmp.Or(refusal, checkRecord(produced, r.Offset, c.into, x.registry))
 		if c.into.compacted {
 			keys[digestOf(r.Key)] = true

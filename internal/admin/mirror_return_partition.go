@@ -99,7 +99,7 @@ func (b *copyBack) planPartition(ctx context.Context, id TopicPartition, sourceT
 		if p.late.present[r.Offset] {
 			return nil
 		}
-		return p.newRecord(r, r.Headers)
+		return p.newRecord(r)
 	}
 	p.planMoves(b.state.groups, &b.report)
 	b.partitions = append(b.partitions, p)
@@ -139,7 +139,7 @@ func (p *returningPartition) survey(ctx context.Context, f returnFacts, registry
 		case r.Offset < pending.start:
 		case needed:
 			p.Records++
-			refusal = cmp.Or(refusal, checkRecord(r, r.Offset, p.into, registry))
+			refusal = cmp.Or(refusal, checkRecord(p.newRecord(r), r.Offset, p.into, registry))
 			p.countProcessed(r.Offset)
 		default:
 			p.Present++

@@ -29,6 +29,19 @@ func readSchemaRecords(ctx context.Context, x logRange) (records []schemas.Recor
 	return records, err
 }
 
+func imageOf(records []schemas.Record) *schemas.Image {
+	image := new(schemas.Image)
+	for i, r := range records {
+		image = image.Apply(int64(i), r)
+	}
+	return image
+}
+
+func readSchemaImage(ctx context.Context, x logRange) (*schemas.Image, error) {
+	records, err := readSchemaRecords(ctx, x)
+	return imageOf(records), err
+}
+
 func planSchemaCopy(ctx context.Context, read logRange, to Client, continues int64) (*schemaCopy, error) {
 	diverged, err := readSchemaRecords(ctx, read)
 	if err != nil {
@@ -49,13 +62,9 @@ func (c *schemaCopy) decide(ctx context.Context) error {
 		return err
 	}
 	b := bounds[TopicPartition{Topic: schemas.Topic}]
-	records, err := readSchemaRecords(ctx, logRange{c.to, schemas.Topic, 0, b.start, b.end})
+	image, err := readSchemaImage(ctx, logRange{c.to, schemas.Topic, 0, b.start, b.end})
 	if err != nil {
 		return err
-	}
-	image := new(schemas.Image)
-	for i, r := range records {
-		image = image.Apply(int64(i), r)
 	}
 	c.merge, c.end = image.Merge(c.diverged), b.end
 	if b.end == c.continues && len(c.merge.Conflicts) == 0 { // there is only one history, so its deletions and settings apply too

@@ -1,0 +1,105 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"math"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// recordTraits are what decides whether one of two records with equal contents is a copy of the other.
+type recordTraits struct {
+	offset, origin, millis int64
+	// hasOrigin means that it has the originHeader, and appendTime that a broker has set its timestamp.
+	hasOrigin, appendTime, transactional bool
+}
+
+func traitsOf(r *kgo.Record) recordTraits {
+	origin, hasOrigin := originOf(r)
+	return recordTraits{offset: r.Offset, origin: origin, millis: r.Timestamp.UnixMilli(),
+		hasOrigin: hasOrigin, appendTime: r.Attrs.TimestampType() == 1, transactional: r.Attrs.IsTransactional()}
+}
+
+// isSameRecord reports whether a header proves that two records with equal contents were one write.
+func (a recordTraits) isSameRecord(b recordTraits) bool {
+	sameTime := a.millis == b.millis || a.appendTime || b.appendTime
+	return a.origin == b.origin && sameTime && (a.hasOrigin || b.hasOrigin)
+}
+
+// mayBeOldCopy reports whether release 0.2.0 may have produced the record. It has used transactions, and no header.
+func (a recordTraits) mayBeOldCopy() bool { return a.transactional && !a.hasOrigin }
+
+// copySearch finds the lost records that their partition already has, as copies or as the originals of lost copies.
+// All lost records are added before the partition's are visited.
+type copySearch struct {
+	byOrigin map[recordID][]recordTraits
+	byTime   map[recordID][]recordTraits
+	// oldCopies has the timedID of the lost records that may be copies without a header.
+	oldCopies map[recordID]bool
+	// firstOrigin and firstMillis are the lowest ones of the lost records.
+	firstOrigin, firstMillis int64
+	// present has the offsets of the lost records that were found.
+	present map[int64]bool
+	// suspected has the timedID of those that equal a record of the partition without a header to prove it.
+	suspected map[recordID]bool
+}
+
+func newCopySearch() *copySearch {
+	return &copySearch{byOrigin: map[recordID][]recordTraits{}, byTime: map[recordID][]recordTraits{}, oldCopies: map[recordID]bool{},
+		firstOrigin: math.MaxInt64, firstMillis: math.MaxInt64, present: map[int64]bool{}, suspected: map[recordID]bool{}}
+}
+
+func (s *copySearch) add(r *kgo.Record) {
+	lost, id, timed := traitsOf(r), idOf(r), timedID(r)
+	s.byOrigin[id] = append(s.byOrigin[id], lost)
+	s.byTime[timed] = append(s.byTime[timed], lost)
+	if lost.mayBeOldCopy() {
+		s.oldCopies[timed] = true
+	}
+	s.firstOrigin = min(s.firstOrigin, lost.origin)
+	s.firstMillis = min(s.firstMillis, lost.millis)
+}
+
+func (s *copySearch) visit(r *kgo.Record) {
+	here := traitsOf(r)
+	for _, lost := range s.byOrigin[idOf(r)] {
+		if lost.isSameRecord(here) {
+			s.present[lost.offset] = true
+		}
+	}
+	timed := timedID(r)
+	hasEqual := len(s.byTime[timed]) > 0
+	if s.oldCopies[timed] || (hasEqual && here.mayBeOldCopy()) {
+		s.suspected[timed] = true
+	}
+}
+
+// unproved counts the lost records that would be restored, although the partition may have them.
+func (s *copySearch) unproved() (n int) {
+	for timed := range s.suspected {
+		for _, lost := range s.byTime[timed] {
+			if !s.present[lost.offset] {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// run searches the range here for the records of lost. A copy can have a lower offset than its original, but no earlier timestamp.
+func (s *copySearch) run(ctx context.Context, lost, here logRange) error {
+	if _, err := lost.eachCommitted(ctx, s.add); err != nil || len(s.byOrigin) == 0 {
+		return err
+	}
+	if s.firstMillis > 0 {
+		listed, err := here.cluster.Admin.ListOffsetsAfterMilli(ctx, s.firstMillis, here.topic)
+		first, _ := listed.Lookup(here.topic, here.partition)
+		if err := cmp.Or(err, first.Err); err != nil {
+			return err
+		}
+		here.start = max(here.start, min(first.Offset, s.firstOrigin))
+	}
+	_, err := here.eachCommitted(ctx, s.visit)
+	return err
+}
