@@ -110,7 +110,11 @@ func TestResumeWithoutCommonRecordsNeedsThePreviewsCode(t *testing.T) {
 	to.ask("mirror resume m --accept-unknown-history yes").wantError(t, cli.ExitRefused, "not the code")
 	to.ask(readOrders).want(t, cli.ExitOK, "only\n")
 	accept := regexp.MustCompile(`--accept-unknown-history \w+`).FindString(to.ask("mirror resume m --dry-run").out)
-	to.ask("mirror resume m "+accept).wantOutput(t, "offsets 0 to 0 move")
+	resumed := to.ask("mirror resume m " + accept)
+	resumed.wantOutput(t, "offsets 0 to 0 move")
+	if strings.Contains(resumed.out, "this needs") {
+		t.Errorf("got %q, want no request for the code that was given", resumed.out)
+	}
 	to.await(t, "mirror lost", `orders +0 +0 +0 +_lost`)
 }
 
@@ -157,7 +161,11 @@ func TestFailbackOfACompactedTopicSavesWhatTheSourceHasDeleted(t *testing.T) {
 	to.must(t, "mirror create m --source "+from.Listen, "mirror status --wait", "mirror failover m --yes",
 		"topic delete-records orders --before 1 --yes", "produce orders --key c standby")
 	from.must(t, "produce orders --key d uncopied")
-	from.ask("mirror create back --failback --source "+to.Listen).wantOutput(t, `(?s)offsets 2 to 2 move.*offsets 0 to 0 move`)
+	created := from.ask("mirror create back --failback --retention source --source " + to.Listen)
+	created.wantOutput(t, `(?s)offsets 2 to 2 move.*offsets 0 to 1 move`)
+	if strings.Contains(created.out, "not kept") {
+		t.Errorf("got %q, want no saved offset to be listed as deleted", created.out)
+	}
 	from.must(t, "mirror status --wait")
 	keptIn := regexp.MustCompile(`_lost\S+-old\S+`).FindString(from.ask("mirror lost").out)
 	from.ask("consume --from-beginning --until-end "+keptIn).wantOutput(t, "old\n")

@@ -34,7 +34,9 @@ type divergence struct {
 	shared, foreign bool
 	// compacted means that only one side still has the batch before common.
 	compacted bool
-	noEpochs  bool
+	// expired means that the source has deleted all offsets below common that no history has shown to be equal.
+	expired  bool
+	noEpochs bool
 }
 
 // divergenceRange returns the lowest and the highest offset at which two histories can part, or the shorter one ends.
@@ -82,7 +84,10 @@ func (x *comparison) checkRecords(d *divergence, floor int64) error {
 		return nil
 	case d.common <= low && x.written:
 		return x.limitToFailover(d, floor)
-	case d.common <= low || x.read == nil:
+	case d.common <= low:
+		d.expired = true
+		return nil
+	case x.read == nil:
 		return nil
 	}
 	last, _, err := x.probe(d.common - 1)

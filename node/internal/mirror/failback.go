@@ -65,7 +65,11 @@ func (f *failback) protectTopics(follow bool) error {
 		}
 		for _, t := range some {
 			there := configs[t.Name]
-			kept := shorterConfigs(f.broker.TopicConfig(f.image, t.Topic), there.Values, f.link.options().RetentionMs != 0)
+			here := f.broker.TopicConfig(f.image, t.Topic)
+			for _, c := range longerRetention(here, f.adapt(slices.Clone(there.Values))) {
+				f.result.Changes = append(f.result.Changes, fmt.Sprintf("topic %s keeps more: %s becomes %s", t.Name, c.Name, c.Value))
+			}
+			kept := shorterConfigs(here, there.Values, f.link.options().RetentionMs != 0)
 			needsProtection := len(kept) > 0 || there.Err != nil || t.mayHaveOlderRecords()
 			if (follow || !needsProtection) && f.recordsHistory() {
 				f.link.Follows = append(f.link.Follows, t.ID)

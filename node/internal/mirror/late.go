@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"millrace/internal/adminapi"
@@ -20,6 +21,16 @@ func lateText(mirror string, offsets int64) string {
 		"and run `millrace mirror fetch-late %s`", offsets, mirror)
 }
 
+const rewrittenText = "the source was restored, and may have other records"
+
+// lateReason describes the late writes of a topic, with the remedy.
+func (s *syncStatus) lateReason(mirror, topic string) string {
+	if strings.HasPrefix(s.Topics[topic], rewrittenText) {
+		return s.Topics[topic]
+	}
+	return lateText(mirror, s.Late[topic])
+}
+
 // watched is a topic that has failed over, with the partitions of its source and their ends.
 type watched struct {
 	topic      *catalog.Topic
@@ -28,12 +39,12 @@ type watched struct {
 	ends       []int64
 }
 
-// watchedTopics reads the source's ends. A topic that the source has deleted or has taken back gets no partitions, and one
-// about which nothing is known is left out.
-func (s *syncer) watchedTopics() (all []watched, _ error) {
-	at, err := s.client.Metadata(s.link.FailedOver)
+// watchedTopics reads the source's ends of some sorted topics. One that the source has deleted or has taken back gets no
+// partitions, and one about which nothing is known is left out.
+func (s *syncer) watchedTopics(names []string) (all []watched, _ error) {
+	at, err := s.client.Metadata(names)
 	if err == nil {
-		err = s.readHistory(s.link.FailedOver)
+		err = s.readHistory(names)
 	}
 	if err != nil {
 		return nil, err
@@ -41,7 +52,7 @@ func (s *syncer) watchedTopics() (all []watched, _ error) {
 	image := s.broker.Store.Catalog()
 	var partitions []source.Partition
 	for t, x := range topicsOf(image, s.link.Name) {
-		_, failedOver := slices.BinarySearch(s.link.FailedOver, t.Name)
+		_, failedOver := slices.BinarySearch(names, t.Name)
 		if !failedOver || x.Active {
 			continue
 		}
@@ -119,7 +130,7 @@ func (s *syncer) watch() {
 	if len(s.link.FailedOver) == 0 || !s.recordsOwners() {
 		return
 	}
-	all, err := s.watchedTopics()
+	all, err := s.watchedTopics(s.link.FailedOver)
 	if err == nil && s.link.Ended {
 		err = s.noteUncopied()
 	}
@@ -132,6 +143,9 @@ func (s *syncer) watch() {
 	for _, w := range all {
 		name := w.topic.Name
 		late[name] = w.late()
+		if late[name] == 0 {
+			late[name] = s.watchRewrites(&w)
+		}
 		if late[name] > 0 && s.Late[name] == 0 {
 			s.broker.Host.Log.Warn("the source has records of a topic that has failed over", "mirror", s.link.Name, "topic", name)
 		}
@@ -163,10 +177,10 @@ func (s *Service) lateProblems(*catalog.Image) (all []core.Problem) {
 			continue
 		}
 		status, _ := s.status.To(s.broker.Store.Controller(), &r.name, time.Second) // a missing controller is a problem of its own
-		late := cmp.Or(status.Synced, &syncStatus{}).Late
-		for _, name := range slices.Sorted(maps.Keys(late)) {
-			if late[name] > 0 {
-				all = append(all, core.Problem{Kind: "mirror-late-writes", Message: "topic " + name + ": " + lateText(r.name, late[name])})
+		synced := cmp.Or(status.Synced, &syncStatus{})
+		for _, name := range slices.Sorted(maps.Keys(synced.Late)) {
+			if synced.Late[name] > 0 {
+				all = append(all, core.Problem{Kind: "mirror-late-writes", Message: "topic " + name + ": " + synced.lateReason(r.name, name)})
 			}
 		}
 	}
@@ -185,14 +199,16 @@ func (s *Service) runFetchLate(image *catalog.Image, q *adminapi.MirrorTopicsReq
 	}
 	d := s.newSyncer(l)
 	defer d.client.Close()
-	all, err := d.watchedTopics()
+	names := slices.DeleteFunc(slices.Clone(l.FailedOver), func(name string) bool {
+		return !selects(name) && name != catalog.SchemasTopic // the selected records may have late schemas
+	})
+	all, err := d.watchedTopics(names)
 	if err != nil {
 		return err
 	}
-	for _, name := range l.FailedOver {
+	for _, name := range names {
 		i := slices.IndexFunc(all, func(w watched) bool { return w.topic.Name == name })
 		switch {
-		case !selects(name) && name != catalog.SchemasTopic: // the selected records may have late schemas
 		case i < 0:
 			d.notef("topic %s cannot be compared with the source", name)
 		default:

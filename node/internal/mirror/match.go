@@ -5,7 +5,9 @@ import (
 	"slices"
 
 	"millrace/net/wire"
+	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/internal/core"
 	"millrace/node/internal/mirror/source"
 	"millrace/partition"
 	"millrace/partition/batch"
@@ -192,8 +194,26 @@ func (f *fetcher) start(c *cursor) error {
 	default:
 		c.ready, c.doubt = true, false
 		c.position, c.noEpochs = max(v.End, d.sourceStart), d.noEpochs
+		if d.expired {
+			f.noteUncompared(id, v)
+		}
 	}
 	return nil
+}
+
+// noteUncompared reports a partition that continues without evidence that the source has had its records. It is not paused: a
+// Kafka source looks the same after retention has emptied an idle topic, and after Kafka Streams has purged a repartition topic.
+func (f *fetcher) noteUncompared(id partition.ID, v *partition.View) {
+	name := core.PartitionName(f.broker.Store.Catalog(), catalog.PartitionID{Topic: id.Topic, Index: id.Index})
+	repeated := false
+	f.update(id, func(p *progress) {
+		repeated = p.uncomparedEnd == v.End
+		p.uncomparedEnd = v.End
+	})
+	if !repeated {
+		f.broker.Host.Log.Warn("a mirrored partition cannot be compared, because the source has deleted its offsets; it follows that deletion",
+			"mirror", f.name, "partition", name, "from", v.LogStart, "to", v.End)
+	}
 }
 
 // divergedError says why a log with the offsets [start, end) is paused. It advises a resume only if some records would remain.

@@ -71,6 +71,19 @@ func shorterConfigs(here config.Topic, there []source.Config, ownRetention bool)
 	return shorter
 }
 
+// longerRetention returns the source's limits of time and size that are above those here.
+func longerRetention(here config.Topic, there []source.Config) (longer []source.Config) {
+	limits := map[string]int64{"retention.ms": here.RetentionMs, "retention.bytes": here.RetentionBytes}
+	for _, c := range there {
+		ours, isLimit := limits[c.Name]
+		theirs, err := strconv.ParseInt(c.Value, 10, 64)
+		if isLimit && err == nil && isShorter(ours, theirs) {
+			longer = append(longer, c)
+		}
+	}
+	return longer
+}
+
 // isShorter compares two limits, of which a negative one stands for none.
 func isShorter(a, b int64) bool { return a >= 0 && (b < 0 || a < b) }
 

@@ -158,15 +158,15 @@ func (p *preview) addCuts(t *comparedTopic) {
 		}
 		cut.Start, cut.End = max(one.common, one.log.Start), one.log.End
 		p.cuts = append(p.cuts, cut)
-		if one.log.Start >= one.sourceStart {
+		if one.log.Start >= one.common {
 			continue
 		}
 		a, err := p.queryLog(logQuery{ID: one.log.ID, Kind: queryCut, Value: one.common})
 		if err != nil && !compact {
-			p.notef("%s:%d: records that the source has deleted may move to a _lost topic too: %v", t.Name, index, err)
+			p.notef("%s:%d: earlier records may move to a _lost topic too: %v", t.Name, index, err)
 			continue
 		}
-		cut.Start, cut.End = one.irreplaceable(one.log.Start, a.Offset)
+		cut.Start, cut.End = one.copiedAgain(one.log.Start, a.Offset)
 		if cut.Start < cut.End {
 			p.result.Replaced = append(p.result.Replaced, cut)
 		}
@@ -202,11 +202,20 @@ func (p *preview) addRetention(topics []*catalog.Topic) error {
 
 func (p *preview) addDeleted(t *catalog.Topic, index int32, log *inspected, rule keepRule) {
 	start, err := p.startByRule(t, index, log, rule)
-	switch {
-	case err != nil:
+	if err != nil {
 		p.notef("%s:%d: it is unknown which first records are deleted: %v", t.Name, index, err)
-	case log.Start < min(start, log.End):
-		p.result.Deleted = append(p.result.Deleted, adminapi.MirrorCut{Topic: t.Name, Partition: index, Start: log.Start, End: min(start, log.End)})
+		return
+	}
+	deleted := adminapi.MirrorCut{Topic: t.Name, Partition: index, Start: log.Start, End: min(start, log.End)}
+	for _, saved := range [][]adminapi.MirrorCut{p.cuts, p.result.Replaced} {
+		for _, c := range saved {
+			if c.Partition == index && c.Topic == t.Name && c.Start >= 0 {
+				deleted.End = min(deleted.End, c.Start)
+			}
+		}
+	}
+	if deleted.Start < deleted.End {
+		p.result.Deleted = append(p.result.Deleted, deleted)
 	}
 }
 

@@ -16,6 +16,7 @@ const (
 	noteComparing  = "the source has compacted records that were not copied yet, and is being compared"
 	noteQuota      = "a quota of the source throttles the mirror"
 	noteRate       = "the mirror's rate limit applies"
+	noteUncompared = "not compared with the source"
 )
 
 // pauseAfter is for how long a partition must fail before it counts as paused. An election at the source is shorter.
@@ -37,6 +38,8 @@ type progress struct {
 	from  int64
 	// skipped counts the offsets that the source deleted before they were copied.
 	skipped int64
+	// uncomparedEnd is the log end at the last comparison for which the source had no records left, or 0.
+	uncomparedEnd int64
 	// writes are the last times at which sourceEnd has grown, since it was first seen to be firstEnd.
 	writes   []host.Instant
 	firstEnd int64

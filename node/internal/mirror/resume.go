@@ -79,10 +79,10 @@ func (r *resumption) plan(pattern *regexp.Regexp) error {
 		return err
 	}
 	r.compareTopics(judged)
+	r.addOutdated(here)
 	if err := r.addRecords(r.resumed, false); err != nil {
 		return err
 	}
-	r.addOutdated(here)
 	r.addOffsets(r.mirroredOffsets(), false)
 	if err := r.simulate(func(s *syncer) error { return s.copyACLs(r.at) }); err != nil {
 		r.notef("the ACLs that are removed are not listed: %v", err)

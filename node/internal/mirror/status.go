@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -77,6 +78,9 @@ func (p *progress) describe(out *PartitionStatus, v *partition.View, clock host.
 	out.Matched = v.Import.Matched && p.failure == nil && p.sourceEnd >= 0
 	if p.failure != nil {
 		out.Reason = p.failure.Error()
+	}
+	if out.Reason == "" && p.uncomparedEnd > 0 {
+		out.Reason = fmt.Sprintf("%s below offset %d, which it had deleted", noteUncompared, p.uncomparedEnd)
 	}
 	wall, current := clock.Wall().UnixMilli(), p.current.UnixMilli()
 	if v.MaxTimestamp <= wall {
@@ -158,7 +162,8 @@ func summarize(name string, partitions []PartitionStatus) TopicStatus {
 	held, rate, known := int64(0), 0.0, true
 	for _, p := range partitions {
 		firstPaused := p.Paused && t.State != Paused
-		if firstPaused || t.Reason == "" {
+		moreUrgent := p.Reason != "" && strings.HasPrefix(t.Reason, noteUncompared)
+		if firstPaused || moreUrgent || t.Reason == "" {
 			t.Reason = p.Reason
 		}
 		if p.Paused {
@@ -209,7 +214,7 @@ func (s *Service) statusOf(image *catalog.Image, l *Link) Status {
 			if late, known := g.synced.Late[t.Name]; !known {
 				one.Lag, one.Reason = -1, "it is unknown whether the source has taken writes since"
 			} else if late > 0 {
-				one.Lag, one.Reason = late, lateText(l.Name, late)
+				one.Lag, one.Reason = late, g.synced.lateReason(l.Name, t.Name)
 			}
 		}
 		if t.Name == catalog.SchemasTopic && strings.HasPrefix(one.Reason, truncatedText) {

@@ -55,6 +55,8 @@ type syncer struct {
 	// consumers here, and newer offsets at the source.
 	differing []adminapi.MirrorOffset
 	contested []string
+	// rewrites are the last results of comparing the topics that have failed over.
+	rewrites map[catalog.ID]rewriteCheck
 }
 
 const (

@@ -59,9 +59,9 @@ func (r *runner) truncate(a assignment, d divergence) error {
 	if err != nil {
 		return err
 	}
-	if start, end := d.irreplaceable(v.LogStart, plan.End); start < end {
+	if start, end := d.copiedAgain(v.LogStart, plan.End); start < end {
 		if err := r.saveCopy(a, t, start, end); err != nil {
-			return fmt.Errorf("save the records that the source has deleted: %w", err)
+			return fmt.Errorf("save the records that are copied again: %w", err)
 		}
 	}
 	return r.cut(a, t, plan)
@@ -76,9 +76,10 @@ func planCut(log *partition.Log, compact bool, common int64) (partition.Truncati
 	return log.PlanTruncation(common)
 }
 
-// irreplaceable returns the offsets below the divergence that a truncation at cut removes, and that the source has deleted.
-func (d divergence) irreplaceable(logStart, cut int64) (start, end int64) {
-	return max(logStart, cut), min(d.common, d.sourceStart)
+// copiedAgain returns the offsets below the divergence that a truncation at cut removes. All of them must be saved: the source
+// may have deleted or compacted any, and can still do so before they are copied.
+func (d divergence) copiedAgain(logStart, cut int64) (start, end int64) {
+	return max(logStart, cut), d.common
 }
 
 // saveCopy saves records that the source has or once had. `mirror restore` does not put these back.

@@ -156,7 +156,7 @@ func create(c *cobra.Command, s *cli.Session, q adminapi.MirrorDefineRequest) er
 		if err != nil {
 			return err
 		}
-		return printChange(s, choose(q.DryRun, "would create", "created"), q.Link.Name, r, q.Failback)
+		return printChange(s, choose(q.DryRun, "would create", "created"), q.Link.Name, r, q.Failback, q.DryRun)
 	})
 }
 
@@ -215,7 +215,7 @@ func alter(c *cobra.Command, s *cli.Session, name string, flags *linkFlags, dryR
 		if err != nil {
 			return err
 		}
-		return printChange(s, choose(dryRun, "would alter", "altered"), name, r, false)
+		return printChange(s, choose(dryRun, "would alter", "altered"), name, r, false, dryRun)
 	})
 }
 
@@ -244,7 +244,7 @@ func resumeCommand(s *cli.Session) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return printChange(s, choose(request.DryRun, "would resume", "resumed"), q.Link.Name, r, true)
+		return printChange(s, choose(request.DryRun, "would resume", "resumed"), q.Link.Name, r, true, request.DryRun)
 	}
 	c := operation(s, &cobra.Command{
 		Use:   "resume NAME",

@@ -10,7 +10,7 @@ import (
 )
 
 // printChange prints the result of an operation on a mirror, with all that it removes. truncates means that it can have cuts.
-func printChange(s *cli.Session, verb, mirror string, r *node.MirrorReport, truncates bool) error {
+func printChange(s *cli.Session, verb, mirror string, r *node.MirrorReport, truncates, dryRun bool) error {
 	result := map[string]any{"mirror": mirror, "topics": r.Topics}
 	if truncates {
 		result["cuts"] = append([]adminapi.MirrorCut{}, r.Cuts...)
@@ -30,7 +30,9 @@ func printChange(s *cli.Session, verb, mirror string, r *node.MirrorReport, trun
 		printLines(s, "  ", r.Notes)
 		if r.Preview != nil && r.Preview.Code != "" {
 			printLines(s, "warning: ", r.Preview.Risks)
-			cli.Printf(s.Out, "this needs --accept-unknown-history %s\n", r.Preview.Code)
+			if dryRun {
+				cli.Printf(s.Out, "this needs --accept-unknown-history %s\n", r.Preview.Code)
+			}
 		}
 		return nil
 	})
