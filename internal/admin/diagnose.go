@@ -87,7 +87,7 @@ func explainProblem(h *node.Health, a Activity, p node.Problem) Finding {
 		f.Why, f.Action = "its topics are hidden until it ends", "if it was interrupted, run the same `millrace recover bucket` again"
 	case "mirror-late-writes":
 		f.Why = "a producer has stayed at the source, or the failover was unplanned"
-		f.Action = "fetch the records, and append them with `millrace mirror restore`"
+		f.Action = "fetch the records, and append them with `millrace mirror restore`; if the source was restored, fail back there first"
 	case "retention-paused":
 		f.Why = "it would delete restored records, and the topics grow meanwhile"
 		f.Action = "raise their retention if you need the records, then run `millrace recover retention`"

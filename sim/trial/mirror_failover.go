@@ -187,7 +187,7 @@ func (w *mirroring) failBack() bool {
 			var kept contents
 			r, err := w.ask(c, node.MirrorQuery{})
 			for i := 0; err == nil && i < len(r.Lost); i++ {
-				if r.Lost[i].Topic == l.topic.plan.Name {
+				if r.Lost[i].Topic == l.topic.plan.Name && !r.Lost[i].Replaced {
 					kept, err = readContents(c, client.TopicPartition{Topic: r.Lost[i].KeptIn, Partition: l.index})
 				}
 			}
