@@ -47,6 +47,21 @@ func TestRestoreSkipsTheOriginalsOfWhatWasCopiedBack(t *testing.T) {
 	to.ask(readCommitted).want(t, cli.ExitOK, "first\nsecond\n")
 }
 
+func TestRestoreOfARecordInTwoLostTopics(t *testing.T) {
+	t.Parallel()
+	from, to := failedOver(t, "")
+	from.must(t, "produce orders late")
+	behind := startBroker(t)
+	behind.must(t, "mirror create m --source "+to.Listen, "mirror status m --wait", "mirror failover m --yes")
+	to.must(t, "mirror fetch-late m")
+	for _, source := range []*ownBroker{from, behind} { // the first brings the late write, and the second sets it aside
+		to.must(t, "mirror delete m", "mirror create m --failback --force --source "+source.Listen,
+			"mirror status m --wait", "mirror failover m --yes")
+	}
+	to.ask("mirror restore m").wantOutput(t, "already has 1 record")
+	to.ask(readCommitted).want(t, cli.ExitOK, "first\nlate\n")
+}
+
 func TestRestoreNamesPossibleCopiesWithoutAHeader(t *testing.T) {
 	t.Parallel()
 	from, to := failedOver(t, "")

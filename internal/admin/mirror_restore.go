@@ -180,6 +180,9 @@ func (x *restore) planRange(ctx context.Context, r LostRange) error {
 	} else if err != nil {
 		return err
 	}
+	if err := x.searchPlanned(ctx, search, c); err != nil {
+		return err
+	}
 	if n := search.unproved(); n > 0 {
 		addOnce(&x.report.Risks, "%s:%d may already have %d of the records of %s: it has equal ones, as release 0.2.0 has copied them",
 			r.Topic, r.Partition, n, r.KeptIn)
@@ -196,6 +199,20 @@ func (x *restore) planRange(ctx context.Context, r LostRange) error {
 		return err
 	}
 	return x.checkIDs(ctx, used, before)
+}
+
+// searchPlanned continues a search in what this restore appends before c. A restarted import may have set a record aside twice.
+func (x *restore) searchPlanned(ctx context.Context, search *copySearch, c *recopy) error {
+	for _, earlier := range x.copies {
+		if earlier == c || earlier.Topic != c.Topic || earlier.Partition != c.Partition {
+			continue
+		}
+		_, err := earlier.pending().eachCommitted(ctx, func(r *kgo.Record) { search.visit(earlier.newRecord(r)) })
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // survey checks and counts what a copy will produce, and adds its schema ids to used. newer is what its destination has got
