@@ -39,6 +39,11 @@ func TestRestoreAfterASnapshot(t *testing.T) {
 
 	b.must(t, "backup", "cluster health", "recover bucket --topic orders --as restored")
 	b.ask("consume restored --from-beginning --until-end").want(t, cli.ExitOK, "early\nreal\nmore\n")
+
+	b.must(t, "topic delete orders", "backup", "recover bucket --topic orders --as own", "backup delete 3")
+	b.ask("consume own --from-beginning --until-end").want(t, cli.ExitOK, "early\nreal\nmore\n")
+	b.ask("recover bucket --topic orders").wantError(t, cli.ExitRefused, "`--backup 1 --newer` restores the last owner's records")
+	drill.ask("recover bucket --topic orders --as other").wantError(t, cli.ExitRefused, "number 2, which a copy")
 }
 
 // After a truncation by a mirror, the bucket has fewer records than the last backup, but newer ones.

@@ -68,6 +68,9 @@ func (r *restoration) chooseLast() error {
 		r.lose("the cluster's last backup, number %d, is not in this bucket: it is in a %s (with --data: --backup-url), "+
 			"or %s is missing", announced, config.BackupURL, buckets.ManifestName(announced))
 	}
+	if announced > r.m.Number && r.inventory.deleted[announced] { // it is no evidence for the backups before it
+		announced = r.inventory.state.Complete
+	}
 	claims, err := buckets.ReadHistory(r.inventory.reader)
 	if err != nil {
 		return err
@@ -148,9 +151,15 @@ func (r *restoration) selectTopic() error {
 // findDeleted looks for a topic that the chosen backup lacks: in the last backup that has it, and else among the tiered
 // topics whose objects are still in the bucket. It returns an error unless r.m has the topic afterwards.
 func (r *restoration) findDeleted() error {
-	number, err := r.inventory.lastWith(r.q.Topic)
+	last, err := r.inventory.lastWith(r.q.Topic, r.inventory.listed())
 	if err != nil {
 		return err
+	}
+	number := last.Number
+	if number > 0 && r.earlier == nil {
+		if err := r.inventory.checkLastWith(r.q.Topic, last); err != nil {
+			return err
+		}
 	}
 	mayChoose := r.q.Backup == 0 && r.earlier == nil
 	if number > 0 && mayChoose {
@@ -174,19 +183,37 @@ func (r *restoration) findDeleted() error {
 	return adminapi.Errorf(wire.ErrResourceNotFound, "no readable backup has a topic %q", r.q.Topic)
 }
 
-// lastWith returns the number of the last readable backup that has a topic, or 0.
-func (v *inventory) lastWith(topic string) (int32, error) {
-	for _, e := range slices.Backward(v.listed()) {
+// checkLastWith is checkOwnersBackup for the last backup that has a topic. The heartbeat announces only the last backup of
+// all, so the evidence for an earlier one is that this cluster's metadata keeps it.
+func (v *inventory) checkLastWith(topic string, last *manifest) error {
+	kept := slices.DeleteFunc(v.listed(), func(e entry) bool { return v.state.Find(e.number) == nil })
+	own, err := v.lastWith(topic, kept)
+	if err != nil || own.Number == last.Number {
+		return err
+	}
+	claims, err := buckets.ReadHistory(v.reader)
+	if err != nil {
+		return err
+	}
+	if err := checkOwnersBackup(last, claims, own.Number); err != nil {
+		return fmt.Errorf("of the backups that have the topic %s, %w", topic, err)
+	}
+	return nil
+}
+
+// lastWith returns the last readable one of some backups that has a topic. It is empty if there is none.
+func (v *inventory) lastWith(topic string, among []entry) (*manifest, error) {
+	for _, e := range slices.Backward(among) {
 		m, err := v.read(e)
 		if remote.Unreadable(err) {
 			continue
 		}
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
 		if m.topic(topic) != nil {
-			return e.number, nil
+			return m, nil
 		}
 	}
-	return 0, nil
+	return new(manifest), nil
 }
