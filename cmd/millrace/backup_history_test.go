@@ -67,33 +67,58 @@ func TestRestoreAfterATruncation(t *testing.T) {
 	to.ask("consume restored --from-beginning --until-end").want(t, cli.ExitOK, "kept\nnew\n")
 }
 
+// registerPair registers a schema with two fields.
+func registerPair(t *testing.T, b *ownBroker, subject, first, second string) {
+	t.Helper()
+	schema := `{"type":"record","name":"r","fields":[{"name":"` + first + `","type":"int"},{"name":"` + second + `","type":"int"}]}`
+	b.must(t, "schema register "+subject+" --type avro "+writeProperties(t, schema)+" --registry http://"+b.HTTP)
+}
+
+// The snapshot is from before the registry's first use.
+func TestClaimSkipsSchemaIDs(t *testing.T) {
+	t.Parallel()
+	bucket, data, snapshot := t.TempDir(), t.TempDir()+"/data", t.TempDir()+"/data"
+	b := startTiered(t, bucket, "--data", data)
+	b.must(t, "backup")
+	b.destroy()
+	noError(t, exec.Command("cp", "-a", data, snapshot).Run())
+	b = startTiered(t, bucket, "--data", data)
+	b.must(t, createTiered)
+	registerPair(t, b, "orders-value", "account", "cents")
+	b.must(t, `produce orders --schema {"account":7,"cents":500} --registry http://`+b.HTTP, "backup")
+	b.tier(t, "later")
+	b.destroy()
+
+	b = startTiered(t, bucket, "--data", snapshot)
+	b.ask("remote claim").wantOutput(t, "new schema ids begin above 100001")
+	registerPair(t, b, "refunds-value", "cents", "account")
+	restore := b.ask("recover bucket --topic orders --as lost --backup 2 --newer")
+	restore.wantOutput(t, "left out: the schemas with the ids 1,")
+	restore.wantOutput(t, "may stand for other schemas here: offsets 1 to 1 of lost-0")
+}
+
 func TestRestoreKeepsSchemaIDsApart(t *testing.T) {
 	t.Parallel()
-	register := func(b *ownBroker, subject, first, second string) {
-		t.Helper()
-		schema := `{"type":"record","name":"r","fields":[{"name":"` + first + `","type":"int"},{"name":"` + second + `","type":"int"}]}`
-		b.must(t, "schema register "+subject+" --type avro "+writeProperties(t, schema)+" --registry http://"+b.HTTP)
-	}
 	bucket := t.TempDir()
 	old := startTiered(t, bucket)
 	old.must(t, "topic create notes payments", "produce notes text", "backup")
-	register(old, "payments-value", "account", "cents")
+	registerPair(t, old, "payments-value", "account", "cents")
 	old.must(t, `produce payments --schema {"account":7,"cents":500} --registry http://`+old.HTTP, "backup")
 
 	restored := startDrill(t, bucket)
 	restored.ask("recover bucket --backup 1").wantOutput(t, "new schema ids begin above 100001")
-	register(restored, "refunds-value", "cents", "account")
+	registerPair(t, restored, "refunds-value", "cents", "account")
 	restored.ask("recover bucket --backup 2 --topic payments --as paid").wantOutput(t, "left out: the schemas with the ids 1,")
 
 	unrelated := startDrill(t, bucket)
-	register(unrelated, "refunds-value", "cents", "account")
+	registerPair(t, unrelated, "refunds-value", "cents", "account")
 	unrelated.ask("recover bucket --topic payments").wantError(t, cli.ExitRefused, "stand for other schemas in this cluster (1)")
 	unrelated.must(t, "recover bucket --topic notes")
 	unrelated.ask("recover bucket --topic _schemas").wantError(t, cli.ExitRefused, "internal topic")
 
 	empty := startDrill(t, bucket)
 	empty.must(t, "recover bucket --topic payments")
-	register(empty, "refunds-value", "cents", "account")
+	registerPair(t, empty, "refunds-value", "cents", "account")
 	empty.ask("recover bucket --topic payments --as again").wantOutput(t, "left out: the schemas with the ids 1,")
 }
 

@@ -58,20 +58,9 @@ func (r *restoration) readRegistry(version int, t *storedTopic) (image *schemas.
 // findAssignedIDs sets assignedIDs for the restore of a cluster. Later backups have the ids that were assigned after this
 // one, and their topics can still be restored one by one.
 func (r *restoration) findAssignedIDs() error {
-	used, highest := false, int32(0)
-	for _, e := range r.inventory.entries {
-		if e.number < r.m.Number {
-			continue
-		}
-		image, err := r.registryOf(e)
-		if remote.Unreadable(err) {
-			r.warn("the schemas of backup %d are unreadable, so it is unknown which ids it has: %v", e.number, err)
-		} else if err != nil {
-			return err
-		}
-		if image != nil {
-			used, highest = true, max(highest, image.HighestAnywhere())
-		}
+	used, highest, err := r.findSavedIDs(func(number int32) bool { return number >= r.m.Number })
+	if err != nil {
+		return err
 	}
 	if r.m.topic(catalog.SchemasTopic) == nil {
 		if !used && !r.uploadsHadRegistry() {
@@ -85,6 +74,25 @@ func (r *restoration) findAssignedIDs() error {
 	}
 	r.assignedIDs = assignedIDs(highest, claims.Successors(r.report.Cluster, r.broker.Store.Catalog().ClusterID))
 	return nil
+}
+
+// findSavedIDs reports whether one of the wanted backups has a registry, and their highest id.
+func (r *restoration) findSavedIDs(wanted func(number int32) bool) (used bool, highest int32, _ error) {
+	for _, e := range r.inventory.entries {
+		if !wanted(e.number) {
+			continue
+		}
+		image, err := r.registryOf(e)
+		if remote.Unreadable(err) {
+			r.warn("the schemas of backup %d are unreadable, so it is unknown which ids it has: %v", e.number, err)
+		} else if err != nil {
+			return used, highest, err
+		}
+		if image != nil {
+			used, highest = true, max(highest, image.HighestAnywhere())
+		}
+	}
+	return used, highest, nil
 }
 
 // uploadsHadRegistry reports whether the uploads that an exact restore leaves out are of a cluster with a registry.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"millrace/node/catalog"
 	"millrace/node/internal/buckets"
 	"millrace/node/internal/registry"
 	"millrace/node/schemas"
@@ -67,6 +68,7 @@ func servesAll(here, saved *schemas.Image) bool {
 // checkSchemas refuses to restore one topic if this cluster's registry would decode it with other schemas. It reads the
 // topic's records only if the two registries differ.
 func (r *restoration) checkSchemas() error {
+	r.noteUncheckedIDs()
 	if r.savedRegistry == nil {
 		return nil
 	}
@@ -94,6 +96,25 @@ func (r *restoration) checkSchemas() error {
 		r.leaveOut("the schemas with the ids %s, which the topic's records need and this cluster lacks; their ids stay reserved", summarize(c.absent))
 	}
 	return c.refusal()
+}
+
+// noteUncheckedIDs names the records of one topic that are newer than the backup, whose registry may lack their ids.
+func (r *restoration) noteUncheckedIDs() {
+	_, hasRegistry := r.broker.Store.Catalog().Topic(catalog.SchemasTopic)
+	usesSchemas := hasRegistry || r.savedRegistry != nil
+	if r.q.Topic == "" || !usesSchemas {
+		return
+	}
+	t := r.m.Topics[0]
+	var newer []string
+	for index, p := range t.plans {
+		if from := max(p.Start, t.stored(int32(index)).End); from < p.End {
+			newer = append(newer, fmt.Sprintf("offsets %d to %d of %s-%d", from, p.End-1, t.Name, index))
+		}
+	}
+	if len(newer) > 0 {
+		r.warn("schema ids that were assigned after the backup are not checked, and may stand for other schemas here: %s", summarize(newer))
+	}
 }
 
 // findUses returns the schemas that the topic's records name by id, in the order of their ids. A GUID names its content.

@@ -124,6 +124,9 @@ func (s *Service) claim(r *Report) error {
 		if err := s.broker.Change(catalog.NewDocument(catalog.RemoteHold, version, "the bucket was taken over")); err != nil {
 			return err
 		}
+		if owners[i].Number > 0 { // first, since a second attempt would find the bucket owned
+			r.Warnings = append(r.Warnings, s.SkipSchemaIDs(k, owners[i].Claim)...)
+		}
 		if err := k.TakeOver(owners[i]); err != nil {
 			return err
 		}
