@@ -1,12 +1,14 @@
 package main
 
 import (
+	"encoding/json"
 	"os/exec"
 	"strings"
 	"syscall"
 	"testing"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/adminapi"
 )
 
 // A copy of the data directory makes a backup while its original is stopped. Returning to a copy leaves the same bucket.
@@ -154,6 +156,13 @@ func TestRestoreWithinTheGracePeriod(t *testing.T) {
 	b.tier(t, "unsaved")
 	b.must(t, "topic delete orders", "backup", "backup delete 1", "backup delete 2")
 	restores("", "unsaved")
+
+	b.ask("recover bucket --topic orders --dry-run").wantOutput(t, "from its tiered uploads alone")
+	var report adminapi.BackupReport
+	noError(t, json.Unmarshal([]byte(b.ask("recover bucket --topic orders --dry-run --json").out), &report))
+	if got, want := report.Topics[0].Complete.UnixMilli(), report.Topics[0].Partitions[0].Newest; got != want {
+		t.Errorf("complete up to %d, want the time of the last upload, %d", got, want)
+	}
 }
 
 func TestPartialBackupRewindsGroups(t *testing.T) {

@@ -184,6 +184,8 @@ type BackupReport struct {
 	SkippedSchemaIDs int32 `json:"skippedSchemaIds,omitempty"`
 	// Newer means that a restore has looked for tiered records outside its backup.
 	Newer bool `json:"newer,omitempty"`
+	// UploadsOnly means that the backup lacks the one topic that is restored, so all its records are tiered uploads.
+	UploadsOnly bool `json:"uploadsOnly,omitempty"`
 	// LeftOut names what the bucket has and a restore does not use, besides BackupPartition.LeftOut.
 	LeftOut []string `json:"leftOut,omitempty"`
 	// SoleCopies are the records of a backup to delete that no other backup is known to have.

@@ -143,6 +143,7 @@ func (r *restoration) selectTopic() error {
 		}
 	}
 	t := r.m.topic(r.q.Topic)
+	r.report.UploadsOnly = len(t.Stored) == 0
 	r.savedRegistry = r.m.topic(catalog.SchemasTopic)
 	r.m.Topics, t.Name = []*storedTopic{t}, r.targetName()
 	return nil

@@ -95,6 +95,9 @@ func (r *restoration) describeTopic(t *storedTopic) TopicReport {
 			t.reports[index].LeftOut = append(t.reports[index].LeftOut, o.Text)
 		}
 		until := r.m.Time.UnixMilli()
+		if r.report.UploadsOnly { // the topic may have been deleted before the backup
+			until = 0
+		}
 		if p.Aborted == 0 {
 			until = max(until, p.Newest)
 		}

@@ -179,6 +179,9 @@ func printRestore(s *cli.Session, r *node.BackupReport, verb string) error {
 	if r.Number > 0 && r.Newer {
 		from += ", and any later uploads of tiered topics"
 	}
+	if r.UploadsOnly {
+		from = "its tiered uploads alone"
+	}
 	cli.Printf(s.Out, "%s cluster %s from %s\n", verb, r.Cluster, from)
 	w := s.Table("TOPIC", "PARTITIONS", "OFFSETS", "MISSING")
 	var paused []string
