@@ -48,6 +48,23 @@ func TestRestoreAfterASnapshot(t *testing.T) {
 	drill.ask("recover bucket --topic orders --as other").wantError(t, cli.ExitRefused, "number 2, which a copy")
 }
 
+func TestClaimListsBackupsThatACopyHasDeleted(t *testing.T) {
+	t.Parallel()
+	bucket, data, copied := t.TempDir(), t.TempDir()+"/data", t.TempDir()+"/data"
+	b := startTiered(t, bucket, "--data", data)
+	b.must(t, "topic create orders", "produce orders kept", "backup")
+	b.destroy()
+	noError(t, exec.Command("cp", "-a", data, copied).Run())
+	other := startTiered(t, bucket, "--data", copied)
+	other.must(t, "produce orders test", "backup", "backup delete 1")
+	other.destroy()
+
+	b = startTiered(t, bucket, "--data", data)
+	b.must(t, "remote claim")
+	b.await(t, "backup list", `(?m)^1 +complete`)
+	startDrill(t, bucket).await(t, "backup list", `(?m)^1 +complete`)
+}
+
 // After a truncation by a mirror, the bucket has fewer records than the last backup, but newer ones.
 func TestRestoreAfterATruncation(t *testing.T) {
 	t.Parallel()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"millrace/node/catalog"
+	"millrace/node/host"
 	"millrace/partition/remote"
 )
 
@@ -141,6 +142,31 @@ func (k *Bucket) UpdateBackups(change func(*catalog.Image, *Backups) error) erro
 			return err
 		}
 	}
+}
+
+// RelistBackups removes the markers by which another owner has deleted backups that this cluster keeps, if their manifests
+// still exist. A manifest is deleted before its objects, so those backups are whole.
+func (k *Bucket) RelistBackups() error {
+	found := map[string]bool{}
+	for _, prefix := range []string{Manifests, DeletedBackups} {
+		if err := remote.Each(k.Client, prefix, func(o host.Object) error {
+			found[o.Name] = true
+			return nil
+		}); err != nil {
+			return err
+		}
+	}
+	image, err := k.broker.Latest() // after the listing: a backup leaves Kept before this cluster writes its marker
+	if err != nil {
+		return err
+	}
+	var markers []string
+	for _, kept := range k.Backups(image).Kept {
+		if found[ManifestName(kept.Number)] && found[DeletedName(kept.Number)] {
+			markers = append(markers, DeletedName(kept.Number))
+		}
+	}
+	return k.remove(&Decision{Reason: relisted, name: k.scope(image)}, markers)
 }
 
 // Pins are the objects that the backups in a bucket need.

@@ -33,6 +33,8 @@ const (
 	Operator Reason = "operator"
 	// probed is the reason for the object of Bucket.Test, which holds no records and has no grace period.
 	probed Reason = "test"
+	// relisted is the reason for the markers of Bucket.RelistBackups, which hold no records either.
+	relisted Reason = "backup kept"
 )
 
 // Decision records that the cluster no longer needs some objects.

@@ -131,6 +131,11 @@ func (s *Service) claim(r *Report) error {
 			return err
 		}
 	}
+	for _, k := range s.buckets.All { // also an owned one, so that a second attempt finishes this
+		if err := k.RelistBackups(); err != nil {
+			r.Warnings = append(r.Warnings, fmt.Sprintf("backups that the previous owner has deleted may stay hidden until the next `remote claim`: %v", err))
+		}
+	}
 	return nil
 }
 
