@@ -12,6 +12,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/crc"
 	"millrace/node/level"
+	"millrace/node/ordered"
 	"millrace/node/sections"
 	"millrace/partition/remote"
 )
@@ -50,8 +51,14 @@ func (s *objectStore) decided(name string) (time.Duration, bool) {
 	return 0, false
 }
 
-// checkDeletion fails the run unless a decision names the object, and its grace period is over (B7).
+// checkDeletion fails the run unless a decision names the object, and its grace period is over (B7). The marker that hides
+// a backup needs none: removing it lists the backup again, so its manifest must exist.
 func (s *objectStore) checkDeletion(name string) {
+	if number, isMarker := strings.CutPrefix(name, "deleted-backups/"); isMarker {
+		if _, exists := s.objects.Get(ordered.String("backups/" + number)); exists {
+			return
+		}
+	}
 	switch at, ok := s.decided(name); {
 	case !ok:
 		s.t.failf("bucket: %s is deleted without a decision", name)
