@@ -114,6 +114,9 @@ func TestClaimSkipsSchemaIDs(t *testing.T) {
 	restore := b.ask("recover bucket --topic orders --as lost --backup 2 --newer")
 	restore.wantOutput(t, "left out: the schemas with the ids 1,")
 	restore.wantOutput(t, "may stand for other schemas here: offsets 1 to 1 of lost-0")
+
+	// No backup has the id that was assigned after the claim.
+	startDrill(t, bucket).ask("recover bucket --backup 1").wantOutput(t, "new schema ids begin above 200001")
 }
 
 func TestRestoreKeepsSchemaIDsApart(t *testing.T) {

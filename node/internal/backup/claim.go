@@ -9,21 +9,29 @@ import (
 	"millrace/node/schemas"
 )
 
-// skipIDsBeforeClaim keeps the registry from assigning ids that records in a bucket may have, which other owners have
-// written since this cluster's claim. last is the bucket's last claim. It returns the warnings for the operator.
-func (s *Service) skipIDsBeforeClaim(k *buckets.Bucket, last buckets.Claim) []string {
-	r := &restoration{run: &run{Service: s}, source: k, m: new(manifest)}
-	used, highest, err := r.findIDsOfOthers()
-	if err != nil {
-		r.warn("it is unknown which schema ids the bucket of %s has: %v", k.Config, err)
+// skipIDsBeforeClaim keeps the registry from assigning ids that records in some buckets may have, which other owners have
+// written since this cluster's claim. Each bucket has its entry in owners. It returns the warnings for the operator.
+func (s *Service) skipIDsBeforeClaim(foreign []*buckets.Bucket, owners []buckets.Owner) []string {
+	r, image := &run{Service: s}, s.broker.Store.Catalog()
+	_, used := image.Topic(catalog.SchemasTopic)
+	highest, margins := int32(0), 0
+	for i, k := range foreign {
+		if owners[i].Number == 0 {
+			continue
+		}
+		search := &restoration{run: r, source: k, m: new(manifest)}
+		found, id, err := search.findIDsOfOthers()
+		if err != nil {
+			r.warn("it is unknown which schema ids the bucket of %s has: %v", k.Config, err)
+		}
+		later := owners[i].Number - k.Claim(image).Number // each has skipped a margin, perhaps without a backup
+		used, highest, margins = used || found, max(highest, id), max(margins, 1+later, 1)
 	}
-	image := s.broker.Store.Catalog()
-	if _, exists := image.Topic(catalog.SchemasTopic); !exists && !used {
+	if !used || margins == 0 {
 		return r.report.Warnings
 	}
-	margins := 1 + max(last.Number-k.Claim(image).Number, 0) // each later claim has skipped one, perhaps without a backup
 	var skipped int32
-	err = r.retryUpTo(3, func() error {
+	err := r.retryUpTo(3, func() error {
 		_, err := s.registry.Change(registryTimeout, func(here *schemas.Image) ([]schemas.Record, error) {
 			skipped = assignedIDs(max(highest, here.HighestAnywhere()), margins)
 			return here.RaiseID(schemas.AllContexts, skipped), nil

@@ -72,7 +72,9 @@ func (r *restoration) findAssignedIDs() error {
 	if err != nil {
 		return err
 	}
-	r.assignedIDs = assignedIDs(highest, claims.Successors(r.report.Cluster, r.broker.Store.Catalog().ClusterID))
+	own := r.broker.Store.Catalog().ClusterID
+	reclaims := slices.DeleteFunc(claims.Disputed(), func(c buckets.Claim) bool { return c.Cluster == own })
+	r.assignedIDs = assignedIDs(highest, claims.Successors(r.report.Cluster, own)+len(reclaims))
 	return nil
 }
 
@@ -107,10 +109,10 @@ func (r *restoration) uploadsHadRegistry() bool {
 	return slices.ContainsFunc(found, func(t tieredTopic) bool { return t.description.Schemas })
 }
 
-// assignedIDs returns the id up to which other clusters may have assigned ids. Each cluster that was restored before has
-// skipped a margin of them, and may have been lost without a backup.
-func assignedIDs(highestSaved int32, restoredClusters int) int32 {
-	return int32(min(int64(highestSaved)+int64(restoredClusters)*registry.RepairMargin, math.MaxInt32))
+// assignedIDs returns the id up to which other clusters may have assigned ids. Each restore and each `remote claim` has
+// skipped a margin of them, and its cluster may have been lost without a backup.
+func assignedIDs(highestSaved int32, margins int) int32 {
+	return int32(min(int64(highestSaved)+int64(margins)*registry.RepairMargin, math.MaxInt32))
 }
 
 // registryOf returns nil for a backup without a registry, and what is readable of a damaged one.

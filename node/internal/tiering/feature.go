@@ -34,8 +34,8 @@ type Service struct {
 	// restores. The backup feature sets them.
 	CheckBackups func(read bool) ([]Damage, error)
 	Warnings     func(*catalog.Image) []core.Problem
-	// SkipSchemaIDs precedes the takeover of a bucket with a last claim, and returns warnings. The backup feature sets it.
-	SkipSchemaIDs func(*buckets.Bucket, buckets.Claim) []string
+	// SkipSchemaIDs precedes the takeover of buckets from their owners, and returns warnings. The backup feature sets it.
+	SkipSchemaIDs func([]*buckets.Bucket, []buckets.Owner) []string
 
 	broker  *core.Broker
 	buckets *buckets.Service

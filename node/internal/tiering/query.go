@@ -119,13 +119,11 @@ func (s *Service) claim(r *Report) error {
 		}
 		owners[i] = o
 	}
+	r.Warnings = append(r.Warnings, s.SkipSchemaIDs(foreign, owners)...) // first: a second attempt would find the buckets owned
 	for i, k := range foreign {
 		version := s.broker.Store.Catalog().Document(catalog.RemoteHold, new(string))
 		if err := s.broker.Change(catalog.NewDocument(catalog.RemoteHold, version, "the bucket was taken over")); err != nil {
 			return err
-		}
-		if owners[i].Number > 0 { // first, since a second attempt would find the bucket owned
-			r.Warnings = append(r.Warnings, s.SkipSchemaIDs(k, owners[i].Claim)...)
 		}
 		if err := k.TakeOver(owners[i]); err != nil {
 			return err
