@@ -20,6 +20,7 @@ var copyCases = map[string]dynamicCase{
 	"a table returns":                       {run: tableReturns(false)},
 	"a table returns, external catalog":     {run: tableReturns(true)},
 	"only the copy has a table":             {run: tableOfTheCopyOnly},
+	"a rolling restart delays no expiry":    {nodes: 3, replicas: 3, run: tableExpiresAfterRollingRestart},
 	"a running owner keeps its table":       {run: tableStaysWithRunningOwner},
 	"a table notices a repeated epoch":      {run: tableNoticesOtherRecords},
 	"a bucket keeps older objects":          {tiered: true, run: bucketKeepsOlderObjects},
@@ -92,6 +93,18 @@ func tableReturns(external bool) func(*configWorld) {
 		x.h.Clock.Sleep(time.Minute)
 		x.want(x.tables.changes == changes, "got %d writes by the copy after the takeover, want none", x.tables.changes-changes)
 	}
+}
+
+func tableExpiresAfterRollingRestart(x *configWorld) {
+	x.commitSingly(5)
+	for i, n := range x.brokers {
+		n.Crash(sim.Kill)
+		x.h.Clock.Sleep(5 * time.Second)
+		x.boot(i)
+		x.h.Clock.Sleep(30 * time.Second)
+	}
+	x.configureTopic("table.snapshot.retention.ms", "1000")
+	x.awaitTable("one snapshot", func(s adminapi.TableStatus) bool { return s.Snapshots == 1 })
 }
 
 // tableOfTheCopyOnly returns to an original that has a heartbeat, but has not created the table of t.

@@ -34,7 +34,7 @@ const MaxHolds = 7
 type Grace struct {
 	// Period is remote.delete.grace.ms.
 	Period time.Duration
-	// Uptime is how long this broker has run. Its cluster has run at least as long, so it is no younger copy.
+	// Uptime is how long the cluster is known to have run, as by the uptime of one of its brokers.
 	Uptime time.Duration
 }
 

@@ -116,6 +116,7 @@ func (s *Service) init() error {
 	s.started = s.now()
 	s.owner = ownerGuard{Service: s, lock: tasks.NewLock(t), shared: host.NewSnapshot(t, new(string)), silentUntil: s.started.Add(copyguard.Silence(maxHeartbeat))}
 	s.owner.seen = host.NewSnapshot(t, new(sighting))
+	s.owner.atStart, s.owner.recorded = host.NewSnapshot[heartbeat](t, nil), host.NewSnapshot[heartbeat](t, nil)
 	s.enabled, s.committers = host.NewSnapshot(t, new(topicMap)), host.NewSnapshot(t, new(committerMap))
 	s.takingOver = tasks.NewLock(t)
 	s.jobsLock, s.jobs = tasks.NewLock(t), map[string]*job{}

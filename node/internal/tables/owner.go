@@ -27,6 +27,9 @@ const (
 type heartbeat struct {
 	Owner string `json:"owner"`
 	copyguard.Beat
+	// RunningSince is when the cluster last started as a whole, in Unix milliseconds. Only the metadata has it, from
+	// feature level 8 on.
+	RunningSince int64 `json:"runningSince,omitempty"`
 }
 
 func (h heartbeat) encode() []byte {
@@ -46,6 +49,9 @@ type ownerGuard struct {
 	shared *host.Snapshot[string]
 	// seen is the last heartbeat of another cluster that this broker has read.
 	seen *host.Snapshot[sighting]
+	// atStart is the heartbeat in the metadata after this broker's start, and recorded the last one that it has
+	// recorded itself. Both are nil until then.
+	atStart, recorded *host.Snapshot[heartbeat]
 
 	// lock guards the result of the last heartbeat.
 	lock    tasks.Lock
@@ -81,6 +87,7 @@ func (g *ownerGuard) beat() (owner string, _ error) {
 		if err := g.newOwner(0); err != nil {
 			return "", err
 		}
+		g.recorded.Store(&heartbeat{RunningSince: sinceEver})
 		g.silentUntil = g.now() // no other cluster has the new id
 	}
 	if wait := g.silentUntil.Sub(g.now()); wait > 0 && !g.private() && !g.tasks.Tasks().Sleep(wait) {
@@ -95,25 +102,18 @@ func (g *ownerGuard) beat() (owner string, _ error) {
 			return "", err
 		}
 	}
-	next := heartbeat{last.Owner, copyguard.Beat{Sequence: last.Sequence + 1, Nonce: g.broker.Host.Random.Uint64("tables.heartbeat")}}
+	next := heartbeat{Owner: last.Owner, RunningSince: g.runningSince(last)}
+	next.Beat = copyguard.Beat{Sequence: last.Sequence + 1, Nonce: g.broker.Host.Random.Uint64("tables.heartbeat")}
 	if err := g.broker.Change(catalog.NewDocument(ownerDocument, version, next)); err != nil {
 		return "", fmt.Errorf("record the heartbeat of the tables: %w", err)
 	}
+	g.recorded.Store(&next)
 	return next.Owner, g.write(next)
 }
 
 // private reports whether the tables are in the default directory. A copy of the data directory includes that, so it
 // cannot reach the original's.
 func (s *Service) private() bool { return s.backend.URL == "file://"+s.broker.Config.DataDir+"/tables" }
-
-// grace says for how long the files from before this broker's start stay.
-func (s *Service) grace() copyguard.Grace {
-	if s.private() {
-		return copyguard.Grace{}
-	}
-	period := s.broker.Layers(s.broker.Store.Catalog()).Duration(config.RemoteGrace)
-	return copyguard.Grace{Period: period, Uptime: s.now().Sub(s.started)}
-}
 
 // compare reads the heartbeat in the bucket, and then the one in the metadata. It returns a pause for a copy.
 func (g *ownerGuard) compare() (stored, last heartbeat, version uint64, _ error) {

@@ -66,7 +66,9 @@ func (s *Service) wakeForRebuilds() {
 
 // keepHeartbeat is the task that stays ahead of copies of the cluster while its tables are idle.
 func (s *Service) keepHeartbeat() {
+	s.owner.noteStart()
 	for s.tasks.Tasks().Sleep(maxHeartbeat) {
+		s.owner.noteStart()
 		if s.committers.Load().Len() > 0 {
 			_, _ = s.owner.confirm(minHeartbeat) // committers report the error
 		}

@@ -36,6 +36,7 @@ def run(name: str, args: argparse.Namespace, spark: Any) -> None:
     addresses = args.addresses.split(",")[list(STEPS).index(name)::len(STEPS)]
     server = f"region={os.environ['AWS_REGION']}&endpoint=http://{args.s3}"
     configs = [f"table.url=s3://logs/{name}/lake?{server}", f"remote.storage.url=s3://logs/{name}/log?{server}"]
+    configs.append("remote.delete.grace.ms=5000")  # after the restarts, older snapshots would stay for a day
     url, secured = f"http://{addresses[2]}/iceberg", name == "built-in"
     if name == "directory":
         addresses, configs = addresses[:3], []
