@@ -13,7 +13,6 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"millrace/cmd/millrace/internal/rusage"
@@ -180,12 +179,10 @@ func (w *worker) runLine(seed uint64, line string, limit time.Duration) (r simRe
 	if _, err := fmt.Fprintln(w.in, line); err != nil {
 		return w.lost(seed, limit, err), false
 	}
-	// cpuLimit cannot interrupt a task that never yields, so ask the process for its stacks.
-	late := time.AfterFunc(limit, func() { w.cmd.Process.Signal(syscall.SIGQUIT) })
-	dead := time.AfterFunc(limit+stackTime, func() { w.cmd.Process.Kill() })
+	answered := make(chan struct{})
+	go watchWorker(w.cmd.Process, limit, answered)
 	response, err := w.out.ReadBytes('\n')
-	late.Stop()
-	dead.Stop()
+	close(answered)
 	if err == nil {
 		err = json.Unmarshal(response, &r)
 	}
