@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/node/catalog"
 	"millrace/sim"
 	"millrace/sim/client"
 )
@@ -86,6 +87,8 @@ type resting struct {
 	live map[string]bool
 	// timestamp is that of the last batch.
 	timestamp int64
+	// closedBelow is the offset of the last closing record. All segments that begin below it are closed.
+	closedBelow int64
 }
 
 func newResting(t *trial) workload {
@@ -158,7 +161,7 @@ func (w *resting) leaveBacklog(c *client.Client) bool {
 		return false
 	}
 	for range 3 {
-		if !w.write(c, restExpiring, client.Record{Value: make([]byte, 300)}) {
+		if _, ok := w.write(c, restExpiring, client.Record{Value: make([]byte, 300)}); !ok {
 			return false
 		}
 	}
@@ -206,7 +209,7 @@ func (w *resting) writeKeys(c *client.Client, first, step, n int) bool {
 		if len(records) < batchRecords && key+step < w.plan.Keys {
 			continue
 		}
-		if !w.write(c, restCompacted, records...) {
+		if _, ok := w.write(c, restCompacted, records...); !ok {
 			return false
 		}
 		records = nil
@@ -217,13 +220,34 @@ func (w *resting) writeKeys(c *client.Client, first, step, n int) bool {
 // closingKey is the key of the records that close a segment of the compacted topic.
 const closingKey = "closing"
 
+// closeSegment leaves only a closing record in the active segment. It repeats the write while the partition is being
+// reassigned, because the target may copy batches of several segments into one.
 func (w *resting) closeSegment(c *client.Client) bool {
-	return w.write(c, restCompacted, client.Record{Key: []byte(closingKey), Value: []byte("x")})
+	written := false
+	closed := w.t.eventually("liveness: a reassignment before the rest", func() error {
+		before := w.t.oracle.shards.newest()
+		w.closedBelow, written = w.write(c, restCompacted, client.Record{Key: []byte(closingKey), Value: []byte("x")})
+		if written && w.reassignedSince(before) {
+			return fmt.Errorf("%s is being reassigned", restCompacted)
+		}
+		return nil
+	})
+	return closed && written
 }
 
-// write appends one batch, at least once.
-func (w *resting) write(c *client.Client, topic string, records ...client.Record) bool {
-	return w.t.eventually("liveness: a produce request before the rest", func() error {
+// reassignedSince reports whether the compacted partition has changed shards since an image, or is about to.
+func (w *resting) reassignedSince(before *catalog.Image) bool {
+	shards := w.t.oracle.shards
+	move, moving := shards.newest().Moves.Get(catalog.PartitionID{Topic: catalog.ID(w.compacted.id)})
+	if moving && !move.Decided {
+		return true
+	}
+	return shards.movedSince(before, w.compacted.id, 0)
+}
+
+// write appends one batch, at least once, and returns the offset that was acknowledged.
+func (w *resting) write(c *client.Client, topic string, records ...client.Record) (offset int64, ok bool) {
+	ok = w.t.eventually("liveness: a produce request before the rest", func() error {
 		w.timestamp = max(w.timestamp+2, w.t.host.Clock.Wall().UnixMilli())
 		for i := range records {
 			records[i].Timestamp = w.timestamp
@@ -238,8 +262,10 @@ func (w *resting) write(c *client.Client, topic string, records ...client.Record
 			_ = c.Refresh(topic) // the next attempt shows whether this has helped
 			return fmt.Errorf("%s: the outcome is %v: %w", topic, b.Outcome, b.Err)
 		}
+		offset = b.Offset
 		return nil
 	})
+	return offset, ok
 }
 
 func (w *resting) alter(c *client.Client, topic, name, value string) bool {

@@ -93,11 +93,14 @@ func (w *resting) checkLiveKeys(records []batch.Record) error {
 	return nil
 }
 
-// closedRecords returns the records in all files of a broker's replica of the compacted topic, except the active
-// segment. A record occurs once for each file that has it.
+// closedRecords returns the records in the closed segments of a broker's replica of the compacted topic. A record occurs
+// once for each file that has it. The last file can be closed too: a reassignment closes the active segment.
 func (w *resting) closedRecords(b *broker) (all []batch.Record, hosted bool, err error) {
 	names := w.segmentFiles(b, w.compacted)
-	for _, name := range names[:max(len(names)-1, 0)] {
+	for _, name := range names {
+		if segmentBaseOffset(name) >= w.closedBelow {
+			continue
+		}
 		found := map[int64]batch.Record{}
 		if err := readRecords(b.node.Contents(name), w.t.coders, found); err != nil {
 			return nil, true, fmt.Errorf("%s: %s: %w", b.node.Name(), name, err)
