@@ -66,7 +66,7 @@ func (k Client) ExplainACLs(ctx context.Context, user, host string, asked []acce
 		j.principal.Principals = append(j.principal.Principals, access.GroupPrefix+strings.TrimPrefix(name, access.GroupPrefix))
 	}
 	e := &ACLExplanation{Allowed: true, NeverMatching: []ACL{}, SuperUsersKnown: known}
-	e.GroupWarning = k.GroupWarning(ctx, j.principal.Principals[len(j.principal.Principals)-1])
+	e.GroupWarning = k.GroupWarning(ctx, j.principal.Principals...)
 	for i := range asked {
 		// READ and WRITE imply DESCRIBE, which then needs no line of its own.
 		if asked[i].Operation == access.Describe && len(asked) > 1 && access.Decide(&j.rules, access.Of(j.entries...), &j.principal, access.Describe, asked[i].Resource, asked[i].Name).Allowed {

@@ -63,6 +63,7 @@ func TestManageACLs(t *testing.T) {
 	shows(t, k, "acls/explain?user=eve&operation=read&resource=a&member-of=eng", `name="member-of"`, "no user has groups")
 	shows(t, k, "acls/explain?user=Group:*&operation=read&resource=a", "is no wildcard")
 	shows(t, k, "acls/explain?user=group:eng&operation=read&resource=a", "a group is written Group:eng")
+	shows(t, k, "acls/explain?user=group:eng&operation=read&resource=a&member-of=eng", "a group is written Group:eng")
 	k.Get("/ui/acls/explain?user=bob&operation=read&resource=orders-*").Want(422, "single resource name")
 
 	address := regexp.MustCompile(`/ui/acls/delete\?acl=\w+`).FindString(k.Get("/ui/acls?q=deny").Body)
