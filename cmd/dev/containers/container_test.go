@@ -59,8 +59,13 @@ func (p *project) start(name string, s *service) *container {
 	c.process = exec.Command("runc", "run", "--bundle", c.bundle, c.id)
 	c.process.Stdout, c.process.Stderr = log, log
 	noError(t, c.process.Start())
+	published := p.publish(s.Ports, p.addresses[name])
 	go func() {
 		c.process.Wait()
+		// As in Docker, the ports of a stopped container refuse connections. franz-go does not retry one that is accepted and closed.
+		for _, listener := range published {
+			listener.Close()
+		}
 		close(c.ended)
 	}()
 	t.Cleanup(func() {

@@ -52,7 +52,6 @@ func newProject(t *testing.T, file composeFile) *project {
 		hosts += address + " " + name
 		if s := p.Services[name]; s != nil {
 			hosts += " " + s.Hostname
-			p.publish(s.Ports, address)
 		}
 		hosts += "\n"
 	}
@@ -72,13 +71,13 @@ func (p *project) ip(lines ...string) {
 	}
 }
 
-// publish forwards ports of 127.0.0.1 to a container.
-func (p *project) publish(ports []string, address string) {
+// publish forwards ports of 127.0.0.1 to a container, until the returned listeners are closed.
+func (p *project) publish(ports []string, address string) (listeners []net.Listener) {
 	for _, mapping := range ports {
 		outside, inside, _ := strings.Cut(strings.TrimPrefix(mapping, "127.0.0.1:"), ":")
 		listener, err := net.Listen("tcp", "127.0.0.1:"+outside)
 		noError(p.t, err)
-		p.t.Cleanup(func() { listener.Close() })
+		listeners = append(listeners, listener)
 		go func() {
 			for {
 				client, err := listener.Accept()
@@ -89,6 +88,7 @@ func (p *project) publish(ports []string, address string) {
 			}
 		}()
 	}
+	return listeners
 }
 
 func forward(client net.Conn, to string) {
