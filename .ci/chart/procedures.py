@@ -10,6 +10,7 @@ import urllib.request
 from pathlib import Path
 
 import yaml
+from apply_job import JOB, check_apply, prepare_apply
 from cluster import ZONES, Cluster, node_address
 from confluent_kafka.admin import AdminClient
 from images import dockerfile_config, write_image
@@ -174,6 +175,8 @@ def production(operator, _):
     want("the status of /metrics without a login", scrape(pods()["millrace-0"]["status"]["podIP"]), 401)
     operator.follow("Pinning the cluster")
     check_renewal(lambda: operator.follow("Renewing certificates"))
+    operator.upgrade(prepare_apply(operator))
+    check_apply(load.settings)
     operator.follow("Zones")
     check_racks(operator)
     operator.follow("Access from outside")
@@ -201,6 +204,7 @@ def production(operator, _):
 
 def cert_manager(operator, controllers):
     flags = "--set serviceAccount.create=true,external.type=LoadBalancer,storage.wal.size=4Gi,http.apis=true --set-json 'external.host=\"kafka-{id}.example.com\"'"
+    flags += " " + prepare_apply(operator)
     operator.follow("Installing with cert-manager", lambda script: script.replace("helm install", f"helm install {flags}"))
     load = Load("orders", {
         "bootstrap.servers": OUTSIDE, "security.protocol": "SASL_SSL", "ssl.ca.pem": secret("millrace-server-0", "ca.crt"),
@@ -208,6 +212,7 @@ def cert_manager(operator, controllers):
     })
     check_own_keys()
     check_wal_volumes()
+    check_apply(load.settings)
     step("renewing the certificates")
     check_renewal(controllers.renew)
     roll_with_a_broker_down(operator, load)
@@ -218,6 +223,8 @@ def cert_manager(operator, controllers):
 def plaintext(operator, _):
     operator.follow("Installing without TLS")
     load = Load("orders", {"bootstrap.servers": BOOTSTRAP})
+    operator.upgrade(prepare_apply(operator))
+    check_apply(load.settings)
     step("node ports and racks")
     operator.upgrade("--set serviceAccount.create=true,rack.nodeLabel=topology.kubernetes.io/zone "
                      "--set external.type=NodePort,external.firstNodePort=30100,external.allowPlaintext=true")
@@ -246,6 +253,7 @@ SCENARIOS = {scenario.__name__: scenario for scenario in (upgrade, production, c
 def report():
     print(attempt("kubectl", "get", "pods,pvc", "--output=wide").stdout)
     print(attempt("kubectl", "events", "--types=Warning").stdout[-4000:])
+    print(attempt("kubectl", "logs", f"job/{JOB}", "--all-containers", "--tail=30").stdout)
     print(attempt("kubectl", "logs", PODS, "--all-containers", "--ignore-errors", "--prefix", "--tail=15").stdout, flush=True)
 
 

@@ -13,7 +13,7 @@ from pathlib import Path
 from shell import PATIENCE, attempt, get, run, until, want
 
 CHART = "docs/deploy/helm/millrace"
-PODS = "--selector=app.kubernetes.io/instance=millrace"
+PODS = "--selector=app.kubernetes.io/name=millrace,app.kubernetes.io/instance=millrace"
 BOOTSTRAP = "millrace.default.svc:9092"
 BEGAN = time.monotonic()
 
@@ -107,6 +107,6 @@ class Operator:
     def uninstall(self):
         self.follow("Uninstalling")
         until("the pods are gone", lambda: not pods())
-        want("remaining claims", get("pvc")["items"], [])
+        want("remaining claims and Jobs", get("pvc,jobs")["items"], [])
         run("kubectl", "delete", "secrets", "--all")
         shutil.rmtree(self.home / "secure", ignore_errors=True)
