@@ -7,6 +7,7 @@ from confluent_kafka import (
     OFFSET_BEGINNING,
     Consumer,
     KafkaError,
+    KafkaException,
     Producer,
     TopicPartition,
 )
@@ -18,6 +19,18 @@ PARTITIONS = 6
 
 def value(number):
     return f"{number:09d} ".encode() * 20
+
+
+def end_offset(consumer, partition):
+    """Retries while the leader changes, as after a rollout. librdkafka does not retry this request."""
+    def watermarks():
+        try:
+            return consumer.get_watermark_offsets(partition, timeout=PATIENCE)
+        except KafkaException as error:
+            if error.args[0].code() not in (KafkaError.NOT_LEADER_FOR_PARTITION, KafkaError.LEADER_NOT_AVAILABLE):
+                raise
+            return None
+    return until(f"{partition} has a leader", watermarks)[1]
 
 
 class Load:
@@ -72,7 +85,7 @@ class Load:
     def read_all(self):
         """Reads up to the present end offsets. Under load, a consumer may never get an end-of-partition event."""
         consumer, records = self.reader(), {}
-        last = {(p, consumer.get_watermark_offsets(TopicPartition(self.topic, p), timeout=PATIENCE)[1] - 1) for p in range(PARTITIONS)}
+        last = {(p, end_offset(consumer, TopicPartition(self.topic, p)) - 1) for p in range(PARTITIONS)}
 
         def read():
             for record in consumer.consume(100_000, 0.5):
