@@ -196,7 +196,7 @@ def production(operator, _):
     pinned = operator.type("helm get values millrace --output=json")
     operator.follow("Uninstalling")
     step("pinned brokers refuse empty volumes")
-    run("helm", "install", "millrace", CHART, "--values=-", text=pinned)
+    run("helm", "install", "millrace", CHART, "--values=-", "--no-hooks", text=pinned)  # the Job would wait for the brokers
     until("a broker refuses", lambda: "never creates a cluster" in attempt("kubectl", "logs", PODS).stdout)
     want("ready pods on empty volumes", [name for name, pod in pods().items() if ready(pod)], [])
     operator.uninstall()
