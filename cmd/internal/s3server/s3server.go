@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -66,7 +67,7 @@ func Start(ctx context.Context, kind, dir string) (*broker.Broker, error) {
 		return nil, err
 	}
 	flags := " --access millrace --secret not-a-secret --port {listen} --quiet posix {data}"
-	if kind == Seaweed { // it creates the bucket with the first object
+	if kind == Seaweed {
 		flags = " server -dir {data} -ip 127.0.0.1 -ip.bind 127.0.0.1 -master.telemetry=false -master.volumeSizeLimitMB 256 -volume.max 50 -s3 -s3.port.iceberg 0"
 		for i, service := range []string{"s3", "master", "volume", "filer"} {
 			_, port, _ := net.SplitHostPort(free[2*i])
@@ -81,8 +82,31 @@ func Start(ctx context.Context, kind, dir string) (*broker.Broker, error) {
 	if err := s.Start(ctx); err != nil {
 		return nil, err
 	}
-	if err := s.WaitReady(ctx); err != nil {
+	err = s.WaitReady(ctx)
+	if err == nil && kind == Seaweed {
+		const filer = 6
+		err = createSeaweedBucket(ctx, free[filer])
+	}
+	if err != nil {
 		return nil, errors.Join(err, s.Kill())
 	}
 	return s, nil
+}
+
+// createSeaweedBucket creates the bucket of URL as a directory of the filer. SeaweedFS would create it with the first object, but a
+// broker lists the bucket before it writes.
+func createSeaweedBucket(ctx context.Context, filer string) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+filer+"/buckets/logs/", http.NoBody)
+	if err != nil {
+		return err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return fmt.Errorf("creating the bucket: %w", err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusCreated {
+		return fmt.Errorf("creating the bucket: %s", response.Status)
+	}
+	return nil
 }
