@@ -108,11 +108,15 @@ func publishTimes(dir, pagePath string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	// The page is written first, because a reader that closes the output, such as head, ends the process.
+	if err := os.WriteFile(pagePath, []byte(page), 0o644); err != nil {
+		return err
+	}
 	fmt.Fprintf(out, "%d of %d sections have a record in %s\n", len(measured), len(sections), dir)
 	for turn := range rotation(turns) {
 		printTurn(out, options{rotation: turn + 1}, costs)
 	}
-	return os.WriteFile(pagePath, []byte(page), 0o644)
+	return nil
 }
 
 // printTurn prints the two sums that limit a gate's speed: the wall time of its foreground lane, and the CPU time of all lanes.
