@@ -83,7 +83,14 @@ func (d *shareDriver) read(out io.Reader) {
 		}
 		d.mu.Unlock()
 	}
+	unreadable := lines.Err()
+	if unreadable != nil {
+		d.cmd.Process.Kill() //nolint:errcheck // it may have ended
+	}
 	d.cmd.Wait() //nolint:errcheck // commands report that it has ended
+	if unreadable != nil {
+		fmt.Fprintln(&d.stderr, "reading the driver's output:", unreadable)
+	}
 }
 
 func (d *shareDriver) stop() {
