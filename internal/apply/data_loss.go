@@ -3,10 +3,8 @@ package apply
 import (
 	"context"
 	"fmt"
-	"math"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 
 	"millrace/internal/admin"
@@ -14,66 +12,18 @@ import (
 	"millrace/node/config"
 )
 
-// destructive has the configs that decide which records are kept, each with the test for a change that removes some. A broker
-// config has the test of the topic config that falls back to it.
-var destructive = map[string]func(before, after string) bool{
-	"retention.ms":                lower,
-	"retention.bytes":             lower,
-	"delete.retention.ms":         lower,
-	"min.compaction.lag.ms":       lower,
-	"max.compaction.lag.ms":       lower,
-	"table.deletion.wait.ms":      lower,
-	"millrace.undelete.window.ms": lower,
-	"table.retention.ms":          lower,
-	"table.retention.hold.bytes":  lower,
-	"table.snapshot.retention.ms": lower,
-	config.ShareRetentionHold:     lower,
-	config.RemoteGrace:            lower,
-	"cleanup.policy":              differs,
-	config.BackupKeepAge:          differs,
-	config.BackupKeepCount:        differs,
-	"remote.storage.enable":       turnedOff,
-	config.RetentionPaused:        turnedOff,
-}
-
-// unknownValue stands for a value that the brokers do not report. Every test assumes the worst of it.
-const unknownValue = "an unknown value"
-
-// lower compares limits, of which a negative one is none.
-func lower(before, after string) bool {
-	limit := func(text string, otherwise int64) int64 {
-		n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
-		switch {
-		case err != nil:
-			return otherwise
-		case n < 0:
-			return math.MaxInt64
-		}
-		return n
+// removal returns which changes of a config can remove records.
+func removal(id ID) config.Removal {
+	if key := definition(id); key != nil {
+		return key.Removes
 	}
-	return limit(after, 0) < limit(before, math.MaxInt64)
-}
-
-func differs(before, after string) bool { return !sameSet(before, after) }
-
-func turnedOff(before, after string) bool {
-	return !strings.EqualFold(before, "false") && !strings.EqualFold(after, "true")
-}
-
-func destructiveTest(id ID) func(before, after string) bool {
-	for name, test := range destructive {
-		key := config.TopicKey(name)
-		if name == id.Key || (id.Kind == kindBroker && key != nil && slices.Contains(key.BrokerNames(), id.Key)) {
-			return test
-		}
-	}
-	return nil
+	return config.Never
 }
 
 // markDataLoss marks the changes that remove records.
 func (c *Cluster) markDataLoss(ctx context.Context, p *Plan) error {
 	inherits := func(ch *Change) bool {
-		return ch.Action != Update && brokerConfigOf(ch.ID) != "" && destructiveTest(ch.ID) != nil
+		return ch.Action != Update && brokerConfigOf(ch.ID) != "" && removal(ch.ID).Possible()
 	}
 	if slices.ContainsFunc(p.Changes, inherits) {
 		wanted := map[ID][]string{}
@@ -107,15 +57,15 @@ func (s *state) dataLoss(ch *Change, planned map[ID]*Change) string {
 	if !ch.isConfig() {
 		return ""
 	}
-	removes := destructiveTest(ch.ID)
+	removes := removal(ch.ID)
 	// Backups and deleted topics have records even if no topic exists.
 	onlyForTopics := ch.Kind == kindBroker && strings.HasPrefix(ch.Key, "log.")
-	if removes == nil || (onlyForTopics && !s.hasRecords) {
+	if !removes.Possible() || (onlyForTopics && !s.hasRecords) {
 		return ""
 	}
 	for _, t := range s.transitions(ch, planned) {
 		switch {
-		case !removes(t.before, t.after):
+		case !removes.By(t.before, t.after):
 		case ch.To == hiddenValue || ch.From == hiddenValue:
 			return "the new value can remove records"
 		default:

@@ -68,7 +68,7 @@ func (s *state) transitions(ch *Change, planned map[ID]*Change) (all []transitio
 		down = s.replicaDown
 	}
 	if down {
-		add(transition{unknownValue, unknownValue})
+		add(transition{config.UnknownValue, config.UnknownValue})
 	}
 	return all
 }
@@ -77,7 +77,7 @@ func (s *state) transitions(ch *Change, planned map[ID]*Change) (all []transitio
 func (s *state) effective(broker, key string, planned map[ID]*Change) string {
 	own := ID{kindBroker, broker, key}
 	if !slices.Contains(s.brokers, broker) || s.unknown[own.resource()] != nil {
-		return unknownValue
+		return config.UnknownValue
 	}
 	ch := planned[own]
 	if ch == nil && s.items[own] != nil {
@@ -92,7 +92,7 @@ func (s *state) effective(broker, key string, planned map[ID]*Change) string {
 	case ch.item == nil:
 		return s.below(own, kmsg.ConfigSourceDynamicDefaultBrokerConfig)
 	case ch.item.secret: // the result may be printed
-		return unknownValue
+		return config.UnknownValue
 	}
 	return ch.item.value
 }
@@ -110,7 +110,7 @@ func (s *state) below(id ID, source kmsg.ConfigSource) string {
 		if key := definition(id); key != nil && !key.Null && s.whyUnknown(id) == nil { // Millrace omits its own configs while they are unset
 			return key.Default
 		}
-		return unknownValue
+		return config.UnknownValue
 	}
 	skipped := func(from kmsg.ConfigSource) bool {
 		return from == source || (id.Kind == kindBroker && from == kmsg.ConfigSourceDynamicBrokerConfig)
@@ -133,7 +133,7 @@ func (s *state) below(id ID, source kmsg.ConfigSource) string {
 	if key := definition(id); key != nil && id.Kind == kindTopic && len(key.Brokers) == 0 {
 		return key.Default
 	}
-	return unknownValue
+	return config.UnknownValue
 }
 
 func inMilliseconds(name, value string) string {

@@ -54,14 +54,14 @@ func (s *state) restrictsConnections(broker, key string, planned map[ID]*Change)
 	before, after := s.effective(broker, key, nil), s.effective(broker, key, planned)
 	switch listenerPrefix.ReplaceAllString(key, "") {
 	case "max.connections", perAddress:
-		return lower(before, after)
+		return config.Lowers(before, after)
 	case connectionRate:
-		return lower(before, after) && belowFloor(connectionRate, after)
+		return config.Lowers(before, after) && belowFloor(connectionRate, after)
 	case perAddressOverrides:
 		othersBefore, othersAfter := s.effective(broker, perAddress, nil), s.effective(broker, perAddress, planned)
-		return after == unknownValue || slices.ContainsFunc(slices.Concat(config.SplitList(before), config.SplitList(after)), func(override string) bool {
+		return after == config.UnknownValue || slices.ContainsFunc(slices.Concat(config.SplitList(before), config.SplitList(after)), func(override string) bool {
 			address, _ := splitOverride(override)
-			return lower(limitOf(address, before, othersBefore), limitOf(address, after, othersAfter))
+			return config.Lowers(limitOf(address, before, othersBefore), limitOf(address, after, othersAfter))
 		})
 	}
 	return false

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -295,11 +294,7 @@ func sameValue(described *kmsg.DescribeConfigsResponseResourceConfig, a, b strin
 		y, _ := strconv.ParseFloat(b, 64)
 		return x == y
 	case strings.HasSuffix(described.Name, "cleanup.policy"):
-		return sameSet(a, b)
+		return config.SameSet(a, b)
 	}
 	return a == b
-}
-
-func sameSet(a, b string) bool {
-	return slices.Equal(slices.Sorted(slices.Values(config.SplitList(a))), slices.Sorted(slices.Values(config.SplitList(b))))
 }

@@ -8,10 +8,10 @@ const (
 )
 
 var concurrencyKeys = []Key{
-	{Name: Lanes, Kind: Int, Null: true, Fixed: true, check: between(1, 64),
+	{Name: Lanes, Kind: Int, Removes: Never, Null: true, Fixed: true, check: between(1, 64),
 		Doc: "Number of shards that this broker leads for each set of replicas. A shard uses at most one core. Default: half the cores, from 4 to 32. After an increase the balancer spreads existing partitions; a decrease removes no shards."},
-	{Name: SegmentWriters, Kind: Int, Null: true, Fixed: true, check: between(1, 64),
+	{Name: SegmentWriters, Kind: Int, Removes: Never, Null: true, Fixed: true, check: between(1, 64),
 		Doc: "Maximum number of concurrent writes to segment files. Default: half the cores, from 4 to 32."},
-	{Name: WALWritesInFlight, Kind: Int, Null: true, Fixed: true, check: between(1, 8),
+	{Name: WALWritesInFlight, Kind: Int, Removes: Never, Null: true, Fixed: true, check: between(1, 8),
 		Doc: "Maximum number of concurrent writes to the write-ahead log. Default: two, and up to half the cores, at most 8, while 256 KiB wait for the disk."},
 }

@@ -21,7 +21,7 @@
 // # Adding a config
 //
 // A [Key] declares all properties of a config: its type and limits, whether it can change at runtime, from which
-// feature level, whether it is described when unset, and whether mirrors copy it.
+// feature level, which changes can remove records, whether it is described when unset, and whether mirrors copy it.
 //
 // docs/configuration.md is generated from the tables in this package.
 package config

@@ -29,12 +29,12 @@ func (l Layers) RebalanceProtocol(name string) bool {
 }
 
 var consumerGroupKeys = []Key{
-	{Name: "consumer.assignment.interval.ms", Kind: Int, Default: "1000", Brokers: from("group.consumer.assignment.interval.ms"),
+	{Name: "consumer.assignment.interval.ms", Kind: Int, Removes: Never, Default: "1000", Brokers: from("group.consumer.assignment.interval.ms"),
 		check: atLeast(0), Doc: "Minimum time between two computations of the group's target assignment."},
-	{Name: "consumer.assignor.offload.enable", Kind: Boolean, Default: "true", unlisted: true, Doc: offloadDoc},
-	{Name: "consumer.heartbeat.interval.ms", Kind: Int, Default: "5000", Brokers: from("group.consumer.heartbeat.interval.ms"),
+	{Name: "consumer.assignor.offload.enable", Kind: Boolean, Removes: Never, Default: "true", unlisted: true, Doc: offloadDoc},
+	{Name: "consumer.heartbeat.interval.ms", Kind: Int, Removes: Never, Default: "5000", Brokers: from("group.consumer.heartbeat.interval.ms"),
 		check: atLeast(1), Doc: "Heartbeat interval given to the members of the group."},
-	{Name: "consumer.session.timeout.ms", Kind: Int, Default: "45000", Brokers: from("group.consumer.session.timeout.ms"),
+	{Name: "consumer.session.timeout.ms", Kind: Int, Removes: Never, Default: "45000", Brokers: from("group.consumer.session.timeout.ms"),
 		check: atLeast(1), Doc: "Session timeout of the group's members: the time without a heartbeat after which a member is removed."},
 }
 

@@ -40,6 +40,9 @@ func (k Kind) String() string {
 type Key struct {
 	Name string
 	Kind Kind
+	// Removes says which changes of the value can remove records. It is required, except in a broker config that is the
+	// default of a topic or group config, which takes it from that config.
+	Removes Removal
 	// Default is the default value, unless Null is set.
 	Default string
 	Null    bool
@@ -50,6 +53,8 @@ type Key struct {
 	// Since is the feature level from which the config may be set at runtime, because a broker of an older release
 	// would ignore it. Zero means any level.
 	Since level.Level
+	// valueSince has the feature levels of values that are newer than the config.
+	valueSince map[string]level.Level
 	// NotMirrored is the reason for which a mirror does not copy this topic config, or "".
 	NotMirrored string
 	// Doc describes the config in one or two sentences.
@@ -63,23 +68,20 @@ type Key struct {
 	unlisted bool
 }
 
-// Since returns the feature level that setting the named topic, group or broker config needs, or zero.
-func Since(name string) level.Level {
+// Since returns the feature level that setting the named topic, group or broker config to a value needs, or zero.
+// For a nil value it returns the level of the config itself.
+func Since(name string, value *string) level.Level {
 	var since level.Level
 	for _, k := range []*Key{TopicKey(name), GroupKey(name), BrokerKey(name), MetricsKey(name)} {
-		if k != nil {
-			since = max(since, k.Since)
+		if k == nil {
+			continue
+		}
+		since = max(since, k.Since)
+		if value != nil {
+			since = max(since, k.valueSince[trim(*value)])
 		}
 	}
 	return since
-}
-
-// ValueSince returns the feature level of a value that is newer than its config, or zero.
-func ValueSince(name, value string) level.Level {
-	if name == tableColumns && strings.TrimSpace(value) == "latest" {
-		return level.Eight
-	}
-	return 0
 }
 
 // BrokerNames returns the broker configs that a topic or group config falls back to, finest unit first.

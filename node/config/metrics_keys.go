@@ -14,9 +14,9 @@ func MetricsKeys() []Key { return metricsKeys }
 
 // metricsKeys is sorted by name and never changes.
 var metricsKeys = []Key{
-	{Name: "interval.ms", Kind: Int, Default: "300000", Doc: "Interval at which clients push their metrics: 100 ms to one hour."},
-	{Name: "match", Kind: List, Default: "", Doc: "Clients that the subscription applies to, as a list of selector=pattern, all of which must match. Empty means all clients."},
-	{Name: "metrics", Kind: List, Default: "", Doc: "Name prefixes of the subscribed metrics, or * for all. Empty means none."},
+	{Name: "interval.ms", Kind: Int, Removes: Never, Default: "300000", Doc: "Interval at which clients push their metrics: 100 ms to one hour."},
+	{Name: "match", Kind: List, Removes: Never, Default: "", Doc: "Clients that the subscription applies to, as a list of selector=pattern, all of which must match. Empty means all clients."},
+	{Name: "metrics", Kind: List, Removes: Never, Default: "", Doc: "Name prefixes of the subscribed metrics, or * for all. Empty means none."},
 }
 
 // selectors are what a match of client metrics can look at.

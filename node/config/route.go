@@ -17,22 +17,22 @@ const (
 )
 
 var routeTopicKeys = []Key{
-	{Name: Route, Kind: String, Since: level.Eight, unlisted: true, Default: "link", check: oneOf("link", "mixed", "bucket"),
+	{Name: Route, Kind: String, Removes: Never, Since: level.Eight, unlisted: true, Default: "link", check: oneOf("link", "mixed", "bucket"),
 		NotMirrored: "each cluster has its own zones and buckets",
 		Doc: "How followers in other zones get the topic's records: link is directly from the leader; mixed is through the bucket for " +
 			"those that acknowledgements do not wait for; bucket is through the bucket for all."},
 }
 
 var routeBrokerKeys = []Key{
-	{Name: RouteURL, Kind: String, Null: true, Fixed: true, unlisted: true,
+	{Name: RouteURL, Kind: String, Removes: Never, Null: true, Fixed: true, unlisted: true,
 		Doc: "Object store for topics whose replication.route is mixed or bucket. The default is remote.storage.url. All brokers must name the same one."},
-	{Name: RouteLinger, Kind: Long, Default: "300", Fixed: true, unlisted: true, check: between(1, 5000),
+	{Name: RouteLinger, Kind: Long, Removes: Never, Default: "300", Fixed: true, unlisted: true, check: between(1, 5000),
 		Doc: "Time for which a broker collects records for one object. More saves requests, and adds latency."},
-	{Name: RouteTimeout, Kind: Long, Default: "1500", Fixed: true, unlisted: true, check: between(10, 10_000),
+	{Name: RouteTimeout, Kind: Long, Removes: Never, Default: "1500", Fixed: true, unlisted: true, check: between(10, 10_000),
 		Doc: "Time that an upload, and then a follower's download, may take before the records are sent over the link."},
-	{Name: RouteObjectBytes, Kind: Int, Default: "4194304", Fixed: true, unlisted: true, check: between(1, 8<<20),
+	{Name: RouteObjectBytes, Kind: Int, Removes: Never, Default: "4194304", Fixed: true, unlisted: true, check: between(1, 8<<20),
 		Doc: "Size at which an object is uploaded without waiting for replication.route.linger.ms. Under a memory limit it is at most 1/256 of that."},
-	{Name: RoutePutCost, Kind: Int, Default: "262144", Fixed: true, unlisted: true, check: between(1, 4<<20),
+	{Name: RoutePutCost, Kind: Int, Removes: Never, Default: "262144", Fixed: true, unlisted: true, check: between(1, 4<<20),
 		Doc: "Bytes between zones that cost as much as one PUT. Traffic that would save less with each object stays on links."},
 }
 

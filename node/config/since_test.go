@@ -38,7 +38,7 @@ func TestNewConfigsDeclareTheirLevel(t *testing.T) {
 			id := resource + " " + k.Name
 			want, isReleased := released[id]
 			delete(released, id)
-			switch got := Since(k.Name); {
+			switch got := Since(k.Name, nil); {
 			case isReleased && got != want:
 				t.Errorf("%s: got Since %d, want %d as in the last release", id, got, want)
 			case !isReleased && k.Since <= releasedLevel:
@@ -48,6 +48,14 @@ func TestNewConfigsDeclareTheirLevel(t *testing.T) {
 	}
 	for id := range released {
 		t.Errorf("%s can no longer be set at runtime, want it as in the last release", id)
+	}
+}
+
+func TestAValueCanBeNewerThanItsConfig(t *testing.T) {
+	for value, want := range map[string]level.Level{"raw": level.Seven, "latest": level.Eight, " latest\x01": level.Eight} {
+		if got := Since(tableColumns, &value); got != want {
+			t.Errorf("%s=%q: got level %d, want %d", tableColumns, value, got, want)
+		}
 	}
 }
 

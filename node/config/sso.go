@@ -23,17 +23,17 @@ const (
 )
 
 var ssoKeys = []Key{
-	{Name: SSOClientID, Kind: String, Null: true, Fixed: true, Doc: "Client ID of the console at the OpenID Connect provider."},
-	{Name: ssoClientSecret, Kind: Password, Null: true, Fixed: true, Doc: "Client secret of the console. If unset, the console is a public client."},
-	{Name: SSOIssuer, Kind: String, Null: true, Fixed: true,
+	{Name: SSOClientID, Kind: String, Removes: Never, Null: true, Fixed: true, Doc: "Client ID of the console at the OpenID Connect provider."},
+	{Name: ssoClientSecret, Kind: Password, Removes: Never, Null: true, Fixed: true, Doc: "Client secret of the console. If unset, the console is a public client."},
+	{Name: SSOIssuer, Kind: String, Removes: Never, Null: true, Fixed: true,
 		Doc: "Issuer URL of an OpenID Connect provider. Setting it enables single sign-on for the console, which needs an authorizer and feature level 8."},
-	{Name: SSOScopes, Kind: List, Default: "openid,profile,email", Fixed: true, Doc: "Scopes that the console requests. They must include openid."},
-	{Name: ssoSession, Kind: Long, Default: "3600000", Fixed: true, check: between(60_000, 86_400_000),
+	{Name: SSOScopes, Kind: List, Removes: Never, Default: "openid,profile,email", Fixed: true, Doc: "Scopes that the console requests. They must include openid."},
+	{Name: ssoSession, Kind: Long, Removes: Never, Default: "3600000", Fixed: true, check: between(60_000, 86_400_000),
 		Doc: "Lifetime of a console session from single sign-on, and so the longest time that it outlives a change at the provider."},
-	{Name: SSOSharedUsers, Kind: List, Default: "", Fixed: true,
+	{Name: SSOSharedUsers, Kind: List, Removes: Never, Default: "", Fixed: true,
 		Doc: "Names of password users and super users that the provider's users may have too. Other such names are refused, in the console and in the provider's bearer tokens."},
-	{Name: SSOTrustStore, Kind: String, Null: true, Fixed: true, Doc: "PEM file with the CAs of the provider's certificate. If unset, the system's CAs are trusted."},
-	{Name: ssoUserClaim, Kind: String, Null: true, Fixed: true,
+	{Name: SSOTrustStore, Kind: String, Removes: Never, Null: true, Fixed: true, Doc: "PEM file with the CAs of the provider's certificate. If unset, the system's CAs are trusted."},
+	{Name: ssoUserClaim, Kind: String, Removes: Never, Null: true, Fixed: true,
 		Doc: "Claim of the ID token that holds the user's name. With email, the provider must have verified the address. Default: sasl.oauthbearer.sub.claim.name."},
 }
 

@@ -41,42 +41,43 @@ const (
 const dayMs = 86_400_000
 
 var tableTopicKeys = []Key{
-	{Name: TableEnable, Kind: Boolean, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "false",
+	{Name: TableEnable, Kind: Boolean, Removes: Never, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "false",
 		Doc: "Whether the topic's committed records are also written to an Iceberg table. Enabling it needs READ on the topic."},
-	{Name: tableColumns, Kind: String, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "auto", check: oneOf("auto", "latest", "raw"),
+	{Name: tableColumns, Kind: String, Removes: Never, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "auto", check: oneOf("auto", "latest", "raw"),
+		valueSince: map[string]level.Level{"latest": level.Eight},
 		Doc: "With auto, the fields of values that have a registered schema become columns of the table. " +
 			"With latest, so do those of JSON without a schema id, by the subject's latest version. With raw, values stay bytes."},
-	{Name: tableCommitInterval, Kind: Long, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "60000", check: between(100, dayMs),
+	{Name: tableCommitInterval, Kind: Long, Removes: Never, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "60000", check: between(100, dayMs),
 		Doc: "Interval at which new records are committed to the table."},
-	{Name: tableDeletionWait, Kind: Long, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "600000", check: between(0, 365*dayMs),
+	{Name: tableDeletionWait, Kind: Long, Removes: IfLowered, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "600000", check: between(0, 365*dayMs),
 		Doc: "Maximum time after the topic's deletion for which its records stay, until its table has them all."},
-	{Name: tableHoldBytes, Kind: Long, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "10737418240", check: atLeast(0),
+	{Name: tableHoldBytes, Kind: Long, Removes: IfLowered, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "10737418240", check: atLeast(0),
 		Doc: "Maximum size of the segments that a partition keeps beyond its retention because the table lacks their records. " +
 			"With 0, neither retention nor the removal of tombstones waits for the table."},
-	{Name: tableKey, Kind: String, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "bytes", check: oneOf("bytes", "payload"),
+	{Name: tableKey, Kind: String, Removes: Never, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "bytes", check: oneOf("bytes", "payload"),
 		Doc: "What identifies a row of an upsert table: the key's bytes, or its payload without the schema id. Use payload only if every key has a schema id. It is refused in a compacted topic."},
-	{Name: TableMode, Kind: String, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "append", check: oneOf("append", "upsert"),
+	{Name: TableMode, Kind: String, Removes: Never, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "append", check: oneOf("append", "upsert"),
 		Doc: "With append, the table has a row for each record. With upsert, it has the latest row of each key; tombstones and Debezium's delete events delete it."},
-	{Name: tableRowRetention, Kind: Long, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "-1", check: between(-1, 36500*dayMs),
+	{Name: tableRowRetention, Kind: Long, Removes: IfLowered, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "-1", check: between(-1, 36500*dayMs),
 		Doc: "Age, by kafka_timestamp, at which rows leave the table; -1 means never. A data file is removed once all its rows are that old."},
-	{Name: TablePartitionColumns, Kind: String, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "", check: partitionColumns,
+	{Name: TablePartitionColumns, Kind: String, Removes: Never, Since: level.Eight, unlisted: true, NotMirrored: ownTables, Default: "", check: partitionColumns,
 		Doc: "Columns that partition the table's files besides the records' timestamps, such as `region,user_id:bucket:16,created:month`."},
-	{Name: tableMerge, Kind: Boolean, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "true",
+	{Name: tableMerge, Kind: Boolean, Removes: Never, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "true",
 		Doc: "Whether the table's small files are merged. Turn it off if the catalog does that."},
-	{Name: tablePartitioning, Kind: String, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "day", check: oneOf("day", "hour"),
+	{Name: tablePartitioning, Kind: String, Removes: Never, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "day", check: oneOf("day", "hour"),
 		Doc: "Whether the table's files are partitioned by the day or the hour of the records' timestamps."},
-	{Name: tableSnapshotRetention, Kind: Long, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "86400000", check: between(-1, 36500*dayMs),
+	{Name: tableSnapshotRetention, Kind: Long, Removes: IfLowered, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "86400000", check: between(-1, 36500*dayMs),
 		Doc: "Age at which the table's old snapshots expire; -1 means never. A table with thousands of snapshots expires the oldest ones sooner, unless it is -1."},
 }
 
 var tableBrokerKeys = []Key{
 	staticTableKey(TableURL, String, "Object store for Iceberg tables, written like remote.storage.url. All brokers must name the same one. "+
 		"For a single broker, or brokers in one process, the default is the directory `tables` in the data directory."),
-	{Name: TableNamespace, Kind: String, Default: "millrace", Fixed: true, unlisted: true, check: namespaceName,
+	{Name: TableNamespace, Kind: String, Removes: Never, Default: "millrace", Fixed: true, unlisted: true, check: namespaceName,
 		Doc: "Namespace of the tables in the catalog."},
 	staticTableKey(TableCatalogURL, String, "URL of an external Iceberg REST catalog, without /v1. By default the tables are in the built-in catalog."),
 	staticTableKey(TableCatalogWarehouse, String, "Warehouse that the external catalog is asked for."),
-	{Name: TableCatalogAuth, Kind: String, Default: "none", Fixed: true, unlisted: true, check: oneOf("none", "bearer", "oauth", "sigv4"),
+	{Name: TableCatalogAuth, Kind: String, Removes: Never, Default: "none", Fixed: true, unlisted: true, check: oneOf("none", "bearer", "oauth", "sigv4"),
 		Doc: "Authentication at the external catalog: none, bearer, oauth or sigv4."},
 	staticTableKey(TableCatalogToken, Password, "Token for table.catalog.auth=bearer."),
 	staticTableKey(TableOAuthURL, String, "Token endpoint for table.catalog.auth=oauth. The default is the catalog's own."),
@@ -88,7 +89,7 @@ var tableBrokerKeys = []Key{
 }
 
 func staticTableKey(name string, kind Kind, doc string) Key {
-	return Key{Name: name, Kind: kind, Null: true, Fixed: true, unlisted: true, Doc: doc}
+	return Key{Name: name, Kind: kind, Removes: Never, Null: true, Fixed: true, unlisted: true, Doc: doc}
 }
 
 func namespaceName(_ *Key, value string) (string, string) {

@@ -11,7 +11,7 @@ import (
 const ClientRackNetworks = "client.rack.networks"
 
 var zoneKeys = []Key{
-	{Name: ClientRackNetworks, Kind: List, Default: "", Fixed: true, unlisted: true, check: rackNetworks,
+	{Name: ClientRackNetworks, Kind: List, Removes: Never, Default: "", Fixed: true, unlisted: true, check: rackNetworks,
 		Doc: "Racks of clients by address, as RACK=CIDR, for the traffic that millrace zones counts. The longest matching prefix applies. " +
 			"It needs broker.rack, and does not affect the replica that a consumer reads."},
 }

@@ -57,7 +57,7 @@ func ownBrokerKeys() []config.Key {
 func table(b *strings.Builder, title, intro string, keys []config.Key) {
 	fmt.Fprintf(b, "## %s\n\n%s\n\n| config | type | default | description |\n|---|---|---|---|\n", title, intro)
 	for _, k := range keys {
-		fmt.Fprintf(b, "| %s | %s | %s | %s |\n", markedName(&k), strings.ToLower(k.Kind.String()), defaultOf(&k), description.Replace(k.Doc))
+		fmt.Fprintf(b, "| %s | %s | %s | %s |\n", markedName(&k), strings.ToLower(k.Kind.String()), defaultOf(&k), describe(&k))
 	}
 	b.WriteString("\n")
 }
@@ -78,7 +78,7 @@ func inheritedTable(b *strings.Builder, title, intro string, keys []config.Key) 
 			sources = append(sources, cmp.Or(brokerNames[name], "`"+name+"`"))
 		}
 		fmt.Fprintf(b, "| `%s` | %s | %s | %s | %s |\n",
-			k.Name, strings.ToLower(k.Kind.String()), defaultOf(&k), strings.Join(sources, ", "), description.Replace(k.Doc))
+			k.Name, strings.ToLower(k.Kind.String()), defaultOf(&k), strings.Join(sources, ", "), describe(&k))
 	}
 	b.WriteString("\n")
 }
@@ -99,6 +99,15 @@ func defaultOf(k *config.Key) string {
 		return "empty"
 	}
 	return "`" + k.Default + "`"
+}
+
+// describe returns the last cell of a config's row.
+func describe(k *config.Key) string {
+	text := description.Replace(k.Doc)
+	if k.Removes.Possible() {
+		text += " **Can remove records " + k.Removes.String() + ".**"
+	}
+	return text
 }
 
 // description escapes a config's documentation for a table cell, and replaces the sentences that many configs share with the

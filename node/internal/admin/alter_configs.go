@@ -321,11 +321,7 @@ func throttlesMoves(image *catalog.Image, kind int8, name string, changes []alte
 
 // refuseNewerConfig rejects a config or a value of a higher feature level, which a broker of an older release might ignore.
 func refuseNewerConfig(image *catalog.Image, name string, value *string) (wire.ErrorCode, string) {
-	since := config.Since(name)
-	if value != nil {
-		since = max(since, config.ValueSince(name, *value))
-	}
-	if since > image.Level() {
+	if since := config.Since(name, value); since > image.Level() {
 		return wire.ErrInvalidConfig, name + ": " + level.Refusal(since, image.Level())
 	}
 	return wire.ErrNone, ""
