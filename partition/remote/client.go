@@ -5,15 +5,14 @@ import (
 	"cmp"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"millrace/node/crc"
 	"millrace/node/host"
+	"millrace/node/retrying"
 	"millrace/node/tasks"
 )
 
@@ -31,29 +30,17 @@ type Options struct {
 	ReadOnly bool
 }
 
-// The kinds of requests, as indexes of Client.Stats.
-const (
-	kindPut = iota
-	kindGet
-	kindList
-	kindDelete
-)
-
-// Stats counts the requests of one kind.
-type Stats struct {
-	Kind                     string
-	Succeeded, Failed, Bytes *host.Counter
-	Nanoseconds              *host.Histogram
-}
+// ErrReadOnly is the error of a write by a client with Options.ReadOnly.
+var ErrReadOnly = retrying.ErrReadOnly
 
 // Client sends a broker's requests to its bucket. Any task may call it.
 type Client struct {
 	// Tasks are all tasks that use the bucket.
 	Tasks *tasks.Group
-	Stats []Stats
+	Stats []retrying.Stats
 
 	host             host.Host
-	bucket           host.Bucket
+	bucket           *retrying.Bucket
 	blockBytes       int
 	parts            *tasks.Semaphore
 	upload, download *tasks.Rate
@@ -62,50 +49,42 @@ type Client struct {
 	// streams limits the long calls of Stream, and streamWindow the requests that each has in flight.
 	streams      *tasks.Semaphore
 	streamWindow int
-	readOnly     bool
-
-	lock tasks.Lock
-	// putDuration is how long the last successful PUT of at least a block took.
-	putDuration time.Duration
 }
 
 // NewClient returns a client that owns a bucket.
 func NewClient(h host.Host, b host.Bucket, o Options) *Client {
 	parts := cmp.Or(o.UploadParts, 8)
-	c := &Client{Tasks: tasks.NewGroup(h), host: h, bucket: b, blockBytes: cmp.Or(o.BlockBytes, 1<<20),
-		parts: tasks.NewSemaphore(h.Tasks, parts), readBacks: tasks.NewSemaphore(h.Tasks, max(parts/2, 1)),
-		lock: tasks.NewLock(h.Tasks)}
-	c.streams, c.streamWindow, c.readOnly = tasks.NewSemaphore(h.Tasks, 4), min(parts, 8), o.ReadOnly
-	if other := o.SharesLimits; other != nil {
+	c := &Client{host: h, blockBytes: cmp.Or(o.BlockBytes, 1<<20), streamWindow: min(parts, 8)}
+	other := o.SharesLimits
+	if other != nil {
 		c.parts, c.readBacks, c.streams = other.parts, other.readBacks, other.streams
 		c.upload, c.download, c.Stats = other.upload, other.download, other.Stats
-		return c
+	} else {
+		c.parts = tasks.NewSemaphore(h.Tasks, parts)
+		c.readBacks = tasks.NewSemaphore(h.Tasks, max(parts/2, 1))
+		c.streams = tasks.NewSemaphore(h.Tasks, 4)
 	}
-	c.upload, c.download = tasks.NewRate(c.Tasks, o.UploadRate), tasks.NewRate(c.Tasks, o.DownloadRate)
-	for _, kind := range []string{"put", "get", "list", "delete"} {
-		c.Stats = append(c.Stats, Stats{kind, host.NewCounter(h.Tasks), host.NewCounter(h.Tasks), host.NewCounter(h.Tasks), host.NewHistogram(h.Tasks)})
+	c.bucket = retrying.New(h, b, retrying.Options{ReadOnly: o.ReadOnly, Stats: c.Stats, ReadBacks: c.readBacks, LargeBytes: c.blockBytes})
+	c.Tasks, c.Stats = c.bucket.Tasks, c.bucket.Stats
+	if other == nil {
+		c.upload, c.download = tasks.NewRate(c.Tasks, o.UploadRate), tasks.NewRate(c.Tasks, o.DownloadRate)
 	}
 	return c
 }
 
 // Close stops the tasks, and fails their requests.
-func (c *Client) Close() {
-	c.Tasks.Stop()
-	c.bucket.Close()
-}
+func (c *Client) Close() { c.bucket.Close() }
 
 // PartBytes returns the size limit of an object.
 func (c *Client) PartBytes() int { return 8 * c.blockBytes }
 
 // Unreadable reports whether an error means that an object is missing, corrupt or archived.
-func Unreadable(err error) bool {
-	return errors.Is(err, host.ErrNotExist) || errors.Is(err, ErrCorrupt) || errors.Is(err, host.ErrArchived)
-}
+func Unreadable(err error) bool { return retrying.Unreadable(err) }
 
 // Put stores an object, and reads it back to prove that the store has it. That overwrites data.
 func (c *Client) Put(name string, data []byte, ifAbsent bool) error {
 	sum := crc.Checksum(data)
-	if err := c.do(kindPut, name, len(data), func(deadline host.Instant) error { return c.bucket.Put(name, data, ifAbsent, deadline) }); err != nil {
+	if err := c.bucket.Put(name, data, ifAbsent); err != nil {
 		return err
 	}
 	if err := c.getVerified(name, 0, data, sum); err != nil {
@@ -125,13 +104,8 @@ func (c *Client) Read(name string, position int64, into []byte, valid func([]byt
 
 // get fills a buffer, and repeats the request if valid rejects the bytes.
 func (c *Client) get(name string, position int64, into []byte, valid func([]byte) bool) error {
-	return c.do(kindGet, name, len(into), func(deadline host.Instant) error {
-		n, err := c.bucket.Get(name, position, into, deadline)
-		if err == nil && !valid(into[:n]) {
-			return ErrCorrupt
-		}
-		return err
-	})
+	_, err := c.bucket.GetChecked(name, position, into, valid)
+	return err
 }
 
 func (c *Client) getVerified(name string, position int64, into []byte, sum uint32) error {
@@ -162,17 +136,8 @@ func (c *Client) GetJSON(name string, size int64, v any) error {
 }
 
 // Page is host.Bucket.List.
-func (c *Client) Page(prefix, after string) (page []host.Object, err error) {
-	err = c.do(kindList, prefix, 0, func(deadline host.Instant) (err error) {
-		page, err = c.bucket.List(prefix, after, deadline)
-		ignoresStart := len(page) > 0 && page[len(page)-1].Name <= after
-		ignoresPrefix := slices.ContainsFunc(page, func(o host.Object) bool { return !strings.HasPrefix(o.Name, prefix) })
-		if ignoresStart || ignoresPrefix {
-			return errors.New("the store ignores the prefix or the start of a listing")
-		}
-		return err
-	})
-	return page, err
+func (c *Client) Page(prefix, after string) ([]host.Object, error) {
+	return c.bucket.List(prefix, after)
 }
 
 // Walk visits the objects with a prefix, a page at a time.
@@ -208,9 +173,7 @@ func (c *Client) TopicIDs() (ids [][16]byte, err error) {
 
 // Delete deletes objects. Only package buckets calls it, which knows when that is safe.
 func (c *Client) Delete(names ...string) error {
-	return c.Tasks.Each("remote.delete", len(names), 8, func(i int) error {
-		return c.do(kindDelete, names[i], 0, func(deadline host.Instant) error { return c.bucket.Delete(names[i], deadline) })
-	})
+	return c.Tasks.Each("remote.delete", len(names), 8, func(i int) error { return c.bucket.Delete(names[i]) })
 }
 
 // ReadFooter returns the extent whose last part an object is. The error is ErrCorrupt for any other part.

@@ -2,7 +2,7 @@
 //
 // An [Extent] is one uploaded range of offsets. A partition's [List] of extents is replicated state: only entries of its shard
 // change it. A [Writer] uploads an extent, and a [Cache] reads blocks of it within a memory budget. Both use a [Client], which
-// adds deadlines, rate limits and counters to a host.Bucket. docs/decisions/0021 has the reasons for the design.
+// adds rate and memory limits to a retrying.Bucket. docs/decisions/0021 has the reasons for the design.
 //
 // # Objects
 //

@@ -3,17 +3,17 @@ package remote
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"path"
 	"strconv"
 
 	"millrace/node/crc"
+	"millrace/node/retrying"
 	"millrace/node/sections"
 )
 
 // ErrCorrupt means that bytes from the object store, or the description of an extent, are not what was written.
-var ErrCorrupt = errors.New("the object is corrupt")
+var ErrCorrupt = retrying.ErrCorrupt
 
 // The areas of a bucket that hold extents: those of tiered topics, and the copies that only a backup needs.
 const (

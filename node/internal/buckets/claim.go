@@ -222,7 +222,7 @@ func (k *Bucket) claim(image *catalog.Image, number int) error {
 		if found, failed := lastClaimFrom(k.Client, number); found != c {
 			return cmp.Or[error](failed, Refusal("another cluster has claimed the bucket at the same moment"))
 		}
-		err = nil // an attempt whose response was lost has written it
+		err = nil // an earlier call, whose outcome was unknown, has written it
 	}
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/core"
+	"millrace/node/retrying"
 	"millrace/node/tasks"
 	"millrace/partition/remote"
 )
@@ -155,6 +156,14 @@ func (s *Service) stop() {
 }
 
 func (s *Service) static() config.Layers { return config.Layers{Static: s.broker.Static} }
+
+// requestStats returns the counters that all buckets share, or nil without a bucket.
+func (s *Service) requestStats() []retrying.Stats {
+	if s.Backup == nil {
+		return nil
+	}
+	return s.Backup.Client.Stats
+}
 
 // ReadOnly reports whether the broker is configured never to write to its buckets.
 func (s *Service) ReadOnly() bool { return s.static().Bool(config.RemoteReadOnly) }

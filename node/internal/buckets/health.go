@@ -79,28 +79,13 @@ func (s *Service) problems(image *catalog.Image) []core.Problem {
 
 func (s *Service) metrics(*store.Overview) []core.Metric {
 	var m core.Families
-	var (
-		available = m.Add("millrace_remote_available", core.MetricGauge, "1 while the broker can reach the object store and the cluster owns it.")
-		requests  = m.Add("millrace_remote_requests_total", core.MetricCounter, "Requests to the object store.")
-		traffic   = m.Add("millrace_remote_bytes_total", core.MetricCounter, "Bytes sent to the object store and read from it.")
-		latency   = m.Add("millrace_remote_request_seconds", core.MetricHistogram, "Duration of requests to the object store.")
-	)
-	latency.Buckets = [2]int{20, 35}
+	available := m.Add("millrace_remote_available", core.MetricGauge, "1 while the broker can reach the object store and the cluster owns it.")
 	unclaimed := slices.ContainsFunc(s.All, func(k *Bucket) bool { return k.Status().Err == errUnchecked })
 	if unclaimed || len(s.Unavailable()) > 0 {
 		available.Sample(0)
 	} else if s.Backup != nil {
 		available.Sample(1)
 	}
-	if s.Backup == nil {
-		return m.List()
-	}
-	for _, kind := range s.Backup.Client.Stats { // both buckets share them
-		requests.Sample(float64(kind.Succeeded.Load()), "kind", kind.Kind, "result", "ok")
-		requests.Sample(float64(kind.Failed.Load()), "kind", kind.Kind, "result", "error")
-		traffic.Sample(float64(kind.Bytes.Load()), "kind", kind.Kind)
-		latency.Samples = append(latency.Samples,
-			core.Sample{Labels: [][2]string{{"kind", kind.Kind}}, Histogram: new(kind.Nanoseconds.Load()), Scale: 1e-9})
-	}
+	m.AddBucketRequests("millrace_remote", "the object store", s.requestStats())
 	return m.List()
 }

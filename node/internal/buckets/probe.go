@@ -33,7 +33,8 @@ func (k *Bucket) Test() (*adminapi.RemoteTestResult, error) {
 	written := h.Clock.Now()
 	read := c.GetJSON(name, 1024, new(string))
 	r.WriteSeconds, r.ReadSeconds = written.Sub(began).Seconds(), h.Clock.Now().Sub(written).Seconds()
-	r.ConditionalWrites = errors.Is(c.PutJSON(name, name, true), host.ErrExist)
+	// The content differs from the probe's, which a repeated request would take for its own first attempt.
+	r.ConditionalWrites = errors.Is(c.PutJSON(name, "overwritten", true), host.ErrExist)
 	page, listed := c.Page(name, "")
 	r.ConsistentListing = slices.ContainsFunc(page, func(o host.Object) bool { return o.Name == name })
 	deleted := k.remove(&Decision{Reason: probed}, []string{name})

@@ -95,7 +95,7 @@ func (s *Service) serveLoad(c *core.Request, q *adminapi.TableRequest) (*adminap
 	}
 	defer c.EndWait(c.BeginWait())
 	s.loads.Acquire()
-	p, text, err := (&builtinCatalog{Service: s}).readCurrent(q.Topic, statusTimeout)
+	p, text, err := (&builtinCatalog{Service: s}).readCurrent(q.Topic)
 	s.loads.Release()
 	if errors.Is(err, iceberg.ErrNotFound) {
 		return nil, noTable(q.Topic)

@@ -24,7 +24,7 @@ const (
 	// maxObsolete limits the deletions that a pointer remembers. Further files stay in the bucket. Each restart within a
 	// grace period adds about keptMetadataFiles.
 	maxObsolete = 48
-	// corruptReads is how often an object is read before it counts as corrupt.
+	// corruptReads is how often a metadata file is read before it counts as corrupt.
 	corruptReads = 3
 )
 
@@ -66,13 +66,13 @@ type builtinCatalog struct {
 	inherited []string
 }
 
-func (c *builtinCatalog) Load(id iceberg.Identifier, timeout time.Duration) (iceberg.Table, error) {
-	_, table, err := c.current(id.Name, timeout)
+func (c *builtinCatalog) Load(id iceberg.Identifier, _ time.Duration) (iceberg.Table, error) {
+	_, table, err := c.current(id.Name)
 	return table, err
 }
 
-func (c *builtinCatalog) current(topic string, timeout time.Duration) (pointer, iceberg.Table, error) {
-	p, text, err := c.readCurrent(topic, timeout)
+func (c *builtinCatalog) current(topic string) (pointer, iceberg.Table, error) {
+	p, text, err := c.readCurrent(topic)
 	if err != nil || p.Location == c.cached.MetadataLocation {
 		return p, c.cached, err
 	}
@@ -86,7 +86,7 @@ func (c *builtinCatalog) current(topic string, timeout time.Duration) (pointer, 
 }
 
 // readCurrent returns the latest pointer and, unless it is cached, its file.
-func (c *builtinCatalog) readCurrent(topic string, timeout time.Duration) (p pointer, _ []byte, _ error) {
+func (c *builtinCatalog) readCurrent(topic string) (p pointer, _ []byte, _ error) {
 	for range corruptReads { // later commits may also have deleted the file
 		image, err := c.broker.Latest()
 		if err != nil {
@@ -101,7 +101,7 @@ func (c *builtinCatalog) readCurrent(topic string, timeout time.Duration) (p poi
 			return p, nil, err
 		}
 		text := make([]byte, p.Bytes)
-		n, err := c.backend.Bucket.Get(name, 0, text, c.now().Add(timeout))
+		n, err := c.bucket.Get(name, 0, text)
 		if err != nil && !errors.Is(err, host.ErrNotExist) {
 			return p, nil, fmt.Errorf("read %s: %w", p.Location, err)
 		}
@@ -147,14 +147,14 @@ func indexObject(topic, uuid string) string { return "topics/" + topic + "/" + u
 // register puts a new table in the place of the pointer with a version, which is 0 if there is none.
 func (c *builtinCatalog) register(topic string, version uint64, m *iceberg.Metadata) (iceberg.Table, error) {
 	// Locations are random. With this object a user finds the table after the cluster metadata is lost.
-	if err := c.env().Put(indexObject(topic, m.UUID), []byte(m.Location+"\n")); err != nil {
+	if err := c.bucket.Upload(indexObject(topic, m.UUID), []byte(m.Location+"\n")); err != nil {
 		return iceberg.Table{}, err
 	}
 	return c.replace(topic, pointer{version: version}, m)
 }
 
-func (c *builtinCatalog) Commit(id iceberg.Identifier, change iceberg.Commit, timeout time.Duration) (iceberg.Table, error) {
-	p, base, err := c.current(id.Name, timeout)
+func (c *builtinCatalog) Commit(id iceberg.Identifier, change iceberg.Commit, _ time.Duration) (iceberg.Table, error) {
+	p, base, err := c.current(id.Name)
 	if err != nil {
 		return iceberg.Table{}, err
 	}
@@ -187,7 +187,7 @@ func (c *builtinCatalog) deleteObsolete(urls []string) []string {
 			continue
 		}
 		name, err := c.objectName(url)
-		if err == nil && c.backend.Bucket.Delete(name, c.deadline()) != nil {
+		if err == nil && c.bucket.Delete(name) != nil {
 			left = append(left, urls[i:]...)
 			break
 		}
@@ -213,7 +213,7 @@ func (c *builtinCatalog) replace(topic string, p pointer, m *iceberg.Metadata) (
 	if err != nil {
 		return none, err
 	}
-	if err := c.env().Put(name, text); err != nil {
+	if err := c.bucket.Upload(name, text); err != nil {
 		return none, err
 	}
 	err = c.broker.Change(catalog.NewDocument(pointerDocuments+topic, p.version, p))

@@ -136,12 +136,12 @@ func (s *Service) deleteFiles(d droppedTable) (done bool, _ error) {
 	}
 	last := s.wall()-d.AtMs > convertTimeout.Milliseconds()
 	for after := ""; !s.tasks.Tasks().Stopped(); {
-		page, err := s.backend.Bucket.List(dir+"/", after, s.deadline())
+		page, err := s.bucket.List(dir+"/", after)
 		if err != nil {
 			return false, err
 		}
 		if len(page) == 0 {
-			err := s.backend.Bucket.Delete(indexObject(d.Topic, d.UUID), s.deadline())
+			err := s.bucket.Delete(indexObject(d.Topic, d.UUID))
 			return last && err == nil, err
 		}
 		for _, o := range page {
@@ -149,7 +149,7 @@ func (s *Service) deleteFiles(d droppedTable) (done bool, _ error) {
 			if !commit.OwnName(path.Base(o.Name)) && !strings.HasSuffix(o.Name, ".metadata.json") {
 				continue
 			}
-			if err := s.backend.Bucket.Delete(o.Name, s.deadline()); err != nil {
+			if err := s.bucket.Delete(o.Name); err != nil {
 				return false, err
 			}
 		}

@@ -16,6 +16,7 @@ import (
 	"millrace/node/internal/core"
 	"millrace/node/internal/tables/commit"
 	"millrace/node/ordered"
+	"millrace/node/retrying"
 	"millrace/node/schemas"
 	"millrace/node/store"
 	"millrace/node/tasks"
@@ -29,7 +30,7 @@ const (
 )
 
 const (
-	// requestTimeout applies to each request to the bucket or the catalog.
+	// requestTimeout applies to each request to the catalog.
 	requestTimeout = 15 * time.Second
 	defaultBudget  = 256 << 20
 	minSlotBytes   = 16 << 20
@@ -56,8 +57,9 @@ type Service struct {
 
 	broker   *core.Broker
 	registry Registry
-	// backend has no Bucket if there is no storage for tables.
-	backend tablebackend.Backend
+	backend  tablebackend.Backend
+	// bucket sends all requests to backend.Bucket. It is nil if there is no storage for tables.
+	bucket  *retrying.Bucket
 	tasks   *core.OnDemand
 	owner   ownerGuard
 	started host.Instant
@@ -115,6 +117,9 @@ func (s *Service) init() error {
 	} else if b.Config.Tables != nil || s.static().String(config.TableURL) != "" {
 		return fmt.Errorf("%w: %s needs the Config.Tables that package millrace sets", core.ErrConfig, config.TableURL)
 	}
+	if s.backend.Bucket != nil {
+		s.bucket = retrying.New(b.Host, s.backend.Bucket, retrying.Options{})
+	}
 	s.tasks = core.NewOnDemand(b)
 	s.verifications = newVerifier(s)
 	s.started = s.now()
@@ -168,8 +173,8 @@ func (s *Service) drain(host.Instant) {
 	if s.tasks.Used() {
 		s.tasks.Tasks().Stop()
 	}
-	if s.backend.Bucket != nil {
-		s.backend.Bucket.Close()
+	if s.bucket != nil {
+		s.bucket.Close()
 	}
 	if s.backend.CloseCatalog != nil {
 		s.backend.CloseCatalog()
@@ -181,8 +186,6 @@ func (s *Service) static() config.Layers { return config.Layers{Static: s.broker
 func (s *Service) now() host.Instant { return s.broker.Host.Clock.Now() }
 
 func (s *Service) wall() int64 { return s.broker.Host.Clock.Wall().UnixMilli() }
-
-func (s *Service) deadline() host.Instant { return s.now().Add(requestTimeout) }
 
 func (s *Service) compute(name string, cost int, work func()) {
 	s.cores.Acquire()
@@ -206,7 +209,7 @@ func (s *Service) identifier(topic string) iceberg.Identifier {
 // env returns the environment for one task.
 func (s *Service) env() commit.Env {
 	b := &s.backend
-	e := commit.Env{Host: s.broker.Host, Catalog: b.Catalog, Bucket: b.Bucket, URL: b.URL, Files: b.Files, Timeout: requestTimeout}
+	e := commit.Env{Host: s.broker.Host, Catalog: b.Catalog, Bucket: s.bucket, URL: b.URL, Files: b.Files, Timeout: requestTimeout}
 	if e.Catalog == nil {
 		e.Catalog = &builtinCatalog{Service: s}
 	}

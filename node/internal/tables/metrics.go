@@ -3,6 +3,7 @@ package tables
 import (
 	"millrace/internal/adminapi"
 	"millrace/node/internal/core"
+	"millrace/node/retrying"
 	"millrace/node/store"
 )
 
@@ -39,5 +40,14 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 		errorRows.Sample(float64(p.status.ErrorRows), labels...)
 		files.Sample(float64(p.status.Files), labels...)
 	}
+	m.AddBucketRequests("millrace_table_bucket", "the object store of the tables", s.requestStats())
 	return m.List()
+}
+
+// requestStats returns nil until tables are used: a single broker has a bucket by default, and most never write to it.
+func (s *Service) requestStats() []retrying.Stats {
+	if s.bucket == nil || !s.tasks.Used() {
+		return nil
+	}
+	return s.bucket.Stats
 }

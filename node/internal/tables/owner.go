@@ -12,6 +12,7 @@ import (
 	"millrace/node/crc"
 	"millrace/node/host"
 	"millrace/node/internal/copyguard"
+	"millrace/node/retrying"
 	"millrace/node/tasks"
 )
 
@@ -149,22 +150,23 @@ func (g *ownerGuard) compare() (stored, last heartbeat, version uint64, _ error)
 var errNoOwner = errors.New("the cluster has not recorded its ownership of tables yet")
 
 func (g *ownerGuard) read(owner string) (heartbeat, error) {
-	name, text := ownerObjects+owner, make([]byte, 64)
-	for range corruptReads {
-		h := heartbeat{Owner: owner}
-		n, err := g.backend.Bucket.Get(name, 0, text, g.deadline())
-		if err != nil {
-			return h, fmt.Errorf("read %s/%s: %w", g.backend.URL, name, err)
-		}
-		if _, err := fmt.Sscan(string(text[:n]), &h.Sequence, &h.Nonce); err == nil && bytes.Equal(text[:n], h.encode()) {
-			return h, nil
-		}
+	h := heartbeat{Owner: owner}
+	name := ownerObjects + owner
+	_, err := g.bucket.GetChecked(name, 0, make([]byte, 64), func(text []byte) bool {
+		_, err := fmt.Sscan(string(text), &h.Sequence, &h.Nonce)
+		return err == nil && bytes.Equal(text, h.encode())
+	})
+	switch {
+	case errors.Is(err, retrying.ErrCorrupt):
+		return heartbeat{}, fmt.Errorf("%s/%s is corrupt: delete it if no copy of this cluster exists", g.backend.URL, name)
+	case err != nil:
+		return heartbeat{Owner: owner}, fmt.Errorf("read from %s: %w", g.backend.URL, err)
 	}
-	return heartbeat{}, fmt.Errorf("%s/%s is corrupt: delete it if no copy of this cluster exists", g.backend.URL, name)
+	return h, nil
 }
 
 func (g *ownerGuard) write(h heartbeat) error {
-	if err := g.backend.Bucket.Put(ownerObjects+h.Owner, h.encode(), false, g.deadline()); err != nil {
+	if err := g.bucket.Put(ownerObjects+h.Owner, h.encode(), false); err != nil {
 		return fmt.Errorf("write to %s: %w", g.backend.URL, err)
 	}
 	return nil

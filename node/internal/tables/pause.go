@@ -50,7 +50,7 @@ func (s *Service) explain(topic string, err error) string {
 }
 
 func (s *Service) checkStorage() error {
-	if s.backend.Bucket == nil {
+	if s.bucket == nil {
 		return pausef(misconfigured, "broker %d has no storage for tables: start all brokers with --override %s=s3://BUCKET/PREFIX",
 			s.broker.Config.NodeID, config.TableURL)
 	}

@@ -125,6 +125,6 @@ func (c *conversion) uploadUpserts(batch *commit.Batch, rows, deletes commit.Upl
 		batch.Deletes, uploads = []iceberg.DataFile{deletes.DataFile}, append(uploads, deletes)
 	}
 	return c.tasks.Tasks().Each("tables.upload", len(uploads), len(uploads), func(i int) error {
-		return c.env().Put(uploads[i].Path[len(c.backend.URL)+1:], uploads[i].Data)
+		return c.bucket.Upload(uploads[i].Path[len(c.backend.URL)+1:], uploads[i].Data)
 	})
 }

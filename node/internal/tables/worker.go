@@ -221,7 +221,7 @@ func (c *conversion) upload(set *fileSet) (files []iceberg.DataFile, _ error) {
 			info.Path = c.backend.URL + "/" + names[i]
 			files = append(files, info)
 		}
-		err := c.tasks.Tasks().Each("tables.upload", len(group), len(group), func(i int) error { return c.env().Put(names[i], contents[i]) })
+		err := c.tasks.Tasks().Each("tables.upload", len(group), len(group), func(i int) error { return c.bucket.Upload(names[i], contents[i]) })
 		if err != nil {
 			return files, err
 		}

@@ -176,6 +176,9 @@ func TestCorruptTransfersAreNotCommitted(t *testing.T) {
 		f := newFixture(t)
 		f.appendFiles(files)
 		f.bucket.after = func(data []byte) error {
+			if data == nil {
+				return errors.New("verify the upload: the object is corrupt")
+			}
 			copy(data, bytes.Replace(data, []byte("format-version"), []byte("format-versioN"), 1))
 			return nil
 		}

@@ -76,7 +76,7 @@ func (d *draft) put(kind, suffix string, data []byte) (url string, err error) {
 	name := fmt.Sprintf("%sc%d%s", d.state.prefix(kind), len(d.objects), suffix)
 	url = d.table.url(name)
 	d.objects = append(d.objects, url)
-	return url, d.table.env.Put(name, data)
+	return url, d.table.env.Bucket.Upload(name, data)
 }
 
 func (d *draft) putAvro(data []byte) (url string, err error) {

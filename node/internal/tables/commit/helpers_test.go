@@ -48,20 +48,24 @@ type faultyBucket struct {
 	after func(downloaded []byte) error
 }
 
-func (b *faultyBucket) Put(name string, data []byte, _ bool, deadline host.Instant) error {
-	if err := b.Memory.Put(name, data, true, deadline); err != nil {
+func (b *faultyBucket) Upload(name string, data []byte) error {
+	if err := b.Memory.Put(name, data, true, host.Never); err != nil {
 		panic("an object name is used twice: " + name)
 	}
 	return b.after(nil)
 }
 
-func (b *faultyBucket) Get(name string, position int64, into []byte, deadline host.Instant) (int, error) {
-	n, err := b.Memory.Get(name, position, into, deadline)
+func (b *faultyBucket) Get(name string, position int64, into []byte) (int, error) {
+	n, err := b.Memory.Get(name, position, into, host.Never)
 	return n, errors.Join(err, b.after(into[:n]))
 }
 
-func (b *faultyBucket) Delete(name string, deadline host.Instant) error {
-	return errors.Join(b.Memory.Delete(name, deadline), b.after(nil))
+func (b *faultyBucket) List(prefix, after string) ([]host.Object, error) {
+	return b.Memory.List(prefix, after, host.Never)
+}
+
+func (b *faultyBucket) Delete(name string) error {
+	return errors.Join(b.Memory.Delete(name, host.Never), b.after(nil))
 }
 
 type fixture struct {
@@ -208,7 +212,7 @@ func (f *fixture) check() int {
 	f.checkRows(s)
 	reachable, err := f.user.Reachable(s.Metadata.Snapshots)
 	f.must(err)
-	objects, err := f.bucket.List("", "", host.Never)
+	objects, err := f.bucket.List("", "")
 	f.must(err)
 	return len(objects) - len(reachable)
 }

@@ -1,14 +1,12 @@
 package commit
 
 import (
-	"bytes"
 	"fmt"
 	"path"
 	"slices"
 	"strings"
 
 	"millrace/internal/iceberg"
-	"millrace/node/host"
 )
 
 const (
@@ -16,8 +14,6 @@ const (
 	ownPrefix = "millrace-"
 	// maxManifestBytes limits manifests and manifest lists. Other engines aim at 8 MiB.
 	maxManifestBytes = 32 << 20
-	// readBackBytes limits the buffer that verifies an upload.
-	readBackBytes = 4 << 20
 )
 
 // canonicalURL removes the differences between engines in how they spell a location.
@@ -52,8 +48,6 @@ func (t *Table) owns(s *State, url string) bool {
 	return err == nil && (strings.HasPrefix(name, s.dir+"/data/"+ownPrefix) || strings.HasPrefix(name, s.dir+"/metadata/"+ownPrefix))
 }
 
-func (t *Table) deadline() host.Instant { return t.env.Host.Clock.Now().Add(t.env.Timeout) }
-
 // get downloads an object whose size is probably hint.
 func (t *Table) get(url string, hint, limit int64) ([]byte, error) {
 	name, err := t.objectName(url)
@@ -62,7 +56,7 @@ func (t *Table) get(url string, hint, limit int64) ([]byte, error) {
 	}
 	data := make([]byte, 0, min(max(hint, 0), limit)+1)
 	for {
-		n, err := t.env.Bucket.Get(name, int64(len(data)), data[len(data):cap(data)], t.deadline())
+		n, err := t.env.Bucket.Get(name, int64(len(data)), data[len(data):cap(data)])
 		if err != nil {
 			return nil, fmt.Errorf("read %q: %w", url, err)
 		}
@@ -89,35 +83,6 @@ func (t *Table) Read(file iceberg.DataFile, limit int64) ([]byte, error) {
 	return data, err
 }
 
-// Put uploads an object under a name that is used once, and reads it back unless the store has verified a checksum.
-// It uses only the environment's Host, Bucket and Timeout.
-func (e Env) Put(name string, data []byte) error {
-	var verified bool
-	var err error
-	if b, ok := e.Bucket.(host.VerifyingBucket); ok {
-		verified, err = b.PutVerified(name, data, e.Host.Clock.Now().Add(e.Timeout))
-	} else {
-		err = e.Bucket.Put(name, data, false, e.Host.Clock.Now().Add(e.Timeout))
-	}
-	if err != nil {
-		return fmt.Errorf("write %s: %w", name, err)
-	}
-	if verified {
-		return nil
-	}
-	buffer := make([]byte, min(len(data), readBackBytes))
-	for at := 0; at < len(data); at += len(buffer) {
-		n, err := e.Bucket.Get(name, int64(at), buffer, e.Host.Clock.Now().Add(e.Timeout))
-		if err != nil {
-			return fmt.Errorf("verify the upload of %s: %w", name, err)
-		}
-		if !bytes.Equal(buffer[:n], data[at:min(len(data), at+len(buffer))]) {
-			return fmt.Errorf("verify the upload of %s: the store returned other bytes", name)
-		}
-	}
-	return nil
-}
-
 // remove is the only function that deletes. It skips objects that Millrace did not name.
 func (t *Table) remove(s *State, urls []string, work *Work) error {
 	for _, url := range urls {
@@ -125,7 +90,7 @@ func (t *Table) remove(s *State, urls []string, work *Work) error {
 		if err != nil || !t.owns(s, url) {
 			continue
 		}
-		if err := t.env.Bucket.Delete(name, t.deadline()); err != nil {
+		if err := t.env.Bucket.Delete(name); err != nil {
 			return fmt.Errorf("delete %q: %w", url, err)
 		}
 		work.Deleted++

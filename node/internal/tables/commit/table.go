@@ -11,16 +11,25 @@ import (
 	"millrace/node/host"
 )
 
+// Bucket is the part of a retrying.Bucket that tables use. An error means that the retries have failed too.
+type Bucket interface {
+	// Upload stores and verifies an object, under a name that is used once.
+	Upload(name string, data []byte) error
+	Get(name string, position int64, into []byte) (int, error)
+	List(prefix, after string) ([]host.Object, error)
+	Delete(name string) error
+}
+
 // Env is what tables are stored in.
 type Env struct {
 	// Host supplies Clock, Tasks and Secure.
 	Host    host.Host
 	Catalog iceberg.Catalog
-	Bucket  host.Bucket
+	Bucket  Bucket
 	// URL is the root of Bucket as readers address it, without options.
 	URL   string
 	Files tabledata.Files
-	// Timeout applies to each request.
+	// Timeout applies to each request to the catalog.
 	Timeout time.Duration
 }
 

@@ -145,7 +145,7 @@ func (t *Table) missing(urls []string) (missing []string, _ error) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(unseen)) { // a listing may lag
-		_, err := t.env.Bucket.Get(name, 0, make([]byte, 1), t.deadline())
+		_, err := t.env.Bucket.Get(name, 0, make([]byte, 1))
 		if errors.Is(err, host.ErrNotExist) {
 			missing = append(missing, unseen[name])
 		} else if err != nil {
@@ -158,7 +158,7 @@ func (t *Table) missing(urls []string) (missing []string, _ error) {
 
 func (t *Table) list(dir string, visit func(name string)) error {
 	for after := ""; ; {
-		page, err := t.env.Bucket.List(dir, after, t.deadline())
+		page, err := t.env.Bucket.List(dir, after)
 		if err != nil || len(page) == 0 {
 			return err
 		}

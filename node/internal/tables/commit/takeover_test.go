@@ -15,7 +15,7 @@ import (
 
 func (f *fixture) objectNames() (names []string) {
 	f.Helper()
-	objects, err := f.bucket.List("", "", host.Never)
+	objects, err := f.bucket.List("", "")
 	f.must(err)
 	for _, o := range objects {
 		names = append(names, o.Name)
@@ -83,7 +83,7 @@ func TestCheckFiles(t *testing.T) {
 	s := f.load()
 	head, _ := s.Metadata.Head()
 	f.must(f.table.CheckFiles(s, head))
-	f.must(f.bucket.Delete(f.objectNames()[0], host.Never))
+	f.must(f.bucket.Delete(f.objectNames()[0]))
 	if err := f.table.CheckFiles(s, head); !errors.Is(err, host.ErrNotExist) || !strings.Contains(err.Error(), ".parquet") {
 		t.Errorf("got %v, want an error that names the deleted data file", err)
 	}

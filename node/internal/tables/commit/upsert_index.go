@@ -42,7 +42,7 @@ func (t *Table) readRange(f LiveFile, from, to int64) ([]byte, error) {
 		return nil, err
 	}
 	data := make([]byte, to-from)
-	n, err := t.env.Bucket.Get(name, from, data, t.deadline())
+	n, err := t.env.Bucket.Get(name, from, data)
 	if err != nil {
 		return nil, fmt.Errorf("read %q: %w", f.Path, err)
 	}
