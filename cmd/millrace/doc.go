@@ -6,5 +6,6 @@
 // This package only lists the commands. Each family is a package below internal, built on internal/cli. Requests to a cluster and
 // the conclusions drawn from them belong in millrace/internal/admin. To add a command, write a function that takes the
 // *cli.Session, add it to its family or to rootCommand, and run `go test ./cmd/millrace -run CLIReference -update`. A
-// top-level command belongs in helpGroups, and one that deletes something in deletions.
+// top-level command belongs in helpGroups. Every command declares its effect (cli.Effect), and one that destroys needs a case
+// in destroyingLines.
 package main

@@ -118,7 +118,6 @@ func rootCommand(s *cli.Session) *cobra.Command {
 		versionCommand(s),
 	)
 	groupCommands(root)
-	confirmDeletions(s, root)
 	s.ConfigureRoot(root)
 	completion.Register(s, root)
 	return root

@@ -87,6 +87,9 @@ func describeCommand(b *strings.Builder, c *cobra.Command, heading string, commo
 	if remarks != "" {
 		b.WriteString("\n    " + strings.ReplaceAll(remarks, "\n", "\n  ") + "\n")
 	}
+	if effect, _, _ := strings.Cut(cli.DescribeEffect(c), " On a terminal"); effect != "" { // the conventions say that once
+		b.WriteString("\n" + effect + "\n")
+	}
 	if !c.HasSubCommands() && c.Use != c.Name() {
 		fmt.Fprintf(b, "\nUsage: `%s`\n", c.Use)
 	}

@@ -16,9 +16,10 @@ var licences string
 func versionCommand(s *cli.Session) *cobra.Command {
 	var licensed bool
 	c := &cobra.Command{
-		Use:   "version",
-		Short: "Print the version and the commit that this binary was built from",
-		Args:  cobra.NoArgs,
+		Use:         "version",
+		Short:       "Print the version and the commit that this binary was built from",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(*cobra.Command, []string) error {
 			if licensed {
 				return printLicences(s)

@@ -46,7 +46,8 @@ func changeCommand(s *cli.Session, allow bool) *cobra.Command {
 		Short: "Add ACLs that allow produce, consume, or a single Kafka operation",
 		Example: "  millrace acl allow bob consume orders --group app\n  millrace acl allow shop produce 'orders-*'\n" +
 			"  millrace acl allow alice all cluster",
-		Args: cobra.ExactArgs(3),
+		Args:        cobra.ExactArgs(3),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
 			entries, err := o.Entries(args[0], args[1], args[2], allow)
 			if err != nil {
@@ -91,11 +92,12 @@ func printEntries(s *cli.Session, done string, entries []access.Entry) error {
 func listCommand(s *cli.Session) *cobra.Command {
 	var on string
 	c := &cobra.Command{
-		Use:        "list [USER]",
-		SuggestFor: []string{"ls"},
-		Short:      "List ACLs, optionally filtered by user or resource",
-		Example:    "  millrace acl list bob\n  millrace acl list --on group:app",
-		Args:       cobra.MaximumNArgs(1),
+		Use:         "list [USER]",
+		SuggestFor:  []string{"ls"},
+		Short:       "List ACLs, optionally filtered by user or resource",
+		Example:     "  millrace acl list bob\n  millrace acl list --on group:app",
+		Args:        cobra.MaximumNArgs(1),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			q, err := admin.ACLFilter(args, on)
 			if err != nil {
@@ -154,6 +156,7 @@ func removeCommand(s *cli.Session) *cobra.Command {
 	}
 	requestFlags(c, &o)
 	c.Flags().BoolVar(&all, "all", false, "remove all ACLs of the user")
+	s.Destroys(c, cli.Ask("Remove the ACLs of %s", "all"))
 	return c
 }
 
@@ -166,8 +169,9 @@ func explainCommand(s *cli.Session) *cobra.Command {
 		Short:      "Show whether an operation is authorized, and by which ACL",
 		Long: "Show whether a user is authorized for an operation, and which ACL decides. The command fetches the ACLs and evaluates " +
 			"them with the brokers' rules. If no ACL matches, it shows the closest one.",
-		Example: "  millrace acl explain bob consume orders --group app\n  millrace acl explain bob describe-configs topic:orders --host 10.0.0.7",
-		Args:    cobra.ExactArgs(3),
+		Example:     "  millrace acl explain bob consume orders --group app\n  millrace acl explain bob describe-configs topic:orders --host 10.0.0.7",
+		Args:        cobra.ExactArgs(3),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			asked, err := o.Question(args[0], args[1], args[2])
 			if err != nil {

@@ -12,10 +12,11 @@ import (
 
 func exportCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:     "export",
-		Short:   "Print all ACLs as JSON, for `acl import`",
-		Example: "  millrace acl export > acls.json",
-		Args:    cobra.NoArgs,
+		Use:         "export",
+		Short:       "Print all ACLs as JSON, for `acl import`",
+		Example:     "  millrace acl export > acls.json",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				file, err := k.ExportACLs(ctx)
@@ -53,6 +54,7 @@ func importCommand(s *cli.Session) *cobra.Command {
 	}
 	c.Flags().BoolVar(&replace, "replace", false, "also remove the ACLs that the file does not have")
 	c.Flags().BoolVar(&dry, "dry-run", false, "only show what would change")
+	s.DestroysWith(c, cli.Changes(), "replace", cli.Ask("Remove all ACLs that %s does not have"))
 	return c
 }
 

@@ -59,7 +59,7 @@ func Command(s *cli.Session) *cobra.Command {
 	s.ClientFlags(c)
 	s.TimeoutFlag(c)
 	s.RegistryFlag(c)
-	s.AskBefore(c, func(*cobra.Command, []string) string { return "Make these changes" })
+	s.Destroys(c, cli.Ask("Make these changes"))
 	return c
 }
 

@@ -22,9 +22,10 @@ func ExportCommand(s *cli.Session) *cobra.Command {
 		Long: "Print the cluster's topics, configs, ACLs, quotas, users and schemas as a YAML file for `millrace apply`. Passwords and " +
 			"sensitive configs become references to environment variables. Comments in the file say what it cannot hold.\n\n" +
 			"The exit code is 8 if a part could not be read; the file then has the rest. See docs/apply.md.",
-		Example: "  millrace export > cluster.yaml\n  millrace export --brokers kafka:9092 --owner platform > cluster.yaml",
-		Args:    cobra.NoArgs,
-		RunE:    func(c *cobra.Command, _ []string) error { return export(c.Context(), s, owner, noSchemas) },
+		Example:     "  millrace export > cluster.yaml\n  millrace export --brokers kafka:9092 --owner platform > cluster.yaml",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
+		RunE:        func(c *cobra.Command, _ []string) error { return export(c.Context(), s, owner, noSchemas) },
 	}
 	c.Flags().StringVar(&owner, "owner", "cluster", "the owner's `NAME` in the file")
 	c.Flags().BoolVar(&noSchemas, "no-schemas", false, "do not read the Schema Registry")

@@ -33,9 +33,10 @@ func Command(s *cli.Session) *cobra.Command {
 
 func statusCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "status",
-		Short: "Show broker load, and running and blocked reassignments",
-		Args:  cobra.NoArgs,
+		Use:         "status",
+		Short:       "Show broker load, and running and blocked reassignments",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				report, _, err := k.Balance(ctx)
@@ -87,9 +88,10 @@ func printBrokerLoad(s *cli.Session, brokers []node.ToldBroker) error {
 
 func planCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "plan",
-		Short: "Show the balancer's next reassignments, even while it is paused",
-		Args:  cobra.NoArgs,
+		Use:         "plan",
+		Short:       "Show the balancer's next reassignments, even while it is paused",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				report, _, err := k.Balance(ctx)
@@ -122,9 +124,10 @@ func printPlan(s *cli.Session, report *node.ToldBalance) {
 func pauseCommand(s *cli.Session, name, short, done string, off bool) *cobra.Command {
 	var dry bool
 	c := &cobra.Command{
-		Use:   name,
-		Short: short,
-		Args:  cobra.NoArgs,
+		Use:         name,
+		Short:       short,
+		Args:        cobra.NoArgs,
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				if err := k.PauseBalancer(ctx, off, dry); err != nil {
@@ -146,10 +149,11 @@ func pauseCommand(s *cli.Session, name, short, done string, off bool) *cobra.Com
 
 func explainCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:     "explain TOPIC:PARTITION",
-		Short:   "Show when and why a partition was reassigned",
-		Example: "  millrace balance explain orders:7",
-		Args:    cobra.RangeArgs(1, 2),
+		Use:         "explain TOPIC:PARTITION",
+		Short:       "Show when and why a partition was reassigned",
+		Example:     "  millrace balance explain orders:7",
+		Args:        cobra.RangeArgs(1, 2),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			topic, index, err := cli.PartitionArgument(c, args)
 			if err != nil {

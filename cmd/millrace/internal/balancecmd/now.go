@@ -19,8 +19,9 @@ func nowCommand(s *cli.Session) *cobra.Command {
 		Short: "Rebalance now, including partitions reassigned within the last hour",
 		Long: "Rebalance now, including partitions that were reassigned within the last hour, manually or automatically. The command " +
 			"prints the first reassignments; the cluster starts the others as those complete. It fails while balancing is paused.",
-		Example: "  millrace balance now --dry-run\n  millrace balance now --wait",
-		Args:    cobra.NoArgs,
+		Example:     "  millrace balance now --dry-run\n  millrace balance now --wait",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if wait && dry {
 				return cli.Usage(c, errors.New("--wait and --dry-run are mutually exclusive"))

@@ -83,10 +83,11 @@ func (o *options) validate() error {
 func produceCommand(s *cli.Session) *cobra.Command {
 	var o options
 	c := &cobra.Command{
-		Use:     "produce",
-		Short:   "Measure produce throughput, at full speed or at a fixed rate",
-		Example: "  millrace bench produce --records 5000000 --size 1000\n  millrace bench produce --seconds 30 --acks 1 --compression zstd",
-		Args:    cobra.NoArgs,
+		Use:         "produce",
+		Short:       "Measure produce throughput, at full speed or at a fixed rate",
+		Example:     "  millrace bench produce --records 5000000 --size 1000\n  millrace bench produce --seconds 30 --acks 1 --compression zstd",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := o.validate(); err != nil {
 				return cli.Usage(c, err)
@@ -107,8 +108,9 @@ func latencyCommand(s *cli.Session) *cobra.Command {
 		Short: "Measure end-to-end latency at a fixed produce rate",
 		Long: "Produce records at a fixed rate and consume them. Latency is measured from the time a record was due, not from the time " +
 			"it was sent, so a stall of one second counts against every record due in that second. This avoids coordinated omission.",
-		Example: "  millrace bench latency --rate 2000 --seconds 30",
-		Args:    cobra.NoArgs,
+		Example:     "  millrace bench latency --rate 2000 --seconds 30",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if o.seconds == 0 && o.records == 0 {
 				o.seconds = 10
@@ -132,10 +134,11 @@ func latencyCommand(s *cli.Session) *cobra.Command {
 func consumeCommand(s *cli.Session) *cobra.Command {
 	var o options
 	c := &cobra.Command{
-		Use:     "consume",
-		Short:   "Measure consume throughput from the start of the topic",
-		Example: "  millrace bench consume --records 5000000",
-		Args:    cobra.NoArgs,
+		Use:         "consume",
+		Short:       "Measure consume throughput from the start of the topic",
+		Example:     "  millrace bench consume --records 5000000",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			o.size = 8
 			if err := o.validate(); err != nil {

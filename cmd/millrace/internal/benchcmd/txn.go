@@ -31,8 +31,9 @@ func txnCommand(s *cli.Session) *cobra.Command {
 		Short: "Measure transaction throughput and commit latency",
 		Long: "Produce records in consecutive transactions and commit each one. Commit latency runs from the acknowledgement of a " +
 			"transaction's last record to the coordinator's commit decision.",
-		Example: "  millrace bench txn --each 10 --producers 50 --seconds 30",
-		Args:    cobra.NoArgs,
+		Example:     "  millrace bench txn --each 10 --producers 50 --seconds 30",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if o.records == 0 && o.seconds == 0 {
 				o.seconds = 10

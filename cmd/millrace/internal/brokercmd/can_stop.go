@@ -21,8 +21,9 @@ func canStopCommand(s *cli.Session) *cobra.Command {
 			"below min.insync.replicas, and no partition loses its only replica. The check reserves nothing: in a rolling restart, " +
 			"stop one broker at a time.\n\n" +
 			"The exit code is 0 if the broker can stop, 1 if it cannot, and 7 if --wait timed out.",
-		Example: "  millrace broker can-stop 2\n  millrace broker can-stop 2 --wait --timeout 10m",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  millrace broker can-stop 2\n  millrace broker can-stop 2 --wait --timeout 10m",
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 32)
 			if err != nil || id < 0 {

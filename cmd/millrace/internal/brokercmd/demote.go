@@ -21,8 +21,9 @@ func demoteCommand(s *cli.Session) *cobra.Command {
 			"replicas, and leads only what no other broker can. That lasts until --undo, also across restarts. A broker whose " +
 			"disk is much slower than the others' does this by itself. See docs/disks.md.\n\n" +
 			"The exit code is 1 if the broker still leads partitions with other replicas after ten seconds. It stays demoted.",
-		Example: "  millrace broker demote 2\n  millrace broker demote 2 --undo",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  millrace broker demote 2\n  millrace broker demote 2 --undo",
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 32)
 			if err != nil || id < 0 {

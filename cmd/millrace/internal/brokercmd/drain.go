@@ -29,8 +29,9 @@ func drainCommand(s *cli.Session) *cobra.Command {
 			"or lack disk space.\n\n" +
 			"Draining is the first step of a decommission, and --undo reverts it. It neither stops nor unregisters the broker: once " +
 			"the broker is empty, stop it and run `millrace broker remove ID`. See docs/scaling.md.",
-		Example: "  millrace broker drain 3\n  millrace broker decommission 3 --wait\n  millrace broker drain 3 --undo\n  millrace balance status",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  millrace broker drain 3\n  millrace broker decommission 3 --wait\n  millrace broker drain 3 --undo\n  millrace balance status",
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 32)
 			if err != nil || id < 0 {

@@ -23,9 +23,10 @@ func logLevelCommand(s *cli.Session) *cobra.Command {
 		Short:      "Show or change the log level of running brokers",
 		Long: "Show the log level of running brokers, or set it to debug, info, warn or error. The change lasts until a broker " +
 			"restarts, and works without a controller quorum.",
-		Example:   "  millrace broker log-level\n  millrace broker log-level debug --id 2",
-		Args:      cobra.MaximumNArgs(1),
-		ValidArgs: logLevels,
+		Example:     "  millrace broker log-level\n  millrace broker log-level debug --id 2",
+		Args:        cobra.MaximumNArgs(1),
+		ValidArgs:   logLevels,
+		Annotations: cli.ChangesIf("with a LEVEL"),
 		RunE: func(c *cobra.Command, args []string) error {
 			level := strings.ToLower(strings.Join(args, ""))
 			if len(args) > 0 && !slices.Contains(logLevels, level) {

@@ -13,7 +13,7 @@ import (
 )
 
 func replaceCommand(s *cli.Session) *cobra.Command {
-	return &cobra.Command{
+	c := &cobra.Command{
 		Use:   "replace BROKER",
 		Short: "Declare a broker's disk lost, so that it can rejoin with an empty one",
 		Long: "Permanently declare a broker's data directory lost. Then start the broker with an empty directory and either its " +
@@ -25,10 +25,12 @@ func replaceCommand(s *cli.Session) *cobra.Command {
 			return unregister(s, c, args[0], node.GoneForReplace, "declared the data directory of broker %d lost: start it with an empty one")
 		},
 	}
+	s.Destroys(c, cli.Ask("Declare the data of broker %s lost permanently"))
+	return c
 }
 
 func removeCommand(s *cli.Session) *cobra.Command {
-	return &cobra.Command{
+	c := &cobra.Command{
 		Use:     "remove BROKER",
 		Aliases: []string{"unregister"},
 		Short:   "Unregister a drained, stopped broker (decommission, step 2)",
@@ -40,6 +42,8 @@ func removeCommand(s *cli.Session) *cobra.Command {
 			return unregister(s, c, args[0], node.GoneForGood, "removed broker %d")
 		},
 	}
+	s.Destroys(c, cli.Ask("Remove broker %s permanently"))
+	return c
 }
 
 // unregister implements `broker remove` and `broker replace`.

@@ -53,7 +53,8 @@ func Command(s *cli.Session) *cobra.Command {
 			"logs are then kept.\n\n" +
 			"  millrace chaos --nodes 3 --minutes 2 --seed 7\n" +
 			"  millrace chaos --against kafka   the same on Apache Kafka (Java 17, Maven)\n\n" + programHelp,
-		Args: program.checkMode,
+		Args:        program.checkMode,
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, command []string) error {
 			if !c.Flags().Changed("seed") {
 				f.seed = rand.Uint64N(1_000_000)

@@ -22,8 +22,9 @@ func Command(s *cli.Session) *cobra.Command {
 			"duplicated or reordered, that all readers see the same log, and that produces and end-offset queries are linearizable. " +
 			"`millrace sim --history FILE` and `millrace chaos --keep` write histories, but they can come from any Kafka cluster. " +
 			"See docs/internals/history-format.md.",
-		Args: cobra.ExactArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error { return check(s, args[0], o) },
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Reads(),
+		RunE:        func(_ *cobra.Command, args []string) error { return check(s, args[0], o) },
 	}
 	c.Flags().BoolVar(&o.Compacted, "compacted", false, "allow records to be missing from within the log")
 	c.Flags().BoolVar(&o.Polled, "polled", false, "consumers read every log to its end: report records that none of them saw")

@@ -6,23 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/spf13/cobra"
-
 	"millrace/internal/admin"
 )
-
-// AskBefore adds --yes to a command, and makes it ask for a confirmation if standard input and standard error are terminals.
-// [Session.Do] asks, so that a wrong command line or address fails first, and the question can name the cluster.
-func (s *Session) AskBefore(c *cobra.Command, question func(c *cobra.Command, args []string) string) {
-	yes := c.Flags().BoolP("yes", "y", false, "do not ask for confirmation on a terminal")
-	run := c.RunE
-	c.RunE = func(c *cobra.Command, args []string) error {
-		if !*yes && IsTerminal(s.In) && IsTerminal(s.Err) {
-			s.question = question(c, args)
-		}
-		return run(c, args)
-	}
-}
 
 // WarnBeforeQuestion makes [Session.Do] call warn if it is about to ask for a confirmation.
 func (s *Session) WarnBeforeQuestion(warn func(context.Context, admin.Client)) { s.warn = warn }

@@ -116,7 +116,7 @@ func (s *Session) AwaitBroker(ctx context.Context, connect func(context.Context)
 // refused reports whether err means that nothing listens at an address.
 func refused(err error) bool { return oserror.Is(err, syscall.ECONNREFUSED) }
 
-// Do connects, asks for a confirmation if [Session.AskBefore] applies, and calls fn with an admin client and a context limited
+// Do connects, asks for a confirmation if [Session.Destroys] applies, and calls fn with an admin client and a context limited
 // by --timeout.
 func (s *Session) Do(ctx context.Context, fn func(context.Context, admin.Client) error) error {
 	c, err := s.Connect(ctx, kgo.RetryTimeout(s.Timeout), kgo.RetryBackoffFn(retryBackoff), kgo.RequestRetries(retries))

@@ -15,11 +15,15 @@ func init() {
 	cobra.AddTemplateFunc("wrapText", func(text string) string { return wrapText(text, helpColumns) })
 	cobra.AddTemplateFunc("wrapFlags", func(flags *pflag.FlagSet) string { return flags.FlagUsagesWrapped(helpColumns) })
 	cobra.AddTemplateFunc("wrapBeside", wrapBeside)
+	cobra.AddTemplateFunc("describeEffect", DescribeEffect)
 }
 
-// shapeHelp makes the help of all commands fit helpColumns.
+// shapeHelp makes the help of all commands fit helpColumns, and show their effect.
 func shapeHelp(root *cobra.Command) {
-	root.SetHelpTemplate(strings.Replace(root.HelpTemplate(), "{{. | trimTrailingWhitespaces}}", "{{wrapText . | trimTrailingWhitespaces}}", 1))
+	root.SetHelpTemplate(strings.NewReplacer(
+		"{{. | trimTrailingWhitespaces}}", "{{wrapText . | trimTrailingWhitespaces}}",
+		"{{if or .Runnable", "{{with describeEffect .}}{{wrapText .}}\n\n{{end}}{{if or .Runnable",
+	).Replace(root.HelpTemplate()))
 	root.SetUsageTemplate(strings.NewReplacer(
 		".LocalFlags.FlagUsages", "wrapFlags .LocalFlags",
 		".InheritedFlags.FlagUsages", "wrapFlags .InheritedFlags",

@@ -33,7 +33,7 @@ type Session struct {
 	connected bool
 	// noQuorum is true if the last Do failed while the controller quorum had no leader.
 	noQuorum bool
-	// question is what Do has yet to ask before a deletion.
+	// question is what Do has yet to ask before the command destroys something.
 	question string
 	// warn prints what the user should know before answering it. It may be nil.
 	warn func(context.Context, admin.Client)
@@ -78,6 +78,7 @@ func (s *Session) ConfigureRoot(root *cobra.Command) {
 
 // Family makes c a command that only groups others: alone it shows its help, and an unknown subcommand is a usage error.
 func Family(c *cobra.Command) {
+	annotate(c, effectKey, "")
 	c.Args = cobra.ArbitraryArgs
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) == 0 {

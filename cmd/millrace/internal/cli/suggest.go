@@ -13,11 +13,8 @@ const suggestPrefix = "suggest:"
 
 // SuggestElsewhere makes a family suggest a command of another family, such as "cluster describe", for the given words.
 func SuggestElsewhere(family *cobra.Command, command string, words ...string) {
-	if family.Annotations == nil {
-		family.Annotations = map[string]string{}
-	}
 	for _, word := range words {
-		family.Annotations[suggestPrefix+word] = command
+		annotate(family, suggestPrefix+word, command)
 	}
 }
 

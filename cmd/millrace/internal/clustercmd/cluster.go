@@ -28,7 +28,8 @@ func describeCommand(s *cli.Session) *cobra.Command {
 		Short: "Show brokers, their versions, partition leadership and the controller quorum",
 		Long: "Show the brokers with their state, partitions, versions and peer addresses, and the controller quorum. Versions, peer " +
 			"addresses, draining and the quorum require DESCRIBE on the cluster. Only a running broker reports its version.",
-		Args: cobra.NoArgs,
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return withCluster(c.Context(), s, func(_ context.Context, _ admin.Client, d *admin.Cluster) error {
 				return s.Print(d, func() error { return printCluster(s, d) })

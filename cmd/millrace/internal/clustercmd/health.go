@@ -21,8 +21,9 @@ func healthCommand(s *cli.Session) *cobra.Command {
 			"every partition has a leader and all its replicas in sync. Each problem comes with its cause and remedy. Warnings, such as one\n" +
 			"broker leading every busy partition, do not change the exit code.\n\n" +
 			"The exit code is 0 when the cluster is healthy, 1 when it is not, and 7 when --wait has timed out.",
-		Example: "  millrace cluster health\n  millrace cluster health --wait --timeout 10m",
-		Args:    cobra.NoArgs,
+		Example:     "  millrace cluster health\n  millrace cluster health --wait --timeout 10m",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			h, err := s.AwaitHealth(c, wait, func(h *node.Health) ([]node.Problem, error) { return h.Problems, nil })
 			if err != nil {

@@ -13,10 +13,11 @@ import (
 
 func idCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:        "id",
-		SuggestFor: []string{"cluster-id"},
-		Short:      "Print the cluster ID, for `millrace start --cluster-id`",
-		Args:       cobra.NoArgs,
+		Use:         "id",
+		SuggestFor:  []string{"cluster-id"},
+		Short:       "Print the cluster ID, for `millrace start --cluster-id`",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				m, err := k.Admin.BrokerMetadata(ctx)

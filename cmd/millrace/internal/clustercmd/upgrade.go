@@ -37,6 +37,7 @@ func upgradeCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&finish, "finish", false, "raise the cluster's feature level; the old release can then no longer open the data directories")
+	s.DestroysWith(c, cli.Reads(), "finish", cli.Ask("Finish the upgrade, after which no broker can be downgraded"))
 	return c
 }
 

@@ -17,6 +17,17 @@ import (
 func alterCommand(s *cli.Session) *cobra.Command {
 	var set, remove, add, subtract []string
 	var dry bool
+	parse := func(args []string) (admin.ConfigResource, []admin.ConfigChange, error) {
+		r, err := admin.ParseConfigResource(args)
+		if err != nil {
+			return r, nil, err
+		}
+		changes, err := configChanges(set, remove, add, subtract)
+		if err != nil {
+			return r, nil, cli.UsageError{Err: err, Command: "millrace config alter"}
+		}
+		return r, changes, resolveUnits(changes)
+	}
 	c := &cobra.Command{
 		Use:   "alter KIND [NAME]",
 		Short: "Alter configs atomically",
@@ -29,21 +40,9 @@ func alterCommand(s *cli.Session) *cobra.Command {
 			"  millrace config alter broker 1 --delete log.retention.ms",
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error {
-			r, err := admin.ParseConfigResource(args)
+			r, changes, err := parse(args)
 			if err != nil {
 				return err
-			}
-			changes, err := configChanges(set, remove, add, subtract)
-			if err != nil {
-				return cli.UsageError{Err: err, Command: "millrace config alter"}
-			}
-			for i, change := range changes {
-				if change.Op != kmsg.IncrementalAlterConfigOpSet {
-					continue
-				}
-				if changes[i].Value, err = cli.ConfigValue(change.Name, *change.Value); err != nil {
-					return err
-				}
 			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				if err := k.AlterConfigs(ctx, r, changes, dry); err != nil {
@@ -59,7 +58,27 @@ func alterCommand(s *cli.Session) *cobra.Command {
 	f.StringArrayVar(&add, "append", nil, "`NAME=VALUE` to add to a list; may be repeated")
 	f.StringArrayVar(&subtract, "subtract", nil, "`NAME=VALUE` to remove from a list; may be repeated")
 	f.BoolVar(&dry, "dry-run", false, "validate the changes without applying them")
+	s.DestroysIf(c, cli.Changes(), "if the change can remove records, as a shorter retention does", func(c *cobra.Command, args []string) string {
+		r, changes, err := parse(args)
+		if err != nil {
+			return "" // the command reports it
+		}
+		return removalQuestion(c.Context(), s, r, changes)
+	})
 	return c
+}
+
+// resolveUnits replaces values such as 7d with numbers.
+func resolveUnits(changes []admin.ConfigChange) (err error) {
+	for i, change := range changes {
+		if change.Op != kmsg.IncrementalAlterConfigOpSet {
+			continue
+		}
+		if changes[i].Value, err = cli.ConfigValue(change.Name, *change.Value); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // configChanges collects the changes from the flags.

@@ -24,10 +24,11 @@ func Command(s *cli.Session) *cobra.Command {
 // namesCommand returns `config names`, which needs no broker.
 func namesCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:       "names KIND",
-		Short:     "List the configs of a resource kind, with defaults and descriptions",
-		Args:      cobra.ExactArgs(1),
-		ValidArgs: admin.ConfigKindNames(),
+		Use:         "names KIND",
+		Short:       "List the configs of a resource kind, with defaults and descriptions",
+		Args:        cobra.ExactArgs(1),
+		ValidArgs:   admin.ConfigKindNames(),
+		Annotations: cli.Reads(),
 		RunE: func(_ *cobra.Command, args []string) error {
 			k, err := admin.ConfigKindNamed(args[0])
 			if err != nil {

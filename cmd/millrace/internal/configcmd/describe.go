@@ -20,7 +20,8 @@ func describeCommand(s *cli.Session) *cobra.Command {
 		Example: "  millrace config describe topic orders\n" +
 			"  millrace config describe broker 1 --all\n" +
 			"  millrace config describe brokers",
-		Args: cobra.RangeArgs(1, 2),
+		Args:        cobra.RangeArgs(1, 2),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			r, err := admin.ParseConfigResource(args)
 			if err != nil {
@@ -62,9 +63,10 @@ func printConfigs(s *cli.Session, r admin.ConfigResource, configs []admin.Config
 // listCommand returns `config list`.
 func listCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "list [KIND]",
-		Short: "List the config overrides of all resources, or of one kind",
-		Args:  cobra.MaximumNArgs(1),
+		Use:         "list [KIND]",
+		Short:       "List the config overrides of all resources, or of one kind",
+		Args:        cobra.MaximumNArgs(1),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			kinds := admin.ConfigKinds
 			if len(args) > 0 {

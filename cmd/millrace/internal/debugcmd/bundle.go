@@ -45,8 +45,9 @@ func bundleCommand(s *cli.Session) *cobra.Command {
 			"ACLs, quotas and user names. It has no records, passwords, keys or tokens, and no logs. It does have names and " +
 			"addresses.\n\n" +
 			"What cannot be collected is listed in bundle.json, so the command also works while the cluster is degraded.",
-		Example: "  millrace debug bundle\n  millrace debug bundle --http broker1:9644 --data /var/lib/millrace",
-		Args:    cobra.NoArgs,
+		Example:     "  millrace debug bundle\n  millrace debug bundle --http broker1:9644 --data /var/lib/millrace",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			local, err := localParts(endpoints, data)
 			if err != nil {

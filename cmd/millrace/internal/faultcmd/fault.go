@@ -86,15 +86,21 @@ func describe(b faultapi.Broker, sides [][]int32) string {
 }
 
 func (f *client) clusterCommand(name, method, short string) *cobra.Command {
+	effect := cli.Changes()
+	if method == http.MethodGet {
+		effect = cli.Reads()
+	}
 	return &cobra.Command{
 		Use: name, Short: short, Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return f.printState(c, method, "/"+name, nil) },
+		Annotations: effect,
+		RunE:        func(c *cobra.Command, _ []string) error { return f.printState(c, method, "/"+name, nil) },
 	}
 }
 
 func (f *client) brokerCommand(name, short string) *cobra.Command {
 	return &cobra.Command{
 		Use: name + " BROKER", Short: short, Args: cobra.ExactArgs(1),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
 			id, err := parseID(c, "broker", args[0])
 			if err != nil {
@@ -130,6 +136,7 @@ func parseBrokers(c *cobra.Command, args ...string) (ids []int32, err error) {
 func (f *client) powerOffCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "power-off [BROKER...]", Short: "Cut the power of some or all brokers; unsynced writes are lost", Args: cobra.ArbitraryArgs,
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
 			ids, err := parseBrokers(c, args...)
 			if err != nil {
@@ -146,8 +153,9 @@ func (f *client) partitionCommand() *cobra.Command {
 		Short: "Partition the network between brokers",
 		Long: "Partition the network between brokers, replacing an earlier partition. Each argument is a side, and the brokers that " +
 			"are not named form one more. Clients still reach all brokers.",
-		Example: "  millrace fault partition 1\n  millrace fault partition 1,2 3,4",
-		Args:    cobra.MinimumNArgs(1),
+		Example:     "  millrace fault partition 1\n  millrace fault partition 1,2 3,4",
+		Args:        cobra.MinimumNArgs(1),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
 			var p faultapi.Partition
 			for _, arg := range args {

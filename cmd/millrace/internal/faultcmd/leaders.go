@@ -28,6 +28,7 @@ func (f *client) printBroker(c *cobra.Command, method, path string, body any) er
 func (f *client) leaderCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "leader TOPIC:PARTITION", Short: "Print the ID of a partition's leader", Args: cobra.RangeArgs(1, 2),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			topic, partition, err := cli.PartitionArgument(c, args)
 			if err != nil {
@@ -42,6 +43,7 @@ func (f *client) moveLeaderCommand() *cobra.Command {
 	var m faultapi.MoveLeader
 	c := &cobra.Command{
 		Use: "move-leader TOPIC:PARTITION", Short: "Move a partition's leadership, and print the new leader", Args: cobra.RangeArgs(1, 2),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if m.Topic, m.Partition, err = cli.PartitionArgument(c, args); err != nil {
 				return err
@@ -54,10 +56,11 @@ func (f *client) moveLeaderCommand() *cobra.Command {
 }
 
 // keyCommand returns a command whose argument is a group, or with --transaction a transactional ID.
-func keyCommand(name, short string, run func(*cobra.Command, faultapi.MoveCoordinator) error) *cobra.Command {
+func keyCommand(name, short string, effect cli.Effect, run func(*cobra.Command, faultapi.MoveCoordinator) error) *cobra.Command {
 	var transaction bool
 	c := &cobra.Command{
 		Use: name + " GROUP", Short: short, Args: cobra.ExactArgs(1),
+		Annotations: effect,
 		RunE: func(c *cobra.Command, args []string) error {
 			if transaction {
 				return run(c, faultapi.MoveCoordinator{TransactionalID: args[0]})
@@ -70,7 +73,7 @@ func keyCommand(name, short string, run func(*cobra.Command, faultapi.MoveCoordi
 }
 
 func (f *client) coordinatorCommand() *cobra.Command {
-	return keyCommand("coordinator", "Print the ID of a group's or transaction's coordinator", func(c *cobra.Command, m faultapi.MoveCoordinator) error {
+	return keyCommand("coordinator", "Print the ID of a group's or transaction's coordinator", cli.Reads(), func(c *cobra.Command, m faultapi.MoveCoordinator) error {
 		query := url.Values{"group": {m.Group}, "transactionalId": {m.TransactionalID}}
 		return f.printBroker(c, http.MethodGet, "/coordinator?"+query.Encode(), nil)
 	})
@@ -78,7 +81,7 @@ func (f *client) coordinatorCommand() *cobra.Command {
 
 func (f *client) moveCoordinatorCommand() *cobra.Command {
 	var to int32
-	c := keyCommand("move-coordinator", "Move a coordinator, and print the new one", func(c *cobra.Command, m faultapi.MoveCoordinator) error {
+	c := keyCommand("move-coordinator", "Move a coordinator, and print the new one", cli.Changes(), func(c *cobra.Command, m faultapi.MoveCoordinator) error {
 		m.To = to
 		return f.printBroker(c, http.MethodPost, "/coordinator", m)
 	})

@@ -36,7 +36,8 @@ func (f *client) addRuleCommand() *cobra.Command {
 		Example: "  millrace fault rule add --api Produce --topic orders \\\n      --error NOT_LEADER_OR_FOLLOWER --times 3\n" +
 			"  millrace fault rule add --api Fetch --delay 2s --chance 0.1\n" +
 			"  millrace fault rule add --api EndTxn --action drop-response --times 1",
-		Args: cobra.NoArgs,
+		Args:        cobra.NoArgs,
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			for _, name := range []string{"nth", "times", "chance"} { // the request would omit a 0
 				if flag := c.Flags().Lookup(name); flag.Changed && flag.Value.String() == "0" {
@@ -72,6 +73,7 @@ func (f *client) addRuleCommand() *cobra.Command {
 func (f *client) listRulesCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the rules and their hits", Args: cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			all, err := call[faultapi.Rules](f, c, http.MethodGet, "/rules", nil)
 			if err != nil {
@@ -115,6 +117,7 @@ func (f *client) deleteRuleCommand() *cobra.Command {
 	var all bool
 	c := &cobra.Command{
 		Use: "delete [ID]", Short: "Delete a rule, or all rules", Args: cobra.MaximumNArgs(1),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
 			if all == (len(args) == 1) {
 				return cli.Usage(c, errors.New("specify either the ID of a rule or --all"))
@@ -148,6 +151,7 @@ func (f *client) deleteRules(c *cobra.Command, args []string) (faultapi.Rules, e
 func (f *client) errorsCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "errors API", Short: "List the errors that an API can return", Example: "  millrace fault rule errors Produce", Args: cobra.ExactArgs(1),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			names, err := faultrule.Errors(args[0])
 			if err != nil {

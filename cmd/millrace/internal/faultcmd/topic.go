@@ -15,6 +15,7 @@ func (f *client) createTopicCommand() *cobra.Command {
 	var configs []string
 	c := &cobra.Command{
 		Use: "create-topic TOPIC", Short: "Create a topic, unaffected by rules", Args: cobra.ExactArgs(1),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
 			pairs, err := cli.ParsePairs("--config", configs)
 			if err != nil {

@@ -21,7 +21,8 @@ func describeCommand(s *cli.Session) *cobra.Command {
 		Long: "Describe classic, consumer (KIP-848), share and streams groups: members, committed offsets, and consumer lag in records and in seconds. " +
 			"Lag in seconds is the age of the first uncommitted record. It and the reason for the last rebalance are reported only " +
 			"by Millrace brokers. For a share group, `millrace queue describe` shows more.",
-		Example: "  millrace group describe billing\n  millrace group describe --all --json",
+		Example:     "  millrace group describe billing\n  millrace group describe --all --json",
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, names []string) error {
 			if all == (len(names) > 0) {
 				return cli.Usage(c, errors.New("specify either group names or --all"))

@@ -19,8 +19,9 @@ func explainCommand(s *cli.Session) *cobra.Command {
 		Long: "Show what a group is waiting for, and the time and cause of its recent rebalances: members that joined, left or timed " +
 			"out, or topics that changed. The coordinator keeps this history in memory, so it starts over when the coordinator moves " +
 			"to another broker. With a client metrics subscription, it also shows the metrics that the members have pushed.",
-		Example: "  millrace group explain billing",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  millrace group explain billing",
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				g, err := k.DescribeGroup(ctx, args[0])

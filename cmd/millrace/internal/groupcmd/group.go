@@ -27,10 +27,11 @@ func Command(s *cli.Session) *cobra.Command {
 func listCommand(s *cli.Session) *cobra.Command {
 	var states, types []string
 	c := &cobra.Command{
-		Use:        "list",
-		SuggestFor: []string{"ls"},
-		Short:      "List groups with their type, state and coordinator",
-		Args:       cobra.NoArgs,
+		Use:         "list",
+		SuggestFor:  []string{"ls"},
+		Short:       "List groups with their type, state and coordinator",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				groups, err := k.ListGroups(ctx, states, types)
@@ -71,5 +72,6 @@ func deleteCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&ifExists, "if-exists", false, "ignore groups that do not exist")
+	s.Destroys(c, cli.Ask("Delete group %s with all committed offsets"))
 	return c
 }

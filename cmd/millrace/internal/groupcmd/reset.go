@@ -58,6 +58,7 @@ func resetCommand(s *cli.Session) *cobra.Command {
 	f.BoolVar(&o.execute, "execute", false, "commit the new offsets")
 	f.BoolVar(&o.dryRun, "dry-run", false, "only show the new offsets (the default)")
 	f.BoolVar(&o.export, "export", false, "print the new offsets as lines for --from-file")
+	s.DestroysWith(c, cli.Reads(), "execute", cli.Ask("Overwrite the committed offsets of group %s", "topic"))
 	return c
 }
 
@@ -148,5 +149,6 @@ func deleteOffsetsCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	c.Flags().StringArrayVar(&topics, "topic", nil, "a `topic`, or topic:0,1,... for some of its partitions; may be repeated")
+	s.Destroys(c, cli.Ask("Delete committed offsets of group %s", "topic"))
 	return c
 }

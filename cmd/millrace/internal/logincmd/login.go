@@ -23,9 +23,10 @@ func LoginCommand(s *cli.Session) *cobra.Command {
 			"The client config names the provider, in " + config.SSOIssuer + " and " + config.SSOClientID + ".\n\n" +
 			"Other commands with that client config then use the tokens, and refresh them. They are stored in millrace/tokens in the user's " +
 			"configuration directory (~/.config on Linux), or in " + clientconfig.TokensVariable + ".",
-		Example: "  millrace login --client-config sso.properties\n  millrace login --profile prod",
-		Args:    cobra.NoArgs,
-		RunE:    func(c *cobra.Command, _ []string) error { return logIn(c, s) },
+		Example:     "  millrace login --client-config sso.properties\n  millrace login --profile prod",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Changes(),
+		RunE:        func(c *cobra.Command, _ []string) error { return logIn(c, s) },
 	}
 	s.ClientFlags(c)
 	return c
@@ -80,8 +81,9 @@ func LogoutCommand(s *cli.Session) *cobra.Command {
 		Short: "Delete the tokens of `millrace login`, and revoke them at the provider",
 		Long: "Deletes the stored tokens, and revokes the refresh token if the provider has an endpoint for that. It exits with 1 if the revocation fails. " +
 			"Brokers accept a copy of the access token until it expires.",
-		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return logOut(c, s) },
+		Args:        cobra.NoArgs,
+		Annotations: cli.Changes(),
+		RunE:        func(c *cobra.Command, _ []string) error { return logOut(c, s) },
 	}
 	s.ClientFlags(c)
 	return c

@@ -26,7 +26,8 @@ func checkCommand(s *cli.Session) *cobra.Command {
 		Long: "Read the source from this machine and with the mirror's own code on the brokers. " +
 			"Report the disk space that a mirror needs and what it does not copy. It fails if " +
 			"the mirror could not be complete. " + patternHelp,
-		Args: cobra.NoArgs,
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			var q adminapi.MirrorDefineRequest
 			if err := flags.apply(c, &q); err != nil {
@@ -112,6 +113,7 @@ func verifyCommand(s *cli.Session) *cobra.Command {
 		Short: "Compare every batch with the source",
 		Long: "Read both sides in full, and compare the checksums and bytes of the offsets that both have. Each side compacts at its own " +
 			"time, so of a compacted topic the committed value of each key is compared too. It obeys the mirror's rate. It fails on any difference.",
+		Annotations: cli.Reads(),
 	}, &q, func(ctx context.Context, k admin.Client) error {
 		all, err := k.VerifyMirror(ctx, q)
 		if err != nil {

@@ -56,8 +56,8 @@ func failoverCommand(s *cli.Session) *cobra.Command {
 		}
 		return nil
 	}
-	s.AskBefore(c, func(_ *cobra.Command, args []string) string {
-		if q.Planned || request.DryRun {
+	s.DestroysIf(c, cli.Changes(), "without --planned", func(_ *cobra.Command, args []string) string {
+		if q.Planned {
 			return ""
 		}
 		return "Fail over " + args[0] + " without waiting for missing records"
@@ -177,7 +177,8 @@ func lostCommand(s *cli.Session) *cobra.Command {
 		Long: "List the records that a failback or `mirror resume` has removed because the source lacks them. They are kept in read-only " +
 			"topics, with their partitions and offsets: read them with `millrace consume`, put them back with " +
 			"`millrace mirror restore`, and delete the topics when you are done.",
-		Args: cobra.MaximumNArgs(1),
+		Args:        cobra.MaximumNArgs(1),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				all, err := k.Lost(ctx, strings.Join(args, ""))

@@ -131,10 +131,7 @@ func createCommand(s *cli.Session) *cobra.Command {
 	c.Flags().BoolVar(&q.Force, "force", false, "fail back although this cluster has the newer history")
 	c.Flags().BoolVar(&q.DryRun, "dry-run", false, "only show what a failback would remove")
 	addAcceptFlag(c, &q.Accept)
-	s.AskBefore(c, func(c *cobra.Command, args []string) string {
-		if !q.Failback || q.DryRun {
-			return ""
-		}
+	s.DestroysWith(c, cli.Changes(), "failback", func(c *cobra.Command, args []string) string {
 		preview := q
 		preview.Link.Name, preview.DryRun = args[0], true
 		if flags.apply(c, &preview) == nil {
@@ -164,10 +161,7 @@ type previewed struct {
 func (p previewed) addTo(s *cli.Session, c *cobra.Command) {
 	c.Flags().BoolVar(p.dryRun, "dry-run", false, p.dryRunHelp)
 	addAcceptFlag(c, p.accept)
-	s.AskBefore(c, func(c *cobra.Command, args []string) string {
-		if *p.dryRun {
-			return ""
-		}
+	s.Destroys(c, func(c *cobra.Command, args []string) string {
 		_ = s.DoLong(c, func(ctx context.Context, k admin.Client) error { // the real run reports the same error
 			return p.preview(ctx, k, args[0])
 		})
@@ -217,8 +211,8 @@ func alterCommand(s *cli.Session) *cobra.Command {
 	}
 	flags.add(c)
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "only show what another retention would delete")
-	s.AskBefore(c, func(c *cobra.Command, args []string) string {
-		if dryRun || !c.Flags().Changed("retention") || flags.options.retention == "forever" {
+	s.DestroysIf(c, cli.Changes(), "with a --retention other than forever", func(c *cobra.Command, args []string) string {
+		if !c.Flags().Changed("retention") || flags.options.retention == "forever" {
 			return ""
 		}
 		_ = alter(c, s, args[0], &flags, true) // the real run reports the same error
@@ -309,5 +303,6 @@ func deleteCommand(s *cli.Session) *cobra.Command {
 		})
 	})
 	c.Flags().BoolVar(&request.Force, "force", false, "delete it although the source has late writes that were not fetched")
+	s.DestroysWith(c, cli.Changes(), "force", cli.Ask("Delete mirror %s, and abandon the late writes that were not fetched"))
 	return c
 }

@@ -47,7 +47,7 @@ func unfenceCommand(s *cli.Session) *cobra.Command {
 			"is then writable in both clusters.",
 	}, adminapi.CallMirrorUnfence, "unfenced")
 	c.Args = cobra.MaximumNArgs(1)
-	s.AskBefore(c, func(*cobra.Command, []string) string { return "Let topics take writes that may have failed over" })
+	s.Destroys(c, cli.Ask("Let topics take writes that may have failed over"))
 	return c
 }
 
@@ -57,6 +57,7 @@ func fetchLateCommand(s *cli.Session) *cobra.Command {
 		Short: "Fetch what the source has beyond a failover",
 		Long: "Copy the records that only the source has, of topics that have failed over. `millrace mirror lost` then lists " +
 			"them, and `millrace mirror restore` appends them to their topics.",
+		Annotations: cli.Changes(),
 	}, adminapi.CallMirrorFetchLate, "fetched the late records of")
 }
 

@@ -19,10 +19,11 @@ import (
 func statusCommand(s *cli.Session) *cobra.Command {
 	var wait bool
 	c := &cobra.Command{
-		Use:     "status [NAME]",
-		Aliases: []string{"list"},
-		Short:   "Show lag, progress, and why a topic is paused",
-		Args:    cobra.MaximumNArgs(1),
+		Use:         "status [NAME]",
+		Aliases:     []string{"list"},
+		Short:       "Show lag, progress, and why a topic is paused",
+		Args:        cobra.MaximumNArgs(1),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			mirrors := []node.MirrorStatus{}
 			err := s.Poll(c, wait, func(ctx context.Context, k admin.Client) (bool, error) {
@@ -99,9 +100,10 @@ func ownersCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	return &cobra.Command{
-		Use:   "owners NAME",
-		Short: "Show which cluster owns topics, offsets and ACLs",
-		Args:  cobra.ExactArgs(1),
+		Use:         "owners NAME",
+		Short:       "Show which cluster owns topics, offsets and ACLs",
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
 				q := &adminapi.MirrorRequest{Name: args[0]}

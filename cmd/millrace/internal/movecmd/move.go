@@ -35,7 +35,8 @@ func listCommand(s *cli.Session) *cobra.Command {
 		Short:      "List reassignments in progress, with bytes, rate and time left",
 		Long: "List reassignments in progress, including the refill of a replaced broker. While data is left to copy, the command " +
 			"observes it for up to three seconds to measure the rate. A broker copies a few partitions at a time, so the others have no rate yet.",
-		Example: "  millrace move list\n  millrace move list orders",
+		Example:     "  millrace move list\n  millrace move list orders",
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			if _, err := admin.ParseTopics(args); err != nil {
 				return cli.Usage(c, err)
@@ -75,7 +76,8 @@ func cancelCommand(s *cli.Session) *cobra.Command {
 		Short:      "Cancel reassignments and keep the current replicas",
 		Long: "Cancel reassignments: the partitions keep their current replicas, and partial copies are deleted. A partition that has " +
 			"already switched to its new replicas is not moved back; start another reassignment for that.",
-		Example: "  millrace move cancel orders:0,1\n  millrace move cancel --all",
+		Example:     "  millrace move cancel orders:0,1\n  millrace move cancel --all",
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
 			_, err := admin.ParseTopics(args)
 			if err == nil && all == (len(args) > 0) {
@@ -99,10 +101,11 @@ func cancelCommand(s *cli.Session) *cobra.Command {
 
 func explainCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:     "explain TOPIC:PARTITION",
-		Short:   "Explain a partition's placement and the state of its reassignment",
-		Example: "  millrace move explain orders:0",
-		Args:    cobra.RangeArgs(1, 2),
+		Use:         "explain TOPIC:PARTITION",
+		Short:       "Explain a partition's placement and the state of its reassignment",
+		Example:     "  millrace move explain orders:0",
+		Args:        cobra.RangeArgs(1, 2),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			topic, index, err := cli.PartitionArgument(c, args)
 			if err != nil {

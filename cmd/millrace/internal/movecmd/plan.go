@@ -52,8 +52,9 @@ func planCommand(s *cli.Session) *cobra.Command {
 		Long: "Generate a plan that spreads topics evenly over brokers and racks, without executing it. Well-placed replicas stay " +
 			"where they are.\n\n" +
 			"With --json the output is a plan file for `millrace move start --file` and for kafka-reassign-partitions.sh.",
-		Example: "  millrace move plan orders\n  millrace move plan orders payments --to 1,2,4 --json > plan.json",
-		Args:    cobra.MinimumNArgs(1),
+		Example:     "  millrace move plan orders\n  millrace move plan orders payments --to 1,2,4 --json > plan.json",
+		Args:        cobra.MinimumNArgs(1),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			_, err := admin.ParseTopics(args)
 			if err = cmp.Or(err, checkPlanFlags(&o)); err != nil {

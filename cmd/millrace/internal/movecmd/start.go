@@ -32,7 +32,8 @@ func startCommand(s *cli.Session) *cobra.Command {
 		Short:      "Start reassignments, from a generated plan or a plan file",
 		Long: "Start the reassignments that `millrace move plan` shows for the same arguments, or those in a plan file. They continue " +
 			"after the command exits; --wait waits for them to complete. A partition that is already being reassigned gets the new target.",
-		Example: "  millrace move start orders --wait\n  millrace move start orders:0 --to 3,1,2 --exactly\n  millrace move start --file plan.json --throttle 50MB",
+		Example:     "  millrace move start orders --wait\n  millrace move start orders:0 --to 3,1,2 --exactly\n  millrace move start --file plan.json --throttle 50MB",
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := o.check(args); err != nil {
 				return cli.Usage(c, err)

@@ -20,8 +20,9 @@ func throttleCommand(s *cli.Session) *cobra.Command {
 			"reassigned. The throttle also applies to copies in progress. Records produced in the meantime are not throttled, so " +
 			"every reassignment completes.\n\n" +
 			"`off` removes the throttle from the given topics, or from all. Both forms also replace what kafka-reassign-partitions.sh has set.",
-		Example: "  millrace move throttle 20MB\n  millrace move throttle off",
-		Args:    cobra.MinimumNArgs(1),
+		Example:     "  millrace move throttle 20MB\n  millrace move throttle off",
+		Args:        cobra.MinimumNArgs(1),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
 			var rate float64
 			if args[0] != "off" {

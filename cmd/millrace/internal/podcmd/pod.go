@@ -37,10 +37,11 @@ func prepareCommand(s *cli.Session) *cobra.Command {
 	var p placement
 	var data, walDir string
 	c := &cobra.Command{
-		Use:     "prepare",
-		Short:   "Write a broker's keys and configs, and move its WAL to its volume",
-		Example: "  millrace pod prepare --node-id 0 --secrets secrets --out secure/node-0",
-		Args:    cobra.NoArgs,
+		Use:         "prepare",
+		Short:       "Write a broker's keys and configs, and move its WAL to its volume",
+		Example:     "  millrace pod prepare --node-id 0 --secrets secrets --out secure/node-0",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if walDir != "" {
 				if err := walcmd.MoveOut(data, walDir); err != nil {
@@ -100,10 +101,11 @@ func prepare(ctx context.Context, k keys, p placement) error {
 func syncKeysCommand(s *cli.Session) *cobra.Command {
 	var k keys
 	c := &cobra.Command{
-		Use:     "sync-keys",
-		Short:   "Copy a broker's keys whenever their Secrets change",
-		Example: "  millrace pod sync-keys --node-id 0 --secrets secrets --out secure/node-0",
-		Args:    cobra.NoArgs,
+		Use:         "sync-keys",
+		Short:       "Copy a broker's keys whenever their Secrets change",
+		Example:     "  millrace pod sync-keys --node-id 0 --secrets secrets --out secure/node-0",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			s.Note("copying renewed keys to %s; the broker's log is in the container \"broker\"", filepath.Clean(k.out))
 			var last repeatedNote

@@ -33,10 +33,11 @@ func awaitStopCommand(s *cli.Session) *cobra.Command {
 	var url, service string
 	w := stopWait{every: time.Second, unknownLimit: 20 * time.Second}
 	c := &cobra.Command{
-		Use:     "await-stop",
-		Short:   "Wait until the broker in this pod can stop without downtime",
-		Example: "  millrace pod await-stop --url http://127.0.0.1:9644/stopz --service brokers",
-		Args:    cobra.NoArgs,
+		Use:         "await-stop",
+		Short:       "Wait until the broker in this pod can stop without downtime",
+		Example:     "  millrace pod await-stop --url http://127.0.0.1:9644/stopz --service brokers",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			w.status = func(ctx context.Context) int { return httpStatus(ctx, url) }
 			w.uninstalled = func(ctx context.Context) bool { return nameIsGone(ctx, service) }
@@ -82,11 +83,12 @@ func (w stopWait) run(ctx context.Context) error {
 // stopNowCommand exists because a kubelet does not interrupt a running hook when the grace period is shortened.
 func stopNowCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:     "stop-now",
-		Short:   "Shut the broker in this container down, even if that causes downtime",
-		Example: "  kubectl exec millrace-2 -- /millrace pod stop-now",
-		Args:    cobra.NoArgs,
-		RunE:    func(*cobra.Command, []string) error { return terminate(1) },
+		Use:         "stop-now",
+		Short:       "Shut the broker in this container down, even if that causes downtime",
+		Example:     "  kubectl exec millrace-2 -- /millrace pod stop-now",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Changes(),
+		RunE:        func(*cobra.Command, []string) error { return terminate(1) },
 	}
 }
 

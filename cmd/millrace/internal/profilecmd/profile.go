@@ -40,10 +40,11 @@ func createCommand(s *cli.Session) *cobra.Command {
 	var given cli.Connection
 	var replace bool
 	c := &cobra.Command{
-		Use:        "create NAME",
-		SuggestFor: []string{"add", "set"},
-		Short:      "Create a profile, without making it the current one",
-		Args:       cobra.ExactArgs(1),
+		Use:         "create NAME",
+		SuggestFor:  []string{"add", "set"},
+		Short:       "Create a profile, without making it the current one",
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
 			created, err := newProfile(args[0], given)
 			if err != nil {
@@ -102,10 +103,11 @@ func newProfile(name string, given cli.Connection) (cli.Profile, error) {
 
 func listCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:        "list",
-		SuggestFor: []string{"ls", "current", "print", "describe"},
-		Short:      "List the profiles, and mark the current one",
-		Args:       cobra.NoArgs,
+		Use:         "list",
+		SuggestFor:  []string{"ls", "current", "print", "describe"},
+		Short:       "List the profiles, and mark the current one",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(*cobra.Command, []string) error {
 			p, err := cli.LoadProfiles()
 			if err != nil {
@@ -145,10 +147,11 @@ func noteOverride(s *cli.Session, current string, variables ...string) {
 func useCommand(s *cli.Session) *cobra.Command {
 	var none bool
 	c := &cobra.Command{
-		Use:        "use NAME | use --none",
-		SuggestFor: []string{"switch", "select", "clear"},
-		Short:      "Make a profile the current one",
-		Args:       cobra.MaximumNArgs(1),
+		Use:         "use NAME | use --none",
+		SuggestFor:  []string{"switch", "select", "clear"},
+		Short:       "Make a profile the current one",
+		Args:        cobra.MaximumNArgs(1),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
 			if none == (len(args) == 1) {
 				return cli.Usage(c, errors.New("specify either a profile or --none"))
@@ -176,10 +179,11 @@ func useCommand(s *cli.Session) *cobra.Command {
 
 func deleteCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:        "delete NAME",
-		SuggestFor: []string{"remove", "rm"},
-		Short:      "Delete a profile; its client config stays",
-		Args:       cobra.ExactArgs(1),
+		Use:         "delete NAME",
+		SuggestFor:  []string{"remove", "rm"},
+		Short:       "Delete a profile; its client config stays",
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Changes(),
 		RunE: func(_ *cobra.Command, args []string) error {
 			return change(s, "deleted profile "+args[0], func(p *cli.Profiles) error {
 				i, err := p.Index(args[0])

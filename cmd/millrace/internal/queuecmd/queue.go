@@ -40,10 +40,11 @@ func listCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	return &cobra.Command{
-		Use:        "list",
-		SuggestFor: []string{"ls"},
-		Short:      "List share groups with their members and unfinished records",
-		Args:       cobra.NoArgs,
+		Use:         "list",
+		SuggestFor:  []string{"ls"},
+		Short:       "List share groups with their members and unfinished records",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				queues, err := k.ListQueues(ctx)
@@ -81,8 +82,9 @@ func describeCommand(s *cli.Session) *cobra.Command {
 		Short: "Show a share group's partitions and members, and what they hold",
 		Long: "Show a share group's partitions and members. Below a partition's start offset all records are finished, and its lag is " +
 			"the number of unfinished records. Locked and delayed records and waiting dead letters are reported only by Millrace brokers.",
-		Example: "  millrace queue describe billing",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  millrace queue describe billing",
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				g, err := k.DescribeShareGroup(ctx, args[0])
@@ -139,8 +141,9 @@ func explainCommand(s *cli.Session) *cobra.Command {
 		Short: "Show who holds a record, when it is due, or why its dead letter waits",
 		Long: "Show the unfinished records of a share group in one partition, or the state of one record: who holds it and for how long, " +
 			"how often it was delivered, when it is due, and why its dead letter waits. The partition may also be written TOPIC:PARTITION.",
-		Example: "  millrace queue explain billing orders 3\n  millrace queue explain billing orders:3 48120",
-		Args:    cobra.RangeArgs(2, 4),
+		Example:     "  millrace queue explain billing orders 3\n  millrace queue explain billing orders:3 48120",
+		Args:        cobra.RangeArgs(2, 4),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			where := args[1:]
 			var offset *int64

@@ -23,8 +23,9 @@ func replayCommand(s *cli.Session) *cobra.Command {
 			"Only the share group that gave a record up gets it again, and its consumers may keep running.\n\n" +
 			"The position is saved as the offsets of the consumer group GROUP.replay, so the next run continues where this one ended. " +
 			"Records that retention or compaction has removed are reported.",
-		Example: "  millrace queue replay dlq.billing --dry-run\n  millrace queue replay dlq.billing --group billing --since 1h",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  millrace queue replay dlq.billing --dry-run\n  millrace queue replay dlq.billing --group billing --since 1h",
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			o.Topic = args[0]
 			if c.Flags().Changed("since") {

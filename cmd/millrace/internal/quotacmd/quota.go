@@ -74,10 +74,11 @@ func setCommand(s *cli.Session) *cobra.Command {
 	var of entityFlags
 	values := make([]string, len(admin.QuotaKinds))
 	c := &cobra.Command{
-		Use:     "set",
-		Short:   "Set quotas, leaving the entity's other quotas unchanged",
-		Example: "  millrace quota set --user bob --produce 10MB --consume 20MB\n  millrace quota set --each-user --requests 50\n  millrace quota set --each-ip --connections 20",
-		Args:    cobra.NoArgs,
+		Use:         "set",
+		Short:       "Set quotas, leaving the entity's other quotas unchanged",
+		Example:     "  millrace quota set --user bob --produce 10MB --consume 20MB\n  millrace quota set --each-user --requests 50\n  millrace quota set --each-ip --connections 20",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			entity, err := of.entity()
 			var ops []kadm.AlterClientQuotaOp
@@ -144,15 +145,17 @@ func removeCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	of.flags(c)
+	s.Destroys(c, cli.Ask("Remove all quotas of %s", "user", "client-id", "ip", "each-user", "each-client-id", "each-ip"))
 	return c
 }
 
 func listCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:        "list",
-		SuggestFor: []string{"ls"},
-		Short:      "List all quotas",
-		Args:       cobra.NoArgs,
+		Use:         "list",
+		SuggestFor:  []string{"ls"},
+		Short:       "List all quotas",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				all, err := k.ListQuotas(ctx)

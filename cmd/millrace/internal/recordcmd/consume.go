@@ -60,7 +60,8 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 			"  millrace consume counts --key-format uuid --value-format int64 -f '%k %v'\n" +
 			"  millrace consume jobs --share-group workers --count 1\n" +
 			"  millrace consume orders --group billing --format '%k: %v'",
-		Args: cobra.MinimumNArgs(1),
+		Args:        cobra.MinimumNArgs(1),
+		Annotations: cli.ChangesIf("with --group or --share-group"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := o.setTopics(args); err != nil {
 				return cli.Usage(c, err)

@@ -70,7 +70,8 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 			"  millrace produce orders --schema '{\"id\": 7}'\n" +
 			"  millrace produce orders --key-delimiter : < lines\n" +
 			"  millrace produce orders --compression zstd --header source=import --file lines",
-		Args: cobra.MinimumNArgs(1),
+		Args:        cobra.MinimumNArgs(1),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
 			o.hasKey, args = c.Flags().Changed("key"), o.schemas.takeArguments(args)
 			if err := o.setDestination(c, args[0]); err != nil {

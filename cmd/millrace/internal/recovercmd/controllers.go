@@ -1,6 +1,7 @@
 package recovercmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -34,18 +35,22 @@ func controllersCommand(s *cli.Session) *cobra.Command {
 			if dir == "" {
 				return cli.Usage(c, errors.New("specify the surviving data directory with --data"))
 			}
-			return recoverControllers(s, dir, walDir, dry)
+			return recoverControllers(c.Context(), s, dir, walDir, dry)
 		},
 	}
 	c.Flags().StringVar(&dir, "data", "", "data `DIRECTORY` of a stopped broker")
 	c.Flags().StringVar(&walDir, "wal-dir", "", walDirUsage)
 	c.Flags().BoolVar(&dry, "dry-run", false, "only report the directory's metadata position; works on a read-only mount")
+	s.Destroys(c, cli.Ask("Make this broker the only voter, and discard the metadata that only the others have"))
 	return c
 }
 
-func recoverControllers(s *cli.Session, dir, walDir string, dry bool) error {
+func recoverControllers(ctx context.Context, s *cli.Session, dir, walDir string, dry bool) error {
 	if !cli.HoldsData(dir) {
 		return &cli.Failure{Exit: cli.ExitRefused, Message: "no broker data in " + cli.AbsPath(dir)}
+	}
+	if err := s.Confirm(ctx, "data directory "+cli.AbsPath(dir)); err != nil {
+		return err
 	}
 	walDir, err := walplace.Find(dir, walDir, !dry)
 	if err != nil {

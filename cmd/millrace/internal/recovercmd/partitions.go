@@ -58,6 +58,7 @@ func partitionsCommand(s *cli.Session) *cobra.Command {
 	c.Flags().DurationVar(&s.Timeout, "timeout", recoveryTimeout, "how long to wait until the partitions have leaders")
 	c.Flags().Int32SliceVar(&asked.Lost, "lost", nil, "brokers whose disks are lost, comma separated")
 	c.Flags().BoolVar(&dry, "dry-run", false, "only report what would be lost")
+	s.Destroys(c, cli.Ask("Declare the disks of %s lost permanently, with the records that only they have", "lost"))
 	return c
 }
 

@@ -23,8 +23,9 @@ func showCommand(s *cli.Session) *cobra.Command {
 		Short: "List the records that exist only in a lost broker's data directory",
 		Long: "Compare the data directory of a broker that was declared lost with the cluster, and list the records that the cluster " +
 			"lacks: those written shortly before the quorum was lost. Some may never have been acknowledged. Neither side is modified, and the directory may be mounted read-only.",
-		Example: "  millrace recover show /mnt/old-disk/millrace",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  millrace recover show /mnt/old-disk/millrace",
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			if !cli.HoldsData(args[0]) {
 				return &cli.Failure{Exit: cli.ExitRefused, Message: "no broker data in " + cli.AbsPath(args[0])}

@@ -61,8 +61,9 @@ func BackupCommand(s *cli.Session) *cobra.Command {
 			"remote.storage.url. What the bucket already has is verified and reused; compacted topics are uploaded in full.\n\n" +
 			"It continues an interrupted backup, and waits for a running one. If a partition cannot be saved, it saves the others and " +
 			"fails. `millrace recover bucket` restores a backup. See docs/backup.md.",
-		Example: "  openssl rand -hex 32 > backup.key\n  millrace backup --key-file backup.key",
-		Args:    cobra.NoArgs,
+		Example:     "  openssl rand -hex 32 > backup.key\n  millrace backup --key-file backup.key",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, _ []string) (err error) {
 			if q.Key, err = readKey(keyFile); err != nil {
 				return err

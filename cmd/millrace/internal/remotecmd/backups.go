@@ -76,10 +76,11 @@ func printBackups(s *cli.Session, r *node.BackupReport) error {
 
 func listCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "list",
-		Short: "List the backups in the bucket",
-		Long:  "List the backups with their states as of their last check. It reads only their manifests, and also works on a new, empty cluster.",
-		Args:  cobra.NoArgs,
+		Use:         "list",
+		Short:       "List the backups in the bucket",
+		Long:        "List the backups with their states as of their last check. It reads only their manifests, and also works on a new, empty cluster.",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			q := &adminapi.BackupListRequest{Job: admin.NewJob()}
 			return manage(s, c, adminapi.CallBackupList, q, func(r *node.BackupReport) error { return printBackups(s, r) })
@@ -91,10 +92,11 @@ func verifyCommand(s *cli.Session) *cobra.Command {
 	var keyFile string
 	var q adminapi.BackupVerifyRequest
 	c := &cobra.Command{
-		Use:   "verify [NUMBER]",
-		Short: "Download a backup, or all of them, and verify every checksum",
-		Long:  "Read all that a restore would. The exit code is 1 if a backup is damaged or partial, or if the key does not open it.",
-		Args:  cobra.MaximumNArgs(1),
+		Use:         "verify [NUMBER]",
+		Short:       "Download a backup, or all of them, and verify every checksum",
+		Long:        "Read all that a restore would, and record which backups are damaged. The exit code is 1 if a backup is damaged or partial, or if the key does not open it.",
+		Args:        cobra.MaximumNArgs(1),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if len(args) == 1 {
 				if q.Number, err = backupNumber(c, args[0]); err != nil {
@@ -126,9 +128,10 @@ func verifyCommand(s *cli.Session) *cobra.Command {
 
 func cancelCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "cancel",
-		Short: "Stop the running backup, and discard what it has uploaded",
-		Args:  cobra.NoArgs,
+		Use:         "cancel",
+		Short:       "Stop the running backup, and discard what it has uploaded",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return manage(s, c, adminapi.CallBackupCancel, &adminapi.BackupCancelRequest{Job: admin.NewJob()}, func(r *node.BackupReport) error {
 				return s.Print(map[string]any{"cancelled": r.Number}, func() error {
@@ -168,12 +171,7 @@ func deleteCommand(s *cli.Session) *cobra.Command {
 	}
 	c.Flags().BoolVar(&q.Force, "force", false, "delete it even if no complete backup is left")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "list the records that no other backup has, and delete nothing")
-	s.AskBefore(c, func(_ *cobra.Command, args []string) string {
-		if dryRun {
-			return ""
-		}
-		return "Delete backup " + args[0]
-	})
+	s.Destroys(c, cli.Ask("Delete backup %s"))
 	return c
 }
 

@@ -33,6 +33,7 @@ func orphansCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&fingerprint, "delete", "", "delete the orphans, if they are still those of the list with this `FINGERPRINT`")
+	s.DestroysWith(c, cli.Reads(), "delete", cli.Ask("Delete the orphaned objects, which may be the only copy of their records"))
 	return c
 }
 

@@ -39,9 +39,10 @@ func testCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	return &cobra.Command{
-		Use:   "test",
-		Short: "Have every broker write, read, list and delete an object",
-		Args:  cobra.NoArgs,
+		Use:         "test",
+		Short:       "Have every broker write, read, list and delete an object",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
 				results, err := k.RemoteOperation(ctx, node.RemoteQuery{Test: true})
@@ -61,9 +62,10 @@ func testCommand(s *cli.Session) *cobra.Command {
 
 func statusCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "status",
-		Short: "Show what is local, what is remote and what waits, by topic",
-		Args:  cobra.NoArgs,
+		Use:         "status",
+		Short:       "Show what is local, what is remote and what waits, by topic",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				status, err := k.RemoteStatus(ctx, "")
@@ -114,10 +116,11 @@ func printWarnings(s *cli.Session, warnings []string) {
 
 func explainCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:     "explain TOPIC [PARTITION]",
-		Short:   "Show where a partition's offsets are, and why uploads wait",
-		Example: "  millrace remote explain orders\n  millrace remote explain orders:3",
-		Args:    cobra.RangeArgs(1, 2),
+		Use:         "explain TOPIC [PARTITION]",
+		Short:       "Show where a partition's offsets are, and why uploads wait",
+		Example:     "  millrace remote explain orders\n  millrace remote explain orders:3",
+		Args:        cobra.RangeArgs(1, 2),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			topic, index := args[0], int32(-1)
 			if len(args) == 2 || strings.Contains(topic, ":") {
@@ -177,7 +180,8 @@ func checkCommand(s *cli.Session) *cobra.Command {
 		Short: "Find missing, corrupt and orphaned objects",
 		Long: "Compare the bucket with what the tiered partitions and the backups need. It fails if records are unreadable. " +
 			"Without --read it only lists the objects, which does not find corrupt ones. It deletes nothing.",
-		Args: cobra.NoArgs,
+		Args:        cobra.NoArgs,
+		Annotations: cli.ChangesIf("with --repair"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
 				f, err := k.CheckRemote(ctx, check)
@@ -250,6 +254,6 @@ func claimCommand(s *cli.Session) *cobra.Command {
 			})
 		},
 	}
-	s.AskBefore(c, func(*cobra.Command, []string) string { return "Take the bucket over from its present owner" })
+	s.Destroys(c, cli.Ask("Take the bucket over from its present owner"))
 	return c
 }

@@ -76,7 +76,7 @@ func RestoreCommand(s *cli.Session) *cobra.Command {
 	f.BoolVar(&q.Quick, "quick", false, "check only that the tiered objects of the backup exist, without reading them")
 	s.ClientFlags(c)
 	s.TimeoutFlag(c)
-	s.AskBefore(c, func(*cobra.Command, []string) string {
+	s.DestroysIf(c, cli.Changes(), "without --read-only or --topic", func(*cobra.Command, []string) string {
 		if onlyReads(&q) {
 			return ""
 		}

@@ -39,12 +39,7 @@ func RetentionCommand(s *cli.Session) *cobra.Command {
 	s.ClientFlags(c)
 	s.TimeoutFlag(c)
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "list the records that retention may delete, and change nothing")
-	s.AskBefore(c, func(*cobra.Command, []string) string {
-		if dryRun {
-			return ""
-		}
-		return "Let retention delete restored records"
-	})
+	s.Destroys(c, cli.Ask("Let retention delete restored records"))
 	return c
 }
 

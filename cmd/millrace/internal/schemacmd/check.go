@@ -31,8 +31,9 @@ func checkCommand(s *cli.Session) *cobra.Command {
 		Long: "With SUBJECT and FILE, check whether the subject would accept the schema, without registering it. The exit code is 6 if not.\n\n" +
 			"Without arguments, check what the registry has stored. The exit code is 1 if there are problems. --repair writes missing " +
 			"tombstones, restores overwritten schemas, and makes the registry writable after an accepted loss of records.",
-		Example: "  millrace schema check orders-value order.avsc\n  millrace schema check\n  millrace schema check --repair",
-		Args:    subjectArgs(0, 2),
+		Example:     "  millrace schema check orders-value order.avsc\n  millrace schema check\n  millrace schema check --repair",
+		Args:        subjectArgs(0, 2),
+		Annotations: cli.ChangesIf("with --repair"),
 		RunE: func(c *cobra.Command, args []string) error {
 			switch {
 			case len(args) == 1 || (len(args) == 0 && (version != 0 || o.format != "" || o.references != nil)):

@@ -27,8 +27,9 @@ func diffCommand(s *cli.Session) *cobra.Command {
 		Long: "Compare two schemas. OLD and NEW are each a version's number, latest, or a file (- is standard input). One version alone " +
 			"is compared with the latest, and the latest with one file alone. The default is the last two versions.\n\n" +
 			"The exit code does not depend on the result; `millrace schema check` has one that does.",
-		Example: "  millrace schema diff orders-value\n  millrace schema diff orders-value 1 3\n  millrace schema diff orders-value order.avsc",
-		Args:    subjectArgs(1, 3),
+		Example:     "  millrace schema diff orders-value\n  millrace schema diff orders-value 1 3\n  millrace schema diff orders-value order.avsc",
+		Args:        subjectArgs(1, 3),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			return withRegistry(c, s, func(ctx context.Context, r *registryclient.Client) error {
 				names, err := completePair(ctx, r, args[0], args[1:])

@@ -48,6 +48,9 @@ func importCommand(s *cli.Session) *cobra.Command {
 			}
 			defer source.Close()
 			return withRegistry(c, s, func(ctx context.Context, target *registryclient.Client) error {
+				if err := s.Confirm(ctx, "registry at "+target.URL); err != nil {
+					return err
+				}
 				return o.run(ctx, s, source.WithGUIDs(), target.WithGUIDs())
 			})
 		},
@@ -57,6 +60,7 @@ func importCommand(s *cli.Session) *cobra.Command {
 	f.StringVar(&o.mode, "mode", "", "this registry's `MODE` afterwards: READWRITE, READONLY or IMPORT (default: as before, but READWRITE after IMPORT)")
 	f.BoolVar(&o.reuseIDs, "reuse-deleted-ids", false, "also take the ids of other schemas that were permanently deleted here; records with such an id are then misread")
 	f.BoolVar(&o.dryRun, "dry-run", false, "show what would be imported, and change nothing")
+	s.DestroysWith(c, cli.Changes(), "reuse-deleted-ids", cli.Ask("Reuse the ids of deleted schemas, so that records with those ids are misread"))
 	return c
 }
 

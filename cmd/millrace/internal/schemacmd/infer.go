@@ -24,7 +24,8 @@ func inferCommand(s *cli.Session) *cobra.Command {
 		Example: "  millrace consume clicks -o earliest --until-end -n 1000 > sample\n" +
 			"  millrace schema infer sample > click.json\n" +
 			"  millrace schema register clicks-value click.json",
-		Args: cobra.MaximumNArgs(1),
+		Args:        cobra.MaximumNArgs(1),
+		Annotations: cli.Reads(),
 		RunE: func(_ *cobra.Command, args []string) error {
 			in := s.In
 			if len(args) == 1 && args[0] != "-" {

@@ -92,7 +92,8 @@ func registerCommand(s *cli.Session) *cobra.Command {
 		Example: "  millrace schema register orders-value order.avsc\n" +
 			"  millrace schema register orders-value order.proto -r money.proto=money\n" +
 			"  millrace schema register orders-value order.json --compatibility FULL",
-		Args: subjectArgs(2, 2),
+		Args:        subjectArgs(2, 2),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
 			file, err := o.read(c, s, args[1])
 			if err != nil {

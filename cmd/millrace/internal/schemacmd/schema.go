@@ -106,10 +106,11 @@ func listedOf(v registryclient.Schema) listed {
 func listCommand(s *cli.Session) *cobra.Command {
 	var deleted bool
 	c := &cobra.Command{
-		Use:        "list [SUBJECT]",
-		SuggestFor: []string{"ls", "subjects", "versions"},
-		Short:      "List the subjects with their latest versions, or all versions of one",
-		Args:       subjectArgs(0, 1),
+		Use:         "list [SUBJECT]",
+		SuggestFor:  []string{"ls", "subjects", "versions"},
+		Short:       "List the subjects with their latest versions, or all versions of one",
+		Args:        subjectArgs(0, 1),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			return withRegistry(c, s, func(ctx context.Context, r *registryclient.Client) (err error) {
 				var found []registryclient.Schema
@@ -143,12 +144,13 @@ func getCommand(s *cli.Session) *cobra.Command {
 	var version versionFlag
 	var id int32
 	c := &cobra.Command{
-		Use:        "get SUBJECT | get --id ID",
-		SuggestFor: []string{"describe", "show", "cat"},
-		Short:      "Print a schema",
-		Long:       "Print a schema to standard output, and its version, id and references to standard error. With --id, a SUBJECT selects the context.",
-		Example:    "  millrace schema get orders-value > order.avsc\n  millrace schema get orders-value --version 1\n  millrace schema get --id 7",
-		Args:       subjectArgs(0, 1),
+		Use:         "get SUBJECT | get --id ID",
+		SuggestFor:  []string{"describe", "show", "cat"},
+		Short:       "Print a schema",
+		Long:        "Print a schema to standard output, and its version, id and references to standard error. With --id, a SUBJECT selects the context.",
+		Example:     "  millrace schema get orders-value > order.avsc\n  millrace schema get orders-value --version 1\n  millrace schema get --id 7",
+		Args:        subjectArgs(0, 1),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			subject, byID := strings.Join(args, ""), c.Flags().Changed("id")
 			if (byID && version != 0) || (!byID && subject == "") {
@@ -229,6 +231,7 @@ func deleteCommand(s *cli.Session) *cobra.Command {
 	}
 	c.Flags().Var(&version, "version", "delete only this version: a number, or latest")
 	c.Flags().BoolVar(&permanent, "permanent", false, "delete permanently, whether or not it is soft-deleted")
+	s.Destroys(c, cli.Ask("Delete subject %s", "version", "permanent"))
 	return c
 }
 

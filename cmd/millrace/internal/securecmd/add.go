@@ -28,8 +28,9 @@ func addCommand(s *cli.Session) *cobra.Command {
 		Long: "Generate properties and certificates for an additional broker, signed by the existing CAs. Copy its directory to its " +
 			"machine, and start it there with --secure and --join. It authenticates to the other brokers with its certificate. For " +
 			"the first start only, " + cli.ClientConfigVariable + " must name the client file of a user with DESCRIBE on the cluster, such as the administrator.",
-		Example: "  millrace secure add 4@k4.example\n  millrace start --secure --join k1.example:9092",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  millrace secure add 4@k4.example\n  millrace start --secure --join k1.example:9092",
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
 			all, err := parseSecureNodes(args)
 			if err == nil {

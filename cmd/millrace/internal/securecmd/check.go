@@ -28,8 +28,9 @@ func checkCommand(s *cli.Session) *cobra.Command {
 		Short: "Diagnose a client connection: certificate, protocol and authentication",
 		Long: "Connect as a client, and report the listener's security protocol and any problem with the certificate's names, validity " +
 			"or CA, the protocol, the SASL mechanism or the password. With --client-config it also authenticates.",
-		Example: "  millrace secure check kafka.example:9092 --client-config bob.java.properties",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  millrace secure check kafka.example:9092 --client-config bob.java.properties",
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			if _, _, err := net.SplitHostPort(args[0]); err != nil {
 				return cli.Usage(c, err)

@@ -101,8 +101,9 @@ func clientCommand(s *cli.Session) *cobra.Command {
 		Long: "Add a user with a generated password, and write its client configuration files. An existing user gets a new password. " +
 			"Grant permissions with `millrace acl allow`. Without --client-config the command authenticates as the administrator " +
 			"created by `init`.",
-		Example: "  millrace secure client shop\n  millrace acl allow shop produce orders",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  millrace secure client shop\n  millrace acl allow shop produce orders",
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
 			if name := args[0]; !usableAsFileName(name) {
 				return cli.Usage(c, fmt.Errorf("%s: the user name must be usable as a file name", human.Printable(name)))

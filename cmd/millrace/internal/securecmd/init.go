@@ -149,8 +149,9 @@ func initCommand(s *cli.Session) *cobra.Command {
 			"its machine, and keep " + DefaultDir + "/authorities private.\n\n" +
 			"The administrator is created with a new data directory. On an existing broker, create it with `millrace secure client " +
 			"admin --client-config " + os.DevNull + "` before restarting with --secure.",
-		Example: "  millrace secure init\n  millrace secure init --nodes 1@k1.example,2@k2.example,3@k3.example",
-		Args:    cobra.NoArgs,
+		Example:     "  millrace secure init\n  millrace secure init --nodes 1@k1.example,2@k2.example,3@k3.example",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			all, err := parseSecureNodes(nodes)
 			if err == nil {

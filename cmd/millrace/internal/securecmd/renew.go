@@ -26,8 +26,9 @@ func renewCommand(s *cli.Session) *cobra.Command {
 		Short: "Renew the certificates of all nodes",
 		Long: "Renew the certificates of all nodes, with the same names and CAs. Clients need no changes. Replace each node's files " +
 			"with the new ones: a running broker uses them for new connections within ten seconds. See docs/rotation.md.",
-		Example: "  millrace secure renew\n  millrace secure renew --hosts kafka.example",
-		Args:    cobra.NoArgs,
+		Example:     "  millrace secure renew\n  millrace secure renew --hosts kafka.example",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := checkHosts(hosts); err != nil {
 				return cli.Usage(c, err)

@@ -1,6 +1,7 @@
 package securecmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -37,6 +38,8 @@ type rotationStep struct {
 	run     func(dir, name string) error
 	// then tells the operator what to do next.
 	then string
+	// question is set if the step destroys.
+	question string
 }
 
 const notStarted = "no rotation has begun: run `millrace secure rotate-ca start` first"
@@ -61,6 +64,7 @@ var rotationSteps = []rotationStep{{
 	then: "the certificates are now from the new CA: deliver them to every broker, then run `millrace secure rotate-ca finish`",
 }, {
 	name: "finish", short: "Stop trusting the old CAs, and delete their keys", run: finishRotation,
+	question: "Stop trusting the old CAs, and delete their keys",
 	refusal: func(next, previous bool) string {
 		switch {
 		case next:
@@ -85,24 +89,28 @@ func rotateCommand(s *cli.Session) *cobra.Command {
 		var dir, only string
 		sub := &cobra.Command{
 			Use: step.name, Short: step.short, Args: cobra.NoArgs,
+			Annotations: cli.Changes(),
 			RunE: func(c *cobra.Command, _ []string) error {
 				switch only {
 				case "":
-					return step.apply(s, cli.AbsPath(dir), bothCAs)
+					return step.apply(c.Context(), s, cli.AbsPath(dir), bothCAs)
 				case "brokers", "clients":
-					return step.apply(s, cli.AbsPath(dir), []string{only})
+					return step.apply(c.Context(), s, cli.AbsPath(dir), []string{only})
 				}
 				return cli.Usage(c, fmt.Errorf("--only %q: must be brokers or clients", only))
 			},
 		}
 		sub.Flags().StringVar(&dir, "dir", DefaultDir, "directory created by `millrace secure init`")
 		sub.Flags().StringVar(&only, "only", "", "rotate one CA: brokers (inter-broker TLS) or clients (the listeners)")
+		if step.question != "" {
+			s.Destroys(sub, cli.Ask(step.question))
+		}
 		c.AddCommand(sub)
 	}
 	return c
 }
 
-func (step rotationStep) apply(s *cli.Session, dir string, names []string) error {
+func (step rotationStep) apply(ctx context.Context, s *cli.Session, dir string, names []string) error {
 	for _, name := range names {
 		if _, err := readCA(dir, name); err != nil {
 			return err
@@ -110,6 +118,9 @@ func (step rotationStep) apply(s *cli.Session, dir string, names []string) error
 		if why := step.refusal(cli.Exists(caPath(dir, name+nextCA)), cli.Exists(caPath(dir, name+previousCA))); why != "" {
 			return &cli.Failure{Exit: cli.ExitRefused, Message: "the CA for " + name + ": " + why, Hint: "--only selects one CA"}
 		}
+	}
+	if err := s.Confirm(ctx, "directory "+dir); err != nil {
+		return err
 	}
 	for _, name := range names {
 		if err := step.run(dir, name); err != nil {

@@ -24,8 +24,9 @@ func mergeCommand(s *cli.Session) *cobra.Command {
 		Long: "Read the output of `millrace sim --shard I/N --json` for every I, and print the report that one run of the whole campaign " +
 			"would print. The exit code is 1 if a seed failed or a planted bug was not found, and 2 if a shard is missing, repeated or " +
 			"unreadable, or comes from another campaign or build.",
-		Example: "  millrace sim merge shard-*.json",
-		Args:    cobra.MinimumNArgs(1),
+		Example:     "  millrace sim merge shard-*.json",
+		Args:        cobra.MinimumNArgs(1),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, files []string) error {
 			reports, err := readShards(files)
 			if err != nil {

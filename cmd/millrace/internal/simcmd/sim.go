@@ -74,8 +74,9 @@ func Command(s *cli.Session) *cobra.Command {
 			"  millrace sim --plan FILE              replay the plan of a failure\n" +
 			"  millrace sim --plan FILE --shrink     minimize a failing plan\n" +
 			"  millrace sim why FILE                 explain the failure",
-		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return (&simulation{s, f}).sim(c) },
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
+		RunE:        func(c *cobra.Command, _ []string) error { return (&simulation{s, f}).sim(c) },
 	}
 	fl := c.Flags()
 	fl.Uint64Var(&f.seed, "seed", 1, "the seed of a single run")

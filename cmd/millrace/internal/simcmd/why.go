@@ -33,7 +33,8 @@ func whyCommand(s *cli.Session) *cobra.Command {
 		Long: "Shrink a failing plan (a file or a seed), find the time at which the failure becomes inevitable by reseeding the run " +
 			"from different points, and print a one-page report: the violation, the relevant faults, the first bad event, and the " +
 			"state of each replica at that time. --html also writes it as a timeline with lanes for nodes, clients, disks and links.",
-		Args: cobra.ExactArgs(1),
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			if f.mutant != "" {
 				if err := enableMutant(f.mutant); err != nil {

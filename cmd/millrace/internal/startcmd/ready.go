@@ -28,8 +28,9 @@ func ReadyCommand(s *cli.Session) *cobra.Command {
 		Long: "Check that the broker on this machine or in this container is ready, by its /readyz. It needs no shell and no " +
 			"credentials, so it suits a container's health check.\n\n" +
 			"The exit code is 0 when the broker is ready, and otherwise 1.",
-		Example: "  millrace ready\n  millrace ready --http 127.0.0.1:9645",
-		Args:    cobra.NoArgs,
+		Example:     "  millrace ready\n  millrace ready --http 127.0.0.1:9645",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			host, port, err := net.SplitHostPort(cmp.Or(address, os.Getenv(environmentPrefix+"HTTP"), defaultHTTP))
 			if err != nil {

@@ -85,7 +85,8 @@ func Command(s *cli.Session) *cobra.Command {
 			"  millrace start --node-id 1 \\\n" +
 			"      --peers 1@10.0.0.1:9192,2@10.0.0.2:9192,3@10.0.0.3:9192 \\\n" +
 			"      --listen 10.0.0.1:9092 --secret-file secret --data /var/lib/millrace",
-		Args: o.arguments,
+		Args:        o.arguments,
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := o.read(c.Flags(), os.Environ()); err != nil {
 				return cli.Usage(c, err)

@@ -25,10 +25,11 @@ func describeCommand(s *cli.Session) *cobra.Command {
 	var wait bool
 	var reader string
 	c := &cobra.Command{
-		Use:     "describe TOPIC",
-		Short:   "Show columns, offsets, and how to connect readers",
-		Example: "  millrace table describe orders\n  millrace table describe orders --wait --reader duckdb > lake.sql",
-		Args:    cobra.ExactArgs(1),
+		Use:         "describe TOPIC",
+		Short:       "Show columns, offsets, and how to connect readers",
+		Example:     "  millrace table describe orders\n  millrace table describe orders --wait --reader duckdb > lake.sql",
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			only := slices.Index(admin.TableReaderNames, reader)
 			if only < 0 && c.Flags().Changed("reader") {

@@ -38,5 +38,6 @@ func dropCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&q.KeepFiles, "keep-files", false, "only remove the table from the catalog")
+	s.Destroys(c, cli.Ask("Drop table %s with all rows", "keep-files"))
 	return c
 }

@@ -50,9 +50,10 @@ func listCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	return &cobra.Command{
-		Use:   "list",
-		Short: "List tables with their state, size and lag",
-		Args:  cobra.NoArgs,
+		Use:         "list",
+		Short:       "List tables with their state, size and lag",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				tables, err := k.Tables(ctx)
@@ -82,9 +83,10 @@ func lastCommit(t *adminapi.TableStatus) string {
 
 func explainCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "explain TOPIC",
-		Short: "Explain why a table lacks records or is paused",
-		Args:  cobra.ExactArgs(1),
+		Use:         "explain TOPIC",
+		Short:       "Explain why a table lacks records or is paused",
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				t, err := k.DescribeTable(ctx, args[0])
@@ -129,11 +131,12 @@ func rebuildCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&q.TakeOver, "take-over", false, "rebuild a table that another cluster has written")
+	s.Destroys(c, cli.Ask("Replace the rows of table %s with the records that the log has now", "take-over"))
 	return c
 }
 
 func takeOverCommand(s *cli.Session) *cobra.Command {
-	return &cobra.Command{
+	c := &cobra.Command{
 		Use:   "take-over TOPIC",
 		Short: "Continue a table that a copy of the cluster has paused",
 		Long: "Continue a table with this cluster's rows, after a copy of the data directories has paused it. " +
@@ -152,4 +155,6 @@ func takeOverCommand(s *cli.Session) *cobra.Command {
 			})
 		},
 	}
+	s.Destroys(c, cli.Ask("Take table %s over, and remove the rows that the other cluster has added"))
+	return c
 }

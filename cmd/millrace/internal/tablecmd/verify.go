@@ -18,7 +18,8 @@ func verifyCommand(s *cli.Session) *cobra.Command {
 		Short: "Compare a table's rows with the log",
 		Long: "Compare the content of a table's rows with the committed records that the log still has. The brokers read both, " +
 			"including tiered records. The exit code is 1 if they differ or a gap is not acknowledged, and 8 if nothing could be compared.",
-		Args: cobra.ExactArgs(1),
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			return s.DoLong(c, func(ctx context.Context, k admin.Client) error { return verify(ctx, s, k, args[0]) })
 		},
@@ -86,10 +87,11 @@ func printVerification(s *cli.Session, v *admin.TableVerification) error {
 
 func acceptGapsCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "accept-gaps TOPIC",
-		Short: "Acknowledge the records that a table has missed",
-		Long:  "Acknowledge the gaps that a table has now, so that `table verify` passes until there is a new one. The gaps stay recorded.",
-		Args:  cobra.ExactArgs(1),
+		Use:         "accept-gaps TOPIC",
+		Short:       "Acknowledge the records that a table has missed",
+		Long:        "Acknowledge the gaps that a table has now, so that `table verify` passes until there is a new one. The gaps stay recorded.",
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				r, err := k.AcceptTableGaps(ctx, args[0])

@@ -90,5 +90,6 @@ func deleteRecordsCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&text, "before", "", "first `offset` to keep; or a time or an age (36h), to delete older records; or end, to delete all")
+	s.Destroys(c, cli.Ask("Delete records of %s", "before"))
 	return c
 }

@@ -60,8 +60,6 @@ func (e *emptying) run(topic string, meanwhile func()) outcome {
 	s := cli.NewSession(cli.Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
 	root := &cobra.Command{Use: "millrace"}
 	root.AddCommand(Command(s))
-	c, _, _ := root.Find([]string{"topic", "delete-records"})
-	s.AskBefore(c, func(*cobra.Command, []string) string { return "Delete" })
 	s.ConfigureRoot(root)
 
 	held := e.Inject(millracetest.Rule{API: "Metadata", ClientID: "millrace", Times: 1, Delay: 500 * time.Millisecond})

@@ -15,8 +15,9 @@ import (
 
 func describeCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "describe [TOPIC[:PARTITION,...]...]",
-		Short: "Describe topics: partitions, leaders, offsets, configuration and readers",
+		Use:         "describe [TOPIC[:PARTITION,...]...]",
+		Short:       "Describe topics: partitions, leaders, offsets, configuration and readers",
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			selected, err := admin.ParseTopics(args)
 			if err != nil {

@@ -30,6 +30,7 @@ func electCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&unclean, "unclean", false, "elect leaders for partitions without a quorum; acknowledged records may be lost")
+	s.DestroysWith(c, cli.Changes(), "unclean", cli.Ask("Elect leaders that may lack acknowledged records, which are then lost"))
 	return c
 }
 

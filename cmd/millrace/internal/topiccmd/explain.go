@@ -20,8 +20,9 @@ func explainCommand(s *cli.Session) *cobra.Command {
 			"not removed it yet, or whether retention, DeleteRecords or compaction removed it. Replicas compact independently, so " +
 			"each is queried. Up to 256 MiB of the log after the offset are searched for a later record. Requires DESCRIBE on the " +
 			"cluster and READ on the topic.",
-		Example: "  millrace topic explain customers:0 4711",
-		Args:    cobra.RangeArgs(2, 3),
+		Example:     "  millrace topic explain customers:0 4711",
+		Args:        cobra.RangeArgs(2, 3),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			last := len(args) - 1
 			topic, index, err := cli.PartitionArgument(c, args[:last])

@@ -19,8 +19,9 @@ func listCommand(s *cli.Session) *cobra.Command {
 		Short:      "List topics with their sizes",
 		Long: "List topics. SIZE is that of one replica of all partitions; it requires DESCRIBE on the cluster, and a running replica " +
 			"of each partition. UNDER-REPLICATED counts the partitions with replicas that are not in sync.",
-		Example: "  millrace topic list\n  millrace topic list --under-replicated",
-		Args:    cobra.NoArgs,
+		Example:     "  millrace topic list\n  millrace topic list --under-replicated",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				topics, err := k.ListTopics(ctx, internal || underReplicated)

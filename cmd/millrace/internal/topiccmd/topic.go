@@ -42,7 +42,8 @@ func createCommand(s *cli.Session) *cobra.Command {
 		Short:      "Create topics",
 		Example: "  millrace topic create orders --partitions 6 --config retention.ms=7d\n" +
 			"  millrace topic create logs -p 12 -r 3 -c retention.bytes=10GB",
-		Args: cobra.MinimumNArgs(1),
+		Args:        cobra.MinimumNArgs(1),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, names []string) error {
 			set, err := cli.ParsePairs("--config", configs)
 			if err != nil {
@@ -98,6 +99,7 @@ func deleteCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&ifExists, "if-exists", false, "ignore topics that do not exist")
+	s.Destroys(c, cli.Ask("Delete topic %s with all records"))
 	return c
 }
 
@@ -126,8 +128,9 @@ func alterCommand(s *cli.Session) *cobra.Command {
 		Long: "Add partitions to topics. Existing records stay in place, so new records may go to a different partition than earlier " +
 			"ones with the same key. The partition count cannot be reduced.\n\n" +
 			"To change configs, use `millrace config alter topic NAME`.",
-		Example: "  millrace topic alter orders --partitions 12",
-		Args:    cobra.MinimumNArgs(1),
+		Example:     "  millrace topic alter orders --partitions 12",
+		Args:        cobra.MinimumNArgs(1),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, names []string) error {
 			if partitions < 1 {
 				return cli.Usage(c, fmt.Errorf("specify the new partition count with --partitions"))

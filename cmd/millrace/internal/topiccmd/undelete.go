@@ -22,10 +22,11 @@ func deletedCommands(s *cli.Session) []*cobra.Command {
 
 func listDeletedCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "list-deleted",
-		Short: "List deleted topics that can be restored",
-		Long:  "List deleted topics that can be restored. SIZE is the disk space of all replicas on the brokers that respond.",
-		Args:  cobra.NoArgs,
+		Use:         "list-deleted",
+		Short:       "List deleted topics that can be restored",
+		Long:        "List deleted topics that can be restored. SIZE is the disk space of all replicas on the brokers that respond.",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				all, err := k.DeletedTopics(ctx)
@@ -75,8 +76,9 @@ func undeleteCommand(s *cli.Session) *cobra.Command {
 		Short:      "Restore a deleted topic",
 		Long: "Restore a deleted topic with its ID, records, configs and committed offsets. This works only within the undelete window " +
 			"that was set when the topic was deleted; by default there is none. See docs/deleting-topics.md.",
-		Example: "  millrace topic undelete orders\n  millrace topic undelete orders --as orders-restored",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  millrace topic undelete orders\n  millrace topic undelete orders --as orders-restored",
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, args []string) error {
 			if as == "" && c.Flags().Changed("as") {
 				return cli.Usage(c, errors.New("--as: the name is empty"))
@@ -139,5 +141,6 @@ func purgeCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&id, "id", "", idUsage)
+	s.Destroys(c, cli.Ask("Remove the deleted topic %s permanently", "id"))
 	return c
 }

@@ -13,7 +13,7 @@ import (
 )
 
 func abortCommand(s *cli.Session) *cobra.Command {
-	return &cobra.Command{
+	c := &cobra.Command{
 		Use:   "abort ID | abort TOPIC:PARTITION",
 		Short: "Abort an open transaction, by transactional ID or by the partition it blocks",
 		Long: "Abort a transaction in all of its partitions. Its producer is fenced: the next request fails, and the producer must " +
@@ -35,6 +35,8 @@ func abortCommand(s *cli.Session) *cobra.Command {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error { return abortBlocker(ctx, s, k, topic, index) })
 		},
 	}
+	s.Destroys(c, cli.Ask("Abort the transaction of %s, and discard its records"))
+	return c
 }
 
 // abortNamed aborts by transactional ID or, if there is no such ID and the name is that of a partition, by partition.

@@ -17,8 +17,9 @@ func explainCommand(s *cli.Session) *cobra.Command {
 		Short: "Show which transaction blocks read_committed consumers",
 		Long: "Consumers with isolation.level=read_committed read a partition only up to its last stable offset: the first record of " +
 			"the oldest open transaction. Show that transaction, its age, and what will end it.",
-		Example: "  millrace transaction explain orders\n  millrace transaction explain orders:3",
-		Args:    cobra.RangeArgs(1, 2),
+		Example:     "  millrace transaction explain orders\n  millrace transaction explain orders:3",
+		Args:        cobra.RangeArgs(1, 2),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, args []string) error {
 			topic, partitions, err := cli.SplitPartitions(strings.Join(args, ":"))
 			if err != nil {

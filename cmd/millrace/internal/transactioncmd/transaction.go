@@ -34,11 +34,12 @@ func listCommand(s *cli.Session) *cobra.Command {
 	var states []string
 	var longer time.Duration
 	c := &cobra.Command{
-		Use:        "list",
-		SuggestFor: []string{"ls"},
-		Short:      "List transactional IDs with their state, age and coordinator",
-		Example:    "  millrace transaction list --longer-than 10m",
-		Args:       cobra.NoArgs,
+		Use:         "list",
+		SuggestFor:  []string{"ls"},
+		Short:       "List transactional IDs with their state, age and coordinator",
+		Example:     "  millrace transaction list --longer-than 10m",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			for _, state := range states {
 				if !slices.Contains(admin.TransactionStates, state) {
@@ -81,10 +82,11 @@ var transactionList = cli.List[admin.Transaction]{
 
 func describeCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:     "describe ID...",
-		Short:   "Show the state, producer, timeout and partitions of transactions",
-		Example: "  millrace transaction describe billing-2",
-		Args:    cobra.MinimumNArgs(1),
+		Use:         "describe ID...",
+		Short:       "Show the state, producer, timeout and partitions of transactions",
+		Example:     "  millrace transaction describe billing-2",
+		Args:        cobra.MinimumNArgs(1),
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, ids []string) error {
 			if slices.Contains(ids, "") {
 				return emptyID(c)

@@ -69,12 +69,13 @@ func (o *passwordOptions) secret(in io.Reader) (password string, generated bool,
 func addCommand(s *cli.Session) *cobra.Command {
 	var o passwordOptions
 	c := &cobra.Command{
-		Use:     "add NAME",
-		Aliases: []string{"create"},
-		Short:   "Add a user, with a generated password or one from a file",
-		Example: "  millrace user add bob\n  millrace user add bob --password-file bobs-password",
-		Args:    cobra.ExactArgs(1),
-		RunE:    func(c *cobra.Command, args []string) error { return setPassword(c.Context(), s, args[0], &o, false) },
+		Use:         "add NAME",
+		Aliases:     []string{"create"},
+		Short:       "Add a user, with a generated password or one from a file",
+		Example:     "  millrace user add bob\n  millrace user add bob --password-file bobs-password",
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Changes(),
+		RunE:        func(c *cobra.Command, args []string) error { return setPassword(c.Context(), s, args[0], &o, false) },
 	}
 	o.flags(c)
 	return c
@@ -83,12 +84,13 @@ func addCommand(s *cli.Session) *cobra.Command {
 func passwordCommand(s *cli.Session) *cobra.Command {
 	var o passwordOptions
 	c := &cobra.Command{
-		Use:     "password NAME",
-		Short:   "Change a user's password",
-		Long:    "Change a user's password. Existing connections stay open unless connections.max.reauth.ms ends them.",
-		Example: "  millrace user password bob",
-		Args:    cobra.ExactArgs(1),
-		RunE:    func(c *cobra.Command, args []string) error { return setPassword(c.Context(), s, args[0], &o, true) },
+		Use:         "password NAME",
+		Short:       "Change a user's password",
+		Long:        "Change a user's password. Existing connections stay open unless connections.max.reauth.ms ends them.",
+		Example:     "  millrace user password bob",
+		Args:        cobra.ExactArgs(1),
+		Annotations: cli.Changes(),
+		RunE:        func(c *cobra.Command, args []string) error { return setPassword(c.Context(), s, args[0], &o, true) },
 	}
 	o.flags(c)
 	return c
@@ -135,10 +137,11 @@ func printUser(s *cli.Session, u admin.User, done string) error {
 
 func listCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:        "list",
-		SuggestFor: []string{"ls"},
-		Short:      "List users and their SCRAM mechanisms",
-		Args:       cobra.NoArgs,
+		Use:         "list",
+		SuggestFor:  []string{"ls"},
+		Short:       "List users and their SCRAM mechanisms",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
 				all, err := k.Users(ctx)
@@ -191,6 +194,7 @@ func deleteCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&force, "force", false, "delete the authenticated user even if no other administrator is known")
+	s.Destroys(c, cli.Ask("Delete user %s"))
 	return c
 }
 

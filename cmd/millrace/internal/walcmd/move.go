@@ -34,7 +34,8 @@ func moveCommand(s *cli.Session) *cobra.Command {
 			"If the command is interrupted, run it again. See docs/wal-volume.md.",
 		Example: "  millrace wal move --data /var/lib/millrace --to /var/lib/millrace-wal\n" +
 			"  millrace wal move --data /var/lib/millrace --to /var/lib/millrace/wal",
-		Args: cobra.NoArgs,
+		Args:        cobra.NoArgs,
+		Annotations: cli.Changes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if data == "" || to == "" {
 				return cli.Usage(c, errors.New("specify the data directory with --data, and the new WAL directory with --to"))

@@ -31,9 +31,10 @@ func Command(s *cli.Session) *cobra.Command {
 		Long: "Measure the bytes that cross zones, by topic and cause, and the bucket requests of replication. Show their cost for 30 days " +
 			"at that rate, and estimate what each replication.route would save. A zone is a value of broker.rack. " +
 			"The exit code is 8 if a broker could not be counted. See docs/zones.md.",
-		Example: "  millrace zones\n  millrace zones --period 5m --price-gb 0.01\n  millrace zones --since-start --json",
-		Args:    cobra.NoArgs,
-		RunE:    func(c *cobra.Command, _ []string) error { return run(s, c, o) },
+		Example:     "  millrace zones\n  millrace zones --period 5m --price-gb 0.01\n  millrace zones --since-start --json",
+		Args:        cobra.NoArgs,
+		Annotations: cli.Reads(),
+		RunE:        func(c *cobra.Command, _ []string) error { return run(s, c, o) },
 	}
 	f := c.Flags()
 	f.DurationVar(&o.period, "period", 10*time.Second, "how long to measure")
