@@ -36,6 +36,7 @@ import (
 	"millrace/cmd/millrace/internal/securecmd"
 	"millrace/cmd/millrace/internal/simcmd"
 	"millrace/cmd/millrace/internal/startcmd"
+	"millrace/cmd/millrace/internal/starttime"
 	"millrace/cmd/millrace/internal/tablecmd"
 	"millrace/cmd/millrace/internal/topiccmd"
 	"millrace/cmd/millrace/internal/transactioncmd"
@@ -56,7 +57,7 @@ func main() {
 	if cli.FirstWord(args) == "start" {
 		startcmd.RelaxTimers()
 	}
-	os.Exit(run(cli.Interruptible(args, st), args, st))
+	os.Exit(run(starttime.OfProcess(cli.Interruptible(args, st)), args, st))
 }
 
 // run executes one command line and returns its exit code.

@@ -7,11 +7,11 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/cmd/millrace/internal/starttime"
 	"millrace/internal/admin"
 	"millrace/internal/human"
 )
@@ -49,7 +49,7 @@ func deleteRecordsCommand(s *cli.Session) *cobra.Command {
 			"  millrace topic delete-records orders --before end",
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			began := time.Now()
+			began := starttime.Of(c.Context())
 			before, err := parseBefore(text)
 			if err != nil {
 				return cli.Usage(c, err)
