@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -17,7 +18,9 @@ type LogEnd struct {
 	// Caveat is set if Offset may differ from that end, and says how.
 	Caveat string
 
-	topicID [16]byte
+	// TopicID and LeaderEpoch identify the log that had this end. The epoch is -1 if the broker reports none.
+	TopicID     string
+	LeaderEpoch int32
 }
 
 func unknownEnd(format string, args ...any) LogEnd {
@@ -50,13 +53,13 @@ func (e LogEnds) Caveats() []string {
 // present end includes what was written while the request was in flight, so each is then taken back to began; see rewind.
 // No leader waits for another.
 func (k Client) ReadLogEnds(ctx context.Context, began time.Time, topics ...string) LogEnds {
-	requests, ids := k.endRequests(ctx, topics)
+	requests, ids, _ := k.leadersOf(ctx, topics) // without metadata all ends are unknown
 	ends := LogEnds{}
 	for _, r := range askEach(ctx, sortedPartitions(requests), func(ctx context.Context, id int32) (LogEnds, error) {
 		return k.rewind(ctx, id, began, requests[id])
 	}) {
 		for p, end := range r.value { // a leader that has failed has none
-			end.topicID = ids[p.Topic]
+			end.TopicID = ids[p.Topic]
 			ends[p] = end
 		}
 	}
@@ -95,18 +98,23 @@ const latestTimestamp = -1
 
 type listedOffsets map[TopicPartition]kmsg.ListOffsetsResponseTopicPartition
 
-// endRequests returns the partitions that each broker leads, and the IDs of their topics. Both are empty if the metadata is
-// unavailable.
-func (k Client) endRequests(ctx context.Context, topics []string) (led map[int32]map[string][]int32, ids map[string][16]byte) {
+// leadersOf returns the partitions that each broker leads, and the IDs of their topics. The ID of a topic that does not exist
+// is empty, and a topic with another error has no entry.
+func (k Client) leadersOf(ctx context.Context, topics []string) (led map[int32]map[string][]int32, ids map[string]string, err error) {
 	ctx, cancel := optionalContext(ctx)
 	defer cancel()
 	metadata, err := k.freshMetadata(ctx, topics)
 	if err != nil {
-		return nil, nil
+		return nil, nil, err
 	}
-	led, ids = map[int32]map[string][]int32{}, map[string][16]byte{}
+	led, ids = map[int32]map[string][]int32{}, map[string]string{}
 	for _, t := range metadata {
-		ids[*t.Topic] = t.TopicID
+		switch t.ErrorCode {
+		case 0:
+			ids[*t.Topic] = topicID(t.TopicID)
+		case kerr.UnknownTopicOrPartition.Code:
+			ids[*t.Topic] = ""
+		}
 		for _, p := range t.Partitions {
 			if p.Leader < 0 {
 				continue
@@ -117,7 +125,7 @@ func (k Client) endRequests(ctx context.Context, topics []string) (led map[int32
 			led[p.Leader][*t.Topic] = append(led[p.Leader][*t.Topic], p.Partition)
 		}
 	}
-	return led, ids
+	return led, ids, nil
 }
 
 // freshMetadata describes topics without the client's cache, and without waiting for a broker that hangs. Each has a name.
@@ -131,25 +139,4 @@ func (k Client) freshMetadata(ctx context.Context, topics []string) ([]kmsg.Meta
 		return nil, err
 	}
 	return slices.DeleteFunc(a.Topics, func(t kmsg.MetadataResponseTopic) bool { return t.Topic == nil }), nil
-}
-
-// ofSameTopics returns the ends, except that those of a topic which has been created again since are unknown. DeleteRecords
-// names a topic, and would apply the old offsets to the new records.
-func (k Client) ofSameTopics(ctx context.Context, ends LogEnds, topics []string) (LogEnds, error) {
-	metadata, err := k.freshMetadata(ctx, topics)
-	if err != nil {
-		return nil, fmt.Errorf("fetching topic metadata: %w", err)
-	}
-	ids := map[string][16]byte{}
-	for _, t := range metadata {
-		ids[*t.Topic] = t.TopicID
-	}
-	same := LogEnds{}
-	for p, end := range ends {
-		if end.topicID != ids[p.Topic] {
-			end = unknownEnd("the topic was deleted after the command began")
-		}
-		same[p] = end
-	}
-	return same, nil
 }

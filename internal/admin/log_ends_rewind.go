@@ -46,15 +46,20 @@ func (k Client) rewind(ctx context.Context, leader int32, began time.Time, parti
 	ends := LogEnds{}
 	for p, end := range present {
 		later, listed := first[p]
+		var earlier LogEnd
 		switch {
 		case end.Offset < 0:
+			continue
 		case end.Offset == 0:
-			ends[p] = LogEnd{}
 		case !byTimestamps:
-			ends[p] = cuts[p].logEnd(end.Offset)
+			earlier = cuts[p].logEnd(end.Offset)
 		case listed:
-			ends[p] = endByTimestamps(end.Offset, later.Offset, time.Until(time.UnixMilli(later.Timestamp)), window)
+			earlier = endByTimestamps(end.Offset, later.Offset, time.Until(time.UnixMilli(later.Timestamp)), window)
+		default:
+			continue
 		}
+		earlier.LeaderEpoch = end.LeaderEpoch
+		ends[p] = earlier
 	}
 	return ends, nil
 }
@@ -136,7 +141,8 @@ func endByTimestamps(present, later int64, lead, window time.Duration) LogEnd {
 			"try again, or give an offset or a time")
 	}
 	end := LogEnd{Offset: present, Caveat: fmt.Sprintf("the broker does not report when records arrived, so later ones are recognized by their "+
-		"timestamps: one that was written in the first %v with an earlier timestamp is not kept", maxTimestampWindow)}
+		"timestamps: one that was written in the first %v with an earlier timestamp is not kept, and an earlier one with a later "+
+		"timestamp is kept with all that follow it", maxTimestampWindow)}
 	if later < 0 || later >= present {
 		return end
 	}

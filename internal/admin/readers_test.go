@@ -40,8 +40,8 @@ func TestLagOfAnOlderCoordinatorIsIncomplete(t *testing.T) {
 }
 
 func TestPartitionsWithoutAnEndAreNotEmptied(t *testing.T) {
-	offsets, err := LogEnds{{"t", 0}: {Offset: 7}}.offsets(map[string][]int32{"t": {0, 1}})
-	if len(offsets["t"]) != 1 || offsets["t"][0].At != 7 || err == nil {
-		t.Errorf("got %v, %v, want offset 7 of partition 0, and an error for partition 1", offsets, err)
+	ends, err := LogEnds{{"t", 0}: {Offset: 7}}.known(map[string][]int32{"t": {0, 1}})
+	if len(ends) != 1 || ends[TopicPartition{"t", 0}].Offset != 7 || err == nil {
+		t.Errorf("got %v, %v, want offset 7 of partition 0, and an error for partition 1", ends, err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"millrace/internal/human"
 )
@@ -37,15 +38,11 @@ func (k Client) DeleteRecords(ctx context.Context, args []string, before Cutoff)
 		return nil, err
 	}
 	if before.End {
-		ends, err := k.ofSameTopics(ctx, before.Ends, sortedKeys(chosen))
-		if err != nil {
-			return nil, err
-		}
-		offsets, unread := ends.offsets(chosen)
-		if len(offsets) == 0 {
+		ends, unread := before.Ends.known(chosen)
+		if len(ends) == 0 {
 			return nil, unread
 		}
-		done, err := k.deleteOrFail(ctx, offsets)
+		done, err := withOneError(k.deleteBeforeEnds(ctx, ends))
 		if err != nil && unread != nil {
 			return done, fmt.Errorf("%w; %v", err, unread)
 		}
@@ -55,17 +52,17 @@ func (k Client) DeleteRecords(ctx context.Context, args []string, before Cutoff)
 	if err != nil {
 		return nil, err
 	}
-	return k.deleteOrFail(ctx, offsets)
+	return withOneError(k.deleteBelow(ctx, offsets))
 }
 
-// offsets returns the ends of the chosen partitions, and an error that names those without one.
-func (e LogEnds) offsets(chosen map[string][]int32) (kadm.Offsets, error) {
-	offsets, unknown := kadm.Offsets{}, map[string]map[string][]int32{}
+// known returns the ends of the chosen partitions, and an error that names those without one.
+func (e LogEnds) known(chosen map[string][]int32) (LogEnds, error) {
+	ends, unknown := LogEnds{}, map[string]map[string][]int32{}
 	for topic, partitions := range chosen {
 		for _, p := range partitions {
 			end := e.Of(TopicPartition{topic, p})
 			if end.Offset >= 0 {
-				offsets.AddOffset(topic, p, end.Offset, -1)
+				ends[TopicPartition{topic, p}] = end
 				continue
 			}
 			if unknown[end.Unknown] == nil {
@@ -75,20 +72,22 @@ func (e LogEnds) offsets(chosen map[string][]int32) (kadm.Offsets, error) {
 		}
 	}
 	if len(unknown) == 0 {
-		return offsets, nil
+		return ends, nil
 	}
 	var messages []string
 	for _, why := range sortedKeys(unknown) {
 		messages = append(messages, fmt.Sprintf("%s: not emptied, since %s", human.Partitions(unknown[why]), why))
 	}
-	return offsets, errors.New(strings.Join(messages, "; "))
+	return ends, errors.New(strings.Join(messages, "; "))
 }
 
-// deleteOrFail is deleteBelow with one error, preferably a broker's refusal.
-func (k Client) deleteOrFail(ctx context.Context, offsets kadm.Offsets) ([]DeletedRecords, error) {
-	done, failed := k.deleteBelow(ctx, offsets)
+// withOneError reduces the failures of a deletion to one error, preferably a broker's refusal.
+func withOneError(done []DeletedRecords, failed map[TopicPartition]error) ([]DeletedRecords, error) {
 	var unanswered error
 	for _, p := range sortedTopicPartitions(failed) {
+		if errors.Is(failed[p], kerr.PolicyViolation) {
+			return done, TopicError{Topic: p.Topic, Err: kerr.PolicyViolation, Detail: undeletableReason}
+		}
 		if _, refused := errors.AsType[TopicError](failed[p]); refused {
 			return done, failed[p]
 		}

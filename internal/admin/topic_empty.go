@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"millrace/internal/adminapi"
@@ -24,7 +24,11 @@ type EmptiedPartition struct {
 	Error    string `json:"error,omitempty"`
 }
 
-const compactedReason = "its cleanup.policy is compact, and Kafka's DeleteRecords needs a policy with delete"
+const (
+	compactedReason = "its cleanup.policy is compact, and Kafka's DeleteRecords needs a policy with delete"
+	// undeletableReason explains POLICY_VIOLATION, for which DeleteRecords has no message.
+	undeletableReason = "the topic is read-only, or " + compactedReason
+)
 
 // CheckEmptiable returns why a topic must not be emptied up to the LogEnd of its partitions, or nil. The image is a broker's metadata.
 // DeleteRecords itself does not wait for a table.
@@ -93,15 +97,11 @@ func (t *Table) lacking(partitions []Partition) (count int) {
 	return count
 }
 
-// EmptyTopic deletes the records before the LogEnd of each partition, and returns a result for each. Later records remain.
-func (k Client) EmptyTopic(ctx context.Context, t *Topic) []EmptiedPartition {
-	offsets := kadm.Offsets{}
-	for _, p := range t.Partitions {
-		if p.LogEnd >= 0 {
-			offsets.AddOffset(t.Name, p.Partition, p.LogEnd, -1)
-		}
-	}
-	done, failed := k.deleteBelow(ctx, offsets)
+// EmptyTopic deletes the records before the end of each partition, and returns a result for each. Later records remain.
+func (k Client) EmptyTopic(ctx context.Context, t *Topic, ends LogEnds) []EmptiedPartition {
+	known := maps.Clone(ends)
+	maps.DeleteFunc(known, func(_ TopicPartition, end LogEnd) bool { return end.Offset < 0 })
+	done, failed := k.deleteBeforeEnds(ctx, known)
 	starts := map[int32]int64{}
 	for _, d := range done {
 		starts[d.Partition] = d.LogStart
@@ -109,13 +109,12 @@ func (k Client) EmptyTopic(ctx context.Context, t *Topic) []EmptiedPartition {
 	var results []EmptiedPartition
 	for _, p := range t.Partitions {
 		r := EmptiedPartition{Partition: p.Partition, LogStart: -1}
-		switch err := failed[TopicPartition{t.Name, p.Partition}]; {
-		case p.LogEnd < 0:
+		id := TopicPartition{t.Name, p.Partition}
+		switch err := failed[id]; {
+		case ends.Of(id).Offset < 0:
 			r.Error = "nothing was deleted: it has no leader, or the leader could not report its end offset as of the request"
 		case err != nil:
 			r.Error = deletionFailure(err)
-		case starts[p.Partition] < p.LogEnd:
-			r.Error = fmt.Sprintf("it begins at offset %d instead of %d", starts[p.Partition], p.LogEnd)
 		default:
 			r.LogStart = starts[p.Partition]
 		}
@@ -128,7 +127,9 @@ func (k Client) EmptyTopic(ctx context.Context, t *Topic) []EmptiedPartition {
 func deletionFailure(err error) string {
 	switch {
 	case errors.Is(err, kerr.PolicyViolation):
-		return "nothing was deleted: the topic is read-only, or " + compactedReason
+		return "nothing was deleted: " + undeletableReason
+	case errors.Is(err, errTopicReplaced):
+		return err.Error()
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		return "nothing was deleted: DELETE on the topic is denied"
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -42,13 +41,13 @@ func emptyTopic(q *request) (*page, error) {
 	ends.Value = cmp.Or(ends.Value, formatEnds(t, current))
 	data := &emptying{Form: f}
 	// The deletion ends at the offsets that are checked here, so it cannot overtake a table.
-	err = setEnds(t, ends.Value)
+	shown, err := setEnds(t, ends.Value)
 	if err == nil {
 		err = k.CheckEmptiable(q.ctx, node.Newest(q.server.Broker()), t)
 	}
 	data.Refused = !f.succeeded(err)
 	if !data.Refused && confirmed {
-		data.Partitions = k.EmptyTopic(q.ctx, t)
+		data.Partitions = k.EmptyTopic(q.ctx, t, shown)
 		data.Failed = slices.DeleteFunc(slices.Clone(data.Partitions), func(r admin.EmptiedPartition) bool { return r.Error == "" })
 		if len(data.Failed) == 0 {
 			return q.done(f.Cancel, "Emptied topic %s.", t.Name)
@@ -72,33 +71,35 @@ func emptyTopic(q *request) (*page, error) {
 	return p, nil
 }
 
-// formatEnds returns a topic's ID and the end offset of each partition, or -1, separated by commas.
+// formatEnds returns a topic's ID and EPOCH:OFFSET for the end of each partition, separated by commas. An unknown offset is -1.
 func formatEnds(t *admin.Topic, ends admin.LogEnds) string {
 	parts := []string{t.ID}
 	for _, p := range t.Partitions {
 		end := ends.Of(admin.TopicPartition{Topic: t.Name, Partition: p.Partition})
-		parts = append(parts, strconv.FormatInt(end.Offset, 10))
+		parts = append(parts, fmt.Sprintf("%d:%d", end.LeaderEpoch, end.Offset))
 	}
 	return strings.Join(parts, ",")
 }
 
-// setEnds sets the LogEnd of each partition from the result of formatEnds. A partition that was added since keeps all records.
-func setEnds(t *admin.Topic, formatted string) error {
+// setEnds sets the LogEnd of each partition from the result of formatEnds, and returns the ends. A partition that was added
+// since keeps all records.
+func setEnds(t *admin.Topic, formatted string) (admin.LogEnds, error) {
 	outdated := &problem{http.StatusConflict, "the form is for an earlier topic of this name, or is damaged", "nothing was deleted; open it again"}
 	parts := strings.Split(formatted, ",")
-	ends := parts[1:]
-	if parts[0] != t.ID || len(ends) == 0 || len(ends) > len(t.Partitions) {
-		return outdated
+	texts := parts[1:]
+	if parts[0] != t.ID || len(texts) == 0 || len(texts) > len(t.Partitions) {
+		return nil, outdated
 	}
+	ends := admin.LogEnds{}
 	for i := range t.Partitions {
-		t.Partitions[i].LogEnd = 0
-	}
-	for i, text := range ends {
-		end, err := strconv.ParseInt(text, 10, 64)
-		if err != nil {
-			return outdated
+		end := admin.LogEnd{TopicID: t.ID}
+		if i < len(texts) {
+			if _, err := fmt.Sscanf(texts[i], "%d:%d", &end.LeaderEpoch, &end.Offset); err != nil {
+				return nil, outdated
+			}
 		}
-		t.Partitions[i].LogEnd = end
+		t.Partitions[i].LogEnd = end.Offset
+		ends[admin.TopicPartition{Topic: t.Name, Partition: t.Partitions[i].Partition}] = end
 	}
-	return nil
+	return ends, nil
 }

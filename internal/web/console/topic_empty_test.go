@@ -1,6 +1,7 @@
 package console_test
 
 import (
+	"fmt"
 	"html"
 	"net/url"
 	"strings"
@@ -44,7 +45,7 @@ func TestEmptyTopic(t *testing.T) {
 	webtest.Eventually(t, "a form with the first record", func() bool {
 		_, shown, _ = strings.Cut(k.Get("/ui/topics/live/empty").Body, `name="ends" value="`)
 		shown, _, _ = strings.Cut(shown, `"`)
-		return strings.HasSuffix(shown, ",1")
+		return strings.HasSuffix(shown, ":1")
 	})
 	write()
 	post(k, "/ui/topics/live/empty", "confirm=live&ends=earlier,2").Want(409, "earlier topic")
@@ -71,6 +72,33 @@ func TestEmptyTopic(t *testing.T) {
 	})
 	refusal.Want(422, "its table does not yet have all records")
 	k.Get("/ui/topics/clicks").Want(200, `href="/ui/tables/clicks"`, "<dd>1</dd>")
+}
+
+// After an unclean election, a later leader epoch has written offsets below the end that the form has.
+func TestEmptyTopicKeepsTheRecordsOfLaterEpochs(t *testing.T) {
+	c := webtest.Start(t, webtest.Options{})
+	c.Topic("orders", 1)
+	write := func() int32 {
+		client := c.Kafka(kgo.DefaultProduceTopic("orders"))
+		if err := client.ProduceSync(t.Context(), kgo.StringRecord("x")).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		ends, err := c.Kadm().ListEndOffsets(t.Context(), "orders")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return ends["orders"][0].LeaderEpoch
+	}
+	epoch := write()
+	c.Restart(0)
+	if later := write(); later <= epoch {
+		t.Fatalf("got the leader epoch %d after a restart, want more than %d", later, epoch)
+	}
+	k := c.Admin()
+	_, shown, _ := strings.Cut(k.Get(ordersPage+"empty").Body, `name="ends" value="`)
+	id, _, _ := strings.Cut(shown, ",")
+	post(k, ordersPage+"empty", "confirm=orders&ends="+url.QueryEscape(fmt.Sprintf("%s,%d:2", id, epoch))).Want(303)
+	k.Get("/ui/topics/orders?json").Want(200, `"logStartOffset":1,"logEndOffset":2`)
 }
 
 func TestTopicWithABrokerDown(t *testing.T) {

@@ -20,6 +20,8 @@ type emptying struct {
 	*millracetest.Broker
 	t      *testing.T
 	client *kgo.Client
+	// exit holds the exit code of the running command once it has ended.
+	exit chan int
 }
 
 // outcome is the result of the command, and the log start offset after it.
@@ -36,7 +38,7 @@ func newEmptying(t *testing.T) *emptying {
 		t.Fatal(err)
 	}
 	t.Cleanup(client.Close)
-	return &emptying{Broker: b, t: t, client: client}
+	return &emptying{Broker: b, t: t, client: client, exit: make(chan int, 1)}
 }
 
 // behaveLikeKafka makes the broker ignore Millrace's admin calls.
@@ -63,22 +65,26 @@ func (e *emptying) run(topic string, meanwhile func()) outcome {
 	s.ConfigureRoot(root)
 
 	held := e.Inject(millracetest.Rule{API: "Metadata", ClientID: "millrace", Times: 1, Delay: 500 * time.Millisecond})
-	exit := make(chan int, 1)
 	go func() {
-		exit <- s.Execute(e.t.Context(), root, strings.Fields("topic delete-records "+topic+" --before end --yes --brokers "+e.Addr()))
+		e.exit <- s.Execute(e.t.Context(), root, strings.Fields("topic delete-records "+topic+" --before end --yes --brokers "+e.Addr()))
 	}()
-	for held.Hits() == 0 && len(exit) == 0 {
-		time.Sleep(time.Millisecond)
-	}
+	e.awaitHit(held)
 	if meanwhile != nil {
 		meanwhile()
 	}
-	code := <-exit
+	code := <-e.exit
 	starts, err := kadm.NewClient(e.client).ListStartOffsets(e.t.Context(), topic)
 	if err != nil || starts.Error() != nil {
 		e.t.Fatalf("listing start offsets: got %v and %v, want no error", err, starts.Error())
 	}
 	return outcome{code, errs.String(), starts[topic][0].Offset}
+}
+
+// awaitHit waits until a request has met the rule, or the command has ended.
+func (e *emptying) awaitHit(rule *millracetest.Injection) {
+	for rule.Hits() == 0 && len(e.exit) == 0 {
+		time.Sleep(time.Millisecond)
+	}
 }
 
 // untilInTime repeats an attempt with a new topic while a busy machine makes the command give up without deleting.
@@ -146,5 +152,37 @@ func TestFutureTimestampOnKafkaIsReported(t *testing.T) {
 	})
 	if got.code == cli.ExitOK || got.logStart != 0 || !strings.Contains(got.errors, "future") {
 		t.Errorf("got %+v, want a failure that names the future timestamp, and the log start 0", got)
+	}
+}
+
+func TestTopicCreatedAgainDuringARetryIsNotEmptied(t *testing.T) {
+	t.Parallel()
+	e := newEmptying(t)
+	got := e.untilInTime(func(topic string) outcome {
+		rejecting := e.Inject(millracetest.Rule{API: "DeleteRecords", Topic: topic, Error: "NOT_LEADER_OR_FOLLOWER"})
+		return e.run(topic, func() {
+			e.awaitHit(rejecting)
+			if _, err := kadm.NewClient(e.client).DeleteTopic(t.Context(), topic); err != nil {
+				t.Fatal(err)
+			}
+			e.client.PurgeTopicsFromClient(topic)
+			e.Topic(topic, 1)
+			e.write(topic, -time.Hour)
+		})
+	})
+	if got.code == cli.ExitOK || got.logStart != 0 || !strings.Contains(got.errors, "topic was deleted") {
+		t.Errorf("got %+v, want a failure that names the deleted topic, and the log start 0", got)
+	}
+}
+
+func TestCompactionIsNamedAsTheCause(t *testing.T) {
+	t.Parallel()
+	e := newEmptying(t)
+	compact := "compact"
+	if _, err := kadm.NewClient(e.client).CreateTopic(t.Context(), 1, 1, map[string]*string{"cleanup.policy": &compact}, "state"); err != nil {
+		t.Fatal(err)
+	}
+	if got := e.run("state", nil); got.code == cli.ExitOK || !strings.Contains(got.errors, "cleanup.policy is compact") {
+		t.Errorf("got %+v, want a failure that names the cleanup policy", got)
 	}
 }
