@@ -109,16 +109,19 @@ func (r *reloading) current() *tls.Config {
 			} else if r.config.Load() != before {
 				r.log.Info("reloaded TLS certificates")
 			}
-			if left := time.Until(r.Expires()); left < soon {
-				r.ending.say(r.log, time.Hour, "TLS certificate expires soon", "file", r.options.Own.Location, "end", r.Expires())
+			if end := time.Unix(r.expires.Load(), 0); time.Until(end) < soon {
+				r.ending.say(r.log, time.Hour, "TLS certificate expires soon", "file", r.options.Own.Location, "end", end)
 			}
 		}
 	}
 	return r.config.Load()
 }
 
-// Expires is when the certificate for clients ends.
-func (r *reloading) Expires() time.Time { return time.Unix(r.expires.Load(), 0) }
+// Expires is when the certificate for clients ends. It looks for a renewed one too, since no client may connect for long.
+func (r *reloading) Expires() time.Time {
+	r.current()
+	return time.Unix(r.expires.Load(), 0)
+}
 
 // complaint is a line of the log that comes at most once in a while.
 type complaint struct{ last atomic.Int64 }
