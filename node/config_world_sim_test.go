@@ -49,7 +49,7 @@ func runConfigWorldAt(at level.Level, nodes int, properties map[string]string, r
 	if all[config.RemoteURL] != "" {
 		c.Bucket = &x.bucket
 	}
-	x.simBrokers = newSimBrokers(1, time.Hour, nodes, c)
+	x.simBrokers = newSimBrokers(1, 2*time.Hour, nodes, c)
 	return x.drive(10*time.Second, func() (err error) {
 		defer func() {
 			switch r := recover().(type) {

@@ -107,21 +107,26 @@ func (x *configWorld) wantStallReported(n *sim.Node, b *node.Broker) {
 // disks are too slow for a stall to be declared early.
 func TestStaleBrokerWithdraws(t *testing.T) {
 	runDiskWorldWith(t, level.Newest, 3, map[string]string{"millrace.wal.writes.in.flight": "1"}, func(x *configWorld) {
-		x.brokers[0].DelayDisk(600 * time.Millisecond)
-		x.brokers[1].DelayDisk(600 * time.Millisecond)
-		x.h.Clock.Sleep(10 * time.Second)
-		x.brokers[2].DelayDisk(9 * time.Second)
-		changes := 0
-		x.await("broker 3 has stale metadata", func() bool {
-			changes++
-			_ = x.c.SetQuota(fmt.Sprint("client", changes), "producer_byte_rate", 1e6) // any change will do
-			return node.Disk(x.started[2]).Stale
-		})
+		x.makeMetadataStale()
 		x.await("it is fenced", func() bool { return x.refuses(2) })
 		for _, n := range x.brokers {
 			n.DelayDisk(0)
 		}
 		x.awaitHealthy()
+	})
+}
+
+// makeMetadataStale delays all disks, and returns when broker 3 has found its metadata stale.
+func (x *configWorld) makeMetadataStale() {
+	x.brokers[0].DelayDisk(600 * time.Millisecond)
+	x.brokers[1].DelayDisk(600 * time.Millisecond)
+	x.h.Clock.Sleep(10 * time.Second)
+	x.brokers[2].DelayDisk(9 * time.Second)
+	changes := 0
+	x.await("broker 3 has stale metadata", func() bool {
+		changes++
+		_ = x.c.SetQuota(fmt.Sprint("client", changes), "producer_byte_rate", 1e6) // any change will do
+		return node.Disk(x.started[2]).Stale
 	})
 }
 

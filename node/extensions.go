@@ -1,6 +1,7 @@
 package node
 
 import (
+	"millrace/internal/health"
 	"millrace/node/internal/admin"
 	"millrace/node/internal/groups"
 	"millrace/node/internal/reassignment"
@@ -81,6 +82,10 @@ type (
 	ReplicaSet = admin.ReplicaSet
 	// Problem is a current problem, or one that stopping a broker would cause.
 	Problem = admin.Problem
+	// ProblemSeverity is "error", "warning", or "blocker" for what stopping a broker would cause.
+	ProblemSeverity = health.Severity
+	// ProblemSubject is what a Problem concerns.
+	ProblemSubject = health.Subject
 	// ClusterDetails is the responding broker's version, and the details of all brokers.
 	ClusterDetails = admin.ClusterDetails
 	// RegistryAddress is where a broker serves the Schema Registry.

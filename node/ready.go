@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/health"
 	"millrace/node/balance"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -23,6 +24,14 @@ type Condition struct {
 	Message string `json:"message"`
 	// Told marks an informational condition, which does not affect readiness.
 	Told bool `json:"told,omitempty"`
+	// Kind and Action are those of the problem that a cluster's Health has for the same state, if the condition is not met.
+	Kind   string `json:"kind,omitempty"`
+	Action string `json:"action,omitempty"`
+}
+
+// fail marks the condition as not met, because of a problem of a broker.
+func (c *Condition) fail(k *health.Kind, broker int32, message string) {
+	c.Met, c.Message, c.Kind, c.Action = false, message, k.Name, k.ActionFor(health.OnBroker(broker))
 }
 
 // String formats the condition as a line of text.
@@ -34,7 +43,11 @@ func (c Condition) String() string {
 	case !c.Met:
 		mark = "NO "
 	}
-	return fmt.Sprintf("%s %s: %s", mark, c.label(), c.Message)
+	line := fmt.Sprintf("%s %s: %s", mark, c.label(), c.Message)
+	if c.Action != "" {
+		line += " (what to do: " + c.Action + ")"
+	}
+	return line
 }
 
 // label is the condition's name in text. Name itself is part of the JSON, and cannot change.
@@ -110,7 +123,7 @@ func (b *Broker) Conditions() []Condition {
 }
 
 func (r *readiness) conditions() []Condition {
-	standing, space := r.set.Readiness(), r.set.Space()
+	standing, id := r.set.Readiness(), r.settings.Config.NodeID
 	err, failed := r.set.Failed().Try()
 	list := []Condition{
 		{Name: "healthy", Met: !failed, Message: "the data directory can be written"},
@@ -120,36 +133,42 @@ func (r *readiness) conditions() []Condition {
 	}
 	disk := r.set.Disk()
 	if disk.Stalled {
-		list[0].Met, list[0].Message = false, "the disk is stalled: "+disk.Detail
+		list[0].fail(health.DiskStalled, id, "the disk is stalled: "+disk.Detail)
 	}
 	if failed {
-		list[0].Message = err.Error()
+		list[0] = Condition{Name: "healthy", Message: err.Error()}
 	}
 	if standing.Leaving {
-		list[1].Message = "the node is about to stop"
+		list[1].fail(health.BrokerStopping, id, "the node is about to stop")
 	}
 	if standing.Controller < 0 {
-		list[2].Message = "no controller is reachable: a majority of the nodes must be running" + r.silentPeers()
+		list[2].fail(health.MetadataQuorum, id, "no controller is reachable: a majority of the nodes must be running"+r.silentPeers())
 	}
 	if standing.Fenced {
 		list[3].Message = "the node is fenced"
 	}
 	if disk.Withdrawn {
-		list[3].Met, list[3].Message = false, "the node refuses clients until its disk responds and its metadata is current"
+		cause := health.MetadataStale
+		if disk.Stalled {
+			cause = health.DiskStalled
+		}
+		list[3].fail(cause, id, "the node refuses clients until its disk responds and its metadata is current")
 	}
 	if disk.Slow {
-		list = append(list, Condition{Name: "disk latency", Told: true, Message: "the disk is slow: " + disk.Detail})
+		latency := Condition{Name: "disk latency", Told: true}
+		latency.fail(health.DiskSlow, id, "the disk is slow: "+disk.Detail)
+		list = append(list, latency)
 	}
 	retired := Condition{Name: "whole", Met: standing.Retired == 0, Told: standing.Retired == 0, Message: "no replica here has lost its log"}
 	if standing.Retired > 0 {
-		retired.Message = fmt.Sprintf("%d shards have lost their log here, and are only on the other nodes", standing.Retired)
+		retired.fail(health.ReplicaRetired, id, fmt.Sprintf("%d shards have lost their log here, and are only on the other nodes", standing.Retired))
 	}
-	room := Condition{Name: "room", Met: space.Produce, Told: true, Message: "the disk has free space"}
-	if !space.Produce {
-		room.Message = "the disk is nearly full: produces are refused"
+	room := Condition{Name: "room", Met: true, Told: true, Message: "the disk has free space"}
+	if !r.set.Space().Produce {
+		room.fail(health.DiskFull, id, "the disk is nearly full: produces are refused")
 	}
 	if dir := r.set.FullWALDir(); dir != "" {
-		room.Message = "the WAL volume is nearly full (" + dir + "): produces are refused"
+		room.fail(health.WALFull, id, "the WAL volume is nearly full ("+dir+"): produces are refused")
 	}
 	return append(list, r.caughtUpCondition(standing), retired, room)
 }
@@ -222,20 +241,17 @@ func (r *readiness) hasCaughtUp(now bool) bool {
 	return r.caughtUp.Load() > 0
 }
 
-// certificateWarningPeriod is how long before its expiry a certificate is reported.
-const certificateWarningPeriod = 14 * 24 * time.Hour
-
 // certificateConditions report the expiry of certificates. They do not affect readiness: clients reject an expired certificate
 // themselves.
 func certificateConditions(c *Config, now time.Time) []Condition {
 	var list []Condition
 	security.EachCertificate(c, func(listener string, end time.Time) {
-		which := "the certificate of the listener " + listener
-		if listener == security.PeerListener {
-			which = "the peer certificate"
+		text, expiring := security.DescribeCertificate(listener, end, now)
+		condition := Condition{Name: "certificate", Met: true, Told: true, Message: text}
+		if expiring {
+			condition.fail(health.CertificateExpiring, c.NodeID, text)
 		}
-		list = append(list, Condition{Name: "certificate", Met: end.Sub(now) >= certificateWarningPeriod, Told: true,
-			Message: fmt.Sprintf("%s is valid until %s", which, end.UTC().Format(time.DateTime))})
+		list = append(list, condition)
 	})
 	return list
 }

@@ -6,8 +6,8 @@ package node
 //go:noinline
 func StopBlockers(b *Broker) (blockers []Problem, known bool) {
 	parts := partsOf(b)
-	health, current := parts.features.admin.Health()
-	for _, broker := range health.Brokers {
+	brokers, current := parts.features.admin.CheckStops()
+	for _, broker := range brokers {
 		if broker.Broker != parts.core.Config.NodeID {
 			continue
 		}

@@ -163,7 +163,10 @@ func readTyped(words []string, whole bool) error {
 		return err
 	}
 	var open *pflag.ValueRequiredError // a sentence may leave the value out
-	if err := c.ParseFlags(rest); err != nil && (whole || !errors.As(err, &open)) {
+	switch err := c.ParseFlags(rest); {
+	case errors.Is(err, pflag.ErrHelp):
+		whole = false
+	case err != nil && (whole || !errors.As(err, &open)):
 		return err
 	}
 	switch args := c.Flags().Args(); {

@@ -4,11 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/health"
 	"millrace/internal/human"
 	"millrace/node"
 )
@@ -16,6 +18,43 @@ import (
 // Health returns the cluster's health. Some brokers may run a release without health checks. If all do, it is derived from
 // their metadata.
 func (k Client) Health(ctx context.Context) (*node.Health, error) {
+	h, err := k.reportedHealth(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, b := range h.Brokers {
+		i := slices.IndexFunc(h.Problems, func(p node.Problem) bool { return health.DiskFull.Is(p) && health.IsAbout(p, b.Broker) })
+		if i >= 0 && !b.Checked {
+			h.Problems[i] = k.identifyFullVolume(ctx, b.Broker, h.Problems[i])
+		}
+	}
+	return h, nil
+}
+
+// identifyFullVolume corrects a problem of the kind disk-full, which stands for either volume unless the broker has reported it itself.
+func (k Client) identifyFullVolume(ctx context.Context, broker int32, p node.Problem) node.Problem {
+	ctx, cancel := context.WithTimeout(ctx, activityTimeout/2)
+	defer cancel()
+	_, space, err := k.diskSpace(ctx, broker)
+	switch {
+	case err != nil:
+		p.Action = "see in its /readyz which volume is full; for the WAL's own, " + health.WALFull.Action + "; otherwise " + p.Action
+	case space.FullWAL != "":
+		return health.OfFullWAL(broker, space.FullWAL)
+	}
+	return p
+}
+
+func (k Client) diskSpace(ctx context.Context, broker int32) (dirs *kmsg.DescribeLogDirsResponse, space node.ToldSpace, err error) {
+	dirs, text, err := k.describeLogDirsTagged(ctx, broker, []kmsg.DescribeLogDirsRequestTopic{}, []byte{1})
+	if err != nil {
+		return nil, space, err
+	}
+	err = json.Unmarshal(text, &space)
+	return dirs, space, err
+}
+
+func (k Client) reportedHealth(ctx context.Context) (*node.Health, error) {
 	h, brokers, err := requestHealth(ctx, k.responsive(ctx))
 	if h != nil || err != nil {
 		return h, err
@@ -47,8 +86,10 @@ func requestHealth(ctx context.Context, of requestor) (h *node.Health, brokers [
 	if err != nil {
 		return nil, nil, fmt.Errorf("checking the cluster's health: %w", err)
 	}
-	if taggedJSON(&a.UnknownTags, &h) {
-		return h, nil, nil
+	var report json.RawMessage
+	if taggedJSON(&a.UnknownTags, &report) {
+		h, err = health.Decode(report)
+		return h, nil, err
 	}
 	for _, b := range a.Brokers {
 		brokers = append(brokers, b.NodeID)
@@ -76,15 +117,14 @@ func (k Client) CheckDiskSpace(ctx context.Context) error {
 		return nil
 	}
 	for _, b := range brokers {
-		dirs, text, err := k.describeLogDirsTagged(ctx, b.NodeID, []kmsg.DescribeLogDirsRequestTopic{}, []byte{1})
-		var report node.ToldSpace
-		if err != nil || json.Unmarshal(text, &report) != nil || !report.Full {
+		dirs, report, err := k.diskSpace(ctx, b.NodeID)
+		if err != nil || !report.Full {
 			continue
 		}
 		if report.FullWAL != "" {
 			return &Error{Kind: Rejected, Code: kerr.KafkaStorageError.Message,
 				Message: fmt.Sprintf("the WAL volume of broker %d is nearly full (%s): it rejects writes", b.NodeID, report.FullWAL),
-				Hint:    "remove other files from that volume, or enlarge it; deleting topics frees nothing there"}
+				Hint:    health.WALFull.Action}
 		}
 		left := ""
 		if len(dirs.Dirs) > 0 && dirs.Dirs[0].UsableBytes >= 0 {

@@ -51,7 +51,7 @@ func (s *Server) stopz(w http.ResponseWriter, r *http.Request) {
 	default:
 		http.Error(w, "cannot stop yet:", http.StatusConflict)
 		for _, p := range blockers {
-			fmt.Fprintln(w, p.Message)
+			fmt.Fprintf(w, "%s (what to do: %s)\n", p.Message, p.Action)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package web_test
 import (
 	"testing"
 
+	"millrace/internal/health"
 	"millrace/internal/web/webtest"
 )
 
@@ -20,6 +21,7 @@ func TestStopProbe(t *testing.T) {
 	c.Stop(2)
 	await("it cannot stop while another is down", 409)
 	c.Stranger().At(c.URL(0)).Get("/stopz").Want(409, "the controller quorum would have 1 of 3 voters")
+	c.Stranger().At(c.URL(0)).Get("/stopz").Want(409, health.AsBlocker(health.MetadataQuorum, "").Action)
 	c.Restart(2)
 	await("it can stop once the other has returned", 200)
 	c.Stop(1)

@@ -255,21 +255,21 @@ func (a *admitter) refuse(q *request) (Result, bool) {
 			return Result{}, false // allowed on a full disk: an open transaction pins more space than its marker
 		}
 		if q.kind == kindBatch && a.partitions.settings[q.partition].Internal {
-			return Result{Error: wire.ErrKafkaStorageError, Message: diskFull}, !space.Coordinate
+			return space.refusal(), !space.Coordinate
 		}
 		if grows && (!space.Produce || !a.o.Allowance.Take(len(q.batch.Bytes))) {
-			return Result{Error: wire.ErrKafkaStorageError, Message: diskFull}, true
+			return space.refusal(), true
 		}
 		if grows && a.tracker.quorumDiskFull(a.tick) {
 			return Result{
 				Error: wire.ErrKafkaStorageError,
 				Message: "the disks of too many replicas are nearly full to reach a quorum: " +
-					"free disk space there, or delete records or topics",
+					"`millrace cluster health` names the volumes, and how to free them",
 			}, true
 		}
 	case kindCommand: // kindAdopt is exempt: its topic already passed this check, and startup waits for it
 		if !space.Grow && !a.machine.Frees(q.command, space.Coordinate) {
-			return Result{Error: wire.ErrKafkaStorageError, Message: diskFull}, true
+			return space.refusal(), true
 		}
 	}
 	return Result{}, false

@@ -168,7 +168,7 @@ func (a *admitter) refuseAction(p *hostedPartition, action *queue.Action) Result
 		return Result{Error: wire.ErrOffsetOutOfRange, Message: fmt.Sprintf("offset %d is beyond the end of the log", end-1)}
 	case kind == queue.Resolve || kind == queue.Archive || kind == queue.Close:
 	case !a.space.Coordinate:
-		return Result{Error: wire.ErrKafkaStorageError, Message: diskFull}
+		return a.space.refusal()
 	case a.partitions.queues.tooLarge(p.id, action, end, a.o.level()):
 		return Result{Error: wire.ErrKafkaStorageError, Message: queuesTooLarge}
 	}

@@ -1,8 +1,9 @@
 package shard
 
-import "millrace/node/host"
-
-const diskFull = "the disk is nearly full: free disk space, or delete records or topics"
+import (
+	"millrace/net/wire"
+	"millrace/node/host"
+)
 
 // Space lists the kinds of writes that the free disk space allows.
 type Space struct {
@@ -13,6 +14,16 @@ type Space struct {
 	Coordinate bool
 	// Grow allows catalog commands that use space, such as creating topics. Without it, Machine.Frees decides.
 	Grow bool
+	// WALFull is set if a volume that only the WAL uses lacks space.
+	WALFull bool
+}
+
+// refusal is the result of a write that the space does not allow.
+func (s Space) refusal() Result {
+	if s.WALFull {
+		return Result{Error: wire.ErrKafkaStorageError, Message: "the WAL volume is nearly full: remove other files from it, or enlarge it"}
+	}
+	return Result{Error: wire.ErrKafkaStorageError, Message: "the disk is nearly full: free disk space, or delete records or topics"}
 }
 
 // Allowance is the number of bytes that may be appended before the next check of free space. A disk can fill up between

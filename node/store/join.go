@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"millrace/net/peer"
 	"millrace/node/host"
@@ -161,7 +160,7 @@ func (m *membership) rejoin(identity *Identity, f *bootstrap, reason error) (und
 				return nil, fmt.Errorf("%w; the cluster refused to readmit the node: %w", reason, err)
 			}
 			return nil, identity.admitted(admission, m.address)
-		case f.checkMember(a) != nil && !strings.Contains(err.Error(), unknownCall):
+		case f.checkMember(a) != nil && !IsUnknownCall(err):
 			// Retry later, unless the peer's release is older than level 4 and so does not support joins.
 			undecided = err
 		}

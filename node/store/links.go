@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -41,6 +42,9 @@ var ErrUnknownCall = errors.New(unknownCall + " this kind")
 
 // unknownCall is the prefix of ErrUnknownCall's text. Peers match it, so it must be the same in all releases.
 const unknownCall = "this release does not know calls of"
+
+// IsUnknownCall reports whether a peer has responded with ErrUnknownCall, of which only the text arrives.
+func IsUnknownCall(err error) bool { return strings.Contains(err.Error(), unknownCall) }
 
 // The kinds of one-way messages between nodes.
 const (

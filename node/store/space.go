@@ -110,7 +110,9 @@ func (s *spaceMonitor) check() {
 		return
 	}
 	s.allowance.Set(min(maxAdmissible(free, produceMark), admissible), left)
-	s.publish(shard.Space{Produce: data.Produce && log.Produce, Coordinate: data.Coordinate && log.Coordinate, Grow: data.Grow && log.Grow})
+	s.publish(shard.Space{
+		Produce: data.Produce && log.Produce, Coordinate: data.Coordinate && log.Coordinate, Grow: data.Grow && log.Grow, WALFull: !log.Produce,
+	})
 	if data != *s.data.Peek() {
 		s.data.Store(&data)
 		s.logChange(data, usage.Free>>20)

@@ -11,6 +11,8 @@ type Observed struct {
 	States [CompleteAbort + 1]int
 	// Oldest is the start time of the oldest open transaction in Unix milliseconds, or -1 if none is open.
 	Oldest int64
+	// OldestID is the transactional id of that transaction, or the lowest of several.
+	OldestID string
 	// Unmarked counts the markers of decided transactions that are not written yet.
 	Unmarked int
 }
@@ -23,9 +25,7 @@ func (c *Coordinator) observe() *Observed {
 		switch {
 		case r.state == Ongoing:
 			start := c.reportedStart(id, r)
-			if o.Oldest < 0 || start < o.Oldest {
-				o.Oldest = start
-			}
+			o.Offer(id, start)
 		case r.state.preparing():
 			o.Unmarked += len(c.of(id).unmarked)
 		}
@@ -57,5 +57,13 @@ func (c *Coordinator) ended(f *flight, late bool) {
 		c.out.Ended = append(c.out.Ended, TimedOut)
 	default:
 		c.out.Ended = append(c.out.Ended, Fenced)
+	}
+}
+
+// Offer makes an open transaction the oldest if it is.
+func (o *Observed) Offer(id string, start int64) {
+	tied := start == o.Oldest && id < o.OldestID
+	if o.Oldest < 0 || start < o.Oldest || tied {
+		o.Oldest, o.OldestID = start, id
 	}
 }

@@ -1,9 +1,9 @@
 // Command doclists writes the parts of the documentation that repeat a list from elsewhere in the repository:
 //
-//   - the kinds of health problems and warnings in docs/operations.md, from the code that reports them;
+//   - the kinds of health problems in docs/health.md, from their definitions in internal/health;
 //   - the packages of the broker in node/doc.go, from their package comments;
 //   - the README's table of figures, from docs/performance.md.
 //
-// It only parses source files, so it compiles none of the broker. `go generate ./node` runs it. Its tests fail if one of these parts
+// It compiles none of the broker's features. `go generate ./node` runs it. Its tests fail if one of these parts
 // is stale, if a page is missing from the manual's index, or if a package is missing from docs/architecture.md.
 package main

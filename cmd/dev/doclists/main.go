@@ -24,7 +24,7 @@ const (
 
 var parts = []part{
 	{"README.md", pageBegin, pageEnd, headlineFigures},
-	{"docs/operations.md", pageBegin, pageEnd, healthKinds},
+	{"docs/health.md", pageBegin, pageEnd, healthKinds},
 	{"node/doc.go", "// cmd/dev/doclists writes this list from the package comments below internal:\n//\n", "//\n", brokerPackages},
 }
 

@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"testing/fstest"
 )
 
 var checkout = os.DirFS("../../..")
@@ -30,28 +29,6 @@ func TestListsAreUpToDate(t *testing.T) {
 		if mustRead(t, p.file) != want {
 			t.Errorf("%s is stale: run go run ./cmd/dev/doclists", p.file)
 		}
-	}
-}
-
-func TestKindList(t *testing.T) {
-	list := func(body string) (string, error) {
-		source := "package p\nconst named = \"constant\"\n" + body
-		return kindList(fstest.MapFS{"p/p.go": {Data: []byte(source)}}, []string{"p"}, "Problem")
-	}
-	got, err := list(`
-func f() {
-	p := Problem{Kind: "literal"}
-	p.Message, p.Kind = "text", "assigned"
-	_ = core.Problem{Kind: named}
-	_ = []Problem{{Kind: "element"}, {Kind: "literal"}, {Kind: p.Kind}}
-	_ = RemoteProblem{Kind: "another type"}
-}
-func g() { e.Kind = "another function" }`)
-	if want := "`assigned`, `constant`, `element`, `literal`"; got != want || err != nil {
-		t.Errorf("got %s and error %v, want %s", got, err, want)
-	}
-	if got, err := list(`func f(kind string) { _ = Problem{Kind: kind} }`); err == nil {
-		t.Errorf("got %s for a kind in a variable, want an error instead of an incomplete list", got)
 	}
 }
 

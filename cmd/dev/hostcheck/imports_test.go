@@ -123,7 +123,8 @@ var importRules = map[string][]string{
 	"internal/backupkey":    {"internal/textfile"},
 	"internal/objectstore":  {"internal/volume", "internal/human", "internal/oserror", "internal/osfile", "node/host"},
 	"internal/adminapi":     {"net/wire", "node/access", "node/catalog", "partition/history"},
-	"internal/admin":        {"internal/adminapi", "internal/human", "node", "node/access", "node/catalog", "node/config", "node/store", "partition"},
+	"internal/health...":    {"internal/adminapi", "internal/health", "internal/human"},
+	"internal/admin":        {"internal/adminapi", "internal/health", "internal/human", "node", "node/access", "node/catalog", "node/config", "node/store", "partition"},
 	"internal/recopy":       {"internal/admin", "internal/adminapi", "node", "node/catalog", "node/schemas", "partition/history"},
 	"internal/apply":        {"internal/admin", "internal/adminapi", "internal/human", "internal/textfile", "node/access", "node/config", "node/schemas", "internal/ctxtime"},
 	"internal/openid":       {"internal/textfile", "node/config", "node/host/keystore"},
@@ -156,6 +157,7 @@ var importRules = map[string][]string{
 	"cmd/dev/compat/answers": {"net/wire"},
 	"cmd/dev/avrooracle":     {"internal/schema...", "cmd/internal/install"},
 	"cmd/dev/examples":       {"cmd/internal...", "internal/verdict"},
+	"cmd/dev/doclists":       {"internal/health"},
 	"cmd/dev/configpage":     {"node/config"},
 	"cmd/dev/protocolpage":   {"node", "node/level", "net/wire"},
 	"cmd/internal/...":       {"cmd/internal...", "net/ports"},
@@ -164,7 +166,7 @@ var importRules = map[string][]string{
 
 // feature lists what every package of the broker may import, and more.
 func feature(more ...string) []string {
-	return append(more, "internal/adminapi", "node/internal/core", "node/access", "node/catalog", "node/config", "node/host", "node/ordered", "node/relay", "node/shard", "node/store", "node/tasks", "node/zones", "partition...", "net/wire")
+	return append(more, "internal/adminapi", "internal/health", "node/internal/core", "node/access", "node/catalog", "node/config", "node/host", "node/ordered", "node/relay", "node/shard", "node/store", "node/tasks", "node/zones", "partition...", "net/wire")
 }
 
 // everywhere lists packages without effects of their own: the names of planted bugs, the levels of a cluster, the sections of formats, checksums,

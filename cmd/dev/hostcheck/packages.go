@@ -36,7 +36,8 @@ var exceptions = map[string]level{
 	"internal/loglimit":            simulated,
 	"internal/topicname":           simulated,
 	"internal/buckettest":          simulated,
-	"internal/adminapi":            simulated,     // brokers run it
+	"internal/adminapi":            simulated, // brokers run it
+	"internal/health":              simulated,
 	"internal/diskwatch":           hostInterface, // all tasks of a broker share its Tracker
 	"chaos":                        free,
 	"linearizability":              free,

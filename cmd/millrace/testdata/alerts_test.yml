@@ -39,3 +39,45 @@ tests:
         exp_samples:
           - {labels: '{alertname="MillraceGroupNearRetention",group="live"}', value: 1}
           - {labels: '{alertname="MillraceGroupRecordsRemoved",group="live"}', value: 1}
+  - name: the general alerts cover a kind that the rules do not name
+    interval: 1m
+    input_series:
+      - {series: 'millrace_health_problems{instance="a",kind="future-error",severity="error"}', values: 1+0x40}
+      - {series: 'millrace_health_problems{instance="b",kind="future-error",severity="error"}', values: 0+0x40}
+      - {series: 'millrace_health_problems{instance="a",kind="future-warning",severity="warning"}', values: 2+0x40}
+      - {series: 'millrace_health_problems{instance="a",kind="broker-down",severity="error"}', values: 1+0x10 0+0x29}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 14m, exp_samples: []}
+      - expr: count by (alertname, kind, severity) (ALERTS{alertstate="firing"})
+        eval_time: 31m
+        exp_samples:
+          - {labels: '{alertname="MillraceHealthError",kind="future-error",severity="critical"}', value: 1}
+          - {labels: '{alertname="MillraceHealthWarning",kind="future-warning",severity="warning"}', value: 1}
+  - name: only a full data volume gets the advice to delete records
+    interval: 1m
+    input_series:
+      - {series: 'millrace_space_for_produces{instance="wal"}', values: 0+0x2}
+      - {series: 'millrace_volume_full{instance="wal",volume="data"}', values: 0+0x2}
+      - {series: 'millrace_volume_full{instance="wal",volume="wal"}', values: 1+0x2}
+      - {series: 'millrace_space_for_produces{instance="data"}', values: 0+0x2}
+      - {series: 'millrace_volume_full{instance="data",volume="data"}', values: 1+0x2}
+      - {series: 'millrace_space_for_produces{instance="both"}', values: 0+0x2}
+      - {series: 'millrace_volume_full{instance="both",volume="data"}', values: 1+0x2}
+      - {series: 'millrace_volume_full{instance="both",volume="wal"}', values: 1+0x2}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="MillraceWalVolumeRefusesProduces",instance="wal"}', value: 1}
+          - {labels: '{alertname="MillraceDiskRefusesProduces",instance="data"}', value: 1}
+          - {labels: '{alertname="MillraceWalVolumeRefusesProduces",instance="both"}', value: 1}
+          - {labels: '{alertname="MillraceDiskRefusesProduces",instance="both"}', value: 1}
+  - name: a WAL volume that fills up is announced
+    interval: 1m
+    input_series:
+      - {series: 'millrace_volume_free_bytes{instance="a",volume="wal"}', values: 190-1x40}
+      - {series: 'millrace_volume_total_bytes{instance="a",volume="wal"}', values: 1000+0x40}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: '{alertname="MillraceWalVolumeFillsUp"}', value: 1}]

@@ -1,10 +1,10 @@
 package activity
 
 import (
-	"fmt"
 	"time"
 
 	"millrace/internal/adminapi"
+	"millrace/internal/health"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -173,27 +173,27 @@ func (s *Service) faults() (found []string) {
 	for _, b := range image.Brokers.All {
 		switch state := set.BrokerState(b); {
 		case state.Disk.Stalled:
-			found = append(found, fmt.Sprint("disk-stalled ", b.Node))
+			found = append(found, health.FaultKey(health.DiskStalled.Name, health.OnBroker(b.Node)))
 		case !state.Up:
-			found = append(found, fmt.Sprint("broker-down ", b.Node))
+			found = append(found, health.FaultKey(health.BrokerDown.Name, health.OnBroker(b.Node)))
 		case state.Stopping:
-			found = append(found, fmt.Sprint("broker-stopping ", b.Node))
+			found = append(found, health.FaultKey(health.BrokerStopping.Name, health.OnBroker(b.Node)))
 		case state.Full:
-			found = append(found, fmt.Sprint("disk-full ", b.Node))
+			found = append(found, health.FaultKey(health.DiskFull.Name, health.OnBroker(b.Node)))
 		case state.Disk.Slow:
-			found = append(found, fmt.Sprint("disk-slow ", b.Node))
+			found = append(found, health.FaultKey(health.DiskSlow.Name, health.OnBroker(b.Node)))
 		}
 	}
 	if r := set.ShardRedundancy(image, 0); !r.Led || len(r.InSync) < r.Members {
-		found = append(found, "metadata-quorum")
+		found = append(found, health.MetadataQuorum.Name)
 	}
 	for _, shard := range image.Shards.All {
 		switch r := set.ShardRedundancy(image, shard.ID); {
 		case shard.Partitions == 0:
 		case !r.Led:
-			found = append(found, "offline")
+			found = append(found, health.Offline.Name)
 		case len(r.InSync) < r.Members:
-			found = append(found, "under-replicated")
+			found = append(found, health.UnderReplicated.Name)
 		}
 	}
 	return found

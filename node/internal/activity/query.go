@@ -1,15 +1,12 @@
 package activity
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 
 	"millrace/internal/adminapi"
 	"millrace/node/access"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
-	"millrace/node/store"
 )
 
 // Short names for the types of package adminapi.
@@ -26,7 +23,7 @@ func (s *Service) report(c *core.Request, q *Query) (*Report, error) {
 	r, cluster := &Report{}, c.Allowed(core.OnCluster(access.Describe))
 	if q.Load && cluster {
 		s.addLoad(c, q, r)
-		r.Compaction = s.stuckCompactions()
+		r.Compaction = s.broker.StuckCompactions()
 	}
 	lag := s.groups.LastLag()
 	if q.History || q.Consumers || q.Lag {
@@ -56,25 +53,6 @@ func (s *Service) report(c *core.Request, q *Query) (*Report, error) {
 		r.Clients = s.telemetry.GroupClients(c, q.Clients)
 	}
 	return r, nil
-}
-
-// stuckCompactions names a topic, which DESCRIBE on the cluster allows.
-func (s *Service) stuckCompactions() *adminapi.StuckCompactions {
-	stuck := s.broker.Store.StuckCompactions()
-	if len(stuck) == 0 {
-		return nil
-	}
-	oldest := slices.MinFunc(stuck, func(a, b store.StuckCompaction) int { return cmp.Compare(a.Since, b.Since) })
-	r := &adminapi.StuckCompactions{Partitions: len(stuck), Example: oldest.ID.String(), Since: oldest.Since}
-	if t, ok := s.broker.Store.Catalog().StoredTopic(oldest.ID.Topic); ok {
-		r.Example = fmt.Sprintf("%s-%d", t.Name, oldest.ID.Index)
-	}
-	if oldest.Err != nil {
-		r.Error = oldest.Err.Error()
-	} else {
-		r.NeededBytes = oldest.Needed
-	}
-	return r
 }
 
 func visible(c *core.Request, l *groups.PartitionLag) bool {

@@ -101,7 +101,11 @@ func TestLongTransactionIsAFinding(t *testing.T) {
 	clock.Shift(-2 * time.Minute)
 	c, producer := start(t, clock)
 	findings := func(k admin.Client) []admin.Finding {
-		all := k.Diagnose(t.Context(), &node.Health{}, admin.Activity{1: report(t, k, admin.DiagnosisQuery())})
+		h, err := k.Health(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		all := k.Diagnose(t.Context(), h, admin.Activity{1: report(t, k, admin.DiagnosisQuery())})
 		return slices.DeleteFunc(all, func(f admin.Finding) bool { return f.Kind != "long-transaction" })
 	}
 	k := clientOf(t, c, webtest.Admin)

@@ -8,6 +8,7 @@ import (
 	"millrace/node/internal/groups"
 	"millrace/node/internal/reassignment"
 	"millrace/node/level"
+	"millrace/node/store"
 )
 
 // Service serves the APIs for discovery, topics, configs and cluster administration.
@@ -29,7 +30,9 @@ func New(b *core.Broker, g *groups.Service, r *reassignment.Service) *Service {
 	g.SetTopicCreator(s.createStreamsTopic)
 	describe, alter := core.Needs(access.Cluster, access.Describe), core.Needs(access.Cluster, access.Alter)
 	s.Feature = core.Feature{
-		Name: "admin", AdminCalls: []core.AdminCall{demoteCall()}, Init: s.init, Metrics: s.deletedMetrics,
+		Name: "admin", AdminCalls: []core.AdminCall{demoteCall()}, Init: s.init,
+		Metrics:  func(o *store.Overview) []core.Metric { return append(s.deletedMetrics(o), s.healthMetrics()...) },
+		Problems: s.upgradeProblems, OwnProblems: s.ownProblems,
 		Routes: []core.Route{
 			core.NewRoute(core.Needs(access.Topic, access.Describe).And(access.Topic, access.Create).Or(access.Cluster, access.Create), s.metadata, 0, 13),
 			core.NewRoute(core.Needs(access.Group, access.Describe).And(access.TransactionalID, access.Describe), s.findCoordinator, 0, 6),

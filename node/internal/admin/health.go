@@ -1,51 +1,24 @@
 package admin
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 
+	"millrace/internal/health"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
 	"millrace/node/store"
+	"millrace/node/tasks"
 )
 
-// Health is the state of a cluster as one broker sees it. DescribeCluster returns it as JSON when the request has TellTag.
-type Health struct {
-	// Healthy says that there are no problems: all brokers are up, and all voters and replicas are in sync.
-	Healthy    bool           `json:"healthy"`
-	Controller int32          `json:"controller"`
-	Partitions int            `json:"partitions"`
-	Moving     int            `json:"movingPartitions"`
-	Problems   []Problem      `json:"problems"`
-	Brokers    []BrokerHealth `json:"brokers"`
-	// Derived is set if a client has derived the health from metadata, because no broker reports it. Disks are then unchecked.
-	Derived bool `json:"derived,omitempty"`
-}
-
-// BrokerHealth reports whether a broker can be stopped safely, and what prevents it.
-type BrokerHealth struct {
-	Broker   int32     `json:"broker"`
-	Up       bool      `json:"up"`
-	CanStop  bool      `json:"canStop"`
-	Blockers []Problem `json:"blockers"`
-	// Demoted is why the broker gives up leadership: "operator", "disk", or "" if it does not.
-	Demoted string `json:"demoted,omitempty"`
-}
-
-// Problem is something that is wrong, or would be if a broker stopped.
-type Problem struct {
-	// Kind is a stable name for programs.
-	Kind    string `json:"kind"`
-	Message string `json:"message"`
-	// Partitions is how many are affected, Examples the first few.
-	Partitions int      `json:"partitions,omitempty"`
-	Examples   []string `json:"examples,omitempty"`
-	// Unavoidable says that waiting does not help: all replicas are in sync, and there are too few of them.
-	Unavoidable bool `json:"unavoidable,omitempty"`
-}
+// Short names for the types of package health. DescribeCluster returns a Health as JSON when the request has TellTag.
+type (
+	Health       = health.Report
+	BrokerHealth = health.Broker
+	Problem      = health.Problem
+)
 
 // maxExamples limits the partitions that a problem names.
 const maxExamples = 5
@@ -60,38 +33,76 @@ func (s *Service) describeHealth(c *core.Request, a *wire.DescribeClusterRespons
 	if image == nil {
 		image = s.broker.Store.Catalog()
 	}
-	a.MillraceHealth, _ = json.Marshal(s.health(image, failed.Error == wire.ErrNone))
+	h := s.checkReplication(image, failed.Error == wire.ErrNone)
+	health.Add(&h.Health, s.broker.ClusterProblems(image)...)
+	c.Blocked(func() { s.addOwnProblems(h, image) })
+	h.Warnings = health.Shorten(slices.DeleteFunc(h.Warnings, func(p Problem) bool { return !visible(c, p.Subject) }))
+	a.MillraceHealth, _ = health.Encode(h.result())
 }
 
-// Health checks the cluster for a caller in this process. current reports whether the controller quorum has confirmed the metadata.
-func (s *Service) Health() (h Health, current bool) {
+// visible reports whether the principal may know of a group or a transaction. DESCRIBE on the cluster does not reveal their names.
+func visible(c *core.Request, s health.Subject) bool {
+	switch {
+	case s.Group != "":
+		return c.Allowed(core.OnGroup(access.Describe, s.Group)) && c.Allowed(core.OnTopic(access.Describe, s.Topic))
+	case s.Transaction != "":
+		return c.Allowed(core.OnTransactionalID(access.Describe, s.Transaction))
+	}
+	return true
+}
+
+// addOwnProblems asks the brokers concurrently, except those that are already reported as unusable.
+func (s *Service) addOwnProblems(h *healthCheck, image *catalog.Image) {
+	found := make([][]Problem, len(h.Brokers))
+	_ = tasks.NewGroup(s.broker.Host).Each("admin.problems", len(found), len(found), func(i int) error {
+		if b := &h.Brokers[i]; slices.Contains(h.usable, b.Broker) {
+			found[i], b.Checked = s.broker.ProblemsOf(image, b.Broker)
+		}
+		return nil
+	})
+	for i, b := range h.Brokers {
+		if !b.Checked && slices.Contains(h.full, b.Broker) { // only the broker knows which of its volumes is full
+			found[i] = append(found[i], fullDisk(image, b.Broker))
+		}
+	}
+	health.Add(&h.Health, slices.Concat(found...)...)
+}
+
+// CheckStops reports for a caller in this process which brokers can stop. current reports whether the controller quorum has
+// confirmed the metadata.
+func (s *Service) CheckStops() (brokers []BrokerHealth, current bool) {
 	b := s.broker
 	if b.Standalone() {
-		return s.health(b.Store.Catalog(), true), true
+		return s.checkReplication(b.Store.Catalog(), true).result().Brokers, true
 	}
 	image, code := b.Cluster.ReadCatalog(b.Host.Clock.Now().Add(2 * core.ReadIndexTimeout))
-	if code != wire.ErrNone {
-		return s.health(b.Store.Catalog(), false), false
+	current = code == wire.ErrNone
+	if !current {
+		image = b.Store.Catalog()
 	}
-	return s.health(image, true), true
+	return s.checkReplication(image, current).result().Brokers, current
 }
 
-// health checks all brokers and partitions. current is set if the controller quorum has confirmed the image.
-func (s *Service) health(image *catalog.Image, current bool) Health {
+// upgradeProblems compares the cluster's feature level with the highest that this broker supports.
+func (s *Service) upgradeProblems(image *catalog.Image) []Problem {
+	supported := s.broker.Store.SupportedLevel(s.broker.Config.NodeID, 0)
+	if image.Level() >= supported {
+		return nil
+	}
+	message := fmt.Sprintf("the upgrade is unfinished: the cluster uses feature level %d of %d", image.Level(), supported)
+	return []Problem{health.UpgradeUnfinished.Problem(health.Subject{}, message)}
+}
+
+// checkReplication checks all brokers and partitions. current is set if the controller quorum has confirmed the image.
+func (s *Service) checkReplication(image *catalog.Image, current bool) *healthCheck {
 	b := s.broker
-	h := healthCheck{Health: Health{Controller: b.Store.Controller(), Moving: image.Moves.Len(), Problems: []Problem{}}}
+	h := &healthCheck{Health: Health{Controller: b.Store.Controller(), Moving: image.Moves.Len(), Problems: []Problem{}}}
 	for _, r := range image.Brokers.All {
 		h.addBroker(r.Node, b.Store.BrokerState(r))
 		if image.HasDocument(store.DemotionKey(r)) {
 			h.Brokers[len(h.Brokers)-1].Demoted = "operator"
 		}
-	}
-	if image.Deleted.Len() > 0 {
-		for i := range h.Problems {
-			if p := &h.Problems[i]; p.Kind == "disk-full" {
-				p.Message += "; deleted topics take space until they are purged: see `millrace topic list-deleted`"
-			}
-		}
+		h.Warnings = append(h.Warnings, health.OfDemotion(h.Brokers[len(h.Brokers)-1])...)
 	}
 	quorum := b.Store.ShardRedundancy(image, 0)
 	quorum.Led = quorum.Led && current
@@ -115,10 +126,7 @@ func (s *Service) health(image *catalog.Image, current bool) Health {
 			h.addPartition(topicPartition{t.Name, i}, r, max(r.Members, int(p.Wants)), minInSync)
 		}
 	}
-	for _, p := range b.Problems(image) {
-		h.Problems = append(h.Problems, Problem{Kind: p.Kind, Message: p.Message})
-	}
-	return h.result()
+	return h
 }
 
 // healthCheck collects a Health.
@@ -126,6 +134,8 @@ type healthCheck struct {
 	Health
 	// full are the brokers whose disks reject produces.
 	full []int32
+	// usable are the brokers that are up, and neither stopping nor withdrawn.
+	usable []int32
 }
 
 type topicPartition struct {
@@ -135,6 +145,7 @@ type topicPartition struct {
 
 func (h *healthCheck) result() Health {
 	h.Healthy = len(h.Problems) == 0
+	health.ExplainReplication(&h.Health)
 	for i := range h.Brokers {
 		h.Brokers[i].CanStop = len(h.Brokers[i].Blockers) == 0
 	}
@@ -146,50 +157,69 @@ func (h *healthCheck) addBroker(node int32, state store.BrokerState) {
 	if state.Disk.Demoted {
 		h.Brokers[len(h.Brokers)-1].Demoted = "disk"
 	}
+	add := func(k *health.Kind, format string, args ...any) {
+		h.Problems = append(h.Problems, k.Problem(health.OnBroker(node), fmt.Sprintf(format, args...)))
+	}
 	if state.Disk.Slow {
-		h.Problems = append(h.Problems, Problem{Kind: "disk-slow", Message: fmt.Sprintf("the disk of broker %d is slow: %s", node, state.Disk.Detail)})
+		add(health.DiskSlow, "the disk of broker %d is slow: %s", node, state.Disk.Detail)
 	}
 	switch {
 	case state.Disk.Stalled:
-		h.Problems = append(h.Problems, Problem{Kind: "disk-stalled", Message: fmt.Sprintf("the disk of broker %d is stalled: %s", node, state.Disk.Detail)})
+		add(health.DiskStalled, "the disk of broker %d is stalled: %s", node, state.Disk.Detail)
 	case state.Disk.Withdrawn:
-		h.Problems = append(h.Problems, Problem{Kind: "metadata-stale", Message: fmt.Sprintf("broker %d refuses clients until its metadata is current", node)})
+		add(health.MetadataStale, "broker %d refuses clients until its metadata is current", node)
 	case !state.Up:
-		h.Problems = append(h.Problems, Problem{Kind: "broker-down", Message: fmt.Sprintf("broker %d is down or fenced", node)})
+		add(health.BrokerDown, "broker %d is down or fenced", node)
 	case state.Stopping:
-		h.Problems = append(h.Problems, Problem{Kind: "broker-stopping", Message: fmt.Sprintf("broker %d is shutting down", node)})
-	case state.Full:
-		h.full = append(h.full, node)
-		h.Problems = append(h.Problems, Problem{Kind: "disk-full", Message: fmt.Sprintf("the disk of broker %d is nearly full", node)})
+		add(health.BrokerStopping, "broker %d is shutting down", node)
+	default:
+		h.usable = append(h.usable, node)
+		if state.Full {
+			h.full = append(h.full, node)
+		}
 	}
 }
 
 func (h *healthCheck) addQuorum(r store.Redundancy, changing bool) {
-	const kind = "metadata-quorum"
+	add := func(message string) {
+		h.Problems = append(h.Problems, health.MetadataQuorum.Problem(health.Subject{}, message))
+	}
 	if !r.Led { // then this broker's view is unreliable
-		p := Problem{Kind: kind, Message: "the controller quorum has no leader"}
-		h.Problems = append(h.Problems, p)
+		const message = "the controller quorum has no leader"
+		add(message)
 		for i := range h.Brokers {
-			h.Brokers[i].Blockers = append(h.Brokers[i].Blockers, p)
+			h.Brokers[i].Blockers = append(h.Brokers[i].Blockers, health.AsBlocker(health.MetadataQuorum, message))
 		}
 		return
 	}
 	switch {
 	case len(r.InSync) < r.Members:
-		h.Problems = append(h.Problems, Problem{Kind: kind, Message: fmt.Sprintf("%d of %d controller quorum voters are in sync", len(r.InSync), r.Members)})
+		add(fmt.Sprintf("%d of %d controller quorum voters are in sync", len(r.InSync), r.Members))
 	case changing:
-		h.Problems = append(h.Problems, Problem{Kind: kind, Message: "the controller quorum voters are changing"})
+		add("the controller quorum voters are changing")
 	}
 	for i := range h.Brokers {
 		b := &h.Brokers[i]
 		if left := countOthers(r.InSync, b.Broker, nil); slices.Contains(r.Running, b.Broker) && left <= r.Members/2 {
-			b.Blockers = append(b.Blockers, Problem{
-				Kind: kind, Unavoidable: len(r.InSync) == r.Members && !changing,
-				Message: fmt.Sprintf("the controller quorum would have %d of %d voters in sync, and needs %d", left, r.Members, r.Members/2+1),
-			})
+			message := fmt.Sprintf("the controller quorum would have %d of %d voters in sync, and needs %d", left, r.Members, r.Members/2+1)
+			p := health.AsBlocker(health.MetadataQuorum, message)
+			p.Unavoidable = len(r.InSync) == r.Members && !changing
+			b.Blockers = append(b.Blockers, p)
 		}
 	}
 }
+
+// The problems of partitions are built once, since a check may add them for every partition and broker.
+var (
+	offline         = health.Offline.Problem(health.Subject{}, "no leader")
+	underMinISR     = health.UnderMinISR.Problem(health.Subject{}, "fewer replicas in sync than min.insync.replicas")
+	underReplicated = health.UnderReplicated.Problem(health.Subject{}, "replicas are not in sync")
+
+	onlyReplica         = health.AsBlocker(health.SingleReplica, "the only replica is on this broker")
+	noMajority          = health.AsBlocker(health.Majority, "no majority of the replicas would be in sync")
+	noMajorityWithSpace = health.AsBlocker(health.DiskFull, "no majority of the replicas would have free disk space")
+	belowMinISR         = health.AsBlocker(health.MinISR, "fewer replicas than min.insync.replicas would be in sync")
+)
 
 // addPartition checks a partition that should have so many replicas.
 func (h *healthCheck) addPartition(name topicPartition, r store.Redundancy, replicas, minInSync int) {
@@ -197,30 +227,31 @@ func (h *healthCheck) addPartition(name topicPartition, r store.Redundancy, repl
 	minInSync = min(minInSync, replicas) // as produce applies it
 	switch {
 	case !r.Led:
-		name.addTo(&h.Problems, Problem{Kind: "offline", Message: "no leader"})
+		name.addTo(&h.Problems, offline)
 	case len(r.InSync) < minInSync:
-		name.addTo(&h.Problems, Problem{Kind: "under-min-isr", Message: "fewer replicas in sync than min.insync.replicas"})
+		name.addTo(&h.Problems, underMinISR)
 	case len(r.InSync) < replicas:
-		name.addTo(&h.Problems, Problem{Kind: "under-replicated", Message: "replicas are not in sync"})
+		name.addTo(&h.Problems, underReplicated)
 	}
 	for i := range h.Brokers {
 		b := &h.Brokers[i]
 		if !slices.Contains(r.Running, b.Broker) {
 			continue
 		}
-		p := Problem{Unavoidable: len(r.InSync) == replicas}
+		var p Problem
 		switch left := countOthers(r.InSync, b.Broker, nil); {
 		case r.Members == 1:
-			p.Kind, p.Message = "single-replica", "the only replica is on this broker"
+			p = onlyReplica
 		case left <= r.Members/2:
-			p.Kind, p.Message = "majority", "no majority of the replicas would be in sync"
+			p = noMajority
 		case countOthers(r.InSync, b.Broker, h.full) <= r.Members/2 && !slices.Contains(h.full, b.Broker):
-			p = Problem{Kind: "disk-full", Message: "no majority of the replicas would have free disk space"}
+			p = noMajorityWithSpace
 		case left < minInSync && left < len(r.InSync):
-			p.Kind, p.Message = "min-isr", "fewer replicas than min.insync.replicas would be in sync"
+			p = belowMinISR
 		default:
 			continue
 		}
+		p.Unavoidable = len(r.InSync) == replicas && !health.DiskFull.Is(p)
 		name.addTo(&b.Blockers, p)
 	}
 }

@@ -18,7 +18,7 @@ type ReplicaSet struct {
 // DeriveHealth applies a broker's health checks to what a client can learn from any release. up are the brokers that
 // respond and are not fenced.
 func DeriveHealth(brokers, up []int32, quorum ReplicaSet, partitions []ReplicaSet) Health {
-	h := healthCheck{Health: Health{Controller: quorum.Leader, Problems: []Problem{}, Derived: true}}
+	h := healthCheck{Health: Health{Controller: quorum.Leader, Problems: []Problem{}, Warnings: []Problem{}, Derived: true}}
 	for _, id := range brokers {
 		h.addBroker(id, store.BrokerState{Up: slices.Contains(up, id)})
 	}

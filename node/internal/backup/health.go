@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/health"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/buckets"
@@ -125,21 +126,21 @@ func pausedTopics(image *catalog.Image) (names []string) {
 	return names
 }
 
-func (s *Service) problems(image *catalog.Image) (all []core.Problem) {
+func (s *Service) problems(image *catalog.Image) (all []health.Problem) {
 	for _, text := range unfinishedRestores(image) {
-		all = append(all, core.Problem{Kind: "restore-unfinished", Message: text})
+		all = append(all, health.RestoreUnfinished.Problem(health.Subject{}, text))
 	}
 	if text := s.overdue(image); text != "" {
-		all = append(all, core.Problem{Kind: "backup-overdue", Message: text})
+		all = append(all, health.BackupOverdue.Problem(health.Subject{}, text))
 	}
 	if s.bucket != nil {
 		if state := s.bucket.Backups(image); slices.Contains(state.Damaged, state.Complete) {
 			text := fmt.Sprintf("the last backup, number %d, has missing or corrupt objects", state.Complete)
-			all = append(all, core.Problem{Kind: "backup-damaged", Message: text})
+			all = append(all, health.BackupDamaged.Problem(health.Subject{}, text))
 		}
 	}
 	if names := pausedTopics(image); len(names) > 0 {
-		all = append(all, core.Problem{Kind: "retention-paused", Message: "retention is paused for: " + summarize(names)})
+		all = append(all, health.RetentionPaused.Problem(health.Subject{}, "retention is paused for: "+summarize(names)))
 	}
 	return all
 }

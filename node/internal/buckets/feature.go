@@ -68,7 +68,8 @@ func New(b *core.Broker) *Service {
 	s := &Service{broker: b}
 	s.Feature = core.Feature{
 		Name: "buckets", PeerCalls: []core.PeerCall{s.problemsCall().PeerCall()},
-		Init: s.init, Start: s.start, Drain: s.drain, Stop: s.stop, Metrics: s.metrics, Problems: s.problems,
+		Init: s.init, Start: s.start, Drain: s.drain, Stop: s.stop, Metrics: s.metrics,
+		Problems: s.problems, OwnProblems: s.ownProblems, OldProblems: s.oldProblems,
 	}
 	return s
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"millrace/internal/health"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/core"
@@ -12,7 +13,7 @@ import (
 	"millrace/partition/remote"
 )
 
-// callProblems asks a broker why it cannot use its buckets.
+// callProblems asks a broker why it cannot use its buckets. It is for clusters with brokers of 0.3.0.
 const callProblems = store.FirstCall + 46
 
 func (s *Service) problemsCall() core.LeaderCall[struct{}, []string] {
@@ -61,20 +62,43 @@ func (s *Service) Warnings() (all []string) {
 	return all
 }
 
-// problems asks all running brokers, if the cluster uses a bucket.
-func (s *Service) problems(image *catalog.Image) []core.Problem {
-	b := s.broker
-	usesBucket := s.Backup != nil || image.HasDocument(catalog.RemoteClaim)
-	if image.Level() < level.Six || !usesBucket {
+// usesBucket reports whether the cluster depends on a bucket.
+func (s *Service) usesBucket(image *catalog.Image) bool {
+	configured := s.Backup != nil || image.HasDocument(catalog.RemoteClaim)
+	return image.Level() >= level.Six && configured
+}
+
+func (s *Service) problems(image *catalog.Image) []health.Problem {
+	var reason string
+	if image.Document(catalog.RemoteHold, &reason) == 0 || s.Backup == nil {
 		return nil
 	}
-	brokers := []int32{b.Config.NodeID}
-	if image.Level() >= level.Seven {
-		brokers = b.RunningBrokers(image)
+	return []health.Problem{health.PruningHeld.Problem(health.Subject{}, "no backup is pruned: "+reason)}
+}
+
+func (s *Service) ownProblems(image *catalog.Image) []health.Problem {
+	if !s.usesBucket(image) {
+		return nil
 	}
-	return core.GatherProblems("buckets.problems", s.problemsCall(), brokers, "its state is unknown", func(id int32, reason string) core.Problem {
-		return core.Problem{Kind: "remote-storage", Message: fmt.Sprintf("remote storage on broker %d: %s", id, reason)}
-	})
+	return problemsOf(s.broker.Config.NodeID, s.Unavailable())
+}
+
+func (s *Service) oldProblems(image *catalog.Image, broker int32) []health.Problem {
+	if !s.usesBucket(image) || image.Level() < level.Seven {
+		return nil
+	}
+	reasons, err := s.problemsCall().To(broker, &struct{}{}, core.OldProblemsTimeout)
+	if err != nil {
+		reasons = []string{"its state is unknown: " + err.Error()}
+	}
+	return problemsOf(broker, reasons)
+}
+
+func problemsOf(broker int32, reasons []string) (all []health.Problem) {
+	for _, reason := range reasons {
+		all = append(all, health.RemoteStorage.Problem(health.OnBroker(broker), fmt.Sprintf("remote storage on broker %d: %s", broker, reason)))
+	}
+	return all
 }
 
 func (s *Service) metrics(*store.Overview) []core.Metric {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"millrace/internal/health"
 	"millrace/net/server"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -43,8 +44,11 @@ type Feature struct {
 	Stop func()
 	// Metrics returns the feature's metrics. Any task may call it, also after Stop.
 	Metrics func(*store.Overview) []Metric
-	// Problems returns what makes the cluster unhealthy. It may wait for other brokers, for less than a second.
-	Problems func(*catalog.Image) []Problem
+	// Problems returns the problems that follow from the cluster metadata, so that any broker finds the same. OwnProblems returns
+	// those that only this broker knows. Both are called like Metrics, and make no request to another broker.
+	Problems, OwnProblems func(*catalog.Image) []health.Problem
+	// OldProblems asks a broker that has not reported its OwnProblems, with a peer call that 0.3.0 serves.
+	OldProblems func(image *catalog.Image, broker int32) []health.Problem
 
 	// NewSASLSession authenticates a connection of a SASL listener. At most one feature sets it.
 	NewSASLSession func(*Listener) SASLSession
@@ -82,7 +86,7 @@ type registry struct {
 // registered twice.
 func (b *Broker) install(features []Feature) error {
 	r := &b.registry
-	r.features = append([]Feature{{Name: "core", PeerCalls: []PeerCall{b.appliedCall()}}}, features...)
+	r.features = append([]Feature{{Name: "core", PeerCalls: []PeerCall{b.appliedCall(), b.problemsCall().PeerCall()}}}, features...)
 	r.peerCalls, r.coordinators = map[uint8]PeerCall{}, map[int8]CoordinatorType{}
 	r.adminCalls = map[string]AdminCall{}
 	owners := map[string]string{}

@@ -57,6 +57,9 @@ func CallPeer[A any](b *Broker, node int32, number uint8, q any, deadline host.I
 // servePeerCall dispatches a call from another broker.
 func (b *Broker) servePeerCall(number uint8, request []byte) ([]byte, error) {
 	if _, ok := b.started.Try(); !ok {
+		if number == callProblems {
+			return json.Marshal(ownProblems{Starting: true})
+		}
 		return nil, store.ErrUnknownCall
 	}
 	now := b.Host.Clock.Now()

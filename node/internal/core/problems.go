@@ -1,26 +1,92 @@
 package core
 
 import (
+	"errors"
+	"fmt"
 	"time"
 
+	"millrace/internal/health"
 	"millrace/node/catalog"
-	"millrace/node/tasks"
+	"millrace/node/host"
+	"millrace/node/store"
 )
 
-// Problem is a feature's contribution to `millrace cluster health`.
-type Problem struct {
-	// Kind is a stable name for programs.
-	Kind, Message string
+const (
+	// callProblems asks a broker for its own problems. Releases before 0.4.0 do not know it.
+	callProblems = store.FirstCall + 92
+	// ownProblemsTimeout is how long a health check waits for one broker's problems.
+	ownProblemsTimeout = 2 * time.Second
+	// OldProblemsTimeout limits the call of a Feature.OldProblems.
+	OldProblemsTimeout = 700 * time.Millisecond
+)
+
+// ownProblems is the response to callProblems.
+type ownProblems struct {
+	// Starting is set while the features cannot be asked yet. Other calls are refused as unknown then, as by an older release.
+	Starting bool
+	Problems []health.Problem
 }
 
-// Problems returns the problems of all features.
-func (b *Broker) Problems(image *catalog.Image) (all []Problem) {
+func (b *Broker) problemsCall() LeaderCall[struct{}, ownProblems] {
+	return NewLeaderCall(b, callProblems, func(*struct{}) ownProblems { return ownProblems{Problems: b.OwnProblems()} })
+}
+
+// ClusterProblems returns the features' problems that follow from the cluster metadata.
+func (b *Broker) ClusterProblems(image *catalog.Image) (all []health.Problem) {
 	for _, f := range b.registry.features {
 		if f.Problems != nil {
 			all = append(all, f.Problems(image)...)
 		}
 	}
 	return all
+}
+
+// OwnProblems returns the features' problems that only this broker knows.
+func (b *Broker) OwnProblems() (all []health.Problem) {
+	image := b.Store.Catalog()
+	for _, f := range b.registry.features {
+		if f.OwnProblems != nil {
+			all = append(all, f.OwnProblems(image)...)
+		}
+	}
+	return all
+}
+
+// ProblemsOf returns the own problems of a broker. If it does not report them, checked is false, and the result has a problem
+// that says so, and what the features learn through the calls of older releases.
+func (b *Broker) ProblemsOf(image *catalog.Image, id int32) (all []health.Problem, checked bool) {
+	own, err := b.requestProblems(id)
+	subject, unknown := health.OnBroker(id), fmt.Sprintf("the state of broker %d is partly unknown: ", id)
+	switch {
+	case own.Starting:
+		all = append(all, health.CheckFailed.Problem(subject, unknown+"it is still starting"))
+	case err == nil:
+		return own.Problems, true
+	case store.IsUnknownCall(err):
+		all = append(all, health.CheckUnsupported.Problem(subject, unknown+"it runs an older release"))
+	default:
+		all = append(all, health.CheckFailed.Problem(subject, unknown+err.Error()))
+	}
+	for _, f := range b.registry.features {
+		if f.OldProblems != nil {
+			all = append(all, f.OldProblems(image, id)...)
+		}
+	}
+	return all, false
+}
+
+// requestProblems limits the wait for this broker too: its disk may hang before that is detected.
+func (b *Broker) requestProblems(id int32) (ownProblems, error) {
+	if id != b.Config.NodeID {
+		return b.problemsCall().To(id, &struct{}{}, ownProblemsTimeout)
+	}
+	found := host.NewFuture[[]health.Problem](b.Host.Tasks)
+	b.Host.Tasks.Go("node.problems", func() { found.Set(b.OwnProblems()) })
+	problems, ok := found.GetUntil(b.Host.Clock.Now().Add(ownProblemsTimeout))
+	if !ok {
+		return ownProblems{}, errors.New("its own checks have timed out")
+	}
+	return ownProblems{Problems: problems}, nil
 }
 
 // RunningBrokers returns this broker and those that it can reach, by id.
@@ -31,28 +97,4 @@ func (b *Broker) RunningBrokers(image *catalog.Image) (ids []int32) {
 		}
 	}
 	return ids
-}
-
-// problemsTimeout is how long a health check waits for one broker's problems.
-const problemsTimeout = 700 * time.Millisecond
-
-// GatherProblems asks brokers for their own problems concurrently, in tasks of the given name, and returns them in the
-// order of brokers. A broker that does not respond has one problem: unknown, followed by the error.
-func GatherProblems(task string, call LeaderCall[struct{}, []string], brokers []int32, unknown string,
-	describe func(broker int32, reason string) Problem,
-) (all []Problem) {
-	reasons := make([][]string, len(brokers))
-	_ = tasks.NewGroup(call.Broker.Host).Each(task, len(brokers), len(brokers), func(i int) (err error) {
-		reasons[i], err = call.To(brokers[i], &struct{}{}, problemsTimeout)
-		if err != nil {
-			reasons[i] = []string{unknown + ": " + err.Error()}
-		}
-		return nil
-	})
-	for i, id := range brokers {
-		for _, reason := range reasons[i] {
-			all = append(all, describe(id, reason))
-		}
-	}
-	return all
 }

@@ -96,8 +96,9 @@ func New(b *core.Broker, i *imports.Service, g *groups.Service, r Registry) *Ser
 				s.tasks.Start("mirror.links", s.followLinks)
 			}
 		},
-		Metrics:  s.metrics,
-		Problems: s.lateProblems,
+		Metrics:     s.metrics,
+		OwnProblems: s.ownProblems,
+		OldProblems: s.oldProblems,
 	}
 	return s
 }

@@ -7,11 +7,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"millrace/internal/adminapi"
 	"millrace/node/catalog"
-	"millrace/node/internal/core"
 	"millrace/node/internal/mirror/source"
 	"millrace/partition"
 )
@@ -136,7 +134,7 @@ func (s *syncer) watch() {
 	}
 	late := map[string]int64{}
 	if err != nil {
-		s.notef("the source cannot be watched for late writes: %v", err)
+		s.notef("%s%v", unwatchedText, err)
 		maps.Copy(late, s.Late)
 		maps.DeleteFunc(late, func(_ string, offsets int64) bool { return offsets == 0 })
 	}
@@ -165,26 +163,6 @@ func (s *syncer) noteUncopied() error {
 		}
 	}
 	return nil
-}
-
-// lateProblems reports what the active controller has seen.
-func (s *Service) lateProblems(*catalog.Image) (all []core.Problem) {
-	if !s.tasks.Used() {
-		return nil
-	}
-	for _, r := range s.runners.Load().All {
-		if len(r.link.Load().FailedOver) == 0 {
-			continue
-		}
-		status, _ := s.status.To(s.broker.Store.Controller(), &r.name, time.Second) // a missing controller is a problem of its own
-		synced := cmp.Or(status.Synced, &syncStatus{})
-		for _, name := range slices.Sorted(maps.Keys(synced.Late)) {
-			if synced.Late[name] > 0 {
-				all = append(all, core.Problem{Kind: "mirror-late-writes", Message: "topic " + name + ": " + synced.lateReason(r.name, name)})
-			}
-		}
-	}
-	return all
 }
 
 // runFetchLate copies the source's late records to lost topics.

@@ -24,6 +24,8 @@ const (
 	FailedOver = "failed over"
 )
 
+const sourceDeletedText = "it does not exist at the source: delete it here, or fail it over to keep it"
+
 // brokerStatus is the response of callStatus.
 type brokerStatus struct {
 	Topics []ledTopic
@@ -151,7 +153,7 @@ func (g gathered) topic(t *catalog.Topic) TopicStatus {
 	}
 	if slices.Contains(g.synced.Deleted, t.Name) {
 		status.State, status.SourceDeleted = Paused, true
-		status.Reason = "it does not exist at the source: delete it here, or fail it over to keep it"
+		status.Reason = sourceDeletedText
 	}
 	return status
 }

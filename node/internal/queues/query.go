@@ -1,7 +1,10 @@
 package queues
 
 import (
+	"slices"
+
 	"millrace/internal/adminapi"
+	"millrace/internal/health"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -24,7 +27,7 @@ type Service struct {
 // New returns the service for a broker.
 func New(b *core.Broker, s *shares.Service, d *deadletters.Service) *Service {
 	service := &Service{broker: b, shares: s, letters: d}
-	service.Feature = core.Feature{Name: "queues", AdminCalls: service.adminCalls()}
+	service.Feature = core.Feature{Name: "queues", AdminCalls: service.adminCalls(), OwnProblems: service.ownProblems}
 	return service
 }
 
@@ -53,7 +56,14 @@ func (s *Service) adminCalls() []core.AdminCall {
 }
 
 func (s *Service) serveTotals(c *core.Request, _ *struct{}) (*Report, error) {
-	return &Report{Totals: s.totals(c)}, nil
+	return &Report{Totals: slices.DeleteFunc(s.totals(), func(t Totals) bool { return !visible(c, t.Group, t.Topic) })}, nil
+}
+
+func (s *Service) ownProblems(*catalog.Image) (all []health.Problem) {
+	for _, t := range s.totals() {
+		all = append(all, health.OfQueue(s.broker.Config.NodeID, t)...)
+	}
+	return all
 }
 
 func (s *Service) serveDescribe(c *core.Request, q *adminapi.QueueDescribeRequest) (*Report, error) {
@@ -92,7 +102,7 @@ func (s *Service) eachQueue(visit func(group string, t *catalog.Topic, id partit
 	}
 }
 
-func (s *Service) totals(c *core.Request) (list []Totals) {
+func (s *Service) totals() (list []Totals) {
 	letters := map[[2]string]Counts{}
 	s.eachQueue(func(group string, t *catalog.Topic, id partition.ID) {
 		if w, ok := s.letters.Waiting(id, group); ok {
@@ -103,15 +113,13 @@ func (s *Service) totals(c *core.Request) (list []Totals) {
 		}
 	})
 	for _, t := range s.shares.Totals() {
-		if visible(c, t.Group, t.Topic) {
-			counts := letters[[2]string{t.Group, t.Topic}]
-			counts.Locked, counts.Delayed = t.Locked, t.Delayed
-			counts.Blocked, counts.RetentionUsed = t.Blocked, t.RetentionUsed
-			if s.broker.Host.Clock.Wall().Sub(t.RemovedAt) < shares.RemovalReported {
-				counts.Removed = t.Removed
-			}
-			list = append(list, Totals{Group: t.Group, Topic: t.Topic, Lag: t.Lag, Counts: counts})
+		counts := letters[[2]string{t.Group, t.Topic}]
+		counts.Locked, counts.Delayed = t.Locked, t.Delayed
+		counts.Blocked, counts.RetentionUsed = t.Blocked, t.RetentionUsed
+		if s.broker.Host.Clock.Wall().Sub(t.RemovedAt) < shares.RemovalReported {
+			counts.Removed = t.Removed
 		}
+		list = append(list, Totals{Group: t.Group, Topic: t.Topic, Lag: t.Lag, Counts: counts})
 	}
 	return list
 }

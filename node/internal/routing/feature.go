@@ -42,7 +42,8 @@ func New(b *core.Broker, stores *buckets.Service) *Service {
 	s.Feature = core.Feature{
 		Name:      "routing",
 		PeerCalls: []core.PeerCall{{Number: callVerify, Serve: s.serveVerify}, s.problemsCall().PeerCall()},
-		Init:      s.init, Start: s.start, Drain: s.drain, Stop: s.stop, Metrics: s.metrics, Problems: s.problems,
+		Init:      s.init, Start: s.start, Drain: s.drain, Stop: s.stop, Metrics: s.metrics,
+		OwnProblems: s.ownProblems, OldProblems: s.oldProblems,
 	}
 	return s
 }

@@ -3,20 +3,19 @@ package routing
 import (
 	"fmt"
 
+	"millrace/internal/health"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
 	"millrace/node/store"
 )
 
-// problemKind is the kind of all problems of this package. They cost money, but endanger no record.
-const problemKind = "replication-route"
-
+// problemsCall is for clusters with brokers of 0.3.0.
 func (s *Service) problemsCall() core.LeaderCall[struct{}, []string] {
-	return core.NewLeaderCall(s.broker, callProblems, func(*struct{}) []string { return s.ownProblems() })
+	return core.NewLeaderCall(s.broker, callProblems, func(*struct{}) []string { return s.failures() })
 }
 
-// ownProblems returns why this broker sends records over links that should go through the bucket.
-func (s *Service) ownProblems() (all []string) {
+// failures returns why this broker sends records over links that should go through the bucket.
+func (s *Service) failures() (all []string) {
 	if s.broker.Relay == nil {
 		return []string{"replicates over links instead of the bucket: " + errNoBucket.Error()}
 	}
@@ -29,15 +28,29 @@ func (s *Service) ownProblems() (all []string) {
 	return all
 }
 
-// problems asks all running brokers, if any topic is replicated through the bucket.
-func (s *Service) problems(image *catalog.Image) []core.Problem {
+func (s *Service) ownProblems(image *catalog.Image) []health.Problem {
 	if !hasRoutedShard(image) {
 		return nil
 	}
-	const unknown = "has not said whether it can use the bucket"
-	return core.GatherProblems("routing.problems", s.problemsCall(), s.broker.RunningBrokers(image), unknown, func(id int32, reason string) core.Problem {
-		return core.Problem{Kind: problemKind, Message: fmt.Sprintf("broker %d %s", id, reason)}
-	})
+	return problemsOf(s.broker.Config.NodeID, s.failures())
+}
+
+func (s *Service) oldProblems(image *catalog.Image, broker int32) []health.Problem {
+	if !hasRoutedShard(image) {
+		return nil
+	}
+	reasons, err := s.problemsCall().To(broker, &struct{}{}, core.OldProblemsTimeout)
+	if err != nil {
+		reasons = []string{"has not said whether it can use the bucket: " + err.Error()}
+	}
+	return problemsOf(broker, reasons)
+}
+
+func problemsOf(broker int32, reasons []string) (all []health.Problem) {
+	for _, reason := range reasons {
+		all = append(all, health.ReplicationRoute.Problem(health.OnBroker(broker), fmt.Sprintf("broker %d %s", broker, reason)))
+	}
+	return all
 }
 
 func (s *Service) metrics(*store.Overview) []core.Metric {

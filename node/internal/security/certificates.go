@@ -1,8 +1,10 @@
 package security
 
 import (
+	"fmt"
 	"time"
 
+	"millrace/internal/health"
 	"millrace/node/internal/core"
 )
 
@@ -22,6 +24,27 @@ func EachCertificate(c *core.Config, use func(listener string, end time.Time)) {
 	if t, ok := c.PeerTransport.(expiring); ok {
 		use(PeerListener, t.Expires())
 	}
+}
+
+// certificateWarningPeriod is how long before its expiry a certificate is reported.
+const certificateWarningPeriod = 14 * 24 * time.Hour
+
+// DescribeCertificate returns a sentence about a certificate's expiry, and whether that calls for a warning.
+func DescribeCertificate(listener string, end, now time.Time) (text string, expiring bool) {
+	which := "the certificate of the listener " + listener
+	if listener == PeerListener {
+		which = "the peer certificate"
+	}
+	return fmt.Sprintf("%s is valid until %s", which, end.UTC().Format(time.DateTime)), end.Sub(now) < certificateWarningPeriod
+}
+
+func certificateProblems(c *core.Config, now time.Time) (all []health.Problem) {
+	EachCertificate(c, func(listener string, end time.Time) {
+		if text, expiring := DescribeCertificate(listener, end, now); expiring {
+			all = append(all, health.CertificateExpiring.Problem(health.OnBroker(c.NodeID), fmt.Sprintf("on broker %d, %s", c.NodeID, text)))
+		}
+	})
+	return all
 }
 
 func certificateMetrics(c *core.Config) []core.Metric {

@@ -1,7 +1,9 @@
 package security
 
 import (
+	"millrace/internal/health"
 	"millrace/node/access"
+	"millrace/node/catalog"
 	"millrace/node/internal/core"
 	"millrace/node/level"
 	"millrace/node/store"
@@ -46,6 +48,7 @@ func New(b *core.Broker) *Service {
 			return err
 		},
 		Metrics:        func(*store.Overview) []core.Metric { return certificateMetrics(&b.Config) },
+		OwnProblems:    func(*catalog.Image) []health.Problem { return certificateProblems(&b.Config, b.Host.Clock.Wall()) },
 		NewSASLSession: s.newSession,
 	}
 	return s

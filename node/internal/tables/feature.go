@@ -105,7 +105,7 @@ func New(b *core.Broker, r Registry) *Service {
 		Name:       "tables",
 		AdminCalls: s.adminCalls(),
 		PeerCalls:  []core.PeerCall{s.surveyCall.PeerCall(), s.convertCall.PeerCall(), s.statusCall.PeerCall()},
-		Init:       s.init, Reconciled: s.reconciled, Drain: s.drain, Metrics: s.metrics,
+		Init:       s.init, Reconciled: s.reconciled, Drain: s.drain, Metrics: s.metrics, OwnProblems: s.ownProblems,
 	}
 	return s
 }

@@ -3,6 +3,7 @@ package tiering
 import (
 	"cmp"
 
+	"millrace/internal/health"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
@@ -33,7 +34,7 @@ type Service struct {
 	// CheckBackups returns what is wrong with the objects of all backups, and Warnings the problems of backups and
 	// restores. The backup feature sets them.
 	CheckBackups func(read bool) ([]Damage, error)
-	Warnings     func(*catalog.Image) []core.Problem
+	Warnings     func(*catalog.Image) []health.Problem
 	// SkipSchemaIDs precedes the takeover of buckets from their owners, and returns warnings. The backup feature sets it.
 	SkipSchemaIDs func([]*buckets.Bucket, []buckets.Owner) []string
 

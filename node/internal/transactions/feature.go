@@ -71,9 +71,10 @@ func New(b *core.Broker, g *groups.Service) *Service {
 			KeyType: KeyType, Resource: access.TransactionalID, Topic: core.TransactionsTopic,
 			Prepare: s.prepareCoordinators, Partitions: s.partitions, PartitionOf: group.PartitionOf,
 		}},
-		Start:   s.start,
-		Stop:    s.stop,
-		Metrics: s.metrics,
+		Start:       s.start,
+		Stop:        s.stop,
+		Metrics:     s.metrics,
+		OwnProblems: s.ownProblems,
 	}
 	return s
 }

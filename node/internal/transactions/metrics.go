@@ -91,8 +91,8 @@ func (s *Service) observe(deadline host.Instant) txn.Observed {
 			sum.States[state] += n
 		}
 		sum.Unmarked += a.Observed.Unmarked
-		if a.Observed.Oldest >= 0 && (sum.Oldest < 0 || a.Observed.Oldest < sum.Oldest) {
-			sum.Oldest = a.Observed.Oldest
+		if a.Observed.Oldest >= 0 {
+			sum.Offer(a.Observed.OldestID, a.Observed.Oldest)
 		}
 	}
 	return sum

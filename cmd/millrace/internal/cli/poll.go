@@ -85,9 +85,20 @@ func CheckFailed(waited bool, message, hint string) error {
 	return &Failure{Exit: ExitFailed, Message: message, Hint: hint}
 }
 
-// PrintProblems prints health problems, one per line.
+// PrintProblems prints health problems, one per line. Their explanations are notes.
 func (s *Session) PrintProblems(problems []node.Problem) {
 	for _, p := range problems {
 		fmt.Fprintln(s.Out, admin.DescribeProblem(p))
+		s.Explain(p.Cause, p.Action)
+	}
+}
+
+// Explain notes the cause of a problem and its remedy, as far as they are known.
+func (s *Session) Explain(cause, action string) {
+	if cause != "" {
+		s.Note("  why: %s", cause)
+	}
+	if action != "" {
+		s.Note("  what to do: %s", action)
 	}
 }

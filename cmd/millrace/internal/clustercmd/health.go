@@ -18,8 +18,8 @@ func healthCommand(s *cli.Session) *cobra.Command {
 		Use:   "health",
 		Short: "Check that all brokers are up and all replicas are in sync",
 		Long: "Check that all brokers are up and have working disks with free space, that the controller quorum has a leader and all its voters, and that\n" +
-			"every partition has a leader and all its replicas in sync. Each problem comes with its cause and remedy. Warnings, such as one\n" +
-			"broker leading every busy partition, do not change the exit code.\n\n" +
+			"every partition has a leader and all its replicas in sync. Buckets, backups, mirrors, tables and queues are checked too.\n" +
+			"Each problem comes with its cause and remedy. Warnings, such as a paused mirror, do not change the exit code.\n\n" +
 			"The exit code is 0 when the cluster is healthy, 1 when it is not, and 7 when --wait has timed out.",
 		Example:     "  millrace cluster health\n  millrace cluster health --wait --timeout 10m",
 		Args:        cobra.NoArgs,
@@ -84,7 +84,6 @@ func printFindings(s *cli.Session, findings []admin.Finding) {
 		if !f.Since.IsZero() {
 			s.Note("  since: %s", human.Ago(f.Since.UnixMilli()))
 		}
-		s.Note("  why: %s", f.Why)
-		s.Note("  what to do: %s", f.Action)
+		s.Explain(f.Why, f.Action)
 	}
 }

@@ -1,6 +1,23 @@
 # Prometheus alerting rules for brokers scraped under the job "millrace". See docs/monitoring.md and docs/metrics.md.
 # Each `for` allows time for automatic recovery. Review the thresholds marked as depending on the disk, load or clients.
+# An alert with the annotation `kind` has the action of that kind of problem in docs/health.md.
 groups:
+  - name: millrace-health # every kind of problem, later than the alerts below that watch one kind
+    rules:
+      - alert: MillraceHealthError
+        expr: max by (kind) (millrace_health_problems{severity="error"}) > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster has an error of the kind {{ $labels.kind }}"
+          action: "`millrace cluster health` names the cause and what to do."
+      - alert: MillraceHealthWarning
+        expr: max by (kind) (millrace_health_problems{severity="warning"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster has a warning of the kind {{ $labels.kind }}"
+          action: "`millrace cluster health` names the cause and what to do."
   - name: millrace-availability
     rules:
       - alert: MillraceDown
@@ -23,28 +40,32 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot reach a controller"
-          action: "A majority of the controller quorum must be up and connected. Check millrace_peer_up and the network between the brokers."
+          kind: metadata-quorum
+          action: "Start or reconnect the brokers that are down, and repair stalled or full disks; then wait until the replicas have caught up. `millrace cluster health` names the cause."
       - alert: MillracePartitionsOffline
         expr: max(millrace_partitions_offline) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partitions have no leader"
-          action: "`millrace topic describe` lists them and their replicas. Bring a majority of the replicas back, or see quorum loss in docs/recovering.md."
+          kind: offline
+          action: "Start or reconnect the brokers that are down, and repair stalled or full disks; then wait until the replicas have caught up; if the replicas are lost for good, see `millrace recover partitions --help`. `millrace cluster health` names the cause."
       - alert: MillraceUnderMinIsr
         expr: sum(millrace_partitions_under_min_isr) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partitions reject produce requests with acks=all"
-          action: "The ISR is smaller than min.insync.replicas. Bring the missing brokers back."
+          kind: under-min-isr
+          action: "Start or reconnect the brokers that are down, and repair stalled or full disks; then wait until the replicas have caught up. `millrace cluster health` names the cause."
       - alert: MillraceUnderReplicated
         expr: sum(millrace_partitions_under_replicated) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partitions are under-replicated"
-          action: "Find the broker that is down (up), unreachable (millrace_peer_up) or lagging (millrace_replica_lag_entries, millrace_partitions_filling)."
+          kind: under-replicated
+          action: "Start or reconnect the brokers that are down, and repair stalled or full disks; then wait until the replicas have caught up. `millrace cluster health` names the cause."
       - alert: MillraceFenced
         expr: millrace_fenced == 1 and millrace_up == 1
         for: 5m
@@ -70,29 +91,48 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of listener {{ $labels.listener }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          action: "TLS clients, or for the listener peer other brokers, cannot connect after that. Rotate it, for example with `millrace secure renew`; no restart is needed (docs/tls.md)."
+          kind: certificate-expiring
+          action: "Replace its file, for example with one from `millrace secure renew`; no restart is needed."
   - name: millrace-data
     rules:
       - alert: MillraceDiskRefusesProduces
-        expr: millrace_space_for_produces == 0
+        expr: millrace_space_for_produces == 0 unless ignoring (volume) (millrace_volume_full{volume="wal"} == 1 unless ignoring (volume) millrace_volume_full{volume="data"} == 1)
         labels: {severity: critical}
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full and produce requests are rejected"
-          action: "Delete topics or records, shorten retention, or enlarge the disk. The broker resumes without a restart."
+          kind: disk-full
+          action: "Shorten the retention of large topics, delete topics or records, enlarge the disk, or add a broker."
       - alert: MillraceDiskFillsUp
         expr: millrace_disk_free_bytes < 0.2 * millrace_disk_total_bytes and predict_linear(millrace_disk_free_bytes[2h], 24 * 3600) < 0
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} will be full within a day"
-          action: "Shorten retention (millrace_topic_bytes shows the largest topics) or enlarge the disk."
+          kind: disk-filling
+          action: "Shorten the retention of large topics, delete topics or records, enlarge the disk, or add a broker."
+      - alert: MillraceWalVolumeRefusesProduces
+        expr: millrace_volume_full{volume="wal"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The WAL volume of {{ $labels.instance }} is nearly full and produce requests are rejected"
+          kind: wal-full
+          action: "Remove other files from the WAL volume, or enlarge it; deleting topics frees nothing there."
+      - alert: MillraceWalVolumeFillsUp
+        expr: millrace_volume_free_bytes{volume="wal"} < 0.2 * millrace_volume_total_bytes and predict_linear(millrace_volume_free_bytes[2h], 24 * 3600) < 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The WAL volume of {{ $labels.instance }} will be full within a day"
+          kind: wal-filling
+          action: "Remove other files from the WAL volume, or enlarge it; deleting topics frees nothing there."
       - alert: MillraceCompactionStuck
         expr: millrace_compaction_stuck_partitions > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot compact {{ $value }} partitions; reason: {{ $labels.reason }}"
-          action: "`millrace cluster health` names a partition and the cause. Free disk space, or check the disk and the broker's log."
+          kind: compaction-stuck
+          action: "Free the missing disk space, or remove the cause of the error; compaction resumes within five minutes. `millrace cluster health` names the cause."
       - alert: MillraceCompactionBehind # depends on the load
         expr: min_over_time(millrace_compaction_backlog_bytes[6h]) > 0 and delta(millrace_compaction_backlog_bytes[6h]) >= 0
         for: 1h
@@ -118,7 +158,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} replicas on {{ $labels.instance }} lost their log and are retired"
-          action: "The other replicas continue, but tolerate one failure fewer. Replace the broker (docs/recovering.md)."
+          kind: replica-retired
+          action: "When the other brokers are in sync, stop it, run `millrace broker replace ID`, and start it with an empty directory."
       - alert: MillraceScrubStopped
         expr: increase(millrace_scrubbed_bytes_total[3d]) == 0 and millrace_segment_bytes offset 3d > 0
         for: 1h
@@ -134,7 +175,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The data disk of {{ $labels.instance }} does not respond"
-          action: "/readyz names the directory and the operation. Check the device and the kernel log."
+          kind: disk-stalled
+          action: "Check the device and the kernel log; the broker returns by itself when the disk responds."
       - alert: MillraceBrokerWithdrawn
         expr: millrace_withdrawn == 1
         for: 2m
@@ -241,28 +283,32 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} dead letters of share groups cannot be written on {{ $labels.instance }}"
-          action: "`millrace cluster health` names the group and the reason. Create or correct its dead letter topic; the letters follow by themselves."
+          kind: waiting-letters
+          action: "Create or correct the dead letter topic, and the letters follow by themselves; see `millrace queue describe GROUP`. `millrace cluster health` names the cause."
       - alert: MillraceQueueBlocked
         expr: millrace_queue_blocked_partitions > 0
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "A limit or the bucket holds up records of share group {{ $labels.group }} in topic {{ $labels.topic }}"
-          action: "`millrace cluster health` names the partition and the reason."
+          kind: queue-blocked
+          action: "Raise the limit or repair the storage that the cause names, and deliveries continue by themselves; see `millrace queue describe {{ $labels.group }}`. `millrace cluster health` names the cause."
       - alert: MillraceQueueNearRetention
         expr: millrace_queue_retention_used_ratio >= 0.8
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "Retention is about to remove unfinished records of share group {{ $labels.group }} in topic {{ $labels.topic }}"
-          action: "Add consumers, raise the topic's retention, or set the group's millrace.share.retention.hold.bytes."
+          kind: queue-near-retention
+          action: "Add consumers, raise the topic's retention, or set the group's millrace.share.retention.hold.bytes; see `millrace queue describe {{ $labels.group }}`."
       - alert: MillraceQueueRecordsRemoved
         expr: increase(millrace_queue_removed_records_total[1h]) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "Retention or DeleteRecords has removed unfinished records of share group {{ $labels.group }} in topic {{ $labels.topic }}"
-          action: "Add consumers, raise the topic's retention, or set the group's millrace.share.retention.hold.bytes."
+          kind: queue-records-removed
+          action: "Add consumers, raise the topic's retention, or set the group's millrace.share.retention.hold.bytes; the warning ends an hour after the last removal; see `millrace queue describe {{ $labels.group }}`."
       - alert: MillraceQueueLagGrowing # depends on the load
         expr: sum by (group, topic) (millrace_queue_lag_records - millrace_queue_delayed_records) > 1000 and sum by (group, topic) (millrace_queue_lag_records) > sum by (group, topic) (millrace_queue_lag_records offset 10m)
         for: 30m
@@ -285,14 +331,16 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot use its bucket, so its disk fills and old records may be unreadable"
-          action: "`millrace remote test` names the cause."
+          kind: remote-storage
+          action: "Repair what `millrace remote test` reports; if the cluster does not own the bucket, use another prefix, or run `millrace remote claim` once no other cluster uses it."
       - alert: MillraceReplicationRouteFallback
         expr: millrace_route_fallbacks > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} replicates over links instead of the bucket, so traffic between zones is billed"
-          action: "`millrace cluster health` names the cause."
+          kind: replication-route
+          action: "Repair the bucket or the access to it; brokers return to the bucket by themselves. `millrace cluster health` names the cause."
       - alert: MillraceReplicationRouteBucketGrows
         expr: millrace_route_keeps_versions + millrace_route_deletions_refused > 0
         for: 10m
@@ -325,13 +373,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The last complete backup is older than the schedule or backup.max.age.ms allows"
-          action: "`millrace cluster health` gives the reason of the last failure."
+          kind: backup-overdue
+          action: "Run `millrace backup`, which names the cause if it fails."
       - alert: MillraceRestoreUnfinished
         expr: max(millrace_restores_unfinished) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: "A restore has begun and not ended, so its topics are hidden"
+          kind: restore-unfinished
           action: "If it was interrupted, run the same `millrace recover bucket` again."
       - alert: MillraceRetentionPaused
         expr: max(millrace_retention_paused_topics) > 0
@@ -339,6 +389,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Restored topics grow without retention"
+          kind: retention-paused
           action: "Raise their retention if you need the records, then run `millrace recover retention`."
   - name: millrace-mirrors
     rules:
@@ -362,13 +413,15 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Retention is about to delete records that the table of {{ $labels.topic }} lacks"
-          action: "Raise the topic's retention, and run `millrace table explain {{ $labels.topic }}`."
+          kind: table-near-retention
+          action: "Raise the topic's retention.ms, retention.bytes or table.retention.hold.bytes, or free disk space, until the table has caught up."
       - alert: MillraceTableGap
         expr: delta(millrace_table_missing_records[15m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "Records of {{ $labels.topic }} were deleted before they reached its table"
-          action: "`millrace table explain {{ $labels.topic }}` lists the offsets."
+          kind: table-gap
+          action: "`millrace table explain {{ $labels.topic }}` lists the offsets, and `millrace table accept-gaps {{ $labels.topic }}` acknowledges them."
       - alert: MillraceTableErrorRows
         expr: delta(millrace_table_error_rows[15m]) > 0
         labels: {severity: warning}
@@ -381,13 +434,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Mirror {{ $labels.mirror }} cannot copy everything"
-          action: "`millrace mirror status {{ $labels.mirror }}` gives the reason."
+          kind: mirror-paused
+          action: "Remove the cause, and the mirror continues by itself; if the source was restored, run `millrace mirror resume {{ $labels.mirror }}`; if it is lost, run `millrace mirror failover {{ $labels.mirror }}`. `millrace cluster health` names the cause."
       - alert: MillraceMirrorLateWrites
         expr: millrace_mirror_late_records > 0
         labels: {severity: critical}
         annotations:
           summary: "The source of {{ $labels.topic }} has records beyond its failover"
-          action: "Stop its producers there, and run `millrace mirror fetch-late {{ $labels.mirror }}`."
+          kind: mirror-late-writes
+          action: "Stop the source's producers, run `millrace mirror fetch-late {{ $labels.mirror }}`, and append the records with `millrace mirror restore {{ $labels.mirror }}`; if the source was restored, fail back there first."
       - alert: MillraceMirrorBehind # expected during the first copy
         expr: millrace_mirror_lag_seconds > 300
         for: 10m

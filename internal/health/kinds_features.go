@@ -1,0 +1,78 @@
+package health
+
+// Mirrors.
+var (
+	MirrorPaused = define(Kind{
+		Name: "mirror-paused", Severity: Warning, Meaning: "A mirror cannot copy a topic, or the source's configs, ACLs or group offsets.",
+		Cause: "the mirror cannot follow its source",
+		Action: "remove the cause, and the mirror continues by itself; if the source was restored, run `millrace mirror resume {mirror}`; " +
+			"if it is lost, run `millrace mirror failover {mirror}`",
+	})
+	MirrorLateWrites = define(Kind{
+		Name: "mirror-late-writes", Severity: Error, Meaning: "The source of a topic that has failed over has records that this cluster lacks.",
+		Cause: "a producer has stayed at the source, or the failover was unplanned",
+		Action: "stop the source's producers, run `millrace mirror fetch-late {mirror}`, and append the records with `millrace mirror restore {mirror}`; " +
+			"if the source was restored, fail back there first",
+	})
+	MirrorUnwatched = define(Kind{
+		Name: "mirror-unwatched", Severity: Warning, Meaning: "It is unknown whether the source has taken writes since a failover.",
+		Cause:  "the source cannot be read",
+		Action: "make the source reachable; if it is gone for good, run `millrace mirror delete {mirror}`",
+	})
+)
+
+// Iceberg tables.
+var (
+	TablePaused = define(Kind{
+		Name: "table-paused", Severity: Warning, Meaning: "A table takes no records until an operator acts.",
+		Cause:  "it has no storage, or writing it could lose or repeat rows",
+		Action: "apply the remedy that the cause names, before retention deletes the records that wait; `millrace table explain {topic}` shows it too",
+	})
+	TableFailing = define(Kind{
+		Name: "table-failing", Severity: Warning, Meaning: "The last attempt to write or maintain a table has failed.",
+		Cause:  "the bucket, the catalog, the registry or a leader has failed",
+		Action: "remove the cause, and the table continues by itself; `millrace table explain {topic}` shows it too",
+	})
+	TableNearRetention = define(Kind{
+		Name: "table-near-retention", Severity: Warning, Meaning: "Records that a table lacks have used up half of their retention.",
+		Cause:  "the table gets a gap if they are deleted",
+		Action: "raise the topic's retention.ms, retention.bytes or table.retention.hold.bytes, or free disk space, until the table has caught up",
+	})
+	TableGap = define(Kind{
+		Name: "table-gap", Severity: Warning, Meaning: "Records were deleted before they reached a table, and no operator has acknowledged that.",
+		Cause:  "retention or DeleteRecords has passed the table, or ran before it was enabled",
+		Action: "`millrace table explain {topic}` lists the offsets, and `millrace table accept-gaps {topic}` acknowledges them",
+	})
+)
+
+// Transactions and share groups.
+var (
+	LongTransaction = define(Kind{
+		Name: "long-transaction", Severity: Warning, Meaning: "A transaction has been open for a minute or more.",
+		Cause:  "read_committed consumers cannot read past it",
+		Action: "check its producer, or run `millrace transaction abort {transaction}`",
+	})
+	WaitingLetters = define(Kind{
+		Name: "waiting-letters", Severity: Warning, Meaning: "Dead letters of a share group cannot be written.",
+		Cause:  "the dead letter topic is missing, not allowed or unavailable",
+		Action: "create or correct the dead letter topic, and the letters follow by themselves" + seeQueue,
+	})
+	QueueBlocked = define(Kind{
+		Name: "queue-blocked", Severity: Warning, Meaning: "A limit or the bucket holds up records of a share group.",
+		Cause:  "a limit is reached, or the bucket does not respond",
+		Action: "raise the limit or repair the storage that the cause names, and deliveries continue by themselves" + seeQueue,
+	})
+	QueueNearRetention = define(Kind{
+		Name: "queue-near-retention", Severity: Warning, Meaning: "An unfinished record of a share group has used 80% of its retention.",
+		Cause: "the group is behind", Action: keepQueue + seeQueue,
+	})
+	QueueRecordsRemoved = define(Kind{
+		Name: "queue-records-removed", Severity: Warning, Meaning: "Unfinished records of a share group were removed within the last hour.",
+		Cause: "retention or DeleteRecords has removed them", Action: keepQueue + "; the warning ends an hour after the last removal" + seeQueue,
+	})
+)
+
+const (
+	keepQueue = "add consumers, raise the topic's retention, or set the group's millrace.share.retention.hold.bytes"
+	seeQueue  = "; see `millrace queue describe {group}`"
+)

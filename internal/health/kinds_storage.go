@@ -1,0 +1,86 @@
+package health
+
+const (
+	freeDataVolume = "shorten the retention of large topics, delete topics or records, enlarge the disk, or add a broker"
+	freeWALVolume  = "remove other files from the WAL volume, or enlarge it; deleting topics frees nothing there"
+)
+
+// Disks.
+var (
+	DiskFull = define(Kind{
+		Name: "disk-full", Severity: Error, Meaning: "A broker's data volume is nearly full, so it rejects writes.",
+		Cause: "it rejects writes, to keep space for recovery", Action: freeDataVolume,
+	})
+	DiskFilling = define(Kind{
+		Name: "disk-filling", Severity: Warning, Meaning: "A broker's data volume is at least 90% full.",
+		Cause: "the broker rejects writes before the space runs out", Action: freeDataVolume,
+	})
+	WALFull = define(Kind{
+		Name: "wal-full", Severity: Error, Meaning: "The volume that only a broker's WAL uses is nearly full, so it rejects writes.",
+		Cause: "it rejects writes, to keep space for recovery", Action: freeWALVolume,
+	})
+	WALFilling = define(Kind{
+		Name: "wal-filling", Severity: Warning, Meaning: "The volume that only a broker's WAL uses is at least 90% full.",
+		Cause: "the broker rejects writes before the space runs out", Action: freeWALVolume,
+	})
+	DiskSlow = define(Kind{
+		Name: "disk-slow", Severity: Error, Meaning: "A broker's disk is much slower than those of the others.",
+		Cause:  "acknowledgements wait for the leader's disk, so the broker now leads only what no other can",
+		Action: "check the device and what else uses it; leadership returns when the disk is normal again",
+	})
+	DiskStalled = define(Kind{
+		Name: "disk-stalled", Severity: Error, Meaning: "An operation on a broker's disk does not return.",
+		Cause:  "the device or the file system does not respond; the broker refuses clients if others can serve them",
+		Action: "check the device and the kernel log; the broker returns by itself when the disk responds",
+	})
+	RecordsCorrupt = define(Kind{
+		Name: "records-corrupt", Severity: Error, Meaning: "Partitions without another replica have corrupt or missing records.",
+		Cause: "reads of these records fail, and no other replica can repair them; the broker's log names the files and offsets",
+		Action: "restore the files from a backup and restart the broker, or discard the records with " +
+			"`millrace topic delete-records {topic}:PARTITION --before OFFSET`; for an internal topic, start the broker once with --past-damage instead",
+	})
+	CompactionStuck = define(Kind{
+		Name: "compaction-stuck", Severity: Warning, Meaning: "Log compaction is due and cannot finish.",
+		Cause:  "it lacks the disk space to rewrite one segment, or has failed",
+		Action: "free the missing disk space, or remove the cause of the error; compaction resumes within five minutes",
+	})
+)
+
+// Buckets, backups and restores.
+var (
+	RemoteStorage = define(Kind{
+		Name: "remote-storage", Severity: Error, Meaning: "A broker cannot use the bucket of tiered storage or backups.",
+		Cause: "tiered topics and backups depend on the bucket",
+		Action: "repair what `millrace remote test` reports; if the cluster does not own the bucket, use another prefix, " +
+			"or run `millrace remote claim` once no other cluster uses it",
+	})
+	ReplicationRoute = define(Kind{
+		Name: "replication-route", Severity: Warning, Meaning: "Replication uses links instead of the bucket, or cannot delete its objects.",
+		Cause:  "the records are safe, but their replication costs more than intended",
+		Action: "repair the bucket or the access to it; brokers return to the bucket by themselves",
+	})
+	BackupOverdue = define(Kind{
+		Name: "backup-overdue", Severity: Error, Meaning: "There is no complete backup as recent as the configs demand.",
+		Cause: "a restore would lack more records than intended", Action: makeBackup,
+	})
+	BackupDamaged = define(Kind{
+		Name: "backup-damaged", Severity: Error, Meaning: "The last backup has missing or corrupt objects.",
+		Cause: "a restore would lack more records than intended", Action: makeBackup,
+	})
+	PruningHeld = define(Kind{
+		Name: "pruning-held", Severity: Warning, Meaning: "No backup is pruned after a claim of the bucket or a recovery, so the bucket grows.",
+		Cause:  "old backups may have records that the cluster has lost",
+		Action: "restore what you need from the old backups, then run `millrace remote check --repair`",
+	})
+	RestoreUnfinished = define(Kind{
+		Name: "restore-unfinished", Severity: Error, Meaning: "A restore is running, or was interrupted.",
+		Cause: "its topics are hidden until it ends", Action: "if it was interrupted, run the same `millrace recover bucket` again",
+	})
+	RetentionPaused = define(Kind{
+		Name: "retention-paused", Severity: Warning, Meaning: "Retention of restored topics is paused.",
+		Cause:  "it would delete restored records, and the topics grow meanwhile",
+		Action: "raise their retention if you need the records, then run `millrace recover retention`",
+	})
+)
+
+const makeBackup = "run `millrace backup`, which names the cause if it fails"

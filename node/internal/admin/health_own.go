@@ -1,0 +1,78 @@
+package admin
+
+import (
+	"fmt"
+
+	"millrace/internal/health"
+	"millrace/net/wire"
+	"millrace/node/catalog"
+	"millrace/node/store"
+)
+
+// ownProblems returns the problems of this broker's volumes, replicas and links.
+func (s *Service) ownProblems(image *catalog.Image) (all []Problem) {
+	set, id := s.broker.Store, s.broker.Config.NodeID
+	for _, v := range set.Volumes() {
+		switch onlyWAL := v.Name == store.WALVolume; {
+		case onlyWAL && v.Full:
+			all = append(all, health.OfFullWAL(id, v.Dir))
+		case onlyWAL:
+			all = append(all, health.OfUsage(health.WALFilling, id, v.Total, v.Free)...)
+		case v.Full:
+			all = append(all, fullDisk(image, id))
+		default:
+			all = append(all, health.OfUsage(health.DiskFilling, id, v.Total, v.Free)...)
+		}
+	}
+	if n := set.Readiness().Retired; n > 0 {
+		all = append(all, health.ReplicaRetired.Problem(health.OnBroker(id), fmt.Sprintf("broker %d has lost the log of %d of its shards", id, n)))
+	}
+	all = append(all, s.corruptRecords(image)...)
+	all = append(all, s.relayedLinks()...)
+	return append(all, health.OfCompactions(id, s.broker.StuckCompactions())...)
+}
+
+func (s *Service) relayedLinks() (all []Problem) {
+	links, id := s.broker.Store.Links(), s.broker.Config.NodeID
+	if links == nil {
+		return nil
+	}
+	for _, p := range links.Numbers() {
+		if p.Relayed && s.broker.Store.Alive(p.Node) {
+			message := fmt.Sprintf("broker %d reaches broker %d only through another broker", id, p.Node)
+			all = append(all, health.LinkRelayed.Problem(health.OnBroker(id), message))
+		}
+	}
+	return all
+}
+
+func fullDisk(image *catalog.Image, id int32) Problem {
+	message := fmt.Sprintf("the disk of broker %d is nearly full", id)
+	if image.Deleted.Len() > 0 {
+		message += "; deleted topics take space until they are purged: see `millrace topic list-deleted`"
+	}
+	return health.DiskFull.Problem(health.OnBroker(id), message)
+}
+
+// corruptRecords returns a problem for each topic whose only replicas here lack records. Other replicas repair themselves, and
+// so does the target of a reassignment.
+func (s *Service) corruptRecords(image *catalog.Image) (all []Problem) {
+	id := s.broker.Config.NodeID
+	for _, t := range image.Topics.All {
+		var found []Problem
+		for i, p := range t.Partitions {
+			if shard, ok := image.Shard(p.Shard); !ok || len(shard.Members) != 1 {
+				continue
+			}
+			_, moving := image.Moves.Get(catalog.PartitionID{Topic: t.ID, Index: int32(i)})
+			at, code := s.broker.Store.Lookup(t.ID, int32(i))
+			if moving || code != wire.ErrNone || at.Log.View().Whole {
+				continue
+			}
+			message := fmt.Sprintf("records of %s on broker %d are corrupt or missing", t.Name, id)
+			topicPartition{t.Name, i}.addTo(&found, health.RecordsCorrupt.Problem(health.Subject{Broker: &id, Topic: t.Name}, message))
+		}
+		all = append(all, found...)
+	}
+	return all
+}

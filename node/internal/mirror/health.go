@@ -1,0 +1,85 @@
+package mirror
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"millrace/internal/health"
+	"millrace/node/catalog"
+	"millrace/node/internal/core"
+)
+
+// unwatchedText begins the note of a round that could not look for late writes.
+const unwatchedText = "the source cannot be watched for late writes: "
+
+func (s *Service) ownProblems(*catalog.Image) (all []health.Problem) {
+	if !s.tasks.Used() {
+		return nil
+	}
+	for _, r := range s.runners.Load().All {
+		all = append(all, s.localStatus(&r.name).problems(r.name)...)
+	}
+	return all
+}
+
+// oldProblems derives a broker's problems from the status of each mirror, which every release serves.
+func (s *Service) oldProblems(image *catalog.Image, broker int32) (all []health.Problem) {
+	for _, name := range linkNames(image) {
+		status, err := s.status.To(broker, &name, core.OldProblemsTimeout)
+		if err != nil {
+			break // the caller reports that the broker's state is unknown
+		}
+		all = append(all, status.problems(name)...)
+	}
+	return all
+}
+
+// problems returns the paused topics of which a broker leads partitions and, for the active controller, the result of its last round.
+func (b brokerStatus) problems(mirror string) (all []health.Problem) {
+	paused := func(topic, reason string) {
+		message := fmt.Sprintf("topic %s of mirror %s is paused", topic, mirror)
+		all = append(all, health.MirrorPaused.Because(health.Subject{Mirror: mirror, Topic: topic}, message, reason))
+	}
+	for _, t := range b.Topics {
+		if i := slices.IndexFunc(t.Partitions, func(p PartitionStatus) bool { return p.Paused }); i >= 0 {
+			paused(t.Name, t.Partitions[i].Reason)
+		}
+	}
+	synced := b.Synced
+	if synced == nil {
+		return all
+	}
+	for _, name := range synced.Deleted {
+		paused(name, sourceDeletedText)
+	}
+	incomplete := func(topic, what, reason string) {
+		message := fmt.Sprintf("mirror %s cannot copy %s", mirror, what)
+		all = append(all, health.MirrorPaused.Because(health.Subject{Mirror: mirror, Topic: topic}, message, reason))
+	}
+	for _, name := range slices.Sorted(maps.Keys(synced.Topics)) {
+		if synced.Late[name] == 0 { // otherwise the text describes the late writes
+			incomplete(name, "the topic "+name+" or its configs", synced.Topics[name])
+		}
+	}
+	for _, reason := range synced.Problems {
+		incomplete("", "everything", reason)
+	}
+	return append(all, synced.lateProblems(mirror)...)
+}
+
+func (s *syncStatus) lateProblems(mirror string) (all []health.Problem) {
+	for _, name := range slices.Sorted(maps.Keys(s.Late)) {
+		if s.Late[name] > 0 {
+			all = append(all, health.MirrorLateWrites.Problem(health.Subject{Mirror: mirror, Topic: name}, "topic "+name+": "+s.lateReason(mirror, name)))
+		}
+	}
+	for _, note := range s.Notes {
+		if reason, ok := strings.CutPrefix(note, unwatchedText); ok {
+			message := fmt.Sprintf("it is unknown whether the source of mirror %s has taken writes since the failover", mirror)
+			all = append(all, health.MirrorUnwatched.Because(health.Subject{Mirror: mirror}, message, reason))
+		}
+	}
+	return all
+}
