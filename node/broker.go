@@ -62,8 +62,14 @@ func (b *Broker) Stop() error { return partsOf(b).core.Stop() }
 // Close is Stop without step 1, for shutting down a whole cluster.
 func (b *Broker) Close() error { return partsOf(b).core.Close() }
 
-// Metrics returns the current values of all metrics, sorted by name.
+// Metrics returns the current values of all metrics except those of PartitionMetrics, sorted by name.
 func (b *Broker) Metrics() []Metric { return partsOf(b).core.Metrics() }
+
+// PartitionMetrics returns the metrics that have a sample for each partition, which Metrics leaves out because of their number.
+func (b *Broker) PartitionMetrics() []Metric {
+	p := partsOf(b)
+	return append(p.core.PartitionMetrics(core.MaxPartitionSamples), p.features.groups.PartitionMetrics()...)
+}
 
 // Risks returns the security warnings for the broker's configuration.
 func (b *Broker) Risks() []Risk { return partsOf(b).core.Risks() }

@@ -35,11 +35,13 @@ func startHere(t *testing.T) *node.Broker {
 	return b
 }
 
+func allMetrics(b *node.Broker) []node.Metric { return append(web.Metrics(b), b.PartitionMetrics()...) }
+
 // known are the names under which Prometheus has samples, with the kinds of the families.
 func known(t *testing.T, b *node.Broker) map[string]node.MetricKind {
 	t.Helper()
 	names := map[string]node.MetricKind{}
-	for _, m := range web.Metrics(b) {
+	for _, m := range allMetrics(b) {
 		if _, double := names[m.Name]; double {
 			t.Errorf("%s comes twice", m.Name)
 		}
@@ -129,7 +131,7 @@ func TestMetricsOfDashboardAndAlertsExist(t *testing.T) {
 }
 
 func TestMetricsAreDocumented(t *testing.T) {
-	list := web.Metrics(startHere(t))
+	list := allMetrics(startHere(t))
 	slices.SortFunc(list, func(a, b node.Metric) int { return strings.Compare(a.Name, b.Name) })
 	kinds := map[node.MetricKind]string{node.MetricCounter: "counter", node.MetricGauge: "gauge", node.MetricHistogram: "histogram"}
 	table := "| metric | kind | |\n|---|---|---|\n"

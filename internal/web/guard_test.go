@@ -36,6 +36,8 @@ func TestWebGuard(t *testing.T) {
 		{"/readyz", "scraper", "correct horse", 503, "started"},
 		{"/metrics", "", "", 401, "authenticate"},
 		{"/metrics", "scraper", "battery:staple", 401, "authenticate"},
+		{"/metrics?partitions=true", "", "", 401, "authenticate"},
+		{"/metrics?partitions=true", "scraper", "correct horse", 200, "millrace_up 0"},
 		{"/", "bob", "battery:staple", 200, "/metrics"},
 		{"/debug/pprof/", "", "", 401, "authenticate"},
 	} {

@@ -3,6 +3,7 @@ package web
 import (
 	"math"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,13 +17,33 @@ import (
 	"millrace/node/host"
 )
 
-// maxScrapes limits concurrent scrapes, each of which visits every partition.
+// maxScrapes limits the concurrent scrapes with partitions, and those without. Each visits every partition.
 const maxScrapes = 2
 
-// metricsHandler serves the metrics of NewRegistry, with the server's own counts.
+// metricsHandler serves the metrics of NewRegistry, with the server's own counts. With ?partitions=true it adds those by partition.
 func (s *Server) metricsHandler() http.Handler {
-	registry := newRegistry(func() []node.Metric { return append(brokerMetrics(s.broker.Load()), s.usage.metrics()...) })
-	return promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes})
+	handler := func(partitions bool) http.Handler {
+		registry := newRegistry(func() []node.Metric {
+			b := s.broker.Load()
+			list := append(brokerMetrics(b), s.usage.metrics()...)
+			if partitions && b != nil {
+				list = append(list, b.PartitionMetrics()...)
+			}
+			return list
+		})
+		return promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes})
+	}
+	plain, detailed := handler(false), handler(true)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch values := r.URL.Query()["partitions"]; {
+		case len(values) == 0, slices.Equal(values, []string{"false"}):
+			plain.ServeHTTP(w, r)
+		case slices.Equal(values, []string{"true"}):
+			detailed.ServeHTTP(w, r)
+		default:
+			http.Error(w, "the parameter partitions must be true or false", http.StatusBadRequest)
+		}
+	})
 }
 
 // NewRegistry collects the metrics of the broker, the Go runtime and the process. The function returns nil while the broker starts.
@@ -43,12 +64,17 @@ func (c brokerCollector) Describe(chan<- *prometheus.Desc) {}
 
 func (c brokerCollector) Collect(out chan<- prometheus.Metric) {
 	for _, m := range c.metrics() {
+		// A description costs more than its sample, and the samples of a family nearly always have the same label names.
+		var d *prometheus.Desc
+		var described []string
 		for _, s := range m.Samples {
 			names, values := make([]string, len(s.Labels)), make([]string, len(s.Labels))
 			for i, l := range s.Labels {
 				names[i], values[i] = l[0], labelValue(l[1])
 			}
-			d := prometheus.NewDesc(m.Name, m.Help, names, nil)
+			if d == nil || !slices.Equal(names, described) {
+				d, described = prometheus.NewDesc(m.Name, m.Help, names, nil), names
+			}
 			switch {
 			case s.Histogram != nil:
 				out <- histogram(d, s, m.Buckets, values)

@@ -24,7 +24,7 @@ type route struct {
 // routes lists the endpoints for operators, in the order of the index page.
 func (s *Server) routes() []route {
 	routes := []route{
-		{pattern: "GET /metrics", handler: s.metricsHandler(), summary: "Prometheus metrics"},
+		{pattern: "GET /metrics", handler: s.metricsHandler(), summary: "Prometheus metrics; also by partition with ?partitions=true"},
 		{pattern: "GET /readyz", handler: http.HandlerFunc(s.readyz), summary: "readiness and its conditions; as JSON with ?json", public: true},
 		{pattern: "GET /stopz", handler: http.HandlerFunc(s.stopz), summary: "whether this broker can stop without downtime", public: true},
 		{pattern: "GET /healthz", handler: http.HandlerFunc(s.healthz), summary: "liveness", public: true},

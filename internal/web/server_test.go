@@ -49,6 +49,26 @@ func TestWebIndex(t *testing.T) {
 	}
 }
 
+func checkScrapeByPartition(t *testing.T, b *node.Broker, get func(path string) (int, string)) {
+	t.Helper()
+	if err := b.CreateTopic("t", 1, 1, nil); err != nil {
+		t.Fatal(err)
+	}
+	const series = `millrace_partition_replicas{partition="0",topic="t"} 1`
+	for query, want := range map[string]struct {
+		code  int
+		shown bool
+	}{
+		"": {200, false}, "?partitions=false": {200, false}, "?partitions=true": {200, true},
+		"?partitions": {400, false}, "?partitions=yes": {400, false}, "?partitions=true&partitions=false": {400, false},
+	} {
+		code, text := get("/metrics" + query)
+		if shown := strings.Contains(text, series); code != want.code || shown != want.shown {
+			t.Errorf("/metrics%s: got status %d and series by partition: %t; want %+v", query, code, shown, want)
+		}
+	}
+}
+
 // TestScrape follows the endpoints through a broker's startup and shutdown.
 func TestScrape(t *testing.T) {
 	h, wait, err := machine.New(machine.Options{Dir: t.TempDir()})
@@ -83,6 +103,7 @@ func TestScrape(t *testing.T) {
 			t.Errorf("no %q in the metrics", line)
 		}
 	}
+	checkScrapeByPartition(t, b, get)
 	s.Stopping()
 	var answer struct {
 		Ready      bool

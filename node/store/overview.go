@@ -23,8 +23,11 @@ type Overview struct {
 	// Shards counts the local shards. Of these, this node leads Led, Leaderless have no reachable leader, Retired have
 	// a retired local replica, and in Behind this node is out of sync with the leader.
 	Shards, Led, Leaderless, Retired, Behind int
-	// Topics and Partitions are cluster-wide counts. Offline counts the partitions without a reachable leader.
-	Topics, Partitions, Offline int
+	// Topics and Partitions are cluster-wide counts. Offline counts the partitions without a reachable leader, and
+	// NotPreferred those that their first replica does not lead, which includes the offline ones.
+	Topics, Partitions, Offline, NotPreferred int
+	// Voter is set if this node votes in the controller quorum.
+	Voter bool
 	// Held counts the local partitions, Missing those with missing records, and PartitionsLed those that this node
 	// leads. Of the last, UnderReplicated have replicas out of sync, and UnderMinInSync have an ISR below
 	// min.insync.replicas.
@@ -33,8 +36,8 @@ type Overview struct {
 	Bytes, BytesLed int64
 	// Lag is each follower's maximum lag over the shards that this node leads, sorted by node.
 	Lag []Lag
-	// Traffic lists the topics with local traffic or data, in catalog order.
-	Traffic []TopicTraffic
+	// Hosted lists the topics with local partitions, in catalog order.
+	Hosted []HostedTopic
 	// Unstable lists, in catalog order, the partitions that this node leads in which an open transaction blocks
 	// read_committed consumers.
 	Unstable []Unstable
@@ -53,10 +56,11 @@ type Lag struct {
 	Entries uint64
 }
 
-// TopicTraffic sums the traffic and size of a topic's local partitions.
-type TopicTraffic struct {
-	Topic                                    *catalog.Topic
-	BytesIn, RecordsIn, BytesOut, RecordsOut int64
+// HostedTopic describes the local partitions of a topic.
+type HostedTopic struct {
+	Topic *catalog.Topic
+	// Traffic has the counters of each partition.
+	Traffic []*shard.Traffic
 	// Bytes is the size of the topic's local segments.
 	Bytes int64
 }
@@ -66,6 +70,7 @@ type shardSummary struct {
 	shard                     *shard.Shard
 	local, serving, hasLeader bool
 	inSync, members           int
+	leader                    int32 // valid with hasLeader
 }
 
 // Overview summarizes all shards and partitions. minInSync returns a topic's min.insync.replicas, and is called only
@@ -73,24 +78,27 @@ type shardSummary struct {
 // requests.
 func (s *Set) Overview(minInSync func(*catalog.Topic) int) Overview {
 	image := s.Catalog()
-	out := Overview{Topics: image.Topics.Len()}
+	out := Overview{Topics: image.Topics.Len(), Voter: s.isVoter()}
 	shards := map[uint64]*shardSummary{}
 	for id, shard := range s.shards.Load().All {
 		shards[uint64(id)] = s.addShard(&out, shard)
 	}
 	for _, t := range image.Topics.All {
-		traffic := TopicTraffic{Topic: t}
+		hosted := HostedTopic{Topic: t}
 		need := -1
 		for i := range t.Partitions {
 			at := shards[t.Partitions[i].Shard]
 			if at == nil { // the shard has no local replica
 				leader, ok := s.Leader(t.Partitions[i].Shard)
-				at = &shardSummary{hasLeader: ok && !leader.Offline}
+				at = &shardSummary{hasLeader: ok && !leader.Offline, leader: leader.Node}
 				shards[t.Partitions[i].Shard] = at
 			}
 			out.Partitions++
 			if !at.hasLeader {
 				out.Offline++
+			}
+			if !at.hasLeader || slices.Index(t.Partitions[i].Replicas, at.leader) != 0 {
+				out.NotPreferred++
 			}
 			if !at.local {
 				continue
@@ -100,7 +108,7 @@ func (s *Set) Overview(minInSync func(*catalog.Topic) int) Overview {
 				continue
 			}
 			members := max(at.members, int(t.Partitions[i].Wants))
-			out.addPartition(at, place, &traffic)
+			out.addPartition(at, place, &hosted)
 			if at.serving && at.inSync < members {
 				out.UnderReplicated++
 			}
@@ -116,8 +124,8 @@ func (s *Set) Overview(minInSync func(*catalog.Topic) int) Overview {
 				}
 			}
 		}
-		if traffic.BytesIn|traffic.BytesOut|traffic.RecordsIn|traffic.RecordsOut|traffic.Bytes != 0 {
-			out.Traffic = append(out.Traffic, traffic)
+		if len(hosted.Traffic) > 0 {
+			out.Hosted = append(out.Hosted, hosted)
 		}
 	}
 	return out
@@ -129,7 +137,7 @@ func (s *Set) addShard(out *Overview, shard *shard.Shard) *shardSummary {
 	leader, known := s.Leader(shard.ID())
 	at := &shardSummary{
 		shard: shard, local: true, serving: status.Serving, hasLeader: known && !leader.Offline,
-		inSync: len(status.InSync), members: len(shard.Members()),
+		inSync: len(status.InSync), members: len(shard.Members()), leader: leader.Node,
 	}
 	out.Shards++
 	if status.Retired != "" && status.Fence == 0 {
@@ -166,7 +174,7 @@ func (v *Overview) recordLag(node int32, entries uint64) {
 	v.Lag[at] = Lag{node, entries}
 }
 
-func (v *Overview) addPartition(at *shardSummary, p *shard.Place, t *TopicTraffic) {
+func (v *Overview) addPartition(at *shardSummary, p *shard.Place, t *HostedTopic) {
 	view := p.Log.View()
 	v.Held++
 	v.Bytes += view.Bytes
@@ -178,10 +186,12 @@ func (v *Overview) addPartition(at *shardSummary, p *shard.Place, t *TopicTraffi
 		v.PartitionsLed++
 		v.BytesLed += view.Bytes
 	}
-	t.BytesIn += p.Traffic.BytesIn.Load()
-	t.RecordsIn += p.Traffic.RecordsIn.Load()
-	t.BytesOut += p.Traffic.BytesOut.Load()
-	t.RecordsOut += p.Traffic.RecordsOut.Load()
+	t.Traffic = append(t.Traffic, p.Traffic)
+}
+
+// isVoter reports whether this node votes in the controller quorum.
+func (s *Set) isVoter() bool {
+	return slices.ContainsFunc(s.catalog.Members(), func(m shard.Member) bool { return m.Node == s.o.Node && !m.Learner })
 }
 
 // Readiness describes this node's readiness.
@@ -203,8 +213,7 @@ type Readiness struct {
 // inSyncWith reports whether this node is in sync with a leader. A replica of the catalog without a vote is never in
 // the ISR; it is in sync when it has applied what it knows to be committed.
 func (s *Set) inSyncWith(leader Leader) bool {
-	if leader.Shard == 0 &&
-		!slices.ContainsFunc(s.catalog.Members(), func(m shard.Member) bool { return m.Node == s.o.Node && !m.Learner }) {
+	if leader.Shard == 0 && !s.isVoter() {
 		status := s.catalog.Status()
 		return status.Applied >= status.Commit
 	}

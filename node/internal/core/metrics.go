@@ -124,7 +124,7 @@ func (b *Broker) Metrics() []Metric {
 	overview := b.Store.Overview(func(t *catalog.Topic) int { return b.TopicConfig(image, t).MinInsyncReplicas })
 	list := slices.Concat(
 		b.counters.requestMetrics(), connectionMetrics(b.Server),
-		clusterMetrics(b.Store, &overview), peerMetrics(b.Store), levelMetrics(image.Level(), b.Store.SupportedLevel(b.Config.NodeID, 0)),
+		clusterMetrics(b.Store, &overview), b.membershipMetrics(image, &overview), peerMetrics(b.Store), levelMetrics(image.Level(), b.Store.SupportedLevel(b.Config.NodeID, 0)),
 		storageMetrics(b.Store, &overview), diskMetrics(b.Store), memoryMetrics(b.Store, b.Server, b.Host.Buffers),
 		compactionMetrics(b.Store),
 		b.counters.authenticationFailures.metrics(), b.Quotas.metrics(), b.concurrencyMetrics(), b.registry.metrics(&overview),
@@ -158,4 +158,9 @@ func (m *Metric) Sample(value float64, labels ...string) {
 		s.Labels = append(s.Labels, [2]string(pair))
 	}
 	m.Samples = append(m.Samples, s)
+}
+
+// Append adds a sample whose labels other samples may share.
+func (m *Metric) Append(labels [][2]string, value float64) {
+	m.Samples = append(m.Samples, Sample{Labels: labels, Value: value})
 }

@@ -1,8 +1,11 @@
 package core
 
 import (
+	"fmt"
 	"strconv"
+	"strings"
 
+	"millrace/node/catalog"
 	"millrace/node/store"
 )
 
@@ -27,6 +30,7 @@ func clusterMetrics(set *store.Set, o *store.Overview) []Metric {
 		GaugeMetric("millrace_partitions_under_min_isr", "Partitions led from here with fewer replicas in sync than min.insync.replicas asks for.", float64(o.UnderMinInSync)),
 		GaugeMetric("millrace_partitions_filling", "Partitions with a replica here that lacks records.", float64(o.Missing)),
 		GaugeMetric("millrace_partitions_offline", "Partitions of the cluster without a leader that this broker can reach.", float64(o.Offline)),
+		GaugeMetric("millrace_partitions_not_preferred", "Partitions of the cluster that their first replica does not lead.", float64(o.NotPreferred)),
 		CounterMetric("millrace_leaderships_won_total", "Shard leaderships that this broker gained.", MetricCounter, n.Won),
 		CounterMetric("millrace_leaderships_lost_total", "Shard leaderships that this broker lost.", MetricCounter, n.Lost),
 		CounterMetric("millrace_elections_total", "Shard elections that this broker started without waiting for the election timeout.", MetricCounter, n.Campaigns),
@@ -43,6 +47,27 @@ func clusterMetrics(set *store.Set, o *store.Overview) []Metric {
 		lag.Samples = append(lag.Samples, Sample{Labels: [][2]string{{"peer", strconv.Itoa(int(l.Node))}}, Value: float64(l.Entries)})
 	}
 	return append(list, lag)
+}
+
+// membershipMetrics are about the brokers of the cluster, and this broker's roles.
+func (b *Broker) membershipMetrics(image *catalog.Image, o *store.Overview) []Metric {
+	id := b.Config.NodeID
+	info := Metric{Name: "millrace_broker_info", Help: "Always 1, with this broker's id and the advertised address of its first listener.", Kind: MetricGauge}
+	if r, registered := image.Broker(id); registered && len(r.Listeners) > 0 {
+		name := r.Listeners[0].Host
+		if strings.Contains(name, ":") {
+			name = "[" + name + "]"
+		}
+		info.Sample(1, "address", fmt.Sprintf("%s:%d", name, r.Listeners[0].Port), "id", strconv.Itoa(int(id)))
+	}
+	live := len(b.Cluster.LiveBrokers(image))
+	return []Metric{
+		info,
+		familyMetric("millrace_brokers", "Registered brokers of the cluster, by state: live, or down if fenced or unreachable.", MetricGauge, "state",
+			labelled{"live", float64(live)}, labelled{"down", float64(image.Brokers.Len() - live)}),
+		GaugeMetric("millrace_controller_active", "1 while this broker is the controller.", BoolValue(b.Cluster.Controller() == id)),
+		GaugeMetric("millrace_controller_voter", "1 while this broker votes in the controller quorum.", BoolValue(o.Voter)),
+	}
 }
 
 // peerMetrics are about the connections to the other nodes.

@@ -34,6 +34,27 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 	return slices.Concat(list, report.Metrics(), report.topicMetrics())
 }
 
+// PartitionMetrics returns the committed offsets of the groups that this broker coordinates.
+func (s *Service) PartitionMetrics() []core.Metric { return s.report.Load().offsetMetrics() }
+
+func (r *LagReport) offsetMetrics() []core.Metric {
+	offsets := gauge("millrace_group_partition_committed_offset", "On request: the offset that a group has committed in a partition.")
+	hidden := r.omitted
+	for i := range r.Lags {
+		switch l := &r.Lags[i]; {
+		case l.Offset < 0:
+		case len(offsets.Samples) == shownPartitions:
+			hidden++
+		default:
+			offsets.Sample(float64(l.Offset), "group", l.Group, "partition", strconv.Itoa(int(l.Partition)), "topic", l.Topic)
+		}
+	}
+	return []core.Metric{
+		offsets,
+		core.GaugeMetric("millrace_group_offsets_hidden", "On request: committed offsets that are not shown, since there are too many.", float64(hidden)),
+	}
+}
+
 func gauge(name, help string) core.Metric {
 	return core.Metric{Name: name, Help: help, Kind: core.MetricGauge}
 }
@@ -61,15 +82,12 @@ func (r *LagReport) topicMetrics() []core.Metric {
 	shown := r.Topics[:min(len(r.Topics), shownPartitions)]
 	for _, t := range shown {
 		labels := [][2]string{{"group", t.Group}, {"topic", t.Topic}}
-		add := func(m *core.Metric, value float64) {
-			m.Samples = append(m.Samples, core.Sample{Labels: labels, Value: value})
-		}
-		add(&unknown, float64(t.Unknown))
-		add(&committed, float64(t.Committed))
-		add(&idle, t.Idle.Seconds())
-		add(&stalled, t.Stalled.Seconds())
-		add(&used, t.RetentionUsed)
-		add(&removed, float64(t.Removed))
+		unknown.Append(labels, float64(t.Unknown))
+		committed.Append(labels, float64(t.Committed))
+		idle.Append(labels, t.Idle.Seconds())
+		stalled.Append(labels, t.Stalled.Seconds())
+		used.Append(labels, t.RetentionUsed)
+		removed.Append(labels, float64(t.Removed))
 	}
 	return []core.Metric{
 		unknown, committed, idle, stalled, used, removed,

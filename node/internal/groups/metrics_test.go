@@ -29,6 +29,21 @@ func TestLagMetricsAreBounded(t *testing.T) {
 	}
 }
 
+func TestOffsetMetricsAreBounded(t *testing.T) {
+	r := &LagReport{omitted: 7, Lags: []PartitionLag{{StoredOffset: group.StoredOffset{Group: "a", Topic: "t", Offset: -1}}}}
+	for p := range int32(shownPartitions + 10) {
+		r.Lags = append(r.Lags, PartitionLag{StoredOffset: storedAt("g", p)})
+	}
+	list := r.offsetMetrics()
+	offsets, hidden := list[0].Samples, list[1].Samples[0].Value
+	if len(offsets) != shownPartitions || hidden != 17 {
+		t.Errorf("got %d offsets and %v hidden, want %d and 17", len(offsets), hidden, shownPartitions)
+	}
+	if got, want := fmt.Sprint(offsets[0].Labels, offsets[0].Value), "[[group g] [partition 0] [topic t]] 1"; got != want {
+		t.Errorf("got the first sample %s, want %s: a partition without a commit has none", got, want)
+	}
+}
+
 func storedAt(name string, partition int32) group.StoredOffset {
 	return group.StoredOffset{Group: name, Topic: "t", Partition: partition, Offset: 1}
 }

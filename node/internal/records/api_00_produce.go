@@ -192,7 +192,7 @@ func (p *produceRun) append(part *producedPartition, topic *catalog.Topic, setti
 		part.code = code
 		return
 	}
-	part.log, part.shard = at.Log, at.Shard
+	part.log, part.shard, part.traffic = at.Log, at.Shard, at.Traffic
 	info, err := p.validate(p.client.schemaValidator(p.service.registry, topic, settings), records,
 		batchOptions(topic, settings, part.index, p.req.Version, b.Host.Clock.Wall().UnixMilli()))
 	joined, open := p.joins[at.ID]
@@ -221,7 +221,7 @@ func (p *produceRun) append(part *producedPartition, topic *catalog.Topic, setti
 		hold = nil // the batch no longer refers to the frame
 	}
 	acks := p.shardAcks()
-	part.bytes, part.count, part.traffic = len(info.Bytes), info.LastOffsetDelta+1, at.Traffic
+	part.bytes, part.count = len(info.Bytes), info.LastOffsetDelta+1
 	defer p.req.EndWait(p.req.BeginWait()) // the shard's queue may be full
 	next := p.client.followsRejected(key, &info.Header, p.req.Arrived)
 	joined.transaction.Next = next

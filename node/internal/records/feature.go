@@ -24,6 +24,7 @@ type Service struct {
 	sessions     *sessionSlots
 	fetchItems   itemPool
 	traffic      traffic
+	topicTraffic *topicTraffic
 	mirrors      mirrorFetchers
 	gate         *admission.Gate
 	// throttled counts the responses that the gate throttled, and abandoned the connections that were abandoned.
@@ -59,6 +60,7 @@ func (s *Service) start() {
 	s.validators = newValidators(b.Host, b.Budgets)
 	s.fetchItems = newItemPool(b.Host.Tasks)
 	s.traffic = newTraffic(b.Host.Tasks)
+	s.topicTraffic = newTopicTraffic(b.Host.Tasks)
 	s.mirrors = mirrorFetchers{lock: tasks.NewLock(b.Host.Tasks), until: map[MirrorFetcher]host.Instant{}}
 	s.gate = admission.NewGate(b.Host, b.Store.Distance)
 	s.throttled, s.abandoned = host.NewCounter(b.Host.Tasks), host.NewCounter(b.Host.Tasks)

@@ -29,8 +29,12 @@ func (f *fetchRun) buildResponse(a *wire.FetchResponse, session *fetchSession, i
 		first := len(data) - 1 - len(topic.Partitions)
 		topic.Partitions = data[first:len(data):len(data)]
 		f.broker.CountError(d.ErrorCode)
+		if d.ErrorCode == wire.ErrKafkaStorageError && item.at.Traffic != nil {
+			item.at.Traffic.FailedFetches.Add(1)
+		}
 		if item.bytes > 0 {
 			m.fetchedParts.Add(1)
+			item.at.Traffic.RangesOut.Add(1)
 			item.at.Traffic.BytesOut.Add(item.bytes)
 			item.at.Traffic.RecordsOut.Add(item.records)
 			f.broker.Store.Zones().Add(item.at.ID.Topic, zones.Consumers, path, item.bytes)

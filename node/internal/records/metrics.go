@@ -1,6 +1,8 @@
 package records
 
 import (
+	"slices"
+
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/store"
@@ -18,32 +20,14 @@ func newTraffic(tasks host.Tasks) traffic {
 
 // metrics returns the metrics of produce and fetch traffic.
 func (s *Service) metrics(o *store.Overview) []core.Metric {
-	perTopic := func(name, help string, kind core.MetricKind, of func(*store.TopicTraffic) int64) core.Metric {
-		family := core.Metric{Name: name, Help: help, Kind: kind}
-		for i := range o.Traffic {
-			t := &o.Traffic[i]
-			family.Samples = append(family.Samples, core.Sample{Labels: [][2]string{{"topic", t.Topic.Name}}, Value: float64(of(t))})
-		}
-		return family
-	}
-	return append([]core.Metric{
+	return slices.Concat([]core.Metric{
 		core.CounterMetric("millrace_produced_bytes_total", "Bytes of record batches accepted from producers.", core.MetricCounter, s.traffic.produced),
 		core.CounterMetric("millrace_produced_batches_total", "Record batches accepted from producers.", core.MetricCounter, s.traffic.producedBatches),
 		core.CounterMetric("millrace_fetched_bytes_total", "Bytes of record batches given to consumers.", core.MetricCounter, s.traffic.fetched),
 		core.CounterMetric("millrace_fetched_ranges_total", "Partitions with records in Fetch responses.", core.MetricCounter, s.traffic.fetchedParts),
 		core.CounterMetric("millrace_fetch_sessions", "Incremental fetch sessions.", core.MetricGauge, s.sessions.count),
 		core.CounterMetric("millrace_fetch_sessions_evicted_total", "Incremental fetch sessions that were evicted.", core.MetricCounter, s.sessions.evictions),
-		perTopic("millrace_topic_produced_bytes_total", "Bytes of record batches accepted from producers here, by topic.", core.MetricCounter,
-			func(t *store.TopicTraffic) int64 { return t.BytesIn }),
-		perTopic("millrace_topic_produced_records_total", "Records accepted from producers here, by topic.", core.MetricCounter,
-			func(t *store.TopicTraffic) int64 { return t.RecordsIn }),
-		perTopic("millrace_topic_fetched_bytes_total", "Bytes of record batches given to consumers here, by topic.", core.MetricCounter,
-			func(t *store.TopicTraffic) int64 { return t.BytesOut }),
-		perTopic("millrace_topic_fetched_records_total", "Offsets of record batches given to consumers here, by topic.", core.MetricCounter,
-			func(t *store.TopicTraffic) int64 { return t.RecordsOut }),
-		perTopic("millrace_topic_bytes", "Size of the segments here, by topic.", core.MetricGauge,
-			func(t *store.TopicTraffic) int64 { return t.Bytes }),
-	}, s.admissionMetrics()...)
+	}, s.topicTraffic.metrics(s.broker.Store.Catalog, o.Hosted), s.admissionMetrics())
 }
 
 // Traffic returns the bytes that clients have produced and fetched.

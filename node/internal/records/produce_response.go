@@ -77,6 +77,7 @@ func (p *produceRun) Finish() wire.Message {
 			p.service.traffic.producedBatches.Add(1)
 			part.traffic.BytesIn.Add(int64(part.bytes))
 			part.traffic.RecordsIn.Add(int64(part.count))
+			part.traffic.BatchesIn.Add(1)
 			b.Store.Zones().Add(part.topic.ID, zones.Producers, p.req.ClientPath(""), int64(part.bytes))
 		}
 	}
@@ -116,6 +117,7 @@ func (p *produceRun) describe(part *producedPartition, a *wire.ProduceResponsePa
 	}
 	if part.log != nil && p.ofTheLog(part.code) {
 		a.LogStartOffset = part.log.View().LogStart
+		part.traffic.FailedProduces.Add(1) // Kafka's FailedProduceRequestsPerSec counts the same errors
 	}
 	for i := range part.records {
 		a.RecordErrors = append(a.RecordErrors, wire.ProduceResponseBatchIndexAndErrorMessage{
