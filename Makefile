@@ -40,7 +40,7 @@ export RAPID_SEED ?= $(shell cat .ci/seed)
 PLANT := $(GO) run ./cmd/internal/plant build/planted
 PLANTED := -tags mutants -overlay build/planted/overlay.json
 
-.PHONY: build static portable wine cross dist reproducible test race fuzz vet lint update generate seeds sim-coverage build/millrace-mutants mutants package-mutants chaos power-cuts soak rack-loss zones demo demo-cluster examples compat tables fixtures answers oracle avro-oracle schemas chart kubernetes containers console screenshots durability upgrade bench figures clean
+.PHONY: build static portable wine cross dist reproducible test race fuzz vet lint update generate seeds sim-coverage build/millrace-mutants mutants package-mutants chaos power-cuts soak rack-loss zones demo demo-cluster examples compat tables fixtures answers oracle dashboards avro-oracle schemas chart kubernetes containers console screenshots durability upgrade bench figures clean
 
 build: ## the binary, build/millrace
 	@mkdir -p build
@@ -202,6 +202,10 @@ answers: build ## every error that clients can get, given to three of them, and 
 oracle: build ## six thousand requests to Millrace and to Kafka 4.4.0, the responses compared field by field, and the table in docs/internals/oracle.md (Java 17, Maven); ORACLE='--only fetch'
 	$(GO) build -o build/ ./cmd/dev/oracle
 	build/oracle --table docs/internals/oracle.md $(ORACLE)
+
+dashboards: build ## the queries of Kafka's dashboards on Kafka 4.4.0 with the JMX exporter, and on Millrace with docs/kafka-rules.yml (Java 17, Maven, Debian); DASHBOARDS=--reuse=kafka
+	.ci/install prometheus
+	$(GO) run ./cmd/dev/dashboards $(DASHBOARDS)
 
 avro-oracle: ## 20,000 generated pairs of Avro schemas, parsed and compared by Millrace and by Apache Avro's jar (JDK 17, Maven); AVRO='--seed 7'
 	$(GO) run ./cmd/dev/avrooracle --seed $(RAPID_SEED) $(AVRO)

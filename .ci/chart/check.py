@@ -131,6 +131,33 @@ def check_production():
         want(f"{setting} is refused because of {cause} ({result.stderr})", result.returncode != 0 and cause in result.stderr, True)
 
 
+def check_kafka_rules() -> None:
+    values = {"metrics": {"serviceMonitor": {"enabled": True, "interval": "15s"}, "kafkaRules": {"enabled": True, "labels": {"role": "rules"}}}}
+
+    def endpoint(*flags: str) -> dict:
+        return by_kind(template(*flags, values=values).stdout)["ServiceMonitor"][0]["spec"]["endpoints"][0]
+
+    (rules,) = by_kind(template(values=values).stdout)["PrometheusRule"]
+    want("the label that Prometheus selects", rules["metadata"]["labels"]["role"], "rules")
+    groups = rules["spec"]["groups"]
+    want("the intervals of the rules", {group["interval"] for group in groups}, {"15s"})
+    rendered = [rule for group in groups for rule in group["rules"]]
+    originals = [rule for group in yaml.safe_load(Path("docs/kafka-rules.yml").read_text())["groups"] for rule in group["rules"]]
+    selector = 'namespace="streams",service="log-brokers"'
+    for rule, original in zip(rendered, originals, strict=True):
+        want(f"metrics of other releases in {rule['record']}", re.findall(rf"millrace[_:][\w:]+(?![\w:]|\{{{selector})", rule["expr"]), [])
+        want("the rule without the selector", rule | {"expr": rule["expr"].replace(f"{{{selector}}}", "").replace(f"{selector},", "")}, original)
+    want("the target labels", {r["targetLabel"]: r.get("replacement") for r in endpoint()["relabelings"]},
+         {"instance": None, "kubernetes_pod_name": None, "strimzi_io_cluster": "log", "strimzi_io_name": "log-kafka", "strimzi_io_kind": "Kafka"})
+    want("the parameters of a scrape", endpoint()["params"], {"partitions": ["true"]})
+    for flag in ("--set=metrics.kafkaRules.partitions=false", "--set=metrics.kafkaRules.enabled=false"):
+        want(f"the parameters with {flag}", endpoint(flag).get("params"), None)
+    both = by_kind(template("--set=metrics.rules.enabled=true", values=values).stdout)["PrometheusRule"]
+    want("the rule objects", sorted(one["metadata"]["name"] for one in both), ["log", "log-kafka-rules"])
+    result = template("--set=metrics.serviceMonitor.enabled=false", values=values)
+    want(f"rules without a scrape are refused ({result.stderr})", "kafkaRules needs metrics.serviceMonitor" in result.stderr, True)
+
+
 def check_apply():
     """Renders the example of the manual."""
     example = yaml.safe_load(re.findall(r"(?ms)^```yaml\n(apply:.*?)^```$", Path("docs/apply.md").read_text())[0])
@@ -176,6 +203,7 @@ def check_reused_values():
 check_rendering()
 check_store_access()
 check_production()
+check_kafka_rules()
 check_apply()
 check_removed_values()
 check_reused_values()

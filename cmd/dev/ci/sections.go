@@ -153,6 +153,7 @@ func (o options) deployments() []section {
 		{name: "alerts", turns: []int{5}, steps: []step{
 			{command: ".ci/install promtool"},
 			tests(`PATH=$PATH:$PWD/build/promtool go test ` + testFlags + " -run TestAlertsFire ./cmd/millrace"),
+			tests(`PATH=$PATH:$PWD/build/promtool go test ` + testFlags + " -run TestRulesRecord ./cmd/dev/dashboards"),
 		}},
 		{name: "chart", turns: []int{5}, steps: commands("make chart")},
 		{name: "containers", turns: []int{10}, steps: []step{makeTests("containers")}},
@@ -209,6 +210,7 @@ func (o options) outsideTheGate() []section {
 		// Only a run of all scenarios checks that none of the manual's procedures is left out.
 		{name: "kubernetes-all", from: releaseMode, steps: []step{requiring("make kubernetes", needsCgroupV1, needsHistory)}},
 		{name: "registry-oracle", from: releaseMode, steps: []step{requiring("make schemas SCHEMAS=build/registry-oracle.md", needsKarapace)}},
+		{name: "dashboards", from: releaseMode, steps: commands("make dashboards")},
 		{name: "rack-loss", from: releaseMode, lane: alone, steps: commands("make rack-loss")},
 		{name: "zones", from: releaseMode, lane: alone, steps: commands("make zones")},
 		// A shorter run has too few samples for a trend.

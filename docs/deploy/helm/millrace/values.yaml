@@ -53,6 +53,9 @@ metrics:
   # For the Prometheus Operator. The labels are those by which your Prometheus selects these objects.
   serviceMonitor: {enabled: false, interval: 30s, labels: {}}
   rules: {enabled: false, labels: {}} # the alerts of docs/alerts.yml; needs serviceMonitor
+  # Kafka's metric names and Strimzi's labels, for existing dashboards (docs/kafka-metrics.md); needs serviceMonitor.
+  # partitions: false leaves out the series of each partition, such as log sizes and offsets.
+  kafkaRules: {enabled: false, partitions: true, labels: {}}
 
 http:
   # true serves the Schema Registry, the REST proxy and the console to other pods, on port 9644 of the Service RELEASE.

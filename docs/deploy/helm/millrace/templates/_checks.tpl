@@ -70,4 +70,7 @@
 {{- if and $v.metrics.rules.enabled (not $v.metrics.serviceMonitor.enabled) }}
 {{- fail "metrics.rules needs metrics.serviceMonitor, whose labels the alerts select" }}
 {{- end }}
+{{- if and $v.metrics.kafkaRules.enabled (not $v.metrics.serviceMonitor.enabled) }}
+{{- fail "metrics.kafkaRules needs metrics.serviceMonitor, whose labels the rules select" }}
+{{- end }}
 {{- end }}

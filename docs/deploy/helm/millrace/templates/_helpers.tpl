@@ -43,7 +43,10 @@ external: {type: "", host: "", firstNodePort: 0, annotations: {}, sourceRanges: 
 rack: {nodeLabel: ""}
 rollout: {waitSeconds: 1800}
 networkPolicy: {enabled: false, clients: [{{ if $older }}{podSelector: {}}{{ end }}], monitoring: []}
-metrics: {serviceMonitor: {enabled: false, interval: 30s, labels: {}}, rules: {enabled: false, labels: {}}}
+metrics:
+  serviceMonitor: {enabled: false, interval: 30s, labels: {}}
+  rules: {enabled: false, labels: {}}
+  kafkaRules: {enabled: false, partitions: true, labels: {}}
 http: {apis: false}
 apply: {files: {}, envFrom: [], args: []}
 storage: {wal: {size: "", className: ""}}
