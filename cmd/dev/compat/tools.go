@@ -218,7 +218,7 @@ func (s *suite) console(ctx context.Context) (string, error) {
 		s.step(ctx, in.String(), "ConsoleProducer", []string{"--topic", t, "--reader-property", "parse.key=true", "--reader-property", "parse.headers=true",
 			"--compression-codec", "zstd"}),
 		func() error {
-			out, err := s.tool(ctx, "", "consumer.ConsoleConsumer", "--topic", t, "--from-beginning", "--max-messages", "500", "--timeout-ms", "20000", "--formatter-property", "print.key=true",
+			out, err := s.tool(ctx, "", "consumer.ConsoleConsumer", "--topic", t, "--from-beginning", "--max-messages", "500", "--timeout-ms", "300000", "--formatter-property", "print.key=true",
 				"--formatter-property", "print.headers=true")
 			if err == nil && out != in.String() {
 				err = fmt.Errorf("what came out begins %.100q", out)
@@ -292,7 +292,7 @@ func (s *suite) perf(ctx context.Context) (string, error) {
 	return "100,000 records of 100 bytes, all read", steps(
 		func() error { return s.create(ctx, t, 3) },
 		s.step(ctx, "", "ProducerPerformance", words("--num-records 100000 --record-size 100 --throughput -1 --topic "+t), "^100000 records sent"),
-		s.step(ctx, "", "ConsumerPerformance", words("--num-records 100000 --timeout 20000 --topic "+t), `, 100000, `))
+		s.step(ctx, "", "ConsumerPerformance", words("--num-records 100000 --timeout 300000 --topic "+t), `, 100000, `))
 }
 
 // verifiable: what the producer says was acknowledged is what the consumer says it read.

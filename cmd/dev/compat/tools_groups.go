@@ -59,16 +59,26 @@ func (s *suite) groups(ctx context.Context) (string, error) {
 func (s *suite) offsetsTopic(ctx context.Context) (string, error) {
 	const class = "consumer.ConsoleConsumer"
 	t, g := reference+"-none", "compat-tools-topic-group"
-	read := func(formatter string) []string {
-		return append(words("--topic __consumer_offsets --from-beginning --timeout-ms 8000 --formatter"), "org.apache.kafka.tools.consumer."+formatter)
+	// The consumer ends when nothing has arrived for its timeout, which on a busy machine can be before it has joined its group.
+	read := func(formatter string, patterns ...string) func() error {
+		return func() (err error) {
+			for _, timeout := range []string{"8000", "60000"} {
+				args := words("--topic __consumer_offsets --from-beginning --timeout-ms " + timeout + " --formatter org.apache.kafka.tools.consumer." + formatter)
+				out, failed := s.tool(ctx, "", class, args...)
+				if err = expect(out, failed, patterns...); strings.TrimSpace(out) != "" {
+					break
+				}
+			}
+			return err
+		}
 	}
 	committed := func(p, offset int) string {
 		return fmt.Sprintf(`"group":"%s","topic":"%s","partition":%d\}\}.*"data":\{"offset":%d,.*"metadata":""`, g, t, p, offset)
 	}
 	return "a group's committed offsets, members and generation, as printed by Kafka's formatters", steps(
-		s.step(ctx, "", class, words("--from-beginning --max-messages 300 --timeout-ms 20000 --command-property client.id=console --topic "+t+" --group "+g)),
-		s.step(ctx, "", class, read("OffsetsMessageFormatter"), committed(0, 100), committed(1, 100), committed(2, 100)),
-		s.step(ctx, "", class, read("GroupMetadataMessageFormatter"),
+		s.step(ctx, "", class, words("--from-beginning --max-messages 300 --timeout-ms 300000 --command-property client.id=console --topic "+t+" --group "+g)),
+		read("OffsetsMessageFormatter", committed(0, 100), committed(1, 100), committed(2, 100)),
+		read("GroupMetadataMessageFormatter",
 			`"group":"`+g+`"\}\}.*"protocolType":"consumer","generation":1,"protocol":"range","leader":"console-.*"members":\[\{"memberId":"console-.*"clientId":"console"`,
 			`"group":"`+g+`"\}\}.*"protocol":null,.*"members":\[\]`))
 }

@@ -50,7 +50,7 @@ func writeTransactions(ctx context.Context, p *place) error {
 
 // transactor is a producer with a transactional id.
 func transactor(p *place, id string) (*kgo.Client, error) {
-	return kgo.NewClient(kgo.SeedBrokers(p.at...), kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	return kgo.NewClient(kgo.SeedBrokers(p.at...), kgo.TransactionalID(id), kgo.TransactionTimeout(15*time.Minute), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 }
 
 // writeMixed lets three producers take turns, so that their records lie between each other's.

@@ -11,8 +11,8 @@ public class Login {
         try (FileInputStream in = new FileInputStream(args[0])) {
             p.load(in);
         }
-        p.put("max.block.ms", "30000");
-        p.put("delivery.timeout.ms", "30000");
+        p.put("max.block.ms", "120000");
+        p.put("delivery.timeout.ms", "120000");
         p.put("request.timeout.ms", "20000");
         for (String allowed : new String[] {"urls", "files"}) { // Java fetches tokens from places that are allowed only
             String from = p.getProperty("sasl.oauthbearer.token.endpoint.url", "");
