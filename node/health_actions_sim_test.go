@@ -41,8 +41,9 @@ var actionCases = map[*health.Kind]actionCase{
 	health.WALFilling:      {cause: fillWALVolume(93)},
 	health.CompactionStuck: {cause: starveCompaction},
 
-	health.ReplicationRoute:  {nodes: 3, tiered: true, cause: hangRoute},
-	health.RestoreUnfinished: {tiered: true, cause: interruptRestore},
+	health.ReplicationRoute:       {nodes: 3, tiered: true, cause: hangRoute},
+	health.RemoteDeletionsFailing: {tiered: true, cause: refuseDeletions},
+	health.RestoreUnfinished:      {tiered: true, cause: interruptRestore},
 
 	health.TableFailing:       {cause: failTableBucket},
 	health.TableNearRetention: {cause: approachTableRetention},

@@ -9,7 +9,9 @@ import (
 	"millrace/internal/health"
 	"millrace/net/wire"
 	"millrace/node"
+	"millrace/node/catalog"
 	"millrace/node/config"
+	"millrace/node/host"
 	"millrace/sim"
 )
 
@@ -183,6 +185,15 @@ func hangRoute(x *configWorld) func() {
 	x.produceFor(6 * time.Second)
 	x.want(strings.Contains(x.healthAt(0), `"healthy":true`), "got %s, want a cluster that may be restarted", x.healthAt(0))
 	return func() { x.bucket.BeforeGet = nil }
+}
+
+func refuseDeletions(x *configWorld) func() {
+	x.tier("local.retention.bytes", "0")
+	x.offload(1)
+	x.bucket.DeleteError = host.ErrBucketRefused
+	x.must(x.c.DeleteTopic("t"))
+	x.alter(catalog.ResourceBroker, "", "remote.delete.grace.ms", "0")
+	return func() { x.bucket.DeleteError = nil }
 }
 
 func interruptRestore(x *configWorld) func() {

@@ -26,6 +26,7 @@ var actionCases = map[*health.Kind]func(*operator){
 	health.LongTransaction:     abortLongTransaction,
 	health.RecordsCorrupt:      discardCorruptRecords,
 	health.RemoteStorage:       claimBucket,
+	health.RemoteUnreadable:    restoreOrDiscardObject,
 	health.PruningHeld:         endPruningHold,
 	health.BackupOverdue:       makeOverdueBackup,
 	health.BackupDamaged:       replaceDamagedBackup,

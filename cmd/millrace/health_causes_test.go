@@ -191,6 +191,26 @@ func claimBucket(o *operator) {
 	o.run("remote test")
 }
 
+// restoreOrDiscardObject follows both remedies. A consumer finds the first damage, and a check the second.
+func restoreOrDiscardObject(o *operator) {
+	bucket := o.t.TempDir()
+	b := startTiered(o.t, bucket)
+	b.must(o.t, createTiered, "produce orders first")
+	b.await(o.t, "remote explain orders --json", `"localStartOffset": ?1\b`)
+	object := parts(bucket)[0]
+	corruptObject(o.t, object)
+	b.ask(readOrders + " --timeout 1s")
+	o.await(b)
+	corruptObject(o.t, object) // the same bit again
+	o.run("remote check")
+	o.awaitEnd()
+
+	noError(o.t, os.Remove(object))
+	b.ask("remote check")
+	o.await(b)
+	o.run("topic delete-records", "TOPIC:PARTITION", "orders:0", "OFFSET", "1")
+}
+
 func makeOverdueBackup(o *operator) {
 	o.await(startTiered(o.t, o.t.TempDir(), "--override=backup.max.age.ms=86400000"))
 	o.run("backup")

@@ -8,10 +8,12 @@ import (
 	"millrace/node/ordered"
 )
 
-// Memory is a bucket without faults. The zero value is empty. It has no lock: the simulator runs one task at a time.
+// Memory is a bucket that fails only on request. The zero value is empty. It has no lock: the simulator runs one task at a time.
 type Memory struct {
 	// BeforeGet, if not nil, can delay or count downloads.
 	BeforeGet func()
+	// DeleteError, if not nil, fails every deletion.
+	DeleteError error
 
 	objects ordered.Map[ordered.String, *[]byte]
 }
@@ -49,6 +51,9 @@ func (b *Memory) List(prefix, after string, _ host.Instant) (page []host.Object,
 
 // Delete implements host.Bucket.
 func (b *Memory) Delete(name string, _ host.Instant) error {
+	if b.DeleteError != nil {
+		return b.DeleteError
+	}
 	b.objects = b.objects.Delete(ordered.String(name))
 	return nil
 }

@@ -54,6 +54,18 @@ var (
 		Action: "repair what `millrace remote test` reports; if the cluster does not own the bucket, use another prefix, " +
 			"or run `millrace remote claim` once no other cluster uses it",
 	})
+	RemoteUnreadable = define(Kind{
+		Name: "remote-unreadable", Severity: Warning,
+		Meaning: "A partition's leader has found a tiered object missing, corrupt or archived. A new leader finds it again at the next read or check.",
+		Cause:   "consumers cannot read these records",
+		Action: "restore the object if you can, remove any lifecycle rule that expires or archives objects, and run `millrace remote check --read --repair`; " +
+			"discard records that stay unreadable with `millrace topic delete-records TOPIC:PARTITION --before OFFSET`",
+	})
+	RemoteDeletionsFailing = define(Kind{
+		Name: "remote-deletions-failing", Severity: Warning, Meaning: "Expired objects cannot be deleted, so the bucket grows. That is normal under Object Lock.",
+		Cause:  "the store has refused or failed a deletion",
+		Action: "allow the brokers to delete objects, or wait until the objects' locks expire; the deletions continue by themselves",
+	})
 	ReplicationRoute = define(Kind{
 		Name: "replication-route", Severity: Warning, Meaning: "Replication uses links instead of the bucket, or cannot delete its objects.",
 		Cause:  "the records are safe, but their replication costs more than intended",

@@ -49,7 +49,7 @@ type Cache struct {
 	client *Client
 	budget int64
 	// Failed is told of each failed download. Set it before the first read.
-	Failed func(error)
+	Failed func(dir string, u Upload, err error)
 
 	lock    tasks.Lock
 	entries map[entryKey]*entry
@@ -257,7 +257,7 @@ func (c *Cache) download(e *entry) {
 	if err == nil || c.client.Tasks.Stopped() {
 		return
 	}
-	c.Failed(err)
+	c.Failed(e.dir, e.Upload, err)
 	e.failures++
 	c.client.Tasks.Sleep(tasks.Backoff(h.Random, e.failures, 5*time.Second))
 	c.lock.Do(func() {

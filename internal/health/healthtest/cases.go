@@ -19,8 +19,8 @@ const (
 var commandLineKinds = []*health.Kind{
 	health.BackupDamaged, health.BackupOverdue, health.BrokerDemoted, health.CertificateExpiring, health.CheckUnsupported, health.LeaderSkew,
 	health.LongTransaction, health.Majority, health.MinISR, health.MirrorLateWrites, health.MirrorPaused, health.MirrorUnwatched,
-	health.PruningHeld, health.RecordsCorrupt, health.RemoteStorage, health.RetentionPaused, health.SingleReplica, health.TableGap,
-	health.TablePaused, health.UpgradeUnfinished,
+	health.PruningHeld, health.RecordsCorrupt, health.RemoteStorage, health.RemoteUnreadable, health.RetentionPaused, health.SingleReplica,
+	health.TableGap, health.TablePaused, health.UpgradeUnfinished,
 }
 
 // Run runs a subtest for each case, and fails for each kind of the harness that has none.

@@ -80,7 +80,13 @@ func (s *Service) ownProblems(image *catalog.Image) []health.Problem {
 	if !s.usesBucket(image) {
 		return nil
 	}
-	return problemsOf(s.broker.Config.NodeID, s.Unavailable())
+	all := problemsOf(s.broker.Config.NodeID, s.Unavailable())
+	for _, k := range s.All {
+		if err := *k.stuck.Peek(); err != nil {
+			all = append(all, health.RemoteDeletionsFailing.Because(health.Subject{}, "deletions from "+k.Config+" are failing", err.Error()))
+		}
+	}
+	return all
 }
 
 func (s *Service) oldProblems(image *catalog.Image, broker int32) []health.Problem {

@@ -39,7 +39,9 @@ func (w *worker) survey(at led, s *survey) error {
 		return err
 	}
 	for _, e := range v.Remote.All() {
-		if !s.read && parts[e.Upload] == e.Parts { // otherwise the listing may only be behind
+		// An extent without all its parts is downloaded too, because the listing may only be behind.
+		suspect := parts[e.Upload] != e.Parts || w.isDamaged(extentName{dir, e.Upload})
+		if !s.read && !suspect {
 			continue
 		}
 		if err := w.inspect(at, &e, s); err != nil {
@@ -51,7 +53,11 @@ func (w *worker) survey(at led, s *survey) error {
 
 // inspect downloads an extent, and records what is wrong with it.
 func (w *worker) inspect(at led, e *remote.Extent, s *survey) error {
-	cause := remote.Verify(w.client, at.ID.RemoteDir(), e)
+	name := extentName{at.ID.RemoteDir(), e.Upload}
+	cause := remote.Verify(w.client, name.dir, e)
+	if cause == nil {
+		w.setDamaged(name, nil)
+	}
 	if !remote.Unreadable(cause) {
 		return cause
 	}
@@ -67,6 +73,9 @@ func (w *worker) inspect(at led, e *remote.Extent, s *survey) error {
 	}
 	s.Damaged = append(s.Damaged, d)
 	w.CountUnreadable()
+	if !d.Repaired {
+		w.setDamaged(name, cause)
+	}
 	w.broker.Host.Log.Error("an object in remote storage is missing or corrupt", "topic", d.Topic, "partition", d.Partition,
 		"from", d.Start, "to", d.End, "repaired", d.Repaired, "reason", cause)
 	return nil

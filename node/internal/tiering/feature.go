@@ -47,6 +47,8 @@ type Service struct {
 	checks *tasks.Jobs[Report]
 	// unreadable counts the listed extents that were found missing or corrupt.
 	unreadable *host.Counter
+	// damaged are those that are still known to be. It is stored under lock.
+	damaged *host.Snapshot[[]damagedExtent]
 	// orphanBytes is the result of this broker's last search for orphans, or nil.
 	orphanBytes *host.Snapshot[int64]
 
@@ -62,7 +64,7 @@ func New(b *core.Broker, stores *buckets.Service) *Service {
 	s := &Service{broker: b, buckets: stores}
 	s.Feature = core.Feature{
 		Name: "tiering", PeerCalls: []core.PeerCall{core.JSONCall(callLocalStart, s.localStart), s.uploadsCall().PeerCall()},
-		Init: s.init, Start: s.start, Metrics: s.metrics, AdminCalls: s.adminCalls(),
+		Init: s.init, Start: s.start, Metrics: s.metrics, OwnProblems: s.ownProblems, AdminCalls: s.adminCalls(),
 	}
 	return s
 }
@@ -77,6 +79,7 @@ func (s *Service) init() error {
 	if s.buckets.Tier == nil {
 		return nil
 	}
+	s.damaged = host.NewSnapshot(t, new([]damagedExtent))
 	s.bucket, s.client = s.buckets.Tier, s.buckets.Tier.Client
 	budget := static.Int("remote.cache.bytes")
 	if !static.Set("remote.cache.bytes") {
@@ -102,9 +105,10 @@ func (s *Service) now() host.Instant { return s.broker.Host.Clock.Now() }
 // CountUnreadable counts a missing or corrupt object for the metric and its alert.
 func (s *Service) CountUnreadable() { s.unreadable.Add(1) }
 
-func (s *Service) readFailed(err error) {
+func (s *Service) readFailed(dir string, upload remote.Upload, err error) {
 	if remote.Unreadable(err) {
 		s.CountUnreadable()
+		s.setDamaged(extentName{dir, upload}, err)
 	}
 	s.buckets.Warn(err)
 }
