@@ -124,7 +124,7 @@ var importRules = map[string][]string{
 	"internal/objectstore":  {"internal/volume", "internal/human", "internal/oserror", "internal/osfile", "node/host"},
 	"internal/adminapi":     {"net/wire", "node/access", "node/catalog", "partition/history"},
 	"internal/health...":    {"internal/adminapi", "internal/health", "internal/human"},
-	"internal/admin":        {"internal/adminapi", "internal/health", "internal/human", "node", "node/access", "node/catalog", "node/config", "node/store", "partition"},
+	"internal/admin":        {"internal/adminapi", "internal/ctxtime", "internal/health", "internal/human", "node", "node/access", "node/catalog", "node/config", "node/store", "partition"},
 	"internal/recopy":       {"internal/admin", "internal/adminapi", "node", "node/catalog", "node/schemas", "partition/history"},
 	"internal/apply":        {"internal/admin", "internal/adminapi", "internal/human", "internal/textfile", "node/access", "node/config", "node/schemas", "internal/ctxtime"},
 	"internal/openid":       {"internal/textfile", "node/config", "node/host/keystore"},
