@@ -65,7 +65,8 @@ func (s *suite) offsetsTopic(ctx context.Context) (string, error) {
 			for _, timeout := range []string{"8000", "60000"} {
 				args := words("--topic __consumer_offsets --from-beginning --timeout-ms " + timeout + " --formatter org.apache.kafka.tools.consumer." + formatter)
 				out, failed := s.tool(ctx, "", class, args...)
-				if err = expect(out, failed, patterns...); strings.TrimSpace(out) != "" {
+				err = expect(out, failed, patterns...)
+				if strings.TrimSpace(out) != "" {
 					break
 				}
 			}
