@@ -108,7 +108,6 @@ func moveTo(t *testing.T, b *Broker, topic string, index int32, replicas ...int3
 
 // Prometheus takes a counter that falls for a restart, and counts its remaining value as new traffic.
 func TestTopicCountersSurviveAReassignment(t *testing.T) {
-	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	first := nodes[0].Broker
 	createIn(t, nodes, "t", 2, 1)
@@ -134,7 +133,6 @@ func TestTopicCountersSurviveAReassignment(t *testing.T) {
 }
 
 func TestPartitionMetrics(t *testing.T) {
-	t.Parallel()
 	nodes := startCluster(t, 3, map[string]string{"min.insync.replicas": "2"})
 	first := nodes[0].Broker
 	createIn(t, nodes, "three", 1, 3)

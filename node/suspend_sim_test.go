@@ -33,7 +33,6 @@ var suspensionAlarms = []string{
 }
 
 func TestBrokersResumeAfterASuspension(t *testing.T) {
-	t.Parallel()
 	for _, nodes := range []int{1, 3} {
 		for seed := range seedsOf(8) {
 			s := suspension{nodes: nodes, monotonicJumps: seed%4 < 3, resets: seed >= 4}
