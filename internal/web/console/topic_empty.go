@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -94,9 +95,13 @@ func setEnds(t *admin.Topic, formatted string) (admin.LogEnds, error) {
 	for i := range t.Partitions {
 		end := admin.LogEnd{TopicID: t.ID}
 		if i < len(texts) {
-			if _, err := fmt.Sscanf(texts[i], "%d:%d", &end.LeaderEpoch, &end.Offset); err != nil {
+			epochText, offsetText, _ := strings.Cut(texts[i], ":")
+			epoch, epochErr := strconv.ParseInt(epochText, 10, 32)
+			offset, offsetErr := strconv.ParseInt(offsetText, 10, 64)
+			if epochErr != nil || offsetErr != nil {
 				return nil, outdated
 			}
+			end.LeaderEpoch, end.Offset = int32(epoch), offset
 		}
 		t.Partitions[i].LogEnd = end.Offset
 		ends[admin.TopicPartition{Topic: t.Name, Partition: t.Partitions[i].Partition}] = end

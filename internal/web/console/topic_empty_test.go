@@ -49,6 +49,7 @@ func TestEmptyTopic(t *testing.T) {
 	})
 	write()
 	post(k, "/ui/topics/live/empty", "confirm=live&ends=earlier,2").Want(409, "earlier topic")
+	post(k, "/ui/topics/live/empty", "confirm=live&ends="+url.QueryEscape(html.UnescapeString(shown)+"x")).Want(409, "damaged")
 	post(k, "/ui/topics/live/empty", "confirm=live&ends="+url.QueryEscape(html.UnescapeString(shown))).Want(303)
 	k.Get("/ui/topics/live?json").Want(200, `"logStartOffset":1,"logEndOffset":2`)
 
