@@ -43,18 +43,17 @@ func (d deletion) mayRetry() bool {
 // DeleteRecords names only a topic and an offset. They refer to later records once the topic has been created again, or an
 // unclean election has truncated the log. So each attempt checks both, and the client library's retries are not used.
 func (k Client) deleteBeforeEnds(ctx context.Context, ends LogEnds) (done []DeletedRecords, failed map[TopicPartition]error) {
+	if len(ends) == 0 {
+		return []DeletedRecords{}, nil
+	}
 	pending, results := maps.Clone(ends), map[TopicPartition]deletion{}
 	start := time.Now()
-	for len(pending) > 0 {
+	// The limit is not the context's, so that it does not interrupt an attempt. The results say why a partition has failed.
+	_ = ctxtime.Poll(ctx, deleteBackoff, func() (bool, error) {
 		maps.Copy(results, k.attemptDeletion(ctx, pending))
 		maps.DeleteFunc(pending, func(p TopicPartition, _ LogEnd) bool { return !results[p].mayRetry() })
-		if len(pending) == 0 || time.Since(start) > deleteRetries {
-			break
-		}
-		if ctxtime.Sleep(ctx, deleteBackoff) != nil {
-			break
-		}
-	}
+		return len(pending) == 0 || time.Since(start) > deleteRetries, nil
+	})
 	done, failed = []DeletedRecords{}, map[TopicPartition]error{}
 	for _, p := range sortedTopicPartitions(results) {
 		if r := results[p]; r.err != nil {
