@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"millrace/internal/health"
 	"millrace/node"
 )
 
@@ -92,7 +93,7 @@ func (h *History) addStep(a Activity, from, to int64) {
 
 // DiskPercent returns how full a broker's file system was.
 func DiskPercent(s *node.ActivitySample) float64 {
-	return 100 * float64(s.DiskBytes-s.FreeBytes) / float64(max(s.DiskBytes, 1))
+	return health.UsedPercent(s.DiskBytes, s.FreeBytes)
 }
 
 // quantile interpolates within the bucket that holds it, and returns seconds, or -1 without requests.

@@ -36,9 +36,14 @@ func OfFullWAL(broker int32, dir string) Problem {
 	return WALFull.Problem(OnBroker(broker), fmt.Sprintf("the WAL volume of broker %d is nearly full (%s)", broker, dir))
 }
 
+// UsedPercent returns how full a volume is.
+func UsedPercent(total, free int64) float64 {
+	return 100 * float64(total-free) / float64(max(total, 1))
+}
+
 // OfUsage returns the warning of the kind DiskFilling or WALFilling, if a volume's usage calls for it.
 func OfUsage(k *Kind, broker int32, total, free int64) []Problem {
-	percent := 100 * float64(total-free) / float64(max(total, 1))
+	percent := UsedPercent(total, free)
 	if percent < FillingPercent {
 		return nil
 	}
