@@ -87,15 +87,15 @@ func peerMetrics(set *store.Set) []Metric {
 			onDemand += float64(p.OnDemand)
 			id := strconv.Itoa(int(p.Node))
 			node := [][2]string{{"peer", id}}
-			up.Samples = append(up.Samples, Sample{Labels: node, Value: BoolValue(set.Alive(p.Node))})
-			roundTrip.Samples = append(roundTrip.Samples, Sample{Labels: node, Value: p.RoundTrip.Seconds()})
-			relayed.Samples = append(relayed.Samples, Sample{Labels: node, Value: BoolValue(p.Relayed)})
+			up.Append(node, BoolValue(set.Alive(p.Node)))
+			roundTrip.Append(node, p.RoundTrip.Seconds())
+			relayed.Append(node, BoolValue(p.Relayed))
 			for _, s := range p.Streams {
 				labels := [][2]string{{"peer", id}, {"stream", s.Name}}
-				waiting.Samples = append(waiting.Samples, Sample{Labels: labels, Value: float64(s.Queued)})
-				limit.Samples = append(limit.Samples, Sample{Labels: labels, Value: float64(s.Limit)})
-				sent.Samples = append(sent.Samples, Sample{Labels: labels, Value: float64(s.Sent)})
-				dials.Samples = append(dials.Samples, Sample{Labels: labels, Value: float64(s.Connections)})
+				waiting.Append(labels, float64(s.Queued))
+				limit.Append(labels, float64(s.Limit))
+				sent.Append(labels, float64(s.Sent))
+				dials.Append(labels, float64(s.Connections))
 			}
 		}
 	}

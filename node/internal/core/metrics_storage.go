@@ -106,8 +106,8 @@ func memoryMetrics(set *store.Set, server *server.Server, buffers *host.Pool) []
 	limit := Metric{Name: "millrace_memory_limit_bytes", Help: "Memory limit, by purpose.", Kind: MetricGauge}
 	for _, u := range uses {
 		label := [][2]string{{"use", u.name}}
-		used.Samples = append(used.Samples, Sample{Labels: label, Value: float64(u.used)})
-		limit.Samples = append(limit.Samples, Sample{Labels: label, Value: float64(u.limit)})
+		used.Append(label, float64(u.used))
+		limit.Append(label, float64(u.limit))
 	}
 	return []Metric{
 		used, limit,

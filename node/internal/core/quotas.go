@@ -140,8 +140,8 @@ func (q *Quotas) metrics() []Metric {
 				continue
 			}
 			labels := [][2]string{{"entry", quota.Level(level).String()}, {"quota", quota.Kind(kind).String()}}
-			times.Samples = append(times.Samples, Sample{Labels: labels, Value: float64(n)})
-			seconds.Samples = append(seconds.Samples, Sample{Labels: labels, Value: time.Duration(p.time.Load()).Seconds()})
+			times.Append(labels, float64(n))
+			seconds.Append(labels, time.Duration(p.time.Load()).Seconds())
 		}
 	}
 	return []Metric{times, seconds,

@@ -120,18 +120,18 @@ func (r *LagReport) Metrics() []core.Metric {
 			}
 			partitions++
 			labels := [][2]string{{"group", l.Group}, {"partition", strconv.Itoa(int(l.Partition))}, {"topic", l.Topic}}
-			eachRecords.Samples = append(eachRecords.Samples, core.Sample{Labels: labels, Value: float64(l.Records())})
+			eachRecords.Append(labels, float64(l.Records()))
 			if l.Seconds >= 0 {
-				eachSeconds.Samples = append(eachSeconds.Samples, core.Sample{Labels: labels, Value: l.Seconds})
+				eachSeconds.Append(labels, l.Seconds)
 			}
 		}
 		if !committed || len(records.Samples) == shownGroups {
 			continue
 		}
 		labels := [][2]string{{"group", r.Lags[first].Group}}
-		records.Samples = append(records.Samples, core.Sample{Labels: labels, Value: float64(sum)})
+		records.Append(labels, float64(sum))
 		if oldest >= 0 {
-			seconds.Samples = append(seconds.Samples, core.Sample{Labels: labels, Value: oldest})
+			seconds.Append(labels, oldest)
 		}
 	}
 	return []core.Metric{

@@ -81,7 +81,7 @@ func (s *Service) metrics(*store.Overview) []core.Metric {
 	for _, t := range shown {
 		labels := [][2]string{{"group", t.Group}, {"topic", t.Topic}}
 		add := func(m *core.Metric, value float64) {
-			m.Samples = append(m.Samples, core.Sample{Labels: labels, Value: value})
+			m.Append(labels, value)
 		}
 		add(&lag, float64(t.Lag))
 		add(&locked, float64(t.Locked))

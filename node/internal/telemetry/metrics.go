@@ -62,7 +62,7 @@ func exported(clients []instance) []core.Metric {
 			}
 			all := slices.Concat(identifying, s.labels)
 			slices.SortFunc(all, compareNames)
-			list[at].Samples = append(list[at].Samples, core.Sample{Labels: all, Value: s.value})
+			list[at].Append(all, s.value)
 		}
 	}
 	return list

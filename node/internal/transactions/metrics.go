@@ -66,9 +66,9 @@ func (s *Service) unstableMetrics(o *store.Overview, now int64) []core.Metric {
 			}
 		}
 		labels := [][2]string{{"topic", topic.Name}}
-		records.Samples = append(records.Samples, core.Sample{Labels: labels, Value: float64(most)})
+		records.Append(labels, float64(most))
 		if oldest >= 0 {
-			seconds.Samples = append(seconds.Samples, core.Sample{Labels: labels, Value: float64(oldest) / 1000})
+			seconds.Append(labels, float64(oldest)/1000)
 		}
 	}
 	return []core.Metric{records, seconds}
