@@ -148,7 +148,8 @@ def check_kafka_rules() -> None:
         want(f"metrics of other releases in {rule['record']}", re.findall(rf"millrace[_:][\w:]+(?![\w:]|\{{{selector})", rule["expr"]), [])
         want("the rule without the selector", rule | {"expr": rule["expr"].replace(f"{{{selector}}}", "").replace(f"{selector},", "")}, original)
     want("the target labels", {r["targetLabel"]: r.get("replacement") for r in endpoint()["relabelings"]},
-         {"instance": None, "kubernetes_pod_name": None, "strimzi_io_cluster": "log", "strimzi_io_name": "log-kafka", "strimzi_io_kind": "Kafka"})
+         {"instance": None, "kubernetes_pod_name": "${1}-kafka-${2}", "strimzi_io_cluster": "log",
+          "strimzi_io_name": "log-kafka", "strimzi_io_kind": "Kafka"})
     want("the parameters of a scrape", endpoint()["params"], {"partitions": ["true"]})
     for flag in ("--set=metrics.kafkaRules.partitions=false", "--set=metrics.kafkaRules.enabled=false"):
         want(f"the parameters with {flag}", endpoint(flag).get("params"), None)

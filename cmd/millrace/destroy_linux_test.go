@@ -48,10 +48,12 @@ var destroyingLines = []struct {
 	{"recover controllers --data STOPPED", false},
 	{"recover partitions --lost 7 PLAIN", false},
 	{"recover retention PLAIN", true},
+	{"remote check --repair PLAIN", false},
 	{"remote claim PLAIN", false},
 	{"remote orphans --delete 5d41402abc4b PLAIN", false},
 	{"schema import REGISTRY --reuse-deleted-ids PLAIN", false},
 	{"schema delete orders-value PLAIN", true},
+	{"secure client bob --dir SECURE --client-config NO-PROPERTIES GUARDED", false},
 	{"secure rotate-ca finish --dir SECURE", true},
 	{"table drop orders PLAIN", false},
 	{"table rebuild orders PLAIN", false},
@@ -61,6 +63,7 @@ var destroyingLines = []struct {
 	{"topic delete orders PLAIN", true},
 	{"topic purge gone PLAIN", true},
 	{"transaction abort billing PLAIN", false},
+	{"user password bob GUARDED", false},
 	{"user delete bob GUARDED", true},
 }
 
@@ -82,7 +85,9 @@ var harmlessLines = []string{
 	"recover controllers --data STOPPED --dry-run",
 	"recover partitions --dry-run PLAIN",
 	"recover retention --dry-run PLAIN",
+	"remote check PLAIN",
 	"remote orphans PLAIN",
+	"secure client carol --dir SECURE --client-config NO-PROPERTIES GUARDED",
 	"topic elect-leaders PLAIN",
 	"transaction abort billing --yes PLAIN",
 }
@@ -112,7 +117,7 @@ func newVictims(t *testing.T) *victims {
 	v.names = strings.NewReplacer("PLAIN", "-b "+v.plain.Listen, "GUARDED", "-b "+v.guarded.Listen, "SELF", v.plain.Listen,
 		"REGISTRY", "http://"+v.plain.HTTP, "BUCKET", "file://"+bucket, "STOPPED", stopped, "NEW-DIR", filepath.Join(empty, "data"), "SECURE", secure,
 		"NO-ACLS", writeProperties(t, `{"entries": []}`), "NO-QUOTAS", writeProperties(t, `{"quotas": []}`),
-		"YAML", writeProperties(t, "owner: test\ntopics:\n  applied: {partitions: 1}\n"))
+		"NO-PROPERTIES", writeProperties(t, "client.id=test\n"), "YAML", writeProperties(t, "owner: test\ntopics:\n  applied: {partitions: 1}\n"))
 	return v
 }
 
@@ -209,7 +214,9 @@ func TestConfigAlterAsksIfItCanRemoveRecords(t *testing.T) {
 	b := startBroker(t)
 	b.must(t, "topic create t -c retention.ms=1000000 -c cleanup.policy=compact -c table.retention.ms=5000",
 		"config alter group g --set millrace.share.retention.hold.bytes=100")
+	b.must(t, "topic create clicks"+withTable)
 	for change, want := range map[string]string{
+		"topic clicks --set table.enable=false":                "table.enable from true to false",
 		"topic t --set retention.ms=1s":                        "retention.ms from 1000000 to 1000 for topic t",
 		"topic t --set retention.bytes=1KB":                    "retention.bytes from -1 to 1000",
 		"topic t --delete retention.ms":                        "retention.ms from 1000000 to an unknown value",
@@ -220,6 +227,7 @@ func TestConfigAlterAsksIfItCanRemoveRecords(t *testing.T) {
 		"broker 1 --set log.retention.ms=1h":                   "to 3600000 for broker 1",
 
 		"topic t --set retention.ms=1s --dry-run":      "",
+		"topic t --set table.enable=false":             "",
 		"topic t --set max.message.bytes=1000":         "",
 		"topic t --set delete.retention.ms=30d":        "",
 		"topic t --delete min.compaction.lag.ms":       "",

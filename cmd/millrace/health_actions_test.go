@@ -33,6 +33,7 @@ var actionCases = map[*health.Kind]func(*operator){
 	health.RetentionPaused:     resumeRetention,
 	health.MirrorPaused:        resumeAndFailOver,
 	health.MirrorLateWrites:    fetchLateWrites,
+	health.MirrorLostRecords:   restoreAndDeleteLostRecords,
 	health.MirrorUnwatched:     deleteUnwatchedMirror,
 	health.TablePaused:         rebuildPausedTable,
 	health.TableGap:            acceptTableGap,

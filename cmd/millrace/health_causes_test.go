@@ -282,6 +282,16 @@ func fetchLateWrites(o *operator) {
 	b.ask(readOrders).want(o.t, cli.ExitOK, "first\nlate\n")
 }
 
+func restoreAndDeleteLostRecords(o *operator) {
+	source, b := o.failOver()
+	source.must(o.t, "mirror unfence", "produce orders late")
+	b.must(o.t, "mirror fetch-late m")
+	o.await(b)
+	o.run("mirror restore")
+	o.run("topic delete")
+	b.ask(readOrders).want(o.t, cli.ExitOK, "first\nlate\n")
+}
+
 func deleteUnwatchedMirror(o *operator) {
 	source, b := o.failOver()
 	source.destroy()

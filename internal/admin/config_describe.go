@@ -58,12 +58,33 @@ func (r ConfigResource) Overrides(configs []Config) []Config {
 
 // DescribeConfigs returns the named configs of a resource, or all if names is empty.
 func (k Client) DescribeConfigs(ctx context.Context, r ConfigResource, names []string) ([]Config, error) {
+	return describeConfigs(ctx, k.Kafka, r, names)
+}
+
+// DescribeConfigsOnEachBroker returns a resource's configs as each broker sees them: a topic inherits that broker's own. The
+// list of a broker that does not respond is nil.
+func (k Client) DescribeConfigsOnEachBroker(ctx context.Context, r ConfigResource) ([][]Config, error) {
+	ids, err := k.brokerIDs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	replies := askEach(ctx, ids, func(ctx context.Context, id int32) ([]Config, error) {
+		return describeConfigs(ctx, k.Kafka.Broker(int(id)), r, nil)
+	})
+	var all [][]Config
+	for _, id := range ids {
+		all = append(all, replies[id].value)
+	}
+	return all, nil
+}
+
+func describeConfigs(ctx context.Context, to kmsg.Requestor, r ConfigResource, names []string) ([]Config, error) {
 	q := kmsg.NewPtrDescribeConfigsRequest()
 	q.IncludeSynonyms, q.IncludeDocumentation = true, true
 	resource := kmsg.NewDescribeConfigsRequestResource()
 	resource.ResourceType, resource.ResourceName, resource.ConfigNames = r.resourceType, r.Name, names
 	q.Resources = append(q.Resources, resource)
-	a, err := q.RequestWith(ctx, k.Kafka)
+	a, err := q.RequestWith(ctx, to)
 	if err != nil {
 		return nil, fmt.Errorf("describing the configs of %v: %w", r, err)
 	}

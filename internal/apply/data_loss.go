@@ -12,8 +12,12 @@ import (
 	"millrace/node/config"
 )
 
-// removal returns which changes of a config can remove records.
+// removal returns which changes of a config need consent because they can remove records.
 func removal(id ID) config.Removal {
+	// Disabling a table removes only records beyond the topic's own retention, and pipelines for 0.3.0 do it without consent.
+	if id.Key == config.TableEnable {
+		return config.Never
+	}
 	if key := definition(id); key != nil {
 		return key.Removes
 	}

@@ -14,6 +14,11 @@ var (
 		Action: "stop the source's producers, run `millrace mirror fetch-late {mirror}`, and append the records with `millrace mirror restore {mirror}`; " +
 			"if the source was restored, fail back there first",
 	})
+	MirrorLostRecords = define(Kind{
+		Name: "mirror-lost-records", Severity: Warning, Meaning: "A mirror has set records aside in a `_lost.*` topic, which has not been deleted.",
+		Cause:  "the cluster does not know whether they have been restored",
+		Action: "unless you have done so or do not need them, append them with `millrace mirror restore {mirror}`; then run `millrace topic delete {topic}`",
+	})
 	MirrorUnwatched = define(Kind{
 		Name: "mirror-unwatched", Severity: Warning, Meaning: "It is unknown whether the source has taken writes since a failover.",
 		Cause:  "the source cannot be read",

@@ -36,7 +36,7 @@ var (
 	RecordsCorrupt = define(Kind{
 		Name: "records-corrupt", Severity: Error, Meaning: "Partitions without another replica have corrupt or missing records.",
 		Cause: "reads of these records fail, and no other replica can repair them; the broker's log names the files and offsets",
-		Action: "restore the files from a backup and restart the broker, or discard the records with " +
+		Action: "restore the files from a backup and restart the broker, or discard them, and all intact records before them, with " +
 			"`millrace topic delete-records {topic}:PARTITION --before OFFSET`; for an internal topic, start the broker once with --past-damage instead",
 	})
 	CompactionStuck = define(Kind{
@@ -59,7 +59,7 @@ var (
 		Meaning: "A partition's leader has found a tiered object missing, corrupt or archived. A new leader finds it again at the next read or check.",
 		Cause:   "consumers cannot read these records",
 		Action: "restore the object if you can, remove any lifecycle rule that expires or archives objects, and run `millrace remote check --read --repair`; " +
-			"discard records that stay unreadable with `millrace topic delete-records TOPIC:PARTITION --before OFFSET`",
+			"discard records that stay unreadable, and all before them, with `millrace topic delete-records TOPIC:PARTITION --before OFFSET`",
 	})
 	RemoteDeletionsFailing = define(Kind{
 		Name: "remote-deletions-failing", Severity: Warning, Meaning: "Expired objects cannot be deleted, so the bucket grows. That is normal under Object Lock.",

@@ -41,8 +41,9 @@ const (
 const dayMs = 86_400_000
 
 var tableTopicKeys = []Key{
-	{Name: TableEnable, Kind: Boolean, Removes: Never, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "false",
-		Doc: "Whether the topic's committed records are also written to an Iceberg table. Enabling it needs READ on the topic."},
+	{Name: TableEnable, Kind: Boolean, Removes: IfDisabled, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "false",
+		Doc: "Whether the topic's committed records are also written to an Iceberg table. Enabling it needs READ on the topic. " +
+			"Once it is disabled, retention no longer waits for the table."},
 	{Name: tableColumns, Kind: String, Removes: Never, Since: level.Seven, unlisted: true, NotMirrored: ownTables, Default: "auto", check: oneOf("auto", "latest", "raw"),
 		valueSince: map[string]level.Level{"latest": level.Eight},
 		Doc: "With auto, the fields of values that have a registered schema become columns of the table. " +

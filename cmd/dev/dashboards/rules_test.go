@@ -67,7 +67,8 @@ func isIncidental(name, source string) bool {
 		return isTotal
 	}
 	// These decide which broker reports a series.
-	return slices.Contains([]string{"millrace_up", "millrace_controller_voter", "millrace_partition_leading", "millrace_partitions_hidden"}, source)
+	selectors := []string{"millrace_up", "millrace_controller", "millrace_controller_voter", "millrace_partition_leading", "millrace_partitions_hidden"}
+	return slices.Contains(selectors, source)
 }
 
 // A rule that read one of Kafka's names would also compute from a real Kafka in the same Prometheus.

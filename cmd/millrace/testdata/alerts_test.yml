@@ -39,6 +39,16 @@ tests:
         exp_samples:
           - {labels: '{alertname="MillraceGroupNearRetention",group="live"}', value: 1}
           - {labels: '{alertname="MillraceGroupRecordsRemoved",group="live"}', value: 1}
+  - name: series beyond a limit are reported
+    interval: 1m
+    input_series:
+      - {series: 'millrace_group_lag_hidden{instance="a"}', values: 0+0x20}
+      - {series: 'millrace_partitions_hidden{instance="a"}', values: 200+0x20}
+      - {series: 'millrace_group_lag_hidden{instance="b"}', values: 0+0x20}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples: [{labels: '{alertname="MillraceSeriesHidden",instance="a"}', value: 1}]
   - name: the general alerts cover a kind that the rules do not name
     interval: 1m
     input_series:

@@ -37,6 +37,11 @@ func (s *Service) describeHealth(c *core.Request, a *wire.DescribeClusterRespons
 	health.Add(&h.Health, s.broker.ClusterProblems(image)...)
 	c.Blocked(func() { s.addOwnProblems(h, image) })
 	h.Warnings = health.Shorten(slices.DeleteFunc(h.Warnings, func(p Problem) bool { return !visible(c, p.Subject) }))
+	for i, p := range h.Warnings {
+		if topic := p.Subject.Topic; topic != "" && !c.Allowed(core.OnTopic(access.Describe, topic)) {
+			h.Warnings[i].Cause = "the cause may quote the topic's configs or records, so it needs DESCRIBE on the topic"
+		}
+	}
 	a.MillraceHealth, _ = health.Encode(h.result())
 }
 

@@ -97,6 +97,7 @@ func New(b *core.Broker, i *imports.Service, g *groups.Service, r Registry) *Ser
 			}
 		},
 		Metrics:     s.metrics,
+		Problems:    lostRecords,
 		OwnProblems: s.ownProblems,
 		OldProblems: s.oldProblems,
 	}

@@ -6,13 +6,35 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/internal/adminapi"
 	"millrace/internal/health"
 	"millrace/node/catalog"
 	"millrace/node/internal/core"
+	"millrace/node/ordered"
 )
 
 // unwatchedText begins the note of a round that could not look for late writes.
 const unwatchedText = "the source cannot be watched for late writes: "
+
+// lostRecords returns a problem for each topic with records that were set aside.
+func lostRecords(image *catalog.Image) (all []health.Problem) {
+	image.Topics.From(adminapi.LostPrefix, func(_ ordered.String, t *catalog.Topic) bool {
+		rest, isLost := strings.CutPrefix(t.Name, adminapi.LostPrefix)
+		if !isLost {
+			return false
+		}
+		// An outdated copy has no record to restore.
+		if label, _, _ := strings.Cut(rest, "."); strings.HasSuffix(label, replacedSuffix) {
+			return true
+		}
+		if x := image.Importing(t.ID); x != nil && x.Kind == catalog.Truncated {
+			message := fmt.Sprintf("mirror %s has set records aside in topic %s", x.Mirror, t.Name)
+			all = append(all, health.MirrorLostRecords.Problem(health.Subject{Mirror: x.Mirror, Topic: t.Name}, message))
+		}
+		return true
+	})
+	return all
+}
 
 func (s *Service) ownProblems(*catalog.Image) (all []health.Problem) {
 	if !s.tasks.Used() {

@@ -62,3 +62,26 @@ tests:
       - expr: '{__name__=~"kafka_.+"}'
         eval_time: 3m
         exp_samples: []
+  - name: an isolated broker reports no offline partitions, but the survivor of another cluster does
+    interval: 1m
+    input_series:
+      - {series: 'millrace_controller{job="a",instance="1"}', values: 1+0x2}
+      - {series: 'millrace_controller_voter{job="a",instance="1"}', values: 1+0x2}
+      - {series: 'millrace_partitions_offline{job="a",instance="1"}', values: 0+0x2}
+      - {series: 'millrace_controller{job="a",instance="3"}', values: -1+0x2}
+      - {series: 'millrace_controller_voter{job="a",instance="3"}', values: 1+0x2}
+      - {series: 'millrace_partitions_offline{job="a",instance="3"}', values: 7+0x2}
+      - {series: 'millrace_controller{job="b",instance="1"}', values: -1+0x2}
+      - {series: 'millrace_controller_voter{job="b",instance="1"}', values: 1+0x2}
+      - {series: 'millrace_partitions_offline{job="b",instance="1"}', values: 5+0x2}
+    promql_expr_test:
+      - expr: sum by (job) (kafka_controller_kafkacontroller_offlinepartitionscount)
+        eval_time: 2m
+        exp_samples: [{labels: '{job="a"}', value: 0}, {labels: '{job="b"}', value: 5}]
+  - name: a broker that waits for a quorum reports no controller and no brokers
+    interval: 1m
+    input_series:
+      - {series: 'millrace_up{job="a",instance="1"}', values: 0+0x2}
+    promql_expr_test:
+      - {expr: sum(kafka_controller_kafkacontroller_activecontrollercount), eval_time: 2m, exp_samples: [{labels: '{}', value: 0}]}
+      - {expr: sum(kafka_brokers), eval_time: 2m, exp_samples: [{labels: '{}', value: 0}]}

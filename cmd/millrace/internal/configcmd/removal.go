@@ -15,22 +15,21 @@ import (
 
 // removalQuestion returns the question about the changes that can remove records, or "" if there are none.
 func removalQuestion(ctx context.Context, s *cli.Session, r admin.ConfigResource, changes []admin.ConfigChange) string {
-	var current *currentConfigs
+	var views []*currentConfigs
 	var removals []string
 	for _, change := range changes {
 		i := slices.IndexFunc(r.Keys, func(k config.Key) bool { return k.Name == change.Name })
 		if i < 0 || !r.Keys[i].Removes.Possible() {
 			continue
 		}
-		if current == nil {
-			current = readCurrent(ctx, s, r)
+		if views == nil {
+			views = readCurrent(ctx, s, r)
 		}
-		key := &r.Keys[i]
-		if change.Op == kmsg.IncrementalAlterConfigOpDelete && !current.mayOverride(key) {
-			continue
-		}
-		if before, after := current.value(key), current.valueAfter(key, change); key.Removes.By(before, after) {
-			removals = append(removals, fmt.Sprintf("%s from %s to %s", key.Name, before, after))
+		for _, current := range views {
+			if removal := current.removal(&r.Keys[i], change); removal != "" {
+				removals = append(removals, removal)
+				break
+			}
 		}
 	}
 	if len(removals) == 0 {
@@ -47,14 +46,37 @@ type currentConfigs struct {
 	unknown bool
 }
 
-func readCurrent(ctx context.Context, s *cli.Session, r admin.ConfigResource) *currentConfigs {
-	current := &currentConfigs{resource: r}
+// readCurrent returns at least one view. A topic has one for each broker, because it inherits that broker's own configs.
+func readCurrent(ctx context.Context, s *cli.Session, r admin.ConfigResource) (views []*currentConfigs) {
+	var described [][]admin.Config
 	err := s.Do(ctx, func(ctx context.Context, k admin.Client) (err error) {
-		current.configs, err = k.DescribeConfigs(ctx, r, nil)
+		if r.ConfigKind.Name == "topic" {
+			described, err = k.DescribeConfigsOnEachBroker(ctx, r)
+			return err
+		}
+		configs, err := k.DescribeConfigs(ctx, r, nil)
+		described = append(described, configs)
 		return err
 	})
-	current.unknown = err != nil
-	return current
+	if err != nil || len(described) == 0 {
+		return []*currentConfigs{{resource: r, unknown: true}}
+	}
+	for _, configs := range described {
+		views = append(views, &currentConfigs{resource: r, configs: configs, unknown: configs == nil})
+	}
+	return views
+}
+
+// removal describes a change if it can remove records, and is "" otherwise.
+func (c *currentConfigs) removal(key *config.Key, change admin.ConfigChange) string {
+	if change.Op == kmsg.IncrementalAlterConfigOpDelete && !c.mayOverride(key) {
+		return ""
+	}
+	before, after := c.value(key), c.valueAfter(key, change)
+	if !key.Removes.By(before, after) {
+		return ""
+	}
+	return fmt.Sprintf("%s from %s to %s", key.Name, before, after)
 }
 
 // mayOverride reports whether the resource may have its own value of a config.

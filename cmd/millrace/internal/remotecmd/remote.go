@@ -179,9 +179,9 @@ func checkCommand(s *cli.Session) *cobra.Command {
 		Use:   "check",
 		Short: "Find missing, corrupt and orphaned objects",
 		Long: "Compare the bucket with what the tiered partitions and the backups need. It fails if records are unreadable. " +
-			"Without --read it only lists the objects, which does not find corrupt ones. It deletes nothing.",
-		Args:        cobra.NoArgs,
-		Annotations: cli.ChangesIf("with --repair"),
+			"Without --read it only lists the objects, which does not find corrupt ones. It deletes nothing itself, but --repair ends the hold " +
+			"that follows a claim or a recovery, so that old backups are pruned again.",
+		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.DoLong(c, func(ctx context.Context, k admin.Client) error {
 				f, err := k.CheckRemote(ctx, check)
@@ -207,6 +207,7 @@ func checkCommand(s *cli.Session) *cobra.Command {
 	}
 	c.Flags().BoolVar(&check.Read, "read", false, "download and verify every byte")
 	c.Flags().BoolVar(&check.Repair, "repair", false, "upload unreadable ranges again, and end the hold that follows a claim or a recovery")
+	s.DestroysWith(c, cli.Reads(), "repair", cli.Ask("Repair, and let old backups be pruned if a claim or a recovery has put them on hold"))
 	return c
 }
 

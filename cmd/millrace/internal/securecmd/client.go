@@ -101,9 +101,8 @@ func clientCommand(s *cli.Session) *cobra.Command {
 		Long: "Add a user with a generated password, and write its client configuration files. An existing user gets a new password. " +
 			"Grant permissions with `millrace acl allow`. Without --client-config the command authenticates as the administrator " +
 			"created by `init`.",
-		Example:     "  millrace secure client shop\n  millrace acl allow shop produce orders",
-		Args:        cobra.ExactArgs(1),
-		Annotations: cli.Changes(),
+		Example: "  millrace secure client shop\n  millrace acl allow shop produce orders",
+		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if name := args[0]; !usableAsFileName(name) {
 				return cli.Usage(c, fmt.Errorf("%s: the user name must be usable as a file name", human.Printable(name)))
@@ -114,7 +113,33 @@ func clientCommand(s *cli.Session) *cobra.Command {
 	s.ClientFlags(c)
 	s.TimeoutFlag(c)
 	c.Flags().StringVar(&dir, "dir", DefaultDir, "directory created by `millrace secure init`")
+	s.DestroysIf(c, cli.Changes(), "if the user exists", func(c *cobra.Command, args []string) string {
+		if !userExists(c.Context(), s, cli.AbsPath(dir), args[0]) {
+			return ""
+		}
+		return fmt.Sprintf("Replace the password of user %s, so that clients with the old one cannot connect", human.Printable(args[0]))
+	})
 	return c
+}
+
+// userExists is false after an error, which the command then meets and reports itself.
+func userExists(ctx context.Context, s *cli.Session, dir, name string) bool {
+	if defaultToAdministrator(s, dir) != nil {
+		return false
+	}
+	err := s.Do(ctx, func(ctx context.Context, k admin.Client) error {
+		_, err := k.Users(ctx, name)
+		return err
+	})
+	return err == nil
+}
+
+// defaultToAdministrator makes a session without --client-config authenticate as the administrator of a directory.
+func defaultToAdministrator(s *cli.Session, dir string) (err error) {
+	if s.ConfigFile == "" {
+		s.ConfigFile, err = administratorFile(dir)
+	}
+	return err
 }
 
 // usableAsFileName reports whether a user's name can begin the names of its files.
@@ -148,10 +173,8 @@ func addClient(ctx context.Context, s *cli.Session, dir, name string) error {
 	if err := checkCase(filepath.Join(dir, "clients"), name); err != nil {
 		return err
 	}
-	if s.ConfigFile == "" {
-		if s.ConfigFile, err = administratorFile(dir); err != nil {
-			return err
-		}
+	if err := defaultToAdministrator(s, dir); err != nil {
+		return err
 	}
 	password, done := rand.Text(), "added"
 	err = s.Do(ctx, func(ctx context.Context, k admin.Client) error {

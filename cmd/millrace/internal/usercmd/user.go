@@ -84,15 +84,15 @@ func addCommand(s *cli.Session) *cobra.Command {
 func passwordCommand(s *cli.Session) *cobra.Command {
 	var o passwordOptions
 	c := &cobra.Command{
-		Use:         "password NAME",
-		Short:       "Change a user's password",
-		Long:        "Change a user's password. Existing connections stay open unless connections.max.reauth.ms ends them.",
-		Example:     "  millrace user password bob",
-		Args:        cobra.ExactArgs(1),
-		Annotations: cli.Changes(),
-		RunE:        func(c *cobra.Command, args []string) error { return setPassword(c.Context(), s, args[0], &o, true) },
+		Use:     "password NAME",
+		Short:   "Change a user's password",
+		Long:    "Change a user's password. Existing connections stay open unless connections.max.reauth.ms ends them.",
+		Example: "  millrace user password bob",
+		Args:    cobra.ExactArgs(1),
+		RunE:    func(c *cobra.Command, args []string) error { return setPassword(c.Context(), s, args[0], &o, true) },
 	}
 	o.flags(c)
+	s.Destroys(c, cli.Ask("Replace the password of user %s, so that clients with the old one cannot connect"))
 	return c
 }
 

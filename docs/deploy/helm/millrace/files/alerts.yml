@@ -275,6 +275,13 @@ groups:
         annotations:
           summary: "Retention or DeleteRecords has removed records of {{ $labels.topic }} before group {{ $labels.group }} committed them"
           action: "Raise the topic's retention. The consumers continue where their auto.offset.reset says, which may skip further records."
+      - alert: MillraceSeriesHidden
+        expr: millrace_group_lag_hidden > 0 or millrace_group_offsets_hidden > 0 or millrace_partitions_hidden > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} omits {{ $value }} series by partition, so sums over them are too low, and alerts on them can stay silent"
+          action: "Use the series by group and topic instead, such as millrace_group_lag_records, or delete the groups that are no longer used."
   - name: millrace-queues
     rules:
       - alert: MillraceDeadLettersWaiting

@@ -39,9 +39,12 @@ groups:
       - record: kafka_server_replicamanager_underminisrpartitioncount
         expr: millrace_partitions_under_min_isr
       - record: kafka_controller_kafkacontroller_activecontrollercount
-        expr: millrace_controller_active
+        expr: millrace_controller_active or millrace_up == 0 # a broker that waits for a quorum at its start has no other series
+      # An isolated broker reaches no leader. Its count is left out while another broker has a controller.
       - record: kafka_controller_kafkacontroller_offlinepartitionscount
-        expr: millrace_partitions_offline and millrace_controller_voter == 1
+        expr: >-
+          (millrace_partitions_offline and millrace_controller_voter == 1)
+          unless (millrace_controller < 0 and ignoring (instance, pod, kubernetes_pod_name, node_name, node_ip) millrace_controller >= 0)
       - record: kafka_controller_kafkacontroller_preferredreplicaimbalancecount
         expr: millrace_partitions_not_preferred and millrace_controller_voter == 1
       - record: kafka_controller_kafkacontroller_globaltopiccount
@@ -139,7 +142,7 @@ groups:
   - name: millrace-kafka-exporter
     rules:
       - record: kafka_brokers
-        expr: max without (state, instance, pod, kubernetes_pod_name, node_name, node_ip) (millrace_brokers{state="live"})
+        expr: max without (state, instance, pod, kubernetes_pod_name, node_name, node_ip) (millrace_brokers{state="live"} or millrace_up == 0)
         labels: {instance: millrace}
       - record: kafka_broker_info
         expr: max without (instance, pod, kubernetes_pod_name, node_name, node_ip) (millrace_broker_info)

@@ -20,7 +20,7 @@ spec:
         - {action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance} # addresses change
         {{- if $v.metrics.kafkaRules.enabled }}
         {{- /* Strimzi's dashboards and alerts select and group by these labels. */}}
-        - {action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: kubernetes_pod_name}
+        - {action: replace, sourceLabels: [__meta_kubernetes_pod_name], regex: "(.+)-([0-9]+)", replacement: "${1}-kafka-${2}", targetLabel: kubernetes_pod_name}
         - {action: replace, replacement: {{ quote .Release.Name }}, targetLabel: strimzi_io_cluster}
         - {action: replace, replacement: {{ printf "%s-kafka" .Release.Name | quote }}, targetLabel: strimzi_io_name}
         - {action: replace, replacement: Kafka, targetLabel: strimzi_io_kind}
