@@ -15,8 +15,9 @@ const (
 	Six   Level = 6
 	Seven Level = 7
 	Eight Level = 8
+	Nine  Level = 9
 	// Newest is the highest level that this release can write.
-	Newest = Eight
+	Newest = Nine
 )
 
 // Feature is the name under which Kafka clients see the feature level.
@@ -78,6 +79,9 @@ var brings = [Newest + 1][]string{
 		"single sign-on for the console, and logouts that invalidate copies of a session",
 		"retention and deletions that wait for a table; partition columns, the expiry of rows, and dropping a table",
 		"encrypted passwords in dynamic configs (password.encoder.secret)",
+	},
+	Nine: {
+		"replicas that detect a return to snapshots of different moments",
 	},
 }
 
