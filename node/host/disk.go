@@ -17,6 +17,11 @@ var (
 	ErrLocked   = errors.New("locked by another process")
 	ErrClosed   = errors.New("closed")
 	ErrIO       = errors.New("input/output error")
+	// ErrNoInodes accompanies ErrNoSpace if the file system has no inode for a new file or directory.
+	ErrNoInodes = errors.New("the file system has no free inodes")
+	// ErrDirectoryChanged means that the path of the root, or of a directory in it, no longer leads to the directory that
+	// was opened. It is final: the node must stop. Open files still belong to the original directory.
+	ErrDirectoryChanged = errors.New("a directory of the broker is no longer the one that it opened")
 )
 
 // Mode specifies how a file is read and written.
@@ -31,12 +36,22 @@ type Mode struct {
 	ReadOnly bool
 }
 
-// Usage is the capacity and free space, in bytes, of the disk's file system, or of the fullest one if there
-// are several.
-type Usage struct{ Total, Free int64 }
+// Usage is the capacity and free space of the disk's file system. If there are several, the bytes are those of the one
+// with the fewest free bytes, and the inodes those of the one with the fewest free inodes.
+type Usage struct {
+	// Total and Free are in bytes.
+	Total, Free int64
+	// Inodes is how many files and directories the file system can hold, and FreeInodes how many more. Both are 0 if it
+	// has no such limit, or reports none.
+	Inodes, FreeInodes int64
+}
 
 // Disk is a data directory. Names are slash-separated, relative to its root, and never contain "..". Any task
 // may call its methods.
+//
+// If a mount, a rename or a changed link puts another directory in the place of one that is in use, no method succeeds
+// on the other directory: it returns ErrDirectoryChanged. So does Usage, which lets a node that only writes to open
+// files notice the change.
 type Disk interface {
 	// Create creates a zero-filled file of the given size and allocates its space. It returns ErrExist if the
 	// file exists. The name is durable after SyncDir.
