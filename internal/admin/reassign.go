@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/ctxtime"
 	"millrace/internal/human"
 	"millrace/node"
 	"millrace/node/level"
@@ -135,24 +137,46 @@ func FirstRejection(refused map[TopicPartition]error) error {
 }
 
 // VerifyReassigned fails if partitions are not on their target replicas, because their reassignments were cancelled or
-// replaced.
+// replaced. A broker's metadata may lag behind the controller's, so a difference counts only if it lasts.
 func (k Client) VerifyReassigned(ctx context.Context, moves []PlannedReassignment) error {
-	details, err := k.Admin.ListTopicsWithInternal(ctx, TopicsOf(moves)...)
-	if err != nil {
-		return fmt.Errorf("fetching replica assignments: %w", err)
-	}
+	const (
+		attempts = 30
+		interval = 100 * time.Millisecond
+	)
 	var elsewhere []string
-	for _, m := range moves {
-		if !slices.Equal(details[m.Topic].Partitions[m.Partition].Replicas, m.Replicas) {
-			elsewhere = append(elsewhere, m.TopicPartition().String())
+	for range attempts {
+		topics, err := k.freshMetadata(ctx, TopicsOf(moves))
+		if err != nil {
+			return fmt.Errorf("fetching replica assignments: %w", err)
 		}
-	}
-	if len(elsewhere) == 0 {
-		return nil
+		elsewhere = notOnTarget(topics, moves)
+		if len(elsewhere) == 0 {
+			return nil
+		}
+		if ctxtime.Sleep(ctx, interval) != nil {
+			break
+		}
 	}
 	shown := strings.Join(elsewhere[:min(len(elsewhere), 5)], ", ")
 	return &Error{Kind: Rejected, Message: fmt.Sprintf("%s not on the target replicas: %s", human.Count(len(elsewhere), "partition"), shown),
 		Hint: "the reassignment was cancelled or replaced in the meantime; see `millrace topic describe`"}
+}
+
+// notOnTarget names the partitions whose replicas in the metadata are not those of their reassignment.
+func notOnTarget(topics []kmsg.MetadataResponseTopic, moves []PlannedReassignment) []string {
+	replicas := map[TopicPartition][]int32{}
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			replicas[TopicPartition{*t.Topic, p.Partition}] = p.Replicas
+		}
+	}
+	var names []string
+	for _, m := range moves {
+		if !slices.Equal(replicas[m.TopicPartition()], m.Replicas) {
+			names = append(names, m.TopicPartition().String())
+		}
+	}
+	return names
 }
 
 // TopicsOf returns the distinct topics of a plan, sorted.
