@@ -77,7 +77,8 @@ func (u tour) failure() {
 	u.createTopic(u.t, "ledger", 1, 3)
 	u.fillTopic("ledger")
 	u.brokers[2].kill()
-	u.reloadUntil("Not healthy", "Broker 3 is down", "Since", "!Not known yet", "Why", "What to do", "millrace broker replace 3", "2 of 3")
+	u.reloadUntil("Not healthy", "Broker 3 is down or fenced. Since", "2 of 3 controller quorum voters are in sync. Since", "…). Since",
+		"Why", "What to do", "millrace broker replace 3")
 	u.audit("overview-problems")
 	u.follow("Brokers")
 	u.reloadUntil(u.brokers[2].kafka + " Down")
