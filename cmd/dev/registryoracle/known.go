@@ -17,6 +17,12 @@ func of(formats, names string) (steps []string) {
 	return steps
 }
 
+// mayBeAbsent reports whether a known difference depends on chance in a step. Karapace keeps Avro's messages in a set, whose order
+// changes with each of its starts, and is sometimes Millrace's.
+func (k known) mayBeAbsent(step string) bool {
+	return slices.Contains(k.fields, "body.messages") && strings.HasPrefix(step, "avro/FULL")
+}
+
 func knownDifferences() []known {
 	return slices.Concat(differencesOfText(), differencesOfBehavior(), differencesOfRules())
 }

@@ -89,7 +89,7 @@ func compareAll(ctx context.Context, w io.Writer, ours, theirs *registry, steps 
 	}
 	for _, k := range list {
 		for _, name := range append([]string{""}, k.steps...) {
-			if !used[[2]string{k.what, name}] {
+			if !used[[2]string{k.what, name}] && !k.mayBeAbsent(name) {
 				problems++
 				fmt.Fprintf(w, "a known difference did not occur: %s %s\n", k.what, name)
 			}
