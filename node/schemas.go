@@ -22,7 +22,7 @@ type SchemaStore interface {
 	// NeedsRepair reports whether the registry is read-only because of an accepted loss, as far as this broker knows.
 	NeedsRepair() bool
 	// Repair ends that state. In all contexts, ids then continue above highest: SchemaRepairMargin above every id that is known,
-	// and at least atLeast. Without a loss to repair it changes nothing, and returns 0.
+	// and at least atLeast. Without a loss to repair it only reserves the ids up to atLeast, and returns 0 if that is 0.
 	Repair(timeout time.Duration, atLeast int32) (highest int32, err error)
 }
 

@@ -67,7 +67,7 @@ func (s *Service) Inspect(ctx context.Context, a Authorizer) (Report, error) {
 }
 
 // EndLoss makes the registry writable after an accepted loss of records. Ids then continue above highest, which is at least atLeast.
-// Without such a loss it returns 0.
+// Without such a loss it only reserves the ids up to atLeast, and returns 0 if that is 0.
 func (s *Service) EndLoss(a Authorizer, atLeast int32) (highest int32, err error) {
 	need := onCluster(access.Alter)
 	if err := need.require(a); err != nil {

@@ -231,4 +231,7 @@ func TestOnABroker(t *testing.T) {
 	c.Admin().Get("/associations/resources/-/orders?resourceType=topic&associationType=value").Want(404)
 	c.Admin().Get("/millrace/schemas/check").Want(200, `{"schemas":1,"problems":[]}`)
 	post("/millrace/schemas/repair", "").Want(200, `{"highestId":0,"tombstones":0}`)
+	post("/millrace/schemas/repair?highestId=500", "").Want(200, `{"highestId":500,"tombstones":0}`)
+	post("/subjects/c/versions", `{"schema":"\"long\""}`).Want(200, `{"id":501}`)
+	post("/millrace/schemas/repair?highestId=500", "").Want(200, `{"highestId":501,"tombstones":0}`)
 }

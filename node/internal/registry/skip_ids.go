@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"millrace/node/host"
 	"millrace/node/schemas"
 )
 
@@ -19,6 +20,22 @@ func (s *Service) SkipIDs(timeout time.Duration) (highest int32, err error) {
 		return m.RaiseID(schemas.AllContexts, highest), nil
 	})
 	return highest, err
+}
+
+// reserveIDs makes the ids of all contexts continue above atLeast and above every known id, and returns that limit. It serves after a
+// return to a snapshot, which loses ids without a recorded loss. For 0 it does nothing.
+func (s *Service) reserveIDs(deadline host.Instant, atLeast int32) (highest int32, _ error) {
+	if atLeast <= 0 {
+		return 0, nil
+	}
+	_, err := s.change(deadline, 0, func(m *schemas.Image) ([]schemas.Record, error) {
+		highest = max(m.HighestAnywhere(), atLeast)
+		return m.RaiseID(schemas.AllContexts, highest), nil
+	})
+	if err != nil {
+		return 0, err
+	}
+	return highest, nil
 }
 
 // HighestID returns the highest id that any context has had.

@@ -164,7 +164,7 @@ func (s *Service) NeedsRepair() bool {
 }
 
 // Repair ends the read-only state after an accepted loss. In all contexts, ids then continue above highest: RepairMargin above
-// every id that is known, and at least atLeast. Without a loss to repair it changes nothing, and returns 0.
+// every id that is known, and at least atLeast. Without a loss to repair it only reserves the ids up to atLeast, and returns 0 if that is 0.
 func (s *Service) Repair(timeout time.Duration, atLeast int32) (highest int32, _ error) {
 	deadline := s.now().Add(timeout)
 	image, err := s.confirmedCatalog(deadline)
@@ -174,7 +174,7 @@ func (s *Service) Repair(timeout time.Duration, atLeast int32) (highest int32, _
 	_, h := historyOf(image)
 	loss := image.SchemaLoss(h.Topic)
 	if !loss.Unrepaired() {
-		return 0, nil
+		return s.reserveIDs(deadline, atLeast)
 	}
 	_, err = s.change(deadline, loss.Accepted, func(m *schemas.Image) ([]schemas.Record, error) {
 		known := max(m.HighestAnywhere(), loss.HighestID) // the record of an earlier repair may be among the lost ones

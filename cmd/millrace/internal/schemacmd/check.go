@@ -59,7 +59,7 @@ func checkCommand(s *cli.Session) *cobra.Command {
 	o.addFlags(c)
 	c.Flags().Var(&version, "version", "compare with this version only (default: those that the subject's level requires)")
 	c.Flags().BoolVar(&repair, "repair", false, "repair the problems of the registry that can be repaired")
-	c.Flags().Uint32Var(&highestID, "highest-id", 0, "with --repair after a loss: the highest schema `ID` that records may hold")
+	c.Flags().Uint32Var(&highestID, "highest-id", 0, "with --repair: the highest schema `ID` that records may hold, after a loss or a return to a snapshot")
 	return c
 }
 
@@ -142,7 +142,7 @@ func checkFile(ctx context.Context, s *cli.Session, r *registryclient.Client, su
 // repaired is what a repair has done.
 type repaired struct {
 	Tombstones int `json:"tombstones"`
-	// HighestID is 0 unless there was a loss.
+	// HighestID is 0 unless there was a loss, or ids were reserved.
 	HighestID int32 `json:"highestId"`
 	// Restored counts the overwritten schemas whose ids resolve again.
 	Restored int `json:"restored,omitempty"`
@@ -167,9 +167,9 @@ func checkRegistry(ctx context.Context, s *cli.Session, r *registryclient.Client
 	var text strings.Builder
 	if done := report.Repaired; done != nil {
 		if done.HighestID > 0 {
-			fmt.Fprintf(&text, "the registry is writable again; new schemas get ids above %d\n", done.HighestID)
+			fmt.Fprintf(&text, "the registry is writable; new schemas get ids above %d\n", done.HighestID)
 		} else if highestID > 0 {
-			s.Note("--highest-id has no effect: there is no loss to repair")
+			return &cli.Failure{Exit: cli.ExitRefused, Message: "no ids were reserved: brokers of 0.3.0 honour --highest-id only after an accepted loss"}
 		}
 		if done.Restored > 0 {
 			fmt.Fprintf(&text, "restored %s\n", human.Count(done.Restored, "overwritten schema"))
