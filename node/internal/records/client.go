@@ -6,6 +6,7 @@ import (
 	"millrace/node/config"
 	"millrace/node/internal/core"
 	"millrace/node/internal/registry"
+	"millrace/partition"
 )
 
 // clientState is what this feature keeps for each connection.
@@ -16,6 +17,8 @@ type clientState struct {
 	producer producerState
 	// session is the fetch session that was used last. It belongs to the write task.
 	session *sessionSlot
+	// unknownEpochs belongs to the write task, and is nil until it is needed.
+	unknownEpochs map[partition.ID]unknownEpoch
 }
 
 // topicState is what a connection keeps for a topic that it produces to.

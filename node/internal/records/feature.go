@@ -2,6 +2,7 @@ package records
 
 import (
 	"millrace/internal/adminapi"
+	"millrace/internal/loglimit"
 	"millrace/node/access"
 	"millrace/node/host"
 	"millrace/node/internal/admission"
@@ -27,6 +28,7 @@ type Service struct {
 	topicTraffic *topicTraffic
 	mirrors      mirrorFetchers
 	gate         *admission.Gate
+	warnings     *loglimit.Log
 	// throttled counts the responses that the gate throttled, and abandoned the connections that were abandoned.
 	throttled, abandoned *host.Counter
 }
@@ -62,6 +64,7 @@ func (s *Service) start() {
 	s.traffic = newTraffic(b.Host.Tasks)
 	s.topicTraffic = newTopicTraffic(b.Host.Tasks)
 	s.mirrors = mirrorFetchers{lock: tasks.NewLock(b.Host.Tasks), until: map[MirrorFetcher]host.Instant{}}
+	s.warnings = loglimit.New(b.Host)
 	s.gate = admission.NewGate(b.Host, b.Store.Distance)
 	s.throttled, s.abandoned = host.NewCounter(b.Host.Tasks), host.NewCounter(b.Host.Tasks)
 	s.sessions = startSessionSlots(b.Host, int(b.Layers(b.Store.Catalog()).Int("max.incremental.fetch.session.cache.slots")))

@@ -67,6 +67,9 @@ func (f *fetchRun) find(item *fetchItem) {
 		return
 	}
 	if item.code = core.CheckEpoch(want.leaderEpoch, at.LeaderEpoch); item.code != wire.ErrNone && !leaderless {
+		if item.code == wire.ErrUnknownLeaderEpoch {
+			item.code = f.unknownEpochError(item, at)
+		}
 		return
 	}
 	item.code, item.standIn = wire.ErrNone, leaderless
