@@ -77,6 +77,9 @@ func (c *clusterWorld) recoverFromOne(h host.Host, wiped bool) error {
 		now.ClusterID != previous.ClusterID {
 		return errors.New("got wrong recovered metadata, want the same cluster and topic in the next generation")
 	}
+	if now.NextProducerID <= previous.NextProducerID {
+		return fmt.Errorf("got next producer id %d, want more than %d", now.NextProducerID, previous.NextProducerID)
+	}
 	if wiped {
 		if err := c.loseOthers(h, directories); err != nil {
 			return err

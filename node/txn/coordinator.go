@@ -15,6 +15,7 @@ const lastEpoch = math.MaxInt16
 // Coordinator is the state machine of one partition of __transaction_state.
 type Coordinator struct {
 	config Config
+	newID  func() int64
 	// known is what the log says.
 	known map[string]*record
 
@@ -23,13 +24,12 @@ type Coordinator struct {
 	epoch   int32 // leader epoch of the partition
 	live    map[string]*live
 	// newest is the last connection on which the producer of a transactional id has spoken.
-	newest  map[string]int64
-	flights []flight // appends without a fate, in their order
-	token   uint64
-	ids     []int64 // producer ids in stock
-	wanted  int     // that are asked for
-	sweep   host.Instant
-	future  map[string]futureUpdate
+	newest    map[string]int64
+	generated map[string]generatedID // by transactional ID
+	flights   []flight               // appends without a fate, in their order
+	token     uint64
+	sweep     host.Instant
+	future    map[string]futureUpdate
 
 	// Of the call under way.
 	now Now
@@ -64,10 +64,10 @@ type flight struct {
 	reply Response
 }
 
-// New returns the coordinator of an empty log.
-func New(c Config) *Coordinator {
-	return &Coordinator{config: c, known: map[string]*record{}, live: map[string]*live{}, newest: map[string]int64{},
-		future: map[string]futureUpdate{}}
+// New returns the coordinator of an empty log. newID returns a producer ID that has never been used.
+func New(c Config, newID func() int64) *Coordinator {
+	return &Coordinator{config: c, newID: newID, known: map[string]*record{}, live: map[string]*live{}, newest: map[string]int64{},
+		generated: map[string]generatedID{}, future: map[string]futureUpdate{}}
 }
 
 // Apply applies a record of the log.
@@ -115,6 +115,7 @@ func (c *Coordinator) Resign(now Now) Output {
 	}
 	c.live, c.newest = map[string]*live{}, map[string]int64{}
 	clear(c.future)
+	clear(c.generated)
 	return c.end()
 }
 
@@ -150,6 +151,7 @@ func (c *Coordinator) Committed(now Now, token uint64) Output {
 		delete(c.known, f.id)
 		delete(c.future, f.id)
 		delete(c.newest, f.id)
+		delete(c.generated, f.id)
 	} else {
 		c.known[f.id] = f.next
 	}
@@ -196,21 +198,6 @@ func (c *Coordinator) Marked(now Now, m Mark, p Partition) Output {
 	l := c.of(m.ID)
 	l.unmarked = slices.DeleteFunc(l.unmarked, func(q Partition) bool { return p == q })
 	c.proceed(m.ID)
-	return c.end()
-}
-
-// Supplied delivers a requested producer ID, or an error.
-func (c *Coordinator) Supplied(now Now, id int64, code wire.ErrorCode) Output {
-	c.begin(now)
-	c.wanted--
-	if code == wire.ErrNone {
-		c.ids = append(c.ids, id)
-	}
-	if c.elected {
-		for _, id := range slices.Sorted(maps.Keys(c.live)) {
-			c.proceed(id)
-		}
-	}
 	return c.end()
 }
 
@@ -293,9 +280,8 @@ func (c *Coordinator) proceed(id string) {
 				return
 			}
 		case l.deadline <= c.now.Instant:
-			if c.abort(id, r) {
-				return
-			}
+			c.abort(id, r)
+			return
 		}
 		if len(l.waiting) == 0 || !c.handle(id, r, l.waiting[0]) {
 			break
@@ -344,20 +330,6 @@ func (c *Coordinator) append(id string, next *record, tag uint64, reply Response
 	c.of(id).open = true
 	c.flights = append(c.flights, flight{c.token, id, next, tag, reply})
 	c.out.Appends = append(c.out.Appends, a)
-}
-
-// takeID takes a producer id from the stock, of which one is always asked for.
-func (c *Coordinator) takeID() (int64, bool) {
-	if len(c.ids) == 0 {
-		if c.wanted == 0 {
-			c.wanted++
-			c.out.WantIDs++
-		}
-		return 0, false
-	}
-	id := c.ids[0]
-	c.ids = c.ids[1:]
-	return id, true
 }
 
 func (c *Coordinator) begin(now Now) { c.now, c.out = now, Output{} }

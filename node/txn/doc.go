@@ -21,16 +21,15 @@
 //
 // # Usage
 //
-//	c := txn.New(config)
+//	c := txn.New(config, newID)
 //	for each record of the partition's log { c.Apply(key, value) }
 //	out := c.Elect(now, leaderEpoch)
 //
 //	out = c.Step(now, tag, request) · c.Expire(now) · c.Committed(now, token) · c.Failed(now, token, code)
 //	out = c.Marked(now, mark, partition)     a partition has a marker, or is gone
-//	out = c.Supplied(now, id, code)          a requested producer ID
 //
 // Each call returns an [Output]. Appends and Replies are as in package group. Marks are markers to write,
-// with retries, until each partition has one. WantIDs is the number of producer IDs to request.
+// with retries, until each partition has one.
 //
 // The state of a transactional ID changes only when a record is applied, and it has at most one pending
 // append. Requests that arrive during an append, or while markers are being written, wait for a limited time
@@ -49,4 +48,8 @@
 // (KIP-890), and when the coordinator ends a transaction on the producer's behalf. The coordinator and the
 // partitions reject requests with an older epoch. The highest epoch is never issued: it is reserved for the
 // markers of the last transaction, after which a new producer ID starts at epoch 0.
+//
+// A leadership issues epochs only of the producer IDs that it has generated itself. The first bump after an
+// election therefore changes the producer ID, as the last epoch does. So two instances never hold the same ID
+// and epoch, even if the log has returned to a snapshot (producer_ids.go).
 package txn

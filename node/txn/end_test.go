@@ -118,12 +118,13 @@ func askIn(t *testing.T, state State, request Request) []Reply {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := New(DefaultConfig())
+	c := New(DefaultConfig(), func() int64 { return 9 })
 	if err := c.Apply(stored.Key, stored.Value); err != nil {
 		t.Fatal(err)
 	}
 	now := Now{Instant: host.Instant(1), WallMillis: 1}
 	c.Elect(now, 1)
+	c.generated["id"] = generatedID{producer: 7, replaced: -1}
 	out := c.Step(now, 9, request)
 	for _, a := range out.Appends {
 		out = c.Committed(now, a.Token)

@@ -116,8 +116,6 @@ type Output struct {
 	Replies []Reply
 	Appends []Append
 	Marks   []Mark
-	// WantIDs is the number of additional producer IDs to request. Each is delivered by Supplied.
-	WantIDs int
 	// Ended are the transactions that were decided, for metrics.
 	Ended []Ending
 }

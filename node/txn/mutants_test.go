@@ -15,5 +15,6 @@ func TestMutantsAreFound(t *testing.T) {
 		"txn-old-connection-heard"} {
 		mutanttest.Search(t, name, 20_000, play)
 	}
+	mutanttest.Search(t, "txn-inherited-epoch-issued", 1000, playReturns)
 	mutanttest.Search(t, "txn-timeout-follows-wall-clock", 1, func(uint64) error { return runTimeout(t, year, 0) })
 }

@@ -18,7 +18,7 @@ type story struct {
 }
 
 func newStory() *story {
-	s := &story{c: New(DefaultConfig()), now: Now{Instant: host.Instant(time.Hour), WallMillis: 1_000_000}}
+	s := &story{c: New(DefaultConfig(), func() int64 { return 7 }), now: Now{Instant: host.Instant(time.Hour), WallMillis: 1_000_000}}
 	s.do(s.c.Elect(s.now, 1))
 	return s
 }
@@ -27,9 +27,6 @@ func (s *story) do(out Output) {
 	s.ended = append(s.ended, out.Ended...)
 	for _, r := range out.Replies {
 		s.last = r.Response
-	}
-	for range out.WantIDs {
-		s.do(s.c.Supplied(s.now, 7, wire.ErrNone))
 	}
 	for _, a := range out.Appends {
 		s.do(s.c.Committed(s.now, a.Token))

@@ -30,26 +30,23 @@ func (r *record) was(producer int64, epoch int16) bool {
 }
 
 // older is how a request is refused that comes neither from the producer as it is nor as it was.
-func (r *record) older(producer int64) wire.ErrorCode {
-	if id, _ := r.current(); producer != id && producer != r.producer && producer != r.previous {
-		return wire.ErrInvalidProducerIdMapping
+func (c *Coordinator) older(id string, r *record, producer int64) wire.ErrorCode {
+	current, _ := r.current()
+	if producer == current || producer == r.producer || producer == r.previous || c.hasReplaced(id, producer) {
+		return wire.ErrProducerFenced
 	}
-	return wire.ErrProducerFenced
+	return wire.ErrInvalidProducerIdMapping
 }
 
-// raised is the record with the next epoch of the same instance. The last epoch needs a producer id that takes over, which
-// may not be there yet.
-func (c *Coordinator) raised(r *record) (*record, bool) {
+// raised returns the record with the next epoch of the same instance. If no client may get that epoch, only the markers use it, and a
+// new producer ID takes over.
+func (c *Coordinator) raised(id string, r *record) *record {
 	next := *r
 	next.epoch, next.lastEpoch, next.previous, next.next, next.updated = r.epoch+1, r.epoch, -1, -1, c.now.WallMillis
-	if next.epoch == c.config.LastEpoch {
-		id, ok := c.takeID()
-		if !ok {
-			return nil, false
-		}
-		next.next = id
+	if !c.mayIssueNextEpoch(id, r) {
+		next.next = c.generateID(id, r)
 	}
-	return &next, true
+	return &next
 }
 
 // complete is the record of a decided transaction whose partitions have their markers.
@@ -62,16 +59,11 @@ func (r *record) complete(wall int64) *record {
 	return &next
 }
 
-// abort ends an open transaction for its producer, whose epoch is old from then on. False when that has to wait.
-func (c *Coordinator) abort(id string, r *record) bool {
-	next, ok := c.raised(r)
-	if !ok {
-		c.of(id).deadline = c.now.Instant.Add(c.config.Patience)
-		return false
-	}
+// abort ends an open transaction for its producer, whose epoch is old from then on.
+func (c *Coordinator) abort(id string, r *record) {
+	next := c.raised(id, r)
 	next.state = PrepareAbort
 	c.append(id, next, 0, Response{})
-	return true
 }
 
 // handle answers a request, or hands out the append that it waits for. False when it has to wait for what is under way.
@@ -102,11 +94,7 @@ func (c *Coordinator) init(id string, r *record, tag uint64, q *InitRequest) boo
 	next := &record{lastEpoch: -1, previous: -1, next: -1, startedMilli: -1}
 	switch {
 	case r == nil:
-		producer, ok := c.takeID()
-		if !ok {
-			return false
-		}
-		next.producer = producer
+		next.producer = c.generateID(id, nil)
 	case named && !r.is(q.ProducerID, q.Epoch) && !r.was(q.ProducerID, q.Epoch):
 		c.refuse(tag, wire.ErrProducerFenced)
 		return true
@@ -121,12 +109,11 @@ func (c *Coordinator) init(id string, r *record, tag uint64, q *InitRequest) boo
 	case named && r.was(q.ProducerID, q.Epoch):
 		*next = *r // its epoch rose when its transaction was ended
 		next.state = Empty
-	case r.epoch+1 >= c.config.LastEpoch:
-		producer, ok := c.takeID()
-		if !ok {
-			return false
+	case !c.mayIssueNextEpoch(id, r):
+		next.producer = c.generateID(id, r)
+		if r.epoch+1 < c.config.LastEpoch {
+			next.epoch = r.epoch + 1 // Flink takes epoch 0 to mean that the transactional ID has never been used
 		}
-		next.producer = producer
 		if named {
 			next.previous, next.lastEpoch = r.producer, r.epoch
 		}
@@ -157,7 +144,7 @@ func (c *Coordinator) join(id string, r *record, tag uint64, q *JoinRequest) boo
 		c.refuse(tag, wire.ErrInvalidProducerIdMapping)
 		return true
 	case !r.is(q.ProducerID, q.Epoch):
-		c.refuse(tag, r.older(q.ProducerID))
+		c.refuse(tag, c.older(id, r, q.ProducerID))
 		return true
 	case q.Client < 2 && c.late(id, q.Connection):
 		c.refuse(tag, wire.ErrNetworkException)
@@ -212,7 +199,7 @@ func (c *Coordinator) decide(id string, r *record, tag uint64, q *EndRequest) bo
 		c.refuse(tag, wire.ErrInvalidTxnState)
 		return true
 	case !is:
-		c.refuse(tag, r.older(q.ProducerID))
+		c.refuse(tag, c.older(id, r, q.ProducerID))
 		return true
 	case r.state.preparing():
 		return false
@@ -223,11 +210,7 @@ func (c *Coordinator) decide(id string, r *record, tag uint64, q *EndRequest) bo
 	next := *r
 	next.updated, next.client = c.now.WallMillis, q.Client
 	if second {
-		raised, ok := c.raised(r)
-		if !ok {
-			return false
-		}
-		next = *raised
+		next = *c.raised(id, r)
 		next.client = q.Client
 	}
 	next.state = prepare

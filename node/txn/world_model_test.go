@@ -39,8 +39,6 @@ func play(seed uint64) (err error) {
 			w.store()
 		case 14, 15, 16, 17, 18:
 			w.deliver(false)
-		case 19, 20:
-			w.supply()
 		default:
 			w.act(c)
 		}

@@ -21,7 +21,6 @@ type world struct {
 	log     []Record
 	pending []Append // handed out, in order
 	marks   []mark
-	wanted  int
 	ids     int64
 	tag     uint64
 	calls   map[uint64]func(Response)
@@ -130,6 +129,7 @@ func newWorld(seed uint64) *world {
 		w.log = append(w.log, stored)
 	}
 	w.elect()
+	w.c.generated["a"] = generatedID{producer: 50, replaced: -1} // so that its epochs are used up
 	return w
 }
 
@@ -150,8 +150,8 @@ func (w *world) elect() {
 		w.log = append(w.log, w.pending[0].Records...)
 		w.pending = w.pending[1:]
 	}
-	w.pending, w.wanted = nil, 0
-	w.c = New(w.config())
+	w.pending = nil
+	w.c = New(w.config(), w.newID)
 	for _, r := range w.log {
 		if err := w.c.Apply(r.Key, r.Value); err != nil {
 			fail("%v", err)
@@ -164,7 +164,6 @@ func (w *world) elect() {
 
 func (w *world) handle(out Output) {
 	w.pending = append(w.pending, out.Appends...)
-	w.wanted += out.WantIDs
 	for _, m := range out.Marks {
 		for _, p := range m.Partitions {
 			w.marks = append(w.marks, mark{m, p})
@@ -356,11 +355,9 @@ func (w *world) deliver(repeat bool) {
 	}
 }
 
-func (w *world) supply() {
-	for ; w.wanted > 0; w.wanted-- {
-		w.ids++
-		w.handle(w.c.Supplied(w.now, w.ids, wire.ErrNone))
-	}
+func (w *world) newID() int64 {
+	w.ids++
+	return w.ids
 }
 
 func (w *world) pass(d time.Duration) {
@@ -408,7 +405,6 @@ func (w *world) settle() {
 				w.pending, w.log = w.pending[1:], append(w.log, a.Records...)
 				w.handle(w.c.Committed(w.now, a.Token))
 			}
-			w.supply()
 			for len(w.marks) > 0 {
 				m := w.marks[0]
 				w.marks = w.marks[1:]

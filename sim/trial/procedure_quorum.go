@@ -65,7 +65,7 @@ func recoverQuorum(r *round) {
 		}
 	}
 	producer := r.newProducer().ProducerID
-	r.step("compare producer ids", func() error { return mustEqual("the new id is higher", producer > lostProducer, true) })
+	r.step("compare producer ids", func() error { return mustEqual("the new id is another one", producer != lostProducer, true) })
 	written = append(written, r.write("after the recovery", r.records(2)...)...)
 	if r.err == nil && len(victims)+1 == len(t.brokers) { // an empty disk must hear from every broker of its peer list
 		replaceVictims(r, survivor, victims)

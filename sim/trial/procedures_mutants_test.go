@@ -30,7 +30,6 @@ func TestMutantsOfProceduresAreFound(t *testing.T) {
 		{"health-ignores-down-broker", procedureHealth, 3},
 		{"producer-forgotten-in-transaction", procedureExpiry, 1},
 		{"overload-later-batch-written", procedureOverload, 1},
-		{"recovered-producer-ids-reused", procedureQuorum, 3},
 	} {
 		mutanttest.Search(t, m.name, 60, func(seed uint64) error {
 			err := Run(seed, Options{Plan: planWith(seed, m.nodes, m.procedure)}).Err

@@ -3,6 +3,7 @@ package trial
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"millrace/node"
 	"millrace/node/host"
@@ -52,10 +53,10 @@ type txnIDState struct {
 	pastIDs []int64
 }
 
-// initializedAfter reports whether InitProducerId has returned a higher epoch for this producer id, which fences the
-// given one.
+// initializedAfter reports whether InitProducerId has returned a higher epoch for this producer id, or another id has
+// replaced it. Either fences the given one.
 func (o *txnIDState) initializedAfter(id int64, epoch int16) bool {
-	return o.id == id && o.epoch > epoch
+	return (o.id == id && o.epoch > epoch) || slices.Contains(o.pastIDs, id)
 }
 
 // txnLog is the model of one partition of txnTopic.

@@ -91,7 +91,7 @@ func (x *txnProducer) begin() bool {
 	o.initCount++
 	o.pendingInits++
 	x.number, x.uncontested = o.initCount, o.pendingInits == 1
-	called := g.t.host.Clock.Now()
+	called, before := g.t.host.Clock.Now(), o.current.id
 	err := x.Init()
 	if !x.Repeated {
 		o.pendingInits--
@@ -107,17 +107,18 @@ func (x *txnProducer) begin() bool {
 		o.id, o.epoch = x.ID, x.Epoch
 	}
 	x.lastStored = called
-	x.recordEpoch()
+	x.recordEpoch(before)
 	return true
 }
 
-// recordEpoch records the producer's current id and epoch in the state of its transactional id.
-func (x *txnProducer) recordEpoch() {
+// recordEpoch records the producer's current id and epoch in the state of its transactional id, whose
+// current id was before when the request was sent.
+func (x *txnProducer) recordEpoch(before int64) {
 	o := x.g.ids[x.plan.ID]
 	if o.current.id > 0 && x.ID != o.current.id {
 		x.g.reached["another producer id"]++
 	}
-	o.recordEpoch(x.ID, x.Epoch)
+	o.recordEpoch(x.ID, x.Epoch, before)
 }
 
 // countError counts a failed step for coverage, by its root cause.
@@ -258,7 +259,7 @@ func (x *txnProducer) end(commit bool, began host.Instant) bool {
 	if commit {
 		d.commitRequested, d.fenced = true, g.ids[x.plan.ID].initializedAfter(d.id, d.epoch)
 	}
-	called := g.t.host.Clock.Now()
+	called, before := g.t.host.Clock.Now(), g.ids[x.plan.ID].current.id
 	err := x.End(commit)
 	g.decided(d, commit, called, err)
 	if err != nil {
@@ -266,7 +267,7 @@ func (x *txnProducer) end(commit bool, began host.Instant) bool {
 		x.checkFencing(err, began)
 		return false
 	}
-	x.recordEpoch()
+	x.recordEpoch(before)
 	called = x.storedSince(began, called)
 	if called > x.lastStored {
 		x.lastStored = called

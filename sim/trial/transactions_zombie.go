@@ -18,14 +18,15 @@ type producerEpoch struct {
 	epoch int16
 }
 
-// recordEpoch advances current to the given producer id and epoch, unless they are outdated.
-func (o *txnIDState) recordEpoch(id int64, epoch int16) {
+// recordEpoch advances current to the producer id and epoch of a response, unless they are outdated. before is the id
+// that was current when the request was sent. If another one has become current since, the order of the two is unknown.
+func (o *txnIDState) recordEpoch(id int64, epoch int16, before int64) {
 	switch {
 	case slices.Contains(o.pastIDs, id):
-	case id != o.current.id:
-		o.pastIDs, o.current = append(o.pastIDs, o.current.id), producerEpoch{id, epoch}
-	default:
+	case id == o.current.id:
 		o.current.epoch = max(o.current.epoch, epoch)
+	case before == o.current.id:
+		o.pastIDs, o.current = append(o.pastIDs, o.current.id), producerEpoch{id, epoch}
 	}
 }
 

@@ -18,14 +18,13 @@ import (
 // set before the features start, Quotas and Server before the first request.
 type Broker struct {
 	*Settings
-	Host        host.Host
-	Store       *store.Set
-	Cluster     View
-	Topics      *Topics
-	Server      *server.Server
-	Quotas      *Quotas
-	ProducerIDs *ProducerIDs
-	KeyStores   *ListenerStores
+	Host      host.Host
+	Store     *store.Set
+	Cluster   View
+	Topics    *Topics
+	Server    *server.Server
+	Quotas    *Quotas
+	KeyStores *ListenerStores
 	// encryption runs the task that encrypts stored passwords; nil without a secret.
 	encryption *tasks.Group
 	// RemoteCache reads from the object store; nil without one. A feature sets it in Init.
@@ -136,7 +135,6 @@ func (b *Broker) serve() error {
 	eachRefresher(b.Config.Listeners, KeyRefresher.Start)
 	b.startPasswordEncryption()
 	b.auditor = startAuditor(b.Host, &b.Config)
-	b.ProducerIDs = b.startProducerIDs()
 	b.registry.start()
 	b.StartQuotas()
 	b.started.Set(struct{}{})

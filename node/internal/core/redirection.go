@@ -13,9 +13,9 @@ import (
 // A broker cannot distinguish a network partition from the failure of all others, and clients keep using the broker that they are
 // connected to. A connection that makes no progress is therefore redirected to the others, which may have a quorum:
 //
-//	Produce                                    is rejected; Metadata then names an unreachable replica instead of the stand-in, and closes
-//	Fetch that stays at the stand-in's end     the same
-//	Metadata, FindCoordinator, InitProducerId  when they keep failing, the connection closes after the response
+//	Produce                                 is rejected; Metadata then names an unreachable replica instead of the stand-in, and closes
+//	Fetch that stays at the stand-in's end  the same
+//	Metadata, FindCoordinator               when they keep failing, the connection closes after the response
 //
 // A connection that still receives records from a stand-in is not redirected.
 

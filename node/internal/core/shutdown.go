@@ -50,7 +50,6 @@ func (b *Broker) Close() error {
 	b.stopPasswordEncryption()
 	b.registry.stop()
 	b.Quotas.stop()
-	b.ProducerIDs.stop()
 	b.auditor.stop()
 	err := b.Store.Close()
 	b.stopOnDemand(true)

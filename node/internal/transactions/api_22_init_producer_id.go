@@ -36,12 +36,6 @@ func (s *Service) initProducerID(c *core.Request, q *wire.InitProducerIdRequest)
 		a.ErrorCode = wire.ErrUnsupportedVersion
 		return a
 	}
-	id := s.broker.ProducerIDs.Take(c, c.Now().Add(10*time.Second))
-	a.ErrorCode = id.Error
-	if id.Error == wire.ErrNone {
-		a.ProducerId, a.ProducerEpoch = id.ID, 0
-	} else if !s.broker.Cluster.HasQuorum() { // another broker may have one
-		c.CloseAfterResponse = true
-	}
+	a.ProducerId, a.ProducerEpoch = s.producerIDs.next(), 0
 	return a
 }

@@ -23,7 +23,8 @@ type Service struct {
 	broker       *core.Broker
 	groups       *groups.Service
 	coordinators *coordinator.Service[txn.Request, txn.Response]
-	// sending counts the tasks that deliver markers to partitions or producer ids to coordinators.
+	producerIDs  producerIDs
+	// sending counts the tasks that deliver markers to partitions.
 	sending *host.Counter
 	// ended counts the transactions that were decided here, by outcome.
 	ended [len(endings)]*host.Counter
@@ -81,6 +82,7 @@ func New(b *core.Broker, g *groups.Service) *Service {
 
 func (s *Service) start() {
 	b := s.broker
+	s.producerIDs = newProducerIDs(b.Host)
 	s.sending = host.NewCounter(b.Host.Tasks)
 	s.hold, s.committing = host.NewSnapshot[commitHold](b.Host.Tasks, nil), host.NewCounter(b.Host.Tasks)
 	for i := range s.ended {

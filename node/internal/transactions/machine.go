@@ -7,7 +7,6 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/coordinator"
 	"millrace/node/host"
-	"millrace/node/internal/core"
 	"millrace/node/txn"
 	"millrace/partition/batch"
 )
@@ -17,23 +16,20 @@ type txnMachine struct {
 	*txn.Coordinator
 	service *Service
 	report  coordinator.Report
-	// ended is set when the leadership ends, which stops the delivery of markers and ids.
+	// ended is set when the leadership ends, which stops the delivery of markers.
 	ended *host.Future[struct{}]
 }
 
 type txnOutput = coordinator.Output[txn.Response]
 
-// marked and supplied report the results of background tasks to the machine.
-type (
-	marked struct {
-		mark      txn.Mark
-		partition txn.Partition
-	}
-	supplied struct{ id core.ProducerID }
-)
+// marked reports to the machine that a partition has its marker.
+type marked struct {
+	mark      txn.Mark
+	partition txn.Partition
+}
 
 func (s *Service) newMachine(image *catalog.Image, report coordinator.Report) coordinator.Machine[txn.Request, txn.Response] {
-	return &txnMachine{Coordinator: txn.New(s.config(image)), service: s, report: report,
+	return &txnMachine{Coordinator: txn.New(s.config(image), s.producerIDs.next), service: s, report: report,
 		ended: host.NewFuture[struct{}](s.broker.Host.Tasks)}
 }
 
@@ -61,13 +57,8 @@ func (m *txnMachine) Step(now coordinator.Now, tag uint64, r txn.Request) txnOut
 }
 
 func (m *txnMachine) Reported(now coordinator.Now, report any) txnOutput {
-	switch r := report.(type) {
-	case marked:
-		return m.output(m.Marked(txn.Now(now), r.mark, r.partition))
-	case supplied:
-		return m.output(m.Supplied(txn.Now(now), r.id.ID, r.id.Error))
-	}
-	panic("transactions: unknown type of report")
+	r := report.(marked)
+	return m.output(m.Marked(txn.Now(now), r.mark, r.partition))
 }
 
 func (m *txnMachine) Deadline() host.Instant { return m.Coordinator.Deadline() }
@@ -108,14 +99,8 @@ func (m *txnMachine) output(from txn.Output) txnOutput {
 			})
 		}
 	}
-	for range from.WantIDs {
-		m.do("node.transaction-id", func() { m.report(supplied{m.service.broker.ProducerIDs.Wait(idTime)}) })
-	}
 	return out
 }
-
-// idTime limits how long a coordinator waits for a producer id before it retries.
-const idTime = 5 * time.Second
 
 // do runs work in a task of its own.
 func (m *txnMachine) do(name string, work func()) {

@@ -54,10 +54,11 @@ var producersAndConsumers = []Errors{
 		},
 	},
 	{
-		API: wire.KeyFetch, At: []int{2}, Protocol: "classic", Sources: []string{"internal/records/api_01_fetch.go", "internal/records/fetch_response.go", "internal/records/fetch_replicas.go", "internal/core/lookup.go"},
+		API: wire.KeyFetch, At: []int{2}, Protocol: "classic", Sources: []string{"internal/records/api_01_fetch.go", "internal/records/fetch_response.go", "internal/records/fetch_replicas.go", "internal/records/fetch_lost_epoch.go", "internal/core/lookup.go"},
 		Codes: []wire.ErrorCode{
 			wire.ErrFencedLeaderEpoch, wire.ErrKafkaStorageError, wire.ErrNotLeaderOrFollower, wire.ErrOffsetNotAvailable,
 			wire.ErrOffsetOutOfRange, wire.ErrUnknownLeaderEpoch, wire.ErrUnknownTopicId, wire.ErrUnknownTopicOrPartition, wire.ErrTopicAuthorizationFailed,
+			wire.ErrInvalidRequest,
 		},
 	},
 	{
@@ -84,7 +85,7 @@ var producersAndConsumers = []Errors{
 		Codes: []wire.ErrorCode{wire.ErrCoordinatorNotAvailable, wire.ErrInvalidRequest, wire.ErrUnsupportedVersion, wire.ErrGroupAuthorizationFailed},
 	},
 	{
-		API: wire.KeyInitProducerId, At: []int{0}, Protocol: "classic", Sources: []string{"internal/transactions/api_22_init_producer_id.go", "internal/core/producer_ids.go"},
+		API: wire.KeyInitProducerId, At: []int{0}, Protocol: "classic", Sources: []string{"internal/transactions/api_22_init_producer_id.go"},
 		Codes: []wire.ErrorCode{wire.ErrCoordinatorNotAvailable, wire.ErrRequestTimedOut, wire.ErrClusterAuthorizationFailed},
 	},
 	{
