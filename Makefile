@@ -211,7 +211,7 @@ avro-oracle: ## 20,000 generated pairs of Avro schemas, parsed and compared by M
 	$(GO) run ./cmd/dev/avrooracle --seed $(RAPID_SEED) $(AVRO)
 
 schemas: build ## the same requests to Millrace's Schema Registry and to the running, empty Karapace at KARAPACE=URL, and the table in docs/internals/registry-oracle.md
-	$(GO) run ./cmd/dev/registryoracle --karapace "$(KARAPACE)" --table $(SCHEMAS)
+	$(GO) run ./cmd/dev/registryoracle --karapace "$(KARAPACE)" --table=$(SCHEMAS)
 
 chart: ## the Helm chart: rendered, and validated against the Kubernetes schemas (Helm or micromamba, Python 3 with venv)
 	.ci/chart/run

@@ -209,7 +209,7 @@ func (o options) outsideTheGate() []section {
 		{name: "debezium", from: releaseMode, steps: commands(".ci/install postgresql", "make tables TABLES=--debezium")},
 		// Only a run of all scenarios checks that none of the manual's procedures is left out.
 		{name: "kubernetes-all", from: releaseMode, steps: []step{requiring("make kubernetes", needsCgroupV1, needsHistory)}},
-		{name: "registry-oracle", from: releaseMode, steps: []step{requiring("make schemas SCHEMAS=build/registry-oracle.md", needsKarapace)}},
+		{name: "registry-oracle", from: releaseMode, steps: []step{requiring("make schemas SCHEMAS=", needsKarapace)}},
 		{name: "dashboards", from: releaseMode, steps: commands("make dashboards")},
 		{name: "rack-loss", from: releaseMode, lane: alone, steps: commands("make rack-loss")},
 		{name: "zones", from: releaseMode, lane: alone, steps: commands("make zones")},
