@@ -31,7 +31,8 @@ func TestHelpShowsTheEffect(t *testing.T) {
 	for command, want := range map[string]string{
 		"topic list":   "Effect: reads. Usage:",
 		"topic create": "Effect: changes. Usage:",
-		"remote check": "Effect: reads; changes with --repair. Usage:",
+		"remote check": "Effect: reads; destroys with --repair. On a terminal",
+		"schema check": "Effect: reads; changes with --repair. Usage:",
 		"topic delete": "Effect: destroys. On a terminal it asks before it destroys. Usage:",
 		"acl import":   "Effect: changes; destroys with --replace. On a terminal",
 	} {
