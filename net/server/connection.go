@@ -34,8 +34,8 @@ type Connection struct {
 	// being sent, and since when the rest of a frame, and the client to take its answer, is waited for; 0 when it is not.
 	charged, answering, receiving, sending *host.Counter
 
-	// throttled is until when answers have said that no request is taken; 0: never.
-	throttled *host.Counter
+	// writeThrottle is the throttle that responses have set, or nil.
+	writeThrottle *host.Snapshot[throttle]
 	// responded is when the last response was sent.
 	responded *host.Counter
 
@@ -60,6 +60,8 @@ type Connection struct {
 	unread                  []byte     // bytes that were read and are not yet part of a frame, in ahead or in burst.buffer
 	burst                   burstReader
 	held                    host.Instant // until when the Handler wants no further request
+	// readThrottle is the Handler's throttle, and endedThrottle the last writeThrottle that has ended. Both may be nil.
+	readThrottle, endedThrottle *throttle
 }
 
 // inFlight is a request that waits for its answer.
@@ -84,7 +86,8 @@ func newConnection(s *Server, id int64, conn host.Conn, listener int) *Connectio
 	}
 	c.unauthenticated = c.listener().Guard != Open
 	counter := func() *host.Counter { return host.NewCounter(s.host.Tasks) }
-	c.charged, c.answering, c.receiving, c.sending, c.throttled = counter(), counter(), counter(), counter(), counter()
+	c.charged, c.answering, c.receiving, c.sending = counter(), counter(), counter(), counter()
+	c.writeThrottle = host.NewSnapshot[throttle](s.host.Tasks, nil)
 	c.responded = counter()
 	c.share.budget = s.Answers
 	c.answers = host.NewQueue[inFlight](s.host.Tasks, s.options.InFlightRequests, c.writer)

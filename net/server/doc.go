@@ -55,7 +55,7 @@
 //
 // # Quotas
 //
-// A quota throttles a connection: Response.Throttle and Connection.Pause set how long no further request is read.
+// A quota throttles a connection: Response.Throttle and Connection.Throttle set how long no further request is read, unless the quota changes.
 // Requests that were already read still get their responses. Connections that exceed a rate (Options.Hold) are held
 // silently and then closed.
 //

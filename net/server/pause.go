@@ -1,39 +1,74 @@
 package server
 
 import (
+	"cmp"
 	"time"
 
 	"millrace/node/host"
 )
 
-// Pause keeps the connection from taking further requests for a time from now on. It is for the Handler; a Finisher answers
-// with Response.Throttle. Requests that were taken are answered. Of several pauses the one that ends last counts.
+// Pause keeps the connection from taking further requests for a time from now on. It is for the Handler. Requests that were
+// taken are answered. Of several pauses the one that ends last counts.
 func (c *Connection) Pause(d time.Duration) {
 	c.held = max(c.held, c.server.host.Clock.Now().Add(d))
 }
 
-// throttle is Pause in the write task.
-func (c *Connection) throttle(d time.Duration) {
+// Throttle is a Pause that also ends as soon as lifted returns true. A Finisher sets Response.Throttle and Response.Lifted instead.
+func (c *Connection) Throttle(d time.Duration, lifted func() bool) {
 	if d > 0 {
-		was := c.throttled.Load()
-		c.throttled.Add(max(int64(c.server.host.Clock.Now().Add(d))-was, 0))
+		c.readThrottle = c.extend(c.readThrottle, d, lifted)
 	}
 }
 
-// throttlePoll is how often a throttled connection checks whether it is closing.
+// throttleAfterResponse is Throttle in the write task.
+func (c *Connection) throttleAfterResponse(r *Response) {
+	if r.Throttle > 0 {
+		c.writeThrottle.Store(c.extend(c.writeThrottle.Load(), r.Throttle, r.Lifted))
+	}
+}
+
+// throttle is an immutable pause. lifted may be nil, and both tasks of the connection may call it.
+type throttle struct {
+	until  host.Instant
+	lifted func() bool
+}
+
+// end returns when a throttle ends, or 0 if it is nil or lifted.
+func (t *throttle) end() host.Instant {
+	if t == nil || (t.lifted != nil && t.lifted()) {
+		return 0
+	}
+	return t.until
+}
+
+// extend returns whichever ends later: a throttle, or a new one from now on.
+func (c *Connection) extend(t *throttle, d time.Duration, lifted func() bool) *throttle {
+	if until := c.server.host.Clock.Now().Add(d); until > t.end() {
+		return &throttle{until, lifted}
+	}
+	return new(*t) // a copy, since the read task may have seen t end
+}
+
+// throttlePoll is how often a throttled connection checks whether it is closing, or its throttle is lifted.
 const throttlePoll = 250 * time.Millisecond
 
-// awaitThrottle waits until a throttle has ended. The size of the next frame may have been read, but no memory is charged for
+// awaitThrottle waits until all pauses have ended. The size of the next frame may have been read, but no memory is charged for
 // it.
 func (c *Connection) awaitThrottle() error {
 	for {
-		until := max(c.held, host.Instant(c.throttled.Load()))
-		if until == 0 {
-			return nil
+		afterResponse := c.writeThrottle.Load()
+		if afterResponse == c.endedThrottle {
+			afterResponse = nil
 		}
-		left := until.Sub(c.server.host.Clock.Now())
+		until := max(c.held, c.readThrottle.end(), afterResponse.end())
+		left := time.Duration(0)
+		if until != 0 {
+			left = until.Sub(c.server.host.Clock.Now())
+		}
 		switch {
 		case left <= 0:
+			// A quota that is set again must not bring back a lifted throttle.
+			c.readThrottle, c.endedThrottle = nil, cmp.Or(afterResponse, c.endedThrottle)
 			return nil
 		case c.Closing():
 			return errDraining

@@ -116,7 +116,7 @@ func (c *Connection) answer(f Finisher) error {
 // the two stack frames do not add up: every connection has this task.
 func (c *Connection) finish(f Finisher) (parts []host.Part, kept, last bool) {
 	response := f.Finish(c.writer)
-	c.throttle(response.Throttle)
+	c.throttleAfterResponse(&response)
 	if kept = !response.Close && c.fitsUnsent(response.Parts) && c.nextReady(); kept {
 		c.keepUnsent(response.Parts)
 	} else {

@@ -34,6 +34,8 @@ type Response struct {
 	Close bool
 	// Throttle is for how long no further request is taken, for a quota. It begins before the answer is sent.
 	Throttle time.Duration
+	// Lifted, if set, ends the throttle early once it returns true. Any task of the connection may call it.
+	Lifted func() bool
 }
 
 // Weighed is a Finisher that can estimate the memory of its response. A large response waits until the response budget is not

@@ -149,7 +149,7 @@ func (c *Request) Finish(w host.Waiter) server.Response {
 	c.route.metrics.observe(c)
 	rest := c.Broker.Quotas.finishRequest(c, answer)
 	if c.CloseWithoutResponse || answer == nil {
-		return server.Response{Close: c.CloseWithoutResponse, Throttle: rest}
+		return server.Response{Close: c.CloseWithoutResponse, Throttle: rest, Lifted: c.throttling.lifted}
 	}
 	parts, err := c.Client.encoder.Encode(c.Version, c.Correlation, answer)
 	if err != nil { // a string is too long for the protocol
@@ -157,7 +157,7 @@ func (c *Request) Finish(w host.Waiter) server.Response {
 		return server.Response{Close: true}
 	}
 	c.route.metrics.weigh(parts)
-	return server.Response{Parts: parts, Throttle: rest, Close: c.CloseAfterResponse}
+	return server.Response{Parts: parts, Throttle: rest, Lifted: c.throttling.lifted, Close: c.CloseAfterResponse}
 }
 
 // Ready implements server.Pipelined.

@@ -15,6 +15,8 @@ type throttling struct {
 	// pause is the throttle time in the response; rest is how long the connection is muted after the response. They differ for
 	// Produce, which is muted from the moment it is read.
 	pause, rest time.Duration
+	// lifted reports whether the quota has changed that has set rest. It is nil while rest is 0.
+	lifted func() bool
 	// worked is the time that the read task spent on the request, excluding waits.
 	worked time.Duration
 }
@@ -28,7 +30,19 @@ func (q *Quotas) limit(c *Request, kind quota.Kind) (quota.Limit, bool) {
 	if table.Len() == 0 {
 		return quota.Limit{}, false
 	}
-	return quota.Find(table, kind, strings.TrimPrefix(c.Principal.User(), "User:"), c.ClientID)
+	return quota.Find(table, kind, quotaUser(c), c.ClientID)
+}
+
+func quotaUser(c *Request) string { return strings.TrimPrefix(c.Principal.User(), "User:") }
+
+// changeOf returns a function that reports whether a limit no longer applies to the request's client. That lifts its throttle:
+// the next request is charged under the new quota, with what is left of the debt.
+func (q *Quotas) changeOf(c *Request, l quota.Limit) func() bool {
+	user, clientID := quotaUser(c), c.ClientID
+	return func() bool {
+		current, _ := quota.Find(q.set.Catalog().Quotas, l.Kind, user, clientID)
+		return current != l
+	}
 }
 
 // begin runs the first stage of a staged route, and times it if a request quota applies.
@@ -47,7 +61,9 @@ func (q *Quotas) ChargeProduce(c *Request) {
 	if l, ok := q.limit(c, quota.Produce); ok {
 		defer c.EndWait(c.BeginWait())
 		c.throttling.pause = q.ask(l, float64(len(c.Frame.Bytes())+4), false).pause
-		c.Connection.Pause(c.throttling.pause)
+		if c.throttling.pause > 0 {
+			c.Connection.Throttle(c.throttling.pause, q.changeOf(c, l))
+		}
 	}
 }
 
@@ -76,7 +92,7 @@ func (q *Quotas) AdmitFetch(c *Request, bytes int64) bool {
 	if v.passes {
 		c.Client.throttledFetches = 0
 	}
-	c.throttling.throttle(v.pause)
+	q.throttle(c, l, v.pause)
 	return v.passes
 }
 
@@ -87,8 +103,12 @@ func (c *Request) Muted() time.Duration { return c.throttling.rest }
 func (c *Request) AdviseThrottle(d time.Duration) { c.throttling.pause = max(c.throttling.pause, d) }
 
 // throttle throttles the client from the response on.
-func (t *throttling) throttle(pause time.Duration) {
-	t.pause, t.rest = max(t.pause, pause), max(t.rest, pause)
+func (q *Quotas) throttle(c *Request, l quota.Limit, pause time.Duration) {
+	t := &c.throttling
+	t.pause = max(t.pause, pause)
+	if pause > t.rest {
+		t.rest, t.lifted = pause, q.changeOf(c, l)
+	}
 }
 
 // finishRequest charges the request's time, sets the throttle time of the response, and returns how long to mute the connection.
@@ -101,7 +121,7 @@ func (q *Quotas) finishRequest(c *Request, answer wire.Message) time.Duration {
 			if c.route.begin != nil {
 				worked = c.throttling.worked // the rest is waiting
 			}
-			c.throttling.throttle(q.ask(l, 100*worked.Seconds(), false).pause)
+			q.throttle(c, l, q.ask(l, 100*worked.Seconds(), false).pause)
 		}
 	}
 	if pause := c.throttling.pause; pause > 0 && tells {
@@ -119,7 +139,7 @@ func (q *Quotas) AdmitMutation(c *Request, partitions int, strictFrom int16) boo
 	}
 	defer c.EndWait(c.BeginWait())
 	v := q.ask(l, float64(partitions), c.Version >= strictFrom)
-	c.throttling.throttle(v.pause)
+	q.throttle(c, l, v.pause)
 	return v.passes
 }
 
