@@ -3,6 +3,7 @@ package mirror
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"millrace/internal/adminapi"
@@ -93,8 +94,10 @@ func (s *Service) describe(c *core.Request, q *adminapi.MirrorStatusRequest) (*R
 			if exists { // a long name was shortened
 				of = original.Name
 			}
+			number, _ := strconv.ParseUint(strings.TrimSuffix(label, replacedSuffix), 10, 64)
+			deleted := !exists || number < cutoverOf(image, x.Source).ReplacedBefore
 			r.Lost = append(r.Lost, LostTopic{
-				Mirror: x.Mirror, Topic: of, KeptIn: t.Name, Replaced: strings.HasSuffix(label, replacedSuffix), TopicDeleted: !exists,
+				Mirror: x.Mirror, Topic: of, KeptIn: t.Name, Replaced: strings.HasSuffix(label, replacedSuffix), TopicDeleted: deleted,
 			})
 		}
 	}

@@ -49,7 +49,7 @@ func (f *failback) plan(q *adminapi.MirrorDefineRequest) ([]catalog.Command, err
 	if err != nil {
 		return nil, err
 	}
-	return commands, f.approve(q.Accept, q.DryRun)
+	return append(commands, f.recordReplaced(topics)...), f.approve(q.Accept, q.DryRun)
 }
 
 // protectTopics lets the topics follow the source's retention that have nothing to lose by it, and names the others.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -62,9 +63,16 @@ func (t *takeover) command() catalog.Command { return catalog.NewDocument(t.key,
 // cutover is the document catalog.TopicCutover.
 type cutover struct {
 	adminapi.MirrorCutover
+	// ReplacedBefore, from level 9 on, is set if a mirror has replaced the topic's records with those of another topic of its
+	// name. Lost topics with a lower number are those of the former one, although the topic here has kept its ID.
+	ReplacedBefore uint64 `json:",omitempty"`
+
 	key     string
 	version uint64
 }
+
+// untilFailover is cutover.ReplacedBefore while the mirror is still setting records aside.
+const untilFailover = math.MaxUint64
 
 func cutoverOf(image *catalog.Image, topic catalog.ID) *cutover {
 	c := &cutover{key: catalog.TopicCutover + topic.String()}

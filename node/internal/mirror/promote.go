@@ -46,8 +46,12 @@ func (f *failover) promote() error {
 	if f.recordsOwners() {
 		commands = slices.Concat(commands, f.takeOver(image, topics), f.ownTopics(image, topics, here))
 	}
-	if err := f.limitOffsets(limits); err != nil {
+	inUse, err := f.limitOffsets(limits)
+	if err != nil {
 		return err
+	}
+	for _, id := range inUse { // a failover after a disaster cannot wait for them
+		f.missingf("group %q has members here, and keeps an offset beyond the records: reset it, or it skips new ones", id)
 	}
 	if err := f.change(commands...); err != nil {
 		return err
@@ -86,6 +90,9 @@ func (f *failover) ownTopics(image *catalog.Image, topics []*catalog.Topic, here
 			c.Ends, c.Stable = append(c.Ends, p.End), append(c.Stable, p.LastStable)
 		}
 		c.Fetched = c.Ends
+		if c.ReplacedBefore == untilFailover {
+			c.ReplacedBefore = image.Index + 1
+		}
 		owner := catalog.Ownership{Cluster: image.ClusterID, Since: f.wall(), Failovers: x.Owner.Failovers + 1}
 		commands = append(commands, catalog.SetOwner{Topic: t.ID, Owner: owner}, c.command())
 	}

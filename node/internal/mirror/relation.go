@@ -3,9 +3,11 @@ package mirror
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"millrace/node/catalog"
+	"millrace/node/level"
 )
 
 // relation is what is known about a topic and its namesake at the source.
@@ -42,6 +44,25 @@ func (e evidence) relation() relation {
 		return unrelated
 	}
 	return unknownRelation
+}
+
+// replaced reports whether the topic has records, and nothing shows that the source's topic is the same one.
+func (e evidence) replaced() bool { return !e.empty && !e.failedOver && !e.shared && !e.sameTopic }
+
+// recordReplaced returns the commands that record which of some compared topics become another topic.
+func (p *preview) recordReplaced(topics []*catalog.Topic) (commands []catalog.Command) {
+	if p.image.Level() < level.Nine {
+		return nil
+	}
+	for i := range p.topics {
+		t := &p.topics[i]
+		if p.evidenceOf(t).replaced() && slices.Contains(topics, t.Topic) {
+			c := cutoverOf(p.image, t.ID)
+			c.ReplacedBefore = untilFailover
+			commands = append(commands, c.command())
+		}
+	}
+	return commands
 }
 
 // judge decides whether topics may lose records in favour of the source's. It refuses a source that is unrelated to all of

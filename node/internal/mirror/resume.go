@@ -116,6 +116,11 @@ func (r *resumption) mirroredOffsets() []ownedOffset {
 }
 
 func (r *resumption) carryOut(linkChanged bool) error {
+	if replaced := r.recordReplaced(r.resumed); len(replaced) > 0 {
+		if err := r.broker.Change(catalog.Atomic{Commands: replaced}); err != nil {
+			return err
+		}
+	}
 	for _, t := range r.resumed {
 		c := catalog.BeginImport{Topic: catalog.CreateTopic{ID: t.ID}, Import: *r.image.Importing(t.ID)}
 		c.Import.Source, c.Import.MayTruncate = r.at.Topic(t.Name).ID, true

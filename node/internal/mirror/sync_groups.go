@@ -134,10 +134,11 @@ func (s *syncer) commitUnowned(groups []source.Group, here gathered) error {
 // has reported it.
 func awaitsMatch(p *PartitionStatus) bool { return p == nil || !p.Paused }
 
-// limitOffsets lowers the offsets of all groups without members to some limits.
-func (s *Service) limitOffsets(limits []committed) error {
-	_, err := s.commit(nil, limits)
-	return err
+// limitOffsets lowers the offsets of all groups to some limits. It returns the groups that stay beyond them, because they have members.
+func (s *Service) limitOffsets(limits []committed) (inUse []string, err error) {
+	inUse, err = s.commit(nil, limits)
+	slices.Sort(inUse)
+	return slices.Compact(inUse), err
 }
 
 // commit sends offsets and limits to the coordinators, and returns the groups that have members.

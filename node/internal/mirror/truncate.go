@@ -43,6 +43,10 @@ func (r *runner) truncate(a assignment, d divergence) error {
 	for _, p := range plan.Open {
 		stable = min(stable, p.TransactionStart)
 	}
+	// The wait for a group is retried, so it comes before the records are read.
+	if err := r.lowerGroups(id, common); err != nil {
+		return err
+	}
 	if start := max(common, v.LogStart); start < v.End {
 		lost, err := r.lostTopic(t, fmt.Sprint(a.number), len(t.Partitions))
 		if err == nil {
@@ -51,9 +55,9 @@ func (r *runner) truncate(a assignment, d divergence) error {
 		if err != nil {
 			return fmt.Errorf("save the records that the source lacks: %w", err)
 		}
-	}
-	if err := r.limitOffsets([]committed{{Topic: t.ID, Partition: id.Index, Offset: common}}); err != nil {
-		return err
+		if err := r.lowerGroups(id, common); err != nil { // a group may have committed meanwhile
+			return err
+		}
 	}
 	plan, err = planCut(a.log, b.TopicConfig(image, t).Compact, common)
 	if err != nil {
@@ -65,6 +69,16 @@ func (r *runner) truncate(a assignment, d divergence) error {
 		}
 	}
 	return r.cut(a, t, plan)
+}
+
+// lowerGroups fails unless no group is left beyond an offset. Such a group would skip the records that replace the truncated ones.
+func (r *runner) lowerGroups(id partition.ID, offset int64) error {
+	inUse, err := r.limitOffsets([]committed{{Topic: id.Topic, Partition: id.Index, Offset: offset}})
+	if err != nil || len(inUse) == 0 {
+		return err
+	}
+	return fmt.Errorf("group %q has members here, so its offset cannot be lowered to %d: stop its consumers, "+
+		"or wait until the sessions of dead ones have timed out", inUse[0], offset)
 }
 
 // planCut plans the truncation of a log that diverges at common. It may end earlier, and a compacted log starts afresh: a replica
