@@ -183,3 +183,9 @@ func TestRestoreWithinTheGracePeriod(t *testing.T) {
 		t.Errorf("complete up to %d, want the time of the last upload, %d", got, want)
 	}
 }
+
+func TestBothNamesOfAcceptUnprovenUploads(t *testing.T) {
+	for _, flag := range []string{"--accept-unproven-uploads", "--accept-unknown-history"} {
+		millrace("", "recover", "bucket", "--backup=1", flag, "--brokers", testBroker(t)).wantError(t, cli.ExitUsage, "without --newer")
+	}
+}

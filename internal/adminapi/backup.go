@@ -116,7 +116,7 @@ func (q RestoreRequest) Validate() error {
 	case q.PartialTransactions && !q.AddsNewer():
 		return errors.New("--partial-transactions concerns records after the last backup, which --backup leaves out without --newer")
 	case (q.Expired || q.AcceptUnknownHistory) && !q.AddsNewer():
-		return errors.New("--expired and --accept-unknown-history concern records outside the backup, which --backup leaves out without --newer")
+		return errors.New("--expired and --accept-unproven-uploads concern records outside the backup, which --backup leaves out without --newer")
 	}
 	return q.Job.Validate()
 }

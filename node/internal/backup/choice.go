@@ -21,7 +21,8 @@ const (
 	fitDisputed
 )
 
-const unknownAdvice = "have no recorded history that links them to this backup (--accept-unknown-history restores them)"
+const unknownAdvice = "have no recorded history that links them to this backup " +
+	"(--accept-unproven-uploads restores them, or --accept-unknown-history before release 0.4.0)"
 
 // reason returns why a restore leaves out offsets whose fit it does not accept.
 func (f fit) reason() string {
