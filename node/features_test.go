@@ -96,6 +96,8 @@ func TestAdminCalls(t *testing.T) {
 		"table.verify.plan TOPIC:READ",
 		"topic.readers CLUSTER:DESCRIBE, TOPIC:DESCRIBE, GROUP:DESCRIBE",
 		"topic.recent-ends TOPIC:DESCRIBE",
+		"transaction.accept CLUSTER:ALTER",
+		"transaction.check CLUSTER:DESCRIBE",
 		"zones.report CLUSTER:DESCRIBE",
 	}
 	if !slices.Equal(got, want) {

@@ -48,6 +48,7 @@ var actionCases = map[*health.Kind]actionCase{
 	health.TableFailing:       {cause: failTableBucket},
 	health.TableNearRetention: {cause: approachTableRetention},
 
+	health.TransactionsTorn:    {nodes: 3, cause: tearTransaction},
 	health.WaitingLetters:      {cause: omitDeadLetterTopic},
 	health.QueueBlocked:        {cause: exceedWaitingLimit},
 	health.QueueNearRetention:  {cause: approachQueueRetention},

@@ -57,6 +57,13 @@ var (
 		Cause:  "read_committed consumers cannot read past it",
 		Action: "check its producer, or run `millrace transaction abort {transaction}`",
 	})
+	TransactionsTorn = define(Kind{
+		Name: "transactions-torn", Severity: Warning,
+		Meaning: "A partition and a transaction coordinator are from different moments, so transactions may be committed in only some of their partitions.",
+		Cause:   "the volumes were restored from snapshots of different moments, or a recovery has lost acknowledged records",
+		Action: "abort what `millrace transaction explain {topic}` shows as hanging, and repair the last transactions from the application's own data; " +
+			"then run `millrace transaction check --accept`",
+	})
 	WaitingLetters = define(Kind{
 		Name: "waiting-letters", Severity: Warning, Meaning: "Dead letters of a share group cannot be written.",
 		Cause:  "the dead letter topic is missing, not allowed or unavailable",

@@ -60,6 +60,8 @@ type Reply[A any] struct {
 type Append struct {
 	Token   uint64
 	Records []batch.Record // keys and values; the rest is filled in
+	// Allowance is added to max.message.bytes, for records whose size no client has chosen.
+	Allowance int
 	// Transaction is the records' transaction, or nil outside of transactions. Marker ends a transaction and
 	// has no records.
 	Transaction *Transaction

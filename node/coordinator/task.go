@@ -234,7 +234,7 @@ func (t *task[Q, A]) handle(out Output[A]) {
 			t.open = append(t.open, open)
 			continue
 		}
-		info, err := encode(a.Records, a.Transaction, t.host.Clock.Wall().UnixMilli(), t.maxBytes)
+		info, err := encode(a.Records, a.Transaction, t.host.Clock.Wall().UnixMilli(), t.maxBytes+a.Allowance)
 		if err != nil {
 			open.code = err.code
 			t.host.Log.Error("coordinator batch was rejected", "topic", t.kind.Topic, "partition", t.index,

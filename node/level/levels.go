@@ -82,6 +82,7 @@ var brings = [Newest + 1][]string{
 	},
 	Nine: {
 		"replicas that detect a return to snapshots of different moments",
+		"detection of torn transactions",
 	},
 }
 

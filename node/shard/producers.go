@@ -17,6 +17,17 @@ func (s *Shard) Producers(id partition.ID) *host.Future[[]partition.ProducerStat
 	return response
 }
 
+// ProducersAmong is Producers for a sorted list of producer ids.
+func (s *Shard) ProducersAmong(id partition.ID, producers []int64) *host.Future[[]partition.ProducerState] {
+	response, _ := ask(s, func(r *replica) []partition.ProducerState {
+		if p := r.partitions.byID[id]; p != nil {
+			return p.log.Producers().Among(producers)
+		}
+		return nil
+	})
+	return response
+}
+
 // ProducerEntries is the number of producer-partition pairs that this replica remembers.
 func (s *Shard) ProducerEntries() int64 { return s.producerEntries.Load() }
 

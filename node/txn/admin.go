@@ -72,6 +72,8 @@ func (c *Coordinator) look(tag uint64, r Request) bool {
 		c.reply(tag, a)
 	case *ObserveRequest:
 		c.reply(tag, Response{Observed: c.observe()})
+	case *TearsRequest:
+		c.reportTears(tag, q.Accept)
 	case *AbortRequest:
 		for id, known := range c.known { //host:ordered a producer id has one transactional id
 			if known.producer == q.ProducerID || known.previous == q.ProducerID {

@@ -18,6 +18,8 @@ type Coordinator struct {
 	newID  func() int64
 	// known is what the log says.
 	known map[string]*record
+	// receipts are those of the log. The leader also has those that it has yet to write.
+	receipts map[Place]receipt
 
 	// The rest is the leader's.
 	elected bool
@@ -30,6 +32,7 @@ type Coordinator struct {
 	token     uint64
 	sweep     host.Instant
 	future    map[string]futureUpdate
+	comparison
 
 	// Of the call under way.
 	now Now
@@ -42,6 +45,8 @@ type live struct {
 	waiting []waiting
 	// unmarked are the partitions that lack the marker of a decided transaction.
 	unmarked []Partition
+	// marked are the partitions whose receipts go into the log with the end of that transaction.
+	marked []Place
 	// deadline is when the open transaction is aborted; Never while none is open.
 	deadline host.Instant
 	// pause is until when nothing is handed out, since the log has refused what the coordinator did by itself; 0 without.
@@ -67,11 +72,14 @@ type flight struct {
 // New returns the coordinator of an empty log. newID returns a producer ID that has never been used.
 func New(c Config, newID func() int64) *Coordinator {
 	return &Coordinator{config: c, newID: newID, known: map[string]*record{}, live: map[string]*live{}, newest: map[string]int64{},
-		generated: map[string]generatedID{}, future: map[string]futureUpdate{}}
+		generated: map[string]generatedID{}, future: map[string]futureUpdate{}, receipts: map[Place]receipt{}}
 }
 
 // Apply applies a record of the log.
 func (c *Coordinator) Apply(key, value []byte) error {
+	if isReceiptKey(key) {
+		return c.applyReceipt(key, value)
+	}
 	id, ok, err := decodeKey(key)
 	if err != nil || !ok {
 		return err
@@ -92,6 +100,7 @@ func (c *Coordinator) Apply(key, value []byte) error {
 func (c *Coordinator) Elect(now Now, leaderEpoch int32) Output {
 	c.begin(now)
 	c.elected, c.epoch, c.sweep = true, leaderEpoch, now.Instant.Add(c.config.Sweep)
+	c.beginComparison()
 	for _, id := range slices.Sorted(maps.Keys(c.known)) {
 		r := c.known[id]
 		switch {
@@ -144,6 +153,7 @@ func (c *Coordinator) Committed(now Now, token uint64) Output {
 	c.begin(now)
 	f, ok := c.land(token)
 	if !ok {
+		c.settleSave(token, wire.ErrNone)
 		return c.end()
 	}
 	previous := c.known[f.id]
@@ -188,8 +198,9 @@ func (c *Coordinator) land(token uint64) (flight, bool) {
 	return f, true
 }
 
-// Marked reports that a partition has a transaction's marker, or never can have it.
-func (c *Coordinator) Marked(now Now, m Mark, p Partition) Output {
+// Marked reports that a partition has a transaction's marker, or never can have it. The receipts are from the topics
+// that have or had its name.
+func (c *Coordinator) Marked(now Now, m Mark, p Partition, receipts ...Receipt) Output {
 	c.begin(now)
 	r := c.known[m.ID]
 	if !c.elected || r == nil || !r.state.preparing() || r.producer != m.ProducerID || r.epoch != m.Epoch || r.startedMilli != m.Number || m.CoordinatorEpoch != c.epoch {
@@ -197,6 +208,10 @@ func (c *Coordinator) Marked(now Now, m Mark, p Partition) Output {
 	}
 	l := c.of(m.ID)
 	l.unmarked = slices.DeleteFunc(l.unmarked, func(q Partition) bool { return p == q })
+	for _, one := range receipts {
+		c.keep(one)
+		l.marked = append(l.marked, one.Place)
+	}
 	c.proceed(m.ID)
 	return c.end()
 }
@@ -296,6 +311,7 @@ func (c *Coordinator) proceed(id string) {
 // carryOut has the markers of a decided transaction written.
 func (c *Coordinator) carryOut(id string) {
 	r, l := c.known[id], c.of(id)
+	l.marked = nil
 	if l.unmarked = slices.Clone(r.partitions); len(l.unmarked) == 0 {
 		c.proceed(id)
 		return

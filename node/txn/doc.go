@@ -42,6 +42,13 @@
 // the old one. The coordinator therefore ignores a request from a connection older than the newest one that
 // this producer has used here, and that connection is closed.
 //
+// # Torn transactions
+//
+// After a return to snapshots, a coordinator and a partition may be from different moments. From feature level 9 on, the
+// batch that completes a transaction therefore has a receipt for each of its partitions: where that log ended once it had
+// the marker (receipts.go). A new leader compares each partition with its receipt, before it sends a marker there
+// (tears.go). docs/decisions/0056 has the reasons.
+//
 // # Epochs
 //
 // A producer's epoch is bumped by each InitProducerId, at the end of each transaction with protocol version 2

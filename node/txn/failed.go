@@ -14,6 +14,7 @@ func (c *Coordinator) Failed(now Now, token uint64, code wire.ErrorCode) Output 
 	c.begin(now)
 	f, ok := c.land(token)
 	if !ok {
+		c.settleSave(token, fromAppend(code))
 		return c.end()
 	}
 	if f.tag != 0 {

@@ -7,14 +7,19 @@ func (c *Coordinator) finish(id string, r *record) {
 	for !l.open && len(l.waiting) > 0 && c.handle(id, done, l.waiting[0]) {
 		l.waiting = l.waiting[1:]
 	}
-	if !l.open {
+	shared := l.open
+	if !shared {
 		c.append(id, done, 0, Response{})
+	}
+	batch := &c.out.Appends[len(c.out.Appends)-1]
+	// The receipts must be in the log exactly if the end of the transaction is: see Compared.
+	batch.Receipts = c.receiptRecords(l.marked)
+	if !shared {
 		return
 	}
 	first, err := done.encode(id)
 	if err != nil {
 		panic("txn: cannot encode the key of a stored transactional ID: " + err.Error())
 	}
-	batch := &c.out.Appends[len(c.out.Appends)-1]
 	batch.Records = append([]Record{first}, batch.Records...)
 }

@@ -31,7 +31,7 @@ type Now struct {
 	WallMillis int64
 }
 
-// Request is one of InitRequest, JoinRequest and EndRequest, or of those in admin.go and observe.go.
+// Request is one of InitRequest, JoinRequest and EndRequest, or of those in admin.go, observe.go and tears.go.
 type Request interface{ transactionalID() string }
 
 // InitRequest requests a producer ID and epoch, and ends any ongoing transaction of the transactional ID.
@@ -85,6 +85,8 @@ type Response struct {
 	Found []Transaction `json:",omitempty"`
 	// Observed is the result of ObserveRequest.
 	Observed *Observed `json:"-"`
+	// Compared is the result of TearsRequest.
+	Compared *Comparisons `json:",omitempty"`
 }
 
 // Final reports whether the recipient acts on the response without retrying: a producer stops, or a marker is
@@ -92,7 +94,7 @@ type Response struct {
 func (r Response) Final() bool {
 	switch r.Error {
 	case wire.ErrNone:
-		return len(r.Found) > 0
+		return len(r.Found) > 0 || r.Compared != nil || (r.Observed != nil && len(r.Observed.Tears) > 0)
 	case wire.ErrNotCoordinator, wire.ErrCoordinatorNotAvailable, wire.ErrCoordinatorLoadInProgress, wire.ErrConcurrentTransactions,
 		wire.ErrNetworkException:
 		return false
@@ -118,6 +120,8 @@ type Output struct {
 	Marks   []Mark
 	// Ended are the transactions that were decided, for metrics.
 	Ended []Ending
+	// Tears are new ones whose records were just committed, for the broker's log.
+	Tears []Tear
 }
 
 // Reply is the response to the request with this tag.
@@ -133,6 +137,8 @@ type Record struct{ Key, Value []byte }
 type Append struct {
 	Token   uint64
 	Records []Record
+	// Receipts are further records of the batch. They do not count towards max.message.bytes.
+	Receipts []Record
 }
 
 // Mark is a transaction marker, to be written to each of the partitions with retries until it succeeds.

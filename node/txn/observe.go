@@ -15,10 +15,12 @@ type Observed struct {
 	OldestID string
 	// Unmarked counts the markers of decided transactions that are not written yet.
 	Unmarked int
+	// Tears are those that no operator has accepted.
+	Tears []Tear
 }
 
 func (c *Coordinator) observe() *Observed {
-	o := &Observed{Oldest: -1}
+	o := &Observed{Oldest: -1, Tears: c.tears()}
 	//host:ordered sums, and a minimum
 	for id, r := range c.known {
 		o.States[r.state]++

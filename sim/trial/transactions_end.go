@@ -54,7 +54,20 @@ func (g *txnWorkload) readBack(when string) bool {
 		}
 	}
 	g.checkOrders(when, c)
+	g.checkNoTears(when)
 	return true
+}
+
+// logTorn is what a coordinator logs when a partition contradicts its receipts.
+const logTorn = "transactions may be torn; run `millrace transaction check`"
+
+// checkNoTears fails the run for a false alarm: the workload's plans lose no acknowledged record.
+func (g *txnWorkload) checkNoTears(when string) {
+	for _, b := range g.t.brokers {
+		if b.node.Said(logTorn) > 0 {
+			g.t.violate(checks.T13, "%s: %s has reported torn transactions, and nothing was lost", when, b.node.Name())
+		}
+	}
 }
 
 // readToEnd reads all partitions up to their high watermarks. It fails the run if an open transaction still blocks it

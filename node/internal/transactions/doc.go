@@ -7,4 +7,7 @@
 //
 // Brokers use peer calls, not Kafka's inter-broker APIs, to add a partition to a transaction ([Service.Join]) and to deliver
 // commit and abort markers (markers.go). Markers for __consumer_offsets go through the group coordinator.
+//
+// A new coordinator compares its receipts with the partitions, to find torn transactions (see package txn): compare.go asks,
+// evidence.go responds at the partitions' leaders, and tears.go serves the result to operators.
 package transactions

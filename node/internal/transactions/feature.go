@@ -3,6 +3,7 @@ package transactions
 import (
 	"time"
 
+	"millrace/internal/adminapi"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/coordinator"
@@ -41,6 +42,11 @@ const (
 	callJoinTransaction = store.FirstCall     // joinCall to the coordinator; returns a txn.Response
 	callEndTransaction  = store.FirstCall + 1 // markCall to a partition's leader; returns an error code
 	callAbort           = store.FirstCall + 2 // abortCall to the coordinators of a broker; returns a txn.Response
+
+	// These need feature level 9.
+	callEndWithReceipt = store.FirstCall + 110 // markCall to a partition's leader; returns a markResponse
+	callEvidence       = store.FirstCall + 111 // evidenceCall to the leader of partitions; returns txn.Evidence for each
+	callTears          = store.FirstCall + 112 // tearsCall to a coordinator; returns a txn.Response
 )
 
 // New returns the feature for a broker. Transactional offset commits and their markers go through g.
@@ -67,6 +73,14 @@ func New(b *core.Broker, g *groups.Service) *Service {
 				return s.writeMarkerLocal(q, now.Add(markerTimeout))
 			}),
 			core.JSONCall(callAbort, func(now host.Instant, q *abortCall) txn.Response { return s.abortLocal(q, now.Add(abortTimeout)) }),
+			core.JSONCall(callEndWithReceipt, func(now host.Instant, q *markCall) markResponse {
+				return s.writeMarkerWithReceipt(q, now.Add(markerTimeout))
+			}),
+			s.evidenceCall().PeerCall(), s.tearsCall().PeerCall(),
+		},
+		AdminCalls: []core.AdminCall{
+			core.Admin(adminapi.CallTransactionCheck, core.OnCluster(access.Describe), s.serveTears(false)).Since(level.Nine),
+			core.Admin(adminapi.CallTransactionAccept, core.OnCluster(access.Alter), s.serveTears(true)).Since(level.Nine),
 		},
 		Coordinators: []core.CoordinatorType{{
 			KeyType: KeyType, Resource: access.TransactionalID, Topic: core.TransactionsTopic,

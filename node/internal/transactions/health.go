@@ -7,17 +7,19 @@ import (
 	"millrace/node/catalog"
 )
 
-// ownProblems reports the oldest transaction that this broker coordinates, if it has been open for long.
-func (s *Service) ownProblems(*catalog.Image) []health.Problem {
+// ownProblems reports the tears that this broker's coordinators have found, and their oldest transaction if it has been open
+// for long.
+func (s *Service) ownProblems(*catalog.Image) (all []health.Problem) {
 	clock := s.broker.Host.Clock
 	seen := s.observe(clock.Now().Add(observePatience))
-	if seen.Oldest < 0 {
-		return nil
+	for _, t := range seen.Tears {
+		p := health.TransactionsTorn.Problem(health.Subject{Topic: t.Topic}, describeTear(t))
+		p.Since = time.UnixMilli(t.FoundMillis)
+		all = append(all, p)
 	}
 	started := time.UnixMilli(seen.Oldest)
-	age := clock.Wall().Sub(started)
-	if age < health.LongTransactionAge {
-		return nil
+	if age := clock.Wall().Sub(started); seen.Oldest >= 0 && age >= health.LongTransactionAge {
+		all = append(all, health.OfLongTransaction(seen.OldestID, started, age))
 	}
-	return []health.Problem{health.OfLongTransaction(seen.OldestID, started, age)}
+	return all
 }

@@ -18,6 +18,10 @@ type txnMachine struct {
 	report  coordinator.Report
 	// ended is set when the leadership ends, which stops the delivery of markers.
 	ended *host.Future[struct{}]
+	// comparer is nil if the log had no receipts at the election.
+	comparer *comparer
+	// nextPrune is when the receipts of deleted topics are next discarded.
+	nextPrune host.Instant
 }
 
 type txnOutput = coordinator.Output[txn.Response]
@@ -26,6 +30,7 @@ type txnOutput = coordinator.Output[txn.Response]
 type marked struct {
 	mark      txn.Mark
 	partition txn.Partition
+	receipts  []txn.Receipt
 }
 
 func (s *Service) newMachine(image *catalog.Image, report coordinator.Report) coordinator.Machine[txn.Request, txn.Response] {
@@ -41,7 +46,13 @@ func (m *txnMachine) Apply(h *batch.Header, r *batch.Record) error {
 }
 
 func (m *txnMachine) Elect(now coordinator.Now, _ *catalog.Image, epoch int32) txnOutput {
-	return m.output(m.Coordinator.Elect(txn.Now(now), epoch))
+	out := m.Coordinator.Elect(txn.Now(now), epoch)
+	m.nextPrune = now.Instant.Add(pruneInterval)
+	if receipts, producers := m.Uncompared(); len(receipts) > 0 {
+		m.comparer = newComparer(m, receipts, producers)
+		m.do("node.transaction-comparison", m.comparer.run)
+	}
+	return m.output(out)
 }
 
 func (m *txnMachine) Resign(now coordinator.Now) txnOutput {
@@ -57,14 +68,28 @@ func (m *txnMachine) Step(now coordinator.Now, tag uint64, r txn.Request) txnOut
 }
 
 func (m *txnMachine) Reported(now coordinator.Now, report any) txnOutput {
-	r := report.(marked)
-	return m.output(m.Marked(txn.Now(now), r.mark, r.partition))
+	switch r := report.(type) {
+	case marked:
+		return m.output(m.Marked(txn.Now(now), r.mark, r.partition, r.receipts...))
+	case []txn.Evidence:
+		return m.output(m.Compared(txn.Now(now), r))
+	}
+	panic("transactions: unknown type of report")
 }
 
 func (m *txnMachine) Deadline() host.Instant { return m.Coordinator.Deadline() }
 
+// pruneInterval is the minimum time between two searches for the receipts of deleted topics.
+const pruneInterval = time.Hour
+
 func (m *txnMachine) Expire(now coordinator.Now) txnOutput {
-	return m.output(m.Coordinator.Expire(txn.Now(now)))
+	out := m.output(m.Coordinator.Expire(txn.Now(now)))
+	if now.Instant < m.nextPrune {
+		return out
+	}
+	m.nextPrune = now.Instant.Add(pruneInterval)
+	image := m.service.broker.Store.Catalog()
+	return out.And(m.output(m.Prune(txn.Now(now), func(p txn.Place) bool { return storedTopic(image, p) == nil })))
 }
 
 func (m *txnMachine) Committed(now coordinator.Now, token uint64, _ int64) txnOutput {
@@ -85,6 +110,10 @@ func (m *txnMachine) output(from txn.Output) txnOutput {
 		for _, r := range a.Records {
 			next.Records = append(next.Records, batch.Record{Key: r.Key, Value: r.Value})
 		}
+		for _, r := range a.Receipts {
+			next.Records = append(next.Records, batch.Record{Key: r.Key, Value: r.Value})
+			next.Allowance += len(r.Key) + len(r.Value) + recordOverhead
+		}
 		out.Appends = append(out.Appends, next)
 	}
 	for _, e := range from.Ended {
@@ -92,15 +121,17 @@ func (m *txnMachine) output(from txn.Output) txnOutput {
 	}
 	for _, mark := range from.Marks {
 		for _, p := range mark.Partitions {
-			m.do("node.transaction-marker", func() {
-				if m.deliverMarker(mark, p) {
-					m.report(marked{mark, p})
-				}
-			})
+			m.do("node.transaction-marker", func() { m.deliverMarker(mark, p) })
 		}
+	}
+	for _, t := range from.Tears {
+		m.service.broker.Host.Log.Warn("transactions may be torn; run `millrace transaction check`", "reason", describeTear(t))
 	}
 	return out
 }
+
+// recordOverhead is more than a batch needs for a record besides its key and value.
+const recordOverhead = 32
 
 // do runs work in a task of its own.
 func (m *txnMachine) do(name string, work func()) {
@@ -112,22 +143,31 @@ func (m *txnMachine) do(name string, work func()) {
 	})
 }
 
-// markPause is the initial backoff between attempts to deliver a marker.
-const markPause = 20 * time.Millisecond
+// deliverMarker retries a marker until its partition has it or is deleted, and reports that.
+func (m *txnMachine) deliverMarker(mark txn.Mark, p txn.Partition) {
+	m.retry(func() bool {
+		d := delivery{Service: m.service, comparer: m.comparer}
+		delivered := d.sendMarker(mark, p)
+		if delivered {
+			m.report(marked{mark, p, d.receipts})
+		}
+		return delivered
+	})
+}
 
-// deliverMarker retries a marker until its partition has it or is deleted. It returns false if the leadership ends first.
-func (m *txnMachine) deliverMarker(mark txn.Mark, p txn.Partition) bool {
+// retryPause is the initial backoff of retry.
+const retryPause = 20 * time.Millisecond
+
+// retry repeats an attempt until it succeeds or the leadership ends.
+func (m *txnMachine) retry(attempt func() bool) {
 	b := m.service.broker
 	w := b.Host.Tasks.NewWaiter()
 	m.ended.Watch(w)
 	defer m.ended.Unwatch(w)
-	for pause := markPause; ; pause = min(2*pause, time.Second) {
-		if m.service.sendMarker(mark, p) {
-			return true
-		}
+	for pause := retryPause; !attempt(); pause = min(2*pause, time.Second) {
 		w.WaitUntil(b.Host.Clock.Now().Add(pause))
 		if _, over := m.ended.Try(); over {
-			return false
+			return
 		}
 	}
 }

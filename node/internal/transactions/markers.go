@@ -6,6 +6,7 @@ import (
 	"millrace/node/group"
 	"millrace/node/host"
 	"millrace/node/internal/core"
+	"millrace/node/level"
 	"millrace/node/shard"
 	"millrace/node/txn"
 )
@@ -26,29 +27,42 @@ type markCall struct {
 	Name string `json:"name,omitempty"`
 }
 
+// markResponse is the response of callEndWithReceipt.
+type markResponse struct {
+	Error    wire.ErrorCode
+	Position txn.Position
+}
+
+// delivery is one attempt to deliver a marker.
+type delivery struct {
+	*Service
+	// comparer is nil if the coordinator had no receipts at its election.
+	comparer *comparer
+	receipts []txn.Receipt
+}
+
 // sendMarker sends a marker to the partition's leader. It returns true if no retry is needed.
-func (s *Service) sendMarker(m txn.Mark, p txn.Partition) bool {
-	b := s.broker
-	deadline := b.Host.Clock.Now().Add(markerTimeout)
+func (d *delivery) sendMarker(m txn.Mark, p txn.Partition) bool {
+	b := d.broker
 	image := b.Store.Catalog()
 	q := markCall{Index: p.Index, ProducerID: m.ProducerID, Epoch: m.Epoch, CoordinatorEpoch: m.CoordinatorEpoch, Commit: m.Commit, Number: m.Number, Raised: m.Raised}
 	topic, ok := image.Topic(p.Topic)
 	if !ok || int(p.Index) >= len(topic.Partitions) {
 		// Only the latest metadata proves a deletion. Trusting a stale image would leave a transaction hanging.
 		var code wire.ErrorCode
-		if image, code = b.Cluster.ReadCatalog(deadline); code != wire.ErrNone {
+		if image, code = b.Cluster.ReadCatalog(b.Host.Clock.Now().Add(markerTimeout)); code != wire.ErrNone {
 			return false
 		}
 		if topic, ok = image.Topic(p.Topic); ok && int(p.Index) < len(topic.Partitions) {
 			return false
 		}
-	} else if !s.markPartition(image, topic, q, deadline) {
+	} else if !d.markPartition(image, topic, q) {
 		return false
 	}
 	// The transaction may have written to a topic that was deleted since, and would hang there once that is restored.
 	q.Former = true
 	for _, former := range image.FormerlyNamed(p.Topic) {
-		if int(p.Index) < len(former.Partitions) && !s.markPartition(image, former, q, deadline) {
+		if int(p.Index) < len(former.Partitions) && !d.markPartition(image, former, q) {
 			return false
 		}
 	}
@@ -56,27 +70,57 @@ func (s *Service) sendMarker(m txn.Mark, p txn.Partition) bool {
 }
 
 // markPartition sends a marker to the leader of a partition of one topic. It returns true if no retry is needed.
-func (s *Service) markPartition(image *catalog.Image, topic *catalog.Topic, q markCall, deadline host.Instant) bool {
-	b := s.broker
+func (d *delivery) markPartition(image *catalog.Image, topic *catalog.Topic, q markCall) bool {
+	b, place := d.broker, txn.Place{Topic: topic.ID, Index: q.Index}
 	leader, _, _, ok := b.Cluster.PartitionLeader(topic, int(q.Index))
-	if !ok {
+	if !ok || !d.comparer.ensureCompared(place) {
 		return false
 	}
 	q.Topic = topic.ID
 	if image.HasFormerNames(topic.ID) {
 		q.Name = topic.Name
 	}
-	var code wire.ErrorCode
-	if leader == b.Config.NodeID {
-		code = s.writeMarkerLocal(&q, deadline)
-	} else if code, ok = core.CallPeer[wire.ErrorCode](b, leader, callEndTransaction, q, deadline); !ok {
+	// Receipts in the log prove the level even if this broker's metadata is stale. A marker without one would look unknown.
+	withReceipt := d.comparer != nil || b.Store.Level() >= level.Nine
+	deadline := b.Host.Clock.Now().Add(markerTimeout)
+	var r markResponse
+	switch local := leader == b.Config.NodeID; {
+	case local && withReceipt:
+		r = d.writeMarkerWithReceipt(&q, deadline)
+	case local:
+		r.Error = d.writeMarkerLocal(&q, deadline)
+	case withReceipt:
+		r, ok = core.CallPeer[markResponse](b, leader, callEndWithReceipt, q, deadline)
+	default:
+		r.Error, ok = core.CallPeer[wire.ErrorCode](b, leader, callEndTransaction, q, deadline)
+	}
+	if !ok || !hasMarker(r.Error) {
 		return false
 	}
-	switch code {
-	case wire.ErrNone, wire.ErrInvalidProducerEpoch, wire.ErrTransactionCoordinatorFenced:
-		return true // the partition has this marker or a later one
+	if withReceipt {
+		d.receipts = append(d.receipts, txn.Receipt{Place: place, Position: r.Position})
 	}
-	return false
+	return true
+}
+
+// hasMarker reports whether the result of a marker means that the partition has this one or a later one.
+func hasMarker(code wire.ErrorCode) bool {
+	return code == wire.ErrNone || code == wire.ErrInvalidProducerEpoch || code == wire.ErrTransactionCoordinatorFenced
+}
+
+// writeMarkerWithReceipt is writeMarkerLocal that also returns the end of the log afterwards.
+func (s *Service) writeMarkerWithReceipt(q *markCall, deadline host.Instant) markResponse {
+	code := s.writeMarkerLocal(q, deadline)
+	if !hasMarker(code) {
+		return markResponse{Error: code}
+	}
+	// The metadata is read before the log. If an import begins in between, the receipt is void rather than wrong.
+	number := s.broker.Store.Catalog().ImportOf(q.Topic).Number
+	at, missing := s.broker.Store.LookupStored(q.Topic, q.Index)
+	if missing != wire.ErrNone {
+		return markResponse{Error: missing}
+	}
+	return markResponse{Error: code, Position: positionOf(at.Log.View(), number)}
 }
 
 // writeMarkerLocal ends a transaction in a partition that this broker leads. Markers for the offsets topic go through the group

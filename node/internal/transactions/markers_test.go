@@ -45,7 +45,7 @@ func sendWithStaleCatalog(seed uint64) error {
 			return result.Error
 		}
 		b.Cluster.ClusterState = ahead{b.Store, latest}
-		s := New(b, nil)
+		s := &delivery{Service: New(b, nil)}
 		if s.sendMarker(txn.Mark{}, txn.Partition{Topic: "fresh"}) {
 			return errors.New("a topic that is missing from stale metadata is considered deleted")
 		}

@@ -91,6 +91,7 @@ func (s *Service) observe(deadline host.Instant) txn.Observed {
 			sum.States[state] += n
 		}
 		sum.Unmarked += a.Observed.Unmarked
+		sum.Tears = append(sum.Tears, a.Observed.Tears...)
 		if a.Observed.Oldest >= 0 {
 			sum.Offer(a.Observed.OldestID, a.Observed.Oldest)
 		}

@@ -150,6 +150,8 @@ var (
 		"without faults, every transaction completes within its timeout", "read_committed consumers are blocked")
 	T12 = define("T12", Transactions,
 		"a rejected transactional batch is never visible", "a producer that retries it creates a duplicate")
+	T13 = define("T13", Transactions,
+		"no coordinator reports torn transactions unless acknowledged records were lost", "an operator repairs data that is intact")
 )
 
 // Streams groups.

@@ -25,7 +25,7 @@ func Command(s *cli.Session) *cobra.Command {
 	}
 	cli.Family(c)
 	s.AddClientCommands(c,
-		listCommand(s), describeCommand(s), explainCommand(s), abortCommand(s),
+		listCommand(s), describeCommand(s), explainCommand(s), abortCommand(s), checkCommand(s),
 	)
 	return c
 }
