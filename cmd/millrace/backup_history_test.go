@@ -77,6 +77,7 @@ func TestRestoreAfterATruncation(t *testing.T) {
 	to.must(t, "mirror alter m --source "+from.Listen)
 	to.await(t, "mirror status", "paused.*the source was truncated")
 	to.must(t, "mirror resume m")
+	to.await(t, "mirror status", "orders +mirroring +0") // a consumer that starts earlier may wait for the truncated end
 	to.await(t, readOrders, "^kept\nnew\n$")
 	to.await(t, "remote explain orders", "everything is uploaded")
 	to.await(t, "cluster health", "a mirror may have truncated orders after the last complete backup")
