@@ -96,7 +96,7 @@ groups:
   - name: millrace-data
     rules:
       - alert: MillraceDiskRefusesProduces
-        expr: millrace_space_for_produces == 0 unless ignoring (volume) (millrace_volume_full{volume="wal"} == 1 unless ignoring (volume) millrace_volume_full{volume="data"} == 1)
+        expr: millrace_space_for_produces == 0 unless ignoring (volume) ((millrace_volume_full{volume="wal"} == 1 or millrace_volume_inodes_full == 1) unless ignoring (volume) millrace_volume_full{volume="data"} == 1)
         labels: {severity: critical}
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full and produce requests are rejected"
@@ -125,6 +125,21 @@ groups:
           summary: "The WAL volume of {{ $labels.instance }} will be full within a day"
           kind: wal-filling
           action: "Remove other files from the WAL volume, or enlarge it; deleting topics frees nothing there."
+      - alert: MillraceInodesRefuseProduces
+        expr: millrace_volume_inodes_full == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The {{ $labels.volume }} volume of {{ $labels.instance }} is nearly out of inodes and produce requests are rejected"
+          kind: inodes-full
+          action: "Remove other programs' files from the volume, or enlarge it; on the data volume, you can also delete topics or records, and raise a small segment.bytes or segment.ms."
+      - alert: MillraceInodesRunOut
+        expr: millrace_volume_free_inodes < 0.2 * millrace_volume_total_inodes
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.volume }} volume of {{ $labels.instance }} has less than 20% of its inodes left"
+          kind: inodes-filling
+          action: "Remove other programs' files from the volume, or enlarge it; on the data volume, you can also delete topics or records, and raise a small segment.bytes or segment.ms."
       - alert: MillraceCompactionStuck
         expr: millrace_compaction_stuck_partitions > 0
         for: 15m

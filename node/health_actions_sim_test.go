@@ -39,6 +39,8 @@ var actionCases = map[*health.Kind]actionCase{
 	health.DiskFilling:     {cause: fillDataVolume(93)},
 	health.WALFull:         {probed: true, cause: fillWALVolumeAndBeRefused},
 	health.WALFilling:      {cause: fillWALVolume(93)},
+	health.InodesFull:      {probed: true, cause: useInodes(95)},
+	health.InodesFilling:   {cause: useInodes(85)},
 	health.CompactionStuck: {cause: starveCompaction},
 
 	health.ReplicationRoute:       {nodes: 3, tiered: true, cause: hangRoute},

@@ -12,6 +12,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
+	"millrace/partition"
 	"millrace/sim"
 )
 
@@ -166,6 +167,18 @@ func fillWALVolumeAndBeRefused(x *configWorld) func() {
 	x.want(strings.Contains(*got.ErrorMessage, "WAL volume") && !strings.Contains(*got.ErrorMessage, "delete"),
 		"creating a topic: got %q, want the WAL volume, and no advice to delete", *got.ErrorMessage)
 	return enlarge
+}
+
+// useInodes creates a wide topic, and limits the inodes so that its files need a percentage of them.
+func useInodes(percent int64) func(*configWorld) func() {
+	return func(x *configWorld) func() {
+		const partitions = 40
+		x.must(x.createTopic("wide", partitions))
+		x.h.Clock.Sleep(2 * time.Second)
+		n := x.brokers[0]
+		n.SetInodes((n.UsedInodes() + partitions*partition.FilesPerSegment) * 100 / percent)
+		return func() { x.must(x.c.DeleteTopic("wide")) }
+	}
 }
 
 func starveCompaction(x *configWorld) func() {

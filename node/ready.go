@@ -167,6 +167,9 @@ func (r *readiness) conditions() []Condition {
 	if !r.set.Space().Produce {
 		room.fail(health.DiskFull, id, "the disk is nearly full: produces are refused")
 	}
+	if dir := r.set.DirWithoutInodes(); dir != "" {
+		room.fail(health.InodesFull, id, "a volume is nearly out of inodes ("+dir+"): produces are refused")
+	}
 	if dir := r.set.FullWALDir(); dir != "" {
 		room.fail(health.WALFull, id, "the WAL volume is nearly full ("+dir+"): produces are refused")
 	}

@@ -86,7 +86,8 @@
 // records.
 //
 // The first write to a segment creates its file and directory entry. It precedes the SyncAll of the first checkpoint
-// that names the segment.
+// that names the segment. Until then the segment's files count as pending ([Shared.PendingFiles]). While inodes are
+// scarce, a new partition's directory is also created only with its first file.
 //
 // # Holes
 //

@@ -200,6 +200,9 @@ func (l *Log) Roll() {
 		l.writer.post(writeOp{kind: finishSegment, seg: l.active, size: l.info.Bytes})
 	}
 	l.flushIndex()
+	if l.info.Entries == 0 {
+		l.writer.post(writeOp{kind: omitIndex, seg: l.active})
+	}
 	r := &rolledSegment{seg: l.active, info: l.info, entries: l.entries, entriesFrom: l.entriesFrom, aborted: l.aborted}
 	l.setRolled(append(slices.Clip(l.rolled), r))
 	l.newActive()
@@ -212,6 +215,7 @@ func (l *Log) Roll() {
 func (l *Log) newActive() {
 	l.dirRef.Acquire() // cannot fail: the log holds a reference
 	l.active = newSegment(l.shared, l.writer, l.dir, l.dirRef, l.end, 0, false)
+	l.active.expectFiles(pendingFiles{log: 1, index: 1})
 	l.info = emptySegment(l.end)
 	l.entries, l.entriesFrom, l.flushedEntries, l.aborted = nil, 0, 0, nil
 }

@@ -349,7 +349,7 @@ func TestOpenMakesHolesOfWhatIsMissing(t *testing.T) {
 	l = reopen(c, partition.OffsetRange{Start: 0, End: 10})
 	salvage(t, l)
 	l.Close()
-	if err := os.RemoveAll(filepath.Join(dir, "p")); err != nil {
+	if err := s.RemoveDir("p"); err != nil { // the running disk would refuse a deletion by another program
 		t.Fatal(err)
 	}
 	reopen(c, partition.OffsetRange{Start: 0, End: 20}).Close()

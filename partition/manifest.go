@@ -132,12 +132,15 @@ func Install(s *Shared, dir string, m Manifest) (*Log, error) {
 }
 
 func install(s *Shared, dir string, m Manifest) (*Log, error) {
-	if err := s.host.Disk.Mkdir(dir); err != nil {
+	exists, err := s.makeDir(dir)
+	if err != nil {
 		return nil, err
 	}
 	l := newLog(s, dir, m.ID)
-	if err := l.keepLeftovers(m); err != nil {
-		return nil, err
+	if exists {
+		if err := l.keepLeftovers(m); err != nil {
+			return nil, err
+		}
 	}
 	l.end = m.End
 	l.newActive()

@@ -13,8 +13,8 @@ import (
 // Create creates an empty log in dir, whose parent must exist, and deletes any files that a crash left there. The
 // directory becomes durable with the log's first checkpoint. After an earlier crash, WAL replay calls Create again.
 func Create(s *Shared, dir string, id ID, epoch int32) (*Log, error) {
-	err := s.host.Disk.Mkdir(dir)
-	if err == nil {
+	exists, err := s.makeDir(dir)
+	if exists {
 		err = s.emptyDir(dir)
 	}
 	if err != nil {
@@ -22,6 +22,9 @@ func Create(s *Shared, dir string, id ID, epoch int32) (*Log, error) {
 	}
 	l := newLog(s, dir, id)
 	l.newActive()
+	if !exists {
+		l.active.expectFiles(pendingFiles{log: 1})
+	}
 	l.StartEpoch(epoch)
 	l.dirty = true
 	l.Publish()
@@ -151,6 +154,12 @@ func (l *Log) openActive(exists bool) error {
 	}
 	l.dirRef.Acquire() // cannot fail: the log holds a reference
 	l.active = newSegment(l.shared, l.writer, l.dir, l.dirRef, l.info.Base, l.info.Generation, exists)
+	if !exists {
+		l.active.expectFiles(pendingFiles{log: 1})
+	}
+	if l.info.Entries == 0 {
+		l.active.expectFiles(pendingFiles{index: 1})
+	}
 	l.active.unverifiedBytes, l.active.neededForReplay = l.info.Bytes, replays
 	if l.info.Bytes > 0 {
 		l.tail.stage.listed = l.active
@@ -195,7 +204,7 @@ func nameOf(s *SegmentInfo) fileID { return fileID{s.Base, s.Generation} }
 func (l *Log) removeUnlisted(c *Checkpoint) (found map[fileID]bool, err error) {
 	names, err := l.shared.host.Disk.List(l.dir)
 	if errors.Is(err, host.ErrNotExist) {
-		names, err = nil, l.shared.host.Disk.Mkdir(l.dir)
+		_, err = l.shared.makeDir(l.dir)
 	}
 	if err != nil {
 		return nil, err

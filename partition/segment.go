@@ -57,8 +57,9 @@ type segment struct {
 	// truncated later, and perhaps again after a crash, so it must not be hard-linked.
 	overlong bool
 	// exists is true once the file has been created. Only the task that writes the file uses it.
-	exists bool
-	writer *writer
+	exists  bool
+	pending pendingFiles
+	writer  *writer
 }
 
 // newSegment returns a segment with one reference. It takes over a reference to dirRef that the caller has acquired.

@@ -48,7 +48,8 @@ func (w *segmentBuilder) write(b []byte) error {
 	if w.file == nil && len(b) > 0 {
 		var err error
 		w.seg.exists = true
-		if w.file, err = w.log.shared.host.Disk.Create(w.seg.name+logSuffix, 0, host.Mode{}); err != nil {
+		w.log.shared.claimInodes(FilesPerSegment)
+		if w.file, err = w.log.shared.createFile(w.seg.name+logSuffix, host.Mode{}); err != nil {
 			err = fmt.Errorf("create segment %s: %w", w.seg.name, err)
 			w.abandon()
 			return err

@@ -57,6 +57,8 @@ type Options struct {
 	OwnVolume bool
 	// BeforeWrites, if not nil, is called by a writer before it changes segments. It may block. An error is fatal.
 	BeforeWrites func() error
+	// InodesLow, if not nil, is called when the logs claim more inodes than AllowInodes has granted. It must not block.
+	InodesLow func()
 	// Remote reads records from the object store. It is nil if none is configured.
 	Remote *remote.Cache
 }
@@ -110,6 +112,7 @@ type Shared struct {
 	// spareBytes counts the bytes of spares, and those of recycled files that are not overwritten yet. spareSequence
 	// numbers the spares' file names.
 	spareBytes, spareSequence *host.Counter
+	inodes                    inodeBudget
 	failed                    *host.Future[error]
 	ended                     []*host.Future[struct{}] // one per task, in start order; set when the task returns
 	// checksInvariants caches host.ChecksInvariants.
@@ -121,6 +124,7 @@ func NewShared(h host.Host, o Options) *Shared {
 	o.setDefaults()
 	s := &Shared{host: h, o: o, coders: batch.NewSpareCoders(h.Tasks, 4), queued: host.NewCounter(h.Tasks),
 		tails: host.NewCounter(h.Tasks), failed: host.NewFuture[error](h.Tasks)}
+	s.inodes = newInodeBudget(h.Tasks)
 	s.checksInvariants = host.ChecksInvariants(h)
 	s.cacheBudget = newCacheBudget(h, o.CacheBytes, o.CacheLimit)
 	s.files = &fileCache{shared: s, queue: host.NewQueue[filesOp](h.Tasks, 1024, nil), handles: host.NewCounter(h.Tasks)}

@@ -143,6 +143,9 @@ func (t *tail) copyOut(g *segment, b []byte, at int64) bool {
 // PrepareSegment creates the file of the active segment, so that SegmentListed is true after the next checkpoint even
 // without records.
 func (l *Log) PrepareSegment() {
+	if l.shared.InodesLeft() < 0 {
+		return // the file only speeds up the first large batches
+	}
 	l.tail.stage.prepared = l.active
 	l.writer.post(writeOp{kind: createSegment, seg: l.active})
 }

@@ -21,6 +21,8 @@ const (
 	syncSegment
 	// writeIndex writes index blocks.
 	writeIndex
+	// omitIndex records that a rolled segment needs no index file.
+	omitIndex
 	// barrier completes done once all earlier writes and syncs have finished.
 	barrier
 	// endSegment closes a released segment's file, and schedules its deletion if deleteOnRelease is set.
@@ -202,7 +204,10 @@ func (w *writer) dispatch(ops []writeOp) error {
 	case finishSegment:
 		return w.finish(op)
 	case writeIndex:
+		defer op.seg.settleFile(&op.seg.pending.index)
 		return w.shared.writeIndex(op.seg, op.index, op.size)
+	case omitIndex:
+		op.seg.settleFile(&op.seg.pending.index)
 	case endSegment:
 		return w.end(op.seg)
 	case trimCache:
@@ -290,12 +295,13 @@ func (w *writer) file(g *segment) (*openWrite, error) {
 	if g.exists || w.spares.take(g) {
 		file, err = w.shared.host.Disk.Open(g.name+logSuffix, host.Mode{Direct: true})
 	} else {
-		file, err = w.shared.host.Disk.Create(g.name+logSuffix, 0, host.Mode{Direct: true})
+		file, err = w.shared.createFile(g.name+logSuffix, host.Mode{Direct: true})
 	}
 	if err != nil {
 		return nil, err
 	}
 	g.exists = true
+	g.settleFile(&g.pending.log)
 	w.open = append(w.open, openWrite{seg: g, file: file})
 	return &w.open[len(w.open)-1], nil
 }
@@ -367,6 +373,8 @@ func (w *writer) end(g *segment) error {
 	}
 	err = errors.Join(err, w.closeFile(g))
 	w.spares.untrack(g)
+	g.settleFile(&g.pending.log)
+	g.settleFile(&g.pending.index)
 	if g.deleteOnRelease {
 		w.shared.removals.Post(removal{seg: g})
 	} else {

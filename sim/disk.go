@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -40,6 +41,12 @@ func (n *Node) SetCapacity(bytes int64) { n.disk.capacity, n.disk.scant = bytes,
 // Exhaust leaves so little room on the node's disk that a process may die of it.
 func (n *Node) Exhaust(bytes int64) { n.disk.capacity, n.disk.scant = n.Used()+bytes, true }
 
+// SetInodes limits the number of files and directories on the volume that SetCapacity refers to; 0 removes the limit.
+func (n *Node) SetInodes(limit int64) { n.disk.inodeLimit = limit }
+
+// UsedInodes is the number of files and directories on that volume.
+func (n *Node) UsedInodes() int64 { return n.disk.usedInodes() }
+
 // Used is the space that is taken on the node's disk.
 func (n *Node) Used() int64 { return n.disk.used() }
 
@@ -54,14 +61,16 @@ type disk struct {
 	writing  []*flight
 	capacity int64
 	scant    bool // the process was not promised more
-	inodes   uint64
-	namings  uint64
-	crashes  uint64
-	created  []string
-	linked   bool // some file may have two names
-	buffers  bool // direct I/O goes through the page cache
-	syncs    int
-	layout   WALLayout
+	// inodeLimit is how many files and directories fit; 0 for any number.
+	inodeLimit int64
+	inodes     uint64
+	namings    uint64
+	crashes    uint64
+	created    []string
+	linked     bool // some file may have two names
+	buffers    bool // direct I/O goes through the page cache
+	syncs      int
+	layout     WALLayout
 
 	faults   DiskFaults
 	keeps    func(i int) bool // what a power cut leaves; nil: what is drawn
@@ -256,6 +265,24 @@ func (d *disk) used() int64 {
 	}
 	return sum
 }
+
+// usedInodes counts the files and directories on the volume that the limits apply to. Hard links share an inode.
+func (d *disk) usedInodes() int64 {
+	counted := map[*inode]bool{}
+	for p, f := range d.live { //host:ordered it is a count
+		if d.onWALVolume(p) == d.layout.Faulty {
+			counted[f] = true
+		}
+	}
+	return int64(len(counted))
+}
+
+// errNoInodes is the error of a creation at the limit of inodes.
+var errNoInodes = fmt.Errorf("%w: %w", host.ErrNoSpace, host.ErrNoInodes)
+
+func (h diskHandle) limitsInodes() bool { return h.d.inodeLimit > 0 && h.faulty() }
+
+func (h diskHandle) outOfInodes() bool { return h.limitsInodes() && h.d.usedInodes() >= h.d.inodeLimit }
 
 // room says whether a file may grow to size.
 func (h diskHandle) room(f *inode, size int64) bool {

@@ -173,7 +173,7 @@ func (d *disk) emptied() *disk {
 	fresh := newDisk(d.node)
 	fresh.inodes, fresh.crashes, fresh.created, fresh.syncs = d.inodes, d.crashes, d.created, d.syncs
 	fresh.faults, fresh.stuck, fresh.capacity, fresh.scant = d.faults, d.stuck, d.capacity, d.scant
-	fresh.layout = d.layout
+	fresh.layout, fresh.inodeLimit = d.layout, d.inodeLimit
 	return fresh
 }
 

@@ -126,6 +126,9 @@ func (h diskHandle) Create(name string, size int64, mode host.Mode) (host.File, 
 		err = host.ErrExist
 	case !h.dirOf(p):
 		err = host.ErrNotExist
+	case h.outOfInodes():
+		err = errNoInodes
+		h.full()
 	case !h.room(f, size):
 		err = host.ErrNoSpace
 		h.full()
@@ -300,6 +303,10 @@ func (h diskHandle) Mkdir(dir string) error {
 	if !h.dirOf(p) {
 		return fmt.Errorf("mkdir %s: %w", dir, host.ErrNotExist)
 	}
+	if h.outOfInodes() {
+		h.full()
+		return fmt.Errorf("mkdir %s: %w", dir, errNoInodes)
+	}
 	h.d.name(naming{paths: []string{p}, means: []*inode{{dir: true}}})
 	h.inc.reach(PointName)
 	return nil
@@ -379,8 +386,12 @@ func (h diskHandle) Usage() (host.Usage, error) {
 	if _, err := h.names("usage", ""); err != nil {
 		return host.Usage{}, err
 	}
-	if h.d.capacity == 0 || !h.faulty() {
-		return host.Usage{Total: 1 << 40, Free: 1 << 40}, nil
+	usage := host.Usage{Total: 1 << 40, Free: 1 << 40}
+	if h.d.capacity != 0 && h.faulty() {
+		usage.Total, usage.Free = h.d.capacity, max(0, h.d.capacity-h.d.used())
 	}
-	return host.Usage{Total: h.d.capacity, Free: max(0, h.d.capacity-h.d.used())}, nil
+	if h.limitsInodes() {
+		usage.Inodes, usage.FreeInodes = h.d.inodeLimit, max(0, h.d.inodeLimit-h.d.usedInodes())
+	}
+	return usage, nil
 }

@@ -11,7 +11,7 @@ import (
 type WALLayout struct {
 	// OwnVolume makes the directory the mount point of a second volume, with its own SyncAll and its own fate in a power cut.
 	OwnVolume bool `json:",omitempty"`
-	// Faulty makes SetCapacity, Exhaust, Used, StickDisk and HangDisk refer to that volume instead of the other. DelayDisk
+	// Faulty makes SetCapacity, SetInodes, Exhaust, Used, StickDisk and HangDisk refer to that volume instead of the other. DelayDisk
 	// always slows the WAL's volume, and then only that. DiskFaults affect both.
 	Faulty bool `json:",omitempty"`
 }

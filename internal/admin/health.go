@@ -41,6 +41,8 @@ func (k Client) identifyFullVolume(ctx context.Context, broker int32, p node.Pro
 		p.Action = "see in its /readyz which volume is full; for the WAL's own, " + health.WALFull.Action + "; otherwise " + p.Action
 	case space.FullWAL != "":
 		return health.OfFullWAL(broker, space.FullWAL)
+	case space.FullInodes != "":
+		return health.InodesFull.Problem(health.OnBroker(broker), health.NoInodesMessage(broker, space.FullInodes))
 	}
 	return p
 }
@@ -125,6 +127,10 @@ func (k Client) CheckDiskSpace(ctx context.Context) error {
 			return &Error{Kind: Rejected, Code: kerr.KafkaStorageError.Message,
 				Message: fmt.Sprintf("the WAL volume of broker %d is nearly full (%s): it rejects writes", b.NodeID, report.FullWAL),
 				Hint:    health.WALFull.Action}
+		}
+		if report.FullInodes != "" {
+			return &Error{Kind: Rejected, Code: kerr.KafkaStorageError.Message,
+				Message: health.NoInodesMessage(b.NodeID, report.FullInodes) + ": it rejects writes", Hint: health.InodesFull.Action}
 		}
 		left := ""
 		if len(dirs.Dirs) > 0 && dirs.Dirs[0].UsableBytes >= 0 {

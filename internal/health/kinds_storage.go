@@ -3,6 +3,8 @@ package health
 const (
 	freeDataVolume = "shorten the retention of large topics, delete topics or records, enlarge the disk, or add a broker"
 	freeWALVolume  = "remove other files from the WAL volume, or enlarge it; deleting topics frees nothing there"
+	freeInodes     = "remove other programs' files from the volume, or enlarge it; on the data volume, you can also delete topics or records, " +
+		"and raise a small segment.bytes or segment.ms"
 )
 
 // Disks.
@@ -22,6 +24,14 @@ var (
 	WALFilling = define(Kind{
 		Name: "wal-filling", Severity: Warning, Meaning: "The volume that only a broker's WAL uses is at least 90% full.",
 		Cause: "the broker rejects writes before the space runs out", Action: freeWALVolume,
+	})
+	InodesFull = define(Kind{
+		Name: "inodes-full", Severity: Error, Meaning: "A broker's data or WAL volume is nearly out of inodes, so it rejects writes.",
+		Cause: "it rejects writes, to keep inodes for the files that it has yet to create", Action: freeInodes,
+	})
+	InodesFilling = define(Kind{
+		Name: "inodes-filling", Severity: Warning, Meaning: "At least 80% of the inodes of a broker's data or WAL volume are used or needed.",
+		Cause: "the broker rejects writes before the inodes run out", Action: freeInodes,
 	})
 	DiskSlow = define(Kind{
 		Name: "disk-slow", Severity: Error, Meaning: "A broker's disk is much slower than those of the others.",

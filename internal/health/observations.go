@@ -13,6 +13,8 @@ import (
 const (
 	// FillingPercent is the usage of a volume from which there is a warning.
 	FillingPercent = 90
+	// inodesFillingPercent is the same for inodes. A broker can reject writes from 90% on.
+	inodesFillingPercent = 80
 	// LongTransactionAge is the age from which an open transaction is reported.
 	LongTransactionAge = time.Minute
 	// nearRetention is the share of a retention limit from which unfinished records are reported.
@@ -53,6 +55,35 @@ func OfUsage(k *Kind, broker int32, total, free int64) []Problem {
 	}
 	message := fmt.Sprintf("the %s of broker %d is %.0f%% full", volume, broker, percent)
 	return []Problem{k.Because(OnBroker(broker), message, human.Bytes(free)+" are free, and "+k.Cause)}
+}
+
+// Inodes describes the inodes of the volume that has a broker's directory Dir.
+type Inodes struct {
+	Dir string
+	// Total is 0 if there is no limit. Pending is how many of the free ones the broker needs for files that it has yet to create.
+	Total, Free, Pending int64
+	// Full is set if the broker rejects writes because of them.
+	Full bool
+}
+
+// OfInodes returns the problem of the kind InodesFull or InodesFilling, if a volume has one.
+func OfInodes(broker int32, v Inodes) []Problem {
+	percent := min(UsedPercent(v.Total, v.Free-v.Pending), 100)
+	kind := InodesFilling
+	message := fmt.Sprintf("%.0f%% of the inodes of a volume of broker %d are used or needed (%s)", percent, broker, v.Dir)
+	switch {
+	case v.Full:
+		kind, message = InodesFull, NoInodesMessage(broker, v.Dir)
+	case v.Total == 0 || percent < inodesFillingPercent:
+		return nil
+	}
+	cause := fmt.Sprintf("%d of %d inodes are free, the broker needs %d of them, and %s", v.Free, v.Total, v.Pending, kind.Cause)
+	return []Problem{kind.Because(OnBroker(broker), message, cause)}
+}
+
+// NoInodesMessage is the message of the kind InodesFull.
+func NoInodesMessage(broker int32, dir string) string {
+	return fmt.Sprintf("a volume of broker %d is nearly out of inodes (%s)", broker, dir)
 }
 
 // OfCompactions returns the warning for a broker's stuck compactions, unless they are nil.
@@ -106,7 +137,7 @@ func OfLongTransaction(id string, started time.Time, age time.Duration) Problem 
 // FaultKey returns the key in adminapi.ActivityReport.Faults that has the beginning of a problem.
 func FaultKey(kind string, s Subject) string {
 	switch kind {
-	case WALFull.Name: // peers know only that a broker rejects writes
+	case WALFull.Name, InodesFull.Name: // peers know only that a broker rejects writes
 		kind = DiskFull.Name
 	case UnderMinISR.Name:
 		kind = UnderReplicated.Name

@@ -94,7 +94,7 @@ func ExplainReplication(r *Report) {
 		cause = "the replicas on " + human.Brokers(down) + " are unreachable"
 	case has(ReplicaRetired):
 		cause = "retired replicas do not catch up until their broker is replaced"
-	case has(DiskFull), has(WALFull):
+	case has(DiskFull), has(WALFull), has(InodesFull):
 		cause = "the replicas on a full disk do not catch up"
 	}
 	for i, p := range r.Problems {

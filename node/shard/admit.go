@@ -332,7 +332,12 @@ func (a *admitter) admitBatch(q *request, into *proposal) {
 			return
 		}
 	}
-	a.addBatch(q, into, p, appended.admit(b, nil, p.settings.Roll, a.wall))
+	decision := appended.admit(b, nil, p.settings.Roll, a.wall)
+	if decision.roll && a.refuseRoll(q) {
+		appended.undo(&decision)
+		return
+	}
+	a.addBatch(q, into, p, decision)
 }
 
 // admitCopy adds batches of a migrating partition to an entry, keeping their offsets and leader epochs.

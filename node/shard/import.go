@@ -190,6 +190,9 @@ func (a *admitter) admitImport(q *request, into *proposal) {
 		q.answer(Result{Error: wire.ErrInvalidRequest, Message: err.Error()})
 		return
 	}
+	if x.roll && a.refuseRoll(q) {
+		return
+	}
 	appended := a.admissionFor(p, a.term)
 	appended.step, appended.rebases = q.pending, x.Base > p.base
 	a.addImportHistory(p, &x, x.State.Number > previous.Number, into)

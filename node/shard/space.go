@@ -16,6 +16,8 @@ type Space struct {
 	Grow bool
 	// WALFull is set if a volume that only the WAL uses lacks space.
 	WALFull bool
+	// InodesFull is set if a volume lacks inodes. The bytes may suffice.
+	InodesFull bool
 }
 
 // refusal is the result of a write that the space does not allow.
@@ -23,7 +25,24 @@ func (s Space) refusal() Result {
 	if s.WALFull {
 		return Result{Error: wire.ErrKafkaStorageError, Message: "the WAL volume is nearly full: remove other files from it, or enlarge it"}
 	}
+	if s.InodesFull {
+		return Result{Error: wire.ErrKafkaStorageError, Message: "a volume is nearly out of inodes: `millrace cluster health` names it, and how to free some"}
+	}
 	return Result{Error: wire.ErrKafkaStorageError, Message: "the disk is nearly full: free disk space, or delete records or topics"}
+}
+
+// refuseRoll deducts a new segment of a non-internal topic from Options.Rolls. If none is left, it fails the request that
+// would start the segment, and returns true.
+func (a *admitter) refuseRoll(q *request) bool {
+	if a.o.Rolls == nil || a.partitions.settings[q.partition].Internal || a.o.Rolls.Add(-1) >= 0 {
+		return false
+	}
+	a.rejected.noteRequest(q)
+	q.answer(Result{
+		Error:   wire.ErrKafkaStorageError,
+		Message: "segments are rolled too fast for the free inodes: retry, or raise segment.bytes and segment.ms",
+	})
+	return true
 }
 
 // Allowance is the number of bytes that may be appended before the next check of free space. A disk can fill up between

@@ -49,6 +49,10 @@ func (s *Set) changeBatch(proposals []Proposal, deadline host.Instant) []catalog
 			c.result = *refused
 			continue
 		}
+		if refused := s.refuseInodes(p.Command); refused != nil {
+			c.result = *refused
+			continue
+		}
 		if d, ok := p.Command.(catalog.DeleteTopic); ok {
 			c.deleted, _ = s.Catalog().TopicByID(d.ID)
 		}

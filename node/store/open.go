@@ -63,6 +63,9 @@ func (s *Set) open() error {
 	s.checkpointer, s.fillers, s.scrubber, s.cleaner = newCheckpointer(s), newFillers(s), newScrubber(s), newCleaner(s)
 	s.partitions = partition.NewShared(s.host, s.partitionOptions(recovered))
 	s.space.wal, s.space.partitions = s.wal, s.partitions
+	if _, err := s.space.measureData(); err != nil { // recovery must not spend the last inodes on empty partitions
+		return err
+	}
 	s.task("writers", s.watchWriters)
 	if err := removeOrphans(s.host.Disk, s.partitions, recovered); err != nil {
 		return err
@@ -115,6 +118,7 @@ func (s *Set) partitionOptions(recovered []wal.RecoveredShard) partition.Options
 	o := s.o.Partitions
 	o.OnCorrupt, o.ReferencedByWAL, o.SpareDir = s.scrubber.suspect, wal.ExternalFiles(recovered), shard.SparesDir
 	o.Saturated = s.wal.Saturated
+	o.InodesLow = s.space.allowance.Waiter().Wake
 	if walOnOwnVolume(s.host) {
 		// A WAL that lacks the entries of any bytes in a segment is then rejected, before recovery truncates them.
 		o.OwnVolume, o.BeforeWrites = true, s.pair.recordWAL
@@ -301,6 +305,7 @@ func (s *Set) shardOptions(id, replica uint64, members []shard.Member) shard.Opt
 		Metrics: s.numbers, EntryBytes: s.o.EntryBytes, LargeBatch: s.o.LargeBatch, SnapshotChunk: s.o.SnapshotChunk,
 		Limits: s.o.ShardLimits, Archiving: s.o.Archiving, NoStaging: walOnOwnVolume(s.host),
 		QueueTrimmed: s.o.QueueTrimmed, RetentionHold: s.retentionHold, TableHold: s.tableHold, Relay: s.o.Relay, Route: s.routeOf,
+		Rolls: s.space.inodes.rolls,
 	}
 }
 

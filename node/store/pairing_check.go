@@ -31,6 +31,9 @@ var (
 const (
 	walLockName = host.WALName + "/" + lockName
 	ifWALLost   = "; if it is lost, see docs/wal-volume.md"
+	// ifWALSplit describes what a broker of 0.3.0 left if a volume was mounted or detached while it ran.
+	ifWALSplit = "; if its volume was mounted or detached while a broker ran, the WAL is split between the volume and the directory " +
+		"below it: delete nothing, and see \"A split WAL\" in docs/wal-volume.md"
 )
 
 // walDisk returns the disk that holds the WAL's directory.
@@ -93,8 +96,8 @@ func checkNewWAL(h host.Host, dataDir string, names []string) error {
 			return err
 		}
 		if i := slices.IndexFunc(entries, func(name string) bool { return !isLeftover(name) }); i >= 0 {
-			return fmt.Errorf("%w: the data directory has no file %q, but %s contains %q%s: mount the data volume, or give this "+
-				"broker an empty WAL directory; empty this one only if its data directory is lost for good",
+			return fmt.Errorf("%w: the data directory has no file %q, but %s contains %q%s: mount the data volume, unmount an empty volume "+
+				"that hides the data directory, or give this broker an empty WAL directory; empty this one only if its data directory is lost for good",
 				ErrWALForeign, metaName, describeWALDir(dataDir, dir), entries[i], describeOwner(disks[dir]))
 		}
 	}
@@ -154,7 +157,8 @@ func (p *walPair) checkPresent(identity *Identity) error {
 		return fmt.Errorf("%w: %s has none, and it was last in %s: set wal.dir (--wal-dir) to that directory; "+
 			"`millrace wal move` moves it", ErrWALMissing, p.place(), describeWALDir(p.dataDir, p.data.WALDir))
 	case p.data.exists() || identity.Used:
-		return fmt.Errorf("%w: %s has none, although the data directory has been in use: mount its volume%s",
+		return fmt.Errorf("%w: %s has none, although the data directory has been in use: mount its volume; "+
+			"if an empty volume is mounted there, it hides the WAL: unmount it%s",
 			ErrWALMissing, p.place(), ifWALLost)
 	}
 	return nil
@@ -205,8 +209,8 @@ func (p *walPair) checkPaired(identity *Identity) error {
 	case log.Token == data.Token || interrupted:
 	case !log.exists():
 		return fmt.Errorf("%w: %s has none: either it was deleted, or this WAL is a copy that is older than the data directory, and "+
-			"starting would discard acknowledged records: use the WAL that was last in %s; only if this is it, delete %s too",
-			ErrWALUnpaired, p.place(), describeWALDir(p.dataDir, data.WALDir), path.Join(p.dataDir, dataPairingName))
+			"starting would discard acknowledged records: use the WAL that was last in %s%s; only if this is the complete WAL, delete %s too",
+			ErrWALUnpaired, p.place(), describeWALDir(p.dataDir, data.WALDir), ifWALSplit, path.Join(p.dataDir, dataPairingName))
 	case !data.exists():
 		return fmt.Errorf("%w: the data directory has none: either it was deleted, or the data directory is a copy that is older than "+
 			"the WAL: restore the file; or, only if neither directory is a copy or a snapshot, delete %s too",
@@ -227,8 +231,8 @@ func (p *walPair) errOlder(evidence string) error {
 	if p.data.WALDir != configuredWALDir(p.host) {
 		last = ", which was last in " + describeWALDir(p.dataDir, p.data.WALDir)
 	}
-	return fmt.Errorf("%w: %s %s, so it is a restored snapshot or an old copy, and starting would discard acknowledged records: "+
-		"use the current WAL%s%s", ErrWALOlder, p.place(), evidence, last, ifWALLost)
+	return fmt.Errorf("%w: %s %s, so starting would discard acknowledged records: if it is a restored snapshot or an old copy, "+
+		"use the current WAL%s%s%s", ErrWALOlder, p.place(), evidence, last, ifWALSplit, ifWALLost)
 }
 
 func (p *walPair) errNewer(evidence string) error {

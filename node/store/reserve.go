@@ -27,13 +27,17 @@ type reserveFile struct {
 // data that a node buffers in memory, which a start after a crash must write again.
 func wantedReserve(total int64) int64 { return min(128<<20, total/32) &^ (host.Align - 1) }
 
-// useReserve deletes the reserve file at startup if less than its target size is free. The directory must be locked.
+// inodesToStart is how many files a start creates before it can delete any: the next meta file, and a WAL file.
+const inodesToStart = 2
+
+// useReserve deletes the reserve file at startup if less than its target size is free, or if its inode is needed. The directory must be locked.
 func useReserve(disk host.Disk, name string, log *slog.Logger) error {
 	usage, err := disk.Usage()
 	if err != nil {
 		return fmt.Errorf("get the free disk space: %w", err)
 	}
-	if usage.Free >= wantedReserve(usage.Total) {
+	hasInodes := usage.Inodes == 0 || usage.FreeInodes >= inodesToStart
+	if usage.Free >= wantedReserve(usage.Total) && hasInodes {
 		return nil
 	}
 	err = disk.Remove(name)
@@ -50,11 +54,17 @@ func useReserve(disk host.Disk, name string, log *slog.Logger) error {
 // errSegmentWrite describes a failed write of segments. On a full disk it gives the remedy, because a start that has more
 // to replay than the reserve file held fails in the same way each time.
 func errSegmentWrite(err error) error {
+	if errors.Is(err, host.ErrNoInodes) {
+		return fmt.Errorf("write segments: %w: the write-ahead log keeps the records; free inodes on the data volume (see `df -i`) by "+
+			"removing other programs' files, or enlarge it, and start again; each partition needs up to three; "+
+			"delete none of the broker's files", err)
+	}
 	if !errors.Is(err, host.ErrNoSpace) {
 		return fmt.Errorf("write segments: %w", err)
 	}
 	return fmt.Errorf("write segments: %w: the write-ahead log keeps the records; remove other programs' files from the data volume, "+
-		"or enlarge it, and start again; at most the size of the WAL is needed; delete none of the broker's files", err)
+		"or enlarge it, and start again; at most the size of the WAL is needed; if a disk quota is exceeded, raise that; "+
+		"delete none of the broker's files", err)
 }
 
 // keepReserve maintains the reserve file of each volume. It does nothing if Options.ReserveHigh is set, which must then cover startup too.
@@ -78,6 +88,9 @@ func (r *reserveFile) keep(log *slog.Logger) {
 	have, want := r.bytes.Load(), wantedReserve(usage.Total)
 	if have >= want || (have > 0 && usage.Free < 2*want) {
 		return
+	}
+	if usage.FreeInodes < inodeReserve(usage, maxWALInodeReserve) {
+		return // the file would take an inode that the WAL or a segment needs
 	}
 	size := min(want, (usage.Free+have)/2) &^ (host.Align - 1)
 	r.bytes.Add(-have)

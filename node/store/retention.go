@@ -38,7 +38,8 @@ func (s *Set) tableHold(id partition.ID) (needed int64, spaceLow bool) {
 // SpaceLow reports whether the data volume is too full to keep expired records for tables.
 func (s *Set) SpaceLow() bool {
 	usage := s.space.usage.Peek()
-	return !s.space.data.Peek().Produce || usage.Free < holdMarks*highMark(usage.Total, s.o.ReserveHigh)
+	full := !s.space.data.Peek().Produce || !s.space.inodes.data.Peek().allowed.Produce
+	return full || usage.Free < holdMarks*highMark(usage.Total, s.o.ReserveHigh)
 }
 
 // anyDiskLow is SpaceLow, or that another broker has announced a full disk.

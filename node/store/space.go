@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"sort"
 	"time"
@@ -39,6 +40,7 @@ type spaceMonitor struct {
 	// data is which kinds of writes the data volume alone allows.
 	data    *host.Snapshot[shard.Space]
 	reserve reserveFile
+	inodes  *inodeMonitor
 	// walVolume is nil unless the WAL has a volume of its own.
 	walVolume *walVolume
 	// changed is called when the node starts or stops rejecting produce requests for lack of space.
@@ -55,6 +57,7 @@ func newSpaceMonitor(t *tasks, o *Options, numbers *shard.Metrics) *spaceMonitor
 		allowance: shard.NewAllowance(t.host.Tasks), reserve: reserveFile{t.host.Disk, reserveName, host.NewCounter(t.host.Tasks)},
 	}
 	s.data = host.NewSnapshot(t.host.Tasks, s.current.Peek())
+	s.inodes = newInodeMonitor(t.host.Tasks)
 	s.holding = host.NewSnapshot(t.host.Tasks, new(bool))
 	if walOnOwnVolume(t.host) {
 		s.walVolume = &walVolume{
@@ -86,9 +89,9 @@ func (s *Set) monitorSpace(w host.Waiter) {
 func (s *spaceMonitor) check() {
 	left, before := s.allowance.Left(), s.reservedSpace()
 	temporary := s.partitions.CompactionUsage().Temporary()
-	usage, err := s.host.Disk.Usage()
+	usage, err := s.measureData()
 	if err != nil {
-		s.fail(fmt.Errorf("get free space of the data directory: %w", err))
+		s.fail(err)
 		return
 	}
 	s.usage.Store(&usage)
@@ -109,14 +112,30 @@ func (s *spaceMonitor) check() {
 		s.fail(err)
 		return
 	}
+	inodes := allowedByBoth(s.inodes.data.Peek().allowed, s.inodes.wal.Peek().allowed)
+	if !inodes.Produce {
+		admissible = -1 // this also stops the copies from other replicas
+	}
 	s.allowance.Set(min(maxAdmissible(free, produceMark), admissible), left)
-	s.publish(shard.Space{
-		Produce: data.Produce && log.Produce, Coordinate: data.Coordinate && log.Coordinate, Grow: data.Grow && log.Grow, WALFull: !log.Produce,
-	})
+	current := allowedByBoth(allowedByBoth(data, log), inodes)
+	current.WALFull, current.InodesFull = !log.Produce, !inodes.Produce
+	s.publish(current)
 	if data != *s.data.Peek() {
 		s.data.Store(&data)
 		s.logChange(data, usage.Free>>20)
 	}
+}
+
+func allowedByBoth(a, b shard.Space) shard.Space {
+	return shard.Space{Produce: a.Produce && b.Produce, Coordinate: a.Coordinate && b.Coordinate, Grow: a.Grow && b.Grow}
+}
+
+// errUsage describes a failed query of the free space. That query is also how a node notices a changed directory.
+func errUsage(directory string, err error) error {
+	if err == nil || errors.Is(err, host.ErrDirectoryChanged) {
+		return err
+	}
+	return fmt.Errorf("get free space of the %s: %w", directory, err)
 }
 
 func (s *spaceMonitor) publish(current shard.Space) {
@@ -150,10 +169,13 @@ func (s *spaceMonitor) logChange(current shard.Space, mebibytes int64) {
 // compactionRoom returns how many bytes compaction may write now: all but the low mark. Once produce requests are
 // rejected, internal topics may use more, because they go on growing. Any task may call it.
 func (s *spaceMonitor) compactionRoom(internal bool) int64 {
-	reserved := s.reservedSpace()
+	reserved, pending := s.reservedSpace(), s.partitions.PendingFiles()
 	usage, err := s.host.Disk.Usage()
 	if err != nil {
 		return 0 // check reports the error
+	}
+	if !decideInodes(usage, pending, maxDataInodeReserve).mayCompact(internal) {
+		return 0
 	}
 	room := usage.Free + s.reserve.bytes.Load() - reserved.with(0) - lowMark(usage.Total, s.o.ReserveLow)
 	if room < 2*highMark(usage.Total, s.o.ReserveHigh) {

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"fmt"
 	"math"
 
 	"millrace/node/host"
@@ -20,14 +19,19 @@ type walVolume struct {
 func (s *spaceMonitor) checkWALVolume() (allowed shard.Space, admissible int64, err error) {
 	v := s.walVolume
 	if v == nil {
-		return shard.Space{Produce: true, Coordinate: true, Grow: true}, math.MaxInt64, nil
+		if s.host.WAL != nil {
+			// The data volume's space covers this directory, but a volume may be mounted over it.
+			_, err = s.host.WAL.Disk.Usage()
+		}
+		return shard.Space{Produce: true, Coordinate: true, Grow: true}, math.MaxInt64, errUsage("WAL directory", err)
 	}
 	before := s.reservedSpace()
 	usage, err := v.reserve.disk.Usage()
 	if err != nil {
-		return allowed, 0, fmt.Errorf("get free space of the WAL directory: %w", err)
+		return allowed, 0, errUsage("WAL directory", err)
 	}
 	v.usage.Store(&usage)
+	s.publishInodes(s.inodes.wal, decideInodes(usage, 0, maxWALInodeReserve), usage, describeWALDir(s.o.DataDir, s.host.WAL.Path))
 	after := s.reservedSpace()
 	reserved := v.reserve.bytes.Load()
 	free := func(more int64) int64 { return usage.Free + reserved - max(before.inWAL(more), after.inWAL(more)) }

@@ -17,8 +17,10 @@ type Volume struct {
 	// Name is DataVolume, or WALVolume if the WAL has a volume of its own. Dir is the node's directory on it.
 	Name, Dir string
 	host.Usage
-	// Full is set while its lack of space makes the node reject produce requests.
-	Full bool
+	// Full is set while its lack of bytes makes the node reject produce requests, and InodesFull while its lack of inodes does.
+	Full, InodesFull bool
+	// PendingFiles is how many of the free inodes are needed for files that the node has yet to create.
+	PendingFiles int64
 	// Saturated is set if it has recently been at its limit of bytes or operations.
 	Saturated bool
 	VolumeActivity
@@ -33,18 +35,31 @@ type VolumeActivity struct {
 
 // Volumes returns the data volume, followed by the WAL's if it has its own. It does not access them.
 func (s *Set) Volumes() []Volume {
-	state := s.Disk()
+	state, inodes := s.Disk(), s.space.inodes.data.Peek()
 	all := []Volume{{
 		Name: DataVolume, Dir: s.o.DataDir, Usage: *s.space.usage.Load(), Full: !s.space.data.Load().Produce,
 		Saturated: s.partitions.Saturated(), VolumeActivity: state.data,
+		InodesFull: !inodes.allowed.Produce, PendingFiles: inodes.pending,
 	}}
 	if v := s.space.walVolume; v != nil {
 		all = append(all, Volume{
 			Name: WALVolume, Dir: s.pair.place(), Usage: *v.usage.Load(), Full: *v.full.Load(),
 			Saturated: s.wal.Saturated(), VolumeActivity: state.wal,
+			InodesFull: !s.space.inodes.wal.Peek().allowed.Produce,
 		})
 	}
 	return all
+}
+
+// DirWithoutInodes returns the node's directory on a volume that has too few inodes for produce requests, or "".
+func (s *Set) DirWithoutInodes() string {
+	switch {
+	case !s.space.inodes.data.Peek().allowed.Produce:
+		return s.pair.dataDir
+	case !s.space.inodes.wal.Peek().allowed.Produce:
+		return s.pair.place()
+	}
+	return ""
 }
 
 // FullWALDir returns the WAL's directory if its own volume is too full for produce requests, and otherwise "".

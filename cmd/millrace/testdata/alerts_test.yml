@@ -82,6 +82,22 @@ tests:
           - {labels: '{alertname="MillraceDiskRefusesProduces",instance="data"}', value: 1}
           - {labels: '{alertname="MillraceWalVolumeRefusesProduces",instance="both"}', value: 1}
           - {labels: '{alertname="MillraceDiskRefusesProduces",instance="both"}', value: 1}
+  - name: a lack of inodes has its own alerts, and a file system without a limit has none
+    interval: 1m
+    input_series:
+      - {series: 'millrace_space_for_produces{instance="few"}', values: 0+0x40}
+      - {series: 'millrace_volume_full{instance="few",volume="data"}', values: 0+0x40}
+      - {series: 'millrace_volume_inodes_full{instance="few",volume="data"}', values: 1+0x40}
+      - {series: 'millrace_volume_free_inodes{instance="few",volume="data"}', values: 90+0x40}
+      - {series: 'millrace_volume_total_inodes{instance="few",volume="data"}', values: 1000+0x40}
+      - {series: 'millrace_volume_free_inodes{instance="btrfs",volume="data"}', values: 0+0x40}
+      - {series: 'millrace_volume_total_inodes{instance="btrfs",volume="data"}', values: 0+0x40}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 35m
+        exp_samples:
+          - {labels: '{alertname="MillraceInodesRefuseProduces",instance="few"}', value: 1}
+          - {labels: '{alertname="MillraceInodesRunOut",instance="few"}', value: 1}
   - name: a WAL volume that fills up is announced
     interval: 1m
     input_series:

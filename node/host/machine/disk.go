@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,11 +18,12 @@ import (
 )
 
 type disk struct {
-	root       string
-	spares     *spares
-	volumes    volumes
-	changes    changes
-	contention contention
+	root        string
+	spares      *spares
+	volumes     volumes
+	directories directories
+	changes     changes
+	contention  contention
 	// owner, if not nil, is a file whose owner gets the files that are created.
 	owner fs.FileInfo
 	// isWAL is set if root has the name host.WALName. walApart is set if another disk has that directory.
@@ -30,7 +32,12 @@ type disk struct {
 
 func openDisk(root string) (*disk, error) {
 	d := &disk{root: root, spares: newSpares()}
-	if err := d.visit(root); err != nil {
+	err := d.remember(root)
+	if err == nil {
+		err = d.visit(root)
+	}
+	if err != nil {
+		d.close()
 		return nil, fmt.Errorf("open the data directory: %w", err)
 	}
 	return d, nil
@@ -40,6 +47,7 @@ func openDisk(root string) (*disk, error) {
 func (d *disk) close() {
 	d.spares.close()
 	d.volumes.close()
+	d.directories.close()
 }
 
 // path refuses names that would leave the data directory.
@@ -75,9 +83,31 @@ func translate(err error) error {
 	return fmt.Errorf("%w (%w)", err, kind)
 }
 
+// explainNoSpace adds host.ErrNoInodes to the error of a creation, if that is the cause. The system does not distinguish it.
+func (d *disk) explainNoSpace(err error) error {
+	if !oserror.Is(err, syscall.ENOSPC) {
+		return err
+	}
+	if u, usageErr := d.usage(); usageErr == nil && u.Inodes > 0 && u.FreeInodes == 0 {
+		return fmt.Errorf("%w: %w", err, host.ErrNoInodes)
+	}
+	return err
+}
+
 func (d *disk) Create(name string, size int64, mode host.Mode) (host.File, error) {
-	f, err := d.open(name, os.O_CREATE|os.O_EXCL|os.O_RDWR, mode)
+	path, err := d.path(name)
+	if err == nil {
+		err = d.verify(path)
+	}
 	if err != nil {
+		return nil, err
+	}
+	f, err := d.open(path, os.O_CREATE|os.O_EXCL|os.O_RDWR, mode)
+	if err != nil {
+		return nil, d.explainNoSpace(d.verified(err, path))
+	}
+	if err := d.verifyCreated(f.f, path); err != nil {
+		f.Close() // the empty file stays: its name may be another file's by now
 		return nil, err
 	}
 	err = d.giveToOwner(f.f)
@@ -107,9 +137,17 @@ func (d *disk) Open(name string, mode host.Mode) (host.File, error) {
 	if mode.ReadOnly {
 		flags = os.O_RDONLY
 	}
-	f, err := d.open(name, flags, mode)
+	path, err := d.path(name)
 	if err != nil {
-		return nil, err // not f: a nil *file in a host.File is not nil
+		return nil, err
+	}
+	f, err := d.open(path, flags, mode)
+	if err != nil {
+		return nil, d.verified(err, path) // not f: a nil *file in a host.File is not nil
+	}
+	if err := d.verify(path); err != nil {
+		f.Close()
+		return nil, err
 	}
 	return f, nil
 }
@@ -124,11 +162,7 @@ const (
 	direct
 )
 
-func (d *disk) open(name string, flags int, mode host.Mode) (*file, error) {
-	path, err := d.path(name)
-	if err != nil {
-		return nil, err
-	}
+func (d *disk) open(path string, flags int, mode host.Mode) (_ *file, err error) {
 	var f *os.File
 	var how caching
 	open := func() (err error) {
@@ -141,12 +175,12 @@ func (d *disk) open(name string, flags int, mode host.Mode) (*file, error) {
 		err = d.spares.must(open)
 	}
 	if err != nil {
-		return nil, translate(err)
+		return nil, err
 	}
 	v, err := d.volumeOf(f, path)
 	if err != nil {
 		f.Close()
-		return nil, translate(err)
+		return nil, err
 	}
 	opened := &file{
 		f: f, fd: int(f.Fd()), durable: mode.Durable, contention: &d.contention,
@@ -169,7 +203,7 @@ func (d *disk) Rename(from, to string) error {
 		return err
 	}
 	defer d.changes.named(a, b)
-	return translate(osfile.Rename(a, b))
+	return d.modify(func() error { return osfile.Rename(a, b) }, a, b)
 }
 
 func (d *disk) Link(from, to string) error {
@@ -182,7 +216,8 @@ func (d *disk) Link(from, to string) error {
 		return err
 	}
 	defer d.changes.named(b)
-	return translate(osfile.Retry(func() error { return os.Link(a, b) }))
+	link := func() error { return os.Link(a, b) }
+	return d.modify(func() error { return osfile.Retry(link) }, a, b)
 }
 
 func (d *disk) Names(name string) (int, error) {
@@ -191,7 +226,7 @@ func (d *disk) Names(name string) (int, error) {
 		return 0, err
 	}
 	count, err := linkCount(path)
-	return count, translate(err)
+	return count, d.verified(err, path)
 }
 
 func (d *disk) Remove(name string) error {
@@ -200,12 +235,23 @@ func (d *disk) Remove(name string) error {
 		return err
 	}
 	defer d.changes.named(path)
-	err = osfile.Remove(path, d.root)
+	return d.modify(func() error { return d.remove(path) }, path)
+}
+
+func (d *disk) remove(path string) error {
+	// A directory is forgotten first, or another task could take its removal for a change.
+	known := d.directories.take(path)
+	err := osfile.Remove(path, d.root)
 	notEmpty := errors.Is(err, fs.ErrExist)
 	if notEmpty && d.removeUnlisted(path) {
 		err = osfile.Remove(path, d.root)
 	}
-	return translate(err)
+	if err != nil && known != nil {
+		d.directories.add(known)
+		return err
+	}
+	known.close()
+	return err
 }
 
 // unlisted reports whether List leaves out a directory entry. The broker refuses a partition with a file that it does not
@@ -231,13 +277,15 @@ func (d *disk) List(dir string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	entries, err := os.ReadDir(path)
-	otherVolume := d.walApart && dir == host.WALName
-	if err == nil && !otherVolume {
-		err = d.visit(path)
+	if otherDisk := d.walApart && dir == host.WALName; !otherDisk {
+		err = d.use(path)
 	}
-	if err != nil {
-		return nil, translate(err)
+	var entries []fs.DirEntry
+	if err == nil {
+		entries, err = os.ReadDir(path)
+	}
+	if err = d.verified(err, path); err != nil {
+		return nil, err
 	}
 	names := make([]string, 0, len(entries))
 	for _, e := range entries {
@@ -258,6 +306,14 @@ func (d *disk) List(dir string) ([]string, error) {
 	return names, nil
 }
 
+// use records the identity and the file system of a directory.
+func (d *disk) use(path string) error {
+	if err := d.remember(path); err != nil {
+		return err
+	}
+	return d.visit(path)
+}
+
 // isLink includes the junctions and mount points of Windows, which Go reports as irregular files.
 func isLink(mode fs.FileMode) bool { return mode&(fs.ModeSymlink|fs.ModeIrregular) != 0 }
 
@@ -266,18 +322,22 @@ func (d *disk) Mkdir(dir string) error {
 	if err != nil {
 		return err
 	}
-	if d.isWAL && dir == host.WALName {
+	return d.explainNoSpace(d.modify(func() error { return d.mkdir(path) }, path))
+}
+
+func (d *disk) mkdir(path string) (err error) {
+	if d.isWAL && path == d.root {
 		err = d.makeRoot()
 	} else {
 		err = os.Mkdir(path, 0o755)
 	}
 	if err != nil && !errors.Is(err, fs.ErrExist) {
-		return translate(err)
+		return err
 	}
 	if err == nil && path != d.root {
 		d.changes.named(path)
 	}
-	return translate(d.visit(path))
+	return d.use(path)
 }
 
 // makeRoot creates the directory of a write-ahead log. An empty one is given to the owner of the data directory, since a
@@ -303,10 +363,20 @@ func (d *disk) SyncDir(dir string) error {
 	if err != nil {
 		return err
 	}
-	return translate(d.spares.must(func() error { return syncDir(path) }))
+	return d.verified(d.spares.must(func() error { return syncDir(path) }), path)
 }
 
-func (d *disk) SyncAll() error { return translate(syncAll(d)) }
+func (d *disk) SyncAll() error {
+	err := syncAll(d)
+	return cmp.Or(d.verifySample(), translate(err))
+}
+
+func (d *disk) Usage() (host.Usage, error) {
+	if err := d.verifySample(); err != nil {
+		return host.Usage{}, err
+	}
+	return d.usage()
+}
 
 // private is the mode of files: delegation tokens are among the data, and are passwords.
 const private = 0o600

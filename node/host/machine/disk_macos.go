@@ -46,6 +46,7 @@ func syncOpenDir(f *os.File) error { return f.Sync() }
 // overwrites is false, because APFS copies on write.
 func overwrites(*os.File) bool { return false }
 
+// usageOf reports no inodes: APFS allocates them as needed, and the other file systems report arbitrary numbers.
 func usageOf(dir *os.File) (host.Usage, error) {
 	var s unix.Statfs_t
 	err := again(func() error { return unix.Fstatfs(int(dir.Fd()), &s) })

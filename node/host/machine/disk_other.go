@@ -18,6 +18,9 @@ func openFile(path string, flags int, _ host.Mode) (*os.File, caching, error) {
 	return f, buffered, err
 }
 
+// hasStableInodes is false, because FAT and network shares can renumber a directory that is not open.
+func hasStableInodes(string) bool { return false }
+
 // allocate reserves nothing, as on a Linux file system without fallocate.
 func allocate(*os.File, int64) error { return nil }
 

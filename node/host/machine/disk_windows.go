@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 
 	"golang.org/x/sys/windows"
 
@@ -66,6 +67,11 @@ func informationOf(path string) (info windows.ByHandleFileInformation, _ error) 
 		return info, err
 	}
 	defer f.Close()
-	err = windows.GetFileInformationByHandle(windows.Handle(f.Fd()), &info)
+	return informationOfOpen(f)
+}
+
+func informationOfOpen(f *os.File) (info windows.ByHandleFileInformation, _ error) {
+	defer runtime.KeepAlive(f)
+	err := windows.GetFileInformationByHandle(windows.Handle(f.Fd()), &info)
 	return info, os.NewSyscallError("GetFileInformationByHandle", err)
 }

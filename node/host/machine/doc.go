@@ -8,6 +8,8 @@
 //     through the page cache and is fsynced before it is closed (disk_linux.go).
 //   - SyncAll calls syncfs on every file system under the data directory, and Usage reports the fullest one
 //     (volumes_unix.go). syncfs reports write errors since Linux 5.8.
+//   - Operations on names verify that their directories are still those that were opened (directories.go). A directory
+//     that has taken the place of one gets a note, which refuses the next start (change_note.go).
 //   - Long-lived memory uses huge pages, and its budget follows the machine's memory and cgroup limits
 //     (memory_linux.go).
 //   - A task with a gathering waiter runs after the tasks that are already runnable (gather.go).

@@ -18,6 +18,9 @@ type lock struct {
 
 func (d *disk) Lock(name string) (io.Closer, error) {
 	path, err := d.path(name)
+	if err == nil {
+		err = d.verify(path)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -28,12 +31,16 @@ func (d *disk) Lock(name string) (io.Closer, error) {
 	}
 	f, err := osfile.Open(path, os.O_CREATE|os.O_RDWR, private)
 	if err != nil {
-		return nil, translate(err)
+		return nil, d.explainNoSpace(d.verified(err, path))
 	}
-	if err := lockFile(f); err != nil {
+	if err = lockFile(f); err == nil {
+		err = d.verify(path)
+	}
+	if err != nil {
 		f.Close()
 		return nil, err
 	}
+	d.directories.locked.Store(true)
 	held := &lock{file: f}
 	if filepath.Dir(path) == filepath.Clean(d.root) {
 		held.whole = d

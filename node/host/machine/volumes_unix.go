@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"sync"
 
 	"golang.org/x/sys/unix"
@@ -53,11 +54,11 @@ func (v *volumes) find(device uint64) *volume {
 
 // volumeOf is the file system of an open file, whose name leads there through whatever links.
 func (d *disk) volumeOf(f *os.File, path string) (*volume, error) {
-	var s unix.Stat_t
-	if err := again(func() error { return unix.Fstat(int(f.Fd()), &s) }); err != nil {
+	id, err := identifyOpen(f)
+	if err != nil {
 		return nil, fmt.Errorf("identify the file system of %s: %w", path, err)
 	}
-	return d.volume(uint64(s.Dev), path)
+	return d.volume(id.device, path)
 }
 
 // visit notes the file system of a directory that is used without a file being opened.
@@ -96,8 +97,8 @@ func (d *disk) volume(device uint64, path string) (*volume, error) {
 	return added, nil
 }
 
-// Usage is that of the volume with the least free space.
-func (d *disk) Usage() (host.Usage, error) {
+// usage has the bytes of the volume with the fewest free bytes, and the inodes of the one with the fewest free inodes.
+func (d *disk) usage() (host.Usage, error) {
 	var least host.Usage
 	for i, v := range d.volumes.list() {
 		u, err := usageOf(v.dir)
@@ -105,17 +106,33 @@ func (d *disk) Usage() (host.Usage, error) {
 			return host.Usage{}, fmt.Errorf("query free disk space: %w", err)
 		}
 		if i == 0 || u.Free < least.Free {
-			least = u
+			least.Total, least.Free = u.Total, u.Free
+		}
+		if u.Inodes > 0 && (least.Inodes == 0 || u.FreeInodes < least.FreeInodes) {
+			least.Inodes, least.FreeInodes = u.Inodes, u.FreeInodes
 		}
 	}
 	return least, nil
 }
 
-// deviceOf identifies the file system of a path.
-func deviceOf(path string) (uint64, error) {
+// identify follows links.
+func identify(path string) (fileID, error) {
 	var s unix.Stat_t
 	if err := again(func() error { return unix.Stat(path, &s) }); err != nil {
-		return 0, &os.PathError{Op: "stat", Path: path, Err: err}
+		return fileID{}, &os.PathError{Op: "stat", Path: path, Err: err}
 	}
-	return uint64(s.Dev), nil
+	return idOf(&s), nil
+}
+
+func identifyOpen(f *os.File) (fileID, error) {
+	var s unix.Stat_t
+	defer runtime.KeepAlive(f)
+	if err := again(func() error { return unix.Fstat(int(f.Fd()), &s) }); err != nil {
+		return fileID{}, &os.PathError{Op: "fstat", Path: f.Name(), Err: err}
+	}
+	return idOf(&s), nil
+}
+
+func idOf(s *unix.Stat_t) fileID {
+	return fileID{device: uint64(s.Dev), inode: uint64(s.Ino), isDir: s.Mode&unix.S_IFMT == unix.S_IFDIR}
 }

@@ -47,14 +47,26 @@ func (d *disk) visit(path string) error {
 	return nil
 }
 
-// deviceOf identifies the volume of a path.
-func deviceOf(path string) (uint64, error) {
+// identify follows links and junctions.
+func identify(path string) (fileID, error) {
 	info, err := informationOf(path)
-	return uint64(info.VolumeSerialNumber), err
+	return idOf(info), err
 }
 
-// Usage is that of the volume with the least free space. It honors the user's disk quota.
-func (d *disk) Usage() (host.Usage, error) {
+func identifyOpen(f *os.File) (fileID, error) {
+	info, err := informationOfOpen(f)
+	return idOf(info), err
+}
+
+func idOf(info windows.ByHandleFileInformation) fileID {
+	return fileID{
+		device: uint64(info.VolumeSerialNumber), inode: uint64(info.FileIndexHigh)<<32 | uint64(info.FileIndexLow),
+		isDir: info.FileAttributes&windows.FILE_ATTRIBUTE_DIRECTORY != 0,
+	}
+}
+
+// usage is that of the volume with the least free space. It honors the user's disk quota. Windows has no limit on inodes.
+func (d *disk) usage() (host.Usage, error) {
 	d.volumes.mu.Lock()
 	dirs := slices.Collect(maps.Values(d.volumes.dirs))
 	d.volumes.mu.Unlock()

@@ -84,15 +84,27 @@ func onOtherVolume(dir, data string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+	device, err := nearestDevice(dir)
+	if err != nil {
+		return false, err
+	}
+	return device != base, nil
+}
+
+// nearestDevice identifies the file system that dir is on, or would be on if it were created.
+func nearestDevice(dir string) (uint64, error) {
 	device, err := deviceOf(dir)
 	for errors.Is(err, fs.ErrNotExist) && filepath.Dir(dir) != dir {
 		dir = filepath.Dir(dir)
 		device, err = deviceOf(dir)
 	}
-	if err != nil {
-		return false, err
-	}
-	return device != base, nil
+	return device, err
+}
+
+// deviceOf identifies the file system of a path.
+func deviceOf(path string) (uint64, error) {
+	id, err := identify(path)
+	return id.device, err
 }
 
 // walRelative converts a name of a host.WALDirectory to one below its directory.

@@ -394,6 +394,8 @@ var declared = []Mutant{
 	{Name: "volume-wal-pairing-not-atomic", Package: "node/store", UnitTest: true, Alters: "store: a crash between the two pairing files looks like a restored volume"},
 	{Name: "volume-wal-token-ignored", Package: "node/store", UnitTest: true, Alters: "store: a WAL and a data directory of different runs are accepted"},
 	{Name: "data-snapshot-accepted", Package: "node/store", Alters: "store: a data volume that lacks the records of the WAL's checkpoints is accepted"},
+	{Name: "inodes-pending-not-counted", Package: "node/store", UnitTest: true, Alters: "store: the files that segments have yet to create do not count as used inodes"},
+	{Name: "inodes-rolls-unlimited", Package: "node/store", UnitTest: true, Alters: "store: one burst of requests can roll more segments than there are inodes"},
 	{Name: "volume-wal-space-ignored", Package: "node/store", UnitTest: true, Alters: "store: a full WAL volume does not stop produce requests"},
 	{Name: "volume-wal-stall-ignored", Package: "node/store", UnitTest: true, Alters: "store: a stall of the WAL volume is not reported"},
 	{Name: "volume-wal-move-unsynced", Package: "node/store", UnitTest: true, Alters: "store: a move of the WAL does not sync its copy"},

@@ -18,6 +18,8 @@ type DiskStatus struct {
 	Full bool `json:"full"`
 	// FullWAL is the WAL's directory, if the space is lacking on a volume that only the WAL uses.
 	FullWAL string `json:"fullWal,omitempty"`
+	// FullInodes is the broker's directory on a volume that lacks inodes.
+	FullInodes string `json:"fullInodes,omitempty"`
 }
 
 // AskBalance is the payload that asks DescribeLogDirs for a reassignment.BalanceStatus.
@@ -48,7 +50,9 @@ func (s *Service) explain(c *core.Request, q *wire.DescribeLogDirsRequest) ([]by
 }
 
 func (s *Service) explainBroker(c *core.Request, q *wire.DescribeLogDirsRequest) []byte {
-	var told any = DiskStatus{Full: !s.broker.Store.Space().Produce, FullWAL: s.broker.Store.FullWALDir()}
+	var told any = DiskStatus{
+		Full: !s.broker.Store.Space().Produce, FullWAL: s.broker.Store.FullWALDir(), FullInodes: s.broker.Store.DirWithoutInodes(),
+	}
 	if q.MillraceExplain[0] == AskBalance {
 		var balance reassignment.BalanceStatus
 		c.Blocked(func() { balance = s.reassignment.Explain(q.Topics) })

@@ -23,6 +23,8 @@ func (s *Service) ownProblems(image *catalog.Image) (all []Problem) {
 		default:
 			all = append(all, health.OfUsage(health.DiskFilling, id, v.Total, v.Free)...)
 		}
+		inodes := health.Inodes{Dir: v.Dir, Total: v.Inodes, Free: v.FreeInodes, Pending: v.PendingFiles, Full: v.InodesFull}
+		all = append(all, health.OfInodes(id, inodes)...)
 	}
 	if n := set.Readiness().Retired; n > 0 {
 		all = append(all, health.ReplicaRetired.Problem(health.OnBroker(id), fmt.Sprintf("broker %d has lost the log of %d of its shards", id, n)))
