@@ -38,6 +38,9 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	if b.web, err = o.startHTTP(); err == nil {
 		err = b.start(ctx, o)
 	}
+	for errors.Is(err, wiring.ErrMountsChanged) {
+		err = b.start(ctx, o)
+	}
 	if err != nil {
 		b.web.Close()
 		return nil, errors.Join(secrets.Hide(err), b.removeTemporary())

@@ -33,6 +33,8 @@ var actionCases = map[*health.Kind]actionCase{
 	health.LinkRelayed:     {nodes: 3, cause: cutLink},
 	health.CheckFailed:     {nodes: 3, cause: pauseBroker},
 
+	health.ReplacementWaiting: {nodes: 3, cause: startOnUnmountedVolume},
+
 	health.DiskStalled:     {nodes: 3, probed: true, cause: hangDisk},
 	health.DiskSlow:        {nodes: 3, probed: true, cause: slowDownDisk},
 	health.DiskFull:        {probed: true, cause: fillDataVolume(100)},

@@ -9,6 +9,12 @@ var (
 		Cause:  "the other brokers do not hear from it: its process has stopped, or the network between them has failed",
 		Action: "check its log and the network, and start it again; if its disk is lost, first run `millrace broker replace {broker}`",
 	})
+	ReplacementWaiting = define(Kind{
+		Name: "replacement-waiting", Severity: Error, Meaning: "A broker has an empty data directory, and its automatic replacement is not safe yet.",
+		Cause: "the old data directory may still be needed",
+		Action: "if the old disk exists, start the broker on it; otherwise remove the cause, or wait if it is the delay or another replacement; " +
+			"`millrace broker replace {broker}` skips these checks, and gives up records that only the old disk has",
+	})
 	BrokerStopping = define(Kind{
 		Name: "broker-stopping", Severity: Error, Meaning: "A broker is shutting down.",
 		Cause:  "it was asked to stop, and is handing its partitions to other leaders",

@@ -44,6 +44,9 @@ func (o *Options) OpenHost(temporary bool, blocked func(reason string)) (h host.
 			return host.Host{}, nil, err
 		}
 	}
+	if o.checkMounts, err = o.watchMounts(); err != nil {
+		return host.Host{}, nil, err
+	}
 	return machine.New(machine.Options{
 		Dir: o.Dir, WALDir: walDir, Disk: o.Disk, Log: o.Log, FreeMemory: node.PoolBytes(o.Memory),
 	})

@@ -17,6 +17,9 @@ type Options struct {
 	Log          *slog.Logger
 	Memory       int64
 	Certificates Certificates
+
+	// checkMounts is node.Config.CheckMounts. OpenHost sets it.
+	checkMounts func() (obstacle string, err error)
 }
 
 // Certificates has the fields of millrace.Certificates, which converts to it.
@@ -28,7 +31,7 @@ type Certificates struct {
 
 // Open adds to c what a node cannot open through the host interface. The plain settings of c must be filled in.
 func (o *Options) Open(c *node.Config, h host.Host) (err error) {
-	c.SchemaDecoder = new(schemaDecoder).parse
+	c.SchemaDecoder, c.CheckMounts = new(schemaDecoder).parse, o.checkMounts
 	if c.Listeners, err = o.listeners(h); err != nil {
 		return err
 	}

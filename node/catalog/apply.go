@@ -49,6 +49,8 @@ func Apply(image *Image, index uint64, c Command) (*Image, Result) {
 		result = next.fenceBroker(c)
 	case UnregisterBroker:
 		result = next.unregisterBroker(c)
+	case ReplaceDirectory:
+		result = c.replace(&next, image.Index)
 	case SetACLs:
 		result = next.setACLs(c)
 	case Checked:

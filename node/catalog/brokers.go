@@ -40,12 +40,15 @@ func (c LoseDirectory) put(w *writer) {
 	w.id(c.Directory)
 }
 
-func getAdmitBroker(r *reader) AdmitBroker {
-	return AdmitBroker{Node: r.Int32(), Directory: r.ID(), Peer: r.string()}
-}
-
-func getLoseDirectory(r *reader) LoseDirectory {
-	return LoseDirectory{Node: r.Int32(), Directory: r.ID()}
+func getMembershipCommand(kind byte, r *reader) Command {
+	node, directory := r.Int32(), r.ID()
+	switch kind {
+	case kindAdmitBroker:
+		return AdmitBroker{Node: node, Directory: directory, Peer: r.string()}
+	case kindReplaceDirectory:
+		return ReplaceDirectory{LoseDirectory{node, directory}, r.Unsigned()}
+	}
+	return LoseDirectory{node, directory}
 }
 
 // admit decides an AdmitBroker.

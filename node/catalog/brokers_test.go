@@ -76,3 +76,37 @@ func TestBrokersComeAndGo(t *testing.T) {
 		t.Fatalf("an id was given twice: %v", i.Controllers)
 	}
 }
+
+func TestReplaceDirectoryNeedsTheCheckedImage(t *testing.T) {
+	i := Empty()
+	decide(t, &i, Format{ClusterID: "c", Level: level.Nine}, "")
+	fence := func(node int32, fenced bool) {
+		b, _ := i.Broker(node)
+		decide(t, &i, FenceBroker{Node: node, Epoch: b.Epoch, Fenced: fenced}, "")
+	}
+	replace := func(node int32) ReplaceDirectory {
+		return ReplaceDirectory{LoseDirectory{Node: node, Directory: ID{byte(node)}}, i.Index}
+	}
+	for node := int32(1); node <= 2; node++ {
+		decide(t, &i, RegisterBroker{Node: node, Directory: ID{byte(node)}, Boots: 1}, "")
+		decide(t, &i, replace(node), "is alive")
+		fence(node, true)
+	}
+
+	beforeReturn := replace(1)
+	fence(1, false)
+	fence(1, true)
+	decide(t, &i, beforeReturn, "has changed")
+
+	first, second := replace(1), replace(2)
+	decide(t, &i, first, "")
+	decide(t, &i, second, "has changed")
+	var replacing int32
+	i.Document(Replacing, &replacing)
+	if _, gone := i.Gone.Get(ID{1}); !gone || i.Gone.Len() != 1 || replacing != 1 {
+		t.Errorf("got %d lost directories and the replacement of broker %d, want only that of broker 1", i.Gone.Len(), replacing)
+	}
+	if _, err := DecodeCommand(Encode(first, level.Nine), level.Eight); err == nil {
+		t.Error("got no error from a release of level 8, want it to reject the command")
+	}
+}

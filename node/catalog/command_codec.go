@@ -50,6 +50,8 @@ const (
 	kindAtomic     = 59
 
 	kindSpreadPartitions = 88
+	// Since level 9.
+	kindReplaceDirectory = 36
 )
 
 // commandLevel is the level of the cluster from which on there are commands of a kind.
@@ -69,6 +71,8 @@ func commandLevel(kind byte) level.Level {
 		return level.Six
 	case kindEndRestore, kindSetOwner, kindAtomic, kindSpreadPartitions:
 		return level.Seven
+	case kindReplaceDirectory:
+		return level.Nine
 	}
 	return level.One
 }
@@ -180,10 +184,8 @@ func DecodeCommand(b []byte, knows level.Level) (Command, error) {
 		c = getSetUser(r)
 	case kindSetToken:
 		c = getSetToken(r)
-	case kindAdmitBroker:
-		c = getAdmitBroker(r)
-	case kindLoseDirectory:
-		c = getLoseDirectory(r)
+	case kindAdmitBroker, kindLoseDirectory, kindReplaceDirectory:
+		c = getMembershipCommand(kind, r)
 	default:
 		if c = getMoveCommand(kind, r); c == nil {
 			return nil, fmt.Errorf("catalog: command kind %d is unknown to this release", kind)

@@ -83,6 +83,7 @@ var brings = [Newest + 1][]string{
 	Nine: {
 		"replicas that detect a return to snapshots of different moments",
 		"detection of torn transactions",
+		"automatic replacement of a broker that has lost its disk",
 	},
 }
 

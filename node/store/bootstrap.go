@@ -364,10 +364,13 @@ func (s *Set) pause(w host.Waiter, d time.Duration) error {
 }
 
 // cancelled reports whether Options.Cancel is set.
-func (s *Set) cancelled() bool {
-	if s.o.Cancel == nil {
+func (s *Set) cancelled() bool { return isSet(s.o.Cancel) }
+
+// isSet reports whether an optional future is set.
+func isSet(cancel *host.Future[struct{}]) bool {
+	if cancel == nil {
 		return false
 	}
-	_, ok := s.o.Cancel.Try()
+	_, ok := cancel.Try()
 	return ok
 }

@@ -124,7 +124,7 @@ func (s *Set) startCluster() error {
 		leave: func() { s.cluster.inbox.Post(shutdownEvent{}) }, transfer: s.o.Transfer, demoted: s.demoted}
 	s.space.changed = func(full bool) { s.cluster.inbox.Post(fullDisk{full}) }
 	s.heartbeats = host.NewQueue[heartbeat](s.host.Tasks, 1, heartbeats)
-	s.expiredSessions = host.NewSnapshot(s.host.Tasks, new([]int32))
+	s.expiredSessions = host.NewSnapshot(s.host.Tasks, new([]expiredSession))
 	if err := s.membership.startLinks(); err != nil {
 		return err
 	}

@@ -55,6 +55,7 @@
 //	level         records the feature level and the membership in the meta file
 //	voters        on the active controller, maintains the controller quorum (voters.go)
 //	renew         on the active controller, restores the replicas of replaced disks (lost_replicas.go)
+//	replacement   on the active controller, records that an automatically replaced broker is in sync (replacement.go)
 //	rescue        on the active controller, recovers shards that have lost their quorum (rescue.go)
 //
 // The local catalog image may be stale. The reconciler therefore drops a partition that is absent from the image only
@@ -93,6 +94,11 @@
 // directory that was declared lost never returns; the catalog records it permanently. Its broker joins with a new
 // directory and regains the vote through joint consensus. Its partitions are reassigned to shards that include the new
 // directory (lost_replicas.go).
+//
+// With automatic replacement, an empty node first asks as a guest to have its old directory declared lost
+// (replacement_request.go). The active controller does that once the directory has been unreachable for a set time, no
+// other replacement is unfinished (replacement.go), and a majority of each of its shards confirms that it is complete
+// without it (replacement_confirm.go). The node then joins. docs/decisions/0055 gives the reasons.
 //
 // A node whose peer address has changed can dial the others, but cannot register until they dial it. It announces the
 // address on its own connections, and they use that until the catalog has it (address.go).
@@ -256,6 +262,9 @@
 //	                      generation, level, controllers and peers as in meta
 //	call 9, votes         version u8 (0) | replicas that get a vote: count u, number u ... | those that lose it, likewise;
 //	                      response: the reason for a rejection, as text, or nothing
+//	call 10, replace      since level 9, JSON both ways: the request of call 8, cluster, delayMs, obstacle; next (start, join, wait or
+//	                      ask-another), reason. A guest cannot know the level; an older release rejects the call.
+//	call 11, confirm      since level 9, JSON both ways: node; directory, reachable, complete (shard ids)
 //	call 16, source       version u8 (0) | the shard that partitions leave u | count u, { topic id 16 | index z | number of the move u |
 //	                      1 to seal it u8 } ...; response: version u8 (0) | count u, { shard.Stage u8; unless it is 0: leader epoch z |
 //	                      partition.Manifest b } ...

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"millrace/net/peer"
+	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/level"
 )
@@ -73,7 +74,6 @@ func NodeOf(d host.Disk) (int32, bool) {
 // Join registers a data directory as a new broker of a cluster and returns its node id; Open then starts it. A
 // directory that already belongs to a cluster is left unchanged.
 func Join(h host.Host, o JoinOptions) (int32, error) {
-	o.Knows = cmp.Or(o.Knows, level.Newest)
 	identity, lock, err := openGuest(h, o.Node)
 	if err != nil || identity.formed() {
 		if lock != nil {
@@ -86,21 +86,9 @@ func Join(h host.Host, o JoinOptions) (int32, error) {
 	if err != nil {
 		return 0, err
 	}
-	if o.Listen == "" {
-		o.Listen = "127.0.0.1:0"
-		if slices.ContainsFunc(through, func(p peer.Address) bool { return !peer.Loopback(p.Addr) }) {
-			o.Listen = reachable(":0", o.Host)
-		}
-	}
-	listener, err := transportOrDefault(h, o.Transport).Listen(o.Listen)
+	addr, err := o.peerAddress(h, through)
 	if err != nil {
-		return 0, fmt.Errorf("listen for peers on %s: %w", o.Listen, err)
-	}
-	addr := cmp.Or(o.Advertise, reachable(listener.Addr(), o.Host))
-	listener.Close()
-	if o.Transition.Open(o.Secret, o.Transport != nil) && !peer.Loopback(addr) {
-		return 0, fmt.Errorf("peer address %s is reachable from other machines: "+
-			"configure a cluster secret or peer certificates on all nodes", addr)
+		return 0, err
 	}
 	a, err := requestJoin(h, &identity, &o, through, addr, host.Never)
 	if err != nil {
@@ -114,6 +102,33 @@ func Join(h host.Host, o JoinOptions) (int32, error) {
 	}
 	h.Log.Info("joined the cluster", "cluster", a.Cluster, "node", a.Node)
 	return a.Node, nil
+}
+
+// peerAddress returns the peer address that the node advertises when it joins through these brokers.
+func (o *JoinOptions) peerAddress(h host.Host, through []peer.Address) (string, error) {
+	listen := o.Listen
+	if listen == "" {
+		listen = anyPort
+		if slices.ContainsFunc(through, func(p peer.Address) bool { return !peer.Loopback(p.Addr) }) {
+			listen = reachable(":0", o.Host)
+		}
+	}
+	listener, err := transportOrDefault(h, o.Transport).Listen(listen)
+	if err != nil {
+		return "", fmt.Errorf("listen for peers on %s: %w", listen, err)
+	}
+	addr := cmp.Or(o.Advertise, reachable(listener.Addr(), o.Host))
+	listener.Close()
+	if o.Transition.Open(o.Secret, o.Transport != nil) && !peer.Loopback(addr) {
+		return "", fmt.Errorf("peer address %s is reachable from other machines: "+
+			"configure a cluster secret or peer certificates on all nodes", addr)
+	}
+	return addr, nil
+}
+
+// request returns the join request of a node that advertises the peer address addr.
+func (o *JoinOptions) request(node int32, directory catalog.ID, addr string) joinRequest {
+	return joinRequest{Version: introductionVersion, Node: node, Directory: directory.String(), Peer: addr, Knows: cmp.Or(o.Knows, level.Newest)}
 }
 
 // admitted fills in the identity from a successful join response. addr is this node's peer address.
@@ -235,21 +250,12 @@ func guestNode(i *Identity) int32 {
 func requestJoin(
 	h host.Host, identity *Identity, o *JoinOptions, through []peer.Address, addr string, deadline host.Instant,
 ) (*joinResponse, error) {
-	self := identity.hello()
-	self.Node = guestNode(identity)
-	g := newJoinHandler(h.Tasks, o.ClusterID)
-	contacts := newJoinContacts(h, through)
-	links, err := peer.Start(h, peer.Options{
-		Self: self, Peers: contacts.dialled(), Secret: o.Secret, Transport: o.Transport, Certified: o.Transport != nil,
-		Transition: o.Transition,
-	}, g)
+	g, err := dialAsGuest(h, identity, o, through)
 	if err != nil {
 		return nil, err
 	}
-	defer links.Close()
-	request, err := json.Marshal(joinRequest{
-		Version: introductionVersion, Node: identity.Node, Directory: identity.Directory.String(), Peer: addr, Knows: o.Knows,
-	})
+	defer g.links.Close()
+	request, err := json.Marshal(o.request(identity.Node, identity.Directory, addr))
 	if err != nil {
 		return nil, fmt.Errorf("encode join request: %w", err)
 	}
@@ -262,11 +268,8 @@ func requestJoin(
 	// a warning.
 	lastError := "no broker responded"
 	for remind := h.Clock.Now().Add(remindEvery); h.Clock.Now() < deadline; {
-		if contacts.widen(h.Clock.Now()) {
-			links.SetPeers(contacts.dialled())
-		}
-		for _, p := range contacts.dialled() {
-			response, err := links.Call(p.Node, callAdmit, request, min(deadline, h.Clock.Now().Add(2*proposalTimeout)))
+		for _, p := range g.dialled(h.Clock.Now()) {
+			response, err := g.links.Call(p.Node, callAdmit, request, min(deadline, h.Clock.Now().Add(2*proposalTimeout)))
 			if err != nil {
 				if errors.Is(err, peer.ErrServed) {
 					lastError = fmt.Sprintf("broker %d: %v", p.Node, err)
@@ -276,7 +279,7 @@ func requestJoin(
 			}
 			return readJoinResponse(p.Node, response)
 		}
-		reason, final := g.verdict(through, len(links.Dialled()) > 0, h.Clock.Now())
+		reason, final := g.verdict(h.Clock.Now())
 		if final {
 			return nil, fmt.Errorf("the cluster rejected the join request: %s", reason)
 		}
@@ -286,10 +289,8 @@ func requestJoin(
 			h.Log.Warn("still waiting for a broker to admit this node", "peers", through, "reason", lastError)
 		}
 		w.WaitUntil(h.Clock.Now().Add(askEvery))
-		if o.Cancel != nil {
-			if _, cancelled := o.Cancel.Try(); cancelled {
-				return nil, errStopped
-			}
+		if isSet(o.Cancel) {
+			return nil, errStopped
 		}
 	}
 	return nil, errors.New(lastError)

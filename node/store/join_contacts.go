@@ -41,3 +41,38 @@ func (c *joinContacts) widen(now host.Instant) bool {
 	c.count, c.widenAt = min(c.count+contactsAtOnce, len(c.all)), now.Add(widenContactsEvery)
 	return true
 }
+
+// guestLinks are the connections of a guest to its contacts.
+type guestLinks struct {
+	links    *peer.Links
+	handler  *joinHandler
+	contacts *joinContacts
+}
+
+// dialAsGuest starts to dial brokers of a cluster. The caller closes the links.
+func dialAsGuest(h host.Host, identity *Identity, o *JoinOptions, through []peer.Address) (*guestLinks, error) {
+	self := identity.hello()
+	self.Node = guestNode(identity)
+	handler, contacts := newJoinHandler(h.Tasks, o.ClusterID), newJoinContacts(h, through)
+	links, err := peer.Start(h, peer.Options{
+		Self: self, Peers: contacts.dialled(), Secret: o.Secret, Transport: o.Transport, Certified: o.Transport != nil,
+		Transition: o.Transition,
+	}, handler)
+	if err != nil {
+		return nil, err
+	}
+	return &guestLinks{links, handler, contacts}, nil
+}
+
+// dialled returns the contacts to ask, after it has dialled more if that is due.
+func (g *guestLinks) dialled(now host.Instant) []peer.Address {
+	if g.contacts.widen(now) {
+		g.links.SetPeers(g.contacts.dialled())
+	}
+	return g.contacts.dialled()
+}
+
+// verdict is joinHandler.verdict for all contacts.
+func (g *guestLinks) verdict(now host.Instant) (reason string, final bool) {
+	return g.handler.verdict(g.contacts.all, len(g.links.Dialled()) > 0, now)
+}

@@ -51,28 +51,8 @@ func (m *membership) admitBroker(q *joinRequest, directory catalog.ID, guest boo
 			return &joinResponse{Refused: err.Error()}, nil
 		}
 	}
-	wildcardNode := int32(-1)
-	for _, b := range s.Catalog().Brokers.All {
-		for _, l := range b.Listeners {
-			if ip, err := netip.ParseAddr(l.Host); err == nil && ip.IsUnspecified() {
-				wildcardNode = b.Node
-			}
-		}
-	}
-	admitted := func(c catalog.Member) bool { return c.Directory == directory }
-	switch image := s.Catalog(); {
-	case wildcardNode >= 0 && !slices.ContainsFunc(image.Controllers, admitted):
-		return &joinResponse{Refused: fmt.Sprintf("broker %d advertises a wildcard address, "+
-			"which clients of the other brokers cannot connect to: restart it with --advertise HOST:PORT", wildcardNode)}, nil
-	case q.Knows < image.Level():
-		return &joinResponse{Refused: fmt.Sprintf("the cluster is at feature level %d, "+
-			"but this release supports levels up to %d only: use a newer release", image.Level(), q.Knows)}, nil
-	case s.o.RefuseJoins && !slices.ContainsFunc(image.Controllers, admitted):
-		return &joinResponse{Refused: "clients of this cluster must authenticate, so brokers must too: " +
-			"start all of them with --secret-file or --peer-certificate"}, nil
-	case s.o.PeerTransition.Open(s.o.Secret, s.o.PeerTransport != nil) && !peer.Loopback(q.Peer):
-		return &joinResponse{Refused: fmt.Sprintf("the peer address of the new node, %s, is not a loopback address, "+
-			"and the cluster has neither a secret nor certificates", q.Peer)}, nil
+	if refusal := s.joinRefusal(s.Catalog(), q, directory); refusal != "" {
+		return &joinResponse{Refused: refusal}, nil
 	}
 	r := s.Change(catalog.AdmitBroker{Node: q.Node, Directory: directory, Peer: q.Peer},
 		s.host.Clock.Now().Add(proposalTimeout))
@@ -96,6 +76,34 @@ func (m *membership) admitBroker(q *joinRequest, directory catalog.ID, guest boo
 		Node: own.Node, Replica: own.Replica, Cluster: image.ClusterID, Generation: image.Generation, Level: image.Level(),
 		Controllers: controllersToMeta(m.replicasWith(own)), Peers: peersToMeta(m.allPeers()),
 	}, nil
+}
+
+// joinRefusal returns why the configuration or the release of a node keeps it from joining, or "".
+func (s *Set) joinRefusal(image *catalog.Image, q *joinRequest, directory catalog.ID) string {
+	wildcardNode := int32(-1)
+	for _, b := range image.Brokers.All {
+		for _, l := range b.Listeners {
+			if ip, err := netip.ParseAddr(l.Host); err == nil && ip.IsUnspecified() {
+				wildcardNode = b.Node
+			}
+		}
+	}
+	admitted := slices.ContainsFunc(image.Controllers, func(c catalog.Member) bool { return c.Directory == directory })
+	switch {
+	case wildcardNode >= 0 && !admitted:
+		return fmt.Sprintf("broker %d advertises a wildcard address, "+
+			"which clients of the other brokers cannot connect to: restart it with --advertise HOST:PORT", wildcardNode)
+	case q.Knows < image.Level():
+		return fmt.Sprintf("the cluster is at feature level %d, "+
+			"but this release supports levels up to %d only: use a newer release", image.Level(), q.Knows)
+	case s.o.RefuseJoins && !admitted:
+		return "clients of this cluster must authenticate, so brokers must too: " +
+			"start all of them with --secret-file or --peer-certificate"
+	case s.o.PeerTransition.Open(s.o.Secret, s.o.PeerTransport != nil) && !peer.Loopback(q.Peer):
+		return fmt.Sprintf("the peer address of the new node, %s, is not a loopback address, "+
+			"and the cluster has neither a secret nor certificates", q.Peer)
+	}
+	return ""
 }
 
 // replicasWith returns the catalog's replicas including own, sorted by node.

@@ -11,6 +11,7 @@ import (
 	"millrace/net/peer"
 	"millrace/node/catalog"
 	"millrace/node/host"
+	"millrace/node/level"
 	"millrace/node/ordered"
 	"millrace/node/shard"
 	"millrace/wal"
@@ -27,6 +28,8 @@ const (
 	callLevel      = 7  // asks for the highest supported feature level: see level.go
 	callAdmit      = 8  // is a join request: see join.go
 	callConfChange = 9  // promotes and demotes controller quorum voters: see votes.go
+	callReplace    = 10 // asks for an automatic replacement: see replacement.go
+	callConfirm    = 11 // asks which replicas are complete: see replacement_confirm.go
 	callMoves      = 16 // is the first of the reassignment calls: see move_wire.go
 	callMovesEnd   = 24
 	callFill       = 32
@@ -45,6 +48,9 @@ const unknownCall = "this release does not know calls of"
 
 // IsUnknownCall reports whether a peer has responded with ErrUnknownCall, of which only the text arrives.
 func IsUnknownCall(err error) bool { return strings.Contains(err.Error(), unknownCall) }
+
+// errGuestCall is the response of all releases to a call that they do not accept from a guest. Peers match its text.
+var errGuestCall = errors.New("a node outside the cluster may send only join requests")
 
 // The kinds of one-way messages between nodes.
 const (
@@ -105,8 +111,14 @@ func (h handler) Serve(from int32, kind uint8, request []byte) ([]host.Part, fun
 	case kind == callAdmit:
 		response, err := h.serveAdmit(from, request)
 		return []host.Part{{Bytes: response}}, nil, err
+	case kind == callReplace && h.set.o.Knows >= level.Nine:
+		response, err := h.serveReplace(from, request)
+		return []host.Part{{Bytes: response}}, nil, err
 	case guest(from):
-		return nil, nil, errors.New("a node outside the cluster may send only join requests")
+		return nil, nil, errGuestCall
+	case kind == callConfirm:
+		response, err := h.serveConfirm(request)
+		return []host.Part{{Bytes: response}}, nil, err
 	case kind == callIntroduce:
 		if _, err := decodeIntroduction(request); err != nil {
 			return nil, nil, err

@@ -332,5 +332,5 @@ func memberNodes(s *shard.Shard) []int32 {
 	return slices.Compact(nodes)
 }
 
-// guest reports whether a node id is that of a non-member, which may send only join requests.
+// guest reports whether a node id is that of a non-member, which may only ask to join or to be replaced.
 func guest(node int32) bool { return node < 0 }

@@ -36,6 +36,7 @@ func Open(h host.Host, o Options) (*Set, error) {
 	s.observeDisk()
 	s.pair = newWALPair(s.host, s.o.DataDir)
 	s.space, s.membership = newSpaceMonitor(s.tasks, &s.o, s.numbers), &membership{set: s}
+	s.replacements = newReplacements(s)
 	if err := s.open(); err != nil {
 		s.shutDown()
 		return nil, err
@@ -216,6 +217,7 @@ func (s *Set) startTasks() {
 	s.task("peers", s.membership.followPeers)
 	s.task("voters", s.keepVoters)
 	s.task("renew", s.renewShards)
+	s.task("replacement", s.replacements.follow)
 	s.task("rescue", s.rescueShards)
 	s.task("relieve", s.relieveFenced)
 	s.task("ticker", (&ticker{s.tasks, s.shards, s.changes, s.resumed}).run)

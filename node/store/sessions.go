@@ -51,6 +51,13 @@ type session struct {
 	fencing bool
 }
 
+// expiredSession is the published state of a session that has timed out.
+type expiredSession struct {
+	node      int32
+	epoch     int64
+	renewedAt host.Instant
+}
+
 func newSessions(s *Set) *sessions { return &sessions{set: s, brokers: map[int32]*session{}} }
 
 // run sends a heartbeat in each interval or, on the active controller, checks all sessions.
@@ -151,7 +158,7 @@ func (s *sessions) unobserved(now host.Instant) time.Duration {
 func (s *sessions) check(now host.Instant) {
 	kept := make(map[int32]*session, len(s.brokers)) // rebuilt to drop unregistered brokers
 	unobserved := s.unobserved(now)
-	var expired []int32
+	var expired []expiredSession
 	for _, b := range s.set.Catalog().Brokers.All {
 		known := s.brokers[b.Node]
 		if known == nil || known.epoch != b.Epoch { // a new registration starts a new session
@@ -167,7 +174,7 @@ func (s *sessions) check(now host.Instant) {
 		}
 		timedOut := now.Sub(known.renewedAt) > s.timeout(b.Node)
 		if timedOut {
-			expired = append(expired, b.Node)
+			expired = append(expired, expiredSession{b.Node, known.epoch, known.renewedAt})
 		}
 		s.decide(b, known, timedOut, now)
 	}
@@ -205,9 +212,9 @@ func (s *sessions) decide(b *catalog.Broker, known *session, timedOut bool, now 
 	s.set.catalog.Propose(catalog.Encode(command, s.set.Catalog().Level()))
 }
 
-func (s *sessions) publishExpired(nodes []int32) {
-	if !slices.Equal(nodes, *s.set.expiredSessions.Peek()) {
-		s.set.expiredSessions.Store(&nodes)
+func (s *sessions) publishExpired(expired []expiredSession) {
+	if !slices.Equal(expired, *s.set.expiredSessions.Peek()) {
+		s.set.expiredSessions.Store(&expired)
 	}
 }
 
@@ -215,5 +222,16 @@ func (s *sessions) publishExpired(nodes []int32) {
 // session timeout. Expensive reactions need this evidence. Being fenced is not enough: a broker is fenced at once when
 // it withdraws or shuts down, and stays so for a moment after its return.
 func (s *Set) sessionExpired(node int32) bool {
-	return slices.Contains(*s.expiredSessions.Peek(), node)
+	_, expired := s.expiredSession(node)
+	return expired
+}
+
+// expiredSession returns the session of a broker for which sessionExpired holds.
+func (s *Set) expiredSession(node int32) (expiredSession, bool) {
+	for _, session := range *s.expiredSessions.Peek() {
+		if session.node == node {
+			return session, true
+		}
+	}
+	return expiredSession{}, false
 }

@@ -239,10 +239,11 @@ type Set struct {
 	cluster    *cluster
 	heartbeats *host.Queue[heartbeat]
 	// expiredSessions lists the brokers for which sessionExpired holds.
-	expiredSessions *host.Snapshot[[]int32]
+	expiredSessions *host.Snapshot[[]expiredSession]
 	leadership      *leadership
-	// membership is never nil.
-	membership *membership
+	// membership and replacements are never nil.
+	membership   *membership
+	replacements *replacements
 
 	fillers   fillers
 	creator   *creator

@@ -9,7 +9,7 @@ import (
 	"millrace/node/store"
 )
 
-// ownProblems returns the problems of this broker's volumes, replicas and links.
+// ownProblems returns the problems of this broker's volumes, replicas and links, and the replacements that it has postponed.
 func (s *Service) ownProblems(image *catalog.Image) (all []Problem) {
 	set, id := s.broker.Store, s.broker.Config.NodeID
 	for _, v := range set.Volumes() {
@@ -28,6 +28,10 @@ func (s *Service) ownProblems(image *catalog.Image) (all []Problem) {
 	}
 	if n := set.Readiness().Retired; n > 0 {
 		all = append(all, health.ReplicaRetired.Problem(health.OnBroker(id), fmt.Sprintf("broker %d has lost the log of %d of its shards", id, n)))
+	}
+	for _, w := range set.WaitingReplacements() {
+		message := fmt.Sprintf("broker %d has an empty data directory, and waits for automatic replacement", w.Node)
+		all = append(all, health.ReplacementWaiting.Because(health.OnBroker(w.Node), message, w.Reason))
 	}
 	all = append(all, s.corruptRecords(image)...)
 	all = append(all, s.relayedLinks()...)

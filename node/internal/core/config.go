@@ -61,6 +61,9 @@ type Config struct {
 	// Blocked, if not nil, is called repeatedly while Start cannot complete without an operator. It must not block.
 	// An empty reason means that the start continues.
 	Blocked func(reason string)
+	// CheckMounts returns why the broker's directories are not on mounted volumes, or "". broker.auto.replace.enable needs it, and
+	// calls it repeatedly while the data directory is empty. An error ends the start.
+	CheckMounts func() (obstacle string, err error)
 	// DataDir is the path that is reported to clients as the data directory. It is never opened.
 	DataDir string
 	// Properties are broker configs under Kafka's names, as in server.properties; see node/config. They override the defaults,

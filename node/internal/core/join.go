@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -44,7 +45,7 @@ func (c *Config) applyPin() error {
 	return nil
 }
 
-// joinCluster joins an existing cluster with an empty data directory, if that is configured.
+// joinCluster joins an existing cluster with an empty data directory, if that is configured or the broker is replaced automatically.
 func (b *Broker) joinCluster() error {
 	c := b.Config
 	if c.given != nil {
@@ -54,18 +55,13 @@ func (b *Broker) joinCluster() error {
 		if err := c.checkAdvertised(); err != nil {
 			return err
 		}
-		o := store.JoinOptions{
-			Transition: c.PeerTransition,
-			Node:       c.NodeID, ClusterID: c.ClusterID, Listen: c.PeerListen, Host: c.peerHost(), Advertise: c.PeerAdvertise, Secret: c.Secret, Transport: c.PeerTransport, Cancel: c.Cancel, Knows: c.Level,
-			Through: func() ([]peer.Address, error) {
-				through, err := c.Join()
-				var list []peer.Address
-				for _, p := range through {
-					list = append(list, peer.Address{Node: p.Node, Addr: p.Addr})
-				}
-				return list, err
-			},
-		}
+	}
+	o := c.joinOptions()
+	replaced, err := b.awaitReplacement(o)
+	if err != nil {
+		return fmt.Errorf("wait for automatic replacement: %w", err)
+	}
+	if c.Join != nil || replaced {
 		node, err := store.Join(b.Host, o)
 		if err != nil {
 			return fmt.Errorf("join a cluster: %w", err)
@@ -79,6 +75,25 @@ func (b *Broker) joinCluster() error {
 		b.Settings = newSettings(c, config.Map(static))
 	}
 	return nil
+}
+
+func (c *Config) joinOptions() store.JoinOptions {
+	o := store.JoinOptions{
+		Node: c.NodeID, ClusterID: c.ClusterID, Listen: c.PeerListen, Host: c.peerHost(), Advertise: c.PeerAdvertise,
+		Secret: c.Secret, Transport: c.PeerTransport, Transition: c.PeerTransition, Cancel: c.Cancel, Knows: c.Level,
+		Through: func() ([]peer.Address, error) {
+			through, err := c.contacts()
+			var list []peer.Address
+			for _, p := range through {
+				list = append(list, peer.Address{Node: p.Node, Addr: p.Addr})
+			}
+			return list, err
+		},
+	}
+	if i := slices.IndexFunc(c.Peers, func(p Peer) bool { return p.Node == c.NodeID }); i >= 0 {
+		o.Advertise = cmp.Or(o.Advertise, c.Peers[i].Addr)
+	}
+	return o
 }
 
 // peerHost returns the host name for peers, which is the one advertised to clients.

@@ -48,6 +48,9 @@ func (c *Config) properties(h host.Host) (config.Map, error) {
 	if err := c.applyPin(); err != nil {
 		return nil, err
 	}
+	if err := c.checkReplacement(config.Layers{Static: config.Map(known)}); err != nil {
+		return nil, err
+	}
 	if err := c.checkFirstStart(h, known); err != nil {
 		return nil, err
 	}
