@@ -36,6 +36,8 @@ type broker struct {
 	// marks a broker that is being or has been decommissioned. operatorManaged means that the membership workload
 	// decides when it restarts while it is lost.
 	joins, hasNodeID, leaves, operatorManaged bool
+	// onLostStart, if not nil, lets a lost broker start, and is called when it has.
+	onLostStart func(*node.Broker)
 	// startErr is the error with which a lost broker refused to start.
 	startErr error
 	// siteConfig, if not nil, configures a broker of an additional cluster; see site.go. booting is the host of the
@@ -56,6 +58,9 @@ func (b *broker) boot() {
 		if err != nil {
 			b.exit(fmt.Errorf("start: %w", err))
 			return
+		}
+		if b.onLostStart != nil {
+			b.onLostStart(running)
 		}
 		if b.lost != "" {
 			b.trial.violate(checks.D19, "%s rejoined with its old identity although %s", b.node.Name(), b.lost)
@@ -128,11 +133,11 @@ func (b *broker) exit(err error) {
 	t := b.trial
 	t.world.Note("%s ends: %v", b.node.Name(), err)
 	switch {
-	case b.lost != "":
+	case b.lost == lostReturned && strings.Contains(err.Error(), "was given up"), b.lost != "" && b.onLostStart == nil:
 		b.startErr = err // a lost broker is expected to refuse to start
 	case b.node.Damaged() > 0 && (t.corruptsWAL() || t.majorityLost):
 		b.lost = fmt.Sprintf("its WAL is corrupt: %v", err)
-	case b.operatorManaged && strings.Contains(err.Error(), " another") &&
+	case b.operatorManaged && b.onLostStart == nil && strings.Contains(err.Error(), " another") &&
 		!strings.Contains(err.Error(), "the cluster answers"):
 		// The controller has declared the old disk lost, but the peers that this broker reached do not know yet. A
 		// later start will succeed.
@@ -201,9 +206,9 @@ func (t *trial) keepRunning(except *broker) {
 }
 
 // awaitsRefusal reports whether a lost broker should be started in order to check that it refuses to rejoin the
-// cluster.
+// cluster, or that it waits for an automatic replacement.
 func (b *broker) awaitsRefusal() bool {
-	return (b.lost == lostWiped || b.lost == lostStale || b.lost == lostRemoved || b.lost == lostDeclared) &&
+	return slices.Contains([]string{lostWiped, lostStale, lostRemoved, lostDeclared, lostEmptied, lostReturned}, b.lost) &&
 		b.startErr == nil
 }
 
@@ -212,6 +217,8 @@ const (
 	lostStale    = "its disk was replaced by an old copy"
 	lostRemoved  = "it was removed from the cluster"
 	lostDeclared = "its disk was declared lost"
+	lostEmptied  = "its disk is empty, and awaits automatic replacement"
+	lostReturned = "its old disk has returned during an automatic replacement"
 )
 
 // liveBrokers returns the brokers that are not lost. Some of them may be down.

@@ -20,7 +20,7 @@ import (
 // In some plans the cluster's membership changes under load and faults. Brokers join with empty directories, up to
 // maxBrokers. Some are decommissioned (drained, stopped and removed) and then started again. One loses its disk,
 // which is declared lost, and returns with an empty one. The operator sends the same requests as the CLI.
-// membership_end.go checks that every change has completed.
+// membership_automatic.go has replacements without an operator. membership_end.go checks that every change has completed.
 
 // membershipChanges is the workload of Plan.Builds: an operator who applies the changes in order.
 type membershipChanges struct {
@@ -34,6 +34,8 @@ type membershipChanges struct {
 	waitingFor, obstacle string
 	// catchUp is the extra time that throttled replication may need.
 	catchUp time.Duration
+	// automatic is nil until an automatic replacement begins.
+	automatic *automaticReplacement
 }
 
 func newMembershipChanges(t *trial) workload {
@@ -112,6 +114,9 @@ func (x *membershipChanges) apply(p *MembershipChangePlan) bool {
 	b := t.brokers[p.Node-1]
 	switch p.Kind {
 	case changeReplace:
+		if p.Automatic != nil {
+			return x.replaceAutomatically(b, p)
+		}
 		return x.replace(b, p)
 	case changeVote:
 		return x.toggleVoter(b, p)
@@ -315,8 +320,13 @@ func (x *membershipChanges) replace(b *broker, p *MembershipChangePlan) bool {
 	}
 	b.operatorManaged = false
 	t.world.Struck("broker replaced")
+	return x.awaitRestoredReplicas(b)
+}
+
+// awaitRestoredReplicas waits until neither the metadata nor a partition has a replica on a lost disk of b.
+func (x *membershipChanges) awaitRestoredReplicas(b *broker) bool {
 	return x.awaitVoters() && x.await("replacements for the replicas on a lost disk", func() bool {
-		x.obstacle = t.oracle.shards.replicaOnLostDisk(b.id)
+		x.obstacle = x.t.oracle.shards.replicaOnLostDisk(b.id)
 		return x.obstacle == ""
 	})
 }

@@ -26,6 +26,8 @@ type MembershipChangePlan struct {
 	Returns bool `json:",omitempty"`
 	// Old starts a replaced broker once from its old disk after that was declared lost. The start must be refused.
 	Old bool `json:",omitempty"`
+	// Automatic, if not nil, leaves a replacement to the cluster. Returns and Old then have no effect.
+	Automatic *AutomaticPlan `json:",omitempty"`
 	// At, if not nil, is a crash point for the first start with an empty directory.
 	At *sim.CrashPoint `json:",omitempty"`
 	// First selects the broker that the operator asks first.
@@ -77,7 +79,7 @@ func addMembershipChanges(d *sim.Draws, p *Plan) {
 		case changeVote:
 			b.Node, b.At = 1+int(d.Below(int64(total))), nil
 		case changeReplace:
-			b.Node, b.Old = victim, d.Chance(0.3)
+			b.Node, b.Old, b.Automatic = victim, d.Chance(0.3), drawAutomatic(p, victim)
 		case changeRemove:
 			if members <= minBrokers { // postpone the removal until a broker has joined, or drop it if none will
 				if !slices.Contains(kinds, changeJoin) {
@@ -158,6 +160,9 @@ func (b *MembershipChangePlan) check(nodes int) error {
 		b.Node < 0 || (b.Node == 0 && b.Kind != changeJoin) || b.Node > maxBrokers(nodes) {
 		return fmt.Errorf("there is no change %q of broker %d of %d", b.Kind, b.Node, nodes)
 	}
+	if a := b.Automatic; a != nil && (b.Kind != changeReplace || a.Second < 0 || (a.Second > 0 && a.ReturnAfter <= 0)) {
+		return fmt.Errorf("there is no automatic change %q with the second broker %d, which returns after %v", b.Kind, a.Second, a.ReturnAfter)
+	}
 	return nil
 }
 
@@ -187,6 +192,9 @@ func (b *MembershipChangePlan) describe() string {
 		text = fmt.Sprintf("%s joins or leaves the controller quorum %s", nodeName(b.Node), when)
 	case changeReplace:
 		text = fmt.Sprintf("%s loses its disk %s and comes back with an empty one", nodeName(b.Node), when)
+		if b.Automatic != nil {
+			text += b.Automatic.describe()
+		}
 	}
 	if b.At != nil {
 		text += fmt.Sprintf("; it crashes during its first start: %v", *b.At)

@@ -187,6 +187,12 @@ var (
 	M6 = define("M6", Reassignments,
 		"the leader epochs of a partition's new shard exceed all that its old shard can reach",
 		"clients keep the old leader and ignore the new one")
+	M7 = define("M7", Reassignments,
+		"a broker is replaced automatically only on a mounted volume, and after its old directory was unreachable for the delay",
+		"a disk that is only late or not mounted is given up for good")
+	M8 = define("M8", Reassignments,
+		"an automatic replacement leaves every partition a majority, and waits for the previous one",
+		"the cluster gives up the only disks that have acknowledged records")
 )
 
 // Failures that no numbered check reports.
