@@ -216,7 +216,7 @@ schemas: build ## the same requests to Millrace's Schema Registry and to the run
 chart: ## the Helm chart: rendered, and validated against the Kubernetes schemas (Helm or micromamba, Python 3 with venv)
 	.ci/chart/run
 
-kubernetes: static ## the chart's procedures on real Kubernetes, under load; SCENARIOS=upgrade, production, cert_manager or plaintext selects (as chart, and micromamba, Debian, iproute2, iptables, cgroup v1, root)
+kubernetes: static ## the chart's procedures on real Kubernetes, under load; SCENARIOS=upgrade, production, cert_manager, plaintext or replacement selects (as chart, and micromamba, Debian, iproute2, iptables, cgroup v1, root)
 	.ci/chart/run build/millrace $(SCENARIOS)
 
 containers: static ## the container image under runc with cgroup limits, as Compose files for Kafka's images describe (runc, iproute2, root)

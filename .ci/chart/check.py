@@ -131,6 +131,21 @@ def check_production():
         want(f"{setting} is refused because of {cause} ({result.stderr})", result.returncode != 0 and cause in result.stderr, True)
 
 
+def check_auto_replace() -> None:
+    def configs(*flags: str) -> list[str]:
+        arguments = pod_template(*flags)["spec"]["containers"][0]["args"]
+        return [a.removeprefix("--override=broker.auto.replace.") for a in arguments if "broker.auto.replace." in a]
+
+    enabled = "--set=autoReplace.enabled=true"
+    want("the configs by default", configs(PINNED), [])
+    want("the configs of a new cluster", configs(enabled), [])
+    want("the configs", configs(PINNED, enabled), ["enable=true", "delay.ms=300000", "mount.points=/data"])
+    want("the configs with a WAL volume", configs(PINNED, enabled, "--set=storage.wal.size=4Gi,autoReplace.delaySeconds=3600"),
+         ["enable=true", "delay.ms=3600000", "mount.points=/data,/wal"])
+    result = template(r"--set=config.broker\.auto\.replace\.enable=true")
+    want(f"the config is refused ({result.stderr})", "use autoReplace" in result.stderr, True)
+
+
 def check_kafka_rules() -> None:
     values = {"metrics": {"serviceMonitor": {"enabled": True, "interval": "15s"}, "kafkaRules": {"enabled": True, "labels": {"role": "rules"}}}}
 
@@ -204,6 +219,7 @@ def check_reused_values():
 check_rendering()
 check_store_access()
 check_production()
+check_auto_replace()
 check_kafka_rules()
 check_apply()
 check_removed_values()

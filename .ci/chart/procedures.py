@@ -247,7 +247,48 @@ def plaintext(operator, _):
     operator.type("kubectl delete -f docs/deploy/kubernetes/millrace.yaml\nkubectl delete pvc,secrets --all")
 
 
-SCENARIOS = {scenario.__name__: scenario for scenario in (upgrade, production, cert_manager, plaintext)}
+def directories() -> list[str]:
+    """Returns the id of each broker's data directory."""
+    volumes = (STATE / "volumes" / get("pvc", f"data-{name}")["spec"]["volumeName"] for name in pods())
+    return [json.loads((volume / "broker/meta").read_text())["directory.id"] for volume in volumes]
+
+
+def replacement(operator: Operator, _: Controllers) -> None:
+    flags = "--set autoReplace.enabled=true,autoReplace.delaySeconds=15,storage.wal.size=4Gi"
+    operator.follow("Installing", lambda script: script.replace("helm install", f"helm install {flags}"))
+    load = Load("orders", operator.client_settings())
+    operator.follow("Pinning the cluster")
+    settled(operator, load)
+    first = directories()
+
+    step("a bind mount may be an empty mount point, so the broker waits")
+    run("kubectl", "delete", "pvc", "data-millrace-2", "wal-millrace-2", "--wait=false")
+    run("kubectl", "delete", "pod", "millrace-2")
+    health = ("kubectl", "exec", "millrace-0", "-c", "admin", "--", "/millrace", "cluster", "health")
+    until("the health has the reason", lambda: ".millrace-volume" in attempt(*health).stdout)
+    time.sleep(20)  # longer than the delay
+    want("the log has the reason", ".millrace-volume" in run("kubectl", "logs", "millrace-2"), True)
+    want("the broker is ready", ready(pods()["millrace-2"]), False)
+    load.check()
+
+    step("marking all volumes")
+    for volume in (STATE / "volumes").iterdir():
+        (volume / ".millrace-volume").touch()
+    settled(operator, load)
+
+    operator.follow("Replacing volumes automatically", lambda script: script.replace("pvc data-millrace-1", "pvc data-millrace-1 wal-millrace-1"))
+    settled(operator, load)
+    want("the brokers with their first directory", [now == before for now, before in zip(directories(), first, strict=True)], [True, False, False])
+
+    step("the two replaced brokers have all records")
+    run("kubectl", "cordon", "--selector=topology.kubernetes.io/zone")
+    run("kubectl", "delete", "pod", "millrace-0")
+    load.finish()
+    operator.uninstall()
+    run("kubectl", "uncordon", "--selector=topology.kubernetes.io/zone")
+
+
+SCENARIOS = {scenario.__name__: scenario for scenario in (upgrade, production, cert_manager, plaintext, replacement)}
 
 
 def report():

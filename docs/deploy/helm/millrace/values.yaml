@@ -6,6 +6,11 @@ replicas: 3
 # The ID that `millrace cluster id` prints. Empty for the first installation, and required for more than three replicas.
 clusterId: ""
 
+# A broker that starts on empty volumes is replaced automatically, once that is safe. It takes effect when clusterId is set.
+autoReplace:
+  enabled: false
+  delaySeconds: 300 # how long the old volume must have been unreachable
+
 image:
   repository: millrace
   tag: "" # the chart's appVersion

@@ -53,6 +53,9 @@
 {{- if and $v.external.type (has $name (list "listeners" "advertised.listeners" "listener.security.protocol.map")) }}
 {{- fail (printf "config sets %s, which external.type sets too" $name) }}
 {{- end }}
+{{- if hasPrefix "broker.auto.replace." $name }}
+{{- fail (printf "config sets %s: use autoReplace" $name) }}
+{{- end }}
 {{- if and $v.storage.wal.size (eq $name "wal.dir") }}
 {{- fail "config sets wal.dir, which storage.wal.size sets too" }}
 {{- end }}

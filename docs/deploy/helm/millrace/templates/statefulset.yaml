@@ -101,6 +101,12 @@ spec:
             {{- if $wal }}
             - --wal-dir=/wal/broker
             {{- end }}
+            {{- /* The brokers refuse it without a cluster id, which a new cluster does not have yet. */}}
+            {{- if and $v.autoReplace.enabled .Values.clusterId }}
+            - --override=broker.auto.replace.enable=true
+            - --override=broker.auto.replace.delay.ms={{ mul $v.autoReplace.delaySeconds 1000 }}
+            - --override=broker.auto.replace.mount.points=/data{{ if $wal }},/wal{{ end }}
+            {{- end }}
             - --peer-listen=0.0.0.0:9192
             - --peer-advertise=$(POD).{{ include "millrace.domain" . }}:9192
             - --http=0.0.0.0:9644
